@@ -12,7 +12,7 @@
 #define PROTO_RPC_LEVEL_H
 
 #define LEVEL_FIRST 1
-#define LEVEL_NOW 3
+#define LEVEL_NOW 4
 
 /* What each level brought. A descriptor names the one that its operation needs, and apply compares an entry's level
  * with the one that changed a meaning. */
@@ -25,5 +25,6 @@
 #define LEVEL_LINE_ENDS 3        /* OpAppend.line_end_bytes counts */
 #define LEVEL_RECENT_RANGE 3     /* OpRecentClaimResult has uidnext */
 #define LEVEL_RENAME_ROOM 3      /* OpMailboxRename asks for no more room than it needs */
+#define LEVEL_QUEUE 4            /* the queue of mail that leaves, and the settings for it in the directory */
 
 #endif /* PROTO_RPC_LEVEL_H */

@@ -3,7 +3,11 @@
 #include <stddef.h>
 
 #include "proto/schema/op.pb-c.h"
+#include "proto/schema/queue.pb-c.h"
+#include "proto/schema/queue_admin.pb-c.h"
 #include "proto/schema/read.pb-c.h"
+#include "proto/schema/setting.pb-c.h"
+#include "proto/schema/tls_report.pb-c.h"
 
 /* The last column of METHOD_WRITE_LIST. */
 #define NONE NULL

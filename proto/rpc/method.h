@@ -17,6 +17,9 @@
     X(CLUSTER_SET, cluster_set, 8, OpClusterSet, NONE)                                                                 \
     X(SHARD_SET, shard_set, 9, OpShardSet, NONE)                                                                       \
     X(DIR_ACCOUNT_MOVE, dir_account_move, 10, OpDirAccountMove, NONE)                                                  \
+    X(SETTING_SET, setting_set, 11, OpSettingSet, NONE)                                                                \
+    X(SEND_COUNT, send_count, 12, OpSendCount, RESULT(send_count))                                                     \
+    X(TLS_COUNT, tls_count, 13, OpTlsCount, NONE)                                                                      \
     X(ACCOUNT_CREATE, account_create, 16, OpAccountCreate, NONE)                                                       \
     X(ACCOUNT_CREATE_MANY, account_create_many, 17, OpAccountCreateMany, NONE)                                         \
     X(ACCOUNT_REMOVE, account_remove, 18, OpAccountRemove, NONE)                                                       \
@@ -47,13 +50,21 @@
     X(ARRIVE_EMAIL, arrive_email, 99, OpArriveEmail, NONE)                                                             \
     X(ARRIVE_KEEP, arrive_keep, 100, OpArriveKeep, RESULT(arrive_keep))                                                \
     X(ARRIVE_ROWS, arrive_rows, 101, OpArriveRows, NONE)                                                               \
-    X(ARRIVE_END, arrive_end, 102, OpArriveEnd, NONE)
+    X(ARRIVE_END, arrive_end, 102, OpArriveEnd, NONE)                                                                  \
+    X(SEND, send, 112, OpSend, RESULT(send))                                                                           \
+    X(QUEUE_BEGIN, queue_begin, 113, OpQueueBegin, RESULT(queue_begin))                                                \
+    X(QUEUE_REPORT, queue_report, 114, OpQueueReport, RESULT(queue_report))                                            \
+    X(QUEUE_CHANGE, queue_change, 115, OpQueueChange, RESULT(queue_change))                                            \
+    X(QUEUE_SWITCH, queue_switch, 116, OpQueueSwitch, NONE)
 
 #define METHOD_READ_LIST(X)                                                                                            \
     X(RESOLVE, resolve, 128, ReadResolve, ReadResolveResult)                                                           \
     X(DIRECTORY_LIST, directory_list, 129, ReadDirectoryList, ReadDirectoryListResult)                                 \
     X(MAP, map, 130, ReadMap, ReadMapResult)                                                                           \
     X(SHARD, shard, 131, ReadShard, ReadShardResult)                                                                   \
+    X(SETTINGS, settings, 132, ReadSettings, ReadSettingsResult)                                                       \
+    X(SEND_COUNTS, send_counts, 133, ReadSendCounts, ReadSendCountsResult)                                             \
+    X(TLS_COUNTS, tls_counts, 134, ReadTlsCounts, ReadTlsCountsResult)                                                 \
     X(ACCOUNT, account, 144, ReadAccount, ReadAccountResult)                                                           \
     X(MAILBOXES, mailboxes, 145, ReadMailboxes, ReadMailboxesResult)                                                   \
     X(LOGIN, login, 146, ReadLogin, ReadLoginResult)                                                                   \
@@ -72,7 +83,12 @@
     X(SESSION_KICK, session_kick, 186, ReadSessionKick, ReadSessionKickResult)                                         \
     X(STATUS, status, 192, ReadStatus, ReadStatusResult)                                                               \
     X(BACKUP_ROWS, backup_rows, 200, ReadBackupRows, ReadBackupRowsResult)                                             \
-    X(BACKUP_LOG, backup_log, 201, ReadBackupLog, ReadBackupLogResult)
+    X(BACKUP_LOG, backup_log, 201, ReadBackupLog, ReadBackupLogResult)                                                 \
+    X(QUEUE_TAKE, queue_take, 208, ReadQueueTake, ReadQueueTakeResult)                                                 \
+    X(QUEUE_BODY, queue_body, 209, ReadQueueBody, ReadQueueBodyResult)                                                 \
+    X(QUEUE_LIST, queue_list, 210, ReadQueueList, ReadQueueListResult)                                                 \
+    X(TRACE, trace, 211, ReadTrace, ReadTraceResult)                                                                   \
+    X(QUEUE_STATUS, queue_status, 212, ReadQueueStatus, ReadQueueStatusResult)
 
 /* What frontends need. All else is refused to them (storage/node). Frontends face the Internet, and somebody who breaks
  * into one must not command the cluster. */
@@ -105,7 +121,15 @@
     X(SEARCH)                                                                                                          \
     X(POP3_LOCK)                                                                                                       \
     X(WATCH)                                                                                                           \
-    X(SESSIONS)
+    X(SESSIONS)                                                                                                        \
+    X(SETTINGS)                                                                                                        \
+    X(SETTING_SET) /* only other domains' MTA-STS policies, and the first SRS key */                                   \
+    X(SEND)                                                                                                            \
+    X(SEND_COUNT)                                                                                                      \
+    X(TLS_COUNT)                                                                                                       \
+    X(QUEUE_TAKE)                                                                                                      \
+    X(QUEUE_BODY)                                                                                                      \
+    X(QUEUE_REPORT)
 
 enum method {
 #define METHOD_ENUM(NAME, name, number, req, rep) METHOD_##NAME = number,
@@ -114,7 +138,7 @@ enum method {
 };
 
 #define METHOD_WRITE_MAX 127
-#define METHOD_MAX 201
+#define METHOD_MAX 212
 
 #ifdef __cplusplus
 extern "C" {

@@ -1,0 +1,26 @@
+/* Tells senders what became of their mail: writes the DSN for notices, and delivers it. */
+#ifndef FRONTEND_RELAY_RELAY_NOTICE_H
+#define FRONTEND_RELAY_RELAY_NOTICE_H
+
+#include <stddef.h>
+
+#include "frontend/session/backend.h"
+#include "proto/schema/queue.pb-c.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+#define RELAY_NOTICES_MAX 20 /* of one DSN */
+
+/* notices: leased, and all of one message. Blocks the fiber.
+ * OK: the DSN is committed and the notices are gone with it; nothing is left to report. The same holds for ERR_STALE
+ * and a single notice. ERR_NOTFOUND: there is nobody to tell, for good. Any other error: try again later. */
+MUST_CHECK enum err relay_notice_deliver(struct backend *b, const char *hostname, const Pb__QueueWork *const *notices,
+                                         size_t n);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* FRONTEND_RELAY_RELAY_NOTICE_H */

@@ -1,0 +1,77 @@
+/* Where mail for a domain goes, and what TLS each server must have: the operator's routes, MX records, DANE and
+ * MTA-STS. One router serves all threads. */
+#ifndef FRONTEND_ROUTE_ROUTE_H
+#define FRONTEND_ROUTE_ROUTE_H
+
+#include <stdbool.h>
+#include <stdint.h>
+#include <sys/socket.h>
+
+#include "frontend/net/tls_client.h"
+#include "proto/base/arena.h"
+#include "proto/base/buf.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+struct backend;
+struct router;
+
+enum route_tls {
+    ROUTE_TLS_OFF,
+    ROUTE_TLS_MAY,     /* STARTTLS if it is offered; after a failed handshake once more in clear */
+    ROUTE_TLS_MUST,    /* STARTTLS, else the next hop */
+    ROUTE_TLS_IMPLICIT /* TLS from the first byte */
+};
+
+/* One address of one server. */
+struct route_hop {
+    const char *host;
+    struct sockaddr_storage address;
+    struct sockaddr_storage source; /* AF_UNSPEC: any */
+    const char *helo;
+    enum route_tls tls;
+    struct tls_peer peer;
+    const char *user, *password; /* NULL: no AUTH. Never sent without TLS */
+    bool smarthost;
+    uint64_t reuse; /* a connection serves all hops that have the same number */
+};
+
+struct route_query {
+    const char *tenant; /* QueueMessage.tenant */
+    const char *domain; /* of the recipients */
+    uint32_t flags;     /* QueueMessage.flags */
+    uint32_t attempt;
+};
+
+/* Limits hold over all relays, since one relay sends all mail of a site. 0: the operator has set none. */
+struct route_limits {
+    uint32_t connections_max;
+    uint32_t messages_minute;
+};
+
+struct route {
+    uint64_t site;
+    const char *site_name; /* for people */
+    struct route_limits site_limits, domain_limits;
+    const struct route_hop *hops; /* in the order in which to try them */
+    size_t n_hops;
+    const char *status, *text; /* without hops, why: "5.1.10" is final, "4.4.3" is not */
+};
+
+/* Blocks the fiber for DNS, policies and the directory, unless all is in the caches. The route lies in the arena. A
+ * domain that cannot be reached is OK without hops. ERR_NOMEM, ERR_SHUTDOWN. */
+MUST_CHECK enum err router_find(struct router *r, const struct route_query *q, struct arena *arena, struct route *out);
+/* Counts a new connection's TLS for the domain's reports (RFC 8460). Never blocks. */
+void router_count_tls(struct router *r, const struct route_query *q, const struct route_hop *hop,
+                      enum tls_verdict verdict);
+struct tls_client *router_tls(struct router *r);
+/* Ends the waits of router_find, now and later. Any thread. */
+void router_stop(struct router *r);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* FRONTEND_ROUTE_ROUTE_H */

@@ -1,0 +1,55 @@
+/* What frontends and storage agree on about the queue, beside its messages (proto/schema/queue.proto). */
+#ifndef PROTO_RPC_QUEUE_H
+#define PROTO_RPC_QUEUE_H
+
+#include <stddef.h>
+#include <stdint.h>
+
+#include "proto/base/slice.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+/* QueueRcpt.notify and Recipient.notify (RFC 3461, 4.1). Without any bit, failures and delays are told. */
+#define QUEUE_NOTIFY_NEVER 1u
+#define QUEUE_NOTIFY_SUCCESS 2u
+#define QUEUE_NOTIFY_FAILURE 4u
+#define QUEUE_NOTIFY_DELAY 8u
+
+/* QueueMessage.flags */
+#define QUEUE_FLAG_8BIT (1u << 0)         /* the content has octets above 127 */
+#define QUEUE_FLAG_UTF8 (1u << 1)         /* SMTPUTF8 was given, and the sender or the header needs it */
+#define QUEUE_FLAG_RET_FULL (1u << 2)     /* RET=FULL */
+#define QUEUE_FLAG_RET_HEADERS (1u << 3)  /* RET=HDRS */
+#define QUEUE_FLAG_NO_DSN (1u << 4)       /* the sender is null or not ours: outcomes are traced, and make no notice */
+#define QUEUE_FLAG_FORWARDED (1u << 5)    /* it came from outside; no limit counts it */
+#define QUEUE_FLAG_TLS_OPTIONAL (1u << 6) /* "TLS-Required: No" (RFC 8689, 3) */
+#define QUEUE_FLAG_BY_RETURN (1u << 7)    /* DELIVERBY's mode is R, not N (RFC 2852) */
+#define QUEUE_FLAG_BY_TRACE (1u << 8)     /* DELIVERBY's T */
+#define QUEUE_FLAG_REQUIRETLS (1u << 16)
+/* A relay that does not know one of these bits gets no mail that has it. */
+#define QUEUE_FLAGS_MUST 0xffff0000u
+
+#define QUEUE_PARCEL_RCPTS_MAX 50
+#define QUEUE_PARCEL_BYTES_MAX 2400 /* of a parcel's addresses and ORCPTs, with 12 more for each recipient */
+#define QUEUE_SEND_PARCELS_MAX 1000 /* of one OpSend */
+#define QUEUE_PREFIX_BYTES_MAX 8192
+#define QUEUE_REPLY_BYTES_MAX 500    /* of QueueReply.text, and of a reason */
+#define QUEUE_BATCH_MAX 256          /* parcels of one OpQueueBegin, OpQueueReport or answer to ReadQueueTake */
+#define QUEUE_SMALL_BODY_BYTES 16384 /* bodies up to this size come with their parcel */
+#define QUEUE_SITE_ROOM 8            /* parcels that a relay takes of a site that it does not name */
+
+/* Notices wait in the lane of this site. */
+#define QUEUE_SITE_NOTICES 1
+
+/* The site of a name: of a domain whose servers are not known yet, or of the servers. Above QUEUE_SITE_NOTICES. */
+uint64_t queue_site_of(struct slice name);
+/* The relay that sends a site's mail; 0 when there is none. A relay that comes or goes changes only its own share. */
+uint64_t queue_site_owner(uint64_t site, const uint64_t *relays, size_t n_relays);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* PROTO_RPC_QUEUE_H */
