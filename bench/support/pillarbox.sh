@@ -8,7 +8,8 @@ pillarbox_start() {
     --set imaps.listen= --set "smtp.listen=127.0.0.1:$(port_of pillarbox 525)"
     --set "lmtp.listen=127.0.0.1:$(port_of pillarbox 424)" --set "pop3.listen=127.0.0.1:$(port_of pillarbox 110)"
     --set "imap.listen=127.0.0.1:$(port_of pillarbox 143)" --set "admin.listen=127.0.0.1:$(port_of pillarbox 80)")
-  in_cgroup pillarbox "$data/pillarbox.log" "$bin" all "${args[@]}"
+  PILLARBOX_RELAY_ENABLED=false PILLARBOX_DNS_SERVERS=127.0.0.1:$(port_of pillarbox 53) \
+    in_cgroup pillarbox "$data/pillarbox.log" "$bin" all "${args[@]}"
 }
 
 pillarbox_users() {

@@ -115,6 +115,28 @@ struct config {
     uint64_t imap_errors_max;
     uint64_t pop3_login_ms;
     uint64_t pop3_idle_ms;
+    /* sending */
+    bool relay_enabled;
+    uint64_t relay_threads;
+    const char *relay_smarthost;
+    uint64_t relay_port;
+    const char *relay_user;
+    const char *relay_password_file;
+    const char *relay_tls;
+    bool relay_private_mx;
+    uint64_t relay_connections_max;
+    uint64_t relay_site_connections_max;
+    uint64_t relay_retry_first_ms;
+    uint64_t relay_retry_max_ms;
+    uint64_t relay_lifetime_ms;
+    uint64_t relay_warn_after_ms;
+    uint64_t relay_history_ms;
+    uint64_t relay_lease_ms;
+    uint64_t relay_connect_timeout_ms;
+    uint64_t relay_timeout_ms;
+    const char *dns_servers;
+    uint64_t dns_timeout_ms;
+    const char *dns_trust_ad;
     /* not keys */
     struct arena arena;
 };

@@ -229,6 +229,48 @@ const struct config_key config_keys[] = {
     MS("pop3.login_timeout", pop3_login_ms, "1 min", 1 * SECOND, HOUR, "Time for a POP3 client to log in."),
     MS("pop3.idle_timeout", pop3_idle_ms, "10 min", 10 * SECOND, DAY,
        "A POP3 client that is silent for this long is disconnected."),
+
+    BOOL("relay.enabled", relay_enabled, "true",
+         "Whether this process sends queued mail to other servers (roles frontend and all). Mail is queued in any "
+         "case."),
+    NUM("relay.threads", relay_threads, "1", 1, 16, "Threads that send. Each site is served by one of them."),
+    STR("relay.smarthost", relay_smarthost, "",
+        "The server that gets all mail for other domains, as host or host:port. Several, in the order in which they "
+        "are "
+        "tried: separated by commas. Empty: mail goes to the domain's MX hosts."),
+    NUM("relay.port", relay_port, "25", 1, 65535, "Port of MX hosts, and of smarthosts that name none."),
+    STR("relay.user", relay_user, "", "Login at relay.smarthost; never sent without TLS. Empty: no login."),
+    STR("relay.password_file", relay_password_file, "", "File with the password of relay.user."),
+    ENUM("relay.tls", relay_tls, "verify", "verify|require|may|off",
+         "TLS toward relay.smarthost. verify: with a trusted certificate for its name. require: with any certificate. "
+         "may: if it is offered."),
+    BOOL("relay.private_mx", relay_private_mx, "false", "Whether MX hosts may have loopback or private addresses."),
+    NUM("relay.connections_max", relay_connections_max, "1000", 1, 10000,
+        "Connections of this process to other mail servers."),
+    NUM("relay.site_connections_max", relay_site_connections_max, "20", 1, 1000,
+        "Connections of the whole cluster to one site: a smarthost, or the domains that have the same MX hosts."),
+    MS("relay.retry_first", relay_retry_first_ms, "450 s", 100, DAY,
+       "Shortest wait after a temporary failure. The wait doubles from attempt to attempt."),
+    MS("relay.retry_max", relay_retry_max_ms, "4 h", 100, 7 * DAY, "Longest wait after a temporary failure."),
+    MS("relay.lifetime", relay_lifetime_ms, "5 d", SECOND, 30 * DAY,
+       "Mail that could not be delivered for this long returns to its sender."),
+    MS("relay.warn_after", relay_warn_after_ms, "4 h", 0, 30 * DAY,
+       "The sender is told when mail has waited for this long. 0: never."),
+    MS("relay.history", relay_history_ms, "7 d", 0, 365 * DAY,
+       "How long `pillarbox ctl trace` knows what became of a message (role storage)."),
+    MS("relay.lease", relay_lease_ms, "5 min", SECOND, 15 * MINUTE,
+       "How long mail that a relay has taken is given to no other. Mail of a relay that crashes is this late."),
+    MS("relay.connect_timeout", relay_connect_timeout_ms, "30 s", 100, 10 * MINUTE,
+       "Time limit for connecting to another mail server."),
+    MS("relay.timeout", relay_timeout_ms, "5 min", 100, 20 * MINUTE,
+       "Time limit for each reply of another mail server. The reply to the end of a message may take twice as long."),
+
+    STR("dns.servers", dns_servers, "",
+        "Resolvers, as address or address:port, separated by commas. Empty: those of /etc/resolv.conf."),
+    MS("dns.timeout", dns_timeout_ms, "5 s", 100, MINUTE, "Time limit of a DNS query."),
+    ENUM("dns.trust_ad", dns_trust_ad, "auto", "auto|yes|no",
+         "Whether the resolvers are believed when they call an answer secure (DNSSEC), which DANE needs. auto: if all "
+         "of them are on loopback."),
 };
 
 const size_t config_keys_n = sizeof(config_keys) / sizeof(config_keys[0]);

@@ -14,7 +14,7 @@
 #   --net A.B.C    the nodes' addresses are A.B.C.11 and up, below 127
 #   --port-base N  frontend 1 listens on N+525 (SMTP), N+587, N+465, N+424 (LMTP), N+110, N+995, N+143 (IMAP), N+993, N+80 (HTTP),
 #                  frontend 2 a thousand higher, and so on; the nodes' ports are N+100 to N+102, and N+81 (HTTP)
-#   --set k=v      any other key, for all processes; kept for later starts
+#   --set k=v      any other key, for all processes; kept for later starts. No mail leaves without relay.enabled=true and dns.servers=...
 #
 # kill is SIGKILL, pause SIGSTOP. cut drops every packet from and to the node (in: only to it, out: only from it) with nft, as root.
 # start-node of a node whose data directory was emptied makes it join as a new one.
@@ -174,7 +174,7 @@ front_start() {
   mapfile -t more < <(common_args)
   # The environment, as an older version takes no option that it does not know.
   # shellcheck disable=SC2046
-  PILLARBOX_AUTH_KEY_FILE=$dir/certs/login.key \
+  PILLARBOX_AUTH_KEY_FILE=$dir/certs/login.key PILLARBOX_RELAY_ENABLED=false PILLARBOX_DNS_SERVERS=$(p 53) \
     launch "$folder" frontend --set "data_dir=$folder/data" --set "frontend.storage=$(seeds)" --set "hostname=mail.$domain" \
     --set "tls.certificate=$dir/certs/mail.pem" --set "tls.key=$dir/certs/mail.key" --set "auth.insecure=$insecure" \
     --set "smtp.listen=$(p 525)" --set "submission.listen=$(p 587)" --set "submissions.listen=$(p 465)" --set "lmtp.listen=$(p 424)" \

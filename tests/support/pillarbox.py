@@ -11,6 +11,7 @@ import os
 import re
 import shutil
 import signal
+import socket
 import subprocess
 import sys
 import tempfile
@@ -32,6 +33,20 @@ LISTENERS = ["smtp", "submission", "submissions", "lmtp", "pop3", "pop3s", "imap
 DEFECT = re.compile(r"(AddressSanitizer|LeakSanitizer|ThreadSanitizer|UndefinedBehaviorSanitizer|runtime error:|"
                     r"assertion failed|Assertion|\*\*\* stack smashing)[^\n]*")
 PR_SET_PDEATHSIG = 1
+
+
+def refusing_resolver() -> socket.socket:
+    """A UDP port of ours. It is connected to itself, so the kernel refuses every query at once."""
+    s = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
+    s.bind(("127.0.0.1", 0))
+    s.connect(s.getsockname())
+    return s
+
+
+# Test mail holds real addresses, so no process that a test starts sends mail or asks the machine's resolver, unless its settings
+# say so. By the environment, since older programs refuse an option that they do not know.
+NO_DNS = refusing_resolver()
+os.environ.update(PILLARBOX_RELAY_ENABLED="false", PILLARBOX_DNS_SERVERS=f"127.0.0.1:{NO_DNS.getsockname()[1]}")
 
 
 def binary():

@@ -1,0 +1,21 @@
+/* When a parcel is tried again. */
+#ifndef FRONTEND_RELAY_RELAY_BACKOFF_H
+#define FRONTEND_RELAY_RELAY_BACKOFF_H
+
+#include <stdint.h>
+
+#include "proto/base/rng.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+/* The wait is the message's age and first_ms, so it doubles from attempt to attempt, whatever releases and crashes have
+ * done to their number. Up to a tenth is taken off at random, so that mail that failed together comes back apart. */
+uint64_t relay_backoff_ms(uint64_t age_ms, uint64_t first_ms, uint64_t max_ms, struct rng *rng);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* FRONTEND_RELAY_RELAY_BACKOFF_H */
