@@ -1,0 +1,41 @@
+/* Signs outgoing mail with the keys that the directory has for a domain (RFC 6376, RFC 8463). One signer serves all
+ * threads; a message belongs to one fiber at a time. The caller decides in whose name a user may sign. */
+#ifndef FRONTEND_SIGN_DKIM_H
+#define FRONTEND_SIGN_DKIM_H
+
+#include "proto/base/buf.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+struct backend;
+struct dkim_signer;
+struct dkim_message;
+
+/* Starts the threads that use the private keys. Close it after the event loops have ended; NULL is fine. */
+MUST_CHECK enum err dkim_signer_open(struct backend *b, struct dkim_signer **out);
+void dkim_signer_close(struct dkim_signer *s);
+
+MUST_CHECK enum err dkim_message_new(struct dkim_signer *s, struct dkim_message **out);
+/* NULL is fine. */
+void dkim_message_free(struct dkim_message *m);
+
+/* The message as it will leave, header and body, without dot-stuffing, in pieces of any size. Never blocks.
+ * ERR_LIMIT: the fields to sign have more than 1 MiB. */
+MUST_CHECK enum err dkim_message_write(struct dkim_message *m, struct slice bytes);
+
+/* Names the domain that signs, in either spelling. Call it once, as early as the domain is known: if it has no keys,
+ * later writes cost nothing. Blocks and fails as settings_get does. */
+MUST_CHECK enum err dkim_message_set_domain(struct dkim_message *m, const char *domain);
+
+/* Ends the message, and appends the DKIM-Signature fields that go in front of it: about 1.3 KiB, each with its CRLF.
+ * Appends nothing without a domain, without keys or without a From field. Blocks the fiber.
+ * ERR_OVERLOAD: too many messages wait. ERR_CORRUPT: a key cannot be used. */
+MUST_CHECK enum err dkim_message_sign(struct dkim_message *m, struct buf *out);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* FRONTEND_SIGN_DKIM_H */

@@ -1,0 +1,30 @@
+/* Sender Rewriting Scheme: forwarded mail leaves with a reverse path in one of our domains, so that it passes SPF, and
+ * bounces to that path find their way back. The key is a setting of the directory, made on first use.
+ *
+ * Addresses are written as in SMTP, without the angle brackets: a local part that needs quotes has them. Results lie in
+ * the arena. Calls block the fiber, and also fail as settings_get does. */
+#ifndef FRONTEND_SIGN_SRS_H
+#define FRONTEND_SIGN_SRS_H
+
+#include "proto/base/arena.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+struct backend;
+
+/* The reverse path for mail of `sender` that our `domain` forwards. The null path stays as it is. ERR_INVAL: the sender
+ * is no address. ERR_LIMIT: the result would be longer than a path may be. */
+MUST_CHECK enum err srs_forward(struct backend *b, const char *sender, const char *domain, struct arena *arena,
+                                const char **out);
+
+/* Where a bounce to `recipient`, an address in one of our domains, goes. ERR_NOTFOUND, at once: it is no SRS address.
+ * ERR_AUTH: we did not make it. ERR_EXPIRED: it is older than 21 days. */
+MUST_CHECK enum err srs_reverse(struct backend *b, const char *recipient, struct arena *arena, const char **out);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* FRONTEND_SIGN_SRS_H */
