@@ -1,0 +1,59 @@
+#include "proto/rpc/queue_lease.h"
+
+#define RENEW_FIFTHS 2
+#define LAST_DOT_FIFTHS 3
+#define OVER_FIFTHS 4
+#define WAITS_PER_LEASE 15
+#define WAIT_MS_MAX 20000
+
+static bool has_run(const struct queue_lease *lease, uint64_t fifths, uint64_t now_ms)
+{
+    return now_ms + lease->age_ms >= lease->asked_ms + lease->lease_ms * fifths / 5;
+}
+
+uint32_t queue_lease_wait_ms(uint32_t lease_ms)
+{
+    if (lease_ms / WAITS_PER_LEASE > WAIT_MS_MAX) {
+        return WAIT_MS_MAX;
+    }
+    return lease_ms / WAITS_PER_LEASE;
+}
+
+struct queue_lease queue_lease_begin(uint64_t asked_ms, uint32_t age_ms, uint32_t lease_ms)
+{
+    return (struct queue_lease){.taken_ms = asked_ms, .asked_ms = asked_ms, .age_ms = age_ms, .lease_ms = lease_ms};
+}
+
+void queue_lease_renewed(struct queue_lease *lease, uint64_t asked_ms)
+{
+    if (asked_ms >= lease->asked_ms) {
+        lease->asked_ms = asked_ms;
+        lease->age_ms = 0;
+    }
+}
+
+void queue_lease_lost(struct queue_lease *lease)
+{
+    lease->lease_ms = 0;
+}
+
+bool queue_lease_wants_renewal(const struct queue_lease *lease, uint64_t now_ms)
+{
+    return lease->lease_ms > 0 && has_run(lease, RENEW_FIFTHS, now_ms) &&
+           now_ms < lease->taken_ms + QUEUE_LEASE_RENEW_MS_MAX;
+}
+
+bool queue_lease_allows_dot(const struct queue_lease *lease, uint64_t now_ms)
+{
+    return !has_run(lease, LAST_DOT_FIFTHS, now_ms);
+}
+
+bool queue_lease_is_over(const struct queue_lease *lease, uint64_t now_ms)
+{
+    return has_run(lease, OVER_FIFTHS, now_ms);
+}
+
+bool queue_reports_allow_dot(size_t unreported, uint64_t oldest_ms, uint64_t now_ms)
+{
+    return unreported == 0 || (unreported < QUEUE_UNREPORTED_MAX && now_ms <= oldest_ms + QUEUE_UNREPORTED_MS_MAX);
+}

@@ -1,0 +1,59 @@
+/* What a relay may do with a parcel as its lease runs (deploy/docs/QUEUE.md). These rules keep two relays from sending
+ * one parcel. They are pure, so the simulator's relays obey the same code as the real ones.
+ *
+ *     0            2/5           3/5             4/5          1
+ *     call sent    renew         no final dot    give up      storage may hand it to another relay
+ *
+ * Times are milliseconds of the relay's monotonic clock. A lease counts from the moment at which the call for it was
+ * sent, since nobody knows how long the answer was on its way. */
+#ifndef PROTO_RPC_QUEUE_LEASE_H
+#define PROTO_RPC_QUEUE_LEASE_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+#define QUEUE_LEASE_RENEW_MS_MAX 3600000 /* a relay that is stuck stops renewing after this time */
+#define QUEUE_UNREPORTED_MAX 64          /* results of one shard that wait for their receipt */
+#define QUEUE_UNREPORTED_MS_MAX 1000
+
+struct queue_lease {
+    uint64_t taken_ms; /* when the call that brought the parcel was sent */
+    uint64_t asked_ms; /* when that call, or the last renewal that was taken, was sent */
+    uint32_t age_ms;   /* of the lease at asked_ms */
+    uint32_t lease_ms;
+};
+
+/* The longest ReadQueueTake.wait_ms for leases of this length: the time that a call waits is lost to the leases that it
+ * brings. */
+uint32_t queue_lease_wait_ms(uint32_t lease_ms);
+
+/* The lease of a QueueWork with this age_ms, from a ReadQueueTake that was sent at asked_ms. */
+struct queue_lease queue_lease_begin(uint64_t asked_ms, uint32_t age_ms, uint32_t lease_ms);
+/* A RENEW for lease_ms that was first sent at asked_ms got the receipt TAKEN. */
+void queue_lease_renewed(struct queue_lease *lease, uint64_t asked_ms);
+/* A RENEW got the receipt STALE: the parcel is no longer this relay's. */
+void queue_lease_lost(struct queue_lease *lease);
+
+/* Whether to send a RENEW. It stays true when the lease is over, for a parcel that still waits for the reply to its
+ * final dot. */
+bool queue_lease_wants_renewal(const struct queue_lease *lease, uint64_t now_ms);
+/* Whether the final dot, or BDAT LAST, may be written now. A renewal can make it true again. */
+bool queue_lease_allows_dot(const struct queue_lease *lease, uint64_t now_ms);
+/* Whether to give up a parcel whose final dot is not sent. The reply to a dot is awaited and reported however late it
+ * comes. */
+bool queue_lease_is_over(const struct queue_lease *lease, uint64_t now_ms);
+
+/* Whether a final dot may be written for a shard of which `unreported` results have no receipt, the oldest of them
+ * since oldest_ms. This bounds what is sent twice when the relay dies or cannot reach storage. */
+bool queue_reports_allow_dot(size_t unreported, uint64_t oldest_ms, uint64_t now_ms);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* PROTO_RPC_QUEUE_LEASE_H */
