@@ -55,7 +55,8 @@
     X(QUEUE_BEGIN, queue_begin, 113, OpQueueBegin, RESULT(queue_begin))                                                \
     X(QUEUE_REPORT, queue_report, 114, OpQueueReport, RESULT(queue_report))                                            \
     X(QUEUE_CHANGE, queue_change, 115, OpQueueChange, RESULT(queue_change))                                            \
-    X(QUEUE_SWITCH, queue_switch, 116, OpQueueSwitch, NONE)
+    X(QUEUE_SWITCH, queue_switch, 116, OpQueueSwitch, NONE)                                                            \
+    X(TRACE_DROP, trace_drop, 117, OpTraceDrop, NONE)
 
 #define METHOD_READ_LIST(X)                                                                                            \
     X(RESOLVE, resolve, 128, ReadResolve, ReadResolveResult)                                                           \
@@ -126,6 +127,7 @@
     X(SETTING_SET) /* only other domains' MTA-STS policies, and the first SRS key */                                   \
     X(SEND)                                                                                                            \
     X(SEND_COUNT)                                                                                                      \
+    X(SEND_COUNTS)                                                                                                     \
     X(TLS_COUNT)                                                                                                       \
     X(QUEUE_TAKE)                                                                                                      \
     X(QUEUE_BODY)                                                                                                      \

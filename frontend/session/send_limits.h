@@ -1,0 +1,45 @@
+/* The frontend's part in the limits on mail that leaves (deploy/docs/operating/limits.md). An account's own limits go
+ * with each SEND, and its shard counts. The totals of its domain and of the cluster are counted in the directory, and
+ * only where such a limit is set. Calls block the fiber. */
+#ifndef FRONTEND_SESSION_SEND_LIMITS_H
+#define FRONTEND_SESSION_SEND_LIMITS_H
+
+#include "frontend/session/backend.h"
+#include "proto/schema/queue.pb-c.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+/* Of a user for whom no setting says otherwise: the keys limits.user_*. 0: no limit. */
+struct send_limits_config {
+    uint32_t messages_hour;
+    uint32_t messages_day;
+    uint32_t recipients_hour;
+    uint32_t recipients_day;
+    uint32_t failed_percent;
+};
+
+/* What send_limits_begin leaves for send_limits_end. */
+struct send_ticket;
+
+/* Once before the SEND of a user's mail, which has its account, message and parcels: fills its `limits` and
+ * `hold_account`, in the arena. Mail without parcels is left alone. Fails as backend_call does. */
+MUST_CHECK enum err send_limits_begin(struct backend *b, const struct send_limits_config *cfg,
+                                      const struct account_ref *user, Pb__QueueMail *mail, struct arena *arena,
+                                      struct send_ticket **out);
+/* After that SEND, however it ended; `result` is read when `status` is OK. Logs that the account has been held, and
+ * gives back to the totals what does not leave. The ticket may be NULL. */
+void send_limits_end(struct backend *b, const struct send_ticket *ticket, enum err status,
+                     const Pb__OpSendResult *result);
+
+/* For relays, once storage has taken the report that recipients of this work have failed: counts them in the totals. */
+void send_limits_count_failed(struct backend *b, const Pb__QueueWork *work, uint32_t recipients);
+/* Logs and counts that this message has had its account held (QueueReceipt.held). */
+void send_limits_log_held(const Pb__QueueMessage *message, const char *reason);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* FRONTEND_SESSION_SEND_LIMITS_H */

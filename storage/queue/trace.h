@@ -1,0 +1,60 @@
+/* A shard's bounded history of mail that leaves. Rows are packed TraceEvents, and stay in the shard where they
+ * happened. A row's key is the number of bytes that were appended before it: so rows lie in the order of apply, and the
+ * size of the history needs no row of its own. */
+#ifndef STORAGE_QUEUE_TRACE_H
+#define STORAGE_QUEUE_TRACE_H
+
+#include "proto/base/arena.h"
+#include "proto/schema/queue_admin.pb-c.h"
+#include "storage/mailbox/key.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+/* What happened to some recipients of a message, or to an account. Every pointer may be NULL. */
+struct trace {
+    Pb__TraceEvent__Kind kind;
+    uint64_t ms; /* of the entry */
+    const Pb__QueueMessage *message;
+    const char *account_name; /* for the events of an account, which have no message */
+    const char *const *recipients;
+    size_t n_recipients;
+    const Pb__QueueReply *reply;
+    const char *tls;
+    const char *reason; /* of a hold, or of an operator's command */
+    uint64_t due_ms;    /* of the next attempt */
+    const char *dsn_id;
+};
+
+/* Appends one row, or as many as the recipients need. Texts that are too long are cut. Fails only as the store does. */
+MUST_CHECK enum err trace_append(const struct store *s, const struct trace *t);
+
+struct trace_extent {
+    uint64_t bytes;
+    uint64_t oldest_ms; /* UINT64_MAX: the history is empty */
+};
+
+MUST_CHECK enum err trace_extent_get(const struct store *s, struct trace_extent *out);
+
+#define TRACE_DROP_ROWS_MAX 2000
+
+/* Drops the oldest rows while they are older than before_ms or the history is larger than keep_bytes. */
+MUST_CHECK enum err trace_drop(const struct store *s, uint64_t before_ms, uint64_t keep_bytes);
+
+struct trace_row {
+    uint64_t start; /* its key */
+    uint64_t end;   /* the next row's */
+    uint64_t ms;
+    struct slice packed;
+};
+
+/* Takes apart what a scan of SHARD_TRACES gives. Both: ERR_CORRUPT. */
+MUST_CHECK enum err trace_row_decode(struct slice rest, struct slice value, struct trace_row *out);
+MUST_CHECK enum err trace_row_event(const struct trace_row *row, struct arena *arena, Pb__TraceEvent **out);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* STORAGE_QUEUE_TRACE_H */
