@@ -1,0 +1,87 @@
+/* The dispatcher: hands the parcels of the shards that a node leads to the relays that ask for them, ends the leases of
+ * relays that fell silent, and has old parcels warned of or expired (deploy/docs/QUEUE.md).
+ *
+ * It has no thread, clock or socket. Its host, a node or the simulator, tells it what happened and then calls
+ * dispatch_run. All that it knows may be lost at any time, at the cost of a delay. One thread at a time. */
+#ifndef STORAGE_DISPATCH_DISPATCH_H
+#define STORAGE_DISPATCH_DISPATCH_H
+
+#include "proto/rpc/method.h"
+#include "storage/mailbox/key.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+#define DISPATCH_NEVER UINT64_MAX
+
+struct dispatch;
+
+struct dispatch_time {
+    uint64_t mono_ms;
+    uint64_t wall_ms; /* of the clock that stamps the node's entries */
+};
+
+/* An entry about no account, with a fresh request id. */
+struct dispatch_proposal {
+    struct shard_id shard;
+    enum method method;
+    struct slice op; /* packed */
+    uint32_t ticket; /* for dispatch_done */
+};
+
+/* A parcel whose relays fell silent several times in a row. */
+struct dispatch_suspect {
+    struct shard_id shard;
+    const char *id; /* of its message */
+    const char *domain;
+    uint32_t silent;  /* attempts */
+    uint32_t wait_ms; /* until the next one */
+};
+
+/* No callback may call the dispatcher. What it is given is valid until it returns. */
+struct dispatch_host {
+    void *ctx;
+    /* The shard's state with all entries that the dispatcher was told of. It stays open until dispatch_run returns, and
+     * is asked for only when there is something to read. */
+    enum err (*snapshot)(void *ctx, struct shard_id shard, struct store *out);
+    /* Proposes on this node only. After OK the host calls dispatch_done exactly once, whoever leads by then. */
+    enum err (*propose)(void *ctx, const struct dispatch_proposal *p);
+    /* Ends a call of dispatch_take; result is a packed ReadQueueTakeResult. */
+    void (*answer)(void *ctx, void *call, enum err status, struct slice result);
+    /* These two are for the log, and may be NULL. After a failure the dispatcher tries again by itself. */
+    void (*suspect)(void *ctx, const struct dispatch_suspect *s);
+    void (*failed)(void *ctx, struct shard_id shard, enum err why);
+};
+
+/* n_shards: with the directory. */
+MUST_CHECK enum err dispatch_new(const struct dispatch_host *host, uint32_t n_shards, struct dispatch **out);
+/* Calls that still wait are answered with ERR_UNAVAILABLE. */
+void dispatch_free(struct dispatch *d);
+
+/* --- what happens --- */
+
+/* The term in which the node leads the shard (volume_leads); 0: it does not. Saying the same again costs nothing. */
+void dispatch_lead(struct dispatch *d, struct shard_id shard, uint64_t term);
+/* A committed entry has changed the shard's queue, as apply tells it (storage/apply/fsm.h). */
+struct queue_event;
+void dispatch_event(struct dispatch *d, struct shard_id shard, const struct queue_event *ev, struct dispatch_time now);
+/* A packed ReadQueueTake has arrived. `call`, not NULL, is answered exactly once, perhaps before this returns: with
+ * ERR_INVAL for a bad request, ERR_LIMIT when there are too many relays. An earlier call of the same relay that still
+ * waits is answered without work. */
+void dispatch_take(struct dispatch *d, void *call, struct slice request, struct dispatch_time now);
+/* A proposal has ended. status: replication's or the operation's. result: the operation's result message. */
+void dispatch_done(struct dispatch *d, uint32_t ticket, enum err status, struct slice result, struct dispatch_time now);
+
+/* Does a bounded amount of what is due. Returns the milliseconds after which it wants to run again if nothing happens,
+ * or DISPATCH_NEVER. */
+uint64_t dispatch_run(struct dispatch *d, struct dispatch_time now);
+/* The node stops: from now on nothing is leased, and what no relay has got is released. True once dispatch_run has
+ * proposed all of that. */
+bool dispatch_drain(struct dispatch *d);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* STORAGE_DISPATCH_DISPATCH_H */
