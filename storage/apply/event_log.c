@@ -12,6 +12,7 @@ void event_log_init(struct event_log *l)
 void event_log_fini(struct event_log *l)
 {
     mem_free(l->events);
+    queue_events_fini(&l->queue);
     event_log_init(l);
 }
 

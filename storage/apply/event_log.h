@@ -17,6 +17,7 @@ struct event_log {
     size_t cap;
     size_t committed; /* the first ones are durable */
     size_t taken;     /* the first ones were given out: dropped by the next push */
+    struct queue_events queue;
 };
 
 void event_log_init(struct event_log *l);

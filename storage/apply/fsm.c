@@ -57,6 +57,13 @@ const struct storage_event *storage_fsm_events(struct storage_fsm *f, size_t *ou
     return event_log_take(&f->events, out_n);
 }
 
+const struct queue_event *storage_fsm_queue_events(struct storage_fsm *f, size_t *out_n)
+{
+    *out_n = f->events.queue.n;
+    f->events.queue.n = 0;
+    return f->events.queue.at;
+}
+
 static enum err put_status(struct buf *value, enum err status)
 {
     uint8_t head[APPLY_RESULT_HEAD_BYTES];

@@ -5,6 +5,7 @@
 
 #include "replication/group.h"
 #include "storage/apply/entry.h"
+#include "storage/queue/queue_event.h"
 
 #ifdef __cplusplus
 extern "C" {
@@ -36,6 +37,8 @@ void storage_fsm_bind(struct storage_fsm *f, struct repl_fsm *out);
 void storage_fsm_set_prefix(struct storage_fsm *f, const uint8_t prefix[5]);
 /* Events of committed turns since the last call, oldest first; valid until the next turn. */
 const struct storage_event *storage_fsm_events(struct storage_fsm *f, size_t *out_n);
+/* The same for the queue. Call it between turns, when snapshots show what was applied. */
+const struct queue_event *storage_fsm_queue_events(struct storage_fsm *f, size_t *out_n);
 
 #ifdef __cplusplus
 }

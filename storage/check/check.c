@@ -116,6 +116,11 @@ static bool is_shard_table(uint8_t table)
     case SHARD_MOVES:
     case SHARD_PURGE:
     case SHARD_STAGED:
+    case SHARD_HOLDS:
+    case SHARD_LANES:
+    case SHARD_QUEUE_TOTAL:
+    case SHARD_TRACES:
+    case SHARD_TRACE_TOTAL:
         return true;
     }
     return false;
@@ -144,6 +149,10 @@ static bool is_account_table(uint8_t table)
     case ACCOUNT_EXPUNGED:
     case ACCOUNT_KEPT_TOTAL:
     case ACCOUNT_KEPT:
+    case ACCOUNT_HOLD:
+    case ACCOUNT_SEND_COUNTS:
+    case ACCOUNT_QUEUED:
+    case ACCOUNT_PARCELS:
         return true;
     }
     return false;

@@ -26,16 +26,21 @@ struct store {
 /* Tables of the shard. */
 enum shard_table {
     SHARD_ACCOUNTS = 'a',
-    SHARD_BODY_REFS = 'b',  /* index(8) ordinal(2) */
-    SHARD_COPIES = 'c',     /* account(8) copy id(16) */
-    SHARD_DIRECTORY = 'd',  /* directory table byte, ... */
-    SHARD_HANDOFFS = 'h',   /* index(8) shard(4) piece(2) */
-    SHARD_ARRIVALS = 'i',   /* account(8) */
-    SHARD_KEPT = 'k',       /* ms(8) account(8): the account has kept rows of that time */
-    SHARD_KEPT_TOTAL = 'K', /* one row */
-    SHARD_MOVES = 'o',      /* account(8) */
-    SHARD_PURGE = 'p',      /* account(8) mailbox(4) */
-    SHARD_STAGED = 's',     /* index(8) */
+    SHARD_BODY_REFS = 'b',   /* index(8) ordinal(2) */
+    SHARD_COPIES = 'c',      /* account(8) copy id(16) */
+    SHARD_DIRECTORY = 'd',   /* directory table byte, ... */
+    SHARD_HANDOFFS = 'h',    /* index(8) shard(4) piece(2) */
+    SHARD_HOLDS = 'H',       /* account(8): the account has a hold */
+    SHARD_ARRIVALS = 'i',    /* account(8) */
+    SHARD_KEPT = 'k',        /* ms(8) account(8): the account has kept rows of that time */
+    SHARD_KEPT_TOTAL = 'K',  /* one row */
+    SHARD_MOVES = 'o',       /* account(8) */
+    SHARD_PURGE = 'p',       /* account(8) mailbox(4) */
+    SHARD_LANES = 'q',       /* site(8) lane(1) due(8) account(8) email(8) parcel(4) */
+    SHARD_QUEUE_TOTAL = 'Q', /* one row */
+    SHARD_STAGED = 's',      /* index(8) */
+    SHARD_TRACES = 't',      /* storage/queue/trace.h */
+    SHARD_TRACE_TOTAL = 'T', /* one row */
 };
 
 /* Tables of an account, after 'a' account(8). Small hot rows are neighbours. */
@@ -43,14 +48,18 @@ enum account_table {
     ACCOUNT_ROW = 'A',
     ACCOUNT_SECRET = 'C',
     ACCOUNT_DEDUPE = 'D',       /* bucket(4) request id(16) piece(2) */
+    ACCOUNT_HOLD = 'H',         /* one row */
+    ACCOUNT_SEND_COUNTS = 'L',  /* one row */
     ACCOUNT_MAILBOXES = 'M',    /* mailbox(4) */
     ACCOUNT_NODES = 'N',        /* node(4) */
+    ACCOUNT_QUEUED = 'Q',       /* email(8) piece(2) */
     ACCOUNT_SUBSCRIBED = 'S',   /* name hash(8) sequence(1) */
     ACCOUNT_TREE = 'T',         /* parent node(4) name */
     ACCOUNT_EMAILS = 'e',       /* email(8) [piece(1)] */
     ACCOUNT_KEYWORDS = 'k',     /* mailbox(4) keyword(2) */
     ACCOUNT_MESSAGES = 'm',     /* mailbox(4) uid(4) */
     ACCOUNT_OVERFLOW = 'o',     /* mailbox(4) uid(4) */
+    ACCOUNT_PARCELS = 'q',      /* email(8) parcel(4) */
     ACCOUNT_EMAIL_REFS = 'r',   /* email(8) */
     ACCOUNT_THREADS = 't',      /* message-id hash(8) subject hash(8) */
     ACCOUNT_KEYWORD_USES = 'u', /* mailbox(4) keyword(2) */

@@ -1,0 +1,33 @@
+/* Holds of accounts: one row keeps all mail of an account from leaving, but not its notices. The hold of account 0 is
+ * the shard's switch: while it is there, no parcel of the shard is leased, and none ages. */
+#ifndef STORAGE_QUEUE_HOLD_H
+#define STORAGE_QUEUE_HOLD_H
+
+#include "proto/rpc/queue.h"
+#include "storage/mailbox/key.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+struct hold {
+    bool on;
+    uint64_t since_ms;
+    char reason[QUEUE_REPLY_BYTES_MAX + 1];
+};
+
+/* Without a row `on` is false and the reason is empty. ERR_CORRUPT. */
+MUST_CHECK enum err hold_get(const struct store *s, struct account_id a, struct hold *out);
+MUST_CHECK enum err hold_get_switch(const struct store *s, struct hold *out);
+/* The first held account with this number or a higher one. ERR_NOTFOUND. */
+MUST_CHECK enum err hold_next(const struct store *s, uint64_t from, struct account_id *out);
+/* reason: QUEUE_REPLY_BYTES_MAX at most. */
+MUST_CHECK enum err hold_put(const struct store *s, struct account_id a, uint64_t since_ms, struct slice reason);
+/* Deletes it if it is there. */
+MUST_CHECK enum err hold_del(const struct store *s, struct account_id a);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* STORAGE_QUEUE_HOLD_H */

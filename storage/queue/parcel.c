@@ -1,0 +1,111 @@
+#include "storage/queue/parcel.h"
+
+#include "proto/base/scope.h"
+#include "storage/mailbox/pb.h"
+
+_Static_assert(sizeof(struct parcel_row) == 56, "rows are on disk");
+
+uint64_t parcel_aged_ms(const struct parcel_row *row)
+{
+    if (row->warn_ms != 0 && row->warn_ms < row->expires_ms) {
+        return row->warn_ms;
+    }
+    return row->expires_ms;
+}
+
+void parcel_key(struct key *k, const struct store *s, struct parcel_id id)
+{
+    key_account(k, s, id.account, ACCOUNT_PARCELS);
+    key_u64(k, id.email);
+    key_u32(k, id.number);
+}
+
+static enum err decode_value(struct parcel_id id, struct slice value, struct parcel *out)
+{
+    struct parcel_row row;
+    if (value.n < sizeof(row)) {
+        return ERR_CORRUPT;
+    }
+    memcpy(&row, value.p, sizeof(row));
+    if (row.version != ROW_VERSION || row.state >= PARCEL_STATES || row.priority >= PARCEL_PRIORITIES ||
+        row.order > PARCEL_ORDER_BOUNCE || row.recipients == 0 || row.recipients > QUEUE_PARCEL_RCPTS_MAX) {
+        return ERR_CORRUPT;
+    }
+    *out = (struct parcel){.id = id, .row = row, .packed = slice_sub(value, sizeof(row), value.n)};
+    return OK;
+}
+
+enum err parcel_decode(struct account_id a, struct slice rest, struct slice value, struct parcel *out)
+{
+    if (rest.n != PARCEL_KEY_BYTES) {
+        return ERR_CORRUPT;
+    }
+    return decode_value((struct parcel_id){a, get_be64(rest.p), get_be32(rest.p + 8)}, value, out);
+}
+
+enum err parcel_get(const struct store *s, struct parcel_id id, struct parcel *out)
+{
+    struct key k;
+    struct slice value;
+    parcel_key(&k, s, id);
+    TRY(store_get(s, &k, &value));
+    return decode_value(id, value, out);
+}
+
+enum err parcel_next(const struct store *s, struct parcel_id from, struct parcel *out)
+{
+    struct key k;
+    struct slice rest;
+    struct slice value;
+    SCOPED(scan_close) struct scan sc = {.c = NULL};
+    key_account(&k, s, from.account, ACCOUNT_PARCELS);
+    TRY(scan_open(&sc, s, &k));
+    parcel_key(&k, s, from);
+    TRY(scan_seek(&sc, &k, &rest, &value));
+    return parcel_decode(from.account, rest, value, out);
+}
+
+enum err parcel_next_in_shard(const struct store *s, struct parcel_id from, struct parcel *out)
+{
+    struct key k;
+    SCOPED(scan_close) struct scan sc = {.c = NULL};
+    key_shard(&k, s, SHARD_ACCOUNTS);
+    TRY(scan_open(&sc, s, &k));
+    for (;;) {
+        struct slice rest;
+        struct slice value;
+        parcel_key(&k, s, from);
+        TRY(scan_seek(&sc, &k, &rest, &value));
+        if (rest.n < 9) {
+            return ERR_CORRUPT;
+        }
+        from = (struct parcel_id){.account = {get_be64(rest.p)}};
+        if (rest.p[8] == ACCOUNT_PARCELS) {
+            return parcel_decode(from.account, slice_sub(rest, 9, rest.n), value, out);
+        }
+        if (rest.p[8] > ACCOUNT_PARCELS && from.account.v++ == UINT64_MAX) {
+            return ERR_NOTFOUND;
+        }
+    }
+}
+
+enum err parcel_unpack(const struct parcel *p, struct arena *arena, Pb__QueueParcel **out)
+{
+    ProtobufCMessage *m;
+    TRY(pb_unpack_stored(&pb__queue_parcel__descriptor, p->packed, arena, &m));
+    Pb__QueueParcel *content = (Pb__QueueParcel *)m;
+    if (content->n_rcpts != p->row.recipients) {
+        return ERR_CORRUPT;
+    }
+    content->site = p->row.site;
+    *out = content;
+    return OK;
+}
+
+enum err queue_account_state(uint32_t state)
+{
+    if (state == ACCOUNT_SHARD) {
+        return OK;
+    }
+    return account_writable(state);
+}

@@ -1,0 +1,101 @@
+/* Parcels: recipients of one queued message that are sent, reported and retried together. A parcel's row is a fixed
+ * head and a packed QueueParcel. Reading fails with ERR_CORRUPT for a row that cannot be read. */
+#ifndef STORAGE_QUEUE_PARCEL_H
+#define STORAGE_QUEUE_PARCEL_H
+
+#include "proto/base/arena.h"
+#include "proto/rpc/queue.h"
+#include "proto/schema/queue.pb-c.h"
+#include "storage/mailbox/row.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+struct parcel_id {
+    struct account_id account;
+    uint64_t email;
+    uint32_t number;
+};
+
+enum parcel_state {
+    PARCEL_READY = 0,   /* may be tried now */
+    PARCEL_WAITING = 1, /* may be tried from due_ms on */
+    PARCEL_LEASED = 2,  /* `holder` tries it, until due_ms */
+    PARCEL_HELD = 3,    /* until an operator releases it, or it expires; its reply says why */
+};
+#define PARCEL_STATES 4
+
+/* An operator's command that met a lease. It is carried out when the attempt ends. */
+enum parcel_order {
+    PARCEL_ORDER_NONE = 0,
+    PARCEL_ORDER_HOLD = 1,
+    PARCEL_ORDER_DROP = 2,
+    PARCEL_ORDER_BOUNCE = 3,
+};
+
+/* MT-PRIORITY in classes: 0 goes first. */
+#define PARCEL_PRIORITIES 4
+#define PARCEL_PRIORITY_ORDINARY 2
+
+struct parcel_row {
+    uint8_t version;
+    uint8_t state;
+    uint8_t priority;
+    uint8_t order;
+    uint8_t passed; /* 1: a relay has moved it to this site since its last attempt */
+    uint8_t silent; /* leases in a row, with the open one, whose end nobody has reported */
+    uint16_t recipients;
+    uint32_t attempt;  /* leases so far */
+    uint32_t lease_ms; /* LEASED: the length of the lease, or of its last renewal */
+    uint64_t site;     /* QUEUE_SITE_NOTICES for notices, and only for them */
+    uint64_t due_ms;   /* 0 when READY or HELD */
+    uint64_t holder;   /* the relay of the last lease */
+    uint64_t warn_ms;  /* when the sender is told of the delay; 0: never, or that is done */
+    uint64_t expires_ms;
+};
+
+struct parcel {
+    struct parcel_id id;
+    struct parcel_row row;
+    struct slice packed; /* a view, until the next write */
+};
+
+#define PARCEL_KEY_BYTES 12 /* behind the table's letter */
+
+static inline struct parcel_id parcel_id_of(const Pb__QueueRef *ref)
+{
+    struct parcel_id id = {{ref->account}, ref->email, ref->parcel};
+    return id;
+}
+
+static inline bool parcel_is_notice(const struct parcel_row *row)
+{
+    return row->site == QUEUE_SITE_NOTICES;
+}
+
+/* When the parcel has to be reported as AGED next: for the warning, or for its expiry. */
+uint64_t parcel_aged_ms(const struct parcel_row *row);
+
+void parcel_key(struct key *k, const struct store *s, struct parcel_id id);
+/* rest: the key behind the table's letter. */
+MUST_CHECK enum err parcel_decode(struct account_id a, struct slice rest, struct slice value, struct parcel *out);
+/* ERR_NOTFOUND. */
+MUST_CHECK enum err parcel_get(const struct store *s, struct parcel_id id, struct parcel *out);
+/* The first parcel of from.account with this id or a higher one. ERR_NOTFOUND. */
+MUST_CHECK enum err parcel_next(const struct store *s, struct parcel_id from, struct parcel *out);
+/* The same, but it goes on to later accounts, at two seeks for each. It also finds rows of accounts that have left the
+ * shard or are arriving: see queue_account_state. */
+MUST_CHECK enum err parcel_next_in_shard(const struct store *s, struct parcel_id from, struct parcel *out);
+/* Recipients, last reply (NULL before the first) and action, with the site of the row. */
+MUST_CHECK enum err parcel_unpack(const struct parcel *p, struct arena *arena, Pb__QueueParcel **out);
+
+/* Whether this shard works on the parcels of an account in this state (enum account_state). ERR_UNAVAILABLE: not while
+ * the account moves. ERR_MOVED, ERR_NOTFOUND: its rows here are a copy, or wait to be purged. */
+enum err queue_account_state(uint32_t state);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* STORAGE_QUEUE_PARCEL_H */

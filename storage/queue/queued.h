@@ -1,0 +1,42 @@
+/* Queued messages: what the parcels of one email share. The row is a fixed head and a packed QueueMessage. It holds a
+ * reference to the email, which names the body (email_get), and goes with the last parcel. */
+#ifndef STORAGE_QUEUE_QUEUED_H
+#define STORAGE_QUEUE_QUEUED_H
+
+#include "proto/base/arena.h"
+#include "proto/schema/queue.pb-c.h"
+#include "storage/mailbox/row.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+struct queued_row {
+    uint32_t version;
+    uint32_t flags;       /* of the QueueMessage */
+    uint32_t size;        /* of the body */
+    uint32_t next_parcel; /* numbers begin at 1 and are never used again */
+    uint64_t accepted_ms;
+    uint64_t first_due_ms;   /* its acceptance, or its release */
+    uint32_t counted;        /* 1: it counts against its account's limits, and so do its failures */
+    uint32_t failed_percent; /* of these limits */
+};
+
+#define QUEUED_KEY_BYTES 10 /* behind the table's letter */
+
+/* From the first piece of the row. ERR_CORRUPT. */
+MUST_CHECK enum err queued_decode(struct slice value, struct queued_row *out);
+/* ERR_NOTFOUND, ERR_CORRUPT. */
+MUST_CHECK enum err queued_get_row(const struct store *s, struct account_id a, uint64_t email, struct queued_row *out);
+MUST_CHECK enum err queued_get(const struct store *s, struct account_id a, uint64_t email, struct arena *arena,
+                               struct queued_row *out, Pb__QueueMessage **out_message);
+/* The message of a row never changes. */
+MUST_CHECK enum err queued_put(const struct store *s, struct account_id a, uint64_t email, const struct queued_row *row,
+                               const Pb__QueueMessage *message);
+MUST_CHECK enum err queued_del(const struct store *s, struct account_id a, uint64_t email);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* STORAGE_QUEUE_QUEUED_H */
