@@ -131,9 +131,15 @@ struct config {
     uint64_t relay_lifetime_ms;
     uint64_t relay_warn_after_ms;
     uint64_t relay_history_ms;
+    uint64_t relay_history_bytes;
     uint64_t relay_lease_ms;
     uint64_t relay_connect_timeout_ms;
     uint64_t relay_timeout_ms;
+    uint64_t limits_messages_hour;
+    uint64_t limits_messages_day;
+    uint64_t limits_recipients_hour;
+    uint64_t limits_recipients_day;
+    uint64_t limits_failed_percent;
     const char *dns_servers;
     uint64_t dns_timeout_ms;
     const char *dns_trust_ad;

@@ -94,6 +94,8 @@ enum err storage_start(const struct config *c, bool in_process, struct storage *
         .map_bytes = c->storage_map_bytes,
         .reserve_bytes = c->storage_reserve_bytes,
         .undelete_retention_ms = c->storage_undelete_ms,
+        .history_ms = c->relay_history_ms,
+        .history_bytes = c->relay_history_bytes,
         .copy_bytes_per_s = c->storage_copy_bytes_per_s,
         .sole_log_bytes = c->storage_sole_log_bytes,
         .flush_delay_ms = (uint32_t)c->storage_flush_delay_ms,

@@ -120,7 +120,6 @@ static bool is_shard_table(uint8_t table)
     case SHARD_LANES:
     case SHARD_QUEUE_TOTAL:
     case SHARD_TRACES:
-    case SHARD_TRACE_TOTAL:
         return true;
     }
     return false;

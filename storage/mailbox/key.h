@@ -40,7 +40,6 @@ enum shard_table {
     SHARD_QUEUE_TOTAL = 'Q', /* one row */
     SHARD_STAGED = 's',      /* index(8) */
     SHARD_TRACES = 't',      /* storage/queue/trace.h */
-    SHARD_TRACE_TOTAL = 'T', /* one row */
 };
 
 /* Tables of an account, after 'a' account(8). Small hot rows are neighbours. */

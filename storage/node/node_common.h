@@ -22,7 +22,9 @@ struct node_common {
     char *data_dir;
     uint64_t started_ms;            /* monotonic */
     uint64_t undelete_retention_ms; /* of expunged messages; 0: they are not kept */
-    uint8_t level_known;            /* the highest level of the cluster that this node may be asked to understand */
+    uint64_t history_ms;            /* bounds of each shard's traces */
+    uint64_t history_bytes;
+    uint8_t level_known; /* the highest level of the cluster that this node may be asked to understand */
 };
 
 #ifdef __cplusplus

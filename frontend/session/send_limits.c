@@ -1,0 +1,211 @@
+#include "frontend/session/send_limits.h"
+
+#include "frontend/session/limit_values.h"
+#include "frontend/session/settings.h"
+#include "proto/base/log.h"
+#include "proto/base/metrics.h"
+#include "proto/base/scope.h"
+#include "proto/rpc/queue.h"
+#include "proto/schema/queue_admin.pb-c.h"
+
+#define ARENA_BYTES (64 * 1024)
+#define CORRECTION_MS 3000 /* a client or a report waits meanwhile */
+
+METRIC_COUNTER(metric_holds, "pillarbox_limit_holds_total",
+               "Accounts that were held because their mail exceeded a limit");
+
+/* The limits that apply to the users of a domain. `count` names the totals that have one. */
+struct policy {
+    Pb__QueueLimits each;
+    Pb__QueueLimits domain_total;
+    Pb__QueueLimits cluster_total;
+    Pb__OpSendCount count;
+};
+
+struct send_ticket {
+    struct policy policy;
+    const Pb__QueueMessage *message;
+    bool counted; /* in the totals */
+};
+
+/* --- settings --- */
+
+static enum err apply_setting(struct backend *b, const char *name, struct arena *arena, Pb__QueueLimits *io_each,
+                              Pb__QueueLimits *out_total)
+{
+    const Pb__Setting *setting;
+    TRY(settings_get(b, PB__SETTING_KIND__SETTING_LIMITS, name, arena, &setting));
+    pb__queue_limits__init(out_total);
+    if (setting != NULL && setting->limits != NULL) {
+        limit_override(io_each, setting->limits->each);
+        limit_override(out_total, setting->limits->total);
+    }
+    return OK;
+}
+
+/* p->each comes with the defaults. */
+static enum err policy_load(struct backend *b, const char *user, struct arena *arena, struct policy *p)
+{
+    const char *at = strrchr(user, '@');
+    if (at == NULL) {
+        return ERR_INVAL;
+    }
+    pb__op_send_count__init(&p->count);
+    p->count.domain = arena_strdup(arena, at + 1);
+    if (p->count.domain == NULL) {
+        return ERR_NOMEM;
+    }
+    TRY(apply_setting(b, LIMIT_CLUSTER, arena, &p->each, &p->cluster_total));
+    TRY(apply_setting(b, p->count.domain, arena, &p->each, &p->domain_total));
+    if (limit_any(&p->cluster_total)) {
+        p->count.cluster_limits = &p->cluster_total;
+    }
+    if (limit_any(&p->domain_total)) {
+        p->count.domain_limits = &p->domain_total;
+    }
+    return OK;
+}
+
+static enum err user_policy_load(struct backend *b, const struct send_limits_config *cfg, const char *user,
+                                 struct arena *arena, struct policy *p)
+{
+    Pb__QueueLimits no_total;
+    pb__queue_limits__init(&p->each);
+    p->each.messages_hour = cfg->messages_hour;
+    p->each.messages_day = cfg->messages_day;
+    p->each.recipients_hour = cfg->recipients_hour;
+    p->each.recipients_day = cfg->recipients_day;
+    p->each.failed_percent = cfg->failed_percent;
+    TRY(policy_load(b, user, arena, p));
+    return apply_setting(b, user, arena, &p->each, &no_total);
+}
+
+/* --- totals --- */
+
+static enum err account_is_held(struct backend *b, struct account_ref user, struct arena *arena, bool *out)
+{
+    Pb__ReadSendCounts req = PB__READ_SEND_COUNTS__INIT;
+    SCOPED_REPLY(reply);
+    req.account = user.id.v;
+    TRY(backend_account_call(b, &user, METHOD_SEND_COUNTS, &req.base, slice_str(""), arena, &reply));
+    *out = ((const Pb__ReadSendCountsResult *)reply.message)->held[0] != '\0';
+    return OK;
+}
+
+static enum err totals_take(struct backend *b, struct send_ticket *t, Pb__QueueMail *mail, struct arena *arena)
+{
+    Pb__OpSendCount *count = &t->policy.count;
+    for (size_t i = 0; i < mail->n_parcels; i++) {
+        count->recipients += (uint32_t)mail->parcels[i]->n_rcpts;
+    }
+    struct backend_request req = {.method = METHOD_SEND_COUNT, .message = &count->base};
+    SCOPED_REPLY(reply);
+    TRY(backend_call(b, &req, arena, &reply));
+    const Pb__OpSendCountResult *result = (const Pb__OpSendCountResult *)reply.message;
+    mail->hold_account = result->exceeded;
+    count->counted_ms = result->counted_ms;
+    t->counted = result->exceeded[0] == '\0';
+    return OK;
+}
+
+static enum err totals_correct(struct backend *b, const Pb__OpSendCount *count)
+{
+    struct backend_request req = {.method = METHOD_SEND_COUNT, .message = &count->base, .timeout_ms = CORRECTION_MS};
+    SCOPED_ARENA(arena, ARENA_BYTES);
+    SCOPED_REPLY(reply);
+    return backend_call(b, &req, &arena, &reply);
+}
+
+static void log_uncorrected(const Pb__QueueMessage *message, enum err e)
+{
+    if (e != OK) {
+        log_warn("limit.count", "the totals of a domain could not be corrected", LOG_STR("user", message->tenant),
+                 LOG_STR("id", message->id), LOG_ERR(e));
+    }
+}
+
+/* --- submission --- */
+
+enum err send_limits_begin(struct backend *b, const struct send_limits_config *cfg, const struct account_ref *user,
+                           Pb__QueueMail *mail, struct arena *arena, struct send_ticket **out)
+{
+    metric_register(&metric_holds);
+    if (mail->n_parcels == 0) {
+        *out = NULL;
+        return OK;
+    }
+    struct send_ticket *t = arena_zalloc(arena, sizeof(*t));
+    if (t == NULL) {
+        return ERR_NOMEM;
+    }
+    t->message = mail->message;
+    TRY(user_policy_load(b, cfg, user->name, arena, &t->policy));
+    if (t->policy.count.domain_limits != NULL || t->policy.count.cluster_limits != NULL) {
+        /* A refund would come too late for neighbours that send meanwhile, and a hacked account sends without pause. */
+        bool held;
+        TRY(account_is_held(b, *user, arena, &held));
+        if (!held) {
+            TRY(totals_take(b, t, mail, arena));
+        }
+    }
+    mail->limits = &t->policy.each;
+    *out = t;
+    return OK;
+}
+
+/* A SEND without an answer may have been committed, so only these refusals are certain. */
+static bool certainly_stays(enum err status, const Pb__OpSendResult *result)
+{
+    if (status == OK) {
+        return result->held[0] != '\0';
+    }
+    return status == ERR_FULL || status == ERR_QUOTA || status == ERR_INVAL || status == ERR_NOTFOUND;
+}
+
+void send_limits_end(struct backend *b, const struct send_ticket *ticket, enum err status,
+                     const Pb__OpSendResult *result)
+{
+    if (ticket == NULL) {
+        return;
+    }
+    if (status == OK && result->limit_reached) {
+        send_limits_log_held(ticket->message, result->held);
+    }
+    if (ticket->counted && certainly_stays(status, result)) {
+        Pb__OpSendCount refund = ticket->policy.count;
+        refund.what = PB__OP_SEND_COUNT__WHAT__REFUND;
+        log_uncorrected(ticket->message, totals_correct(b, &refund));
+    }
+}
+
+/* --- relays --- */
+
+static enum err totals_fail(struct backend *b, const Pb__QueueWork *work, uint32_t recipients)
+{
+    struct policy p = {.each = PB__QUEUE_LIMITS__INIT};
+    SCOPED_ARENA(arena, ARENA_BYTES);
+    TRY(policy_load(b, work->message->tenant, &arena, &p));
+    if (p.domain_total.failed_percent == 0 && p.cluster_total.failed_percent == 0) {
+        return OK;
+    }
+    p.count.what = PB__OP_SEND_COUNT__WHAT__FAIL;
+    p.count.recipients = recipients;
+    p.count.counted_ms = work->accepted_ms;
+    return totals_correct(b, &p.count);
+}
+
+void send_limits_count_failed(struct backend *b, const Pb__QueueWork *work, uint32_t recipients)
+{
+    const Pb__QueueMessage *m = work->message;
+    bool by_user = (m->flags & QUEUE_FLAG_FORWARDED) == 0 && strchr(m->tenant, '@') != NULL;
+    if (by_user && recipients > 0) {
+        log_uncorrected(m, totals_fail(b, work, recipients));
+    }
+}
+
+void send_limits_log_held(const Pb__QueueMessage *message, const char *reason)
+{
+    metric_inc(&metric_holds);
+    log_warn("limit.held", "an account's mail is held: see `pillarbox ctl queue status`",
+             LOG_STR("user", message->tenant), LOG_STR("id", message->id), LOG_STR("reason", reason));
+}

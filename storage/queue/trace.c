@@ -1,0 +1,207 @@
+#include "storage/queue/trace.h"
+
+#include "proto/base/scope.h"
+#include "proto/message/utf8.h"
+#include "proto/rpc/queue.h"
+#include "storage/mailbox/pb.h"
+
+#define TIME_BYTES 8          /* before the packed event, so that dropping unpacks nothing */
+#define ROW_OVERHEAD_BYTES 24 /* the key, and the store's own */
+#define ROW_RECIPIENTS_MAX 128
+#define FIELD_HEAD_BYTES 3 /* tag and length of a packed string */
+
+/* With these an event without recipients takes under 3,000 bytes, so a row has room for one at least. */
+#define WORD_BYTES_MAX 128
+#define ADDRESS_BYTES_MAX 400
+
+/* --- rows --- */
+
+enum err trace_row_decode(struct slice rest, struct slice value, struct trace_row *out)
+{
+    if (rest.n != 8 || value.n < TIME_BYTES) {
+        return ERR_CORRUPT;
+    }
+    out->start = get_be64(rest.p);
+    out->end = out->start + value.n + ROW_OVERHEAD_BYTES;
+    out->ms = get_le64(value.p);
+    out->packed = slice_sub(value, TIME_BYTES, value.n);
+    return OK;
+}
+
+enum err trace_row_event(const struct trace_row *row, struct arena *arena, Pb__TraceEvent **out)
+{
+    ProtobufCMessage *event;
+    TRY(pb_unpack_stored(&pb__trace_event__descriptor, row->packed, arena, &event));
+    *out = (Pb__TraceEvent *)event;
+    (*out)->ms = row->ms;
+    return OK;
+}
+
+static enum err history_open(struct scan *sc, const struct store *s)
+{
+    struct key prefix;
+    key_shard(&prefix, s, SHARD_TRACES);
+    return scan_open(sc, s, &prefix);
+}
+
+static enum err history_next(struct scan *sc, struct trace_row *out)
+{
+    struct slice rest;
+    struct slice value;
+    TRY(scan_next(sc, &rest, &value));
+    return trace_row_decode(rest, value, out);
+}
+
+static enum err history_last(const struct store *s, struct trace_row *out)
+{
+    struct slice rest;
+    struct slice value;
+    SCOPED(scan_close) struct scan sc = {.c = NULL};
+    TRY(history_open(&sc, s));
+    TRY(scan_prev(&sc, &rest, &value));
+    return trace_row_decode(rest, value, out);
+}
+
+/* --- appending --- */
+
+/* An event in the making. Its texts are the caller's, or cut copies in `texts`. */
+struct draft {
+    Pb__TraceEvent event;
+    Pb__QueueReply reply;
+    char *recipients[ROW_RECIPIENTS_MAX];
+    char texts[KV_CHUNK_BYTES + ADDRESS_BYTES_MAX + 1];
+    size_t texts_bytes;
+};
+
+static char *draft_text(struct draft *d, const char *text, size_t bytes_max)
+{
+    if (text == NULL || strnlen(text, bytes_max + 1) <= bytes_max) {
+        return (char *)(uintptr_t)text;
+    }
+    enum utf8_stop stop;
+    size_t n = utf8_valid_bytes(slice_make(text, bytes_max), &stop);
+    if (stop == UTF8_INVALID) {
+        n = bytes_max;
+    }
+    char *copy = d->texts + d->texts_bytes;
+    memcpy(copy, text, n);
+    copy[n] = '\0';
+    d->texts_bytes += n + 1;
+    return copy;
+}
+
+static void draft_message(struct draft *d, const Pb__QueueMessage *m)
+{
+    const char *sender = m->sender[0] != '\0' ? m->sender : m->reverse_path;
+    d->event.id = draft_text(d, m->id, WORD_BYTES_MAX);
+    d->event.sender = draft_text(d, sender, ADDRESS_BYTES_MAX);
+    if (strcmp(m->tenant, sender) != 0) {
+        d->event.tenant = draft_text(d, m->tenant, ADDRESS_BYTES_MAX);
+    }
+}
+
+static void draft_reply(struct draft *d, const Pb__QueueReply *reply)
+{
+    pb__queue_reply__init(&d->reply);
+    d->reply.status = draft_text(d, reply->status, WORD_BYTES_MAX);
+    d->reply.text = draft_text(d, reply->text, QUEUE_REPLY_BYTES_MAX);
+    d->reply.host = draft_text(d, reply->host, ADDRESS_BYTES_MAX);
+    d->reply.remote = reply->remote;
+    d->event.reply = &d->reply;
+}
+
+static void draft_init(struct draft *d, const struct trace *t)
+{
+    pb__trace_event__init(&d->event);
+    d->texts_bytes = 0;
+    d->event.kind = t->kind;
+    d->event.recipients = d->recipients;
+    d->event.tls = draft_text(d, t->tls, WORD_BYTES_MAX);
+    d->event.reason = draft_text(d, t->reason, QUEUE_REPLY_BYTES_MAX);
+    d->event.due_ms = t->due_ms;
+    d->event.dsn_id = draft_text(d, t->dsn_id, WORD_BYTES_MAX);
+    if (t->message != NULL) {
+        draft_message(d, t->message);
+    } else {
+        d->event.sender = draft_text(d, t->account_name, ADDRESS_BYTES_MAX);
+    }
+    if (t->reply != NULL) {
+        draft_reply(d, t->reply);
+    }
+}
+
+/* Takes as many recipients from `first` on as the row has room for. */
+static void draft_recipients(struct draft *d, const struct trace *t, size_t first)
+{
+    size_t bytes = TIME_BYTES + pb__trace_event__get_packed_size(&d->event);
+    for (size_t i = first; i < t->n_recipients && d->event.n_recipients < ROW_RECIPIENTS_MAX; i++) {
+        char *address = draft_text(d, t->recipients[i], ADDRESS_BYTES_MAX);
+        bytes += FIELD_HEAD_BYTES + strlen(address);
+        if (bytes > KV_CHUNK_BYTES) {
+            return;
+        }
+        d->recipients[d->event.n_recipients++] = address;
+    }
+}
+
+static enum err append_row(const struct store *s, uint64_t ms, const Pb__TraceEvent *event)
+{
+    struct trace_row last = {.end = 0};
+    struct key k;
+    uint8_t value[KV_CHUNK_BYTES];
+    TRY(store_optional(history_last(s, &last)));
+    key_shard(&k, s, SHARD_TRACES);
+    key_u64(&k, last.end);
+    put_le64(value, ms);
+    size_t packed_bytes = pb__trace_event__pack(event, value + TIME_BYTES);
+    return store_put(s, &k, slice_make(value, TIME_BYTES + packed_bytes));
+}
+
+enum err trace_append(const struct store *s, const struct trace *t)
+{
+    size_t done = 0;
+    do {
+        struct draft d;
+        draft_init(&d, t);
+        draft_recipients(&d, t, done);
+        TRY(append_row(s, t->ms, &d.event));
+        done += d.event.n_recipients;
+    } while (done < t->n_recipients);
+    return OK;
+}
+
+/* --- dropping --- */
+
+enum err trace_extent_get(const struct store *s, struct trace_extent *out)
+{
+    struct trace_row first = {.ms = UINT64_MAX};
+    struct trace_row last = {.end = 0};
+    SCOPED(scan_close) struct scan sc = {.c = NULL};
+    TRY(history_open(&sc, s));
+    TRY(store_optional(history_next(&sc, &first)));
+    TRY(store_optional(history_last(s, &last)));
+    *out = (struct trace_extent){.bytes = last.end - first.start, .oldest_ms = first.ms};
+    return OK;
+}
+
+static enum err drop_oldest(const struct store *s, uint64_t before_ms, uint64_t keep_bytes)
+{
+    struct trace_row last;
+    SCOPED(scan_close) struct scan sc = {.c = NULL};
+    TRY(history_last(s, &last));
+    TRY(history_open(&sc, s));
+    for (unsigned i = 0; i < TRACE_DROP_ROWS_MAX; i++) {
+        struct trace_row row;
+        TRY(history_next(&sc, &row));
+        if (row.ms >= before_ms && last.end - row.start <= keep_bytes) {
+            break;
+        }
+        TRY(scan_del(&sc));
+    }
+    return OK;
+}
+
+enum err trace_drop(const struct store *s, uint64_t before_ms, uint64_t keep_bytes)
+{
+    return store_optional(drop_oldest(s, before_ms, keep_bytes));
+}
