@@ -248,6 +248,13 @@ void io_send(struct io *io, struct io_sock sock, void *block, const uint8_t *p, 
     io_want(io, sock, IO_WANT_SEND, true);
 }
 
+/* Linux lets a send wait for the connection, also one of no bytes. */
+void io_await_connect(struct io *io, struct io_sock sock)
+{
+    ASSERT(io_live(io, sock)->send_n == 0);
+    io_want(io, sock, IO_WANT_SEND, true);
+}
+
 /* The descriptor is closed when the slot is released, not before: a prepared operation that names it must never meet
  * another file under the same number. */
 void io_close(struct io *io, struct io_sock sock)

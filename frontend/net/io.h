@@ -56,6 +56,8 @@ void io_recv_start(struct io *io, struct io_sock sock);
 void io_recv_stop(struct io *io, struct io_sock sock);
 /* One at a time a socket. block is from mem_alloc and holds p[0..n), n > 0. */
 void io_send(struct io *io, struct io_sock sock, void *block, const uint8_t *p, size_t n);
+/* For a socket whose connect() is under way: sent() is called with 0 when it is connected, or with -errno. */
+void io_await_connect(struct io *io, struct io_sock sock);
 
 /* Submits what was asked for and waits up to timeout_ms for something to report. */
 void io_wait(struct io *io, uint64_t timeout_ms);

@@ -6,6 +6,7 @@
 #include <pthread.h>
 
 #include "frontend/net/tls.h"
+#include "frontend/net/tls_client.h"
 #include "frontend/net/tls_ticket.h"
 
 #ifdef __cplusplus
@@ -34,6 +35,15 @@ struct tls_context {
     pthread_mutex_t lock;
     struct tls_set *set; /* under the lock */
 };
+
+struct tls_client {
+    SSL_CTX *ssl_ctx; /* its store has the authorities */
+};
+
+/* tls_client.c: whether the certificates that the server has sent prove what `peer` asks for. */
+enum tls_verdict tls_client_judge(const SSL *ssl, const struct tls_peer *peer);
+/* Whether a peer's name is an IP address. */
+bool tls_name_is_address(const char *name);
 
 /* tls.c */
 struct tls_set *tls_set_ref(struct tls_context *ctx);

@@ -20,6 +20,8 @@ struct tls_session {
     struct tls_context *ctx;
     struct tls_set *set; /* a reference, during the handshake */
     const char *alpn;
+    const struct tls_peer *peer; /* of a client, during the handshake */
+    enum tls_verdict *verdict;
     struct buf *in; /* the connection's */
     struct buf out;
     char description[DESCRIPTION_BYTES];
@@ -97,6 +99,17 @@ static int on_ticket_key(SSL *ssl, uint8_t *name, uint8_t *iv, EVP_CIPHER_CTX *c
     return tls_tickets_key(session_of(ssl)->ctx->tickets, name, iv, cipher, hmac, encrypt);
 }
 
+static enum ssl_verify_result_t on_server_certificate(SSL *ssl, uint8_t *out_alert)
+{
+    struct tls_session *tls = session_of(ssl);
+    *tls->verdict = tls_client_judge(ssl, tls->peer);
+    if (*tls->verdict == TLS_VERDICT_GOOD || tls->peer->testing) {
+        return ssl_verify_ok;
+    }
+    *out_alert = SSL_AD_BAD_CERTIFICATE;
+    return ssl_verify_invalid;
+}
+
 void tls_session_configure(SSL_CTX *ssl_ctx)
 {
     SSL_CTX_set_alpn_select_cb(ssl_ctx, on_alpn, NULL);
@@ -108,25 +121,56 @@ void tls_session_configure(SSL_CTX *ssl_ctx)
 
 /* --- life --- */
 
-enum err tls_session_new(struct tls_context *ctx, const char *alpn, struct buf *in, struct tls_session **out_tls)
+/* NULL: memory is out. */
+static struct tls_session *session_over(SSL_CTX *ssl_ctx, struct buf *in)
 {
     struct tls_session *tls = mem_zalloc(sizeof(*tls));
     if (tls == NULL) {
+        return NULL;
+    }
+    tls->in = in;
+    buf_init(&tls->out, SIZE_MAX);
+    tls->io = (struct tls_io){session_take, session_give};
+    tls->ssl = tls_io_ssl_new(ssl_ctx, &tls->io);
+    if (tls->ssl == NULL) {
+        tls_session_free(tls);
+        return NULL;
+    }
+    SSL_set_shed_handshake_config(tls->ssl, 1);
+    return tls;
+}
+
+enum err tls_session_new(struct tls_context *ctx, const char *alpn, struct buf *in, struct tls_session **out_tls)
+{
+    struct tls_set *set = tls_set_ref(ctx);
+    struct tls_session *tls = session_over(set->entries[0].ssl_ctx, in);
+    if (tls == NULL) {
+        tls_set_unref(set);
         return ERR_NOMEM;
     }
     tls->ctx = ctx;
     tls->alpn = alpn;
-    tls->in = in;
-    buf_init(&tls->out, SIZE_MAX);
-    tls->set = tls_set_ref(ctx);
-    tls->io = (struct tls_io){session_take, session_give};
-    tls->ssl = tls_io_ssl_new(tls->set->entries[0].ssl_ctx, &tls->io);
-    if (tls->ssl == NULL) {
-        tls_session_free(tls);
+    tls->set = set;
+    SSL_set_accept_state(tls->ssl);
+    *out_tls = tls;
+    return OK;
+}
+
+enum err tls_session_new_client(struct tls_client *client, const struct tls_peer *peer, enum tls_verdict *verdict,
+                                struct buf *in, struct tls_session **out_tls)
+{
+    struct tls_session *tls = session_over(client->ssl_ctx, in);
+    if (tls == NULL) {
         return ERR_NOMEM;
     }
-    SSL_set_accept_state(tls->ssl);
-    SSL_set_shed_handshake_config(tls->ssl, 1);
+    tls->peer = peer;
+    tls->verdict = verdict;
+    SSL_set_connect_state(tls->ssl);
+    SSL_set_custom_verify(tls->ssl, SSL_VERIFY_PEER, on_server_certificate);
+    if (peer->name != NULL && !tls_name_is_address(peer->name)) { /* RFC 6066, 3 */
+        (void)SSL_set_tlsext_host_name(tls->ssl,
+                                       peer->name); /* without it the server's default certificate is judged */
+    }
     *out_tls = tls;
     return OK;
 }

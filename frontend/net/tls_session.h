@@ -1,4 +1,4 @@
-/* One server-side TLS session over memory: ciphertext comes from the buffer that its connection fills, goes to a buffer
+/* One TLS session over memory: ciphertext comes from the buffer that its connection fills, goes to a buffer
  * that the connection sends. No sockets, no waiting; BoringSSL stays inside tls*.c. One thread at a time. */
 #ifndef FRONTEND_NET_TLS_SESSION_H
 #define FRONTEND_NET_TLS_SESSION_H
@@ -7,6 +7,7 @@
 #include <stddef.h>
 
 #include "frontend/net/tls.h"
+#include "frontend/net/tls_client.h"
 #include "proto/base/buf.h"
 #include "proto/base/err.h"
 
@@ -22,6 +23,10 @@ enum tls_progress { TLS_PROGRESS_MORE, TLS_PROGRESS_DONE, TLS_PROGRESS_FAILED };
  * or none. ERR_NOMEM. */
 MUST_CHECK enum err tls_session_new(struct tls_context *ctx, const char *alpn, struct buf *in,
                                     struct tls_session **out_tls);
+/* The client's side. peer and verdict live until the handshake has ended. The verdict is set when the server's
+ * certificate has been checked. ERR_NOMEM. */
+MUST_CHECK enum err tls_session_new_client(struct tls_client *client, const struct tls_peer *peer,
+                                           enum tls_verdict *verdict, struct buf *in, struct tls_session **out_tls);
 void tls_session_free(struct tls_session *tls);
 /* Ciphertext to send, also after a failure (the alert); the caller takes it from here. */
 struct buf *tls_session_out(struct tls_session *tls);
