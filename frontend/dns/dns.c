@@ -1,0 +1,144 @@
+#include "frontend/dns/dns.h"
+
+#include "frontend/dns/dns_channel.h"
+#include "frontend/dns/dns_packet.h"
+#include "proto/base/mem.h"
+
+#define CACHE_BYTES_MAX (16 * 1024 * 1024)
+
+struct dns {
+    struct memo answers; /* by type and name */
+    pthread_t thread;
+    struct dns_channel *channel; /* the thread closes it when it has seen `stopped` */
+    pthread_mutex_t lock;        /* of what follows */
+    struct list questions;       /* that the thread has not taken yet */
+    bool stopped;
+};
+
+static void *dns_thread(void *arg)
+{
+    struct dns *d = arg;
+    pthread_mutex_lock(&d->lock);
+    while (!d->stopped || !list_empty(&d->questions)) {
+        struct list *next = list_pop_front(&d->questions);
+        pthread_mutex_unlock(&d->lock);
+        if (next != NULL) {
+            dns_channel_ask(d->channel, LIST_ENTRY(next, struct dns_question, node));
+        } else {
+            dns_channel_turn(d->channel);
+        }
+        pthread_mutex_lock(&d->lock);
+    }
+    pthread_mutex_unlock(&d->lock);
+    dns_channel_close(d->channel);
+    return NULL;
+}
+
+static enum err thread_start(struct dns *d, const struct dns_config *cfg, struct buf *why)
+{
+    TRY(dns_channel_open(cfg, &d->channel, why));
+    if (pthread_create(&d->thread, NULL, dns_thread, d) != 0) {
+        dns_channel_close(d->channel);
+        return ERR_NOMEM;
+    }
+    return OK;
+}
+
+static void dns_free(struct dns *d)
+{
+    memo_fini(&d->answers);
+    pthread_mutex_destroy(&d->lock);
+    mem_free(d);
+}
+
+enum err dns_open(const struct dns_config *cfg, struct dns **out, struct buf *why)
+{
+    struct dns *d = mem_zalloc(sizeof(*d));
+    if (d == NULL) {
+        return ERR_NOMEM;
+    }
+    memo_init(&d->answers, clock_system(), CACHE_BYTES_MAX);
+    pthread_mutex_init(&d->lock, NULL);
+    list_init(&d->questions);
+    enum err e = thread_start(d, cfg, why);
+    if (e != OK) {
+        dns_free(d);
+        return e;
+    }
+    *out = d;
+    return OK;
+}
+
+void dns_stop(struct dns *d)
+{
+    pthread_mutex_lock(&d->lock);
+    if (!d->stopped) {
+        d->stopped = true;
+        dns_channel_wake(d->channel);
+    }
+    pthread_mutex_unlock(&d->lock);
+}
+
+void dns_close(struct dns *d)
+{
+    if (d != NULL) {
+        dns_stop(d);
+        pthread_join(d->thread, NULL);
+        dns_free(d);
+    }
+}
+
+static void hand_to_thread(struct dns *d, struct slice name, enum dns_type type, struct memo_item *item)
+{
+    struct dns_question *q = mem_alloc(sizeof(*q));
+    if (q == NULL) {
+        memo_fill(item, ERR_NOMEM);
+        return;
+    }
+    *q = (struct dns_question){.type = type, .item = item};
+    memcpy(q->name, name.p, name.n);
+    pthread_mutex_lock(&d->lock);
+    if (d->stopped) {
+        memo_fill(item, ERR_SHUTDOWN);
+        mem_free(q);
+    } else {
+        list_push_back(&d->questions, &q->node);
+        dns_channel_wake(d->channel);
+    }
+    pthread_mutex_unlock(&d->lock);
+}
+
+static enum err hold_answer(struct dns *d, struct slice name, enum dns_type type, struct memo_item **out)
+{
+    if (!dns_name_valid(name)) {
+        return ERR_INVAL;
+    }
+    uint8_t key[1 + DNS_NAME_BYTES_MAX] = {(uint8_t)type};
+    for (size_t i = 0; i < name.n; i++) {
+        key[1 + i] = ascii_lower(name.p[i]);
+    }
+    bool is_new = false;
+    TRY(memo_hold(&d->answers, slice_make(key, 1 + name.n), out, &is_new));
+    if (is_new) {
+        hand_to_thread(d, name, type, *out);
+    }
+    return OK;
+}
+
+enum err dns_lookup(struct dns *d, const char *name, enum dns_type type, struct arena *arena, struct dns_answer *out)
+{
+    SCOPED_MEMO_ITEM(item);
+    TRY(hold_answer(d, slice_str(name), type, &item));
+    TRY(memo_wait(item));
+    TRY(dns_answer_copy(item->value, arena, out));
+    out->ttl_s = (uint32_t)((memo_left_ms(item) + 999) / 1000);
+    return OK;
+}
+
+void dns_prefetch(struct dns *d, const char *name, enum dns_type type)
+{
+    struct memo_item *item = NULL;
+    if (hold_answer(d, slice_str(name), type, &item) == OK) {
+        memo_release(&item);
+    }
+}

@@ -1,0 +1,44 @@
+/* A stub resolver with a cache. It does not validate DNSSEC: it believes the AD bit of a resolver that the operator
+ * trusts. One struct dns serves all threads, and sends nothing until it is asked. */
+#ifndef FRONTEND_DNS_DNS_H
+#define FRONTEND_DNS_DNS_H
+
+#include "frontend/dns/dns_answer.h"
+#include "proto/base/buf.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+struct dns;
+
+enum dns_trust { DNS_TRUST_LOOPBACK, DNS_TRUST_ALWAYS, DNS_TRUST_NEVER };
+
+struct dns_config {
+    const char *servers; /* "127.0.0.1:5353, ::1"; "": those of /etc/resolv.conf */
+    uint64_t timeout_ms; /* of one question, over all servers and tries */
+    enum dns_trust trust_ad;
+};
+
+/* Starts a thread. ERR_INVAL, ERR_IO with the reason in why. */
+MUST_CHECK enum err dns_open(const struct dns_config *cfg, struct dns **out, struct buf *why);
+/* Look-ups that have to wait end with ERR_SHUTDOWN, now and later. Any thread. */
+void dns_stop(struct dns *d);
+/* Nobody may be in dns_lookup. NULL is fine. */
+void dns_close(struct dns *d);
+
+/* Blocks the fiber, or the thread when called without one. The name is ASCII, without a final dot. A name that does not
+ * exist is OK. The answer lies in the arena and takes DNS_ANSWER_BYTES_MAX of it at most.
+ *
+ * ERR_INVAL: DNS can have no such name. Worth another try later: ERR_TIMEOUT, ERR_UNAVAILABLE (the resolver failed,
+ * which it also does for bogus signatures), ERR_CORRUPT, ERR_LIMIT, ERR_OVERLOAD, ERR_NOMEM, ERR_SHUTDOWN. */
+MUST_CHECK enum err dns_lookup(struct dns *d, const char *name, enum dns_type type, struct arena *arena,
+                               struct dns_answer *out);
+/* Sends the question and does not wait, so that several look-ups take the time of one. */
+void dns_prefetch(struct dns *d, const char *name, enum dns_type type);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* FRONTEND_DNS_DNS_H */

@@ -1,0 +1,30 @@
+/* DNS messages (RFC 1035, 4). Pure. */
+#ifndef FRONTEND_DNS_DNS_PACKET_H
+#define FRONTEND_DNS_DNS_PACKET_H
+
+#include "frontend/dns/dns_answer.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+#define DNS_QUERY_BYTES_MAX 288
+#define DNS_UDP_BYTES 1232 /* fits the smallest IPv6 packet; larger answers come by TCP */
+
+/* Labels of 1 to 63 letters, digits, '-' and '_', without a final dot. */
+bool dns_name_valid(struct slice name);
+/* Writes the question for a valid name, and returns its length. It asks for the AD bit (RFC 6840, 5.7). */
+size_t dns_packet_query(uint16_t id, const char *name, enum dns_type type, uint8_t out[DNS_QUERY_BYTES_MAX]);
+/* The records of the type at the end of the CNAME chain that starts at the question's name. Without records the TTL is
+ * the one of RFC 2308, 5.
+ *
+ * ERR_UNAVAILABLE: the server reports a failure, or does not resolve for us. ERR_CORRUPT. ERR_LIMIT: too many records
+ * or aliases. ERR_NOMEM. */
+MUST_CHECK enum err dns_packet_parse(struct slice packet, enum dns_type type, struct arena *arena,
+                                     struct dns_answer *out);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* FRONTEND_DNS_DNS_PACKET_H */

@@ -1,0 +1,42 @@
+/* Servers as operators write them, and IP addresses. Pure. */
+#ifndef FRONTEND_DNS_ENDPOINT_H
+#define FRONTEND_DNS_ENDPOINT_H
+
+#include <sys/socket.h>
+
+#include "proto/base/err.h"
+#include "proto/base/slice.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+struct endpoint {
+    struct slice host; /* a name without its final dot, or an address without brackets */
+    uint16_t port;
+};
+
+/* "host", "host:port", "[host]:port" or "2001:db8::1". ERR_INVAL. */
+MUST_CHECK enum err endpoint_parse(struct slice text, uint16_t default_port, struct endpoint *out);
+/* Takes what stands before the next separator off the text, and returns it without white space around it. */
+struct slice piece_take(struct slice *text, uint8_t separator);
+
+struct ip {
+    bool v6;
+    uint8_t bytes[16]; /* IPv4 has the first four, and zeros */
+};
+
+/* From 4 or 16 bytes. IPv4 that is mapped into IPv6 becomes IPv4. */
+struct ip ip_make(struct slice bytes);
+/* ERR_INVAL. */
+MUST_CHECK enum err ip_parse(struct slice text, struct ip *out);
+struct sockaddr_storage ip_socket_address(const struct ip *ip, uint16_t port);
+bool ip_is_loopback(const struct ip *ip);
+/* False for addresses that lead to this machine, into a private network, or to no single host (RFC 6890). */
+bool ip_is_public(const struct ip *ip);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* FRONTEND_DNS_ENDPOINT_H */
