@@ -1,0 +1,36 @@
+/* The text of a delivery status notification (RFC 3461, 3464; with addresses in UTF-8, RFC 6533). Pure. */
+#ifndef FRONTEND_RELAY_RELAY_DSN_H
+#define FRONTEND_RELAY_RELAY_DSN_H
+
+#include <stdbool.h>
+
+#include "proto/base/buf.h"
+#include "proto/base/id.h"
+#include "proto/schema/queue.pb-c.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+/* The most that a DSN returns of the message. Of a larger message it returns the header. */
+#define RELAY_DSN_RETURN_BYTES_MAX (96 * 1024)
+
+struct relay_dsn {
+    const char *hostname;
+    const char *to;
+    struct u128 random; /* for the Message-ID, and for a boundary that no sender can foresee */
+    uint64_t now_ms;
+    const Pb__QueueWork *const *notices; /* of one message; at least one */
+    size_t n_notices;
+    struct slice original; /* the beginning of the message */
+    bool whole;            /* it is all of it */
+};
+
+/* Appends the DSN as it is stored in a mailbox. Errors are those of the buffer. */
+MUST_CHECK enum err relay_dsn_write(const struct relay_dsn *dsn, struct buf *out);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* FRONTEND_RELAY_RELAY_DSN_H */
