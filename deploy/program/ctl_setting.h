@@ -21,7 +21,7 @@ typedef enum err (*ctl_setting_edit)(struct ctl *c, Pb__OpSettingSet *op, void *
 MUST_CHECK enum err ctl_setting_change(struct ctl *c, Pb__SettingKind kind, const char *name, ctl_setting_edit edit,
                                        void *user);
 
-/* As ctl_fail, and explains ERR_UNSUPPORTED. */
+/* As ctl_fail, and explains ERR_UNSUPPORTED and ERR_LIMIT. */
 int ctl_setting_fail(const char *what, const char *name, enum err e);
 
 #endif /* DEPLOY_PROGRAM_CTL_SETTING_H */

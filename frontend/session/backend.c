@@ -3,6 +3,7 @@
 #include "frontend/net/fiber.h"
 #include "frontend/net/loop.h"
 #include "frontend/session/backend_internal.h"
+#include "frontend/session/reply_cache.h"
 #include "proto/base/assert.h"
 #include "proto/base/clock.h"
 #include "proto/base/fault.h"
@@ -11,6 +12,7 @@
 #include "proto/base/minmax.h"
 #include "proto/base/rng.h"
 
+#define CACHE_BYTES_MAX (16 * 1024 * 1024)
 #define RETRY_FIRST_MS UINT64_C(10)
 #define RETRY_MAX_MS 200
 #define TIMEOUT_DEFAULT_MS 30000
@@ -41,7 +43,8 @@ static enum err nodes_start(struct backend *b, struct buf *why)
 
 static enum err backend_start(struct backend *b, struct buf *why)
 {
-    TRY(resolve_cache_open(&b->resolved));
+    TRY(reply_cache_open(CACHE_BYTES_MAX, &b->resolved));
+    TRY(reply_cache_open(CACHE_BYTES_MAX, &b->settings));
     TRY(watch_registry_open(b, &b->watches));
     TRY(session_registry_open(b, &b->sessions));
     TRY(nodes_start(b, why));
@@ -86,9 +89,8 @@ void backend_close(struct backend *b)
     if (b->watches != NULL) {
         watch_registry_close(b->watches);
     }
-    if (b->resolved != NULL) {
-        resolve_cache_close(b->resolved);
-    }
+    reply_cache_close(b->resolved);
+    reply_cache_close(b->settings);
     mem_free(b);
 }
 

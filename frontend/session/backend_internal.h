@@ -9,23 +9,21 @@
 extern "C" {
 #endif
 
-struct resolve_cache;
+struct reply_cache;
 struct session_registry;
 struct watch_registry;
 
 struct backend {
     struct backend_config cfg;
     struct nodes *nodes;
-    struct resolve_cache *resolved;
+    struct reply_cache *resolved;
+    struct reply_cache *settings;
     struct watch_registry *watches;
     struct session_registry *sessions;
 };
 
 /* protobuf-c's allocator over an arena: what is unpacked dies with it. */
 ProtobufCAllocator backend_allocator(struct arena *arena);
-
-MUST_CHECK enum err resolve_cache_open(struct resolve_cache **out);
-void resolve_cache_close(struct resolve_cache *c);
 
 /* Opened before the nodes, which tell it what they hear (user: the registry); started after them, stopped before. */
 extern const struct nodes_ops watch_ops;

@@ -79,6 +79,7 @@ MUST_CHECK enum err check_walk(struct check_run *r, const struct key *prefix, vo
                                enum err (*row)(void *ctx, const struct key *prefix, struct slice rest,
                                                struct slice value));
 
+MUST_CHECK enum err check_settings(struct check_run *r);
 MUST_CHECK enum err check_mailboxes(struct check_account *a);
 MUST_CHECK enum err check_tree(struct check_account *a);
 /* Before check_emails. */

@@ -306,6 +306,7 @@ static enum err check_directory(struct check_run *r)
         dir_key(&k, &r->store, DIRECTORY_CONFIG);
         check_report(r, &k, "the counts of accounts by shard are wrong");
     }
+    TRY(check_settings(r));
     TRY(check_cluster(r));
     return check_nodes(r);
 }

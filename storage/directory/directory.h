@@ -25,6 +25,7 @@ enum directory_table {
     DIRECTORY_NODES = 'o',
     DIRECTORY_PINS = 'p',
     DIRECTORY_SEND_COUNTS = 'u',
+    DIRECTORY_SETTINGS = 's',
     DIRECTORY_CLUSTER = 'v',
 };
 

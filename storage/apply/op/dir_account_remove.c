@@ -1,5 +1,7 @@
-/* OpDirAccountRemove: frees a name. The account itself is removed by OpAccountRemove in its shard. ERR_NOTFOUND. */
+/* OpDirAccountRemove: frees a name and removes its settings. The account itself is removed by OpAccountRemove in its
+ * shard. ERR_NOTFOUND. */
 #include "storage/apply/dir_op.h"
+#include "storage/directory/settings.h"
 
 struct plan {
     struct dir_name name;
@@ -27,6 +29,7 @@ static enum err dir_account_remove_commit(struct op_context *ox, const void *req
     p->config.counts[p->account.shard.v]--;
     ox->changed = true;
     TRY(dir_account_del(&ox->store, &p->name));
+    TRY(dir_settings_del_user(&ox->store, ox->arena, &p->name));
     return dir_config_put(&ox->store, &p->config);
 }
 

@@ -1,7 +1,7 @@
-/* OpDomainSet: adds a domain, or removes it. Adding one that exists is fine. ERR_NOTFOUND, ERR_NONEMPTY (it still has
- * accounts or aliases), ERR_INVAL. */
+/* OpDomainSet: adds a domain, or removes it with its settings. Adding one that exists is fine. ERR_NOTFOUND,
+ * ERR_NONEMPTY (it still has accounts or aliases), ERR_INVAL. */
 #include "storage/apply/op.h"
-#include "storage/directory/directory.h"
+#include "storage/directory/settings.h"
 
 struct plan {
     struct slice domain;
@@ -43,6 +43,7 @@ static enum err domain_set_commit(struct op_context *ox, const void *request, vo
     }
     ox->changed = true;
     if (req->remove) {
+        TRY(dir_settings_del_domain(&ox->store, p->domain));
         return dir_domain_del(&ox->store, p->domain);
     }
     return dir_domain_put(&ox->store, p->domain);

@@ -5,12 +5,14 @@
 #include "proto/base/scope.h"
 #include "proto/rpc/method.h"
 #include "proto/schema/op.pb-c.h"
+#include "proto/schema/setting.pb-c.h"
 #include "storage/mailbox/pb.h"
 #include "storage/mailbox/row.h"
 #include "storage/mailbox/secret.h"
 
 #define LOG_PAUSE_MS 1000
 #define ARENA_BYTES (64 * 1024)
+#define SETTING_ARENA_BYTES (256 * 1024)
 
 METRIC_COUNTER(metric_refused, "pillarbox_rpc_forbidden_total", "Requests of frontends that only operators may make");
 
@@ -34,13 +36,46 @@ static void log_refusal(struct callers *c, const struct rpc_request *r)
     }
 }
 
+/* Other domains' MTA-STS policies, and an SRS key where there is none yet. */
+static bool may_write_setting(const Pb__OpSettingSet *op)
+{
+    if (op->setting == NULL) {
+        return false;
+    }
+    if (op->setting->kind == PB__SETTING_KIND__SETTING_SRS) {
+        return op->compare && op->setting->version == 0;
+    }
+    return op->setting->kind == PB__SETTING_KIND__SETTING_STS;
+}
+
+/* Only routes are listed. All else is asked for by name: one call must not give away the keys of all domains. */
+static bool may_read_settings(const Pb__ReadSettings *req)
+{
+    return req->name[0] != '\0' || req->kind == PB__SETTING_KIND__SETTING_ROUTE;
+}
+
+static bool frontend_may(const struct rpc_request *r)
+{
+    ProtobufCMessage *m;
+    SCOPED_ARENA(arena, SETTING_ARENA_BYTES);
+    if (r->head.method == METHOD_SETTING_SET) {
+        return pb_unpack(&pb__op_setting_set__descriptor, r->meta, &arena, &m) == OK &&
+               may_write_setting((const Pb__OpSettingSet *)(const void *)m);
+    }
+    if (r->head.method == METHOD_SETTINGS) {
+        return pb_unpack(&pb__read_settings__descriptor, r->meta, &arena, &m) == OK &&
+               may_read_settings((const Pb__ReadSettings *)(const void *)m);
+    }
+    return method_for_frontends(r->head.method);
+}
+
 bool callers_allow(struct callers *c, struct rpc_request *r)
 {
     if (!is_frontend(c, r)) {
         return true;
     }
     r->head.forward = false; /* the next node would take it for a request of this one */
-    if (method_for_frontends(r->head.method)) {
+    if (frontend_may(r)) {
         return true;
     }
     log_refusal(c, r);

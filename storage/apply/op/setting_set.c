@@ -1,0 +1,108 @@
+/* OpSettingSet: makes, replaces or removes a setting. Its version is the entry's index. ERR_INVAL, ERR_NOTFOUND (its
+ * domain or user; or the setting, to remove), ERR_STALE, ERR_LIMIT (size, or number of the kind). */
+#include "storage/apply/op.h"
+#include "storage/directory/settings.h"
+
+#define EXPIRY_LOOKS 8
+
+struct plan {
+    Pb__Setting setting;
+    const char *expired[EXPIRY_LOOKS]; /* names of the same kind, which are removed */
+    uint32_t n_expired;
+};
+
+/* Nobody removes other domains' MTA-STS policies, so each new one takes its expired neighbours away. */
+static enum err find_expired(struct op_context *ox, struct plan *p)
+{
+    Pb__Setting *next = &p->setting;
+    for (int i = 0; i < EXPIRY_LOOKS; i++) {
+        enum err e = dir_setting_next(&ox->store, next->kind, next->name, ox->arena, &next);
+        if (e != OK) {
+            return store_optional(e);
+        }
+        if (next->sts->expires_s <= op_now_s(ox)) {
+            p->expired[p->n_expired++] = next->name;
+        }
+    }
+    return OK;
+}
+
+static enum err check_room(struct op_context *ox, const struct dir_setting_kind *kind, struct plan *p)
+{
+    uint32_t count;
+    if (kind->id == PB__SETTING_KIND__SETTING_STS) {
+        TRY(find_expired(ox, p));
+    }
+    TRY(dir_setting_count(&ox->store, kind->id, &count));
+    if (count >= kind->count_max && p->n_expired == 0) {
+        return ERR_LIMIT;
+    }
+    return OK;
+}
+
+/* version: of the stored setting, 0 without one. */
+static enum err check_change(struct op_context *ox, const Pb__OpSettingSet *req, const struct dir_setting_kind *kind,
+                             uint64_t version, struct plan *p)
+{
+    if (req->compare && req->setting->version != version) {
+        return ERR_STALE;
+    }
+    if (req->remove && version == 0) {
+        return ERR_NOTFOUND;
+    }
+    if (req->remove) {
+        return OK;
+    }
+    if (!dir_setting_has_value(req->setting)) {
+        return ERR_INVAL;
+    }
+    if (pb__setting__get_packed_size(req->setting) > kind->bytes_max) {
+        return ERR_LIMIT;
+    }
+    if (version == 0) {
+        return check_room(ox, kind, p);
+    }
+    return OK;
+}
+
+static enum err setting_set_prepare(struct op_context *ox, const void *request, void *plan)
+{
+    const Pb__OpSettingSet *req = request;
+    struct plan *p = plan;
+    struct dir_setting_name name;
+    Pb__Setting none = PB__SETTING__INIT;
+    Pb__Setting *stored = &none;
+    if (req->setting == NULL) {
+        return ERR_INVAL;
+    }
+    TRY(dir_setting_name_parse(ox->arena, req->setting->kind, req->setting->name, &name));
+    TRY(dir_setting_check_owner(&ox->store, &name));
+    TRY(store_optional(dir_setting_get(&ox->store, name.kind->id, name.text, ox->arena, &stored)));
+    p->setting = *req->setting;
+    p->setting.name = name.text;
+    p->setting.version = ox->pos.index;
+    return check_change(ox, req, name.kind, stored->version, p);
+}
+
+static enum err setting_set_commit(struct op_context *ox, const void *request, void *plan, struct buf *result)
+{
+    const Pb__OpSettingSet *req = request;
+    const struct plan *p = plan;
+    (void)result;
+    ox->changed = true;
+    if (req->remove) {
+        return dir_setting_del(&ox->store, p->setting.kind, slice_str(p->setting.name));
+    }
+    for (uint32_t i = 0; i < p->n_expired; i++) {
+        TRY(dir_setting_del(&ox->store, p->setting.kind, slice_str(p->expired[i])));
+    }
+    return dir_setting_put(&ox->store, &p->setting);
+}
+
+STORAGE_OP(setting_set) = {
+    .method = METHOD_SETTING_SET, /* not `grows`: a full queue may need a new route to drain */
+    .level = LEVEL_QUEUE,
+    .plan_bytes = sizeof(struct plan),
+    .prepare = setting_set_prepare,
+    .commit = setting_set_commit,
+};

@@ -1,0 +1,69 @@
+/* The directory's settings: each can be read and has its owner, and their counts are right. */
+#include "proto/base/scope.h"
+#include "storage/check/check_internal.h"
+#include "storage/directory/settings.h"
+
+#define PIECE_BYTES 2
+
+struct settings_walk {
+    struct check_run *run;
+    Pb__SettingKind kind;
+    uint32_t count;
+};
+
+/* ERR_CORRUPT, ERR_NOTFOUND (the owner). */
+static enum err setting_verify(const struct settings_walk *w, const char *text)
+{
+    struct dir_setting_name name;
+    Pb__Setting *setting;
+    SCOPED_ARENA(arena, SIZE_MAX / 2);
+    enum err e = dir_setting_name_parse(&arena, w->kind, text, &name);
+    if (e == ERR_INVAL) {
+        return ERR_CORRUPT;
+    }
+    TRY(e);
+    TRY(store_required(dir_setting_get(&w->run->store, w->kind, text, &arena, &setting)));
+    return dir_setting_check_owner(&w->run->store, &name);
+}
+
+static enum err setting_row(void *ctx, const struct key *prefix, struct slice rest, struct slice value)
+{
+    struct settings_walk *w = ctx;
+    (void)value;
+    if (slice_find(rest, 0) + 1 + PIECE_BYTES != rest.n) {
+        check_report_row(w->run, prefix, rest, "a setting with a bad key");
+        return OK;
+    }
+    if (get_be16(rest.p + rest.n - PIECE_BYTES) != 0) {
+        return OK; /* read with the first piece */
+    }
+    w->count++;
+    enum err e = setting_verify(w, (const char *)rest.p);
+    if (e == ERR_CORRUPT) {
+        check_report_row(w->run, prefix, rest, "a setting that cannot be read");
+        return OK;
+    }
+    if (e == ERR_NOTFOUND) {
+        check_report_row(w->run, prefix, rest, "a setting of a domain or user that is not there");
+        return OK;
+    }
+    return e;
+}
+
+enum err check_settings(struct check_run *r)
+{
+    for (const struct dir_setting_kind *k = dir_setting_kinds; k->id != PB__SETTING_KIND__SETTING_NONE; k++) {
+        struct settings_walk w = {.run = r, .kind = k->id};
+        struct key prefix;
+        uint32_t count = 0;
+        bool readable;
+        dir_key(&prefix, &r->store, DIRECTORY_SETTINGS);
+        key_u8(&prefix, (uint8_t)k->id);
+        TRY(check_walk(r, &prefix, &w, setting_row));
+        TRY(check_found(dir_setting_count(&r->store, k->id, &count), &readable));
+        if (!readable || count != w.count) {
+            check_report(r, &prefix, "a count of settings is wrong");
+        }
+    }
+    return OK;
+}

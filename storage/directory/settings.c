@@ -1,0 +1,235 @@
+#include "storage/directory/settings.h"
+
+#include "proto/base/scope.h"
+#include "storage/mailbox/pb.h"
+
+#define NAME_BYTES_MAX (DIR_LOCAL_BYTES_MAX + 1 + DIR_DOMAIN_BYTES_MAX)
+#define ONE_FOR_EACH_OWNER UINT32_MAX
+
+/* Apply refuses by these bounds, so changing one takes a new level. */
+const struct dir_setting_kind dir_setting_kinds[] = {
+    {PB__SETTING_KIND__SETTING_DKIM, DIR_SETTING_DOMAIN, DIR_SETTING_BYTES_MAX, ONE_FOR_EACH_OWNER},
+    {PB__SETTING_KIND__SETTING_IDENTITIES, DIR_SETTING_USER, DIR_SETTING_BYTES_MAX, ONE_FOR_EACH_OWNER},
+    {PB__SETTING_KIND__SETTING_LIMITS, DIR_SETTING_CLUSTER | DIR_SETTING_DOMAIN | DIR_SETTING_USER, 1024,
+     ONE_FOR_EACH_OWNER},
+    {PB__SETTING_KIND__SETTING_ROUTE, DIR_SETTING_WORD, DIR_SETTING_BYTES_MAX, 1000},
+    {PB__SETTING_KIND__SETTING_SRS, DIR_SETTING_CLUSTER, 1024, 1},
+    {PB__SETTING_KIND__SETTING_STS, DIR_SETTING_WORD, 8 * 1024, 50000},
+    {PB__SETTING_KIND__SETTING_NONE, 0, 0, 0},
+};
+
+enum err dir_setting_kind_find(Pb__SettingKind id, const struct dir_setting_kind **out)
+{
+    for (const struct dir_setting_kind *k = dir_setting_kinds; k->id != PB__SETTING_KIND__SETTING_NONE; k++) {
+        if (k->id == id) {
+            *out = k;
+            return OK;
+        }
+    }
+    return ERR_INVAL;
+}
+
+/* --- names and values --- */
+
+static enum dir_setting_form form_of(const struct dir_setting_kind *kind, struct slice name)
+{
+    if (kind->forms == DIR_SETTING_WORD) {
+        return DIR_SETTING_WORD;
+    }
+    if (slice_eq_str(name, "*")) {
+        return DIR_SETTING_CLUSTER;
+    }
+    if (slice_find(name, '@') < name.n) {
+        return DIR_SETTING_USER;
+    }
+    return DIR_SETTING_DOMAIN;
+}
+
+enum err dir_setting_name_parse(struct arena *a, Pb__SettingKind kind, const char *name, struct dir_setting_name *out)
+{
+    struct dir_setting_name n = {.text = NULL};
+    TRY(dir_setting_kind_find(kind, &n.kind));
+    n.form = form_of(n.kind, slice_str(name));
+    if ((n.kind->forms & n.form) == 0) {
+        return ERR_INVAL;
+    }
+    if (n.form == DIR_SETTING_USER) {
+        TRY(dir_name_parse(a, slice_str(name), &n.owner));
+        n.text = dir_name_text(a, &n.owner);
+    } else {
+        TRY(dir_domain_parse(a, slice_str(name), &n.owner.domain));
+        n.text = arena_slice_str(a, n.owner.domain);
+    }
+    if (n.text == NULL) {
+        return ERR_NOMEM;
+    }
+    *out = n;
+    return OK;
+}
+
+enum err dir_setting_check_owner(const struct store *s, const struct dir_setting_name *n)
+{
+    struct dir_account account;
+    bool exists = true;
+    if (n->form == DIR_SETTING_USER) {
+        return dir_account_get(s, &n->owner, &account);
+    }
+    if (n->form == DIR_SETTING_DOMAIN) {
+        TRY(dir_domain_exists(s, n->owner.domain, &exists));
+    }
+    if (!exists) {
+        return ERR_NOTFOUND;
+    }
+    return OK;
+}
+
+bool dir_setting_has_value(const Pb__Setting *setting)
+{
+    Pb__SettingKind kind = setting->kind;
+    return (setting->dkim != NULL) == (kind == PB__SETTING_KIND__SETTING_DKIM) &&
+           (setting->identities != NULL) == (kind == PB__SETTING_KIND__SETTING_IDENTITIES) &&
+           (setting->limits != NULL) == (kind == PB__SETTING_KIND__SETTING_LIMITS) &&
+           (setting->route != NULL) == (kind == PB__SETTING_KIND__SETTING_ROUTE) &&
+           (setting->srs != NULL) == (kind == PB__SETTING_KIND__SETTING_SRS) &&
+           (setting->sts != NULL) == (kind == PB__SETTING_KIND__SETTING_STS);
+}
+
+/* --- rows --- */
+
+static void kind_key(struct key *k, const struct store *s, Pb__SettingKind kind)
+{
+    dir_key(k, s, DIRECTORY_SETTINGS);
+    key_u8(k, (uint8_t)kind);
+}
+
+static void setting_key(struct key *k, const struct store *s, Pb__SettingKind kind, struct slice name)
+{
+    kind_key(k, s, kind);
+    key_bytes(k, name.p, name.n);
+    key_u8(k, 0);
+}
+
+static void count_key(struct key *k, const struct store *s, Pb__SettingKind kind)
+{
+    kind_key(k, s, PB__SETTING_KIND__SETTING_NONE);
+    key_u8(k, (uint8_t)kind);
+}
+
+static enum err setting_load(const struct store *s, Pb__SettingKind kind, struct slice name, struct arena *a,
+                             Pb__Setting **out)
+{
+    struct key k;
+    ProtobufCMessage *message;
+    SCOPED_BUF(packed, SIZE_MAX / 2);
+    setting_key(&k, s, kind, name);
+    TRY(store_get_long(s, &k, &packed));
+    TRY(pb_unpack_stored(&pb__setting__descriptor, buf_slice(&packed), a, &message));
+    Pb__Setting *setting = (Pb__Setting *)(void *)message;
+    if (setting->kind != kind || !slice_eq_str(name, setting->name) || !dir_setting_has_value(setting)) {
+        return ERR_CORRUPT;
+    }
+    *out = setting;
+    return OK;
+}
+
+enum err dir_setting_get(const struct store *s, Pb__SettingKind kind, const char *name, struct arena *a,
+                         Pb__Setting **out)
+{
+    return setting_load(s, kind, slice_str(name), a, out);
+}
+
+enum err dir_setting_next(const struct store *s, Pb__SettingKind kind, const char *after, struct arena *a,
+                          Pb__Setting **out)
+{
+    struct key k;
+    struct slice rest;
+    struct slice value;
+    SCOPED(scan_close) struct scan sc = {.c = NULL};
+    if (strlen(after) > NAME_BYTES_MAX) {
+        return ERR_INVAL;
+    }
+    kind_key(&k, s, kind);
+    TRY(scan_open(&sc, s, &k));
+    key_bytes(&k, after, strlen(after));
+    key_u8(&k, 1); /* behind all pieces of that name */
+    TRY(scan_seek(&sc, &k, &rest, &value));
+    struct slice name = slice_sub(rest, 0, slice_find(rest, 0));
+    if (name.n > NAME_BYTES_MAX) {
+        return ERR_CORRUPT;
+    }
+    return store_required(setting_load(s, kind, name, a, out));
+}
+
+enum err dir_setting_count(const struct store *s, Pb__SettingKind kind, uint32_t *out)
+{
+    struct key k;
+    uint8_t v[4] = {0};
+    count_key(&k, s, kind);
+    TRY(store_optional(store_get_row(s, &k, v, sizeof(v))));
+    *out = get_le32(v);
+    return OK;
+}
+
+static enum err count_put(const struct store *s, Pb__SettingKind kind, uint32_t count)
+{
+    struct key k;
+    uint8_t v[4];
+    put_le32(v, count);
+    count_key(&k, s, kind);
+    return store_put_row(s, &k, v, sizeof(v));
+}
+
+enum err dir_setting_del(const struct store *s, Pb__SettingKind kind, struct slice name)
+{
+    struct key k;
+    bool absent;
+    uint32_t count;
+    setting_key(&k, s, kind, name);
+    TRY(store_range_empty(s, &k, &absent));
+    if (absent) {
+        return OK;
+    }
+    TRY(dir_setting_count(s, kind, &count));
+    if (count == 0) {
+        return ERR_CORRUPT;
+    }
+    TRY(store_del_long(s, &k));
+    return count_put(s, kind, count - 1);
+}
+
+enum err dir_setting_put(const struct store *s, const Pb__Setting *setting)
+{
+    struct key k;
+    uint32_t count;
+    SCOPED_BUF(packed, SIZE_MAX / 2);
+    TRY(pb_pack(&setting->base, &packed));
+    TRY(dir_setting_del(s, setting->kind, slice_str(setting->name))); /* it may have had more pieces */
+    setting_key(&k, s, setting->kind, slice_str(setting->name));
+    TRY(store_put_long(s, &k, buf_slice(&packed)));
+    TRY(dir_setting_count(s, setting->kind, &count));
+    return count_put(s, setting->kind, count + 1);
+}
+
+static enum err del_owned(const struct store *s, enum dir_setting_form form, struct slice name)
+{
+    for (const struct dir_setting_kind *k = dir_setting_kinds; k->id != PB__SETTING_KIND__SETTING_NONE; k++) {
+        if ((k->forms & form) != 0 && form_of(k, name) == form) {
+            TRY(dir_setting_del(s, k->id, name));
+        }
+    }
+    return OK;
+}
+
+enum err dir_settings_del_domain(const struct store *s, struct slice domain)
+{
+    return del_owned(s, DIR_SETTING_DOMAIN, domain);
+}
+
+enum err dir_settings_del_user(const struct store *s, struct arena *a, const struct dir_name *user)
+{
+    const char *name = dir_name_text(a, user);
+    if (name == NULL) {
+        return ERR_NOMEM;
+    }
+    return del_owned(s, DIR_SETTING_USER, slice_str(name));
+}

@@ -1,0 +1,69 @@
+/* The directory's settings (proto/schema/setting.proto): one row for each kind and name. A setting that is named after
+ * a domain or a user exists only as long as that owner does. */
+#ifndef STORAGE_DIRECTORY_SETTINGS_H
+#define STORAGE_DIRECTORY_SETTINGS_H
+
+#include "proto/schema/setting.pb-c.h"
+#include "storage/directory/directory.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+#define DIR_SETTING_BYTES_MAX (64 * 1024)
+
+/* What a name stands for. */
+enum dir_setting_form {
+    DIR_SETTING_CLUSTER = 1, /* "*" */
+    DIR_SETTING_DOMAIN = 2,  /* one of ours */
+    DIR_SETTING_USER = 4,
+    DIR_SETTING_WORD = 8, /* anything that is spelled like a domain */
+};
+
+struct dir_setting_kind {
+    Pb__SettingKind id;
+    unsigned forms;
+    uint32_t bytes_max; /* packed */
+    uint32_t count_max;
+};
+
+/* Ends with SETTING_NONE. */
+extern const struct dir_setting_kind dir_setting_kinds[];
+/* ERR_INVAL. */
+MUST_CHECK enum err dir_setting_kind_find(Pb__SettingKind id, const struct dir_setting_kind **out);
+
+struct dir_setting_name {
+    const struct dir_setting_kind *kind;
+    char *text; /* folded, in the arena */
+    enum dir_setting_form form;
+    struct dir_name owner; /* of a domain's or a user's setting */
+};
+
+/* ERR_INVAL: there is no such kind, or it has no such names. */
+MUST_CHECK enum err dir_setting_name_parse(struct arena *a, Pb__SettingKind kind, const char *name,
+                                           struct dir_setting_name *out);
+/* ERR_NOTFOUND: the name is of a domain or user that does not exist in this spelling. */
+MUST_CHECK enum err dir_setting_check_owner(const struct store *s, const struct dir_setting_name *n);
+/* Whether it has the value of its kind, and no other. */
+bool dir_setting_has_value(const Pb__Setting *setting);
+
+/* Names are folded from here on. ERR_NOTFOUND. */
+MUST_CHECK enum err dir_setting_get(const struct store *s, Pb__SettingKind kind, const char *name, struct arena *a,
+                                    Pb__Setting **out);
+/* The first one whose name comes behind `after`, which may be empty. ERR_NOTFOUND, ERR_INVAL (too long for a name). */
+MUST_CHECK enum err dir_setting_next(const struct store *s, Pb__SettingKind kind, const char *after, struct arena *a,
+                                     Pb__Setting **out);
+MUST_CHECK enum err dir_setting_count(const struct store *s, Pb__SettingKind kind, uint32_t *out);
+/* Adds or replaces. */
+MUST_CHECK enum err dir_setting_put(const struct store *s, const Pb__Setting *setting);
+/* Nothing happens when there is none. */
+MUST_CHECK enum err dir_setting_del(const struct store *s, Pb__SettingKind kind, struct slice name);
+/* All settings of a domain, or of a user. */
+MUST_CHECK enum err dir_settings_del_domain(const struct store *s, struct slice domain);
+MUST_CHECK enum err dir_settings_del_user(const struct store *s, struct arena *a, const struct dir_name *user);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* STORAGE_DIRECTORY_SETTINGS_H */

@@ -1,0 +1,98 @@
+/* ReadSettings: one setting by its name, or a page of those of a kind. A name that cannot exist has no setting. */
+#include "storage/directory/settings.h"
+#include "storage/method/read.h"
+
+#define PAGE_SETTINGS_MAX 500
+#define PAGE_BYTES_MAX (REPLY_BYTES_MAX - 2 * DIR_SETTING_BYTES_MAX)
+
+/* Gives the name the spelling in which its owner exists. Where both spellings have a user of that name, these are two
+ * users, and the given spelling counts. ERR_NOTFOUND. */
+static enum err respell(const struct store *s, struct arena *a, const char *given, struct dir_setting_name *n)
+{
+    struct dir_spellings all;
+    const char *domain = given;
+    if (n->form == DIR_SETTING_USER) {
+        domain = strrchr(given, '@') + 1;
+    }
+    TRY(dir_domain_spellings(a, slice_str(domain), &all));
+    for (size_t i = 0; i < all.n; i++) {
+        const char *text =
+            arena_printf(a, "%.*s%.*s", (int)(domain - given), given, (int)all.list[i].n, (const char *)all.list[i].p);
+        if (text == NULL) {
+            return ERR_NOMEM;
+        }
+        TRY(dir_setting_name_parse(a, n->kind->id, text, n));
+        enum err e = dir_setting_check_owner(s, n);
+        if (e != ERR_NOTFOUND) {
+            return e;
+        }
+    }
+    return ERR_NOTFOUND;
+}
+
+static enum err find_one(const struct store *s, struct arena *a, const Pb__ReadSettings *req, Pb__Setting **out)
+{
+    struct dir_setting_name name;
+    TRY(dir_setting_name_parse(a, req->kind, req->name, &name));
+    if (name.form == DIR_SETTING_DOMAIN || name.form == DIR_SETTING_USER) {
+        TRY(respell(s, a, req->name, &name));
+    }
+    return dir_setting_get(s, req->kind, name.text, a, out);
+}
+
+static enum err read_one(const struct store *s, struct arena *a, const Pb__ReadSettings *req,
+                         Pb__ReadSettingsResult *answer)
+{
+    enum err e = find_one(s, a, req, &answer->settings[0]);
+    if (e == ERR_NOTFOUND || e == ERR_INVAL) {
+        return OK;
+    }
+    TRY(e);
+    answer->n_settings = 1;
+    return OK;
+}
+
+static enum err read_page(const struct store *s, struct arena *a, const Pb__ReadSettings *req,
+                          Pb__ReadSettingsResult *answer)
+{
+    const char *after = req->after;
+    size_t bytes = 0;
+    for (;;) {
+        Pb__Setting *next;
+        enum err e = dir_setting_next(s, req->kind, after, a, &next);
+        if (e != OK) {
+            return store_optional(e);
+        }
+        if (answer->n_settings == PAGE_SETTINGS_MAX || bytes > PAGE_BYTES_MAX) {
+            answer->more = true;
+            return OK;
+        }
+        answer->settings[answer->n_settings++] = next;
+        bytes += pb__setting__get_packed_size(next);
+        after = next->name;
+    }
+}
+
+static enum err settings_run(struct read_context *rc, const ProtobufCMessage *request, struct buf *meta,
+                             struct buf *attach)
+{
+    const Pb__ReadSettings *req = (const Pb__ReadSettings *)request;
+    const struct dir_setting_kind *kind;
+    struct store s = method_store(rc);
+    Pb__Setting *page[PAGE_SETTINGS_MAX];
+    Pb__ReadSettingsResult answer = PB__READ_SETTINGS_RESULT__INIT;
+    (void)attach;
+    answer.settings = page;
+    TRY(dir_setting_kind_find(req->kind, &kind));
+    if (req->name[0] != '\0') {
+        TRY(read_one(&s, rc->arena, req, &answer));
+    } else {
+        TRY(read_page(&s, rc->arena, req, &answer));
+    }
+    return pb_pack(&answer.base, meta);
+}
+
+STORAGE_METHOD(settings) = {
+    .method = METHOD_SETTINGS,
+    .run = settings_run,
+};
