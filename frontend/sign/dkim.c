@@ -1,0 +1,114 @@
+#include "frontend/sign/dkim.h"
+
+#include <sys/sysinfo.h>
+
+#include "frontend/session/settings.h"
+#include "frontend/sign/dkim_pool.h"
+#include "frontend/sign/dkim_ring.h"
+#include "proto/base/clock.h"
+#include "proto/base/mem.h"
+#include "proto/base/minmax.h"
+#include "proto/base/scope.h"
+#include "proto/message/idn.h"
+
+#define THREADS_MAX 8
+#define QUEUE_MAX 2048 /* a second of one thread's work */
+#define ARENA_BYTES (256 * 1024)
+
+struct dkim_signer {
+    struct backend *backend;
+    struct dkim_pool *pool;
+};
+
+struct dkim_message {
+    struct dkim_signer *signer;
+    struct dkim_canon canon;
+    struct arena arena;
+    bool keyless;             /* the domain is known, and has no key that signs */
+    const Pb__DkimKeys *ring; /* NULL unless it has one */
+    struct slice domain;
+};
+
+enum err dkim_signer_open(struct backend *b, struct dkim_signer **out)
+{
+    struct dkim_signer *s = mem_zalloc(sizeof(*s));
+    if (s == NULL) {
+        return ERR_NOMEM;
+    }
+    s->backend = b;
+    enum err e = dkim_pool_open(u32_min((uint32_t)get_nprocs(), THREADS_MAX), QUEUE_MAX, &s->pool);
+    if (e != OK) {
+        mem_free(s);
+        return e;
+    }
+    *out = s;
+    return OK;
+}
+
+void dkim_signer_close(struct dkim_signer *s)
+{
+    if (s != NULL) {
+        dkim_pool_close(s->pool);
+        mem_free(s);
+    }
+}
+
+enum err dkim_message_new(struct dkim_signer *s, struct dkim_message **out)
+{
+    struct dkim_message *m = mem_zalloc(sizeof(*m));
+    if (m == NULL) {
+        return ERR_NOMEM;
+    }
+    m->signer = s;
+    dkim_canon_init(&m->canon);
+    arena_init(&m->arena, ARENA_BYTES);
+    *out = m;
+    return OK;
+}
+
+void dkim_message_free(struct dkim_message *m)
+{
+    if (m != NULL) {
+        dkim_canon_fini(&m->canon);
+        arena_fini(&m->arena);
+        mem_free(m);
+    }
+}
+
+enum err dkim_message_write(struct dkim_message *m, struct slice bytes)
+{
+    if (m->keyless) {
+        return OK;
+    }
+    return dkim_canon_write(&m->canon, bytes);
+}
+
+static int64_t cluster_now_s(const struct dkim_signer *s)
+{
+    return ((int64_t)clock_wall_ms(clock_system()) - backend_clock_ahead_ms(s->backend)) / 1000;
+}
+
+enum err dkim_message_set_domain(struct dkim_message *m, const char *domain)
+{
+    const Pb__Setting *setting;
+    TRY(settings_get(m->signer->backend, PB__SETTING_KIND__SETTING_DKIM, domain, &m->arena, &setting));
+    if (setting == NULL || dkim_ring_count(setting->dkim, DKIM_SIGNING, cluster_now_s(m->signer)) == 0) {
+        m->keyless = true;
+        return OK;
+    }
+    TRY(idn_to_ascii(&m->arena, slice_str(setting->name), &m->domain));
+    m->ring = setting->dkim;
+    return OK;
+}
+
+enum err dkim_message_sign(struct dkim_message *m, struct buf *out)
+{
+    if (m->ring == NULL || !m->canon.has_from) {
+        return OK;
+    }
+    struct dkim_field field = {.domain = m->domain, .now_s = cluster_now_s(m->signer)};
+    SCOPED_BUF(names, DKIM_FIELD_BYTES_MAX);
+    TRY(dkim_canon_finish(&m->canon, &field.digest, &names));
+    field.names = buf_slice(&names);
+    return dkim_pool_sign(m->signer->pool, &field, m->ring, out);
+}

@@ -1,0 +1,30 @@
+/* Writes one DKIM-Signature field (RFC 6376, 3.5). Pure. */
+#ifndef FRONTEND_SIGN_DKIM_FIELD_H
+#define FRONTEND_SIGN_DKIM_FIELD_H
+
+#include "frontend/sign/dkim_canon.h"
+#include "frontend/sign/dkim_key.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+#define DKIM_FIELD_BYTES_MAX 4096
+
+/* What the signatures of one message have in common. */
+struct dkim_field {
+    struct slice domain; /* as DNS spells it */
+    struct slice names;  /* from dkim_canon_finish, as the digest is */
+    struct dkim_digest digest;
+    int64_t now_s;
+};
+
+/* Appends it, folded and with its CRLF. ERR_CORRUPT: the key cannot be used. */
+MUST_CHECK enum err dkim_field_write(const struct dkim_field *f, const Pb__DkimKey *key, EVP_PKEY *parsed,
+                                     struct buf *out);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* FRONTEND_SIGN_DKIM_FIELD_H */

@@ -1,0 +1,26 @@
+/* The threads that use private keys: an RSA signature would stop an event loop for half a millisecond. Each thread
+ * keeps the keys that it has parsed. */
+#ifndef FRONTEND_SIGN_DKIM_POOL_H
+#define FRONTEND_SIGN_DKIM_POOL_H
+
+#include "frontend/sign/dkim_field.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+struct dkim_pool;
+
+/* queue_max: how many messages may wait for a thread. */
+MUST_CHECK enum err dkim_pool_open(uint32_t threads, uint32_t queue_max, struct dkim_pool **out);
+void dkim_pool_close(struct dkim_pool *p);
+
+/* Appends a field for each key of the ring that signs. Blocks the fiber. ERR_OVERLOAD, ERR_CORRUPT. */
+MUST_CHECK enum err dkim_pool_sign(struct dkim_pool *p, const struct dkim_field *field, const Pb__DkimKeys *ring,
+                                   struct buf *out);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* FRONTEND_SIGN_DKIM_POOL_H */

@@ -1,0 +1,78 @@
+#include "frontend/sign/srs.h"
+
+#include "frontend/session/settings.h"
+#include "frontend/sign/srs_address.h"
+#include "proto/base/clock.h"
+#include "proto/base/rng.h"
+#include "proto/base/scope.h"
+#include "proto/message/idn.h"
+#include "proto/rpc/level.h"
+
+#define KEY_BYTES 32
+#define KEY_TRIES 4
+#define DAY_MS (24 * 3600 * 1000)
+#define ARENA_BYTES (64 * 1024)
+
+/* OK also when another frontend was first. */
+static enum err make_first_key(struct backend *b)
+{
+    char name[] = "*";
+    uint8_t bytes[KEY_BYTES];
+    ProtobufCBinaryData key = {.len = sizeof(bytes), .data = bytes};
+    Pb__SrsKeys keys = PB__SRS_KEYS__INIT;
+    Pb__Setting setting = PB__SETTING__INIT;
+    Pb__OpSettingSet op = PB__OP_SETTING_SET__INIT;
+    rng_fill(rng_system(), bytes, sizeof(bytes));
+    keys.keys = &key;
+    keys.n_keys = 1;
+    setting.kind = PB__SETTING_KIND__SETTING_SRS;
+    setting.name = name;
+    setting.srs = &keys;
+    op.setting = &setting;
+    op.compare = true;
+    enum err e = settings_set(b, &op);
+    if (e == ERR_STALE) {
+        return OK;
+    }
+    return e;
+}
+
+/* The cache may say for a moment that there is no key when there is one. The attempt to make it settles that. */
+static enum err srs_load(struct backend *b, struct arena *arena, struct srs *out)
+{
+    for (int i = 0; i < KEY_TRIES; i++) {
+        const Pb__Setting *setting;
+        TRY(settings_get(b, PB__SETTING_KIND__SETTING_SRS, "*", arena, &setting));
+        if (setting != NULL && setting->srs->n_keys > 0) {
+            *out = (struct srs){.keys = setting->srs, .day = (uint32_t)(clock_wall_ms(clock_system()) / DAY_MS)};
+            return OK;
+        }
+        TRY(make_first_key(b));
+    }
+    return ERR_UNAVAILABLE;
+}
+
+enum err srs_forward(struct backend *b, const char *sender, const char *domain, struct arena *arena, const char **out)
+{
+    struct srs srs;
+    struct slice ascii;
+    SCOPED_ARENA(scratch, ARENA_BYTES);
+    if (sender[0] == '\0') {
+        *out = "";
+        return OK;
+    }
+    TRY(idn_to_ascii(&scratch, slice_str(domain), &ascii));
+    TRY(srs_load(b, &scratch, &srs));
+    return srs_address_forward(&srs, sender, ascii, arena, out);
+}
+
+enum err srs_reverse(struct backend *b, const char *recipient, struct arena *arena, const char **out)
+{
+    struct srs srs;
+    SCOPED_ARENA(scratch, ARENA_BYTES);
+    if (!srs_address_is(recipient) || backend_level(b) < LEVEL_QUEUE) {
+        return ERR_NOTFOUND;
+    }
+    TRY(srs_load(b, &scratch, &srs));
+    return srs_address_reverse(&srs, recipient, arena, out);
+}
