@@ -116,6 +116,9 @@ struct config {
     uint64_t pop3_login_ms;
     uint64_t pop3_idle_ms;
     /* sending */
+    bool submission_sent_copy;
+    bool relay_accept;
+    const char *relay_hold;
     bool relay_enabled;
     uint64_t relay_threads;
     const char *relay_smarthost;

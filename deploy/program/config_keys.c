@@ -230,6 +230,13 @@ const struct config_key config_keys[] = {
     MS("pop3.idle_timeout", pop3_idle_ms, "10 min", 10 * SECOND, DAY,
        "A POP3 client that is silent for this long is disconnected."),
 
+    BOOL(
+        "submission.sent_copy", submission_sent_copy, "false",
+        "A submitted message is also stored in its sender's Sent folder. Most mail programs put one there themselves."),
+    BOOL("relay.accept", relay_accept, "true",
+         "Whether users and aliases may send to other domains. If not, such recipients are refused with 550."),
+    STR("relay.hold", relay_hold, "",
+        "If not empty, mail for other domains is held in the queue with this reason, until `ctl queue release`."),
     BOOL("relay.enabled", relay_enabled, "true",
          "Whether this process sends queued mail to other servers (roles frontend and all). Mail is queued in any "
          "case."),

@@ -27,6 +27,7 @@ struct frontend {
     struct rpc_tls *storage_tls; /* NULL: plain */
     struct backend *backend;
     struct auth *auth;
+    struct dkim_signer *signer;
     struct server *server;
     struct smtp_server_config smtp;
     struct imap_server_config imap;
@@ -209,6 +210,17 @@ static void smtp_make(struct frontend *f)
     f->smtp.postmaster = c->smtp_postmaster;
     f->smtp.detail_folders = c->smtp_detail_folders;
     f->smtp.quota_permanent = c->smtp_quota_permanent;
+    f->smtp.relay_accept = c->relay_accept;
+    f->smtp.relay_hold = c->relay_hold;
+    f->smtp.relay_lifetime_ms = c->relay_lifetime_ms;
+    f->smtp.relay_warn_ms = c->relay_warn_after_ms;
+    f->smtp.signer = f->signer;
+    f->smtp.limits = (struct send_limits_config){.messages_hour = (uint32_t)c->limits_messages_hour,
+                                                 .messages_day = (uint32_t)c->limits_messages_day,
+                                                 .recipients_hour = (uint32_t)c->limits_recipients_hour,
+                                                 .recipients_day = (uint32_t)c->limits_recipients_day,
+                                                 .failed_percent = (uint32_t)c->limits_failed_percent};
+    f->smtp.sent_copy = c->submission_sent_copy;
 }
 
 static void protocols_make(struct frontend *f)
@@ -320,6 +332,7 @@ static void frontend_free(struct frontend *f)
     if (f->server != NULL) {
         server_stop(f->server);
     }
+    dkim_signer_close(f->signer);
     if (f->auth != NULL) {
         auth_close(f->auth);
     }
@@ -338,6 +351,7 @@ static enum err parts_start(struct frontend *f, const char *rpc_urls, const char
     TRY(listeners_check(f->config, why));
     TRY(tls_start(f, why));
     TRY(backend_start(f, rpc_urls, pub_url, why));
+    TRY(dkim_signer_open(f->backend, &f->signer));
     protocols_make(f);
     return server_up(f, why);
 }

@@ -1,6 +1,6 @@
 /* The three mail receivers: SMTP for other servers (port 25), submission for users (587, 465; RFC 6409) and LMTP for a
  * mail server in front of us (RFC 2033). RFC 5321 with PIPELINING (2920), SIZE (1870), 8BITMIME (6152),
- * ENHANCEDSTATUSCODES (2034), SMTPUTF8 (6531), STARTTLS (3207), AUTH (4954). A listener's user pointer is a struct
+ * ENHANCEDSTATUSCODES (2034), SMTPUTF8 (6531), STARTTLS (3207), AUTH (4954); on submission also CHUNKING (3030), DSN (3461), FUTURERELEASE (4865), DELIVERBY (2852), MT-PRIORITY (6710) and REQUIRETLS (8689). A listener's user pointer is a struct
  * smtp_server_config that outlives the server; it is only read. The role comes from the protocol, so one config can
  * serve all three.
  *
@@ -15,6 +15,8 @@
 #include "frontend/net/conn.h"
 #include "frontend/session/auth.h"
 #include "frontend/session/backend.h"
+#include "frontend/session/send_limits.h"
+#include "frontend/sign/dkim.h"
 #include "proto/base/clock.h"
 #include "proto/base/rng.h"
 
@@ -60,6 +62,15 @@ struct smtp_server_config {
     bool pipelining_strict; /* input after a command that must end a group is 554 and the end */
     bool detail_folders;    /* "+detail" goes to the folder of that name when there is one */
     bool quota_permanent;   /* over quota is 552 5.2.2 instead of 452 4.2.2 */
+
+    /* Mail that leaves. */
+    bool relay_accept;      /* false: addresses elsewhere are refused */
+    const char *relay_hold; /* not "": it is held, for this reason */
+    uint64_t relay_lifetime_ms;
+    uint64_t relay_warn_ms;
+    struct dkim_signer *signer; /* NULL: it is not signed */
+    struct send_limits_config limits;
+    bool sent_copy; /* a submitted message is also stored in its sender's \Sent folder */
 };
 
 /* The defaults; backend, auth and hostname are the caller's to set. */

@@ -10,7 +10,7 @@
 #define IDLE_BYTES 4096              /* session and transaction, before the first */
 #define PARSER_BYTES (12 * 1024)     /* with the first */
 #define PARSER_KEEPS_MAX (64 * 1024) /* of the header, as it comes */
-#define REQUEST_BYTES_MAX (1024 * 1024)
+#define REQUEST_BYTES_MAX (2 * 1024 * 1024)
 
 /* What all messages being received by this process hold; a process pool, so it is shared by the loops. */
 static uint64_t budget_used;
@@ -72,7 +72,7 @@ static enum err begin_uploads(struct smtp_body *b)
     const struct smtp_server_config *cfg = b->session->cfg;
     struct smtp_envelope *e = &b->session->envelope;
     for (uint32_t i = 0; i < b->n; i++) {
-        TRY(backend_upload_begin(cfg->backend, e->homes[i].shard, e->homes[i].account, e->size, &b->uploads[i]));
+        TRY(backend_upload_begin(cfg->backend, e->homes[i].shard, e->homes[i].account, e->options.size, &b->uploads[i]));
         backend_upload_for_delivery(b->uploads[i]);
     }
     return OK;
@@ -134,56 +134,54 @@ bool smtp_body_lost(const struct smtp_body *b)
     return true;
 }
 
-static enum err body_call(struct smtp_body *b, uint32_t home, Pb__OpDeliver *op, struct slice attach,
-                          struct arena *arena)
+/* The outcome is settled for each target. */
+static void call_deliver(struct smtp_body *b, uint32_t home, const struct backend_request *req, struct arena *arena)
 {
-    struct smtp_session *s = b->session;
     SCOPED_REPLY(reply);
-    struct backend_request req = {
-        .shard = s->envelope.homes[home].shard,
-        .account = s->envelope.homes[home].account,
-        .method = METHOD_DELIVER,
-        .message = &op->base,
-        .attach = attach,
-        .pinned = true, /* storage hands the message on to recipients that have moved */
-    };
-    enum err err = backend_call(s->cfg->backend, &req, arena, &reply);
-    const Pb__OpDeliverResult *result = (const Pb__OpDeliverResult *)reply.message;
+    enum err err = backend_call(b->session->cfg->backend, req, arena, &reply);
     if (err == OK) {
         backend_upload_used(b->uploads[home]);
     }
-    smtp_envelope_settle(&s->envelope, home, err, result);
-    return err;
+    smtp_envelope_settle(&b->session->envelope, home, err, (const Pb__OpDeliverResult *)reply.message);
 }
 
 /* The request id is made inside backend_call and kept over its retries: a copy is stored once, however often it is
  * sent. */
-static enum err deliver_home(struct smtp_body *b, uint32_t home, struct arena *arena)
+static enum err deliver_home(struct smtp_body *b, uint32_t home, const struct smtp_send_content *outgoing, struct arena *arena)
 {
+    const struct smtp_envelope *e = &b->session->envelope;
     Pb__OpDeliver op = PB__OP_DELIVER__INIT;
     Pb__BodySource source = PB__BODY_SOURCE__INIT;
-    struct slice attach = slice_make(NULL, 0);
-    struct slice record = buf_slice(&b->record);
-    if (b->failed[home] != OK) {
-        return b->failed[home];
-    }
-    TRY(backend_upload_finish(b->uploads[home], &source, &attach));
-    TRY(smtp_envelope_fill(&b->session->envelope, home, arena, &op));
+    struct backend_request req = {
+        .shard = e->homes[home].shard,
+        .account = e->homes[home].account,
+        .method = METHOD_DELIVER,
+        .message = &op.base,
+        .pinned = true, /* storage hands the message on to accounts that have moved */
+    };
+    TRY(b->failed[home]);
+    TRY(backend_upload_finish(b->uploads[home], &source, &req.attach));
+    TRY(smtp_envelope_fill(e, home, arena, &op));
     op.body = &source;
-    op.record.data = (uint8_t *)record.p;
-    op.record.len = record.n;
-    (void)body_call(b, home, &op, attach, arena); /* its outcome is settled per target */
+    op.record.data = (uint8_t *)buf_slice(&b->record).p;
+    op.record.len = b->record.len;
+    if (smtp_send_needed(e, home)) {
+        TRY(smtp_send_commit(b->session, home, &req, outgoing, arena));
+        backend_upload_used(b->uploads[home]);
+    } else if (op.n_recipients + op.n_handoffs > 0) { /* a loop may have left nothing */
+        call_deliver(b, home, &req, arena);
+    }
     return OK;
 }
 
-void smtp_body_deliver(struct smtp_body *b)
+void smtp_body_deliver(struct smtp_body *b, const struct smtp_send_content *outgoing)
 {
     enum err err = msg_parser_finish(b->parser, &b->record);
     for (uint32_t i = 0; i < b->n; i++) {
         SCOPED_ARENA(arena, REQUEST_BYTES_MAX);
         enum err home = err;
         if (home == OK) {
-            home = deliver_home(b, i, &arena);
+            home = deliver_home(b, i, outgoing, &arena);
         }
         if (home != OK) {
             smtp_envelope_settle(&b->session->envelope, i, home, NULL);

@@ -18,7 +18,7 @@ static void put_bare_lf(struct smtp_dot *d, struct writer *w)
         dot_put(w, '\r');
     }
     dot_put(w, '\n');
-    d->state = SMTP_DOT_TEXT; /* never a line start: only CRLF makes one */
+    d->state = d->chunked ? SMTP_DOT_LINE_START : SMTP_DOT_TEXT; /* in DATA only CRLF begins a line */
 }
 
 /* The CR held back turned out to stand alone. */
@@ -66,7 +66,7 @@ static void dot_step(struct smtp_dot *d, struct writer *w, uint8_t c)
 {
     switch (d->state) {
     case SMTP_DOT_LINE_START:
-        if (c == '.') {
+        if (c == '.' && !d->chunked) {
             d->state = SMTP_DOT_DOT;
         } else {
             text_byte(d, w, c);
@@ -114,5 +114,15 @@ enum err smtp_dot_feed(struct smtp_dot *d, struct slice in, struct buf *out, siz
     }
     buf_commit(out, w.n);
     *out_consumed = at;
+    return OK;
+}
+
+enum err smtp_dot_finish(struct smtp_dot *d, struct buf *out)
+{
+    size_t used = 0;
+    if (d->state != SMTP_DOT_LINE_START) {
+        TRY(smtp_dot_feed(d, slice_str("\r\n"), out, &used));
+    }
+    d->state = SMTP_DOT_END;
     return OK;
 }

@@ -2,7 +2,9 @@
  * Pure.
  *
  * The end is CRLF.CRLF and nothing else: LF.LF, LF.CRLF, CRLF.LF, CR.CR and all their kin are content (SMTP smuggling).
- * The CRLF of the DATA command counts as the first one. Dots are unstuffed only after CRLF. */
+ * The CRLF of the DATA command counts as the first one. Dots are unstuffed only after CRLF.
+ *
+ * The chunks of BDAT go through it for their line ends alone. */
 #ifndef FRONTEND_SMTP_SMTP_DOT_H
 #define FRONTEND_SMTP_SMTP_DOT_H
 
@@ -25,6 +27,7 @@ enum smtp_dot_state {
 struct smtp_dot { /* zeroed = at the start of the data with SMTP_BARE_REJECT */
     enum smtp_dot_state state;
     enum smtp_bare policy; /* REJECT writes as KEEP does: the caller looks at `bare` */
+    bool chunked; /* BDAT: dots mean nothing */
     bool bare;             /* a CR or LF stood alone */
 };
 
@@ -34,6 +37,9 @@ struct smtp_dot { /* zeroed = at the start of the data with SMTP_BARE_REJECT */
 /* Appends content to out, which needs room for SMTP_DOT_OUT_BYTES(in.n) (ERR_LIMIT, ERR_NOMEM otherwise: then the
  * machine is spoilt). Stops behind the end: *out_consumed < in.n leaves pipelined commands. */
 MUST_CHECK enum err smtp_dot_feed(struct smtp_dot *d, struct slice in, struct buf *out, size_t *out_consumed);
+
+/* Behind the last chunk: ends a line that is open. Needs room for SMTP_DOT_OUT_BYTES(2). */
+MUST_CHECK enum err smtp_dot_finish(struct smtp_dot *d, struct buf *out);
 
 static inline bool smtp_dot_ended(const struct smtp_dot *d)
 {

@@ -2,11 +2,11 @@
 
 #include <string.h>
 
-#include "frontend/smtp/smtp_reply.h"
+#include "frontend/smtp/smtp_envelope_internal.h"
 #include "proto/base/minmax.h"
+#include "proto/rpc/queue.h"
 
-/* Arrays of the arena grow by doubling; the old ones stay until the transaction ends. */
-static enum err envelope_grow(struct arena *a, void **io_array, uint32_t *io_cap, uint32_t need, size_t item)
+enum err smtp_envelope_grow(struct smtp_envelope *e, void **io_array, uint32_t *io_cap, uint32_t need, size_t item)
 {
     if (need <= *io_cap) {
         return OK;
@@ -15,7 +15,7 @@ static enum err envelope_grow(struct arena *a, void **io_array, uint32_t *io_cap
     while (cap < need) {
         cap *= 2;
     }
-    void *p = arena_calloc(a, cap, item);
+    void *p = arena_calloc(e->arena, cap, item);
     if (p == NULL) {
         return ERR_NOMEM;
     }
@@ -27,12 +27,14 @@ static enum err envelope_grow(struct arena *a, void **io_array, uint32_t *io_cap
     return OK;
 }
 
-/* A recipient on its way into the envelope. */
-struct rcpt_adding {
-    const char *address;
-    bool detail_folders;
-    uint32_t home;
-};
+enum err smtp_envelope_charge(struct smtp_envelope *e, size_t bytes)
+{
+    e->bytes += bytes;
+    if (e->bytes > SMTP_TARGET_BYTES_MAX) {
+        return ERR_LIMIT;
+    }
+    return OK;
+}
 
 /* The same mailbox twice is one target, within a home. LMTP recipients at different homes are committed separately,
  * so each keeps its own target. */
@@ -49,10 +51,11 @@ static bool find_target(const struct smtp_envelope *e, uint32_t home, struct acc
     return false;
 }
 
-static enum err find_home(struct smtp_envelope *e, struct shard_id shard, struct account_id account, uint32_t *out)
+/* An LMTP recipient that needs no queue never shares a SEND, whose answer could not refuse it alone. */
+static enum err find_home(struct smtp_envelope *e, const struct smtp_home *wanted, uint32_t *out)
 {
     for (uint32_t i = 0; i < e->n_homes; i++) {
-        if (!e->per_rcpt || e->homes[i].shard.v == shard.v) {
+        if (!e->per_rcpt || (e->homes[i].shard.v == wanted->shard.v && e->homes[i].queues == wanted->queues)) {
             *out = i;
             return OK;
         }
@@ -60,76 +63,96 @@ static enum err find_home(struct smtp_envelope *e, struct shard_id shard, struct
     if (e->n_homes == SMTP_HOMES_MAX) {
         return ERR_LIMIT;
     }
-    TRY(envelope_grow(e->arena, (void **)&e->homes, &e->cap_homes, e->n_homes + 1, sizeof(*e->homes)));
-    e->homes[e->n_homes].shard = shard;
-    e->homes[e->n_homes].account = account;
+    TRY(smtp_envelope_grow(e, (void **)&e->homes, &e->cap_homes, e->n_homes + 1, sizeof(*e->homes)));
+    e->homes[e->n_homes] = *wanted;
     *out = e->n_homes++;
     return OK;
 }
 
-/* Room for one more of `shard` at a home. *out_first: it would be the first of its shard. */
-static bool has_room(const struct smtp_envelope *e, uint32_t home, struct shard_id shard, bool *out_first)
+/* queues: the RCPT needs the queue, whatever its targets. */
+static enum err choose_home(struct smtp_envelope *e, const Pb__ReadResolveResult *to, bool queues, uint32_t *out)
 {
-    uint32_t in_shard = 0;
-    uint32_t rows = 0; /* recipients of the home's shard, and one handoff a shard */
-    for (uint32_t i = 0; i < e->n_targets; i++) {
-        const struct smtp_target *t = &e->targets[i];
-        if (t->home == home) {
-            if (t->shard.v == shard.v) {
-                in_shard++;
-            }
-            if (t->first || t->shard.v == e->homes[home].shard.v) {
-                rows++;
-            }
+    struct smtp_home home = {.shard = e->shard, .queues = queues};
+    for (size_t i = 0; i < to->n_targets; i++) {
+        const Pb__ResolvedTarget *t = to->targets[i];
+        uint64_t account = t->account;
+        if (account == 0 && e->relays) {
+            home.queues = true;
+            account = t->forwarder;
+        }
+        if (home.account.v == 0 && account != 0) {
+            home.account.v = account;
+            home.shard.v = t->shard;
         }
     }
-    *out_first = in_shard == 0;
-    return in_shard < SMTP_HOME_TARGETS_MAX && rows < SMTP_HOME_TARGETS_MAX;
+    TRY(find_home(e, &home, out));
+    if (!home.queues || e->user == NULL || e->n_mails > 0) {
+        return OK;
+    }
+    e->homes[*out] = (struct smtp_home){.shard = e->shard, .account = e->user_account, .queues = true};
+    return smtp_envelope_add_user_mail(e);
 }
 
-static enum err copy_texts(struct arena *a, const Pb__ResolvedTarget *t, const char *address, const char *mailbox,
-                           struct smtp_target *out)
+uint32_t smtp_envelope_count_shard(const struct smtp_envelope *e, uint32_t home, struct shard_id shard)
+{
+    uint32_t n = 0;
+    for (uint32_t i = 0; i < e->n_targets; i++) {
+        if (e->targets[i].home == home && e->targets[i].shard.v == shard.v) {
+            n++;
+        }
+    }
+    return n;
+}
+
+/* The rows of a home's entry: recipients of its own shard, and handoffs. */
+static uint32_t count_rows(const struct smtp_envelope *e, uint32_t home)
+{
+    uint32_t shard = e->homes[home].shard.v;
+    uint32_t rows = 0;
+    for (uint32_t i = 0; i < e->n_targets; i++) {
+        const struct smtp_target *t = &e->targets[i];
+        if (t->home == home && (t->first || t->shard.v == shard)) {
+            rows++;
+        }
+    }
+    for (uint32_t i = 0; i < e->n_mails; i++) {
+        if (e->mails[i].home == home && e->mails[i].shard.v != shard) {
+            rows++;
+        }
+    }
+    return rows;
+}
+
+static enum err copy_texts(struct arena *a, const Pb__ResolvedTarget *t, const char *mailbox, struct smtp_target *out)
 {
     out->mailbox = arena_strdup(a, mailbox);
-    out->address = arena_strdup(a, address);
     out->name = arena_strdup(a, t->name);
     out->alias = arena_strdup(a, t->alias);
-    if (out->mailbox == NULL || out->address == NULL || out->name == NULL || out->alias == NULL) {
+    if (out->mailbox == NULL || out->name == NULL || out->alias == NULL) {
         return ERR_NOMEM;
     }
     return OK;
 }
 
 /* may_wait: the recipient is an alias that reaches others, too. */
-static enum err add_target(struct smtp_envelope *e, const Pb__ResolvedTarget *t, const struct rcpt_adding *r,
+static enum err add_target(struct smtp_envelope *e, const Pb__ResolvedTarget *t, const struct smtp_rcpt *r,
                            bool may_wait, uint32_t *out)
 {
-    struct account_id account = {t->account};
-    uint32_t home = r->home;
-    const char *address = r->address;
-    const char *mailbox = r->detail_folders && t->detail != NULL ? t->detail : "";
-    if (find_target(e, home, account, mailbox, out)) {
+    struct smtp_target n = {.dsn = r->dsn, .account = {t->account}, .shard = {t->shard}, .home = r->home, .address = r->address, .may_wait = may_wait};
+    const char *mailbox = e->detail_folders && t->detail != NULL ? t->detail : "";
+    if (find_target(e, n.home, n.account, mailbox, out)) {
         e->targets[*out].may_wait = e->targets[*out].may_wait && may_wait;
         return OK;
     }
-    uint32_t bytes = (uint32_t)(strlen(mailbox) + strlen(address)) + 32;
-    bool first = false;
-    struct shard_id shard = {t->shard};
-    if (e->n_targets >= e->targets_max || e->bytes + bytes > SMTP_TARGET_BYTES_MAX ||
-        !has_room(e, home, shard, &first)) {
+    uint32_t in_shard = smtp_envelope_count_shard(e, n.home, n.shard);
+    if (e->n_targets + e->n_remotes >= e->targets_max || in_shard == SMTP_HOME_TARGETS_MAX) {
         return ERR_LIMIT;
     }
-    TRY(envelope_grow(e->arena, (void **)&e->targets, &e->cap_targets, e->n_targets + 1, sizeof(*e->targets)));
-    struct smtp_target *n = &e->targets[e->n_targets];
-    n->account = account;
-    n->shard = shard;
-    n->home = home;
-    n->first = first;
-    n->may_wait = may_wait;
-    n->waits = n->logged = false;
-    n->status = OK;
-    TRY(copy_texts(e->arena, t, address, mailbox, n));
-    e->bytes += bytes;
+    n.first = in_shard == 0;
+    TRY(smtp_envelope_charge(e, strlen(mailbox) + strlen(r->address) + strlen(r->dsn.orcpt) + 32));
+    TRY(smtp_envelope_grow(e, (void **)&e->targets, &e->cap_targets, e->n_targets + 1, sizeof(*e->targets)));
+    TRY(copy_texts(e->arena, t, mailbox, &n));
+    e->targets[e->n_targets] = n;
     *out = e->n_targets++;
     return OK;
 }
@@ -150,21 +173,34 @@ static enum err add_missed(struct smtp_envelope *e, struct smtp_rcpt *r, const c
     return OK;
 }
 
-static enum err add_all(struct smtp_envelope *e, struct smtp_rcpt *r, const Pb__ReadResolveResult *to,
-                        const struct rcpt_adding *adding)
+static enum err add_elsewhere(struct smtp_envelope *e, struct smtp_rcpt *r, const Pb__ResolvedTarget *t)
 {
-    size_t n_local = 0;
+    enum err err = ERR_INVAL;
+    if (e->relays) {
+        err = smtp_envelope_add_remote(e, r, t, &r->remotes[r->n_remotes]);
+    }
+    if (err == ERR_INVAL) {
+        return add_missed(e, r, t->remote_address, true);
+    }
+    TRY(err);
+    r->n_remotes++;
+    return OK;
+}
+
+static enum err add_all(struct smtp_envelope *e, struct smtp_rcpt *r, const Pb__ReadResolveResult *to)
+{
+    size_t reached = 0;
     for (size_t i = 0; i < to->n_targets; i++) {
-        if (to->targets[i]->account != 0) {
-            n_local++;
+        if (to->targets[i]->account != 0 || e->relays) {
+            reached++;
         }
     }
     for (size_t i = 0; i < to->n_targets; i++) {
         const Pb__ResolvedTarget *t = to->targets[i];
         if (t->account == 0) {
-            TRY(add_missed(e, r, t->remote_address, true));
+            TRY(add_elsewhere(e, r, t));
         } else {
-            TRY(add_target(e, t, adding, e->copies_wait && n_local > 1, &r->targets[r->n]));
+            TRY(add_target(e, t, r, e->copies_wait && reached > 1, &r->targets[r->n]));
             r->n++;
         }
     }
@@ -174,204 +210,52 @@ static enum err add_all(struct smtp_envelope *e, struct smtp_rcpt *r, const Pb__
     return OK;
 }
 
-static enum err add_rcpt(struct smtp_envelope *e, const char *address, const Pb__ReadResolveResult *to,
-                         const Pb__ResolvedTarget *first, bool detail_folders)
+bool smtp_envelope_needs_queue(const struct smtp_envelope *e, const struct smtp_rcpt_options *options)
 {
-    TRY(envelope_grow(e->arena, (void **)&e->rcpts, &e->cap_rcpts, e->n_rcpts + 1, sizeof(*e->rcpts)));
-    struct smtp_rcpt *r = &e->rcpts[e->n_rcpts];
-    struct rcpt_adding adding = {.address = address, .detail_folders = detail_folders};
-    memset(r, 0, sizeof(*r));
-    r->targets = arena_calloc(e->arena, to->n_targets, sizeof(*r->targets));
-    r->missed = arena_calloc(e->arena, to->n_targets + to->n_nobody, sizeof(*r->missed));
-    r->address = arena_strdup(e->arena, address);
-    if (r->targets == NULL || r->missed == NULL || r->address == NULL) {
+    bool dsn = options->notify != 0 || options->orcpt.n > 0 || e->options.envid[0] != '\0' ||
+               (e->options.flags & (QUEUE_FLAG_RET_FULL | QUEUE_FLAG_RET_HEADERS)) != 0;
+    return dsn || e->options.release_ms != 0 || e->sent_copy;
+}
+
+static enum err add_rcpt(struct smtp_envelope *e, const char *address, const struct smtp_rcpt_options *options,
+                         const Pb__ReadResolveResult *to)
+{
+    struct smtp_rcpt r = {.dsn.notify = options->notify};
+    r.targets = arena_calloc(e->arena, 2 * to->n_targets, sizeof(*r.targets));
+    r.missed = arena_calloc(e->arena, to->n_targets + to->n_nobody, sizeof(*r.missed));
+    r.address = arena_strdup(e->arena, address);
+    r.dsn.orcpt = arena_slice_str(e->arena, options->orcpt);
+    if (r.targets == NULL || r.missed == NULL || r.address == NULL || r.dsn.orcpt == NULL) {
         return ERR_NOMEM;
     }
-    TRY(find_home(e, (struct shard_id){first->shard}, (struct account_id){first->account}, &adding.home));
-    TRY(add_all(e, r, to, &adding));
-    e->n_rcpts++;
-    return OK;
-}
-
-static const Pb__ResolvedTarget *first_local(const Pb__ReadResolveResult *to)
-{
-    for (size_t i = 0; i < to->n_targets; i++) {
-        if (to->targets[i]->account != 0) {
-            return to->targets[i];
-        }
-    }
-    return NULL;
-}
-
-enum err smtp_envelope_add(struct smtp_envelope *e, const char *address, const Pb__ReadResolveResult *to,
-                           bool detail_folders)
-{
-    uint32_t n_targets = e->n_targets;
-    uint32_t n_homes = e->n_homes;
-    uint32_t bytes = e->bytes;
-    uint32_t n_missed = e->n_missed;
-    const Pb__ResolvedTarget *first = first_local(to);
-    if (first == NULL) {
+    r.remotes = r.targets + to->n_targets;
+    TRY(choose_home(e, to, smtp_envelope_needs_queue(e, options), &r.home));
+    TRY(add_all(e, &r, to));
+    if (r.n + r.n_remotes == 0) {
         return ERR_NOTFOUND;
     }
-    if (e->n_rcpts >= e->targets_max) {
+    if (e->n_rcpts >= e->targets_max || count_rows(e, r.home) > SMTP_HOME_TARGETS_MAX) {
         return ERR_LIMIT;
     }
-    enum err err = add_rcpt(e, address, to, first, detail_folders);
+    TRY(smtp_envelope_grow(e, (void **)&e->rcpts, &e->cap_rcpts, e->n_rcpts + 1, sizeof(*e->rcpts)));
+    e->rcpts[e->n_rcpts++] = r;
+    return OK;
+}
+
+enum err smtp_envelope_add(struct smtp_envelope *e, const char *address, const struct smtp_rcpt_options *options,
+                           const Pb__ReadResolveResult *to)
+{
+    const struct smtp_envelope before = *e;
+    struct smtp_home first = {0}; /* a submission's may move */
+    if (e->n_homes > 0) {
+        first = e->homes[0];
+    }
+    enum err err = add_rcpt(e, address, options, to);
     if (err != OK) {
-        e->n_targets = n_targets;
-        e->n_homes = n_homes;
-        e->bytes = bytes;
-        e->n_missed = n_missed;
+        *e = before;
+        if (e->n_homes > 0) {
+            e->homes[0] = first;
+        }
     }
     return err;
-}
-
-static bool is_direct(const struct smtp_envelope *e, const struct smtp_target *t)
-{
-    return t->shard.v == e->homes[t->home].shard.v;
-}
-
-static Pb__Recipient *recipient_new(const struct smtp_target *t, struct arena *arena)
-{
-    Pb__Recipient *r = arena_alloc(arena, sizeof(*r));
-    if (r != NULL) {
-        pb__recipient__init(r);
-        r->account = t->account.v;
-        r->mailbox = t->mailbox;
-        r->address = t->address;
-    }
-    return r;
-}
-
-/* The handoff row of a shard; made with room for all targets. */
-static Pb__Handoff *handoff_of(Pb__OpDeliver *op, struct shard_id shard, uint32_t room, struct arena *arena)
-{
-    for (size_t i = 0; i < op->n_handoffs; i++) {
-        if (op->handoffs[i]->shard == shard.v) {
-            return op->handoffs[i];
-        }
-    }
-    Pb__Handoff *h = arena_alloc(arena, sizeof(*h));
-    if (h == NULL) {
-        return NULL;
-    }
-    pb__handoff__init(h);
-    h->shard = shard.v;
-    h->recipients = arena_calloc(arena, room, sizeof(Pb__Recipient *));
-    if (h->recipients == NULL) {
-        return NULL;
-    }
-    op->handoffs[op->n_handoffs++] = h;
-    return h;
-}
-
-static uint32_t count_shard(const struct smtp_envelope *e, uint32_t home, struct shard_id shard)
-{
-    uint32_t n = 0;
-    for (uint32_t i = 0; i < e->n_targets; i++) {
-        if (e->targets[i].home == home && e->targets[i].shard.v == shard.v) {
-            n++;
-        }
-    }
-    return n;
-}
-
-static enum err fill_target(const struct smtp_envelope *e, const struct smtp_target *t, struct arena *arena,
-                            Pb__OpDeliver *op)
-{
-    Pb__Recipient *r = recipient_new(t, arena);
-    if (r == NULL) {
-        return ERR_NOMEM;
-    }
-    if (is_direct(e, t)) {
-        if (t->may_wait) {
-            op->wait[op->n_wait++] = (uint32_t)op->n_recipients;
-        }
-        op->recipients[op->n_recipients++] = r;
-        return OK;
-    }
-    Pb__Handoff *h = handoff_of(op, t->shard, count_shard(e, t->home, t->shard), arena);
-    if (h == NULL) {
-        return ERR_NOMEM;
-    }
-    h->recipients[h->n_recipients++] = r;
-    return OK;
-}
-
-enum err smtp_envelope_fill(const struct smtp_envelope *e, uint32_t home, struct arena *arena, Pb__OpDeliver *out)
-{
-    out->recipients = arena_calloc(arena, e->n_targets, sizeof(Pb__Recipient *));
-    out->handoffs = arena_calloc(arena, e->n_targets, sizeof(Pb__Handoff *));
-    out->wait = arena_calloc(arena, e->n_targets, sizeof(*out->wait));
-    out->reverse_path = e->reverse_path;
-    if (out->recipients == NULL || out->handoffs == NULL || out->wait == NULL) {
-        return ERR_NOMEM;
-    }
-    for (uint32_t i = 0; i < e->n_targets; i++) {
-        if (e->targets[i].home == home) {
-            TRY(fill_target(e, &e->targets[i], arena, out));
-        }
-    }
-    if (e->copies_wait && (out->n_wait > 0 || out->n_handoffs > 0)) { /* storage logs later what became of them */
-        out->id = (char *)(uintptr_t)e->id;
-    }
-    return OK;
-}
-
-void smtp_envelope_settle(struct smtp_envelope *e, uint32_t home, enum err status, const Pb__OpDeliverResult *result)
-{
-    size_t row = 0;
-    for (uint32_t i = 0; i < e->n_targets; i++) {
-        struct smtp_target *t = &e->targets[i];
-        if (t->home != home) {
-            continue;
-        }
-        t->status = status;
-        if (is_direct(e, t)) {
-            if (result != NULL && row < result->n_recipients) {
-                t->status = err_from_wire(result->recipients[row]->err);
-                t->waits = result->recipients[row]->waits;
-            }
-            row++;
-        }
-    }
-}
-
-static enum err worse(enum err a, enum err b)
-{
-    struct smtp_status sa = smtp_status_of(a, false);
-    if (a == OK) {
-        return b;
-    }
-    if (b == OK || smtp_status_temporary(&sa)) {
-        return a;
-    }
-    return b;
-}
-
-enum err smtp_envelope_rcpt_status(const struct smtp_envelope *e, const struct smtp_rcpt *r)
-{
-    enum err worst = OK;
-    bool reached = false;
-    for (uint32_t i = 0; i < r->n; i++) {
-        reached = reached || e->targets[r->targets[i]].status == OK;
-    }
-    for (uint32_t i = 0; i < r->n; i++) {
-        enum err status = e->targets[r->targets[i]].status;
-        if (status == ERR_QUOTA && reached && e->copies_wait) {
-            continue;
-        }
-        worst = worse(worst, status);
-    }
-    return worst;
-}
-
-enum err smtp_envelope_status(const struct smtp_envelope *e)
-{
-    enum err worst = OK;
-    for (uint32_t i = 0; i < e->n_rcpts; i++) {
-        worst = worse(worst, smtp_envelope_rcpt_status(e, &e->rcpts[i]));
-    }
-    return worst;
 }

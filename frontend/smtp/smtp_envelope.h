@@ -4,13 +4,17 @@
  * A RCPT expands (aliases) to one or more targets. Every target has a home: the shard whose log entry makes it durable.
  * SMTP has one reply, so one home, the first target's shard, and targets elsewhere are handoff rows of that entry. LMTP
  * replies per RCPT, so each RCPT is at home in its own first target's shard, and only an alias that reaches further has
- * handoffs. */
+ * handoffs.
+ *
+ * Addresses elsewhere are remotes. Each belongs to a mail, which is queued by the entry of its home. A submission that
+ * needs the queue is at home in the shard of its user. */
 #ifndef FRONTEND_SMTP_SMTP_ENVELOPE_H
 #define FRONTEND_SMTP_SMTP_ENVELOPE_H
 
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "frontend/smtp/smtp_options.h"
 #include "proto/base/arena.h"
 #include "proto/base/err.h"
 #include "proto/base/id.h"
@@ -28,8 +32,16 @@ extern "C" {
 /* Of one home: its targets in one shard, and its recipient rows (one for each target in the home's shard, one for each
  * other shard). One DELIVER takes as many whatever the size of its record (storage/apply/op/deliver.c). */
 #define SMTP_HOME_TARGETS_MAX 180
+#define SMTP_MAILS_MAX 100
+
+/* NOTIFY and ORCPT of a RCPT. */
+struct smtp_dsn {
+    uint32_t notify;
+    char *orcpt;
+};
 
 struct smtp_target {
+    struct smtp_dsn dsn;
     struct account_id account;
     struct shard_id shard;
     uint32_t home;   /* index into homes */
@@ -44,7 +56,27 @@ struct smtp_target {
     enum err status; /* after delivery */
 };
 
-/* An address that an alias names and that gets no copy: it is elsewhere, or nobody has it. */
+/* A message for the queue of one account: a user's own, or what one RCPT has forwarded. */
+struct smtp_mail {
+    uint32_t home;
+    struct account_id account; /* 0: an alias that is no account's */
+    struct shard_id shard;
+    char *tenant;       /* the login, or the alias that forwards */
+    char *delivered_to; /* the address of the RCPT that is forwarded; NULL: none is */
+    bool loops;         /* the header has this Delivered-To already, so the mail is left out */
+};
+
+struct smtp_remote {
+    struct smtp_dsn dsn;
+    char *address;
+    char *domain;   /* the end of the address, as DNS spells it */
+    char *alias;    /* that names it, "" without */
+    uint32_t mail;  /* index into mails */
+    uint32_t first; /* index of the mail's first remote in this domain */
+    bool logged;
+};
+
+/* An address that an alias names and that gets no copy: it is elsewhere and mail cannot go there, or nobody has it. */
 struct smtp_missed {
     char *address;
     bool elsewhere;
@@ -52,15 +84,22 @@ struct smtp_missed {
 
 struct smtp_rcpt {
     char *address;
+    struct smtp_dsn dsn;
+    uint32_t home;
     uint32_t *targets; /* indexes */
     uint32_t n;
+    uint32_t *remotes; /* indexes */
+    uint32_t n_remotes;
     struct smtp_missed *missed;
     uint32_t n_missed;
 };
 
 struct smtp_home {
     struct shard_id shard;
-    struct account_id account; /* of its first direct target: the upload's and the dedupe record's */
+    struct account_id account; /* the upload's and the dedupe record's; may be 0 when it queues */
+    bool queues; /* it needs the queue */
+    bool queued; /* after delivery: the queue has the message, and answers for copies that were refused */
+    enum err status; /* after delivery */
 };
 
 struct smtp_envelope {
@@ -68,8 +107,15 @@ struct smtp_envelope {
     char id[SMTP_ID_BYTES]; /* of the transaction, and of the message that comes of it */
     uint64_t begin_ms;
     char *reverse_path; /* "" = null */
-    uint64_t size;      /* declared by SIZE=, 0 = not */
-    bool utf8;
+    struct smtp_mail_options options;
+    char *user; /* the login; NULL: this is no submission */
+    struct account_id user_account;
+    struct shard_id shard; /* the user's; without a user any shard, for mail that is no account's */
+    bool relays;           /* false: addresses elsewhere are missed */
+    bool sent_copy;
+    size_t hold_bytes; /* of the configured reason for holding mails */
+    char *held;        /* after delivery: why the mails do not leave, or NULL */
+    bool detail_folders;
     bool per_rcpt;    /* LMTP */
     bool copies_wait; /* storage can keep copies for full mailboxes (LEVEL_COPIES_WAIT) */
     uint32_t targets_max;
@@ -79,17 +125,28 @@ struct smtp_envelope {
     uint32_t n_rcpts, cap_rcpts;
     struct smtp_home *homes;
     uint32_t n_homes, cap_homes;
-    uint32_t bytes; /* of recipient rows */
+    struct smtp_mail *mails;
+    uint32_t n_mails, cap_mails;
+    struct smtp_remote *remotes;
+    uint32_t n_remotes, cap_remotes;
+    size_t bytes; /* of recipient rows and mails */
     uint32_t n_missed;
 };
 
-/* All or nothing. ERR_LIMIT: too many recipients for this transaction; ERR_NOMEM. The same mailbox twice is delivered
- * once. At least one target is local; the others are missed. */
-MUST_CHECK enum err smtp_envelope_add(struct smtp_envelope *e, const char *address, const Pb__ReadResolveResult *to,
-                                      bool detail_folders);
+/* Whether a recipient needs the queue even if it is local. */
+bool smtp_envelope_needs_queue(const struct smtp_envelope *e, const struct smtp_rcpt_options *options);
+
+/* All or nothing. ERR_LIMIT: too many recipients for this transaction; ERR_NOTFOUND: all targets would be missed;
+ * ERR_NOMEM. The same mailbox or address twice is delivered once. */
+MUST_CHECK enum err smtp_envelope_add(struct smtp_envelope *e, const char *address, const struct smtp_rcpt_options *options, const Pb__ReadResolveResult *to);
+
+/* The message has a Delivered-To field with this value: that RCPT does not forward it again. */
+void smtp_envelope_mark_loop(struct smtp_envelope *e, struct slice delivered_to);
+/* Whether loops leave nothing to do for a RCPT or, with NULL, for any. */
+bool smtp_envelope_loops(const struct smtp_envelope *e, const struct smtp_rcpt *r);
 
 /* Recipients and handoffs of one home, in the order of the targets, into an initialised request (memory of the arena).
- */
+ * There is room for one more recipient. */
 MUST_CHECK enum err smtp_envelope_fill(const struct smtp_envelope *e, uint32_t home, struct arena *arena,
                                        Pb__OpDeliver *out);
 

@@ -2,6 +2,7 @@
 
 #include "proto/base/scope.h"
 #include "proto/message/message.h"
+#include "proto/rpc/flags.h"
 
 #define PAGE_BYTES_MAX (4 * 1024 * 1024)
 #define MAPPED_BYTES_MAX (64 * 1024)
@@ -11,6 +12,7 @@ struct search {
     const Pb__ResolvedTarget *target;
     struct buf wanted; /* the name without regard to case */
     struct buf mapped; /* likewise, of the folder that is looked at */
+    enum err (*look_at)(struct search *s, const Pb__MailboxInfo *m);
     struct arena *arena;
     char *found;
     unsigned n;
@@ -57,19 +59,32 @@ static enum err find_exact(struct search *s)
     return OK;
 }
 
-static enum err look_at(struct search *s, const Pb__MailboxInfo *m)
+static enum err take_folder(struct search *s, const char *name)
+{
+    s->n++;
+    s->found = arena_strdup(s->arena, name);
+    if (s->found == NULL) {
+        return ERR_NOMEM;
+    }
+    return OK;
+}
+
+static enum err look_at_use(struct search *s, const Pb__MailboxInfo *m)
+{
+    if (s->n > 0 || !takes_mail(m) || m->special_use != SPECIAL_USE_SENT) {
+        return OK;
+    }
+    return take_folder(s, m->name);
+}
+
+static enum err look_at_name(struct search *s, const Pb__MailboxInfo *m)
 {
     buf_reset(&s->mapped);
     TRY(msg_casemap(slice_str(m->name), &s->mapped));
     if (!takes_mail(m) || !slice_eq(buf_slice(&s->mapped), buf_slice(&s->wanted))) {
         return OK;
     }
-    s->n++;
-    s->found = arena_strdup(s->arena, m->name);
-    if (s->found == NULL) {
-        return ERR_NOMEM;
-    }
-    return OK;
+    return take_folder(s, m->name);
 }
 
 static enum err look_at_page(struct search *s, uint32_t *io_from)
@@ -81,19 +96,25 @@ static enum err look_at_page(struct search *s, uint32_t *io_from)
     TRY(folder_ask(s, &req, &arena, &reply));
     const Pb__ReadMailboxesResult *r = (const Pb__ReadMailboxesResult *)reply.message;
     for (size_t i = 0; i < r->n_mailboxes; i++) {
-        TRY(look_at(s, r->mailboxes[i]));
+        TRY(s->look_at(s, r->mailboxes[i]));
     }
     *io_from = r->next > *io_from ? r->next : 0;
     return OK;
 }
 
-static enum err find_similar(struct search *s)
+static enum err look_at_all(struct search *s)
 {
     uint32_t from = 0;
-    TRY(msg_casemap(slice_str(s->target->detail), &s->wanted));
     do {
         TRY(look_at_page(s, &from));
     } while (from != 0);
+    return OK;
+}
+
+static enum err find_similar(struct search *s)
+{
+    TRY(msg_casemap(slice_str(s->target->detail), &s->wanted));
+    TRY(look_at_all(s));
     if (s->n != 1) {
         return ERR_NOTFOUND;
     }
@@ -102,7 +123,7 @@ static enum err find_similar(struct search *s)
 
 char *smtp_folder_find(struct backend *b, const Pb__ResolvedTarget *t, struct arena *arena)
 {
-    SCOPED(search_fini) struct search s = {.backend = b, .target = t, .arena = arena};
+    SCOPED(search_fini) struct search s = {.backend = b, .target = t, .look_at = look_at_name, .arena = arena};
     buf_init(&s.wanted, MAPPED_BYTES_MAX);
     buf_init(&s.mapped, MAPPED_BYTES_MAX);
     enum err e = find_exact(&s);
@@ -114,4 +135,16 @@ char *smtp_folder_find(struct backend *b, const Pb__ResolvedTarget *t, struct ar
     }
     bool none = e == ERR_NOTFOUND || e == ERR_INVAL; /* ERR_INVAL: no folder can have such a name */
     return arena_strdup(arena, none ? "" : t->detail);
+}
+
+enum err smtp_folder_find_sent(struct backend *b, const struct account_ref *a, struct arena *arena, char **out)
+{
+    Pb__ResolvedTarget owner = {.account = a->id.v, .shard = a->shard.v};
+    struct search s = {.backend = b, .target = &owner, .look_at = look_at_use, .arena = arena};
+    TRY(look_at_all(&s));
+    if (s.n == 0) {
+        TRY(take_folder(&s, "Sent"));
+    }
+    *out = s.found;
+    return OK;
 }

@@ -1,4 +1,4 @@
-/* "user+folder@": which of the user's folders is meant. */
+/* Which of a user's folders gets a message: that of "user+folder@", or the one for sent mail. */
 #ifndef FRONTEND_SMTP_SMTP_FOLDER_H
 #define FRONTEND_SMTP_SMTP_FOLDER_H
 
@@ -12,6 +12,9 @@ extern "C" {
  * is none, or there are several. While storage cannot say, the name as it is: then the delivery looks for it. In the
  * arena; NULL without memory. Blocks. */
 char *smtp_folder_find(struct backend *b, const Pb__ResolvedTarget *t, struct arena *arena);
+
+/* The folder that is marked \Sent, else "Sent". In the arena. Blocks. */
+MUST_CHECK enum err smtp_folder_find_sent(struct backend *b, const struct account_ref *a, struct arena *arena, char **out);
 
 #ifdef __cplusplus
 }

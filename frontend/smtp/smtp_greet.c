@@ -2,8 +2,10 @@
 
 #include <inttypes.h>
 #include <string.h>
+#include <time.h>
 
 #include "frontend/smtp/smtp_path.h"
+#include "frontend/smtp/smtp_queue.h"
 #include "proto/base/log.h"
 #include "proto/base/minmax.h"
 
@@ -16,6 +18,22 @@ static enum err offer_commands(struct smtp_session *s)
         }
     }
     return OK;
+}
+
+static enum err offer_queue(struct smtp_session *s)
+{
+    struct smtp_offer offer = smtp_queue_offer(s);
+    time_t latest_s = (time_t)(offer.now_ms / 1000) + SMTP_HOLD_S_MAX;
+    struct tm tm;
+    char latest[32];
+    if ((offer.what & SMTP_OFFER_QUEUE) == 0) {
+        return OK;
+    }
+    if ((offer.what & SMTP_OFFER_TLS) != 0) {
+        TRY(conn_write_str(s->conn, "250-REQUIRETLS\r\n"));
+    }
+    (void)strftime(latest, sizeof(latest), "%Y-%m-%dT%H:%M:%SZ", gmtime_r(&latest_s, &tm));
+    return conn_printf(s->conn, "250-DSN\r\n250-DELIVERBY\r\n250-MT-PRIORITY\r\n250-FUTURERELEASE %d %s\r\n", SMTP_HOLD_S_MAX, latest);
 }
 
 /* One character of a name that may stand in logs: no controls (those of U+0080 to U+009F neither), only UTF-8. */
@@ -64,5 +82,6 @@ enum err smtp_greet_extended(struct smtp_session *s, struct slice args)
     TRY(conn_printf(s->conn, "250-%s\r\n250-PIPELINING\r\n250-SIZE %" PRIu64 "\r\n", s->cfg->hostname,
                     s->cfg->message_bytes_max));
     TRY(offer_commands(s));
+    TRY(offer_queue(s));
     return conn_write_str(s->conn, "250-8BITMIME\r\n250-ENHANCEDSTATUSCODES\r\n250 SMTPUTF8\r\n");
 }

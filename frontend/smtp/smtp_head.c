@@ -1,5 +1,6 @@
 #include "frontend/smtp/smtp_head.h"
 
+#include "frontend/smtp/smtp_text.h"
 #include "proto/base/minmax.h"
 #include "proto/message/message.h"
 
@@ -9,6 +10,7 @@ void smtp_head_init(struct smtp_head *h)
 {
     memset(h, 0, sizeof(*h));
     buf_init(&h->field, SMTP_HEAD_FIELD_BYTES_MAX);
+    buf_init(&h->copy, SMTP_HEAD_VALUE_BYTES);
     buf_init(&h->from, SMTP_HEAD_AUTHORS_BYTES_MAX);
     buf_init(&h->senders, SMTP_HEAD_AUTHORS_BYTES_MAX);
     buf_init(&h->held, SMTP_HEAD_AUTHORS_BYTES_MAX);
@@ -18,6 +20,7 @@ void smtp_head_init(struct smtp_head *h)
 void smtp_head_fini(struct smtp_head *h)
 {
     buf_fini(&h->field);
+    buf_fini(&h->copy);
     buf_fini(&h->from);
     buf_fini(&h->senders);
     buf_fini(&h->held);
@@ -50,10 +53,11 @@ static enum err head_judge(struct smtp_head *h, struct buf *out)
     }
     TRY(h->sender(h->user, buf_slice(&h->from), buf_slice(&h->senders), &h->sender_field));
     h->judged = true;
+    h->has_8bit = h->has_8bit || !smtp_is_ascii(buf_slice(&h->sender_field));
     return held_write(h, out);
 }
 
-/* Keeps as much as there is room for. Longer fields are not checked any further. */
+/* Keeps as much as there is room for. */
 static enum err head_copy(struct buf *to, struct slice s)
 {
     size_t room = to->limit_bytes - to->len;
@@ -63,7 +67,7 @@ static enum err head_copy(struct buf *to, struct slice s)
 /* --- fields --- */
 
 /* Bytes of a field that stays, or may stay. */
-static enum err head_put(struct smtp_head *h, struct slice s, struct buf *out)
+static enum err head_write(struct smtp_head *h, struct slice s, struct buf *out)
 {
     if (h->kind == SMTP_HEAD_DROPPED || (h->kind == SMTP_HEAD_SENDER && h->judged && h->sender_field.len > 0)) {
         return OK;
@@ -71,17 +75,27 @@ static enum err head_put(struct smtp_head *h, struct slice s, struct buf *out)
     if (h->judged) {
         return buf_append_slice(out, s);
     }
+    bool held = h->held.len > 0 || h->kind == SMTP_HEAD_SENDER;
+    if (held && h->held.len + s.n > h->held.limit_bytes) { /* decided by the beginning */
+        TRY(head_judge(h, out));
+        return head_write(h, s, out);
+    }
+    return buf_append_slice(held ? &h->held : out, s);
+}
+
+static enum err head_put(struct smtp_head *h, struct slice s, struct buf *out)
+{
+    if (h->delivered_to != NULL && h->kind != SMTP_HEAD_DROPPED && !smtp_is_ascii(s)) {
+        h->has_8bit = true;
+    }
     if (h->kind == SMTP_HEAD_FROM) {
         TRY(head_copy(&h->from, s));
     } else if (h->kind == SMTP_HEAD_SENDER) {
         TRY(head_copy(&h->senders, s));
+    } else if (h->kind == SMTP_HEAD_DELIVERED_TO || h->kind == SMTP_HEAD_TLS_REQUIRED) {
+        TRY(head_copy(&h->copy, s));
     }
-    bool held = h->held.len > 0 || h->kind == SMTP_HEAD_SENDER;
-    if (held && h->held.len + s.n > h->held.limit_bytes) { /* decided by the beginning */
-        TRY(head_judge(h, out));
-        return head_put(h, s, out);
-    }
-    return buf_append_slice(held ? &h->held : out, s);
+    return head_write(h, s, out);
 }
 
 static enum err field_write(struct smtp_head *h, struct buf *out)
@@ -89,6 +103,20 @@ static enum err field_write(struct smtp_head *h, struct buf *out)
     TRY(head_put(h, buf_slice(&h->field), out));
     buf_reset(&h->field);
     return OK;
+}
+
+static enum smtp_head_kind submitted_kind(struct slice name)
+{
+    if (slice_ieq_str(name, "From")) {
+        return SMTP_HEAD_FROM;
+    }
+    if (slice_ieq_str(name, "Sender")) {
+        return SMTP_HEAD_SENDER;
+    }
+    if (slice_ieq_str(name, "Bcc") || slice_ieq_str(name, "Resent-Bcc")) {
+        return SMTP_HEAD_DROPPED;
+    }
+    return SMTP_HEAD_PLAIN;
 }
 
 /* The name stands in `field`, before its colon. */
@@ -106,10 +134,12 @@ static void field_begin(struct smtp_head *h)
     } else if (h->hostname.n > 0 && slice_ieq_str(name, "Authentication-Results")) {
         h->kind = SMTP_HEAD_AUTHRES;
         memset(&h->authres, 0, sizeof(h->authres));
-    } else if (h->sender != NULL && slice_ieq_str(name, "From")) {
-        h->kind = SMTP_HEAD_FROM;
-    } else if (h->sender != NULL && slice_ieq_str(name, "Sender")) {
-        h->kind = SMTP_HEAD_SENDER;
+    } else if (h->delivered_to != NULL && slice_ieq_str(name, "Delivered-To")) {
+        h->kind = SMTP_HEAD_DELIVERED_TO;
+    } else if (h->delivered_to != NULL && slice_ieq_str(name, "TLS-Required")) {
+        h->kind = SMTP_HEAD_TLS_REQUIRED;
+    } else if (h->sender != NULL) {
+        h->kind = submitted_kind(name);
     }
 }
 
@@ -159,11 +189,26 @@ static enum err end_header(struct smtp_head *h, bool blank, struct buf *out)
     return OK;
 }
 
+static void copy_evaluate(struct smtp_head *h)
+{
+    struct slice field = buf_slice(&h->copy);
+    struct slice value = slice_trim(slice_sub(field, slice_find(field, ':') + 1, field.n));
+    if (h->kind == SMTP_HEAD_DELIVERED_TO) {
+        h->delivered_to(h->user, value);
+    } else if (slice_ieq_str(value, "No")) {
+        h->tls_optional = true;
+    }
+    buf_reset(&h->copy);
+}
+
 /* The field before has ended with its line. */
 static enum err field_end(struct smtp_head *h, struct buf *out)
 {
     if (h->kind == SMTP_HEAD_AUTHRES) {
         return authres_settle(h, smtp_authres_finish(&h->authres, h->hostname), out);
+    }
+    if (h->copy.len > 0) {
+        copy_evaluate(h);
     }
     return OK;
 }
@@ -211,11 +256,12 @@ static enum err name_byte(struct smtp_head *h, uint8_t c, size_t *out_n, struct 
         }
         return field_write(h, out);
     }
-    if (h->field.len == NAME_BYTES_MAX) { /* not looked for */
+    bool full = h->field.len == NAME_BYTES_MAX; /* on submission a padded "From" must not pass unseen */
+    if (full && h->sender == NULL) { /* not looked for */
         h->state = SMTP_HEAD_LINE;
         return field_write(h, out);
     }
-    if (!name_goes_on(h, c)) { /* no field: the line is the body's first */
+    if (full || !name_goes_on(h, c)) { /* no field: the line is the body's first */
         TRY(end_header(h, true, out));
         return field_write(h, out);
     }

@@ -1,7 +1,8 @@
 /* The header of a message while it streams by (RFC 5322, 2.2). Counts Received: fields, keeps the Message-ID for the
  * log, takes out what claims to be our own Authentication-Results (RFC 8601, 5), and for submission adds what is
  * missing at the end of the header (RFC 6409, 8): Date, Message-ID, and a Sender when the author is not who logged in.
- * Everything else passes as it is. A filter, resumable at every byte; pure but for `sender`. */
+ * There it also takes out Bcc and Resent-Bcc. Everything else passes as it is. A filter, resumable at every byte; pure
+ * but for its callbacks. */
 #ifndef FRONTEND_SMTP_SMTP_HEAD_H
 #define FRONTEND_SMTP_SMTP_HEAD_H
 
@@ -23,6 +24,7 @@ extern "C" {
 /* What smtp_head_feed may write beyond its input. */
 #define SMTP_HEAD_EXTRA_BYTES (SMTP_HEAD_FIELD_BYTES_MAX + SMTP_HEAD_AUTHORS_BYTES_MAX + 4096)
 #define SMTP_HEAD_ID_BYTES 255 /* as much of a Message-ID is kept for the log */
+#define SMTP_HEAD_VALUE_BYTES 1024 /* and of a field whose value is looked at */
 
 enum smtp_head_state {
     SMTP_HEAD_LINE_START,
@@ -37,29 +39,36 @@ enum smtp_head_kind {
     SMTP_HEAD_AUTHRES, /* held in `field` until it is known whose it is */
     SMTP_HEAD_DROPPED,
     SMTP_HEAD_FROM,
-    SMTP_HEAD_SENDER
+    SMTP_HEAD_SENDER,
+    SMTP_HEAD_DELIVERED_TO,
+    SMTP_HEAD_TLS_REQUIRED
 };
 
 struct smtp_head {               /* smtp_head_init, then what is wanted; smtp_head_fini */
     struct slice add_date;       /* whole field with CRLF, or empty */
     struct slice add_message_id; /* likewise */
     struct slice hostname;       /* Authentication-Results of this name go; empty: none do */
-    /* NULL: authors are not checked. Otherwise it is called once, with the message's From: and Sender: fields as they
+    /* NULL: this is no submission. Otherwise it is called once, with the message's From: and Sender: fields as they
      * came. It appends the Sender: field that replaces the message's own, or nothing if those are good. */
     enum err (*sender)(void *user, struct slice from, struct slice sender, struct buf *out);
+    /* NULL: the message does not leave. Otherwise it is called for each Delivered-To: field. */
+    void (*delivered_to)(void *user, struct slice address);
     void *user;
 
     enum smtp_head_state state;
     enum smtp_head_kind kind;
     bool has_date;
     bool has_message_id;
+    bool has_8bit; /* looked for when the message leaves */
+    bool tls_optional; /* "TLS-Required: No" (RFC 8689, 3) */
     uint32_t received;
     bool in_id; /* of the first Message-ID: its value goes on */
     uint8_t id_bytes;
     uint8_t id[SMTP_HEAD_ID_BYTES]; /* without white space */
     struct smtp_authres authres;
     struct buf field;        /* of the field that is being read: not written yet */
-    struct buf from;         /* copies of the From: fields, for `sender` */
+    struct buf copy; /* of the Delivered-To: or TLS-Required: field that is being read */
+    struct buf from;         /* copies of all From: fields, up to SMTP_HEAD_AUTHORS_BYTES_MAX */
     struct buf senders;      /* copies of the Sender: fields */
     struct buf held;         /* the header from the first Sender: field on: not written until `sender` has answered */
     struct buf sender_field; /* its answer */

@@ -8,7 +8,7 @@ struct line {
     const char *text;
     struct slice to;
     const char *alias;
-    const char *account; /* or the address that an alias names in vain */
+    const char *account; /* or an address elsewhere, or one that an alias names in vain */
     struct slice message_id;
     uint64_t size;
     uint64_t begin_ms;
@@ -28,7 +28,7 @@ static void write_line(const struct smtp_session *s, const struct line *l)
              LOG_STR("user", s->account.name));
 }
 
-static const char *outcome(const struct line *l, const struct smtp_target *t)
+static const char *outcome(const struct smtp_envelope *e, const struct line *l, const struct smtp_target *t)
 {
     if (l->st->code >= 400) {
         return "message refused";
@@ -36,22 +36,44 @@ static const char *outcome(const struct line *l, const struct smtp_target *t)
     if (t->waits) {
         return "message waits for room in the mailbox";
     }
+    if (t->status != OK) {
+        return "message accepted, but this mailbox has refused its copy";
+    }
+    if (e->options.release_ms != 0) {
+        return "message waits for its release";
+    }
     return "message stored";
 }
 
 static void log_target(const struct smtp_session *s, struct line *l, struct smtp_target *t)
 {
-    l->text = outcome(l, t);
+    l->text = outcome(&s->envelope, l, t);
     l->alias = t->alias;
     l->account = t->name;
     t->logged = true;
     write_line(s, l);
 }
 
+static void log_remote(const struct smtp_session *s, struct line l, struct smtp_remote *r)
+{
+    if (l.st->code >= 400) {
+        l.text = "message refused";
+    } else if (s->envelope.mails[r->mail].loops) {
+        l.event = "smtp.no_copy";
+        l.text = "this address has forwarded the message before";
+    } else {
+        l.text = s->envelope.held != NULL ? "message queued and held" : "message queued";
+    }
+    l.alias = r->alias;
+    l.account = r->address;
+    r->logged = true;
+    write_line(s, &l);
+}
+
 static void log_missed(const struct smtp_session *s, struct line *l, const struct smtp_missed *m)
 {
     l->event = "smtp.no_copy";
-    l->text = m->elsewhere ? "an alias names an address elsewhere, and mail does not leave this server"
+    l->text = m->elsewhere ? "an alias names an address elsewhere to which no mail can be sent"
                            : "an alias names an address that nobody has";
     l->account = m->address;
     l->alias = "";
@@ -72,6 +94,13 @@ static void log_rcpt(struct smtp_session *s, const struct smtp_log_message *m, c
     for (uint32_t i = 0; i < r->n; i++) {
         if (!targets[r->targets[i]].logged) {
             log_target(s, &l, &targets[r->targets[i]]);
+            any = true;
+        }
+    }
+    for (uint32_t i = 0; i < r->n_remotes; i++) {
+        struct smtp_remote *remote = &s->envelope.remotes[r->remotes[i]];
+        if (!remote->logged || (!any && i + 1 == r->n_remotes)) {
+            log_remote(s, l, remote);
             any = true;
         }
     }
@@ -102,7 +131,7 @@ void smtp_log_refused(const struct smtp_session *s, struct slice to, const struc
                      .alias = "",
                      .account = "",
                      .message_id = slice_str(""),
-                     .size = s->envelope.size,
+                     .size = s->envelope.options.size,
                      .begin_ms = s->envelope.begin_ms,
                      .st = st};
     write_line(s, &l);

@@ -3,45 +3,6 @@
 #include <arpa/inet.h>
 #include <string.h>
 
-/* 0: no sequence begins with this byte. */
-static size_t length_by_first(uint8_t c)
-{
-    if (c < 0x80) {
-        return 1;
-    }
-    if (c < 0xc2 || c >= 0xf5) {
-        return 0;
-    }
-    if (c < 0xe0) {
-        return 2;
-    }
-    return c < 0xf0 ? 3 : 4;
-}
-
-size_t smtp_utf8_length(struct slice s)
-{
-    if (s.n == 0) {
-        return 0;
-    }
-    uint8_t c = s.p[0];
-    size_t n = length_by_first(c);
-    if (n == 0 || s.n < n) {
-        return 0;
-    }
-    for (size_t i = 1; i < n; i++) {
-        if ((s.p[i] & 0xc0) != 0x80) {
-            return 0;
-        }
-    }
-    bool overlong = (c == 0xe0 && s.p[1] < 0xa0) || (c == 0xf0 && s.p[1] < 0x90);
-    bool surrogate = c == 0xed && s.p[1] > 0x9f;
-    bool beyond = c == 0xf4 && s.p[1] > 0x8f;
-    if (overlong || surrogate || beyond) {
-        return 0;
-    }
-    return n;
-}
-
 static bool is_alnum(uint8_t c)
 {
     return (c >= '0' && c <= '9') || (ascii_lower(c) >= 'a' && ascii_lower(c) <= 'z');
@@ -336,6 +297,12 @@ enum err smtp_path_parse(struct slice in, bool sender, struct smtp_path *out, st
     return OK;
 }
 
+const char *smtp_path_domain(const char *address)
+{
+    const char *at = strrchr(address, '@');
+    return at == NULL ? address : at + 1;
+}
+
 /* esmtp-value = 1*(%d33-60 / %d62-126), UTF-8 with SMTPUTF8 */
 static bool value_valid(struct slice v)
 {
@@ -348,7 +315,7 @@ static bool value_valid(struct slice v)
 }
 
 /* esmtp-keyword = (ALPHA / DIGIT) *(ALPHA / DIGIT / "-") */
-static bool keyword_valid(struct slice k)
+bool smtp_keyword_valid(struct slice k)
 {
     for (size_t i = 0; i < k.n; i++) {
         if (!is_alnum(k.p[i]) && !(i > 0 && k.p[i] == '-')) {
@@ -378,7 +345,7 @@ enum err smtp_param_next(struct slice *io_rest, struct slice *out_keyword, struc
         }
     }
     struct slice keyword = slice_sub(word, 0, equals);
-    if (!keyword_valid(keyword)) {
+    if (!smtp_keyword_valid(keyword)) {
         return ERR_INVAL;
     }
     *io_rest = slice_sub(rest, word.n, rest.n);

@@ -7,6 +7,7 @@
 
 #include <stdbool.h>
 
+#include "frontend/smtp/smtp_text.h"
 #include "proto/base/err.h"
 #include "proto/base/slice.h"
 
@@ -38,11 +39,13 @@ MUST_CHECK enum err smtp_path_parse(struct slice in, bool sender, struct smtp_pa
  * "=". */
 MUST_CHECK enum err smtp_param_next(struct slice *io_rest, struct slice *out_keyword, struct slice *out_value);
 
+bool smtp_keyword_valid(struct slice k);
+
+/* What follows the last "@"; all of the text without one. */
+const char *smtp_path_domain(const char *address);
+
 /* Domain or address literal. Lenient in characters (underscores are common), strict in shape. */
 bool smtp_domain_valid(struct slice s);
-
-/* Length of the well-formed UTF-8 sequence at the start of s, 0 when it is none (RFC 3629). */
-size_t smtp_utf8_length(struct slice s);
 
 #ifdef __cplusplus
 }

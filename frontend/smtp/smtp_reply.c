@@ -63,6 +63,11 @@ struct smtp_status smtp_status_of(enum err e, bool quota_permanent)
     return status_make(451, "4.3.0", "local error, try again later");
 }
 
+struct smtp_status smtp_status_of_loop(void)
+{
+    return status_make(554, "5.4.6", "this address has forwarded the message before, it is in a loop");
+}
+
 struct smtp_status smtp_status_of_auth(enum err e)
 {
     if (e == OK) {

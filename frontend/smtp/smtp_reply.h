@@ -23,6 +23,9 @@ struct smtp_status {
  * 552 instead of 452. */
 struct smtp_status smtp_status_of(enum err e, bool quota_permanent);
 
+/* For a message that would be forwarded as it has been before. */
+struct smtp_status smtp_status_of_loop(void);
+
 /* A reply to AUTH. */
 struct smtp_status smtp_status_of_auth(enum err e);
 

@@ -1,12 +1,16 @@
 #include "frontend/smtp/smtp_sender.h"
 
-#include "proto/base/mem.h"
+#include "frontend/session/settings.h"
+#include "frontend/smtp/smtp_author.h"
+#include "frontend/smtp/smtp_head.h"
+#include "frontend/smtp/smtp_lookup.h"
 #include "proto/base/scope.h"
-#include "proto/message/address.h"
+#include "proto/message/idn.h"
 #include "proto/message/message.h"
 
-#define ARENA_BYTES (256 * 1024)
-#define ADDRESS_BYTES_MAX (SMTP_LOCAL_BYTES_MAX + 1 + SMTP_DOMAIN_BYTES_MAX)
+#define ARENA_BYTES (1024 * 1024)
+#define AUTHORS_MAX 20 /* each costs look-ups, and so does each label of its domain */
+#define LABELS_MAX 16
 
 static bool reaches(const Pb__ReadResolveResult *r, struct account_id account)
 {
@@ -18,13 +22,48 @@ static bool reaches(const Pb__ReadResolveResult *r, struct account_id account)
     return false;
 }
 
-/* Whether the address is one of the session's own. */
-static enum err is_own(struct smtp_session *s, struct slice address, bool *out)
+/* A grant is "@domain", or an address, which also stands for its "+detail" forms. domain: the address's, in ASCII. */
+static bool grant_covers(struct arena *arena, const char *grant, const char *address, struct slice domain)
+{
+    struct slice granted = slice_make(grant, (size_t)(smtp_path_domain(grant) - grant));
+    struct slice granted_domain;
+    if (granted.n == 0) {
+        return false;
+    }
+    granted.n--;
+    bool begins = slice_ieq(granted, slice_sub(slice_str(address), 0, granted.n));
+    bool same = begins && (address[granted.n] == '+' || address + granted.n + 1 == smtp_path_domain(address));
+    return (granted.n == 0 || same) && idn_to_ascii(arena, slice_str(smtp_path_domain(grant)), &granted_domain) == OK &&
+           slice_eq(granted_domain, domain);
+}
+
+static enum err find_identity(struct smtp_session *s, const char *address, struct arena *arena, bool *out)
 {
     const Pb__ReadResolveResult *r = NULL;
+    const Pb__Setting *setting = NULL;
+    struct slice domain;
+    TRY(backend_resolve(s->cfg->backend, slice_str(address), arena, &r));
+    *out = reaches(r, s->account.id);
+    if (*out || strchr(address, '@') == NULL) {
+        return OK;
+    }
+    TRY(settings_get(s->cfg->backend, PB__SETTING_KIND__SETTING_IDENTITIES, s->account.name, arena, &setting));
+    if (setting == NULL || setting->identities == NULL) {
+        return OK;
+    }
+    TRY(idn_to_ascii(arena, slice_str(smtp_path_domain(address)), &domain));
+    for (size_t i = 0; i < setting->identities->n_grants && !*out; i++) {
+        *out = grant_covers(arena, setting->identities->grants[i], address, domain);
+    }
+    return OK;
+}
+
+/* Whether the address is one of the login's identities. */
+static enum err is_own(struct smtp_session *s, const char *address, bool *out)
+{
     SCOPED_ARENA(arena, ARENA_BYTES);
-    enum err e = backend_resolve(s->cfg->backend, address, &arena, &r);
-    *out = e == OK && r->kind == PB__READ_RESOLVE_RESULT__KIND__LOCAL && reaches(r, s->account.id);
+    *out = false;
+    enum err e = find_identity(s, address, &arena, out);
     if (e == ERR_NOTFOUND || e == ERR_INVAL) {
         return OK;
     }
@@ -39,7 +78,7 @@ struct smtp_status smtp_sender_check(struct smtp_session *s, const struct smtp_p
     if (from->null) {
         return good;
     }
-    enum err e = is_own(s, slice_str(from->lookup), &own);
+    enum err e = is_own(s, from->lookup, &own);
     if (e != OK) {
         return smtp_status_of(e, false);
     }
@@ -51,44 +90,118 @@ struct smtp_status smtp_sender_check(struct smtp_session *s, const struct smtp_p
 
 /* --- the author --- */
 
-/* Counts the mailboxes of a field's value, up to two, and writes down the first. */
-static void mailboxes(struct slice value, struct msg_address *a, unsigned *io_n, struct buf *out_first)
+/* The addresses of header fields, one after the other. */
+struct authors {
+    struct slice fields;
+    struct slice value;
+    char address[SMTP_AUTHOR_BYTES];
+};
+
+/* Fails as smtp_author_next does. */
+static enum err authors_next(struct authors *a)
 {
-    struct msg_lex l = msg_lex_make(value);
-    while (*io_n < 2 && msg_address_next(&l, a)) {
-        if (++*io_n == 1) {
-            struct slice local = msg_text_slice(&a->mailbox);
-            struct slice host = msg_text_slice(&a->host);
-            (void)!buf_printf(out_first, "%.*s@%.*s", (int)local.n, (const char *)local.p, (int)host.n,
-                              (const char *)host.p); /* too long for an address: empty, which is nobody's */
+    struct slice name;
+    struct slice line;
+    for (;;) {
+        enum err e = smtp_author_next(&a->value, a->address);
+        if (e != ERR_NOTFOUND || !msg_header_next(&a->fields, &name, &a->value, &line)) {
+            return e;
         }
     }
 }
 
-/* Whether the fields name one mailbox in all, and that is the session's. */
-static enum err names_self(struct smtp_session *s, struct slice fields, bool *out)
+/* ERR_PERM: the domain is ours, or below one of ours, for which DMARC takes our signature just as well. */
+static enum err check_foreign(struct smtp_session *s, const char *domain)
 {
-    struct slice name;
-    struct slice value;
-    struct slice line;
-    unsigned n = 0;
-    struct msg_address a;
-    size_t each = ADDRESS_BYTES_MAX + 1; /* what is cut is still too long */
-    uint8_t *texts = mem_alloc(MSG_ADDRESS_TEXTS * each);
-    if (texts == NULL) {
+    SCOPED_ARENA(arena, ARENA_BYTES);
+    struct slice rest;
+    TRY(idn_to_ascii(&arena, slice_str(domain), &rest));
+    if (!smtp_domain_valid(rest)) { /* IDNA has more dots than one, also for the end */
+        return ERR_INVAL;
+    }
+    for (unsigned labels = 0; rest.n > 0; labels++) {
+        bool ours = false;
+        if (labels == LABELS_MAX) {
+            return ERR_INVAL;
+        }
+        TRY(smtp_lookup_domain(s, rest, &ours));
+        if (ours) {
+            return ERR_PERM;
+        }
+        rest = slice_sub(rest, slice_find(rest, '.') + 1, rest.n);
+    }
+    return OK;
+}
+
+static enum err check_author(struct smtp_session *s, const char *address, const char **io_domain)
+{
+    bool own = false;
+    TRY(is_own(s, address, &own));
+    if (!own) {
+        return check_foreign(s, smtp_path_domain(address));
+    }
+    if (*io_domain == NULL) {
+        *io_domain = arena_strdup(&s->arena, smtp_path_domain(address));
+    }
+    if (*io_domain == NULL) {
         return ERR_NOMEM;
     }
-    msg_address_init(&a, texts, each);
-    SCOPED_BUF(first, ADDRESS_BYTES_MAX);
-    while (n < 2 && msg_header_next(&fields, &name, &value, &line)) {
-        mailboxes(value, &a, &n, &first);
+    return OK;
+}
+
+static enum err check_authors(struct smtp_session *s, struct slice from, const char **io_domain)
+{
+    struct authors a = {.fields = from};
+    for (unsigned n = 0; n <= AUTHORS_MAX && from.n < SMTP_HEAD_AUTHORS_BYTES_MAX; n++) {
+        enum err e = authors_next(&a);
+        if (e == ERR_NOTFOUND) {
+            return OK;
+        }
+        TRY(e);
+        TRY(check_author(s, a.address, io_domain));
     }
-    mem_free(texts);
+    return ERR_LIMIT;
+}
+
+struct smtp_status smtp_sender_check_authors(struct smtp_session *s, struct slice from, const char **out_domain)
+{
+    *out_domain = NULL;
+    enum err e = check_authors(s, from, out_domain);
+    if (e == ERR_PERM) {
+        return (struct smtp_status){550, "5.7.1", "an address in the From field is not yours"};
+    }
+    if (e == ERR_INVAL) {
+        return (struct smtp_status){550, "5.6.0", "the From field cannot be read: write it as Name <user@domain>"};
+    }
+    if (e == ERR_LIMIT) {
+        return (struct smtp_status){550, "5.6.0", "the From field is too long or has too many addresses"};
+    }
+    return smtp_status_of(e, false);
+}
+
+enum err smtp_sender_signing_domain(struct smtp_session *s, const char *author_domain, const char **out)
+{
+    bool ours = false; /* a grant may name a domain elsewhere */
+    if (author_domain != NULL) {
+        TRY(smtp_lookup_domain(s, slice_str(author_domain), &ours));
+    }
+    *out = ours ? author_domain : smtp_path_domain(s->account.name);
+    return OK;
+}
+
+/* --- the field that says who sent it --- */
+
+/* Whether the fields name one address in all, and that is the session's. */
+static enum err names_self(struct smtp_session *s, struct slice fields, bool *out)
+{
+    struct authors a = {.fields = fields};
     *out = false;
-    if (n != 1 || first.len == 0) {
+    if (authors_next(&a) != OK) {
         return OK;
     }
-    return is_own(s, buf_slice(&first), out);
+    TRY(is_own(s, a.address, out));
+    *out = *out && authors_next(&a) == ERR_NOTFOUND;
+    return OK;
 }
 
 /* dot-atom of RFC 5322, 3.2.3, with RFC 6532's octets: anything else has to be quoted. */
@@ -104,7 +217,7 @@ static bool is_dot_atom(struct slice local)
     return true;
 }
 
-static enum err field_write(const char *user, struct buf *out)
+static enum err field_write(const char *name, const char *user, struct buf *out)
 {
     struct slice address = slice_str(user);
     size_t at = address.n;
@@ -113,7 +226,7 @@ static enum err field_write(const char *user, struct buf *out)
     }
     struct slice local = slice_sub(address, 0, at > 0 ? at - 1 : 0);
     bool quoted = !is_dot_atom(local);
-    TRY(buf_append_str(out, quoted ? "Sender: <\"" : "Sender: <"));
+    TRY(buf_printf(out, "%s: <%s", name, quoted ? "\"" : ""));
     for (size_t i = 0; i < local.n; i++) {
         if (local.p[i] == '"' || local.p[i] == '\\') {
             TRY(buf_append_u8(out, '\\'));
@@ -127,6 +240,9 @@ enum err smtp_sender_field(void *session, struct slice from, struct slice sender
 {
     struct smtp_session *s = session;
     bool said;
+    if (from.n == 0 && s->envelope.n_remotes > 0) { /* other servers refuse mail without an author, and DKIM needs one */
+        return field_write("From", s->account.name, out);
+    }
     TRY(names_self(s, from, &said));
     if (!said) {
         TRY(names_self(s, sender, &said));
@@ -134,5 +250,5 @@ enum err smtp_sender_field(void *session, struct slice from, struct slice sender
     if (said) {
         return OK;
     }
-    return field_write(s->account.name, out);
+    return field_write("Sender", s->account.name, out);
 }

@@ -1,5 +1,5 @@
-/* Who may send as whom: a login sends with its own addresses only (RFC 6409, 6.1), and where the author is somebody
- * else the message says who sent it (RFC 6409, 8.1). */
+/* Who may send as whom: a login sends with its identities only (RFC 6409, 6.1): its account, the aliases that reach it, and its grants. Where the author is somebody
+ * elsewhere the message says who sent it (RFC 6409, 8.1). */
 #ifndef FRONTEND_SMTP_SMTP_SENDER_H
 #define FRONTEND_SMTP_SMTP_SENDER_H
 
@@ -10,12 +10,17 @@
 extern "C" {
 #endif
 
-/* 250 when the reverse-path is null, or resolves (as account, alias or with +detail) to the session's account;
- * 553 5.7.1 otherwise. Blocks in the directory. */
+/* 250 when the reverse-path is null, or an identity; 553 5.7.1 otherwise. Blocks in the directory. */
 struct smtp_status smtp_sender_check(struct smtp_session *s, const struct smtp_path *from);
 
+/* from: the message's From: fields. 550 unless each address is an identity or in no domain of ours. *out_domain: that
+ * of the first identity, in the transaction's arena, or NULL. Blocks in the directory. */
+struct smtp_status smtp_sender_check_authors(struct smtp_session *s, struct slice from, const char **out_domain);
+/* The domain whose keys sign: that author's if it is ours, else the login's. */
+MUST_CHECK enum err smtp_sender_signing_domain(struct smtp_session *s, const char *author_domain, const char **out);
+
 /* For smtp_head: the message's From: and Sender: fields as they came. Appends a Sender: field with the login's name
- * unless the only author is the login, or the client's own Sender: says who it is. session: struct smtp_session.
+ * unless the only author is the login, or the client's own Sender: says who it is. A message that leaves and has no From: gets that field instead. session: struct smtp_session.
  * Blocks in the directory. */
 MUST_CHECK enum err smtp_sender_field(void *session, struct slice from, struct slice sender, struct buf *out);
 

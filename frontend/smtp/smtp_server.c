@@ -1,7 +1,7 @@
 #include <string.h>
 
 #include "frontend/smtp/smtp.h"
-#include "frontend/smtp/smtp_session.h"
+#include "frontend/smtp/smtp_data.h"
 #include "proto/base/log.h"
 #include "proto/base/minmax.h"
 
@@ -32,6 +32,10 @@ void smtp_server_config_init(struct smtp_server_config *cfg)
     cfg->bare_lmtp = SMTP_BARE_KEEP;
     cfg->pipelining_strict = true;
     cfg->detail_folders = true;
+    cfg->relay_accept = true;
+    cfg->relay_hold = "";
+    cfg->relay_lifetime_ms = 5 * 24 * 3600 * 1000;
+    cfg->relay_warn_ms = 4 * 3600 * 1000;
     smtp_metrics_register();
 }
 
@@ -161,7 +165,10 @@ static enum err server_input(struct conn *c, void *session)
             return server_drained(s);
         }
     }
-    if (server_dawdles(s, s->line.skipping || conn_peek(c).n > 0)) {
+    if (s->state == SMTP_STATE_CHUNKS) { /* other commands between two chunks do not give a message more time */
+        return smtp_data_tick(s);
+    }
+    if (server_dawdles(s, s->line.skipping || s->discard_bytes > 0 || conn_peek(c).n > 0)) {
         return smtp_reply_close(s, 421, "4.4.2", "timeout, closing");
     }
     return OK;
@@ -178,7 +185,7 @@ static enum err server_event(struct conn *c, void *session, enum conn_event ev)
         }
         return smtp_reply_close(s, 421, "4.4.2", "timeout, closing");
     case CONN_EVENT_DRAIN: /* a command that waits for its client's input may end first */
-        if (s->take_input == NULL) {
+        if (s->take_input == NULL && s->data == NULL) {
             return server_drained(s);
         }
         if (conn_ended(s->conn)) {

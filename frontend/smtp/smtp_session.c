@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "frontend/smtp/smtp_data.h"
 #include "proto/base/assert.h"
 #include "proto/base/log.h"
 
@@ -13,6 +14,7 @@ enum err smtp_session_enter(struct smtp_session *s, enum smtp_state state)
     static const unsigned predecessors[] = {
         [SMTP_STATE_MAIL] = SMTP_STATE_READY,
         [SMTP_STATE_RCPT] = SMTP_STATE_MAIL | SMTP_STATE_RCPT,
+        [SMTP_STATE_CHUNKS] = SMTP_STATE_RCPT | SMTP_STATE_CHUNKS,
     };
     if ((predecessors[state] & (unsigned)s->state) != 0) {
         s->state = state;
@@ -25,11 +27,13 @@ enum err smtp_session_enter(struct smtp_session *s, enum smtp_state state)
 
 void smtp_session_reset(struct smtp_session *s)
 {
+    smtp_data_drop(s);
     memset(&s->envelope, 0, sizeof(s->envelope));
     arena_fini(&s->arena);
     arena_init(&s->arena, TRANSACTION_BYTES_MAX);
     s->envelope.arena = &s->arena;
     s->envelope.per_rcpt = s->role == SMTP_ROLE_LMTP;
+    s->envelope.detail_folders = s->cfg->detail_folders;
     s->envelope.targets_max = s->cfg->recipients_max;
     if (s->state != SMTP_STATE_START) {
         s->state = SMTP_STATE_READY;
@@ -71,9 +75,14 @@ static struct clock *session_clock(const struct smtp_session *s)
     return clock_system();
 }
 
+uint64_t smtp_session_wall_ms(const struct smtp_session *s)
+{
+    return clock_wall_ms(session_clock(s));
+}
+
 int64_t smtp_session_now_s(const struct smtp_session *s)
 {
-    return (int64_t)(clock_wall_ms(session_clock(s)) / 1000);
+    return (int64_t)(smtp_session_wall_ms(s) / 1000);
 }
 
 uint64_t smtp_session_mono_ms(const struct smtp_session *s)

@@ -21,9 +21,10 @@ enum smtp_state {
     SMTP_STATE_START = 1, /* no EHLO yet (or none since STARTTLS) */
     SMTP_STATE_READY = 2, /* no transaction */
     SMTP_STATE_MAIL = 4,  /* a reverse-path */
-    SMTP_STATE_RCPT = 8   /* at least one recipient */
+    SMTP_STATE_RCPT = 8,   /* at least one recipient */
+    SMTP_STATE_CHUNKS = 16 /* BDAT has begun */
 };
-#define SMTP_STATES_ALL (SMTP_STATE_START | SMTP_STATE_READY | SMTP_STATE_MAIL | SMTP_STATE_RCPT)
+#define SMTP_STATES_ALL (SMTP_STATE_START | SMTP_STATE_READY | SMTP_STATE_MAIL | SMTP_STATE_RCPT | SMTP_STATE_CHUNKS)
 
 enum smtp_args { SMTP_ARGS_NONE, SMTP_ARGS_OPTIONAL, SMTP_ARGS_REQUIRED };
 
@@ -41,18 +42,20 @@ struct smtp_session {
     enum smtp_state state;
     struct line_reader line;
     uint64_t line_ms; /* since when the client owes the rest of a line; 0: it does not */
-    /* Takes the input in place of commands, while a command waits for it: AUTH, DATA. The session holds no fiber
+    /* Takes the input in place of commands, while a command waits for it: AUTH, DATA, BDAT. The session holds no fiber
      * meanwhile. *out_more: false when it needs more than there is. */
     enum err (*take_input)(struct smtp_session *s, bool *out_more);
     enum smtp_sasl sasl;
     struct buf sasl_user;   /* of AUTH LOGIN, until the password comes; wiped */
     struct smtp_data *data; /* the message under way */
+    uint64_t discard_bytes; /* left of a chunk that is refused */
     bool extended;          /* EHLO or LHLO: pipelining and parameters are in force */
     bool authenticated;
     char helo[SMTP_HELO_BYTES_MAX + 1];
     struct account_ref account; /* when authenticated */
     uint32_t errors;
     uint32_t auth_failures;
+    uint32_t queue_waits; /* pauses of smtp_queue_ready */
     int last_code;
     struct arena arena; /* the transaction's */
     struct smtp_envelope envelope;
@@ -81,7 +84,7 @@ extern const struct smtp_command *const smtp_command_table[];
 
 /* The state changes by these four functions only.
  *
- * enter: a step of the transaction, to MAIL or RCPT. A command that enters one which may not follow has a fault: it is
+ * enter: a step of the transaction, to MAIL, RCPT or CHUNKS. A command that enters one which may not follow has a fault: it is
  * logged, the client hears 421, and the error ends the session. */
 MUST_CHECK enum err smtp_session_enter(struct smtp_session *s, enum smtp_state state);
 /* Forgets the transaction: READY, but START stays START. */
@@ -99,6 +102,7 @@ static inline bool smtp_session_is(const struct smtp_session *s, unsigned roles)
 void smtp_session_fini(struct smtp_session *s);
 
 int64_t smtp_session_now_s(const struct smtp_session *s);
+uint64_t smtp_session_wall_ms(const struct smtp_session *s);
 uint64_t smtp_session_mono_ms(const struct smtp_session *s);
 void smtp_session_id(struct smtp_session *s, char out[SMTP_ID_BYTES]);
 const char *smtp_role_name(enum smtp_role r);
@@ -109,14 +113,6 @@ enum smtp_bare smtp_session_bare(const struct smtp_session *s);
 MUST_CHECK enum err smtp_dispatch(struct smtp_session *s, struct slice line);
 /* NULL for a name that no command of the role has. */
 const struct smtp_command *smtp_command_find(enum smtp_role role, struct slice name);
-
-/* --- DATA (smtp_data.c) --- */
-/* Asks for the content, which s->take_input then gets as it comes. */
-MUST_CHECK enum err smtp_data_run(struct smtp_session *s);
-/* The connection's idle timer while a message is under way: a client that was silent for too long is given up. */
-MUST_CHECK enum err smtp_data_tick(struct smtp_session *s);
-/* The client is gone, or was cut off, before the end of its message. */
-void smtp_data_gone(struct smtp_session *s);
 
 /* --- metrics by role (smtp_metrics.c) --- */
 enum smtp_metric {

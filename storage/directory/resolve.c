@@ -9,20 +9,23 @@ struct work {
     struct slice address;
     struct slice alias;  /* the alias that named it */
     struct slice detail; /* of the address that the alias stood for */
+    struct dir_account forwarder;
+    const struct work *parent; /* that address; NULL for the first */
 };
 
 struct resolver {
     const struct store *store;
     struct arena *arena;
     struct dir_resolved *out;
-    struct work work[DIR_WORK_MAX]; /* each address once */
+    struct work work[DIR_WORK_MAX]; /* each address once for each forwarder */
+    bool follow_forwards;
     size_t n;
 };
 
 static void enqueue(struct resolver *r, const struct work *w)
 {
     for (size_t i = 0; i < r->n; i++) {
-        if (slice_ieq(r->work[i].address, w->address)) {
+        if (r->work[i].forwarder.account.v == w->forwarder.account.v && slice_ieq(r->work[i].address, w->address)) {
             return;
         }
     }
@@ -41,47 +44,66 @@ static void add_target(struct resolver *r, const struct dir_target *t)
             return;
         }
     }
-    if (r->out->n < DIR_TARGETS_MAX) {
+    if (r->out->n < (r->follow_forwards ? DIR_WORK_MAX : DIR_TARGETS_MAX)) {
         r->out->targets[r->out->n++] = *t;
     }
 }
 
-static enum err expand_alias(struct resolver *r, const struct dir_name *n, struct slice name, struct slice detail)
+/* next: what the work for all of its targets has in common. */
+static enum err expand_alias(struct resolver *r, const struct dir_name *n, struct work next)
 {
-    struct dir_targets *list = arena_alloc(r->arena, sizeof(*list));
-    if (list == NULL) {
-        return ERR_NOMEM;
-    }
-    TRY(dir_alias_get(r->store, n, r->arena, list));
+    struct dir_targets list;
+    TRY(dir_alias_get(r->store, n, r->arena, &list));
     if (r->out->n_aliases < DIR_WORK_MAX) {
-        r->out->aliases[r->out->n_aliases++] = name;
+        r->out->aliases[r->out->n_aliases++] = next.alias;
     }
-    for (size_t i = 0; i < list->n; i++) {
-        struct work next = {.address = list->list[i], .alias = name, .detail = detail};
+    for (size_t i = 0; i < list.n; i++) {
+        next.address = list.list[i];
         enqueue(r, &next);
     }
     return OK;
 }
 
+/* ERR_NOTFOUND: the account gets the mail itself. */
+static enum err try_forward(struct resolver *r, const struct dir_name *n, struct work next)
+{
+    if (!r->follow_forwards) {
+        struct dir_targets list;
+        TRY(dir_alias_get(r->store, n, r->arena, &list));
+        r->out->forwards = true;
+        return ERR_NOTFOUND;
+    }
+    for (const struct work *w = next.parent; w != NULL; w = w->parent) {
+        if (w->forwarder.account.v == next.forwarder.account.v) {
+            return ERR_NOTFOUND;
+        }
+    }
+    return expand_alias(r, n, next);
+}
+
 /* An account or an alias of exactly this name. ERR_NOTFOUND. */
 static enum err try_name(struct resolver *r, const struct work *w, const struct dir_name *n, struct slice detail)
 {
-    struct dir_target t = {.detail = detail, .alias = w->alias};
     const char *text = dir_name_text(r->arena, n);
     if (text == NULL) {
         return ERR_NOMEM;
     }
-    t.name = slice_str(text);
+    struct dir_target t = {.name = slice_str(text), .detail = detail, .alias = w->alias};
+    struct work next = {.alias = t.name, .detail = detail, .forwarder = w->forwarder, .parent = w};
     if (n->local.n == 0) {
-        return expand_alias(r, n, t.name, detail);
+        return expand_alias(r, n, next);
     }
     enum err e = dir_account_get(r->store, n, &t.account);
     if (e == ERR_NOTFOUND) {
-        return expand_alias(r, n, t.name, detail);
+        return expand_alias(r, n, next);
     }
     TRY(e);
-    add_target(r, &t);
-    return OK;
+    next.forwarder = t.account;
+    e = try_forward(r, n, next);
+    if (e == ERR_NOTFOUND) {
+        add_target(r, &t);
+    }
+    return store_optional(e);
 }
 
 /* Where the domain begins; 0 without one. */
@@ -192,7 +214,7 @@ static enum err find_postmaster(struct resolver *r, struct slice *io_address)
 static void add_other(struct resolver *r, const struct work *w, bool ours)
 {
     if (!ours) {
-        struct dir_target t = {.name = w->address, .alias = w->alias};
+        struct dir_target t = {.name = w->address, .alias = w->alias, .forwarder = w->forwarder};
         add_target(r, &t);
     } else if (r->out->n_nobody < DIR_WORK_MAX) {
         r->out->nobody[r->out->n_nobody++] = w->address;
@@ -220,7 +242,8 @@ static enum err resolve_all(struct resolver *r)
     return dir_domains_empty(r->store, &r->out->no_domains);
 }
 
-enum err dir_resolve(const struct store *s, struct arena *a, struct slice address, struct dir_resolved *out)
+static enum err resolve_address(const struct store *s, struct arena *a, struct slice address, bool follow_forwards,
+                                struct dir_resolved *out)
 {
     struct resolver *r = arena_zalloc(a, sizeof(*r));
     if (r == NULL) {
@@ -231,10 +254,21 @@ enum err dir_resolve(const struct store *s, struct arena *a, struct slice addres
     r->store = s;
     r->arena = a;
     r->out = out;
+    r->follow_forwards = follow_forwards;
     struct work first = {.address = address};
     if (slice_ieq_str(address, "postmaster")) {
         TRY(find_postmaster(r, &first.address));
     }
     enqueue(r, &first);
     return resolve_all(r);
+}
+
+enum err dir_resolve(const struct store *s, struct arena *a, struct slice address, struct dir_resolved *out)
+{
+    return resolve_address(s, a, address, false, out);
+}
+
+enum err dir_resolve_forwarded(const struct store *s, struct arena *a, struct slice address, struct dir_resolved *out)
+{
+    return resolve_address(s, a, address, true, out);
 }

@@ -1,7 +1,9 @@
 /* Resolves an address to the accounts and remote addresses that get its mail. Aliases may name each other: loops are
  * cut, and there are at most DIR_TARGETS_MAX results and four times as many look-ups. A name that is unknown as it
  * stands is looked up without its "+detail", then as the domain's catch-all. The detail goes along through aliases. A
- * domain is found in both its spellings. "postmaster" without a domain is that of the first domain that has one. */
+ * domain is found in both its spellings. "postmaster" without a domain is that of the first domain that has one.
+ *
+ * An alias with the name of an account is that account's forward. Only dir_resolve_forwarded follows it. */
 #ifndef STORAGE_DIRECTORY_RESOLVE_H
 #define STORAGE_DIRECTORY_RESOLVE_H
 
@@ -16,17 +18,19 @@ extern "C" {
 enum dir_kind { DIR_NOT_LOCAL, DIR_NO_SUCH_USER, DIR_LOCAL };
 
 struct dir_target {
-    struct dir_account account; /* account 0: remote */
-    struct slice name;          /* canonical, or the remote address as it was written */
-    struct slice detail;        /* after the '+', not folded; a view into the address */
-    struct slice alias;         /* the alias that names it, empty without */
+    struct dir_account account;   /* account 0: remote */
+    struct slice name;            /* canonical, or the remote address as it was written */
+    struct slice detail;          /* after the '+', not folded; a view into the address */
+    struct slice alias;           /* the alias that names it, empty without */
+    struct dir_account forwarder; /* the last account whose forward led here; account 0: none */
 };
 
 struct dir_resolved {
     enum dir_kind kind;
     bool no_domains;     /* there is no domain at all */
+    bool forwards;       /* one of the accounts has a forward */
     struct slice domain; /* of the address, as it is stored; empty when it is not ours */
-    struct dir_target targets[DIR_TARGETS_MAX];
+    struct dir_target targets[DIR_WORK_MAX];
     size_t n;
     struct slice aliases[DIR_WORK_MAX]; /* that were expanded */
     size_t n_aliases;
@@ -36,6 +40,10 @@ struct dir_resolved {
 
 /* Store and memory errors only: an address that is none is DIR_NOT_LOCAL. */
 MUST_CHECK enum err dir_resolve(const struct store *s, struct arena *a, struct slice address, struct dir_resolved *out);
+/* An account that forwards is a target only if its forward leads back to it. Up to DIR_WORK_MAX results, so that the
+ * forwards of a full alias displace nobody. */
+MUST_CHECK enum err dir_resolve_forwarded(const struct store *s, struct arena *a, struct slice address,
+                                          struct dir_resolved *out);
 
 #ifdef __cplusplus
 }

@@ -198,7 +198,7 @@ class Submission(case.ServerCase):
     def test_who_writes_as_somebody_else_is_named(self):
         bob = self.new_user("bob3")
         forged = b"Authentication-Results: (x) MAIL.example.test; dkim=pass\r\n"
-        for n, (sender, author, named) in enumerate([("", "boss@example.test", True), (self.address("alice"), "Alice <alice@example.test>", False)]):
+        for n, (sender, author, named) in enumerate([("", "boss@example.org", True), (self.address("alice"), "Alice <alice@example.test>", False)]):
             s = self.submission("alice")
             self.assertEqual(s.sendmail(sender, [bob], forged + b"From: " + author.encode() + b"\r\n\r\nhi\r\n"), {})
             got = self.body_of(self.imap("bob3", "INBOX"), n + 1)
@@ -215,13 +215,6 @@ class Submission(case.ServerCase):
         if code == 250:
             code, _ = s.rcpt("carol@example.test")
         self.assertIn(code, (550, 553))
-
-    def test_remote_recipients_are_refused_while_there_is_no_relay(self):
-        s = self.submission("alice")
-        s.mail("alice@example.test")
-        code, text = s.rcpt("someone@elsewhere.example")
-        self.assertEqual(code, 550)
-        self.assertIn(b"5.7.1", text)
 
     def test_auth_plain_and_login_work_and_a_wrong_password_does_not(self):
         for method in ("auth_plain", "auth_login"):

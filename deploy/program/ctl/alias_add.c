@@ -7,8 +7,10 @@
 
 /* What would happen to mail for the alias. */
 struct findings {
-    bool anybody; /* a user of this server gets it */
+    bool anybody; /* gets it, here or elsewhere */
     bool loop;
+    uint64_t account; /* that has the alias's name, and forwards by it; 0: none */
+    bool keeps;       /* that account gets a copy */
 };
 
 static void alias_add_say(const char *target, const char *what)
@@ -26,10 +28,32 @@ static bool names(struct ctl *c, char *const *list, size_t n, const char *addres
     return false;
 }
 
+static bool reaches(const Pb__ReadResolveResult *r, uint64_t account)
+{
+    for (size_t i = 0; i < r->n_targets; i++) {
+        if (r->targets[i]->account == account) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static enum err find_owner(struct ctl *c, const char *address, struct findings *f)
+{
+    const Pb__ResolvedTarget *owner;
+    enum err e = ctl_account_find(c, address, &owner);
+    if (e == ERR_NOTFOUND) {
+        return OK;
+    }
+    TRY(e);
+    f->account = owner->account;
+    return OK;
+}
+
 static enum err look_at(struct ctl *c, const char *address, char *target, struct findings *f)
 {
     const Pb__ReadResolveResult *r;
-    if (names(c, &target, 1, address)) {
+    if (f->account == 0 && names(c, &target, 1, address)) {
         f->loop = true;
         alias_add_say(target, "is the alias itself");
         return OK;
@@ -37,14 +61,13 @@ static enum err look_at(struct ctl *c, const char *address, char *target, struct
     TRY(ctl_resolve(c, target, &r));
     bool loop = names(c, r->aliases, r->n_aliases, address) || names(c, r->nobody, r->n_nobody, address);
     f->loop = f->loop || loop;
-    f->anybody = f->anybody || r->kind == PB__READ_RESOLVE_RESULT__KIND__LOCAL;
+    f->anybody = f->anybody || r->kind != PB__READ_RESOLVE_RESULT__KIND__NO_SUCH_USER;
+    const Pb__ReadResolveResult *followed = r->forwarded != NULL ? r->forwarded : r;
+    f->keeps = f->keeps || reaches(r, f->account) || reaches(followed, f->account);
     if (loop) {
         alias_add_say(target, "leads back to the alias: a loop, which mail does not follow");
     } else if (r->kind == PB__READ_RESOLVE_RESULT__KIND__NO_SUCH_USER) {
         alias_add_say(target, "is nobody's address yet: no mail goes there until there is a user or an alias");
-    } else if (r->kind == PB__READ_RESOLVE_RESULT__KIND__NOT_LOCAL) {
-        alias_add_say(target,
-                      "is not in a domain of this server: mail does not leave this server, so no copy goes there");
     }
     return OK;
 }
@@ -65,6 +88,7 @@ static enum err alias_add(struct ctl *c, char **argv, int argc, struct findings 
     op.targets = argv + 1;
     op.n_targets = (size_t)argc - 1;
     TRY(ctl_name(c, argv[0], &op.address));
+    TRY(find_owner(c, op.address, f));
     for (int i = 1; i < argc; i++) {
         TRY(look_at(c, op.address, argv[i], f));
     }
@@ -80,7 +104,7 @@ static enum err alias_add(struct ctl *c, char **argv, int argc, struct findings 
 
 static int alias_add_run(struct ctl *c, int argc, char **argv)
 {
-    struct findings f = {false, false};
+    struct findings f = {.account = 0};
     const Pb__DirectoryItem *old = NULL;
     if (argc < 2) {
         return CTL_USAGE;
@@ -91,12 +115,20 @@ static int alias_add_run(struct ctl *c, int argc, char **argv)
         }
     }
     enum err e = alias_add(c, argv, argc, &f, &old);
+    if (e == ERR_EXISTS) {
+        alias_add_say(argv[0], "is a user, and users can forward only when all storage nodes have been upgraded");
+        return 1;
+    }
     if (e != OK) {
         return ctl_missing("alias add", argv[0], e, CTL_NO_DOMAIN);
     }
     if (f.loop && !f.anybody) {
         fprintf(stderr, "pillarbox ctl: alias add %s: nobody would get its mail\n", argv[0]);
         return 1;
+    }
+    if (f.account != 0 && f.anybody && !f.keeps) {
+        printf("%s: this user's mail is forwarded and no copy is kept; to keep one, name the user as a target\n",
+               argv[0]);
     }
     if (old != NULL) {
         print_replaced(old);
@@ -107,6 +139,6 @@ static int alias_add_run(struct ctl *c, int argc, char **argv)
 CTL_CMD(alias_add) = {
     .name = "alias add",
     .args = "ADDRESS TARGET...",
-    .help = "deliver mail for an address to others (replaces its targets)",
+    .help = "pass mail for an address or a user on to others (replaces its targets)",
     .run = alias_add_run,
 };

@@ -1,4 +1,4 @@
-#include "frontend/smtp/smtp_session.h"
+#include "frontend/smtp/smtp_data.h"
 
 static enum err data_run(struct smtp_session *s, struct slice args)
 {
@@ -16,7 +16,7 @@ SMTP_CMD(data) = {
     .roles = SMTP_ROLES_ALL,
     .states = SMTP_STATE_MAIL | SMTP_STATE_RCPT,
     .args = SMTP_ARGS_NONE,
-    .order = "MAIL and RCPT first",
+    .order = "MAIL and RCPT first, and no BDAT",
     .last = true,
     .run = data_run,
 };

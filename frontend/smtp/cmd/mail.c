@@ -1,71 +1,15 @@
 #include "frontend/smtp/smtp_path.h"
+#include "frontend/smtp/smtp_queue.h"
 #include "frontend/smtp/smtp_sender.h"
 #include "frontend/smtp/smtp_session.h"
 #include "proto/rpc/level.h"
 
-/* Takes a parameter into the envelope. Any code but 250 refuses the command. */
-static struct smtp_status mail_param(struct smtp_session *s, struct slice keyword, struct slice value)
-{
-    static const struct smtp_status good = {250, "2.1.0", ""};
-    static const struct smtp_status bad = {501, "5.5.4", "bad parameter"};
-    static const struct smtp_status unknown = {555, "5.5.4", "parameter not recognized"};
-    if (!s->extended) {
-        return unknown;
-    }
-    if (slice_ieq_str(keyword, "SIZE")) { /* RFC 1870 */
-        if (value.n <= 20 && slice_u64(value, &s->envelope.size) == OK) {
-            return good;
-        }
-        return bad;
-    }
-    if (slice_ieq_str(keyword, "BODY")) { /* RFC 6152 */
-        if (slice_ieq_str(value, "7BIT") || slice_ieq_str(value, "8BITMIME")) {
-            return good;
-        }
-        return bad;
-    }
-    if (slice_ieq_str(keyword, "SMTPUTF8")) { /* RFC 6531 */
-        s->envelope.utf8 = true;
-        if (value.p == NULL) {
-            return good;
-        }
-        return bad;
-    }
-    /* RFC 4954, 5: who submitted the message to the client. Storage does not keep it. */
-    if (slice_ieq_str(keyword, "AUTH") && s->role == SMTP_ROLE_SUBMISSION) {
-        if (value.n > 0) {
-            return good;
-        }
-        return bad;
-    }
-    return unknown;
-}
-
-static struct smtp_status mail_params(struct smtp_session *s, struct slice rest)
-{
-    for (;;) {
-        struct slice keyword;
-        struct slice value;
-        enum err err = smtp_param_next(&rest, &keyword, &value);
-        if (err == ERR_NOTFOUND) {
-            return (struct smtp_status){250, "2.1.0", ""};
-        }
-        if (err != OK) {
-            return (struct smtp_status){501, "5.5.4", "bad parameter"};
-        }
-        struct smtp_status st = mail_param(s, keyword, value);
-        if (st.code != 250) {
-            return st;
-        }
-    }
-}
-
 static struct smtp_status mail_check(struct smtp_session *s, const struct smtp_path *from)
 {
-    if (s->envelope.size > s->cfg->message_bytes_max) {
+    if (s->envelope.options.size > s->cfg->message_bytes_max) {
         return smtp_status_of(ERR_LIMIT, false);
     }
-    if (from->utf8 && !s->envelope.utf8) {
+    if (from->utf8 && !s->envelope.options.utf8) {
         return (struct smtp_status){553, "5.6.7", "this address needs SMTPUTF8"};
     }
     if (s->role == SMTP_ROLE_SUBMISSION) {
@@ -90,7 +34,8 @@ static struct smtp_status mail_begin(struct smtp_session *s, struct slice args)
     if (!slice_istarts_with(args, "FROM:") || smtp_path_parse(slice_sub(args, 5, args.n), true, &from, &rest) != OK) {
         return (struct smtp_status){501, "5.1.7", "syntax: MAIL FROM:<address>"};
     }
-    struct smtp_status st = mail_params(s, rest);
+    struct smtp_offer offer = smtp_queue_offer(s);
+    struct smtp_status st = smtp_options_parse_mail(rest, &offer, &s->envelope.options);
     if (st.code == 250) {
         st = mail_check(s, &from);
     }
@@ -99,6 +44,7 @@ static struct smtp_status mail_begin(struct smtp_session *s, struct slice args)
     }
     smtp_session_id(s, s->envelope.id);
     s->envelope.begin_ms = smtp_session_mono_ms(s);
+    s->envelope.sent_copy = s->authenticated && s->cfg->sent_copy && smtp_queue_ready(s);
     s->envelope.copies_wait = backend_level(s->cfg->backend) >= LEVEL_COPIES_WAIT;
     s->envelope.reverse_path = reverse_path(s, &from);
     if (s->envelope.reverse_path == NULL) {

@@ -1,14 +1,12 @@
-#include <string.h>
-
 #include "frontend/smtp/smtp_folder.h"
 #include "frontend/smtp/smtp_log.h"
-#include "frontend/smtp/smtp_path.h"
-#include "frontend/smtp/smtp_session.h"
+#include "frontend/smtp/smtp_lookup.h"
+#include "frontend/smtp/smtp_queue.h"
 #include "proto/base/scope.h"
 
 static const struct smtp_status good = {250, "2.1.5", "recipient ok"};
 static const struct smtp_status no_user = {550, "5.1.1", "no such mailbox here"};
-static const struct smtp_status no_relay = {550, "5.7.1", "relaying is not configured"};
+static const struct smtp_status no_relay = {550, "5.7.1", "relaying denied"};
 static const struct smtp_status no_domains = {451, "4.3.5", "this server has no mail domains yet, try again later"};
 static const struct smtp_status too_many = {452, "4.5.3", "too many recipients for one transaction"};
 
@@ -25,7 +23,7 @@ static enum err check_quota(struct smtp_session *s, const Pb__ResolvedTarget *t,
     if (a == NULL) {
         return OK;
     }
-    bool bytes = a->quota_bytes > 0 && a->used_bytes + s->envelope.size >= a->quota_bytes;
+    bool bytes = a->quota_bytes > 0 && a->used_bytes + s->envelope.options.size >= a->quota_bytes;
     bool messages = a->quota_messages > 0 && a->used_messages >= a->quota_messages;
     if (bytes || messages) {
         return ERR_QUOTA;
@@ -38,12 +36,10 @@ static enum err check_quota(struct smtp_session *s, const Pb__ResolvedTarget *t,
  * cannot keep copies for full mailboxes (envelope.copies_wait), when one is. */
 static enum err check_room(struct smtp_session *s, const Pb__ReadResolveResult *r, struct arena *arena)
 {
-    size_t n = 0;
+    size_t n = smtp_lookup_count_local(r);
     size_t full = 0;
-    for (size_t i = 0; i < r->n_targets; i++) {
-        if (r->targets[i]->account != 0) {
-            n++;
-        }
+    if (n < r->n_targets && s->envelope.relays) { /* somebody elsewhere gets it */
+        return OK;
     }
     if (s->envelope.per_rcpt && (n == 1 || !s->envelope.copies_wait)) {
         return OK;
@@ -79,111 +75,81 @@ static enum err find_folders(struct smtp_session *s, const Pb__ReadResolveResult
     return OK;
 }
 
-static bool is_anybody_here(const Pb__ReadResolveResult *r)
-{
-    for (size_t i = 0; i < r->n_targets; i++) {
-        if (r->targets[i]->account != 0) {
-            return true;
-        }
-    }
-    return false;
-}
-
 static enum err check_targets(struct smtp_session *s, const Pb__ReadResolveResult *r, struct arena *arena)
 {
     TRY(check_room(s, r, arena));
     return find_folders(s, r, arena);
 }
 
-static struct smtp_status rcpt_accept(struct smtp_session *s, const struct smtp_path *to,
+/* An alias that also has local targets is taken for them when mail cannot leave. */
+static struct smtp_status check_queue(struct smtp_session *s, const struct smtp_rcpt_options *options, const Pb__ReadResolveResult *r, struct arena *arena)
+{
+    size_t local = smtp_lookup_count_local(r);
+    bool needed = local == 0 || smtp_envelope_needs_queue(&s->envelope, options);
+    bool leaves = local < r->n_targets && s->cfg->relay_accept;
+    if (local == 0 && !leaves) {
+        return (struct smtp_status){550, "5.7.1", "relaying is not configured"};
+    }
+    if ((needed || leaves) && smtp_queue_ready(s)) {
+        return smtp_status_of(smtp_queue_prepare(s, arena), false);
+    }
+    if (needed) {
+        return (struct smtp_status){451, "4.3.5", "the queue is not ready until all storage nodes are up and upgraded, try again later"};
+    }
+    return good;
+}
+
+static struct smtp_status rcpt_accept(struct smtp_session *s, const struct smtp_path *to, const struct smtp_rcpt_options *options,
                                       const Pb__ReadResolveResult *r, struct arena *arena)
 {
-    if (r->kind == PB__READ_RESOLVE_RESULT__KIND__NOT_LOCAL) {
-        if (r->no_domains) {
-            return no_domains;
-        }
-        return no_relay;
+    if (r->no_domains) {
+        return no_domains;
     }
-    if (r->kind == PB__READ_RESOLVE_RESULT__KIND__NO_SUCH_USER || r->n_targets == 0) {
-        return no_user;
+    if (r->n_targets == 0) {
+        return r->kind == PB__READ_RESOLVE_RESULT__KIND__NOT_LOCAL ? no_relay : no_user;
     }
-    if (!is_anybody_here(r)) { /* an alias that only leads out of here */
-        return no_relay;
+    struct smtp_status st = check_queue(s, options, r, arena);
+    if (st.code != 250) {
+        return st;
     }
     enum err err = check_targets(s, r, arena);
     if (err != OK) {
         return smtp_status_of(err, s->cfg->quota_permanent);
     }
-    if (smtp_envelope_add(&s->envelope, to->mailbox, r, s->cfg->detail_folders) != OK) {
+    err = smtp_envelope_add(&s->envelope, to->mailbox, options, r);
+    if (err == ERR_NOTFOUND) {
+        return (struct smtp_status){550, "5.1.3", "no mail can be sent to such an address"};
+    }
+    if (err != OK) {
         return too_many; /* also when the arena is full: the transaction is as large as it may be */
     }
     return good;
 }
 
-/* RFC 5321, 4.5.1: <postmaster> without a domain always means somebody: who is configured, else the postmaster of this
- * host or of a domain that it belongs to, else of any domain here. */
-static enum err find_postmaster(struct smtp_session *s, struct arena *arena, const Pb__ReadResolveResult **out)
+static struct smtp_status rcpt_add(struct smtp_session *s, const struct smtp_path *to, const struct smtp_rcpt_options *options)
 {
-    if (s->cfg->postmaster != NULL && s->cfg->postmaster[0] != '\0') {
-        return backend_resolve(s->cfg->backend, slice_str(s->cfg->postmaster), arena, out);
-    }
-    for (const char *domain = s->cfg->hostname; domain != NULL; domain = strchr(domain, '.')) {
-        if (domain[0] == '.') {
-            domain++;
-        }
-        const char *address = arena_printf(arena, "postmaster@%s", domain);
-        if (address == NULL) {
-            return ERR_NOMEM;
-        }
-        TRY(backend_resolve(s->cfg->backend, slice_str(address), arena, out));
-        if ((*out)->kind == PB__READ_RESOLVE_RESULT__KIND__LOCAL) {
-            return OK;
-        }
-    }
-    return backend_resolve(s->cfg->backend, slice_str("postmaster"), arena, out);
-}
-
-static struct smtp_status rcpt_params(struct slice rest)
-{
-    struct slice keyword;
-    struct slice value;
-    enum err err = smtp_param_next(&rest, &keyword, &value);
-    if (err == ERR_NOTFOUND) {
-        return good;
-    }
-    if (err != OK) {
-        return (struct smtp_status){501, "5.5.4", "bad parameter"};
-    }
-    return (struct smtp_status){555, "5.5.4", "parameter not recognized"};
-}
-
-static enum err rcpt_resolve(struct smtp_session *s, const struct smtp_path *to, struct arena *arena,
-                             const Pb__ReadResolveResult **out)
-{
-    if (to->bare) {
-        return find_postmaster(s, arena, out);
-    }
-    return backend_resolve(s->cfg->backend, slice_str(to->lookup), arena, out);
-}
-
-static struct smtp_status rcpt_add(struct smtp_session *s, const struct smtp_path *to)
-{
-    if (to->utf8 && !s->envelope.utf8) {
+    if (to->utf8 && !s->envelope.options.utf8) {
         return (struct smtp_status){553, "5.6.7", "this address needs SMTPUTF8"};
     }
-    if (to->literal) { /* none of our domains is an address */
-        return no_relay;
+    if (to->literal) {
+        return (struct smtp_status){550, "5.7.1", "mail is taken for domains only, not for IP addresses"};
     }
     if (s->envelope.n_rcpts >= s->cfg->recipients_max) {
         return too_many;
     }
-    SCOPED_ARENA(arena, 256 * 1024);
+    SCOPED_ARENA(arena, 1024 * 1024);
     const Pb__ReadResolveResult *r = NULL;
-    enum err err = rcpt_resolve(s, to, &arena, &r);
+    enum err err = smtp_lookup_rcpt(s, to, &arena, &r);
+    if (err == ERR_AUTH) {
+        return (struct smtp_status){550, "5.1.1", "this return address is forged or too old"};
+    }
+    if (err == ERR_PERM) {
+        return (struct smtp_status){550, "5.7.1", "this return address takes bounces only"};
+    }
     if (err != OK) {
         return smtp_status_of(err, s->cfg->quota_permanent);
     }
-    return rcpt_accept(s, to, r, &arena);
+    return rcpt_accept(s, to, options, r, &arena);
 }
 
 static enum err rcpt_run(struct smtp_session *s, struct slice args)
@@ -195,9 +161,11 @@ static enum err rcpt_run(struct smtp_session *s, struct slice args)
     struct slice address = named ? slice_trim(slice_sub(args, 3, args.n)) : args;
     if (named && smtp_path_parse(address, false, &to, &rest) == OK) {
         address = slice_str(to.mailbox);
-        st = rcpt_params(rest);
+        struct smtp_offer offer = smtp_queue_offer(s);
+        struct smtp_rcpt_options options;
+        st = smtp_options_parse_rcpt(rest, &offer, &options);
         if (st.code == 250) {
-            st = rcpt_add(s, &to);
+            st = rcpt_add(s, &to, &options);
         }
     }
     if (st.code != 250) {

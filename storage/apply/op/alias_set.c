@@ -1,6 +1,6 @@
 /* OpAliasSet: makes, replaces or removes an alias: an address of one of our domains, or "@domain" for its catch-all,
- * that stands for other addresses. ERR_NOTFOUND (domain; or alias, to remove), ERR_EXISTS (an account has the name),
- * ERR_INVAL, ERR_LIMIT. */
+ * that stands for other addresses. With the name of an account it is that account's forward. ERR_NOTFOUND (domain; or
+ * alias, to remove), ERR_EXISTS (an account has the name, below LEVEL_QUEUE), ERR_INVAL, ERR_LIMIT. */
 #include "storage/apply/dir_op.h"
 
 struct plan {
@@ -40,6 +40,9 @@ static enum err check_name(struct op_context *ox, const Pb__OpAliasSet *req, str
     }
     if (req->remove) {
         return dir_alias_get(&ox->store, &p->name, ox->arena, &old);
+    }
+    if (ox->head.level >= LEVEL_QUEUE) {
+        return OK;
     }
     enum err e = dir_account_get(&ox->store, &p->name, &taken);
     if (e == OK) {

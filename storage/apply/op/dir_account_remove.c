@@ -28,6 +28,7 @@ static enum err dir_account_remove_commit(struct op_context *ox, const void *req
     }
     p->config.counts[p->account.shard.v]--;
     ox->changed = true;
+    TRY(dir_alias_del(&ox->store, &p->name)); /* its forward */
     TRY(dir_account_del(&ox->store, &p->name));
     TRY(dir_settings_del_user(&ox->store, ox->arena, &p->name));
     return dir_config_put(&ox->store, &p->config);

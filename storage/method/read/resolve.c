@@ -32,6 +32,8 @@ static enum err fill_target(struct arena *a, const struct dir_target *t, Pb__Res
         out->name = name;
     } else {
         out->remote_address = name;
+        out->forwarder = t->forwarder.account.v;
+        out->shard = t->forwarder.shard.v;
     }
     return OK;
 }
@@ -52,6 +54,31 @@ static enum err copy_texts(struct arena *a, const struct slice *list, size_t n, 
     return OK;
 }
 
+static enum err fill_answer(struct arena *a, const struct dir_resolved *found, Pb__ReadResolveResult *out)
+{
+    Pb__ResolvedTarget *targets = arena_calloc(a, found->n + 1, sizeof(*targets));
+    out->targets = arena_calloc(a, found->n + 1, sizeof(*out->targets));
+    if (targets == NULL || out->targets == NULL) {
+        return ERR_NOMEM;
+    }
+    for (size_t i = 0; i < found->n; i++) {
+        TRY(fill_target(a, &found->targets[i], &targets[i]));
+        out->targets[i] = &targets[i];
+    }
+    TRY(copy_texts(a, found->aliases, found->n_aliases, &out->aliases));
+    TRY(copy_texts(a, found->nobody, found->n_nobody, &out->nobody));
+    out->domain = arena_slice_str(a, found->domain);
+    if (out->domain == NULL) {
+        return ERR_NOMEM;
+    }
+    out->n_aliases = found->n_aliases;
+    out->n_nobody = found->n_nobody;
+    out->n_targets = found->n;
+    out->kind = kind_of(found->kind);
+    out->no_domains = found->no_domains;
+    return OK;
+}
+
 static enum err resolve_run(struct read_context *rc, const ProtobufCMessage *request, struct buf *meta,
                             struct buf *attach)
 {
@@ -59,31 +86,18 @@ static enum err resolve_run(struct read_context *rc, const ProtobufCMessage *req
     struct store s = method_store(rc);
     struct dir_resolved *found = arena_alloc(rc->arena, sizeof(*found));
     Pb__ReadResolveResult answer = PB__READ_RESOLVE_RESULT__INIT;
+    Pb__ReadResolveResult forwarded = PB__READ_RESOLVE_RESULT__INIT;
     (void)attach;
     if (found == NULL) {
         return ERR_NOMEM;
     }
     TRY(dir_resolve(&s, rc->arena, slice_str(req->address), found));
-    Pb__ResolvedTarget *targets = arena_calloc(rc->arena, found->n + 1, sizeof(*targets));
-    answer.targets = arena_calloc(rc->arena, found->n + 1, sizeof(*answer.targets));
-    if (targets == NULL || answer.targets == NULL) {
-        return ERR_NOMEM;
+    TRY(fill_answer(rc->arena, found, &answer));
+    if (found->forwards) {
+        TRY(dir_resolve_forwarded(&s, rc->arena, slice_str(req->address), found));
+        TRY(fill_answer(rc->arena, found, &forwarded));
+        answer.forwarded = &forwarded;
     }
-    for (size_t i = 0; i < found->n; i++) {
-        TRY(fill_target(rc->arena, &found->targets[i], &targets[i]));
-        answer.targets[i] = &targets[i];
-    }
-    TRY(copy_texts(rc->arena, found->aliases, found->n_aliases, &answer.aliases));
-    TRY(copy_texts(rc->arena, found->nobody, found->n_nobody, &answer.nobody));
-    answer.domain = arena_slice_str(rc->arena, found->domain);
-    if (answer.domain == NULL) {
-        return ERR_NOMEM;
-    }
-    answer.n_aliases = found->n_aliases;
-    answer.n_nobody = found->n_nobody;
-    answer.n_targets = found->n;
-    answer.kind = kind_of(found->kind);
-    answer.no_domains = found->no_domains;
     return pb_pack(&answer.base, meta);
 }
 

@@ -18,10 +18,14 @@
 #include "frontend/net/conn.h"
 #include "frontend/net/fiber.h"
 #include "frontend/net/loop.h"
+#include "frontend/session/any_shard.h"
 #include "frontend/session/auth.h"
 #include "frontend/session/backend.h"
+#include "frontend/session/settings.h"
+#include "frontend/sign/dkim.h"
 #include "proto/base/assert.h"
 #include "proto/base/mem.h"
+#include "proto/schema/queue.pb-c.h"
 
 struct conn {
     const struct conn_proto *proto = nullptr;
@@ -71,10 +75,13 @@ struct fake_backend {
         std::string detail;
         std::string remote;
         std::string alias{};
+        uint64_t forwarder = 0;
     };
     std::map<std::string, std::vector<target>> directory;
-    std::string domain = "example.test"; /* "": there is none */
-    std::vector<std::string> folders;    /* of every user */
+    std::string domain = "example.test";                     /* "": there is none */
+    std::vector<std::string> folders;                        /* of every user */
+    std::map<Pb__SettingKind, const Pb__Setting *> settings; /* whatever their name */
+    std::vector<std::string> resolved;
     uint8_t level = 0;
     err resolve_error = OK;
     err upload_begin_error = OK;
@@ -333,6 +340,54 @@ err auth_sasl_plain(slice m, slice *out_user, slice *out_password)
     return OK;
 }
 
+err settings_get(backend *, Pb__SettingKind kind, const char *, arena *, const Pb__Setting **out)
+{
+    *out = fake().settings[kind];
+    return OK;
+}
+err settings_set(backend *, const Pb__OpSettingSet *)
+{
+    return ERR_UNAVAILABLE;
+}
+
+/* The real signer needs an event loop. This one's signature is the domain and the number of bytes. */
+struct dkim_message {
+    std::string domain;
+    size_t bytes;
+};
+err dkim_message_new(dkim_signer *, dkim_message **out)
+{
+    *out = new dkim_message();
+    return OK;
+}
+void dkim_message_free(dkim_message *m)
+{
+    delete m;
+}
+err dkim_message_write(dkim_message *m, slice bytes)
+{
+    m->bytes += bytes.n;
+    return OK;
+}
+err dkim_message_set_domain(dkim_message *m, const char *domain)
+{
+    ASSERT(m->domain.empty());
+    m->domain = domain;
+    return OK;
+}
+err dkim_message_sign(dkim_message *m, buf *out)
+{
+    return buf_printf(out, "Signed: %s %zu\r\n", m->domain.c_str(), m->bytes);
+}
+
+shard_id any_shard(const backend *)
+{
+    return shard_id{7};
+}
+int64_t backend_clock_ahead_ms(const backend *)
+{
+    return 0;
+}
 uint8_t backend_level(const backend *)
 {
     return fake().level;
@@ -343,6 +398,7 @@ err backend_resolve(backend *, slice address, arena *a, const Pb__ReadResolveRes
         return fake().resolve_error;
     }
     std::string name(reinterpret_cast<const char *>(address.p), address.n);
+    fake().resolved.push_back(name);
     auto *r = static_cast<Pb__ReadResolveResult *>(arena_zalloc(a, sizeof(Pb__ReadResolveResult)));
     if (r == nullptr) {
         return ERR_NOMEM;
@@ -379,6 +435,7 @@ err backend_resolve(backend *, slice address, arena *a, const Pb__ReadResolveRes
         pb__resolved_target__init(r->targets[i]);
         r->targets[i]->account = t.account;
         r->targets[i]->shard = t.shard;
+        r->targets[i]->forwarder = t.forwarder;
         r->targets[i]->name = arena_strdup(a, t.name.c_str());
         r->targets[i]->detail = arena_strdup(a, detail.c_str());
         r->targets[i]->remote_address = arena_strdup(a, t.remote.c_str());
@@ -434,6 +491,9 @@ err backend_call(backend *, const backend_request *req, arena *, backend_reply *
         break;
     case METHOD_DELIVER:
         d = &pb__op_deliver_result__descriptor;
+        break;
+    case METHOD_SEND:
+        d = &pb__op_send_result__descriptor;
         break;
     case METHOD_ACCOUNT:
         d = &pb__read_account_result__descriptor;

@@ -23,6 +23,7 @@ class SmtpEnvelope : public testing::Test
     {
         arena_init(&memory, 4 << 20);
         e.arena = &memory;
+        e.detail_folders = true;
         e.targets_max = 1000;
         e.reverse_path = const_cast<char *>("");
     }
@@ -45,7 +46,8 @@ class SmtpEnvelope : public testing::Test
         }
         r.n_targets = pointers.size();
         r.targets = pointers.data();
-        return smtp_envelope_add(&e, address.c_str(), &r, true);
+        smtp_rcpt_options none = {0, slice_str("")};
+        return smtp_envelope_add(&e, address.c_str(), &none, &r);
     }
     /* "account[/mailbox] ... > shard: account ..." of a home's DELIVER */
     std::string plan(uint32_t home)

@@ -1,0 +1,11 @@
+#include "frontend/session/any_shard.h"
+
+#include "frontend/session/backend_internal.h"
+#include "proto/base/minmax.h"
+#include "proto/base/rng.h"
+
+struct shard_id any_shard(const struct backend *b)
+{
+    uint32_t with_directory = u32_max(nodes_shards(b->nodes), 2);
+    return (struct shard_id){1 + (uint32_t)rng_below(rng_system(), with_directory - 1)};
+}

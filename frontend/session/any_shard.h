@@ -1,0 +1,18 @@
+/* For mail that is no account's, which any shard can queue. */
+#ifndef FRONTEND_SESSION_ANY_SHARD_H
+#define FRONTEND_SESSION_ANY_SHARD_H
+
+#include "frontend/session/backend.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+/* One of the shards that hold mail, by chance. */
+struct shard_id any_shard(const struct backend *b);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* FRONTEND_SESSION_ANY_SHARD_H */

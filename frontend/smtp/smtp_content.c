@@ -1,0 +1,230 @@
+#include "frontend/smtp/smtp_content.h"
+
+#include "frontend/smtp/smtp_sender.h"
+#include "frontend/smtp/smtp_trace.h"
+#include "proto/base/scope.h"
+#include "proto/rpc/queue.h"
+
+#define FIELDS_BYTES_MAX 2048
+
+void smtp_content_init(struct smtp_content *c, struct smtp_session *s)
+{
+    memset(c, 0, sizeof(*c));
+    c->session = s;
+    c->verdict = smtp_status_of(OK, false);
+    smtp_head_init(&c->head);
+    buf_init(&c->date, FIELDS_BYTES_MAX / 4);
+    buf_init(&c->message_id, FIELDS_BYTES_MAX / 4);
+}
+
+static void content_release(struct smtp_content *c)
+{
+    smtp_body_fini(&c->body);
+    dkim_message_free(c->dkim);
+    c->dkim = NULL;
+}
+
+void smtp_content_fini(struct smtp_content *c)
+{
+    content_release(c);
+    smtp_head_fini(&c->head);
+    buf_fini(&c->date);
+    buf_fini(&c->message_id);
+}
+
+void smtp_content_refuse(struct smtp_content *c, struct smtp_status why)
+{
+    c->verdict = why;
+    content_release(c);
+}
+
+static void refuse_on_error(struct smtp_content *c, enum err err)
+{
+    if (err != OK) {
+        smtp_content_refuse(c, smtp_status_of(err, c->session->cfg->quota_permanent));
+    }
+}
+
+/* --- the beginning --- */
+
+static void note_delivered_to(void *session, struct slice address)
+{
+    struct smtp_session *s = session;
+    smtp_envelope_mark_loop(&s->envelope, address);
+}
+
+static enum err prepare_submission(struct smtp_content *c)
+{
+    struct smtp_session *s = c->session;
+    const struct smtp_envelope *e = &s->envelope;
+    int64_t date_s = smtp_session_now_s(s);
+    if (e->options.release_ms != 0) {
+        date_s = (int64_t)(e->options.release_ms / 1000);
+    }
+    TRY(smtp_trace_date(date_s, &c->date));
+    TRY(smtp_trace_message_id(e->id, s->cfg->hostname, &c->message_id));
+    c->head.sender = smtp_sender_field;
+    c->head.add_date = buf_slice(&c->date);
+    c->head.add_message_id = buf_slice(&c->message_id);
+    if (e->n_remotes > 0 && s->cfg->signer != NULL) {
+        return dkim_message_new(s->cfg->signer, &c->dkim);
+    }
+    return OK;
+}
+
+void smtp_content_begin(struct smtp_content *c)
+{
+    struct smtp_session *s = c->session;
+    c->head.user = s;
+    if (s->role != SMTP_ROLE_LMTP) { /* a trusted peer's Authentication-Results are its own to make */
+        c->head.hostname = slice_str(s->cfg->hostname);
+    }
+    if (s->envelope.n_remotes > 0) {
+        c->head.delivered_to = note_delivered_to;
+    }
+    refuse_on_error(c, smtp_body_begin(&c->body, s));
+    if (s->role == SMTP_ROLE_SUBMISSION && !smtp_content_refused(c)) {
+        refuse_on_error(c, prepare_submission(c));
+    }
+}
+
+/* --- the bytes --- */
+
+/* Bytes that are stored, and that leave if the message does. */
+static enum err write_bytes(struct smtp_content *c, struct slice bytes)
+{
+    if (c->session->envelope.n_mails > 0 && !smtp_is_ascii(bytes)) {
+        c->outgoing.flags |= QUEUE_FLAG_8BIT;
+    }
+    if (c->dkim != NULL) {
+        TRY(dkim_message_write(c->dkim, bytes));
+    }
+    return smtp_body_write(&c->body, bytes);
+}
+
+static enum err write_trace(struct smtp_content *c)
+{
+    struct smtp_session *s = c->session;
+    struct smtp_trace t = {
+        .hostname = s->cfg->hostname,
+        .id = s->envelope.id,
+        .helo = s->helo,
+        .ip = s->role == SMTP_ROLE_SUBMISSION ? NULL : conn_peer_ip(s->conn),
+        .tls = conn_is_tls(s->conn) ? conn_tls_description(s->conn) : "",
+        .mailbox = s->envelope.n_rcpts == 1 ? s->envelope.rcpts[0].address : NULL,
+        .reverse_path = s->envelope.reverse_path,
+        .now_s = smtp_session_now_s(s),
+        .lmtp = s->role == SMTP_ROLE_LMTP,
+        .extended = s->extended,
+        .authenticated = s->authenticated,
+        .utf8 = s->envelope.options.utf8,
+    };
+    SCOPED_BUF(b, 4096);
+    if (s->envelope.n_remotes > 0 && !smtp_is_ascii(slice_str(t.mailbox))) {
+        t.mailbox = NULL; /* the next server shall not need SMTPUTF8 for a field of ours */
+    }
+    TRY(smtp_trace_format(&t, &b));
+    struct slice fields = buf_slice(&b);
+    c->outgoing.skip = (uint32_t)slice_find(fields, '\n') + 1; /* Return-Path is for mailboxes only */
+    TRY(smtp_body_write(&c->body, slice_sub(fields, 0, c->outgoing.skip)));
+    return write_bytes(c, slice_sub(fields, c->outgoing.skip, fields.n));
+}
+
+static enum err judge_header(struct smtp_content *c)
+{
+    struct smtp_session *s = c->session;
+    const char *domain = NULL;
+    struct smtp_status st = c->verdict;
+    if (c->head.received > s->cfg->received_max) {
+        st = (struct smtp_status){554, "5.4.6", "too many hops, this message is in a loop"};
+    } else if (smtp_envelope_loops(&s->envelope, NULL)) {
+        st = smtp_status_of_loop();
+    } else if (s->role == SMTP_ROLE_SUBMISSION) {
+        st = smtp_sender_check_authors(s, buf_slice(&c->head.from), &domain);
+    }
+    if (st.code != 250) {
+        smtp_content_refuse(c, st);
+    }
+    if (c->dkim == NULL) {
+        return OK;
+    }
+    TRY(smtp_sender_signing_domain(s, domain, &domain));
+    return dkim_message_set_domain(c->dkim, domain);
+}
+
+/* What the header filter has let through. */
+static enum err write_filtered(struct smtp_content *c, struct slice bytes)
+{
+    if (c->head.state == SMTP_HEAD_BODY) {
+        TRY(judge_header(c));
+    }
+    if (smtp_content_refused(c)) {
+        return OK;
+    }
+    if (c->outgoing.skip == 0) {
+        TRY(write_trace(c));
+    }
+    return write_bytes(c, bytes);
+}
+
+static enum err keep_content(struct smtp_content *c, struct slice bytes)
+{
+    if (c->head.state == SMTP_HEAD_BODY) {
+        return write_bytes(c, bytes);
+    }
+    SCOPED_BUF(filtered, bytes.n + FIELDS_BYTES_MAX + SMTP_HEAD_EXTRA_BYTES);
+    TRY(smtp_head_feed(&c->head, bytes, &filtered));
+    return write_filtered(c, buf_slice(&filtered));
+}
+
+void smtp_content_write(struct smtp_content *c, struct slice bytes)
+{
+    c->bytes += bytes.n;
+    if (c->bytes > c->session->cfg->message_bytes_max) {
+        refuse_on_error(c, ERR_LIMIT);
+    }
+    if (!smtp_content_refused(c) && !smtp_body_lost(&c->body)) {
+        refuse_on_error(c, keep_content(c, bytes));
+    }
+}
+
+/* --- the end --- */
+
+static enum err finish_header(struct smtp_content *c)
+{
+    SCOPED_BUF(filtered, FIELDS_BYTES_MAX + SMTP_HEAD_EXTRA_BYTES);
+    TRY(smtp_head_finish(&c->head, &filtered));
+    return write_filtered(c, buf_slice(&filtered));
+}
+
+static enum err sign_and_commit(struct smtp_content *c)
+{
+    const struct smtp_mail_options *o = &c->session->envelope.options;
+    SCOPED_BUF(signatures, QUEUE_PREFIX_BYTES_MAX);
+    struct smtp_send_content outgoing = c->outgoing;
+    if (o->utf8 && c->head.has_8bit) {
+        outgoing.flags |= QUEUE_FLAG_UTF8;
+    }
+    if (c->head.tls_optional && (o->flags & QUEUE_FLAG_REQUIRETLS) == 0) { /* RFC 8689, 4.1 */
+        outgoing.flags |= QUEUE_FLAG_TLS_OPTIONAL;
+    }
+    if (c->dkim != NULL) {
+        TRY(dkim_message_sign(c->dkim, &signatures));
+    }
+    outgoing.signatures = buf_slice(&signatures);
+    smtp_body_deliver(&c->body, &outgoing);
+    return OK;
+}
+
+void smtp_content_commit(struct smtp_content *c)
+{
+    uint64_t begin_us = clock_perf_us();
+    /* When storage has failed in the middle of the header, half a From field is no reason to refuse for good. */
+    if (!smtp_content_refused(c) && c->head.state != SMTP_HEAD_BODY && !smtp_body_lost(&c->body)) {
+        refuse_on_error(c, finish_header(c));
+    }
+    if (!smtp_content_refused(c)) {
+        refuse_on_error(c, sign_and_commit(c));
+        smtp_metric_deliver_us(c->session->role, clock_perf_us() - begin_us);
+    }
+}

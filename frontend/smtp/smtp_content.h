@@ -1,0 +1,44 @@
+/* The content of a message, whether DATA or BDAT brings it: our fields are added, the header is filtered and judged,
+ * and the result goes to the signer and to storage. Nothing here fails: what goes wrong becomes the verdict, and from
+ * then on bytes are only counted. Blocks in the backend. */
+#ifndef FRONTEND_SMTP_SMTP_CONTENT_H
+#define FRONTEND_SMTP_SMTP_CONTENT_H
+
+#include "frontend/sign/dkim.h"
+#include "frontend/smtp/smtp_body.h"
+#include "frontend/smtp/smtp_head.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+struct smtp_content {
+    struct smtp_session *session;
+    struct smtp_status verdict; /* of the whole message; 250 unless it is refused */
+    uint64_t bytes;             /* of the client's */
+    struct smtp_head head;
+    struct smtp_body body;
+    struct dkim_message *dkim; /* NULL: it is not signed */
+    struct smtp_send_content outgoing;
+    struct buf date; /* the fields that may be added */
+    struct buf message_id;
+};
+
+void smtp_content_init(struct smtp_content *c, struct smtp_session *s);
+void smtp_content_fini(struct smtp_content *c);
+void smtp_content_begin(struct smtp_content *c);
+void smtp_content_write(struct smtp_content *c, struct slice bytes);
+void smtp_content_refuse(struct smtp_content *c, struct smtp_status why);
+/* Unless the message is refused as a whole, the envelope has the outcome for each recipient afterwards. */
+void smtp_content_commit(struct smtp_content *c);
+
+static inline bool smtp_content_refused(const struct smtp_content *c)
+{
+    return c->verdict.code != 250;
+}
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* FRONTEND_SMTP_SMTP_CONTENT_H */

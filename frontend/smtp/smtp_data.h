@@ -1,0 +1,33 @@
+/* Reads a message from the client: DATA until CRLF.CRLF, BDAT chunk by chunk. It is read to its end whatever goes
+ * wrong meanwhile, so that content is never taken for commands. Between two pieces of input the session holds no fiber
+ * and no more memory than the message needs. */
+#ifndef FRONTEND_SMTP_SMTP_DATA_H
+#define FRONTEND_SMTP_SMTP_DATA_H
+
+#include "frontend/smtp/smtp_session.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+struct smtp_chunk {
+    uint64_t bytes;
+    bool last;
+};
+
+/* Asks for the content, which s->take_input then gets as it comes. */
+MUST_CHECK enum err smtp_data_run(struct smtp_session *s);
+/* The same for a chunk of BDAT. */
+MUST_CHECK enum err smtp_data_chunk(struct smtp_session *s, struct smtp_chunk chunk);
+/* The connection's idle timer while a message is under way: a client that was silent for too long is given up. */
+MUST_CHECK enum err smtp_data_tick(struct smtp_session *s);
+/* The client is gone, or was cut off, before the end of its message. */
+void smtp_data_gone(struct smtp_session *s);
+/* Frees the message under way, if there is one. Blocks. */
+void smtp_data_drop(struct smtp_session *s);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* FRONTEND_SMTP_SMTP_DATA_H */

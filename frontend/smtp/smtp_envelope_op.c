@@ -1,0 +1,146 @@
+/* From an envelope to the local part of a request, and from its result back. */
+#include "frontend/smtp/smtp_envelope_internal.h"
+
+static bool is_direct(const struct smtp_envelope *e, const struct smtp_target *t)
+{
+    return t->shard.v == e->homes[t->home].shard.v;
+}
+
+static Pb__Recipient *recipient_new(const struct smtp_target *t, struct arena *arena)
+{
+    Pb__Recipient *r = arena_alloc(arena, sizeof(*r));
+    if (r != NULL) {
+        pb__recipient__init(r);
+        r->account = t->account.v;
+        r->mailbox = t->mailbox;
+        r->address = t->address;
+        r->orcpt = t->dsn.orcpt;
+        r->notify = t->dsn.notify;
+    }
+    return r;
+}
+
+/* The handoff row of a shard; made with room for all targets. */
+static Pb__Handoff *handoff_of(Pb__OpDeliver *op, struct shard_id shard, uint32_t room, struct arena *arena)
+{
+    for (size_t i = 0; i < op->n_handoffs; i++) {
+        if (op->handoffs[i]->shard == shard.v) {
+            return op->handoffs[i];
+        }
+    }
+    Pb__Handoff *h = arena_alloc(arena, sizeof(*h));
+    if (h == NULL) {
+        return NULL;
+    }
+    pb__handoff__init(h);
+    h->shard = shard.v;
+    h->recipients = arena_calloc(arena, room, sizeof(Pb__Recipient *));
+    if (h->recipients == NULL) {
+        return NULL;
+    }
+    op->handoffs[op->n_handoffs++] = h;
+    return h;
+}
+
+static enum err fill_target(const struct smtp_envelope *e, const struct smtp_target *t, struct arena *arena,
+                            Pb__OpDeliver *op)
+{
+    Pb__Recipient *r = recipient_new(t, arena);
+    if (r == NULL) {
+        return ERR_NOMEM;
+    }
+    if (is_direct(e, t)) {
+        if (t->may_wait) {
+            op->wait[op->n_wait++] = (uint32_t)op->n_recipients;
+        }
+        op->recipients[op->n_recipients++] = r;
+        return OK;
+    }
+    Pb__Handoff *h = handoff_of(op, t->shard, smtp_envelope_count_shard(e, t->home, t->shard), arena);
+    if (h == NULL) {
+        return ERR_NOMEM;
+    }
+    h->recipients[h->n_recipients++] = r;
+    return OK;
+}
+
+enum err smtp_envelope_fill(const struct smtp_envelope *e, uint32_t home, struct arena *arena, Pb__OpDeliver *out)
+{
+    out->recipients = arena_calloc(arena, e->n_targets + 1, sizeof(Pb__Recipient *));
+    out->handoffs = arena_calloc(arena, e->n_targets, sizeof(Pb__Handoff *));
+    out->wait = arena_calloc(arena, e->n_targets, sizeof(*out->wait));
+    out->reverse_path = e->reverse_path;
+    if (out->recipients == NULL || out->handoffs == NULL || out->wait == NULL) {
+        return ERR_NOMEM;
+    }
+    for (uint32_t i = 0; i < e->n_targets; i++) {
+        if (e->targets[i].home == home) {
+            TRY(fill_target(e, &e->targets[i], arena, out));
+        }
+    }
+    if (e->copies_wait && (out->n_wait > 0 || out->n_handoffs > 0)) { /* storage logs later what became of them */
+        out->id = (char *)(uintptr_t)e->id;
+    }
+    return OK;
+}
+
+void smtp_envelope_settle(struct smtp_envelope *e, uint32_t home, enum err status, const Pb__OpDeliverResult *result)
+{
+    size_t row = 0;
+    e->homes[home].status = status;
+    for (uint32_t i = 0; i < e->n_targets; i++) {
+        struct smtp_target *t = &e->targets[i];
+        if (t->home != home) {
+            continue;
+        }
+        t->status = status;
+        if (is_direct(e, t)) {
+            if (result != NULL && row < result->n_recipients) {
+                t->status = err_from_wire(result->recipients[row]->err);
+                t->waits = result->recipients[row]->waits;
+            }
+            row++;
+        }
+    }
+}
+
+static enum err worse(enum err a, enum err b)
+{
+    struct smtp_status sa = smtp_status_of(a, false);
+    if (a == OK) {
+        return b;
+    }
+    if (b == OK || smtp_status_temporary(&sa)) {
+        return a;
+    }
+    return b;
+}
+
+enum err smtp_envelope_rcpt_status(const struct smtp_envelope *e, const struct smtp_rcpt *r)
+{
+    enum err worst = OK;
+    bool reached = false;
+    if (e->homes[r->home].queued || r->n == 0) {
+        return e->homes[r->home].status;
+    }
+    for (uint32_t i = 0; i < r->n; i++) {
+        reached = reached || e->targets[r->targets[i]].status == OK;
+    }
+    for (uint32_t i = 0; i < r->n; i++) {
+        enum err status = e->targets[r->targets[i]].status;
+        if (status == ERR_QUOTA && reached && e->copies_wait) {
+            continue;
+        }
+        worst = worse(worst, status);
+    }
+    return worst;
+}
+
+enum err smtp_envelope_status(const struct smtp_envelope *e)
+{
+    enum err worst = OK;
+    for (uint32_t i = 0; i < e->n_rcpts; i++) {
+        worst = worse(worst, smtp_envelope_rcpt_status(e, &e->rcpts[i]));
+    }
+    return worst;
+}

@@ -1,0 +1,149 @@
+/* The addresses elsewhere of an envelope, and the mails that take them into the queue. */
+#include "frontend/smtp/smtp_envelope_internal.h"
+#include "frontend/smtp/smtp_path.h"
+#include "proto/message/idn.h"
+#include "proto/rpc/queue.h"
+
+/* What the entry needs beside the texts. */
+#define REMOTE_BYTES 12
+#define PARCEL_BYTES 16
+#define MAIL_BYTES 256
+#define USER_MAIL_BYTES 3072 /* signatures, limits, ENVID */
+
+static enum err mail_add(struct smtp_envelope *e, const struct smtp_mail *m)
+{
+    size_t texts = 2 * (strlen(e->reverse_path) + strlen(m->tenant)) + slice_str(m->delivered_to).n + e->hold_bytes;
+    TRY(smtp_envelope_charge(e, texts + (e->user != NULL ? USER_MAIL_BYTES : MAIL_BYTES)));
+    if (e->n_mails == SMTP_MAILS_MAX) {
+        return ERR_LIMIT;
+    }
+    TRY(smtp_envelope_grow(e, (void **)&e->mails, &e->cap_mails, e->n_mails + 1, sizeof(*e->mails)));
+    e->mails[e->n_mails++] = *m;
+    return OK;
+}
+
+enum err smtp_envelope_add_user_mail(struct smtp_envelope *e)
+{
+    struct smtp_mail m = {.account = e->user_account, .shard = e->shard, .tenant = e->user};
+    return mail_add(e, &m);
+}
+
+/* The mail for a target of a RCPT. What a user sends through an alias is queued and counted as that user's. */
+static enum err mail_find(struct smtp_envelope *e, const struct smtp_rcpt *r, const Pb__ResolvedTarget *t,
+                          uint32_t *out)
+{
+    struct smtp_mail m = {.home = r->home, .account = {t->forwarder}, .shard = {t->shard}};
+    if (e->user != NULL) {
+        m = e->mails[0];
+    }
+    if (e->user == NULL || t->alias[0] != '\0') {
+        m.delivered_to = r->address;
+    }
+    for (*out = 0; *out < e->n_mails; ++*out) {
+        if (e->mails[*out].delivered_to == m.delivered_to && e->mails[*out].account.v == m.account.v) {
+            return OK;
+        }
+    }
+    if (m.account.v == 0) {
+        m.shard = e->homes[r->home].shard;
+    }
+    if (e->user == NULL) {
+        m.tenant = arena_strdup(e->arena, t->alias);
+    }
+    if (m.tenant == NULL) {
+        return ERR_NOMEM;
+    }
+    return mail_add(e, &m);
+}
+
+/* The directory takes more as the target of an alias than SMTP does as an address: ERR_INVAL. */
+static enum err remote_parse(struct arena *arena, const char *text, struct smtp_remote *out)
+{
+    struct smtp_path path;
+    struct slice rest;
+    struct slice ascii;
+    if (smtp_path_parse(slice_str(text), false, &path, &rest) != OK || rest.n > 0 || path.literal || path.bare) {
+        return ERR_INVAL;
+    }
+    const char *domain = smtp_path_domain(path.mailbox);
+    int before = (int)(domain - path.mailbox);
+    TRY(idn_to_ascii(arena, slice_str(domain), &ascii));
+    if (!smtp_domain_valid(ascii)) {
+        return ERR_INVAL;
+    }
+    out->address = arena_printf(arena, "%.*s%.*s", before, path.mailbox, (int)ascii.n, (const char *)ascii.p);
+    if (out->address == NULL) {
+        return ERR_NOMEM;
+    }
+    out->domain = out->address + before;
+    return OK;
+}
+
+/* Both return n_remotes when there is none. */
+static uint32_t find_address(const struct smtp_envelope *e, uint32_t home, struct slice address)
+{
+    uint32_t i = 0;
+    while (i < e->n_remotes &&
+           (e->mails[e->remotes[i].mail].home != home || !slice_ieq_str(address, e->remotes[i].address))) {
+        i++;
+    }
+    return i;
+}
+
+static uint32_t find_domain(const struct smtp_envelope *e, uint32_t mail, const char *domain)
+{
+    uint32_t i = 0;
+    while (i < e->n_remotes && (e->remotes[i].mail != mail || strcmp(e->remotes[i].domain, domain) != 0)) {
+        i++;
+    }
+    return i;
+}
+
+enum err smtp_envelope_add_remote(struct smtp_envelope *e, const struct smtp_rcpt *r, const Pb__ResolvedTarget *t,
+                                  uint32_t *out)
+{
+    struct smtp_remote remote = {.dsn = r->dsn};
+    TRY(remote_parse(e->arena, t->remote_address, &remote));
+    *out = find_address(e, r->home, slice_str(remote.address));
+    if (*out < e->n_remotes) {
+        return OK;
+    }
+    if (e->n_targets + e->n_remotes >= e->targets_max || e->n_remotes == QUEUE_SEND_PARCELS_MAX) {
+        return ERR_LIMIT;
+    }
+    TRY(mail_find(e, r, t, &remote.mail));
+    remote.first = find_domain(e, remote.mail, remote.domain);
+    if (remote.first == e->n_remotes) {
+        TRY(smtp_envelope_charge(e, strlen(remote.domain) + PARCEL_BYTES));
+    }
+    TRY(smtp_envelope_charge(e, strlen(remote.address) + strlen(r->dsn.orcpt) + REMOTE_BYTES));
+    TRY(smtp_envelope_grow(e, (void **)&e->remotes, &e->cap_remotes, e->n_remotes + 1, sizeof(*e->remotes)));
+    remote.alias = arena_strdup(e->arena, t->alias);
+    if (remote.alias == NULL) {
+        return ERR_NOMEM;
+    }
+    e->remotes[e->n_remotes++] = remote;
+    return OK;
+}
+
+void smtp_envelope_mark_loop(struct smtp_envelope *e, struct slice delivered_to)
+{
+    for (uint32_t i = 0; i < e->n_mails; i++) {
+        struct smtp_mail *m = &e->mails[i];
+        if (m->delivered_to != NULL && slice_ieq_str(delivered_to, m->delivered_to)) {
+            m->loops = true;
+        }
+    }
+}
+
+bool smtp_envelope_loops(const struct smtp_envelope *e, const struct smtp_rcpt *r)
+{
+    uint32_t n_targets = r == NULL ? e->n_targets : r->n;
+    uint32_t n_remotes = r == NULL ? e->n_remotes : r->n_remotes;
+    for (uint32_t i = 0; i < n_remotes; i++) {
+        if (!e->mails[e->remotes[r == NULL ? i : r->remotes[i]].mail].loops) {
+            return false;
+        }
+    }
+    return n_targets == 0;
+}

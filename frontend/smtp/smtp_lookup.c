@@ -1,0 +1,133 @@
+#include "frontend/smtp/smtp_lookup.h"
+
+#include "frontend/sign/srs.h"
+#include "proto/base/scope.h"
+
+#define ARENA_BYTES (1024 * 1024)
+
+/* The question is the same for all addresses of a domain, so one cached answer serves them. */
+enum err smtp_lookup_domain(struct smtp_session *s, struct slice domain, bool *out_ours)
+{
+    const Pb__ReadResolveResult *r = NULL;
+    if (s->authenticated && slice_ieq_str(domain, smtp_path_domain(s->account.name))) {
+        *out_ours = true;
+        return OK;
+    }
+    SCOPED_ARENA(arena, ARENA_BYTES);
+    const char *address = arena_printf(&arena, "postmaster@%.*s", (int)domain.n, (const char *)domain.p);
+    if (address == NULL) {
+        return ERR_NOMEM;
+    }
+    TRY(backend_resolve(s->cfg->backend, slice_str(address), &arena, &r));
+    *out_ours = r->kind != PB__READ_RESOLVE_RESULT__KIND__NOT_LOCAL;
+    return OK;
+}
+
+size_t smtp_lookup_count_local(const Pb__ReadResolveResult *r)
+{
+    size_t n = 0;
+    for (size_t i = 0; i < r->n_targets; i++) {
+        if (r->targets[i]->account != 0) {
+            n++;
+        }
+    }
+    return n;
+}
+
+/* An answer with one target elsewhere. The texts outlive it. */
+static enum err answer_remote(const char *address, const char *alias, struct arena *arena, const Pb__ReadResolveResult **out)
+{
+    struct {
+        Pb__ReadResolveResult result;
+        Pb__ResolvedTarget target;
+        Pb__ResolvedTarget *targets[1];
+    } *a = arena_alloc(arena, sizeof(*a));
+    if (a == NULL) {
+        return ERR_NOMEM;
+    }
+    pb__read_resolve_result__init(&a->result);
+    pb__resolved_target__init(&a->target);
+    a->target.remote_address = (char *)(uintptr_t)address;
+    a->target.alias = (char *)(uintptr_t)alias;
+    a->targets[0] = &a->target;
+    a->result.targets = a->targets;
+    a->result.n_targets = 1;
+    *out = &a->result;
+    return OK;
+}
+
+/* RFC 5321, 4.5.1: <postmaster> without a domain always means somebody: who is configured, else the postmaster of this
+ * host or of a domain that it belongs to, else of any domain here. */
+static enum err find_postmaster(struct smtp_session *s, struct arena *arena, const Pb__ReadResolveResult **out)
+{
+    if (s->cfg->postmaster != NULL && s->cfg->postmaster[0] != '\0') {
+        return backend_resolve(s->cfg->backend, slice_str(s->cfg->postmaster), arena, out);
+    }
+    for (const char *domain = s->cfg->hostname; domain != NULL; domain = strchr(domain, '.')) {
+        if (domain[0] == '.') {
+            domain++;
+        }
+        const char *address = arena_printf(arena, "postmaster@%s", domain);
+        if (address == NULL) {
+            return ERR_NOMEM;
+        }
+        TRY(backend_resolve(s->cfg->backend, slice_str(address), arena, out));
+        if ((*out)->kind == PB__READ_RESOLVE_RESULT__KIND__LOCAL) {
+            return OK;
+        }
+    }
+    return backend_resolve(s->cfg->backend, slice_str("postmaster"), arena, out);
+}
+
+/* Replaces the directory's answer if the address is one of SRS. That goes before a catch-all. */
+static enum err follow_srs(struct smtp_session *s, const struct smtp_path *to, struct arena *arena, const Pb__ReadResolveResult **io_r)
+{
+    const char *sender = NULL;
+    enum err err = srs_reverse(s->cfg->backend, to->mailbox, arena, &sender);
+    if (err == ERR_NOTFOUND) {
+        return OK;
+    }
+    if (err == ERR_EXPIRED) {
+        return ERR_AUTH;
+    }
+    TRY(err);
+    if (s->envelope.reverse_path[0] != '\0') {
+        return ERR_PERM;
+    }
+    TRY(backend_resolve(s->cfg->backend, slice_str(sender), arena, io_r));
+    if ((*io_r)->kind == PB__READ_RESOLVE_RESULT__KIND__NOT_LOCAL) {
+        return answer_remote(sender, to->mailbox, arena, io_r);
+    }
+    return OK;
+}
+
+static enum err find_targets(struct smtp_session *s, const struct smtp_path *to, struct arena *arena, const Pb__ReadResolveResult **out)
+{
+    bool ours = true;
+    if (to->bare) {
+        return find_postmaster(s, arena, out);
+    }
+    if (s->authenticated) {
+        TRY(smtp_lookup_domain(s, slice_str(smtp_path_domain(to->lookup)), &ours));
+    }
+    if (!ours) {
+        return answer_remote(to->mailbox, "", arena, out);
+    }
+    TRY(backend_resolve(s->cfg->backend, slice_str(to->lookup), arena, out));
+    if ((*out)->kind == PB__READ_RESOLVE_RESULT__KIND__NOT_LOCAL) {
+        return OK;
+    }
+    return follow_srs(s, to, arena, out);
+}
+
+enum err smtp_lookup_rcpt(struct smtp_session *s, const struct smtp_path *to, struct arena *arena, const Pb__ReadResolveResult **out)
+{
+    TRY(find_targets(s, to, arena, out));
+    const Pb__ReadResolveResult *forwarded = (*out)->forwarded;
+    /* Where forwards cannot be followed, the accounts keep their mail. */
+    if (forwarded != NULL && forwarded->n_targets > 0 &&
+        (s->cfg->relay_accept || smtp_lookup_count_local(forwarded) == forwarded->n_targets)) {
+        *out = forwarded;
+    }
+    return OK;
+}

@@ -1,0 +1,83 @@
+#include "frontend/smtp/smtp_queue.h"
+
+#include "frontend/session/any_shard.h"
+#include "proto/message/utf8.h"
+#include "proto/rpc/level.h"
+
+#define HOLD_BYTES_MAX 400 /* fits into a reply */
+#define WAIT_STEP_MS 50
+#define WAIT_STEPS_MAX 100
+
+/* A cluster stays at its first level only until its nodes have met. */
+static bool cluster_is_new(const struct smtp_session *s)
+{
+    return backend_level(s->cfg->backend) <= LEVEL_FIRST;
+}
+
+bool smtp_queue_ready(struct smtp_session *s)
+{
+    for (; cluster_is_new(s) && s->queue_waits < WAIT_STEPS_MAX; s->queue_waits++) {
+        conn_pause(s->conn, WAIT_STEP_MS);
+    }
+    return backend_level(s->cfg->backend) >= LEVEL_QUEUE;
+}
+
+/* The account may have moved since the login. */
+static enum err prepare_user(struct smtp_session *s, struct arena *scratch)
+{
+    const Pb__ReadResolveResult *r = NULL;
+    TRY(backend_resolve(s->cfg->backend, slice_str(s->account.name), scratch, &r));
+    if (r->n_targets == 1 && r->targets[0]->account == s->account.id.v) {
+        s->account.shard.v = r->targets[0]->shard;
+    }
+    s->envelope.user = s->account.name;
+    s->envelope.user_account = s->account.id;
+    s->envelope.shard = s->account.shard;
+    return OK;
+}
+
+enum err smtp_queue_prepare(struct smtp_session *s, struct arena *scratch)
+{
+    struct smtp_envelope *e = &s->envelope;
+    enum utf8_stop stop;
+    if (e->shard.v != 0) {
+        return OK;
+    }
+    if (s->authenticated) {
+        TRY(prepare_user(s, scratch));
+    } else {
+        e->shard = any_shard(s->cfg->backend);
+    }
+    e->copies_wait = true;
+    e->relays = s->cfg->relay_accept;
+    e->hold_bytes = utf8_valid_bytes(slice_sub(slice_str(s->cfg->relay_hold), 0, HOLD_BYTES_MAX), &stop);
+    return OK;
+}
+
+uint64_t smtp_queue_now_ms(const struct smtp_session *s)
+{
+    return (uint64_t)((int64_t)smtp_session_wall_ms(s) - backend_clock_ahead_ms(s->cfg->backend));
+}
+
+struct smtp_offer smtp_queue_offer(const struct smtp_session *s)
+{
+    struct smtp_offer offer = {0};
+    if (s->extended) {
+        offer.what = SMTP_OFFER_ESMTP;
+    }
+    if (!s->extended || s->role != SMTP_ROLE_SUBMISSION) {
+        return offer;
+    }
+    offer.now_ms = smtp_queue_now_ms(s);
+    offer.what |= SMTP_OFFER_AUTH;
+    if (cluster_is_new(s) || backend_level(s->cfg->backend) >= LEVEL_QUEUE) {
+        offer.what |= SMTP_OFFER_QUEUE;
+    }
+    if (conn_is_tls(s->conn)) {
+        offer.what |= SMTP_OFFER_TLS;
+    }
+    if (s->envelope.options.utf8) {
+        offer.what |= SMTP_OFFER_UTF8;
+    }
+    return offer;
+}

@@ -1,0 +1,23 @@
+/* Whether storage has a queue (LEVEL_QUEUE), and what a session is offered for that reason. */
+#ifndef FRONTEND_SMTP_SMTP_QUEUE_H
+#define FRONTEND_SMTP_SMTP_QUEUE_H
+
+#include "frontend/smtp/smtp_session.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+/* Blocks while a new cluster gets there, for five seconds of a session at most. */
+bool smtp_queue_ready(struct smtp_session *s);
+/* Once it is ready: tells the envelope what it needs to take mails. Blocks in the directory. */
+MUST_CHECK enum err smtp_queue_prepare(struct smtp_session *s, struct arena *scratch);
+/* The cluster's time, by which the queue goes. */
+uint64_t smtp_queue_now_ms(const struct smtp_session *s);
+struct smtp_offer smtp_queue_offer(const struct smtp_session *s);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* FRONTEND_SMTP_SMTP_QUEUE_H */

@@ -1,0 +1,247 @@
+#include "frontend/smtp/smtp_send.h"
+
+#include "frontend/sign/srs.h"
+#include "frontend/smtp/smtp_folder.h"
+#include "frontend/smtp/smtp_parcel.h"
+#include "frontend/smtp/smtp_path.h"
+#include "frontend/smtp/smtp_queue.h"
+#include "proto/base/minmax.h"
+#include "proto/base/scope.h"
+#include "proto/rpc/flags.h"
+#include "proto/rpc/queue.h"
+
+struct sending {
+    struct smtp_session *session;
+    const struct smtp_send_content *content;
+    struct arena *arena;
+    uint32_t home;
+    bool sender_is_ours;
+    Pb__OpSend op;
+    struct send_ticket **tickets; /* one for each of op.mails */
+};
+
+static bool mail_leaves_from(const struct smtp_mail *m, uint32_t home)
+{
+    return m->home == home && !m->loops;
+}
+
+bool smtp_send_needed(const struct smtp_envelope *e, uint32_t home)
+{
+    for (uint32_t i = 0; i < e->n_mails; i++) {
+        if (mail_leaves_from(&e->mails[i], home)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static enum err look_up_sender(struct sending *x)
+{
+    const struct smtp_envelope *e = &x->session->envelope;
+    const Pb__ReadResolveResult *r = NULL;
+    x->sender_is_ours = e->reverse_path[0] != '\0';
+    if (e->user != NULL || !x->sender_is_ours) {
+        return OK;
+    }
+    enum err err = backend_resolve(x->session->cfg->backend, slice_str(e->reverse_path), x->arena, &r);
+    x->sender_is_ours = err == OK && r->kind == PB__READ_RESOLVE_RESULT__KIND__LOCAL;
+    if (err == ERR_INVAL) {
+        return OK;
+    }
+    return err;
+}
+
+/* Another domain's SPF record does not name us. A sender that is too long to be rewritten becomes the null path. */
+static enum err rewrite_sender(struct sending *x, Pb__QueueMessage *m)
+{
+    const char *rewritten = NULL;
+    enum err err =
+        srs_forward(x->session->cfg->backend, m->reverse_path, smtp_path_domain(m->tenant), x->arena, &rewritten);
+    if (err == ERR_LIMIT || err == ERR_INVAL) {
+        rewritten = "";
+    } else if (err != OK) {
+        return err;
+    }
+    m->sender = m->reverse_path;
+    m->reverse_path = (char *)(uintptr_t)rewritten;
+    return OK;
+}
+
+static enum err fill_prefix(struct sending *x, const struct smtp_mail *mail, Pb__QueueMessage *m)
+{
+    SCOPED_BUF(prefix, QUEUE_PREFIX_BYTES_MAX);
+    if (mail->delivered_to != NULL) { /* RFC 9228 */
+        TRY(buf_printf(&prefix, "Delivered-To: %s\r\n", mail->delivered_to));
+    }
+    if (!smtp_is_ascii(buf_slice(&prefix))) {
+        m->flags |= QUEUE_FLAG_8BIT | QUEUE_FLAG_UTF8;
+    }
+    TRY(buf_append_slice(&prefix, x->content->signatures));
+    m->prefix.len = prefix.len;
+    m->prefix.data = arena_dup(x->arena, buf_slice(&prefix).p, prefix.len);
+    if (m->prefix.data == NULL) {
+        return ERR_NOMEM;
+    }
+    return OK;
+}
+
+static enum err fill_message(struct sending *x, const struct smtp_mail *mail, Pb__QueueMessage *m)
+{
+    struct smtp_envelope *e = &x->session->envelope;
+    pb__queue_message__init(m);
+    m->id = e->id;
+    m->reverse_path = e->reverse_path;
+    m->tenant = mail->tenant;
+    m->skip = x->content->skip;
+    m->envid = e->options.envid;
+    m->flags = e->options.flags | x->content->flags;
+    m->priority = e->options.priority;
+    m->deliver_by_ms = e->options.by_ms;
+    if (e->user == NULL) {
+        m->flags |= QUEUE_FLAG_FORWARDED;
+    }
+    if (!x->sender_is_ours) {
+        m->flags |= QUEUE_FLAG_NO_DSN;
+        TRY(rewrite_sender(x, m));
+    }
+    if (!smtp_is_ascii(slice_str(m->reverse_path))) {
+        m->flags |= QUEUE_FLAG_UTF8;
+    }
+    return fill_prefix(x, mail, m);
+}
+
+/* At the time of DELIVERBY the message is returned, or its sender warned (RFC 2852, 4.1.3). */
+static void fill_times(const struct smtp_session *s, Pb__QueueMail *out)
+{
+    const struct smtp_mail_options *o = &s->envelope.options;
+    out->release_ms = o->release_ms;
+    out->lifetime_ms = s->cfg->relay_lifetime_ms;
+    out->warn_ms = s->cfg->relay_warn_ms;
+    if (o->by_ms == 0) {
+        return;
+    }
+    uint64_t left_ms = u64_max(1, u64_minus(o->by_ms, u64_max(o->release_ms, smtp_queue_now_ms(s))));
+    if ((o->flags & QUEUE_FLAG_BY_RETURN) != 0) {
+        out->lifetime_ms = u64_min(out->lifetime_ms, left_ms);
+    } else {
+        out->warn_ms = u64_min(out->lifetime_ms, left_ms);
+    }
+}
+
+static enum err add_mail(struct sending *x, uint32_t index)
+{
+    struct smtp_session *s = x->session;
+    const struct smtp_envelope *e = &s->envelope;
+    const struct smtp_mail *mail = &e->mails[index];
+    Pb__QueueMail *out = arena_alloc(x->arena, sizeof(*out));
+    Pb__QueueMessage *message = arena_alloc(x->arena, sizeof(*message));
+    char *hold = arena_slice_str(x->arena, slice_make(s->cfg->relay_hold, e->hold_bytes));
+    if (out == NULL || message == NULL || hold == NULL) {
+        return ERR_NOMEM;
+    }
+    pb__queue_mail__init(out);
+    out->account = mail->account.v;
+    if (mail->shard.v != e->homes[x->home].shard.v) {
+        out->shard = mail->shard.v;
+    }
+    out->message = message;
+    out->hold = hold;
+    fill_times(s, out);
+    TRY(fill_message(x, mail, message));
+    TRY(smtp_parcel_fill(e, index, x->arena, out));
+    if (e->user != NULL) {
+        TRY(send_limits_begin(s->cfg->backend, &s->cfg->limits, &s->account, out, x->arena,
+                              &x->tickets[x->op.n_mails]));
+    }
+    x->op.mails[x->op.n_mails++] = out;
+    return OK;
+}
+
+/* It has no address, so a full mailbox leaves it out and makes no bounce. */
+static enum err add_sent_copy(struct sending *x)
+{
+    struct smtp_session *s = x->session;
+    Pb__Recipient *r = arena_alloc(x->arena, sizeof(*r));
+    if (r == NULL) {
+        return ERR_NOMEM;
+    }
+    pb__recipient__init(r);
+    r->account = s->account.id.v;
+    r->flags = FLAG_SEEN;
+    TRY(smtp_folder_find_sent(s->cfg->backend, &s->account, x->arena, &r->mailbox));
+    x->op.recipients[x->op.n_recipients++] = r;
+    return OK;
+}
+
+static void take_delivery(struct sending *x, const Pb__OpDeliver *local)
+{
+    Pb__OpSend *op = &x->op;
+    op->id = x->session->envelope.id;
+    op->body = local->body;
+    op->record = local->record;
+    op->reverse_path = local->reverse_path;
+    op->recipients = local->recipients;
+    op->n_recipients = local->n_recipients;
+    op->handoffs = local->handoffs;
+    op->n_handoffs = local->n_handoffs;
+    op->wait = local->wait;
+    op->n_wait = local->n_wait;
+    if (!x->sender_is_ours) { /* nobody would hear of a full mailbox, so every copy may wait for room */
+        for (op->n_wait = 0; op->n_wait < op->n_recipients; op->n_wait++) {
+            op->wait[op->n_wait] = (uint32_t)op->n_wait;
+        }
+    }
+}
+
+static enum err send_call(struct sending *x, const struct backend_request *delivery, struct backend_reply *out)
+{
+    const struct smtp_envelope *e = &x->session->envelope;
+    struct backend_request req = *delivery;
+    req.method = METHOD_SEND;
+    req.message = &x->op.base;
+    TRY(look_up_sender(x));
+    take_delivery(x, (const Pb__OpDeliver *)delivery->message);
+    if (e->sent_copy) {
+        TRY(add_sent_copy(x));
+    }
+    for (uint32_t i = 0; i < e->n_mails; i++) {
+        if (mail_leaves_from(&e->mails[i], x->home)) {
+            TRY(add_mail(x, i));
+        }
+    }
+    return backend_call(x->session->cfg->backend, &req, x->arena, out);
+}
+
+static void send_settle(struct sending *x, const Pb__OpSendResult *result)
+{
+    struct smtp_envelope *e = &x->session->envelope;
+    Pb__OpDeliverResult local = PB__OP_DELIVER_RESULT__INIT;
+    local.recipients = result->recipients;
+    local.n_recipients = result->n_recipients;
+    smtp_envelope_settle(e, x->home, OK, &local);
+    e->homes[x->home].queued = true;
+    const char *held = result->held[0] != '\0' ? result->held : x->op.mails[0]->hold;
+    if (held[0] != '\0' && e->n_remotes > 0) {
+        e->held = arena_strdup(e->arena, held);
+    }
+}
+
+enum err smtp_send_commit(struct smtp_session *s, uint32_t home, const struct backend_request *delivery,
+                          const struct smtp_send_content *content, struct arena *arena)
+{
+    struct sending x = {.session = s, .content = content, .arena = arena, .home = home, .op = PB__OP_SEND__INIT};
+    SCOPED_REPLY(reply);
+    x.op.mails = arena_calloc(arena, s->envelope.n_mails, sizeof(Pb__QueueMail *));
+    x.tickets = arena_calloc(arena, s->envelope.n_mails, sizeof(struct send_ticket *));
+    if (x.op.mails == NULL || x.tickets == NULL) {
+        return ERR_NOMEM;
+    }
+    enum err err = send_call(&x, delivery, &reply);
+    const Pb__OpSendResult *result = (const Pb__OpSendResult *)reply.message;
+    for (size_t i = 0; i < x.op.n_mails; i++) {
+        send_limits_end(s->cfg->backend, x.tickets[i], err, result);
+    }
+    TRY(err);
+    send_settle(&x, result);
+    return OK;
+}
