@@ -126,6 +126,8 @@ struct config {
     const char *relay_user;
     const char *relay_password_file;
     const char *relay_tls;
+    const char *relay_authorities;
+    uint64_t relay_sts_port;
     bool relay_private_mx;
     uint64_t relay_connections_max;
     uint64_t relay_site_connections_max;
@@ -146,6 +148,7 @@ struct config {
     const char *dns_servers;
     uint64_t dns_timeout_ms;
     const char *dns_trust_ad;
+    bool dns_smarthosts_by_system;
     /* not keys */
     struct arena arena;
 };

@@ -242,15 +242,17 @@ const struct config_key config_keys[] = {
          "case."),
     NUM("relay.threads", relay_threads, "1", 1, 16, "Threads that send. Each site is served by one of them."),
     STR("relay.smarthost", relay_smarthost, "",
-        "The server that gets all mail for other domains, as host or host:port. Several, in the order in which they "
-        "are "
-        "tried: separated by commas. Empty: mail goes to the domain's MX hosts."),
+        "The server that gets mail for other domains: host, host:port or [IPv6]:port. Port 465, or smtps:// in front, "
+        "means implicit TLS. Several are separated by commas, and tried in order. Empty: mail goes to the MX hosts."),
     NUM("relay.port", relay_port, "25", 1, 65535, "Port of MX hosts, and of smarthosts that name none."),
     STR("relay.user", relay_user, "", "Login at relay.smarthost; never sent without TLS. Empty: no login."),
     STR("relay.password_file", relay_password_file, "", "File with the password of relay.user."),
     ENUM("relay.tls", relay_tls, "verify", "verify|require|may|off",
          "TLS toward relay.smarthost. verify: with a trusted certificate for its name. require: with any certificate. "
          "may: if it is offered."),
+    STR("relay.authorities", relay_authorities, "/etc/ssl/certs/ca-certificates.crt",
+        "PEM file of the certificate authorities that are trusted for smarthosts and for MTA-STS."),
+    NUM("relay.sts_port", relay_sts_port, "443", 1, 65535, "Port from which MTA-STS policies are fetched; for tests."),
     BOOL("relay.private_mx", relay_private_mx, "false", "Whether MX hosts may have loopback or private addresses."),
     NUM("relay.connections_max", relay_connections_max, "1000", 1, 10000,
         "Connections of this process to other mail servers."),
@@ -289,6 +291,9 @@ const struct config_key config_keys[] = {
     ENUM("dns.trust_ad", dns_trust_ad, "auto", "auto|yes|no",
          "Whether the resolvers are believed when they call an answer secure (DNSSEC), which DANE needs. auto: if all "
          "of them are on loopback."),
+    BOOL("dns.smarthosts_by_system", dns_smarthosts_by_system, "false",
+         "Whether names of smarthosts are asked of the resolvers of /etc/resolv.conf even if dns.servers is set. In "
+         "Kubernetes only those know the names of services."),
 };
 
 const size_t config_keys_n = sizeof(config_keys) / sizeof(config_keys[0]);

@@ -3,8 +3,10 @@
 #define DEPLOY_PROGRAM_ROUTING_H
 
 #include "deploy/program/config.h"
-#include "frontend/dns/dns.h"
+#include "frontend/route/router.h"
 
 struct dns_config routing_dns_config(const struct config *c);
+/* As router_new. */
+MUST_CHECK enum err routing_open(const struct config *c, struct backend *backend, struct router **out, struct buf *why);
 
 #endif /* DEPLOY_PROGRAM_ROUTING_H */

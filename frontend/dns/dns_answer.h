@@ -21,6 +21,7 @@ enum dns_type {
     DNS_MX = 15,
     DNS_TXT = 16,
     DNS_AAAA = 28,
+    DNS_SRV = 33,
     DNS_TLSA = 52
 };
 
@@ -28,7 +29,8 @@ enum dns_type {
 struct dns_record {
     /* An address of 4 or 16 bytes, a name, the strings of a TXT joined, or TLSA's association data. A NUL follows. */
     struct slice data;
-    uint16_t preference;               /* MX */
+    uint16_t preference;               /* MX, and the priority of SRV */
+    uint16_t port;                     /* SRV */
     uint8_t usage, selector, matching; /* TLSA */
 };
 

@@ -256,6 +256,11 @@ static enum err decode(struct slice packet, enum dns_type type, struct reader *r
     case DNS_MX:
         record->preference = read_be16(r);
         return decode_name(packet, r, arena, record);
+    case DNS_SRV:
+        record->preference = read_be16(r);
+        (void)read_be16(r); /* weight */
+        record->port = read_be16(r);
+        return decode_name(packet, r, arena, record);
     case DNS_TXT:
         return decode_text(r, arena, record);
     case DNS_TLSA:

@@ -15,7 +15,6 @@
 extern "C" {
 #endif
 
-struct backend;
 struct router;
 
 enum route_tls {
@@ -24,6 +23,9 @@ enum route_tls {
     ROUTE_TLS_MUST,    /* STARTTLS, else the next hop */
     ROUTE_TLS_IMPLICIT /* TLS from the first byte */
 };
+
+/* Which of the recipient's policies asks for TLS (RFC 8460, 4.4). */
+enum route_policy { ROUTE_POLICY_NONE, ROUTE_POLICY_STS, ROUTE_POLICY_DANE };
 
 /* One address of one server. */
 struct route_hop {
@@ -36,6 +38,8 @@ struct route_hop {
     const char *user, *password; /* NULL: no AUTH. Never sent without TLS */
     bool smarthost;
     uint64_t reuse; /* a connection serves all hops that have the same number */
+    enum route_policy policy;
+    bool reported; /* the domain asks for TLS reports */
 };
 
 struct route_query {
@@ -67,7 +71,7 @@ MUST_CHECK enum err router_find(struct router *r, const struct route_query *q, s
 void router_count_tls(struct router *r, const struct route_query *q, const struct route_hop *hop,
                       enum tls_verdict verdict);
 struct tls_client *router_tls(struct router *r);
-/* Ends the waits of router_find, now and later. Any thread. */
+/* Ends the waits of router_find for DNS and policies, now and later. Any thread. */
 void router_stop(struct router *r);
 
 #ifdef __cplusplus

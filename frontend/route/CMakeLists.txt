@@ -1,0 +1,1 @@
+pb_library(pb_route DIRS frontend/route LINK pb_dns pb_session)

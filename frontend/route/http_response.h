@@ -1,0 +1,41 @@
+/* A parser for the answer to a GET of a small document (RFC 9112). Pure and resumable. */
+#ifndef FRONTEND_ROUTE_HTTP_RESPONSE_H
+#define FRONTEND_ROUTE_HTTP_RESPONSE_H
+
+#include "proto/base/buf.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+enum http_stage {
+    HTTP_STATUS_LINE,
+    HTTP_FIELDS,
+    HTTP_BODY_BY_LENGTH,
+    HTTP_BODY_UNTIL_CLOSE, /* the end of the connection completes it */
+    HTTP_CHUNK_SIZE,
+    HTTP_CHUNK_DATA,
+    HTTP_CHUNK_END,
+    HTTP_COMPLETE
+};
+
+/* Starts zeroed but for `body`, whose limit bounds the document. */
+struct http_response {
+    struct buf *body;
+    enum http_stage stage;
+    uint64_t status;
+    bool plain_text; /* by Content-Type */
+    bool chunked, has_length;
+    uint64_t left_bytes; /* of the body, or of the chunk */
+    size_t line_bytes;   /* of all lines so far */
+};
+
+/* Takes what it can off the input. The rest, a part of a line, must come again with what follows. ERR_PROTOCOL,
+ * ERR_LIMIT, ERR_NOMEM. */
+MUST_CHECK enum err http_response_feed(struct http_response *h, struct slice *input);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* FRONTEND_ROUTE_HTTP_RESPONSE_H */

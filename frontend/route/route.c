@@ -1,0 +1,189 @@
+#include "frontend/route/route.h"
+
+#include "frontend/route/route_resolve.h"
+#include "frontend/route/route_table.h"
+#include "proto/message/idn.h"
+#include "proto/rpc/queue.h"
+
+/* One call of router_find. */
+struct search {
+    struct router *router;
+    const struct route_query *query;
+    struct arena *arena;
+    struct route_mail mail;
+    struct memo_item *table, *mx, *servers;
+    const struct route_rule *rules[ROUTE_TOPICS]; /* NULL: no rule decides it */
+    struct route route;
+};
+
+static void search_fini(struct search *s)
+{
+    memo_release(&s->table);
+    memo_release(&s->mx);
+    memo_release(&s->servers);
+}
+
+/* Ends the search with a route that has no hops. */
+static enum err no_route(struct search *s, const char *status, const char *text)
+{
+    s->route.status = status;
+    s->route.text = text;
+    return ERR_UNAVAILABLE;
+}
+
+/* A name that has no spelling in ASCII stays as it is: it fits no pattern, and DNS does not have it. */
+static enum err ascii_domain(const char *domain, struct arena *arena, const char **out)
+{
+    struct slice ascii = slice_str(domain);
+    if (idn_to_ascii(arena, ascii, &ascii) == ERR_NOMEM) {
+        return ERR_NOMEM;
+    }
+    const char *text = arena_slice_str(arena, ascii);
+    if (text == NULL) {
+        return ERR_NOMEM;
+    }
+    *out = text;
+    return OK;
+}
+
+static enum err describe_mail(struct search *s)
+{
+    const char *tenant = s->query->tenant;
+    const char *at = strrchr(tenant, '@');
+    s->mail.from_domain = "";
+    if (at != NULL) {
+        s->mail.from_user = slice_make(tenant, (size_t)(at - tenant));
+        TRY(ascii_domain(at + 1, s->arena, &s->mail.from_domain));
+    }
+    return ascii_domain(s->query->domain, s->arena, &s->mail.to_domain);
+}
+
+static enum err need_mx(struct search *s)
+{
+    if (s->mx != NULL) {
+        return OK;
+    }
+    enum err e = route_resolve_mx(s->router, s->mail.to_domain, &s->mx);
+    if (e == ERR_TIMEOUT) {
+        return no_route(s, "4.4.3", "the DNS look-up of the domain's MX records timed out");
+    }
+    if (e != OK) {
+        return no_route(s, "4.4.3", "the DNS look-up of the domain's MX records failed");
+    }
+    return OK;
+}
+
+/* DNS is asked only when a rule depends on it, so mail for a smarthost needs none. */
+static enum err choose_rule(struct search *s, enum route_topic topic)
+{
+    const struct route_table *table = s->table->value;
+    LIST_FOREACH (it, &table->by_topic[topic]) {
+        const struct route_rule *rule = &LIST_ENTRY(it, struct route_table_entry, node)->rule;
+        bool fits = route_fits_mail(rule->route, &s->mail);
+        if (fits && rule->route->n_site > 0) {
+            TRY(need_mx(s));
+            fits = route_fits_site(rule->route, s->mx->value);
+        }
+        if (fits) {
+            s->rules[topic] = rule;
+            break;
+        }
+    }
+    return OK;
+}
+
+static struct route_limits limits_of(const struct route_rule *rule)
+{
+    if (rule == NULL) {
+        return (struct route_limits){0, 0};
+    }
+    return (struct route_limits){rule->route->connections_max, rule->route->messages_minute};
+}
+
+/* Receivers limit and block by source address, so mail from addresses of its own is a site of its own. */
+static enum err set_site(struct search *s, const char *servers_name)
+{
+    const struct route_rule *source = s->rules[ROUTE_TOPIC_SOURCE];
+    if (source != NULL && source->route->n_sources > 0) {
+        s->route.site_name = arena_printf(s->arena, "%s+%s", servers_name, source->name);
+    } else {
+        s->route.site_name = arena_strdup(s->arena, servers_name);
+    }
+    if (s->route.site_name == NULL) {
+        return ERR_NOMEM;
+    }
+    return OK;
+}
+
+static enum err find_smarthosts(struct search *s)
+{
+    const struct route_rule *way = s->rules[ROUTE_TOPIC_WAY];
+    s->route.site_limits = limits_of(way);
+    TRY(set_site(s, way->name));
+    return route_resolve_smarthosts(s->router, way, &s->servers);
+}
+
+static enum err find_mx_hosts(struct search *s)
+{
+    TRY(need_mx(s));
+    const struct route_mx *mx = s->mx->value;
+    if (mx->refusal.status != NULL) {
+        return no_route(s, mx->refusal.status, mx->refusal.text);
+    }
+    TRY(choose_rule(s, ROUTE_TOPIC_SITE_LIMITS));
+    s->route.site_limits = limits_of(s->rules[ROUTE_TOPIC_SITE_LIMITS]);
+    TRY(set_site(s, mx->site_name));
+    if (route_resolve_servers(s->router, s->mail.to_domain, s->mx, &s->servers) != OK) {
+        return no_route(s, "4.3.0", "the stored MTA-STS policies cannot be read");
+    }
+    return OK;
+}
+
+static enum err choose_hops(struct search *s)
+{
+    struct rng rng;
+    rng_seeded_init(&rng, __atomic_add_fetch(&s->router->shuffle_seed, 1, __ATOMIC_RELAXED));
+    const struct route_attempt attempt = {.query = s->query,
+                                          .domain = s->mail.to_domain,
+                                          .way = s->rules[ROUTE_TOPIC_WAY],
+                                          .source = s->rules[ROUTE_TOPIC_SOURCE],
+                                          .hostname = s->router->cfg.hostname,
+                                          .port = s->router->cfg.port,
+                                          .rng = &rng};
+    return route_hops_make(s->servers->value, &attempt, s->arena, &s->route);
+}
+
+static enum err search_run(struct search *s)
+{
+    TRY(describe_mail(s));
+    s->route.site_name = s->mail.to_domain;
+    if (route_table_get(s->router, &s->table) != OK) {
+        return no_route(s, "4.3.0", "the routes cannot be read");
+    }
+    s->rules[ROUTE_TOPIC_WAY] = &s->router->default_way;
+    TRY(choose_rule(s, ROUTE_TOPIC_WAY));
+    TRY(choose_rule(s, ROUTE_TOPIC_SOURCE));
+    TRY(choose_rule(s, ROUTE_TOPIC_DOMAIN_LIMITS));
+    s->route.domain_limits = limits_of(s->rules[ROUTE_TOPIC_DOMAIN_LIMITS]);
+    if (s->rules[ROUTE_TOPIC_WAY]->route->n_smarthosts > 0) {
+        TRY(find_smarthosts(s));
+    } else {
+        TRY(find_mx_hosts(s));
+    }
+    return choose_hops(s);
+}
+
+enum err router_find(struct router *r, const struct route_query *q, struct arena *arena, struct route *out)
+{
+    SCOPED(search_fini) struct search s = {.router = r, .query = q, .arena = arena};
+    enum err e = search_run(&s);
+    if (__atomic_load_n(&r->stopped, __ATOMIC_ACQUIRE)) {
+        return ERR_SHUTDOWN; /* look-ups that were cut short may have hidden a policy */
+    }
+    if (s.route.status == NULL) {
+        TRY(e);
+    }
+    s.route.site = queue_site_of(slice_str(s.route.site_name));
+    *out = s.route;
+    return OK;
+}

@@ -1,0 +1,43 @@
+/* The hosts that take a domain's mail (RFC 5321, 5.1; RFC 7505), and the site that they are. Pure. */
+#ifndef FRONTEND_ROUTE_ROUTE_MX_H
+#define FRONTEND_ROUTE_ROUTE_MX_H
+
+#include "frontend/dns/dns_answer.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+#define ROUTE_MX_HOSTS_MAX 10
+
+/* Why mail cannot go somewhere. Without a status it can. Both texts are static. */
+struct route_refusal {
+    const char *status, *text;
+};
+
+struct route_mx {
+    struct route_refusal refusal;
+    bool secure;
+    bool literal; /* the one host is an IP address */
+    const char *site_name;
+    size_t n_hosts;
+    struct route_mx_host {
+        const char *name;
+        uint16_t preference;
+    } hosts[ROUTE_MX_HOSTS_MAX]; /* the best one first */
+};
+
+/* From the domain's MX records, which it sorts. The result lies in the arena. ERR_NOMEM. */
+MUST_CHECK enum err route_mx_from_answer(const char *domain, struct dns_answer *answer, const char *own_host,
+                                         struct arena *arena, struct route_mx *out);
+/* From "[192.0.2.1]" or "[IPv6:2001:db8::1]". */
+MUST_CHECK enum err route_mx_from_literal(const char *literal, struct arena *arena, struct route_mx *out);
+
+/* A pattern is a name, or "*.name" for all names below it. Both are in lower case. */
+bool route_name_fits(const char *pattern, const char *name);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* FRONTEND_ROUTE_ROUTE_MX_H */

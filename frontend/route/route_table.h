@@ -1,0 +1,28 @@
+/* The routes of the directory, read again every two seconds while there is mail. */
+#ifndef FRONTEND_ROUTE_ROUTE_TABLE_H
+#define FRONTEND_ROUTE_ROUTE_TABLE_H
+
+#include "frontend/route/router_internal.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+struct route_table_entry {
+    struct list node;
+    struct route_rule rule;
+};
+
+struct route_table {
+    struct list by_topic[ROUTE_TOPICS]; /* the rules that decide it, in the order of their names */
+};
+
+/* As memo_get, of a struct route_table. It fails when the directory does: an old table could send mail the wrong way.
+ */
+MUST_CHECK enum err route_table_get(struct router *r, struct memo_item **held);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* FRONTEND_ROUTE_ROUTE_TABLE_H */

@@ -1,0 +1,115 @@
+#include "frontend/route/router.h"
+
+#include "frontend/route/router_internal.h"
+#include "frontend/route/tls_tally.h"
+#include "proto/base/explain.h"
+#include "proto/base/mem.h"
+#include "proto/base/rng.h"
+#include "proto/rpc/queue.h"
+
+#define MIB (1024 * 1024)
+
+static enum err default_way_make(struct router *r, struct buf *why)
+{
+    Pb__Route *route = arena_alloc(&r->arena, sizeof(*route));
+    if (route == NULL) {
+        return ERR_NOMEM;
+    }
+    pb__route__init(route);
+    enum err e = smarthosts_parse(&r->cfg.smarthosts, &r->arena, route, why);
+    if (e != OK) {
+        return EXPLAIN(why, e, " (relay.smarthost, relay.tls, relay.user, relay.password_file)");
+    }
+    return route_rule_make(r->cfg.smarthosts.list, route, &r->arena, &r->default_way);
+}
+
+static enum err resolvers_open(struct router *r, struct buf *why)
+{
+    TRY(dns_open(&r->cfg.dns, &r->dns, why));
+    if (!r->cfg.smarthosts_by_system) {
+        r->smarthost_dns = r->dns;
+        return OK;
+    }
+    const struct dns_config of_system = {.servers = "", .timeout_ms = r->cfg.dns.timeout_ms};
+    return dns_open(&of_system, &r->smarthost_dns, why);
+}
+
+static enum err router_start(struct router *r, struct buf *why)
+{
+    TRY(default_way_make(r, why));
+    enum err e = tls_client_new(r->cfg.authorities, &r->tls, why);
+    if (e != OK) {
+        return EXPLAIN(why, e, " (relay.authorities)");
+    }
+    TRY(resolvers_open(r, why));
+    return tls_tally_open(r->cfg.backend, &r->tally);
+}
+
+enum err router_new(const struct router_config *cfg, struct router **out, struct buf *why)
+{
+    struct router *r = mem_zalloc(sizeof(*r));
+    if (r == NULL) {
+        return ERR_NOMEM;
+    }
+    r->cfg = *cfg;
+    r->shuffle_seed = rng_u64(rng_system());
+    arena_init(&r->arena, MIB);
+    memo_init(&r->table, clock_system(), 256 * MIB);
+    memo_init(&r->mx_sets, clock_system(), 16 * MIB);
+    memo_init(&r->mx_servers, clock_system(), 16 * MIB);
+    memo_init(&r->smarthosts, clock_system(), 4 * MIB);
+    memo_init(&r->policies, clock_system(), 8 * MIB);
+    enum err e = router_start(r, why);
+    if (e != OK) {
+        router_free(r);
+        return e;
+    }
+    *out = r;
+    return OK;
+}
+
+void router_stop(struct router *r)
+{
+    __atomic_store_n(&r->stopped, true, __ATOMIC_RELEASE);
+    dns_stop(r->dns);
+    dns_stop(r->smarthost_dns);
+}
+
+void router_free(struct router *r)
+{
+    if (r == NULL) {
+        return;
+    }
+    tls_tally_close(r->tally);
+    if (r->smarthost_dns != r->dns) {
+        dns_close(r->smarthost_dns);
+    }
+    dns_close(r->dns);
+    tls_client_free(r->tls);
+    memo_fini(&r->table);
+    memo_fini(&r->mx_sets);
+    memo_fini(&r->mx_servers);
+    memo_fini(&r->smarthosts);
+    memo_fini(&r->policies);
+    arena_fini(&r->arena);
+    mem_free(r);
+}
+
+struct tls_client *router_tls(struct router *r)
+{
+    return r->tls;
+}
+
+void router_count_tls(struct router *r, const struct route_query *q, const struct route_hop *hop,
+                      enum tls_verdict verdict)
+{
+    if (hop->smarthost || (q->flags & QUEUE_FLAG_TLS_OPTIONAL) != 0) {
+        return; /* the domain's policy was not looked at */
+    }
+    const struct tls_event event = {.domain = hop->peer.other_name,
+                                    .host = hop->host,
+                                    .policy = hop->policy,
+                                    .failure = tls_tally_failure(verdict),
+                                    .reported = hop->reported};
+    tls_tally_add(r->tally, &event);
+}

@@ -1,0 +1,37 @@
+/* The life of a router; route.h is what it does. */
+#ifndef FRONTEND_ROUTE_ROUTER_H
+#define FRONTEND_ROUTE_ROUTER_H
+
+#include "frontend/dns/dns.h"
+#include "frontend/route/route.h"
+#include "frontend/route/smarthost.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+struct backend;
+
+/* What it points to outlives the router. */
+struct router_config {
+    struct backend *backend;
+    struct dns_config dns;
+    bool smarthosts_by_system; /* their names are asked of the resolvers of /etc/resolv.conf */
+    const char *hostname;
+    const char *authorities;             /* path of a PEM file */
+    struct smarthost_options smarthosts; /* for mail whose way no route gives */
+    uint16_t port;                       /* of MX hosts, and of smarthosts that name none */
+    uint16_t sts_port;
+    bool private_mx;
+};
+
+/* Starts threads, and sends nothing. ERR_INVAL, ERR_IO, ERR_TLS with the reason in why. */
+MUST_CHECK enum err router_new(const struct router_config *cfg, struct router **out, struct buf *why);
+/* Nobody may be in router_find. Stores the last TLS counts, so the backend is still open. NULL is fine. */
+void router_free(struct router *r);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* FRONTEND_ROUTE_ROUTER_H */

@@ -1,0 +1,39 @@
+/* The parts of a router, for the files of this folder. */
+#ifndef FRONTEND_ROUTE_ROUTER_INTERNAL_H
+#define FRONTEND_ROUTE_ROUTER_INTERNAL_H
+
+#include "frontend/dns/memo.h"
+#include "frontend/route/route_rule.h"
+#include "frontend/route/router.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+/* How long it is remembered that DNS or the directory has failed. */
+#define ROUTER_FAILURE_TTL_MS 1000
+
+struct router {
+    struct router_config cfg;
+    struct arena arena;
+    struct route_rule default_way;
+    struct dns *dns;
+    struct dns *smarthost_dns; /* may be the same */
+    struct tls_client *tls;
+    struct tls_tally *tally;
+
+    struct memo table;      /* the one struct route_table */
+    struct memo mx_sets;    /* struct route_mx by domain */
+    struct memo mx_servers; /* struct route_servers by domain */
+    struct memo smarthosts; /* struct route_servers by a rule's smarthosts_id */
+    struct memo policies;   /* fetched MTA-STS policies by domain and id */
+
+    uint64_t shuffle_seed; /* atomic */
+    bool stopped;          /* atomic */
+};
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* FRONTEND_ROUTE_ROUTER_INTERNAL_H */

@@ -1,0 +1,116 @@
+#include "frontend/route/smarthost.h"
+
+#include "frontend/dns/endpoint.h"
+#include "proto/base/explain.h"
+#include "proto/base/file.h"
+#include "proto/base/scope.h"
+
+#define USER_BYTES_MAX 255
+#define PASSWORD_FILE_BYTES_MAX 1024
+#define IMPLICIT_TLS_SCHEME "smtps://"
+
+static bool has_control(struct slice text)
+{
+    for (size_t i = 0; i < text.n; i++) {
+        if (text.p[i] < ' ' || text.p[i] == 0x7f) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static enum err options_check(const struct smarthost_options *o, struct buf *why)
+{
+    bool off = strcmp(o->tls, "off") == 0;
+    bool login = o->user[0] != '\0';
+    if (!off && strcmp(o->tls, "may") != 0 && strcmp(o->tls, "require") != 0 && strcmp(o->tls, "verify") != 0) {
+        return EXPLAIN(why, ERR_INVAL, "TLS is one of verify, require, may and off");
+    }
+    if (login != (o->password_file[0] != '\0')) {
+        return EXPLAIN(why, ERR_INVAL, "a login needs both a user and a password file");
+    }
+    if (login && off) {
+        return EXPLAIN(why, ERR_INVAL, "a password is never sent without TLS");
+    }
+    if (strlen(o->user) > USER_BYTES_MAX || has_control(slice_str(o->user))) {
+        return EXPLAIN(why, ERR_INVAL, "a user is one line of up to %d bytes", USER_BYTES_MAX);
+    }
+    return OK;
+}
+
+/* Leaves the password in `text`, without the end of its line. */
+static enum err password_read(const char *path, struct buf *text, struct buf *why)
+{
+    TRY(file_read(path, text, why));
+    struct slice line = buf_slice(text);
+    while (line.n > 0 && (line.p[line.n - 1] == '\n' || line.p[line.n - 1] == '\r')) {
+        line.n--;
+    }
+    if (line.n == 0 || has_control(line)) {
+        return EXPLAIN(why, ERR_INVAL, "%s must hold one line, the password", path);
+    }
+    buf_truncate(text, line.n);
+    return OK;
+}
+
+/* What all smarthosts of the list have in common. */
+static enum err common_make(const struct smarthost_options *o, struct arena *arena, Pb__Smarthost *common,
+                            struct buf *why)
+{
+    SCOPED(buf_wipe) struct buf password = {.limit_bytes = PASSWORD_FILE_BYTES_MAX};
+    TRY(options_check(o, why));
+    if (o->password_file[0] != '\0') {
+        TRY(password_read(o->password_file, &password, why));
+    }
+    common->tls = arena_strdup(arena, o->tls);
+    common->user = arena_strdup(arena, o->user);
+    common->password = arena_slice_str(arena, buf_slice(&password));
+    if (common->tls == NULL || common->user == NULL || common->password == NULL) {
+        return ERR_NOMEM;
+    }
+    return OK;
+}
+
+static enum err smarthost_parse(struct slice text, Pb__Smarthost s, struct arena *arena, Pb__Smarthost **out,
+                                struct buf *why)
+{
+    struct endpoint endpoint = {.port = 0};
+    s.implicit_tls = slice_istarts_with(text, IMPLICIT_TLS_SCHEME);
+    if (s.implicit_tls) {
+        text = slice_sub(text, strlen(IMPLICIT_TLS_SCHEME), text.n);
+        endpoint.port = SMARTHOST_IMPLICIT_TLS_PORT;
+    }
+    if (endpoint_parse(text, endpoint.port, &endpoint) != OK) { /* not quoted: it may be a URL with a password */
+        return EXPLAIN(why, ERR_INVAL, "a smarthost is host, host:port or [IPv6]:port, with commas between several");
+    }
+    s.host = arena_slice_str(arena, endpoint.host);
+    s.port = endpoint.port;
+    Pb__Smarthost *copy = arena_dup(arena, &s, sizeof(s));
+    if (s.host == NULL || copy == NULL) {
+        return ERR_NOMEM;
+    }
+    *out = copy;
+    return OK;
+}
+
+enum err smarthosts_parse(const struct smarthost_options *options, struct arena *arena, Pb__Route *route,
+                          struct buf *why)
+{
+    struct slice list = slice_str(options->list);
+    Pb__Smarthost common = PB__SMARTHOST__INIT;
+    if (list.n == 0) {
+        return OK;
+    }
+    TRY(common_make(options, arena, &common, why));
+    route->smarthosts = arena_calloc(arena, SMARTHOSTS_MAX, sizeof(Pb__Smarthost *));
+    if (route->smarthosts == NULL) {
+        return ERR_NOMEM;
+    }
+    for (route->n_smarthosts = 0; list.n > 0; route->n_smarthosts++) {
+        if (route->n_smarthosts == SMARTHOSTS_MAX) {
+            return EXPLAIN(why, ERR_LIMIT, "there can be up to %d smarthosts", SMARTHOSTS_MAX);
+        }
+        TRY(smarthost_parse(piece_take(&list, ','), common, arena, &route->smarthosts[route->n_smarthosts], why));
+    }
+    return OK;
+}

@@ -1,0 +1,33 @@
+/* Smarthosts as an operator names them, in the configuration and in `ctl route add`. */
+#ifndef FRONTEND_ROUTE_SMARTHOST_H
+#define FRONTEND_ROUTE_SMARTHOST_H
+
+#include "proto/base/arena.h"
+#include "proto/base/buf.h"
+#include "proto/schema/setting.pb-c.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+#define SMARTHOSTS_MAX 8
+#define SMARTHOST_IMPLICIT_TLS_PORT 465
+
+/* What is not given is "". */
+struct smarthost_options {
+    const char *list; /* "a.example:587, smtps://b.example" */
+    const char *tls;  /* verify, require, may or off */
+    const char *user;
+    const char *password_file;
+};
+
+/* Reads the password, and sets the route's smarthosts; one that names no port gets 0. ERR_INVAL, ERR_IO, ERR_LIMIT with
+ * the reason in why. */
+MUST_CHECK enum err smarthosts_parse(const struct smarthost_options *options, struct arena *arena, Pb__Route *route,
+                                     struct buf *why);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* FRONTEND_ROUTE_SMARTHOST_H */

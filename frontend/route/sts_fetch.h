@@ -1,0 +1,19 @@
+/* Gets a domain's MTA-STS policy from its web server (RFC 8461, 3.3). */
+#ifndef FRONTEND_ROUTE_STS_FETCH_H
+#define FRONTEND_ROUTE_STS_FETCH_H
+
+#include "frontend/route/router_internal.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+/* Blocks the fiber for DNS and 20 seconds more at most. Follows no redirect. The limit of `text` bounds the policy.
+ * ERR_AUTH: the certificate is not valid. That and other errors have their reason in why. */
+MUST_CHECK enum err sts_fetch(struct router *r, const char *domain, struct buf *text, struct buf *why);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* FRONTEND_ROUTE_STS_FETCH_H */

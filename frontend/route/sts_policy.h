@@ -1,0 +1,36 @@
+/* The texts of MTA-STS (RFC 8461, 3.1 and 3.2), and the record of TLS-RPT (RFC 8460, 3). Pure. */
+#ifndef FRONTEND_ROUTE_STS_POLICY_H
+#define FRONTEND_ROUTE_STS_POLICY_H
+
+#include "frontend/dns/dns_answer.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+#define STS_POLICY_BYTES_MAX 65536
+#define STS_AGE_S_MAX 31557600
+#define STS_ID_BYTES_MAX 32
+
+enum sts_mode { STS_MODE_NONE, STS_MODE_TESTING, STS_MODE_ENFORCE };
+
+struct sts_policy {
+    enum sts_mode mode;
+    uint32_t max_age_s;
+    struct slice text;
+};
+
+/* The policy points into the text. ERR_INVAL. */
+MUST_CHECK enum err sts_policy_parse(struct slice text, struct sts_policy *out);
+bool sts_policy_covers(const struct sts_policy *policy, const char *mx_host);
+
+/* The id in the TXT records of _mta-sts; empty when they announce no policy. */
+struct slice sts_announced_id(const struct dns_answer *txt);
+/* Whether the TXT records of _smtp._tls ask for reports. */
+bool sts_reports_wanted(const struct dns_answer *txt);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* FRONTEND_ROUTE_STS_POLICY_H */

@@ -1,0 +1,34 @@
+/* Counts how TLS with MX hosts went: all of it as metrics, and for domains that ask for reports (RFC 8460) in the
+ * directory, to which a thread of its own adds the sums every few seconds. */
+#ifndef FRONTEND_ROUTE_TLS_TALLY_H
+#define FRONTEND_ROUTE_TLS_TALLY_H
+
+#include "frontend/route/route.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+struct backend;
+struct tls_tally;
+
+struct tls_event {
+    const char *domain;
+    const char *host; /* "" when the domain's policy failed */
+    enum route_policy policy;
+    const char *failure; /* a static word of RFC 8460, 4.3; "" for success */
+    bool reported;
+};
+
+MUST_CHECK enum err tls_tally_open(struct backend *backend, struct tls_tally **out);
+/* Stores what is left. NULL is fine. */
+void tls_tally_close(struct tls_tally *t);
+/* Any thread; never waits for storage. */
+void tls_tally_add(struct tls_tally *t, const struct tls_event *event);
+const char *tls_tally_failure(enum tls_verdict verdict);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* FRONTEND_ROUTE_TLS_TALLY_H */
