@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "proto/base/mem.h"
+#include "proto/base/metrics_top.h"
 #include "proto/base/minmax.h"
 
 #define BUCKET_US_MIN 32
@@ -155,7 +156,7 @@ static enum err render_sorted(struct metric **all, size_t n, struct buf *out)
             TRY(render_value(all[i], out));
         }
     }
-    return OK;
+    return metric_top_render_all(out);
 }
 
 enum err metrics_render(struct buf *out)

@@ -8,12 +8,15 @@
 
 #include "proto/rpc/method.h"
 #include "storage/mailbox/key.h"
+#include "storage/queue/queue_event.h"
 
 #ifdef __cplusplus
 extern "C" {
 #endif
 
 #define DISPATCH_NEVER UINT64_MAX
+#define DISPATCH_LEASE_MS_MIN 100
+#define DISPATCH_RESULT_BYTES_MAX 512 /* dispatch_done needs no more of a result */
 
 struct dispatch;
 
@@ -64,7 +67,6 @@ void dispatch_free(struct dispatch *d);
 /* The term in which the node leads the shard (volume_leads); 0: it does not. Saying the same again costs nothing. */
 void dispatch_lead(struct dispatch *d, struct shard_id shard, uint64_t term);
 /* A committed entry has changed the shard's queue, as apply tells it (storage/apply/fsm.h). */
-struct queue_event;
 void dispatch_event(struct dispatch *d, struct shard_id shard, const struct queue_event *ev, struct dispatch_time now);
 /* A packed ReadQueueTake has arrived. `call`, not NULL, is answered exactly once, perhaps before this returns: with
  * ERR_INVAL for a bad request, ERR_LIMIT when there are too many relays. An earlier call of the same relay that still

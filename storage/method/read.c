@@ -1,6 +1,10 @@
 #include "storage/method/read.h"
 
+#include "proto/base/minmax.h"
 #include "proto/base/scope.h"
+#include "replication/volume.h"
+
+#define BODY_REPLY_MAX (192 * 1024)
 
 enum err method_mailbox(const struct store *s, uint64_t account, uint64_t mailbox, struct account_row *out_account,
                         struct mailbox_row *out_mailbox)
@@ -8,6 +12,17 @@ enum err method_mailbox(const struct store *s, uint64_t account, uint64_t mailbo
     struct account_id a = {account};
     TRY(account_get_live(s, a, out_account));
     return mailbox_get_live(s, a, mailbox, out_mailbox);
+}
+
+enum err method_body_range(const struct store *s, const struct email_row *email, uint32_t offset, uint32_t length,
+                           struct buf *out)
+{
+    if (offset >= email->body_bytes || length == 0) {
+        return OK;
+    }
+    uint32_t n = u32_min(u32_min(length, BODY_REPLY_MAX), email->body_bytes - offset);
+    return store_required(
+        repl_body_read(s->t, s->prefix, email->body_index, (uint16_t)email->body_ordinal, offset, n, out));
 }
 
 enum err method_uids(ProtobufCBinaryData in, struct uidset *out)

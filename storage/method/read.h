@@ -47,6 +47,9 @@ static inline struct store method_store(const struct read_context *rc)
 /* A live account and one of its live mailboxes. ERR_NOTFOUND. */
 MUST_CHECK enum err method_mailbox(const struct store *s, uint64_t account, uint64_t mailbox,
                                    struct account_row *out_account, struct mailbox_row *out_mailbox);
+/* Appends a range of an email's body, as far as the body and a reply reach. */
+MUST_CHECK enum err method_body_range(const struct store *s, const struct email_row *email, uint32_t offset,
+                                      uint32_t length, struct buf *out);
 /* Decodes a request's UIDs into a set that the caller initialises and frees. ERR_INVAL, ERR_LIMIT. */
 MUST_CHECK enum err method_uids(ProtobufCBinaryData in, struct uidset *out);
 /* Packs a set as a reply's bytes (arena memory). */

@@ -8,6 +8,7 @@
 #include "proto/rpc/server.h"
 #include "storage/node/chores/account_moves.h"
 #include "storage/node/chores/chores.h"
+#include "storage/node/chores/dispatcher.h"
 #include "storage/node/chores/twins.h"
 #include "storage/node/cluster/cluster.h"
 #include "storage/node/cluster/conditions.h"
@@ -32,6 +33,7 @@ struct node {
     struct rpc_server *rpc;
     struct chores *chores;
     struct account_moves *moves;
+    struct dispatcher *dispatcher;
     char data_dir[1024];
     char peer_address[256];
     char rpc_address[256];
@@ -88,6 +90,7 @@ static void replicas_close(struct node *n)
 static uint64_t turn_ended(void *ctx, uint64_t now_ms)
 {
     const struct node *n = ctx;
+    dispatcher_turned(n->dispatcher);
     return linear_tick(n->requests.linear, now_ms);
 }
 
@@ -98,9 +101,16 @@ static void look_for_handoffs(void *ctx, struct shard_id shard)
     chores_look_for_handoffs(n->chores, shard);
 }
 
+static void queue_changed(void *ctx, struct shard_id shard, const struct queue_event *events, size_t count)
+{
+    const struct node *n = ctx;
+    dispatcher_events(n->dispatcher, shard, events, count);
+}
+
 static enum err writer_make(struct node *n)
 {
-    const struct writer_events on = {.ctx = n, .turned = turn_ended, .leads = look_for_handoffs};
+    const struct writer_events on = {
+        .ctx = n, .turned = turn_ended, .leads = look_for_handoffs, .queue_changed = queue_changed};
     return writer_new(&n->common, &n->cluster, n->cfg->dedupe_ms, &on, &n->writer);
 }
 
@@ -187,12 +197,19 @@ static void reply_after_handoffs(void *ctx, struct rpc_request *r, struct slice 
     chores_reply_after_handoffs(n->chores, r, result);
 }
 
+static void relay_called(void *ctx, struct rpc_request *r)
+{
+    const struct node *n = ctx;
+    dispatcher_take(n->dispatcher, r);
+}
+
 static enum err requests_make(struct node *n)
 {
     const struct requests_config rc = {
         .cluster = &n->cluster,
         .writer = n->writer,
         .on = {.ctx = n, .handoffs_made = look_for_handoffs, .reply_after_handoffs = reply_after_handoffs},
+        .relays = {.ctx = n, .take = relay_called},
         .readers = n->cfg->readers == 0 ? READERS : n->cfg->readers,
         .operators = n->cfg->operators,
         .frontend_here = n->cfg->frontend_here};
@@ -282,6 +299,27 @@ static void moves_end(struct node *n)
     account_moves_stop(n->moves);
 }
 
+static enum err dispatcher_make(struct node *n)
+{
+    const struct worker w = worker_of(n);
+    return dispatcher_new(&w, &n->dispatcher);
+}
+
+static void dispatcher_unmake(struct node *n)
+{
+    dispatcher_free(n->dispatcher);
+}
+
+static enum err dispatcher_begin(struct node *n)
+{
+    return dispatcher_start(n->dispatcher);
+}
+
+static void dispatcher_end(struct node *n)
+{
+    dispatcher_stop(n->dispatcher);
+}
+
 /* --- start and stop --- */
 
 /* Started from the first to the last, stopped from the last to the first. Where a part must end earlier or later than
@@ -299,11 +337,13 @@ static const struct part {
     {members_open, members_close},
     {requests_make, requests_unmake},
     {chores_make, chores_unmake},
+    {dispatcher_make, dispatcher_unmake},
     {links_open, links_stop},
     {server_open, NULL}, /* from here on requests come: all that they reach has been made */
     {writer_run, writer_end},
     {chores_run, chores_end},
     {moves_run, moves_end},
+    {dispatcher_begin, dispatcher_end},
     {NULL, requests_end}, /* first: what the readers propose is answered by the volume's thread */
 };
 #define N_PARTS (sizeof(parts) / sizeof(parts[0]))

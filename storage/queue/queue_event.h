@@ -4,6 +4,7 @@
 #define STORAGE_QUEUE_QUEUE_EVENT_H
 
 #include "proto/base/err.h"
+#include "proto/base/id.h"
 
 #include <stddef.h>
 #include <stdint.h>
@@ -22,6 +23,7 @@ struct queue_event {
     uint64_t site;
     uint64_t due_ms;  /* a parcel of the site is due, or its lease ends. 0: it is ready. UINT64_MAX: it is held */
     uint64_t aged_ms; /* parcel_aged_ms of it */
+    struct account_id account; /* that sends it */
 };
 
 /* Begins zeroed. */

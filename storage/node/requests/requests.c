@@ -9,6 +9,7 @@ METRIC_COUNTER_L(metric_writes, "pillarbox_rpc_requests_total", "RPC requests re
 enum err requests_open(struct requests *r, const struct requests_config *cfg)
 {
     r->node = cfg->cluster->node;
+    r->relays = cfg->relays;
     r->callers = (struct callers){.node = r->node, .operators = cfg->operators, .frontend_here = cfg->frontend_here};
     TRY(proposer_new(cfg->cluster, cfg->writer, &r->callers, &cfg->on, &r->proposer));
     TRY(readers_open(cfg->cluster, cfg->writer, r->proposer, cfg->readers, &r->readers));
@@ -31,7 +32,9 @@ void requests_take(void *requests, struct rpc_request *r)
     if (!callers_allow(&all->callers, r)) {
         return;
     }
-    if (!info->write && storage_method_local(r->head.method)) {
+    if (r->head.method == METHOD_QUEUE_TAKE) {
+        all->relays.take(all->relays.ctx, r);
+    } else if (!info->write && storage_method_local(r->head.method)) {
         readers_submit(all->readers, r);
     } else if (!info->write || propose_needs_check(all->proposer, r)) { /* what is looked at must be the latest */
         linear_submit(all->linear, r);

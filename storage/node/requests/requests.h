@@ -12,18 +12,26 @@
 extern "C" {
 #endif
 
+/* Takes over the calls of QUEUE_TAKE, which may wait for long. It must not block. */
+struct relay_calls {
+    void *ctx;
+    void (*take)(void *ctx, struct rpc_request *r);
+};
+
 struct requests {
     const struct node_common *node;
     struct callers callers;
     struct proposer *proposer;
     struct readers *readers;
     struct linear *linear;
+    struct relay_calls relays;
 };
 
 struct requests_config {
     const struct cluster *cluster;
     struct writer *writer;
     struct propose_events on;
+    struct relay_calls relays;
     uint32_t readers; /* threads */
     bool operators;   /* struct callers has the meaning of both */
     bool frontend_here;

@@ -9,10 +9,12 @@ struct shard {
     struct storage_fsm *fsm;
     struct repl_fsm inner; /* the fsm's own callbacks */
     struct list changed;   /* in shards.changed while it has events */
+    struct list committed; /* in shards.committed while its queue may have some */
 };
 
 struct shards {
     struct list changed;
+    struct list committed;
     bool directory_changed;
     uint32_t n;
     struct shard at[];
@@ -33,6 +35,8 @@ static void shard_committed(void *ctx)
     s->inner.committed(s->inner.ctx);
     list_remove(&s->changed);
     list_push_back(&s->all->changed, &s->changed);
+    list_remove(&s->committed);
+    list_push_back(&s->all->committed, &s->committed);
     s->all->directory_changed = s->all->directory_changed || s->id.v == 0;
 }
 
@@ -98,11 +102,13 @@ enum err shards_open(const struct node_common *n, uint64_t dedupe_ms, struct sha
         return ERR_NOMEM;
     }
     list_init(&s->changed);
+    list_init(&s->committed);
     s->n = n->n_shards;
     for (uint32_t i = 0; i < s->n; i++) {
         s->at[i].all = s;
         s->at[i].id.v = i;
         list_init(&s->at[i].changed);
+        list_init(&s->at[i].committed);
     }
     enum err e = replicas_open(n, dedupe_ms, s);
     if (e != OK) {
@@ -138,6 +144,20 @@ bool shards_take_events(struct shards *s, struct shard_id *out, const struct sto
     *out = shard->id;
     *out_events = storage_fsm_events(shard->fsm, out_n);
     return true;
+}
+
+bool shards_take_queue_events(struct shards *s, struct shard_id *out, const struct queue_event **out_events,
+                              size_t *out_n)
+{
+    while (!list_empty(&s->committed)) {
+        struct shard *shard = LIST_ENTRY(list_pop_front(&s->committed), struct shard, committed);
+        *out = shard->id;
+        *out_events = storage_fsm_queue_events(shard->fsm, out_n);
+        if (*out_n > 0) {
+            return true;
+        }
+    }
+    return false;
 }
 
 bool shards_take_directory_change(struct shards *s)

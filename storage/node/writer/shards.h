@@ -22,6 +22,9 @@ void shards_close(struct shards *s);
 bool shards_have_events(const struct shards *s);
 /* The events of one such shard, valid until the next turn. False: there is none. */
 bool shards_take_events(struct shards *s, struct shard_id *out, const struct storage_event **out_events, size_t *out_n);
+/* The same for the events of a shard's queue. */
+bool shards_take_queue_events(struct shards *s, struct shard_id *out, const struct queue_event **out_events,
+                              size_t *out_n);
 /* True once after entries of the directory were committed, or its replica was replaced. */
 bool shards_take_directory_change(struct shards *s);
 

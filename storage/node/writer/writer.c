@@ -176,6 +176,16 @@ static bool may_end(struct writer *w)
            (now - w->stop_ms >= HAND_OVER_MS || groups_handed_over(w->groups));
 }
 
+static void queue_events_tell(struct writer *w)
+{
+    struct shard_id shard;
+    const struct queue_event *events;
+    size_t n;
+    while (shards_take_queue_events(w->shards, &shard, &events, &n)) {
+        w->on.queue_changed(w->on.ctx, shard, events, n);
+    }
+}
+
 /* What follows a turn. Returns how long the next one may wait; 0: work is left over. */
 static uint64_t turn_ended(struct writer *w, uint64_t wait)
 {
@@ -187,6 +197,7 @@ static uint64_t turn_ended(struct writer *w, uint64_t wait)
         node_table_refresh(w->cluster->table);
         peers_follow_table(w->cluster->peers);
     }
+    queue_events_tell(w);
     uint64_t others = w->on.turned(w->on.ctx, now);
     uint64_t groups = groups_run(w->groups, now);
     left_replicas_run(w->cluster->left_replicas, now);

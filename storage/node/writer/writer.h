@@ -10,6 +10,7 @@
 extern "C" {
 #endif
 
+struct queue_event;
 struct rpc_server;
 struct writer;
 
@@ -20,6 +21,8 @@ struct writer_events {
     uint64_t (*turned)(void *ctx, uint64_t now_ms);
     /* The node has come to lead a shard. */
     void (*leads)(void *ctx, struct shard_id shard);
+    /* The turn that ends has changed a shard's queue. */
+    void (*queue_changed)(void *ctx, struct shard_id shard, const struct queue_event *events, size_t n);
 };
 
 /* A life in four steps, because others reach it before its thread runs and after that has ended. writer_new opens the

@@ -1,0 +1,67 @@
+#include "proto/base/metrics_top.h"
+
+#include <inttypes.h>
+#include <pthread.h>
+
+static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER; /* of the list and of all that is in it */
+static struct metric_top *registry;
+
+static void label_copy(char out[METRIC_TOP_NAME_BYTES], const char *text)
+{
+    size_t n = 0;
+    for (; n < METRIC_TOP_NAME_BYTES - 1 && text[n] != '\0'; n++) {
+        out[n] = text[n];
+        if (out[n] < ' ' || out[n] > '~' || out[n] == '"' || out[n] == '\\') {
+            out[n] = '?';
+        }
+    }
+    out[n] = '\0';
+}
+
+static void series_add(struct metric_top *m, const struct metric_top_value *v)
+{
+    label_copy(m->names[m->n], v->name);
+    for (size_t i = 0; i < m->n; i++) {
+        if (strcmp(m->names[i], m->names[m->n]) == 0) {
+            m->values[i] += v->value;
+            return;
+        }
+    }
+    m->values[m->n++] = v->value;
+}
+
+void metric_top_set(struct metric_top *m, const struct metric_top_value *values, size_t n)
+{
+    pthread_mutex_lock(&lock);
+    if (!m->registered) {
+        m->registered = true;
+        m->next = registry;
+        registry = m;
+    }
+    m->n = 0;
+    for (size_t i = 0; i < n && i < METRIC_TOP_MAX; i++) {
+        series_add(m, &values[i]);
+    }
+    pthread_mutex_unlock(&lock);
+}
+
+static enum err registry_render(struct buf *out)
+{
+    for (const struct metric_top *m = registry; m != NULL; m = m->next) {
+        if (m->n > 0) {
+            TRY(buf_printf(out, "# HELP %s %s\n# TYPE %s gauge\n", m->name, m->help, m->name));
+        }
+        for (size_t i = 0; i < m->n; i++) {
+            TRY(buf_printf(out, "%s{%s=\"%s\"} %" PRIu64 "\n", m->name, m->label, m->names[i], m->values[i]));
+        }
+    }
+    return OK;
+}
+
+enum err metric_top_render_all(struct buf *out)
+{
+    pthread_mutex_lock(&lock);
+    enum err e = registry_render(out);
+    pthread_mutex_unlock(&lock);
+    return e;
+}
