@@ -22,18 +22,28 @@ enum err handoff_decode(struct slice value, struct handoff_head *out, struct sli
     return OK;
 }
 
-static enum err handoff_encode(struct op_context *ox, const Pb__OpDeliver *req, const Pb__Handoff *h,
-                               const struct op_body *body, struct buf *out)
+/* Adds the body to the head. */
+static enum err handoff_store(struct op_context *ox, struct shard_id to, struct handoff_head head,
+                              const ProtobufCMessage *op, struct op_body *body)
+{
+    struct key k;
+    SCOPED_BUF(value, SIZE_MAX / 2);
+    head.body_index = body->ref.index;
+    head.body_ordinal = body->ref.ordinal;
+    head.body_bytes = body->ref.bytes;
+    ox->changed = true;
+    TRY(op_body_use(ox, body));
+    TRY(buf_append(&value, &head, sizeof(head)));
+    TRY(pb_pack(op, &value));
+    handoff_key(&k, &ox->store, ox->pos.index, to);
+    return store_put_long(&ox->store, &k, buf_slice(&value));
+}
+
+enum err handoff_put(struct op_context *ox, const Pb__OpDeliver *req, const Pb__Handoff *h, struct op_body *body)
 {
     Pb__OpDeliver op = PB__OP_DELIVER__INIT;
     Pb__BodySource source = PB__BODY_SOURCE__INIT;
-    struct handoff_head head = {
-        .entry_ms = ox->head.entry_ms,
-        .body_index = body->ref.index,
-        .body_ordinal = body->ref.ordinal,
-        .body_bytes = body->ref.bytes,
-        .recipients = (uint32_t)h->n_recipients,
-    };
+    struct handoff_head head = {.entry_ms = ox->head.entry_ms, .recipients = (uint32_t)h->n_recipients};
     uint32_t first = 0;
     source.size = body->ref.bytes;
     op.body = &source;
@@ -45,20 +55,26 @@ static enum err handoff_encode(struct op_context *ox, const Pb__OpDeliver *req, 
     if (ox->head.level >= LEVEL_COPIES_WAIT) {
         op.id = req->id;
         op.wait = &first; /* having any element says that the copy waits here already */
-        op.n_wait = h->shard == ox->head.shard.v ? 1 : 0;
+        op.n_wait = h->shard == ox->head.shard.v;
     }
-    TRY(buf_append(out, &head, sizeof(head)));
-    return pb_pack(&op.base, out);
+    return handoff_store(ox, (struct shard_id){h->shard}, head, &op.base, body);
 }
 
-enum err handoff_put(struct op_context *ox, const Pb__OpDeliver *req, const Pb__Handoff *h, struct op_body *body)
+enum err handoff_put_send(struct op_context *ox, Pb__OpSend op, struct shard_id to, uint64_t release_ms,
+                          struct op_body *body)
 {
-    struct key k;
-    struct shard_id to = {h->shard};
-    SCOPED_BUF(value, SIZE_MAX / 2);
-    ox->changed = true;
-    TRY(op_body_use(ox, body));
-    TRY(handoff_encode(ox, req, h, body, &value));
-    handoff_key(&k, &ox->store, ox->pos.index, to);
-    return store_put_long(&ox->store, &k, buf_slice(&value));
+    Pb__BodySource source = PB__BODY_SOURCE__INIT;
+    struct handoff_head head = {
+        .entry_ms = ox->head.entry_ms, .recipients = (uint32_t)op.n_recipients, .flags = HANDOFF_SEND};
+    uint32_t first = 0;
+    source.size = body->ref.bytes;
+    op.body = &source;
+    if (release_ms != 0) {
+        head.entry_ms = release_ms;
+        head.flags |= HANDOFF_POSTPONED;
+    } else if (to.v == ox->head.shard.v) {
+        op.wait = &first;
+        op.n_wait = 1;
+    }
+    return handoff_store(ox, to, head, &op.base, body);
 }

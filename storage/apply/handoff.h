@@ -1,14 +1,22 @@
 /* Handoffs (ARCHITECTURE, section 6.6): what a delivery owes to another shard. One long value a target shard: a fixed
- * head, then the packed OpDeliver to send there, whose body the leader reads from (index, ordinal) and sends along or
- * stages there. A handoff holds a reference to the body. One to the shard itself waits for room in full mailboxes. */
+ * head, then the packed OpDeliver or OpSend to send there, whose body the leader reads from (index, ordinal) and sends
+ * along or stages there. A handoff holds a reference to the body. One to the shard itself waits for room in full
+ * mailboxes. */
 #ifndef STORAGE_APPLY_HANDOFF_H
 #define STORAGE_APPLY_HANDOFF_H
 
+#include "proto/schema/queue.pb-c.h"
 #include "storage/apply/op.h"
 
 #ifdef __cplusplus
 extern "C" {
 #endif
+
+/* How long a copy waits for room in a full mailbox. */
+#define HANDOFF_ROOM_WAIT_MS (24 * 3600 * UINT64_C(1000))
+
+#define HANDOFF_SEND 1u      /* the operation is an OpSend */
+#define HANDOFF_POSTPONED 2u /* entry_ms is the message's release: it is not delivered before */
 
 struct handoff_head {
     uint64_t entry_ms;
@@ -16,13 +24,16 @@ struct handoff_head {
     uint32_t body_ordinal;
     uint32_t body_bytes;
     uint32_t recipients;
-    uint32_t zero;
+    uint32_t flags;
 };
 
 void handoff_key(struct key *k, const struct store *s, uint64_t index, struct shard_id to);
 /* Takes the body's reference. */
 MUST_CHECK enum err handoff_put(struct op_context *ox, const Pb__OpDeliver *req, const Pb__Handoff *h,
                                 struct op_body *body);
+/* The same for an OpSend, whose body and wait are set here. release_ms 0: at once. */
+MUST_CHECK enum err handoff_put_send(struct op_context *ox, Pb__OpSend op, struct shard_id to, uint64_t release_ms,
+                                     struct op_body *body);
 MUST_CHECK enum err handoff_decode(struct slice value, struct handoff_head *out, struct slice *out_op);
 
 #ifdef __cplusplus

@@ -79,6 +79,8 @@ static enum err load_handoff(const struct store *s, struct handoff_due *io, stru
     io->body_ordinal = (uint16_t)head.body_ordinal;
     io->body_bytes = head.body_bytes;
     io->recipients = head.recipients;
+    io->method = (head.flags & HANDOFF_SEND) != 0 ? METHOD_SEND : METHOD_DELIVER;
+    io->postponed = (head.flags & HANDOFF_POSTPONED) != 0;
     return OK;
 }
 

@@ -6,6 +6,7 @@
 #include "proto/base/buf.h"
 #include "proto/base/id.h"
 #include "proto/base/kv.h"
+#include "proto/rpc/method.h"
 
 #ifdef __cplusplus
 extern "C" {
@@ -19,9 +20,11 @@ struct handoff_due {
     uint16_t body_ordinal;
     uint32_t body_bytes;
     uint32_t recipients;
+    enum method method; /* DELIVER or SEND. A SEND is tried until it succeeds: it turns refusals into notices itself */
+    bool postponed;     /* it must not be delivered before entry_ms */
 };
 
-/* The first handoff after (index, to); (0, 0) begins. op gets the packed OpDeliver for the target shard (its body's
+/* The first handoff after (index, to); (0, 0) begins. op gets the packed request for the target shard (its body's
  * staged_index is 0: attach the body, or stage it there and set it). ERR_NOTFOUND: none. When it is delivered or
  * finally refused, propose OpHandoffDone{index, to}. */
 MUST_CHECK enum err housekeeping_handoff_next(struct kv_txn *t, const uint8_t prefix[5], uint64_t index,

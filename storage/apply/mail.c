@@ -86,6 +86,19 @@ enum err op_body_use(struct op_context *ox, struct op_body *b)
     return OK;
 }
 
+static enum err email_add(struct op_context *ox, struct op_mail *mail, struct op_account *a, struct email_row *row,
+                          uint64_t *out_email)
+{
+    row->body_index = mail->body.ref.index;
+    row->body_ordinal = mail->body.ref.ordinal;
+    row->body_bytes = mail->body.ref.bytes;
+    TRY(op_body_use(ox, &mail->body));
+    TRY(email_put(&ox->store, a->id, a->row.next_email, row, mail->record));
+    *out_email = a->row.next_email++;
+    a->dirty = true;
+    return OK;
+}
+
 enum err op_mail_email(struct op_context *ox, struct op_mail *mail, struct op_account *a, uint64_t *out_email,
                        uint8_t out_emailid[16])
 {
@@ -97,14 +110,17 @@ enum err op_mail_email(struct op_context *ox, struct op_mail *mail, struct op_ac
     TRY(thread_find(&ox->store, a->id, &mail->fields, &fresh, row.threadid, &row.thread_parent));
     row.thread_own = mail->fields.message_id;
     row.thread_subject = mail->fields.base_subject;
-    row.body_index = mail->body.ref.index;
-    row.body_ordinal = mail->body.ref.ordinal;
-    row.body_bytes = mail->body.ref.bytes;
-    TRY(op_body_use(ox, &mail->body));
     TRY(thread_take(&ox->store, a->id, &row));
-    TRY(email_put(&ox->store, a->id, a->row.next_email, &row, mail->record));
+    TRY(email_add(ox, mail, a, &row, out_email));
     memcpy(out_emailid, row.emailid, sizeof(row.emailid));
-    *out_email = a->row.next_email++;
-    a->dirty = true;
     return OK;
+}
+
+enum err op_mail_queued_email(struct op_context *ox, struct op_mail *mail, struct op_account *a, uint64_t *out_email)
+{
+    struct email_row row = {0};
+    if (a->row.next_email == 0) { /* account 0 is made without counters */
+        a->row.next_email = 1;
+    }
+    return email_add(ox, mail, a, &row, out_email);
 }

@@ -191,6 +191,9 @@ MUST_CHECK enum err op_mail_check(struct op_context *ox, const Pb__BodySource *s
 /* Makes an email of the mail in an account, with a reference to the body. */
 MUST_CHECK enum err op_mail_email(struct op_context *ox, struct op_mail *mail, struct op_account *a,
                                   uint64_t *out_email, uint8_t out_emailid[16]);
+/* The same for the queue: the email has no ids and joins no thread. The account may be 0. */
+MUST_CHECK enum err op_mail_queued_email(struct op_context *ox, struct op_mail *mail, struct op_account *a,
+                                         uint64_t *out_email);
 /* Takes a reference to the body. For what is no email (handoffs). */
 MUST_CHECK enum err op_body_use(struct op_context *ox, struct op_body *b);
 

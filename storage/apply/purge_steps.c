@@ -5,6 +5,7 @@
 #include "storage/apply/dedupe.h"
 #include "storage/apply/keeping.h"
 #include "storage/apply/purge_queue.h"
+#include "storage/apply/queue_transit.h"
 #include "storage/apply/staging.h"
 #include "storage/mailbox/moving.h"
 
@@ -239,13 +240,18 @@ static enum err remove_away(struct op_context *ox, struct op_account *a)
     return store_del_must(&ox->store, &k);
 }
 
-/* Deletes what comes first: a mailbox, kept messages, then other rows. out_done: only the account's own row and its
- * records of requests are left. */
+/* Deletes what comes first: queued mail, a mailbox, kept messages, then other rows. out_done: only the account's own
+ * row and its records of requests are left. */
 static enum err purge_content(struct op_context *ox, struct op_account *a, bool *out_done)
 {
     uint32_t mailbox;
     bool mailbox_done;
+    bool queue_done;
     *out_done = false;
+    TRY(queue_purge(ox, a, &queue_done));
+    if (!queue_done) {
+        return OK;
+    }
     enum err e = first_mailbox(ox, a->id, &mailbox);
     if (e == OK) {
         return purge_mailbox(ox, a, mailbox, &mailbox_done);
@@ -332,7 +338,10 @@ enum err purge_cancelled(struct op_context *ox, struct op_account *a)
     uint32_t budget = PURGE_ROWS_MAX;
     bool done = false;
     a->dirty = true;
-    TRY(drop_emails(ox, a->id, &done));
+    TRY(queue_purge(ox, a, &done));
+    if (done) {
+        TRY(drop_emails(ox, a->id, &done));
+    }
     if (done) {
         TRY(keeping_forget_account(ox, a->id, KEPT_DROP_MAX, &done));
     }

@@ -30,10 +30,16 @@ static enum err stage_payers(struct op_context *ox, uint64_t account, struct op_
     return store_required(op_account_any(ox, 0, &out[1]));
 }
 
+/* What is staged for account 0 is charged once, and only the shard's budget bounds it. */
+static size_t payer_count(struct op_account *const payer[2])
+{
+    return payer[0] == payer[1] ? 1 : 2;
+}
+
 static enum err has_room(const struct stage_row *row, struct op_account *const payer[2], uint32_t bytes)
 {
     bool fits = (uint64_t)row->staged + bytes <= row->size &&
-                payer[0]->row.staged_bytes + bytes <= STAGE_ACCOUNT_BYTES_MAX &&
+                (row->account == 0 || payer[0]->row.staged_bytes + bytes <= STAGE_ACCOUNT_BYTES_MAX) &&
                 payer[1]->row.staged_bytes + bytes <= STAGE_SHARD_BYTES_MAX;
     if (!fits) {
         return ERR_LIMIT;
@@ -74,7 +80,7 @@ enum err stage_charge(struct op_context *ox, uint64_t index, uint32_t bytes)
     TRY(stage_payers(ox, row.account, payer));
     TRY(has_room(&row, payer, bytes));
     row.staged += bytes;
-    for (size_t i = 0; i < 2; i++) {
+    for (size_t i = 0; i < payer_count(payer); i++) {
         payer[i]->row.staged_bytes += bytes;
         payer[i]->dirty = true;
     }
@@ -86,14 +92,14 @@ enum err stage_release(struct op_context *ox, uint64_t index, const struct stage
     struct key k;
     struct op_account *payer[2];
     TRY(stage_payers(ox, row->account, payer));
-    for (size_t i = 0; i < 2; i++) {
+    for (size_t i = 0; i < payer_count(payer); i++) {
         if (payer[i]->row.staged_bytes < row->staged || payer[i]->row.uploads == 0) {
             return ERR_CORRUPT;
         }
     }
     stage_key(&k, &ox->store, index);
     TRY(store_del_must(&ox->store, &k));
-    for (size_t i = 0; i < 2; i++) {
+    for (size_t i = 0; i < payer_count(payer); i++) {
         payer[i]->row.staged_bytes -= row->staged;
         payer[i]->row.uploads--;
         payer[i]->dirty = true;

@@ -162,7 +162,8 @@ static enum err known_table(void *ctx, const struct key *prefix, struct slice re
 {
     struct check_run *r = ctx;
     (void)value;
-    if (rest.n == 0 || !is_shard_table(rest.p[0]) || (rest.p[0] == SHARD_KEPT_TOTAL && rest.n != 1)) {
+    if (rest.n == 0 || !is_shard_table(rest.p[0]) ||
+        (rest.n > 1 && (rest.p[0] == SHARD_KEPT_TOTAL || rest.p[0] == SHARD_QUEUE_TOTAL))) {
         check_report_row(r, prefix, rest, "a row of no known table");
         return OK;
     }
@@ -232,6 +233,7 @@ enum err storage_check(struct kv_txn *t, const uint8_t prefix[5], const struct c
     TRY(check_shard_rows(&r));
     TRY(check_accounts(&r));
     TRY(check_kept_shard(&r));
+    TRY(check_queue_shard(&r));
     TRY(check_bodies(&r));
     *out = r.totals;
     return OK;

@@ -96,7 +96,8 @@ static enum err check_rows(struct check_account *a, const struct key *row_key)
         TRY(check_mailboxes(a));
     }
     TRY(check_kept(a));
-    if (mail) {
+    TRY(check_queue(a));
+    if (!parts) {
         TRY(check_emails(a));
     }
     if (check_is_whole(a)) {

@@ -7,6 +7,7 @@
 #include "storage/check/check.h"
 #include "storage/mailbox/email.h"
 #include "storage/mailbox/row.h"
+#include "storage/queue/queue_totals.h"
 
 #ifdef __cplusplus
 extern "C" {
@@ -43,6 +44,7 @@ struct check_run {
     struct counts uploads; /* (index, 0): reservations; value = bytes staged */
     uint64_t kept_messages;
     uint64_t kept_bytes;
+    struct queue_totals queue;
 };
 
 /* The account that is being checked. */
@@ -50,7 +52,7 @@ struct check_account {
     struct check_run *run;
     struct account_id id;
     struct account_row row;
-    struct counts emails;    /* (email, 0): references by messages and kept ones */
+    struct counts emails;    /* (email, 0): references by messages, kept and queued ones too */
     struct counts threads;   /* (id hash, subject hash): references by emails */
     struct counts mailboxes; /* (mailbox, 0): value = node, live ones; seen: the tree has it */
     uint64_t live_messages;
@@ -84,6 +86,7 @@ MUST_CHECK enum err check_mailboxes(struct check_account *a);
 MUST_CHECK enum err check_tree(struct check_account *a);
 /* Before check_emails. */
 MUST_CHECK enum err check_kept(struct check_account *a);
+MUST_CHECK enum err check_queue(struct check_account *a);
 MUST_CHECK enum err check_emails(struct check_account *a);
 /* For an account that is only partly here: only counts the references to bodies. */
 MUST_CHECK enum err check_bodies_of(struct check_account *a);
@@ -95,6 +98,7 @@ static inline bool check_is_whole(const struct check_account *a)
 MUST_CHECK enum err check_account(struct check_run *r, struct account_id id);
 /* After the accounts. */
 MUST_CHECK enum err check_kept_shard(struct check_run *r);
+MUST_CHECK enum err check_queue_shard(struct check_run *r);
 /* Handoffs, reservations, copies, moves, purge queue, directory. Before the accounts. */
 MUST_CHECK enum err check_shard_rows(struct check_run *r);
 /* Counts of references to bodies, and the bodies. After everything that refers to bodies. */

@@ -17,6 +17,10 @@ static bool handoff_readable(const struct handoff_head *head, struct slice op)
 {
     ProtobufCMessage *m;
     SCOPED_ARENA(arena, SIZE_MAX / 2);
+    if ((head->flags & HANDOFF_SEND) != 0) {
+        return pb_unpack(&pb__op_send__descriptor, op, &arena, &m) == OK &&
+               ((const Pb__OpSend *)m)->n_recipients == head->recipients;
+    }
     return pb_unpack(&pb__op_deliver__descriptor, op, &arena, &m) == OK &&
            ((const Pb__OpDeliver *)m)->n_recipients == head->recipients;
 }
@@ -90,8 +94,10 @@ static enum err staged_row(void *ctx, const struct key *prefix, struct slice res
     }
     mine->value += row.staged;
     mine->refs++;
-    all->value += row.staged;
-    all->refs++;
+    if (all != mine) {
+        all->value += row.staged;
+        all->refs++;
+    }
     upload->value = row.staged;
     if (row.staged > row.size) {
         check_report_row(r, prefix, rest, "more is staged than was reserved");

@@ -3,6 +3,7 @@
 #include "proto/base/hash.h"
 #include "proto/base/scope.h"
 #include "proto/rpc/flags.h"
+#include "proto/rpc/queue.h"
 #include "storage/mailbox/kept.h"
 #include "storage/mailbox/secret.h"
 
@@ -190,6 +191,10 @@ static const struct {
     {ACCOUNT_CHANGES, 16, 16, 0, 0},
     {ACCOUNT_EXPUNGED, 13, 13, 0, KV_CHUNK_BYTES},
     {ACCOUNT_KEPT, 18, 18, 1, KV_CHUNK_BYTES},
+    {ACCOUNT_HOLD, 0, 0, 8, 8 + QUEUE_REPLY_BYTES_MAX},
+    {ACCOUNT_SEND_COUNTS, 0, 0, 1, KV_CHUNK_BYTES}, /* apply/queue_transit.c looks into these three */
+    {ACCOUNT_QUEUED, 10, 10, 1, KV_CHUNK_BYTES},
+    {ACCOUNT_PARCELS, 12, 12, 1, KV_CHUNK_BYTES},
     {MOVING_COPIES, 16, 16, 24, KV_CHUNK_BYTES},
 };
 

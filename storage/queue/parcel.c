@@ -23,7 +23,7 @@ void parcel_key(struct key *k, const struct store *s, struct parcel_id id)
 static enum err decode_value(struct parcel_id id, struct slice value, struct parcel *out)
 {
     struct parcel_row row;
-    if (value.n < sizeof(row)) {
+    if (value.n < sizeof(row) || value.n > KV_CHUNK_BYTES) {
         return ERR_CORRUPT;
     }
     memcpy(&row, value.p, sizeof(row));
@@ -65,41 +65,46 @@ enum err parcel_next(const struct store *s, struct parcel_id from, struct parcel
     return parcel_decode(from.account, rest, value, out);
 }
 
-enum err parcel_next_in_shard(const struct store *s, struct parcel_id from, struct parcel *out)
-{
-    struct key k;
-    SCOPED(scan_close) struct scan sc = {.c = NULL};
-    key_shard(&k, s, SHARD_ACCOUNTS);
-    TRY(scan_open(&sc, s, &k));
-    for (;;) {
-        struct slice rest;
-        struct slice value;
-        parcel_key(&k, s, from);
-        TRY(scan_seek(&sc, &k, &rest, &value));
-        if (rest.n < 9) {
-            return ERR_CORRUPT;
-        }
-        from = (struct parcel_id){.account = {get_be64(rest.p)}};
-        if (rest.p[8] == ACCOUNT_PARCELS) {
-            return parcel_decode(from.account, slice_sub(rest, 9, rest.n), value, out);
-        }
-        if (rest.p[8] > ACCOUNT_PARCELS && from.account.v++ == UINT64_MAX) {
-            return ERR_NOTFOUND;
-        }
-    }
-}
-
 enum err parcel_unpack(const struct parcel *p, struct arena *arena, Pb__QueueParcel **out)
 {
     ProtobufCMessage *m;
     TRY(pb_unpack_stored(&pb__queue_parcel__descriptor, p->packed, arena, &m));
     Pb__QueueParcel *content = (Pb__QueueParcel *)m;
-    if (content->n_rcpts != p->row.recipients) {
+    bool needs_reply = p->row.state == PARCEL_HELD || p->row.order != PARCEL_ORDER_NONE || parcel_is_notice(&p->row);
+    if (content->n_rcpts != p->row.recipients || (needs_reply && content->reply == NULL)) {
         return ERR_CORRUPT;
     }
     content->site = p->row.site;
     *out = content;
     return OK;
+}
+
+enum err parcel_put(const struct store *s, struct parcel_id id, const struct parcel_row *row,
+                    const Pb__QueueParcel *content)
+{
+    struct key k;
+    uint8_t *value;
+    Pb__QueueParcel stored = *content;
+    stored.site = 0;
+    size_t bytes = sizeof(*row) + pb__queue_parcel__get_packed_size(&stored);
+    if (bytes > KV_CHUNK_BYTES) {
+        return ERR_CORRUPT;
+    }
+    parcel_key(&k, s, id);
+    TRY(kv_reserve(s->t, key_slice(&k), bytes, &value));
+    memcpy(value, row, sizeof(*row));
+    pb__queue_parcel__pack(&stored, value + sizeof(*row));
+    return OK;
+}
+
+enum err parcel_put_head(const struct store *s, const struct parcel *p, const struct parcel_row *row)
+{
+    struct key k;
+    uint8_t value[KV_CHUNK_BYTES];
+    memcpy(value, row, sizeof(*row));
+    memcpy(value + sizeof(*row), p->packed.p, p->packed.n);
+    parcel_key(&k, s, p->id);
+    return store_put_row(s, &k, value, sizeof(*row) + p->packed.n);
 }
 
 enum err queue_account_state(uint32_t state)

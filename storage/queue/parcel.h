@@ -26,7 +26,7 @@ enum parcel_state {
 };
 #define PARCEL_STATES 4
 
-/* An operator's command that met a lease. It is carried out when the attempt ends. */
+/* An operator's command that met a lease. It is carried out when the attempt ends; the reply has its reason. */
 enum parcel_order {
     PARCEL_ORDER_NONE = 0,
     PARCEL_ORDER_HOLD = 1,
@@ -46,7 +46,7 @@ struct parcel_row {
     uint8_t passed; /* 1: a relay has moved it to this site since its last attempt */
     uint8_t silent; /* leases in a row, with the open one, whose end nobody has reported */
     uint16_t recipients;
-    uint32_t attempt;  /* leases so far */
+    uint32_t attempt;  /* rises with each lease, and when recipients leave between leases */
     uint32_t lease_ms; /* LEASED: the length of the lease, or of its last renewal */
     uint64_t site;     /* QUEUE_SITE_NOTICES for notices, and only for them */
     uint64_t due_ms;   /* 0 when READY or HELD */
@@ -63,6 +63,10 @@ struct parcel {
 
 #define PARCEL_KEY_BYTES 12 /* behind the table's letter */
 
+/* With these bounds and those of proto/rpc/queue.h a parcel fits into one value. */
+#define PARCEL_NAME_BYTES_MAX 320 /* of the domain, and of a reply's host with its address */
+#define PARCEL_STATUS_BYTES_MAX 9 /* "5.123.456" */
+
 static inline struct parcel_id parcel_id_of(const Pb__QueueRef *ref)
 {
     struct parcel_id id = {{ref->account}, ref->email, ref->parcel};
@@ -72,6 +76,12 @@ static inline struct parcel_id parcel_id_of(const Pb__QueueRef *ref)
 static inline bool parcel_is_notice(const struct parcel_row *row)
 {
     return row->site == QUEUE_SITE_NOTICES;
+}
+
+/* Whether the attempt that the reference names is open. */
+static inline bool parcel_is_leased(const struct parcel_row *row, const Pb__QueueRef *ref)
+{
+    return row->state == PARCEL_LEASED && row->attempt == ref->attempt;
 }
 
 /* When the parcel has to be reported as AGED next: for the warning, or for its expiry. */
@@ -84,11 +94,13 @@ MUST_CHECK enum err parcel_decode(struct account_id a, struct slice rest, struct
 MUST_CHECK enum err parcel_get(const struct store *s, struct parcel_id id, struct parcel *out);
 /* The first parcel of from.account with this id or a higher one. ERR_NOTFOUND. */
 MUST_CHECK enum err parcel_next(const struct store *s, struct parcel_id from, struct parcel *out);
-/* The same, but it goes on to later accounts, at two seeks for each. It also finds rows of accounts that have left the
- * shard or are arriving: see queue_account_state. */
-MUST_CHECK enum err parcel_next_in_shard(const struct store *s, struct parcel_id from, struct parcel *out);
 /* Recipients, last reply (NULL before the first) and action, with the site of the row. */
 MUST_CHECK enum err parcel_unpack(const struct parcel *p, struct arena *arena, Pb__QueueParcel **out);
+
+/* Both write only the parcel's own row: see apply/queue_work.h. */
+MUST_CHECK enum err parcel_put(const struct store *s, struct parcel_id id, const struct parcel_row *row,
+                               const Pb__QueueParcel *content);
+MUST_CHECK enum err parcel_put_head(const struct store *s, const struct parcel *p, const struct parcel_row *row);
 
 /* Whether this shard works on the parcels of an account in this state (enum account_state). ERR_UNAVAILABLE: not while
  * the account moves. ERR_MOVED, ERR_NOTFOUND: its rows here are a copy, or wait to be purged. */

@@ -32,7 +32,7 @@ enum err queue_events_push(struct queue_events *l, struct queue_event ev)
     if (l->n > 0 && l->at[l->n - 1].site == ev.site) {
         struct queue_event *last = &l->at[l->n - 1];
         last->due_ms = u64_min(last->due_ms, ev.due_ms);
-        last->aged_ms = u64_min(last->aged_ms, ev.aged_ms);
+        last->account = ev.account;
         return OK;
     }
     if (l->n == l->cap) {

@@ -3,11 +3,11 @@
 #ifndef STORAGE_QUEUE_QUEUE_EVENT_H
 #define STORAGE_QUEUE_QUEUE_EVENT_H
 
-#include "proto/base/err.h"
-#include "proto/base/id.h"
-
 #include <stddef.h>
 #include <stdint.h>
+
+#include "proto/base/err.h"
+#include "proto/base/id.h"
 
 #ifdef __cplusplus
 extern "C" {
@@ -21,9 +21,8 @@ extern "C" {
 /* A row was put into the index. An entry that only removes parcels gives an event for LANE_SITE_LEASES. */
 struct queue_event {
     uint64_t site;
-    uint64_t due_ms;  /* a parcel of the site is due, or its lease ends. 0: it is ready. UINT64_MAX: it is held */
-    uint64_t aged_ms; /* parcel_aged_ms of it */
-    struct account_id account; /* that sends it */
+    uint64_t due_ms; /* a parcel of the site is due, or its lease ends. 0: it is ready. UINT64_MAX: it is held */
+    struct account_id account; /* the parcel's; of merged events the last */
 };
 
 /* Begins zeroed. */

@@ -19,6 +19,18 @@ enum err queue_totals_put(const struct store *s, const struct queue_totals *tota
     return store_put_row(s, &k, totals, sizeof(*totals));
 }
 
+void queue_totals_add_message(struct queue_totals *totals, uint32_t bytes)
+{
+    totals->messages++;
+    totals->bytes += bytes;
+}
+
+void queue_totals_remove_message(struct queue_totals *totals, uint32_t bytes)
+{
+    totals->messages--;
+    totals->bytes -= bytes;
+}
+
 void queue_totals_add(struct queue_totals *totals, const struct parcel_row *row)
 {
     if (parcel_is_notice(row)) {

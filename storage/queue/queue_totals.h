@@ -20,6 +20,8 @@ struct queue_totals {
 /* All zero when the shard has no such row. */
 MUST_CHECK enum err queue_totals_get(const struct store *s, struct queue_totals *out);
 MUST_CHECK enum err queue_totals_put(const struct store *s, const struct queue_totals *totals);
+void queue_totals_add_message(struct queue_totals *totals, uint32_t bytes);
+void queue_totals_remove_message(struct queue_totals *totals, uint32_t bytes);
 void queue_totals_add(struct queue_totals *totals, const struct parcel_row *row);
 void queue_totals_remove(struct queue_totals *totals, const struct parcel_row *row);
 

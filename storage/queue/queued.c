@@ -47,6 +47,22 @@ enum err queued_get(const struct store *s, struct account_id a, uint64_t email, 
     return OK;
 }
 
+enum err queued_first(const struct store *s, struct account_id a, uint64_t *out_email)
+{
+    struct key prefix;
+    struct slice rest;
+    struct slice value;
+    SCOPED(scan_close) struct scan sc = {.c = NULL};
+    key_account(&prefix, s, a, ACCOUNT_QUEUED);
+    TRY(scan_open(&sc, s, &prefix));
+    TRY(scan_next(&sc, &rest, &value));
+    if (rest.n != QUEUED_KEY_BYTES) {
+        return ERR_CORRUPT;
+    }
+    *out_email = get_be64(rest.p);
+    return OK;
+}
+
 enum err queued_put(const struct store *s, struct account_id a, uint64_t email, const struct queued_row *row,
                     const Pb__QueueMessage *message)
 {

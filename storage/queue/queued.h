@@ -17,9 +17,9 @@ struct queued_row {
     uint32_t size;        /* of the body */
     uint32_t next_parcel; /* numbers begin at 1 and are never used again */
     uint64_t accepted_ms;
-    uint64_t first_due_ms;   /* its acceptance, or its release */
-    uint32_t counted;        /* 1: it counts against its account's limits, and so do its failures */
-    uint32_t failed_percent; /* of these limits */
+    uint64_t first_due_ms; /* its acceptance, or its release */
+    uint32_t counted;      /* 1: it counts against its account's limits, and so do its failures */
+    uint32_t zero;
 };
 
 #define QUEUED_KEY_BYTES 10 /* behind the table's letter */
@@ -30,6 +30,8 @@ MUST_CHECK enum err queued_decode(struct slice value, struct queued_row *out);
 MUST_CHECK enum err queued_get_row(const struct store *s, struct account_id a, uint64_t email, struct queued_row *out);
 MUST_CHECK enum err queued_get(const struct store *s, struct account_id a, uint64_t email, struct arena *arena,
                                struct queued_row *out, Pb__QueueMessage **out_message);
+/* The account's oldest. ERR_NOTFOUND. */
+MUST_CHECK enum err queued_first(const struct store *s, struct account_id a, uint64_t *out_email);
 /* The message of a row never changes. */
 MUST_CHECK enum err queued_put(const struct store *s, struct account_id a, uint64_t email, const struct queued_row *row,
                                const Pb__QueueMessage *message);

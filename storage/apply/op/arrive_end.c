@@ -3,6 +3,7 @@
  * the copy is given up and purged. ACTIVATE and CANCEL of an unknown move were done before, and succeed. */
 #include "storage/apply/op.h"
 #include "storage/apply/purge_queue.h"
+#include "storage/apply/queue_work.h"
 #include "storage/mailbox/moving.h"
 
 struct plan {
@@ -93,7 +94,7 @@ static enum err arrive_end_commit(struct op_context *ox, const void *request, vo
     TRY(arrival_del(&ox->store, p->account->id));
     if (req->how == PB__OP_ARRIVE_END__HOW__ACTIVATE) {
         p->account->row.state = ACCOUNT_LIVE;
-        return OK;
+        return queue_announce_account(ox, p->account->id);
     }
     p->account->row.state = ACCOUNT_CANCELLED;
     p->account->row.inbox = p->arrival.from;

@@ -2,6 +2,7 @@
  * already is accepted. ERR_STALE (no such move, or an earlier page is missing), ERR_INVAL (a row that no account has).
  */
 #include "storage/apply/op.h"
+#include "storage/apply/queue_transit.h"
 #include "storage/mailbox/kept.h"
 #include "storage/mailbox/moving.h"
 
@@ -12,12 +13,13 @@ struct plan {
 };
 
 /* Checks that each row can belong to an account, and that the keys ascend. */
-static enum err check_page(struct slice after, struct slice page, struct slice *out_last)
+static enum err check_page(struct op_context *ox, struct slice after, struct slice page, struct slice *out_last)
 {
     struct slice last = after;
     while (page.n > 0) {
         struct moving_row row;
         TRY(moving_row_take(&page, &row));
+        TRY(queue_arrival_check(ox, &row));
         if (slice_cmp(row.key, last) <= 0) {
             return ERR_INVAL;
         }
@@ -33,7 +35,7 @@ static enum err arrive_rows_prepare(struct op_context *ox, const void *request, 
     struct plan *p = plan;
     struct slice last;
     TRY(op_arrival(ox, req->account, req->id, &p->account, &p->arrival));
-    TRY(check_page(pb_slice(req->after), pb_slice(req->rows), &last));
+    TRY(check_page(ox, pb_slice(req->after), pb_slice(req->rows), &last));
     struct slice cursor = slice_make(p->arrival.cursor, p->arrival.cursor_bytes);
     p->there = slice_cmp(last, cursor) <= 0;
     if (!p->there && (!slice_eq(cursor, pb_slice(req->after)) || p->arrival.ready)) {
@@ -75,16 +77,20 @@ static enum err arrive_rows_commit(struct op_context *ox, const void *request, v
     const Pb__OpArriveRows *req = request;
     struct plan *p = plan;
     struct slice page = pb_slice(req->rows);
+    struct queue_work queue;
     (void)result;
     if (p->there) {
         return OK;
     }
     ox->changed = true;
+    TRY(queue_work_begin(&queue, ox));
     while (page.n > 0) {
         struct moving_row row;
         TRY(moving_row_take(&page, &row));
         TRY(arrive_rows_take(ox, p, &row));
+        TRY(queue_arrival_take(&queue, p->account->id, &row));
     }
+    TRY(queue_work_end(&queue));
     return arrival_put(&ox->store, p->account->id, &p->arrival);
 }
 

@@ -4,6 +4,7 @@
  * wait. */
 #include "storage/apply/op.h"
 #include "storage/apply/purge_queue.h"
+#include "storage/apply/queue_work.h"
 #include "storage/mailbox/moving.h"
 
 struct plan {
@@ -119,6 +120,7 @@ static enum err change_account(struct op_context *ox, const struct plan *p, uint
         a->row.inbox = p->row.to;
     } else {
         a->row.state = ACCOUNT_LIVE;
+        TRY(queue_announce_account(ox, a->id));
     }
     a->dirty = true;
     return OK;

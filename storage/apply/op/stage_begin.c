@@ -20,12 +20,15 @@ static enum err stage_begin_check(const struct op_context *ox, const Pb__OpStage
     if (req->size == 0) {
         return ERR_INVAL;
     }
-    if (req->size > STAGE_BODY_BYTES_MAX || p->account->row.uploads >= STAGE_ACCOUNT_UPLOADS_MAX ||
-        p->shard->row.uploads >= STAGE_SHARD_UPLOADS_MAX) {
+    if (req->size > STAGE_BODY_BYTES_MAX || p->shard->row.uploads >= STAGE_SHARD_UPLOADS_MAX ||
+        p->shard->row.staged_bytes + req->expected > STAGE_SHARD_BYTES_MAX) {
         return ERR_LIMIT;
     }
-    if (p->account->row.staged_bytes + req->expected > STAGE_ACCOUNT_BYTES_MAX ||
-        p->shard->row.staged_bytes + req->expected > STAGE_SHARD_BYTES_MAX) {
+    if (p->account == p->shard) {
+        return OK;
+    }
+    if (p->account->row.uploads >= STAGE_ACCOUNT_UPLOADS_MAX ||
+        p->account->row.staged_bytes + req->expected > STAGE_ACCOUNT_BYTES_MAX) {
         return ERR_LIMIT;
     }
     /* The size is only an upper bound. The operation that uses the body checks what was staged. */
@@ -39,6 +42,9 @@ static enum err stage_begin_check(const struct op_context *ox, const Pb__OpStage
 static enum err own_account(struct op_context *ox, const Pb__OpStageBegin *req, struct op_account **out)
 {
     struct op_account *a;
+    if (req->account == 0 && ox->head.level >= LEVEL_QUEUE) { /* for mail that no account sends */
+        return op_account_any(ox, 0, out);
+    }
     enum err e = op_own_account(ox, req->account, out);
     if (e != ERR_MOVED || !req->away) {
         return e;
@@ -67,8 +73,10 @@ static enum err stage_begin_commit(struct op_context *ox, const void *request, v
     TRY(stage_put(&ox->store, ox->pos.index, &row));
     p->account->row.uploads++;
     p->account->dirty = true;
-    p->shard->row.uploads++;
-    p->shard->dirty = true;
+    if (p->shard != p->account) {
+        p->shard->row.uploads++;
+        p->shard->dirty = true;
+    }
     ox->changed = true;
     answer.staged_index = ox->pos.index;
     return pb_pack(&answer.base, result);

@@ -4,13 +4,14 @@
 #include "proto/base/kv_scope.h"
 #include "proto/base/minmax.h"
 #include "proto/rpc/flags.h"
+#include "proto/rpc/frame.h"
 #include "storage/apply/fsm.h"
+#include "storage/apply/handoff.h"
 #include "storage/apply/precheck.h"
 #include "storage/mailbox/pb.h"
-#include "storage/node/chores/handoffs_log.h"
 
 #define OP_BYTES_MAX (512 * 1024)
-#define QUOTA_WAIT_MS (24 * 3600 * UINT64_C(1000))
+#define FRAME_HEAD_ROOM 1024
 
 void handoff_delivery_init(struct handoff_delivery *d, const struct worker *by, struct shard_id from,
                            const uint8_t prefix[5])
@@ -55,7 +56,10 @@ static bool temporary(enum err e)
 bool handoff_delivery_may_retry(const struct handoff_delivery *d, enum err e)
 {
     uint64_t now = clock_wall_ms(d->by->node->clock);
-    return temporary(e) || (e == ERR_QUOTA && now < d->due.entry_ms + QUOTA_WAIT_MS);
+    if (d->due.method == METHOD_SEND) {
+        return e != OK;
+    }
+    return temporary(e) || (e == ERR_QUOTA && now < d->due.entry_ms + HANDOFF_ROOM_WAIT_MS);
 }
 
 static enum err body_read(struct handoff_delivery *d, uint64_t off, size_t bytes)
@@ -160,23 +164,47 @@ static enum err stage_body(struct handoff_delivery *d, const Pb__OpDeliver *op, 
     return e;
 }
 
+static enum err stage_for_deliver(struct handoff_delivery *d, Pb__OpDeliver *op, bool *out_refused)
+{
+    if (op->n_recipients == 0 || op->body == NULL) {
+        return ERR_CORRUPT;
+    }
+    return stage_body(d, op, &op->body->staged_index, out_refused);
+}
+
+/* An OpSend needs its body also when all recipients are gone, for the notice. So it is staged for account 0. */
+static enum err stage_for_send(struct handoff_delivery *d, Pb__OpSend *op)
+{
+    if (op->body == NULL) {
+        return ERR_CORRUPT;
+    }
+    TRY(stage_begin(d, 0, &op->body->staged_index));
+    return stage_or_abort(d, 0, op->body->staged_index);
+}
+
+static bool goes_attached(const struct handoff_delivery *d)
+{
+    return d->due.body_bytes <= BODY_INLINE_MAX &&
+           d->op.len + d->due.body_bytes + FRAME_HEAD_ROOM <= RPC_FRAME_BYTES_MAX;
+}
+
 /* Puts the body where the target's operation finds it: in d->body as the attachment, or staged, with the operation
  * packed anew. */
 static enum err body_prepare(struct handoff_delivery *d, bool *out_refused)
 {
-    if (d->due.body_bytes <= BODY_INLINE_MAX) {
+    if (goes_attached(d)) {
         return body_read(d, 0, d->due.body_bytes);
     }
-    SCOPED(handoffs_op_free) Pb__OpDeliver *op = pb__op_deliver__unpack(NULL, d->op.len, buf_slice(&d->op).p);
-    if (op == NULL || op->n_recipients == 0 || op->body == NULL) {
-        return ERR_CORRUPT;
+    ProtobufCMessage *op;
+    SCOPED_ARENA(arena, SIZE_MAX / 2);
+    TRY(pb_unpack_stored(method_info(d->due.method)->request, buf_slice(&d->op), &arena, &op));
+    if (d->due.method == METHOD_SEND) {
+        TRY(stage_for_send(d, (Pb__OpSend *)op));
+    } else {
+        TRY(stage_for_deliver(d, (Pb__OpDeliver *)op, out_refused));
     }
-    enum err e = stage_body(d, op, &op->body->staged_index, out_refused);
     buf_reset(&d->body);
-    if (e != OK) {
-        return e;
-    }
-    return pack(&op->base, &d->op);
+    return pack(op, &d->op);
 }
 
 /* Before a large body is staged once more: the target may have taken the mail, and only the answer was lost. Then
@@ -186,7 +214,7 @@ static enum err answered_before(struct handoff_delivery *d, const struct u128 *i
     uint8_t prefix[5];
     uint64_t now = clock_wall_ms(d->by->node->clock);
     struct entry_head h = {
-        .method = METHOD_DELIVER, .shard = d->due.to, .entry_ms = now, .issue_ms = now, .request_id = *id};
+        .method = (uint16_t)d->due.method, .shard = d->due.to, .entry_ms = now, .issue_ms = now, .request_id = *id};
     buf_reset(&d->result);
     enum err e = volume_state_prefix(d->by->node->volume, d->due.to, prefix);
     if (e != OK) {
@@ -208,7 +236,7 @@ static enum err answered_before(struct handoff_delivery *d, const struct u128 *i
 enum err handoff_delivery_prepare(struct handoff_delivery *d, const struct u128 *id, bool *out_known)
 {
     bool refused = false;
-    if (d->due.body_bytes > BODY_INLINE_MAX) {
+    if (!goes_attached(d)) {
         TRY(answered_before(d, id, out_known, &d->step.status));
     }
     if (*out_known) {

@@ -62,6 +62,14 @@ bool handoffs_is_due(uint64_t made_ms, uint64_t last_ms, uint64_t now_ms)
     return (now_ms - made_ms) / step_ms != (last_ms - made_ms) / step_ms;
 }
 
+static bool has_to_wait(const struct handoff_delivery *d, const struct handoffs_walk *walk, uint64_t now_ms)
+{
+    if (d->due.postponed) {
+        return now_ms < d->due.entry_ms;
+    }
+    return d->due.to.v == d->from.v && !handoffs_is_due(d->due.entry_ms, walk->last_ms, now_ms);
+}
+
 /* The rows after (index, to), as many as a batch takes. ERR_NOTFOUND when there is none. */
 static enum err batch_collect(struct batch *b, struct handoffs_walk *walk, struct handoff_due *last)
 {
@@ -79,7 +87,7 @@ static enum err batch_collect(struct batch *b, struct handoffs_walk *walk, struc
             return b->n > 0 ? OK : e;
         }
         *last = d->due;
-        if (d->due.to.v == d->from.v && !handoffs_is_due(d->due.entry_ms, walk->last_ms, now_ms)) {
+        if (has_to_wait(d, walk, now_ms)) {
             walk->left = true;
             continue;
         }
@@ -98,7 +106,7 @@ static enum err deliver_propose(struct batch *b, struct handoff_delivery *d)
     TRY(handoff_delivery_prepare(d, &id, &known));
     if (!known) {
         struct proposal_spec spec = {.shard = d->due.to,
-                                     .method = METHOD_DELIVER,
+                                     .method = d->due.method,
                                      .request_id = &id,
                                      .op = buf_slice(&d->op),
                                      .body = buf_slice(&d->body)};

@@ -4,6 +4,7 @@
 #include "proto/base/metrics.h"
 #include "proto/base/scope.h"
 #include "proto/message/message.h"
+#include "storage/apply/sending.h"
 
 METRIC_COUNTER_L(metric_refused, "pillarbox_handoffs_total", "Handoffs between shards", "result=\"refused\"");
 
@@ -35,37 +36,34 @@ static void log_recipient(const struct handoff_outcome *c, const Pb__OpDeliver *
                   LOG_SLICE("message_id", id), LOG_STR("recipient", r->address), LOG_U64("account_id", r->account),
                   LOG_STR("from", op->reverse_path), LOG_U64("shard", c->from.v), LOG_U64("index", c->due->index),
                   LOG_ERR(e));
-    } else if (c->due->to.v == c->from.v) {
+    } else if (c->due->to.v == c->from.v && !c->due->postponed) {
         log_info("handoff.delivered", "mail that waited for room is delivered", LOG_STR("id", op->id),
                  LOG_SLICE("message_id", id), LOG_STR("recipient", r->address), LOG_U64("account_id", r->account),
                  LOG_STR("from", op->reverse_path));
     }
 }
 
-void handoffs_op_free(Pb__OpDeliver **op)
+static enum err log_recipients(const struct handoff_outcome *c, struct arena *arena)
 {
-    if (*op != NULL) {
-        pb__op_deliver__free_unpacked(*op, NULL);
+    ProtobufCMessage *request;
+    ProtobufCMessage *result;
+    TRY(pb_unpack(method_info(c->due->method)->request, c->op, arena, &request));
+    TRY(pb_unpack(&pb__op_deliver_result__descriptor, c->result, arena, &result)); /* OpSendResult begins like it */
+    const Pb__OpDeliverResult *res = (Pb__OpDeliverResult *)result;
+    Pb__OpDeliver op =
+        c->due->method == METHOD_SEND ? sending_local_part((Pb__OpSend *)request) : *(Pb__OpDeliver *)request;
+    for (size_t i = 0; i < op.n_recipients; i++) {
+        if (i >= res->n_recipients) {
+            log_recipient(c, &op, op.recipients[i], c->status);
+        } else if (!res->recipients[i]->waits) {
+            log_recipient(c, &op, op.recipients[i], err_from_wire(res->recipients[i]->err));
+        }
     }
-}
-
-static void result_free(Pb__OpDeliverResult **res)
-{
-    if (*res != NULL) {
-        pb__op_deliver_result__free_unpacked(*res, NULL);
-    }
+    return OK;
 }
 
 void handoffs_log(const struct handoff_outcome *c)
 {
-    SCOPED(handoffs_op_free) Pb__OpDeliver *op = pb__op_deliver__unpack(NULL, c->op.n, c->op.p);
-    SCOPED(result_free) Pb__OpDeliverResult *res = pb__op_deliver_result__unpack(NULL, c->result.n, c->result.p);
-    for (size_t i = 0; op != NULL && i < op->n_recipients; i++) {
-        const Pb__DeliverStatus *s = res != NULL && i < res->n_recipients ? res->recipients[i] : NULL;
-        if (s == NULL) {
-            log_recipient(c, op, op->recipients[i], c->status);
-        } else if (!s->waits) {
-            log_recipient(c, op, op->recipients[i], err_from_wire(s->err));
-        }
-    }
+    SCOPED_ARENA(arena, SIZE_MAX / 2);
+    (void)!log_recipients(c, &arena);
 }

@@ -12,16 +12,14 @@ extern "C" {
 struct handoff_outcome {
     struct shard_id from;
     const struct handoff_due *due;
-    struct slice op;     /* the packed OpDeliver */
-    struct slice result; /* the packed OpDeliverResult, empty when status is none for each */
+    struct slice op;     /* the packed request */
+    struct slice result; /* the packed result, empty when status is none for each */
     enum err status;
 };
 
 /* Names each recipient that was refused for good, and those whose copy had waited for room and is in their mailbox now.
  */
 void handoffs_log(const struct handoff_outcome *c);
-/* For SCOPED: an unpacked OpDeliver, or NULL. */
-void handoffs_op_free(Pb__OpDeliver **op);
 
 #ifdef __cplusplus
 }

@@ -90,7 +90,8 @@ static void entry_fill(const struct proposer *p, struct node_write *w, const str
     w->p.data = slice_make(w->data, ENTRY_HEAD_BYTES + op.n);
 }
 
-/* Whether a packed message has a field (length-delimited ones and varints are stepped over; that is all OpDeliver has).
+/* Whether a packed message has a field (length-delimited ones and varints are stepped over; that is all OpDeliver and
+ * OpSend have).
  */
 static bool has_field(struct slice message, uint64_t field)
 {
@@ -109,8 +110,15 @@ static bool has_field(struct slice message, uint64_t field)
 }
 
 #define DELIVER_FIELD_HANDOFFS 5 /* proto/schema/op.proto */
+#define SEND_FIELD_SETTLES 12
 #define CLUSTER_FIELD_LEVEL 1
 #define RESULT_FIELD_HANDED_OFF 2
+
+/* Their requests and results have the same numbers for what concerns handoffs. */
+static bool makes_handoffs(unsigned method)
+{
+    return method == METHOD_DELIVER || method == METHOD_SEND;
+}
 
 static void write_done(struct proposal *proposal, enum err status, struct slice result)
 {
@@ -127,7 +135,7 @@ static void write_done(struct proposal *proposal, enum err status, struct slice 
     }
     status = err_from_wire(get_le32(result.p));
     result = slice_sub(result, APPLY_RESULT_HEAD_BYTES, result.n);
-    if (status == OK && get_le16(w->data + 2) == METHOD_DELIVER && has_field(result, RESULT_FIELD_HANDED_OFF)) {
+    if (status == OK && makes_handoffs(get_le16(w->data + 2)) && has_field(result, RESULT_FIELD_HANDED_OFF)) {
         p->on.handoffs_made(p->on.ctx, (struct shard_id){w->p.shard}); /* made by apply: for accounts that moved */
     }
     w->done(w, status, result);
@@ -203,7 +211,10 @@ void propose_request(struct proposer *p, struct rpc_request *r)
     entry_fill(p, w, &h, r->meta);
     w->p.body = r->attach;
     w->request = r;
-    w->done = r->head.method == METHOD_DELIVER ? reply_after_handoffs : reply;
+    if (r->head.method == METHOD_SEND && has_field(r->meta, SEND_FIELD_SETTLES)) {
+        w->p.grows = false; /* failed mail leaves a full disk only when its DSN is taken */
+    }
+    w->done = makes_handoffs(r->head.method) ? reply_after_handoffs : reply;
     writer_submit(p->writer, &w->p);
 }
 
@@ -254,6 +265,7 @@ static enum err request_check(const struct proposer *p, const struct rpc_request
 {
     uint8_t prefix[5];
     struct entry_head h = head_of(r);
+    h.level = node_table_level(p->cluster->table);
     h.entry_ms = clock_wall_ms(p->node->clock);
     TRY(volume_state_prefix(p->node->volume, r->head.shard, prefix));
     TRY(storage_precheck(t, prefix, &h, r->meta, (uint32_t)r->attach.n, out_done, result));

@@ -1,0 +1,238 @@
+#include "storage/apply/delivery.h"
+
+/* Recipients times bytes of the record: bounds what one entry writes. */
+#define DELIVER_RECORD_BYTES_MAX (6u * 1024 * 1024)
+
+static enum err check_handoffs(const struct op_context *ox, const Pb__OpDeliver *req)
+{
+    for (size_t i = 0; i < req->n_handoffs; i++) {
+        const Pb__Handoff *h = req->handoffs[i];
+        if (h->shard == ox->head.shard.v || h->shard == 0 || h->n_recipients == 0) {
+            return ERR_INVAL;
+        }
+        for (size_t k = 0; k < i; k++) {
+            if (req->handoffs[k]->shard == h->shard) {
+                return ERR_INVAL;
+            }
+        }
+        if (h->n_recipients > OP_RECIPIENTS_MAX) {
+            return ERR_LIMIT;
+        }
+    }
+    return OK;
+}
+
+/* Recipients that have moved join the handoff to their new shard. If these do not fit into one delivery there, the
+ * request is refused for now: the retry resolves the names again. */
+static enum err check_merged(struct op_context *ox, const Pb__OpDeliver *req, const struct delivery *d)
+{
+    for (size_t i = 0; d->any_away && i < req->n_handoffs; i++) {
+        if (req->handoffs[i]->n_recipients + req->n_recipients > OP_RECIPIENTS_MAX) {
+            ox->unrecorded = true;
+            return ERR_UNAVAILABLE;
+        }
+    }
+    return OK;
+}
+
+/* Recipients whose account has moved get the message by a handoff. While an account is moving, the whole delivery has
+ * to wait (deploy/docs/adr/0010). */
+static enum err check_moving(struct op_context *ox, const Pb__OpDeliver *req, struct delivery *d)
+{
+    d->away = arena_calloc(ox->arena, req->n_recipients + 1, sizeof(*d->away));
+    if (d->away == NULL) {
+        return ERR_NOMEM;
+    }
+    for (size_t i = 0; i < req->n_recipients; i++) {
+        struct op_account *a;
+        if (req->recipients[i]->account == 0) {
+            continue;
+        }
+        enum err e = op_account_any(ox, req->recipients[i]->account, &a);
+        if (e == ERR_NOTFOUND) {
+            continue;
+        }
+        TRY(e);
+        if (account_writable(a->row.state) == ERR_UNAVAILABLE) {
+            ox->unrecorded = true;
+            return ERR_UNAVAILABLE;
+        }
+        if (account_is_away(a->row.state)) {
+            d->away[i] = a->row.inbox;
+            d->any_away = d->any_away || d->away[i] != 0;
+        }
+    }
+    return check_merged(ox, req, d);
+}
+
+enum err delivery_prepare(struct op_context *ox, const Pb__OpDeliver *req, struct delivery *d)
+{
+    size_t n = req->n_recipients;
+    d->req = req;
+    if (n > OP_RECIPIENTS_MAX || req->n_handoffs > OP_RECIPIENTS_MAX ||
+        (n + req->n_handoffs) * req->record.len > DELIVER_RECORD_BYTES_MAX) {
+        return ERR_LIMIT;
+    }
+    if (ox->head.level >= LEVEL_COPIES_WAIT && req->n_wait > n) {
+        return ERR_INVAL;
+    }
+    TRY(check_moving(ox, req, d));
+    uint64_t *accounts = arena_calloc(ox->arena, n + 1, sizeof(*accounts));
+    if (accounts == NULL) {
+        return ERR_NOMEM;
+    }
+    for (size_t i = 0; i < n; i++) {
+        accounts[i] = req->recipients[i]->account;
+    }
+    accounts[n] = ox->head.account.v;
+    TRY(check_handoffs(ox, req));
+    return op_mail_check(ox, req->body, req->record, accounts, n + 1, &d->mail);
+}
+
+/* The mailbox asked for, or INBOX. */
+static enum err find_mailbox(struct op_context *ox, struct op_account *a, const Pb__Recipient *r,
+                             struct op_mailbox **out)
+{
+    if (r->mailbox[0] != '\0') {
+        enum err e = op_mailbox_named(ox, a, r->mailbox, out);
+        if (e == OK || op_error_is_fatal(e)) {
+            return e;
+        }
+    }
+    enum err e = op_mailbox(ox, a, a->row.inbox, out);
+    return store_required(e); /* every account has one */
+}
+
+static enum err deliver_one(struct op_context *ox, struct op_mail *mail, const Pb__Recipient *r,
+                            Pb__DeliverStatus *status)
+{
+    struct op_account *a;
+    struct op_mailbox *m;
+    struct flagset flags;
+    uint8_t emailid[16];
+    struct message_row row = {.internal_s = op_now_s(ox), .save_s = op_now_s(ox), .size = mail->body.ref.bytes};
+    TRY(op_account(ox, r->account, &a));
+    TRY(op_quota_check(a, 1, row.size));
+    TRY(find_mailbox(ox, a, r, &m));
+    TRY(op_uid_room(m, 1));
+    struct mailbox_work w = op_work(ox, m);
+    status->mailbox = m->id;
+    status->uidvalidity = m->row.uidvalidity;
+    TRY(op_mail_email(ox, mail, a, &row.email, emailid));
+    flagset_init(&flags, r->flags);
+    return message_add(&w, &row, &flags, &status->uid);
+}
+
+enum err delivery_store(struct op_context *ox, struct delivery *d)
+{
+    const Pb__OpDeliver *req = d->req;
+    Pb__DeliverStatus *statuses = arena_calloc(ox->arena, req->n_recipients + 1, sizeof(*statuses));
+    d->statuses = arena_calloc(ox->arena, req->n_recipients + 1, sizeof(*d->statuses));
+    if (statuses == NULL || d->statuses == NULL) {
+        return ERR_NOMEM;
+    }
+    for (size_t i = 0; i < req->n_recipients; i++) {
+        pb__deliver_status__init(&statuses[i]);
+        d->statuses[i] = &statuses[i];
+        if (d->away[i] != 0) {
+            continue;
+        }
+        enum err e = deliver_one(ox, &d->mail, req->recipients[i], &statuses[i]);
+        if (op_error_is_fatal(e)) {
+            return e;
+        }
+        statuses[i].err = (uint32_t)e;
+    }
+    return OK;
+}
+
+/* All recipients of a handoff may wait. Of another delivery only those may that the request names. */
+static bool may_wait(const Pb__OpDeliver *req, size_t recipient)
+{
+    for (size_t i = 0; i < req->n_wait; i++) {
+        if (req->wait[i] == recipient) {
+            return true;
+        }
+    }
+    return req->handoff;
+}
+
+/* Whether copies for full mailboxes have to be kept here: when others got the message, since a retry would deliver it
+ * to them again, and when nobody would retry. Otherwise a copy stays with the sender, or in the handoff in which it
+ * waits already (then the request has `wait`). */
+static bool must_keep(const struct delivery *d)
+{
+    const Pb__OpDeliver *req = d->req;
+    for (size_t i = 0; i < req->n_recipients; i++) {
+        if (d->statuses[i]->err == OK || (req->handoff && d->statuses[i]->err != ERR_QUOTA)) {
+            return true;
+        }
+    }
+    return req->n_handoffs > 0 || d->any_away || d->queued || (req->handoff && req->n_wait == 0);
+}
+
+void delivery_let_wait(const struct op_context *ox, struct delivery *d)
+{
+    if (ox->head.level < LEVEL_COPIES_WAIT || !must_keep(d)) {
+        return;
+    }
+    for (size_t i = 0; i < d->req->n_recipients; i++) {
+        if (d->statuses[i]->err == ERR_QUOTA && may_wait(d->req, i)) {
+            d->statuses[i]->err = OK;
+            d->statuses[i]->waits = true;
+            d->away[i] = ox->head.shard.v;
+            d->any_away = true;
+        }
+    }
+}
+
+/* Lists a copy of the handoff, with room for the recipients that are away. */
+static enum err handoff_list(struct op_context *ox, struct delivery *d, const Pb__Handoff *from)
+{
+    Pb__Handoff *h = arena_dup(ox->arena, from, sizeof(*h));
+    Pb__Recipient **room = arena_calloc(ox->arena, from->n_recipients + d->req->n_recipients + 1, sizeof(*room));
+    if (h == NULL || room == NULL) {
+        return ERR_NOMEM;
+    }
+    for (size_t i = 0; i < from->n_recipients; i++) {
+        room[i] = from->recipients[i];
+    }
+    h->recipients = room;
+    d->handoffs[d->n_handoffs++] = h;
+    return OK;
+}
+
+enum err delivery_handoff_to(struct op_context *ox, struct delivery *d, uint32_t shard, Pb__Handoff **out)
+{
+    Pb__Handoff empty = PB__HANDOFF__INIT;
+    for (size_t i = 0; i < d->n_handoffs; i++) {
+        if (d->handoffs[i]->shard == shard) {
+            *out = d->handoffs[i];
+            return OK;
+        }
+    }
+    empty.shard = shard;
+    TRY(handoff_list(ox, d, &empty));
+    *out = d->handoffs[d->n_handoffs - 1];
+    return OK;
+}
+
+enum err delivery_plan_handoffs(struct op_context *ox, struct delivery *d, size_t spare)
+{
+    const Pb__OpDeliver *req = d->req;
+    d->handoffs = arena_calloc(ox->arena, req->n_handoffs + req->n_recipients + spare + 1, sizeof(*d->handoffs));
+    if (d->handoffs == NULL) {
+        return ERR_NOMEM;
+    }
+    for (size_t i = 0; i < req->n_handoffs; i++) {
+        TRY(handoff_list(ox, d, req->handoffs[i]));
+    }
+    for (size_t i = 0; i < req->n_recipients; i++) {
+        Pb__Handoff *h;
+        if (d->away[i] != 0) {
+            TRY(delivery_handoff_to(ox, d, d->away[i], &h));
+            h->recipients[h->n_recipients++] = req->recipients[i];
+        }
+    }
+    return OK;
+}

@@ -1,0 +1,41 @@
+/* Brings one message into mailboxes: what OpDeliver and OpSend share. Each recipient has a status of its own
+ * (ERR_NOTFOUND, ERR_QUOTA, ERR_LIMIT). If a recipient's mailbox does not exist, INBOX gets the message. A recipient
+ * whose account has moved to another shard gets it by a handoff. Commit calls the steps in the order of this file. */
+#ifndef STORAGE_APPLY_DELIVERY_H
+#define STORAGE_APPLY_DELIVERY_H
+
+#include "storage/apply/op.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+struct delivery {
+    const Pb__OpDeliver *req;
+    struct op_mail mail;
+    /* For each recipient the shard whose handoff takes the copy: the one where the account lives now, or this one if
+     * the copy waits. 0: no handoff. */
+    uint32_t *away;
+    bool any_away;
+    bool queued;                  /* set by the caller: the queue takes the message too */
+    Pb__DeliverStatus **statuses; /* for each recipient, from delivery_store on */
+    Pb__Handoff **handoffs;       /* from delivery_plan_handoffs on */
+    size_t n_handoffs;
+};
+
+/* d is zeroed. ERR_INVAL, ERR_LIMIT, ERR_NOTFOUND (reservation), ERR_UNAVAILABLE (an account is moving). */
+MUST_CHECK enum err delivery_prepare(struct op_context *ox, const Pb__OpDeliver *req, struct delivery *d);
+/* Stores the copies of the recipients that are not away. */
+MUST_CHECK enum err delivery_store(struct op_context *ox, struct delivery *d);
+/* Lets copies for full mailboxes wait for room, as a handoff to this very shard, when others get the message. */
+void delivery_let_wait(const struct op_context *ox, struct delivery *d);
+/* Lists the request's handoffs together with the recipients that are away. spare: room for so many more shards. */
+MUST_CHECK enum err delivery_plan_handoffs(struct op_context *ox, struct delivery *d, size_t spare);
+/* The listed handoff to a shard, or a new one. */
+MUST_CHECK enum err delivery_handoff_to(struct op_context *ox, struct delivery *d, uint32_t shard, Pb__Handoff **out);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* STORAGE_APPLY_DELIVERY_H */

@@ -1,0 +1,200 @@
+/* OpSend: accepts a message that has more to it than a delivery (apply/delivery.h). In one entry it stores the local
+ * copies, queues the mails, leaves handoffs for other shards, and removes the notices that the message answers.
+ *
+ * If anybody takes the message, the answer is OK, and what local recipients refuse becomes a notice. If nobody does,
+ * the answer is their refusal. Also ERR_INVAL, ERR_LIMIT, ERR_NOTFOUND (reservation, sender), ERR_UNAVAILABLE (an
+ * account is moving), ERR_STALE and ERR_MOVED (notices). */
+#include "proto/rpc/frame.h"
+#include "storage/apply/sending.h"
+
+/* A handoff is a little longer than the request that it is cut from, and has to fit into a frame. */
+#define HANDED_BYTES_MAX (RPC_FRAME_BYTES_MAX - 16 * 1024)
+
+/* A user who was removed can send no more. But mail that is accepted already, or was to be forwarded, still leaves. */
+static enum err find_home(struct op_context *ox, const Pb__OpSend *req, const Pb__QueueMail *mail,
+                          struct send_home *home)
+{
+    if (!req->handoff && mail->shard != 0 && mail->shard != ox->head.shard.v) {
+        home->away = mail->shard;
+        return op_account_any(ox, 0, &home->account);
+    }
+    enum err e = queue_account(ox, mail->account, &home->account);
+    bool outlives = req->handoff || (mail->message->flags & QUEUE_FLAG_FORWARDED) != 0;
+    if (e == ERR_MOVED) {
+        home->away = home->account->row.inbox;
+    } else if (e != ERR_NOTFOUND || !outlives) {
+        return e;
+    }
+    return op_account_any(ox, 0, &home->account);
+}
+
+static enum err find_homes(struct op_context *ox, struct sending *s)
+{
+    const Pb__OpSend *req = s->req;
+    bool travels = req->n_handoffs > 0 || s->delivery.any_away;
+    s->homes = arena_calloc(ox->arena, req->n_mails + 1, sizeof(*s->homes));
+    if (s->homes == NULL) {
+        return ERR_NOMEM;
+    }
+    for (size_t i = 0; i < req->n_mails; i++) {
+        TRY(find_home(ox, req, req->mails[i], &s->homes[i]));
+        s->delivery.queued = s->delivery.queued || req->mails[i]->n_parcels > 0;
+        travels = travels || s->homes[i].away != 0;
+    }
+    if (travels && !req->handoff && pb__op_send__get_packed_size(req) > HANDED_BYTES_MAX) {
+        return ERR_LIMIT;
+    }
+    return OK;
+}
+
+/* FUTURERELEASE: local recipients wait in a handoff to this shard. The sender's own copy, which has no address, does
+ * not. */
+static void postpone_locals(const struct op_context *ox, struct sending *s)
+{
+    const Pb__OpSend *req = s->req;
+    if (req->n_mails == 0 || req->mails[0]->release_ms <= ox->head.entry_ms) {
+        return;
+    }
+    s->release_ms = req->mails[0]->release_ms;
+    for (size_t i = 0; i < req->n_recipients; i++) {
+        if (s->delivery.away[i] == 0 && req->recipients[i]->address[0] != '\0') {
+            s->delivery.away[i] = ox->head.shard.v;
+            s->delivery.any_away = true;
+        }
+    }
+}
+
+static enum err notice_find(struct op_context *ox, const Pb__QueueRef *ref, struct parcel *out)
+{
+    struct op_account *a;
+    TRY(queue_account(ox, ref->account, &a));
+    TRY(parcel_get(&ox->store, parcel_id_of(ref), out));
+    if (!parcel_is_notice(&out->row) || !parcel_is_leased(&out->row, ref)) {
+        return ERR_NOTFOUND;
+    }
+    return OK;
+}
+
+static enum err check_settles(struct op_context *ox, const Pb__OpSend *req)
+{
+    for (size_t i = 0; i < req->n_settles; i++) {
+        struct parcel notice;
+        enum err e = notice_find(ox, req->settles[i], &notice);
+        if (e == ERR_NOTFOUND) {
+            return ERR_STALE;
+        }
+        TRY(e);
+    }
+    return OK;
+}
+
+/* A refusal is not recorded when the request comes again under its id, or when its notices guard against duplicates. */
+static enum err send_refuse(struct op_context *ox, const Pb__OpSend *req, enum err e)
+{
+    ox->unrecorded = req->handoff || req->n_settles > 0 || e == ERR_UNAVAILABLE;
+    return e;
+}
+
+static enum err send_plan(struct op_context *ox, struct sending *s)
+{
+    if (ox->head.shard.v == 0) {
+        return ERR_INVAL; /* the directory has no queue */
+    }
+    TRY(sending_check(s->req));
+    TRY(check_settles(ox, s->req));
+    TRY(delivery_prepare(ox, &s->local, &s->delivery));
+    postpone_locals(ox, s);
+    return find_homes(ox, s);
+}
+
+static enum err send_prepare(struct op_context *ox, const void *request, void *plan)
+{
+    struct sending *s = plan;
+    s->req = request;
+    s->local = sending_local_part(s->req);
+    pb__op_send_result__init(&s->answer);
+    enum err e = send_plan(ox, s);
+    if (e != OK) {
+        return send_refuse(ox, s->req, e);
+    }
+    return OK;
+}
+
+static bool room_may_come(const struct op_context *ox, const Pb__OpSend *req)
+{
+    return req->wait_until_ms == 0 || ox->head.entry_ms < req->wait_until_ms;
+}
+
+/* For a message that nobody took. A client gets the refusal, a full mailbox before any other since that may pass. A
+ * handoff has no client: it is refused only to be tried again. */
+static enum err refuse_untaken(struct op_context *ox, const struct sending *s)
+{
+    const Pb__OpSend *req = s->req;
+    enum err refusal = OK;
+    for (size_t i = 0; i < req->n_recipients && refusal != ERR_QUOTA; i++) {
+        refusal = err_from_wire(s->delivery.statuses[i]->err);
+    }
+    if (req->handoff && (refusal != ERR_QUOTA || !room_may_come(ox, req))) {
+        return OK;
+    }
+    return send_refuse(ox, req, refusal);
+}
+
+static const char *action_name(Pb__QueueAction action)
+{
+    static const char *const names[] = {"", "failed", "delayed", "delivered", "relayed"};
+    return (size_t)action < sizeof(names) / sizeof(names[0]) ? names[action] : "";
+}
+
+static enum err notice_settle(struct queue_work *q, const Pb__QueueRef *ref)
+{
+    struct parcel found;
+    struct queue_parcel p;
+    TRY(notice_find(q->ox, ref, &found));
+    TRY(queue_parcel_open(q, &found, &p));
+    TRY(queue_parcel_trace(
+        &p, p.left, (struct trace){.kind = PB__TRACE_EVENT__KIND__NOTIFIED, .reason = action_name(p.content->action)}));
+    p.left.bits = 0;
+    return queue_parcel_close(&p);
+}
+
+static enum err change_queue(struct op_context *ox, struct sending *s)
+{
+    struct queue_work q;
+    ox->changed = true;
+    TRY(queue_work_begin(&q, ox));
+    for (size_t i = 0; i < s->req->n_settles; i++) {
+        TRY(store_optional(notice_settle(&q, s->req->settles[i]))); /* it may be named twice */
+    }
+    TRY(sending_enqueue(&q, s));
+    return queue_work_end(&q);
+}
+
+static enum err send_commit(struct op_context *ox, const void *request, void *plan, struct buf *result)
+{
+    const Pb__OpSend *req = request;
+    struct sending *s = plan;
+    TRY(delivery_store(ox, &s->delivery));
+    if (room_may_come(ox, req)) {
+        delivery_let_wait(ox, &s->delivery);
+    }
+    TRY(sending_hand_off(ox, s));
+    if (!ox->changed && !s->delivery.queued) {
+        TRY(refuse_untaken(ox, s));
+    }
+    TRY(change_queue(ox, s));
+    s->answer.recipients = s->delivery.statuses;
+    s->answer.n_recipients = req->n_recipients;
+    return pb_pack(&s->answer.base, result);
+}
+
+STORAGE_OP(send) = {
+    .method = METHOD_SEND,
+    .grows = true,
+    .takes_body = true,
+    .gate = OP_GATE_AWAY,
+    .level = LEVEL_QUEUE,
+    .plan_bytes = sizeof(struct sending),
+    .prepare = send_prepare,
+    .commit = send_commit,
+};

@@ -1,0 +1,41 @@
+/* The steps of OpSend (op/send.c) beside the delivery to mailboxes. */
+#ifndef STORAGE_APPLY_SENDING_H
+#define STORAGE_APPLY_SENDING_H
+
+#include "storage/apply/delivery.h"
+#include "storage/apply/queue_work.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+/* Where one of the request's mails is queued. */
+struct send_home {
+    uint32_t away;              /* the shard that a handoff takes it to; 0: this one */
+    struct op_account *account; /* here. Account 0 stands in for one that is away or gone */
+    bool counted;               /* against the account's limits */
+};
+
+struct sending {
+    const Pb__OpSend *req;
+    Pb__OpDeliver local; /* the request's part for mailboxes */
+    struct delivery delivery;
+    struct send_home *homes; /* for each mail */
+    uint64_t release_ms;     /* local recipients get the message then; 0: at once */
+    Pb__OpSendResult answer;
+};
+
+/* Checks that what the request wants queued fits into rows and into SMTP commands. ERR_INVAL, ERR_LIMIT. */
+MUST_CHECK enum err sending_check(const Pb__OpSend *req);
+/* A view of the fields that the request shares with OpDeliver. */
+Pb__OpDeliver sending_local_part(const Pb__OpSend *req);
+/* Puts a handoff for each shard that recipients or mails are left for. */
+MUST_CHECK enum err sending_hand_off(struct op_context *ox, struct sending *s);
+/* Queues the mails that stay in this shard, and notices of what became of local recipients. */
+MUST_CHECK enum err sending_enqueue(struct queue_work *q, struct sending *s);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* STORAGE_APPLY_SENDING_H */

@@ -1,0 +1,304 @@
+#include "proto/base/minmax.h"
+#include "storage/apply/queue_fate.h"
+#include "storage/apply/queue_limits.h"
+#include "storage/apply/sending.h"
+#include "storage/queue/hold.h"
+
+/* One of the request's mails on its way into the queue. */
+struct intake {
+    struct sending *s;
+    size_t position;
+    const Pb__QueueMail *from;
+    struct send_home *home;
+    struct queue_mail mail; /* its email is 0 until it has a parcel */
+    uint32_t numbered;      /* recipients so far */
+};
+
+static enum err intake_store_email(struct intake *in)
+{
+    struct queue_work *q = in->mail.q;
+    if (in->mail.email != 0) {
+        return OK;
+    }
+    queue_totals_add_message(&q->totals, in->mail.row.size);
+    return op_mail_queued_email(q->ox, &in->s->delivery.mail, in->home->account, &in->mail.email);
+}
+
+static uint32_t recipients_of(const Pb__QueueMail *mail)
+{
+    size_t n = 0;
+    for (size_t i = 0; i < mail->n_parcels; i++) {
+        n += mail->parcels[i]->n_rcpts;
+    }
+    return (uint32_t)n;
+}
+
+/* --- limits --- */
+
+static bool is_limited(const Pb__QueueMail *mail)
+{
+    return mail->limits != NULL && mail->hold[0] == '\0' && (mail->message->flags & QUEUE_FLAG_FORWARDED) == 0;
+}
+
+/* The mails of one account in a request are one message. */
+static enum err count_message(struct intake *in, char **out_held)
+{
+    struct sending *s = in->s;
+    uint32_t recipients = 0;
+    for (size_t i = in->position; i < s->req->n_mails; i++) {
+        if (s->homes[i].account == in->home->account && is_limited(s->req->mails[i])) {
+            recipients += recipients_of(s->req->mails[i]);
+            s->homes[i].counted = true;
+        }
+    }
+    return queue_limits_count(&in->mail, in->from->limits, recipients, out_held);
+}
+
+static enum err apply_limits(struct intake *in)
+{
+    struct hold hold;
+    char *held = NULL;
+    TRY(hold_get(in->mail.q->store, in->mail.account, &hold));
+    if (hold.on || in->mail.account.v == 0) {
+        return OK;
+    }
+    if (in->from->hold_account[0] != '\0') {
+        TRY(queue_limits_hold(&in->mail, in->from->hold_account, &held));
+    } else if (is_limited(in->from) && !in->home->counted) {
+        TRY(count_message(in, &held));
+    }
+    in->mail.row.counted = in->home->counted && held == NULL;
+    in->s->answer.limit_reached = in->s->answer.limit_reached || held != NULL;
+    return OK;
+}
+
+/* --- remote recipients --- */
+
+/* Why the parcels begin as held, or "". A hold of account 0 would stop the shard, so its parcels are held instead. */
+static const char *parcel_hold(const struct intake *in)
+{
+    if (in->from->hold[0] == '\0' && in->mail.account.v == 0) {
+        return in->from->hold_account;
+    }
+    return in->from->hold;
+}
+
+static uint8_t priority_class(int32_t priority)
+{
+    if (priority < 0) {
+        return PARCEL_PRIORITY_ORDINARY + 1;
+    }
+    return (uint8_t)(PARCEL_PRIORITY_ORDINARY - (priority > 0) - (priority > 4));
+}
+
+static struct parcel_row first_row(const struct intake *in, uint64_t site)
+{
+    const Pb__QueueMessage *message = in->from->message;
+    uint64_t start_ms = in->mail.row.first_due_ms;
+    uint64_t by_ms = message->deliver_by_ms;
+    struct parcel_row row = {
+        .priority = priority_class(message->priority), .site = site, .expires_ms = start_ms + in->from->lifetime_ms};
+    if (in->from->warn_ms != 0) {
+        row.warn_ms = start_ms + in->from->warn_ms;
+    }
+    if (by_ms != 0 && (message->flags & QUEUE_FLAG_BY_RETURN) != 0) {
+        row.expires_ms = u64_min(row.expires_ms, by_ms);
+    } else if (by_ms != 0 && (row.warn_ms == 0 || by_ms < row.warn_ms)) {
+        row.warn_ms = by_ms;
+    }
+    return row;
+}
+
+static Pb__QueueRcpt rcpt_numbered(struct intake *in, char *address, char *orcpt, uint32_t notify)
+{
+    Pb__QueueRcpt r = PB__QUEUE_RCPT__INIT;
+    r.n = in->numbered++;
+    r.address = address;
+    r.orcpt = orcpt;
+    r.notify = notify;
+    return r;
+}
+
+static enum err add_parcel(struct intake *in, const Pb__QueueParcel *from)
+{
+    Pb__QueueRcpt rcpts[QUEUE_PARCEL_RCPTS_MAX];
+    Pb__QueueRcpt *list[QUEUE_PARCEL_RCPTS_MAX];
+    Pb__QueueParcel content = PB__QUEUE_PARCEL__INIT;
+    struct parcel_row row = first_row(in, from->site);
+    for (size_t i = 0; i < from->n_rcpts; i++) {
+        rcpts[i] = rcpt_numbered(in, from->rcpts[i]->address, from->rcpts[i]->orcpt, from->rcpts[i]->notify);
+        list[i] = &rcpts[i];
+    }
+    content.domain = from->domain;
+    content.rcpts = list;
+    content.n_rcpts = from->n_rcpts;
+    if (parcel_hold(in)[0] != '\0') {
+        row.state = PARCEL_HELD;
+        TRY(queue_reply_new(in->mail.q->ox, QUEUE_STATUS_HELD, parcel_hold(in), &content.reply));
+    } else {
+        queue_schedule(&in->mail, 0, &row);
+    }
+    return queue_mail_add(&in->mail, row, &content);
+}
+
+static enum err trace_remotes(const struct intake *in, struct trace event)
+{
+    const char **addresses = arena_calloc(in->mail.q->ox->arena, recipients_of(in->from), sizeof(*addresses));
+    if (addresses == NULL) {
+        return ERR_NOMEM;
+    }
+    for (size_t i = 0; i < in->from->n_parcels; i++) {
+        for (size_t k = 0; k < in->from->parcels[i]->n_rcpts; k++) {
+            addresses[event.n_recipients++] = in->from->parcels[i]->rcpts[k]->address;
+        }
+    }
+    event.recipients = addresses;
+    return queue_mail_trace(&in->mail, event);
+}
+
+/* Says in the trace and in the answer why the mail does not leave, if so. */
+static enum err tell_held(struct intake *in)
+{
+    struct queue_work *q = in->mail.q;
+    struct hold hold;
+    char *text;
+    TRY(hold_get(q->store, in->mail.account, &hold));
+    if (!hold.on) {
+        TRY(hold_get_switch(q->store, &hold));
+    }
+    const char *reason = parcel_hold(in)[0] != '\0' ? parcel_hold(in) : hold.reason;
+    if (reason[0] == '\0') {
+        return OK;
+    }
+    TRY(queue_text(q->ox, reason, QUEUE_REPLY_BYTES_MAX, &text));
+    if (in->s->answer.held[0] == '\0') {
+        in->s->answer.held = text;
+    }
+    return trace_remotes(in, (struct trace){.kind = PB__TRACE_EVENT__KIND__HELD, .reason = text});
+}
+
+static enum err take_remotes(struct intake *in)
+{
+    TRY(intake_store_email(in));
+    for (size_t i = 0; i < in->from->n_parcels; i++) {
+        TRY(add_parcel(in, in->from->parcels[i]));
+    }
+    TRY(trace_remotes(in, (struct trace){.kind = PB__TRACE_EVENT__KIND__ACCEPTED, .due_ms = in->from->release_ms}));
+    TRY(apply_limits(in));
+    return tell_held(in);
+}
+
+/* --- local recipients --- */
+
+struct local_fate {
+    Pb__TraceEvent__Kind kind;
+    Pb__QueueAction action;
+    const char *status;
+    const char *text;
+};
+
+static struct local_fate fate_of(const Pb__DeliverStatus *status)
+{
+    if (status->waits) {
+        return (struct local_fate){PB__TRACE_EVENT__KIND__DEFERRED, PB__QUEUE_ACTION__ACTION_NONE, "4.2.2",
+                                   "the mailbox is full"};
+    }
+    if (status->err == OK) {
+        return (struct local_fate){PB__TRACE_EVENT__KIND__DELIVERED, PB__QUEUE_ACTION__ACTION_DELIVERED, "2.0.0",
+                                   "stored in the mailbox"};
+    }
+    if (status->err == ERR_QUOTA || status->err == ERR_LIMIT) {
+        return (struct local_fate){PB__TRACE_EVENT__KIND__FAILED, PB__QUEUE_ACTION__ACTION_FAILED, "5.2.2",
+                                   "the mailbox is full"};
+    }
+    return (struct local_fate){PB__TRACE_EVENT__KIND__FAILED, PB__QUEUE_ACTION__ACTION_FAILED, "5.1.1",
+                               "there is no such user"};
+}
+
+static enum err tell_local(struct intake *in, const Pb__Recipient *r, struct local_fate fate)
+{
+    const char *address = r->address;
+    Pb__QueueParcel notice = PB__QUEUE_PARCEL__INIT;
+    TRY(queue_reply_new(in->mail.q->ox, fate.status, fate.text, &notice.reply));
+    struct trace event = {.kind = fate.kind, .recipients = &address, .n_recipients = 1, .reply = notice.reply};
+    TRY(queue_mail_trace(&in->mail, event));
+    if (fate.action == PB__QUEUE_ACTION__ACTION_NONE ||
+        !queue_notice_wanted(in->mail.message, r->notify, fate.action)) {
+        return OK;
+    }
+    Pb__QueueRcpt rcpt = rcpt_numbered(in, r->address, r->orcpt, r->notify);
+    Pb__QueueRcpt *list = &rcpt;
+    notice.rcpts = &list;
+    notice.n_rcpts = 1;
+    notice.action = fate.action;
+    TRY(intake_store_email(in));
+    return queue_notice_add(&in->mail, &notice);
+}
+
+/* Recipients without an address are the sender's own copies: nothing is told of them. */
+static enum err trace_locals(const struct intake *in, Pb__Recipient *const *recipients, size_t n)
+{
+    const char *addresses[OP_RECIPIENTS_MAX];
+    struct trace event = {
+        .kind = PB__TRACE_EVENT__KIND__ACCEPTED, .recipients = addresses, .due_ms = in->s->release_ms};
+    for (size_t i = 0; i < n; i++) {
+        if (recipients[i]->address[0] != '\0') {
+            addresses[event.n_recipients++] = recipients[i]->address;
+        }
+    }
+    if (event.n_recipients == 0 || in->s->req->handoff) {
+        return OK;
+    }
+    return queue_mail_trace(&in->mail, event);
+}
+
+static enum err take_locals(struct intake *in)
+{
+    const Pb__OpSend *req = in->s->req;
+    const struct delivery *d = &in->s->delivery;
+    TRY(trace_locals(in, req->recipients, req->n_recipients));
+    for (size_t i = 0; i < req->n_handoffs; i++) {
+        TRY(trace_locals(in, req->handoffs[i]->recipients, req->handoffs[i]->n_recipients));
+    }
+    for (size_t i = 0; i < req->n_recipients; i++) {
+        bool tried = d->away[i] == 0 || d->statuses[i]->waits;
+        if (tried && req->recipients[i]->address[0] != '\0') {
+            TRY(tell_local(in, req->recipients[i], fate_of(d->statuses[i])));
+        }
+    }
+    return OK;
+}
+
+/* --- a mail --- */
+
+static enum err take_mail(struct queue_work *q, struct sending *s, size_t position)
+{
+    struct intake in = {.s = s, .position = position, .from = s->req->mails[position], .home = &s->homes[position]};
+    in.mail = (struct queue_mail){.q = q, .account = in.home->account->id, .message = in.from->message};
+    in.mail.row = (struct queued_row){
+        .version = ROW_VERSION,
+        .flags = in.from->message->flags,
+        .size = s->req->body->size,
+        .next_parcel = 1,
+        .accepted_ms = q->now_ms,
+        .first_due_ms = u64_max(q->now_ms, in.from->release_ms),
+    };
+    if (in.home->away == 0 && in.from->n_parcels > 0) {
+        TRY(take_remotes(&in));
+    }
+    if (position == 0) {
+        TRY(take_locals(&in));
+    }
+    if (in.mail.email == 0) {
+        return OK;
+    }
+    return queue_mail_close(&in.mail);
+}
+
+enum err sending_enqueue(struct queue_work *q, struct sending *s)
+{
+    for (size_t i = 0; i < s->req->n_mails; i++) {
+        TRY(take_mail(q, s, i));
+    }
+    return OK;
+}

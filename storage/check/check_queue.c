@@ -1,0 +1,176 @@
+#include "proto/base/scope.h"
+#include "storage/check/check_internal.h"
+#include "storage/queue/hold.h"
+#include "storage/queue/lane.h"
+#include "storage/queue/queued.h"
+#include "storage/queue/send_counter.h"
+
+/* --- of an account --- */
+
+/* Of a copy that is not whole only single rows can be checked. */
+static bool is_partial(const struct check_account *a)
+{
+    return a->row.state == ACCOUNT_ARRIVING || a->row.state == ACCOUNT_CANCELLED;
+}
+
+static enum err check_has_parcel(struct check_account *a, uint64_t email, const struct key *prefix, struct slice rest)
+{
+    struct key parcels;
+    bool none;
+    key_account(&parcels, &a->run->store, a->id, ACCOUNT_PARCELS);
+    key_u64(&parcels, email);
+    TRY(store_range_empty(&a->run->store, &parcels, &none));
+    if (none && (check_is_whole(a) || a->id.v == 0)) { /* a purge deletes the parcels first */
+        check_report_row(a->run, prefix, rest, "a queued message without parcels");
+    }
+    return OK;
+}
+
+static enum err check_queued(struct check_account *a, uint64_t email, const struct key *prefix, struct slice rest)
+{
+    struct queued_row row;
+    Pb__QueueMessage *message;
+    SCOPED_ARENA(arena, SIZE_MAX / 2);
+    TRY(store_required(queued_get(&a->run->store, a->id, email, &arena, &row, &message)));
+    if (get_be16(rest.p + 8) != 0) {
+        return OK;
+    }
+    struct counted *refs = counts_get(&a->emails, email, 0);
+    if (refs == NULL) {
+        return ERR_NOMEM;
+    }
+    refs->refs++;
+    refs->value = row.size;
+    return check_has_parcel(a, email, prefix, rest);
+}
+
+static enum err queued_piece(void *ctx, const struct key *prefix, struct slice rest, struct slice value)
+{
+    struct check_account *a = ctx;
+    struct queued_row row;
+    if (rest.n != QUEUED_KEY_BYTES) {
+        check_report_row(a->run, prefix, rest, "a queued message with a bad key");
+        return OK;
+    }
+    if (get_be16(rest.p + 8) == 0) {
+        TRY(queued_decode(value, &row));
+        queue_totals_add_message(&a->run->queue, row.size);
+    }
+    if (is_partial(a)) {
+        return OK;
+    }
+    return check_queued(a, get_be64(rest.p), prefix, rest);
+}
+
+static enum err check_indexed(struct check_run *r, const struct parcel *p)
+{
+    struct lane_entry entry = lane_entry_of(p->id, &p->row);
+    struct key k;
+    struct slice value;
+    bool found;
+    lane_key(&k, &r->store, &entry);
+    TRY(check_get(r, &k, &value, &found));
+    if (!found) {
+        check_report(r, &k, "a parcel is missing in the queue's index");
+    }
+    return OK;
+}
+
+static enum err parcel_row_check(void *ctx, const struct key *prefix, struct slice rest, struct slice value)
+{
+    struct check_account *a = ctx;
+    struct parcel p;
+    struct queued_row message;
+    Pb__QueueParcel *content;
+    bool found;
+    SCOPED_ARENA(arena, SIZE_MAX / 2);
+    TRY(parcel_decode(a->id, rest, value, &p));
+    queue_totals_add(&a->run->queue, &p.row);
+    TRY(parcel_unpack(&p, &arena, &content));
+    TRY(check_found(queued_get_row(&a->run->store, a->id, p.id.email, &message), &found));
+    if (!is_partial(a) && (!found || p.id.number >= message.next_parcel)) {
+        check_report_row(a->run, prefix, rest, "a parcel that no queued message has given out");
+    }
+    return check_indexed(a->run, &p);
+}
+
+static enum err hold_row(void *ctx, const struct key *prefix, struct slice rest, struct slice value)
+{
+    struct check_account *a = ctx;
+    struct account_id listed;
+    bool found;
+    (void)value;
+    TRY(check_found(hold_next(&a->run->store, a->id.v, &listed), &found));
+    if (rest.n != 0 || !found || listed.v != a->id.v) {
+        check_report_row(a->run, prefix, rest, "a hold that the shard does not list");
+    }
+    return OK;
+}
+
+static enum err send_counts_row(void *ctx, const struct key *prefix, struct slice rest, struct slice value)
+{
+    struct check_account *a = ctx;
+    if (rest.n != 0 || value.n != sizeof(struct send_counter)) {
+        check_report_row(a->run, prefix, rest, "counters of sent mail that cannot be read");
+    }
+    return OK;
+}
+
+enum err check_queue(struct check_account *a)
+{
+    struct key prefix;
+    key_account(&prefix, &a->run->store, a->id, ACCOUNT_QUEUED);
+    TRY(check_walk(a->run, &prefix, a, queued_piece));
+    key_account(&prefix, &a->run->store, a->id, ACCOUNT_PARCELS);
+    TRY(check_walk(a->run, &prefix, a, parcel_row_check));
+    key_account(&prefix, &a->run->store, a->id, ACCOUNT_HOLD);
+    TRY(check_walk(a->run, &prefix, a, hold_row));
+    key_account(&prefix, &a->run->store, a->id, ACCOUNT_SEND_COUNTS);
+    return check_walk(a->run, &prefix, a, send_counts_row);
+}
+
+/* --- of the shard --- */
+
+static enum err lane_row(void *ctx, const struct key *prefix, struct slice rest, struct slice value)
+{
+    struct check_run *r = ctx;
+    struct lane_entry is;
+    struct parcel p;
+    TRY(lane_decode(rest, value, &is));
+    TRY(store_required(parcel_get(&r->store, is.id, &p)));
+    struct lane_entry want = lane_entry_of(p.id, &p.row);
+    if (is.site != want.site || is.lane != want.lane || is.due_ms != want.due_ms || is.aged_ms != want.aged_ms) {
+        check_report_row(r, prefix, rest, "a row of the queue's index that does not fit its parcel");
+    }
+    return OK;
+}
+
+static enum err listed_hold_row(void *ctx, const struct key *prefix, struct slice rest, struct slice value)
+{
+    struct check_run *r = ctx;
+    struct hold hold = {.on = false};
+    if (rest.n == 8 && value.n == 0) {
+        TRY(hold_get(&r->store, (struct account_id){get_be64(rest.p)}, &hold));
+    }
+    if (!hold.on) {
+        check_report_row(r, prefix, rest, "the shard lists a hold that is not there");
+    }
+    return OK;
+}
+
+enum err check_queue_shard(struct check_run *r)
+{
+    struct key k;
+    struct queue_totals totals;
+    bool found;
+    key_shard(&k, &r->store, SHARD_LANES);
+    TRY(check_walk(r, &k, r, lane_row));
+    key_shard(&k, &r->store, SHARD_HOLDS);
+    TRY(check_walk(r, &k, r, listed_hold_row));
+    TRY(check_found(queue_totals_get(&r->store, &totals), &found));
+    if (!found || memcmp(&totals, &r->queue, sizeof(totals)) != 0) {
+        key_shard(&k, &r->store, SHARD_QUEUE_TOTAL);
+        check_report(r, &k, "the queue is counted wrong");
+    }
+    return OK;
+}
