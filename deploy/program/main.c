@@ -19,7 +19,8 @@ static const char usage_text[] = "usage: pillarbox ROLE [--config FILE] [--set K
                                  "\n"
                                  "  all        storage and frontends in one process\n"
                                  "  storage    a storage node\n"
-                                 "  frontend   SMTP, submission, LMTP, POP3 and IMAP frontends\n"
+                                 "  frontend   SMTP, submission, LMTP, POP3 and IMAP frontends, and the relay\n"
+                                 "  relay      only the relay, which sends queued mail to other servers\n"
                                  "  ctl ...    the operator's tool; `pillarbox ctl help` lists its commands\n"
                                  "  config     prints the effective configuration with every key's documentation\n"
                                  "  version    prints the version\n";
@@ -30,10 +31,8 @@ struct role {
 };
 
 static const struct role roles[] = {
-    {"all", role_all},
-    {"storage", role_storage},
-    {"frontend", role_frontend},
-    {"config", role_config},
+    {"all", role_all},     {"storage", role_storage}, {"frontend", role_frontend},
+    {"relay", role_relay}, {"config", role_config},
 };
 
 struct options {

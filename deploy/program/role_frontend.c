@@ -28,6 +28,7 @@ struct frontend {
     struct backend *backend;
     struct auth *auth;
     struct dkim_signer *signer;
+    struct sending sending;
     struct server *server;
     struct smtp_server_config smtp;
     struct imap_server_config imap;
@@ -301,6 +302,7 @@ static unsigned connections_max(const struct config *c)
 {
     uint64_t files = files_limit_raise();
     uint64_t room = files > 2 * FILES_RESERVED ? files - FILES_RESERVED : files / 2;
+    room -= sending_connections_max(c);
     if (c->connections_max <= room) {
         return (unsigned)c->connections_max;
     }
@@ -310,11 +312,9 @@ static unsigned connections_max(const struct config *c)
     return (unsigned)room;
 }
 
-static enum err server_up(struct frontend *f, struct buf *why)
+static enum err server_up(struct frontend *f, enum io_backend io, struct buf *why)
 {
     const struct config *c = f->config;
-    enum io_backend io;
-    TRY(loop_backend_decide(io_backend_parse(c->io_backend), &io, why));
     TRY(listeners_make(f, why));
     struct server_config sc = {.backend = io,
                                .threads = (unsigned)c->frontend_threads,
@@ -332,6 +332,7 @@ static void frontend_free(struct frontend *f)
     if (f->server != NULL) {
         server_stop(f->server);
     }
+    sending_stop(&f->sending);
     dkim_signer_close(f->signer);
     if (f->auth != NULL) {
         auth_close(f->auth);
@@ -353,7 +354,10 @@ static enum err parts_start(struct frontend *f, const char *rpc_urls, const char
     TRY(backend_start(f, rpc_urls, pub_url, why));
     TRY(dkim_signer_open(f->backend, &f->signer));
     protocols_make(f);
-    return server_up(f, why);
+    enum io_backend io;
+    TRY(loop_backend_decide(io_backend_parse(f->config->io_backend), &io, why));
+    TRY(sending_start(f->config, f->backend, io, &f->sending, why));
+    return server_up(f, io, why);
 }
 
 enum err frontend_start(const struct config *c, const char *rpc_urls, const char *pub_url, struct frontend **out,
@@ -392,6 +396,7 @@ void frontend_reload(struct frontend *f)
 
 void frontend_stop(struct frontend *f)
 {
+    relays_drain(f->sending.relays);
     server_drain(f->server, f->config->drain_ms);
     frontend_free(f);
 }

@@ -4,6 +4,7 @@
 #define DEPLOY_PROGRAM_ROLES_H
 
 #include "deploy/program/config.h"
+#include "frontend/relay/relay.h"
 
 struct node;
 struct frontend;
@@ -12,6 +13,7 @@ struct rpc_tls;
 int role_all(const struct config *c);
 int role_storage(const struct config *c);
 int role_frontend(const struct config *c);
+int role_relay(const struct config *c);
 int role_config(const struct config *c);
 int ctl_main(const struct config *c, int argc, char **argv);
 
@@ -30,6 +32,18 @@ MUST_CHECK enum err frontend_start(const struct config *c, const char *rpc_urls,
                                    struct frontend **out, struct buf *why);
 void frontend_reload(struct frontend *f);
 void frontend_stop(struct frontend *f);
+
+/* --- a frontend's relays; nothing without relay.enabled --- */
+struct sending {
+    struct router *router;
+    struct relays *relays;
+};
+/* The caller has zeroed s, and calls sending_stop in any case, before it closes the backend. */
+MUST_CHECK enum err sending_start(const struct config *c, struct backend *backend, enum io_backend io,
+                                  struct sending *s, struct buf *why);
+void sending_stop(struct sending *s);
+/* relay.connections_max, and no more than a quarter of the files that the process may open. */
+uint32_t sending_connections_max(const struct config *c);
 
 /* Checks the protocols' listeners: each address is valid, and no two keys have the same. ERR_INVAL with the reasons, a
  * line each. */

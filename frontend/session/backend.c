@@ -3,6 +3,7 @@
 #include "frontend/net/fiber.h"
 #include "frontend/net/loop.h"
 #include "frontend/session/backend_internal.h"
+#include "frontend/session/backend_node.h"
 #include "frontend/session/reply_cache.h"
 #include "proto/base/assert.h"
 #include "proto/base/clock.h"
@@ -11,6 +12,7 @@
 #include "proto/base/metrics.h"
 #include "proto/base/minmax.h"
 #include "proto/base/rng.h"
+#include "proto/base/scope.h"
 
 #define CACHE_BYTES_MAX (16 * 1024 * 1024)
 #define RETRY_FIRST_MS UINT64_C(10)
@@ -141,6 +143,7 @@ struct attempt {
     struct loop_timer timer;
     struct fiber *fiber;
     struct loop *loop;
+    const bool *cancel; /* NULL: nobody does */
     bool done;
 };
 
@@ -174,7 +177,8 @@ static enum err attempt_wait(struct nodes *m, struct attempt *a)
             loop_timer_arm(a->loop, &a->timer, LOST_CHECK_MS);
         }
         fiber_park();
-        if (!a->done && watched && nodes_lost(m, &a->route) && rpc_client_cancel(a->route.client, &a->call)) {
+        if (!a->done && ((watched && nodes_lost(m, &a->route)) || (a->cancel != NULL && *a->cancel)) &&
+            rpc_client_cancel(a->route.client, &a->call)) {
             metric_inc(&metric_cut);
             a->call.status = ERR_UNAVAILABLE;
             break;
@@ -189,13 +193,6 @@ static enum err attempt_wait(struct nodes *m, struct attempt *a)
 
 static enum err attempt_send(struct nodes *m, struct attempt *a)
 {
-    TRY(rpc_client_send(a->route.client, &a->call));
-    return attempt_wait(m, a);
-}
-
-/* The reply is the caller's to release. out_again: another node may be tried at once. */
-static enum err attempt_run(struct nodes *m, struct attempt *a, bool *out_again)
-{
     a->task.fn = attempt_wake;
     a->fiber = fiber_self();
     a->loop = fiber_loop();
@@ -204,6 +201,13 @@ static enum err attempt_run(struct nodes *m, struct attempt *a, bool *out_again)
     a->done = false;
     loop_timer_init(&a->timer, attempt_look);
     ASSERT(a->fiber != NULL);
+    TRY(rpc_client_send(a->route.client, &a->call));
+    return attempt_wait(m, a);
+}
+
+/* The reply is the caller's to release. out_again: another node may be tried at once. */
+static enum err attempt_run(struct nodes *m, struct attempt *a, bool *out_again)
+{
     TRY(nodes_take(m, &a->route));
     enum err e = attempt_send(m, a);
     nodes_give(m, &a->route);
@@ -336,6 +340,41 @@ enum err backend_call(struct backend *b, const struct backend_request *req, stru
     }
     metric_observe_us(&metric_latency, clock_perf_us() - start);
     return e;
+}
+
+size_t backend_node_ids(const struct backend *b, uint64_t out[NODES_MAX])
+{
+    return nodes_ids(b->nodes, out);
+}
+
+enum err backend_node_call(struct backend *b, const struct backend_node_request *req, struct arena *arena,
+                           struct backend_reply *out)
+{
+    struct attempt a = {.cancel = req->cancel, .call.timeout_ms = req->timeout_ms};
+    memset(out, 0, sizeof(*out));
+    a.call.head = (struct rpc_head){
+        .method = (uint16_t)req->method, .issue_ms = nodes_wall_ms(b->nodes), .budget_ms = req->timeout_ms};
+    TRY(backend_pack(req->message, arena, &a.call.meta));
+    TRY(nodes_take_node(b->nodes, req->node, &a.route));
+    enum err e = attempt_send(b->nodes, &a);
+    nodes_give(b->nodes, &a.route);
+    out->raw = a.call.reply;
+    out->attach = out->raw.attach;
+    return backend_unpack(req->method, arena, e, out);
+}
+
+enum err backend_message_copy(const ProtobufCMessage *message, struct arena *arena, ProtobufCMessage **out)
+{
+    SCOPED_ARENA(scratch, RPC_RECV_BYTES_MAX);
+    ProtobufCAllocator alloc = backend_allocator(arena);
+    struct slice packed;
+    TRY(backend_pack(message, &scratch, &packed));
+    ProtobufCMessage *copy = protobuf_c_message_unpack(message->descriptor, &alloc, packed.n, packed.p);
+    if (copy == NULL) {
+        return ERR_NOMEM;
+    }
+    *out = copy;
+    return OK;
 }
 
 void backend_reply_fini(struct backend_reply *r)

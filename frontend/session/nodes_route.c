@@ -115,6 +115,31 @@ enum err nodes_take(struct nodes *m, struct node_route *r)
     return ERR_UNAVAILABLE;
 }
 
+size_t nodes_ids(const struct nodes *m, uint64_t out[NODES_MAX])
+{
+    size_t n = 0;
+    for (unsigned i = 0; i < nodes_used(m); i++) {
+        uint64_t id = __atomic_load_n(&m->nodes[i].id, __ATOMIC_ACQUIRE);
+        if (nodes_slot_of(m, id) == i) {
+            out[n++] = id;
+        }
+    }
+    return n;
+}
+
+enum err nodes_take_node(struct nodes *m, uint64_t id, struct node_route *r)
+{
+    uint32_t slot = nodes_slot_of(m, id);
+    *r = (struct node_route){.shard = {NODES_SHARDS_MAX}}; /* no change of a leader ends the call */
+    if (slot == SLOT_NONE) {
+        return ERR_NOTFOUND;
+    }
+    if (!take_slot(m, r, slot, false)) {
+        return ERR_UNAVAILABLE;
+    }
+    return OK;
+}
+
 void nodes_give(struct nodes *m, struct node_route *r)
 {
     r->client = NULL;

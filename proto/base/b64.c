@@ -75,3 +75,21 @@ enum err b64_decode(struct buf *out, struct slice in)
     buf_commit(out, n);
     return OK;
 }
+
+enum err b64_encode(struct buf *out, struct slice in)
+{
+    static const char alphabet[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
+    for (size_t at = 0; at < in.n; at += 3) {
+        struct slice group = slice_sub(in, at, at + 3);
+        char quad[] = "====";
+        uint32_t bits = 0;
+        for (size_t i = 0; i < group.n; i++) {
+            bits |= (uint32_t)group.p[i] << (16 - 8 * i);
+        }
+        for (size_t i = 0; i <= group.n; i++) {
+            quad[i] = alphabet[bits >> (18 - 6 * i) & 63];
+        }
+        TRY(buf_append_str(out, quad));
+    }
+    return OK;
+}

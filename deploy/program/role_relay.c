@@ -1,0 +1,55 @@
+/* Sending, as a part of a frontend or alone. */
+#include "deploy/program/roles.h"
+#include "deploy/program/routing.h"
+#include "frontend/relay/relay.h"
+#include "proto/base/minmax.h"
+
+uint32_t sending_connections_max(const struct config *c)
+{
+    if (!c->relay_enabled) {
+        return 0;
+    }
+    return (uint32_t)u64_min(c->relay_connections_max, files_limit_raise() / 4);
+}
+
+enum err sending_start(const struct config *c, struct backend *backend, enum io_backend io, struct sending *s,
+                       struct buf *why)
+{
+    if (!c->relay_enabled) {
+        return OK;
+    }
+    TRY(routing_open(c, backend, &s->router, why));
+    struct relay_config config = {.backend = backend,
+                                  .router = s->router,
+                                  .hostname = c->hostname,
+                                  .io = io,
+                                  .threads = (unsigned)c->relay_threads,
+                                  .connections_max = sending_connections_max(c),
+                                  .site_connections_max = (uint32_t)c->relay_site_connections_max,
+                                  .lease_ms = (uint32_t)c->relay_lease_ms,
+                                  .retry_first_ms = c->relay_retry_first_ms,
+                                  .retry_max_ms = c->relay_retry_max_ms,
+                                  .connect_timeout_ms = c->relay_connect_timeout_ms,
+                                  .timeout_ms = c->relay_timeout_ms,
+                                  .drain_ms = c->drain_ms};
+    return relays_start(&config, &s->relays);
+}
+
+void sending_stop(struct sending *s)
+{
+    relays_stop(s->relays);
+    router_free(s->router);
+}
+
+/* A frontend that serves no clients, so that it can share the frontends' configuration without their secrets. */
+int role_relay(const struct config *c)
+{
+    struct config alone = *c;
+    alone.relay_enabled = true;
+    alone.smtp_listen = alone.submission_listen = alone.submissions_listen = alone.lmtp_listen = "";
+    alone.pop3_listen = alone.pop3s_listen = alone.imap_listen = alone.imaps_listen = "";
+    alone.tls_certificate = alone.auth_key_file = "";
+    alone.frontend_threads = alone.auth_threads = alone.connections_max = 1;
+    alone.auth_cache_entries = 0;
+    return role_frontend(&alone);
+}

@@ -1,0 +1,104 @@
+/* One attempt at a parcel: its servers one after the other, until each recipient's fate is final (RFC 5321, 5.1). */
+#include "frontend/relay/relay_internal.h"
+
+#define SESSIONS_MAX 2 /* that come as far as MAIL: what two servers of a site defer, the third will defer, too */
+
+struct tour {
+    struct relay_courier *courier;
+    unsigned sessions;
+    bool connected;
+    bool served; /* a server has dealt with the parcel, or will never take it */
+};
+
+const struct route_hop *relay_hop_for(const struct relay_parcel *p, uint64_t reuse)
+{
+    for (size_t i = 0; i < p->route.n_hops; i++) {
+        if (p->route.hops[i].reuse == reuse) {
+            return &p->route.hops[i];
+        }
+    }
+    return NULL;
+}
+
+static void leave_failed_hop(struct relay_courier *c, const struct route_hop *hop)
+{
+    struct relay_client *client = &c->client;
+    relay_fates_note(c->parcel,
+                     relay_words(&c->parcel->arena, client->status, client->text, hop->host, client->remote));
+    relay_client_close(client);
+}
+
+/* False: the session had ended, which says nothing about the server. */
+static bool use_session(struct tour *t, const struct route_hop *hop)
+{
+    struct relay_courier *c = t->courier;
+    char *tls = arena_strdup(&c->parcel->arena, dial_tls_description(c->client.dial));
+    enum err e = relay_transact(c, hop);
+    if (e == ERR_STALE) {
+        return false;
+    }
+    if (tls != NULL) {
+        c->parcel->result.tls = tls;
+    }
+    t->sessions += c->client.transactions > 0;
+    t->served = true;
+    if (e != OK) {
+        leave_failed_hop(c, hop);
+    }
+    return true;
+}
+
+static void try_hop(struct tour *t, const struct route_hop *hop)
+{
+    struct relay_courier *c = t->courier;
+    c->stage = RELAY_OPENING;
+    c->needs_reset = false;
+    relay_client_close(&c->client);
+    bool open = relay_client_open(&c->client, &c->parcel->query, hop) == OK;
+    relay_count_opening(open);
+    t->connected = t->connected || c->client.connected;
+    if (open) {
+        (void)use_session(t, hop); /* a new one is never stale */
+    } else {
+        t->served = t->served || c->client.status[0] == '5';
+        leave_failed_hop(c, hop);
+    }
+}
+
+static bool tour_is_over(const struct tour *t)
+{
+    const struct relay_parcel *p = t->courier->parcel;
+    return t->sessions >= SESSIONS_MAX || t->courier->stage == RELAY_DOT_SENT ||
+           relay_fates_final(p) == p->work->parcel->n_rcpts;
+}
+
+/* The hop that the courier's open connection has served; NULL: none. */
+static const struct route_hop *try_open_connection(struct tour *t)
+{
+    struct relay_client *client = &t->courier->client;
+    if (client->dial == NULL || !dial_quiet(client->dial)) {
+        client->in_step = false;
+        return NULL;
+    }
+    const struct route_hop *hop = relay_hop_for(t->courier->parcel, client->reuse);
+    if (hop == NULL || !use_session(t, hop)) {
+        return NULL;
+    }
+    return hop;
+}
+
+enum relay_reach relay_attempt(struct relay_courier *c)
+{
+    const struct route *route = &c->parcel->route;
+    struct tour t = {.courier = c};
+    const struct route_hop *tried = try_open_connection(&t);
+    for (size_t i = 0; i < route->n_hops && !tour_is_over(&t); i++) {
+        if (&route->hops[i] != tried) {
+            try_hop(&t, &route->hops[i]);
+        }
+    }
+    if (t.served) {
+        return RELAY_SERVED;
+    }
+    return t.connected ? RELAY_REFUSED : RELAY_UNREACHED;
+}

@@ -1,0 +1,62 @@
+/* Gathers the notices of one message, and has their DSN delivered. */
+#include "frontend/relay/relay_internal.h"
+#include "frontend/relay/relay_notice.h"
+#include "proto/base/log.h"
+
+static bool of_same_message(const Pb__QueueWork *a, const Pb__QueueWork *b)
+{
+    return a->shard == b->shard && a->ref->account == b->ref->account && a->ref->email == b->ref->email;
+}
+
+static enum err deliver_dsn(struct relay_parcel *const *group, size_t n)
+{
+    const struct relay_config *config = &group[0]->relay->config;
+    const Pb__QueueWork *notices[RELAY_NOTICES_MAX];
+    if (relay_gives_up(group[0])) {
+        return ERR_SHUTDOWN;
+    }
+    for (size_t i = 0; i < n; i++) {
+        notices[i] = group[i]->work;
+    }
+    return relay_notice_deliver(config->backend, config->hostname, notices, n);
+}
+
+static void end_notice(struct relay_parcel *p, enum err e)
+{
+    bool gone = e == OK || e == ERR_STALE;
+    if (gone && !p->reporting) {
+        relay_parcel_free(p);
+    } else if (gone || e == ERR_SHUTDOWN) { /* a renewal that is on its way still needs the parcel */
+        relay_parcel_release(p, 0);
+    } else if (e == ERR_NOTFOUND) {
+        relay_fates_note(p, relay_words(&p->arena, "5.1.1", "the sender has no mailbox for the notice", "", false));
+        relay_parcel_finish(p);
+    } else {
+        log_info("relay.notice_waits", "a notice cannot be delivered now", LOG_STR("id", p->work->message->id),
+                 LOG_ERR(e));
+        relay_fates_note(p, relay_words(&p->arena, "4.3.0", err_text(e), "", false));
+        relay_parcel_finish(p);
+    }
+}
+
+void relay_notify(struct list *job)
+{
+    struct relay_parcel *group[RELAY_NOTICES_MAX] = {LIST_ENTRY(job, struct relay_parcel, node)};
+    size_t n = 1;
+    relay_site_leave(group[0]);
+    LIST_FOREACH_SAFE (it, &group[0]->relay->notifying.jobs) {
+        struct relay_parcel *p = LIST_ENTRY(it, struct relay_parcel, node);
+        if (n < RELAY_NOTICES_MAX && of_same_message(p->work, group[0]->work)) {
+            relay_site_leave(p);
+            group[n++] = p;
+        }
+    }
+    enum err e = deliver_dsn(group, n);
+    for (size_t i = 0; i < n; i++) {
+        if (e == ERR_STALE && n > 1) { /* some of them are still ours */
+            end_notice(group[i], deliver_dsn(&group[i], 1));
+        } else {
+            end_notice(group[i], e);
+        }
+    }
+}

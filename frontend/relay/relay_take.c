@@ -1,0 +1,234 @@
+/* Asks the storage nodes for work: a fiber for each, with one call open. */
+#include "frontend/relay/relay_internal.h"
+#include "proto/base/log.h"
+#include "proto/base/scope.h"
+#include "proto/rpc/level.h"
+
+#define CALL_ARENA_BYTES (8u << 20)
+#define ANSWER_MS 5000 /* beyond the time that the node may wait */
+#define LEAVE_MS 1000
+#define LEAVE_CALLS_MAX 4
+#define SHORT_WAIT_MS_MIN 5
+#define SHORT_WAIT_MS_MAX 250
+#define FULL_WAIT_MS 20
+#define NAMED_SITES_MAX 4096
+#define UNREACHED_SITES_MAX 10
+#define ASIDE_MS 60000
+
+/* --- the draw --- */
+
+static const uint64_t *draw_of(const struct relay_poller *p, size_t *out_n)
+{
+    *out_n = p->draw.len / sizeof(uint64_t);
+    return (const void *)buf_slice(&p->draw).p;
+}
+
+bool relay_other_owns(const struct relay_parcel *p, uint64_t site)
+{
+    size_t n;
+    const uint64_t *draw = draw_of(p->poller, &n);
+    return n > 0 && queue_site_owner(site, draw, n) != p->relay->id;
+}
+
+/* A node's last relay stays in any case: the next site may answer, and senders must get their notices. */
+static bool steps_aside(const struct relay_poller *p)
+{
+    size_t n;
+    const uint64_t *draw = draw_of(p, &n);
+    return relay_now_ms(p->relay) < p->relay->aside_until_ms && (n > 1 || (n == 1 && draw[0] != p->relay->id));
+}
+
+bool relay_gives_up(const struct relay_parcel *p)
+{
+    return p->relay->draining || steps_aside(p->poller) || queue_lease_is_over(&p->lease, relay_now_ms(p->relay));
+}
+
+void relay_note_reached(struct relay *r)
+{
+    r->reached++;
+    r->unreached_sites = 0;
+    r->aside_until_ms = 0;
+}
+
+void relay_note_unreached(struct relay_site *s, const char *why)
+{
+    struct relay *r = s->relay;
+    r->unreached_sites += s->unreached_at != r->reached;
+    s->unreached_at = r->reached;
+    if (r->unreached_sites < UNREACHED_SITES_MAX || relay_now_ms(r) < r->aside_until_ms) {
+        return;
+    }
+    r->aside_until_ms = relay_now_ms(r) + ASIDE_MS;
+    log_warn("relay.unreachable", "no mail server can be reached from here", LOG_U64("sites", r->unreached_sites),
+             LOG_STR("why", why),
+             LOG_STR("remedy", "check DNS, and whether port 25 is blocked; or set relay.smarthost"));
+}
+
+/* --- room --- */
+
+/* A site that is nearly full gets none, so that parcels come in batches. */
+static uint32_t site_room(const struct relay_site *s)
+{
+    uint32_t appetite = relay_site_appetite(s);
+    if (s->backlog >= appetite - appetite / 4) {
+        return 0;
+    }
+    return appetite - s->backlog;
+}
+
+/* The node does not learn that a full site has room again until the next call. That comes the later, the longer the
+ * site has stood still. */
+static uint32_t site_patience_ms(const struct relay_site *s)
+{
+    uint64_t still_ms = relay_now_ms(s->relay) - s->used_ms;
+    return (uint32_t)u64_min(u64_max(still_ms, SHORT_WAIT_MS_MIN), SHORT_WAIT_MS_MAX);
+}
+
+static enum err offer_room(struct relay *r, struct arena *arena, Pb__ReadQueueTake *take)
+{
+    take->room = relay_parcels_room(r);
+    take->wait_ms = queue_lease_wait_ms(r->config.lease_ms);
+    if (take->room == 0) {
+        take->wait_ms = FULL_WAIT_MS;
+        return OK;
+    }
+    size_t most = size_min(r->sites.count - r->n_idle_sites, NAMED_SITES_MAX);
+    Pb__QueueRoom *rooms = arena_alloc(arena, most * sizeof(*rooms));
+    take->sites = arena_alloc(arena, most * sizeof(Pb__QueueRoom *));
+    if (rooms == NULL || take->sites == NULL) {
+        return ERR_NOMEM;
+    }
+    LIST_FOREACH (it, &r->active_sites) {
+        const struct relay_site *s = LIST_ENTRY(it, struct relay_site, node);
+        uint32_t room = site_room(s);
+        if (room == QUEUE_SITE_ROOM || take->n_sites == most) {
+            continue;
+        }
+        if (room == 0) {
+            take->wait_ms = u32_min(take->wait_ms, site_patience_ms(s));
+        }
+        pb__queue_room__init(rooms);
+        rooms->site = s->id;
+        rooms->room = room;
+        take->sites[take->n_sites++] = rooms++;
+    }
+    return OK;
+}
+
+/* --- calls --- */
+
+static enum err accept_batch(struct relay_poller *p, const Pb__ReadQueueTakeResult *answer, uint64_t asked_ms)
+{
+    buf_reset(&p->draw);
+    TRY(buf_append(&p->draw, answer->relays, answer->n_relays * sizeof(uint64_t)));
+    if (answer->batch == p->got) {
+        return OK;
+    }
+    p->got = answer->batch;
+    for (size_t i = 0; i < answer->n_work; i++) {
+        enum err e = relay_parcel_take(p, answer->work[i], asked_ms);
+        if (e != OK) {
+            log_error("relay.take", "a parcel cannot be kept; it is tried again when its lease ends",
+                      LOG_U64("node", p->node), LOG_ERR(e));
+        }
+    }
+    return OK;
+}
+
+static enum err take_once(struct relay_poller *p, bool leaving)
+{
+    struct relay *r = p->relay;
+    SCOPED_ARENA(arena, CALL_ARENA_BYTES);
+    SCOPED_REPLY(reply);
+    Pb__ReadQueueTake take = PB__READ_QUEUE_TAKE__INIT;
+    struct backend_node_request request = {
+        .node = p->node, .method = METHOD_QUEUE_TAKE, .message = &take.base, .timeout_ms = LEAVE_MS};
+    take.relay = r->id;
+    take.got = p->got;
+    take.leaving = leaving;
+    take.knows = QUEUE_FLAG_REQUIRETLS;
+    take.lease_ms = r->config.lease_ms;
+    if (!leaving) {
+        TRY(offer_room(r, &arena, &take));
+        request.timeout_ms = take.wait_ms + ANSWER_MS;
+        request.cancel = &r->draining;
+    }
+    uint64_t asked_ms = relay_now_ms(r);
+    TRY(backend_node_call(r->config.backend, &request, &arena, &reply));
+    return accept_batch(p, (const Pb__ReadQueueTakeResult *)reply.message, asked_ms);
+}
+
+static void poll_once(struct relay_poller *p)
+{
+    struct relay *r = p->relay;
+    bool aside = steps_aside(p);
+    enum err e = take_once(p, aside);
+    /* Nodes come and go, which the map logs. */
+    bool usual = e == OK || e == ERR_UNAVAILABLE || e == ERR_CLOSED || e == ERR_NOTFOUND;
+    if (!usual && e != p->failure) {
+        log_warn("relay.take", "a storage node gives no work", LOG_U64("node", p->node), LOG_ERR(e));
+    }
+    p->failure = e;
+    if ((aside || e != OK) && !r->draining) {
+        relay_wait(&r->sleepers, relay_tick_ms(r));
+    }
+}
+
+/* Hands the sites over to the other relays. A batch that was on its way arrives here, and is released. */
+static void leave_node(struct relay_poller *p)
+{
+    for (unsigned i = 0; i < LEAVE_CALLS_MAX; i++) {
+        uint64_t got = p->got;
+        if (take_once(p, true) != OK || p->got == got) {
+            return;
+        }
+    }
+}
+
+static void poller_main(void *arg)
+{
+    struct relay_poller *p = arg;
+    p->fiber = fiber_self();
+    p->failure = OK;
+    while (!p->relay->draining && p->failure != ERR_NOTFOUND) {
+        poll_once(p);
+    }
+    leave_node(p);
+    p->fiber = NULL;
+    p->running = false;
+}
+
+/* A node that comes back finds its poller again, which knows the last batch. NULL: all are in use. */
+static struct relay_poller *poller_for(struct relay *r, uint64_t node)
+{
+    struct relay_poller *spare = NULL;
+    for (struct relay_poller *p = r->pollers; p < r->pollers + NODES_MAX; p++) {
+        if (p->node == node) {
+            return p;
+        }
+        if (!p->running && (spare == NULL || spare->node != 0)) {
+            spare = p;
+        }
+    }
+    if (spare != NULL) {
+        buf_fini(&spare->draw);
+        *spare = (struct relay_poller){.relay = r, .node = node};
+        buf_init(&spare->draw, RPC_RECV_BYTES_MAX);
+    }
+    return spare;
+}
+
+void relay_pollers_start(struct relay *r)
+{
+    uint64_t nodes[NODES_MAX];
+    if (backend_level(r->config.backend) < LEVEL_QUEUE) {
+        return;
+    }
+    size_t n = backend_node_ids(r->config.backend, nodes);
+    for (size_t i = 0; i < n; i++) {
+        struct relay_poller *p = poller_for(r, nodes[i]);
+        if (p != NULL && !p->running) {
+            p->running = fiber_spawn(r->loop, poller_main, p) == OK;
+        }
+    }
+}
