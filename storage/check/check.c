@@ -231,6 +231,7 @@ enum err storage_check(struct kv_txn *t, const uint8_t prefix[5], const struct c
     counts_init(&r.uploads);
     TRY(check_tables(&r));
     TRY(check_shard_rows(&r));
+    TRY(check_traces(&r));
     TRY(check_accounts(&r));
     TRY(check_kept_shard(&r));
     TRY(check_queue_shard(&r));

@@ -101,6 +101,8 @@ MUST_CHECK enum err check_kept_shard(struct check_run *r);
 MUST_CHECK enum err check_queue_shard(struct check_run *r);
 /* Handoffs, reservations, copies, moves, purge queue, directory. Before the accounts. */
 MUST_CHECK enum err check_shard_rows(struct check_run *r);
+/* Traces, and the directory's counters of sent mail. */
+MUST_CHECK enum err check_traces(struct check_run *r);
 /* Counts of references to bodies, and the bodies. After everything that refers to bodies. */
 MUST_CHECK enum err check_bodies(struct check_run *r);
 

@@ -47,7 +47,7 @@ MUST_CHECK enum err send_counter_put(const struct store *s, const struct key *k,
 /* Counts a message. False: it is beyond a limit, and is not counted. */
 bool send_counter_take(struct send_counter *c, const Pb__QueueLimits *limits, uint32_t recipients,
                        struct send_excess *out);
-/* Takes back a message that was counted when newest_ms was counted_ms. */
+/* Takes back a message that was counted at that time. */
 void send_counter_refund(struct send_counter *c, uint64_t counted_ms, uint32_t recipients);
 /* Counts failed recipients of a message, unless it is older than a day or the last reset. False: too many have failed.
  */

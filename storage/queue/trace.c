@@ -4,6 +4,7 @@
 #include "proto/message/utf8.h"
 #include "proto/rpc/queue.h"
 #include "storage/mailbox/pb.h"
+#include "storage/queue/queue_filter.h"
 
 #define TIME_BYTES 8          /* before the packed event, so that dropping unpacks nothing */
 #define ROW_OVERHEAD_BYTES 24 /* the key, and the store's own */
@@ -92,7 +93,7 @@ static char *draft_text(struct draft *d, const char *text, size_t bytes_max)
 
 static void draft_message(struct draft *d, const Pb__QueueMessage *m)
 {
-    const char *sender = m->sender[0] != '\0' ? m->sender : m->reverse_path;
+    const char *sender = queue_filter_sender(m);
     d->event.id = draft_text(d, m->id, WORD_BYTES_MAX);
     d->event.sender = draft_text(d, sender, ADDRESS_BYTES_MAX);
     if (strcmp(m->tenant, sender) != 0) {
@@ -119,7 +120,6 @@ static void draft_init(struct draft *d, const struct trace *t)
     d->event.tls = draft_text(d, t->tls, WORD_BYTES_MAX);
     d->event.reason = draft_text(d, t->reason, QUEUE_REPLY_BYTES_MAX);
     d->event.due_ms = t->due_ms;
-    d->event.dsn_id = draft_text(d, t->dsn_id, WORD_BYTES_MAX);
     if (t->message != NULL) {
         draft_message(d, t->message);
     } else {

@@ -24,7 +24,6 @@ struct trace {
     const char *tls;
     const char *reason; /* of a hold, or of an operator's command */
     uint64_t due_ms;    /* of the next attempt */
-    const char *dsn_id;
 };
 
 /* Appends one row, or as many as the recipients need. Texts that are too long are cut. Fails only as the store does. */

@@ -1,6 +1,7 @@
 /* OpDomainSet: adds a domain, or removes it with its settings. Adding one that exists is fine. ERR_NOTFOUND,
  * ERR_NONEMPTY (it still has accounts or aliases), ERR_INVAL. */
 #include "storage/apply/op.h"
+#include "storage/directory/send_totals.h"
 #include "storage/directory/settings.h"
 
 struct plan {
@@ -44,6 +45,7 @@ static enum err domain_set_commit(struct op_context *ox, const void *request, vo
     ox->changed = true;
     if (req->remove) {
         TRY(dir_settings_del_domain(&ox->store, p->domain));
+        TRY(dir_send_total_del(&ox->store, p->domain));
         return dir_domain_del(&ox->store, p->domain);
     }
     return dir_domain_put(&ox->store, p->domain);

@@ -12,6 +12,7 @@
 #include "storage/node/chores/own_row.h"
 #include "storage/node/chores/purge_due.h"
 #include "storage/node/chores/retention.h"
+#include "storage/node/chores/trace_prune.h"
 #include "storage/node/cluster/node_table.h"
 
 #define TICK_MS 1000 /* housekeeping, and retries of what could not be delivered */
@@ -204,6 +205,7 @@ static void once_a_second(struct chores *c)
     cluster_tick(cluster);
     purge_all(c);
     retention_tick(&c->worker, &c->stop);
+    trace_prune_tick(&c->worker, &c->stop);
 }
 
 static void *chores_run(void *arg)

@@ -1,0 +1,93 @@
+/* OpSendCount: counts mail against the totals of its domain and of the cluster. ERR_INVAL, ERR_NOTFOUND (domain). */
+#include <stdio.h>
+
+#include "proto/rpc/queue.h"
+#include "proto/schema/queue_admin.pb-c.h"
+#include "storage/apply/op.h"
+#include "storage/directory/send_totals.h"
+#include "storage/queue/send_counter.h"
+
+struct total {
+    struct key key;
+    struct send_counter counter; /* as it will be */
+};
+
+struct plan {
+    struct total totals[2];
+    size_t n;
+    char exceeded[QUEUE_REPLY_BYTES_MAX]; /* not empty: nothing is counted */
+};
+
+static enum err plan_total(struct op_context *ox, const Pb__OpSendCount *req, struct slice name,
+                           const Pb__QueueLimits *limits, struct plan *p)
+{
+    struct total *t = &p->totals[p->n++];
+    struct send_excess excess;
+    TRY(dir_send_total_key(&t->key, &ox->store, name));
+    TRY(send_counter_get(&ox->store, &t->key, ox->head.entry_ms, &t->counter));
+    switch ((int)req->what) {
+    case PB__OP_SEND_COUNT__WHAT__TAKE:
+        if (!send_counter_take(&t->counter, limits, req->recipients, &excess)) {
+            const char *whose = limits == req->domain_limits ? req->domain : DIR_SEND_TOTAL_CLUSTER_WORDS;
+            (void)snprintf(p->exceeded, sizeof(p->exceeded), "%s" DIR_SEND_TOTAL_WORDS "%s", whose, excess.text);
+        }
+        return OK;
+    case PB__OP_SEND_COUNT__WHAT__REFUND:
+        send_counter_refund(&t->counter, req->counted_ms, req->recipients);
+        return OK;
+    case PB__OP_SEND_COUNT__WHAT__FAIL: /* the next message meets the limit */
+        (void)send_counter_fail(&t->counter, req->counted_ms, req->recipients, &excess);
+        return OK;
+    case PB__OP_SEND_COUNT__WHAT__RESET:
+        send_counter_reset(&t->counter);
+        return OK;
+    default:
+        return ERR_INVAL;
+    }
+}
+
+static enum err plan_domain(struct op_context *ox, const Pb__OpSendCount *req, struct plan *p)
+{
+    struct slice domain;
+    bool exists;
+    TRY(dir_domain_parse(ox->arena, slice_str(req->domain), &domain));
+    TRY(dir_domain_exists(&ox->store, domain, &exists));
+    if (!exists) {
+        return ERR_NOTFOUND;
+    }
+    return plan_total(ox, req, domain, req->domain_limits, p);
+}
+
+static enum err send_count_prepare(struct op_context *ox, const void *request, void *plan)
+{
+    const Pb__OpSendCount *req = request;
+    if (req->domain_limits != NULL) {
+        TRY(plan_domain(ox, req, plan));
+    }
+    if (req->cluster_limits != NULL) {
+        TRY(plan_total(ox, req, slice_str(DIR_SEND_TOTAL_CLUSTER), req->cluster_limits, plan));
+    }
+    return OK;
+}
+
+static enum err send_count_commit(struct op_context *ox, const void *request, void *plan, struct buf *result)
+{
+    struct plan *p = plan;
+    Pb__OpSendCountResult answer = PB__OP_SEND_COUNT_RESULT__INIT;
+    (void)request;
+    for (size_t i = 0; i < p->n && p->exceeded[0] == '\0'; i++) {
+        TRY(send_counter_put(&ox->store, &p->totals[i].key, &p->totals[i].counter));
+        ox->changed = true;
+    }
+    answer.exceeded = p->exceeded;
+    answer.counted_ms = ox->head.entry_ms;
+    return pb_pack(&answer.base, result);
+}
+
+STORAGE_OP(send_count) = {
+    .method = METHOD_SEND_COUNT,
+    .level = LEVEL_QUEUE,
+    .plan_bytes = sizeof(struct plan),
+    .prepare = send_count_prepare,
+    .commit = send_count_commit,
+};

@@ -1,0 +1,18 @@
+/* OpTraceDrop, proposed by the leader: one bounded step that shortens the shard's history. */
+#include "storage/apply/op.h"
+#include "storage/queue/trace.h"
+
+static enum err trace_drop_commit(struct op_context *ox, const void *request, void *plan, struct buf *result)
+{
+    const Pb__OpTraceDrop *req = request;
+    (void)plan;
+    (void)result;
+    ox->unrecorded = true; /* a repeated step drops only what is due as well */
+    return trace_drop(&ox->store, req->before_ms, req->keep_bytes);
+}
+
+STORAGE_OP(trace_drop) = {
+    .method = METHOD_TRACE_DROP,
+    .level = LEVEL_QUEUE,
+    .commit = trace_drop_commit,
+};

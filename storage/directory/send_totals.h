@@ -1,0 +1,26 @@
+/* The directory's counters (storage/queue/send_counter.h) of all users of a domain, and of the cluster. */
+#ifndef STORAGE_DIRECTORY_SEND_TOTALS_H
+#define STORAGE_DIRECTORY_SEND_TOTALS_H
+
+#include "storage/directory/directory.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+/* In the place of a domain. */
+#define DIR_SEND_TOTAL_CLUSTER "*"
+/* The reason of a hold begins with the domain or these first words, and goes on with the second and the limit. */
+#define DIR_SEND_TOTAL_CLUSTER_WORDS "the cluster"
+#define DIR_SEND_TOTAL_WORDS " in total: "
+
+/* domain: as it is stored. ERR_INVAL: it is empty or too long. */
+MUST_CHECK enum err dir_send_total_key(struct key *k, const struct store *s, struct slice domain);
+/* Nothing happens when there is none. */
+MUST_CHECK enum err dir_send_total_del(const struct store *s, struct slice domain);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* STORAGE_DIRECTORY_SEND_TOTALS_H */

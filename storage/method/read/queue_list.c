@@ -1,0 +1,226 @@
+/* ReadQueueList: the parcels that fit a filter, by account, email and number, a page at a time. ERR_INVAL (`after`);
+ * for a filter that names an account also ERR_NOTFOUND and ERR_MOVED. */
+#include "proto/base/minmax.h"
+#include "proto/base/scope.h"
+#include "storage/method/read.h"
+#include "storage/queue/hold.h"
+#include "storage/queue/parcel.h"
+#include "storage/queue/queue_filter.h"
+#include "storage/queue/queued.h"
+
+#define ITEMS_MAX 1000 /* what one OpQueueChange takes */
+#define LOOK_MAX 4000  /* accounts and parcels read in one call */
+#define ITEM_BYTES_MAX (32 * 1024)
+#define SCRATCH_BYTES (1024 * 1024)
+#define CURSOR_BYTES 20
+#define STATES (PB__QUEUE_ITEM__STATE__NOTICE + 1)
+
+/* The functions of a page return ERR_LIMIT when it is full. */
+struct page {
+    struct store store;
+    const Pb__QueueFilter *filter;
+    bool count_only;
+    struct buf *meta;
+    struct parcel_id at; /* the first that has not been looked at */
+    struct hold hold;    /* of its account */
+    uint32_t looked;
+    uint32_t items;
+    uint64_t recipients[STATES];
+    uint64_t oldest_ms;
+};
+
+static Pb__QueueItem__State shown_state(const struct parcel_row *row, const struct hold *hold)
+{
+    if (parcel_is_notice(row)) {
+        return PB__QUEUE_ITEM__STATE__NOTICE;
+    }
+    if (row->state == PARCEL_LEASED) {
+        return PB__QUEUE_ITEM__STATE__SENDING;
+    }
+    if (row->state == PARCEL_HELD || hold->on) {
+        return PB__QUEUE_ITEM__STATE__HELD;
+    }
+    return row->state == PARCEL_READY ? PB__QUEUE_ITEM__STATE__READY : PB__QUEUE_ITEM__STATE__WAITING;
+}
+
+static void explain_hold(struct page *p, const struct parcel_row *row, Pb__QueueItem *item)
+{
+    item->account_held = p->hold.on;
+    item->held = p->hold.reason;
+    item->due_ms = 0;
+    if (row->state == PARCEL_HELD && item->parcel->reply != NULL) {
+        item->held = item->parcel->reply->text;
+        item->parcel->reply = NULL;
+    }
+}
+
+/* Packed messages that follow each other read as one, so each item is packed as a result of its own. */
+static enum err item_pack(struct page *p, const struct parcel *parcel, Pb__QueueItem item)
+{
+    Pb__ReadQueueListResult result = PB__READ_QUEUE_LIST_RESULT__INIT;
+    Pb__QueueItem *items[] = {&item};
+    Pb__QueueRef ref = PB__QUEUE_REF__INIT;
+    ref.account = parcel->id.account.v;
+    ref.email = parcel->id.email;
+    ref.parcel = parcel->id.number;
+    ref.attempt = parcel->row.attempt;
+    item.ref = &ref;
+    item.due_ms = parcel->row.due_ms;
+    item.expires_ms = parcel->row.expires_ms;
+    item.message->prefix.len = 0;
+    if (item.state == PB__QUEUE_ITEM__STATE__HELD) {
+        explain_hold(p, &parcel->row, &item);
+    }
+    result.items = items;
+    result.n_items = 1;
+    p->items++;
+    return pb_pack(&result.base, p->meta);
+}
+
+static enum err look_at_parcel(struct page *p, const struct parcel *parcel)
+{
+    const Pb__QueueFilter *f = p->filter;
+    Pb__QueueItem item = PB__QUEUE_ITEM__INIT;
+    struct queued_row queued;
+    item.state = shown_state(&parcel->row, &p->hold);
+    if ((f->state != PB__QUEUE_ITEM__STATE__ANY && f->state != item.state) ||
+        (f->site != 0 && f->site != parcel->row.site)) {
+        return OK;
+    }
+    SCOPED_ARENA(scratch, SCRATCH_BYTES);
+    TRY(store_required(queued_get(&p->store, parcel->id.account, parcel->id.email, &scratch, &queued, &item.message)));
+    if ((f->accepted_before_ms != 0 && queued.accepted_ms >= f->accepted_before_ms) ||
+        !queue_filter_message(&scratch, f, item.message)) {
+        return OK;
+    }
+    TRY(parcel_unpack(parcel, &scratch, &item.parcel));
+    if (!queue_filter_parcel(&scratch, f, item.parcel)) {
+        return OK;
+    }
+    p->recipients[item.state] += item.parcel->n_rcpts;
+    p->oldest_ms = u64_min(p->oldest_ms, queued.accepted_ms);
+    if (p->count_only) {
+        return OK;
+    }
+    item.accepted_ms = queued.accepted_ms;
+    item.size = queued.size;
+    return item_pack(p, parcel, item);
+}
+
+static enum err take_step(struct page *p)
+{
+    if (p->looked++ == LOOK_MAX || p->items == ITEMS_MAX || p->meta->len > REPLY_BYTES_MAX - ITEM_BYTES_MAX) {
+        return ERR_LIMIT;
+    }
+    return OK;
+}
+
+/* ERR_NOTFOUND at their end. */
+static enum err look_at_parcels(struct page *p)
+{
+    struct parcel parcel;
+    TRY(parcel_next(&p->store, p->at, &parcel));
+    if (p->at.account.v != 0) { /* the hold of account 0 is the shard's switch */
+        TRY(hold_get(&p->store, p->at.account, &p->hold));
+    }
+    for (;;) {
+        p->at = parcel.id;
+        TRY(take_step(p));
+        TRY(look_at_parcel(p, &parcel));
+        p->at.number++;
+        TRY(parcel_next(&p->store, p->at, &parcel));
+    }
+}
+
+/* Goes on to the first account from the position on. ERR_NOTFOUND. */
+static enum err seek_account(struct page *p)
+{
+    struct key k;
+    struct slice rest;
+    struct slice value;
+    SCOPED(scan_close) struct scan sc = {.c = NULL};
+    key_shard(&k, &p->store, SHARD_ACCOUNTS);
+    TRY(scan_open(&sc, &p->store, &k));
+    key_u64(&k, p->at.account.v);
+    TRY(scan_seek(&sc, &k, &rest, &value));
+    if (rest.n < 8) {
+        return ERR_CORRUPT;
+    }
+    if (get_be64(rest.p) != p->at.account.v) {
+        p->at = (struct parcel_id){.account = {get_be64(rest.p)}};
+    }
+    return OK;
+}
+
+static enum err look_at_shard(struct page *p)
+{
+    do {
+        struct account_row row;
+        TRY(take_step(p));
+        TRY(seek_account(p));
+        TRY(store_required(account_get(&p->store, p->at.account, &row)));
+        if (row.state == ACCOUNT_SHARD || account_readable(row.state) == OK) {
+            TRY(store_optional(look_at_parcels(p)));
+        }
+        p->at = (struct parcel_id){.account = {p->at.account.v + 1}};
+    } while (p->at.account.v != 0);
+    return OK;
+}
+
+static enum err page_fill(struct page *p)
+{
+    struct account_row row;
+    if (p->filter->account == 0) {
+        return store_optional(look_at_shard(p));
+    }
+    p->at.account.v = p->filter->account;
+    TRY(account_get_live(&p->store, p->at.account, &row));
+    return store_optional(look_at_parcels(p));
+}
+
+static enum err page_answer(struct page *p)
+{
+    Pb__ReadQueueListResult result = PB__READ_QUEUE_LIST_RESULT__INIT;
+    struct key next = {.n = 0};
+    enum err e = page_fill(p);
+    if (e == ERR_LIMIT) {
+        key_u64(&next, p->at.account.v);
+        key_u64(&next, p->at.email);
+        key_u32(&next, p->at.number);
+    } else {
+        TRY(e);
+    }
+    result.next = pb_bytes(key_slice(&next));
+    result.recipients = p->recipients;
+    result.n_recipients = STATES;
+    result.oldest_ms = p->oldest_ms;
+    return pb_pack(&result.base, p->meta);
+}
+
+static enum err queue_list_run(struct read_context *rc, const ProtobufCMessage *request, struct buf *meta,
+                               struct buf *attach)
+{
+    static const Pb__QueueFilter all = PB__QUEUE_FILTER__INIT;
+    const Pb__ReadQueueList *req = (const Pb__ReadQueueList *)request;
+    struct page p = {.store = method_store(rc),
+                     .filter = &all,
+                     .count_only = req->count_only,
+                     .meta = meta,
+                     .oldest_ms = UINT64_MAX};
+    (void)attach;
+    if (req->filter != NULL) {
+        p.filter = req->filter;
+    }
+    if (req->after.len == CURSOR_BYTES) {
+        const uint8_t *at = req->after.data;
+        p.at = (struct parcel_id){{get_be64(at)}, get_be64(at + 8), get_be32(at + 16)};
+    } else if (req->after.len != 0) {
+        return ERR_INVAL;
+    }
+    return page_answer(&p);
+}
+
+STORAGE_METHOD(queue_list) = {
+    .method = METHOD_QUEUE_LIST,
+    .run = queue_list_run,
+};

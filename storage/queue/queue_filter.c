@@ -1,0 +1,58 @@
+#include "storage/queue/queue_filter.h"
+
+#include "proto/message/idn.h"
+#include "proto/rpc/queue.h"
+
+bool queue_filter_address(struct arena *arena, const char *wanted, const char *address)
+{
+    return idn_address_same(arena, slice_str(wanted), slice_str(address));
+}
+
+const char *queue_filter_sender(const Pb__QueueMessage *message)
+{
+    return message->sender[0] != '\0' ? message->sender : message->reverse_path;
+}
+
+bool queue_filter_from(struct arena *arena, const char *from, const char *address)
+{
+    if (strchr(from, '@') != NULL) {
+        return queue_filter_address(arena, from, address);
+    }
+    const char *at = strrchr(address, '@');
+    return at != NULL && slice_ieq_str(slice_str(from), at + 1);
+}
+
+bool queue_filter_message(struct arena *arena, const Pb__QueueFilter *f, const Pb__QueueMessage *message)
+{
+    if (f->id[0] != '\0' && strcmp(f->id, message->id) != 0) {
+        return false;
+    }
+    if (f->from[0] == '\0') {
+        return true;
+    }
+    if (strcmp(f->from, "<>") == 0) {
+        return message->reverse_path[0] == '\0';
+    }
+    /* Mail that an account forwards was written to its owner, and must not go when the account's spam is dropped. */
+    bool submitted = (message->flags & QUEUE_FLAG_FORWARDED) == 0;
+    return queue_filter_from(arena, f->from, queue_filter_sender(message)) ||
+           (submitted && queue_filter_from(arena, f->from, message->tenant));
+}
+
+bool queue_filter_parcel(struct arena *arena, const Pb__QueueFilter *f, Pb__QueueParcel *parcel)
+{
+    if (f->domain[0] != '\0' && !slice_ieq_str(slice_str(f->domain), parcel->domain)) {
+        return false;
+    }
+    if (f->to[0] == '\0') {
+        return true;
+    }
+    size_t kept = 0;
+    for (size_t i = 0; i < parcel->n_rcpts; i++) {
+        if (queue_filter_address(arena, f->to, parcel->rcpts[i]->address)) {
+            parcel->rcpts[kept++] = parcel->rcpts[i];
+        }
+    }
+    parcel->n_rcpts = kept;
+    return kept > 0;
+}
