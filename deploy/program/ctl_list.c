@@ -65,6 +65,12 @@ void ctl_text(const char *text)
     ctl_put(slice_str(text), false);
 }
 
+void ctl_cell(const char *text, int width)
+{
+    ctl_text(text);
+    printf("%*s  ", width - (int)strnlen(text, (size_t)width), "");
+}
+
 void ctl_column(const char *text)
 {
     if (text != NULL) {

@@ -14,6 +14,8 @@ void ctl_json_end(bool json, size_t n);
 /* Prints text that users wrote, in UTF-8, so that it is safe in a terminal's line or in a JSON string. */
 void ctl_put(struct slice text, bool json);
 void ctl_text(const char *text);
+/* The same as a cell of a table: filled to its width, and with the gap behind it. */
+void ctl_cell(const char *text, int width);
 /* The last column of a line: a tab and the text, and nothing for NULL. Not checked for controls. */
 void ctl_column(const char *text);
 /* true or false, as JSON writes them. */

@@ -1,12 +1,27 @@
+#include <inttypes.h>
+#include <stdio.h>
+
 #include "deploy/program/ctl_input.h"
+#include "deploy/program/ctl_queue.h"
 #include "deploy/program/ctl_names.h"
 
 static enum err mail_remove(struct ctl *c, const Pb__ResolvedTarget *t)
 {
     Pb__OpAccountRemove op = PB__OP_ACCOUNT_REMOVE__INIT;
+    struct shard_id shard = {t->shard};
+    struct account_id account = {t->account};
+    struct ctl_queue_counts queued = {.oldest_ms = 0};
+    enum err e = ctl_queue_count(c, shard, account, &queued);
+    if (e != ERR_UNSUPPORTED) { /* an older node has no queue */
+        TRY(e);
+    }
     op.account = t->account;
-    return ctl_call(c, (struct shard_id){t->shard}, (struct account_id){t->account}, METHOD_ACCOUNT_REMOVE, &op.base,
-                    NULL);
+    TRY(ctl_call(c, shard, account, METHOD_ACCOUNT_REMOVE, &op.base, NULL));
+    uint64_t recipients = queued.recipients[PB__QUEUE_ITEM__STATE__ANY];
+    if (recipients > 0) {
+        printf("queued recipients dropped with the account: %" PRIu64 "\n", recipients);
+    }
+    return OK;
 }
 
 /* The account with its mail goes first, then the name. If the second step fails, the name refuses mail, and the command
@@ -41,6 +56,6 @@ static int user_remove_run(struct ctl *c, int argc, char **argv)
 CTL_CMD(user_remove) = {
     .name = "user remove",
     .args = "ADDRESS",
-    .help = "delete an account and all its mail",
+    .help = "delete an account and all its mail, also what has not left yet",
     .run = user_remove_run,
 };
