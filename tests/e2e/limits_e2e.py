@@ -1,0 +1,188 @@
+#!/usr/bin/env python3
+"""Limits on mail that leaves: of users, of domains and of the cluster."""
+
+import concurrent.futures
+import itertools
+
+import case
+from queue_case import QueueCase, eventually, send
+from remote import Rule
+
+NUMBERS = itertools.count()
+
+
+def strangers(count: int, name: str = "stranger") -> list[str]:
+    return [f"{name}{next(NUMBERS)}@outside.test" for _ in range(count)]
+
+
+class LimitCase(QueueCase):
+    def limit(self, subject, *options):
+        """Frontends cache settings: a limit counts at once only for a subject that has not sent yet."""
+        self.server.ctl("limit", "set", subject, *options)
+
+    def row(self, subject, limit, scope="each"):
+        row, = (r for r in self.ask("limit", "show", subject)["limits"] if (r["scope"], r["limit"]) == (scope, limit))
+        return row["used"], row["max"], row["set_by"]
+
+    def leaves(self, client, count=1):
+        recipients = strangers(count)
+        message = send(client, *recipients)
+        self.remote.wait_messages(to=recipients[-1])
+        self.wait_queued([], message)
+
+    def is_held(self, client, reason, count=1):
+        message = send(client, *strangers(count))
+        self.assertEqual({(p["state"], p["held"]) for p in self.ask("queue", "show", message)}, {("held", reason)})
+        return message
+
+    def arrived(self, *clients):
+        return sum(len(m.recipients) for m in self.remote.messages if m.sender in [c.user for c in clients])
+
+
+class Users(LimitCase):
+    settings = {"limits.user_recipients_hour": "10"}
+
+    def test_a_hacked_account_from_the_first_held_letter_to_drop_and_release(self):
+        thief, neighbour = self.sender("hacked"), self.sender("neighbour")
+        user, reason = thief.user, "more than 10 recipients in an hour"
+        self.leaves(thief, 10)
+        first = self.is_held(thief, reason)
+        for _ in range(5):
+            send(thief, *strangers(20))
+        self.leaves(neighbour)
+
+        # The operator is told once, and looks.
+        line, = eventually(lambda: [x for x in self.server.logs().splitlines() if '"limit.held"' in x and user in x], "the event")
+        self.assertRegex(line, f"{first}.*{reason}")
+        self.assertRegex(self.server.get("/metrics")[1], r"\npillarbox_limit_holds_total [1-9]")
+        self.assertRegex(self.server.ctl("queue", "status").stdout, rf"held account: {user} .*{reason} \(queued recipients: 101\)")
+        self.assertIn(reason, self.server.ctl("limit", "show", user).stdout)
+        self.assertIn("account-held", self.events(first))
+
+        # Nothing short of a release of the account lets its mail out.
+        self.server.kill9()
+        self.server.restart()
+        for argv in (["release", first], ["retry", "--from", user], ["release", "--from", user, "--domain", "outside.test"]):
+            self.assertIn("queue release --from", self.fails(1, "queue", *argv))
+        self.assertEqual(self.row(user, "recipients_hour"), (10, None, "limits.user_recipients_hour"))
+
+        self.server.passwords[user] = "a better one"
+        self.server.ctl("user", "passwd", user, stdin="a better one\n")
+        dropped = self.server.ctl("queue", "drop", "--from", user)
+        self.assertEqual(dropped.stdout, "recipients dropped: 101\n")
+        self.assertIn("queue release --from", dropped.stderr)
+        self.assertIn(user, self.held_accounts())
+        self.assertIn(f"account released: {user}", self.server.ctl("queue", "release", "--from", user).stdout)
+        self.leaves(self.submission(user))
+        self.assertNotIn(user, self.held_accounts())
+        self.assertEqual(self.arrived(thief), 11)
+
+    def test_a_release_sends_what_was_held_and_gives_the_whole_allowance(self):
+        client = self.sender("club")
+        self.is_held(client, "more than 10 recipients in an hour", 30)
+        self.assertEqual(self.ask("queue", "release", "--from", client.user)["accounts"], 1)
+        self.wait_queued([], "--from", client.user)
+        self.leaves(client, 10)
+        self.is_held(client, "more than 10 recipients in an hour")
+        self.assertEqual(self.arrived(client), 40)
+
+    def test_an_operator_holds_an_account_whose_local_mail_still_arrives(self):
+        client = self.sender("suspect")
+        self.server.ctl("queue", "hold", "--account", client.user, "--reason", "a complaint")
+        self.is_held(client, "a complaint")
+        send(client, client.user)
+        self.assertEqual(len(self.uids(self.imap(client.user, "INBOX"))), 1)
+        self.assertEqual(self.row(client.user, "messages_day")[0], 0)
+
+    def test_too_many_failures_hold_the_account(self):
+        self.remote.rules = [Rule("RCPT", "550 5.1.1 no such user", match="guess")]
+        client = self.sender("guesser")
+        self.limit(client.user, "--recipients-hour", "none")
+        send(client, *strangers(35), *strangers(15, "guess"))
+        eventually(lambda: self.row(client.user, "failed_percent")[0] == 30, "the failures")
+        self.assertNotIn(client.user, self.held_accounts())
+        message = send(client, *strangers(1, "guess"))
+        eventually(lambda: [x for x in self.server.logs().splitlines() if '"limit.held"' in x and message in x], "the event")
+        self.is_held(client, "more than 30 % of a day's recipients failed")
+
+    def test_a_user_inherits_each_limit_that_is_not_set_for_him(self):
+        self.server.add_domain("firm.test")
+        boss, clerk = self.sender("boss@firm.test"), self.sender("clerk@firm.test")
+        self.limit("firm.test", "--messages-day", "1", "--recipients-day", "3")
+        self.limit(boss.user, "--messages-day", "none")
+        self.leaves(clerk)
+        self.is_held(clerk, "more than 1 messages in a day")
+        self.leaves(boss)
+        self.leaves(boss, 2)
+        self.is_held(boss, "more than 3 recipients in a day")
+        self.assertEqual(self.row(boss.user, "messages_day"), (2, 0, boss.user))
+        self.assertIn("firm.test\teach\tmessages_day=1\trecipients_day=3\n", self.server.ctl("limit", "list").stdout)
+        self.server.ctl("limit", "remove", boss.user)
+        self.server.ctl("limit", "remove", "firm.test", "--recipients-day")
+        self.assertEqual(self.row(boss.user, "messages_day"), (2, 1, "firm.test"))
+        self.assertEqual([x for x in self.ask("limit", "list") if "firm" in x["name"]], [{"name": "firm.test", "scope": "each", "messages_day": 1}])
+
+    def test_bad_limits_are_refused(self):
+        user = self.new_user("typo")
+        for options in ([], ["--messages-day"], ["--messages-day", "-1"], ["--messages-day", "4294967296"], ["--failed-percent", "101"],
+                        ["--total", "--messages-day", "1"], ["--messages-day", "1", "--messages-week", "1"]):
+            self.fails(2, "limit", "set", user, *options)
+        for subject in ("nobody@example.test", "nowhere.test", ""):
+            self.assertIn("no such user or domain", self.fails(1, "limit", "set", subject, "--messages-day", "1"))
+        self.assertIn("no such limit", self.fails(1, "limit", "remove", user))
+
+
+class Domains(LimitCase):
+    def domain(self, name, *total):
+        self.server.add_domain(name)
+        self.limit(name, "--total", *total)
+        return self.sender(f"a@{name}"), self.sender(f"b@{name}")
+
+    def test_a_total_is_exact_over_users_that_send_at_once(self):
+        a, b = self.domain("race.test", "--messages-hour", "15")
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            list(pool.map(lambda client: [send(client, *strangers(1)) for _ in range(20)], (a, b)))
+        self.assertEqual(self.row("race.test", "messages_hour", "total"), (15, 15, "race.test"))
+        self.assertEqual(self.row(a.user, "messages_hour")[0] + self.row(b.user, "messages_hour")[0], 15)
+        self.assertLessEqual(self.arrived(a, b), 15)
+        self.assertEqual(self.held_accounts()[a.user], "race.test in total: more than 15 messages in an hour")
+        self.leaves(self.sender("elsewhere"))
+
+        self.assertIn("goes on counting", self.server.ctl("queue", "release", "--from", a.user).stderr)
+        self.assertEqual(self.ask("queue", "release", "--from", "race.test")["accounts"], 1)
+        self.remote.wait(lambda: self.arrived(a, b) == 40)
+        self.leaves(b)
+
+    def test_a_held_account_does_not_use_up_its_neighbours_allowance(self):
+        thief, neighbour = self.domain("shared.test", "--recipients-hour", "10")
+        self.limit(thief.user, "--recipients-hour", "2")
+        self.leaves(thief, 2)
+        for _ in range(3):
+            self.is_held(thief, "more than 2 recipients in an hour", 5)
+        self.leaves(neighbour, 8)
+
+    def test_failures_of_all_users_count_together(self):
+        self.remote.rules = [Rule("RCPT", "550 5.1.1 no such user", match="guess")]
+        clients = self.domain("guess.test", "--failed-percent", "10")
+        for client in clients:
+            send(client, *strangers(20), *strangers(5, "guess"))
+        eventually(lambda: self.row("guess.test", "failed_percent", "total")[0] == 20, "the failures")
+        self.is_held(clients[0], "guess.test in total: more than 10 % of a day's recipients failed")
+
+
+class Cluster(LimitCase):
+    def test_the_clusters_total_counts_all_domains(self):
+        self.limit("--all", "--total", "--recipients-day", "5")
+        self.limit("--all", "--messages-hour", "1")
+        self.server.add_domain("other.test")
+        a, b = self.sender("a"), self.sender("b@other.test")
+        self.leaves(a, 3)
+        self.is_held(a, "more than 1 messages in an hour")
+        self.is_held(b, "the cluster in total: more than 5 recipients in a day", 3)
+        self.assertEqual(self.row("--all", "recipients_day", "total"), (3, 5, "*"))
+        self.assertEqual(self.ask("queue", "release", "--all")["accounts"], 2)
+        self.leaves(b, 5)
+
+
+if __name__ == "__main__":
+    case.main()
