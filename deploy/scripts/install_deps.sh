@@ -10,7 +10,8 @@ build_pkgs=(build-essential cmake ninja-build ccache pkg-config liburing-dev lib
   libyaml-dev libzstd-dev libc-ares-dev ca-certificates openssl)
 test_pkgs=(libgtest-dev clang clang-format clang-tidy llvm libclang-rt-14-dev git python3 curl swaks isync fetchmail
   libnet-ssleay-perl netcat-openbsd procps valgrind strace nbdkit libnbd-bin fuse3 e2fsprogs mount nftables faketime
-  shellcheck flake8 mypy)
+  shellcheck flake8 mypy iproute2 msmtp python3-dkim python3-nacl knot knot-dnsutils knot-dnssecutils unbound dns-root-data postfix
+  libsasl2-modules)
 bench_pkgs=(dovecot-imapd dovecot-pop3d dovecot-lmtpd postfix python3)
 
 as_root() {
@@ -67,20 +68,28 @@ if [ "$want" = bench ]; then pkgs+=("${bench_pkgs[@]}"); fi
 
 missing=()
 for p in "${pkgs[@]}"; do
+  # Debian allows one mail server, so apt would remove the machine's own.
+  if [ "$p" = postfix ] && [ -e /usr/sbin/sendmail ] && ! installed postfix; then
+    echo "install_deps: this machine has another mail server; what needs Postfix will be skipped"
+    continue
+  fi
   if [ "$p" = libraft-dev ]; then raft_ok || missing+=("$p"); else installed "$p" || missing+=("$p"); fi
 done
 [ ${#missing[@]} -gt 0 ] || exit 0
 
 echo "install_deps: installing ${missing[*]}"
 export DEBIAN_FRONTEND=noninteractive
-# The other mail servers are only for comparison, so their packages must not start them.
-if [ "$want" = bench ] && [ ! -e /usr/sbin/policy-rc.d ]; then
+# Tests and benchmarks start other servers by themselves, on loopback. Their packages must not start them.
+if [ "$want" != build ] && [ ! -e /usr/sbin/policy-rc.d ]; then
   printf '#!/bin/sh\nexit 101\n' | as_root tee /usr/sbin/policy-rc.d >/dev/null
   as_root chmod 755 /usr/sbin/policy-rc.d
   trap 'as_root rm -f /usr/sbin/policy-rc.d' EXIT
 fi
 case " ${missing[*]} " in
   *" libraft-dev "*) if [ "${VERSION_CODENAME:-}" = bookworm ]; then add_backports; fi ;;
+esac
+case " ${missing[*]} " in
+  *" postfix "*) echo "postfix postfix/main_mailer_type select No configuration" | as_root debconf-set-selections ;;
 esac
 as_root apt-get update -q
 rest=()
@@ -91,5 +100,8 @@ for p in "${missing[@]}"; do
     rest+=("$p")
   fi
 done
-if [ ${#rest[@]} -gt 0 ]; then as_root apt-get install -y -q --no-install-recommends "${rest[@]}"; fi
+if [ ${#rest[@]} -gt 0 ]; then as_root apt-get install -y -q --no-install-recommends --no-remove "${rest[@]}"; fi
+for p in "${missing[@]}"; do # nor may the next boot
+  case $p in postfix | knot | unbound) as_root systemctl disable --quiet "$p" 2>/dev/null || true ;; esac
+done
 raft_ok || { echo "install_deps: libraft-dev is older than 0.22; Pillarbox refuses to build on it" >&2; exit 1; }
