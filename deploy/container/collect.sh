@@ -7,8 +7,8 @@ out=$2
 
 copy() { install -D -m "$1" "$2" "$out$2"; } # copy MODE FILE: to the same path
 
-libraries() { # the libraries that the loader would load, and the loader
-  ldd "$program" | sed -nE 's/.*=> (\/[^ ]+) .*/\1/p; s/^[[:space:]]*(\/[^ ]+) .*/\1/p'
+libraries() { # libraries PROGRAM: the libraries that the loader would load, and the loader
+  ldd "$1" | sed -nE 's/.*=> (\/[^ ]+) .*/\1/p; s/^[[:space:]]*(\/[^ ]+) .*/\1/p'
 }
 
 conversions() { # iconv loads its character sets when a message asks for one: ldd does not know them
@@ -17,6 +17,12 @@ conversions() { # iconv loads its character sets when a message asks for one: ld
   [ -d "$folder" ] || { echo "collect: no gconv modules; the image could read UTF-8 only" >&2; exit 1; }
   mkdir -p "$out$folder"
   cp -a "$folder/." "$out$folder/"
+}
+
+resolver() { # a process of its own, since it loads OpenSSL
+  { echo /usr/sbin/unbound && libraries /usr/sbin/unbound; } | while read -r file; do copy 0755 "$file"; done
+  copy 0644 /usr/share/dns/root.key
+  install -D -m 0644 "$(dirname "$0")/unbound.conf" "$out/etc/unbound/unbound.conf"
 }
 
 accounts() {
@@ -30,9 +36,10 @@ accounts() {
 
 install -D -m 0755 "$program" "$out/usr/bin/pillarbox"
 strip --strip-debug "$out/usr/bin/pillarbox"
-libraries | while read -r file; do copy 0755 "$file"; done
+libraries "$program" | while read -r file; do copy 0755 "$file"; done
 conversions
+resolver
 accounts
 copy 0644 /etc/ssl/certs/ca-certificates.crt
 # BoringSSL lies outside the loader's own folders; the cache leads there.
-ldconfig -r "$out" -f /dev/null "$(dirname "$(libraries | grep -m 1 'libssl\.so')")"
+ldconfig -r "$out" -f /dev/null "$(dirname "$(libraries "$program" | grep -m 1 'libssl\.so')")"

@@ -3,6 +3,7 @@
 #
 #   container.sh build [--tag NAME] [--base IMAGE] [--jobs N] [--archive FILE]
 #   container.sh run   [--tag NAME] [--name CONTAINER] [--data VOLUME] [PODMAN-OPTION...]
+#   container.sh resolver [--tag NAME] [--name CONTAINER]
 #
 #   --tag NAME       the image (pillarbox:dev)
 #   --base IMAGE     a Debian 12 or 13 with apt sources, for the build stage. Without it one is made by debootstrap from
@@ -12,13 +13,14 @@
 #
 # run stays in the foreground until SIGTERM or Ctrl-C: read-only root, no capabilities, the runtime's own seccomp profile,
 # all ports on 127.0.0.1. Other options go to podman, e.g. certificates: --volume ./tls:/tls:ro --env PILLARBOX_TLS_CERTIFICATE=/tls/tls.crt ...
+# resolver runs the validating resolver in the network of that container, at 127.0.0.1:5353.
 set -euo pipefail
 
 root=$(cd "$(dirname "$0")/../.." && pwd)
 tag=pillarbox:dev base='' jobs=$(nproc) archive='' name=pillarbox volume=pillarbox-data
 more=()
 
-usage() { sed -n '2,16s/^# \{0,1\}//p' "$0"; exit "$1"; }
+usage() { sed -n '2,18s/^# \{0,1\}//p' "$0"; exit "$1"; }
 say() { printf '==> %s\n' "$*" >&2; }
 die() { printf 'container: %s\n' "$*" >&2; exit 1; }
 need() { command -v "$1" >/dev/null || die "$1 is missing: apt-get install $2"; }
@@ -29,11 +31,11 @@ shift
 while [ $# -gt 0 ]; do
   case $1 in --tag | --base | --jobs | --archive | --name | --data) [ -n "${2:-}" ] || die "$1 needs a value" ;; esac
   case $command-$1 in
-    build---tag | run---tag) tag=$2; shift 2 ;;
+    build---tag | run---tag | resolver---tag) tag=$2; shift 2 ;;
     build---base) base=$2; shift 2 ;;
     build---jobs) jobs=$2; shift 2 ;;
     build---archive) archive=$2; shift 2 ;;
-    run---name) name=$2; shift 2 ;;
+    run---name | resolver---name) name=$2; shift 2 ;;
     run---data) volume=$2; shift 2 ;;
     *--h | *---help) usage 0 ;;
     run-*) more+=("$@"); break ;;
@@ -104,9 +106,16 @@ run() {
     --volume "$volume:/var/lib/pillarbox" "${ports[@]}" "${more[@]}" "$tag"
 }
 
+resolver() {
+  need podman podman
+  exec podman run --rm --name "$name-resolver" --network "container:$name" --read-only --cap-drop=all \
+    --security-opt no-new-privileges --entrypoint /usr/sbin/unbound "$tag" -d
+}
+
 case $command in
   build) build ;;
   run) run ;;
+  resolver) resolver ;;
   -h | --help) usage 0 ;;
   *) usage 2 >&2 ;;
 esac

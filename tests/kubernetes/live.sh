@@ -91,6 +91,7 @@ start() {
   until_true 400 k wait --for=condition=complete --timeout=1s job/pillarbox-storage-join || die "the Job did not end"
   k rollout status --timeout=180s statefulset/pillarbox-storage
   k rollout status --timeout=180s deployment/pillarbox-frontend
+  k rollout status --timeout=180s deployment/pillarbox-relay
   ctl cluster status
   ctl domain add example.test
   printf '%s\n' "$password" | ctl user add "$user"

@@ -38,7 +38,9 @@ function documents(file) {
 function program() {
   const keys = execFileSync(process.env.PB_BIN, ['config'], { encoding: 'utf8' });
   const source = fs.readFileSync(path.join(root, 'frontend/admin/admin.c'), 'utf8');
+  const unbound = fs.readFileSync(path.join(root, 'deploy/container/unbound.conf'), 'utf8');
   return {
+    resolver: unbound.match(/^ +interface: (\S+)/m)[1].replace('@', ':'),
     adminPaths: [...source.matchAll(/slice_eq_str\(path, "([^"]+)"\)/g)].map((m) => m[1]),
     environment: flat(yaml.parse(keys)).map(([k]) => `PILLARBOX_${k.toUpperCase().replaceAll('.', '_')}`),
   };
@@ -95,6 +97,8 @@ const ruled = { // correct for Kubernetes, wrong for us
   'nodes that make clusters by themselves': (s) => { s.configs['pillarbox-storage']['cluster.start'] = 'found'; },
   'a version that goes again': (s) => { of(s, 'PodDisruptionBudget').apiVersion = 'policy/v1beta1'; },
   'a pod that is killed while it drains': (s) => { of(s, 'Deployment').spec.template.spec.terminationGracePeriodSeconds = 30; },
+  'frontends that send without a resolver': (s) => { delete container(s, 'Deployment').env; },
+  'relays without a way out': (s) => { of(s, 'NetworkPolicy', 2).spec.egress[1].ports.shift(); },
   'keys for everybody': (s) => { of(s, 'Job').spec.template.spec.volumes[0].projected.defaultMode = 0o444; },
   'a committed key': (s) => { s.entries.push({ file: 'x', doc: { apiVersion: 'v1', kind: 'Secret', metadata: { name: 'x' } } }); },
 };

@@ -11,6 +11,7 @@ const workloads = (set) => kind(set, 'StatefulSet', 'Deployment', 'Job');
 const servers = (set) => kind(set, 'StatefulSet', 'Deployment');
 const name = (doc) => `${doc.kind}/${doc.metadata.name}`;
 const pod = (doc) => doc.spec.template.spec;
+const ours = (doc) => pod(doc).containers.filter((c) => !c.command); // those that run the image's own program
 const ports = (doc) => pod(doc).containers.flatMap((c) => c.ports ?? []);
 const selects = (selector, doc) =>
   Object.entries(selector).every(([k, v]) => doc.spec.template.metadata.labels?.[k] === v);
@@ -48,7 +49,7 @@ function probes(set) {
   const lines = [];
   const known = set.program.adminPaths;
   for (const doc of servers(set)) {
-    for (const c of pod(doc).containers) {
+    for (const c of ours(doc)) {
       for (const probe of ['startupProbe', 'readinessProbe', 'livenessProbe']) {
         const get = c[probe]?.httpGet;
         want(lines, get && known.includes(get.path), `${name(doc)}: ${probe}: a path of the program (${known.join(' ')})`);
@@ -99,8 +100,8 @@ function policies(set) {
 function listeners(set) {
   const lines = [];
   for (const doc of servers(set)) {
-    const config = set.configs[doc.metadata.name];
-    want(lines, config, `${name(doc)}: no configuration of that name in the kustomization`);
+    const config = set.configs[pod(doc).volumes.find((v) => v.configMap)?.configMap.name];
+    want(lines, config, `${name(doc)}: its configuration is not in the kustomization`);
     for (const p of config ? ports(doc) : []) {
       const key = p.name === 'admin' && doc.kind === 'StatefulSet' ? 'storage.admin' : LISTEN[p.name] ?? `${p.name}.listen`;
       want(lines, String(config[key]).endsWith(`:${p.containerPort}`), `${name(doc)}: ${key} is not port ${p.containerPort}`);
@@ -113,8 +114,8 @@ function environment(set) {
   const lines = [];
   for (const doc of workloads(set)) {
     for (const e of pod(doc).containers.flatMap((c) => c.env ?? [])) {
-      const ours = e.name.startsWith('PILLARBOX_');
-      want(lines, !ours || set.program.environment.includes(e.name), `${name(doc)}: the program has no key ${e.name}`);
+      const key = e.name.startsWith('PILLARBOX_');
+      want(lines, !key || set.program.environment.includes(e.name), `${name(doc)}: the program has no key ${e.name}`);
     }
   }
   return lines;
@@ -153,9 +154,26 @@ function images(set) {
 function draining(set) {
   const lines = [];
   for (const doc of kind(set, 'Deployment')) {
-    const pause = pod(doc).containers[0].lifecycle?.preStop?.sleep?.seconds ?? 0;
-    want(lines, pause > 0, `${name(doc)}: preStop, so that Services leave the pod before its listeners close`);
+    const pause = ours(doc)[0].lifecycle?.preStop?.sleep?.seconds ?? 0;
+    const served = kind(set, 'Service').some((s) => selects(s.spec.selector, doc));
+    want(lines, pause > 0 || !served, `${name(doc)}: preStop, so that Services leave the pod before its listeners close`);
     want(lines, pod(doc).terminationGracePeriodSeconds > pause + DRAIN_S, `${name(doc)}: time to drain`);
+  }
+  return lines;
+}
+
+// Each pod that sends mail asks the resolver beside it, and may reach what that takes.
+function sending(set) {
+  const lines = [];
+  const variable = (doc, key) => ours(doc)[0].env?.find((e) => e.name === key)?.value;
+  const senders = kind(set, 'Deployment').filter((doc) => variable(doc, 'PILLARBOX_RELAY_ENABLED') !== 'false');
+  want(lines, senders.length > 0, 'nothing sends mail');
+  for (const doc of senders) {
+    want(lines, pod(doc).containers.some((c) => c.command?.[0] === '/usr/sbin/unbound'), `${name(doc)}: a resolver`);
+    want(lines, variable(doc, 'PILLARBOX_DNS_SERVERS') === set.program.resolver, `${name(doc)}: asks ${set.program.resolver}`);
+    const policy = kind(set, 'NetworkPolicy').find((d) => selects(d.spec.podSelector.matchLabels, doc));
+    const open = (policy?.spec.egress ?? []).filter((e) => !e.to).flatMap((e) => e.ports).map((p) => `${p.port}/${p.protocol ?? 'TCP'}`);
+    for (const p of ['25/TCP', '53/TCP', '53/UDP', '443/TCP']) want(lines, open.includes(p), `${name(doc)}: egress to ${p}`);
   }
   return lines;
 }
@@ -168,5 +186,5 @@ function secrets(set) {
   return kind(set, 'Secret').map((doc) => `${name(doc)}: keys do not belong in the repository`);
 }
 
-export const rules = { security, probes, services, policies, listeners, environment, nodes, images, draining, versions, secrets };
+export const rules = { security, probes, services, policies, listeners, environment, nodes, images, draining, sending, versions, secrets };
 export const ruleErrors = (set) => Object.values(rules).flatMap((rule) => rule(set));

@@ -51,6 +51,10 @@ spec:
         - name: frontend
           image: pillarbox
           args: [frontend, --config, /etc/pillarbox/pillarbox.yaml]
+          env:
+            # Only the relays send.
+            - name: PILLARBOX_RELAY_ENABLED
+              value: "false"
           ports:
             - name: smtp
               containerPort: 2525

@@ -1,4 +1,4 @@
-# A cluster of three storage nodes and two frontends in one namespace: kubectl apply -k. What has to be done before and
+# A cluster of three storage nodes, two frontends and two relays in one namespace: kubectl apply -k. What has to be done before and
 # after, and what an overlay usually changes: deploy/docs/KUBERNETES.md.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
@@ -10,6 +10,8 @@ resources:
   - frontend.yaml
   - frontend-services.yaml
   - frontend-budget.yaml
+  - relay.yaml
+  - relay-budget.yaml
   - network-policy.yaml
 # Names end in a hash of the content: a changed configuration restarts what uses it, one pod after the other.
 configMapGenerator:

@@ -1,4 +1,4 @@
-# Storage is for storage nodes, frontends and the Job; admin (probes, metrics) for anybody in the cluster.
+# Storage is for storage nodes, frontends, relays and the Job; admin (probes, metrics) for anybody in the cluster.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
@@ -59,3 +59,37 @@ spec:
         - namespaceSelector: {}
       ports:
         - port: admin
+---
+# Relays reach storage, and in the world mail servers, smarthosts, name servers and MTA-STS policies.
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  name: pillarbox-relay
+spec:
+  podSelector:
+    matchLabels:
+      app.kubernetes.io/component: relay
+      app.kubernetes.io/name: pillarbox
+  policyTypes: [Ingress, Egress]
+  ingress:
+    - from:
+        - namespaceSelector: {}
+      ports:
+        - port: admin
+  egress:
+    - to:
+        - podSelector:
+            matchLabels:
+              app.kubernetes.io/component: storage
+              app.kubernetes.io/name: pillarbox
+      ports:
+        - port: 2100
+        - port: 2101
+    - ports:
+        - port: 25
+        - port: 465
+        - port: 587
+        - port: 53
+        - port: 53
+          protocol: UDP
+        - port: 443

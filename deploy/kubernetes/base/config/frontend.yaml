@@ -1,4 +1,4 @@
-# Configuration of the frontends.
+# Configuration of the frontends and the relays.
 hostname: mail.example.test
 frontend:
   storage: tcp://pillarbox-storage-0.pillarbox-storage:2100,tcp://pillarbox-storage-1.pillarbox-storage:2100,tcp://pillarbox-storage-2.pillarbox-storage:2100

@@ -1,0 +1,116 @@
+# Relays send queued mail. They have the frontends' configuration and certificate, and no port for clients.
+apiVersion: apps/v1
+kind: Deployment
+metadata:
+  name: pillarbox-relay
+spec:
+  replicas: 2
+  strategy:
+    rollingUpdate:
+      maxUnavailable: 0
+      maxSurge: 1
+  selector:
+    matchLabels:
+      app.kubernetes.io/component: relay
+      app.kubernetes.io/name: pillarbox
+  template:
+    metadata:
+      labels:
+        app.kubernetes.io/component: relay
+        app.kubernetes.io/name: pillarbox
+    spec:
+      automountServiceAccountToken: false
+      enableServiceLinks: false
+      # frontend.drain_timeout (25 s), and some.
+      terminationGracePeriodSeconds: 45
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 10001
+        runAsGroup: 10001
+        fsGroup: 10001
+        seccompProfile:
+          type: RuntimeDefault
+      affinity:
+        podAntiAffinity:
+          preferredDuringSchedulingIgnoredDuringExecution:
+            - weight: 100
+              podAffinityTerm:
+                topologyKey: kubernetes.io/hostname
+                labelSelector:
+                  matchLabels:
+                    app.kubernetes.io/component: relay
+                    app.kubernetes.io/name: pillarbox
+      containers:
+        # DANE needs answers that were validated on loopback; the cluster's DNS does not validate.
+        - name: resolver
+          image: pillarbox
+          command: [/usr/sbin/unbound, -d]
+          resources:
+            requests:
+              cpu: 50m
+              memory: 64Mi
+            limits:
+              memory: 256Mi
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities:
+              drop: [ALL]
+        - name: relay
+          image: pillarbox
+          args: [relay, --config, /etc/pillarbox/pillarbox.yaml]
+          env:
+            - name: PILLARBOX_DNS_SERVERS
+              value: 127.0.0.1:5353
+          ports:
+            - name: admin
+              containerPort: 2080
+          startupProbe:
+            httpGet:
+              path: /healthz
+              port: admin
+            periodSeconds: 1
+            failureThreshold: 60
+          # A storage node answers and knows the leaders. Fails while the relay drains.
+          readinessProbe:
+            httpGet:
+              path: /readyz
+              port: admin
+            periodSeconds: 2
+            timeoutSeconds: 2
+            failureThreshold: 3
+          # The process answers, whether storage does or not.
+          livenessProbe:
+            httpGet:
+              path: /healthz
+              port: admin
+            periodSeconds: 10
+            timeoutSeconds: 5
+            failureThreshold: 6
+          resources:
+            requests:
+              cpu: 250m
+              memory: 256Mi
+            limits:
+              memory: 1Gi
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities:
+              drop: [ALL]
+          volumeMounts:
+            - name: config
+              mountPath: /etc/pillarbox/pillarbox.yaml
+              subPath: pillarbox.yaml
+              readOnly: true
+            - name: cluster
+              mountPath: /etc/pillarbox/cluster
+              readOnly: true
+      volumes:
+        - name: config
+          configMap:
+            name: pillarbox-frontend
+        - name: cluster
+          secret:
+            secretName: pillarbox-frontend
+            defaultMode: 288 # 0440: the group is fsGroup
