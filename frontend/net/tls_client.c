@@ -33,7 +33,7 @@ static enum err client_configure(SSL_CTX *ctx, const char *authorities_pem, stru
         !SSL_CTX_set_verify_algorithm_prefs(ctx, signatures, sizeof(signatures) / sizeof(signatures[0]))) {
         return ERR_NOMEM;
     }
-    if (!SSL_CTX_load_verify_locations(ctx, authorities_pem, NULL)) {
+    if (authorities_pem != NULL && !SSL_CTX_load_verify_locations(ctx, authorities_pem, NULL)) {
         return EXPLAIN(why, ERR_TLS, "%s cannot be read, or has no certificates in PEM", authorities_pem);
     }
     return OK;
