@@ -62,6 +62,9 @@ spec:
           env:
             - name: PILLARBOX_DNS_SERVERS
               value: 127.0.0.1:5353
+            # A smarthost may be a Service, whose name only the cluster's DNS knows.
+            - name: PILLARBOX_DNS_SMARTHOSTS_BY_SYSTEM
+              value: "true"
           ports:
             - name: admin
               containerPort: 2080
