@@ -313,6 +313,7 @@ static enum err check_directory(struct check_run *r)
         check_report(r, &k, "the counts of accounts by shard are wrong");
     }
     TRY(check_settings(r));
+    TRY(check_tls_counts(r));
     TRY(check_cluster(r));
     return check_nodes(r);
 }

@@ -26,6 +26,8 @@ enum directory_table {
     DIRECTORY_PINS = 'p',
     DIRECTORY_SEND_COUNTS = 'u',
     DIRECTORY_SETTINGS = 's',
+    DIRECTORY_TLS_COUNTS = 't',
+    DIRECTORY_TLS_ROWS = 'T',
     DIRECTORY_CLUSTER = 'v',
 };
 

@@ -1,0 +1,49 @@
+/* ReadTlsCounts: a page of the counts of one domain or of all, by day and domain. */
+#include "proto/base/scope.h"
+#include "storage/directory/tls_counts.h"
+#include "storage/method/read.h"
+
+#define PAGE_COUNTS_MAX 200
+
+/* ERR_NOTFOUND: the table has ended. */
+static enum err fill_page(struct scan *sc, const Pb__ReadTlsCounts *req, struct arena *a,
+                          Pb__ReadTlsCountsResult *answer)
+{
+    struct key from = sc->prefix;
+    struct slice rest;
+    struct slice value;
+    if (req->after.len > sizeof(from.b) - from.n) {
+        return ERR_INVAL;
+    }
+    key_bytes(&from, req->after.data, req->after.len);
+    TRY(scan_seek(sc, &from, &rest, &value));
+    while (answer->n_counts < PAGE_COUNTS_MAX) {
+        if (req->domain[0] == '\0' || slice_ieq_str(dir_tls_count_domain(rest), req->domain)) {
+            TRY(dir_tls_count_decode(rest, value, a, &answer->counts[answer->n_counts++]));
+        }
+        TRY(scan_next(sc, &rest, &value));
+    }
+    answer->next = pb_bytes(rest);
+    return OK;
+}
+
+static enum err tls_counts_run(struct read_context *rc, const ProtobufCMessage *request, struct buf *meta,
+                               struct buf *attach)
+{
+    struct store s = method_store(rc);
+    struct key prefix;
+    Pb__TlsCount *page[PAGE_COUNTS_MAX];
+    Pb__ReadTlsCountsResult answer = PB__READ_TLS_COUNTS_RESULT__INIT;
+    SCOPED(scan_close) struct scan sc = {.c = NULL};
+    (void)attach;
+    answer.counts = page;
+    dir_key(&prefix, &s, DIRECTORY_TLS_COUNTS);
+    TRY(scan_open(&sc, &s, &prefix));
+    TRY(store_optional(fill_page(&sc, (const Pb__ReadTlsCounts *)request, rc->arena, &answer)));
+    return pb_pack(&answer.base, meta);
+}
+
+STORAGE_METHOD(tls_counts) = {
+    .method = METHOD_TLS_COUNTS,
+    .run = tls_counts_run,
+};
