@@ -16,11 +16,16 @@
 #include "proto/schema/op.pb-c.h"
 #include "proto/schema/read.pb-c.h"
 
+struct config;
+struct config_options;
+
 struct ctl {
     struct rpc_client *client; /* NULL until the first call */
     const char *url;
     struct rpc_tls *tls; /* for tcp; NULL: plain */
     const char *data_dir;
+    bool by_url; /* --node: the data directory may be another cluster's */
+    const struct config_options *options;
     uint64_t default_shards; /* storage.shards */
     uint32_t shards;         /* of the cluster; read with the first ctl_shards() */
     uint64_t dedupe_ms;      /* storage.dedupe, */
@@ -66,6 +71,8 @@ MUST_CHECK enum err ctl_shards(struct ctl *c, uint32_t *out_shards);
 /* Looks an account up by name; prints why it cannot. */
 MUST_CHECK enum err ctl_account(struct ctl *c, const char *name, struct shard_id *out_shard,
                                 struct account_id *out_account);
+/* The configuration of the server (deploy/program/server_config.h), for config_fini. False: the reason was printed. */
+MUST_CHECK bool ctl_server_config(const struct ctl *c, struct config *out);
 /* Prints what failed, and returns the exit status. */
 int ctl_fail(const char *what, const char *name, enum err e);
 /* The same with a reason, which replaces the error's text if there is one. */

@@ -99,11 +99,10 @@ void ctl_json_field(const char *name, const char *value)
     ctl_json_string(value);
 }
 
-int ctl_list(struct ctl *c, Pb__ReadDirectoryList__What what, const char *domain, bool json,
-             void (*print)(struct ctl *c, const Pb__DirectoryItem *item, bool json))
+enum err ctl_list_visit(struct ctl *c, Pb__ReadDirectoryList__What what, const char *domain,
+                        enum err (*visit)(struct ctl *c, const Pb__DirectoryItem *item, void *user), void *user)
 {
     char after[512] = "";
-    size_t n = 0;
     for (;;) {
         Pb__ReadDirectoryList req = PB__READ_DIRECTORY_LIST__INIT;
         ProtobufCMessage *reply = NULL;
@@ -111,21 +110,41 @@ int ctl_list(struct ctl *c, Pb__ReadDirectoryList__What what, const char *domain
         req.after = after;
         req.limit = PAGE;
         req.domain = (char *)(uintptr_t)domain;
-        enum err e =
-            ctl_call(c, (struct shard_id){0}, (struct account_id){0}, METHOD_DIRECTORY_LIST, &req.base, &reply);
-        if (e != OK) {
-            return ctl_fail("list", domain, e);
-        }
+        TRY(ctl_call(c, (struct shard_id){0}, (struct account_id){0}, METHOD_DIRECTORY_LIST, &req.base, &reply));
         Pb__ReadDirectoryListResult *r = (Pb__ReadDirectoryListResult *)(void *)reply;
         for (size_t i = 0; i < r->n_items; i++) {
-            ctl_json_next(json, n++);
-            print(c, r->items[i], json);
+            TRY(visit(c, r->items[i], user));
         }
         if (!r->more || r->n_items == 0) {
-            ctl_json_end(json, n);
-            return 0;
+            return OK;
         }
         snprintf(after, sizeof(after), "%s", r->items[r->n_items - 1]->name);
         arena_reset(&c->arena);
     }
+}
+
+struct printer {
+    bool json;
+    size_t n;
+    void (*print)(struct ctl *c, const Pb__DirectoryItem *item, bool json);
+};
+
+static enum err print_item(struct ctl *c, const Pb__DirectoryItem *item, void *user)
+{
+    struct printer *p = user;
+    ctl_json_next(p->json, p->n++);
+    p->print(c, item, p->json);
+    return OK;
+}
+
+int ctl_list(struct ctl *c, Pb__ReadDirectoryList__What what, const char *domain, bool json,
+             void (*print)(struct ctl *c, const Pb__DirectoryItem *item, bool json))
+{
+    struct printer p = {.json = json, .print = print};
+    enum err e = ctl_list_visit(c, what, domain, print_item, &p);
+    if (e != OK) {
+        return ctl_fail("list", domain, e);
+    }
+    ctl_json_end(json, p.n);
+    return 0;
 }

@@ -4,7 +4,11 @@
 
 #include "deploy/program/ctl.h"
 
-/* Prints every item of the kind, page by page. Returns the exit status. */
+/* Visits every item of the kind. The arena is reset between pages. */
+MUST_CHECK enum err ctl_list_visit(struct ctl *c, Pb__ReadDirectoryList__What what, const char *domain,
+                                   enum err (*visit)(struct ctl *c, const Pb__DirectoryItem *item, void *user),
+                                   void *user);
+/* Prints them. Returns the exit status. */
 int ctl_list(struct ctl *c, Pb__ReadDirectoryList__What what, const char *domain, bool json,
              void (*print)(struct ctl *c, const Pb__DirectoryItem *item, bool json));
 

@@ -134,7 +134,18 @@ static bool tls_open(const struct config *c, struct ctl *ctl)
     return true;
 }
 
-int ctl_main(const struct config *c, int argc, char **argv)
+bool ctl_server_config(const struct ctl *c, struct config *out)
+{
+    SCOPED_BUF(why, 64 * 1024);
+    enum err e = server_config_load(c->options, c->by_url ? NULL : c->data_dir, out, &why);
+    if (e != OK) {
+        ctl_fail_why("the server's configuration cannot be read; name it with --config", slice_trim(buf_slice(&why)),
+                     e);
+    }
+    return e == OK;
+}
+
+int ctl_main(const struct config *c, const struct config_options *options, int argc, char **argv)
 {
     char url[1200];
     const char *data = ctl_option(&argc, argv, "--data");
@@ -148,6 +159,8 @@ int ctl_main(const struct config *c, int argc, char **argv)
     }
     struct ctl ctl = {.data_dir = c->data_dir,
                       .url = url,
+                      .by_url = node != NULL,
+                      .options = options,
                       .default_shards = c->storage_shards,
                       .dedupe_ms = c->storage_dedupe_ms,
                       .map_bytes = c->storage_map_bytes};

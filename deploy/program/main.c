@@ -13,8 +13,6 @@
 #include "proto/base/log.h"
 #include "proto/base/scope.h"
 
-#define SETS_MAX 256
-
 static const char usage_text[] = "usage: pillarbox ROLE [--config FILE] [--set KEY=VALUE]... [arguments]\n"
                                  "\n"
                                  "  all        storage and frontends in one process\n"
@@ -35,15 +33,9 @@ static const struct role roles[] = {
     {"relay", role_relay}, {"config", role_config},
 };
 
-struct options {
-    const char *file;
-    struct config_override sets[SETS_MAX];
-    size_t n_sets;
-};
-
 /* Reads the options that every role has. Returns the index of the first argument left, -1 for wrong ones, 0 when help
  * was asked for. */
-static int options_parse(int argc, char **argv, struct options *o)
+static int options_parse(int argc, char **argv, struct config_options *o)
 {
     static const struct option longs[] = {{"config", required_argument, NULL, 'c'},
                                           {"set", required_argument, NULL, 's'},
@@ -53,7 +45,7 @@ static int options_parse(int argc, char **argv, struct options *o)
     while ((got = getopt_long(argc, argv, "+c:s:h", longs, NULL)) != -1) {
         if (got == 'c') {
             o->file = optarg;
-        } else if (got == 's' && o->n_sets < SETS_MAX) {
+        } else if (got == 's' && o->n_sets < CONFIG_SETS_MAX) {
             o->sets[o->n_sets++].assignment = optarg;
         } else {
             if (got == 'h') {
@@ -66,13 +58,13 @@ static int options_parse(int argc, char **argv, struct options *o)
 }
 
 /* ctl's commands have options of their own, so only --config and --set are removed. */
-static void ctl_options_parse(int *argc, char **argv, struct options *o)
+static void ctl_options_parse(int *argc, char **argv, struct config_options *o)
 {
     const char *value;
     while ((value = ctl_option(argc, argv, "--config")) != NULL) {
         o->file = value;
     }
-    while (o->n_sets < SETS_MAX && (value = ctl_option(argc, argv, "--set")) != NULL) {
+    while (o->n_sets < CONFIG_SETS_MAX && (value = ctl_option(argc, argv, "--set")) != NULL) {
         o->sets[o->n_sets++].assignment = value;
     }
 }
@@ -100,7 +92,7 @@ static void warnings_say(const struct buf *said, bool to_person)
     }
 }
 
-static int with_config(const struct options *o, int (*run)(const struct config *), int argc, char **argv)
+static int with_config(const struct config_options *o, int (*run)(const struct config *), int argc, char **argv)
 {
     struct config c;
     enum log_level level;
@@ -119,7 +111,7 @@ static int with_config(const struct options *o, int (*run)(const struct config *
         warnings_say(&why, run == role_config);
         rc = run_role(&c, run);
     } else { /* ctl does not warn; the server does */
-        rc = ctl_main(&c, argc, argv);
+        rc = ctl_main(&c, o, argc, argv);
     }
     config_fini(&c);
     return rc;
@@ -154,7 +146,7 @@ static enum err faults_arm(void)
 
 int main(int argc, char **argv)
 {
-    struct options o = {0};
+    struct config_options o = {0};
     standard_fds_open();
     signal(SIGXFSZ, SIG_IGN); /* so that a file at its size limit (ulimit -f) is handled like a full disk */
     if (faults_arm() != OK) {

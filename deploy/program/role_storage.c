@@ -115,6 +115,7 @@ enum err storage_start(const struct config *c, bool in_process, struct storage *
     struct node *n;
     TRY(room_check(c, why));
     TRY(node_start_when_space(&cfg, &n, why));
+    server_config_note(c);
     __atomic_store_n(&s->node, n, __ATOMIC_RELEASE);
     return OK;
 }

@@ -3,7 +3,7 @@
 #ifndef DEPLOY_PROGRAM_ROLES_H
 #define DEPLOY_PROGRAM_ROLES_H
 
-#include "deploy/program/config.h"
+#include "deploy/program/server_config.h"
 #include "frontend/relay/relay.h"
 
 struct node;
@@ -15,7 +15,7 @@ int role_storage(const struct config *c);
 int role_frontend(const struct config *c);
 int role_relay(const struct config *c);
 int role_config(const struct config *c);
-int ctl_main(const struct config *c, int argc, char **argv);
+int ctl_main(const struct config *c, const struct config_options *options, int argc, char **argv);
 
 /* --- pieces that role_all shares --- */
 struct storage {

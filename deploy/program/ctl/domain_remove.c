@@ -32,6 +32,6 @@ static int domain_remove_run(struct ctl *c, int argc, char **argv)
 CTL_CMD(domain_remove) = {
     .name = "domain remove",
     .args = "DOMAIN",
-    .help = "stop accepting mail for a domain (refused while it has users or aliases)",
+    .help = "stop accepting mail for a domain, and delete its DKIM keys (refused while it has users or aliases)",
     .run = domain_remove_run,
 };

@@ -1,0 +1,109 @@
+#include <stdio.h>
+
+#include "deploy/program/ctl_identity.h"
+#include "deploy/program/ctl_input.h"
+#include "deploy/program/ctl_list.h"
+#include "deploy/program/ctl_names.h"
+#include "proto/base/rng.h"
+
+#define ADDRESS_BYTES 512
+
+struct listing {
+    bool json;
+    size_t n;
+    char user[ADDRESS_BYTES];
+    uint64_t account;
+};
+
+static void print_identity(struct listing *l, const char *user, const char *address, const char *kind)
+{
+    ctl_json_next(l->json, l->n++);
+    if (l->json) {
+        fputs("{\"user\":", stdout);
+        ctl_json_string(user);
+        ctl_json_field("address", address);
+        ctl_json_field("kind", kind);
+        putchar('}');
+        return;
+    }
+    ctl_text(user);
+    putchar('\t');
+    ctl_text(address);
+    printf("\t%s\n", kind);
+}
+
+static enum err print_grants(struct ctl *c, const Pb__Setting *setting, void *user)
+{
+    (void)c;
+    for (size_t i = 0; setting != NULL && i < setting->identities->n_grants; i++) {
+        print_identity(user, setting->name, setting->identities->grants[i], "grant");
+    }
+    return OK;
+}
+
+/* An alias is the user's if it leads to the account, by however many steps. The directory is asked as submission asks
+ * it; for a catch-all, with a name that nobody has. */
+static enum err print_alias(struct ctl *c, const Pb__DirectoryItem *alias, void *user)
+{
+    struct listing *l = user;
+    const Pb__ReadResolveResult *r;
+    char unused[ADDRESS_BYTES];
+    const char *address = alias->name;
+    const char *kind = "alias";
+    if (strcmp(address, l->user) == 0) { /* the account's own forward */
+        return OK;
+    }
+    if (address[0] == '@') {
+        snprintf(unused, sizeof(unused), "%llx%s", (unsigned long long)rng_u64(rng_system()), alias->name);
+        address = unused;
+        kind = "catch-all";
+    }
+    TRY(ctl_resolve(c, address, &r));
+    for (size_t i = 0; i < r->n_targets; i++) {
+        if (r->targets[i]->account == l->account) {
+            print_identity(l, l->user, alias->name, kind);
+        }
+    }
+    return OK;
+}
+
+static enum err print_user(struct ctl *c, const char *user, struct listing *l)
+{
+    const Pb__ResolvedTarget *account;
+    Pb__Setting *grants;
+    TRY(ctl_account_find(c, user, &account));
+    snprintf(l->user, sizeof(l->user), "%s", account->name);
+    l->account = account->account;
+    print_identity(l, l->user, l->user, "account");
+    TRY(ctl_list_visit(c, PB__READ_DIRECTORY_LIST__WHAT__ALIASES, "", print_alias, l));
+    TRY(ctl_setting_get(c, PB__SETTING_KIND__SETTING_IDENTITIES, l->user, &grants));
+    return print_grants(c, grants, l);
+}
+
+static int identity_list_run(struct ctl *c, int argc, char **argv)
+{
+    struct listing l = {.json = ctl_flag(&argc, argv, "--json")};
+    const char *user = "";
+    enum err e;
+    if (argc > 1 || (argc == 1 && !ctl_address_check("identity list", argv[0], false))) {
+        return CTL_USAGE;
+    }
+    if (argc == 1) {
+        user = argv[0];
+        e = print_user(c, user, &l);
+    } else {
+        e = ctl_setting_list(c, PB__SETTING_KIND__SETTING_IDENTITIES, print_grants, &l);
+    }
+    if (e != OK) {
+        return ctl_identity_fail("identity list", user, e);
+    }
+    ctl_json_end(l.json, l.n);
+    return 0;
+}
+
+CTL_CMD(identity_list) = {
+    .name = "identity list",
+    .args = "[USER] [--json]",
+    .help = "list the addresses that a user may send as: account, aliases and grants; without USER, all grants",
+    .run = identity_list_run,
+};

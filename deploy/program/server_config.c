@@ -1,0 +1,54 @@
+#include "deploy/program/server_config.h"
+
+#include <fcntl.h>
+#include <limits.h>
+#include <stdio.h>
+#include <unistd.h>
+
+#include "proto/base/log.h"
+#include "proto/base/scope.h"
+
+#define NOTE_NAME "running.yaml"
+#define NOTE_BYTES_MAX (1024 * 1024)
+
+static enum err note_write(const struct config *c, const char *path)
+{
+    SCOPED_BUF(text, NOTE_BYTES_MAX);
+    TRY(buf_append_str(&text, "# Written at each start, for `pillarbox ctl`. The server does not read this file.\n\n"));
+    TRY(config_print(c, &text));
+    int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+    if (fd < 0) {
+        return ERR_IO;
+    }
+    ssize_t written = write(fd, buf_slice(&text).p, text.len);
+    if (close(fd) != 0 || written != (ssize_t)text.len) {
+        unlink(path);
+        return ERR_IO;
+    }
+    return OK;
+}
+
+void server_config_note(const struct config *c)
+{
+    char path[PATH_MAX];
+    snprintf(path, sizeof(path), "%s/" NOTE_NAME, c->data_dir);
+    unlink(path);
+    enum err e = note_write(c, path);
+    if (e != OK) {
+        log_warn("config.not_noted", "`ctl domain dns` and `ctl dkim` will need --config", LOG_STR("path", path),
+                 LOG_ERR(e));
+    }
+}
+
+enum err server_config_load(const struct config_options *o, const char *data_dir, struct config *out, struct buf *why)
+{
+    char path[PATH_MAX];
+    const char *file = o->file;
+    if (file == NULL && data_dir != NULL) {
+        snprintf(path, sizeof(path), "%s/" NOTE_NAME, data_dir);
+        if (access(path, F_OK) == 0) {
+            file = path;
+        }
+    }
+    return config_load(out, file, o->sets, o->n_sets, why);
+}

@@ -1,0 +1,24 @@
+/* A running server notes its configuration in its data directory, so that ctl knows its host name, ports and smarthost
+ * however these were given to it. The server never reads that file. */
+#ifndef DEPLOY_PROGRAM_SERVER_CONFIG_H
+#define DEPLOY_PROGRAM_SERVER_CONFIG_H
+
+#include "deploy/program/config.h"
+
+#define CONFIG_SETS_MAX 256
+
+/* --config and --set of the command line. */
+struct config_options {
+    const char *file;
+    struct config_override sets[CONFIG_SETS_MAX];
+    size_t n_sets;
+};
+
+/* Logs a warning if it cannot. */
+void server_config_note(const struct config *c);
+/* As config_load. Without --config it takes the file that was noted in data_dir, if there is one. data_dir may be NULL.
+ */
+MUST_CHECK enum err server_config_load(const struct config_options *o, const char *data_dir, struct config *out,
+                                       struct buf *why);
+
+#endif /* DEPLOY_PROGRAM_SERVER_CONFIG_H */

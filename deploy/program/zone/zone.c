@@ -1,0 +1,236 @@
+#include "deploy/program/zone/zone.h"
+
+#include "frontend/sign/dkim_key.h"
+#include "frontend/sign/dkim_ring.h"
+#include "proto/base/scope.h"
+
+#define LABEL_BYTES_MAX 63
+#define KEY_RECORD_BYTES_MAX 1024
+#define MX_PREFERENCE 10
+
+/* Implicit TLS goes before STARTTLS, and IMAP before POP3. */
+static const struct {
+    const char *label;
+    uint16_t standard_port;
+    uint16_t priority;
+} services[ZONE_SERVICES] = {
+    [ZONE_SUBMISSIONS] = {"_submissions._tcp", 465, 0},
+    [ZONE_SUBMISSION] = {"_submission._tcp", 587, 10},
+    [ZONE_IMAPS] = {"_imaps._tcp", 993, 0},
+    [ZONE_IMAP] = {"_imap._tcp", 143, 10},
+    [ZONE_POP3S] = {"_pop3s._tcp", 995, 20},
+    [ZONE_POP3] = {"_pop3._tcp", 110, 30},
+};
+
+bool zone_name_valid(struct slice name)
+{
+    size_t label = 0;
+    for (size_t i = 0; i < name.n; i++) {
+        uint8_t b = ascii_lower(name.p[i]);
+        bool allowed = (b >= 'a' && b <= 'z') || (b >= '0' && b <= '9') || b == '-' || b == '_';
+        if (b == '.' && label > 0) {
+            label = 0;
+        } else if (!allowed || ++label > LABEL_BYTES_MAX) {
+            return false;
+        }
+    }
+    return label > 0 && name.n <= DNS_NAME_BYTES_MAX;
+}
+
+const char *zone_purpose_name(enum zone_purpose purpose)
+{
+    static const char *const names[] = {
+        [ZONE_ADDRESS] = "address", [ZONE_MX] = "MX",
+        [ZONE_SPF] = "SPF",         [ZONE_DKIM] = "DKIM",
+        [ZONE_DMARC] = "DMARC",     [ZONE_MTA_STS] = "MTA-STS",
+        [ZONE_TLS_RPT] = "TLS-RPT", [ZONE_AUTOCONFIG] = "autoconfig",
+    };
+    return names[purpose];
+}
+
+const char *zone_type_name(enum dns_type type)
+{
+    static const char *const names[] = {
+        [DNS_A] = "A", [DNS_CNAME] = "CNAME", [DNS_MX] = "MX", [DNS_TXT] = "TXT", [DNS_SRV] = "SRV"};
+    return names[type];
+}
+
+/* Takes a text that was just allocated. */
+static enum err keep(const char *text, const char **out)
+{
+    if (text == NULL) {
+        return ERR_NOMEM;
+    }
+    *out = text;
+    return OK;
+}
+
+static enum err add(struct zone *z, struct zone_record r)
+{
+    if (z->n == ZONE_RECORDS_MAX) {
+        return ERR_LIMIT;
+    }
+    z->records[z->n++] = r;
+    return OK;
+}
+
+static enum err add_below(struct zone *z, struct arena *a, const char *label, struct zone_record r)
+{
+    TRY(keep(arena_printf(a, "%s.%s", label, z->facts->domain), &r.name));
+    return add(z, r);
+}
+
+static enum err add_address(struct zone *z, struct arena *a)
+{
+    struct zone_record r = {.purpose = ZONE_ADDRESS, .name = z->facts->host, .type = DNS_A};
+    TRY(keep(
+        arena_printf(a, "only you know the public addresses of %s. Publish A and AAAA, and a PTR for each.", r.name),
+        &r.note));
+    return add(z, r);
+}
+
+static enum err add_mx(struct zone *z)
+{
+    struct zone_record r = {.purpose = ZONE_MX, .name = z->facts->domain, .type = DNS_MX, .preference = MX_PREFERENCE};
+    if (z->facts->n_mx == 0) {
+        r.note = "smtp.listen is off. Name the servers that take the domain's mail with --mx.";
+        return add(z, r);
+    }
+    for (size_t i = 0; i < z->facts->n_mx; i++) {
+        r.value = z->facts->mx[i];
+        TRY(add(z, r));
+    }
+    return OK;
+}
+
+/* "~all", since some receivers refuse forwarded mail on "-all" before they have seen its signature. */
+static enum err add_spf(struct zone *z, struct arena *a)
+{
+    struct zone_record r = {.purpose = ZONE_SPF, .name = z->facts->domain, .type = DNS_TXT};
+    if (z->facts->spf_unknown != NULL) { /* a record without the smarthost would do harm */
+        TRY(keep(arena_printf(a,
+                              "mail leaves through %s. Add the term that its operator names, as in --spf include:NAME.",
+                              z->facts->spf_unknown),
+                 &r.note));
+        return add(z, r);
+    }
+    TRY(keep(arena_printf(a, "v=spf1 %s ~all", z->facts->spf_terms), &r.value));
+    r.note = "a domain has only one such record. If there is one, add these terms to it.";
+    return add(z, r);
+}
+
+enum err zone_dkim_record(const char *domain, const Pb__DkimKey *key, struct arena *arena, struct zone_record *out)
+{
+    struct zone_record r = {.purpose = ZONE_DKIM, .type = DNS_TXT};
+    SCOPED_BUF(text, KEY_RECORD_BYTES_MAX);
+    if (!dkim_selector_valid(key->selector)) {
+        return ERR_CORRUPT;
+    }
+    TRY(dkim_key_record(key, &text));
+    TRY(keep(arena_printf(arena, "%s._domainkey.%s", key->selector, domain), &r.name));
+    TRY(keep(arena_slice_str(arena, buf_slice(&text)), &r.value));
+    *out = r;
+    return OK;
+}
+
+static enum err add_key(struct zone *z, struct arena *a, const Pb__DkimKey *key)
+{
+    struct zone_record r;
+    TRY(zone_dkim_record(z->facts->domain, key, a, &r));
+    switch (dkim_state_of(key, z->facts->now_s)) {
+    case DKIM_PENDING:
+        r.note = "a new key. When it is published, `pillarbox ctl dkim activate` lets it sign.";
+        break;
+    case DKIM_SIGNING:
+        break;
+    case DKIM_RETIRED:
+        r.note = "an old key. Mail that it signed may still be on its way.";
+        break;
+    case DKIM_EXPIRED:
+        r.value = NULL;
+        TRY(keep(arena_printf(a, "%s has expired. Delete its record.", key->selector), &r.note));
+        break;
+    }
+    return add(z, r);
+}
+
+static enum err add_dkim(struct zone *z, struct arena *a)
+{
+    const struct zone_facts *f = z->facts;
+    struct zone_record none = {.purpose = ZONE_DKIM, .type = DNS_TXT};
+    for (size_t i = 0; i < f->ring->n_keys; i++) {
+        TRY(add_key(z, a, f->ring->keys[i]));
+    }
+    if (dkim_ring_count(f->ring, DKIM_SIGNING, f->now_s) + dkim_ring_count(f->ring, DKIM_PENDING, f->now_s) > 0) {
+        return OK;
+    }
+    TRY(keep(arena_printf(a, "the domain's mail is not signed. `pillarbox ctl dkim rotate %s` makes keys.", f->domain),
+             &none.note));
+    return add_below(z, a, "_domainkey", none);
+}
+
+static enum err add_dmarc(struct zone *z, struct arena *a)
+{
+    struct zone_record r = {.purpose = ZONE_DMARC, .type = DNS_TXT, .value = "v=DMARC1; p=none"};
+    r.note = "asks for no reports, since nobody gets mail for dmarc-reports or postmaster.";
+    if (z->facts->dmarc_reports != NULL) {
+        TRY(keep(arena_printf(a, "%s; rua=mailto:%s", r.value, z->facts->dmarc_reports), &r.value));
+        r.note = "change to p=quarantine or p=reject when the reports show that all of the domain's mail passes.";
+    }
+    return add_below(z, a, "_dmarc", r);
+}
+
+static enum err add_tls(struct zone *z, struct arena *a)
+{
+    struct zone_record sts = {
+        .purpose = ZONE_MTA_STS, .type = DNS_TXT, .note = "Pillarbox serves no policy over HTTPS."};
+    struct zone_record reports = {.purpose = ZONE_TLS_RPT, .type = DNS_TXT};
+    if (z->facts->tls_reports != NULL) {
+        TRY(keep(arena_printf(a, "v=TLSRPTv1; rua=mailto:%s", z->facts->tls_reports), &reports.value));
+    } else {
+        reports.note = "nobody gets mail for tls-reports or postmaster.";
+    }
+    TRY(add_below(z, a, "_mta-sts", sts));
+    return add_below(z, a, "_smtp._tls", reports);
+}
+
+static enum err add_service(struct zone *z, struct arena *a, size_t service)
+{
+    struct zone_record r = {.purpose = ZONE_AUTOCONFIG,
+                            .type = DNS_SRV,
+                            .value = z->facts->host,
+                            .preference = services[service].priority,
+                            .port = z->facts->ports[service]};
+    if (r.port == 0) {
+        r.value = NULL;
+        r.note = "SRV records of listeners that are off or on loopback only. Behind a proxy, add --standard-ports.";
+    } else if (z->facts->standard_ports) {
+        r.port = services[service].standard_port;
+    } else if (r.port != services[service].standard_port) {
+        r.note = "the listeners' own ports. If the standard ones are mapped to them, add --standard-ports.";
+    }
+    return add_below(z, a, services[service].label, r);
+}
+
+static enum err add_autoconfig(struct zone *z, struct arena *a)
+{
+    struct zone_record xml = {
+        .purpose = ZONE_AUTOCONFIG, .type = DNS_CNAME, .note = "Pillarbox serves no autoconfig or autodiscover XML."};
+    for (size_t i = 0; i < ZONE_SERVICES; i++) {
+        TRY(add_service(z, a, i));
+    }
+    return add_below(z, a, "autoconfig", xml);
+}
+
+enum err zone_make(const struct zone_facts *facts, struct arena *arena, struct zone *out)
+{
+    out->facts = facts;
+    out->n = 0;
+    TRY(add_address(out, arena));
+    TRY(add_mx(out));
+    TRY(add_spf(out, arena));
+    TRY(add_dkim(out, arena));
+    TRY(add_dmarc(out, arena));
+    TRY(add_tls(out, arena));
+    return add_autoconfig(out, arena);
+}

@@ -1,0 +1,76 @@
+/* The DNS records that a domain needs, made from what the cluster knows. Pure. Names are spelled as DNS has them,
+ * without the final dot. */
+#ifndef DEPLOY_PROGRAM_ZONE_ZONE_H
+#define DEPLOY_PROGRAM_ZONE_ZONE_H
+
+#include "frontend/dns/dns_answer.h"
+#include "proto/base/buf.h"
+#include "proto/schema/setting.pb-c.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+#define ZONE_MX_MAX 16
+#define ZONE_RECORDS_MAX 64
+
+enum zone_purpose {
+    ZONE_ADDRESS,
+    ZONE_MX,
+    ZONE_SPF,
+    ZONE_DKIM,
+    ZONE_DMARC,
+    ZONE_MTA_STS,
+    ZONE_TLS_RPT,
+    ZONE_AUTOCONFIG
+};
+
+/* What mail programs look for (RFC 6186, RFC 8314). */
+enum zone_service { ZONE_SUBMISSIONS, ZONE_SUBMISSION, ZONE_IMAPS, ZONE_IMAP, ZONE_POP3S, ZONE_POP3, ZONE_SERVICES };
+
+struct zone_facts {
+    const char *domain;
+    const char *host;
+    const char *mx[ZONE_MX_MAX];
+    size_t n_mx;
+    const char *spf_terms;   /* "a:host ip4:192.0.2.1" */
+    const char *spf_unknown; /* a smarthost that the terms do not cover, or NULL */
+    const Pb__DkimKeys *ring;
+    int64_t now_s;
+    const char *dmarc_reports; /* addresses that somebody reads, or NULL */
+    const char *tls_reports;
+    uint16_t ports[ZONE_SERVICES]; /* 0: not offered */
+    bool standard_ports;           /* clients reach these under the standard numbers */
+};
+
+struct zone_record {
+    enum zone_purpose purpose;
+    const char *name;
+    enum dns_type type;
+    const char *value; /* a text or a host. NULL: the record is left out, and the note says why */
+    uint16_t preference;
+    uint16_t port;
+    const char *note; /* may be NULL */
+};
+
+struct zone {
+    const struct zone_facts *facts;
+    struct zone_record records[ZONE_RECORDS_MAX];
+    size_t n;
+};
+
+/* Texts lie in the arena, or are those of the facts. ERR_CORRUPT: a DKIM key cannot be used. */
+MUST_CHECK enum err zone_make(const struct zone_facts *facts, struct arena *arena, struct zone *out);
+MUST_CHECK enum err zone_dkim_record(const char *domain, const Pb__DkimKey *key, struct arena *arena,
+                                     struct zone_record *out);
+
+/* Labels of letters, digits, '-' and '_', within the lengths of DNS. */
+bool zone_name_valid(struct slice name);
+const char *zone_purpose_name(enum zone_purpose purpose);
+const char *zone_type_name(enum dns_type type);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* DEPLOY_PROGRAM_ZONE_ZONE_H */

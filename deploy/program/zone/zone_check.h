@@ -1,0 +1,36 @@
+/* Compares a record with DNS by what it means to other mail servers: another spelling, a stricter policy or further
+ * senders are fine. */
+#ifndef DEPLOY_PROGRAM_ZONE_ZONE_CHECK_H
+#define DEPLOY_PROGRAM_ZONE_ZONE_CHECK_H
+
+#include "deploy/program/zone/zone.h"
+#include "deploy/program/zone/zone_dns.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+/* From the best to the worst. */
+enum zone_status {
+    ZONE_OK,
+    ZONE_SKIPPED,  /* the record is left out */
+    ZONE_OPTIONAL, /* not published, and mail works without it */
+    ZONE_UNKNOWN,  /* DNS did not answer, or the answer does not tell */
+    ZONE_MISSING,
+    ZONE_WRONG
+};
+
+struct zone_verdict {
+    enum zone_status status;
+    char why[400]; /* printable ASCII; may be empty */
+};
+
+/* Only MX and SPF records need the facts. */
+struct zone_verdict zone_check(const struct zone_dns *dns, const struct zone_facts *facts, const struct zone_record *r);
+const char *zone_status_name(enum zone_status status);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* DEPLOY_PROGRAM_ZONE_ZONE_CHECK_H */
