@@ -25,7 +25,9 @@ struct policy {
 struct send_ticket {
     struct policy policy;
     const Pb__QueueMessage *message;
-    bool counted; /* in the totals */
+    struct account_ref user;
+    bool counted;   /* in the totals */
+    char *exceeded; /* a total, in words; NULL: none was asked */
 };
 
 /* --- settings --- */
@@ -82,27 +84,35 @@ static enum err user_policy_load(struct backend *b, const struct send_limits_con
 
 /* --- totals --- */
 
-static enum err account_is_held(struct backend *b, struct account_ref user, struct arena *arena, bool *out)
+static enum err account_is_held(struct backend *b, struct account_ref user, bool *out)
 {
     Pb__ReadSendCounts req = PB__READ_SEND_COUNTS__INIT;
+    SCOPED_ARENA(arena, ARENA_BYTES);
     SCOPED_REPLY(reply);
     req.account = user.id.v;
-    TRY(backend_account_call(b, &user, METHOD_SEND_COUNTS, &req.base, slice_str(""), arena, &reply));
+    TRY(backend_account_call(b, &user, METHOD_SEND_COUNTS, &req.base, slice_str(""), &arena, &reply));
     *out = ((const Pb__ReadSendCountsResult *)reply.message)->held[0] != '\0';
     return OK;
 }
 
-static enum err totals_take(struct backend *b, struct send_ticket *t, Pb__QueueMail *mail, struct arena *arena)
+/* A held account's mail is not counted. A refund would come too late for neighbours that send meanwhile, and a hacked
+ * account sends without pause. */
+static enum err totals_take(struct backend *b, struct send_ticket *t, struct arena *arena)
 {
     Pb__OpSendCount *count = &t->policy.count;
-    for (size_t i = 0; i < mail->n_parcels; i++) {
-        count->recipients += (uint32_t)mail->parcels[i]->n_rcpts;
+    bool held;
+    if (count->domain_limits == NULL && count->cluster_limits == NULL) {
+        return OK;
+    }
+    TRY(account_is_held(b, t->user, &held));
+    if (held) {
+        return OK;
     }
     struct backend_request req = {.method = METHOD_SEND_COUNT, .message = &count->base};
     SCOPED_REPLY(reply);
     TRY(backend_call(b, &req, arena, &reply));
     const Pb__OpSendCountResult *result = (const Pb__OpSendCountResult *)reply.message;
-    mail->hold_account = result->exceeded;
+    t->exceeded = result->exceeded;
     count->counted_ms = result->counted_ms;
     t->counted = result->exceeded[0] == '\0';
     return OK;
@@ -126,11 +136,23 @@ static void log_uncorrected(const Pb__QueueMessage *message, enum err e)
 
 /* --- submission --- */
 
-enum err send_limits_begin(struct backend *b, const struct send_limits_config *cfg, const struct account_ref *user,
-                           Pb__QueueMail *mail, struct arena *arena, struct send_ticket **out)
+static uint32_t leaving_recipients(const Pb__OpSend *op)
 {
+    size_t n = 0;
+    for (size_t i = 0; i < op->n_mails; i++) {
+        for (size_t k = 0; k < op->mails[i]->n_parcels && op->mails[i]->hold[0] == '\0'; k++) {
+            n += op->mails[i]->parcels[k]->n_rcpts;
+        }
+    }
+    return (uint32_t)n;
+}
+
+enum err send_limits_begin(struct backend *b, const struct send_limits_config *cfg, const struct account_ref *user,
+                           Pb__OpSend *op, struct arena *arena, struct send_ticket **out)
+{
+    uint32_t recipients = leaving_recipients(op);
     metric_register(&metric_holds);
-    if (mail->n_parcels == 0) {
+    if (recipients == 0) {
         *out = NULL;
         return OK;
     }
@@ -138,26 +160,29 @@ enum err send_limits_begin(struct backend *b, const struct send_limits_config *c
     if (t == NULL) {
         return ERR_NOMEM;
     }
-    t->message = mail->message;
+    t->message = op->mails[0]->message;
+    t->user = *user;
     TRY(user_policy_load(b, cfg, user->name, arena, &t->policy));
-    if (t->policy.count.domain_limits != NULL || t->policy.count.cluster_limits != NULL) {
-        /* A refund would come too late for neighbours that send meanwhile, and a hacked account sends without pause. */
-        bool held;
-        TRY(account_is_held(b, *user, arena, &held));
-        if (!held) {
-            TRY(totals_take(b, t, mail, arena));
+    t->policy.count.recipients = recipients;
+    TRY(totals_take(b, t, arena));
+    for (size_t i = 0; i < op->n_mails; i++) {
+        op->mails[i]->limits = &t->policy.each;
+        if (t->exceeded != NULL) {
+            op->mails[i]->hold_account = t->exceeded;
         }
     }
-    mail->limits = &t->policy.each;
     *out = t;
     return OK;
 }
 
-/* A SEND without an answer may have been committed, so only these refusals are certain. */
-static bool certainly_stays(enum err status, const Pb__OpSendResult *result)
+/* Mail in a stopped queue is answered as held too, but leaves without a release. A SEND without an answer may have been
+ * committed. */
+static bool is_refundable(struct backend *b, const struct send_ticket *t, enum err status,
+                          const Pb__OpSendResult *result)
 {
+    bool held = false;
     if (status == OK) {
-        return result->held[0] != '\0';
+        return result->held[0] != '\0' && account_is_held(b, t->user, &held) == OK && held;
     }
     return status == ERR_FULL || status == ERR_QUOTA || status == ERR_INVAL || status == ERR_NOTFOUND;
 }
@@ -171,7 +196,7 @@ void send_limits_end(struct backend *b, const struct send_ticket *ticket, enum e
     if (status == OK && result->limit_reached) {
         send_limits_log_held(ticket->message, result->held);
     }
-    if (ticket->counted && certainly_stays(status, result)) {
+    if (ticket->counted && is_refundable(b, ticket, status, result)) {
         Pb__OpSendCount refund = ticket->policy.count;
         refund.what = PB__OP_SEND_COUNT__WHAT__REFUND;
         log_uncorrected(ticket->message, totals_correct(b, &refund));

@@ -23,10 +23,10 @@ struct send_limits_config {
 /* What send_limits_begin leaves for send_limits_end. */
 struct send_ticket;
 
-/* Once before the SEND of a user's mail, which has its account, message and parcels: fills its `limits` and
- * `hold_account`, in the arena. Mail without parcels is left alone. Fails as backend_call does. */
+/* Once before the SEND of a user's message, when it has all its mails: fills their `limits` and `hold_account`, in the
+ * arena. A message without parcels that may leave is left alone. Fails as backend_call does. */
 MUST_CHECK enum err send_limits_begin(struct backend *b, const struct send_limits_config *cfg,
-                                      const struct account_ref *user, Pb__QueueMail *mail, struct arena *arena,
+                                      const struct account_ref *user, Pb__OpSend *op, struct arena *arena,
                                       struct send_ticket **out);
 /* After that SEND, however it ended; `result` is read when `status` is OK. Logs that the account has been held, and
  * gives back to the totals what does not leave. The ticket may be NULL. */

@@ -17,7 +17,7 @@ struct sending {
     uint32_t home;
     bool sender_is_ours;
     Pb__OpSend op;
-    struct send_ticket **tickets; /* one for each of op.mails */
+    struct send_ticket *ticket;
 };
 
 static bool mail_leaves_from(const struct smtp_mail *m, uint32_t home)
@@ -149,10 +149,6 @@ static enum err add_mail(struct sending *x, uint32_t index)
     fill_times(s, out);
     TRY(fill_message(x, mail, message));
     TRY(smtp_parcel_fill(e, index, x->arena, out));
-    if (e->user != NULL) {
-        TRY(send_limits_begin(s->cfg->backend, &s->cfg->limits, &s->account, out, x->arena,
-                              &x->tickets[x->op.n_mails]));
-    }
     x->op.mails[x->op.n_mails++] = out;
     return OK;
 }
@@ -209,7 +205,11 @@ static enum err send_call(struct sending *x, const struct backend_request *deliv
             TRY(add_mail(x, i));
         }
     }
-    return backend_call(x->session->cfg->backend, &req, x->arena, out);
+    const struct smtp_server_config *cfg = x->session->cfg;
+    if (e->user != NULL) {
+        TRY(send_limits_begin(cfg->backend, &cfg->limits, &x->session->account, &x->op, x->arena, &x->ticket));
+    }
+    return backend_call(cfg->backend, &req, x->arena, out);
 }
 
 static void send_settle(struct sending *x, const Pb__OpSendResult *result)
@@ -232,15 +232,12 @@ enum err smtp_send_commit(struct smtp_session *s, uint32_t home, const struct ba
     struct sending x = {.session = s, .content = content, .arena = arena, .home = home, .op = PB__OP_SEND__INIT};
     SCOPED_REPLY(reply);
     x.op.mails = arena_calloc(arena, s->envelope.n_mails, sizeof(Pb__QueueMail *));
-    x.tickets = arena_calloc(arena, s->envelope.n_mails, sizeof(struct send_ticket *));
-    if (x.op.mails == NULL || x.tickets == NULL) {
+    if (x.op.mails == NULL) {
         return ERR_NOMEM;
     }
     enum err err = send_call(&x, delivery, &reply);
     const Pb__OpSendResult *result = (const Pb__OpSendResult *)reply.message;
-    for (size_t i = 0; i < x.op.n_mails; i++) {
-        send_limits_end(s->cfg->backend, x.tickets[i], err, result);
-    }
+    send_limits_end(s->cfg->backend, x.ticket, err, result);
     TRY(err);
     send_settle(&x, result);
     return OK;

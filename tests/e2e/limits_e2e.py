@@ -157,9 +157,21 @@ class Domains(LimitCase):
         thief, neighbour = self.domain("shared.test", "--recipients-hour", "10")
         self.limit(thief.user, "--recipients-hour", "2")
         self.leaves(thief, 2)
-        for _ in range(3):
-            self.is_held(thief, "more than 2 recipients in an hour", 5)
-        self.leaves(neighbour, 8)
+        self.is_held(thief, "more than 2 recipients in an hour", 5)
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            for left in range(8, 0, -1):  # the thief asks for all that is left, at the same moment
+                list(pool.map(lambda client, n: send(client, *[f"r{i}@outside.test" for i in range(n)]), (thief, neighbour), (left, 1)))
+        self.assertNotIn(neighbour.user, self.held_accounts())
+        self.assertEqual(self.row("shared.test", "recipients_hour", "total")[0], 10)
+
+    def test_mail_in_a_stopped_queue_counts_and_aliases_make_no_further_messages(self):
+        client, _ = self.domain("stop.test", "--messages-day", "1", "--recipients-day", "9")
+        self.server.ctl("alias", "add", "friends@stop.test", *strangers(2))
+        self.server.ctl("queue", "stop")
+        self.addCleanup(self.server.ctl, "queue", "start")
+        send(client, "friends@stop.test", *strangers(1))
+        self.assertEqual([self.row(client.user, "recipients_day", scope)[0] for scope in ("each", "total")], [3, 3])
+        self.is_held(client, "stop.test in total: more than 1 messages in a day")
 
     def test_failures_of_all_users_count_together(self):
         self.remote.rules = [Rule("RCPT", "550 5.1.1 no such user", match="guess")]

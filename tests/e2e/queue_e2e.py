@@ -22,9 +22,7 @@ class Queue(QueueCase):
         return message
 
     def dsn(self, user, message):
-        eventually(lambda: self.queued(message, "--state", "notice"), "the notice")
-        self.server.ctl("queue", "retry", message, "--state", "notice")
-        self.wait_queued([], message, "--state", "notice")
+        eventually(lambda: "dsn" in self.events(message), "the DSN")
         imap = self.imap(user, "INBOX")
         uid, = self.uids(imap)
         return self.body_of(imap, uid)
@@ -141,7 +139,7 @@ class Queue(QueueCase):
         for kind, recipient, reply in (("delivered", "friend", "250 2.0.0 taken"), ("failed", "nobody", "550 5.1.1"), ("deferred", "later", LATER)):
             event, = (e for e in events if e["event"] == kind and e["to"] == [recipient + "@trace.test"])
             self.assertIn(reply, event["reply"])
-        self.assertEqual(self.events("nobody@trace.test"), ["accepted", "failed", "retried", "dsn"])
+        self.assertEqual(self.events("nobody@trace.test"), ["accepted", "failed", "dsn"])
         self.assertRegex(self.server.ctl("trace", message).stdout, "failed +traced@example.test -> nobody@trace.test; .* said: 550 5.1.1")
 
     def test_a_trace_is_in_the_order_of_time_over_shards_and_moves(self):

@@ -306,7 +306,7 @@ TEST_F(Traces, the_longest_texts_are_cut_between_characters_and_no_recipient_is_
 TEST_F(Traces, the_check_finds_a_row_that_is_missing_or_damaged)
 {
     append(3);
-    std::string second = std::next(s.rows().begin())->first;
+    std::string second = std::string(s.prefix, s.prefix + sizeof(s.prefix)) + std::next(s.state().begin())->first;
     struct slice key = slice_make(second.data(), second.size());
     write([&](const struct store *st) { EXPECT_EQ(OK, kv_del(st->t, key)); });
     EXPECT_NE(std::string::npos, s.check().find("does not continue the history"));
