@@ -79,7 +79,7 @@ void backlog_hurry(struct dispatch *d, struct backlog *b, struct account_id send
     bool was_express = b->express;
     express_remove(b);
     struct backlog *surplus = express_surplus(sh, sender);
-    if (surplus != NULL && d->n_backlogs > BACKLOGS_MAX) {
+    if (surplus != NULL && d->n_backlogs > d->host.backlogs_max) {
         backlog_free(d, surplus);
         finder_expect(sh, 0);
     } else if (surplus != NULL) {
@@ -107,7 +107,9 @@ struct backlog *backlog_wake(struct dispatch *d, struct dispatch_shard *sh, uint
         finder_expect(sh, 0);
         return NULL;
     }
-    d->n_backlogs++;
+    if (++d->n_backlogs == d->host.backlogs_max) {
+        d->filled_ms = d->now.mono_ms;
+    }
     b->shard = sh;
     b->site = site;
     list_init(&b->link);
@@ -124,13 +126,23 @@ void backlog_free(struct dispatch *d, struct backlog *b)
     mem_free(b);
 }
 
-void backlog_free_all(struct dispatch *d, struct dispatch_shard *sh)
+void backlog_free_ordinary(struct dispatch *d, struct dispatch_shard *sh)
 {
     struct hmap_iter it = hmap_iter_make(&sh->backlogs);
-    sh->n_express = 0;
     for (struct hmap_node *n = hmap_iter_next(&it); n != NULL; n = hmap_iter_next(&it)) {
-        backlog_free(d, HMAP_ENTRY(n, struct backlog, node));
+        struct backlog *b = HMAP_ENTRY(n, struct backlog, node);
+        if (!b->express) {
+            backlog_free(d, b);
+        }
     }
+}
+
+void backlog_free_all(struct dispatch *d, struct dispatch_shard *sh)
+{
+    while (sh->n_express > 0) {
+        express_remove(sh->express[0].backlog);
+    }
+    backlog_free_ordinary(d, sh);
     hmap_fini(&sh->backlogs);
     hmap_init(&sh->backlogs);
 }

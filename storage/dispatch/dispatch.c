@@ -6,6 +6,7 @@
 #include "storage/dispatch/dispatch_internal.h"
 
 #define LEASE_MS_DEFAULT 300000
+#define BACKLOGS_MAX_DEFAULT 65536
 
 static const struct dispatch_job *const jobs[] = {&finder_job, &takeover_job, &sweep_job, &census_job};
 
@@ -19,6 +20,9 @@ enum err dispatch_new(const struct dispatch_host *host, uint32_t n_shards, struc
         return ERR_NOMEM;
     }
     d->host = *host;
+    if (host->backlogs_max == 0) {
+        d->host.backlogs_max = BACKLOGS_MAX_DEFAULT;
+    }
     d->order = order;
     d->n_shards = n_shards;
     d->lease_ms = LEASE_MS_DEFAULT;

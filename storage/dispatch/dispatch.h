@@ -55,6 +55,8 @@ struct dispatch_host {
     /* These two are for the log, and may be NULL. After a failure the dispatcher tries again by itself. */
     void (*suspect)(void *ctx, const struct dispatch_suspect *s);
     void (*failed)(void *ctx, struct shard_id shard, enum err why);
+    /* Pairs of shard and site with due mail that are kept in memory, beside 64 for each shard. 0: 65,536. */
+    uint32_t backlogs_max;
 };
 
 /* n_shards: with the directory. */

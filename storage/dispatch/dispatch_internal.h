@@ -9,7 +9,6 @@
 #include "storage/dispatch/pick.h"
 
 #define RELAYS_MAX 1024
-#define BACKLOGS_MAX 65536 /* of all shards; express ones come on top */
 #define EXPRESS_MAX 64 /* backlogs of a shard */
 #define SWEEP_ACCOUNTS 64
 
@@ -80,9 +79,9 @@ struct finder {
 struct watch {
     struct watched *leases; /* in the order of the index */
     size_t n;
-    uint64_t round_ms;  /* of the next round */
+    uint64_t round_ms;    /* of the next round */
     uint64_t deadline_ms; /* if that comes later, the watch begins anew */
-    uint32_t rest_ms;   /* from the commit of the last round's entry to the next round */
+    uint32_t rest_ms;     /* from the commit of the last round's entry to the next round */
 };
 
 /* What a sweep has seen. */
@@ -142,7 +141,7 @@ struct dispatch {
     uint32_t n_drawn;
     uint64_t drawn[RELAYS_MAX];
     size_t n_backlogs;
-    uint64_t refill_ms; /* when the backlogs are dropped for others, unless their number falls */
+    uint64_t filled_ms; /* when their number last reached host.backlogs_max */
     uint64_t lease_rest_until_ms;
     uint64_t sweep_rest_until_ms;
     uint32_t *order; /* room for the numbers of all shards */
@@ -216,6 +215,7 @@ bool backlog_any(const struct line *line);
 /* Takes the next one out of a line that has any. */
 struct backlog *backlog_next(struct line *line);
 void backlog_free(struct dispatch *d, struct backlog *b);
+void backlog_free_ordinary(struct dispatch *d, struct dispatch_shard *sh);
 void backlog_free_all(struct dispatch *d, struct dispatch_shard *sh);
 
 /* --- leasing.c --- */

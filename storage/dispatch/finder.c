@@ -25,8 +25,8 @@ static uint64_t finder_due_ms(const struct dispatch *d, const struct dispatch_sh
     if (!f->walking) {
         due_ms = u64_max(f->rest_until_ms, host_mono_ms(d, f->due_wall_ms));
     }
-    if (d->n_backlogs >= BACKLOGS_MAX) {
-        return u64_max(due_ms, d->refill_ms);
+    if (d->n_backlogs >= d->host.backlogs_max) {
+        return u64_max(due_ms, d->filled_ms + d->lease_ms / REST_PARTS);
     }
     return due_ms;
 }
@@ -35,9 +35,10 @@ static uint64_t finder_due_ms(const struct dispatch *d, const struct dispatch_sh
 static void backlogs_refill(struct dispatch *d)
 {
     for (uint32_t i = 0; i < d->n_shards; i++) {
-        backlog_free_all(d, &d->shards[i]);
+        backlog_free_ordinary(d, &d->shards[i]);
         finder_expect(&d->shards[i], 0);
     }
+    d->filled_ms = d->now.mono_ms;
 }
 
 /* ERR_NOTFOUND: the walk is over. */
@@ -70,10 +71,9 @@ static enum err finder_step(struct dispatch *d, struct dispatch_shard *sh, const
 {
     struct finder *f = &sh->finder;
     const uint32_t rest_ms_max = d->lease_ms / REST_PARTS;
-    if (d->n_backlogs >= BACKLOGS_MAX) {
+    if (d->n_backlogs >= d->host.backlogs_max) {
         backlogs_refill(d);
     }
-    d->refill_ms = d->now.mono_ms + rest_ms_max;
     if (!f->walking) {
         *f = (struct finder){.walking = true, .last_site = LANE_SITE_LEASES, .due_wall_ms = DISPATCH_NEVER};
     }
