@@ -5,7 +5,7 @@
 
 #include "deploy/program/ctl.h"
 #include "proto/base/kv.h"
-#include "storage/backup/backup_set.h"
+#include "storage/backup/backup_restore.h"
 
 struct restore_asked {
     const char *from;
@@ -21,6 +21,8 @@ struct restore_asked {
 void ctl_restore_remove(const char *dir);
 /* Makes the data directory c->data_dir; leaves it empty when that fails. Exit status. */
 int ctl_restore_cluster(struct ctl *c, const struct backup_set *set, const struct restore_asked *a);
+/* Prints what became of the queue of a restored or recovered cluster. */
+void ctl_restore_tell_queue(const struct backup_restored *totals);
 /* Exit status. */
 int ctl_restore_account(struct ctl *c, const struct backup_set *set, const struct restore_asked *a);
 

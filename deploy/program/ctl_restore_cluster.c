@@ -79,6 +79,18 @@ static enum err restore_cluster_make(struct ctl *c, const struct backup_set *set
     return e;
 }
 
+void ctl_restore_tell_queue(const struct backup_restored *totals)
+{
+    if (totals->queue_stopped) {
+        printf("The queue is stopped: no mail leaves until `pillarbox ctl queue start`.\n");
+    }
+    if (totals->queued > 0) {
+        printf("Queued messages, which may have been sent since: %llu. `pillarbox ctl queue list` shows them, and "
+               "`queue drop` removes them.\n",
+               (unsigned long long)totals->queued);
+    }
+}
+
 int ctl_restore_cluster(struct ctl *c, const struct backup_set *set, const struct restore_asked *a)
 {
     struct node_identity id = {.cluster = rng_u128(rng_system()), .node = {1}, .shards = set->shards, .made = true};
@@ -97,5 +109,6 @@ int ctl_restore_cluster(struct ctl *c, const struct backup_set *set, const struc
     printf("%s: cluster %s, node 1, %u shards: %llu rows, %llu log entries, %.1f MiB in %.1f s (%.1f MiB/s)\n",
            c->data_dir, hex, id.shards, (unsigned long long)totals.rows, (unsigned long long)totals.entries, mib, s,
            s > 0 ? mib / s : 0);
+    ctl_restore_tell_queue(&totals);
     return 0;
 }

@@ -2,15 +2,19 @@
  * shard may still have a handoff of mail that the other shard, saved later, has received. The record of that request
  * expires after fifteen minutes. So the restore looks for it before the nodes start, and marks delivered handoffs as
  * done as the node would. */
+#include "proto/base/clock.h"
+#include "proto/base/kv_scope.h"
 #include "proto/base/mem.h"
 #include "proto/base/rng.h"
 #include "proto/base/scope.h"
+#include "proto/rpc/level.h"
 #include "proto/rpc/method.h"
 #include "proto/schema/op.pb-c.h"
 #include "storage/apply/dedupe.h"
 #include "storage/apply/housekeeping.h"
 #include "storage/backup/backup_shard.h"
 #include "storage/mailbox/pb.h"
+#include "storage/queue/queue_totals.h"
 
 #define OP_BYTES_MAX (512 * 1024)
 
@@ -44,26 +48,31 @@ static enum err is_delivered(const struct cluster *c, struct kv_txn *t, struct s
     return OK;
 }
 
-/* Applies the entry by which the node marks a handoff as done. */
-static enum err mark_done(struct backup_shard *x, const struct handoff_due *due)
+/* Applies an entry as if the node had proposed it. head: its method, time and level. */
+static enum err entry_apply(struct backup_shard *x, struct entry_head head, const ProtobufCMessage *op)
 {
-    Pb__OpHandoffDone done = PB__OP_HANDOFF_DONE__INIT;
-    struct entry_head head = {.method = METHOD_HANDOFF_DONE,
-                              .shard = x->shard,
-                              .entry_ms = due->entry_ms,
-                              .issue_ms = due->entry_ms,
-                              .request_id = rng_u128(rng_system())};
     struct repl_entry entry = {
         .head = {.index = restore_index(x->r) + 1, .term = restore_term(x->r), .type = REPL_ENTRY_COMMAND}};
     uint8_t bytes[ENTRY_HEAD_BYTES];
-    done.index = due->index;
-    done.shard = due->to.v;
+    head.shard = x->shard;
+    head.issue_ms = head.entry_ms;
+    head.request_id = rng_u128(rng_system());
     entry_head_encode(&head, bytes);
     SCOPED_BUF(data, REPL_ENTRY_BYTES_MAX);
     TRY(buf_append(&data, bytes, sizeof(bytes)));
-    TRY(pb_pack(&done.base, &data));
+    TRY(pb_pack(op, &data));
     entry.head.data = buf_slice(&data);
-    return restore_entry(x->r, &entry);
+    TRY(restore_entry(x->r, &entry));
+    return restore_commit(x->r);
+}
+
+static enum err mark_done(struct backup_shard *x, const struct handoff_due *due)
+{
+    const struct entry_head head = {.method = METHOD_HANDOFF_DONE, .entry_ms = due->entry_ms};
+    Pb__OpHandoffDone done = PB__OP_HANDOFF_DONE__INIT;
+    done.index = due->index;
+    done.shard = due->to.v;
+    return entry_apply(x, head, &done.base);
 }
 
 static enum err read_due(struct cluster *c, struct kv_txn *t, uint32_t from, struct handoff_due *due, bool *out_done)
@@ -98,10 +107,42 @@ static enum err settle_handoffs(struct cluster *c, uint32_t from)
         }
         if (done) {
             TRY(mark_done(&c->shards[from], &due));
-            TRY(restore_commit(c->shards[from].r));
             c->totals->settled++;
         }
     }
+}
+
+static enum err count_queued(struct cluster *c)
+{
+    SCOPED_TXN(t);
+    TRY(kv_begin(c->cfg->kv, false, &t));
+    for (uint32_t i = 1; i < c->n; i++) {
+        struct store s = {.t = t};
+        struct queue_totals queue;
+        memcpy(s.prefix, c->restored[i].prefix, sizeof(s.prefix));
+        TRY(queue_totals_get(&s, &queue));
+        c->totals->queued += queue.messages;
+    }
+    return OK;
+}
+
+/* Queued mail may have left since, and a copy made for a test must not write to anybody. A cluster below LEVEL_QUEUE
+ * has no queue, unless its level rose after the directory was saved. */
+static enum err stop_queues(struct cluster *c)
+{
+    const struct entry_head head = {
+        .method = METHOD_QUEUE_SWITCH, .level = LEVEL_QUEUE, .entry_ms = clock_wall_ms(clock_system())};
+    char restored[] = "restored from a backup";
+    char recovered[] = "recovered from one node";
+    Pb__OpQueueSwitch op = PB__OP_QUEUE_SWITCH__INIT;
+    op.stop = true;
+    op.reason = c->cfg->set != NULL ? restored : recovered;
+    TRY(count_queued(c));
+    c->totals->queue_stopped = c->totals->level >= LEVEL_QUEUE || c->totals->queued > 0;
+    for (uint32_t i = 1; c->totals->queue_stopped && i < c->n; i++) {
+        TRY(entry_apply(&c->shards[i], head, &op.base));
+    }
+    return OK;
 }
 
 static enum err fill_shard(struct cluster *c, uint32_t shard)
@@ -157,6 +198,7 @@ enum err backup_restore_cluster(const struct backup_restore_config *cfg, struct 
     for (uint32_t i = 0; i < c.n; i++) {
         TRY(settle_handoffs(&c, i));
     }
+    TRY(stop_queues(&c));
     for (uint32_t i = 0; i < c.n; i++) {
         TRY(backup_shard_end(&c.shards[i]));
     }

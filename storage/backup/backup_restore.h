@@ -34,6 +34,8 @@ struct backup_restored {
     uint64_t rows, entries, bytes;
     uint8_t level;    /* of the cluster (proto/rpc/level.h); of shard 0 */
     uint64_t settled; /* of a cluster: handoffs that were delivered before the other shard was saved */
+    uint64_t queued;  /* of a cluster: messages in its queue */
+    bool queue_stopped;
 };
 
 /* The store may have other shards, but not this one. ERR_INVAL, ERR_NOTFOUND (the backup does not reach to that time,
@@ -41,8 +43,9 @@ struct backup_restored {
 MUST_CHECK enum err backup_restore_shard(const struct backup_restore_config *cfg, struct shard_id shard,
                                          struct backup_restored *out, struct buf *why);
 
-/* Restores all shards, 0 to set->shards, into an empty store (without a backup: in the store that has them), and
- * settles the handoffs between them (backup_cluster.c). out_totals has sums only. Errors as above. */
+/* Restores all shards, 0 to set->shards, into an empty store (without a backup: in the store that has them),
+ * settles the handoffs between them and stops their queues (backup_cluster.c). out_totals has sums only. Errors as
+ * above. */
 MUST_CHECK enum err backup_restore_cluster(const struct backup_restore_config *cfg, struct backup_restored *out_totals,
                                            struct buf *why);
 

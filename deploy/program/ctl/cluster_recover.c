@@ -2,7 +2,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "deploy/program/ctl.h"
+#include "deploy/program/ctl_restore.h"
 #include "proto/base/rng.h"
 #include "proto/base/scope.h"
 #include "replication/offline/restore.h"
@@ -187,6 +187,7 @@ static int cluster_recover_run(struct ctl *c, int argc, char **argv)
            "Start it, then add nodes with empty data directories (`pillarbox ctl node add`). The lost nodes cannot "
            "come back into this cluster.\n",
            c->data_dir, hex, (unsigned long long)totals.entries);
+    ctl_restore_tell_queue(&totals);
     buf_fini(&r.why);
     return 0;
 }

@@ -1,0 +1,111 @@
+#!/usr/bin/env python3
+"""The storage side of the queue in the real program: gauges, large bodies, and what restores and recoveries do to waiting mail."""
+
+import os
+import shutil
+
+import case
+from queue_case import QueueCase, eventually
+
+FRIEND = "friend@remote.test"
+
+
+class DispatchCase(QueueCase):
+    users = ("alice",)
+
+    def send(self, *to: str, text: str = "Hello.\r\n") -> None:
+        sender = self.address("alice")
+        with self.submission("alice") as client:
+            client.sendmail(sender, to, f"From: {sender}\r\nSubject: hello\r\n\r\n{text}")
+
+    def gauges(self) -> dict[str, int]:
+        lines = [line for line in self.server.get("/metrics")[1].splitlines() if line.startswith("pillarbox_queue_")]
+        return {line.split()[0].removeprefix("pillarbox_queue_"): int(line.split()[1]) for line in lines}
+
+    def wait_gauge(self, name: str, wanted: int | None) -> None:
+        eventually(lambda: self.gauges().get(name) == wanted, f"{name} = {wanted}")
+
+    def backup_with_waiting_letter(self) -> str:
+        """The letter is held one by one, so that the saved queue is not stopped."""
+        self.server.ctl("queue", "stop")
+        self.send(FRIEND)
+        self.server.ctl("queue", "hold", "--all")
+        self.server.ctl("queue", "start")
+        folder = os.path.join(self.server.folder, "backup")
+        self.server.ctl("backup", folder)
+        return folder
+
+    def must_wait_for_start(self, said: str, reason: str) -> None:
+        self.assertIn("The queue is stopped", said)
+        self.assertIn("sent since: 1.", said)
+        status, report = self.server.check()
+        self.assertEqual(status, 0, report)
+        self.server.restart()
+        self.server.ctl("queue", "release", "--all")
+        self.send("later@remote.test")
+        self.wait_gauge("stopped_shards", 4)
+        eventually(lambda: self.gauges()["relays"] > 0, "a relay")
+        self.wait_gauge('recipients{state="ready"}', 2)
+        self.assertIn(reason, self.server.ctl("queue", "status").stdout)
+        self.assertEqual(self.remote.commands("MAIL"), [])
+        self.server.ctl("queue", "start")
+        self.assertEqual(sorted(m.recipients[0] for m in self.remote.wait_messages(2)), [FRIEND, "later@remote.test"])
+        self.wait_gauge("stopped_shards", 0)
+
+
+class Running(DispatchCase):
+    def test_gauges_follow_the_queue(self) -> None:
+        site = 'site_parcels{site="remote.test"}'
+        self.server.ctl("queue", "stop")
+        self.send("a@remote.test", "b@remote.test")
+        self.send("c@remote.test")
+        self.wait_gauge("messages", 2)
+        self.wait_gauge('recipients{state="ready"}', 3)
+        self.wait_gauge(site, 2)
+        eventually(lambda: 0 < self.gauges()["oldest_seconds"] < 300, "an age")
+        self.wait_gauge("stopped_shards", 4)
+        eventually(lambda: "queue.stopped" in self.server.logs(), "the log line")
+        self.server.ctl("queue", "start")
+        self.wait_gauge("messages", 0)
+        self.wait_gauge(site, None)
+        self.wait_gauge("oldest_seconds", 0)
+
+    def test_a_body_of_several_frames_leaves_whole(self) -> None:
+        text = "".join(f"line {i}\r\n" for i in range(60000))
+        self.send("large@remote.test", text=text)
+        message, = self.remote.wait_messages(to="large@remote.test")
+        self.assertTrue(message.data.endswith(b"\r\n\r\n" + text.encode()))
+
+
+class RestoredCluster(DispatchCase):
+    def test_it_has_the_queue_and_has_stopped_it(self) -> None:
+        backup = self.backup_with_waiting_letter()
+        self.server.kill9()
+        shutil.rmtree(self.server.data)
+        self.must_wait_for_start(self.server.ctl("restore", "--from", backup).stdout, "restored from a backup")
+
+
+class RecoveredCluster(DispatchCase):
+    def test_it_has_the_queue_and_has_stopped_it(self) -> None:
+        self.backup_with_waiting_letter()
+        self.server.kill9()
+        self.must_wait_for_start(self.server.ctl("cluster", "recover", "--lost", "2").stdout, "recovered from one node")
+
+
+class RestoredAccount(DispatchCase):
+    def test_its_mail_is_not_sent_again_and_the_queue_runs_on(self) -> None:
+        self.deliver("alice", b"Subject: kept\r\n\r\nHello.\r\n")
+        backup = self.backup_with_waiting_letter()
+        self.server.ctl("queue", "release", "--all")
+        self.remote.wait_messages(to=FRIEND)
+        self.wait_gauge("messages", 0)
+        self.server.ctl("restore", "--from", backup, "--account", self.address("alice"), "--tmp", self.server.folder)
+        self.assertEqual(len(self.uids(self.imap("alice", "Restored/INBOX"))), 1)
+        self.send("later@remote.test")
+        self.remote.wait_messages(to="later@remote.test")
+        self.assertNotIn(FRIEND, self.queued())
+        self.assertEqual(len(self.remote.messages_to(FRIEND)), 1)
+
+
+if __name__ == "__main__":
+    case.main()
