@@ -174,7 +174,7 @@ front_start() {
   mapfile -t more < <(common_args)
   # The environment, as an older version takes no option that it does not know.
   # shellcheck disable=SC2046
-  PILLARBOX_AUTH_KEY_FILE=$dir/certs/login.key PILLARBOX_RELAY_ENABLED=false PILLARBOX_DNS_SERVERS=$(p 53) \
+  PILLARBOX_AUTH_KEY_FILE=$dir/certs/login.key PILLARBOX_RELAY_ENABLED=${PILLARBOX_RELAY_ENABLED:-false} PILLARBOX_DNS_SERVERS=$(p 53) \
     launch "$folder" frontend --set "data_dir=$folder/data" --set "frontend.storage=$(seeds)" --set "hostname=mail.$domain" \
     --set "tls.certificate=$dir/certs/mail.pem" --set "tls.key=$dir/certs/mail.key" --set "auth.insecure=$insecure" \
     --set "smtp.listen=$(p 525)" --set "submission.listen=$(p 587)" --set "submissions.listen=$(p 465)" --set "lmtp.listen=$(p 424)" \

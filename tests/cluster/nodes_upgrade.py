@@ -2,23 +2,25 @@
 """A whole cluster goes from an older version to this one under load, node by node: nodes_upgrade.py.
 
 Three nodes and two frontends of the older program (tests/support/older.py); each node is stopped by SIGTERM and started as the new program, one goes
-back meanwhile. What is new is refused as long as one node is old, and works afterwards; then the old program is refused. Every answer is kept, each
-message is there once, both frontends agree, and `ctl check` finds nothing on any node."""
+back meanwhile. Mail for other domains is refused as long as one node is old, also by a new frontend, and leaves afterwards; then the old
+program is refused. Every answer is kept, each message is there once, both frontends agree, and `ctl check` finds nothing on any node."""
 
 import os
 import signal
+import smtplib
 import sys
 import time
 
 import older
 from crash_load import address
 from nodes_rig import Rig, Watcher
-from wire import Imap
+from remote import Remote
 
 STOP_S = 15
 WAIT_S = 60
 SPARE = address("spare")  # nobody works with this account
 PASSWORD = "spare password"
+FRIEND = "friend@remote.test"
 
 
 def ended(pid):
@@ -29,8 +31,8 @@ def ended(pid):
 
 
 class Upgrade:
-    def __init__(self, rig, old, new):
-        self.rig, self.old, self.new = rig, old, new
+    def __init__(self, rig, old, new, remote):
+        self.rig, self.old, self.new, self.remote = rig, old, new, remote
 
     def restart(self, c, n, program):
         pid = next(x["pid"] for x in c.status()["nodes"] if x["id"] == n)
@@ -50,29 +52,39 @@ class Upgrade:
 
     def common(self, c, zone):
         """What both versions know works whoever is there."""
-        assert "level    2 " in c.ctl("cluster", "status"), c.ctl("cluster", "status")
+        assert "level    3 " in c.ctl("cluster", "status"), c.ctl("cluster", "status")
         c.ctl("cluster", "replicas", "3")
         c.ctl("node", "zone", "3", zone)
         c.ctl("shard", "transfer", "1", "2")
 
-    def login(self, c):
-        """What the first frontend says to the spare user."""
-        door = Imap(c.status()["frontends"][0]["imap"])
-        try:
-            return door.ask(f'LOGIN "{SPARE}" "{PASSWORD}"')[:2]
-        finally:
-            door.close()
+    def submit(self, c, frontend):
+        """The code with which a frontend answers the spare user's letter to another domain."""
+        with smtplib.SMTP("127.0.0.1", c.status()["frontends"][frontend]["submission"], "client.example.test", WAIT_S) as door:
+            door.login(SPARE, PASSWORD)
+            try:
+                door.sendmail(SPARE, [FRIEND], f"From: {SPARE}\r\nSubject: by frontend {frontend}\r\n\r\nHello.\r\n")
+            except smtplib.SMTPRecipientsRefused as e:
+                return e.recipients[FRIEND][0]
+        return 250
+
+    def mail_leaves(self, c, frontend):
+        """A running frontend learns the new level with its next map."""
+        deadline = time.monotonic() + WAIT_S
+        while self.submit(c, frontend) != 250:
+            assert time.monotonic() < deadline, "mail for other domains is still refused"
+            time.sleep(0.3)
+        self.remote.wait(lambda: any(b"by frontend %d" % frontend in m.data for m in self.remote.messages_to(FRIEND)), "the letter")
 
     def one(self, c):
         self.restart(c, 1, self.new)
-        assert "not yet" in self.refused(c, "user", "disable", SPARE)
+        assert "not yet" in self.refused(c, "queue", "stop")
         self.common(c, "east")
 
     def two_and_one_back(self, c):
         self.restart(c, 2, self.new)
         self.common(c, "west")
         self.restart(c, 1, self.old)
-        assert "not yet" in self.refused(c, "user", "disable", SPARE)
+        assert "not yet" in self.refused(c, "queue", "stop")
 
     def killed(self, c):
         """Leaders of either version die beside the other."""
@@ -88,24 +100,26 @@ class Upgrade:
         self.restart(c, 3, self.new)
         self.restart(c, 1, self.new)
         deadline = time.monotonic() + WAIT_S
-        while "level    3 " not in c.ctl("cluster", "status"):
+        while "level    4 " not in c.ctl("cluster", "status"):
             assert time.monotonic() < deadline, c.ctl("cluster", "status")
             time.sleep(0.3)
-        c.ctl("user", "disable", SPARE)
+        c.ctl("queue", "stop")
+        c.ctl("queue", "start")
 
-    def frontends(self, c):
-        """Their sessions end, as those of any frontend that is restarted."""
-        for f in c.status()["frontends"]:
-            os.kill(f["pid"], signal.SIGTERM)
-            ended(f["pid"])
-            c.run("start-frontend", str(f["id"]))
+    def frontend(self, c, i):
+        """Its sessions end, as those of any frontend that is restarted."""
+        f = c.status()["frontends"][i]
+        os.kill(f["pid"], signal.SIGTERM)
+        ended(f["pid"])
+        c.program = self.new
+        c.run("start-frontend", str(f["id"]))
         deadline = time.monotonic() + WAIT_S
         while True:
             try:
-                self.rig.watchers = [Watcher(d.ports, w.user) for d, w in zip(self.rig.doors, self.rig.watchers)]
+                self.rig.watchers[i] = Watcher(self.rig.doors[i].ports, self.rig.watchers[i].user)
                 return
             except OSError:
-                assert time.monotonic() < deadline, "the frontends do not come"
+                assert time.monotonic() < deadline, "the frontend does not come"
                 time.sleep(0.2)
 
     def no_way_back(self, c):
@@ -128,7 +142,10 @@ def main():
         print(f"skipped: {why}")
         sys.exit(77)
     rig = Rig()
-    up = Upgrade(rig, old, rig.program)
+    remote = Remote()
+    # By the environment: there the old program only warns of keys that it does not know.
+    os.environ.update({"PILLARBOX_" + key.upper().replace(".", "_"): value for key, value in remote.settings().items()})
+    up = Upgrade(rig, old, rig.program, remote)
     rig.cluster.program = old
 
     def play(rig):
@@ -137,15 +154,18 @@ def main():
         rig.round("one node is new", up.one)
         rig.round("a second is new, the first goes back", up.two_and_one_back)
         rig.round("a leader dies", up.killed)
+        up.frontend(rig.cluster, 0)
+        assert up.submit(rig.cluster, 0) == 550, "a new frontend, old nodes"
         rig.round("all nodes are new", up.all)
-        up.frontends(rig.cluster)
-        said = up.login(rig.cluster)
-        assert said[0] == "NO" and "disabled" in said[1], said
-        rig.cluster.ctl("user", "enable", SPARE)
-        assert up.login(rig.cluster)[0] == "OK"
+        up.mail_leaves(rig.cluster, 0)
+        assert up.submit(rig.cluster, 1) == 550, "an old frontend, new nodes"
+        up.frontend(rig.cluster, 1)
+        up.mail_leaves(rig.cluster, 1)
         rig.round("all new", lambda c: None)
         rig.round("the old program is refused", up.no_way_back)
-    rig.run(play)
+        assert len(remote.messages_to(FRIEND)) == 2
+    with remote:
+        rig.run(play)
 
 
 if __name__ == "__main__":
