@@ -1,6 +1,7 @@
 #include <gtest/gtest.h>
 
 #include "frontend/relay/relay_backoff.h"
+#include "frontend/relay/relay_pace.h"
 
 namespace
 {
@@ -17,6 +18,79 @@ TEST(RelayBackoff, TheWaitDoublesUpToItsBound)
         age += seconds * 1000;
     }
     EXPECT_GE(relay_backoff_ms(UINT64_MAX, 10, 1000, &rng), 900u);
+}
+
+TEST(RelayPace, ItIsForgottenAfterTwoPeriods)
+{
+    relay_pace pace{};
+    for (int i = 0; i < 30; i++) {
+        relay_pace_count(&pace, 10'000);
+    }
+    relay_pace_count(&pace, 10'000 + RELAY_PACE_MS);
+    EXPECT_EQ(relay_pace_get(&pace, 10'000 + RELAY_PACE_MS), 30u);
+    EXPECT_EQ(relay_pace_get(&pace, 10'000 + 2 * RELAY_PACE_MS), 1u);
+    EXPECT_EQ(relay_pace_get(&pace, 10'000 + 3 * RELAY_PACE_MS), 0u);
+}
+
+TEST(RelayRate, AMinuteHasItsNumberAlthoughTimersAreCoarse)
+{
+    for (uint32_t limit : {1u, 7u, 600u, 120'000u}) {
+        relay_rate rate{};
+        uint32_t sent = 0;
+        for (uint64_t now = 1'000'000; now < 1'060'000; now += 10) {
+            for (; relay_rate_wait_ms(&rate, now) == 0; sent++) {
+                relay_rate_spend(&rate, limit, now);
+            }
+        }
+        EXPECT_LE(sent, limit);
+        EXPECT_GE(sent, limit - limit / 1000);
+    }
+}
+
+uint32_t allowed(const relay_window &w, uint64_t now)
+{
+    uint32_t open = 0;
+    while (relay_window_allows(&w, open, now)) {
+        open++;
+    }
+    return open;
+}
+
+TEST(RelayWindow, ItGrowsByOneForAWindowOfSuccessesAndOnlyWhileItIsUsed)
+{
+    relay_window w;
+    relay_window_init(&w);
+    for (int i = 0; i < 100; i++) {
+        relay_window_succeeded(&w, 1, 0);
+    }
+    for (int i = 0; i < 6; i++) {
+        EXPECT_EQ(allowed(w, 0), 5u);
+        relay_window_succeeded(&w, 5, 0);
+    }
+    EXPECT_EQ(allowed(w, 0), 6u);
+    relay_window_failed(&w, 6, 60'000, 0);
+    EXPECT_EQ(allowed(w, 999), 1u);
+    EXPECT_EQ(allowed(w, 1000), 5u);
+}
+
+TEST(RelayWindow, ADeadSiteIsProbedEverMoreRarelyUntilItAnswers)
+{
+    relay_window w;
+    relay_window_init(&w);
+    uint64_t now = 0;
+    for (int i = 0; i < 10; i++) {
+        relay_window_failed(&w, 2, 5000, now);
+        EXPECT_FALSE(relay_window_is_dead(&w, now)) << "another connection is open";
+    }
+    for (uint64_t dead_ms : {1000u, 2000u, 4000u, 5000u, 5000u}) {
+        relay_window_failed(&w, 1, 5000, now);
+        now += dead_ms;
+        EXPECT_TRUE(relay_window_is_dead(&w, now - 1));
+        EXPECT_FALSE(relay_window_is_dead(&w, now));
+        EXPECT_EQ(allowed(w, now), 1u);
+    }
+    relay_window_succeeded(&w, 1, now);
+    EXPECT_EQ(allowed(w, now), 2u);
 }
 
 } // namespace
