@@ -33,6 +33,7 @@ struct relay_poller {
     struct relay *relay;
     struct fiber *fiber;
     bool running;
+    bool answers; /* the last call succeeded */
     uint64_t node;
     uint64_t got;     /* the last batch */
     struct buf draw;  /* uint64_t: the relays among which the node draws sites */
@@ -256,6 +257,7 @@ MUST_CHECK enum err relay_body_send(struct relay_courier *c);
 void relay_metrics_register(void);
 /* The mail log and the metrics of a parcel that has its result. */
 void relay_log_attempt(const struct relay_parcel *p);
+void relay_count_nodes(int change);
 void relay_count_parcels(int change);
 void relay_count_connections(int change);
 void relay_count_opening(bool succeeded);

@@ -16,6 +16,8 @@ METRIC_COUNTER_L(metric_failed, RECIPIENTS, RECIPIENTS_HELP, "result=\"failed\""
 METRIC_COUNTER_L(metric_opened, SESSIONS, SESSIONS_HELP, "result=\"opened\"");
 METRIC_COUNTER_L(metric_not_opened, SESSIONS, SESSIONS_HELP, "result=\"failed\"");
 METRIC_GAUGE(metric_connections, "pillarbox_relay_connections", "Connections to other mail servers");
+METRIC_GAUGE(metric_nodes, "pillarbox_relay_nodes",
+             "Storage nodes that answer calls for work, counted for each relay thread");
 METRIC_GAUGE(metric_parcels, "pillarbox_relay_parcels", "Parcels that this process has taken from the queue");
 METRIC_HISTOGRAM(metric_delay, "pillarbox_relay_delay_seconds", "Time from a message's acceptance to its delivery");
 
@@ -30,8 +32,9 @@ static const struct {
 
 void relay_metrics_register(void)
 {
-    struct metric *const all[] = {&metric_deferred,   &metric_delivered,   &metric_failed,  &metric_opened,
-                                  &metric_not_opened, &metric_connections, &metric_parcels, &metric_delay};
+    struct metric *const all[] = {&metric_deferred, &metric_delivered,  &metric_failed,
+                                  &metric_opened,   &metric_not_opened, &metric_connections,
+                                  &metric_nodes,    &metric_parcels,    &metric_delay};
     for (size_t i = 0; i < sizeof(all) / sizeof(all[0]); i++) {
         metric_register(all[i]);
     }
@@ -56,6 +59,11 @@ void relay_log_attempt(const struct relay_parcel *p)
         metric_observe_us(&metric_delay, delay_ms * 1000);
     }
     relay_top_count(p->route.site, p->route.site_name, counts);
+}
+
+void relay_count_nodes(int change)
+{
+    metric_add(&metric_nodes, change);
 }
 
 void relay_count_parcels(int change)

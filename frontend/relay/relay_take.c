@@ -150,6 +150,9 @@ static enum err take_once(struct relay_poller *p, bool leaving)
     take.lease_ms = r->config.lease_ms;
     if (!leaving) {
         TRY(offer_room(r, &arena, &take));
+        if (!p->answers) {
+            take.wait_ms = 0;
+        }
         request.timeout_ms = take.wait_ms + ANSWER_MS;
         request.cancel = &r->draining;
     }
@@ -158,18 +161,25 @@ static enum err take_once(struct relay_poller *p, bool leaving)
     return accept_batch(p, (const Pb__ReadQueueTakeResult *)reply.message, asked_ms);
 }
 
+static void set_answers(struct relay_poller *p, bool answers)
+{
+    relay_count_nodes(answers - p->answers);
+    p->answers = answers;
+}
+
 static void poll_once(struct relay_poller *p)
 {
     struct relay *r = p->relay;
     bool aside = steps_aside(p);
     enum err e = take_once(p, aside);
+    set_answers(p, e == OK);
     /* Nodes come and go, which the map logs. */
-    bool usual = e == OK || e == ERR_UNAVAILABLE || e == ERR_CLOSED || e == ERR_NOTFOUND;
+    bool usual = p->answers || e == ERR_UNAVAILABLE || e == ERR_CLOSED || e == ERR_NOTFOUND;
     if (!usual && e != p->failure) {
         log_warn("relay.take", "a storage node gives no work", LOG_U64("node", p->node), LOG_ERR(e));
     }
     p->failure = e;
-    if ((aside || e != OK) && !r->draining) {
+    if ((aside || !p->answers) && !r->draining) {
         relay_wait(&r->sleepers, relay_tick_ms(r));
     }
 }
@@ -194,6 +204,7 @@ static void poller_main(void *arg)
         poll_once(p);
     }
     leave_node(p);
+    set_answers(p, false);
     p->fiber = NULL;
     p->running = false;
 }

@@ -41,6 +41,8 @@ foreach(client curl swaks fetchmail mbsync)
   pb_e2e(${client} tools ARGS ${client})
 endforeach()
 pb_e2e(node node)
+pb_e2e(relay relay)
+pb_e2e(relay_epoll relay ENV PB_IO_BACKEND=epoll ARGS -k tls -k large -k reused -k drain)
 # Hostile clients; not two at a time, since each measures what another user feels meanwhile.
 function(pb_hostile name suite)
   pb_e2e(hostile_${name} hostile_${suite} ARGS ${ARGN})
