@@ -65,10 +65,11 @@ static void try_hop(struct tour *t, const struct route_hop *hop)
     }
 }
 
+/* A delivery is reported at once, since a crash before that sends the message twice. */
 static bool tour_is_over(const struct tour *t)
 {
     const struct relay_parcel *p = t->courier->parcel;
-    return t->sessions >= SESSIONS_MAX || t->courier->stage == RELAY_DOT_SENT ||
+    return p->delivered || t->sessions >= SESSIONS_MAX || t->courier->stage == RELAY_DOT_SENT ||
            relay_fates_final(p) == p->work->parcel->n_rcpts;
 }
 

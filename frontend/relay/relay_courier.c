@@ -71,11 +71,10 @@ static void learn_from_service(struct relay_courier *c, const struct relay_parce
 {
     struct relay_site *s = c->site;
     uint64_t now_ms = relay_now_ms(s->relay);
-    relay_window_succeeded(&s->window, s->connections, now_ms);
-    for (size_t i = 0; i < p->work->parcel->n_rcpts; i++) {
-        if (p->fates[i].result == RELAY_DELIVERED) {
-            s->proven_until_ms = now_ms + PROVEN_MS;
-        }
+    relay_window_answered(&s->window);
+    if (p->delivered) {
+        relay_window_succeeded(&s->window, s->connections, now_ms);
+        s->proven_until_ms = now_ms + PROVEN_MS;
     }
     if (c->unproven && is_proven(s)) {
         c->unproven = false;

@@ -118,6 +118,7 @@ struct relay_parcel {
 
     struct route_query query;
     struct route route;
+    bool in_router;
     struct relay_site *lane, *site; /* in whose backlog it counts; NULL: none */
     struct relay_domain *domain;    /* of which it has a turn */
     struct relay_courier *courier;
@@ -125,6 +126,7 @@ struct relay_parcel {
     unsigned returns;        /* to its site's line, after a connection failed */
 
     struct relay_fate *fates; /* one for each recipient */
+    bool delivered;           /* to one of them at least */
     /* Room for the result, taken at the start: a delivery must be reported also when memory is out. */
     Pb__QueueOutcome *outcomes;
     uint32_t *outcome_rcpts;
@@ -238,7 +240,7 @@ void relay_courier_tick(struct relay_courier *c);
 /* --- relay_attempt.c --- */
 /* How far the best of the servers let us come. */
 enum relay_reach { RELAY_UNREACHED, RELAY_REFUSED, RELAY_SERVED };
-/* Tries the hops of the courier's parcel, and notes a fate for each recipient. A connection that can be used again
+/* Tries the hops of the courier's parcel, and notes the recipients' fates. A connection that can be used again
  * stays open. */
 enum relay_reach relay_attempt(struct relay_courier *c);
 /* NULL when a connection with this number does not serve the parcel. */

@@ -47,6 +47,9 @@ void relay_log_attempt(const struct relay_parcel *p)
     uint32_t counts[RELAY_TOP_RESULTS] = {0};
     for (size_t i = 0; i < w->parcel->n_rcpts; i++) {
         const struct relay_fate *fate = &p->fates[i];
+        if (fate->reply == NULL) {
+            continue;
+        }
         counts[fate->result]++;
         metric_inc(results[fate->result].metric);
         log_info(results[fate->result].event, results[fate->result].text, LOG_STR("id", w->message->id),
@@ -55,7 +58,7 @@ void relay_log_attempt(const struct relay_parcel *p)
                  LOG_STR("site", p->route.site_name), LOG_STR("host", fate->reply->host), LOG_STR("tls", p->result.tls),
                  LOG_STR("status", fate->reply->status), LOG_STR("result", fate->reply->text), LOG_U64("ms", delay_ms));
     }
-    if (counts[RELAY_DELIVERED] > 0) {
+    if (p->delivered) {
         metric_observe_us(&metric_delay, delay_ms * 1000);
     }
     relay_top_count(p->route.site, p->route.site_name, counts);

@@ -62,10 +62,14 @@ bool relay_window_allows(const struct relay_window *w, uint32_t open, uint64_t n
     return open < (uint32_t)w->size;
 }
 
-void relay_window_succeeded(struct relay_window *w, uint32_t open, uint64_t now_ms)
+void relay_window_answered(struct relay_window *w)
 {
     w->failures = 0;
     w->dead_ms = w->dead_until_ms = 0;
+}
+
+void relay_window_succeeded(struct relay_window *w, uint32_t open, uint64_t now_ms)
+{
     if (now_ms >= w->calm_until_ms && w->size < open + WINDOW_UNUSED_MAX) {
         w->size += 1 / w->size;
     }

@@ -49,7 +49,9 @@ struct relay_window {
 void relay_window_init(struct relay_window *w);
 /* Whether a connection may be opened beside those that are open. */
 bool relay_window_allows(const struct relay_window *w, uint32_t open, uint64_t now_ms);
-/* A server has dealt with a parcel, whatever it answered: +1/N. `open` includes this connection, here and below. */
+/* A server has dealt with a parcel, whatever it answered: the site lives. */
+void relay_window_answered(struct relay_window *w);
+/* It has taken the message, too: +1/N. `open` includes this connection, here and below. */
 void relay_window_succeeded(struct relay_window *w, uint32_t open, uint64_t now_ms);
 /* No server has let us begin: -1/N, and no further connection for a second. After RELAY_WINDOW_DEAD_FAILURES the site
  * is dead. Then comes one probe, and each probe that fails doubles the time. */

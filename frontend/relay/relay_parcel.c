@@ -121,7 +121,7 @@ static enum err find_route(struct relay_parcel *p, struct relay_site **out_site)
  * many domains would fill the memory, and get ahead of the mail that waits in its lane. */
 static bool must_be_passed_on(const struct relay_parcel *p, const struct relay_site *site)
 {
-    if (site == p->lane || p->work->passed) {
+    if (site->id == p->work->parcel->site || p->work->passed) {
         return false;
     }
     return relay_other_owns(p, site->id) || site->backlog >= 2 * relay_site_appetite(site);
@@ -140,7 +140,10 @@ void relay_parcel_route(struct list *job)
 {
     struct relay_parcel *p = LIST_ENTRY(job, struct relay_parcel, node);
     struct relay_site *site = NULL;
-    if (find_route(p, &site) != OK) {
+    p->in_router = true;
+    bool found = find_route(p, &site) == OK;
+    p->in_router = false;
+    if (!found) {
         relay_parcel_release(p, RELAY_TROUBLE_RETRY_MS);
     } else if (relay_gives_up(p) || (p->route.n_hops > 0 && must_be_passed_on(p, site))) {
         relay_parcel_release(p, 0);
@@ -176,6 +179,8 @@ void relay_parcels_tick(struct relay *r)
             relay_courier_tick(p->courier);
         } else if (p->waits_since_ms != 0) {
             check_waiting(p, crowded);
+        } else if (p->in_router && p->work->parcel->site != queue_site_of(slice_str(p->query.domain))) {
+            relay_site_leave(p); /* one domain's slow DNS must not use up the room of a lane that others share */
         }
         relay_report_tick(p);
     }

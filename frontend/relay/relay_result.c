@@ -45,6 +45,7 @@ void relay_fate_note(struct relay_parcel *p, size_t rcpt, struct relay_fate fate
 {
     if (!p->fates[rcpt].final && fate_weight(&fate) >= fate_weight(&p->fates[rcpt])) {
         p->fates[rcpt] = fate;
+        p->delivered = p->delivered || fate.result == RELAY_DELIVERED;
     }
 }
 
@@ -77,6 +78,10 @@ static void gather_outcomes(struct relay_parcel *p)
     Pb__QueueOutcome *o = NULL;
     for (size_t i = 0; i < p->work->parcel->n_rcpts; i++) {
         const struct relay_fate *fate = &p->fates[i];
+        if (fate->reply == NULL) { /* there was no room for it in the transaction */
+            p->result.retry_ms = 0;
+            continue;
+        }
         if (o == NULL || !outcome_fits(o, fate)) {
             o = &p->outcomes[i];
             pb__queue_outcome__init(o);

@@ -176,13 +176,17 @@ static enum err transact_once(struct transaction *t)
     return offer_message(t);
 }
 
-/* The first recipient of a transaction is never surplus, so this ends. */
+/* The first recipient of a transaction is never surplus, so this ends. A delivery ends it, too: the surplus then has no
+ * fate, and comes back from the queue at once. */
 static enum err transact_all(struct transaction *t)
 {
-    while (t->offered.n > 0) {
+    while (t->offered.n > 0 && !t->parcel->delivered) {
         t->accepted.n = t->surplus.n = 0;
         TRY(transact_once(t));
         t->offered = t->surplus;
+    }
+    for (size_t i = 0; i < t->offered.n; i++) {
+        t->parcel->fates[t->offered.at[i]] = (struct relay_fate){.reply = NULL};
     }
     return OK;
 }

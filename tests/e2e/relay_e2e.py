@@ -92,7 +92,7 @@ class RelayCase(case.ServerCase):
 
     def route(self, domain: str, smarthost_ports: Iterable[int], *options: str, tls: str = "off", scheme: str = "") -> None:
         smarthosts = ",".join(f"{scheme}127.0.0.1:{port}" for port in smarthost_ports)
-        self.server.ctl("route", "add", domain, "--to", domain, "--smarthost", smarthosts, "--tls", tls, *options)
+        self.server.ctl("route", "add", domain.removesuffix(".test"), "--to", domain, "--smarthost", smarthosts, "--tls", tls, *options)
 
     def relay(self, smarthost: Optional[Remote] = None, drain: str = "0 s", **keys: str) -> Relay:
         settings = {**(smarthost.settings() if smarthost else {}), **{f"relay.{key}": value for key, value in keys.items()}}
@@ -241,8 +241,14 @@ class Attempts(RelayCase):
         self.assertEqual(self.relay().outcomes(recipients), [outcome for _, outcome in table])
         self.assertEqual(len(last.messages), 5)
 
+    def test_a_delivery_is_reported_before_anything_else_is_tried(self) -> None:
+        self.route("part.test", [self.remote(Rule("RCPT", "450 later", nth=2)).port, self.remote(Rule("banner", STALL)).port])
+        self.route("surplus.test", [self.remote(Rule("RCPT", "452 too many", nth=2), Rule("MAIL", STALL, nth=2)).port])
+        self.send(to := many(2, "part.test") + many(2, "surplus.test"))
+        self.assertEqual(self.relay().outcomes(to[:3]), [DELIVERED, "deferred 4.0.0", DELIVERED])
+
     def test_each_recipient_has_a_fate_of_its_own(self) -> None:
-        remote = self.remote(Rule("RCPT", "550 5.1.1 who", match="r1@"), Rule("RCPT", "450 4.2.0 grey", match="r2@", nth=1),
+        remote = self.remote(Rule("RCPT", "550 5.1.1 who", match="r1@"), Rule("RCPT", "450 4.2.0 grey", match="r2@", nth=(1, 2)),
                              Rule("RCPT", "452 4.5.3 too many", match="r3@", nth=1), Rule("RCPT", "552 too many", match="r4@", nth=1))
         relay = self.relay(remote, retry_first="500 ms")
         self.send(to := many(5))

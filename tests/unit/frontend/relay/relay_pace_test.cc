@@ -89,6 +89,7 @@ TEST(RelayWindow, ADeadSiteIsProbedEverMoreRarelyUntilItAnswers)
         EXPECT_FALSE(relay_window_is_dead(&w, now));
         EXPECT_EQ(allowed(w, now), 1u);
     }
+    relay_window_answered(&w);
     relay_window_succeeded(&w, 1, now);
     EXPECT_EQ(allowed(w, now), 2u);
 }
