@@ -102,7 +102,9 @@ static void pins_take(const struct node_common *n, const struct dir_pins *from, 
         }
         struct node_table_pin *to = &out[r->shard];
         to->n = r->n_nodes;
-        memcpy(to->nodes, r->nodes, r->n_nodes * sizeof(to->nodes[0]));
+        if (r->n_nodes > 0) { /* a pin may name only a leader */
+            memcpy(to->nodes, r->nodes, r->n_nodes * sizeof(to->nodes[0]));
+        }
         to->leader = r->leader;
     }
 }
