@@ -4,6 +4,8 @@
 #include <set>
 
 #include "log_rows.h"
+#include "proto/rpc/level.h"
+#include "proto/schema/queue.pb-c.h"
 #include "storage/method/read.h"
 #include "storage/method/node_info.h"
 #include "tests/unit/storage/apply/shard.h"
@@ -74,6 +76,7 @@ class MethodFailure : public ::testing::Test
         put_log(&s, kLogFirst,
                 {{REPL_ENTRY_COMMAND, 3, "an entry", std::string(9000, 'b')}, {REPL_ENTRY_BARRIER, 4, "", ""}});
         move_accounts();
+        fill_queue();
         fill_directory();
         ASSERT_EQ(OK, tell_sessions(1).status);
     }
@@ -105,6 +108,37 @@ class MethodFailure : public ::testing::Test
         begin.id = bin(id);
         begin.from = 3;
         ASSERT_EQ(OK, s.apply(METHOD_ARRIVE_BEGIN, &begin.base, kArriving).status);
+    }
+
+    /* Alice's tenth email. */
+    void fill_queue()
+    {
+        Mail text = simple_mail(10);
+        Pb__QueueRcpt rcpt = PB__QUEUE_RCPT__INIT, *rcpts = &rcpt;
+        Pb__QueueParcel parcel = PB__QUEUE_PARCEL__INIT, *parcels = &parcel;
+        Pb__QueueMessage message = PB__QUEUE_MESSAGE__INIT;
+        Pb__QueueMail mail = PB__QUEUE_MAIL__INIT, *mails = &mail;
+        Pb__BodySource body = PB__BODY_SOURCE__INIT;
+        Pb__OpSend op = PB__OP_SEND__INIT;
+        rcpt.address = const_cast<char *>("friend@remote.test");
+        parcel.domain = const_cast<char *>("remote.test");
+        parcel.site = 100;
+        parcel.rcpts = &rcpts;
+        parcel.n_rcpts = 1;
+        message.id = const_cast<char *>("0123456789abcdef");
+        message.reverse_path = const_cast<char *>("alice@example.test");
+        mail.account = kAlice;
+        mail.message = &message;
+        mail.parcels = &parcels;
+        mail.n_parcels = 1;
+        mail.lifetime_ms = 60000;
+        body.size = static_cast<uint32_t>(text.raw.size());
+        op.body = &body;
+        op.record = bin(text.record);
+        op.mails = &mails;
+        op.n_mails = 1;
+        s.level = LEVEL_QUEUE;
+        ASSERT_EQ(OK, s.apply(METHOD_SEND, &op.base, kAlice, text.raw).status);
     }
 
     /* Enough for overflow rows. */
@@ -146,6 +180,7 @@ class MethodFailure : public ::testing::Test
         add_logins(add);
         add_mailbox(add);
         add_search(add);
+        add_queue(add);
         return c;
     }
 
@@ -243,6 +278,15 @@ class MethodFailure : public ::testing::Test
         body.uid = 9;
         body.length = 100000;
         add(METHOD_BODY, ask(&s, METHOD_BODY, body));
+    }
+
+    template <class Add> void add_queue(Add add)
+    {
+        Pb__ReadQueueBody body = PB__READ_QUEUE_BODY__INIT;
+        body.account = kAlice;
+        body.email = 10;
+        body.length = 100000;
+        add(METHOD_QUEUE_BODY, ask(&s, METHOD_QUEUE_BODY, body));
     }
 
     /* One key of each cost, so that rows, records, headers and bodies are all read. */
