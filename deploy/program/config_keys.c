@@ -250,8 +250,9 @@ const struct config_key config_keys[] = {
     ENUM("relay.tls", relay_tls, "verify", "verify|require|may|off",
          "TLS toward relay.smarthost. verify: with a trusted certificate for its name. require: with any certificate. "
          "may: if it is offered."),
-    STR("relay.authorities", relay_authorities, "/etc/ssl/certs/ca-certificates.crt",
-        "PEM file of the certificate authorities that are trusted for smarthosts and for MTA-STS."),
+    STR("relay.authorities", relay_authorities, "",
+        "PEM file of the certificate authorities that are trusted for smarthosts and for MTA-STS. Empty: the "
+        "system's, /etc/ssl/certs/ca-certificates.crt."),
     NUM("relay.sts_port", relay_sts_port, "443", 1, 65535, "Port from which MTA-STS policies are fetched; for tests."),
     BOOL("relay.private_mx", relay_private_mx, "false", "Whether MX hosts may have loopback or private addresses."),
     NUM("relay.connections_max", relay_connections_max, "1000", 1, 10000,

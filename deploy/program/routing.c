@@ -1,5 +1,11 @@
 #include "deploy/program/routing.h"
 
+#include <unistd.h>
+
+#include "proto/base/log.h"
+
+#define SYSTEM_AUTHORITIES "/etc/ssl/certs/ca-certificates.crt"
+
 struct dns_config routing_dns_config(const struct config *c)
 {
     struct dns_config cfg = {.servers = c->dns_servers, .timeout_ms = c->dns_timeout_ms};
@@ -11,13 +17,27 @@ struct dns_config routing_dns_config(const struct config *c)
     return cfg;
 }
 
+/* A machine without the system's file still receives mail, and sends what needs no authority. */
+static const char *authorities_path(const struct config *c)
+{
+    if (c->relay_authorities[0] != '\0') {
+        return c->relay_authorities;
+    }
+    if (access(SYSTEM_AUTHORITIES, F_OK) == 0) {
+        return SYSTEM_AUTHORITIES;
+    }
+    log_warn("route.no_authorities", "no certificate authority is trusted, so mail that needs one waits",
+             LOG_STR("remedy", "install ca-certificates, or set relay.authorities"));
+    return NULL;
+}
+
 enum err routing_open(const struct config *c, struct backend *backend, struct router **out, struct buf *why)
 {
     const struct router_config cfg = {.backend = backend,
                                       .dns = routing_dns_config(c),
                                       .smarthosts_by_system = c->dns_smarthosts_by_system,
                                       .hostname = c->hostname,
-                                      .authorities = c->relay_authorities,
+                                      .authorities = authorities_path(c),
                                       .smarthosts = {.list = c->relay_smarthost,
                                                      .tls = c->relay_tls,
                                                      .user = c->relay_user,

@@ -285,7 +285,7 @@ static enum err library_start(struct dns_channel *c, struct buf *why)
                                    .sock_state_cb = on_socket,
                                    .sock_state_cb_data = c};
     int given = ARES_OPT_FLAGS | ARES_OPT_EDNSPSZ | ARES_OPT_TIMEOUTMS | ARES_OPT_TRIES | ARES_OPT_LOOKUPS |
-                ARES_OPT_SOCK_STATE_CB;
+                ARES_OPT_SOCK_STATE_CB | ARES_OPT_NOROTATE;
 #ifdef ARES_OPT_QUERY_CACHE
     given |= ARES_OPT_QUERY_CACHE; /* with a TTL of zero: its cache has no bound */
 #endif

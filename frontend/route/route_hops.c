@@ -7,6 +7,7 @@
 #define HOPS_A_SERVER 2
 /* Receivers are stricter with IPv6, so it goes first only when some attempts have failed. */
 #define IPV6_FIRST_EVERY 4
+#define USAGE_DANE_TA 2
 
 struct candidate {
     const struct route_server *server;
@@ -148,9 +149,10 @@ static enum err hop_set_dane(struct route_hop *hop, const struct route_server *s
             return ERR_NOMEM;
         }
         hop->reuse += hash_on(records[i].usage, records[i].data); /* a sum, since resolvers rotate records */
+        if (records[i].usage == USAGE_DANE_TA) { /* the certificate may have been taken for this domain's name */
+            hop->reuse += hash_on(0, slice_str(hop->peer.other_name));
+        }
     }
-    /* The certificate may have been taken for this domain's name. */
-    hop->reuse = hash_on(hop->reuse, slice_str(hop->peer.other_name));
     hop->peer.records = records;
     hop->peer.n_records = server->n_tlsa;
     return OK;

@@ -8,7 +8,6 @@
 #include "proto/base/log.h"
 
 #define TABLE_TTL_MS 2000
-#define READ_TIMEOUT_MS 10000
 
 static bool machine_has(const struct ip *ip)
 {
@@ -60,8 +59,7 @@ static enum err table_read(struct backend *backend, struct arena *arena, struct 
 {
     Pb__ReadSettings read = PB__READ_SETTINGS__INIT;
     read.kind = PB__SETTING_KIND__SETTING_ROUTE;
-    const struct backend_request request = {
-        .method = METHOD_SETTINGS, .message = &read.base, .timeout_ms = READ_TIMEOUT_MS};
+    const struct backend_request request = {.method = METHOD_SETTINGS, .message = &read.base};
     for (bool more = true; more;) {
         SCOPED_REPLY(reply);
         TRY(backend_call(backend, &request, arena, &reply));

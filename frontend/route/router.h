@@ -18,7 +18,7 @@ struct router_config {
     struct dns_config dns;
     bool smarthosts_by_system; /* their names are asked of the resolvers of /etc/resolv.conf */
     const char *hostname;
-    const char *authorities;             /* path of a PEM file */
+    const char *authorities;             /* path of a PEM file; NULL: none is trusted */
     struct smarthost_options smarthosts; /* for mail whose way no route gives */
     uint16_t port;                       /* of MX hosts, and of smarthosts that name none */
     uint16_t sts_port;

@@ -1,0 +1,302 @@
+#include "frontend/dns/dns.h"
+
+#include <arpa/inet.h>
+#include <future>
+#include <gtest/gtest.h>
+#include <poll.h>
+#include <unistd.h>
+
+#include "frontend/dns/dns_packet.h"
+#include "frontend/dns/endpoint.h"
+#include "frontend/dns/memo.h"
+
+using namespace std::string_literals;
+
+namespace
+{
+
+constexpr unsigned kSecure = 0x81a0;
+const std::string kAsked = "\xc0\x0c"; /* points to the question's name, a.test */
+const std::string kOther = "\1b\4test\0"s;
+
+std::string be16(size_t v)
+{
+    return {char(v >> 8), char(v)};
+}
+
+std::string record(unsigned type, const std::string &data, unsigned ttl = 300, const std::string &owner = kAsked)
+{
+    return owner + be16(type) + be16(1) + be16(ttl >> 16) + be16(ttl) + be16(data.size()) + data;
+}
+
+std::string packet(dns_type type, const std::vector<std::string> &answers, unsigned flags = kSecure,
+                   const std::string &authority = "")
+{
+    std::string p = be16(0) + be16(flags) + be16(1) + be16(answers.size()) + be16(!authority.empty()) + be16(0);
+    p += "\1a\4test\0"s + be16(type) + be16(1);
+    for (const std::string &answer : answers) {
+        p += answer;
+    }
+    return p + authority;
+}
+
+std::string text(slice s)
+{
+    return std::string(s.p, s.p + s.n);
+}
+
+class Packet : public ::testing::Test
+{
+  protected:
+    ~Packet() override
+    {
+        arena_fini(&memory);
+    }
+    err parse(dns_type type, const std::string &bytes)
+    {
+        std::vector<char> exact(bytes.begin(), bytes.end());
+        return dns_packet_parse(slice_make(exact.data(), exact.size()), type, &memory, &a);
+    }
+    arena memory = {nullptr, 0, 1 << 20};
+    dns_answer a = {};
+};
+
+TEST_F(Packet, aliases_are_followed_and_records_of_other_names_are_left_out)
+{
+    std::string p = packet(DNS_MX, {record(DNS_MX, be16(7) + "\2MX" + kAsked, 300, kOther),
+                                    record(DNS_MX, be16(1) + kAsked, 1, "\1c\0"s), record(DNS_CNAME, kOther, 60)});
+    ASSERT_EQ(OK, parse(DNS_MX, p));
+    ASSERT_EQ(1u, a.n_records);
+    EXPECT_EQ("mx.a.test", text(a.records[0].data));
+    EXPECT_EQ(7, a.records[0].preference);
+    EXPECT_STREQ("b.test", a.name);
+    EXPECT_EQ(60u, a.ttl_s);
+    for (size_t n = 0; n < p.size(); n++) {
+        EXPECT_EQ(ERR_CORRUPT, parse(DNS_MX, p.substr(0, n))) << n;
+    }
+}
+
+TEST_F(Packet, each_type_is_decoded)
+{
+    ASSERT_EQ(OK, parse(DNS_TXT, packet(DNS_TXT, {record(DNS_TXT, "\3one\0\3two"s)})));
+    EXPECT_EQ("onetwo", text(a.records[0].data));
+    ASSERT_EQ(OK, parse(DNS_TLSA, packet(DNS_TLSA, {record(DNS_TLSA, "\3\1\2hash")})));
+    EXPECT_EQ(312, a.records[0].usage * 100 + a.records[0].selector * 10 + a.records[0].matching);
+    EXPECT_EQ("hash", text(a.records[0].data));
+    ASSERT_EQ(OK, parse(DNS_SRV, packet(DNS_SRV, {record(DNS_SRV, be16(1) + be16(2) + be16(993) + kOther)})));
+    EXPECT_EQ(993, a.records[0].port);
+    ASSERT_EQ(OK, parse(DNS_CNAME, packet(DNS_CNAME, {record(DNS_CNAME, "\4x\r\n." + kAsked, 0x80000000)})));
+    EXPECT_EQ("x???.a.test", text(a.records[0].data));
+    EXPECT_EQ(0u, a.ttl_s);
+}
+
+TEST_F(Packet, a_denial_lasts_as_its_soa_says)
+{
+    std::string soa = kAsked + kAsked + std::string(18, '\0') + be16(90);
+    ASSERT_EQ(OK, parse(DNS_A, packet(DNS_A, {}, 0x8183, record(6, soa))));
+    EXPECT_TRUE(a.no_name && !a.secure);
+    EXPECT_EQ(90u, a.ttl_s);
+    ASSERT_EQ(OK, parse(DNS_A, packet(DNS_A, {}, kSecure, record(6, soa, 20))));
+    EXPECT_TRUE(!a.no_name && a.secure);
+    EXPECT_EQ(20u, a.ttl_s);
+}
+
+TEST_F(Packet, failures_and_referrals_are_no_denials)
+{
+    EXPECT_EQ(ERR_UNAVAILABLE, parse(DNS_MX, packet(DNS_MX, {}, 0x8182)));
+    EXPECT_EQ(ERR_UNAVAILABLE, parse(DNS_MX, packet(DNS_MX, {}, 0x8100, record(2, kOther))));
+    EXPECT_EQ(ERR_CORRUPT, parse(DNS_MX, packet(DNS_MX, {}, 0x8380))); /* truncated */
+}
+
+TEST_F(Packet, loops_and_excess_are_refused)
+{
+    EXPECT_EQ(ERR_LIMIT, parse(DNS_A, packet(DNS_A, {record(DNS_CNAME, kAsked)})));
+    EXPECT_EQ(ERR_CORRUPT, parse(DNS_A, packet(DNS_A, {record(DNS_A, "1234", 1, "\xc0\x18")})));
+    EXPECT_EQ(ERR_CORRUPT, parse(DNS_A, packet(DNS_A, {record(DNS_A, "1234", 1, "\3xyz\xc0\x18")})));
+    EXPECT_EQ(ERR_CORRUPT, parse(DNS_A, packet(DNS_A, {record(DNS_A, "12345")})));
+    EXPECT_EQ(ERR_LIMIT, parse(DNS_A, packet(DNS_A, {DNS_RECORDS_MAX + 1, record(DNS_A, "1234")})));
+}
+
+/* A resolver on loopback that answers when the test says so. */
+class Resolver
+{
+  public:
+    Resolver()
+    {
+        sockaddr_in at = {AF_INET, 0, {htonl(INADDR_LOOPBACK)}, {}};
+        socklen_t size = sizeof(at);
+        EXPECT_EQ(0, bind(fd_, reinterpret_cast<sockaddr *>(&at), size));
+        EXPECT_EQ(0, getsockname(fd_, reinterpret_cast<sockaddr *>(&at), &size));
+        address = "127.0.0.1:" + std::to_string(ntohs(at.sin_port));
+    }
+    ~Resolver()
+    {
+        close(fd_);
+    }
+    bool asked(int wait_ms)
+    {
+        pollfd p = {fd_, POLLIN, 0};
+        return poll(&p, 1, wait_ms) == 1;
+    }
+    void answer(unsigned flags = kSecure)
+    {
+        std::string p = packet(DNS_TXT, {record(DNS_TXT, "\2hi")}, flags);
+        sockaddr from;
+        socklen_t size = sizeof(from);
+        ASSERT_TRUE(asked(60000));
+        ASSERT_EQ(2, recvfrom(fd_, p.data(), 2, 0, &from, &size)); /* the id */
+        ASSERT_GT(sendto(fd_, p.data(), p.size(), 0, &from, size), 0);
+    }
+    std::string address;
+
+  private:
+    int fd_ = socket(AF_INET, SOCK_DGRAM, 0);
+};
+
+class Client : public ::testing::Test
+{
+  protected:
+    ~Client() override
+    {
+        dns_close(d);
+    }
+    err open(const std::string &servers, uint64_t timeout_ms = 60000, dns_trust trust = DNS_TRUST_LOOPBACK)
+    {
+        SCOPED_BUF(why, 1000);
+        dns_config cfg = {servers.c_str(), timeout_ms, trust};
+        return dns_open(&cfg, &d, &why);
+    }
+    std::future<std::string> ask(const char *name = "a.test")
+    {
+        return std::async(std::launch::async, [this, name] {
+            SCOPED_ARENA(memory, DNS_ANSWER_BYTES_MAX);
+            dns_answer a;
+            err e = dns_lookup(d, name, DNS_TXT, &memory, &a);
+            return e != OK ? err_name(e) : text(a.records[0].data) + (a.secure ? " secure" : "");
+        });
+    }
+    Resolver resolver;
+    dns *d = nullptr;
+};
+
+TEST_F(Client, one_question_serves_all_who_wait_and_all_who_come_later)
+{
+    ASSERT_EQ(OK, open(resolver.address));
+    dns_prefetch(d, "a.test", DNS_TXT);
+    std::future<std::string> waiting[] = {ask(), ask("A.Test"), ask()};
+    resolver.answer();
+    for (auto &one : waiting) {
+        EXPECT_EQ("hi secure", one.get());
+    }
+    EXPECT_EQ("hi secure", ask().get());
+    EXPECT_FALSE(resolver.asked(0));
+}
+
+TEST_F(Client, a_resolver_that_is_not_trusted_makes_nothing_secure)
+{
+    ASSERT_EQ(OK, open(resolver.address, 60000, DNS_TRUST_NEVER));
+    auto waiting = ask();
+    resolver.answer();
+    EXPECT_EQ("hi", waiting.get());
+}
+
+TEST_F(Client, the_next_resolver_is_asked_when_one_fails)
+{
+    Resolver second;
+    ASSERT_EQ(OK, open(resolver.address + ", " + second.address));
+    auto waiting = ask();
+    resolver.answer(0x8182);
+    second.answer();
+    EXPECT_EQ("hi secure", waiting.get());
+}
+
+TEST_F(Client, silence_times_out)
+{
+    ASSERT_EQ(OK, open(resolver.address, 100));
+    EXPECT_EQ("ERR_TIMEOUT", ask().get());
+}
+
+TEST_F(Client, a_stop_ends_all_waits)
+{
+    ASSERT_EQ(OK, open(resolver.address));
+    auto waiting = ask();
+    ASSERT_TRUE(resolver.asked(60000));
+    dns_stop(d);
+    EXPECT_EQ("ERR_SHUTDOWN", waiting.get());
+    EXPECT_EQ("ERR_SHUTDOWN", ask("b.test").get());
+}
+
+TEST_F(Client, bad_servers_and_names_are_refused)
+{
+    EXPECT_EQ(ERR_INVAL, open("localhost"));
+    ASSERT_EQ(OK, open(resolver.address));
+    for (const std::string &name : {""s, "a..test"s, "a.test."s, "a b"s, std::string(64, 'x')}) {
+        EXPECT_EQ("ERR_INVAL", ask(name.c_str()).get()) << name;
+    }
+}
+
+TEST(Memo, values_go_by_age_and_by_least_use_but_not_from_their_holders)
+{
+    static uint64_t now_ms;
+    static std::string made;
+    struct clock time = {nullptr, [](struct clock *) { return now_ms; }};
+    memo_make_fn make = [](const void *, memo_item *item) {
+        made += text(item->key);
+        item->value = memset(arena_alloc(&item->arena, 10000), made.back(), 10000);
+        item->ttl_ms = 50;
+        return OK;
+    };
+    memo m;
+    memo_init(&m, &time, 25000);
+    auto missing = [&](const std::string &keys) {
+        made = "";
+        for (char key : keys) {
+            SCOPED_MEMO_ITEM(item);
+            EXPECT_EQ(OK, memo_get(&m, slice_make(&key, 1), make, nullptr, &item));
+        }
+        return made;
+    };
+    memo_item *held = nullptr;
+    ASSERT_EQ(OK, memo_get(&m, slice_str("h"), make, nullptr, &held));
+    EXPECT_EQ("abcb", missing("abacab"));
+    now_ms += 49;
+    EXPECT_EQ("", missing("ab"));
+    now_ms += 1;
+    EXPECT_EQ("ab", missing("ab"));
+    EXPECT_EQ('h', *static_cast<const char *>(held->value));
+    memo_release(&held);
+    memo_fini(&m);
+}
+
+TEST(Endpoint, hosts_and_ports_are_told_apart)
+{
+    auto parsed = [](const char *given) {
+        endpoint e;
+        return endpoint_parse(slice_str(given), 25, &e) == OK ? text(e.host) + " " + std::to_string(e.port) : "bad";
+    };
+    EXPECT_EQ("a.test 25", parsed("a.test."));
+    EXPECT_EQ("a.test 587", parsed("a.test:587"));
+    EXPECT_EQ("a.test 587", parsed("[a.test]:587"));
+    EXPECT_EQ("::1 25", parsed("::1"));
+    EXPECT_EQ("::1 465", parsed("[::1]:465"));
+    for (const char *bad : {"", ":25", "a:", "a:0", "a:65536", "[::1", "[::1]x25", "[]", "a b", "smtp://a"}) {
+        EXPECT_EQ("bad", parsed(bad)) << bad;
+    }
+}
+
+TEST(Endpoint, private_addresses_are_known_in_every_spelling)
+{
+    ip a;
+    for (const char *given : {"0.0.0.0", "10.1.2.3", "100.127.0.1", "127.9.9.9", "169.254.0.1", "172.31.255.255",
+                              "192.168.0.1", "224.0.0.1", "255.255.255.255", "::", "::1", "::ffff:10.0.0.1",
+                              "::127.0.0.1", "64:ff9b::10.0.0.1", "2002:7f00:1::", "fd00::1", "fe80::1", "ff02::1"}) {
+        ASSERT_EQ(OK, ip_parse(slice_str(given), &a));
+        EXPECT_FALSE(ip_is_public(&a)) << given;
+    }
+    for (const char *given : {"192.0.2.1", "172.32.0.0", "100.128.0.0", "2001:db8::1", "64:ff9b::192.0.2.1"}) {
+        ASSERT_EQ(OK, ip_parse(slice_str(given), &a));
+        EXPECT_TRUE(ip_is_public(&a) && !ip_is_loopback(&a)) << given;
+    }
+}
+
+} // namespace
