@@ -6,7 +6,8 @@
 #include "proto/base/scope.h"
 
 #define USER_BYTES_MAX 255
-#define PASSWORD_FILE_BYTES_MAX 1024
+#define PASSWORD_BYTES_MAX 1024
+#define PASSWORD_FILE_BYTES_MAX 8192 /* file_read needs room for a block more than the file has */
 #define IMPLICIT_TLS_SCHEME "smtps://"
 
 static bool has_control(struct slice text)
@@ -46,8 +47,8 @@ static enum err password_read(const char *path, struct buf *text, struct buf *wh
     while (line.n > 0 && (line.p[line.n - 1] == '\n' || line.p[line.n - 1] == '\r')) {
         line.n--;
     }
-    if (line.n == 0 || has_control(line)) {
-        return EXPLAIN(why, ERR_INVAL, "%s must hold one line, the password", path);
+    if (line.n == 0 || line.n > PASSWORD_BYTES_MAX || has_control(line)) {
+        return EXPLAIN(why, ERR_INVAL, "%s must hold one line, a password of up to %d bytes", path, PASSWORD_BYTES_MAX);
     }
     buf_truncate(text, line.n);
     return OK;
