@@ -4,10 +4,12 @@
 #include "proto/message/idn.h"
 #include "proto/rpc/queue.h"
 
+#define USER_ALIAS_MAILS_MAX 4
+
 /* What the entry needs beside the texts. */
 #define REMOTE_BYTES 12
 #define PARCEL_BYTES 16
-#define MAIL_BYTES 256
+#define MAIL_BYTES 160
 #define USER_MAIL_BYTES 3072 /* signatures, limits, ENVID */
 
 static enum err mail_add(struct smtp_envelope *e, const struct smtp_mail *m)
@@ -28,6 +30,13 @@ enum err smtp_envelope_add_user_mail(struct smtp_envelope *e)
     return mail_add(e, &m);
 }
 
+/* Each mail of a submission repeats the signatures, and mail programs give up on a 452. So later aliases join the
+ * user's first mail, without a Delivered-To; a loop through them is found one round later. */
+static bool may_have_own_mail(const struct smtp_envelope *e, const struct smtp_rcpt *r)
+{
+    return e->n_mails <= USER_ALIAS_MAILS_MAX || e->mails[e->n_mails - 1].delivered_to == r->address;
+}
+
 /* The mail for a target of a RCPT. What a user sends through an alias is queued and counted as that user's. */
 static enum err mail_find(struct smtp_envelope *e, const struct smtp_rcpt *r, const Pb__ResolvedTarget *t,
                           uint32_t *out)
@@ -36,7 +45,7 @@ static enum err mail_find(struct smtp_envelope *e, const struct smtp_rcpt *r, co
     if (e->user != NULL) {
         m = e->mails[0];
     }
-    if (e->user == NULL || t->alias[0] != '\0') {
+    if (e->user == NULL || (t->alias[0] != '\0' && may_have_own_mail(e, r))) {
         m.delivered_to = r->address;
     }
     for (*out = 0; *out < e->n_mails; ++*out) {

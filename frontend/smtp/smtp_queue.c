@@ -54,7 +54,8 @@ enum err smtp_queue_prepare(struct smtp_session *s, struct arena *scratch)
     return OK;
 }
 
-uint64_t smtp_queue_now_ms(const struct smtp_session *s)
+/* The queue goes by the cluster's time, not by this machine's. */
+static uint64_t cluster_now_ms(const struct smtp_session *s)
 {
     return (uint64_t)((int64_t)smtp_session_wall_ms(s) - backend_clock_ahead_ms(s->cfg->backend));
 }
@@ -68,7 +69,7 @@ struct smtp_offer smtp_queue_offer(const struct smtp_session *s)
     if (!s->extended || s->role != SMTP_ROLE_SUBMISSION) {
         return offer;
     }
-    offer.now_ms = smtp_queue_now_ms(s);
+    offer.now_ms = cluster_now_ms(s);
     offer.what |= SMTP_OFFER_AUTH;
     if (cluster_is_new(s) || backend_level(s->cfg->backend) >= LEVEL_QUEUE) {
         offer.what |= SMTP_OFFER_QUEUE;

@@ -12,8 +12,6 @@ extern "C" {
 bool smtp_queue_ready(struct smtp_session *s);
 /* Once it is ready: tells the envelope what it needs to take mails. Blocks in the directory. */
 MUST_CHECK enum err smtp_queue_prepare(struct smtp_session *s, struct arena *scratch);
-/* The cluster's time, by which the queue goes. */
-uint64_t smtp_queue_now_ms(const struct smtp_session *s);
 struct smtp_offer smtp_queue_offer(const struct smtp_session *s);
 
 #ifdef __cplusplus

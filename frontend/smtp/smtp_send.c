@@ -4,8 +4,6 @@
 #include "frontend/smtp/smtp_folder.h"
 #include "frontend/smtp/smtp_parcel.h"
 #include "frontend/smtp/smtp_path.h"
-#include "frontend/smtp/smtp_queue.h"
-#include "proto/base/minmax.h"
 #include "proto/base/scope.h"
 #include "proto/rpc/flags.h"
 #include "proto/rpc/queue.h"
@@ -110,24 +108,6 @@ static enum err fill_message(struct sending *x, const struct smtp_mail *mail, Pb
     return fill_prefix(x, mail, m);
 }
 
-/* At the time of DELIVERBY the message is returned, or its sender warned (RFC 2852, 4.1.3). */
-static void fill_times(const struct smtp_session *s, Pb__QueueMail *out)
-{
-    const struct smtp_mail_options *o = &s->envelope.options;
-    out->release_ms = o->release_ms;
-    out->lifetime_ms = s->cfg->relay_lifetime_ms;
-    out->warn_ms = s->cfg->relay_warn_ms;
-    if (o->by_ms == 0) {
-        return;
-    }
-    uint64_t left_ms = u64_max(1, u64_minus(o->by_ms, u64_max(o->release_ms, smtp_queue_now_ms(s))));
-    if ((o->flags & QUEUE_FLAG_BY_RETURN) != 0) {
-        out->lifetime_ms = u64_min(out->lifetime_ms, left_ms);
-    } else {
-        out->warn_ms = u64_min(out->lifetime_ms, left_ms);
-    }
-}
-
 static enum err add_mail(struct sending *x, uint32_t index)
 {
     struct smtp_session *s = x->session;
@@ -146,7 +126,9 @@ static enum err add_mail(struct sending *x, uint32_t index)
     }
     out->message = message;
     out->hold = hold;
-    fill_times(s, out);
+    out->release_ms = e->options.release_ms;
+    out->lifetime_ms = s->cfg->relay_lifetime_ms;
+    out->warn_ms = s->cfg->relay_warn_ms;
     TRY(fill_message(x, mail, message));
     TRY(smtp_parcel_fill(e, index, x->arena, out));
     x->op.mails[x->op.n_mails++] = out;

@@ -149,13 +149,19 @@ static enum err check_author(struct smtp_session *s, const char *address, const 
     return OK;
 }
 
+/* Where a field has no address, lenient programs find one in quotes or in an encoded word. */
+static bool may_hide_address(struct slice field)
+{
+    return slice_find(field, '@') < field.n || slice_find(field, '?') < field.n;
+}
+
 static enum err check_authors(struct smtp_session *s, struct slice from, const char **io_domain)
 {
     struct authors a = {.fields = from};
     for (unsigned n = 0; n <= AUTHORS_MAX && from.n < SMTP_HEAD_AUTHORS_BYTES_MAX; n++) {
         enum err e = authors_next(&a);
         if (e == ERR_NOTFOUND) {
-            return OK;
+            return n == 0 && may_hide_address(from) ? ERR_INVAL : OK;
         }
         TRY(e);
         TRY(check_author(s, a.address, io_domain));
@@ -240,7 +246,8 @@ enum err smtp_sender_field(void *session, struct slice from, struct slice sender
 {
     struct smtp_session *s = session;
     bool said;
-    if (from.n == 0 && s->envelope.n_remotes > 0) { /* other servers refuse mail without an author, and DKIM needs one */
+    if (from.n == 0 &&
+        s->envelope.n_remotes > 0) { /* other servers refuse mail without an author, and DKIM needs one */
         return field_write("From", s->account.name, out);
     }
     TRY(names_self(s, from, &said));

@@ -195,7 +195,7 @@ class SlowUploads(hostile.HostileCase):
             socks = [self.begin("stranger") for _ in range(50)]
             self.assertEqual(self.code_of(mail.made(2, 300000, "trusted"))[0], 250)
             c = self.submission("alice")
-            self.assertEqual(c.sendmail(self.address("alice"), [self.address("bob")], mail.made(3, 300000, "user")), {})
+            self.assertEqual(c.sendmail(self.address("alice"), [self.address("bob")], mail.made(3, 300000, "user", self.address("alice"))), {})
             replies = set()
             for s in socks:
                 s.sendall(b".\r\n")

@@ -57,7 +57,7 @@ class Tls(case.ServerCase):
         self.assertFalse(s.has_extn("auth"))
         s.starttls(context=self.tls())
         s.login(self.address("alice"), self.password("alice"))
-        self.assertEqual(s.sendmail(self.address("alice"), [self.address("bob")], mail.made(1)), {})
+        self.assertEqual(s.sendmail(self.address("alice"), [self.address("bob")], mail.made(1, author=self.address("alice"))), {})
         s = smtplib.SMTP_SSL("localhost", self.server.ports["submissions"], local_hostname="client.example.test", context=self.tls())
         self.closing(s, s.close)
         s.login(self.address("alice"), self.password("alice"))

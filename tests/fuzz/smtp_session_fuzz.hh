@@ -5,11 +5,14 @@
 #include <cstdlib>
 
 #include "frontend/smtp/smtp.h"
+#include "frontend/smtp/smtp_author.h"
 #include "frontend/smtp/smtp_dot.h"
 #include "frontend/smtp/smtp_head.h"
 #include "frontend/smtp/smtp_path.h"
 #include "frontend/smtp/smtp_session.h"
 #include "proto/base/log.h"
+#include "proto/rpc/level.h"
+#include "proto/rpc/queue.h"
 #include "tests/unit/frontend/smtp/fake_frontend.hh"
 
 inline void must(bool x)
@@ -96,13 +99,56 @@ inline void fuzz_path(slice in, bool null)
     }
 }
 
+inline void must_be_one_line(const std::string &text)
+{
+    must(text.find_first_of("\r\n") == std::string::npos);
+}
+
+inline void fuzz_options(slice in)
+{
+    const smtp_offer offer = {~0u, 1795251600000};
+    smtp_mail_options mail;
+    smtp_rcpt_options rcpt;
+    if (smtp_options_parse_mail(in, &offer, &mail).code == 250) {
+        must_be_one_line(mail.envid);
+        must(mail.release_ms <= offer.now_ms + uint64_t{1000} * SMTP_HOLD_S_MAX);
+    }
+    if (smtp_options_parse_rcpt(in, &offer, &rcpt).code == 250) {
+        must_be_one_line(text_of(rcpt.orcpt));
+    }
+}
+
+inline void fuzz_authors(slice in)
+{
+    char address[SMTP_AUTHOR_BYTES];
+    while (smtp_author_next(&in, address) == OK) {
+        must(smtp_domain_valid(slice_str(smtp_path_domain(address))));
+    }
+}
+
 inline void fuzz_parsers(uint8_t how, slice in)
 {
     size_t piece = 1 + (how >> 1) % 16;
     fuzz_dot(in, piece);
     fuzz_head(in, piece);
     fuzz_path(in, (how & 1) != 0);
+    fuzz_options(in);
+    fuzz_authors(in);
     (void)smtp_domain_valid(in);
+}
+
+/* Without a login, mail leaves only for the alias's target. */
+inline void fuzz_check_mail(const Pb__QueueMail &mail)
+{
+    must_be_one_line(mail.message->reverse_path);
+    for (size_t i = 0; i < mail.n_parcels; i++) {
+        const Pb__QueueParcel &parcel = *mail.parcels[i];
+        must(parcel.n_rcpts > 0 && parcel.n_rcpts <= QUEUE_PARCEL_RCPTS_MAX);
+        for (size_t k = 0; k < parcel.n_rcpts; k++) {
+            must_be_one_line(parcel.rcpts[k]->address);
+            must(mail.limits != nullptr || strcmp(parcel.rcpts[k]->address, "x@y") == 0);
+        }
+    }
 }
 
 /* Takes every message; what a RCPT expands to depends on the address, so that all plans happen. */
@@ -113,9 +159,15 @@ inline err fuzz_storage(const backend_request &r, std::string *meta, std::string
         *meta = pack(a);
         return OK;
     }
+    if (r.method == METHOD_SEND) {
+        const auto *send = reinterpret_cast<const Pb__OpSend *>(r.message);
+        must(send->n_mails > 0 && send->mails[0]->message->skip < r.attach.n);
+        std::for_each(send->mails, send->mails + send->n_mails, [](auto *mail) { fuzz_check_mail(*mail); });
+        return OK;
+    }
     const auto *op = reinterpret_cast<const Pb__OpDeliver *>(r.message);
-    must(op->n_recipients > 0 && op->body->size == r.attach.n);
-    return (op->recipients[0]->account & 1) != 0 ? OK : ERR_UNAVAILABLE;
+    must(op->n_recipients + op->n_handoffs > 0 && op->body->size == r.attach.n);
+    return (r.account.v & 1) != 0 ? OK : ERR_UNAVAILABLE;
 }
 
 inline void fuzz_session(const struct conn_proto &proto, uint8_t how, slice in)
@@ -124,7 +176,8 @@ inline void fuzz_session(const struct conn_proto &proto, uint8_t how, slice in)
     fake() = fake_backend();
     fake().directory["a@b"] = {{1, 10, "", "", ""}};
     fake().directory["c@b"] = {{2, 20, "", "", ""}, {3, 10, "", "", ""}, {1, 10, "", "", ""}};
-    fake().directory["away@b"] = {{0, 0, "", "", "x@y"}};
+    fake().directory["away@b"] = {{0, 0, "", "", "x@y", "away@b"}};
+    fake().level = LEVEL_QUEUE;
     fake().domain = "b";
     fake().password = "p";
     fake().call = fuzz_storage;
@@ -132,6 +185,7 @@ inline void fuzz_session(const struct conn_proto &proto, uint8_t how, slice in)
     smtp_server_config_init(&cfg);
     cfg.backend = reinterpret_cast<backend *>(&cfg);
     cfg.auth = reinterpret_cast<auth *>(&cfg);
+    cfg.signer = reinterpret_cast<dkim_signer *>(&cfg);
     cfg.message_bytes_max = 4096;
     cfg.recipients_max = 8;
     cfg.pipelining_strict = (how & 2) != 0; /* off: the input gets further */

@@ -26,9 +26,9 @@ def crlf(octets):
     return text if text.endswith(b"\r\n") else text + b"\r\n"
 
 
-def made(number, size=600, marker="m"):
+def made(number, size=600, marker="m", author="sender@example.test"):
     """A message that says which one it is, of about `size` octets."""
-    head = (f"From: sender@example.test\r\nTo: user@example.test\r\nSubject: {marker} {number}\r\n"
+    head = (f"From: {author}\r\nTo: user@example.test\r\nSubject: {marker} {number}\r\n"
             f"Message-ID: <{marker}.{number}@example.test>\r\nDate: Fri, 20 Nov 2026 10:00:00 +0000\r\n"
             f"X-Marker: {marker}-{number}\r\n\r\n")
     line = f"{marker} {number} " + "x" * 60 + "\r\n"

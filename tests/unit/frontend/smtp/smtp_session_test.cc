@@ -322,8 +322,10 @@ TEST_F(SmtpSession, RecipientsAreRefusedForTheRightReason)
     s.open();
     s.talk({"EHLO c\r\n", mail});
     EXPECT_EQ(s.send("RCPT TO:<nobody@example.test>\r\n"), "550 5.1.1 no such mailbox here\r\n");
-    EXPECT_EQ(s.send("RCPT TO:<x@far.test>\r\n"), "550 5.7.1 relaying is not configured\r\n");
-    EXPECT_EQ(s.send("RCPT TO:<x@[192.0.2.1]>\r\n"), "550 5.7.1 relaying is not configured\r\n");
+    EXPECT_EQ(s.send("RCPT TO:<x@far.test>\r\n"), "550 5.7.1 relaying denied\r\n");
+    EXPECT_EQ(s.send("RCPT TO:<x@[192.0.2.1]>\r\n"),
+              "550 5.7.1 mail is taken for domains only, not for IP addresses\r\n");
+    cfg.relay_accept = false;
     EXPECT_EQ(s.send("RCPT TO:<away@example.test>\r\n"), "550 5.7.1 relaying is not configured\r\n");
     EXPECT_EQ(s.send("RCPT TO:alice\r\n"), "501 5.1.3 syntax: RCPT TO:<address>\r\n");
     EXPECT_EQ(s.send("RCPT TO:<>\r\n"), "501 5.1.3 syntax: RCPT TO:<address>\r\n");
@@ -558,11 +560,11 @@ TEST_F(SmtpSession, ASubmittedMessageNamesItsSenderUnlessTheAuthorIsTheLogin)
         {"From: =?utf-8?q?A?=\r\n <alice+list@example.test>\r\n", false},
         {"From: Friends: alice@example.test;\r\n", false},
         {"From: \xc3\xa9 <alice@example.test>\r\n", false},
-        {"From: bob@example.test\r\nSender: Alice <alice@example.test>\r\n", false},
-        {"From: bob@example.test\r\n", true},
-        {"From: alice@example.test <bob@example.test>\r\n", true},
-        {"From: alice@example.test, bob@example.test\r\n", true},
-        {"From: alice@example.test\r\nFrom: bob@example.test\r\n", true},
+        {"From: bob@far.test\r\nSender: Alice <alice@example.test>\r\n", false},
+        {"From: bob@far.test\r\n", true},
+        {"From: alice@example.test <bob@far.test>\r\n", true},
+        {"From: alice@example.test, bob@far.test\r\n", true},
+        {"From: alice@example.test\r\nFrom: bob@far.test\r\n", true},
         {"From: undisclosed:;\r\n", true},
         {"From: (alice@example.test) \xc3\xa9@far.test\r\n", true},
         {"From: alice\r\n", true},

@@ -1,5 +1,6 @@
 #include <algorithm>
 
+#include "proto/rpc/level.h"
 #include "tests/unit/storage/apply/shard.h"
 
 using namespace shard_test;
@@ -170,6 +171,29 @@ TEST_F(Directory, a_domain_in_use_stays)
     ASSERT_EQ(OK, domain("example.test"));
 }
 
+TEST_F(Directory, an_alias_with_the_name_of_an_account_is_its_forward)
+{
+    ASSERT_EQ(OK, add("alice@example.test", 3).status);
+    s.level = LEVEL_QUEUE - 1;
+    EXPECT_EQ(ERR_EXISTS, alias("alice@example.test", {"x@y.test"}));
+    s.level = LEVEL_QUEUE;
+    ASSERT_EQ(OK, alias("alice@example.test", {"x@y.test", "alice+kept@example.test"}));
+    EXPECT_EQ("alice@example.test", resolve("alice@example.test")) << "as logins need it";
+
+    Pb__ReadResolve q = PB__READ_RESOLVE__INIT;
+    q.address = const_cast<char *>("alice@example.test");
+    Result r = s.read(METHOD_RESOLVE, &q.base);
+    auto a = UNPACK(Pb__ReadResolveResult, pb__read_resolve_result, r);
+    ASSERT_NE(nullptr, a->forwarded);
+    ASSERT_EQ(2u, a->forwarded->n_targets);
+    EXPECT_EQ(a->targets[0]->account, a->forwarded->targets[0]->forwarder);
+    EXPECT_EQ(3u, a->forwarded->targets[0]->shard);
+    EXPECT_STREQ("kept", a->forwarded->targets[1]->detail);
+
+    ASSERT_EQ(OK, remove("alice@example.test"));
+    EXPECT_EQ("NO_SUCH_USER", resolve("alice@example.test"));
+}
+
 TEST_F(Directory, aliases_expand_and_loops_are_cut)
 {
     ASSERT_EQ(OK, add("alice@example.test").status);
@@ -180,7 +204,6 @@ TEST_F(Directory, aliases_expand_and_loops_are_cut)
     EXPECT_EQ("alice@example.test, bob@example.test, remote far@elsewhere.test", resolve("TEAM@example.test"));
     ASSERT_EQ(OK, alias("loop@example.test", {"loop@example.test"}));
     EXPECT_EQ("NO_SUCH_USER", resolve("loop@example.test"));
-    EXPECT_EQ(ERR_EXISTS, alias("alice@example.test", {"x@y.test"}));
     EXPECT_EQ(ERR_EXISTS, add("team@example.test").status);
     EXPECT_EQ(ERR_NOTFOUND, alias("x@other.test", {"x@y.test"}));
     EXPECT_EQ(ERR_NOTFOUND, alias("none@example.test", {}, true));

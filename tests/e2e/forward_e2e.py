@@ -1,0 +1,102 @@
+#!/usr/bin/env python3
+"""Aliases and users that pass their mail on to other servers."""
+
+import case
+from queue_case import eventually
+from sending import SendingCase, letter, transact
+
+STRANGER = "stranger@outside.test"
+LETTER = letter(STRANGER)
+
+
+class Forwards(SendingCase):
+    settings = {"limits.user_recipients_hour": "2"}
+    users = ("alice",)
+
+    def alias(self, name: str, *targets: str) -> str:
+        self.assertEqual(self.server.ctl("alias", "add", self.address(name), *targets).stderr, "")
+        return self.address(name)
+
+    def test_port_25_and_lmtp_do_not_relay(self) -> None:
+        for connect in (self.smtp, self.lmtp):
+            for address in ("x@far.test", "x%far.test@example.test", '"x@far.test"@example.test'):
+                self.assertRegex(transact(connect(), "alice@example.test", [address], LETTER), "^550 ")
+
+    def test_an_alias_passes_mail_on_unchanged_with_a_sender_of_ours(self) -> None:
+        large = letter(STRANGER, body="A line of a body that is staged in storage.\r\n" * 8000)
+        for name, client, octets in (("mx", self.smtp(), large), ("lmtp", self.lmtp(), LETTER)):
+            client.sendmail(STRANGER, [self.alias(name, f"{name}@far.test")], octets)
+            got = self.left_for(f"{name}@far.test")
+            self.assertRegex(got.sender, r"^SRS0=.*=outside.test=stranger@example.test$")
+            self.assertTrue(got.data.startswith(f"Delivered-To: {name}@example.test\r\nReceived: from ".encode()))
+            self.assertTrue(got.data.endswith(octets))
+
+    def test_a_catch_all_rewrites_into_its_own_domain(self) -> None:
+        self.server.add_domain("second.test")
+        self.alias("@second.test", "all@far.test")
+        self.smtp().sendmail(STRANGER, ["anybody@second.test"], LETTER)
+        self.assertRegex(self.left_for("all@far.test").sender, "^SRS0=.*@second.test$")
+        self.assertRegex(transact(self.smtp(), "", ["SRS0=aaaa=aa=far.test=x@second.test"], LETTER), "^550 5.1.1")
+
+    def test_users_forward_with_or_without_a_copy_and_no_limit_counts_it(self) -> None:
+        keeper, leaver = self.new_user("keeper"), self.new_user("leaver")
+        self.alias(keeper, keeper, "keeper@far.test")
+        self.assertIn("no copy is kept", self.server.ctl("alias", "add", leaver, "leaver@far.test").stdout)
+        team = self.alias("team", keeper, leaver, "guest@far.test")
+        for _ in range(3):
+            self.smtp().sendmail(STRANGER, [team, keeper], LETTER)
+        for name in ("keeper", "leaver", "guest"):
+            self.assertEqual(len(self.remote.wait_messages(3, to=f"{name}@far.test")), 3)
+        self.stored(keeper, 3)
+        self.stored(leaver, 0)
+        self.assertRegex(transact(self.submission(leaver), leaver, ["own@far.test"], letter(leaver)), r"queued, id \w+$")
+
+    def test_a_full_mailbox_does_not_stop_its_forward(self) -> None:
+        full = self.server.add_user("full", "--quota", "100")
+        self.smtp().sendmail(STRANGER, [self.alias(full, full, "full@far.test")], LETTER)
+        self.left_for("full@far.test")
+        eventually(lambda: "message waits for room" in self.server.logs(), "the copy in the log")
+
+    def test_a_forward_gives_no_identity_and_goes_with_its_user(self) -> None:
+        boss = self.alias(self.new_user("boss"), "alice@example.test")
+        self.assertRegex(transact(self.submission("alice"), boss, [], LETTER), "^553 ")
+        self.server.ctl("user", "remove", boss)
+        self.assertNotIn(boss, self.server.ctl("alias", "list").stdout)
+
+    def test_users_who_forward_to_each_other_lose_nothing(self) -> None:
+        ping, pong = self.new_user("ping"), self.new_user("pong")
+        self.alias(ping, pong)
+        self.alias(pong, ping)
+        self.smtp().sendmail(STRANGER, [self.alias("table", ping, pong)], LETTER)
+        self.stored(ping, 1)
+        self.stored(pong, 1)
+
+    def test_what_a_user_sends_through_an_alias_is_signed_and_counted(self) -> None:
+        user, pair = self.new_user("busy"), self.alias("pair", "one@far.test", "two@far.test")
+        self.submission(user).sendmail(user, [pair], letter(user))
+        got = self.left_for("one@far.test")
+        self.assertEqual(got.sender, user)
+        self.assertTrue(got.data.startswith(b"Delivered-To: pair@example.test\r\nDKIM-Signature:"))
+        self.assertRegex(transact(self.submission(user), "", [pair], letter(user)), "^250 .* but held: ")
+
+    def test_a_bounce_finds_its_way_back_and_nothing_else_does(self) -> None:
+        self.smtp().sendmail("First+tag@outside.test", [self.alias("gone", "gone@far.test")], LETTER)
+        rewritten = self.left_for("gone@far.test").sender
+        self.assertRegex(transact(self.smtp(), "", [rewritten.replace("First", "victim")], LETTER), "^550 5.1.1")
+        self.assertRegex(transact(self.smtp(), STRANGER, [rewritten], LETTER), "^550 5.7.1")
+        self.assertRegex(transact(self.smtp(), "", [rewritten], LETTER), "^250 ")
+        self.assertEqual(self.left_for("First+tag@outside.test").sender, "")
+
+    def test_a_message_that_comes_back_is_not_forwarded_again(self) -> None:
+        circle = self.alias("circle", "circle@far.test")
+        self.smtp().sendmail(STRANGER, [circle], LETTER)
+        got = self.left_for("circle@far.test")
+        self.assertRegex(transact(self.smtp(), got.sender, [circle], got.data), "^554 5.4.6")
+        self.assertRegex(transact(self.smtp(), STRANGER, [circle], b"Received: by x\r\n" * 51 + LETTER), "^554 5.4.6")
+        self.assertRegex(transact(self.smtp(), got.sender, [circle, self.new_user("bystander")], got.data), "^250 ")
+        self.stored("bystander", 1)
+        self.left_for("circle@far.test")
+
+
+if __name__ == "__main__":
+    case.main()

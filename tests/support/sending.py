@@ -1,0 +1,45 @@
+"""The base of the suites about what enters the queue: a server that sends everything to one recording remote."""
+
+import email
+import email.message
+import smtplib
+from typing import Iterable
+
+from queue_case import QueueCase, eventually
+from remote import Message
+
+
+def letter(author: str = "alice@example.test", fields: str = "", body: str = "Hello.\r\n") -> bytes:
+    return f"From: {author}\r\n{fields}Subject: a letter\r\n\r\n{body}".encode()
+
+
+def transact(client: smtplib.SMTP, sender: str, recipients: Iterable[str], octets: bytes, *options: str) -> str:
+    """The first refusal, or the reply to the data."""
+    client.ehlo_or_helo_if_needed()
+    code, text = client.mail(sender, options)
+    for address in recipients:
+        if code == 250:
+            code, text = client.rcpt(address)
+    if code == 250:
+        code, text = client.data(octets)
+    return f"{code} {text.decode()}"
+
+
+class SendingCase(QueueCase):
+    @classmethod
+    def setUpClass(cls) -> None:
+        super().setUpClass()
+        cls.remote.extensions += ["DSN", "DELIVERBY", "MT-PRIORITY"]
+
+    def left_for(self, address: str) -> Message:
+        """The only message for an address, once the remote has it."""
+        message, = self.remote.wait_messages(1, to=address)
+        return message
+
+    def stored(self, user: str, count: int, mailbox: str = "INBOX") -> list[email.message.Message]:
+        """The messages of a mailbox, once it has exactly so many."""
+        client = self.imap(user, mailbox)
+        eventually(lambda: client.noop() and len(self.uids(client)) >= count, f"{count} messages for {user}")
+        uids = self.uids(client)
+        self.assertEqual(len(uids), count)
+        return [email.message_from_bytes(self.body_of(client, uid)) for uid in uids]

@@ -1,0 +1,457 @@
+/* Sessions whose mail needs the queue, up to the SEND that they make. */
+#include "tests/unit/frontend/smtp/fake_session.hh"
+
+#include <gtest/gtest.h>
+
+#include <memory>
+
+#include "frontend/smtp/smtp.h"
+#include "proto/base/log.h"
+#include "proto/rpc/flags.h"
+#include "proto/rpc/level.h"
+#include "proto/rpc/queue.h"
+
+namespace
+{
+
+using std::string;
+
+const string HEAD = "From: alice@example.test\r\nDate: d\r\nMessage-ID: <m>\r\n";
+const string LETTER = HEAD + "\r\nbody\r\n";
+
+struct Sent {
+    uint32_t shard;
+    uint64_t account;
+    string body;
+    std::shared_ptr<Pb__OpSend> op;
+};
+
+string prefix_of(const Pb__QueueMail *m)
+{
+    return string(m->message->prefix.data, m->message->prefix.data + m->message->prefix.len);
+}
+
+/* "a@x b@x | c@y | " */
+string parcels_of(const Pb__QueueMail *m)
+{
+    string s;
+    for (size_t i = 0; i < m->n_parcels; i++) {
+        for (size_t k = 0; k < m->parcels[i]->n_rcpts; k++) {
+            s += string(m->parcels[i]->rcpts[k]->address) + " ";
+        }
+        s += "| ";
+    }
+    return s;
+}
+
+class SmtpSend : public testing::Test
+{
+  protected:
+    SmtpSend()
+    {
+        log_set_level(LOG_LEVEL_ERROR);
+        fake() = fake_backend();
+        fake().level = LEVEL_QUEUE;
+        fake().directory["alice@example.test"] = {{1, 10, "alice@example.test", "", ""}};
+        fake().directory["bob@example.test"] = {{2, 20, "bob@example.test", "", ""}};
+        fake().directory["away@example.test"] = {{0, 0, "", "", "x@far.test", "away@example.test"}};
+        fake().directory["keep@example.test"] = {{3, 20, "", "", ""},
+                                                 {0, 20, "", "", "k@far.test", "keep@example.test", 3}};
+        fake().call = [this](const backend_request &r, string *meta, string *) { return storage(r, meta); };
+        srs_keys.keys = &srs_key;
+        srs_keys.n_keys = 1;
+        setting.srs = &srs_keys;
+        fake().settings[PB__SETTING_KIND__SETTING_SRS] = &setting;
+        smtp_server_config_init(&cfg);
+        cfg.auth = reinterpret_cast<auth *>(this);
+        cfg.signer = reinterpret_cast<dkim_signer *>(this);
+        cfg.limits.recipients_hour = 500;
+        cfg.errors_hard = 10000;
+    }
+    ~SmtpSend() override
+    {
+        s.reset();
+        EXPECT_EQ(fake().uploads_open, 0);
+        log_set_level(LOG_LEVEL_INFO);
+    }
+    err storage(const backend_request &r, string *meta)
+    {
+        deliveries += r.method == METHOD_DELIVER;
+        if (r.method != METHOD_SEND) {
+            return OK;
+        }
+        string packed = pack(*reinterpret_cast<const Pb__OpSend *>(r.message));
+        EXPECT_LE(packed.size(), size_t{90} * 1024) << "the room of an entry beside a body and its record";
+        Pb__OpSend *op = pb__op_send__unpack(nullptr, packed.size(), reinterpret_cast<const uint8_t *>(packed.data()));
+        auto release = [](Pb__OpSend *p) { pb__op_send__free_unpacked(p, nullptr); };
+        sent.push_back({r.shard.v, r.account.v, string(r.attach.p, r.attach.p + r.attach.n), {op, release}});
+        *meta = pack(result);
+        return send_error;
+    }
+    /* Returns the reply to the greeting. */
+    string connect(const struct conn_proto &proto = submission_proto)
+    {
+        s = std::make_unique<Session>(proto, &cfg);
+        s->c.tls = true;
+        s->open();
+        string offers = s->send(&proto == &lmtp_proto ? "LHLO c\r\n" : "EHLO c\r\n");
+        if (&proto == &submission_proto) {
+            EXPECT_EQ(ask("AUTH PLAIN AGFsaWNlQGV4YW1wbGUudGVzdABzZWNyZXQ="), "235 2.7.0");
+        }
+        return offers;
+    }
+    string ask(const string &line)
+    {
+        return s->send(line + "\r\n").substr(0, 9);
+    }
+    void begin(const std::vector<string> &to, const string &from = "<alice@example.test>")
+    {
+        ASSERT_EQ(ask("MAIL FROM:" + from), "250 2.1.0");
+        for (const string &address : to) {
+            ASSERT_EQ(ask("RCPT TO:" + address), "250 2.1.5") << address;
+        }
+    }
+    /* The codes of the first reply; all of it is in `reply`. */
+    string data(const string &text = LETTER, size_t split = 0)
+    {
+        EXPECT_EQ(ask("DATA"), "354 end d");
+        reply = s->talk({text.substr(0, split), text.substr(split) + ".\r\n"});
+        return reply.substr(0, 9);
+    }
+    string write_as(const string &author)
+    {
+        begin({"x@far.test"});
+        return data("From: " + author + "\r\n\r\n");
+    }
+    const Sent &last()
+    {
+        return sent.at(sent.size() - 1);
+    }
+    const Pb__QueueMail *mail(size_t i = 0)
+    {
+        ASSERT(i < last().op->n_mails);
+        return last().op->mails[i];
+    }
+    /* Behind our trace fields. */
+    string content()
+    {
+        return last().body.substr(last().body.find("+0000\r\n") + 7);
+    }
+
+    smtp_server_config cfg;
+    std::unique_ptr<Session> s;
+    std::vector<Sent> sent;
+    int deliveries = 0;
+    string reply;
+    Pb__OpSendResult result = PB__OP_SEND_RESULT__INIT;
+    err send_error = OK;
+    uint8_t secret[32] = {1};
+    ProtobufCBinaryData srs_key = {sizeof(secret), secret};
+    Pb__SrsKeys srs_keys = PB__SRS_KEYS__INIT;
+    Pb__Setting setting = PB__SETTING__INIT;
+};
+
+} // namespace
+
+TEST_F(SmtpSend, OneEntryInTheSendersShardHasLocalCopiesAndParcels)
+{
+    connect();
+    begin({"bob@example.test", "a@far.test", "b@k\xc3\xb6ln.test", "C@FAR.test", "a@Far.Test", "b@xn--kln-sna.test"},
+          "<alice@example.test> SMTPUTF8");
+    data();
+    EXPECT_EQ(reply, "250 2.0.0 queued, id " + string(mail()->message->id) + "\r\n");
+    EXPECT_EQ(last().shard, 10u);
+    EXPECT_EQ(last().account, 1u);
+    ASSERT_EQ(last().op->n_handoffs, 1u);
+    EXPECT_EQ(last().op->handoffs[0]->shard, 20u);
+    EXPECT_EQ(parcels_of(mail()), "a@far.test C@far.test | b@xn--kln-sna.test | ");
+    EXPECT_EQ(mail()->message->flags, 0u);
+    EXPECT_EQ(last().body.find("Received: by"), mail()->message->skip);
+    EXPECT_EQ(prefix_of(mail()),
+              "Signed: example.test " + std::to_string(last().body.size() - mail()->message->skip) + "\r\n");
+    EXPECT_EQ(std::count(fake().resolved.begin(), fake().resolved.end(), "a@far.test"), 0) << "it would miss the cache";
+}
+
+TEST_F(SmtpSend, LocalMailNeedsTheQueueOnlyForDsnHoldAndSentCopy)
+{
+    connect();
+    begin({"bob@example.test"}, "<alice@example.test> MT-PRIORITY=3 REQUIRETLS");
+    data();
+    EXPECT_TRUE(sent.empty());
+    begin({"alice@example.test NOTIFY=SUCCESS ORCPT=rfc822;o@p"});
+    data();
+    EXPECT_EQ(last().op->recipients[0]->notify, QUEUE_NOTIFY_SUCCESS);
+    EXPECT_STREQ(last().op->recipients[0]->orcpt, "rfc822;o@p");
+    EXPECT_EQ(prefix_of(mail()), "");
+    begin({"bob@example.test"}, "<alice@example.test> HOLDFOR=60");
+    data();
+    EXPECT_GT(mail()->release_ms, 0u);
+    cfg.sent_copy = true;
+    begin({"bob@example.test"});
+    data();
+    ASSERT_EQ(last().op->n_recipients, 1u);
+    EXPECT_EQ(last().op->recipients[0]->flags, FLAG_SEEN);
+    EXPECT_EQ(deliveries, 1);
+}
+
+TEST_F(SmtpSend, ParcelsAndTheEntryStayWithinTheirBounds)
+{
+    connect();
+    for (size_t length : {1u, 250u}) {
+        size_t taken = 0;
+        begin({});
+        while (taken < 2000 && ask("RCPT TO:" + string(length, 'a') + std::to_string(taken) + "@far.test")[0] == '2') {
+            taken++;
+        }
+        EXPECT_GE(taken, length == 1 ? 1000u : 100u);
+        ASSERT_EQ(data(), "250 2.0.0");
+        for (size_t i = 0; i < mail()->n_parcels; i++) {
+            size_t n = mail()->parcels[i]->n_rcpts;
+            EXPECT_LE(n, size_t{QUEUE_PARCEL_RCPTS_MAX});
+            EXPECT_LE(n * (length + 22), size_t{QUEUE_PARCEL_BYTES_MAX});
+            taken -= n;
+        }
+        EXPECT_EQ(taken, 0u);
+    }
+}
+
+TEST_F(SmtpSend, ARefusedRemoteLeavesTheTransactionLocal)
+{
+    fake().directory["odd@example.test"] = {{0, 0, "", "", "x@far.test>\r\nDATA", "odd@example.test"}};
+    connect();
+    begin({"bob@example.test"});
+    EXPECT_EQ(ask("RCPT TO:<odd@example.test>"), "550 5.1.3");
+    EXPECT_EQ(data(), "250 2.0.0");
+    EXPECT_TRUE(sent.empty());
+}
+
+TEST_F(SmtpSend, AnOldClusterDefersAtOnceAndANewOneIsWaitedFor)
+{
+    for (int level : {LEVEL_QUEUE - 1, LEVEL_FIRST}) {
+        fake().level = static_cast<uint8_t>(level);
+        EXPECT_EQ(connect().find("250-DSN") != string::npos, level == LEVEL_FIRST);
+        begin({"bob@example.test", "keep@example.test"});
+        EXPECT_EQ(ask("RCPT TO:<x@far.test>"), "451 4.3.5");
+        EXPECT_EQ(fake().slept_ms.empty(), level != LEVEL_FIRST);
+        EXPECT_EQ(data(), "250 2.0.0");
+    }
+    EXPECT_TRUE(sent.empty());
+}
+
+TEST_F(SmtpSend, TheReasonForAHoldStaysOneLine)
+{
+    string why = "a\r\n250 b" + string(600, 'x');
+    result.held = why.data();
+    connect();
+    begin({"x@far.test"});
+    data();
+    EXPECT_NE(reply.find(" but held: a??250 bx"), string::npos);
+    EXPECT_LE(reply.size(), 512u);
+}
+
+TEST_F(SmtpSend, OnlyARefusalOfTheWholeEntryReachesTheClient)
+{
+    Pb__DeliverStatus full = PB__DELIVER_STATUS__INIT;
+    Pb__DeliverStatus *statuses[] = {&full};
+    full.err = ERR_QUOTA;
+    result.recipients = statuses;
+    result.n_recipients = 1;
+    connect();
+    begin({"alice@example.test", "x@far.test"});
+    EXPECT_EQ(data(), "250 2.0.0");
+    send_error = ERR_FULL;
+    begin({"x@far.test"});
+    EXPECT_EQ(data(), "452 4.3.1");
+}
+
+TEST_F(SmtpSend, BlindCopiesGoAndFlagsAreFoundAtEverySplit)
+{
+    const string rest = "TLS-Required:\r\n no\r\n\r\nBcc: \xc3\xa9\r\n";
+    const string text = "bcc : \xc3\xa9@b,\r\n c@d\r\n" + HEAD + "Resent-Bcc: e@f\r\n" + rest;
+    connect();
+    for (size_t split = 0; split <= text.size(); split++) {
+        begin({"x@far.test"}, "<alice@example.test> SMTPUTF8");
+        ASSERT_EQ(data(text, split), "250 2.0.0");
+        ASSERT_EQ(content(), HEAD + rest);
+        ASSERT_EQ(mail()->message->flags, QUEUE_FLAG_8BIT | QUEUE_FLAG_TLS_OPTIONAL);
+    }
+    begin({"x@far.test"}, "<alice@example.test> SMTPUTF8 REQUIRETLS");
+    data("Subject: \xc3\xa9\r\n" + text);
+    EXPECT_EQ(mail()->message->flags, QUEUE_FLAG_8BIT | QUEUE_FLAG_UTF8 | QUEUE_FLAG_REQUIRETLS);
+}
+
+TEST_F(SmtpSend, AnAuthorInOurDomainsMustBeAnIdentity)
+{
+    connect();
+    for (const char *author : {"bob@example.test", "nobody@EXAMPLE.test", "x@sub.example.test", "\"bob\"@example.test",
+                               "alice@example.test <bob@example.test>", "alice@example.test, bob@example.test",
+                               "Team: bob@example.test;", "alice@example.test\r\nfrom : bob@example.test",
+                               "bob (x) @\r\n example . test", "bob@example\xe3\x80\x82test"}) {
+        EXPECT_EQ(write_as(author), "550 5.7.1") << author;
+    }
+    for (const char *author :
+         {"<alice@example.test> <bob@example.test>", "bob@example.test x", "bob@example.test.",
+          "bob@example.test@far.test", "\"x <bob@example.test>", "(<bob@example.test>", "<bob@example.test",
+          "@example.test", "bob@example.test: x@far.test;", "\"bob@example.test\"",
+          "=?utf-8?q?bob=40example.test?=", "bob@example.test\xe3\x80\x82"}) {
+        EXPECT_EQ(write_as(author), "550 5.6.0") << author;
+    }
+    EXPECT_TRUE(sent.empty());
+    for (const char *author : {"Doe, A. <alice+x@example.test> (a (b))", "\"A \\\" <b@c>\" <alice@example.test>",
+                               "x@notexample.test", "Sales @ Acme <alice@example.test>", "root (Cron Daemon)"}) {
+        EXPECT_EQ(write_as(author), "250 2.0.0") << author;
+    }
+}
+
+TEST_F(SmtpSend, NoAuthorHidesInALongHeader)
+{
+    const string padding(70000, ' ');
+    connect();
+    EXPECT_EQ(write_as("alice@example.test," + padding + "bob@example.test"), "550 5.6.0");
+    EXPECT_EQ(write_as("alice@example.test\r\nSender: x\r\nX:" + padding + "\r\nFrom: bob@example.test"), "550 5.7.1");
+    EXPECT_EQ(write_as("alice@example.test\r\nFrom" + string(1000, ' ') + ": bob@example.test"), "250 2.0.0");
+    EXPECT_LT(content().find("\r\n\r\n"), content().find("bob@")) << "that line is no field";
+}
+
+TEST_F(SmtpSend, GrantsAreIdentitiesAndChooseTheSigningDomain)
+{
+    const char *grants[] = {"boss@other.test", "@gmail.test"};
+    Pb__Identities identities = PB__IDENTITIES__INIT;
+    identities.grants = const_cast<char **>(grants);
+    identities.n_grants = 2;
+    setting.identities = &identities;
+    fake().settings[PB__SETTING_KIND__SETTING_IDENTITIES] = &setting;
+    fake().directory["postmaster@other.test"] = fake().directory["bob@example.test"];
+    connect();
+    EXPECT_EQ(write_as("Boss+x@other.test"), "250 2.0.0");
+    EXPECT_EQ(prefix_of(mail()).find("Signed: other.test "), 0u);
+    EXPECT_EQ(write_as("a@gmail.test"), "250 2.0.0");
+    EXPECT_EQ(prefix_of(mail()).find("Signed: example.test "), 0u);
+    EXPECT_EQ(write_as("bossy@other.test"), "550 5.7.1");
+    EXPECT_EQ(write_as("bos@other.test"), "550 5.7.1");
+}
+
+TEST_F(SmtpSend, ChunksMayEndAnywhereAndArriveInAnyPieces)
+{
+    const string text = HEAD + "\r\n.\r\n..a\nQUIT\r\nend";
+    connect();
+    for (size_t cut = 0; cut <= text.size(); cut++) {
+        string wire = "BDAT " + std::to_string(cut) + "\r\n" + text.substr(0, cut) + "bdat " +
+                      std::to_string(text.size() - cut) + " last\r\n" + text.substr(cut);
+        for (size_t split = 0; split < wire.size(); split++) {
+            sent.clear();
+            begin({"x@far.test"});
+            ASSERT_EQ(s->talk({wire.substr(0, split), wire.substr(split)})
+                          .find("250 2.0.0 chunk received\r\n250 2.0.0 queued"),
+                      0u);
+            ASSERT_EQ(content(), HEAD + "\r\n.\r\n..a\r\nQUIT\r\nend\r\n");
+        }
+    }
+}
+
+TEST_F(SmtpSend, ARefusedChunkIsNeverTakenForCommands)
+{
+    cfg.message_bytes_max = 10;
+    connect();
+    EXPECT_EQ(s->talk({"BDAT 6\r\nQU", "IT\r\nNOOP\r\n"}), "503 5.5.1 MAIL and RCPT first\r\n250 2.0.0 ok\r\n");
+    begin({"x@far.test"});
+    EXPECT_EQ(ask("BDAT 12 LAST\r\nQUIT\r\nQUIT"), "552 5.3.4");
+    begin({"x@far.test"});
+    EXPECT_EQ(ask("BDAT 6\r\nQUIT"), "250 2.0.0");
+    EXPECT_EQ(ask("RCPT TO:<y@far.test>"), "503 5.5.1");
+    EXPECT_EQ(ask("DATA"), "503 5.5.1");
+    EXPECT_EQ(ask("RSET"), "250 2.0.0");
+    EXPECT_EQ(fake().uploads_open, 0);
+    EXPECT_EQ(ask("BDAT 0 LAST"), "503 5.5.1");
+    for (const char *line : {"BDAT -1", "BDAT 5 FIRST", "BDAT 21", "BDAT 99999999999999999999999", "BDAT"}) {
+        connect();
+        EXPECT_EQ(ask(line)[0], '5');
+        EXPECT_EQ(s->c.closed, strlen(line) > 4) << line;
+    }
+    EXPECT_TRUE(sent.empty());
+}
+
+TEST_F(SmtpSend, NeitherAnAliasNorTheNullPathEscapesTheUsersLimits)
+{
+    connect();
+    begin({"keep@example.test"}, "<>");
+    data();
+    EXPECT_EQ(parcels_of(mail(1)), "k@far.test | ");
+    EXPECT_EQ(mail(1)->account, 1u);
+    ASSERT_NE(mail(1)->limits, nullptr);
+    EXPECT_EQ(mail(1)->limits->recipients_hour, 500u);
+    EXPECT_EQ(mail(1)->message->flags, QUEUE_FLAG_NO_DSN);
+}
+
+TEST_F(SmtpSend, AUserMayWriteToHundredsWhoForward)
+{
+    std::vector<string> to;
+    for (int i = 0; i < 500; i++) {
+        to.push_back(std::to_string(i) + "@example.test");
+        fake().directory[to.back()] = {{0, 0, "", "", std::to_string(i) + "@far.test", to.back()}};
+    }
+    connect();
+    begin(to);
+    data();
+    string all;
+    for (size_t i = 0; i < last().op->n_mails; i++) {
+        all += parcels_of(mail(i));
+    }
+    EXPECT_EQ(std::count(all.begin(), all.end(), '@'), 500);
+}
+
+TEST_F(SmtpSend, MailFromOutsideIsQueuedForWhoeverForwardsIt)
+{
+    connect(smtp_proto);
+    begin({"alice@example.test", "away@example.test", "keep@example.test"}, "<s@out.test>");
+    EXPECT_EQ(ask("RCPT TO:<x@far.test>"), "550 5.7.1");
+    data();
+    EXPECT_EQ(last().op->n_wait, 1u) << "a full mailbox could not be reported";
+    EXPECT_EQ(mail(0)->account + mail(0)->shard, 0u);
+    EXPECT_EQ(mail(1)->account, 3u);
+    EXPECT_EQ(mail(1)->shard, 20u);
+    EXPECT_EQ(mail(1)->limits, nullptr);
+    EXPECT_EQ(prefix_of(mail(1)), "Delivered-To: keep@example.test\r\n");
+    EXPECT_EQ(mail(1)->message->flags, QUEUE_FLAG_FORWARDED | QUEUE_FLAG_NO_DSN);
+    EXPECT_EQ(string(mail(1)->message->reverse_path).substr(0, 5), "SRS0=");
+    EXPECT_STREQ(mail(1)->message->sender, "s@out.test");
+}
+
+TEST_F(SmtpSend, ALoopCostsOnlyTheForwardThatIsInIt)
+{
+    const string text = "Delivered-To: x@far.test\r\ndelivered-to:\r\n Away@example.test\r\n\r\n";
+    connect(smtp_proto);
+    for (size_t split = 0; split <= text.size(); split++) {
+        begin({"away@example.test"});
+        ASSERT_EQ(data(text, split), "554 5.4.6");
+    }
+    begin({"away@example.test", "keep@example.test"});
+    EXPECT_EQ(data(text), "250 2.0.0");
+    EXPECT_EQ(last().op->n_mails, 1u);
+    EXPECT_EQ(parcels_of(mail()), "k@far.test | ");
+    connect(lmtp_proto);
+    begin({"away@example.test", "keep@example.test", "bob@example.test"});
+    EXPECT_EQ(data(text), "554 5.4.6");
+    EXPECT_EQ(sent.size(), 2u);
+    EXPECT_EQ(deliveries, 1) << "bob has an answer of his own";
+}
+
+TEST_F(SmtpSend, WithoutMemoryAMessageIsQueuedOrDeferred)
+{
+    cfg.sent_copy = true;
+    for (const struct conn_proto *proto : {&submission_proto, &smtp_proto}) {
+        bool fired = true;
+        for (uint64_t nth = 1; fired; nth++) {
+            ASSERT_LT(nth, 1000u);
+            sent.clear();
+            connect(*proto);
+            begin({"keep@example.test", "away@example.test"}, proto == &smtp_proto ? "<s@out.test>" : "<>");
+            ASSERT_EQ(ask("DATA")[0], '3');
+            mem_fail_nth(nth);
+            string code = ask(LETTER + ".");
+            fired = mem_fail_fired() != 0;
+            mem_fail_nth(0);
+            ASSERT_EQ(code[0], sent.empty() ? '4' : '2') << nth << " " << code;
+        }
+    }
+}
