@@ -69,11 +69,8 @@ static enum err mail_find(struct smtp_envelope *e, const struct smtp_rcpt *r, co
 static enum err remote_parse(struct arena *arena, const char *text, struct smtp_remote *out)
 {
     struct smtp_path path;
-    struct slice rest;
     struct slice ascii;
-    if (smtp_path_parse(slice_str(text), false, &path, &rest) != OK || rest.n > 0 || path.literal || path.bare) {
-        return ERR_INVAL;
-    }
+    TRY(smtp_path_parse_remote(text, &path));
     const char *domain = smtp_path_domain(path.mailbox);
     int before = (int)(domain - path.mailbox);
     TRY(idn_to_ascii(arena, slice_str(domain), &ascii));

@@ -35,6 +35,9 @@ struct smtp_path {
  * 5321, 4.5.1). *out_rest is what follows. */
 MUST_CHECK enum err smtp_path_parse(struct slice in, bool sender, struct smtp_path *out, struct slice *out_rest);
 
+/* An address to which mail can leave: it has a domain, and nothing follows it. ERR_INVAL. */
+MUST_CHECK enum err smtp_path_parse_remote(const char *text, struct smtp_path *out);
+
 /* The next of *(SP keyword ["=" value]). ERR_NOTFOUND at the end, ERR_INVAL for bad grammar. value.p is NULL without
  * "=". */
 MUST_CHECK enum err smtp_param_next(struct slice *io_rest, struct slice *out_keyword, struct slice *out_value);

@@ -31,6 +31,10 @@ class Forwards(SendingCase):
             self.assertTrue(got.data.startswith(f"Delivered-To: {name}@example.test\r\nReceived: from ".encode()))
             self.assertTrue(got.data.endswith(octets))
 
+    def test_a_malformed_target_is_named_and_gets_no_mail(self) -> None:
+        self.assertIn("a(b@far.test is no address", self.server.ctl("alias", "add", "odd@example.test", "a(b@far.test").stderr)
+        self.assertRegex(transact(self.smtp(), STRANGER, ["odd@example.test"], LETTER), "^550 5.1.3")
+
     def test_a_catch_all_rewrites_into_its_own_domain(self) -> None:
         self.server.add_domain("second.test")
         self.alias("@second.test", "all@far.test")

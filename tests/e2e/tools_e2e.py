@@ -61,8 +61,8 @@ class Curl(Tools):
 
     def test_mail_goes_in_by_smtp_and_out_by_imap_and_pop3(self):
         user = self.new_user("curl1")
-        sent = self.file("curl.eml", mail.made(1))
-        stored = mail.made(1).replace(b"\r\n\r\n", b"\r\nSender: <%s>\r\n\r\n" % self.address("alice").encode(), 1)  # From is not the login's
+        sent = self.file("curl.eml", mail.made(1, author="me@example.org"))
+        stored = mail.made(1, author="me@example.org").replace(b"\r\n\r\n", b"\r\nSender: <%s>\r\n\r\n" % self.address("alice").encode(), 1)
         for listener, scheme, extra in (("submission", "smtp", ["--ssl-reqd"]), ("submissions", "smtps", [])):
             self.curl(self.url(listener, "client.example.test", scheme), *extra, "--mail-from", self.address("alice"), "--mail-rcpt", user,
                       "--upload-file", sent)

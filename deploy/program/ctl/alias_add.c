@@ -3,6 +3,7 @@
 #include "deploy/program/ctl_alias.h"
 #include "deploy/program/ctl_input.h"
 #include "deploy/program/ctl_names.h"
+#include "frontend/smtp/smtp_path.h"
 #include "proto/message/idn.h"
 
 /* What would happen to mail for the alias. */
@@ -53,6 +54,7 @@ static enum err find_owner(struct ctl *c, const char *address, struct findings *
 static enum err look_at(struct ctl *c, const char *address, char *target, struct findings *f)
 {
     const Pb__ReadResolveResult *r;
+    struct smtp_path path;
     if (f->account == 0 && names(c, &target, 1, address)) {
         f->loop = true;
         alias_add_say(target, "is the alias itself");
@@ -68,6 +70,8 @@ static enum err look_at(struct ctl *c, const char *address, char *target, struct
         alias_add_say(target, "leads back to the alias: a loop, which mail does not follow");
     } else if (r->kind == PB__READ_RESOLVE_RESULT__KIND__NO_SUCH_USER) {
         alias_add_say(target, "is nobody's address yet: no mail goes there until there is a user or an alias");
+    } else if (r->kind == PB__READ_RESOLVE_RESULT__KIND__NOT_LOCAL && smtp_path_parse_remote(target, &path) != OK) {
+        alias_add_say(target, "is no address to which mail can be sent: no copy goes there");
     }
     return OK;
 }
