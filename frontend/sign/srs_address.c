@@ -12,6 +12,7 @@
 #define HASH_DIGITS 7 /* 35 bits, and each guess takes an SMTP command */
 #define PAYLOAD_AT (HASH_AT + HASH_DIGITS + 1)
 #define DAY_DIGITS 2
+#define LABEL_BYTES_MAX 63
 
 static const char digits[] = "abcdefghijklmnopqrstuvwxyz234567";
 
@@ -85,10 +86,10 @@ static enum err address_join(struct slice local, struct slice domain, struct are
 
 /* --- the parts of a local part --- */
 
-/* Takes what stands before the next "=", and that. */
-static struct slice take_part(struct slice *io_rest)
+/* Takes what stands before the next separator, and the separator. */
+static struct slice take_part(struct slice *io_rest, uint8_t separator)
 {
-    struct slice part = slice_sub(*io_rest, 0, slice_find(*io_rest, '='));
+    struct slice part = slice_sub(*io_rest, 0, slice_find(*io_rest, separator));
     *io_rest = slice_sub(*io_rest, part.n + 1, io_rest->n);
     return part;
 }
@@ -130,18 +131,25 @@ static enum err hash_text(ProtobufCBinaryData key, uint8_t version, struct slice
 
 /* --- forward --- */
 
+static bool is_label(struct slice s)
+{
+    for (size_t i = 0; i < s.n; i++) {
+        if (strchr("abcdefghijklmnopqrstuvwxyz0123456789-", ascii_lower(s.p[i])) == NULL) {
+            return false;
+        }
+    }
+    return s.n > 0 && s.n <= LABEL_BYTES_MAX && s.p[0] != '-' && s.p[s.n - 1] != '-';
+}
+
 /* It becomes the domain of a bounce's recipient, and a stranger wrote it. */
 static bool is_host_name(struct slice s)
 {
-    uint8_t before = '.';
-    for (size_t i = 0; i < s.n; i++) {
-        uint8_t b = ascii_lower(s.p[i]);
-        if (strchr("abcdefghijklmnopqrstuvwxyz0123456789-", b) == NULL && (b != '.' || before == '.')) {
+    while (slice_find(s, '.') < s.n) {
+        if (!is_label(take_part(&s, '.'))) {
             return false;
         }
-        before = b;
     }
-    return before != '.';
+    return is_label(s);
 }
 
 /* If another forwarder made the address: the first forwarder's domain, and its local part behind "SRS0". */
@@ -152,8 +160,8 @@ static bool find_first_hop(struct slice *io_local, struct slice *io_domain)
         return true;
     }
     struct slice rest = slice_sub(*io_local, HASH_AT, io_local->n);
-    (void)take_part(&rest);
-    struct slice first = take_part(&rest);
+    (void)take_part(&rest, '=');
+    struct slice first = take_part(&rest, '=');
     if (!has_tag(*io_local, "SRS1") || !is_host_name(first) || !begins_with_separator(rest)) {
         return false;
     }
@@ -253,11 +261,11 @@ enum err srs_address_reverse(const struct srs *srs, const char *recipient, struc
     TRY(check_hash(srs, buf_slice(&given)));
     struct slice rest = slice_sub(buf_slice(&given), PAYLOAD_AT, given.len);
     if (has_tag(buf_slice(&given), "SRS0")) {
-        TRY(check_day(srs, take_part(&rest)));
+        TRY(check_day(srs, take_part(&rest, '=')));
     } else {
         TRY(buf_append_str(&local, "SRS0"));
     }
-    struct slice domain = take_part(&rest);
+    struct slice domain = take_part(&rest, '=');
     TRY(buf_append_slice(&local, rest));
     return address_join(buf_slice(&local), domain, arena, out);
 }

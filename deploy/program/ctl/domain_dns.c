@@ -9,6 +9,7 @@
 #include "proto/base/scope.h"
 
 #define WHAT "domain dns"
+#define SMTP_PORT 25
 #define EXIT_UNKNOWN 3
 #define TEXT_BYTES_MAX 4096
 
@@ -88,6 +89,7 @@ static void gather_listeners(const struct config *config, struct zone_facts *f)
     }
     if (f->n_mx == 0 && config->smtp_listen[0] != '\0') {
         f->mx[f->n_mx++] = f->host;
+        f->mx_needs_mapping = !f->standard_ports && listener_port(config->smtp_listen, f) != SMTP_PORT;
     }
 }
 

@@ -96,6 +96,9 @@ static enum err add_mx(struct zone *z)
         r.note = "smtp.listen is off. Name the servers that take the domain's mail with --mx.";
         return add(z, r);
     }
+    if (z->facts->mx_needs_mapping) {
+        r.note = "before you publish this, see that the host's public port 25 leads to smtp.listen.";
+    }
     for (size_t i = 0; i < z->facts->n_mx; i++) {
         r.value = z->facts->mx[i];
         TRY(add(z, r));

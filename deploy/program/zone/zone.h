@@ -33,6 +33,7 @@ struct zone_facts {
     const char *host;
     const char *mx[ZONE_MX_MAX];
     size_t n_mx;
+    bool mx_needs_mapping;   /* we are the MX host, and do not listen on a public port 25 */
     const char *spf_terms;   /* "a:host ip4:192.0.2.1" */
     const char *spf_unknown; /* a smarthost that the terms do not cover, or NULL */
     const Pb__DkimKeys *ring;

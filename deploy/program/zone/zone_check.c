@@ -89,7 +89,12 @@ static enum err check_mx(struct check *c)
 {
     struct dns_answer mx;
     uint32_t first = UINT16_MAX;
+    struct zone_addresses addresses;
     TRY(check_target(c, &mx));
+    TRY(zone_dns_addresses(c->dns, slice_str(c->record->value), &addresses));
+    if (addresses.n == 0) {
+        found(c, ZONE_WRONG, "%s has no address", c->record->value);
+    }
     for (size_t i = 0; i < mx.n_records; i++) {
         first = u32_min(first, mx.records[i].preference);
     }

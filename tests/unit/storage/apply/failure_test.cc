@@ -6,6 +6,7 @@
 #include "storage/apply/mover.h"
 #include "storage/apply/op.h"
 #include "tests/unit/storage/apply/shard.h"
+#include "tests/unit/storage/directory/setting_op.hh"
 
 using namespace shard_test;
 
@@ -193,6 +194,11 @@ void set_up_directory(Shard &s)
     ASSERT_EQ(OK, s.apply(METHOD_DIR_ACCOUNT_ADD, &a.base, 0).status);
     d.name = const_cast<char *>("empty.test");
     ASSERT_EQ(OK, s.apply(METHOD_DOMAIN_SET, &d.base, 0).status);
+    for (const SettingOp &o :
+         {SettingOp(PB__SETTING_KIND__SETTING_IDENTITIES, a.name), SettingOp(PB__SETTING_KIND__SETTING_DKIM, d.name),
+          SettingOp(PB__SETTING_KIND__SETTING_STS, "expired.test")}) {
+        ASSERT_EQ(OK, s.apply(METHOD_SETTING_SET, &o.op.base, 0).status);
+    }
     Pb__OpAliasSet old = PB__OP_ALIAS_SET__INIT;
     old.address = const_cast<char *>("old@example.test");
     old.targets = &a.name;
@@ -672,6 +678,12 @@ std::vector<Entry> directory_entries()
     Pb__OpDirAccountRemove r = PB__OP_DIR_ACCOUNT_REMOVE__INIT;
     r.name = n2;
     e.push_back({METHOD_DIR_ACCOUNT_REMOVE, pack(r), 0, ""});
+    SettingOp grants(PB__SETTING_KIND__SETTING_IDENTITIES, "alice@example.test", 5000);
+    SettingOp policy(PB__SETTING_KIND__SETTING_STS, "another.test");
+    e.push_back({METHOD_SETTING_SET, pack(policy.op), 0, ""});
+    e.push_back({METHOD_SETTING_SET, pack(grants.op), 0, ""});
+    grants.op.remove = true;
+    e.push_back({METHOD_SETTING_SET, pack(grants.op), 0, ""});
     Pb__OpAliasSet al = PB__OP_ALIAS_SET__INIT;
     al.address = const_cast<char *>("team@example.test");
     al.targets = names;

@@ -9,6 +9,7 @@
 #include "storage/method/read.h"
 #include "storage/method/node_info.h"
 #include "tests/unit/storage/apply/shard.h"
+#include "tests/unit/storage/directory/setting_op.hh"
 
 using namespace shard_test;
 
@@ -160,6 +161,8 @@ class MethodFailure : public ::testing::Test
         a.shards = 4;
         a.name = const_cast<char *>("alice@example.test");
         ASSERT_EQ(OK, directory.apply(METHOD_DIR_ACCOUNT_ADD, &a.base, 0).status);
+        SettingOp grants(PB__SETTING_KIND__SETTING_IDENTITIES, a.name, 5000);
+        ASSERT_EQ(OK, directory.apply(METHOD_SETTING_SET, &grants.op.base, 0).status);
         Pb__OpAliasSet al = PB__OP_ALIAS_SET__INIT;
         char *targets[] = {a.name};
         al.address = const_cast<char *>("team@example.test");
@@ -192,6 +195,12 @@ class MethodFailure : public ::testing::Test
             Pb__ReadResolve q = PB__READ_RESOLVE__INIT;
             q.address = const_cast<char *>(who);
             add(METHOD_RESOLVE, ask(&directory, METHOD_RESOLVE, q));
+        }
+        for (const char *name : {"", "alice@example.test"}) {
+            Pb__ReadSettings q = PB__READ_SETTINGS__INIT;
+            q.kind = PB__SETTING_KIND__SETTING_IDENTITIES;
+            q.name = const_cast<char *>(name);
+            add(METHOD_SETTINGS, ask(&directory, METHOD_SETTINGS, q));
         }
         for (int what = 0; what < 3; what++) {
             Pb__ReadDirectoryList q = PB__READ_DIRECTORY_LIST__INIT;

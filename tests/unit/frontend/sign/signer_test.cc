@@ -1,0 +1,174 @@
+/* The signer, SRS and the settings that they read, over a real storage node. */
+#include "frontend/session/reply_cache.h"
+#include "frontend/session/settings.h"
+#include "frontend/sign/dkim.h"
+#include "frontend/sign/dkim_pool.h"
+#include "frontend/sign/srs.h"
+#include "proto/base/mem.h"
+#include "proto/base/scope.h"
+#include "proto/rpc/level.h"
+#include "tests/unit/frontend/session/session_fixture.hh"
+
+namespace
+{
+
+class Signer : public SessionTest
+{
+  protected:
+    void SetUp() override
+    {
+        SessionTest::SetUp();
+        ASSERT_TRUE(eventually([&] { return backend_level(backend) >= LEVEL_QUEUE; }));
+        ASSERT_EQ(OK, dkim_signer_open(backend, &signer));
+        arena_init(&arena, 1 << 20);
+        key.algorithm = PB__DKIM_KEY__ALGORITHM__ED25519;
+        key.selector = const_cast<char *>("one");
+        key.sign_from_s = 1;
+        ASSERT_EQ(OK, dkim_key_generate(&arena, &key));
+        ring.keys = keys;
+        ring.n_keys = 1;
+        setting.kind = PB__SETTING_KIND__SETTING_DKIM;
+        setting.name = const_cast<char *>("example.test");
+        setting.dkim = &ring;
+        op.setting = &setting;
+    }
+    void TearDown() override
+    {
+        SessionTest::TearDown();
+        dkim_signer_close(signer);
+        arena_fini(&arena);
+    }
+
+    enum err feed(struct dkim_message **m, const char *message, struct buf *out)
+    {
+        TRY(dkim_message_new(signer, m));
+        TRY(dkim_message_write(*m, slice_str(message)));
+        TRY(dkim_message_set_domain(*m, "Example.Test"));
+        return dkim_message_sign(*m, out);
+    }
+    /* The first field's name, or the error's. */
+    std::string sign(const char *message = "From: a@example.test\r\n\r\n")
+    {
+        struct dkim_message *m = nullptr;
+        SCOPED_BUF(out, 8192);
+        enum err e = feed(&m, message, &out);
+        dkim_message_free(m);
+        struct slice s = buf_slice(&out);
+        return e == OK ? std::string(s.p, s.p + slice_find(s, ':')) : err_name(e);
+    }
+
+    struct dkim_signer *signer = nullptr;
+    struct arena arena = {};
+    Pb__DkimKey key = PB__DKIM_KEY__INIT;
+    Pb__DkimKey *keys[1] = {&key};
+    Pb__DkimKeys ring = PB__DKIM_KEYS__INIT;
+    Pb__Setting setting = PB__SETTING__INIT;
+    Pb__OpSettingSet op = PB__OP_SETTING_SET__INIT;
+};
+
+TEST_F(Signer, it_signs_when_there_is_a_good_key_and_an_author)
+{
+    Session(port()).run([&](struct conn *) {
+        EXPECT_EQ("", sign());
+        EXPECT_EQ(OK, settings_set(backend, &op));
+        EXPECT_EQ("DKIM-Signature", sign());
+        EXPECT_EQ("", sign("Subject: nobody\r\n\r\nFrom: a@example.test\r\n"));
+        key.private_key.len--;
+        EXPECT_EQ(OK, settings_set(backend, &op));
+        EXPECT_EQ("ERR_CORRUPT", sign());
+        key.private_key.len++;
+        key.selector = const_cast<char *>("one\r\nBcc: x");
+        EXPECT_EQ(OK, settings_set(backend, &op));
+        EXPECT_EQ("ERR_CORRUPT", sign());
+    });
+}
+
+TEST_F(Signer, without_memory_no_message_leaves_unsigned)
+{
+    Session(port()).run([&](struct conn *) {
+        EXPECT_EQ(OK, settings_set(backend, &op));
+        EXPECT_EQ("DKIM-Signature", sign());
+        bool fired = true;
+        for (uint64_t nth = 1; fired && nth < 200; nth++) {
+            mem_fail_nth(nth);
+            EXPECT_NE("", sign()) << nth;
+            fired = mem_fail_fired();
+            mem_fail_nth(0);
+        }
+        EXPECT_FALSE(fired);
+    });
+}
+
+TEST_F(Signer, a_full_queue_refuses_at_once)
+{
+    struct dkim_pool *pool;
+    struct dkim_field field = {};
+    ASSERT_EQ(OK, dkim_pool_open(1, 0, &pool));
+    Session(port()).run([&](struct conn *) { EXPECT_EQ(ERR_OVERLOAD, dkim_pool_sign(pool, &field, &ring, nullptr)); });
+    dkim_pool_close(pool);
+}
+
+TEST_F(Signer, a_frontend_that_knew_of_no_srs_key_takes_the_one_that_another_made)
+{
+    struct backend *other = backend;
+    backend_start();
+    ASSERT_TRUE(eventually([&] { return backend_level(backend) >= LEVEL_QUEUE; }));
+    Session(port()).run([&](struct conn *) {
+        const Pb__Setting *none = &setting;
+        const char *address = "";
+        EXPECT_EQ(OK, settings_get(backend, PB__SETTING_KIND__SETTING_SRS, "*", &arena, &none));
+        EXPECT_EQ(nullptr, none);
+        EXPECT_EQ(OK, srs_forward(other, "alice@a.test", "köln.test", &arena, &address));
+        EXPECT_STREQ("@xn--kln-sna.test", strchr(address, '@'));
+        EXPECT_EQ(OK, srs_reverse(backend, address, &arena, &address));
+        EXPECT_STREQ("alice@a.test", address);
+    });
+    backend_close(other);
+}
+
+TEST_F(Signer, a_frontend_neither_changes_nor_lists_keys)
+{
+    Pb__SrsKeys srs = PB__SRS_KEYS__INIT;
+    Pb__ReadSettings read = PB__READ_SETTINGS__INIT;
+    auto set = [&] { return call(0, 0, METHOD_SETTING_SET, &op.base).e(); };
+    down();
+    frontend_here = true;
+    up();
+    ASSERT_TRUE(eventually([&] { return rpc_client_connected(client); }));
+    EXPECT_EQ(ERR_PERM, set());
+    read.kind = setting.kind;
+    EXPECT_EQ(ERR_PERM, call(0, 0, METHOD_SETTINGS, &read.base).e());
+    read.name = setting.name;
+    EXPECT_EQ(OK, call(0, 0, METHOD_SETTINGS, &read.base).e());
+    pb__setting__init(&setting);
+    setting.kind = PB__SETTING_KIND__SETTING_SRS;
+    setting.name = const_cast<char *>("*");
+    setting.srs = &srs;
+    EXPECT_EQ(ERR_PERM, set());
+    op.compare = true;
+    EXPECT_EQ(OK, set());
+    op.remove = true;
+    EXPECT_EQ(ERR_STALE, set());
+    setting.version = 5;
+    EXPECT_EQ(ERR_PERM, set());
+}
+
+TEST(ReplyCache, it_keeps_empty_replies_too_until_they_are_old_or_in_the_way)
+{
+    SCOPED_ARENA(arena, 65536);
+    const std::string large(600, 'x');
+    struct reply_cache *c;
+    struct slice got;
+    ASSERT_EQ(OK, reply_cache_open(1000, &c));
+    reply_cache_put(c, slice_str("first"), slice_str(large.c_str()), 600000);
+    reply_cache_put(c, slice_str("empty"), slice_str(nullptr), 600000);
+    reply_cache_put(c, slice_str("old"), slice_str("x"), 0);
+    EXPECT_TRUE(reply_cache_get(c, slice_str("first"), &arena, &got) && slice_eq_str(got, large.c_str()));
+    EXPECT_FALSE(reply_cache_get(c, slice_str("old"), &arena, &got));
+    reply_cache_put(c, slice_str("last"), slice_str(large.c_str()), 600000);
+    EXPECT_FALSE(reply_cache_get(c, slice_str("first"), &arena, &got));
+    EXPECT_TRUE(reply_cache_get(c, slice_str("empty"), &arena, &got) && got.n == 0);
+    reply_cache_close(c);
+}
+
+} // namespace

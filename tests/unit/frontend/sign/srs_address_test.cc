@@ -1,0 +1,116 @@
+#include "frontend/sign/srs_address.h"
+
+#include <gtest/gtest.h>
+
+#include <algorithm>
+
+#include "proto/base/scope.h"
+
+namespace
+{
+
+/* Results are addresses, or the names of errors. */
+struct Forwarder {
+    const char *domain;
+    std::vector<std::string> secrets;
+    uint32_t day = 20470; /* the two digits wrap in ten days */
+
+    template <class F> std::string with_keys(F f)
+    {
+        SCOPED_ARENA(arena, 4096);
+        std::vector<ProtobufCBinaryData> list;
+        for (std::string &s : secrets) {
+            list.push_back({s.size(), reinterpret_cast<uint8_t *>(s.data())});
+        }
+        Pb__SrsKeys keys = PB__SRS_KEYS__INIT;
+        keys.keys = list.data();
+        keys.n_keys = list.size();
+        const struct srs srs = {&keys, day};
+        const char *out = nullptr;
+        enum err e = f(&srs, &arena, &out);
+        return e == OK ? out : err_name(e);
+    }
+    std::string forward(const std::string &a)
+    {
+        return with_keys([&](auto s, auto arena, auto out) {
+            return srs_address_forward(s, a.c_str(), slice_str(domain), arena, out);
+        });
+    }
+    std::string reverse(const std::string &a)
+    {
+        return with_keys([&](auto s, auto arena, auto out) { return srs_address_reverse(s, a.c_str(), arena, out); });
+    }
+};
+
+class Srs : public testing::Test
+{
+  protected:
+    Forwarder b{"b.test", {"one"}}, c{"c.test", {"two"}}, d{"d.test", {"three"}};
+};
+
+TEST_F(Srs, the_format_stays_as_bounces_on_their_way_have_it)
+{
+    EXPECT_EQ("SRS0=mpeeiym=7w=a.test=Alice@b.test", b.forward("Alice@a.test"));
+}
+
+TEST_F(Srs, every_sender_comes_back)
+{
+    for (const char *a : {"Alice@a.test", "list+u=x.test@a.test", "=@a.test", "\"two words\"@a.test",
+                          "\"a\\\"@\\\\\"@a.test", "\".a\"@a.test", "\"\"@a.test", "jörg@köln.test", "a@[IPv6:::1]",
+                          "srs0@a.test", "SRS1=x@a.test", "\"SRS1=h=x> y==z\"@a.test"}) {
+        EXPECT_EQ(a, b.reverse(b.forward(a)));
+    }
+}
+
+TEST_F(Srs, later_forwarders_lead_back_to_the_first_and_add_no_length)
+{
+    std::string first = b.forward("alice@a.test"), second = c.forward(first), third = d.forward(second);
+    EXPECT_EQ(0u, second.find("SRS1="));
+    EXPECT_EQ(second.size(), third.size());
+    EXPECT_EQ(first, c.reverse(second));
+    EXPECT_EQ(first, d.reverse(third));
+    EXPECT_EQ("SRS0+a/Bc=XY=a.test=u@x.test", c.reverse(c.forward("SRS0+a/Bc=XY=a.test=u@x.test")));
+}
+
+TEST_F(Srs, case_may_change_and_nothing_else)
+{
+    const std::string made = b.forward("alice@a.test");
+    std::string changed = made;
+    std::transform(made.begin(), made.end(), changed.begin(), ascii_upper);
+    EXPECT_EQ("ALICE@A.TEST", b.reverse(changed));
+    std::transform(made.begin(), made.end(), changed.begin(), ascii_lower);
+    EXPECT_EQ("alice@a.test", b.reverse(changed));
+    for (size_t i = 5; i < made.find('@'); i++) {
+        EXPECT_EQ("ERR_AUTH", b.reverse(made.substr(0, i) + "9" + made.substr(i + 1)));
+        EXPECT_EQ("ERR_AUTH", b.reverse(made.substr(0, i) + "@b.test"));
+    }
+    EXPECT_EQ("ERR_AUTH", b.reverse("SRS1" + made.substr(4)));
+    EXPECT_EQ("ERR_AUTH", c.reverse(made));
+    c.secrets.push_back("one");
+    EXPECT_EQ("alice@a.test", c.reverse(made)) << "every key verifies";
+}
+
+TEST_F(Srs, an_address_lasts_21_days)
+{
+    const std::string made = b.forward("a@a.test");
+    const uint32_t day = b.day;
+    for (int age = -3; age < 30; age++) {
+        b.day = day + age;
+        EXPECT_EQ(age >= -1 && age <= 21 ? "a@a.test" : "ERR_EXPIRED", b.reverse(made)) << age;
+    }
+}
+
+TEST_F(Srs, bad_and_overlong_addresses_are_refused)
+{
+    for (const char *a : {"alice", "@a.test", "a@", "a\r\nb@a.test", "a@x=y"}) {
+        EXPECT_EQ("ERR_INVAL", b.forward(a));
+    }
+    const std::string longest = std::string(224, 'x') + "@a.test";
+    EXPECT_EQ(254u, b.forward(longest).size());
+    EXPECT_EQ(longest, b.reverse(b.forward(longest)));
+    EXPECT_EQ("ERR_LIMIT", b.forward("x" + longest));
+    EXPECT_EQ("ERR_AUTH", b.reverse("SRS0=" + longest + longest));
+    EXPECT_EQ("ERR_NOTFOUND", b.reverse("srs0@b.test"));
+}
+
+} // namespace

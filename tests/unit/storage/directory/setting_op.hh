@@ -1,0 +1,37 @@
+/* A request that writes a setting, with a value of its kind. */
+#ifndef TESTS_UNIT_STORAGE_DIRECTORY_SETTING_OP_HH
+#define TESTS_UNIT_STORAGE_DIRECTORY_SETTING_OP_HH
+
+#include <string>
+
+#include "proto/schema/setting.pb-c.h"
+
+struct SettingOp {
+    /* padding: bytes more, in a route or in identities. */
+    SettingOp(Pb__SettingKind kind, const std::string &named, size_t padding = 0) : name(named), text(padding, 'x')
+    {
+        route.helo = text.data();
+        identities.grants = &route.helo;
+        identities.n_grants = 1;
+        setting.kind = kind;
+        setting.name = name.data();
+        setting.dkim = kind == PB__SETTING_KIND__SETTING_DKIM ? &dkim : nullptr;
+        setting.identities = kind == PB__SETTING_KIND__SETTING_IDENTITIES ? &identities : nullptr;
+        setting.limits = kind == PB__SETTING_KIND__SETTING_LIMITS ? &limits : nullptr;
+        setting.route = kind == PB__SETTING_KIND__SETTING_ROUTE ? &route : nullptr;
+        setting.sts = kind == PB__SETTING_KIND__SETTING_STS ? &sts : nullptr;
+        op.setting = &setting;
+    }
+    SettingOp(const SettingOp &) = delete;
+
+    std::string name, text;
+    Pb__DkimKeys dkim = PB__DKIM_KEYS__INIT;
+    Pb__Identities identities = PB__IDENTITIES__INIT;
+    Pb__SendLimits limits = PB__SEND_LIMITS__INIT;
+    Pb__Route route = PB__ROUTE__INIT;
+    Pb__StsPolicy sts = PB__STS_POLICY__INIT;
+    Pb__Setting setting = PB__SETTING__INIT;
+    Pb__OpSettingSet op = PB__OP_SETTING_SET__INIT;
+};
+
+#endif /* TESTS_UNIT_STORAGE_DIRECTORY_SETTING_OP_HH */
