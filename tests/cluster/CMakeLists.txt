@@ -17,6 +17,7 @@ pb_cluster(link_faults 300)
 pb_cluster(crash_powercut 300)
 pb_cluster(crash_full 300)
 pb_cluster(crash_ioerror 500)
+pb_cluster(queue_large 300)
 # Three or five storage nodes and two frontends: one cluster at a time, since it has addresses of its own.
 pb_cluster(nodes_faults 900)
 pb_cluster(nodes_five 600)
