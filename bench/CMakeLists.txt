@@ -7,3 +7,6 @@ add_executable(pb_bench_load load/main.c load/options.c load/run.c load/conn.c l
 pb_table(pb_bench_load bench/load/work work bench_work)
 target_compile_options(pb_bench_load PRIVATE ${PB_WARNINGS} -Wmissing-prototypes)
 target_link_libraries(pb_bench_load PRIVATE pb_bench_parts)
+add_executable(pb_bench_sink sink/main.c)
+target_compile_options(pb_bench_sink PRIVATE ${PB_WARNINGS} -Wmissing-prototypes)
+target_link_libraries(pb_bench_sink PRIVATE pb_bench_parts)

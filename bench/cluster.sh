@@ -5,6 +5,7 @@
 #                      [--logins N] [--port-base N] [--set KEY=VALUE]... [PART]...
 #
 #   writes    LMTP, 4 KiB, 16 and 128 connections against `pillarbox all` beside it: at least 0.35 of its rate
+#   relay     the same for submitted mail, until a sink has it
 #   delay     128 connections while each flush takes 2 ms longer: at least 4,000 deliveries/s
 #   reads     a list of 50 alone, then while 16 LMTP connections write
 #   failover  kill -9 of the node that leads most under 16 LMTP connections, --rounds times (12): the longest delivery of any
@@ -30,13 +31,14 @@ seconds=10 rounds=12 away=60 idle_seconds=20 messages=500 copy_rate=64 copy_mib=
 net=127.0.38 port_base=18000
 data=
 domain=example.test
+unsigned=unsigned.test # a domain without DKIM keys
 flush_delay=0
 tuned=false
 only=()
 settings=() # of the cluster's processes
 parts=()
 
-usage() { sed -n '2,22s/^# \{0,1\}//p' "$0"; exit "$1"; }
+usage() { sed -n '2,23s/^# \{0,1\}//p' "$0"; exit "$1"; }
 say() { printf '==> %s\n' "$*" >&2; }
 fail() { printf 'cluster: %s\n' "$*" >&2; exit 2; }
 
@@ -53,7 +55,7 @@ while [ $# -gt 0 ]; do
     --net) net=${2:?--net needs three numbers}; shift 2 ;;
     --set) settings+=(--set "${2:?--set needs key=value}"); shift 2 ;;
     --port-base) port_base=${2:?--port-base needs a number}; shift 2 ;;
-    writes | delay | reads | failover | catchup | copy | move | logins | idle) parts+=("$1"); shift ;;
+    writes | relay | delay | reads | failover | catchup | copy | move | logins | idle) parts+=("$1"); shift ;;
     -h | --help) usage 0 ;;
     *) echo "cluster: unknown argument '$1'" >&2; usage 2 >&2 ;;
   esac
@@ -61,7 +63,7 @@ done
 case "$seconds$rounds$away$copy_rate$logins$port_base" in *[!0-9]*) fail "numbers are expected" ;; esac
 [ "$seconds" -gt 0 ] && [ "$rounds" -gt 0 ] && [ "$away" -gt 0 ] || fail "numbers above 0 are expected"
 [ $((logins % 1000)) = 0 ] && [ "$logins" -gt 0 ] || fail "--logins takes thousands"
-[ ${#parts[@]} -gt 0 ] || parts=(writes reads failover catchup copy move logins delay idle)
+[ ${#parts[@]} -gt 0 ] || parts=(writes reads failover catchup copy move logins relay delay idle)
 [ -x "$load" ] && [ -x "$bin" ] || fail "build first: cmake --preset release && ninja -C build/release"
 
 if [ -z "$data" ]; then data=$(mktemp -d "${TMPDIR:-/tmp}/pillarbox-bench.XXXXXX"); else mkdir -p "$data"; fi

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Runs one load after the other against Pillarbox and Dovecot on this machine and prints how they compare.
+# Runs one load after the other against Pillarbox, Dovecot and Postfix on this machine and prints how they compare.
 #
 #   ./bench/compare.sh [--quick] [--seconds N] [--only ROW]... [--tuned] [--flush-delay-ms N] [--bin FILE] [--data DIR]
 #                      [--port-base N] [--json FILE] [--list]
@@ -11,7 +11,7 @@
 #   --flush-delay-ms N Pillarbox sleeps N ms in each flush (one in a commit), to stand for an ordinary disk
 #   --bin FILE         another Pillarbox than build/release/program/pillarbox
 #   --data DIR         where all mail and sockets lie; removed at the end (a new folder below ${TMPDIR:-/tmp})
-#   --port-base N      loopback ports N to N+99 (14000)
+#   --port-base N      loopback ports N to N+499 (14000)
 #   --json FILE        keeps every result, one JSON object a line
 #
 # Needs root: Dovecot and Postfix (installed from Debian when missing, never started by their packages) change users.
@@ -61,9 +61,9 @@ for r in "${only[@]}"; do
 done
 
 load=$root/build/release/bench/pb_bench_load
-if [ ! -x "$load" ] || [ ! -x "$bin" ]; then
+if [ ! -x "$load" ] || [ ! -x "${load%_load}_sink" ] || [ ! -x "$bin" ]; then
   say "build (release)"
-  (cd "$root" && cmake --preset release >/dev/null && ninja -C build/release --quiet pillarbox pb_bench_load)
+  (cd "$root" && cmake --preset release >/dev/null && ninja -C build/release --quiet pillarbox pb_bench_load pb_bench_sink)
 fi
 "$root/deploy/scripts/install_deps.sh" bench
 
@@ -88,7 +88,7 @@ wanted() {
 measure() {
   local server=$1 row=$2 out
   shift 2
-  if out=$("$load" "$@" --server "$server" --cgroup "$(cgroup_of "$server")" --domain "$domain" 2>"$data/load.err"); then
+  if out=$("$load" "$@" --server "$server" --cgroup "$(cgroup_of "$server")" 2>"$data/load.err"); then
     printf '{"row": "%s", %s\n' "$row" "${out#\{}" | tee -a "$results" >&2
   else
     say "$row on $server failed: $(head -c 400 "$data/load.err")"
@@ -117,7 +117,7 @@ for name in $(rows_names); do
   done
   for server in $(servers_of "$row_servers"); do
     # shellcheck disable=SC2046,SC2086
-    measure "$server" "$name" $row_work $(row_ports "$server") --seconds "$seconds" $row_args
+    measure "$server" "$name" $(row_work_at "$server") --domain "$domain" --seconds "$seconds" $row_args
   done
 done
 

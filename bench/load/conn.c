@@ -15,7 +15,9 @@
 #include "bench/load/die.h"
 #include "bench/load/run.h"
 #include "proto/base/assert.h"
+#include "proto/base/b64.h"
 #include "proto/base/clock.h"
+#include "proto/base/scope.h"
 
 enum {
     BIG_REPLY_BYTES = 32 * 1024, /* from here on the answer's middle is dropped in the kernel */
@@ -118,6 +120,19 @@ static uint64_t window_start(const struct conn *c)
     return 1 + (c->sequence - 1) % (c->run->o->messages - window_length(c) + 1);
 }
 
+static const char *auth_plain(const struct conn *c, char *room, size_t cap)
+{
+    const struct options *o = c->run->o;
+    SCOPED_BUF(plain, cap);
+    SCOPED_BUF(encoded, cap - 1);
+    if (buf_printf(&plain, "%cu%04llu@%s%c%s", 0, (unsigned long long)c->user, o->domain, 0, o->password) != OK ||
+        b64_encode(&encoded, buf_slice(&plain)) != OK) {
+        die("user and password are too long");
+    }
+    (void)snprintf(room, cap, "%.*s", (int)encoded.len, (const char *)encoded.base);
+    return room;
+}
+
 static const char *value_of(const struct conn *c, char which, char *room, size_t cap)
 {
     const struct options *o = c->run->o;
@@ -125,6 +140,8 @@ static const char *value_of(const struct conn *c, char which, char *room, size_t
     switch (which) {
     case 'p':
         return o->password;
+    case 'a':
+        return auth_plain(c, room, cap);
     case 'm':
         return o->mailbox;
     case 'f':

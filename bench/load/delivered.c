@@ -38,9 +38,8 @@ static void ask(int fd, const char *command, enum reply_kind kind, struct reply 
     }
 }
 
-static int log_in(const struct options *o, uint64_t user)
+static int greeted(const struct options *o, enum reply_kind greeting)
 {
-    char command[512];
     struct reply r;
     struct timeval limit = {.tv_sec = 30};
     struct sockaddr_in to = {.sin_family = AF_INET, .sin_port = htons((uint16_t)o->delivered_port)};
@@ -50,25 +49,44 @@ static int log_in(const struct options *o, uint64_t user)
         die("cannot connect to port %u", (unsigned)o->delivered_port);
     }
     (void)setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &limit, sizeof(limit));
-    ask(fd, "", REPLY_LINE, &r);
+    ask(fd, "", greeting, &r);
+    return fd;
+}
+
+static int log_in(const struct options *o, uint64_t user)
+{
+    char command[512];
+    struct reply r;
+    int fd = greeted(o, REPLY_LINE);
     (void)snprintf(command, sizeof(command), REPLY_TAG "LOGIN u%04llu@%s %s\r\n", (unsigned long long)user, o->domain,
                    o->password);
     ask(fd, command, REPLY_TAGGED, &r);
     return fd;
 }
 
+static uint64_t ask_messages(int fd, const char *command, enum reply_kind kind)
+{
+    struct reply r;
+    ask(fd, command, kind, &r);
+    r.tail[r.tail_n < REPLY_TAIL_BYTES ? r.tail_n : REPLY_TAIL_BYTES - 1] = '\0';
+    const char *p = strstr(r.tail, "MESSAGES ");
+    return p == NULL ? 0 : strtoull(p + strlen("MESSAGES "), NULL, 10);
+}
+
 uint64_t delivered_count(const struct options *o)
 {
     uint64_t sum = 0;
+    if (o->work->to_sink) {
+        int fd = greeted(o, REPLY_SMTP);
+        sum = ask_messages(fd, "COUNT\r\n", REPLY_SMTP);
+        (void)close(fd);
+        return sum;
+    }
     for (uint64_t i = 0; i < o->users; i++) {
-        struct reply r;
         if ((uint64_t)opened == i) {
             fds[opened++] = log_in(o, o->user_first + i);
         }
-        ask(fds[i], REPLY_TAG "STATUS INBOX (MESSAGES)\r\n", REPLY_TAGGED, &r);
-        r.tail[r.tail_n < REPLY_TAIL_BYTES ? r.tail_n : REPLY_TAIL_BYTES - 1] = '\0';
-        const char *p = strstr(r.tail, "MESSAGES ");
-        sum += p == NULL ? 0 : strtoull(p + strlen("MESSAGES "), NULL, 10);
+        sum += ask_messages(fds[i], REPLY_TAG "STATUS INBOX (MESSAGES)\r\n", REPLY_TAGGED);
     }
     return sum;
 }

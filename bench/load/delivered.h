@@ -10,7 +10,7 @@
 extern "C" {
 #endif
 
-/* Messages in the INBOX of all users together. */
+/* Messages in the INBOX of all users together, or at the sink. */
 uint64_t delivered_count(const struct options *o);
 /* Blocks until there are `want`; ends the program when that takes too long. */
 void delivered_wait(const struct options *o, uint64_t want);

@@ -46,7 +46,7 @@ static const struct option_row rows[] = {
     NUM("watchers", watchers, 0, "further connections that IDLE in the users' mailbox; times from delivery to notice"),
     NUM("watch-port", watch_port, 0, "IMAP port of the watchers"),
     NUM("delivered-port", delivered_port, 0,
-        "IMAP port: the work ends when the users' INBOX hold all that was accepted (at most 64 users)"),
+        "port of IMAP (at most 64 users) or of the sink: the work ends when all that was accepted has arrived there"),
     NUM("deadline", deadline_seconds, 300, "seconds after which the whole run has failed"),
     NUM("seed", seed, 1, "of the messages and of the order"),
 };
@@ -139,7 +139,7 @@ static void check(struct options *o)
     if (o->watchers > 0 && o->watch_port == 0) {
         mistake("missing:", "--watch-port");
     }
-    if (o->delivered_port != 0 && o->users > 64) {
+    if (o->delivered_port != 0 && !o->work->to_sink && o->users > 64) {
         mistake("too many users for", "--delivered-port");
     }
 }

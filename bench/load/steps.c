@@ -12,6 +12,12 @@ const struct step steps_smtp[] = {
     {0},
 };
 
+const struct step steps_mail_out[] = {
+    {"MAIL FROM:<$u>\r\nRCPT TO:<friend$k@far.test>\r\nDATA\r\n", REPLY_SMTP, 3},
+    {"", REPLY_SMTP, .message = MESSAGE_DOT},
+    {0},
+};
+
 const struct step steps_imap_login[] = {
     {"", REPLY_LINE},
     {REPLY_TAG "LOGIN $u $p\r\n", REPLY_TAGGED},

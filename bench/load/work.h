@@ -1,7 +1,7 @@
 /* What a load does: steps that every connection runs, one file of work/ each, found by the build.
  *
  * A step is a text to send and the answer to wait for. In the text stand
- *   $u  the connection's user, $p the password, $m the mailbox
+ *   $u  the connection's user, $p the password, $a both for AUTH PLAIN, $m the mailbox
  *   $r  the recipient of this operation: they take turns
  *   $s  a sequence number at random, $w and $e the first and last of 50 at random
  *   $i  the repetition of a repeated step (from 1)
@@ -41,6 +41,7 @@ struct work {
     const struct step *op;    /* one operation; begins with the server's greeting when `reconnects` */
     bool reconnects;          /* each operation has a connection of its own */
     bool stays;               /* with reconnects: a connection has one operation and is open until the run ends */
+    bool to_sink;             /* its mail arrives at pb_bench_sink, not in mailboxes */
 };
 
 /* work/x.c defines WORK(x) = {...}; ends with NULL. */
@@ -54,6 +55,8 @@ extern const struct step steps_imap_login[];
 extern const struct step steps_imap_select[];
 extern const struct step steps_imap_inbox[];
 extern const struct step steps_imap_idle[];
+/* One message to another domain. */
+extern const struct step steps_mail_out[];
 
 #ifdef __cplusplus
 }

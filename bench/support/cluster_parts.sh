@@ -40,6 +40,29 @@ part_writes() {
   one_down
 }
 
+part_relay() {
+  part=relay
+  local n one many before setting options=()
+  for setting in "${to_sink[@]}"; do options+=(--set "$setting"); done
+  [ -n "$sink" ] || sink_start
+  cluster_up relay "${options[@]}"
+  one_up
+  unsigned_users "$bin" ctl --data "$data/pillarbox"
+  unsigned_users dev ctl --
+  submit() { "$load" submit --port "$1" --connections $n --users $n --domain "$unsigned" --delivered-port "$sink_port" "${@:2}"; }
+  for n in 16 128; do
+    one=$(submit "$(port_of pillarbox 587)" --seconds "$seconds")
+    rate_line "$n connections, one node" "$one"
+    submit $((port_base + 587)) --ops $n >/dev/null # so that the logins' hashes do not count
+    before=$(cpu_us | tr '\n' ' ')
+    many=$(submit $((port_base + 587)) --seconds "$seconds")
+    rate_line "$n connections, three nodes" "$many"
+    report "CPU us a message: $(cpu_since "$before" "$(field "$many" ops)" 0)"
+    report "rate against one node: $(calc "$(field "$many" ops_per_s) / $(field "$one" ops_per_s)")"
+  done
+  one_down
+}
+
 part_delay() {
   part=delay
   local many before

@@ -1,6 +1,8 @@
+unsigned=unsigned.test # a domain without DKIM keys
+
 # The rows of the comparison: name | work | mailboxes that it needs | servers | arguments of the load program.
 # Servers: `all` are pillarbox and dovecot (and dovecot_tuned with --tuned); `sync` is dovecot_fsync as well, for what is
-# written; `relay` is Dovecot behind Postfix.
+# written; `relay` is Dovecot behind Postfix; `out` is Postfix alone.
 rows() {
   cat <<EOT
 lmtp_4k_1|lmtp|users|sync|--connections 1 --users 200
@@ -12,6 +14,9 @@ lmtp_64k_128|lmtp|users|all|--connections 128 --users 200 --size 65536
 smtp_4k_16|smtp|users|relay|--connections 16 --users 16
 smtp_4k_128|smtp|users|relay|--connections 128 --users 16
 smtp_64k_16|smtp|users|relay|--connections 16 --users 16 --size 65536
+relay_4k_16|submit||out|--connections 16 --users 16 --domain $unsigned
+relay_4k_128|submit||out|--connections 128 --users 128 --domain $unsigned
+relay_signed|submit||out|--connections 16 --users 16
 append_4k_16|append|users|sync|--connections 16 --users 16
 fetch_flags|fetch_flags|many|all|--connections 4 --user-first 401 --messages $many
 fetch_envelope|fetch_envelope|many|all|--connections 4 --user-first 401 --messages $many
@@ -39,16 +44,19 @@ row_of() {
   IFS='|' read -r _ row_work row_sets row_servers row_args <<<"$line"
 }
 
-# The ports that a row's work speaks to on a server.
-row_ports() {
-  local server=$1 port
-  case "$row_work" in
+# A row's work on a server, and the ports that it speaks to. Postfix relays for loopback without a login.
+row_work_at() {
+  local server=$1 work=$row_work port
+  if [ "$server" = postfix ]; then work=relay; fi
+  case "$work" in
     lmtp) port=424 ;;
-    smtp) port=525 ;;
+    smtp | relay) port=525 ;;
+    submit) port=587 ;;
     pop3*) port=110 ;;
     *) port=143 ;;
   esac
-  printf -- '--port %s' "$(port_of "$server" $port)"
+  printf -- '%s --port %s' "$work" "$(port_of "$server" $port)"
   case "$row_args" in *--watchers*) printf -- ' --watch-port %s' "$(port_of "$server" 143)" ;; esac
   if [ "$row_work" = smtp ]; then printf -- ' --delivered-port %s' "$(port_of "$server" 143)"; fi
+  if [ "$row_work" = submit ]; then printf -- ' --delivered-port %s' "$sink_port"; fi
 }

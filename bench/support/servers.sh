@@ -1,9 +1,11 @@
 # Starts and stops the servers under test, each in a control group of its own, all below $data and on loopback only.
 # They are all up during a run, but only one is loaded at a time.
 
-servers=(pillarbox dovecot dovecot_fsync)
+servers=(pillarbox dovecot dovecot_fsync postfix)
 if [ "$tuned" = true ]; then servers+=(dovecot_tuned); fi
 started=()
+sink_port=$((base + 26)) # where all mail for other domains goes
+sink=                    # its process id
 
 # Every server has 100 ports: base + 100 * its place + the well-known number modulo 100 (imap 43, pop3 10, lmtp 24, smtp 25).
 port_of() {
@@ -18,6 +20,7 @@ cgroup_of() { echo "$cgroups/pillarbox-bench-$$-$1"; }
 servers_of() {
   case "$1" in
     sync) echo pillarbox dovecot dovecot_fsync ;;
+    out) echo pillarbox postfix ;;
     relay) echo pillarbox dovecot ;;
     *) if [ "$tuned" = true ]; then echo pillarbox dovecot dovecot_tuned; else echo pillarbox dovecot; fi ;;
   esac
@@ -56,10 +59,21 @@ wait_port() {
 . "$here/support/dovecot.sh"
 . "$here/support/postfix.sh"
 
+sink_start() {
+  "${load%_load}_sink" "$sink_port" &
+  sink=$!
+  wait_port "$sink_port" "the sink"
+}
+
+# Whether rows are wanted whose names begin like this.
+any_wanted() { [ ${#only[@]} -eq 0 ] || printf '%s\n' "${only[@]}" | grep -q "^$1"; }
+
 servers_start() {
   local s
   find_cgroups
+  sink_start
   for s in "${servers[@]}"; do
+    [ "$s" != postfix ] || continue
     say "start $s"
     case "$s" in
       pillarbox) pillarbox_start ;;
@@ -69,7 +83,11 @@ servers_start() {
     wait_port "$(port_of "$s" 143)" "$s"
     if [ "$s" = pillarbox ]; then pillarbox_users; fi
   done
-  if [ ${#only[@]} -eq 0 ] || printf '%s\n' "${only[@]}" | grep -q '^smtp'; then postfix_start; fi
+  if any_wanted smtp; then postfix_start dovecot; fi
+  if any_wanted relay; then
+    postfix_start postfix
+    unsigned_users "$bin" ctl --data "$data/pillarbox"
+  fi
 }
 
 # Processes in the control group. Its files have no size, so they must be read.
@@ -79,7 +97,7 @@ pids_of() { cat "$(cgroup_of "$1")/cgroup.procs" 2>/dev/null || true; }
 servers_stop() {
   local pid s i
   trap - EXIT
-  for pid in "${started[@]}"; do kill -TERM "$pid" 2>/dev/null || true; done
+  for pid in "${started[@]}" $sink; do kill -TERM "$pid" 2>/dev/null || true; done
   for s in "${servers[@]}"; do
     for i in $(seq 1 100); do
       [ -n "$(pids_of "$s")" ] || break

@@ -22,6 +22,8 @@ BARS = {
     "search_header": [("rate", "dovecot", 4)],
     "search_date": [("rate", "dovecot", 4)],
     "smtp_4k_16": [("rate", "dovecot", 8)],
+    "relay_4k_16": [("rate", "postfix", 3), ("cpu", "postfix", 4)],
+    "relay_4k_128": [("rate", "postfix", 3), ("cpu", "postfix", 4)],
     "idle": [("notice_ms", None, 10), ("idle_kib", None, 16)],
 }
 
