@@ -300,7 +300,7 @@ enum err smtp_path_parse(struct slice in, bool sender, struct smtp_path *out, st
 enum err smtp_path_parse_remote(const char *text, struct smtp_path *out)
 {
     struct slice rest;
-    if (smtp_path_parse(slice_str(text), false, out, &rest) != OK || rest.n > 0 || out->literal || out->bare) {
+    if (smtp_path_parse(slice_str(text), false, out, &rest) != OK || rest.n > 0 || out->bare) {
         return ERR_INVAL;
     }
     return OK;

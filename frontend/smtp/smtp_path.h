@@ -35,7 +35,7 @@ struct smtp_path {
  * 5321, 4.5.1). *out_rest is what follows. */
 MUST_CHECK enum err smtp_path_parse(struct slice in, bool sender, struct smtp_path *out, struct slice *out_rest);
 
-/* An address to which mail can leave: it has a domain, and nothing follows it. ERR_INVAL. */
+/* An address to which mail can leave: it has a domain or a literal, and nothing follows it. ERR_INVAL. */
 MUST_CHECK enum err smtp_path_parse_remote(const char *text, struct smtp_path *out);
 
 /* The next of *(SP keyword ["=" value]). ERR_NOTFOUND at the end, ERR_INVAL for bad grammar. value.p is NULL without

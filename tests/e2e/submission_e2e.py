@@ -45,6 +45,10 @@ class Submission(SendingCase):
         got = email.message_from_bytes(self.left_for("bare@far.test").data)
         self.assertEqual((got["From"], got.get_payload()), (f"<{ALICE}>", "no header\r\n"))
 
+    def test_a_recipient_may_have_an_address_literal(self) -> None:
+        self.submission("alice").sendmail(ALICE, ["x@[127.0.0.1]"], letter())
+        self.left_for("x@[127.0.0.1]")
+
     def test_identities_are_the_account_its_aliases_and_its_grants(self) -> None:
         user = self.new_user("writer")
         self.server.add_domain("köln.test")

@@ -82,7 +82,8 @@ static enum err check_targets(struct smtp_session *s, const Pb__ReadResolveResul
 }
 
 /* An alias that also has local targets is taken for them when mail cannot leave. */
-static struct smtp_status check_queue(struct smtp_session *s, const struct smtp_rcpt_options *options, const Pb__ReadResolveResult *r, struct arena *arena)
+static struct smtp_status check_queue(struct smtp_session *s, const struct smtp_rcpt_options *options,
+                                      const Pb__ReadResolveResult *r, struct arena *arena)
 {
     size_t local = smtp_lookup_count_local(r);
     bool needed = local == 0 || smtp_envelope_needs_queue(&s->envelope, options);
@@ -94,13 +95,15 @@ static struct smtp_status check_queue(struct smtp_session *s, const struct smtp_
         return smtp_status_of(smtp_queue_prepare(s, arena), false);
     }
     if (needed) {
-        return (struct smtp_status){451, "4.3.5", "the queue is not ready until all storage nodes are up and upgraded, try again later"};
+        return (struct smtp_status){
+            451, "4.3.5", "the queue is not ready until all storage nodes are up and upgraded, try again later"};
     }
     return good;
 }
 
-static struct smtp_status rcpt_accept(struct smtp_session *s, const struct smtp_path *to, const struct smtp_rcpt_options *options,
-                                      const Pb__ReadResolveResult *r, struct arena *arena)
+static struct smtp_status rcpt_accept(struct smtp_session *s, const struct smtp_path *to,
+                                      const struct smtp_rcpt_options *options, const Pb__ReadResolveResult *r,
+                                      struct arena *arena)
 {
     if (r->no_domains) {
         return no_domains;
@@ -126,13 +129,14 @@ static struct smtp_status rcpt_accept(struct smtp_session *s, const struct smtp_
     return good;
 }
 
-static struct smtp_status rcpt_add(struct smtp_session *s, const struct smtp_path *to, const struct smtp_rcpt_options *options)
+static struct smtp_status rcpt_add(struct smtp_session *s, const struct smtp_path *to,
+                                   const struct smtp_rcpt_options *options)
 {
     if (to->utf8 && !s->envelope.options.utf8) {
         return (struct smtp_status){553, "5.6.7", "this address needs SMTPUTF8"};
     }
-    if (to->literal) {
-        return (struct smtp_status){550, "5.7.1", "mail is taken for domains only, not for IP addresses"};
+    if (to->literal && !s->authenticated) { /* none of our domains is an address */
+        return no_relay;
     }
     if (s->envelope.n_rcpts >= s->cfg->recipients_max) {
         return too_many;

@@ -323,8 +323,7 @@ TEST_F(SmtpSession, RecipientsAreRefusedForTheRightReason)
     s.talk({"EHLO c\r\n", mail});
     EXPECT_EQ(s.send("RCPT TO:<nobody@example.test>\r\n"), "550 5.1.1 no such mailbox here\r\n");
     EXPECT_EQ(s.send("RCPT TO:<x@far.test>\r\n"), "550 5.7.1 relaying denied\r\n");
-    EXPECT_EQ(s.send("RCPT TO:<x@[192.0.2.1]>\r\n"),
-              "550 5.7.1 mail is taken for domains only, not for IP addresses\r\n");
+    EXPECT_EQ(s.send("RCPT TO:<x@[192.0.2.1]>\r\n"), "550 5.7.1 relaying denied\r\n");
     cfg.relay_accept = false;
     EXPECT_EQ(s.send("RCPT TO:<away@example.test>\r\n"), "550 5.7.1 relaying is not configured\r\n");
     EXPECT_EQ(s.send("RCPT TO:alice\r\n"), "501 5.1.3 syntax: RCPT TO:<address>\r\n");
