@@ -7,16 +7,24 @@
 #include "proto/base/buf.h"
 #include "proto/base/scope.h"
 
-/* Providers whose customers name different MX hosts, and whose limits count for all of them together. */
+/* Providers whose customers name different MX hosts, and whose limits count for all of them together. Only mail
+ * servers may fit: a domain that names the provider's web server as its MX host would stall the whole site. */
 static const struct {
     const char *hosts, *site_name;
 } providers[] = {
     {"*.mail.protection.outlook.com", "microsoft-365"},
     {"*.mx.microsoft", "microsoft-365"},
     {"*.olc.protection.outlook.com", "outlook"},
-    {"*.google.com", "google"},
-    {"*.googlemail.com", "google"},
-    {"*.yahoodns.net", "yahoo"},
+    {"smtp.google.com", "google"},
+    {"aspmx.l.google.com", "google"},
+    {"*.aspmx.l.google.com", "google"},
+    {"gmail-smtp-in.l.google.com", "google"},
+    {"*.gmail-smtp-in.l.google.com", "google"},
+    {"aspmx2.googlemail.com", "google"},
+    {"aspmx3.googlemail.com", "google"},
+    {"aspmx4.googlemail.com", "google"},
+    {"aspmx5.googlemail.com", "google"},
+    {"*.am0.yahoodns.net", "yahoo"},
 };
 
 bool route_name_fits(const char *pattern, const char *name)

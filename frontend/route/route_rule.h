@@ -20,7 +20,7 @@ enum route_topic {
 };
 
 struct route_rule {
-    const char *name;
+    const char *name; /* as it stands in the names of sites */
     const Pb__Route *route;
     uint64_t smarthosts_id; /* differs when any of their hosts, logins or TLS modes does */
     struct ip *sources;     /* route_table leaves only those that this machine has */

@@ -39,7 +39,11 @@ static enum err table_add(struct route_table *table, const Pb__Setting *setting,
     if (setting->route == NULL) {
         return ERR_CORRUPT;
     }
-    TRY(route_rule_make(setting->name, setting->route, arena, &rule));
+    const char *name = arena_printf(arena, "route:%s", setting->name);
+    if (name == NULL) {
+        return ERR_NOMEM;
+    }
+    TRY(route_rule_make(name, setting->route, arena, &rule));
     keep_own_sources(&rule);
     for (enum route_topic topic = 0; topic < ROUTE_TOPICS; topic++) {
         if (!route_decides(rule.route, topic)) {

@@ -4,7 +4,7 @@ import json
 import pathlib
 
 import pillarbox
-from queue_case import eventually
+from queue_case import eventually, send
 from remote import Rule, Stall
 from routing_case import RoutingCase, main
 
@@ -81,6 +81,14 @@ class MxRecords(RoutingCase):
                 self.ends(domain, status)
         self.assertEqual(remote.connections, [])
 
+    def test_a_newsletter_to_many_domains_of_one_site_shares_its_connections(self):
+        remote, domains = self.site("hoster.test"), [f"customer{i}.signed.test" for i in range(100)]
+        self.lab.publish("".join(f"{domain} MX 1 mx.hoster.test\n" for domain in domains))
+        send(self.submission("alice"), *(f"info@{domain}" for domain in domains))
+        remote.wait_messages(len(domains))
+        self.assertLessEqual(remote.open_most, 20)
+        self.assertLess(len(remote.connections), len(domains) / 2)
+
     def test_answers_are_kept_for_their_ttl(self):
         old, new = self.site("moving.test"), self.remote()
         self.lab.publish("moving.test 3600 MX 10 mx.moving.test")
@@ -105,13 +113,14 @@ class PrivateAddresses(RoutingCase):
 
 
 class Smarthosts(RoutingCase):
-    settings = {"relay.smarthost": "first.test, nowhere.test, localhost"}
+    settings = {"relay.smarthost": "first, nowhere.test, localhost"}
+    wrapper = ("env", "LOCALDOMAIN=svc.test")  # the search list
 
     def test_they_are_tried_in_order_unless_a_route_says_direct(self):
         first = self.remote(certificate=self.certificate("other.test"))
         last = self.remote(host="127.0.0.1", certificate=self.certificate("localhost"))
         near = self.site("near.test")
-        self.lab.publish(f"first.test A {first.host}")
+        self.lab.publish(f"first.svc.test A {first.host}")
         self.server.ctl("route", "add", "near", "--to", "near.test", "--direct")
         self.arrives("far.test", last)
         self.assertEqual((len(first.connections), first.commands("MAIL")), (1, []))
@@ -147,7 +156,7 @@ class Routes(RoutingCase):
         self.route(f"microsoft --site *.protection.outlook.com --smarthost {down.host},smtps://relay.test:{relay.port} "
                    f"--user us --password-file {self.password_file()}")
         self.restart()
-        self.assertEqual(self.arrives("firm.test", relay)["site"], "microsoft")
+        self.assertEqual(self.arrives("firm.test", relay)["site"], "route:microsoft")
         self.assertEqual(len(down.connections), 1)
         self.arrives("rest.test", direct)
         self.ends("unknown.bogus.test", "4.4.3")

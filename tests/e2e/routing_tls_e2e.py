@@ -189,7 +189,7 @@ class MtaSts(TlsCase):
 
     def test_a_policy_is_refreshed_and_expires_when_that_fails(self):
         remote = self.site("brief.test")
-        web = self.web("brief.test", by_length(policy("other.test", max_age=3)))
+        web = self.web("brief.test", by_length(policy("other.test", max_age=4)))
         self.ends("brief.test", "4.7.5")
         web.response = ""
         eventually(lambda: self.send("brief.test") and remote.messages, "the policy to expire")

@@ -82,8 +82,8 @@ TEST(RouteMx, a_site_is_the_sorted_hosts_that_are_better_than_we_are)
     EXPECT_EQ("a.test", site_of({}));
     EXPECT_EQ("x,y", site_of({{1, "y"}, {2, "x"}, {3, "y"}, {0, ""}, {0, "b?d"}}));
     EXPECT_EQ("x", site_of({{3, "z"}, {2, "a"}, {2, "own.test"}, {1, "x"}}));
-    EXPECT_EQ("google", site_of({{1, "a.l.google.com"}, {5, "b.googlemail.com"}}));
-    EXPECT_EQ("google,notgoogle.com", site_of({{1, "a.l.google.com"}, {5, "notgoogle.com"}}));
+    EXPECT_EQ("google", site_of({{1, "alt1.aspmx.l.google.com"}, {5, "aspmx2.googlemail.com"}}));
+    EXPECT_EQ("google,www.google.com", site_of({{1, "smtp.google.com"}, {5, "www.google.com"}}));
     EXPECT_EQ("5.4.6", site_of({{1, "a"}, {1, "own.test"}}));
     EXPECT_EQ("5.4.6", site_of({}, "own.test"));
     EXPECT_EQ("5.1.10", site_of({{0, ""}}));

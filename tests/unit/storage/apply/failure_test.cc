@@ -6,6 +6,7 @@
 #include "storage/apply/mover.h"
 #include "storage/apply/op.h"
 #include "tests/unit/storage/apply/shard.h"
+#include "tests/unit/storage/directory/tls_count_request.h"
 #include "tests/unit/storage/directory/setting_op.hh"
 
 using namespace shard_test;
@@ -657,6 +658,7 @@ std::vector<Entry> directory_entries()
     dir_move.from = 1;
     dir_move.to = 3;
     e.push_back({METHOD_DIR_ACCOUNT_MOVE, pack(dir_move), 0, ""});
+    e.push_back({METHOD_TLS_COUNT, tls_count_request(), 0, ""});
     Pb__OpDomainSet d = PB__OP_DOMAIN_SET__INIT;
     d.name = const_cast<char *>("other.test");
     e.push_back({METHOD_DOMAIN_SET, pack(d), 0, ""});

@@ -9,6 +9,7 @@
 #include "storage/method/read.h"
 #include "storage/method/node_info.h"
 #include "tests/unit/storage/apply/shard.h"
+#include "tests/unit/storage/directory/tls_count_request.h"
 #include "tests/unit/storage/directory/setting_op.hh"
 
 using namespace shard_test;
@@ -169,6 +170,7 @@ class MethodFailure : public ::testing::Test
         al.targets = targets;
         al.n_targets = 1;
         ASSERT_EQ(OK, directory.apply(METHOD_ALIAS_SET, &al.base, 0).status);
+        ASSERT_EQ(OK, directory.apply_head(directory.head_of(METHOD_TLS_COUNT, 0, {}), tls_count_request()).status);
         Pb__OpNodeSet n = PB__OP_NODE_SET__INIT;
         n.peer = const_cast<char *>("tcp://b:1");
         ASSERT_EQ(OK, directory.apply(METHOD_NODE_SET, &n.base, 0).status);
@@ -208,6 +210,7 @@ class MethodFailure : public ::testing::Test
             add(METHOD_DIRECTORY_LIST, ask(&directory, METHOD_DIRECTORY_LIST, q));
         }
         add(METHOD_MAP, ask(&directory, METHOD_MAP, Pb__ReadMap(PB__READ_MAP__INIT)));
+        add(METHOD_TLS_COUNTS, ask(&directory, METHOD_TLS_COUNTS, Pb__ReadTlsCounts(PB__READ_TLS_COUNTS__INIT)));
         add(METHOD_SHARD, ask(&s, METHOD_SHARD, Pb__ReadShard(PB__READ_SHARD__INIT)));
         add(METHOD_STATUS, ask(&s, METHOD_STATUS, Pb__ReadStatus(PB__READ_STATUS__INIT)));
         Pb__ReadBackupLog log = PB__READ_BACKUP_LOG__INIT;
