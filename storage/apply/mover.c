@@ -84,6 +84,11 @@ static enum err mover_emails(struct mover *m, const struct store *s, const struc
         return OK;
     }
     TRY(e);
+    if (email != m->staged_email) { /* the one before is sent, or has died half staged: then its reservation expires */
+        m->staged_email = email;
+        m->staged_index = 0;
+        m->staged = 0;
+    }
     TRY(mover_make_email(m, s, row, email, out));
     if (out->alone && m->out > 0) {
         *next = MOVER_WAIT; /* large bodies go one at a time */
@@ -92,8 +97,6 @@ static enum err mover_emails(struct mover *m, const struct store *s, const struc
     *next = MOVER_SEND;
     if (out->method == METHOD_ARRIVE_EMAIL) {
         m->email = email;
-        m->staged_index = 0;
-        m->staged = 0;
     }
     return OK;
 }

@@ -44,7 +44,8 @@ struct mover {
     bool cancelled;
     uint64_t locked_ms; /* since when the fence waits for uploads; 0: it does not */
     uint64_t staged_index;
-    uint64_t staged; /* bytes of the next email's body */
+    uint64_t staged_email; /* whose body the reservation is for */
+    uint64_t staged;       /* bytes of it */
 };
 
 struct mover_request {
