@@ -8,6 +8,7 @@
 #include "proto/base/verified.h"
 #include "proto/rpc/flags.h"
 #include "proto/rpc/frame.h"
+#include "proto/rpc/level.h"
 #include "replication/log/body.h"
 #include "replication/volume.h"
 #include "storage/apply/precheck.h"
@@ -55,6 +56,7 @@ entry_head head_of(Shard *s, Input *in, method m, uint8_t how)
 {
     entry_head h = s->head(m, in->u8() % 4 == 0 ? 0 : in->u8() % 16);
     h.keep = h.random[7] % 2 != 0; /* every other request's */
+    h.level = h.random[7] % 3 != 0 ? LEVEL_NOW : LEVEL_FIRST;
     if ((how & KNOWN_ID) != 0) {
         memset(h.request_id.b, in->u8() % 3, sizeof(h.request_id.b));
     }
@@ -108,7 +110,8 @@ void write(Shard *s, Input *in, method m, uint8_t how, const std::string &op, co
     }
     std::string first = s->apply(h, op, body);
     if ((how & AGAIN) != 0 && !s->stopped) {
-        must(s->apply(h, op, body) == first || !s->sound);
+        bool by_state = m == METHOD_QUEUE_BEGIN || m == METHOD_QUEUE_REPORT; /* these say that nothing was left to do */
+        must(s->apply(h, op, body) == first || by_state || !s->sound);
     }
 }
 
@@ -168,9 +171,18 @@ void read(Shard *s, method m, uint8_t how, const std::string &request)
     }
 }
 
+/* A method's own number chooses it, so that inputs keep their meaning when methods are added. */
+method method_of(uint8_t choice)
+{
+    if (method_info(choice) != nullptr) {
+        return static_cast<method>(choice);
+    }
+    return kMethods[choice % (sizeof(kMethods) / sizeof(kMethods[0]))];
+}
+
 void request(Shard *s, Input *in)
 {
-    method m = kMethods[in->u8() % (sizeof(kMethods) / sizeof(kMethods[0]))];
+    method m = method_of(in->u8());
     uint8_t how = in->u8();
     std::string body;
     Words &w = words();

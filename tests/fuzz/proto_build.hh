@@ -121,6 +121,11 @@ inline void field_put(const ProtobufCFieldDescriptor *f, uint8_t choice, Input *
     if (std::string(f->name) == "size" && choice == 1) {
         v = w.size;
     }
+    if (f->type == PROTOBUF_C_TYPE_FIXED64) {
+        varint(out, f->id << 3 | 1);
+        out->append(reinterpret_cast<const char *>(&v), sizeof(v));
+        return;
+    }
     varint(out, f->id << 3);
     varint(out, v);
 }

@@ -21,6 +21,7 @@
 #include "storage/kv/kv_mem.h"
 #include "storage/method/node_info.h"
 #include "tests/fuzz/proto_build.hh"
+#include "tests/unit/storage/queue/queue_story.h"
 
 namespace shard_build
 {
@@ -338,7 +339,12 @@ class Shard
 
     void make(method m, uint64_t account, const ProtobufCMessage *op, const std::string &body = "")
     {
-        must(get_le32(reinterpret_cast<const uint8_t *>(apply(head(m, account), packed(op), body).data())) == OK);
+        make(m, account, packed(op), body);
+    }
+
+    void make(method m, uint64_t account, const std::string &op, const std::string &body)
+    {
+        must(get_le32(reinterpret_cast<const uint8_t *>(apply(head(m, account), op, body).data())) == OK);
     }
 
     void append(const char *mailbox, const Mail &m, uint64_t flags, char *keyword)
@@ -457,6 +463,13 @@ class Shard
         make(METHOD_DELIVER, 0, &op.base, mails()[1].raw);
     }
 
+    void fill_queue()
+    {
+        for (const auto &step : queue_requests::queue_story(kBob, mails()[0].raw, mails()[0].record)) {
+            make(step.method, kBob, step.op, step.body);
+        }
+    }
+
     void fill()
     {
         fill_account(kAlice, "alice@example.test");
@@ -466,6 +479,7 @@ class Shard
         fill_staged();
         fill_handoff();
         fill_kept();
+        fill_queue();
     }
 
     void fill_directory()

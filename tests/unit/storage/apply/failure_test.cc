@@ -8,6 +8,7 @@
 #include "tests/unit/storage/apply/shard.h"
 #include "tests/unit/storage/directory/tls_count_request.h"
 #include "tests/unit/storage/directory/setting_op.hh"
+#include "tests/unit/storage/queue/queue_story.h"
 
 using namespace shard_test;
 
@@ -27,7 +28,14 @@ struct Entry {
     bool keep = false;                /* what it expunges */
     size_t arrived = 0;               /* so many requests of a move into the shard are applied first */
     std::vector<uint32_t> steps = {}; /* the move of kMover goes through these first */
+    size_t queued = 0;                /* so many steps of the queue's story are applied first */
 };
+
+const std::vector<queue_requests::Step> &queue_steps()
+{
+    static const auto all = queue_requests::queue_story(12, simple_mail(9).raw, simple_mail(9).record);
+    return all;
+}
 
 /* When set_up's kept messages were expunged. */
 uint64_t kept_ms;
@@ -51,8 +59,8 @@ void set_up_kept(Shard &s)
 constexpr uint64_t kArriving = 21; /* comes from another shard */
 constexpr uint64_t kMover = 22;    /* leaves */
 
-/* The requests of a mover for an account with mail in two mailboxes. One message is in both, and one is expunged after
- * it was copied. */
+/* The requests of a mover for an account with mail in two mailboxes and in the queue. One message is in both, and one
+ * is expunged after it was copied. */
 std::vector<Entry> arrival()
 {
     Shard source(2, 8);
@@ -68,6 +76,8 @@ std::vector<Entry> arrival()
     }
     uint64_t inbox = source.mailbox_id(kArriving, "INBOX");
     EXPECT_EQ(OK, source.copy(kArriving, inbox, uids({1, 2}), "Archive").status);
+    auto held = queue_requests::queue_story(kArriving, simple_mail(9).raw, simple_mail(9).record).back();
+    EXPECT_EQ(OK, source.apply_head(source.head_of(held.method, kArriving, {}), held.op, held.body).status);
     Pb__OpMoveStart op = PB__OP_MOVE_START__INIT;
     op.account = kArriving;
     op.to = 1;
@@ -91,7 +101,7 @@ std::vector<Entry> arrival()
             sent.push_back(e);
             got = target.apply_head(target.head_of(e.method, e.account, {}), e.op, e.body);
         } else if (r.shard.v == 2) {
-            if (sent.size() == 4) {
+            if (sent.size() == 5) {
                 EXPECT_EQ(OK, source.expunge(kArriving, inbox, uids({3})).status);
             }
             got = source.apply_head(source.head_of(e.method, e.account, {}), e.op, e.body);
@@ -240,6 +250,10 @@ using Fault = std::function<void(Shard &, uint64_t)>;
 void prepare(Shard &s, const Entry &entry)
 {
     s.shard.v == 0 ? set_up_directory(s) : set_up(s);
+    for (size_t i = 0; i < entry.queued; i++) {
+        const auto &step = queue_steps()[i];
+        ASSERT_EQ(OK, s.apply_head(s.head_of(step.method, 12, {}), step.op, step.body).status);
+    }
     if (entry.removed != 0) {
         Pb__OpAccountRemove op = PB__OP_ACCOUNT_REMOVE__INIT;
         op.account = entry.removed;
@@ -351,10 +365,12 @@ void fail_each_check(uint32_t shard, const Entry &entry, const Fault &arm, const
     }
 }
 
-/* Whether the entry is a step of the node's own work. If it is repeated, it does the next step. */
+/* Whether the entry is a step that leaves no record. If it is repeated, it does the next step or finds nothing to do.
+ */
 bool is_a_step(const Entry &e)
 {
-    return e.method == METHOD_PURGE || e.method == METHOD_KEPT_DROP;
+    return e.method == METHOD_PURGE || e.method == METHOD_KEPT_DROP || e.method == METHOD_QUEUE_BEGIN ||
+           e.method == METHOD_QUEUE_REPORT;
 }
 
 template <class T> std::string pack(const T &m)
@@ -743,6 +759,13 @@ void each_entry(const Loop &loop)
     for (const Entry &e : shard_entries()) {
         loop(1, e);
     }
+    size_t queued = 0;
+    for (const auto &step : queue_steps()) {
+        loop(1, {step.method, step.op, 12, step.body, 0, 0, false, 0, {}, queued++});
+    }
+    Pb__OpPurge purge = PB__OP_PURGE__INIT;
+    purge.account = 12;
+    loop(1, {METHOD_PURGE, pack(purge), 12, "", 0, 12, false, 0, {}, queued});
     for (const Entry &e : move_entries()) {
         loop(1, e);
     }

@@ -1,0 +1,265 @@
+/* The queue's operations as plain values, and their packed requests. */
+#ifndef TESTS_UNIT_STORAGE_QUEUE_QUEUE_REQUESTS_H
+#define TESTS_UNIT_STORAGE_QUEUE_QUEUE_REQUESTS_H
+
+#include <algorithm>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "proto/rpc/queue.h"
+#include "proto/schema/queue.pb-c.h"
+
+namespace queue_requests
+{
+
+constexpr uint64_t kRelay = 7;
+constexpr uint32_t kLeaseMs = 300000;
+constexpr uint32_t kHourMs = 3600000;
+constexpr uint32_t kDayMs = 24 * kHourMs;
+
+constexpr auto kDelivered = PB__QUEUE_OUTCOME__RESULT__DELIVERED;
+constexpr auto kFailed = PB__QUEUE_OUTCOME__RESULT__FAILED;
+constexpr auto kDeferred = PB__QUEUE_OUTCOME__RESULT__DEFERRED;
+
+struct Ref {
+    uint64_t account;
+    uint64_t email;
+    uint32_t parcel;
+    uint32_t attempt;
+};
+
+/* A QueueMail. */
+struct Letter {
+    uint64_t account;
+    std::vector<std::vector<std::string>> parcels = {}; /* their addresses */
+    uint32_t notify = 0;
+    uint32_t flags = 0;
+    uint32_t shard = 0;
+    int32_t priority = 0;
+    uint32_t recipients_hour = 0;
+    uint32_t failed_percent = 0;
+    uint64_t release_ms = 0;
+    uint64_t deliver_by_ms = 0;
+    std::string from = "alice@example.test";
+    std::string prefix = "";
+    std::string hold = "";
+    std::string hold_account = "";
+};
+
+struct Local {
+    uint64_t account;
+    std::string address;
+    uint32_t shard = 0; /* not 0: it has a handoff to that shard */
+    uint32_t notify = 0;
+    std::string mailbox = "";
+    uint64_t flags = 0;
+};
+
+struct Send {
+    std::vector<Letter> mails;
+    std::vector<Local> locals = {};
+    std::vector<Ref> settles = {};
+    std::vector<uint32_t> wait = {};
+    uint64_t staged_index = 0;
+};
+
+struct Outcome {
+    Pb__QueueOutcome__Result result;
+    std::vector<uint32_t> rcpts;
+    std::string text = "said the server";
+    bool passed_dsn = false;
+};
+
+struct Report {
+    Ref ref;
+    std::vector<Outcome> outcomes = {};
+    Pb__QueueResult__What what = PB__QUEUE_RESULT__WHAT__TRIED;
+    uint32_t retry_ms = 60000;
+    uint64_t due_ms = 0;
+    uint64_t site = 0;
+    uint64_t holder = kRelay;
+};
+
+/* Owns the parts of a message until it is packed. Strings stay the caller's. */
+class Parts
+{
+  public:
+    template <class T> T *make(void (*init)(T *))
+    {
+        T *m = array<T>(1);
+        init(m);
+        return m;
+    }
+
+    /* A further element of a repeated field. */
+    template <class T> T *add(T **&list, size_t &n, void (*init)(T *))
+    {
+        if ((n & (n - 1)) == 0) {
+            T **longer = array<T *>(2 * n + 1);
+            std::copy_n(list, n, longer);
+            list = longer;
+        }
+        return list[n++] = make(init);
+    }
+
+  private:
+    template <class T> T *array(size_t n)
+    {
+        owned_.emplace_back(new char[n * sizeof(T)]);
+        return reinterpret_cast<T *>(owned_.back().get());
+    }
+    std::vector<std::unique_ptr<char[]>> owned_;
+};
+
+inline char *chars(const std::string &s)
+{
+    return const_cast<char *>(s.c_str());
+}
+
+inline std::string wire(const ProtobufCMessage &m)
+{
+    std::string s(protobuf_c_message_get_packed_size(&m), '\0');
+    protobuf_c_message_pack(&m, reinterpret_cast<uint8_t *>(&s[0]));
+    return s;
+}
+
+inline void fill(Pb__QueueRef *out, const Ref &r)
+{
+    out->account = r.account;
+    out->email = r.email;
+    out->parcel = r.parcel;
+    out->attempt = r.attempt;
+}
+
+inline void fill(Parts &parts, Pb__QueueParcel *out, const std::vector<std::string> &addresses, uint32_t notify)
+{
+    for (const std::string &address : addresses) {
+        Pb__QueueRcpt *r = parts.add(out->rcpts, out->n_rcpts, pb__queue_rcpt__init);
+        r->address = chars(address);
+        r->notify = notify;
+        out->domain = r->address + (address.find('@') + 1);
+    }
+    out->site = queue_site_of(slice_str(out->domain));
+}
+
+inline void fill(Parts &parts, Pb__QueueMail *out, const Letter &l)
+{
+    out->account = l.account;
+    out->shard = l.shard;
+    out->release_ms = l.release_ms;
+    out->lifetime_ms = 5 * kDayMs;
+    out->warn_ms = 4 * kHourMs;
+    out->hold = chars(l.hold);
+    out->hold_account = chars(l.hold_account);
+    out->limits = parts.make(pb__queue_limits__init);
+    out->limits->recipients_hour = l.recipients_hour;
+    out->limits->failed_percent = l.failed_percent;
+    out->message = parts.make(pb__queue_message__init);
+    out->message->reverse_path = chars(l.from);
+    out->message->prefix = {l.prefix.size(), reinterpret_cast<uint8_t *>(chars(l.prefix))};
+    out->message->flags = l.flags;
+    out->message->priority = l.priority;
+    out->message->deliver_by_ms = l.deliver_by_ms;
+    for (const auto &addresses : l.parcels) {
+        fill(parts, parts.add(out->parcels, out->n_parcels, pb__queue_parcel__init), addresses, l.notify);
+    }
+}
+
+inline void add_local(Parts &parts, Pb__OpSend *op, const Local &l)
+{
+    Pb__Recipient *r;
+    if (l.shard == 0) {
+        r = parts.add(op->recipients, op->n_recipients, pb__recipient__init);
+    } else {
+        Pb__Handoff *h = parts.add(op->handoffs, op->n_handoffs, pb__handoff__init);
+        h->shard = l.shard;
+        r = parts.add(h->recipients, h->n_recipients, pb__recipient__init);
+    }
+    r->account = l.account;
+    r->address = chars(l.address);
+    r->notify = l.notify;
+    r->mailbox = chars(l.mailbox);
+    r->flags = l.flags;
+}
+
+inline std::string send_op(const Send &s, const std::string &raw, const std::string &record)
+{
+    Parts parts;
+    Pb__OpSend op = PB__OP_SEND__INIT;
+    op.body = parts.make(pb__body_source__init);
+    op.body->size = static_cast<uint32_t>(raw.size());
+    op.body->staged_index = s.staged_index;
+    op.record = {record.size(), reinterpret_cast<uint8_t *>(chars(record))};
+    op.wait = const_cast<uint32_t *>(s.wait.data());
+    op.n_wait = s.wait.size();
+    for (const Letter &l : s.mails) {
+        fill(parts, parts.add(op.mails, op.n_mails, pb__queue_mail__init), l);
+    }
+    for (const Local &l : s.locals) {
+        add_local(parts, &op, l);
+    }
+    for (const Ref &r : s.settles) {
+        fill(parts.add(op.settles, op.n_settles, pb__queue_ref__init), r);
+    }
+    return wire(op.base);
+}
+
+inline std::string begin_op(const std::vector<Ref> &refs)
+{
+    Parts parts;
+    Pb__OpQueueBegin op = PB__OP_QUEUE_BEGIN__INIT;
+    op.holder = kRelay;
+    op.lease_ms = kLeaseMs;
+    for (const Ref &r : refs) {
+        fill(parts.add(op.refs, op.n_refs, pb__queue_ref__init), r);
+    }
+    return wire(op.base);
+}
+
+inline std::string report_op(const Report &r)
+{
+    Parts parts;
+    Pb__OpQueueReport op = PB__OP_QUEUE_REPORT__INIT;
+    op.holder = r.holder;
+    Pb__QueueResult *result = parts.add(op.results, op.n_results, pb__queue_result__init);
+    result->ref = parts.make(pb__queue_ref__init);
+    fill(result->ref, r.ref);
+    result->what = r.what;
+    result->retry_ms = r.retry_ms;
+    result->due_ms = r.due_ms;
+    result->site = r.site;
+    for (const Outcome &o : r.outcomes) {
+        Pb__QueueOutcome *out = parts.add(result->outcomes, result->n_outcomes, pb__queue_outcome__init);
+        out->result = o.result;
+        out->rcpts = const_cast<uint32_t *>(o.rcpts.data());
+        out->n_rcpts = o.rcpts.size();
+        out->passed_dsn = o.passed_dsn;
+        out->reply = parts.make(pb__queue_reply__init);
+        out->reply->text = out->reply->host = chars(o.text);
+    }
+    return wire(op.base);
+}
+
+inline std::string change_op(Pb__OpQueueChange__How how, const Ref &ref, const std::string &recipient = "")
+{
+    Parts parts;
+    Pb__OpQueueChange op = PB__OP_QUEUE_CHANGE__INIT;
+    op.how = how;
+    op.recipient = chars(recipient);
+    fill(parts.add(op.refs, op.n_refs, pb__queue_ref__init), ref);
+    return wire(op.base);
+}
+
+inline std::string switch_op(uint64_t account, bool stop)
+{
+    Pb__OpQueueSwitch op = PB__OP_QUEUE_SWITCH__INIT;
+    op.account = account;
+    op.stop = stop;
+    op.reason = const_cast<char *>("a reason");
+    return wire(op.base);
+}
+
+} // namespace queue_requests
+
+#endif /* TESTS_UNIT_STORAGE_QUEUE_QUEUE_REQUESTS_H */

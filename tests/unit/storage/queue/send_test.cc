@@ -1,0 +1,308 @@
+/* How mail comes into the queue, and how the queue follows its account. */
+#include "storage/mailbox/email.h"
+#include "tests/unit/storage/queue/queue_rig.h"
+
+using namespace queue_rig;
+
+namespace
+{
+
+using Sending = QueueRig;
+
+const Letter kNoParcels = {kAlice};
+
+TEST_F(Sending, one_entry_queues_and_delivers_and_its_retry_does_nothing)
+{
+    Options o;
+    o.request_id = "0123456789abcdef";
+    for (int i = 0; i < 2; i++) {
+        EXPECT_EQ(OK, send({{letter()}, {{kBob, "bob@here"}, {kAlice, "", 0, 0, "Sent", FLAG_SEEN}}}, o));
+    }
+    EXPECT_EQ("ready a@x", queue());
+    EXPECT_EQ(1u, messages(kBob));
+    EXPECT_EQ(1u, messages(kAlice, "Sent"));
+}
+
+TEST_F(Sending, a_full_account_sends_without_its_copy)
+{
+    EXPECT_EQ(OK, send({{{kFull, {{"a@x"}}}}, {{kFull, "", 0, 0, "Sent"}}}));
+    EXPECT_EQ("ready a@x", queue());
+}
+
+TEST_F(Sending, what_cannot_be_queued_is_refused_whole)
+{
+    Letter long_prefix = letter();
+    long_prefix.prefix.assign(QUEUE_PREFIX_BYTES_MAX + 1, 'p');
+    Letter many = letter();
+    many.parcels.resize(QUEUE_SEND_PARCELS_MAX + 1, {"a@x"});
+    Letter never = letter();
+    never.release_ms = UINT64_MAX;
+    const std::pair<Letter, enum err> cases[] = {
+        {letter({}), ERR_INVAL},
+        {letter({"a>\r\nRCPT TO:<b@x"}), ERR_INVAL},
+        {never, ERR_INVAL},
+        {letter(std::vector<std::string>(51, "a@x")), ERR_LIMIT},
+        {letter(std::vector<std::string>(10, std::string(240, 'a') + "@x")), ERR_LIMIT},
+        {long_prefix, ERR_LIMIT},
+        {many, ERR_LIMIT},
+        {{kNobody, {{"a@x"}}}, ERR_NOTFOUND},
+    };
+    for (const auto &[bad, want] : cases) {
+        EXPECT_EQ(want, send({{letter(), bad}, {{kBob, "bob@here"}}}));
+        EXPECT_TRUE(one.body_dead(one.index - 1));
+    }
+    EXPECT_EQ("", queue());
+    EXPECT_EQ(0u, messages(kBob));
+}
+
+TEST_F(Sending, priorities_have_their_lanes)
+{
+    for (const auto &[priority, lane] : {std::pair{9, 0}, {5, 0}, {1, 1}, {0, 2}, {-1, 3}}) {
+        Letter l = letter();
+        l.priority = priority;
+        post(l);
+        EXPECT_EQ(lane, parcels().back().row.priority);
+    }
+}
+
+TEST_F(Sending, the_message_beyond_the_limit_holds_the_account_and_forwards_do_not_count)
+{
+    Letter l = letter();
+    l.recipients_hour = 2;
+    Letter forward = l;
+    forward.flags = QUEUE_FLAG_FORWARDED;
+    for (int round = 0; round < 2; round++) {
+        EXPECT_EQ(OK, send({{l, forward, l}}));
+        EXPECT_EQ("", held);
+        post(l);
+        EXPECT_NE("", held);
+        EXPECT_FALSE(begin(parcel().ref));
+        hold(kAlice, false);
+    }
+}
+
+TEST_F(Sending, a_hold_for_mail_of_no_account_does_not_stop_the_shard)
+{
+    Letter l = {0, {{"a@x"}}};
+    l.hold_account = "the domain's limit";
+    post_staged(l);
+    post();
+    lease(1);
+    EXPECT_EQ("held a@x, leased a@x", queue());
+}
+
+/* --- local recipients --- */
+
+TEST_F(Sending, what_local_recipients_do_becomes_notices)
+{
+    EXPECT_EQ(
+        OK, send({{kNoParcels}, {{kFull, "f@here"}, {kNobody, "n@here"}, {kBob, "b@here", 0, QUEUE_NOTIFY_SUCCESS}}}));
+    EXPECT_EQ("ready failed 5.2.2 f@here, ready failed 5.1.1 n@here, ready delivered 2.0.0 b@here", queue());
+}
+
+TEST_F(Sending, a_message_that_nobody_takes_goes_back_to_the_client)
+{
+    EXPECT_EQ(ERR_QUOTA, send({{kNoParcels}, {{kFull, "f@here"}, {kNobody, "n@here"}}, {}, {0}}));
+    EXPECT_EQ("", queue());
+    EXPECT_EQ(ERR_NOTFOUND, follow_handoff());
+}
+
+TEST_F(Sending, the_shard_that_refuses_a_recipient_makes_the_notice)
+{
+    EXPECT_EQ(OK, send({{kNoParcels}, {{kNobody, "n@here", 2}}}));
+    EXPECT_EQ("", queue());
+    EXPECT_EQ(OK, follow_handoff());
+    EXPECT_EQ("ready failed 5.1.1 n@here", queue());
+    EXPECT_EQ(0u, parcel().ref.account);
+}
+
+TEST_F(Sending, a_copy_waits_a_day_for_room_and_then_fails)
+{
+    EXPECT_EQ(OK, send({{letter()}, {{kFull, "f@here"}}, {}, {0}}));
+    one.now_ms += kDayMs - 1;
+    EXPECT_EQ(ERR_QUOTA, follow_handoff());
+    one.now_ms += 1;
+    EXPECT_EQ(OK, follow_handoff());
+    EXPECT_EQ("ready failed 5.2.2 f@here, ready a@x", queue());
+    EXPECT_EQ(ERR_NOTFOUND, follow_handoff());
+}
+
+TEST_F(Sending, local_recipients_wait_for_the_release_but_the_senders_copy_does_not)
+{
+    struct handoff_due due;
+    SCOPED_BUF(op, 1 << 20);
+    Letter l = kNoParcels;
+    l.release_ms = one.now_ms + kDayMs;
+    EXPECT_EQ(OK, send({{l}, {{kBob, "b@here"}, {kAlice, "", 0, 0, "Sent"}}}));
+    EXPECT_EQ(1u, messages(kAlice, "Sent"));
+    EXPECT_EQ(0u, messages(kBob));
+    ASSERT_EQ(OK, first_handoff(&due, &op));
+    EXPECT_TRUE(due.postponed && due.entry_ms == l.release_ms);
+    EXPECT_EQ(OK, follow_handoff());
+    EXPECT_EQ(1u, messages(kBob));
+}
+
+TEST_F(Sending, a_handoff_carries_queue_rows_folder_and_flags)
+{
+    Letter forward = {kCarol, {{"c@y"}}, 0, QUEUE_FLAG_FORWARDED, 2};
+    Letter of_a_removed_user = {kNobody, {{"n@y"}}, 0, QUEUE_FLAG_FORWARDED, 2};
+    EXPECT_EQ(OK, send({{forward, letter(), of_a_removed_user}, {{kCarol, "c@here", 2, 0, "Archive", FLAG_FLAGGED}}}));
+    EXPECT_EQ("ready a@x", queue());
+    EXPECT_EQ(OK, follow_handoff());
+    EXPECT_EQ("ready n@y, ready c@y", queue());
+    EXPECT_EQ(kCarol, parcel(1).ref.account);
+    Result r = two.fetch(kCarol, two.mailbox_id(kCarol, "Archive"), uids({1}), FETCH_COL_FLAGS);
+    EXPECT_EQ(std::vector<uint64_t>{FLAG_FLAGGED},
+              column<uint64_t>(UNPACK(Pb__ReadFetchResult, pb__read_fetch_result, r)->flags));
+}
+
+TEST_F(Sending, a_notice_is_settled_by_exactly_one_dsn)
+{
+    Options o;
+    o.request_id = "0123456789abcdef";
+    post();
+    Ref no_notice = lease();
+    EXPECT_EQ(ERR_STALE, send({{}, {{kAlice, "alice@here"}}, {no_notice}}));
+    report({no_notice, {{kFailed, {0}}}});
+    EXPECT_EQ(ERR_STALE, send({{}, {{kAlice, "alice@here"}}, {parcel().ref}}));
+    Ref notice = lease();
+    EXPECT_EQ(ERR_QUOTA, send({{}, {{kFull, "alice@here"}}, {notice}}, o));
+    EXPECT_EQ(OK, send({{}, {{kAlice, "alice@here"}}, {notice, notice}}, o));
+    EXPECT_EQ(ERR_STALE, send({{}, {{kAlice, "alice@here"}}, {notice}}));
+    EXPECT_EQ(1u, messages(kAlice));
+    EXPECT_EQ("", queue());
+    EXPECT_EQ("ACCEPTED FAILED NOTIFIED", history());
+}
+
+/* --- accounts that move or go --- */
+
+TEST_F(Sending, the_queue_moves_with_its_lease_its_hold_and_its_mail_to_come)
+{
+    Letter l = {kAlice, {{"a@x"}, {"b@y"}}};
+    l.prefix.assign(QUEUE_PREFIX_BYTES_MAX, 'p');
+    post(l);
+    Report delivered = {lease(), {{kDelivered, {0}}}};
+    hold(kAlice);
+    ASSERT_TRUE(start() == OK && run(MOVE_FENCED));
+    EXPECT_EQ(PB__QUEUE_RECEIPT__STATUS__LATER, report(delivered));
+    EXPECT_EQ(ERR_UNAVAILABLE, send({{letter()}}));
+    ASSERT_TRUE(run());
+    EXPECT_EQ(PB__QUEUE_RECEIPT__STATUS__MOVED, report(delivered));
+    EXPECT_EQ(2u, moved_to);
+    one.purge_all();
+    post(letter({"late@x"}));
+    EXPECT_EQ("", queue());
+    EXPECT_EQ(OK, follow_handoff());
+    EXPECT_EQ("leased a@x, ready b@y, ready late@x", queue());
+    EXPECT_EQ(kTaken, report(delivered));
+    EXPECT_FALSE(begin(parcel().ref));
+    ASSERT_TRUE(start(kAlice, 2, 1) == OK && run());
+    at = &one;
+    EXPECT_EQ(QUEUE_EVENT_ANY_SITE, announced().back());
+    EXPECT_EQ("ready b@y, ready late@x", queue());
+}
+
+TEST_F(Sending, during_a_move_neither_shard_leases_and_a_copy_that_is_given_up_goes)
+{
+    post();
+    Ref ref = parcel().ref;
+    ASSERT_TRUE(start() == OK && run(MOVE_FENCED));
+    EXPECT_FALSE(begin(ref));
+    at = &two;
+    for (int i = 0; i < 20 && account_state(2) != ACCOUNT_ARRIVED; i++) {
+        step();
+        EXPECT_FALSE(begin(ref));
+    }
+    EXPECT_EQ("ready a@x", queue());
+    one.now_ms += 2 * MOVER_FENCE_MS_MAX;
+    ASSERT_TRUE(run());
+    EXPECT_FALSE(begin(ref));
+    two.purge_all();
+    EXPECT_EQ("", queue() + history() + two.check());
+    at = &one;
+    EXPECT_EQ(QUEUE_EVENT_ANY_SITE, announced().back());
+    EXPECT_TRUE(begin(ref));
+}
+
+TEST_F(Sending, a_large_message_that_leaves_while_it_is_copied_does_not_mix_with_the_next)
+{
+    for (char filler : {'a', 'b'}) {
+        mail = simple_mail(1, std::string(3 * STAGE_CHUNK_BYTES, filler));
+        post_staged(letter());
+    }
+    ASSERT_EQ(OK, start());
+    for (int i = 0; i < 20 && mover.staged == 0; i++) {
+        step();
+    }
+    report({lease(), {{kDelivered, {0}}}});
+    ASSERT_TRUE(run());
+    SCOPED_BUF(body, 1 << 22);
+    EXPECT_EQ(OK, with(2, [&](const struct store *s) {
+                  struct email_row row;
+                  TRY(email_get(s, {kAlice}, 2, &row));
+                  return repl_body_read(s->t, s->prefix, row.body_index, 0, 0, row.body_bytes, &body);
+              }));
+    EXPECT_TRUE(slice_eq(slice_str(mail.raw.c_str()), buf_slice(&body)));
+}
+
+TEST_F(Sending, the_mail_of_a_removed_account_is_dropped_in_steps_and_traced)
+{
+    uint64_t body = one.index;
+    Letter l = letter();
+    l.parcels.resize(QUEUE_SEND_PARCELS_MAX, {"a@x"});
+    post(l);
+    post();
+    hold(kAlice);
+    Pb__OpAccountRemove op = PB__OP_ACCOUNT_REMOVE__INIT;
+    op.account = kAlice;
+    apply(METHOD_ACCOUNT_REMOVE, wire(op.base), kAlice);
+    one.purge(kAlice, 0);
+    EXPECT_EQ("ready a@x", queue() + one.check());
+    one.now_ms += kDayMs;
+    one.purge_all();
+    EXPECT_EQ("", queue() + one.check());
+    EXPECT_TRUE(rows_of(1).empty() && one.body_dead(body));
+    EXPECT_NE(std::string::npos, history().find("DROPPED"));
+}
+
+TEST_F(Sending, the_check_misses_no_row_of_the_queue_that_is_lost_or_cut)
+{
+    post({kAlice, {{"a@x"}, {"b@y"}}});
+    hold(kAlice);
+    int rows = 0;
+    auto set = [&](const std::string &key, const std::string *value) {
+        struct kv_txn *t;
+        std::string whole = std::string(one.prefix, one.prefix + 5) + key;
+        struct slice k = slice_make(whole.data(), whole.size());
+        ASSERT_EQ(OK, kv_begin(one.kv, true, &t));
+        ASSERT_EQ(OK, value == nullptr ? kv_del(t, k) : kv_put(t, k, slice_make(value->data(), value->size())));
+        ASSERT_EQ(OK, kv_commit(t));
+    };
+    for (const auto &[key, value] : one.state()) {
+        char table = key[0] == SHARD_ACCOUNTS ? key[9] : key[0];
+        const std::string cut = "x";
+        if (strchr("qQHe", table) != nullptr) {
+            set(key, nullptr);
+            EXPECT_NE("", one.check()) << table;
+            set(key, &cut);
+            EXPECT_NE("", one.check()) << table;
+            set(key, &value);
+            rows++;
+        }
+    }
+    EXPECT_EQ(9, rows);
+}
+
+TEST(QueueEvents, too_many_become_one_for_any_site)
+{
+    SCOPED(queue_events_fini) struct queue_events events = {};
+    for (uint64_t site = 2; site < 2 * QUEUE_EVENTS_MAX; site++) {
+        ASSERT_EQ(OK, queue_events_push(&events, {site, 5, {kAlice}}));
+        ASSERT_EQ(OK, queue_events_push(&events, {site, 9, {kAlice}}));
+    }
+    ASSERT_EQ(size_t{QUEUE_EVENTS_MAX}, events.n);
+    EXPECT_EQ(5u, events.at[1].due_ms);
+    EXPECT_EQ(QUEUE_EVENT_ANY_SITE, events.at[events.n - 1].site);
+}
+
+} // namespace
