@@ -1,14 +1,22 @@
 #!/usr/bin/env bash
 # Installs what is missing, builds, and runs a mail server on 127.0.0.1 in the foreground until Ctrl-C.
 #
-#   ./deploy/quickstart.sh [--data DIR] [--port-base N] [--users N] [--insecure-auth] [--flush-delay-ms N]
+#   ./deploy/quickstart.sh [OPTION]...
 #
+#   --domain DOMAIN   your domain: its users can write to the world. Without it the domain is example.test, and mail for other
+#                     domains is held
+#   --hostname NAME   this machine's name in DNS (mail.DOMAIN)
+#   --smarthost HOST[:PORT]  mail for other domains goes through this server, not to their own
+#   --smarthost-user USER    logs in there. The password is asked for, or read from standard input, and kept in DIR/smarthost-password
+#   --set KEY=VALUE   any key of `pillarbox config`
 #   --data DIR        where mail, certificate and passwords lie (./pillarbox-data); a second run finds them again
 #   --port-base N     2000: SMTP on N+525, submission N+587, submissions N+465, LMTP N+424, POP3 N+110, POP3S N+995, IMAP N+143,
 #                     IMAPS N+993, metrics N+80
-#   --users N         adds u0001..uNNNN@example.test with password pw, for load tests
+#   --users N         adds u0001..uNNNN@DOMAIN with password pw, for load tests
 #   --insecure-auth   password commands without TLS (test rigs on loopback only)
 #   --flush-delay-ms N  each flush sleeps N ms (one in a commit): a fast disk stands for an ordinary one
+#
+# PB_BIN names a program to run in place of building one.
 set -euo pipefail
 
 root=$(cd "$(dirname "$0")/.." && pwd)
@@ -18,9 +26,11 @@ users=0
 insecure=false
 flush_delay=0
 domain=example.test
+host='' smarthost='' smarthost_user=''
+settings=()
 
 usage() {
-  sed -n '2,12s/^# \{0,1\}//p' "$0"
+  sed -n '2,19s/^# \{0,1\}//p' "$0"
   exit "$1"
 }
 
@@ -31,13 +41,18 @@ die() {
 
 while [ $# -gt 0 ]; do
   case "$1" in
-    --data | --port-base | --users | --flush-delay-ms)
+    --data | --port-base | --users | --flush-delay-ms | --domain | --hostname | --smarthost | --smarthost-user | --set)
       if [ -z "${2:-}" ]; then code=2 die "$1 needs a value"; fi
       case "$1" in
         --data) data=$2 ;;
         --port-base) base=$2 ;;
         --users) users=$2 ;;
         --flush-delay-ms) flush_delay=$2 ;;
+        --domain) domain=${2,,} ;;
+        --hostname) host=${2,,} ;;
+        --smarthost) smarthost=$2 ;;
+        --smarthost-user) smarthost_user=$2 ;;
+        --set) settings+=(--set "$2") ;;
       esac
       shift 2
       ;;
@@ -49,22 +64,29 @@ done
 case "$base$users$flush_delay" in *[!0-9]*) code=2 die "--port-base, --users and --flush-delay-ms take numbers" ;; esac
 base=$((10#$base))
 if [ "$base" -lt 1000 ] || [ "$base" -gt 64000 ]; then code=2 die "--port-base must be 1000 to 64000"; fi
+domain=${domain%.}
+host=${host:-mail.$domain}
+for name in "$domain" "$host"; do
+  LC_ALL=C grep -qxE '([a-z0-9][a-z0-9-]*\.)+[a-z0-9-]+' <<<"$name" || code=2 die "'$name' is no name as DNS spells it (example.org, xn--bcher-kva.example)"
+done
+if [ -n "$smarthost_user" ] && [ -z "$smarthost" ]; then code=2 die "--smarthost-user needs --smarthost"; fi
 
 say() { printf '==> %s\n' "$*"; }
 
-say "packages (installs what is missing)"
-"$root/deploy/scripts/install_deps.sh" build
-
-say "build (release), some minutes the first time"
-build=$root/build/release
-if [ ! -f "$build/build.ninja" ]; then
-  (cd "$root" && cmake --preset release >"/tmp/pillarbox-cmake.$$" 2>&1) || { cat "/tmp/pillarbox-cmake.$$" >&2; exit 1; }
-  rm -f "/tmp/pillarbox-cmake.$$"
-fi
-progress=() # for people; a log needs no line a file
-[ -t 1 ] || progress=(--quiet)
-ninja -C "$build" "${progress[@]}" pillarbox
-bin=$build/program/pillarbox
+build_program() {
+  local build=$root/build/release progress=() # for people; a log needs no line a file
+  say "packages (installs what is missing)"
+  "$root/deploy/scripts/install_deps.sh" build
+  say "build (release), some minutes the first time"
+  if [ ! -f "$build/build.ninja" ]; then
+    (cd "$root" && cmake --preset release >"/tmp/pillarbox-cmake.$$" 2>&1) || { cat "/tmp/pillarbox-cmake.$$" >&2; exit 1; }
+    rm -f "/tmp/pillarbox-cmake.$$"
+  fi
+  [ -t 1 ] || progress=(--quiet)
+  ninja -C "$build" "${progress[@]}" pillarbox
+}
+[ -n "${PB_BIN:-}" ] || build_program
+bin=${PB_BIN:-$root/build/release/program/pillarbox}
 
 port() { echo $((base + $1)); }
 listens() { (exec 3<>"/dev/tcp/127.0.0.1/$1") 2>/dev/null; }
@@ -74,25 +96,45 @@ done
 
 mkdir -p "$data" && chmod 700 "$data" || die "cannot make $data for $(id -un); choose another folder with --data"
 data=$(cd "$data" && pwd)
-first=true
-[ -f "$data/quickstart-passwords" ] && first=false
 
 if [ ! -f "$data/tls.crt" ]; then
   say "self-signed certificate: $data/tls.crt"
   openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes -days 825 -keyout "$data/tls.key" -out "$data/tls.crt" \
-    -subj "/CN=localhost" -addext "subjectAltName=DNS:localhost,DNS:mail.$domain,IP:127.0.0.1" 2>/dev/null
+    -subj "/CN=localhost" -addext "subjectAltName=DNS:localhost,DNS:$host,IP:127.0.0.1" 2>/dev/null
   chmod 600 "$data/tls.key"
 fi
 
-args=(--set "data_dir=$data" --set "hostname=mail.$domain" --set "tls.certificate=$data/tls.crt" --set "tls.key=$data/tls.key"
+args=(--set "data_dir=$data" --set "hostname=$host" --set "tls.certificate=$data/tls.crt" --set "tls.key=$data/tls.key"
   --set "auth.insecure=$insecure" --set "storage.flush_delay_ms=$flush_delay"
   --set "smtp.listen=127.0.0.1:$(port 525)" --set "submission.listen=127.0.0.1:$(port 587)"
   --set "submissions.listen=127.0.0.1:$(port 465)" --set "lmtp.listen=127.0.0.1:$(port 424)"
   --set "pop3.listen=127.0.0.1:$(port 110)" --set "pop3s.listen=127.0.0.1:$(port 995)"
   --set "imap.listen=127.0.0.1:$(port 143)" --set "imaps.listen=127.0.0.1:$(port 993)" --set "admin.listen=127.0.0.1:$(port 80)")
 
+if [ -n "$smarthost" ]; then
+  outside="goes through $smarthost."
+  args+=(--set "relay.smarthost=$smarthost")
+  # A server on this machine seldom has a certificate for that name, and nobody listens in between.
+  if [[ $smarthost =~ ^(localhost|127\.[0-9.]+|\[::1\])(:[0-9]+)?$ ]]; then args+=(--set relay.tls=may); fi
+elif [ "$domain" = example.test ]; then
+  why="example.test exists nowhere, so no other server would take its mail; start with --domain YOUR-DOMAIN"
+  outside="is held: $why."
+  args+=(--set relay.enabled=false --set "relay.hold=$why")
+else
+  outside="goes straight to their servers. If your network blocks port 25, start with --smarthost."
+fi
+if [ -n "$smarthost_user" ]; then
+  if [ ! -s "$data/smarthost-password" ]; then
+    IFS= read -rs -p "Password of $smarthost_user at $smarthost: " pw || true
+    [ -n "$pw" ] || die "no password for $smarthost_user"
+    (umask 077 && printf '%s\n' "$pw" >"$data/smarthost-password")
+    echo
+  fi
+  args+=(--set "relay.user=$smarthost_user" --set "relay.password_file=$data/smarthost-password")
+fi
+
 say "pillarbox all, data in $data"
-"$bin" all "${args[@]}" &
+"$bin" all "${args[@]}" "${settings[@]}" &
 server=$!
 # However this script ends, the server does not stay behind.
 trap '{ kill -TERM "$server" && wait "$server"; } 2>/dev/null || true' EXIT
@@ -111,17 +153,21 @@ done
 
 ctl() { "$bin" ctl --data "$data" "$@"; }
 
-if [ "$first" = true ]; then
-  ctl domain add "$domain"
-  (umask 077 && : >"$data/quickstart-passwords.new")
-  for u in alice bob; do
-    pw=$(od -An -N9 -tx1 /dev/urandom | tr -d ' \n')
-    # A first run that was interrupted may have made the user already.
-    printf '%s\n' "$pw" | ctl user add "$u@$domain" 2>/dev/null || printf '%s\n' "$pw" | ctl user passwd "$u@$domain"
-    echo "$u $pw" >>"$data/quickstart-passwords.new"
-  done
-  ctl alias add "postmaster@$domain" "alice@$domain"
+# Each domain is set up once. A folder with passwords and no list of domains has example.test.
+if [ ! -f "$data/quickstart-passwords" ]; then
+  : >"$data/quickstart-domains"
+  (umask 077 && for u in alice bob; do echo "$u $(od -An -N9 -tx1 /dev/urandom | tr -d ' \n')"; done >"$data/quickstart-passwords.new")
   mv "$data/quickstart-passwords.new" "$data/quickstart-passwords"
+fi
+[ -f "$data/quickstart-domains" ] || echo example.test >"$data/quickstart-domains"
+if ! grep -qxF "$domain" "$data/quickstart-domains"; then
+  ctl domain add "$domain"
+  while read -r u pw; do
+    # A run that was interrupted may have made the user already.
+    printf '%s\n' "$pw" | ctl user add "$u@$domain" 2>/dev/null || printf '%s\n' "$pw" | ctl user passwd "$u@$domain"
+  done <"$data/quickstart-passwords"
+  ctl alias add "postmaster@$domain" "alice@$domain"
+  echo "$domain" >>"$data/quickstart-domains"
 fi
 if [ "$users" -gt 0 ]; then
   printf 'pw\n' | ctl user add-many "$domain" "$users"
@@ -130,6 +176,7 @@ fi
 alice=$(awk '$1=="alice"{print $2}' "$data/quickstart-passwords")
 bob=$(awk '$1=="bob"{print $2}' "$data/quickstart-passwords")
 cert=$(printf %q "$data/tls.crt")
+operate="$(printf %q "$bin") ctl --data $(printf %q "$data")"
 cat <<EOT
 
 Pillarbox is running. Users (domain $domain):
@@ -143,9 +190,13 @@ Send bob a message as alice, then read it (paste into another terminal):
   curl -sS --cacert $cert imaps://localhost:$(port 993)/INBOX --user bob@$domain:$bob -X 'FETCH 1:* (FLAGS ENVELOPE)'
   curl -sS --cacert $cert 'imaps://localhost:$(port 993)/INBOX;MAILINDEX=1' --user bob@$domain:$bob
 
+Mail for other domains $outside
+  $operate queue list    # what waits, and why
+  $operate domain dns $domain    # the DNS records that make others trust your mail
+
 Ports on 127.0.0.1: SMTP $(port 525), submission $(port 587), submissions $(port 465), LMTP $(port 424), POP3 $(port 110), POP3S $(port 995),
 IMAP $(port 143), IMAPS $(port 993), http://127.0.0.1:$(port 80)/metrics /healthz /readyz
-Operate it: $(printf %q "$bin") ctl --data $(printf %q "$data") help
+Operate it: $operate help
 Ctrl-C stops it; the next run finds the mail again.
 
 EOT

@@ -1,0 +1,140 @@
+"""Sending from the first minute, and that nothing leaves the machine unless somebody asks for it.
+
+All runs in a network namespace that has only loopback, under strace, which notes every address that a process turns to."""
+
+import contextlib
+import os
+import re
+import shutil
+import signal
+import smtplib
+import subprocess
+import sys
+import tempfile
+import time
+import unittest
+
+import case
+import pillarbox
+from certificates import Authority
+from dns_lab import DnsLab
+from remote import Remote
+
+QUICKSTART = os.path.join(pillarbox.ROOT, "deploy", "quickstart.sh")
+DEV_CLUSTER = os.path.join(pillarbox.ROOT, "deploy", "scripts", "dev_cluster.sh")
+FRIEND = "friend@plain.test"
+ADDRESS = re.compile(r'sin6?_port=htons\((\d+)\)[^}]*?"([0-9a-f.:]+)"')
+OWN = {("127.0.0.1", 2000 + p) for p in (525, 587, 465, 424, 110, 995, 143, 993, 80)}  # the script tries its ports
+QUIET_S = 2.5  # a relay would have begun by then
+
+
+class Case(unittest.TestCase):
+    def setUp(self):
+        self.folder = tempfile.mkdtemp(prefix="pb-")
+        self.addCleanup(shutil.rmtree, self.folder)
+        self.calls = os.path.join(self.folder, "calls")
+        # -D: the traced program keeps the process id, and so gets the signals. LeakSanitizer cannot run under strace.
+        self.strace = ["env", "ASAN_OPTIONS=detect_leaks=0", "strace", "-D", "-f", "--seccomp-bpf", "-qq", "-s0", "-o", self.calls,
+                       "-e", "connect,sendto,sendmsg,sendmmsg"]
+        # A user's environment, without what keeps the other tests' mail at home.
+        self.environment = {k: v for k, v in os.environ.items() if not k.startswith("PILLARBOX_")} | {"PB_BIN": pillarbox.binary()}
+
+    def turned_to(self):
+        with open(self.calls) as f:
+            return {(address, int(port)) for port, address in ADDRESS.findall(f.read())}
+
+    @contextlib.contextmanager
+    def quickstart(self, *options, stdin=""):
+        """Yields what it has printed."""
+        argv = self.strace + [QUICKSTART, "--data", os.path.join(self.folder, "my mail"), "--set", "storage.shards=2", "--set", "log_level=error", *options]
+        with subprocess.Popen(argv, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True, env=self.environment) as script:
+            try:
+                script.stdin.write(stdin)
+                script.stdin.close()
+                text = ""
+                while "Ctrl-C" not in text:
+                    line = script.stdout.readline()
+                    self.assertTrue(line, text)
+                    text += line
+                yield text
+            finally:
+                script.send_signal(signal.SIGTERM)
+
+    def paste(self, command):
+        return subprocess.run(["bash", "-c", command], check=True, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=60).stdout
+
+    def write_to_friend(self, text):
+        """By the command that the script has printed. Returns the conversation."""
+        command = re.search(r"printf 'From.*?--upload-file -", text, re.S).group(0)
+        return self.paste(re.sub(r"bob@[a-z.]+", FRIEND, command) + " -v")
+
+    def ctl(self, text, words):
+        return self.paste(re.search(f".* {words}.*", text).group(0))
+
+
+class Sending(Case):
+    def test_a_domain_of_ones_own_sends_signed_mail_to_the_mx(self):
+        with Remote() as remote, DnsLab("plain.test MX 10 mx.plain.test\nmx.plain.test A 127.0.0.1") as lab:
+            settings = dict(lab.settings(), **{"relay.port": remote.port})
+            with self.quickstart("--domain", "Mine.test", *(w for k, v in settings.items() for w in ("--set", f"{k}={v}"))) as text:
+                self.write_to_friend(text)
+                message, = remote.wait_messages()
+                self.assertRegex(self.ctl(text, "domain dns"), r"MX\s+10 mail\.mine\.test\.")
+        self.assertEqual((message.connection.helo, message.sender, message.recipients), ("mail.mine.test", "alice@mine.test", [FRIEND]))
+        self.assertEqual(message.data.count(b"d=mine.test"), 2)
+
+    def test_held_mail_says_why_and_a_later_run_sends_through_a_smarthost(self):
+        with self.quickstart() as text:
+            self.assertRegex(self.write_to_friend(text), "< 250 .*example.test exists nowhere")
+            time.sleep(QUIET_S)
+            self.assertIn("example.test exists nowhere", self.ctl(text, "queue list"))
+        self.assertEqual(self.turned_to(), OWN)
+        with Remote(certificate=Authority(self.folder).issue("smarthost"), users={"me": "se cret"}) as remote:
+            with self.quickstart("--domain", "mine.test", "--smarthost", f"127.0.0.1:{remote.port}", "--smarthost-user", "me", stdin="se cret\n") as text:
+                self.write_to_friend(text)
+                remote.wait_messages()
+        self.assertEqual([(m.sender, bool(m.connection.tls)) for m in remote.messages], [("alice@mine.test", True)])
+        self.assertEqual(self.turned_to(), OWN | {("127.0.0.1", remote.port)})
+
+    def test_mistakes_are_named(self):
+        for options, words in [(["--domain", "me@mine.test"], "no name as DNS"), (["--smarthost-user", "me"], "needs --smarthost")]:
+            r = subprocess.run([QUICKSTART, *options], capture_output=True, text=True, timeout=60, cwd=self.folder)
+            self.assertEqual((r.returncode, words in r.stderr), (2, True), r.stderr)
+
+
+class NothingLeaves(Case):
+    def submit(self, port, user, password):
+        with smtplib.SMTP("127.0.0.1", port, local_hostname="client.test") as c:
+            c.login(user, password)
+            c.sendmail(user, [FRIEND], f"From: {user}\r\n\r\nhello\r\n")
+        time.sleep(QUIET_S)
+
+    def test_from_the_servers_of_tests(self):
+        server = pillarbox.Server(split=False)
+        server.wrapper = self.strace
+        self.addCleanup(server.start().stop)
+        server.add_domain()
+        self.submit(server.ports["submission"], server.add_user("alice"), "pw-alice")
+        self.assertIn(FRIEND, server.ctl("queue", "list", "--state", "ready").stdout)
+        self.assertEqual(self.turned_to(), set())
+
+    def test_from_the_cluster_to_try(self):
+        def dev(*argv):
+            subprocess.run(argv, env=dict(self.environment, PILLARBOX_DEV_DIR=os.path.join(self.folder, "dev")), check=True, timeout=200,
+                           stdout=subprocess.DEVNULL)
+        self.addCleanup(dev, DEV_CLUSTER, "stop")
+        dev(*self.strace, DEV_CLUSTER, "start", "--nodes", "1", "--frontends", "1", "--shards", "2", "--users", "1", "--insecure-auth")
+        before = self.turned_to()
+        self.submit(2587, "u0001@example.test", "pw")
+        self.assertEqual(self.turned_to(), before)
+        self.assertEqual({address[:4] for address, _ in before}, {"127."})
+
+
+if __name__ == "__main__":
+    if "PB_ALONE" not in os.environ:
+        alone = ["unshare", "--net"] + (["--map-root-user"] if os.geteuid() != 0 else [])
+        if subprocess.run(alone + ["true"]).returncode != 0:
+            print("skipped: no network namespace can be made")
+            sys.exit(pillarbox.SKIP)
+        os.execvpe("unshare", alone + ["sh", "-c", 'ip link set lo up && exec "$@"', "sh", sys.executable] + sys.argv, dict(os.environ, PB_ALONE="1"))
+    case.main()
