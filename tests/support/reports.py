@@ -1,0 +1,24 @@
+"""What arrives in an INBOX, and DSNs as Python's email package reads them."""
+
+import email
+import email.message
+import email.policy
+import imaplib
+import time
+
+WAIT_S = 60
+
+
+def wait_inbox(client: imaplib.IMAP4, count: int = 1) -> list[email.message.Message]:
+    """All messages of the INBOX, once there are at least so many."""
+    deadline = time.monotonic() + WAIT_S
+    while int(client.select()[1][0]) < count:
+        assert time.monotonic() < deadline, f"fewer than {count} messages in the INBOX"
+        time.sleep(0.05)
+    return [email.message_from_bytes(item[1], policy=email.policy.SMTP) for item in client.fetch("1:*", "BODY.PEEK[]")[1] if isinstance(item, tuple)]
+
+
+def outcomes(dsns: list[email.message.Message]) -> list[tuple[str, str, str]]:
+    """(address, action, status) of each recipient, sorted."""
+    return sorted((r["Final-Recipient"].split(";")[1].strip(), str(r["Action"]), str(r["Status"]))
+                  for dsn in dsns for r in dsn.get_payload(1).get_payload()[1:] if "Action" in r)
