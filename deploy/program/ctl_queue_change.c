@@ -163,13 +163,13 @@ int ctl_queue_change(struct ctl *c, Pb__OpQueueChange__How how, int argc, char *
 {
     struct change ch = {.how = how, .verb = &verbs[how]};
     int status = change_read(c, argc, argv, &ch);
-    if (status == 0 && releases_accounts(&ch)) {
-        status = ctl_queue_release_accounts(c, ch.filter.from, ch.json, &ch.accounts);
-    }
     if (status != 0) {
         return status;
     }
-    status = ctl_queue_shards(c, ch.verb->command, change_shard, &ch);
+    if (releases_accounts(&ch)) {
+        status = ctl_queue_release_accounts(c, ch.filter.from, ch.json, &ch.accounts);
+    }
+    status |= ctl_queue_shards(c, ch.verb->command, change_shard, &ch);
     change_print(&ch);
     if (status != 0) {
         return status;

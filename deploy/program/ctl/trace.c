@@ -5,7 +5,8 @@
 #include "deploy/program/ctl_list.h"
 #include "deploy/program/ctl_queue.h"
 
-#define KIND_WIDTH 9
+#define ID_WIDTH 16
+#define KIND_WIDTH 12
 
 struct source {
     struct shard_id shard;
@@ -65,9 +66,10 @@ static void put_after(const char *before, const char *text)
 static void event_line(const Pb__TraceEvent *event)
 {
     ctl_queue_time(event->ms);
-    put_after("  ", event->id);
-    printf("  %-*s", KIND_WIDTH, kind_name(event->kind));
-    put_after("  ", ctl_queue_sender(event->sender));
+    fputs("  ", stdout);
+    ctl_cell(event->id, ID_WIDTH);
+    ctl_cell(kind_name(event->kind), KIND_WIDTH);
+    ctl_text(ctl_queue_sender(event->sender));
     put_after(" by ", event->tenant);
     for (size_t i = 0; i < event->n_recipients; i++) {
         put_after(i == 0 ? " -> " : ", ", event->recipients[i]);
