@@ -23,11 +23,12 @@ pb_cluster(nodes_faults 900)
 pb_cluster(nodes_five 600)
 pb_cluster(nodes_drain 600)
 pb_cluster(nodes_grow 600)
+pb_cluster(nodes_limits 400)
 pb_cluster(nodes_undelete 300)
 pb_cluster(nodes_upgrade 1200)
 pb_cluster(backup_restore 300)
 pb_cluster(accounts_move 600)
 pb_cluster(nodes_health 400)
 pb_cluster(nodes_logins 600)
-set_tests_properties(cluster_nodes_faults cluster_nodes_five cluster_nodes_drain cluster_nodes_grow cluster_nodes_undelete cluster_nodes_upgrade
+set_tests_properties(cluster_nodes_faults cluster_nodes_five cluster_nodes_drain cluster_nodes_grow cluster_nodes_limits cluster_nodes_undelete cluster_nodes_upgrade
   cluster_backup_restore cluster_accounts_move cluster_nodes_health cluster_nodes_logins PROPERTIES RESOURCE_LOCK cluster_net)
