@@ -3,6 +3,7 @@
 #include <functional>
 #include <set>
 
+#include "proto/schema/queue_admin.pb-c.h"
 #include "storage/apply/mover.h"
 #include "storage/apply/op.h"
 #include "tests/unit/storage/apply/shard.h"
@@ -725,6 +726,11 @@ std::vector<Entry> directory_entries()
     claim.peer = const_cast<char *>("tcp://n3:1");
     claim.token = bin(token);
     e.push_back({METHOD_NODE_CLAIM, pack(claim), 0, ""});
+    Pb__OpSendCount sent = PB__OP_SEND_COUNT__INIT;
+    Pb__QueueLimits limits = PB__QUEUE_LIMITS__INIT;
+    sent.domain = const_cast<char *>("example.test");
+    sent.domain_limits = sent.cluster_limits = &limits;
+    e.push_back({METHOD_SEND_COUNT, pack(sent), 0, ""});
     Pb__OpClusterSet cluster = PB__OP_CLUSTER_SET__INIT;
     cluster.level = 2;
     cluster.replicas = 3;
@@ -766,6 +772,7 @@ void each_entry(const Loop &loop)
     Pb__OpPurge purge = PB__OP_PURGE__INIT;
     purge.account = 12;
     loop(1, {METHOD_PURGE, pack(purge), 12, "", 0, 12, false, 0, {}, queued});
+    loop(1, {METHOD_TRACE_DROP, "", 0, "", 0, 0, false, 0, {}, queued}); /* keeps no byte */
     for (const Entry &e : move_entries()) {
         loop(1, e);
     }

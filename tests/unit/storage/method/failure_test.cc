@@ -5,7 +5,7 @@
 
 #include "log_rows.h"
 #include "proto/rpc/level.h"
-#include "proto/schema/queue.pb-c.h"
+#include "proto/schema/queue_admin.pb-c.h"
 #include "storage/method/read.h"
 #include "storage/method/node_info.h"
 #include "tests/unit/storage/apply/shard.h"
@@ -141,6 +141,10 @@ class MethodFailure : public ::testing::Test
         op.n_mails = 1;
         s.level = LEVEL_QUEUE;
         ASSERT_EQ(OK, s.apply(METHOD_SEND, &op.base, kAlice, text.raw).status);
+        Pb__OpQueueSwitch hold = PB__OP_QUEUE_SWITCH__INIT;
+        hold.account = kAlice;
+        hold.stop = true;
+        ASSERT_EQ(OK, s.apply(METHOD_QUEUE_SWITCH, &hold.base, kAlice).status);
     }
 
     /* Enough for overflow rows. */
@@ -299,6 +303,19 @@ class MethodFailure : public ::testing::Test
         body.email = 10;
         body.length = 100000;
         add(METHOD_QUEUE_BODY, ask(&s, METHOD_QUEUE_BODY, body));
+        static Pb__QueueFilter filter = PB__QUEUE_FILTER__INIT;
+        Pb__ReadQueueList list = PB__READ_QUEUE_LIST__INIT;
+        add(METHOD_QUEUE_LIST, ask(&s, METHOD_QUEUE_LIST, list));
+        filter.account = kAlice;
+        list.filter = &filter;
+        add(METHOD_QUEUE_LIST, ask(&s, METHOD_QUEUE_LIST, list));
+        add(METHOD_QUEUE_STATUS, ask(&s, METHOD_QUEUE_STATUS, Pb__ReadQueueStatus(PB__READ_QUEUE_STATUS__INIT)));
+        add(METHOD_TRACE, ask(&s, METHOD_TRACE, Pb__ReadTrace(PB__READ_TRACE__INIT)));
+        Pb__ReadSendCounts counts = PB__READ_SEND_COUNTS__INIT;
+        counts.domain = const_cast<char *>("example.test");
+        add(METHOD_SEND_COUNTS, ask(&directory, METHOD_SEND_COUNTS, counts));
+        counts.account = kAlice;
+        add(METHOD_SEND_COUNTS, ask(&s, METHOD_SEND_COUNTS, counts));
     }
 
     /* One key of each cost, so that rows, records, headers and bodies are all read. */
