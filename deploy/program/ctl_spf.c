@@ -100,28 +100,28 @@ static enum err take_route(struct ctl *c, const Pb__Setting *setting, void *user
     return OK;
 }
 
-static enum err find_senders(struct ctl *c, const struct config *config, struct senders *s)
+static enum err find_senders(struct ctl *c, const struct config *config, struct senders *s, struct buf *why)
 {
     const struct smarthost_options options = {
         .list = config->relay_smarthost, .tls = config->relay_tls, .user = "", .password_file = ""};
     Pb__Route otherwise = PB__ROUTE__INIT;
-    SCOPED_BUF(why, 4096);
     enum err e = ctl_setting_list(c, PB__SETTING_KIND__SETTING_ROUTE, take_route, s);
     if (e != ERR_UNSUPPORTED) { /* an older node has no routes */
         TRY(e);
     }
     if (!s->way_decided) {
-        TRY(smarthosts_parse(&options, &c->arena, &otherwise, &why));
+        TRY(smarthosts_parse(&options, &c->arena, &otherwise, why));
         take_way(s, &otherwise);
     }
     return OK;
 }
 
-enum err ctl_spf_gather(struct ctl *c, const struct config *config, struct slice given, struct zone_facts *f)
+enum err ctl_spf_gather(struct ctl *c, const struct config *config, struct slice given, struct zone_facts *f,
+                        struct buf *why)
 {
     SCOPED_BUF(terms, TERMS_BYTES_MAX);
     struct senders s = {.domain = f->domain, .sources = &terms};
-    TRY(find_senders(c, config, &s));
+    TRY(find_senders(c, config, &s, why));
     if (s.from_here) {
         TRY(buf_printf(&terms, "a:%s ", f->host));
     } else {

@@ -127,7 +127,7 @@ static enum err zone_gather(struct ctl *c, const struct config *config, struct s
     }
     gather_listeners(config, f);
     TRY(gather_readers(c, f));
-    TRY(ctl_spf_gather(c, config, spf, f));
+    TRY(ctl_spf_gather(c, config, spf, f, why));
     return zone_make(f, &c->arena, out);
 }
 
