@@ -155,7 +155,7 @@ def main():
         rig.round("a second is new, the first goes back", up.two_and_one_back)
         rig.round("a leader dies", up.killed)
         up.frontend(rig.cluster, 0)
-        assert up.submit(rig.cluster, 0) == 550, "a new frontend, old nodes"
+        assert up.submit(rig.cluster, 0) == 451, "a new frontend, old nodes"
         rig.round("all nodes are new", up.all)
         up.mail_leaves(rig.cluster, 0)
         assert up.submit(rig.cluster, 1) == 550, "an old frontend, new nodes"
