@@ -48,7 +48,7 @@ static void relay_drain(struct relay *r)
     while (r->n_parcels > 0 || loop_fibers(r->loop) > 1) {
         if (!r->abandoned && r->n_parcels > 0 && relay_now_ms(r) >= r->cut_ms + LAST_REPORTS_MS) {
             log_warn("relay.unreported", "storage does not take these results, so their mail may be sent again",
-                     LOG_U64("parcels", r->n_parcels), LOG_ERR(ERR_SHUTDOWN));
+                     LOG_U64("parcels", r->n_parcels));
             r->abandoned = true;
         }
         relay_tick(r);

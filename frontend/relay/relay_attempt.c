@@ -55,7 +55,9 @@ static void try_hop(struct tour *t, const struct route_hop *hop)
     c->needs_reset = false;
     relay_client_close(&c->client);
     bool open = relay_client_open(&c->client, &c->parcel->query, hop) == OK;
-    relay_count_opening(open);
+    if (!c->client.cancelled) {
+        relay_count_opening(open);
+    }
     t->connected = t->connected || c->client.connected;
     if (open) {
         (void)use_session(t, hop); /* a new one is never stale */

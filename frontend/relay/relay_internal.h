@@ -198,6 +198,7 @@ void relay_parcel_release(struct relay_parcel *p, uint64_t retry_ms);
 /* --- relay_report.c --- */
 MUST_CHECK enum err relay_shard_get(struct relay *r, uint32_t id, struct relay_shard **out);
 void relay_shards_free(struct relay *r);
+bool relay_shard_fails(const struct relay_shard *s);
 /* Has storage told of the parcel's result, and frees it then. */
 void relay_report_result(struct relay_parcel *p);
 /* Sends the renewal that is due, or the result that storage has put off. */

@@ -20,7 +20,7 @@ struct relay_shard {
     size_t n_unreported;
     struct list dots; /* fibers that wait to send one */
     bool running;
-    bool failing;
+    bool failing;    /* the last call had no answer */
     size_t suspects; /* so many go one by one, since storage has refused their call as a whole */
 };
 
@@ -84,12 +84,21 @@ static bool shard_allows_dot(const struct relay_shard *s, uint64_t now_ms)
                                    now_ms);
 }
 
+bool relay_shard_fails(const struct relay_shard *s)
+{
+    return s->failing;
+}
+
 bool relay_report_await_dot(struct relay_parcel *p)
 {
     while (!p->courier->client.cancelled) {
         uint64_t now_ms = clock_mono_ms(clock_system()); /* the process may have stood still since the round began */
         if (queue_lease_allows_dot(&p->lease, now_ms) && shard_allows_dot(p->shard, now_ms)) {
             return true;
+        }
+        if (p->shard->failing) { /* mail of other shards needs the connection's place */
+            relay_client_cancel(&p->courier->client);
+            break;
         }
         relay_wait(&p->shard->dots, relay_tick_ms(p->relay));
     }
@@ -222,22 +231,24 @@ static void give_up_first(struct relay_shard *s)
 }
 
 /* One result that storage will never take must not stop the shard's mail. */
-static void report_failed(struct relay_shard *s, size_t n_results, enum err e)
+static void report_refused(struct relay_shard *s, size_t n_results, enum err e)
 {
-    bool refused = e == ERR_INVAL || e == ERR_CORRUPT;
-    if (refused && n_results > 1) {
+    s->failing = false;
+    if (n_results > 1) {
         s->suspects = n_results;
         return;
     }
-    if (refused) {
-        log_warn("relay.unreported", "storage does not take these results, so their mail may be sent again",
-                 LOG_U64("parcels", 1), LOG_ERR(e));
-        give_up_first(s);
-        return;
-    }
+    log_warn("relay.unreported", "storage refuses a result, so its mail may be sent again", LOG_U64("shard", s->id),
+             LOG_ERR(e));
+    give_up_first(s);
+}
+
+static void report_failed(struct relay_shard *s, enum err e)
+{
     if (!s->failing) {
         log_warn("relay.report", "a shard takes no results; its mail waits", LOG_U64("shard", s->id), LOG_ERR(e));
     }
+    s->failing = true;
     fiber_sleep(relay_tick_ms(s->relay));
 }
 
@@ -250,11 +261,13 @@ static void reporter_main(void *arg)
         op.holder = s->relay->id;
         op.results = results;
         enum err e = report_once(s, &op);
-        bool failed = e != OK;
-        if (failed) {
-            report_failed(s, op.n_results, e);
+        if (e == OK) {
+            s->failing = false;
+        } else if (e == ERR_INVAL || e == ERR_CORRUPT) {
+            report_refused(s, op.n_results, e);
+        } else {
+            report_failed(s, e);
         }
-        s->failing = failed;
         relay_wake_all(&s->dots);
     }
     while (!list_empty(&s->line)) {

@@ -40,7 +40,8 @@ static bool steps_aside(const struct relay_poller *p)
 
 bool relay_gives_up(const struct relay_parcel *p)
 {
-    return p->relay->draining || steps_aside(p->poller) || queue_lease_is_over(&p->lease, relay_now_ms(p->relay));
+    return p->relay->draining || steps_aside(p->poller) || relay_shard_fails(p->shard) ||
+           queue_lease_is_over(&p->lease, relay_now_ms(p->relay));
 }
 
 void relay_note_reached(struct relay *r)
@@ -150,7 +151,7 @@ static enum err take_once(struct relay_poller *p, bool leaving)
     take.lease_ms = r->config.lease_ms;
     if (!leaving) {
         TRY(offer_room(r, &arena, &take));
-        if (!p->answers) {
+        if (!p->answers) { /* to know at once that it does */
             take.wait_ms = 0;
         }
         request.timeout_ms = take.wait_ms + ANSWER_MS;

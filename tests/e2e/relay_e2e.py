@@ -271,6 +271,23 @@ class Attempts(RelayCase):
         self.stop(relay)
         remote.wait_commands("QUIT")
 
+    def test_a_reply_that_trickles_in_has_one_time_limit(self) -> None:
+        with socket.create_server(("127.0.0.1", 0)) as listener:
+            self.route("trickle.test", [listener.getsockname()[1]])
+            self.send(to := many(1, "trickle.test"))
+            relay = self.relay(timeout="500 ms")
+            with listener.accept()[0] as connection, self.assertRaises(ConnectionError):
+                for _ in range(150):
+                    connection.sendall(b"220-wait\r\n")
+                    time.sleep(0.1)
+        self.assertEqual(relay.outcomes(to), [LOST])
+
+    def test_a_relay_alone_needs_neither_the_ports_nor_the_certificate_of_a_frontend(self) -> None:
+        taken = {f"{name}.listen": f"127.0.0.1:{self.closed_port()}" for name in pillarbox.LISTENERS if name != "admin"}
+        relay = Relay(self.server, {**taken, "tls.certificate": "/nowhere"})
+        self.addCleanup(self.stop, relay)
+        relay.wait_metric("pillarbox_relay_nodes 1")
+
     def test_a_large_message_arrives_whole(self) -> None:
         remote = self.remote(Rule("body", Stall(0.3)), certificate=self.certificate)
         body = b"".join(b"." * (i % 3) + b"%d" % i * (i % 20) + b"\r\n" for i in range(120_000))
@@ -295,6 +312,7 @@ class Attempts(RelayCase):
         storage.send_signal(signal.SIGSTOP)
         remote.release()
         eventually(lambda: relay.events("relay.report"), "the relay to miss storage")
+        remote.wait(lambda: remote.open_now == 0, "the connection's place to be freed")
         self.assertEqual((len(remote.commands("DATA")), len(remote.offered)), (2, 1))
         storage.send_signal(signal.SIGCONT)
         self.assertEqual(relay.outcomes(many(2)), [DELIVERED] * 2)
