@@ -80,6 +80,7 @@ struct relay_site {
     uint64_t used_ms;
 
     uint32_t backlog; /* parcels from its lane, or for its servers, that have not begun */
+    uint32_t guests;  /* those of them from other lanes */
     struct relay_pace pace;
     struct list waiting;        /* parcels for its servers */
     struct route_limits limits; /* of the last one that was first in line */

@@ -105,7 +105,7 @@ void relay_sites_free(struct relay *r)
 
 /* --- the backlog --- */
 
-/* Storage takes turns between senders, and the line here does not. So it holds no more than what begins within
+/* Storage takes turns between senders, and the line here does not. So it asks for no more than what begins within
  * RELAY_PACE_MS, or one parcel for each connection. */
 uint32_t relay_site_appetite(const struct relay_site *s)
 {
@@ -134,6 +134,9 @@ void relay_site_leave(struct relay_parcel *p)
 {
     list_remove(&p->node);
     p->waits_since_ms = 0;
+    if (p->site != NULL) {
+        p->site->guests--;
+    }
     leave_backlog(&p->lane);
     leave_backlog(&p->site);
 }
@@ -148,6 +151,7 @@ void relay_site_add(struct relay_parcel *p)
     if (s != p->lane) {
         p->site = s;
         s->backlog++;
+        s->guests++;
     }
     p->waits_since_ms = s->used_ms;
     if (p->returns > 0) {

@@ -67,14 +67,16 @@ void relay_note_unreached(struct relay_site *s, const char *why)
 
 /* --- room --- */
 
-/* A site that is nearly full gets none, so that parcels come in batches. */
+/* A site that is nearly full gets none, so that parcels come in batches. Guests take no room: a newsletter to
+ * thousands of domains would otherwise keep the site's own lane shut. */
 static uint32_t site_room(const struct relay_site *s)
 {
     uint32_t appetite = relay_site_appetite(s);
-    if (s->backlog >= appetite - appetite / 4) {
+    uint32_t taken = s->backlog - s->guests;
+    if (taken >= appetite - appetite / 4) {
         return 0;
     }
-    return appetite - s->backlog;
+    return appetite - taken;
 }
 
 /* The node does not learn that a full site has room again until the next call. That comes the later, the longer the

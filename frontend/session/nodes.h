@@ -76,8 +76,7 @@ struct node_route {
 MUST_CHECK enum err nodes_take(struct nodes *m, struct node_route *r);
 /* The nodes that calls are routed to. Returns their number. */
 size_t nodes_ids(const struct nodes *m, uint64_t out[NODES_MAX]);
-/* Takes this one, for a call about no shard. ERR_NOTFOUND: it is not among them. ERR_UNAVAILABLE: it does not answer.
- */
+/* Takes this one, for a call about no shard. ERR_NOTFOUND: it is not among them. ERR_UNAVAILABLE: no link. */
 MUST_CHECK enum err nodes_take_node(struct nodes *m, uint64_t id, struct node_route *r);
 void nodes_give(struct nodes *m, struct node_route *r);
 /* After an attempt failed with e (and the reply's hint): true: try again at once, false: after a pause. */

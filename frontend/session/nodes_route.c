@@ -134,7 +134,7 @@ enum err nodes_take_node(struct nodes *m, uint64_t id, struct node_route *r)
     if (slot == SLOT_NONE) {
         return ERR_NOTFOUND;
     }
-    if (!take_slot(m, r, slot, false)) {
+    if (!take_slot(m, r, slot, true)) {
         return ERR_UNAVAILABLE;
     }
     return OK;
