@@ -15,12 +15,21 @@ struct dns {
     bool stopped;
 };
 
+static void turn_away(struct dns_question *q)
+{
+    memo_fill(q->item, ERR_SHUTDOWN);
+    mem_free(q);
+}
+
 static void *dns_thread(void *arg)
 {
     struct dns *d = arg;
     pthread_mutex_lock(&d->lock);
-    while (!d->stopped || !list_empty(&d->questions)) {
-        struct list *next = list_pop_front(&d->questions);
+    while (!d->stopped) {
+        struct list *next = NULL;
+        if (dns_channel_has_room(d->channel)) {
+            next = list_pop_front(&d->questions);
+        }
         pthread_mutex_unlock(&d->lock);
         if (next != NULL) {
             dns_channel_ask(d->channel, LIST_ENTRY(next, struct dns_question, node));
@@ -28,6 +37,9 @@ static void *dns_thread(void *arg)
             dns_channel_turn(d->channel);
         }
         pthread_mutex_lock(&d->lock);
+    }
+    while (!list_empty(&d->questions)) {
+        turn_away(LIST_ENTRY(list_pop_front(&d->questions), struct dns_question, node));
     }
     pthread_mutex_unlock(&d->lock);
     dns_channel_close(d->channel);
@@ -99,8 +111,7 @@ static void hand_to_thread(struct dns *d, struct slice name, enum dns_type type,
     memcpy(q->name, name.p, name.n);
     pthread_mutex_lock(&d->lock);
     if (d->stopped) {
-        memo_fill(item, ERR_SHUTDOWN);
-        mem_free(q);
+        turn_away(q);
     } else {
         list_push_back(&d->questions, &q->node);
         dns_channel_wake(d->channel);

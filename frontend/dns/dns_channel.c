@@ -25,6 +25,11 @@
  * gets tries enough, and the deadline is kept here. */
 #define TRIES 6
 
+/* A burst would overflow the buffers of UDP sockets, so only this many questions are open and recent. Those that take
+ * longer wait for distant servers, and must not hold up the others. */
+#define RECENT_MAX 64
+#define RECENT_MS 100
+
 #define TTL_S_MIN 1 /* also of failures */
 #define TTL_S_MAX 3600
 #define NEGATIVE_TTL_S_MAX 300
@@ -152,11 +157,21 @@ static void on_addresses(void *arg, int status, int timeouts, struct ares_addrin
 
 /* --- asking and waiting --- */
 
+bool dns_channel_has_room(const struct dns_channel *c)
+{
+    struct list *node = c->waiting.prev;
+    for (unsigned i = 1; i < RECENT_MAX && node != &c->waiting; i++) {
+        node = node->prev;
+    }
+    return node == &c->waiting ||
+           LIST_ENTRY(node, struct dns_question, node)->sent_ms + RECENT_MS <= clock_mono_ms(clock_system());
+}
+
 void dns_channel_ask(struct dns_channel *c, struct dns_question *q)
 {
     metric_inc(&metric_questions);
     q->channel = c;
-    q->deadline_ms = clock_mono_ms(clock_system()) + c->timeout_ms;
+    q->sent_ms = clock_mono_ms(clock_system());
     list_push_back(&c->waiting, &q->node);
     if (++c->n_questions > QUESTIONS_MAX) {
         question_end(q, ERR_OVERLOAD);
@@ -201,7 +216,7 @@ static void end_overdue(struct dns_channel *c)
     uint64_t now_ms = clock_mono_ms(clock_system());
     while (!list_empty(&c->waiting)) {
         struct dns_question *q = LIST_ENTRY(c->waiting.next, struct dns_question, node);
-        if (q->deadline_ms > now_ms) {
+        if (q->sent_ms + c->timeout_ms > now_ms) {
             return;
         }
         question_end(q, ERR_TIMEOUT);

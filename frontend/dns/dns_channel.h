@@ -18,12 +18,14 @@ struct dns_question {
     char name[DNS_NAME_BYTES_MAX + 1];
     struct memo_item *item; /* is filled with a struct dns_answer; NULL afterwards */
     struct dns_channel *channel;
-    uint64_t deadline_ms;
+    uint64_t sent_ms;
 };
 
 MUST_CHECK enum err dns_channel_open(const struct dns_config *cfg, struct dns_channel **out, struct buf *why);
 /* Open questions fail with ERR_SHUTDOWN. */
 void dns_channel_close(struct dns_channel *c);
+/* False: the next question should wait for a later turn. */
+bool dns_channel_has_room(const struct dns_channel *c);
 /* Takes over the question, which is from mem_alloc. */
 void dns_channel_ask(struct dns_channel *c, struct dns_question *q);
 /* Waits for an answer, a timeout or dns_channel_wake, and handles it. */

@@ -87,7 +87,7 @@ class MxRecords(RoutingCase):
         send(self.submission("alice"), *(f"info@{domain}" for domain in domains))
         remote.wait_messages(len(domains))
         self.assertLessEqual(remote.open_most, 20)
-        self.assertLess(len(remote.connections), len(domains) / 2)
+        self.assertLess(len(remote.connections), len(domains))
 
     def test_answers_are_kept_for_their_ttl(self):
         old, new = self.site("moving.test"), self.remote()

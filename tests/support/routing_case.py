@@ -61,7 +61,8 @@ class RoutingCase(case.ServerCase):
         """Sends to a new recipient in the domain, and returns the part in front of the domain."""
         local, sender = f"to{next(_numbers)}@", self.address(user)
         with self.submission() as client:
-            client.starttls(context=self.tls())
+            if "REQUIRETLS" in options:
+                client.starttls(context=self.tls())
             client.login(sender, self.password(user))
             client.sendmail(sender, [local + domain], f"From: {sender}\r\n{header}\r\nHello.\r\n", list(options))
         return local

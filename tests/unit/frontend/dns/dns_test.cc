@@ -147,6 +147,12 @@ class Resolver
         ASSERT_EQ(2, recvfrom(fd_, p.data(), 2, 0, &from, &size)); /* the id */
         ASSERT_GT(sendto(fd_, p.data(), p.size(), 0, &from, size), 0);
     }
+    void ignore()
+    {
+        char byte;
+        ASSERT_TRUE(asked(60000));
+        ASSERT_EQ(1, recv(fd_, &byte, 1, 0));
+    }
     std::string address;
 
   private:
@@ -208,6 +214,19 @@ TEST_F(Client, the_next_resolver_is_asked_when_one_fails)
     resolver.answer(0x8182);
     second.answer();
     EXPECT_EQ("hi secure", waiting.get());
+}
+
+TEST_F(Client, a_burst_is_paced_and_not_stopped_by_unanswered_questions)
+{
+    ASSERT_EQ(OK, open(resolver.address, 600000));
+    uint64_t began_ms = clock_mono_ms(clock_system());
+    for (int i = 0; i < 1000; i++) {
+        dns_prefetch(d, (std::to_string(i) + ".test").c_str(), DNS_TXT);
+    }
+    for (int i = 0; i < 200; i++) {
+        ASSERT_NO_FATAL_FAILURE(resolver.ignore());
+    }
+    EXPECT_GE(clock_mono_ms(clock_system()) - began_ms, 300u);
 }
 
 TEST_F(Client, silence_times_out)
