@@ -93,9 +93,29 @@ TEST_F(Takeover, time_in_which_the_account_is_fenced_does_not_count)
 {
     serve(kLease / 2);
     fence();
+    const uint64_t index = one.index;
     EXPECT_EQ(1u, serve(3 * kLease));
+    EXPECT_EQ(index, one.index) << "nothing was proposed";
     move_to(MOVE_ABORTING);
     must_lapse_after_a_lease();
+}
+
+TEST_F(Takeover, a_fence_between_two_rounds_starts_the_count_again)
+{
+    serve(kLease - 1);
+    fence();
+    move_to(MOVE_ABORTING);
+    must_lapse_after_a_lease();
+}
+
+TEST_F(Takeover, a_later_lease_with_an_earlier_end_has_its_own_count)
+{
+    serve(kLease - 1);
+    now.wall_ms -= 2 * kLease;
+    send({kBob, "later"});
+    serve(kLease - 1);
+    EXPECT_EQ(2u, relay.count("letter"));
+    EXPECT_EQ(1u, relay.count("later"));
 }
 
 TEST_F(Takeover, ready_mail_of_a_fenced_account_waits_for_the_end_of_the_fence)
