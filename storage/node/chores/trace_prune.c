@@ -3,19 +3,11 @@
 #include "proto/base/kv_scope.h"
 #include "proto/base/log.h"
 #include "proto/base/minmax.h"
+#include "proto/schema/queue_admin.pb-c.h"
+#include "storage/apply/trace_due.h"
 #include "storage/node/chores/propose_wait.h"
-#include "storage/queue/trace.h"
 
 #define STEPS_MAX 25 /* a shard and tick: 50,000 rows, and a message has two or three */
-/* Dropping begins when a bound is exceeded by this fraction of it, so that each entry drops many rows. */
-#define SLACK_DIVISOR 64
-
-static bool is_overgrown(const struct node_common *n, const struct trace_extent *extent)
-{
-    uint64_t age_ms = u64_minus(clock_wall_ms(n->clock), extent->oldest_ms);
-    return age_ms > n->history_ms + n->history_ms / SLACK_DIVISOR ||
-           extent->bytes > n->history_bytes + n->history_bytes / SLACK_DIVISOR;
-}
 
 /* Goes on to the first shard from *io_shard on that needs a step; ERR_NOTFOUND. All in one read transaction, since each
  * makes the writer publish a turn. */
@@ -25,12 +17,12 @@ static enum err find_overgrown(const struct worker *by, struct shard_id *io_shar
     TRY(kv_begin(by->node->kv, false, &t));
     for (; io_shard->v < by->node->n_shards; io_shard->v++) {
         struct store s = {.t = t};
-        struct trace_extent extent;
+        bool due;
         if (worker_led_prefix(by, *io_shard, s.prefix) != OK) {
             continue;
         }
-        TRY(trace_extent_get(&s, &extent));
-        if (is_overgrown(by->node, &extent)) {
+        TRY(trace_drop_due(&s, clock_wall_ms(by->node->clock), by->node->history_ms, by->node->history_bytes, &due));
+        if (due) {
             return OK;
         }
     }
