@@ -25,9 +25,11 @@ static const struct {
     const char *event, *text;
     struct metric *metric;
 } results[] = {
-    [RELAY_DEFERRED] = {"relay.deferred", "message waits for another attempt", &metric_deferred},
-    [RELAY_DELIVERED] = {"relay.delivered", "message sent", &metric_delivered},
-    [RELAY_FAILED] = {"relay.failed", "message cannot be delivered", &metric_failed},
+    [RELAY_DEFERRED] = {.event = "relay.deferred",
+                        .text = "message waits for another attempt",
+                        .metric = &metric_deferred},
+    [RELAY_DELIVERED] = {.event = "relay.delivered", .text = "message sent", .metric = &metric_delivered},
+    [RELAY_FAILED] = {.event = "relay.failed", .text = "message cannot be delivered", .metric = &metric_failed},
 };
 
 void relay_metrics_register(void)
