@@ -34,6 +34,7 @@ void handoff_delivery_fini(struct handoff_delivery *d)
 void handoff_delivery_reset(struct handoff_delivery *d)
 {
     d->tried = d->settled = false;
+    d->staged_index = 0;
     buf_reset(&d->op);
     buf_reset(&d->body);
     buf_reset(&d->result);
@@ -179,7 +180,15 @@ static enum err stage_for_send(struct handoff_delivery *d, Pb__OpSend *op)
         return ERR_CORRUPT;
     }
     TRY(stage_begin(d, 0, &op->body->staged_index));
-    return stage_or_abort(d, 0, op->body->staged_index);
+    d->staged_index = op->body->staged_index;
+    return stage_or_abort(d, 0, d->staged_index);
+}
+
+void handoff_delivery_unstage(struct handoff_delivery *d)
+{
+    if (d->staged_index != 0) {
+        stage_abort(d, 0, d->staged_index);
+    }
 }
 
 static bool goes_attached(const struct handoff_delivery *d)

@@ -146,6 +146,7 @@ static enum err batch_deliver(struct batch *b)
         }
         if (handoff_delivery_may_retry(d, d->step.status)) {
             failed = d->step.status;
+            handoff_delivery_unstage(d);
         } else {
             delivery_settle(d);
         }

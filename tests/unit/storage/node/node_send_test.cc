@@ -10,6 +10,7 @@ namespace
 class NodeSendTest : public NodeTest
 {
   protected:
+    const Account shard_itself = {0, 1, ""};
     Account alice, bob;
 
     void SetUp() override
@@ -33,6 +34,23 @@ class NodeSendTest : public NodeTest
         return write(1, METHOD_SEND, send_op(s, msg, record_of(msg)), s.staged_index == 0 ? msg : "").e();
     }
 
+    uint64_t stage_whole(const std::string &msg)
+    {
+        uint64_t index = stage(shard_itself, msg);
+        for (size_t off = 0; off < msg.size(); off += STAGE_CHUNK_BYTES) {
+            EXPECT_EQ(OK, stage_chunk(shard_itself, index, msg, off).e());
+        }
+        return index;
+    }
+
+    void set_quota(const Account &a, uint64_t bytes)
+    {
+        Pb__OpQuotaSet op = PB__OP_QUOTA_SET__INIT;
+        op.account = a.id;
+        op.quota_bytes = bytes;
+        ASSERT_EQ(OK, call(a.shard, a.id, METHOD_QUOTA_SET, &op.base).e());
+    }
+
     /* The first parcel that the account has ever had. */
     bool lease_first(uint32_t shard, uint64_t account)
     {
@@ -43,17 +61,30 @@ class NodeSendTest : public NodeTest
 
 TEST_F(NodeSendTest, ALargeBodyReachesOtherShardsAlsoForANotice)
 {
-    const Account shard_itself = {0, 1, ""};
     std::string msg = message("large", 400000);
     Send s = {{Letter{alice.id}}, {{bob.id, bob.name, 2}, {999, "gone@example.test", 3}}};
-    s.staged_index = stage(shard_itself, msg);
-    for (size_t off = 0; off < msg.size(); off += STAGE_CHUNK_BYTES) {
-        ASSERT_EQ(OK, stage_chunk(shard_itself, s.staged_index, msg, off).e());
-    }
+    s.staged_index = stage_whole(msg);
     ASSERT_EQ(OK, send(s, msg));
     ASSERT_TRUE(eventually([&] { return inbox(bob).messages == 1; }));
     EXPECT_TRUE(msg == body(bob, 1));
     EXPECT_TRUE(eventually([&] { return lease_first(3, 0); }));
+}
+
+TEST_F(NodeSendTest, TheTriesForAFullMailboxLeaveNothingStaged)
+{
+    std::string msg = message("large", 200000);
+    Account carol = make_account("carol", 1);
+    set_quota(alice, 1);
+    uint64_t first = stage_whole(msg);
+    ASSERT_EQ(OK, send({{{alice.id, {{"a@x"}}}}, {{alice.id, alice.name}}, {}, {0}, first}, msg));
+    /* Carol reserves an index again and again. The entries between hers are those of the tries. */
+    uint64_t next = stage(carol, msg);
+    ASSERT_TRUE(eventually([&] { return stage(carol, msg) >= ++next + 4; }));
+    set_quota(alice, 0);
+    ASSERT_TRUE(eventually([&] { return inbox(alice).messages == 1; }));
+    for (uint64_t index = stage(shard_itself, msg) - 1; index > first; index--) {
+        EXPECT_EQ(ERR_NOTFOUND, stage_chunk(shard_itself, index, msg, 0).e()) << index;
+    }
 }
 
 TEST_F(NodeSendTest, LocalRecipientsGetPostponedMailAtItsReleaseAlsoAfterARestart)
