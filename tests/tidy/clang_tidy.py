@@ -39,7 +39,7 @@ def commands(build):
     with open(os.path.join(build, "compile_commands.json")) as f:
         for entry in json.load(f):
             rel = os.path.relpath(entry["file"], ROOT)
-            if rel.endswith(".c") and rel.split("/")[0] in ("proto", "storage", "replication", "frontend", "program"):
+            if rel.endswith(".c") and rel.split("/")[0] in ("proto", "storage", "replication", "frontend", "deploy"):
                 argv = [w for w in shlex.split(entry["command"]) if not FLAGS_OF_GCC.fullmatch(w)]
                 start = next(i for i, w in enumerate(argv) if w.startswith("-"))
                 flags = argv[start:]
