@@ -1,6 +1,7 @@
 #include <stdio.h>
 
 #include "deploy/program/roles.h"
+#include "deploy/program/routing.h"
 #include "proto/base/scope.h"
 
 #define TEXT_BYTES_MAX (1024 * 1024)
@@ -19,9 +20,9 @@ static enum err role_config_print(const struct config *c)
 int role_config(const struct config *c)
 {
     SCOPED_BUF(why, TEXT_BYTES_MAX);
-    if (listeners_check(c, &why) != OK) {
-        struct slice w = buf_slice(&why);
-        fprintf(stderr, "pillarbox: the configuration was refused\n%.*s", (int)w.n, (const char *)w.p);
+    if (listeners_check(c, &why) != OK || routing_check(c, &why) != OK) {
+        struct slice w = slice_trim(buf_slice(&why));
+        fprintf(stderr, "pillarbox: the configuration was refused\n%.*s\n", (int)w.n, (const char *)w.p);
         return 2;
     }
     if (role_config_print(c) != OK) {

@@ -2,6 +2,7 @@
 
 #include <unistd.h>
 
+#include "proto/base/explain.h"
 #include "proto/base/log.h"
 
 #define SYSTEM_AUTHORITIES "/etc/ssl/certs/ca-certificates.crt"
@@ -31,6 +32,30 @@ static const char *authorities_path(const struct config *c)
     return NULL;
 }
 
+static struct smarthost_options smarthosts_of(const struct config *c)
+{
+    return (struct smarthost_options){.list = c->relay_smarthost,
+                                      .tls = c->relay_tls,
+                                      .user = c->relay_user,
+                                      .password_file = c->relay_password_file};
+}
+
+enum err routing_check(const struct config *c, struct buf *why)
+{
+    const struct smarthost_options smarthosts = smarthosts_of(c);
+    const struct dns_config resolvers = routing_dns_config(c);
+    struct dns *dns = NULL;
+    enum err e = smarthosts_check(&smarthosts, why);
+    if (e != OK) {
+        return EXPLAIN(why, e, " (relay.smarthost, relay.tls, relay.user, relay.password_file)");
+    }
+    if (resolvers.servers[0] != '\0') {
+        TRY(dns_open(&resolvers, &dns, why));
+        dns_close(dns);
+    }
+    return OK;
+}
+
 enum err routing_open(const struct config *c, struct backend *backend, struct router **out, struct buf *why)
 {
     const struct router_config cfg = {.backend = backend,
@@ -38,10 +63,7 @@ enum err routing_open(const struct config *c, struct backend *backend, struct ro
                                       .smarthosts_by_system = c->dns_smarthosts_by_system,
                                       .hostname = c->hostname,
                                       .authorities = authorities_path(c),
-                                      .smarthosts = {.list = c->relay_smarthost,
-                                                     .tls = c->relay_tls,
-                                                     .user = c->relay_user,
-                                                     .password_file = c->relay_password_file},
+                                      .smarthosts = smarthosts_of(c),
                                       .port = (uint16_t)c->relay_port,
                                       .sts_port = (uint16_t)c->relay_sts_port,
                                       .private_mx = c->relay_private_mx};

@@ -9,6 +9,7 @@
 #define PASSWORD_BYTES_MAX 1024
 #define PASSWORD_FILE_BYTES_MAX 8192 /* file_read needs room for a block more than the file has */
 #define IMPLICIT_TLS_SCHEME "smtps://"
+#define BYTE_ORDER_MARK "\xef\xbb\xbf" /* editors on Windows begin a file with it */
 
 static bool has_control(struct slice text)
 {
@@ -43,12 +44,16 @@ static enum err options_check(const struct smarthost_options *o, struct buf *why
 static enum err password_read(const char *path, struct buf *text, struct buf *why)
 {
     TRY(file_read(path, text, why));
+    if (slice_istarts_with(buf_slice(text), BYTE_ORDER_MARK)) {
+        buf_consume(text, strlen(BYTE_ORDER_MARK));
+    }
     struct slice line = buf_slice(text);
     while (line.n > 0 && (line.p[line.n - 1] == '\n' || line.p[line.n - 1] == '\r')) {
         line.n--;
     }
     if (line.n == 0 || line.n > PASSWORD_BYTES_MAX || has_control(line)) {
-        return EXPLAIN(why, ERR_INVAL, "%s must hold one line, a password of up to %d bytes", path, PASSWORD_BYTES_MAX);
+        return EXPLAIN(why, ERR_INVAL, "%s must hold one line of UTF-8, a password of up to %d bytes", path,
+                       PASSWORD_BYTES_MAX);
     }
     buf_truncate(text, line.n);
     return OK;
@@ -114,4 +119,16 @@ enum err smarthosts_parse(const struct smarthost_options *options, struct arena 
         TRY(smarthost_parse(piece_take(&list, ','), common, arena, &route->smarthosts[route->n_smarthosts], why));
     }
     return OK;
+}
+
+enum err smarthosts_check(const struct smarthost_options *options, struct buf *why)
+{
+    const struct smarthost_options without_login = {options->list, options->tls, "", ""};
+    Pb__Route route = PB__ROUTE__INIT;
+    SCOPED_ARENA(arena, 64 * 1024);
+    if (options->list[0] == '\0') {
+        return OK;
+    }
+    TRY(options_check(options, why));
+    return smarthosts_parse(&without_login, &arena, &route, why);
 }

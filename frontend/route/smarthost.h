@@ -25,6 +25,8 @@ struct smarthost_options {
  * the reason in why. */
 MUST_CHECK enum err smarthosts_parse(const struct smarthost_options *options, struct arena *arena, Pb__Route *route,
                                      struct buf *why);
+/* The same checks, but the password file is not opened. */
+MUST_CHECK enum err smarthosts_check(const struct smarthost_options *options, struct buf *why);
 
 #ifdef __cplusplus
 }

@@ -451,6 +451,14 @@ class Configuration(case.unittest.TestCase):
         self.assertIn("smtp.listen 0.0.0.0:2525 and imap.listen 127.0.0.1:2525 are one address", r.stderr)
         self.assertIn("pop3.listen: localhost: expected address:port", r.stderr)
 
+    def test_smarthosts_and_resolvers_are_checked_without_the_password_file(self):
+        good = ("relay.smarthost=a.test:587, [::1]", "relay.user=me", "relay.password_file=/nowhere", "dns.servers=127.0.0.1:5353")
+        self.assertEqual(self.run_with(*good).returncode, 0)
+        for bad in ("relay.smarthost=a.test 587", "relay.user=", "relay.tls=off", "dns.servers=localhost"):
+            r = self.run_with(*good, bad)
+            self.assertEqual((r.returncode, r.stdout), (2, ""), bad)
+            self.assertIn(bad.split("=")[0], r.stderr)
+
     def test_every_key_is_documented_and_taken_from_the_environment(self):
         text = self.run_with().stdout
         keys = re.findall(r"^([a-z0-9_.]+): (.*)$", text, re.M)

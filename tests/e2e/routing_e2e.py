@@ -143,7 +143,7 @@ class Routes(RoutingCase):
 
     def password_file(self):
         path = pathlib.Path(self.server.folder, "password")
-        path.write_text("open sesame\n")
+        path.write_text("open sesame\r\n", encoding="utf-8-sig")  # as Windows saves it
         return path
 
     def test_one_providers_domains_go_through_a_relay_and_the_rest_direct(self):
