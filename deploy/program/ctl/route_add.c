@@ -231,7 +231,7 @@ CTL_CMD(route_add) = {
     .args = "NAME [--from SENDERS] [--to DOMAINS] [--site MX_HOSTS] [--direct | --smarthost HOSTS [--tls MODE] "
             "[--user USER --password-file FILE]] [--source ADDRESSES] [--helo NAME] [--connections N] "
             "[--messages-minute N] [--replace]",
-    .help = "Says how mail leaves that fits --from, --to and --site. Lists have commas, and *.DOMAIN stands for the "
-            "names below it. Way, source and limits each come from the first route, by name, that fits and has them.",
+    .help = "say how mail leaves that fits --from, --to and --site; lists have commas, and *.DOMAIN stands for the "
+            "names below it; way, source and limits each come from the first route, by name, that fits and has them",
     .run = route_add_run,
 };

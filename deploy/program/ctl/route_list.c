@@ -154,6 +154,6 @@ static int route_list_run(struct ctl *c, int argc, char **argv)
 CTL_CMD(route_list) = {
     .name = "route list",
     .args = "[--json]",
-    .help = "The routes in the order in which they are looked at, without passwords.",
+    .help = "list the routes in the order in which they are looked at, without passwords",
     .run = route_list_run,
 };

@@ -27,6 +27,6 @@ static int route_remove_run(struct ctl *c, int argc, char **argv)
 CTL_CMD(route_remove) = {
     .name = "route remove",
     .args = "NAME",
-    .help = "Removes a route. Mail in the queue follows the other routes from its next attempt on.",
+    .help = "remove a route; queued mail follows the other routes from its next attempt on",
     .run = route_remove_run,
 };

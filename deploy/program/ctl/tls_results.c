@@ -68,7 +68,7 @@ static int tls_results_run(struct ctl *c, int argc, char **argv)
 CTL_CMD(tls_results) = {
     .name = "tls results",
     .args = "[DOMAIN] [--json]",
-    .help =
-        "How TLS went with the domains that ask for reports (TLS-RPT): day, domain, policy, result, sessions, host.",
+    .help = "show how TLS went with the domains that ask for reports (TLS-RPT): day, domain, policy, result, sessions, "
+            "host",
     .run = tls_results_run,
 };
