@@ -66,14 +66,16 @@ enum err ctl_setting_list(struct ctl *c, Pb__SettingKind kind, ctl_setting_visit
     return e;
 }
 
-/* A new cluster begins at the first level and rises within seconds. At a level in between it waits for an upgrade. */
+/* A new cluster begins at the first level and rises within seconds. At a level in between it waits for an upgrade of
+ * the other nodes, if there are any. */
 static bool level_is_rising(struct ctl *c)
 {
     const Pb__ReadMapResult *map;
     if (ctl_map(c, &map) != OK || map->level < LEVEL_QUEUE) {
         return false;
     }
-    return map->cluster == NULL || map->cluster->level <= LEVEL_FIRST || map->cluster->level >= LEVEL_QUEUE;
+    return map->n_nodes <= 1 || map->cluster == NULL || map->cluster->level <= LEVEL_FIRST ||
+           map->cluster->level >= LEVEL_QUEUE;
 }
 
 static enum err setting_write(struct ctl *c, const Pb__OpSettingSet *op)

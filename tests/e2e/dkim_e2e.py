@@ -177,13 +177,27 @@ class Signatures(SigningCase):
         for bad in ("b.test", "a b@b.test", "<a@b.test>", "a\r\n@b.test"):
             self.fails(1, "identity", "add", user, bad)
         grants = [("grant", "@xn--bro-hoa.test"), ("grant", "a@b.test")]
-        self.assertEqual(listed(user), [("account", user), ("catch-all", "@all.test"), ("alias", "near@example.test")] + grants)
+        self.assertEqual(listed(user), [("account", user), ("alias", "near@example.test"), ("catch-all", "@all.test")] + grants)
         with ThreadPoolExecutor(6) as operators:
             list(operators.map(lambda i: self.server.ctl("identity", "add", user, f"u{i}@b.test"), range(6)))
         self.assertCountEqual(listed(), grants + [("grant", f"u{i}@b.test") for i in range(6)])
         self.server.ctl("user", "remove", user)
         self.new_user("ida")
         self.assertEqual(listed(), [])
+
+    def test_a_list_of_identities_follows_chains_and_does_not_ask_for_other_users_aliases(self):
+        def reads():
+            return int(re.search(r'rpc_requests_total{kind="read"} (\d+)', self.server.get("/metrics")[1])[1])
+        user = self.new_user("jo")
+        self.server.ctl("domain", "add", "straße.test", "--no-dkim")
+        chain = {"c@example.test": "JO+x@Example.test", "@xn--strae-oqa.test": "c@example.test", "a@example.test": "any@straße.test"}
+        others = {f"other{i}@example.test": "alice@example.test" for i in range(40)}
+        for alias, target in (chain | others).items():
+            self.server.ctl("alias", "add", alias, target)
+        before = reads()
+        self.assertEqual([i["address"] for i in self.ask("identity", "list", user)], [user, *chain])
+        if not self.server.split:  # else the metrics are the frontend's
+            self.assertIn(reads() - before, range(1, len(others)))
 
 
 class LabCase(SigningCase):
@@ -289,7 +303,8 @@ class Upgrade(SigningCase):
         self.server.kill9()
         del self.server.settings["cluster.level_max"]
         self.server.restart()
-        eventually(lambda: self.server.ctl("dkim", "rotate", DOMAIN, check=False).returncode == 0, "the next level")
+        self.assertEqual(self.server.ctl("domain", "add", "at-once.test").stderr, "")
+        self.server.ctl("dkim", "rotate", DOMAIN)
         self.server.ctl("dkim", "activate", DOMAIN, "--force")
         client = self.submission("alice")
         eventually(lambda: (client.mail(client.user), client.rcpt("r@remote.test"), client.rset())[1][0] == 250, "the frontend to see it")
