@@ -124,12 +124,18 @@ else
   outside="goes straight to their servers. If your network blocks port 25, start with --smarthost."
 fi
 if [ -n "$smarthost_user" ]; then
-  if [ ! -s "$data/smarthost-password" ]; then
-    IFS= read -rs -p "Password of $smarthost_user at $smarthost: " pw || true
+  # One provider's password must not go to another.
+  login="$smarthost_user at $smarthost"
+  kept_for=$(cat "$data/smarthost-login" 2>/dev/null || echo "$login")
+  if [ -s "$data/smarthost-password" ] && [ "$kept_for" = "$login" ]; then
+    say "password of $login: $data/smarthost-password (remove it to be asked again)"
+  else
+    IFS= read -rs -p "Password of $login: " pw || true
     [ -n "$pw" ] || die "no password for $smarthost_user"
     (umask 077 && printf '%s\n' "$pw" >"$data/smarthost-password")
     echo
   fi
+  printf '%s\n' "$login" >"$data/smarthost-login"
   args+=(--set "relay.user=$smarthost_user" --set "relay.password_file=$data/smarthost-password")
 fi
 

@@ -14,7 +14,7 @@
 #   --net A.B.C    the nodes' addresses are A.B.C.11 and up, below 127
 #   --port-base N  frontend 1 listens on N+525 (SMTP), N+587, N+465, N+424 (LMTP), N+110, N+995, N+143 (IMAP), N+993, N+80 (HTTP),
 #                  frontend 2 a thousand higher, and so on; the nodes' ports are N+100 to N+102, and N+81 (HTTP)
-#   --set k=v      any other key, for all processes; kept for later starts. No mail leaves without relay.enabled=true and dns.servers=...
+#   --set k=v      any other key, for all processes that start from now on. No mail leaves without relay.enabled=true and dns.servers=...
 #
 # kill is SIGKILL, pause SIGSTOP. cut drops every packet from and to the node (in: only to it, out: only from it) with nft, as root.
 # start-node of a node whose data directory was emptied makes it join as a new one.
@@ -136,6 +136,13 @@ common_args() {
   local s
   for s in "${settings[@]}"; do printf -- '--set\n%s\n' "$s"; done
 }
+mail_args() { # mail_args N: the name and the ports of frontend N
+  local p
+  echo --set "hostname=mail.$domain"
+  for p in smtp:525 submission:587 submissions:465 lmtp:424 pop3:110 pop3s:995 imap:143 imaps:993; do
+    echo --set "${p%:*}.listen=127.0.0.1:$(front_port "$1" "${p#*:}")"
+  done
+}
 seeds() {
   local i out=""
   for ((i = 1; i <= nodes; i++)); do out+="tcp://$(node_host "$i"):$((base + 100)),"; done
@@ -150,11 +157,13 @@ node_start() {
   if pid_in "$folder" >/dev/null; then return 0; fi
   local more
   mapfile -t more < <(common_args)
-  # shellcheck disable=SC2046 # tls_args is words
-  launch "$folder" storage --set "data_dir=$folder/data" --set cluster.start=wait --set "cluster.seeds=$(seeds)" \
+  # A node opens no mail ports and asks no resolver. It notes those of frontend 1 for `ctl domain dns`.
+  # shellcheck disable=SC2046 # mail_args and tls_args are words
+  PILLARBOX_DNS_SERVERS=127.0.0.1:$(front_port 1 53) \
+    launch "$folder" storage --set "data_dir=$folder/data" --set cluster.start=wait --set "cluster.seeds=$(seeds)" \
     --set "storage.listen=tcp://$host:$((base + 100))" --set "storage.publish=tcp://$host:$((base + 101))" \
     --set "cluster.peer_listen=tcp://$host:$((base + 102))" --set "storage.admin=$host:$((base + 81))" \
-    --set "storage.flush_delay_ms=$flush_delay" --set "storage.shards=$shards" $(tls_args "node-$n") "${more[@]}"
+    --set "storage.flush_delay_ms=$flush_delay" --set "storage.shards=$shards" $(mail_args 1) $(tls_args "node-$n") "${more[@]}"
 }
 
 # Another program's ports would answer in place of this frontend's. Looks without knocking.
@@ -175,10 +184,8 @@ front_start() {
   # The environment, as an older version takes no option that it does not know.
   # shellcheck disable=SC2046
   PILLARBOX_AUTH_KEY_FILE=$dir/certs/login.key PILLARBOX_RELAY_ENABLED=${PILLARBOX_RELAY_ENABLED:-false} PILLARBOX_DNS_SERVERS=$(p 53) \
-    launch "$folder" frontend --set "data_dir=$folder/data" --set "frontend.storage=$(seeds)" --set "hostname=mail.$domain" \
+    launch "$folder" frontend --set "data_dir=$folder/data" --set "frontend.storage=$(seeds)" $(mail_args "$n") \
     --set "tls.certificate=$dir/certs/mail.pem" --set "tls.key=$dir/certs/mail.key" --set "auth.insecure=$insecure" \
-    --set "smtp.listen=$(p 525)" --set "submission.listen=$(p 587)" --set "submissions.listen=$(p 465)" --set "lmtp.listen=$(p 424)" \
-    --set "pop3.listen=$(p 110)" --set "pop3s.listen=$(p 995)" --set "imap.listen=$(p 143)" --set "imaps.listen=$(p 993)" \
     --set "admin.listen=$(p 80)" $(tls_args "frontend-$n") "${more[@]}"
 }
 
@@ -303,15 +310,20 @@ make_users() {
 }
 
 start() {
-  local i
+  local i more given=("${settings[@]}")
   mkdir -p "$dir" && chmod 700 "$dir"
   dir=$(cd "$dir" && pwd)
-  [ -f "$dir/cluster.env" ] && recall
+  if [ -f "$dir/cluster.env" ]; then
+    recall
+    settings+=("${given[@]}") # the last value of a key counts
+  fi
   if [ -z "${PB_BIN:-}" ] && [ ! -x "$bin" ]; then
     say "packages and build (release), some minutes the first time"
     "$root/deploy/scripts/install_deps.sh" build
     (cd "$root" && cmake --preset release >/dev/null && ninja -C build/release --quiet pillarbox)
   fi
+  mapfile -t more < <(common_args)
+  "$bin" config "${more[@]}" >/dev/null || die "nothing was started" # a mistake must not be remembered
   remember
   "$root/deploy/scripts/make_certs.sh" "$dir/certs" --nodes "$nodes" --frontends "$frontends" >/dev/null
   if [ ! -f "$dir/certs/mail.pem" ]; then
@@ -421,6 +433,9 @@ case $command in
   heal) n=$(node_of) && nft_drop "$n" ;;
   kill-frontend) kill_hard "$(front_dir "${arguments[0]:?which frontend}")" ;;
   start-frontend) front_start "${arguments[0]:?which frontend}" ;;
-  ctl) ctl "${arguments[@]}" ;;
+  ctl)
+    [ "$json" = false ] || arguments+=(--json)
+    ctl "${arguments[@]}"
+    ;;
   *) echo "dev_cluster: unknown command '$command'" >&2; usage 2 >&2 ;;
 esac

@@ -3,6 +3,7 @@
 All runs in a network namespace that has only loopback, under strace, which notes every address that a process turns to."""
 
 import contextlib
+import json
 import os
 import re
 import shutil
@@ -25,6 +26,7 @@ DEV_CLUSTER = os.path.join(pillarbox.ROOT, "deploy", "scripts", "dev_cluster.sh"
 FRIEND = "friend@plain.test"
 ADDRESS = re.compile(r'sin6?_port=htons\((\d+)\)[^}]*?"([0-9a-f.:]+)"')
 OWN = {("127.0.0.1", 2000 + p) for p in (525, 587, 465, 424, 110, 995, 143, 993, 80)}  # the script tries its ports
+SMALL_CLUSTER = ("--nodes", "1", "--frontends", "1", "--shards", "2", "--users", "1", "--insecure-auth")
 QUIET_S = 2.5  # a relay would have begun by then
 
 
@@ -59,6 +61,15 @@ class Case(unittest.TestCase):
                 yield text
             finally:
                 script.send_signal(signal.SIGTERM)
+
+    def submit(self, port, user, password):
+        with smtplib.SMTP("127.0.0.1", port, local_hostname="client.test") as c:
+            c.login(user, password)
+            c.sendmail(user, [FRIEND], f"From: {user}\r\n\r\nhello\r\n")
+        time.sleep(QUIET_S)
+
+    def dev(self, *argv):
+        return subprocess.check_output(argv, env=dict(self.environment, PILLARBOX_DEV_DIR=os.path.join(self.folder, "dev")), timeout=200)
 
     def paste(self, command):
         return subprocess.run(["bash", "-c", command], check=True, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=60).stdout
@@ -96,6 +107,26 @@ class Sending(Case):
         self.assertEqual([(m.sender, bool(m.connection.tls)) for m in remote.messages], [("alice@mine.test", True)])
         self.assertEqual(self.turned_to(), OWN | {("127.0.0.1", remote.port)})
 
+    def test_a_password_is_kept_for_its_login_only(self):
+        with Remote(certificate=Authority(self.folder).issue("smarthost"), users={"me": "one", "other": "two"}) as remote:
+            for n, (user, typed) in enumerate([("me", "one\n"), ("me", ""), ("other", "two\n")], 1):
+                with self.quickstart("--smarthost", f"127.0.0.1:{remote.port}", "--smarthost-user", user, stdin=typed) as text:
+                    self.assertEqual("to be asked again" in text, not typed)
+                    self.write_to_friend(text)
+                    remote.wait_messages(n)
+
+    def test_the_cluster_to_try_prints_its_records_and_sends_once_it_is_told_to(self):
+        self.addCleanup(self.dev, DEV_CLUSTER, "stop")
+        self.dev(DEV_CLUSTER, "start", *SMALL_CLUSTER)
+        records = json.loads(self.dev(DEV_CLUSTER, "ctl", "domain", "dns", "example.test", "--json"))
+        self.assertIn("10 mail.example.test.", [record["value"] for record in records])
+        self.submit(2587, "u0001@example.test", "pw")
+        self.dev(DEV_CLUSTER, "stop")
+        self.assertRaises(subprocess.CalledProcessError, self.dev, DEV_CLUSTER, "start", "--set", "relay.enabeld=true")
+        with Remote() as remote:
+            self.dev(DEV_CLUSTER, "start", *(w for k, v in remote.settings().items() for w in ("--set", f"{k}={v}")))
+            remote.wait_messages()
+
     def test_mistakes_are_named(self):
         for options, words in [(["--domain", "me@mine.test"], "no name as DNS"), (["--smarthost-user", "me"], "needs --smarthost")]:
             r = subprocess.run([QUICKSTART, *options], capture_output=True, text=True, timeout=60, cwd=self.folder)
@@ -103,12 +134,6 @@ class Sending(Case):
 
 
 class NothingLeaves(Case):
-    def submit(self, port, user, password):
-        with smtplib.SMTP("127.0.0.1", port, local_hostname="client.test") as c:
-            c.login(user, password)
-            c.sendmail(user, [FRIEND], f"From: {user}\r\n\r\nhello\r\n")
-        time.sleep(QUIET_S)
-
     def test_from_the_servers_of_tests(self):
         server = pillarbox.Server(split=False)
         server.wrapper = self.strace
@@ -119,11 +144,8 @@ class NothingLeaves(Case):
         self.assertEqual(self.turned_to(), set())
 
     def test_from_the_cluster_to_try(self):
-        def dev(*argv):
-            subprocess.run(argv, env=dict(self.environment, PILLARBOX_DEV_DIR=os.path.join(self.folder, "dev")), check=True, timeout=200,
-                           stdout=subprocess.DEVNULL)
-        self.addCleanup(dev, DEV_CLUSTER, "stop")
-        dev(*self.strace, DEV_CLUSTER, "start", "--nodes", "1", "--frontends", "1", "--shards", "2", "--users", "1", "--insecure-auth")
+        self.addCleanup(self.dev, DEV_CLUSTER, "stop")
+        self.dev(*self.strace, DEV_CLUSTER, "start", *SMALL_CLUSTER)
         before = self.turned_to()
         self.submit(2587, "u0001@example.test", "pw")
         self.assertEqual(self.turned_to(), before)
