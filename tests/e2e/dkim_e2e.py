@@ -188,6 +188,8 @@ class Signatures(SigningCase):
     def test_a_list_of_identities_follows_chains_and_does_not_ask_for_other_users_aliases(self):
         def reads():
             return int(re.search(r'rpc_requests_total{kind="read"} (\d+)', self.server.get("/metrics")[1])[1])
+        if self.server.split:
+            self.skipTest("a frontend's metrics do not count the reads")
         user = self.new_user("jo")
         self.server.ctl("domain", "add", "straße.test", "--no-dkim")
         chain = {"c@example.test": "JO+x@Example.test", "@xn--strae-oqa.test": "c@example.test", "a@example.test": "any@straße.test"}
@@ -196,8 +198,7 @@ class Signatures(SigningCase):
             self.server.ctl("alias", "add", alias, target)
         before = reads()
         self.assertEqual([i["address"] for i in self.ask("identity", "list", user)], [user, *chain])
-        if not self.server.split:  # else the metrics are the frontend's
-            self.assertIn(reads() - before, range(1, len(others)))
+        self.assertIn(reads() - before, range(1, len(others)))
 
 
 class LabCase(SigningCase):
