@@ -7,7 +7,7 @@ struct tour {
     struct relay_courier *courier;
     unsigned sessions;
     bool connected;
-    bool served; /* a server has dealt with the parcel, or will never take it */
+    bool served; /* a server has dealt with the parcel, or the obstacle concerns no other mail of the site */
 };
 
 const struct route_hop *relay_hop_for(const struct relay_parcel *p, uint64_t reuse)
@@ -62,7 +62,7 @@ static void try_hop(struct tour *t, const struct route_hop *hop)
     if (open) {
         (void)use_session(t, hop); /* a new one is never stale */
     } else {
-        t->served = t->served || c->client.status[0] == '5';
+        t->served = t->served || c->client.below_policy || c->client.status[0] == '5';
         leave_failed_hop(c, hop);
     }
 }

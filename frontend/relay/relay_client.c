@@ -211,6 +211,7 @@ static enum err tls_lacking(struct relay_client *c, const struct opening *o, enu
     } else if (verdict == TLS_VERDICT_NOT_OFFERED) {
         status = "4.7.4";
     }
+    c->below_policy = o->hop->policy != ROUTE_POLICY_NONE && verdict != TLS_VERDICT_NO_HANDSHAKE;
     return relay_client_fail(c, status, "TLS is required with %s: %s", o->hop->host, tls_verdict_text(verdict));
 }
 
@@ -274,7 +275,7 @@ static enum err open_once(struct relay_client *c, struct opening *o)
 enum err relay_client_open(struct relay_client *c, const struct route_query *q, const struct route_hop *hop)
 {
     struct opening o = {.query = q, .hop = hop, .tls = hop->tls};
-    c->connected = false;
+    c->connected = c->below_policy = false;
     enum err e = open_once(c, &o);
     if (o.tls_broke && o.tls == ROUTE_TLS_MAY && hop->user == NULL) {
         relay_client_close(c);

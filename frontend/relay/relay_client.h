@@ -20,8 +20,9 @@ struct relay_client {
     struct relay_offer offer;
     struct relay_reply reply; /* the last one */
     uint32_t transactions;
-    bool connected; /* the last relay_client_open came as far as TCP */
-    bool in_step;   /* the server waits for a command, so QUIT can be said */
+    bool connected;    /* the last relay_client_open came as far as TCP */
+    bool below_policy; /* it found a server that works, but lacks the TLS that the domain's policy asks for */
+    bool in_step;      /* the server waits for a command, so QUIT can be said */
     bool cancelled;
     /* The last failure. */
     char status[sizeof("4.123.123")];

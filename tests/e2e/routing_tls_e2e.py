@@ -10,7 +10,7 @@ import threading
 import time
 
 from queue_case import eventually
-from remote import DROP, EXTENSIONS, WAIT_S, Rule
+from remote import DROP, EXTENSIONS, STALL, WAIT_S, Rule
 from routing_case import RoutingCase, main
 
 OK = "HTTP/1.1 200 OK\r\nContent-Type: text/plain\r\n"
@@ -242,6 +242,20 @@ class Reports(TlsCase):
         self.assertEqual(set(self.results("b.test")),
                          {("b.test", "no-policy-found", "mx.b.test", "success"), ("b.test", "sts", "", "sts-policy-invalid")})
         self.assertRegex(self.server.ctl("tls", "results").stdout, r"\d{4}-\d\d-\d\d\ta.test\tsts\tstarttls-not-supported\t1\tmx.a.test\n")
+
+
+class SharedSite(TlsCase):
+    def test_a_policy_that_is_not_met_does_not_narrow_the_site_for_its_other_domains(self):
+        remote = self.site("hoster.test", Rule("dot", STALL), certificate=self.untrusted())
+        self.lab.publish("strict.test MX 1 mx.hoster.test")
+        self.web("strict.test", by_length(policy("mx.hoster.test")))
+        self.announce("strict.test", "1")
+        for _ in range(6):
+            self.ends("strict.test", "4.7.5")
+        self.assertEqual(self.logged("relay.site_dead"), [])
+        for _ in range(5):
+            self.submit("hoster.test")
+        remote.wait(lambda: remote.stalled == 5, "five connections")
 
 
 if __name__ == "__main__":
