@@ -14,6 +14,7 @@
 #include "proto/base/mem.h"
 #include "proto/base/metrics.h"
 #include "proto/base/minmax.h"
+#include "proto/base/piece.h"
 #include "proto/base/rng.h"
 
 #define SERVERS_MAX 16

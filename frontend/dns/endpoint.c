@@ -5,14 +5,6 @@
 #include "frontend/dns/dns_packet.h"
 #include "proto/base/bytes.h"
 
-struct slice piece_take(struct slice *text, uint8_t separator)
-{
-    size_t end = slice_find(*text, separator);
-    struct slice piece = slice_trim(slice_sub(*text, 0, end));
-    *text = slice_sub(*text, end + 1, text->n);
-    return piece;
-}
-
 /* ":587" */
 static enum err parse_port(struct slice text, uint16_t *out)
 {

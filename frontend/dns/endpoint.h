@@ -18,8 +18,6 @@ struct endpoint {
 
 /* "host", "host:port", "[host]:port" or "2001:db8::1". ERR_INVAL. */
 MUST_CHECK enum err endpoint_parse(struct slice text, uint16_t default_port, struct endpoint *out);
-/* Takes what stands before the next separator off the text, and returns it without white space around it. */
-struct slice piece_take(struct slice *text, uint8_t separator);
 
 struct ip {
     bool v6;

@@ -54,16 +54,6 @@ static const Pb__QueueReply *reply_of(const Pb__QueueParcel *parcel)
     return parcel->reply;
 }
 
-static bool all_ascii(struct slice s)
-{
-    for (size_t i = 0; i < s.n; i++) {
-        if (s.p[i] >= 0x80) {
-            return false;
-        }
-    }
-    return true;
-}
-
 /* --- text of others --- */
 
 /* Appends a label and what a sender or a server wrote, folded at spaces, and ends the line. A control character cannot
@@ -211,7 +201,7 @@ static enum err report_recipient(const struct dsn_writer *w, const Pb__QueueWork
     struct slice address = slice_str(rcpt->address);
     TRY(buf_append_str(w->out, "\r\n"));
     TRY(put_xtext_field(w, "Original-Recipient: ", rcpt->orcpt));
-    TRY(put_field(w, all_ascii(address) ? "Final-Recipient: rfc822; " : "Final-Recipient: utf-8; ", address));
+    TRY(put_field(w, utf8_is_ascii(address) ? "Final-Recipient: rfc822; " : "Final-Recipient: utf-8; ", address));
     TRY(put_field(w, "Action: ", slice_str(action->word)));
     TRY(put_field(w, "Status: ", slice_str(reply->status[0] != '\0' ? reply->status : action->status)));
     TRY(put_field(w, "Remote-MTA: dns; ", slice_str(reply->host)));
@@ -262,14 +252,14 @@ static enum err put_original(const struct dsn_writer *w)
     struct slice returned = w->dsn->original;
     if (w->dsn->whole && w->gravest->action == PB__QUEUE_ACTION__ACTION_FAILED &&
         (w->message->flags & (QUEUE_FLAG_RET_HEADERS | QUEUE_FLAG_REQUIRETLS)) == 0) {
-        TRY(begin_part(w, "message", w->global ? "global" : "rfc822", !all_ascii(returned)));
+        TRY(begin_part(w, "message", w->global ? "global" : "rfc822", !utf8_is_ascii(returned)));
         return buf_append_slice(w->out, returned);
     }
     returned = original_header(w->dsn);
     if (w->global) {
         TRY(begin_part(w, "message", "global-headers", true));
     } else {
-        TRY(begin_part(w, "text", "rfc822-headers", !all_ascii(returned)));
+        TRY(begin_part(w, "text", "rfc822-headers", !utf8_is_ascii(returned)));
     }
     return buf_append_slice(w->out, returned);
 }
@@ -277,7 +267,8 @@ static enum err put_original(const struct dsn_writer *w)
 static bool has_utf8_recipient(const Pb__QueueParcel *parcel)
 {
     for (size_t i = 0; i < parcel->n_rcpts; i++) {
-        if (!all_ascii(slice_str(parcel->rcpts[i]->address)) || !all_ascii(slice_str(parcel->rcpts[i]->orcpt))) {
+        if (!utf8_is_ascii(slice_str(parcel->rcpts[i]->address)) ||
+            !utf8_is_ascii(slice_str(parcel->rcpts[i]->orcpt))) {
             return true;
         }
     }
@@ -289,7 +280,7 @@ enum err relay_dsn_write(const struct relay_dsn *dsn, struct buf *out)
     struct dsn_writer w = {
         .dsn = dsn, .message = dsn->notices[0]->message, .gravest = &actions[N_ACTIONS - 1], .out = out};
     u128_hex(&dsn->random, w.token);
-    w.global = (w.message->flags & QUEUE_FLAG_UTF8) != 0 || !all_ascii(slice_str(dsn->to));
+    w.global = (w.message->flags & QUEUE_FLAG_UTF8) != 0 || !utf8_is_ascii(slice_str(dsn->to));
     for (size_t i = 0; i < dsn->n_notices; i++) {
         const Pb__QueueParcel *parcel = dsn->notices[i]->parcel;
         w.global = w.global || has_utf8_recipient(parcel);

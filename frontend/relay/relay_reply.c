@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "proto/base/piece.h"
 #include "proto/message/utf8.h"
 
 #define CODE_BYTES 3
@@ -12,9 +13,8 @@ static size_t printable_bytes(struct slice s)
     if (s.p[0] < 0x80) {
         return s.p[0] >= ' ' && s.p[0] != 0x7f;
     }
-    enum utf8_stop stop;
-    size_t n = 2u + (s.p[0] >= 0xe0) + (s.p[0] >= 0xf0);
-    if (utf8_valid_bytes(slice_sub(s, 0, n), &stop) != n || (s.p[0] == 0xc2 && s.p[1] < 0xa0)) {
+    size_t n = utf8_character_bytes(s);
+    if (n == 2 && s.p[0] == 0xc2 && s.p[1] < 0xa0) {
         return 0;
     }
     return n;
@@ -38,14 +38,6 @@ void relay_text_append(char text[QUEUE_REPLY_BYTES_MAX + 1], struct slice more)
     text[used] = '\0';
 }
 
-/* Removes and returns what stands before the separator. */
-static struct slice cut_at(struct slice *io_rest, uint8_t separator)
-{
-    struct slice front = slice_sub(*io_rest, 0, slice_find(*io_rest, separator));
-    *io_rest = slice_sub(*io_rest, front.n + 1, io_rest->n);
-    return front;
-}
-
 static uint64_t number_or_zero(struct slice s)
 {
     uint64_t n;
@@ -58,7 +50,7 @@ static uint64_t number_or_zero(struct slice s)
 static void read_mechanisms(struct relay_offer *offer, struct slice rest)
 {
     while (rest.n > 0) {
-        struct slice name = cut_at(&rest, ' ');
+        struct slice name = piece_cut(&rest, ' ');
         if (slice_ieq_str(name, "PLAIN")) {
             offer->extensions |= RELAY_AUTH_PLAIN;
         } else if (slice_ieq_str(name, "LOGIN")) {
@@ -88,7 +80,7 @@ static void read_extension(struct relay_offer *offer, struct slice line)
         read_mechanisms(offer, slice_sub(line, strlen("AUTH "), line.n));
         return;
     }
-    struct slice keyword = cut_at(&line, ' ');
+    struct slice keyword = piece_cut(&line, ' ');
     for (size_t i = 0; i < sizeof(known) / sizeof(known[0]); i++) {
         if (slice_ieq_str(keyword, known[i].keyword)) {
             offer->extensions |= known[i].bit;
@@ -97,7 +89,7 @@ static void read_extension(struct relay_offer *offer, struct slice line)
     if (slice_ieq_str(keyword, "SIZE")) {
         offer->size_max = number_or_zero(line);
     } else if (slice_ieq_str(keyword, "DELIVERBY")) {
-        offer->deliver_by_s_min = number_or_zero(cut_at(&line, ','));
+        offer->deliver_by_s_min = number_or_zero(piece_cut(&line, ','));
     }
 }
 
@@ -110,7 +102,7 @@ static bool is_status_part(struct slice s)
 /* status-code = class "." 1*3digit "." 1*3digit */
 static bool is_status(struct slice word, uint8_t class_digit)
 {
-    return slice_eq(cut_at(&word, '.'), slice_make(&class_digit, 1)) && is_status_part(cut_at(&word, '.')) &&
+    return slice_eq(piece_cut(&word, '.'), slice_make(&class_digit, 1)) && is_status_part(piece_cut(&word, '.')) &&
            is_status_part(word);
 }
 
@@ -118,7 +110,7 @@ static bool is_status(struct slice word, uint8_t class_digit)
 static void read_words(struct relay_reply *r, uint8_t class_digit, struct slice words)
 {
     struct slice rest = words;
-    struct slice first = cut_at(&rest, ' ');
+    struct slice first = piece_cut(&rest, ' ');
     if (r->lines > 0 && slice_eq_str(first, r->status)) {
         words = rest;
     }
@@ -166,7 +158,7 @@ enum err relay_reply_parse(struct relay_reply *r, struct slice *io_input)
         if (end == io_input->n) {
             break;
         }
-        TRY(read_reply_line(r, cut_at(io_input, '\n')));
+        TRY(read_reply_line(r, piece_cut(io_input, '\n')));
     }
     return OK;
 }

@@ -1,7 +1,7 @@
 #include "frontend/route/http_response.h"
 
-#include "frontend/dns/endpoint.h"
 #include "proto/base/minmax.h"
+#include "proto/base/piece.h"
 
 #define LINES_BYTES_MAX 65536 /* header fields and chunk sizes together */
 

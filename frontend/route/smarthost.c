@@ -3,6 +3,7 @@
 #include "frontend/dns/endpoint.h"
 #include "proto/base/explain.h"
 #include "proto/base/file.h"
+#include "proto/base/piece.h"
 #include "proto/base/scope.h"
 
 #define USER_BYTES_MAX 255

@@ -1,7 +1,7 @@
 #include "frontend/route/sts_policy.h"
 
-#include "frontend/dns/endpoint.h"
 #include "proto/base/minmax.h"
+#include "proto/base/piece.h"
 
 /* Takes fields off the text up to the first one of this name, and returns its value; empty if there is none. */
 static struct slice value_take(struct slice *text, uint8_t field_end, uint8_t name_end, const char *name)

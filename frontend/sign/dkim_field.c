@@ -1,5 +1,6 @@
 #include "frontend/sign/dkim_field.h"
 
+#include "proto/base/b64.h"
 #include "proto/base/scope.h"
 
 #define WORD_BYTES 72
@@ -29,7 +30,7 @@ static enum err put_tags(const struct dkim_field *f, const Pb__DkimKey *key, str
                    (int)f->domain.n, (const char *)f->domain.p, key->selector, (long long)f->now_s));
     TRY(put_names(f->names, out));
     TRY(buf_append_str(out, "; bh="));
-    TRY(dkim_base64(slice_make(f->digest.body, sizeof(f->digest.body)), out));
+    TRY(b64_encode(out, slice_make(f->digest.body, sizeof(f->digest.body))));
     return buf_append_str(out, "; b=");
 }
 

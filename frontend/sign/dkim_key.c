@@ -1,6 +1,5 @@
 #include "frontend/sign/dkim_key.h"
 
-#include <openssl/base64.h>
 #include <openssl/bn.h>
 #include <openssl/bytestring.h>
 #include <openssl/curve25519.h>
@@ -51,14 +50,6 @@ bool dkim_selector_valid(const char *selector)
         return false;
     }
     return selector[0] != '.' && selector[0] != '-' && selector[n - 1] != '.' && strstr(selector, "..") == NULL;
-}
-
-enum err dkim_base64(struct slice bytes, struct buf *out)
-{
-    uint8_t *p;
-    TRY(buf_reserve(out, (bytes.n + 2) / 3 * 4 + 1, &p));
-    buf_commit(out, EVP_EncodeBlock(p, bytes.p, bytes.n));
-    return OK;
 }
 
 /* --- new keys --- */
@@ -250,7 +241,7 @@ enum err dkim_key_record(const Pb__DkimKey *key, struct buf *out)
         n = CBB_len(&der);
     }
     TRY(buf_printf(out, "v=DKIM1; k=%s; p=", dkim_key_type(key)));
-    return dkim_base64(slice_make(bytes, n), out);
+    return b64_encode(out, slice_make(bytes, n));
 }
 
 static enum err sign_rsa(EVP_PKEY *key, struct slice hash, struct buf *out)
@@ -260,7 +251,7 @@ static enum err sign_rsa(EVP_PKEY *key, struct slice hash, struct buf *out)
     if (!RSA_sign(NID_sha256, hash.p, (unsigned)hash.n, signature, &n, EVP_PKEY_get0_RSA(key))) {
         return ERR_CORRUPT;
     }
-    return dkim_base64(slice_make(signature, n), out);
+    return b64_encode(out, slice_make(signature, n));
 }
 
 /* The hash is the message that Ed25519 signs (RFC 8463, 3). */
@@ -272,7 +263,7 @@ static enum err sign_ed25519(EVP_PKEY *key, struct slice hash, struct buf *out)
     EVP_MD_CTX_init(&ctx);
     TRY(allocated(EVP_DigestSignInit(&ctx, NULL, NULL, NULL, key) &&
                   EVP_DigestSign(&ctx, signature, &n, hash.p, hash.n)));
-    return dkim_base64(slice_make(signature, n), out);
+    return b64_encode(out, slice_make(signature, n));
 }
 
 enum err dkim_key_sign(EVP_PKEY *key, struct slice hash, struct buf *out)

@@ -32,7 +32,6 @@ MUST_CHECK enum err dkim_key_record(const Pb__DkimKey *key, struct buf *out);
 MUST_CHECK enum err dkim_key_parse(const Pb__DkimKey *key, EVP_PKEY **out);
 /* Appends the signature of a SHA-256 hash, in base64. */
 MUST_CHECK enum err dkim_key_sign(EVP_PKEY *key, struct slice hash, struct buf *out);
-MUST_CHECK enum err dkim_base64(struct slice bytes, struct buf *out);
 
 #ifdef __cplusplus
 }

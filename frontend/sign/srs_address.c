@@ -5,6 +5,7 @@
 #include <openssl/mem.h>
 
 #include "proto/base/buf.h"
+#include "proto/base/piece.h"
 #include "proto/base/scope.h"
 
 #define TAG_BYTES 4   /* "SRS0" */
@@ -86,14 +87,6 @@ static enum err address_join(struct slice local, struct slice domain, struct are
 
 /* --- the parts of a local part --- */
 
-/* Takes what stands before the next separator, and the separator. */
-static struct slice take_part(struct slice *io_rest, uint8_t separator)
-{
-    struct slice part = slice_sub(*io_rest, 0, slice_find(*io_rest, separator));
-    *io_rest = slice_sub(*io_rest, part.n + 1, io_rest->n);
-    return part;
-}
-
 /* Other forwarders may put "+" or "-" behind the tag. */
 static bool begins_with_separator(struct slice s)
 {
@@ -145,7 +138,7 @@ static bool is_label(struct slice s)
 static bool is_host_name(struct slice s)
 {
     while (slice_find(s, '.') < s.n) {
-        if (!is_label(take_part(&s, '.'))) {
+        if (!is_label(piece_cut(&s, '.'))) {
             return false;
         }
     }
@@ -160,8 +153,8 @@ static bool find_first_hop(struct slice *io_local, struct slice *io_domain)
         return true;
     }
     struct slice rest = slice_sub(*io_local, HASH_AT, io_local->n);
-    (void)take_part(&rest, '=');
-    struct slice first = take_part(&rest, '=');
+    (void)piece_cut(&rest, '=');
+    struct slice first = piece_cut(&rest, '=');
     if (!has_tag(*io_local, "SRS1") || !is_host_name(first) || !begins_with_separator(rest)) {
         return false;
     }
@@ -261,11 +254,11 @@ enum err srs_address_reverse(const struct srs *srs, const char *recipient, struc
     TRY(check_hash(srs, buf_slice(&given)));
     struct slice rest = slice_sub(buf_slice(&given), PAYLOAD_AT, given.len);
     if (has_tag(buf_slice(&given), "SRS0")) {
-        TRY(check_day(srs, take_part(&rest, '=')));
+        TRY(check_day(srs, piece_cut(&rest, '=')));
     } else {
         TRY(buf_append_str(&local, "SRS0"));
     }
-    struct slice domain = take_part(&rest, '=');
+    struct slice domain = piece_cut(&rest, '=');
     TRY(buf_append_slice(&local, rest));
     return address_join(buf_slice(&local), domain, arena, out);
 }

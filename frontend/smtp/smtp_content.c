@@ -3,6 +3,7 @@
 #include "frontend/smtp/smtp_sender.h"
 #include "frontend/smtp/smtp_trace.h"
 #include "proto/base/scope.h"
+#include "proto/message/utf8.h"
 #include "proto/rpc/queue.h"
 
 #define FIELDS_BYTES_MAX 2048
@@ -93,7 +94,7 @@ void smtp_content_begin(struct smtp_content *c)
 /* Bytes that are stored, and that leave if the message does. */
 static enum err write_bytes(struct smtp_content *c, struct slice bytes)
 {
-    if (c->session->envelope.n_mails > 0 && !smtp_is_ascii(bytes)) {
+    if (c->session->envelope.n_mails > 0 && !utf8_is_ascii(bytes)) {
         c->outgoing.flags |= QUEUE_FLAG_8BIT;
     }
     if (c->dkim != NULL) {
@@ -120,7 +121,7 @@ static enum err write_trace(struct smtp_content *c)
         .utf8 = s->envelope.options.utf8,
     };
     SCOPED_BUF(b, 4096);
-    if (s->envelope.n_remotes > 0 && !smtp_is_ascii(slice_str(t.mailbox))) {
+    if (s->envelope.n_remotes > 0 && !utf8_is_ascii(slice_str(t.mailbox))) {
         t.mailbox = NULL; /* the next server shall not need SMTPUTF8 for a field of ours */
     }
     TRY(smtp_trace_format(&t, &b));

@@ -8,6 +8,7 @@
 #include "frontend/smtp/smtp_queue.h"
 #include "proto/base/log.h"
 #include "proto/base/minmax.h"
+#include "proto/message/utf8.h"
 
 static enum err offer_commands(struct smtp_session *s)
 {
@@ -33,7 +34,8 @@ static enum err offer_queue(struct smtp_session *s)
         TRY(conn_write_str(s->conn, "250-REQUIRETLS\r\n"));
     }
     (void)strftime(latest, sizeof(latest), "%Y-%m-%dT%H:%M:%SZ", gmtime_r(&latest_s, &tm));
-    return conn_printf(s->conn, "250-DSN\r\n250-DELIVERBY\r\n250-MT-PRIORITY\r\n250-FUTURERELEASE %d %s\r\n", SMTP_HOLD_S_MAX, latest);
+    return conn_printf(s->conn, "250-DSN\r\n250-DELIVERBY\r\n250-MT-PRIORITY\r\n250-FUTURERELEASE %d %s\r\n",
+                       SMTP_HOLD_S_MAX, latest);
 }
 
 /* One character of a name that may stand in logs: no controls (those of U+0080 to U+009F neither), only UTF-8. */
@@ -50,7 +52,7 @@ static struct slice clean_name(struct slice name, uint8_t out[SMTP_HELO_BYTES_MA
 {
     size_t n = 0;
     while (name.n > 0) {
-        size_t length = smtp_utf8_length(name);
+        size_t length = utf8_character_bytes(name);
         struct slice c = slice_sub(name, 0, length);
         if (!is_printable(c)) {
             c = slice_str("?");

@@ -1,8 +1,8 @@
 #include "frontend/smtp/smtp_head.h"
 
-#include "frontend/smtp/smtp_text.h"
 #include "proto/base/minmax.h"
 #include "proto/message/message.h"
+#include "proto/message/utf8.h"
 
 #define NAME_BYTES_MAX 998 /* RFC 5322, 2.1.1: a line */
 
@@ -53,7 +53,7 @@ static enum err head_judge(struct smtp_head *h, struct buf *out)
     }
     TRY(h->sender(h->user, buf_slice(&h->from), buf_slice(&h->senders), &h->sender_field));
     h->judged = true;
-    h->has_8bit = h->has_8bit || !smtp_is_ascii(buf_slice(&h->sender_field));
+    h->has_8bit = h->has_8bit || !utf8_is_ascii(buf_slice(&h->sender_field));
     return held_write(h, out);
 }
 
@@ -85,7 +85,7 @@ static enum err head_write(struct smtp_head *h, struct slice s, struct buf *out)
 
 static enum err head_put(struct smtp_head *h, struct slice s, struct buf *out)
 {
-    if (h->delivered_to != NULL && h->kind != SMTP_HEAD_DROPPED && !smtp_is_ascii(s)) {
+    if (h->delivered_to != NULL && h->kind != SMTP_HEAD_DROPPED && !utf8_is_ascii(s)) {
         h->has_8bit = true;
     }
     if (h->kind == SMTP_HEAD_FROM) {
@@ -257,7 +257,7 @@ static enum err name_byte(struct smtp_head *h, uint8_t c, size_t *out_n, struct 
         return field_write(h, out);
     }
     bool full = h->field.len == NAME_BYTES_MAX; /* on submission a padded "From" must not pass unseen */
-    if (full && h->sender == NULL) { /* not looked for */
+    if (full && h->sender == NULL) {            /* not looked for */
         h->state = SMTP_HEAD_LINE;
         return field_write(h, out);
     }

@@ -3,6 +3,8 @@
 #include <arpa/inet.h>
 #include <string.h>
 
+#include "proto/message/utf8.h"
+
 static bool is_alnum(uint8_t c)
 {
     return (c >= '0' && c <= '9') || (ascii_lower(c) >= 'a' && ascii_lower(c) <= 'z');
@@ -58,7 +60,7 @@ static enum err emit(struct scan *s, const uint8_t *p, size_t n, bool lookup)
 /* One octet or one UTF-8 sequence at the position, into both forms. */
 static enum err emit_character(struct scan *s)
 {
-    size_t n = smtp_utf8_length(slice_sub(s->in, s->at, s->in.n));
+    size_t n = utf8_character_bytes(slice_sub(s->in, s->at, s->in.n));
     if (n == 0) {
         return ERR_INVAL;
     }
@@ -143,7 +145,7 @@ static size_t label_length(struct slice s)
     size_t at = 0;
     while (at < s.n) {
         uint8_t c = s.p[at];
-        size_t n = smtp_utf8_length(slice_sub(s, at, s.n));
+        size_t n = utf8_character_bytes(slice_sub(s, at, s.n));
         if (!is_alnum(c) && c != '_' && n < 2 && (c != '-' || at == 0)) {
             break;
         }

@@ -7,7 +7,6 @@
 
 #include <stdbool.h>
 
-#include "frontend/smtp/smtp_text.h"
 #include "proto/base/err.h"
 #include "proto/base/slice.h"
 

@@ -5,6 +5,7 @@
 #include "frontend/smtp/smtp_parcel.h"
 #include "frontend/smtp/smtp_path.h"
 #include "proto/base/scope.h"
+#include "proto/message/utf8.h"
 #include "proto/rpc/flags.h"
 #include "proto/rpc/queue.h"
 
@@ -71,7 +72,7 @@ static enum err fill_prefix(struct sending *x, const struct smtp_mail *mail, Pb_
     if (mail->delivered_to != NULL) { /* RFC 9228 */
         TRY(buf_printf(&prefix, "Delivered-To: %s\r\n", mail->delivered_to));
     }
-    if (!smtp_is_ascii(buf_slice(&prefix))) {
+    if (!utf8_is_ascii(buf_slice(&prefix))) {
         m->flags |= QUEUE_FLAG_8BIT | QUEUE_FLAG_UTF8;
     }
     TRY(buf_append_slice(&prefix, x->content->signatures));
@@ -102,7 +103,7 @@ static enum err fill_message(struct sending *x, const struct smtp_mail *mail, Pb
         m->flags |= QUEUE_FLAG_NO_DSN;
         TRY(rewrite_sender(x, m));
     }
-    if (!smtp_is_ascii(slice_str(m->reverse_path))) {
+    if (!utf8_is_ascii(slice_str(m->reverse_path))) {
         m->flags |= QUEUE_FLAG_UTF8;
     }
     return fill_prefix(x, mail, m);

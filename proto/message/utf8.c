@@ -92,3 +92,27 @@ size_t utf8_put(uint8_t *to, uint32_t c)
     to[2] = (uint8_t)(0x80 | (c & 0x3f));
     return 3;
 }
+
+size_t utf8_character_bytes(struct slice s)
+{
+    enum utf8_stop stop;
+    if (s.n == 0) {
+        return 0;
+    }
+    size_t n = 1u + (s.p[0] >= 0xc0) + (s.p[0] >= 0xe0) + (s.p[0] >= 0xf0);
+    return utf8_valid_bytes(slice_sub(s, 0, n), &stop);
+}
+
+bool utf8_is_ascii(struct slice s)
+{
+    uint64_t bits = 0;
+    size_t at = 0;
+    for (uint64_t word = 0; at + sizeof(word) <= s.n; at += sizeof(word)) {
+        memcpy(&word, s.p + at, sizeof(word));
+        bits |= word;
+    }
+    for (; at < s.n; at++) {
+        bits |= s.p[at];
+    }
+    return (bits & UINT64_C(0x8080808080808080)) == 0;
+}

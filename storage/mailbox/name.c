@@ -6,16 +6,6 @@
 
 static const char inbox[] = "INBOX";
 
-static bool name_is_ascii(struct slice s)
-{
-    for (size_t i = 0; i < s.n; i++) {
-        if (s.p[i] >= 0x80) {
-            return false;
-        }
-    }
-    return true;
-}
-
 static bool name_utf8_valid(struct slice s)
 {
     enum utf8_stop stop;
@@ -112,7 +102,7 @@ static enum err normalize(struct arena *a, struct slice in, utf8proc_option_t op
 
 enum err name_to_nfc(struct arena *a, struct slice in, struct slice *out)
 {
-    if (name_is_ascii(in)) {
+    if (utf8_is_ascii(in)) {
         *out = in;
         return OK;
     }
@@ -134,7 +124,7 @@ enum err name_check_nfc(struct arena *a, struct slice name)
 
 enum err name_casefold(struct arena *a, struct slice in, struct slice *out)
 {
-    if (!name_is_ascii(in)) {
+    if (!utf8_is_ascii(in)) {
         if (!name_utf8_valid(in)) {
             return ERR_INVAL;
         }

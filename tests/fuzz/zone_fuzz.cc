@@ -3,8 +3,8 @@
 #include <initializer_list>
 
 #include "deploy/program/zone/zone_check.h"
-#include "frontend/dns/endpoint.h"
 #include "proto/base/assert.h"
+#include "proto/base/piece.h"
 #include "proto/base/scope.h"
 
 namespace

@@ -6,6 +6,7 @@
 #include "deploy/program/open_ports.h"
 #include "frontend/dns/endpoint.h"
 #include "proto/base/explain.h"
+#include "proto/base/piece.h"
 #include "proto/base/scope.h"
 
 #define WHAT "domain dns"

@@ -4,6 +4,7 @@
 #include "frontend/route/route_rule.h"
 #include "frontend/route/smarthost.h"
 #include "proto/base/explain.h"
+#include "proto/base/piece.h"
 #include "proto/base/scope.h"
 #include "proto/message/idn.h"
 

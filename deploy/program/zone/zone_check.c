@@ -4,8 +4,8 @@
 #include <stdio.h>
 
 #include "deploy/program/zone/spf.h"
-#include "frontend/dns/endpoint.h"
 #include "proto/base/minmax.h"
+#include "proto/base/piece.h"
 
 struct check {
     const struct zone_dns *dns;

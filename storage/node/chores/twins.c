@@ -2,19 +2,10 @@
 
 #include "proto/base/kv_scope.h"
 #include "proto/base/log.h"
+#include "proto/message/utf8.h"
 #include "storage/directory/directory.h"
 
 #define NAMES_BYTES_MAX (64 * 1024)
-
-static bool is_ascii(struct slice s)
-{
-    for (size_t i = 0; i < s.n; i++) {
-        if (s.p[i] >= 0x80) {
-            return false;
-        }
-    }
-    return true;
-}
 
 /* Logs a domain that is there in both spellings. Only the spelling for people is looked at, so that a pair is logged
  * once. */
@@ -22,7 +13,7 @@ static enum err twin_log(const struct store *s, struct slice domain)
 {
     struct dir_spellings ours;
     SCOPED_ARENA(arena, NAMES_BYTES_MAX);
-    if (is_ascii(domain)) {
+    if (utf8_is_ascii(domain)) {
         return OK;
     }
     TRY(dir_domain_find(s, &arena, domain, &ours));
