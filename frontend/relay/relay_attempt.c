@@ -7,6 +7,7 @@ struct tour {
     struct relay_courier *courier;
     unsigned sessions;
     bool connected;
+    bool loops;  /* we are one of the MX hosts, so those that follow would pass the mail back to us */
     bool served; /* a server has dealt with the parcel, or the obstacle concerns no other mail of the site */
 };
 
@@ -59,6 +60,7 @@ static void try_hop(struct tour *t, const struct route_hop *hop)
         relay_count_opening(open);
     }
     t->connected = t->connected || c->client.connected;
+    t->loops = c->client.loops;
     if (open) {
         (void)use_session(t, hop); /* a new one is never stale */
     } else {
@@ -71,7 +73,7 @@ static void try_hop(struct tour *t, const struct route_hop *hop)
 static bool tour_is_over(const struct tour *t)
 {
     const struct relay_parcel *p = t->courier->parcel;
-    return p->delivered || t->sessions >= SESSIONS_MAX || t->courier->stage == RELAY_DOT_SENT ||
+    return p->delivered || t->loops || t->sessions >= SESSIONS_MAX || t->courier->stage == RELAY_DOT_SENT ||
            relay_fates_final(p) == p->work->parcel->n_rcpts;
 }
 

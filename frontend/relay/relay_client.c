@@ -7,6 +7,7 @@
 #include "frontend/net/fiber.h"
 #include "proto/base/b64.h"
 #include "proto/base/minmax.h"
+#include "proto/base/piece.h"
 #include "proto/base/scope.h"
 
 #define QUIT_MS 1000
@@ -180,10 +181,21 @@ static enum err connect_to_hop(struct relay_client *c, const struct route_hop *h
     return OK;
 }
 
+/* Greeting = "220 " Domain [ SP textstring ] */
+static bool greets_as_we_do(const struct relay_client *c)
+{
+    struct slice words = slice_str(c->reply.text);
+    return slice_eq_str(piece_take(&words, ' '), "220") && slice_ieq_str(piece_take(&words, ' '), c->config->hostname);
+}
+
 /* A 554 often says that our address is on a list, which may change. Only 521 is final (RFC 7504). */
 static enum err await_greeting(struct relay_client *c, const struct route_hop *hop)
 {
     TRY(relay_client_read(c, "the new connection", c->config->timeout_ms));
+    c->loops = !hop->smarthost && greets_as_we_do(c); /* a smarthost on this machine may share our name */
+    if (c->loops) {
+        return relay_client_fail(c, "5.4.6", "%s leads back to this server, which does not have the domain", hop->host);
+    }
     enum err e = expect_class(c, 2);
     if (c->reply.code == 521 && !hop->smarthost) {
         c->status[0] = '5';
@@ -275,7 +287,7 @@ static enum err open_once(struct relay_client *c, struct opening *o)
 enum err relay_client_open(struct relay_client *c, const struct route_query *q, const struct route_hop *hop)
 {
     struct opening o = {.query = q, .hop = hop, .tls = hop->tls};
-    c->connected = c->below_policy = false;
+    c->connected = c->below_policy = c->loops = false;
     enum err e = open_once(c, &o);
     if (o.tls_broke && o.tls == ROUTE_TLS_MAY && hop->user == NULL) {
         relay_client_close(c);

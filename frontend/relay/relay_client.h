@@ -22,6 +22,7 @@ struct relay_client {
     uint32_t transactions;
     bool connected;    /* the last relay_client_open came as far as TCP */
     bool below_policy; /* it found a server that works, but lacks the TLS that the domain's policy asks for */
+    bool loops;        /* it reached ourselves */
     bool in_step;      /* the server waits for a command, so QUIT can be said */
     bool cancelled;
     /* The last failure. */

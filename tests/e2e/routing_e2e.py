@@ -81,6 +81,21 @@ class MxRecords(RoutingCase):
                 self.ends(domain, status)
         self.assertEqual(remote.connections, [])
 
+    def test_a_host_that_greets_with_our_name_is_a_loop(self):
+        better, we, worse = self.site("better.test", BUSY), self.site("we.test", name="Mail.example.test"), self.site("worse.test")
+        self.lab.publish("""best.test MX 2 mx.we.test
+                            best.test MX 3 mx.worse.test
+                            backup.test MX 1 mx.better.test
+                            backup.test MX 2 mx.we.test
+                            backup.test MX 3 mx.worse.test""")
+        self.ends("best.test", "5.4.6", "mx.we.test leads back")
+        self.ends("backup.test", "4.3.2")
+        self.assertEqual((len(better.connections), we.commands("MAIL"), worse.connections), (1, [], []))
+
+    def test_a_host_that_never_takes_mail_is_not_asked_again(self):
+        self.site("never.test", Rule("banner", "521 5.3.2 no mail here"))
+        self.ends("never.test", "5.3.2")
+
     def test_a_newsletter_to_many_domains_of_one_site_shares_its_connections(self):
         remote, domains = self.site("hoster.test"), [f"customer{i}.signed.test" for i in range(100)]
         self.lab.publish("".join(f"{domain} MX 1 mx.hoster.test\n" for domain in domains))
@@ -118,7 +133,7 @@ class Smarthosts(RoutingCase):
 
     def test_they_are_tried_in_order_unless_a_route_says_direct(self):
         first = self.remote(certificate=self.certificate("other.test"))
-        last = self.remote(host="127.0.0.1", certificate=self.certificate("localhost"))
+        last = self.remote(host="127.0.0.1", name="mail.example.test", certificate=self.certificate("localhost"))
         near = self.site("near.test")
         self.lab.publish(f"first.svc.test A {first.host}")
         self.server.ctl("route", "add", "near", "--to", "near.test", "--direct")
