@@ -45,6 +45,14 @@ static Pb__QueueOutcome__Result result_of(const struct relay_reply *reply)
     return RELAY_FAILED;
 }
 
+/* A server that is not told the time of DELIVERBY cannot report that it has passed (RFC 2852, 4.1.4.2). */
+static bool server_will_notify(const struct transaction *t)
+{
+    const struct relay_offer *offer = &t->client->offer;
+    return relay_offers(offer, RELAY_DSN) &&
+           (t->parcel->work->message->deliver_by_ms == 0 || relay_offers(offer, RELAY_DELIVERBY));
+}
+
 /* The last reply is the fate of these recipients. */
 static void note_reply(struct transaction *t, const uint8_t *rcpts, size_t n)
 {
@@ -54,7 +62,7 @@ static void note_reply(struct transaction *t, const uint8_t *rcpts, size_t n)
     if (!fate.final) {
         reply->status[0] = '4';
     }
-    fate.passed_dsn = fate.result == RELAY_DELIVERED && relay_offers(&t->client->offer, RELAY_DSN);
+    fate.passed_dsn = fate.result == RELAY_DELIVERED && server_will_notify(t);
     fate.reply = relay_words(&t->parcel->arena, reply->status, reply->text, t->hop->host, true);
     for (size_t i = 0; i < n; i++) {
         relay_fate_note(t->parcel, rcpts[i], fate);

@@ -70,8 +70,8 @@ bool queue_notice_wanted(const Pb__QueueMessage *message, uint32_t notify, Pb__Q
     if (action == PB__QUEUE_ACTION__ACTION_DELAYED) {
         return notify == 0 || (notify & QUEUE_NOTIFY_DELAY) != 0;
     }
-    bool traced = action == PB__QUEUE_ACTION__ACTION_RELAYED && (message->flags & QUEUE_FLAG_BY_TRACE) != 0;
-    return traced || (notify & QUEUE_NOTIFY_SUCCESS) != 0;
+    bool timed = message->deliver_by_ms != 0 || (message->flags & QUEUE_FLAG_BY_TRACE) != 0; /* RFC 2852, 4.1.4 */
+    return (timed && action == PB__QUEUE_ACTION__ACTION_RELAYED) || (notify & QUEUE_NOTIFY_SUCCESS) != 0;
 }
 
 enum err queue_notice_add(struct queue_mail *m, const Pb__QueueParcel *content)

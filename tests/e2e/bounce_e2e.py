@@ -75,6 +75,16 @@ class Failures(Case):
         self.assertEqual([o[:2] for o in outcomes(self.told())], [("here@far.test", "relayed"), (neighbour, "delivered")])
         self.assertEqual(self.remote.messages_to("there@far.test")[0].rcpt_parameters["there@far.test"]["NOTIFY"], "SUCCESS")
 
+    def test_the_sender_hears_when_the_next_server_cannot_be_told_the_deadline(self):
+        self.addCleanup(self.remote.hang_up)
+        self.addCleanup(setattr, self.remote, "extensions", EXTENSIONS)
+        for to, extensions in (("told@far.test", ("DSN", "DELIVERBY")), ("untold@far.test", ("DSN",))):
+            self.remote.extensions = EXTENSIONS + extensions
+            self.remote.hang_up()
+            self.send([to], ["BY=600;N"])
+            self.wait_queued([])
+        self.assertEqual([o[:2] for o in outcomes(self.told())], [("untold@far.test", "relayed")])
+
     def test_an_address_in_utf8_gets_the_global_form(self):
         self.send(["goneü@far.test"], ["SMTPUTF8"])
         dsn, = self.told()
