@@ -4,7 +4,8 @@
 #include "proto/base/mem.h"
 
 #define WAITING_MAX 64
-#define AHEAD_S 2           /* with a limit of the rate, so much mail waits here */
+#define SENDERS_MAX 64      /* more places, each for the first parcel of a sender */
+#define AHEAD_S 2           /* with a limit of the rate, so much of a sender's mail waits here */
 #define RETURNS_MINUTE 6000 /* without one, parcels come back from the queue at this rate */
 #define RETURN_MS_MIN 1000
 
@@ -77,13 +78,19 @@ static struct relay_domain *domain_for(struct relay *r, const char *name)
     return d;
 }
 
-static bool line_is_full(const struct relay_domain *d, uint32_t messages_minute)
+/* Each sender has places of its own. A letter that went back to the queue would return behind a whole newsletter. */
+static bool line_is_full(const struct relay_domain *d, const char *tenant, uint32_t messages_minute)
 {
-    uint64_t n = 0;
+    uint64_t all = 0;
+    uint64_t own = 0;
     LIST_FOREACH (it, &d->waiting) {
-        n++;
+        all++;
+        own += strcmp(LIST_ENTRY(it, struct relay_parcel, node)->query.tenant, tenant) == 0;
     }
-    return n >= WAITING_MAX || n > (uint64_t)messages_minute * AHEAD_S / 60;
+    if (own == 0) {
+        return all >= WAITING_MAX + SENDERS_MAX;
+    }
+    return all >= WAITING_MAX || own > (uint64_t)messages_minute * AHEAD_S / 60;
 }
 
 void relay_domain_add(struct relay_parcel *p)
@@ -98,7 +105,7 @@ void relay_domain_add(struct relay_parcel *p)
     if (messages_minute == 0) {
         messages_minute = RETURNS_MINUTE;
     }
-    if (line_is_full(d, messages_minute)) {
+    if (line_is_full(d, p->query.tenant, messages_minute)) {
         uint64_t wait_ms = relay_rate_wait_ms(&d->returns, relay_now_ms(r));
         if (wait_ms < r->config.retry_max_ms) {
             relay_rate_spend(&d->returns, messages_minute, relay_now_ms(r));

@@ -84,6 +84,7 @@ struct relay_site {
     struct relay_pace pace;
     struct list waiting;        /* parcels for its servers */
     struct route_limits limits; /* of the last one that was first in line */
+    bool running;               /* in relay_site_run */
     struct relay_rate rate;
     struct loop_timer timer;
 

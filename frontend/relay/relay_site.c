@@ -148,7 +148,10 @@ void relay_site_add(struct relay_parcel *p)
         relay_parcel_release(p, RELAY_TROUBLE_RETRY_MS);
         return;
     }
-    if (s != p->lane) {
+    if (p->lane == NULL && s->id == p->work->parcel->site) { /* it had given up its room while it waited elsewhere */
+        p->lane = s;
+        s->backlog++;
+    } else if (s != p->lane) {
         p->site = s;
         s->backlog++;
         s->guests++;
@@ -195,10 +198,15 @@ static bool begin_parcel(struct relay_site *s, struct relay_parcel *p)
 
 void relay_site_run(struct relay_site *s)
 {
-    while (!list_empty(&s->waiting)) {
-        if (!begin_parcel(s, LIST_ENTRY(s->waiting.next, struct relay_parcel, node))) {
-            return;
-        }
+    if (s->running) { /* a parcel that ends at once gives its domain's turn to the next, which comes here */
+        return;
     }
-    list_remove(&s->blocked_node);
+    s->running = true;
+    while (s->running && !list_empty(&s->waiting)) {
+        s->running = begin_parcel(s, LIST_ENTRY(s->waiting.next, struct relay_parcel, node));
+    }
+    s->running = false;
+    if (list_empty(&s->waiting)) {
+        list_remove(&s->blocked_node);
+    }
 }

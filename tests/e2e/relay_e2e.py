@@ -383,15 +383,29 @@ class Sharing(RelayCase):
                 self.assertGreater(message.ended - begun, i * 0.2)
         self.assertEqual(shared.messages[-3:], limited[-3:])
 
-    def test_a_letter_passes_a_newsletter_at_a_slow_site(self) -> None:
+    def assert_a_letter_passes(self, to: str) -> None:
+        """The queue has a newsletter of Alice's."""
         remote = self.remote(Rule("dot", Stall(0.1)))
-        self.send([f"reader@news{i}.test" for i in range(400)])
         self.relay(remote, site_connections_max="2")
         remote.wait_messages(24)
-        self.send(["friend@remote.test"], user="bob")
+        self.send([to], user="bob")
         before = len(remote.messages)
-        letter, = remote.wait_messages(1, "friend@remote.test")
+        letter, = remote.wait_messages(1, to)
         self.assertLess(remote.messages.index(letter) - before, 30)
+
+    def test_a_letter_passes_a_newsletter_at_a_slow_site(self) -> None:
+        self.send([f"reader@news{i}.test" for i in range(400)])
+        self.assert_a_letter_passes("friend@remote.test")
+
+    def test_a_letter_passes_a_newsletter_at_a_limited_domain(self) -> None:
+        self.server.ctl("route", "add", "limited", "--to", "limited.test", "--messages-minute", "400")
+        self.send_each(many(120, "limited.test"))
+        self.assert_a_letter_passes("friend@limited.test")
+
+    def test_a_letter_passes_a_newsletter_to_many_limited_domains(self) -> None:
+        self.server.ctl("route", "add", "each", "--to", "*.each.test", "--connections", "1")
+        self.send([f"reader@{i}.each.test" for i in range(400)])
+        self.assert_a_letter_passes("friend@remote.test")
 
     def test_tarpits_leave_connections_for_sites_that_take_mail(self) -> None:
         good, tarpit = self.remote(), self.remote(Rule("banner", STALL))
