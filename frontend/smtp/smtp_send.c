@@ -50,7 +50,8 @@ static enum err look_up_sender(struct sending *x)
     return err;
 }
 
-/* Another domain's SPF record does not name us. A sender that is too long to be rewritten becomes the null path. */
+/* Another domain's SPF record does not name us, and ours must not vouch for a sender who has not logged in. A sender
+ * that is too long to be rewritten becomes the null path. */
 static enum err rewrite_sender(struct sending *x, Pb__QueueMessage *m)
 {
     const char *rewritten = NULL;
@@ -98,10 +99,10 @@ static enum err fill_message(struct sending *x, const struct smtp_mail *mail, Pb
     m->deliver_by_ms = e->options.by_ms;
     if (e->user == NULL) {
         m->flags |= QUEUE_FLAG_FORWARDED;
+        TRY(rewrite_sender(x, m));
     }
     if (!x->sender_is_ours) {
         m->flags |= QUEUE_FLAG_NO_DSN;
-        TRY(rewrite_sender(x, m));
     }
     if (!utf8_is_ascii(slice_str(m->reverse_path))) {
         m->flags |= QUEUE_FLAG_UTF8;

@@ -31,6 +31,14 @@ class Forwards(SendingCase):
             self.assertTrue(got.data.startswith(f"Delivered-To: {name}@example.test\r\nReceived: from ".encode()))
             self.assertTrue(got.data.endswith(octets))
 
+    def test_a_stranger_who_claims_an_address_of_ours_is_rewritten_and_bounces_reach_its_owner(self) -> None:
+        claimed = self.new_user("claimed")
+        self.smtp().sendmail(claimed, [self.alias("claim", "claim@far.test")], LETTER)
+        rewritten = self.left_for("claim@far.test").sender
+        self.assertRegex(rewritten, "^SRS0=")
+        self.smtp().sendmail("", [rewritten], LETTER)
+        self.stored(claimed, 1)
+
     def test_a_malformed_target_is_named_and_gets_no_mail(self) -> None:
         self.assertIn("a(b@far.test is no address", self.server.ctl("alias", "add", "odd@example.test", "a(b@far.test").stderr)
         self.assertRegex(transact(self.smtp(), STRANGER, ["odd@example.test"], LETTER), "^550 5.1.3")
