@@ -117,6 +117,7 @@ struct config {
     uint64_t pop3_idle_ms;
     /* sending */
     bool submission_sent_copy;
+    const char *submission_priority_users;
     bool relay_accept;
     const char *relay_hold;
     bool relay_enabled;

@@ -233,6 +233,8 @@ const struct config_key config_keys[] = {
     BOOL(
         "submission.sent_copy", submission_sent_copy, "false",
         "A submitted message is also stored in its sender's Sent folder. Most mail programs put one there themselves."),
+    STR("submission.priority_users", submission_priority_users, "",
+        "Users and @domains, with commas between them, whose mail may have an MT-PRIORITY above 0."),
     BOOL("relay.accept", relay_accept, "true",
          "Whether users and aliases may send to other domains. If not, such recipients are refused with 550."),
     STR("relay.hold", relay_hold, "",

@@ -222,6 +222,7 @@ static void smtp_make(struct frontend *f)
                                                  .recipients_day = (uint32_t)c->limits_recipients_day,
                                                  .failed_percent = (uint32_t)c->limits_failed_percent};
     f->smtp.sent_copy = c->submission_sent_copy;
+    f->smtp.priority_users = c->submission_priority_users;
 }
 
 static void protocols_make(struct frontend *f)

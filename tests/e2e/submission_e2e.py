@@ -65,10 +65,10 @@ class Submission(SendingCase):
 
     def test_parameters_reach_the_next_server(self) -> None:
         self.submission("alice").sendmail(ALICE, ["zoë@far.test"], letter(body="Grüße\r\n"),
-                                          ["SMTPUTF8", "BODY=8BITMIME", "RET=HDRS", "ENVID=a+2Bb", "MT-PRIORITY=4", "BY=900;R"],
+                                          ["SMTPUTF8", "BODY=8BITMIME", "RET=HDRS", "ENVID=a+2Bb", "MT-PRIORITY=-4", "BY=900;R"],
                                           ["NOTIFY=FAILURE", "ORCPT=rfc822;zoe@old.test"])
         got = self.left_for("zoë@far.test")
-        self.assertLessEqual({"SMTPUTF8": "", "BODY": "8BITMIME", "RET": "HDRS", "ENVID": "a+2Bb", "MT-PRIORITY": "4"}.items(),
+        self.assertLessEqual({"SMTPUTF8": "", "BODY": "8BITMIME", "RET": "HDRS", "ENVID": "a+2Bb", "MT-PRIORITY": "-4"}.items(),
                              got.parameters.items())
         self.assertRegex(got.parameters["BY"], r"^[89]\d\d;R$")
         self.assertEqual(got.rcpt_parameters["zoë@far.test"], {"NOTIFY": "FAILURE", "ORCPT": "rfc822;zoe@old.test"})
@@ -167,6 +167,17 @@ class HoldAndSentCopy(SendingCase):
         self.assertRegex(transact(self.submission(user), user, [self.new_user("reader")], letter(user)), "^250 2.0.0 stored")
         self.stored("reader", 1)
         self.stored(user, 0, "Sent")
+
+
+class Shares(SendingCase):
+    settings = {"submission.priority_users": "Alice@example.test, @ops.test", "smtp.body_budget": "1 MiB"}
+    users = ("alice", "malice")
+
+    def test_only_named_users_get_ahead_of_the_others(self) -> None:
+        self.server.add_domain("ops.test")
+        for n, (user, priority) in enumerate(((ALICE, "9"), (self.new_user("pager@ops.test"), "9"), ("malice@example.test", None))):
+            self.submission(user).sendmail(user, [f"urgent{n}@far.test"], letter(user), ["MT-PRIORITY=9"])
+            self.assertEqual(self.left_for(f"urgent{n}@far.test").parameters.get("MT-PRIORITY"), priority)
 
 
 class NotAccepted(SendingCase):

@@ -2,6 +2,7 @@
 #include "frontend/smtp/smtp_queue.h"
 #include "frontend/smtp/smtp_sender.h"
 #include "frontend/smtp/smtp_session.h"
+#include "proto/base/piece.h"
 #include "proto/rpc/level.h"
 
 static struct smtp_status mail_check(struct smtp_session *s, const struct smtp_path *from)
@@ -27,6 +28,18 @@ static char *reverse_path(struct smtp_session *s, const struct smtp_path *from)
     return arena_strdup(&s->arena, from->mailbox);
 }
 
+static bool may_raise_priority(const struct smtp_session *s)
+{
+    struct slice domain = slice_str(strrchr(s->account.name, '@'));
+    for (struct slice rest = slice_str(s->cfg->priority_users); rest.n > 0;) {
+        struct slice who = piece_take(&rest, ',');
+        if (slice_ieq_str(who, s->account.name) || slice_ieq(who, domain)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static struct smtp_status mail_begin(struct smtp_session *s, struct slice args)
 {
     struct smtp_path from;
@@ -49,6 +62,10 @@ static struct smtp_status mail_begin(struct smtp_session *s, struct slice args)
     s->envelope.reverse_path = reverse_path(s, &from);
     if (s->envelope.reverse_path == NULL) {
         return smtp_status_of(ERR_NOMEM, false);
+    }
+    if (s->envelope.options.priority > 0 && !may_raise_priority(s)) { /* RFC 6710, 4.1 */
+        s->envelope.options.priority = 0;
+        return (struct smtp_status){250, "2.3.6", "0 is the highest priority that you may give"};
     }
     return (struct smtp_status){250, "2.1.0", "sender ok"};
 }

@@ -175,7 +175,7 @@ TEST_F(SmtpSend, OneEntryInTheSendersShardHasLocalCopiesAndParcels)
 TEST_F(SmtpSend, LocalMailNeedsTheQueueOnlyForDsnHoldAndSentCopy)
 {
     connect();
-    begin({"bob@example.test"}, "<alice@example.test> MT-PRIORITY=3 REQUIRETLS");
+    begin({"bob@example.test"}, "<alice@example.test> MT-PRIORITY=-3 REQUIRETLS");
     data();
     EXPECT_TRUE(sent.empty());
     begin({"alice@example.test NOTIFY=SUCCESS ORCPT=rfc822;o@p"});
