@@ -83,6 +83,11 @@ enum err dkim_message_write(struct dkim_message *m, struct slice bytes)
     return dkim_canon_write(&m->canon, bytes);
 }
 
+size_t dkim_message_bytes(const struct dkim_message *m)
+{
+    return m->canon.fields.len + m->arena.used_bytes;
+}
+
 static int64_t cluster_now_s(const struct dkim_signer *s)
 {
     return ((int64_t)clock_wall_ms(clock_system()) - backend_clock_ahead_ms(s->backend)) / 1000;

@@ -25,6 +25,8 @@ void dkim_message_free(struct dkim_message *m);
  * ERR_LIMIT: the fields to sign have more than 1 MiB. */
 MUST_CHECK enum err dkim_message_write(struct dkim_message *m, struct slice bytes);
 
+/* The memory that the fields to sign and the keys take so far. */
+size_t dkim_message_bytes(const struct dkim_message *m);
 /* Names the domain that signs, in either spelling. Call it once, as early as the domain is known: if it has no keys,
  * later writes cost nothing. Blocks and fails as settings_get does. */
 MUST_CHECK enum err dkim_message_set_domain(struct dkim_message *m, const char *domain);

@@ -72,7 +72,8 @@ static enum err begin_uploads(struct smtp_body *b)
     const struct smtp_server_config *cfg = b->session->cfg;
     struct smtp_envelope *e = &b->session->envelope;
     for (uint32_t i = 0; i < b->n; i++) {
-        TRY(backend_upload_begin(cfg->backend, e->homes[i].shard, e->homes[i].account, e->options.size, &b->uploads[i]));
+        TRY(backend_upload_begin(cfg->backend, e->homes[i].shard, e->homes[i].account, e->options.size,
+                                 &b->uploads[i]));
         backend_upload_for_delivery(b->uploads[i]);
     }
     return OK;
@@ -112,7 +113,7 @@ enum err smtp_body_write(struct smtp_body *b, struct slice bytes)
         return OK;
     }
     b->bytes += bytes.n;
-    TRY(body_charge(b, IDLE_BYTES + PARSER_BYTES + u64_min(b->bytes, PARSER_KEEPS_MAX) +
+    TRY(body_charge(b, IDLE_BYTES + PARSER_BYTES + b->signer_bytes + u64_min(b->bytes, PARSER_KEEPS_MAX) +
                            b->n * u64_min(b->bytes, STAGE_CHUNK_BYTES)));
     if (b->parser == NULL) {
         TRY(msg_parser_new(&msg_limits_default, &b->parser));
@@ -147,7 +148,8 @@ static void call_deliver(struct smtp_body *b, uint32_t home, const struct backen
 
 /* The request id is made inside backend_call and kept over its retries: a copy is stored once, however often it is
  * sent. */
-static enum err deliver_home(struct smtp_body *b, uint32_t home, const struct smtp_send_content *outgoing, struct arena *arena)
+static enum err deliver_home(struct smtp_body *b, uint32_t home, const struct smtp_send_content *outgoing,
+                             struct arena *arena)
 {
     const struct smtp_envelope *e = &b->session->envelope;
     Pb__OpDeliver op = PB__OP_DELIVER__INIT;

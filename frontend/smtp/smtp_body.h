@@ -19,8 +19,9 @@ struct smtp_body {
     struct backend_upload **uploads; /* one a home; NULL after its failure */
     enum err *failed;                /* of each home; OK: its upload goes on */
     uint32_t n;
-    uint64_t bytes;   /* of content */
-    uint64_t charged; /* to the process's budget */
+    uint64_t bytes;        /* of content */
+    uint64_t signer_bytes; /* memory that the signer holds for the message; the next write charges it */
+    uint64_t charged;      /* to the process's budget */
     struct buf record;
 };
 

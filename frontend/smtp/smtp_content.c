@@ -99,6 +99,7 @@ static enum err write_bytes(struct smtp_content *c, struct slice bytes)
     }
     if (c->dkim != NULL) {
         TRY(dkim_message_write(c->dkim, bytes));
+        c->body.signer_bytes = dkim_message_bytes(c->dkim);
     }
     return smtp_body_write(&c->body, bytes);
 }

@@ -179,6 +179,11 @@ class Shares(SendingCase):
             self.submission(user).sendmail(user, [f"urgent{n}@far.test"], letter(user), ["MT-PRIORITY=9"])
             self.assertEqual(self.left_for(f"urgent{n}@far.test").parameters.get("MT-PRIORITY"), priority)
 
+    def test_fields_that_wait_for_their_signature_count_in_the_budget(self) -> None:
+        for name, reply in (("References", "^451 4.3.2"), ("X-Unsigned", "^250 ")):
+            field = f"{name}:" + f" <{'x' * 900}@far.test>\r\n" * 600
+            self.assertRegex(transact(self.submission("alice"), ALICE, ["x@far.test"], letter(fields=field)), reply)
+
 
 class NotAccepted(SendingCase):
     settings = {"relay.accept": "false"}

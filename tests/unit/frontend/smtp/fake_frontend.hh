@@ -196,6 +196,11 @@ void dkim_message_free(dkim_message *m)
 {
     delete m;
 }
+size_t dkim_message_bytes(const dkim_message *)
+{
+    return 0;
+}
+
 err dkim_message_write(dkim_message *m, slice bytes)
 {
     m->bytes += bytes.n;
