@@ -5,7 +5,7 @@
 
 #define WAITING_MAX 64
 #define SENDERS_MAX 64      /* more places, each for the first parcel of a sender */
-#define AHEAD_S 2           /* with a limit of the rate, so much of a sender's mail waits here */
+#define AHEAD_S 2           /* with a limit of the rate, so much mail waits here */
 #define RETURNS_MINUTE 6000 /* without one, parcels come back from the queue at this rate */
 #define RETURN_MS_MIN 1000
 
@@ -78,19 +78,28 @@ static struct relay_domain *domain_for(struct relay *r, const char *name)
     return d;
 }
 
-/* Each sender has places of its own. A letter that went back to the queue would return behind a whole newsletter. */
-static bool line_is_full(const struct relay_domain *d, const char *tenant, uint32_t messages_minute)
+/* What the parcel is to stand in front of; NULL: the line is full. Each sender's first parcel goes before all later
+ * ones, so a letter does not wait for a newsletter. */
+static struct list *find_place(struct relay_domain *d, struct relay_parcel *p, uint32_t messages_minute)
 {
-    uint64_t all = 0;
-    uint64_t own = 0;
+    struct list *behind_firsts = d->waiting.next;
+    uint64_t n = 0;
+    p->first_of_sender = true;
     LIST_FOREACH (it, &d->waiting) {
-        all++;
-        own += strcmp(LIST_ENTRY(it, struct relay_parcel, node)->query.tenant, tenant) == 0;
+        const struct relay_parcel *other = LIST_ENTRY(it, struct relay_parcel, node);
+        p->first_of_sender &= strcmp(other->query.tenant, p->query.tenant) != 0;
+        if (other->first_of_sender) {
+            behind_firsts = it->next;
+        }
+        n++;
     }
-    if (own == 0) {
-        return all >= WAITING_MAX + SENDERS_MAX;
+    if (p->first_of_sender && n < WAITING_MAX + SENDERS_MAX) {
+        return behind_firsts;
     }
-    return all >= WAITING_MAX || own > (uint64_t)messages_minute * AHEAD_S / 60;
+    if (n < WAITING_MAX && n <= (uint64_t)messages_minute * AHEAD_S / 60) {
+        return &d->waiting;
+    }
+    return NULL;
 }
 
 void relay_domain_add(struct relay_parcel *p)
@@ -105,7 +114,8 @@ void relay_domain_add(struct relay_parcel *p)
     if (messages_minute == 0) {
         messages_minute = RETURNS_MINUTE;
     }
-    if (line_is_full(d, p->query.tenant, messages_minute)) {
+    struct list *place = find_place(d, p, messages_minute);
+    if (place == NULL) {
         uint64_t wait_ms = relay_rate_wait_ms(&d->returns, relay_now_ms(r));
         if (wait_ms < r->config.retry_max_ms) {
             relay_rate_spend(&d->returns, messages_minute, relay_now_ms(r));
@@ -115,7 +125,7 @@ void relay_domain_add(struct relay_parcel *p)
     }
     relay_site_leave(p);
     p->waits_since_ms = relay_now_ms(r);
-    list_push_back(&d->waiting, &p->node);
+    list_push_back(place, &p->node);
     domain_run(d);
 }
 

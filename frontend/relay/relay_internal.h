@@ -125,6 +125,7 @@ struct relay_parcel {
     struct relay_domain *domain;    /* of which it has a turn */
     struct relay_courier *courier;
     uint64_t waits_since_ms; /* at its domain or site; 0: it does not */
+    bool first_of_sender;    /* its domain's line had no other of its sender when it came */
     unsigned returns;        /* to its site's line, after a connection failed */
 
     struct relay_fate *fates; /* one for each recipient */

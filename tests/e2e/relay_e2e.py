@@ -398,7 +398,7 @@ class Sharing(RelayCase):
         self.assert_a_letter_passes("friend@remote.test")
 
     def test_a_letter_passes_a_newsletter_at_a_limited_domain(self) -> None:
-        self.server.ctl("route", "add", "limited", "--to", "limited.test", "--messages-minute", "400")
+        self.server.ctl("route", "add", "limited", "--to", "limited.test", "--connections", "2")
         self.send_each(many(120, "limited.test"))
         self.assert_a_letter_passes("friend@limited.test")
 
