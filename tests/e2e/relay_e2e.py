@@ -310,6 +310,7 @@ class Attempts(RelayCase):
         storage = self.server.processes[0].process
         self.addCleanup(storage.send_signal, signal.SIGCONT)
         storage.send_signal(signal.SIGSTOP)
+        os.waitid(os.P_PID, storage.pid, os.WSTOPPED)
         remote.release()
         eventually(lambda: relay.events("relay.report"), "the relay to miss storage")
         remote.wait(lambda: remote.open_now == 0, "the connection's place to be freed")
