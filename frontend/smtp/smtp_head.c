@@ -123,6 +123,7 @@ static enum smtp_head_kind submitted_kind(struct slice name)
 static void field_begin(struct smtp_head *h)
 {
     struct slice name = slice_trim(buf_slice(&h->field));
+    h->has_field = true;
     h->kind = SMTP_HEAD_PLAIN;
     if (slice_ieq_str(name, "Received")) {
         h->received++;
@@ -269,6 +270,34 @@ static enum err name_byte(struct smtp_head *h, uint8_t c, size_t *out_n, struct 
     return buf_append_u8(&h->field, c);
 }
 
+/* A file that is submitted as it is may begin with a byte order mark, which is dropped, or with the "From " line of an
+ * mbox, which becomes a field. Otherwise its header would count as the body, Bcc included. */
+static enum err first_name_byte(struct smtp_head *h, uint8_t c, size_t *out_n, struct buf *out)
+{
+    static const uint8_t mark[] = {0xef, 0xbb, 0xbf};
+    struct slice name = buf_slice(&h->field);
+    if (slice_eq_str(name, "From ") && c > ' ' && c != ':') {
+        h->has_field = true;
+        h->state = SMTP_HEAD_LINE;
+        TRY(buf_append_str(out, "X-Mailbox-Line: "));
+        return field_write(h, out);
+    }
+    if ((name.n > 0 ? name.p[0] : c) != mark[0]) {
+        return name_byte(h, c, out_n, out);
+    }
+    if (c != mark[name.n]) {
+        TRY(end_header(h, true, out));
+        return field_write(h, out);
+    }
+    *out_n = 1;
+    if (name.n + 1 < sizeof(mark)) {
+        return buf_append_u8(&h->field, c);
+    }
+    buf_reset(&h->field);
+    h->state = SMTP_HEAD_LINE_START;
+    return OK;
+}
+
 /* The rest of a line as far as it is there. */
 static enum err line_feed(struct smtp_head *h, struct slice rest, size_t *out_n, struct buf *out)
 {
@@ -313,7 +342,11 @@ enum err smtp_head_feed(struct smtp_head *h, struct slice in, struct buf *out)
             TRY(line_start(h, in.p[at], out));
             break;
         case SMTP_HEAD_NAME:
-            TRY(name_byte(h, in.p[at], &n, out));
+            if (h->sender != NULL && !h->has_field) {
+                TRY(first_name_byte(h, in.p[at], &n, out));
+            } else {
+                TRY(name_byte(h, in.p[at], &n, out));
+            }
             break;
         case SMTP_HEAD_LINE:
             TRY(line_feed(h, slice_sub(in, at, in.n), &n, out));

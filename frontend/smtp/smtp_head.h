@@ -23,7 +23,7 @@ extern "C" {
 #define SMTP_HEAD_AUTHORS_BYTES_MAX (64 * 1024)
 /* What smtp_head_feed may write beyond its input. */
 #define SMTP_HEAD_EXTRA_BYTES (SMTP_HEAD_FIELD_BYTES_MAX + SMTP_HEAD_AUTHORS_BYTES_MAX + 4096)
-#define SMTP_HEAD_ID_BYTES 255 /* as much of a Message-ID is kept for the log */
+#define SMTP_HEAD_ID_BYTES 255     /* as much of a Message-ID is kept for the log */
 #define SMTP_HEAD_VALUE_BYTES 1024 /* and of a field whose value is looked at */
 
 enum smtp_head_state {
@@ -59,7 +59,8 @@ struct smtp_head {               /* smtp_head_init, then what is wanted; smtp_he
     enum smtp_head_kind kind;
     bool has_date;
     bool has_message_id;
-    bool has_8bit; /* looked for when the message leaves */
+    bool has_field;
+    bool has_8bit;     /* looked for when the message leaves */
     bool tls_optional; /* "TLS-Required: No" (RFC 8689, 3) */
     uint32_t received;
     bool in_id; /* of the first Message-ID: its value goes on */
@@ -67,7 +68,7 @@ struct smtp_head {               /* smtp_head_init, then what is wanted; smtp_he
     uint8_t id[SMTP_HEAD_ID_BYTES]; /* without white space */
     struct smtp_authres authres;
     struct buf field;        /* of the field that is being read: not written yet */
-    struct buf copy; /* of the Delivered-To: or TLS-Required: field that is being read */
+    struct buf copy;         /* of the Delivered-To: or TLS-Required: field that is being read */
     struct buf from;         /* copies of all From: fields, up to SMTP_HEAD_AUTHORS_BYTES_MAX */
     struct buf senders;      /* copies of the Sender: fields */
     struct buf held;         /* the header from the first Sender: field on: not written until `sender` has answered */

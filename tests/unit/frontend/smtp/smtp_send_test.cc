@@ -172,6 +172,23 @@ TEST_F(SmtpSend, OneEntryInTheSendersShardHasLocalCopiesAndParcels)
     EXPECT_EQ(std::count(fake().resolved.begin(), fake().resolved.end(), "a@far.test"), 0) << "it would miss the cache";
 }
 
+TEST_F(SmtpSend, TheHeaderOfAFileIsFoundBehindAByteOrderMarkOrAnMboxLine)
+{
+    const string mark = "\xef\xbb\xbf", line = "From me Mon Sep 17 00:00:00 2001\r\n";
+    const std::pair<string, string> rows[] = {{mark, "\r\nTo: x\r\nSubject: s\r\n"},
+                                              {line, "\r\nX-Mailbox-Line: " + line + "To: x\r\nSubject: s\r\n"},
+                                              {mark + line, line + "To: x\r\nSubject: s\r\n"},
+                                              {"\xef\xbb", "\r\n\r\n\xef\xbbTo: x\r\n"}};
+    connect();
+    for (const auto &[start, kept] : rows) {
+        for (size_t split = 0; split <= start.size(); split++) {
+            begin({"a@far.test"});
+            data(start + "To: x\r\nBcc: secret\r\nSubject: s\r\n\r\n", split);
+            ASSERT_NE(last().body.find(kept), string::npos) << last().body;
+        }
+    }
+}
+
 TEST_F(SmtpSend, LocalMailNeedsTheQueueOnlyForDsnHoldAndSentCopy)
 {
     connect();
