@@ -1,0 +1,78 @@
+#!/usr/bin/env python3
+"""kill -9 of storage leaders and frontends while letters leave for a recording sink: queue_kill9.py [LETTERS].
+
+No letter may be lost. Kills of storage leaders alone may double none. A letter may come twice only if its first copy ended as the
+frontend that sent it was killed, and one kill may double only as many as proto/rpc/queue_lease.h lets a relay leave unreported."""
+
+import contextlib
+import os
+import sys
+from collections import Counter
+
+from nodes_rig import SHARDS
+from queue_rig import QueueRig, wait_until
+
+LETTERS = 20000
+ROUNDS = 5
+CONNECTIONS = 20
+UNREPORTED_MAX = 64  # of a shard
+WINDOW_S = 2  # from a final dot to the commit of its report, on a busy machine
+
+
+def is_connected(pid: int, port: int) -> bool:
+    """Whether the process has a connection to this port of 127.0.0.1."""
+    with open("/proc/net/tcp") as table:
+        sockets = {f"socket:[{row[9]}]" for row in map(str.split, table) if row[2] == f"0100007F:{port:04X}"}
+    for fd in os.scandir(f"/proc/{pid}/fd"):
+        with contextlib.suppress(FileNotFoundError):
+            if os.readlink(fd.path) in sockets:
+                return True
+    return False
+
+
+class Kills(QueueRig):
+    def __init__(self, letters: int) -> None:
+        super().__init__({"relay.site_connections_max": str(CONNECTIONS)})
+        self.round_letters = letters // ROUNDS
+
+    def senders(self, frontends: list[dict]) -> list[dict]:
+        return wait_until("a frontend that sends", lambda: [f for f in frontends if is_connected(f["pid"], self.sink.port)], 0.01)
+
+    def round(self, *, leader: bool = False, frontend: bool = False) -> float:
+        """Kills in the middle of the flow, and returns when it did. The dead return once the others have taken the rest of the letters."""
+        status = self.cluster.status()
+        nodes = [max(status["nodes"], key=lambda node: node["leads"])] if leader else []
+        arrived = max(len(self.sink.messages), len(self.acknowledged))
+        with self.submitting(self.round_letters):
+            self.wait_arrived(arrived + self.round_letters // 3)
+            frontends = self.senders(status["frontends"]) if frontend else []
+            killed_at = self.kill(nodes, frontends)
+            if frontends == status["frontends"]:  # the site was just changing its owner
+                self.restart()
+        self.restart()
+        return killed_at
+
+    def leaders_die(self) -> None:
+        self.round(leader=True)
+        self.round(leader=True)
+        self.drain_exactly_once()
+        assert not self.in_doubt, "sessions ended, though no frontend was killed"
+
+    def frontends_die(self) -> None:
+        kills = [self.round(frontend=True), self.round(frontend=True), self.round(frontend=True, leader=True)]
+        doubled: Counter[float] = Counter()
+        widest_s = 0.0
+        for recipient, copies in self.drain().items():
+            for first, second in zip(copies, copies[1:]):
+                kill = min(kills, key=lambda at: abs(at - first.ended))
+                assert abs(kill - first.ended) < WINDOW_S and second.begun > kill, f"{recipient} is doubled outside the window: {copies}, kills {kills}"
+                doubled[kill] += 1
+                widest_s = max(widest_s, kill - first.ended)
+        print(f"{len(self.acknowledged)} letters acknowledged, none lost. Doubled by each kill of a frontend: {[doubled[kill] for kill in kills]}; "
+              f"their first copies ended at most {widest_s * 1000:.0f} ms before it")
+        assert all(count <= CONNECTIONS + SHARDS * UNREPORTED_MAX for count in doubled.values())
+
+
+if __name__ == "__main__":
+    rig = Kills(int(sys.argv[1]) if len(sys.argv) > 1 else LETTERS)
+    rig.tell(rig.leaders_die, rig.frontends_die)
