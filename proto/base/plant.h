@@ -12,14 +12,20 @@ extern "C" {
 
 enum plant {
     PLANT_NONE,
-    PLANT_EARLY_ACK,    /* entries are acknowledged to the leader before the commit that makes them durable */
-    PLANT_EARLY_APPLY,  /* entries are applied in a commit before the one that writes them to the log */
-    PLANT_DEDUPE_LOST,  /* a copy of a replica leaves the dedupe records out */
-    PLANT_UID_UNROLLED, /* UIDs come from a counter in memory that an aborted transaction does not roll back */
-    PLANT_LEASE_DRIFT,  /* a lease lasts as long as if all clocks ran at the same rate */
-    PLANT_LEASE_KEPT,   /* a lease goes on after a transfer of the leadership has begun */
-    PLANT_NO_FLOOR,     /* a replica that has thrown its log away votes as if it had never had one */
-    PLANT_MOVE_FENCE,   /* an account may be changed while its last rows are copied to another shard */
+    PLANT_EARLY_ACK,         /* entries are acknowledged to the leader before the commit that makes them durable */
+    PLANT_EARLY_APPLY,       /* entries are applied in a commit before the one that writes them to the log */
+    PLANT_DEDUPE_LOST,       /* a copy of a replica leaves the dedupe records out */
+    PLANT_UID_UNROLLED,      /* UIDs come from a counter in memory that an aborted transaction does not roll back */
+    PLANT_LEASE_DRIFT,       /* a lease lasts as long as if all clocks ran at the same rate */
+    PLANT_LEASE_KEPT,        /* a lease goes on after a transfer of the leadership has begun */
+    PLANT_NO_FLOOR,          /* a replica that has thrown its log away votes as if it had never had one */
+    PLANT_MOVE_FENCE,        /* an account may be changed while its last rows are copied to another shard */
+    PLANT_QUEUE_UNLEASED,    /* parcels are handed out though their leases were not committed */
+    PLANT_QUEUE_WALL_CLOCK,  /* a parcel's lease lapses by the leader's wall clock, also after a standstill */
+    PLANT_QUEUE_OLD_FAILURE, /* a failure counts though its attempt is over */
+    PLANT_QUEUE_UNSETTLED,   /* a DSN is taken without a look at its notices */
+    PLANT_QUEUE_UNINDEXED,   /* parcels that arrive with their account get no index rows */
+    PLANT_QUEUE_BODY_GONE,   /* a message and its body go while some of its parcels still wait */
 };
 
 #ifdef PB_PLANT

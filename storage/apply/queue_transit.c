@@ -1,5 +1,6 @@
 #include "storage/apply/queue_transit.h"
 
+#include "proto/base/plant.h"
 #include "storage/apply/queue_fate.h"
 #include "storage/queue/hold.h"
 #include "storage/queue/send_counter.h"
@@ -50,7 +51,7 @@ enum err queue_arrival_take(struct queue_work *q, struct account_id a, const str
 {
     struct parcel p;
     struct queued_row message;
-    if (row->key.p[0] == ACCOUNT_PARCELS) {
+    if (row->key.p[0] == ACCOUNT_PARCELS && !planted(PLANT_QUEUE_UNINDEXED)) {
         TRY(arriving_parcel(a, row, &p));
         return queue_index_add(q, p.id, &p.row);
     }

@@ -1,5 +1,6 @@
 #include "storage/apply/queue_work.h"
 
+#include "proto/base/plant.h"
 #include "storage/apply/event_log.h"
 #include "storage/queue/lane.h"
 
@@ -149,7 +150,7 @@ enum err queue_mail_close(struct queue_mail *m)
 {
     struct survey s = {.parcels = 0};
     TRY(survey_take(m, &s));
-    if (s.parcels == 0) {
+    if (s.parcels == 0 || (planted(PLANT_QUEUE_BODY_GONE) && !s.busy)) {
         return mail_delete(m);
     }
     for (size_t i = 0; !s.busy && i < s.n_waiting; i++) {

@@ -1,12 +1,13 @@
 /* Fills the room of the calls that wait: one OpQueueBegin for each shard that has work, in a random order. */
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
+#include "proto/base/plant.h"
 #include "storage/dispatch/dispatch_internal.h"
 #include "storage/dispatch/rows.h"
 #include "storage/mailbox/pb.h"
 
-/* Between two rounds. Each takes a snapshot, which makes the store publish its commits (storage/kv/lmdb_txn.c). The first
- * round after a pause begins at once. */
+/* Between two rounds. Each takes a snapshot, which makes the store publish its commits (storage/kv/lmdb_txn.c). The
+ * first round after a pause begins at once. */
 #define REST_MS 2
 #define STALL_MS 500
 #define REFUSED_PAUSE_MS 20
@@ -45,7 +46,7 @@ static enum err choose_parcel(struct choice *c, struct room *room, const struct 
 
 static bool has_notices_of(const struct choice *c, struct parcel_id id)
 {
-    LIST_FOREACH(it, &c->shard->leasing.offers) {
+    LIST_FOREACH (it, &c->shard->leasing.offers) {
         const struct offer *o = offer_of(it);
         if (o->work.parcel->site == QUEUE_SITE_NOTICES && o->ref.account == id.account.v && o->ref.email == id.email) {
             return true;
@@ -133,7 +134,8 @@ static enum err choose_of_shard(struct choice *c, struct list *served)
     if (stopped) {
         backlog_free_all(c->d, c->shard);
     }
-    for (uint32_t i = 0; i < QUEUE_BATCH_MAX && backlog_any(line) && c->n_offers < c->share && choice_space(c) > 0; i++) {
+    for (uint32_t i = 0; i < QUEUE_BATCH_MAX && backlog_any(line) && c->n_offers < c->share && choice_space(c) > 0;
+         i++) {
         struct backlog *b = backlog_next(line);
         list_push_back(served, &b->link);
         TRY(choose_of_site(c, b));
@@ -149,7 +151,7 @@ static void choice_propose(struct choice *c)
     op.holder = c->taker->id;
     op.lease_ms = c->taker->lease_ms;
     op.refs = refs;
-    LIST_FOREACH(it, &l->offers) {
+    LIST_FOREACH (it, &l->offers) {
         refs[op.n_refs++] = &offer_of(it)->ref;
     }
     for (uint32_t i = 0; i < c->n_held; i++) {
@@ -172,7 +174,7 @@ static void shard_lease(struct dispatch *d, struct dispatch_shard *sh, struct ta
     struct list served;
     list_init(&served);
     host_check(d, sh, choose_of_shard(&c, &served)); /* what was chosen before a failure still goes */
-    LIST_FOREACH_SAFE(it, &served) {
+    LIST_FOREACH_SAFE (it, &served) {
         backlog_line_up(LIST_ENTRY(it, struct backlog, link), t);
     }
     if (c.n_offers + c.n_held > 0) {
@@ -277,11 +279,11 @@ uint64_t leasing_run(struct dispatch *d)
 static void offers_settle(struct dispatch *d, struct dispatch_shard *sh, struct slice taken)
 {
     size_t i = 0;
-    LIST_FOREACH_SAFE(it, &sh->leasing.offers) {
+    LIST_FOREACH_SAFE (it, &sh->leasing.offers) {
         struct offer *o = offer_of(it);
         o->ref.attempt++;
         o->proposed_ms = sh->leasing.proposed_ms;
-        if (i < taken.n && taken.p[i++] != 0) {
+        if ((i < taken.n && taken.p[i++] != 0) || planted(PLANT_QUEUE_UNLEASED)) {
             continue;
         }
         if (sh->term != 0) {
@@ -298,7 +300,7 @@ static void offers_hand_over(struct dispatch *d, struct leasing *l)
     if (d->now.mono_ms - l->proposed_ms > t->lease_ms / 2) { /* too little is left of the leases */
         answer_release(d, t, &l->offers, 0);
     }
-    LIST_FOREACH_SAFE(it, &l->offers) {
+    LIST_FOREACH_SAFE (it, &l->offers) {
         if ((offer_of(it)->work.message->flags & QUEUE_FLAGS_MUST & ~t->knows) == 0) {
             offer_move(offer_of(it), &t->leased);
         }

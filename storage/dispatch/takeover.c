@@ -1,12 +1,13 @@
 /* Ends the leases of relays that have fallen silent.
  *
- * Wall clocks differ, and a leader may believe that it leads while nobody can report to it. So neither a lease's end nor
- * the time of leading decides. The leader looks at the shard's leases in rounds. Each round commits an entry, and the
- * next one begins a rest after that commit. A lease lapses when it has stayed the same for rests that add up to its
+ * Wall clocks differ, and a leader may believe that it leads while nobody can report to it. So neither a lease's end
+ * nor the time of leading decides. The leader looks at the shard's leases in rounds. Each round commits an entry, and
+ * the next one begins a rest after that commit. A lease lapses when it has stayed the same for rests that add up to its
  * length: by then its relay has stopped sending (proto/rpc/queue_lease.h), and could have reported all along. */
 #include "proto/base/mem.h"
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
+#include "proto/base/plant.h"
 #include "storage/dispatch/dispatch_internal.h"
 #include "storage/dispatch/rows.h"
 #include "storage/queue/queued.h"
@@ -57,10 +58,14 @@ static enum err suspect_delay(const struct round *r, const struct parcel *p, uin
     SCOPED_ARENA(arena, ARENA_BYTES);
     TRY(store_required(queued_get(r->store, p->id.account, p->id.email, &arena, &row, &message)));
     TRY(parcel_unpack(p, &arena, &content));
-    uint64_t least_ms = (uint64_t)p->row.lease_ms << u32_min(p->row.silent - (uint32_t)SUSPECT_SILENT, SUSPECT_DOUBLINGS_MAX);
+    uint64_t least_ms = (uint64_t)p->row.lease_ms
+                        << u32_min(p->row.silent - (uint32_t)SUSPECT_SILENT, SUSPECT_DOUBLINGS_MAX);
     *out_ms = (uint32_t)u64_min(least_ms + rng_below(&r->d->rng, least_ms + 1), UINT32_MAX);
-    const struct dispatch_suspect suspect = {
-        .shard = r->shard->id, .id = message->id, .domain = content->domain, .silent = p->row.silent, .wait_ms = *out_ms};
+    const struct dispatch_suspect suspect = {.shard = r->shard->id,
+                                             .id = message->id,
+                                             .domain = content->domain,
+                                             .silent = p->row.silent,
+                                             .wait_ms = *out_ms};
     if (host->suspect != NULL) {
         host->suspect(host->ctx, &suspect);
     }
@@ -105,6 +110,9 @@ static enum err lease_look(struct round *r, const struct lane_entry *e)
     TRY(store_required(parcel_get(r->store, e->id, &p)));
     struct watched lease = {.entry = *e, .attempt = p.row.attempt};
     lease.silent_ms = lease_silent_ms(r, &lease);
+    if (planted(PLANT_QUEUE_WALL_CLOCK) && p.row.due_ms <= r->d->now.wall_ms) {
+        lease.silent_ms = p.row.lease_ms;
+    }
     r->lease_ms = u32_min(r->lease_ms, u32_max(p.row.lease_ms, DISPATCH_LEASE_MS_MIN));
     if (lease.silent_ms >= p.row.lease_ms && r->report.op.n_results < QUEUE_BATCH_MAX) {
         return lease_lapse(r, &p);
@@ -166,6 +174,9 @@ void takeover_done(const struct dispatch *d, struct dispatch_shard *sh, enum err
         takeover_restart(sh);
     }
     sh->watch.round_ms = d->now.mono_ms + sh->watch.rest_ms;
+    if (planted(PLANT_QUEUE_WALL_CLOCK) && d->now.mono_ms > sh->watch.deadline_ms) {
+        sh->watch.round_ms = d->now.mono_ms;
+    }
 }
 
 static uint64_t takeover_due_ms(const struct dispatch *d, const struct dispatch_shard *sh)

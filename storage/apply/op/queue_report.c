@@ -2,6 +2,7 @@
  * which leases have lapsed. Each result has a receipt of its own, so that none keeps the others from being taken. A
  * delivery counts however late it is reported; all else only while its lease is open. ERR_LIMIT. */
 #include "proto/base/minmax.h"
+#include "proto/base/plant.h"
 #include "storage/apply/queue_fate.h"
 #include "storage/apply/queue_limits.h"
 #include "storage/queue/hold.h"
@@ -91,7 +92,7 @@ static enum err take_outcomes(const struct report *r, struct queue_parcel *p)
         }
         if (o->result == PB__QUEUE_OUTCOME__RESULT__DELIVERED) {
             TRY(outcome_delivered(r, p, o, who));
-        } else if (r->open && o->result == PB__QUEUE_OUTCOME__RESULT__FAILED) {
+        } else if ((r->open || planted(PLANT_QUEUE_OLD_FAILURE)) && o->result == PB__QUEUE_OUTCOME__RESULT__FAILED) {
             TRY(outcome_failed(r, p, o, who));
         } else if (r->open) {
             TRY(outcome_deferred(r, p, o, who));

@@ -5,6 +5,7 @@
  * the answer is their refusal. Also ERR_INVAL, ERR_LIMIT, ERR_NOTFOUND (reservation, sender), ERR_UNAVAILABLE (an
  * account is moving), ERR_STALE and ERR_MOVED (notices). */
 #include "proto/rpc/frame.h"
+#include "proto/base/plant.h"
 #include "storage/apply/sending.h"
 
 /* A handoff is a little longer than the request that it is cut from, and has to fit into a frame. */
@@ -77,7 +78,7 @@ static enum err notice_find(struct op_context *ox, const Pb__QueueRef *ref, stru
 
 static enum err check_settles(struct op_context *ox, const Pb__OpSend *req)
 {
-    for (size_t i = 0; i < req->n_settles; i++) {
+    for (size_t i = 0; i < req->n_settles && !planted(PLANT_QUEUE_UNSETTLED); i++) {
         struct parcel notice;
         enum err e = notice_find(ox, req->settles[i], &notice);
         if (e == ERR_NOTFOUND) {

@@ -11,7 +11,6 @@ namespace
 {
 
 constexpr uint64_t TICKS_PER_MIN = 60000;
-constexpr uint64_t CONVERGE_MS = 60000;
 constexpr uint64_t JUMP_MS = 60000;
 
 } // namespace
@@ -476,7 +475,7 @@ void World::end()
     }
     std::string why;
     uint64_t from = now_;
-    while (now_ < from + CONVERGE_MS && !testing::Test::HasFailure() && !agree(&why)) {
+    while (now_ < from + options.converge_ms && !testing::Test::HasFailure() && !agree(&why)) {
         step_ms(100);
     }
     ASSERT_FALSE(testing::Test::HasFailure());

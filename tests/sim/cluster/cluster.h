@@ -39,7 +39,8 @@ struct Options {
     unsigned nodes = 3;
     unsigned voters = 3; /* to begin with; the others wait to be added */
     uint32_t shards = 2;
-    uint64_t ms = 60000; /* with faults; then they stop */
+    uint64_t ms = 60000;          /* with faults; then they stop */
+    uint64_t converge_ms = 60000; /* the time that the cluster has after that */
     uint64_t log_entries_max = 1000;
     uint64_t log_bytes_max = 1 << 20;
     uint64_t log_age_ms = 0;

@@ -23,7 +23,7 @@ constexpr uint64_t BEHIND_MS = 2000;
 Table::Table(unsigned nodes, uint32_t shards) : pins(shards)
 {
     for (uint64_t id = 1; id <= nodes; id++) {
-        rows.push_back({{id}, true, true, false, false, id});
+        rows.push_back({{id}, true, true, false, false, id, false});
     }
 }
 

@@ -38,10 +38,12 @@ uint32_t Post::believed(const Device &d, const Account &a) const
  * answered now. */
 bool Post::follow(const CallRef &c, const Answer &a)
 {
-    EXPECT_NE(a.moved_to, 0u);
+    EXPECT_TRUE(a.moved_to != 0 || (c->method == METHOD_SEND && c->stays)) << mail::method_name(c->method);
     EXPECT_NE(c->method, METHOD_DELIVER) << "a delivery stays where it was sent";
     happened["calls that followed an account"]++;
-    devices_[c->device]->shards[c->account] = a.moved_to;
+    if (a.moved_to != 0) { /* a DSN is not told where its notices went */
+        devices_[c->device]->shards[c->account] = a.moved_to;
+    }
     c->open--; /* refused, and not recorded */
     if (c->stays) {
         Answer gone;
@@ -67,10 +69,15 @@ void Post::start(const CallRef &c)
     attempt(c);
 }
 
+bool Post::is_cut(size_t device, uint64_t node) const
+{
+    auto it = cut_.find({device, node});
+    return it != cut_.end() && it->second > now() && !quiet();
+}
+
 bool Post::cut_off(const CallRef &c, uint64_t node)
 {
-    auto it = cut_.find({c->device, node});
-    return (it != cut_.end() && it->second > now() && !quiet()) || (!quiet() && chance(post.call_loss_percent));
+    return is_cut(c->device, node) || (!quiet() && chance(post.call_loss_percent));
 }
 
 void Post::attempt(const CallRef &c)
@@ -96,7 +103,7 @@ void Post::attempt(const CallRef &c)
                       [this, c, id, number, a, hint] { answered(c, number, id, a, hint.v); });
             }
         };
-        if (n->alive() && !kv_mem_crashed(n->kv)) {
+        if (n->alive() && !kv_mem_crashed(n->kv) && (now() >= overloaded_until_ || quiet())) {
             serve(n, c, reply);
         } else {
             Answer closed;
@@ -117,11 +124,12 @@ static bool try_again(enum err e)
     return not_taken(e) || e == ERR_MOVED || e == ERR_UNAVAILABLE || e == ERR_CLOSED || e == ERR_TIMEOUT || e == ERR_IO;
 }
 
-/* Whether every attempt gets the same answer, whatever it is. Steps of an upload do not: a repeated step is carried out
- * again. */
+/* Whether every attempt gets the same answer, whatever it is. Steps of an upload and reports of relays do not: they are
+ * carried out again. */
 static bool is_recorded(const Call &c)
 {
-    return c.method <= METHOD_WRITE_MAX && c.method != METHOD_STAGE_BEGIN && c.method != METHOD_STAGE_CHUNK;
+    return c.method <= METHOD_WRITE_MAX && c.method != METHOD_STAGE_BEGIN && c.method != METHOD_STAGE_CHUNK &&
+           c.method != METHOD_QUEUE_REPORT;
 }
 
 /* The answer without the names of the mailbox's keywords, which may differ between attempts. */

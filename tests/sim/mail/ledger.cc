@@ -47,19 +47,25 @@ static uint64_t marker_of(const std::string &body)
     return body.compare(0, n, HEAD) == 0 ? strtoull(body.c_str() + n, nullptr, 10) : 0;
 }
 
+std::string record_of(const std::string &body)
+{
+    struct msg_parser *p;
+    struct buf record;
+    buf_init(&record, SIZE_MAX / 2);
+    EXPECT_EQ(msg_parser_new(&msg_limits_default, &p), OK);
+    EXPECT_EQ(msg_parser_feed(p, slice_make(body.data(), body.size())), OK);
+    EXPECT_EQ(msg_parser_finish(p, &record), OK);
+    std::string packed(reinterpret_cast<const char *>(buf_slice(&record).p), record.len);
+    msg_parser_free(p);
+    buf_fini(&record);
+    return packed;
+}
+
 const Mail &Ledger::mail(uint64_t marker, size_t bytes)
 {
     Mail &m = mails_[marker];
-    struct msg_parser *p;
-    struct buf record;
     m.body = body_of(marker, bytes);
-    buf_init(&record, SIZE_MAX / 2);
-    EXPECT_EQ(msg_parser_new(&msg_limits_default, &p), OK);
-    EXPECT_EQ(msg_parser_feed(p, slice_make(m.body.data(), m.body.size())), OK);
-    EXPECT_EQ(msg_parser_finish(p, &record), OK);
-    m.record.assign(reinterpret_cast<const char *>(buf_slice(&record).p), record.len);
-    msg_parser_free(p);
-    buf_fini(&record);
+    m.record = record_of(m.body);
     return m;
 }
 

@@ -102,6 +102,9 @@ struct Mail {
     std::string record;
 };
 
+/* What a frontend parses of a message. */
+std::string record_of(const std::string &body);
+
 struct Account {
     uint64_t id = 0;
     uint32_t shard = 0;

@@ -48,7 +48,8 @@ void Post::send_own(const CallRef &c, const Reply &reply)
     if (!quiet() && chance(post.call_late_percent)) {
         later(1 + below(LATE_MS), go);
     }
-    if (quiet() || !chance(post.call_loss_percent)) {
+    int loss_percent = post.call_loss_percent + (c->method == METHOD_ARRIVE_ROWS ? post.fence_loss_percent : 0);
+    if (quiet() || !chance(loss_percent)) {
         later(1 + below(post.call_delay_ms + 1), go);
     }
     later(10000, [once] {
@@ -162,7 +163,7 @@ void Post::carry(cluster::Node *n, uint32_t shard, const struct store *s)
         struct buf body;
         buf_init(&body, SIZE_MAX / 2);
         EXPECT_EQ(repl_body_read(s->t, s->prefix, due.body_index, due.body_ordinal, 0, due.body_bytes, &body), OK);
-        CallRef c = own_call(n, due.to.v, METHOD_DELIVER, 0, packed);
+        CallRef c = own_call(n, due.to.v, due.method, 0, packed);
         struct u128 id = housekeeping_handoff_id({shard}, due.index, due.to);
         c->id.assign(reinterpret_cast<const char *>(id.b), sizeof(id.b));
         c->body.assign(reinterpret_cast<const char *>(buf_slice(&body).p), body.len);
@@ -200,7 +201,7 @@ void Post::carried(cluster::Node *n, uint32_t shard, std::pair<uint64_t, uint32_
 /* What leaders do by themselves about accounts that move. */
 void Post::moves()
 {
-    if (post.move_per_min == 0) {
+    if (post.move_per_min == 0 && !post.handoffs) {
         return;
     }
     if (!quiet() && per_min(post.move_per_min)) {

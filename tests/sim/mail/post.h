@@ -37,6 +37,8 @@ struct PostOptions : cluster::Options {
     bool confirm_checks = true; /* false: a leader may refuse a request without confirming that it still leads */
     int check_percent = 10;     /* of the starts: the whole store is verified */
     int move_per_min = 0;       /* moves of accounts to another shard, if there are three or more shards */
+    int fence_loss_percent = 0; /* more loss, of the rows of moves: it keeps fences up for 10 s */
+    bool handoffs = false;      /* entries make them even when no account moves */
 };
 
 /* The result of a call. */
@@ -127,7 +129,7 @@ class Post : public cluster::World
         uint32_t shard,
         const std::function<void(const struct repl_fsm &, const std::function<void(const uint8_t *)> &)> &use) override;
 
-  private:
+    /* From here on: also for tests/sim/queue, which gives the devices other work. */
     struct Machine {
         Post *post = nullptr;
         cluster::Node *node = nullptr;
@@ -167,6 +169,7 @@ class Post : public cluster::World
     void answered(const CallRef &c, uint64_t attempt, uint64_t node, const Answer &a, uint64_t hint);
     void finish(const CallRef &c, const Answer &a);
     void watch_calls();
+    bool is_cut(size_t device, uint64_t node) const;
     bool cut_off(const CallRef &c, uint64_t node);
     uint64_t &leader(const CallRef &c);
 
@@ -193,7 +196,9 @@ class Post : public cluster::World
     enum err read(cluster::Node *n, const Call &c, Answer *out);
 
     /* device.cc: what devices do */
-    void use(Device *d);
+    virtual void use(Device *d);
+
+  private:
     bool write_mail(Device *d);
     bool remove_mail(Device *d);
     bool change_folders(Device *d);
@@ -234,6 +239,7 @@ class Post : public cluster::World
     void read_body(Account *a, uint64_t box, uint32_t uid, const Answer &r, Span s);
     void listed(Account *a, const Answer &r, Span s);
 
+  protected:
     std::vector<std::vector<std::unique_ptr<Machine>>> machines_; /* [node][shard] */
     std::vector<struct read_cache *> caches_;                     /* by node */
     std::multimap<uint64_t, std::function<void()>> later_;
@@ -242,6 +248,7 @@ class Post : public cluster::World
     std::vector<CallRef> calls_;                              /* not finished */
     std::map<std::pair<size_t, uint32_t>, uint64_t> leaders_; /* device, shard */
     std::map<std::pair<size_t, uint64_t>, uint64_t> cut_;     /* device, node: until when */
+    uint64_t overloaded_until_ = 0;                           /* all nodes turn requests away */
     uint64_t stamp_ = 0;
     uint64_t next_marker_ = 1;
     uint64_t next_name_ = 1;

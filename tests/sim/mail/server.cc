@@ -2,6 +2,7 @@
  * before; reads are answered by the leader once a majority has confirmed that it leads. */
 #include "../storage/wire.h"
 #include "post.h"
+#include "proto/rpc/level.h"
 #include "storage/apply/precheck.h"
 #include "storage/method/method.h"
 
@@ -33,6 +34,7 @@ static struct entry_head head_of(const Call &c, uint64_t entry_ms)
 {
     struct entry_head h = {};
     h.method = static_cast<uint16_t>(c.method);
+    h.level = LEVEL_NOW;
     h.shard.v = c.shard;
     h.account.v = c.account;
     h.entry_ms = entry_ms;

@@ -1,4 +1,4 @@
-/* Does the simulator find bugs? Eight bugs are planted in the code that runs in it. Each must be found within a bounded
+/* Does the simulator find bugs? Bugs are planted in the code that runs in it. Each must be found within a bounded
  * number of seeds, and without a bug nothing may be found. Each seed runs in a process of its own. PB_SIM_FROM: the
  * first seed; PB_SIM_SEEDS: how many; PB_SIM_ALL=1: go on after the first seed that finds the bug;
  * PB_SIM_CLIENTS_ONLY=1: only clients check; PB_SIM_SWARM=1: with the faults of sim_mail. */
@@ -7,7 +7,7 @@
 
 #include <functional>
 
-#include "../mail/swarm.h"
+#include "../queue/swarm.h"
 #include "proto/base/plant.h"
 
 enum plant plant_sown = PLANT_NONE;
@@ -20,9 +20,27 @@ constexpr unsigned SECONDS_MAX = 20;
 
 /* Sets the load and the faults under which the bug shows. */
 using Faults = std::function<void(post::PostOptions *)>;
+using QueueFaults = std::function<void(sending::Options *)>;
+
+void simulate(uint64_t seed, const Faults &faults)
+{
+    post::PostOptions o = post::env("PB_SIM_SWARM", 0) != 0 ? post::swarm(seed) : post::fierce(seed);
+    faults(&o);
+    o.compare = post::env("PB_SIM_CLIENTS_ONLY", 0) == 0;
+    post::Post(seed, o).run();
+}
+
+void simulate(uint64_t seed, const QueueFaults &faults)
+{
+    sending::Options o = post::env("PB_SIM_SWARM", 0) != 0 ? sending::swarm(seed) : sending::calm(seed);
+    o.accounts = 1;
+    faults(&o);
+    o.compare = post::env("PB_SIM_CLIENTS_ONLY", 0) == 0;
+    sending::Sending(seed, o).run();
+}
 
 /* Runs a seed and returns its output. *found: the seed failed. */
-std::string run(uint64_t seed, enum plant plant, const Faults &faults, bool *found)
+template <class F> std::string run(uint64_t seed, enum plant plant, const F &faults, bool *found)
 {
     int pipe_fds[2];
     EXPECT_EQ(pipe(pipe_fds), 0);
@@ -34,13 +52,7 @@ std::string run(uint64_t seed, enum plant plant, const Faults &faults, bool *fou
         close(pipe_fds[0]);
         alarm(SECONDS_MAX); /* a run that does not end counts as found */
         plant_sown = plant;
-        post::PostOptions o = post::env("PB_SIM_SWARM", 0) != 0 ? post::swarm(seed) : post::fierce(seed);
-        faults(&o);
-        o.compare = post::env("PB_SIM_CLIENTS_ONLY", 0) == 0;
-        {
-            post::Post w(seed, o);
-            w.run();
-        }
+        simulate(seed, faults);
         fflush(stdout);
         _exit(testing::Test::HasFailure() ? 1 : 0);
     }
@@ -65,7 +77,8 @@ std::string complaint(const std::string &out)
     return out.substr(at, out.find("Google Test trace", at) - at).substr(0, 400);
 }
 
-void must_be_found(enum plant plant, const Faults &faults)
+/* Returns the seed that found it; 0 when there is none, or with PB_SIM_ALL. */
+template <class F> uint64_t search(enum plant plant, const F &faults)
 {
     uint64_t from = post::env("PB_SIM_FROM", 1);
     uint64_t max = post::env("PB_SIM_SEEDS", SEEDS_MAX);
@@ -78,11 +91,27 @@ void must_be_found(enum plant plant, const Faults &faults)
             printf("found by seed %llu:\n%s\n", static_cast<unsigned long long>(seed), complaint(out).c_str());
         }
         if (found && post::env("PB_SIM_ALL", 0) == 0) {
-            return;
+            return seed;
         }
     }
     printf("found by %llu of %llu seeds\n", static_cast<unsigned long long>(n), static_cast<unsigned long long>(max));
     EXPECT_GT(n, 0u);
+    return 0;
+}
+
+void must_be_found(enum plant plant, const Faults &faults)
+{
+    search(plant, faults);
+}
+
+/* The seed that finds the bug must pass without it. */
+void must_be_found_in_queue(enum plant plant, const QueueFaults &faults)
+{
+    if (uint64_t seed = search(plant, faults)) {
+        bool found;
+        std::string out = run(seed, PLANT_NONE, faults, &found);
+        EXPECT_FALSE(found) << out;
+    }
 }
 
 TEST(Planted, AnEntryAcknowledgedBeforeTheCommitIsFound)
@@ -158,7 +187,7 @@ TEST(Planted, WithoutABugNothingIsFound)
 {
     for (uint64_t seed = 1; seed <= 3 && !HasFailure(); seed++) {
         bool found;
-        auto all = [](post::PostOptions *o) {
+        Faults all = [](post::PostOptions *o) {
             o->crash_per_min = o->stall_per_min = o->full_per_min = 4;
             o->loss_percent = 4;
             o->log_entries_max = 20;
@@ -182,6 +211,75 @@ TEST(Planted, AVoteOfWhoThrewItsLogAwayIsFound)
         o->partition_per_min = 6;
         o->quiet_ms = 3000;
     });
+}
+
+TEST(PlantedInQueue, ParcelsHandedOutWithoutALeaseAreFound)
+{
+    must_be_found_in_queue(PLANT_QUEUE_UNLEASED, [](sending::Options *o) {
+        o->transfer_per_min = 20;
+        o->partition_per_min = 6;
+        o->slow_percent = 20;
+    });
+}
+
+TEST(PlantedInQueue, ATakeoverByTheWallClockIsFoundWhenClocksDiffer)
+{
+    must_be_found_in_queue(PLANT_QUEUE_WALL_CLOCK, [](sending::Options *o) {
+        o->skew_ms = 60000;
+        o->transfer_per_min = 10;
+        o->slow_percent = 20;
+    });
+}
+
+TEST(PlantedInQueue, ATakeoverByTheWallClockIsFoundWhenDisksHang)
+{
+    must_be_found_in_queue(PLANT_QUEUE_WALL_CLOCK, [](sending::Options *o) {
+        o->voters = 1;
+        o->hang_per_min = 20;
+        o->slow_percent = 20;
+    });
+}
+
+TEST(PlantedInQueue, ATakeoverByTheWallClockIsFoundWhenAccountsMove)
+{
+    must_be_found_in_queue(PLANT_QUEUE_WALL_CLOCK, [](sending::Options *o) {
+        o->move_per_min = 60;
+        o->fence_loss_percent = 30;
+        o->slow_percent = 20;
+    });
+}
+
+TEST(PlantedInQueue, AFailureOfAnOldAttemptThatCountsIsFound)
+{
+    must_be_found_in_queue(PLANT_QUEUE_OLD_FAILURE, [](sending::Options *o) {
+        o->relay_stall_per_min = 3;
+        o->slow_percent = 40;
+        o->refuse_percent = 40;
+    });
+}
+
+TEST(PlantedInQueue, ASecondDsnForOneNoticeIsFound)
+{
+    must_be_found_in_queue(PLANT_QUEUE_UNSETTLED, [](sending::Options *o) {
+        o->relay_stall_per_min = 3;
+        o->slow_percent = 20;
+        o->refuse_percent = 40;
+    });
+}
+
+TEST(PlantedInQueue, ParcelsThatArriveWithoutIndexRowsAreFound)
+{
+    must_be_found_in_queue(PLANT_QUEUE_UNINDEXED, [](sending::Options *o) {
+        o->ms = 10000;
+        o->converge_ms = 60000;
+        o->move_per_min = 60;
+        o->defer_percent = 50;
+    });
+}
+
+TEST(PlantedInQueue, ABodyThatGoesBeforeItsLastParcelIsFound)
+{
+    must_be_found_in_queue(PLANT_QUEUE_BODY_GONE, [](sending::Options *o) { o->defer_percent = 10; });
 }
 
 } // namespace

@@ -1,0 +1,68 @@
+/* The judge of the queue's promise. It hears what senders, remote servers and the operator saw, and which faults hit a
+ * relay; it never looks into the store. */
+#ifndef TESTS_SIM_QUEUE_FATES_H
+#define TESTS_SIM_QUEUE_FATES_H
+
+#include <map>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "proto/schema/queue.pb-c.h"
+
+namespace sending
+{
+
+using Happened = std::map<std::string, uint64_t>;
+
+struct Letter {
+    enum class Answer { UNKNOWN, TAKEN, REFUSED };
+    uint64_t sender = 0; /* the account that gets its DSNs */
+    Answer answer = Answer::UNKNOWN;
+    bool short_lived = false; /* it may expire within the run */
+    bool counted = false;     /* against its sender's limit */
+    uint64_t sent_at = 0;
+    std::string body;
+};
+
+/* What befell one attempt at one parcel, up to the receipt for its result. */
+struct Window {
+    std::string name;
+    bool reply_lost = false;
+    bool relay_died = false;
+    bool relay_away = false; /* stalled, or cut off from the shard's leader, for two fifths of a lease */
+
+    /* Why storage may not know of a copy that this attempt delivered. NULL: it must know. */
+    const char *excuse() const;
+};
+
+/* Of one recipient of one letter. */
+struct Fate {
+    const Letter *letter = nullptr;
+    bool wants_success = false; /* NOTIFY=SUCCESS */
+    bool refused = false;       /* by a remote server, or bounced by the operator */
+    bool dropped = false;       /* the operator asked for it */
+    std::vector<std::shared_ptr<const Window>> copies;
+    uint64_t first_copy_at = 0;
+    std::map<Pb__QueueAction, unsigned> dsns; /* in the sender's INBOX */
+};
+
+class Fates
+{
+  public:
+    /* A remote server has taken a copy. */
+    void arrived(const std::string &address, const std::shared_ptr<const Window> &window, uint64_t now);
+    /* The text of a notice's DSN, and such a text as it was found in an account's INBOX. */
+    static std::string dsn_text(const Pb__QueueParcel &notice);
+    void found_dsn(uint64_t account, const std::string &text);
+    size_t counted_letters_delivered(uint64_t sender) const;
+    /* Once the queue is empty and all DSNs are found. */
+    void check_end(Happened *happened);
+
+    std::map<std::string, Letter> letters;  /* by id */
+    std::map<std::string, Fate> recipients; /* by address: none is used twice */
+};
+
+} // namespace sending
+
+#endif /* TESTS_SIM_QUEUE_FATES_H */

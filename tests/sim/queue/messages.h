@@ -1,0 +1,40 @@
+/* Builds the queue's nested protobuf messages. */
+#ifndef TESTS_SIM_QUEUE_MESSAGES_H
+#define TESTS_SIM_QUEUE_MESSAGES_H
+
+#include <memory>
+
+#include "../storage/wire.h"
+#include "proto/schema/queue_admin.pb-c.h"
+
+namespace sending
+{
+
+/* Owns the parts of a message until it is packed. */
+class Parts
+{
+  public:
+    template <class T> T *keep(T part)
+    {
+        auto kept = std::make_shared<T>(std::move(part));
+        parts_.push_back(kept);
+        return kept.get();
+    }
+    char *text(std::string s)
+    {
+        return keep(std::move(s))->data();
+    }
+    /* Sets a repeated field. */
+    template <class T> void list(T **field, size_t *n, std::vector<T> items)
+    {
+        *n = items.size();
+        *field = keep(std::move(items))->data();
+    }
+
+  private:
+    std::vector<std::shared_ptr<void>> parts_;
+};
+
+} // namespace sending
+
+#endif /* TESTS_SIM_QUEUE_MESSAGES_H */

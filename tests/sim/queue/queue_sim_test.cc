@@ -1,0 +1,138 @@
+/* PB_SIM_SEED=n runs that seed alone; PB_SIM_SEEDS=n runs up to that one, from PB_SIM_FROM; PB_SIM_MS: with faults;
+ * PB_SIM_COUNTS=1 says what happened, PB_SIM_TRACE=1 when. */
+#include "swarm.h"
+
+namespace
+{
+
+using post::env;
+using sending::Happened;
+using sending::Options;
+using sending::Sending;
+
+#ifdef PB_SANITIZE_address
+constexpr uint64_t SEEDS = 2;
+constexpr uint64_t STORY_SEEDS = 1;
+constexpr uint64_t MANY_LETTERS = 1000;
+#else
+constexpr uint64_t SEEDS = 24;
+constexpr uint64_t STORY_SEEDS = 4;
+constexpr uint64_t MANY_LETTERS = 20000;
+#endif
+
+void print(const Happened &happened)
+{
+    for (const auto &[what, n] : happened) {
+        if (env("PB_SIM_COUNTS", 0) != 0 || what.find("duplicates") == 0 || what == "recipients delivered" ||
+            what.find(" killed") != what.npos) {
+            printf("%10llu %s\n", static_cast<unsigned long long>(n), what.c_str());
+        }
+    }
+}
+
+Happened run(uint64_t seeds, const std::function<Options(uint64_t)> &options)
+{
+    Happened sum;
+    uint64_t last = env("PB_SIM_SEED", env("PB_SIM_SEEDS", seeds));
+    for (uint64_t seed = env("PB_SIM_SEED", env("PB_SIM_FROM", 1)); seed <= last && !testing::Test::HasFailure();
+         seed++) {
+        SCOPED_TRACE("PB_SIM_SEED=" + std::to_string(seed));
+        Sending w(seed, options(seed));
+        w.run();
+        for (const auto &[what, n] : w.happened) {
+            sum[what] += n;
+        }
+    }
+    print(sum);
+    EXPECT_GT(sum["recipients delivered"], 0u);
+    return sum;
+}
+
+/* Relays are healthy and slow remote servers keep leases open, while storage has these faults. */
+Happened nothing_is_doubled(const std::function<void(Options *)> &faults)
+{
+    Happened happened = run(STORY_SEEDS, [&](uint64_t seed) {
+        Options o = sending::calm(seed);
+        o.accounts = 1;
+        o.slow_percent = 20;
+        o.voters = seed % 2 == 0 ? 1 : 3; /* a sole voter keeps its term through anything */
+        faults(&o);
+        return o;
+    });
+    EXPECT_EQ(happened["duplicates"], 0u);
+    return happened;
+}
+
+TEST(QueueSim, KeepsItsPromisesUnderRandomLoadAndFaults)
+{
+    run(SEEDS, sending::swarm);
+}
+
+TEST(QueueSim, AccountsThatMoveWithOpenLeasesDoubleNothing)
+{
+    Happened happened = nothing_is_doubled([](Options *o) {
+        o->move_per_min = 60;
+        o->fence_loss_percent = 30;
+    });
+    EXPECT_GT(happened["result LATER"], 0u);
+    EXPECT_GT(happened["result MOVED"], 0u);
+}
+
+TEST(QueueSim, DisksThatHangForSeveralLeasesDoubleNothing)
+{
+    nothing_is_doubled([](Options *o) {
+        o->ms = 120000;
+        o->hang_per_min = 20;
+    });
+}
+
+TEST(QueueSim, LeadersThatDieAndClocksThatStepDoubleNothing)
+{
+    nothing_is_doubled([](Options *o) {
+        o->crash_per_min = o->drain_per_min = o->jump_per_min = 3;
+        o->skew_ms = 60000;
+    });
+}
+
+TEST(QueueSim, ABlockedSiteHoldsUpNoFreshLetter)
+{
+    Options o = sending::calm(1);
+    o.ms = 10000;
+    o.newsletter_percent = 20;
+    o.recipients_max = 1;
+    Sending w(1, o);
+    w.run();
+    size_t blocked = 0;
+    for (const auto &[address, f] : w.fates.recipients) {
+        if (address.find(sending::BLOCKED_DOMAIN) != address.npos) {
+            blocked++;
+        } else {
+            ASSERT_LT(f.first_copy_at - f.letter->sent_at, 2000u) << address;
+        }
+    }
+    EXPECT_GT(blocked, 2000u);
+}
+
+TEST(QueueSim, ManyLettersLeaveWhileRelaysAndNodesAreKilled)
+{
+    uint64_t seed = env("PB_SIM_SEED", 1);
+    Options o = sending::calm(seed);
+    o.letters_max = MANY_LETTERS;
+    o.parcels_max = o.recipients_max = 1;
+    o.devices = 4;
+    o.pause_ms = 1500000 / MANY_LETTERS; /* they take about a minute */
+    o.relay_death_per_min = o.crash_per_min = 3;
+    Sending w(seed, o);
+    w.begin();
+    for (int second = 0; second < 600 && w.fates.letters.size() < MANY_LETTERS; second++) {
+        w.step_ms(1000);
+    }
+    w.end();
+    print(w.happened);
+    EXPECT_EQ(w.happened["recipients delivered"], MANY_LETTERS);
+    EXPECT_GT(w.happened["relays killed"], 0u);
+    EXPECT_GT(w.happened["nodes killed"], 0u);
+    EXPECT_EQ(w.happened["duplicates"], w.happened["duplicates: the relay died before its report"]);
+}
+
+} // namespace

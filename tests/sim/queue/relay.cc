@@ -1,0 +1,385 @@
+#include "relay.h"
+
+#include <utility>
+
+namespace sending
+{
+
+constexpr size_t ROOM = 200;
+constexpr uint32_t SITE_ROOM = 40;
+constexpr uint64_t CALL_MS = 2000;
+constexpr uint64_t PAUSE_MS = 100; /* after a call that did not get through */
+constexpr uint64_t REMOTE_MS = 40;
+constexpr uint64_t RETRY_MS = 3000;
+
+Relay::Relay(Sending *world, post::Device *caller)
+    : device(caller), w_(world), id_(rng_u64(world->rng()) | 1), polls_(world->nodes.size()),
+      report_at_(world->options.shards)
+{
+}
+
+void Relay::tick()
+{
+    count_time_away();
+    if (w_->now() < stalled_until_) {
+        return;
+    }
+    for (const auto &answered : std::exchange(*inbox_, {})) {
+        answered();
+    }
+    attempts_.remove_if([](const AttemptRef &a) { return a->stage == Stage::DONE; });
+    for (const AttemptRef &a : attempts_) {
+        advance(a);
+    }
+    for (uint32_t shard = 1; shard < report_at_.size() && !attempts_.empty(); shard++) {
+        if (w_->now() >= report_at_[shard]) {
+            report(shard);
+        }
+    }
+    for (uint64_t node = 1; node <= polls_.size() && !w_->drained_; node++) {
+        if (w_->now() >= polls_[node - 1].next_at) {
+            poll(node);
+        }
+    }
+}
+
+/* `then` runs in a later tick, and never once the relay is dead. */
+Sending::Reply Relay::through_inbox(const Sending::Reply &then)
+{
+    return [inbox = inbox_, then](const post::Answer &a) { inbox->push_back([then, a] { then(a); }); };
+}
+
+void Relay::start(const post::CallRef &c, const Sending::Reply &then)
+{
+    c->deadline = w_->now() + CALL_MS;
+    c->done = [reply = through_inbox(then)](const post::Answer &a, post::Span) { reply(a); };
+    w_->start(c);
+}
+
+/* --- faults --- */
+
+void Relay::die()
+{
+    for (const AttemptRef &a : attempts_) {
+        a->window->relay_died = true;
+    }
+    for (const post::CallRef &c : w_->calls_) {
+        c->finished |= c->device == device->number;
+    }
+}
+
+void Relay::stall(uint64_t until)
+{
+    stalled_until_ = std::max(stalled_until_, until);
+    for (uint64_t node = 1; node <= polls_.size(); node++) {
+        cut(node, stalled_until_); /* or its calls would go on with their attempts */
+    }
+}
+
+void Relay::cut(uint64_t node, uint64_t until)
+{
+    w_->cut_[{device->number, node}] = until;
+}
+
+/* Only the relay's own faults count. Whatever happens to storage is no excuse for a second copy. */
+void Relay::count_time_away()
+{
+    for (uint32_t shard = 1; shard < report_at_.size() && !attempts_.empty(); shard++) {
+        const cluster::Node *leader = w_->leader_of(shard);
+        if (w_->now() >= stalled_until_ && (leader == nullptr || !w_->is_cut(device->number, leader->id))) {
+            continue;
+        }
+        for (const AttemptRef &a : attempts_) {
+            a->away_ms += a->shard == shard ? RELAY_TICK_MS : 0;
+            a->window->relay_away = a->away_ms >= w_->queue.lease_ms * 2 / 5;
+        }
+    }
+}
+
+/* --- taking work --- */
+
+std::string Relay::take_request(const Poll &poll) const
+{
+    std::map<uint64_t, uint32_t> used;
+    for (const AttemptRef &a : attempts_) {
+        used[a->work->parcel->site]++;
+    }
+    if (!w_->quiet()) {
+        used[site_of(BLOCKED_DOMAIN)] = SITE_ROOM;
+    }
+    Parts parts;
+    std::vector<Pb__QueueRoom *> rooms;
+    for (const auto &[site, n] : used) {
+        rooms.push_back(parts.keep<Pb__QueueRoom>(PB__QUEUE_ROOM__INIT));
+        rooms.back()->site = site;
+        rooms.back()->room = SITE_ROOM - std::min(n, SITE_ROOM);
+    }
+    Pb__ReadQueueTake take = PB__READ_QUEUE_TAKE__INIT;
+    take.relay = id_;
+    take.got = poll.got;
+    take.room = static_cast<uint32_t>(ROOM - std::min(attempts_.size(), ROOM));
+    take.lease_ms = w_->queue.lease_ms;
+    take.wait_ms = queue_lease_wait_ms(take.lease_ms);
+    parts.list(&take.sites, &take.n_sites, rooms);
+    return mail::pack(&take.base);
+}
+
+void Relay::poll(uint64_t node)
+{
+    Poll *p = &polls_[node - 1];
+    p->asked_at = w_->now();
+    p->next_at = w_->now() + queue_lease_wait_ms(w_->queue.lease_ms) + w_->queue.silence_ms;
+    w_->take(device->number, node, take_request(*p),
+             through_inbox([this, p, asked_at = p->asked_at](const post::Answer &a) {
+                 if (p->asked_at == asked_at) { /* else the call has timed out */
+                     took(p, a);
+                 }
+             }));
+}
+
+void Relay::took(Poll *poll, const post::Answer &answer)
+{
+    if (answer.status != OK) {
+        EXPECT_EQ(answer.status, ERR_UNAVAILABLE);
+        poll->next_at = w_->now() + PAUSE_MS;
+        return;
+    }
+    poll->next_at = w_->now();
+    auto batch = std::make_shared<const Batch>(&pb__read_queue_take_result__descriptor, answer.meta);
+    if (std::exchange(poll->got, (*batch)->batch) == (*batch)->batch) {
+        return;
+    }
+    for (size_t i = 0; i < (*batch)->n_work; i++) {
+        auto a = std::make_shared<Attempt>();
+        a->batch = batch;
+        a->work = (*batch)->work[i];
+        a->shard = a->work->shard;
+        a->lease = queue_lease_begin(poll->asked_at, a->work->age_ms, w_->queue.lease_ms);
+        attempts_.push_back(a);
+        begin(a);
+    }
+}
+
+static bool is_notice(const Pb__QueueWork &work)
+{
+    return work.parcel->site == QUEUE_SITE_NOTICES;
+}
+
+void Relay::begin(const AttemptRef &a)
+{
+    const Pb__QueueWork &work = *a->work;
+    a->window->name = (testing::Message() << work.message->id << " parcel " << work.ref->parcel << " attempt "
+                                          << work.ref->attempt << " (account " << work.ref->account << ", shard "
+                                          << work.shard << ", caller " << device->number << ", at " << w_->now() << ")")
+                          .GetString();
+    w_->trace(a->window->name + " taken");
+    a->stage_at = w_->now() + remote_pause();
+    if (!is_notice(work) && work.parcel->site != site_of(work.parcel->domain) && !work.passed) {
+        finish(a.get()); /* the report names the right site */
+    } else if (work.body.len == 0) {
+        read_body(a);
+    } else {
+        EXPECT_TRUE(mail::string_of(work.body) == w_->fates.letters.at(work.message->id).body) << a->window->name;
+    }
+}
+
+void Relay::read_body(const AttemptRef &a)
+{
+    Pb__ReadQueueBody read = PB__READ_QUEUE_BODY__INIT;
+    read.account = a->work->ref->account;
+    read.email = a->work->ref->email;
+    read.length = a->work->size;
+    a->stage = Stage::CALLING;
+    start(w_->call_at(device, a->shard, read.account, METHOD_QUEUE_BODY, &read.base), [this, a](const post::Answer &r) {
+        if (r.status != OK) {
+            return finish(a.get());
+        }
+        EXPECT_TRUE(r.attach == w_->fates.letters.at(a->work->message->id).body) << a->window->name;
+        a->stage = Stage::TALKING;
+    });
+}
+
+/* --- sending --- */
+
+uint64_t Relay::remote_pause()
+{
+    return w_->below(!w_->quiet() && w_->chance(w_->queue.slow_percent) ? 2 * w_->queue.lease_ms : REMOTE_MS);
+}
+
+void Relay::advance(const AttemptRef &a)
+{
+    if (w_->now() < a->stage_at || a->stage == Stage::CALLING || a->stage == Stage::REPORTING) {
+        return;
+    }
+    if (is_notice(*a->work)) {
+        send_dsn(a); /* also when the lease is over: `settles` must guard it */
+    } else if (a->stage == Stage::AWAITING_REPLY || queue_lease_is_over(&a->lease, w_->now())) {
+        finish(a.get());
+    } else if (may_send_dot(*a)) {
+        send_dot(a.get());
+    } else {
+        a->stage_at = w_->now() + PAUSE_MS;
+    }
+}
+
+bool Relay::may_send_dot(const Attempt &a) const
+{
+    size_t unreported = 0;
+    uint64_t oldest = w_->now();
+    for (const AttemptRef &other : attempts_) {
+        if (other->stage == Stage::REPORTING && other->shard == a.shard) {
+            unreported++;
+            oldest = std::min(oldest, other->stage_at);
+        }
+    }
+    return queue_lease_allows_dot(&a.lease, w_->now()) && queue_reports_allow_dot(unreported, oldest, w_->now());
+}
+
+/* The remote server decides anew in each attempt. It has its copy at once, and the relay learns of it later or never.
+ */
+void Relay::send_dot(Attempt *a)
+{
+    w_->trace(a->window->name + " dot");
+    a->window->reply_lost = w_->chance(w_->queue.lost_reply_percent);
+    for (size_t i = 0; i < a->work->parcel->n_rcpts; i++) {
+        const char *address = a->work->parcel->rcpts[i]->address;
+        Pb__QueueOutcome__Result verdict = PB__QUEUE_OUTCOME__RESULT__DEFERRED;
+        if (w_->chance(w_->queue.refuse_percent)) {
+            w_->fates.recipients.at(address).refused = true;
+            verdict = PB__QUEUE_OUTCOME__RESULT__FAILED;
+        } else if (w_->quiet() || !w_->chance(w_->queue.defer_percent)) {
+            w_->fates.arrived(address, a->window, w_->now());
+            verdict = a->window->reply_lost ? verdict : PB__QUEUE_OUTCOME__RESULT__DELIVERED;
+        }
+        a->verdicts.push_back(verdict);
+    }
+    a->stage = Stage::AWAITING_REPLY;
+    a->stage_at = w_->now() + remote_pause();
+}
+
+void Relay::send_dsn(const AttemptRef &a)
+{
+    const post::Account &sender = *w_->accounts_.at(w_->fates.letters.at(a->work->message->id).sender);
+    Parts parts;
+    Pb__Recipient to = PB__RECIPIENT__INIT;
+    Pb__Handoff handoff = PB__HANDOFF__INIT;
+    Pb__OpSend op = PB__OP_SEND__INIT;
+    to.account = sender.id;
+    to.address = parts.text(address_of(sender.id));
+    handoff.shard = sender.id == a->work->ref->account ? a->shard : w_->believed(*device, sender);
+    if (handoff.shard == a->shard) {
+        parts.list(&op.recipients, &op.n_recipients, {&to});
+    } else {
+        parts.list(&handoff.recipients, &handoff.n_recipients, {&to});
+        parts.list(&op.handoffs, &op.n_handoffs, {&handoff});
+    }
+    parts.list(&op.settles, &op.n_settles, {a->work->ref});
+    post::CallRef c = w_->send_call(device, a->shard, a->work->ref->account, op, Fates::dsn_text(*a->work->parcel));
+    c->stays = true;
+    a->stage = Stage::CALLING;
+    start(c, [this, a](const post::Answer &r) {
+        if (r.status == OK || r.status == ERR_STALE) {
+            a->stage = Stage::DONE;
+        } else {
+            finish(a.get());
+        }
+    });
+}
+
+void Relay::finish(Attempt *a)
+{
+    a->stage = Stage::REPORTING;
+    a->stage_at = w_->now();
+}
+
+/* --- reporting --- */
+
+static Pb__QueueOutcome *outcome_of(Parts *parts, uint32_t recipient, Pb__QueueOutcome__Result verdict)
+{
+    static const char *const statuses[] = {"4.2.0", "2.0.0", "5.1.1"};
+    auto *outcome = parts->keep<Pb__QueueOutcome>(PB__QUEUE_OUTCOME__INIT);
+    parts->list(&outcome->rcpts, &outcome->n_rcpts, {recipient});
+    outcome->result = verdict;
+    outcome->reply = parts->keep<Pb__QueueReply>(PB__QUEUE_REPLY__INIT);
+    outcome->reply->status = outcome->reply->text = parts->text(statuses[verdict]);
+    return outcome;
+}
+
+Pb__QueueResult *Relay::result_of(Parts *parts, const Attempt &a)
+{
+    auto *result = parts->keep<Pb__QueueResult>(PB__QUEUE_RESULT__INIT);
+    result->ref = a.work->ref;
+    if (a.stage != Stage::REPORTING) {
+        result->what = PB__QUEUE_RESULT__WHAT__RENEW;
+        result->retry_ms = w_->queue.lease_ms;
+    } else if (a.verdicts.empty()) {
+        result->what = PB__QUEUE_RESULT__WHAT__RELEASE;
+        result->site = is_notice(*a.work) ? 0 : site_of(a.work->parcel->domain);
+    } else {
+        std::vector<Pb__QueueOutcome *> outcomes;
+        for (size_t i = 0; i < a.verdicts.size(); i++) {
+            outcomes.push_back(outcome_of(parts, a.work->parcel->rcpts[i]->n, a.verdicts[i]));
+        }
+        parts->list(&result->outcomes, &result->n_outcomes, outcomes);
+        result->retry_ms = static_cast<uint32_t>(1 + w_->below(RETRY_MS));
+    }
+    return result;
+}
+
+void Relay::report(uint32_t shard)
+{
+    Parts parts;
+    std::vector<Pb__QueueResult *> results;
+    std::vector<std::pair<AttemptRef, bool>> sent; /* true: a renewal */
+    for (const AttemptRef &a : attempts_) {
+        bool ended = a->stage == Stage::REPORTING;
+        if (a->shard == shard && sent.size() < QUEUE_BATCH_MAX &&
+            (ended || queue_lease_wants_renewal(&a->lease, w_->now()))) {
+            results.push_back(result_of(&parts, *a));
+            sent.emplace_back(a, !ended);
+        }
+    }
+    if (sent.empty()) {
+        return;
+    }
+    Pb__OpQueueReport op = PB__OP_QUEUE_REPORT__INIT;
+    op.holder = id_;
+    parts.list(&op.results, &op.n_results, results);
+    report_at_[shard] = UINT64_MAX;
+    start(w_->call_at(device, shard, 0, METHOD_QUEUE_REPORT, &op.base),
+          [this, shard, sent, asked_at = w_->now()](const post::Answer &r) {
+              report_at_[shard] = w_->now();
+              if (r.status == ERR_TIMEOUT) {
+                  return;
+              }
+              ASSERT_EQ(r.status, OK);
+              mail::Msg<Pb__OpQueueReportResult> result(&pb__op_queue_report_result__descriptor, r.meta);
+              ASSERT_EQ(result->n_receipts, sent.size());
+              for (size_t i = 0; i < sent.size(); i++) {
+                  take_receipt(sent[i].first.get(), sent[i].second, asked_at, *result->receipts[i]);
+              }
+          });
+}
+
+void Relay::take_receipt(Attempt *a, bool renewal, uint64_t asked_at, const Pb__QueueReceipt &receipt)
+{
+    std::string what = std::string(renewal ? "renewal " : "result ") +
+                       pb__queue_receipt__status__descriptor.values[receipt.status].name;
+    w_->happened[what]++;
+    w_->trace(a->window->name + " " + what);
+    if (receipt.status == PB__QUEUE_RECEIPT__STATUS__MOVED) {
+        a->shard = receipt.shard;
+    } else if (receipt.status == PB__QUEUE_RECEIPT__STATUS__LATER) {
+        report_at_[a->shard] = w_->now() + PAUSE_MS;
+    } else if (!renewal) {
+        a->stage = Stage::DONE;
+    } else if (receipt.status == PB__QUEUE_RECEIPT__STATUS__STALE) {
+        queue_lease_lost(&a->lease);
+    } else {
+        queue_lease_renewed(&a->lease, asked_at);
+        a->away_ms = std::min(a->away_ms, w_->now() - asked_at);
+        a->window->relay_away = a->away_ms >= w_->queue.lease_ms * 2 / 5;
+    }
+}
+
+} // namespace sending

@@ -1,0 +1,82 @@
+/* One life of a simulated relay, with the remote servers that it talks to. It takes work from every node, obeys
+ * proto/rpc/queue_lease.h, and reports each result until it has a receipt. */
+#ifndef TESTS_SIM_QUEUE_RELAY_H
+#define TESTS_SIM_QUEUE_RELAY_H
+
+#include "proto/rpc/queue_lease.h"
+#include "sending.h"
+
+namespace sending
+{
+
+constexpr uint64_t RELAY_TICK_MS = 5;
+
+class Relay
+{
+  public:
+    Relay(Sending *world, post::Device *caller);
+    void tick();
+    /* kill -9. Requests that are on their way still arrive. */
+    void die();
+    /* SIGSTOP: answers that are on their way are read afterwards. */
+    void stall(uint64_t until);
+    void cut(uint64_t node, uint64_t until);
+
+    post::Device *const device;
+
+  private:
+    using Batch = mail::Msg<Pb__ReadQueueTakeResult>;
+    using Inbox = std::vector<std::function<void()>>;
+    enum class Stage { CALLING, TALKING, AWAITING_REPLY, REPORTING, DONE };
+
+    struct Attempt {
+        std::shared_ptr<const Batch> batch; /* owns `work` */
+        const Pb__QueueWork *work = nullptr;
+        uint32_t shard = 0; /* where it is reported */
+        struct queue_lease lease = {};
+        Stage stage = Stage::TALKING;
+        uint64_t stage_at = 0;                          /* when the remote server goes on; REPORTING: since when */
+        std::vector<Pb__QueueOutcome__Result> verdicts; /* by recipient; empty: it is released untried */
+        uint64_t away_ms = 0;                           /* since its last renewal */
+        std::shared_ptr<Window> window = std::make_shared<Window>();
+    };
+    using AttemptRef = std::shared_ptr<Attempt>;
+    struct Poll {
+        uint64_t got = 0;
+        uint64_t asked_at = 0;
+        uint64_t next_at = 0;
+    };
+
+    void start(const post::CallRef &c, const Sending::Reply &then);
+    Sending::Reply through_inbox(const Sending::Reply &then);
+    void count_time_away();
+
+    std::string take_request(const Poll &poll) const;
+    void poll(uint64_t node);
+    void took(Poll *poll, const post::Answer &answer);
+    void begin(const AttemptRef &a);
+    void read_body(const AttemptRef &a);
+
+    uint64_t remote_pause();
+    void advance(const AttemptRef &a);
+    bool may_send_dot(const Attempt &a) const;
+    void send_dot(Attempt *a);
+    void send_dsn(const AttemptRef &a);
+    void finish(Attempt *a);
+
+    Pb__QueueResult *result_of(Parts *parts, const Attempt &a);
+    void report(uint32_t shard);
+    void take_receipt(Attempt *a, bool renewal, uint64_t asked_at, const Pb__QueueReceipt &receipt);
+
+    Sending *w_;
+    uint64_t id_;
+    uint64_t stalled_until_ = 0;
+    std::shared_ptr<Inbox> inbox_ = std::make_shared<Inbox>();
+    std::vector<Poll> polls_;         /* by node */
+    std::vector<uint64_t> report_at_; /* by shard; never while a call is under way */
+    std::list<AttemptRef> attempts_;
+};
+
+} // namespace sending
+
+#endif /* TESTS_SIM_QUEUE_RELAY_H */

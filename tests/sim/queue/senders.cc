@@ -1,0 +1,176 @@
+/* Mail comes into the queue: users submit it, and accounts and aliases forward it. */
+#include "sending.h"
+
+namespace sending
+{
+
+constexpr uint64_t DOMAINS = 7;
+constexpr uint64_t NEWSLETTER_PARCELS = 100;
+constexpr uint64_t LIFETIME_MS = 5 * 86400000;
+constexpr uint64_t SHORT_MS = 8000; /* of short lives, and of the time to a warning */
+constexpr int UNKNOWN_SITE_PERCENT = 10;
+constexpr int LARGE_PERCENT = 3;
+constexpr int SENT_COPY_PERCENT = 10;
+
+void Sending::use(post::Device *d)
+{
+    if (d->account->shard == 0 || fates.letters.size() >= queue.letters_max) {
+        d->next_at = UINT64_MAX;
+        return;
+    }
+    d->next_at = now() + 1 + below(queue.pause_ms);
+    d->busy = true;
+    unanswered_++;
+    if (chance(queue.forward_percent)) {
+        forward(d);
+    } else {
+        submit(d);
+    }
+}
+
+Pb__QueueParcel *Sending::make_parcel(Parts *parts, const std::string &id, const std::string &domain, bool dsn)
+{
+    std::vector<Pb__QueueRcpt *> rcpts(1 + below(queue.recipients_max));
+    for (Pb__QueueRcpt *&rcpt : rcpts) {
+        rcpt = parts->keep<Pb__QueueRcpt>(PB__QUEUE_RCPT__INIT);
+        rcpt->address = parts->text(id + "." + std::to_string(fates.recipients.size()) + "@" + domain);
+        rcpt->notify = dsn ? QUEUE_NOTIFY_SUCCESS | QUEUE_NOTIFY_FAILURE | QUEUE_NOTIFY_DELAY : 0;
+        Fate &f = fates.recipients[rcpt->address];
+        f.letter = &fates.letters.at(id);
+        f.wants_success = dsn;
+    }
+    auto *parcel = parts->keep<Pb__QueueParcel>(PB__QUEUE_PARCEL__INIT);
+    parcel->domain = parts->text(domain);
+    parcel->site = site_of(chance(UNKNOWN_SITE_PERCENT) ? "unresolved." + domain : domain);
+    parts->list(&parcel->rcpts, &parcel->n_rcpts, rcpts);
+    return parcel;
+}
+
+Pb__QueueMail *Sending::make_mail(Parts *parts, uint64_t sender)
+{
+    std::string id = "L" + std::to_string(fates.letters.size());
+    Letter &letter = fates.letters[id];
+    letter.sender = sender;
+    letter.sent_at = now();
+    letter.short_lived = chance(queue.short_lived_percent);
+    letter.body = "Subject: " + id + "\r\n\r\n" +
+                  std::string(chance(LARGE_PERCENT) ? QUEUE_SMALL_BODY_BYTES : below(200), 'x') + "\r\n";
+
+    bool dsn = chance(queue.dsn_percent);
+    bool newsletter = chance(queue.newsletter_percent);
+    std::vector<Pb__QueueParcel *> list(newsletter ? NEWSLETTER_PARCELS : 1 + below(queue.parcels_max));
+    for (Pb__QueueParcel *&parcel : list) {
+        parcel =
+            make_parcel(parts, id, newsletter ? BLOCKED_DOMAIN : "d" + std::to_string(below(DOMAINS)) + ".test", dsn);
+    }
+    auto *m = parts->keep<Pb__QueueMail>(PB__QUEUE_MAIL__INIT);
+    m->message = parts->keep<Pb__QueueMessage>(PB__QUEUE_MESSAGE__INIT);
+    m->message->id = parts->text(id);
+    m->message->reverse_path = m->message->tenant = parts->text(address_of(sender));
+    m->message->priority = chance(10) ? static_cast<int32_t>(below(19)) - 9 : 0;
+    m->lifetime_ms = letter.short_lived ? 1 + below(SHORT_MS) : LIFETIME_MS;
+    m->warn_ms = dsn ? 1 + below(SHORT_MS) : 0;
+    parts->list(&m->parcels, &m->n_parcels, list);
+    return m;
+}
+
+post::CallRef Sending::send_call(post::Device *d, uint32_t shard, uint64_t account, Pb__OpSend op,
+                                 const std::string &body)
+{
+    std::string record = post::record_of(body);
+    Pb__BodySource source = PB__BODY_SOURCE__INIT;
+    source.size = static_cast<uint32_t>(body.size());
+    op.body = &source;
+    op.record = mail::bytes_of(record);
+    post::CallRef c = call_at(d, shard, account, METHOD_SEND, &op.base);
+    c->body = body;
+    return c;
+}
+
+void Sending::sent(post::Device *d, Letter *letter, const post::Answer &a)
+{
+    d->busy = false;
+    unanswered_--;
+    if (a.status == OK) {
+        letter->answer = Letter::Answer::TAKEN;
+        happened["letters acknowledged"]++;
+    } else if (a.sure) {
+        letter->answer = Letter::Answer::REFUSED;
+    }
+    EXPECT_TRUE(a.status == OK || a.status == ERR_TIMEOUT) << "SEND: " << err_name(a.status);
+}
+
+/* The call has no deadline, so that every answer is known and the limits can be checked exactly. */
+void Sending::submit(post::Device *d)
+{
+    uint64_t account = d->account->id;
+    size_t before = fates.recipients.size();
+    Parts parts;
+    Pb__OpSend op = PB__OP_SEND__INIT;
+    Pb__QueueMail *m = make_mail(&parts, account);
+    m->account = account;
+    parts.list(&op.mails, &op.n_mails, {m});
+    if (is_limited(account)) {
+        m->limits = parts.keep<Pb__QueueLimits>(PB__QUEUE_LIMITS__INIT);
+        m->limits->messages_hour = queue.messages_hour;
+        submitted_[account].messages++;
+        submitted_[account].recipients += static_cast<uint32_t>(fates.recipients.size() - before);
+    }
+    if (chance(SENT_COPY_PERCENT)) {
+        parts.list(&op.recipients, &op.n_recipients, {parts.keep<Pb__Recipient>(PB__RECIPIENT__INIT)});
+        op.recipients[0]->account = account;
+        op.recipients[0]->mailbox = parts.text("Sent");
+    }
+    Letter *letter = &fates.letters.at(m->message->id);
+    post::CallRef c = send_call(d, believed(*d, *d->account), account, op, letter->body);
+    c->deadline = UINT64_MAX;
+    letter->counted = is_limited(account);
+    c->done = [this, d, letter](const post::Answer &a, post::Span) { sent(d, letter, a); };
+    start(c);
+}
+
+/* The entry is in any shard. Mail of an alias stays there, and mail of an account goes on to the account's shard. */
+void Sending::forward(post::Device *d)
+{
+    uint32_t shard = some_account()->shard;
+    Parts parts;
+    Pb__OpSend op = PB__OP_SEND__INIT;
+    Pb__QueueMail *m = make_mail(&parts, d->account->id);
+    m->message->flags = QUEUE_FLAG_FORWARDED;
+    if (chance(75)) {
+        const post::Account &by = *some_account();
+        m->account = by.id;
+        m->shard = believed(*d, by) == shard ? 0 : believed(*d, by);
+    }
+    parts.list(&op.mails, &op.n_mails, {m});
+    Letter *letter = &fates.letters.at(m->message->id);
+    post::CallRef c = send_call(d, shard, 0, op, letter->body);
+    c->stays = true;
+    c->done = [this, d, letter](const post::Answer &a, post::Span) { sent(d, letter, a); };
+    start(c);
+}
+
+bool Sending::is_limited(uint64_t account) const
+{
+    return queue.messages_hour != 0 && account % 2 == 1;
+}
+
+void Sending::check_limits()
+{
+    for (const auto &[account, all] : submitted_) {
+        SCOPED_TRACE("the limit of account " + std::to_string(account));
+        uint32_t allowed = std::min(all.messages, queue.messages_hour);
+        EXPECT_LE(fates.counted_letters_delivered(account), allowed);
+        Pb__ReadSendCounts op = PB__READ_SEND_COUNTS__INIT;
+        op.account = account;
+        post::Answer a = read_now(*accounts_.at(account), METHOD_SEND_COUNTS, &op.base);
+        ASSERT_EQ(a.status, OK);
+        mail::Msg<Pb__ReadSendCountsResult> counted(&pb__read_send_counts_result__descriptor, a.meta);
+        EXPECT_EQ(counted->used->messages_hour, allowed);
+        EXPECT_EQ(counted->held[0] != '\0', all.messages > allowed);
+        EXPECT_EQ(counted->used->recipients_hour == all.recipients, all.messages == allowed);
+        happened["letters held by a limit"] += all.messages - allowed;
+    }
+}
+
+} // namespace sending

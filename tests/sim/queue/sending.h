@@ -1,0 +1,138 @@
+/* The queue's workload, on the cluster of tests/sim/mail. Raft, apply, moves, the dispatcher and the lease rules are
+ * the real code. Senders, relays, remote servers and the operator are simulated, and fates.h judges what they see. */
+#ifndef TESTS_SIM_QUEUE_SENDING_H
+#define TESTS_SIM_QUEUE_SENDING_H
+
+#include "../mail/post.h"
+#include "fates.h"
+#include "messages.h"
+#include "storage/queue/parcel.h"
+
+namespace sending
+{
+
+struct Options : post::PostOptions {
+    unsigned relays = 2;
+    uint32_t backlogs_max = 0; /* of dispatch_host */
+    uint32_t lease_ms = 10000;
+    uint64_t letters_max = UINT64_MAX;
+    unsigned parcels_max = 3;    /* of a letter */
+    unsigned recipients_max = 3; /* of a parcel */
+    uint32_t messages_hour = 0;  /* the limit of every second account */
+
+    /* Shares of the letters. */
+    int forward_percent = 0;
+    int short_lived_percent = 0;
+    int dsn_percent = 0;        /* their senders want to hear of success and delay */
+    int newsletter_percent = 0; /* many parcels, for a site that takes nothing until the faults stop */
+
+    /* What remote servers do: with recipients, and with attempts. */
+    int defer_percent = 0;
+    int refuse_percent = 0;
+    int slow_percent = 0; /* up to two leases, before the dot or before its reply */
+    int lost_reply_percent = 0;
+
+    int relay_death_per_min = 0; /* these three: of each relay */
+    int relay_stall_per_min = 0;
+    int relay_cut_per_min = 0;
+    int hang_per_min = 0;  /* all disks stand still for longer than a lease */
+    int drain_per_min = 0; /* a node stops in order */
+    int command_per_min = 0;
+};
+
+inline const std::string BLOCKED_DOMAIN = "blocked.test";
+
+inline uint64_t site_of(const std::string &domain)
+{
+    return queue_site_of(slice_str(domain.c_str()));
+}
+
+inline std::string address_of(uint64_t account)
+{
+    return "u" + std::to_string(account) + "@sim.test";
+}
+
+class Dispatcher;
+class Relay;
+
+class Sending : public post::Post
+{
+  public:
+    Sending(uint64_t seed, const Options &o);
+    ~Sending() override;
+
+    const Options queue;
+    Fates fates;
+
+  private:
+    friend class Dispatcher;
+    friend class Relay;
+
+    /* A parcel as the operator finds it. */
+    struct Listed {
+        uint32_t shard;
+        struct parcel_id id;
+        struct parcel_row row;
+        std::string packed; /* its QueueParcel */
+    };
+    /* What an account with a limit has submitted. */
+    struct Submitted {
+        uint32_t messages = 0, recipients = 0;
+    };
+
+    /* sending.cc */
+    void opened(cluster::Node *n, uint32_t shard, const uint8_t *prefix) override;
+    void stopped(cluster::Node *n) override;
+    void turned(cluster::Node *n) override;
+    void prepare() override;
+    void clients() override;
+    bool idle() override;
+    void check_end() override;
+    void storage_faults();
+    void relay_faults(std::unique_ptr<Relay> *relay);
+    void travel(size_t caller, uint64_t node, std::function<void()> arrive);
+    void take(size_t caller, uint64_t node, const std::string &request, const Reply &reply);
+    post::Device *add_caller();
+    post::Account *some_account();
+    post::CallRef call_at(post::Device *d, uint32_t shard, uint64_t account, enum method m, const ProtobufCMessage *op);
+    post::Answer read_now(const post::Account &a, enum method m, const ProtobufCMessage *op);
+    void find_dsns(const post::Account &a);
+    void trace(const std::string &what) const;
+
+    /* senders.cc */
+    void use(post::Device *d) override;
+    Pb__QueueParcel *make_parcel(Parts *parts, const std::string &id, const std::string &domain, bool dsn);
+    Pb__QueueMail *make_mail(Parts *parts, uint64_t sender);
+    post::CallRef send_call(post::Device *d, uint32_t shard, uint64_t account, Pb__OpSend op, const std::string &body);
+    void submit(post::Device *d);
+    void forward(post::Device *d);
+    void sent(post::Device *d, Letter *letter, const post::Answer &a);
+    bool is_limited(uint64_t account) const;
+    void check_limits();
+
+    /* operator.cc */
+    bool look(uint32_t shard, const std::function<void(const struct store *)> &at);
+    std::vector<Listed> parcels(uint32_t shard);
+    bool is_empty();
+    void change(const Listed &p, Pb__OpQueueChange__How how);
+    void set_switch(uint32_t shard, uint64_t account, bool stop);
+    void command();
+    void release_all(uint32_t shard);
+    void wind_up();
+
+    std::vector<std::shared_ptr<Dispatcher>> dispatchers_; /* by node; empty while it is down */
+    std::vector<std::unique_ptr<Relay>> relays_;
+    post::Account no_account_;
+    post::Device *operator_ = nullptr;
+    std::map<uint64_t, Submitted> submitted_;
+    unsigned unanswered_ = 0;     /* letters */
+    uint64_t latest_wall_ms_ = 0; /* that any node's clock has shown */
+    uint64_t hang_until_ = 0;
+    uint64_t faults_ended_at_ = 0;
+    bool limits_checked_ = false;
+    bool drained_ = false; /* the faults are over and the queue is empty: relays stop asking */
+};
+
+} // namespace sending
+
+#endif /* TESTS_SIM_QUEUE_SENDING_H */
