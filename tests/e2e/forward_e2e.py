@@ -14,7 +14,7 @@ class Forwards(SendingCase):
     users = ("alice",)
 
     def alias(self, name: str, *targets: str) -> str:
-        self.assertEqual(self.server.ctl("alias", "add", self.address(name), *targets).stderr, "")
+        self.assertEqual(self.server.ctl("alias", "add", "--forward", self.address(name), *targets).stderr, "")
         return self.address(name)
 
     def test_port_25_and_lmtp_do_not_relay(self) -> None:
@@ -53,7 +53,10 @@ class Forwards(SendingCase):
     def test_users_forward_with_or_without_a_copy_and_no_limit_counts_it(self) -> None:
         keeper, leaver = self.new_user("keeper"), self.new_user("leaver")
         self.alias(keeper, keeper, "keeper@far.test")
-        self.assertIn("no copy is kept", self.server.ctl("alias", "add", leaver, "leaver@far.test").stdout)
+        refused = self.server.ctl("alias", "add", leaver, "leaver@far.test", check=False)
+        self.assertEqual((refused.returncode, "--forward" in refused.stderr), (1, True))
+        self.assertNotIn(leaver, self.server.ctl("alias", "list").stdout)
+        self.assertIn("no copy is kept", self.server.ctl("alias", "add", "--forward", leaver, "leaver@far.test").stdout)
         team = self.alias("team", keeper, leaver, "guest@far.test")
         for _ in range(3):
             self.smtp().sendmail(STRANGER, [team, keeper], LETTER)

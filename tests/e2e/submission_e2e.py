@@ -190,7 +190,7 @@ class NotAccepted(SendingCase):
     users = ("alice",)
 
     def test_other_domains_are_refused_and_a_user_who_forwards_keeps_the_mail(self) -> None:
-        self.server.ctl("alias", "add", ALICE, "x@far.test")
+        self.server.ctl("alias", "add", "--forward", ALICE, "x@far.test")
         self.assertEqual(transact(self.submission("alice"), ALICE, ["x@far.test"], letter()), "550 5.7.1 relaying is not configured")
         self.deliver("alice", letter())
         self.stored("alice", 1)

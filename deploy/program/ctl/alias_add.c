@@ -10,6 +10,7 @@
 struct findings {
     bool anybody; /* gets it, here or elsewhere */
     bool loop;
+    bool may_forward; /* --forward: without it a user's name is taken, so that a slip diverts nobody's mail */
     uint64_t account; /* that has the alias's name, and forwards by it; 0: none */
     bool keeps;       /* that account gets a copy */
 };
@@ -47,6 +48,9 @@ static enum err find_owner(struct ctl *c, const char *address, struct findings *
         return OK;
     }
     TRY(e);
+    if (!f->may_forward) {
+        return ERR_EXISTS;
+    }
     f->account = owner->account;
     return OK;
 }
@@ -108,7 +112,7 @@ static enum err alias_add(struct ctl *c, char **argv, int argc, struct findings 
 
 static int alias_add_run(struct ctl *c, int argc, char **argv)
 {
-    struct findings f = {.account = 0};
+    struct findings f = {.may_forward = ctl_flag(&argc, argv, "--forward")};
     const Pb__DirectoryItem *old = NULL;
     if (argc < 2) {
         return CTL_USAGE;
@@ -119,6 +123,10 @@ static int alias_add_run(struct ctl *c, int argc, char **argv)
         }
     }
     enum err e = alias_add(c, argv, argc, &f, &old);
+    if (e == ERR_EXISTS && !f.may_forward) {
+        alias_add_say(argv[0], "already exists as a user; with --forward that user's mail goes to the targets");
+        return 1;
+    }
     if (e == ERR_EXISTS) {
         alias_add_say(argv[0], "is a user, and users can forward only when all storage nodes have been upgraded");
         return 1;
@@ -142,7 +150,7 @@ static int alias_add_run(struct ctl *c, int argc, char **argv)
 
 CTL_CMD(alias_add) = {
     .name = "alias add",
-    .args = "ADDRESS TARGET...",
-    .help = "pass mail for an address or a user on to others (replaces its targets)",
+    .args = "ADDRESS TARGET... [--forward]",
+    .help = "pass mail for an address on to others (replaces its targets); --forward: also if it is a user's",
     .run = alias_add_run,
 };
