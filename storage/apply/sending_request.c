@@ -3,6 +3,9 @@
 #define MAILS_MAX 200
 #define TEXT_BYTES_MAX 1000 /* a line of SMTP */
 #define MESSAGE_BYTES_MAX (QUEUE_PREFIX_BYTES_MAX + 6 * TEXT_BYTES_MAX)
+/* Fields of a newer frontend pass through to relays. Each takes some 100 bytes when unpacked, however short it is, and
+ * one entry may unpack a message for 1,000 parcels. */
+#define UNKNOWN_FIELDS_MAX 32
 /* Sums of times below this cannot wrap. */
 #define TIME_MS_MAX (UINT64_C(1) << 56)
 
@@ -57,7 +60,8 @@ static enum err check_new_message(const Pb__QueueMessage *m, uint32_t body_bytes
     for (size_t i = 0; i < sizeof(texts) / sizeof(texts[0]); i++) {
         TRY(check_line(texts[i], TEXT_BYTES_MAX));
     }
-    if (m->prefix.len > QUEUE_PREFIX_BYTES_MAX || pb__queue_message__get_packed_size(m) > MESSAGE_BYTES_MAX) {
+    if (m->prefix.len > QUEUE_PREFIX_BYTES_MAX || pb__queue_message__get_packed_size(m) > MESSAGE_BYTES_MAX ||
+        m->base.n_unknown_fields > UNKNOWN_FIELDS_MAX) {
         return ERR_LIMIT;
     }
     return OK;

@@ -45,6 +45,7 @@ struct Letter {
     std::string prefix = "";
     std::string hold = "";
     std::string hold_account = "";
+    std::vector<ProtobufCMessageUnknownField> unknown = {}; /* of its message */
 };
 
 struct Local {
@@ -158,6 +159,8 @@ inline void fill(Parts &parts, Pb__QueueMail *out, const Letter &l)
     out->message = parts.make(pb__queue_message__init);
     out->message->reverse_path = chars(l.from);
     out->message->prefix = {l.prefix.size(), reinterpret_cast<uint8_t *>(chars(l.prefix))};
+    out->message->base.unknown_fields = const_cast<ProtobufCMessageUnknownField *>(l.unknown.data());
+    out->message->base.n_unknown_fields = static_cast<unsigned>(l.unknown.size());
     out->message->flags = l.flags;
     out->message->priority = l.priority;
     out->message->deliver_by_ms = l.deliver_by_ms;

@@ -55,6 +55,22 @@ TEST_F(Sending, what_cannot_be_queued_is_refused_whole)
     EXPECT_EQ(0u, messages(kBob));
 }
 
+TEST_F(Sending, unknown_fields_cannot_use_up_the_memory_of_a_later_entry)
+{
+    uint8_t zero = 0;
+    Letter l = letter();
+    l.parcels.resize(QUEUE_SEND_PARCELS_MAX, {"a@x"});
+    l.unknown.assign(7000, {15, PROTOBUF_C_WIRE_TYPE_VARINT, 1, &zero});
+    EXPECT_EQ(ERR_LIMIT, send({{l}}));
+    l.unknown.resize(32);
+    post(l);
+    Pb__OpAccountRemove op = PB__OP_ACCOUNT_REMOVE__INIT;
+    op.account = kAlice;
+    apply(METHOD_ACCOUNT_REMOVE, wire(op.base), kAlice);
+    one.purge(kAlice, 0);
+    EXPECT_EQ(0u, parcels().size());
+}
+
 TEST_F(Sending, priorities_have_their_lanes)
 {
     for (const auto &[priority, lane] : {std::pair{9, 0}, {5, 0}, {1, 1}, {0, 2}, {-1, 3}}) {
