@@ -5,6 +5,7 @@
 
 #define NOTICE_WAIT_MS 30000
 #define NOTICE_LIFETIME_MS (24u * 3600 * 1000)
+#define HELD_FORWARD_EXTRA_MS (5u * 24 * 3600 * 1000)
 
 /* --- texts --- */
 
@@ -179,6 +180,19 @@ static enum err notice_expire(struct queue_parcel *p)
     return queue_parcel_drop(p, "the sender could not be told for a day");
 }
 
+/* A forward that was queued before its account was held outlasts the hold, if nobody would be told of its loss. */
+static enum err mail_expire(struct queue_parcel *p)
+{
+    const uint32_t untold = QUEUE_FLAG_FORWARDED | QUEUE_FLAG_NO_DSN;
+    struct hold hold;
+    TRY(hold_get(p->mail.q->store, p->id.account, &hold));
+    if (hold.on && (p->mail.row.flags & untold) == untold) {
+        p->row.expires_ms = p->mail.q->now_ms + HELD_FORWARD_EXTRA_MS;
+        return OK;
+    }
+    return parcel_expire(p);
+}
+
 enum err queue_parcel_age(struct queue_parcel *p)
 {
     uint64_t now_ms = p->mail.q->now_ms;
@@ -189,7 +203,7 @@ enum err queue_parcel_age(struct queue_parcel *p)
         return notice_expire(p);
     }
     if (now_ms >= p->row.expires_ms) {
-        return parcel_expire(p);
+        return mail_expire(p);
     }
     return parcel_warn(p);
 }

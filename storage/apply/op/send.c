@@ -7,9 +7,22 @@
 #include "proto/rpc/frame.h"
 #include "proto/base/plant.h"
 #include "storage/apply/sending.h"
+#include "storage/queue/hold.h"
 
 /* A handoff is a little longer than the request that it is cut from, and has to fit into a frame. */
 #define HANDED_BYTES_MAX (RPC_FRAME_BYTES_MAX - 16 * 1024)
+
+/* Mail that a held account forwards was written by others, who would not hear of its expiry. So it leaves as the
+ * shard's own. */
+static enum err forward_past_hold(struct op_context *ox, struct send_home *home)
+{
+    struct hold hold;
+    TRY(hold_get(&ox->store, home->account->id, &hold));
+    if (!hold.on) {
+        return OK;
+    }
+    return op_account_any(ox, 0, &home->account);
+}
 
 /* A user who was removed can send no more. But mail that is accepted already, or was to be forwarded, still leaves. */
 static enum err find_home(struct op_context *ox, const Pb__OpSend *req, const Pb__QueueMail *mail,
@@ -20,7 +33,11 @@ static enum err find_home(struct op_context *ox, const Pb__OpSend *req, const Pb
         return op_account_any(ox, 0, &home->account);
     }
     enum err e = queue_account(ox, mail->account, &home->account);
-    bool outlives = req->handoff || (mail->message->flags & QUEUE_FLAG_FORWARDED) != 0;
+    bool forwarded = (mail->message->flags & QUEUE_FLAG_FORWARDED) != 0;
+    bool outlives = req->handoff || forwarded;
+    if (e == OK && forwarded) {
+        return forward_past_hold(ox, home);
+    }
     if (e == ERR_MOVED) {
         home->away = home->account->row.inbox;
     } else if (e != ERR_NOTFOUND || !outlives) {

@@ -107,6 +107,20 @@ TEST_F(Sending, a_hold_for_mail_of_no_account_does_not_stop_the_shard)
     EXPECT_EQ("held a@x, leased a@x", queue());
 }
 
+TEST_F(Sending, a_hold_loses_none_of_the_mail_that_the_account_forwards)
+{
+    const uint32_t from_outside = QUEUE_FLAG_FORWARDED | QUEUE_FLAG_NO_DSN;
+    post({kAlice, {{"before@x"}}, 0, from_outside});
+    hold(kAlice);
+    post({kAlice, {{"during@x"}}, 0, from_outside});
+    lease();
+    one.now_ms += 6 * kDayMs;
+    report({parcel(1).ref, {}, PB__QUEUE_RESULT__WHAT__AGED});
+    EXPECT_EQ("leased during@x, ready before@x", queue());
+    hold(kAlice, false);
+    lease(1);
+}
+
 /* --- local recipients --- */
 
 TEST_F(Sending, what_local_recipients_do_becomes_notices)
