@@ -181,6 +181,9 @@ static struct smtp_status status_for(const struct smtp_data *d, const struct smt
         return smtp_status_of_loop();
     }
     enum err err = r == NULL ? smtp_envelope_status(e) : smtp_envelope_rcpt_status(e, r);
+    if (err == ERR_QUOTA && e->options.release_ms > (uint64_t)(smtp_session_now_s(d->s) + 1) * 1000) {
+        return (struct smtp_status){552, "5.7.16", "you have too much mail scheduled for later"}; /* RFC 4865 */
+    }
     return smtp_status_of(err, d->s->cfg->quota_permanent);
 }
 

@@ -3,6 +3,7 @@
 #include "proto/base/plant.h"
 #include "storage/apply/queue_fate.h"
 #include "storage/queue/hold.h"
+#include "storage/queue/schedule.h"
 #include "storage/queue/send_counter.h"
 
 /* Parcels and messages that one step deletes. */
@@ -31,6 +32,9 @@ static enum err arrival_read(struct op_context *ox, const struct moving_row *row
     }
     if (begins_message(row)) {
         return queued_decode(row->value, &message);
+    }
+    if (row->key.p[0] == ACCOUNT_SCHEDULED && row->value.n != sizeof(struct schedule)) {
+        return ERR_CORRUPT;
     }
     if (row->key.p[0] == ACCOUNT_SEND_COUNTS && row->value.n != sizeof(struct send_counter)) {
         return ERR_CORRUPT;
@@ -125,5 +129,6 @@ enum err queue_purge(struct op_context *ox, const struct op_account *a, bool *ou
     }
     key_account(&counts, q.store, a->id, ACCOUNT_SEND_COUNTS);
     TRY(store_del_any(q.store, &counts));
+    TRY(schedule_del(q.store, a->id));
     return hold_del(q.store, a->id);
 }

@@ -27,6 +27,8 @@ struct sending {
 
 /* Checks that what the request wants queued fits into rows and into SMTP commands. ERR_INVAL, ERR_LIMIT. */
 MUST_CHECK enum err sending_check(const Pb__OpSend *req);
+/* Of all its parcels. */
+uint32_t sending_recipients(const Pb__QueueMail *mail);
 /* A view of the fields that the request shares with OpDeliver. */
 Pb__OpDeliver sending_local_part(const Pb__OpSend *req);
 /* Puts a handoff for each shard that recipients or mails are left for. */

@@ -24,15 +24,6 @@ static enum err intake_store_email(struct intake *in)
     return op_mail_queued_email(q->ox, &in->s->delivery.mail, in->home->account, &in->mail.email);
 }
 
-static uint32_t recipients_of(const Pb__QueueMail *mail)
-{
-    size_t n = 0;
-    for (size_t i = 0; i < mail->n_parcels; i++) {
-        n += mail->parcels[i]->n_rcpts;
-    }
-    return (uint32_t)n;
-}
-
 /* --- limits --- */
 
 static bool is_limited(const Pb__QueueMail *mail)
@@ -47,7 +38,7 @@ static enum err count_message(struct intake *in, char **out_held)
     uint32_t recipients = 0;
     for (size_t i = in->position; i < s->req->n_mails; i++) {
         if (s->homes[i].account == in->home->account && is_limited(s->req->mails[i])) {
-            recipients += recipients_of(s->req->mails[i]);
+            recipients += sending_recipients(s->req->mails[i]);
             s->homes[i].counted = true;
         }
     }
@@ -143,7 +134,7 @@ static enum err add_parcel(struct intake *in, const Pb__QueueParcel *from)
 
 static enum err trace_remotes(const struct intake *in, struct trace event)
 {
-    const char **addresses = arena_calloc(in->mail.q->ox->arena, recipients_of(in->from), sizeof(*addresses));
+    const char **addresses = arena_calloc(in->mail.q->ox->arena, sending_recipients(in->from), sizeof(*addresses));
     if (addresses == NULL) {
         return ERR_NOMEM;
     }

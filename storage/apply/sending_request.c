@@ -114,6 +114,15 @@ enum err sending_check(const Pb__OpSend *req)
     return check_locals(req->recipients, req->n_recipients);
 }
 
+uint32_t sending_recipients(const Pb__QueueMail *mail)
+{
+    size_t n = 0;
+    for (size_t i = 0; i < mail->n_parcels; i++) {
+        n += mail->parcels[i]->n_rcpts;
+    }
+    return (uint32_t)n;
+}
+
 Pb__OpDeliver sending_local_part(const Pb__OpSend *req)
 {
     Pb__OpDeliver op = PB__OP_DELIVER__INIT;

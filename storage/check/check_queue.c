@@ -3,6 +3,7 @@
 #include "storage/queue/hold.h"
 #include "storage/queue/lane.h"
 #include "storage/queue/queued.h"
+#include "storage/queue/schedule.h"
 #include "storage/queue/send_counter.h"
 
 /* --- of an account --- */
@@ -116,6 +117,15 @@ static enum err send_counts_row(void *ctx, const struct key *prefix, struct slic
     return OK;
 }
 
+static enum err scheduled_row(void *ctx, const struct key *prefix, struct slice rest, struct slice value)
+{
+    struct check_account *a = ctx;
+    if (rest.n != 0 || value.n != sizeof(struct schedule)) {
+        check_report_row(a->run, prefix, rest, "counters of scheduled mail that cannot be read");
+    }
+    return OK;
+}
+
 enum err check_queue(struct check_account *a)
 {
     struct key prefix;
@@ -125,6 +135,8 @@ enum err check_queue(struct check_account *a)
     TRY(check_walk(a->run, &prefix, a, parcel_row_check));
     key_account(&prefix, &a->run->store, a->id, ACCOUNT_HOLD);
     TRY(check_walk(a->run, &prefix, a, hold_row));
+    key_account(&prefix, &a->run->store, a->id, ACCOUNT_SCHEDULED);
+    TRY(check_walk(a->run, &prefix, a, scheduled_row));
     key_account(&prefix, &a->run->store, a->id, ACCOUNT_SEND_COUNTS);
     return check_walk(a->run, &prefix, a, send_counts_row);
 }

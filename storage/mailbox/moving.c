@@ -192,7 +192,8 @@ static const struct {
     {ACCOUNT_EXPUNGED, 13, 13, 0, KV_CHUNK_BYTES},
     {ACCOUNT_KEPT, 18, 18, 1, KV_CHUNK_BYTES},
     {ACCOUNT_HOLD, 0, 0, 8, 8 + QUEUE_REPLY_BYTES_MAX},
-    {ACCOUNT_SEND_COUNTS, 0, 0, 1, KV_CHUNK_BYTES}, /* apply/queue_transit.c looks into these three */
+    {ACCOUNT_SEND_COUNTS, 0, 0, 1, KV_CHUNK_BYTES}, /* apply/queue_transit.c looks into these four */
+    {ACCOUNT_SCHEDULED, 0, 0, 1, KV_CHUNK_BYTES},
     {ACCOUNT_QUEUED, 10, 10, 1, KV_CHUNK_BYTES},
     {ACCOUNT_PARCELS, 12, 12, 1, KV_CHUNK_BYTES},
     {MOVING_COPIES, 16, 16, 24, KV_CHUNK_BYTES},

@@ -3,6 +3,7 @@
 
 import concurrent.futures
 import itertools
+import smtplib
 
 import case
 from queue_case import QueueCase, eventually, send
@@ -93,6 +94,13 @@ class Users(LimitCase):
         send(client, client.user)
         self.assertEqual(len(self.uids(self.imap(client.user, "INBOX"))), 1)
         self.assertEqual(self.row(client.user, "messages_day")[0], 0)
+
+    def test_no_more_can_be_scheduled_than_may_leave_in_an_hour(self):
+        client = self.sender("planner")
+        client.sendmail(client.user, strangers(6), "Subject: later\r\n\r\n", ["HOLDFOR=86400"])
+        with self.assertRaisesRegex(smtplib.SMTPDataError, "552.*5.7.16"):
+            client.sendmail(client.user, strangers(5), "Subject: later\r\n\r\n", ["HOLDFOR=86400"])
+        self.leaves(client, 4)
 
     def test_too_many_failures_hold_the_account(self):
         self.remote.rules = [Rule("RCPT", "550 5.1.1 no such user", match="guess")]

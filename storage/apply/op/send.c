@@ -3,11 +3,13 @@
  *
  * If anybody takes the message, the answer is OK, and what local recipients refuse becomes a notice. If nobody does,
  * the answer is their refusal. Also ERR_INVAL, ERR_LIMIT, ERR_NOTFOUND (reservation, sender), ERR_UNAVAILABLE (an
- * account is moving), ERR_STALE and ERR_MOVED (notices). */
+ * account is moving), ERR_QUOTA (too much is scheduled), ERR_STALE and ERR_MOVED (notices). */
+#include "proto/base/minmax.h"
 #include "proto/rpc/frame.h"
 #include "proto/base/plant.h"
 #include "storage/apply/sending.h"
 #include "storage/queue/hold.h"
+#include "storage/queue/schedule.h"
 
 /* A handoff is a little longer than the request that it is cut from, and has to fit into a frame. */
 #define HANDED_BYTES_MAX (RPC_FRAME_BYTES_MAX - 16 * 1024)
@@ -80,6 +82,29 @@ static void postpone_locals(const struct op_context *ox, struct sending *s)
             s->delivery.any_away = true;
         }
     }
+}
+
+/* The first step of commit, since it may refuse. Handoffs were counted where they were made. */
+static enum err count_scheduled(struct op_context *ox, const struct sending *s)
+{
+    const Pb__OpSend *req = s->req;
+    struct schedule schedule;
+    struct schedule_use use = {.messages = s->delivery.queued};
+    if (req->handoff || u64_minus(s->release_ms, ox->head.entry_ms) <= SCHEDULE_DELAY_MS_MIN) {
+        return OK;
+    }
+    for (size_t i = 0; i < req->n_mails; i++) {
+        use.recipients += sending_recipients(req->mails[i]);
+    }
+    if (req->n_handoffs > 0 || s->delivery.any_away) {
+        use.local_messages = 1;
+        use.local_bytes = req->body->size;
+    }
+    struct op_account *sender = s->homes[0].account;
+    TRY(schedule_get(&ox->store, sender->id, ox->head.entry_ms, &schedule));
+    TRY(schedule_take(&schedule, s->release_ms, use, req->mails[0]->limits));
+    sender->dirty = true; /* account 0 may have no row yet */
+    return schedule_put(&ox->store, sender->id, &schedule);
 }
 
 static enum err notice_find(struct op_context *ox, const Pb__QueueRef *ref, struct parcel *out)
@@ -192,6 +217,7 @@ static enum err send_commit(struct op_context *ox, const void *request, void *pl
 {
     const Pb__OpSend *req = request;
     struct sending *s = plan;
+    TRY(count_scheduled(ox, s));
     TRY(delivery_store(ox, &s->delivery));
     if (room_may_come(ox, req)) {
         delivery_let_wait(ox, &s->delivery);

@@ -25,6 +25,8 @@ inline std::vector<Step> queue_story(uint64_t account, const std::string &raw, c
     Letter elsewhere = {77, {{"h@x"}}, 0, QUEUE_FLAG_FORWARDED, 9};
     Letter too_much = first;
     too_much.recipients_hour = 1;
+    Letter scheduled = {account, {{"i@x"}}};
+    scheduled.release_ms = UINT64_C(1) << 50;
     return {
         {METHOD_SEND, send_op({{first, overdue, elsewhere}, {{99, "gone@here"}, {77, "far@here", 9}}}, raw, record),
          raw},
@@ -37,6 +39,7 @@ inline std::vector<Step> queue_story(uint64_t account, const std::string &raw, c
         {METHOD_QUEUE_SWITCH, switch_op(account, true)},
         {METHOD_QUEUE_SWITCH, switch_op(account, false)},
         {METHOD_SEND, send_op({{too_much}}, raw, record), raw},
+        {METHOD_SEND, send_op({{scheduled}}, raw, record), raw},
     };
 }
 

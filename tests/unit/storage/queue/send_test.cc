@@ -121,6 +121,38 @@ TEST_F(Sending, a_hold_loses_none_of_the_mail_that_the_account_forwards)
     lease(1);
 }
 
+TEST_F(Sending, the_allowance_of_many_days_cannot_be_scheduled_for_one_moment)
+{
+    Letter l = letter({"a@x", "b@x"});
+    l.recipients_hour = 3;
+    l.release_ms = one.now_ms + 30 * uint64_t{kDayMs};
+    post(l);
+    ASSERT_TRUE(start() == OK && run());
+    one.purge_all();
+    EXPECT_EQ("", one.check());
+    at = &two;
+    two.now_ms = l.release_ms - kHourMs;
+    EXPECT_EQ(ERR_QUOTA, send({{l}}));
+    EXPECT_EQ("waiting a@x b@x", queue());
+    two.now_ms = l.release_ms + kDayMs;
+    l.release_ms = two.now_ms + kHourMs;
+    post(l);
+}
+
+TEST_F(Sending, scheduled_local_copies_are_bounded_until_the_account_is_released)
+{
+    Send s = {{kNoParcels}, {{kBob, "b@here"}}};
+    s.mails[0].release_ms = one.now_ms + kDayMs;
+    const std::string op = send_op(s, mail.raw, mail.record);
+    for (int i = 0; i < 1000; i++) {
+        ASSERT_EQ(OK, one.apply_head(one.head_of(METHOD_SEND, kAlice, {}), op, mail.raw).status);
+    }
+    EXPECT_EQ(ERR_QUOTA, send(s));
+    hold(kAlice);
+    hold(kAlice, false);
+    EXPECT_EQ(OK, send(s));
+}
+
 /* --- local recipients --- */
 
 TEST_F(Sending, what_local_recipients_do_becomes_notices)
@@ -280,6 +312,7 @@ TEST_F(Sending, the_mail_of_a_removed_account_is_dropped_in_steps_and_traced)
     uint64_t body = one.index;
     Letter l = letter();
     l.parcels.resize(QUEUE_SEND_PARCELS_MAX, {"a@x"});
+    l.release_ms = one.now_ms + kDayMs;
     post(l);
     post();
     hold(kAlice);
