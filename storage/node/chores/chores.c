@@ -103,13 +103,14 @@ void chores_look_for_handoffs(struct chores *c, struct shard_id shard)
 
 /* --- one pass --- */
 
-/* A tick looks at all handoffs, also at what is left from before; between ticks only new ones are looked at. */
+/* A tick looks at all handoffs if some are left from before, or a release has come. Otherwise only new ones are looked
+ * at. */
 static void shard_pass(struct chores *c, uint32_t number, bool tick)
 {
     struct handoffs_walk *p = &c->walks[number];
     uint64_t now_ms = clock_wall_ms(c->node->clock);
     p->from.v = number;
-    if (tick) {
+    if (tick && (p->left || p->release_ms <= now_ms)) {
         p->after = 0;
     }
     enum err e = handoffs_deliver(&c->worker, p, &c->stop);
@@ -160,7 +161,7 @@ static void answer_late(struct chores *c, struct list *l)
 static void handoffs_pass(struct chores *c, struct list *mine, bool tick)
 {
     for (uint32_t i = 1; i < c->node->n_shards && !__atomic_load_n(&c->stop, __ATOMIC_RELAXED); i++) {
-        if (take_dirty(c, i)) {
+        if (take_dirty(c, i) || (tick && c->walks[i].release_ms <= clock_wall_ms(c->node->clock))) {
             shard_pass(c, i, tick);
             answer_late(c, mine);
         }

@@ -4,6 +4,7 @@
 #include "proto/base/kv_scope.h"
 #include "proto/base/mem.h"
 #include "proto/base/metrics.h"
+#include "proto/base/minmax.h"
 #include "proto/rpc/flags.h"
 #include "storage/mailbox/pb.h"
 #include "storage/node/chores/handoff_delivery.h"
@@ -62,12 +63,17 @@ bool handoffs_is_due(uint64_t made_ms, uint64_t last_ms, uint64_t now_ms)
     return (now_ms - made_ms) / step_ms != (last_ms - made_ms) / step_ms;
 }
 
-static bool has_to_wait(const struct handoff_delivery *d, const struct handoffs_walk *walk, uint64_t now_ms)
+bool handoffs_put_off(struct handoffs_walk *walk, const struct handoff_due *due, uint64_t now_ms)
 {
-    if (d->due.postponed) {
-        return now_ms < d->due.entry_ms;
+    if (due->postponed && now_ms < due->entry_ms) {
+        walk->release_ms = u64_min(walk->release_ms, due->entry_ms);
+        return true;
     }
-    return d->due.to.v == d->from.v && !handoffs_is_due(d->due.entry_ms, walk->last_ms, now_ms);
+    if (!due->postponed && due->to.v == walk->from.v && !handoffs_is_due(due->entry_ms, walk->last_ms, now_ms)) {
+        walk->left = true;
+        return true;
+    }
+    return false;
 }
 
 /* The rows after (index, to), as many as a batch takes. ERR_NOTFOUND when there is none. */
@@ -87,8 +93,7 @@ static enum err batch_collect(struct batch *b, struct handoffs_walk *walk, struc
             return b->n > 0 ? OK : e;
         }
         *last = d->due;
-        if (has_to_wait(d, walk, now_ms)) {
-            walk->left = true;
+        if (handoffs_put_off(walk, &d->due, now_ms)) {
             continue;
         }
         b->n++;
@@ -219,7 +224,10 @@ enum err handoffs_deliver(const struct worker *by, struct handoffs_walk *walk, c
     uint8_t prefix[5];
     /* Behind all rows of the entry `after`. */
     struct handoff_due last = {.index = walk->after, .to = {walk->after == 0 ? 0 : UINT32_MAX}};
-    walk->left = walk->left && walk->after > 0; /* a look at the new ones says nothing of the older */
+    if (walk->after == 0) { /* a look at the new ones says nothing of the older */
+        walk->left = false;
+        walk->release_ms = UINT64_MAX;
+    }
     TRY(worker_led_prefix(by, walk->from, prefix));
     struct batch *b = batch_new(by, walk->from, prefix);
     if (b == NULL) {

@@ -30,3 +30,18 @@ TEST(Handoffs, after_a_start_and_when_clocks_step_all_are_looked_at_soon)
     EXPECT_FALSE(handoffs_is_due(5000, 4000, 4500)) << "the clock went back";
     EXPECT_TRUE(handoffs_is_due(5000, 10000, 3600000));
 }
+
+TEST(Handoffs, scheduled_mail_is_not_looked_at_again_before_the_first_release)
+{
+    struct handoffs_walk walk = {};
+    struct handoff_due due = {};
+    walk.release_ms = UINT64_MAX;
+    due.postponed = true;
+    for (uint64_t release_ms : {9000, 7000, 8000}) {
+        due.entry_ms = release_ms;
+        EXPECT_TRUE(handoffs_put_off(&walk, &due, 5000));
+    }
+    EXPECT_FALSE(walk.left);
+    EXPECT_EQ(7000u, walk.release_ms);
+    EXPECT_FALSE(handoffs_put_off(&walk, &due, 8000));
+}
