@@ -65,12 +65,20 @@ static enum err check_moving(struct op_context *ox, const Pb__OpDeliver *req, st
     return check_merged(ox, req, d);
 }
 
+/* A handoff has been acknowledged, so it must pass. The bound on its recipients keeps it near this one. */
+static bool writes_too_much(const struct op_context *ox, const Pb__OpDeliver *req)
+{
+    if (req->handoff && ox->head.level >= LEVEL_QUEUE) {
+        return false;
+    }
+    return (req->n_recipients + req->n_handoffs) * req->record.len > DELIVER_RECORD_BYTES_MAX;
+}
+
 enum err delivery_prepare(struct op_context *ox, const Pb__OpDeliver *req, struct delivery *d)
 {
     size_t n = req->n_recipients;
     d->req = req;
-    if (n > OP_RECIPIENTS_MAX || req->n_handoffs > OP_RECIPIENTS_MAX ||
-        (n + req->n_handoffs) * req->record.len > DELIVER_RECORD_BYTES_MAX) {
+    if (n > OP_RECIPIENTS_MAX || req->n_handoffs > OP_RECIPIENTS_MAX || writes_too_much(ox, req)) {
         return ERR_LIMIT;
     }
     if (ox->head.level >= LEVEL_COPIES_WAIT && req->n_wait > n) {

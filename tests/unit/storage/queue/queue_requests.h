@@ -175,8 +175,10 @@ inline void add_local(Parts &parts, Pb__OpSend *op, const Local &l)
     if (l.shard == 0) {
         r = parts.add(op->recipients, op->n_recipients, pb__recipient__init);
     } else {
-        Pb__Handoff *h = parts.add(op->handoffs, op->n_handoffs, pb__handoff__init);
-        h->shard = l.shard;
+        if (op->n_handoffs == 0 || op->handoffs[op->n_handoffs - 1]->shard != l.shard) {
+            parts.add(op->handoffs, op->n_handoffs, pb__handoff__init)->shard = l.shard;
+        }
+        Pb__Handoff *h = op->handoffs[op->n_handoffs - 1];
         r = parts.add(h->recipients, h->n_recipients, pb__recipient__init);
     }
     r->account = l.account;

@@ -218,6 +218,19 @@ TEST_F(Sending, a_handoff_carries_queue_rows_folder_and_flags)
               column<uint64_t>(UNPACK(Pb__ReadFetchResult, pb__read_fetch_result, r)->flags));
 }
 
+TEST_F(Sending, a_handoff_with_the_most_recipients_and_a_large_record_is_delivered)
+{
+    std::string parts;
+    for (int i = 0; i < 255; i++) {
+        parts += "--b\r\nContent-Description: " + std::string(i < 60 ? 571 : 1, 'd') + "\r\n\r\nA part.\r\n";
+    }
+    mail = make_mail("Content-Type: multipart/mixed; boundary=b\r\n\r\n" + parts + "--b--\r\n");
+    ASSERT_GT(mail.record.size() * OP_RECIPIENTS_MAX, 6u << 20);
+    EXPECT_EQ(OK, send({{kNoParcels}, std::vector<Local>(OP_RECIPIENTS_MAX, {kCarol, "c@here", 2})}));
+    EXPECT_EQ(OK, follow_handoff());
+    EXPECT_EQ(uint32_t{OP_RECIPIENTS_MAX}, messages(kCarol));
+}
+
 TEST_F(Sending, a_notice_is_settled_by_exactly_one_dsn)
 {
     Options o;
