@@ -109,6 +109,7 @@ class Queue(QueueCase):
         self.assertIn("stopped: shards 1 to 4: new addresses", self.server.ctl("queue", "status").stdout)
         status = self.ask("queue", "status")
         self.assertEqual(([s["shard"] for s in status["stopped_shards"]], status["ready"]), ([1, 2, 3, 4], 1))
+        self.assertIn("the queue is stopped", self.server.ctl("queue", "list", "--state", "ready").stdout)
         self.server.ctl("queue", "start")
         self.wait_queued([])
         self.assertEqual(len(self.remote.messages_to("patient@one.test")), 1)

@@ -23,6 +23,7 @@ struct page {
     struct buf *meta;
     struct parcel_id at; /* the first that has not been looked at */
     struct hold hold;    /* of its account */
+    struct hold stop;    /* of the shard */
     uint32_t looked;
     uint32_t items;
     uint64_t recipients[STATES];
@@ -60,6 +61,7 @@ static enum err item_pack(struct page *p, const struct parcel *parcel, Pb__Queue
     Pb__ReadQueueListResult result = PB__READ_QUEUE_LIST_RESULT__INIT;
     Pb__QueueItem *items[] = {&item};
     Pb__QueueRef ref = PB__QUEUE_REF__INIT;
+    char stopped[] = "the queue is stopped: see `pillarbox ctl queue status`";
     ref.account = parcel->id.account.v;
     ref.email = parcel->id.email;
     ref.parcel = parcel->id.number;
@@ -70,6 +72,8 @@ static enum err item_pack(struct page *p, const struct parcel *parcel, Pb__Queue
     item.message->prefix.len = 0;
     if (item.state == PB__QUEUE_ITEM__STATE__HELD) {
         explain_hold(p, &parcel->row, &item);
+    } else if (item.state == PB__QUEUE_ITEM__STATE__READY && p->stop.on) {
+        item.held = stopped;
     }
     result.items = items;
     result.n_items = 1;
@@ -170,6 +174,7 @@ static enum err look_at_shard(struct page *p)
 static enum err page_fill(struct page *p)
 {
     struct account_row row;
+    TRY(hold_get_switch(&p->store, &p->stop));
     if (p->filter->account == 0) {
         return store_optional(look_at_shard(p));
     }
