@@ -1,6 +1,8 @@
 #!/usr/bin/env python3
 """Aliases and users that pass their mail on to other servers."""
 
+import re
+
 import case
 from queue_case import eventually
 from sending import SendingCase, letter, transact
@@ -71,6 +73,23 @@ class Forwards(SendingCase):
         self.smtp().sendmail(STRANGER, [self.alias(full, full, "full@far.test")], LETTER)
         self.left_for("full@far.test")
         eventually(lambda: "message waits for room" in self.server.logs(), "the copy in the log")
+
+    def commits_after(self, seconds: int, user: str) -> int:
+        """Of the store, once the node has looked at its handoffs for so long: a scheduled letter is one of them."""
+        self.submission(user).sendmail(user, [user], letter(user), [f"HOLDFOR={seconds}"])
+        self.stored(user, 1)
+        return int(re.findall(r"\npillarbox_store_commits (\d+)", self.server.get("/metrics")[1])[0])
+
+    def test_a_copy_that_is_large_is_not_written_again_until_there_is_room(self) -> None:
+        full = self.server.add_user("crammed", "--quota", "100")
+        first, second = self.new_user("first"), self.new_user("second")
+        large = letter(STRANGER, body=("x" * 998 + "\r\n") * 5000)  # staged in 39 commits
+        self.smtp().sendmail(STRANGER, [self.alias(full, full, "crammed@far.test")], large)
+        self.left_for("crammed@far.test")
+        before = self.commits_after(2, first)
+        self.assertLess(self.commits_after(3, second) - before, 39)
+        self.server.ctl("user", "quota", full, "1GiB")
+        self.stored(full, 1)
 
     def test_a_forward_gives_no_identity_and_goes_with_its_user(self) -> None:
         boss = self.alias(self.new_user("boss"), "alice@example.test")

@@ -54,13 +54,17 @@ static bool temporary(enum err e)
 }
 
 /* A full mailbox may be emptied: the handoff is tried for a day, as a queue would. */
+static bool room_may_come(const struct handoff_delivery *d)
+{
+    return clock_wall_ms(d->by->node->clock) < d->due.entry_ms + HANDOFF_ROOM_WAIT_MS;
+}
+
 bool handoff_delivery_may_retry(const struct handoff_delivery *d, enum err e)
 {
-    uint64_t now = clock_wall_ms(d->by->node->clock);
     if (d->due.method == METHOD_SEND) {
         return e != OK;
     }
-    return temporary(e) || (e == ERR_QUOTA && now < d->due.entry_ms + HANDOFF_ROOM_WAIT_MS);
+    return temporary(e) || (e == ERR_QUOTA && room_may_come(d));
 }
 
 static enum err body_read(struct handoff_delivery *d, uint64_t off, size_t bytes)
@@ -165,11 +169,38 @@ static enum err stage_body(struct handoff_delivery *d, const Pb__OpDeliver *op, 
     return e;
 }
 
+/* Whether the mailbox is known to be too full. All else is for apply to find out. */
+static bool lacks_room(const struct store *s, uint64_t account, uint32_t bytes)
+{
+    struct op_account a = {.id = {account}};
+    return account_get_live(s, a.id, &a.row) == OK && op_quota_check(&a, 1, bytes) == ERR_QUOTA;
+}
+
+/* A copy that waits for room is tried some 250 times, and each try would write its body to the log. ERR_QUOTA: all its
+ * mailboxes are still full, and it may wait on. */
+static enum err check_room(const struct handoff_delivery *d, Pb__Recipient *const *recipients, size_t n)
+{
+    if (d->due.to.v != d->from.v || d->due.postponed || !room_may_come(d)) {
+        return OK;
+    }
+    SCOPED_TXN(t);
+    TRY(kv_begin(d->by->node->kv, false, &t));
+    struct store s = {.t = t};
+    memcpy(s.prefix, d->prefix, sizeof(s.prefix));
+    for (size_t i = 0; i < n; i++) {
+        if (!lacks_room(&s, recipients[i]->account, d->due.body_bytes)) {
+            return OK;
+        }
+    }
+    return ERR_QUOTA;
+}
+
 static enum err stage_for_deliver(struct handoff_delivery *d, Pb__OpDeliver *op, bool *out_refused)
 {
     if (op->n_recipients == 0 || op->body == NULL) {
         return ERR_CORRUPT;
     }
+    TRY(check_room(d, op->recipients, op->n_recipients));
     return stage_body(d, op, &op->body->staged_index, out_refused);
 }
 
@@ -179,6 +210,7 @@ static enum err stage_for_send(struct handoff_delivery *d, Pb__OpSend *op)
     if (op->body == NULL) {
         return ERR_CORRUPT;
     }
+    TRY(check_room(d, op->recipients, op->n_recipients));
     TRY(stage_begin(d, 0, &op->body->staged_index));
     d->staged_index = op->body->staged_index;
     return stage_or_abort(d, 0, d->staged_index);
