@@ -8,6 +8,13 @@
 
 #define CURSOR_BYTES_MAX 512
 
+/* A call also stays unanswered when only its shard has no leader. The node gives its map without one. */
+static bool node_is_gone(struct ctl *c)
+{
+    const Pb__ReadMapResult *map;
+    return c->unanswered && ctl_map(c, &map) != OK;
+}
+
 int ctl_queue_shards(struct ctl *c, const char *what, ctl_shard_visit visit, void *user)
 {
     uint32_t shards;
@@ -24,7 +31,7 @@ int ctl_queue_shards(struct ctl *c, const char *what, ctl_shard_visit visit, voi
         char where[32];
         snprintf(where, sizeof(where), "in shard %u", shard.v);
         status = ctl_level_fail(what, where, e);
-        if (e == ERR_UNSUPPORTED || c->unanswered || ferror(stdout)) { /* the other shards would fare no better */
+        if (e == ERR_UNSUPPORTED || node_is_gone(c) || ferror(stdout)) { /* the other shards would fare no better */
             break;
         }
     }
