@@ -38,8 +38,8 @@ inline std::vector<Step> queue_story(uint64_t account, const std::string &raw, c
         {METHOD_SEND, send_op({{}, {{account, "sender@here"}}, {ref(4, 1)}}, raw, record), raw},
         {METHOD_QUEUE_SWITCH, switch_op(account, true)},
         {METHOD_QUEUE_SWITCH, switch_op(account, false)},
-        {METHOD_SEND, send_op({{too_much}}, raw, record), raw},
         {METHOD_SEND, send_op({{scheduled}}, raw, record), raw},
+        {METHOD_SEND, send_op({{too_much}}, raw, record), raw},
     };
 }
 
