@@ -96,6 +96,9 @@ enum relay_reach relay_attempt(struct relay_courier *c)
 {
     const struct route *route = &c->parcel->route;
     struct tour t = {.courier = c};
+    if (route->status != NULL) { /* a server that was left out for now may take what the others cannot */
+        relay_fates_note(c->parcel, relay_words(&c->parcel->arena, route->status, route->text, "", false));
+    }
     const struct route_hop *tried = try_open_connection(&t);
     for (size_t i = 0; i < route->n_hops && !tour_is_over(&t); i++) {
         if (&route->hops[i] != tried) {

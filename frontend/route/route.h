@@ -61,7 +61,7 @@ struct route {
     struct route_limits site_limits, domain_limits;
     const struct route_hop *hops; /* in the order in which to try them */
     size_t n_hops;
-    const char *status, *text; /* without hops, why: "5.1.10" is final, "4.4.3" is not */
+    const char *status, *text; /* why all servers or some have no hop: "5.1.10" is final, "4.4.3" is not */
 };
 
 /* Blocks the fiber for DNS, policies and the directory, unless all is in the caches. The route lies in the arena. A

@@ -237,9 +237,9 @@ enum err route_hops_make(const struct route_servers *servers, const struct route
     for (size_t i = 0; i < servers->n; i++) {
         consider(&c, order[i], &candidates[c.n_candidates]);
     }
+    route->status = c.refusal.status;
+    route->text = c.refusal.text;
     if (c.n_candidates == 0) {
-        route->status = c.refusal.status;
-        route->text = c.refusal.text;
         return OK;
     }
     size_t hops_max = size_max(ROUTE_MX_HOPS_MAX, HOPS_A_SERVER * attempt->way->route->n_smarthosts);

@@ -96,6 +96,11 @@ class MxRecords(RoutingCase):
         self.site("never.test", Rule("banner", "521 5.3.2 no mail here"))
         self.ends("never.test", "5.3.2")
 
+    def test_mail_that_one_host_cannot_take_waits_for_a_host_that_dns_hides(self):
+        self.site("unfit.test", Rule("banner", "521 5.3.2 no mail here"))
+        self.lab.publish("hidden.test MX 1 host.bogus.test\nhidden.test MX 2 mx.unfit.test")
+        self.ends("hidden.test", "4.4.3")
+
     def test_a_newsletter_to_many_domains_of_one_site_shares_its_connections(self):
         remote, domains = self.site("hoster.test"), [f"customer{i}.signed.test" for i in range(100)]
         self.lab.publish("".join(f"{domain} MX 1 mx.hoster.test\n" for domain in domains))
