@@ -146,6 +146,7 @@ struct config {
     uint64_t limits_recipients_hour;
     uint64_t limits_recipients_day;
     uint64_t limits_failed_percent;
+    uint64_t limits_queued_bytes;
     const char *dns_servers;
     uint64_t dns_timeout_ms;
     const char *dns_trust_ad;

@@ -289,6 +289,10 @@ const struct config_key config_keys[] = {
     NUM("limits.user_recipients_day", limits_recipients_day, "2000", 0, UINT32_MAX, "The same within a day."),
     NUM("limits.user_failed_percent", limits_failed_percent, "30", 0, 100,
         "The share of a user's recipients of a day that may fail, once they are 50 or more. 0: no limit."),
+    BYTES("limits.user_queued_size", limits_queued_bytes, "8 GiB", 0, 64 * TIB,
+          "While this much of a user's mail is in the queue, held or not, more is refused with a temporary error. 0: "
+          "no limit."),
+
     STR("dns.servers", dns_servers, "",
         "Resolvers, as address or address:port, separated by commas. Empty: those of /etc/resolv.conf."),
     MS("dns.timeout", dns_timeout_ms, "5 s", 100, MINUTE, "Time limit of a DNS query."),

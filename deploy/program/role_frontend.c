@@ -220,7 +220,8 @@ static void smtp_make(struct frontend *f)
                                                  .messages_day = (uint32_t)c->limits_messages_day,
                                                  .recipients_hour = (uint32_t)c->limits_recipients_hour,
                                                  .recipients_day = (uint32_t)c->limits_recipients_day,
-                                                 .failed_percent = (uint32_t)c->limits_failed_percent};
+                                                 .failed_percent = (uint32_t)c->limits_failed_percent,
+                                                 .queued_bytes = c->limits_queued_bytes};
     f->smtp.sent_copy = c->submission_sent_copy;
     f->smtp.priority_users = c->submission_priority_users;
 }

@@ -184,7 +184,8 @@ static bool is_refundable(struct backend *b, const struct send_ticket *t, enum e
     if (status == OK) {
         return result->held[0] != '\0' && account_is_held(b, t->user, &held) == OK && held;
     }
-    return status == ERR_FULL || status == ERR_QUOTA || status == ERR_INVAL || status == ERR_NOTFOUND;
+    return status == ERR_FULL || status == ERR_QUOTA || status == ERR_THROTTLED || status == ERR_INVAL ||
+           status == ERR_NOTFOUND;
 }
 
 void send_limits_end(struct backend *b, const struct send_ticket *ticket, enum err status,

@@ -18,6 +18,7 @@ struct send_limits_config {
     uint32_t recipients_hour;
     uint32_t recipients_day;
     uint32_t failed_percent;
+    uint64_t queued_bytes; /* of every user */
 };
 
 /* What send_limits_begin leaves for send_limits_end. */

@@ -126,6 +126,9 @@ static enum err add_mail(struct sending *x, uint32_t index)
     if (mail->shard.v != e->homes[x->home].shard.v) {
         out->shard = mail->shard.v;
     }
+    if (e->user != NULL) { /* strangers must not use up the room of a user who forwards */
+        out->queued_bytes_max = s->cfg->limits.queued_bytes;
+    }
     out->message = message;
     out->hold = hold;
     out->release_ms = e->options.release_ms;

@@ -129,6 +129,7 @@ enum err queue_purge(struct op_context *ox, const struct op_account *a, bool *ou
     }
     key_account(&counts, q.store, a->id, ACCOUNT_SEND_COUNTS);
     TRY(store_del_any(q.store, &counts));
+    TRY(queued_bytes_put(q.store, a->id, 0));
     TRY(schedule_del(q.store, a->id));
     return hold_del(q.store, a->id);
 }

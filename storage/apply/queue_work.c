@@ -1,5 +1,6 @@
 #include "storage/apply/queue_work.h"
 
+#include "proto/base/minmax.h"
 #include "proto/base/plant.h"
 #include "storage/apply/event_log.h"
 #include "storage/queue/lane.h"
@@ -141,6 +142,9 @@ static enum err notice_wake(struct queue_mail *m, uint32_t number)
 static enum err mail_delete(struct queue_mail *m)
 {
     struct queue_work *q = m->q;
+    uint64_t bytes;
+    TRY(queued_bytes_get(q->store, m->account, &bytes));
+    TRY(queued_bytes_put(q->store, m->account, u64_minus(bytes, m->row.charged_bytes)));
     queue_totals_remove_message(&q->totals, m->row.size);
     TRY(queued_del(q->store, m->account, m->email));
     return email_ref_drop(q->store, m->account, m->email, q->now_ms);

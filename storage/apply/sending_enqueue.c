@@ -4,6 +4,8 @@
 #include "storage/apply/sending.h"
 #include "storage/queue/hold.h"
 
+#define RECIPIENT_ROW_BYTES 256 /* about what a recipient's rows take */
+
 /* One of the request's mails on its way into the queue. */
 struct intake {
     struct sending *s;
@@ -61,6 +63,18 @@ static enum err apply_limits(struct intake *in)
     in->mail.row.counted = in->home->counted && held == NULL;
     in->s->answer.limit_reached = in->s->answer.limit_reached || held != NULL;
     return OK;
+}
+
+static enum err charge_bytes(struct intake *in)
+{
+    struct queue_mail *m = &in->mail;
+    uint64_t bytes;
+    if (in->from->queued_bytes_max == 0) {
+        return OK;
+    }
+    m->row.charged_bytes = m->row.size + (uint32_t)m->message->prefix.len + in->numbered * RECIPIENT_ROW_BYTES;
+    TRY(queued_bytes_get(m->q->store, m->account, &bytes));
+    return queued_bytes_put(m->q->store, m->account, bytes + m->row.charged_bytes);
 }
 
 /* --- remote recipients --- */
@@ -175,6 +189,7 @@ static enum err take_remotes(struct intake *in)
         TRY(add_parcel(in, in->from->parcels[i]));
     }
     TRY(trace_remotes(in, (struct trace){.kind = PB__TRACE_EVENT__KIND__ACCEPTED, .due_ms = in->from->release_ms}));
+    TRY(charge_bytes(in));
     TRY(apply_limits(in));
     return tell_held(in);
 }

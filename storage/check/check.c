@@ -149,6 +149,7 @@ static bool is_account_table(uint8_t table)
     case ACCOUNT_KEPT_TOTAL:
     case ACCOUNT_KEPT:
     case ACCOUNT_SCHEDULED:
+    case ACCOUNT_QUEUED_BYTES:
     case ACCOUNT_HOLD:
     case ACCOUNT_SEND_COUNTS:
     case ACCOUNT_QUEUED:

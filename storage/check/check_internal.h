@@ -57,6 +57,7 @@ struct check_account {
     struct counts mailboxes; /* (mailbox, 0): value = node, live ones; seen: the tree has it */
     uint64_t live_messages;
     uint64_t live_bytes;
+    uint64_t queued_bytes;
 };
 
 void check_report(struct check_run *r, const struct key *k, const char *what);

@@ -56,6 +56,7 @@ static enum err queued_piece(void *ctx, const struct key *prefix, struct slice r
     if (get_be16(rest.p + 8) == 0) {
         TRY(queued_decode(value, &row));
         queue_totals_add_message(&a->run->queue, row.size);
+        a->queued_bytes += row.charged_bytes;
     }
     if (is_partial(a)) {
         return OK;
@@ -126,11 +127,25 @@ static enum err scheduled_row(void *ctx, const struct key *prefix, struct slice 
     return OK;
 }
 
+static enum err check_queued_bytes_row(struct check_account *a)
+{
+    struct key k;
+    uint64_t bytes;
+    bool found;
+    TRY(check_found(queued_bytes_get(&a->run->store, a->id, &bytes), &found));
+    if (!found || (check_is_whole(a) && bytes != a->queued_bytes)) {
+        key_account(&k, &a->run->store, a->id, ACCOUNT_QUEUED_BYTES);
+        check_report(a->run, &k, "the bytes of queued mail are counted wrong");
+    }
+    return OK;
+}
+
 enum err check_queue(struct check_account *a)
 {
     struct key prefix;
     key_account(&prefix, &a->run->store, a->id, ACCOUNT_QUEUED);
     TRY(check_walk(a->run, &prefix, a, queued_piece));
+    TRY(check_queued_bytes_row(a));
     key_account(&prefix, &a->run->store, a->id, ACCOUNT_PARCELS);
     TRY(check_walk(a->run, &prefix, a, parcel_row_check));
     key_account(&prefix, &a->run->store, a->id, ACCOUNT_HOLD);

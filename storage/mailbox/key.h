@@ -45,6 +45,7 @@ enum shard_table {
 /* Tables of an account, after 'a' account(8). Small hot rows are neighbours. */
 enum account_table {
     ACCOUNT_ROW = 'A',
+    ACCOUNT_QUEUED_BYTES = 'B',
     ACCOUNT_SECRET = 'C',
     ACCOUNT_DEDUPE = 'D',       /* bucket(4) request id(16) piece(2) */
     ACCOUNT_SCHEDULED = 'F',    /* one row */

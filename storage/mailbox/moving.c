@@ -191,6 +191,7 @@ static const struct {
     {ACCOUNT_CHANGES, 16, 16, 0, 0},
     {ACCOUNT_EXPUNGED, 13, 13, 0, KV_CHUNK_BYTES},
     {ACCOUNT_KEPT, 18, 18, 1, KV_CHUNK_BYTES},
+    {ACCOUNT_QUEUED_BYTES, 0, 0, 8, 8},
     {ACCOUNT_HOLD, 0, 0, 8, 8 + QUEUE_REPLY_BYTES_MAX},
     {ACCOUNT_SEND_COUNTS, 0, 0, 1, KV_CHUNK_BYTES}, /* apply/queue_transit.c looks into these four */
     {ACCOUNT_SCHEDULED, 0, 0, 1, KV_CHUNK_BYTES},

@@ -80,3 +80,23 @@ enum err queued_del(const struct store *s, struct account_id a, uint64_t email)
     queued_key(&k, s, a, email);
     return store_del_long(s, &k);
 }
+
+enum err queued_bytes_get(const struct store *s, struct account_id a, uint64_t *out)
+{
+    struct key k;
+    uint64_t bytes = 0;
+    key_account(&k, s, a, ACCOUNT_QUEUED_BYTES);
+    TRY(store_optional(store_get_row(s, &k, &bytes, sizeof(bytes))));
+    *out = bytes;
+    return OK;
+}
+
+enum err queued_bytes_put(const struct store *s, struct account_id a, uint64_t bytes)
+{
+    struct key k;
+    key_account(&k, s, a, ACCOUNT_QUEUED_BYTES);
+    if (bytes == 0) {
+        return store_del_any(s, &k);
+    }
+    return store_put_row(s, &k, &bytes, sizeof(bytes));
+}

@@ -17,9 +17,9 @@ struct queued_row {
     uint32_t size;        /* of the body */
     uint32_t next_parcel; /* numbers begin at 1 and are never used again */
     uint64_t accepted_ms;
-    uint64_t first_due_ms; /* its acceptance, or its release */
-    uint32_t counted;      /* 1: it counts against its account's limits, and so do its failures */
-    uint32_t zero;
+    uint64_t first_due_ms;  /* its acceptance, or its release */
+    uint32_t counted;       /* 1: it counts against its account's limits, and so do its failures */
+    uint32_t charged_bytes; /* its part of the account's queued bytes */
 };
 
 #define QUEUED_KEY_BYTES 10 /* behind the table's letter */
@@ -36,6 +36,11 @@ MUST_CHECK enum err queued_first(const struct store *s, struct account_id a, uin
 MUST_CHECK enum err queued_put(const struct store *s, struct account_id a, uint64_t email, const struct queued_row *row,
                                const Pb__QueueMessage *message);
 MUST_CHECK enum err queued_del(const struct store *s, struct account_id a, uint64_t email);
+
+/* The sum of charged_bytes over an account's messages. Queued mail counts in no quota, so this is what keeps one
+ * account from filling the disk. Putting 0 deletes the row. */
+MUST_CHECK enum err queued_bytes_get(const struct store *s, struct account_id a, uint64_t *out);
+MUST_CHECK enum err queued_bytes_put(const struct store *s, struct account_id a, uint64_t bytes);
 
 #ifdef __cplusplus
 }

@@ -204,5 +204,24 @@ class Cluster(LimitCase):
         self.leaves(b, 5)
 
 
+class Size(LimitCase):
+    settings = {"limits.user_queued_size": "100 KiB"}
+
+    def test_a_held_account_cannot_fill_the_disk(self):
+        def large():
+            client.sendmail(client.user, strangers(1), "Subject: large\r\n\r\n" + "some text\r\n" * 5000)
+        client = self.sender("flooder")
+        self.server.ctl("queue", "hold", "--account", client.user)
+        large()
+        large()
+        self.assertRaisesRegex(smtplib.SMTPDataError, "452.*waiting to leave", large)
+        send(client, client.user)
+        self.leaves(self.sender("neighbour"), 1)
+        self.server.ctl("queue", "release", "--from", client.user)
+        self.wait_queued([])
+        large()
+        self.remote.wait_messages(4)
+
+
 if __name__ == "__main__":
     case.main()

@@ -2,8 +2,9 @@
  * copies, queues the mails, leaves handoffs for other shards, and removes the notices that the message answers.
  *
  * If anybody takes the message, the answer is OK, and what local recipients refuse becomes a notice. If nobody does,
- * the answer is their refusal. Also ERR_INVAL, ERR_LIMIT, ERR_NOTFOUND (reservation, sender), ERR_UNAVAILABLE (an
- * account is moving), ERR_QUOTA (too much is scheduled), ERR_STALE and ERR_MOVED (notices). */
+ * the answer is their refusal. Also ERR_THROTTLED (too much is queued), ERR_INVAL, ERR_LIMIT, ERR_NOTFOUND
+ * (reservation, sender), ERR_UNAVAILABLE (an account is moving), ERR_QUOTA (too much is scheduled), ERR_STALE and
+ * ERR_MOVED (notices). */
 #include "proto/base/minmax.h"
 #include "proto/rpc/frame.h"
 #include "proto/base/plant.h"
@@ -63,6 +64,20 @@ static enum err find_homes(struct op_context *ox, struct sending *s)
     }
     if (travels && !req->handoff && pb__op_send__get_packed_size(req) > HANDED_BYTES_MAX) {
         return ERR_LIMIT;
+    }
+    return OK;
+}
+
+/* A handoff brings mail that is accepted already: for some seconds after a move, it passes the bound. */
+static enum err check_queued_bytes(struct op_context *ox, const struct sending *s)
+{
+    for (size_t i = 0; i < s->req->n_mails && !s->req->handoff; i++) {
+        const Pb__QueueMail *mail = s->req->mails[i];
+        uint64_t bytes;
+        TRY(queued_bytes_get(&ox->store, s->homes[i].account->id, &bytes));
+        if (mail->n_parcels > 0 && mail->queued_bytes_max != 0 && bytes >= mail->queued_bytes_max) {
+            return ERR_THROTTLED;
+        }
     }
     return OK;
 }
@@ -147,7 +162,8 @@ static enum err send_plan(struct op_context *ox, struct sending *s)
     TRY(check_settles(ox, s->req));
     TRY(delivery_prepare(ox, &s->local, &s->delivery));
     postpone_locals(ox, s);
-    return find_homes(ox, s);
+    TRY(find_homes(ox, s));
+    return check_queued_bytes(ox, s);
 }
 
 static enum err send_prepare(struct op_context *ox, const void *request, void *plan)

@@ -69,6 +69,7 @@ Pb__QueueMail *Sending::make_mail(Parts *parts, uint64_t sender)
     m->message->reverse_path = m->message->tenant = parts->text(address_of(sender));
     m->message->priority = chance(10) ? static_cast<int32_t>(below(19)) - 9 : 0;
     m->lifetime_ms = letter.short_lived ? 1 + below(SHORT_MS) : LIFETIME_MS;
+    m->queued_bytes_max = UINT64_MAX;
     m->warn_ms = dsn ? 1 + below(SHORT_MS) : 0;
     parts->list(&m->parcels, &m->n_parcels, list);
     return m;

@@ -150,6 +150,7 @@ inline void fill(Parts &parts, Pb__QueueMail *out, const Letter &l)
     out->shard = l.shard;
     out->release_ms = l.release_ms;
     out->lifetime_ms = 5 * kDayMs;
+    out->queued_bytes_max = UINT64_MAX;
     out->warn_ms = 4 * kHourMs;
     out->hold = chars(l.hold);
     out->hold_account = chars(l.hold_account);
