@@ -18,6 +18,9 @@ const char *Window::excuse() const
     if (relay_died) {
         return "the relay died before its report";
     }
+    if (relay_away && old_shard_down) {
+        return "the account had moved and its old shard was down";
+    }
     return relay_away ? "the relay was stalled or cut off" : nullptr;
 }
 

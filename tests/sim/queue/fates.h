@@ -30,7 +30,8 @@ struct Window {
     std::string name;
     bool reply_lost = false;
     bool relay_died = false;
-    bool relay_away = false; /* stalled, or cut off from the shard's leader, for two fifths of a lease */
+    bool relay_away = false;     /* stalled, or cut off from the shard's leader, for two fifths of a lease */
+    bool old_shard_down = false; /* for some of that time: the account had moved, and its old shard could not say so */
 
     /* Why storage may not know of a copy that this attempt delivered. NULL: it must know. */
     const char *excuse() const;

@@ -81,19 +81,35 @@ void Relay::cut(uint64_t node, uint64_t until)
     w_->cut_[{device->number, node}] = until;
 }
 
-/* Only the relay's own faults count. Whatever happens to storage is no excuse for a second copy. */
+/* A shard without a leader counts only once the account has left it: else nobody can end the lease either. */
 void Relay::count_time_away()
 {
     for (uint32_t shard = 1; shard < report_at_.size() && !attempts_.empty(); shard++) {
         const cluster::Node *leader = w_->leader_of(shard);
-        if (w_->now() >= stalled_until_ && (leader == nullptr || !w_->is_cut(device->number, leader->id))) {
+        bool away = w_->now() < stalled_until_ || (leader != nullptr && w_->is_cut(device->number, leader->id));
+        if (!away && leader != nullptr) {
             continue;
         }
         for (const AttemptRef &a : attempts_) {
-            a->away_ms += a->shard == shard ? RELAY_TICK_MS : 0;
-            a->window->relay_away = a->away_ms >= w_->queue.lease_ms * 2 / 5;
+            if (a->shard == shard && (away || has_moved(*a))) {
+                a->window->old_shard_down |= !away;
+                set_away(a.get(), a->away_ms + RELAY_TICK_MS);
+            }
         }
     }
+}
+
+bool Relay::has_moved(const Attempt &a) const
+{
+    uint64_t account = a.work->ref->account;
+    uint32_t home = account == 0 || w_->queue.move_per_min == 0 ? 0 : w_->where(*w_->accounts_.at(account), nullptr);
+    return home != 0 && home != a.shard;
+}
+
+void Relay::set_away(Attempt *a, uint64_t ms) const
+{
+    a->away_ms = ms;
+    a->window->relay_away = ms >= w_->queue.lease_ms * 2 / 5;
 }
 
 /* --- taking work --- */
@@ -377,8 +393,7 @@ void Relay::take_receipt(Attempt *a, bool renewal, uint64_t asked_at, const Pb__
         queue_lease_lost(&a->lease);
     } else {
         queue_lease_renewed(&a->lease, asked_at);
-        a->away_ms = std::min(a->away_ms, w_->now() - asked_at);
-        a->window->relay_away = a->away_ms >= w_->queue.lease_ms * 2 / 5;
+        set_away(a, std::min(a->away_ms, w_->now() - asked_at));
     }
 }
 

@@ -50,6 +50,8 @@ class Relay
     void start(const post::CallRef &c, const Sending::Reply &then);
     Sending::Reply through_inbox(const Sending::Reply &then);
     void count_time_away();
+    bool has_moved(const Attempt &a) const;
+    void set_away(Attempt *a, uint64_t ms) const;
 
     std::string take_request(const Poll &poll) const;
     void poll(uint64_t node);
