@@ -93,6 +93,7 @@ Outcome Model::dir_account_remove(const Entry &e)
     o.status = names.count(name) != 0 ? OK : ERR_NOTFOUND;
     if (o.status == OK && !e.dry) {
         names.erase(name);
+        aliases.erase(name);
         o.changed = true;
     }
     return o;
@@ -107,7 +108,7 @@ Outcome Model::alias_set(const Entry &e)
         o.status = ERR_NOTFOUND;
     } else if (req->remove) {
         o.status = aliases.count(name) != 0 ? OK : ERR_NOTFOUND;
-    } else {
+    } else if (e.level < 4) { /* from then on an alias with an account's name is its forward */
         o.status = names.count(name) != 0 ? ERR_EXISTS : OK;
     }
     if (o.status != OK || e.dry) {

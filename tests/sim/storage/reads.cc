@@ -462,6 +462,7 @@ static std::set<std::string> expand(const Model &m, const std::string &name)
         work.pop_back();
         if (m.names.count(at) != 0) {
             out.insert(at);
+            continue; /* its forward is in another part of the answer */
         }
         auto alias = m.aliases.find(at);
         for (const std::string &t : alias == m.aliases.end() ? std::set<std::string>() : alias->second) {
