@@ -103,7 +103,8 @@ void Post::attempt(const CallRef &c)
                       [this, c, id, number, a, hint] { answered(c, number, id, a, hint.v); });
             }
         };
-        if (n->alive() && !kv_mem_crashed(n->kv) && (now() >= overloaded_until_ || quiet())) {
+        bool overloaded = now() < overloaded_until_ && n->busy_until == overloaded_until_;
+        if (n->alive() && !kv_mem_crashed(n->kv) && !overloaded) {
             serve(n, c, reply);
         } else {
             Answer closed;

@@ -248,7 +248,7 @@ class Post : public cluster::World
     std::vector<CallRef> calls_;                              /* not finished */
     std::map<std::pair<size_t, uint32_t>, uint64_t> leaders_; /* device, shard */
     std::map<std::pair<size_t, uint64_t>, uint64_t> cut_;     /* device, node: until when */
-    uint64_t overloaded_until_ = 0;                           /* all nodes turn requests away */
+    uint64_t overloaded_until_ = 0;                           /* nodes that hang until then turn requests away */
     uint64_t stamp_ = 0;
     uint64_t next_marker_ = 1;
     uint64_t next_name_ = 1;
