@@ -449,21 +449,28 @@ TEST(LoopBackendTest, a_strict_request_is_refused_with_the_cause_and_the_remedy)
     }
 }
 
-TEST(LoopBackendTest, a_memlock_limit_is_named)
+/* Only some kernels count rings as locked memory. A bare ring under the same limit shows which kind this is. */
+TEST(LoopBackendTest, a_memlock_limit_is_named_where_the_kernel_applies_it)
 {
     if (!have_io_uring() || geteuid() != 0) {
         GTEST_SKIP() << "needs io_uring and root";
     }
-    std::string s = decide_in_child(IO_BACKEND_IO_URING, [] {
+    auto lock_nothing = [] {
         struct rlimit none = {0, 0};
         if (setrlimit(RLIMIT_MEMLOCK, &none) != 0 || setuid(65534) != 0) {
             _exit(9);
         }
-    });
-    if (s.substr(0, 2) == "OK") {
-        GTEST_SKIP() << "this kernel does not charge rings";
-    }
-    EXPECT_NE(s.find("ulimit -l"), std::string::npos) << s;
+    };
+    auto end_if_charged = [&] {
+        uint64_t params[15] = {}; /* struct io_uring_params */
+        lock_nothing();
+        if (syscall(SYS_io_uring_setup, 8, params) < 0) {
+            _exit(0);
+        }
+    };
+    bool charged = decide_in_child(IO_BACKEND_EPOLL, end_if_charged).empty();
+    std::string s = decide_in_child(IO_BACKEND_IO_URING, lock_nothing);
+    EXPECT_NE(s.find(charged ? "ulimit -l" : "OK " + std::to_string(IO_BACKEND_IO_URING)), std::string::npos) << s;
 }
 
 TEST(LoopBackendTest, epoll_needs_no_probe)
