@@ -16,6 +16,10 @@
 #include "proto/base/mem.h"
 
 #define BUFFER_GROUP 1
+/* A multishot recv ends after so many bytes, and is armed again if it is still wanted. Otherwise a fast sender fills
+ * all provided buffers before io_recv_stop takes effect, and its connection has to keep them. Older kernels refuse it.
+ */
+#define RECV_BURST_BYTES (128 * 1024)
 #define FINISH_ROUNDS 200
 #define FINISH_ROUND_MS 10
 
@@ -23,6 +27,7 @@ struct io_ring_sizes io_ring_sizes = {.sq_entries = 256, .cq_entries = 2048, .bu
 
 /* io_slot.state: what the kernel holds */
 enum armed { ARMED_ACCEPT = 1, ARMED_RECV = 2, ARMED_SEND = 4, CANCEL_ACCEPT = 8, CANCEL_RECV = 16, CANCEL_SEND = 32 };
+#define RECV_IS_BOUNDED 64 /* its recv was armed with RECV_BURST_BYTES */
 #define ARMED_ANY (ARMED_ACCEPT | ARMED_RECV | ARMED_SEND)
 
 enum op { OP_ACCEPT = 1, OP_RECV, OP_SEND, OP_CANCEL, OP_WAKE };
@@ -36,6 +41,7 @@ struct ring {
     struct io_ring_sizes sizes;
     uint64_t wake_value;
     bool wake_armed;
+    bool bound_refused; /* this kernel has no bound for a recv */
     bool made;
 };
 
@@ -87,6 +93,10 @@ static bool io_ring_arm(struct ring *r, uint32_t slot, enum op op, uint8_t flag)
         io_uring_prep_recv_multishot(sqe, s->fd, NULL, 0, 0);
         sqe->flags |= IOSQE_BUFFER_SELECT;
         sqe->buf_group = BUFFER_GROUP;
+        if (!r->bound_refused) {
+            sqe->file_index = RECV_BURST_BYTES; /* newer headers also call this field optlen */
+            flag |= RECV_IS_BOUNDED;
+        }
     } else {
         io_uring_prep_send(sqe, s->fd, s->send_p, s->send_n, MSG_NOSIGNAL);
     }
@@ -210,9 +220,13 @@ static void on_completion(struct ring *r, uint64_t data, int res, uint32_t flags
     }
     struct io_slot *s = io_slot_get(&r->io, slot, generation);
     ASSERT(s != NULL); /* a slot is released after its last operation */
+    if (op == OP_RECV && res == -EINVAL && (s->state & RECV_IS_BOUNDED) != 0) {
+        r->bound_refused = true;
+        res = -EAGAIN;
+    }
     if ((flags & IORING_CQE_F_MORE) == 0) {
         const uint8_t done[] = {[OP_ACCEPT] = ARMED_ACCEPT | CANCEL_ACCEPT,
-                                [OP_RECV] = ARMED_RECV | CANCEL_RECV,
+                                [OP_RECV] = ARMED_RECV | CANCEL_RECV | RECV_IS_BOUNDED,
                                 [OP_SEND] = ARMED_SEND | CANCEL_SEND};
         s->state &= (uint8_t)~done[op];
     }
