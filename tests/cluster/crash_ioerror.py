@@ -17,6 +17,7 @@ import time
 
 from crash_disk import NbdDisk, need
 from crash_rig import Rig
+from pillarbox import ServerError
 
 ROUNDS = 10  # each of CALLS once
 DISK_MB = 1024
@@ -52,6 +53,16 @@ def call_round(rig, files, call, passages_max):
     rig.server.wrapper = ["strace", "-D", "-f", "--seccomp-bpf", "-qq", "-o", os.devnull, *paths, "-e", f"trace={call}", "-e",
                           f"inject={call}:error=EIO:when={n + starts}"]  # past the start's own
     what = f"EIO of {call} {n} on {files[-1]}"
+    rig.server.launch()
+    try:
+        rig.server.wait_ready()
+    except ServerError:  # a start with many calls has met the failure, and must stop at it just the same
+        stopped_itself(rig, what)
+        rig.server.wrapper = []
+        rig.server.restart()
+        rig.verify()
+        rig.report(what + ", while starting")
+        return
     rig.round(what, lambda _load: stopped_itself(rig, what))
 
 

@@ -92,7 +92,9 @@ class FullDisk(Disk):
         self.assertIn("FULL", self.status())
         self.assertEqual(self.metric("pillarbox_store_full"), 1)
         self.assertGreater(self.metric("pillarbox_store_full_refusals"), 0)
-        self.assertGreater(shutil.disk_usage(self.server.data).free, 4 << 20)
+        # The reserve includes blocks that the store has taken ahead and not used.
+        taken_ahead = self.metric("pillarbox_store_file_bytes") - self.metric("pillarbox_store_used_bytes")
+        self.assertGreater(shutil.disk_usage(self.server.data).free + taken_ahead, 4 << 20)
         c = self.imap("alice", "INBOX")
         self.assertEqual(c.append("INBOX", None, None, octets)[0], "NO")
         self.assertTrue(self.body_of(c, 1).endswith(octets))
