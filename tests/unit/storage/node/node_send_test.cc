@@ -70,16 +70,17 @@ TEST_F(NodeSendTest, ALargeBodyReachesOtherShardsAlsoForANotice)
     EXPECT_TRUE(eventually([&] { return lease_first(3, 0); }));
 }
 
-TEST_F(NodeSendTest, TheTriesForAFullMailboxLeaveNothingStaged)
+TEST_F(NodeSendTest, TheTriesForAFullMailboxStageNothing)
 {
     std::string msg = message("large", 200000);
     Account carol = make_account("carol", 1);
     set_quota(alice, 1);
     uint64_t first = stage_whole(msg);
     ASSERT_EQ(OK, send({{{alice.id, {{"a@x"}}}}, {{alice.id, alice.name}}, {}, {0}, first}, msg));
-    /* Carol reserves an index again and again. The entries between hers are those of the tries. */
-    uint64_t next = stage(carol, msg);
-    ASSERT_TRUE(eventually([&] { return stage(carol, msg) >= ++next + 4; }));
+    /* Carol's reservations show the log's index. A try comes each second, and staging would take four entries. */
+    uint64_t before = stage(carol, msg);
+    std::this_thread::sleep_for(std::chrono::milliseconds(2500));
+    EXPECT_LE(stage(carol, msg), before + 4);
     set_quota(alice, 0);
     ASSERT_TRUE(eventually([&] { return inbox(alice).messages == 1; }));
     for (uint64_t index = stage(shard_itself, msg) - 1; index > first; index--) {
