@@ -27,7 +27,7 @@ enum smtp_dot_state {
 struct smtp_dot { /* zeroed = at the start of the data with SMTP_BARE_REJECT */
     enum smtp_dot_state state;
     enum smtp_bare policy; /* REJECT writes as KEEP does: the caller looks at `bare` */
-    bool chunked; /* BDAT: dots mean nothing */
+    bool chunked;          /* BDAT: dots mean nothing */
     bool bare;             /* a CR or LF stood alone */
 };
 

@@ -138,7 +138,12 @@ static enum err copy_texts(struct arena *a, const Pb__ResolvedTarget *t, const c
 static enum err add_target(struct smtp_envelope *e, const Pb__ResolvedTarget *t, const struct smtp_rcpt *r,
                            bool may_wait, uint32_t *out)
 {
-    struct smtp_target n = {.dsn = r->dsn, .account = {t->account}, .shard = {t->shard}, .home = r->home, .address = r->address, .may_wait = may_wait};
+    struct smtp_target n = {.dsn = r->dsn,
+                            .account = {t->account},
+                            .shard = {t->shard},
+                            .home = r->home,
+                            .address = r->address,
+                            .may_wait = may_wait};
     const char *mailbox = e->detail_folders && t->detail != NULL ? t->detail : "";
     if (find_target(e, n.home, n.account, mailbox, out)) {
         e->targets[*out].may_wait = e->targets[*out].may_wait && may_wait;

@@ -97,9 +97,9 @@ struct smtp_rcpt {
 struct smtp_home {
     struct shard_id shard;
     struct account_id account; /* the upload's and the dedupe record's; may be 0 when it queues */
-    bool queues; /* it needs the queue */
-    bool queued; /* after delivery: the queue has the message, and answers for copies that were refused */
-    enum err status; /* after delivery */
+    bool queues;               /* it needs the queue */
+    bool queued;               /* after delivery: the queue has the message, and answers for copies that were refused */
+    enum err status;           /* after delivery */
 };
 
 struct smtp_envelope {
@@ -138,7 +138,8 @@ bool smtp_envelope_needs_queue(const struct smtp_envelope *e, const struct smtp_
 
 /* All or nothing. ERR_LIMIT: too many recipients for this transaction; ERR_NOTFOUND: all targets would be missed;
  * ERR_NOMEM. The same mailbox or address twice is delivered once. */
-MUST_CHECK enum err smtp_envelope_add(struct smtp_envelope *e, const char *address, const struct smtp_rcpt_options *options, const Pb__ReadResolveResult *to);
+MUST_CHECK enum err smtp_envelope_add(struct smtp_envelope *e, const char *address,
+                                      const struct smtp_rcpt_options *options, const Pb__ReadResolveResult *to);
 
 /* The message has a Delivered-To field with this value: that RCPT does not forward it again. */
 void smtp_envelope_mark_loop(struct smtp_envelope *e, struct slice delivered_to);

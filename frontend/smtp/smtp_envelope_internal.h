@@ -9,7 +9,8 @@ extern "C" {
 #endif
 
 /* Arrays of the arena grow by doubling; the old ones stay until the transaction ends. */
-MUST_CHECK enum err smtp_envelope_grow(struct smtp_envelope *e, void **io_array, uint32_t *io_cap, uint32_t need, size_t item);
+MUST_CHECK enum err smtp_envelope_grow(struct smtp_envelope *e, void **io_array, uint32_t *io_cap, uint32_t need,
+                                       size_t item);
 /* Counts bytes of the log entry. ERR_LIMIT. */
 MUST_CHECK enum err smtp_envelope_charge(struct smtp_envelope *e, size_t bytes);
 /* A home's targets in a shard. */
@@ -17,7 +18,8 @@ uint32_t smtp_envelope_count_shard(const struct smtp_envelope *e, uint32_t home,
 /* The first mail of a submission. */
 MUST_CHECK enum err smtp_envelope_add_user_mail(struct smtp_envelope *e);
 /* *out: its index. ERR_INVAL: no mail can be sent to such an address. */
-MUST_CHECK enum err smtp_envelope_add_remote(struct smtp_envelope *e, const struct smtp_rcpt *r, const Pb__ResolvedTarget *t, uint32_t *out);
+MUST_CHECK enum err smtp_envelope_add_remote(struct smtp_envelope *e, const struct smtp_rcpt *r,
+                                             const Pb__ResolvedTarget *t, uint32_t *out);
 
 #ifdef __cplusplus
 }

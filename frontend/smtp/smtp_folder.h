@@ -14,7 +14,8 @@ extern "C" {
 char *smtp_folder_find(struct backend *b, const Pb__ResolvedTarget *t, struct arena *arena);
 
 /* The folder that is marked \Sent, else "Sent". In the arena. Blocks. */
-MUST_CHECK enum err smtp_folder_find_sent(struct backend *b, const struct account_ref *a, struct arena *arena, char **out);
+MUST_CHECK enum err smtp_folder_find_sent(struct backend *b, const struct account_ref *a, struct arena *arena,
+                                          char **out);
 
 #ifdef __cplusplus
 }

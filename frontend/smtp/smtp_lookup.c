@@ -35,7 +35,8 @@ size_t smtp_lookup_count_local(const Pb__ReadResolveResult *r)
 }
 
 /* An answer with one target elsewhere. The texts outlive it. */
-static enum err answer_remote(const char *address, const char *alias, struct arena *arena, const Pb__ReadResolveResult **out)
+static enum err answer_remote(const char *address, const char *alias, struct arena *arena,
+                              const Pb__ReadResolveResult **out)
 {
     struct {
         Pb__ReadResolveResult result;
@@ -80,7 +81,8 @@ static enum err find_postmaster(struct smtp_session *s, struct arena *arena, con
 }
 
 /* Replaces the directory's answer if the address is one of SRS. That goes before a catch-all. */
-static enum err follow_srs(struct smtp_session *s, const struct smtp_path *to, struct arena *arena, const Pb__ReadResolveResult **io_r)
+static enum err follow_srs(struct smtp_session *s, const struct smtp_path *to, struct arena *arena,
+                           const Pb__ReadResolveResult **io_r)
 {
     const char *sender = NULL;
     enum err err = srs_reverse(s->cfg->backend, to->mailbox, arena, &sender);
@@ -101,7 +103,8 @@ static enum err follow_srs(struct smtp_session *s, const struct smtp_path *to, s
     return OK;
 }
 
-static enum err find_targets(struct smtp_session *s, const struct smtp_path *to, struct arena *arena, const Pb__ReadResolveResult **out)
+static enum err find_targets(struct smtp_session *s, const struct smtp_path *to, struct arena *arena,
+                             const Pb__ReadResolveResult **out)
 {
     bool ours = true;
     if (to->bare) {
@@ -120,7 +123,8 @@ static enum err find_targets(struct smtp_session *s, const struct smtp_path *to,
     return follow_srs(s, to, arena, out);
 }
 
-enum err smtp_lookup_rcpt(struct smtp_session *s, const struct smtp_path *to, struct arena *arena, const Pb__ReadResolveResult **out)
+enum err smtp_lookup_rcpt(struct smtp_session *s, const struct smtp_path *to, struct arena *arena,
+                          const Pb__ReadResolveResult **out)
 {
     TRY(find_targets(s, to, arena, out));
     const Pb__ReadResolveResult *forwarded = (*out)->forwarded;

@@ -14,7 +14,8 @@ MUST_CHECK enum err smtp_lookup_domain(struct smtp_session *s, struct slice doma
 /* The targets of a RCPT, in the arena, with forwards followed. An address elsewhere is its own target on submission,
  * and has none on the other ports. An SRS address of ours has the sender that it stands for: ERR_PERM if the message is
  * no bounce, ERR_AUTH if we did not make the address or it is too old. */
-MUST_CHECK enum err smtp_lookup_rcpt(struct smtp_session *s, const struct smtp_path *to, struct arena *arena, const Pb__ReadResolveResult **out);
+MUST_CHECK enum err smtp_lookup_rcpt(struct smtp_session *s, const struct smtp_path *to, struct arena *arena,
+                                     const Pb__ReadResolveResult **out);
 
 size_t smtp_lookup_count_local(const Pb__ReadResolveResult *r);
 

@@ -44,8 +44,10 @@ struct smtp_rcpt_options {
 };
 
 /* text: what follows the path. Any code but 250 refuses the command. */
-struct smtp_status smtp_options_parse_mail(struct slice text, const struct smtp_offer *offer, struct smtp_mail_options *out);
-struct smtp_status smtp_options_parse_rcpt(struct slice text, const struct smtp_offer *offer, struct smtp_rcpt_options *out);
+struct smtp_status smtp_options_parse_mail(struct slice text, const struct smtp_offer *offer,
+                                           struct smtp_mail_options *out);
+struct smtp_status smtp_options_parse_rcpt(struct slice text, const struct smtp_offer *offer,
+                                           struct smtp_rcpt_options *out);
 
 #ifdef __cplusplus
 }

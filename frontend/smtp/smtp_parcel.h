@@ -10,7 +10,8 @@ extern "C" {
 #endif
 
 /* mail: an index into the envelope's. `out` has its message already. */
-MUST_CHECK enum err smtp_parcel_fill(const struct smtp_envelope *e, uint32_t mail, struct arena *arena, Pb__QueueMail *out);
+MUST_CHECK enum err smtp_parcel_fill(const struct smtp_envelope *e, uint32_t mail, struct arena *arena,
+                                     Pb__QueueMail *out);
 
 #ifdef __cplusplus
 }

@@ -20,7 +20,7 @@ bool smtp_send_needed(const struct smtp_envelope *e, uint32_t home);
 /* delivery: the DELIVER of the local copies, made by smtp_envelope_fill; it is sent as part of the SEND. Settles the
  * home when it succeeds. Blocks. */
 MUST_CHECK enum err smtp_send_commit(struct smtp_session *s, uint32_t home, const struct backend_request *delivery,
-                          const struct smtp_send_content *content, struct arena *arena);
+                                     const struct smtp_send_content *content, struct arena *arena);
 
 #ifdef __cplusplus
 }

@@ -1,5 +1,5 @@
-/* Who may send as whom: a login sends with its identities only (RFC 6409, 6.1): its account, the aliases that reach it, and its grants. Where the author is somebody
- * elsewhere the message says who sent it (RFC 6409, 8.1). */
+/* Who may send as whom: a login sends with its identities only (RFC 6409, 6.1): its account, the aliases that reach it,
+ * and its grants. Where the author is somebody elsewhere the message says who sent it (RFC 6409, 8.1). */
 #ifndef FRONTEND_SMTP_SMTP_SENDER_H
 #define FRONTEND_SMTP_SMTP_SENDER_H
 
@@ -20,8 +20,8 @@ struct smtp_status smtp_sender_check_authors(struct smtp_session *s, struct slic
 MUST_CHECK enum err smtp_sender_signing_domain(struct smtp_session *s, const char *author_domain, const char **out);
 
 /* For smtp_head: the message's From: and Sender: fields as they came. Appends a Sender: field with the login's name
- * unless the only author is the login, or the client's own Sender: says who it is. A message that leaves and has no From: gets that field instead. session: struct smtp_session.
- * Blocks in the directory. */
+ * unless the only author is the login, or the client's own Sender: says who it is. A message that leaves and has no
+ * From: gets that field instead. session: struct smtp_session. Blocks in the directory. */
 MUST_CHECK enum err smtp_sender_field(void *session, struct slice from, struct slice sender, struct buf *out);
 
 #ifdef __cplusplus

@@ -17,10 +17,10 @@ enum smtp_role { SMTP_ROLE_MX = 1, SMTP_ROLE_SUBMISSION = 2, SMTP_ROLE_LMTP = 4 
 
 /* Bits, so that a command lists those in which it may run. */
 enum smtp_state {
-    SMTP_STATE_NONE = 0,  /* before the banner */
-    SMTP_STATE_START = 1, /* no EHLO yet (or none since STARTTLS) */
-    SMTP_STATE_READY = 2, /* no transaction */
-    SMTP_STATE_MAIL = 4,  /* a reverse-path */
+    SMTP_STATE_NONE = 0,   /* before the banner */
+    SMTP_STATE_START = 1,  /* no EHLO yet (or none since STARTTLS) */
+    SMTP_STATE_READY = 2,  /* no transaction */
+    SMTP_STATE_MAIL = 4,   /* a reverse-path */
     SMTP_STATE_RCPT = 8,   /* at least one recipient */
     SMTP_STATE_CHUNKS = 16 /* BDAT has begun */
 };
@@ -84,8 +84,8 @@ extern const struct smtp_command *const smtp_command_table[];
 
 /* The state changes by these four functions only.
  *
- * enter: a step of the transaction, to MAIL, RCPT or CHUNKS. A command that enters one which may not follow has a fault: it is
- * logged, the client hears 421, and the error ends the session. */
+ * enter: a step of the transaction, to MAIL, RCPT or CHUNKS. A command that enters one which may not follow has a
+ * fault: it is logged, the client hears 421, and the error ends the session. */
 MUST_CHECK enum err smtp_session_enter(struct smtp_session *s, enum smtp_state state);
 /* Forgets the transaction: READY, but START stays START. */
 void smtp_session_reset(struct smtp_session *s);

@@ -32,7 +32,8 @@ struct metric_top {
     struct metric_top *next;
 };
 
-#define METRIC_TOP(var, name, help, label) static struct metric_top var = {name, help, label, 0, {{0}}, {0}, false, NULL}
+#define METRIC_TOP(var, name, help, label)                                                                             \
+    static struct metric_top var = {name, help, label, 0, {{0}}, {0}, false, NULL}
 
 /* Replaces all series by the first METRIC_TOP_MAX of these. Values of the same name are added up. */
 void metric_top_set(struct metric_top *m, const struct metric_top_value *values, size_t n);

@@ -16,7 +16,7 @@ void answer_release(struct dispatch *d, const struct taker *t, struct list *offe
         struct queue_report report;
         host_report_init(&report);
         report.op.holder = t->id;
-        LIST_FOREACH_SAFE(it, offers) {
+        LIST_FOREACH_SAFE (it, offers) {
             struct offer *o = offer_of(it);
             if (o->work.shard == sh->id.v && report.op.n_results < QUEUE_BATCH_MAX) {
                 host_report_add(&report, PB__QUEUE_RESULT__WHAT__RELEASE, o->ref)->retry_ms = retry_ms;
@@ -33,7 +33,7 @@ static size_t batch_length(const struct list *offers)
     size_t n = 0;
     size_t bytes = 0;
     size_t message_start = 0;
-    LIST_FOREACH(it, offers) {
+    LIST_FOREACH (it, offers) {
         const struct offer *o = offer_of(it);
         if (!offer_follows_notice(offers, o)) {
             message_start = n;
@@ -88,7 +88,7 @@ void answer_with_work(struct dispatch *d, struct taker *t)
     if (list_empty(&t->sent)) {
         batch_make(d, t);
     }
-    LIST_FOREACH(it, &t->sent) {
+    LIST_FOREACH (it, &t->sent) {
         struct offer *o = offer_of(it);
         o->work.age_ms = (uint32_t)u64_min(u64_minus(t->called_ms, o->proposed_ms), UINT32_MAX);
         work[result.n_work++] = &o->work;

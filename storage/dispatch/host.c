@@ -24,7 +24,8 @@ Pb__QueueResult *host_report_add(struct queue_report *r, Pb__QueueResult__What w
     return result;
 }
 
-enum err host_propose(struct dispatch *d, struct dispatch_shard *sh, enum proposal_kind kind, const ProtobufCMessage *op)
+enum err host_propose(struct dispatch *d, struct dispatch_shard *sh, enum proposal_kind kind,
+                      const ProtobufCMessage *op)
 {
     buf_reset(&d->packed);
     TRY(pb_pack(op, &d->packed));

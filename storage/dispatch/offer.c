@@ -63,7 +63,7 @@ void offer_free(struct offer *o)
 
 void offer_free_all(struct list *offers)
 {
-    LIST_FOREACH_SAFE(it, offers) {
+    LIST_FOREACH_SAFE (it, offers) {
         offer_free(offer_of(it));
     }
 }

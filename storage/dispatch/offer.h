@@ -24,7 +24,8 @@ static inline struct offer *offer_of(struct list *link)
 }
 
 /* Appends an offer of the parcel to the list. A small body comes with it, unless it follows a notice of its message. */
-MUST_CHECK enum err offer_add(struct list *offers, const struct store *s, struct shard_id shard, const struct parcel *p);
+MUST_CHECK enum err offer_add(struct list *offers, const struct store *s, struct shard_id shard,
+                              const struct parcel *p);
 /* Takes it out of its list. */
 void offer_free(struct offer *o);
 void offer_free_all(struct list *offers);

@@ -70,7 +70,7 @@ enum err rooms_give(struct taker *t, const Pb__ReadQueueTake *request)
 
 static void rooms_use(struct taker *t, const struct list *offers)
 {
-    LIST_FOREACH(it, offers) {
+    LIST_FOREACH (it, offers) {
         struct room *r;
         t->used++;
         if (rooms_get(t, offer_of(it)->work.parcel->site, &r) == OK) { /* else the relay may get too much, once */

@@ -1,5 +1,5 @@
-/* Walks a shard's index when it has changed or a parcel has aged. It reports parcels as AGED, so that senders are warned
- * and mail expires even where no relay takes it, and it counts for the census. */
+/* Walks a shard's index when it has changed or a parcel has aged. It reports parcels as AGED, so that senders are
+ * warned and mail expires even where no relay takes it, and it counts for the census. */
 #include <stdio.h>
 
 #include "proto/base/minmax.h"
@@ -124,7 +124,8 @@ static enum err sweep_step(struct dispatch *d, struct dispatch_shard *sh, const 
     struct step st = {.sweep = w, .store = s, .wall_ms = d->now.wall_ms};
     host_report_init(&st.report);
     if (!w->walking) {
-        *w = (struct sweep){.walking = true, .due_wall_ms = DISPATCH_NEVER, .last = w->last, .seen.oldest_wall_ms = DISPATCH_NEVER};
+        *w = (struct sweep){
+            .walking = true, .due_wall_ms = DISPATCH_NEVER, .last = w->last, .seen.oldest_wall_ms = DISPATCH_NEVER};
     }
     enum err e = rows_sweep(&st);
     w->rows += st.rows;

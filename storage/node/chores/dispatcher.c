@@ -147,7 +147,8 @@ static enum err on_propose(void *ctx, const struct dispatch_proposal *p)
     }
     o->dispatcher = d;
     o->ticket = p->ticket;
-    const struct proposal_spec spec = {.shard = p->shard, .method = p->method, .op = p->op, .done = proposal_ended, .user = o};
+    const struct proposal_spec spec = {
+        .shard = p->shard, .method = p->method, .op = p->op, .done = proposal_ended, .user = o};
     enum err e = propose_own(d->proposer, &spec);
     if (e != OK) {
         mem_free(o);
@@ -279,7 +280,12 @@ static void *dispatcher_run(void *arg)
 enum err dispatcher_new(const struct worker *w, struct dispatcher **out)
 {
     struct dispatcher *d = mem_zalloc(sizeof(*d) + w->node->n_shards * sizeof(d->terms[0]));
-    const struct dispatch_host host = {.ctx = d, .snapshot = on_snapshot, .propose = on_propose, .answer = on_answer, .suspect = on_suspect, .failed = on_failed};
+    const struct dispatch_host host = {.ctx = d,
+                                       .snapshot = on_snapshot,
+                                       .propose = on_propose,
+                                       .answer = on_answer,
+                                       .suspect = on_suspect,
+                                       .failed = on_failed};
     if (d == NULL || dispatch_new(&host, w->node->n_shards, &d->dispatch) != OK) {
         mem_free(d);
         return ERR_NOMEM;

@@ -5,7 +5,8 @@
 #include "proto/base/metrics_top.h"
 #include "proto/base/minmax.h"
 
-#define RECIPIENTS(var, state) METRIC_GAUGE_L(var, "pillarbox_queue_recipients", "Recipients in the queue", "state=\"" state "\"")
+#define RECIPIENTS(var, state)                                                                                         \
+    METRIC_GAUGE_L(var, "pillarbox_queue_recipients", "Recipients in the queue", "state=\"" state "\"")
 
 RECIPIENTS(metric_ready, "ready");
 RECIPIENTS(metric_waiting, "waiting");
