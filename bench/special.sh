@@ -21,7 +21,7 @@ many=10000
 base=14000
 domain=example.test
 flush_delay=0
-copy_rate="64 MiB"
+copy_rate=64 # MiB a second
 tuned=false
 only=()
 parts=()
@@ -141,7 +141,7 @@ part_backup() {
   say "a backup alone: full, as fast as storage.copy_rate allows and without a bound; what was written since; verified; restored"
   ctl backup "$data/bounded"
   stop
-  copy_rate=64GiB
+  copy_rate=65536
   start
   ctl backup "$data/full"
   quiet run lmtp --port "$lmtp" --users 200 --connections 4 --ops 200 --size 16384 --seed 12

@@ -13,7 +13,7 @@ pillarbox_start() {
   done
   mkdir -p "$d"
   local args=(--set "data_dir=$d" --set hostname=mail.$domain --set auth.insecure=true --set log_level=warn
-    --set "storage.flush_delay_ms=$flush_delay" --set "storage.copy_rate=${copy_rate:-64 MiB}" --set "submission.listen=127.0.0.1:$(port_of pillarbox 587)" --set submissions.listen= --set pop3s.listen=
+    --set "storage.flush_delay_ms=$flush_delay" --set "storage.copy_rate=${copy_rate:-64} MiB" --set "submission.listen=127.0.0.1:$(port_of pillarbox 587)" --set submissions.listen= --set pop3s.listen=
     --set imaps.listen= --set "smtp.listen=127.0.0.1:$(port_of pillarbox 525)"
     --set "lmtp.listen=127.0.0.1:$(port_of pillarbox 424)" --set "pop3.listen=127.0.0.1:$(port_of pillarbox 110)"
     --set "imap.listen=127.0.0.1:$(port_of pillarbox 143)" --set "admin.listen=127.0.0.1:$(port_of pillarbox 80)")
