@@ -1,5 +1,7 @@
 #include "frontend/net/loop.h"
 
+#include <sched.h>
+
 #include "frontend/net/loop_internal.h"
 #include "proto/base/assert.h"
 #include "proto/base/clock.h"
@@ -41,6 +43,10 @@ void loop_free(struct loop *l)
 {
     if (l == NULL) {
         return;
+    }
+    /* The last task may have run while its poster is still about to wake the loop. */
+    while (__atomic_load_n(&l->posting, __ATOMIC_ACQUIRE) != 0) {
+        (void)sched_yield();
     }
     fiber_pool_fini(l);
     io_free(l->io);
@@ -131,9 +137,11 @@ void loop_stop(struct loop *l)
 
 void loop_post(struct loop *l, struct loop_task *t)
 {
+    __atomic_add_fetch(&l->posting, 1, __ATOMIC_RELAXED);
     if (queue_push(&l->posted, &t->node) && current != l) {
         io_wake(l->io);
     }
+    __atomic_sub_fetch(&l->posting, 1, __ATOMIC_RELEASE);
 }
 
 /* --- deferred work --- */

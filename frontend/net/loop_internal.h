@@ -69,7 +69,8 @@ struct loop {
     struct fiber_pool fibers;
     uint64_t now_ms;
     unsigned index;
-    bool stop; /* atomic */
+    unsigned posting; /* atomic: threads that are in loop_post */
+    bool stop;        /* atomic */
 };
 
 /* The loop that this thread runs, NULL elsewhere. */

@@ -473,6 +473,22 @@ TEST(LoopBackendTest, a_memlock_limit_is_named_where_the_kernel_applies_it)
     EXPECT_NE(s.find(charged ? "ulimit -l" : "OK " + std::to_string(IO_BACKEND_IO_URING)), std::string::npos) << s;
 }
 
+/* It takes TSan and io_uring, or bad luck, to see this fail. */
+TEST(LoopEndTest, a_loop_can_be_freed_as_soon_as_its_last_task_has_run)
+{
+    struct loop_config cfg = {};
+    cfg.backend = have_io_uring() ? IO_BACKEND_IO_URING : IO_BACKEND_EPOLL;
+    for (int i = 0; i < 30; i++) {
+        struct loop *loop;
+        struct loop_task last = {{}, [](struct loop *l, struct loop_task *) { loop_stop(l); }};
+        ASSERT_EQ(loop_new(&cfg, &loop), OK);
+        std::thread poster(loop_post, loop, &last);
+        std::thread(loop_run, loop).join();
+        loop_free(loop);
+        poster.join();
+    }
+}
+
 TEST(LoopBackendTest, epoll_needs_no_probe)
 {
     EXPECT_EQ(decide_in_child(IO_BACKEND_EPOLL, [] { deny_io_uring(EPERM); }),
