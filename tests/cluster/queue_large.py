@@ -16,6 +16,7 @@ from remote import Remote, Rule, Stall
 
 SENDERS, EACH, DOMAINS = 10, 1000, 20000
 MEMORY_MIB_MAX, FRESH_S_MAX = 100, 10
+RELEASE = os.environ.get("PB_RELEASE_BIN")  # without it the program has sanitizers, whose memory says nothing
 TEXT = (b"x" * 62 + b"\r\n") * 64
 
 
@@ -73,13 +74,14 @@ def run(server, remote, recipients):
     print("at the smarthost: " + ", ".join(f"{what} after {s:.2f} s" for what, s in waits.items()))
     print(f"{memory_mib(server)} MiB of memory after {sent} recipients in {time.monotonic() - begun:.1f} s")
     assert sent < recipients / 2, "the letters have not passed the newsletters"
-    assert max(waits.values()) < FRESH_S_MAX and memory_mib(server) < MEMORY_MIB_MAX
+    assert max(waits.values()) < FRESH_S_MAX
+    assert not RELEASE or memory_mib(server) < MEMORY_MIB_MAX
 
 
 def main():
     settings = {"storage.shards": "64", "log_level": "warn", "limits.user_recipients_hour": "0", "limits.user_recipients_day": "0"}
     with Remote([Rule("dot", Stall(0.02))]) as remote:
-        server = pillarbox.Server(settings, split=False, program=os.environ.get("PB_RELEASE_BIN")).start()
+        server = pillarbox.Server(settings, split=False, program=RELEASE).start()
         try:
             run(server, remote, int(sys.argv[1]) if len(sys.argv) > 1 else 100000)
         finally:
