@@ -8,6 +8,7 @@
 #include "frontend/session/auth.h"
 #include "frontend/session/backend.h"
 #include "frontend/smtp/smtp.h"
+#include "deploy/program/certificates.h"
 #include "deploy/program/cluster_tls.h"
 #include "deploy/program/open_ports.h"
 #include "deploy/program/roles.h"
@@ -16,14 +17,13 @@
 #include "proto/base/scope.h"
 
 #define LISTENERS_MAX 64
-#define CERTIFICATES_MAX 64
 #define TEXT_BYTES_MAX 8192
 #define FILES_RESERVED 512 /* listeners of all loops, storage, logs, operators' connections */
 
 /* A frontend's parts in the order of their start. They stop in reverse order. */
 struct frontend {
     const struct config *config;
-    struct tls_context *tls;     /* NULL: none configured */
+    struct certificates *certificates;
     struct rpc_tls *storage_tls; /* NULL: plain */
     struct backend *backend;
     struct auth *auth;
@@ -36,7 +36,7 @@ struct frontend {
     struct admin_config admin;
     struct listener_config listeners[LISTENERS_MAX];
     size_t n_listeners;
-    char text[TEXT_BYTES_MAX]; /* listener addresses and certificate paths, NUL-separated */
+    char text[TEXT_BYTES_MAX]; /* listener addresses, NUL-separated */
     size_t text_used;
 };
 
@@ -54,54 +54,6 @@ static enum err each_piece(struct frontend *f, const char *list,
     for (char *p = strtok_r(copy, ", ", &save); p != NULL; p = strtok_r(NULL, ", ", &save)) {
         TRY(add(f, p, arg));
     }
-    return OK;
-}
-
-/* --- TLS --- */
-
-struct certificates {
-    struct tls_certificate list[CERTIFICATES_MAX];
-    size_t n;
-};
-
-static enum err certificate_add(struct frontend *f, char *piece, void *arg)
-{
-    (void)f;
-    struct certificates *c = arg;
-    char *colon = strchr(piece, ':');
-    if (colon == NULL || c->n == CERTIFICATES_MAX) {
-        return ERR_INVAL;
-    }
-    *colon = '\0';
-    c->list[c->n++] = (struct tls_certificate){.chain_pem = piece, .key_pem = colon + 1};
-    return OK;
-}
-
-/* One broken certificate, perhaps a customer's, is logged. The others are used. */
-static void certificates_complain(const struct buf *why)
-{
-    if (why->len > 0) {
-        log_error("tls.certificate", "a certificate of tls.more cannot be used", LOG_SLICE("why", buf_slice(why)));
-    }
-}
-
-static enum err tls_start(struct frontend *f, struct buf *why)
-{
-    const struct config *c = f->config;
-    struct certificates certs = {.n = 0};
-    if (c->tls_certificate[0] == '\0') {
-        return OK;
-    }
-    certs.list[certs.n++] = (struct tls_certificate){.chain_pem = c->tls_certificate, .key_pem = c->tls_key};
-    enum err e = each_piece(f, c->tls_more, certificate_add, &certs);
-    if (e != OK) {
-        (void)!buf_append_str(why, "tls.more must be chain:key pairs separated by commas");
-        return e;
-    }
-    struct tls_config cfg = {.certificates = certs.list, .n_certificates = certs.n};
-    TRY(tls_context_new(&cfg, &f->tls, why));
-    certificates_complain(why);
-    buf_reset(why);
     return OK;
 }
 
@@ -125,7 +77,7 @@ static enum err listener_add(struct frontend *f, char *address, void *arg)
         .address = address,
         .proto = k->proto,
         .user = k->user,
-        .tls = f->tls,
+        .tls = certificates_tls(f->certificates),
         .implicit_tls = k->implicit_tls,
         .refusal = k->refusal,
         .operators = k->operators,
@@ -157,7 +109,7 @@ static enum err listeners_make(struct frontend *f, struct buf *why)
     };
     for (size_t i = 0; i < sizeof(all) / sizeof(all[0]); i++) {
         struct listener_kind kind = all[i].kind;
-        if (kind.implicit_tls && f->tls == NULL) {
+        if (kind.implicit_tls && certificates_tls(f->certificates) == NULL) {
             if (all[i].list[0] != '\0') {
                 log_warn("frontend.no_tls", "listener left out: no certificate is configured",
                          LOG_STR("key", all[i].key));
@@ -343,16 +295,14 @@ static void frontend_free(struct frontend *f)
         backend_close(f->backend);
     }
     rpc_tls_close(f->storage_tls);
-    if (f->tls != NULL) {
-        tls_context_free(f->tls);
-    }
+    certificates_close(f->certificates);
     mem_free(f);
 }
 
 static enum err parts_start(struct frontend *f, const char *rpc_urls, const char *pub_url, struct buf *why)
 {
     TRY(listeners_check(f->config, why));
-    TRY(tls_start(f, why));
+    TRY(certificates_open(f->config, &f->certificates, why));
     TRY(backend_start(f, rpc_urls, pub_url, why));
     TRY(dkim_signer_open(f->backend, &f->signer));
     protocols_make(f);
@@ -383,17 +333,9 @@ enum err frontend_start(const struct config *c, const char *rpc_urls, const char
 
 void frontend_reload(struct frontend *f)
 {
-    if (f->tls == NULL) {
-        log_warn("tls.reload", "no certificate is configured");
-        return;
-    }
     SCOPED_BUF(why, 4096);
-    if (tls_context_reload(f->tls, &why) == OK) {
-        certificates_complain(&why);
-        log_info("tls.reload", "certificates read again");
-    } else {
-        log_error("tls.reload", "the old certificates stay in use", LOG_SLICE("why", buf_slice(&why)));
-    }
+    enum err e = certificates_reload(f->certificates, f->config, &why);
+    (void)e; /* logged */
 }
 
 void frontend_stop(struct frontend *f)
