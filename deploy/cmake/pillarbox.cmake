@@ -68,6 +68,7 @@ pkg_check_modules(ZSTD REQUIRED IMPORTED_TARGET libzstd)
 pkg_check_modules(ARGON2 REQUIRED IMPORTED_TARGET libargon2)
 pkg_check_modules(IDN2 REQUIRED IMPORTED_TARGET libidn2)
 pkg_check_modules(CARES REQUIRED IMPORTED_TARGET libcares)
+pkg_check_modules(JANSSON REQUIRED IMPORTED_TARGET jansson)
 find_library(NNG_LIBRARY nng REQUIRED)
 find_library(CRYPT_LIBRARY crypt REQUIRED)
 
