@@ -12,7 +12,7 @@
 #define PROTO_RPC_LEVEL_H
 
 #define LEVEL_FIRST 1
-#define LEVEL_NOW 4
+#define LEVEL_NOW 5
 
 /* What each level brought. A descriptor names the one that its operation needs, and apply compares an entry's level
  * with the one that changed a meaning. */
@@ -26,5 +26,7 @@
 #define LEVEL_RECENT_RANGE 3     /* OpRecentClaimResult has uidnext */
 #define LEVEL_RENAME_ROOM 3      /* OpMailboxRename asks for no more room than it needs */
 #define LEVEL_QUEUE 4            /* the queue of mail that leaves, and the settings for it in the directory */
+#define LEVEL_ACCOUNTS 5         /* accounts are renamed, and brought back after their removal; default quotas */
+#define LEVEL_ACME 5             /* certificates, and what is needed to get them, in the directory */
 
 #endif /* PROTO_RPC_LEVEL_H */

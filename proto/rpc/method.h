@@ -20,12 +20,16 @@
     X(SETTING_SET, setting_set, 11, OpSettingSet, NONE)                                                                \
     X(SEND_COUNT, send_count, 12, OpSendCount, RESULT(send_count))                                                     \
     X(TLS_COUNT, tls_count, 13, OpTlsCount, NONE)                                                                      \
+    X(DIR_ACCOUNT_RENAME, dir_account_rename, 14, OpDirAccountRename, NONE)                                            \
+    X(DIR_ACCOUNT_RESTORE, dir_account_restore, 15, OpDirAccountRestore, NONE)                                         \
     X(ACCOUNT_CREATE, account_create, 16, OpAccountCreate, NONE)                                                       \
     X(ACCOUNT_CREATE_MANY, account_create_many, 17, OpAccountCreateMany, NONE)                                         \
     X(ACCOUNT_REMOVE, account_remove, 18, OpAccountRemove, NONE)                                                       \
     X(CREDENTIALS_SET, credentials_set, 19, OpCredentialsSet, NONE)                                                    \
     X(QUOTA_SET, quota_set, 20, OpQuotaSet, NONE)                                                                      \
     X(ACCOUNT_DISABLE, account_disable, 21, OpAccountDisable, NONE)                                                    \
+    X(ACCOUNT_RENAME, account_rename, 22, OpAccountRename, NONE)                                                       \
+    X(ACCOUNT_RESTORE, account_restore, 23, OpAccountRestore, NONE)                                                    \
     X(MAILBOX_CREATE, mailbox_create, 32, OpMailboxCreate, RESULT(mailbox_create))                                     \
     X(MAILBOX_DELETE, mailbox_delete, 33, OpMailboxDelete, NONE)                                                       \
     X(MAILBOX_RENAME, mailbox_rename, 34, OpMailboxRename, NONE)                                                       \
@@ -69,6 +73,7 @@
     X(ACCOUNT, account, 144, ReadAccount, ReadAccountResult)                                                           \
     X(MAILBOXES, mailboxes, 145, ReadMailboxes, ReadMailboxesResult)                                                   \
     X(LOGIN, login, 146, ReadLogin, ReadLoginResult)                                                                   \
+    X(REMOVED, removed, 147, ReadRemoved, ReadRemovedResult)                                                           \
     X(MOVES, moves, 150, ReadMoves, ReadMovesResult)                                                                   \
     X(SELECT, select, 160, ReadSelect, ReadSelectResult)                                                               \
     X(SYNC, sync, 161, ReadSync, ReadSyncResult)                                                                       \

@@ -90,6 +90,8 @@ struct storage_op {
      * have that field, or one with a higher number, need it. */
     uint8_t level;
     uint32_t level_field;
+    /* May be NULL. Replaces both where the level depends on what a field holds. */
+    uint8_t (*level_of)(struct slice request);
     /* What prepare leaves for commit, a structure of the operation's own: it is zero at first, and NULL when there are
      * no bytes of it. */
     size_t plan_bytes;

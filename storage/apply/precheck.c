@@ -109,6 +109,9 @@ static uint32_t highest_field(struct slice message)
 uint8_t storage_op_level(unsigned method, struct slice request)
 {
     const struct storage_op *op = storage_op_find(method);
+    if (op != NULL && op->level_of != NULL) {
+        return op->level_of(request);
+    }
     if (op == NULL || op->level == 0) {
         return LEVEL_FIRST;
     }

@@ -1,6 +1,7 @@
 #include "storage/directory/settings.h"
 
 #include "proto/base/scope.h"
+#include "proto/rpc/level.h"
 #include "storage/mailbox/pb.h"
 
 #define NAME_BYTES_MAX (DIR_LOCAL_BYTES_MAX + 1 + DIR_DOMAIN_BYTES_MAX)
@@ -8,14 +9,15 @@
 
 /* Apply refuses by these bounds, so changing one takes a new level. */
 const struct dir_setting_kind dir_setting_kinds[] = {
-    {PB__SETTING_KIND__SETTING_DKIM, DIR_SETTING_DOMAIN, DIR_SETTING_BYTES_MAX, ONE_FOR_EACH_OWNER},
-    {PB__SETTING_KIND__SETTING_IDENTITIES, DIR_SETTING_USER, DIR_SETTING_BYTES_MAX, ONE_FOR_EACH_OWNER},
-    {PB__SETTING_KIND__SETTING_LIMITS, DIR_SETTING_CLUSTER | DIR_SETTING_DOMAIN | DIR_SETTING_USER, 1024,
+    {PB__SETTING_KIND__SETTING_DKIM, LEVEL_QUEUE, DIR_SETTING_DOMAIN, DIR_SETTING_BYTES_MAX, ONE_FOR_EACH_OWNER},
+    {PB__SETTING_KIND__SETTING_IDENTITIES, LEVEL_QUEUE, DIR_SETTING_USER, DIR_SETTING_BYTES_MAX, ONE_FOR_EACH_OWNER},
+    {PB__SETTING_KIND__SETTING_LIMITS, LEVEL_QUEUE, DIR_SETTING_CLUSTER | DIR_SETTING_DOMAIN | DIR_SETTING_USER, 1024,
      ONE_FOR_EACH_OWNER},
-    {PB__SETTING_KIND__SETTING_ROUTE, DIR_SETTING_WORD, DIR_SETTING_BYTES_MAX, 1000},
-    {PB__SETTING_KIND__SETTING_SRS, DIR_SETTING_CLUSTER, 1024, 1},
-    {PB__SETTING_KIND__SETTING_STS, DIR_SETTING_WORD, 8 * 1024, 50000},
-    {PB__SETTING_KIND__SETTING_NONE, 0, 0, 0},
+    {PB__SETTING_KIND__SETTING_ROUTE, LEVEL_QUEUE, DIR_SETTING_WORD, DIR_SETTING_BYTES_MAX, 1000},
+    {PB__SETTING_KIND__SETTING_SRS, LEVEL_QUEUE, DIR_SETTING_CLUSTER, 1024, 1},
+    {PB__SETTING_KIND__SETTING_STS, LEVEL_QUEUE, DIR_SETTING_WORD, 8 * 1024, 50000},
+    {PB__SETTING_KIND__SETTING_QUOTA, LEVEL_ACCOUNTS, DIR_SETTING_DOMAIN, 1024, ONE_FOR_EACH_OWNER},
+    {PB__SETTING_KIND__SETTING_NONE, 0, 0, 0, 0},
 };
 
 enum err dir_setting_kind_find(Pb__SettingKind id, const struct dir_setting_kind **out)
@@ -83,15 +85,34 @@ enum err dir_setting_check_owner(const struct store *s, const struct dir_setting
     return OK;
 }
 
+/* Each kind has the number of its field. */
+static bool has_field(const Pb__Setting *setting, Pb__SettingKind kind)
+{
+    const void *value;
+    const ProtobufCFieldDescriptor *field = protobuf_c_message_descriptor_get_field(&pb__setting__descriptor, kind);
+    memcpy(&value, (const char *)setting + field->offset, sizeof(value));
+    return value != NULL;
+}
+
 bool dir_setting_has_value(const Pb__Setting *setting)
 {
-    Pb__SettingKind kind = setting->kind;
-    return (setting->dkim != NULL) == (kind == PB__SETTING_KIND__SETTING_DKIM) &&
-           (setting->identities != NULL) == (kind == PB__SETTING_KIND__SETTING_IDENTITIES) &&
-           (setting->limits != NULL) == (kind == PB__SETTING_KIND__SETTING_LIMITS) &&
-           (setting->route != NULL) == (kind == PB__SETTING_KIND__SETTING_ROUTE) &&
-           (setting->srs != NULL) == (kind == PB__SETTING_KIND__SETTING_SRS) &&
-           (setting->sts != NULL) == (kind == PB__SETTING_KIND__SETTING_STS);
+    for (const struct dir_setting_kind *k = dir_setting_kinds; k->id != PB__SETTING_KIND__SETTING_NONE; k++) {
+        if (has_field(setting, k->id) != (setting->kind == k->id)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+uint8_t dir_setting_level(const Pb__Setting *setting)
+{
+    uint8_t level = LEVEL_QUEUE;
+    for (const struct dir_setting_kind *k = dir_setting_kinds; k->id != PB__SETTING_KIND__SETTING_NONE; k++) {
+        if (setting != NULL && k->level > level && (setting->kind == k->id || has_field(setting, k->id))) {
+            level = k->level;
+        }
+    }
+    return level;
 }
 
 /* --- rows --- */

@@ -22,6 +22,7 @@ enum dir_setting_form {
 
 struct dir_setting_kind {
     Pb__SettingKind id;
+    uint8_t level; /* of the cluster, from which on there is this kind */
     unsigned forms;
     uint32_t bytes_max; /* packed */
     uint32_t count_max;
@@ -46,6 +47,8 @@ MUST_CHECK enum err dir_setting_name_parse(struct arena *a, Pb__SettingKind kind
 MUST_CHECK enum err dir_setting_check_owner(const struct store *s, const struct dir_setting_name *n);
 /* Whether it has the value of its kind, and no other. */
 bool dir_setting_has_value(const Pb__Setting *setting);
+/* The level of the cluster that its kind and its values need. setting may be NULL. */
+uint8_t dir_setting_level(const Pb__Setting *setting);
 
 /* Names are folded from here on. ERR_NOTFOUND. */
 MUST_CHECK enum err dir_setting_get(const struct store *s, Pb__SettingKind kind, const char *name, struct arena *a,

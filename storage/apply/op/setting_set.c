@@ -1,5 +1,6 @@
 /* OpSettingSet: makes, replaces or removes a setting. Its version is the entry's index. ERR_INVAL, ERR_NOTFOUND (its
  * domain or user; or the setting, to remove), ERR_STALE, ERR_LIMIT (size, or number of the kind). */
+#include "proto/base/scope.h"
 #include "storage/apply/op.h"
 #include "storage/directory/settings.h"
 
@@ -99,9 +100,20 @@ static enum err setting_set_commit(struct op_context *ox, const void *request, v
     return dir_setting_put(&ox->store, &p->setting);
 }
 
+/* What cannot be read needs the newest level: older programs might read it otherwise. */
+static uint8_t setting_set_level(struct slice request)
+{
+    ProtobufCMessage *m;
+    SCOPED_ARENA(arena, 4 * DIR_SETTING_BYTES_MAX);
+    if (pb_unpack(&pb__op_setting_set__descriptor, request, &arena, &m) != OK) {
+        return LEVEL_NOW;
+    }
+    return dir_setting_level(((const Pb__OpSettingSet *)(const void *)m)->setting);
+}
+
 STORAGE_OP(setting_set) = {
     .method = METHOD_SETTING_SET, /* not `grows`: a full queue may need a new route to drain */
-    .level = LEVEL_QUEUE,
+    .level_of = setting_set_level,
     .plan_bytes = sizeof(struct plan),
     .prepare = setting_set_prepare,
     .commit = setting_set_commit,

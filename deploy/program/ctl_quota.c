@@ -1,0 +1,17 @@
+#include "deploy/program/ctl_quota.h"
+
+#include "deploy/program/ctl_setting.h"
+
+enum err ctl_quota_default(struct ctl *c, const char *domain, struct ctl_quota *out)
+{
+    Pb__Setting *setting = NULL;
+    enum err e = ctl_setting_get(c, PB__SETTING_KIND__SETTING_QUOTA, domain, &setting);
+    if (e != ERR_UNSUPPORTED && e != ERR_INVAL) { /* a node that has no settings, or none of this kind */
+        TRY(e);
+    }
+    *out = (struct ctl_quota){.bytes = 0};
+    if (setting != NULL) {
+        *out = (struct ctl_quota){.bytes = setting->quota->bytes, .messages = setting->quota->messages};
+    }
+    return OK;
+}
