@@ -173,6 +173,7 @@ void inproc_port_run(struct inproc_port *p, struct inproc_call *c, nng_msg *m)
 {
     c->r.req.server = p->server;
     c->r.req.caller = RPC_CALLER_PROCESS;
+    c->r.req.peer = NULL;
     c->r.msg = m;
     c->r.send = call_replied;
     c->port = p;

@@ -28,6 +28,13 @@ static void reply_head(const struct server_request *r, enum err status, uint64_t
     rpc_head_encode(&h, out);
 }
 
+static void reply_announce(struct rpc_request *req, enum err status)
+{
+    if (req->on_reply != NULL) {
+        req->on_reply(req->on_reply_user, req, status);
+    }
+}
+
 /* A reply that is only a head is written into the request's message: a refusal needs no memory. */
 static void reply_bare(struct server_request *r, enum err status, uint64_t hint)
 {
@@ -60,6 +67,7 @@ void rpc_request_reply_end(struct rpc_request *req, enum err status, uint64_t hi
     nng_msg *m = r->reply;
     size_t bytes = RPC_HEAD_BYTES + meta_bytes + attach_bytes;
     ASSERT(m != NULL && bytes <= nng_msg_len(m));
+    reply_announce(req, status);
     r->reply = NULL;
     (void)nng_msg_chop(m, nng_msg_len(m) - bytes);
     reply_head(r, status, hint, meta_bytes, attach_bytes, nng_msg_body(m));
@@ -80,6 +88,7 @@ void rpc_request_reply(struct rpc_request *req, enum err status, uint64_t hint, 
         e = rpc_request_reply_begin(req, n, &p);
     }
     if (e != OK) {
+        reply_announce(req, status);
         reply_bare((struct server_request *)req, n > 0 ? e : status, hint);
         (void)__atomic_sub_fetch(&srv->outstanding, 1, __ATOMIC_ACQ_REL);
         return;
@@ -128,6 +137,7 @@ void server_request_run(struct server_request *r)
     }
     q->deadline_ms = clock_mono_ms(clock_system()) + q->head.budget_ms;
     q->user = NULL;
+    q->on_reply = NULL;
     (void)pthread_rwlock_rdlock(&srv->gate);
     bool stopped = __atomic_load_n(&srv->stopped, __ATOMIC_RELAXED);
     if (!stopped) {

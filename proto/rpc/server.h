@@ -12,6 +12,7 @@
 #include "proto/base/buf.h"
 #include "proto/base/queue.h"
 #include "proto/rpc/frame.h"
+#include "proto/rpc/peer.h"
 #include "proto/rpc/tls.h"
 
 #ifdef __cplusplus
@@ -24,11 +25,15 @@ struct rpc_request {
     struct queue_node node; /* for the receiver's queues */
     struct rpc_head head;
     enum rpc_caller caller;
-    struct slice meta; /* valid until the reply */
+    const struct rpc_peer *peer; /* NULL within the process */
+    struct slice meta;           /* valid until the reply */
     struct slice attach;
     uint64_t deadline_ms; /* monotonic: arrival + budget */
     void *user;           /* the handler's */
     struct rpc_server *server;
+    /* The handler may set it. It is called once, on the thread that replies, before the reply is sent. */
+    void (*on_reply)(void *user, const struct rpc_request *r, enum err status);
+    void *on_reply_user;
 };
 
 struct rpc_server_config {

@@ -40,6 +40,7 @@ struct peer {
     struct stream_server *ss;
     struct rpc_stream *stream;
     struct port *port;
+    struct rpc_peer who;     /* does not change after its greeting */
     uint64_t greet_until_ms; /* a stranger: no greeting inside TLS yet. 0: none. The I/O thread's. */
     bool pub;
     bool closed;
@@ -165,6 +166,7 @@ static void peer_frame(void *user, uint64_t tag, nng_msg *m)
     }
     q->r.req.server = ss->srv;
     q->r.req.caller = p->port->local ? RPC_CALLER_LOCAL : rpc_stream_peer(p->stream);
+    q->r.req.peer = &p->who;
     q->r.msg = m;
     q->r.send = request_send;
     q->peer = p;
@@ -190,7 +192,14 @@ static void peer_known(void *user)
     p->greet_until_ms = 0;
 }
 
-static const struct rpc_stream_ops peer_ops = {.on_open = peer_known, .on_frame = peer_frame, .on_sent = peer_sent};
+static void peer_greeted(void *user)
+{
+    struct peer *p = user;
+    rpc_stream_subject(p->stream, p->who.subject, sizeof(p->who.subject));
+    peer_known(p);
+}
+
+static const struct rpc_stream_ops peer_ops = {.on_open = peer_greeted, .on_frame = peer_frame, .on_sent = peer_sent};
 
 /* --- the I/O thread --- */
 
@@ -206,6 +215,7 @@ static void peer_new(struct stream_server *ss, int fd, struct port *port)
     p->ss = ss;
     p->port = port;
     p->pub = port->pub;
+    rpc_peer_of_socket(fd, &p->who);
     if (rpc_stream_open(fd, &ss->poller, p, &peer_ops, p, &p->stream) != OK) {
         rpc_socket_close(fd);
         mem_free(p);

@@ -406,6 +406,15 @@ enum rpc_caller rpc_stream_peer(const struct rpc_stream *s)
     return rpc_tls_session_peer(s->tls);
 }
 
+void rpc_stream_subject(struct rpc_stream *s, char *out, size_t n)
+{
+    if (s->tls != NULL) {
+        (void)pthread_mutex_lock(&s->mutex);
+        rpc_tls_session_subject(s->tls, out, n);
+        (void)pthread_mutex_unlock(&s->mutex);
+    }
+}
+
 /* OK, ERR_TIMEOUT: not yet, else over. */
 static enum err secure_run(struct rpc_stream *s)
 {

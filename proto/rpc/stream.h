@@ -42,6 +42,8 @@ MUST_CHECK enum err rpc_stream_secure(struct rpc_stream *s, const struct rpc_tls
 const char *rpc_stream_tls_failure(struct rpc_stream *s);
 /* Who the peer is. After on_open, on the I/O thread. */
 enum rpc_caller rpc_stream_peer(const struct rpc_stream *s);
+/* The subject of the peer's certificate, cut to fit; nothing is written without TLS. From on_open on. */
+void rpc_stream_subject(struct rpc_stream *s, char *out, size_t n);
 /* Call before the first send: rpc_stream_send then gives ERR_OVERLOAD when more bytes than this would wait. */
 void rpc_stream_limit(struct rpc_stream *s, size_t queued_bytes_max);
 /* Closes. Nobody uses the stream any more. */

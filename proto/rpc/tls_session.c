@@ -104,6 +104,21 @@ enum rpc_caller rpc_tls_session_peer(const struct rpc_tls_session *t)
     return t->peer;
 }
 
+void rpc_tls_session_subject(const struct rpc_tls_session *t, char *out, size_t n)
+{
+    X509 *certificate = SSL_get_peer_certificate(t->ssl);
+    BIO *text = BIO_new(BIO_s_mem());
+    const uint8_t *p;
+    size_t bytes;
+    if (certificate != NULL && text != NULL &&
+        X509_NAME_print_ex(text, X509_get_subject_name(certificate), 0, XN_FLAG_RFC2253 & ~ASN1_STRFLGS_ESC_MSB) > 0 &&
+        BIO_mem_contents(text, &p, &bytes) == 1) {
+        snprintf(out, n, "%.*s", (int)size_min(bytes, n), (const char *)p);
+    }
+    BIO_free(text);
+    X509_free(certificate);
+}
+
 const char *rpc_tls_session_failure(const struct rpc_tls_session *t)
 {
     if (t->failure[0] == '\0') {

@@ -24,6 +24,8 @@ void rpc_tls_session_free(struct rpc_tls_session *t);
 MUST_CHECK enum err rpc_tls_session_handshake(struct rpc_tls_session *t);
 /* Who the peer is, once the handshake is done. */
 enum rpc_caller rpc_tls_session_peer(const struct rpc_tls_session *t);
+/* The subject of the peer's certificate (RFC 2253), cut to n bytes with its NUL. */
+void rpc_tls_session_subject(const struct rpc_tls_session *t, char *out, size_t n);
 /* As read and write on the socket, after the handshake: errno is EAGAIN, or EPROTO for a failure of TLS. Less than n
  * may be written; what was refused with EAGAIN must be offered again, with at least as many bytes. */
 ssize_t rpc_tls_session_read(struct rpc_tls_session *t, void *p, size_t n);

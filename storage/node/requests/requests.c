@@ -11,6 +11,7 @@ enum err requests_open(struct requests *r, const struct requests_config *cfg)
     r->node = cfg->cluster->node;
     r->relays = cfg->relays;
     r->callers = (struct callers){.node = r->node, .operators = cfg->operators, .frontend_here = cfg->frontend_here};
+    TRY(audit_new(&r->audit));
     TRY(proposer_new(cfg->cluster, cfg->writer, &r->callers, &cfg->on, &r->proposer));
     TRY(readers_open(cfg->cluster, cfg->writer, r->proposer, cfg->readers, &r->readers));
     return linear_new(cfg->cluster, r->readers, &r->linear);
@@ -32,7 +33,10 @@ void requests_take(void *requests, struct rpc_request *r)
     if (!callers_allow(&all->callers, r)) {
         return;
     }
-    if (r->head.method == METHOD_QUEUE_TAKE) {
+    enum err e = audit_take(all->audit, r);
+    if (e != OK) {
+        rpc_request_reply(r, e, 0, slice_str(""), slice_str(""));
+    } else if (r->head.method == METHOD_QUEUE_TAKE) {
         all->relays.take(all->relays.ctx, r);
     } else if (!info->write && storage_method_local(r->head.method)) {
         readers_submit(all->readers, r);
@@ -53,4 +57,5 @@ void requests_close(struct requests *r)
 {
     linear_free(r->linear);
     proposer_free(r->proposer);
+    audit_free(r->audit);
 }

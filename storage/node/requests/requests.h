@@ -3,6 +3,7 @@
 #ifndef STORAGE_NODE_REQUESTS_REQUESTS_H
 #define STORAGE_NODE_REQUESTS_REQUESTS_H
 
+#include "storage/node/requests/audit.h"
 #include "storage/node/requests/callers.h"
 #include "storage/node/requests/linear.h"
 #include "storage/node/requests/propose.h"
@@ -21,6 +22,7 @@ struct relay_calls {
 struct requests {
     const struct node_common *node;
     struct callers callers;
+    struct audit *audit;
     struct proposer *proposer;
     struct readers *readers;
     struct linear *linear;

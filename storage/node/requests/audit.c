@@ -1,0 +1,227 @@
+#include "storage/node/requests/audit.h"
+
+#include <pthread.h>
+#include <pwd.h>
+#include <stdio.h>
+
+#include "proto/base/bytes.h"
+#include "proto/base/log.h"
+#include "proto/base/mem.h"
+#include "proto/rpc/method.h"
+#include "proto/schema/audit.pb-c.h"
+#include "storage/mailbox/pb.h"
+
+#define WORDS_TAG ((2047 << 3) | 2) /* Audited.audit, length-delimited */
+#define WORDS_ARENA_BYTES (1024 * 1024)
+#define CHANGES_MAX 1000
+#define CLAIM_BYTES 64 /* short, so that a line always has room for the change */
+#define RECENT_IDS 256
+#define FIELDS_MAX 16
+
+struct audit {
+    pthread_mutex_t lock;
+    struct u128 recent[RECENT_IDS]; /* requests that have their lines: ctl repeats one whose answer it has missed */
+    size_t n_recent;                /* since the start */
+};
+
+/* The lines that a request will get. */
+struct pending {
+    struct audit *audit;
+    struct arena arena;
+    const Pb__Audit *words; /* NULL: it came without */
+    char user[CLAIM_BYTES]; /* the name of the peer's uid */
+};
+
+struct line {
+    struct log_field fields[FIELDS_MAX];
+    size_t n;
+};
+
+enum err audit_new(struct audit **out)
+{
+    struct audit *a = mem_zalloc(sizeof(*a));
+    if (a == NULL) {
+        return ERR_NOMEM;
+    }
+    (void)pthread_mutex_init(&a->lock, NULL);
+    *out = a;
+    return OK;
+}
+
+void audit_free(struct audit *a)
+{
+    if (a != NULL) {
+        (void)pthread_mutex_destroy(&a->lock);
+        mem_free(a);
+    }
+}
+
+/* --- lines --- */
+
+static bool first_success(struct audit *a, const struct u128 *id)
+{
+    bool first = true;
+    (void)pthread_mutex_lock(&a->lock);
+    for (size_t i = 0; i < RECENT_IDS && i < a->n_recent && first; i++) {
+        first = memcmp(&a->recent[i], id, sizeof(*id)) != 0;
+    }
+    if (first) {
+        a->recent[a->n_recent++ % RECENT_IDS] = *id;
+    }
+    (void)pthread_mutex_unlock(&a->lock);
+    return first;
+}
+
+static void line_add(struct line *l, struct log_field field)
+{
+    l->fields[l->n++] = field;
+}
+
+static void line_add_known(struct line *l, const char *key, const char *text)
+{
+    if (text[0] != '\0') {
+        line_add(l, LOG_STR(key, text));
+    }
+}
+
+static void line_add_claim(struct line *l, const char *key, const char *text)
+{
+    line_add(l, LOG_SLICE(key, slice_sub(slice_str(text), 0, CLAIM_BYTES)));
+}
+
+static void line_add_peer(struct line *l, const struct rpc_peer *peer, const char *user)
+{
+    if (peer->has_uid) {
+        line_add(l, LOG_U64("peer_uid", peer->uid));
+    }
+    line_add_known(l, "peer_user", user);
+    line_add_known(l, "peer_address", peer->address);
+    line_add_known(l, "peer_certificate", peer->subject);
+}
+
+static void line_write(const struct line *l, enum err status)
+{
+    if (status == OK) {
+        log_write(LOG_LEVEL_INFO, "audit.done", "an operator's command was carried out", l->fields, l->n);
+    } else {
+        log_write(LOG_LEVEL_WARN, "audit.unsure", "an operator's command may have been carried out", l->fields, l->n);
+    }
+}
+
+/* Each line is a copy of `common` with one change behind it. */
+static void changes_write(struct line common, const Pb__Audit *words, enum err status)
+{
+    line_add_claim(&common, "claimed_login", words->login);
+    line_add_claim(&common, "claimed_host", words->host);
+    line_add_claim(&common, "verb", words->verb);
+    for (size_t i = 0; i < words->n_changes; i++) {
+        struct line l = common;
+        line_add(&l, LOG_STR("subject", words->changes[i]->subject));
+        line_add(&l, LOG_STR("before", words->changes[i]->before));
+        line_add(&l, LOG_STR("after", words->changes[i]->after));
+        line_write(&l, status);
+    }
+}
+
+static void lines_write(const struct pending *p, const struct rpc_request *r, enum err status)
+{
+    struct line l = {.n = 0};
+    char id[33];
+    u128_hex(&r->head.request_id, id);
+    line_add(&l, LOG_STR("request", id));
+    line_add(&l, LOG_STR("method", method_info(r->head.method)->name));
+    line_add(&l, LOG_U64("shard", r->head.shard.v));
+    line_add(&l, LOG_U64("account", r->head.account.v));
+    line_add_peer(&l, r->peer, p->user);
+    if (p->words == NULL) {
+        line_write(&l, status);
+    } else {
+        changes_write(l, p->words, status);
+    }
+}
+
+/* --- requests --- */
+
+static void pending_free(struct pending *p)
+{
+    arena_fini(&p->arena);
+    mem_free(p);
+}
+
+/* The leader that a request was passed on to may have carried it out, although its answer did not come. */
+static void on_reply(void *user, const struct rpc_request *r, enum err status)
+{
+    struct pending *p = user;
+    bool unsure = status == ERR_TIMEOUT || status == ERR_CLOSED;
+    if (unsure || (status == OK && first_success(p->audit, &r->head.request_id))) {
+        lines_write(p, r, status);
+    }
+    pending_free(p);
+}
+
+/* Only root and the node's own user can open the socket, and their names are in local files: this does not wait. */
+static void user_find(const struct rpc_peer *peer, char out[CLAIM_BYTES])
+{
+    struct passwd entry;
+    struct passwd *found = NULL;
+    char texts[2048];
+    if (peer->has_uid && getpwuid_r(peer->uid, &entry, texts, sizeof(texts), &found) == 0 && found != NULL) {
+        snprintf(out, CLAIM_BYTES, "%s", found->pw_name);
+    }
+}
+
+static bool has_words(struct slice meta)
+{
+    struct reader in = reader_make(meta);
+    return reader_varint(&in) == WORDS_TAG;
+}
+
+static enum err words_take(struct pending *p, struct rpc_request *r)
+{
+    ProtobufCMessage *message;
+    struct reader in = reader_make(r->meta);
+    (void)reader_varint(&in);
+    struct slice packed = reader_bytes(&in, reader_varint(&in));
+    if (in.failed || pb_unpack(&pb__audit__descriptor, packed, &p->arena, &message) != OK) {
+        return ERR_INVAL;
+    }
+    p->words = (const Pb__Audit *)(const void *)message;
+    if (p->words->n_changes > CHANGES_MAX) {
+        return ERR_INVAL;
+    }
+    r->meta = slice_sub(r->meta, r->meta.n - reader_left(&in), r->meta.n);
+    return OK;
+}
+
+/* Only ctl asks for its requests to be passed on. A node that passes one on takes that wish off, and so does
+ * callers_allow for a frontend. A node of an older release passes the words on, and leaves the line to this one. */
+static bool is_audited(const struct rpc_request *r)
+{
+    if (r->peer == NULL || (r->caller == RPC_CALLER_FRONTEND && !r->head.forward)) {
+        return false;
+    }
+    bool of_operator = r->head.forward || r->caller == RPC_CALLER_OPERATOR;
+    return has_words(r->meta) || (of_operator && method_info(r->head.method)->write);
+}
+
+enum err audit_take(struct audit *a, struct rpc_request *r)
+{
+    if (!is_audited(r)) {
+        return OK;
+    }
+    struct pending *p = mem_zalloc(sizeof(*p));
+    if (p == NULL) {
+        return ERR_NOMEM;
+    }
+    p->audit = a;
+    arena_init(&p->arena, WORDS_ARENA_BYTES);
+    enum err e = has_words(r->meta) ? words_take(p, r) : OK;
+    if (e != OK) {
+        pending_free(p);
+        return e;
+    }
+    user_find(r->peer, p->user);
+    r->on_reply = on_reply;
+    r->on_reply_user = p;
+    return OK;
+}

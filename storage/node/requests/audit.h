@@ -1,0 +1,27 @@
+/* The audit log: a line for each change that an operator makes through this node, written when the request has
+ * succeeded and before it is answered. The words for it come in front of the request (proto/schema/audit.proto). The
+ * log's level does not hide these lines. Any thread. */
+#ifndef STORAGE_NODE_REQUESTS_AUDIT_H
+#define STORAGE_NODE_REQUESTS_AUDIT_H
+
+#include "proto/rpc/server.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+struct audit;
+
+MUST_CHECK enum err audit_new(struct audit **out);
+/* All requests were answered. */
+void audit_free(struct audit *a);
+
+/* Takes the words off a request of a known method, so that they reach neither the shard's log nor another node, and
+ * arranges for its lines. An error is to be the request's answer: ERR_INVAL (the words cannot be read), ERR_NOMEM. */
+MUST_CHECK enum err audit_take(struct audit *a, struct rpc_request *r);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* STORAGE_NODE_REQUESTS_AUDIT_H */
