@@ -18,6 +18,8 @@
 
 struct config;
 struct config_options;
+struct ctl_audit;
+struct ctl_out;
 
 struct ctl {
     struct rpc_client *client; /* NULL until the first call */
@@ -32,11 +34,13 @@ struct ctl {
     uint64_t map_bytes;      /* storage.map_size, for stores that ctl makes */
     bool unanswered;         /* the last call ended without an answer from the node */
     struct arena arena;
+    struct ctl_audit *audit; /* ctl_audit.h */
+    struct ctl_out *out;     /* ctl_out.h */
 };
 
 struct ctl_cmd {
     const char *name; /* "user add" */
-    const char *args; /* "NAME [--quota BYTES]" */
+    const char *args; /* "NAME [--quota BYTES]"; an option that is not named here is refused */
     const char *help;
     int (*run)(struct ctl *c, int argc, char **argv); /* argv[0] is the first argument */
 };
@@ -71,6 +75,9 @@ MUST_CHECK enum err ctl_shards(struct ctl *c, uint32_t *out_shards);
 /* Looks an account up by name; prints why it cannot. */
 MUST_CHECK enum err ctl_account(struct ctl *c, const char *name, struct shard_id *out_shard,
                                 struct account_id *out_account);
+/* The account's row, with its credentials; in the arena. */
+MUST_CHECK enum err ctl_account_read(struct ctl *c, struct shard_id shard, struct account_id account,
+                                     const Pb__ReadAccountResult **out);
 /* The configuration of the server (deploy/program/server_config.h), for config_fini. False: the reason was printed. */
 MUST_CHECK bool ctl_server_config(const struct ctl *c, struct config *out);
 /* Prints what failed, and returns the exit status. */

@@ -1,17 +1,20 @@
 #include "deploy/program/ctl_nodes.h"
 
 #include <errno.h>
+#include <inttypes.h>
 #include <poll.h>
 #include <stdio.h>
 #include <string.h>
 #include <time.h>
 #include <unistd.h>
 
+#include "deploy/program/ctl_audit.h"
 #include "deploy/program/ctl_names.h"
 #include "proto/base/clock.h"
 #include "proto/base/rng.h"
 #include "proto/base/scope.h"
 #include "proto/rpc/socket.h"
+#include "storage/mailbox/pb.h"
 
 #define CALL_MS 20000
 #define RETRY_MS 200
@@ -134,18 +137,8 @@ static enum err exchange_once(struct ctl *c, const struct ctl_exchange *x, struc
     return e;
 }
 
-enum err ctl_exchange(struct ctl *c, const struct ctl_exchange *x)
+static enum err exchange_retry(struct ctl *c, const struct ctl_exchange *x, struct slice meta)
 {
-    TRY(client_open(c));
-    const ProtobufCMessage *message = x->message;
-    size_t n = message == NULL ? 0 : protobuf_c_message_get_packed_size(message);
-    uint8_t *meta = arena_alloc(&c->arena, n + 1);
-    if (meta == NULL) {
-        return ERR_NOMEM;
-    }
-    if (message != NULL) {
-        protobuf_c_message_pack(message, meta);
-    }
     uint64_t deadline = clock_mono_ms(clock_system()) + CALL_MS;
     struct shard_id shard = x->shard;
     struct u128 id = rng_u128(rng_system());
@@ -158,7 +151,7 @@ enum err ctl_exchange(struct ctl *c, const struct ctl_exchange *x)
                                          .request_id = id,
                                          .issue_ms = issue,
                                          .budget_ms = CALL_MS},
-                                .meta = slice_make(meta, n),
+                                .meta = meta,
                                 .attach = x->attach,
                                 .timeout_ms = CALL_MS};
         enum err e = exchange_once(c, x, &call, &shard);
@@ -171,6 +164,24 @@ enum err ctl_exchange(struct ctl *c, const struct ctl_exchange *x)
         }
         pause_ms(RETRY_MS);
     }
+}
+
+static enum err exchange_send(struct ctl *c, const struct ctl_exchange *x)
+{
+    SCOPED_BUF(meta, RPC_FRAME_BYTES_MAX);
+    TRY(client_open(c));
+    TRY(ctl_audit_pack(c->audit, x->method, &meta));
+    if (x->message != NULL) {
+        TRY(pb_pack(x->message, &meta));
+    }
+    return exchange_retry(c, x, buf_slice(&meta));
+}
+
+enum err ctl_exchange(struct ctl *c, const struct ctl_exchange *x)
+{
+    enum err e = exchange_send(c, x);
+    ctl_audit_answered(c->audit, x->method, e);
+    return e;
 }
 
 enum err ctl_map(struct ctl *c, const Pb__ReadMapResult **out)
@@ -199,6 +210,17 @@ enum err ctl_account(struct ctl *c, const char *name, struct shard_id *out_shard
     TRY(ctl_account_find(c, name, &t));
     out_shard->v = t->shard;
     out_account->v = t->account;
+    return OK;
+}
+
+enum err ctl_account_read(struct ctl *c, struct shard_id shard, struct account_id account,
+                          const Pb__ReadAccountResult **out)
+{
+    Pb__ReadAccount req = PB__READ_ACCOUNT__INIT;
+    ProtobufCMessage *reply = NULL;
+    req.account = account.v;
+    TRY(ctl_call(c, shard, account, METHOD_ACCOUNT, &req.base, &reply));
+    *out = (const Pb__ReadAccountResult *)(const void *)reply;
     return OK;
 }
 
@@ -237,6 +259,7 @@ enum err ctl_account_make(struct ctl *c, const char *address, Pb__Credentials *c
     create.name = name;
     create.credentials = cred;
     create.quota_bytes = quota_bytes;
+    ctl_audit(c, name, "", arena_printf(&c->arena, "quota_bytes=%" PRIu64, quota_bytes));
     return ctl_call(c, shard, account, METHOD_ACCOUNT_CREATE, &create.base, NULL);
 }
 

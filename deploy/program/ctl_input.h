@@ -19,6 +19,7 @@ MUST_CHECK bool ctl_url_check(const char *what, const char *url);
 /* As ctl_fail. `missing` says what ERR_NOTFOUND means here. */
 int ctl_missing(const char *what, const char *name, enum err e, const char *missing);
 #define CTL_NO_USER "there is no such user (see `pillarbox ctl user list`)"
+#define CTL_NO_SUCH_DOMAIN "there is no such domain (see `pillarbox ctl domain list`)"
 #define CTL_NO_DOMAIN "its domain is not ours yet (see `pillarbox ctl domain add`)"
 
 #endif /* DEPLOY_PROGRAM_CTL_INPUT_H */

@@ -1,5 +1,8 @@
 #include "deploy/program/ctl_list.h"
 
+#include "deploy/program/ctl_input.h"
+#include "deploy/program/ctl_names.h"
+#include "deploy/program/ctl_out.h"
 #include "proto/base/minmax.h"
 
 #include <stdio.h>
@@ -33,15 +36,6 @@ static size_t control_bytes(struct slice s)
     return 0;
 }
 
-bool ctl_printable(const char *text)
-{
-    struct slice s = slice_str(text);
-    while (s.n > 0 && control_bytes(s) == 0) {
-        s = slice_sub(s, 1, s.n);
-    }
-    return s.n == 0;
-}
-
 void ctl_put(struct slice text, bool json)
 {
     while (text.n > 0) {
@@ -58,11 +52,6 @@ void ctl_put(struct slice text, bool json)
         }
         text = slice_sub(text, size_max(control, 1), text.n);
     }
-}
-
-void ctl_text(const char *text)
-{
-    ctl_put(slice_str(text), false);
 }
 
 void ctl_cell(const char *text, int width)
@@ -124,27 +113,29 @@ enum err ctl_list_visit(struct ctl *c, Pb__ReadDirectoryList__What what, const c
 }
 
 struct printer {
-    bool json;
-    size_t n;
-    void (*print)(struct ctl *c, const Pb__DirectoryItem *item, bool json);
+    void (*print)(struct ctl *c, const Pb__DirectoryItem *item);
 };
 
 static enum err print_item(struct ctl *c, const Pb__DirectoryItem *item, void *user)
 {
-    struct printer *p = user;
-    ctl_json_next(p->json, p->n++);
-    p->print(c, item, p->json);
-    return OK;
+    const struct printer *p = user;
+    p->print(c, item);
+    return ferror(stdout) ? ERR_CLOSED : OK;
 }
 
-int ctl_list(struct ctl *c, Pb__ReadDirectoryList__What what, const char *domain, bool json,
-             void (*print)(struct ctl *c, const Pb__DirectoryItem *item, bool json))
+int ctl_list(struct ctl *c, const char *verb, Pb__ReadDirectoryList__What what, const char *domain,
+             void (*print)(struct ctl *c, const Pb__DirectoryItem *item))
 {
-    struct printer p = {.json = json, .print = print};
-    enum err e = ctl_list_visit(c, what, domain, print_item, &p);
+    const char *stored;
+    enum err e = domain[0] == '\0' ? OK : ctl_domain_find(c, domain, &stored);
     if (e != OK) {
-        return ctl_fail("list", domain, e);
+        return ctl_missing(verb, domain, e, CTL_NO_SUCH_DOMAIN);
     }
-    ctl_json_end(json, p.n);
+    ctl_out_list(c, NULL);
+    e = ctl_list_visit(c, what, domain, print_item, &(struct printer){print});
+    if (e != OK) {
+        return ferror(stdout) ? 1 : ctl_fail(verb, domain, e);
+    }
+    ctl_out_end(c);
     return 0;
 }

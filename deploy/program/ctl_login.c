@@ -1,15 +1,26 @@
 #include "deploy/program/ctl_login.h"
 
+#include "deploy/program/ctl_audit.h"
+#include "deploy/program/ctl_names.h"
 #include "deploy/program/ctl_nodes.h"
+
+static const char *login_state(bool disabled)
+{
+    return disabled ? "disabled=yes" : "disabled=no";
+}
 
 static enum err login_set(struct ctl *c, const char *name, bool disabled)
 {
-    struct shard_id shard;
-    struct account_id account;
+    const Pb__ResolvedTarget *user;
+    const Pb__ReadAccountResult *now;
     Pb__OpAccountDisable op = PB__OP_ACCOUNT_DISABLE__INIT;
-    TRY(ctl_account(c, name, &shard, &account));
+    TRY(ctl_account_find(c, name, &user));
+    struct shard_id shard = {user->shard};
+    struct account_id account = {user->account};
+    TRY(ctl_account_read(c, shard, account, &now));
     op.account = account.v;
     op.disabled = disabled;
+    ctl_audit(c, user->name, login_state(now->disabled), login_state(disabled));
     return ctl_call(c, shard, account, METHOD_ACCOUNT_DISABLE, &op.base, NULL);
 }
 

@@ -1,8 +1,12 @@
+#include <errno.h>
+#include <signal.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "deploy/program/cluster_tls.h"
 #include "deploy/program/ctl.h"
+#include "deploy/program/ctl_audit.h"
+#include "deploy/program/ctl_options.h"
 #include "deploy/program/roles.h"
 #include "proto/base/scope.h"
 
@@ -11,7 +15,9 @@
 static const char usage_text[] =
     "usage: pillarbox ctl [--data DIR | --node URL] COMMAND ...\n\n"
     "  --data DIR   talk to the storage node of this data directory, through its socket (default: data_dir)\n"
-    "  --node URL   talk to a storage node, e.g. tcp://127.0.0.1:2100\n\n";
+    "  --node URL   talk to a storage node, e.g. tcp://127.0.0.1:2100\n"
+    "  --json       one JSON document, where a command names it\n"
+    "  --table      there also: a table as on a terminal, instead of lines for scripts\n\n";
 
 /* Whether the words begin like the command's name: "user", "user add" and "user add ALICE" for "user add". */
 static bool in_group(const char *name, int argc, char **argv)
@@ -51,7 +57,7 @@ static int main_help(int argc, char **argv)
     if (!main_list(stdout, usage_text, argc, argv)) {
         main_list(stdout, usage_text, 0, NULL);
     }
-    return 0;
+    return fflush(stdout) != 0 || ferror(stdout);
 }
 
 /* Whether --help or -h is among the arguments. Removes them. */
@@ -101,6 +107,28 @@ static int unknown(char **argv)
     return CTL_USAGE;
 }
 
+/* Whatever the command says, it has failed if its output is lost. A reader that has gone (`| head`) knows that. */
+static int output_close(struct ctl_out *out, int rc)
+{
+    int error = ctl_out_close(out);
+    if (error != 0 && error != EPIPE) {
+        fprintf(stderr, "pillarbox ctl: the output could not be written: %s\n", strerror(error));
+    }
+    return rc == 0 && error != 0 ? 1 : rc;
+}
+
+static int command_run(struct ctl *ctl, const struct ctl_cmd *cmd, int argc, char **argv)
+{
+    enum ctl_form form;
+    if (!ctl_options_check(cmd, &argc, argv, &form)) {
+        return CTL_USAGE;
+    }
+    if (ctl_audit_new(cmd->name, &ctl->audit) != OK || ctl_out_new(form, &ctl->out) != OK) {
+        return ctl_fail(cmd->name, "", ERR_NOMEM);
+    }
+    return output_close(ctl->out, cmd->run(ctl, argc, argv));
+}
+
 static int main_run(struct ctl *ctl, int argc, char **argv)
 {
     const struct ctl_cmd *cmd = NULL;
@@ -115,7 +143,7 @@ static int main_run(struct ctl *ctl, int argc, char **argv)
     if (cmd == NULL) {
         return unknown(argv);
     }
-    int rc = cmd->run(ctl, argc - words, argv + words);
+    int rc = command_run(ctl, cmd, argc - words, argv + words);
     if (rc == CTL_USAGE) {
         usage(cmd);
     }
@@ -148,6 +176,7 @@ bool ctl_server_config(const struct ctl *c, struct config *out)
 int ctl_main(const struct config *c, const struct config_options *options, int argc, char **argv)
 {
     char url[1200];
+    signal(SIGPIPE, SIG_IGN); /* a closed pipe must not end a command between two of its writes */
     const char *data = ctl_option(&argc, argv, "--data");
     const char *node = ctl_option(&argc, argv, "--node");
     bool asked = help_asked(&argc, argv);
@@ -183,6 +212,7 @@ int ctl_main(const struct config *c, const struct config_options *options, int a
         rpc_client_close(ctl.client);
     }
     rpc_tls_close(ctl.tls);
+    ctl_audit_free(ctl.audit);
     arena_fini(&ctl.arena);
     return rc;
 }

@@ -7,6 +7,9 @@
 #include "proto/schema/queue_admin.pb-c.h"
 
 #define CTL_QUEUE_STATES (PB__QUEUE_ITEM__STATE__NOTICE + 1)
+#define CTL_QUEUE_FILTERS                                                                                              \
+    "[--from ADDRESS|DOMAIN] [--to ADDRESS] [--domain DOMAIN] [--site SITE] [--state STATE] [--older AGE] "            \
+    "[--accepted-before TIME]"
 #define CTL_QUEUE_NO_MESSAGE "no such mail is in the queue (`pillarbox ctl trace ID` says what became of it)"
 
 /* --- options (ctl_queue_filter.c) --- */

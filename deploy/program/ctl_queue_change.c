@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "deploy/program/ctl_input.h"
+#include "deploy/program/ctl_out.h"
 #include "deploy/program/ctl_queue.h"
 
 #define STATE(name) (1u << PB__QUEUE_ITEM__STATE__##name)
@@ -149,7 +150,7 @@ static int change_read(struct ctl *c, int argc, char **argv, struct change *ch)
     if (!ctl_queue_reason(what, &argc, argv, &ch->reason)) {
         return CTL_USAGE;
     }
-    ch->json = ctl_flag(&argc, argv, "--json");
+    ch->json = ctl_out_form(c) == CTL_JSON;
     bool all = ctl_flag(&argc, argv, "--all");
     int status = ctl_queue_filter(c, what, argc, argv, &ch->filter);
     if (status == 0 && all != ctl_queue_filter_is_empty(&ch->filter)) {

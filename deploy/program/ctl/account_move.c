@@ -4,6 +4,7 @@
 
 #include "deploy/program/ctl_input.h"
 #include "deploy/program/ctl_list.h"
+#include "deploy/program/ctl_out.h"
 
 #define POLL_MS 200
 
@@ -224,7 +225,7 @@ static int account_move_run(struct ctl *c, int argc, char **argv)
     const char *to = ctl_option(&argc, argv, "--to-shard");
     bool no_wait = ctl_flag(&argc, argv, "--no-wait");
     if (ctl_flag(&argc, argv, "--status")) {
-        bool json = ctl_flag(&argc, argv, "--json");
+        bool json = ctl_out_form(c) == CTL_JSON;
         if (argc == 0 && to == NULL) {
             return account_move_status(c, json);
         }

@@ -5,6 +5,7 @@
 #include "deploy/program/ctl.h"
 #include "deploy/program/ctl_input.h"
 #include "deploy/program/ctl_list.h"
+#include "deploy/program/ctl_out.h"
 #include "deploy/program/ctl_time.h"
 #include "proto/base/bytes.h"
 #include "proto/message/message.h"
@@ -228,7 +229,7 @@ static int account_undelete_work(struct undelete *u)
 static int account_undelete_run(struct ctl *c, int argc, char **argv)
 {
     struct undelete u = {.ctl = c, .list = ctl_flag(&argc, argv, "--list")};
-    u.json = u.list && ctl_flag(&argc, argv, "--json");
+    u.json = u.list && ctl_out_form(c) == CTL_JSON;
     const char *mailbox = ctl_option(&argc, argv, "--mailbox");
     const char *into = ctl_option(&argc, argv, "--into");
     const char *since = ctl_option(&argc, argv, "--since");

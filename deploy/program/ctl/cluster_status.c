@@ -2,6 +2,7 @@
 
 #include "deploy/program/ctl_list.h"
 #include "deploy/program/ctl_nodes.h"
+#include "deploy/program/ctl_out.h"
 #include "proto/rpc/level.h"
 
 struct options {
@@ -133,7 +134,7 @@ static void print_json(const Pb__ReadMapResult *map, const struct options *o)
 static int cluster_status_run(struct ctl *c, int argc, char **argv)
 {
     const Pb__ReadMapResult *map;
-    struct options o = {.shards = ctl_flag(&argc, argv, "--shards"), .json = ctl_flag(&argc, argv, "--json")};
+    struct options o = {.shards = ctl_flag(&argc, argv, "--shards"), .json = ctl_out_form(c) == CTL_JSON};
     if (argc != 0) {
         return CTL_USAGE;
     }

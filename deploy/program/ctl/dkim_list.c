@@ -2,6 +2,7 @@
 
 #include "deploy/program/ctl_dkim.h"
 #include "deploy/program/ctl_list.h"
+#include "deploy/program/ctl_out.h"
 #include "proto/base/clock.h"
 
 struct listing {
@@ -42,8 +43,7 @@ static enum err print_setting(struct ctl *c, const Pb__Setting *setting, void *u
 
 static int dkim_list_run(struct ctl *c, int argc, char **argv)
 {
-    struct listing l = {.json = ctl_flag(&argc, argv, "--json"),
-                        .now_s = (int64_t)(clock_wall_ms(clock_system()) / 1000)};
+    struct listing l = {.json = ctl_out_form(c) == CTL_JSON, .now_s = (int64_t)(clock_wall_ms(clock_system()) / 1000)};
     if (argc > 1) {
         return CTL_USAGE;
     }

@@ -2,6 +2,7 @@
 
 #include "deploy/program/ctl_dkim.h"
 #include "deploy/program/ctl_names.h"
+#include "deploy/program/ctl_out.h"
 #include "deploy/program/ctl_spf.h"
 #include "deploy/program/open_ports.h"
 #include "frontend/dns/endpoint.h"
@@ -181,7 +182,7 @@ static int check_all(struct ctl *c, const struct config *config, const struct zo
 
 static int domain_dns_run(struct ctl *c, int argc, char **argv)
 {
-    bool json = ctl_flag(&argc, argv, "--json");
+    bool json = ctl_out_form(c) == CTL_JSON;
     bool check = ctl_flag(&argc, argv, "--check");
     struct ctl_dkim d;
     struct zone_facts facts = {.ring = &d.ring};

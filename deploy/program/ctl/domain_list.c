@@ -1,38 +1,30 @@
-#include <stdio.h>
 #include <strings.h>
 
 #include "deploy/program/ctl_list.h"
 #include "deploy/program/ctl_names.h"
+#include "deploy/program/ctl_out.h"
 
 /* As it is stored, then its other spelling, if it has one. */
-static void domain_list_print(struct ctl *c, const Pb__DirectoryItem *item, bool json)
+static void domain_list_print(struct ctl *c, const Pb__DirectoryItem *item)
 {
-    if (json) {
-        fputs("{\"domain\":", stdout);
-        ctl_json_string(item->name);
-        putchar('}');
-        return;
-    }
     const char *people = ctl_name_for_people(c, item->name);
     const char *dns = item->name;
     if (people == NULL && ctl_domain_new(c, item->name, &dns) == OK && strcasecmp(dns, item->name) != 0) {
         people = dns;
     }
-    ctl_text(item->name);
-    ctl_column(people);
-    if (item->twin[0] != '\0') {
-        ctl_column("this spelling is a domain of its own, with other users");
-    }
-    putchar('\n');
+    const char *note = item->twin[0] != '\0' ? "this spelling is a domain of its own, with other users" : NULL;
+    CTL_ROW(c, {CTL_TEXT("domain", item->name)},
+            {CTL_TEXT("other_spelling", people), .optional = true, .only = CTL_LINES | CTL_TABLE},
+            {CTL_TEXT("note", note), .optional = true, .only = CTL_LINES | CTL_TABLE});
 }
 
 static int domain_list_run(struct ctl *c, int argc, char **argv)
 {
-    bool json = ctl_flag(&argc, argv, "--json");
+    (void)argv;
     if (argc > 0) {
         return CTL_USAGE;
     }
-    return ctl_list(c, PB__READ_DIRECTORY_LIST__WHAT__DOMAINS, "", json, domain_list_print);
+    return ctl_list(c, "domain list", PB__READ_DIRECTORY_LIST__WHAT__DOMAINS, "", domain_list_print);
 }
 
 CTL_CMD(domain_list) = {

@@ -4,6 +4,7 @@
 #include "deploy/program/ctl_input.h"
 #include "deploy/program/ctl_list.h"
 #include "deploy/program/ctl_names.h"
+#include "deploy/program/ctl_out.h"
 #include "proto/base/hash.h"
 #include "proto/base/hmap.h"
 #include "proto/base/rng.h"
@@ -149,7 +150,7 @@ static enum err print_user(struct ctl *c, const char *user, struct listing *l)
 
 static int identity_list_run(struct ctl *c, int argc, char **argv)
 {
-    struct listing l = {.json = ctl_flag(&argc, argv, "--json")};
+    struct listing l = {.json = ctl_out_form(c) == CTL_JSON};
     const char *user = "";
     enum err e;
     if (argc > 1 || (argc == 1 && !ctl_address_check("identity list", argv[0], false))) {

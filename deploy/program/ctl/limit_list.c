@@ -2,6 +2,7 @@
 
 #include "deploy/program/ctl_limit.h"
 #include "deploy/program/ctl_list.h"
+#include "deploy/program/ctl_out.h"
 
 struct listing {
     bool json;
@@ -59,7 +60,8 @@ static enum err limits_print(struct ctl *c, const Pb__Setting *setting, void *us
 
 static int limit_list_run(struct ctl *c, int argc, char **argv)
 {
-    struct listing l = {.json = ctl_flag(&argc, argv, "--json")};
+    struct listing l = {.json = ctl_out_form(c) == CTL_JSON};
+    (void)argv;
     if (argc != 0) {
         return CTL_USAGE;
     }

@@ -2,6 +2,7 @@
 
 #include "deploy/program/ctl_limit.h"
 #include "deploy/program/ctl_list.h"
+#include "deploy/program/ctl_out.h"
 #include "proto/base/clock.h"
 #include "proto/schema/queue_admin.pb-c.h"
 
@@ -166,7 +167,7 @@ static void showing_print(struct showing *s)
 
 static int limit_show_run(struct ctl *c, int argc, char **argv)
 {
-    struct showing s = {.json = ctl_flag(&argc, argv, "--json")};
+    struct showing s = {.json = ctl_out_form(c) == CTL_JSON};
     struct ctl_limit_subject subject;
     int status = ctl_limit_subject(c, "limit show", argc, argv, &subject);
     if (status != 0) {

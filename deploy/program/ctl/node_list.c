@@ -2,6 +2,7 @@
 
 #include "deploy/program/ctl_list.h"
 #include "deploy/program/ctl_nodes.h"
+#include "deploy/program/ctl_out.h"
 
 static void node_list_print(const Pb__ReadMapResult *map, const Pb__NodeRow *r, bool json)
 {
@@ -23,7 +24,8 @@ static void node_list_print(const Pb__ReadMapResult *map, const Pb__NodeRow *r, 
 static int node_list_run(struct ctl *c, int argc, char **argv)
 {
     const Pb__ReadMapResult *map;
-    bool json = ctl_flag(&argc, argv, "--json");
+    bool json = ctl_out_form(c) == CTL_JSON;
+    (void)argv;
     if (argc != 0) {
         return CTL_USAGE;
     }

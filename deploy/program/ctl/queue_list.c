@@ -1,6 +1,7 @@
 #include <stdio.h>
 
 #include "deploy/program/ctl_list.h"
+#include "deploy/program/ctl_out.h"
 #include "deploy/program/ctl_queue.h"
 #include "storage/queue/queue_filter.h"
 
@@ -40,7 +41,7 @@ static int queue_list_run(struct ctl *c, int argc, char **argv)
 {
     Pb__QueueFilter filter;
     size_t n;
-    bool json = ctl_flag(&argc, argv, "--json");
+    bool json = ctl_out_form(c) == CTL_JSON;
     int status = ctl_queue_filter(c, "queue list", argc, argv, &filter);
     if (status != 0) {
         return status;
@@ -50,8 +51,7 @@ static int queue_list_run(struct ctl *c, int argc, char **argv)
 
 CTL_CMD(queue_list) = {
     .name = "queue list",
-    .args = "[ID] [--from ADDRESS|DOMAIN] [--to ADDRESS] [--domain DOMAIN] [--site SITE] [--state STATE] [--older AGE] "
-            "[--accepted-before TIME] [--json]",
+    .args = "[ID] " CTL_QUEUE_FILTERS " [--json]",
     .help = "list the mail that has not left yet, and why; states: ready, waiting, sending, held, notice",
     .run = queue_list_run,
 };

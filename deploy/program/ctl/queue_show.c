@@ -3,6 +3,7 @@
 
 #include "deploy/program/ctl_input.h"
 #include "deploy/program/ctl_list.h"
+#include "deploy/program/ctl_out.h"
 #include "deploy/program/ctl_queue.h"
 #include "storage/queue/queue_filter.h"
 
@@ -66,7 +67,7 @@ static int queue_show_run(struct ctl *c, int argc, char **argv)
 {
     Pb__QueueFilter filter;
     size_t n;
-    bool json = ctl_flag(&argc, argv, "--json");
+    bool json = ctl_out_form(c) == CTL_JSON;
     if (argc == 0) {
         return CTL_USAGE;
     }

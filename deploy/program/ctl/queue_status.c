@@ -2,6 +2,7 @@
 #include <stdio.h>
 
 #include "deploy/program/ctl_list.h"
+#include "deploy/program/ctl_out.h"
 #include "deploy/program/ctl_queue.h"
 #include "proto/rpc/queue.h"
 
@@ -118,7 +119,8 @@ static enum err survey_init(struct ctl *c, struct survey *s)
 
 static int queue_status_run(struct ctl *c, int argc, char **argv)
 {
-    struct survey s = {.json = ctl_flag(&argc, argv, "--json")};
+    struct survey s = {.json = ctl_out_form(c) == CTL_JSON};
+    (void)argv;
     if (argc != 0) {
         return CTL_USAGE;
     }

@@ -1,6 +1,7 @@
 #include <stdio.h>
 
 #include "deploy/program/ctl_list.h"
+#include "deploy/program/ctl_out.h"
 #include "deploy/program/ctl_setting.h"
 
 struct listing {
@@ -139,7 +140,8 @@ static enum err list_route(struct ctl *c, const Pb__Setting *setting, void *user
 
 static int route_list_run(struct ctl *c, int argc, char **argv)
 {
-    struct listing l = {.json = ctl_flag(&argc, argv, "--json")};
+    struct listing l = {.json = ctl_out_form(c) == CTL_JSON};
+    (void)argv;
     if (argc != 0) {
         return CTL_USAGE;
     }

@@ -2,6 +2,7 @@
 
 #include "deploy/program/ctl_list.h"
 #include "deploy/program/ctl_nodes.h"
+#include "deploy/program/ctl_out.h"
 #include "deploy/program/ctl_time.h"
 #include "proto/base/clock.h"
 
@@ -73,7 +74,7 @@ static enum err user_list(struct listing *l, const char *name)
 
 static int session_list_run(struct ctl *c, int argc, char **argv)
 {
-    struct listing l = {.ctl = c, .json = ctl_flag(&argc, argv, "--json")};
+    struct listing l = {.ctl = c, .json = ctl_out_form(c) == CTL_JSON};
     const char *user = "";
     enum err e;
     if (argc > 1) {

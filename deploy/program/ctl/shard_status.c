@@ -2,6 +2,7 @@
 
 #include "deploy/program/ctl_list.h"
 #include "deploy/program/ctl_nodes.h"
+#include "deploy/program/ctl_out.h"
 
 static void print_json(const Pb__ReadShardResult *s)
 {
@@ -40,7 +41,7 @@ static int shard_status_run(struct ctl *c, int argc, char **argv)
     uint32_t last = 0;
     uint32_t first = 0;
     bool whole = false;
-    bool json = ctl_flag(&argc, argv, "--json");
+    bool json = ctl_out_form(c) == CTL_JSON;
     if (argc > 1) {
         return CTL_USAGE;
     }

@@ -4,6 +4,7 @@
 #include "deploy/program/ctl_input.h"
 #include "deploy/program/ctl_list.h"
 #include "deploy/program/ctl_names.h"
+#include "deploy/program/ctl_out.h"
 #include "deploy/program/ctl_setting.h"
 #include "proto/base/clock.h"
 #include "proto/rpc/tls_report.h"
@@ -53,7 +54,7 @@ static enum err print_counts(struct ctl *c, const char *domain, bool json)
 
 static int tls_results_run(struct ctl *c, int argc, char **argv)
 {
-    bool json = ctl_flag(&argc, argv, "--json");
+    bool json = ctl_out_form(c) == CTL_JSON;
     if (argc > 1 || (argc == 1 && !ctl_domain_check("tls results", argv[0]))) {
         return CTL_USAGE;
     }

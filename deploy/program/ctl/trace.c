@@ -3,6 +3,7 @@
 
 #include "deploy/program/ctl_input.h"
 #include "deploy/program/ctl_list.h"
+#include "deploy/program/ctl_out.h"
 #include "deploy/program/ctl_queue.h"
 
 #define ID_WIDTH 16
@@ -163,7 +164,7 @@ static enum err merge_print(struct ctl *c, struct merge *m)
 
 static int trace_run(struct ctl *c, int argc, char **argv)
 {
-    struct merge m = {.req = PB__READ_TRACE__INIT, .json = ctl_flag(&argc, argv, "--json")};
+    struct merge m = {.req = PB__READ_TRACE__INIT, .json = ctl_out_form(c) == CTL_JSON};
     if (argc != 1 || argv[0][0] == '\0' || argv[0][0] == '-') {
         return CTL_USAGE;
     }

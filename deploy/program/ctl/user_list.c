@@ -1,26 +1,20 @@
-#include <stdio.h>
-
 #include "deploy/program/ctl_input.h"
 #include "deploy/program/ctl_list.h"
 #include "deploy/program/ctl_names.h"
+#include "deploy/program/ctl_out.h"
 
-static void user_list_print(struct ctl *c, const Pb__DirectoryItem *item, bool json)
+static void user_list_print(struct ctl *c, const Pb__DirectoryItem *item)
 {
-    if (json) {
-        fputs("{\"user\":", stdout);
-        ctl_json_string(item->name);
-        printf(",\"account\":%llu,\"shard\":%u}", (unsigned long long)item->account, item->shard);
-        return;
-    }
-    ctl_text(item->name);
-    printf("\taccount=%llu\tshard=%u", (unsigned long long)item->account, item->shard);
-    ctl_column(ctl_name_for_people(c, item->name));
-    putchar('\n');
+    const char *people = ctl_name_for_people(c, item->name);
+    CTL_ROW(c, {CTL_TEXT("user", item->name), .only = CTL_LINES | CTL_JSON},
+            {CTL_TEXT("user", item->name), .shown = people, .only = CTL_TABLE},
+            {CTL_NUMBER("account", item->account), .before = "\taccount="},
+            {CTL_NUMBER("shard", item->shard), .before = "\tshard="},
+            {CTL_TEXT("spelling", people), .optional = true, .only = CTL_LINES});
 }
 
 static int user_list_run(struct ctl *c, int argc, char **argv)
 {
-    bool json = ctl_flag(&argc, argv, "--json");
     const char *domain = "";
     if (argc == 1) {
         domain = argv[0];
@@ -28,7 +22,7 @@ static int user_list_run(struct ctl *c, int argc, char **argv)
     if (argc > 1 || (argc == 1 && !ctl_domain_check("user list", domain))) {
         return CTL_USAGE;
     }
-    return ctl_list(c, PB__READ_DIRECTORY_LIST__WHAT__ACCOUNTS, domain, json, user_list_print);
+    return ctl_list(c, "user list", PB__READ_DIRECTORY_LIST__WHAT__ACCOUNTS, domain, user_list_print);
 }
 
 CTL_CMD(user_list) = {

@@ -1,0 +1,16 @@
+/* Text that users wrote, made safe for a terminal's line or a JSON string. */
+#ifndef DEPLOY_PROGRAM_CTL_TEXT_H
+#define DEPLOY_PROGRAM_CTL_TEXT_H
+
+#include "proto/base/buf.h"
+
+/* Whether it has no control characters. */
+bool ctl_printable(const char *text);
+/* Prints it, with a question mark for each control character and for each byte that is not UTF-8. */
+void ctl_text(const char *text);
+/* Appends the same. */
+MUST_CHECK enum err ctl_text_append(struct buf *out, const char *text);
+/* Prints it as a JSON string, with U+FFFD for each byte that is not UTF-8. */
+void ctl_text_json(const char *text);
+
+#endif /* DEPLOY_PROGRAM_CTL_TEXT_H */

@@ -1,0 +1,18 @@
+/* How wide text is on a terminal. */
+#ifndef PROTO_MESSAGE_WIDTH_H
+#define PROTO_MESSAGE_WIDTH_H
+
+#include "proto/base/slice.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+/* Two columns for a wide character, none for a combining one, and one for a byte that is not UTF-8. */
+size_t width_columns(struct slice utf8);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* PROTO_MESSAGE_WIDTH_H */
