@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "frontend/session/auth.h"
+#include "frontend/session/credentials_hash.h"
 #include "deploy/program/ctl.h"
 #include "proto/base/rng.h"
 
@@ -43,18 +44,19 @@ enum err ctl_credentials(struct ctl *c, Pb__Credentials *out)
 {
     struct slice text;
     TRY(ctl_password(c, "Password", &text));
-    enum err e = credentials_import(text, &c->arena, out);
+    struct slice trimmed = slice_trim(text);
+    enum err e = credentials_import(slice_sub(text, (size_t)(trimmed.p - text.p), text.n), NULL, &c->arena, out);
+    if (e == ERR_NOMEM) {
+        return e;
+    }
     if (e == OK) {
-        fputs("pillarbox ctl: that is a password hash, and was taken as one\n", stderr);
+        fputs("pillarbox ctl: that is a password hash, or names its scheme, and was taken so\n", stderr);
         return OK;
     }
-    if (e == ERR_INVAL || (e == ERR_UNSUPPORTED && (has_scheme(text) || has_fields(text)))) {
-        fprintf(stderr, "pillarbox ctl: that looks like a password hash, %s; it was not made the password\n",
-                e == ERR_INVAL ? "but is cut or garbled" : "of a kind that is not taken (`pillarbox ctl user import`)");
+    if (e == ERR_LIMIT || e == ERR_INVAL || has_scheme(trimmed) || has_fields(trimmed)) {
+        fprintf(stderr, "pillarbox ctl: that looks like a password hash, but %s; it was not made the password\n",
+                hash_problem(e == ERR_NOTFOUND ? ERR_UNSUPPORTED : e));
         return ERR_INVAL;
-    }
-    if (e != ERR_UNSUPPORTED) {
-        return e;
     }
     return credentials_make(text, rng_system(), &c->arena, out);
 }

@@ -1,8 +1,8 @@
 /* Logins: limits by address and user (auth_limits.h), then what was verified before, here or by another frontend
  * (auth_share.h), then hashing on a bounded pool (auth_pool.h; ARCHITECTURE, section 5).
  *
- * auth_login runs on a fiber. A known login is two RPCs and a keyed hash; others are hashed (Argon2id, or crypt(3) for
- * imports, then upgraded by CREDENTIALS_SET if_version). A wrong password and an unknown user cost the same time. A
+ * auth_login runs on a fiber. A known login is two RPCs and a keyed hash; others are hashed (Argon2id, or an imported
+ * scheme, then upgraded by CREDENTIALS_SET if_version). A wrong password and an unknown user cost the same time. A
  * full queue is ERR_OVERLOAD (a temporary failure in every protocol). Passwords are wiped after use. */
 #ifndef FRONTEND_SESSION_AUTH_H
 #define FRONTEND_SESSION_AUTH_H
@@ -55,9 +55,19 @@ MUST_CHECK enum err auth_sasl_plain(struct slice message, struct slice *out_user
 
 /* Makes the verifier of a password (session/credentials.c; used by ctl and the hash upgrade). Blocking: tens of ms. */
 MUST_CHECK enum err credentials_make(struct slice password, struct rng *rng, struct arena *arena, Pb__Credentials *out);
-/* Import of a crypt(3) or PHC Argon2id string as found in other servers' passwd files ("{SCHEME}" prefixes are taken
- * off). Blocking, as a login: the hash is tried. ERR_UNSUPPORTED: another scheme; ERR_INVAL: cut or garbled. */
-MUST_CHECK enum err credentials_import(struct slice hash, struct arena *arena, Pb__Credentials *out);
+/* The verifier for another server's hash; scheme and errors are those of hash_parse (credentials_hash.h). A hash is
+ * only checked by its form. A clear password ({PLAIN}) is hashed, as above. */
+MUST_CHECK enum err credentials_import(struct slice text, const char *scheme, struct arena *arena,
+                                       Pb__Credentials *out);
+/* Appends the hash as "{SCHEME}text", which credentials_import takes; nothing if there is no password. */
+MUST_CHECK enum err credentials_export(const Pb__Credentials *c, struct buf *out);
+struct credentials_scheme {
+    const char *name; /* "ARGON2ID", "SSHA256"; "none" without a password. Static */
+    bool imported;    /* the next login replaces it */
+    bool weak;        /* guessing against it is quick */
+};
+/* c may be NULL. */
+struct credentials_scheme credentials_scheme_of(const Pb__Credentials *c);
 /* A wrong password costs an Argon2id hash whatever the credentials are, also when there are none: the time does not
  * tell who exists. */
 MUST_CHECK enum err credentials_verify(const Pb__Credentials *c, struct slice password);

@@ -1,37 +1,42 @@
 #include <stdio.h>
 
 #include "frontend/session/auth.h"
+#include "frontend/session/credentials_hash.h"
 #include "deploy/program/ctl.h"
 #include "deploy/program/ctl_input.h"
 
+/* False: the reason was printed. */
+static bool hash_read(struct ctl *c, const char *address, const char *scheme, Pb__Credentials *out)
+{
+    struct slice text;
+    if (ctl_password(c, "Password hash", &text) != OK) {
+        return false;
+    }
+    text = slice_sub(text, (size_t)(slice_trim(text).p - text.p), text.n);
+    enum err e = credentials_import(text, scheme, &c->arena, out);
+    if (e == ERR_NOMEM) {
+        ctl_fail("user import", address, e);
+    } else if (e != OK) {
+        fprintf(stderr, "pillarbox ctl: user import %s: the hash %s%s\n", address, hash_problem(e),
+                e == ERR_NOTFOUND ? ": write {SCHEME} before it, or give --scheme" : "");
+    }
+    return e == OK;
+}
+
 static int user_import_run(struct ctl *c, int argc, char **argv)
 {
-    struct slice hash;
+    const char *scheme = ctl_option(&argc, argv, "--scheme");
     if (argc != 1) {
         return CTL_USAGE;
     }
     if (!ctl_address_check("user import", argv[0], false)) {
         return 1;
     }
-    enum err e = ctl_password(c, "Password hash", &hash);
-    if (e != OK) {
-        return 1;
-    }
     Pb__Credentials cred = PB__CREDENTIALS__INIT;
-    e = credentials_import(hash, &c->arena, &cred);
-    if (e == ERR_UNSUPPORTED) {
-        fputs("pillarbox ctl: user import: hashes of crypt(3) ($1$ $5$ $6$ $2a$ $2b$ $2y$ $y$ $gy$ $7$) and $argon2id$ "
-              "are taken, with or without a {SCHEME} before them\n",
-              stderr);
+    if (!hash_read(c, argv[0], scheme, &cred)) {
         return 1;
     }
-    if (e == ERR_INVAL) {
-        return ctl_fail("user import: the hash is cut or garbled:", argv[0], e);
-    }
-    if (e != OK) {
-        return ctl_fail("user import", argv[0], e);
-    }
-    e = ctl_account_make(c, argv[0], &cred, 0);
+    enum err e = ctl_account_make(c, argv[0], &cred, 0);
     if (e != OK) {
         return ctl_missing("user import", argv[0], e, CTL_NO_DOMAIN);
     }
@@ -40,7 +45,7 @@ static int user_import_run(struct ctl *c, int argc, char **argv)
 
 CTL_CMD(user_import) = {
     .name = "user import",
-    .args = "ADDRESS",
-    .help = "make an account from a password hash on stdin (crypt(3), {SCHEME} prefixes, Argon2id)",
+    .args = "ADDRESS [--scheme NAME]",
+    .help = "make an account from a password hash on stdin (crypt(3), Argon2, Dovecot's {SCHEME}s)",
     .run = user_import_run,
 };

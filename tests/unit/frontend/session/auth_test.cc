@@ -57,7 +57,7 @@ class AuthTest : public SessionTest
     static std::function<enum err(struct arena *, Pb__Credentials *)> imported(const std::string &hash)
     {
         return [hash](struct arena *arena, Pb__Credentials *out) {
-            return credentials_import(slice_make(hash.data(), hash.size()), arena, out);
+            return credentials_import(slice_make(hash.data(), hash.size()), nullptr, arena, out);
         };
     }
 

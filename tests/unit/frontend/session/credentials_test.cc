@@ -62,7 +62,8 @@ TEST(Credentials, AWrongPasswordCostsAnArgon2idHashWhoeverItIs)
     };
     Made made, imported, nobody;
     ASSERT_EQ(credentials_make(slice_str("x1"), rng_system(), &made.arena, &made.c), OK);
-    ASSERT_EQ(credentials_import(slice_str("$1$abcdefgh$fzmjzFdo5nMtBG8gtud5e0"), &imported.arena, &imported.c), OK);
+    ASSERT_EQ(
+        credentials_import(slice_str("$1$abcdefgh$fzmjzFdo5nMtBG8gtud5e0"), nullptr, &imported.arena, &imported.c), OK);
     long usual = cpu_us(made.c);
     EXPECT_GT(cpu_us(imported.c), usual / 3);
     EXPECT_GT(cpu_us(nobody.c), usual / 3);
@@ -86,7 +87,7 @@ TEST(Credentials, ImportsCryptSchemesWithAndWithoutPrefix)
     };
     for (const auto &t : cases) {
         Made m;
-        ASSERT_EQ(credentials_import(slice_str(t.hash), &m.arena, &m.c), OK) << t.hash;
+        ASSERT_EQ(credentials_import(slice_str(t.hash), nullptr, &m.arena, &m.c), OK) << t.hash;
         EXPECT_EQ(credentials_verify(&m.c, slice_str(t.password)), OK) << t.hash;
         EXPECT_EQ(credentials_verify(&m.c, slice_str("other")), ERR_AUTH) << t.hash;
     }
@@ -98,16 +99,16 @@ TEST(Credentials, ImportedArgon2idKeepsItsText)
     Made b;
     ASSERT_EQ(credentials_make(slice_str("x1"), rng_system(), &a.arena, &a.c), OK);
     std::string hash = "{ARGON2ID}" + text(a.c.argon2id) + "\n";
-    ASSERT_EQ(credentials_import(slice_make(hash.data(), hash.size()), &b.arena, &b.c), OK);
+    ASSERT_EQ(credentials_import(slice_make(hash.data(), hash.size()), nullptr, &b.arena, &b.c), OK);
     EXPECT_EQ(text(b.c.argon2id), text(a.c.argon2id));
     EXPECT_EQ(credentials_verify(&b.c, slice_str("x1")), OK);
 }
 
 TEST(Credentials, WhatCannotBeVerifiedIsNotImported)
 {
-    for (const char *h : {"", "plain", "{PLAIN}secret", "{SSHA}abc", "$argon2i$v=19$m=1", "$9$x"}) {
+    for (const char *h : {"{CRAM-MD5}0123", "{SSHA.ROT13}abc", "{CRYPT}$9$x", "{CRYPT}_J9..abcdabcdefghijk"}) {
         Made m;
-        EXPECT_EQ(credentials_import(slice_str(h), &m.arena, &m.c), ERR_UNSUPPORTED) << h;
+        EXPECT_EQ(credentials_import(slice_str(h), nullptr, &m.arena, &m.c), ERR_UNSUPPORTED) << h;
     }
 }
 
@@ -120,15 +121,16 @@ TEST(Credentials, AHashThatNobodyCouldLogInWithIsNotImported)
           good + ":0:99999", std::string("$2b$05$CCCCCCCCCCCCCCCCCCCCC."), std::string("$y$j9T$abcdefgh"),
           std::string("$argon2id$"), std::string("$argon2id$v=19$m=19456,t=2,p=1$c2FsdHNhbHQ")}) {
         Made m;
-        EXPECT_EQ(credentials_import(slice_make(h.data(), h.size()), &m.arena, &m.c), ERR_INVAL) << h;
+        EXPECT_EQ(credentials_import(slice_make(h.data(), h.size()), nullptr, &m.arena, &m.c), ERR_INVAL) << h;
     }
 }
 
 TEST(Credentials, APasswordWithNulDoesNotMatchItsBeginning)
 {
     Made m;
-    ASSERT_EQ(
-        credentials_import(slice_str("$5$saltstring$5B8vYYiY.CVt1RlTTf8KbXBH3hsxY/GNooZaBBGWEc5"), &m.arena, &m.c), OK);
+    ASSERT_EQ(credentials_import(slice_str("$5$saltstring$5B8vYYiY.CVt1RlTTf8KbXBH3hsxY/GNooZaBBGWEc5"), nullptr,
+                                 &m.arena, &m.c),
+              OK);
     EXPECT_EQ(credentials_verify(&m.c, slice_make("Hello world!\0x", 14)), ERR_AUTH);
 }
 
