@@ -1,6 +1,8 @@
 #include "storage/apply/account_op.h"
 
 #include "storage/apply/folder_op.h"
+#include "storage/apply/purge_queue.h"
+#include "storage/mailbox/restorable.h"
 #include "storage/mailbox/secret.h"
 #include "storage/mailbox/subscription.h"
 
@@ -22,15 +24,23 @@ enum err account_op_check_credentials(const Pb__Credentials *c)
     return OK;
 }
 
-enum err account_op_check(const Pb__OpAccountCreate *req)
+static enum err check_name(const char *name)
 {
-    struct slice name = slice_str(req->name);
-    if (req->account == 0 || name.n == 0) {
+    if (name[0] == '\0') {
         return ERR_INVAL;
     }
-    if (name.n > SECRET_NAME_BYTES_MAX) {
+    if (strlen(name) > SECRET_NAME_BYTES_MAX) {
         return ERR_LIMIT;
     }
+    return OK;
+}
+
+enum err account_op_check(const Pb__OpAccountCreate *req)
+{
+    if (req->account == 0) {
+        return ERR_INVAL;
+    }
+    TRY(check_name(req->name));
     return account_op_check_credentials(req->credentials);
 }
 
@@ -72,6 +82,48 @@ enum err account_op_secret_put(struct op_context *ox, struct op_account *a, cons
     a->dirty = true;
     ox->changed = true;
     return secret_put(&ox->store, a->id, &row);
+}
+
+enum err account_op_secret_renamed(struct op_context *ox, const struct op_account *a, const char *name,
+                                   struct account_secret *out)
+{
+    struct account_secret old;
+    TRY(check_name(name));
+    TRY(account_op_secret(ox, a, &old));
+    Pb__Credentials *made = arena_dup(ox->arena, old.credentials, sizeof(*made));
+    if (made == NULL) {
+        return ERR_NOMEM;
+    }
+    made->since = a->row.secret_version + 1;
+    TRY(account_op_check_credentials(made));
+    *out = (struct account_secret){slice_str(name), made};
+    return OK;
+}
+
+enum err account_op_restorable(struct op_context *ox, uint64_t account, struct op_account **out)
+{
+    struct op_account *a;
+    if (account != ox->head.account.v) {
+        return ERR_INVAL;
+    }
+    TRY(op_account_any(ox, account, &a));
+    if (a->row.state != ACCOUNT_RESTORABLE) {
+        return ERR_NOTFOUND;
+    }
+    *out = a;
+    return OK;
+}
+
+enum err account_op_erase(struct op_context *ox, struct op_account *a)
+{
+    struct purge_queued q = {.entry_ms = ox->head.entry_ms};
+    if (a->row.state == ACCOUNT_RESTORABLE) {
+        TRY(restorable_del(&ox->store, a->id));
+    }
+    a->row.state = ACCOUNT_REMOVED;
+    a->dirty = true;
+    ox->changed = true;
+    return purge_queue_put(&ox->store, a->id, 0, &q);
 }
 
 static enum err make_folders(struct op_context *ox, struct op_account *a)

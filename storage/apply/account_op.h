@@ -1,4 +1,4 @@
-/* What the operations that make accounts or change their credentials share. */
+/* What the operations that make, rename or remove accounts, or change their credentials, share. */
 #ifndef STORAGE_APPLY_ACCOUNT_OP_H
 #define STORAGE_APPLY_ACCOUNT_OP_H
 
@@ -25,6 +25,14 @@ MUST_CHECK enum err account_op_secret(struct op_context *ox, const struct op_acc
 /* Stores others under a new version. The caller has checked their size. */
 MUST_CHECK enum err account_op_secret_put(struct op_context *ox, struct op_account *a,
                                           const struct account_secret *secret);
+/* What to store for a new name: the same password, and no session goes on. ERR_INVAL, ERR_LIMIT. */
+MUST_CHECK enum err account_op_secret_renamed(struct op_context *ox, const struct op_account *a, const char *name,
+                                              struct account_secret *out);
+
+/* The account that the request is about, if it was removed and is kept. ERR_NOTFOUND, ERR_INVAL. */
+MUST_CHECK enum err account_op_restorable(struct op_context *ox, uint64_t account, struct op_account **out);
+/* Hands an account that lives or is kept to OpPurge. */
+MUST_CHECK enum err account_op_erase(struct op_context *ox, struct op_account *a);
 
 #ifdef __cplusplus
 }

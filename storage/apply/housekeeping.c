@@ -1,6 +1,7 @@
 #include "storage/apply/housekeeping.h"
 
 #include "proto/base/hash.h"
+#include "proto/base/minmax.h"
 #include "proto/base/scope.h"
 #include "storage/apply/copy_record.h"
 #include "storage/apply/dedupe.h"
@@ -8,6 +9,7 @@
 #include "storage/apply/staging.h"
 #include "storage/mailbox/kept.h"
 #include "storage/mailbox/moving.h"
+#include "storage/mailbox/restorable.h"
 
 /* Rows of each kind that one call looks at. */
 #define LOOK_MAX 256
@@ -216,7 +218,7 @@ static enum err look_at_account(struct due *d, struct scan *sc, uint64_t *io_nex
         return ERR_CORRUPT;
     }
     memcpy(&row, value.p, sizeof(row));
-    bool lives = row.state == ACCOUNT_LIVE || row.state == ACCOUNT_SHARD;
+    bool lives = row.state == ACCOUNT_LIVE || row.state == ACCOUNT_SHARD || row.state == ACCOUNT_RESTORABLE;
     bool away = row.state == ACCOUNT_MOVED || row.state == ACCOUNT_CANCELLED;
     if (((lives || away) && dedupe_expiry_due(&row, d->wall_ms, DEDUPE_MS_DEFAULT)) ||
         (away && moved_over(&row, d->wall_ms))) {
@@ -267,14 +269,16 @@ enum err housekeeping_kept_get(struct kv_txn *t, const uint8_t prefix[5], struct
     struct store s = {.t = t};
     struct kept_totals totals;
     struct account_id a;
+    struct restorable removed = {.removed_ms = UINT64_MAX};
     uint64_t oldest_ms = UINT64_MAX;
     memcpy(s.prefix, prefix, sizeof(s.prefix));
     TRY(kept_totals_of_shard(&s, &totals));
     if (totals.messages > 0) {
         TRY(store_required(kept_time_first(&s, &oldest_ms, &a)));
     }
+    TRY(store_optional(restorable_oldest(&s, &removed)));
     out->messages = totals.messages;
     out->bytes = totals.bytes;
-    out->oldest_ms = oldest_ms;
+    out->oldest_ms = u64_min(oldest_ms, removed.removed_ms);
     return OK;
 }

@@ -48,7 +48,7 @@ MUST_CHECK enum err housekeeping_purge_due(struct kv_txn *t, const uint8_t prefi
 struct housekeeping_kept {
     uint64_t messages;
     uint64_t bytes;
-    uint64_t oldest_ms; /* UINT64_MAX: there is none */
+    uint64_t oldest_ms; /* of those and of the removed accounts that it keeps; UINT64_MAX: there is none */
 };
 
 MUST_CHECK enum err housekeeping_kept_get(struct kv_txn *t, const uint8_t prefix[5], struct housekeeping_kept *out);

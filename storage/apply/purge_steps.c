@@ -50,7 +50,8 @@ static enum err keep_or_remove(struct op_context *ox, const struct op_account *a
 {
     struct purge_queued q = {.entry_ms = 0};
     struct keeping k;
-    if (ox->head.keep && a->row.state == ACCOUNT_LIVE && w->row->messages > 0) {
+    bool stays = a->row.state == ACCOUNT_LIVE || a->row.state == ACCOUNT_RESTORABLE;
+    if (ox->head.keep && stays && w->row->messages > 0) {
         TRY(store_required(purge_queue_get(&ox->store, a->id, w->mailbox, &q)));
     }
     if (q.keep_as.n == 0) {
@@ -275,6 +276,17 @@ static enum err purge_moved(struct op_context *ox, struct op_account *a)
     return purge_content(ox, a, &done);
 }
 
+/* Only the queued mail of an account that is kept. */
+static enum err purge_restorable(struct op_context *ox, struct op_account *a)
+{
+    bool done;
+    TRY(queue_purge(ox, a, &done));
+    if (done) {
+        return purge_queue_del(&ox->store, a->id, 0);
+    }
+    return OK;
+}
+
 enum err purge_account(struct op_context *ox, struct op_account *a)
 {
     size_t killed = 0;
@@ -288,6 +300,9 @@ enum err purge_account(struct op_context *ox, struct op_account *a)
     }
     if (killed > 0) {
         return OK;
+    }
+    if (a->row.state == ACCOUNT_RESTORABLE) {
+        return purge_restorable(ox, a);
     }
     TRY(purge_content(ox, a, &done));
     if (done) {

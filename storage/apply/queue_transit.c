@@ -78,7 +78,7 @@ static enum err purge_parcel(struct queue_work *q, const struct op_account *a)
     struct parcel found;
     struct queue_parcel p;
     TRY(parcel_next(q->store, (struct parcel_id){.account = a->id}, &found));
-    if (a->row.state == ACCOUNT_REMOVED) {
+    if (a->row.state == ACCOUNT_REMOVED || a->row.state == ACCOUNT_RESTORABLE) {
         TRY(queue_parcel_open(q, &found, &p));
         TRY(queue_parcel_drop(&p, "the account was removed"));
     }

@@ -115,6 +115,8 @@ static bool is_shard_table(uint8_t table)
     case SHARD_KEPT_TOTAL:
     case SHARD_MOVES:
     case SHARD_PURGE:
+    case SHARD_REMOVED:
+    case SHARD_REMOVED_TIMES:
     case SHARD_STAGED:
     case SHARD_HOLDS:
     case SHARD_LANES:
@@ -233,6 +235,7 @@ enum err storage_check(struct kv_txn *t, const uint8_t prefix[5], const struct c
     counts_init(&r.uploads);
     TRY(check_tables(&r));
     TRY(check_shard_rows(&r));
+    TRY(check_names(&r));
     TRY(check_traces(&r));
     TRY(check_accounts(&r));
     TRY(check_kept_shard(&r));

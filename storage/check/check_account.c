@@ -163,13 +163,14 @@ enum err check_account(struct check_run *r, struct account_id id)
         return OK;
     }
     bool is_shard = a.row.state == ACCOUNT_SHARD;
-    if (is_shard != (id.v == 0) || a.row.state < ACCOUNT_LIVE || a.row.state > ACCOUNT_ARRIVED) {
+    if (is_shard != (id.v == 0) || a.row.state < ACCOUNT_LIVE || a.row.state > ACCOUNT_RESTORABLE) {
         check_report(r, &k, "an account in no known state");
         return OK;
     }
     r->totals.accounts += id.v != 0;
     TRY(check_arrival(r, id, &a.row, &k));
     TRY(check_fence(r, id, &a.row, &k));
+    TRY(check_restorable(&a, &k));
     return check_rows(&a, &k);
 }
 

@@ -95,8 +95,11 @@ MUST_CHECK enum err check_bodies_of(struct check_account *a);
 /* Whether all of the account is here, so that its rows must agree. */
 static inline bool check_is_whole(const struct check_account *a)
 {
-    return a->row.state == ACCOUNT_LIVE || a->row.state == ACCOUNT_FENCED || a->row.state == ACCOUNT_ARRIVED;
+    return a->row.state == ACCOUNT_LIVE || a->row.state == ACCOUNT_FENCED || a->row.state == ACCOUNT_ARRIVED ||
+           a->row.state == ACCOUNT_RESTORABLE;
 }
+MUST_CHECK enum err check_restorable(struct check_account *a, const struct key *row_key);
+MUST_CHECK enum err check_names(struct check_run *r);
 MUST_CHECK enum err check_account(struct check_run *r, struct account_id id);
 /* After the accounts. */
 MUST_CHECK enum err check_kept_shard(struct check_run *r);

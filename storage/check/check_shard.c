@@ -139,7 +139,8 @@ static enum err is_deleted(struct check_run *r, struct account_id a, uint32_t id
     struct mailbox_row mailbox;
     TRY(account_get(&r->store, a, &account));
     if (id == 0) {
-        *out = account.state == ACCOUNT_REMOVED || account.state == ACCOUNT_MOVED || account.state == ACCOUNT_CANCELLED;
+        *out = account.state == ACCOUNT_REMOVED || account.state == ACCOUNT_RESTORABLE ||
+               account.state == ACCOUNT_MOVED || account.state == ACCOUNT_CANCELLED;
         return OK;
     }
     TRY(mailbox_get(&r->store, a, id, &mailbox));

@@ -24,6 +24,7 @@ enum directory_table {
     DIRECTORY_NAMES = 'n',
     DIRECTORY_NODES = 'o',
     DIRECTORY_PINS = 'p',
+    DIRECTORY_RENAMED = 'r',
     DIRECTORY_SEND_COUNTS = 'u',
     DIRECTORY_SETTINGS = 's',
     DIRECTORY_TLS_COUNTS = 't',

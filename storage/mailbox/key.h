@@ -26,20 +26,22 @@ struct store {
 /* Tables of the shard. */
 enum shard_table {
     SHARD_ACCOUNTS = 'a',
-    SHARD_BODY_REFS = 'b',   /* index(8) ordinal(2) */
-    SHARD_COPIES = 'c',      /* account(8) copy id(16) */
-    SHARD_DIRECTORY = 'd',   /* directory table byte, ... */
-    SHARD_HANDOFFS = 'h',    /* index(8) shard(4) piece(2) */
-    SHARD_HOLDS = 'H',       /* account(8): the account has a hold */
-    SHARD_ARRIVALS = 'i',    /* account(8) */
-    SHARD_KEPT = 'k',        /* ms(8) account(8): the account has kept rows of that time */
-    SHARD_KEPT_TOTAL = 'K',  /* one row */
-    SHARD_MOVES = 'o',       /* account(8) */
-    SHARD_PURGE = 'p',       /* account(8) mailbox(4) */
-    SHARD_LANES = 'q',       /* site(8) lane(1) due(8) account(8) email(8) parcel(4) */
-    SHARD_QUEUE_TOTAL = 'Q', /* one row */
-    SHARD_STAGED = 's',      /* index(8) */
-    SHARD_TRACES = 't',      /* storage/queue/trace.h */
+    SHARD_BODY_REFS = 'b',     /* index(8) ordinal(2) */
+    SHARD_COPIES = 'c',        /* account(8) copy id(16) */
+    SHARD_DIRECTORY = 'd',     /* directory table byte, ... */
+    SHARD_HANDOFFS = 'h',      /* index(8) shard(4) piece(2) */
+    SHARD_HOLDS = 'H',         /* account(8): the account has a hold */
+    SHARD_ARRIVALS = 'i',      /* account(8) */
+    SHARD_KEPT = 'k',          /* ms(8) account(8): the account has kept rows of that time */
+    SHARD_KEPT_TOTAL = 'K',    /* one row */
+    SHARD_MOVES = 'o',         /* account(8) */
+    SHARD_PURGE = 'p',         /* account(8) mailbox(4) */
+    SHARD_LANES = 'q',         /* site(8) lane(1) due(8) account(8) email(8) parcel(4) */
+    SHARD_QUEUE_TOTAL = 'Q',   /* one row */
+    SHARD_REMOVED = 'r',       /* account(8) piece(2) */
+    SHARD_REMOVED_TIMES = 'R', /* ms(8) account(8) */
+    SHARD_STAGED = 's',        /* index(8) */
+    SHARD_TRACES = 't',        /* storage/queue/trace.h */
 };
 
 /* Tables of an account, after 'a' account(8). Small hot rows are neighbours. */

@@ -1,27 +1,46 @@
-/* OpAccountRemove: hides an account; OpPurge deletes its rows in steps. ERR_NOTFOUND. */
-#include "storage/apply/op.h"
+/* OpAccountRemove: hides an account. OpPurge then deletes its rows in steps. If the account is kept, OpPurge deletes
+ * only its queued mail and uploads, and the rest waits for OpAccountRestore or OpKeptDrop. ERR_NOTFOUND, ERR_LIMIT. */
+#include "storage/apply/account_op.h"
 #include "storage/apply/purge_queue.h"
+#include "storage/mailbox/restorable.h"
 
 struct plan {
     struct op_account *account;
+    bool keep;
 };
 
 static enum err account_remove_prepare(struct op_context *ox, const void *request, void *plan)
 {
     const Pb__OpAccountRemove *req = request;
     struct plan *p = plan;
-    return op_own_account(ox, req->account, &p->account);
+    if (ox->head.level < LEVEL_ACCOUNTS) {
+        return op_own_account(ox, req->account, &p->account);
+    }
+    p->keep = ox->head.keep && !req->erase;
+    if (p->keep && req->directory.len > RESTORABLE_DIRECTORY_BYTES_MAX) {
+        return ERR_LIMIT;
+    }
+    enum err e = op_own_account(ox, req->account, &p->account);
+    if (e == ERR_NOTFOUND && req->erase) {
+        return account_op_restorable(ox, req->account, &p->account);
+    }
+    return e;
 }
 
 static enum err account_remove_commit(struct op_context *ox, const void *request, void *plan, struct buf *result)
 {
-    struct op_account *a = ((const struct plan *)plan)->account;
-    (void)request;
-    (void)result;
-    (void)op_modseq(ox, a);
-    a->row.state = ACCOUNT_REMOVED;
+    const Pb__OpAccountRemove *req = request;
+    const struct plan *p = plan;
+    struct restorable kept = {.account = p->account->id, .removed_ms = ox->head.entry_ms};
     struct purge_queued q = {.entry_ms = ox->head.entry_ms};
-    return purge_queue_put(&ox->store, a->id, 0, &q);
+    (void)result;
+    (void)op_modseq(ox, p->account);
+    if (!p->keep) {
+        return account_op_erase(ox, p->account);
+    }
+    p->account->row.state = ACCOUNT_RESTORABLE;
+    TRY(restorable_put(&ox->store, &kept, slice_make(req->directory.data, req->directory.len)));
+    return purge_queue_put(&ox->store, p->account->id, 0, &q);
 }
 
 STORAGE_OP(account_remove) = {

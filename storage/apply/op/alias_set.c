@@ -1,6 +1,7 @@
 /* OpAliasSet: makes, replaces or removes an alias: an address of one of our domains, or "@domain" for its catch-all,
  * that stands for other addresses. With the name of an account it is that account's forward. ERR_NOTFOUND (domain; or
- * alias, to remove), ERR_EXISTS (an account has the name, below LEVEL_QUEUE), ERR_INVAL, ERR_LIMIT. */
+ * alias, to remove), ERR_EXISTS (an account has the name, below LEVEL_QUEUE), ERR_STALE (compare), ERR_INVAL,
+ * ERR_LIMIT. */
 #include "storage/apply/dir_op.h"
 
 struct plan {
@@ -51,12 +52,31 @@ static enum err check_name(struct op_context *ox, const Pb__OpAliasSet *req, str
     return store_optional(e);
 }
 
+static enum err check_expected(struct op_context *ox, const Pb__OpAliasSet *req, const struct dir_name *name)
+{
+    struct dir_targets old = {.n = 0};
+    TRY(store_optional(dir_alias_get(&ox->store, name, ox->arena, &old)));
+    if (old.n != req->n_expected) {
+        return ERR_STALE;
+    }
+    for (size_t i = 0; i < old.n; i++) {
+        if (!slice_eq_str(old.list[i], req->expected[i])) {
+            return ERR_STALE;
+        }
+    }
+    return OK;
+}
+
 static enum err alias_set_prepare(struct op_context *ox, const void *request, void *plan)
 {
     const Pb__OpAliasSet *req = request;
     struct plan *p = plan;
     TRY(check_targets(req, &p->targets));
-    return check_name(ox, req, p);
+    TRY(check_name(ox, req, p));
+    if (req->compare && ox->head.level >= LEVEL_ACCOUNTS) {
+        return check_expected(ox, req, &p->name);
+    }
+    return OK;
 }
 
 static enum err alias_set_commit(struct op_context *ox, const void *request, void *plan, struct buf *result)

@@ -1,6 +1,7 @@
 /* OpDirAccountMove: an account's name in the directory follows the account to another shard. Nothing happens if the
  * name belongs to another account by now, or names the new shard already. ERR_INVAL (name, shard). */
 #include "storage/apply/dir_op.h"
+#include "storage/directory/renamed.h"
 
 struct plan {
     struct dir_name name;
@@ -17,6 +18,7 @@ static enum err dir_account_move_prepare(struct op_context *ox, const void *requ
         return ERR_INVAL;
     }
     TRY(dir_name_parse(ox->arena, slice_str(req->name), &p->name));
+    TRY(store_optional(dir_renamed_get(&ox->store, (struct account_id){req->account}, ox->arena, &p->name)));
     enum err e = dir_account_get(&ox->store, &p->name, &p->account);
     TRY(store_optional(e));
     p->moves = e == OK && p->account.account.v == req->account && p->account.shard.v == req->from;

@@ -1,6 +1,7 @@
 /* OpDirAccountRemove: frees a name and removes its settings. The account itself is removed by OpAccountRemove in its
  * shard. ERR_NOTFOUND. */
 #include "storage/apply/dir_op.h"
+#include "storage/directory/renamed.h"
 #include "storage/directory/settings.h"
 
 struct plan {
@@ -30,6 +31,7 @@ static enum err dir_account_remove_commit(struct op_context *ox, const void *req
     ox->changed = true;
     TRY(dir_alias_del(&ox->store, &p->name)); /* its forward */
     TRY(dir_account_del(&ox->store, &p->name));
+    TRY(dir_renamed_del(&ox->store, p->account.account));
     TRY(dir_settings_del_user(&ox->store, ox->arena, &p->name));
     return dir_config_put(&ox->store, &p->config);
 }

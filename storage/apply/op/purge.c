@@ -26,6 +26,18 @@ static enum err purge_queued_mailbox(struct op_context *ox, struct op_account *a
     return purge_mailbox(ox, a, (uint32_t)mailbox, &done);
 }
 
+/* It is in the queue until its uploads and queued mail are gone. Then it is an idle account like others. */
+static enum err purge_kept_account(struct op_context *ox, struct op_account *a)
+{
+    struct purge_queued q;
+    enum err e = purge_queue_get(&ox->store, a->id, 0, &q);
+    if (e == ERR_NOTFOUND) {
+        return purge_live_account(ox, a);
+    }
+    TRY(e);
+    return purge_account(ox, a);
+}
+
 static enum err purge_step(struct op_context *ox, const Pb__OpPurge *req)
 {
     struct op_account *a;
@@ -52,6 +64,9 @@ static enum err purge_step(struct op_context *ox, const Pb__OpPurge *req)
     default:
         if (req->mailbox != 0) {
             return purge_queued_mailbox(ox, a, req->mailbox);
+        }
+        if (a->row.state == ACCOUNT_RESTORABLE) {
+            return purge_kept_account(ox, a);
         }
         return purge_live_account(ox, a);
     }

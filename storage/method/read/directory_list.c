@@ -128,6 +128,10 @@ static enum err start_key(const struct lister *l, struct key *out)
         }
         return OK;
     }
+    if (after_text.n == 0 && l->table == DIRECTORY_ALIASES && l->req->alias[0] != '\0') {
+        TRY(dir_name_parse_alias(l->rc->arena, slice_str(l->req->alias), &after));
+        dir_key_name(out, l->store, l->table, &after);
+    }
     if (after_text.n == 0) {
         return OK;
     }

@@ -67,7 +67,8 @@ static bool level_allows(const struct proposer *p, unsigned method, struct slice
 static bool keeps_expunged(const struct proposer *p, unsigned method)
 {
     struct volume_stats v;
-    bool expunges = method == METHOD_EXPUNGE || method == METHOD_MAILBOX_DELETE || method == METHOD_PURGE;
+    bool expunges = method == METHOD_EXPUNGE || method == METHOD_MAILBOX_DELETE || method == METHOD_PURGE ||
+                    method == METHOD_ACCOUNT_REMOVE;
     if (!expunges || p->node->undelete_retention_ms == 0 || node_table_level(p->cluster->table) < LEVEL_KEEP) {
         return false;
     }

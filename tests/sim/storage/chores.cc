@@ -381,6 +381,7 @@ void World::end_empty()
         for (auto &[id, a] : s.accounts) {
             Pb__OpAccountRemove op = PB__OP_ACCOUNT_REMOVE__INIT;
             op.account = id;
+            op.erase = true;
             queue_.push_back(request(a->shard, METHOD_ACCOUNT_REMOVE, id, &op.base));
         }
     }

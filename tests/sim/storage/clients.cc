@@ -46,7 +46,7 @@ void World::client_op()
 {
     uint32_t shard = static_cast<uint32_t>(1 + below(options_.shards - 1));
     AccountRef a = some_account(shard);
-    if (a == nullptr || chance(4)) {
+    if (a == nullptr || chance(options_.level >= 5 ? 10 : 4)) {
         op_account();
         return;
     }

@@ -1,4 +1,6 @@
 /* What clients ask for besides mail: folders, quota, accounts, the directory. */
+#include <algorithm>
+
 #include "proto/rpc/flags.h"
 #include "world.h"
 
@@ -73,6 +75,39 @@ std::string World::address()
     return "u" + std::to_string(below(12)) + "@sim.test";
 }
 
+/* The directory's half and the account's half are sent at once, so either may fail without the other. */
+bool World::op_rename_or_restore()
+{
+    const auto &accounts = model.shards[1 + below(options_.shards - 1)].accounts;
+    if (accounts.empty()) {
+        return false;
+    }
+    AccountRef a = std::next(accounts.begin(), static_cast<long>(below(accounts.size())))->second;
+    std::string name = address();
+    auto named =
+        std::find_if(model.names.begin(), model.names.end(), [&a](const auto &n) { return n.second.account == a->id; });
+    if (a->live) {
+        Pb__OpDirAccountRename dir = PB__OP_DIR_ACCOUNT_RENAME__INIT;
+        Pb__OpAccountRename op = PB__OP_ACCOUNT_RENAME__INIT;
+        dir.from = text(named != model.names.end() ? named->first : a->name);
+        dir.to = op.name = text(name);
+        dir.account = op.account = a->id;
+        submit(request(0, METHOD_DIR_ACCOUNT_RENAME, 0, &dir.base));
+        submit(request(a->shard, METHOD_ACCOUNT_RENAME, a->id, &op.base));
+        return true;
+    }
+    Pb__OpDirAccountRestore dir = PB__OP_DIR_ACCOUNT_RESTORE__INIT;
+    Pb__OpAccountRestore op = PB__OP_ACCOUNT_RESTORE__INIT;
+    dir.name = op.name = text(chance(70) ? a->name : name);
+    dir.account = op.account = a->id;
+    dir.shard = a->shard;
+    if (a->removed_ms != 0) {
+        submit(request(0, METHOD_DIR_ACCOUNT_RESTORE, 0, &dir.base));
+    }
+    submit(request(a->shard, METHOD_ACCOUNT_RESTORE, a->id, &op.base));
+    return true;
+}
+
 void World::op_account()
 {
     size_t live = 0;
@@ -104,14 +139,18 @@ void World::op_account()
         }
         return;
     }
+    if (options_.level >= 5 && chance(50) && op_rename_or_restore()) {
+        return;
+    }
     if (live < options_.accounts_max) {
         op_directory();
-    } else if (chance(25)) {
+    } else if (chance(options_.level >= 5 ? 60 : 25)) {
         AccountRef a = some_account(static_cast<uint32_t>(1 + below(options_.shards - 1)));
         if (a != nullptr) {
             Pb__OpAccountRemove op = PB__OP_ACCOUNT_REMOVE__INIT;
             Pb__OpDirAccountRemove name = PB__OP_DIR_ACCOUNT_REMOVE__INIT;
             op.account = a->id;
+            op.erase = chance(10);
             name.name = text(a->name);
             submit(request(0, METHOD_DIR_ACCOUNT_REMOVE, 0, &name.base));
             submit(request(a->shard, METHOD_ACCOUNT_REMOVE, a->id, &op.base));

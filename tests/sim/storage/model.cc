@@ -108,6 +108,10 @@ Outcome Model::run(const Entry &e)
         {METHOD_ACCOUNT_CREATE, &Model::account_create},
         {METHOD_ACCOUNT_CREATE_MANY, &Model::account_create_many},
         {METHOD_ACCOUNT_REMOVE, &Model::account_remove},
+        {METHOD_DIR_ACCOUNT_RENAME, &Model::dir_account_rename},
+        {METHOD_DIR_ACCOUNT_RESTORE, &Model::dir_account_restore},
+        {METHOD_ACCOUNT_RENAME, &Model::account_rename},
+        {METHOD_ACCOUNT_RESTORE, &Model::account_restore},
         {METHOD_QUOTA_SET, &Model::quota_set},
         {METHOD_CREDENTIALS_SET, &Model::credentials_set},
         {METHOD_ACCOUNT_DISABLE, &Model::account_disable},
@@ -301,6 +305,10 @@ Outcome Model::purge(const Entry &e)
     }
     for (uint64_t index : drop) {
         stage_drop(e.shard, index);
+    }
+    AccountRef kept = find_kept(e, req->account);
+    if (kept != nullptr && req->mailbox == 0 && drop.empty()) {
+        kept->purging = false;
     }
     if (req->account != 0) {
         return Outcome();

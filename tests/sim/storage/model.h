@@ -89,7 +89,8 @@ struct Account {
     uint32_t shard = 0;
     std::string name;
     bool live = true;
-    bool purging = false; /* a step of its purge was made */
+    uint64_t removed_ms = 0; /* if it can be brought back */
+    bool purging = false;    /* it was removed, and still may have uploads */
     uint64_t modseq = 0;
     uint64_t quota_bytes = 0;
     uint64_t quota_messages = 0;
@@ -209,6 +210,7 @@ class Model
   private:
     Outcome run(const Entry &e);
     AccountRef find(const Entry &e, uint64_t account) const;
+    AccountRef find_kept(const Entry &e, uint64_t account) const;
     enum err named(const Account &a, const std::string &name, MailboxRef *out) const;
     MailboxRef by_id(const Account &a, uint64_t mailbox) const;
     uint64_t tick(Account &a);
@@ -225,12 +227,16 @@ class Model
     Outcome dir_account_add(const Entry &e);
     Outcome dir_account_add_many(const Entry &e);
     Outcome dir_account_remove(const Entry &e);
+    Outcome dir_account_rename(const Entry &e);
+    Outcome dir_account_restore(const Entry &e);
     Outcome alias_set(const Entry &e);
     enum err dir_free(const std::string &name) const;
 
     Outcome account_create(const Entry &e);
     Outcome account_create_many(const Entry &e);
     Outcome account_remove(const Entry &e);
+    Outcome account_restore(const Entry &e);
+    Outcome account_rename(const Entry &e);
     Outcome quota_set(const Entry &e);
     Outcome credentials_set(const Entry &e);
     Outcome account_disable(const Entry &e);

@@ -169,20 +169,6 @@ Outcome Model::account_create_many(const Entry &e)
     return o;
 }
 
-Outcome Model::account_remove(const Entry &e)
-{
-    auto req = unpack<Pb__OpAccountRemove>(e.op);
-    Outcome o;
-    AccountRef a = find(e, req->account);
-    o.status = a == nullptr ? ERR_NOTFOUND : OK;
-    if (o.status == OK && !e.dry) {
-        a->live = false;
-        tick(*a);
-        o.changed = true;
-    }
-    return o;
-}
-
 Outcome Model::quota_set(const Entry &e)
 {
     auto req = unpack<Pb__OpQuotaSet>(e.op);

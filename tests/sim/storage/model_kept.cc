@@ -107,9 +107,17 @@ Outcome Model::kept_drop(const Entry &e)
     auto req = unpack<Pb__OpKeptDrop>(e.op);
     Outcome o;
     std::map<std::pair<uint64_t, uint64_t>, std::vector<KeptKey>> by_time;
+    AccountRef oldest;
+    uint64_t before_ms = req->before_ms;
+    for (const auto &[id, a] : shards[e.shard].accounts) {
+        if (a->removed_ms != 0 && a->removed_ms < before_ms) {
+            oldest = a;
+            before_ms = a->removed_ms;
+        }
+    }
     for (const auto &[id, a] : shards[e.shard].accounts) {
         for (const auto &[key, k] : a->kept) {
-            if (std::get<0>(key) < req->before_ms) {
+            if (std::get<0>(key) < before_ms) {
                 by_time[{std::get<0>(key), id}].push_back(key);
             }
         }
@@ -120,6 +128,9 @@ Outcome Model::kept_drop(const Entry &e)
             shards[e.shard].accounts.at(at.second)->kept.erase(keys[i]);
             o.changed = true;
         }
+    }
+    if (oldest != nullptr && left > 0) {
+        oldest->removed_ms = 0;
     }
     return o;
 }

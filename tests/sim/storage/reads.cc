@@ -64,6 +64,21 @@ void Reader::check_account(Account &a, bool bodies, struct rng *r)
     }
 }
 
+void Reader::check_removed(const Account &a)
+{
+    Pb__ReadRemoved req = PB__READ_REMOVED__INIT;
+    std::string meta;
+    req.after = a.id - 1;
+    ASSERT_EQ(call(METHOD_REMOVED, &req.base, &meta, nullptr), OK);
+    auto res = unpack<Pb__ReadRemovedResult>(meta);
+    bool listed = res->n_accounts > 0 && res->accounts[0]->account == a.id;
+    ASSERT_EQ(listed ? res->accounts[0]->removed_ms : 0, a.removed_ms);
+    if (listed) {
+        EXPECT_EQ(res->accounts[0]->name, a.name);
+        EXPECT_EQ(res->accounts[0]->used_bytes, a.used_bytes());
+    }
+}
+
 void Reader::check_row(Account &a)
 {
     Pb__ReadAccount req = PB__READ_ACCOUNT__INIT;
@@ -72,6 +87,7 @@ void Reader::check_row(Account &a)
     enum err e = call(METHOD_ACCOUNT, &req.base, &meta, nullptr);
     if (!a.live) {
         EXPECT_EQ(e, ERR_NOTFOUND);
+        check_removed(a);
         return;
     }
     ASSERT_EQ(e, OK) << "the account is not there";

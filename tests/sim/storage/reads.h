@@ -31,6 +31,7 @@ class Reader
     void sync(Session *s, struct rng *r);
 
   private:
+    void check_removed(const Account &a);
     void check_row(Account &a);
     void check_kept(const Account &a);
     void folder(Account &a, const Pb__MailboxInfo &info, std::set<std::string> *left);

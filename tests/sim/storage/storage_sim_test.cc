@@ -20,7 +20,7 @@ mail::WorldOptions options_of(uint64_t seed)
     o.ops_per_step = 2 + static_cast<int>(seed % 11);
     o.handoff_outages = env("PB_SIM_HANDOFF_OUTAGES", 0) != 0;
     o.trace = env("PB_SIM_TRACE", 0) != 0;
-    o.level = 2 + seed / 2 % 3;
+    o.level = static_cast<uint8_t>(std::min<uint64_t>(2 + seed / 2 % 5, 5));
     o.node.shards = o.shards;
     o.node.log_entries_max = 1 + seed % 13;
     o.node.dead_retention_ms = seed % 3 == 0 ? 60000 : 0;

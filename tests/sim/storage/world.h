@@ -189,6 +189,7 @@ class World : public sim::Workload
     void upload_begin(uint32_t shard);
     void upload_chunk(const std::shared_ptr<Upload> &u);
     void op_account();
+    bool op_rename_or_restore();
     std::string address();
 
     /* chores.cc */

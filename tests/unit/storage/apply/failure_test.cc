@@ -3,6 +3,7 @@
 #include <functional>
 #include <set>
 
+#include "proto/rpc/level.h"
 #include "proto/schema/queue_admin.pb-c.h"
 #include "storage/apply/mover.h"
 #include "storage/apply/op.h"
@@ -30,6 +31,7 @@ struct Entry {
     size_t arrived = 0;               /* so many requests of a move into the shard are applied first */
     std::vector<uint32_t> steps = {}; /* the move of kMover goes through these first */
     size_t queued = 0;                /* so many steps of the queue's story are applied first */
+    int kept = 0;                     /* 1: the removed account is kept; 2: and its uploads are gone */
 };
 
 const std::vector<queue_requests::Step> &queue_steps()
@@ -251,6 +253,9 @@ using Fault = std::function<void(Shard &, uint64_t)>;
 void prepare(Shard &s, const Entry &entry)
 {
     s.shard.v == 0 ? set_up_directory(s) : set_up(s);
+    if (entry.kept != 0 || entry.method == METHOD_ACCOUNT_REMOVE || entry.method == METHOD_ALIAS_SET) {
+        s.level = LEVEL_ACCOUNTS;
+    }
     for (size_t i = 0; i < entry.queued; i++) {
         const auto &step = queue_steps()[i];
         ASSERT_EQ(OK, s.apply_head(s.head_of(step.method, 12, {}), step.op, step.body).status);
@@ -258,7 +263,13 @@ void prepare(Shard &s, const Entry &entry)
     if (entry.removed != 0) {
         Pb__OpAccountRemove op = PB__OP_ACCOUNT_REMOVE__INIT;
         op.account = entry.removed;
+        op.erase = entry.kept == 0;
+        s.keeps = true;
         ASSERT_EQ(OK, s.apply(METHOD_ACCOUNT_REMOVE, &op.base, entry.removed).status);
+        s.keeps = false;
+    }
+    if (entry.kept == 2) {
+        s.purge_all();
     }
     for (size_t i = 0; i < entry.arrived; i++) {
         const Entry &a = arrival_requests()[i];
@@ -697,6 +708,14 @@ std::vector<Entry> directory_entries()
     Pb__OpDirAccountRemove r = PB__OP_DIR_ACCOUNT_REMOVE__INIT;
     r.name = n2;
     e.push_back({METHOD_DIR_ACCOUNT_REMOVE, pack(r), 0, ""});
+    Pb__OpDirAccountRename rename = PB__OP_DIR_ACCOUNT_RENAME__INIT;
+    Pb__OpDirAccountRestore restore = PB__OP_DIR_ACCOUNT_RESTORE__INIT;
+    rename.from = n2;
+    rename.to = const_cast<char *>("old@example.test");
+    restore.name = n1;
+    rename.account = restore.account = restore.shard = 1;
+    e.push_back({METHOD_DIR_ACCOUNT_RENAME, pack(rename), 0, ""});
+    e.push_back({METHOD_DIR_ACCOUNT_RESTORE, pack(restore), 0, ""});
     SettingOp grants(PB__SETTING_KIND__SETTING_IDENTITIES, "alice@example.test", 5000);
     SettingOp policy(PB__SETTING_KIND__SETTING_STS, "another.test");
     e.push_back({METHOD_SETTING_SET, pack(policy.op), 0, ""});
@@ -707,9 +726,11 @@ std::vector<Entry> directory_entries()
     al.address = const_cast<char *>("team@example.test");
     al.targets = names;
     al.n_targets = 2;
+    al.compare = true;
     e.push_back({METHOD_ALIAS_SET, pack(al), 0, ""});
     al.address = const_cast<char *>("old@example.test");
     al.n_targets = 0;
+    al.compare = false;
     al.remove = true;
     e.push_back({METHOD_ALIAS_SET, pack(al), 0, ""});
     Pb__OpNodeSet node = PB__OP_NODE_SET__INIT;
@@ -749,6 +770,35 @@ std::vector<Entry> directory_entries()
     return e;
 }
 
+std::vector<Entry> restore_entries()
+{
+    std::vector<Entry> e;
+    auto after_removal = [&e](enum method m, const std::string &op, uint64_t account, int kept) {
+        e.push_back({m, op, account, "", 0, kAlice});
+        e.back().kept = kept;
+    };
+    static const std::string directory(5000, 'd');
+    Pb__OpAccountRemove gone = PB__OP_ACCOUNT_REMOVE__INIT;
+    gone.account = kAlice;
+    gone.directory = bin(directory);
+    e.push_back({METHOD_ACCOUNT_REMOVE, pack(gone), kAlice, "", 0, 0, true});
+    gone.erase = true;
+    after_removal(METHOD_ACCOUNT_REMOVE, pack(gone), kAlice, 1);
+    Pb__OpPurge purge = PB__OP_PURGE__INIT;
+    purge.account = kAlice;
+    after_removal(METHOD_PURGE, pack(purge), kAlice, 1);
+    Pb__OpKeptDrop drop = PB__OP_KEPT_DROP__INIT;
+    drop.before_ms = UINT64_MAX;
+    after_removal(METHOD_KEPT_DROP, pack(drop), 0, 2);
+    Pb__OpAccountRestore restore = PB__OP_ACCOUNT_RESTORE__INIT;
+    Pb__OpAccountRename rename = PB__OP_ACCOUNT_RENAME__INIT;
+    restore.account = rename.account = kAlice;
+    restore.name = rename.name = const_cast<char *>("anna@example.test");
+    after_removal(METHOD_ACCOUNT_RESTORE, pack(restore), kAlice, 2);
+    e.push_back({METHOD_ACCOUNT_RENAME, pack(rename), kAlice, ""});
+    return e;
+}
+
 /* This request is never an entry. The leader checks it and stores the chunk beside the log. */
 Entry chunk_request()
 {
@@ -774,6 +824,9 @@ void each_entry(const Loop &loop)
     loop(1, {METHOD_PURGE, pack(purge), 12, "", 0, 12, false, 0, {}, queued});
     loop(1, {METHOD_TRACE_DROP, "", 0, "", 0, 0, false, 0, {}, queued}); /* keeps no byte */
     for (const Entry &e : move_entries()) {
+        loop(1, e);
+    }
+    for (const Entry &e : restore_entries()) {
         loop(1, e);
     }
     for (const Entry &e : directory_entries()) {

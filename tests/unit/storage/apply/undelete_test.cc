@@ -390,6 +390,7 @@ TEST_F(Undelete, a_removed_account_drops_what_it_kept)
     ASSERT_EQ(OK, s.append(kAlice, "INBOX", simple_mail(2)).status);
     Pb__OpAccountRemove op = PB__OP_ACCOUNT_REMOVE__INIT;
     op.account = kAlice;
+    op.erase = true;
     ASSERT_EQ(OK, s.apply(METHOD_ACCOUNT_REMOVE, &op.base, kAlice).status);
     EXPECT_EQ("", s.check());
     s.purge_all();

@@ -78,6 +78,7 @@ class MethodFailure : public ::testing::Test
         put_log(&s, kLogFirst,
                 {{REPL_ENTRY_COMMAND, 3, "an entry", std::string(9000, 'b')}, {REPL_ENTRY_BARRIER, 4, "", ""}});
         move_accounts();
+        remove_account();
         fill_queue();
         fill_directory();
         ASSERT_EQ(OK, tell_sessions(1).status);
@@ -94,6 +95,17 @@ class MethodFailure : public ::testing::Test
         q.sessions = rows;
         q.n_sessions = 1;
         return s.read(METHOD_SESSIONS, &q.base);
+    }
+
+    void remove_account()
+    {
+        static const std::string known(5000, 'd');
+        Pb__OpAccountRemove op = PB__OP_ACCOUNT_REMOVE__INIT;
+        op.account = 77;
+        op.directory = bin(known);
+        s.level = LEVEL_ACCOUNTS;
+        ASSERT_EQ(OK, s.create_account(op.account));
+        ASSERT_EQ(OK, s.apply(METHOD_ACCOUNT_REMOVE, &op.base, op.account).status);
     }
 
     /* One leaves, another comes. */
@@ -245,6 +257,9 @@ class MethodFailure : public ::testing::Test
         add(METHOD_WATCH, ask(&s, METHOD_WATCH, watch));
         Pb__ReadMoves moves = PB__READ_MOVES__INIT;
         add(METHOD_MOVES, ask(&s, METHOD_MOVES, moves));
+        Pb__ReadRemoved removed = PB__READ_REMOVED__INIT;
+        removed.name = const_cast<char *>("user77@example.test");
+        add(METHOD_REMOVED, ask(&s, METHOD_REMOVED, removed));
         Pb__ReadPop3Lock lock = PB__READ_POP3_LOCK__INIT;
         static std::string token(16, 't');
         lock.account = kAlice;

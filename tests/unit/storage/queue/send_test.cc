@@ -341,6 +341,23 @@ TEST_F(Sending, the_mail_of_a_removed_account_is_dropped_in_steps_and_traced)
     EXPECT_NE(std::string::npos, history().find("DROPPED"));
 }
 
+TEST_F(Sending, the_mail_of_a_removed_account_does_not_leave_when_the_account_comes_back)
+{
+    Pb__OpAccountRemove gone = PB__OP_ACCOUNT_REMOVE__INIT;
+    Pb__OpAccountRestore back = PB__OP_ACCOUNT_RESTORE__INIT;
+    gone.account = back.account = kAlice;
+    back.name = const_cast<char *>("alice@example.test");
+    post();
+    one.keeps = true;
+    one.level = LEVEL_ACCOUNTS;
+    apply(METHOD_ACCOUNT_REMOVE, wire(gone.base), kAlice);
+    EXPECT_EQ(ERR_LOCKED, one.apply(METHOD_ACCOUNT_RESTORE, &back.base, kAlice).status);
+    one.purge_all();
+    EXPECT_EQ(OK, one.apply(METHOD_ACCOUNT_RESTORE, &back.base, kAlice).status);
+    EXPECT_EQ("", queue() + one.check());
+    EXPECT_NE(std::string::npos, history().find("DROPPED"));
+}
+
 TEST_F(Sending, the_check_misses_no_row_of_the_queue_that_is_lost_or_cut)
 {
     post({kAlice, {{"a@x"}, {"b@y"}}});

@@ -1,0 +1,43 @@
+/* OpAccountRestore: an account that was removed and kept lives again, with its mail, password and quota. ERR_NOTFOUND,
+ * ERR_INVAL, ERR_LIMIT; ERR_LOCKED: its queued mail has not been dropped yet, and must not leave after all. */
+#include "storage/apply/account_op.h"
+#include "storage/apply/purge_queue.h"
+#include "storage/mailbox/restorable.h"
+
+struct plan {
+    struct op_account *account;
+    struct account_secret secret;
+};
+
+static enum err account_restore_prepare(struct op_context *ox, const void *request, void *plan)
+{
+    const Pb__OpAccountRestore *req = request;
+    struct plan *p = plan;
+    struct purge_queued q;
+    TRY(account_op_restorable(ox, req->account, &p->account));
+    enum err e = purge_queue_get(&ox->store, p->account->id, 0, &q);
+    if (e == OK) {
+        return ERR_LOCKED;
+    }
+    TRY(store_optional(e));
+    return account_op_secret_renamed(ox, p->account, req->name, &p->secret);
+}
+
+static enum err account_restore_commit(struct op_context *ox, const void *request, void *plan, struct buf *result)
+{
+    const struct plan *p = plan;
+    (void)request;
+    (void)result;
+    (void)op_modseq(ox, p->account);
+    p->account->row.state = ACCOUNT_LIVE;
+    TRY(restorable_del(&ox->store, p->account->id));
+    return account_op_secret_put(ox, p->account, &p->secret);
+}
+
+STORAGE_OP(account_restore) = {
+    .method = METHOD_ACCOUNT_RESTORE, /* not `grows`: a full disk is about to drop what this saves */
+    .level = LEVEL_ACCOUNTS,
+    .plan_bytes = sizeof(struct plan),
+    .prepare = account_restore_prepare,
+    .commit = account_restore_commit,
+};

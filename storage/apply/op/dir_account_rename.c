@@ -1,0 +1,95 @@
+/* OpDirAccountRename: a user's name, forward and settings move to a new name. The old name becomes an alias of it in
+ * the same step, so no mail is refused meanwhile. The new name may be an alias that leads to the old one only.
+ * ERR_NOTFOUND (the user, or the new domain), ERR_EXISTS, ERR_INVAL. */
+#include "storage/apply/dir_op.h"
+#include "storage/directory/renamed.h"
+#include "storage/directory/settings.h"
+
+struct plan {
+    struct dir_name from;
+    struct dir_name to;
+    char *from_text;
+    char *to_text;
+    struct dir_account account;
+    struct dir_targets forward;
+};
+
+static enum err check_new_name(struct op_context *ox, const struct plan *p)
+{
+    struct dir_account taken;
+    struct dir_targets alias;
+    enum err e = dir_account_get(&ox->store, &p->to, &taken);
+    if (e == OK) {
+        return ERR_EXISTS;
+    }
+    TRY(store_optional(e));
+    e = dir_alias_get(&ox->store, &p->to, ox->arena, &alias);
+    if (e == OK && (alias.n != 1 || !slice_ieq_str(alias.list[0], p->from_text))) {
+        return ERR_EXISTS;
+    }
+    return store_optional(e);
+}
+
+static enum err dir_account_rename_prepare(struct op_context *ox, const void *request, void *plan)
+{
+    const Pb__OpDirAccountRename *req = request;
+    struct plan *p = plan;
+    TRY(dir_op_name(ox, req->from, &p->from));
+    TRY(dir_op_name(ox, req->to, &p->to));
+    p->from_text = dir_name_text(ox->arena, &p->from);
+    p->to_text = dir_name_text(ox->arena, &p->to);
+    if (p->from_text == NULL || p->to_text == NULL) {
+        return ERR_NOMEM;
+    }
+    if (strlen(p->to_text) > DIR_ADDRESS_BYTES_MAX) {
+        return ERR_INVAL;
+    }
+    TRY(dir_account_get(&ox->store, &p->from, &p->account));
+    if (p->account.account.v != req->account) {
+        return ERR_NOTFOUND;
+    }
+    TRY(store_optional(dir_alias_get(&ox->store, &p->from, ox->arena, &p->forward)));
+    return check_new_name(ox, p);
+}
+
+static enum err move_settings(struct op_context *ox, const struct plan *p)
+{
+    for (const struct dir_setting_kind *k = dir_setting_kinds; k->id != PB__SETTING_KIND__SETTING_NONE; k++) {
+        Pb__Setting *setting = NULL;
+        if ((k->forms & DIR_SETTING_USER) != 0) {
+            TRY(store_optional(dir_setting_get(&ox->store, k->id, p->from_text, ox->arena, &setting)));
+        }
+        if (setting != NULL) {
+            setting->name = p->to_text;
+            setting->version = ox->pos.index;
+            TRY(dir_setting_put(&ox->store, setting));
+        }
+    }
+    return dir_settings_del_user(&ox->store, ox->arena, &p->from);
+}
+
+static enum err dir_account_rename_commit(struct op_context *ox, const void *request, void *plan, struct buf *result)
+{
+    const struct plan *p = plan;
+    struct dir_targets pointer = {.list = {slice_str(p->to_text)}, .n = 1};
+    (void)request;
+    (void)result;
+    ox->changed = true;
+    TRY(dir_account_del(&ox->store, &p->from));
+    TRY(dir_account_put(&ox->store, &p->to, &p->account));
+    TRY(dir_renamed_put(&ox->store, p->account.account, &p->to));
+    TRY(dir_alias_del(&ox->store, &p->to));
+    TRY(dir_alias_put(&ox->store, &p->to, &p->forward));
+    TRY(dir_alias_del(&ox->store, &p->from));
+    TRY(dir_alias_put(&ox->store, &p->from, &pointer));
+    return move_settings(ox, p);
+}
+
+STORAGE_OP(dir_account_rename) = {
+    .method = METHOD_DIR_ACCOUNT_RENAME,
+    .grows = true,
+    .level = LEVEL_ACCOUNTS,
+    .plan_bytes = sizeof(struct plan),
+    .prepare = dir_account_rename_prepare,
+    .commit = dir_account_rename_commit,
+};

@@ -1,0 +1,89 @@
+/* The rows of accounts that were removed and are kept, and the directory's rows of accounts that were renamed. */
+#include "proto/base/scope.h"
+#include "storage/check/check_internal.h"
+#include "storage/directory/renamed.h"
+#include "storage/mailbox/restorable.h"
+
+#define NAME_ARENA_BYTES (64 * 1024)
+
+enum err check_restorable(struct check_account *a, const struct key *row_key)
+{
+    struct restorable r;
+    struct key k;
+    struct slice value;
+    bool found;
+    TRY(check_found(restorable_get(&a->run->store, a->id, &r), &found));
+    if (found) {
+        restorable_time_key(&k, &a->run->store, &r);
+        TRY(check_get(a->run, &k, &value, &found));
+    }
+    if (found != (a->row.state == ACCOUNT_RESTORABLE)) {
+        check_report(a->run, row_key,
+                     "an account that is kept without the rows of its removal, or the other way round");
+    }
+    return OK;
+}
+
+static enum err removed_row(void *ctx, const struct key *prefix, struct slice rest, struct slice value)
+{
+    struct check_run *r = ctx;
+    struct account_row row;
+    bool found = false;
+    (void)value;
+    if (rest.n == 10) {
+        TRY(check_found(account_get(&r->store, (struct account_id){get_be64(rest.p)}, &row), &found));
+    }
+    if (!found || row.state != ACCOUNT_RESTORABLE) {
+        check_report_row(r, prefix, rest, "a removal of no account that is kept");
+    }
+    return OK;
+}
+
+static enum err removed_time_row(void *ctx, const struct key *prefix, struct slice rest, struct slice value)
+{
+    struct check_run *r = ctx;
+    struct restorable kept;
+    bool found = false;
+    (void)value;
+    if (rest.n == 16) {
+        TRY(check_found(restorable_get(&r->store, (struct account_id){get_be64(rest.p + 8)}, &kept), &found));
+    }
+    if (!found || kept.removed_ms != get_be64(rest.p)) {
+        check_report_row(r, prefix, rest, "a time at which no account that is kept was removed");
+    }
+    return OK;
+}
+
+static enum err renamed_account(struct check_run *r, struct account_id a, struct dir_account *out)
+{
+    struct dir_name name;
+    SCOPED_ARENA(arena, NAME_ARENA_BYTES);
+    TRY(dir_renamed_get(&r->store, a, &arena, &name));
+    return dir_account_get(&r->store, &name, out);
+}
+
+static enum err renamed_row(void *ctx, const struct key *prefix, struct slice rest, struct slice value)
+{
+    struct check_run *r = ctx;
+    struct dir_account named;
+    bool found = false;
+    (void)value;
+    if (rest.n == 8) {
+        TRY(check_found(renamed_account(r, (struct account_id){get_be64(rest.p)}, &named), &found));
+    }
+    if (!found || named.account.v != get_be64(rest.p)) {
+        check_report_row(r, prefix, rest, "a renamed account whose name is not its own");
+    }
+    return OK;
+}
+
+enum err check_names(struct check_run *r)
+{
+    struct key prefix;
+    key_shard(&prefix, &r->store, SHARD_REMOVED);
+    TRY(check_walk(r, &prefix, r, removed_row));
+    key_shard(&prefix, &r->store, SHARD_REMOVED_TIMES);
+    TRY(check_walk(r, &prefix, r, removed_time_row));
+    dir_key(&prefix, &r->store, DIRECTORY_RENAMED);
+    return check_walk(r, &prefix, r, renamed_row);
+}

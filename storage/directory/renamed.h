@@ -1,0 +1,24 @@
+/* Today's name of each account that was ever renamed. A rename changes the directory first and the account's shard
+ * afterwards. A move between shards may end at any time, and names the account as its shard knew it then. This table
+ * leads such a move to the right name. */
+#ifndef STORAGE_DIRECTORY_RENAMED_H
+#define STORAGE_DIRECTORY_RENAMED_H
+
+#include "storage/directory/directory.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+MUST_CHECK enum err dir_renamed_put(const struct store *s, struct account_id a, const struct dir_name *n);
+/* In the arena. ERR_NOTFOUND. */
+MUST_CHECK enum err dir_renamed_get(const struct store *s, struct account_id a, struct arena *arena,
+                                    struct dir_name *out);
+/* Nothing happens when there is none. */
+MUST_CHECK enum err dir_renamed_del(const struct store *s, struct account_id a);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* STORAGE_DIRECTORY_RENAMED_H */

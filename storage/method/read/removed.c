@@ -1,0 +1,89 @@
+/* ReadRemoved: the shard's accounts that were removed and can be brought back, a page at a time. */
+#include "proto/base/scope.h"
+#include "storage/mailbox/restorable.h"
+#include "storage/mailbox/secret.h"
+#include "storage/method/read.h"
+
+#define LOOK_MAX 400 /* accounts a page; so many fit a reply with the longest names */
+
+struct listing {
+    struct read_context *rc;
+    struct store store;
+    struct slice name;
+    Pb__ReadRemovedResult answer;
+};
+
+static enum err directory_add(struct listing *l, struct account_id a, Pb__RemovedAccount *item)
+{
+    SCOPED_BUF(packed, RESTORABLE_DIRECTORY_BYTES_MAX);
+    TRY(restorable_directory(&l->store, a, &packed));
+    item->directory.len = packed.len;
+    item->directory.data = (uint8_t *)arena_slice_str(l->rc->arena, buf_slice(&packed));
+    if (item->directory.data == NULL) {
+        return ERR_NOMEM;
+    }
+    return OK;
+}
+
+static enum err removed_add(struct listing *l, const struct restorable *r)
+{
+    struct account_row row;
+    struct secret secret;
+    TRY(store_required(secret_get(&l->store, r->account, &secret)));
+    if (l->name.n > 0 && !slice_ieq(secret.name, l->name)) {
+        return OK;
+    }
+    TRY(store_required(account_get(&l->store, r->account, &row)));
+    Pb__RemovedAccount *item = arena_alloc(l->rc->arena, sizeof(*item));
+    char *name = arena_slice_str(l->rc->arena, secret.name);
+    if (item == NULL || name == NULL) {
+        return ERR_NOMEM;
+    }
+    pb__removed_account__init(item);
+    item->account = r->account.v;
+    item->name = name;
+    item->removed_ms = r->removed_ms;
+    item->used_bytes = row.used_bytes;
+    item->used_messages = row.used_messages;
+    l->answer.accounts[l->answer.n_accounts++] = item;
+    if (l->name.n == 0) {
+        return OK;
+    }
+    return directory_add(l, r->account, item);
+}
+
+/* With a name, a page ends at the first account that had it: its `directory` may fill the reply. */
+static enum err removed_page(struct listing *l, uint64_t after)
+{
+    for (unsigned i = 0; i < LOOK_MAX && (l->name.n == 0 || l->answer.n_accounts == 0); i++) {
+        struct restorable r;
+        enum err e = restorable_seek(&l->store, (struct account_id){after + 1}, &r);
+        if (e != OK) {
+            return store_optional(e);
+        }
+        TRY(removed_add(l, &r));
+        after = r.account.v;
+    }
+    l->answer.next = after;
+    return OK;
+}
+
+static enum err removed_run(struct read_context *rc, const ProtobufCMessage *request, struct buf *meta,
+                            struct buf *attach)
+{
+    const Pb__ReadRemoved *req = (const Pb__ReadRemoved *)request;
+    struct listing l = {
+        .rc = rc, .store = method_store(rc), .name = slice_str(req->name), .answer = PB__READ_REMOVED_RESULT__INIT};
+    (void)attach;
+    l.answer.accounts = arena_calloc(rc->arena, LOOK_MAX, sizeof(*l.answer.accounts));
+    if (l.answer.accounts == NULL) {
+        return ERR_NOMEM;
+    }
+    TRY(removed_page(&l, req->after));
+    return pb_pack(&l.answer.base, meta);
+}
+
+STORAGE_METHOD(removed) = {
+    .method = METHOD_REMOVED,
+    .run = removed_run,
+};
