@@ -61,7 +61,8 @@ const struct config_key config_keys[] = {
           "entry for every 16 KiB of them. An incremental backup needs the log since the last backup. Deleted mail "
           "takes space until its log entry is gone."),
     MS("storage.undelete_retention", storage_undelete_ms, "0 s", 0, 3650 * DAY,
-       "How long expunged messages are kept for `pillarbox ctl account undelete`; quotas do not count them. 0: nothing "
+       "How long expunged messages are kept for `pillarbox ctl account undelete`, and removed accounts for `pillarbox "
+       "ctl user restore`; quotas do not count them. 0: nothing "
        "is kept. Set the same on all nodes. A lower value deletes what is older. On a nearly full disk nothing more is "
        "kept, and the oldest kept messages are deleted first."),
     MS("storage.dedupe_window", storage_dedupe_ms, "15 min", 6 * MINUTE, DAY,

@@ -97,7 +97,9 @@ MUST_CHECK enum err ctl_credentials(struct ctl *c, Pb__Credentials *out);
 bool ctl_flag(int *argc, char **argv, const char *name);
 /* Finds "--name value" in the arguments and removes both; NULL when absent. */
 const char *ctl_option(int *argc, char **argv, const char *name);
-/* Creates or retries one account: name reserved in the directory, then made in its shard. */
-MUST_CHECK enum err ctl_account_make(struct ctl *c, const char *address, Pb__Credentials *cred, uint64_t quota_bytes);
+/* Creates or retries one account: name reserved in the directory, then made in its shard. It gets its domain's default
+ * quota, with other bytes unless quota_bytes is NULL. */
+MUST_CHECK enum err ctl_account_make(struct ctl *c, const char *address, Pb__Credentials *cred,
+                                     const uint64_t *quota_bytes);
 
 #endif /* DEPLOY_PROGRAM_CTL_H */

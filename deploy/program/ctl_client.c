@@ -10,7 +10,9 @@
 
 #include "deploy/program/ctl_audit.h"
 #include "deploy/program/ctl_names.h"
+#include "deploy/program/ctl_quota.h"
 #include "proto/base/clock.h"
+#include "proto/base/fault.h"
 #include "proto/base/rng.h"
 #include "proto/base/scope.h"
 #include "proto/rpc/socket.h"
@@ -179,6 +181,9 @@ static enum err exchange_send(struct ctl *c, const struct ctl_exchange *x)
 
 enum err ctl_exchange(struct ctl *c, const struct ctl_exchange *x)
 {
+    if (x->method <= METHOD_WRITE_MAX) {
+        fault_pass(FAULT_CTL_WRITE);
+    }
     enum err e = exchange_send(c, x);
     ctl_audit_answered(c->audit, x->method, e);
     return e;
@@ -247,19 +252,25 @@ static enum err name_reserve(struct ctl *c, char *name, struct shard_id *out_sha
     return OK;
 }
 
-enum err ctl_account_make(struct ctl *c, const char *address, Pb__Credentials *cred, uint64_t quota_bytes)
+enum err ctl_account_make(struct ctl *c, const char *address, Pb__Credentials *cred, const uint64_t *quota_bytes)
 {
     struct shard_id shard;
     struct account_id account;
+    struct ctl_quota quota;
     char *name; /* the account's own row has the same name as the directory */
     TRY(ctl_name(c, address, &name));
     TRY(name_reserve(c, name, &shard, &account));
+    TRY(ctl_quota_default(c, strrchr(name, '@') + 1, &quota));
+    if (quota_bytes != NULL) {
+        quota.bytes = *quota_bytes;
+    }
     Pb__OpAccountCreate create = PB__OP_ACCOUNT_CREATE__INIT;
     create.account = account.v;
     create.name = name;
     create.credentials = cred;
-    create.quota_bytes = quota_bytes;
-    ctl_audit(c, name, "", arena_printf(&c->arena, "quota_bytes=%" PRIu64, quota_bytes));
+    create.quota_bytes = quota.bytes;
+    create.quota_messages = quota.messages;
+    ctl_audit(c, name, "", ctl_quota_words(c, &quota));
     return ctl_call(c, shard, account, METHOD_ACCOUNT_CREATE, &create.base, NULL);
 }
 

@@ -1,5 +1,7 @@
 #include "deploy/program/ctl_quota.h"
 
+#include <inttypes.h>
+
 #include "deploy/program/ctl_setting.h"
 
 enum err ctl_quota_default(struct ctl *c, const char *domain, struct ctl_quota *out)
@@ -14,4 +16,9 @@ enum err ctl_quota_default(struct ctl *c, const char *domain, struct ctl_quota *
         *out = (struct ctl_quota){.bytes = setting->quota->bytes, .messages = setting->quota->messages};
     }
     return OK;
+}
+
+const char *ctl_quota_words(struct ctl *c, const struct ctl_quota *q)
+{
+    return arena_printf(&c->arena, "quota_bytes=%" PRIu64 " quota_messages=%" PRIu64, q->bytes, q->messages);
 }

@@ -12,5 +12,7 @@ struct ctl_quota {
 
 /* domain: as it is stored. No limits where none were set, or the node is too old to know of them. */
 MUST_CHECK enum err ctl_quota_default(struct ctl *c, const char *domain, struct ctl_quota *out);
+/* For the audit log; NULL without memory. */
+const char *ctl_quota_words(struct ctl *c, const struct ctl_quota *q);
 
 #endif /* DEPLOY_PROGRAM_CTL_QUOTA_H */

@@ -1,14 +1,12 @@
 #include "deploy/program/ctl_setting.h"
 
 #include <stdio.h>
-#include <time.h>
 
+#include "deploy/program/ctl_level.h"
 #include "deploy/program/ctl_nodes.h"
-#include "proto/rpc/level.h"
+#include "storage/directory/settings.h"
 
 #define CHANGE_TRIES 50
-#define LEVEL_TRIES 400
-#define LEVEL_PAUSE_MS 25
 
 static enum err settings_read(struct ctl *c, const Pb__ReadSettings *req, Pb__ReadSettingsResult **out)
 {
@@ -66,30 +64,6 @@ enum err ctl_setting_list(struct ctl *c, Pb__SettingKind kind, ctl_setting_visit
     return e;
 }
 
-/* A new cluster begins at the first level and rises within seconds. At a level in between it waits for an upgrade of
- * the other nodes, if there are any. */
-static bool level_is_rising(struct ctl *c)
-{
-    const Pb__ReadMapResult *map;
-    if (ctl_map(c, &map) != OK || map->level < LEVEL_QUEUE) {
-        return false;
-    }
-    return map->n_nodes <= 1 || map->cluster == NULL || map->cluster->level <= LEVEL_FIRST ||
-           map->cluster->level >= LEVEL_QUEUE;
-}
-
-static enum err setting_write(struct ctl *c, const Pb__OpSettingSet *op)
-{
-    for (int i = 0; i < LEVEL_TRIES; i++) {
-        enum err e = ctl_call(c, (struct shard_id){0}, (struct account_id){0}, METHOD_SETTING_SET, &op->base, NULL);
-        if (e != ERR_UNSUPPORTED || !level_is_rising(c)) {
-            return e;
-        }
-        nanosleep(&(struct timespec){.tv_nsec = LEVEL_PAUSE_MS * 1000000L}, NULL);
-    }
-    return ERR_UNSUPPORTED;
-}
-
 enum err ctl_setting_change(struct ctl *c, Pb__SettingKind kind, const char *name, ctl_setting_edit edit, void *user)
 {
     enum err e = ERR_STALE;
@@ -104,7 +78,23 @@ enum err ctl_setting_change(struct ctl *c, Pb__SettingKind kind, const char *nam
             op.setting = &fresh;
         }
         TRY(edit(c, &op, user));
-        e = setting_write(c, &op);
+        e = ctl_level_write(c, dir_setting_level(op.setting),
+                            &(struct ctl_exchange){.method = METHOD_SETTING_SET, .message = &op.base});
+    }
+    return e;
+}
+
+enum err ctl_setting_copy(struct ctl *c, const Pb__Setting *setting, const char *name)
+{
+    Pb__OpSettingSet op = PB__OP_SETTING_SET__INIT;
+    Pb__Setting copy = *setting;
+    copy.name = (char *)(uintptr_t)name;
+    copy.version = 0;
+    op.setting = &copy;
+    op.compare = true;
+    enum err e = ctl_call(c, (struct shard_id){0}, (struct account_id){0}, METHOD_SETTING_SET, &op.base, NULL);
+    if (e == ERR_STALE) {
+        return OK;
     }
     return e;
 }

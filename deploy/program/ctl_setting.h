@@ -15,11 +15,13 @@ MUST_CHECK enum err ctl_setting_list(struct ctl *c, Pb__SettingKind kind, ctl_se
 
 /* Reads a setting, lets `edit` change op->setting or set op->remove, and writes it; begins again if somebody else has
  * changed it meanwhile. A setting that does not exist yet has version 0 and no value. An error of `edit` is returned,
- * and nothing is written. ERR_UNSUPPORTED: the cluster is below LEVEL_QUEUE. ERR_NOTFOUND: no such user or domain, or
+ * and nothing is written. ERR_UNSUPPORTED: the cluster's level is too low. ERR_NOTFOUND: no such user or domain, or
  * nothing to remove. ERR_LIMIT: too large, or too many of the kind. */
 typedef enum err (*ctl_setting_edit)(struct ctl *c, Pb__OpSettingSet *op, void *user);
 MUST_CHECK enum err ctl_setting_change(struct ctl *c, Pb__SettingKind kind, const char *name, ctl_setting_edit edit,
                                        void *user);
+/* Stores the value under another name too, unless that name has one. */
+MUST_CHECK enum err ctl_setting_copy(struct ctl *c, const Pb__Setting *setting, const char *name);
 
 /* As ctl_fail, and explains ERR_UNSUPPORTED and ERR_LIMIT. */
 int ctl_setting_fail(const char *what, const char *name, enum err e);

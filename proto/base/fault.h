@@ -36,7 +36,8 @@ extern "C" {
     X(REPLY_AFTER, "reply.after", false)                                                                               \
     X(HANDOFF_BEFORE, "handoff.before", false) /* mail for another shard, before it is delivered there, */             \
     X(HANDOFF_AFTER, "handoff.after", false)   /* delivered, its row not yet removed */                                \
-    X(ANSWER_BEFORE, "answer.before", false)   /* the frontend knows the result, but its client does not */
+    X(ANSWER_BEFORE, "answer.before", false)   /* the frontend knows the result, but its client does not */            \
+    X(CTL_WRITE, "ctl.write", false)           /* a command is about to send a write */
 
 enum fault_point {
 #define FAULT_ENUM(name, text, may_fail) FAULT_##name,

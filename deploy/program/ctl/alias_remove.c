@@ -1,12 +1,17 @@
+#include "deploy/program/ctl_alias.h"
 #include "deploy/program/ctl_input.h"
 #include "deploy/program/ctl_names.h"
 
-static enum err alias_remove(struct ctl *c, const char *name)
+static enum err alias_remove(struct ctl *c, const char *address)
 {
-    Pb__OpAliasSet op = PB__OP_ALIAS_SET__INIT;
-    op.remove = 1;
-    TRY(ctl_name(c, name, &op.address));
-    return ctl_call(c, (struct shard_id){0}, (struct account_id){0}, METHOD_ALIAS_SET, &op.base, NULL);
+    char *name;
+    struct ctl_targets old;
+    TRY(ctl_name(c, address, &name));
+    TRY(ctl_alias_replace(c, name, &(struct ctl_targets){.n = 0}, &old));
+    if (old.n == 0) {
+        return ERR_NOTFOUND;
+    }
+    return OK;
 }
 
 static int alias_remove_run(struct ctl *c, int argc, char **argv)
@@ -16,7 +21,7 @@ static int alias_remove_run(struct ctl *c, int argc, char **argv)
     }
     enum err e = alias_remove(c, argv[0]);
     if (e != OK) {
-        return ctl_missing("alias remove", argv[0], e, "there is no such alias (see `pillarbox ctl alias list`)");
+        return ctl_missing("alias remove", argv[0], e, CTL_NO_ALIAS);
     }
     return 0;
 }

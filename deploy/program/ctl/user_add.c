@@ -16,7 +16,7 @@ static int user_add_run(struct ctl *c, int argc, char **argv)
     if (ctl_credentials(c, &cred) != OK) {
         return 1;
     }
-    enum err e = ctl_account_make(c, argv[0], &cred, quota);
+    enum err e = ctl_account_make(c, argv[0], &cred, quota_text != NULL ? &quota : NULL);
     if (e != OK) {
         return ctl_missing("user add", argv[0], e, CTL_NO_DOMAIN);
     }
@@ -26,6 +26,6 @@ static int user_add_run(struct ctl *c, int argc, char **argv)
 CTL_CMD(user_add) = {
     .name = "user add",
     .args = "ADDRESS [--quota BYTES]",
-    .help = "make an account; the password comes from a prompt or stdin",
+    .help = "make an account; the password comes from a prompt or stdin; without --quota it gets its domain's default",
     .run = user_add_run,
 };

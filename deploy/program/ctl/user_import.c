@@ -36,7 +36,7 @@ static int user_import_run(struct ctl *c, int argc, char **argv)
     if (!hash_read(c, argv[0], scheme, &cred)) {
         return 1;
     }
-    enum err e = ctl_account_make(c, argv[0], &cred, 0);
+    enum err e = ctl_account_make(c, argv[0], &cred, NULL);
     if (e != OK) {
         return ctl_missing("user import", argv[0], e, CTL_NO_DOMAIN);
     }

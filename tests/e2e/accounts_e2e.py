@@ -1,0 +1,269 @@
+#!/usr/bin/env python3
+"""Users and domains that are renamed, removed users that come back, default quotas, and single targets of aliases."""
+
+import concurrent.futures
+import imaplib
+import itertools
+import os
+import re
+import signal
+from unittest import mock
+
+import case
+from queue_case import eventually
+from sending import SendingCase, letter, transact
+
+LETTER = letter("stranger@outside.test")
+
+
+class Accounts(SendingCase):
+    settings = {"storage.undelete_retention": "1 h"}
+
+    def ctl(self, *argv):
+        return self.server.ctl(*argv).stdout
+
+    def domain(self, name):
+        self.ctl("domain", "add", name, "--no-dkim")
+
+    def aliases(self, domain):
+        return {row["alias"]: row["targets"] for row in self.ask("alias", "list", domain)}
+
+    def names(self, domain):
+        return [row["user"] for row in self.ask("user", "list", domain)]
+
+    def grants(self, user):
+        return self.ctl("identity", "list", user)
+
+    def inherit(self, old, new):
+        self.server.passwords[new] = self.server.passwords[old]
+        return new
+
+    def refused(self, user):
+        try:
+            self.imap(user)
+        except imaplib.IMAP4.error:
+            return True
+        return False
+
+    def killed_at_write(self, n, *argv):
+        """Whether the command was killed before its n-th write; otherwise it has succeeded."""
+        with mock.patch.dict(os.environ, PILLARBOX_FAULT=f"ctl.write:{n}"):
+            done = self.server.ctl(*argv, check=False)
+        self.assertIn(done.returncode, (0, -signal.SIGKILL), done.stderr)
+        return done.returncode != 0
+
+
+class Renames(Accounts):
+    def test_a_user_keeps_mail_password_and_all_that_refers_to_the_address(self):
+        old, helper = self.new_user("ann"), self.new_user("deputy")
+        self.new_user("ann+own")
+        self.deliver(old, LETTER)
+        session = self.wire_imap(old, "INBOX")
+        before = self.ok(self.imap(old).status("INBOX", "(UIDVALIDITY UIDNEXT)"))
+        self.ctl("alias", "add", "team@example.test", "Ann@example.test", "ann+Junk@example.test", "ann+own@example.test")
+        self.ctl("alias", "add", "--forward", old, old, "ann@far.test")
+        self.ctl("identity", "add", helper, old)
+        self.ctl("limit", "set", old, "--messages-hour", "77")
+        new = self.inherit(old, "anna@example.test")
+        self.assertIn("still arrives", self.ctl("user", "rename", old, new))
+
+        self.assertIn(b"BYE", session.line())
+        self.assertEqual(self.ok(self.imap(new).status("INBOX", "(UIDVALIDITY UIDNEXT)")), before)
+        eventually(lambda: self.refused(old), "the old login to be refused")
+        aliases = self.aliases("example.test")
+        self.assertEqual([aliases[old], aliases[new], aliases["team@example.test"]],
+                         [[new], [new, "ann@far.test"], [new, "anna+Junk@example.test", "ann+own@example.test"]])
+        self.assertTrue(old in self.grants(helper) and new in self.grants(helper))
+        self.assertIn("77", self.ctl("limit", "show", new))
+        self.deliver(old, LETTER)
+        self.stored(new, 2)
+        self.left_for("ann@far.test")
+        for sender in (old, new):
+            self.assertRegex(transact(self.submission(new), sender, ["x@far.test"], letter(sender)), "^250 ")
+
+    def test_without_an_alias_the_old_address_is_free_and_nothing_leads_to_it(self):
+        old, helper = self.new_user("leaves"), self.new_user("stays")
+        self.ctl("alias", "add", "desk@example.test", old)
+        self.ctl("identity", "add", helper, old)
+        self.ctl("user", "rename", old, "left@example.test", "--no-alias")
+        self.assertRegex(transact(self.smtp(), "", [old], LETTER), "^550 ")
+        self.assertEqual(self.aliases("example.test")["desk@example.test"], ["left@example.test"])
+        self.assertNotIn(old, self.grants(helper))
+        self.new_user("leaves")
+
+    def test_refusals_say_which_name_is_wrong(self):
+        one, two = self.new_user("one"), self.new_user("two")
+        self.assertIn(f"{two} is a user already", self.fails(1, "user", "rename", one, two))
+        self.assertIn("nobody@example.test: not found: there is no such user", self.fails(1, "user", "rename", "nobody@example.test", one))
+        self.assertIn("one@far.test: not found: its domain is not ours", self.fails(1, "user", "rename", one, "one@far.test"))
+        self.assertIn("no such domain", self.fails(1, "domain", "rename", "far.test", "near.test"))
+        self.assertIn("same domain", self.fails(1, "domain", "rename", "example.test", "Example.TEST"))
+
+    def test_a_renamed_account_can_move(self):
+        new = self.inherit(self.new_user("mover"), "moved@example.test")
+        self.assertTrue(self.killed_at_write(2, "user", "rename", "mover@example.test", new), "only the directory knows")
+        to = next(row["shard"] for row in self.ask("user", "list") if row["user"] == new) % 2 + 1
+        self.ctl("account", "move", new, "--to-shard", str(to))
+        self.assertEqual([row["shard"] for row in self.ask("user", "list") if row["user"] == new], [to])
+        self.ctl("user", "rename", "mover@example.test", new)
+        self.assertRegex(transact(self.submission(new), new, ["x@far.test"], letter(new)), "^250 ")
+
+    def test_a_domain_takes_its_keys_limits_quota_grants_and_routes_along(self):
+        self.server.add_domain("old.test")
+        user, helper = self.new_user("ute@old.test"), self.new_user("agent")
+        self.ctl("domain", "default-quota", "old.test", "3MiB")
+        self.ctl("limit", "set", "old.test", "--messages-hour", "55")
+        self.ctl("identity", "add", helper, "@old.test")
+        self.ctl("route", "add", "tenant", "--from", "old.test", "--helo", "tenant.test")
+        self.assertIn("users moved: 1\n", self.ctl("domain", "rename", "old.test", "köln.test"))
+        new = self.inherit(user, "ute@xn--kln-sna.test")
+        self.assertEqual(self.ask("domain", "default-quota", "köln.test")["bytes"], 3 << 20)
+        self.assertIn("55", self.ctl("limit", "show", new))
+        self.assertIn("@xn--kln-sna.test", self.grants(helper))
+        self.assertIn("old.test,xn--kln-sna.test", self.ctl("route", "list"))
+        self.ctl("route", "remove", "tenant")
+        self.assertRegex(transact(self.submission(new), new, ["signed@far.test"], letter(new)), "^250 ")
+        self.assertIn(b"d=xn--kln-sna.test", self.left_for("signed@far.test").data)
+
+    def test_a_merge_names_every_conflict_and_changes_nothing(self):
+        for name in ("from.test", "into.test"):
+            self.domain(name)
+            self.new_user(f"both@{name}")
+            self.ctl("alias", "add", f"info@{name}", f"{name}@far.test")
+        self.new_user("only@from.test")
+        said = self.fails(1, "domain", "rename", "from.test", "into.test")
+        self.assertTrue("both@into.test is taken" in said and "info@into.test is taken" in said, said)
+        self.assertEqual(self.names("from.test"), ["both@from.test", "only@from.test"])
+        self.ctl("user", "rename", "both@from.test", "other@from.test", "--no-alias")
+        self.ctl("alias", "add", "info@into.test", "info@from.test")
+        self.ctl("domain", "rename", "from.test", "into.test")
+        self.assertEqual(self.names("into.test"), ["both@into.test", "only@into.test", "other@into.test"])
+        self.assertEqual(self.aliases("into.test"), {"info@into.test": ["from.test@far.test"]})
+
+    def test_a_domain_rename_that_is_killed_at_any_write_loses_no_mail_and_can_be_finished(self):
+        for n in itertools.count(1):
+            old, new = f"a{n}.test", f"b{n}.test"
+            self.domain(old)
+            user = self.inherit(self.new_user(f"u@{old}"), f"u@{new}")
+            self.ctl("alias", "add", f"all@{old}", f"team@{old}")
+            self.ctl("alias", "add", f"team@{old}", f"u@{old}")
+            self.ctl("alias", "add", f"@{old}", f"all@{old}")
+            killed = self.killed_at_write(n, "domain", "rename", old, new)
+            for local in ("u", "all", "anybody"):
+                self.deliver(f"{local}@{old}", LETTER)
+            self.ctl("domain", "rename", old, new, "--no-alias")
+            self.assertEqual(self.aliases(new), {f"@{new}": [f"all@{new}"], f"all@{new}": [f"team@{new}"], f"team@{new}": [user]})
+            self.assertNotIn(old, self.ctl("domain", "list").split())
+            self.stored(user, 3)
+            self.assertRegex(transact(self.submission(user), user, [user], letter(user)), "^250 ")
+            if not killed:
+                break
+        self.assertGreater(n, 10)
+
+
+class Removals(Accounts):
+    def removed(self):
+        return {row["user"]: row for row in self.ask("user", "removed")}
+
+    def test_a_user_comes_back_with_mail_password_quota_forward_and_grants(self):
+        user = self.server.add_user("gone", "--quota", "9MiB")
+        self.deliver(user, LETTER)
+        self.ctl("alias", "add", "--forward", user, user, "gone@far.test")
+        self.ctl("identity", "add", user, "boss@example.test")
+        quota = self.ctl("user", "quota", user)
+        self.assertIn("user restore", self.ctl("user", "remove", user))
+        self.assertTrue(self.refused(user))
+        self.assertEqual(self.removed()[user]["messages"], 1)
+        self.server.kill9()
+        self.server.restart()
+        self.assertIn("is back", self.ctl("user", "restore", user))
+        self.assertEqual(self.ctl("user", "quota", user), quota)
+        self.assertEqual(self.aliases("example.test")[user], [user, "gone@far.test"])
+        self.assertIn("boss@example.test", self.grants(user))
+        self.stored(user, 1)
+        self.assertNotIn(user, self.removed())
+        self.assertIn("no such account is kept", self.fails(1, "user", "restore", user))
+
+    def test_an_address_that_was_given_away_keeps_its_new_owner(self):
+        user = self.new_user("again")
+        self.deliver(user, LETTER)
+        self.ctl("alias", "add", "--forward", user, user, "again@far.test")
+        self.ctl("user", "remove", user)
+        first = self.removed()[user]["account"]
+        self.new_user("again")
+        self.ctl("user", "remove", user)
+        self.new_user("again")
+        self.assertIn("--as", self.fails(1, "user", "restore", user))
+        older = self.inherit(user, "older@example.test")
+        self.ctl("user", "restore", user, "--as", older, "--account", str(first))
+        self.stored(older, 1)
+        self.assertEqual(self.aliases("example.test")[older], [older, "again@far.test"])
+        self.assertEqual(self.ctl("user", "remove", user, "--erase"), "")
+        self.assertNotIn(user, self.removed())
+
+    def test_a_removal_or_restore_that_is_killed_at_any_write_can_be_repeated(self):
+        user = self.new_user("cut")
+        self.deliver(user, LETTER)
+        self.ctl("identity", "add", user, "boss@example.test")
+        self.assertTrue(self.killed_at_write(2, "user", "remove", user), "the name is left")
+        for n in itertools.count(1):
+            name = self.inherit(user, f"cut{n}@example.test")
+            killed = self.killed_at_write(n, "user", "restore", user, "--as", name)
+            if killed:
+                self.ctl("user", "restore", user, "--as", name)
+            self.assertEqual([x for x in self.names("example.test") if x.startswith("cut")], [name])
+            self.assertIn("boss@example.test", self.grants(name))
+            self.stored(name, 1)
+            if not killed or n == 4:
+                break
+            self.ctl("user", "remove", user := name)
+        self.assertEqual(n, 4)
+
+
+class Expiry(Accounts):
+    settings = {"storage.undelete_retention": "2 s"}
+
+    def test_a_removed_user_is_erased_after_the_undelete_time(self):
+        user = self.new_user("brief")
+        self.ctl("user", "remove", user)
+        eventually(lambda: self.ask("user", "removed") == [], "the account to be erased")
+        self.assertIn("no such account is kept", self.fails(1, "user", "restore", user))
+
+
+class Defaults(Accounts):
+    def quota(self, user):
+        return tuple(int(n) for n in re.findall(r" of (\d+)", self.ctl("user", "quota", user)))
+
+    def test_new_users_get_the_default_quota_and_others_on_request(self):
+        self.domain("q.test")
+        early = self.new_user("early@q.test")
+        self.ctl("domain", "default-quota", "q.test", "1MiB", "2")
+        plain = self.new_user("plain@q.test")
+        own, free = self.server.add_user("own@q.test", "--quota", "7MiB"), self.server.add_user("free@q.test", "--quota", "0")
+        self.assertEqual([self.quota(u) for u in (early, plain, own, free)], [(0, 0), (1 << 20, 2), (7 << 20, 2), (0, 2)])
+        self.deliver(plain, LETTER)
+        self.deliver(plain, LETTER)
+        self.assertRegex(transact(self.smtp(), "", [plain], LETTER), "^452 ")
+        self.assertEqual(self.ask("domain", "default-quota", "q.test", "2MiB", "--existing"),
+                         {"bytes": 2 << 20, "messages": 0, "users_changed": 2})
+        self.assertEqual([self.quota(u)[0] >> 20 for u in (early, plain, own)], [2, 2, 7])
+        self.assertIn("no such domain", self.fails(1, "domain", "default-quota", "far.test", "1MiB"))
+
+    def test_single_targets_are_added_and_removed_and_none_is_lost_in_a_race(self):
+        targets = [f"t{i}@far.test" for i in range(8)]
+        with concurrent.futures.ThreadPoolExecutor(len(targets)) as pool:
+            list(pool.map(lambda t: self.ctl("alias", "add-target", "list@example.test", t), targets))
+        self.ctl("alias", "add-target", "list@example.test", "T0@far.test")
+        self.assertEqual(sorted(self.aliases("example.test")["list@example.test"]), targets)
+        self.assertIn("x@far.test is none of", self.fails(1, "alias", "remove-target", "list@example.test", targets[0], "x@far.test"))
+        self.assertEqual(self.ctl("alias", "remove-target", "list@example.test", *targets[1:]), "")
+        self.assertEqual(self.ctl("alias", "add", "list@example.test", targets[1]),
+                         f"list@example.test: these targets were replaced: {targets[0]}\n")
+        self.assertIn("alias was removed", self.ctl("alias", "remove-target", "list@example.test", targets[1]))
+        self.assertIn("no such alias", self.fails(1, "alias", "remove-target", "list@example.test", targets[1]))
+        self.assertIn("100 targets at most", self.fails(1, "alias", "add-target", "list@example.test", *(f"{i}@far.test" for i in range(101))))
+        self.assertIn("--forward", self.fails(1, "alias", "add-target", self.new_user("owner"), targets[0]))
+
+
+if __name__ == "__main__":
+    case.main()
