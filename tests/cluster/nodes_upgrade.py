@@ -2,8 +2,9 @@
 """A whole cluster goes from an older version to this one under load, node by node: nodes_upgrade.py.
 
 Three nodes and two frontends of the older program (tests/support/older.py); each node is stopped by SIGTERM and started as the new program, one goes
-back meanwhile. Mail for other domains is refused as long as one node is old, also by a new frontend, and leaves afterwards; then the old
-program is refused. Every answer is kept, each message is there once, both frontends agree, and `ctl check` finds nothing on any node."""
+back meanwhile. Mail for other domains leaves all the time. Renames and default quotas are refused as long as one node is old, and work afterwards,
+also through an old frontend; then the old program is refused.
+Every answer is kept, each message is there once, both frontends agree, and `ctl check` finds nothing on any node."""
 
 import os
 import signal
@@ -19,6 +20,7 @@ from remote import Remote
 STOP_S = 15
 WAIT_S = 60
 SPARE = address("spare")  # nobody works with this account
+RENAMED = address("renamed")
 PASSWORD = "spare password"
 FRIEND = "friend@remote.test"
 
@@ -33,6 +35,7 @@ def ended(pid):
 class Upgrade:
     def __init__(self, rig, old, new, remote):
         self.rig, self.old, self.new, self.remote = rig, old, new, remote
+        self.sender, self.letters = SPARE, 0
 
     def restart(self, c, n, program):
         pid = next(x["pid"] for x in c.status()["nodes"] if x["id"] == n)
@@ -52,39 +55,34 @@ class Upgrade:
 
     def common(self, c, zone):
         """What both versions know works whoever is there."""
-        assert "level    3 " in c.ctl("cluster", "status"), c.ctl("cluster", "status")
+        assert "level    4 " in c.ctl("cluster", "status"), c.ctl("cluster", "status")
         c.ctl("cluster", "replicas", "3")
         c.ctl("node", "zone", "3", zone)
         c.ctl("shard", "transfer", "1", "2")
-
-    def submit(self, c, frontend):
-        """The code with which a frontend answers the spare user's letter to another domain."""
-        with smtplib.SMTP("127.0.0.1", c.status()["frontends"][frontend]["submission"], "client.example.test", WAIT_S) as door:
-            door.login(SPARE, PASSWORD)
-            try:
-                door.sendmail(SPARE, [FRIEND], f"From: {SPARE}\r\nSubject: by frontend {frontend}\r\n\r\nHello.\r\n")
-            except smtplib.SMTPRecipientsRefused as e:
-                return e.recipients[FRIEND][0]
-        return 250
+        c.ctl("alias", "add-target", address("friends"), f"{zone}@remote.test")
+        self.mail_leaves(c, 0)
 
     def mail_leaves(self, c, frontend):
-        """A running frontend learns the new level with its next map."""
-        deadline = time.monotonic() + WAIT_S
-        while self.submit(c, frontend) != 250:
-            assert time.monotonic() < deadline, "mail for other domains is still refused"
-            time.sleep(0.3)
-        self.remote.wait(lambda: any(b"by frontend %d" % frontend in m.data for m in self.remote.messages_to(FRIEND)), "the letter")
+        self.letters += 1
+        with smtplib.SMTP("127.0.0.1", c.status()["frontends"][frontend]["submission"], "client.example.test", WAIT_S) as door:
+            door.login(self.sender, PASSWORD)
+            door.sendmail(self.sender, [FRIEND], f"From: {self.sender}\r\nSubject: letter {self.letters}\r\n\r\nHello.\r\n")
+        self.remote.wait_messages(self.letters, to=FRIEND)
+
+    def not_yet(self, c):
+        assert "not yet" in self.refused(c, "user", "rename", SPARE, RENAMED)
+        assert "not yet" in self.refused(c, "domain", "default-quota", SPARE.split("@")[1], "1GiB")
 
     def one(self, c):
         self.restart(c, 1, self.new)
-        assert "not yet" in self.refused(c, "queue", "stop")
+        self.not_yet(c)
         self.common(c, "east")
 
     def two_and_one_back(self, c):
         self.restart(c, 2, self.new)
         self.common(c, "west")
         self.restart(c, 1, self.old)
-        assert "not yet" in self.refused(c, "queue", "stop")
+        self.not_yet(c)
 
     def killed(self, c):
         """Leaders of either version die beside the other."""
@@ -100,11 +98,12 @@ class Upgrade:
         self.restart(c, 3, self.new)
         self.restart(c, 1, self.new)
         deadline = time.monotonic() + WAIT_S
-        while "level    4 " not in c.ctl("cluster", "status"):
+        while "level    5 " not in c.ctl("cluster", "status"):
             assert time.monotonic() < deadline, c.ctl("cluster", "status")
             time.sleep(0.3)
-        c.ctl("queue", "stop")
-        c.ctl("queue", "start")
+        c.ctl("user", "rename", SPARE, RENAMED)
+        self.sender = RENAMED
+        assert "east@remote.test west@remote.test" in c.ctl("alias", "list")
 
     def frontend(self, c, i):
         """Its sessions end, as those of any frontend that is restarted."""
@@ -143,7 +142,6 @@ def main():
         sys.exit(77)
     rig = Rig()
     remote = Remote()
-    # By the environment: there the old program only warns of keys that it does not know.
     os.environ.update({"PILLARBOX_" + key.upper().replace(".", "_"): value for key, value in remote.settings().items()})
     up = Upgrade(rig, old, rig.program, remote)
     rig.cluster.program = old
@@ -155,15 +153,14 @@ def main():
         rig.round("a second is new, the first goes back", up.two_and_one_back)
         rig.round("a leader dies", up.killed)
         up.frontend(rig.cluster, 0)
-        assert up.submit(rig.cluster, 0) == 451, "a new frontend, old nodes"
+        up.mail_leaves(rig.cluster, 0)  # a new frontend, old nodes
         rig.round("all nodes are new", up.all)
-        up.mail_leaves(rig.cluster, 0)
-        assert up.submit(rig.cluster, 1) == 550, "an old frontend, new nodes"
+        up.mail_leaves(rig.cluster, 1)  # an old frontend, new nodes
         up.frontend(rig.cluster, 1)
         up.mail_leaves(rig.cluster, 1)
         rig.round("all new", lambda c: None)
         rig.round("the old program is refused", up.no_way_back)
-        assert len(remote.messages_to(FRIEND)) == 2
+        assert len(remote.messages_to(FRIEND)) == up.letters
     with remote:
         rig.run(play)
 

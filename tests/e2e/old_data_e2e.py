@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
-"""A data directory that the program of level 2 wrote opens, keeps its mail, and learns to send.
+"""Data directories that the programs of older levels wrote open, keep their mail, and learn what is new.
 
-`old_data_e2e.py --write PROGRAM` makes the directory (tests/data/levels/README.md)."""
+`old_data_e2e.py --write LEVEL PROGRAM` makes a directory (tests/data/levels/README.md)."""
 
 import imaplib
 import os
@@ -14,7 +14,7 @@ import pillarbox
 from queue_case import eventually
 from remote import Remote
 
-PACKED = os.path.join(pillarbox.ROOT, "tests", "data", "levels", "2.tar.xz")
+PACKED = os.path.join(pillarbox.ROOT, "tests", "data", "levels", "{}.tar.xz")
 ALICE, PASSWORD, ALIAS = "alice@example.test", "pw-alice", "info@example.test"
 SMALL = b"Subject: small\r\n\r\nHello.\r\n"
 LARGE = b"Subject: large\r\n\r\n" + b"One of many lines.\r\n" * 20000
@@ -26,7 +26,6 @@ def wait_level(server: pillarbox.Server, level: int) -> None:
 
 
 def fill(server: pillarbox.Server) -> None:
-    wait_level(server, 2)
     server.add_domain()
     server.add_user(ALICE)
     server.ctl("alias", "add", ALIAS, ALICE)
@@ -43,12 +42,13 @@ def fill(server: pillarbox.Server) -> None:
         imap.expunge()
 
 
-def write(program: str) -> None:
+def write(level: int, program: str) -> None:
     server = pillarbox.Server(program=program).start()
     try:
+        wait_level(server, level)
         fill(server)
         server.kill9()
-        with tarfile.open(PACKED, "w:xz") as packed:
+        with tarfile.open(PACKED.format(level), "w:xz") as packed:
             for name in sorted(os.listdir(server.data)):
                 if name.startswith(("node.id", "volume.mdb")) and not name.endswith("-lock"):
                     packed.add(os.path.join(server.data, name), name)
@@ -57,15 +57,16 @@ def write(program: str) -> None:
 
 
 class Level2(case.ServerCase):
+    level = 2
     remote: Remote
 
     @classmethod
     def setUpClass(cls) -> None:
         cls.remote = Remote()
         cls.addClassCleanup(cls.remote.close)
-        cls.server = pillarbox.Server(cls.remote.settings())
+        cls.server = pillarbox.Server({**cls.remote.settings(), "storage.undelete_retention": "1 h"})
         cls.server.passwords[ALICE] = PASSWORD
-        with tarfile.open(PACKED) as packed:
+        with tarfile.open(PACKED.format(cls.level)) as packed:
             for member in packed:
                 packed.extract(member, cls.server.data, set_attrs=False)
         cls.server.start()
@@ -79,7 +80,7 @@ class Level2(case.ServerCase):
         self.assertTrue(self.body_of(self.imap(ALICE, "Work"), 1).endswith(LARGE))
 
     def test_the_level_rises_and_mail_leaves(self) -> None:
-        wait_level(self.server, 4)
+        wait_level(self.server, 5)
         self.server.kill9()
         status, report = self.server.check()
         self.server.restart()
@@ -87,9 +88,23 @@ class Level2(case.ServerCase):
         self.submission(ALICE).sendmail(ALICE, ["friend@remote.test"], f"From: {ALICE}\r\n".encode() + SMALL)
         self.remote.wait_messages(to="friend@remote.test")
 
+    def test_the_user_can_be_renamed_removed_and_brought_back(self) -> None:
+        self.server.ctl("user", "rename", ALICE, "anna@example.test", "--no-alias")
+        self.server.ctl("user", "remove", "anna@example.test")
+        self.server.ctl("user", "restore", "anna@example.test", "--as", ALICE)
+        self.assertTrue(self.body_of(self.imap(ALICE, "Work"), 1).endswith(LARGE))
+
+
+class Level3(Level2):
+    level = 3
+
+
+class Level4(Level2):
+    level = 4
+
 
 if __name__ == "__main__":
     if sys.argv[1:2] == ["--write"]:
-        write(sys.argv[2])
+        write(int(sys.argv[2]), sys.argv[3])
     else:
         case.main()
