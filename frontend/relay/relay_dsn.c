@@ -54,6 +54,19 @@ static const Pb__QueueReply *reply_of(const Pb__QueueParcel *parcel)
     return parcel->reply;
 }
 
+/* Whether the notice warns of a delay, and its mail is still being tried. */
+static bool will_retry(const Pb__QueueWork *notice)
+{
+    return notice->parcel->action == PB__QUEUE_ACTION__ACTION_DELAYED && notice->expires_ms != 0;
+}
+
+/* A warning that has waited for a relay until its mail expired would contradict the failure beside it. */
+static bool is_outdated(const struct dsn_writer *w, const Pb__QueueWork *notice)
+{
+    return notice->parcel->action == PB__QUEUE_ACTION__ACTION_DELAYED && !will_retry(notice) &&
+           w->gravest->action == PB__QUEUE_ACTION__ACTION_FAILED;
+}
+
 /* --- text of others --- */
 
 /* Appends a label and what a sender or a server wrote, folded at spaces, and ends the line. A control character cannot
@@ -162,7 +175,7 @@ static enum err tell_notice(const struct dsn_writer *w, const Pb__QueueWork *not
     if (reply->text[0] != '\0') {
         TRY(put_line(w->out, reply->remote ? "Reply:  " : "Reason: ", slice_str(reply->text), true));
     }
-    if (parcel->action == PB__QUEUE_ACTION__ACTION_DELAYED) {
+    if (will_retry(notice)) {
         TRY(put_date(w, "Until:  ", notice->expires_ms));
     }
     return buf_append_str(w->out, "\r\n");
@@ -172,7 +185,7 @@ static enum err tell_action(const struct dsn_writer *w, const struct action *act
 {
     size_t before = w->out->len;
     for (size_t i = 0; i < w->dsn->n_notices; i++) {
-        if (action_of(w->dsn->notices[i]->parcel) != action) {
+        if (action_of(w->dsn->notices[i]->parcel) != action || is_outdated(w, w->dsn->notices[i])) {
             continue;
         }
         if (w->out->len == before) {
@@ -207,7 +220,7 @@ static enum err report_recipient(const struct dsn_writer *w, const Pb__QueueWork
     TRY(put_field(w, "Remote-MTA: dns; ", slice_str(reply->host)));
     TRY(put_field(w, reply->remote ? "Diagnostic-Code: smtp; " : "Diagnostic-Code: X-Pillarbox; ",
                   slice_str(reply->text)));
-    if (action->action == PB__QUEUE_ACTION__ACTION_DELAYED) {
+    if (will_retry(notice)) {
         return put_date(w, "Will-Retry-Until: ", notice->expires_ms);
     }
     return OK;
@@ -225,7 +238,7 @@ static enum err put_report(const struct dsn_writer *w)
     TRY(put_field(w, "X-Pillarbox-Id: ", slice_str(w->message->id)));
     for (size_t i = 0; i < w->dsn->n_notices; i++) {
         const Pb__QueueWork *notice = w->dsn->notices[i];
-        for (size_t k = 0; k < notice->parcel->n_rcpts; k++) {
+        for (size_t k = 0; k < notice->parcel->n_rcpts && !is_outdated(w, notice); k++) {
             TRY(report_recipient(w, notice, notice->parcel->rcpts[k]));
         }
     }

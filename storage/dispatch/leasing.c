@@ -55,10 +55,12 @@ static bool has_notices_of(const struct choice *c, struct parcel_id id)
     return false;
 }
 
-/* All notices of a message, also those that are not due yet. ERR_NOTFOUND: no parcel of the account follows them. */
+/* All notices of a message, also those that are not due yet. Each says when the mail that still waits expires, for the
+ * warning of a delay; 0 if none waits. ERR_NOTFOUND: no parcel of the account follows them. */
 static enum err choose_notices(struct choice *c, struct room *room, struct parcel_id id)
 {
     struct parcel p;
+    uint64_t expires_ms = 0;
     if (has_notices_of(c, id)) {
         return OK;
     }
@@ -67,8 +69,11 @@ static enum err choose_notices(struct choice *c, struct room *room, struct parce
         if (p.id.email != id.email) {
             break;
         }
-        if (parcel_is_notice(&p.row) && (p.row.state == PARCEL_READY || p.row.state == PARCEL_WAITING)) {
+        if (!parcel_is_notice(&p.row)) { /* it has a lower number than its notices */
+            expires_ms = p.row.expires_ms;
+        } else if (p.row.state == PARCEL_READY || p.row.state == PARCEL_WAITING) {
             TRY(choose_parcel(c, room, &p));
+            offer_of(c->shard->leasing.offers.prev)->work.expires_ms = expires_ms;
         }
     }
     return OK;

@@ -26,7 +26,6 @@ static enum err offer_read(struct offer *o, const struct list *offers, const str
     o->work.accepted_ms = message.accepted_ms;
     o->work.first_due_ms = message.first_due_ms;
     o->work.size = message.size;
-    o->work.expires_ms = p->row.expires_ms;
     o->work.passed = p->row.passed;
     if (message.size == 0 || message.size > QUEUE_SMALL_BODY_BYTES || offer_follows_notice(offers, o)) {
         return OK;

@@ -1,5 +1,7 @@
 """What senders are told of their mail (RFC 3461, 3464, 6533)."""
 
+from email.utils import parsedate_to_datetime
+
 import case
 from queue_case import QueueCase, eventually
 from remote import EXTENSIONS, Rule
@@ -106,7 +108,9 @@ class Delays(Case):
         self.send(["full@far.test"])
         warning, failure = self.told()
         self.assertEqual(outcomes([warning]), [("full@far.test", "delayed", "4.2.2")])
-        self.assertIn("Will-Retry-Until", warning.get_payload(1).get_payload(1))
+        of_message, of_recipient = warning.get_payload(1).get_payload()
+        lifetime = parsedate_to_datetime(of_recipient["Will-Retry-Until"]) - parsedate_to_datetime(of_message["Arrival-Date"])
+        self.assertEqual(lifetime.total_seconds(), 6)
         self.assertEqual(outcomes([failure])[0][:2], ("full@far.test", "failed"))
         self.assertIn("452 4.2.2 mailbox full", failure.get_payload(0).get_content())
 
@@ -116,6 +120,21 @@ class Delays(Case):
         eventually(lambda: [p for p in self.ask("queue", "list", "--state", "notice") if p["attempts"] > 2], "attempts to store the DSN")
         self.server.ctl("user", "quota", self.user, "0")
         self.assertEqual(outcomes(self.told()), [("gone@far.test", "failed", "5.1.1")])
+
+
+class WithoutRelay(Case):
+    settings = {"relay.enabled": "false", "relay.warn_after": "1 s", "relay.lifetime": "2 s"}
+
+    def test_mail_expires_and_the_first_relay_tells_of_the_failure_alone(self):
+        self.send(["late@far.test"])
+        self.wait_queued(["late@far.test"] * 2, "--state", "notice")
+        self.server.kill9()
+        self.server.settings["relay.enabled"] = "true"
+        self.server.restart()
+        dsn, = self.told()
+        self.assertEqual(outcomes([dsn]), [("late@far.test", "failed", "4.4.7")])
+        self.assertNotIn("has not reached", dsn.get_payload(0).get_content())
+        self.assertEqual(self.remote.messages, [])
 
 
 if __name__ == "__main__":

@@ -31,7 +31,6 @@ class Dsn : public ::testing::Test
         parcel.reply = &reply;
         work.parcel = &parcel;
         work.message = &message;
-        work.expires_ms = 86400000;
         struct relay_dsn dsn = {"mail.near.test", "a@near.test", {}, 0, notices, 1, slice_str(original.c_str()), whole};
         SCOPED_BUF(out, 1 << 20);
         TRY(relay_dsn_write(&dsn, &out));
@@ -79,6 +78,8 @@ TEST_F(Dsn, OnlyTheHeaderComesBackWhenTheContentMayNot)
     parcel.action = PB__QUEUE_ACTION__ACTION_DELAYED;
     EXPECT_TRUE(has(header_only));
     EXPECT_TRUE(has("Action: delayed\r\nStatus: 4.0.0\r\n"));
+    EXPECT_FALSE(has("Until:")) << "the mail has left the queue";
+    work.expires_ms = 86400000;
     EXPECT_TRUE(has("Will-Retry-Until: Fri, "));
     parcel.action = PB__QUEUE_ACTION__ACTION_FAILED;
     whole = false;
