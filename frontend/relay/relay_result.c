@@ -108,7 +108,8 @@ void relay_parcel_finish(struct relay_parcel *p)
     struct relay *r = p->relay;
     uint64_t age_ms = u64_minus(relay_wall_ms(r), p->work->first_due_ms);
     p->result.what = PB__QUEUE_RESULT__WHAT__TRIED;
-    p->result.retry_ms = (uint32_t)relay_backoff_ms(age_ms, r->config.retry_first_ms, r->config.retry_max_ms, &r->rng);
+    p->result.retry_ms = (uint32_t)relay_backoff_ms(age_ms, p->work->ref->attempt, r->config.retry_first_ms,
+                                                    r->config.retry_max_ms, &r->rng);
     gather_outcomes(p);
     if (p->work->parcel->action == PB__QUEUE_ACTION__ACTION_NONE) {
         relay_log_attempt(p);

@@ -12,12 +12,24 @@ TEST(RelayBackoff, TheWaitDoublesUpToItsBound)
     rng_seeded_init(&rng, 1);
     uint64_t age = 0;
     for (uint64_t seconds : {450u, 900u, 1800u, 3600u, 7200u, 14400u, 14400u}) {
-        uint64_t wait = relay_backoff_ms(age, 450'000, 14'400'000, &rng);
+        uint64_t wait = relay_backoff_ms(age, 1000, 450'000, 14'400'000, &rng);
         EXPECT_LE(wait, seconds * 1000);
         EXPECT_GE(wait, seconds * 900);
         age += seconds * 1000;
     }
-    EXPECT_GE(relay_backoff_ms(UINT64_MAX, 10, 1000, &rng), 900u);
+    EXPECT_GE(relay_backoff_ms(UINT64_MAX, UINT32_MAX, 10, 1000, &rng), 900u);
+}
+
+TEST(RelayBackoff, MailThatWasHeldForADayBeginsWithTheFirstWait)
+{
+    struct rng rng;
+    rng_seeded_init(&rng, 1);
+    uint32_t attempt = 1;
+    for (uint64_t seconds : {450u, 900u, 1800u, 3600u, 7200u, 14400u, 14400u}) {
+        uint64_t wait = relay_backoff_ms(86'400'000, attempt++, 450'000, 14'400'000, &rng);
+        EXPECT_LE(wait, seconds * 1000);
+        EXPECT_GE(wait, seconds * 900);
+    }
 }
 
 TEST(RelayPace, ItIsForgottenAfterTwoPeriods)
