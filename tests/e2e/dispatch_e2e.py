@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""The storage side of the queue in the real program: gauges, large bodies, and what restores and recoveries do to waiting mail."""
+"""The storage side of the queue in the real program: gauges, large bodies, and what restores, recoveries and undelete do to waiting mail."""
 
 import os
 import shutil
@@ -105,6 +105,30 @@ class RestoredAccount(DispatchCase):
         self.remote.wait_messages(to="later@remote.test")
         self.assertNotIn(FRIEND, self.queued())
         self.assertEqual(len(self.remote.messages_to(FRIEND)), 1)
+
+
+class Undelete(DispatchCase):
+    settings = {"submission.sent_copy": "true", "storage.undelete_retention": "1 h"}
+
+    def expunge_sent_copy(self) -> None:
+        client = self.imap("alice", "Sent")
+        self.assertEqual(len(self.uids(client)), 1)
+        client.store("1", "+FLAGS", "\\Deleted")
+        client.expunge()
+
+    def test_the_copy_in_sent_goes_and_comes_back_and_the_letter_leaves_once(self) -> None:
+        self.server.ctl("queue", "stop")
+        self.send(FRIEND)
+        self.expunge_sent_copy()
+        self.server.ctl("account", "undelete", self.address("alice"))
+        self.assertEqual(self.queued(), [FRIEND])
+        self.expunge_sent_copy()
+        self.server.ctl("queue", "start")
+        self.assertTrue(self.remote.wait_messages(to=FRIEND)[0].data.endswith(b"\r\n\r\nHello.\r\n"))
+        self.wait_queued([])
+        self.server.ctl("account", "undelete", self.address("alice"))
+        self.assertEqual(len(self.uids(self.imap("alice", "Sent"))), 1)
+        self.assertEqual((self.queued(), len(self.remote.messages)), ([], 1))
 
 
 if __name__ == "__main__":

@@ -384,6 +384,25 @@ class Sharing(RelayCase):
                 self.assertGreater(message.ended - begun, i * 0.2)
         self.assertEqual(shared.messages[-3:], limited[-3:])
 
+    def test_a_domains_limits_hold_over_all_relays(self) -> None:
+        remote = self.remote(Rule("dot", Stall(0.05)))
+        self.server.ctl("route", "add", "paced", "--to", "paced.test", "--messages-minute", "600")
+        self.server.ctl("route", "add", "narrow", "--to", "narrow.test", "--connections", "1")
+        for relay in [self.relay(remote, threads="2") for _ in range(2)]:
+            relay.wait_metric("pillarbox_relay_nodes 2")
+        self.server.ctl("queue", "stop")
+        for user in self.users:
+            for to in zip(many(8, "paced.test"), many(8, "narrow.test")):
+                self.send(to, user=user)
+        begun = time.monotonic()
+        self.server.ctl("queue", "start")
+        messages = remote.wait_messages(32)
+        paced, narrow = ([m for m in messages if m.recipients[0].endswith(domain)] for domain in ("@paced.test", "@narrow.test"))
+        for i, message in enumerate(paced):
+            self.assertGreater(message.ended - begun, i * 0.1)
+        for first, second in zip(narrow, narrow[1:]):
+            self.assertGreater(second.begun, first.ended)
+
     def assert_a_letter_passes(self, to: str) -> None:
         """The queue has a newsletter of Alice's."""
         remote = self.remote(Rule("dot", Stall(0.1)))
