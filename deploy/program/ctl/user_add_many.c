@@ -1,74 +1,47 @@
 #include <stdio.h>
 
+#include "deploy/program/ctl_batch.h"
 #include "deploy/program/ctl_input.h"
 #include "deploy/program/ctl_names.h"
+#include "deploy/program/ctl_parallel.h"
+#include "deploy/program/ctl_quota.h"
 #include "proto/base/minmax.h"
 
-#define BATCH 200
 #define COUNT_MAX 1000000
 
-/* Makes the accounts of a batch that were placed in one shard. */
-static enum err shard_make(struct ctl *c, Pb__OpDirAccountAddManyResult *placed, char **names, uint32_t shard,
-                           Pb__Credentials *cred)
-{
-    Pb__OpAccountCreate rows[BATCH];
-    Pb__OpAccountCreate *list[BATCH];
-    size_t n = 0;
-    for (size_t i = 0; i < placed->n_accounts; i++) {
-        if (placed->accounts[i]->shard == shard) {
-            pb__op_account_create__init(&rows[n]);
-            rows[n].account = placed->accounts[i]->account;
-            rows[n].name = names[i];
-            rows[n].credentials = cred;
-            list[n] = &rows[n];
-            n++;
-        }
-    }
-    if (n == 0) {
-        return OK;
-    }
-    Pb__OpAccountCreateMany op = PB__OP_ACCOUNT_CREATE_MANY__INIT;
-    op.accounts = list;
-    op.n_accounts = n;
-    return ctl_call(c, (struct shard_id){shard}, (struct account_id){0}, METHOD_ACCOUNT_CREATE_MANY, &op.base, NULL);
-}
+struct numbered {
+    const char *domain;
+    size_t count;
+    Pb__Credentials *credentials;
+    struct ctl_quota quota;
+};
 
-static enum err batch_make(struct ctl *c, const char *domain, uint32_t first, uint32_t n, uint32_t shards,
-                           Pb__Credentials *cred)
+static enum err numbered_make(struct ctl *c, size_t batch, void *user)
 {
-    char *names[BATCH];
-    ProtobufCMessage *reply = NULL;
-    for (uint32_t i = 0; i < n; i++) {
-        names[i] = arena_printf(&c->arena, "u%04u@%s", first + i, domain);
-        if (names[i] == NULL) {
+    const struct numbered *all = user;
+    Pb__OpAccountCreate rows[CTL_BATCH_MAX];
+    size_t first = batch * CTL_BATCH_MAX;
+    size_t n = size_min(all->count - first, CTL_BATCH_MAX);
+    for (size_t i = 0; i < n; i++) {
+        pb__op_account_create__init(&rows[i]);
+        rows[i].name = arena_printf(&c->arena, "u%04zu@%s", first + i + 1, all->domain);
+        rows[i].credentials = all->credentials;
+        rows[i].quota_bytes = all->quota.bytes;
+        rows[i].quota_messages = all->quota.messages;
+        if (rows[i].name == NULL) {
             return ERR_NOMEM;
         }
     }
-    Pb__OpDirAccountAddMany op = PB__OP_DIR_ACCOUNT_ADD_MANY__INIT;
-    op.names = names;
-    op.n_names = n;
-    op.shards = shards;
-    TRY(ctl_call(c, (struct shard_id){0}, (struct account_id){0}, METHOD_DIR_ACCOUNT_ADD_MANY, &op.base, &reply));
-    Pb__OpDirAccountAddManyResult *placed = (Pb__OpDirAccountAddManyResult *)(void *)reply;
-    if (placed->n_accounts != n) {
-        return ERR_CORRUPT;
-    }
-    for (uint32_t s = 1; s <= shards; s++) {
-        TRY(shard_make(c, placed, names, s, cred));
-    }
-    return OK;
+    return ctl_batch_make(c, rows, n);
 }
 
+/* On one thread, so that the same names get the same accounts and shards in each run of a load test. */
 static enum err all_make(struct ctl *c, const char *domain, uint64_t count, Pb__Credentials *cred)
 {
-    uint32_t shards = 0;
-    const char *name = domain;
-    TRY(ctl_shards(c, &shards));
-    TRY(ctl_domain_find(c, domain, &name));
-    for (uint64_t done = 0; done < count; done += BATCH) {
-        TRY(batch_make(c, name, (uint32_t)done + 1, (uint32_t)u64_min(count - done, BATCH), shards, cred));
-    }
-    return OK;
+    struct numbered all = {.count = count, .credentials = cred};
+    TRY(ctl_domain_find(c, domain, &all.domain));
+    TRY(ctl_quota_default(c, all.domain, &all.quota));
+    return ctl_parallel(c, "user add-many", 1, (count + CTL_BATCH_MAX - 1) / CTL_BATCH_MAX, numbered_make, &all);
 }
 
 static int user_add_many_run(struct ctl *c, int argc, char **argv)

@@ -1,0 +1,57 @@
+/* The names of columns and keys. They are compared without case, spaces and punctuation: "E-Mail" is "email". */
+#include "deploy/program/import/reader.h"
+
+#define NAME_BYTES_MAX 48
+
+static const char *const names[FIELD_N] = {
+    [FIELD_ADDRESS] = "address email emailaddress mail mailaddress primaryemail primaryaddress adresse emailadresse "
+                      "mailadresse courriel source ",
+    [FIELD_USER] = "user username login loginname account mailbox localpart benutzer benutzername postfach ",
+    [FIELD_DOMAIN] = "domain domainname maildomain ",
+    [FIELD_PASSWORD] = "password passwd pass pw pwd userpassword passwort kennwort motdepasse ",
+    [FIELD_HASH] = "hash passwordhash pwhash hashedpassword encryptedpassword crypt ",
+    [FIELD_CLEAR] =
+        "plainpassword clearpassword plaintextpassword cleartextpassword passwordplain plaintext cleartext ",
+    [FIELD_QUOTA] = "quota mailquota mailboxquota storagequota quotalimit storagelimit maxsize kontingent ",
+    [FIELD_MESSAGES] = "quotamessages messagequota messagesquota maxmessages ",
+    [FIELD_ACTIVE] = "active isactive enabled isenabled status aktiv ",
+    [FIELD_DISABLED] = "disabled isdisabled inactive locked suspended nologin gesperrt ",
+    [FIELD_ALIASES] = "alias aliases aliase ",
+    [FIELD_TARGETS] = "target targets goto destination destinations forward forwards forwardto forwarding forwardings "
+                      "recipients weiterleitung ziel ",
+};
+
+/* "quotamb", "quotainbytes". 0: it is no such name. */
+static uint64_t quota_name_unit(struct slice name)
+{
+    for (size_t n = 1; n < name.n; n++) {
+        struct slice unit = slice_sub(name, n, name.n);
+        if (slice_istarts_with(unit, "in")) {
+            unit = slice_sub(unit, 2, unit.n);
+        }
+        if (import_unit(unit) != 0 && import_is_among(slice_sub(name, 0, n), names[FIELD_QUOTA])) {
+            return import_unit(unit);
+        }
+    }
+    return 0;
+}
+
+struct import_column import_column_find(struct slice name)
+{
+    uint8_t letters[NAME_BYTES_MAX];
+    size_t n = 0;
+    name = import_trim(name);
+    for (size_t i = 0; i < name.n && n < sizeof(letters); i++) {
+        uint8_t c = ascii_lower(name.p[i]);
+        if ((c >= 'a' && c <= 'z') || (c >= '0' && c <= '9') || c == '@') {
+            letters[n++] = c;
+        }
+    }
+    for (enum import_field field = FIELD_ADDRESS; field < FIELD_N; field++) {
+        if (import_is_among(slice_make(letters, n), names[field])) {
+            return (struct import_column){.field = field};
+        }
+    }
+    uint64_t unit = quota_name_unit(slice_make(letters, n));
+    return (struct import_column){.field = unit != 0 ? FIELD_QUOTA : FIELD_IGNORED, .unit = unit};
+}

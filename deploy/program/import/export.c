@@ -1,0 +1,186 @@
+#include "deploy/program/import/export.h"
+
+#include <inttypes.h>
+#include <jansson.h>
+#include <stdio.h>
+
+#include "deploy/program/import/reader.h"
+#include "proto/base/minmax.h"
+#include "proto/base/scope.h"
+
+#define SIZE_BYTES_MAX 32
+#define LIST_BYTES_MAX (64 * 1024)
+
+#define N_COLUMNS 6
+
+static const char *const column_names[N_COLUMNS] = {"address",        "password", "quota",
+                                                    "quota_messages", "disabled", "targets"};
+
+bool export_has_users(enum import_format format)
+{
+    return format != IMPORT_VIRTUAL && format != IMPORT_ALIASES;
+}
+
+bool export_has_aliases(enum import_format format)
+{
+    return format != IMPORT_PASSWD && format != IMPORT_ALIASES;
+}
+
+static bool is_table(enum import_format format)
+{
+    return format == IMPORT_CSV || format == IMPORT_TSV;
+}
+
+static bool can_hold(enum import_format format, const struct import_entry *e)
+{
+    for (size_t i = 0; i < e->n_targets; i++) {
+        const char *target = e->targets[i];
+        if (!import_address_is_plain(slice_str(target)) || strpbrk(target, "\t\r\n") != NULL || target[0] == '/' ||
+            (target[0] == '#' && !is_table(format))) {
+            return false;
+        }
+    }
+    return import_address_is_plain(slice_str(e->address)) && (is_table(format) || strchr("#/", e->address[0]) == NULL);
+}
+
+/* --- tables --- */
+
+static enum err cell_append(const char *text, struct buf *out)
+{
+    const char *quote = strpbrk(text, ",;\"") != NULL ? "\"" : "";
+    TRY(buf_append_str(out, quote));
+    if (text[0] != '\0' && strchr(IMPORT_GUARDED, text[0]) != NULL) {
+        TRY(buf_append_u8(out, '\''));
+    }
+    for (; *text != '\0'; text++) {
+        if (*text == '"') {
+            TRY(buf_append_u8(out, '"'));
+        }
+        TRY(buf_append_u8(out, (uint8_t)*text));
+    }
+    return buf_append_str(out, quote);
+}
+
+static enum err record_append(enum import_format format, const char *const cells[N_COLUMNS], struct buf *out)
+{
+    uint8_t separator = format == IMPORT_TSV ? '\t' : ',';
+    for (size_t i = 0; i < N_COLUMNS; i++) {
+        if (i > 0) {
+            TRY(buf_append_u8(out, separator));
+        }
+        TRY(cell_append(cells[i], out));
+    }
+    return buf_append_u8(out, '\n');
+}
+
+/* With a unit a spreadsheet leaves it as text, and does not round it. */
+static void size_format(uint64_t bytes, char out[SIZE_BYTES_MAX])
+{
+    static const char *const units[] = {"B", "KiB", "MiB", "GiB", "TiB"};
+    size_t unit = 0;
+    while (bytes != 0 && bytes % 1024 == 0 && unit + 1 < sizeof(units) / sizeof(units[0])) {
+        bytes /= 1024;
+        unit++;
+    }
+    snprintf(out, SIZE_BYTES_MAX, "%" PRIu64 "%s", bytes, bytes == 0 ? "" : units[unit]);
+}
+
+static enum err table_user(enum import_format format, const struct import_entry *e, struct buf *out)
+{
+    char bytes[SIZE_BYTES_MAX];
+    char messages[SIZE_BYTES_MAX];
+    size_format(e->quota_bytes.value, bytes);
+    snprintf(messages, sizeof(messages), "%" PRIu64, e->quota_messages.value);
+    const char *cells[N_COLUMNS] = {e->address, e->password, bytes, messages, e->disabled.value ? "yes" : "no", ""};
+    return record_append(format, cells, out);
+}
+
+/* --- JSON --- */
+
+/* Takes the object, which is NULL if one of its strings was not UTF-8. */
+static enum err object_append(json_t *object, struct buf *out)
+{
+    uint8_t *to = NULL;
+    if (object == NULL) {
+        return ERR_UNSUPPORTED;
+    }
+    size_t n = json_dumpb(object, NULL, 0, JSON_COMPACT);
+    enum err e = buf_reserve(out, n, &to);
+    bool written = to != NULL && n > 0 && json_dumpb(object, (char *)to, n, JSON_COMPACT) == n;
+    json_decref(object);
+    TRY(e);
+    if (!written) {
+        return ERR_NOMEM;
+    }
+    buf_commit(out, n);
+    return buf_append_u8(out, '\n');
+}
+
+/* JSON's numbers are signed here, and a quota beyond them is as good as any other that large. */
+static json_int_t json_quota(struct import_number quota)
+{
+    return (json_int_t)u64_min(quota.value, INT64_MAX);
+}
+
+static enum err json_alias(const struct import_entry *e, struct buf *out)
+{
+    json_t *targets = json_array();
+    for (size_t i = 0; i < e->n_targets; i++) {
+        if (json_array_append_new(targets, json_string(e->targets[i])) != 0) {
+            json_decref(targets);
+            return ERR_UNSUPPORTED;
+        }
+    }
+    return object_append(json_pack("{ssso}", "address", e->address, "targets", targets), out);
+}
+
+/* --- entries --- */
+
+enum err export_head(enum import_format format, struct buf *out)
+{
+    if (is_table(format)) {
+        return record_append(format, column_names, out);
+    }
+    return OK;
+}
+
+enum err export_user(enum import_format format, const struct import_entry *e, struct buf *out)
+{
+    if (format == IMPORT_JSON) {
+        return object_append(json_pack("{sssssIsIsb}", "address", e->address, "password", e->password, "quota_bytes",
+                                       json_quota(e->quota_bytes), "quota_messages", json_quota(e->quota_messages),
+                                       "disabled", e->disabled.value != 0),
+                             out);
+    }
+    if (!can_hold(format, e)) {
+        return ERR_UNSUPPORTED;
+    }
+    if (is_table(format)) {
+        return table_user(format, e, out);
+    }
+    return buf_printf(out, "%s:%s::::::userdb_quota_rule=*:bytes=%" PRIu64 ":messages=%" PRIu64 "%s\n", e->address,
+                      e->password, e->quota_bytes.value, e->quota_messages.value,
+                      e->disabled.value ? " nologin=y" : "");
+}
+
+enum err export_alias(enum import_format format, const struct import_entry *e, struct buf *out)
+{
+    SCOPED_BUF(list, LIST_BYTES_MAX);
+    if (format == IMPORT_JSON) {
+        return json_alias(e, out);
+    }
+    if (!can_hold(format, e)) {
+        return ERR_UNSUPPORTED;
+    }
+    /* Only spaces part them in a table: a spreadsheet that expects another separator would start a cell behind it. */
+    const char *between = is_table(format) ? " " : ", ";
+    for (size_t i = 0; i < e->n_targets; i++) {
+        TRY(buf_printf(&list, "%s%s", i > 0 ? between : "", e->targets[i]));
+    }
+    TRY(buf_append_u8(&list, '\0'));
+    const char *targets = (const char *)buf_slice(&list).p;
+    if (is_table(format)) {
+        return record_append(format, (const char *[N_COLUMNS]){e->address, "", "", "", "", targets}, out);
+    }
+    return buf_printf(out, "%s\t%s\n", e->address, targets);
+}

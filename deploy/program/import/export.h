@@ -1,0 +1,25 @@
+/* Writes users and aliases so that import_read reads them back unchanged. */
+#ifndef DEPLOY_PROGRAM_IMPORT_EXPORT_H
+#define DEPLOY_PROGRAM_IMPORT_EXPORT_H
+
+#include "deploy/program/import/import.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+/* A passwd-file has no aliases, and a virtual map no users. IMPORT_ALIASES has neither: it is only read. */
+bool export_has_users(enum import_format format);
+bool export_has_aliases(enum import_format format);
+
+/* Appends what stands before the entries. */
+MUST_CHECK enum err export_head(enum import_format format, struct buf *out);
+/* Append a line. ERR_UNSUPPORTED: the format cannot hold one of the addresses, and nothing was appended. */
+MUST_CHECK enum err export_user(enum import_format format, const struct import_entry *e, struct buf *out);
+MUST_CHECK enum err export_alias(enum import_format format, const struct import_entry *e, struct buf *out);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* DEPLOY_PROGRAM_IMPORT_EXPORT_H */

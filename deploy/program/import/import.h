@@ -1,0 +1,118 @@
+/* Reads a file of users and aliases (deploy/docs/operating/import.md). One thread; no call blocks. */
+#ifndef DEPLOY_PROGRAM_IMPORT_IMPORT_H
+#define DEPLOY_PROGRAM_IMPORT_IMPORT_H
+
+#include "proto/base/arena.h"
+#include "proto/base/buf.h"
+#include "proto/base/hmap.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+#define IMPORT_FILE_BYTES_MAX ((size_t)1024 * 1024 * 1024)
+/* The password of a user who has none, and cannot log in. */
+#define IMPORT_NO_PASSWORD "*"
+
+enum import_format {
+    IMPORT_DETECT,
+    IMPORT_CSV,
+    IMPORT_TSV,
+    IMPORT_JSON,
+    IMPORT_PASSWD,
+    IMPORT_VIRTUAL,
+    IMPORT_ALIASES
+};
+
+/* Each may be 0 or NULL. */
+struct import_options {
+    enum import_format format;
+    const char *encoding;
+    const char *columns; /* "address,password", for a table without a header */
+    const char *domain;  /* of names without one */
+    const char *scheme;  /* of passwords that name none */
+    uint64_t quota_unit; /* bytes, of numbers without a unit */
+};
+
+struct import_domain {
+    struct hmap_node node;
+    const char *name; /* as DNS spells it */
+    size_t index;     /* in the order of the file, as that of an entry */
+    size_t n_entries;
+    uint32_t line; /* the first that has it */
+};
+
+struct import_number {
+    bool given;
+    uint64_t value;
+};
+
+/* All that the file says of one address. With a password it is a user; with targets an alias or the user's forward. */
+struct import_entry {
+    struct hmap_node node;
+    const char *address; /* folded, with the domain's name */
+    struct import_domain *domain;
+    size_t index;
+    uint32_t line;
+    bool bad;             /* one of its lines is */
+    bool clear;           /* the password is "{PLAIN}..." */
+    bool named;           /* a line without targets has it, so it must be a user or get targets elsewhere */
+    bool only_alias;      /* it stands in a user's `aliases`, so it must not be a user itself */
+    const char *password; /* "{SCHEME}text" or IMPORT_NO_PASSWORD; NULL: not given */
+    struct import_number quota_bytes, quota_messages, disabled;
+    char **targets;
+    size_t n_targets;
+};
+
+struct import_message {
+    uint32_t line; /* 0: of the whole file */
+    bool bad;      /* otherwise a note */
+    size_t index;
+    const char *text; /* may hold any bytes of the file, but no password */
+};
+
+struct import_set {
+    struct import_options options; /* with the format that was found */
+    struct arena arena;
+    struct arena scratch; /* of one row */
+    struct hmap entries_by_address, domains_by_name, ignored;
+    struct buf entries, domains, messages; /* arrays of pointers */
+    size_t n_entries, n_domains, n_messages, n_bad;
+    bool unreadable; /* as a whole; a message says why */
+};
+
+void import_set_init(struct import_set *s, const struct import_options *options);
+void import_set_fini(struct import_set *s);
+/* Fills the set, and leaves the file decoded. What is wrong with the file is no error, but the set's messages. */
+MUST_CHECK enum err import_read(struct import_set *s, struct buf *io_file);
+
+struct import_entry *import_entry_at(const struct import_set *s, size_t i);
+struct import_domain *import_domain_at(const struct import_set *s, size_t i);
+struct import_message *import_message_at(const struct import_set *s, size_t i);
+/* By the address as an entry has it. NULL: there is none. */
+struct import_entry *import_entry_find(const struct import_set *s, const char *address);
+struct import_domain *import_domain_find(const struct import_set *s, const char *name);
+/* An address as entries have it, in the arena. ERR_INVAL. */
+MUST_CHECK enum err import_address_fold(struct arena *a, struct slice address, const char **out);
+
+/* Adds a message. Returns ERR_INVAL, so that a reader can leave the line with it, or ERR_NOMEM. */
+MUST_CHECK __attribute__((format(printf, 3, 4))) enum err import_bad(struct import_set *s, uint32_t line,
+                                                                     const char *fmt, ...);
+/* What is left of an error when a line is done: a bad line stops nothing. */
+MUST_CHECK enum err import_go_on(enum err e);
+MUST_CHECK __attribute__((format(printf, 3, 4))) enum err import_note(struct import_set *s, uint32_t line,
+                                                                      const char *fmt, ...);
+/* By their lines. */
+void import_messages_sort(struct import_set *s);
+
+/* "csv", "passwd". ERR_NOTFOUND. */
+MUST_CHECK enum err import_format_find(const char *name, enum import_format *out);
+const char *import_format_name(enum import_format format);
+/* The bytes of "MB", "KiB", "g": powers of 1,024, as mail servers count. 0: it is no unit. */
+uint64_t import_unit(struct slice name);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* DEPLOY_PROGRAM_IMPORT_IMPORT_H */

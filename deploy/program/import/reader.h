@@ -1,0 +1,100 @@
+/* What the readers of the formats share. A reader cuts a line into the texts of a row; import_row_add gives them their
+ * meaning. ERR_INVAL always means that a message was added (import_bad). */
+#ifndef DEPLOY_PROGRAM_IMPORT_READER_H
+#define DEPLOY_PROGRAM_IMPORT_READER_H
+
+#include "deploy/program/import/import.h"
+
+enum import_field {
+    FIELD_IGNORED,
+    FIELD_ADDRESS,
+    FIELD_USER, /* the address, unless the row has that too */
+    FIELD_DOMAIN,
+    FIELD_PASSWORD,
+    FIELD_HASH,
+    FIELD_CLEAR,
+    FIELD_QUOTA,
+    FIELD_MESSAGES,
+    FIELD_ACTIVE,
+    FIELD_DISABLED,
+    FIELD_ALIASES,
+    FIELD_TARGETS,
+    FIELD_N,
+};
+
+struct import_column {
+    enum import_field field;
+    uint64_t unit; /* that the name of a quota gives; 0: none */
+};
+
+/* The texts last until the row is added. An empty one was not given. */
+struct import_row {
+    uint32_t line;
+    struct slice cells[FIELD_N];
+    uint64_t quota_unit;
+    bool exact;        /* spaces around a clear password belong to it */
+    bool json;         /* addresses may have any characters, and only spaces part those of a list */
+    bool targets_once; /* another line with targets for the address is a mistake */
+};
+
+/* A text's lines, from 1 on. */
+struct import_lines {
+    struct slice rest;
+    uint32_t number; /* of the line that was taken last */
+};
+
+/* --- text.c --- */
+
+MUST_CHECK enum err import_text_decode(struct import_set *s, struct buf *io_file);
+bool import_line_take(struct import_lines *lines, struct slice *out);
+/* Without spaces at its ends, also those that cannot be seen. */
+struct slice import_trim(struct slice text);
+/* Whether the line is empty or begins with '#'. */
+bool import_is_comment(struct slice line);
+/* The position of the first of these characters, or text.n. */
+size_t import_find_any(struct slice text, const char *characters);
+/* Whether the word is one of those in the list, each of which is followed by a space. Case does not matter. */
+bool import_is_among(struct slice word, const char *list);
+/* A value for a message: in quotes, cut, and hidden if it looks like a password. Lasts for the row. */
+const char *import_shown(struct import_set *s, struct slice value);
+
+/* --- set.c --- */
+
+/* Finds or makes it. */
+MUST_CHECK enum err import_entry_get(struct import_set *s, const char *address, uint32_t line,
+                                     struct import_entry **out);
+/* Notes, once for each name, that a column, key or field has no meaning here. */
+MUST_CHECK enum err import_ignored(struct import_set *s, uint32_t line, const char *what, struct slice name);
+
+/* --- values; their results lie in the scratch arena --- */
+
+struct import_column import_column_find(struct slice name);
+/* With the row's domain if it has none, folded. */
+MUST_CHECK enum err import_address(struct import_set *s, const struct import_row *r, struct slice text,
+                                   const char **out);
+/* The same as it is written, since it may be another server's. */
+MUST_CHECK enum err import_target(struct import_set *s, const struct import_row *r, struct slice text,
+                                  const char **out);
+/* Whether the address has none of the characters that part or quote in some format. */
+bool import_address_is_plain(struct slice address);
+/* These set their fields of the entry. */
+MUST_CHECK enum err import_password(struct import_set *s, const struct import_row *r, struct import_entry *out);
+MUST_CHECK enum err import_quotas(struct import_set *s, const struct import_row *r, struct import_entry *out);
+
+MUST_CHECK enum err import_row_add(struct import_set *s, const struct import_row *r);
+/* For a row that its reader has refused: what other lines say of its address is left out too. ERR_INVAL. */
+MUST_CHECK enum err import_row_spoil(struct import_set *s, const struct import_row *r);
+
+/* --- the readers --- */
+
+bool import_table_has_header(struct import_set *s, struct slice text);
+MUST_CHECK enum err import_table_read(struct import_set *s, struct slice text);
+MUST_CHECK enum err import_json_read(struct import_set *s, struct slice text);
+MUST_CHECK enum err import_passwd_read(struct import_set *s, struct slice text);
+MUST_CHECK enum err import_map_read(struct import_set *s, struct slice text);
+
+/* A spreadsheet would run a cell that begins with one of these, or an import would skip it. An export writes an
+ * apostrophe before it, which an import takes off. */
+#define IMPORT_GUARDED "=+-@#'"
+
+#endif /* DEPLOY_PROGRAM_IMPORT_READER_H */

@@ -1,0 +1,215 @@
+/* Gives a row's texts their meaning, and merges it with what other lines say of the same address. */
+#include "deploy/program/import/reader.h"
+#include "storage/directory/directory.h"
+
+/* --- cells --- */
+
+static enum err row_address(struct import_set *s, const struct import_row *r, const char **out)
+{
+    struct slice address = r->cells[FIELD_ADDRESS];
+    struct slice user = r->cells[FIELD_USER];
+    if (address.n > 0 && slice_find(user, '@') < user.n && !slice_ieq(address, user)) {
+        return import_bad(s, r->line, "there are two addresses, %s and %s: rename the column that is not the account's",
+                          import_shown(s, address), import_shown(s, user));
+    }
+    if (address.n == 0 && user.n == 0) {
+        return import_bad(s, r->line, "there is no address");
+    }
+    return import_address(s, r, address.n > 0 ? address : user, out);
+}
+
+/* yes: what the column's "yes" means for `disabled`. */
+static enum err state_take(struct import_set *s, uint32_t line, struct slice text, bool yes, struct import_number *io)
+{
+    bool disabled;
+    if (text.n == 0) {
+        return OK;
+    }
+    if (import_is_among(text, "1 true t yes y on ja wahr oui vrai ")) {
+        disabled = yes;
+    } else if (import_is_among(text, "0 false f no n off nein falsch non faux ")) {
+        disabled = !yes;
+    } else if (import_is_among(text, "active enabled aktiv ")) {
+        disabled = false;
+    } else if (import_is_among(text, "inactive disabled locked suspended gesperrt ")) {
+        disabled = true;
+    } else {
+        return import_bad(s, line, "%s is neither yes nor no", import_shown(s, text));
+    }
+    if (io->given && io->value != disabled) {
+        return import_bad(s, line, "the user is both active and disabled");
+    }
+    *io = (struct import_number){.given = true, .value = disabled};
+    return OK;
+}
+
+/* Takes the next address off a list. Empty: there is none. */
+static struct slice item_take(const struct import_row *r, struct slice *io_list)
+{
+    struct slice item = {.n = 0};
+    while (item.n == 0 && io_list->n > 0) {
+        size_t n = import_find_any(*io_list, r->json ? " " : " \t\n,;");
+        item = import_trim(slice_sub(*io_list, 0, n));
+        *io_list = slice_sub(*io_list, n + 1, io_list->n);
+    }
+    return item;
+}
+
+/* --- entries --- */
+
+static enum err target_add(struct import_set *s, uint32_t line, struct import_entry *e, const char *target)
+{
+    size_t n = e->n_targets;
+    for (size_t i = 0; i < n; i++) {
+        if (slice_ieq_str(slice_str(e->targets[i]), target)) {
+            return OK;
+        }
+    }
+    if (n == DIR_TARGETS_MAX) {
+        return import_bad(s, line, "%s has more than %d targets", e->address, DIR_TARGETS_MAX);
+    }
+    if ((n & (n - 1)) == 0) { /* the array is full at each power of two */
+        char **more = arena_calloc(&s->arena, 2 * n + 1, sizeof(*more));
+        if (more == NULL) {
+            return ERR_NOMEM;
+        }
+        for (size_t i = 0; i < n; i++) {
+            more[i] = e->targets[i];
+        }
+        e->targets = more;
+    }
+    e->targets[n] = arena_strdup(&s->arena, target);
+    if (e->targets[n] == NULL) {
+        return ERR_NOMEM;
+    }
+    e->n_targets++;
+    return OK;
+}
+
+static enum err targets_merge(struct import_set *s, const struct import_row *r, struct import_entry *e)
+{
+    struct slice list = r->cells[FIELD_TARGETS];
+    size_t had = e->n_targets;
+    for (struct slice item = item_take(r, &list); item.n > 0; item = item_take(r, &list)) {
+        const char *target = NULL;
+        TRY(import_target(s, r, item, &target));
+        TRY(target_add(s, r->line, e, target));
+    }
+    if (r->targets_once && had > 0 && e->n_targets != had) {
+        return import_bad(s, r->line, "%s has other targets in line %u", e->address, e->line);
+    }
+    return OK;
+}
+
+static enum err aliases_merge(struct import_set *s, const struct import_row *r, const struct import_entry *e)
+{
+    struct slice list = r->cells[FIELD_ALIASES];
+    for (struct slice item = item_take(r, &list); item.n > 0; item = item_take(r, &list)) {
+        const char *address = NULL;
+        struct import_entry *alias;
+        TRY(import_address(s, r, item, &address));
+        TRY(import_entry_get(s, address, r->line, &alias));
+        if (alias != e) {
+            alias->only_alias = true;
+            TRY(target_add(s, r->line, alias, e->address));
+        }
+    }
+    return OK;
+}
+
+static bool number_merge(struct import_number *io, struct import_number said)
+{
+    bool agree = !io->given || !said.given || io->value == said.value;
+    if (said.given) {
+        *io = said;
+    }
+    return agree;
+}
+
+static enum err user_merge(struct import_set *s, uint32_t line, const struct import_entry *said, struct import_entry *e)
+{
+    if (said->password != NULL && e->password != NULL && strcmp(said->password, e->password) != 0) {
+        return import_bad(s, line, "%s has another password in line %u", e->address, e->line);
+    }
+    if (!number_merge(&e->quota_bytes, said->quota_bytes) || !number_merge(&e->quota_messages, said->quota_messages) ||
+        !number_merge(&e->disabled, said->disabled)) {
+        return import_bad(s, line, "%s has another quota or state in line %u", e->address, e->line);
+    }
+    if (said->password == NULL || e->password != NULL) {
+        return OK;
+    }
+    if (e->address[0] == '@') {
+        return import_bad(s, line, "%s is a catch-all, which has targets and no password", e->address);
+    }
+    e->clear = said->clear;
+    e->password = arena_strdup(&s->arena, said->password);
+    if (e->password == NULL) {
+        return ERR_NOMEM;
+    }
+    return OK;
+}
+
+/* Checks all cells, so that one run shows all that is wrong with them. */
+static enum err cells_parse(struct import_set *s, const struct import_row *r, struct import_entry *out)
+{
+    size_t n_bad = s->n_bad;
+    TRY(import_go_on(import_password(s, r, out)));
+    TRY(import_go_on(import_quotas(s, r, out)));
+    TRY(import_go_on(state_take(s, r->line, r->cells[FIELD_ACTIVE], false, &out->disabled)));
+    TRY(import_go_on(state_take(s, r->line, r->cells[FIELD_DISABLED], true, &out->disabled)));
+    if (s->n_bad != n_bad) {
+        return ERR_INVAL;
+    }
+    return OK;
+}
+
+static enum err row_merge(struct import_set *s, const struct import_row *r, struct import_entry *e)
+{
+    struct import_entry said = {.password = NULL};
+    TRY(cells_parse(s, r, &said));
+    if (said.password == NULL && r->cells[FIELD_TARGETS].n > 0) { /* an alias: its state is its own, not a user's */
+        if (said.disabled.value) {
+            return import_note(s, r->line, "the alias %s is not active, and is left out", e->address);
+        }
+        said.disabled.given = false;
+    }
+    TRY(user_merge(s, r->line, &said, e));
+    TRY(targets_merge(s, r, e));
+    return aliases_merge(s, r, e);
+}
+
+/* In "alias,target" the first is the address, and in "address,password,alias" it is another one. */
+static struct import_row row_arrange(struct import_row r)
+{
+    if (r.cells[FIELD_ADDRESS].n == 0 && r.cells[FIELD_USER].n == 0 && r.cells[FIELD_TARGETS].n > 0) {
+        r.cells[FIELD_ADDRESS] = r.cells[FIELD_ALIASES];
+        r.cells[FIELD_ALIASES].n = 0;
+    }
+    return r;
+}
+
+enum err import_row_add(struct import_set *s, const struct import_row *given)
+{
+    const struct import_row r = row_arrange(*given);
+    const char *address = NULL;
+    struct import_entry *entry;
+    TRY(row_address(s, &r, &address));
+    TRY(import_entry_get(s, address, r.line, &entry));
+    enum err e = row_merge(s, &r, entry);
+    entry->bad = entry->bad || e == ERR_INVAL;
+    entry->named = entry->named || r.cells[FIELD_TARGETS].n == 0;
+    return e;
+}
+
+enum err import_row_spoil(struct import_set *s, const struct import_row *r)
+{
+    struct slice text = r->cells[FIELD_ADDRESS].n > 0 ? r->cells[FIELD_ADDRESS] : r->cells[FIELD_USER];
+    const char *address = NULL;
+    struct import_entry *entry;
+    if (slice_find(text, '@') < text.n && import_address_is_plain(text) &&
+        import_address_fold(&s->scratch, text, &address) == OK) {
+        TRY(import_entry_get(s, address, r->line, &entry));
+        entry->bad = true;
+    }
+    return ERR_INVAL;
+}

@@ -1,0 +1,19 @@
+/* Domains that look like a slip of the finger. */
+#ifndef DEPLOY_PROGRAM_IMPORT_TYPO_H
+#define DEPLOY_PROGRAM_IMPORT_TYPO_H
+
+#include <stdbool.h>
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+/* Whether one letter more, less or other, or two that are swapped, make one name of the other. Digits do not count,
+ * since domains are numbered on purpose, and neither do short names. */
+bool import_is_typo(const char *a, const char *b);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* DEPLOY_PROGRAM_IMPORT_TYPO_H */
