@@ -6,6 +6,7 @@
 
 #include "deploy/program/config.h"
 #include "proto/base/clock.h"
+#include "proto/base/explain.h"
 #include "proto/base/scope.h"
 #include "proto/base/slice.h"
 
@@ -86,7 +87,11 @@ static enum err point_parse(const char *text, uint64_t *out_ms, struct buf *why)
         if (end == NULL || (*end != '\0' && !utc)) {
             continue;
         }
+        int day = tm.tm_mday;
         int64_t wall = timegm(&tm);
+        if (tm.tm_mday != day) { /* timegm takes 30 February for a day in March */
+            return EXPLAIN(why, ERR_INVAL, "'%s' is no time: the month has no such day", text);
+        }
         if (!utc) {
             return local_ms(text, i == n - 1, wall, out_ms, why);
         }

@@ -103,6 +103,16 @@ TEST_F(CtlTime, an_hour_that_comes_twice_is_refused_with_both_meanings)
     EXPECT_EQ(UINT64_C(1792882800000), at("2026-10-25")) << "at the first midnight";
 }
 
+TEST_F(CtlTime, a_day_that_its_month_lacks_is_refused)
+{
+    uint64_t ms = 7;
+    std::string why;
+    for (const char *text : {"2026-02-29", "2026-04-31 10:00", "2026-02-30T10:00Z"}) {
+        EXPECT_EQ(ERR_INVAL, parse(text, &ms, &why)) << text;
+    }
+    EXPECT_EQ(UINT64_C(1709164800000), at("2024-02-29Z"));
+}
+
 TEST_F(CtlTime, is_shown_in_this_zone)
 {
     char out[32];
