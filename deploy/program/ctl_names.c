@@ -74,7 +74,14 @@ enum err ctl_name(struct ctl *c, const char *address, char **out)
 enum err ctl_account_find(struct ctl *c, const char *address, const Pb__ResolvedTarget **out)
 {
     const Pb__ReadResolveResult *r;
+    struct dir_name name;
     TRY(ctl_resolve(c, address, &r));
+    if (dir_name_parse(&c->arena, slice_str(address), &name) == OK) { /* names are stored in NFC */
+        address = dir_name_text(&c->arena, &name);
+    }
+    if (address == NULL) {
+        return ERR_NOMEM;
+    }
     for (size_t i = 0; i < r->n_targets; i++) {
         if (idn_address_same(&c->arena, slice_str(r->targets[i]->name), slice_str(address))) {
             *out = r->targets[i];
