@@ -78,7 +78,10 @@ static void changes_forget(struct ctl_audit *a)
 
 static enum err text_copy(struct ctl_audit *a, const char *text, char **out)
 {
-    char *copy = text == NULL ? NULL : arena_slice_str(&a->arena, slice_sub(slice_str(text), 0, TEXT_BYTES));
+    if (text == NULL) {
+        return ERR_NOMEM;
+    }
+    char *copy = arena_slice_str(&a->arena, slice_sub(slice_str(text), 0, TEXT_BYTES));
     if (copy == NULL) {
         return ERR_NOMEM;
     }

@@ -2,9 +2,11 @@
 
 #include <stdio.h>
 
+#include "deploy/program/ctl_audit.h"
 #include "deploy/program/ctl_input.h"
-#include "deploy/program/ctl_list.h"
 #include "deploy/program/ctl_names.h"
+#include "deploy/program/ctl_out.h"
+#include "deploy/program/ctl_text.h"
 #include "deploy/program/ctl_time.h"
 #include "deploy/program/ctl_zone.h"
 #include "proto/base/clock.h"
@@ -63,11 +65,23 @@ struct ring_change {
     void *user;
 };
 
+static enum err ring_describe(const void *of, struct buf *out)
+{
+    const struct ctl_dkim *d = of;
+    for (size_t i = 0; i < d->ring.n_keys; i++) {
+        const Pb__DkimKey *key = d->ring.keys[i];
+        TRY(buf_printf(out, " %s=%s", key->selector, dkim_state_name(dkim_state_of(key, d->now_s))));
+    }
+    return OK;
+}
+
 static enum err ring_edit(struct ctl *c, Pb__OpSettingSet *op, void *user)
 {
     struct ring_change *change = user;
     ring_take(change->d, op->setting);
+    const char *before = ctl_text_of(&c->arena, ring_describe, change->d);
     TRY(change->edit(c, change->d, change->user));
+    ctl_audit(c, change->d->stored, before, ctl_text_of(&c->arena, ring_describe, change->d));
     op->setting->dkim = &change->d->ring;
     op->remove = change->d->ring.n_keys == 0;
     return OK;
@@ -83,7 +97,7 @@ int ctl_dkim_fail(const struct ctl_dkim *d, enum err e)
 {
     const char *why = d->refusal;
     if (e == ERR_NOTFOUND) {
-        why = "there is no such domain (see `pillarbox ctl domain list`)";
+        why = CTL_NO_SUCH_DOMAIN;
     } else if (e == ERR_EXISTS) {
         why = "another key has this selector (see `pillarbox ctl dkim list`)";
     } else if (e == ERR_LIMIT) {
@@ -165,28 +179,34 @@ int ctl_dkim_print_pending(struct ctl *c, const struct ctl_dkim *d)
     return 0;
 }
 
-void ctl_dkim_print_key(const char *domain, const Pb__DkimKey *key, int64_t now_s)
+static const char *key_note(struct ctl *c, const Pb__DkimKey *key, enum dkim_state state)
 {
     char when[32];
-    enum dkim_state state = dkim_state_of(key, now_s);
-    ctl_text(domain);
-    putchar('\t');
-    ctl_text(key->selector);
-    printf("\t%s\t%s\t", dkim_key_type(key), dkim_state_name(state));
     switch (state) {
     case DKIM_PENDING:
-        puts("publish it, then `dkim activate`");
-        break;
+        return "publish it, then `dkim activate`";
     case DKIM_SIGNING:
         ctl_time_format(key->sign_from_s, when);
-        printf("since %s\n", when);
-        break;
+        return arena_printf(&c->arena, "since %s", when);
     case DKIM_RETIRED:
         ctl_time_format(key->publish_until_s, when);
-        printf("keep it in DNS until %s\n", when);
-        break;
+        return arena_printf(&c->arena, "keep it in DNS until %s", when);
     case DKIM_EXPIRED:
-        puts("delete its record, then `dkim remove`");
         break;
+    }
+    return "delete its record, then `dkim remove`";
+}
+
+void ctl_dkim_print_keys(struct ctl *c, const char *domain, const Pb__DkimKeys *ring, int64_t now_s)
+{
+    for (size_t i = 0; i < ring->n_keys; i++) {
+        const Pb__DkimKey *key = ring->keys[i];
+        enum dkim_state state = dkim_state_of(key, now_s);
+        CTL_ROW(c, {CTL_TEXT("domain", domain)}, {CTL_TEXT("selector", key->selector)},
+                {CTL_TEXT("algorithm", dkim_key_type(key))}, {CTL_TEXT("state", dkim_state_name(state))},
+                {CTL_TEXT("note", key_note(c, key, state)), .only = CTL_LINES | CTL_TABLE},
+                {CTL_TIME("sign_from", key->sign_from_s), .only = CTL_JSON},
+                {CTL_TIME("sign_until", key->sign_until_s), .only = CTL_JSON},
+                {CTL_TIME("publish_until", key->publish_until_s), .only = CTL_JSON});
     }
 }

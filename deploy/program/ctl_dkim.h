@@ -34,7 +34,7 @@ MUST_CHECK enum err ctl_dkim_generate(struct ctl *c, struct ctl_dkim *d);
 
 /* Prints the records of the pending keys, and the next step. Returns the exit status. */
 int ctl_dkim_print_pending(struct ctl *c, const struct ctl_dkim *d);
-/* One line of `dkim list`. */
-void ctl_dkim_print_key(const char *domain, const Pb__DkimKey *key, int64_t now_s);
+/* Rows of `dkim list` (ctl_out.h). */
+void ctl_dkim_print_keys(struct ctl *c, const char *domain, const Pb__DkimKeys *ring, int64_t now_s);
 
 #endif /* DEPLOY_PROGRAM_CTL_DKIM_H */

@@ -2,6 +2,7 @@
 
 #include <stdio.h>
 
+#include "deploy/program/ctl_audit.h"
 #include "deploy/program/ctl_input.h"
 #include "deploy/program/ctl_names.h"
 #include "proto/message/idn.h"
@@ -42,6 +43,27 @@ static size_t grant_find(const Pb__Identities *identities, const char *address)
     return i;
 }
 
+static const char *grant_state(const Pb__Identities *identities, const char *address)
+{
+    if (grant_find(identities, address) == identities->n_grants) {
+        return "";
+    }
+    return address;
+}
+
+/* A user may have more grants than a line holds, so each address that the command names gets a line of its own. */
+static enum err grant_edit(struct ctl *c, const char *user, struct grants_change *change, char *address)
+{
+    Pb__Identities *identities = &change->identities;
+    const char *before = grant_state(identities, address);
+    if (!change->edit(identities, address, grant_find(identities, address))) {
+        change->refused = true;
+        return ERR_INVAL;
+    }
+    ctl_audit(c, user, before, grant_state(identities, address));
+    return OK;
+}
+
 static enum err grants_edit(struct ctl *c, Pb__OpSettingSet *op, void *user)
 {
     struct grants_change *change = user;
@@ -59,10 +81,7 @@ static enum err grants_edit(struct ctl *c, Pb__OpSettingSet *op, void *user)
     }
     identities->grants = grants;
     for (size_t i = 0; i < change->n; i++) {
-        if (!change->edit(identities, change->addresses[i], grant_find(identities, change->addresses[i]))) {
-            change->refused = true;
-            return ERR_INVAL;
-        }
+        TRY(grant_edit(c, op->setting->name, change, change->addresses[i]));
     }
     op->setting->identities = identities;
     op->remove = identities->n_grants == 0;

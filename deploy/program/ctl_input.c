@@ -4,7 +4,8 @@
 #include <string.h>
 
 #include "deploy/program/config.h"
-#include "deploy/program/ctl_list.h"
+#include "deploy/program/ctl.h"
+#include "deploy/program/ctl_text.h"
 
 static bool input_complain(const char *what, const char *name, const char *problem)
 {
@@ -33,7 +34,7 @@ static const char *domain_problem(const char *domain)
         return "a domain has no spaces";
     }
     if (domain[0] == '-') {
-        return "that is no domain (and no option of this command)";
+        return "a domain does not begin with a dash";
     }
     return NULL;
 }

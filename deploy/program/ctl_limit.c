@@ -2,8 +2,10 @@
 
 #include <stdio.h>
 
+#include "deploy/program/ctl_audit.h"
 #include "deploy/program/ctl_input.h"
 #include "deploy/program/ctl_names.h"
+#include "deploy/program/ctl_text.h"
 
 const struct ctl_limit_name ctl_limit_names[LIMIT_KINDS] = {
     [LIMIT_MESSAGES_HOUR] = {"--messages-hour", "messages_hour"},
@@ -47,15 +49,33 @@ struct editing {
     Pb__LimitValues values;
 };
 
+static enum err values_describe(Pb__LimitValues *values, const char *prefix, struct buf *out)
+{
+    for (enum limit_kind kind = 0; kind < LIMIT_KINDS && values != NULL; kind++) {
+        const Pb__LimitValue *value = *limit_value(values, kind);
+        if (value != NULL) {
+            TRY(buf_printf(out, " %s%s=%u", prefix, ctl_limit_names[kind].field, value->value));
+        }
+    }
+    return OK;
+}
+
+static enum err limits_describe(const void *of, struct buf *out)
+{
+    const Pb__SendLimits *limits = of;
+    TRY(values_describe(limits->each, "", out));
+    return values_describe(limits->total, "total_", out);
+}
+
 static enum err limits_edit(struct ctl *c, Pb__OpSettingSet *op, void *user)
 {
     struct editing *e = user;
-    (void)c;
     pb__send_limits__init(&e->limits);
     pb__limit_values__init(&e->values);
     if (op->setting->limits == NULL) {
         op->setting->limits = &e->limits;
     }
+    const char *before = ctl_text_of(&c->arena, limits_describe, op->setting->limits);
     Pb__LimitValues **part = e->total ? &op->setting->limits->total : &op->setting->limits->each;
     if (*part == NULL) {
         *part = &e->values;
@@ -75,6 +95,7 @@ static enum err limits_edit(struct ctl *c, Pb__OpSettingSet *op, void *user)
         *part = NULL;
     }
     op->remove = op->setting->limits->each == NULL && op->setting->limits->total == NULL;
+    ctl_audit(c, op->setting->name, before, ctl_text_of(&c->arena, limits_describe, op->setting->limits));
     return OK;
 }
 

@@ -114,7 +114,10 @@ static int output_close(struct ctl_out *out, int rc)
     if (error != 0 && error != EPIPE) {
         fprintf(stderr, "pillarbox ctl: the output could not be written: %s\n", strerror(error));
     }
-    return rc == 0 && error != 0 ? 1 : rc;
+    if (rc == 0 && error != 0) {
+        return 1;
+    }
+    return rc;
 }
 
 static int command_run(struct ctl *ctl, const struct ctl_cmd *cmd, int argc, char **argv)

@@ -26,7 +26,10 @@ static const char *usage_find(const char *args, const char *option)
 
 static const char *option_find(const struct ctl_cmd *cmd, const char *option)
 {
-    const char *rest = usage_find(cmd->args, strcmp(option, "--table") == 0 ? "--json" : option);
+    if (strcmp(option, "--table") == 0) {
+        option = "--json";
+    }
+    const char *rest = usage_find(cmd->args, option);
     if (rest == NULL && strstr(cmd->args, "FILTER...") != NULL) {
         return usage_find(CTL_QUEUE_FILTERS, option);
     }
@@ -100,7 +103,7 @@ bool ctl_options_check(const struct ctl_cmd *cmd, int *argc, char **argv, enum c
     *out_form = CTL_LINES;
     if (json) {
         *out_form = CTL_JSON;
-    } else if (table || isatty(STDOUT_FILENO)) {
+    } else if (table || (option_find(cmd, "--json") != NULL && isatty(STDOUT_FILENO))) {
         *out_form = CTL_TABLE;
     }
     return true;

@@ -28,7 +28,7 @@ struct ctl_out {
     struct ctl_columns table;
     bool fields; /* the table holds fields, not rows */
     bool any;    /* a table has been begun */
-    bool lost;   /* for want of memory */
+    int error;   /* ENOMEM: something was not printed */
 };
 
 enum err ctl_out_new(enum ctl_form form, struct ctl_out **out)
@@ -46,7 +46,7 @@ enum err ctl_out_new(enum ctl_form form, struct ctl_out **out)
 
 int ctl_out_close(struct ctl_out *o)
 {
-    int error = o->lost ? ENOMEM : 0;
+    int error = o->error;
     ctl_columns_print(&o->table);
     if (fflush(stdout) != 0) {
         error = errno;
@@ -75,7 +75,7 @@ static bool is_none(const struct ctl_cell *cell)
 static bool is_empty(const struct ctl_cell *cell)
 {
     return is_none(cell) || (cell->type == CTL_CELL_TEXT && cell->text[0] == '\0') ||
-           (cell->type == CTL_CELL_TEXTS && cell->number == 0);
+           ((cell->type == CTL_CELL_TEXTS || cell->type == CTL_CELL_NUMBERS) && cell->number == 0);
 }
 
 static bool in_form(const struct ctl_out *o, const struct ctl_cell *cell)
@@ -86,6 +86,11 @@ static bool in_form(const struct ctl_out *o, const struct ctl_cell *cell)
 static bool is_printed(const struct ctl_out *o, const struct ctl_cell *cell)
 {
     return in_form(o, cell) && !(cell->optional && is_empty(cell));
+}
+
+const char *ctl_out_limit(uint64_t limit)
+{
+    return limit == 0 ? "none" : NULL;
 }
 
 const char *ctl_out_size(uint64_t bytes, char out[16])
@@ -109,11 +114,27 @@ static enum err time_append(struct buf *out, uint64_t seconds)
     return buf_append_str(out, text);
 }
 
-static enum err texts_append(struct buf *out, const struct ctl_cell *cell)
+static enum err texts_append(struct buf *out, enum ctl_form form, const struct ctl_cell *cell)
 {
+    const char *between = " ";
+    if (form == CTL_LINES && cell->between != NULL) {
+        between = cell->between;
+    }
     for (size_t i = 0; i < cell->number; i++) {
-        TRY(buf_append_str(out, i > 0 ? " " : ""));
+        if (i > 0) {
+            TRY(buf_append_str(out, between));
+        }
         TRY(ctl_text_append(out, cell->texts[i]));
+    }
+    return OK;
+}
+
+static enum err numbers_append(struct buf *out, const struct ctl_cell *cell)
+{
+    const char *before = "";
+    for (size_t i = 0; i < cell->number; i++) {
+        TRY(buf_printf(out, "%s%" PRIu64, before, cell->numbers[i]));
+        before = ",";
     }
     return OK;
 }
@@ -125,7 +146,9 @@ static enum err value_append(struct buf *out, enum ctl_form form, const struct c
     case CTL_CELL_TEXT:
         return ctl_text_append(out, cell->text);
     case CTL_CELL_TEXTS:
-        return texts_append(out, cell);
+        return texts_append(out, form, cell);
+    case CTL_CELL_NUMBERS:
+        return numbers_append(out, cell);
     case CTL_CELL_BOOL:
         return buf_append_str(out, cell->number != 0 ? "yes" : "no");
     case CTL_CELL_TIME:
@@ -171,7 +194,7 @@ static enum err line_cell(struct ctl_out *o, const char *before, const struct ct
 static enum err line_row(struct ctl_out *o, const struct part *list, const struct ctl_cell *cells, size_t n)
 {
     const char *between = "";
-    if (list->name != NULL) {
+    if (list->name != NULL && cells[0].before == NULL) {
         fputs(list->name, stdout);
         between = "\t";
     }
@@ -213,9 +236,15 @@ static bool is_right(const struct ctl_out *o, const struct ctl_cell *cell)
 static enum err table_title(struct ctl_out *o, const struct ctl_cell *cell)
 {
     buf_reset(&o->cell);
-    for (const char *p = cell->title != NULL ? cell->title : cell->name; *p != '\0'; p++) {
-        uint8_t letter = *p == '_' ? ' ' : (uint8_t)*p;
-        TRY(buf_append_u8(&o->cell, o->fields ? letter : ascii_upper(letter)));
+    const char *title = cell->title != NULL ? cell->title : cell->name;
+    for (const char *p = title; *p != '\0'; p++) {
+        uint8_t letter = (uint8_t)*p;
+        if (letter == '_') {
+            letter = ' ';
+        } else if (!o->fields) {
+            letter = ascii_upper(letter);
+        }
+        TRY(buf_append_u8(&o->cell, letter));
     }
     return ctl_columns_cell(&o->table, buf_slice(&o->cell), is_right(o, cell));
 }
@@ -276,12 +305,18 @@ static void json_key(struct ctl_out *o, const char *name)
     printf("%c\"%s\":", part_last(o, true)->n++ == 0 ? '{' : ',', name);
 }
 
-static void json_texts(const struct ctl_cell *cell)
+static void json_array(const struct ctl_cell *cell)
 {
     putchar('[');
     for (size_t i = 0; i < cell->number; i++) {
-        fputs(i > 0 ? "," : "", stdout);
-        ctl_text_json(cell->texts[i]);
+        if (i > 0) {
+            putchar(',');
+        }
+        if (cell->type == CTL_CELL_TEXTS) {
+            ctl_text_json(cell->texts[i]);
+        } else {
+            printf("%" PRIu64, cell->numbers[i]);
+        }
     }
     putchar(']');
 }
@@ -293,7 +328,8 @@ static void json_value(struct ctl *c, const struct ctl_cell *cell)
         ctl_text_json(cell->text);
         break;
     case CTL_CELL_TEXTS:
-        json_texts(cell);
+    case CTL_CELL_NUMBERS:
+        json_array(cell);
         break;
     case CTL_CELL_NUMBER:
     case CTL_CELL_BYTES:
@@ -329,18 +365,37 @@ static void json_field(struct ctl *c, const struct ctl_cell *cell)
 /* The rows of a document that is a list have a line each. */
 static void json_row(struct ctl *c, const struct part *list, const struct ctl_cell *cells, size_t n)
 {
-    const char *between = c->out->depth == 1 ? ",\n" : ",";
-    fputs(list->n == 0 ? "[" : between, stdout);
+    if (list->n == 0) {
+        putchar('[');
+    } else if (c->out->depth == 1) {
+        puts(",");
+    } else {
+        putchar(',');
+    }
     ctl_out_object(c);
     ctl_out_fields(c, cells, n);
     ctl_out_end(c);
+}
+
+static void json_end(const struct part *part, size_t depth)
+{
+    const char *brackets = part->object ? "{}" : "[]";
+    if (part->n == 0) {
+        putchar(brackets[0]);
+    }
+    putchar(brackets[1]);
+    if (depth == 0) {
+        putchar('\n');
+    }
 }
 
 /* --- documents --- */
 
 static void note(struct ctl_out *o, enum err e)
 {
-    o->lost = o->lost || e != OK;
+    if (e != OK) {
+        o->error = ENOMEM;
+    }
 }
 
 void ctl_out_list(struct ctl *c, const char *name)
@@ -392,9 +447,8 @@ void ctl_out_end(struct ctl *c)
     struct ctl_out *o = c->out;
     ASSERT(o->depth > 0);
     const struct part *part = &o->parts[--o->depth];
-    const char *brackets = part->object ? "{}" : "[]";
     if (o->form == CTL_JSON) {
-        printf("%s%s", brackets + (part->n > 0), o->depth == 0 ? "\n" : "");
+        json_end(part, o->depth);
     } else if (o->depth == 0) {
         ctl_columns_print(&o->table);
     }

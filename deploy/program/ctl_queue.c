@@ -2,6 +2,7 @@
 
 #include <stdio.h>
 
+#include "deploy/program/ctl_audit.h"
 #include "deploy/program/ctl_nodes.h"
 #include "proto/base/scope.h"
 #include "storage/mailbox/pb.h"
@@ -134,11 +135,45 @@ enum err ctl_queue_count(struct ctl *c, struct shard_id shard, struct account_id
     return list_pages(c, shard, &req, count_page, io);
 }
 
-enum err ctl_queue_switch(struct ctl *c, struct shard_id shard, struct account_id account, const char *reason)
+static enum err switch_write(struct ctl *c, struct shard_id shard, struct account_id account, const char *reason)
 {
     Pb__OpQueueSwitch op = PB__OP_QUEUE_SWITCH__INIT;
     op.account = account.v;
     op.stop = reason != NULL;
     op.reason = (char *)(uintptr_t)reason;
     return ctl_call(c, shard, account, METHOD_QUEUE_SWITCH, &op.base, NULL);
+}
+
+/* "held=no", "held=yes reason=..." */
+static const char *switch_state(struct ctl *c, const char *name, const char *reason)
+{
+    if (reason == NULL || reason[0] == '\0') {
+        return arena_printf(&c->arena, "%s=no", name);
+    }
+    return arena_printf(&c->arena, "%s=yes reason=%s", name, reason);
+}
+
+enum err ctl_queue_hold_account(struct ctl *c, struct shard_id shard, struct account_id account, const char *user,
+                                const char *reason)
+{
+    Pb__ReadSendCounts req = PB__READ_SEND_COUNTS__INIT;
+    ProtobufCMessage *reply = NULL;
+    req.account = account.v;
+    TRY(ctl_call(c, shard, account, METHOD_SEND_COUNTS, &req.base, &reply));
+    const char *before = ((const Pb__ReadSendCountsResult *)(const void *)reply)->held;
+    ctl_audit(c, user, switch_state(c, "held", before), switch_state(c, "held", reason));
+    return switch_write(c, shard, account, reason);
+}
+
+enum err ctl_queue_stop_shard(struct ctl *c, struct shard_id shard, const char *reason)
+{
+    Pb__ReadQueueStatus req = PB__READ_QUEUE_STATUS__INIT;
+    ProtobufCMessage *reply = NULL;
+    char subject[24];
+    TRY(ctl_call(c, shard, (struct account_id){0}, METHOD_QUEUE_STATUS, &req.base, &reply));
+    const char *before = ((const Pb__ReadQueueStatusResult *)(const void *)reply)->stopped;
+    snprintf(subject, sizeof(subject), "shard %u", shard.v);
+    ctl_audit(c, subject, switch_state(c, "stopped", before), switch_state(c, "stopped", reason));
+    arena_reset(&c->arena);
+    return switch_write(c, shard, (struct account_id){0}, reason);
 }

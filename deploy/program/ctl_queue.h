@@ -42,24 +42,27 @@ struct ctl_queue_counts {
 /* Adds the mail of an account, or with account 0 that of the shard. */
 MUST_CHECK enum err ctl_queue_count(struct ctl *c, struct shard_id shard, struct account_id account,
                                     struct ctl_queue_counts *io);
-/* Holds an account or, with account 0, stops the shard's queue. Without a reason (NULL) it releases or starts. */
-MUST_CHECK enum err ctl_queue_switch(struct ctl *c, struct shard_id shard, struct account_id account,
-                                     const char *reason);
+/* Hold an account, and stop a shard's queue. Without a reason (NULL) they release and start. The second resets the
+ * arena. */
+MUST_CHECK enum err ctl_queue_hold_account(struct ctl *c, struct shard_id shard, struct account_id account,
+                                           const char *user, const char *reason);
+MUST_CHECK enum err ctl_queue_stop_shard(struct ctl *c, struct shard_id shard, const char *reason);
 
 /* --- output (ctl_queue_print.c) --- */
 
-/* Prints the parcels that fit, by `print` or as JSON. *out_n: how many. Returns the exit status. */
+/* Prints the parcels that fit, by `print` or, if that is NULL, as a list (ctl_out.h). *out_n: how many. Returns the
+ * exit status; the shards that answer are printed in any case. */
 typedef void (*ctl_item_print)(const Pb__QueueItem *item, size_t n_before);
-int ctl_queue_print(struct ctl *c, const char *what, Pb__QueueFilter *filter, bool json, ctl_item_print print,
-                    size_t *out_n);
+int ctl_queue_print(struct ctl *c, const char *what, Pb__QueueFilter *filter, ctl_item_print print, size_t *out_n);
 /* "<>" for the null reverse-path. */
 const char *ctl_queue_sender(const char *sender);
-/* "mx.example said: 550 5.1.1 ...", or as fields of a JSON object. The reply may be NULL. */
-void ctl_queue_reply(const Pb__QueueReply *reply);
-void ctl_queue_reply_json(const Pb__QueueReply *reply);
+/* "mx.example said: 550 5.1.1 ..."; empty for NULL. */
+#define CTL_QUEUE_REPLY_BYTES 2048
+const char *ctl_queue_reply(const Pb__QueueReply *reply, char out[CTL_QUEUE_REPLY_BYTES]);
+const Pb__QueueReply *ctl_queue_reply_or_empty(const Pb__QueueReply *reply);
+/* Why it has not left: the reason of its hold, its last reply, or "-". */
+const char *ctl_queue_why(const Pb__QueueItem *item, char out[CTL_QUEUE_REPLY_BYTES]);
 void ctl_queue_time(uint64_t ms);
-/* ,"name":SECONDS; null for 0. */
-void ctl_queue_time_json(const char *name, uint64_t ms);
 
 /* --- changes (ctl_queue_change.c) --- */
 
@@ -69,6 +72,6 @@ int ctl_queue_change(struct ctl *c, Pb__OpQueueChange__How how, int argc, char *
 /* --- held accounts (ctl_queue_release.c) --- */
 
 /* Releases the held accounts that `from` names: a user, a domain or, when empty, all. Returns the exit status. */
-int ctl_queue_release_accounts(struct ctl *c, const char *from, bool json, uint64_t *out_n);
+int ctl_queue_release_accounts(struct ctl *c, const char *from, uint64_t *out_n);
 
 #endif /* DEPLOY_PROGRAM_CTL_QUEUE_H */

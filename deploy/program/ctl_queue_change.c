@@ -2,9 +2,11 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "deploy/program/ctl_audit.h"
 #include "deploy/program/ctl_input.h"
 #include "deploy/program/ctl_out.h"
 #include "deploy/program/ctl_queue.h"
+#include "deploy/program/ctl_text.h"
 
 #define STATE(name) (1u << PB__QUEUE_ITEM__STATE__##name)
 #define STATES_OF_MAIL (STATE(READY) | STATE(WAITING) | STATE(SENDING) | STATE(HELD))
@@ -25,8 +27,9 @@ struct change {
     Pb__OpQueueChange__How how;
     const struct verb *verb;
     const char *reason;
-    bool json;
+    const char *selection; /* the id or the filters, as they were typed */
     Pb__QueueFilter filter;
+    uint64_t chosen; /* recipients in the operation that is being made */
     /* What happened. */
     bool found;
     bool met_held_account;
@@ -44,6 +47,17 @@ static bool change_takes(const struct change *ch, const Pb__QueueItem *item)
     return (unsigned)item->state < CTL_QUEUE_STATES && (ch->verb->states & (1u << item->state)) != 0;
 }
 
+/* One line for each operation, of up to a page of parcels. `ctl trace` has each message's own record. */
+static void change_audit(struct ctl *c, struct change *ch)
+{
+    const char *after = ch->verb->done;
+    if (ch->reason != NULL) {
+        after = arena_printf(&c->arena, "%s reason=%s", after, ch->reason);
+    }
+    ctl_audit(c, ch->selection, arena_printf(&c->arena, "recipients=%" PRIu64, ch->chosen), after);
+    ch->chosen = 0;
+}
+
 static enum err change_commit(struct ctl *c, struct shard_id shard, struct change *ch, Pb__OpQueueChange *op)
 {
     ProtobufCMessage *reply = NULL;
@@ -52,6 +66,7 @@ static enum err change_commit(struct ctl *c, struct shard_id shard, struct chang
     }
     op->how = ch->how;
     op->reason = (char *)(uintptr_t)ch->reason;
+    change_audit(c, ch);
     TRY(ctl_call(c, shard, (struct account_id){0}, METHOD_QUEUE_CHANGE, &op->base, &reply));
     const Pb__OpQueueChangeResult *result = (const Pb__OpQueueChangeResult *)(const void *)reply;
     ch->recipients += result->recipients;
@@ -82,6 +97,7 @@ static enum err change_page(struct ctl *c, struct shard_id shard, const void *pa
         }
         if (change_takes(ch, item)) {
             op.refs[op.n_refs++] = item->ref;
+            ch->chosen += item->parcel->n_rcpts;
         }
     }
     return change_commit(c, shard, ch, &op);
@@ -104,11 +120,13 @@ static bool releases_accounts(const struct change *ch)
     return ch->how == PB__OP_QUEUE_CHANGE__HOW__RELEASE && ctl_queue_filter_is_empty(&rest);
 }
 
-static void change_print(const struct change *ch)
+static void change_print(struct ctl *c, const struct change *ch)
 {
-    if (ch->json) {
-        printf("{\"recipients\":%" PRIu64 ",\"accounts\":%" PRIu64 ",\"pending\":%" PRIu64 ",\"busy\":%" PRIu64 "}\n",
-               ch->recipients, ch->accounts, ch->pending, ch->busy);
+    if (ctl_out_form(c) == CTL_JSON) {
+        ctl_out_object(c);
+        CTL_FIELDS(c, {CTL_NUMBER("recipients", ch->recipients)}, {CTL_NUMBER("accounts", ch->accounts)},
+                   {CTL_NUMBER("pending", ch->pending)}, {CTL_NUMBER("busy", ch->busy)});
+        ctl_out_end(c);
         return;
     }
     if (ch->recipients > 0 || ch->accounts == 0) {
@@ -144,13 +162,27 @@ static int change_advise(const struct change *ch)
     return ch->busy > 0 || (ch->met_held_account && wants_sending);
 }
 
+struct words {
+    int argc;
+    char **argv;
+};
+
+static enum err words_describe(const void *of, struct buf *out)
+{
+    const struct words *w = of;
+    for (int i = 0; i < w->argc; i++) {
+        TRY(buf_printf(out, " %s", w->argv[i]));
+    }
+    return OK;
+}
+
 static int change_read(struct ctl *c, int argc, char **argv, struct change *ch)
 {
     const char *what = ch->verb->command;
     if (!ctl_queue_reason(what, &argc, argv, &ch->reason)) {
         return CTL_USAGE;
     }
-    ch->json = ctl_out_form(c) == CTL_JSON;
+    ch->selection = ctl_text_of(&c->arena, words_describe, &(struct words){argc, argv});
     bool all = ctl_flag(&argc, argv, "--all");
     int status = ctl_queue_filter(c, what, argc, argv, &ch->filter);
     if (status == 0 && all != ctl_queue_filter_is_empty(&ch->filter)) {
@@ -168,10 +200,10 @@ int ctl_queue_change(struct ctl *c, Pb__OpQueueChange__How how, int argc, char *
         return status;
     }
     if (releases_accounts(&ch)) {
-        status = ctl_queue_release_accounts(c, ch.filter.from, ch.json, &ch.accounts);
+        status = ctl_queue_release_accounts(c, ch.filter.from, &ch.accounts);
     }
     status |= ctl_queue_shards(c, ch.verb->command, change_shard, &ch);
-    change_print(&ch);
+    change_print(c, &ch);
     if (status != 0) {
         return status;
     }

@@ -4,9 +4,9 @@
 #include <stdlib.h>
 
 #include "deploy/program/ctl_input.h"
-#include "deploy/program/ctl_list.h"
 #include "deploy/program/ctl_names.h"
 #include "deploy/program/ctl_queue.h"
+#include "deploy/program/ctl_text.h"
 #include "deploy/program/ctl_time.h"
 #include "proto/base/minmax.h"
 #include "proto/message/utf8.h"

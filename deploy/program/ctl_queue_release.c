@@ -3,14 +3,15 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "deploy/program/ctl_list.h"
+#include "deploy/program/ctl_audit.h"
+#include "deploy/program/ctl_out.h"
 #include "deploy/program/ctl_queue.h"
+#include "deploy/program/ctl_text.h"
 #include "storage/directory/send_totals.h"
 #include "storage/queue/queue_filter.h"
 
 struct release {
     const char *from;
-    bool json;
     uint64_t accounts;
     bool total_stays;
 };
@@ -34,7 +35,9 @@ static enum err total_reset(struct ctl *c, const Pb__QueueHeldAccount *held, str
     op.domain_limits = &any;
     if (by_cluster) {
         op.cluster_limits = &any;
+        ctl_audit(c, "*", "", "total=reset");
     }
+    ctl_audit(c, op.domain, "", "total=reset");
     return ctl_call(c, (struct shard_id){0}, (struct account_id){0}, METHOD_SEND_COUNT, &op.base, NULL);
 }
 
@@ -45,9 +48,9 @@ static enum err release_account(struct ctl *c, struct shard_id shard, const Pb__
     struct ctl_queue_counts counts = {.oldest_ms = 0};
     TRY(ctl_queue_count(c, shard, account, &counts));
     TRY(total_reset(c, held, r));
-    TRY(ctl_queue_switch(c, shard, account, NULL));
+    TRY(ctl_queue_hold_account(c, shard, account, held->name, NULL));
     r->accounts++;
-    if (!r->json) {
+    if (ctl_out_form(c) != CTL_JSON) {
         fputs("account released: ", stdout);
         ctl_text(held->name);
         printf(" (queued recipients: %" PRIu64 ")\n", counts.recipients[PB__QUEUE_ITEM__STATE__ANY]);
@@ -72,9 +75,9 @@ static enum err release_shard(struct ctl *c, struct shard_id shard, void *user)
     return ctl_queue_holds(c, shard, release_page, user);
 }
 
-int ctl_queue_release_accounts(struct ctl *c, const char *from, bool json, uint64_t *out_n)
+int ctl_queue_release_accounts(struct ctl *c, const char *from, uint64_t *out_n)
 {
-    struct release r = {.from = from, .json = json};
+    struct release r = {.from = from};
     int status = ctl_queue_shards(c, "queue release", release_shard, &r);
     if (r.total_stays) {
         fputs("pillarbox ctl: queue release: the total that caused the hold goes on counting, and may hold the next "

@@ -30,6 +30,7 @@ int ctl_restore_account(struct ctl *c, const struct backup_set *set, const struc
 
 struct mail_side {
     struct ctl *ctl;
+    const char *user;
     struct kv_txn *saved; /* NULL: it is in the cluster */
     struct arena *arena;  /* for replies from a backup. Replies of the cluster lie in ctl's arena until the next call */
     uint8_t prefix[5];    /* of the saved state */

@@ -5,6 +5,7 @@
 #include <strings.h>
 #include <unistd.h>
 
+#include "deploy/program/ctl_audit.h"
 #include "deploy/program/ctl_restore.h"
 #include "proto/base/mem.h"
 #include "proto/base/scope.h"
@@ -234,6 +235,7 @@ static enum err folder_make(struct account_run *r, const struct folder *f, const
     Pb__OpMailboxSubscribe subscribe = PB__OP_MAILBOX_SUBSCRIBE__INIT;
     create.account = r->to.account.v;
     create.name = (char *)(uintptr_t)name;
+    ctl_audit(r->ctl, r->to.user, "", arena_printf(&r->names, "mailbox=%s", name));
     enum err e = mail_ask(&r->to, METHOD_MAILBOX_CREATE, &create.base, slice_str(""), NULL, NULL);
     if (e == ERR_EXISTS) {
         e = OK;
@@ -315,6 +317,8 @@ int ctl_restore_account(struct ctl *c, const struct backup_set *set, const struc
 {
     struct account_run r = {.ctl = c, .set = set, .asked = a};
     r.from.ctl = r.to.ctl = c;
+    r.from.user = a->account;
+    r.to.user = a->to;
     r.from.arena = &r.arena;
     buf_init(&r.why, 8192);
     arena_init(&r.arena, ARENA_BYTES);

@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "deploy/program/ctl_audit.h"
 #include "deploy/program/ctl_restore.h"
 #include "proto/base/bytes.h"
 #include "proto/base/mem.h"
@@ -267,6 +268,10 @@ static enum err restore_mail_append(struct mail_run *r, const Pb__ReadFetchResul
     }
     if (e != OK) {
         return e;
+    }
+    if (r->counts->messages == 0) { /* one line a mailbox, with its first message */
+        struct ctl *c = r->to->ctl;
+        ctl_audit(c, r->to->user, "", arena_printf(&c->arena, "mail_of=%s mailbox=%s", r->from->user, r->to_name));
     }
     return mail_ask(r->to, METHOD_APPEND, &op.base, m->content, NULL, NULL);
 }

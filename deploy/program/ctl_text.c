@@ -2,6 +2,8 @@
 
 #include <stdio.h>
 
+#include "proto/base/minmax.h"
+#include "proto/base/scope.h"
 #include "proto/message/utf8.h"
 
 /* Whether a control character is at the start (C0, DEL, or C1 in UTF-8), which could command a terminal. */
@@ -14,15 +16,21 @@ static bool is_control(struct slice s)
 static struct slice character_take(struct slice *io, const char *invalid)
 {
     size_t n = utf8_character_bytes(*io);
-    struct slice character = n > 0 ? slice_sub(*io, 0, n) : slice_str(invalid);
-    *io = slice_sub(*io, n > 0 ? n : 1, io->n);
+    struct slice character = slice_sub(*io, 0, n);
+    *io = slice_sub(*io, size_max(n, 1), io->n);
+    if (n == 0) {
+        return slice_str(invalid);
+    }
     return character;
 }
 
 static struct slice printable_take(struct slice *io)
 {
     struct slice character = character_take(io, "?");
-    return is_control(character) ? slice_str("?") : character;
+    if (is_control(character)) {
+        return slice_str("?");
+    }
+    return character;
 }
 
 bool ctl_printable(const char *text)
@@ -40,6 +48,12 @@ void ctl_text(const char *text)
         struct slice character = printable_take(&rest);
         fwrite(character.p, 1, character.n, stdout);
     }
+}
+
+void ctl_text_padded(const char *text, int width)
+{
+    ctl_text(text);
+    printf("%*s  ", width - (int)strnlen(text, (size_t)width), "");
 }
 
 enum err ctl_text_append(struct buf *out, const char *text)
@@ -65,4 +79,13 @@ void ctl_text_json(const char *text)
         fwrite(character.p, 1, character.n, stdout);
     }
     putchar('"');
+}
+
+const char *ctl_text_of(struct arena *arena, enum err (*describe)(const void *of, struct buf *out), const void *of)
+{
+    SCOPED_BUF(text, arena->limit_bytes);
+    if (describe(of, &text) != OK) {
+        return NULL;
+    }
+    return arena_slice_str(arena, slice_trim(buf_slice(&text)));
 }

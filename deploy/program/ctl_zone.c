@@ -2,11 +2,12 @@
 
 #include <stdio.h>
 
-#include "deploy/program/ctl_list.h"
+#include "deploy/program/ctl_out.h"
 #include "deploy/program/routing.h"
 #include "proto/base/scope.h"
 
 #define STRING_BYTES_MAX 255 /* of each string of a TXT record */
+#define TARGET_BYTES 300     /* two numbers and a name */
 
 /* Our texts have no quotes or backslashes. */
 static void print_strings(struct slice text)
@@ -18,23 +19,24 @@ static void print_strings(struct slice text)
 }
 
 /* Of an MX or SRV record. */
-static void print_target(const struct zone_record *r)
+static const char *target_text(const struct zone_record *r, char out[TARGET_BYTES])
 {
-    printf("%u ", r->preference);
     if (r->type == DNS_SRV) {
-        printf("1 %u ", r->port);
+        snprintf(out, TARGET_BYTES, "%u 1 %u %s.", r->preference, r->port, r->value);
+    } else {
+        snprintf(out, TARGET_BYTES, "%u %s.", r->preference, r->value);
     }
-    printf("%s.", r->value);
+    return out;
 }
 
 void ctl_zone_print_record(const struct zone_record *r)
 {
+    char target[TARGET_BYTES];
     printf("%s. IN %s", r->name, zone_type_name(r->type));
     if (r->type == DNS_TXT) {
         print_strings(slice_str(r->value));
     } else {
-        putchar(' ');
-        print_target(r);
+        printf(" %s", target_text(r, target));
     }
     putchar('\n');
 }
@@ -67,37 +69,41 @@ void ctl_zone_print(const struct zone *z)
     }
 }
 
-static void print_json_value(const struct zone_record *r)
+static const char *or_empty(const char *text)
 {
-    fputs(",\"value\":", stdout);
-    if (r->value == NULL) {
-        fputs("null", stdout);
-    } else if (r->type == DNS_TXT) {
-        ctl_json_string(r->value);
-    } else {
-        putchar('"');
-        print_target(r);
-        putchar('"');
+    if (text == NULL) {
+        return "";
     }
+    return text;
 }
 
-void ctl_zone_print_json(const struct zone *z, const struct zone_verdict *verdicts)
+static void record_row(struct ctl *c, const struct zone_record *r, const struct zone_verdict *verdict)
 {
-    for (size_t i = 0; i < z->n; i++) {
-        const struct zone_record *r = &z->records[i];
-        ctl_json_next(true, i);
-        printf("{\"purpose\":\"%s\"", zone_purpose_name(r->purpose));
-        ctl_json_field("name", r->name);
-        ctl_json_field("type", zone_type_name(r->type));
-        print_json_value(r);
-        ctl_json_field("note", r->note);
-        if (verdicts != NULL) {
-            ctl_json_field("status", zone_status_name(verdicts[i].status));
-            ctl_json_field("reason", verdicts[i].why);
-        }
-        putchar('}');
+    char target[TARGET_BYTES];
+    const char *value = r->value;
+    if (value != NULL && r->type != DNS_TXT) {
+        value = target_text(r, target);
     }
-    ctl_json_end(true, z->n);
+    struct ctl_cell cells[7] = {{CTL_TEXT("purpose", zone_purpose_name(r->purpose))},
+                                {CTL_TEXT("name", or_empty(r->name))},
+                                {CTL_TEXT("type", zone_type_name(r->type))},
+                                {CTL_TEXT("value", value)},
+                                {CTL_TEXT("note", or_empty(r->note))}};
+    size_t n = 5;
+    if (verdict != NULL) {
+        cells[n++] = (struct ctl_cell){CTL_TEXT("status", zone_status_name(verdict->status))};
+        cells[n++] = (struct ctl_cell){CTL_TEXT("reason", or_empty(verdict->why))};
+    }
+    ctl_out_row(c, cells, n);
+}
+
+void ctl_zone_print_json(struct ctl *c, const struct zone *z, const struct zone_verdict *verdicts)
+{
+    ctl_out_list(c, NULL);
+    for (size_t i = 0; i < z->n; i++) {
+        record_row(c, &z->records[i], verdicts != NULL ? &verdicts[i] : NULL);
+    }
+    ctl_out_end(c);
 }
 
 static enum err ask_resolver(void *user, const char *name, enum dns_type type, struct arena *arena,

@@ -10,7 +10,7 @@
 void ctl_zone_print_record(const struct zone_record *r);
 void ctl_zone_print(const struct zone *z);
 /* verdicts: one for each record, or NULL. */
-void ctl_zone_print_json(const struct zone *z, const struct zone_verdict *verdicts);
+void ctl_zone_print_json(struct ctl *c, const struct zone *z, const struct zone_verdict *verdicts);
 
 /* A client of the configuration's resolvers. False: the reason was printed. */
 MUST_CHECK bool ctl_zone_dns_open(struct ctl *c, const struct config *config, struct zone_dns *out);

@@ -291,7 +291,7 @@ class Operating(case.ServerCase):
                                ("user add a@b@example.test", "one @"), ("user add a\u009bm@example.test", "control characters"),
                                ("user remove nobody@example.test", "no such user"), ("domain add *.example.test", "no wildcards"),
                                ("alias add *@example.test alice@example.test", "alias add @DOMAIN"), ("alias add a@example.test", "usage"),
-                               ("node add 127.0.0.1:2102", "tcp://HOST:PORT"), ("user list --what", "no option"),
+                               ("node add 127.0.0.1:2102", "tcp://HOST:PORT"), ("user list --what", "unknown option"),
                                ("domain remove example.test", "users or aliases"), ("node drain 1", "cluster.peer_listen"),
                                ("frob", "unknown command")):
             r = self.server.ctl(*command.split(), stdin="pw\n", check=False)

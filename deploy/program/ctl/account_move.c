@@ -1,9 +1,10 @@
+#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <time.h>
 
+#include "deploy/program/ctl_audit.h"
 #include "deploy/program/ctl_input.h"
-#include "deploy/program/ctl_list.h"
 #include "deploy/program/ctl_out.h"
 
 #define POLL_MS 200
@@ -44,58 +45,52 @@ static const Pb__MoveInfo *account_move_find(const Pb__ReadMovesResult *list, ui
 
 /* --- all that is under way --- */
 
-static void print_move(const Pb__MoveInfo *m, uint32_t shard, bool json)
+static void print_move(struct ctl *c, const Pb__MoveInfo *m, uint32_t shard)
 {
-    if (json) {
-        uint32_t from = shard;
-        uint32_t to = m->shard;
-        if (m->arriving) {
-            from = m->shard;
-            to = shard;
-        }
-        fputs("{\"user\":", stdout);
-        ctl_json_string(m->name);
-        printf(
-            ",\"account\":%llu,\"from\":%u,\"to\":%u,\"state\":\"%s\",\"arriving\":%s,\"emails\":%llu,\"rows\":%llu}",
-            (unsigned long long)m->account, from, to, state_text(m), ctl_json_bool(m->arriving),
-            (unsigned long long)m->emails, (unsigned long long)m->rows);
-        return;
-    }
-    printf("%llu\t%s\tshard %u %s %u\t%s", (unsigned long long)m->account, m->name, shard, m->arriving ? "from" : "to",
-           m->shard, state_text(m));
+    uint32_t from = shard;
+    uint32_t to = m->shard;
+    const char *way = arena_printf(&c->arena, "shard %u to %u", from, to);
+    const char *copied = NULL;
     if (m->arriving) {
-        printf("\t%llu emails, %llu rows", (unsigned long long)m->emails, (unsigned long long)m->rows);
+        from = m->shard;
+        to = shard;
+        way = arena_printf(&c->arena, "shard %u from %u", to, from);
+        copied = arena_printf(&c->arena, "%" PRIu64 " emails, %" PRIu64 " rows", m->emails, m->rows);
     }
-    putchar('\n');
+    CTL_ROW(c, {CTL_NUMBER("account", m->account)}, {CTL_TEXT("user", m->name)},
+            {CTL_TEXT("way", way), .only = CTL_LINES}, {CTL_NUMBER("from", from), .only = CTL_TABLE | CTL_JSON},
+            {CTL_NUMBER("to", to), .only = CTL_TABLE | CTL_JSON}, {CTL_TEXT("state", state_text(m))},
+            {CTL_TEXT("copied", copied), .optional = true, .only = CTL_LINES | CTL_TABLE},
+            {CTL_BOOL("arriving", m->arriving), .only = CTL_JSON}, {CTL_NUMBER("emails", m->emails), .only = CTL_JSON},
+            {CTL_NUMBER("rows", m->rows), .only = CTL_JSON});
 }
 
-static enum err moves_print(struct ctl *c, uint32_t shard, bool json, size_t *io_n)
+static enum err moves_print(struct ctl *c, uint32_t shard)
 {
     const Pb__ReadMovesResult *list;
     TRY(account_moves_read(c, shard, &list));
     for (size_t i = 0; i < list->n_moves; i++) {
-        ctl_json_next(json, (*io_n)++);
-        print_move(list->moves[i], shard, json);
+        print_move(c, list->moves[i], shard);
     }
     arena_reset(&c->arena);
     return OK;
 }
 
-static enum err moves_print_all(struct ctl *c, bool json)
+static enum err moves_print_all(struct ctl *c)
 {
     uint32_t last = 0;
-    size_t n = 0;
     TRY(ctl_shards(c, &last));
+    ctl_out_list(c, NULL);
     for (uint32_t i = 1; i <= last; i++) {
-        TRY(moves_print(c, i, json, &n));
+        TRY(moves_print(c, i));
     }
-    ctl_json_end(json, n);
+    ctl_out_end(c);
     return OK;
 }
 
-static int account_move_status(struct ctl *c, bool json)
+static int account_move_status(struct ctl *c)
 {
-    enum err e = moves_print_all(c, json);
+    enum err e = moves_print_all(c);
     if (e != OK) {
         return ctl_fail("account move", "--status", e);
     }
@@ -204,6 +199,7 @@ static int account_move_start(struct ctl *c, const char *name, const char *to, b
     w.from = from.v;
     op.account = w.account.v;
     op.to = w.to;
+    ctl_audit(c, name, arena_printf(&c->arena, "shard=%u", w.from), arena_printf(&c->arena, "shard=%u", w.to));
     e = ctl_call(c, from, w.account, METHOD_MOVE_START, &op.base, NULL);
     if (e == ERR_EXISTS || e == ERR_LIMIT) {
         fprintf(stderr, "pillarbox ctl: account move %s: %s\n", name,
@@ -225,13 +221,12 @@ static int account_move_run(struct ctl *c, int argc, char **argv)
     const char *to = ctl_option(&argc, argv, "--to-shard");
     bool no_wait = ctl_flag(&argc, argv, "--no-wait");
     if (ctl_flag(&argc, argv, "--status")) {
-        bool json = ctl_out_form(c) == CTL_JSON;
         if (argc == 0 && to == NULL) {
-            return account_move_status(c, json);
+            return account_move_status(c);
         }
         return CTL_USAGE;
     }
-    if (argc == 1 && to != NULL) {
+    if (argc == 1 && to != NULL && ctl_out_form(c) != CTL_JSON) {
         return account_move_start(c, argv[0], to, no_wait);
     }
     return CTL_USAGE;

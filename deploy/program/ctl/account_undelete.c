@@ -3,9 +3,10 @@
 #include <string.h>
 
 #include "deploy/program/ctl.h"
+#include "deploy/program/ctl_audit.h"
 #include "deploy/program/ctl_input.h"
-#include "deploy/program/ctl_list.h"
 #include "deploy/program/ctl_out.h"
+#include "deploy/program/ctl_text.h"
 #include "deploy/program/ctl_time.h"
 #include "proto/base/bytes.h"
 #include "proto/message/message.h"
@@ -32,61 +33,35 @@ struct undelete {
     uint64_t since_ms;
     uint64_t until_ms;
     bool list;
-    bool json;
-    size_t listed;
     struct buf found; /* struct found each */
-    struct buf text;
 };
 
 /* --- what there is --- */
 
-static enum err text_decode(struct undelete *u, struct slice raw, bool header)
+static enum err header_describe(const void *of, struct buf *out)
 {
-    buf_reset(&u->text);
-    if (header) {
-        return msg_header_decode(raw, &u->text);
+    const struct slice *raw = of;
+    TRY(msg_header_decode(*raw, out));
+    uint8_t *p = (uint8_t *)(uintptr_t)buf_slice(out).p;
+    for (size_t i = 0; i < out->len; i++) {
+        if (p[i] == '\0') { /* would end the text */
+            p[i] = '?';
+        }
     }
-    return buf_append_slice(&u->text, raw);
+    return OK;
 }
 
-/* A header's value as it may stand in a terminal's line. */
-static void print_text(struct undelete *u, struct slice raw, bool header)
-{
-    if (text_decode(u, raw, header) != OK) {
-        return;
-    }
-    struct slice s = buf_slice(&u->text);
-    while (s.n > 0 && (s.p[0] == ' ' || s.p[0] == '\t')) {
-        s = slice_sub(s, 1, s.n);
-    }
-    ctl_put(s, u->json);
-}
-
-static void print_row(struct undelete *u, const Pb__ReadKeptResult *r, size_t i, const struct slice texts[3])
+/* texts: the mailbox's name, From and Subject. */
+static void print_row(struct ctl *c, const Pb__ReadKeptResult *r, size_t i, const struct slice texts[3])
 {
     char gone[32];
     char date[32];
-    uint32_t size = get_le32(r->size.data + 4 * i);
     ctl_time_format((int64_t)(get_le64(r->time_ms.data + 8 * i) / 1000), gone);
     ctl_time_format((int64_t)get_le64(r->internal_s.data + 8 * i), date);
-    ctl_json_next(u->json, u->listed++);
-    if (u->json) {
-        printf("{\"expunged\":\"%s\",\"mailbox\":\"", gone);
-        print_text(u, texts[0], false);
-        printf("\",\"date\":\"%s\",\"size\":%u,\"from\":\"", date, size);
-        print_text(u, texts[1], true);
-        fputs("\",\"subject\":\"", stdout);
-        print_text(u, texts[2], true);
-        fputs("\"}", stdout);
-        return;
-    }
-    printf("%s\t", gone);
-    print_text(u, texts[0], false);
-    printf("\t%s\t%u\t", date, size);
-    print_text(u, texts[1], true);
-    putchar('\t');
-    print_text(u, texts[2], true);
-    putchar('\n');
+    CTL_ROW(c, {CTL_TEXT("expunged", gone)}, {CTL_TEXT("mailbox", arena_slice_str(&c->arena, texts[0]))},
+            {CTL_TEXT("date", date)}, {CTL_BYTES("size", get_le32(r->size.data + 4 * i))},
+            {CTL_TEXT("from", ctl_text_of(&c->arena, header_describe, &texts[1]))},
+            {CTL_TEXT("subject", ctl_text_of(&c->arena, header_describe, &texts[2]))});
 }
 
 static bool page_sound(const Pb__ReadKeptResult *r)
@@ -111,9 +86,10 @@ static enum err take_page(struct undelete *u, const Pb__ReadKeptResult *r)
             texts[t] = slice_sub(slice_make(r->texts.data, r->texts.len), at, at + n);
             at += n;
         }
-        TRY(buf_append(&u->found, &f, sizeof(f)));
         if (u->list) {
-            print_row(u, r, i, texts);
+            print_row(u->ctl, r, i, texts);
+        } else {
+            TRY(buf_append(&u->found, &f, sizeof(f)));
         }
     }
     return OK;
@@ -137,6 +113,16 @@ static enum err account_undelete_find(struct undelete *u)
         req.from_uid = r->next_uid;
         arena_reset(&u->ctl->arena);
     }
+    return OK;
+}
+
+/* Senders and subjects are the user's own business, so looking at them is on record. */
+static enum err account_undelete_list(struct undelete *u)
+{
+    TRY(ctl_audit_access(u->ctl, u->user, "read=expunged"));
+    ctl_out_list(u->ctl, NULL);
+    TRY(account_undelete_find(u));
+    ctl_out_end(u->ctl);
     return OK;
 }
 
@@ -167,6 +153,8 @@ static enum err bring_back(struct undelete *u, const struct found *list, size_t 
     op.rows.data = rows;
     op.rows.len = n * ROW_BYTES;
     op.into = (char *)(uintptr_t)u->into;
+    ctl_audit(u->ctl, u->user, arena_printf(&u->ctl->arena, "expunged=%zu", n),
+              arena_printf(&u->ctl->arena, "back=%zu%s%s", n, u->into[0] != '\0' ? " into=" : "", u->into));
     TRY(ctl_call(u->ctl, u->shard, u->account, METHOD_UNDELETE, &op.base, &reply));
     *io_done += ((const Pb__OpUndeleteResult *)(const void *)reply)->messages;
     arena_reset(&u->ctl->arena);
@@ -199,7 +187,7 @@ static int bring_back_all(struct undelete *u)
     if (e != OK) {
         return ctl_fail("account undelete", u->user, e);
     }
-    return 0;
+    return done < n;
 }
 
 /* --- the command --- */
@@ -215,11 +203,14 @@ static int account_undelete_work(struct undelete *u)
     if (e != OK) {
         return ctl_missing("account undelete", u->user, e, CTL_NO_USER);
     }
-    e = account_undelete_find(u);
+    if (u->list) {
+        e = account_undelete_list(u);
+    } else {
+        e = account_undelete_find(u);
+    }
     if (e != OK) {
         return ctl_fail("account undelete", u->user, e);
     }
-    ctl_json_end(u->json, u->listed);
     if (u->list) {
         return 0;
     }
@@ -229,12 +220,11 @@ static int account_undelete_work(struct undelete *u)
 static int account_undelete_run(struct ctl *c, int argc, char **argv)
 {
     struct undelete u = {.ctl = c, .list = ctl_flag(&argc, argv, "--list")};
-    u.json = u.list && ctl_out_form(c) == CTL_JSON;
     const char *mailbox = ctl_option(&argc, argv, "--mailbox");
     const char *into = ctl_option(&argc, argv, "--into");
     const char *since = ctl_option(&argc, argv, "--since");
     const char *until = ctl_option(&argc, argv, "--until");
-    if (argc != 1 || argv[0][0] == '-') {
+    if (argc != 1 || (!u.list && ctl_out_form(c) == CTL_JSON)) {
         return CTL_USAGE;
     }
     if (!time_option(since, &u.since_ms) || !time_option(until, &u.until_ms)) {
@@ -248,10 +238,8 @@ static int account_undelete_run(struct ctl *c, int argc, char **argv)
     u.mailbox = mailbox == NULL ? "" : mailbox;
     u.into = into == NULL ? "" : into;
     buf_init(&u.found, FOUND_BYTES_MAX);
-    buf_init(&u.text, SIZE_MAX / 2);
     int rc = account_undelete_work(&u);
     buf_fini(&u.found);
-    buf_fini(&u.text);
     return rc;
 }
 

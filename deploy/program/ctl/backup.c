@@ -3,6 +3,7 @@
 #include <unistd.h>
 
 #include "deploy/program/config.h"
+#include "deploy/program/ctl_audit.h"
 #include "deploy/program/ctl_backup.h"
 #include "deploy/program/ctl_nodes.h"
 #include "proto/base/clock.h"
@@ -134,8 +135,23 @@ static void backup_report(const struct backup_run *r)
             s > 0 ? mib / s : 0);
 }
 
+/* A backup holds all mail, hashes and keys. */
+static enum err backup_audit(const struct backup_run *r, const struct asked *a)
+{
+    struct arena *arena = &r->ctl->arena;
+    const char *subject = "cluster";
+    if (a->one_shard) {
+        subject = arena_printf(arena, "shard %u", a->shard);
+    } else if (a->node != 0) {
+        subject = arena_printf(arena, "node %llu", (unsigned long long)a->node);
+    }
+    return ctl_audit_access(r->ctl, subject,
+                            arena_printf(arena, "read=%s to=%s", a->incremental ? "changes" : "all", r->dir));
+}
+
 static enum err write_locked(struct backup_run *r, const struct asked *a)
 {
+    TRY(backup_audit(r, a));
     TRY(take_all(r, a));
     if (r->set->n == 0) {
         (void)!buf_printf(&r->why, "node %llu leads no shard", (unsigned long long)a->node); /* a courtesy */

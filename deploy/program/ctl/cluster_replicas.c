@@ -1,12 +1,22 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "deploy/program/ctl_audit.h"
 #include "deploy/program/ctl_nodes.h"
+
+static enum err replicas_set(struct ctl *c, uint32_t replicas)
+{
+    Pb__OpClusterSet op = PB__OP_CLUSTER_SET__INIT;
+    const Pb__ReadMapResult *map;
+    TRY(ctl_map(c, &map));
+    op.replicas = replicas;
+    ctl_audit(c, "cluster", arena_printf(&c->arena, "replicas=%u", ctl_replicas(map)),
+              arena_printf(&c->arena, "replicas=%u", replicas));
+    return ctl_call(c, (struct shard_id){0}, (struct account_id){0}, METHOD_CLUSTER_SET, &op.base, NULL);
+}
 
 static int cluster_replicas_run(struct ctl *c, int argc, char **argv)
 {
-    Pb__OpClusterSet op = PB__OP_CLUSTER_SET__INIT;
-    ProtobufCMessage *reply = NULL;
     if (argc != 1) {
         return CTL_USAGE;
     }
@@ -14,8 +24,7 @@ static int cluster_replicas_run(struct ctl *c, int argc, char **argv)
         fprintf(stderr, "pillarbox ctl: cluster replicas: 1, 3 or 5: an even number survives no more failures\n");
         return 1;
     }
-    op.replicas = (uint32_t)(argv[0][0] - '0');
-    enum err e = ctl_call(c, (struct shard_id){0}, (struct account_id){0}, METHOD_CLUSTER_SET, &op.base, &reply);
+    enum err e = replicas_set(c, (uint32_t)(argv[0][0] - '0'));
     if (e != OK) {
         return ctl_level_fail("cluster replicas", argv[0], e);
     }

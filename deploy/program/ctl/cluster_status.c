@@ -1,14 +1,10 @@
+#include <inttypes.h>
 #include <stdio.h>
 
-#include "deploy/program/ctl_list.h"
 #include "deploy/program/ctl_nodes.h"
 #include "deploy/program/ctl_out.h"
+#include "proto/base/minmax.h"
 #include "proto/rpc/level.h"
-
-struct options {
-    bool shards;
-    bool json;
-};
 
 static size_t cluster_status_leads(const Pb__ReadMapResult *map, uint64_t node)
 {
@@ -44,97 +40,67 @@ static uint32_t cluster_level(const Pb__ReadMapResult *map)
     return LEVEL_FIRST;
 }
 
-static uint32_t replicas(const Pb__ReadMapResult *map)
-{
-    if (map->cluster != NULL && map->cluster->replicas != 0) {
-        return map->cluster->replicas;
-    }
-    return 5;
-}
-
-/* --- text --- */
-
-static void print_pin(const Pb__ShardRow *pin)
-{
-    printf("pin\tshard=%u", pin->shard);
-    for (size_t i = 0; i < pin->n_nodes; i++) {
-        printf("%s%llu", i == 0 ? "\tnodes=" : ",", (unsigned long long)pin->nodes[i]);
-    }
-    if (pin->leader != 0) {
-        printf("\tleader=%llu", (unsigned long long)pin->leader);
-    }
-    putchar('\n');
-}
-
-static void print_text(const Pb__ReadMapResult *map, const struct options *o)
+static void head_print(struct ctl *c, const Pb__ReadMapResult *map)
 {
     char hex[33];
+    size_t led = map->n_leaders - cluster_status_leads(map, 0);
+    uint32_t known = u32_max(map->level, LEVEL_FIRST);
     cluster_hex(map, hex);
-    printf("cluster  %s\nanswers  node %llu, leads %zu\nshards   %zu, led %zu\n", hex, (unsigned long long)map->node,
-           cluster_status_leads(map, map->node), map->n_leaders, map->n_leaders - cluster_status_leads(map, 0));
-    printf("level    %u (node %llu's program knows %u)\nreplicas %u\n", cluster_level(map),
-           (unsigned long long)map->node, map->level != 0 ? map->level : LEVEL_FIRST, replicas(map));
+    if (ctl_out_form(c) == CTL_LINES) {
+        printf("cluster  %s\nanswers  node %" PRIu64 ", leads %zu\nshards   %zu, led %zu\n", hex, map->node,
+               cluster_status_leads(map, map->node), map->n_leaders, led);
+        printf("level    %u (node %" PRIu64 "'s program knows %u)\nreplicas %u\n", cluster_level(map), map->node, known,
+               ctl_replicas(map));
+        return;
+    }
+    CTL_FIELDS(c, {CTL_TEXT("cluster", hex)}, {CTL_NUMBER("node", map->node), .title = "node that answers"},
+               {CTL_NUMBER("shards", map->n_leaders)}, {CTL_NUMBER("led", led)},
+               {CTL_NUMBER("level", cluster_level(map))}, {CTL_NUMBER("program_level", known)},
+               {CTL_NUMBER("replicas", ctl_replicas(map))});
+}
+
+static void nodes_print(struct ctl *c, const Pb__ReadMapResult *map)
+{
+    ctl_out_list(c, "nodes");
     for (size_t i = 0; i < map->n_nodes; i++) {
         const Pb__NodeRow *r = map->nodes[i];
-        printf("node %llu\t%s\tleads=%zu\tpeer=%s\trpc=%s\tevents=%s", (unsigned long long)r->node,
-               ctl_node_state(map, r), cluster_status_leads(map, r->node), r->peer, r->rpc, r->events);
-        ctl_node_print_faults(map, r);
-        putchar('\n');
+        CTL_ROW(c, {CTL_NUMBER("node", r->node), .before = "node "}, {CTL_TEXT("state", ctl_node_state(map, r))},
+                {CTL_NUMBER("leads", cluster_status_leads(map, r->node)), .before = "\tleads="},
+                {CTL_TEXT("peer", r->peer), .before = "\tpeer="}, {CTL_TEXT("rpc", r->rpc), .before = "\trpc="},
+                {CTL_TEXT("events", r->events), .before = "\tevents="},
+                {CTL_TEXT("disk", ctl_node_disk(map, r)), .before = "\tdisk=", .optional = true},
+                {CTL_TEXT("clock", ctl_node_clock(c, map, r)), .before = "\tclock=", .optional = true});
     }
+    ctl_out_end(c);
+}
+
+static void pins_print(struct ctl *c, const Pb__ReadMapResult *map)
+{
+    ctl_out_list(c, "pins");
     for (size_t i = 0; i < map->n_pins; i++) {
-        print_pin(map->pins[i]);
+        const Pb__ShardRow *pin = map->pins[i];
+        CTL_ROW(c, {CTL_NUMBER("shard", pin->shard), .before = "pin\tshard=", .title = "pinned shard"},
+                {CTL_NUMBERS("nodes", pin->nodes, pin->n_nodes), .before = "\tnodes=", .optional = true},
+                {CTL_NUMBER("leader", pin->leader), .before = "\tleader=", .none = pin->leader == 0, .optional = true});
     }
-    for (size_t i = 0; o->shards && i < map->n_leaders; i++) {
-        printf("shard %zu\tleader=%llu\tterm=%llu\n", i, (unsigned long long)map->leaders[i],
-               (unsigned long long)term(map, i));
-    }
+    ctl_out_end(c);
 }
 
-/* --- JSON --- */
-
-static void print_json_leaders(const Pb__ReadMapResult *map)
+static void leaders_print(struct ctl *c, const Pb__ReadMapResult *map)
 {
-    fputs(",\"leaders\":[", stdout);
+    ctl_out_list(c, "leaders");
     for (size_t i = 0; i < map->n_leaders; i++) {
-        if (i > 0) {
-            putchar(',');
-        }
-        printf("{\"shard\":%zu,\"leader\":%llu,\"term\":%llu}", i, (unsigned long long)map->leaders[i],
-               (unsigned long long)term(map, i));
+        CTL_ROW(c, {CTL_NUMBER("shard", i), .before = "shard "},
+                {CTL_NUMBER("leader", map->leaders[i]), .before = "\tleader="},
+                {CTL_NUMBER("term", term(map, i)), .before = "\tterm="});
     }
-    putchar(']');
-}
-
-static void print_json(const Pb__ReadMapResult *map, const struct options *o)
-{
-    char hex[33];
-    cluster_hex(map, hex);
-    printf("{\"cluster\":\"%s\",\"node\":%llu,\"shards\":%zu,\"led\":%zu,\"level\":%u,\"replicas\":%u,\"nodes\":[", hex,
-           (unsigned long long)map->node, map->n_leaders, map->n_leaders - cluster_status_leads(map, 0),
-           cluster_level(map), replicas(map));
-    for (size_t i = 0; i < map->n_nodes; i++) {
-        const Pb__NodeRow *r = map->nodes[i];
-        if (i > 0) {
-            putchar(',');
-        }
-        printf("{\"node\":%llu,\"state\":\"%s\",\"leads\":%zu", (unsigned long long)r->node, ctl_node_state(map, r),
-               cluster_status_leads(map, r->node));
-        ctl_json_field("peer", r->peer);
-        ctl_json_field("rpc", r->rpc);
-        ctl_json_field("events", r->events);
-        putchar('}');
-    }
-    putchar(']');
-    if (o->shards && map->n_leaders > 0) {
-        print_json_leaders(map);
-    }
-    puts("}");
+    ctl_out_end(c);
 }
 
 static int cluster_status_run(struct ctl *c, int argc, char **argv)
 {
     const Pb__ReadMapResult *map;
-    struct options o = {.shards = ctl_flag(&argc, argv, "--shards"), .json = ctl_out_form(c) == CTL_JSON};
+    bool shards = ctl_flag(&argc, argv, "--shards");
     if (argc != 0) {
         return CTL_USAGE;
     }
@@ -142,11 +108,14 @@ static int cluster_status_run(struct ctl *c, int argc, char **argv)
     if (e != OK) {
         return ctl_fail("cluster status", "", e);
     }
-    if (o.json) {
-        print_json(map, &o);
-    } else {
-        print_text(map, &o);
+    ctl_out_object(c);
+    head_print(c, map);
+    nodes_print(c, map);
+    pins_print(c, map);
+    if (shards) {
+        leaders_print(c, map);
     }
+    ctl_out_end(c);
     if (cluster_status_leads(map, 0) == 0 && ctl_nodes_down(map) == 0) {
         return 0;
     }

@@ -1,4 +1,5 @@
 #include "deploy/program/ctl_dkim.h"
+#include "deploy/program/ctl_out.h"
 #include "deploy/program/ctl_zone.h"
 #include "proto/base/scope.h"
 
@@ -81,9 +82,9 @@ static int dkim_activate_run(struct ctl *c, int argc, char **argv)
     if (e != OK) {
         return ctl_dkim_fail(&d, e);
     }
-    for (size_t i = 0; i < d.ring.n_keys; i++) {
-        ctl_dkim_print_key(d.stored, d.ring.keys[i], d.now_s);
-    }
+    ctl_out_list(c, NULL);
+    ctl_dkim_print_keys(c, d.stored, &d.ring, d.now_s);
+    ctl_out_end(c);
     return 0;
 }
 

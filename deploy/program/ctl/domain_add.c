@@ -1,5 +1,6 @@
 #include <stdio.h>
 
+#include "deploy/program/ctl_audit.h"
 #include "deploy/program/ctl_dkim.h"
 #include "deploy/program/ctl_input.h"
 #include "deploy/program/ctl_names.h"
@@ -15,6 +16,7 @@ static enum err domain_add(struct ctl *c, const char *domain, bool *out_new)
     }
     TRY(e);
     op.name = (char *)(uintptr_t)name;
+    ctl_audit(c, name, *out_new ? "" : "hosted=yes", "hosted=yes");
     return ctl_call(c, (struct shard_id){0}, (struct account_id){0}, METHOD_DOMAIN_SET, &op.base, NULL);
 }
 

@@ -175,7 +175,7 @@ static int check_all(struct ctl *c, const struct config *config, const struct zo
         }
     }
     if (json) {
-        ctl_zone_print_json(z, verdicts);
+        ctl_zone_print_json(c, z, verdicts);
     }
     return exit_status(verdicts, z->n);
 }
@@ -211,7 +211,7 @@ static int domain_dns_run(struct ctl *c, int argc, char **argv)
         return check_all(c, &config, &zone, json);
     }
     if (json) {
-        ctl_zone_print_json(&zone, NULL);
+        ctl_zone_print_json(c, &zone, NULL);
     } else {
         ctl_zone_print(&zone);
     }

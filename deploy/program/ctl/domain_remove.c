@@ -1,5 +1,6 @@
 #include <stdio.h>
 
+#include "deploy/program/ctl_audit.h"
 #include "deploy/program/ctl_input.h"
 #include "deploy/program/ctl_names.h"
 
@@ -10,6 +11,7 @@ static enum err domain_remove(struct ctl *c, const char *domain)
     TRY(ctl_domain_find(c, domain, &name));
     op.name = (char *)(uintptr_t)name;
     op.remove = 1;
+    ctl_audit(c, name, "hosted=yes", "");
     return ctl_call(c, (struct shard_id){0}, (struct account_id){0}, METHOD_DOMAIN_SET, &op.base, NULL);
 }
 
@@ -24,7 +26,7 @@ static int domain_remove_run(struct ctl *c, int argc, char **argv)
         return 1;
     }
     if (e != OK) {
-        return ctl_missing("domain remove", argv[0], e, "there is no such domain (see `pillarbox ctl domain list`)");
+        return ctl_missing("domain remove", argv[0], e, CTL_NO_SUCH_DOMAIN);
     }
     return 0;
 }

@@ -1,75 +1,50 @@
 #include <stdio.h>
 
 #include "deploy/program/ctl_limit.h"
-#include "deploy/program/ctl_list.h"
 #include "deploy/program/ctl_out.h"
 
-struct listing {
-    bool json;
-    size_t n;
-};
-
-static void values_json(const char *name, const char *scope, Pb__LimitValues *values)
+static void values_print(struct ctl *c, const char *name, const char *scope, Pb__LimitValues *values)
 {
-    printf("{\"scope\":\"%s\"", scope);
-    ctl_json_field("name", name);
-    for (enum limit_kind kind = 0; kind < LIMIT_KINDS; kind++) {
-        const Pb__LimitValue *value = *limit_value(values, kind);
-        if (value != NULL) {
-            printf(",\"%s\":%u", ctl_limit_names[kind].field, value->value);
-        }
-    }
-    putchar('}');
-}
-
-static void values_line(const char *name, const char *scope, Pb__LimitValues *values)
-{
-    ctl_text(name);
-    ctl_column(scope);
-    for (enum limit_kind kind = 0; kind < LIMIT_KINDS; kind++) {
-        const Pb__LimitValue *value = *limit_value(values, kind);
-        if (value != NULL && value->value == 0) {
-            printf("\t%s=none", ctl_limit_names[kind].field);
-        } else if (value != NULL) {
-            printf("\t%s=%u", ctl_limit_names[kind].field, value->value);
-        }
-    }
-    putchar('\n');
-}
-
-static void values_print(struct listing *l, const char *name, const char *scope, Pb__LimitValues *values)
-{
+    struct ctl_cell cells[2 + LIMIT_KINDS] = {{CTL_TEXT("name", name)}, {CTL_TEXT("scope", scope)}};
+    char labels[LIMIT_KINDS][32];
     if (values == NULL) {
         return;
     }
-    ctl_json_next(l->json, l->n++);
-    if (l->json) {
-        values_json(name, scope, values);
-    } else {
-        values_line(name, scope, values);
+    for (enum limit_kind kind = 0; kind < LIMIT_KINDS; kind++) {
+        const Pb__LimitValue *value = *limit_value(values, kind);
+        const char *field = ctl_limit_names[kind].field;
+        struct ctl_cell *cell = &cells[2 + kind];
+        snprintf(labels[kind], sizeof(labels[kind]), "\t%s=", field);
+        *cell =
+            (struct ctl_cell){CTL_NUMBER(field, 0), .none = value == NULL, .optional = true, .before = labels[kind]};
+        if (value != NULL) {
+            cell->number = value->value;
+            cell->shown = ctl_out_limit(value->value);
+        }
     }
+    ctl_out_row(c, cells, 2 + LIMIT_KINDS);
 }
 
 static enum err limits_print(struct ctl *c, const Pb__Setting *setting, void *user)
 {
-    (void)c;
-    values_print(user, setting->name, "each", setting->limits->each);
-    values_print(user, setting->name, "total", setting->limits->total);
+    (void)user;
+    values_print(c, setting->name, "each", setting->limits->each);
+    values_print(c, setting->name, "total", setting->limits->total);
     return OK;
 }
 
 static int limit_list_run(struct ctl *c, int argc, char **argv)
 {
-    struct listing l = {.json = ctl_out_form(c) == CTL_JSON};
     (void)argv;
     if (argc != 0) {
         return CTL_USAGE;
     }
-    enum err e = ctl_setting_list(c, PB__SETTING_KIND__SETTING_LIMITS, limits_print, &l);
-    ctl_json_end(l.json, l.n);
+    ctl_out_list(c, NULL);
+    enum err e = ctl_setting_list(c, PB__SETTING_KIND__SETTING_LIMITS, limits_print, NULL);
     if (e != OK) {
         return ctl_setting_fail("limit list", "", e);
     }
+    ctl_out_end(c);
     return 0;
 }
 

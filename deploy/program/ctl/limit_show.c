@@ -1,183 +1,28 @@
-#include <stdio.h>
-
-#include "deploy/program/ctl_limit.h"
-#include "deploy/program/ctl_list.h"
+#include "deploy/program/ctl_limit_show.h"
 #include "deploy/program/ctl_out.h"
-#include "proto/base/clock.h"
-#include "proto/schema/queue_admin.pb-c.h"
 
-#define LAYERS_MAX 3
-#define ROW_FORMAT "%-5s  %-15s  %10s  %10s  "
-
-/* The cluster, the domain or the user. */
-struct layer {
-    const char *name;
-    Pb__SendLimits limits;
-    const Pb__ReadSendCountsResult *counts;
-};
-
-struct showing {
-    bool json;
-    struct layer layers[LAYERS_MAX]; /* from the cluster down to the subject */
-    size_t n_layers;
-    const Pb__ReadSendCountsResult *user; /* NULL when the subject is none */
-    size_t n_rows;
-};
-
-struct row {
-    const char *scope;
-    enum limit_kind kind;
-    const uint32_t *used; /* NULL: not counted */
-    const uint32_t *most; /* NULL: as the frontends are configured */
-    const char *set_by;
-};
-
-/* user: NULL for a domain and the cluster. */
-static enum err layer_load(struct ctl *c, const char *name, const Pb__ResolvedTarget *user, struct showing *s)
+static enum err limits_print(struct ctl *c, const struct ctl_limit_subject *subject)
 {
-    struct layer *layer = &s->layers[s->n_layers++];
-    Pb__ReadSendCounts req = PB__READ_SEND_COUNTS__INIT;
-    ProtobufCMessage *reply = NULL;
-    Pb__Setting *setting;
-    struct shard_id shard = {0};
-    TRY(ctl_setting_get(c, PB__SETTING_KIND__SETTING_LIMITS, name, &setting));
-    layer->name = name;
-    if (setting != NULL) {
-        layer->limits = *setting->limits;
+    if (ctl_out_form(c) == CTL_LINES) {
+        return ctl_limit_print_padded(c, subject);
     }
-    if (user != NULL) {
-        shard.v = user->shard;
-        req.account = user->account;
-    } else {
-        req.domain = (char *)(uintptr_t)name;
-    }
-    req.now_ms = clock_wall_ms(clock_system());
-    TRY(ctl_call(c, shard, (struct account_id){req.account}, METHOD_SEND_COUNTS, &req.base, &reply));
-    layer->counts = (const Pb__ReadSendCountsResult *)(const void *)reply;
+    ctl_out_object(c);
+    TRY(ctl_limit_print(c, subject));
+    ctl_out_end(c);
     return OK;
-}
-
-static enum err layers_load(struct ctl *c, const struct ctl_limit_subject *subject, struct showing *s)
-{
-    TRY(layer_load(c, LIMIT_CLUSTER, NULL, s));
-    if (subject->domain != NULL) {
-        TRY(layer_load(c, subject->domain, NULL, s));
-    }
-    if (subject->user != NULL) {
-        TRY(layer_load(c, subject->name, subject->user, s));
-        s->user = s->layers[LAYERS_MAX - 1].counts;
-    }
-    return OK;
-}
-
-static const char *number_text(const uint32_t *number, const char *absent, char out[16])
-{
-    if (number == NULL) {
-        return absent;
-    }
-    snprintf(out, 16, "%u", *number);
-    return out;
-}
-
-static void row_print(struct showing *s, const struct row *r)
-{
-    const char *name = ctl_limit_names[r->kind].field;
-    char used[16];
-    char most[16];
-    ctl_json_next(s->json, s->n_rows++);
-    if (s->json) {
-        printf("{\"scope\":\"%s\",\"limit\":\"%s\",\"used\":%s,\"max\":%s", r->scope, name,
-               number_text(r->used, "null", used), number_text(r->most, "null", most));
-        ctl_json_field("set_by", r->set_by);
-        putchar('}');
-        return;
-    }
-    bool unlimited = r->most != NULL && *r->most == 0;
-    printf(ROW_FORMAT, r->scope, name, number_text(r->used, "-", used),
-           unlimited ? "none" : number_text(r->most, "default", most));
-    ctl_text(r->set_by);
-    putchar('\n');
-}
-
-static const uint32_t *value_of(Pb__LimitValues *values, enum limit_kind kind)
-{
-    if (values == NULL || *limit_value(values, kind) == NULL) {
-        return NULL;
-    }
-    return &(*limit_value(values, kind))->value;
-}
-
-static void each_row(struct showing *s, enum limit_kind kind)
-{
-    char key[64];
-    snprintf(key, sizeof(key), "limits.user_%s", ctl_limit_names[kind].field);
-    struct row r = {.scope = "each", .kind = kind, .set_by = key};
-    for (size_t i = 0; i < s->n_layers; i++) {
-        const uint32_t *most = value_of(s->layers[i].limits.each, kind);
-        if (most != NULL) {
-            r.most = most;
-            r.set_by = s->layers[i].name;
-        }
-    }
-    if (s->user != NULL) {
-        r.used = limit_number(s->user->used, kind);
-    }
-    row_print(s, &r);
-}
-
-static void total_rows(struct showing *s, const struct layer *layer)
-{
-    for (enum limit_kind kind = 0; kind < LIMIT_KINDS; kind++) {
-        const uint32_t *most = value_of(layer->limits.total, kind);
-        if (most != NULL && *most != 0) {
-            row_print(s, &(struct row){"total", kind, limit_number(layer->counts->used, kind), most, layer->name});
-        }
-    }
-}
-
-static void rows_print(struct showing *s)
-{
-    for (enum limit_kind kind = 0; kind < LIMIT_KINDS; kind++) {
-        each_row(s, kind);
-    }
-    for (size_t i = s->n_layers; i > 0; i--) {
-        total_rows(s, &s->layers[i - 1]);
-    }
-    ctl_json_end(s->json, s->n_rows);
-}
-
-static void showing_print(struct showing *s)
-{
-    const char *held = s->user != NULL ? s->user->held : "";
-    if (s->json) {
-        fputs("{\"limits\":", stdout);
-        rows_print(s);
-        ctl_json_field("held", held);
-        puts("}");
-        return;
-    }
-    printf(ROW_FORMAT "SET BY\n", "SCOPE", "LIMIT", "USED", "MAX");
-    rows_print(s);
-    if (held[0] != '\0') {
-        fputs("the account is held: ", stdout);
-        ctl_text(held);
-        putchar('\n');
-    }
 }
 
 static int limit_show_run(struct ctl *c, int argc, char **argv)
 {
-    struct showing s = {.json = ctl_out_form(c) == CTL_JSON};
     struct ctl_limit_subject subject;
     int status = ctl_limit_subject(c, "limit show", argc, argv, &subject);
     if (status != 0) {
         return status;
     }
-    enum err e = layers_load(c, &subject, &s);
+    enum err e = limits_print(c, &subject);
     if (e != OK) {
         return ctl_setting_fail("limit show", subject.name, e);
     }
-    showing_print(&s);
     return 0;
 }
 

@@ -1,7 +1,7 @@
 #include <stdio.h>
 
-#include "deploy/program/ctl.h"
 #include "deploy/program/ctl_input.h"
+#include "deploy/program/ctl_nodes.h"
 
 static char *node_add_text(const char *option)
 {
@@ -43,7 +43,7 @@ static int node_add_run(struct ctl *c, int argc, char **argv)
         return 1;
     }
     op.peer = argv[0];
-    enum err e = ctl_call(c, (struct shard_id){0}, (struct account_id){0}, METHOD_NODE_SET, &op.base, &reply);
+    enum err e = ctl_node_write(c, &op, &reply);
     if (e == ERR_EXISTS && once) {
         return 0;
     }

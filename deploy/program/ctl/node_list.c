@@ -1,30 +1,18 @@
-#include <stdio.h>
-
-#include "deploy/program/ctl_list.h"
 #include "deploy/program/ctl_nodes.h"
 #include "deploy/program/ctl_out.h"
 
-static void node_list_print(const Pb__ReadMapResult *map, const Pb__NodeRow *r, bool json)
+static void node_list_print(struct ctl *c, const Pb__ReadMapResult *map, const Pb__NodeRow *r)
 {
-    if (!json) {
-        printf("%llu\t%s\tpeer=%s\trpc=%s\tevents=%s\tzone=%s", (unsigned long long)r->node, ctl_node_state(map, r),
-               r->peer, r->rpc, r->events, r->zone);
-        ctl_node_print_faults(map, r);
-        putchar('\n');
-        return;
-    }
-    printf("{\"node\":%llu,\"state\":\"%s\"", (unsigned long long)r->node, ctl_node_state(map, r));
-    ctl_json_field("peer", r->peer);
-    ctl_json_field("rpc", r->rpc);
-    ctl_json_field("events", r->events);
-    ctl_json_field("zone", r->zone);
-    putchar('}');
+    CTL_ROW(c, {CTL_NUMBER("node", r->node)}, {CTL_TEXT("state", ctl_node_state(map, r))},
+            {CTL_TEXT("peer", r->peer), .before = "\tpeer="}, {CTL_TEXT("rpc", r->rpc), .before = "\trpc="},
+            {CTL_TEXT("events", r->events), .before = "\tevents="}, {CTL_TEXT("zone", r->zone), .before = "\tzone="},
+            {CTL_TEXT("disk", ctl_node_disk(map, r)), .before = "\tdisk=", .optional = true},
+            {CTL_TEXT("clock", ctl_node_clock(c, map, r)), .before = "\tclock=", .optional = true});
 }
 
 static int node_list_run(struct ctl *c, int argc, char **argv)
 {
     const Pb__ReadMapResult *map;
-    bool json = ctl_out_form(c) == CTL_JSON;
     (void)argv;
     if (argc != 0) {
         return CTL_USAGE;
@@ -33,11 +21,11 @@ static int node_list_run(struct ctl *c, int argc, char **argv)
     if (e != OK) {
         return ctl_fail("node list", "", e);
     }
+    ctl_out_list(c, NULL);
     for (size_t i = 0; i < map->n_nodes; i++) {
-        ctl_json_next(json, i);
-        node_list_print(map, map->nodes[i], json);
+        node_list_print(c, map, map->nodes[i]);
     }
-    ctl_json_end(json, map->n_nodes);
+    ctl_out_end(c);
     return 0;
 }
 

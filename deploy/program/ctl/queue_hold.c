@@ -1,12 +1,13 @@
 #include "deploy/program/ctl_input.h"
+#include "deploy/program/ctl_names.h"
+#include "deploy/program/ctl_out.h"
 #include "deploy/program/ctl_queue.h"
 
 static enum err account_hold(struct ctl *c, const char *user, const char *reason)
 {
-    struct shard_id shard;
-    struct account_id account;
-    TRY(ctl_account(c, user, &shard, &account));
-    return ctl_queue_switch(c, shard, account, reason);
+    const Pb__ResolvedTarget *t;
+    TRY(ctl_account_find(c, user, &t));
+    return ctl_queue_hold_account(c, (struct shard_id){t->shard}, (struct account_id){t->account}, t->name, reason);
 }
 
 static int queue_hold_run(struct ctl *c, int argc, char **argv)
@@ -16,7 +17,7 @@ static int queue_hold_run(struct ctl *c, int argc, char **argv)
     if (user == NULL) {
         return ctl_queue_change(c, PB__OP_QUEUE_CHANGE__HOW__HOLD, argc, argv);
     }
-    if (!ctl_queue_reason("queue hold", &argc, argv, &reason) || argc != 0) {
+    if (!ctl_queue_reason("queue hold", &argc, argv, &reason) || argc != 0 || ctl_out_form(c) == CTL_JSON) {
         return CTL_USAGE;
     }
     enum err e = account_hold(c, user, reason);

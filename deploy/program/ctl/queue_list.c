@@ -1,28 +1,23 @@
 #include <stdio.h>
 
-#include "deploy/program/ctl_list.h"
 #include "deploy/program/ctl_out.h"
 #include "deploy/program/ctl_queue.h"
+#include "deploy/program/ctl_text.h"
 #include "storage/queue/queue_filter.h"
 
-/* Rows are printed as they come, so the widths are fixed. */
+/* Lines are printed as they come, so the widths are fixed. */
 #define ID_WIDTH 16
 #define ADDRESS_WIDTH 28
 
 static void recipient_row(const Pb__QueueItem *item, const char *recipient)
 {
-    ctl_cell(item->message->id, ID_WIDTH);
+    char why[CTL_QUEUE_REPLY_BYTES];
+    ctl_text_padded(item->message->id, ID_WIDTH);
     ctl_queue_time(item->accepted_ms);
     printf("  %-7s  ", ctl_queue_state_name(item->state));
-    ctl_cell(ctl_queue_sender(queue_filter_sender(item->message)), ADDRESS_WIDTH);
-    ctl_cell(recipient, ADDRESS_WIDTH);
-    if (item->held[0] != '\0') {
-        ctl_text(item->held);
-    } else if (item->parcel->reply != NULL) {
-        ctl_queue_reply(item->parcel->reply);
-    } else {
-        putchar('-');
-    }
+    ctl_text_padded(ctl_queue_sender(queue_filter_sender(item->message)), ADDRESS_WIDTH);
+    ctl_text_padded(recipient, ADDRESS_WIDTH);
+    ctl_text(ctl_queue_why(item, why));
     putchar('\n');
 }
 
@@ -41,12 +36,11 @@ static int queue_list_run(struct ctl *c, int argc, char **argv)
 {
     Pb__QueueFilter filter;
     size_t n;
-    bool json = ctl_out_form(c) == CTL_JSON;
     int status = ctl_queue_filter(c, "queue list", argc, argv, &filter);
     if (status != 0) {
         return status;
     }
-    return ctl_queue_print(c, "queue list", &filter, json, parcel_rows, &n);
+    return ctl_queue_print(c, "queue list", &filter, ctl_out_form(c) == CTL_LINES ? parcel_rows : NULL, &n);
 }
 
 CTL_CMD(queue_list) = {

@@ -2,9 +2,9 @@
 #include <stdio.h>
 
 #include "deploy/program/ctl_input.h"
-#include "deploy/program/ctl_list.h"
 #include "deploy/program/ctl_out.h"
 #include "deploy/program/ctl_queue.h"
+#include "deploy/program/ctl_text.h"
 #include "storage/queue/queue_filter.h"
 
 #define NAME_WIDTH 12
@@ -12,7 +12,7 @@
 static void text_line(const char *name, const char *text)
 {
     if (text[0] != '\0') {
-        ctl_cell(name, NAME_WIDTH);
+        ctl_text_padded(name, NAME_WIDTH);
         ctl_text(text);
         putchar('\n');
     }
@@ -20,7 +20,7 @@ static void text_line(const char *name, const char *text)
 
 static void time_line(const char *name, uint64_t ms)
 {
-    ctl_cell(name, NAME_WIDTH);
+    ctl_text_padded(name, NAME_WIDTH);
     ctl_queue_time(ms);
     putchar('\n');
 }
@@ -41,6 +41,7 @@ static void message_lines(const Pb__QueueItem *item)
 
 static void parcel_lines(const Pb__QueueItem *item, size_t n_before)
 {
+    char reply[CTL_QUEUE_REPLY_BYTES];
     if (n_before > 0) {
         putchar('\n');
     }
@@ -52,11 +53,7 @@ static void parcel_lines(const Pb__QueueItem *item, size_t n_before)
     text_line("state", ctl_queue_state_name(item->state));
     text_line(item->account_held ? "account held" : "reason", item->held);
     printf("%-*s  %u\n", NAME_WIDTH, "attempts", item->ref->attempt);
-    if (item->parcel->reply != NULL) {
-        ctl_cell("last attempt", NAME_WIDTH);
-        ctl_queue_reply(item->parcel->reply);
-        putchar('\n');
-    }
+    text_line("last attempt", ctl_queue_reply(item->parcel->reply, reply));
     if (item->state == PB__QUEUE_ITEM__STATE__WAITING) {
         time_line("next attempt", item->due_ms);
     }
@@ -67,7 +64,6 @@ static int queue_show_run(struct ctl *c, int argc, char **argv)
 {
     Pb__QueueFilter filter;
     size_t n;
-    bool json = ctl_out_form(c) == CTL_JSON;
     if (argc == 0) {
         return CTL_USAGE;
     }
@@ -75,7 +71,7 @@ static int queue_show_run(struct ctl *c, int argc, char **argv)
     if (status != 0) {
         return status;
     }
-    status = ctl_queue_print(c, "queue show", &filter, json, parcel_lines, &n);
+    status = ctl_queue_print(c, "queue show", &filter, ctl_out_form(c) == CTL_JSON ? NULL : parcel_lines, &n);
     if (status == 0 && n == 0) {
         return ctl_fail_why("queue show", slice_str(CTL_QUEUE_NO_MESSAGE), ERR_NOTFOUND);
     }

@@ -3,7 +3,7 @@
 static enum err start_shard(struct ctl *c, struct shard_id shard, void *user)
 {
     (void)user;
-    return ctl_queue_switch(c, shard, (struct account_id){0}, NULL);
+    return ctl_queue_stop_shard(c, shard, NULL);
 }
 
 static int queue_start_run(struct ctl *c, int argc, char **argv)

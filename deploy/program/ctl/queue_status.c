@@ -1,37 +1,26 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "deploy/program/ctl_list.h"
 #include "deploy/program/ctl_out.h"
 #include "deploy/program/ctl_queue.h"
+#include "deploy/program/ctl_text.h"
 #include "proto/rpc/queue.h"
 
 struct survey {
-    bool json;
     struct ctl_queue_counts counts;
-    size_t n_held;
     uint32_t shards;
     char (*stopped)[QUEUE_REPLY_BYTES_MAX + 1]; /* the reason, by shard */
 };
 
-static void held_print(struct survey *s, const Pb__QueueHeldAccount *held, uint64_t recipients)
+static void held_print(struct ctl *c, const Pb__QueueHeldAccount *held, uint64_t recipients)
 {
-    ctl_json_next(s->json, s->n_held++);
-    if (s->json) {
-        printf("{\"recipients\":%" PRIu64, recipients);
-        ctl_json_field("user", held->name);
-        ctl_json_field("reason", held->reason);
-        ctl_queue_time_json("since", held->since_ms);
-        putchar('}');
-        return;
-    }
-    fputs("held account: ", stdout);
-    ctl_text(held->name);
-    fputs(" since ", stdout);
-    ctl_queue_time(held->since_ms);
-    fputs(": ", stdout);
-    ctl_text(held->reason);
-    printf(" (queued recipients: %" PRIu64 ")\n", recipients);
+    char count[48];
+    snprintf(count, sizeof(count), "(queued recipients: %" PRIu64 ")", recipients);
+    CTL_ROW(c, {CTL_TEXT("user", held->name), .before = "held account: ", .title = "held account"},
+            {CTL_TIME_MS("since", held->since_ms), .before = " since "},
+            {CTL_TEXT("reason", held->reason), .before = ": "},
+            {CTL_TEXT("recipients", count), .before = " ", .only = CTL_LINES},
+            {CTL_NUMBER("recipients", recipients), .only = CTL_TABLE | CTL_JSON});
 }
 
 static enum err survey_page(struct ctl *c, struct shard_id shard, const void *page, void *user)
@@ -42,7 +31,7 @@ static enum err survey_page(struct ctl *c, struct shard_id shard, const void *pa
     for (size_t i = 0; i < r->n_held; i++) {
         struct ctl_queue_counts counts = {.oldest_ms = 0};
         TRY(ctl_queue_count(c, shard, (struct account_id){r->held[i]->account}, &counts));
-        held_print(s, r->held[i], counts.recipients[PB__QUEUE_ITEM__STATE__ANY]);
+        held_print(c, r->held[i], counts.recipients[PB__QUEUE_ITEM__STATE__ANY]);
     }
     return OK;
 }
@@ -54,25 +43,19 @@ static enum err survey_shard(struct ctl *c, struct shard_id shard, void *user)
     return ctl_queue_count(c, shard, (struct account_id){0}, &s->counts);
 }
 
-static void summary_json(const struct survey *s)
+static void summary_print(struct ctl *c, const struct survey *s)
 {
-    size_t n = 0;
-    ctl_json_end(true, s->n_held);
-    fputs(",\"stopped_shards\":", stdout);
+    ctl_out_list(c, "stopped_shards");
     for (uint32_t shard = 1; shard <= s->shards; shard++) {
         if (s->stopped[shard][0] != '\0') {
-            ctl_json_next(true, n++);
-            printf("{\"shard\":%u", shard);
-            ctl_json_field("reason", s->stopped[shard]);
-            putchar('}');
+            CTL_ROW(c, {CTL_NUMBER("shard", shard), .title = "stopped shard"}, {CTL_TEXT("reason", s->stopped[shard])});
         }
     }
-    ctl_json_end(true, n);
+    ctl_out_end(c);
     for (Pb__QueueItem__State state = PB__QUEUE_ITEM__STATE__READY; state < CTL_QUEUE_STATES; state++) {
-        printf(",\"%s\":%" PRIu64, ctl_queue_state_name(state), s->counts.recipients[state]);
+        CTL_FIELDS(c, {CTL_NUMBER(ctl_queue_state_name(state), s->counts.recipients[state])});
     }
-    ctl_queue_time_json("oldest", s->counts.oldest_ms);
-    puts("}");
+    CTL_FIELDS(c, {CTL_TIME_MS("oldest", s->counts.oldest_ms)});
 }
 
 /* One line for each run of shards with the same reason. */
@@ -92,7 +75,7 @@ static void stopped_print(const struct survey *s)
     }
 }
 
-static void summary_print(const struct survey *s)
+static void summary_lines(const struct survey *s)
 {
     const char *before = "recipients: ";
     stopped_print(s);
@@ -119,7 +102,7 @@ static enum err survey_init(struct ctl *c, struct survey *s)
 
 static int queue_status_run(struct ctl *c, int argc, char **argv)
 {
-    struct survey s = {.json = ctl_out_form(c) == CTL_JSON};
+    struct survey s = {.shards = 0};
     (void)argv;
     if (argc != 0) {
         return CTL_USAGE;
@@ -128,15 +111,16 @@ static int queue_status_run(struct ctl *c, int argc, char **argv)
     if (e != OK) {
         return ctl_fail("queue status", "", e);
     }
-    if (s.json) {
-        fputs("{\"held_accounts\":", stdout);
-    }
+    ctl_out_object(c);
+    ctl_out_list(c, "held_accounts");
     int status = ctl_queue_shards(c, "queue status", survey_shard, &s);
-    if (s.json) {
-        summary_json(&s);
+    ctl_out_end(c);
+    if (ctl_out_form(c) == CTL_LINES) {
+        summary_lines(&s);
     } else {
-        summary_print(&s);
+        summary_print(c, &s);
     }
+    ctl_out_end(c);
     return status;
 }
 

@@ -3,7 +3,7 @@
 static enum err stop_shard(struct ctl *c, struct shard_id shard, void *user)
 {
     const char *const *reason = user;
-    return ctl_queue_switch(c, shard, (struct account_id){0}, *reason);
+    return ctl_queue_stop_shard(c, shard, *reason);
 }
 
 static int queue_stop_run(struct ctl *c, int argc, char **argv)

@@ -1,5 +1,7 @@
-#include "deploy/program/ctl_list.h"
+#include "deploy/program/ctl_audit.h"
+#include "deploy/program/ctl_route.h"
 #include "deploy/program/ctl_setting.h"
+#include "deploy/program/ctl_text.h"
 #include "frontend/dns/dns_packet.h"
 #include "frontend/route/route_rule.h"
 #include "frontend/route/smarthost.h"
@@ -185,10 +187,10 @@ static const char *route_problem(const char *name, const Pb__Route *r)
 static enum err put_route(struct ctl *c, Pb__OpSettingSet *op, void *user)
 {
     struct addition *a = user;
-    (void)c;
     if (op->setting->version != 0 && !a->replace) {
         return EXPLAIN(a->why, ERR_EXISTS, "there is a route of this name; --replace changes it");
     }
+    ctl_audit(c, op->setting->name, ctl_route_options(c, op->setting->route), ctl_route_options(c, &a->route));
     op->setting->route = &a->route;
     return OK;
 }

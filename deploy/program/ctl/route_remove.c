@@ -1,10 +1,12 @@
+#include "deploy/program/ctl_audit.h"
 #include "deploy/program/ctl_input.h"
+#include "deploy/program/ctl_route.h"
 #include "deploy/program/ctl_setting.h"
 
 static enum err mark_removed(struct ctl *c, Pb__OpSettingSet *op, void *user)
 {
-    (void)c;
     (void)user;
+    ctl_audit(c, op->setting->name, ctl_route_options(c, op->setting->route), "");
     op->remove = true;
     return OK;
 }

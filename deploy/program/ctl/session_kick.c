@@ -1,6 +1,8 @@
 #include <stdio.h>
 #include <time.h>
 
+#include "deploy/program/ctl_audit.h"
+#include "deploy/program/ctl_names.h"
 #include "deploy/program/ctl_nodes.h"
 #include "proto/base/clock.h"
 
@@ -24,11 +26,13 @@ static enum err session_kick_once(struct ctl *c, struct shard_id shard, struct a
 /* Until they have ended, or it takes too long. *out_left: how many still run. */
 static enum err session_kick_all(struct ctl *c, const char *name, uint32_t *out_left)
 {
-    struct shard_id shard;
-    struct account_id account;
+    const Pb__ResolvedTarget *user;
     uint64_t begun_ms = clock_mono_ms(clock_system());
     uint64_t spent_ms = 0;
-    TRY(ctl_account(c, name, &shard, &account));
+    TRY(ctl_account_find(c, name, &user));
+    struct shard_id shard = {user->shard};
+    struct account_id account = {user->account};
+    ctl_audit(c, user->name, "", "sessions=ended");
     do {
         TRY(session_kick_once(c, shard, account, begun_ms, out_left));
         nanosleep(&(struct timespec){.tv_nsec = POLL_MS * 1000000L}, NULL);

@@ -2,12 +2,15 @@
 #include <stdio.h>
 
 #include "deploy/program/ctl_input.h"
-#include "deploy/program/ctl_list.h"
 #include "deploy/program/ctl_out.h"
 #include "deploy/program/ctl_queue.h"
+#include "deploy/program/ctl_text.h"
+#include "deploy/program/ctl_time.h"
+#include "proto/base/scope.h"
 
 #define ID_WIDTH 16
 #define KIND_WIDTH 12
+#define DETAILS_BYTES_MAX (1024 * 1024)
 
 struct source {
     struct shard_id shard;
@@ -18,7 +21,6 @@ struct source {
 
 struct merge {
     Pb__ReadTrace req;
-    bool json;
     struct source *sources;
     size_t n_sources;
     size_t n_events;
@@ -34,58 +36,66 @@ static const char *kind_name(Pb__TraceEvent__Kind kind)
     return (size_t)kind < sizeof(names) / sizeof(names[0]) ? names[kind] : "unknown";
 }
 
-static void event_json(const Pb__TraceEvent *event, struct shard_id shard)
+static enum err part_append(struct buf *out, const char *before, const char *text)
 {
-    printf("{\"event\":\"%s\",\"shard\":%u", kind_name(event->kind), shard.v);
-    ctl_queue_time_json("time", event->ms);
-    ctl_json_field("id", event->id);
-    ctl_json_field("from", event->sender);
-    ctl_json_field("user", event->tenant[0] != '\0' ? event->tenant : event->sender);
-    fputs(",\"to\":[", stdout);
+    if (text[0] == '\0') {
+        return OK;
+    }
+    return buf_printf(out, "%s%s", before, text);
+}
+
+/* Who sent it to whom, and what came of it, as a sentence. */
+static enum err event_describe(const void *of, struct buf *out)
+{
+    const Pb__TraceEvent *event = of;
+    char reply[CTL_QUEUE_REPLY_BYTES];
+    char due[32] = "";
+    TRY(buf_append_str(out, ctl_queue_sender(event->sender)));
+    TRY(part_append(out, " by ", event->tenant));
     for (size_t i = 0; i < event->n_recipients; i++) {
-        if (i > 0) {
-            putchar(',');
-        }
-        ctl_json_string(event->recipients[i]);
+        TRY(part_append(out, i == 0 ? " -> " : ", ", event->recipients[i]));
     }
-    putchar(']');
-    ctl_queue_reply_json(event->reply);
-    ctl_json_field("tls", event->tls);
-    ctl_json_field("reason", event->reason);
-    ctl_queue_time_json("due", event->due_ms);
-    putchar('}');
+    if (event->due_ms != 0) {
+        ctl_time_format((int64_t)(event->due_ms / 1000), due);
+    }
+    TRY(part_append(out, "; ", ctl_queue_reply(event->reply, reply)));
+    TRY(part_append(out, "; ", event->reason));
+    TRY(part_append(out, "; tls: ", event->tls));
+    return part_append(out, "; next attempt ", due);
 }
 
-static void put_after(const char *before, const char *text)
-{
-    if (text[0] != '\0') {
-        fputs(before, stdout);
-        ctl_text(text);
-    }
-}
-
-static void event_line(const Pb__TraceEvent *event)
+static void event_line(const Pb__TraceEvent *event, const char *details)
 {
     ctl_queue_time(event->ms);
     fputs("  ", stdout);
-    ctl_cell(event->id, ID_WIDTH);
-    ctl_cell(kind_name(event->kind), KIND_WIDTH);
-    ctl_text(ctl_queue_sender(event->sender));
-    put_after(" by ", event->tenant);
-    for (size_t i = 0; i < event->n_recipients; i++) {
-        put_after(i == 0 ? " -> " : ", ", event->recipients[i]);
-    }
-    if (event->reply != NULL) {
-        fputs("; ", stdout);
-        ctl_queue_reply(event->reply);
-    }
-    put_after("; ", event->reason);
-    put_after("; tls: ", event->tls);
-    if (event->due_ms != 0) {
-        fputs("; next attempt ", stdout);
-        ctl_queue_time(event->due_ms);
-    }
+    ctl_text_padded(event->id, ID_WIDTH);
+    ctl_text_padded(kind_name(event->kind), KIND_WIDTH);
+    ctl_text(details);
     putchar('\n');
+}
+
+static enum err event_print(struct ctl *c, const Pb__TraceEvent *event, struct shard_id shard)
+{
+    SCOPED_ARENA(arena, DETAILS_BYTES_MAX);
+    const Pb__QueueReply *reply = ctl_queue_reply_or_empty(event->reply);
+    const char *user = event->tenant[0] != '\0' ? event->tenant : event->sender;
+    const char *details = ctl_text_of(&arena, event_describe, event);
+    if (details == NULL) {
+        return ERR_NOMEM;
+    }
+    if (ctl_out_form(c) == CTL_LINES) {
+        event_line(event, details);
+        return OK;
+    }
+    CTL_ROW(
+        c, {CTL_TIME_MS("time", event->ms)}, {CTL_TEXT("id", event->id)}, {CTL_TEXT("event", kind_name(event->kind))},
+        {CTL_TEXT("details", details), .only = CTL_TABLE}, {CTL_NUMBER("shard", shard.v), .only = CTL_JSON},
+        {CTL_TEXT("from", event->sender), .only = CTL_JSON}, {CTL_TEXT("user", user), .only = CTL_JSON},
+        {CTL_TEXTS("to", event->recipients, event->n_recipients), .only = CTL_JSON},
+        {CTL_TEXT("host", reply->host), .only = CTL_JSON}, {CTL_TEXT("status", reply->status), .only = CTL_JSON},
+        {CTL_TEXT("reply", reply->text), .only = CTL_JSON}, {CTL_TEXT("tls", event->tls), .only = CTL_JSON},
+        {CTL_TEXT("reason", event->reason), .only = CTL_JSON}, {CTL_TIME_MS("due", event->due_ms), .only = CTL_JSON});
+    return OK;
 }
 
 /* --- merging --- */
@@ -149,22 +159,19 @@ static struct source *earliest_source(const struct merge *m)
 
 static enum err merge_print(struct ctl *c, struct merge *m)
 {
+    ctl_out_list(c, NULL);
     for (struct source *s = earliest_source(m); s != NULL; s = earliest_source(m)) {
-        const Pb__TraceEvent *event = s->page->events[s->at++];
-        ctl_json_next(m->json, m->n_events++);
-        if (m->json) {
-            event_json(event, s->shard);
-        } else {
-            event_line(event);
-        }
+        TRY(event_print(c, s->page->events[s->at++], s->shard));
+        m->n_events++;
         TRY(source_refill(c, m, s));
     }
+    ctl_out_end(c);
     return OK;
 }
 
 static int trace_run(struct ctl *c, int argc, char **argv)
 {
-    struct merge m = {.req = PB__READ_TRACE__INIT, .json = ctl_out_form(c) == CTL_JSON};
+    struct merge m = {.req = PB__READ_TRACE__INIT};
     if (argc != 1 || argv[0][0] == '\0' || argv[0][0] == '-') {
         return CTL_USAGE;
     }
@@ -175,7 +182,6 @@ static int trace_run(struct ctl *c, int argc, char **argv)
     }
     int status = ctl_queue_shards(c, "trace", source_open, &m);
     enum err e = merge_print(c, &m);
-    ctl_json_end(m.json, m.n_events);
     for (size_t i = 0; i < m.n_sources; i++) {
         arena_fini(&m.sources[i].arena);
     }

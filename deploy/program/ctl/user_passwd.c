@@ -1,5 +1,18 @@
-#include "deploy/program/ctl.h"
+#include "deploy/program/ctl_audit.h"
 #include "deploy/program/ctl_input.h"
+#include "frontend/session/auth.h"
+
+static enum err password_set(struct ctl *c, struct shard_id shard, struct account_id account, Pb__Credentials *cred)
+{
+    Pb__OpCredentialsSet op = PB__OP_CREDENTIALS_SET__INIT;
+    const Pb__ReadAccountResult *now;
+    TRY(ctl_account_read(c, shard, account, &now));
+    op.account = account.v;
+    op.credentials = cred;
+    ctl_audit(c, now->name, arena_printf(&c->arena, "scheme=%s", credentials_scheme_of(now->credentials).name),
+              arena_printf(&c->arena, "scheme=%s password=new", credentials_scheme_of(cred).name));
+    return ctl_call(c, shard, account, METHOD_CREDENTIALS_SET, &op.base, NULL);
+}
 
 static int user_passwd_run(struct ctl *c, int argc, char **argv)
 {
@@ -16,10 +29,7 @@ static int user_passwd_run(struct ctl *c, int argc, char **argv)
     if (ctl_credentials(c, &cred) != OK) {
         return 1;
     }
-    Pb__OpCredentialsSet op = PB__OP_CREDENTIALS_SET__INIT;
-    op.account = account.v;
-    op.credentials = &cred;
-    e = ctl_call(c, shard, account, METHOD_CREDENTIALS_SET, &op.base, NULL);
+    e = password_set(c, shard, account, &cred);
     if (e != OK) {
         return ctl_fail("user passwd", argv[0], e);
     }
