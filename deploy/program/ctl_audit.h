@@ -5,7 +5,8 @@
  *     TRY(ctl_call(c, shard, account, METHOD_ACCOUNT_DISABLE, &op.base, NULL));
  *
  * A state is "name=value name=value", a list of addresses, or "" where there is nothing. It never holds a password, a
- * hash or a key. Of a change that takes several writes, the one that makes it count gets the words. */
+ * hash or a key. Of a change that takes several writes, the one that makes it count gets the words; the others are
+ * logged by their method alone (audit.step). */
 #ifndef DEPLOY_PROGRAM_CTL_AUDIT_H
 #define DEPLOY_PROGRAM_CTL_AUDIT_H
 

@@ -114,6 +114,9 @@ static void changes_write(struct line common, const Pb__Audit *words, enum err s
     line_add_claim(&common, "claimed_login", words->login);
     line_add_claim(&common, "claimed_host", words->host);
     line_add_claim(&common, "verb", words->verb);
+    if (words->n_changes == 0 && status == OK) {
+        log_write(LOG_LEVEL_INFO, "audit.step", "a further write of an operator's command", common.fields, common.n);
+    }
     for (size_t i = 0; i < words->n_changes; i++) {
         struct line l = common;
         line_add(&l, LOG_STR("subject", words->changes[i]->subject));
@@ -121,6 +124,19 @@ static void changes_write(struct line common, const Pb__Audit *words, enum err s
         line_add(&l, LOG_STR("after", words->changes[i]->after));
         line_write(&l, status);
     }
+}
+
+/* Steps that only prepare a change, or that come by the thousand. Any other write has a line, whatever it says. */
+static bool is_minor_step(unsigned method)
+{
+    static const enum method minor[] = {METHOD_DIR_ACCOUNT_ADD, METHOD_DIR_ACCOUNT_ADD_MANY, METHOD_MAILBOX_SUBSCRIBE,
+                                        METHOD_STAGE_BEGIN,     METHOD_STAGE_CHUNK,          METHOD_APPEND};
+    for (size_t i = 0; i < sizeof(minor) / sizeof(minor[0]); i++) {
+        if (minor[i] == method) {
+            return true;
+        }
+    }
+    return !method_info(method)->write;
 }
 
 static void lines_write(const struct pending *p, const struct rpc_request *r, enum err status)
@@ -135,7 +151,7 @@ static void lines_write(const struct pending *p, const struct rpc_request *r, en
     line_add_peer(&l, r->peer, p->user);
     if (p->words == NULL) {
         line_write(&l, status);
-    } else {
+    } else if (p->words->n_changes > 0 || !is_minor_step(r->head.method)) {
         changes_write(l, p->words, status);
     }
 }
