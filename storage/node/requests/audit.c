@@ -18,10 +18,16 @@
 #define RECENT_IDS 256
 #define FIELDS_MAX 16
 
+/* Requests that have their lines: ctl repeats one whose answer it has missed. */
+struct recent {
+    struct u128 ids[RECENT_IDS];
+    size_t n; /* since the start */
+};
+
 struct audit {
     pthread_mutex_t lock;
-    struct u128 recent[RECENT_IDS]; /* requests that have their lines: ctl repeats one whose answer it has missed */
-    size_t n_recent;                /* since the start */
+    struct recent done;
+    struct recent unsure;
 };
 
 /* The lines that a request will get. */
@@ -58,15 +64,15 @@ void audit_free(struct audit *a)
 
 /* --- lines --- */
 
-static bool first_success(struct audit *a, const struct u128 *id)
+static bool is_first(struct audit *a, struct recent *recent, const struct u128 *id)
 {
     bool first = true;
     (void)pthread_mutex_lock(&a->lock);
-    for (size_t i = 0; i < RECENT_IDS && i < a->n_recent && first; i++) {
-        first = memcmp(&a->recent[i], id, sizeof(*id)) != 0;
+    for (size_t i = 0; i < RECENT_IDS && i < recent->n && first; i++) {
+        first = !u128_eq(&recent->ids[i], id);
     }
     if (first) {
-        a->recent[a->n_recent++ % RECENT_IDS] = *id;
+        recent->ids[recent->n++ % RECENT_IDS] = *id;
     }
     (void)pthread_mutex_unlock(&a->lock);
     return first;
@@ -164,12 +170,20 @@ static void pending_free(struct pending *p)
     mem_free(p);
 }
 
-/* The leader that a request was passed on to may have carried it out, although its answer did not come. */
+/* A write may still be carried out when the leader that it was passed on to did not answer, or a leader stepped down.
+ */
+static bool fate_is_unknown(const struct rpc_request *r, enum err status)
+{
+    return method_info(r->head.method)->write &&
+           (status == ERR_TIMEOUT || status == ERR_CLOSED || status == ERR_UNAVAILABLE);
+}
+
 static void on_reply(void *user, const struct rpc_request *r, enum err status)
 {
     struct pending *p = user;
-    bool unsure = status == ERR_TIMEOUT || status == ERR_CLOSED;
-    if (unsure || (status == OK && first_success(p->audit, &r->head.request_id))) {
+    struct audit *a = p->audit;
+    const struct u128 *id = &r->head.request_id;
+    if ((status == OK && is_first(a, &a->done, id)) || (fate_is_unknown(r, status) && is_first(a, &a->unsure, id))) {
         lines_write(p, r, status);
     }
     pending_free(p);
