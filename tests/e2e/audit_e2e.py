@@ -1,0 +1,345 @@
+#!/usr/bin/env python3
+"""The audit log: every verb of `ctl help` writes its lines or is known to change nothing; who is named; retries; older programs."""
+
+import os
+import pwd
+import re
+import shlex
+import signal
+import socket
+import struct
+import subprocess
+import tempfile
+import threading
+import time
+import unittest
+import urllib.request
+from typing import NamedTuple
+from unittest import mock
+
+import case
+import mail
+import older
+import pillarbox
+import ports
+import rpc_proxy
+from cluster_tls_e2e import TlsServer
+from ctl_verbs import audit_lines, verb_of, verbs
+from members_e2e import Node
+from queue_case import QueueCase, eventually, send
+from remote import Rule
+
+
+class Step(NamedTuple):
+    """A command and the (subject, before, after) of each line that it writes. In those * is any word; {name} is one of Walk.facts."""
+    command: str
+    lines: list
+    stdin: str = ""
+
+
+SECRET = "s3cret-of-the-walk"
+HASH = "$6$saltstring$svn8UoSVapNtMuq1ukKS4tPQd8iKwSMHWjl/O817G3uBnIFNjnQJuesI68u4OTLiBFdcbYEdFCoEOfaS35inz1"
+A, B, NEW = "alice@example.test", "bob@example.test", "new@example.test"
+NO_QUOTA = "quota_bytes=0 quota_messages=0"
+SHARDS = [f"shard {n}" for n in range(1, 5)]
+KEYS = "rsa-*=signing ed25519-*=signing"
+NODE_2 = "peer={peer} rpc=* events=* zone="
+
+# A new verb gets a step here, or an entry in one of the two sets below. The steps run in this order, on one cluster.
+STEPS = [
+    Step("domain add other.test", [("other.test", "", "hosted=yes"), ("other.test", "", KEYS)]),
+    Step("dkim rotate other.test", [("other.test", KEYS, KEYS + " rsa-*=pending ed25519-*=pending")]),
+    Step("domain add keys.test --no-dkim", [("keys.test", "", "hosted=yes")]),
+    Step("dkim import keys.test old {key}", [("keys.test", "", "old=pending")]),
+    Step("dkim activate keys.test --force", [("keys.test", "old=pending", "old=signing")]),
+    Step("dkim remove keys.test old --force", [("keys.test", "old=signing", "")]),
+    Step("domain remove keys.test", [("keys.test", "hosted=yes", "")]),
+    Step(f"user add {NEW} --quota 1KiB", [(NEW, "", "quota_bytes=1024 quota_messages=0")], SECRET),
+    Step(f"user quota {NEW} 2KiB 7", [(NEW, "quota_bytes=1024 quota_messages=0", "quota_bytes=2048 quota_messages=7")]),
+    Step(f"user quota {NEW}", []),
+    Step("user import old@example.test", [("old@example.test", "", NO_QUOTA)], HASH),
+    Step("user passwd old@example.test", [("old@example.test", "scheme=SHA512-CRYPT", "scheme=ARGON2ID password=new")], SECRET),
+    Step("user disable NEW@example.test", [(NEW, "disabled=no", "disabled=yes")]),
+    Step(f"user enable {NEW}", [(NEW, "disabled=yes", "disabled=no")]),
+    Step("user add-many example.test 2", [(f"u000{n}@example.test", "", "scheme=ARGON2ID " + NO_QUOTA) for n in (1, 2)], SECRET),
+    Step("account import {accounts}", [("csv@example.test", "", "scheme=SHA512-CRYPT " + NO_QUOTA)]),
+    Step("account export --domain example.test", [("example.test", "", "*")]),
+    Step(f"alias add sales@example.test {A} {B}", [("sales@example.test", "", f"{A} {B}")]),
+    Step("alias remove sales@example.test", [("sales@example.test", f"{A} {B}", "")]),
+    Step("user remove old@example.test", [("old@example.test", "account=* messages=0 bytes=0", "")]),
+    Step(f"session kick {NEW}", [(NEW, "", "sessions=ended")]),
+    Step(f"identity add {NEW} a@x.test @y.test", [(NEW, "", "a@x.test"), (NEW, "", "@y.test")]),
+    Step(f"identity remove {NEW} a@x.test", [(NEW, "a@x.test", "")]),
+    Step("limit set example.test --messages-day 900", [("example.test", "", "messages_day=900")]),
+    Step("limit set example.test --total --messages-day 5000", [("example.test", "messages_day=900", "messages_day=900 total_messages_day=5000")]),
+    Step("limit remove example.test", [("example.test", "messages_day=900 total_messages_day=5000", "total_messages_day=5000")]),
+    Step("route add out --to x.test --smarthost 127.0.0.1:9 --tls verify --user me --password-file {password}",
+         [("out", "", "--to x.test --smarthost 127.0.0.1:9 --tls verify --user me")]),
+    Step("route add out --to x.test --connections 2 --replace",
+         [("out", "--to x.test --smarthost 127.0.0.1:9 --tls verify --user me", "--to x.test --connections 2")]),
+    Step("route remove out", [("out", "--to x.test --connections 2", "")]),
+    Step("queue stop --reason 'a \"test\"'", [(shard, "stopped=no", 'stopped=yes reason=a "test"') for shard in SHARDS]),
+    Step("queue retry {first}", [("{first}", "recipients=2", "due now")]),
+    Step("queue hold {first} --reason spam", [("{first}", "recipients=2", "held reason=spam")]),
+    Step("queue release {first}", [("{first}", "recipients=2", "released")]),
+    Step("queue drop {first}", [("{first}", "recipients=2", "dropped")]),
+    Step("queue bounce --to later@two.test", [("--to later@two.test", "recipients=1", "bounced")]),
+    Step(f"queue hold --account {NEW} --reason stolen", [(NEW, "held=no", "held=yes reason=stolen")]),
+    Step(f"queue release --from {NEW}", [(NEW, "held=yes reason=stolen", "held=no")]),
+    Step("queue start", [(shard, 'stopped=yes reason=a "test"', "stopped=no") for shard in SHARDS]),
+    Step("backup {backup}", [("cluster", "", "read=all to={backup}")]),
+    Step(f"mail expunge {B} --before 0d --dry-run", []),
+    Step(f"mail expunge {B} --before 0d", [(B, "messages=2 mailbox=INBOX", "messages=0 mailbox=INBOX")]),
+    Step(f"account undelete {B} --list", [(B, "", "read=expunged")]),
+    Step(f"account undelete {B} --into Back", [(B, "expunged=2", "back=2 into=Back")]),
+    Step(f"restore --from {{backup}} --account {B} --mailbox INBOX --to {A}",
+         [(A, "", "mailbox=Restored/INBOX"), (A, "", f"mail_of={B} mailbox=Restored/INBOX")]),
+    Step(f"account move {B} --to-shard 4 --no-wait", [(B, "shard=2", "shard=4")]),
+    Step("node add tcp://127.0.0.1:9 --zone z", [("tcp://127.0.0.1:9", "", "peer=tcp://127.0.0.1:9 rpc= events= zone=z draining=no")]),
+    Step("node remove 3", [("node 3", "peer=tcp://127.0.0.1:9 rpc= events= zone=z draining=no", "")]),
+    Step("node zone 2 west", [("node 2", NODE_2 + " draining=no", NODE_2 + "west draining=no")]),
+    Step("cluster replicas 3", [("cluster", "replicas=5", "replicas=3")]),
+    Step("shard transfer 0 {voter} --no-wait", [("shard 0", "", "leader={voter}")]),
+    Step("shard move 0 {voter} {other} --no-wait", [("shard 0", "leader={voter}", "nodes={other} leader={voter}")]),
+    Step("shard unpin 0", [("shard 0", "nodes={other} leader={voter}", "")]),
+    Step("node drain 2 --no-wait", [("node 2", NODE_2 + "west draining=no", NODE_2 + "west draining=yes")]),
+]
+CHANGES_NOTHING = {"account hashes", "alias list", "backup verify", "check", "cluster status", "dkim list", "domain dns", "domain list", "identity list",
+                   "limit list", "limit show", "node list", "queue list", "queue show", "queue status", "route list", "session list",
+                   "shard status", "status", "tls results", "trace", "user list", "user show", "user usage"}
+WITHOUT_A_NODE = {"backup receive", "cluster init", "cluster recover"}  # they work on files, so no node can write a line
+
+DISABLE = 21  # proto/rpc/method.h
+
+
+class Audited:
+    """For a case with a server."""
+
+    def log(self):
+        return audit_lines(self.server.processes[0].log())
+
+    def written(self, action):
+        """The lines that an action writes. The log keeps its order, so all are there once a later change has its line."""
+        begun = self.mark()
+        action()
+        end = self.mark()
+        return self.log()[begun:end - 1]
+
+    def mark(self):
+        """Makes a change of its own; the number of lines up to its line."""
+        name = f"mark-{os.urandom(4).hex()}.test"
+        self.server.ctl("domain", "add", name, "--no-dkim")
+        return eventually(lambda: [n for n, line in enumerate(self.log(), 1) if line.get("subject") == name], "the log")[0]
+
+
+class Walk(Audited, QueueCase):
+    users = ("alice", "bob")
+    settings = {"log_level": "error", "storage.undelete_retention": "1 h"}
+
+    @classmethod
+    def setUpClass(cls):
+        cls.rpc, events, peer = (f"tcp://127.0.0.1:{port}" for port in ports.block()[:3])
+        cls.settings = {**cls.settings, "cluster.peer_listen": peer, "storage.listen": cls.rpc, "storage.publish": events}
+        super().setUpClass()
+
+    def prepare(self):
+        """Queued and stored mail, files, and a second node."""
+        folder = self.server.folder
+        self.facts = {name: os.path.join(folder, name) for name in ("key", "password", "accounts", "backup")}
+        subprocess.run(["openssl", "genpkey", "-algorithm", "ed25519", "-out", self.facts["key"]], check=True, timeout=60)
+        with open(self.facts["password"], "w") as f:
+            f.write(SECRET + "\n")
+        with open(self.facts["accounts"], "w") as f:
+            f.write(f"address,password\ncsv@example.test,{HASH}\n")
+        self.remote.rules = [Rule("RCPT", "451 4.7.1 later")]
+        self.facts["first"] = send(self.submission("alice"), "a@one.test", "b@one.test")
+        send(self.submission("alice"), "later@two.test")
+        self.wait_queued(["a@one.test", "b@one.test", "later@two.test"], "--state", "waiting")
+        for number in range(2):
+            self.deliver("bob", mail.made(number))
+
+    def join(self):
+        self.second = Node(self.server.folder, "second", ports.block())
+        self.server.ctl("node", "add", self.second.peer)
+        self.second.start(**{"cluster.start": "wait", "cluster.seeds": self.rpc})
+        self.addCleanup(self.second.process.terminate)
+        eventually(lambda: self.ask("node", "list")[1]["rpc"] and self.second.probe("readyz") == 200, "the second node")
+        eventually(lambda: self.server.ctl("shard", "status", check=False).returncode == 0, "settled shards")
+        voter = self.ask("shard", "status", "0")[0]["leader"]
+        self.facts.update(peer=self.second.peer, voter=voter, other=3 - voter)
+
+    def must_write(self, step):
+        argv = shlex.split(step.command.format(**self.facts))
+        lines = self.written(lambda: self.server.ctl(*argv, stdin=step.stdin + "\n"))
+        got = [(line["subject"], line["before"], line["after"]) for line in lines]
+        got.sort(key=lambda line: line[0])  # shards take their turns in any order
+        self.assertEqual(len(got), len(step.lines), got)
+        for line, wanted in zip(got, step.lines):
+            for text, pattern in zip(line, wanted):
+                self.assertRegex(text, "^" + re.escape(pattern.format(**self.facts)).replace(r"\*", r"\S*") + "$", got)
+        self.assertLessEqual({line["verb"] for line in lines}, {verb_of(argv, self.verbs)})
+
+    def test_every_verb_is_accounted_for(self):
+        known = verbs()
+        walked = {verb_of(step.command.split(), known) for step in STEPS if step.lines}
+        self.assertEqual(walked | CHANGES_NOTHING | WITHOUT_A_NODE, set(known))
+        self.assertEqual(walked & CHANGES_NOTHING, set())
+
+    def test_each_step_writes_its_lines_and_no_secret(self):
+        self.verbs = verbs()
+        self.prepare()
+        for step in STEPS:
+            if step.command.startswith("node ") and "peer" not in self.facts:
+                self.join()
+                self.must_be_logged_where_ctl_talks()
+            with self.subTest(step.command):
+                self.must_write(step)
+        with open(self.facts["key"]) as f:
+            for secret in SECRET, HASH[20:40], "$argon2", f.read().split()[3][-20:]:
+                self.assertNotIn(secret, self.server.logs())
+        self.assertEqual([line for line in self.log() + audit_lines(self.second.process.log()) if "verb" not in line], [], "the nodes' own writes")
+
+    def must_be_logged_where_ctl_talks(self):
+        """One of the two nodes does not lead the account's shard, and passes the write on."""
+        self.assertEqual(self.written(lambda: self.second.ctl("user", "disable", NEW)), [])
+        self.assertEqual(len(self.written(lambda: self.server.ctl("user", "enable", NEW))), 1)
+        line, = eventually(lambda: audit_lines(self.second.process.log()), "the second node's line")
+        self.assertEqual(line["after"], "disabled=yes")
+
+
+class Lines(Audited, case.ServerCase):
+    users = ("alice",)
+
+    @classmethod
+    def setUpClass(cls):
+        cls.port = ports.block()[0]
+        cls.settings = {"storage.listen": f"tcp://127.0.0.1:{cls.port}"}
+        super().setUpClass()
+
+    def over_tcp(self, port, *argv):
+        return subprocess.Popen([self.server.program, "ctl", "--node", f"tcp://127.0.0.1:{port}", *argv])
+
+    def request(self, meta):
+        """A write from a client that is not ctl; its status."""
+        head = struct.pack("<4sBBHII16sQQIIIIQ", b"PBX1", 1, 2, DISABLE, 1, 0, os.urandom(16), 1, int(time.time() * 1000), 9000, len(meta), 0, 0, 0)
+        with socket.create_connection(("127.0.0.1", self.port)) as s, s.makefile("rb") as f:
+            s.sendall(rpc_proxy.GREETING + rpc_proxy.PREFIX.pack(len(head + meta), 0, 1) + head + meta)
+            return struct.unpack_from("<I", f.read(8 + 16 + 72), 8 + 16 + 12)[0]
+
+    def test_what_is_proved_stands_apart_from_what_is_claimed(self):
+        with mock.patch.dict(os.environ, SUDO_USER='eve","peer_user":"x\n' + "e" * 500):
+            line, = self.written(lambda: self.server.ctl("user", "enable", A))
+        self.assertEqual((line["peer_uid"], line["peer_user"]), (os.getuid(), pwd.getpwuid(os.getuid()).pw_name))
+        self.assertEqual((line["claimed_login"], line["claimed_host"]), (('eve","peer_user":"x\n' + "e" * 64)[:64], socket.gethostname()))
+        line, = self.written(lambda: self.over_tcp(self.port, "user", "enable", A).wait(pillarbox.CTL_S))
+        self.assertRegex(line["peer_address"], r"^127\.0\.0\.1:\d+$")
+        self.assertNotIn("peer_uid", line)
+
+    def test_a_refused_write_and_a_frontends_write_have_no_line(self):
+        def refused_and_mail():
+            self.assertEqual(self.server.ctl("domain", "remove", "example.test", check=False).returncode, 1)
+            self.deliver("alice", mail.made(1))
+        self.assertEqual(self.written(refused_and_mail), [])
+
+    def test_a_long_text_is_cut_and_leaves_room_for_the_rest(self):
+        domains = ",".join(f"domain-{n}.test" for n in range(300))
+        self.server.ctl("route", "add", "long", "--to", domains, "--direct")
+        line, = self.written(lambda: self.server.ctl("route", "add", "long", "--from", domains, "--direct", "--replace"))
+        self.assertRegex(line["before"] + "|" + line["after"], r"^--to domain-0\.test,.{900,1024}\.\.\.\|--from domain-0\.test,.{900,1024}\.\.\.$")
+
+    def test_a_retry_has_one_line(self):
+        proxy = rpc_proxy.Proxy(self.port)
+        self.addCleanup(proxy.stop)
+        proxy.plan([DISABLE], rpc_proxy.LOSE_REPLY)
+        lines = self.written(lambda: self.assertEqual(self.over_tcp(proxy.port, "user", "enable", A).wait(pillarbox.CTL_S), 0))
+        self.assertEqual((len(lines), proxy.happened()), (1, [(DISABLE, rpc_proxy.LOSE_REPLY)]))
+
+    def test_a_ctl_that_is_killed_behind_its_write_has_its_line(self):
+        proxy = rpc_proxy.Proxy(self.port)
+        self.addCleanup(proxy.stop)
+        started = threading.Event()
+
+        def kill_at_the_write(frame):
+            if rpc_proxy.method_of(frame) == DISABLE and started.wait(pillarbox.CTL_S):
+                ctl.kill()
+                return rpc_proxy.CUT_BEHIND
+        proxy.fault_for = kill_at_the_write
+        self.addCleanup(self.server.ctl, "user", "enable", A)
+        ctl = self.over_tcp(proxy.port, "user", "disable", A)
+        started.set()
+        self.assertEqual(ctl.wait(pillarbox.CTL_S), -9)
+        eventually(lambda: [line["after"] for line in self.log()[-1:]] == ["disabled=yes"], "the line")
+
+    def test_a_write_without_words_has_method_and_account_and_garbled_words_refuse_it(self):
+        enable = b"\x08\x01"
+        line, = self.written(lambda: self.assertEqual(self.request(enable), 0))
+        self.assertEqual((line["method"], line["account"], "verb" in line), ("account_disable", 1, False))
+        self.written(lambda: self.request(b"\xfa\x7f\x00" + enable))  # words that name no change
+        self.assertEqual([line["method"] for line in audit_lines(self.server.processes[0].log(), "audit.step")], ["account_disable"])
+        for words in b"\xfa\x7f\x70", b"\xfa\x7f\x02\x0a\x09", b"\xfa\x7f\xd2\x0f" + b"\x22\x00" * 1001:  # cut, cut within, too many changes
+            self.assertEqual(self.written(lambda: self.assertNotEqual(self.request(words + enable), 0)), [])
+
+
+class LeaderFails(unittest.TestCase):
+    def node(self, name, **settings):
+        node = Node(self.folder, name, ports.block()).start(**settings)
+        self.addCleanup(node.process.kill)
+        return node
+
+    def writes(self, node):
+        with urllib.request.urlopen(f"http://127.0.0.1:{node.admin}/metrics", timeout=10) as r:
+            return re.findall(r'pillarbox_rpc_requests_total{kind="write"} (\d+)', r.read().decode())
+
+    def test_a_write_whose_fate_is_unknown_is_on_record(self):
+        self.folder = self.enterContext(tempfile.TemporaryDirectory(prefix="pb-audit-"))
+        a = self.node("a")
+        eventually(lambda: a.probe("readyz") == 200 and a.status()["nodes"], "the founder")
+        b = self.node("b", **{"cluster.start": "wait", "cluster.seeds": a.rpc})
+        a.ctl("node", "add", b.peer)
+        eventually(lambda: b.probe("readyz") == 200 and b.ctl("shard", "status", check=False).returncode == 0, "the second node")
+        leader, other = (a, b) if b.status()["leaders"][0]["leader"] == 1 else (b, a)
+        before = self.writes(other)
+        os.kill(leader.process.pid, signal.SIGSTOP)
+        ctl = subprocess.Popen([pillarbox.binary(), "ctl", "--data", other.data, "cluster", "replicas", "3"], stderr=subprocess.DEVNULL)
+        self.addCleanup(ctl.kill)
+        eventually(lambda: self.writes(other) != before, "the write")
+        leader.process.kill()
+        line, = eventually(lambda: audit_lines(other.process.log(), "audit.unsure"), "the line")
+        self.assertEqual((line["before"], line["after"]), ("replicas=5", "replicas=3"))
+
+
+class Certificates(Audited, unittest.TestCase):
+    def test_an_operator_over_tls_is_named_by_the_certificate(self):
+        self.server = TlsServer().start()
+        self.addCleanup(self.server.stop)
+        line, = self.written(lambda: self.server.ctl_over_tcp("operator-1", "domain", "add", "other.test", "--no-dkim"))
+        self.assertRegex(line["peer_certificate"], "^CN=.*operator")
+
+
+class Older(Audited, unittest.TestCase):
+    def setUp(self):
+        self.older, why = older.build()
+        if self.older is None:
+            self.skipTest(why)
+
+    def serve(self, program):
+        self.server = pillarbox.Server(program=program).start()
+        self.addCleanup(self.server.stop)
+        self.server.program = pillarbox.binary()
+        self.server.add_domain()
+        self.server.add_user("alice")
+
+    def test_an_older_node_skips_the_words(self):
+        self.serve(self.older)
+        self.server.ctl("user", "disable", A)
+        self.server.ctl("backup", os.path.join(self.server.folder, "backup"))
+        self.assertIn("disabled\tyes\n", self.server.ctl("user", "show", A).stdout)
+
+    def test_an_older_ctl_is_on_record(self):
+        self.serve(pillarbox.binary())
+        line, = self.written(lambda: subprocess.run([self.older, "ctl", "--data", self.server.data, "user", "disable", A], check=True, timeout=60))
+        self.assertEqual((line["method"], line["account"], line["peer_uid"]), ("account_disable", 1, os.getuid()))
+
+
+if __name__ == "__main__":
+    case.main()
