@@ -30,8 +30,8 @@ SHOWING = ["account hashes", "account move --status", f"account undelete {A} --l
 COUNTING = [f"queue {how} --to nobody@x.test" for how in ("bounce", "drop", "hold", "release", "retry")] + ["account import {file} --dry-run"]
 EMPTY = {"account hashes", "account move", "tls results"}  # lists that have no rows here
 NO_TABLE = {"domain dns", "queue show"}
-OF_NOBODY = ["account hashes nowhere.test", "user list nowhere.test", "alias list nowhere.test", "dkim list nowhere.test", "user usage nowhere.test", "limit show nowhere.test",
-             "domain dns nowhere.test"] + [f"{verb} nobody@example.test" for verb in (
+OF_NOBODY = ["account hashes nowhere.test", "user list nowhere.test", "alias list nowhere.test", "dkim list nowhere.test", "user usage nowhere.test",
+             "limit show nowhere.test", "domain dns nowhere.test"] + [f"{verb} nobody@example.test" for verb in (
                  "user show", "user usage", "user quota", "identity list", "session list", "limit show", "account undelete --list", "mail expunge --before 1d")]
 
 
