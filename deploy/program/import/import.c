@@ -40,11 +40,14 @@ const char *import_format_name(enum import_format format)
 static enum import_format colon_line_format(struct slice rest)
 {
     struct slice value = import_trim(rest);
+    if (value.n == 0) {
+        return IMPORT_DETECT;
+    }
     bool colons = slice_find(value, ':') < value.n && !slice_istarts_with(value, ":include:");
     if (import_find_any(value, "{$*!") == 0 || (colons && value.p == rest.p && import_find_any(value, "|\"") > 0)) {
         return IMPORT_PASSWD;
     }
-    if (value.n > 0 && (value.p != rest.p || slice_find(value, '@') < value.n)) {
+    if (value.p != rest.p || slice_find(value, '@') < value.n) {
         return IMPORT_ALIASES;
     }
     return IMPORT_DETECT; /* "root:alice" may as well be a password */

@@ -1,4 +1,6 @@
 /* Gives a row's texts their meaning, and merges it with what other lines say of the same address. */
+#include <strings.h>
+
 #include "deploy/program/import/reader.h"
 #include "storage/directory/directory.h"
 
@@ -86,6 +88,15 @@ static enum err target_add(struct import_set *s, uint32_t line, struct import_en
     return OK;
 }
 
+/* PostfixAdmin hands mail to its vacation program by the target "user#domain@some.domain". */
+static bool is_vacation(const char *target, const char *address)
+{
+    size_t at = strcspn(address, "@");
+    size_t n = strlen(address);
+    return strlen(target) > n && strncasecmp(target, address, at) == 0 && target[at] == '#' &&
+           strncasecmp(target + at + 1, address + at + 1, n - at - 1) == 0 && target[n] == '@';
+}
+
 static enum err targets_merge(struct import_set *s, const struct import_row *r, struct import_entry *e)
 {
     struct slice list = r->cells[FIELD_TARGETS];
@@ -93,7 +104,11 @@ static enum err targets_merge(struct import_set *s, const struct import_row *r, 
     for (struct slice item = item_take(r, &list); item.n > 0; item = item_take(r, &list)) {
         const char *target = NULL;
         TRY(import_target(s, r, item, &target));
-        TRY(target_add(s, r->line, e, target));
+        if (is_vacation(target, e->address)) {
+            TRY(import_note(s, r->line, "the target %s is a vacation reply, and is left out", target));
+        } else {
+            TRY(target_add(s, r->line, e, target));
+        }
     }
     if (r->targets_once && had > 0 && e->n_targets != had) {
         return import_bad(s, r->line, "%s has other targets in line %u", e->address, e->line);

@@ -1,0 +1,307 @@
+"""`ctl account import`, `export` and `hashes`, and the page that describes them.
+
+PB_IMPORT_USERS sets the number of users in Many, which prints its times.
+"""
+
+import base64
+import csv
+import hashlib
+import imaplib
+import io
+import json
+import os
+import re
+import shlex
+import sqlite3
+import stat
+import subprocess
+import sys
+import time
+
+import case
+import pillarbox
+
+PAGE = os.path.join(pillarbox.ROOT, "deploy", "docs", "operating", "import.md")
+VECTORS = os.path.join(pillarbox.ROOT, "tests", "data", "passwords", "doveadm.tsv")
+
+
+def ssha(password):
+    return "{SSHA256}" + base64.b64encode(hashlib.sha256(password.encode() + b"salt").digest() + b"salt").decode()
+
+
+def page():
+    with open(PAGE, encoding="utf-8") as f:
+        return f.read()
+
+
+def table(*rows):
+    text = io.StringIO()
+    csv.writer(text).writerows(rows)
+    return text.getvalue()
+
+
+class Import(case.ServerCase):
+    users = ()
+    settings = {"auth.trusted_networks": "127.0.0.1"}
+
+    def run_import(self, text, *options, status=0, server=None):
+        """The counts that are not 0, and the messages."""
+        r = (server or self.server).ctl("account", "import", "-", "--json", *options, stdin=text, check=False)
+        self.assertEqual(r.returncode, status, r.stdout + r.stderr)
+        said = json.loads(r.stdout)
+        counts = {key: value for key, value in said.items() if type(value) is int and value != 0}
+        return counts, [f"{m['line']}: {m['message']}" for m in said["problems"] + said["notes"]]
+
+    def session(self, user, password, server=None):
+        """None if the login is refused."""
+        c = imaplib.IMAP4("127.0.0.1", (server or self.server).ports["imap"])
+        self.closing(c, c.shutdown)
+        try:
+            c.authenticate("PLAIN", lambda _: f"\0{user}\0{password}".encode())
+        except imaplib.IMAP4.error:
+            return None
+        return c
+
+    def exported(self, domain):
+        lines = self.server.ctl("account", "export", "--format", "jsonl", "--domain", domain).stdout.splitlines()
+        rows = [json.loads(line) for line in lines]
+        return {r["address"]: r for r in rows if "password" in r}, {r["address"]: r["targets"] for r in rows if "targets" in r}
+
+    def hashes(self, *options):
+        return {row["user"]: row["scheme"] for row in json.loads(self.server.ctl("account", "hashes", "--json", *options).stdout)}
+
+    def domain(self, name):
+        self.server.ctl("domain", "add", name, "--no-dkim")
+        return name
+
+    def until(self, condition, what):
+        deadline = time.monotonic() + 120
+        while not condition():
+            self.assertLess(time.monotonic(), deadline, what)
+            time.sleep(0.05)
+
+
+class Runs(Import):
+    def test_the_commands_of_the_page_run_as_they_stand(self):
+        with open(os.path.join(self.server.folder, "users.csv"), "w") as f:
+            f.write(re.search(r"```csv\n(.*?)```", page(), re.S).group(1))
+        commands = re.findall(r"^    pillarbox ctl (account .*)", page(), re.M)
+        self.assertEqual(len(commands), 6)
+        for command in commands:
+            program = shlex.join([self.server.program, "ctl", "--data", self.server.data])
+            subprocess.run(f"umask 022; {program} {command}", shell=True, check=True, cwd=self.server.folder, timeout=60,
+                           stdout=subprocess.DEVNULL)
+        for name in ("users.jsonl", "accounts.csv", "passwd"):
+            self.assertEqual(stat.S_IMODE(os.stat(os.path.join(self.server.folder, name)).st_mode), 0o600, name)
+        self.deliver("postmaster", b"Subject: hello\r\n\r\n")
+        self.assertEqual(self.session("alice@example.test", "pass word").select()[1], [b"1"])
+        self.assertTrue(self.session("bob@example.test", "correct horse"))
+        self.assertRegex(self.server.logs(), r'"verb":"account import","subject":"alice@example.test".*scheme=SSHA256')
+        self.assertNotRegex(self.server.logs(), "correct horse|wUSagoTZ")
+        with open(os.path.join(self.server.data, "volume.mdb"), "rb") as f:
+            self.assertNotIn(b"correct horse", f.read())
+
+    def test_every_scheme_logs_in_and_is_replaced(self):
+        d = self.domain("schemes.test")
+        with open(VECTORS, encoding="utf-8") as f:
+            by_scheme = {line.split("\t")[1].split("}")[0]: line.rstrip("\n").split("\t") for line in f}
+        users = {f"u{i}@{d}": vector for i, vector in enumerate(by_scheme.values())}
+        self.run_import(table(("address", "password"), *((user, v[1]) for user, v in users.items())))
+        clear = {user for user, v in users.items() if re.match(r"\{(PLAIN|CLEARTEXT)[.}]", v[1])}
+        self.assertEqual(set(self.hashes(d)), set(users) - clear)
+        self.assertLess({"SSHA", "DES-CRYPT", "SCRAM-SHA-256"}, set(self.hashes(d, "--weak").values()))
+        self.assertNotIn("SHA512-CRYPT", self.hashes(d, "--weak").values())
+        for user, (password, text) in users.items():
+            self.assertTrue(self.session(user, password), text)
+        self.assertEqual(self.hashes(d), {})
+
+    def test_the_verbs_for_one_user_take_the_same_schemes(self):
+        user = "one@" + self.domain("one.test")
+        self.server.ctl("user", "import", user, "--scheme", "plain-md5", stdin=hashlib.md5(b"first").hexdigest())
+        self.assertTrue(self.session(user, "first"))
+        for text, password in ((ssha("second"), "second"), ("{PLAIN}$6$third", "$6$third"), ("{my}own", "{my}own")):
+            self.server.ctl("user", "passwd", user, stdin=text)
+            self.assertTrue(self.session(user, password), text)
+
+    def test_all_bad_lines_are_reported_and_nothing_is_written(self):
+        d = self.domain("checked.test")
+        self.server.ctl("alias", "add", f"taken@{d}", "x@elsewhere.test")
+        text = table(("address", "password", "quota", "targets"), (f"good@{d}", "*"), (f"cut@{d}", ssha("x")[:-1], "12"),
+                     (f"cut@{d}", "", "", "x@elsewhere.test"), (f"taken@{d}", "*"), (f"bare@{d}",), ("a@chekced.test", "*"),
+                     ("a@absent.test", "*"), (f"\x1b[2J@{d}", "*"))
+        r = self.server.ctl("account", "import", "-", stdin=text, check=False)
+        self.assertEqual((r.returncode, r.stdout), (1, ""))
+        causes = ["3: .*garbled", "3: .*'12' has no unit", "5: .*is an alias here", "6: .*has no password",
+                  "7: .*misspelling of 'checked.test'", "8: .*--create-domains", r"9: '\?\[2J@"]
+        self.assertRegex(r.stderr, "^" + "".join(f"stdin:{cause}.*\n" for cause in causes) + ".*nothing was written")
+        counts = {"users_added": 2, "domains_added": 1, "addresses_left_out": 4}
+        self.assertEqual(self.run_import(text, "--skip-bad", "--create-domains", "--dry-run")[0], counts)
+        self.assertEqual(self.exported(d)[0], {})
+        self.assertEqual(self.run_import(text, "--skip-bad", "--create-domains")[0], counts)
+        self.assertEqual([list(part) for part in self.exported(d)], [[f"good@{d}"], [f"taken@{d}"]])
+        self.assertIn("absent.test", self.server.ctl("dkim", "list", "absent.test").stdout)
+        self.assertNotIn("chekced", self.server.ctl("domain", "list").stdout)
+
+    def test_what_exists_changes_only_with_update(self):
+        d = self.domain("update.test")
+        head = ("address", "password", "quota", "disabled", "targets")
+        first = table(head, (f"a@{d}", ssha("a"), "1M", "no"), (f"b@{d}", "{PLAIN}b"), (f"x@{d}", "", "", "", f"a@{d}"))
+        second = table(head, (f"a@{d}", ssha("A"), "2M", "yes"), (f"b@{d}", "{PLAIN}B"), (f"x@{d}", "", "", "", f"b@{d}"), (f"c@{d}", "*"))
+        self.run_import(first)
+        before = self.exported(d)
+        self.assertEqual(self.run_import(first, "--update"), ({"users_unchanged": 2, "aliases_unchanged": 1}, []))
+        self.assertEqual(self.run_import(second)[0], {"users_added": 1, "users_differing": 1, "users_unchanged": 1, "aliases_differing": 1})
+        users, aliases = self.exported(d)
+        self.assertEqual(users.pop(f"c@{d}")["password"], "*")
+        self.assertEqual((users, aliases), before)
+        self.assertEqual(self.run_import(second, "--update")[0], {"users_updated": 2, "users_unchanged": 1, "aliases_updated": 1, "weak_hashes": 1})
+        users, aliases = self.exported(d)
+        self.assertEqual([users[f"a@{d}"][key] for key in ("password", "quota_bytes", "disabled")], [ssha("A"), 2 << 20, True])
+        self.assertEqual(aliases, {f"x@{d}": [f"b@{d}"]})
+        self.assertEqual([bool(self.session(f"{user}@{d}", password)) for user, password in ("bB", "bb", "c*")], [True, False, False])
+
+    def test_an_update_ends_only_the_sessions_of_a_changed_password(self):
+        d = self.domain("sessions.test")
+        text = table(("address", "password"), (f"hash@{d}", ssha("pw")), (f"clear@{d}", "{PLAIN}pw"), (f"other@{d}", "{PLAIN}pw"))
+        self.run_import(text)
+        sessions = [self.session(f"{user}@{d}", "pw") for user in ("hash", "clear", "other")]
+        self.assertEqual(self.run_import(text), ({"users_unchanged": 3}, []))
+        self.assertEqual(self.hashes(d), {})
+        _, said = self.run_import(text.replace(f"other@{d},{{PLAIN}}pw", f"other@{d},{{PLAIN}}new"), "--update")
+        self.assertRegex(said[0], f"2: hash@{d} has Argon2id here, and gets the file's hash")
+
+        def ended():
+            try:
+                return sessions[2].noop()[0] != "OK"
+            except (imaplib.IMAP4.error, OSError):
+                return True
+        self.until(ended, "the session under the old password goes on")
+        self.assertEqual([c.noop()[0] for c in sessions[:2]], ["OK", "OK"])
+
+    def test_an_export_gives_an_empty_cluster_the_same_users(self):
+        d = self.domain("köln.test")
+        users = {f"=sum@{d}": ssha("pw"), f"o'neil@{d}": "{PLAIN}pw", f"-x@{d}": "{SHA}" + hashlib.sha1(b"pw").hexdigest()}
+        self.run_import(table(("address", "password", "quota_bytes", "max_messages", "active", "goto"), (f"off@{d}", "*", "", "", "no"),
+                              *((user, text, 5000000001, 7) for user, text in users.items()),
+                              (f"@{d}", "", "", "", "", f"=sum@{d}, Else@Where.test"), (f"-x@{d}", "", "", "", "", f"-x@{d} x@y.test")))
+        for formats in (["csv"], ["tsv"], ["jsonl"], ["passwd", "virtual"]):
+            other = pillarbox.Server().start()
+            try:
+                other.ctl("domain", "add", d, "--no-dkim")
+                for name in formats:
+                    self.run_import(self.server.ctl("account", "export", "--format", name, "--domain", d).stdout, server=other)
+                self.assertEqual(other.ctl("account", "export").stdout, self.server.ctl("account", "export", "--domain", d).stdout)
+                for user in users:
+                    self.assertTrue(self.session(user, "pw", other), user)
+            finally:
+                other.stop()
+
+
+# Each panel's tables with the columns that its statement reads. All say the same, in their own way.
+PANELS = {
+    "PostfixAdmin": """
+        CREATE TABLE domain (domain, active INT, backupmx INT); CREATE TABLE alias_domain (alias_domain, target_domain, active INT);
+        CREATE TABLE mailbox (username, password, quota, domain, active INT); CREATE TABLE alias (address, goto, domain, active INT);
+        INSERT INTO domain VALUES ('D', 1, 0), ('gone.D', 0, 0); INSERT INTO alias_domain VALUES ('also.D', 'D', 1);
+        INSERT INTO mailbox VALUES ('al@D', 'HASH', 2097152, 'D', 1), ('bo@D', 'HASH', 0, 'D', 0), ('x@gone.D', 'HASH', 0, 'gone.D', 1);
+        INSERT INTO alias VALUES ('al@D', 'al@D,al#D@autoreply.D', 'D', 1), ('bo@D', 'bo@D,bo@else.test', 'D', 1), ('@D', 'al@D', 'D', 1),
+            ('old@D', 'al@D', 'D', 0);""",
+    "mailcow": """
+        CREATE TABLE domain (domain, active, backupmx); CREATE TABLE alias_domain (alias_domain, target_domain, active);
+        CREATE TABLE mailbox (username, password, quota, local_part, domain, kind, active); CREATE TABLE alias (address, goto, domain, active);
+        INSERT INTO domain VALUES ('D', 1, 0); INSERT INTO alias_domain VALUES ('also.D', 'D', 1);
+        INSERT INTO mailbox VALUES ('al@D', 'HASH', 2097152, 'al', 'D', '', 1), ('bo@D', '', 0, 'bo', 'D', '', 2),
+            ('room@D', '', 0, 'room', 'D', 'location', 1);
+        INSERT INTO alias VALUES ('al@D', 'al@D', 'D', 1), ('bo@D', 'bo@D,bo@else.test', 'D', 2), ('@D', 'al@D', 'D', 1),
+            ('old@D', 'al@D', 'D', 0), ('trap@D', 'spam@localhost', 'D', 1);""",
+    "iRedMail": """
+        CREATE TABLE domain (domain, active, backupmx); CREATE TABLE alias_domain (alias_domain, target_domain, active);
+        CREATE TABLE mailbox (username, password, quota, domain, active); CREATE TABLE forwardings (address, forwarding, domain, is_maillist, active);
+        INSERT INTO domain VALUES ('D', 1, 0); INSERT INTO alias_domain VALUES ('also.D', 'D', 1);
+        INSERT INTO mailbox VALUES ('al@D', 'HASH', 2, 'D', 1), ('bo@D', 'HASH', 0, 'D', 0);
+        INSERT INTO forwardings VALUES ('al@D', 'al@D', 'D', 0, 1), ('bo@D', 'bo@D', 'D', 0, 1), ('bo@D', 'bo@else.test', 'D', 0, 1),
+            ('D', 'al@D', 'D', 0, 1), ('old@D', 'al@D', 'D', 0, 0), ('list@D', 'list@D', 'D', 1, 1);""",
+    "Modoboa": """
+        CREATE TABLE admin_domain (id, name, enabled); CREATE TABLE admin_domainalias (name, target_id, enabled);
+        CREATE TABLE core_user (id, password, is_active); CREATE TABLE admin_mailbox (address, quota, domain_id, user_id);
+        CREATE TABLE admin_alias (id, address, domain_id, enabled, expire_at); CREATE TABLE modoboa_admin_aliasrecipient (alias_id, address);
+        INSERT INTO admin_domain VALUES (1, 'D', 1); INSERT INTO admin_domainalias VALUES ('also.D', 1, 1);
+        INSERT INTO core_user VALUES (1, 'HASH', 1), (2, '', 0); INSERT INTO admin_mailbox VALUES ('al', 2, 1, 1), ('bo', 0, 1, 2);
+        INSERT INTO admin_alias VALUES (1, 'al@D', 1, 1, NULL), (2, 'bo@D', 1, 1, NULL), (3, '@D', 1, 1, NULL), (4, 'old@D', 1, 1, '2001-01-01'),
+            (5, '@also.D', NULL, 1, NULL);
+        INSERT INTO modoboa_admin_aliasrecipient VALUES (1, 'al@D'), (1, 'al@D@autoreply.mod'), (2, 'bo@D'), (2, 'bo@else.test'), (3, 'al@D'),
+            (4, 'al@D'), (5, '@D');""",
+}
+
+
+class Panels(Import):
+    def test_the_statements_of_the_page_give_what_the_panels_have(self):
+        statements = dict(re.findall(r"^### (\S+)\n[^#]*?```sql\n(.*?)```", page(), re.S | re.M))
+        self.assertEqual(set(statements), set(PANELS))
+        for panel, tables in PANELS.items():
+            with self.subTest(panel):
+                d = self.domain(panel.lower() + ".test")
+                self.domain("also." + d)
+                db = sqlite3.connect(":memory:")
+                db.create_function("CONCAT", -1, lambda *parts: "".join(parts))
+                db.executescript(re.sub(r"\bD\b", d, tables).replace("HASH", ssha("pw")))
+                result = db.execute(statements[panel])
+                self.run_import(table([column[0] for column in result.description], *result))
+                users, aliases = self.exported(d)
+                self.assertEqual({name: (u["quota_bytes"], u["disabled"]) for name, u in users.items()},
+                                 {f"al@{d}": (2 << 20, False), f"bo@{d}": (0, True)})
+                self.assertEqual({name: set(targets) for name, targets in aliases.items()},
+                                 {f"@{d}": {f"al@{d}"}, f"bo@{d}": {f"bo@{d}", "bo@else.test"}})
+                self.deliver(f"al@also.{d}", b"Subject: hello\r\n\r\n")
+                self.assertEqual(self.session(f"al@{d}", "pw").select()[1], [b"1"])
+
+
+class Many(Import):
+    settings = {"storage.shards": "16"}
+    count = int(os.environ.get("PB_IMPORT_USERS", "5000"))
+
+    def start(self, *argv):
+        return subprocess.Popen([self.server.program, "ctl", "--data", self.server.data, "account", *argv], stdout=subprocess.PIPE, text=True)
+
+    def timed(self, what, *argv):
+        begun = time.monotonic()
+        with self.start(*argv) as ctl:
+            out = ctl.stdout.read()
+            _, status, usage = os.wait4(ctl.pid, 0)
+        self.assertEqual(status, 0)
+        print(f"{self.count} users, {what}: {time.monotonic() - begun:.1f} s, {usage.ru_maxrss >> 10} MiB", file=sys.stderr)
+        return out
+
+    def file(self, domain, count):
+        path = os.path.join(self.server.folder, domain + ".csv")
+        with open(path, "w") as f:
+            f.write("address,password,quota\n")
+            f.writelines(f"u{i}@{domain},{ssha(str(i))},1 GB\n" for i in range(count))
+        return path
+
+    def test_import_second_run_and_export(self):
+        d = self.domain("many.test")
+        path = self.file(d, self.count)
+        self.assertEqual(json.loads(self.timed("import", "import", path, "--json"))["users_added"], self.count)
+        self.assertEqual(json.loads(self.timed("second run", "import", path, "--json"))["users_unchanged"], self.count)
+        self.assertEqual(self.timed("export", "export", "--domain", d).count("{SSHA256}"), self.count)
+        for i in (0, self.count // 2, self.count - 1):
+            self.assertTrue(self.session(f"u{i}@{d}", str(i)))
+
+    def test_the_run_after_a_kill_makes_the_accounts_of_reserved_names(self):
+        for attempt in range(5):  # until the kill falls between the two writes of a batch, as it nearly always does
+            d = self.domain(f"killed{attempt}.test")
+            path = self.file(d, 1600)
+            with self.start("import", path) as ctl:
+                self.until(lambda: f'@{d}"' in self.server.logs(), "no user is made")
+                ctl.kill()
+            reserved = len(self.server.ctl("user", "list", d).stdout.splitlines()) - len(self.exported(d)[0])
+            self.server.ctl("account", "import", path)
+            self.assertEqual(len(self.exported(d)[0]), 1600)
+            if reserved > 0:
+                return
+        self.fail("no kill left a name without its account")
+
+
+if __name__ == "__main__":
+    case.main()
