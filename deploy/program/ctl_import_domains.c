@@ -3,6 +3,7 @@
 
 #include "deploy/program/ctl_list.h"
 #include "deploy/program/ctl_names.h"
+#include "deploy/program/ctl_setting.h"
 #include "deploy/program/import/typo.h"
 
 #define MODELS_MAX 2000
@@ -70,6 +71,19 @@ static enum err missing_decide(struct ctl_import *job, const struct models *m, c
                        ours->n_wanted);
 }
 
+/* A run that was ended between a domain and its keys leaves what `domain add --no-dkim` makes on purpose. */
+static enum err keys_check(struct ctl *c, struct ctl_import *job, const struct import_domain *d)
+{
+    Pb__Setting *keys = NULL;
+    enum err e = ctl_setting_get(c, PB__SETTING_KIND__SETTING_DKIM, job->domains[d->index].stored, &keys);
+    if (e == ERR_UNSUPPORTED || keys != NULL) {
+        return OK;
+    }
+    TRY(e);
+    return import_note(&job->set, d->line, "the domain '%s' has no DKIM keys; `pillarbox ctl dkim rotate` makes them",
+                       d->name);
+}
+
 static enum err domain_look_up(struct ctl *c, struct ctl_import *job, const struct import_domain *d)
 {
     struct ctl_import_domain *ours = &job->domains[d->index];
@@ -83,6 +97,9 @@ static enum err domain_look_up(struct ctl *c, struct ctl_import *job, const stru
     ours->stored = arena_strdup(&job->set.arena, stored);
     if (ours->stored == NULL) {
         return ERR_NOMEM;
+    }
+    if (job->create_domains) {
+        TRY(keys_check(c, job, d));
     }
     return ctl_quota_default(c, ours->stored, &ours->quota);
 }

@@ -137,7 +137,9 @@ class Runs(Import):
         counts = {"users_added": 2, "domains_added": 1, "addresses_left_out": 4}
         self.assertEqual(self.run_import(text, "--skip-bad", "--create-domains", "--dry-run")[0], counts)
         self.assertEqual(self.exported(d)[0], {})
-        self.assertEqual(self.run_import(text, "--skip-bad", "--create-domains")[0], counts)
+        made, said = self.run_import(text, "--skip-bad", "--create-domains")
+        self.assertEqual(made, counts)
+        self.assertIn(f"2: the domain '{d}' has no DKIM keys", "".join(said))
         self.assertEqual([list(part) for part in self.exported(d)], [[f"good@{d}"], [f"taken@{d}"]])
         self.assertIn("absent.test", self.server.ctl("dkim", "list", "absent.test").stdout)
         self.assertNotIn("chekced", self.server.ctl("domain", "list").stdout)
@@ -252,6 +254,7 @@ class Panels(Import):
                                  {f"al@{d}": (2 << 20, False), f"bo@{d}": (0, True)})
                 self.assertEqual({name: set(targets) for name, targets in aliases.items()},
                                  {f"@{d}": {f"al@{d}"}, f"bo@{d}": {f"bo@{d}", "bo@else.test"}})
+                self.assertEqual(self.exported("also." + d)[1][f"al@also.{d}"], [f"al@{d}"])
                 self.deliver(f"al@also.{d}", b"Subject: hello\r\n\r\n")
                 self.assertEqual(self.session(f"al@{d}", "pw").select()[1], [b"1"])
 

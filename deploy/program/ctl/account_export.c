@@ -23,6 +23,7 @@ struct export_job {
     const char *path;     /* "-": stdout */
     char draft[PATH_MAX]; /* the file that becomes `path` when it is whole; "": none */
     FILE *file;
+    bool to_terminal;
     int error; /* errno of the file */
     struct buf line;
     size_t n_unfit, n_aliases_left;
@@ -64,6 +65,7 @@ static enum err output_open(struct export_job *x)
     if (x->file == NULL || fstat(fd, &st) != 0) {
         return output_fail(x);
     }
+    x->to_terminal = isatty(fd);
     if (S_ISREG(st.st_mode) && (st.st_mode & 077) != 0 && export_has_users(x->format) &&
         fchmod(fd, st.st_mode & 0700) != 0) {
         fprintf(stderr, "pillarbox ctl: account export: others may read the output, and its mode cannot be changed\n");
@@ -122,7 +124,7 @@ static enum err user_put(struct ctl *c, const struct ctl_user *u, void *user)
                                    .quota_messages.value = u->quota.messages,
                                    .disabled.value = u->disabled};
     (void)c;
-    if (x->draft[0] != '\0') { /* lines on a terminal are their own progress */
+    if (!x->to_terminal) { /* there the lines are their own progress */
         ctl_progress_add(&x->progress, 1);
     }
     return line_put(x, e.address, export_user(x->format, &e, &x->line));

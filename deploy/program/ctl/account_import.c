@@ -169,8 +169,7 @@ static enum err stdin_read(struct buf *out)
 /* False: the reason was printed. */
 static bool file_take(const struct request *r, struct import_set *set)
 {
-    SCOPED(buf_wipe) struct buf file;
-    buf_init(&file, IMPORT_FILE_BYTES_MAX);
+    SCOPED_BUF(file, IMPORT_FILE_BYTES_MAX);
     SCOPED_BUF(why, LINE_BYTES_MAX);
     enum err e = strcmp(r->path, "-") == 0 ? stdin_read(&file) : file_read(r->path, &file, &why);
     if (e == OK) {

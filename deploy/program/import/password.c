@@ -40,6 +40,19 @@ static enum err clear_check(struct import_set *s, const struct import_row *r, st
     return OK;
 }
 
+/* Of "{SCHEME}", if it may be shown: only a name in capitals is hardly the beginning of a clear password. */
+static size_t prefix_bytes(struct slice text)
+{
+    size_t n = 1;
+    while (n < text.n && n < 32 && text.p[n] == ascii_upper(text.p[n]) && text.p[n] != '}') {
+        n++;
+    }
+    if (text.p[0] != '{' || n + 1 >= text.n || text.p[n] != '}') {
+        return 0;
+    }
+    return n + 1;
+}
+
 static enum err password_refuse(struct import_set *s, const struct import_row *r, struct slice text, enum err e)
 {
     if (e == ERR_NOTFOUND && slice_eq_str(text, "x")) {
@@ -50,12 +63,12 @@ static enum err password_refuse(struct import_set *s, const struct import_row *r
                           "the password does not name its {SCHEME}: give --scheme PLAIN if it is in clear, or the "
                           "scheme of such hashes, as --scheme CRYPT");
     }
-    /* Only a name in capitals is surely a scheme's, and no part of a clear password. */
-    size_t n = 1;
-    while (n < text.n && n < 32 && text.p[n] == ascii_upper(text.p[n]) && text.p[n] != '}') {
-        n++;
+    if (r->cells[FIELD_CLEAR].n > 0 || import_is_among(slice_str(s->options.scheme), "PLAIN CLEAR CLEARTEXT ")) {
+        return import_bad(s, r->line,
+                          "the password looks like a hash, but %s; write {PLAIN} before it if it is in clear",
+                          hash_problem(e));
     }
-    n = text.p[0] == '{' && n + 1 < text.n && text.p[n] == '}' ? n + 1 : 0;
+    size_t n = prefix_bytes(text);
     return import_bad(s, r->line, "the password %.*s%s%s", (int)n, (const char *)text.p, n > 0 ? "... " : "",
                       hash_problem(e));
 }
@@ -116,7 +129,7 @@ static enum err password_parse(struct import_set *s, const struct import_row *r,
 enum err import_password(struct import_set *s, const struct import_row *r, struct import_entry *out)
 {
     enum import_field field;
-    struct password_hash h;
+    struct password_hash h = {.scheme = NULL};
     TRY(password_field(s, r, &field));
     struct slice text = r->cells[field];
     if (field == FIELD_IGNORED || lock_take(s->options.scheme, &text, out)) {

@@ -88,13 +88,13 @@ static enum err target_add(struct import_set *s, uint32_t line, struct import_en
     return OK;
 }
 
-/* PostfixAdmin hands mail to its vacation program by the target "user#domain@some.domain". */
+/* PostfixAdmin hands mail to its vacation program by the target "user#domain@some.domain". The address has the same
+ * user, but may be in an alias domain. */
 static bool is_vacation(const char *target, const char *address)
 {
-    size_t at = strcspn(address, "@");
-    size_t n = strlen(address);
-    return strlen(target) > n && strncasecmp(target, address, at) == 0 && target[at] == '#' &&
-           strncasecmp(target + at + 1, address + at + 1, n - at - 1) == 0 && target[n] == '@';
+    size_t n = strcspn(address, "@");
+    return n > 0 && strncasecmp(target, address, n) == 0 && target[n] == '#' &&
+           target[n + strcspn(target + n, ".@")] == '.';
 }
 
 static enum err targets_merge(struct import_set *s, const struct import_row *r, struct import_entry *e)

@@ -236,6 +236,7 @@ TEST(ImportValues, AClearPasswordIsTakenAsItIsOrRefused)
     for (const char *damaged : {"1.23E+11", "1,23457E+15", "#NAME?", "=\"007\""}) {
         expect_refused("address;password\nal@a.test;"s + damaged, 2, "spreadsheet", plain);
     }
+    expect_refused("address,password\nal@a.test,{SSHA}secret", 2, "write {PLAIN} before it", plain);
     expect_refused("address,hash\nal@a.test,secret", 2, "not taken for a clear password", plain);
 }
 
