@@ -125,8 +125,10 @@ static void line_ends_convert(struct buf *io_file)
 
 enum err import_text_decode(struct import_set *s, struct buf *io_file)
 {
-    TRY(binary_refuse(s, buf_slice(io_file)));
-    TRY(encoding_convert(s, io_file));
+    if (io_file->len > 0) {
+        TRY(binary_refuse(s, buf_slice(io_file)));
+        TRY(encoding_convert(s, io_file));
+    }
     line_ends_convert(io_file);
     struct slice text = buf_slice(io_file);
     size_t zero = slice_find(text, '\0');
@@ -200,12 +202,14 @@ bool import_is_among(struct slice word, const char *list)
 const char *import_shown(struct import_set *s, struct slice value)
 {
     enum utf8_stop stop;
+    if (value.n == 0) {
+        return "''";
+    }
     if (import_find_any(value, "{$") < value.n) {
         return "(not shown, as it may hold a password)";
     }
     size_t n = utf8_valid_bytes(slice_sub(value, 0, SHOWN_BYTES_MAX), &stop);
-    const char *shown =
-        arena_printf(&s->scratch, "'%.*s%s'", (int)n, n == 0 ? "" : (const char *)value.p, n < value.n ? "..." : "");
+    const char *shown = arena_printf(&s->scratch, "'%.*s%s'", (int)n, (const char *)value.p, n < value.n ? "..." : "");
     if (shown == NULL) {
         return "(not shown)";
     }

@@ -158,6 +158,7 @@ TEST(ImportTable, WhatIsPassedOverIsNamed)
 
 TEST(ImportTable, AFileThatCannotBeReadSaysWhy)
 {
+    expect_refused("", 0, "empty");
     expect_refused(" \n", 0, "empty");
     expect_refused("PK\x03\x04zip", 0, "save the sheet as CSV");
     expect_refused(clean + "cy@a.test,{PLAIN}\xe4\n", 4, "not UTF-8");
