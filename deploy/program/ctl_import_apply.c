@@ -176,13 +176,15 @@ static enum err password_update(struct ctl *c, const struct import_entry *e, con
                                 const Pb__ReadAccountResult *has)
 {
     Pb__OpCredentialsSet op = PB__OP_CREDENTIALS_SET__INIT;
-    bool is_new = (found->changes & CHANGE_PASSWORD) != 0;
+    const char *password = "new";
     TRY(password_import(c, e->password, &op.credentials));
     op.account = found->account.v;
-    op.if_version = is_new ? 0 : has->version;
+    if ((found->changes & CHANGE_HASH) != 0) { /* as the same password in another form, which ends no session */
+        op.if_version = has->version;
+        password = "imported";
+    }
     ctl_audit(c, has->name, arena_printf(&c->arena, "scheme=%s", credentials_scheme_of(has->credentials).name),
-              arena_printf(&c->arena, "scheme=%s password=%s", credentials_scheme_of(op.credentials).name,
-                           is_new ? "new" : "imported"));
+              arena_printf(&c->arena, "scheme=%s password=%s", credentials_scheme_of(op.credentials).name, password));
     return ctl_call(c, found->shard, found->account, METHOD_CREDENTIALS_SET, &op.base, NULL);
 }
 
@@ -258,8 +260,8 @@ static enum err alias_write(struct ctl *c, size_t i, void *user)
     for (op.targets = e->targets; op.n_targets < e->n_targets; op.n_targets++) {
         TRY(buf_printf(&words, "%s ", e->targets[op.n_targets]));
     }
-    const char *before = job->found[i].old_targets != NULL ? job->found[i].old_targets : "";
-    ctl_audit(c, op.address, before, arena_slice_str(&c->arena, slice_trim(buf_slice(&words))));
+    ctl_audit(c, op.address, arena_slice_str(&c->arena, slice_str(job->found[i].old_targets)),
+              arena_slice_str(&c->arena, slice_trim(buf_slice(&words))));
     TRY(ctl_call(c, (struct shard_id){0}, (struct account_id){0}, METHOD_ALIAS_SET, &op.base, NULL));
     ctl_progress_add(&job->progress, 1);
     return OK;

@@ -54,7 +54,10 @@ static const char *model_for(const struct models *m, const char *domain)
 static enum err missing_decide(struct ctl_import *job, const struct models *m, const struct import_domain *d)
 {
     struct ctl_import_domain *ours = &job->domains[d->index];
-    const char *model = ours->n_wanted <= FEW_ENTRIES ? model_for(m, d->name) : NULL;
+    const char *model = NULL;
+    if (ours->n_wanted <= FEW_ENTRIES) {
+        model = model_for(m, d->name);
+    }
     if (model != NULL) {
         return import_bad(&job->set, d->line,
                           "the domain '%s' is not ours, and looks like a misspelling of '%s'; if it is right, make it "

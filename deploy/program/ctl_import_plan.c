@@ -129,13 +129,17 @@ static enum err hash_compare(struct ctl *c, const struct import_entry *e, const 
     SCOPED_BUF(text, HASH_TEXT_BYTES_MAX);
     bool none = strcmp(e->password, IMPORT_NO_PASSWORD) == 0;
     TRY(credentials_export(has, &text));
-    if (slice_eq_str(buf_slice(&text), none ? "" : e->password)) {
+    if (slice_eq_str(buf_slice(&text), e->password) || (none && text.len == 0)) {
         return OK;
     }
     if (!none) {
         TRY(credentials_import(slice_str(e->password), NULL, &c->arena, &wanted));
     }
-    *io_changes |= has->argon2id.len > 0 && wanted.crypt.len > 0 ? CHANGE_HASH : CHANGE_PASSWORD;
+    if (has->argon2id.len > 0 && wanted.crypt.len > 0) {
+        *io_changes |= CHANGE_HASH;
+    } else {
+        *io_changes |= CHANGE_PASSWORD;
+    }
     return OK;
 }
 

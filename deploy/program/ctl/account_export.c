@@ -61,7 +61,10 @@ static enum err output_open(struct export_job *x)
 {
     struct stat st;
     int fd = output_descriptor(x);
-    x->file = fd < 0 ? NULL : fdopen(fd, "w");
+    if (fd < 0) {
+        return output_fail(x);
+    }
+    x->file = fdopen(fd, "w");
     if (x->file == NULL || fstat(fd, &st) != 0) {
         return output_fail(x);
     }

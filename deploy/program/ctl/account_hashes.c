@@ -32,7 +32,10 @@ static int account_hashes_run(struct ctl *c, int argc, char **argv)
     if (argc > 1 || (argc == 1 && !ctl_domain_check("account hashes", argv[0]))) {
         return CTL_USAGE;
     }
-    const char *domain = argc == 1 ? argv[0] : "";
+    const char *domain = "";
+    if (argc == 1) {
+        domain = argv[0];
+    }
     enum err e = hashes_print(c, domain, only_weak);
     if (e != OK) {
         return ctl_missing("account hashes", domain, e, CTL_NO_SUCH_DOMAIN);

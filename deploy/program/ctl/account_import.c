@@ -153,9 +153,12 @@ static void summary_print(struct ctl *c, const struct ctl_import *job, bool writ
 
 /* --- the command --- */
 
-static enum err stdin_read(struct buf *out)
+static enum err input_read(const char *path, struct buf *out, struct buf *why)
 {
     char chunk[64 * 1024];
+    if (strcmp(path, "-") != 0) {
+        return file_read(path, out, why);
+    }
     for (size_t n = 1; n > 0;) {
         n = fread(chunk, 1, sizeof(chunk), stdin);
         TRY(buf_append(out, chunk, n));
@@ -171,7 +174,7 @@ static bool file_take(const struct request *r, struct import_set *set)
 {
     SCOPED_BUF(file, IMPORT_FILE_BYTES_MAX);
     SCOPED_BUF(why, LINE_BYTES_MAX);
-    enum err e = strcmp(r->path, "-") == 0 ? stdin_read(&file) : file_read(r->path, &file, &why);
+    enum err e = input_read(r->path, &file, &why);
     if (e == OK) {
         e = import_read(set, &file);
     }
@@ -185,7 +188,10 @@ static bool file_take(const struct request *r, struct import_set *set)
 
 static enum err plan_tell(struct ctl *c, const struct request *r, struct ctl_import *job)
 {
-    enum err planned = job->set.unreadable ? OK : ctl_import_plan(c, job);
+    enum err planned = OK;
+    if (!job->set.unreadable) {
+        planned = ctl_import_plan(c, job);
+    }
     import_messages_sort(&job->set);
     for (size_t i = 0; i < job->set.n_messages && (ctl_out_form(c) != CTL_JSON || planned != OK); i++) {
         TRY(message_print(r, import_message_at(&job->set, i)));
@@ -212,7 +218,9 @@ static int import_do(struct ctl *c, const struct request *r, struct ctl_import *
     if (job->set.unreadable || (job->set.n_bad > 0 && !r->skip_bad)) {
         return import_refuse(c, r, job);
     }
-    e = r->dry_run ? OK : ctl_import_apply(c, job);
+    if (!r->dry_run) {
+        e = ctl_import_apply(c, job);
+    }
     if (e != OK) {
         fprintf(stderr,
                 "pillarbox ctl: " CTL_IMPORT_VERB ": stopped at about %zu %s: %s; the same command adds the rest\n",

@@ -73,7 +73,7 @@ static const char *address_problem(const struct import_row *r, struct slice addr
 
 static enum err address_complete(struct import_set *s, const struct import_row *r, struct slice text, const char **out)
 {
-    struct slice domain = r->cells[FIELD_DOMAIN].n > 0 ? r->cells[FIELD_DOMAIN] : slice_str(s->options.domain);
+    struct slice domain = import_or(r->cells[FIELD_DOMAIN], slice_str(s->options.domain));
     const char *whole = arena_slice_str(&s->scratch, text);
     if (whole != NULL && slice_find(text, '@') == text.n && domain.n > 0) {
         whole = arena_printf(&s->scratch, "%s@%.*s", whole, (int)domain.n, (const char *)domain.p);

@@ -85,8 +85,11 @@ static const char *map_line_problem(const struct import_set *s, const struct map
     if (slice_istarts_with(l->key, "/")) {
         return "is a pattern of a regexp or pcre table: give each address a line of its own";
     }
+    if (import_trim(targets).n == 0 && s->options.format == IMPORT_ALIASES) {
+        return "is not followed by a colon and targets";
+    }
     if (import_trim(targets).n == 0) {
-        return s->options.format == IMPORT_ALIASES ? "is not followed by a colon and targets" : "has no targets";
+        return "has no targets";
     }
     if (memmem(targets.p, targets.n, " #", 2) != NULL || memmem(targets.p, targets.n, "\t#", 2) != NULL) {
         return "has a comment behind its targets, which Postfix takes for more of them: give it a line of its own";

@@ -53,5 +53,8 @@ struct import_column import_column_find(struct slice name)
         }
     }
     uint64_t unit = quota_name_unit(slice_make(letters, n));
-    return (struct import_column){.field = unit != 0 ? FIELD_QUOTA : FIELD_IGNORED, .unit = unit};
+    if (unit == 0) {
+        return (struct import_column){.field = FIELD_IGNORED};
+    }
+    return (struct import_column){.field = FIELD_QUOTA, .unit = unit};
 }

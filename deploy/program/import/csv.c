@@ -84,10 +84,12 @@ enum err csv_take(struct import_lines *lines, uint8_t separator, struct arena *a
     out->problem = NULL;
     out->n = 0;
     enum err e = cells_take(&rest, separator, a, out);
-    if (e == ERR_INVAL || e == ERR_LIMIT) {
-        out->problem = e == ERR_LIMIT
-                           ? "there are too many cells"
-                           : "a quote is not closed, or text follows it; within quotes a quote is written twice";
+    if (e == ERR_LIMIT) {
+        out->problem = "there are too many cells";
+    } else if (e == ERR_INVAL) {
+        out->problem = "a quote is not closed, or text follows it; within quotes a quote is written twice";
+    }
+    if (out->problem != NULL) {
         import_line_take(lines, &line);
         return OK;
     }

@@ -78,11 +78,15 @@ static void size_format(uint64_t bytes, char out[SIZE_BYTES_MAX])
 {
     static const char *const units[] = {"B", "KiB", "MiB", "GiB", "TiB"};
     size_t unit = 0;
-    while (bytes != 0 && bytes % 1024 == 0 && unit + 1 < sizeof(units) / sizeof(units[0])) {
+    if (bytes == 0) {
+        snprintf(out, SIZE_BYTES_MAX, "0");
+        return;
+    }
+    while (bytes % 1024 == 0 && unit + 1 < sizeof(units) / sizeof(units[0])) {
         bytes /= 1024;
         unit++;
     }
-    snprintf(out, SIZE_BYTES_MAX, "%" PRIu64 "%s", bytes, bytes == 0 ? "" : units[unit]);
+    snprintf(out, SIZE_BYTES_MAX, "%" PRIu64 "%s", bytes, units[unit]);
 }
 
 static enum err table_user(enum import_format format, const struct import_entry *e, struct buf *out)
@@ -174,8 +178,9 @@ enum err export_alias(enum import_format format, const struct import_entry *e, s
     }
     /* Only spaces part them in a table: a spreadsheet that expects another separator would start a cell behind it. */
     const char *between = is_table(format) ? " " : ", ";
-    for (size_t i = 0; i < e->n_targets; i++) {
-        TRY(buf_printf(&list, "%s%s", i > 0 ? between : "", e->targets[i]));
+    TRY(buf_append_str(&list, e->targets[0]));
+    for (size_t i = 1; i < e->n_targets; i++) {
+        TRY(buf_printf(&list, "%s%s", between, e->targets[i]));
     }
     TRY(buf_append_u8(&list, '\0'));
     const char *targets = (const char *)buf_slice(&list).p;

@@ -14,7 +14,8 @@ bool export_has_aliases(enum import_format format);
 
 /* Appends what stands before the entries. */
 MUST_CHECK enum err export_head(enum import_format format, struct buf *out);
-/* Append a line. ERR_UNSUPPORTED: the format cannot hold one of the addresses, and nothing was appended. */
+/* Append a line; an alias has a target at least. ERR_UNSUPPORTED: the format cannot hold one of the addresses, and
+ * nothing was appended. */
 MUST_CHECK enum err export_user(enum import_format format, const struct import_entry *e, struct buf *out);
 MUST_CHECK enum err export_alias(enum import_format format, const struct import_entry *e, struct buf *out);
 

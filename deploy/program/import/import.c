@@ -71,7 +71,10 @@ static enum import_format line_format(struct slice line)
         return IMPORT_CSV;
     }
     struct slice target = slice_sub(rest, 0, import_find_any(rest, " \t"));
-    return slice_find(target, '@') < target.n ? IMPORT_VIRTUAL : IMPORT_DETECT;
+    if (slice_find(target, '@') < target.n) {
+        return IMPORT_VIRTUAL;
+    }
+    return IMPORT_DETECT;
 }
 
 /* The majority of the first lines decides, so that a bad one does not. */

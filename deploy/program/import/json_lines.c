@@ -41,8 +41,11 @@ static enum err value_append(enum import_field field, const json_t *value, struc
     bool list = field == FIELD_ALIASES || field == FIELD_TARGETS;
     bool state = field == FIELD_ACTIVE || field == FIELD_DISABLED;
     bool number = state || field == FIELD_QUOTA || field == FIELD_MESSAGES;
+    if (json_is_string(value) && list) {
+        return list_append(string_of(value), out);
+    }
     if (json_is_string(value)) {
-        return list ? list_append(string_of(value), out) : buf_append_slice(out, string_of(value));
+        return buf_append_slice(out, string_of(value));
     }
     if (json_is_array(value) && list) {
         return strings_join(value, out);
@@ -82,8 +85,10 @@ static enum err member_take(struct import_set *s, struct slice key, const json_t
     if (copy == NULL) {
         return ERR_NOMEM;
     }
-    bool password = column.field >= FIELD_PASSWORD && column.field <= FIELD_CLEAR;
-    row->cells[column.field] = password ? slice_str(copy) : import_trim(slice_str(copy));
+    row->cells[column.field] = slice_str(copy);
+    if (!import_is_password(column.field)) {
+        row->cells[column.field] = import_trim(slice_str(copy));
+    }
     row->quota_unit |= column.unit;
     return OK;
 }

@@ -122,12 +122,14 @@ static const char *quota_parse(struct slice text, uint64_t unit, uint64_t *out)
     if (is_ambiguous(&d)) {
         return "may have a fraction or a mark of thousands: write it without either";
     }
-    unit = d.unit.n > 0 ? import_unit(d.unit) : unit;
-    if (!scaled_value(d, unit != 0 ? unit : 1024, out)) {
-        return "is no whole number of its unit, or too large";
+    if (d.unit.n > 0) {
+        unit = import_unit(d.unit);
     }
-    if (unit == 0 && *out != 0) {
+    if (unit == 0 && import_find_any(text, "123456789") < text.n) {
         return "has no unit: write one behind it, in the column's name (quota_mb, quota_bytes) or as --quota-unit";
+    }
+    if (!scaled_value(d, unit, out)) {
+        return "is no whole number of its unit, or too large";
     }
     return NULL;
 }

@@ -35,7 +35,7 @@ static enum err extra_take(struct import_set *s, struct slice value, struct impo
     } else if (slice_ieq_str(name, "userdb_quota_message_count")) {
         row->cells[FIELD_MESSAGES] = value;
     } else if (import_is_among(name, "nologin fail ")) { /* Dovecot 2.3 obeys these whatever their value is */
-        row->cells[FIELD_DISABLED] = value.n > 0 ? value : slice_str("yes");
+        row->cells[FIELD_DISABLED] = import_or(value, slice_str("yes"));
         if (import_is_among(value, "no n 0 false ")) {
             return import_bad(s, row->line, "Dovecot's versions differ on %s with a no: remove the field, or its value",
                               import_shown(s, name));

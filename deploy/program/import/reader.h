@@ -22,6 +22,11 @@ enum import_field {
     FIELD_N,
 };
 
+static inline bool import_is_password(enum import_field field)
+{
+    return field >= FIELD_PASSWORD && field <= FIELD_CLEAR;
+}
+
 struct import_column {
     enum import_field field;
     uint64_t unit; /* that the name of a quota gives; 0: none */
@@ -49,6 +54,8 @@ MUST_CHECK enum err import_text_decode(struct import_set *s, struct buf *io_file
 bool import_line_take(struct import_lines *lines, struct slice *out);
 /* Without spaces at its ends, also those that cannot be seen. */
 struct slice import_trim(struct slice text);
+/* The text, or the other one if it is empty. */
+struct slice import_or(struct slice text, struct slice other);
 /* Whether the line is empty or begins with '#'. */
 bool import_is_comment(struct slice line);
 /* The position of the first of these characters, or text.n. */

@@ -17,7 +17,7 @@ static enum err row_address(struct import_set *s, const struct import_row *r, co
     if (address.n == 0 && user.n == 0) {
         return import_bad(s, r->line, "there is no address");
     }
-    return import_address(s, r, address.n > 0 ? address : user, out);
+    return import_address(s, r, import_or(address, user), out);
 }
 
 /* yes: what the column's "yes" means for `disabled`. */
@@ -218,7 +218,7 @@ enum err import_row_add(struct import_set *s, const struct import_row *given)
 
 enum err import_row_spoil(struct import_set *s, const struct import_row *r)
 {
-    struct slice text = r->cells[FIELD_ADDRESS].n > 0 ? r->cells[FIELD_ADDRESS] : r->cells[FIELD_USER];
+    struct slice text = import_or(r->cells[FIELD_ADDRESS], r->cells[FIELD_USER]);
     const char *address = NULL;
     struct import_entry *entry;
     if (slice_find(text, '@') < text.n && import_address_is_plain(text) &&

@@ -146,8 +146,7 @@ static enum err columns_from_option(struct import_set *s, struct slice text, str
     t->lines = lines = (struct import_lines){.rest = text};
     while (import_is_comment(line) && import_line_take(&lines, &line)) {
     }
-    size_t first = import_find_any(line, SEPARATORS);
-    t->separator = first < line.n ? line.p[first] : ',';
+    t->separator = import_or(slice_sub(line, import_find_any(line, SEPARATORS), line.n), slice_str(",")).p[0];
     return columns_take(s, 0, t);
 }
 
@@ -168,15 +167,14 @@ static struct slice cell_value(struct slice text)
 /* Spaces around a clear password are padding if other cells of the row have some, and else a question to the user. */
 static void password_fill(const struct csv_cell *cell, bool padded, struct slice *io_value, struct import_row *row)
 {
-    if (io_value->n > 0) {
-        *io_value = padded ? import_trim(cell->text) : cell->text;
-        row->exact = cell->quoted;
+    if (io_value->n == 0) {
+        return;
     }
-}
-
-static bool is_password(enum import_field field)
-{
-    return field >= FIELD_PASSWORD && field <= FIELD_CLEAR;
+    row->exact = cell->quoted;
+    *io_value = cell->text;
+    if (padded) {
+        *io_value = import_trim(cell->text);
+    }
 }
 
 static void row_fill(const struct table *t, struct import_row *row)
@@ -187,10 +185,11 @@ static void row_fill(const struct table *t, struct import_row *row)
     for (size_t i = 0; i < n; i++) {
         row->cells[t->columns[i].field] = cell_value(cells[i].text);
         row->quota_unit |= t->columns[i].unit;
-        padded[cells[i].quoted] |= !is_password(t->columns[i].field) && import_trim(cells[i].text).n != cells[i].text.n;
+        padded[cells[i].quoted] |=
+            !import_is_password(t->columns[i].field) && import_trim(cells[i].text).n != cells[i].text.n;
     }
     for (size_t i = 0; i < n; i++) {
-        if (is_password(t->columns[i].field)) {
+        if (import_is_password(t->columns[i].field)) {
             password_fill(&cells[i], padded[cells[i].quoted], &row->cells[t->columns[i].field], row);
         }
     }
@@ -237,7 +236,7 @@ static enum err rows_read(struct import_set *s, struct table *t)
     struct slice line;
     while (t->lines.rest.n > 0) {
         arena_reset(&s->scratch);
-        if (t->lines.rest.p[0] == '#' && !is_password(t->columns[0].field)) {
+        if (t->lines.rest.p[0] == '#' && !import_is_password(t->columns[0].field)) {
             t->n_comments += import_line_take(&t->lines, &line);
             continue;
         }

@@ -63,7 +63,10 @@ static enum err charset_convert(struct import_set *s, const char *name, struct b
     *io_file = text;
     text = file;
     struct slice made = buf_slice(io_file);
-    const uint8_t *lost = made.n == 0 ? NULL : memmem(made.p, made.n, UTF8_REPLACEMENT, UTF8_REPLACEMENT_BYTES);
+    if (made.n == 0) {
+        return OK;
+    }
+    const uint8_t *lost = memmem(made.p, made.n, UTF8_REPLACEMENT, UTF8_REPLACEMENT_BYTES);
     if (lost != NULL) {
         return import_bad(s, line_at(made, (size_t)(lost - made.p)), "this is not %s: name the file's --encoding",
                           name);
@@ -85,9 +88,11 @@ static enum err encoding_convert(struct import_set *s, struct buf *io_file)
 {
     enum utf8_stop stop;
     struct slice file = buf_slice(io_file);
-    const char *name = s->options.encoding != NULL ? s->options.encoding : utf16_name(file);
-    if (name != NULL) {
-        return charset_convert(s, name, io_file);
+    if (s->options.encoding != NULL) {
+        return charset_convert(s, s->options.encoding, io_file);
+    }
+    if (utf16_name(file) != NULL) {
+        return charset_convert(s, utf16_name(file), io_file);
     }
     size_t valid = utf8_valid_bytes(file, &stop);
     if (stop == UTF8_END) {
@@ -170,6 +175,14 @@ struct slice import_trim(struct slice text)
                 text.n -= n;
             }
         }
+    }
+    return text;
+}
+
+struct slice import_or(struct slice text, struct slice other)
+{
+    if (text.n == 0) {
+        return other;
     }
     return text;
 }
