@@ -1,66 +1,51 @@
 #include "deploy/program/certificates.h"
 
-#include <stdio.h>
-#include <string.h>
-
+#include "deploy/program/certificate_expiry.h"
+#include "deploy/program/certificate_files.h"
+#include "proto/base/explain.h"
 #include "proto/base/log.h"
 #include "proto/base/mem.h"
+#include "proto/base/piece.h"
+#include "proto/base/scope.h"
 
-#define CERTIFICATES_MAX 64
-#define TEXT_BYTES_MAX 8192
+#define REASONS_BYTES_MAX (16 * 1024 * 1024)
 
 struct certificates {
-    struct tls_context *tls;
+    struct tls_context *tls; /* NULL: there is no TLS */
+    struct expiry_watch *expiry;
 };
 
-struct files {
-    struct tls_certificate list[CERTIFICATES_MAX];
-    size_t n;
-    char text[TEXT_BYTES_MAX]; /* the paths of tls.more */
-};
-
-static enum err files_parse(const struct config *c, struct files *out)
+static bool files_configured(const struct config *c)
 {
-    char *save = NULL;
-    if (snprintf(out->text, sizeof(out->text), "%s", c->tls_more) >= (int)sizeof(out->text)) {
-        return ERR_LIMIT;
+    return c->tls_certificate[0] != '\0' || c->tls_directory[0] != '\0';
+}
+
+/* The log gets every file that is broken, and `why` as many whole lines as it has room for. */
+static enum err files_read(struct certificates *all, const struct config *c, struct buf *why)
+{
+    SCOPED_BUF(reasons, REASONS_BYTES_MAX);
+    enum err e = certificate_files_load(c, all->tls, &reasons);
+    struct slice rest = buf_slice(&reasons);
+    if (e != OK) {
+        return EXPLAIN(why, e, "%.*s", (int)rest.n, rest.n > 0 ? (const char *)rest.p : "");
     }
-    out->list[out->n++] = (struct tls_certificate){.chain_pem = c->tls_certificate, .key_pem = c->tls_key};
-    for (char *p = strtok_r(out->text, ", ", &save); p != NULL; p = strtok_r(NULL, ", ", &save)) {
-        char *colon = strchr(p, ':');
-        if (colon == NULL || out->n == CERTIFICATES_MAX) {
-            return ERR_INVAL;
-        }
-        *colon = '\0';
-        out->list[out->n++] = (struct tls_certificate){.chain_pem = p, .key_pem = colon + 1};
+    while (rest.n > 0) {
+        struct slice line = piece_cut(&rest, '\n');
+        log_error("tls.certificate", "a certificate cannot be used", LOG_SLICE("why", line));
+        (void)!buf_printf(why, "%.*s\n", (int)line.n, (const char *)line.p);
     }
     return OK;
 }
 
-/* One broken certificate, perhaps a customer's, is logged. The others are used. */
-static void certificates_complain(const struct buf *why)
+static enum err certificates_init(struct certificates *all, const struct config *c, struct buf *why)
 {
-    if (why->len > 0) {
-        log_error("tls.certificate", "a certificate of tls.more cannot be used", LOG_SLICE("why", buf_slice(why)));
-    }
-}
-
-static enum err context_make(const struct config *c, struct tls_context **out, struct buf *why)
-{
-    struct files files = {.n = 0};
-    if (c->tls_certificate[0] == '\0') {
+    if (!files_configured(c)) {
         return OK;
     }
-    enum err e = files_parse(c, &files);
-    if (e != OK) {
-        (void)!buf_append_str(why, "tls.more must be chain:key pairs separated by commas");
-        return e;
-    }
-    struct tls_config cfg = {.certificates = files.list, .n_certificates = files.n};
-    TRY(tls_context_new(&cfg, out, why));
-    certificates_complain(why);
+    TRY(tls_context_new(&all->tls));
+    TRY(files_read(all, c, why));
     buf_reset(why);
-    return OK;
+    return expiry_watch_start(all->tls, &all->expiry);
 }
 
 enum err certificates_open(const struct config *c, struct certificates **out, struct buf *why)
@@ -69,7 +54,7 @@ enum err certificates_open(const struct config *c, struct certificates **out, st
     if (all == NULL) {
         return ERR_NOMEM;
     }
-    enum err e = context_make(c, &all->tls, why);
+    enum err e = certificates_init(all, c, why);
     if (e != OK) {
         certificates_close(all);
         return e;
@@ -83,27 +68,40 @@ struct tls_context *certificates_tls(const struct certificates *all)
     return all->tls;
 }
 
+/* Whether there is TLS decides which listeners there are. */
+static enum err files_read_again(struct certificates *all, const struct config *c, struct buf *why)
+{
+    if (all->tls == NULL) {
+        return EXPLAIN(why, ERR_UNSUPPORTED, "the server started without TLS, and turning it on needs a restart");
+    }
+    if (!files_configured(c)) {
+        return EXPLAIN(why, ERR_UNSUPPORTED, "no certificate is configured, and turning TLS off needs a restart");
+    }
+    return files_read(all, c, why);
+}
+
 enum err certificates_reload(struct certificates *all, const struct config *c, struct buf *why)
 {
-    (void)c;
-    if (all->tls == NULL) {
+    if (all->tls == NULL && !files_configured(c)) {
         log_warn("tls.reload", "no certificate is configured");
         return OK;
     }
-    enum err e = tls_context_reload(all->tls, why);
+    enum err e = files_read_again(all, c, why);
     if (e != OK) {
         log_error("tls.reload", "the old certificates stay in use", LOG_SLICE("why", buf_slice(why)));
         return e;
     }
-    certificates_complain(why);
+    expiry_watch_wake(all->expiry);
     log_info("tls.reload", "certificates read again");
     return OK;
 }
 
 void certificates_close(struct certificates *all)
 {
-    if (all != NULL && all->tls != NULL) {
-        tls_context_free(all->tls);
+    if (all == NULL) {
+        return;
     }
+    expiry_watch_stop(all->expiry);
+    tls_context_free(all->tls);
     mem_free(all);
 }

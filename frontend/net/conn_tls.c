@@ -3,6 +3,7 @@
 #include "frontend/net/conn_internal.h"
 #include "frontend/net/fiber.h"
 #include "frontend/net/net_metrics.h"
+#include "frontend/net/tls.h"
 #include "proto/base/assert.h"
 
 void conn_tls_step(struct conn *c)
@@ -36,7 +37,7 @@ bool conn_is_tls(const struct conn *c)
 
 bool conn_can_starttls(const struct conn *c)
 {
-    return c->env->tls != NULL && c->tls == NULL && !c->securing;
+    return c->env->tls != NULL && tls_context_usable(c->env->tls) && c->tls == NULL && !c->securing;
 }
 
 /* Until the plaintext output has left; what arrives meanwhile stays in raw. */

@@ -1,163 +1,38 @@
 #include "frontend/net/tls.h"
 
-#include <string.h>
-
 #include "frontend/net/tls_internal.h"
 #include "proto/base/assert.h"
 #include "proto/base/mem.h"
+#include "proto/base/scope.h"
 
-/* --- sets --- */
+/* TLS 1.2: forward secrecy and AEAD only (RFC 9325, 4.2). TLS 1.3 has its own. */
+#define CIPHERS_TLS12                                                                                                  \
+    "ECDHE-ECDSA-AES128-GCM-SHA256:ECDHE-RSA-AES128-GCM-SHA256:ECDHE-ECDSA-AES256-GCM-SHA384:"                         \
+    "ECDHE-RSA-AES256-GCM-SHA384:ECDHE-ECDSA-CHACHA20-POLY1305:ECDHE-RSA-CHACHA20-POLY1305"
 
-static void set_free(struct tls_set *set)
+/* --- life --- */
+
+static enum err context_init(struct tls_context *ctx)
 {
-    for (size_t i = 0; i < set->n; i++) {
-        tls_entry_fini(&set->entries[i]);
-    }
-    mem_free(set);
-}
-
-struct tls_set *tls_set_ref(struct tls_context *ctx)
-{
-    (void)pthread_mutex_lock(&ctx->lock); /* cannot fail: not recursive, initialised */
-    struct tls_set *set = ctx->set;
-    (void)__atomic_add_fetch(&set->refs, 1, __ATOMIC_RELAXED);
-    (void)pthread_mutex_unlock(&ctx->lock);
-    return set;
-}
-
-void tls_set_unref(struct tls_set *set)
-{
-    if (set != NULL && __atomic_sub_fetch(&set->refs, 1, __ATOMIC_ACQ_REL) == 0) {
-        set_free(set);
-    }
-}
-
-/* One broken certificate, perhaps a customer's, must not affect the others. The certificate in use stays, or it is
- * left out if there is none; `why` says so. */
-static enum err entry_replace(const struct tls_set *old, size_t certificate, struct tls_set *set, struct buf *why)
-{
-    for (size_t i = 0; old != NULL && i < old->n; i++) {
-        if (old->entries[i].certificate == certificate) {
-            TRY(tls_entry_again(&old->entries[i], &set->entries[set->n]));
-            set->entries[set->n++].certificate = certificate;
-            (void)!buf_append_str(why, " (the old one stays in use)\n"); /* the text is an extra */
-            return OK;
-        }
-    }
-    (void)!buf_append_str(why, " (left out)\n");
-    return OK;
-}
-
-/* The first certificate serves clients that send no server name, so it must be good. */
-static enum err entries_load(const struct tls_context *ctx, const struct tls_set *old, struct tls_set *set,
-                             struct buf *why)
-{
-    for (size_t i = 0; i < ctx->n_certificates; i++) {
-        enum err e = tls_load(&ctx->certificates[i], &set->entries[set->n], why);
-        if (e != OK && (i == 0 || e == ERR_NOMEM)) {
-            return e;
-        }
-        if (e != OK) {
-            TRY(entry_replace(old, i, set, why));
-            continue;
-        }
-        set->entries[set->n++].certificate = i;
-    }
-    return OK;
-}
-
-static enum err set_load(const struct tls_context *ctx, const struct tls_set *old, struct tls_set **out_set,
-                         struct buf *why)
-{
-    struct tls_set *set = mem_zalloc(sizeof(*set) + ctx->n_certificates * sizeof(set->entries[0]));
-    if (set == NULL) {
+    ctx->ssl_ctx = SSL_CTX_new(TLS_server_method());
+    if (ctx->ssl_ctx == NULL || SSL_CTX_set_min_proto_version(ctx->ssl_ctx, TLS1_2_VERSION) != 1 ||
+        SSL_CTX_set_strict_cipher_list(ctx->ssl_ctx, CIPHERS_TLS12) != 1) {
         return ERR_NOMEM;
     }
-    set->entries = (struct tls_entry *)(set + 1);
-    set->refs = 1;
-    enum err e = entries_load(ctx, old, set, why);
-    if (e != OK) {
-        set_free(set);
-        return e;
-    }
-    *out_set = set;
-    return OK;
+    (void)SSL_CTX_set_session_cache_mode(ctx->ssl_ctx, SSL_SESS_CACHE_OFF); /* returns the old mode: tickets only */
+    tls_session_configure(ctx->ssl_ctx);
+    return tls_tickets_new(clock_system(), &ctx->tickets);
 }
 
-/* RFC 6125, 6.4.3: a wildcard stands for the whole leftmost label. */
-static bool name_matches(const char *pattern, const char *name)
-{
-    if (pattern[0] == '*' && pattern[1] == '.') {
-        const char *dot = strchr(name, '.');
-        return dot != NULL && dot != name && slice_ieq_str(slice_str(dot), pattern + 1);
-    }
-    return slice_ieq_str(slice_str(name), pattern);
-}
-
-static const struct tls_entry *find_named(const struct tls_set *set, const char *name, bool wildcards)
-{
-    for (size_t i = 0; i < set->n; i++) {
-        const struct tls_entry *e = &set->entries[i];
-        for (size_t k = 0; k < e->n_names; k++) {
-            if ((e->names[k][0] == '*') == wildcards && name_matches(e->names[k], name)) {
-                return e;
-            }
-        }
-    }
-    return NULL;
-}
-
-const struct tls_entry *tls_set_find(const struct tls_set *set, const char *server_name)
-{
-    const struct tls_entry *e = find_named(set, server_name, false);
-    if (e == NULL) {
-        e = find_named(set, server_name, true);
-    }
-    if (e == NULL) {
-        return &set->entries[0];
-    }
-    return e;
-}
-
-/* --- contexts --- */
-
-static enum err copy_paths(struct tls_context *ctx, const struct tls_config *cfg)
-{
-    ctx->certificates = mem_calloc(cfg->n_certificates, sizeof(*ctx->certificates));
-    if (ctx->certificates == NULL) {
-        return ERR_NOMEM;
-    }
-    for (size_t i = 0; i < cfg->n_certificates; i++) {
-        ctx->n_certificates++;
-        ctx->certificates[i].chain_pem = mem_strdup(cfg->certificates[i].chain_pem);
-        ctx->certificates[i].key_pem = mem_strdup(cfg->certificates[i].key_pem);
-        if (ctx->certificates[i].chain_pem == NULL || ctx->certificates[i].key_pem == NULL) {
-            return ERR_NOMEM;
-        }
-    }
-    return OK;
-}
-
-static enum err context_init(struct tls_context *ctx, const struct tls_config *cfg, struct buf *why)
-{
-    if (cfg->n_certificates == 0) {
-        (void)!buf_append_str(why, "no certificate is configured"); /* the text is an extra */
-        return ERR_TLS;
-    }
-    TRY(copy_paths(ctx, cfg));
-    TRY(tls_tickets_new(clock_system(), &ctx->tickets));
-    return set_load(ctx, NULL, &ctx->set, why);
-}
-
-enum err tls_context_new(const struct tls_config *cfg, struct tls_context **out_ctx, struct buf *why)
+enum err tls_context_new(struct tls_context **out_ctx)
 {
     struct tls_context *ctx = mem_zalloc(sizeof(*ctx));
     if (ctx == NULL) {
         return ERR_NOMEM;
     }
-    int rc = pthread_mutex_init(&ctx->lock, NULL);
-    ASSERT(rc == 0);
-    enum err e = context_init(ctx, cfg, why);
+    /* A flood of handshakes must not keep a new certificate out. */
+    ctx->lock = (pthread_rwlock_t)PTHREAD_RWLOCK_WRITER_NONRECURSIVE_INITIALIZER_NP;
+    enum err e = context_init(ctx);
     if (e != OK) {
         tls_context_free(ctx);
         return e;
@@ -166,33 +41,199 @@ enum err tls_context_new(const struct tls_config *cfg, struct tls_context **out_
     return OK;
 }
 
-enum err tls_context_reload(struct tls_context *ctx, struct buf *why)
-{
-    struct tls_set *set;
-    enum err e = set_load(ctx, ctx->set, &set, why); /* only this thread replaces it */
-    if (e != OK) {
-        return e;
-    }
-    (void)pthread_mutex_lock(&ctx->lock);
-    struct tls_set *old = ctx->set;
-    ctx->set = set;
-    (void)pthread_mutex_unlock(&ctx->lock);
-    tls_set_unref(old);
-    return OK;
-}
-
 void tls_context_free(struct tls_context *ctx)
 {
     if (ctx == NULL) {
         return;
     }
-    for (size_t i = 0; i < ctx->n_certificates; i++) {
-        mem_free((void *)(uintptr_t)ctx->certificates[i].chain_pem); /* our copies */
-        mem_free((void *)(uintptr_t)ctx->certificates[i].key_pem);
-    }
-    mem_free(ctx->certificates);
-    tls_set_unref(ctx->set);
+    tls_shelf_fini(&ctx->files);
+    tls_shelf_fini(&ctx->issued);
+    SSL_CTX_free(ctx->ssl_ctx);
     tls_tickets_free(ctx->tickets);
-    (void)pthread_mutex_destroy(&ctx->lock); /* cannot fail: nobody holds it */
+    (void)pthread_rwlock_destroy(&ctx->lock); /* cannot fail: nobody holds it */
     mem_free(ctx);
+}
+
+bool tls_context_usable(const struct tls_context *ctx)
+{
+    return __atomic_load_n(&ctx->usable, __ATOMIC_RELAXED);
+}
+
+static void name_lower(const char *name, char out[TLS_NAME_BYTES])
+{
+    size_t n = 0;
+    for (; n < TLS_NAME_BYTES - 1 && name[n] != '\0'; n++) {
+        out[n] = (char)ascii_lower((uint8_t)name[n]);
+    }
+    out[n] = '\0';
+}
+
+/* --- changes --- */
+
+static void change_begin(struct tls_context *ctx)
+{
+    int rc = pthread_rwlock_wrlock(&ctx->lock);
+    ASSERT(rc == 0);
+}
+
+static void change_end(struct tls_context *ctx)
+{
+    if (ctx->files.n_added + ctx->issued.n_added > 0) {
+        __atomic_store_n(&ctx->usable, true, __ATOMIC_RELAXED);
+    }
+    (void)pthread_rwlock_unlock(&ctx->lock);
+}
+
+static enum err file_add(struct tls_shelf *shelf, const struct tls_certificate *file, struct buf *why)
+{
+    struct tls_identity *id;
+    TRY(tls_identity_load(file->chain_pem, file->key_pem, &id, why));
+    enum err e = tls_shelf_add(shelf, file->chain_pem, id);
+    tls_identity_unref(id);
+    return e;
+}
+
+/* One broken certificate, perhaps a customer's, must not affect the others. */
+static enum err file_add_or_keep(struct tls_shelf *shelf, const struct tls_certificate *file,
+                                 const struct tls_shelf *old, struct buf *why)
+{
+    enum err e = file_add(shelf, file, why);
+    if (e == OK || e == ERR_NOMEM) {
+        return e;
+    }
+    struct tls_identity *before = tls_shelf_from(old, file->chain_pem);
+    if (before == NULL) {
+        (void)!buf_append_str(why, " (left out)\n"); /* the text is an extra */
+        return OK;
+    }
+    (void)!buf_append_str(why, " (the old one stays in use)\n");
+    return tls_shelf_add(shelf, file->chain_pem, before);
+}
+
+enum err tls_context_load(struct tls_context *ctx, const struct tls_config *cfg, struct buf *why)
+{
+    SCOPED(tls_shelf_fini) struct tls_shelf shelf = {.n_added = 0};
+    const struct tls_identity *default_file = NULL;
+    if (cfg->first_is_default) {
+        TRY(file_add(&shelf, &cfg->certificates[0], why));
+        default_file = tls_shelf_any(&shelf);
+    }
+    for (size_t i = shelf.n_added; i < cfg->n_certificates; i++) {
+        TRY(file_add_or_keep(&shelf, &cfg->certificates[i], &ctx->files, why)); /* only this thread changes files */
+    }
+    change_begin(ctx);
+    struct tls_shelf old = ctx->files;
+    ctx->files = shelf;
+    shelf = old;
+    ctx->default_file = default_file;
+    name_lower(cfg->hostname, ctx->hostname);
+    change_end(ctx);
+    return OK;
+}
+
+static enum err issued_replace(struct tls_shelf *shelf, const char *source, struct tls_identity *const *list, size_t n)
+{
+    tls_shelf_remove(shelf, source);
+    for (size_t i = 0; i < n; i++) {
+        TRY(tls_shelf_add(shelf, source, list[i]));
+    }
+    return OK;
+}
+
+enum err tls_context_put(struct tls_context *ctx, const char *source, struct tls_identity *const *list, size_t n)
+{
+    change_begin(ctx);
+    enum err e = issued_replace(&ctx->issued, source, list, n);
+    change_end(ctx);
+    return e;
+}
+
+/* --- which certificate a client gets --- */
+
+/* Either may be NULL. */
+static const struct tls_identity *file_or_issued(const struct tls_identity *file, const struct tls_identity *issued,
+                                                 int64_t now_s)
+{
+    bool file_holds = tls_identity_valid(file, now_s) && !tls_identity_facts(file)->self_signed;
+    if (file == NULL || (!file_holds && tls_identity_valid(issued, now_s))) {
+        return issued;
+    }
+    return file;
+}
+
+static const struct tls_identity *choose_by_name(const struct tls_context *ctx, const char *name, int64_t now_s)
+{
+    return file_or_issued(tls_shelf_find(&ctx->files, name, now_s), tls_shelf_find(&ctx->issued, name, now_s), now_s);
+}
+
+/* As a last resort any certificate is better than none: servers that send us mail seldom check its name. */
+static const struct tls_identity *choose_default(const struct tls_context *ctx, int64_t now_s)
+{
+    const struct tls_identity *file = ctx->default_file;
+    const struct tls_identity *hosts = tls_shelf_find(&ctx->files, ctx->hostname, now_s);
+    if (file == NULL || (!tls_identity_valid(file, now_s) && tls_identity_valid(hosts, now_s))) {
+        file = hosts;
+    }
+    const struct tls_identity *id = file_or_issued(file, tls_shelf_find(&ctx->issued, ctx->hostname, now_s), now_s);
+    if (id != NULL) {
+        return id;
+    }
+    return file_or_issued(tls_shelf_any(&ctx->files), tls_shelf_any(&ctx->issued), now_s);
+}
+
+/* Returns the time by which certificates are judged. */
+static int64_t look_begin(struct tls_context *ctx)
+{
+    int rc = pthread_rwlock_rdlock(&ctx->lock);
+    ASSERT(rc == 0);
+    return (int64_t)(clock_wall_ms(clock_system()) / 1000);
+}
+
+bool tls_context_serve(struct tls_context *ctx, const char *server_name, SSL *ssl)
+{
+    char name[TLS_NAME_BYTES];
+    const struct tls_identity *id = NULL;
+    int64_t now_s = look_begin(ctx);
+    if (server_name != NULL) {
+        name_lower(server_name, name);
+        id = choose_by_name(ctx, name, now_s);
+    }
+    if (id == NULL) {
+        id = choose_default(ctx, now_s);
+    }
+    bool served = id != NULL && tls_identity_use(id, ssl);
+    (void)pthread_rwlock_unlock(&ctx->lock);
+    return served;
+}
+
+struct survey {
+    const struct tls_context *ctx;
+    int64_t now_s;
+    const struct tls_identity *by_default;
+    tls_context_visit visit;
+    void *user;
+};
+
+static void survey_one(void *user, const struct tls_identity *id)
+{
+    const struct survey *s = user;
+    const struct tls_facts *facts = tls_identity_facts(id);
+    for (size_t i = 0; i < facts->n_names; i++) {
+        if (choose_by_name(s->ctx, facts->names[i], s->now_s) == id) {
+            s->visit(s->user, facts->names[i], facts);
+            return;
+        }
+    }
+    if (id == s->by_default) {
+        s->visit(s->user, "default", facts);
+    }
+}
+
+void tls_context_each(struct tls_context *ctx, tls_context_visit visit, void *user)
+{
+    struct survey s = {.ctx = ctx, .now_s = look_begin(ctx), .visit = visit, .user = user};
+    s.by_default = choose_default(ctx, s.now_s);
+    tls_shelf_each(&ctx->files, survey_one, &s);
+    tls_shelf_each(&ctx->issued, survey_one, &s);
+    (void)pthread_rwlock_unlock(&ctx->lock);
 }

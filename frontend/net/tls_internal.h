@@ -7,33 +7,27 @@
 
 #include "frontend/net/tls.h"
 #include "frontend/net/tls_client.h"
+#include "frontend/net/tls_shelf.h"
 #include "frontend/net/tls_ticket.h"
 
 #ifdef __cplusplus
 extern "C" {
 #endif
 
-/* One certificate with its key and the names it is good for. */
-struct tls_entry {
-    SSL_CTX *ssl_ctx;
-    char **names; /* lower case; "*.example.org" matches one label */
-    size_t n_names;
-    size_t certificate; /* of the context's */
-};
+#define TLS_NAME_BYTES 256
 
-/* The certificates of one (re)load, immutable; counted, because handshakes under way keep what they began with. */
-struct tls_set {
-    unsigned refs; /* atomic */
-    size_t n;
-    struct tls_entry *entries; /* behind the set, in the same block */
-};
+/* tls_identity.c: makes it the certificate of this handshake. */
+bool tls_identity_use(const struct tls_identity *id, SSL *ssl);
 
 struct tls_context {
-    struct tls_certificate *certificates; /* owned copies of the paths */
-    size_t n_certificates;
+    SSL_CTX *ssl_ctx; /* has no certificate: each handshake gets one */
     struct tls_tickets *tickets;
-    pthread_mutex_t lock;
-    struct tls_set *set; /* under the lock */
+    bool usable; /* atomic */
+
+    pthread_rwlock_t lock;         /* of all below */
+    char hostname[TLS_NAME_BYTES]; /* in lower case */
+    struct tls_shelf files, issued;
+    const struct tls_identity *default_file; /* one of the files; may be NULL */
 };
 
 struct tls_client {
@@ -45,19 +39,10 @@ enum tls_verdict tls_client_judge(const SSL *ssl, const struct tls_peer *peer);
 /* Whether a peer's name is an IP address. */
 bool tls_name_is_address(const char *name);
 
-/* tls.c */
-struct tls_set *tls_set_ref(struct tls_context *ctx);
-void tls_set_unref(struct tls_set *set);
-/* The entry whose names match the server name, else the first. */
-const struct tls_entry *tls_set_find(const struct tls_set *set, const char *server_name);
+/* tls.c: gives the handshake the certificate for a server name, which may be NULL. False: there is none. */
+bool tls_context_serve(struct tls_context *ctx, const char *server_name, SSL *ssl);
 
-/* tls_load.c: reads chain and key, collects names. ERR_IO, ERR_TLS, ERR_NOMEM with the reason in why. */
-MUST_CHECK enum err tls_load(const struct tls_certificate *files, struct tls_entry *out_entry, struct buf *why);
-/* The same certificate and key once more. ERR_NOMEM. */
-MUST_CHECK enum err tls_entry_again(const struct tls_entry *e, struct tls_entry *out_entry);
-void tls_entry_fini(struct tls_entry *e);
-
-/* tls_session.c: the callbacks that every SSL_CTX needs beyond certificate and key. */
+/* tls_session.c: the callbacks of a context's SSL_CTX. */
 void tls_session_configure(SSL_CTX *ssl_ctx);
 
 #ifdef __cplusplus

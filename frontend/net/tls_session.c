@@ -18,7 +18,6 @@ struct tls_session {
     struct tls_io io; /* first */
     SSL *ssl;
     struct tls_context *ctx;
-    struct tls_set *set; /* a reference, during the handshake */
     const char *alpn;
     const struct tls_peer *peer; /* of a client, during the handshake */
     enum tls_verdict *verdict;
@@ -58,19 +57,17 @@ static struct tls_session *session_of(const SSL *ssl)
 
 /* --- callbacks during the handshake --- */
 
+/* BoringSSL also calls this for a client that sends no name. */
 static int on_server_name(SSL *ssl, int *out_alert, void *arg)
 {
-    (void)out_alert;
     (void)arg;
-    struct tls_session *tls = session_of(ssl);
     const char *name = SSL_get_servername(ssl, TLSEXT_NAMETYPE_host_name);
-    if (name == NULL || tls->set == NULL) {
-        return SSL_TLSEXT_ERR_NOACK;
+    if (!tls_context_serve(session_of(ssl)->ctx, name, ssl)) {
+        *out_alert = SSL_AD_HANDSHAKE_FAILURE;
+        return SSL_TLSEXT_ERR_ALERT_FATAL;
     }
-    const struct tls_entry *e = tls_set_find(tls->set, name);
-    if (e != &tls->set->entries[0]) {
-        /* If it fails, the default certificate stays, and the client judges it. */
-        (void)SSL_set_SSL_CTX(ssl, e->ssl_ctx);
+    if (name == NULL) {
+        return SSL_TLSEXT_ERR_NOACK;
     }
     return SSL_TLSEXT_ERR_OK;
 }
@@ -142,15 +139,12 @@ static struct tls_session *session_over(SSL_CTX *ssl_ctx, struct buf *in)
 
 enum err tls_session_new(struct tls_context *ctx, const char *alpn, struct buf *in, struct tls_session **out_tls)
 {
-    struct tls_set *set = tls_set_ref(ctx);
-    struct tls_session *tls = session_over(set->entries[0].ssl_ctx, in);
+    struct tls_session *tls = session_over(ctx->ssl_ctx, in);
     if (tls == NULL) {
-        tls_set_unref(set);
         return ERR_NOMEM;
     }
     tls->ctx = ctx;
     tls->alpn = alpn;
-    tls->set = set;
     SSL_set_accept_state(tls->ssl);
     *out_tls = tls;
     return OK;
@@ -181,7 +175,6 @@ void tls_session_free(struct tls_session *tls)
         return;
     }
     SSL_free(tls->ssl);
-    tls_set_unref(tls->set);
     buf_fini(&tls->out);
     mem_free(tls);
 }
@@ -197,8 +190,6 @@ static void handshake_done(struct tls_session *tls)
 {
     (void)snprintf(tls->description, sizeof(tls->description), "%s %s", SSL_get_version(tls->ssl),
                    SSL_CIPHER_standard_name(SSL_get_current_cipher(tls->ssl)));
-    tls_set_unref(tls->set); /* the SSL keeps its own SSL_CTX */
-    tls->set = NULL;
 }
 
 enum tls_progress tls_session_handshake(struct tls_session *tls)

@@ -8,7 +8,6 @@
 #include "proto/base/file.h"
 #include "proto/base/scope.h"
 
-#define PEM_BYTES_MAX (1024 * 1024)
 #define CERTIFICATES_MAX 64 /* a file */
 #define ERROR_TEXT_BYTES 256
 
@@ -47,6 +46,15 @@ static void bio_free(BIO **bio)
     BIO_free(*bio);
 }
 
+/* BoringSSL refuses the null pointer of an empty slice. */
+static BIO *bio_over(struct slice pem)
+{
+    if (pem.n == 0) {
+        return BIO_new_mem_buf("", 0);
+    }
+    return BIO_new_mem_buf(pem.p, (int)pem.n);
+}
+
 static void certificate_free(X509 **x)
 {
     X509_free(*x);
@@ -63,12 +71,9 @@ static bool at_end_of_pem(void)
     return end;
 }
 
-enum err tls_pem_certificates(const char *path, tls_pem_take take, void *user, struct buf *why)
+enum err tls_pem_parse_certificates(const char *path, struct slice pem, tls_pem_take take, void *user, struct buf *why)
 {
-    SCOPED_BUF(file, PEM_BYTES_MAX);
-    TRY(file_read(path, &file, why));
-    struct slice pem = buf_slice(&file);
-    SCOPED(bio_free) BIO *bio = BIO_new_mem_buf(pem.p, (int)pem.n);
+    SCOPED(bio_free) BIO *bio = bio_over(pem);
     if (bio == NULL) {
         return ERR_NOMEM;
     }
@@ -90,6 +95,13 @@ enum err tls_pem_certificates(const char *path, tls_pem_take take, void *user, s
     }
 }
 
+enum err tls_pem_certificates(const char *path, tls_pem_take take, void *user, struct buf *why)
+{
+    SCOPED_BUF(file, TLS_PEM_BYTES_MAX);
+    TRY(file_read(path, &file, why));
+    return tls_pem_parse_certificates(path, buf_slice(&file), take, user, why);
+}
+
 static bool take_own(void *user, X509 *x, size_t index)
 {
     SSL_CTX *ctx = user;
@@ -109,28 +121,35 @@ static int no_passphrase(char *out, int n, int rwflag, void *user)
     return 0;
 }
 
-static EVP_PKEY *key_parse(struct slice pem)
+enum err tls_pem_parse_key(const char *path, struct slice pem, const X509 *leaf, EVP_PKEY **out, struct buf *why)
 {
-    SCOPED(bio_free) BIO *bio = BIO_new_mem_buf(pem.p, (int)pem.n);
+    SCOPED(bio_free) BIO *bio = bio_over(pem);
     if (bio == NULL) {
-        return NULL;
+        return ERR_NOMEM;
     }
-    return PEM_read_bio_PrivateKey(bio, NULL, no_passphrase, NULL);
+    EVP_PKEY *key = PEM_read_bio_PrivateKey(bio, NULL, no_passphrase, NULL);
+    if (key == NULL) {
+        return refuse_ssl(why, path, "no private key without passphrase");
+    }
+    if (leaf != NULL && X509_check_private_key((X509 *)(uintptr_t)leaf, key) != 1) {
+        EVP_PKEY_free(key);
+        return refuse_ssl(why, path, "the key does not fit the certificate");
+    }
+    *out = key;
+    return OK;
 }
 
 static enum err key_load(SSL_CTX *ctx, const char *path, struct buf *why)
 {
+    EVP_PKEY *key;
     SCOPED(buf_wipe) struct buf file;
-    buf_init(&file, PEM_BYTES_MAX);
+    buf_init(&file, TLS_PEM_BYTES_MAX);
     TRY(file_read(path, &file, why));
-    EVP_PKEY *key = key_parse(buf_slice(&file));
-    if (key == NULL) {
-        return refuse_ssl(why, path, "no private key without passphrase");
-    }
-    bool fits = SSL_CTX_use_PrivateKey(ctx, key) == 1 && SSL_CTX_check_private_key(ctx) == 1;
+    TRY(tls_pem_parse_key(path, buf_slice(&file), SSL_CTX_get0_certificate(ctx), &key, why));
+    bool usable = SSL_CTX_use_PrivateKey(ctx, key) == 1;
     EVP_PKEY_free(key);
-    if (!fits) {
-        return refuse_ssl(why, path, "the key does not fit the certificate");
+    if (!usable) {
+        return refuse_ssl(why, path, "unusable key");
     }
     return OK;
 }

@@ -11,12 +11,20 @@
 extern "C" {
 #endif
 
+#define TLS_PEM_BYTES_MAX (1024 * 1024)
+
 /* Gets one certificate after another. It takes a reference to those that it keeps. False: BoringSSL's error queue has
  * the reason. */
 typedef bool (*tls_pem_take)(void *user, X509 *x, size_t index);
 
 /* All certificates of a file, at least one. */
 MUST_CHECK enum err tls_pem_certificates(const char *path, tls_pem_take take, void *user, struct buf *why);
+/* The same for text in memory. The path only names it in `why`. */
+MUST_CHECK enum err tls_pem_parse_certificates(const char *path, struct slice pem, tls_pem_take take, void *user,
+                                               struct buf *why);
+/* A private key without passphrase, which must fit the leaf unless that is NULL. The caller frees it. */
+MUST_CHECK enum err tls_pem_parse_key(const char *path, struct slice pem, const X509 *leaf, EVP_PKEY **out,
+                                      struct buf *why);
 /* Our own certificate: its chain, leaf first, and its key. A key with a passphrase is refused. */
 MUST_CHECK enum err tls_pem_identity(SSL_CTX *ctx, const char *chain_path, const char *key_path, struct buf *why);
 

@@ -80,8 +80,14 @@ inline void add_names(X509 *x, std::string sans)
     GENERAL_NAMES_free(names);
 }
 
-/* Self-signed, P-256; sans is "a,b" or empty. */
-inline Pem make_certificate(const std::string &cn, const std::string &sans, const char *passphrase = nullptr)
+struct Terms {
+    long from_s = -3600, until_s = 86400; /* from now */
+    const char *issuer = nullptr;         /* only the name: the certificate's own key signs it */
+};
+
+/* P-256; sans is "a,b" or empty. */
+inline Pem make_certificate(const std::string &cn, const std::string &sans, const char *passphrase = nullptr,
+                            const Terms &terms = Terms())
 {
     static long serial = 1;
     EC_KEY *ec = EC_KEY_new_by_curve_name(NID_X9_62_prime256v1);
@@ -91,11 +97,12 @@ inline Pem make_certificate(const std::string &cn, const std::string &sans, cons
     X509 *x = X509_new();
     X509_set_version(x, 2);
     ASN1_INTEGER_set(X509_get_serialNumber(x), serial++);
-    X509_gmtime_adj(X509_getm_notBefore(x), -3600);
-    X509_gmtime_adj(X509_getm_notAfter(x), 86400);
+    X509_gmtime_adj(X509_getm_notBefore(x), terms.from_s);
+    X509_gmtime_adj(X509_getm_notAfter(x), terms.until_s);
     X509_NAME *name = X509_get_subject_name(x);
     X509_NAME_add_entry_by_txt(name, "CN", MBSTRING_ASC, (const uint8_t *)cn.c_str(), -1, -1, 0);
-    X509_set_issuer_name(x, name);
+    X509_NAME_add_entry_by_txt(X509_get_issuer_name(x), "CN", MBSTRING_ASC,
+                               (const uint8_t *)(terms.issuer != nullptr ? terms.issuer : cn.c_str()), -1, -1, 0);
     X509_set_pubkey(x, key);
     if (!sans.empty()) {
         add_names(x, sans);
@@ -134,16 +141,22 @@ class Certs
     }
     enum err open(std::string *out_why = nullptr)
     {
+        TRY(tls_context_new(&ctx));
+        enum err e = reload(out_why);
+        if (e != OK) {
+            tls_context_free(ctx);
+            ctx = nullptr;
+        }
+        return e;
+    }
+    enum err reload(std::string *out_why = nullptr)
+    {
         std::vector<struct tls_certificate> c;
         for (size_t i = 0; i < paths.size(); i += 2) {
             c.push_back({paths[i].c_str(), paths[i + 1].c_str()});
         }
-        struct tls_config cfg = {c.data(), c.size()};
-        return explained([&](struct buf *why) { return tls_context_new(&cfg, &ctx, why); }, out_why);
-    }
-    enum err reload(std::string *out_why = nullptr)
-    {
-        return explained([&](struct buf *why) { return tls_context_reload(ctx, why); }, out_why);
+        struct tls_config cfg = {c.data(), c.size(), !c.empty(), "host.example"};
+        return explained([&](struct buf *why) { return tls_context_load(ctx, &cfg, why); }, out_why);
     }
     ~Certs()
     {

@@ -46,8 +46,6 @@ TEST(TlsTest, missing_files_are_an_io_error)
     std::string why;
     EXPECT_EQ(c.open(&why), ERR_IO);
     EXPECT_NE(why.find("No such file"), std::string::npos) << why;
-    Certs none;
-    EXPECT_EQ(none.open(&why), ERR_TLS);
 }
 
 TEST(TlsTest, every_failing_allocation_is_survived)

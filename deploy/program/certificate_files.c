@@ -1,0 +1,117 @@
+#include "deploy/program/certificate_files.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <stdlib.h>
+#include <sys/stat.h>
+
+#include "proto/base/explain.h"
+#include "proto/base/scope.h"
+
+#define PATHS_BYTES_MAX (256 * 1024 * 1024)
+
+struct files {
+    struct arena paths;
+    struct buf list; /* of struct tls_certificate */
+};
+
+static void files_fini(struct files *f)
+{
+    arena_fini(&f->paths);
+    buf_fini(&f->list);
+}
+
+static size_t files_count(const struct files *f)
+{
+    return f->list.len / sizeof(struct tls_certificate);
+}
+
+static struct tls_certificate *files_all(const struct files *f)
+{
+    return (struct tls_certificate *)(void *)f->list.base;
+}
+
+static enum err files_add(struct files *f, const char *chain, const char *key)
+{
+    const struct tls_certificate file = {.chain_pem = chain, .key_pem = key};
+    if (chain == NULL || key == NULL) {
+        return ERR_NOMEM;
+    }
+    return buf_append(&f->list, &file, sizeof(file));
+}
+
+static enum err add_pairs(struct files *f, const char *pairs, struct buf *why)
+{
+    char *save = NULL;
+    char *text = arena_strdup(&f->paths, pairs);
+    if (text == NULL) {
+        return ERR_NOMEM;
+    }
+    for (char *p = strtok_r(text, ", ", &save); p != NULL; p = strtok_r(NULL, ", ", &save)) {
+        char *colon = strchr(p, ':');
+        if (colon == NULL) {
+            return EXPLAIN(why, ERR_INVAL, "tls.more must be chain:key pairs separated by commas, and has %s", p);
+        }
+        *colon = '\0';
+        TRY(files_add(f, p, colon + 1));
+    }
+    return OK;
+}
+
+/* Plain files, such as certbot's README, are passed over. A folder that lacks its files is reported when they are read.
+ */
+static enum err add_folder(struct files *f, const char *parent, DIR *dir, const char *name)
+{
+    struct stat st;
+    if (name[0] == '.' || (fstatat(dirfd(dir), name, &st, 0) == 0 && !S_ISDIR(st.st_mode))) {
+        return OK;
+    }
+    return files_add(f, arena_printf(&f->paths, "%s/%s/fullchain.pem", parent, name),
+                     arena_printf(&f->paths, "%s/%s/privkey.pem", parent, name));
+}
+
+static void folder_close(DIR **dir)
+{
+    if (*dir != NULL) {
+        (void)closedir(*dir);
+    }
+}
+
+static int by_chain_path(const void *a, const void *b)
+{
+    return strcmp(((const struct tls_certificate *)a)->chain_pem, ((const struct tls_certificate *)b)->chain_pem);
+}
+
+static enum err add_folders(struct files *f, const char *path, struct buf *why)
+{
+    size_t first = files_count(f);
+    SCOPED(folder_close) DIR *dir = opendir(path);
+    if (dir == NULL) {
+        return EXPLAIN(why, ERR_IO, "tls.directory: %s: %s", path, strerror(errno));
+    }
+    for (const struct dirent *entry = readdir(dir); entry != NULL; entry = readdir(dir)) {
+        TRY(add_folder(f, path, dir, entry->d_name));
+    }
+    if (files_count(f) > first) {
+        qsort(files_all(f) + first, files_count(f) - first, sizeof(struct tls_certificate), by_chain_path);
+    }
+    return OK;
+}
+
+enum err certificate_files_load(const struct config *c, struct tls_context *tls, struct buf *why)
+{
+    struct tls_config cfg = {.first_is_default = c->tls_certificate[0] != '\0', .hostname = c->hostname};
+    SCOPED(files_fini) struct files f;
+    arena_init(&f.paths, PATHS_BYTES_MAX);
+    buf_init(&f.list, PATHS_BYTES_MAX);
+    if (cfg.first_is_default) {
+        TRY(files_add(&f, c->tls_certificate, c->tls_key));
+    }
+    TRY(add_pairs(&f, c->tls_more, why));
+    if (c->tls_directory[0] != '\0') {
+        TRY(add_folders(&f, c->tls_directory, why));
+    }
+    cfg.certificates = files_all(&f);
+    cfg.n_certificates = files_count(&f);
+    return tls_context_load(tls, &cfg, why);
+}

@@ -1,0 +1,12 @@
+/* The certificate files that the keys tls.certificate, tls.more and tls.directory name, in this order. */
+#ifndef DEPLOY_PROGRAM_CERTIFICATE_FILES_H
+#define DEPLOY_PROGRAM_CERTIFICATE_FILES_H
+
+#include "deploy/program/config.h"
+#include "frontend/net/tls.h"
+
+/* Finds the files and loads them, as tls_context_load does. ERR_INVAL: tls.more is not a list of pairs. ERR_IO also
+ * means that tls.directory cannot be read. */
+MUST_CHECK enum err certificate_files_load(const struct config *c, struct tls_context *tls, struct buf *why);
+
+#endif /* DEPLOY_PROGRAM_CERTIFICATE_FILES_H */

@@ -1,0 +1,225 @@
+#include "frontend/net/tls_identity.h"
+
+#include <openssl/err.h>
+#include <openssl/pool.h>
+#include <openssl/x509v3.h>
+
+#include "frontend/net/tls_internal.h"
+#include "proto/base/explain.h"
+#include "proto/base/file.h"
+#include "proto/base/mem.h"
+#include "proto/base/scope.h"
+#include "proto/tls/tls_pem.h"
+
+#define NAMES_MAX 4096
+#define DAY_S 86400
+
+/* The chain is kept in DER, which takes a fraction of the memory of parsed certificates. */
+struct tls_identity {
+    unsigned refs; /* atomic */
+    CRYPTO_BUFFER **chain;
+    size_t n_chain;
+    EVP_PKEY *key;
+    struct tls_facts facts;
+};
+
+/* --- facts --- */
+
+static enum err add_name(struct tls_facts *f, struct slice text)
+{
+    char **names = mem_realloc(f->names, (f->n_names + 1) * sizeof(*names));
+    if (names == NULL) {
+        return ERR_NOMEM;
+    }
+    f->names = names;
+    char *name = mem_zalloc(text.n + 1);
+    if (name == NULL) {
+        return ERR_NOMEM;
+    }
+    for (size_t i = 0; i < text.n; i++) {
+        name[i] = (char)ascii_lower(text.p[i]);
+    }
+    f->names[f->n_names++] = name;
+    return OK;
+}
+
+static void general_names_free(GENERAL_NAMES **names)
+{
+    GENERAL_NAMES_free(*names);
+}
+
+static enum err collect_common_name(struct tls_facts *f, const X509 *leaf)
+{
+    char cn[256];
+    if (X509_NAME_get_text_by_NID(X509_get_subject_name(leaf), NID_commonName, cn, sizeof(cn)) <= 0) {
+        return OK;
+    }
+    return add_name(f, slice_str(cn));
+}
+
+/* subjectAltName (RFC 5280, 4.2.1.6); the common name only when there is none. */
+static enum err collect_names(struct tls_facts *f, const X509 *leaf)
+{
+    SCOPED(general_names_free)
+    GENERAL_NAMES *sans = X509_get_ext_d2i(leaf, NID_subject_alt_name, NULL, NULL);
+    if (sans == NULL) {
+        return collect_common_name(f, leaf);
+    }
+    for (size_t i = 0; i < sk_GENERAL_NAME_num(sans) && i < NAMES_MAX; i++) {
+        const GENERAL_NAME *g = sk_GENERAL_NAME_value(sans, i);
+        if (g->type == GEN_DNS) {
+            const ASN1_STRING *name = g->d.dNSName;
+            TRY(add_name(f, slice_make(ASN1_STRING_get0_data(name), (size_t)ASN1_STRING_length(name))));
+        }
+    }
+    return OK;
+}
+
+static bool unix_time(const ASN1_TIME *t, int64_t *out_s)
+{
+    int days = 0;
+    int seconds = 0;
+    ASN1_TIME *epoch = ASN1_TIME_set(NULL, 0);
+    bool valid = epoch != NULL && ASN1_TIME_diff(&days, &seconds, epoch, t) == 1;
+    ASN1_TIME_free(epoch);
+    *out_s = (int64_t)days * DAY_S + seconds;
+    return valid;
+}
+
+/* --- reading --- */
+
+struct pem {
+    const char *path; /* for errors */
+    struct slice text;
+};
+
+struct reading {
+    struct tls_identity *id;
+    X509 *leaf;
+};
+
+static void reading_fini(struct reading *r)
+{
+    tls_identity_unref(r->id);
+    X509_free(r->leaf);
+    ERR_clear_error();
+}
+
+/* Chains share their issuers' certificates through this pool, which lasts as long as the process. */
+static CRYPTO_BUFFER_POOL *chain_pool;
+
+static void chain_pool_make(void)
+{
+    chain_pool = CRYPTO_BUFFER_POOL_new(); /* NULL only means that nothing is shared */
+}
+
+static CRYPTO_BUFFER *der_of(X509 *x)
+{
+    static pthread_once_t once = PTHREAD_ONCE_INIT;
+    uint8_t *der = NULL;
+    int n = i2d_X509(x, &der);
+    if (n <= 0) {
+        return NULL;
+    }
+    (void)pthread_once(&once, chain_pool_make);
+    CRYPTO_BUFFER *buffer = CRYPTO_BUFFER_new(der, (size_t)n, chain_pool);
+    OPENSSL_free(der);
+    return buffer;
+}
+
+static bool chain_take(void *user, X509 *x, size_t index)
+{
+    struct reading *r = user;
+    CRYPTO_BUFFER **chain = mem_realloc(r->id->chain, (index + 1) * sizeof(CRYPTO_BUFFER *));
+    if (chain == NULL) {
+        return false;
+    }
+    r->id->chain = chain;
+    chain[r->id->n_chain++] = der_of(x);
+    if (index == 0) {
+        X509_up_ref(x);
+        r->leaf = x;
+    }
+    return chain[index] != NULL;
+}
+
+/* BoringSSL refuses some leaves, such as those whose key may not sign. That must not wait for a handshake. */
+static bool handshakes_take(const struct tls_identity *id)
+{
+    SSL_CTX *trial = SSL_CTX_new(TLS_with_buffers_method());
+    bool taken = trial != NULL && SSL_CTX_set_chain_and_key(trial, id->chain, id->n_chain, id->key, NULL) == 1;
+    SSL_CTX_free(trial);
+    return taken;
+}
+
+static enum err identity_read(struct pem chain, struct pem key, struct tls_identity **out, struct buf *why)
+{
+    SCOPED(reading_fini) struct reading r = {.id = mem_zalloc(sizeof(*r.id))};
+    if (r.id == NULL) {
+        return ERR_NOMEM;
+    }
+    struct tls_facts *facts = &r.id->facts;
+    r.id->refs = 1;
+    ERR_clear_error();
+    TRY(tls_pem_parse_certificates(chain.path, chain.text, chain_take, &r, why));
+    TRY(tls_pem_parse_key(key.path, key.text, r.leaf, &r.id->key, why));
+    if (!handshakes_take(r.id) || !unix_time(X509_get0_notBefore(r.leaf), &facts->not_before_s) ||
+        !unix_time(X509_get0_notAfter(r.leaf), &facts->not_after_s)) {
+        return EXPLAIN(why, ERR_TLS, "%s: a TLS server cannot use this certificate", chain.path);
+    }
+    TRY(collect_names(facts, r.leaf));
+    facts->self_signed = X509_NAME_cmp(X509_get_subject_name(r.leaf), X509_get_issuer_name(r.leaf)) == 0;
+    *out = tls_identity_ref(r.id);
+    return OK;
+}
+
+enum err tls_identity_parse(struct slice chain, struct slice key, struct tls_identity **out, struct buf *why)
+{
+    return identity_read((struct pem){"the chain", chain}, (struct pem){"the key", key}, out, why);
+}
+
+enum err tls_identity_load(const char *chain_path, const char *key_path, struct tls_identity **out, struct buf *why)
+{
+    SCOPED_BUF(chain, TLS_PEM_BYTES_MAX);
+    SCOPED(buf_wipe) struct buf key;
+    buf_init(&key, TLS_PEM_BYTES_MAX);
+    TRY(file_read(chain_path, &chain, why));
+    TRY(file_read(key_path, &key, why));
+    return identity_read((struct pem){chain_path, buf_slice(&chain)}, (struct pem){key_path, buf_slice(&key)}, out,
+                         why);
+}
+
+/* --- use --- */
+
+struct tls_identity *tls_identity_ref(struct tls_identity *id)
+{
+    (void)__atomic_add_fetch(&id->refs, 1, __ATOMIC_RELAXED);
+    return id;
+}
+
+void tls_identity_unref(struct tls_identity *id)
+{
+    if (id == NULL || __atomic_sub_fetch(&id->refs, 1, __ATOMIC_ACQ_REL) > 0) {
+        return;
+    }
+    for (size_t i = 0; i < id->n_chain; i++) {
+        CRYPTO_BUFFER_free(id->chain[i]);
+    }
+    for (size_t i = 0; i < id->facts.n_names; i++) {
+        mem_free(id->facts.names[i]);
+    }
+    EVP_PKEY_free(id->key);
+    mem_free(id->chain);
+    mem_free(id->facts.names);
+    mem_free(id);
+}
+
+const struct tls_facts *tls_identity_facts(const struct tls_identity *id)
+{
+    return &id->facts;
+}
+
+bool tls_identity_use(const struct tls_identity *id, SSL *ssl)
+{
+    return SSL_set_chain_and_key(ssl, id->chain, id->n_chain, id->key, NULL) == 1;
+}

@@ -1,0 +1,38 @@
+/* One of our certificates: its chain, its key, and what it is good for. Immutable and counted; any thread. */
+#ifndef FRONTEND_NET_TLS_IDENTITY_H
+#define FRONTEND_NET_TLS_IDENTITY_H
+
+#include <stdbool.h>
+
+#include "proto/base/buf.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+struct tls_identity;
+
+struct tls_facts {
+    char **names; /* in lower case; "*.example.org" matches one label */
+    size_t n_names;
+    int64_t not_before_s, not_after_s; /* Unix time */
+    bool self_signed;
+};
+
+/* From two PEM files. The chain has the leaf first. ERR_IO, ERR_LIMIT, ERR_TLS, ERR_NOMEM with the reason in why. */
+MUST_CHECK enum err tls_identity_load(const char *chain_path, const char *key_path, struct tls_identity **out,
+                                      struct buf *why);
+/* The same from PEM in memory. */
+MUST_CHECK enum err tls_identity_parse(struct slice chain, struct slice key, struct tls_identity **out,
+                                       struct buf *why);
+struct tls_identity *tls_identity_ref(struct tls_identity *id);
+/* NULL is fine. */
+void tls_identity_unref(struct tls_identity *id);
+
+const struct tls_facts *tls_identity_facts(const struct tls_identity *id);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* FRONTEND_NET_TLS_IDENTITY_H */

@@ -1,0 +1,40 @@
+/* Certificates by the names that they are good for, and by where they came from. Not thread-safe. */
+#ifndef FRONTEND_NET_TLS_SHELF_H
+#define FRONTEND_NET_TLS_SHELF_H
+
+#include "frontend/net/tls_identity.h"
+#include "proto/base/hmap.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+/* A zeroed one is empty. */
+struct tls_shelf {
+    struct hmap by_name, by_source;
+    uint64_t n_added;
+};
+
+void tls_shelf_fini(struct tls_shelf *s);
+/* Takes a reference. Several may have the same source. ERR_NOMEM. */
+MUST_CHECK enum err tls_shelf_add(struct tls_shelf *s, const char *source, struct tls_identity *id);
+void tls_shelf_remove(struct tls_shelf *s, const char *source);
+
+/* These return NULL when there is none. The shelf keeps its reference. */
+struct tls_identity *tls_shelf_from(const struct tls_shelf *s, const char *source);
+struct tls_identity *tls_shelf_any(const struct tls_shelf *s);
+/* The best one for a name in lower case. One that is valid now comes first, then one that has the name itself and not
+ * only a wildcard, then the one that was added first. */
+struct tls_identity *tls_shelf_find(const struct tls_shelf *s, const char *name, int64_t now_s);
+
+/* Visits each one, in any order. */
+void tls_shelf_each(const struct tls_shelf *s, void (*visit)(void *user, const struct tls_identity *id), void *user);
+
+/* id may be NULL. */
+bool tls_identity_valid(const struct tls_identity *id, int64_t now_s);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* FRONTEND_NET_TLS_SHELF_H */
