@@ -1,6 +1,5 @@
 #include <gtest/gtest.h>
 
-#include "frontend/route/http_response.h"
 #include "frontend/route/sts_policy.h"
 #include "proto/base/scope.h"
 
@@ -50,50 +49,6 @@ TEST(StsPolicy, is_announced_by_exactly_one_valid_record)
     EXPECT_EQ("", id_in({"id=1; v=STSv1"}));
     EXPECT_EQ("", id_in({"v=STSv1; id=a b"}));
     EXPECT_EQ("", id_in({"v=STSv1; id=" + std::string(33, '1')}));
-}
-
-std::string read_cut(const std::string &wire, size_t cut)
-{
-    SCOPED_BUF(body, 16);
-    http_response h = {};
-    h.body = &body;
-    slice input = slice_make(wire.data(), cut);
-    err e = http_response_feed(&h, &input);
-    if (e == OK) {
-        input.n += wire.size() - cut;
-        e = http_response_feed(&h, &input);
-    }
-    if (e != OK) {
-        return err_name(e);
-    }
-    std::string text(body.base, body.base + body.len);
-    return std::to_string(h.status) + " " + text + (h.stage == HTTP_COMPLETE ? "" : "...");
-}
-
-TEST(HttpResponse, reads_the_same_at_every_split)
-{
-    const std::string ok = "HTTP/1.1 200 OK\r\n";
-    const std::string chunked = ok + "Transfer-Encoding: chunked\r\n\r\n";
-    const std::pair<std::string, std::string> cases[] = {
-        {ok + "content-length: 3\r\n\r\nabcdef", "200 abc"},
-        {ok + "Content-Length: 4\r\n\r\nabc", "200 abc..."},
-        {"HTTP/1.0 404\nContent-Length: 0\n\n", "404 "},
-        {"HTTP/1.1 103 Early\r\nLink: x\r\n\r\n" + ok + "\r\nabc", "200 abc..."},
-        {chunked + "2;x=y\r\nab\r\nA\r\n0123456789\r\n0\r\n\r\n", "200 ab0123456789"},
-        {chunked + "2\r\nabc\r\n", "ERR_PROTOCOL"},
-        {chunked + "-1\r\n", "ERR_PROTOCOL"},
-        {chunked + "10000000000000000\r\n", "ERR_PROTOCOL"},
-        {ok + "Content-Length: 1\r\nContent-Length: 2\r\n", "ERR_PROTOCOL"},
-        {ok + "Transfer-Encoding: gzip, chunked\r\n", "ERR_PROTOCOL"},
-        {"220 mx.a.test ESMTP\r\n", "ERR_PROTOCOL"},
-        {ok + "\r\n" + std::string(17, 'x'), "ERR_LIMIT"},
-    };
-    for (const auto &[wire, want] : cases) {
-        for (size_t cut = 0; cut <= wire.size(); cut++) {
-            ASSERT_EQ(want, read_cut(wire, cut)) << wire << " cut at " << cut;
-        }
-    }
-    EXPECT_EQ("ERR_LIMIT", read_cut(ok + std::string(70000, 'x'), 100));
 }
 
 } // namespace

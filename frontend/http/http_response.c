@@ -1,4 +1,4 @@
-#include "frontend/route/http_response.h"
+#include "frontend/http/http_response.h"
 
 #include "proto/base/minmax.h"
 #include "proto/base/piece.h"
@@ -11,6 +11,9 @@ static enum err on_status_line(struct http_response *h, struct slice line)
     if (!slice_istarts_with(piece_take(&line, ' '), "HTTP/1.") || slice_u64(piece_take(&line, ' '), &h->status) != OK) {
         return ERR_PROTOCOL;
     }
+    if (h->fields != NULL) {
+        buf_reset(h->fields); /* those of an interim response */
+    }
     h->stage = HTTP_FIELDS;
     return OK;
 }
@@ -19,6 +22,9 @@ static enum http_stage stage_after_fields(const struct http_response *h)
 {
     if (h->status / 100 == 1) { /* an interim response */
         return HTTP_STATUS_LINE;
+    }
+    if (h->status == 204) { /* No Content */
+        return HTTP_COMPLETE;
     }
     if (h->chunked) {
         return HTTP_CHUNK_SIZE;
@@ -48,6 +54,10 @@ static enum err on_field(struct http_response *h, struct slice line)
     if (line.n == 0) {
         h->stage = stage_after_fields(h);
         return OK;
+    }
+    if (h->fields != NULL) {
+        TRY(buf_append_slice(h->fields, line));
+        TRY(buf_append_u8(h->fields, '\n'));
     }
     struct slice name = piece_take(&line, ':');
     struct slice value = piece_take(&line, ';');
@@ -152,4 +162,15 @@ enum err http_response_feed(struct http_response *h, struct slice *input)
         TRY(take_next(h, input));
     }
     return OK;
+}
+
+struct slice http_response_field(const struct http_response *h, const char *name)
+{
+    for (struct slice rest = buf_slice(h->fields); rest.n > 0;) {
+        struct slice line = piece_cut(&rest, '\n');
+        if (slice_ieq_str(piece_take(&line, ':'), name)) {
+            return slice_trim(line);
+        }
+    }
+    return slice_str("");
 }

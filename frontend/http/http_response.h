@@ -1,6 +1,6 @@
-/* A parser for the answer to a GET of a small document (RFC 9112). Pure and resumable. */
-#ifndef FRONTEND_ROUTE_HTTP_RESPONSE_H
-#define FRONTEND_ROUTE_HTTP_RESPONSE_H
+/* A parser for an answer with a small document (RFC 9112). Pure and resumable. */
+#ifndef FRONTEND_HTTP_HTTP_RESPONSE_H
+#define FRONTEND_HTTP_HTTP_RESPONSE_H
 
 #include "proto/base/buf.h"
 
@@ -19,9 +19,10 @@ enum http_stage {
     HTTP_COMPLETE
 };
 
-/* Starts zeroed but for `body`, whose limit bounds the document. */
+/* Starts zeroed but for `body`, whose limit bounds the document, and `fields`. */
 struct http_response {
     struct buf *body;
+    struct buf *fields; /* keeps the header for http_response_field; may be NULL */
     enum http_stage stage;
     uint64_t status;
     bool plain_text; /* by Content-Type */
@@ -33,9 +34,11 @@ struct http_response {
 /* Takes what it can off the input. The rest, a part of a line, must come again with what follows. ERR_PROTOCOL,
  * ERR_LIMIT, ERR_NOMEM. */
 MUST_CHECK enum err http_response_feed(struct http_response *h, struct slice *input);
+/* The value of the first field of this name; empty when there is none. It lies in `fields`. */
+struct slice http_response_field(const struct http_response *h, const char *name);
 
 #ifdef __cplusplus
 }
 #endif
 
-#endif /* FRONTEND_ROUTE_HTTP_RESPONSE_H */
+#endif /* FRONTEND_HTTP_HTTP_RESPONSE_H */

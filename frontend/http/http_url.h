@@ -1,0 +1,29 @@
+/* URLs of HTTPS (RFC 9110, 4.2.2). Pure. */
+#ifndef FRONTEND_HTTP_HTTP_URL_H
+#define FRONTEND_HTTP_HTTP_URL_H
+
+#include "proto/base/err.h"
+#include "proto/base/slice.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+#define HTTP_URL_BYTES 1024 /* with a NUL */
+
+/* The slices lie in the text that was parsed. */
+struct http_url {
+    char host[256]; /* a name, or an address without brackets */
+    uint16_t port;
+    struct slice authority; /* host and port as they were written */
+    struct slice path;      /* with the query; begins with a slash */
+};
+
+/* ERR_INVAL: another scheme, a user name, a fragment, too long, or anything but visible ASCII. */
+MUST_CHECK enum err http_url_parse(struct slice text, struct http_url *out);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* FRONTEND_HTTP_HTTP_URL_H */
