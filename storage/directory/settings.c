@@ -17,6 +17,11 @@ const struct dir_setting_kind dir_setting_kinds[] = {
     {PB__SETTING_KIND__SETTING_SRS, LEVEL_QUEUE, DIR_SETTING_CLUSTER, 1024, 1},
     {PB__SETTING_KIND__SETTING_STS, LEVEL_QUEUE, DIR_SETTING_WORD, 8 * 1024, 50000},
     {PB__SETTING_KIND__SETTING_QUOTA, LEVEL_ACCOUNTS, DIR_SETTING_DOMAIN, 1024, ONE_FOR_EACH_OWNER},
+    {PB__SETTING_KIND__SETTING_ACME_DOMAIN, LEVEL_ACME, DIR_SETTING_DOMAIN, DIR_SETTING_BYTES_MAX, ONE_FOR_EACH_OWNER},
+    {PB__SETTING_KIND__SETTING_ACME_HOST, LEVEL_ACME, DIR_SETTING_WORD, 16 * 1024, 1000},
+    {PB__SETTING_KIND__SETTING_ACME_ACCOUNT, LEVEL_ACME, DIR_SETTING_CLUSTER, 4 * 1024, 1},
+    {PB__SETTING_KIND__SETTING_ACME_CHALLENGES, LEVEL_ACME, DIR_SETTING_CLUSTER, 32 * 1024, 1},
+    {PB__SETTING_KIND__SETTING_ACME_LEASE, LEVEL_ACME, DIR_SETTING_CLUSTER, 1024, 1},
     {PB__SETTING_KIND__SETTING_NONE, 0, 0, 0, 0},
 };
 
@@ -29,6 +34,11 @@ enum err dir_setting_kind_find(Pb__SettingKind id, const struct dir_setting_kind
         }
     }
     return ERR_INVAL;
+}
+
+bool dir_setting_followed(Pb__SettingKind kind)
+{
+    return kind == PB__SETTING_KIND__SETTING_ACME_DOMAIN || kind == PB__SETTING_KIND__SETTING_ACME_HOST;
 }
 
 /* --- names and values --- */
@@ -136,6 +146,14 @@ static void count_key(struct key *k, const struct store *s, Pb__SettingKind kind
     key_u8(k, (uint8_t)kind);
 }
 
+/* An empty row for each setting of a kind that is followed. These rows lie behind the kind's count. */
+static void written_key(struct key *k, const struct store *s, const Pb__Setting *setting)
+{
+    count_key(k, s, setting->kind);
+    key_u64(k, setting->version);
+    key_bytes(k, setting->name, strlen(setting->name));
+}
+
 static enum err setting_load(const struct store *s, Pb__SettingKind kind, struct slice name, struct arena *a,
                              Pb__Setting **out)
 {
@@ -181,6 +199,36 @@ enum err dir_setting_next(const struct store *s, Pb__SettingKind kind, const cha
     return store_required(setting_load(s, kind, name, a, out));
 }
 
+enum err dir_setting_next_written(const struct store *s, Pb__SettingKind kind, uint64_t after, struct arena *a,
+                                  Pb__Setting **out)
+{
+    struct key k;
+    struct slice rest;
+    struct slice value;
+    SCOPED(scan_close) struct scan sc = {.c = NULL};
+    if (after == UINT64_MAX) {
+        return ERR_NOTFOUND;
+    }
+    count_key(&k, s, kind);
+    TRY(scan_open(&sc, s, &k));
+    key_u64(&k, after + 1);
+    TRY(scan_seek(&sc, &k, &rest, &value));
+    if (rest.n <= sizeof(uint64_t) || rest.n > sizeof(uint64_t) + NAME_BYTES_MAX) {
+        return ERR_CORRUPT;
+    }
+    Pb__Setting *setting = arena_alloc(a, sizeof(*setting));
+    char *name = arena_slice_str(a, slice_sub(rest, sizeof(uint64_t), rest.n));
+    if (setting == NULL || name == NULL) {
+        return ERR_NOMEM;
+    }
+    pb__setting__init(setting);
+    setting->kind = kind;
+    setting->name = name;
+    setting->version = get_be64(rest.p);
+    *out = setting;
+    return OK;
+}
+
 enum err dir_setting_count(const struct store *s, Pb__SettingKind kind, uint32_t *out)
 {
     struct key k;
@@ -200,6 +248,16 @@ static enum err count_put(const struct store *s, Pb__SettingKind kind, uint32_t 
     return store_put_row(s, &k, v, sizeof(v));
 }
 
+static enum err written_del(const struct store *s, Pb__SettingKind kind, struct slice name)
+{
+    struct key k;
+    Pb__Setting *setting;
+    SCOPED_ARENA(arena, SIZE_MAX / 2);
+    TRY(store_required(setting_load(s, kind, name, &arena, &setting)));
+    written_key(&k, s, setting);
+    return store_del_must(s, &k);
+}
+
 enum err dir_setting_del(const struct store *s, Pb__SettingKind kind, struct slice name)
 {
     struct key k;
@@ -214,6 +272,9 @@ enum err dir_setting_del(const struct store *s, Pb__SettingKind kind, struct sli
     if (count == 0) {
         return ERR_CORRUPT;
     }
+    if (dir_setting_followed(kind)) {
+        TRY(written_del(s, kind, name));
+    }
     TRY(store_del_long(s, &k));
     return count_put(s, kind, count - 1);
 }
@@ -227,6 +288,10 @@ enum err dir_setting_put(const struct store *s, const Pb__Setting *setting)
     TRY(dir_setting_del(s, setting->kind, slice_str(setting->name))); /* it may have had more pieces */
     setting_key(&k, s, setting->kind, slice_str(setting->name));
     TRY(store_put_long(s, &k, buf_slice(&packed)));
+    if (dir_setting_followed(setting->kind)) {
+        written_key(&k, s, setting);
+        TRY(store_put(s, &k, slice_str("")));
+    }
     TRY(dir_setting_count(s, setting->kind, &count));
     return count_put(s, setting->kind, count + 1);
 }

@@ -32,6 +32,8 @@ struct dir_setting_kind {
 extern const struct dir_setting_kind dir_setting_kinds[];
 /* ERR_INVAL. */
 MUST_CHECK enum err dir_setting_kind_find(Pb__SettingKind id, const struct dir_setting_kind **out);
+/* Whether every frontend keeps a copy of all settings of the kind. They are then also listed by their versions. */
+bool dir_setting_followed(Pb__SettingKind kind);
 
 struct dir_setting_name {
     const struct dir_setting_kind *kind;
@@ -56,6 +58,10 @@ MUST_CHECK enum err dir_setting_get(const struct store *s, Pb__SettingKind kind,
 /* The first one whose name comes behind `after`, which may be empty. ERR_NOTFOUND, ERR_INVAL (too long for a name). */
 MUST_CHECK enum err dir_setting_next(const struct store *s, Pb__SettingKind kind, const char *after, struct arena *a,
                                      Pb__Setting **out);
+/* Of a kind that is followed, the one with the lowest version above `after`. It has kind, name and version, and no
+ * value. ERR_NOTFOUND. */
+MUST_CHECK enum err dir_setting_next_written(const struct store *s, Pb__SettingKind kind, uint64_t after,
+                                             struct arena *a, Pb__Setting **out);
 MUST_CHECK enum err dir_setting_count(const struct store *s, Pb__SettingKind kind, uint32_t *out);
 /* Adds or replaces. */
 MUST_CHECK enum err dir_setting_put(const struct store *s, const Pb__Setting *setting);

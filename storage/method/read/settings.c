@@ -1,4 +1,5 @@
-/* ReadSettings: one setting by its name, or a page of those of a kind. A name that cannot exist has no setting. */
+/* ReadSettings: one setting by its name, or a page of those of a kind, by name or by version. A name that cannot exist
+ * has no setting. */
 #include "storage/directory/settings.h"
 #include "storage/method/read.h"
 
@@ -52,14 +53,27 @@ static enum err read_one(const struct store *s, struct arena *a, const Pb__ReadS
     return OK;
 }
 
+/* last: NULL at the page's start. ERR_NOTFOUND. */
+static enum err next_in_page(const struct store *s, struct arena *a, const Pb__ReadSettings *req,
+                             const Pb__Setting *last, Pb__Setting **out)
+{
+    if (req->changes == NULL) {
+        return dir_setting_next(s, req->kind, last == NULL ? req->after : last->name, a, out);
+    }
+    TRY(dir_setting_next_written(s, req->kind, last == NULL ? req->changes->after_version : last->version, a, out));
+    if (req->changes->names_only) {
+        return OK;
+    }
+    return store_required(dir_setting_get(s, req->kind, (*out)->name, a, out));
+}
+
 static enum err read_page(const struct store *s, struct arena *a, const Pb__ReadSettings *req,
                           Pb__ReadSettingsResult *answer)
 {
-    const char *after = req->after;
+    Pb__Setting *next = NULL;
     size_t bytes = 0;
     for (;;) {
-        Pb__Setting *next;
-        enum err e = dir_setting_next(s, req->kind, after, a, &next);
+        enum err e = next_in_page(s, a, req, next, &next);
         if (e != OK) {
             return store_optional(e);
         }
@@ -69,7 +83,6 @@ static enum err read_page(const struct store *s, struct arena *a, const Pb__Read
         }
         answer->settings[answer->n_settings++] = next;
         bytes += pb__setting__get_packed_size(next);
-        after = next->name;
     }
 }
 
@@ -84,6 +97,12 @@ static enum err settings_run(struct read_context *rc, const ProtobufCMessage *re
     (void)attach;
     answer.settings = page;
     TRY(dir_setting_kind_find(req->kind, &kind));
+    if (req->changes != NULL && !dir_setting_followed(req->kind)) {
+        return ERR_INVAL;
+    }
+    if (req->changes != NULL) {
+        TRY(dir_setting_count(&s, req->kind, &answer.count));
+    }
     if (req->name[0] != '\0') {
         TRY(read_one(&s, rc->arena, req, &answer));
     } else {

@@ -5,7 +5,8 @@
 #include "proto/base/scope.h"
 #include "proto/rpc/method.h"
 #include "proto/schema/op.pb-c.h"
-#include "proto/schema/setting.pb-c.h"
+#include "proto/schema/read.pb-c.h"
+#include "storage/directory/settings.h"
 #include "storage/mailbox/pb.h"
 #include "storage/mailbox/row.h"
 #include "storage/mailbox/secret.h"
@@ -36,7 +37,14 @@ static void log_refusal(struct callers *c, const struct rpc_request *r)
     }
 }
 
-/* Other domains' MTA-STS policies, and an SRS key where there is none yet. */
+static bool is_of_acme(Pb__SettingKind kind)
+{
+    return dir_setting_followed(kind) || kind == PB__SETTING_KIND__SETTING_ACME_ACCOUNT ||
+           kind == PB__SETTING_KIND__SETTING_ACME_CHALLENGES || kind == PB__SETTING_KIND__SETTING_ACME_LEASE;
+}
+
+/* Other domains' MTA-STS policies, an SRS key where there is none yet, and what ACME keeps. Of that they remove only
+ * host names, which have no owner to go with. */
 static bool may_write_setting(const Pb__OpSettingSet *op)
 {
     if (op->setting == NULL) {
@@ -45,13 +53,17 @@ static bool may_write_setting(const Pb__OpSettingSet *op)
     if (op->setting->kind == PB__SETTING_KIND__SETTING_SRS) {
         return op->compare && op->setting->version == 0;
     }
+    if (is_of_acme(op->setting->kind)) {
+        return op->compare && (!op->remove || op->setting->kind == PB__SETTING_KIND__SETTING_ACME_HOST);
+    }
     return op->setting->kind == PB__SETTING_KIND__SETTING_STS;
 }
 
-/* Only routes are listed. All else is asked for by name: one call must not give away the keys of all domains. */
+/* Only routes are listed, and the certificates that each frontend serves. All else is asked for by name: one call must
+ * not give away the DKIM keys of all domains. */
 static bool may_read_settings(const Pb__ReadSettings *req)
 {
-    return req->name[0] != '\0' || req->kind == PB__SETTING_KIND__SETTING_ROUTE;
+    return req->name[0] != '\0' || req->kind == PB__SETTING_KIND__SETTING_ROUTE || dir_setting_followed(req->kind);
 }
 
 static bool frontend_may(const struct rpc_request *r)
@@ -65,6 +77,10 @@ static bool frontend_may(const struct rpc_request *r)
     if (r->head.method == METHOD_SETTINGS) {
         return pb_unpack(&pb__read_settings__descriptor, r->meta, &arena, &m) == OK &&
                may_read_settings((const Pb__ReadSettings *)(const void *)m);
+    }
+    if (r->head.method == METHOD_DIRECTORY_LIST) { /* ACME needs the domains; users and aliases stay hidden */
+        return pb_unpack(&pb__read_directory_list__descriptor, r->meta, &arena, &m) == OK &&
+               ((const Pb__ReadDirectoryList *)(const void *)m)->what == PB__READ_DIRECTORY_LIST__WHAT__DOMAINS;
     }
     return method_for_frontends(r->head.method);
 }

@@ -7,7 +7,7 @@
 #include "proto/schema/setting.pb-c.h"
 
 struct SettingOp {
-    /* padding: bytes more, in a route or in identities. */
+    /* padding: bytes more, in a route, in identities or in a certificate's entry. */
     SettingOp(Pb__SettingKind kind, const std::string &named, size_t padding = 0) : name(named), text(padding, 'x')
     {
         route.helo = text.data();
@@ -20,6 +20,14 @@ struct SettingOp {
         setting.limits = kind == PB__SETTING_KIND__SETTING_LIMITS ? &limits : nullptr;
         setting.route = kind == PB__SETTING_KIND__SETTING_ROUTE ? &route : nullptr;
         setting.sts = kind == PB__SETTING_KIND__SETTING_STS ? &sts : nullptr;
+        entry.error = text.data();
+        names.names = &first_entry;
+        names.n_names = 1;
+        setting.acme_domain = kind == PB__SETTING_KIND__SETTING_ACME_DOMAIN ? &names : nullptr;
+        setting.acme_host = kind == PB__SETTING_KIND__SETTING_ACME_HOST ? &names : nullptr;
+        setting.acme_account = kind == PB__SETTING_KIND__SETTING_ACME_ACCOUNT ? &account : nullptr;
+        setting.acme_challenges = kind == PB__SETTING_KIND__SETTING_ACME_CHALLENGES ? &challenges : nullptr;
+        setting.acme_lease = kind == PB__SETTING_KIND__SETTING_ACME_LEASE ? &lease : nullptr;
         op.setting = &setting;
     }
     SettingOp(const SettingOp &) = delete;
@@ -30,6 +38,12 @@ struct SettingOp {
     Pb__SendLimits limits = PB__SEND_LIMITS__INIT;
     Pb__Route route = PB__ROUTE__INIT;
     Pb__StsPolicy sts = PB__STS_POLICY__INIT;
+    Pb__AcmeName entry = PB__ACME_NAME__INIT;
+    Pb__AcmeName *first_entry = &entry;
+    Pb__AcmeNames names = PB__ACME_NAMES__INIT;
+    Pb__AcmeAccount account = PB__ACME_ACCOUNT__INIT;
+    Pb__AcmeChallenges challenges = PB__ACME_CHALLENGES__INIT;
+    Pb__AcmeLease lease = PB__ACME_LEASE__INIT;
     Pb__Setting setting = PB__SETTING__INIT;
     Pb__OpSettingSet op = PB__OP_SETTING_SET__INIT;
 };

@@ -2,6 +2,7 @@
 
 #include <functional>
 
+#include "proto/rpc/level.h"
 #include "tests/unit/storage/apply/shard.h"
 #include "tests/unit/storage/directory/setting_op.hh"
 
@@ -12,7 +13,8 @@ namespace
 
 constexpr auto kDkim = PB__SETTING_KIND__SETTING_DKIM, kIdentities = PB__SETTING_KIND__SETTING_IDENTITIES,
                kLimits = PB__SETTING_KIND__SETTING_LIMITS, kRoute = PB__SETTING_KIND__SETTING_ROUTE,
-               kSts = PB__SETTING_KIND__SETTING_STS;
+               kSts = PB__SETTING_KIND__SETTING_STS, kAcmeDomain = PB__SETTING_KIND__SETTING_ACME_DOMAIN,
+               kAcmeHost = PB__SETTING_KIND__SETTING_ACME_HOST;
 using Names = std::vector<std::string>;
 
 class Settings : public ::testing::Test
@@ -63,6 +65,31 @@ class Settings : public ::testing::Test
             }
         }
     }
+    /* What was written after `version`, which follows along. */
+    Names changes(Pb__SettingKind kind, bool names_only = false)
+    {
+        Names names;
+        Pb__SettingChanges which = PB__SETTING_CHANGES__INIT;
+        Pb__ReadSettings req = PB__READ_SETTINGS__INIT;
+        req.kind = kind;
+        req.changes = &which;
+        which.names_only = names_only;
+        for (bool more = true; more;) {
+            which.after_version = version;
+            Result r = s.read(METHOD_SETTINGS, &req.base);
+            EXPECT_EQ(OK, r.status);
+            EXPECT_LT(r.bytes.size(), 240u * 1024);
+            auto page = UNPACK(Pb__ReadSettingsResult, pb__read_settings_result, r);
+            for (size_t i = 0; i < page->n_settings; i++) {
+                EXPECT_NE(names_only, dir_setting_has_value(page->settings[i]));
+                names.push_back(page->settings[i]->name);
+                version = page->settings[i]->version;
+            }
+            more = page->more;
+            count = page->count;
+        }
+        return names;
+    }
     std::string check_after(const std::function<enum err(const struct store *)> &change)
     {
         struct store st;
@@ -75,6 +102,7 @@ class Settings : public ::testing::Test
 
     Shard s{0};
     uint64_t version = 0; /* of the last one read */
+    uint32_t count = 0;   /* of the kind whose changes were read last */
 };
 
 TEST_F(Settings, a_compared_write_needs_the_version_that_is_stored)
@@ -174,6 +202,53 @@ TEST_F(Settings, a_new_policy_takes_expired_ones_away)
     EXPECT_EQ((Names{"a.test", "b.test"}), read(kSts));
 }
 
+TEST_F(Settings, certificates_are_listed_in_the_order_of_their_last_write)
+{
+    Names all;
+    for (char c = 'h'; c >= 'a'; c--) {
+        all.push_back(c + std::string(".test"));
+        domain(all.back().c_str());
+        ASSERT_EQ(OK, set({kAcmeDomain, all.back(), 60000}));
+    }
+    ASSERT_EQ(OK, set({kAcmeHost, "c.test"}));
+    EXPECT_EQ(all, changes(kAcmeDomain));
+    EXPECT_EQ(Names{}, changes(kAcmeDomain));
+    for (const char *name : {"f.test", "b.test", "f.test"}) {
+        ASSERT_EQ(OK, set({kAcmeDomain, name}));
+    }
+    EXPECT_EQ((Names{"b.test", "f.test"}), changes(kAcmeDomain));
+    EXPECT_EQ(8u, count);
+    domain("c.test", true);
+    version = 0;
+    EXPECT_EQ((Names{"h.test", "g.test", "e.test", "d.test", "a.test", "b.test", "f.test"}),
+              changes(kAcmeDomain, true));
+    EXPECT_EQ(7u, count);
+    version = 0;
+    EXPECT_EQ(Names{"c.test"}, changes(kAcmeHost)) << "a host name is only a word";
+    version = UINT64_MAX;
+    EXPECT_EQ(Names{}, changes(kAcmeHost));
+}
+
+TEST_F(Settings, those_of_acme_are_bounded_and_need_its_level)
+{
+    EXPECT_EQ(ERR_NOTFOUND, set({kAcmeDomain, "a.test"}));
+    EXPECT_EQ(ERR_LIMIT, set({kAcmeHost, "a.test", 16 * 1024}));
+    for (int i = 0; i <= 1000; i++) {
+        ASSERT_EQ(i < 1000 ? OK : ERR_LIMIT, set({kAcmeHost, std::to_string(i) + ".test"}));
+    }
+    for (auto kind : {PB__SETTING_KIND__SETTING_ACME_ACCOUNT, PB__SETTING_KIND__SETTING_ACME_CHALLENGES,
+                      PB__SETTING_KIND__SETTING_ACME_LEASE}) {
+        SettingOp o(kind, "*");
+        EXPECT_EQ(OK, set(o));
+        EXPECT_EQ(ERR_INVAL, set({kind, "a.test"}));
+        EXPECT_EQ(LEVEL_ACME, dir_setting_level(&o.setting));
+    }
+    for (auto kind : {kAcmeDomain, kAcmeHost}) {
+        SettingOp o(kind, "a.test");
+        EXPECT_EQ(LEVEL_ACME, dir_setting_level(&o.setting));
+    }
+}
+
 TEST_F(Settings, the_check_finds_orphans_damage_and_wrong_counts)
 {
     auto row = [](const struct store *st) {
@@ -192,6 +267,22 @@ TEST_F(Settings, the_check_finds_orphans_damage_and_wrong_counts)
     EXPECT_NE(std::string::npos, said.find("cannot be read"));
     EXPECT_NE(std::string::npos, said.find("count of settings"));
     check_after([&](auto st) { return store_del_must(st, &k); });
+}
+
+TEST_F(Settings, the_check_finds_a_certificate_that_frontends_would_never_see)
+{
+    ASSERT_EQ(OK, set({kAcmeHost, "a.test"}));
+    read(kAcmeHost);
+    struct key k;
+    std::string said = check_after([&](auto st) {
+        dir_key(&k, st, DIRECTORY_SETTINGS);
+        key_u16(&k, kAcmeHost);
+        key_u64(&k, version);
+        key_bytes(&k, "a.test", 6);
+        return store_del_must(st, &k);
+    });
+    EXPECT_NE(std::string::npos, said.find("by version"));
+    check_after([&](auto st) { return store_put(st, &k, slice_str("")); });
 }
 
 } // namespace

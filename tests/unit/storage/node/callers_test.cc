@@ -1,4 +1,5 @@
 #include "node_fixture.hh"
+#include "tests/unit/storage/directory/setting_op.hh"
 
 namespace
 {
@@ -57,6 +58,50 @@ TEST_F(Callers, AFrontendReplacesAnImportedHashOnceAndNoOther)
     EXPECT_EQ(ERR_PERM, set(own, false, version(own)));
 }
 
+TEST_F(Callers, AFrontendListsDomainsAndCertificatesButNoUsersOrDkimKeys)
+{
+    up();
+    make_domain();
+    back_as_frontend();
+    for (int what = 0; what < 3; what++) {
+        Pb__ReadDirectoryList req = PB__READ_DIRECTORY_LIST__INIT;
+        req.what = static_cast<Pb__ReadDirectoryList__What>(what);
+        EXPECT_EQ(req.what == PB__READ_DIRECTORY_LIST__WHAT__DOMAINS ? OK : ERR_PERM,
+                  call(0, 0, METHOD_DIRECTORY_LIST, &req.base).e());
+    }
+    Pb__SettingChanges changes = PB__SETTING_CHANGES__INIT;
+    Pb__ReadSettings req = PB__READ_SETTINGS__INIT;
+    req.changes = &changes;
+    req.kind = PB__SETTING_KIND__SETTING_ACME_DOMAIN;
+    EXPECT_EQ(OK, call(0, 0, METHOD_SETTINGS, &req.base).e());
+    req.kind = PB__SETTING_KIND__SETTING_DKIM;
+    EXPECT_EQ(ERR_PERM, call(0, 0, METHOD_SETTINGS, &req.base).e());
+}
+
+TEST_F(Callers, AFrontendWritesWhatAcmeKeepsByComparingAndRemovesOnlyHostNames)
+{
+    up();
+    make_domain();
+    back_as_frontend();
+    auto write = [&](const SettingOp &o) { return call(0, 0, METHOD_SETTING_SET, &o.op.base).e(); };
+    const std::pair<Pb__SettingKind, const char *> all[] = {{PB__SETTING_KIND__SETTING_ACME_DOMAIN, "example.test"},
+                                                            {PB__SETTING_KIND__SETTING_ACME_HOST, "mx.test"},
+                                                            {PB__SETTING_KIND__SETTING_ACME_ACCOUNT, "*"},
+                                                            {PB__SETTING_KIND__SETTING_ACME_CHALLENGES, "*"},
+                                                            {PB__SETTING_KIND__SETTING_ACME_LEASE, "*"}};
+    for (const auto &[kind, name] : all) {
+        SettingOp o(kind, name);
+        EXPECT_EQ(ERR_PERM, write(o)) << kind;
+        o.op.compare = true;
+        EXPECT_TRUE(eventually([&] { return write(o) == OK; })) << kind; /* once the level has risen */
+        o.op.remove = true;
+        EXPECT_EQ(kind == PB__SETTING_KIND__SETTING_ACME_HOST ? ERR_STALE : ERR_PERM, write(o)) << kind;
+    }
+    SettingOp dkim(PB__SETTING_KIND__SETTING_DKIM, "example.test");
+    dkim.op.compare = true;
+    EXPECT_EQ(ERR_PERM, write(dkim));
+}
+
 TEST_F(Callers, AFrontendCallsWhatMailNeedsAndNothingElse)
 {
     up();
@@ -65,7 +110,7 @@ TEST_F(Callers, AFrontendCallsWhatMailNeedsAndNothingElse)
     back_as_frontend();
     unsigned refused = 0;
     for (unsigned m = 0; m <= METHOD_MAX; m++) {
-        if (method_info(m) != nullptr && !method_for_frontends(m)) {
+        if (method_info(m) != nullptr && !method_for_frontends(m) && m != METHOD_DIRECTORY_LIST) {
             EXPECT_EQ(ERR_PERM, call(a.shard, a.id, m, nullptr).e()) << method_info(m)->name;
             refused++;
         }
