@@ -2,6 +2,7 @@
 
 #include "deploy/program/certificate_expiry.h"
 #include "deploy/program/certificate_files.h"
+#include "deploy/program/routing.h"
 #include "proto/base/explain.h"
 #include "proto/base/log.h"
 #include "proto/base/mem.h"
@@ -13,7 +14,13 @@
 struct certificates {
     struct tls_context *tls; /* NULL: there is no TLS */
     struct expiry_watch *expiry;
+    struct acme *acme; /* NULL: it is off */
 };
+
+static bool acme_configured(const struct config *c)
+{
+    return c->acme_directory[0] != '\0' && c->acme_contact[0] != '\0';
+}
 
 static bool files_configured(const struct config *c)
 {
@@ -39,7 +46,7 @@ static enum err files_read(struct certificates *all, const struct config *c, str
 
 static enum err certificates_init(struct certificates *all, const struct config *c, struct buf *why)
 {
-    if (!files_configured(c)) {
+    if (!files_configured(c) && !acme_configured(c)) {
         return OK;
     }
     TRY(tls_context_new(&all->tls));
@@ -74,7 +81,7 @@ static enum err files_read_again(struct certificates *all, const struct config *
     if (all->tls == NULL) {
         return EXPLAIN(why, ERR_UNSUPPORTED, "the server started without TLS, and turning it on needs a restart");
     }
-    if (!files_configured(c)) {
+    if (!files_configured(c) && all->acme == NULL) {
         return EXPLAIN(why, ERR_UNSUPPORTED, "no certificate is configured, and turning TLS off needs a restart");
     }
     return files_read(all, c, why);
@@ -101,7 +108,77 @@ void certificates_close(struct certificates *all)
     if (all == NULL) {
         return;
     }
+    acme_close(all->acme);
     expiry_watch_stop(all->expiry);
     tls_context_free(all->tls);
     mem_free(all);
+}
+
+/* --- ACME --- */
+
+static struct acme_config acme_config_of(const struct config *c)
+{
+    return (struct acme_config){.directory = c->acme_directory,
+                                .contact = c->acme_contact,
+                                .hostname = c->hostname,
+                                .names = c->acme_names,
+                                .authorities =
+                                    c->acme_ca_file[0] != '\0' ? c->acme_ca_file : ROUTING_SYSTEM_AUTHORITIES,
+                                .dns = routing_dns_config(c),
+                                .private_addresses = c->acme_private_addresses,
+                                .port = (uint16_t)c->acme_port,
+                                .retry_ms = c->acme_retry_ms,
+                                .lease_ms = c->acme_lease_ms};
+}
+
+enum err certificates_acme_check(const struct config *c, struct buf *why)
+{
+    const struct acme_config cfg = acme_config_of(c);
+    if (!acme_configured(c)) {
+        return OK;
+    }
+    return acme_config_check(&cfg, why);
+}
+
+static void on_issued_change(void *user)
+{
+    expiry_watch_wake(user);
+}
+
+enum err certificates_acme_open(struct certificates *all, const struct config *c, struct backend *backend,
+                                enum io_backend io, struct buf *why)
+{
+    struct acme_config cfg = acme_config_of(c);
+    if (!acme_configured(c)) {
+        if (c->acme_directory[0] != '\0' || c->acme_contact[0] != '\0') {
+            log_warn("acme.off", "ACME stays off until both acme.directory and acme.contact are set");
+        }
+        return OK;
+    }
+    if (c->acme_listen[0] == '\0') {
+        log_warn("acme.no_listener", "this frontend answers no challenges", LOG_STR("remedy", "acme.listen: \"*:80\""));
+    }
+    cfg.backend = backend;
+    cfg.io = io;
+    cfg.tls = all->tls;
+    cfg.changed = on_issued_change;
+    cfg.user = all->expiry;
+    return acme_open(&cfg, &all->acme, why);
+}
+
+struct acme *certificates_acme(const struct certificates *all)
+{
+    return all->acme;
+}
+
+void certificates_acme_begin(struct certificates *all)
+{
+    if (all->acme != NULL) {
+        acme_begin(all->acme);
+    }
+}
+
+bool certificates_ready(const struct certificates *all)
+{
+    return all->acme == NULL || acme_ready(all->acme);
 }

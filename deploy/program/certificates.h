@@ -1,8 +1,10 @@
-/* The certificates that a frontend shows its clients, from the keys tls.*. One thread opens, reloads and closes. */
+/* The certificates that a frontend shows its clients, from the keys tls.* and acme.*. One thread opens, reloads and
+ * closes. */
 #ifndef DEPLOY_PROGRAM_CERTIFICATES_H
 #define DEPLOY_PROGRAM_CERTIFICATES_H
 
 #include "deploy/program/config.h"
+#include "frontend/acme/acme.h"
 #include "frontend/net/tls.h"
 
 struct certificates;
@@ -14,7 +16,21 @@ struct tls_context *certificates_tls(const struct certificates *all);
 /* Uses the files that c names from now on, and logs how that went. Keeps nothing of c. why gets a line for each file
  * that cannot be used, also with OK. After an error all stays as it was. */
 MUST_CHECK enum err certificates_reload(struct certificates *all, const struct config *c, struct buf *why);
-/* After the listeners. all may be NULL. */
+/* After the listeners, and before the backend. all may be NULL. */
 void certificates_close(struct certificates *all);
+
+/* --- ACME; these do nothing while it is off --- */
+
+/* Checks how the keys acme.* are written. Sends nothing. ERR_INVAL with the reason in why. */
+MUST_CHECK enum err certificates_acme_check(const struct config *c, struct buf *why);
+/* Before the listeners. c outlives `all`. Errors as acme_open. */
+MUST_CHECK enum err certificates_acme_open(struct certificates *all, const struct config *c, struct backend *backend,
+                                           enum io_backend io, struct buf *why);
+/* The user of the listeners of acme_proto; NULL: ACME is off, and they stay closed. */
+struct acme *certificates_acme(const struct certificates *all);
+/* When the listeners are open. */
+void certificates_acme_begin(struct certificates *all);
+/* False while the directory's certificates are still being read after the start. Any thread. */
+bool certificates_ready(const struct certificates *all);
 
 #endif /* DEPLOY_PROGRAM_CERTIFICATES_H */

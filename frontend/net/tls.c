@@ -32,6 +32,7 @@ enum err tls_context_new(struct tls_context **out_ctx)
     }
     /* A flood of handshakes must not keep a new certificate out. */
     ctx->lock = (pthread_rwlock_t)PTHREAD_RWLOCK_WRITER_NONRECURSIVE_INITIALIZER_NP;
+    ctx->issued.by_expiry = true;
     enum err e = context_init(ctx);
     if (e != OK) {
         tls_context_free(ctx);

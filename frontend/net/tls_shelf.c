@@ -133,10 +133,14 @@ bool tls_identity_valid(const struct tls_identity *id, int64_t now_s)
     return id != NULL && tls_identity_facts(id)->not_before_s <= now_s && now_s <= tls_identity_facts(id)->not_after_s;
 }
 
-static bool comes_before(const struct shelf_item *a, const struct shelf_item *b, int64_t now_s)
+static bool comes_before(const struct tls_shelf *s, const struct shelf_item *a, const struct shelf_item *b,
+                         int64_t now_s)
 {
     if (tls_identity_valid(a->id, now_s) != tls_identity_valid(b->id, now_s)) {
         return tls_identity_valid(a->id, now_s);
+    }
+    if (s->by_expiry) {
+        return tls_identity_facts(a->id)->not_after_s > tls_identity_facts(b->id)->not_after_s;
     }
     return a->order < b->order;
 }
@@ -146,7 +150,7 @@ static struct tls_identity *find_exactly(const struct tls_shelf *s, const char *
     const struct shelf_item *best = NULL;
     for (struct hmap_node *n = hmap_first(&s->by_name, text_hash(text)); n != NULL; n = hmap_next(n)) {
         const struct shelf_name *name = HMAP_ENTRY(n, struct shelf_name, node);
-        if (strcmp(name->text, text) == 0 && (best == NULL || comes_before(name->item, best, now_s))) {
+        if (strcmp(name->text, text) == 0 && (best == NULL || comes_before(s, name->item, best, now_s))) {
             best = name->item;
         }
     }

@@ -13,6 +13,7 @@ extern "C" {
 struct tls_shelf {
     struct hmap by_name, by_source;
     uint64_t n_added;
+    bool by_expiry; /* the one that lasts longer comes first, not the one that was added earlier */
 };
 
 void tls_shelf_fini(struct tls_shelf *s);

@@ -101,6 +101,13 @@ TEST_F(TlsChoice, a_file_from_an_authority_yields_only_when_it_has_expired)
     EXPECT_EQ("issued", shown("a.example"));
 }
 
+TEST_F(TlsChoice, of_two_issued_ones_the_longer_lasting_is_in_use)
+{
+    issued("older", "a.example");
+    issued("newer", "A.example", {-60, 2 * 86400, "authority"}); /* from another source */
+    EXPECT_EQ("newer", shown("a.example"));
+}
+
 TEST_F(TlsChoice, without_files_it_works_from_the_first_issued_certificate_on)
 {
     EXPECT_FALSE(tls_context_usable(certs.ctx));

@@ -1,0 +1,276 @@
+/* ACME's thread, and the round in which it looks at the directory. */
+#include "frontend/acme/acme.h"
+
+#include <stdio.h>
+
+#include "frontend/acme/acme_internal.h"
+#include "frontend/net/fiber.h"
+#include "frontend/session/backend.h"
+#include "proto/base/explain.h"
+#include "proto/base/log.h"
+#include "proto/base/mem.h"
+#include "proto/base/minmax.h"
+#include "proto/base/rng.h"
+#include "proto/message/idn.h"
+#include "proto/rpc/level.h"
+
+#define ROUND_MS_MAX 3000
+#define ROUNDS_PER_LEASE 20
+#define SLEEP_STEP_MS 100
+#define READY_MS_MAX 60000
+#define COMPLAIN_MS 60000
+#define WAITING_FIRST_MS 3000 /* a new cluster reaches its level sooner */
+#define WAITING_AGAIN_MS (3600 * 1000)
+#define CHALLENGES_BYTES_MAX (1024 * 1024)
+#define CONTACT_BYTES_MAX 254
+
+bool acme_stopped(const struct acme *a)
+{
+    return __atomic_load_n(&a->stopped, __ATOMIC_ACQUIRE);
+}
+
+bool acme_ready(const struct acme *a)
+{
+    return acme_now_ms() >= __atomic_load_n(&a->ready_ms, __ATOMIC_ACQUIRE);
+}
+
+uint64_t acme_now_ms(void)
+{
+    return clock_mono_ms(clock_system());
+}
+
+int64_t acme_wall_s(const struct acme *a)
+{
+    return ((int64_t)clock_wall_ms(clock_system()) - backend_clock_ahead_ms(a->cfg.backend)) / 1000;
+}
+
+enum err acme_sleep(const struct acme *a, uint64_t ms)
+{
+    uint64_t until_ms = acme_now_ms() + ms;
+    for (uint64_t left_ms = ms; !acme_stopped(a); left_ms = u64_minus(until_ms, acme_now_ms())) {
+        if (left_ms == 0) {
+            return OK;
+        }
+        fiber_sleep(u64_min(left_ms, SLEEP_STEP_MS));
+    }
+    return ERR_SHUTDOWN;
+}
+
+void acme_complain(struct acme *a, const char *what, enum err e)
+{
+    if (e == OK || e == ERR_STALE || acme_stopped(a) || acme_now_ms() < a->complain_ms) {
+        return;
+    }
+    a->complain_ms = acme_now_ms() + COMPLAIN_MS;
+    log_warn("acme.storage", "ACME cannot use the directory now", LOG_STR("what", what), LOG_ERR(e));
+}
+
+/* --- the thread --- */
+
+static void ready_now(struct acme *a)
+{
+    __atomic_store_n(&a->ready_ms, 0, __ATOMIC_RELEASE);
+}
+
+static enum err await_level(struct acme *a)
+{
+    uint64_t say_ms = acme_now_ms() + WAITING_FIRST_MS;
+    for (;;) {
+        bool known = backend_ready(a->cfg.backend);
+        uint8_t level = backend_level(a->cfg.backend);
+        if (level >= LEVEL_ACME) {
+            return OK;
+        }
+        if (known) {
+            ready_now(a); /* such a cluster has no certificates that clients could miss */
+        }
+        if (known && acme_now_ms() >= say_ms) {
+            log_warn("acme.waiting", "ACME waits until all storage nodes run this version",
+                     LOG_U64("cluster_level", level), LOG_U64("needs", LEVEL_ACME));
+            say_ms = acme_now_ms() + WAITING_AGAIN_MS;
+        }
+        TRY(acme_sleep(a, SLEEP_STEP_MS));
+    }
+}
+
+static void acme_round(struct acme *a)
+{
+    acme_complain(a, "announce the host name", acme_announce_host(a));
+    enum err e = acme_mirror_update(a, &a->hosts);
+    if (e == OK) {
+        e = acme_mirror_update(a, &a->domains);
+    }
+    if (e != OK) {
+        acme_complain(a, "read certificates", e);
+        return;
+    }
+    ready_now(a);
+    acme_complain(a, "begin orders", acme_work_start(a));
+    acme_complain(a, "add new domains", acme_adopt_domains(a));
+}
+
+static void lease_fiber(void *arg)
+{
+    acme_lease_run(arg);
+}
+
+static enum err acme_run(struct acme *a)
+{
+    TRY(await_level(a));
+    TRY(fiber_spawn(a->loop, lease_fiber, a));
+    for (;;) {
+        acme_round(a);
+        TRY(acme_sleep(a, u64_min(a->cfg.lease_ms / ROUNDS_PER_LEASE, ROUND_MS_MAX)));
+    }
+}
+
+static void log_cannot_run(enum err e)
+{
+    log_error("acme.start", "ACME has no memory for its work, and does nothing", LOG_ERR(e));
+}
+
+static void acme_main(void *arg)
+{
+    struct acme *a = arg;
+    enum err e = acme_run(a);
+    if (e != ERR_SHUTDOWN) {
+        log_cannot_run(e);
+    }
+    while (loop_fibers(a->loop) > 1) {
+        fiber_sleep(10);
+    }
+    loop_stop(a->loop);
+}
+
+static void acme_on_begin(struct loop *l, struct loop_task *t)
+{
+    enum err e = fiber_spawn(l, acme_main, LIST_ENTRY(t, struct acme, begin_task));
+    if (e != OK) {
+        log_cannot_run(e);
+        loop_stop(l);
+    }
+}
+
+static void *acme_thread(void *arg)
+{
+    loop_run(arg);
+    return NULL;
+}
+
+/* --- life --- */
+
+static bool contact_valid(const char *contact)
+{
+    const char *at = strchr(contact, '@');
+    for (const char *p = contact; *p != '\0'; p++) {
+        if (*p <= ' ' || *p > '~' || strchr(",:<>?\"\\", *p) != NULL) {
+            return false;
+        }
+    }
+    return at != NULL && at != contact && at[1] != '\0' && strlen(contact) <= CONTACT_BYTES_MAX;
+}
+
+enum err acme_config_check(const struct acme_config *cfg, struct buf *why)
+{
+    struct http_url url;
+    struct acme_plan plan;
+    if (http_url_parse(slice_str(cfg->directory), &url) != OK) {
+        return EXPLAIN(why, ERR_INVAL, "acme.directory must be a URL that begins with https://");
+    }
+    if (!contact_valid(cfg->contact)) {
+        return EXPLAIN(why, ERR_INVAL, "acme.contact must be one mail address in ASCII, without mailto:");
+    }
+    if (acme_plan_init(&plan, cfg->names, cfg->directory, cfg->retry_ms) != OK) {
+        return EXPLAIN(why, ERR_INVAL, "acme.names must be at most %d labels in lower case, such as mail, or @",
+                       ACME_LABELS_MAX);
+    }
+    return OK;
+}
+
+static void hostname_take(struct acme *a)
+{
+    struct slice ascii;
+    SCOPED_ARENA(arena, ACME_ARENA_BYTES);
+    if (idn_to_ascii(&arena, slice_str(a->cfg.hostname), &ascii) == OK) {
+        (void)snprintf(a->hostname, sizeof(a->hostname), "%.*s", (int)ascii.n, (const char *)ascii.p);
+    }
+    if (!acme_name_valid(a->hostname)) {
+        a->hostname[0] = '\0';
+        log_warn("acme.hostname", "the host name gets no certificate: it is no full name in DNS",
+                 LOG_STR("hostname", a->cfg.hostname));
+    }
+}
+
+static enum err acme_init(struct acme *a, struct buf *why)
+{
+    const struct loop_config loop = {.backend = a->cfg.io, .fibers_max = 2 * ACME_WORKERS};
+    TRY(acme_plan_init(&a->plan, a->cfg.names, a->cfg.directory, a->cfg.retry_ms));
+    TRY(tls_client_new(a->cfg.authorities, &a->tls_client, why));
+    TRY(dns_open(&a->cfg.dns, &a->dns, why));
+    TRY(loop_new(&loop, &a->loop));
+    hostname_take(a);
+    a->ready_ms = acme_now_ms() + READY_MS_MAX;
+    a->id = rng_u64(rng_system()) | 1;
+    a->hosts.kind = PB__SETTING_KIND__SETTING_ACME_HOST;
+    a->domains.kind = PB__SETTING_KIND__SETTING_ACME_DOMAIN;
+    acme_try_metrics_register();
+    if (pthread_create(&a->thread, NULL, acme_thread, a->loop) != 0) {
+        return ERR_LIMIT;
+    }
+    (void)pthread_setname_np(a->thread, "pb-acme"); /* for operators' eyes only */
+    a->running = true;
+    return OK;
+}
+
+enum err acme_open(const struct acme_config *cfg, struct acme **out, struct buf *why)
+{
+    TRY(acme_config_check(cfg, why));
+    struct acme *a = mem_zalloc(sizeof(*a));
+    if (a == NULL) {
+        return ERR_NOMEM;
+    }
+    a->cfg = *cfg;
+    memo_init(&a->challenges, clock_system(), CHALLENGES_BYTES_MAX);
+    enum err e = acme_init(a, why);
+    if (e != OK) {
+        acme_close(a);
+        return e;
+    }
+    *out = a;
+    return OK;
+}
+
+void acme_begin(struct acme *a)
+{
+    a->begin_task.fn = acme_on_begin;
+    loop_post(a->loop, &a->begin_task);
+}
+
+static void thread_end(struct acme *a)
+{
+    __atomic_store_n(&a->stopped, true, __ATOMIC_RELEASE);
+    dns_stop(a->dns);
+    if (a->begin_task.fn == NULL) {
+        loop_stop(a->loop);
+    }
+    (void)pthread_join(a->thread, NULL);
+}
+
+void acme_close(struct acme *a)
+{
+    if (a == NULL) {
+        return;
+    }
+    if (a->running) {
+        thread_end(a);
+    }
+    dns_close(a->dns);
+    if (a->loop != NULL) {
+        loop_free(a->loop);
+    }
+    tls_client_free(a->tls_client);
+    acme_mirror_fini(&a->hosts);
+    acme_mirror_fini(&a->domains);
+    memo_fini(&a->challenges);
+    mem_free(a);
+}

@@ -1,0 +1,92 @@
+#include "frontend/acme/acme_account.h"
+
+#include "frontend/acme/acme_key.h"
+#include "frontend/acme/acme_store.h"
+#include "proto/base/log.h"
+
+#define PAUSE_S_MAX ACME_HOUR_S
+#define PAUSES_PER_RETRY 5 /* the first pause is a minute when a name's is five */
+
+/* What was noted of another authority does not count. */
+static void account_adopt(const struct acme *a, Pb__AcmeAccount *account)
+{
+    if (account->authority != a->plan.authority) {
+        account->authority = a->plan.authority;
+        account->paused_until_s = 0;
+        account->failures = 0;
+    }
+}
+
+enum err acme_account_key(struct acme *a, struct buf *out_key)
+{
+    Pb__Setting *setting;
+    SCOPED_ARENA(arena, ACME_ARENA_BYTES);
+    TRY(acme_store_get(a->cfg.backend, PB__SETTING_KIND__SETTING_ACME_ACCOUNT, "*", &arena, &setting));
+    Pb__AcmeAccount *account = setting->acme_account;
+    account_adopt(a, account);
+    if (account->paused_until_s > acme_wall_s(a)) {
+        return ERR_THROTTLED;
+    }
+    if (account->key.len > 0) {
+        return buf_append(out_key, account->key.data, account->key.len);
+    }
+    TRY(acme_key_generate(out_key));
+    account->key = (ProtobufCBinaryData){.len = out_key->len, .data = out_key->base};
+    return acme_store_put(a->cfg.backend, setting);
+}
+
+struct note {
+    const struct acme_client *client;
+    int64_t pause_s;
+};
+
+/* A rate limit may be one name's and last for days. So its Retry-After holds for that name, and all others wait only
+ * as long as failures in a row make them. */
+static int64_t pause_for(const struct acme_client *c, uint32_t failures)
+{
+    int64_t pause_s = acme_pause_s(c->acme->plan.retry_s / PAUSES_PER_RETRY + 1, failures, PAUSE_S_MAX);
+    if (c->trouble == ACME_TROUBLE_AUTHORITY && c->retry_after_s > pause_s) {
+        return c->retry_after_s;
+    }
+    return pause_s;
+}
+
+/* ERR_EXISTS: there is nothing to change. */
+static enum err account_edit(Pb__Setting *setting, struct arena *arena, void *user)
+{
+    struct note *n = user;
+    Pb__AcmeAccount *account = setting->acme_account;
+    int64_t now_s = acme_wall_s(n->client->acme);
+    (void)arena;
+    account_adopt(n->client->acme, account);
+    if (n->client->trouble == ACME_TROUBLE_NAME) {
+        bool ends_a_row = account->failures > 0 && account->paused_until_s <= now_s;
+        account->failures = 0;
+        return ends_a_row ? OK : ERR_EXISTS;
+    }
+    /* Orders that were under way together count as one failure. */
+    account->failures += account->paused_until_s <= now_s;
+    n->pause_s = pause_for(n->client, account->failures);
+    if (account->paused_until_s >= now_s + n->pause_s) {
+        return ERR_EXISTS;
+    }
+    account->paused_until_s = now_s + n->pause_s;
+    return OK;
+}
+
+enum err acme_account_note(const struct acme_client *c, const char *error)
+{
+    struct note n = {.client = c};
+    if (c->trouble != ACME_TROUBLE_NAME) {
+        c->acme->urls.account[0] = '\0'; /* so one order at a time finds out whether it works again */
+    }
+    enum err e = acme_store_change(c->acme->cfg.backend, PB__SETTING_KIND__SETTING_ACME_ACCOUNT, "*", account_edit, &n);
+    if (e == ERR_EXISTS) {
+        return OK;
+    }
+    TRY(e);
+    if (n.pause_s > 0) {
+        log_warn("acme.paused", "all orders pause", LOG_I64("seconds", n.pause_s), LOG_STR("why", error));
+    }
+    return OK;
+}

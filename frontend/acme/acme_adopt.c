@@ -1,0 +1,79 @@
+/* Gives host names and domains their settings. From then on the setting says when a name is tried. */
+#include <stdio.h>
+
+#include "frontend/acme/acme_internal.h"
+#include "frontend/acme/acme_store.h"
+#include "proto/base/minmax.h"
+
+#define ANNOUNCE_MS (24 * 3600 * 1000)
+#define LISTING_MS_PER_DOMAIN 30 /* 10,000 domains are listed every five minutes */
+#define LISTING_MS_MAX (15 * 60 * 1000)
+#define ADOPTING_MS_MAX 3000 /* then the rest of the round has its turn */
+
+static enum err names_plan(Pb__Setting *setting, struct arena *arena, void *user)
+{
+    const struct acme *a = user;
+    bool changed;
+    acme_names_of(setting)->wanted_s = acme_wall_s(a);
+    return acme_plan_apply(&a->plan, setting, acme_wall_s(a), arena, &changed);
+}
+
+enum err acme_announce_host(struct acme *a)
+{
+    bool announced = acme_now_ms() < a->announce_ms && acme_mirror_find(&a->hosts, a->hostname) != NULL;
+    if (a->hostname[0] == '\0' || announced) {
+        return OK;
+    }
+    TRY(acme_store_change(a->cfg.backend, PB__SETTING_KIND__SETTING_ACME_HOST, a->hostname, names_plan, a));
+    a->announce_ms = acme_now_ms() + ANNOUNCE_MS;
+    return OK;
+}
+
+/* Where both spellings of an internationalised domain are hosted, they have the same names in DNS, and one is enough.
+ */
+static enum err domain_adopt(struct acme *a, const Pb__DirectoryItem *domain)
+{
+    bool second_spelling = domain->twin[0] != '\0' && strcmp(domain->twin, domain->name) < 0;
+    if (acme_mirror_find(&a->domains, domain->name) != NULL || second_spelling) {
+        return OK;
+    }
+    enum err e = acme_store_change(a->cfg.backend, PB__SETTING_KIND__SETTING_ACME_DOMAIN, domain->name, names_plan, a);
+    if (e == ERR_NOTFOUND || e == ERR_INVAL) { /* it was removed just now, or cannot have settings */
+        return OK;
+    }
+    return e;
+}
+
+/* Goes on behind a->adopted, and empties that at the end of the list. */
+static enum err page_adopt(struct acme *a, uint64_t until_ms)
+{
+    const Pb__ReadDirectoryListResult *page;
+    SCOPED_ARENA(arena, ACME_ARENA_BYTES);
+    TRY(acme_store_domains(a->cfg.backend, a->adopted, &arena, &page));
+    for (size_t i = 0; i < page->n_items; i++) {
+        TRY(domain_adopt(a, page->items[i]));
+        (void)snprintf(a->adopted, sizeof(a->adopted), "%s", page->items[i]->name);
+        if (acme_now_ms() >= until_ms || !acme_leads(a)) {
+            return OK;
+        }
+    }
+    if (!page->more) {
+        a->adopted[0] = '\0';
+    }
+    return OK;
+}
+
+enum err acme_adopt_domains(struct acme *a)
+{
+    uint64_t until_ms = acme_now_ms() + ADOPTING_MS_MAX;
+    if (!acme_leads(a) || a->plan.n_labels == 0 || acme_now_ms() < a->adopt_ms) {
+        return OK;
+    }
+    do {
+        TRY(page_adopt(a, until_ms));
+    } while (a->adopted[0] != '\0' && acme_now_ms() < until_ms && acme_leads(a));
+    if (a->adopted[0] == '\0') {
+        a->adopt_ms = acme_now_ms() + u64_min(a->domains.rows.count * LISTING_MS_PER_DOMAIN, LISTING_MS_MAX);
+    }
+    return OK;
+}

@@ -1,0 +1,55 @@
+/* The requests of one order to the authority, one after the other. Calls block the fiber. When one fails, `why` has the
+ * reason, and `trouble` and `retry_after_s` say who should wait. */
+#ifndef FRONTEND_ACME_ACME_CLIENT_H
+#define FRONTEND_ACME_ACME_CLIENT_H
+
+#include "frontend/acme/acme_internal.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+#define ACME_NONCE_BYTES 512
+#define ACME_CHAIN_BYTES_MAX 9000
+
+/* Whom a failure concerns. */
+enum acme_trouble {
+    ACME_TROUBLE_NAME,
+    ACME_TROUBLE_LIMIT,     /* a rate limit, which may be the name's or the account's: the protocol does not say */
+    ACME_TROUBLE_AUTHORITY, /* it cannot be reached, is broken, or refuses the account */
+};
+
+struct acme_client {
+    struct acme *acme;
+    struct slice key; /* the account's */
+    struct buf *why;
+    struct acme_urls urls;
+    char nonce[ACME_NONCE_BYTES]; /* not used yet; may be empty */
+    enum acme_trouble trouble;
+
+    /* The last reply. */
+    struct http_response response;
+    struct buf fields, body;
+    json_t *json; /* NULL: it is no JSON object */
+    int64_t retry_after_s;
+};
+
+/* The key and `why` outlive the client. */
+void acme_client_init(struct acme_client *c, struct acme *a, struct slice key, struct buf *why);
+void acme_client_fini(struct acme_client *c);
+
+/* Finds the authority's URLs and the account, which it registers if need be. An earlier client's are used again. */
+MUST_CHECK enum err acme_client_open(struct acme_client *c);
+/* A signed request that must succeed. Neither text may lie in the last reply. An empty payload makes a POST-as-GET. */
+MUST_CHECK enum err acme_client_post(struct acme_client *c, const char *url, const char *payload);
+/* Copies a URL of the last reply. ERR_PROTOCOL: it is none. */
+MUST_CHECK enum err acme_client_url(struct acme_client *c, struct slice text, char out[HTTP_URL_BYTES]);
+
+/* acme_order.c: gets a certificate for the name and the key, and appends its chain in PEM as the authority gave it. */
+MUST_CHECK enum err acme_order(struct acme_client *c, const char *name, struct slice key, struct buf *out_chain);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* FRONTEND_ACME_ACME_CLIENT_H */

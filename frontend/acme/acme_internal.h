@@ -1,0 +1,141 @@
+/* The state that the files of this folder share. All of it belongs to ACME's own loop, unless a comment says otherwise.
+ */
+#ifndef FRONTEND_ACME_ACME_INTERNAL_H
+#define FRONTEND_ACME_ACME_INTERNAL_H
+
+#include "frontend/acme/acme.h"
+#include "frontend/acme/acme_plan.h"
+#include "frontend/acme/acme_parse.h"
+#include "frontend/dns/memo.h"
+#include "frontend/http/http_client.h"
+#include "frontend/http/http_url.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+#define ACME_CHALLENGES_CACHE_MS 250
+#define ACME_ARENA_BYTES (8 * 1024 * 1024) /* for one piece of work */
+#define ACME_WORKERS 32
+#define ACME_PROOF_BYTES 48
+
+/* What is kept in memory of a setting with certificates. */
+struct acme_row {
+    struct hmap_node node;
+    uint64_t version;
+    bool seen; /* in the latest list of names */
+    struct acme_due due;
+    char name[];
+};
+
+/* The settings of one kind, as far as they were read. */
+struct acme_mirror {
+    Pb__SettingKind kind;
+    struct hmap rows;
+    uint64_t version;     /* all changes up to this one are in it */
+    uint64_t compared_ms; /* when its names were last compared with the directory's */
+};
+
+struct acme_worker {
+    struct acme *acme;
+    bool busy;
+    Pb__SettingKind kind;
+    char name[ACME_NAME_BYTES]; /* of the setting that it works on */
+};
+
+/* What the authority has told us. `account` is empty while that is not known. */
+struct acme_urls {
+    char new_nonce[HTTP_URL_BYTES], new_order[HTTP_URL_BYTES], account[HTTP_URL_BYTES];
+};
+
+struct acme {
+    struct acme_config cfg;
+    struct acme_plan plan;
+    struct dns *dns;
+    struct tls_client *tls_client;
+    struct loop *loop;
+    pthread_t thread;
+    struct loop_task begin_task;
+    bool running;           /* the thread; of the thread that opens and closes */
+    bool stopped;           /* atomic */
+    uint64_t ready_ms;      /* atomic: from when on acme_ready says yes */
+    struct memo challenges; /* for the listener's threads */
+
+    struct acme_mirror hosts, domains;
+    char hostname[ACME_NAME_BYTES]; /* in ASCII; empty when no authority would certify it */
+    uint64_t announce_ms;           /* when the directory is told again that the host name is in use */
+    uint64_t adopt_ms;              /* when the domains are listed again */
+    char adopted[ACME_NAME_BYTES];  /* the last domain of a listing that is not finished */
+    uint64_t complain_ms;           /* before this, trouble with the directory is not logged again */
+
+    uint64_t id;             /* of this process, in the lease */
+    uint64_t leads_until_ms; /* by the monotonic clock, as all _ms here */
+    struct acme_worker workers[ACME_WORKERS];
+    unsigned orders; /* under way */
+    struct acme_urls urls;
+    struct acme_proof {
+        char token[ACME_PROOF_BYTES], answer[ACME_PROOF_BYTES];
+        uint64_t until_ms;
+    } proof; /* our own challenge, by which names are checked */
+};
+
+/* --- acme.c --- */
+bool acme_stopped(const struct acme *a);
+uint64_t acme_now_ms(void);
+/* The cluster's time, on which all frontends agree within a second. */
+int64_t acme_wall_s(const struct acme *a);
+/* Blocks the fiber. ERR_SHUTDOWN: ACME stops. */
+MUST_CHECK enum err acme_sleep(const struct acme *a, uint64_t ms);
+/* Logs that the directory has failed, at most once a minute. OK and races with other frontends are not logged. */
+void acme_complain(struct acme *a, const char *what, enum err e);
+
+/* --- acme_lease.c --- */
+/* Competes for the lease and keeps it until ACME stops. */
+void acme_lease_run(struct acme *a);
+bool acme_leads(const struct acme *a);
+
+/* --- acme_mirror.c --- */
+/* Reads what has changed in the directory, and gives the certificates to the TLS context. */
+MUST_CHECK enum err acme_mirror_update(struct acme *a, struct acme_mirror *m);
+/* NULL: there is none. A row lasts until the fiber blocks. */
+struct acme_row *acme_mirror_find(const struct acme_mirror *m, const char *name);
+void acme_mirror_fini(struct acme_mirror *m);
+
+/* --- acme_adopt.c: each does its work only when that is due --- */
+/* Tells the directory that this frontend's host name needs a certificate. */
+MUST_CHECK enum err acme_announce_host(struct acme *a);
+/* The leader gives each hosted domain a setting. */
+MUST_CHECK enum err acme_adopt_domains(struct acme *a);
+
+/* --- acme_work.c --- */
+/* The leader starts workers for the settings that are due. */
+MUST_CHECK enum err acme_work_start(struct acme *a);
+
+/* --- acme_try.c --- */
+/* Tries one name of the worker's setting, and stores and logs how that went. The entry is as it was read. An error
+ * means that the worker should end: the directory fails, orders pause, or the lease is lost. */
+MUST_CHECK enum err acme_try(const struct acme_worker *w, const Pb__AcmeName *entry);
+void acme_try_metrics_register(void);
+
+/* --- acme_challenge.c --- */
+/* Returns when all frontends answer it. */
+MUST_CHECK enum err acme_challenge_open(struct acme *a, const char *token, const char *answer);
+void acme_challenge_close(struct acme *a, const char *token);
+/* Opens our own challenge anew before the old one expires. */
+MUST_CHECK enum err acme_proof_refresh(struct acme *a);
+/* OK: HTTP to this name reaches one of the cluster's frontends. Otherwise `why` says what it met. */
+MUST_CHECK enum err acme_leads_here(struct acme *a, const char *name, struct buf *why);
+
+/* --- acme_http.c --- */
+/* A POST of `jose` to a URL of the authority, or a GET if that is empty. The reason of an error is in why. */
+MUST_CHECK enum err acme_http_authority(struct acme *a, const char *url, struct slice jose,
+                                        struct http_response *response, struct buf *why);
+/* GET in plain HTTP, from a name that others control. */
+MUST_CHECK enum err acme_http_name(struct acme *a, const char *name, const char *path, struct http_response *response,
+                                   struct buf *why);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* FRONTEND_ACME_ACME_INTERNAL_H */

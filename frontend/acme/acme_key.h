@@ -1,0 +1,34 @@
+/* P-256 keys and what ACME makes with them: signed requests (RFC 7515), key authorizations and certificate requests.
+ * Keys are PKCS #8 in PEM. Results are appended. ERR_TLS: the key cannot be read. ERR_NOMEM, ERR_LIMIT. */
+#ifndef FRONTEND_ACME_ACME_KEY_H
+#define FRONTEND_ACME_ACME_KEY_H
+
+#include "proto/base/buf.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+#define ACME_KEY_BYTES_MAX 1024
+
+MUST_CHECK enum err acme_key_generate(struct buf *out_key);
+
+struct acme_message {
+    const char *url;
+    const char *nonce;
+    const char *account; /* its URL; "": the message has the public key instead */
+    const char *payload; /* JSON; "" for POST-as-GET */
+};
+
+/* The body of a POST (RFC 8555, 6.2). */
+MUST_CHECK enum err acme_key_sign(struct slice key, const struct acme_message *m, struct buf *out);
+/* The answer to a challenge (RFC 8555, 8.1). */
+MUST_CHECK enum err acme_key_authorization(struct slice key, const char *token, struct buf *out);
+/* A request for a certificate of this key and one name, in base64url (RFC 8555, 7.4). */
+MUST_CHECK enum err acme_key_csr(struct slice key, const char *name, struct buf *out);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* FRONTEND_ACME_ACME_KEY_H */

@@ -1,0 +1,144 @@
+#include "frontend/acme/acme_parse.h"
+
+#include "proto/base/minmax.h"
+#include "proto/base/piece.h"
+#include "proto/message/message.h"
+
+#define DEPTH_MAX 16
+#define PROBLEM_PREFIX "urn:ietf:params:acme:error:"
+#define TYPE_BYTES_MAX 60
+#define DETAIL_BYTES_MAX 300
+
+/* Jansson recurses up to 2,048 levels, for which a fiber's stack is too small. */
+static bool is_shallow(struct slice text)
+{
+    size_t depth = 0;
+    bool in_string = false;
+    for (size_t i = 0; i < text.n && depth <= DEPTH_MAX; i++) {
+        uint8_t c = text.p[i];
+        if (in_string) {
+            i += c == '\\';
+            in_string = c != '"';
+        } else {
+            in_string = c == '"';
+            depth += c == '[' || c == '{';
+            depth -= (c == ']' || c == '}') && depth > 0;
+        }
+    }
+    return depth <= DEPTH_MAX;
+}
+
+json_t *acme_json_parse(struct slice text)
+{
+    if (text.n == 0 || !is_shallow(text)) {
+        return NULL;
+    }
+    json_t *json = json_loadb((const char *)text.p, text.n, 0, NULL);
+    if (!json_is_object(json)) {
+        json_decref(json);
+        return NULL;
+    }
+    return json;
+}
+
+void acme_json_drop(json_t **json)
+{
+    json_decref(*json);
+    *json = NULL;
+}
+
+const char *acme_json_text(const json_t *object, const char *member)
+{
+    const char *text = json_string_value(json_object_get(object, member));
+    return text == NULL ? "" : text;
+}
+
+bool acme_is_base64url(struct slice text)
+{
+    for (size_t i = 0; i < text.n; i++) {
+        uint8_t c = ascii_lower(text.p[i]);
+        if (!(c >= 'a' && c <= 'z') && !(c >= '0' && c <= '9') && c != '-' && c != '_') {
+            return false;
+        }
+    }
+    return text.n > 0;
+}
+
+static bool token_valid(struct slice token)
+{
+    return token.n <= ACME_TOKEN_BYTES_MAX && acme_is_base64url(token);
+}
+
+const json_t *acme_http_challenge(const json_t *authorization)
+{
+    const json_t *challenges = json_object_get(authorization, "challenges");
+    for (size_t i = 0; i < json_array_size(challenges); i++) {
+        const json_t *c = json_array_get(challenges, i);
+        if (strcmp(acme_json_text(c, "type"), "http-01") == 0 && token_valid(slice_str(acme_json_text(c, "token")))) {
+            return c;
+        }
+    }
+    return NULL;
+}
+
+static const char *problem_type(const json_t *problem)
+{
+    const char *type = acme_json_text(problem, "type");
+    if (strncmp(type, PROBLEM_PREFIX, strlen(PROBLEM_PREFIX)) == 0) {
+        return type + strlen(PROBLEM_PREFIX);
+    }
+    return type;
+}
+
+bool acme_problem_is(const json_t *problem, const char *type)
+{
+    return strcmp(problem_type(problem), type) == 0;
+}
+
+/* The text is an extra: what does not fit is left out. */
+static void append_printable(struct buf *out, const char *text, size_t bytes_max)
+{
+    for (size_t i = 0; i < bytes_max && text[i] != '\0'; i++) {
+        uint8_t c = (uint8_t)text[i];
+        (void)!buf_append_u8(out, c >= ' ' && c <= '~' ? c : '?');
+    }
+}
+
+void acme_problem_describe(const json_t *problem, struct buf *out)
+{
+    if (problem_type(problem)[0] == '\0') {
+        (void)!buf_append_str(out, "no reason is given");
+        return;
+    }
+    append_printable(out, problem_type(problem), TYPE_BYTES_MAX);
+    (void)!buf_append_str(out, ": ");
+    append_printable(out, acme_json_text(problem, "detail"), DETAIL_BYTES_MAX);
+}
+
+/* Retry-After = HTTP-date / delay-seconds. The usual form of HTTP-date is one of RFC 5322. */
+int64_t acme_retry_after_s(struct slice field, int64_t now_s)
+{
+    uint64_t seconds = 0;
+    int64_t at_s;
+    int16_t zone_min;
+    if (slice_u64(field, &seconds) != OK && field.n > 0 && msg_date_parse_zone(field, &at_s, &zone_min) == OK &&
+        at_s > now_s) {
+        seconds = (uint64_t)(at_s - now_s);
+    }
+    return (int64_t)u64_min(seconds, ACME_RETRY_AFTER_S_MAX);
+}
+
+/* request-line = method SP request-target SP HTTP-version */
+bool acme_request_token(struct slice request, char out[ACME_TOKEN_BYTES_MAX + 1])
+{
+    const struct slice start = slice_str("GET " ACME_CHALLENGE_PATH);
+    struct slice rest = slice_sub(request, start.n, request.n);
+    struct slice token = piece_cut(&rest, ' ');
+    if (!slice_eq(slice_sub(request, 0, start.n), start) || !token_valid(token) ||
+        !slice_istarts_with(rest, "HTTP/1.")) {
+        return false;
+    }
+    memcpy(out, token.p, token.n);
+    out[token.n] = '\0';
+    return true;
+}

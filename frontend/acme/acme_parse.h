@@ -1,0 +1,44 @@
+/* What ACME reads from the network: the authority's replies, and requests for challenges. Pure. */
+#ifndef FRONTEND_ACME_ACME_PARSE_H
+#define FRONTEND_ACME_ACME_PARSE_H
+
+#include <jansson.h>
+#include <stdbool.h>
+
+#include "proto/base/buf.h"
+#include "proto/base/scope.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+#define ACME_CHALLENGE_PATH "/.well-known/acme-challenge/"
+#define ACME_TOKEN_BYTES_MAX 128
+#define ACME_RETRY_AFTER_S_MAX (7 * 24 * 3600)
+
+/* NULL: it is no JSON object, or nested too deeply. */
+json_t *acme_json_parse(struct slice text);
+void acme_json_drop(json_t **json);
+#define SCOPED_JSON(name) SCOPED(acme_json_drop) json_t *name
+/* The member's text; "" when there is none. The object may be NULL. */
+const char *acme_json_text(const json_t *object, const char *member);
+
+/* The HTTP-01 challenge of an authorization. NULL: it has none with a valid token. */
+const json_t *acme_http_challenge(const json_t *authorization);
+/* Whether a problem document (RFC 8555, 6.7) has this type, such as "badNonce". */
+bool acme_problem_is(const json_t *problem, const char *type);
+/* Appends "type: detail", cut to a line, in printable ASCII. */
+void acme_problem_describe(const json_t *problem, struct buf *out);
+/* The seconds that a Retry-After field asks for, ACME_RETRY_AFTER_S_MAX at most; 0 when it cannot be read. */
+int64_t acme_retry_after_s(struct slice field, int64_t now_s);
+/* Whether it is base64url and not empty, as tokens and nonces are. */
+bool acme_is_base64url(struct slice text);
+
+/* False: the request is not a GET of a challenge. */
+bool acme_request_token(struct slice request, char out[ACME_TOKEN_BYTES_MAX + 1]);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* FRONTEND_ACME_ACME_PARSE_H */

@@ -1,0 +1,318 @@
+#!/usr/bin/env python3
+"""ACME on loopback: with Pebble and real validation, and with an authority that misbehaves."""
+
+import email.utils
+import http.server
+import imaplib
+import json
+import os
+import smtplib
+import socket
+import ssl
+import subprocess
+import threading
+import time
+import unittest
+
+import case
+import dns_lab
+import pillarbox
+import ports
+from acme_lab import Pebble, Reply, Scripted, events, metrics, problem, served
+from queue_case import eventually
+
+HOST = "mail.example.test"
+PATH = "/.well-known/acme-challenge/"
+RECORDS = """
+*.example.test A 127.0.0.1
+*.here.test A 127.0.0.1
+mail.second.test A 127.0.0.1
+imap.second.test A 127.0.0.2
+mail.xn--kln-sna.test A 127.0.0.1
+"""
+
+
+class Imap(imaplib.IMAP4_SSL):
+    """Asks for a name, and connects to loopback."""
+
+    def _create_socket(self, timeout):
+        return self.ssl_context.wrap_socket(socket.create_connection(("127.0.0.1", self.port)), server_hostname=self.host)
+
+
+class Stranger(http.server.BaseHTTPRequestHandler):
+    """Somebody else's web server, which has a page for every path."""
+
+    def do_GET(self):
+        self.wfile.write(b"HTTP/1.0 200 OK\r\n\r\n" + self.path.rpartition("/")[2].encode())
+
+
+class AcmeCase(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        cls.dns = dns_lab.DnsLab(RECORDS)
+        cls.addClassCleanup(cls.dns.close)
+
+    def setUp(self):
+        self.port, self.spare_port = ports.block()[:2]
+        self.authority = self.new_authority()
+        self.addCleanup(self.authority.close)
+
+    def new_authority(self):
+        return Scripted()
+
+    def new_server(self, settings=None, split=False):
+        server = pillarbox.Server({**self.dns.settings(), **self.authority.settings(self.port), "tls.certificate": "", "tls.key": "",
+                                   "acme.names": "mail", **(settings or {})}, split=split)
+        self.addCleanup(server.stop)
+        return server
+
+    def restart(self, server):
+        self.assertEqual(server.processes[-1].terminate(), 0)
+        self.assertEqual(server.defects(), [])
+        server.restart()
+
+    def shown(self, server, name):
+        return served(server.ports["imaps"], name, self.authority.root)
+
+    def await_shown(self, server, name, other_than=None):
+        def new():
+            certificate = self.shown(server, name)
+            return certificate != other_than and certificate
+        return eventually(new, f"a certificate for {name}")
+
+    def listed(self, server):
+        return {row["name"]: row for row in json.loads(server.ctl("certificate", "list", "--json").stdout)}
+
+    def await_error(self, server, name, text):
+        def failed():
+            row = self.listed(server).get(name, {})
+            return text in (row.get("error") or "") and row
+        return eventually(failed, f"{name} fails with {text}")
+
+    def ask(self, request, port=None):
+        with socket.create_connection(("127.0.0.1", port or self.port)) as s:
+            s.sendall(request.encode())
+            return s.makefile("rb").read().decode()
+
+
+class WithPebble(AcmeCase):
+    def new_authority(self):
+        return Pebble(self.dns.settings()["dns.servers"], self.port)
+
+    def test_from_no_certificate_to_a_client_that_trusts_each_domain(self):
+        stranger = http.server.HTTPServer(("127.0.0.2", self.port), Stranger)
+        threading.Thread(target=stranger.serve_forever, daemon=True).start()
+        self.addCleanup(stranger.server_close)
+        self.addCleanup(stranger.shutdown)
+        server = self.new_server({"acme.names": "mail, imap, smtp"}).start()
+        first = self.await_shown(server, HOST)
+        self.assertEqual(self.shown(server, None), first)
+        for domain in ("example.test", "second.test", "köln.test"):
+            server.add_domain(domain)
+        user = server.add_user("alice@second.test")
+        names = ["imap.example.test", "smtp.example.test", "mail.second.test", "mail.xn--kln-sna.test"]
+        for name in names:
+            self.await_shown(server, name)
+        with Imap("mail.second.test", server.ports["imaps"], ssl_context=ssl.create_default_context(cafile=self.authority.root)) as client:
+            self.assertEqual(client.login(user, server.passwords[user])[0], "OK")
+
+        self.await_error(server, "imap.second.test", "does not give our token")
+        self.await_error(server, "smtp.second.test", "no address")
+        self.assertEqual(self.authority.orders(), 5, "one for each name that leads here")
+        self.assertEqual({name for name, row in self.listed(server).items() if row["certificate"] == "valid"}, {HOST, *names})
+        expires = ssl.cert_time_to_seconds(first["notAfter"])
+        lifetime = expires - ssl.cert_time_to_seconds(first["notBefore"])
+        self.assertEqual([self.listed(server)[HOST][key] for key in ("expires", "next_try")], [expires, expires - lifetime // 3])
+        self.assertEqual(metrics(server, "pillarbox_tls_certificate_expiry_timestamp_seconds")[f'{{name="{HOST}"}}'], expires)
+        self.assertEqual(metrics(server, "pillarbox_acme_orders_total"), {'{result="issued"}': 5, '{result="failed"}': 0})
+
+        old = self.shown(server, names[3])
+        server.ctl("certificate", "renew", "mail.köln.test")
+        self.await_shown(server, names[3], other_than=old)
+        self.assertIn("no such name", server.ctl("certificate", "renew", "pop.second.test", check=False).stderr)
+        server.ctl("domain", "remove", "köln.test")
+        eventually(lambda: not self.shown(server, names[3]), "the certificate goes with its domain")
+
+        self.restart(server)
+        self.assertEqual(self.shown(server, HOST), first, "as soon as the server is ready")
+        self.assertEqual(self.authority.orders(), 6)
+
+    def test_one_frontend_asks_the_other_answers_and_takes_over(self):
+        asker = self.new_server({"hostname": "mx1.example.test", "acme.listen": f"127.0.0.1:{self.spare_port}"}, split=True).start()
+        eventually(lambda: events(asker, "acme.leader"), "the first frontend leads")
+        other = self.new_server({"hostname": "mx2.example.test", "frontend.storage": asker.rpc, "frontend.events": asker.events})
+        other.processes.append(pillarbox.Process("frontend", [other.program, "frontend"] + other.options(), other.folder))
+        other.wait_ready()
+        for server, own in ((asker, "mx1.example.test"), (other, "mx2.example.test")):
+            for name in ("mx1.example.test", "mx2.example.test"):
+                self.await_shown(server, name)
+            self.assertEqual(self.shown(server, None)["subjectAltName"], (("DNS", own),))
+        self.assertEqual(len(events(asker, "acme.issued")) + len(events(other, "acme.issued")), 2)
+        self.assertEqual(events(other, "acme.leader"), [])
+        self.assertEqual(events(asker, "audit.done"), [], "frontends are no operators")
+
+        asker.processes.pop().kill()
+        asker.add_domain("a.here.test")
+        self.await_shown(other, "mail.a.here.test")
+        self.assertEqual([e["name"] for e in events(other, "acme.issued")], ["mail.a.here.test"])
+        self.assertEqual(metrics(other, "pillarbox_acme_leader"), {"": 1})
+        self.assertEqual(self.authority.orders(), 3)
+
+    def test_a_validation_that_fails_gives_the_authoritys_reason(self):
+        server = self.new_server({"acme.listen": f"127.0.0.1:{self.spare_port}", "acme.port": str(self.spare_port), "acme.retry": "1 h"}).start()
+        self.await_error(server, HOST, "the validation failed, connection: ")
+        self.assertEqual(metrics(server, "pillarbox_acme_orders_total")['{result="failed"}'], 1)
+
+
+class Guards(AcmeCase):
+    def test_nothing_is_asked_and_nothing_listens_while_it_is_off(self):
+        server = self.new_server({"acme.contact": ""}).start()
+        server.add_domain("a.here.test")
+        server.add_user("alice@a.here.test")
+        self.assertRaises(ConnectionRefusedError, self.ask, "")
+        self.assertEqual(self.listed(server), {})
+        self.assertEqual(len(events(server, "acme.off")), 1)
+        self.assertEqual(metrics(server, "pillarbox_acme"), {})
+        self.assertEqual(self.authority.requests, [])
+
+    def test_bad_keys_are_refused(self):
+        for key, value in (("acme.directory", "http://127.0.0.1:1/"), ("acme.contact", "nobody"), ("acme.names", "a,b,c,d,e,f,g")):
+            options = [w for k, v in {**self.authority.settings(self.port), key: value}.items() for w in ("--set", f"{k}={v}")]
+            r = subprocess.run([pillarbox.binary(), "config"] + options, capture_output=True, text=True, timeout=60)
+            self.assertEqual((r.returncode, key + " must" in r.stderr), (2, True), r.stderr)
+
+    def test_without_a_certificate_starttls_is_not_offered_and_private_addresses_are_not_asked(self):
+        server = self.new_server({"acme.private_addresses": "false"}).start()
+        self.await_error(server, HOST, "only private or loopback addresses")
+        self.assertEqual(self.authority.requests, [])
+        self.assertIsNone(self.shown(server, HOST))
+        with smtplib.SMTP("127.0.0.1", server.ports["smtp"], local_hostname="client.test") as client:
+            client.ehlo()
+            self.assertFalse(client.has_extn("starttls"))
+
+    def test_the_listener_serves_open_challenges_only_and_spares_the_directory(self):
+        self.authority.faults["challenge", HOST] = Reply(None)
+        server = self.new_server({"acme.lease": "20 s"}).start()
+        eventually(lambda: self.authority.times("challenge", HOST), "the challenge is open")
+        token = HOST.encode().hex()
+        self.assertRegex(self.ask(f"GET {PATH}{token} HTTP/1.1\r\n\r\n"), rf"(?s)^HTTP/1.1 200 .*\r\n\r\n{token}\.[\w-]{{43}}$")
+        for line in ("GET /", "GET /metrics", f"GET {PATH}", f"GET {PATH}other", f"GET {PATH}../x", f"POST {PATH}{token}", f"GET {PATH}{token}/"):
+            self.assertTrue(self.ask(line + " HTTP/1.1\r\n\r\n").startswith("HTTP/1.1 404 "), line)
+        self.assertTrue(self.ask("x" * 8192).startswith("HTTP/1.1 431 "))
+
+        def calls():
+            return sum(metrics(server, "pillarbox_backend_calls_total").values())
+        began, before = time.monotonic(), calls()
+        for i in range(1000):
+            self.ask(f"GET {PATH}t{i} HTTP/1.1\r\n\r\n")
+        self.assertGreater(before, 0)
+        self.assertLess(calls() - before, 10 + 10 * (time.monotonic() - began), "a few a second, and ACME's own rounds")
+
+    def test_a_self_signed_file_yields(self):
+        server = self.new_server()
+        chain, key = (os.path.join(server.folder, name) for name in ("own.pem", "own.key"))
+        subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:prime256v1", "-nodes", "-subj", f"/CN={HOST}",
+                        "-addext", f"subjectAltName=DNS:{HOST}", "-keyout", key, "-out", chain], check=True, capture_output=True, timeout=60)
+        server.settings.update({"tls.certificate": chain, "tls.key": key})
+        server.start()
+        self.assertEqual(self.await_shown(server, HOST), self.shown(server, None))
+
+    def test_another_authority_or_contact_is_followed(self):
+        server = self.new_server().start()
+        old = self.await_shown(server, HOST)
+        self.assertEqual([e["terms"] for e in events(server, "acme.account")], [self.authority.url + "/terms"])
+        server.settings.update({"acme.directory": self.authority.url + "/dir/", "acme.contact": "other@example.test"})
+        self.restart(server)
+        self.await_shown(server, HOST, other_than=old)
+        self.assertEqual(self.authority.contact, ["mailto:other@example.test"])
+
+
+class Misbehaviour(AcmeCase):
+    def test_renewal_comes_with_a_third_left_and_a_bad_chain_loses_nothing(self):
+        self.authority.terms[HOST] = (-1194, 606)
+        server = self.new_server().start()
+        first = self.await_shown(server, HOST)
+        self.authority.terms.clear()
+        self.authority.other_key.add(HOST)
+        self.assertEqual(self.await_error(server, HOST, "the key does not fit")["certificate"], "valid")
+        self.assertGreaterEqual(self.authority.times("new", HOST)[1], ssl.cert_time_to_seconds(first["notAfter"]) - 600)
+        self.assertEqual(self.shown(server, HOST), first)
+        self.authority.other_key.clear()
+        self.await_shown(server, HOST, other_than=first)
+
+    def test_each_fault_hits_its_own_name(self):
+        faults = {
+            "refused": ("new", problem(400, "rejectedIdentifier", "not \x1b[31mthis one"), "rejectedIdentifier: not ?[31mthis one"),
+            "noise": ("new", Reply(0, b"\x00\xff not HTTP\n"), "not HTTP"),
+            "deep": ("new", Reply(201, b'{"a":' + b"[" * 2000), "not ACME"),
+            "huge": ("authz", Reply(200, b" " * 100000), "too large"),
+            "plain": ("finalize", Reply(200, {"status": "valid", "certificate": "http://127.0.0.1:1/"}), "not HTTPS"),
+            "nonces": ("new", problem(400, "badNonce"), "badNonce"),
+            "dns": ("authz", Reply(200, {"status": "pending", "challenges": [{"type": "dns-01", "token": "x"}]}), "no HTTP-01"),
+            "slow": ("order", Reply(200, {"status": "pending"}, {"Retry-After": "600"}), "too long"),
+            "text": ("cert", Reply(200, b"no PEM"), "no certificate")}
+        reasons = {"other": "another name", "expired": "not valid now"}
+        self.authority.other_name.add("mail.other.here.test")
+        self.authority.terms["mail.expired.here.test"] = (-100, -50)
+        self.authority.faults["new", "mail.stalls.here.test"] = Reply(None)
+        server = self.new_server({"acme.retry": "1 h"}).start()
+        self.await_shown(server, HOST)
+        server.add_domain("stalls.here.test")
+        eventually(lambda: self.authority.times("new", "mail.stalls.here.test"), "an order stalls")
+        server.add_domain("good.here.test")
+        self.await_shown(server, "mail.good.here.test")
+        self.assertEqual(events(server, "acme.failed"), [], "beside the order that stalls")
+        began = time.monotonic()
+        self.restart(server)
+        self.assertLess(time.monotonic() - began, 20, "a stop does not wait for it")
+
+        for label, (step, reply, reason) in faults.items():
+            self.authority.faults[step, f"mail.{label}.here.test"] = reply
+            reasons[label] = reason
+        for label, reason in reasons.items():
+            server.add_domain(f"{label}.here.test")
+            row = self.await_error(server, f"mail.{label}.here.test", reason)
+            self.assertEqual((row["certificate"], row["failures"]), ("none", 1))
+            if "orders pause" in server.ctl("certificate", "list").stderr:
+                server.ctl("certificate", "renew", "good.here.test")
+        self.assertEqual(len(self.authority.times("new", "mail.nonces.here.test")), 8)
+        self.assertEqual(len(self.authority.times("new", "mail.stalls.here.test")), 1)
+
+    def test_a_rate_limit_holds_over_a_crash_until_an_operator_ends_it(self):
+        name = "mail.a.here.test"
+        self.authority.faults["new", name] = problem(429, "rateLimited", "too many", Retry_After="7200")
+        server = self.new_server().start()
+        server.add_domain("a.here.test")
+        row = self.await_error(server, name, "rateLimited: too many")
+        self.assertAlmostEqual(row["next_try"], time.time() + 7200, delta=60)
+        server.kill9()
+        server.restart()
+        server.add_domain("b.here.test")
+        self.await_shown(server, "mail.b.here.test")
+        self.assertEqual(len(self.authority.times("new", name)), 1)
+        self.authority.faults.clear()
+        server.ctl("certificate", "renew", name)
+        self.await_shown(server, name)
+
+    def test_an_authority_that_is_down_is_asked_once_for_all_names(self):
+        self.authority.faults["dir", ""] = Reply(503, b"later", {"Retry-After": email.utils.formatdate(time.time() + 900, usegmt=True)})
+        server = self.new_server().start()
+        for i in range(5):
+            server.add_domain(f"d{i}.here.test")
+        self.assertAlmostEqual(eventually(lambda: events(server, "acme.paused"), "the pause")[0]["seconds"], 900, delta=60)
+        self.restart(server)
+        eventually(lambda: metrics(server, "pillarbox_acme_due").get("", 0) >= 4, "the names wait")
+        self.assertEqual(len(self.authority.requests), 1)
+        self.authority.faults.clear()
+        server.ctl("certificate", "renew", HOST)
+        self.await_shown(server, HOST)
+
+    def test_pauses_double(self):
+        self.authority.faults["new", HOST] = problem(403, "unauthorized")
+        server = self.new_server().start()
+        eventually(lambda: len(events(server, "acme.failed")) >= 3, "three failures")
+        self.assertEqual([e["retry_seconds"] for e in events(server, "acme.failed")][:3], [1, 2, 4])
+
+
+if __name__ == "__main__":
+    case.main()

@@ -1,0 +1,89 @@
+#!/usr/bin/env python3
+"""Certificates from files: many of them, what a reload finds, and what operators hear of their expiry."""
+
+import pathlib
+import shutil
+import signal
+import ssl
+import unittest
+
+import case
+import pillarbox
+from acme_lab import events, metrics, new_request, served, sign
+from queue_case import eventually
+
+DAY_S = 86400
+EXPIRY = "pillarbox_tls_certificate_expiry_timestamp_seconds"
+
+
+class Files(unittest.TestCase):
+    def setUp(self):
+        self.server = pillarbox.Server()
+        self.addCleanup(self.server.stop)
+        self.live = pathlib.Path(self.server.folder, "live")
+        self.live.mkdir()
+        (self.live / "README").write_text("certbot leaves one\n")
+        self.server.settings["tls.directory"] = str(self.live)
+
+    def add(self, folder, name, from_days=-1, until_days=89):
+        place = self.live / folder
+        place.mkdir()
+        request = new_request(str(place / "privkey.pem"))
+        (place / "fullchain.pem").write_bytes(sign(self.server.authority, request, name, from_days * DAY_S, until_days * DAY_S))
+        return place
+
+    def shown(self, name):
+        return served(self.server.ports["imaps"], name, self.server.ca)
+
+    def reload(self):
+        before = len(events(self.server, "tls.reload"))
+        self.server.processes[-1].process.send_signal(signal.SIGHUP)
+        return eventually(lambda: events(self.server, "tls.reload")[before:], "the reload")[0]["level"]
+
+    def test_a_reload_finds_new_folders_and_a_broken_one_harms_no_other(self):
+        a, gone = self.add("a", "mail.a.test"), self.add("gone", "mail.gone.test")
+        self.server.start()
+        self.assertTrue(self.shown("mail.gone.test"))
+        self.assertIsNone(self.shown("mail.b.test"))
+        self.add("b", "mail.b.test")
+        (self.live / "empty").mkdir()
+        (a / "privkey.pem").write_text("cut")
+        shutil.rmtree(gone)
+        self.assertEqual(self.reload(), "info")
+        self.assertEqual([bool(self.shown(f"mail.{d}.test")) for d in ("a", "b", "gone")], [True, True, False])
+        first, second = (e["why"] for e in events(self.server, "tls.certificate"))
+        self.assertRegex(first, "/a/privkey.pem.*the old one stays in use")
+        self.assertRegex(second, "/empty/fullchain.pem.*left out")
+        shutil.rmtree(self.live)
+        self.assertEqual(self.reload(), "error")
+        self.assertTrue(self.shown("mail.b.test"))
+
+    def test_tls_more_takes_hundreds_and_tls_directory_needs_no_default(self):
+        a, z = self.add("a", "mail.a.test"), self.add("z", "mail.z.test")
+        z = z.rename(self.live.parent / "z")
+        self.server.settings.update({"tls.certificate": "", "tls.more": ", ".join(f"{p}/fullchain.pem:{p}/privkey.pem" for p in [a] * 300 + [z])})
+        self.server.start()
+        self.assertTrue(self.shown("mail.z.test"))
+        self.assertTrue(self.shown(None))
+
+    def test_expiry_is_a_metric_and_a_warning_for_the_certificates_in_use(self):
+        for i in range(22):
+            self.add(f"far{i}", f"far{i}.test", until_days=100 + i)
+        self.add("soon", "soon.test", -80, 10)
+        self.add("short", "short.test", -1, 5)
+        self.add("over", "over.test", -90, -2)
+        self.add("shadowed", "far0.test", -90, -2).rename(self.live / "0-first")
+        self.server.start()
+        expiry = metrics(self.server, EXPIRY)
+        self.assertEqual([series.split('"')[1] for series in expiry],
+                         ["over.test", "short.test", "soon.test", "localhost"] + [f"far{i}.test" for i in range(16)])
+        self.assertEqual(expiry['{name="soon.test"}'], ssl.cert_time_to_seconds(self.shown("soon.test")["notAfter"]))
+        self.assertEqual([e["name"] for e in events(self.server, "tls.expiring")], ["soon.test"])
+        self.assertEqual([e["name"] for e in events(self.server, "tls.expired")], ["over.test"])
+        self.add("over-0001", "over.test")
+        self.reload()
+        eventually(lambda: metrics(self.server, EXPIRY)['{name="over.test"}'] > expiry['{name="soon.test"}'], "the metric follows")
+
+
+if __name__ == "__main__":
+    case.main()
