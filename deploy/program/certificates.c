@@ -34,7 +34,8 @@ static enum err files_read(struct certificates *all, const struct config *c, str
     enum err e = certificate_files_load(c, all->tls, &reasons);
     struct slice rest = buf_slice(&reasons);
     if (e != OK) {
-        return EXPLAIN(why, e, "%.*s", (int)rest.n, rest.n > 0 ? (const char *)rest.p : "");
+        (void)!buf_append_slice(why, rest); /* the text is an extra */
+        return e;
     }
     while (rest.n > 0) {
         struct slice line = piece_cut(&rest, '\n');
@@ -118,17 +119,20 @@ void certificates_close(struct certificates *all)
 
 static struct acme_config acme_config_of(const struct config *c)
 {
-    return (struct acme_config){.directory = c->acme_directory,
-                                .contact = c->acme_contact,
-                                .hostname = c->hostname,
-                                .names = c->acme_names,
-                                .authorities =
-                                    c->acme_ca_file[0] != '\0' ? c->acme_ca_file : ROUTING_SYSTEM_AUTHORITIES,
-                                .dns = routing_dns_config(c),
-                                .private_addresses = c->acme_private_addresses,
-                                .port = (uint16_t)c->acme_port,
-                                .retry_ms = c->acme_retry_ms,
-                                .lease_ms = c->acme_lease_ms};
+    struct acme_config cfg = {.directory = c->acme_directory,
+                              .contact = c->acme_contact,
+                              .hostname = c->hostname,
+                              .names = c->acme_names,
+                              .authorities = c->acme_ca_file,
+                              .dns = routing_dns_config(c),
+                              .private_addresses = c->acme_private_addresses,
+                              .port = (uint16_t)c->acme_port,
+                              .retry_ms = c->acme_retry_ms,
+                              .lease_ms = c->acme_lease_ms};
+    if (c->acme_ca_file[0] == '\0') {
+        cfg.authorities = ROUTING_SYSTEM_AUTHORITIES;
+    }
+    return cfg;
 }
 
 enum err certificates_acme_check(const struct config *c, struct buf *why)

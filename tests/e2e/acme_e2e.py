@@ -16,6 +16,7 @@ import unittest
 
 import case
 import dns_lab
+import older
 import pillarbox
 import ports
 from acme_lab import Pebble, Reply, Scripted, events, metrics, problem, served
@@ -207,6 +208,22 @@ class Guards(AcmeCase):
             self.ask(f"GET {PATH}t{i} HTTP/1.1\r\n\r\n")
         self.assertGreater(before, 0)
         self.assertLess(calls() - before, 10 + 10 * (time.monotonic() - began), "a few a second, and ACME's own rounds")
+
+    def test_it_waits_for_an_older_storage_node_and_says_so(self):
+        program, why = older.build()
+        if program is None:
+            self.skipTest(why)
+        server = self.new_server(split=True)
+        storage = [w for k, v in server.settings.items() if k == "data_dir" or k.startswith("storage.") for w in ("--set", f"{k}={v}")]
+        server.processes = [pillarbox.Process("storage", [program, "storage"] + storage, server.folder),
+                            pillarbox.Process("frontend", [server.program, "frontend"] + server.options(), server.folder)]
+        server.wait_ready()
+        eventually(lambda: events(server, "acme.waiting"), "it says that it waits")
+        self.assertTrue(self.ask(f"GET {PATH}x HTTP/1.1\r\n\r\n").startswith("HTTP/1.1 404 "))
+        self.assertEqual((server.ctl("certificate", "list", check=False).returncode, self.authority.requests), (1, []))
+        self.assertEqual(server.processes[0].terminate(), 0)
+        server.processes[0] = pillarbox.Process("storage", [server.program, "storage"] + storage, server.folder)
+        self.await_shown(server, HOST)
 
     def test_a_self_signed_file_yields(self):
         server = self.new_server()

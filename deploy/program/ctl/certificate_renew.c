@@ -62,7 +62,10 @@ static enum err renew(struct ctl *c, const char *name)
     TRY(ctl_domain_new(c, name, &ascii));
     TRY(name_renew(c, ascii));
     enum err e = ctl_setting_change(c, PB__SETTING_KIND__SETTING_ACME_ACCOUNT, "*", end_pause, NULL);
-    return e == ERR_NOTFOUND ? OK : e;
+    if (e == ERR_NOTFOUND) {
+        return OK;
+    }
+    return e;
 }
 
 static int certificate_renew_run(struct ctl *c, int argc, char **argv)
