@@ -2,6 +2,10 @@
 
 #include <errno.h>
 #include <stdbool.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/stat.h>
+#include <unistd.h>
 
 #include "proto/base/bytes.h"
 #include "proto/base/clock.h"
@@ -21,6 +25,7 @@ struct line {
 };
 
 static int level_min = LOG_LEVEL_INFO; /* atomic */
+static bool to_journal;
 
 static const char *const level_names[] = {
     [LOG_LEVEL_DEBUG] = "debug",
@@ -89,6 +94,28 @@ enum err log_level_parse(struct slice name, enum log_level *out)
 int log_enabled(enum log_level level)
 {
     return (int)level >= __atomic_load_n(&level_min, __ATOMIC_RELAXED);
+}
+
+/* The variable is inherited by processes whose stderr is something else, so it names the stream's device and inode. */
+void log_journal_detect(void)
+{
+    char own[2 * U64_DEC_BYTES_MAX + 2];
+    struct stat st;
+    const char *stream = getenv("JOURNAL_STREAM");
+    if (stream != NULL && fstat(STDERR_FILENO, &st) == 0) {
+        (void)snprintf(own, sizeof(own), "%llu:%llu", (unsigned long long)st.st_dev, (unsigned long long)st.st_ino);
+        to_journal = strcmp(stream, own) == 0;
+    }
+}
+
+const char *log_priority(enum log_level level)
+{
+    static const char *const priorities[] = {
+        [LOG_LEVEL_DEBUG] = "<7>", [LOG_LEVEL_INFO] = "<6>", [LOG_LEVEL_WARN] = "<4>", [LOG_LEVEL_ERROR] = "<3>"};
+    if (!to_journal) {
+        return "";
+    }
+    return priorities[level];
 }
 
 static void log_put(struct line *l, const char *p, size_t n)
@@ -265,7 +292,7 @@ static void put_field(struct line *l, struct log_field f)
         return;
     }
     l->full = false;
-    if (l->n > 1) {
+    if (l->b[l->n - 1] != '{') {
         put_str(l, ",");
     }
     put_quoted(l, slice_str(f.key));
@@ -301,10 +328,11 @@ static void format_time(char out[25], uint64_t ms)
 size_t log_line_make(char out[LOG_LINE_BYTES_MAX], enum log_level level, const char *event, const char *text,
                      const struct log_field *fields, size_t n)
 {
-    struct line l = {.b = out, .n = 1};
+    struct line l = {.b = out};
     char ts[25];
     format_time(ts, clock_wall_ms(clock_system()));
-    l.b[0] = '{';
+    put_str(&l, log_priority(level));
+    put_str(&l, "{");
     put_field(&l, log_field_str("ts", ts));
     put_field(&l, log_field_str("level", level_names[level]));
     put_field(&l, log_field_str("event", event));

@@ -49,6 +49,12 @@ MUST_CHECK enum err log_level_parse(struct slice name, enum log_level *out);
 void log_write(enum log_level level, const char *event, const char *text, const struct log_field *fields, size_t n);
 int log_enabled(enum log_level level);
 
+/* If stderr is systemd's journal ($JOURNAL_STREAM), each line from now on begins with its priority, "<4>", which the
+ * journal takes off (sd-daemon(3)). Call it before threads run. */
+void log_journal_detect(void);
+/* That beginning, for lines that are written to stderr otherwise. Empty without the journal. */
+const char *log_priority(enum log_level level);
+
 /* Before log_start the thread that logs writes to stderr, and waits for its reader. After it a thread of its own
  * writes, from 1 MiB of memory, and no other thread waits. Lines that find the memory full are dropped and counted
  * (pillarbox_log_dropped_total), and a line log.dropped says so as soon as there is room. What was logged before
