@@ -7,8 +7,7 @@
 #include "proto/base/clock.h"
 #include "proto/base/mem.h"
 #include "proto/base/minmax.h"
-
-#define WAIT_MS_MAX 60000
+#include "proto/base/pulse.h"
 
 static _Thread_local struct loop *current;
 
@@ -99,7 +98,7 @@ static uint64_t wait_ms(struct loop *l)
         return 0;
     }
     uint64_t ms = wheel_wait_ms(&l->wheel, l->now_ms);
-    return u64_min(ms, WAIT_MS_MAX);
+    return u64_min(ms, PULSE_MS_MAX);
 }
 
 /* Deferred work comes last, as it deals with what tasks, timers and fibers have done to a connection (conn_turn). */
@@ -114,8 +113,10 @@ static void round_run(struct loop *l)
 
 void loop_run(struct loop *l)
 {
+    struct pulse pulse;
     ASSERT(current == NULL);
     current = l;
+    pulse_begin(&pulse, "event loop");
     io_start(l->io);
     l->now_ms = clock_mono_ms(clock_system());
     while (!loop_stopping(l)) {
@@ -123,9 +124,11 @@ void loop_run(struct loop *l)
         io_wait(l->io, wait_ms(l));
         l->now_ms = clock_mono_ms(clock_system());
         io_report(l->io);
+        pulse_beat(&pulse);
     }
     round_run(l); /* what was posted before the stop still runs */
     io_finish(l->io);
+    pulse_end(&pulse);
     current = NULL;
 }
 
