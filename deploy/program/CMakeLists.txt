@@ -5,7 +5,8 @@ pb_library(pb_cluster_tls SOURCES ${CMAKE_CURRENT_SOURCE_DIR}/cluster_tls.c ${CM
 
 pb_library(pb_zone DIRS deploy/program/zone LINK pb_dns pb_sign)
 
-file(GLOB program_sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*.c)
+file(GLOB program_sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*.c ${CMAKE_CURRENT_SOURCE_DIR}/manual/*.c
+     ${CMAKE_CURRENT_SOURCE_DIR}/service/*.c)
 list(FILTER program_sources EXCLUDE REGEX "/(config|config_file|config_keys|ctl_time|cluster_tls)\.c$") # libraries of their own
 add_executable(pillarbox ${program_sources})
 set_target_properties(pillarbox PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/program)

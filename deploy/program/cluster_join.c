@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "deploy/program/roles.h"
+#include "deploy/program/service/notify.h"
 #include "proto/base/arena.h"
 #include "proto/base/clock.h"
 #include "proto/base/log.h"
@@ -232,7 +233,7 @@ static enum err try_seeds(struct join *j, struct buf *why)
             return join_adopt(j, &id, why);
         }
         say_refusal(j, seed, e);
-        if (signals_poll(0) == SIGNAL_STOP) {
+        if (signals_stop_wait(0)) {
             return ERR_SHUTDOWN;
         }
     }
@@ -288,7 +289,7 @@ static enum err wait_identity(struct join *j, struct buf *why)
         if (c->cluster_seeds[0] != '\0') {
             TRY(try_seeds(j, why));
         }
-        if (!has_identity(c->data_dir) && signals_poll(POLL_MS) == SIGNAL_STOP) {
+        if (!has_identity(c->data_dir) && signals_stop_wait(POLL_MS)) {
             return ERR_SHUTDOWN;
         }
     }
@@ -299,11 +300,13 @@ enum err cluster_wait(const struct config *c, const struct rpc_tls *tls, struct 
 {
     struct join j = {.cfg = c, .tls = tls, .said = OK};
     TRY(join_init(&j, c, why));
-    log_info("cluster.wait",
-             c->cluster_seeds[0] != '\0'
-                 ? "waits for `pillarbox ctl node add` on the cluster, or `pillarbox ctl cluster init` here"
-                 : "waits for `pillarbox ctl cluster init` here",
-             LOG_STR("data_dir", c->data_dir), LOG_STR("peer", j.self.peer), LOG_STR("seeds", c->cluster_seeds));
+    const char *waits = "waits for `pillarbox ctl cluster init` here";
+    if (c->cluster_seeds[0] != '\0') {
+        waits = "waits for `pillarbox ctl node add` on the cluster, or `pillarbox ctl cluster init` here";
+    }
+    notify_status(waits, slice_str(""));
+    log_info("cluster.wait", waits, LOG_STR("data_dir", c->data_dir), LOG_STR("peer", j.self.peer),
+             LOG_STR("seeds", c->cluster_seeds));
     arena_init(&j.arena, ARENA_BYTES);
     enum err e = wait_identity(&j, why);
     arena_fini(&j.arena);

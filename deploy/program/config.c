@@ -273,7 +273,8 @@ static bool is_of_a_service(struct slice name)
 static bool env_known(struct slice variable)
 {
     char name[128];
-    if (slice_eq_str(variable, "PILLARBOX_FAULT") || is_of_a_service(variable)) {
+    if (slice_eq_str(variable, "PILLARBOX_FAULT") || slice_eq_str(variable, "PILLARBOX_ETC") ||
+        is_of_a_service(variable)) {
         return true;
     }
     for (size_t i = 0; i < config_keys_n; i++) {
@@ -399,19 +400,26 @@ static enum err value_print(const struct config *c, const struct config_key *k, 
     return ERR_INVAL;
 }
 
-enum err config_print(const struct config *c, struct buf *out)
+void config_key_facts(const struct config_key *k, char out[CONFIG_FACTS_BYTES_MAX])
 {
     char env[128];
     char allowed[200];
+    env_name(k->key, env, sizeof(env));
+    allowed_text(k, allowed, sizeof(allowed));
+    snprintf(out, CONFIG_FACTS_BYTES_MAX, "Allowed: %s. Default: %s. Environment: %s", allowed,
+             k->fallback[0] != '\0' ? k->fallback : "empty", env);
+}
+
+enum err config_print(const struct config *c, struct buf *out)
+{
+    char facts[CONFIG_FACTS_BYTES_MAX];
     for (size_t i = 0; i < config_keys_n; i++) {
         const struct config_key *k = &config_keys[i];
-        env_name(k->key, env, sizeof(env));
-        allowed_text(k, allowed, sizeof(allowed));
+        config_key_facts(k, facts);
         if (i > 0) {
             TRY(buf_append_u8(out, '\n'));
         }
-        TRY(buf_printf(out, "# %s\n# Allowed: %s. Default: %s. Environment: %s\n%s: ", k->doc, allowed,
-                       k->fallback[0] != '\0' ? k->fallback : "empty", env, k->key));
+        TRY(buf_printf(out, "# %s\n# %s\n%s: ", k->doc, facts, k->key));
         TRY(value_print(c, k, out));
         TRY(buf_append_u8(out, '\n'));
     }

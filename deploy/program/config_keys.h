@@ -25,6 +25,10 @@ struct config_key {
 extern const struct config_key config_keys[];
 extern const size_t config_keys_n;
 
+/* Writes what a key allows, its default and its variable, as sentences. */
+#define CONFIG_FACTS_BYTES_MAX 512
+void config_key_facts(const struct config_key *k, char out[CONFIG_FACTS_BYTES_MAX]);
+
 #ifdef __cplusplus
 }
 #endif

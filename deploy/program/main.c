@@ -1,119 +1,85 @@
-/* The one executable: picks the role, loads the configuration, runs. */
+/* The one executable: picks the command and runs it. */
 #include <fcntl.h>
-#include <getopt.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
-#include "deploy/program/ctl.h"
+#include "deploy/program/launch.h"
+#include "deploy/program/manual/completion.h"
+#include "deploy/program/manual/manual.h"
 #include "deploy/program/roles.h"
 #include "proto/base/fault.h"
 #include "proto/base/log.h"
-#include "proto/base/scope.h"
 
-static const char usage_text[] = "usage: pillarbox ROLE [--config FILE] [--set KEY=VALUE]... [arguments]\n"
-                                 "\n"
-                                 "  all        storage and frontends in one process\n"
-                                 "  storage    a storage node\n"
-                                 "  frontend   SMTP, submission, LMTP, POP3 and IMAP frontends, and the relay\n"
-                                 "  relay      only the relay, which sends queued mail to other servers\n"
-                                 "  ctl ...    the operator's tool; `pillarbox ctl help` lists its commands\n"
-                                 "  config     prints the effective configuration with every key's documentation\n"
-                                 "  version    prints the version\n";
+#define CONFIG_ARGS "[--config FILE] [--set KEY=VALUE]..."
 
-struct role {
-    const char *name;
-    int (*run)(const struct config *c);
+static int version_run(const struct command *self, int argc, char **argv)
+{
+    (void)self;
+    (void)argc;
+    (void)argv;
+    puts("pillarbox " PB_VERSION);
+    return 0;
+}
+
+const struct command commands[] = {
+    {"all", CONFIG_ARGS, "storage and frontends in one process", NULL, launch_role, role_all},
+    {"storage", CONFIG_ARGS, "a storage node", NULL, launch_role, role_storage},
+    {"frontend", CONFIG_ARGS, "SMTP, submission, LMTP, POP3 and IMAP frontends, and the relay", NULL, launch_role,
+     role_frontend},
+    {"relay", CONFIG_ARGS, "only the relay, which sends queued mail to other servers", NULL, launch_role, role_relay},
+    {"ctl", CONFIG_ARGS " [--data DIR | --node URL] COMMAND ...",
+     "the operator's tool; `pillarbox ctl help` lists its commands", NULL, launch_ctl, NULL},
+    {"config", CONFIG_ARGS, "prints the effective configuration with every key's documentation", NULL, launch_config,
+     NULL},
+    {"manual", "pillarbox.8|pillarbox-ctl.8|pillarbox.yaml.5", "prints a manual page, as roff", NULL, manual_run, NULL},
+    {"completion", "bash|zsh|fish", "prints a script that completes these commands in a shell", NULL, completion_run,
+     NULL},
+    {"version", "", "prints the version", NULL, version_run, NULL},
+    {NULL},
 };
 
-static const struct role roles[] = {
-    {"all", role_all},     {"storage", role_storage}, {"frontend", role_frontend},
-    {"relay", role_relay}, {"config", role_config},
-};
-
-/* Reads the options that every role has. Returns the index of the first argument left, -1 for wrong ones, 0 when help
- * was asked for. */
-static int options_parse(int argc, char **argv, struct config_options *o)
+const struct command *command_find(const char *name)
 {
-    static const struct option longs[] = {{"config", required_argument, NULL, 'c'},
-                                          {"set", required_argument, NULL, 's'},
-                                          {"help", no_argument, NULL, 'h'},
-                                          {NULL, 0, NULL, 0}};
-    int got;
-    while ((got = getopt_long(argc, argv, "+c:s:h", longs, NULL)) != -1) {
-        if (got == 'c') {
-            o->file = optarg;
-        } else if (got == 's' && o->n_sets < CONFIG_SETS_MAX) {
-            o->sets[o->n_sets++].assignment = optarg;
-        } else {
-            if (got == 'h') {
-                return 0;
-            }
-            return -1;
+    for (const struct command *c = commands; c->name != NULL; c++) {
+        if (strcmp(c->name, name) == 0) {
+            return c;
         }
     }
-    return optind;
+    return NULL;
 }
 
-/* ctl's commands have options of their own, so only --config and --set are removed. */
-static void ctl_options_parse(int *argc, char **argv, struct config_options *o)
+static void commands_print(FILE *out)
 {
-    const char *value;
-    while ((value = ctl_option(argc, argv, "--config")) != NULL) {
-        o->file = value;
+    fputs("usage: pillarbox COMMAND " CONFIG_ARGS " [arguments]\n\n", out);
+    for (const struct command *c = commands; c->name != NULL; c++) {
+        fprintf(out, "  %-10s %s\n", c->name, c->help);
     }
-    while (o->n_sets < CONFIG_SETS_MAX && (value = ctl_option(argc, argv, "--set")) != NULL) {
-        o->sets[o->n_sets++].assignment = value;
-    }
+    fputs("\n`pillarbox COMMAND --help` says more.\n", out);
 }
 
-static int run_role(const struct config *c, int (*run)(const struct config *))
+static bool is_help(const char *word)
 {
-    log_start();
-    int rc = run(c);
-    log_stop();
-    return rc;
+    return strcmp(word, "--help") == 0 || strcmp(word, "-h") == 0;
 }
 
-/* Logs the warnings of the configuration, one a line. */
-static void warnings_say(const struct buf *said, bool to_person)
+static int command_run(const struct command *c, int argc, char **argv)
 {
-    struct slice rest = buf_slice(said);
-    while (rest.n > 0) {
-        struct slice line = slice_sub(rest, 0, slice_find(rest, '\n'));
-        if (to_person) {
-            fprintf(stderr, "pillarbox: warning: %.*s\n", (int)line.n, (const char *)line.p);
-        } else {
-            log_warn("config.warning", "the configuration may not be what was meant", LOG_SLICE("what", line));
+    /* ctl has help for each of its commands, and completion is given any words that were typed. */
+    bool own_help = c->run == launch_ctl || (c->run == completion_run && argc > 1);
+    for (int i = 0; i < argc && !own_help; i++) {
+        if (is_help(argv[i])) {
+            manual_help_print(c);
+            return 0;
         }
-        rest = slice_sub(rest, line.n + 1, rest.n);
     }
-}
-
-static int with_config(const struct config_options *o, int (*run)(const struct config *), int argc, char **argv)
-{
-    struct config c;
-    enum log_level level;
-    SCOPED_BUF(why, 64 * 1024);
-    enum err e = config_load(&c, o->file, o->sets, o->n_sets, &why);
-    if (e != OK) {
-        struct slice w = buf_slice(&why);
-        fprintf(stderr, "pillarbox: the configuration was refused\n%.*s", (int)w.n, (const char *)w.p);
+    int rc = c->run(c, argc, argv);
+    if (rc == COMMAND_USAGE) {
+        fprintf(stderr, "usage: pillarbox %s %s\n", c->name, c->args);
         return 2;
     }
-    if (log_level_parse(slice_str(c.log_level), &level) == OK) {
-        log_set_level(level);
-    }
-    int rc;
-    if (run != NULL) {
-        warnings_say(&why, run == role_config);
-        rc = run_role(&c, run);
-    } else { /* ctl does not warn; the server does */
-        rc = ctl_main(&c, o, argc, argv);
-    }
-    config_fini(&c);
     return rc;
 }
 
@@ -146,48 +112,28 @@ static enum err faults_arm(void)
 
 int main(int argc, char **argv)
 {
-    struct config_options o = {0};
     standard_fds_open();
+    log_journal_detect();
     signal(SIGXFSZ, SIG_IGN); /* so that a file at its size limit (ulimit -f) is handled like a full disk */
     if (faults_arm() != OK) {
         return 2;
     }
     if (argc < 2) {
-        fputs(usage_text, stderr);
+        commands_print(stderr);
         return 2;
     }
-    if (strcmp(argv[1], "help") == 0 || strcmp(argv[1], "--help") == 0 || strcmp(argv[1], "-h") == 0) {
-        fputs(usage_text, stdout);
+    if (strcmp(argv[1], "help") == 0 || is_help(argv[1])) {
+        commands_print(stdout);
         return 0;
     }
-    if (strcmp(argv[1], "version") == 0 || strcmp(argv[1], "--version") == 0) {
-        puts("pillarbox " PB_VERSION);
-        return 0;
+    if (strcmp(argv[1], "--version") == 0) {
+        return version_run(NULL, 0, NULL);
     }
-    if (strcmp(argv[1], "ctl") == 0) {
-        argc -= 2;
-        ctl_options_parse(&argc, argv + 2, &o);
-        return with_config(&o, NULL, argc, argv + 2);
-    }
-    int first = options_parse(argc - 1, argv + 1, &o);
-    if (first == 0) {
-        fputs(usage_text, stdout);
-        return 0;
-    }
-    if (first < 0) {
-        fputs(usage_text, stderr);
+    const struct command *c = command_find(argv[1]);
+    if (c == NULL) {
+        fprintf(stderr, "pillarbox: unknown role '%s'\n\n", argv[1]);
+        commands_print(stderr);
         return 2;
     }
-    argc -= 1 + first;
-    for (size_t i = 0; i < sizeof(roles) / sizeof(roles[0]); i++) {
-        if (strcmp(argv[1], roles[i].name) == 0) {
-            if (argc > 0) {
-                fprintf(stderr, "pillarbox %s: unexpected argument '%s'\n", roles[i].name, argv[1 + first]);
-                return 2;
-            }
-            return with_config(&o, roles[i].run, 0, NULL);
-        }
-    }
-    fprintf(stderr, "pillarbox: unknown role '%s'\n\n%s", argv[1], usage_text);
-    return 2;
+    return command_run(c, argc - 2, argv + 2);
 }

@@ -1,10 +1,16 @@
 #include "deploy/program/cluster_join.h"
 #include "deploy/program/roles.h"
+#include "deploy/program/service/service.h"
+#include "proto/base/explain.h"
 #include "proto/base/log.h"
 #include "proto/base/scope.h"
 
 static enum err all_start(const struct config *c, struct storage *storage, struct frontend **out_front, struct buf *why)
 {
+    if (cluster_must_wait(c)) {
+        return EXPLAIN(why, ERR_INVAL,
+                       "cluster.start = wait is for the role storage, or for a data directory that has an identity");
+    }
     TRY(storage_tls(c, storage, why));
     TRY(storage_start(c, true, storage, why));
     return frontend_start(c, INPROC_RPC_URL, INPROC_PUB_URL, out_front, why);
@@ -14,28 +20,19 @@ int role_all(const struct config *c)
 {
     struct storage storage = {.node = NULL};
     struct frontend *front = NULL;
-    if (cluster_must_wait(c)) {
-        log_error("all.start",
-                  "cluster.start = wait is for the role storage, or for a data directory that has an identity");
-        return 1;
-    }
-    signals_block();
     SCOPED_BUF(why, 4096);
     enum err e = all_start(c, &storage, &front, &why);
     if (e != OK) {
-        if (e != ERR_SHUTDOWN) {
-            log_error("all.start", "could not start", LOG_SLICE("why", buf_slice(&why)), LOG_ERR(e));
-        }
         storage_stop(&storage);
         if (e == ERR_SHUTDOWN) {
             return 0;
         }
+        service_failed(&why, e);
+        log_error("all.start", "could not start", LOG_SLICE("why", buf_slice(&why)), LOG_ERR(e));
         return 1;
     }
     log_info("all.ready", "storage and frontends serve", LOG_STR("data_dir", c->data_dir));
-    while (signals_wait()) {
-        frontend_reload(front);
-    }
+    service_run(&(struct service){.config = c, .user = front, .ready = frontend_ready, .reload = frontend_reload});
     log_info("all.stop", "draining");
     frontend_stop(front);
     storage_stop(&storage);

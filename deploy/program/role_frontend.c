@@ -12,6 +12,7 @@
 #include "deploy/program/cluster_tls.h"
 #include "deploy/program/open_ports.h"
 #include "deploy/program/roles.h"
+#include "deploy/program/service/service.h"
 #include "proto/base/log.h"
 #include "proto/base/mem.h"
 #include "proto/base/scope.h"
@@ -196,7 +197,7 @@ static void protocols_make(struct frontend *f)
     f->pop3.idle_ms = c->pop3_idle_ms;
 }
 
-static bool role_frontend_ready(void *user)
+bool frontend_ready(void *user)
 {
     struct frontend *f = user;
     return backend_ready(f->backend);
@@ -321,7 +322,7 @@ enum err frontend_start(const struct config *c, const char *rpc_urls, const char
     }
     f->config = c;
     open_ports_frontend(c);
-    f->admin = (struct admin_config){.ready = role_frontend_ready, .notes = role_frontend_notes, .user = f};
+    f->admin = (struct admin_config){.ready = frontend_ready, .notes = role_frontend_notes, .user = f};
     enum err e = parts_start(f, rpc_urls, pub_url, why);
     if (e != OK) {
         frontend_free(f);
@@ -331,8 +332,9 @@ enum err frontend_start(const struct config *c, const char *rpc_urls, const char
     return OK;
 }
 
-void frontend_reload(struct frontend *f)
+void frontend_reload(void *user)
 {
+    struct frontend *f = user;
     SCOPED_BUF(why, 4096);
     enum err e = certificates_reload(f->certificates, f->config, &why);
     (void)e; /* logged */
@@ -348,17 +350,15 @@ void frontend_stop(struct frontend *f)
 int role_frontend(const struct config *c)
 {
     struct frontend *f = NULL;
-    signals_block();
     SCOPED_BUF(why, 4096);
     enum err e = frontend_start(c, c->frontend_storage, c->frontend_events, &f, &why);
     if (e != OK) {
+        service_failed(&why, e);
         log_error("frontend.start", "the frontend could not start", LOG_SLICE("why", buf_slice(&why)), LOG_ERR(e));
         return 1;
     }
     log_info("frontend.ready", "frontend serves", LOG_STR("storage", c->frontend_storage));
-    while (signals_wait()) {
-        frontend_reload(f);
-    }
+    service_run(&(struct service){.config = c, .user = f, .ready = frontend_ready, .reload = frontend_reload});
     log_info("frontend.stop", "draining");
     frontend_stop(f);
     log_info("frontend.stopped", "stopped");

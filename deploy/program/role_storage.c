@@ -7,6 +7,8 @@
 #include "deploy/program/cluster_tls.h"
 #include "deploy/program/open_ports.h"
 #include "deploy/program/roles.h"
+#include "deploy/program/service/notify.h"
+#include "deploy/program/service/service.h"
 #include "proto/base/log.h"
 #include "proto/base/scope.h"
 #include "storage/node/node.h"
@@ -55,14 +57,16 @@ static enum err node_start_when_space(const struct node_config *cfg, struct node
 {
     bool said = false;
     enum err e;
+    notify_status("opening the store", slice_str(cfg->data_dir));
     while ((e = node_start(cfg, out, why)) == ERR_FULL) {
         if (!said) {
             log_warn("storage.full", "no space to open the store; it is tried again until there is some",
                      LOG_SLICE("why", buf_slice(why)));
+            notify_status("waiting for room on the disk", buf_slice(why));
             said = true;
         }
         buf_reset(why);
-        if (signals_poll(FULL_POLL_MS) == SIGNAL_STOP) {
+        if (signals_stop_wait(FULL_POLL_MS)) {
             return ERR_SHUTDOWN;
         }
     }
@@ -193,22 +197,27 @@ static enum err role_start(const struct config *c, struct storage_role *r, struc
     return storage_start(c, false, &r->storage, why);
 }
 
+static void storage_reload(void *user)
+{
+    (void)user;
+    log_info("storage.reload", "nothing to reload in a storage node");
+}
+
 static enum err role_run(const struct config *c)
 {
     struct storage_role r = {0};
     SCOPED_BUF(why, 4096);
     enum err e = role_start(c, &r, &why);
     if (e != OK && e != ERR_SHUTDOWN) {
-        log_error("storage.start", "the storage node could not start", LOG_SLICE("why", buf_slice(&why)), LOG_ERR(e));
         role_stop(&r);
+        service_failed(&why, e);
+        log_error("storage.start", "the storage node could not start", LOG_SLICE("why", buf_slice(&why)), LOG_ERR(e));
         return e;
     }
     if (e == OK) {
         log_info("storage.ready", "storage node serves", LOG_STR("data_dir", c->data_dir),
                  LOG_STR("listen", c->storage_listen));
-        while (signals_wait()) {
-            log_info("storage.reload", "nothing to reload in a storage node");
-        }
+        service_run(&(struct service){.config = c, .user = &r, .ready = role_storage_ready, .reload = storage_reload});
     }
     log_info("storage.stop", "stopping");
     role_stop(&r);
@@ -221,9 +230,9 @@ int role_storage(const struct config *c)
         log_error(
             "storage.config", "storage.listen or storage.publish is empty: no frontend could use this node",
             LOG_STR("remedy", "--set storage.listen=tcp://127.0.0.1:2100 --set storage.publish=tcp://127.0.0.1:2101"));
+        notify_status("could not start", slice_str("storage.listen or storage.publish is empty"));
         return 1;
     }
-    signals_block();
     enum err e = role_run(c);
     if (e != OK && e != ERR_SHUTDOWN) {
         return 1;

@@ -30,7 +30,9 @@ MUST_CHECK enum err storage_start(const struct config *c, bool in_process, struc
 void storage_stop(struct storage *s);
 MUST_CHECK enum err frontend_start(const struct config *c, const char *rpc_urls, const char *pub_url,
                                    struct frontend **out, struct buf *why);
-void frontend_reload(struct frontend *f);
+/* For struct service; the argument is the frontend. */
+bool frontend_ready(void *user);
+void frontend_reload(void *user);
 void frontend_stop(struct frontend *f);
 
 /* --- a frontend's relays; nothing without relay.enabled --- */
@@ -58,9 +60,9 @@ uint64_t files_limit_raise(void);
 
 /* Blocks the signals in this thread, and so in all threads that it starts. Call this first. */
 void signals_block(void);
-/* Waits: true for SIGHUP (reload), false for SIGTERM and SIGINT. */
-bool signals_wait(void);
-/* The same, for at most this long. */
+/* Waits at most this long for SIGTERM or SIGINT. A SIGHUP stays pending until the role serves. */
+bool signals_stop_wait(unsigned ms);
+/* Waits at most this long for any of the three. */
 enum signals_seen { SIGNAL_NONE, SIGNAL_RELOAD, SIGNAL_STOP };
 enum signals_seen signals_poll(unsigned ms);
 

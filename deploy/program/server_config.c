@@ -6,10 +6,19 @@
 #include <unistd.h>
 
 #include "proto/base/log.h"
+#include "proto/base/piece.h"
 #include "proto/base/scope.h"
 
 #define NOTE_NAME "running.yaml"
 #define NOTE_BYTES_MAX (1024 * 1024)
+
+void server_config_warn(struct slice warnings)
+{
+    while (warnings.n > 0) {
+        struct slice line = piece_cut(&warnings, '\n');
+        log_warn("config.warning", "the configuration may not be what was meant", LOG_SLICE("what", line));
+    }
+}
 
 static enum err note_write(const struct config *c, const char *path)
 {
@@ -49,6 +58,9 @@ enum err server_config_load(const struct config_options *o, const char *data_dir
         if (access(path, F_OK) == 0) {
             file = path;
         }
+    }
+    if (file == NULL) {
+        file = o->installed;
     }
     return config_load(out, file, o->sets, o->n_sets, why);
 }

@@ -10,14 +10,17 @@
 /* --config and --set of the command line. */
 struct config_options {
     const char *file;
+    const char *installed; /* the file that was found without --config (installed.h), or NULL */
     struct config_override sets[CONFIG_SETS_MAX];
     size_t n_sets;
 };
 
+/* Logs the warnings of config_load, one a line. */
+void server_config_warn(struct slice warnings);
 /* Logs a warning if it cannot. */
 void server_config_note(const struct config *c);
-/* As config_load. Without --config it takes the file that was noted in data_dir, if there is one. data_dir may be NULL.
- */
+/* As config_load. Without --config it takes the file that was noted in data_dir, if there is one, else the
+ * installed one. data_dir may be NULL. */
 MUST_CHECK enum err server_config_load(const struct config_options *o, const char *data_dir, struct config *out,
                                        struct buf *why);
 

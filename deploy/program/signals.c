@@ -3,38 +3,46 @@
 
 #include "deploy/program/roles.h"
 
-static void signals_set(sigset_t *set)
+static void stop_signals(sigset_t *set)
 {
     sigemptyset(set);
     sigaddset(set, SIGTERM);
     sigaddset(set, SIGINT);
+}
+
+static void all_signals(sigset_t *set)
+{
+    stop_signals(set);
     sigaddset(set, SIGHUP);
 }
 
 void signals_block(void)
 {
     sigset_t set;
-    signals_set(&set);
+    all_signals(&set);
     pthread_sigmask(SIG_BLOCK, &set, NULL);
     signal(SIGPIPE, SIG_IGN);
 }
 
-bool signals_wait(void)
+/* Returns the signal, or -1. */
+static int signal_take(const sigset_t *set, unsigned ms)
+{
+    const struct timespec ts = {.tv_sec = ms / 1000, .tv_nsec = (long)(ms % 1000) * 1000000};
+    return sigtimedwait(set, NULL, &ts);
+}
+
+bool signals_stop_wait(unsigned ms)
 {
     sigset_t set;
-    int sig = 0;
-    signals_set(&set);
-    while (sigwait(&set, &sig) != 0) {
-    }
-    return sig == SIGHUP;
+    stop_signals(&set);
+    return signal_take(&set, ms) > 0;
 }
 
 enum signals_seen signals_poll(unsigned ms)
 {
     sigset_t set;
-    struct timespec ts = {.tv_sec = ms / 1000, .tv_nsec = (long)(ms % 1000) * 1000000};
-    signals_set(&set);
-    int sig = sigtimedwait(&set, NULL, &ts);
+    all_signals(&set);
+    int sig = signal_take(&set, ms);
     if (sig < 0) {
         return SIGNAL_NONE;
     }

@@ -1,0 +1,25 @@
+/* The table of what follows `pillarbox` on the command line. The usage, the manual and the completion are made from
+ * it. */
+#ifndef DEPLOY_PROGRAM_COMMANDS_H
+#define DEPLOY_PROGRAM_COMMANDS_H
+
+#include "deploy/program/server_config.h"
+
+struct command {
+    const char *name;
+    const char *args; /* as in struct ctl_cmd */
+    const char *help; /* one line */
+    const char *more; /* for --help and the manual; paragraphs end with "\n". May be NULL. */
+    /* argv[0] is the first argument. Returns the exit status, or COMMAND_USAGE. */
+    int (*run)(const struct command *self, int argc, char **argv);
+    int (*role)(const struct config *c); /* for commands that serve */
+};
+
+#define COMMAND_USAGE (-1)
+
+/* Ends with a row without a name. */
+extern const struct command commands[];
+/* NULL: there is none. */
+const struct command *command_find(const char *name);
+
+#endif /* DEPLOY_PROGRAM_COMMANDS_H */

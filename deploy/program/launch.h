@@ -1,0 +1,11 @@
+/* The commands that load a configuration and run with it: the roles, `config` and `ctl`. Rows of commands.h. */
+#ifndef DEPLOY_PROGRAM_LAUNCH_H
+#define DEPLOY_PROGRAM_LAUNCH_H
+
+#include "deploy/program/commands.h"
+
+int launch_role(const struct command *self, int argc, char **argv);
+int launch_config(const struct command *self, int argc, char **argv);
+int launch_ctl(const struct command *self, int argc, char **argv);
+
+#endif /* DEPLOY_PROGRAM_LAUNCH_H */
