@@ -3,16 +3,17 @@
 #ifndef DEPLOY_PROGRAM_COMMANDS_H
 #define DEPLOY_PROGRAM_COMMANDS_H
 
-#include "deploy/program/server_config.h"
+#include "deploy/program/service/service.h"
 
 struct command {
     const char *name;
     const char *args; /* as in struct ctl_cmd */
     const char *help; /* one line */
     const char *more; /* for --help and the manual; paragraphs end with "\n". May be NULL. */
-    /* argv[0] is the first argument. Returns the exit status, or COMMAND_USAGE. */
+    /* argv[0] is the first argument; the command's name and the program's stand before it. Returns the exit status, or
+     * COMMAND_USAGE. */
     int (*run)(const struct command *self, int argc, char **argv);
-    int (*role)(const struct config *c); /* for commands that serve */
+    int (*role)(struct service *s); /* for commands that serve */
 };
 
 #define COMMAND_USAGE (-1)

@@ -359,6 +359,55 @@ void config_fini(struct config *c)
     arena_fini(&c->arena);
 }
 
+/* --- comparing and copying --- */
+
+const char *config_text(const struct config *c, const struct config_key *k)
+{
+    return *(const char *const *)((const char *)c + k->offset);
+}
+
+static bool is_text(const struct config_key *k)
+{
+    return k->kind == CONFIG_STR || k->kind == CONFIG_ENUM;
+}
+
+static size_t number_bytes(const struct config_key *k)
+{
+    if (k->kind == CONFIG_BOOL) {
+        return sizeof(bool);
+    }
+    return sizeof(uint64_t);
+}
+
+bool config_differs(const struct config *a, const struct config *b, const struct config_key *k)
+{
+    if (is_text(k)) {
+        return strcmp(config_text(a, k), config_text(b, k)) != 0;
+    }
+    return memcmp((const char *)a + k->offset, (const char *)b + k->offset, number_bytes(k)) != 0;
+}
+
+enum err config_value_copy(struct config *to, const struct config *from, const struct config_key *k)
+{
+    if (!is_text(k)) {
+        memcpy(config_field(to, k), (const char *)from + k->offset, number_bytes(k));
+    } else if (!text_set(to, k, slice_str(config_text(from, k)))) {
+        return ERR_NOMEM;
+    }
+    return OK;
+}
+
+enum err config_copy(struct config *to, const struct config *from)
+{
+    arena_init(&to->arena, FILE_BYTES_MAX);
+    for (size_t i = 0; i < config_keys_n; i++) {
+        TRY(config_value_copy(to, from, &config_keys[i]));
+    }
+    return OK;
+}
+
+/* --- printing --- */
+
 static enum err character_print(char c, struct buf *out)
 {
     if (c == '"' || c == '\\') {
@@ -406,8 +455,9 @@ void config_key_facts(const struct config_key *k, char out[CONFIG_FACTS_BYTES_MA
     char allowed[200];
     env_name(k->key, env, sizeof(env));
     allowed_text(k, allowed, sizeof(allowed));
-    snprintf(out, CONFIG_FACTS_BYTES_MAX, "Allowed: %s. Default: %s. Environment: %s", allowed,
-             k->fallback[0] != '\0' ? k->fallback : "empty", env);
+    const char *live = config_key_reload(k) != CONFIG_RELOAD_NEVER ? " `pillarbox reload` applies it." : "";
+    snprintf(out, CONFIG_FACTS_BYTES_MAX, "Allowed: %s. Default: %s.%s Environment: %s", allowed,
+             k->fallback[0] != '\0' ? k->fallback : "empty", live, env);
 }
 
 enum err config_print(const struct config *c, struct buf *out)

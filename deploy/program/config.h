@@ -163,7 +163,10 @@ struct config_override {
  * success it has warnings: a file that sets nothing, an unknown variable PILLARBOX_... */
 MUST_CHECK enum err config_load(struct config *c, const char *file, const struct config_override *sets, size_t n_sets,
                                 struct buf *why);
+/* Also for a struct of zeros, and after a failed config_load. */
 void config_fini(struct config *c);
+/* The copy needs config_fini in any case. ERR_NOMEM. */
+MUST_CHECK enum err config_copy(struct config *to, const struct config *from);
 /* A number of bytes as the file has it: "1000000", "64 MiB". ERR_INVAL. */
 MUST_CHECK enum err config_bytes_parse(const char *text, uint64_t *out);
 /* A time as the file has it: "90 s", "2h". ERR_INVAL. */

@@ -1,6 +1,6 @@
 #include "deploy/program/config_keys.h"
 
-#include "deploy/program/config.h"
+#include <fnmatch.h>
 
 #define KIB 1024ULL
 #define MIB (1024 * KIB)
@@ -148,7 +148,7 @@ const struct config_key config_keys[] = {
     MS("frontend.drain_timeout", drain_ms, "25 s", 0, HOUR,
        "After SIGTERM: how long running commands have until connections are cut."),
 
-    STR("tls.certificate", tls_certificate, "", "PEM chain, leaf first. Read again on SIGHUP. Empty: no TLS."),
+    STR("tls.certificate", tls_certificate, "", "PEM chain, leaf first. Empty: no TLS."),
     STR("tls.key", tls_key, "", "PEM private key."),
     STR("tls.more", tls_more, "", "More certificates, chosen by SNI: chain:key pairs separated by commas."),
 
@@ -306,3 +306,24 @@ const struct config_key config_keys[] = {
 };
 
 const size_t config_keys_n = sizeof(config_keys) / sizeof(config_keys[0]);
+
+/* The first pattern that fits decides. */
+static const struct {
+    const char *pattern;
+    enum config_reload reload;
+} live_keys[] = {
+    {"log_level", CONFIG_RELOAD_LOG},
+    {"*.listen", CONFIG_RELOAD_NEVER},
+    {"tls.*", CONFIG_RELOAD_CERTIFICATES},
+    {"acme.*", CONFIG_RELOAD_CERTIFICATES},
+};
+
+enum config_reload config_key_reload(const struct config_key *k)
+{
+    for (size_t i = 0; i < sizeof(live_keys) / sizeof(live_keys[0]); i++) {
+        if (fnmatch(live_keys[i].pattern, k->key, 0) == 0) {
+            return live_keys[i].reload;
+        }
+    }
+    return CONFIG_RELOAD_NEVER;
+}

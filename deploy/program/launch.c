@@ -1,5 +1,6 @@
 #include "deploy/program/launch.h"
 
+#include <errno.h>
 #include <getopt.h>
 #include <limits.h>
 #include <stdio.h>
@@ -9,7 +10,6 @@
 #include "deploy/program/installed.h"
 #include "deploy/program/roles.h"
 #include "deploy/program/service/notify.h"
-#include "deploy/program/service/service.h"
 #include "proto/base/log.h"
 #include "proto/base/piece.h"
 #include "proto/base/scope.h"
@@ -48,22 +48,20 @@ static void lines_print(const char *prefix, struct slice text)
 /* As config_load. It prints a refusal, and sets the level of the log. */
 static bool launch_load(const char *file, const struct config_options *o, struct config *out, struct buf *why)
 {
-    enum log_level level;
     if (config_load(out, file, o->sets, o->n_sets, why) != OK) {
         lines_print(log_priority(LOG_LEVEL_ERROR), slice_str("pillarbox: the configuration was refused"));
         lines_print(log_priority(LOG_LEVEL_ERROR), buf_slice(why));
         return false;
     }
-    if (log_level_parse(slice_str(out->log_level), &level) == OK) {
-        log_set_level(level);
-    }
+    server_config_level_set(out);
     return true;
 }
 
 /* --- roles --- */
 
-static int role_load_and_run(const struct command *self, const struct config_options *o)
+static int role_load_and_run(const struct command *self, struct service *s)
 {
+    const struct config_options *o = s->options;
     struct config c;
     SCOPED_BUF(why, REPORT_BYTES_MAX);
     if (!launch_load(o->file, o, &c, &why)) {
@@ -72,7 +70,9 @@ static int role_load_and_run(const struct command *self, const struct config_opt
     }
     server_config_warn(buf_slice(&why));
     log_start();
-    int rc = self->role(&c);
+    s->config = &c;
+    int rc = self->role(s);
+    s->config = NULL;
     log_stop();
     config_fini(&c);
     return rc;
@@ -84,14 +84,20 @@ int launch_role(const struct command *self, int argc, char **argv)
     if (!options_parse(self, argc, argv, &o)) {
         return COMMAND_USAGE;
     }
+    struct service s = {.name = self->name, .options = &o};
     int rc = 1;
     enum err e = service_begin();
     if (e == OK) {
-        rc = role_load_and_run(self, &o);
+        rc = role_load_and_run(self, &s);
     } else {
         log_error("service.start", "the watchdog's thread could not be made", LOG_ERR(e));
     }
     service_end();
+    if (s.restart && !signals_stop_wait(0)) {
+        execvp(argv[-2], argv - 2); /* the whole command line */
+        log_error("service.restart", "the program could not be started again", LOG_STR("why", strerror(errno)));
+        return 1;
+    }
     return rc;
 }
 

@@ -46,7 +46,7 @@ enum err listeners_check(const struct config *c, struct buf *why)
     for (size_t i = 0; i < config_keys_n; i++) {
         const struct config_key *k = &config_keys[i];
         if (is_listener(k->key)) {
-            TRY(places_add(&p, k->key, *(const char *const *)((const char *)c + k->offset), why));
+            TRY(places_add(&p, k->key, config_text(c, k), why));
         }
     }
     return server_places_check(p.list, p.n, why);

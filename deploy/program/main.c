@@ -10,6 +10,7 @@
 #include "deploy/program/manual/completion.h"
 #include "deploy/program/manual/manual.h"
 #include "deploy/program/roles.h"
+#include "deploy/program/service/reload_command.h"
 #include "proto/base/fault.h"
 #include "proto/base/log.h"
 
@@ -32,6 +33,8 @@ const struct command commands[] = {
     {"relay", CONFIG_ARGS, "only the relay, which sends queued mail to other servers", NULL, launch_role, role_relay},
     {"ctl", CONFIG_ARGS " [--data DIR | --node URL] COMMAND ...",
      "the operator's tool; `pillarbox ctl help` lists its commands", NULL, launch_ctl, NULL},
+    {"reload", "[--config FILE | --data DIR | --pid PID]", "makes a running server read its configuration again",
+     reload_command_more, reload_command_run, NULL},
     {"config", CONFIG_ARGS, "prints the effective configuration with every key's documentation", NULL, launch_config,
      NULL},
     {"manual", "pillarbox.8|pillarbox-ctl.8|pillarbox.yaml.5", "prints a manual page, as roff", NULL, manual_run, NULL},

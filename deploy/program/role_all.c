@@ -1,6 +1,5 @@
 #include "deploy/program/cluster_join.h"
 #include "deploy/program/roles.h"
-#include "deploy/program/service/service.h"
 #include "proto/base/explain.h"
 #include "proto/base/log.h"
 #include "proto/base/scope.h"
@@ -16,8 +15,9 @@ static enum err all_start(const struct config *c, struct storage *storage, struc
     return frontend_start(c, INPROC_RPC_URL, INPROC_PUB_URL, out_front, why);
 }
 
-int role_all(const struct config *c)
+int role_all(struct service *s)
 {
+    const struct config *c = s->config;
     struct storage storage = {.node = NULL};
     struct frontend *front = NULL;
     SCOPED_BUF(why, 4096);
@@ -27,12 +27,16 @@ int role_all(const struct config *c)
         if (e == ERR_SHUTDOWN) {
             return 0;
         }
-        service_failed(&why, e);
+        service_failed(s, &why, e);
         log_error("all.start", "could not start", LOG_SLICE("why", buf_slice(&why)), LOG_ERR(e));
         return 1;
     }
     log_info("all.ready", "storage and frontends serve", LOG_STR("data_dir", c->data_dir));
-    service_run(&(struct service){.config = c, .user = front, .ready = frontend_ready, .reload = frontend_reload});
+    s->data_dir = c->data_dir;
+    s->user = front;
+    s->ready = frontend_ready;
+    s->certificates_reload = frontend_reload;
+    service_run(s);
     log_info("all.stop", "draining");
     frontend_stop(front);
     storage_stop(&storage);

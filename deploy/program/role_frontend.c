@@ -12,7 +12,6 @@
 #include "deploy/program/cluster_tls.h"
 #include "deploy/program/open_ports.h"
 #include "deploy/program/roles.h"
-#include "deploy/program/service/service.h"
 #include "proto/base/log.h"
 #include "proto/base/mem.h"
 #include "proto/base/scope.h"
@@ -332,12 +331,10 @@ enum err frontend_start(const struct config *c, const char *rpc_urls, const char
     return OK;
 }
 
-void frontend_reload(void *user)
+enum err frontend_reload(void *user, const struct config *c, struct buf *why)
 {
-    struct frontend *f = user;
-    SCOPED_BUF(why, 4096);
-    enum err e = certificates_reload(f->certificates, f->config, &why);
-    (void)e; /* logged */
+    const struct frontend *f = user;
+    return certificates_reload(f->certificates, c, why);
 }
 
 void frontend_stop(struct frontend *f)
@@ -347,20 +344,28 @@ void frontend_stop(struct frontend *f)
     frontend_free(f);
 }
 
-int role_frontend(const struct config *c)
+int frontend_serve(const struct config *c, struct service *s)
 {
     struct frontend *f = NULL;
     SCOPED_BUF(why, 4096);
     enum err e = frontend_start(c, c->frontend_storage, c->frontend_events, &f, &why);
     if (e != OK) {
-        service_failed(&why, e);
+        service_failed(s, &why, e);
         log_error("frontend.start", "the frontend could not start", LOG_SLICE("why", buf_slice(&why)), LOG_ERR(e));
         return 1;
     }
     log_info("frontend.ready", "frontend serves", LOG_STR("storage", c->frontend_storage));
-    service_run(&(struct service){.config = c, .user = f, .ready = frontend_ready, .reload = frontend_reload});
+    s->user = f;
+    s->ready = frontend_ready;
+    service_run(s);
     log_info("frontend.stop", "draining");
     frontend_stop(f);
     log_info("frontend.stopped", "stopped");
     return 0;
+}
+
+int role_frontend(struct service *s)
+{
+    s->certificates_reload = frontend_reload;
+    return frontend_serve(s->config, s);
 }

@@ -42,14 +42,14 @@ void sending_stop(struct sending *s)
 }
 
 /* A frontend that serves no clients, so that it can share the frontends' configuration without their secrets. */
-int role_relay(const struct config *c)
+int role_relay(struct service *s)
 {
-    struct config alone = *c;
+    struct config alone = *s->config;
     alone.relay_enabled = true;
     alone.smtp_listen = alone.submission_listen = alone.submissions_listen = alone.lmtp_listen = "";
     alone.pop3_listen = alone.pop3s_listen = alone.imap_listen = alone.imaps_listen = "";
     alone.tls_certificate = alone.auth_key_file = "";
     alone.frontend_threads = alone.auth_threads = alone.connections_max = 1;
     alone.auth_cache_entries = 0;
-    return role_frontend(&alone);
+    return frontend_serve(&alone, s);
 }

@@ -8,7 +8,6 @@
 #include "deploy/program/open_ports.h"
 #include "deploy/program/roles.h"
 #include "deploy/program/service/notify.h"
-#include "deploy/program/service/service.h"
 #include "proto/base/log.h"
 #include "proto/base/scope.h"
 #include "storage/node/node.h"
@@ -197,35 +196,34 @@ static enum err role_start(const struct config *c, struct storage_role *r, struc
     return storage_start(c, false, &r->storage, why);
 }
 
-static void storage_reload(void *user)
+static enum err role_run(struct service *s)
 {
-    (void)user;
-    log_info("storage.reload", "nothing to reload in a storage node");
-}
-
-static enum err role_run(const struct config *c)
-{
+    const struct config *c = s->config;
     struct storage_role r = {0};
     SCOPED_BUF(why, 4096);
     enum err e = role_start(c, &r, &why);
     if (e != OK && e != ERR_SHUTDOWN) {
         role_stop(&r);
-        service_failed(&why, e);
+        service_failed(s, &why, e);
         log_error("storage.start", "the storage node could not start", LOG_SLICE("why", buf_slice(&why)), LOG_ERR(e));
         return e;
     }
     if (e == OK) {
         log_info("storage.ready", "storage node serves", LOG_STR("data_dir", c->data_dir),
                  LOG_STR("listen", c->storage_listen));
-        service_run(&(struct service){.config = c, .user = &r, .ready = role_storage_ready, .reload = storage_reload});
+        s->data_dir = c->data_dir;
+        s->user = &r;
+        s->ready = role_storage_ready;
+        service_run(s);
     }
     log_info("storage.stop", "stopping");
     role_stop(&r);
     return e;
 }
 
-int role_storage(const struct config *c)
+int role_storage(struct service *s)
 {
+    const struct config *c = s->config;
     if (c->storage_listen[0] == '\0' || c->storage_publish[0] == '\0') {
         log_error(
             "storage.config", "storage.listen or storage.publish is empty: no frontend could use this node",
@@ -233,7 +231,7 @@ int role_storage(const struct config *c)
         notify_status("could not start", slice_str("storage.listen or storage.publish is empty"));
         return 1;
     }
-    enum err e = role_run(c);
+    enum err e = role_run(s);
     if (e != OK && e != ERR_SHUTDOWN) {
         return 1;
     }

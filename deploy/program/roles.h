@@ -1,19 +1,19 @@
-/* The roles of the one executable (deploy/docs/ARCHITECTURE.md, section 2). Each takes the effective configuration,
- * runs until SIGTERM or SIGINT, drains, and returns the exit status. SIGHUP reads certificates again. */
+/* The roles of the one executable (deploy/docs/ARCHITECTURE.md, section 2). Each starts with the
+ * service's configuration, serves (service/service.h), drains, and returns the exit status. */
 #ifndef DEPLOY_PROGRAM_ROLES_H
 #define DEPLOY_PROGRAM_ROLES_H
 
-#include "deploy/program/server_config.h"
+#include "deploy/program/service/service.h"
 #include "frontend/relay/relay.h"
 
 struct node;
 struct frontend;
 struct rpc_tls;
 
-int role_all(const struct config *c);
-int role_storage(const struct config *c);
-int role_frontend(const struct config *c);
-int role_relay(const struct config *c);
+int role_all(struct service *s);
+int role_storage(struct service *s);
+int role_frontend(struct service *s);
+int role_relay(struct service *s);
 int role_config(const struct config *c);
 int ctl_main(const struct config *c, const struct config_options *options, int argc, char **argv);
 
@@ -30,10 +30,12 @@ MUST_CHECK enum err storage_start(const struct config *c, bool in_process, struc
 void storage_stop(struct storage *s);
 MUST_CHECK enum err frontend_start(const struct config *c, const char *rpc_urls, const char *pub_url,
                                    struct frontend **out, struct buf *why);
-/* For struct service; the argument is the frontend. */
+/* For struct service; the user is the frontend. */
 bool frontend_ready(void *user);
-void frontend_reload(void *user);
+MUST_CHECK enum err frontend_reload(void *user, const struct config *c, struct buf *why);
 void frontend_stop(struct frontend *f);
+/* The life of a process that is only a frontend, with c instead of the service's configuration. */
+int frontend_serve(const struct config *c, struct service *s);
 
 /* --- a frontend's relays; nothing without relay.enabled --- */
 struct sending {
@@ -62,8 +64,10 @@ uint64_t files_limit_raise(void);
 void signals_block(void);
 /* Waits at most this long for SIGTERM or SIGINT. A SIGHUP stays pending until the role serves. */
 bool signals_stop_wait(unsigned ms);
-/* Waits at most this long for any of the three. */
+/* Returns a descriptor that is readable while one of the three is pending, or -1. */
+int signals_open(void);
+/* Does not wait. */
 enum signals_seen { SIGNAL_NONE, SIGNAL_RELOAD, SIGNAL_STOP };
-enum signals_seen signals_poll(unsigned ms);
+enum signals_seen signals_take(void);
 
 #endif /* DEPLOY_PROGRAM_ROLES_H */

@@ -12,6 +12,14 @@
 #define NOTE_NAME "running.yaml"
 #define NOTE_BYTES_MAX (1024 * 1024)
 
+void server_config_level_set(const struct config *c)
+{
+    enum log_level level;
+    if (log_level_parse(slice_str(c->log_level), &level) == OK) {
+        log_set_level(level);
+    }
+}
+
 void server_config_warn(struct slice warnings)
 {
     while (warnings.n > 0) {
@@ -23,7 +31,7 @@ void server_config_warn(struct slice warnings)
 static enum err note_write(const struct config *c, const char *path)
 {
     SCOPED_BUF(text, NOTE_BYTES_MAX);
-    TRY(buf_append_str(&text, "# Written at each start, for `pillarbox ctl`. The server does not read this file.\n\n"));
+    TRY(buf_append_str(&text, "# Written by the server, for `pillarbox ctl`. The server does not read this file.\n\n"));
     TRY(config_print(c, &text));
     int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
     if (fd < 0) {

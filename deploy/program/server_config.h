@@ -15,6 +15,8 @@ struct config_options {
     size_t n_sets;
 };
 
+/* Makes log_level count. */
+void server_config_level_set(const struct config *c);
 /* Logs the warnings of config_load, one a line. */
 void server_config_warn(struct slice warnings);
 /* Logs a warning if it cannot. */

@@ -1,4 +1,5 @@
 #include <signal.h>
+#include <sys/signalfd.h>
 #include <time.h>
 
 #include "deploy/program/roles.h"
@@ -38,11 +39,18 @@ bool signals_stop_wait(unsigned ms)
     return signal_take(&set, ms) > 0;
 }
 
-enum signals_seen signals_poll(unsigned ms)
+int signals_open(void)
 {
     sigset_t set;
     all_signals(&set);
-    int sig = signal_take(&set, ms);
+    return signalfd(-1, &set, SFD_CLOEXEC);
+}
+
+enum signals_seen signals_take(void)
+{
+    sigset_t set;
+    all_signals(&set);
+    int sig = signal_take(&set, 0);
     if (sig < 0) {
         return SIGNAL_NONE;
     }

@@ -13,6 +13,7 @@ import select
 import shutil
 import signal
 import socket
+import ssl
 import subprocess
 import tempfile
 import time
@@ -20,7 +21,6 @@ import unittest
 
 import case
 import pillarbox
-import ports
 
 PATIENCE_S = 60
 WATCHDOG_S = 2
@@ -124,7 +124,8 @@ class Notify(ServiceCase):
         self.assertAlmostEqual(int(since.removeprefix("MONOTONIC_USEC=")) / 1e6, time.monotonic(), delta=PATIENCE_S)
         p.systemd.expect("READY=1")
         self.server.stop()
-        self.assertIn("EXTEND_TIMEOUT_USEC=55000000", p.systemd.expect("STOPPING=1"))
+        p.systemd.expect("STOPPING=1")
+        p.systemd.expect("EXTEND_TIMEOUT_USEC=55000000")
         self.assertNotIn("WATCHDOG=1", p.systemd.heard)
 
     def test_a_waiting_node_asks_for_time_and_the_others_do_not_wait_for_it(self):
@@ -212,8 +213,98 @@ class Finding(ServiceCase):
         self.assertRegex(self.as_nobody("ctl", "status", env=env).stderr, "ctl.sock.*sudo")
         os.chmod(self.file, 0o600)
         self.assertRegex(self.as_nobody("ctl", "status", env=env).stderr, "pillarbox.yaml.*sudo")
+        self.assertRegex(self.as_nobody("reload", env=env).stderr, "another user's.*sudo")
+        self.assertNotIn("config.reload", self.server.logs())
         self.assertIn("user add", self.as_nobody("ctl", "help", env=env).stdout)
         self.server.stop()
+
+
+class Reload(ServiceCase):
+    def reload(self, *options, status=0, env=None):
+        """The lines of the report, without the processes' names."""
+        r = run("reload", *options, env=dict(env or {}, PILLARBOX_ETC=self.etc), cwd=self.etc)
+        self.assertEqual(r.returncode, status, r.stdout + r.stderr)
+        self.reloaded = sorted(re.findall(r"^pillarbox (\w+), process", r.stdout, re.M))
+        return [line for line in r.stdout.splitlines() if not line.startswith("pillarbox ")]
+
+    def serial(self):
+        with socket.create_connection(("127.0.0.1", self.server.ports["imaps"])) as plain:
+            with ssl.create_default_context(cafile=self.server.ca).wrap_socket(plain, server_hostname="localhost") as tls:
+                return int(tls.getpeercert()["serialNumber"], 16)
+
+    def test_live_keys_are_applied_and_the_others_are_named_until_a_restart(self):
+        self.prepare({"log_level": "error"})
+        p = self.serve("all", "--set", "imap.errors_max=7", env={"PILLARBOX_SMTP_ERRORS_MAX": "7"})
+        self.assertEqual(self.reload(), ["no key has changed", "certificates were read again"])
+        self.assertNotIn("config.reload", p.log())
+        certificate, key = self.server.authority.issue("other", serial=77)
+        self.write({"log_level": "info", "tls.certificate": certificate, "tls.key": key, "hostname": "new.example.test",
+                    "auth.insecure": "false", "imap.idle_timeout": "5 min", "imap.errors_max": "8", "smtp.errors_max": "8"})
+        waiting = [f"needs a restart: {key}" for key in ("hostname", "auth.insecure", "imap.idle_timeout")]
+        self.assertEqual(self.reload()[:-1], ["applied: log_level", "applied: tls.certificate", "applied: tls.key"] + waiting)
+        self.assertEqual(self.serial(), 77)
+        self.assertEqual(self.reload("--data", self.server.data)[:-1], waiting)
+        with open(os.path.join(self.server.data, "running.yaml")) as f:
+            self.assertRegex(f.read(), '(?s)hostname: "mail.example.test".*log_level: info')
+        self.write({"hostname": "mail.example.test", "auth.insecure": "true"})
+        p.systemd.forget()
+        p.process.send_signal(signal.SIGHUP)
+        p.systemd.expect("READY=1")
+        p.terminate()
+        self.assertIn('"keys":"imap.idle_timeout"', p.log())
+        self.assertEqual((p.process.returncode, self.server.defects()), (0, []))
+
+    def test_a_mistake_changes_nothing(self):
+        self.prepare()
+        self.serve("all")
+        good, serial = dict(self.server.settings), self.serial()
+        for mistake, said in (({"imap.listn": "x"}, r"pillarbox.yaml:\d+: unknown key"), ({"tls.key": "missing"}, "missing"),
+                              ({"imap.listen": good["smtp.listen"]}, "are one address")):
+            self.server.settings = dict(good, log_level="error")
+            self.write(mistake)
+            report = self.reload(status=1)
+            self.assertRegex(report[0], "^refused: .*" + said)
+            self.assertEqual(report[1:], ["nothing was changed"])
+        self.write(dict(good))
+        self.assertEqual(self.reload()[0], "no key has changed")
+        self.assertEqual(self.serial(), serial)
+        self.server.stop()
+
+    def test_separate_roles_are_found_by_their_file_or_their_id(self):
+        self.prepare(split=True)
+        self.serve("storage")
+        frontend, relay = self.serve("frontend"), self.serve("relay", "--set", "admin.listen=")
+        self.write({"log_level": "warn"})
+        self.assertEqual(self.reload("--config", "../etc/pillarbox.yaml", env={"MAINPID": str(os.getpid())}).count("applied: log_level"), 3)
+        self.reload("--config", self.file, env={"MAINPID": str(frontend.pid)})
+        self.assertEqual(self.reloaded, ["frontend"])
+        self.assertEqual(self.reload("--pid", str(relay.pid)), ["no key has changed"])
+        self.reload("--data", self.server.data)
+        self.assertEqual(self.reloaded, ["storage"])
+        self.assertEqual(self.reload("--config", "other.yaml", status=1), [])
+        self.server.stop()
+
+
+class TakenPorts(ServiceCase):
+    def hold(self, port, host="127.0.0.1"):
+        self.enterContext(socket.create_server((host, port)))
+
+    def test_a_failed_start_names_the_holder_of_each_port(self):
+        self.prepare(split=True)
+        self.hold(self.server.ports["smtp"])
+        self.hold(self.server.ports["imaps"])
+        self.hold(self.server.ports["pop3"], "127.0.0.2")
+        self.hold(int(self.server.rpc.rpartition(":")[2]))
+        status = self.failure("frontend")
+        self.assertRegex(status, rf"is held by python\S* \(pid {os.getpid()}\)")
+        self.assertEqual(re.findall(r"port \d+ \((.*?)\)", status), ["storage.listen", "smtp.listen", "imaps.listen"])
+        self.assertIn("(storage.listen) is held by python", self.failure("storage"))
+
+    def test_another_user_learns_the_owner(self):
+        self.prepare({"log_level": "error"})
+        self.hold(self.server.ports["smtp"])
+        r = self.as_nobody("frontend", "--config", self.file, "--set", "tls.certificate=")
+        self.assertIn("(smtp.listen) is held by a process of user root", r.stderr)
 
 
 class Manual(unittest.TestCase):

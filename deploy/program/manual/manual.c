@@ -54,7 +54,7 @@ static void program_page(void)
     roff_item("SIGTERM, SIGINT", "");
     roff_text("Stop accepting clients, let running commands end, and exit.");
     roff_item("SIGHUP", "");
-    roff_text("Read the certificates again.");
+    roff_text("Do what `pillarbox reload` does, and log the outcome.");
     systemd_section();
     roff_section("EXIT STATUS");
     roff_text("0: done. 1: it failed. 2: the command line or the configuration was refused.");
@@ -128,7 +128,8 @@ static void keys_page(void)
               "Sizes are whole numbers with B, KiB, MiB, GiB or TiB, and times with ms, s, min, h or d. Several values "
               "are separated by commas. A text key without a value is empty; any other keeps its default.\n"
               "Unknown keys, values that are not allowed and an empty file are refused. `pillarbox config --config` "
-              "FILE names each mistake, or prints what is in force.");
+              "FILE names each mistake, or prints what is in force.\n"
+              "`pillarbox reload` applies the keys that say so below. All others need a restart.");
     keys_section();
     roff_section("SEE ALSO");
     roff_text("`pillarbox`(8), `pillarbox-ctl`(8)");

@@ -1,13 +1,22 @@
 #include "deploy/program/service/service.h"
 
+#include <errno.h>
+#include <poll.h>
+#include <unistd.h>
+
 #include "deploy/program/roles.h"
 #include "deploy/program/service/notify.h"
+#include "deploy/program/service/port_holders.h"
+#include "deploy/program/service/reload.h"
 #include "deploy/program/service/watchdog.h"
 #include "proto/base/clock.h"
+#include "proto/base/log.h"
+#include "proto/base/scope.h"
 
 #define READY_MS_MAX 5000
 #define READY_POLL_MS 20
 #define STATUS_POLL_MS 1000
+#define ACCEPT_PAUSE_MS 10
 #define STOP_MORE_MS 30000 /* after the drain: other nodes take over, and the store is closed */
 
 enum err service_begin(void)
@@ -26,11 +35,12 @@ void service_end(void)
     notify_close();
 }
 
-void service_failed(struct buf *why, enum err e)
+void service_failed(const struct service *s, struct buf *why, enum err e)
 {
     if (why->len == 0) {
         (void)!buf_append_str(why, err_text(e)); /* a courtesy */
     }
+    port_holders_explain(s->config, why);
     notify_status("could not start", buf_slice(why));
 }
 
@@ -55,35 +65,98 @@ static const char *status_now(const struct service *s)
     return "listening, but storage does not answer or has no leader";
 }
 
-static void service_reload(const struct service *s)
+/* --- serving --- */
+
+struct serving {
+    struct service *service;
+    struct reload reload;
+    int control; /* -1: there is none */
+    bool stop;
+};
+
+static void reloading_tell(void)
 {
     notify_send("RELOADING=1\nMONOTONIC_USEC=%llu", (unsigned long long)clock_perf_us());
-    s->reload(s->user);
-    notify_send("READY=1");
 }
 
-static void service_serve(const struct service *s)
+/* The client is -1 after SIGHUP. */
+static void serving_reload(struct serving *v, int client)
 {
-    const char *said = status_now(s);
+    SCOPED_BUF(report, CONTROL_TEXT_BYTES_MAX);
+    (void)!buf_printf(&report, "pillarbox %s, process %d:\n", v->service->name, getpid());
+    reloading_tell();
+    enum control_outcome outcome = reload_run(&v->reload, &report);
+    notify_send("READY=1");
+    if (client >= 0) {
+        control_answer(client, outcome, buf_slice(&report));
+    }
+}
+
+static void client_serve(struct serving *v)
+{
+    enum control_request request;
+    int client = control_accept(v->control, &request);
+    if (client < 0) {
+        (void)poll(NULL, 0, ACCEPT_PAUSE_MS); /* neither a stranger nor a lack of files may keep this thread busy */
+    } else if (request == CONTROL_RELOAD) {
+        serving_reload(v, client);
+    } else {
+        log_info("service.restart", "`pillarbox setup` asks for a restart");
+        control_answer(client, CONTROL_DONE, slice_str(""));
+        v->service->restart = v->stop = true;
+    }
+}
+
+/* Without the descriptor for signals, they are seen within a second. */
+static void serving_wait(struct serving *v, int signals)
+{
+    struct pollfd fds[] = {{.fd = v->control, .events = POLLIN}, {.fd = signals, .events = POLLIN}};
+    (void)poll(fds, 2, STATUS_POLL_MS);
+    enum signals_seen seen = signals_take();
+    if (seen == SIGNAL_STOP) {
+        v->stop = true;
+    } else if (seen == SIGNAL_RELOAD) {
+        serving_reload(v, -1);
+    } else if (fds[0].revents != 0) {
+        client_serve(v);
+    }
+}
+
+static void serving_run(struct serving *v)
+{
+    const char *said = status_now(v->service);
+    int signals = signals_open();
     watchdog_serving();
     notify_send("READY=1\nSTATUS=%s", said);
-    for (enum signals_seen seen = SIGNAL_NONE; seen != SIGNAL_STOP; seen = signals_poll(STATUS_POLL_MS)) {
-        if (seen == SIGNAL_RELOAD) {
-            service_reload(s);
-        }
-        const char *status = status_now(s);
+    while (!v->stop) {
+        serving_wait(v, signals);
+        const char *status = status_now(v->service);
         if (status != said) {
             said = status;
             notify_send("STATUS=%s", status);
         }
     }
+    (void)close(signals);
 }
 
-void service_run(const struct service *s)
+void service_run(struct service *s)
 {
-    if (ready_wait(s)) {
-        service_serve(s);
+    struct serving v = {.service = s, .control = control_listen(s->options->file, s->data_dir)};
+    if (v.control < 0) {
+        log_warn("service.control", "`pillarbox reload` cannot reach this process; SIGHUP does the same",
+                 LOG_STR("why", strerror(errno)));
     }
-    notify_send("STOPPING=1\nSTATUS=draining\nEXTEND_TIMEOUT_USEC=%llu",
+    reload_init(&v.reload, s);
+    if (ready_wait(s)) {
+        serving_run(&v);
+    }
+    reload_fini(&v.reload);
+    (void)close(v.control);
+    if (s->restart) {
+        reloading_tell();
+    } else {
+        notify_send("STOPPING=1");
+    }
+    notify_send("STATUS=draining\nEXTEND_TIMEOUT_USEC=%llu",
                 (unsigned long long)(s->config->drain_ms + STOP_MORE_MS) * 1000);
 }

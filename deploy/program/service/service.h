@@ -1,25 +1,31 @@
-/* What all roles do between their start and their drain: tell systemd how they are, and wait for signals. All of it
- * runs on the main thread. */
+/* What all roles do between their start and their drain: tell systemd how they are, reload, and wait for the signal to
+ * stop. All of it runs on the main thread. */
 #ifndef DEPLOY_PROGRAM_SERVICE_SERVICE_H
 #define DEPLOY_PROGRAM_SERVICE_SERVICE_H
 
 #include "deploy/program/server_config.h"
 
-/* A role that has started. */
 struct service {
+    /* The role gets these. */
+    const char *name;
+    const struct config_options *options;
     const struct config *config;
+    /* The role sets these before service_run. */
+    const char *data_dir; /* NULL: it has none */
     void *user;
-    /* What /readyz asks. */
-    bool (*ready)(void *user);
-    void (*reload)(void *user);
+    bool (*ready)(void *user); /* what /readyz asks */
+    /* As certificates_reload; ERR_UNSUPPORTED: the change needs a restart. NULL: the role has no clients. */
+    enum err (*certificates_reload)(void *user, const struct config *c, struct buf *why);
+    /* service_run sets this: after the role has stopped, the process is to start again. */
+    bool restart;
 };
 
 /* Call this first: it blocks the signals in this thread, and so in all threads that it starts. */
 MUST_CHECK enum err service_begin(void);
-/* Says why the start failed, where `systemctl status` shows it. */
-void service_failed(struct buf *why, enum err e);
+/* After the role has closed its ports. Completes the reason why the start failed, and tells systemd. */
+void service_failed(const struct service *s, struct buf *why, enum err e);
 /* Returns when the role is to drain. */
-void service_run(const struct service *s);
+void service_run(struct service *s);
 void service_end(void);
 
 #endif /* DEPLOY_PROGRAM_SERVICE_SERVICE_H */

@@ -1,0 +1,13 @@
+/* Names the programs that listen on the ports of a configuration.
+ *
+ * The kernel tells anybody the owner and the control group of each listening socket (sock_diag(7), by AF_NETLINK). The
+ * process itself is known only to root and to its own user; others learn the unit and the processes in it. */
+#ifndef DEPLOY_PROGRAM_SERVICE_PORT_HOLDERS_H
+#define DEPLOY_PROGRAM_SERVICE_PORT_HOLDERS_H
+
+#include "deploy/program/config.h"
+
+/* If the reason says that an address is in use, appends a sentence for each port of c that another process has. */
+void port_holders_explain(const struct config *c, struct buf *why);
+
+#endif /* DEPLOY_PROGRAM_SERVICE_PORT_HOLDERS_H */
