@@ -1,13 +1,13 @@
 pb_library(pb_config SOURCES ${CMAKE_CURRENT_SOURCE_DIR}/config.c ${CMAKE_CURRENT_SOURCE_DIR}/config_file.c ${CMAKE_CURRENT_SOURCE_DIR}/config_keys.c
-           ${CMAKE_CURRENT_SOURCE_DIR}/ctl_time.c LINK pb_base PkgConfig::YAML)
+           ${CMAKE_CURRENT_SOURCE_DIR}/config_edit.c ${CMAKE_CURRENT_SOURCE_DIR}/ctl_time.c LINK pb_base PkgConfig::YAML)
 
 pb_library(pb_cluster_tls SOURCES ${CMAKE_CURRENT_SOURCE_DIR}/cluster_tls.c ${CMAKE_CURRENT_SOURCE_DIR}/open_ports.c LINK pb_config pb_rpc)
 
 pb_library(pb_zone DIRS deploy/program/zone LINK pb_dns pb_sign)
 
 file(GLOB program_sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*.c ${CMAKE_CURRENT_SOURCE_DIR}/manual/*.c
-     ${CMAKE_CURRENT_SOURCE_DIR}/service/*.c)
-list(FILTER program_sources EXCLUDE REGEX "/(config|config_file|config_keys|ctl_time|cluster_tls)\.c$") # libraries of their own
+     ${CMAKE_CURRENT_SOURCE_DIR}/service/*.c ${CMAKE_CURRENT_SOURCE_DIR}/setup/*.c)
+list(FILTER program_sources EXCLUDE REGEX "/(config|config_edit|config_file|config_keys|ctl_time|cluster_tls)\.c$") # libraries of their own
 add_executable(pillarbox ${program_sources})
 set_target_properties(pillarbox PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/program)
 pb_table(pillarbox deploy/program/ctl ctl_cmd ctl)

@@ -419,8 +419,7 @@ static enum err character_print(char c, struct buf *out)
     return buf_append_u8(out, (uint8_t)c);
 }
 
-/* A YAML double-quoted scalar (YAML 1.1, 5.7). */
-static enum err text_print(const char *text, struct buf *out)
+enum err config_text_print(const char *text, struct buf *out)
 {
     TRY(buf_append_u8(out, '"'));
     for (const char *p = text; *p != '\0'; p++) {
@@ -435,7 +434,7 @@ static enum err value_print(const struct config *c, const struct config_key *k, 
     char text[64];
     switch (k->kind) {
     case CONFIG_STR:
-        return text_print(*(const char *const *)p, out);
+        return config_text_print(config_text(c, k), out);
     case CONFIG_ENUM:
         return buf_printf(out, "%s", *(const char *const *)p);
     case CONFIG_BOOL:

@@ -22,6 +22,9 @@ void config_assign(struct config_loader *l, const char *where, const char *key, 
 void config_problem(struct config_loader *l, const char *where, const char *text);
 void config_warn(struct config_loader *l, const char *where, const char *text);
 
+/* Appends a YAML double-quoted scalar (YAML 1.1, 5.7). */
+MUST_CHECK enum err config_text_print(const char *text, struct buf *out);
+
 MUST_CHECK enum err config_file_load(struct config_loader *l, const char *file);
 
 #endif /* DEPLOY_PROGRAM_CONFIG_LOAD_H */

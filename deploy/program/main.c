@@ -11,6 +11,7 @@
 #include "deploy/program/manual/manual.h"
 #include "deploy/program/roles.h"
 #include "deploy/program/service/reload_command.h"
+#include "deploy/program/setup/setup.h"
 #include "proto/base/fault.h"
 #include "proto/base/log.h"
 
@@ -31,6 +32,8 @@ const struct command commands[] = {
     {"frontend", CONFIG_ARGS, "SMTP, submission, LMTP, POP3 and IMAP frontends, and the relay", NULL, launch_role,
      role_frontend},
     {"relay", CONFIG_ARGS, "only the relay, which sends queued mail to other servers", NULL, launch_role, role_relay},
+    {"setup", SETUP_ARGS, "gives a new server its certificate, its first domain and users", setup_more, setup_run,
+     NULL},
     {"ctl", CONFIG_ARGS " [--data DIR | --node URL] COMMAND ...",
      "the operator's tool; `pillarbox ctl help` lists its commands", NULL, launch_ctl, NULL},
     {"reload", "[--config FILE | --data DIR | --pid PID]", "makes a running server read its configuration again",

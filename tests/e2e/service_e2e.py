@@ -166,12 +166,13 @@ class Notify(ServiceCase):
         self.prepare({"frontend.threads": "2"})
         p = self.serve("all", env={"WATCHDOG_USEC": str(WATCHDOG_S * 1000000)})
         for thread, said in (("pb-loop-1", "event loop"), ("pb-writer", "storage writer")):
-            p.systemd.expect("WATCHDOG=1")
+            for _ in range(3):  # by then each thread has begun
+                p.systemd.expect("WATCHDOG=1")
             go_on = self.thread_stop(p.pid, thread)
             try:
                 deadline = time.monotonic() + PATIENCE_S
                 while p.systemd.next(WATCHDOG_S):
-                    self.assertLess(time.monotonic(), deadline, "the watchdog is still fed")
+                    self.assertLess(time.monotonic(), deadline, f"{thread} stands still: {p.systemd.heard[-9:]}")
             finally:
                 go_on()
             p.systemd.expect("WATCHDOG=1")

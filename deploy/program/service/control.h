@@ -10,6 +10,7 @@
 #include "proto/base/buf.h"
 
 #define CONTROL_TEXT_BYTES_MAX (64 * 1024)
+#define CONTROL_WAITS "needs a restart" /* before a key's name in the text of a reload */
 #define CONTROL_FOUND_MAX 256
 
 enum control_request {

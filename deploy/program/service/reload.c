@@ -139,7 +139,7 @@ static enum control_outcome refusal_tell(struct findings *f, enum err e, struct 
 static enum control_outcome findings_tell(struct findings *f, struct buf *report)
 {
     lines_report(report, "applied", &f->applied);
-    lines_report(report, "needs a restart", &f->waiting);
+    lines_report(report, CONTROL_WAITS, &f->waiting);
     lines_report(report, "refused", &f->refused);
     lines_report(report, "warning", &f->warnings);
     if (f->applied.len + f->waiting.len == 0) {

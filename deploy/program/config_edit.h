@@ -1,0 +1,19 @@
+/* Changes one key in the text of a configuration file, and leaves every other octet as it is. */
+#ifndef DEPLOY_PROGRAM_CONFIG_EDIT_H
+#define DEPLOY_PROGRAM_CONFIG_EDIT_H
+
+#include "proto/base/buf.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+/* Replaces the key's value where it stands, nested or not; a new key becomes the last line. ERR_INVAL: the text is not
+ * YAML in UTF-8, or has a form to which no line can be added, such as {...}. After an error the text is unchanged. */
+MUST_CHECK enum err config_edit(struct buf *io_text, const char *key, const char *value);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* DEPLOY_PROGRAM_CONFIG_EDIT_H */

@@ -1,0 +1,131 @@
+/* Prints what the operator does next. */
+#include <stdio.h>
+
+#include "deploy/program/setup/steps.h"
+#include "proto/base/piece.h"
+
+#define ADDRESS_BYTES_MAX 100
+
+/* Prints a word so that a shell takes it as it is. */
+static void shell_word_print(const char *word)
+{
+    static const char harmless[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789@._-+/:";
+    if (word[strspn(word, harmless)] == '\0') {
+        printf(" %s", word);
+        return;
+    }
+    fputs(" '", stdout);
+    for (; *word != '\0'; word++) {
+        if (*word == '\'') {
+            fputs("'\\'", stdout);
+        }
+        putchar(*word);
+    }
+    putchar('\'');
+}
+
+/* Begins the line of a command that acts on this server. */
+static void command_begin(const struct setup *s, const char *command, const char *words)
+{
+    printf("    pillarbox %s", command);
+    if (s->file_named) {
+        fputs(" --config", stdout);
+        shell_word_print(s->file);
+    }
+    fputs(words, stdout);
+    shell_word_print(s->answers.domain);
+}
+
+/* Writes how this machine reaches the first address of a listener, and returns its port. NULL: it is off. */
+static const char *listener_address(const char *listen, char out[ADDRESS_BYTES_MAX])
+{
+    struct slice list = slice_str(listen);
+    struct slice address = piece_take(&list, ',');
+    if (slice_istarts_with(address, "*:")) {
+        snprintf(out, ADDRESS_BYTES_MAX, "127.0.0.1%.*s", (int)address.n - 1, (const char *)address.p + 1);
+    } else {
+        snprintf(out, ADDRESS_BYTES_MAX, "%.*s", (int)address.n, (const char *)address.p);
+    }
+    const char *colon = strrchr(out, ':');
+    if (colon == NULL) {
+        return NULL;
+    }
+    return colon + 1;
+}
+
+static void dns_advise(const struct setup *s)
+{
+    printf("\nPublish these records in DNS. %s also needs an address record (A, AAAA),\n"
+           "and its addresses need a reverse record (PTR) with that name.\n\n",
+           s->answers.hostname);
+    (void)!child_ctl(s, (const char *[4]){"domain", "dns", s->answers.domain}, "", NULL); /* it says what went wrong */
+    puts("\nThen check them:\n");
+    command_begin(s, "ctl", " domain dns");
+    puts(" --check");
+}
+
+static void certificate_advise(const struct setup *s)
+{
+    if (settings_text(s, "acme.directory")[0] != '\0') {
+        printf("\nThe authority's certificate comes by itself once port 80 of %s leads here.\n", s->answers.hostname);
+    } else if (settings_self_signed(s)) {
+        puts("\nThe certificate is self-signed, so mail programs will ask whether to trust it.\n"
+             "Once DNS leads here, this gets one from Let's Encrypt:\n");
+        command_begin(s, "setup", "");
+        puts(" --acme YOUR-MAIL-ADDRESS");
+    } else if (s->answers.certificate_file != NULL) {
+        puts("\nThe server has a copy of your certificate. Run the same setup again after each renewal.");
+    }
+}
+
+static void clients_advise(const struct setup *s)
+{
+    const struct {
+        const char *protocol;
+        const char *listen;
+        const char *security;
+    } ports[] = {{"IMAP", s->config.imaps_listen, "TLS"},       {"IMAP", s->config.imap_listen, "STARTTLS"},
+                 {"POP3", s->config.pop3s_listen, "TLS"},       {"POP3", s->config.pop3_listen, "STARTTLS"},
+                 {"SMTP", s->config.submissions_listen, "TLS"}, {"SMTP", s->config.submission_listen, "STARTTLS"}};
+    char address[ADDRESS_BYTES_MAX];
+    puts("\nMail programs log in with the whole address as the user's name:\n");
+    for (size_t i = 0; i < sizeof(ports) / sizeof(ports[0]); i++) {
+        const char *port = listener_address(ports[i].listen, address);
+        if (port != NULL) {
+            printf("    %s  %s  port %s  %s\n", ports[i].protocol, s->answers.hostname, port, ports[i].security);
+        }
+    }
+}
+
+static void first_mail_advise(const struct setup *s)
+{
+    const char *user = s->answers.users[0].address;
+    char smtp[ADDRESS_BYTES_MAX];
+    char imaps[ADDRESS_BYTES_MAX];
+    if (listener_address(s->config.smtp_listen, smtp) == NULL ||
+        listener_address(s->config.imaps_listen, imaps) == NULL) {
+        return;
+    }
+    puts("\nSend a first mail on this machine, and read it:\n");
+    printf("    printf 'Subject: Hello\\r\\n\\r\\nIt works.\\r\\n' | curl -sS -T - 'smtp://%s/localhost' --mail-rcpt",
+           smtp);
+    shell_word_print(user);
+    printf("\n    curl -k 'imaps://%s/INBOX;MAILINDEX=1' -u", imaps);
+    shell_word_print(user);
+    putchar('\n');
+}
+
+void advice_print(struct setup *s)
+{
+    dns_advise(s);
+    certificate_advise(s);
+    clients_advise(s);
+    if (s->answers.n_users > 0) {
+        first_mail_advise(s);
+    } else {
+        puts("\nThis adds a user, who is also the postmaster if there is none:\n");
+        command_begin(s, "setup", "");
+        puts(" --user NAME");
+    }
+    putchar('\n');
+}

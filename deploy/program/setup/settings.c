@@ -1,0 +1,294 @@
+/* Writes the answers into the configuration, and the files that it names. */
+#include <errno.h>
+#include <fcntl.h>
+#include <libgen.h>
+#include <limits.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "deploy/program/certificates.h"
+#include "deploy/program/config_edit.h"
+#include "deploy/program/config_load.h"
+#include "deploy/program/routing.h"
+#include "deploy/program/setup/steps.h"
+#include "proto/base/file.h"
+#include "proto/base/scope.h"
+#include "proto/tls/self_signed.h"
+
+#define SELF_SIGNED "self-signed-"
+#define PUBLIC_MODE 0644
+#define SECRET_MODE 0600
+
+struct edit {
+    struct setup *setup;
+    struct buf *text;      /* the configuration */
+    char folder[PATH_MAX]; /* the configuration's */
+    struct stat server;    /* of the data directory, whose owner is the server's user */
+};
+
+/* Keys that this version does not have are empty. */
+const char *settings_text(const struct setup *s, const char *key)
+{
+    const struct config_key *k = config_key_find(key);
+    if (k == NULL) {
+        return "";
+    }
+    return config_text(&s->config, k);
+}
+
+bool settings_have_tls(const struct setup *s)
+{
+    return s->config.tls_certificate[0] != '\0' || settings_text(s, "tls.directory")[0] != '\0' ||
+           settings_text(s, "acme.directory")[0] != '\0';
+}
+
+bool settings_self_signed(const struct setup *s)
+{
+    return strstr(s->config.tls_certificate, "/" SELF_SIGNED) != NULL;
+}
+
+/* --- files --- */
+
+static bool descriptor_fill(int fd, struct slice content, const struct stat *like)
+{
+    return (geteuid() != 0 || fchown(fd, like->st_uid, like->st_gid) == 0) && fchmod(fd, like->st_mode & 0777) == 0 &&
+           write(fd, content.p, content.n) == (ssize_t)content.n && fsync(fd) == 0;
+}
+
+/* Readers see the old file or the whole new one, which has the owner and the mode of `like`. */
+static enum err file_replace(const char *path, struct slice content, const struct stat *like, struct buf *why)
+{
+    char temporary[PATH_MAX + 8];
+    snprintf(temporary, sizeof(temporary), "%s.XXXXXX", path);
+    int fd = mkostemp(temporary, O_CLOEXEC);
+    if (fd < 0) {
+        return EXPLAIN(why, ERR_IO, "%s cannot be written: %s", path, strerror(errno));
+    }
+    errno = ENOSPC; /* a short write sets none */
+    bool good = descriptor_fill(fd, content, like) && rename(temporary, path) == 0;
+    int error = errno;
+    (void)close(fd);
+    if (!good) {
+        (void)unlink(temporary);
+        return EXPLAIN(why, ERR_IO, "%s cannot be written: %s", path, strerror(error));
+    }
+    return OK;
+}
+
+static bool file_has(const char *path, struct slice content)
+{
+    SCOPED(buf_wipe) struct buf now = {.limit_bytes = SETUP_FILE_BYTES_MAX};
+    return file_read(path, &now, NULL) == OK && slice_eq(buf_slice(&now), content);
+}
+
+/* A link stays, and so do the file's owner and mode. */
+static enum err configuration_replace(struct setup *s, struct slice text)
+{
+    char real[PATH_MAX];
+    struct stat st;
+    if (realpath(s->file, real) == NULL || stat(real, &st) != 0) {
+        return EXPLAIN(&s->why, ERR_IO, "%s: %s", s->file, strerror(errno));
+    }
+    return file_replace(real, text, &st, &s->why);
+}
+
+bool settings_undo(struct setup *s)
+{
+    return !file_has(s->file, buf_slice(&s->before)) && configuration_replace(s, buf_slice(&s->before)) == OK;
+}
+
+/* --- keys --- */
+
+static enum err key_set(struct edit *e, const char *key, const char *value)
+{
+    struct setup *s = e->setup;
+    if (strcmp(settings_text(s, key), value) == 0) {
+        return OK;
+    }
+    enum err edited = config_edit(e->text, key, value);
+    if (edited != OK) {
+        return EXPLAIN(&s->why, edited,
+                       "%s has a form that setup cannot change; set %s to '%s' there, and run it again", s->file, key,
+                       value);
+    }
+    return OK;
+}
+
+/* NULL: there is no memory. */
+static const char *path_beside(struct edit *e, const char *name, const char *ending)
+{
+    return arena_printf(&e->setup->arena, "%s/%s%s", e->folder, name, ending);
+}
+
+/* Writes a file that belongs to the server, and makes the key name it. */
+static enum err key_file_set(struct edit *e, const char *key, const char *path, struct slice content, mode_t mode)
+{
+    struct stat like = e->server;
+    like.st_mode = mode;
+    if (path == NULL) {
+        return ERR_NOMEM;
+    }
+    TRY(key_set(e, key, path));
+    if (file_has(path, content)) {
+        return OK;
+    }
+    TRY(file_replace(path, content, &like, &e->setup->why));
+    printf("wrote %s\n", path);
+    return OK;
+}
+
+/* --- certificates --- */
+
+/* The key is written first: where the certificate exists, both do. */
+static enum err pair_set(struct edit *e, const char *name, const struct buf *certificate, const struct buf *key)
+{
+    TRY(key_file_set(e, "tls.key", path_beside(e, name, ".key"), buf_slice(key), SECRET_MODE));
+    return key_file_set(e, "tls.certificate", path_beside(e, name, ".pem"), buf_slice(certificate), PUBLIC_MODE);
+}
+
+static enum err pair_read(struct setup *s, const char *certificate_file, const char *key_file,
+                          struct buf *out_certificate, struct buf *out_key)
+{
+    TRY(file_read(certificate_file, out_certificate, &s->why));
+    return file_read(key_file, out_key, &s->why);
+}
+
+/* The server's own code says whether it would take the two files. */
+static enum err own_check(struct setup *s)
+{
+    SCOPED(config_fini) struct config probe = {0};
+    struct certificates *opened;
+    TRY(config_load(&probe, NULL, NULL, 0, &s->why));
+    buf_reset(&s->why);
+    probe.tls_certificate = s->answers.certificate_file;
+    probe.tls_key = s->answers.key_file;
+    TRY(certificates_open(&probe, &opened, &s->why));
+    certificates_close(opened);
+    return OK;
+}
+
+/* The one that was made for this host before is kept, since mail programs may trust it by now. */
+static enum err self_signed_get(struct edit *e, const char *name, struct buf *out_certificate, struct buf *out_key)
+{
+    const struct setup_answers *a = &e->setup->answers;
+    const char *certificate_file = path_beside(e, name, ".pem");
+    const char *key_file = path_beside(e, name, ".key");
+    if (certificate_file == NULL || key_file == NULL) {
+        return ERR_NOMEM;
+    }
+    if (access(certificate_file, F_OK) == 0) {
+        return pair_read(e->setup, certificate_file, key_file, out_certificate, out_key);
+    }
+    return self_signed_make(a->hostname, out_certificate, out_key);
+}
+
+static enum err certificate_set(struct edit *e)
+{
+    struct setup *s = e->setup;
+    const struct setup_answers *a = &s->answers;
+    char name[300];
+    SCOPED_BUF(certificate, SETUP_FILE_BYTES_MAX);
+    SCOPED(buf_wipe) struct buf key = {.limit_bytes = SETUP_FILE_BYTES_MAX};
+    if (a->certificate_file != NULL) {
+        TRY(pair_read(s, a->certificate_file, a->key_file, &certificate, &key));
+        TRY(own_check(s));
+        return pair_set(e, a->hostname, &certificate, &key);
+    }
+    if (settings_have_tls(s) && !a->self_signed && !settings_self_signed(s)) {
+        return OK;
+    }
+    snprintf(name, sizeof(name), SELF_SIGNED "%s", a->hostname);
+    TRY(self_signed_get(e, name, &certificate, &key));
+    return pair_set(e, name, &certificate, &key);
+}
+
+static enum err acme_set(struct edit *e)
+{
+    const struct setup *s = e->setup;
+    const struct setup_answers *a = &s->answers;
+    if (a->acme_contact == NULL) {
+        return OK;
+    }
+    if (a->acme_directory != NULL) {
+        TRY(key_set(e, "acme.directory", a->acme_directory));
+    } else if (settings_text(s, "acme.directory")[0] == '\0') {
+        TRY(key_set(e, "acme.directory", SETUP_ACME_DIRECTORY));
+    }
+    if (settings_text(s, "acme.listen")[0] == '\0') {
+        TRY(key_set(e, "acme.listen", "*:80"));
+    }
+    return key_set(e, "acme.contact", a->acme_contact);
+}
+
+/* --- the smarthost --- */
+
+static enum err smarthost_check(struct setup *s)
+{
+    struct config probe = s->config;
+    probe.relay_smarthost = s->answers.smarthost;
+    probe.relay_user = probe.relay_password_file = "";
+    return routing_check(&probe, &s->why);
+}
+
+/* The login at one smarthost must never go to another. */
+static enum err smarthost_set(struct edit *e)
+{
+    struct setup *s = e->setup;
+    const struct setup_answers *a = &s->answers;
+    if (a->direct) {
+        TRY(key_set(e, "relay.smarthost", ""));
+    } else if (a->smarthost != NULL) {
+        TRY(smarthost_check(s));
+        TRY(key_set(e, "relay.smarthost", a->smarthost));
+    }
+    if (a->smarthost_user != NULL) {
+        s->password_changed = !file_has(s->config.relay_password_file, slice_str(a->smarthost_password));
+        TRY(key_set(e, "relay.user", a->smarthost_user));
+        return key_file_set(e, "relay.password_file", path_beside(e, "smarthost", ".password"),
+                            slice_str(a->smarthost_password), SECRET_MODE);
+    }
+    if (a->direct || (a->smarthost != NULL && strcmp(a->smarthost, s->config.relay_smarthost) != 0)) {
+        TRY(key_set(e, "relay.user", ""));
+        return key_set(e, "relay.password_file", "");
+    }
+    return OK;
+}
+
+/* --- all of them --- */
+
+static enum err edit_init(struct edit *e)
+{
+    struct setup *s = e->setup;
+    char copy[PATH_MAX];
+    snprintf(copy, sizeof(copy), "%s", s->file);
+    if (realpath(dirname(copy), e->folder) == NULL) {
+        return EXPLAIN(&s->why, ERR_IO, "%s: %s", s->file, strerror(errno));
+    }
+    if (stat(s->config.data_dir, &e->server) != 0) {
+        return EXPLAIN(&s->why, ERR_IO, "the data directory %s: %s; run setup where the storage node runs",
+                       s->config.data_dir, strerror(errno));
+    }
+    return buf_append_slice(e->text, buf_slice(&s->before));
+}
+
+enum err settings_write(struct setup *s)
+{
+    SCOPED_BUF(text, SETUP_FILE_BYTES_MAX);
+    struct edit e = {.setup = s, .text = &text};
+    TRY(edit_init(&e));
+    TRY(key_set(&e, "hostname", s->answers.hostname));
+    TRY(smarthost_set(&e));
+    TRY(certificate_set(&e));
+    TRY(acme_set(&e));
+    if (slice_eq(buf_slice(&text), buf_slice(&s->before))) {
+        return OK;
+    }
+    TRY(configuration_replace(s, buf_slice(&text)));
+    printf("changed %s\n", s->file);
+    config_fini(&s->config);
+    TRY(config_load(&s->config, s->file, NULL, 0, &s->why));
+    buf_reset(&s->why);
+    return OK;
+}

@@ -1,0 +1,15 @@
+/* `pillarbox setup DOMAIN`: takes a running server from nothing to its first mail (README.md). */
+#ifndef DEPLOY_PROGRAM_SETUP_SETUP_H
+#define DEPLOY_PROGRAM_SETUP_SETUP_H
+
+#include "deploy/program/commands.h"
+
+#define SETUP_ARGS                                                                                                     \
+    "DOMAIN [--config FILE] [--hostname NAME] [--user NAME]... [--passwords FILE] "                                    \
+    "[--self-signed | --certificate FILE --key FILE | --acme CONTACT [--acme-directory URL]] "                         \
+    "[--direct | --smarthost HOST [--smarthost-user NAME --smarthost-password FILE]]"
+
+extern const char setup_more[];
+int setup_run(const struct command *self, int argc, char **argv);
+
+#endif /* DEPLOY_PROGRAM_SETUP_SETUP_H */

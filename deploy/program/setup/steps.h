@@ -1,0 +1,91 @@
+/* What the steps of `pillarbox setup` share. A step that fails appends the reason to `why`. */
+#ifndef DEPLOY_PROGRAM_SETUP_STEPS_H
+#define DEPLOY_PROGRAM_SETUP_STEPS_H
+
+#include <sys/types.h>
+
+#include "deploy/program/config.h"
+#include "proto/base/explain.h"
+
+#define SETUP_USERS_MAX 100
+#define SETUP_FILE_BYTES_MAX (1024 * 1024)
+#define SETUP_ACME_DIRECTORY "https://acme-v02.api.letsencrypt.org/directory"
+
+struct setup_user {
+    const char *address;
+    const char *password; /* NULL: it is asked for, or made up */
+    bool show_password;   /* it was made up, and the account has it now */
+};
+
+/* From the options, and then from the terminal. NULL: not given. */
+struct setup_answers {
+    const char *domain;
+    const char *hostname;
+    struct setup_user users[SETUP_USERS_MAX];
+    size_t n_users;
+    const char *passwords_file;
+    bool self_signed;
+    const char *certificate_file;
+    const char *key_file;
+    const char *acme_contact;
+    const char *acme_directory;
+    bool direct;
+    const char *smarthost;
+    const char *smarthost_user;
+    const char *smarthost_password_file;
+    const char *smarthost_password;
+};
+
+struct setup {
+    struct setup_answers answers;
+    const char *file;      /* the configuration, as it was named */
+    bool file_named;       /* by --config */
+    bool terminal;         /* questions may be asked */
+    bool password_changed; /* the smarthost's, which the server reads only at its start */
+    struct config config;  /* what the file says now */
+    struct buf before;     /* the file's text at the start */
+    struct buf why;
+    struct arena arena;
+};
+
+/* answers.c */
+/* False: the options do not fit the usage. */
+bool answers_parse(struct setup *s, int argc, char **argv);
+/* Asks for what is missing, fills in defaults, reads the files with passwords, and checks it all. */
+MUST_CHECK enum err answers_complete(struct setup *s);
+
+/* questions.c */
+MUST_CHECK enum err questions_ask(struct setup *s, const char *default_hostname);
+
+/* settings.c */
+/* Writes certificate, key and smarthost password beside the configuration, and then the keys into it. */
+MUST_CHECK enum err settings_write(struct setup *s);
+/* Gives the file the text that it had at the start. False: it has that text already, or it cannot be written. */
+bool settings_undo(struct setup *s);
+/* The value of a key as the file has it now. */
+const char *settings_text(const struct setup *s, const char *key);
+/* Whether the file names certificates, or a way to get them. */
+bool settings_have_tls(const struct setup *s);
+/* Whether tls.certificate is one that setup has made. */
+bool settings_self_signed(const struct setup *s);
+
+/* server.c */
+/* Starts the installed service if no process runs with the file. */
+MUST_CHECK enum err setup_server_find(struct setup *s);
+/* Reloads each process, and restarts it where setup's keys need that. */
+MUST_CHECK enum err setup_server_update(struct setup *s);
+
+/* accounts.c */
+MUST_CHECK enum err accounts_add(struct setup *s);
+
+/* advice.c */
+void advice_print(struct setup *s);
+
+/* child.c */
+/* Runs a program and waits for it; ERR_IO unless its exit status is 0. It reads the input as one line, or our own
+ * stdin if that is NULL. Its output is appended to out, or goes to ours if that is NULL. */
+MUST_CHECK enum err child_run(const char *const *argv, const char *input, struct buf *out);
+/* The same for `pillarbox ctl` with up to four words. */
+MUST_CHECK enum err child_ctl(const struct setup *s, const char *const words[4], const char *input, struct buf *out);
+
+#endif /* DEPLOY_PROGRAM_SETUP_STEPS_H */
