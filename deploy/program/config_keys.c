@@ -307,15 +307,13 @@ const struct config_key config_keys[] = {
 
 const size_t config_keys_n = sizeof(config_keys) / sizeof(config_keys[0]);
 
-/* The first pattern that fits decides. */
+/* The keys that a reload applies. */
 static const struct {
     const char *pattern;
     enum config_reload reload;
 } live_keys[] = {
     {"log_level", CONFIG_RELOAD_LOG},
-    {"*.listen", CONFIG_RELOAD_NEVER},
     {"tls.*", CONFIG_RELOAD_CERTIFICATES},
-    {"acme.*", CONFIG_RELOAD_CERTIFICATES},
 };
 
 enum config_reload config_key_reload(const struct config_key *k)

@@ -17,10 +17,16 @@ static enum err role_config_print(const struct config *c)
     return ERR_IO;
 }
 
+enum err role_config_check(const struct config *c, struct buf *why)
+{
+    TRY(listeners_check(c, why));
+    return routing_check(c, why);
+}
+
 int role_config(const struct config *c)
 {
     SCOPED_BUF(why, TEXT_BYTES_MAX);
-    if (listeners_check(c, &why) != OK || routing_check(c, &why) != OK) {
+    if (role_config_check(c, &why) != OK) {
         struct slice w = slice_trim(buf_slice(&why));
         fprintf(stderr, "pillarbox: the configuration was refused\n%.*s\n", (int)w.n, (const char *)w.p);
         return 2;

@@ -49,6 +49,8 @@ void sending_stop(struct sending *s);
 /* relay.connections_max, and no more than a quarter of the files that the process may open. */
 uint32_t sending_connections_max(const struct config *c);
 
+/* What `pillarbox config` and a reload check beyond single values. ERR_INVAL with the reasons. */
+MUST_CHECK enum err role_config_check(const struct config *c, struct buf *why);
 /* Checks the protocols' listeners: each address is valid, and no two keys have the same. ERR_INVAL with the reasons, a
  * line each. */
 MUST_CHECK enum err listeners_check(const struct config *c, struct buf *why);

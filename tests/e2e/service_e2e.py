@@ -8,6 +8,7 @@ import ctypes
 import json
 import os
 import pty
+import queue
 import re
 import select
 import shutil
@@ -16,6 +17,7 @@ import socket
 import ssl
 import subprocess
 import tempfile
+import threading
 import time
 import unittest
 
@@ -39,14 +41,29 @@ class Systemd:
     def __init__(self, name):
         self.socket = socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM)
         self.socket.bind(re.sub("^@", "\0", name))
+        self.socket.settimeout(None)
         self.environment = {"NOTIFY_SOCKET": name}
         self.heard = []
+        self.messages = queue.Queue()
+        self.reader = threading.Thread(target=self.receive)
+        self.reader.start()
+
+    def receive(self):
+        """The kernel queues only a few datagrams, so they are read at once, as systemd does it."""
+        while message := self.socket.recv(4096):
+            self.messages.put(message.decode().split("\n"))
+
+    def close(self):
+        self.socket.shutdown(socket.SHUT_RDWR)
+        self.reader.join()
+        self.socket.close()
 
     def next(self, seconds):
         """The assignments of one message; none after that time."""
-        if not select.select([self.socket], [], [], max(seconds, 0))[0]:
+        try:
+            lines = self.messages.get(timeout=max(seconds, 0))
+        except queue.Empty:
             return []
-        lines = self.socket.recv(4096).decode().split("\n")
         self.heard += lines
         return lines
 
@@ -82,7 +99,7 @@ class ServiceCase(unittest.TestCase):
     def launch(self, role, *options, env=None):
         """The role's process, with its .systemd."""
         systemd = Systemd(f"@{self.server.folder}/{role}" if role == "all" else os.path.join(self.server.folder, role + ".notify"))
-        self.addCleanup(systemd.socket.close)
+        self.addCleanup(systemd.close)
         p = pillarbox.Process(role, [self.server.program, role, "--config", self.file, *options], self.server.folder,
                               dict(os.environ, **systemd.environment, **(env or {})))
         p.systemd = systemd
@@ -248,9 +265,9 @@ class Reload(ServiceCase):
         with open(os.path.join(self.server.data, "running.yaml")) as f:
             self.assertRegex(f.read(), '(?s)hostname: "mail.example.test".*log_level: info')
         self.write({"hostname": "mail.example.test", "auth.insecure": "true"})
-        p.systemd.forget()
         p.process.send_signal(signal.SIGHUP)
-        p.systemd.expect("READY=1")
+        for _ in range(4):  # this is the fourth reload
+            p.systemd.expect("READY=1")
         p.terminate()
         self.assertIn('"keys":"imap.idle_timeout"', p.log())
         self.assertEqual((p.process.returncode, self.server.defects()), (0, []))
@@ -269,6 +286,33 @@ class Reload(ServiceCase):
         self.write(dict(good))
         self.assertEqual(self.reload()[0], "no key has changed")
         self.assertEqual(self.serial(), serial)
+        self.server.stop()
+
+    def test_a_broken_further_certificate_is_refused_alone(self):
+        self.prepare()
+        self.serve("all")
+        self.write({"log_level": "warn", "tls.more": "missing.pem:missing.key"})
+        report = self.reload(status=1)
+        self.assertEqual(report[:2], ["applied: log_level", "applied: tls.more"])
+        self.assertRegex(report[2], "^refused: .*missing.pem")
+        self.server.stop()
+
+    def test_the_first_certificate_needs_a_restart(self):
+        self.prepare({"tls.certificate": ""})
+        self.serve("all")
+        self.write({"log_level": "warn", "tls.certificate": self.server.certificate})
+        self.assertEqual(self.reload(), ["applied: log_level", "needs a restart: tls.certificate"])
+        self.assertEqual(self.reload(), ["needs a restart: tls.certificate"])
+        self.server.stop()
+
+    def test_a_configuration_from_a_pipe_is_kept(self):
+        self.prepare()
+        os.remove(self.file)
+        os.mkfifo(self.file)
+        p = self.launch("all")
+        self.write()
+        p.systemd.expect("READY=1")
+        self.assertEqual(self.reload(), ["no key has changed", "certificates were read again"])
         self.server.stop()
 
     def test_separate_roles_are_found_by_their_file_or_their_id(self):

@@ -13,6 +13,7 @@ import subprocess
 
 import case
 import pillarbox
+import ports
 from service_e2e import PATIENCE_S, ServiceCase, run
 
 HOST = "mail.example.test"
@@ -73,7 +74,8 @@ class Setup(ServiceCase):
         self.assertEqual(os.stat(key).st_mode & 0o777, 0o600)
         self.assertEqual(self.text(), self.original.replace("key:   #", f'key: "{key}"   #')
                          + f'hostname: "{HOST}"\ntls.certificate: "{key[:-3]}pem"\n')
-        self.assertNotIn("STOPPING=1", [line for _ in range(99) for line in self.process.systemd.next(0)])
+        self.process.systemd.forget()
+        self.assertNotIn("STOPPING=1", self.process.systemd.heard)
 
         files = {path: self.text(path) for path in glob.glob(self.etc + "/*")}
         said = self.setup("--user", "Bob", "--user", "carol", "--passwords", self.put("passwords", "other\r\n for carol\r\n"))
@@ -97,6 +99,18 @@ class Setup(ServiceCase):
         self.assertIn("keeps its password", self.setup("--smarthost", "127.0.0.2:9", "--user", "anna", domain="köln.example"))
         self.assertRegex(self.text(running), '(?s)smarthost: "127.0.0.2:9".*relay.user: ""')
         self.login("anna@xn--kln-sna.example", "secret", host="localhost", ca=self.server.ca)
+        self.server.stop()
+
+    def test_acme_is_turned_on_beside_a_self_signed_certificate(self):
+        port = ports.block()[0]
+        with open(self.file, "a") as f:
+            f.write(f"acme.listen: 127.0.0.1:{port}\n")
+        before = self.text()
+        self.assertIn("acme.directory", self.setup("--acme", "me@example.test", "--acme-directory", "nonsense", status=1))
+        self.assertEqual(self.text(), before)
+        self.setup("--acme", "me@example.test", "--acme-directory", f"https://127.0.0.1:{port + 1}/directory")
+        socket.create_connection(("127.0.0.1", port)).close()
+        self.assertRegex(self.text(), '(?s)self-signed.*acme.directory: "https://127.0.0.1.*acme.contact: "me@example.test"')
         self.server.stop()
 
     def test_mistakes_change_nothing(self):

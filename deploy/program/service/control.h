@@ -19,9 +19,9 @@ enum control_request {
 };
 
 enum control_outcome {
-    CONTROL_DONE = 'D',
-    CONTROL_NEEDS_RESTART = 'N', /* done, but for keys that wait for a restart */
-    CONTROL_REFUSED = 'R',       /* all of it, or a part */
+    CONTROL_DONE = 'D',    /* keys may wait for a restart */
+    CONTROL_PARTLY = 'S',  /* done, but for some certificates that cannot be used */
+    CONTROL_REFUSED = 'R', /* nothing has changed */
     CONTROL_DENIED = 'P',
 };
 

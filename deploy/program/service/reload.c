@@ -4,7 +4,6 @@
 
 #include "deploy/program/config_keys.h"
 #include "deploy/program/roles.h"
-#include "deploy/program/routing.h"
 #include "proto/base/log.h"
 #include "proto/base/piece.h"
 #include "proto/base/scope.h"
@@ -49,8 +48,7 @@ static enum err fresh_load(const struct reload *r, struct config *out, struct fi
     TRY(config_load(out, o->file, o->sets, o->n_sets, &f->refused));
     (void)!buf_append_slice(&f->warnings, buf_slice(&f->refused));
     buf_reset(&f->refused);
-    TRY(listeners_check(out, &f->refused));
-    return routing_check(out, &f->refused);
+    return role_config_check(out, &f->refused);
 }
 
 /* Gives the changed keys of this kind their old values back, and lists them. */
@@ -154,10 +152,7 @@ static enum control_outcome findings_tell(struct findings *f, struct buf *report
         log_warn("config.restart", "changed keys need a restart", LOG_SLICE("keys", keys_joined(&f->waiting)));
     }
     if (f->refused.len > 0) {
-        return CONTROL_REFUSED;
-    }
-    if (f->waiting.len > 0) {
-        return CONTROL_NEEDS_RESTART;
+        return CONTROL_PARTLY;
     }
     return CONTROL_DONE;
 }

@@ -99,7 +99,7 @@ static bool process_reload(const struct control_name *name)
         return false;
     }
     printf("%.*s", (int)report.len, (const char *)buf_slice(&report).p);
-    return outcome == CONTROL_DONE || outcome == CONTROL_NEEDS_RESTART;
+    return outcome == CONTROL_DONE;
 }
 
 int reload_command_run(const struct command *self, int argc, char **argv)

@@ -67,8 +67,12 @@ static enum err process_ask(struct setup *s, const struct control_name *name, en
     if (outcome == CONTROL_DENIED) {
         return EXPLAIN(&s->why, ERR_PERM, "the server is another user's: run the command with sudo");
     }
+    if (outcome == CONTROL_PARTLY) {
+        printf("%.*s", (int)out_report->len, (const char *)buf_slice(out_report).p);
+    }
     if (outcome == CONTROL_REFUSED) {
-        return EXPLAIN(&s->why, ERR_INVAL, "%.*s", (int)out_report->len - 1, (const char *)buf_slice(out_report).p);
+        return EXPLAIN(&s->why, ERR_INVAL, "%.*s", (int)slice_trim(buf_slice(out_report)).n,
+                       (const char *)buf_slice(out_report).p);
     }
     return OK;
 }
@@ -106,7 +110,8 @@ static enum err restart_wait(struct setup *s, const struct control_name *old)
         (void)poll(NULL, 0, RESTART_POLL_MS);
     }
     return EXPLAIN(&s->why, ERR_UNAVAILABLE,
-                   "the server did not start with the new settings; its log says why (journalctl -u " UNIT " -p err)");
+                   "the server did not start with the new settings, and its log says why (journalctl -p err). "
+                   "Start it again, unless systemd does that.");
 }
 
 static enum err process_update(struct setup *s, const struct control_name *name)
