@@ -55,9 +55,7 @@ static const char *listener_address(const char *listen, char out[ADDRESS_BYTES_M
 
 static void dns_advise(const struct setup *s)
 {
-    printf("\nPublish these records in DNS. %s also needs an address record (A, AAAA),\n"
-           "and its addresses need a reverse record (PTR) with that name.\n\n",
-           s->answers.hostname);
+    puts("\nPublish these records in DNS:\n");
     (void)!child_ctl(s, (const char *[4]){"domain", "dns", s->answers.domain}, "", NULL); /* it says what went wrong */
     puts("\nThen check them:\n");
     command_begin(s, "ctl", " domain dns");

@@ -18,6 +18,7 @@
 #include "proto/tls/self_signed.h"
 
 #define SELF_SIGNED "self-signed-"
+#define COPIED "copied-" /* so that no file of the operator is overwritten */
 #define PUBLIC_MODE 0644
 #define SECRET_MODE 0600
 
@@ -125,13 +126,14 @@ static const char *path_beside(struct edit *e, const char *name, const char *end
 /* Writes a file that belongs to the server, and makes the key name it. */
 static enum err key_file_set(struct edit *e, const char *key, const char *path, struct slice content, mode_t mode)
 {
+    struct stat now;
     struct stat like = e->server;
     like.st_mode = mode;
     if (path == NULL) {
         return ERR_NOMEM;
     }
     TRY(key_set(e, key, path));
-    if (file_has(path, content)) {
+    if (file_has(path, content) && stat(path, &now) == 0 && now.st_uid == like.st_uid) {
         return OK;
     }
     TRY(file_replace(path, content, &like, &e->setup->why));
@@ -194,7 +196,8 @@ static enum err certificate_set(struct edit *e)
     if (a->certificate_file != NULL) {
         TRY(pair_read(s, a->certificate_file, a->key_file, &certificate, &key));
         TRY(own_check(s));
-        return pair_set(e, a->hostname, &certificate, &key);
+        snprintf(name, sizeof(name), COPIED "%s", a->hostname);
+        return pair_set(e, name, &certificate, &key);
     }
     if (settings_have_tls(s) && !a->self_signed && !settings_self_signed(s)) {
         return OK;
