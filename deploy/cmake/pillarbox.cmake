@@ -72,6 +72,13 @@ pkg_check_modules(JANSSON REQUIRED IMPORTED_TARGET jansson)
 find_library(NNG_LIBRARY nng REQUIRED)
 find_library(CRYPT_LIBRARY crypt REQUIRED)
 
+# Debian 12 has raft 0.22 only as a backport. It is linked in there, so that the program runs on a machine without backports.
+cmake_host_system_information(RESULT PB_SUITE QUERY DISTRIB_VERSION_CODENAME)
+if(PB_SUITE STREQUAL "bookworm")
+  find_library(RAFT_ARCHIVE libraft.a HINTS ${RAFT_LIBRARY_DIRS} REQUIRED)
+  set_target_properties(PkgConfig::RAFT PROPERTIES INTERFACE_LINK_LIBRARIES ${RAFT_ARCHIVE})
+endif()
+
 # BoringSSL: Debian keeps it out of the default paths so that it cannot meet OpenSSL. Never load both.
 add_library(pb_boringssl INTERFACE)
 if(BORINGSSL_ROOT)
@@ -85,7 +92,8 @@ find_library(BORINGSSL_SSL ssl PATHS ${bssl_lib} NO_DEFAULT_PATH REQUIRED)
 find_library(BORINGSSL_CRYPTO crypto PATHS ${bssl_lib} NO_DEFAULT_PATH REQUIRED)
 target_include_directories(pb_boringssl SYSTEM INTERFACE ${bssl_inc})
 target_link_libraries(pb_boringssl INTERFACE ${BORINGSSL_SSL} ${BORINGSSL_CRYPTO})
-target_link_options(pb_boringssl INTERFACE -Wl,-rpath,${bssl_lib})
+set(CMAKE_INSTALL_RPATH ${bssl_lib})
+set(CMAKE_BUILD_WITH_INSTALL_RPATH ON)
 
 # pb_library(NAME DIR... [LINK libs]): a static library of the .c files of the folders (not below them).
 function(pb_library name)

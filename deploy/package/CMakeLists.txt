@@ -1,0 +1,17 @@
+# What `cmake --install` installs, and the Debian package that `cpack` makes of it (README.md).
+set(docs share/doc/pillarbox)
+install(TARGETS pillarbox DESTINATION bin)
+install(FILES sysusers.conf DESTINATION lib/sysusers.d RENAME pillarbox.conf)
+install(PROGRAMS ${CMAKE_SOURCE_DIR}/deploy/scripts/make_certs.sh DESTINATION share/pillarbox)
+install(DIRECTORY ${CMAKE_SOURCE_DIR}/deploy/docs/ DESTINATION ${docs})
+
+# The prefix and the commit are known only when it is installed, so these scripts run then.
+install(CODE "set(program \"$<TARGET_FILE:pillarbox>\")
+  set(raft_archive \"${RAFT_ARCHIVE}\")
+  set(release \"${PROJECT_VERSION}\")")
+install(SCRIPT install.cmake)
+
+set(CPACK_GENERATOR DEB)
+set(CPACK_SOURCE_GENERATOR "")
+set(CPACK_PROJECT_CONFIG_FILE ${CMAKE_CURRENT_SOURCE_DIR}/debian/package.cmake)
+include(CPack)

@@ -1,0 +1,56 @@
+# cpack reads this file each time it runs, so the version is that of today's commit and not of the one that was configured.
+cmake_policy(VERSION 3.25)
+set(here ${CMAKE_CURRENT_LIST_DIR})
+
+# output_of(OUT COMMAND...)
+function(output_of out)
+  execute_process(COMMAND ${ARGN} WORKING_DIRECTORY ${here} OUTPUT_VARIABLE text OUTPUT_STRIP_TRAILING_WHITESPACE COMMAND_ERROR_IS_FATAL ANY)
+  set(${out} "${text}" PARENT_SCOPE)
+endfunction()
+
+# The commit's time makes the version rise, also in a shallow clone. The number of commits orders those of one second.
+if(EXISTS ${here}/../../../.git)
+  output_of(seconds git log -1 --no-show-signature --format=%ct)
+  output_of(maintainer git log -1 --no-show-signature "--format=%cn <%ce>")
+  output_of(count git rev-list --count HEAD)
+  output_of(hash git rev-parse --short=7 HEAD)
+  set(commit .${count}.g${hash})
+else()
+  string(TIMESTAMP seconds %s UTC)
+  set(maintainer "Pillarbox <root@localhost>")
+  set(commit "")
+endif()
+output_of(time date -u -d @${seconds} +%Y%m%d.%H%M%S)
+output_of(date date -u -d @${seconds} -R)
+cmake_host_system_information(RESULT debian QUERY DISTRIB_VERSION_ID)
+set(CPACK_DEBIAN_PACKAGE_VERSION ${CPACK_PACKAGE_VERSION}+${time}${commit}+deb${debian})
+
+# BoringSSL changes its interface from one release to the next, and keeps the names of its libraries.
+output_of(boringssl dpkg-query -W "-f=\${Version}" android-libboringssl)
+string(REGEX MATCH "^([0-9]+:)?([0-9]+)" boringssl ${boringssl})
+math(EXPR next "${CMAKE_MATCH_2} + 1")
+set(CPACK_DEBIAN_PACKAGE_DEPENDS
+  "android-libboringssl (<< ${CMAKE_MATCH_1}${next}~), ca-certificates, systemd | systemd-standalone-sysusers | systemd-sysusers")
+set(CPACK_DEBIAN_PACKAGE_SHLIBDEPS ON)
+set(CPACK_DEBIAN_PACKAGE_SUGGESTS "unbound, openssl, curl")
+
+# The package neither provides mail-transport-agent nor conflicts with it: it has no sendmail, and may stand behind a Postfix.
+set(CPACK_DEBIAN_PACKAGE_SECTION mail)
+set(CPACK_DEBIAN_PACKAGE_MAINTAINER "${maintainer}")
+set(CPACK_PACKAGE_DESCRIPTION_SUMMARY "mail server with SMTP, LMTP, IMAP and POP3")
+set(CPACK_DEBIAN_PACKAGE_DESCRIPTION "Pillarbox is a mail store with its own frontends and an outbound queue.
+It starts as one process, and grows to a cluster whose storage nodes
+replicate every mailbox and the queue.")
+set(CPACK_DEBIAN_FILE_NAME DEB-DEFAULT)
+set(CPACK_DEBIAN_COMPRESSION_TYPE xz)
+set(CPACK_DEBIAN_PACKAGE_CONTROL_EXTRA ${here}/conffiles ${here}/postinst ${here}/prerm ${here}/postrm)
+set(CPACK_DEBIAN_PACKAGE_CONTROL_STRICT_PERMISSION ON)
+set(CPACK_STRIP_FILES ON)
+
+set(CPACK_PILLARBOX_CHANGELOG "pillarbox (${CPACK_DEBIAN_PACKAGE_VERSION}) unstable; urgency=medium
+
+  * Built from the project's sources. Their history lists the changes.
+
+ -- ${maintainer}  ${date}
+")
+set(CPACK_PRE_BUILD_SCRIPTS ${here}/finish.cmake)

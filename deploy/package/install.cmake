@@ -1,0 +1,81 @@
+# Runs at `cmake --install` and in `cpack`: writes the files that depend on the prefix, and those that the program prints.
+cmake_policy(VERSION 3.25)
+set(here ${CMAKE_CURRENT_LIST_DIR})
+cmake_path(ABSOLUTE_PATH CMAKE_INSTALL_PREFIX NORMALIZE OUTPUT_VARIABLE prefix)
+string(REGEX REPLACE "/$" "" prefix "${prefix}")
+
+# put(PATH TEXT): installs the text as a file that everybody can read, whatever the umask is. Manual pages are compressed.
+function(put path text)
+  cmake_path(GET path PARENT_PATH folder)
+  set(file "$ENV{DESTDIR}${path}")
+  message(STATUS "Installing: ${file}")
+  execute_process(COMMAND install -d "$ENV{DESTDIR}${folder}" COMMAND_ERROR_IS_FATAL ANY)
+  if(file MATCHES "^(.*)\\.gz$")
+    file(WRITE "${CMAKE_MATCH_1}" "${text}")
+    execute_process(COMMAND gzip -9nf "${CMAKE_MATCH_1}" COMMAND_ERROR_IS_FATAL ANY)
+  else()
+    file(WRITE "${file}" "${text}")
+  endif()
+  file(CHMOD "${file}" PERMISSIONS OWNER_READ OWNER_WRITE GROUP_READ WORLD_READ)
+  set(CMAKE_INSTALL_MANIFEST_FILES ${CMAKE_INSTALL_MANIFEST_FILES} "${path}" PARENT_SCOPE)
+endfunction()
+
+# printed(OUT ARGUMENT...): what the program prints.
+function(printed out)
+  execute_process(COMMAND "${program}" ${ARGN} OUTPUT_VARIABLE text COMMAND_ERROR_IS_FATAL ANY)
+  set(${out} "${text}" PARENT_SCOPE)
+endfunction()
+
+# filled(OUT FILE): a file of this folder, with the values of variables in place of their @names@.
+function(filled out name)
+  file(READ "${here}/${name}" text)
+  string(CONFIGURE "${text}" text @ONLY)
+  set(${out} "${text}" PARENT_SCOPE)
+endfunction()
+
+# `pillarbox ctl` looks into /etc. An installation outside the system's own prefixes must not write there.
+set(config "${prefix}/etc/pillarbox/pillarbox.yaml")
+if(prefix MATCHES "^(/usr|/usr/local)$")
+  set(config /etc/pillarbox/pillarbox.yaml)
+endif()
+if(EXISTS "$ENV{DESTDIR}${config}")
+  message(STATUS "Keeping: $ENV{DESTDIR}${config}")
+else()
+  filled(text pillarbox.yaml)
+  put("${config}" "${text}")
+  list(POP_BACK CMAKE_INSTALL_MANIFEST_FILES) # whoever removes the files of the manifest keeps the configuration
+endif()
+
+set(role all)
+filled(text pillarbox.service.in)
+put("${prefix}/lib/systemd/system/pillarbox.service" "${text}")
+set(role %i)
+filled(text pillarbox.service.in)
+put("${prefix}/lib/systemd/system/pillarbox@.service" "${text}")
+
+foreach(page pillarbox.8 pillarbox-ctl.8 pillarbox.yaml.5)
+  string(REGEX MATCH "[0-9]$" section ${page})
+  printed(text manual ${page})
+  put("${prefix}/share/man/man${section}/${page}.gz" "${text}")
+endforeach()
+
+# Debian's zsh looks for the completions of packages in a folder of its own.
+set(zsh_folder site-functions)
+if(prefix STREQUAL /usr)
+  set(zsh_folder vendor-completions)
+endif()
+set(shells bash zsh fish)
+set(places bash-completion/completions/pillarbox zsh/${zsh_folder}/_pillarbox fish/vendor_completions.d/pillarbox.fish)
+foreach(shell place IN ZIP_LISTS shells places)
+  printed(text completion ${shell})
+  put("${prefix}/share/${place}" "${text}")
+endforeach()
+
+filled(text copyright)
+if(raft_archive)
+  filled(notice copyright.raft)
+  file(READ /usr/share/doc/libraft-dev/copyright terms)
+  string(APPEND text "\n${notice}")
+  put("${prefix}/share/doc/pillarbox/copyright.raft" "${terms}")
+endif()
+put("${prefix}/share/doc/pillarbox/copyright" "${text}")

@@ -1,0 +1,33 @@
+#!/usr/bin/env bash
+# Installs what is missing, builds, and makes the Debian package for the release that this machine runs, 12 or 13.
+#
+#   package.sh [FOLDER]     puts it into FOLDER (build/package), in place of the package of an earlier run
+set -euo pipefail
+
+case ${1:-} in
+  -h | --help) sed -n '2,4s/^# \{0,1\}//p' "$0" && exit ;;
+  -*) echo "package: unknown option '$1'" >&2 && exit 2 ;;
+esac
+root=$(cd "$(dirname "$0")/../.." && pwd)
+out=$(realpath -m "${1:-$root/build/package}")
+cd "$root"
+
+say() { printf '==> %s\n' "$*"; }
+
+say "packages (installs what is missing)"
+./deploy/scripts/install_deps.sh build
+
+say "build (release), some minutes the first time"
+[ -f build/release/build.ninja ] || cmake --preset release --log-level=WARNING >/dev/null
+progress=() # for people; a log needs no line a file
+[ -t 1 ] || progress=(--quiet)
+ninja -C build/release "${progress[@]}" pillarbox
+
+say "package"
+work=$(mktemp -d)
+trap 'rm -rf "$work"' EXIT
+cpack --config build/release/CPackConfig.cmake -B "$work" >"$work/log" 2>&1 || { cat "$work/log" >&2 && exit 1; }
+mkdir -p "$out"
+rm -f "$out"/pillarbox_*.deb
+mv "$work"/pillarbox_*.deb "$out/"
+say "install it with: sudo apt install $(printf %q "$out"/pillarbox_*.deb)"
