@@ -1,14 +1,13 @@
 # What `cmake --install` installs, and the Debian package that `cpack` makes of it (README.md).
-set(docs share/doc/pillarbox)
 install(TARGETS pillarbox DESTINATION bin)
 install(FILES sysusers.conf DESTINATION lib/sysusers.d RENAME pillarbox.conf)
 install(PROGRAMS ${CMAKE_SOURCE_DIR}/deploy/scripts/make_certs.sh DESTINATION share/pillarbox)
-install(DIRECTORY ${CMAKE_SOURCE_DIR}/deploy/docs/ DESTINATION ${docs})
+install(DIRECTORY ${CMAKE_SOURCE_DIR}/deploy/integrations/ DESTINATION share/pillarbox OPTIONAL)
+install(DIRECTORY ${CMAKE_SOURCE_DIR}/deploy/docs/ DESTINATION share/doc/pillarbox)
 
-# The prefix and the commit are known only when it is installed, so these scripts run then.
-install(CODE "set(program \"$<TARGET_FILE:pillarbox>\")
-  set(raft_archive \"${RAFT_ARCHIVE}\")
-  set(release \"${PROJECT_VERSION}\")")
+# The prefix is known only at the installation, so the script runs then.
+install(CODE "set(program \"$<TARGET_FILE:pillarbox>\")")
+install(CODE "set(raft_archive \"${RAFT_ARCHIVE}\")")
 install(SCRIPT install.cmake)
 
 set(CPACK_GENERATOR DEB)
