@@ -1,0 +1,11 @@
+# The Debian package in containers with a real systemd, and `cmake --install`.
+if(PB_FUZZ OR PB_SANITIZE STREQUAL "thread")
+  return()
+endif()
+find_package(Python3 REQUIRED COMPONENTS Interpreter)
+
+foreach(suite service install)
+  add_test(NAME package_${suite} COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/${suite}_test.py)
+  set_tests_properties(package_${suite} PROPERTIES LABELS full TIMEOUT 1200 SKIP_RETURN_CODE 77
+    ENVIRONMENT "PB_BUILD=${CMAKE_BINARY_DIR};PYTHONDONTWRITEBYTECODE=1;PYTHONPATH=${CMAKE_SOURCE_DIR}/tests/support")
+endforeach()

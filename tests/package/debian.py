@@ -1,0 +1,77 @@
+"""What the containers are made of: the package, a package with an older program, and a plain Debian of this machine's release."""
+
+import glob
+import os
+import platform
+import shutil
+import subprocess
+
+from container import SCRATCH, read
+from pillarbox import ROOT
+
+INSTALLED = "systemd-sysv,dbus,sudo,curl,iproute2,man-db,bash-completion"
+# Debian's usual mail server, and what the shared library of raft needs.
+FETCHED = ["exim4-daemon-light", "libuv1", "liblz4-1"]
+
+
+def output(*argv):
+    done = subprocess.run(argv, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
+    assert done.returncode == 0, f"{argv}: {done.stdout[-4000:]}"
+    return done.stdout.strip()
+
+
+def package():
+    output(os.path.join(ROOT, "deploy/scripts/package.sh"), SCRATCH + "/package")
+    [deb] = glob.glob(SCRATCH + "/package/*")
+    return deb
+
+
+def older_package(deb, program):
+    """The same package with a lower version and another program, which may not know systemd and may load raft as a shared library."""
+    tree, made = SCRATCH + "/older", SCRATCH + "/pillarbox_older.deb"
+    output("dpkg-deb", "--raw-extract", deb, tree)
+    output("strip", "-o", tree + "/usr/bin/pillarbox", program)
+    for library in (word for word in output("ldd", program).split() if "/libraft.so" in word):
+        if "libraft" not in output("dpkg-deb", "--field", deb, "Depends"):
+            output("install", "-D", library, tree + "/usr/lib/" + os.path.basename(library))
+    drop_in = tree + "/usr/lib/systemd/system/pillarbox.service.d"
+    os.mkdir(drop_in)
+    with open(drop_in + "/older.conf", "w") as f:
+        f.write("[Service]\nType=exec\nWatchdogSec=0\n")
+    output("sed", "-i", "s/^Version: .*/&~older/; s/^Depends: /&libuv1, liblz4-1, /", tree + "/DEBIAN/control")
+    os.remove(tree + "/DEBIAN/md5sums")
+    output("dpkg-deb", "-Znone", "--build", tree, made)
+    return made
+
+
+def mirror(suite):
+    """The first archive that this machine's apt uses for the suite."""
+    targets = output("apt-get", "indextargets", "--format", "$(REPO_URI)", "Codename: " + suite, "Component: main", "Created-By: Packages")
+    assert targets, f"apt knows no archive for {suite}: run apt-get update"
+    return targets.split()[0]
+
+
+def bootstrap(tree, suite, deb):
+    """Debian's main archive alone. What the tests install later waits in apt's cache."""
+    output("debootstrap", "--variant=minbase", "--include=" + INSTALLED, suite, tree, mirror(suite))
+    shutil.copy(deb, tree + "/tmp/p.deb")
+    output("chroot", tree, "sh", "-ec", "apt-get clean; apt-get update; apt-get install -dy /tmp/p.deb; rm /tmp/p.deb;"
+           "apt-get install -dy --no-install-recommends " + " ".join(FETCHED))
+    for name, text in (("hostname", "mail"), ("hosts", "127.0.0.1 localhost mail"), ("resolv.conf", "nameserver 127.0.0.1")):
+        with open(f"{tree}/etc/{name}", "w") as f:
+            print(text, file=f)
+
+
+def base(deb):
+    """The root of the containers. It is kept in build/, and made anew when this file or the package's dependencies change."""
+    suite = platform.freedesktop_os_release()["VERSION_CODENAME"]
+    folder = os.path.join(ROOT, "build", "debian", suite)
+    recipe = output("dpkg-deb", "--field", deb, "Depends", "Recommends") + read(__file__)
+    if not os.path.exists(folder + "/recipe") or read(folder + "/recipe") != recipe:
+        bootstrap(SCRATCH + "/base", suite, deb)  # in memory, where dpkg's flushes cost nothing
+        shutil.rmtree(folder, ignore_errors=True)
+        os.makedirs(folder, mode=0o700)  # the tree has setuid programs that get no security updates
+        output("mv", SCRATCH + "/base", folder + "/root")
+        with open(folder + "/recipe", "w") as f:
+            f.write(recipe)
+    return folder + "/root"

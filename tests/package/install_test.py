@@ -1,0 +1,71 @@
+"""`cmake --install` with other prefixes than the package's, and the package's version."""
+
+import gzip
+import os
+import shutil
+import subprocess
+import tempfile
+import unittest
+
+from pillarbox import ROOT
+
+BUILD = os.environ.get("PB_BUILD", os.path.join(ROOT, "build", "asan"))
+
+
+def output(*argv, **environment):
+    return subprocess.run(argv, env=dict(os.environ, **environment), stdout=subprocess.PIPE, text=True, check=True, umask=0o077).stdout
+
+
+def text(path):
+    with (gzip.open if path.endswith(".gz") else open)(path, "rt") as f:
+        return f.read()
+
+
+class Case(unittest.TestCase):
+    def setUp(self):
+        self.folder = tempfile.mkdtemp(prefix="pillarbox ")
+        self.addCleanup(shutil.rmtree, self.folder)
+
+
+class Install(Case):
+    def test_another_prefix_has_all_files_and_its_unit_names_them(self):
+        output("cmake", "--install", BUILD, "--prefix", self.folder)
+        program, config = self.folder + "/bin/pillarbox", self.folder + "/etc/pillarbox/pillarbox.yaml"
+        self.assertIn(f'ExecStart="{program}" all --config "{config}"', text(self.folder + "/lib/systemd/system/pillarbox.service"))
+        self.assertIn('smtp.listen: "*:25"', output(program, "config", "--config", config))
+        page = self.folder + "/share/man/man8/pillarbox.8.gz"
+        self.assertEqual(text(page), output(program, "manual", "pillarbox.8"))
+        self.assertEqual(os.stat(page).st_mode & 0o777, 0o644)
+
+    def test_destdir_is_in_no_file_and_a_second_run_keeps_the_configuration(self):
+        config = self.folder + "/etc/pillarbox/pillarbox.yaml"
+        output("cmake", "--install", BUILD, "--prefix", "/usr/local", DESTDIR=self.folder)
+        self.assertIn('ExecStart="/usr/local/bin/pillarbox" %i --config "/etc/pillarbox/pillarbox.yaml"',
+                      text(self.folder + "/usr/local/lib/systemd/system/pillarbox@.service"))
+        with open(config, "a") as f:
+            f.write("hostname: mine.example\n")
+        output("cmake", "--install", BUILD, "--prefix", "/usr/local", DESTDIR=self.folder)
+        self.assertIn("mine.example", text(config))
+
+
+class Version(Case):
+    def commit(self, time):
+        """Makes a commit, and returns the version of its package."""
+        output("git", "-C", self.folder, "-c", "user.name=Test", "-c", "user.email=test@example.test", "-c", "commit.gpgsign=false",
+               "commit", "--quiet", "--allow-empty", "-m", "test", GIT_COMMITTER_DATE=time)
+        return output("cmake", "-DCPACK_PACKAGE_VERSION=0.1.0", "-P", self.folder + "/print.cmake").split()[1]
+
+    def test_it_rises_with_each_commit(self):
+        shutil.copytree(ROOT + "/deploy/package", self.folder + "/deploy/package")
+        with open(self.folder + "/print.cmake", "w") as f:
+            f.write('include("${CMAKE_CURRENT_LIST_DIR}/deploy/package/debian/package.cmake")\nmessage(STATUS ${CPACK_DEBIAN_PACKAGE_VERSION})\n')
+        output("git", "init", "--quiet", self.folder)
+        # Commits of one second, as a rebase makes them, then later ones whose local time is earlier.
+        times = ["2026-09-30T23:59:59+0200"] * 11 + ["2026-09-30T22:00:00+0000", "2026-09-30T16:00:01-0800"]
+        versions = [self.commit(time) for time in times]
+        for earlier, later in zip(versions, versions[1:]):
+            output("dpkg", "--compare-versions", earlier, "lt", later)
+
+
+if __name__ == "__main__":
+    unittest.main()

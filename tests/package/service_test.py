@@ -1,0 +1,196 @@
+"""The package on a plain Debian with systemd: an operator's first day, by the commands of the pages as they stand.
+
+Each test has a new container. README.md in this folder says what they are made of."""
+
+import json
+import os
+import re
+import textwrap
+import unittest
+
+import container
+import debian
+import older
+from container import Container, read, wait_for
+from pillarbox import ROOT
+
+INSTALL = "deploy/docs/operating/install.md"
+CONFIG = "/etc/pillarbox/pillarbox.yaml"
+CERTIFICATE = "/etc/pillarbox/tls.crt"
+ALICE, PASSWORD = "alice@example.org", "correct-horse-battery"
+CURL = f"curl -sS --max-time 60 --cacert {CERTIFICATE} --ssl-reqd --user {ALICE}:{PASSWORD}"
+
+
+def block(page, words):
+    """The first block of commands on the page that has these words."""
+    return next(textwrap.dedent(lines) for lines in re.findall(r"(?:^    .*\n)+", read(os.path.join(ROOT, page)), re.M) if words in lines)
+
+
+def setUpModule():
+    global DEB, BASE
+    DEB = debian.package()
+    BASE = debian.base(DEB)
+
+
+class Case(unittest.TestCase):
+    def setUp(self):
+        self.box = Container(BASE, self.id())
+        self.addCleanup(self.box.destroy)
+        self.box.boot()
+        self.sh = self.box.run
+        self.box.put(DEB, "/root/build/package")
+        self.sh("""echo 'APT::Get::Assume-Yes "true";' >/etc/apt/apt.conf.d/yes""")
+
+    def install(self):
+        return self.sh("apt-get install ./build/package/*.deb")
+
+    def set_up(self):
+        self.sh(f"""cd /etc/pillarbox; openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes -keyout tls.key -out tls.crt -subj /CN=localhost -addext subjectAltName=DNS:localhost; chgrp pillarbox tls.key; chmod 640 tls.key
+printf 'tls.certificate: /etc/pillarbox/tls.crt\\ntls.key: /etc/pillarbox/tls.key\\n' >>pillarbox.yaml; systemctl restart pillarbox; pillarbox ctl domain add example.org; echo {PASSWORD} | pillarbox ctl user add {ALICE}""")
+
+    def unit(self, key, name="pillarbox"):
+        return self.sh(f"systemctl show --value --property {key} {name}").strip()
+
+    def deliver(self, subject, client="curl -sS --max-time 60", url="smtp://localhost:25", sender="friend@elsewhere.example", check=True):
+        return self.sh(f"{client} {url} --mail-from {sender} --mail-rcpt {ALICE} --crlf --upload-file -", check=check,
+                       input=f"From: {sender}\nSubject: {subject}\n\nText.\n")
+
+    def subjects(self):
+        return re.findall(r'ENVELOPE \((?:NIL|"[^"]*") "([^"]*)"', self.sh(f"{CURL} imaps://localhost:993/INBOX -X 'FETCH 1:* ENVELOPE'"))
+
+    def events(self, priority):
+        lines = self.sh(f"journalctl --sync; journalctl --identifier pillarbox --priority {priority}..{priority} --output cat").splitlines()
+        return [json.loads(line)["event"] for line in lines if line.startswith("{")]
+
+
+class FirstDay(Case):
+    def test_a_new_server_defers_mail_and_has_its_manual(self):
+        self.assertIn("pillarbox setup", self.install())
+        self.assertIn("RCPT failed: 451", self.deliver("too early", check=False))
+        self.assertIn("there are no domains", self.sh("pillarbox ctl domain list"))
+        self.assertEqual(self.sh("stat -c '%U %a' /var/lib/pillarbox; dpkg --verify pillarbox"), "pillarbox 700\n")
+        self.assertEqual(self.sh("dpkg-query -Wf '${Package}\n' | grep -E -- '-dev$|^gcc$' || true"), "")
+        self.assertNotRegex(self.sh("ldd /usr/bin/pillarbox"), r"lib(ssl|crypto)\.so\.[1-9]")
+        for page, words in (("pillarbox", "frontend"), ("pillarbox-ctl", "domain add"), ("pillarbox.yaml", "smtp.listen")):
+            self.assertIn(words, self.sh("man " + page))
+        self.assertEqual(self.sh("cat /usr/share/doc/pillarbox/operating/install.md"), read(os.path.join(ROOT, INSTALL)))
+        offered = self.sh("""set +e; . /usr/share/bash-completion/bash_completion; __load_completion pillarbox
+            COMP_LINE='pillarbox ctl doma' COMP_POINT=18 COMP_WORDS=(pillarbox ctl doma) COMP_CWORD=2
+            $(complete -p pillarbox | sed 's/.*-F \\([^ ]*\\).*/\\1/') pillarbox doma ctl; echo "${COMPREPLY[@]}" """)
+        self.assertEqual(offered.split(), ["domain"])
+
+    def test_the_hardened_service_has_io_uring_and_all_its_ports(self):
+        self.install()
+        self.set_up()
+        self.deliver("25")
+        self.deliver("587", CURL, "smtp://localhost:587", ALICE)
+        self.deliver("465", CURL, "smtps://localhost:465", ALICE)
+        self.assertEqual(self.subjects(), ["25", "587", "465"])
+        for url in ("imap://localhost:143/INBOX;UID=1", "pop3://localhost:110/1", "pop3s://localhost:995/1"):
+            self.assertIn("Subject: 25", self.sh(f"{CURL} '{url}'"))
+        listening = self.sh("ss -Hltn").split()
+        self.assertEqual({word for word in listening if re.fullmatch(r"127.*:\d+", word)}, {"127.0.0.1:2424", "127.0.0.1:2080"})
+        self.assertEqual({int(word.rpartition(":")[2]) for word in listening if re.fullmatch(r"(\*|0.0.0.0|\[::\]):\d+", word)},
+                         {25, 587, 465, 143, 993, 110, 995})
+        self.assertIn('pillarbox_io_backend{backend="io_uring"} 1', self.sh("curl -sS 127.0.0.1:2080/metrics"))
+        self.assertRegex(self.sh(f"cat /proc/{self.unit('MainPID')}/status"), r"(?s)Uid:\t[1-9].*CapEff:\t0*400\n.*Seccomp:\t2")
+        self.assertEqual(self.sh("systemd-analyze verify pillarbox.service pillarbox@storage.service"), "")
+        print(self.sh("systemd-analyze security --threshold 16 pillarbox").splitlines()[-1])
+
+
+class Service(Case):
+    def setUp(self):
+        super().setUp()
+        self.install()
+        self.set_up()
+        self.deliver("kept")
+
+    def test_reload_counts_at_once_and_a_refused_file_harms_nothing(self):
+        pid = self.unit("MainPID")
+        self.assertIn("all.ready", self.events("info"))
+        self.sh(f"echo 'log_level: warn' >>{CONFIG}; systemctl reload pillarbox")
+        self.deliver("not logged")
+        self.assertNotIn("smtp.accepted", self.events("info")[-1:])
+        self.sh(f"echo 'no_such_key: 1' >>{CONFIG}; ! systemctl reload pillarbox")
+        self.assertEqual((self.unit("MainPID"), self.subjects()), (pid, ["kept", "not logged"]))
+        self.sh("! systemctl restart pillarbox")
+        self.assertEqual(self.unit("ActiveState"), "failed")  # and not tried again and again
+        self.assertIn("no_such_key", self.sh("journalctl --sync; journalctl --unit pillarbox --priority err"))
+
+    def test_it_comes_back_after_a_hang_and_after_a_reboot(self):
+        self.assertEqual(self.unit("WatchdogUSec"), "1min")
+        self.sh("mkdir /run/systemd/system/pillarbox.service.d; cat >$_/short.conf; systemctl daemon-reload; systemctl restart pillarbox",
+                input="[Service]\nWatchdogSec=5\n")
+        pid = self.unit("MainPID")
+        self.sh("kill -STOP " + pid)
+        wait_for("another process serves", lambda: self.unit("MainPID") not in (pid, "0") and self.unit("ActiveState") == "active")
+        self.assertIn("Watchdog timeout", self.sh("journalctl --sync; journalctl --unit pillarbox"))
+        self.box.reboot()
+        self.assertEqual(self.subjects(), ["kept"])
+
+    def test_remove_and_purge_keep_the_mail(self):
+        remove, purge = block(INSTALL, "apt purge").splitlines()
+        self.sh(remove)
+        self.assertEqual(self.sh("ss -Hltn"), "")
+        self.install()
+        self.assertEqual(self.subjects(), ["kept"])
+        self.assertRegex(self.sh(purge), "mail .* left in /var/lib/pillarbox")
+        self.assertEqual(self.sh(f"test ! -e {CONFIG}; find /etc/systemd /var/lib/systemd -name 'pillarbox*'"), "")
+        self.install()
+        self.sh("printf 'tls.certificate: /etc/pillarbox/tls.crt\\ntls.key: /etc/pillarbox/tls.key\\n' >>/etc/pillarbox/pillarbox.yaml; systemctl restart pillarbox")
+        self.assertEqual(self.subjects(), ["kept"])
+
+    def test_other_roles_are_units_that_the_package_restarts_and_stops(self):
+        self.sh(block(INSTALL, "pillarbox@storage"))
+        units = ("pillarbox@storage", "pillarbox@frontend")
+        before = {self.unit("MainPID", name) for name in units}
+        self.sh("dpkg --install build/package/*.deb")
+        self.assertFalse({self.unit("MainPID", name) for name in units} & (before | {"0"}))
+        self.assertEqual((self.unit("ActiveState"), self.unit("UnitFileState")), ("inactive", "disabled"))
+        self.sh("systemctl reload " + " ".join(units))
+        self.deliver("two processes")
+        self.assertEqual(self.subjects(), ["kept", "two processes"])
+        self.sh("apt-get purge pillarbox")
+        self.assertEqual(self.sh("ss -Hltn; find /etc/systemd -name 'pillarbox*'"), "")
+
+
+class Beginnings(Case):
+    def test_another_mail_server_keeps_its_port_and_is_named(self):
+        self.sh("apt-get install --no-install-recommends exim4-daemon-light")
+        wait_for("exim listens", lambda: "exim" in self.sh("ss -Hltnp"))
+        self.assertRegex(self.install(), r":25\b.*exim")
+        self.assertEqual(self.sh("dpkg --audit; dpkg-query -Wf '${db:Status-Status} ' pillarbox exim4-daemon-light"), "installed installed ")
+        self.assertEqual((self.unit("MainPID"), self.unit("UnitFileState")), ("0", "disabled"))
+        self.assertIn("exim", self.sh("ss -Hltnp"))
+        self.sh("systemctl stop exim4; " + block(INSTALL, "enable --now pillarbox\n"))
+        self.assertIn("RCPT failed: 451", self.deliver("ours", check=False))
+
+    def test_a_masked_service_makes_no_cluster(self):
+        self.sh("systemctl mask pillarbox")
+        self.install()
+        self.assertEqual(self.sh("ls -A /var/lib/pillarbox; ss -Hltn"), "")
+
+    def test_an_upgrade_keeps_mail_and_configuration(self):
+        program, why = older.build()
+        if program is None:
+            self.skipTest(why)
+        self.box.put(debian.older_package(DEB, program), "/root")
+        self.sh("apt-get install ./pillarbox_older.deb")
+        self.sh(f"""openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=localhost -out {CERTIFICATE} -keyout /etc/pillarbox/old.key
+            chown pillarbox /etc/pillarbox/old.key
+            printf 'tls.certificate: {CERTIFICATE}\\ntls.key: /etc/pillarbox/old.key\\n' >>{CONFIG}
+            systemctl restart pillarbox""")
+        wait_for("the older program serves", lambda: self.sh("curl -fs -o /dev/null -w '%{http_code}' 127.0.0.1:2080/readyz", check=False) == "200")
+        self.sh(f"pillarbox ctl --config {CONFIG} domain add example.org; pillarbox ctl --config {CONFIG} user add {ALICE}", input=PASSWORD + "\n")
+        self.deliver("before")
+        mine, pid = self.sh("cat " + CONFIG), self.unit("MainPID")
+        self.assertIn("1 upgraded", self.install())
+        self.assertNotEqual(self.unit("MainPID"), pid)
+        self.assertEqual((self.unit("Type"), self.sh("cat " + CONFIG)), ("notify", mine))
+        self.deliver("after")
+        self.assertEqual(self.subjects(), ["before", "after"])
+
+
+if __name__ == "__main__":
+    container.isolate()
+    unittest.main(verbosity=2)
