@@ -9,7 +9,8 @@ import subprocess
 from container import SCRATCH, read
 from pillarbox import ROOT
 
-INSTALLED = "systemd-sysv,dbus,sudo,curl,iproute2,man-db,bash-completion"
+SCRIPT = "deploy/scripts/package.sh"
+INSTALLED = "systemd-sysv,dbus,sudo,ca-certificates,curl,iproute2,man-db,bash-completion"
 # Debian's usual mail server, and what the shared library of raft needs.
 FETCHED = ["exim4-daemon-light", "libuv1", "liblz4-1"]
 
@@ -21,7 +22,7 @@ def output(*argv):
 
 
 def package():
-    output(os.path.join(ROOT, "deploy/scripts/package.sh"), SCRATCH + "/package")
+    output(os.path.join(ROOT, SCRIPT), SCRATCH + "/package")
     [deb] = glob.glob(SCRATCH + "/package/*")
     return deb
 
@@ -57,7 +58,8 @@ def bootstrap(tree, suite, deb):
     shutil.copy(deb, tree + "/tmp/p.deb")
     output("chroot", tree, "sh", "-ec", "apt-get clean; apt-get update; apt-get install -dy /tmp/p.deb; rm /tmp/p.deb;"
            "apt-get install -dy --no-install-recommends " + " ".join(FETCHED))
-    for name, text in (("hostname", "mail"), ("hosts", "127.0.0.1 localhost mail"), ("resolv.conf", "nameserver 127.0.0.1")):
+    os.remove(tree + "/var/lib/man-db/auto-update")  # which would take seconds of each installation
+    for name, text in (("hostname", "mail"), ("hosts", "127.0.0.1 localhost mail mail.example.org"), ("resolv.conf", "nameserver 127.0.0.1")):
         with open(f"{tree}/etc/{name}", "w") as f:
             print(text, file=f)
 

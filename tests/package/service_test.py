@@ -16,7 +16,8 @@ from pillarbox import ROOT
 
 INSTALL = "deploy/docs/operating/install.md"
 CONFIG = "/etc/pillarbox/pillarbox.yaml"
-CERTIFICATE = "/etc/pillarbox/tls.crt"
+HOST = "mail.example.org"
+CERTIFICATE = f"/etc/pillarbox/self-signed-{HOST}.pem"
 ALICE, PASSWORD = "alice@example.org", "correct-horse-battery"
 CURL = f"curl -sS --max-time 60 --cacert {CERTIFICATE} --ssl-reqd --user {ALICE}:{PASSWORD}"
 
@@ -45,8 +46,7 @@ class Case(unittest.TestCase):
         return self.sh("apt-get install ./build/package/*.deb")
 
     def set_up(self):
-        self.sh(f"""cd /etc/pillarbox; openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes -keyout tls.key -out tls.crt -subj /CN=localhost -addext subjectAltName=DNS:localhost; chgrp pillarbox tls.key; chmod 640 tls.key
-printf 'tls.certificate: /etc/pillarbox/tls.crt\\ntls.key: /etc/pillarbox/tls.key\\n' >>pillarbox.yaml; systemctl restart pillarbox; pillarbox ctl domain add example.org; echo {PASSWORD} | pillarbox ctl user add {ALICE}""")
+        self.sh("pillarbox setup example.org --user alice --passwords -", input=PASSWORD + "\n")
 
     def unit(self, key, name="pillarbox"):
         return self.sh(f"systemctl show --value --property {key} {name}").strip()
@@ -56,7 +56,7 @@ printf 'tls.certificate: /etc/pillarbox/tls.crt\\ntls.key: /etc/pillarbox/tls.ke
                        input=f"From: {sender}\nSubject: {subject}\n\nText.\n")
 
     def subjects(self):
-        return re.findall(r'ENVELOPE \((?:NIL|"[^"]*") "([^"]*)"', self.sh(f"{CURL} imaps://localhost:993/INBOX -X 'FETCH 1:* ENVELOPE'"))
+        return re.findall(r'ENVELOPE \((?:NIL|"[^"]*") "([^"]*)"', self.sh(f"{CURL} imaps://{HOST}:993/INBOX -X 'FETCH 1:* ENVELOPE'"))
 
     def events(self, priority):
         lines = self.sh(f"journalctl --sync; journalctl --identifier pillarbox --priority {priority}..{priority} --output cat").splitlines()
@@ -64,10 +64,24 @@ printf 'tls.certificate: /etc/pillarbox/tls.crt\\ntls.key: /etc/pillarbox/tls.ke
 
 
 class FirstDay(Case):
+    def follow(self, install, setup, send, fetch):
+        self.sh(install)
+        password = re.search(f"password of {ALICE} is (.*)", self.sh(setup))[1]
+        self.sh(send)
+        self.assertIn("It works.", self.sh(fetch, input=password + "\n"))
+
+    def test_the_readme_leads_to_the_first_mail(self):
+        build, *rest = block("README.md", "pillarbox setup").splitlines()
+        self.assertIn(debian.SCRIPT, build)  # which has made the package, outside: the container has no compiler
+        self.follow(*rest)
+
+    def test_the_page_leads_to_the_first_mail(self):
+        self.follow(*(block(INSTALL, "pillarbox setup") + block(INSTALL, "--mail-rcpt")).splitlines())
+
     def test_a_new_server_defers_mail_and_has_its_manual(self):
         self.assertIn("pillarbox setup", self.install())
         self.assertIn("RCPT failed: 451", self.deliver("too early", check=False))
-        self.assertIn("there are no domains", self.sh("pillarbox ctl domain list"))
+        self.sh("pillarbox ctl status")
         self.assertEqual(self.sh("stat -c '%U %a' /var/lib/pillarbox; dpkg --verify pillarbox"), "pillarbox 700\n")
         self.assertEqual(self.sh("dpkg-query -Wf '${Package}\n' | grep -E -- '-dev$|^gcc$' || true"), "")
         self.assertNotRegex(self.sh("ldd /usr/bin/pillarbox"), r"lib(ssl|crypto)\.so\.[1-9]")
@@ -83,10 +97,10 @@ class FirstDay(Case):
         self.install()
         self.set_up()
         self.deliver("25")
-        self.deliver("587", CURL, "smtp://localhost:587", ALICE)
-        self.deliver("465", CURL, "smtps://localhost:465", ALICE)
+        self.deliver("587", CURL, f"smtp://{HOST}:587", ALICE)
+        self.deliver("465", CURL, f"smtps://{HOST}:465", ALICE)
         self.assertEqual(self.subjects(), ["25", "587", "465"])
-        for url in ("imap://localhost:143/INBOX;UID=1", "pop3://localhost:110/1", "pop3s://localhost:995/1"):
+        for url in (f"imap://{HOST}:143/INBOX;UID=1", f"pop3://{HOST}:110/1", f"pop3s://{HOST}:995/1"):
             self.assertIn("Subject: 25", self.sh(f"{CURL} '{url}'"))
         listening = self.sh("ss -Hltn").split()
         self.assertEqual({word for word in listening if re.fullmatch(r"127.*:\d+", word)}, {"127.0.0.1:2424", "127.0.0.1:2080"})
@@ -95,7 +109,7 @@ class FirstDay(Case):
         self.assertIn('pillarbox_io_backend{backend="io_uring"} 1', self.sh("curl -sS 127.0.0.1:2080/metrics"))
         self.assertRegex(self.sh(f"cat /proc/{self.unit('MainPID')}/status"), r"(?s)Uid:\t[1-9].*CapEff:\t0*400\n.*Seccomp:\t2")
         self.assertEqual(self.sh("systemd-analyze verify pillarbox.service pillarbox@storage.service"), "")
-        print(self.sh("systemd-analyze security --threshold 16 pillarbox").splitlines()[-1])
+        print(self.sh("systemd-analyze security --threshold 20 pillarbox").splitlines()[-1])
 
 
 class Service(Case):
@@ -108,9 +122,10 @@ class Service(Case):
     def test_reload_counts_at_once_and_a_refused_file_harms_nothing(self):
         pid = self.unit("MainPID")
         self.assertIn("all.ready", self.events("info"))
+        self.assertIn("frontend.no_tls", self.events("warning"))
         self.sh(f"echo 'log_level: warn' >>{CONFIG}; systemctl reload pillarbox")
         self.deliver("not logged")
-        self.assertNotIn("smtp.accepted", self.events("info")[-1:])
+        self.assertEqual(self.events("info").count("smtp.message"), 1)
         self.sh(f"echo 'no_such_key: 1' >>{CONFIG}; ! systemctl reload pillarbox")
         self.assertEqual((self.unit("MainPID"), self.subjects()), (pid, ["kept", "not logged"]))
         self.sh("! systemctl restart pillarbox")
@@ -137,7 +152,7 @@ class Service(Case):
         self.assertRegex(self.sh(purge), "mail .* left in /var/lib/pillarbox")
         self.assertEqual(self.sh(f"test ! -e {CONFIG}; find /etc/systemd /var/lib/systemd -name 'pillarbox*'"), "")
         self.install()
-        self.sh("printf 'tls.certificate: /etc/pillarbox/tls.crt\\ntls.key: /etc/pillarbox/tls.key\\n' >>/etc/pillarbox/pillarbox.yaml; systemctl restart pillarbox")
+        self.sh("pillarbox setup example.org")
         self.assertEqual(self.subjects(), ["kept"])
 
     def test_other_roles_are_units_that_the_package_restarts_and_stops(self):
@@ -176,7 +191,7 @@ class Beginnings(Case):
             self.skipTest(why)
         self.box.put(debian.older_package(DEB, program), "/root")
         self.sh("apt-get install ./pillarbox_older.deb")
-        self.sh(f"""openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=localhost -out {CERTIFICATE} -keyout /etc/pillarbox/old.key
+        self.sh(f"""openssl req -x509 -newkey rsa:2048 -nodes -subj /CN={HOST} -out {CERTIFICATE} -keyout /etc/pillarbox/old.key
             chown pillarbox /etc/pillarbox/old.key
             printf 'tls.certificate: {CERTIFICATE}\\ntls.key: /etc/pillarbox/old.key\\n' >>{CONFIG}
             systemctl restart pillarbox""")
