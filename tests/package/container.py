@@ -13,7 +13,7 @@ import sys
 import time
 
 SCRATCH = "/run/pillarbox-test"  # on a tmpfs of the test's own
-ENVIRONMENT = {"PATH": "/usr/sbin:/usr/bin:/sbin:/bin", "HOME": "/root", "LANG": "C.UTF-8", "DEBIAN_FRONTEND": "noninteractive"}
+ENVIRONMENT = {"PATH": "/usr/local/bin:/usr/sbin:/usr/bin", "HOME": "/root", "LANG": "C.UTF-8", "DEBIAN_FRONTEND": "noninteractive"}
 CGROUP = "pillarbox-test-"
 WAIT_S = 120
 
@@ -104,7 +104,8 @@ class Container:
         with open(os.path.join(self.folder, "console"), "a") as console:
             self.nspawn = subprocess.Popen(["systemd-nspawn", "--boot", "--directory", self.root, "--machine", "mail", "--private-network",
                                             "--register=no", "--keep-unit", "--link-journal=no", "--resolv-conf=off", "--timezone=off",
-                                            "--console=read-only", *limits], stdin=subprocess.DEVNULL, stdout=console, stderr=console)
+                                            "--console=read-only", *limits, "systemd.mask=timers.target"],  # apt's timer takes its lock
+                                           stdin=subprocess.DEVNULL, stdout=console, stderr=console)
         self.init = wait_for("systemd starts", self.find_init)
         self.run("systemctl is-system-running --wait", check=False)
 

@@ -84,7 +84,6 @@ class FirstDay(Case):
         self.sh("pillarbox ctl status")
         self.assertEqual(self.sh("stat -c '%U %a' /var/lib/pillarbox; dpkg --verify pillarbox"), "pillarbox 700\n")
         self.assertEqual(self.sh("dpkg-query -Wf '${Package}\n' | grep -E -- '-dev$|^gcc$' || true"), "")
-        self.assertNotRegex(self.sh("ldd /usr/bin/pillarbox"), r"lib(ssl|crypto)\.so\.[1-9]")
         for page, words in (("pillarbox", "frontend"), ("pillarbox-ctl", "domain add"), ("pillarbox.yaml", "smtp.listen")):
             self.assertIn(words, self.sh("man " + page))
         self.assertEqual(self.sh("cat /usr/share/doc/pillarbox/operating/install.md"), read(os.path.join(ROOT, INSTALL)))
@@ -108,6 +107,8 @@ class FirstDay(Case):
                          {25, 587, 465, 143, 993, 110, 995})
         self.assertIn('pillarbox_io_backend{backend="io_uring"} 1', self.sh("curl -sS 127.0.0.1:2080/metrics"))
         self.assertRegex(self.sh(f"cat /proc/{self.unit('MainPID')}/status"), r"(?s)Uid:\t[1-9].*CapEff:\t0*400\n.*Seccomp:\t2")
+        loaded = re.findall(r"(\w+)/lib(?:ssl|crypto)\.so", self.sh(f"cat /proc/{self.unit('MainPID')}/maps"))
+        self.assertEqual(set(loaded), {"android"})  # BoringSSL, and no OpenSSL
         self.assertEqual(self.sh("systemd-analyze verify pillarbox.service pillarbox@storage.service"), "")
         print(self.sh("systemd-analyze security --threshold 20 pillarbox").splitlines()[-1])
 
@@ -173,7 +174,7 @@ class Beginnings(Case):
     def test_another_mail_server_keeps_its_port_and_is_named(self):
         self.sh("apt-get install --no-install-recommends exim4-daemon-light")
         wait_for("exim listens", lambda: "exim" in self.sh("ss -Hltnp"))
-        self.assertRegex(self.install(), r":25\b.*exim")
+        self.assertRegex(self.install(), r"port 25 .* exim4 \(pid")
         self.assertEqual(self.sh("dpkg --audit; dpkg-query -Wf '${db:Status-Status} ' pillarbox exim4-daemon-light"), "installed installed ")
         self.assertEqual((self.unit("MainPID"), self.unit("UnitFileState")), ("0", "disabled"))
         self.assertIn("exim", self.sh("ss -Hltnp"))
