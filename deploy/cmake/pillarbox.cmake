@@ -92,7 +92,7 @@ find_library(BORINGSSL_SSL ssl PATHS ${bssl_lib} NO_DEFAULT_PATH REQUIRED)
 find_library(BORINGSSL_CRYPTO crypto PATHS ${bssl_lib} NO_DEFAULT_PATH REQUIRED)
 target_include_directories(pb_boringssl SYSTEM INTERFACE ${bssl_inc})
 target_link_libraries(pb_boringssl INTERFACE ${BORINGSSL_SSL} ${BORINGSSL_CRYPTO})
-set(CMAKE_INSTALL_RPATH ${bssl_lib})
+set(CMAKE_INSTALL_RPATH_USE_LINK_PATH ON) # the installed program must find it too
 set(CMAKE_BUILD_WITH_INSTALL_RPATH ON)
 
 # pb_library(NAME DIR... [LINK libs]): a static library of the .c files of the folders (not below them).
