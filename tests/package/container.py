@@ -136,6 +136,7 @@ class Container:
         return done.stdout
 
     def put(self, file, folder):
-        """Copies a file of the host into a folder of the container."""
-        os.makedirs(self.root + folder, exist_ok=True)
-        shutil.copy(file, self.root + folder)
+        """Copies a file of the host into a folder below root's home."""
+        folder = os.path.join(self.root, "root", folder)
+        os.makedirs(folder, exist_ok=True)
+        shutil.copy(file, folder)

@@ -39,7 +39,7 @@ class Case(unittest.TestCase):
         self.addCleanup(self.box.destroy)
         self.box.boot()
         self.sh = self.box.run
-        self.box.put(DEB, "/root/build/package")
+        self.box.put(DEB, "build/package")
         self.sh("""echo 'APT::Get::Assume-Yes "true";' >/etc/apt/apt.conf.d/yes""")
 
     def install(self):
@@ -190,7 +190,7 @@ class Beginnings(Case):
         program, why = older.build()
         if program is None:
             self.skipTest(why)
-        self.box.put(debian.older_package(DEB, program), "/root")
+        self.box.put(debian.older_package(DEB, program), ".")
         self.sh("apt-get install ./pillarbox_older.deb")
         self.sh(f"""openssl req -x509 -newkey rsa:2048 -nodes -subj /CN={HOST} -out {CERTIFICATE} -keyout /etc/pillarbox/old.key
             chown pillarbox /etc/pillarbox/old.key
