@@ -5,6 +5,7 @@ All containers, their mounts and their processes live in namespaces that end wit
 import contextlib
 import glob
 import os
+import pathlib
 import resource
 import shutil
 import signal
@@ -57,13 +58,21 @@ def remove_cgroups(parent):
                     os.rmdir(folder)
 
 
+def mount_own():
+    """Gives the new mount namespace its own /run, and a unified hierarchy of cgroups whatever the host has."""
+    resolvers = pathlib.Path("/etc/resolv.conf").resolve()  # often in /run, and debootstrap needs it
+    text = resolvers.read_text() if resolvers.exists() else ""
+    subprocess.run("mount -t tmpfs -o mode=755 run /run && umount -l /sys/fs/cgroup && mount -t cgroup2 cgroup2 /sys/fs/cgroup", shell=True, check=True)
+    if resolvers.is_relative_to("/run"):
+        resolvers.parent.mkdir(parents=True, exist_ok=True)
+        resolvers.write_text(text)
+
+
 def isolate():
     """Runs this script again as the first process of new namespaces, and exits as that does. There it returns."""
     if os.environ.get("PB_ISOLATED"):
         os.setsid()
-        subprocess.run(["mount", "-t", "tmpfs", "-o", "mode=755", "run", "/run"], check=True)
-        # Whatever the host has, systemd finds a unified hierarchy of which it sees only the test's part.
-        subprocess.run("umount -l /sys/fs/cgroup && mount -t cgroup2 cgroup2 /sys/fs/cgroup", shell=True, check=True)
+        mount_own()
         return
     if why := obstacle():
         print("skipped:", why)
