@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "proto/base/mem.h"
+#include "proto/base/metrics_process.h"
 #include "proto/base/metrics_top.h"
 #include "proto/base/minmax.h"
 
@@ -156,6 +157,7 @@ static enum err render_sorted(struct metric **all, size_t n, struct buf *out)
             TRY(render_value(all[i], out));
         }
     }
+    TRY(metrics_process_render(out));
     return metric_top_render_all(out);
 }
 

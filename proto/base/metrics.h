@@ -47,7 +47,7 @@ void metric_set(struct metric *m, int64_t value);
 void metric_observe_us(struct metric *m, uint64_t us);
 /* Registers before first use, so that a zero is exported too. */
 void metric_register(struct metric *m);
-/* Prometheus text format 0.0.4 of everything registered. */
+/* Prometheus text format 0.0.4 of everything registered, and of the process. */
 MUST_CHECK enum err metrics_render(struct buf *out);
 
 #ifdef __cplusplus

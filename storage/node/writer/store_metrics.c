@@ -1,6 +1,7 @@
 #include "storage/node/writer/store_metrics.h"
 
 #include "proto/base/metrics.h"
+#include "proto/base/minmax.h"
 #include "storage/node/node_dir.h"
 
 #define LOOK_MS 5000
@@ -9,12 +10,14 @@ METRIC_GAUGE(metric_map, "pillarbox_store_map_bytes", "Upper bound of the store 
 METRIC_GAUGE(metric_file, "pillarbox_store_file_bytes", "Size of the store's file");
 METRIC_GAUGE(metric_used, "pillarbox_store_used_bytes", "Bytes of the file in use; the rest is used again");
 METRIC_GAUGE(metric_disk, "pillarbox_store_disk_free_bytes", "Free bytes of the file system that holds the store");
+METRIC_GAUGE(metric_free, "pillarbox_store_free_bytes", "Bytes that the store can still take, the reserve included");
 METRIC_GAUGE(metric_full, "pillarbox_store_full", "1: less than storage.reserve is left, mail is refused");
 METRIC_GAUGE(metric_refusals, "pillarbox_store_full_refusals", "Writes refused since the start for want of space");
 METRIC_GAUGE(metric_commits, "pillarbox_store_commits", "Synced commits since the start");
 METRIC_GAUGE(metric_entries, "pillarbox_store_entries", "Log entries stored and applied since the start");
 METRIC_GAUGE(metric_elections, "pillarbox_elections", "Elections begun here since the start: no leader was heard");
 METRIC_GAUGE(metric_copied, "pillarbox_copy_sent_bytes", "Bytes sent of copies of replicas since the start");
+METRIC_GAUGE(metric_shards, "pillarbox_shards", "Shards of the cluster, the directory included");
 
 static void turn_count(const struct node_common *n)
 {
@@ -26,16 +29,20 @@ static void turn_count(const struct node_common *n)
     metric_set(&metric_entries, (int64_t)v.entries);
     metric_set(&metric_elections, (int64_t)v.elections);
     metric_set(&metric_copied, (int64_t)v.copy_bytes);
+    metric_set(&metric_shards, n->n_shards);
 }
 
 static void space_look(const struct node_common *n)
 {
     struct kv_stat st;
     kv_stat(n->kv, &st);
+    uint64_t disk_bytes = node_dir_free_bytes(n->data_dir);
+    uint64_t growth_bytes = u64_min(u64_minus(st.map_bytes, st.file_bytes), disk_bytes);
+    metric_set(&metric_free, (int64_t)(growth_bytes + u64_minus(st.file_bytes, st.used_bytes)));
     metric_set(&metric_map, (int64_t)st.map_bytes);
     metric_set(&metric_file, (int64_t)st.file_bytes);
     metric_set(&metric_used, (int64_t)st.used_bytes);
-    metric_set(&metric_disk, (int64_t)node_dir_free_bytes(n->data_dir));
+    metric_set(&metric_disk, (int64_t)disk_bytes);
 }
 
 void store_metrics_update(const struct node_common *n, uint64_t now_ms, uint64_t *io_looked_ms)

@@ -1,0 +1,71 @@
+#include "proto/base/metrics_process.h"
+
+#include <inttypes.h>
+#include <sys/resource.h>
+#include <unistd.h>
+
+#include "proto/base/clock.h"
+#include "proto/base/file.h"
+#include "proto/base/scope.h"
+
+#define STATM_BYTES_MAX 8192 /* one short line, but file_read reserves 4 KiB for each read */
+
+static uint64_t started_ms;
+
+__attribute__((constructor)) static void start_note(void)
+{
+    started_ms = clock_wall_ms(clock_system());
+}
+
+/* The head of a metric with one series, and the name of that series. Its labels and its value follow. */
+static enum err series_begin(const char *name, const char *type, const char *help, struct buf *out)
+{
+    return buf_printf(out, "# HELP %s %s\n# TYPE %s %s\n%s", name, help, name, type, name);
+}
+
+static uint64_t timeval_us(struct timeval t)
+{
+    return (uint64_t)t.tv_sec * 1000000 + (uint64_t)t.tv_usec;
+}
+
+static enum err cpu_render(struct buf *out)
+{
+    struct rusage use;
+    if (getrusage(RUSAGE_SELF, &use) != 0) {
+        return OK;
+    }
+    uint64_t us = timeval_us(use.ru_utime) + timeval_us(use.ru_stime);
+    TRY(series_begin("process_cpu_seconds_total", "counter", "Processor time used, in user and system mode", out));
+    return buf_printf(out, " %" PRIu64 ".%06" PRIu64 "\n", us / 1000000, us % 1000000);
+}
+
+/* statm is "size resident shared ...", in pages. */
+static enum err resident_pages(uint64_t *out_pages)
+{
+    SCOPED_BUF(statm, STATM_BYTES_MAX);
+    TRY(file_read("/proc/self/statm", &statm, NULL));
+    struct slice rest = buf_slice(&statm);
+    rest = slice_sub(rest, slice_find(rest, ' ') + 1, rest.n);
+    return slice_u64(slice_sub(rest, 0, slice_find(rest, ' ')), out_pages);
+}
+
+static enum err memory_render(struct buf *out)
+{
+    uint64_t pages;
+    enum err e = resident_pages(&pages);
+    if (e != OK) {
+        return e == ERR_NOMEM ? e : OK;
+    }
+    TRY(series_begin("process_resident_memory_bytes", "gauge", "Resident memory, mapped files included", out));
+    return buf_printf(out, " %" PRIu64 "\n", pages * (uint64_t)sysconf(_SC_PAGESIZE));
+}
+
+enum err metrics_process_render(struct buf *out)
+{
+    TRY(series_begin("pillarbox_build_info", "gauge", "1, with the program's version as a label", out));
+    TRY(buf_append_str(out, "{version=\"" PB_VERSION "\"} 1\n"));
+    TRY(series_begin("process_start_time_seconds", "gauge", "Start of the process, in seconds since 1970", out));
+    TRY(buf_printf(out, " %" PRIu64 "\n", started_ms / 1000));
+    TRY(cpu_render(out));
+    return memory_render(out);
+}

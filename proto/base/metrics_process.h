@@ -1,0 +1,19 @@
+/* What Prometheus expects of every process: its version, and the process_* series under their usual names.
+ * metrics_render includes them. Any thread. */
+#ifndef PROTO_BASE_METRICS_PROCESS_H
+#define PROTO_BASE_METRICS_PROCESS_H
+
+#include "proto/base/buf.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+/* For metrics_render. Without /proc the resident memory is left out. */
+MUST_CHECK enum err metrics_process_render(struct buf *out);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* PROTO_BASE_METRICS_PROCESS_H */
