@@ -1,106 +1,149 @@
-"""Debian's Postfix as the other side, both ways, set up by the lines of deploy/docs/operating/postfix.md."""
+"""deploy/docs/operating/postfix.md, followed as it stands, with Debian's Postfix and Rspamd."""
 
-import os
+import email.utils
 import re
 import smtplib
-import sys
-import textwrap
+import subprocess
 
-import case
-import pillarbox
-import ports
-import postfix
+import machine
+from machine import HOST, PASSWORD, add_lines, eventually, sh
 from remote import Remote, Rule
 from reports import outcomes, wait_inbox
 
-with open(os.path.join(pillarbox.ROOT, "deploy", "docs", "operating", "postfix.md")) as page:
-    BEHIND_MAIN, BEHIND_KEYS, FRONT_COMMANDS, FRONT_MAIN = (textwrap.dedent(b) for b in re.findall(r"(?:^    .*\n)+", page.read(), re.M))
 TEXT = ".\r\n..\r\nGrüße\r\n".encode() * 20000
+STRANGER = "192.0.2.25"
+# The test's Rspamd gives this subject a score between "mark" and "refuse", and lets the score of all other mail stay below both.
+RSPAMD = {"regexp.conf": "OFFER { re = 'Subject=/special offer/H'; score = 100; }\n",
+          "actions.conf": "greylist = 40;\nadd_header = 50;\nreject = 150;\n",
+          # There is no DNS to wait for, and the list of all top-level domains takes long to compile.
+          "options.inc": "dns { timeout = 0.05s; retransmits = 1; }\nurl_tld = '/etc/rspamd/local.d/tlds';\ndisable_hyperscan = true;\n",
+          "tlds": "test\n"}
 
 
-def letter(sender):
-    return f"From: {sender}\r\nSubject: hello\r\nContent-Transfer-Encoding: 8bit\r\n\r\n".encode() + TEXT
+def letter(sender, subject="hello", text=TEXT):
+    return (f"From: {sender}\r\nTo: alice@example.test\r\nSubject: {subject}\r\nDate: {email.utils.formatdate()}\r\n"
+            f"Message-ID: {email.utils.make_msgid(domain='far.test')}\r\nContent-Transfer-Encoding: 8bit\r\n\r\n").encode() + text
 
 
-class Case(case.ServerCase):
+def wait_rspamd():
+    eventually(lambda: "Action:" in sh("echo | rspamc", check=False), "Rspamd")
+
+
+class Case(machine.PageCase):
+    page = "postfix.md"
+    packages = ("postfix", "rspamd", "swaks", "libsasl2-modules")
+
     @classmethod
     def setUpClass(cls):
-        cls.port = ports.block()[0]
-        cls.world = Remote([Rule("RCPT", "550 5.1.1 no such user", match="<gone")])
-        cls.addClassCleanup(cls.world.close)
-        cls.settings = cls.world.settings() | cls.keys()
+        """The Postfix that the operator has: Debian's files, with the world as its next hop."""
         super().setUpClass()
-        mta = postfix.Postfix(cls.port, cls.world.port, cls.main_cf())
-        cls.addClassCleanup(lambda: print(mta.stop()))
-
-    def to_postfix(self, source="127.0.0.1"):
-        c = smtplib.SMTP("127.0.0.1", self.port, local_hostname="client.test", source_address=(source, 0))
-        return self.closing(c, c.close)
+        cls.world = Remote([Rule("RCPT", "550 5.1.1 no such user", match="<gone")])
+        sh("""cp /usr/share/postfix/main.cf.debian /etc/postfix/main.cf
+              cp /usr/share/postfix/master.cf.dist /etc/postfix/master.cf
+              postconf myhostname=postfix.test mydestination= alias_maps= mynetworks=127.0.0.1 recipient_delimiter=+ maillog_file=/var/log/postfix.log \
+                smtpd_tls_security_level=may smtpd_tls_chain_files=/etc/pillarbox/mail.key,/etc/pillarbox/mail.pem \
+                address_verify_poll_delay=1s address_verify_poll_count=30""")
+        cls.addClassCleanup(lambda: print(sh("tail -n 200 /var/log/postfix.log /var/log/rspamd/rspamd.log", check=False)))
 
 
 class Behind(Case):
     @classmethod
-    def keys(cls):
-        return dict(line.split(": ") for line in BEHIND_KEYS.replace(":25", f":{cls.port}").splitlines())
+    def setUpClass(cls):
+        super().setUpClass()
+        cls.add_addresses(STRANGER)
+        for name, lines in RSPAMD.items():
+            add_lines("/etc/rspamd/local.d/" + name, lines)
+        sh(f"postconf relayhost=[127.0.0.1]:{cls.world.port}; systemctl start postfix")
+        cls.follow("Behind Postfix")
+        cls.add_users("alice", "bob", "carol", "dave", "erin", "fred")
+        wait_rspamd()
 
-    @classmethod
-    def main_cf(cls):
-        return BEHIND_MAIN.replace("2424", str(cls.server.ports["lmtp"])) + textwrap.dedent(f"""\
-            address_verify_poll_delay = 1s
-            address_verify_poll_count = 30
-            smtpd_tls_security_level = may
-            smtpd_tls_cert_file = {cls.server.certificate}
-            smtpd_tls_key_file = {cls.server.key}
-            transport_maps = inline:{{ mx.test=smtp:[127.0.0.1]:{cls.server.ports["smtp"]} }}
-            smtp_tls_security_level = may
-            """)
+    def send(self, recipients, message, sender="friend@far.test"):
+        """From another site. Returns the codes of the recipients that were refused."""
+        with smtplib.SMTP("127.0.0.1", 25, local_hostname="mx.far.test", source_address=(STRANGER, 0)) as c:
+            return {address: code for address, (code, _) in c.sendmail(sender, recipients, message).items()}
 
-    def test_mail_leaves_through_it_whole_and_its_bounce_comes_back(self):
-        alice = self.address("alice")
-        self.submission("alice").sendmail(alice, ["friend@far.test", "gone@far.test"], letter(alice), ["BODY=8BITMIME", "ENVID=e+2B1", "RET=HDRS"])
-        message, = self.world.wait_messages(to="friend@far.test")
+    def submit(self, user, recipients, message, options=()):
+        with smtplib.SMTP_SSL(HOST, context=self.tls()) as c:
+            c.login(f"{user}@example.test", PASSWORD)
+            c.sendmail(f"{user}@example.test", recipients, message, options)
+
+    def test_the_three_trials_get_the_replies_that_the_page_names(self):
+        replies = re.findall(r"^<(?:- |\*\*) (250 2.0.0 Ok: queued|550 5.1.1|554 5.7.1 Gtube pattern)", self.follow("Try it", check=False), re.M)
+        self.assertEqual(replies, ["250 2.0.0 Ok: queued", "550 5.1.1", "554 5.7.1 Gtube pattern"])
+        self.assertEqual(len(wait_inbox(self.imap("alice"))), 1)
+
+    def test_mail_arrives_whole_and_unknown_users_and_other_domains_are_refused(self):
+        refused = self.send(["bob@example.test", "nobody@example.test", "other@far.test"], letter("friend@far.test"))
+        self.assertEqual(refused, {"nobody@example.test": 550, "other@far.test": 454})
+        message, = wait_inbox(self.imap("bob"))
+        self.assertEqual((message.get_payload(decode=True), message["X-Spam"]), (TEXT, None))
+
+    def test_mail_leaves_whole_and_signed_and_its_bounce_comes_back(self):
+        self.submit("carol", ["pal@far.test", "gone@far.test"], letter("carol@example.test"), ["BODY=8BITMIME", "ENVID=e+2B1", "RET=HDRS"])
+        message, = self.world.wait_messages(to="pal@far.test")
         self.assertTrue(message.data.endswith(b"\r\n\r\n" + TEXT))
         self.assertIn(b"(Postfix) with ESMTPS", message.data)
-        dsn, = wait_inbox(self.imap("alice"))
+        self.assertIn(b"d=example.test", message.data)
+        dsn, = wait_inbox(self.imap("carol"))
         self.assertEqual(outcomes([dsn]), [("gone@far.test", "failed", "5.1.1")])
         self.assertEqual(dsn.get_payload(1).get_payload(0)["Original-Envelope-Id"], "e+1")
-        self.assertIn("queued as", self.server.ctl("trace", "friend@far.test").stdout)
+        self.assertIn("queued as", sh("pillarbox ctl trace pal@far.test"))
 
-    def test_mail_arrives_through_it_and_unknown_users_are_refused(self):
-        refused = self.to_postfix("127.0.0.2").sendmail("friend@far.test", ["bob@example.test", "nobody@example.test"], letter("friend@far.test"))
-        self.assertEqual({address: code for address, (code, _) in refused.items()}, {"nobody@example.test": 550})
-        self.assertEqual(wait_inbox(self.imap("bob"))[0].get_payload(decode=True), TEXT)
-
-    def test_its_mail_for_our_mx_port_is_forwarded_back_through_it(self):
-        self.server.add_domain("mx.test")
-        self.server.ctl("alias", "add", "away@mx.test", "forwarded@far.test")
-        self.to_postfix().sendmail("friend@far.test", ["away@mx.test"], letter("friend@far.test"))
+    def test_a_forward_leaves_through_it_and_its_sender_takes_bounces(self):
+        sh("pillarbox ctl alias add away@example.test forwarded@far.test")
+        self.send(["away@example.test"], letter("friend@far.test"))
         message, = self.world.wait_messages(to="forwarded@far.test")
-        self.assertRegex(message.sender, "^SRS0=.*=far.test=friend@mx.test$")
+        self.assertRegex(message.sender, "^SRS0=.*=far.test=friend@example.test$")
         self.assertTrue(message.data.endswith(TEXT))
+        self.send([message.sender], letter("daemon@far.test", text=b"returned\r\n"), sender="")
+        self.world.wait_messages(to="friend@far.test")
+
+    def test_likely_spam_is_marked_and_with_the_second_listener_filed_into_junk(self):
+        offer = letter("friend@far.test", "special offer", b"Buy.\r\n")
+        dave, erin = self.imap("dave"), self.imap("erin")
+        self.send(["dave@example.test"], offer)
+        self.assertEqual(wait_inbox(dave)[0]["X-Spam"], "Yes")
+        self.follow("File marked spam into Junk")
+        machine.wait_port(10025)
+        sh("pillarbox ctl alias add team@example.test erin@example.test")
+        self.send(["Dave+Drafts@Example.Test", "team@example.test"], offer)
+        for user in (dave, erin):
+            eventually(lambda: user.select("Junk")[1] == [b"1"], "the message in Junk")
+            self.assertIn(b"\r\nTo: alice@example.test\r\n", user.fetch("1", "BODY[]")[1][0][1])
+        self.send(["erin@example.test"], letter("friend@far.test"))
+        self.assertEqual([m["Subject"] for m in wait_inbox(erin)], ["hello"])
+        self.submit("erin", ["customer@far.test"], letter("erin@example.test", "special offer"))
+        self.world.wait_messages(to="customer@far.test")  # and not customer+Junk
+
+    def test_while_pillarbox_or_rspamd_is_away_mail_waits(self):
+        short = letter("friend@far.test", text=b"hello\r\n")
+        self.send(["fred@example.test"], short)
+        sh("systemctl stop pillarbox")
+        self.assertEqual(self.send(["fred@example.test", "new@example.test"], short), {"new@example.test": 450})
+        sh("systemctl start pillarbox")
+        fred = self.imap("fred")
+        eventually(lambda: sh("postqueue -f") or fred.select()[1] == [b"2"], "both messages")
+        self.addCleanup(wait_rspamd)
+        self.addCleanup(sh, "systemctl start rspamd")
+        sh("systemctl stop rspamd")
+        with self.assertRaises(smtplib.SMTPResponseException) as refusal:
+            self.send(["fred@example.test"], short)
+        self.assertEqual(refusal.exception.smtp_code // 100, 4)
 
 
 class InFront(Case):
-    @classmethod
-    def keys(cls):
-        return {}
-
-    @classmethod
-    def main_cf(cls):
-        for line in FRONT_COMMANDS.splitlines():
-            cls.server.ctl(*line.split()[2:], stdin="PASSWORD\n")
-        return FRONT_MAIN.replace("2587", str(cls.server.ports["submission"]))
-
     def test_it_logs_in_and_its_mail_leaves_signed(self):
-        self.to_postfix().sendmail("shop@example.test", ["customer@far.test"], letter("shop@example.test"))
+        add_lines(machine.CONFIG, "".join(f"{k}: {v}\n" for k, v in self.world.settings().items()))
+        sh("systemctl start pillarbox")
+        self.add_users()
+        self.follow("In front of Postfix")
+        subprocess.run(["sendmail", "-f", "shop@example.test", "-i", "customer@far.test"], input=letter("shop@example.test"), check=True)
         message, = self.world.wait_messages()
-        self.assertEqual((message.connection.helo, message.sender), ("mail.example.test", "shop@example.test"))
+        self.assertEqual((message.connection.helo, message.sender), (HOST, "shop@example.test"))
         self.assertIn(b"d=example.test", message.data)
         self.assertTrue(message.data.endswith(TEXT))
 
 
 if __name__ == "__main__":
-    if postfix.missing():
-        print("skipped:", postfix.missing())
-        sys.exit(pillarbox.SKIP)
-    case.main()
+    machine.main(Behind, InFront)
