@@ -1,0 +1,120 @@
+"""deploy/docs/operating/roundcube.md, followed as it stands: Debian's Roundcube under PHP's own web server, used by HTTP as a browser does."""
+
+import email.message
+import http.client
+import http.cookies
+import json
+import re
+import smtplib
+import subprocess
+import urllib.parse
+
+import machine
+from machine import PASSWORD, add_lines, eventually, sh
+from reports import wait_inbox
+
+HOME, CAFE, GUESSER = "198.51.100.1", "2001:db8::2", "198.51.100.3"
+PORT = 8080
+FAILURES_MAX = 3
+# What dbconfig-common writes. Roundcube makes the tables itself.
+DATABASE = "<?php $dbtype = 'sqlite3'; $basepath = '/var/lib/roundcube/temp'; $dbname = 'database';\n"
+
+
+class Browser:
+    def __init__(self, source):
+        self.source, self.cookies, self.token = source, http.cookies.SimpleCookie(), ""
+
+    def ask(self, query, form=None, headers=()):
+        """The page, after redirects."""
+        c = http.client.HTTPConnection("::1" if ":" in self.source else "127.0.0.1", PORT, source_address=(self.source, 0))
+        c.request("POST" if form else "GET", "/?" + query, form and urllib.parse.urlencode(form | {"_token": self.token}),
+                  {"Cookie": "; ".join(f"{k}={v.value}" for k, v in self.cookies.items()), "X-Roundcube-Request": self.token,
+                   "Content-Type": "application/x-www-form-urlencoded", **dict(headers)})
+        with c.getresponse() as r:
+            page = r.read().decode()
+        for cookie in r.headers.get_all("Set-Cookie", []):
+            self.cookies.load(cookie)
+        if r.status == 302:
+            return self.ask(r.headers["Location"].partition("?")[2])
+        if token := re.search(r'"request_token":"(\w+)"', page):
+            self.token = token[1]
+        return page
+
+    def log_in(self, user, password=PASSWORD, headers=()):
+        self.ask("_task=login")
+        page = self.ask("_task=login", {"_action": "login", "_user": f"{user}@example.test", "_pass": password}, headers)
+        return '"task":"mail"' in page
+
+    def subjects(self, folder, action="list"):
+        script = json.loads(self.ask(f"_task=mail&_remote=1&_mbox={folder}&_action={action}"))["exec"]
+        return [json.loads(s) for s in re.findall(r'add_message_row\(\d+,\{"subject":("(?:[^"\\]|\\.)*")', script)]
+
+    def send(self, to, subject, text):
+        page = self.ask("_task=mail&_action=compose")
+        form = {"_id": re.search(r'"compose_id":"(\w+)"', page)[1], "_from": re.search(r'<select name="_from".*?value="(\d+)"', page, re.S)[1]}
+        return self.ask("_task=mail&_action=send&_framed=1", form | {"_to": to, "_subject": subject, "_message": text})
+
+
+class Webmail(machine.PageCase):
+    page = "roundcube.md"
+    packages = ("roundcube-core", "roundcube-sqlite3")
+
+    @classmethod
+    def setUpClass(cls):
+        super().setUpClass()
+        add_lines(machine.CONFIG, f"auth.failures_per_minute_ip: {FAILURES_MAX}\n")
+        with open("/etc/roundcube/debian-db.php", "w") as f:
+            f.write(DATABASE)
+        cls.follow("Set it up")
+        add_lines("/etc/roundcube/config.inc.php", "$config['imap_debug'] = true;\n")
+        cls.add_users("alice", "bob", "carol", "dave")
+        cls.add_addresses(HOME, CAFE, GUESSER)
+        subprocess.Popen(["php", "-q", "-S", f"[::]:{PORT}", "-t", "/var/lib/roundcube/public_html"], user="www-data", group="www-data")
+        machine.wait_port(PORT)
+        cls.addClassCleanup(lambda: print(sh("tail -n 50 /var/log/roundcube/errors.log", check=False)))
+
+    def tearDown(self):
+        self.assertEqual(re.findall(r"S: A\d+ BAD.*", sh("cat /var/log/roundcube/imap.log")), [])
+
+    def logged_in(self, user, source=HOME):
+        browser = Browser(source)
+        self.assertTrue(browser.log_in(user))
+        return browser
+
+    def deliver(self, user, subject, attachment):
+        message = email.message.EmailMessage()
+        message["From"], message["To"], message["Subject"] = "friend@far.test", f"{user}@example.test", subject
+        message.set_content("Schöne Grüße")
+        message.add_attachment(attachment, filename="notes.txt")
+        with smtplib.LMTP("127.0.0.1", 2424) as c:
+            c.send_message(message)
+
+    def test_a_user_lists_reads_searches_and_deletes_mail(self):
+        self.deliver("alice", "Köln", "long notes " * 100)
+        self.deliver("alice", "Bonn", "second notes")
+        alice = self.logged_in("alice")
+        self.assertEqual(sorted(alice.subjects("INBOX")), ["Bonn", "Köln"])
+        self.assertEqual(alice.subjects("INBOX", "list&_sort=size_DESC"), ["Köln", "Bonn"])
+        self.assertIn("Schöne Grüße", alice.ask("_task=mail&_action=show&_mbox=INBOX&_uid=1"))
+        self.assertEqual(alice.ask(f"_task=mail&_action=get&_mbox=INBOX&_uid=2&_part=2&_download=1&_token={alice.token}").strip(), "second notes")
+        self.assertEqual(alice.subjects("INBOX", "search&_headers=subject&_q=k%C3%B6ln"), ["Köln"])
+        alice.ask("_task=mail&_action=move&_remote=1", {"_mbox": "INBOX", "_uid": "1", "_target_mbox": "Trash"})
+        self.assertEqual((alice.subjects("INBOX"), alice.subjects("Trash")), (["Bonn"], ["Köln"]))
+
+    def test_what_a_user_sends_arrives_and_lies_in_sent(self):
+        bob = self.logged_in("bob", CAFE)
+        self.assertIn("Message sent successfully", bob.send("carol@example.test", "Grüße", "from the café"))
+        message, = wait_inbox(self.imap("carol"))
+        self.assertEqual((message["From"], message["Subject"], message.get_content().strip()), ("bob@example.test", "Grüße", "from the café"))
+        self.assertEqual(bob.subjects("Sent"), ["Grüße"])
+        eventually(lambda: f'"user":"bob@example.test","ip":"127.0.0.1","origin":"{CAFE}"' in self.follow("See who logs in", check=False), "the log line")
+
+    def test_wrong_passwords_lock_out_the_guesser_and_not_the_webmail(self):
+        for n in range(FAILURES_MAX + 1):
+            self.assertFalse(Browser(GUESSER).log_in(f"guess{n}", "wrong", {"X-Forwarded-For": HOME}))
+        self.assertFalse(Browser(GUESSER).log_in("dave"))
+        self.logged_in("dave")
+
+
+if __name__ == "__main__":
+    machine.main(Webmail)
