@@ -1,0 +1,134 @@
+# Alerts for Pillarbox. A job is one cluster. Rules about the whole cluster drop the label `instance`, and so fire once.
+# critical: mail is refused, stands still or was lost, or that is about to happen. warning: it can wait for the morning.
+groups:
+  - name: pillarbox-cluster
+    rules:
+      - alert: PillarboxTargetDown
+        expr: up{job=~"pillarbox.*"} == 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} does not answer Prometheus"
+          description: Look at `systemctl status pillarbox` on that machine.
+
+      - alert: PillarboxPeerDown
+        expr: max without (instance) (pillarbox_nodes_down) > 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "A storage node does not reach {{ $value }} of its peers"
+          description: "`pillarbox ctl node list` names them. Stop no other node meanwhile."
+
+      - alert: PillarboxShardsWithoutLeader
+        expr: max without (instance) (pillarbox_shards) - sum without (instance) (pillarbox_shards_led) > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $value }} shards have no leader among the nodes that Prometheus reaches"
+          description: Their users can neither get nor read mail. Bring a majority of the storage nodes back.
+
+      # A node that dies causes many elections at one moment, so this counts the moments. Planned handovers are no elections.
+      - alert: PillarboxLeaderChanges
+        expr: changes(pillarbox_elections[30m]) >= 5
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has missed a leader {{ $value }} times in half an hour"
+          description: Look for a slow disk, an overloaded machine or lost packets between the nodes.
+
+      - alert: PillarboxNodeAiling
+        expr: pillarbox_node_ailing == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} leaves its shards to other nodes"
+          description: Its disk is full or its clock is off. Look for node.ailing in its log.
+
+      - alert: PillarboxStorageUnreachable
+        expr: rate(pillarbox_backend_unavailable_total[2m]) > 0
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} gets no answers from storage"
+          description: Its clients are told to try again later. Look at its log, and at its way to the storage nodes.
+
+  - name: pillarbox-disk
+    rules:
+      # Less than a tenth of the store's possible size is left above the reserve, or less than 1 GiB.
+      - alert: PillarboxDiskLow
+        expr: |
+          pillarbox_store_free_bytes - pillarbox_store_reserve_bytes
+            < clamp_min((pillarbox_store_free_bytes + pillarbox_store_used_bytes) / 10, 2^30)
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has room for {{ $value | humanize1024 }}B of mail"
+          description: Enlarge the file system, or storage.map_size if that is the smaller one.
+
+      - alert: PillarboxDiskFull
+        expr: pillarbox_store_full == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} has less than storage.reserve left, and refuses mail"
+          description: Enlarge the file system, or storage.map_size if that is the smaller one.
+
+  - name: pillarbox-certificates
+    rules:
+      - alert: PillarboxCertificateExpiresSoon
+        expr: min without (instance) (pillarbox_tls_certificate_expiry_timestamp_seconds) - time() < 14 * 86400 >= 2 * 86400
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "The certificate for {{ $labels.name }} expires in {{ $value | humanizeDuration }}"
+          description: Renew it and run `pillarbox reload` on each frontend.
+
+      - alert: PillarboxCertificateExpires
+        expr: min without (instance) (pillarbox_tls_certificate_expiry_timestamp_seconds) - time() < 2 * 86400
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "The certificate for {{ $labels.name }} expires within two days, or has expired"
+          description: Renew it and run `pillarbox reload` on each frontend.
+
+  - name: pillarbox-mail
+    rules:
+      - alert: PillarboxQueueLong
+        expr: sum without (instance) (pillarbox_queue_messages) > 1000
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} messages wait in the queue"
+          description: "`pillarbox ctl queue list` shows for whom, and why."
+
+      - alert: PillarboxQueueWithoutRelay
+        expr: pillarbox_queue_relays == 0 and pillarbox_queue_messages > 0
+        for: 10m
+        labels: {severity: critical}
+        annotations:
+          summary: "No relay takes the queued mail of {{ $labels.instance }}"
+          description: Start a relay, or look at relay.enabled.
+
+      - alert: PillarboxQueueStopped
+        expr: sum without (instance) (pillarbox_queue_stopped_shards) > 0
+        for: 30m
+        labels: {severity: critical}
+        annotations:
+          summary: "The queue of {{ $value }} shards is stopped"
+          description: An operator, a restore or a recovery has stopped it. `pillarbox ctl queue start` lets mail leave again.
+
+      - alert: PillarboxAccountHeld
+        expr: increase(pillarbox_limit_holds_total[1h]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: An account has exceeded a sending limit, and its mail is held
+          description: "Its password may be stolen. The log of {{ $labels.instance }} names it."
+
+      # The series begins with the first such mail, which increase() does not see.
+      - alert: PillarboxMailGivenUp
+        expr: |
+          increase(pillarbox_handoffs_total{result="refused"}[1h]) > 0
+            or (pillarbox_handoffs_total{result="refused"} unless last_over_time(pillarbox_handoffs_total[1d] offset 1h))
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} has given up mail that it had accepted"
+          description: The log event handoff.refused names the recipient and the reason.

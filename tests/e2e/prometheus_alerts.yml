@@ -1,0 +1,159 @@
+# For `promtool test rules`. Each case names all alerts that fire at some minutes; series have one value a minute.
+rule_files: [../../deploy/integrations/prometheus/alerts.yml]
+evaluation_interval: 1m
+tests:
+  - name: a target is down, and not for a restart or in another job
+    interval: 1m
+    input_series:
+      - {series: 'up{job="pillarbox", instance="a"}', values: 1 0x9}
+      - {series: 'up{job="pillarbox", instance="b"}', values: 1 0 1x8}
+      - {series: 'up{job="other", instance="c"}', values: 0x10}
+    promql_expr_test:
+      - {eval_time: 2m, exp_samples: [], expr: &firing 'count by (alertname, instance) (ALERTS{alertstate="firing"})'}
+      - {eval_time: 3m, exp_samples: [{labels: '{alertname="PillarboxTargetDown", instance="a"}', value: 1}], expr: *firing}
+
+  - name: a peer is down, once for the cluster, and not for a restart
+    interval: 1m
+    input_series:
+      - {series: 'pillarbox_nodes_down{job="pillarbox", instance="a"}', values: 0 1 0 0 1x6}
+      - {series: 'pillarbox_nodes_down{job="pillarbox", instance="b"}', values: 0 1 0 0 1x6}
+    promql_expr_test:
+      - {eval_time: 2m, exp_samples: [], expr: *firing}
+      - {eval_time: 5m, exp_samples: [], expr: *firing}
+      - {eval_time: 6m, exp_samples: [{labels: '{alertname="PillarboxPeerDown"}', value: 1}], expr: *firing}
+
+  - name: shards have no leader, and not during a failover
+    interval: 1m
+    input_series:
+      - {series: 'pillarbox_shards{job="pillarbox", instance="a"}', values: 65x10}
+      - {series: 'pillarbox_shards{job="pillarbox", instance="b"}', values: 65x10}
+      - {series: 'pillarbox_shards_led{job="pillarbox", instance="a"}', values: 33 22 33 33 0x6}
+      - {series: 'pillarbox_shards_led{job="pillarbox", instance="b"}', values: 32 21 32 32 32x6}
+    promql_expr_test:
+      - {eval_time: 1m, exp_samples: [], expr: *firing}
+      - {eval_time: 3m, exp_samples: [], expr: *firing}
+      - {eval_time: 5m, exp_samples: [{labels: '{alertname="PillarboxShardsWithoutLeader"}', value: 1}], expr: *firing}
+
+  - name: leaders change again and again, and not when one node dies
+    interval: 1m
+    input_series:
+      - {series: 'pillarbox_elections{job="pillarbox", instance="a"}', values: 0+1x10 10x40}
+      - {series: 'pillarbox_elections{job="pillarbox", instance="b"}', values: 0 22x49}
+    promql_expr_test:
+      - {eval_time: 4m, exp_samples: [], expr: *firing}
+      - {eval_time: 5m, exp_samples: [{labels: '{alertname="PillarboxLeaderChanges", instance="a"}', value: 1}], expr: *firing}
+      - {eval_time: 45m, exp_samples: [], expr: *firing}
+
+  - name: a node ails
+    interval: 1m
+    input_series:
+      - {series: 'pillarbox_node_ailing{job="pillarbox", instance="a"}', values: 1x10}
+      - {series: 'pillarbox_node_ailing{job="pillarbox", instance="b"}', values: 1 1 0x8}
+    promql_expr_test:
+      - {eval_time: 4m, exp_samples: [], expr: *firing}
+      - {eval_time: 5m, exp_samples: [{labels: '{alertname="PillarboxNodeAiling", instance="a"}', value: 1}], expr: *firing}
+
+  - name: calls to storage go on failing, and not after one failover
+    interval: 1m
+    input_series:
+      - {series: 'pillarbox_backend_unavailable_total{job="pillarbox", instance="a"}', values: 1+3x10}
+      - {series: 'pillarbox_backend_unavailable_total{job="pillarbox", instance="b"}', values: 1 9x9}
+    promql_expr_test:
+      - {eval_time: 3m, exp_samples: [], expr: *firing}
+      - {eval_time: 7m, exp_samples: [{labels: '{alertname="PillarboxStorageUnreachable", instance="a"}', value: 1}], expr: *firing}
+
+  - name: room is low on a large disk (a), on a small one (b) and above a large reserve (c), and not with a fifth left (d)
+    interval: 1m
+    input_series:
+      - {series: 'pillarbox_store_free_bytes{job="pillarbox", instance="a"}', values: 9e10x10}
+      - {series: 'pillarbox_store_used_bytes{job="pillarbox", instance="a"}', values: 91e10x10}
+      - {series: 'pillarbox_store_reserve_bytes{job="pillarbox", instance="a"}', values: 3e8x10}
+      - {series: 'pillarbox_store_free_bytes{job="pillarbox", instance="b"}', values: 12e8x10}
+      - {series: 'pillarbox_store_used_bytes{job="pillarbox", instance="b"}', values: 1e6x10}
+      - {series: 'pillarbox_store_reserve_bytes{job="pillarbox", instance="b"}', values: 3e8x10}
+      - {series: 'pillarbox_store_free_bytes{job="pillarbox", instance="c"}', values: 2e11x10}
+      - {series: 'pillarbox_store_used_bytes{job="pillarbox", instance="c"}', values: 8e11x10}
+      - {series: 'pillarbox_store_reserve_bytes{job="pillarbox", instance="c"}', values: 15e10x10}
+      - {series: 'pillarbox_store_free_bytes{job="pillarbox", instance="d"}', values: 2e11x10}
+      - {series: 'pillarbox_store_used_bytes{job="pillarbox", instance="d"}', values: 8e11x10}
+      - {series: 'pillarbox_store_reserve_bytes{job="pillarbox", instance="d"}', values: 3e8x10}
+    promql_expr_test:
+      - {eval_time: 9m, exp_samples: [], expr: *firing}
+      - expr: *firing
+        eval_time: 10m
+        exp_samples:
+          - {labels: '{alertname="PillarboxDiskLow", instance="a"}', value: 1}
+          - {labels: '{alertname="PillarboxDiskLow", instance="b"}', value: 1}
+          - {labels: '{alertname="PillarboxDiskLow", instance="c"}', value: 1}
+
+  - name: the disk is full
+    interval: 1m
+    input_series:
+      - {series: 'pillarbox_store_full{job="pillarbox", instance="a"}', values: 0 1x5}
+      - {series: 'pillarbox_store_full{job="pillarbox", instance="b"}', values: 0x6}
+    promql_expr_test:
+      - {eval_time: 1m, exp_samples: [], expr: *firing}
+      - {eval_time: 2m, exp_samples: [{labels: '{alertname="PillarboxDiskFull", instance="a"}', value: 1}], expr: *firing}
+
+  - name: a certificate has 15 days left, then 13, then one, and then it is renewed
+    interval: 1m
+    input_series:
+      - {series: 'pillarbox_tls_certificate_expiry_timestamp_seconds{job="pillarbox", instance="a", name="mail.example.test"}', values: 1296000x69 1123200x69 86400x9 7776000x9}
+    promql_expr_test:
+      - {eval_time: 69m, exp_samples: [], expr: *firing}
+      - {eval_time: 135m, exp_samples: [{labels: '{alertname="PillarboxCertificateExpiresSoon"}', value: 1}], expr: *firing}
+      - {eval_time: 146m, exp_samples: [{labels: '{alertname="PillarboxCertificateExpires"}', value: 1}], expr: *firing}
+      - {eval_time: 151m, exp_samples: [], expr: *firing}
+
+  - name: the queue stays long over all nodes, and not for a newsletter
+    interval: 1m
+    input_series:
+      - {series: 'pillarbox_queue_messages{job="pillarbox", instance="a"}', values: 9000x19 0x9 600x40}
+      - {series: 'pillarbox_queue_messages{job="pillarbox", instance="b"}', values: 600x70}
+    promql_expr_test:
+      - {eval_time: 19m, exp_samples: [], expr: *firing}
+      - {eval_time: 59m, exp_samples: [], expr: *firing}
+      - {eval_time: 60m, exp_samples: [{labels: '{alertname="PillarboxQueueLong"}', value: 1}], expr: *firing}
+
+  - name: mail waits without a relay, and not with one (b) or without mail (c)
+    interval: 1m
+    input_series:
+      - {series: 'pillarbox_queue_relays{job="pillarbox", instance="a"}', values: 0x10}
+      - {series: 'pillarbox_queue_messages{job="pillarbox", instance="a"}', values: 3x10}
+      - {series: 'pillarbox_queue_relays{job="pillarbox", instance="b"}', values: 1x10}
+      - {series: 'pillarbox_queue_messages{job="pillarbox", instance="b"}', values: 3x10}
+      - {series: 'pillarbox_queue_relays{job="pillarbox", instance="c"}', values: 0x10}
+      - {series: 'pillarbox_queue_messages{job="pillarbox", instance="c"}', values: 0x10}
+    promql_expr_test:
+      - {eval_time: 9m, exp_samples: [], expr: *firing}
+      - {eval_time: 10m, exp_samples: [{labels: '{alertname="PillarboxQueueWithoutRelay", instance="a"}', value: 1}], expr: *firing}
+
+  - name: the queue stays stopped
+    interval: 1m
+    input_series:
+      - {series: 'pillarbox_queue_stopped_shards{job="pillarbox", instance="a"}', values: 0x39 64x40}
+    promql_expr_test:
+      - {eval_time: 39m, exp_samples: [], expr: *firing}
+      - {eval_time: 69m, exp_samples: [], expr: *firing}
+      - {eval_time: 70m, exp_samples: [{labels: '{alertname="PillarboxQueueStopped"}', value: 1}], expr: *firing}
+
+  - name: an account is held
+    interval: 1m
+    input_series:
+      - {series: 'pillarbox_limit_holds_total{job="pillarbox", instance="a"}', values: 0 0 1x70}
+    promql_expr_test:
+      - {eval_time: 1m, exp_samples: [], expr: *firing}
+      - {eval_time: 2m, exp_samples: [{labels: '{alertname="PillarboxAccountHeld", instance="a"}', value: 1}], expr: *firing}
+      - {eval_time: 70m, exp_samples: [], expr: *firing}
+
+  - name: mail is given up for the first time, and later again
+    interval: 1m
+    input_series:
+      - {series: 'pillarbox_handoffs_total{job="pillarbox", instance="a", result="refused"}', values: _x5 1x94 2x70}
+      - {series: 'pillarbox_handoffs_total{job="pillarbox", instance="a", result="delivered"}', values: 0+5x170}
+    promql_expr_test:
+      - {eval_time: 4m, exp_samples: [], expr: *firing}
+      - {eval_time: 5m, exp_samples: [{labels: '{alertname="PillarboxMailGivenUp", instance="a"}', value: 1}], expr: *firing}
+      - {eval_time: 90m, exp_samples: [], expr: *firing}
+      - {eval_time: 101m, exp_samples: [{labels: '{alertname="PillarboxMailGivenUp", instance="a"}', value: 1}], expr: *firing}
+      - {eval_time: 170m, exp_samples: [], expr: *firing}
