@@ -11,7 +11,8 @@ build_pkgs=(build-essential cmake ninja-build ccache pkg-config liburing-dev lib
 test_pkgs=(libgtest-dev clang clang-format clang-tidy llvm libclang-rt-14-dev git python3 curl swaks isync fetchmail
   libnet-ssleay-perl netcat-openbsd procps valgrind strace nbdkit libnbd-bin fuse3 e2fsprogs mount nftables faketime
   shellcheck flake8 mypy iproute2 msmtp python3-dkim python3-nacl knot knot-dnsutils knot-dnssecutils unbound dns-root-data postfix
-  libsasl2-modules)
+  libsasl2-modules systemd rspamd fail2ban python3-systemd prometheus
+  php-common php-cgi roundcube-sqlite3 roundcube-core) # in this order, or apt takes Apache for Roundcube
 bench_pkgs=(dovecot-imapd dovecot-pop3d dovecot-lmtpd postfix python3)
 
 as_root() {
@@ -26,7 +27,7 @@ as_root() {
 }
 
 . /etc/os-release
-if [ "${VERSION_CODENAME:-}" != bookworm ]; then test_pkgs=("${test_pkgs[@]/libclang-rt-14-dev/libclang-rt-dev}"); fi
+if [ "${VERSION_CODENAME:-}" != bookworm ]; then test_pkgs=("${test_pkgs[@]/libclang-rt-14-dev/libclang-rt-dev}" promtool); fi
 
 installed() { [ "$(dpkg-query -W -f='${db:Status-Status}' "$1" 2>/dev/null)" = installed ]; }
 
@@ -91,6 +92,9 @@ esac
 case " ${missing[*]} " in
   *" postfix "*) echo "postfix postfix/main_mailer_type select No configuration" | as_root debconf-set-selections ;;
 esac
+case " ${missing[*]} " in # else it would make its database in a PostgreSQL or MySQL that the machine has
+  *" roundcube-core "*) echo "roundcube-core roundcube/dbconfig-install boolean false" | as_root debconf-set-selections ;;
+esac
 as_root apt-get update -q
 rest=()
 for p in "${missing[@]}"; do
@@ -102,6 +106,12 @@ for p in "${missing[@]}"; do
 done
 if [ ${#rest[@]} -gt 0 ]; then as_root apt-get install -y -q --no-install-recommends --no-remove "${rest[@]}"; fi
 for p in "${missing[@]}"; do # nor may the next boot
-  case $p in postfix | knot | unbound) as_root systemctl disable --quiet "$p" 2>/dev/null || true ;; esac
+  case $p in
+    postfix | knot | unbound | rspamd | fail2ban | prometheus) units=("$p") ;;
+    roundcube-core) units=(roundcube-cleandb.timer roundcube-gc.timer) ;;
+    php-common) units=(phpsessionclean.timer) ;;
+    *) continue ;;
+  esac
+  as_root systemctl disable --quiet "${units[@]}" 2>/dev/null || true
 done
 raft_ok || { echo "install_deps: libraft-dev is older than 0.22; Pillarbox refuses to build on it" >&2; exit 1; }

@@ -9,15 +9,19 @@
 
 #include "proto/base/assert.h"
 #include "proto/base/bytes.h"
+#include "proto/base/clock.h"
 #include "proto/base/explain.h"
 #include "proto/base/hash.h"
 #include "proto/base/kv.h"
 #include "proto/base/mem.h"
+#include "proto/base/metrics.h"
 
 /* The file grows by this much at a time: a flush that grows it costs the file system a commit of its own journal. */
 #define FILL_BYTES ((uint64_t)256 << 10)
 /* A transaction of unusual size does not keep its memory. */
 #define RECORD_KEPT_BYTES ((size_t)16 << 20)
+
+METRIC_HISTOGRAM(metric_flush, "pillarbox_store_flush_seconds", "Duration of fdatasync on the write-ahead log");
 
 uint64_t wal_record_bytes(size_t payload_n)
 {
@@ -239,9 +243,11 @@ static enum err record_flush(struct wal *w, enum wal_kind kind)
         TRY(file_fill(w, w->at + record.n));
     }
     TRY(write_all(w->fds[w->now], record.p, record.n, w->at));
+    uint64_t from_us = clock_perf_us();
     if (fdatasync(w->fds[w->now]) != 0) {
         return ERR_IO;
     }
+    metric_observe_us(&metric_flush, clock_perf_us() - from_us);
     w->at += record.n;
     w->seq++;
     return OK;

@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "proto/base/kv_scope.h"
+#include "proto/base/metrics.h"
 #include "replication/volume_owner.h"
 #include "storage/kv/kv_lmdb.h"
 #include "storage/node/cluster/peers.h"
@@ -16,6 +17,8 @@
 /* A sole voter's log serves nobody; it only delays the deletion of dead bodies. */
 #define SOLE_LOG_BYTES ((uint64_t)4 << 20)
 #define SOLE_LOG_ENTRY_BYTES 16384 /* smaller entries count as this much: each delays a walk, whatever its size */
+
+METRIC_GAUGE(metric_reserve, "pillarbox_store_reserve_bytes", "With less free, mail is refused (storage.reserve)");
 
 static uint64_t disk_free(void *ctx)
 {
@@ -101,6 +104,7 @@ enum err node_store_volume(const struct node_common *n, const struct node_config
                                .send_ctx = peers,
                                .disk_free = disk_free,
                                .disk_ctx = n->data_dir};
+    metric_set(&metric_reserve, (int64_t)cfg->reserve_bytes);
     return volume_open(&vc, out);
 }
 

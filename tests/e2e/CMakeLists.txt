@@ -50,7 +50,10 @@ pb_e2e(node node)
 pb_e2e(relay relay)
 pb_e2e(relay_epoll relay ENV PB_IO_BACKEND=epoll ARGS -k tls -k large -k reused -k drain)
 pb_e2e(bounce bounce)
-pb_e2e(postfix postfix)
+# The pages about other programs, each on a machine of its own.
+foreach(suite postfix roundcube fail2ban prometheus)
+  pb_e2e(${suite} ${suite})
+endforeach()
 pb_e2e(quickstart quickstart)
 # Hostile clients; not two at a time, since each measures what another user feels meanwhile.
 function(pb_hostile name suite)

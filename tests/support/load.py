@@ -12,6 +12,7 @@ LOADS = [(re.compile(name), halves, seconds) for name, halves, seconds in (
     ("cluster_", 2, 90),
     ("tidy_clang", 4, 85),
     ("e2e_hostile_", 3, 20),  # they measure how long others wait
+    ("e2e_(postfix|fail2ban|prometheus)", 1, 45),
     ("e2e_", 1, 30),
     ("unit_frontend_(net|session)", 1, 60),
     ("unit_proto_rpc", 1, 25),
