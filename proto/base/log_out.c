@@ -167,6 +167,14 @@ void log_out(enum log_level level, const char *line, size_t n)
     (void)pthread_mutex_unlock(&out.lock);
 }
 
+size_t log_out_room(void)
+{
+    (void)pthread_mutex_lock(&out.lock);
+    uint64_t taken = bytes_in_ring() + LOG_LINE_BYTES_MAX + ERRORS_BYTES;
+    (void)pthread_mutex_unlock(&out.lock);
+    return RING_BYTES - u64_min(taken, RING_BYTES);
+}
+
 /* --- start and end --- */
 
 /* Safe in a handler of signals. */

@@ -1,4 +1,4 @@
-/* Between log.c, which makes lines, and log_out.c, which writes them. */
+/* The way of lines from log.c, which makes them, to stderr. */
 #ifndef PROTO_BASE_LOG_OUT_H
 #define PROTO_BASE_LOG_OUT_H
 
@@ -12,5 +12,7 @@ size_t log_line_make(char out[LOG_LINE_BYTES_MAX], enum log_level level, const c
                      const struct log_field *fields, size_t n);
 /* Writes a line to stderr, or hands it to the thread that does. */
 void log_out(enum log_level level, const char *line, size_t n);
+/* The bytes that lines below LOG_LEVEL_ERROR may take now before one is dropped. For those who can wait instead. */
+size_t log_out_room(void);
 
 #endif /* PROTO_BASE_LOG_OUT_H */

@@ -65,8 +65,15 @@ STEPS = [
     Step("account import {accounts}", [("csv@example.test", "", "scheme=SHA512-CRYPT " + NO_QUOTA)]),
     Step("account export --domain example.test", [("example.test", "", "*")]),
     Step(f"alias add sales@example.test {A} {B}", [("sales@example.test", "", f"{A} {B}")]),
+    Step("alias add-target sales@example.test x@y.test", [("sales@example.test", f"{A} {B}", f"{A} {B} x@y.test")]),
+    Step("alias remove-target sales@example.test x@y.test", [("sales@example.test", f"{A} {B} x@y.test", f"{A} {B}")]),
     Step("alias remove sales@example.test", [("sales@example.test", f"{A} {B}", "")]),
     Step("user remove old@example.test", [("old@example.test", "account=* messages=0 bytes=0", "")]),
+    Step("user restore old@example.test", [("old@example.test", "", "name=old@example.test account=*")]),
+    Step("user rename old@example.test young@example.test", [("old@example.test", "name=old@example.test", "name=young@example.test")]),
+    Step("domain default-quota other.test 1KiB", [("other.test", NO_QUOTA, "quota_bytes=1024 quota_messages=0")]),
+    Step("domain add from.test --no-dkim", [("from.test", "", "hosted=yes")]),
+    Step("domain rename from.test to.test --no-alias", [("from.test", "name=from.test", "name=to.test"), ("from.test", "name=from.test", "")]),
     Step(f"session kick {NEW}", [(NEW, "", "sessions=ended")]),
     Step(f"identity add {NEW} a@x.test @y.test", [(NEW, "", "a@x.test"), (NEW, "", "@y.test")]),
     Step(f"identity remove {NEW} a@x.test", [(NEW, "a@x.test", "")]),
@@ -106,7 +113,7 @@ STEPS = [
 ]
 CHANGES_NOTHING = {"account hashes", "alias list", "backup verify", "check", "cluster status", "dkim list", "domain dns", "domain list", "identity list",
                    "limit list", "limit show", "node list", "queue list", "queue show", "queue status", "route list", "session list",
-                   "shard status", "status", "tls results", "trace", "user list", "user show", "user usage"}
+                   "shard status", "status", "tls results", "trace", "user list", "user removed", "user show", "user usage"}
 WITHOUT_A_NODE = {"backup receive", "cluster init", "cluster recover"}  # they work on files, so no node can write a line
 
 DISABLE = 21  # proto/rpc/method.h
@@ -278,6 +285,33 @@ class Lines(Audited, case.ServerCase):
         self.assertEqual([line["method"] for line in audit_lines(self.server.processes[0].log(), "audit.step")], ["account_disable"])
         for words in b"\xfa\x7f\x70", b"\xfa\x7f\x02\x0a\x09", b"\xfa\x7f\xd2\x0f" + b"\x22\x00" * 1001:  # cut, cut within, too many changes
             self.assertEqual(self.written(lambda: self.assertNotEqual(self.request(words + enable), 0)), [])
+
+
+class SlowLog(Audited, case.ServerCase):
+    users = ("alice",)
+    wrapper = ("bash", "-c", 'exec "$@" 2> >(exec cat)', "pillarbox")
+
+    def writes(self):
+        return int(re.search(r'pillarbox_rpc_requests_total{kind="write"} (\d+)', self.server.get("/metrics")[1])[1])
+
+    def test_many_changes_wait_for_the_logs_reader_and_one_does_not(self):
+        pid = self.server.processes[0].pid
+        with open(f"/proc/{pid}/task/{pid}/children") as f:
+            reader = int(f.read())
+        os.kill(reader, signal.SIGSTOP)
+        self.addCleanup(os.kill, reader, signal.SIGCONT)
+        ctl = subprocess.Popen([self.server.program, "ctl", "--data", self.server.data, "user", "add-many", "example.test", "3000"],
+                               stdin=subprocess.PIPE, stdout=subprocess.DEVNULL)
+        self.addCleanup(ctl.kill)
+        ctl.stdin.write(b"pw\n")
+        ctl.stdin.close()
+        unhindered = self.writes() + 3000 // 200 * 5  # for each batch the directory and four shards
+        eventually(lambda: ctl.poll() is not None or self.writes() > unhindered, "ctl to try again")
+        self.server.ctl("user", "disable", A)
+        os.kill(reader, signal.SIGCONT)
+        self.assertEqual(ctl.wait(pillarbox.CTL_S), 0)
+        self.mark()
+        self.assertEqual(len([line for line in self.log() if line["verb"] in ("user add-many", "user disable")]), 3001)
 
 
 class LeaderFails(unittest.TestCase):

@@ -6,6 +6,7 @@
 
 #include "proto/base/bytes.h"
 #include "proto/base/log.h"
+#include "proto/base/log_out.h"
 #include "proto/base/mem.h"
 #include "proto/rpc/method.h"
 #include "proto/schema/audit.pb-c.h"
@@ -17,6 +18,7 @@
 #define CLAIM_BYTES 64 /* short, so that a line always has room for the change */
 #define RECENT_IDS 256
 #define FIELDS_MAX 16
+#define LINE_BYTES 600 /* about as much as a line has besides its change */
 
 /* Requests that have their lines: ctl repeats one whose answer it has missed. */
 struct recent {
@@ -28,6 +30,7 @@ struct audit {
     pthread_mutex_t lock;
     struct recent done;
     struct recent unsure;
+    size_t promised_bytes; /* atomic: of the log's memory, to the requests under way */
 };
 
 /* The lines that a request will get. */
@@ -35,6 +38,7 @@ struct pending {
     struct audit *audit;
     struct arena arena;
     const Pb__Audit *words; /* NULL: it came without */
+    size_t promised_bytes;
     char user[CLAIM_BYTES]; /* the name of the peer's uid */
 };
 
@@ -166,6 +170,7 @@ static void lines_write(const struct pending *p, const struct rpc_request *r, en
 
 static void pending_free(struct pending *p)
 {
+    (void)__atomic_sub_fetch(&p->audit->promised_bytes, p->promised_bytes, __ATOMIC_RELAXED);
     arena_fini(&p->arena);
     mem_free(p);
 }
@@ -206,6 +211,20 @@ static bool has_words(struct slice meta)
     return reader_varint(&in) == WORDS_TAG;
 }
 
+/* An import makes lines faster than a slow reader takes them, so a write of several changes waits for room in the log
+ * (ctl tries again). A single change does not: a log that stands still must not keep a stolen account open. */
+static enum err room_promise(struct pending *p, size_t words_bytes)
+{
+    if (p->words->n_changes <= 1) {
+        return OK;
+    }
+    p->promised_bytes = p->words->n_changes * LINE_BYTES + words_bytes;
+    if (__atomic_add_fetch(&p->audit->promised_bytes, p->promised_bytes, __ATOMIC_RELAXED) > log_out_room()) {
+        return ERR_OVERLOAD;
+    }
+    return OK;
+}
+
 static enum err words_take(struct pending *p, struct rpc_request *r)
 {
     ProtobufCMessage *message;
@@ -220,7 +239,7 @@ static enum err words_take(struct pending *p, struct rpc_request *r)
         return ERR_INVAL;
     }
     r->meta = slice_sub(r->meta, r->meta.n - reader_left(&in), r->meta.n);
-    return OK;
+    return room_promise(p, packed.n);
 }
 
 /* Only ctl asks for its requests to be passed on. A node that passes one on takes that wish off, and so does

@@ -17,7 +17,8 @@ MUST_CHECK enum err audit_new(struct audit **out);
 void audit_free(struct audit *a);
 
 /* Takes the words off a request of a known method, so that they reach neither the shard's log nor another node, and
- * arranges for its lines. An error is to be the request's answer: ERR_INVAL (the words cannot be read), ERR_NOMEM. */
+ * arranges for its lines. An error is to be the request's answer: ERR_INVAL (the words cannot be read), ERR_OVERLOAD
+ * (the log has no room for its lines now), ERR_NOMEM. */
 MUST_CHECK enum err audit_take(struct audit *a, struct rpc_request *r);
 
 #ifdef __cplusplus
