@@ -3,6 +3,7 @@
 #include "proto/base/cond.h"
 #include "proto/base/mem.h"
 #include "proto/base/minmax.h"
+#include "proto/base/pulse.h"
 #include "proto/base/queue.h"
 #include "storage/node/cluster/left_replicas.h"
 #include "storage/node/cluster/node_table.h"
@@ -213,10 +214,14 @@ static void *writer_run(void *arg)
 {
     struct writer *w = arg;
     uint64_t wait = 0;
+    struct pulse pulse; /* groups_run wants a turn twice a second */
+    pulse_begin(&pulse, "storage writer");
     while (!inbox_wait(w, wait) || wait == 0 || !may_end(w)) {
         pulls_take(w, volume_pull);
         wait = turn_ended(w, volume_turn(w->node->volume, proposals_take(w), received_take(w)));
+        pulse_beat(&pulse);
     }
+    pulse_end(&pulse);
     kv_publish(w->node->kv);
     pulls_end(w);
     return NULL;
@@ -262,6 +267,7 @@ enum err writer_start(struct writer *w, struct rpc_server *hints_to)
         return ERR_NOMEM;
     }
     w->started = true;
+    (void)pthread_setname_np(w->thread, "pb-writer"); /* for operators' eyes only */
     return OK;
 }
 
