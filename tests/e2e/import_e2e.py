@@ -162,6 +162,13 @@ class Runs(Import):
         self.assertEqual(aliases, {f"x@{d}": [f"b@{d}"]})
         self.assertEqual([bool(self.session(f"{user}@{d}", password)) for user, password in ("bB", "bb", "c*")], [True, False, False])
 
+    def test_a_user_without_a_quota_gets_the_domains_default(self):
+        d = self.domain("default.test")
+        self.server.ctl("domain", "default-quota", d, "1MiB", "7")
+        self.run_import(table(("address", "password", "quota"), (f"a@{d}", "*", ""), (f"b@{d}", "*", "0")))
+        self.server.ctl("user", "add-many", d, "1", stdin=ssha("pw"))
+        self.assertEqual([(u["quota_bytes"], u["quota_messages"]) for u in self.exported(d)[0].values()], [(1 << 20, 7), (0, 7), (1 << 20, 7)])
+
     def test_an_update_ends_only_the_sessions_of_a_changed_password(self):
         d = self.domain("sessions.test")
         text = table(("address", "password"), (f"hash@{d}", ssha("pw")), (f"clear@{d}", "{PLAIN}pw"), (f"other@{d}", "{PLAIN}pw"))

@@ -46,6 +46,7 @@ EDGES = {
     "frontend/pop3/": ["proto/", "frontend/net/", "frontend/session/", "frontend/pop3/"],
     "frontend/admin/": ["proto/", "frontend/net/", "frontend/session/", "frontend/admin/"],
     "frontend/": ["proto/", "frontend/"],
+    "deploy/program/import/": ["proto/", "storage/directory/directory.h", "frontend/session/credentials_hash.h", "deploy/program/import/"],
     "deploy/program/": [""],
 }
 
