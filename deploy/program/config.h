@@ -74,6 +74,17 @@ struct config {
     const char *tls_certificate;
     const char *tls_key;
     const char *tls_more;
+    const char *tls_directory;
+
+    const char *acme_directory;
+    const char *acme_contact;
+    const char *acme_listen;
+    const char *acme_names;
+    const char *acme_ca_file;
+    bool acme_private_addresses;
+    uint64_t acme_port;
+    uint64_t acme_retry_ms;
+    uint64_t acme_lease_ms;
     /* logins */
     bool insecure_auth;
     uint64_t auth_threads;

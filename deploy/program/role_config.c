@@ -1,5 +1,6 @@
 #include <stdio.h>
 
+#include "deploy/program/certificates.h"
 #include "deploy/program/roles.h"
 #include "deploy/program/routing.h"
 #include "proto/base/scope.h"
@@ -20,7 +21,8 @@ static enum err role_config_print(const struct config *c)
 enum err role_config_check(const struct config *c, struct buf *why)
 {
     TRY(listeners_check(c, why));
-    return routing_check(c, why);
+    TRY(routing_check(c, why));
+    return certificates_acme_check(c, why);
 }
 
 int role_config(const struct config *c)

@@ -92,6 +92,7 @@ static enum err listener_add(struct frontend *f, char *address, void *arg)
 static enum err listeners_make(struct frontend *f, struct buf *why)
 {
     const struct config *c = f->config;
+    struct acme *acme = certificates_acme(f->certificates);
     const struct {
         const char *key;
         const char *list;
@@ -105,6 +106,7 @@ static enum err listeners_make(struct frontend *f, struct buf *why)
         {"pop3s.listen", c->pop3s_listen, {&pop3_proto, &f->pop3, true, NULL, false}},
         {"imap.listen", c->imap_listen, {&imap_proto, &f->imap, false, REFUSAL_IMAP, false}},
         {"imaps.listen", c->imaps_listen, {&imap_proto, &f->imap, true, NULL, false}},
+        {"acme.listen", acme != NULL ? c->acme_listen : "", {&acme_proto, acme, false, NULL, false}},
         {"admin.listen", c->admin_listen, {&admin_proto, &f->admin, false, NULL, true}},
     };
     for (size_t i = 0; i < sizeof(all) / sizeof(all[0]); i++) {
@@ -199,7 +201,7 @@ static void protocols_make(struct frontend *f)
 bool frontend_ready(void *user)
 {
     struct frontend *f = user;
-    return backend_ready(f->backend);
+    return backend_ready(f->backend) && certificates_ready(f->certificates);
 }
 
 static void role_frontend_notes(void *user, struct buf *out)
@@ -286,6 +288,7 @@ static void frontend_free(struct frontend *f)
     if (f->server != NULL) {
         server_stop(f->server);
     }
+    certificates_close(f->certificates);
     sending_stop(&f->sending);
     dkim_signer_close(f->signer);
     if (f->auth != NULL) {
@@ -295,7 +298,6 @@ static void frontend_free(struct frontend *f)
         backend_close(f->backend);
     }
     rpc_tls_close(f->storage_tls);
-    certificates_close(f->certificates);
     mem_free(f);
 }
 
@@ -309,7 +311,10 @@ static enum err parts_start(struct frontend *f, const char *rpc_urls, const char
     enum io_backend io;
     TRY(loop_backend_decide(io_backend_parse(f->config->io_backend), &io, why));
     TRY(sending_start(f->config, f->backend, io, &f->sending, why));
-    return server_up(f, io, why);
+    TRY(certificates_acme_open(f->certificates, f->config, f->backend, io, why));
+    TRY(server_up(f, io, why));
+    certificates_acme_begin(f->certificates);
+    return OK;
 }
 
 enum err frontend_start(const struct config *c, const char *rpc_urls, const char *pub_url, struct frontend **out,

@@ -48,7 +48,7 @@ int role_relay(struct service *s)
     alone.relay_enabled = true;
     alone.smtp_listen = alone.submission_listen = alone.submissions_listen = alone.lmtp_listen = "";
     alone.pop3_listen = alone.pop3s_listen = alone.imap_listen = alone.imaps_listen = "";
-    alone.tls_certificate = alone.auth_key_file = "";
+    alone.tls_certificate = alone.tls_directory = alone.acme_directory = alone.acme_contact = alone.auth_key_file = "";
     alone.frontend_threads = alone.auth_threads = alone.connections_max = 1;
     alone.auth_cache_entries = 0;
     return frontend_serve(&alone, s);

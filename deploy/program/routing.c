@@ -5,8 +5,6 @@
 #include "proto/base/explain.h"
 #include "proto/base/log.h"
 
-#define SYSTEM_AUTHORITIES "/etc/ssl/certs/ca-certificates.crt"
-
 struct dns_config routing_dns_config(const struct config *c)
 {
     struct dns_config cfg = {.servers = c->dns_servers, .timeout_ms = c->dns_timeout_ms};
@@ -24,8 +22,8 @@ static const char *authorities_path(const struct config *c)
     if (c->relay_authorities[0] != '\0') {
         return c->relay_authorities;
     }
-    if (access(SYSTEM_AUTHORITIES, F_OK) == 0) {
-        return SYSTEM_AUTHORITIES;
+    if (access(ROUTING_SYSTEM_AUTHORITIES, F_OK) == 0) {
+        return ROUTING_SYSTEM_AUTHORITIES;
     }
     log_warn("route.no_authorities", "no certificate authority is trusted, so mail that needs one waits",
              LOG_STR("remedy", "install ca-certificates, or set relay.authorities"));

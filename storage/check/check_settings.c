@@ -1,4 +1,4 @@
-/* The directory's settings: each can be read and has its owner, and their counts are right. */
+/* The directory's settings: each can be read and has its owner, and their counts and versions are listed right. */
 #include "proto/base/scope.h"
 #include "storage/check/check_internal.h"
 #include "storage/directory/settings.h"
@@ -50,6 +50,35 @@ static enum err setting_row(void *ctx, const struct key *prefix, struct slice re
     return e;
 }
 
+/* Takes the row behind a version. ERR_NOTFOUND: there is none. ERR_CORRUPT: it is not its setting's. */
+static enum err written_verify(const struct settings_walk *w, uint64_t *io_version)
+{
+    Pb__Setting *listed;
+    Pb__Setting *stored;
+    SCOPED_ARENA(arena, SIZE_MAX / 2);
+    TRY(dir_setting_next_written(&w->run->store, w->kind, *io_version, &arena, &listed));
+    TRY(store_required(dir_setting_get(&w->run->store, w->kind, listed->name, &arena, &stored)));
+    *io_version = listed->version;
+    return stored->version == listed->version ? OK : ERR_CORRUPT;
+}
+
+static enum err check_written(const struct settings_walk *w, const struct key *prefix)
+{
+    uint64_t version = 0;
+    uint32_t n = 0;
+    enum err e = written_verify(w, &version);
+    for (; e == OK; n++) {
+        e = written_verify(w, &version);
+    }
+    if (e != ERR_NOTFOUND && e != ERR_CORRUPT) {
+        return e;
+    }
+    if (e == ERR_CORRUPT || n != w->count) {
+        check_report(w->run, prefix, "the list of settings by version is wrong");
+    }
+    return OK;
+}
+
 enum err check_settings(struct check_run *r)
 {
     for (const struct dir_setting_kind *k = dir_setting_kinds; k->id != PB__SETTING_KIND__SETTING_NONE; k++) {
@@ -63,6 +92,9 @@ enum err check_settings(struct check_run *r)
         TRY(check_found(dir_setting_count(&r->store, k->id, &count), &readable));
         if (!readable || count != w.count) {
             check_report(r, &prefix, "a count of settings is wrong");
+        }
+        if (dir_setting_followed(k->id)) {
+            TRY(check_written(&w, &prefix));
         }
     }
     return OK;

@@ -130,6 +130,7 @@ class WithPebble(AcmeCase):
         old = self.shown(server, names[3])
         server.ctl("certificate", "renew", "mail.köln.test")
         self.await_shown(server, names[3], other_than=old)
+        self.assertEqual([e["subject"] for e in events(server, "audit.done") if e.get("verb") == "certificate renew"], [names[3]])
         self.assertIn("no such name", server.ctl("certificate", "renew", "pop.second.test", check=False).stderr)
         server.ctl("domain", "remove", "köln.test")
         eventually(lambda: not self.shown(server, names[3]), "the certificate goes with its domain")

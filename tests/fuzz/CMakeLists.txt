@@ -3,6 +3,7 @@
 # The short run has a fixed seed, so that it gives the same result twice. To look for new faults, run the targets for long by hand.
 
 # What each target links (one line a target), and the corpora it has besides its own folder.
+set(LINK_acme pb_acme)
 set(LINK_backup pb_backup pb_kv)
 set(LINK_config pb_config)
 set(LINK_dns pb_route)

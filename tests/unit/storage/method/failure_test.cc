@@ -180,6 +180,8 @@ class MethodFailure : public ::testing::Test
         ASSERT_EQ(OK, directory.apply(METHOD_DIR_ACCOUNT_ADD, &a.base, 0).status);
         SettingOp grants(PB__SETTING_KIND__SETTING_IDENTITIES, a.name, 5000);
         ASSERT_EQ(OK, directory.apply(METHOD_SETTING_SET, &grants.op.base, 0).status);
+        SettingOp host(PB__SETTING_KIND__SETTING_ACME_HOST, "mx.test");
+        ASSERT_EQ(OK, directory.apply(METHOD_SETTING_SET, &host.op.base, 0).status);
         Pb__OpAliasSet al = PB__OP_ALIAS_SET__INIT;
         char *targets[] = {a.name};
         al.address = const_cast<char *>("team@example.test");
@@ -220,6 +222,11 @@ class MethodFailure : public ::testing::Test
             q.name = const_cast<char *>(name);
             add(METHOD_SETTINGS, ask(&directory, METHOD_SETTINGS, q));
         }
+        static Pb__SettingChanges changes = PB__SETTING_CHANGES__INIT;
+        Pb__ReadSettings followed = PB__READ_SETTINGS__INIT;
+        followed.kind = PB__SETTING_KIND__SETTING_ACME_HOST;
+        followed.changes = &changes;
+        add(METHOD_SETTINGS, ask(&directory, METHOD_SETTINGS, followed));
         for (int what = 0; what < 3; what++) {
             Pb__ReadDirectoryList q = PB__READ_DIRECTORY_LIST__INIT;
             q.what = static_cast<Pb__ReadDirectoryList__What>(what);
