@@ -10,6 +10,7 @@ LOADS = [(re.compile(name), halves, seconds) for name, halves, seconds in (
     # One after the other: they share addresses. They begin first.
     ("cluster_(nodes|accounts|backup|queue_kill9|queue_shared)", 1, 1000),
     ("cluster_", 2, 90),
+    ("package_service", 2, 150),
     ("tidy_clang", 4, 85),
     ("e2e_hostile_", 3, 20),  # they measure how long others wait
     ("e2e_(postfix|fail2ban|prometheus)", 1, 45),
