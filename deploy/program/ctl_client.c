@@ -270,7 +270,7 @@ enum err ctl_account_make(struct ctl *c, const char *address, Pb__Credentials *c
     create.credentials = cred;
     create.quota_bytes = quota.bytes;
     create.quota_messages = quota.messages;
-    ctl_audit(c, name, "", ctl_quota_words(c, &quota));
+    ctl_audit(c, name, "", ctl_quota_words(c, quota.bytes, quota.messages));
     return ctl_call(c, shard, account, METHOD_ACCOUNT_CREATE, &create.base, NULL);
 }
 

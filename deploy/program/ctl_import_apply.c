@@ -5,6 +5,7 @@
 
 #include "deploy/program/ctl_audit.h"
 #include "deploy/program/ctl_batch.h"
+#include "deploy/program/ctl_quota.h"
 #include "frontend/session/auth.h"
 #include "frontend/session/credentials_hash.h"
 #include "proto/base/minmax.h"
@@ -188,11 +189,6 @@ static enum err password_update(struct ctl *c, const struct import_entry *e, con
     return ctl_call(c, found->shard, found->account, METHOD_CREDENTIALS_SET, &op.base, NULL);
 }
 
-static const char *quota_words(struct ctl *c, uint64_t bytes, uint64_t messages)
-{
-    return arena_printf(&c->arena, "quota_bytes=%" PRIu64 " quota_messages=%" PRIu64, bytes, messages);
-}
-
 static enum err quota_update(struct ctl *c, const struct import_entry *e, const struct ctl_import_found *found,
                              const Pb__ReadAccountResult *has)
 {
@@ -200,8 +196,8 @@ static enum err quota_update(struct ctl *c, const struct import_entry *e, const 
     op.account = found->account.v;
     op.quota_bytes = given_or(e->quota_bytes, has->quota_bytes);
     op.quota_messages = given_or(e->quota_messages, has->quota_messages);
-    ctl_audit(c, has->name, quota_words(c, has->quota_bytes, has->quota_messages),
-              quota_words(c, op.quota_bytes, op.quota_messages));
+    ctl_audit(c, has->name, ctl_quota_words(c, has->quota_bytes, has->quota_messages),
+              ctl_quota_words(c, op.quota_bytes, op.quota_messages));
     return ctl_call(c, found->shard, found->account, METHOD_QUOTA_SET, &op.base, NULL);
 }
 

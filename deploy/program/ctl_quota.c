@@ -18,7 +18,7 @@ enum err ctl_quota_default(struct ctl *c, const char *domain, struct ctl_quota *
     return OK;
 }
 
-const char *ctl_quota_words(struct ctl *c, const struct ctl_quota *q)
+const char *ctl_quota_words(struct ctl *c, uint64_t bytes, uint64_t messages)
 {
-    return arena_printf(&c->arena, "quota_bytes=%" PRIu64 " quota_messages=%" PRIu64, q->bytes, q->messages);
+    return arena_printf(&c->arena, "quota_bytes=%" PRIu64 " quota_messages=%" PRIu64, bytes, messages);
 }

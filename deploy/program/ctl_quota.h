@@ -13,6 +13,6 @@ struct ctl_quota {
 /* domain: as it is stored. No limits where none were set, or the node is too old to know of them. */
 MUST_CHECK enum err ctl_quota_default(struct ctl *c, const char *domain, struct ctl_quota *out);
 /* For the audit log; NULL without memory. */
-const char *ctl_quota_words(struct ctl *c, const struct ctl_quota *q);
+const char *ctl_quota_words(struct ctl *c, uint64_t bytes, uint64_t messages);
 
 #endif /* DEPLOY_PROGRAM_CTL_QUOTA_H */

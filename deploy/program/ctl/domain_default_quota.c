@@ -48,7 +48,8 @@ static enum err user_follow(struct ctl *c, const Pb__DirectoryItem *item, void *
     op.account = item->account;
     op.quota_bytes = d->now.bytes;
     op.quota_messages = d->now.messages;
-    ctl_audit(c, item->name, ctl_quota_words(c, &has), ctl_quota_words(c, &d->now));
+    ctl_audit(c, item->name, ctl_quota_words(c, has.bytes, has.messages),
+              ctl_quota_words(c, d->now.bytes, d->now.messages));
     d->users++;
     return ctl_call(c, shard, account, METHOD_QUOTA_SET, &op.base, NULL);
 }
@@ -60,7 +61,8 @@ static enum err default_edit(struct ctl *c, Pb__OpSettingSet *op, void *user)
     d->value.bytes = d->now.bytes;
     d->value.messages = d->now.messages;
     op->setting->quota = &d->value;
-    ctl_audit(c, d->domain, ctl_quota_words(c, &d->old), ctl_quota_words(c, &d->now));
+    ctl_audit(c, d->domain, ctl_quota_words(c, d->old.bytes, d->old.messages),
+              ctl_quota_words(c, d->now.bytes, d->now.messages));
     return OK;
 }
 

@@ -5,6 +5,7 @@
 #include "deploy/program/ctl_input.h"
 #include "deploy/program/ctl_out.h"
 #include "deploy/program/ctl_usage.h"
+#include "deploy/program/ctl_quota.h"
 
 static void quota_lines(const Pb__ReadAccountResult *r)
 {
@@ -28,11 +29,6 @@ static void quota_print(struct ctl *c, const Pb__ReadAccountResult *r)
     ctl_out_end(c);
 }
 
-static const char *quota_state(struct ctl *c, uint64_t bytes, uint64_t messages)
-{
-    return arena_printf(&c->arena, "quota_bytes=%" PRIu64 " quota_messages=%" PRIu64, bytes, messages);
-}
-
 /* op: the quota to set first; NULL: none. */
 static enum err user_quota(struct ctl *c, const char *name, Pb__OpQuotaSet *op)
 {
@@ -43,8 +39,8 @@ static enum err user_quota(struct ctl *c, const char *name, Pb__OpQuotaSet *op)
     TRY(ctl_account_read(c, shard, account, &r));
     if (op != NULL) {
         op->account = account.v;
-        ctl_audit(c, r->name, quota_state(c, r->quota_bytes, r->quota_messages),
-                  quota_state(c, op->quota_bytes, op->quota_messages));
+        ctl_audit(c, r->name, ctl_quota_words(c, r->quota_bytes, r->quota_messages),
+                  ctl_quota_words(c, op->quota_bytes, op->quota_messages));
         TRY(ctl_call(c, shard, account, METHOD_QUOTA_SET, &op->base, NULL));
         TRY(ctl_account_read(c, shard, account, &r));
     }

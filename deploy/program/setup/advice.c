@@ -64,7 +64,7 @@ static void dns_advise(const struct setup *s)
 
 static void certificate_advise(const struct setup *s)
 {
-    if (settings_text(s, "acme.directory")[0] != '\0') {
+    if (s->config.acme_directory[0] != '\0') {
         printf("\nThe authority's certificate comes by itself once port 80 of %s leads here.\n", s->answers.hostname);
     } else if (settings_self_signed(s)) {
         puts("\nThe certificate is self-signed, so mail programs will ask whether to trust it.\n"

@@ -29,20 +29,10 @@ struct edit {
     struct stat server;    /* of the data directory, whose owner is the server's user */
 };
 
-/* Keys that this version does not have are empty. */
-const char *settings_text(const struct setup *s, const char *key)
-{
-    const struct config_key *k = config_key_find(key);
-    if (k == NULL) {
-        return "";
-    }
-    return config_text(&s->config, k);
-}
-
 bool settings_have_tls(const struct setup *s)
 {
-    return s->config.tls_certificate[0] != '\0' || settings_text(s, "tls.directory")[0] != '\0' ||
-           settings_text(s, "acme.directory")[0] != '\0';
+    return s->config.tls_certificate[0] != '\0' || s->config.tls_directory[0] != '\0' ||
+           s->config.acme_directory[0] != '\0';
 }
 
 bool settings_self_signed(const struct setup *s)
@@ -105,7 +95,7 @@ bool settings_undo(struct setup *s)
 static enum err key_set(struct edit *e, const char *key, const char *value)
 {
     struct setup *s = e->setup;
-    if (strcmp(settings_text(s, key), value) == 0) {
+    if (strcmp(config_text(&s->config, config_key_find(key)), value) == 0) {
         return OK;
     }
     enum err edited = config_edit(e->text, key, value);
@@ -216,10 +206,10 @@ static enum err acme_set(struct edit *e)
     }
     if (a->acme_directory != NULL) {
         TRY(key_set(e, "acme.directory", a->acme_directory));
-    } else if (settings_text(s, "acme.directory")[0] == '\0') {
+    } else if (s->config.acme_directory[0] == '\0') {
         TRY(key_set(e, "acme.directory", SETUP_ACME_DIRECTORY));
     }
-    if (settings_text(s, "acme.listen")[0] == '\0') {
+    if (s->config.acme_listen[0] == '\0') {
         TRY(key_set(e, "acme.listen", "*:80"));
     }
     return key_set(e, "acme.contact", a->acme_contact);

@@ -62,8 +62,6 @@ MUST_CHECK enum err questions_ask(struct setup *s, const char *default_hostname)
 MUST_CHECK enum err settings_write(struct setup *s);
 /* Gives the file the text that it had at the start. False: it has that text already, or it cannot be written. */
 bool settings_undo(struct setup *s);
-/* The value of a key as the file has it now. */
-const char *settings_text(const struct setup *s, const char *key);
 /* Whether the file names certificates, or a way to get them. */
 bool settings_have_tls(const struct setup *s);
 /* Whether tls.certificate is one that setup has made. */
