@@ -77,6 +77,9 @@ static enum err setting_set_prepare(struct op_context *ox, const void *request, 
         return ERR_INVAL;
     }
     TRY(dir_setting_name_parse(ox->arena, req->setting->kind, req->setting->name, &name));
+    if (name.kind->level > LEVEL_QUEUE && name.kind->level > ox->head.level) {
+        return ERR_INVAL; /* an older leader has let it pass, and older replicas answer so to a kind they do not know */
+    }
     TRY(dir_setting_check_owner(&ox->store, &name));
     TRY(store_optional(dir_setting_get(&ox->store, name.kind->id, name.text, ox->arena, &stored)));
     p->setting = *req->setting;

@@ -196,4 +196,17 @@ TEST_F(Rename, an_alias_is_compared_from_the_level_on)
     EXPECT_EQ(OK, alias("all@a.test", one, &none));
 }
 
+TEST_F(Rename, a_default_quota_that_an_older_leader_proposes_is_refused_as_older_replicas_do)
+{
+    Pb__Quota quota = PB__QUOTA__INIT;
+    SettingOp set(PB__SETTING_KIND__SETTING_QUOTA, "a.test");
+    set.setting.quota = &quota;
+    std::string request = packed(&set.op.base);
+    EXPECT_EQ(LEVEL_ACCOUNTS, storage_op_level(METHOD_SETTING_SET, slice_make(request.data(), request.size())));
+    s.level = LEVEL_ACCOUNTS - 1;
+    EXPECT_EQ(ERR_INVAL, apply(METHOD_SETTING_SET, set.op));
+    s.level = LEVEL_ACCOUNTS;
+    EXPECT_EQ(OK, apply(METHOD_SETTING_SET, set.op));
+}
+
 } // namespace
