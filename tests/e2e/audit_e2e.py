@@ -111,10 +111,12 @@ STEPS = [
     Step("shard unpin 0", [("shard 0", "nodes={other} leader={voter}", "")]),
     Step("node drain 2 --no-wait", [("node 2", NODE_2 + "west draining=no", NODE_2 + "west draining=yes")]),
 ]
-CHANGES_NOTHING = {"account hashes", "alias list", "backup verify", "check", "cluster status", "dkim list", "domain dns", "domain list", "identity list",
+CHANGES_NOTHING = {"account hashes", "alias list", "backup verify", "certificate list", "check",
+                   "cluster status", "dkim list", "domain dns", "domain list", "identity list",
                    "limit list", "limit show", "node list", "queue list", "queue show", "queue status", "route list", "session list",
                    "shard status", "status", "tls results", "trace", "user list", "user removed", "user show", "user usage"}
 WITHOUT_A_NODE = {"backup receive", "cluster init", "cluster recover"}  # they work on files, so no node can write a line
+NEEDS_AN_AUTHORITY = {"certificate renew"}  # acme_e2e.py looks for its line
 
 DISABLE = 21  # proto/rpc/method.h
 
@@ -189,7 +191,7 @@ class Walk(Audited, QueueCase):
     def test_every_verb_is_accounted_for(self):
         known = verbs()
         walked = {verb_of(step.command.split(), known) for step in STEPS if step.lines}
-        self.assertEqual(walked | CHANGES_NOTHING | WITHOUT_A_NODE, set(known))
+        self.assertEqual(walked | CHANGES_NOTHING | WITHOUT_A_NODE | NEEDS_AN_AUTHORITY, set(known))
         self.assertEqual(walked & CHANGES_NOTHING, set())
 
     def test_each_step_writes_its_lines_and_no_secret(self):
