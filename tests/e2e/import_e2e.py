@@ -268,7 +268,7 @@ class Panels(Import):
 
 class Many(Import):
     settings = {"storage.shards": "16"}
-    count = int(os.environ.get("PB_IMPORT_USERS", "5000"))
+    count = int(os.environ.get("PB_IMPORT_USERS", "10000"))
 
     def start(self, *argv):
         return subprocess.Popen([self.server.program, "ctl", "--data", self.server.data, "account", *argv], stdout=subprocess.PIPE, text=True)
@@ -295,6 +295,7 @@ class Many(Import):
         self.assertEqual(json.loads(self.timed("import", "import", path, "--json"))["users_added"], self.count)
         self.assertEqual(json.loads(self.timed("second run", "import", path, "--json"))["users_unchanged"], self.count)
         self.assertEqual(self.timed("export", "export", "--domain", d).count("{SSHA256}"), self.count)
+        self.assertEqual(self.server.logs().count(f'@{d}","before":"","after":"scheme=SSHA256'), self.count)
         for i in (0, self.count // 2, self.count - 1):
             self.assertTrue(self.session(f"u{i}@{d}", str(i)))
 
