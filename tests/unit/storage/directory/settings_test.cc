@@ -20,6 +20,10 @@ using Names = std::vector<std::string>;
 class Settings : public ::testing::Test
 {
   protected:
+    void SetUp() override
+    {
+        s.level = LEVEL_NOW;
+    }
     void TearDown() override
     {
         EXPECT_EQ("", s.check());

@@ -171,6 +171,7 @@ class MethodFailure : public ::testing::Test
 
     void fill_directory()
     {
+        directory.level = LEVEL_NOW;
         Pb__OpDomainSet d = PB__OP_DOMAIN_SET__INIT;
         d.name = const_cast<char *>("example.test");
         ASSERT_EQ(OK, directory.apply(METHOD_DOMAIN_SET, &d.base, 0).status);
