@@ -2,7 +2,7 @@
 install(TARGETS pillarbox DESTINATION bin)
 install(FILES sysusers.conf DESTINATION lib/sysusers.d RENAME pillarbox.conf)
 install(PROGRAMS ${CMAKE_SOURCE_DIR}/deploy/scripts/make_certs.sh DESTINATION share/pillarbox)
-install(DIRECTORY ${CMAKE_SOURCE_DIR}/deploy/integrations/ DESTINATION share/pillarbox OPTIONAL PATTERN README.md EXCLUDE)
+install(DIRECTORY ${CMAKE_SOURCE_DIR}/deploy/integrations/ DESTINATION share/pillarbox PATTERN README.md EXCLUDE)
 install(DIRECTORY ${CMAKE_SOURCE_DIR}/deploy/docs/ DESTINATION share/doc/pillarbox)
 
 # The prefix is known only at the installation, so the script runs then.
