@@ -1,5 +1,5 @@
 pb_library(pb_config SOURCES ${CMAKE_CURRENT_SOURCE_DIR}/config.c ${CMAKE_CURRENT_SOURCE_DIR}/config_file.c ${CMAKE_CURRENT_SOURCE_DIR}/config_keys.c
-           ${CMAKE_CURRENT_SOURCE_DIR}/config_edit.c ${CMAKE_CURRENT_SOURCE_DIR}/ctl_time.c LINK pb_base PkgConfig::YAML)
+           ${CMAKE_CURRENT_SOURCE_DIR}/config_edit.c ${CMAKE_CURRENT_SOURCE_DIR}/ctl/ctl_time.c LINK pb_base PkgConfig::YAML)
 
 pb_library(pb_cluster_tls SOURCES ${CMAKE_CURRENT_SOURCE_DIR}/cluster_tls.c ${CMAKE_CURRENT_SOURCE_DIR}/open_ports.c LINK pb_config pb_rpc)
 
@@ -7,11 +7,11 @@ pb_library(pb_zone DIRS deploy/program/zone LINK pb_dns pb_sign)
 
 pb_library(pb_import DIRS deploy/program/import LINK pb_session pb_storage PkgConfig::JANSSON)
 
-file(GLOB program_sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*.c ${CMAKE_CURRENT_SOURCE_DIR}/manual/*.c
-     ${CMAKE_CURRENT_SOURCE_DIR}/service/*.c ${CMAKE_CURRENT_SOURCE_DIR}/setup/*.c)
+file(GLOB program_sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*.c ${CMAKE_CURRENT_SOURCE_DIR}/ctl/*.c
+     ${CMAKE_CURRENT_SOURCE_DIR}/manual/*.c ${CMAKE_CURRENT_SOURCE_DIR}/service/*.c ${CMAKE_CURRENT_SOURCE_DIR}/setup/*.c)
 list(FILTER program_sources EXCLUDE REGEX "/(config|config_edit|config_file|config_keys|ctl_time|cluster_tls)\.c$") # libraries of their own
 add_executable(pillarbox ${program_sources})
 set_target_properties(pillarbox PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/program)
-pb_table(pillarbox deploy/program/ctl ctl_cmd ctl)
+pb_table(pillarbox deploy/program/ctl/cmd ctl_cmd ctl)
 target_compile_options(pillarbox PRIVATE ${PB_WARNINGS} -Wmissing-prototypes)
 target_link_libraries(pillarbox PRIVATE pb_cluster_tls pb_zone pb_import pb_config pb_acme pb_admin pb_imap pb_smtp pb_pop3 pb_relay pb_route pb_dns pb_sign pb_session pb_net pb_node pb_storage_check pb_backup pb_storage)

@@ -129,7 +129,7 @@
     X(WATCH)                                                                                                           \
     X(SESSIONS)                                                                                                        \
     X(SETTINGS)                                                                                                        \
-    X(SETTING_SET) /* only other domains' MTA-STS policies, and the first SRS key */                                   \
+    X(SETTING_SET) /* only what storage/node/requests/callers.c allows */                                              \
     X(SEND)                                                                                                            \
     X(SEND_COUNT)                                                                                                      \
     X(SEND_COUNTS)                                                                                                     \

@@ -3,7 +3,7 @@
 #include <stdio.h>
 
 #include "deploy/program/config_load.h"
-#include "deploy/program/ctl.h"
+#include "deploy/program/ctl/ctl.h"
 #include "proto/base/piece.h"
 #include "proto/base/scope.h"
 

@@ -3,7 +3,7 @@
 #include <stdio.h>
 
 #include "deploy/program/config_keys.h"
-#include "deploy/program/ctl.h"
+#include "deploy/program/ctl/ctl.h"
 #include "deploy/program/installed.h"
 #include "deploy/program/manual/roff.h"
 #include "proto/base/piece.h"

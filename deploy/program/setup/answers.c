@@ -3,8 +3,8 @@
 #include <stdio.h>
 #include <unistd.h>
 
-#include "deploy/program/ctl.h"
-#include "deploy/program/ctl_input.h"
+#include "deploy/program/ctl/ctl.h"
+#include "deploy/program/ctl/ctl_input.h"
 #include "deploy/program/installed.h"
 #include "deploy/program/setup/steps.h"
 #include "frontend/dns/dns_packet.h"

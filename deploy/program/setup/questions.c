@@ -1,7 +1,7 @@
 /* Asks on the terminal for what neither the options nor the configuration say. */
 #include <stdio.h>
 
-#include "deploy/program/ctl.h"
+#include "deploy/program/ctl/ctl.h"
 #include "deploy/program/setup/steps.h"
 
 #define LINE_BYTES_MAX 4096

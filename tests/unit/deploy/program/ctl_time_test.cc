@@ -1,4 +1,4 @@
-#include "deploy/program/ctl_time.h"
+#include "deploy/program/ctl/ctl_time.h"
 
 #include <gtest/gtest.h>
 

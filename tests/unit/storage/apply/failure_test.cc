@@ -3,7 +3,7 @@
 #include <functional>
 #include <set>
 
-#include "tests/unit/storage/apply/failure_cases.h"
+#include "tests/unit/storage/apply/failure_cases.hh"
 
 using namespace failure_cases;
 

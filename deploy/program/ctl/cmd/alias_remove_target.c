@@ -1,0 +1,66 @@
+#include <stdio.h>
+
+#include "deploy/program/ctl/ctl_alias.h"
+#include "deploy/program/ctl/ctl_input.h"
+#include "deploy/program/ctl/ctl_names.h"
+
+struct removal {
+    struct ctl_targets given;
+    const char *missing; /* the one that the alias does not have */
+    size_t left;
+};
+
+static enum err remove_target_edit(struct ctl *c, const struct ctl_targets *old, struct ctl_targets *made, void *user)
+{
+    struct removal *r = user;
+    if (old->n == 0) {
+        return ERR_NOTFOUND;
+    }
+    for (size_t i = 0; i < r->given.n; i++) {
+        if (ctl_targets_find(c, old, r->given.list[i]) == old->n) {
+            r->missing = r->given.list[i];
+            return ERR_NOTFOUND;
+        }
+    }
+    for (size_t i = 0; i < old->n; i++) {
+        if (ctl_targets_find(c, &r->given, old->list[i]) == r->given.n) {
+            TRY(ctl_targets_add(c, made, old->list[i]));
+        }
+    }
+    r->left = made->n;
+    return OK;
+}
+
+static enum err remove_targets(struct ctl *c, const char *address, struct removal *r)
+{
+    char *name;
+    TRY(ctl_name(c, address, &name));
+    return ctl_alias_change(c, name, remove_target_edit, r);
+}
+
+static int alias_remove_target_run(struct ctl *c, int argc, char **argv)
+{
+    if (argc < 2) {
+        return CTL_USAGE;
+    }
+    struct removal r = {.given = {argv + 1, (size_t)argc - 1}};
+    enum err e = remove_targets(c, argv[0], &r);
+    if (r.missing != NULL) {
+        fprintf(stderr, "pillarbox ctl: alias remove-target %s: %s is none of its targets\n", argv[0], r.missing);
+        return 1;
+    }
+    if (e != OK) {
+        return ctl_missing("alias remove-target", argv[0], e, CTL_NO_ALIAS);
+    }
+    if (r.left == 0) {
+        printf("%s: no target is left, so the alias was removed\n", argv[0]);
+    }
+    return 0;
+}
+
+CTL_CMD(alias_remove_target) = {
+    .name = "alias remove-target",
+    .args = "ADDRESS TARGET...",
+    .help = "take targets from an alias or a forward; with the last one it is removed",
+    .run = alias_remove_target_run,
+};

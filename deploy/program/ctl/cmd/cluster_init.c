@@ -1,0 +1,38 @@
+#include <stdio.h>
+
+#include "deploy/program/ctl/ctl.h"
+#include "deploy/program/ctl/ctl_owner.h"
+#include "proto/base/scope.h"
+#include "storage/node/node_dir.h"
+
+#define SHARDS_MAX 4096 /* storage.shards */
+
+static int cluster_init_run(struct ctl *c, int argc, char **argv)
+{
+    const char *shards_text = ctl_option(&argc, argv, "--shards");
+    uint64_t shards = c->default_shards;
+    struct node_identity id;
+    char hex[33];
+    if (argc != 0 || (shards_text != NULL && slice_u64(slice_str(shards_text), &shards) != OK) || shards == 0 ||
+        shards > SHARDS_MAX) {
+        return CTL_USAGE;
+    }
+    SCOPED_BUF(why, 4096);
+    enum err e = node_dir_found(c->data_dir, (uint32_t)shards, &id, &why);
+    ctl_owner_keep(c->data_dir);
+    if (e != OK) {
+        struct slice w = buf_slice(&why);
+        fprintf(stderr, "pillarbox ctl: cluster init: %.*s\n", (int)w.n, (const char *)w.p);
+        return 1;
+    }
+    u128_hex(&id.cluster, hex);
+    printf("cluster %s, node %llu, %u shards\n", hex, (unsigned long long)id.node.v, id.shards);
+    return 0;
+}
+
+CTL_CMD(cluster_init) = {
+    .name = "cluster init",
+    .args = "[--shards N]",
+    .help = "make the data directory (--data) the first node of a cluster; a node that waits there goes on by itself",
+    .run = cluster_init_run,
+};

@@ -1,0 +1,200 @@
+/* Makes the last node of a cluster the first node of a new one. It keeps all its data. */
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "deploy/program/ctl/ctl_restore.h"
+#include "proto/base/rng.h"
+#include "proto/base/scope.h"
+#include "replication/offline/restore.h"
+#include "replication/volume_owner.h"
+#include "storage/backup/backup_restore.h"
+#include "storage/directory/nodes.h"
+#include "storage/kv/kv_lmdb.h"
+#include "storage/node/node_dir.h"
+
+#define ARENA_BYTES ((size_t)4 << 20)
+
+struct recovery {
+    struct ctl *ctl;
+    struct kv *kv;
+    struct node_identity id; /* as node.id has it */
+    struct volume_owner owner;
+    uint64_t lost[DIR_NODES_ROWS_MAX];
+    size_t n_lost;
+    struct buf why;
+};
+
+static enum err cluster_recover_say(struct recovery *r, enum err e, const char *text)
+{
+    enum err ignored = buf_append_str(&r->why, text);
+    (void)ignored; /* a courtesy */
+    return e;
+}
+
+/* "2,3" */
+static bool lost_parse(struct recovery *r, const char *text)
+{
+    while (r->n_lost < DIR_NODES_ROWS_MAX) {
+        char *end;
+        r->lost[r->n_lost] = strtoull(text, &end, 10);
+        if (text[0] < '0' || text[0] > '9' || r->lost[r->n_lost] == 0) {
+            return false;
+        }
+        r->n_lost++;
+        if (*end == '\0') {
+            return true;
+        }
+        if (*end != ',') {
+            return false;
+        }
+        text = end + 1;
+    }
+    return false;
+}
+
+static bool is_lost(const struct recovery *r, uint64_t node)
+{
+    for (size_t i = 0; i < r->n_lost; i++) {
+        if (r->lost[i] == node) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Refuses while a member is not named as lost: it may be alive, and would go on as the old cluster. */
+static enum err members_compare(struct recovery *r, const struct dir_nodes *nodes)
+{
+    if (is_lost(r, r->id.node.v)) {
+        return cluster_recover_say(r, ERR_INVAL, "this very node is named as lost");
+    }
+    for (size_t i = 0; i < nodes->n; i++) {
+        const Pb__NodeRow *row = nodes->rows[i];
+        if (row->removed || row->claim.len == 0 || row->node == r->id.node.v || is_lost(r, row->node)) {
+            continue;
+        }
+        enum err ignored = buf_printf(&r->why,
+                                      "node %llu (%s) is a member too: start it if it has its data, since a majority "
+                                      "goes on by itself; name it with --lost only if it is gone for good",
+                                      (unsigned long long)row->node, row->peer);
+        (void)ignored; /* a courtesy */
+        return ERR_PERM;
+    }
+    return OK;
+}
+
+static enum err members_read(struct recovery *r, struct restore *directory)
+{
+    struct dir_nodes nodes;
+    struct store s;
+    SCOPED_ARENA(arena, ARENA_BYTES);
+    restore_prefix(directory, s.prefix);
+    TRY(restore_txn(directory, &s.t));
+    TRY(dir_nodes_get(&s, &arena, &nodes));
+    return members_compare(r, &nodes);
+}
+
+static enum err members_check(struct recovery *r)
+{
+    const struct restore_config cfg = {.kv = r->kv, .shard = {0}, .node = r->id.node};
+    const struct repl_fsm none = {0};
+    struct restore *directory;
+    enum err e = restore_adopt(&cfg, &none, &directory);
+    if (e == ERR_NOTFOUND) {
+        return cluster_recover_say(r, e, "this node has no directory: only a backup can bring the cluster back");
+    }
+    if (e != OK) {
+        return e;
+    }
+    e = members_read(r, directory);
+    restore_free(directory); /* nothing was changed */
+    return e;
+}
+
+static enum err owner_write(struct recovery *r, struct kv_txn *t)
+{
+    TRY(volume_owner_get(t, &r->owner));
+    if (!u128_eq(&r->owner.cluster, &r->id.cluster)) {
+        return OK;
+    }
+    r->owner = (struct volume_owner){.cluster = rng_u128(rng_system()), .node = {1}};
+    return volume_owner_put(t, &r->owner);
+}
+
+/* The store gets the new cluster's id before node.id does. Between the two no node starts from the directory, and
+ * an interrupted recovery can be repeated. */
+static enum err owner_change(struct recovery *r)
+{
+    struct kv_txn *t;
+    TRY(kv_begin(r->kv, true, &t));
+    enum err e = owner_write(r, t);
+    if (e != OK) {
+        kv_abort(t);
+        return e;
+    }
+    return kv_commit(t);
+}
+
+static enum err cluster_recover_store(struct recovery *r, struct backup_restored *totals)
+{
+    const struct backup_restore_config cfg = {.shards = r->id.shards,
+                                              .kv = r->kv,
+                                              .node = {1},
+                                              .until_ms = BACKUP_NOW,
+                                              .dedupe_ms = r->ctl->dedupe_ms,
+                                              .new_cluster = true};
+    TRY(members_check(r));
+    TRY(owner_change(r));
+    return backup_restore_cluster(&cfg, totals, &r->why);
+}
+
+static enum err open_and_recover(struct recovery *r, struct backup_restored *totals)
+{
+    char path[1200];
+    const struct kv_lmdb_config kc = {.path = path, .map_bytes = r->ctl->map_bytes};
+    snprintf(path, sizeof(path), "%s/volume.mdb", r->ctl->data_dir);
+    TRY(node_dir_read(r->ctl->data_dir, &r->id, &r->why));
+    TRY(kv_lmdb_open(&kc, &r->kv, &r->why));
+    enum err e = cluster_recover_store(r, totals);
+    kv_close(r->kv);
+    if (e != OK) {
+        return e;
+    }
+    struct node_identity id = r->id;
+    id.cluster = r->owner.cluster;
+    id.node = r->owner.node;
+    return node_dir_recovered(r->ctl->data_dir, &id, &r->why);
+}
+
+static int cluster_recover_run(struct ctl *c, int argc, char **argv)
+{
+    const char *lost = ctl_option(&argc, argv, "--lost");
+    struct recovery r = {.ctl = c};
+    struct backup_restored totals = {0};
+    char hex[33];
+    if (argc != 0 || lost == NULL || !lost_parse(&r, lost)) {
+        return CTL_USAGE;
+    }
+    buf_init(&r.why, 4096);
+    enum err e = open_and_recover(&r, &totals);
+    if (e != OK) {
+        (void)ctl_fail_why("cluster recover", buf_slice(&r.why), e);
+        buf_fini(&r.why);
+        return 1;
+    }
+    u128_hex(&r.owner.cluster, hex);
+    printf("%s: node 1 of the new cluster %s; %llu log entries were not applied yet, and are now.\n"
+           "Start it, then add nodes with empty data directories (`pillarbox ctl node add`). The lost nodes cannot "
+           "come back into this cluster.\n",
+           c->data_dir, hex, (unsigned long long)totals.entries);
+    ctl_restore_tell_queue(&totals);
+    buf_fini(&r.why);
+    return 0;
+}
+
+CTL_CMD(cluster_recover) = {
+    .name = "cluster recover",
+    .args = "--lost NODE[,NODE]...",
+    .help = "make a new cluster from a stopped node's data directory (--data) when all other nodes are lost for good",
+    .run = cluster_recover_run,
+};

@@ -1,0 +1,131 @@
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "deploy/program/ctl/ctl_nodes.h"
+#include "deploy/program/ctl/ctl_out.h"
+#include "proto/base/minmax.h"
+#include "proto/rpc/level.h"
+
+static size_t cluster_status_leads(const Pb__ReadMapResult *map, uint64_t node)
+{
+    size_t n = 0;
+    for (size_t i = 0; i < map->n_leaders; i++) {
+        n += map->leaders[i] == node;
+    }
+    return n;
+}
+
+static uint64_t term(const Pb__ReadMapResult *map, size_t shard)
+{
+    if (shard < map->n_terms) {
+        return map->terms[shard];
+    }
+    return 0;
+}
+
+static void cluster_hex(const Pb__ReadMapResult *map, char out[33])
+{
+    struct u128 id = {{0}};
+    if (map->cluster_id.len == sizeof(id.b)) {
+        memcpy(id.b, map->cluster_id.data, sizeof(id.b));
+    }
+    u128_hex(&id, out);
+}
+
+static uint32_t cluster_level(const Pb__ReadMapResult *map)
+{
+    if (map->cluster != NULL && map->cluster->level != 0) {
+        return map->cluster->level;
+    }
+    return LEVEL_FIRST;
+}
+
+static void head_print(struct ctl *c, const Pb__ReadMapResult *map)
+{
+    char hex[33];
+    size_t led = map->n_leaders - cluster_status_leads(map, 0);
+    uint32_t known = u32_max(map->level, LEVEL_FIRST);
+    cluster_hex(map, hex);
+    if (ctl_out_form(c) == CTL_LINES) {
+        printf("cluster  %s\nanswers  node %" PRIu64 ", leads %zu\nshards   %zu, led %zu\n", hex, map->node,
+               cluster_status_leads(map, map->node), map->n_leaders, led);
+        printf("level    %u (node %" PRIu64 "'s program knows %u)\nreplicas %u\n", cluster_level(map), map->node, known,
+               ctl_replicas(map));
+        return;
+    }
+    CTL_FIELDS(c, {CTL_TEXT("cluster", hex)}, {CTL_NUMBER("node", map->node), .title = "node that answers"},
+               {CTL_NUMBER("shards", map->n_leaders)}, {CTL_NUMBER("led", led)},
+               {CTL_NUMBER("level", cluster_level(map))}, {CTL_NUMBER("program_level", known)},
+               {CTL_NUMBER("replicas", ctl_replicas(map))});
+}
+
+static void nodes_print(struct ctl *c, const Pb__ReadMapResult *map)
+{
+    ctl_out_list(c, "nodes");
+    for (size_t i = 0; i < map->n_nodes; i++) {
+        const Pb__NodeRow *r = map->nodes[i];
+        CTL_ROW(c, {CTL_NUMBER("node", r->node), .before = "node "}, {CTL_TEXT("state", ctl_node_state(map, r))},
+                {CTL_NUMBER("leads", cluster_status_leads(map, r->node)), .before = "\tleads="},
+                {CTL_TEXT("peer", r->peer), .before = "\tpeer="}, {CTL_TEXT("rpc", r->rpc), .before = "\trpc="},
+                {CTL_TEXT("events", r->events), .before = "\tevents="},
+                {CTL_TEXT("disk", ctl_node_disk(map, r)), .before = "\tdisk=", .optional = true},
+                {CTL_TEXT("clock", ctl_node_clock(c, map, r)), .before = "\tclock=", .optional = true});
+    }
+    ctl_out_end(c);
+}
+
+static void pins_print(struct ctl *c, const Pb__ReadMapResult *map)
+{
+    ctl_out_list(c, "pins");
+    for (size_t i = 0; i < map->n_pins; i++) {
+        const Pb__ShardRow *pin = map->pins[i];
+        CTL_ROW(c, {CTL_NUMBER("shard", pin->shard), .before = "pin\tshard=", .title = "pinned shard"},
+                {CTL_NUMBERS("nodes", pin->nodes, pin->n_nodes), .before = "\tnodes=", .optional = true},
+                {CTL_NUMBER("leader", pin->leader), .before = "\tleader=", .none = pin->leader == 0, .optional = true});
+    }
+    ctl_out_end(c);
+}
+
+static void leaders_print(struct ctl *c, const Pb__ReadMapResult *map)
+{
+    ctl_out_list(c, "leaders");
+    for (size_t i = 0; i < map->n_leaders; i++) {
+        CTL_ROW(c, {CTL_NUMBER("shard", i), .before = "shard "},
+                {CTL_NUMBER("leader", map->leaders[i]), .before = "\tleader="},
+                {CTL_NUMBER("term", term(map, i)), .before = "\tterm="});
+    }
+    ctl_out_end(c);
+}
+
+static int cluster_status_run(struct ctl *c, int argc, char **argv)
+{
+    const Pb__ReadMapResult *map;
+    bool shards = ctl_flag(&argc, argv, "--shards");
+    if (argc != 0) {
+        return CTL_USAGE;
+    }
+    enum err e = ctl_map(c, &map);
+    if (e != OK) {
+        return ctl_fail("cluster status", "", e);
+    }
+    ctl_out_object(c);
+    head_print(c, map);
+    nodes_print(c, map);
+    pins_print(c, map);
+    if (shards) {
+        leaders_print(c, map);
+    }
+    ctl_out_end(c);
+    if (cluster_status_leads(map, 0) == 0 && ctl_nodes_down(map) == 0) {
+        return 0;
+    }
+    return 1;
+}
+
+CTL_CMD(cluster_status) = {
+    .name = "cluster status",
+    .args = "[--shards] [--json]",
+    .help =
+        "show nodes and leaders as the asked node sees them (exit status 1 if a shard has no leader or a node is down)",
+    .run = cluster_status_run,
+};

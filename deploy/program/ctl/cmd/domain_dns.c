@@ -1,0 +1,226 @@
+#include <stdio.h>
+
+#include "deploy/program/ctl/ctl_dkim.h"
+#include "deploy/program/ctl/ctl_names.h"
+#include "deploy/program/ctl/ctl_out.h"
+#include "deploy/program/ctl/ctl_spf.h"
+#include "deploy/program/open_ports.h"
+#include "frontend/dns/endpoint.h"
+#include "proto/base/explain.h"
+#include "proto/base/piece.h"
+#include "proto/base/scope.h"
+
+#define WHAT "domain dns"
+#define SMTP_PORT 25
+#define EXIT_UNKNOWN 3
+#define TEXT_BYTES_MAX 4096
+
+/* --- the facts --- */
+
+/* ERR_INVAL: other servers could not find it. */
+static enum err host_parse(struct ctl *c, const char *text, const char **out)
+{
+    struct ip ip;
+    struct slice name = slice_str(text);
+    if (name.n > 0 && name.p[name.n - 1] == '.') {
+        name.n--;
+    }
+    if (slice_find(name, '.') == name.n || ip_parse(name, &ip) == OK) {
+        return ERR_INVAL;
+    }
+    const char *copy = arena_slice_str(&c->arena, name);
+    if (copy == NULL) {
+        return ERR_NOMEM;
+    }
+    return ctl_dns_name(c, copy, out);
+}
+
+static enum err take_options(struct ctl *c, int *argc, char **argv, struct zone_facts *f, struct buf *spf,
+                             struct buf *why)
+{
+    const char *value;
+    f->standard_ports = ctl_flag(argc, argv, "--standard-ports");
+    while ((value = ctl_option(argc, argv, "--mx")) != NULL) {
+        if (f->n_mx == ZONE_MX_MAX || host_parse(c, value, &f->mx[f->n_mx++]) != OK) {
+            return EXPLAIN(why, ERR_INVAL, "--mx takes a full host name, up to %d times", ZONE_MX_MAX);
+        }
+    }
+    while ((value = ctl_option(argc, argv, "--spf")) != NULL) {
+        for (struct slice rest = slice_str(value); rest.n > 0; rest = slice_trim(rest)) {
+            struct slice term = piece_take(&rest, ' ');
+            if (!ctl_spf_term_valid(term)) {
+                return EXPLAIN(why, ERR_INVAL, "--spf takes include:DOMAIN, a:HOST, ip4:NETWORK or ip6:NETWORK");
+            }
+            TRY(buf_printf(spf, "%.*s ", (int)term.n, (const char *)term.p));
+        }
+    }
+    return OK;
+}
+
+/* Of the first listener that clients can reach; 0 without one. A proxy also reaches those on loopback. */
+static uint16_t listener_port(const char *listen, const struct zone_facts *f)
+{
+    size_t n;
+    uint64_t port = 0;
+    struct slice list = slice_str(listen);
+    if (!f->standard_ports) {
+        list = slice_str(open_ports_find(listen, &n));
+    }
+    struct slice address = piece_take(&list, ',');
+    while (slice_find(address, ':') < address.n) {
+        (void)piece_take(&address, ':');
+    }
+    if (slice_u64(address, &port) != OK) {
+        return 0;
+    }
+    return (uint16_t)port;
+}
+
+static void gather_listeners(const struct config *config, struct zone_facts *f)
+{
+    const char *const listeners[ZONE_SERVICES] = {
+        [ZONE_SUBMISSIONS] = config->submissions_listen,
+        [ZONE_SUBMISSION] = config->submission_listen,
+        [ZONE_IMAPS] = config->imaps_listen,
+        [ZONE_IMAP] = config->imap_listen,
+        [ZONE_POP3S] = config->pop3s_listen,
+        [ZONE_POP3] = config->pop3_listen,
+    };
+    for (size_t i = 0; i < ZONE_SERVICES; i++) {
+        f->ports[i] = listener_port(listeners[i], f);
+    }
+    if (f->n_mx == 0 && config->smtp_listen[0] != '\0') {
+        f->mx[f->n_mx++] = f->host;
+        f->mx_needs_mapping = !f->standard_ports && listener_port(config->smtp_listen, f) != SMTP_PORT;
+    }
+}
+
+/* Sets *io_address if somebody gets mail for this name. */
+static enum err try_reader(struct ctl *c, const char *local, const char *domain, const char **io_address)
+{
+    const Pb__ReadResolveResult *r;
+    const char *address = arena_printf(&c->arena, "%s@%s", local, domain);
+    if (address == NULL) {
+        return ERR_NOMEM;
+    }
+    TRY(ctl_resolve(c, address, &r));
+    if (r->kind == PB__READ_RESOLVE_RESULT__KIND__LOCAL && r->n_targets > 0) {
+        *io_address = address;
+    }
+    return OK;
+}
+
+static enum err gather_readers(struct ctl *c, struct zone_facts *f)
+{
+    TRY(try_reader(c, "postmaster", f->domain, &f->dmarc_reports));
+    f->tls_reports = f->dmarc_reports;
+    TRY(try_reader(c, "dmarc-reports", f->domain, &f->dmarc_reports));
+    return try_reader(c, "tls-reports", f->domain, &f->tls_reports);
+}
+
+static enum err zone_gather(struct ctl *c, const struct config *config, struct slice spf, struct zone_facts *f,
+                            struct zone *out, struct buf *why)
+{
+    if (host_parse(c, config->hostname, &f->host) != OK) {
+        return EXPLAIN(
+            why, ERR_INVAL,
+            "hostname is '%s', which DNS cannot point to: give the frontends' --config FILE, or --set hostname=NAME",
+            config->hostname);
+    }
+    gather_listeners(config, f);
+    TRY(gather_readers(c, f));
+    TRY(ctl_spf_gather(c, config, spf, f, why));
+    return zone_make(f, &c->arena, out);
+}
+
+/* --- the check --- */
+
+static void print_verdict(const struct zone_record *r, const struct zone_verdict *v)
+{
+    if (v->status == ZONE_SKIPPED && r->purpose == ZONE_AUTOCONFIG) {
+        return;
+    }
+    printf("%s\t%s\t%s", zone_status_name(v->status), zone_purpose_name(r->purpose), r->name);
+    if (v->why[0] != '\0') {
+        printf("\t%s", v->why);
+    }
+    putchar('\n');
+}
+
+static int exit_status(const struct zone_verdict *verdicts, size_t n)
+{
+    int status = 0;
+    for (size_t i = 0; i < n; i++) {
+        if (verdicts[i].status >= ZONE_MISSING) {
+            return 1;
+        }
+        if (verdicts[i].status == ZONE_UNKNOWN) {
+            status = EXIT_UNKNOWN;
+        }
+    }
+    return status;
+}
+
+static int check_all(struct ctl *c, const struct config *config, const struct zone *z, bool json)
+{
+    struct zone_verdict verdicts[ZONE_RECORDS_MAX] = {0};
+    SCOPED(ctl_zone_dns_close) struct zone_dns dns = {0};
+    if (!ctl_zone_dns_open(c, config, &dns)) {
+        return EXIT_UNKNOWN;
+    }
+    for (size_t i = 0; i < z->n; i++) {
+        verdicts[i] = zone_check(&dns, z->facts, &z->records[i]);
+        if (!json) {
+            print_verdict(&z->records[i], &verdicts[i]);
+        }
+    }
+    if (json) {
+        ctl_zone_print_json(c, z, verdicts);
+    }
+    return exit_status(verdicts, z->n);
+}
+
+static int domain_dns_run(struct ctl *c, int argc, char **argv)
+{
+    bool json = ctl_out_form(c) == CTL_JSON;
+    bool check = ctl_flag(&argc, argv, "--check");
+    struct ctl_dkim d;
+    struct zone_facts facts = {.ring = &d.ring};
+    struct zone zone = {0};
+    SCOPED(config_fini) struct config config = {0};
+    SCOPED_BUF(spf, TEXT_BYTES_MAX);
+    SCOPED_BUF(why, TEXT_BYTES_MAX);
+    enum err e = take_options(c, &argc, argv, &facts, &spf, &why);
+    if (e != OK) {
+        ctl_fail_why(WHAT, buf_slice(&why), e);
+        return CTL_USAGE;
+    }
+    if (argc != 1) {
+        return CTL_USAGE;
+    }
+    if (!ctl_dkim_open(c, WHAT, argv[0], &d) || !ctl_server_config(c, &config)) {
+        return 1;
+    }
+    facts.domain = d.domain;
+    facts.now_s = d.now_s;
+    e = zone_gather(c, &config, buf_slice(&spf), &facts, &zone, &why);
+    if (e != OK) {
+        return ctl_fail_why(WHAT, buf_slice(&why), e);
+    }
+    if (check) {
+        return check_all(c, &config, &zone, json);
+    }
+    if (json) {
+        ctl_zone_print_json(c, &zone, NULL);
+    } else {
+        ctl_zone_print(&zone);
+    }
+    return 0;
+}
+
+CTL_CMD(domain_dns) = {
+    .name = WHAT,
+    .args = "DOMAIN [--check] [--json] [--mx HOST]... [--spf TERM]... [--standard-ports]",
+    .help = "print the DNS records that a domain needs; --check compares them with DNS (exit 1: wrong, 3: cannot tell)",
+    .run = domain_dns_run,
+};

@@ -1,0 +1,63 @@
+#include <stdio.h>
+
+#include "deploy/program/ctl/ctl_input.h"
+#include "deploy/program/ctl/ctl_nodes.h"
+
+static char *node_add_text(const char *option)
+{
+    static char none[] = "";
+    if (option == NULL) {
+        return none;
+    }
+    return (char *)(uintptr_t)option;
+}
+
+static int node_add_explain(const char *peer, bool replace, enum err e)
+{
+    if (e == ERR_EXISTS) {
+        fprintf(stderr, "pillarbox ctl: node add: a node has %s already; if its data directory is lost: --replace\n",
+                peer);
+        return 1;
+    }
+    if (e == ERR_NOTFOUND && replace) {
+        fprintf(stderr, "pillarbox ctl: node add --replace: no node has %s\n", peer);
+        return 1;
+    }
+    return ctl_fail("node add", peer, e);
+}
+
+static int node_add_run(struct ctl *c, int argc, char **argv)
+{
+    Pb__OpNodeSet op = PB__OP_NODE_SET__INIT;
+    ProtobufCMessage *reply = NULL;
+    op.rpc = node_add_text(ctl_option(&argc, argv, "--rpc"));
+    op.events = node_add_text(ctl_option(&argc, argv, "--events"));
+    op.zone = node_add_text(ctl_option(&argc, argv, "--zone"));
+    op.replace = ctl_flag(&argc, argv, "--replace");
+    bool once = ctl_flag(&argc, argv, "--once");
+    if (argc != 1 || argv[0][0] == '-' || (once && op.replace)) {
+        return CTL_USAGE;
+    }
+    if (!ctl_url_check("node add", argv[0]) || (op.rpc[0] != '\0' && !ctl_url_check("node add --rpc", op.rpc)) ||
+        (op.events[0] != '\0' && !ctl_url_check("node add --events", op.events))) {
+        return 1;
+    }
+    op.peer = argv[0];
+    enum err e = ctl_node_write(c, &op, &reply);
+    if (e == ERR_EXISTS && once) {
+        return 0;
+    }
+    if (e != OK) {
+        return node_add_explain(argv[0], op.replace, e);
+    }
+    printf("%llu\n", (unsigned long long)((const Pb__OpNodeSetResult *)(const void *)reply)->node);
+    return 0;
+}
+
+CTL_CMD(node_add) = {
+    .name = "node add",
+    .args = "PEER-ADDRESS [--rpc A] [--events A] [--zone Z] [--replace | --once]",
+    .help = "let the node with this cluster.peer_address join; prints its id. --replace: its data directory was lost; "
+            "--once: no error if it has been added",
+    .run = node_add_run,
+};

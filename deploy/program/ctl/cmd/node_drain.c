@@ -1,0 +1,58 @@
+#include <stdio.h>
+#include <time.h>
+
+#include "deploy/program/ctl/ctl_nodes.h"
+
+#define POLL_MS 500
+/* The leaders hear of the mark with a delay, and may give the node replicas until then. So the first looks do not
+ * count. */
+#define LOOKS_MIN (3000 / POLL_MS)
+
+/* Prints what is left whenever that changes. */
+static int wait_drained(struct ctl *c, uint64_t node)
+{
+    uint32_t before = 0;
+    for (unsigned looks = 0;; looks++) {
+        uint32_t left;
+        enum err e = ctl_node_holds(c, node, &left);
+        if (e != OK) {
+            return ctl_fail("node drain", "", e);
+        }
+        if (left == 0 && looks >= LOOKS_MIN) {
+            return 0;
+        }
+        if (left != 0 && left != before) {
+            printf("node %llu still has %u shards\n", (unsigned long long)node, left);
+            fflush(stdout);
+        }
+        before = left;
+        arena_reset(&c->arena);
+        nanosleep(&(struct timespec){.tv_nsec = POLL_MS * 1000000L}, NULL);
+    }
+}
+
+static int node_drain_run(struct ctl *c, int argc, char **argv)
+{
+    Pb__OpNodeSet op = PB__OP_NODE_SET__INIT;
+    bool undo = ctl_flag(&argc, argv, "--undo");
+    bool no_wait = ctl_flag(&argc, argv, "--no-wait");
+    if (argc != 1) {
+        return CTL_USAGE;
+    }
+    if (!ctl_node_id(argv[0], &op.node)) {
+        return 1;
+    }
+    op.drain = undo ? PB__NODE_MARK__MARK_OFF : PB__NODE_MARK__MARK_ON;
+    int status = ctl_node_set(c, "node drain", &op);
+    if (status != 0 || undo || no_wait) {
+        return status;
+    }
+    return wait_drained(c, op.node);
+}
+
+CTL_CMD(node_drain) = {
+    .name = "node drain",
+    .args = "NODE [--undo] [--no-wait]",
+    .help = "let other nodes take over all that a node holds, and wait for it; mail goes on",
+    .run = node_drain_run,
+};

@@ -1,0 +1,82 @@
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "deploy/program/ctl/ctl_restore.h"
+#include "deploy/program/ctl/ctl_time.h"
+#include "proto/base/scope.h"
+
+#define PREFIX_DEFAULT "Restored"
+#define TMP_DEFAULT "/var/tmp"
+
+static bool parse_until(const char *text, uint64_t *out)
+{
+    *out = BACKUP_NOW;
+    if (text == NULL) {
+        return true;
+    }
+    if (!ctl_time_option("restore: --until", text, out)) {
+        return false;
+    }
+    *out += *out % 1000 == 0 ? 999 : 0; /* a time without milliseconds means the end of its second */
+    return true;
+}
+
+static const char *tmp_default(void)
+{
+    const char *tmp = getenv("TMPDIR");
+    if (tmp != NULL && tmp[0] != '\0') {
+        return tmp;
+    }
+    return TMP_DEFAULT;
+}
+
+static int restore_start(struct ctl *c, const struct restore_asked *a)
+{
+    struct backup_set set;
+    SCOPED_BUF(why, 8192);
+    enum err e = backup_dir_load(a->from, &set, &why);
+    if (e != OK) {
+        struct slice w = buf_slice(&why);
+        fprintf(stderr, "pillarbox ctl: restore: %.*s\n", (int)w.n, (const char *)w.p);
+        return 1;
+    }
+    int rc = a->account == NULL ? ctl_restore_cluster(c, &set, a) : ctl_restore_account(c, &set, a);
+    backup_set_fini(&set);
+    return rc;
+}
+
+static int restore_run(struct ctl *c, int argc, char **argv)
+{
+    struct restore_asked a = {.from = ctl_option(&argc, argv, "--from"),
+                              .account = ctl_option(&argc, argv, "--account"),
+                              .mailbox = ctl_option(&argc, argv, "--mailbox"),
+                              .to = ctl_option(&argc, argv, "--to"),
+                              .prefix = ctl_option(&argc, argv, "--prefix"),
+                              .tmp = ctl_option(&argc, argv, "--tmp")};
+    const char *until = ctl_option(&argc, argv, "--until");
+    bool of_account = a.mailbox != NULL || a.to != NULL || a.prefix != NULL || a.tmp != NULL;
+    if (argc != 0 || a.from == NULL || (a.account == NULL && of_account)) {
+        return CTL_USAGE;
+    }
+    if (!parse_until(until, &a.until_ms)) {
+        return 1;
+    }
+    if (a.to == NULL) {
+        a.to = a.account;
+    }
+    if (a.prefix == NULL) {
+        a.prefix = PREFIX_DEFAULT;
+    }
+    if (a.tmp == NULL) {
+        a.tmp = tmp_default();
+    }
+    return restore_start(c, &a);
+}
+
+CTL_CMD(restore) = {
+    .name = "restore",
+    .args = "--from DIR [--until TIME] [--account NAME [--mailbox NAME] [--to NAME] [--prefix FOLDER] [--tmp DIR]]",
+    .help = "restore a backup: as a new cluster's first node into an empty --data DIR, or one account's mail into the "
+            "running cluster, below the folder Restored",
+    .run = restore_run,
+};

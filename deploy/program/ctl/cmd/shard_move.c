@@ -1,0 +1,72 @@
+#include <stdio.h>
+
+#include "deploy/program/ctl/ctl_nodes.h"
+
+static bool shard_move_has(const Pb__ReadShardResult *s, uint64_t node)
+{
+    for (size_t i = 0; i < s->n_servers; i++) {
+        if (s->servers[i]->node == node && s->servers[i]->voter) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* The group's voters, with `to` in the place of `from`. */
+static int shard_move_pin(struct ctl *c, const Pb__ReadShardResult *s, uint64_t from, uint64_t to)
+{
+    uint64_t nodes[16];
+    Pb__OpShardSet op = PB__OP_SHARD_SET__INIT;
+    op.shard = s->shard;
+    op.nodes = nodes;
+    for (size_t i = 0; i < s->n_servers && op.n_nodes < sizeof(nodes) / sizeof(nodes[0]); i++) {
+        if (s->servers[i]->voter) {
+            nodes[op.n_nodes++] = s->servers[i]->node == from ? to : s->servers[i]->node;
+        }
+    }
+    return ctl_shard_set(c, "shard move", &op);
+}
+
+static int shard_move_refuse(uint32_t shard, const char *node, const char *why)
+{
+    fprintf(stderr, "pillarbox ctl: shard move: node %s %s of shard %u (see `pillarbox ctl shard status`)\n", node, why,
+            shard);
+    return 1;
+}
+
+static int shard_move_run(struct ctl *c, int argc, char **argv)
+{
+    const Pb__ReadShardResult *s;
+    uint32_t shard;
+    uint64_t from;
+    uint64_t to;
+    bool no_wait = ctl_flag(&argc, argv, "--no-wait");
+    if (argc != 3) {
+        return CTL_USAGE;
+    }
+    if (!ctl_shard_number(c, argv[0], &shard) || !ctl_node_id(argv[1], &from) || !ctl_node_id(argv[2], &to)) {
+        return 1;
+    }
+    enum err e = ctl_shard(c, shard, &s);
+    if (e != OK) {
+        return ctl_fail("shard move", argv[0], e);
+    }
+    if (!shard_move_has(s, from)) {
+        return shard_move_refuse(shard, argv[1], "is no voter");
+    }
+    if (shard_move_has(s, to)) {
+        return shard_move_refuse(shard, argv[2], "is a voter already");
+    }
+    int status = shard_move_pin(c, s, from, to);
+    if (status != 0 || no_wait) {
+        return status;
+    }
+    return ctl_shard_wait(c, "shard move", shard, shard_move_has, to);
+}
+
+CTL_CMD(shard_move) = {
+    .name = "shard move",
+    .args = "SHARD FROM-NODE TO-NODE [--no-wait]",
+    .help = "let TO-NODE take FROM-NODE's place in a shard's group, and pin the group so; mail goes on",
+    .run = shard_move_run,
+};

@@ -1,0 +1,111 @@
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "deploy/program/ctl/ctl_audit.h"
+#include "deploy/program/ctl/ctl_input.h"
+#include "deploy/program/ctl/ctl_names.h"
+#include "deploy/program/ctl/ctl_queue.h"
+#include "deploy/program/ctl/ctl_removed.h"
+
+struct removal {
+    bool erase;
+    bool kept;
+    size_t erased; /* accounts that were removed earlier */
+};
+
+static const char *account_words(struct ctl *c, uint64_t account, uint64_t messages, uint64_t bytes)
+{
+    return arena_printf(&c->arena, "account=%" PRIu64 " messages=%" PRIu64 " bytes=%" PRIu64, account, messages, bytes);
+}
+
+static enum err mail_remove(struct ctl *c, const Pb__ResolvedTarget *t, struct removal *r)
+{
+    Pb__OpAccountRemove op = PB__OP_ACCOUNT_REMOVE__INIT;
+    struct shard_id shard = {t->shard};
+    struct account_id account = {t->account};
+    struct ctl_queue_counts queued = {.oldest_ms = 0};
+    const Pb__ReadAccountResult *row;
+    enum err e = ctl_queue_count(c, shard, account, &queued);
+    if (e != ERR_UNSUPPORTED) { /* an older node has no queue */
+        TRY(e);
+    }
+    TRY(ctl_account_read(c, shard, account, &row));
+    TRY(ctl_removed_directory_save(c, t->name, &op.directory));
+    op.account = t->account;
+    op.erase = r->erase;
+    ctl_audit(c, t->name, account_words(c, t->account, row->used_messages, row->used_bytes), "");
+    TRY(ctl_call(c, shard, account, METHOD_ACCOUNT_REMOVE, &op.base, NULL));
+    uint64_t recipients = queued.recipients[PB__QUEUE_ITEM__STATE__ANY];
+    if (recipients > 0) {
+        printf("queued recipients dropped with the account: %" PRIu64 "\n", recipients);
+    }
+    return ctl_removed_is_kept(c, shard, account, &r->kept);
+}
+
+/* The account with its mail goes first, then the name. If the second step fails, the name refuses mail, and the command
+ * can be repeated. */
+static enum err user_remove(struct ctl *c, const char *address, struct removal *r)
+{
+    const Pb__ResolvedTarget *t;
+    Pb__OpDirAccountRemove op = PB__OP_DIR_ACCOUNT_REMOVE__INIT;
+    TRY(ctl_account_find(c, address, &t));
+    enum err e = mail_remove(c, t, r);
+    if (e == ERR_NOTFOUND) { /* only the name is left */
+        ctl_audit(c, t->name, account_words(c, t->account, 0, 0), "");
+    } else {
+        TRY(e);
+    }
+    op.name = t->name;
+    return ctl_call(c, (struct shard_id){0}, (struct account_id){0}, METHOD_DIR_ACCOUNT_REMOVE, &op.base, NULL);
+}
+
+static enum err kept_erase(struct ctl *c, struct shard_id shard, const Pb__RemovedAccount *a, void *user)
+{
+    struct removal *r = user;
+    Pb__OpAccountRemove op = PB__OP_ACCOUNT_REMOVE__INIT;
+    op.account = a->account;
+    op.erase = true;
+    r->erased++;
+    ctl_audit(c, a->name, account_words(c, a->account, a->used_messages, a->used_bytes), "");
+    return ctl_call(c, shard, (struct account_id){a->account}, METHOD_ACCOUNT_REMOVE, &op.base, NULL);
+}
+
+/* Nothing of the address is left: neither its user, nor an account that had it before. */
+static enum err user_erase(struct ctl *c, const char *address, struct removal *r)
+{
+    char *name;
+    TRY(ctl_name(c, address, &name));
+    TRY(ctl_removed_list(c, name, kept_erase, r));
+    enum err e = user_remove(c, address, r);
+    if (e == ERR_NOTFOUND && r->erased > 0) {
+        return OK;
+    }
+    return e;
+}
+
+static int user_remove_run(struct ctl *c, int argc, char **argv)
+{
+    struct removal r = {.erase = ctl_flag(&argc, argv, "--erase")};
+    if (argc != 1) {
+        return CTL_USAGE;
+    }
+    if (!ctl_address_check("user remove", argv[0], false)) { /* above all not "", which stands for all that are kept */
+        return 1;
+    }
+    enum err e = (r.erase ? user_erase : user_remove)(c, argv[0], &r);
+    if (e != OK) {
+        return ctl_missing("user remove", argv[0], e, CTL_NO_USER);
+    }
+    if (r.kept) {
+        printf("%s is kept for storage.undelete_retention; `pillarbox ctl user restore` brings it back\n", argv[0]);
+    }
+    return 0;
+}
+
+CTL_CMD(user_remove) = {
+    .name = "user remove",
+    .args = "ADDRESS [--erase]",
+    .help = "delete an account and all its mail, also what has not left yet; --erase: keep nothing of this address for "
+            "`user restore`",
+    .run = user_remove_run,
+};

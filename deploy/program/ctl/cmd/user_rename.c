@@ -1,0 +1,96 @@
+#include <stdio.h>
+
+#include "deploy/program/ctl/ctl_input.h"
+#include "deploy/program/ctl/ctl_names.h"
+#include "deploy/program/ctl/ctl_nodes.h"
+#include "deploy/program/ctl/ctl_rename.h"
+
+#define VERB "user rename"
+
+struct renaming {
+    struct ctl_rename names;
+    bool found; /* the user, under the old name or already under the new one */
+    bool begun; /* the directory has the new name */
+};
+
+/* If there is no such user, an earlier run may have left an alias. */
+static enum err directory_step(struct ctl *c, struct renaming *r)
+{
+    const Pb__ResolvedTarget *user;
+    struct ctl_targets alias;
+    enum err e = ctl_account_find(c, r->names.from, &user);
+    if (e != ERR_NOTFOUND) {
+        TRY(e);
+        r->found = true;
+        TRY(ctl_rename_init(c, user->name, r->names.to, &r->names));
+        return ctl_rename_in_directory(c, r->names.from, r->names.to, user->account);
+    }
+    TRY(ctl_alias_get(c, r->names.from, &alias));
+    if (!ctl_rename_leads_to(c, &alias, r->names.to)) {
+        return ERR_NOTFOUND;
+    }
+    return OK;
+}
+
+static enum err user_rename(struct ctl *c, char **argv, struct renaming *r)
+{
+    char *from;
+    char *to;
+    struct shard_id shard;
+    struct account_id account;
+    TRY(ctl_name(c, argv[0], &from));
+    TRY(ctl_name(c, argv[1], &to));
+    TRY(ctl_rename_init(c, from, to, &r->names));
+    TRY(directory_step(c, r));
+    r->begun = r->found;
+    TRY(ctl_account(c, r->names.to, &shard, &account));
+    r->found = r->begun = true;
+    TRY(ctl_rename_in_shard(c, r->names.to, shard, account));
+    TRY(ctl_rename_references(c, &r->names));
+    if (r->names.keep_old) {
+        return OK;
+    }
+    return ctl_alias_replace(c, r->names.from, &(struct ctl_targets){.n = 0}, NULL);
+}
+
+static int user_rename_fail(const struct renaming *r, char **argv, enum err e)
+{
+    if (r->begun) {
+        ctl_fail(VERB, argv[0], e);
+        fprintf(stderr, "pillarbox ctl: mail for both addresses arrives; the same command finishes the rename\n");
+        return 1;
+    }
+    if (e == ERR_EXISTS) {
+        fprintf(stderr, "pillarbox ctl: " VERB ": %s is a user already, or an alias of others\n", argv[1]);
+        return 1;
+    }
+    if (e == ERR_NOTFOUND) {
+        return ctl_missing(VERB, argv[r->found], e, r->found ? CTL_NO_DOMAIN : CTL_NO_USER);
+    }
+    return ctl_level_fail(VERB, argv[0], e);
+}
+
+static int user_rename_run(struct ctl *c, int argc, char **argv)
+{
+    struct renaming r = {.names.keep_old = !ctl_flag(&argc, argv, "--no-alias")};
+    if (argc != 2) {
+        return CTL_USAGE;
+    }
+    if (!ctl_address_check(VERB, argv[0], false) || !ctl_address_check(VERB, argv[1], false)) {
+        return 1;
+    }
+    enum err e = user_rename(c, argv, &r);
+    if (e != OK) {
+        return user_rename_fail(&r, argv, e);
+    }
+    printf("%s logs in as %s now; mail for the old address %s\n", r.names.from, r.names.to,
+           r.names.keep_old ? "still arrives, by an alias" : "does not reach this user");
+    return 0;
+}
+
+CTL_CMD(user_rename) = {
+    .name = VERB,
+    .args = "ADDRESS NEW-ADDRESS [--no-alias]",
+    .help = "give an account another address and login; the old address stays as an alias, unless --no-alias",
+    .run = user_rename_run,
+};

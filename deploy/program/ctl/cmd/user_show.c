@@ -1,0 +1,147 @@
+#include <stdio.h>
+
+#include "deploy/program/ctl/ctl_aliases_of.h"
+#include "deploy/program/ctl/ctl_input.h"
+#include "deploy/program/ctl/ctl_limit_show.h"
+#include "deploy/program/ctl/ctl_mailboxes.h"
+#include "deploy/program/ctl/ctl_names.h"
+#include "deploy/program/ctl/ctl_nodes.h"
+#include "deploy/program/ctl/ctl_queue.h"
+#include "deploy/program/ctl/ctl_session.h"
+#include "deploy/program/ctl/ctl_usage.h"
+#include "frontend/session/auth.h"
+#include "storage/directory/directory.h"
+
+/* Outside of the arena, which the parts reset. */
+struct showing {
+    char name[512];
+    struct shard_id shard;
+    struct account_id account;
+    bool partial; /* the list of sessions */
+};
+
+static enum err account_show(struct ctl *c, const struct showing *s)
+{
+    const Pb__ReadAccountResult *r;
+    TRY(ctl_account_read(c, s->shard, s->account, &r));
+    struct ctl_usage usage = ctl_usage_of(r);
+    struct credentials_scheme scheme = credentials_scheme_of(r->credentials);
+    ctl_usage_print(c, s->name, &usage, ctl_out_fields);
+    CTL_FIELDS(c, {CTL_NUMBER("account", s->account.v)}, {CTL_NUMBER("shard", s->shard.v)},
+               {CTL_BOOL("disabled", r->disabled)}, {CTL_TEXT("password_scheme", scheme.name)},
+               {CTL_BOOL("password_imported", scheme.imported)});
+    return OK;
+}
+
+/* Where the mail goes in the end: aliases among the forward's targets are expanded. */
+static enum err forward_show(struct ctl *c, const struct showing *s)
+{
+    const Pb__ReadResolveResult *r;
+    char *addresses[DIR_TARGETS_MAX];
+    size_t n = 0;
+    TRY(ctl_resolve(c, s->name, &r));
+    for (; r->forwarded != NULL && n < r->forwarded->n_targets && n < DIR_TARGETS_MAX; n++) {
+        const Pb__ResolvedTarget *t = r->forwarded->targets[n];
+        addresses[n] = t->account != 0 ? t->name : t->remote_address;
+    }
+    CTL_FIELDS(c, {CTL_TEXTS("forward", addresses, n)});
+    return OK;
+}
+
+static enum err sending_show(struct ctl *c, const struct showing *s)
+{
+    Pb__Setting *setting;
+    Pb__Identities identities = PB__IDENTITIES__INIT;
+    struct ctl_queue_counts queued = {.oldest_ms = 0};
+    const Pb__ResolvedTarget user = {.account = s->account.v, .shard = s->shard.v};
+    TRY(ctl_setting_get(c, PB__SETTING_KIND__SETTING_IDENTITIES, s->name, &setting));
+    TRY(ctl_queue_count(c, s->shard, s->account, &queued));
+    if (setting != NULL) {
+        identities = *setting->identities;
+    }
+    CTL_FIELDS(c, {CTL_TEXTS("identities", identities.grants, identities.n_grants), .title = "may also send as"},
+               {CTL_NUMBER("queued_recipients", queued.recipients[PB__QUEUE_ITEM__STATE__ANY])},
+               {CTL_TIME_MS("queued_since", queued.oldest_ms)});
+    return ctl_limit_print(c, &(struct ctl_limit_subject){s->name, strrchr(s->name, '@') + 1, &user});
+}
+
+static enum err mailbox_print(struct ctl *c, const Pb__MailboxInfo *m, void *user)
+{
+    (void)user;
+    CTL_ROW(c, {CTL_TEXT("mailbox", m->name)}, {CTL_NUMBER("messages", m->messages)}, {CTL_NUMBER("unseen", m->unseen)},
+            {CTL_BYTES("bytes", m->size_bytes), .title = "size"});
+    return OK;
+}
+
+static void alias_print(struct ctl *c, const char *user, const char *alias, const char *kind)
+{
+    (void)user;
+    CTL_ROW(c, {CTL_TEXT("alias", alias)}, {CTL_TEXT("kind", kind)});
+}
+
+static enum err lists_show(struct ctl *c, struct showing *s)
+{
+    ctl_out_list(c, "mailboxes");
+    TRY(ctl_mailboxes(c, s->shard, s->account, NULL, mailbox_print, NULL));
+    ctl_out_end(c);
+    ctl_out_list(c, "aliases");
+    TRY(ctl_aliases_of(c, s->name, s->account, alias_print));
+    ctl_out_end(c);
+    ctl_out_list(c, "sessions");
+    TRY(ctl_session_rows(c, s->shard, s->account, &s->partial));
+    ctl_out_end(c);
+    return OK;
+}
+
+static enum err user_show(struct ctl *c, const Pb__ResolvedTarget *user, bool *out_partial)
+{
+    struct showing s = {.shard = {user->shard}, .account = {user->account}};
+    snprintf(s.name, sizeof(s.name), "%s", user->name);
+    ctl_out_object(c);
+    TRY(account_show(c, &s));
+    TRY(forward_show(c, &s));
+    TRY(sending_show(c, &s));
+    TRY(lists_show(c, &s));
+    ctl_out_end(c);
+    *out_partial = s.partial;
+    return OK;
+}
+
+/* People who ask for help often name an alias. */
+static int user_missing(struct ctl *c, const char *address, enum err e)
+{
+    const Pb__ReadResolveResult *r;
+    char why[600] = CTL_NO_USER;
+    if (e == ERR_NOTFOUND && ctl_resolve(c, address, &r) == OK && r->n_targets > 0 && r->targets[0]->account != 0) {
+        snprintf(why, sizeof(why), "it is no user's own address, but leads to %s", r->targets[0]->name);
+    }
+    return ctl_missing("user show", address, e, why);
+}
+
+static int user_show_run(struct ctl *c, int argc, char **argv)
+{
+    const Pb__ResolvedTarget *user;
+    bool partial = false;
+    if (argc != 1) {
+        return CTL_USAGE;
+    }
+    enum err e = ctl_account_find(c, argv[0], &user);
+    if (e != OK) {
+        return user_missing(c, argv[0], e);
+    }
+    e = user_show(c, user, &partial);
+    if (e != OK) {
+        return ctl_level_fail("user show", argv[0], e);
+    }
+    if (partial) {
+        return ctl_session_partial("user show");
+    }
+    return 0;
+}
+
+CTL_CMD(user_show) = {
+    .name = "user show",
+    .args = "ADDRESS [--json]",
+    .help = "show all about a user: quota and use, login, forward, queued mail, limits, mailboxes, aliases, sessions",
+    .run = user_show_run,
+};

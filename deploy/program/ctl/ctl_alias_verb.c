@@ -1,0 +1,145 @@
+#include "deploy/program/ctl/ctl_alias_verb.h"
+
+#include <stdio.h>
+
+#include "deploy/program/ctl/ctl_input.h"
+#include "deploy/program/ctl/ctl_names.h"
+#include "frontend/smtp/smtp_path.h"
+#include "storage/directory/directory.h"
+
+struct change {
+    const struct ctl_alias_verb *verb;
+    char *address;
+    struct ctl_targets given;
+    struct ctl_targets old;
+    bool may_forward; /* --forward: without it a user's name is taken, so that a slip diverts nobody's mail */
+    uint64_t account; /* that has the alias's name, and forwards by it; 0: none */
+
+    /* What would happen to mail for the alias. */
+    bool anybody; /* gets it, here or elsewhere */
+    bool loop;
+    bool keeps; /* that account gets a copy */
+};
+
+static void change_say(const struct change *ch, const char *address, const char *what)
+{
+    fprintf(stderr, "pillarbox ctl: %s: %s %s\n", ch->verb->what, address, what);
+}
+
+static bool names(struct ctl *c, char **list, size_t n, const char *address)
+{
+    return ctl_targets_find(c, &(struct ctl_targets){list, n}, address) < n;
+}
+
+static bool reaches(const Pb__ReadResolveResult *r, uint64_t account)
+{
+    for (size_t i = 0; i < r->n_targets; i++) {
+        if (r->targets[i]->account == account) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static enum err find_owner(struct ctl *c, struct change *ch)
+{
+    const Pb__ResolvedTarget *owner;
+    enum err e = ctl_account_find(c, ch->address, &owner);
+    if (e == ERR_NOTFOUND) {
+        return OK;
+    }
+    TRY(e);
+    ch->account = owner->account;
+    return OK;
+}
+
+static enum err look_at(struct ctl *c, struct change *ch, char *target)
+{
+    const Pb__ReadResolveResult *r;
+    struct smtp_path path;
+    if (ch->account == 0 && names(c, &target, 1, ch->address)) {
+        ch->loop = true;
+        change_say(ch, target, "is the alias itself");
+        return OK;
+    }
+    TRY(ctl_resolve(c, target, &r));
+    bool loop = names(c, r->aliases, r->n_aliases, ch->address) || names(c, r->nobody, r->n_nobody, ch->address);
+    ch->loop = ch->loop || loop;
+    ch->anybody = ch->anybody || r->kind != PB__READ_RESOLVE_RESULT__KIND__NO_SUCH_USER;
+    const Pb__ReadResolveResult *followed = r->forwarded != NULL ? r->forwarded : r;
+    ch->keeps = ch->keeps || reaches(r, ch->account) || reaches(followed, ch->account);
+    if (loop) {
+        change_say(ch, target, "leads back to the alias: a loop, which mail does not follow");
+    } else if (r->kind == PB__READ_RESOLVE_RESULT__KIND__NO_SUCH_USER) {
+        change_say(ch, target, "is nobody's address yet: no mail goes there until there is a user or an alias");
+    } else if (r->kind == PB__READ_RESOLVE_RESULT__KIND__NOT_LOCAL && smtp_path_parse_remote(target, &path) != OK) {
+        change_say(ch, target, "is no address to which mail can be sent: no copy goes there");
+    }
+    return OK;
+}
+
+static enum err change_edit(struct ctl *c, const struct ctl_targets *old, struct ctl_targets *made, void *user)
+{
+    struct change *ch = user;
+    ch->old = *old;
+    ch->anybody = ch->loop = ch->keeps = false;
+    TRY(ch->verb->edit(c, old, &ch->given, made));
+    for (size_t i = 0; i < made->n; i++) {
+        TRY(look_at(c, ch, made->list[i]));
+    }
+    if (ch->loop && !ch->anybody) {
+        fprintf(stderr, "pillarbox ctl: %s %s: nobody would get its mail\n", ch->verb->what, ch->address);
+        return ERR_PERM;
+    }
+    return OK;
+}
+
+static enum err change_make(struct ctl *c, const char *address, struct change *ch)
+{
+    TRY(ctl_name(c, address, &ch->address));
+    TRY(find_owner(c, ch));
+    if (ch->account != 0 && !ch->may_forward) {
+        change_say(ch, address, "already exists as a user; with --forward that user's mail goes to the targets");
+        return ERR_PERM;
+    }
+    return ctl_alias_change(c, ch->address, change_edit, ch);
+}
+
+static int change_fail(const struct change *ch, const char *address, enum err e)
+{
+    if (e == ERR_EXISTS) {
+        change_say(ch, address, "is a user, and users can forward only when all storage nodes have been upgraded");
+    } else if (e == ERR_LIMIT) {
+        fprintf(stderr, "pillarbox ctl: %s %s: an alias has %d targets at most\n", ch->verb->what, address,
+                DIR_TARGETS_MAX);
+    } else if (e != ERR_PERM) {
+        return ctl_missing(ch->verb->what, address, e, CTL_NO_DOMAIN);
+    }
+    return 1;
+}
+
+int ctl_alias_verb_run(struct ctl *c, const struct ctl_alias_verb *verb, int argc, char **argv)
+{
+    struct change ch = {.verb = verb, .may_forward = ctl_flag(&argc, argv, "--forward")};
+    if (argc < 2) {
+        return CTL_USAGE;
+    }
+    for (int i = 0; i < argc; i++) {
+        if (!ctl_address_check(verb->what, argv[i], i == 0)) {
+            return 1;
+        }
+    }
+    ch.given = (struct ctl_targets){argv + 1, (size_t)argc - 1};
+    enum err e = change_make(c, argv[0], &ch);
+    if (e != OK) {
+        return change_fail(&ch, argv[0], e);
+    }
+    if (ch.account != 0 && ch.anybody && !ch.keeps) {
+        printf("%s: this user's mail is forwarded and no copy is kept; to keep one, name the user as a target\n",
+               argv[0]);
+    }
+    if (verb->done != NULL && ch.old.n > 0) {
+        verb->done(ch.address, &ch.old);
+    }
+    return 0;
+}

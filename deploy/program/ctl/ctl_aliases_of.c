@@ -1,0 +1,109 @@
+#include "deploy/program/ctl/ctl_aliases_of.h"
+
+#include <stdio.h>
+
+#include "deploy/program/ctl/ctl_list.h"
+#include "deploy/program/ctl/ctl_names.h"
+#include "proto/base/hash.h"
+#include "proto/base/hmap.h"
+#include "proto/base/rng.h"
+#include "proto/base/scope.h"
+#include "proto/message/idn.h"
+#include "storage/directory/directory.h"
+
+#define ADDRESS_BYTES 512
+#define SETS_BYTES_MAX (256 * 1024 * 1024)
+
+struct search {
+    const char *user;
+    uint64_t account;
+    ctl_alias_found found;
+    struct hmap reaching; /* address_key of the account and of the aliases found so far */
+    struct hmap asked;    /* hashes of the aliases that the directory was asked for */
+    struct arena nodes;   /* of both sets */
+};
+
+static enum err set_add(struct search *s, struct hmap *set, uint64_t key)
+{
+    struct hmap_node *node = arena_alloc(&s->nodes, sizeof(*node));
+    if (node == NULL) {
+        return ERR_NOMEM;
+    }
+    return hmap_insert(set, node, key);
+}
+
+/* The same for all spellings of an address or "@domain", with any +detail. 0 if it cannot be told. */
+static uint64_t address_key(const char *address)
+{
+    SCOPED_ARENA(arena, 64 * 1024);
+    struct dir_name name;
+    if (dir_name_parse_alias(&arena, slice_str(address), &name) != OK ||
+        idn_to_ascii(&arena, slice_str(strrchr(address, '@') + 1), &name.domain) != OK) {
+        return 0;
+    }
+    return hash_table_key(name.local.p, slice_find(name.local, '+')) + hash_table_key(name.domain.p, name.domain.n);
+}
+
+/* False only if none of its targets is among the addresses and catch-alls found so far. */
+static bool may_reach(const struct search *s, const Pb__DirectoryItem *alias)
+{
+    for (size_t i = 0; i < alias->n_targets; i++) {
+        uint64_t key = address_key(alias->targets[i]);
+        if (key == 0 || hmap_first(&s->reaching, key) != NULL ||
+            hmap_first(&s->reaching, address_key(strrchr(alias->targets[i], '@'))) != NULL) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* An alias is the user's if it leads to the account, by however many steps. The directory is asked as submission asks
+ * it; for a catch-all, with a name that nobody has. */
+static enum err alias_judge(struct ctl *c, const Pb__DirectoryItem *alias, void *user)
+{
+    struct search *s = user;
+    const Pb__ReadResolveResult *r;
+    char unused[ADDRESS_BYTES];
+    const char *address = alias->name;
+    const char *kind = "alias";
+    if (strcmp(address, s->user) == 0) { /* the account's own forward */
+        return OK;
+    }
+    uint64_t hash = hash_table_key(address, strlen(address));
+    if (hmap_first(&s->asked, hash) != NULL || !may_reach(s, alias)) {
+        return OK;
+    }
+    TRY(set_add(s, &s->asked, hash));
+    if (address[0] == '@') {
+        snprintf(unused, sizeof(unused), "%llx%s", (unsigned long long)rng_u64(rng_system()), alias->name);
+        address = unused;
+        kind = "catch-all";
+    }
+    TRY(ctl_resolve(c, address, &r));
+    for (size_t i = 0; i < r->n_targets; i++) {
+        if (r->targets[i]->account == s->account) {
+            s->found(c, s->user, alias->name, kind);
+            return set_add(s, &s->reaching, address_key(alias->name));
+        }
+    }
+    return OK;
+}
+
+/* Each pass over the aliases finds those that are one more step away. */
+enum err ctl_aliases_of(struct ctl *c, const char *user, struct account_id account, ctl_alias_found found)
+{
+    struct search search = {.user = user, .account = account.v, .found = found};
+    size_t known = 0;
+    arena_init(&search.nodes, SETS_BYTES_MAX);
+    hmap_init(&search.reaching);
+    hmap_init(&search.asked);
+    enum err e = set_add(&search, &search.reaching, address_key(search.user));
+    while (e == OK && search.reaching.count > known) {
+        known = search.reaching.count;
+        e = ctl_list_visit(c, PB__READ_DIRECTORY_LIST__WHAT__ALIASES, "", alias_judge, &search);
+    }
+    hmap_fini(&search.asked);
+    hmap_fini(&search.reaching);
+    arena_fini(&search.nodes);
+    return e;
+}

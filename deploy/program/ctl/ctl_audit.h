@@ -1,0 +1,33 @@
+/* Words for the audit log (deploy/docs/operating/ctl.md). They travel with the write that makes the change, and the
+ * node writes the line when that write has succeeded.
+ *
+ *     ctl_audit(c, "alice@example.com", "disabled=no", "disabled=yes");
+ *     TRY(ctl_call(c, shard, account, METHOD_ACCOUNT_DISABLE, &op.base, NULL));
+ *
+ * A state is "name=value name=value", a list of addresses, or "" where there is nothing. It never holds a password, a
+ * hash or a key. Of a change that takes several writes, the one that makes it count gets the words; the others are
+ * logged by their method alone (audit.step). */
+#ifndef DEPLOY_PROGRAM_CTL_CTL_AUDIT_H
+#define DEPLOY_PROGRAM_CTL_CTL_AUDIT_H
+
+#include "deploy/program/ctl/ctl.h"
+
+/* Describes a change that the next write makes; once for each, if it makes several. The texts are copied, and cut at
+ * 1 KiB. That write fails instead of going without its line: with ERR_NOMEM if a text is NULL (so the result of
+ * arena_printf needs no check), with ERR_LIMIT beyond 1,000 changes or when words and write exceed a frame.
+ *
+ * The write uses the words up, also when it is refused. After ERR_STALE and ERR_UNSUPPORTED they serve another try of
+ * the same method, unless ctl_audit is called anew: so it may be called before ctl_setting_change or in its `edit`. */
+void ctl_audit(struct ctl *c, const char *subject, const char *before, const char *after);
+/* Has the line written now, for a command that gives data away: call it before the first byte leaves. */
+MUST_CHECK enum err ctl_audit_access(struct ctl *c, const char *subject, const char *what);
+
+/* --- for ctl_main.c and ctl_client.c --- */
+
+MUST_CHECK enum err ctl_audit_new(const char *verb, struct ctl_audit **out);
+void ctl_audit_free(struct ctl_audit *a);
+/* Appends what stands in front of a request's message. */
+MUST_CHECK enum err ctl_audit_pack(struct ctl_audit *a, enum method method, struct buf *out);
+void ctl_audit_answered(struct ctl_audit *a, enum method method, enum err status);
+
+#endif /* DEPLOY_PROGRAM_CTL_CTL_AUDIT_H */

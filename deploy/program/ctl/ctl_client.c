@@ -1,0 +1,315 @@
+#include "deploy/program/ctl/ctl_nodes.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <poll.h>
+#include <stdio.h>
+#include <string.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "deploy/program/ctl/ctl_audit.h"
+#include "deploy/program/ctl/ctl_names.h"
+#include "deploy/program/ctl/ctl_quota.h"
+#include "proto/base/clock.h"
+#include "proto/base/fault.h"
+#include "proto/base/rng.h"
+#include "proto/base/scope.h"
+#include "proto/rpc/socket.h"
+#include "storage/mailbox/pb.h"
+
+#define CALL_MS 20000
+#define RETRY_MS 200
+#define PROBE "PBXRPC1\n" /* proto/rpc/stream.h */
+#define PROBE_MS 2000
+
+static void *arena_proto_alloc(void *ctx, size_t n)
+{
+    return arena_alloc(ctx, n);
+}
+
+static void arena_proto_free(void *ctx, void *p)
+{
+    (void)ctx;
+    (void)p;
+}
+
+/* A plain port greets at once. One that wants TLS answers the greeting with an alert or hangs up, and the calls would
+ * be tried again until their time is over. */
+static bool wants_tls(const char *url)
+{
+    uint8_t first = 0;
+    int fd;
+    if (rpc_socket_connect(url, NULL, PROBE_MS, -1, &fd) != 0) {
+        return false;
+    }
+    struct pollfd readable = {.fd = fd, .events = POLLIN};
+    bool answered =
+        write(fd, PROBE, sizeof(PROBE) - 1) == (ssize_t)sizeof(PROBE) - 1 && poll(&readable, 1, PROBE_MS) == 1;
+    bool plain = !answered || (read(fd, &first, 1) == 1 && first == PROBE[0]);
+    rpc_socket_close(fd);
+    return !plain;
+}
+
+static enum err client_open(struct ctl *c)
+{
+    if (c->client != NULL) {
+        return OK;
+    }
+    /* If there is no node at all, this says so at once instead of waiting. */
+    static const char ipc[] = "ipc://";
+    if (strncmp(c->url, ipc, sizeof(ipc) - 1) == 0 && access(c->url + sizeof(ipc) - 1, R_OK | W_OK) != 0) {
+        fprintf(stderr, "pillarbox ctl: %s: %s%s\n", c->url + sizeof(ipc) - 1, strerror(errno),
+                errno == ENOENT ? " (no node runs on this data directory)" : "");
+        return ERR_UNAVAILABLE;
+    }
+    if (c->tls == NULL && rpc_url_is_tcp(c->url) && wants_tls(c->url)) {
+        fprintf(stderr,
+                "pillarbox ctl: %s wants TLS: --set cluster.certificate=FILE --set cluster.key=FILE --set "
+                "cluster.node_ca=FILE, or --config with them\n",
+                c->url);
+        return ERR_TLS;
+    }
+    SCOPED_BUF(why, 4096);
+    struct rpc_client_config cfg = {.url = c->url, .inflight_max = 16, .tls = c->tls};
+    enum err e = rpc_client_open(&cfg, &c->client, &why);
+    if (e != OK) {
+        struct slice w = buf_slice(&why);
+        fprintf(stderr, "pillarbox ctl: %s: %.*s\n", c->url, (int)w.n, (const char *)w.p);
+    }
+    return e;
+}
+
+static bool client_temporary(enum err e)
+{
+    return e == ERR_UNAVAILABLE || e == ERR_NOT_LEADER || e == ERR_CLOSED || e == ERR_TIMEOUT || e == ERR_OVERLOAD;
+}
+
+static enum err client_unpack(struct ctl *c, enum method method, struct slice meta, ProtobufCMessage **out)
+{
+    const struct method_info *info = method_info(method);
+    ProtobufCAllocator alloc = {arena_proto_alloc, arena_proto_free, &c->arena};
+    if (out == NULL || info == NULL || info->reply == NULL) {
+        return OK;
+    }
+    *out = protobuf_c_message_unpack(info->reply, &alloc, meta.n, meta.p);
+    if (*out == NULL) {
+        return ERR_CORRUPT;
+    }
+    return OK;
+}
+
+static void pause_ms(uint64_t ms)
+{
+    struct timespec ts = {.tv_sec = (time_t)(ms / 1000), .tv_nsec = (long)(ms % 1000) * 1000000};
+    nanosleep(&ts, NULL);
+}
+
+static enum err take_reply(struct ctl *c, const struct ctl_exchange *x, const struct rpc_reply *reply)
+{
+    TRY(reply->head.status);
+    TRY(client_unpack(c, x->method, reply->meta, x->out_reply));
+    if (x->out_attach != NULL) {
+        return buf_append_slice(x->out_attach, reply->attach);
+    }
+    return OK;
+}
+
+enum err ctl_call(struct ctl *c, struct shard_id shard, struct account_id account, enum method method,
+                  const ProtobufCMessage *message, ProtobufCMessage **out_reply)
+{
+    const struct ctl_exchange x = {
+        .shard = shard, .account = account, .method = method, .message = message, .out_reply = out_reply};
+    return ctl_exchange(c, &x);
+}
+
+/* Asks once. If the account has moved, *io_shard is its new shard, in which to ask again. */
+static enum err exchange_once(struct ctl *c, const struct ctl_exchange *x, struct rpc_call *call,
+                              struct shard_id *io_shard)
+{
+    TRY(rpc_client_call(c->client, call));
+    TRY(call->status);
+    enum err e = ERR_UNAVAILABLE;
+    if (call->reply.head.status == ERR_MOVED && call->reply.head.hint != 0) {
+        io_shard->v = (uint32_t)call->reply.head.hint;
+    } else {
+        e = take_reply(c, x, &call->reply);
+    }
+    rpc_reply_fini(&call->reply);
+    return e;
+}
+
+static enum err exchange_retry(struct ctl *c, const struct ctl_exchange *x, struct slice meta)
+{
+    uint64_t deadline = clock_mono_ms(clock_system()) + CALL_MS;
+    struct shard_id shard = x->shard;
+    struct u128 id = rng_u128(rng_system());
+    uint64_t issue = clock_wall_ms(clock_system());
+    for (;;) {
+        struct rpc_call call = {.head = {.method = (uint16_t)x->method,
+                                         .forward = true,
+                                         .shard = shard,
+                                         .account = x->account,
+                                         .request_id = id,
+                                         .issue_ms = issue,
+                                         .budget_ms = CALL_MS},
+                                .meta = meta,
+                                .attach = x->attach,
+                                .timeout_ms = CALL_MS};
+        enum err e = exchange_once(c, x, &call, &shard);
+        if (client_temporary(e) && x->method != METHOD_MAP && ctl_no_majority(c, shard)) {
+            return ERR_UNAVAILABLE;
+        }
+        c->unanswered = client_temporary(e);
+        if (!client_temporary(e) || clock_mono_ms(clock_system()) + RETRY_MS > deadline) {
+            return e;
+        }
+        pause_ms(RETRY_MS);
+    }
+}
+
+static enum err exchange_send(struct ctl *c, const struct ctl_exchange *x)
+{
+    SCOPED_BUF(meta, RPC_FRAME_BYTES_MAX);
+    TRY(client_open(c));
+    TRY(ctl_audit_pack(c->audit, x->method, &meta));
+    if (x->message != NULL) {
+        TRY(pb_pack(x->message, &meta));
+    }
+    return exchange_retry(c, x, buf_slice(&meta));
+}
+
+enum err ctl_exchange(struct ctl *c, const struct ctl_exchange *x)
+{
+    if (x->method <= METHOD_WRITE_MAX) {
+        fault_pass(FAULT_CTL_WRITE);
+    }
+    enum err e = exchange_send(c, x);
+    ctl_audit_answered(c->audit, x->method, e);
+    return e;
+}
+
+enum err ctl_map(struct ctl *c, const Pb__ReadMapResult **out)
+{
+    Pb__ReadMap req = PB__READ_MAP__INIT;
+    ProtobufCMessage *reply = NULL;
+    TRY(ctl_call(c, (struct shard_id){0}, (struct account_id){0}, METHOD_MAP, &req.base, &reply));
+    *out = (const Pb__ReadMapResult *)(const void *)reply;
+    return OK;
+}
+
+enum err ctl_shards(struct ctl *c, uint32_t *out_shards)
+{
+    if (c->shards == 0) {
+        const Pb__ReadMapResult *map;
+        TRY(ctl_map(c, &map));
+        c->shards = map->shards;
+    }
+    *out_shards = c->shards;
+    return OK;
+}
+
+enum err ctl_account(struct ctl *c, const char *name, struct shard_id *out_shard, struct account_id *out_account)
+{
+    const Pb__ResolvedTarget *t;
+    TRY(ctl_account_find(c, name, &t));
+    out_shard->v = t->shard;
+    out_account->v = t->account;
+    return OK;
+}
+
+enum err ctl_account_read(struct ctl *c, struct shard_id shard, struct account_id account,
+                          const Pb__ReadAccountResult **out)
+{
+    Pb__ReadAccount req = PB__READ_ACCOUNT__INIT;
+    ProtobufCMessage *reply = NULL;
+    req.account = account.v;
+    TRY(ctl_call(c, shard, account, METHOD_ACCOUNT, &req.base, &reply));
+    *out = (const Pb__ReadAccountResult *)(const void *)reply;
+    return OK;
+}
+
+/* Reserves the name. It may have been reserved by an attempt that died before the account was made. */
+static enum err name_reserve(struct ctl *c, char *name, struct shard_id *out_shard, struct account_id *out_account)
+{
+    Pb__OpDirAccountAdd add = PB__OP_DIR_ACCOUNT_ADD__INIT;
+    ProtobufCMessage *reply = NULL;
+    add.name = name;
+    TRY(ctl_shards(c, &add.shards));
+    enum err e = ctl_call(c, (struct shard_id){0}, (struct account_id){0}, METHOD_DIR_ACCOUNT_ADD, &add.base, &reply);
+    if (e == ERR_EXISTS) {
+        if (ctl_account(c, name, out_shard, out_account) != OK) {
+            return e;
+        }
+        return OK;
+    }
+    if (e != OK) {
+        return e;
+    }
+    const Pb__OpDirAccountAddResult *r = (const Pb__OpDirAccountAddResult *)(const void *)reply;
+    out_shard->v = r->shard;
+    out_account->v = r->account;
+    return OK;
+}
+
+enum err ctl_account_make(struct ctl *c, const char *address, Pb__Credentials *cred, const uint64_t *quota_bytes)
+{
+    struct shard_id shard;
+    struct account_id account;
+    struct ctl_quota quota;
+    char *name; /* the account's own row has the same name as the directory */
+    TRY(ctl_name(c, address, &name));
+    TRY(name_reserve(c, name, &shard, &account));
+    TRY(ctl_quota_default(c, strrchr(name, '@') + 1, &quota));
+    if (quota_bytes != NULL) {
+        quota.bytes = *quota_bytes;
+    }
+    Pb__OpAccountCreate create = PB__OP_ACCOUNT_CREATE__INIT;
+    create.account = account.v;
+    create.name = name;
+    create.credentials = cred;
+    create.quota_bytes = quota.bytes;
+    create.quota_messages = quota.messages;
+    ctl_audit(c, name, "", ctl_quota_words(c, quota.bytes, quota.messages));
+    return ctl_call(c, shard, account, METHOD_ACCOUNT_CREATE, &create.base, NULL);
+}
+
+int ctl_fail(const char *what, const char *name, enum err e)
+{
+    fprintf(stderr, "pillarbox ctl: %s%s%s: %s\n", what, name[0] != '\0' ? " " : "", name, err_text(e));
+    return 1;
+}
+
+int ctl_fail_why(const char *what, struct slice why, enum err e)
+{
+    if (why.n == 0) {
+        why = slice_str(err_text(e));
+    }
+    fprintf(stderr, "pillarbox ctl: %s: %.*s\n", what, (int)why.n, (const char *)why.p);
+    return 1;
+}
+
+bool ctl_flag(int *argc, char **argv, const char *name)
+{
+    for (int i = 0; i < *argc; i++) {
+        if (strcmp(argv[i], name) == 0) {
+            memmove(&argv[i], &argv[i + 1], (size_t)(*argc - i - 1) * sizeof(argv[0]));
+            *argc -= 1;
+            return true;
+        }
+    }
+    return false;
+}
+
+const char *ctl_option(int *argc, char **argv, const char *name)
+{
+    for (int i = 0; i + 1 < *argc; i++) {
+        if (strcmp(argv[i], name) == 0) {
+            const char *value = argv[i + 1];
+            memmove(&argv[i], &argv[i + 2], (size_t)(*argc - i - 2) * sizeof(argv[0]));
+            *argc -= 2;
+            return value;
+        }
+    }
+    return NULL;
+}

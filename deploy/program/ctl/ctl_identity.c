@@ -1,0 +1,129 @@
+#include "deploy/program/ctl/ctl_identity.h"
+
+#include <stdio.h>
+
+#include "deploy/program/ctl/ctl_audit.h"
+#include "deploy/program/ctl/ctl_input.h"
+#include "deploy/program/ctl/ctl_names.h"
+#include "proto/message/idn.h"
+#include "storage/directory/directory.h"
+
+struct grants_change {
+    char **addresses;
+    size_t n;
+    ctl_identity_edit edit;
+    Pb__Identities identities;
+    bool refused;
+};
+
+/* Grants are stored with the domain as DNS spells it. ERR_INVAL. */
+static enum err grant_parse(struct ctl *c, const char *text, char **out)
+{
+    struct dir_name name;
+    const char *at = strrchr(text, '@');
+    if (strpbrk(text, "<>,;\"") != NULL) {
+        return ERR_INVAL;
+    }
+    TRY(dir_name_parse_alias(&c->arena, slice_str(text), &name));
+    name.local = slice_make(text, (size_t)(at - text));
+    TRY(idn_to_ascii(&c->arena, slice_str(at + 1), &name.domain));
+    *out = dir_name_text(&c->arena, &name);
+    if (*out == NULL) {
+        return ERR_NOMEM;
+    }
+    return OK;
+}
+
+static size_t grant_find(const Pb__Identities *identities, const char *address)
+{
+    size_t i = 0;
+    while (i < identities->n_grants && !slice_ieq_str(slice_str(identities->grants[i]), address)) {
+        i++;
+    }
+    return i;
+}
+
+static const char *grant_state(const Pb__Identities *identities, const char *address)
+{
+    if (grant_find(identities, address) == identities->n_grants) {
+        return "";
+    }
+    return address;
+}
+
+/* A user may have more grants than a line holds, so each address that the command names gets a line of its own. */
+static enum err grant_edit(struct ctl *c, const char *user, struct grants_change *change, char *address)
+{
+    Pb__Identities *identities = &change->identities;
+    const char *before = grant_state(identities, address);
+    if (!change->edit(identities, address, grant_find(identities, address))) {
+        change->refused = true;
+        return ERR_INVAL;
+    }
+    ctl_audit(c, user, before, grant_state(identities, address));
+    return OK;
+}
+
+static enum err grants_edit(struct ctl *c, Pb__OpSettingSet *op, void *user)
+{
+    struct grants_change *change = user;
+    Pb__Identities *identities = &change->identities;
+    pb__identities__init(identities);
+    if (op->setting->identities != NULL) {
+        *identities = *op->setting->identities;
+    }
+    char **grants = arena_calloc(&c->arena, identities->n_grants + change->n, sizeof(char *));
+    if (grants == NULL) {
+        return ERR_NOMEM;
+    }
+    for (size_t i = 0; i < identities->n_grants; i++) {
+        grants[i] = identities->grants[i];
+    }
+    identities->grants = grants;
+    for (size_t i = 0; i < change->n; i++) {
+        TRY(grant_edit(c, op->setting->name, change, change->addresses[i]));
+    }
+    op->setting->identities = identities;
+    op->remove = identities->n_grants == 0;
+    return OK;
+}
+
+static enum err grants_store(struct ctl *c, const char *user, struct grants_change *change)
+{
+    const Pb__ResolvedTarget *account;
+    TRY(ctl_account_find(c, user, &account));
+    return ctl_setting_change(c, PB__SETTING_KIND__SETTING_IDENTITIES, account->name, grants_edit, change);
+}
+
+int ctl_identity_change(struct ctl *c, const char *what, int argc, char **argv, ctl_identity_edit edit)
+{
+    if (argc < 2) {
+        return CTL_USAGE;
+    }
+    for (int i = 0; i < argc; i++) {
+        if (!ctl_address_check(what, argv[i], i > 0)) {
+            return 1;
+        }
+        if (i > 0 && grant_parse(c, argv[i], &argv[i]) != OK) {
+            fprintf(stderr, "pillarbox ctl: %s: argument %d is neither user@domain nor @domain\n", what, i + 1);
+            return 1;
+        }
+    }
+    struct grants_change change = {.addresses = argv + 1, .n = (size_t)argc - 1, .edit = edit};
+    enum err e = grants_store(c, argv[0], &change);
+    if (change.refused) {
+        return 1;
+    }
+    if (e != OK) {
+        return ctl_identity_fail(what, argv[0], e);
+    }
+    return 0;
+}
+
+int ctl_identity_fail(const char *what, const char *user, enum err e)
+{
+    if (e == ERR_NOTFOUND) {
+        return ctl_missing(what, user, e, CTL_NO_USER);
+    }
+    return ctl_setting_fail(what, user, e);
+}

@@ -1,0 +1,59 @@
+/* `account import` after the file is read: compares its entries with the cluster, then makes the changes. */
+#ifndef DEPLOY_PROGRAM_CTL_CTL_IMPORT_H
+#define DEPLOY_PROGRAM_CTL_CTL_IMPORT_H
+
+#include "deploy/program/ctl/ctl_parallel.h"
+#include "deploy/program/ctl/ctl_quota.h"
+#include "deploy/program/import/import.h"
+
+#define CTL_IMPORT_VERB "account import"
+
+enum ctl_import_change {
+    CHANGE_USER_NEW = 1 << 0,
+    CHANGE_PASSWORD = 1 << 1,
+    CHANGE_HASH = 1 << 2, /* the user has our Argon2id and the file another hash: it may be the same password */
+    CHANGE_QUOTA = 1 << 3,
+    CHANGE_DISABLED = 1 << 4,
+    CHANGE_ALIAS_NEW = 1 << 5,
+    CHANGE_TARGETS = 1 << 6,
+};
+#define CHANGES_OF_USER (CHANGE_PASSWORD | CHANGE_HASH | CHANGE_QUOTA | CHANGE_DISABLED)
+
+/* What the cluster has for an entry. */
+struct ctl_import_found {
+    struct shard_id shard;
+    struct account_id account; /* 0: the directory has no such user */
+    bool is_user;              /* and the account was made too */
+    bool is_alias;
+    unsigned changes;        /* that would make it what the entry says */
+    const char *old_targets; /* with CHANGE_TARGETS */
+    const char *nobody;      /* a target that no one has */
+};
+
+struct ctl_import_domain {
+    const char *stored; /* its spelling in the directory; NULL: it is not ours */
+    bool create;
+    size_t n_wanted; /* entries that say something */
+    struct ctl_quota quota;
+};
+
+struct ctl_import {
+    bool update, create_domains;
+    struct import_set set;
+    struct ctl_import_found *found;    /* by the index of the entry */
+    struct ctl_import_domain *domains; /* and of the domain; both in the set's arena */
+    struct ctl_progress progress;
+};
+
+/* Changes nothing. What cannot be done becomes the set's messages, and those entries are bad. */
+MUST_CHECK enum err ctl_import_plan(struct ctl *c, struct ctl_import *job);
+/* The first part of that: finds the domains, and decides which are made. */
+MUST_CHECK enum err ctl_import_plan_domains(struct ctl *c, struct ctl_import *job);
+/* The changes that are made for an entry: none for a bad one, and without `update` only what is new. */
+unsigned ctl_import_changes(const struct ctl_import *job, size_t i);
+/* Threads for steps that call the node and may hash a password. */
+uint32_t ctl_import_threads(const struct ctl_import *job);
+/* Domains, then users, then aliases. Each write is whole, so another run goes on where this one stopped. */
+MUST_CHECK enum err ctl_import_apply(struct ctl *c, struct ctl_import *job);
+
+#endif /* DEPLOY_PROGRAM_CTL_CTL_IMPORT_H */

@@ -1,0 +1,288 @@
+/* Makes the changes of an import's plan. */
+#include "deploy/program/ctl/ctl_import.h"
+
+#include <inttypes.h>
+
+#include "deploy/program/ctl/ctl_audit.h"
+#include "deploy/program/ctl/ctl_batch.h"
+#include "deploy/program/ctl/ctl_quota.h"
+#include "frontend/session/auth.h"
+#include "frontend/session/credentials_hash.h"
+#include "proto/base/minmax.h"
+#include "proto/base/scope.h"
+
+/* New users are hashed and written a round at a time, so that a run that is ended loses few hashes. */
+#define ROUND_USERS (2 * CTL_CALLERS * CTL_BATCH_MAX)
+#define TARGETS_BYTES_MAX (64 * 1024)
+
+extern CTL_CMD(domain_add);
+
+struct round {
+    struct ctl_import *job;
+    size_t n, n_clear;
+    const struct import_entry *users[ROUND_USERS];
+    char hashes[ROUND_USERS][HASH_TEXT_BYTES_MAX]; /* of those with a clear password */
+};
+
+static size_t changes_count(const struct ctl_import *job, unsigned of)
+{
+    size_t n = 0;
+    for (size_t i = 0; i < job->set.n_entries; i++) {
+        n += (ctl_import_changes(job, i) & of) != 0;
+    }
+    return n;
+}
+
+/* With the domain as the directory spells it. */
+static enum err stored_name(struct ctl *c, const struct ctl_import *job, const struct import_entry *e, char **out)
+{
+    int local = (int)(strrchr(e->address, '@') - e->address);
+    *out = arena_printf(&c->arena, "%.*s@%s", local, e->address, job->domains[e->domain->index].stored);
+    if (*out == NULL) {
+        return ERR_NOMEM;
+    }
+    return OK;
+}
+
+static enum err password_import(struct ctl *c, const char *password, Pb__Credentials **out)
+{
+    *out = arena_alloc(&c->arena, sizeof(**out));
+    if (*out == NULL) {
+        return ERR_NOMEM;
+    }
+    pb__credentials__init(*out);
+    if (strcmp(password, IMPORT_NO_PASSWORD) == 0) {
+        return OK;
+    }
+    return credentials_import(slice_str(password), NULL, &c->arena, *out);
+}
+
+static uint64_t given_or(struct import_number n, uint64_t otherwise)
+{
+    return n.given ? n.value : otherwise;
+}
+
+/* --- domains --- */
+
+static enum err domains_make(struct ctl *c, struct ctl_import *job)
+{
+    for (size_t i = 0; i < job->set.n_domains; i++) {
+        char *name = (char *)(uintptr_t)import_domain_at(&job->set, i)->name;
+        if (!job->domains[i].create) {
+            continue;
+        }
+        arena_reset(&c->arena);
+        job->domains[i].stored = name;
+        if (ctl_domain_add.run(c, 1, &name) != 0) {
+            return ERR_UNAVAILABLE; /* it has said why */
+        }
+        ctl_progress_add(&job->progress, 1);
+    }
+    return OK;
+}
+
+/* --- new users --- */
+
+static enum err clear_hash(struct ctl *c, size_t i, void *user)
+{
+    struct round *r = user;
+    Pb__Credentials *made;
+    if (!r->users[i]->clear) {
+        return OK;
+    }
+    TRY(password_import(c, r->users[i]->password, &made));
+    memcpy(r->hashes[i], made->argon2id.data, made->argon2id.len);
+    r->hashes[i][made->argon2id.len] = '\0';
+    ctl_progress_add(&r->job->progress, 1);
+    return OK;
+}
+
+static enum err row_make(struct ctl *c, const struct round *r, size_t i, Pb__OpAccountCreate *out)
+{
+    const struct import_entry *e = r->users[i];
+    const struct ctl_quota *quota = &r->job->domains[e->domain->index].quota;
+    pb__op_account_create__init(out);
+    TRY(stored_name(c, r->job, e, &out->name));
+    TRY(password_import(c, e->clear ? r->hashes[i] : e->password, &out->credentials));
+    out->credentials->disabled = e->disabled.value != 0;
+    out->quota_bytes = given_or(e->quota_bytes, quota->bytes);
+    out->quota_messages = given_or(e->quota_messages, quota->messages);
+    return OK;
+}
+
+/* The name is reserved already. It may be that of an account whose removal was cut short: a batch would pass over it
+ * in silence, and this fails with ERR_EXISTS. */
+static enum err reserved_make(struct ctl *c, const struct ctl_import_found *found, Pb__OpAccountCreate *row)
+{
+    row->account = found->account.v;
+    ctl_batch_audit(c, row);
+    return ctl_call(c, found->shard, found->account, METHOD_ACCOUNT_CREATE, &row->base, NULL);
+}
+
+static enum err users_write(struct ctl *c, size_t batch, void *user)
+{
+    struct round *r = user;
+    Pb__OpAccountCreate rows[CTL_BATCH_MAX];
+    size_t n = 0;
+    size_t n_hashed = 0; /* clear ones were counted when they were hashed, which is what takes their time */
+    for (size_t i = batch * CTL_BATCH_MAX; i < size_min(r->n, (batch + 1) * CTL_BATCH_MAX); i++) {
+        const struct ctl_import_found *found = &r->job->found[r->users[i]->index];
+        n_hashed += !r->users[i]->clear;
+        TRY(row_make(c, r, i, &rows[n]));
+        if (found->account.v != 0) {
+            TRY(reserved_make(c, found, &rows[n]));
+        } else {
+            n++;
+        }
+    }
+    if (n > 0) {
+        TRY(ctl_batch_make(c, rows, n));
+    }
+    ctl_progress_add(&r->job->progress, n_hashed);
+    return OK;
+}
+
+static enum err round_run(struct ctl *c, struct round *r)
+{
+    if (r->n_clear > 0) {
+        TRY(ctl_parallel(c, CTL_IMPORT_VERB, ctl_cores(), r->n, clear_hash, r));
+    }
+    TRY(ctl_parallel(c, CTL_IMPORT_VERB, CTL_CALLERS, (r->n + CTL_BATCH_MAX - 1) / CTL_BATCH_MAX, users_write, r));
+    r->n = r->n_clear = 0;
+    return OK;
+}
+
+static enum err users_make(struct ctl *c, struct ctl_import *job)
+{
+    struct round *r = arena_zalloc(&job->set.arena, sizeof(*r));
+    if (r == NULL) {
+        return ERR_NOMEM;
+    }
+    r->job = job;
+    for (size_t i = 0; i < job->set.n_entries; i++) {
+        if ((ctl_import_changes(job, i) & CHANGE_USER_NEW) != 0) {
+            r->users[r->n] = import_entry_at(&job->set, i);
+            r->n_clear += r->users[r->n++]->clear;
+        }
+        if (r->n == ROUND_USERS || r->n_clear == (size_t)CTL_BATCH_MAX * ctl_cores()) {
+            TRY(round_run(c, r));
+        }
+    }
+    return round_run(c, r);
+}
+
+/* --- users that exist --- */
+
+static enum err password_update(struct ctl *c, const struct import_entry *e, const struct ctl_import_found *found,
+                                const Pb__ReadAccountResult *has)
+{
+    Pb__OpCredentialsSet op = PB__OP_CREDENTIALS_SET__INIT;
+    const char *password = "new";
+    TRY(password_import(c, e->password, &op.credentials));
+    op.account = found->account.v;
+    if ((found->changes & CHANGE_HASH) != 0) { /* as the same password in another form, which ends no session */
+        op.if_version = has->version;
+        password = "imported";
+    }
+    ctl_audit(c, has->name, arena_printf(&c->arena, "scheme=%s", credentials_scheme_of(has->credentials).name),
+              arena_printf(&c->arena, "scheme=%s password=%s", credentials_scheme_of(op.credentials).name, password));
+    return ctl_call(c, found->shard, found->account, METHOD_CREDENTIALS_SET, &op.base, NULL);
+}
+
+static enum err quota_update(struct ctl *c, const struct import_entry *e, const struct ctl_import_found *found,
+                             const Pb__ReadAccountResult *has)
+{
+    Pb__OpQuotaSet op = PB__OP_QUOTA_SET__INIT;
+    op.account = found->account.v;
+    op.quota_bytes = given_or(e->quota_bytes, has->quota_bytes);
+    op.quota_messages = given_or(e->quota_messages, has->quota_messages);
+    ctl_audit(c, has->name, ctl_quota_words(c, has->quota_bytes, has->quota_messages),
+              ctl_quota_words(c, op.quota_bytes, op.quota_messages));
+    return ctl_call(c, found->shard, found->account, METHOD_QUOTA_SET, &op.base, NULL);
+}
+
+static enum err disabled_update(struct ctl *c, const struct import_entry *e, const struct ctl_import_found *found,
+                                const Pb__ReadAccountResult *has)
+{
+    static const char *const words[] = {"disabled=no", "disabled=yes"};
+    Pb__OpAccountDisable op = PB__OP_ACCOUNT_DISABLE__INIT;
+    op.account = found->account.v;
+    op.disabled = e->disabled.value != 0;
+    ctl_audit(c, has->name, words[has->disabled != 0], words[op.disabled]);
+    return ctl_call(c, found->shard, found->account, METHOD_ACCOUNT_DISABLE, &op.base, NULL);
+}
+
+static enum err user_update(struct ctl *c, size_t i, void *user)
+{
+    struct ctl_import *job = user;
+    const struct import_entry *e = import_entry_at(&job->set, i);
+    const struct ctl_import_found *found = &job->found[i];
+    const Pb__ReadAccountResult *has;
+    unsigned changes = ctl_import_changes(job, i);
+    if ((changes & CHANGES_OF_USER) == 0) {
+        return OK;
+    }
+    TRY(ctl_account_read(c, found->shard, found->account, &has));
+    if ((changes & (CHANGE_PASSWORD | CHANGE_HASH)) != 0) { /* first, while the version is the one that was read */
+        TRY(password_update(c, e, found, has));
+    }
+    if ((changes & CHANGE_QUOTA) != 0) {
+        TRY(quota_update(c, e, found, has));
+    }
+    if ((changes & CHANGE_DISABLED) != 0) {
+        TRY(disabled_update(c, e, found, has));
+    }
+    ctl_progress_add(&job->progress, 1);
+    return OK;
+}
+
+static enum err users_update(struct ctl *c, struct ctl_import *job)
+{
+    return ctl_parallel(c, CTL_IMPORT_VERB, ctl_import_threads(job), job->set.n_entries, user_update, job);
+}
+
+/* --- aliases --- */
+
+static enum err alias_write(struct ctl *c, size_t i, void *user)
+{
+    struct ctl_import *job = user;
+    const struct import_entry *e = import_entry_at(&job->set, i);
+    Pb__OpAliasSet op = PB__OP_ALIAS_SET__INIT;
+    SCOPED_BUF(words, TARGETS_BYTES_MAX);
+    if ((ctl_import_changes(job, i) & (CHANGE_ALIAS_NEW | CHANGE_TARGETS)) == 0) {
+        return OK;
+    }
+    TRY(stored_name(c, job, e, &op.address));
+    for (op.targets = e->targets; op.n_targets < e->n_targets; op.n_targets++) {
+        TRY(buf_printf(&words, "%s ", e->targets[op.n_targets]));
+    }
+    ctl_audit(c, op.address, arena_slice_str(&c->arena, slice_str(job->found[i].old_targets)),
+              arena_slice_str(&c->arena, slice_trim(buf_slice(&words))));
+    TRY(ctl_call(c, (struct shard_id){0}, (struct account_id){0}, METHOD_ALIAS_SET, &op.base, NULL));
+    ctl_progress_add(&job->progress, 1);
+    return OK;
+}
+
+static enum err aliases_write(struct ctl *c, struct ctl_import *job)
+{
+    return ctl_parallel(c, CTL_IMPORT_VERB, CTL_CALLERS, job->set.n_entries, alias_write, job);
+}
+
+enum err ctl_import_apply(struct ctl *c, struct ctl_import *job)
+{
+    static const struct {
+        const char *what;
+        unsigned changes;
+        enum err (*run)(struct ctl *c, struct ctl_import *job);
+    } stages[] = {{"domains added", 0, domains_make},
+                  {"users added", CHANGE_USER_NEW, users_make},
+                  {"users updated", CHANGES_OF_USER, users_update},
+                  {"aliases set", CHANGE_ALIAS_NEW | CHANGE_TARGETS, aliases_write}};
+    for (size_t i = 0; i < sizeof(stages) / sizeof(stages[0]); i++) {
+        job->progress = ctl_progress_begin(stages[i].what, changes_count(job, stages[i].changes));
+        enum err e = stages[i].run(c, job);
+        ctl_progress_end(&job->progress);
+        TRY(e);
+    }
+    return OK;
+}

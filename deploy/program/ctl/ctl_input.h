@@ -1,0 +1,25 @@
+/* Checks what an operator typed, before it is sent. Each function prints what is wrong on stderr; `what` is the
+ * command. */
+#ifndef DEPLOY_PROGRAM_CTL_CTL_INPUT_H
+#define DEPLOY_PROGRAM_CTL_CTL_INPUT_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "proto/base/err.h"
+
+MUST_CHECK bool ctl_domain_check(const char *what, const char *domain);
+/* user@domain; catch_all: also @domain. */
+MUST_CHECK bool ctl_address_check(const char *what, const char *address, bool catch_all);
+/* "5GiB" */
+MUST_CHECK bool ctl_bytes(const char *what, const char *text, uint64_t *out);
+/* tcp://HOST:PORT; ipc is taken for tests. */
+MUST_CHECK bool ctl_url_check(const char *what, const char *url);
+
+/* As ctl_fail. `missing` says what ERR_NOTFOUND means here. */
+int ctl_missing(const char *what, const char *name, enum err e, const char *missing);
+#define CTL_NO_USER "there is no such user (see `pillarbox ctl user list`)"
+#define CTL_NO_SUCH_DOMAIN "there is no such domain (see `pillarbox ctl domain list`)"
+#define CTL_NO_DOMAIN "its domain is not ours yet (see `pillarbox ctl domain add`)"
+
+#endif /* DEPLOY_PROGRAM_CTL_CTL_INPUT_H */

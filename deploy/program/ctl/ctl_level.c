@@ -1,0 +1,53 @@
+#include "deploy/program/ctl/ctl_level.h"
+
+#include <time.h>
+
+#include "proto/rpc/level.h"
+
+#define TRIES 400
+#define PAUSE_MS 25
+
+static uint32_t level_now(const Pb__ReadMapResult *map)
+{
+    return map->cluster == NULL ? LEVEL_FIRST : map->cluster->level;
+}
+
+/* Pauses if the level is about to be there, or a shard's leader is about to learn of it. False: it is not. */
+static bool level_pause(struct ctl *c, uint32_t level)
+{
+    const Pb__ReadMapResult *map;
+    if (ctl_map(c, &map) != OK || map->level < level) {
+        return false;
+    }
+    if (map->n_nodes > 1 && level_now(map) > LEVEL_FIRST && level_now(map) < level) {
+        return false;
+    }
+    nanosleep(&(struct timespec){.tv_nsec = PAUSE_MS * 1000000L}, NULL);
+    return true;
+}
+
+enum err ctl_level_write(struct ctl *c, uint32_t level, const struct ctl_exchange *x)
+{
+    for (int i = 0; i < TRIES; i++) {
+        enum err e = ctl_exchange(c, x);
+        if (e != ERR_UNSUPPORTED || !level_pause(c, level)) {
+            return e;
+        }
+    }
+    return ERR_UNSUPPORTED;
+}
+
+enum err ctl_level_await(struct ctl *c, uint32_t level)
+{
+    for (int i = 0; i < TRIES; i++) {
+        const Pb__ReadMapResult *map;
+        TRY(ctl_map(c, &map));
+        if (level_now(map) >= level) {
+            return OK;
+        }
+        if (!level_pause(c, level)) {
+            break;
+        }
+    }
+    return ERR_UNSUPPORTED;
+}

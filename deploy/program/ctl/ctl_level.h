@@ -1,0 +1,13 @@
+/* Writes that need a level of the cluster (proto/rpc/level.h). A new cluster begins at the first level and rises within
+ * seconds, so a script's first commands wait for that. A cluster that waits for an upgrade is not waited for. */
+#ifndef DEPLOY_PROGRAM_CTL_CTL_LEVEL_H
+#define DEPLOY_PROGRAM_CTL_CTL_LEVEL_H
+
+#include "deploy/program/ctl/ctl.h"
+
+/* As ctl_exchange. ERR_UNSUPPORTED: some node runs an older program. */
+MUST_CHECK enum err ctl_level_write(struct ctl *c, uint32_t level, const struct ctl_exchange *x);
+/* For a command of several writes, before the first one. ERR_UNSUPPORTED as above. */
+MUST_CHECK enum err ctl_level_await(struct ctl *c, uint32_t level);
+
+#endif /* DEPLOY_PROGRAM_CTL_CTL_LEVEL_H */

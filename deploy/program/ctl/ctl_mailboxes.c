@@ -1,0 +1,39 @@
+#include "deploy/program/ctl/ctl_mailboxes.h"
+
+#include "proto/base/scope.h"
+
+static enum err page_read(struct ctl *c, struct shard_id shard, const Pb__ReadMailboxes *req, struct arena *arena,
+                          const Pb__ReadMailboxesResult **out)
+{
+    ProtobufCMessage *reply = NULL;
+    struct arena callers = c->arena;
+    c->arena = *arena;
+    enum err e = ctl_call(c, shard, (struct account_id){req->account}, METHOD_MAILBOXES, &req->base, &reply);
+    *arena = c->arena;
+    c->arena = callers;
+    *out = (const Pb__ReadMailboxesResult *)(const void *)reply;
+    return e;
+}
+
+enum err ctl_mailboxes(struct ctl *c, struct shard_id shard, struct account_id account, const char *name,
+                       ctl_mailbox_visit visit, void *user)
+{
+    Pb__ReadMailboxes req = PB__READ_MAILBOXES__INIT;
+    req.account = account.v;
+    req.name = (char *)(uintptr_t)name;
+    do {
+        SCOPED_ARENA(arena, c->arena.limit_bytes);
+        const Pb__ReadMailboxesResult *page;
+        TRY(page_read(c, shard, &req, &arena, &page));
+        for (size_t i = 0; i < page->n_mailboxes; i++) {
+            const Pb__MailboxInfo *m = page->mailboxes[i];
+            if (!m->noselect && !m->nonexistent) {
+                TRY(visit(c, m, user));
+            } else if (name != NULL) {
+                return ERR_NOTFOUND;
+            }
+        }
+        req.from = page->next;
+    } while (req.from != 0);
+    return OK;
+}

@@ -1,0 +1,221 @@
+#include <errno.h>
+#include <signal.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "deploy/program/cluster_tls.h"
+#include "deploy/program/ctl/ctl.h"
+#include "deploy/program/ctl/ctl_audit.h"
+#include "deploy/program/ctl/ctl_options.h"
+#include "deploy/program/roles.h"
+#include "proto/base/scope.h"
+
+#define ARENA_BYTES (64 * 1024 * 1024)
+
+static const char usage_text[] =
+    "usage: pillarbox ctl [--data DIR | --node URL] COMMAND ...\n\n"
+    "  --data DIR   talk to the storage node of this data directory, through its socket (default: data_dir)\n"
+    "  --node URL   talk to a storage node, e.g. tcp://127.0.0.1:2100\n"
+    "  --json       one JSON document, where a command names it\n"
+    "  --table      there also: a table as on a terminal, instead of lines for scripts\n\n";
+
+/* Whether the words begin like the command's name: "user", "user add" and "user add ALICE" for "user add". */
+static bool in_group(const char *name, int argc, char **argv)
+{
+    for (int i = 0; i < argc; i++) {
+        size_t n = strcspn(name, " ");
+        if (n > 0 && (strlen(argv[i]) != n || memcmp(argv[i], name, n) != 0)) {
+            return false;
+        }
+        name += n + (name[n] == ' ');
+    }
+    return true;
+}
+
+/* The commands that the words may mean; false when there is none. */
+static bool main_list(FILE *out, const char *head, int argc, char **argv)
+{
+    bool any = false;
+    for (const struct ctl_cmd *const *p = ctl_table; *p != NULL; p++) {
+        if (in_group((*p)->name, argc, argv)) {
+            if (!any) {
+                fputs(head, out);
+            }
+            fprintf(out, "  %s", (*p)->name);
+            if ((*p)->args[0] != '\0') {
+                fprintf(out, " %s", (*p)->args);
+            }
+            fprintf(out, "\n      %s\n", (*p)->help);
+            any = true;
+        }
+    }
+    return any;
+}
+
+static int main_help(int argc, char **argv)
+{
+    if (!main_list(stdout, usage_text, argc, argv)) {
+        main_list(stdout, usage_text, 0, NULL);
+    }
+    return fflush(stdout) != 0 || ferror(stdout);
+}
+
+/* Whether --help or -h is among the arguments. Removes them. */
+static bool help_asked(int *argc, char **argv)
+{
+    int kept = 0;
+    for (int i = 0; i < *argc; i++) {
+        if (strcmp(argv[i], "--help") != 0 && strcmp(argv[i], "-h") != 0) {
+            argv[kept++] = argv[i];
+        }
+    }
+    bool asked = kept < *argc;
+    *argc = kept;
+    return asked;
+}
+
+/* How many words of argv name the command; 0 = not this one. */
+static int words_match(const char *name, int argc, char **argv)
+{
+    int words = 0;
+    while (*name != '\0') {
+        size_t n = strcspn(name, " ");
+        if (words == argc || strlen(argv[words]) != n || memcmp(argv[words], name, n) != 0) {
+            return 0;
+        }
+        words++;
+        name += n + (name[n] == ' ');
+    }
+    return words;
+}
+
+static void usage(const struct ctl_cmd *cmd)
+{
+    fprintf(stderr, "usage: pillarbox ctl [--data DIR | --node URL] %s %s\n%s\n", cmd->name, cmd->args, cmd->help);
+}
+
+static int unknown(char **argv)
+{
+    if (main_list(stderr, "pillarbox ctl: unknown command; there are\n", 1, argv)) {
+        return CTL_USAGE;
+    }
+    if (argv[0][0] == '-') {
+        fprintf(stderr, "pillarbox ctl: %s: unknown, or without its value (`pillarbox ctl help`)\n", argv[0]);
+    } else {
+        fprintf(stderr, "pillarbox ctl: unknown command '%s' (`pillarbox ctl help` lists them)\n", argv[0]);
+    }
+    return CTL_USAGE;
+}
+
+/* Whatever the command says, it has failed if its output is lost. A reader that has gone (`| head`) knows that. */
+static int output_close(struct ctl_out *out, int rc)
+{
+    int error = ctl_out_close(out);
+    if (error != 0 && error != EPIPE) {
+        fprintf(stderr, "pillarbox ctl: the output could not be written: %s\n", strerror(error));
+    }
+    if (rc == 0 && error != 0) {
+        return 1;
+    }
+    return rc;
+}
+
+static int command_run(struct ctl *ctl, const struct ctl_cmd *cmd, int argc, char **argv)
+{
+    enum ctl_form form;
+    if (!ctl_options_check(cmd, &argc, argv, &form)) {
+        return CTL_USAGE;
+    }
+    if (ctl_audit_new(cmd->name, &ctl->audit) != OK || ctl_out_new(form, &ctl->out) != OK) {
+        return ctl_fail(cmd->name, "", ERR_NOMEM);
+    }
+    return output_close(ctl->out, cmd->run(ctl, argc, argv));
+}
+
+static int main_run(struct ctl *ctl, int argc, char **argv)
+{
+    const struct ctl_cmd *cmd = NULL;
+    int words = 0;
+    for (const struct ctl_cmd *const *p = ctl_table; *p != NULL; p++) { /* "backup verify" is not "backup" */
+        int n = words_match((*p)->name, argc, argv);
+        if (n > words) {
+            cmd = *p;
+            words = n;
+        }
+    }
+    if (cmd == NULL) {
+        return unknown(argv);
+    }
+    int rc = command_run(ctl, cmd, argc - words, argv + words);
+    if (rc == CTL_USAGE) {
+        usage(cmd);
+    }
+    return rc;
+}
+
+/* TLS for a node on another machine, as a frontend uses it. */
+static bool tls_open(const struct config *c, struct ctl *ctl)
+{
+    SCOPED_BUF(why, 4096);
+    if (cluster_tls_open(c, CLUSTER_SIDE_FRONTEND, &ctl->tls, &why) != OK) {
+        struct slice w = buf_slice(&why);
+        fprintf(stderr, "pillarbox ctl: %.*s\n", (int)w.n, (const char *)w.p);
+        return false;
+    }
+    return true;
+}
+
+bool ctl_server_config(const struct ctl *c, struct config *out)
+{
+    SCOPED_BUF(why, 64 * 1024);
+    enum err e = server_config_load(c->options, c->by_url ? NULL : c->data_dir, out, &why);
+    if (e != OK) {
+        ctl_fail_why("the server's configuration cannot be read; name it with --config", slice_trim(buf_slice(&why)),
+                     e);
+    }
+    return e == OK;
+}
+
+int ctl_main(const struct config *c, const struct config_options *options, int argc, char **argv)
+{
+    char url[1200];
+    signal(SIGPIPE, SIG_IGN); /* a closed pipe must not end a command between two of its writes */
+    const char *data = ctl_option(&argc, argv, "--data");
+    const char *node = ctl_option(&argc, argv, "--node");
+    bool asked = help_asked(&argc, argv);
+    if (argc > 0 && strcmp(argv[0], "help") == 0) {
+        return main_help(argc - 1, argv + 1);
+    }
+    if (argc == 0 || asked) {
+        return main_help(argc, argv);
+    }
+    struct ctl ctl = {.data_dir = c->data_dir,
+                      .url = url,
+                      .by_url = node != NULL,
+                      .options = options,
+                      .default_shards = c->storage_shards,
+                      .dedupe_ms = c->storage_dedupe_ms,
+                      .map_bytes = c->storage_map_bytes};
+    if (data != NULL) {
+        ctl.data_dir = data;
+    }
+    snprintf(url, sizeof(url), "ipc://%s/ctl.sock", ctl.data_dir);
+    if (node != NULL) {
+        snprintf(url, sizeof(url), "%s", node);
+        if (!tls_open(c, &ctl)) {
+            return 1;
+        }
+    }
+    arena_init(&ctl.arena, ARENA_BYTES);
+    int rc = main_run(&ctl, argc, argv);
+    if (rc == 1 && ctl.unanswered) {
+        fprintf(stderr, "pillarbox ctl: no answer from %s: is the node running?\n", url);
+    }
+    if (ctl.client != NULL) {
+        rpc_client_close(ctl.client);
+    }
+    rpc_tls_close(ctl.tls);
+    ctl_audit_free(ctl.audit);
+    arena_fini(&ctl.arena);
+    return rc;
+}

@@ -1,0 +1,103 @@
+#include "deploy/program/ctl/ctl_names.h"
+
+#include <string.h>
+
+#include "proto/message/idn.h"
+#include "storage/directory/directory.h"
+
+enum err ctl_resolve(struct ctl *c, const char *address, const Pb__ReadResolveResult **out)
+{
+    Pb__ReadResolve req = PB__READ_RESOLVE__INIT;
+    ProtobufCMessage *reply = NULL;
+    req.address = (char *)(uintptr_t)address;
+    TRY(ctl_call(c, (struct shard_id){0}, (struct account_id){0}, METHOD_RESOLVE, &req.base, &reply));
+    *out = (const Pb__ReadResolveResult *)(const void *)reply;
+    return OK;
+}
+
+enum err ctl_domain_find(struct ctl *c, const char *domain, const char **out)
+{
+    struct dir_spellings all;
+    TRY(dir_domain_spellings(&c->arena, slice_str(domain), &all));
+    for (size_t i = 0; i < all.n; i++) {
+        const Pb__ReadResolveResult *r;
+        const char *spelling = arena_slice_str(&c->arena, all.list[i]);
+        const char *probe = spelling == NULL ? NULL : arena_printf(&c->arena, "postmaster@%s", spelling);
+        if (probe == NULL) {
+            return ERR_NOMEM;
+        }
+        TRY(ctl_resolve(c, probe, &r));
+        if (r->kind != PB__READ_RESOLVE_RESULT__KIND__NOT_LOCAL) {
+            /* An older node answers without the spelling, since it knows only this one. */
+            *out = r->domain[0] != '\0' ? r->domain : spelling;
+            return OK;
+        }
+    }
+    return ERR_NOTFOUND;
+}
+
+enum err ctl_domain_new(struct ctl *c, const char *domain, const char **out)
+{
+    struct slice ascii;
+    enum err e = idn_to_ascii(&c->arena, slice_str(domain), &ascii);
+    if (e == ERR_INVAL) {
+        *out = domain;
+        return OK;
+    }
+    TRY(e);
+    *out = arena_slice_str(&c->arena, ascii);
+    if (*out == NULL) {
+        return ERR_NOMEM;
+    }
+    return OK;
+}
+
+enum err ctl_name(struct ctl *c, const char *address, char **out)
+{
+    const char *at = strrchr(address, '@');
+    const char *domain = at == NULL ? "" : at + 1;
+    if (domain[0] != '\0') { /* otherwise the node reports what is wrong */
+        enum err e = ctl_domain_find(c, domain, &domain);
+        if (e == ERR_NOTFOUND) {
+            e = ctl_domain_new(c, domain, &domain);
+        }
+        TRY(e);
+    }
+    *out = at == NULL ? arena_strdup(&c->arena, address)
+                      : arena_printf(&c->arena, "%.*s@%s", (int)(at - address), address, domain);
+    if (*out == NULL) {
+        return ERR_NOMEM;
+    }
+    return OK;
+}
+
+enum err ctl_account_find(struct ctl *c, const char *address, const Pb__ResolvedTarget **out)
+{
+    const Pb__ReadResolveResult *r;
+    struct dir_name name;
+    TRY(ctl_resolve(c, address, &r));
+    if (dir_name_parse(&c->arena, slice_str(address), &name) == OK) { /* names are stored in NFC */
+        address = dir_name_text(&c->arena, &name);
+    }
+    if (address == NULL) {
+        return ERR_NOMEM;
+    }
+    for (size_t i = 0; i < r->n_targets; i++) {
+        if (idn_address_same(&c->arena, slice_str(r->targets[i]->name), slice_str(address))) {
+            *out = r->targets[i];
+            return OK;
+        }
+    }
+    return ERR_NOTFOUND;
+}
+
+const char *ctl_name_for_people(struct ctl *c, const char *name)
+{
+    const char *at = strrchr(name, '@');
+    const char *domain = at == NULL ? name : at + 1;
+    struct slice people;
+    if (idn_to_unicode(&c->arena, slice_str(domain), &people) != OK || slice_eq_str(people, domain)) {
+        return NULL;
+    }
+    return arena_printf(&c->arena, "%.*s%.*s", (int)(domain - name), name, (int)people.n, (const char *)people.p);
+}

@@ -1,0 +1,21 @@
+/* Names of the directory as operators type them. An internationalised domain has two spellings; each is understood,
+ * whichever is stored. */
+#ifndef DEPLOY_PROGRAM_CTL_CTL_NAMES_H
+#define DEPLOY_PROGRAM_CTL_CTL_NAMES_H
+
+#include "deploy/program/ctl/ctl.h"
+
+/* The spelling in which the directory has the domain, or ERR_NOTFOUND. In the arena, as all that comes from here. */
+MUST_CHECK enum err ctl_domain_find(struct ctl *c, const char *domain, const char **out);
+/* An address (or "@domain") for a request: with the domain as it is stored, else in the spelling for new ones. */
+MUST_CHECK enum err ctl_name(struct ctl *c, const char *address, char **out);
+/* What the directory knows of an address. */
+MUST_CHECK enum err ctl_resolve(struct ctl *c, const char *address, const Pb__ReadResolveResult **out);
+/* The account of exactly this name: no alias, no detail. ERR_NOTFOUND. */
+MUST_CHECK enum err ctl_account_find(struct ctl *c, const char *address, const Pb__ResolvedTarget **out);
+/* The domain in the spelling for new ones (that of DNS); as it was typed if IDNA does not know it. */
+MUST_CHECK enum err ctl_domain_new(struct ctl *c, const char *domain, const char **out);
+/* The name as people write it, when it is stored otherwise; NULL: it is the same. */
+const char *ctl_name_for_people(struct ctl *c, const char *name);
+
+#endif /* DEPLOY_PROGRAM_CTL_CTL_NAMES_H */

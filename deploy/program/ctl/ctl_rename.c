@@ -1,0 +1,228 @@
+#include "deploy/program/ctl/ctl_rename.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "deploy/program/ctl/ctl_audit.h"
+#include "deploy/program/ctl/ctl_level.h"
+#include "deploy/program/ctl/ctl_list.h"
+#include "deploy/program/ctl/ctl_names.h"
+#include "deploy/program/ctl/ctl_setting.h"
+#include "proto/message/idn.h"
+#include "proto/rpc/level.h"
+
+/* --- names --- */
+
+static enum err name_fold(struct ctl *c, const char *address, char out[DIR_ADDRESS_BYTES_MAX + 1])
+{
+    struct dir_name n;
+    TRY(dir_name_parse_alias(&c->arena, slice_str(address), &n));
+    int bytes = snprintf(out, DIR_ADDRESS_BYTES_MAX + 1, "%.*s@%.*s", (int)n.local.n, (const char *)n.local.p,
+                         (int)n.domain.n, (const char *)n.domain.p);
+    if (bytes > DIR_ADDRESS_BYTES_MAX) {
+        return ERR_INVAL;
+    }
+    return OK;
+}
+
+enum err ctl_rename_init(struct ctl *c, const char *from, const char *to, struct ctl_rename *io)
+{
+    TRY(name_fold(c, from, io->from));
+    return name_fold(c, to, io->to);
+}
+
+/* Whether the first `local` bytes of the address, at its domain, are the old name. */
+static bool is_old_name(struct ctl *c, const struct ctl_rename *r, const char *address, size_t local)
+{
+    char folded[DIR_ADDRESS_BYTES_MAX + 1];
+    const char *name = arena_printf(&c->arena, "%.*s%s", (int)local, address, strrchr(address, '@'));
+    return name != NULL && name_fold(c, name, folded) == OK &&
+           idn_address_same(&c->arena, slice_str(folded), slice_str(r->from));
+}
+
+/* "user+folder@" is the user's, unless somebody has that whole name. */
+static enum err detail_is_users(struct ctl *c, const struct ctl_rename *r, const char *address, bool *out)
+{
+    const Pb__ReadResolveResult *found;
+    TRY(ctl_resolve(c, address, &found));
+    *out = found->n_aliases > 0 && strcmp(found->aliases[0], r->from) == 0;
+    return OK;
+}
+
+enum err ctl_rename_address(struct ctl *c, const struct ctl_rename *r, const char *address, const char **out)
+{
+    const char *at = strrchr(address, '@');
+    const char *to_at = strrchr(r->to, '@');
+    size_t local = at == NULL ? 0 : (size_t)(at - address);
+    size_t plus = strcspn(address, "+");
+    size_t replaced = r->from[0] == '@' ? 0 : local; /* bytes of the local part; the rest stays */
+    bool renamed = at != NULL && is_old_name(c, r, address, replaced);
+    if (!renamed && plus < replaced && is_old_name(c, r, address, plus)) {
+        replaced = plus;
+        TRY(detail_is_users(c, r, address, &renamed));
+    }
+    *out = address;
+    if (renamed) {
+        *out = arena_printf(&c->arena, "%.*s%.*s%s", (int)(to_at - r->to), r->to, (int)(local - replaced),
+                            address + replaced, to_at);
+    }
+    if (*out == NULL) {
+        return ERR_NOMEM;
+    }
+    return OK;
+}
+
+bool ctl_rename_leads_to(struct ctl *c, const struct ctl_targets *alias, const char *address)
+{
+    return alias->n == 1 && ctl_targets_find(c, alias, address) == 0;
+}
+
+/* --- the user --- */
+
+enum err ctl_rename_in_directory(struct ctl *c, const char *from, const char *to, uint64_t account)
+{
+    Pb__OpDirAccountRename op = PB__OP_DIR_ACCOUNT_RENAME__INIT;
+    op.from = (char *)(uintptr_t)from;
+    op.to = (char *)(uintptr_t)to;
+    op.account = account;
+    ctl_audit(c, from, arena_printf(&c->arena, "name=%s", from), arena_printf(&c->arena, "name=%s", to));
+    return ctl_level_write(c, LEVEL_ACCOUNTS,
+                           &(struct ctl_exchange){.method = METHOD_DIR_ACCOUNT_RENAME, .message = &op.base});
+}
+
+enum err ctl_rename_in_shard(struct ctl *c, const char *name, struct shard_id shard, struct account_id account)
+{
+    const Pb__ReadAccountResult *row;
+    Pb__OpAccountRename op = PB__OP_ACCOUNT_RENAME__INIT;
+    struct ctl_exchange x = {.shard = shard, .account = account, .method = METHOD_ACCOUNT_RENAME, .message = &op.base};
+    enum err e = ctl_account_read(c, shard, account, &row);
+    if (e == ERR_NOTFOUND) { /* only its name is there: `user add` or `user remove` was cut short */
+        return OK;
+    }
+    TRY(e);
+    if (slice_ieq_str(slice_str(row->name), name)) {
+        return OK;
+    }
+    op.account = account.v;
+    op.name = (char *)(uintptr_t)name;
+    return ctl_level_write(c, LEVEL_ACCOUNTS, &x);
+}
+
+/* --- what refers to it --- */
+
+static enum err targets_edit(struct ctl *c, const struct ctl_targets *old, struct ctl_targets *made, void *user)
+{
+    for (size_t i = 0; i < old->n; i++) {
+        const char *target;
+        TRY(ctl_rename_address(c, user, old->list[i], &target));
+        TRY(ctl_targets_add(c, made, target));
+    }
+    return OK;
+}
+
+static enum err alias_follow(struct ctl *c, const Pb__DirectoryItem *item, void *user)
+{
+    for (size_t i = 0; i < item->n_targets; i++) {
+        const char *target;
+        TRY(ctl_rename_address(c, user, item->targets[i], &target));
+        if (target != item->targets[i]) {
+            return ctl_alias_change(c, item->name, targets_edit, user);
+        }
+    }
+    return OK;
+}
+
+/* A route names a domain without the "@". */
+static enum err sender_renamed(struct ctl *c, const struct ctl_rename *r, const char *sender, const char **out)
+{
+    if (strchr(sender, '@') != NULL) {
+        return ctl_rename_address(c, r, sender, out);
+    }
+    const char *domain = arena_printf(&c->arena, "@%s", sender);
+    if (domain == NULL) {
+        return ERR_NOMEM;
+    }
+    TRY(ctl_rename_address(c, r, domain, out));
+    *out = *out == domain ? sender : *out + 1;
+    return OK;
+}
+
+/* A user's grants, or the senders of a route. */
+static struct ctl_targets senders_of(const Pb__Setting *s)
+{
+    if (s->identities != NULL) {
+        return (struct ctl_targets){s->identities->grants, s->identities->n_grants};
+    }
+    if (s->route != NULL) {
+        return (struct ctl_targets){s->route->from, s->route->n_from};
+    }
+    return (struct ctl_targets){.n = 0};
+}
+
+/* While the old address is an alias people go on sending with it, so it stays in the list beside the new one.
+ * ERR_NOTFOUND: nothing changes. */
+static enum err senders_renamed(struct ctl *c, const struct ctl_rename *r, const struct ctl_targets *old,
+                                struct ctl_targets *out)
+{
+    struct ctl_targets made = {.list = arena_calloc(&c->arena, 2 * old->n + 1, sizeof(char *))};
+    bool changed = false;
+    if (made.list == NULL) {
+        return ERR_NOMEM;
+    }
+    for (size_t i = 0; i < old->n; i++) {
+        const char *sender;
+        TRY(sender_renamed(c, r, old->list[i], &sender));
+        bool stays = sender == old->list[i] || r->keep_old;
+        bool comes = sender != old->list[i] && ctl_targets_find(c, old, sender) == old->n;
+        if (stays) {
+            made.list[made.n++] = old->list[i];
+        }
+        if (comes) {
+            made.list[made.n++] = (char *)(uintptr_t)sender;
+        }
+        changed = changed || comes || !stays;
+    }
+    if (!changed) {
+        return ERR_NOTFOUND;
+    }
+    *out = made;
+    return OK;
+}
+
+static enum err senders_edit(struct ctl *c, Pb__OpSettingSet *op, void *user)
+{
+    Pb__Setting *s = op->setting;
+    struct ctl_targets old = senders_of(s);
+    struct ctl_targets made;
+    TRY(senders_renamed(c, user, &old, &made));
+    ctl_audit(c, s->name, ctl_targets_text(c, &old), ctl_targets_text(c, &made));
+    if (s->identities != NULL) {
+        s->identities->grants = made.list;
+        s->identities->n_grants = made.n;
+    } else {
+        s->route->from = made.list;
+        s->route->n_from = made.n;
+    }
+    return OK;
+}
+
+static enum err setting_follow(struct ctl *c, const Pb__Setting *setting, void *user)
+{
+    struct ctl_targets listed = senders_of(setting);
+    enum err e = senders_renamed(c, user, &listed, &listed);
+    if (e == OK) {
+        e = ctl_setting_change(c, setting->kind, setting->name, senders_edit, user);
+    }
+    if (e == ERR_NOTFOUND) {
+        return OK;
+    }
+    return e;
+}
+
+enum err ctl_rename_references(struct ctl *c, const struct ctl_rename *r)
+{
+    void *user = (void *)(uintptr_t)r;
+    TRY(ctl_list_visit(c, PB__READ_DIRECTORY_LIST__WHAT__ALIASES, "", alias_follow, user));
+    TRY(ctl_setting_list(c, PB__SETTING_KIND__SETTING_IDENTITIES, setting_follow, user));
+    return ctl_setting_list(c, PB__SETTING_KIND__SETTING_ROUTE, setting_follow, user);
+}

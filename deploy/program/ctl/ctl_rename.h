@@ -1,0 +1,32 @@
+/* Renames of a user or a domain. They take many steps, after each of which mail for the old and the new name arrives.
+ * A rename that was cut short is finished by running it again. Nothing here prints. */
+#ifndef DEPLOY_PROGRAM_CTL_CTL_RENAME_H
+#define DEPLOY_PROGRAM_CTL_CTL_RENAME_H
+
+#include "deploy/program/ctl/ctl_alias.h"
+#include "storage/directory/directory.h"
+
+/* Holds its names itself, since walks over the directory reset the arena. */
+struct ctl_rename {
+    char from[DIR_ADDRESS_BYTES_MAX + 1]; /* as stored: "user@domain", or "@domain" */
+    char to[DIR_ADDRESS_BYTES_MAX + 1];
+    bool keep_old; /* the old addresses stay, as aliases */
+};
+
+/* Folds the names as the directory does. ERR_INVAL. */
+MUST_CHECK enum err ctl_rename_init(struct ctl *c, const char *from, const char *to, struct ctl_rename *io);
+/* What an address or "@domain" is called after the rename, in the arena; itself if that does not change. */
+MUST_CHECK enum err ctl_rename_address(struct ctl *c, const struct ctl_rename *r, const char *address,
+                                       const char **out);
+/* Whether an alias with these targets leads to that address alone. */
+bool ctl_rename_leads_to(struct ctl *c, const struct ctl_targets *alias, const char *address);
+
+/* Renames a user in the directory, and leaves an alias. ERR_EXISTS: the name is taken. ERR_NOTFOUND. */
+MUST_CHECK enum err ctl_rename_in_directory(struct ctl *c, const char *from, const char *to, uint64_t account);
+/* Then tells the account, if it does not know the name yet. Its sessions end. */
+MUST_CHECK enum err ctl_rename_in_shard(struct ctl *c, const char *name, struct shard_id shard,
+                                        struct account_id account);
+/* Last: the targets of aliases, the grants of users and the senders of routes follow. Resets the arena. */
+MUST_CHECK enum err ctl_rename_references(struct ctl *c, const struct ctl_rename *r);
+
+#endif /* DEPLOY_PROGRAM_CTL_CTL_RENAME_H */

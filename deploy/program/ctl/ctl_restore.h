@@ -1,0 +1,54 @@
+/* Restoring from a backup (storage/backup): a cluster into an empty directory, or one account's mail into a running
+ * one. */
+#ifndef DEPLOY_PROGRAM_CTL_CTL_RESTORE_H
+#define DEPLOY_PROGRAM_CTL_CTL_RESTORE_H
+
+#include "deploy/program/ctl/ctl.h"
+#include "proto/base/kv.h"
+#include "storage/backup/backup_restore.h"
+
+struct restore_asked {
+    const char *from;
+    uint64_t until_ms;
+    const char *account; /* NULL: the cluster */
+    const char *mailbox; /* NULL: all of them */
+    const char *to;      /* the account that gets it; NULL: the same name */
+    const char *prefix;  /* the folder below which the mail is restored; empty: none */
+    const char *tmp;     /* where the shard is put together */
+};
+
+/* Deletes the store in the directory, which no process has open, and leaves the directory. */
+void ctl_restore_remove(const char *dir);
+/* Makes the data directory c->data_dir; leaves it empty when that fails. Exit status. */
+int ctl_restore_cluster(struct ctl *c, const struct backup_set *set, const struct restore_asked *a);
+/* Prints what became of the queue of a restored or recovered cluster. */
+void ctl_restore_tell_queue(const struct backup_restored *totals);
+/* Exit status. */
+int ctl_restore_account(struct ctl *c, const struct backup_set *set, const struct restore_asked *a);
+
+/* --- one account's mail, in the backup or in the cluster --- */
+
+struct mail_side {
+    struct ctl *ctl;
+    const char *user;
+    struct kv_txn *saved; /* NULL: it is in the cluster */
+    struct arena *arena;  /* for replies from a backup. Replies of the cluster lie in ctl's arena until the next call */
+    uint8_t prefix[5];    /* of the saved state */
+    struct shard_id shard;
+    struct account_id account;
+};
+/* Calls a method of the backup or of the cluster. attach (may be NULL) is emptied first. */
+MUST_CHECK enum err mail_ask(const struct mail_side *s, enum method method, const ProtobufCMessage *message,
+                             struct slice body, ProtobufCMessage **out_reply, struct buf *attach);
+
+struct mail_counts {
+    uint64_t messages; /* restored */
+    uint64_t there;    /* already */
+    uint64_t bytes;
+};
+/* Appends the messages of one mailbox that another one does not have. Messages are the same if octets and internal date
+ * are. Both mailboxes exist. why gets the reason of a refusal. */
+MUST_CHECK enum err ctl_restore_mail(const struct mail_side *from, uint64_t from_mailbox, const struct mail_side *to,
+                                     const char *to_name, struct mail_counts *out, struct buf *why);
+
+#endif /* DEPLOY_PROGRAM_CTL_CTL_RESTORE_H */

@@ -1,0 +1,114 @@
+#include <stdio.h>
+#include <unistd.h>
+
+#include "deploy/program/ctl/ctl_owner.h"
+#include "deploy/program/ctl/ctl_restore.h"
+#include "proto/base/clock.h"
+#include "proto/base/rng.h"
+#include "proto/base/scope.h"
+#include "replication/volume_owner.h"
+#include "storage/backup/backup_restore.h"
+#include "storage/kv/kv_lmdb.h"
+#include "storage/node/node_dir.h"
+
+static enum err owner_put(struct kv *kv, const struct node_identity *id)
+{
+    const struct volume_owner owner = {.cluster = id->cluster, .node = id->node};
+    struct kv_txn *t;
+    TRY(kv_begin(kv, true, &t));
+    enum err e = volume_owner_put(t, &owner);
+    if (e != OK) {
+        kv_abort(t);
+        return e;
+    }
+    return kv_commit(t);
+}
+
+static enum err restore_cluster_fill(struct ctl *c, struct kv *kv, const struct node_identity *id,
+                                     const struct backup_set *set, const struct restore_asked *a,
+                                     struct backup_restored *totals, struct buf *why)
+{
+    const struct backup_restore_config cfg = {.set = set,
+                                              .dir = a->from,
+                                              .kv = kv,
+                                              .node = id->node,
+                                              .until_ms = a->until_ms,
+                                              .dedupe_ms = c->dedupe_ms,
+                                              .new_cluster = true};
+    TRY(owner_put(kv, id));
+    return backup_restore_cluster(&cfg, totals, why);
+}
+
+void ctl_restore_remove(const char *dir)
+{
+    static const char *const files[] = {"volume.mdb", "volume.mdb-wal0", "volume.mdb-wal1", "volume.mdb-checkpoint",
+                                        "volume.mdb-lock"};
+    for (size_t i = 0; i < sizeof(files) / sizeof(files[0]); i++) {
+        char path[1200];
+        snprintf(path, sizeof(path), "%s/%s", dir, files[i]);
+        (void)unlink(path);
+    }
+}
+
+static enum err restore_cluster_store(struct ctl *c, const struct backup_set *set, const struct restore_asked *a,
+                                      struct node_identity *id, struct backup_restored *totals, struct buf *why)
+{
+    char path[1200];
+    struct kv *kv;
+    snprintf(path, sizeof(path), "%s/volume.mdb", c->data_dir);
+    const struct kv_lmdb_config kc = {.path = path, .map_bytes = c->map_bytes};
+    TRY(kv_lmdb_open(&kc, &kv, why));
+    enum err e = restore_cluster_fill(c, kv, id, set, a, totals, why);
+    kv_close(kv);
+    id->level = totals->level;
+    return e;
+}
+
+/* node.id is written last, so that an incomplete directory belongs to no node. */
+static enum err restore_cluster_make(struct ctl *c, const struct backup_set *set, const struct restore_asked *a,
+                                     struct node_identity *id, struct backup_restored *totals, struct buf *why)
+{
+    TRY(backup_dir_make(c->data_dir, why));
+    enum err e = restore_cluster_store(c, set, a, id, totals, why);
+    if (e == OK) {
+        return node_dir_restored(c->data_dir, id, why);
+    }
+    if (e != ERR_LOCKED) { /* then the store is that of another restore */
+        ctl_restore_remove(c->data_dir);
+    }
+    return e;
+}
+
+void ctl_restore_tell_queue(const struct backup_restored *totals)
+{
+    if (totals->queue_stopped) {
+        printf("The queue is stopped: no mail leaves until `pillarbox ctl queue start`.\n");
+    }
+    if (totals->queued > 0) {
+        printf("Queued messages, which may have been sent since: %llu. `pillarbox ctl queue list` shows them, and "
+               "`queue drop` removes them.\n",
+               (unsigned long long)totals->queued);
+    }
+}
+
+int ctl_restore_cluster(struct ctl *c, const struct backup_set *set, const struct restore_asked *a)
+{
+    struct node_identity id = {.cluster = rng_u128(rng_system()), .node = {1}, .shards = set->shards, .made = true};
+    struct backup_restored totals = {0};
+    char hex[33];
+    uint64_t began_us = clock_perf_us();
+    SCOPED_BUF(why, 8192);
+    enum err e = restore_cluster_make(c, set, a, &id, &totals, &why);
+    ctl_owner_keep(c->data_dir);
+    if (e != OK) {
+        return ctl_fail_why("restore", buf_slice(&why), e);
+    }
+    double s = (double)(clock_perf_us() - began_us) / 1e6;
+    double mib = (double)totals.bytes / 1048576.0;
+    u128_hex(&id.cluster, hex);
+    printf("%s: cluster %s, node 1, %u shards: %llu rows, %llu log entries, %.1f MiB in %.1f s (%.1f MiB/s)\n",
+           c->data_dir, hex, id.shards, (unsigned long long)totals.rows, (unsigned long long)totals.entries, mib, s,
+           s > 0 ? mib / s : 0);
+    ctl_restore_tell_queue(&totals);
+    return 0;
+}

@@ -1,0 +1,362 @@
+/* Copies the messages of one mailbox from the backup into the cluster. A message is there already if one with the
+ * same octets and internal date is: ids do not help, since an appended message gets new ones. So a restore can be
+ * repeated without doubling anything. Messages that are there keep their flags. */
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "deploy/program/ctl/ctl_audit.h"
+#include "deploy/program/ctl/ctl_restore.h"
+#include "proto/base/bytes.h"
+#include "proto/base/mem.h"
+#include "proto/base/minmax.h"
+#include "proto/base/scope.h"
+#include "proto/base/uidset.h"
+#include "proto/rpc/fetch_columns.h"
+
+#define KEYWORDS_MAX 1024
+#define ATTACH_BYTES_MAX ((size_t)1 << 20)
+#define COLUMNS (FETCH_COL_FLAGS | FETCH_COL_INTERNAL | FETCH_COL_SIZE | FETCH_COL_RECORD | FETCH_COL_CONTENT)
+
+/* A message that the cluster's mailbox has. */
+struct have {
+    int64_t internal_s;
+    uint32_t size;
+    uint32_t uid;
+    bool used; /* matched by a message of the backup */
+};
+
+struct mail_run {
+    const struct mail_side *from;
+    const struct mail_side *to;
+    uint64_t from_mailbox;
+    uint64_t to_mailbox;
+    const char *to_name;
+    struct have *have; /* by date and size */
+    size_t n_have;
+    struct mail_counts *counts;
+    struct buf page; /* texts of a page of the backup */
+    struct buf a;    /* pieces of bodies */
+    struct buf b;
+    struct buf *why;
+};
+
+/* A message of the backup, in a page. */
+struct message {
+    uint32_t uid;
+    uint64_t flags;
+    const uint8_t *overflow; /* NULL: it has none */
+    const uint8_t *overflow_more;
+    int64_t internal_s;
+    uint32_t size;
+    struct slice record;
+    struct slice content; /* empty: the message is too large for a page */
+};
+
+static enum err restore_mail_explain(struct mail_run *r, enum err e, const struct message *m)
+{
+    enum err ignored =
+        buf_printf(r->why, "%s: the message of %u bytes with UID %u of the backup", r->to_name, m->size, m->uid);
+    (void)ignored; /* the error is enough */
+    return e;
+}
+
+/* --- what is there --- */
+
+static int by_date_and_size(const void *a, const void *b)
+{
+    const struct have *x = a;
+    const struct have *y = b;
+    if (x->internal_s != y->internal_s) {
+        return (x->internal_s > y->internal_s) - (x->internal_s < y->internal_s);
+    }
+    return (x->size > y->size) - (x->size < y->size);
+}
+
+static enum err have_add(struct mail_run *r, const Pb__ReadFetchResult *page)
+{
+    struct have *more = mem_realloc(r->have, (r->n_have + page->rows + 1) * sizeof(*more));
+    if (more == NULL) {
+        return ERR_NOMEM;
+    }
+    r->have = more;
+    for (uint32_t i = 0; i < page->rows; i++) {
+        more[r->n_have++] = (struct have){.internal_s = (int64_t)get_le64(fetch_column_value(page, FETCH_INTERNAL, i)),
+                                          .size = get_le32(fetch_column_value(page, FETCH_SIZE, i)),
+                                          .uid = get_le32(fetch_column_value(page, FETCH_UID, i))};
+    }
+    return OK;
+}
+
+static enum err all_uids(struct buf *out)
+{
+    SCOPED_UIDSET(all);
+    TRY(uidset_add_range(&all, 1, UINT32_MAX));
+    return uidset_encode(&all, out);
+}
+
+static enum err restore_mail_fetch(const struct mail_side *side, uint64_t mailbox, uint32_t columns, uint32_t from_uid,
+                                   struct buf *attach, const Pb__ReadFetchResult **out)
+{
+    Pb__ReadFetch req = PB__READ_FETCH__INIT;
+    ProtobufCMessage *reply = NULL;
+    SCOPED_BUF(uids, 4096);
+    TRY(all_uids(&uids));
+    req.account = side->account.v;
+    req.mailbox = mailbox;
+    req.columns = columns;
+    req.from_uid = from_uid;
+    req.uids = (ProtobufCBinaryData){.len = uids.len, .data = (uint8_t *)(uintptr_t)buf_slice(&uids).p};
+    TRY(mail_ask(side, METHOD_FETCH, &req.base, slice_str(""), &reply, attach));
+    const Pb__ReadFetchResult *page = (const Pb__ReadFetchResult *)(const void *)reply;
+    if (!fetch_columns_complete(page, columns)) {
+        return ERR_PROTOCOL;
+    }
+    *out = page;
+    return OK;
+}
+
+static enum err load_have(struct mail_run *r)
+{
+    Pb__ReadSelect select = PB__READ_SELECT__INIT;
+    ProtobufCMessage *reply = NULL;
+    select.account = r->to->account.v;
+    select.name = (char *)(uintptr_t)r->to_name;
+    select.pages = true; /* the mailbox's UIDs are not needed */
+    TRY(mail_ask(r->to, METHOD_SELECT, &select.base, slice_str(""), &reply, NULL));
+    r->to_mailbox = ((const Pb__ReadSelectResult *)(const void *)reply)->info->mailbox;
+    for (uint32_t from_uid = 1; from_uid != 0;) {
+        const Pb__ReadFetchResult *page;
+        TRY(restore_mail_fetch(r->to, r->to_mailbox, FETCH_COL_INTERNAL | FETCH_COL_SIZE, from_uid, &r->a, &page));
+        TRY(have_add(r, page));
+        from_uid = page->next_uid;
+    }
+    if (r->n_have > 0) {
+        qsort(r->have, r->n_have, sizeof(*r->have), by_date_and_size);
+    }
+    return OK;
+}
+
+static enum err body_read(const struct mail_side *side, uint64_t mailbox, uint32_t uid, uint32_t offset, uint32_t n,
+                          struct buf *out)
+{
+    Pb__ReadBody req = PB__READ_BODY__INIT;
+    ProtobufCMessage *reply = NULL;
+    req.account = side->account.v;
+    req.mailbox = mailbox;
+    req.uid = uid;
+    req.offset = offset;
+    req.length = n;
+    TRY(mail_ask(side, METHOD_BODY, &req.base, slice_str(""), &reply, out));
+    if (out->len != n) {
+        return ERR_CORRUPT;
+    }
+    return OK;
+}
+
+static uint32_t piece(uint32_t size, uint32_t offset)
+{
+    return u32_min(size - offset, STAGE_CHUNK_BYTES);
+}
+
+static enum err same_bytes(struct mail_run *r, const struct message *m, uint32_t uid, bool *out)
+{
+    bool same = true;
+    for (uint32_t off = 0; same && off < m->size; off += STAGE_CHUNK_BYTES) {
+        uint32_t n = piece(m->size, off);
+        TRY(body_read(r->from, r->from_mailbox, m->uid, off, n, &r->a));
+        TRY(body_read(r->to, r->to_mailbox, uid, off, n, &r->b));
+        same = slice_eq(buf_slice(&r->a), buf_slice(&r->b));
+    }
+    *out = same;
+    return OK;
+}
+
+static enum err same_body(struct mail_run *r, const struct message *m, uint32_t uid, bool *out)
+{
+    *out = false;
+    enum err e = same_bytes(r, m, uid, out);
+    if (e == ERR_EXPUNGED) {
+        return OK;
+    }
+    return e;
+}
+
+static enum err is_there(struct mail_run *r, const struct message *m, bool *out)
+{
+    const struct have want = {.internal_s = m->internal_s, .size = m->size};
+    size_t low = 0;
+    *out = false;
+    for (size_t high = r->n_have; low < high;) {
+        size_t middle = (low + high) / 2;
+        bool less = by_date_and_size(&r->have[middle], &want) < 0;
+        if (less) {
+            low = middle + 1;
+        } else {
+            high = middle;
+        }
+    }
+    for (size_t i = low; i < r->n_have && by_date_and_size(&r->have[i], &want) == 0; i++) {
+        if (r->have[i].used) {
+            continue;
+        }
+        enum err e = same_body(r, m, r->have[i].uid, &r->have[i].used);
+        if (e != OK || r->have[i].used) {
+            *out = r->have[i].used;
+            return e;
+        }
+    }
+    return OK;
+}
+
+/* --- what is not --- */
+
+static enum err restore_mail_stage(struct mail_run *r, const struct message *m, uint64_t *out_index)
+{
+    Pb__OpStageBegin begin = PB__OP_STAGE_BEGIN__INIT;
+    ProtobufCMessage *reply = NULL;
+    begin.account = r->to->account.v;
+    begin.size = begin.expected = m->size;
+    TRY(mail_ask(r->to, METHOD_STAGE_BEGIN, &begin.base, slice_str(""), &reply, NULL));
+    *out_index = ((const Pb__OpStageBeginResult *)(const void *)reply)->staged_index;
+    for (uint32_t off = 0; off < m->size; off += STAGE_CHUNK_BYTES) {
+        Pb__OpStageChunk chunk = PB__OP_STAGE_CHUNK__INIT;
+        chunk.account = r->to->account.v;
+        chunk.staged_index = *out_index;
+        chunk.offset = off;
+        TRY(body_read(r->from, r->from_mailbox, m->uid, off, piece(m->size, off), &r->a));
+        TRY(mail_ask(r->to, METHOD_STAGE_CHUNK, &chunk.base, buf_slice(&r->a), NULL, NULL));
+    }
+    return OK;
+}
+
+static bool has_keyword(const struct message *m, size_t i)
+{
+    if (i < FLAG_KEYWORDS_MAX) {
+        return (m->flags >> (FLAG_KEYWORD_SHIFT + i) & 1) != 0;
+    }
+    size_t bit = i - FLAG_KEYWORDS_MAX;
+    const uint8_t *bits = m->overflow;
+    if (bit >= 8 * FLAG_OVERFLOW_BYTES) {
+        bits = m->overflow_more;
+        bit -= 8 * FLAG_OVERFLOW_BYTES;
+    }
+    return bits != NULL && (bits[bit / 8] >> bit % 8 & 1) != 0;
+}
+
+static enum err restore_mail_append(struct mail_run *r, const Pb__ReadFetchResult *page, const struct message *m)
+{
+    Pb__OpAppend op = PB__OP_APPEND__INIT;
+    Pb__BodySource source = PB__BODY_SOURCE__INIT;
+    char *keywords[KEYWORDS_MAX];
+    enum err e = OK;
+    op.account = r->to->account.v;
+    op.mailbox = (char *)(uintptr_t)r->to_name;
+    op.body = &source;
+    op.record = (ProtobufCBinaryData){.len = m->record.n, .data = (uint8_t *)(uintptr_t)m->record.p};
+    op.flags = m->flags & FLAG_SYSTEM_MASK;
+    op.internal_s = m->internal_s;
+    op.has_internal_s = true;
+    op.keywords = keywords;
+    for (size_t i = 0; i < page->n_keywords && i < KEYWORDS_MAX; i++) {
+        if (has_keyword(m, i)) {
+            keywords[op.n_keywords++] = page->keywords[i];
+        }
+    }
+    source.size = m->size;
+    if (m->content.n != m->size) {
+        e = restore_mail_stage(r, m, &source.staged_index);
+    }
+    if (e != OK) {
+        return e;
+    }
+    if (r->counts->messages == 0) { /* one line a mailbox, with its first message */
+        struct ctl *c = r->to->ctl;
+        ctl_audit(c, r->to->user, "", arena_printf(&c->arena, "mail_of=%s mailbox=%s", r->from->user, r->to_name));
+    }
+    return mail_ask(r->to, METHOD_APPEND, &op.base, m->content, NULL, NULL);
+}
+
+/* --- the backup's pages --- */
+
+static enum err add_missing(struct mail_run *r, const Pb__ReadFetchResult *page, const struct message *m)
+{
+    bool there;
+    TRY(is_there(r, m, &there));
+    if (there) {
+        r->counts->there++;
+        return OK;
+    }
+    TRY(restore_mail_append(r, page, m));
+    r->counts->messages++;
+    r->counts->bytes += m->size;
+    return OK;
+}
+
+static enum err restore_message(struct mail_run *r, const Pb__ReadFetchResult *page, const struct message *m)
+{
+    enum err e = add_missing(r, page, m);
+    if (e != OK) {
+        return restore_mail_explain(r, e, m);
+    }
+    return OK;
+}
+
+static enum err restore_page(struct mail_run *r, const Pb__ReadFetchResult *page)
+{
+    struct reader texts = reader_make(buf_slice(&r->page));
+    size_t overflows = 0;
+    for (size_t i = 0; i < page->rows; i++) {
+        struct message m = {.uid = get_le32(fetch_column_value(page, FETCH_UID, i)),
+                            .flags = get_le64(fetch_column_value(page, FETCH_FLAGS, i)),
+                            .internal_s = (int64_t)get_le64(fetch_column_value(page, FETCH_INTERNAL, i)),
+                            .size = get_le32(fetch_column_value(page, FETCH_SIZE, i))};
+        if ((m.flags & FLAG_OVERFLOW) != 0) {
+            m.overflow = page->overflow.data + FLAG_OVERFLOW_BYTES * overflows;
+            if (page->overflow_more.len > 0) {
+                m.overflow_more = page->overflow_more.data + FLAG_OVERFLOW_MORE_BYTES * overflows;
+            }
+            overflows++;
+        }
+        m.record = reader_bytes(&texts, get_le32(fetch_column_value(page, FETCH_LENS, 2 * i)));
+        m.content = reader_bytes(&texts, get_le32(fetch_column_value(page, FETCH_LENS, 2 * i + 1)));
+        if (texts.failed) {
+            return ERR_CORRUPT;
+        }
+        TRY(restore_message(r, page, &m));
+    }
+    return OK;
+}
+
+/* Replies from the backup lie in its arena, which is reset for each page. */
+static enum err restore_pages(struct mail_run *r)
+{
+    for (uint32_t from_uid = 1; from_uid != 0;) {
+        const Pb__ReadFetchResult *page;
+        arena_reset(r->from->arena);
+        TRY(restore_mail_fetch(r->from, r->from_mailbox, COLUMNS, from_uid, &r->page, &page));
+        from_uid = page->next_uid;
+        TRY(restore_page(r, page));
+    }
+    return OK;
+}
+
+static void mail_run_fini(struct mail_run *r)
+{
+    mem_free(r->have);
+    buf_fini(&r->page);
+    buf_fini(&r->a);
+    buf_fini(&r->b);
+}
+
+enum err ctl_restore_mail(const struct mail_side *from, uint64_t from_mailbox, const struct mail_side *to,
+                          const char *to_name, struct mail_counts *out, struct buf *why)
+{
+    SCOPED(mail_run_fini)
+    struct mail_run r = {
+        .from = from, .to = to, .from_mailbox = from_mailbox, .to_name = to_name, .counts = out, .why = why};
+    buf_init(&r.page, ATTACH_BYTES_MAX);
+    buf_init(&r.a, ATTACH_BYTES_MAX);
+    buf_init(&r.b, ATTACH_BYTES_MAX);
+    TRY(load_have(&r));
+    return restore_pages(&r);
+}

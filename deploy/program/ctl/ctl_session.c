@@ -1,0 +1,38 @@
+#include "deploy/program/ctl/ctl_session.h"
+
+#include "deploy/program/ctl/ctl_out.h"
+#include "proto/base/clock.h"
+
+static void session_print(struct ctl *c, const Pb__SessionRow *row)
+{
+    uint64_t since_s = (clock_wall_ms(clock_system()) - row->age_ms) / 1000;
+    CTL_ROW(c, {CTL_TEXT("user", row->user)}, {CTL_TEXT("protocol", row->protocol)},
+            {CTL_TEXT("address", row->address)}, {CTL_TEXT("tls", row->tls), .before = "\ttls="},
+            {CTL_TIME("since", since_s), .before = "\tsince="},
+            {CTL_TEXT("frontend", row->frontend), .before = "\tfrontend="});
+}
+
+enum err ctl_session_rows(struct ctl *c, struct shard_id shard, struct account_id account, bool *io_partial)
+{
+    Pb__ReadSessionList req = PB__READ_SESSION_LIST__INIT;
+    req.account = account.v;
+    for (bool more = true; more;) {
+        ProtobufCMessage *reply = NULL;
+        TRY(ctl_call(c, shard, account, METHOD_SESSION_LIST, &req.base, &reply));
+        const Pb__ReadSessionListResult *r = (const Pb__ReadSessionListResult *)(const void *)reply;
+        for (size_t i = 0; i < r->n_sessions; i++) {
+            session_print(c, r->sessions[i]);
+        }
+        more = r->more;
+        req.frontend = r->frontend;
+        req.page = r->page;
+        *io_partial = *io_partial || r->partial;
+        arena_reset(&c->arena);
+    }
+    return OK;
+}
+
+int ctl_session_partial(const char *what)
+{
+    return ctl_fail_why(what, slice_str("there are more sessions than a node keeps in mind"), ERR_LIMIT);
+}

@@ -1,0 +1,109 @@
+#include "deploy/program/ctl/ctl_setting.h"
+
+#include <stdio.h>
+
+#include "deploy/program/ctl/ctl_level.h"
+#include "deploy/program/ctl/ctl_nodes.h"
+#include "storage/directory/settings.h"
+
+#define CHANGE_TRIES 50
+
+static enum err settings_read(struct ctl *c, const Pb__ReadSettings *req, Pb__ReadSettingsResult **out)
+{
+    ProtobufCMessage *reply = NULL;
+    TRY(ctl_call(c, (struct shard_id){0}, (struct account_id){0}, METHOD_SETTINGS, &req->base, &reply));
+    *out = (Pb__ReadSettingsResult *)(void *)reply;
+    return OK;
+}
+
+enum err ctl_setting_get(struct ctl *c, Pb__SettingKind kind, const char *name, Pb__Setting **out)
+{
+    Pb__ReadSettings req = PB__READ_SETTINGS__INIT;
+    Pb__ReadSettingsResult *r;
+    if (name[0] == '\0') { /* would ask for a list */
+        return ERR_INVAL;
+    }
+    req.kind = kind;
+    req.name = (char *)(uintptr_t)name;
+    TRY(settings_read(c, &req, &r));
+    *out = NULL;
+    if (r->n_settings > 0) {
+        *out = r->settings[0];
+    }
+    return OK;
+}
+
+static enum err visit_pages(struct ctl *c, Pb__SettingKind kind, ctl_setting_visit visit, void *user)
+{
+    char after[512] = "";
+    Pb__ReadSettings req = PB__READ_SETTINGS__INIT;
+    req.kind = kind;
+    req.after = after;
+    for (;;) {
+        Pb__ReadSettingsResult *r;
+        TRY(settings_read(c, &req, &r));
+        for (size_t i = 0; i < r->n_settings; i++) {
+            TRY(visit(c, r->settings[i], user));
+        }
+        if (!r->more || r->n_settings == 0) {
+            return OK;
+        }
+        snprintf(after, sizeof(after), "%s", r->settings[r->n_settings - 1]->name);
+        arena_reset(&c->arena);
+    }
+}
+
+/* The pages get an arena of their own, so that a long list needs the memory of one page. */
+enum err ctl_setting_list(struct ctl *c, Pb__SettingKind kind, ctl_setting_visit visit, void *user)
+{
+    struct arena callers = c->arena;
+    arena_init(&c->arena, callers.limit_bytes);
+    enum err e = visit_pages(c, kind, visit, user);
+    arena_fini(&c->arena);
+    c->arena = callers;
+    return e;
+}
+
+enum err ctl_setting_change(struct ctl *c, Pb__SettingKind kind, const char *name, ctl_setting_edit edit, void *user)
+{
+    enum err e = ERR_STALE;
+    for (int i = 0; i < CHANGE_TRIES && e == ERR_STALE; i++) {
+        Pb__OpSettingSet op = PB__OP_SETTING_SET__INIT;
+        Pb__Setting fresh = PB__SETTING__INIT;
+        fresh.kind = kind;
+        fresh.name = (char *)(uintptr_t)name;
+        op.compare = true;
+        TRY(ctl_setting_get(c, kind, name, &op.setting));
+        if (op.setting == NULL) {
+            op.setting = &fresh;
+        }
+        TRY(edit(c, &op, user));
+        e = ctl_level_write(c, dir_setting_level(op.setting),
+                            &(struct ctl_exchange){.method = METHOD_SETTING_SET, .message = &op.base});
+    }
+    return e;
+}
+
+enum err ctl_setting_copy(struct ctl *c, const Pb__Setting *setting, const char *name)
+{
+    Pb__OpSettingSet op = PB__OP_SETTING_SET__INIT;
+    Pb__Setting copy = *setting;
+    copy.name = (char *)(uintptr_t)name;
+    copy.version = 0;
+    op.setting = &copy;
+    op.compare = true;
+    enum err e = ctl_call(c, (struct shard_id){0}, (struct account_id){0}, METHOD_SETTING_SET, &op.base, NULL);
+    if (e == ERR_STALE) {
+        return OK;
+    }
+    return e;
+}
+
+int ctl_setting_fail(const char *what, const char *name, enum err e)
+{
+    if (e == ERR_LIMIT) {
+        fprintf(stderr, "pillarbox ctl: %s %s: it would be too large, or there would be too many\n", what, name);
+        return 1;
+    }
+    return ctl_level_fail(what, name, e);
+}

@@ -1,0 +1,140 @@
+#include "deploy/program/ctl/ctl_spf.h"
+
+#include <stdio.h>
+
+#include "deploy/program/ctl/ctl_setting.h"
+#include "deploy/program/zone/spf.h"
+#include "frontend/route/route_rule.h"
+#include "frontend/route/smarthost.h"
+#include "proto/base/scope.h"
+
+#define TERMS_BYTES_MAX 8192
+
+/* Routes are taken in the router's order, until one has decided for all of the domain's mail. */
+struct senders {
+    const char *domain;
+    bool way_decided;
+    bool source_decided;
+    bool from_here;      /* some mail goes from our machines straight to its recipients */
+    struct buf *sources; /* terms, each with a space behind it */
+    char smarthost[DNS_NAME_BYTES_MAX + 1];
+};
+
+bool ctl_spf_term_valid(struct slice text)
+{
+    struct spf_term t;
+    if (spf_term_parse(text, &t) != OK || !t.allows) {
+        return false;
+    }
+    if (t.kind == SPF_A || t.kind == SPF_INCLUDE) {
+        return zone_name_valid(t.domain);
+    }
+    return t.kind == SPF_IP4 || t.kind == SPF_IP6;
+}
+
+/* Whether the route may take mail of any user of the domain. */
+static bool fits_some(const Pb__Route *route, const char *domain)
+{
+    bool fits = route->n_from == 0;
+    for (size_t i = 0; i < route->n_from && !fits; i++) {
+        const char *at = strrchr(route->from[i], '@');
+        fits = route_name_fits(at == NULL ? route->from[i] : at + 1, domain);
+    }
+    return fits;
+}
+
+static bool fits_all(const Pb__Route *route, const char *domain)
+{
+    const struct route_mail anybody = {.from_domain = domain};
+    return route_fits_sender(route, &anybody) && route->n_to == 0 && route->n_site == 0;
+}
+
+/* A smarthost on this machine sends from our addresses. */
+static void take_way(struct senders *s, const Pb__Route *route)
+{
+    s->from_here |= route->n_smarthosts == 0;
+    for (size_t i = 0; i < route->n_smarthosts; i++) {
+        struct slice host = slice_str(route->smarthosts[i]->host);
+        struct ip ip;
+        if (slice_ieq_str(host, "localhost") || (ip_parse(host, &ip) == OK && ip_is_loopback(&ip))) {
+            s->from_here = true;
+        } else if (s->smarthost[0] == '\0') {
+            snprintf(s->smarthost, sizeof(s->smarthost), "%s", route->smarthosts[i]->host);
+        }
+    }
+}
+
+/* Receivers never see a private address. */
+static enum err take_source(struct senders *s, const char *source)
+{
+    struct ip ip;
+    char term[64];
+    if (ip_parse(slice_str(source), &ip) != OK || !ip_is_public(&ip)) {
+        return OK;
+    }
+    snprintf(term, sizeof(term), "%s:%s ", strchr(source, ':') != NULL ? "ip6" : "ip4", source);
+    if (s->sources->len > 0 && memmem(buf_slice(s->sources).p, s->sources->len, term, strlen(term)) != NULL) {
+        return OK;
+    }
+    return buf_append_str(s->sources, term);
+}
+
+static enum err take_route(struct ctl *c, const Pb__Setting *setting, void *user)
+{
+    struct senders *s = user;
+    const Pb__Route *route = setting->route;
+    (void)c;
+    if (!fits_some(route, s->domain)) {
+        return OK;
+    }
+    if (!s->way_decided && route_decides(route, ROUTE_TOPIC_WAY)) {
+        take_way(s, route);
+        s->way_decided = fits_all(route, s->domain);
+    }
+    if (!s->source_decided && route_decides(route, ROUTE_TOPIC_SOURCE)) {
+        for (size_t i = 0; i < route->n_sources; i++) {
+            TRY(take_source(s, route->sources[i]));
+        }
+        s->source_decided = fits_all(route, s->domain);
+    }
+    return OK;
+}
+
+static enum err find_senders(struct ctl *c, const struct config *config, struct senders *s, struct buf *why)
+{
+    const struct smarthost_options options = {
+        .list = config->relay_smarthost, .tls = config->relay_tls, .user = "", .password_file = ""};
+    Pb__Route otherwise = PB__ROUTE__INIT;
+    enum err e = ctl_setting_list(c, PB__SETTING_KIND__SETTING_ROUTE, take_route, s);
+    if (e != ERR_UNSUPPORTED) { /* an older node has no routes */
+        TRY(e);
+    }
+    if (!s->way_decided) {
+        TRY(smarthosts_parse(&options, &c->arena, &otherwise, why));
+        take_way(s, &otherwise);
+    }
+    return OK;
+}
+
+enum err ctl_spf_gather(struct ctl *c, const struct config *config, struct slice given, struct zone_facts *f,
+                        struct buf *why)
+{
+    SCOPED_BUF(terms, TERMS_BYTES_MAX);
+    struct senders s = {.domain = f->domain, .sources = &terms};
+    TRY(find_senders(c, config, &s, why));
+    if (s.from_here) {
+        TRY(buf_printf(&terms, "a:%s ", f->host));
+    } else {
+        buf_reset(&terms);
+    }
+    TRY(buf_append_slice(&terms, given));
+    const char *smarthost = arena_strdup(&c->arena, s.smarthost);
+    f->spf_terms = arena_slice_str(&c->arena, slice_trim(buf_slice(&terms)));
+    if (smarthost == NULL || f->spf_terms == NULL) {
+        return ERR_NOMEM;
+    }
+    if (smarthost[0] != '\0' && given.n == 0) {
+        f->spf_unknown = smarthost;
+    }
+    return OK;
+}

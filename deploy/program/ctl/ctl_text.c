@@ -1,0 +1,91 @@
+#include "deploy/program/ctl/ctl_text.h"
+
+#include <stdio.h>
+
+#include "proto/base/minmax.h"
+#include "proto/base/scope.h"
+#include "proto/message/utf8.h"
+
+/* Whether a control character is at the start (C0, DEL, or C1 in UTF-8), which could command a terminal. */
+static bool is_control(struct slice s)
+{
+    return s.p[0] < 0x20 || s.p[0] == 0x7f || (s.n > 1 && s.p[0] == 0xc2 && s.p[1] >= 0x80 && s.p[1] < 0xa0);
+}
+
+/* Takes the first character off. A byte that is not UTF-8 is taken off as `invalid`. */
+static struct slice character_take(struct slice *io, const char *invalid)
+{
+    size_t n = utf8_character_bytes(*io);
+    struct slice character = slice_sub(*io, 0, n);
+    *io = slice_sub(*io, size_max(n, 1), io->n);
+    if (n == 0) {
+        return slice_str(invalid);
+    }
+    return character;
+}
+
+static struct slice printable_take(struct slice *io)
+{
+    struct slice character = character_take(io, "?");
+    if (is_control(character)) {
+        return slice_str("?");
+    }
+    return character;
+}
+
+bool ctl_printable(const char *text)
+{
+    struct slice s = slice_str(text);
+    while (s.n > 0 && !is_control(s)) {
+        s = slice_sub(s, 1, s.n);
+    }
+    return s.n == 0;
+}
+
+void ctl_text(const char *text)
+{
+    for (struct slice rest = slice_str(text); rest.n > 0;) {
+        struct slice character = printable_take(&rest);
+        fwrite(character.p, 1, character.n, stdout);
+    }
+}
+
+void ctl_text_padded(const char *text, int width)
+{
+    ctl_text(text);
+    printf("%*s  ", width - (int)strnlen(text, (size_t)width), "");
+}
+
+enum err ctl_text_append(struct buf *out, const char *text)
+{
+    for (struct slice rest = slice_str(text); rest.n > 0;) {
+        TRY(buf_append_slice(out, printable_take(&rest)));
+    }
+    return OK;
+}
+
+void ctl_text_json(const char *text)
+{
+    putchar('"');
+    for (struct slice rest = slice_str(text); rest.n > 0;) {
+        struct slice character = character_take(&rest, UTF8_REPLACEMENT);
+        if (is_control(character)) {
+            printf("\\u%04x", character.p[character.n - 1]);
+            continue;
+        }
+        if (character.p[0] == '"' || character.p[0] == '\\') {
+            putchar('\\');
+        }
+        fwrite(character.p, 1, character.n, stdout);
+    }
+    putchar('"');
+}
+
+const char *ctl_text_of(struct arena *arena, enum err (*describe)(const void *of, struct buf *out), const void *of)
+{
+    SCOPED_BUF(text, arena->limit_bytes);
+    if (describe(of, &text) != OK) {
+        return NULL;
+    }
+    return arena_slice_str(arena, slice_trim(buf_slice(&text)));
+}
