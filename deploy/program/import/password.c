@@ -88,8 +88,15 @@ static enum err password_field(struct import_set *s, const struct import_row *r,
     return OK;
 }
 
+/* Whether it begins with "{SCHEME}" or as a hash of crypt(5) does. A clear password may begin with "{" too. */
+static bool names_scheme(struct slice text)
+{
+    struct password_hash ignored;
+    return hash_parse(text, NULL, &ignored) != ERR_NOTFOUND;
+}
+
 /* "*" and "!" stand for no password, and "!" before a hash locks it, as in a shadow file. True: nothing is left. */
-static bool lock_take(const char *scheme, struct slice *io_text, struct import_entry *out)
+static bool lock_take(struct slice *io_text, struct import_entry *out)
 {
     struct slice text = import_trim(*io_text);
     if (import_is_among(text, "* ! !! !* {CRYPT}* {CRYPT}! ")) {
@@ -97,11 +104,10 @@ static bool lock_take(const char *scheme, struct slice *io_text, struct import_e
         return true;
     }
     struct slice locked = slice_sub(text, 1, text.n);
-    bool is_hash = hash_crypt_known(locked) || (scheme == NULL && slice_istarts_with(locked, "{"));
-    if (slice_istarts_with(text, "!") && is_hash) {
+    if (slice_istarts_with(text, "!") && names_scheme(locked)) {
         out->disabled = (struct import_number){.given = true, .value = true};
         *io_text = locked;
-    } else if (slice_istarts_with(text, "{") || hash_crypt_known(text)) {
+    } else if (names_scheme(text)) {
         *io_text = slice_sub(*io_text, (size_t)(text.p - io_text->p), io_text->n);
     }
     return false;
@@ -132,7 +138,7 @@ enum err import_password(struct import_set *s, const struct import_row *r, struc
     struct password_hash h = {.scheme = NULL};
     TRY(password_field(s, r, &field));
     struct slice text = r->cells[field];
-    if (field == FIELD_IGNORED || lock_take(s->options.scheme, &text, out)) {
+    if (field == FIELD_IGNORED || lock_take(&text, out)) {
         return OK;
     }
     TRY(password_parse(s, r, field, text, &h));

@@ -14,6 +14,12 @@ static enum err row_address(struct import_set *s, const struct import_row *r, co
         return import_bad(s, r->line, "there are two addresses, %s and %s: rename the column that is not the account's",
                           import_shown(s, address), import_shown(s, user));
     }
+    struct slice domain = r->cells[FIELD_DOMAIN];
+    size_t at = slice_find(address, '@');
+    if (user.n > 0 && domain.n > 0 && at < address.n && !slice_ieq(slice_sub(address, at + 1, address.n), domain)) {
+        return import_bad(s, r->line, "%s is not in the domain %s: rename the column that is not the account's",
+                          import_shown(s, address), import_shown(s, domain));
+    }
     if (address.n == 0 && user.n == 0) {
         return import_bad(s, r->line, "there is no address");
     }

@@ -93,13 +93,13 @@ static enum err columns_take(struct import_set *s, uint32_t line, struct table *
     return OK;
 }
 
-static bool record_has_address(const struct table *t)
+static bool record_has_address(const struct table *t, const struct csv_record *r)
 {
-    for (size_t i = 0; i < t->record.n && i < t->n_columns; i++) {
-        struct slice cell = import_trim(t->record.cells[i].text);
+    for (size_t i = 0; i < r->n && i < t->n_columns; i++) {
+        struct slice cell = import_trim(r->cells[i].text);
         bool is_address = t->columns[i].field == FIELD_ADDRESS || t->columns[i].field == FIELD_USER;
         if (is_address && slice_find(cell, '@') < cell.n && slice_find(cell, ' ') == cell.n) {
-            return t->record.n > 1;
+            return r->n > 1;
         }
     }
     return false;
@@ -112,7 +112,7 @@ static enum err title_check(struct import_set *s, struct slice text, uint32_t he
     while (lines.rest.n > 0 && lines.number + 1 < header_line) {
         bool comment = lines.rest.p[0] == '#';
         TRY(csv_take(&lines, t->separator, &s->scratch, &t->record));
-        if (!comment && record_has_address(t)) {
+        if (!comment && record_has_address(t, &t->record)) {
             TRY(import_go_on(
                 import_bad(s, t->record.line, "this row stands above the header of line %u", header_line)));
         }
@@ -207,10 +207,29 @@ static bool header_repeats(const struct table *t)
     return t->record.n == t->n_columns;
 }
 
+/* Two stray quotes make one cell of all rows between them, and give the first row the last one's later cells. In a
+ * column that is ignored, no other check would see that. */
+static enum err swallowed_rows_check(struct import_set *s, struct table *t)
+{
+    struct csv_record inner;
+    for (size_t i = 0; i < t->record.n && i < t->n_columns; i++) {
+        struct slice text = t->record.cells[i].text;
+        struct import_lines lines = {.rest = slice_sub(text, slice_find(text, '\n'), text.n)};
+        while (t->columns[i].field == FIELD_IGNORED && t->record.problem == NULL && lines.rest.n > 0) {
+            TRY(csv_take(&lines, t->separator, &s->scratch, &inner));
+            if (record_has_address(t, &inner)) {
+                t->record.problem = "a quote is closed only in a later row; within quotes a quote is written twice";
+            }
+        }
+    }
+    return OK;
+}
+
 static enum err record_add(struct import_set *s, struct table *t)
 {
     struct import_row row = {.line = t->record.line};
     row_fill(t, &row);
+    TRY(swallowed_rows_check(s, t));
     const char *problem = t->record.problem;
     if (problem == NULL && t->record.n > t->n_columns) {
         problem = "there are more cells than columns: a value that holds the separator needs quotes";

@@ -269,6 +269,25 @@ TEST(ImportJson, KeysAreColumnsAndTypesAreChecked)
     expect_refused("{\"mail\":\"al@a.test\",\"mail\":\"bo@a.test\"}", 1, "twice");
 }
 
+TEST(ImportValues, ABraceIsNoHashAndALockedHashIsNoClearPassword)
+{
+    EXPECT_EQ(entries_of("address,plain password\nal@a.test,!{x9\nbo@a.test,\" {x9\""),
+              "al@a.test {PLAIN}!{x9\nbo@a.test {PLAIN} {x9\n");
+    EXPECT_EQ(entries_of("address,password\nal@a.test,!" + hash, with_scheme("PLAIN")), "al@a.test HASH disabled\n");
+}
+
+TEST(ImportValues, StrayQuotesGiveNobodyThePasswordOfALaterRow)
+{
+    expect_refused("address,name,password\nal@a.test,\"Al,*\nbo@a.test,Bo\"," + hash, 2, "closed only in a later row");
+    EXPECT_EQ(entries_of("address,name,password\nal@a.test,\"Al, or\nal@b.test\",*"), "al@a.test *\n");
+}
+
+TEST(ImportValues, AContactAddressIsNotTakenForTheAccount)
+{
+    expect_refused("user,domain,email,password\nal,a.test,al@b.test,*", 2, "is not in the domain 'a.test'");
+    EXPECT_EQ(entries_of("user,domain,email,password\nal,A.test,al@a.test,*"), "al@a.test *\n");
+}
+
 TEST(ImportPasswd, QuotaRulesAndLocksAreRead)
 {
     File f("# user, password\nal@a.test:" + hash + ":1:1:Al, Sales:/home::userdb_quota_rule=*:storage=10:messages=5 " +
