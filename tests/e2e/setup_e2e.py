@@ -133,6 +133,27 @@ class Setup(ServiceCase):
         self.assertIn("did not start", self.setup(status=1))
         self.assertEqual(self.text(), self.original)
 
+    def test_a_failed_run_leaves_the_old_smarthost_its_own_password(self):
+        self.setup("--smarthost", "127.0.0.1:9", "--smarthost-user", "us", "--smarthost-password", self.put("first", "first\n"))
+        files = {path: (self.text(path), os.stat(path).st_mode) for path in glob.glob(self.etc + "/*")}
+        self.setup("--smarthost", "127.0.0.2:9", "--smarthost-user", "us", "--smarthost-password", self.put("second", "second\n"),
+                   "--certificate", "missing.pem", "--key", "missing.key", status=1)
+        self.assertEqual({path: (self.text(path), os.stat(path).st_mode) for path in glob.glob(self.etc + "/*")}, files)
+        self.server.stop()
+
+    def test_an_edit_is_kept_that_is_made_while_setup_waits_for_an_answer(self):
+        pipe = os.path.join(self.server.folder, "passwords")
+        os.mkfifo(pipe)
+        with subprocess.Popen([self.server.program, "setup", "example.test", "--config", self.file, "--user", "anna", "--passwords", pipe],
+                              stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True) as p:
+            with open(pipe, "w") as answer:
+                self.put(self.file, self.original + "# New.\n")
+                answer.write("secret\n")
+            said = p.communicate(timeout=PATIENCE_S)[0]
+        self.assertEqual(self.text(), self.original + "# New.\n")
+        self.assertIn("edited meanwhile", said)
+        self.server.stop()
+
     def test_a_terminal_is_asked(self):
         master, slave = pty.openpty()
         setup = subprocess.Popen([pillarbox.binary(), "setup", "example.test"], stdin=slave, stdout=slave, stderr=slave,

@@ -13,6 +13,7 @@
 #include "deploy/program/config_load.h"
 #include "deploy/program/routing.h"
 #include "deploy/program/setup/steps.h"
+#include "proto/base/assert.h"
 #include "proto/base/file.h"
 #include "proto/base/scope.h"
 #include "proto/tls/self_signed.h"
@@ -85,8 +86,40 @@ static enum err configuration_replace(struct setup *s, struct slice text)
     return file_replace(real, text, &st, &s->why);
 }
 
+enum err settings_check_unedited(struct setup *s)
+{
+    if (!file_has(s->file, buf_slice(&s->before))) {
+        return EXPLAIN(&s->why, ERR_INVAL, "%s was edited meanwhile, and is left as it is; run setup again", s->file);
+    }
+    return OK;
+}
+
+/* Notes what the file holds, for settings_undo: the old configuration may name it. */
+static enum err file_remember(struct setup *s, const char *path)
+{
+    SCOPED(buf_wipe) struct buf old = {.limit_bytes = SETUP_FILE_BYTES_MAX};
+    struct setup_replaced was = {.path = path};
+    if (stat(path, &was.stat) != 0) {
+        return OK;
+    }
+    TRY(file_read(path, &old, &s->why));
+    const char *copy = arena_slice_str(&s->arena, buf_slice(&old));
+    if (copy == NULL) {
+        return ERR_NOMEM;
+    }
+    was.content = slice_make(copy, old.len);
+    ASSERT(s->n_replaced < SETUP_REPLACED_MAX);
+    s->replaced[s->n_replaced++] = was;
+    return OK;
+}
+
 bool settings_undo(struct setup *s)
 {
+    for (const struct setup_replaced *r = s->replaced; r < s->replaced + s->n_replaced; r++) {
+        if (file_replace(r->path, r->content, &r->stat, &s->why) == OK) {
+            printf("put back %s\n", r->path);
+        }
+    }
     return !file_has(s->file, buf_slice(&s->before)) && configuration_replace(s, buf_slice(&s->before)) == OK;
 }
 
@@ -126,6 +159,7 @@ static enum err key_file_set(struct edit *e, const char *key, const char *path, 
     if (file_has(path, content) && stat(path, &now) == 0 && now.st_uid == like.st_uid) {
         return OK;
     }
+    TRY(file_remember(e->setup, path));
     TRY(file_replace(path, content, &like, &e->setup->why));
     printf("wrote %s\n", path);
     return OK;

@@ -57,6 +57,7 @@ static enum err setup_steps(struct setup *s)
     TRY(setup_load(s));
     TRY(setup_server_find(s));
     TRY(answers_complete(s));
+    TRY(settings_check_unedited(s));
     enum err e = setup_configure(s);
     if (e != OK && settings_undo(s)) {
         return EXPLAIN(&s->why, e, "\n%s is as it was before", s->file);

@@ -2,12 +2,13 @@
 #ifndef DEPLOY_PROGRAM_SETUP_STEPS_H
 #define DEPLOY_PROGRAM_SETUP_STEPS_H
 
-#include <sys/types.h>
+#include <sys/stat.h>
 
 #include "deploy/program/config.h"
 #include "proto/base/explain.h"
 
 #define SETUP_USERS_MAX 100
+#define SETUP_REPLACED_MAX 3 /* key, certificate and the smarthost's password */
 #define SETUP_FILE_BYTES_MAX (1024 * 1024)
 #define SETUP_ACME_DIRECTORY "https://acme-v02.api.letsencrypt.org/directory"
 
@@ -36,6 +37,13 @@ struct setup_answers {
     const char *smarthost_password;
 };
 
+/* What a file beside the configuration was before setup replaced it. */
+struct setup_replaced {
+    const char *path;
+    struct slice content;
+    struct stat stat;
+};
+
 struct setup {
     struct setup_answers answers;
     const char *file;      /* the configuration, as it was named */
@@ -44,6 +52,8 @@ struct setup {
     bool password_changed; /* the smarthost's, which the server reads only at its start */
     struct config config;  /* what the file says now */
     struct buf before;     /* the file's text at the start */
+    struct setup_replaced replaced[SETUP_REPLACED_MAX];
+    size_t n_replaced;
     struct buf why;
     struct arena arena;
 };
@@ -58,9 +68,11 @@ MUST_CHECK enum err answers_complete(struct setup *s);
 MUST_CHECK enum err questions_ask(struct setup *s, const char *default_hostname);
 
 /* settings.c */
+/* ERR_INVAL: somebody has edited the file since the start, and a write would lose that. */
+MUST_CHECK enum err settings_check_unedited(struct setup *s);
 /* Writes certificate, key and smarthost password beside the configuration, and then the keys into it. */
 MUST_CHECK enum err settings_write(struct setup *s);
-/* Gives the file the text that it had at the start. False: it has that text already, or it cannot be written. */
+/* Puts back the files that were replaced. False: the configuration was not among them, or cannot be written. */
 bool settings_undo(struct setup *s);
 /* Whether the file names certificates, or a way to get them. */
 bool settings_have_tls(const struct setup *s);
