@@ -27,7 +27,7 @@ int role_all(struct service *s)
         if (e == ERR_SHUTDOWN) {
             return 0;
         }
-        service_failed(s, &why, e);
+        service_failed(c, PORTS_STORAGE | PORTS_FRONTEND, &why, e);
         log_error("all.start", "could not start", LOG_SLICE("why", buf_slice(&why)), LOG_ERR(e));
         return 1;
     }

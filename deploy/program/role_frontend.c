@@ -355,7 +355,7 @@ int frontend_serve(const struct config *c, struct service *s)
     SCOPED_BUF(why, 4096);
     enum err e = frontend_start(c, c->frontend_storage, c->frontend_events, &f, &why);
     if (e != OK) {
-        service_failed(s, &why, e);
+        service_failed(c, PORTS_FRONTEND, &why, e);
         log_error("frontend.start", "the frontend could not start", LOG_SLICE("why", buf_slice(&why)), LOG_ERR(e));
         return 1;
     }

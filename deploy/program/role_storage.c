@@ -204,7 +204,7 @@ static enum err role_run(struct service *s)
     enum err e = role_start(c, &r, &why);
     if (e != OK && e != ERR_SHUTDOWN) {
         role_stop(&r);
-        service_failed(s, &why, e);
+        service_failed(c, PORTS_STORAGE, &why, e);
         log_error("storage.start", "the storage node could not start", LOG_SLICE("why", buf_slice(&why)), LOG_ERR(e));
         return e;
     }

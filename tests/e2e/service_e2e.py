@@ -282,10 +282,21 @@ class Reload(ServiceCase):
             self.write(mistake)
             report = self.reload(status=1)
             self.assertRegex(report[0], "^refused: .*" + said)
-            self.assertEqual(report[1:], ["nothing was changed"])
+            self.assertEqual(report[1], "no key was changed")
         self.write(dict(good))
         self.assertEqual(self.reload()[0], "no key has changed")
         self.assertEqual(self.serial(), serial)
+        self.server.stop()
+
+    def test_a_renewed_certificate_counts_although_the_file_is_gone(self):
+        self.prepare()
+        p = self.serve("all")
+        os.remove(self.file)
+        for new, old in zip(self.server.authority.issue("other", serial=77), (self.server.certificate, self.server.key)):
+            os.replace(new, old)
+        p.process.send_signal(signal.SIGHUP)
+        p.systemd.expect("READY=1")
+        self.assertEqual(self.serial(), 77)
         self.server.stop()
 
     def test_a_broken_further_certificate_is_refused_alone(self):
@@ -342,8 +353,10 @@ class TakenPorts(ServiceCase):
         self.hold(int(self.server.rpc.rpartition(":")[2]))
         status = self.failure("frontend")
         self.assertRegex(status, rf"is held by python\S* \(pid {os.getpid()}\)")
-        self.assertEqual(re.findall(r"port \d+ \((.*?)\)", status), ["storage.listen", "smtp.listen", "imaps.listen"])
-        self.assertIn("(storage.listen) is held by python", self.failure("storage"))
+        self.assertEqual(re.findall(r"port \d+ \((.*?)\)", status), ["smtp.listen", "imaps.listen"])
+        self.assertEqual(re.findall(r"port \d+ \((.*?)\)", self.failure("storage")), ["storage.listen"])
+        self.hold(self.server.ports["admin"])
+        self.assertEqual(re.findall(r"port \d+ \((.*?)\)", self.failure("relay")), ["admin.listen"])
 
     def test_another_user_learns_the_owner(self):
         self.prepare({"log_level": "error"})

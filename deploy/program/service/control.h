@@ -21,7 +21,7 @@ enum control_request {
 enum control_outcome {
     CONTROL_DONE = 'D',    /* keys may wait for a restart */
     CONTROL_PARTLY = 'S',  /* done, but for some certificates that cannot be used */
-    CONTROL_REFUSED = 'R', /* nothing has changed */
+    CONTROL_REFUSED = 'R', /* no key has changed */
     CONTROL_DENIED = 'P',
 };
 

@@ -144,6 +144,14 @@ static bool key_listens(const char *key)
     return strstr(key, "listen") != NULL || strcmp(key, "storage.publish") == 0 || strcmp(key, "storage.admin") == 0;
 }
 
+static enum role_ports key_ports(struct slice key)
+{
+    if (slice_istarts_with(key, "storage.") || slice_istarts_with(key, "cluster.")) {
+        return PORTS_STORAGE;
+    }
+    return PORTS_FRONTEND;
+}
+
 /* A program mostly has several ports, and is described once. *io_last is the holder of the port before. */
 static void holder_tell(const struct socket_owner *owner, struct buf *io_last, struct buf *why)
 {
@@ -171,7 +179,7 @@ static void key_explain(const char *key, struct slice addresses, struct buf *io_
     }
 }
 
-void port_holders_explain(const struct config *c, struct buf *why)
+void port_holders_explain(const struct config *c, unsigned ports, struct buf *why)
 {
     static const char in_use[] = " in use"; /* in libc's words and in nng's */
     size_t before = why->len;
@@ -180,7 +188,7 @@ void port_holders_explain(const struct config *c, struct buf *why)
         return;
     }
     for (const struct config_key *k = config_keys; k < config_keys + config_keys_n; k++) {
-        if (k->kind == CONFIG_STR && key_listens(k->key)) {
+        if (k->kind == CONFIG_STR && key_listens(k->key) && (key_ports(slice_str(k->key)) & ports) != 0) {
             key_explain(k->key, slice_str(config_text(c, k)), &last, why);
         }
     }

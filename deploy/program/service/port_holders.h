@@ -7,7 +7,13 @@
 
 #include "deploy/program/config.h"
 
-/* If the reason says that an address is in use, appends a sentence for each port of c that another process has. */
-void port_holders_explain(const struct config *c, struct buf *why);
+/* The keys whose ports a role opens. */
+enum role_ports {
+    PORTS_STORAGE = 1 << 0, /* storage.* and cluster.* */
+    PORTS_FRONTEND = 1 << 1,
+};
+
+/* If the reason says that an address is in use, appends a sentence for each of these ports that another process has. */
+void port_holders_explain(const struct config *c, unsigned ports, struct buf *why);
 
 #endif /* DEPLOY_PROGRAM_SERVICE_PORT_HOLDERS_H */

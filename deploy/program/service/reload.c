@@ -80,10 +80,22 @@ static enum err certificates_apply(const struct reload *r, struct config *fresh,
     return OK;
 }
 
-/* After an error nothing has changed. */
+/* A renewed certificate must not wait until the file is mended, or is there again. */
+static void certificates_renew(const struct reload *r, struct findings *f)
+{
+    const struct service *s = r->service;
+    SCOPED_BUF(why, LIST_BYTES_MAX); /* the log has it */
+    f->certificates_read = s->certificates_reload != NULL && s->certificates_reload(s->user, &r->in_force, &why) == OK;
+}
+
+/* After an error no key has changed. */
 static enum err fresh_apply(struct reload *r, struct config *fresh, struct findings *f)
 {
-    TRY(fresh_load(r, fresh, f));
+    enum err e = fresh_load(r, fresh, f);
+    if (e != OK) {
+        certificates_renew(r, f);
+        return e;
+    }
     TRY(keys_hold_back(r, CONFIG_RELOAD_NEVER, fresh, f));
     TRY(certificates_apply(r, fresh, f));
     server_config_level_set(fresh);
@@ -128,8 +140,11 @@ static enum control_outcome refusal_tell(struct findings *f, enum err e, struct 
         (void)!buf_append_str(&f->refused, err_text(e));
     }
     lines_report(report, "refused", &f->refused);
-    (void)!buf_append_str(report, "nothing was changed\n");
-    log_error("config.reload", "the configuration was refused, and nothing was changed",
+    (void)!buf_append_str(report, "no key was changed\n");
+    if (f->certificates_read) {
+        (void)!buf_append_str(report, "the certificates in use were read again\n");
+    }
+    log_error("config.reload", "the configuration was refused, and no key was changed",
               LOG_SLICE("why", slice_trim(buf_slice(&f->refused))));
     return CONTROL_REFUSED;
 }

@@ -12,10 +12,8 @@
 
 const char reload_command_more[] =
     "The process reads the same file, environment and `--set` as at its start, and its certificates. The command "
-    "prints "
-    "which keys were applied, which need a restart, and what was refused. A file with a mistake changes nothing. After "
-    "a "
-    "refusal the exit status is 1. Only root and the server's user may reload.\n"
+    "prints which keys were applied, which need a restart, and what was refused. A file with a mistake changes no key. "
+    "After a refusal the exit status is 1. Only root and the server's user may reload.\n"
     "The first of these names the processes: `--pid`; `$MAINPID` in a unit's `ExecReload=`; `--config` (all that were "
     "started with this file); `--data` or `$PILLARBOX_DATA_DIR`; ./pillarbox-data if it exists; " INSTALLED_FOLDER
     "/" INSTALLED_NAME ".";

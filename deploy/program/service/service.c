@@ -6,7 +6,6 @@
 
 #include "deploy/program/roles.h"
 #include "deploy/program/service/notify.h"
-#include "deploy/program/service/port_holders.h"
 #include "deploy/program/service/reload.h"
 #include "deploy/program/service/watchdog.h"
 #include "proto/base/clock.h"
@@ -35,12 +34,12 @@ void service_end(void)
     notify_close();
 }
 
-void service_failed(const struct service *s, struct buf *why, enum err e)
+void service_failed(const struct config *c, unsigned ports, struct buf *why, enum err e)
 {
     if (why->len == 0) {
         (void)!buf_append_str(why, err_text(e)); /* a courtesy */
     }
-    port_holders_explain(s->config, why);
+    port_holders_explain(c, ports, why);
     notify_status("could not start", buf_slice(why));
 }
 

@@ -4,6 +4,7 @@
 #define DEPLOY_PROGRAM_SERVICE_SERVICE_H
 
 #include "deploy/program/server_config.h"
+#include "deploy/program/service/port_holders.h"
 
 struct service {
     /* The role gets these. */
@@ -22,8 +23,9 @@ struct service {
 
 /* Call this first: it blocks the signals in this thread, and so in all threads that it starts. */
 MUST_CHECK enum err service_begin(void);
-/* After the role has closed its ports. Completes the reason why the start failed, and tells systemd. */
-void service_failed(const struct service *s, struct buf *why, enum err e);
+/* After the role has closed its ports (enum role_ports). Completes the reason why the start failed, and tells systemd.
+ */
+void service_failed(const struct config *c, unsigned ports, struct buf *why, enum err e);
 /* Returns when the role is to drain. */
 void service_run(struct service *s);
 void service_end(void);
