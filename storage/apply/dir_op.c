@@ -1,5 +1,8 @@
 #include "storage/apply/dir_op.h"
 
+#include "storage/directory/renamed.h"
+#include "storage/directory/settings.h"
+
 enum err dir_op_name(struct op_context *ox, const char *name, struct dir_name *out)
 {
     bool exists = false;
@@ -34,4 +37,17 @@ enum err dir_op_check_free(struct op_context *ox, const struct dir_name *n)
         return store_optional(e);
     }
     return ERR_EXISTS;
+}
+
+enum err dir_op_name_del(struct op_context *ox, const struct dir_name *n, const struct dir_account *a,
+                         struct dir_config *io_config)
+{
+    if (a->shard.v > io_config->shards || io_config->counts[a->shard.v] == 0) {
+        return ERR_CORRUPT;
+    }
+    io_config->counts[a->shard.v]--;
+    TRY(dir_alias_del(&ox->store, n)); /* its forward */
+    TRY(dir_account_del(&ox->store, n));
+    TRY(dir_renamed_del(&ox->store, a->account));
+    return dir_settings_del_user(&ox->store, ox->arena, n);
 }

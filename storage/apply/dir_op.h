@@ -1,4 +1,4 @@
-/* What the operations that add accounts to the directory share. */
+/* What the operations that add accounts to the directory, or remove them, share. */
 #ifndef STORAGE_APPLY_DIR_OP_H
 #define STORAGE_APPLY_DIR_OP_H
 
@@ -15,6 +15,9 @@ MUST_CHECK enum err dir_op_name(struct op_context *ox, const char *name, struct 
 MUST_CHECK enum err dir_op_check_shards(uint32_t shard, uint32_t shards);
 /* Nothing has the name yet: ERR_EXISTS. */
 MUST_CHECK enum err dir_op_check_free(struct op_context *ox, const struct dir_name *n);
+/* Deletes a user's name, forward and settings. The caller stores the config, which then counts one account less. */
+MUST_CHECK enum err dir_op_name_del(struct op_context *ox, const struct dir_name *n, const struct dir_account *a,
+                                    struct dir_config *io_config);
 
 #ifdef __cplusplus
 }

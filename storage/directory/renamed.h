@@ -1,6 +1,6 @@
-/* Today's name of each account that was ever renamed. A rename changes the directory first and the account's shard
- * afterwards. A move between shards may end at any time, and names the account as its shard knew it then. This table
- * leads such a move to the right name. */
+/* Today's name of each account that was ever renamed or brought back. A rename changes the directory first and the
+ * account's shard afterwards. A move between shards may end at any time, and names the account as its shard knew it
+ * then. This table leads such a move to the right name, and a second restore to the name that the first one gave. */
 #ifndef STORAGE_DIRECTORY_RENAMED_H
 #define STORAGE_DIRECTORY_RENAMED_H
 

@@ -104,10 +104,15 @@ static bool has_field(const Pb__Setting *setting, Pb__SettingKind kind)
     return value != NULL;
 }
 
+/* Values of newer kinds do not count: older replicas store them as fields that they do not know. */
 bool dir_setting_has_value(const Pb__Setting *setting)
 {
+    const struct dir_setting_kind *own;
+    if (dir_setting_kind_find(setting->kind, &own) != OK) {
+        return false;
+    }
     for (const struct dir_setting_kind *k = dir_setting_kinds; k->id != PB__SETTING_KIND__SETTING_NONE; k++) {
-        if (has_field(setting, k->id) != (setting->kind == k->id)) {
+        if (k->level <= own->level && has_field(setting, k->id) != (k == own)) {
             return false;
         }
     }

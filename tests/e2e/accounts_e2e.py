@@ -91,6 +91,14 @@ class Renames(Accounts):
         self.assertNotIn(old, self.grants(helper))
         self.new_user("leaves")
 
+    def test_a_target_with_a_folder_never_becomes_the_address_of_somebody_else(self):
+        for old, new, other in ("pam", "pat+x", "pat"), ("sam", "sue", "sue+junk"):
+            self.new_user(old)
+            self.new_user(other)
+            self.ctl("alias", "add", "pair@example.test", f"{old}+Junk@example.test")
+            self.ctl("user", "rename", f"{old}@example.test", f"{new}@example.test")
+            self.assertEqual(self.aliases("example.test")["pair@example.test"], [f"{new}@example.test"])
+
     def test_refusals_say_which_name_is_wrong(self):
         one, two = self.new_user("one"), self.new_user("two")
         self.assertIn(f"{two} is a user already", self.fails(1, "user", "rename", one, two))
@@ -200,6 +208,45 @@ class Removals(Accounts):
         self.assertEqual(self.aliases("example.test")[older], [older, "again@far.test"])
         self.assertEqual(self.ctl("user", "remove", user, "--erase"), "")
         self.assertNotIn(user, self.removed())
+
+    def test_a_kept_account_is_found_in_any_spelling_of_its_name(self):
+        self.new_user("JÖRG")
+        self.ctl("user", "remove", "jörg@example.test")
+        self.ctl("user", "restore", "jo\u0308rg@example.test")
+        self.ctl("user", "remove", "jörg@example.test")
+        self.assertIn("jörg@example.test", self.removed())
+        self.ctl("user", "remove", "JÖRG@example.test", "--erase")
+        self.assertNotIn("jörg@example.test", self.removed())
+
+    def test_copies_that_a_forward_keeps_do_not_go_to_the_new_owner_of_the_address(self):
+        user = self.new_user("zoë")
+        self.ctl("alias", "add", "--forward", user, "ZOË@example.test", "zoë+Junk@example.test", "zoe@far.test")
+        self.ctl("user", "remove", user)
+        self.new_user("zoë")
+        self.ctl("user", "restore", user, "--as", "z@example.test")
+        self.assertEqual(self.aliases("example.test")["z@example.test"], ["z@example.test", "z+Junk@example.test", "zoe@far.test"])
+
+    def test_an_account_whose_rename_was_cut_short_is_kept_under_the_name_that_was_removed(self):
+        self.assertTrue(self.killed_at_write(2, "user", "rename", self.new_user("half"), "whole@example.test"))
+        self.ctl("user", "remove", "whole@example.test")
+        self.ctl("user", "restore", "whole@example.test")
+
+    def test_a_restore_under_another_name_takes_back_the_name_of_one_that_was_cut_short(self):
+        user = self.new_user("twice")
+        self.ctl("user", "remove", user)
+        self.assertTrue(self.killed_at_write(2, "user", "restore", user, "--as", "twice2@example.test"))
+        self.ctl("user", "restore", user)
+        self.assertEqual([x for x in self.names("example.test") if x.startswith("twice")], [user])
+
+    def test_two_restores_at_once_leave_the_account_with_one_name(self):
+        user = self.new_user("race")
+        with concurrent.futures.ThreadPoolExecutor(2) as pool:
+            for n in range(3):
+                self.ctl("user", "remove", user)
+                names = user, f"race{n}@example.test"
+                done = list(pool.map(lambda name: self.server.ctl("user", "restore", names[0], "--as", name, check=False), names))
+                user, = (name for name, r in zip(names, done) if r.returncode == 0)
+                self.assertEqual([x for x in self.names("example.test") if x.startswith("race")], [user])
 
     def test_a_removal_or_restore_that_is_killed_at_any_write_can_be_repeated(self):
         user = self.new_user("cut")

@@ -4,6 +4,7 @@
 
 #include "proto/message/idn.h"
 #include "storage/directory/directory.h"
+#include "storage/mailbox/name.h"
 
 enum err ctl_resolve(struct ctl *c, const char *address, const Pb__ReadResolveResult **out)
 {
@@ -89,6 +90,14 @@ enum err ctl_account_find(struct ctl *c, const char *address, const Pb__Resolved
         }
     }
     return ERR_NOTFOUND;
+}
+
+bool ctl_name_same(struct ctl *c, const char *x, const char *y)
+{
+    struct slice folded_x;
+    struct slice folded_y;
+    return name_casefold(&c->arena, slice_str(x), &folded_x) == OK &&
+           name_casefold(&c->arena, slice_str(y), &folded_y) == OK && idn_address_same(&c->arena, folded_x, folded_y);
 }
 
 const char *ctl_name_for_people(struct ctl *c, const char *name)

@@ -15,6 +15,8 @@ MUST_CHECK enum err ctl_resolve(struct ctl *c, const char *address, const Pb__Re
 MUST_CHECK enum err ctl_account_find(struct ctl *c, const char *address, const Pb__ResolvedTarget **out);
 /* The domain in the spelling for new ones (that of DNS); as it was typed if IDNA does not know it. */
 MUST_CHECK enum err ctl_domain_new(struct ctl *c, const char *domain, const char **out);
+/* Whether the directory takes the two addresses for the same name. */
+bool ctl_name_same(struct ctl *c, const char *x, const char *y);
 /* The name as people write it, when it is stored otherwise; NULL: it is the same. */
 const char *ctl_name_for_people(struct ctl *c, const char *name);
 

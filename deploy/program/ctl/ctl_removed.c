@@ -1,6 +1,6 @@
 #include "deploy/program/ctl/ctl_removed.h"
 
-#include "deploy/program/ctl/ctl_alias.h"
+#include "deploy/program/ctl/ctl_rename.h"
 #include "deploy/program/ctl/ctl_setting.h"
 #include "storage/directory/settings.h"
 #include "storage/mailbox/pb.h"
@@ -107,9 +107,12 @@ enum err ctl_removed_directory_restore(struct ctl *c, const char *name, const ch
         TRY(ctl_setting_copy(c, d->settings[i], name));
     }
     struct ctl_targets forward = {d->forward, d->n_forward};
-    size_t own_copy = ctl_targets_find(c, &forward, old_name); /* it must not go to the name's new owner */
-    if (own_copy < forward.n) {
-        forward.list[own_copy] = (char *)(uintptr_t)name;
+    struct ctl_rename names;
+    TRY(ctl_rename_init(c, old_name, name, &names));
+    for (size_t i = 0; i < forward.n; i++) { /* the user's own copies must not go to the name's new owner */
+        const char *target;
+        TRY(ctl_rename_address(c, &names, forward.list[i], &target));
+        forward.list[i] = (char *)(uintptr_t)target;
     }
     return ctl_alias_replace(c, name, &forward, NULL);
 }

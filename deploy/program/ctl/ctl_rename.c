@@ -40,34 +40,63 @@ static bool is_old_name(struct ctl *c, const struct ctl_rename *r, const char *a
            idn_address_same(&c->arena, slice_str(folded), slice_str(r->from));
 }
 
-/* "user+folder@" is the user's, unless somebody has that whole name. */
-static enum err detail_is_users(struct ctl *c, const struct ctl_rename *r, const char *address, bool *out)
+/* The user or alias that takes an address's mail first; "" if there is none. */
+static enum err owner_find(struct ctl *c, const char *address, const char **out)
 {
     const Pb__ReadResolveResult *found;
     TRY(ctl_resolve(c, address, &found));
-    *out = found->n_aliases > 0 && strcmp(found->aliases[0], r->from) == 0;
+    *out = "";
+    if (found->n_aliases > 0) {
+        *out = found->aliases[0];
+    } else if (found->n_targets > 0) {
+        *out = found->targets[0]->name;
+    }
+    return OK;
+}
+
+/* The new name, with what the address has behind the first `replaced` bytes of its local part. */
+static enum err address_make(struct ctl *c, const struct ctl_rename *r, const char *address, size_t replaced,
+                             const char **out)
+{
+    const char *rest = address + replaced;
+    const char *to_at = strrchr(r->to, '@');
+    *out = arena_printf(&c->arena, "%.*s%.*s%s", (int)(to_at - r->to), r->to, (int)(strrchr(rest, '@') - rest), rest,
+                        to_at);
+    if (*out == NULL) {
+        return ERR_NOMEM;
+    }
+    return OK;
+}
+
+/* "user+folder@" is the user's, unless somebody has that whole name. The folder is left out if the new address would
+ * not be the user's with it. */
+static enum err detail_follow(struct ctl *c, const struct ctl_rename *r, const char *address, size_t plus,
+                              const char **out)
+{
+    const char *owner;
+    TRY(owner_find(c, address, &owner));
+    if (strchr(owner, '+') != NULL) {
+        return OK;
+    }
+    TRY(address_make(c, r, address, plus, out));
+    TRY(owner_find(c, *out, &owner));
+    if (strcmp(owner, r->to) != 0) {
+        *out = r->to;
+    }
     return OK;
 }
 
 enum err ctl_rename_address(struct ctl *c, const struct ctl_rename *r, const char *address, const char **out)
 {
     const char *at = strrchr(address, '@');
-    const char *to_at = strrchr(r->to, '@');
-    size_t local = at == NULL ? 0 : (size_t)(at - address);
     size_t plus = strcspn(address, "+");
-    size_t replaced = r->from[0] == '@' ? 0 : local; /* bytes of the local part; the rest stays */
-    bool renamed = at != NULL && is_old_name(c, r, address, replaced);
-    if (!renamed && plus < replaced && is_old_name(c, r, address, plus)) {
-        replaced = plus;
-        TRY(detail_is_users(c, r, address, &renamed));
-    }
+    size_t replaced = at == NULL || r->from[0] == '@' ? 0 : (size_t)(at - address); /* bytes of the local part */
     *out = address;
-    if (renamed) {
-        *out = arena_printf(&c->arena, "%.*s%.*s%s", (int)(to_at - r->to), r->to, (int)(local - replaced),
-                            address + replaced, to_at);
+    if (at != NULL && is_old_name(c, r, address, replaced)) {
+        return address_make(c, r, address, replaced, out);
     }
-    if (*out == NULL) {
-        return ERR_NOMEM;
+    if (plus < replaced && is_old_name(c, r, address, plus)) {
+        return detail_follow(c, r, address, plus, out);
     }
     return OK;
 }
@@ -100,7 +129,7 @@ enum err ctl_rename_in_shard(struct ctl *c, const char *name, struct shard_id sh
         return OK;
     }
     TRY(e);
-    if (slice_ieq_str(slice_str(row->name), name)) {
+    if (ctl_name_same(c, row->name, name)) {
         return OK;
     }
     op.account = account.v;

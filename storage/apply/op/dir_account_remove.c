@@ -1,8 +1,6 @@
 /* OpDirAccountRemove: frees a name and removes its settings. The account itself is removed by OpAccountRemove in its
  * shard. ERR_NOTFOUND. */
 #include "storage/apply/dir_op.h"
-#include "storage/directory/renamed.h"
-#include "storage/directory/settings.h"
 
 struct plan {
     struct dir_name name;
@@ -24,15 +22,8 @@ static enum err dir_account_remove_commit(struct op_context *ox, const void *req
     struct plan *p = plan;
     (void)request;
     (void)result;
-    if (p->account.shard.v > p->config.shards || p->config.counts[p->account.shard.v] == 0) {
-        return ERR_CORRUPT;
-    }
-    p->config.counts[p->account.shard.v]--;
     ox->changed = true;
-    TRY(dir_alias_del(&ox->store, &p->name)); /* its forward */
-    TRY(dir_account_del(&ox->store, &p->name));
-    TRY(dir_renamed_del(&ox->store, p->account.account));
-    TRY(dir_settings_del_user(&ox->store, ox->arena, &p->name));
+    TRY(dir_op_name_del(ox, &p->name, &p->account, &p->config));
     return dir_config_put(&ox->store, &p->config);
 }
 

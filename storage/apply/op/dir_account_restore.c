@@ -1,6 +1,8 @@
-/* OpDirAccountRestore: gives a name to an account that is about to be brought back. Nothing happens if the name is that
- * account's already. ERR_NOTFOUND (domain), ERR_EXISTS, ERR_INVAL (also an id or a shard that was never given). */
+/* OpDirAccountRestore: gives a name to an account that is about to be brought back. The name may be that account's
+ * already. A name that an earlier one of these gave it goes, with its forward and settings, so it never has two.
+ * ERR_NOTFOUND (domain), ERR_EXISTS, ERR_INVAL (also an id or a shard that was never given). */
 #include "storage/apply/dir_op.h"
+#include "storage/directory/renamed.h"
 
 struct plan {
     struct dir_name name;
@@ -27,19 +29,32 @@ static enum err dir_account_restore_prepare(struct op_context *ox, const void *r
     return dir_op_check_free(ox, &p->name);
 }
 
+static enum err earlier_name_del(struct op_context *ox, struct account_id account, struct dir_config *config)
+{
+    struct dir_name name;
+    struct dir_account named;
+    enum err e = dir_renamed_get(&ox->store, account, ox->arena, &name);
+    if (e != OK) {
+        return store_optional(e);
+    }
+    TRY(store_required(dir_account_get(&ox->store, &name, &named)));
+    return dir_op_name_del(ox, &name, &named, config);
+}
+
 static enum err dir_account_restore_commit(struct op_context *ox, const void *request, void *plan, struct buf *result)
 {
     const Pb__OpDirAccountRestore *req = request;
     struct plan *p = plan;
     struct dir_account a = {.account = {req->account}, .shard = {req->shard}};
     (void)result;
-    if (p->named) {
-        return OK;
-    }
     ox->changed = true;
-    p->config.counts[req->shard]++;
-    TRY(dir_account_put(&ox->store, &p->name, &a));
-    return dir_config_put(&ox->store, &p->config);
+    if (!p->named) {
+        TRY(earlier_name_del(ox, a.account, &p->config));
+        p->config.counts[req->shard]++;
+        TRY(dir_account_put(&ox->store, &p->name, &a));
+        TRY(dir_config_put(&ox->store, &p->config));
+    }
+    return dir_renamed_put(&ox->store, a.account, &p->name);
 }
 
 STORAGE_OP(dir_account_restore) = {

@@ -1,5 +1,6 @@
 /* ReadRemoved: the shard's accounts that were removed and can be brought back, a page at a time. */
 #include "proto/base/scope.h"
+#include "storage/mailbox/name.h"
 #include "storage/mailbox/restorable.h"
 #include "storage/mailbox/secret.h"
 #include "storage/method/read.h"
@@ -9,7 +10,7 @@
 struct listing {
     struct read_context *rc;
     struct store store;
-    struct slice name;
+    struct slice name; /* folded */
     Pb__ReadRemovedResult answer;
 };
 
@@ -29,13 +30,15 @@ static enum err removed_add(struct listing *l, const struct restorable *r)
 {
     struct account_row row;
     struct secret secret;
+    struct slice folded; /* the account has its name as it was typed */
     TRY(store_required(secret_get(&l->store, r->account, &secret)));
-    if (l->name.n > 0 && !slice_ieq(secret.name, l->name)) {
+    TRY(name_casefold(l->rc->arena, secret.name, &folded));
+    if (l->name.n > 0 && !slice_eq(folded, l->name)) {
         return OK;
     }
     TRY(store_required(account_get(&l->store, r->account, &row)));
     Pb__RemovedAccount *item = arena_alloc(l->rc->arena, sizeof(*item));
-    char *name = arena_slice_str(l->rc->arena, secret.name);
+    char *name = arena_slice_str(l->rc->arena, folded);
     if (item == NULL || name == NULL) {
         return ERR_NOMEM;
     }
@@ -72,9 +75,12 @@ static enum err removed_run(struct read_context *rc, const ProtobufCMessage *req
                             struct buf *attach)
 {
     const Pb__ReadRemoved *req = (const Pb__ReadRemoved *)request;
-    struct listing l = {
-        .rc = rc, .store = method_store(rc), .name = slice_str(req->name), .answer = PB__READ_REMOVED_RESULT__INIT};
+    struct listing l = {.rc = rc, .store = method_store(rc), .answer = PB__READ_REMOVED_RESULT__INIT};
     (void)attach;
+    TRY(name_casefold(rc->arena, slice_str(req->name), &l.name));
+    if (l.name.n == 0 && req->name[0] != '\0') { /* it must not come to stand for all */
+        return ERR_INVAL;
+    }
     l.answer.accounts = arena_calloc(rc->arena, LOOK_MAX, sizeof(*l.answer.accounts));
     if (l.answer.accounts == NULL) {
         return ERR_NOMEM;

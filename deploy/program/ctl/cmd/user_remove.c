@@ -6,6 +6,7 @@
 #include "deploy/program/ctl/ctl_names.h"
 #include "deploy/program/ctl/ctl_queue.h"
 #include "deploy/program/ctl/ctl_removed.h"
+#include "deploy/program/ctl/ctl_rename.h"
 
 struct removal {
     bool erase;
@@ -30,6 +31,10 @@ static enum err mail_remove(struct ctl *c, const Pb__ResolvedTarget *t, struct r
         TRY(e);
     }
     TRY(ctl_account_read(c, shard, account, &row));
+    e = ctl_rename_in_shard(c, t->name, shard, account); /* a rename that was cut short: it is kept under this name */
+    if (e != ERR_UNSUPPORTED) {
+        TRY(e);
+    }
     TRY(ctl_removed_directory_save(c, t->name, &op.directory));
     op.account = t->account;
     op.erase = r->erase;

@@ -34,30 +34,50 @@ static enum err candidate_take(struct ctl *c, struct shard_id shard, const Pb__R
     return OK;
 }
 
-/* Takes a name away if it is this account's. */
-static enum err name_drop(struct ctl *c, const struct restoring *r, char *name)
+static enum err name_is_own(struct ctl *c, const struct restoring *r, const char *name, bool *out)
 {
     const Pb__ResolvedTarget *owner;
-    Pb__OpDirAccountRemove op = PB__OP_DIR_ACCOUNT_REMOVE__INIT;
     enum err e = ctl_account_find(c, name, &owner);
-    if (e == ERR_NOTFOUND || (e == OK && owner->account != r->found->account)) {
+    *out = e == OK && owner->account == r->found->account;
+    if (e == ERR_NOTFOUND) {
         return OK;
     }
-    TRY(e);
-    op.name = owner->name;
+    return e;
+}
+
+/* Takes the name away if it is this account's. */
+static enum err name_drop(struct ctl *c, const struct restoring *r)
+{
+    bool own;
+    Pb__OpDirAccountRemove op = PB__OP_DIR_ACCOUNT_REMOVE__INIT;
+    TRY(name_is_own(c, r, r->name, &own));
+    if (!own) {
+        return OK;
+    }
+    op.name = r->name;
     return ctl_call(c, (struct shard_id){0}, (struct account_id){0}, METHOD_DIR_ACCOUNT_REMOVE, &op.base, NULL);
 }
 
-static enum err name_give(struct ctl *c, struct restoring *r)
+/* It replaces a name that was put before. */
+static enum err name_put(struct ctl *c, const struct restoring *r, char *name)
 {
     Pb__OpDirAccountRestore op = PB__OP_DIR_ACCOUNT_RESTORE__INIT;
-    op.name = r->name;
+    op.name = name;
     op.account = r->found->account;
     op.shard = r->shard.v;
-    if (!slice_ieq_str(slice_str(r->name), r->found->name)) { /* a removal that was cut short has left the old one */
-        TRY(name_drop(c, r, r->found->name));
+    return ctl_call(c, (struct shard_id){0}, (struct account_id){0}, METHOD_DIR_ACCOUNT_RESTORE, &op.base, NULL);
+}
+
+/* A removal that was cut short has left the old name. It is replaced and not removed: another restore may be under way,
+ * and the account must not come to life without any name. */
+static enum err name_give(struct ctl *c, struct restoring *r)
+{
+    bool left;
+    TRY(name_is_own(c, r, r->found->name, &left));
+    if (left) {
+        TRY(name_put(c, r, r->found->name));
     }
-    TRY(ctl_call(c, (struct shard_id){0}, (struct account_id){0}, METHOD_DIR_ACCOUNT_RESTORE, &op.base, NULL));
+    TRY(name_put(c, r, r->name));
     r->named = true;
     return ctl_removed_directory_restore(c, r->name, r->found->name, r->found->directory);
 }
@@ -79,19 +99,20 @@ static enum err account_revive(struct ctl *c, const struct restoring *r)
     return ERR_LOCKED;
 }
 
-/* The account was erased meanwhile, or somebody else has brought it back: under this name, or under another. */
-static enum err revival_missed(struct ctl *c, const struct restoring *r)
+/* The account was erased meanwhile, or somebody else has brought it back. Then it gets the name that it has from
+ * them, which ours may have replaced. */
+static enum err revival_missed(struct ctl *c, struct restoring *r)
 {
     const Pb__ReadAccountResult *row;
     enum err e = ctl_account_read(c, r->shard, (struct account_id){r->found->account}, &row);
-    if (e == OK && slice_ieq_str(slice_str(row->name), r->name)) {
-        return OK;
+    if (e == ERR_NOTFOUND) {
+        TRY(name_drop(c, r));
     }
-    if (e != ERR_NOTFOUND) {
-        TRY(e);
-    }
-    TRY(name_drop(c, r, r->name));
-    return ERR_NOTFOUND;
+    TRY(e);
+    bool same = ctl_name_same(c, row->name, r->name);
+    r->name = row->name;
+    TRY(name_give(c, r));
+    return same ? OK : ERR_NOTFOUND;
 }
 
 static enum err user_restore(struct ctl *c, const char *address, const char *as, struct restoring *r)

@@ -196,6 +196,16 @@ TEST_F(Rename, an_alias_is_compared_from_the_level_on)
     EXPECT_EQ(OK, alias("all@a.test", one, &none));
 }
 
+TEST_F(Rename, a_value_of_a_newer_level_beside_an_older_one_is_stored_as_older_replicas_do)
+{
+    Pb__Quota quota = PB__QUOTA__INIT;
+    SettingOp set(PB__SETTING_KIND__SETTING_DKIM, "a.test");
+    set.setting.quota = &quota;
+    s.level = LEVEL_ACCOUNTS - 1;
+    EXPECT_EQ(OK, apply(METHOD_SETTING_SET, set.op));
+    EXPECT_EQ(OK, apply(METHOD_SETTING_SET, set.op)) << "the stored one can be read";
+}
+
 TEST_F(Rename, a_default_quota_that_an_older_leader_proposes_is_refused_as_older_replicas_do)
 {
     Pb__Quota quota = PB__QUOTA__INIT;
