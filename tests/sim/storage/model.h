@@ -204,8 +204,9 @@ class Model
     std::set<std::string> domains;
     std::map<std::string, DirName> names;
     std::map<std::string, std::set<std::string>> aliases;
-    std::set<uint64_t> accounts_seen; /* ids that the directory gave */
-    std::set<std::string> emailids;   /* seen */
+    std::map<uint64_t, std::string> given; /* by account: its name from the last rename or restore */
+    std::set<uint64_t> accounts_seen;      /* ids that the directory gave */
+    std::set<std::string> emailids;        /* seen */
 
   private:
     Outcome run(const Entry &e);

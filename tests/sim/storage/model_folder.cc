@@ -92,6 +92,7 @@ Outcome Model::dir_account_remove(const Entry &e)
     std::string name = lower(req->name);
     o.status = names.count(name) != 0 ? OK : ERR_NOTFOUND;
     if (o.status == OK && !e.dry) {
+        given.erase(names.at(name).account);
         names.erase(name);
         aliases.erase(name);
         o.changed = true;

@@ -81,6 +81,7 @@ Outcome Model::dir_account_rename(const Entry &e)
         return o;
     }
     names[to] = names.at(from);
+    given[req->account] = to;
     names.erase(from);
     aliases.erase(to);
     if (aliases.count(from) != 0) {
@@ -96,14 +97,18 @@ Outcome Model::dir_account_restore(const Entry &e)
     auto req = unpack<Pb__OpDirAccountRestore>(e.op);
     Outcome o;
     std::string name = lower(req->name);
-    if (names.count(name) != 0 && names.at(name).account == req->account) {
+    bool named = names.count(name) != 0 && names.at(name).account == req->account;
+    o.status = named ? OK : dir_free(name);
+    if (o.status != OK || e.dry) {
         return o;
     }
-    o.status = dir_free(name);
-    if (o.status == OK && !e.dry) {
-        names[name] = {req->account, req->shard};
-        o.changed = true;
+    if (!named && given.count(req->account) != 0) {
+        names.erase(given.at(req->account));
+        aliases.erase(given.at(req->account));
     }
+    names[name] = {req->account, req->shard};
+    given[req->account] = name;
+    o.changed = true;
     return o;
 }
 
