@@ -23,10 +23,10 @@ bool ctl_rename_leads_to(struct ctl *c, const struct ctl_targets *alias, const c
 
 /* Renames a user in the directory, and leaves an alias. ERR_EXISTS: the name is taken. ERR_NOTFOUND. */
 MUST_CHECK enum err ctl_rename_in_directory(struct ctl *c, const char *from, const char *to, uint64_t account);
-/* Then tells the account, if it does not know the name yet. Its sessions end. */
+/* Tells the account, if it does not know the name yet. Its sessions end. */
 MUST_CHECK enum err ctl_rename_in_shard(struct ctl *c, const char *name, struct shard_id shard,
                                         struct account_id account);
-/* Last: the targets of aliases, the grants of users and the senders of routes follow. Resets the arena. */
+/* The targets of aliases, the grants of users and the senders of routes follow. Resets the arena. */
 MUST_CHECK enum err ctl_rename_references(struct ctl *c, const struct ctl_rename *r);
 
 #endif /* DEPLOY_PROGRAM_CTL_CTL_RENAME_H */

@@ -9,55 +9,61 @@
 
 struct renaming {
     struct ctl_rename names;
-    bool found; /* the user, under the old name or already under the new one */
+    struct shard_id shard;
+    struct account_id account;
+    bool found; /* the user, under the old name */
     bool begun; /* the directory has the new name */
 };
 
-/* If there is no such user, an earlier run may have left an alias. */
-static enum err directory_step(struct ctl *c, struct renaming *r)
+/* The account learns its new name last. So one that still knows itself by the old name is that of an earlier run, and a
+ * plain alias of a user is not taken for one. */
+static enum err earlier_run_find(struct ctl *c, struct renaming *r)
 {
-    const Pb__ResolvedTarget *user;
-    struct ctl_targets alias;
-    enum err e = ctl_account_find(c, r->names.from, &user);
-    if (e != ERR_NOTFOUND) {
-        TRY(e);
-        r->found = true;
-        TRY(ctl_rename_init(c, user->name, r->names.to, &r->names));
-        return ctl_rename_in_directory(c, r->names.from, r->names.to, user->account);
-    }
-    TRY(ctl_alias_get(c, r->names.from, &alias));
-    if (!ctl_rename_leads_to(c, &alias, r->names.to)) {
+    const Pb__ReadAccountResult *row;
+    TRY(ctl_account(c, r->names.to, &r->shard, &r->account));
+    TRY(ctl_account_read(c, r->shard, r->account, &row));
+    if (!ctl_name_same(c, row->name, r->names.from)) {
         return ERR_NOTFOUND;
     }
     return OK;
+}
+
+static enum err directory_step(struct ctl *c, struct renaming *r)
+{
+    const Pb__ResolvedTarget *user;
+    enum err e = ctl_account_find(c, r->names.from, &user);
+    if (e == ERR_NOTFOUND) {
+        return earlier_run_find(c, r);
+    }
+    TRY(e);
+    r->found = true;
+    r->shard.v = user->shard;
+    r->account.v = user->account;
+    TRY(ctl_rename_init(c, user->name, r->names.to, &r->names));
+    return ctl_rename_in_directory(c, r->names.from, r->names.to, user->account);
 }
 
 static enum err user_rename(struct ctl *c, char **argv, struct renaming *r)
 {
     char *from;
     char *to;
-    struct shard_id shard;
-    struct account_id account;
     TRY(ctl_name(c, argv[0], &from));
     TRY(ctl_name(c, argv[1], &to));
     TRY(ctl_rename_init(c, from, to, &r->names));
     TRY(directory_step(c, r));
-    r->begun = r->found;
-    TRY(ctl_account(c, r->names.to, &shard, &account));
-    r->found = r->begun = true;
-    TRY(ctl_rename_in_shard(c, r->names.to, shard, account));
+    r->begun = true;
     TRY(ctl_rename_references(c, &r->names));
-    if (r->names.keep_old) {
-        return OK;
+    if (!r->names.keep_old) {
+        TRY(ctl_alias_replace(c, r->names.from, &(struct ctl_targets){.n = 0}, NULL));
     }
-    return ctl_alias_replace(c, r->names.from, &(struct ctl_targets){.n = 0}, NULL);
+    return ctl_rename_in_shard(c, r->names.to, r->shard, r->account);
 }
 
 static int user_rename_fail(const struct renaming *r, char **argv, enum err e)
 {
     if (r->begun) {
         ctl_fail(VERB, argv[0], e);
-        fprintf(stderr, "pillarbox ctl: mail for both addresses arrives; the same command finishes the rename\n");
+        fprintf(stderr, "pillarbox ctl: no mail is lost meanwhile; the same command finishes the rename\n");
         return 1;
     }
     if (e == ERR_EXISTS) {
