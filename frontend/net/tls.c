@@ -155,8 +155,7 @@ enum err tls_context_put(struct tls_context *ctx, const char *source, struct tls
 static const struct tls_identity *file_or_issued(const struct tls_identity *file, const struct tls_identity *issued,
                                                  int64_t now_s)
 {
-    bool file_holds = tls_identity_valid(file, now_s) && !tls_identity_facts(file)->self_signed;
-    if (file == NULL || (!file_holds && tls_identity_valid(issued, now_s))) {
+    if (file == NULL || (!tls_identity_trusted(file, now_s) && tls_identity_valid(issued, now_s))) {
         return issued;
     }
     return file;
@@ -172,7 +171,8 @@ static const struct tls_identity *choose_default(const struct tls_context *ctx, 
 {
     const struct tls_identity *file = ctx->default_file;
     const struct tls_identity *hosts = tls_shelf_find(&ctx->files, ctx->hostname, now_s);
-    if (file == NULL || (!tls_identity_valid(file, now_s) && tls_identity_valid(hosts, now_s))) {
+    if (file == NULL || (!tls_identity_valid(file, now_s) && tls_identity_valid(hosts, now_s)) ||
+        (!tls_identity_trusted(file, now_s) && tls_identity_trusted(hosts, now_s))) {
         file = hosts;
     }
     const struct tls_identity *id = file_or_issued(file, tls_shelf_find(&ctx->issued, ctx->hostname, now_s), now_s);

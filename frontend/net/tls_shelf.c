@@ -133,11 +133,19 @@ bool tls_identity_valid(const struct tls_identity *id, int64_t now_s)
     return id != NULL && tls_identity_facts(id)->not_before_s <= now_s && now_s <= tls_identity_facts(id)->not_after_s;
 }
 
+bool tls_identity_trusted(const struct tls_identity *id, int64_t now_s)
+{
+    return tls_identity_valid(id, now_s) && !tls_identity_facts(id)->self_signed;
+}
+
 static bool comes_before(const struct tls_shelf *s, const struct shelf_item *a, const struct shelf_item *b,
                          int64_t now_s)
 {
     if (tls_identity_valid(a->id, now_s) != tls_identity_valid(b->id, now_s)) {
         return tls_identity_valid(a->id, now_s);
+    }
+    if (tls_identity_trusted(a->id, now_s) != tls_identity_trusted(b->id, now_s)) {
+        return tls_identity_trusted(a->id, now_s);
     }
     if (s->by_expiry) {
         return tls_identity_facts(a->id)->not_after_s > tls_identity_facts(b->id)->not_after_s;

@@ -25,7 +25,7 @@ void tls_shelf_remove(struct tls_shelf *s, const char *source);
 struct tls_identity *tls_shelf_from(const struct tls_shelf *s, const char *source);
 struct tls_identity *tls_shelf_any(const struct tls_shelf *s);
 /* The best one for a name in lower case. One that is valid now comes first, then one that has the name itself and not
- * only a wildcard, then the one that was added first. */
+ * only a wildcard, then one from an authority, then the one that was added first. */
 struct tls_identity *tls_shelf_find(const struct tls_shelf *s, const char *name, int64_t now_s);
 
 /* Visits each one, in any order. */
@@ -33,6 +33,8 @@ void tls_shelf_each(const struct tls_shelf *s, void (*visit)(void *user, const s
 
 /* id may be NULL. */
 bool tls_identity_valid(const struct tls_identity *id, int64_t now_s);
+/* Whether it is valid and from an authority. id may be NULL. */
+bool tls_identity_trusted(const struct tls_identity *id, int64_t now_s);
 
 #ifdef __cplusplus
 }

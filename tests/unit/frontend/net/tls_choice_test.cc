@@ -88,6 +88,18 @@ TEST_F(TlsChoice, a_self_signed_file_yields_to_an_issued_certificate)
     EXPECT_EQ((InUse{{"host.example", false}}), in_use());
 }
 
+TEST_F(TlsChoice, a_self_signed_file_yields_to_an_authoritys_file_with_the_name_itself)
+{
+    file("own", "host.example", kSelfSigned);
+    file("wildcard", "*.example", kValid);
+    file("expired", "host.example", kExpired);
+    EXPECT_EQ("own", shown("host.example"));
+    EXPECT_EQ("own", shown(nullptr));
+    file("certbot", "host.example", kValid);
+    EXPECT_EQ("certbot", shown("host.example"));
+    EXPECT_EQ("certbot", shown(nullptr));
+}
+
 TEST_F(TlsChoice, a_file_from_an_authority_yields_only_when_it_has_expired)
 {
     file("bought", "host.example,*.wild.example", kValid);
