@@ -135,7 +135,7 @@ static enum err visit_changes(struct acme *a, struct acme_mirror *m, Pb__Setting
     return ERR_SHUTDOWN;
 }
 
-/* After a restore from a backup the directory has versions that lie behind us. They are read again. */
+/* Storage that was set back to a snapshot has versions that lie behind us. They are read again. */
 static enum err name_mark(struct acme *a, struct acme_mirror *m, const Pb__Setting *setting)
 {
     struct acme_row *row = acme_mirror_find(m, setting->name);
@@ -172,6 +172,7 @@ static enum err names_compare(struct acme *a, struct acme_mirror *m)
     Pb__SettingChanges all = PB__SETTING_CHANGES__INIT;
     all.names_only = true;
     TRY(visit_changes(a, m, &all, name_mark, &count));
+    m->version = u64_min(m->version, all.after_version); /* the directory's next write may lie behind us, too */
     TRY(rows_sweep(a, m));
     m->compared_ms = acme_now_ms();
     a->cfg.changed(a->cfg.user);

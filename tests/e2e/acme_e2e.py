@@ -21,6 +21,7 @@ import pillarbox
 import ports
 from acme_lab import Pebble, Reply, Scripted, events, metrics, problem, served
 from queue_case import eventually
+from service_e2e import ServiceCase, run
 
 HOST = "mail.example.test"
 PATH = "/.well-known/acme-challenge/"
@@ -96,7 +97,7 @@ class AcmeCase(unittest.TestCase):
             return s.makefile("rb").read().decode()
 
 
-class WithPebble(AcmeCase):
+class WithPebble(AcmeCase, ServiceCase):
     def new_authority(self):
         return Pebble(self.dns.settings()["dns.servers"], self.port)
 
@@ -165,6 +166,18 @@ class WithPebble(AcmeCase):
         self.await_error(server, HOST, "the validation failed, connection: ")
         self.assertEqual(metrics(server, "pillarbox_acme_orders_total")['{result="failed"}'], 1)
 
+    def test_setup_leads_to_a_certificate(self):
+        self.prepare(self.authority.settings(self.port))
+        for key in ("hostname", "tls.certificate", "tls.key", "acme.directory", "acme.contact"):
+            del self.server.settings[key]
+        self.write()
+        self.serve("all", env={"PILLARBOX_DNS_SERVERS": self.dns.settings()["dns.servers"]})
+        r = run("setup", "example.test", "--config", self.file, "--acme", "me@example.test", "--acme-directory", self.authority.url + "/dir")
+        self.assertEqual(r.returncode, 0, r.stdout + r.stderr)
+        self.assertEqual(self.await_shown(self.server, HOST), self.shown(self.server, None))
+        self.await_shown(self.server, "imap.example.test")
+        self.server.stop()
+
 
 class Guards(AcmeCase):
     def test_nothing_is_asked_and_nothing_listens_while_it_is_off(self):
@@ -225,6 +238,27 @@ class Guards(AcmeCase):
         self.assertEqual(server.processes[0].terminate(), 0)
         server.processes[0] = pillarbox.Process("storage", [server.program, "storage"] + storage, server.folder)
         self.await_shown(server, HOST)
+
+    def test_a_running_frontend_follows_a_directory_that_goes_back(self):
+        """It gets a snapshot of its cluster. A restored backup would be another cluster, which a running frontend ignores."""
+        name, later = "mail.a.here.test", "mail.later.here.test"
+        server = self.new_server({"acme.lease": "20 s", "acme.retry": "1 h"}, split=True).start()
+        snapshot = os.path.join(server.folder, "snapshot")
+
+        def without_storage(*command):
+            self.assertEqual(server.processes[0].terminate(), 0)
+            subprocess.run(command, check=True, timeout=60)
+            server.processes[0] = pillarbox.Process("storage", [server.program, "storage"] + server.options(), server.folder)
+        server.add_domain("a.here.test")
+        first = self.await_shown(server, name)
+        without_storage("cp", "-a", server.data, snapshot)
+        for domain in [f"d{i}.test" for i in range(10)] + ["later.here.test"]:  # so many that versions get far ahead
+            server.add_domain(domain)
+        self.await_shown(server, later)
+        without_storage("sh", "-c", 'rm -r "$1" && mv "$0" "$1"', snapshot, server.data)
+        eventually(lambda: not self.shown(server, later), "the later certificate goes")
+        server.ctl("certificate", "renew", name)
+        self.await_shown(server, name, other_than=first)
 
     def test_a_self_signed_file_yields(self):
         server = self.new_server()
