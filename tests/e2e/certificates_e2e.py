@@ -1,6 +1,8 @@
 #!/usr/bin/env python3
 """Certificates from files: many of them, what a reload finds, and what operators hear of their expiry."""
 
+import glob
+import os
 import pathlib
 import shutil
 import signal
@@ -83,6 +85,29 @@ class Files(unittest.TestCase):
         self.add("over-0001", "over.test")
         self.reload()
         eventually(lambda: metrics(self.server, EXPIRY)['{name="over.test"}'] > expiry['{name="soon.test"}'], "the metric follows")
+
+    def test_the_warning_is_repeated_after_a_day_and_not_before(self):
+        library = glob.glob("/usr/lib/*/faketime/libfaketimeMT.so.1")
+        if not library:
+            self.skipTest("not installed: libfaketime")
+        clock = self.live.parent / "clock"
+
+        def warnings_at(hours):
+            """A new certificate in the metric shows that the server has looked."""
+            clock.with_suffix(".new").write_text(f"+{hours}h\n")
+            clock.with_suffix(".new").replace(clock)
+            self.add(f"at{hours}", f"at{hours}.test")
+            self.reload()
+            eventually(lambda: f'{{name="at{hours}.test"}}' in metrics(self.server, EXPIRY), "the server looks")
+            return [e["days_left"] for e in events(self.server, "tls.expiring") if e["name"] == "soon.test"]
+        self.add("soon", "soon.test", -80, 10.5)
+        clock.write_text("+0h\n")
+        self.server.environment = {"LD_PRELOAD": library[0], "FAKETIME_TIMESTAMP_FILE": str(clock), "FAKETIME_NO_CACHE": "1",
+                                   "ASAN_OPTIONS": os.environ.get("ASAN_OPTIONS", "") + ":verify_asan_link_order=0"}
+        self.server.start()
+        self.assertEqual(warnings_at(23), [10])
+        warnings_at(25)
+        self.assertEqual(warnings_at(26), [10, 9])
 
 
 if __name__ == "__main__":
