@@ -135,6 +135,13 @@ class Renames(Accounts):
         self.assertRegex(transact(self.submission(new), new, ["signed@far.test"], letter(new)), "^250 ")
         self.assertIn(b"d=xn--kln-sna.test", self.left_for("signed@far.test").data)
 
+    def test_a_domain_of_several_batches_moves_whole(self):
+        self.domain("many.test")
+        self.server.ctl("user", "add-many", "many.test", "510", stdin="pw\n")
+        self.assertIn("users moved: 510\n", self.ctl("domain", "rename", "many.test", "more.test", "--no-alias"))
+        self.assertEqual(self.names("more.test"), [f"u{i:04}@more.test" for i in range(1, 511)])
+        self.assertNotIn("many.test", self.ctl("domain", "list").split())
+
     def test_a_merge_names_every_conflict_and_changes_nothing(self):
         for name in ("from.test", "into.test"):
             self.domain(name)

@@ -1,4 +1,4 @@
-/* The new domain is added, users and aliases move there one by one and leave aliases behind, and what refers to them
+/* The new domain is added, users and aliases each move there and leave aliases behind, and what refers to them
  * follows. */
 #include <inttypes.h>
 #include <stdio.h>
@@ -10,6 +10,7 @@
 #include "deploy/program/ctl/ctl_list.h"
 #include "deploy/program/ctl/ctl_names.h"
 #include "deploy/program/ctl/ctl_nodes.h"
+#include "deploy/program/ctl/ctl_parallel.h"
 #include "deploy/program/ctl/ctl_rename.h"
 #include "deploy/program/ctl/ctl_setting.h"
 #include "proto/rpc/level.h"
@@ -17,6 +18,22 @@
 #define VERB "domain rename"
 #define USERS PB__READ_DIRECTORY_LIST__WHAT__ACCOUNTS
 #define ALIASES PB__READ_DIRECTORY_LIST__WHAT__ALIASES
+
+#define BATCH_MAX 200
+
+struct member {
+    char name[DIR_ADDRESS_BYTES_MAX + 1];
+    struct shard_id shard;
+    struct account_id account;
+};
+
+/* Users or aliases that get their step at the same time, so that their writes share commits. */
+struct batch {
+    ctl_step step;
+    struct member members[BATCH_MAX];
+    size_t n;
+    struct ctl_progress progress;
+};
 
 struct renaming {
     struct ctl_rename names;
@@ -27,6 +44,7 @@ struct renaming {
     uint64_t conflicts;
     uint64_t users;
     uint64_t aliases;
+    struct batch batch;
 };
 
 /* What the new domain has under the name of a user or alias of the old one. */
@@ -111,6 +129,42 @@ static enum err alias_check(struct ctl *c, const Pb__DirectoryItem *item, void *
     return OK;
 }
 
+/* --- batches --- */
+
+static enum err batch_run(struct ctl *c, struct renaming *r)
+{
+    size_t n = r->batch.n;
+    r->batch.n = 0;
+    TRY(ctl_parallel(c, VERB, CTL_CALLERS, n, r->batch.step, r));
+    ctl_progress_add(&r->batch.progress, n);
+    return OK;
+}
+
+static enum err batch_add(struct ctl *c, struct renaming *r, const Pb__DirectoryItem *item)
+{
+    struct member *m = &r->batch.members[r->batch.n++];
+    *m = (struct member){.shard = {item->shard}, .account = {item->account}};
+    snprintf(m->name, sizeof(m->name), "%s", item->name);
+    if (r->batch.n == BATCH_MAX) {
+        return batch_run(c, r);
+    }
+    return OK;
+}
+
+/* `choose` calls batch_add for those of the old domain that are to get the step. */
+static enum err batches_run(struct ctl *c, struct renaming *r, Pb__ReadDirectoryList__What what,
+                            enum err (*choose)(struct ctl *c, const Pb__DirectoryItem *item, void *user), ctl_step step)
+{
+    r->batch.step = step;
+    r->batch.progress = ctl_progress_begin(what == USERS ? "users moved" : "old addresses removed", 0);
+    enum err e = ctl_list_visit(c, what, r->old_domain, choose, r);
+    if (e == OK) {
+        e = batch_run(c, r);
+    }
+    ctl_progress_end(&r->batch.progress);
+    return e;
+}
+
 /* --- the steps --- */
 
 static enum err domain_set(struct ctl *c, const char *domain, bool remove)
@@ -135,14 +189,21 @@ static enum err settings_copy(struct ctl *c, const struct renaming *r)
     return OK;
 }
 
-static enum err user_move(struct ctl *c, const Pb__DirectoryItem *item, void *user)
+static enum err user_choose(struct ctl *c, const Pb__DirectoryItem *item, void *user)
 {
     struct renaming *r = user;
-    const char *name;
-    TRY(ctl_rename_address(c, &r->names, item->name, &name));
-    TRY(ctl_rename_in_directory(c, item->name, name, item->account));
     r->users++;
-    return ctl_rename_in_shard(c, name, (struct shard_id){item->shard}, (struct account_id){item->account});
+    return batch_add(c, r, item);
+}
+
+static enum err user_move(struct ctl *c, size_t i, void *user)
+{
+    const struct renaming *r = user;
+    const struct member *m = &r->batch.members[i];
+    const char *name;
+    TRY(ctl_rename_address(c, &r->names, m->name, &name));
+    TRY(ctl_rename_in_directory(c, m->name, name, m->account.v));
+    return ctl_rename_in_shard(c, name, m->shard, m->account);
 }
 
 /* The copy keeps the old targets, as the new ones may not be there yet. A catch-all cannot lead to another one, so it
@@ -173,15 +234,21 @@ static enum err alias_move(struct ctl *c, const Pb__DirectoryItem *item, void *u
 }
 
 /* Only what the rename has left: an alias that somebody has made meanwhile keeps the domain from being removed. */
-static enum err alias_drop(struct ctl *c, const Pb__DirectoryItem *item, void *user)
+static enum err leftover_choose(struct ctl *c, const Pb__DirectoryItem *item, void *user)
 {
-    const struct renaming *r = user;
+    struct renaming *r = user;
     const char *name;
     TRY(ctl_rename_address(c, &r->names, item->name, &name));
     if (item->name[0] != '@' && !has_moved(c, item, name)) {
         return OK;
     }
-    return ctl_alias_replace(c, item->name, &(struct ctl_targets){.n = 0}, NULL);
+    return batch_add(c, r, item);
+}
+
+static enum err leftover_drop(struct ctl *c, size_t i, void *user)
+{
+    const struct renaming *r = user;
+    return ctl_alias_replace(c, r->batch.members[i].name, &(struct ctl_targets){.n = 0}, NULL);
 }
 
 static enum err domain_rename(struct ctl *c, struct renaming *r)
@@ -200,12 +267,12 @@ static enum err domain_rename(struct ctl *c, struct renaming *r)
     r->begun = true;
     TRY(settings_copy(c, r));
     TRY(ctl_list_visit(c, ALIASES, r->old_domain, alias_move, r));
-    TRY(ctl_list_visit(c, USERS, r->old_domain, user_move, r));
+    TRY(batches_run(c, r, USERS, user_choose, user_move));
     TRY(ctl_rename_references(c, &r->names));
     if (r->names.keep_old) {
         return OK;
     }
-    TRY(ctl_list_visit(c, ALIASES, r->old_domain, alias_drop, r));
+    TRY(batches_run(c, r, ALIASES, leftover_choose, leftover_drop));
     ctl_audit(c, r->old_domain, arena_printf(&c->arena, "name=%s", r->old_domain), "");
     return domain_set(c, r->old_domain, true);
 }
