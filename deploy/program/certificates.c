@@ -95,6 +95,9 @@ enum err certificates_reload(struct certificates *all, const struct config *c, s
         return OK;
     }
     enum err e = files_read_again(all, c, why);
+    if (e == ERR_UNSUPPORTED) { /* no fault: the caller says which keys wait for a restart */
+        return e;
+    }
     if (e != OK) {
         log_error("tls.reload", "the old certificates stay in use", LOG_SLICE("why", buf_slice(why)));
         return e;

@@ -104,6 +104,7 @@ class Renames(Accounts):
         self.assertIn(f"{two} is a user already", self.fails(1, "user", "rename", one, two))
         self.assertIn("nobody@example.test: not found: there is no such user", self.fails(1, "user", "rename", "nobody@example.test", one))
         self.assertIn("one@far.test: not found: its domain is not ours", self.fails(1, "user", "rename", one, "one@far.test"))
+        self.assertIn("same address", self.fails(1, "user", "rename", one, one.upper()))
         self.ctl("alias", "add", "first@example.test", one)
         self.assertIn("no such user", self.fails(1, "user", "rename", "first@example.test", one))
         self.assertIn("no such domain", self.fails(1, "domain", "rename", "far.test", "near.test"))

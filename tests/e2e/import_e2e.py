@@ -187,6 +187,11 @@ class Runs(Import):
         self.until(ended, "the session under the old password goes on")
         self.assertEqual([c.noop()[0] for c in sessions[:2]], ["OK", "OK"])
 
+    def test_a_domain_is_not_taken_for_the_name_of_a_file(self):
+        self.server.ctl("domain", "add", "slip.test", "--no-dkim")
+        done = self.server.ctl("account", "export", "slip.test", check=False)
+        self.assertEqual((done.returncode, "--domain slip.test" in done.stderr), (2, True))
+
     def test_an_export_gives_an_empty_cluster_the_same_users(self):
         d = self.domain("köln.test")
         users = {f"=sum@{d}": ssha("pw"), f"o'neil@{d}": "{PLAIN}pw", f"-x@{d}": "{SHA}" + hashlib.sha1(b"pw").hexdigest()}

@@ -70,6 +70,7 @@ class Setup(ServiceCase):
         self.assertIn("by " + HOST, mail.stdout)
         self.assertIn(self.server.ctl("domain", "dns", "example.test").stdout, said)
         self.assertIn("._domainkey.example.test", said)
+        self.assertNotIn('"level":"error"', self.server.logs())
         key = f"{self.etc}/self-signed-{HOST}.key"
         self.assertEqual(os.stat(key).st_mode & 0o777, 0o600)
         self.assertEqual(self.text(), self.original.replace("key:   #", f'key: "{key}"   #')

@@ -218,6 +218,12 @@ static int account_export_run(struct ctl *c, int argc, char **argv)
         (domain != NULL && !ctl_domain_check("account export", domain))) {
         return CTL_USAGE;
     }
+    if (strchr(x.path, '.') != NULL && strchr(x.path, '/') == NULL && ctl_domain_find(c, x.path, &domain) == OK) {
+        fprintf(stderr,
+                "pillarbox ctl: account export: %s is a domain: say --domain %s, or ./%s for a file of that name\n",
+                x.path, x.path, x.path);
+        return CTL_USAGE;
+    }
     x.progress = ctl_progress_begin("users written", 0);
     enum err e = export_write(c, &x);
     ctl_progress_end(&x.progress);

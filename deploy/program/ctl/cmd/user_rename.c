@@ -85,6 +85,10 @@ static int user_rename_run(struct ctl *c, int argc, char **argv)
     if (!ctl_address_check(VERB, argv[0], false) || !ctl_address_check(VERB, argv[1], false)) {
         return 1;
     }
+    if (ctl_name_same(c, argv[0], argv[1])) {
+        fprintf(stderr, "pillarbox ctl: " VERB ": %s and %s are the same address\n", argv[0], argv[1]);
+        return 1;
+    }
     enum err e = user_rename(c, argv, &r);
     if (e != OK) {
         return user_rename_fail(&r, argv, e);
