@@ -132,7 +132,11 @@ class Forms(Ctl):
         if program is None:
             self.skipTest(why)
         help_before = subprocess.run([program, "ctl", "help"], capture_output=True, text=True, timeout=pillarbox.CTL_S).stdout
+        config = os.path.join(self.server.folder, "known.yaml")  # the server's own note has keys that the older program refuses
+        with open(config, "w") as f:
+            f.writelines(f"{key}: {json.dumps(value)}\n" for key, value in self.server.settings.items())
         for verb, argv in self.each(SHOWING + COUNTING):
+            argv = [*argv, "--config", config]
             usage = re.search(rf"(?m)^  {verb}( .*)?$", help_before)
             with self.subTest(verb):
                 if usage:
