@@ -2,7 +2,7 @@
 
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
-#include "replication/volume.h"
+#include "storage/mailbox/content.h"
 
 #define BODY_REPLY_MAX (192 * 1024)
 
@@ -21,8 +21,7 @@ enum err method_body_range(const struct store *s, const struct email_row *email,
         return OK;
     }
     uint32_t n = u32_min(u32_min(length, BODY_REPLY_MAX), email->body_bytes - offset);
-    return store_required(
-        repl_body_read(s->t, s->prefix, email->body_index, (uint16_t)email->body_ordinal, offset, n, out));
+    return content_read(s, email, offset, n, out);
 }
 
 enum err method_uids(ProtobufCBinaryData in, struct uidset *out)

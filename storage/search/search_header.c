@@ -1,4 +1,4 @@
-#include "replication/volume.h"
+#include "storage/mailbox/content.h"
 #include "storage/search/search_internal.h"
 
 /* A longer value is decoded in pieces that end at white space, so that hostile headers cost no memory. */
@@ -11,9 +11,7 @@ enum err search_read(const struct search *s, const struct search_message *m, uin
     if (off > m->email->body_bytes || n > m->email->body_bytes - off) {
         return ERR_CORRUPT; /* the record names bytes past the message's end */
     }
-    enum err e = repl_body_read(s->store->t, s->store->prefix, m->email->body_index, (uint16_t)m->email->body_ordinal,
-                                off, n, out);
-    return store_required(e);
+    return content_read(s->store, m->email, off, n, out);
 }
 
 static size_t piece_bytes(struct slice value)

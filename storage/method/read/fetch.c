@@ -2,8 +2,8 @@
  * for a page, texts are copied from the records. ERR_NOTFOUND, ERR_INVAL. */
 #include "proto/base/scope.h"
 #include "proto/rpc/fetch_columns.h"
-#include "replication/volume.h"
 #include "storage/mailbox/changes.h"
+#include "storage/mailbox/content.h"
 #include "storage/mailbox/email.h"
 #include "storage/method/read.h"
 
@@ -132,9 +132,7 @@ static enum err add_content(struct fetch *f, const struct email_row *email, uint
     if (n == 0) {
         return OK;
     }
-    enum err e = repl_body_read(f->store->t, f->store->prefix, email->body_index, (uint16_t)email->body_ordinal, 0, n,
-                                f->attach);
-    return store_required(e);
+    return content_read(f->store, email, 0, n, f->attach);
 }
 
 /* The columns that need the email's row or its record. */
