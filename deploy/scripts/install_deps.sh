@@ -7,13 +7,13 @@ set -euo pipefail
 want=${1:-build}
 build_pkgs=(build-essential cmake ninja-build ccache pkg-config liburing-dev liblmdb-dev libnng-dev libprotobuf-c-dev
   protobuf-c-compiler libraft-dev android-libboringssl-dev libutf8proc-dev libargon2-dev libcrypt-dev libidn2-dev
-  libyaml-dev libzstd-dev libc-ares-dev libjansson-dev ca-certificates openssl file)
+  libyaml-dev libzstd-dev liblz4-dev libc-ares-dev libjansson-dev ca-certificates openssl file)
 test_pkgs=(libgtest-dev clang clang-format clang-tidy llvm libclang-rt-14-dev git python3 curl swaks isync fetchmail
   libnet-ssleay-perl netcat-openbsd procps valgrind strace nbdkit libnbd-bin fuse3 e2fsprogs mount nftables faketime
   shellcheck flake8 mypy iproute2 msmtp python3-dkim python3-nacl knot knot-dnsutils knot-dnssecutils unbound dns-root-data postfix
   libsasl2-modules mandoc pebble debootstrap systemd systemd-container rspamd fail2ban python3-systemd prometheus
   php-common php-cgi roundcube-sqlite3 roundcube-core) # in this order, or apt takes Apache for Roundcube
-bench_pkgs=(dovecot-imapd dovecot-pop3d dovecot-lmtpd postfix python3)
+bench_pkgs=(dovecot-imapd dovecot-pop3d dovecot-lmtpd dovecot-fts-xapian postfix python3)
 
 as_root() {
   if [ "$(id -u)" = 0 ]; then

@@ -12,7 +12,7 @@
 #define PROTO_RPC_LEVEL_H
 
 #define LEVEL_FIRST 1
-#define LEVEL_NOW 5
+#define LEVEL_NOW 6
 
 /* What each level brought. A descriptor names the one that its operation needs, and apply compares an entry's level
  * with the one that changed a meaning. */
@@ -28,5 +28,9 @@
 #define LEVEL_QUEUE 4            /* the queue of mail that leaves, and the settings for it in the directory */
 #define LEVEL_ACCOUNTS 5         /* accounts are renamed, and brought back after their removal; default quotas */
 #define LEVEL_ACME 5             /* certificates, and what is needed to get them, in the directory */
+#define LEVEL_PACKED 6           /* records and bodies come compressed, and are stored so */
+#define LEVEL_SUMMARIES 6        /* a mailbox keeps its UIDs, the unseen and the deleted ones as runs */
+#define LEVEL_FOLDERS 6          /* 10,000 folders an account */
+#define LEVEL_TEXT_INDEX 6       /* an account can do without the full-text index */
 
 #endif /* PROTO_RPC_LEVEL_H */

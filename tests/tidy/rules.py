@@ -15,6 +15,7 @@ NODE = ["proto/", "replication/", "storage/apply/", "storage/directory/", "stora
 EDGES = {
     "proto/base/": ["proto/base/"],
     "proto/message/": ["proto/base/", "proto/message/"],
+    "proto/pack/": ["proto/base/", "proto/message/", "proto/pack/"],
     "proto/tls/": ["proto/base/", "proto/tls/"],
     "proto/rpc/": ["proto/base/", "proto/schema/", "proto/tls/", "proto/rpc/"],
     # The floors of replication, from the bottom. A group knows nothing of copies and of the volume that drives it.
@@ -67,7 +68,8 @@ OWNERS = [
     (r"yaml\.h", [r"deploy/program/"]),
     (r"(argon2|crypt)\.h", [r"frontend/session/"]),
     (r"utf8proc\.h", [r"proto/message/", r"storage/mailbox/name[^/]*$"]),  # case maps; NFC of mailbox names
-    (r"zstd\.h", [r"storage/backup/"]),
+    (r"zstd\.h", [r"proto/pack/", r"storage/backup/"]),
+    (r"(zdict|lz4|lz4hc)\.h", [r"proto/pack/"]),
     (r"iconv\.h", [r"proto/message/"]),
     (r"idn2\.h", [r"proto/message/", r"frontend/smtp/"]),
 ]
