@@ -21,6 +21,7 @@ if(PB_TESTS)
   set_tests_properties(bench_micro_smoke PROPERTIES LABELS quick TIMEOUT 120)
   # Counts the release build, which tests/run.sh makes beside this one.
   add_test(NAME bench_micro_check COMMAND ${Python3_EXECUTABLE} ${CMAKE_SOURCE_DIR}/bench/micro_check.py)
-  set_tests_properties(bench_micro_check PROPERTIES LABELS full TIMEOUT 300 SKIP_RETURN_CODE 77
+  add_test(NAME bench_growth COMMAND ${Python3_EXECUTABLE} ${CMAKE_SOURCE_DIR}/bench/growth.py)
+  set_tests_properties(bench_micro_check bench_growth PROPERTIES LABELS full TIMEOUT 300 SKIP_RETURN_CODE 77
     ENVIRONMENT PYTHONDONTWRITEBYTECODE=1)
 endif()

@@ -12,6 +12,7 @@ LOADS = [(re.compile(name), halves, seconds) for name, halves, seconds in (
     ("cluster_", 2, 90),
     ("package_service", 2, 150),
     ("tidy_clang", 4, 85),
+    ("bench_growth", 1, 40),
     ("e2e_hostile_", 3, 20),  # they measure how long others wait
     ("e2e_(postfix|fail2ban|prometheus)", 1, 45),
     ("e2e_", 1, 30),
