@@ -2,16 +2,18 @@
 """A whole cluster goes from an older version to this one under load, node by node: nodes_upgrade.py.
 
 Three nodes and two frontends of the older program (tests/support/older.py); each node is stopped by SIGTERM and started as the new program, one goes
-back meanwhile. Mail for other domains leaves all the time. Renames and default quotas are refused as long as one node is old, and work afterwards,
-also through an old frontend; then the old program is refused.
+back meanwhile. Mail for other domains leaves all the time. What needs the new level is refused as long as one node is old, and works afterwards;
+a large mail is half sent while the level rises; then the old program is refused.
 Every answer is kept, each message is there once, both frontends agree, and `ctl check` finds nothing on any node."""
 
+import imaplib
 import os
 import signal
 import smtplib
 import sys
 import time
 
+import mail
 import older
 from crash_load import address
 from nodes_rig import Rig, Watcher
@@ -20,9 +22,9 @@ from remote import Remote
 STOP_S = 15
 WAIT_S = 60
 SPARE = address("spare")  # nobody works with this account
-RENAMED = address("renamed")
 PASSWORD = "spare password"
 FRIEND = "friend@remote.test"
+INDEX_OFF = ("user", "index", SPARE, "off")
 
 
 def ended(pid):
@@ -35,7 +37,7 @@ def ended(pid):
 class Upgrade:
     def __init__(self, rig, old, new, remote):
         self.rig, self.old, self.new, self.remote = rig, old, new, remote
-        self.sender, self.letters = SPARE, 0
+        self.letters = 0
 
     def restart(self, c, n, program):
         pid = next(x["pid"] for x in c.status()["nodes"] if x["id"] == n)
@@ -55,7 +57,7 @@ class Upgrade:
 
     def common(self, c, zone):
         """What both versions know works whoever is there."""
-        assert "level    4 " in c.ctl("cluster", "status"), c.ctl("cluster", "status")
+        assert "level    5 " in c.ctl("cluster", "status"), c.ctl("cluster", "status")
         c.ctl("cluster", "replicas", "3")
         c.ctl("node", "zone", "3", zone)
         c.ctl("shard", "transfer", "1", "2")
@@ -65,13 +67,12 @@ class Upgrade:
     def mail_leaves(self, c, frontend):
         self.letters += 1
         with smtplib.SMTP("127.0.0.1", c.status()["frontends"][frontend]["submission"], "client.example.test", WAIT_S) as door:
-            door.login(self.sender, PASSWORD)
-            door.sendmail(self.sender, [FRIEND], f"From: {self.sender}\r\nSubject: letter {self.letters}\r\n\r\nHello.\r\n")
+            door.login(SPARE, PASSWORD)
+            door.sendmail(SPARE, [FRIEND], f"From: {SPARE}\r\nSubject: letter {self.letters}\r\n\r\nHello.\r\n")
         self.remote.wait_messages(self.letters, to=FRIEND)
 
     def not_yet(self, c):
-        assert "not yet" in self.refused(c, "user", "rename", SPARE, RENAMED)
-        assert "not yet" in self.refused(c, "domain", "default-quota", SPARE.split("@")[1], "1GiB")
+        assert "not yet" in self.refused(c, *INDEX_OFF)
 
     def one(self, c):
         self.restart(c, 1, self.new)
@@ -95,14 +96,21 @@ class Upgrade:
         c.wait_settled()
 
     def all(self, c):
+        octets = mail.made(1, 900000, "rising")
         self.restart(c, 3, self.new)
-        self.restart(c, 1, self.new)
-        deadline = time.monotonic() + WAIT_S
-        while "level    5 " not in c.ctl("cluster", "status"):
-            assert time.monotonic() < deadline, c.ctl("cluster", "status")
-            time.sleep(0.3)
-        c.ctl("user", "rename", SPARE, RENAMED)
-        self.sender = RENAMED
+        with imaplib.IMAP4("127.0.0.1", c.status()["frontends"][0]["imap"], WAIT_S) as imap:
+            imap.login(SPARE, PASSWORD)
+            imap.send(b"up APPEND INBOX {%d+}\r\n%s" % (len(octets), octets[:400000]))
+            self.restart(c, 1, self.new)
+            deadline = time.monotonic() + WAIT_S
+            while "level    6 " not in c.ctl("cluster", "status"):
+                assert time.monotonic() < deadline, c.ctl("cluster", "status")
+                time.sleep(0.3)
+            c.ctl(*INDEX_OFF)
+            imap.send(octets[400000:] + b"\r\n")
+            assert imap.readline().startswith(b"up OK")
+            imap.select("INBOX")
+            assert imap.fetch("1", "BODY.PEEK[]")[1][0][1] == octets
         assert "east@remote.test west@remote.test" in c.ctl("alias", "list")
 
     def frontend(self, c, i):

@@ -16,7 +16,6 @@ import unittest
 
 import case
 import dns_lab
-import older
 import pillarbox
 import ports
 from acme_lab import Pebble, Reply, Scripted, events, metrics, problem, served
@@ -223,13 +222,10 @@ class Guards(AcmeCase):
         self.assertGreater(before, 0)
         self.assertLess(calls() - before, 10 + 10 * (time.monotonic() - began), "a few a second, and ACME's own rounds")
 
-    def test_it_waits_for_an_older_storage_node_and_says_so(self):
-        program, why = older.build()
-        if program is None:
-            self.skipTest(why)
+    def test_it_waits_for_the_level_of_the_cluster_and_says_so(self):
         server = self.new_server(split=True)
         storage = [w for k, v in server.settings.items() if k == "data_dir" or k.startswith("storage.") for w in ("--set", f"{k}={v}")]
-        server.processes = [pillarbox.Process("storage", [program, "storage"] + storage, server.folder),
+        server.processes = [pillarbox.Process("storage", [server.program, "storage", "--set", "cluster.level_max=4"] + storage, server.folder),
                             pillarbox.Process("frontend", [server.program, "frontend"] + server.options(), server.folder)]
         server.wait_ready()
         eventually(lambda: events(server, "acme.waiting"), "it says that it waits")

@@ -365,7 +365,7 @@ class Older(Audited, unittest.TestCase):
         self.server.add_domain()
         self.server.add_user("alice")
 
-    def test_an_older_node_skips_the_words(self):
+    def test_an_older_node_serves_this_ctl(self):
         self.serve(self.older)
         self.server.ctl("user", "disable", A)
         self.server.ctl("backup", os.path.join(self.server.folder, "backup"))

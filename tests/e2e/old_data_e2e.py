@@ -80,13 +80,22 @@ class Level2(case.ServerCase):
         self.assertTrue(self.body_of(self.imap(ALICE, "Work"), 1).endswith(LARGE))
 
     def test_the_level_rises_and_mail_leaves(self) -> None:
-        wait_level(self.server, 5)
+        wait_level(self.server, 6)
         self.server.kill9()
         status, report = self.server.check()
         self.server.restart()
         self.assertEqual(status, 0, report)
         self.submission(ALICE).sendmail(ALICE, ["friend@remote.test"], f"From: {ALICE}\r\n".encode() + SMALL)
         self.remote.wait_messages(to="friend@remote.test")
+
+    def test_old_and_compressed_mail_lie_side_by_side(self) -> None:
+        wait_level(self.server, 6)
+        with self.imap(ALICE) as imap:
+            imap.append("Work", None, None, LARGE)
+        work = self.imap(ALICE, "Work")
+        self.assertEqual(self.uids(work, "UNSEEN", "BODY", '"of many"'), [1, 2])
+        self.assertTrue(self.body_of(work, 1).endswith(LARGE))
+        self.assertEqual(self.body_of(work, 2), LARGE)
 
     def test_the_user_can_be_renamed_removed_and_brought_back(self) -> None:
         self.server.ctl("user", "rename", ALICE, "anna@example.test", "--no-alias")
@@ -101,6 +110,10 @@ class Level3(Level2):
 
 class Level4(Level2):
     level = 4
+
+
+class Level5(Level2):
+    level = 5
 
 
 if __name__ == "__main__":

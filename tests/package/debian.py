@@ -28,17 +28,13 @@ def package():
 
 
 def older_package(deb, program):
-    """The same package with a lower version and another program, which may not know systemd and may load raft as a shared library."""
+    """The same package with a lower version and another program, which may load raft as a shared library."""
     tree, made = SCRATCH + "/older", SCRATCH + "/pillarbox_older.deb"
     output("dpkg-deb", "--raw-extract", deb, tree)
     output("strip", "-o", tree + "/usr/bin/pillarbox", program)
     for library in (word for word in output("ldd", program).split() if "/libraft.so" in word):
         if "libraft" not in output("dpkg-deb", "--field", deb, "Depends"):
             output("install", "-D", library, tree + "/usr/lib/" + os.path.basename(library))
-    drop_in = tree + "/usr/lib/systemd/system/pillarbox.service.d"
-    os.mkdir(drop_in)
-    with open(drop_in + "/older.conf", "w") as f:
-        f.write("[Service]\nType=exec\nWatchdogSec=0\n")
     output("sed", "-i", "s/^Version: .*/&~older/; s/^Depends: /&libuv1, liblz4-1, /", tree + "/DEBIAN/control")
     os.remove(tree + "/DEBIAN/md5sums")
     output("dpkg-deb", "-Znone", "--build", tree, made)
