@@ -1,0 +1,24 @@
+/* What compressing needs: the contexts of zstd and LZ4 and room for a result, about 2 MiB. A loop makes one when it
+ * starts and lends it to its sessions. No call that takes it blocks or yields, and none leaves anything in it for the
+ * next one. Not thread-safe. */
+#ifndef PROTO_PACK_ENCODER_H
+#define PROTO_PACK_ENCODER_H
+
+#include "proto/base/err.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+struct pack_encoder;
+
+/* ERR_NOMEM. */
+MUST_CHECK enum err pack_encoder_new(struct pack_encoder **out);
+/* Takes NULL. */
+void pack_encoder_free(struct pack_encoder *e);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* PROTO_PACK_ENCODER_H */
