@@ -1,6 +1,6 @@
 pb_library(pb_storage
   DIRS storage/mailbox storage/directory storage/queue storage/search storage/text storage/apply storage/method storage/dispatch
-  LINK pb_base pb_schema pb_message pb_rpc pb_replication pb_kv PkgConfig::UTF8PROC)
+  LINK pb_base pb_schema pb_message pb_pack pb_rpc pb_replication pb_kv PkgConfig::UTF8PROC)
 pb_table(pb_storage storage/apply/op storage_op storage_op)
 pb_table(pb_storage storage/method/read storage_method storage_method)
 # Offline verification: its own library, so that a node does not carry it.
