@@ -52,7 +52,7 @@ struct repl_fsm {
 struct proposal {
     struct queue_node node;
     uint64_t index;    /* the volume's own: of its entry, */
-    uint8_t piece[16]; /* and that entry's data when it is a chunk */
+    uint8_t piece[20]; /* and that entry's data when it is a chunk */
     uint32_t shard;
     bool grows;        /* refused with ERR_FULL above the watermark */
     struct slice data; /* must stay valid until done */
@@ -63,6 +63,9 @@ struct proposal {
      * Whatever else the state machine says (repl_fsm.staged). */
     uint64_t staged_index;
     uint64_t staged_offset;
+    /* != 0: the chunk is packed, and stands for so many bytes of the body (replication/log/body.h). Programs that do
+     * not know such chunks stop the shard at one: the proposer sees to it that there are none. */
+    uint32_t staged_raw_bytes;
     /* status OK: the entry is durable and applied, result is what apply produced (valid during the call). Otherwise it
      * was not logged (ERR_FULL, ERR_NOT_LEADER, ERR_OVERLOAD, ERR_LIMIT) or its fate is unknown (ERR_UNAVAILABLE: retry
      * with the same request id; leadership was lost). Must not call into the volume but for volume_leads,

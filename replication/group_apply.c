@@ -37,7 +37,7 @@ static enum err judge_chunk(struct group *g, struct kv_txn *t, const struct body
     enum err said = OK;
     TRY(body_piece_place(t, g->replica, piece, bytes, &adds, out_status));
     if (g->fsm.staged != NULL) {
-        said = g->fsm.staged(g->fsm.ctx, t, piece->staged, adds ? bytes : 0);
+        said = g->fsm.staged(g->fsm.ctx, t, piece->staged, adds ? repl_piece_span(bytes, piece->raw_bytes) : 0);
     }
     if (said == ERR_FULL || said == ERR_NOMEM || said == ERR_CORRUPT || said == ERR_IO) {
         return said;

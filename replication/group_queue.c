@@ -73,9 +73,9 @@ void group_entry_of(struct proposal *p, uint64_t index, uint64_t term, struct re
     out->head.data = p->data;
     out->body = p->body;
     if (p->staged_index != 0) {
-        const struct body_piece piece = {.staged = p->staged_index, .offset = p->staged_offset};
-        body_piece_put(&piece, p->piece);
+        const struct body_piece piece = {
+            .staged = p->staged_index, .offset = p->staged_offset, .raw_bytes = p->staged_raw_bytes};
         out->head.type = REPL_ENTRY_CHUNK;
-        out->head.data = slice_make(p->piece, sizeof(p->piece));
+        out->head.data = slice_make(p->piece, body_piece_put(&piece, p->piece));
     }
 }

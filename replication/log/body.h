@@ -1,6 +1,7 @@
 /* Bodies: bytes that travel with an entry, stored once in chunk rows of their own. A staged body is the entries that
  * brought it: each CHUNK entry's bytes are a body (its index, REPL_ORDINAL_PIECE), and piece rows name them under the
- * index that the body was reserved with. */
+ * index that the body was reserved with. A packed piece stands for another number of bytes than it has: offsets and
+ * sizes of the body count those, and only the state machine knows how to unpack it. */
 #ifndef REPLICATION_LOG_BODY_H
 #define REPLICATION_LOG_BODY_H
 
@@ -16,9 +17,31 @@ extern "C" {
 
 /* --- for state machines and readers; prefix as from volume_state_prefix --- */
 
-/* Appends bytes [off, off + n) of body (index, ordinal) to out. ERR_NOTFOUND; ERR_CORRUPT: a checksum is wrong. */
+/* Appends bytes [off, off + n) of body (index, ordinal) to out. ERR_NOTFOUND; ERR_CORRUPT: a checksum is wrong;
+ * ERR_UNSUPPORTED: some of them lie in a packed piece. */
 MUST_CHECK enum err repl_body_read(struct kv_txn *t, const uint8_t prefix[5], uint64_t index, uint16_t ordinal,
                                    uint64_t off, size_t n, struct buf *out);
+/* The first chunk of a body that is not staged, where it lies in the store: all of the body, if it is shorter than
+ * REPL_BODY_CHUNK_DATA. ERR_NOTFOUND, ERR_CORRUPT. */
+MUST_CHECK enum err repl_body_first_chunk(struct kv_txn *t, const uint8_t prefix[5], uint64_t index, uint16_t ordinal,
+                                          struct slice *out);
+
+/* A piece of a staged body. Its bytes are body (index, REPL_ORDINAL_PIECE). */
+struct repl_piece {
+    uint64_t offset; /* within the staged body */
+    uint64_t index;
+    uint32_t bytes;
+    uint32_t raw_bytes; /* that a packed piece stands for; 0: it is plain */
+};
+/* How many bytes of the staged body a piece is. */
+static inline uint32_t repl_piece_span(uint32_t bytes, uint32_t raw_bytes)
+{
+    return raw_bytes != 0 ? raw_bytes : bytes;
+}
+/* The piece that holds byte `offset` of a staged body. ERR_NOTFOUND: the body is shorter, or not a staged one.
+ * ERR_CORRUPT. */
+MUST_CHECK enum err repl_body_piece(struct kv_txn *t, const uint8_t prefix[5], uint64_t staged, uint64_t offset,
+                                    struct repl_piece *out);
 /* Marks a body dead. Apply calls it, inside the turn's transaction; the chunks are deleted once the log and the
  * retention allow. */
 MUST_CHECK enum err repl_body_kill(struct kv_txn *t, const uint8_t prefix[5], uint64_t index, uint16_t ordinal,
@@ -48,13 +71,16 @@ MUST_CHECK enum err body_is_dead(struct kv_txn *t, uint32_t replica, uint64_t in
 /* The data of a chunk row. ERR_CORRUPT: checksum, place or size. */
 MUST_CHECK enum err body_chunk_decode(struct slice key, struct slice row, struct slice *out_data);
 
-/* The data of a CHUNK entry, 16 bytes: whose bytes these are. */
+/* The data of a CHUNK entry: whose bytes these are. 16 bytes, or 20 for a packed piece. */
 struct body_piece {
     uint64_t staged; /* index of the reservation */
     uint64_t offset;
+    uint32_t raw_bytes; /* as in repl_piece */
 };
 #define BODY_PIECE_BYTES 16
-void body_piece_put(const struct body_piece *p, uint8_t out[BODY_PIECE_BYTES]);
+#define BODY_PIECE_BYTES_MAX 20
+/* Returns how many bytes it wrote. */
+size_t body_piece_put(const struct body_piece *p, uint8_t out[BODY_PIECE_BYTES_MAX]);
 MUST_CHECK enum err body_piece_get(struct slice data, struct body_piece *out);
 /* Where a CHUNK entry's bytes belong: *out_adds when they continue the body. *out_status: OK (they do, or repeat a
  * piece that is there), ERR_INVAL (a gap, or it overlaps), ERR_STALE (the body is dead). */
@@ -65,12 +91,8 @@ MUST_CHECK enum err body_piece_place(struct kv_txn *t, uint32_t replica, const s
  */
 MUST_CHECK enum err body_piece_store(struct kv_txn *t, uint32_t replica, uint64_t index, const struct body_piece *p,
                                      uint32_t bytes);
-/* The fields of a piece row. ERR_CORRUPT. */
-struct body_piece_row {
-    uint64_t index;
-    uint32_t bytes;
-};
-MUST_CHECK enum err body_piece_row_decode(struct slice key, struct slice row, struct body_piece_row *out);
+/* ERR_CORRUPT. */
+MUST_CHECK enum err body_piece_row_decode(struct slice key, struct slice row, struct repl_piece *out);
 
 /* Bodies killed by this thread since the process started: tells a volume that an apply made work for the purge. */
 uint64_t body_kills(void);

@@ -42,6 +42,15 @@ enum err body_chunk_decode(struct slice key, struct slice row, struct slice *out
     return OK;
 }
 
+enum err repl_body_first_chunk(struct kv_txn *t, const uint8_t prefix[5], uint64_t index, uint16_t ordinal,
+                               struct slice *out)
+{
+    struct repl_key k = key_chunk(get_be32(prefix), index, ordinal, 0);
+    struct slice row;
+    TRY(kv_get(t, key_slice(&k), &row));
+    return body_chunk_decode(key_slice(&k), row, out);
+}
+
 /* Appends the part of one chunk that lies in [from, to) of the body. */
 static enum err read_chunk(struct slice key, struct slice row, uint64_t chunk_off, uint64_t from, uint64_t to,
                            struct buf *out)

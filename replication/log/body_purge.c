@@ -18,7 +18,7 @@ static enum err purge_pieces(struct kv_cursor *c, uint32_t replica, uint64_t sta
     struct row_walk w = {.c = c, .replica = replica, .letter = 'P'};
     *out_done = false;
     while (*rows_left > 0) {
-        struct body_piece_row piece;
+        struct repl_piece piece;
         TRY(row_walk_seek(&w, &from));
         if (!w.more || !body_piece_is_of(w.key, replica, staged)) {
             *out_done = true;

@@ -152,7 +152,7 @@ static void check_range(struct walk *w, struct slice key, struct slice row)
 /* A piece row and the bytes that it names. */
 static enum err check_piece(struct walk *w, struct slice key, struct slice row)
 {
-    struct body_piece_row piece;
+    struct repl_piece piece;
     uint8_t prefix[5];
     uint64_t bytes = 0;
     w->replica.piece_rows++;
