@@ -94,7 +94,7 @@ enum err delivery_prepare(struct op_context *ox, const Pb__OpDeliver *req, struc
     }
     accounts[n] = ox->head.account.v;
     TRY(check_handoffs(ox, req));
-    return op_mail_check(ox, req->body, req->record, accounts, n + 1, &d->mail);
+    return op_mail_check(ox, OP_MAIL_REQUEST(req), accounts, n + 1, &d->mail);
 }
 
 /* The mailbox asked for, or INBOX. */

@@ -22,6 +22,14 @@ enum err handoff_decode(struct slice value, struct handoff_head *out, struct sli
     return OK;
 }
 
+struct body_ref handoff_body(const struct handoff_head *head)
+{
+    return (struct body_ref){.index = head->body_index,
+                             .ordinal = (uint16_t)head->body_ordinal,
+                             .blob = (head->flags & HANDOFF_BLOB) != 0,
+                             .bytes = head->body_bytes};
+}
+
 /* Adds the body to the head. */
 static enum err handoff_store(struct op_context *ox, struct shard_id to, struct handoff_head head,
                               const ProtobufCMessage *op, struct op_body *body)
@@ -31,6 +39,9 @@ static enum err handoff_store(struct op_context *ox, struct shard_id to, struct 
     head.body_index = body->ref.index;
     head.body_ordinal = body->ref.ordinal;
     head.body_bytes = body->ref.bytes;
+    if (body->ref.blob) {
+        head.flags |= HANDOFF_BLOB;
+    }
     ox->changed = true;
     TRY(op_body_use(ox, body));
     TRY(buf_append(&value, &head, sizeof(head)));
@@ -39,17 +50,19 @@ static enum err handoff_store(struct op_context *ox, struct shard_id to, struct 
     return store_put_long(&ox->store, &k, buf_slice(&value));
 }
 
-enum err handoff_put(struct op_context *ox, const Pb__OpDeliver *req, const Pb__Handoff *h, struct op_body *body)
+enum err handoff_put(struct op_context *ox, const Pb__OpDeliver *req, const Pb__Handoff *h, struct op_mail *mail)
 {
     Pb__OpDeliver op = PB__OP_DELIVER__INIT;
     Pb__BodySource source = PB__BODY_SOURCE__INIT;
     struct handoff_head head = {.entry_ms = ox->head.entry_ms, .recipients = (uint32_t)h->n_recipients};
     uint32_t first = 0;
-    source.size = body->ref.bytes;
+    source.size = mail->body.ref.bytes;
     op.body = &source;
     op.recipients = h->recipients;
     op.n_recipients = h->n_recipients;
-    op.record = req->record;
+    op.record = pb_bytes(mail->record);
+    op.packed = mail->packed;
+    op.threading = pb_bytes(mail->threading);
     op.reverse_path = req->reverse_path;
     op.handoff = true;
     if (ox->head.level >= LEVEL_COPIES_WAIT) {
@@ -57,18 +70,21 @@ enum err handoff_put(struct op_context *ox, const Pb__OpDeliver *req, const Pb__
         op.wait = &first; /* having any element says that the copy waits here already */
         op.n_wait = h->shard == ox->head.shard.v;
     }
-    return handoff_store(ox, (struct shard_id){h->shard}, head, &op.base, body);
+    return handoff_store(ox, (struct shard_id){h->shard}, head, &op.base, &mail->body);
 }
 
 enum err handoff_put_send(struct op_context *ox, Pb__OpSend op, struct shard_id to, uint64_t release_ms,
-                          struct op_body *body)
+                          struct op_mail *mail)
 {
     Pb__BodySource source = PB__BODY_SOURCE__INIT;
     struct handoff_head head = {
         .entry_ms = ox->head.entry_ms, .recipients = (uint32_t)op.n_recipients, .flags = HANDOFF_SEND};
     uint32_t first = 0;
-    source.size = body->ref.bytes;
+    source.size = mail->body.ref.bytes;
     op.body = &source;
+    op.record = pb_bytes(mail->record);
+    op.packed = mail->packed;
+    op.threading = pb_bytes(mail->threading);
     if (release_ms != 0) {
         head.entry_ms = release_ms;
         head.flags |= HANDOFF_POSTPONED;
@@ -76,5 +92,5 @@ enum err handoff_put_send(struct op_context *ox, Pb__OpSend op, struct shard_id 
         op.wait = &first;
         op.n_wait = 1;
     }
-    return handoff_store(ox, to, head, &op.base, body);
+    return handoff_store(ox, to, head, &op.base, &mail->body);
 }

@@ -17,6 +17,7 @@ extern "C" {
 
 #define HANDOFF_SEND 1u      /* the operation is an OpSend */
 #define HANDOFF_POSTPONED 2u /* entry_ms is the message's release: it is not delivered before */
+#define HANDOFF_BLOB 4u      /* the body is one, as PACKED_BODY of the operation says too */
 
 struct handoff_head {
     uint64_t entry_ms;
@@ -30,11 +31,12 @@ struct handoff_head {
 void handoff_key(struct key *k, const struct store *s, uint64_t index, struct shard_id to);
 /* Takes the body's reference. */
 MUST_CHECK enum err handoff_put(struct op_context *ox, const Pb__OpDeliver *req, const Pb__Handoff *h,
-                                struct op_body *body);
-/* The same for an OpSend, whose body and wait are set here. release_ms 0: at once. */
+                                struct op_mail *mail);
+/* The same for an OpSend, whose body, record and wait are set here. release_ms 0: at once. */
 MUST_CHECK enum err handoff_put_send(struct op_context *ox, Pb__OpSend op, struct shard_id to, uint64_t release_ms,
-                                     struct op_body *body);
+                                     struct op_mail *mail);
 MUST_CHECK enum err handoff_decode(struct slice value, struct handoff_head *out, struct slice *out_op);
+struct body_ref handoff_body(const struct handoff_head *head);
 
 #ifdef __cplusplus
 }

@@ -77,9 +77,7 @@ static enum err load_handoff(const struct store *s, struct handoff_due *io, stru
     TRY(handoff_decode(buf_slice(&value), &head, &packed));
     TRY(buf_append_slice(op, packed));
     io->entry_ms = head.entry_ms;
-    io->body_index = head.body_index;
-    io->body_ordinal = (uint16_t)head.body_ordinal;
-    io->body_bytes = head.body_bytes;
+    io->body = handoff_body(&head);
     io->recipients = head.recipients;
     io->method = (head.flags & HANDOFF_SEND) != 0 ? METHOD_SEND : METHOD_DELIVER;
     io->postponed = (head.flags & HANDOFF_POSTPONED) != 0;

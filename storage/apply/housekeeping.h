@@ -7,6 +7,7 @@
 #include "proto/base/id.h"
 #include "proto/base/kv.h"
 #include "proto/rpc/method.h"
+#include "storage/mailbox/row.h"
 
 #ifdef __cplusplus
 extern "C" {
@@ -15,18 +16,16 @@ extern "C" {
 struct handoff_due {
     uint64_t index; /* of the entry that made it; with `to` its name */
     struct shard_id to;
-    uint64_t entry_ms;   /* when it was made */
-    uint64_t body_index; /* repl_body_read(index, ordinal) */
-    uint16_t body_ordinal;
-    uint32_t body_bytes;
+    uint64_t entry_ms;    /* when it was made */
+    struct body_ref body; /* storage/mailbox/content.h passes it on */
     uint32_t recipients;
     enum method method; /* DELIVER or SEND. A SEND is tried until it succeeds: it turns refusals into notices itself */
     bool postponed;     /* it must not be delivered before entry_ms */
 };
 
 /* The first handoff after (index, to); (0, 0) begins. op gets the packed request for the target shard (its body's
- * staged_index is 0: attach the body, or stage it there and set it). ERR_NOTFOUND: none. When it is delivered or
- * finally refused, propose OpHandoffDone{index, to}. */
+ * staged_index is 0: attach the body, or stage it there, set the index and clear PACKED_BODY). ERR_NOTFOUND: none. When
+ * it is delivered or finally refused, propose OpHandoffDone{index, to}. */
 MUST_CHECK enum err housekeeping_handoff_next(struct kv_txn *t, const uint8_t prefix[5], uint64_t index,
                                               struct shard_id to, struct handoff_due *out, struct buf *op);
 /* The request id that every attempt of a handoff must carry, so that it is delivered once. `from` is the shard that

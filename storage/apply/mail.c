@@ -1,12 +1,18 @@
+#include "proto/pack/blob.h"
 #include "storage/apply/op.h"
 #include "storage/apply/staging.h"
 
 /* A parser that keeps its limits makes no larger record. */
 #define RECORD_BYTES_MAX MESSAGE_RECORD_MAX
 
+_Static_assert(PACKED_RECORD == PB__PACKED__PACKED_RECORD && PACKED_BODY == PB__PACKED__PACKED_BODY,
+               "rows keep the bits of requests");
+_Static_assert(PACK_BLOB_RAW_MAX == BODY_INLINE_MAX, "a body that is not staged fits into one blob");
+
 static enum err check_attachment(struct op_context *ox, uint32_t size, struct op_body *out)
 {
-    if (size == 0 || size != ox->body_bytes || size > BODY_INLINE_MAX) {
+    bool fits = out->ref.blob ? ox->body_bytes > 0 && ox->body_bytes <= PACK_BLOB_STORED_MAX : ox->body_bytes == size;
+    if (size == 0 || !fits || size > BODY_INLINE_MAX) {
         return ERR_INVAL;
     }
     out->ref.index = ox->pos.index;
@@ -25,7 +31,7 @@ static enum err check_staged(struct op_context *ox, const Pb__BodySource *source
     if (!mine) {
         return ERR_NOTFOUND;
     }
-    if (source->size == 0 || source->size != row.staged || ox->body_bytes != 0) {
+    if (source->size == 0 || source->size != row.staged || ox->body_bytes != 0 || out->ref.blob) {
         return ERR_INVAL;
     }
     out->ref.index = source->staged_index;
@@ -34,11 +40,18 @@ static enum err check_staged(struct op_context *ox, const Pb__BodySource *source
     return OK;
 }
 
+/* A packed record is only bytes here. */
+static enum err check_threading(struct slice threading, struct op_mail *out)
+{
+    if (out->record.n == 0 || (threading.n > 0 && pack_threading_parse(threading, &out->fields) != OK)) {
+        return ERR_INVAL;
+    }
+    out->threading = threading;
+    return OK;
+}
+
 static enum err check_record(struct slice record, uint32_t size, struct op_mail *out)
 {
-    if (record.n > RECORD_BYTES_MAX) {
-        return ERR_LIMIT;
-    }
     enum err e = msg_record_decode(record, &out->fields);
     if (e == ERR_CORRUPT) {
         return ERR_INVAL;
@@ -47,7 +60,6 @@ static enum err check_record(struct slice record, uint32_t size, struct op_mail 
     if (out->fields.size_bytes != size) {
         return ERR_INVAL;
     }
-    out->record = record;
     return OK;
 }
 
@@ -60,16 +72,26 @@ static enum err check_body(struct op_context *ox, const Pb__BodySource *source, 
     return check_staged(ox, source, accounts, n, out);
 }
 
-enum err op_mail_check(struct op_context *ox, const Pb__BodySource *source, ProtobufCBinaryData record,
-                       const uint64_t *accounts, size_t n_accounts, struct op_mail *out)
+enum err op_mail_check(struct op_context *ox, struct op_mail_request req, const uint64_t *accounts, size_t n_accounts,
+                       struct op_mail *out)
 {
-    if (source == NULL) {
+    if (ox->head.level < LEVEL_PACKED) {
+        req.packed = 0; /* programs of lower levels do not know the field */
+    }
+    if (req.body == NULL || (req.packed & ~PACKED_ALL) != 0) {
         return ERR_INVAL;
     }
-    memset(out, 0, sizeof(*out));
-    out->body.ref.bytes = source->size;
-    TRY(check_body(ox, source, accounts, n_accounts, &out->body));
-    return check_record(pb_slice(record), source->size, out);
+    *out = (struct op_mail){.body.ref = {.blob = (req.packed & PACKED_BODY) != 0, .bytes = req.body->size},
+                            .packed = (uint16_t)req.packed,
+                            .record = pb_slice(req.record)};
+    TRY(check_body(ox, req.body, accounts, n_accounts, &out->body));
+    if (out->record.n > RECORD_BYTES_MAX) {
+        return ERR_LIMIT;
+    }
+    if ((req.packed & PACKED_RECORD) != 0) {
+        return check_threading(pb_slice(req.threading), out);
+    }
+    return check_record(out->record, req.body->size, out);
 }
 
 enum err op_body_use(struct op_context *ox, struct op_body *b)
@@ -86,14 +108,21 @@ enum err op_body_use(struct op_context *ox, struct op_body *b)
     return OK;
 }
 
-static enum err email_add(struct op_context *ox, struct op_mail *mail, struct op_account *a, struct email_row *row,
-                          uint64_t *out_email)
+enum err op_mail_put(struct op_context *ox, struct op_mail *mail, struct account_id a, uint64_t email,
+                     struct email_row row)
 {
-    row->body_index = mail->body.ref.index;
-    row->body_ordinal = mail->body.ref.ordinal;
-    row->body_bytes = mail->body.ref.bytes;
+    row.body_index = mail->body.ref.index;
+    row.body_ordinal = mail->body.ref.ordinal;
+    row.body_bytes = mail->body.ref.bytes;
+    row.packed = mail->packed;
     TRY(op_body_use(ox, &mail->body));
-    TRY(email_put(&ox->store, a->id, a->row.next_email, row, mail->record));
+    return email_put(&ox->store, a, email, &row, mail->record);
+}
+
+static enum err email_add(struct op_context *ox, struct op_mail *mail, struct op_account *a,
+                          const struct email_row *row, uint64_t *out_email)
+{
+    TRY(op_mail_put(ox, mail, a->id, a->row.next_email, *row));
     *out_email = a->row.next_email++;
     a->dirty = true;
     return OK;

@@ -3,6 +3,7 @@
 #include "proto/base/hash.h"
 #include "proto/base/scope.h"
 #include "proto/rpc/flags.h"
+#include "replication/log/body.h"
 #include "storage/apply/mover_make.h"
 #include "storage/mailbox/secret.h"
 
@@ -281,6 +282,7 @@ enum err mover_next(struct mover *m, const struct store *source, uint64_t now_ms
     buf_reset(&out->op);
     buf_reset(&out->body);
     out->staged_index = 0;
+    out->staged_raw_bytes = 0;
     out->own_id = false;
     out->alone = true;
     TRY(mover_drive(m, source, &row, now_ms, out, out_next));
@@ -352,7 +354,7 @@ static bool request_answered(struct mover *m, const struct mover_request *r, str
     case METHOD_STAGE_BEGIN:
         return stage_answered(m, result);
     case METHOD_STAGE_CHUNK:
-        m->staged += r->body.len;
+        m->staged += repl_piece_span((uint32_t)r->body.len, r->staged_raw_bytes);
         return true;
     case METHOD_ARRIVE_END:
         m->ready = m->ready || r->how == PB__OP_ARRIVE_END__HOW__READY;

@@ -45,7 +45,7 @@ struct mover {
     uint64_t locked_ms; /* since when the fence waits for uploads; 0: it does not */
     uint64_t staged_index;
     uint64_t staged_email; /* whose body the reservation is for */
-    uint64_t staged;       /* bytes of it */
+    uint64_t staged;       /* octets of it */
 };
 
 struct mover_request {
@@ -57,8 +57,9 @@ struct mover_request {
     struct buf body;       /* its attachment */
     uint64_t staged_index; /* != 0: a chunk */
     uint64_t staged_offset;
-    bool alone;   /* nothing may be sent before it is answered */
-    uint32_t how; /* of OpArriveEnd */
+    uint32_t staged_raw_bytes; /* != 0: the chunk is a blob of so many octets */
+    bool alone;                /* nothing may be sent before it is answered */
+    uint32_t how;              /* of OpArriveEnd */
     uint8_t of[MOVE_ID_BYTES];
 };
 

@@ -3,7 +3,7 @@
 #include "proto/base/hash.h"
 #include "proto/base/scope.h"
 #include "proto/rpc/flags.h"
-#include "replication/volume.h"
+#include "storage/mailbox/content.h"
 #include "storage/mailbox/email.h"
 #include "storage/mailbox/pb.h"
 #include "storage/mailbox/secret.h"
@@ -51,33 +51,25 @@ static enum err stage_begin(const struct mover *m, const struct move_row *row, c
     return request_fill(m, destination(row), METHOD_STAGE_BEGIN, &op.base, out);
 }
 
-static enum err body_read(const struct store *s, const struct email_row *email, uint64_t off, uint64_t bytes,
-                          struct buf *out)
-{
-    return store_required(
-        repl_body_read(s->t, s->prefix, email->body_index, (uint16_t)email->body_ordinal, off, (size_t)bytes, out));
-}
-
 static enum err stage_chunk(const struct mover *m, const struct store *s, const struct move_row *row,
                             const struct email_row *email, struct mover_request *out)
 {
     Pb__OpStageChunk op = PB__OP_STAGE_CHUNK__INIT;
-    uint64_t left = email->body_bytes - m->staged;
+    TRY(content_chunk(s, email_body(email), m->staged, &out->body, &op.raw_bytes));
     op.account = m->account.v;
     op.staged_index = m->staged_index;
     op.offset = (uint32_t)m->staged;
     out->staged_index = m->staged_index;
     out->staged_offset = m->staged;
-    TRY(body_read(s, email, m->staged, left < STAGE_CHUNK_BYTES ? left : STAGE_CHUNK_BYTES, &out->body));
+    out->staged_raw_bytes = op.raw_bytes;
     return request_fill(m, destination(row), METHOD_STAGE_CHUNK, &op.base, out);
 }
 
-static enum err email_op(const struct mover *m, const struct store *s, const struct move_row *row, uint64_t number,
+static enum err email_op(const struct mover *m, const struct move_row *row, uint64_t number,
                          const struct email_row *email, struct slice record, struct mover_request *out)
 {
     Pb__OpArriveEmail op = PB__OP_ARRIVE_EMAIL__INIT;
     Pb__BodySource source = PB__BODY_SOURCE__INIT;
-    bool large = email->body_bytes > BODY_INLINE_MAX;
     op.account = m->account.v;
     op.id = id_of(m);
     op.after = m->email;
@@ -85,11 +77,8 @@ static enum err email_op(const struct mover *m, const struct store *s, const str
     op.row = pb_bytes(slice_make(email, sizeof(*email)));
     op.record = pb_bytes(record);
     source.size = email->body_bytes;
-    source.staged_index = large ? m->staged_index : 0;
+    source.staged_index = out->alone ? m->staged_index : 0;
     op.body = &source;
-    if (!large) {
-        TRY(body_read(s, email, 0, email->body_bytes, &out->body));
-    }
     return request_fill(m, destination(row), METHOD_ARRIVE_EMAIL, &op.base, out);
 }
 
@@ -98,17 +87,19 @@ enum err mover_make_email(const struct mover *m, const struct store *s, const st
 {
     struct email_row found;
     struct slice record;
+    bool attached;
     SCOPED(email_reader_close) struct email_reader reader = {.store = NULL};
     TRY(email_reader_open(&reader, s, m->account));
-    TRY(email_reader_get(&reader, email, &found, &record));
-    out->alone = found.body_bytes > BODY_INLINE_MAX;
+    TRY(email_reader_stored(&reader, email, &found, &record));
+    TRY(content_attachment(s, email_body(&found), &out->body, &attached));
+    out->alone = !attached;
     if (out->alone && m->staged_index == 0) {
         return stage_begin(m, row, &found, out);
     }
     if (out->alone && m->staged < found.body_bytes) {
         return stage_chunk(m, s, row, &found, out);
     }
-    return email_op(m, s, row, email, &found, record, out);
+    return email_op(m, row, email, &found, record, out);
 }
 
 /* The numbers of the next emails that are left. The last page reaches to the end of all numbers. */

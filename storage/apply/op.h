@@ -111,6 +111,10 @@ extern const struct storage_op *const storage_op_table[];
 /* NULL for a number no operation has. */
 const struct storage_op *storage_op_find(unsigned method);
 
+/* For level_of: the highest field number of a packed message. UINT32_MAX when it cannot be read: no client sends such a
+ * message. */
+uint32_t op_highest_field(struct slice message);
+
 /* Is it a failure of the store rather than a refusal? */
 bool op_error_is_fatal(enum err e);
 
@@ -182,14 +186,29 @@ struct op_body {
 
 struct op_mail {
     struct op_body body;
+    uint16_t packed; /* what is compressed, by the request and the entry's level */
     struct slice record;
-    struct msg_record fields;
+    struct slice threading;   /* empty unless the record is packed */
+    struct msg_record fields; /* of a packed record only the hashes for threads */
 };
 
-/* Checks source and record: ERR_INVAL (sizes do not fit, bad record), ERR_NOTFOUND (no such reservation of one of the
- * accounts), ERR_LIMIT. */
-MUST_CHECK enum err op_mail_check(struct op_context *ox, const Pb__BodySource *source, ProtobufCBinaryData record,
-                                  const uint64_t *accounts, size_t n_accounts, struct op_mail *out);
+/* The fields by which a request brings a mail. */
+struct op_mail_request {
+    const Pb__BodySource *body;
+    ProtobufCBinaryData record;
+    uint32_t packed;
+    ProtobufCBinaryData threading; /* may be empty: no hashes */
+};
+
+#define OP_MAIL_REQUEST(req) ((struct op_mail_request){(req)->body, (req)->record, (req)->packed, (req)->threading})
+
+/* Checks body and record, as far as that needs no codec (packed_check.h has the rest): ERR_INVAL (sizes do not fit, bad
+ * record), ERR_NOTFOUND (no such reservation of one of the accounts), ERR_LIMIT. */
+MUST_CHECK enum err op_mail_check(struct op_context *ox, struct op_mail_request req, const uint64_t *accounts,
+                                  size_t n_accounts, struct op_mail *out);
+/* Stores the mail as the email of this number, with a reference to the body. row: the ids and the threads. */
+MUST_CHECK enum err op_mail_put(struct op_context *ox, struct op_mail *mail, struct account_id a, uint64_t email,
+                                struct email_row row);
 /* Makes an email of the mail in an account, with a reference to the body. */
 MUST_CHECK enum err op_mail_email(struct op_context *ox, struct op_mail *mail, struct op_account *a,
                                   uint64_t *out_email, uint8_t out_emailid[16]);

@@ -78,8 +78,7 @@ bool storage_op_grows(unsigned method)
     return op == NULL || op->grows;
 }
 
-/* The highest field number of a packed message. UINT32_MAX when it cannot be read: no client sends such a message. */
-static uint32_t highest_field(struct slice message)
+uint32_t op_highest_field(struct slice message)
 {
     struct reader r = reader_make(message);
     uint64_t highest = 0;
@@ -115,7 +114,7 @@ uint8_t storage_op_level(unsigned method, struct slice request)
     if (op == NULL || op->level == 0) {
         return LEVEL_FIRST;
     }
-    if (op->level_field != 0 && highest_field(request) < op->level_field) {
+    if (op->level_field != 0 && op_highest_field(request) < op->level_field) {
         return LEVEL_FIRST;
     }
     return op->level;

@@ -7,13 +7,12 @@ static bool travels_to(const struct sending *s, size_t mail, uint32_t shard)
     return s->homes[mail].away == shard && s->req->mails[mail]->n_parcels > 0;
 }
 
-/* All but the body and the mails. */
+/* All but the body, the record and the mails. */
 static Pb__OpSend request_for(const struct op_context *ox, const struct sending *s, const Pb__Handoff *h)
 {
     Pb__OpSend op = PB__OP_SEND__INIT;
     op.recipients = h->recipients;
     op.n_recipients = h->n_recipients;
-    op.record = s->req->record;
     op.reverse_path = s->req->reverse_path;
     op.id = s->req->id;
     op.handoff = true;
@@ -40,13 +39,13 @@ static enum err put_send(struct op_context *ox, struct sending *s, const Pb__Han
             op.mails[op.n_mails++] = s->req->mails[i];
         }
     }
-    return handoff_put_send(ox, op, (struct shard_id){h->shard}, s->release_ms, &s->delivery.mail.body);
+    return handoff_put_send(ox, op, (struct shard_id){h->shard}, s->release_ms, &s->delivery.mail);
 }
 
 static enum err put_one(struct op_context *ox, struct sending *s, const Pb__Handoff *h)
 {
     if (s->req->n_mails == 0) { /* a DSN: nobody is told what becomes of it */
-        return handoff_put(ox, &s->local, h, &s->delivery.mail.body);
+        return handoff_put(ox, &s->local, h, &s->delivery.mail);
     }
     Pb__QueueMail **mails = arena_calloc(ox->arena, s->req->n_mails + 1, sizeof(*mails));
     if (mails == NULL) {

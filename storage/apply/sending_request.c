@@ -130,6 +130,8 @@ Pb__OpDeliver sending_local_part(const Pb__OpSend *req)
     op.n_recipients = req->n_recipients;
     op.body = req->body;
     op.record = req->record;
+    op.packed = req->packed;
+    op.threading = req->threading;
     op.reverse_path = req->reverse_path;
     op.handoffs = req->handoffs;
     op.n_handoffs = req->n_handoffs;

@@ -47,7 +47,6 @@ static enum err has_room(const struct stage_row *row, struct op_account *const p
     return OK;
 }
 
-/* All chunks but the last fill whole rows of the body, so that no chunk has to rewrite a row of the one before. */
 enum err stage_check_chunk(struct op_context *ox, uint64_t account, uint64_t index, uint32_t offset,
                            uint32_t chunk_bytes)
 {
@@ -57,9 +56,7 @@ enum err stage_check_chunk(struct op_context *ox, uint64_t account, uint64_t ind
     if (row.account != account) {
         return ERR_NOTFOUND;
     }
-    /* A chunk that does not end with a row is the last: the next one would begin within a row, which is refused. */
-    if (chunk_bytes == 0 || chunk_bytes > REPL_ENTRY_BYTES_MAX || offset % REPL_BODY_CHUNK_DATA != 0 ||
-        offset > row.staged) {
+    if (chunk_bytes == 0 || chunk_bytes > REPL_ENTRY_BYTES_MAX || offset > row.staged) {
         return ERR_INVAL;
     }
     if (offset < row.staged) {

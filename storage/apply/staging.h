@@ -2,7 +2,8 @@
  * replication's own that names it, so every replica at an index has the same bytes; the operation that uses the body
  * consumes the reservation. Unused ones are killed by OpStageAbort, or by OpPurge an hour after they were made. What
  * chunks have brought is budgeted per account and per shard; reserving costs nothing (a client that declares much and
- * sends little would keep out everybody else's mail), so reservations are counted as well. */
+ * sends little would keep out everybody else's mail), so reservations are counted as well. Offsets, sizes and budgets
+ * count octets of the mail, also where a chunk is a blob. */
 #ifndef STORAGE_APPLY_STAGING_H
 #define STORAGE_APPLY_STAGING_H
 

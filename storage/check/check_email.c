@@ -27,32 +27,34 @@ static enum err take_thread(struct check_account *a, uint64_t id, uint64_t subje
 static enum err take_body(struct check_account *a, const struct email_row *row, const struct key *prefix,
                           struct slice rest)
 {
-    struct counted *body = counts_get(&a->run->bodies, row->body_index, row->body_ordinal);
-    if (body == NULL) {
-        return ERR_NOMEM;
+    bool agrees;
+    TRY(check_body_take(a->run, email_body(row), &agrees));
+    if (!agrees) {
+        check_report_row(a->run, prefix, rest, "a body with two sizes or forms");
     }
-    body->refs++;
-    if (body->refs > 1 && body->value != row->body_bytes) {
-        check_report_row(a->run, prefix, rest, "a body with two sizes");
-    }
-    body->value = row->body_bytes;
     return OK;
 }
 
-static enum err read_email(struct email_walk *w, uint64_t email, struct email_row *out, struct msg_record *out_record)
+static enum err check_email_record(struct email_walk *w, const struct key *prefix, struct slice rest, uint64_t email)
 {
-    struct slice record;
-    TRY(email_reader_get(&w->reader, email, out, &record));
-    return msg_record_decode(record, out_record);
+    struct email_row row;
+    struct msg_record m;
+    bool found;
+    TRY(check_found(email_reader_record(&w->reader, email, PACK_NEED_ALL, &row, &m), &found));
+    if (!found) {
+        check_report_row(w->a->run, prefix, rest, "an email whose record cannot be read");
+    } else if (m.size_bytes != row.body_bytes) {
+        check_report_row(w->a->run, prefix, rest, "an email of another size than its record");
+    }
+    return OK;
 }
 
 static enum err check_email(struct email_walk *w, const struct key *prefix, struct slice rest, uint64_t email)
 {
     struct check_account *a = w->a;
     struct email_row row;
-    struct msg_record m;
     bool found;
-    TRY(check_found(read_email(w, email, &row, &m), &found));
+    TRY(check_found(email_reader_row(&w->reader, email, &row), &found));
     if (!found) {
         check_report_row(a->run, prefix, rest, "an email that cannot be read");
         return OK;
@@ -63,9 +65,10 @@ static enum err check_email(struct email_walk *w, const struct key *prefix, stru
     } else {
         refs->seen = true;
     }
-    if (m.size_bytes != row.body_bytes || (refs != NULL && refs->value != row.body_bytes)) {
-        check_report_row(a->run, prefix, rest, "an email of another size than its record or its messages");
+    if (refs != NULL && refs->value != row.body_bytes) {
+        check_report_row(a->run, prefix, rest, "an email of another size than its messages");
     }
+    TRY(check_email_record(w, prefix, rest, email));
     if (email >= a->row.next_email) {
         check_report_row(a->run, prefix, rest, "an email number that was not given out");
     }

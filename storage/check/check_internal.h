@@ -22,6 +22,7 @@ struct counted {
     uint32_t refs;
     bool seen;    /* its own row exists */
     bool counted; /* the row with its count exists */
+    bool blob;    /* of a body */
 };
 
 struct counts {
@@ -108,6 +109,8 @@ MUST_CHECK enum err check_queue_shard(struct check_run *r);
 MUST_CHECK enum err check_shard_rows(struct check_run *r);
 /* Traces, and the directory's counters of sent mail. */
 MUST_CHECK enum err check_traces(struct check_run *r);
+/* Counts a reference to a body. *out_agrees: it has the size and the form that the references before said. */
+MUST_CHECK enum err check_body_take(struct check_run *r, struct body_ref ref, bool *out_agrees);
 /* Counts of references to bodies, and the bodies. After everything that refers to bodies. */
 MUST_CHECK enum err check_bodies(struct check_run *r);
 

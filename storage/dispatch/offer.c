@@ -1,8 +1,8 @@
 #include "storage/dispatch/offer.h"
 
 #include "proto/base/mem.h"
-#include "replication/volume.h"
 #include "storage/dispatch/rows.h"
+#include "storage/mailbox/content.h"
 #include "storage/mailbox/email.h"
 #include "storage/mailbox/pb.h"
 #include "storage/queue/queued.h"
@@ -13,7 +13,11 @@ static enum err offer_read_body(struct offer *o, const struct store *s, struct p
 {
     struct email_row email;
     TRY(email_get(s, id.account, id.email, &email));
-    TRY(repl_body_read(s->t, s->prefix, email.body_index, (uint16_t)email.body_ordinal, 0, email.body_bytes, &o->body));
+    enum err e = content_read(s, &email, 0, email.body_bytes, &o->body);
+    if (e == ERR_CORRUPT) {
+        return OK; /* the relay asks for the body and fails with this parcel, instead of the queue standing still */
+    }
+    TRY(e);
     o->work.body = pb_bytes(buf_slice(&o->body));
     return OK;
 }

@@ -85,6 +85,14 @@ static void email_key(struct key *k, const struct store *s, struct account_id a,
     key_u64(k, email);
 }
 
+static uint32_t version_of(const struct email_row *row)
+{
+    if (row->packed != 0) {
+        return EMAIL_VERSION_PACKED;
+    }
+    return ROW_VERSION;
+}
+
 static enum err put_further_chunks(const struct store *s, const struct key *k, struct slice record)
 {
     uint8_t chunk = 1;
@@ -106,7 +114,7 @@ enum err email_put(const struct store *s, struct account_id a, uint64_t email, c
     email_key(&k, s, a, email);
     TRY(kv_reserve(s->t, key_slice(&k), sizeof(*row) + first.n, &p));
     struct email_row full = *row;
-    full.version = ROW_VERSION;
+    full.version = version_of(row);
     full.record_bytes = (uint32_t)record.n;
     memcpy(p, &full, sizeof(full));
     memcpy(p + sizeof(full), first.p, first.n);
@@ -134,7 +142,7 @@ static enum err email_decode(struct slice value, struct email_row *out)
     }
     memcpy(&row, value.p, sizeof(row));
     size_t first = row.record_bytes < FIRST_CHUNK_RECORD ? row.record_bytes : FIRST_CHUNK_RECORD;
-    if (row.version != ROW_VERSION || value.n != sizeof(row) + first || row.body_ordinal > UINT16_MAX ||
+    if (row.version != version_of(&row) || value.n != sizeof(row) + first || (row.packed & ~PACKED_ALL) != 0 ||
         row.record_bytes > (size_t)EMAIL_CHUNKS_MAX * KV_CHUNK_BYTES) {
         return ERR_CORRUPT;
     }
@@ -164,7 +172,7 @@ enum err email_drop_row(const struct store *s, struct account_id a, uint64_t ema
         key_u8(&piece, chunk++);
         TRY(store_del_must(s, &piece));
     }
-    return body_ref_drop(s, row.body_index, (uint16_t)row.body_ordinal, entry_ms);
+    return body_ref_drop(s, row.body_index, row.body_ordinal, entry_ms);
 }
 
 static enum err email_delete(const struct store *s, struct account_id a, uint64_t email, uint64_t entry_ms)
@@ -196,6 +204,8 @@ enum err email_reader_open(struct email_reader *r, const struct store *s, struct
     r->account = a;
     r->at = 0;
     buf_init(&r->long_record, (size_t)EMAIL_CHUNKS_MAX * KV_CHUNK_BYTES);
+    buf_init(&r->sections, PACK_RECORD_RAW_MAX);
+    buf_init(&r->plain, PACK_RECORD_RAW_MAX);
     key_account(&prefix, s, a, ACCOUNT_EMAILS);
     return scan_open(&r->scan, s, &prefix);
 }
@@ -204,6 +214,8 @@ void email_reader_close(struct email_reader *r)
 {
     scan_close(&r->scan);
     buf_fini(&r->long_record);
+    buf_fini(&r->sections);
+    buf_fini(&r->plain);
 }
 
 static bool is_first_chunk(struct slice rest, uint64_t email)
@@ -251,18 +263,58 @@ static enum err reader_assemble(struct email_reader *r, uint64_t email, struct s
     return OK;
 }
 
-enum err email_reader_get(struct email_reader *r, uint64_t email, struct email_row *out, struct slice *out_record)
+/* out_first: as much of the record as the first chunk holds. */
+static enum err reader_first(struct email_reader *r, uint64_t email, struct email_row *out, struct slice *out_first)
 {
     struct slice value;
     enum err e = reader_position(r, email, &value);
     r->at = 0;
     TRY(e);
     TRY(email_decode(value, out));
-    struct slice record = slice_sub(value, sizeof(*out), value.n);
+    *out_first = slice_sub(value, sizeof(*out), value.n);
+    r->at = email;
+    return OK;
+}
+
+enum err email_reader_row(struct email_reader *r, uint64_t email, struct email_row *out)
+{
+    struct slice first;
+    return reader_first(r, email, out, &first);
+}
+
+enum err email_reader_stored(struct email_reader *r, uint64_t email, struct email_row *out, struct slice *out_record)
+{
+    struct slice record;
+    TRY(reader_first(r, email, out, &record));
     if (out->record_bytes > record.n) {
+        r->at = 0; /* after a failure the cursor may stand anywhere */
         TRY(reader_assemble(r, email, record, out->record_bytes, &record));
+        r->at = email;
     }
     *out_record = record;
-    r->at = email;
+    return OK;
+}
+
+enum err email_reader_record(struct email_reader *r, uint64_t email, enum pack_need need, struct email_row *out,
+                             struct msg_record *out_record)
+{
+    struct slice stored;
+    TRY(email_reader_stored(r, email, out, &stored));
+    if ((out->packed & PACKED_RECORD) == 0) {
+        return msg_record_decode(stored, out_record);
+    }
+    return pack_record_unpack(stored, need, &r->sections, out_record);
+}
+
+enum err email_reader_get(struct email_reader *r, uint64_t email, struct email_row *out, struct slice *out_record)
+{
+    struct slice record;
+    TRY(email_reader_stored(r, email, out, &record));
+    if ((out->packed & PACKED_RECORD) != 0) {
+        buf_reset(&r->plain);
+        TRY(pack_record_expand(record, &r->sections, &r->plain));
+        record = buf_slice(&r->plain);
+    }
+    *out_record = record;
     return OK;
 }

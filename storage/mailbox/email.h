@@ -5,7 +5,7 @@
 #ifndef STORAGE_MAILBOX_EMAIL_H
 #define STORAGE_MAILBOX_EMAIL_H
 
-#include "proto/message/message.h"
+#include "proto/pack/record.h"
 #include "storage/mailbox/row.h"
 
 #ifdef __cplusplus
@@ -18,8 +18,8 @@ extern "C" {
 MUST_CHECK enum err body_ref_take(const struct store *s, uint64_t index, uint16_t ordinal);
 MUST_CHECK enum err body_ref_drop(const struct store *s, uint64_t index, uint16_t ordinal, uint64_t entry_ms);
 
-/* row: all but record_bytes and version is set by the caller. The email starts with one reference and holds one to its
- * body that the caller has accounted for. */
+/* row: all but record_bytes and version is set by the caller; record is in the form that row->packed says. The email
+ * starts with one reference and holds one to its body that the caller has accounted for. */
 MUST_CHECK enum err email_put(const struct store *s, struct account_id a, uint64_t email, const struct email_row *row,
                               struct slice record);
 MUST_CHECK enum err email_ref_take(const struct store *s, struct account_id a, uint64_t email);
@@ -39,12 +39,26 @@ struct email_reader {
     struct account_id account;
     struct scan scan;
     struct buf long_record; /* a record in several chunks is put together here */
+    struct buf sections;    /* of a packed record, decoded */
+    struct buf plain;       /* a packed record in the plain layout */
     uint64_t at;            /* email the cursor stands at, 0 = none */
 };
 
 MUST_CHECK enum err email_reader_open(struct email_reader *r, const struct store *s, struct account_id a);
 void email_reader_close(struct email_reader *r);
-/* record is valid until the next call (or write). ERR_CORRUPT when it is missing. */
+
+/* What these give is valid until the next call (or write). ERR_CORRUPT when the email is missing or damaged. */
+
+/* Only the fixed part. */
+MUST_CHECK enum err email_reader_row(struct email_reader *r, uint64_t email, struct email_row *out);
+/* With the record as it is stored. */
+MUST_CHECK enum err email_reader_stored(struct email_reader *r, uint64_t email, struct email_row *out,
+                                        struct slice *out_record);
+/* The next two call a codec, so apply must not use them. A record that was stored packed has no hashes for threads.
+ * With the sections of the record that are needed; a packed one is decoded no further. */
+MUST_CHECK enum err email_reader_record(struct email_reader *r, uint64_t email, enum pack_need need,
+                                        struct email_row *out, struct msg_record *out_record);
+/* With the whole record in the plain layout. */
 MUST_CHECK enum err email_reader_get(struct email_reader *r, uint64_t email, struct email_row *out,
                                      struct slice *out_record);
 

@@ -84,13 +84,21 @@ struct message_row {
     uint32_t line_end_bytes; /* that the message's last line lacks: POP3 adds them */
 };
 
+/* What of a mail is stored compressed (proto/pack). The numbers are those of the wire. */
+#define PACKED_RECORD 1u
+#define PACKED_BODY 2u /* the body is one blob. The pieces of a staged body each say what they are */
+#define PACKED_ALL (PACKED_RECORD | PACKED_BODY)
+
+#define EMAIL_VERSION_PACKED 2 /* of an email_row in which `packed` is not 0 */
+
 /* Before the message record in an email's first chunk. Never changes. */
 struct email_row {
     uint32_t version;
-    uint32_t record_bytes;
+    uint32_t record_bytes; /* as it is stored */
     uint64_t body_index;
-    uint32_t body_ordinal;
-    uint32_t body_bytes;
+    uint16_t body_ordinal;
+    uint16_t packed;     /* PACKED_RECORD, PACKED_BODY */
+    uint32_t body_bytes; /* octets of the mail */
     uint8_t emailid[16];
     uint8_t threadid[16];
     uint64_t thread_subject; /* the thread index rows that this email holds a reference to: */
@@ -101,8 +109,15 @@ struct email_row {
 struct body_ref {
     uint64_t index;
     uint16_t ordinal;
-    uint32_t bytes;
+    bool blob;      /* PACKED_BODY */
+    uint32_t bytes; /* octets of the mail */
 };
+
+static inline struct body_ref email_body(const struct email_row *row)
+{
+    struct body_ref body = {row->body_index, row->body_ordinal, (row->packed & PACKED_BODY) != 0, row->body_bytes};
+    return body;
+}
 
 #ifdef __cplusplus
 static_assert(sizeof(struct account_row) == 112 && sizeof(struct mailbox_row) == 104 &&

@@ -19,7 +19,7 @@ static enum err append_check(struct op_context *ox, const Pb__OpAppend *req, str
     struct slice *names;
     TRY(op_own_account(ox, req->account, &a));
     TRY(op_mailbox_named(ox, a, req->mailbox, &p->mailbox));
-    TRY(op_mail_check(ox, req->body, req->record, &req->account, 1, &p->mail));
+    TRY(op_mail_check(ox, OP_MAIL_REQUEST(req), &req->account, 1, &p->mail));
     if (line_end_bytes(ox, req) > 2) {
         return ERR_INVAL;
     }
@@ -65,6 +65,8 @@ STORAGE_OP(append) = {
     .method = METHOD_APPEND,
     .grows = true,
     .takes_body = true,
+    .level = LEVEL_PACKED,
+    .level_field = 10, /* packed, threading */
     .plan_bytes = sizeof(struct plan),
     .prepare = append_prepare,
     .commit = append_commit,

@@ -1,8 +1,9 @@
 /* OpArriveEmail: stores one email of an account that moves here, with its body, under the number that it has at the
- * source. An email that is here already is accepted and not stored again. The thread index travels as rows. ERR_STALE
- * (no such move, or an earlier email is missing), ERR_INVAL, ERR_LIMIT, ERR_NOTFOUND (reservation). */
-#include "storage/apply/op.h"
-#include "storage/mailbox/email.h"
+ * source. Record and body come as they are stored there, and the row says what is compressed. An email that is here
+ * already is accepted and not stored again. The thread index travels as rows. ERR_STALE (no such move, or an earlier
+ * email is missing), ERR_INVAL, ERR_LIMIT, ERR_NOTFOUND (reservation). */
+#include "proto/base/scope.h"
+#include "storage/apply/op_internal.h"
 #include "storage/mailbox/moving.h"
 
 struct plan {
@@ -29,7 +30,8 @@ static enum err arrive_email_prepare(struct op_context *ox, const void *request,
         return ERR_INVAL;
     }
     memcpy(&p->row, req->row.data, sizeof(p->row));
-    return op_mail_check(ox, req->body, req->record, &req->account, 1, &p->mail);
+    const struct op_mail_request mail = {.body = req->body, .record = req->record, .packed = p->row.packed};
+    return op_mail_check(ox, mail, &req->account, 1, &p->mail);
 }
 
 static enum err arrive_email_commit(struct op_context *ox, const void *request, void *plan, struct buf *result)
@@ -40,14 +42,29 @@ static enum err arrive_email_commit(struct op_context *ox, const void *request, 
     if (p->there) {
         return OK;
     }
-    p->row.body_index = p->mail.body.ref.index;
-    p->row.body_ordinal = p->mail.body.ref.ordinal;
-    p->row.body_bytes = p->mail.body.ref.bytes;
-    TRY(op_body_use(ox, &p->mail.body));
-    TRY(email_put(&ox->store, p->account->id, req->email, &p->row, p->mail.record));
+    TRY(op_mail_put(ox, &p->mail, p->account->id, req->email, p->row));
     p->arrival.last_email = req->email;
     p->arrival.emails++;
     return arrival_put(&ox->store, p->account->id, &p->arrival);
+}
+
+/* What cannot be read needs the newest level: older programs might read it otherwise. */
+static uint8_t arrive_email_level(struct slice request)
+{
+    ProtobufCMessage *m;
+    struct email_row row = {0};
+    SCOPED_ARENA(arena, OP_ARENA_BYTES);
+    if (pb_unpack(&pb__op_arrive_email__descriptor, request, &arena, &m) != OK) {
+        return LEVEL_NOW;
+    }
+    const Pb__OpArriveEmail *req = (const void *)m;
+    if (req->row.len == sizeof(row)) {
+        memcpy(&row, req->row.data, sizeof(row));
+    }
+    if (row.packed != 0) {
+        return LEVEL_PACKED;
+    }
+    return LEVEL_MOVES;
 }
 
 STORAGE_OP(arrive_email) = {
@@ -55,7 +72,7 @@ STORAGE_OP(arrive_email) = {
     .gate = OP_GATE_OPEN,
     .grows = true,
     .takes_body = true,
-    .level = LEVEL_MOVES,
+    .level_of = arrive_email_level,
     .plan_bytes = sizeof(struct plan),
     .prepare = arrive_email_prepare,
     .commit = arrive_email_commit,

@@ -37,7 +37,7 @@ static enum err deliver_commit(struct op_context *ox, const void *request, void 
     delivery_let_wait(ox, d);
     TRY(delivery_plan_handoffs(ox, d, 0));
     for (size_t i = 0; i < d->n_handoffs; i++) {
-        TRY(handoff_put(ox, req, d->handoffs[i], &d->mail.body));
+        TRY(handoff_put(ox, req, d->handoffs[i], &d->mail));
     }
     answer.recipients = d->statuses;
     answer.n_recipients = req->n_recipients;
@@ -51,13 +51,24 @@ static enum err deliver_commit(struct op_context *ox, const void *request, void 
     return pb_pack(&answer.base, result);
 }
 
+static uint8_t deliver_level(struct slice request)
+{
+    uint32_t field = op_highest_field(request);
+    if (field >= 9) { /* packed, threading */
+        return LEVEL_PACKED;
+    }
+    if (field >= 7) { /* wait, id */
+        return LEVEL_COPIES_WAIT;
+    }
+    return LEVEL_FIRST;
+}
+
 STORAGE_OP(deliver) = {
     .method = METHOD_DELIVER,
     .grows = true,
     .takes_body = true,
     .gate = OP_GATE_AWAY,
-    .level = LEVEL_COPIES_WAIT,
-    .level_field = 7, /* wait, id */
+    .level_of = deliver_level,
     .plan_bytes = sizeof(struct delivery),
     .prepare = deliver_prepare,
     .commit = deliver_commit,

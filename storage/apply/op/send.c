@@ -248,12 +248,20 @@ static enum err send_commit(struct op_context *ox, const void *request, void *pl
     return pb_pack(&s->answer.base, result);
 }
 
+static uint8_t send_level(struct slice request)
+{
+    if (op_highest_field(request) >= 14) { /* packed, threading */
+        return LEVEL_PACKED;
+    }
+    return LEVEL_QUEUE;
+}
+
 STORAGE_OP(send) = {
     .method = METHOD_SEND,
     .grows = true,
     .takes_body = true,
     .gate = OP_GATE_AWAY,
-    .level = LEVEL_QUEUE,
+    .level_of = send_level,
     .plan_bytes = sizeof(struct sending),
     .prepare = send_prepare,
     .commit = send_commit,

@@ -1,6 +1,7 @@
 /* OpStageChunk never becomes an operation's entry: after this check the leader proposes the chunk as an entry of
  * replication's own (deploy/docs/adr/0004), which asks again when it is applied (stage_charge). ERR_NOTFOUND
  * (reservation), ERR_INVAL (order, size), ERR_LIMIT. */
+#include "replication/log/body.h"
 #include "storage/apply/op.h"
 #include "storage/apply/staging.h"
 
@@ -11,7 +12,8 @@ static enum err stage_chunk_prepare(struct op_context *ox, const void *request, 
     if (!ox->precheck) {
         return ERR_UNSUPPORTED;
     }
-    return stage_check_chunk(ox, req->account, req->staged_index, req->offset, ox->body_bytes);
+    return stage_check_chunk(ox, req->account, req->staged_index, req->offset,
+                             repl_piece_span(ox->body_bytes, req->raw_bytes));
 }
 
 static enum err stage_chunk_commit(struct op_context *ox, const void *request, void *plan, struct buf *result)
@@ -27,6 +29,8 @@ STORAGE_OP(stage_chunk) = {
     .method = METHOD_STAGE_CHUNK,
     .grows = true,
     .takes_body = true,
+    .level = LEVEL_PACKED,
+    .level_field = 4,     /* raw_bytes */
     .gate = OP_GATE_OPEN, /* a reservation stays open wherever the account lives */
     .prepare = stage_chunk_prepare,
     .commit = stage_chunk_commit,

@@ -1,5 +1,6 @@
 /* ReadFetch: rows of a mailbox as columns, a page at a time. Nothing is allocated or parsed per row: columns have room
- * for a page, texts are copied from the records. ERR_NOTFOUND, ERR_INVAL. */
+ * for a page, texts are copied from the records, which are decoded only as far as the columns need. ERR_NOTFOUND,
+ * ERR_INVAL. */
 #include "proto/base/scope.h"
 #include "proto/rpc/fetch_columns.h"
 #include "storage/mailbox/changes.h"
@@ -74,13 +75,37 @@ static struct slice empty_if(bool empty, struct slice text)
     return empty ? slice_str("") : text;
 }
 
-/* The texts that were asked for of a record, in the order of their bits. */
-static enum err texts_of(struct fetch *f, struct slice record, struct slice out[RECORD_TEXTS], size_t *out_n)
+static enum pack_need need_of(uint32_t columns)
+{
+    if ((columns & (FETCH_COL_BODY | FETCH_COL_BODYSTRUCTURE)) != 0) {
+        return PACK_NEED_ALL;
+    }
+    if ((columns & FETCH_COL_HEADERS) != 0) {
+        return PACK_NEED_HEADERS;
+    }
+    return PACK_NEED_ENVELOPE;
+}
+
+/* out_record is set only for FETCH_COL_RECORD. */
+static enum err record_of(struct fetch *f, uint64_t email, struct email_row *out_row, struct slice *out_record,
+                          struct msg_record *out)
+{
+    if ((f->req->columns & FETCH_COL_RECORD) == 0) {
+        return email_reader_record(&f->emails, email, need_of(f->req->columns), out_row, out);
+    }
+    TRY(email_reader_get(&f->emails, email, out_row, out_record));
+    return msg_record_decode(*out_record, out);
+}
+
+/* An email's row, and the texts that were asked for of its record, in the order of their bits. */
+static enum err texts_of(struct fetch *f, uint64_t email, struct email_row *out_row, struct slice out[RECORD_TEXTS],
+                         size_t *out_n)
 {
     uint32_t columns = f->req->columns;
+    struct slice record = {0};
     struct msg_record m;
     size_t n = 0;
-    TRY(msg_record_decode(record, &m));
+    TRY(record_of(f, email, out_row, &record, &m));
     if ((columns & FETCH_COL_ENVELOPE) != 0) {
         TRY(envelope_of(f, &m, &out[n++]));
     }
@@ -140,13 +165,13 @@ static enum err add_email(struct fetch *f, const struct message_row *row)
 {
     uint32_t columns = f->req->columns;
     struct email_row email;
-    struct slice record;
     struct slice texts[RECORD_TEXTS];
     size_t n = 0;
     uint32_t content = 0;
-    TRY(email_reader_get(&f->emails, row->email, &email, &record));
     if ((columns & FETCH_COL_TEXT_MASK & ~FETCH_COL_CONTENT) != 0) {
-        TRY(texts_of(f, record, texts, &n));
+        TRY(texts_of(f, row->email, &email, texts, &n));
+    } else {
+        TRY(email_reader_row(&f->emails, row->email, &email));
     }
     if ((columns & FETCH_COL_CONTENT) != 0 && email.body_bytes <= FETCH_CONTENT_MAX) {
         content = email.body_bytes;

@@ -98,10 +98,8 @@ static enum err add_texts(struct page *p, const struct slice texts[3])
 static enum err add_row(struct page *p, const struct kept_key *at, const struct kept *kept)
 {
     struct email_row email;
-    struct slice record;
     struct msg_record m;
-    TRY(email_reader_get(&p->emails, kept->row.email, &email, &record));
-    TRY(msg_record_decode(record, &m));
+    TRY(email_reader_record(&p->emails, kept->row.email, PACK_NEED_HEADERS, &email, &m));
     const struct slice texts[3] = {kept->name, header_field(m.headers, "From"), header_field(m.headers, "Subject")};
     size_t bytes = ROW_BYTES + texts[0].n + texts[1].n + texts[2].n;
     if (p->rows == p->rows_max || bytes > p->budget) {

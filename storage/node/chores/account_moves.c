@@ -96,6 +96,7 @@ static void sent_propose(struct turn *t, struct sent *s)
                                  .body = buf_slice(&r->body),
                                  .staged_index = r->staged_index,
                                  .staged_offset = r->staged_offset,
+                                 .staged_raw_bytes = r->staged_raw_bytes,
                                  .remote_ms = t->row.state == MOVE_COPYING ? 0 : FENCED_REMOTE_MS};
     buf_reset(&s->result);
     metric_add(&metric_bytes, (int64_t)(r->op.len + r->body.len));

@@ -2,12 +2,13 @@
 
 #include "proto/base/bytes.h"
 #include "proto/base/kv_scope.h"
-#include "proto/base/minmax.h"
 #include "proto/rpc/flags.h"
 #include "proto/rpc/frame.h"
+#include "replication/log/body.h"
 #include "storage/apply/fsm.h"
 #include "storage/apply/handoff.h"
 #include "storage/apply/precheck.h"
+#include "storage/mailbox/content.h"
 #include "storage/mailbox/pb.h"
 
 #define OP_BYTES_MAX (512 * 1024)
@@ -46,11 +47,12 @@ static enum err pack(const ProtobufCMessage *m, struct buf *out)
     return pb_pack(m, out);
 }
 
-/* Whether another try may bring another answer. */
+/* Whether another try may bring another answer. ERR_UNSUPPORTED: the target's leader has not heard yet of the level at
+ * which the mail was accepted. */
 static bool temporary(enum err e)
 {
     return e == ERR_NOMEM || e == ERR_NOT_LEADER || e == ERR_UNAVAILABLE || e == ERR_TIMEOUT || e == ERR_FULL ||
-           e == ERR_IO || e == ERR_OVERLOAD || e == ERR_SHUTDOWN || e == ERR_CLOSED;
+           e == ERR_IO || e == ERR_OVERLOAD || e == ERR_SHUTDOWN || e == ERR_CLOSED || e == ERR_UNSUPPORTED;
 }
 
 /* A full mailbox may be emptied: the handoff is tried for a day, as a queue would. */
@@ -67,31 +69,42 @@ bool handoff_delivery_may_retry(const struct handoff_delivery *d, enum err e)
     return temporary(e) || (e == ERR_QUOTA && room_may_come(d));
 }
 
-static enum err body_read(struct handoff_delivery *d, uint64_t off, size_t bytes)
+static struct store store_of(const struct handoff_delivery *d, struct kv_txn *t)
+{
+    struct store s = {.t = t};
+    memcpy(s.prefix, d->prefix, sizeof(s.prefix));
+    return s;
+}
+
+static enum err chunk_read(struct handoff_delivery *d, uint64_t off, uint32_t *out_raw_bytes)
 {
     buf_reset(&d->body);
     SCOPED_TXN(t);
     TRY(kv_begin(d->by->node->kv, false, &t));
-    enum err e = repl_body_read(t, d->prefix, d->due.body_index, d->due.body_ordinal, off, bytes, &d->body);
-    return e == ERR_NOTFOUND ? ERR_CORRUPT : e;
+    const struct store s = store_of(d, t);
+    return content_chunk(&s, d->due.body, off, &d->body, out_raw_bytes);
 }
 
-static enum err stage_chunk(struct handoff_delivery *d, uint64_t account, uint64_t staged_index, uint64_t off)
+/* Sends the chunk that begins at *io_off, and moves that to its end. */
+static enum err stage_chunk(struct handoff_delivery *d, uint64_t account, uint64_t staged_index, uint64_t *io_off)
 {
-    TRY(body_read(d, off, u64_min(d->due.body_bytes - off, STAGE_CHUNK_BYTES)));
+    uint32_t raw_bytes;
+    TRY(chunk_read(d, *io_off, &raw_bytes));
     struct proposal_spec chunk = {.shard = d->due.to,
                                   .account = {account},
                                   .method = METHOD_STAGE_CHUNK,
                                   .staged_index = staged_index,
-                                  .staged_offset = off,
+                                  .staged_offset = *io_off,
+                                  .staged_raw_bytes = raw_bytes,
                                   .body = buf_slice(&d->body)};
+    *io_off += repl_piece_span((uint32_t)d->body.len, raw_bytes);
     return propose_and_wait(d->by, &chunk, NULL);
 }
 
 static enum err stage_chunks(struct handoff_delivery *d, uint64_t account, uint64_t staged_index)
 {
-    for (uint64_t off = 0; off < d->due.body_bytes; off += STAGE_CHUNK_BYTES) {
-        enum err e = stage_chunk(d, account, staged_index, off);
+    for (uint64_t off = 0; off < d->due.body.bytes;) {
+        enum err e = stage_chunk(d, account, staged_index, &off);
         if (e == ERR_NOTFOUND || e == ERR_STALE) {
             return ERR_UNAVAILABLE; /* the reservation has ended: the next attempt makes another one */
         }
@@ -108,9 +121,9 @@ static enum err stage_begin(struct handoff_delivery *d, uint64_t account, uint64
 {
     Pb__OpStageBegin begin = PB__OP_STAGE_BEGIN__INIT;
     begin.account = account;
-    begin.size = d->due.body_bytes;
+    begin.size = d->due.body.bytes;
     begin.away = true;                  /* a delivery goes on to an account that has moved */
-    begin.expected = d->due.body_bytes; /* a try every second must not write what cannot be kept */
+    begin.expected = d->due.body.bytes; /* a try every second must not write what cannot be kept */
     SCOPED_BUF(op, OP_BYTES_MAX);
     buf_reset(&d->result);
     TRY(pack(&begin.base, &op));
@@ -185,10 +198,9 @@ static enum err check_room(const struct handoff_delivery *d, Pb__Recipient *cons
     }
     SCOPED_TXN(t);
     TRY(kv_begin(d->by->node->kv, false, &t));
-    struct store s = {.t = t};
-    memcpy(s.prefix, d->prefix, sizeof(s.prefix));
+    const struct store s = store_of(d, t);
     for (size_t i = 0; i < n; i++) {
-        if (!lacks_room(&s, recipients[i]->account, d->due.body_bytes)) {
+        if (!lacks_room(&s, recipients[i]->account, d->due.body.bytes)) {
             return OK;
         }
     }
@@ -201,6 +213,7 @@ static enum err stage_for_deliver(struct handoff_delivery *d, Pb__OpDeliver *op,
         return ERR_CORRUPT;
     }
     TRY(check_room(d, op->recipients, op->n_recipients));
+    op->packed &= ~PACKED_BODY;
     return stage_body(d, op, &op->body->staged_index, out_refused);
 }
 
@@ -211,6 +224,7 @@ static enum err stage_for_send(struct handoff_delivery *d, Pb__OpSend *op)
         return ERR_CORRUPT;
     }
     TRY(check_room(d, op->recipients, op->n_recipients));
+    op->packed &= ~PACKED_BODY;
     TRY(stage_begin(d, 0, &op->body->staged_index));
     d->staged_index = op->body->staged_index;
     return stage_or_abort(d, 0, d->staged_index);
@@ -223,19 +237,22 @@ void handoff_delivery_unstage(struct handoff_delivery *d)
     }
 }
 
-static bool goes_attached(const struct handoff_delivery *d)
+/* Reads the body into d->body, if it can go as the operation's attachment. */
+static enum err body_attach(struct handoff_delivery *d, bool *out_attached)
 {
-    return d->due.body_bytes <= BODY_INLINE_MAX &&
-           d->op.len + d->due.body_bytes + FRAME_HEAD_ROOM <= RPC_FRAME_BYTES_MAX;
+    bool attached;
+    buf_reset(&d->body);
+    SCOPED_TXN(t);
+    TRY(kv_begin(d->by->node->kv, false, &t));
+    const struct store s = store_of(d, t);
+    TRY(content_attachment(&s, d->due.body, &d->body, &attached));
+    *out_attached = attached && d->op.len + d->body.len + FRAME_HEAD_ROOM <= RPC_FRAME_BYTES_MAX;
+    return OK;
 }
 
-/* Puts the body where the target's operation finds it: in d->body as the attachment, or staged, with the operation
- * packed anew. */
-static enum err body_prepare(struct handoff_delivery *d, bool *out_refused)
+/* Stages the body in the target, and packs the operation anew. A body that is one blob becomes one piece. */
+static enum err body_stage(struct handoff_delivery *d, bool *out_refused)
 {
-    if (goes_attached(d)) {
-        return body_read(d, 0, d->due.body_bytes);
-    }
     ProtobufCMessage *op;
     SCOPED_ARENA(arena, SIZE_MAX / 2);
     TRY(pb_unpack_stored(method_info(d->due.method)->request, buf_slice(&d->op), &arena, &op));
@@ -277,13 +294,16 @@ static enum err answered_before(struct handoff_delivery *d, const struct u128 *i
 enum err handoff_delivery_prepare(struct handoff_delivery *d, const struct u128 *id, bool *out_known)
 {
     bool refused = false;
-    if (!goes_attached(d)) {
-        TRY(answered_before(d, id, out_known, &d->step.status));
+    bool attached;
+    TRY(body_attach(d, &attached));
+    if (attached) {
+        return OK;
     }
+    TRY(answered_before(d, id, out_known, &d->step.status));
     if (*out_known) {
         return OK;
     }
-    enum err e = body_prepare(d, &refused);
+    enum err e = body_stage(d, &refused);
     buf_reset(&d->result);
     if (refused) {
         d->step.status = e;

@@ -97,8 +97,8 @@ static enum err batch_collect(struct batch *b, struct handoffs_walk *walk, struc
             continue;
         }
         b->n++;
-        if (d->due.body_bytes <= BODY_INLINE_MAX) { /* larger ones leave no copy here */
-            bytes += d->due.body_bytes;
+        if (d->due.body.bytes <= BODY_INLINE_MAX) { /* larger ones leave no copy here */
+            bytes += d->due.body.bytes;
         }
     }
     return OK;

@@ -76,6 +76,7 @@ static enum err chunk_pack(const struct proposal_spec *spec, uint8_t out[64], st
     op.account = spec->account.v;
     op.staged_index = spec->staged_index;
     op.offset = (uint32_t)spec->staged_offset;
+    op.raw_bytes = spec->staged_raw_bytes;
     size_t n = pb__op_stage_chunk__get_packed_size(&op);
     if (n > 64) {
         return ERR_LIMIT;

@@ -6,6 +6,7 @@
 #include "proto/base/scope.h"
 #include "proto/schema/op.pb-c.h"
 #include "storage/apply/fsm.h"
+#include "storage/apply/packed_check.h"
 #include "storage/apply/precheck.h"
 #include "storage/mailbox/row.h"
 #include "storage/node/cluster/forward.h"
@@ -61,6 +62,15 @@ static void refuse(struct rpc_request *r, enum err e)
 static bool level_allows(const struct proposer *p, unsigned method, struct slice op)
 {
     return storage_op_level(method, op) <= node_table_level(p->cluster->table);
+}
+
+/* What can be refused by the bytes of a request and the cluster's level alone. */
+static enum err check_bytes(const struct proposer *p, const struct rpc_request *r)
+{
+    if (!level_allows(p, r->head.method, r->meta)) {
+        return ERR_UNSUPPORTED;
+    }
+    return storage_packed_check(r->head.method, r->meta, r->attach);
 }
 
 /* Whether what an operation expunges can be brought back (deploy/docs/adr/0007). Not above the disk watermark. */
@@ -195,8 +205,9 @@ void propose_request(struct proposer *p, struct rpc_request *r)
         refuse(r, ERR_EXPIRED);
         return;
     }
-    if (!level_allows(p, r->head.method, r->meta)) {
-        refuse(r, ERR_UNSUPPORTED);
+    enum err e = check_bytes(p, r);
+    if (e != OK) {
+        refuse(r, e);
         return;
     }
     if (r->head.method == METHOD_CLUSTER_SET && has_field(r->meta, CLUSTER_FIELD_LEVEL)) {
@@ -229,12 +240,14 @@ bool propose_needs_check(const struct proposer *p, const struct rpc_request *r)
 
 static enum err chunk_write_new(struct proposer *p, struct rpc_request *r, struct node_write **out)
 {
+    TRY(check_bytes(p, r));
     Pb__OpStageChunk *op = pb__op_stage_chunk__unpack(NULL, r->meta.n, r->meta.p);
     if (op == NULL) {
         return ERR_CORRUPT;
     }
     uint64_t staged_index = op->staged_index;
     uint64_t staged_offset = op->offset;
+    uint32_t raw_bytes = op->raw_bytes;
     pb__op_stage_chunk__free_unpacked(op, NULL);
     struct node_write *w = write_new(p, 0, r->head.shard.v, r->head.method);
     if (w == NULL) {
@@ -242,6 +255,7 @@ static enum err chunk_write_new(struct proposer *p, struct rpc_request *r, struc
     }
     w->p.staged_index = staged_index;
     w->p.staged_offset = staged_offset;
+    w->p.staged_raw_bytes = raw_bytes;
     *out = w;
     return OK;
 }
@@ -320,6 +334,9 @@ enum err propose_own(struct proposer *p, const struct proposal_spec *spec)
     if (!spec->raises_level && !level_allows(p, spec->method, spec->op)) {
         return ERR_UNSUPPORTED;
     }
+    if (spec->staged_raw_bytes != 0 && node_table_level(p->cluster->table) < LEVEL_PACKED) {
+        return ERR_UNSUPPORTED; /* a chunk has no op that would say so */
+    }
     struct node_write *w = write_new(p, spec->op.n, spec->shard.v, spec->method);
     if (w == NULL) {
         return ERR_NOMEM;
@@ -334,6 +351,7 @@ enum err propose_own(struct proposer *p, const struct proposal_spec *spec)
     }
     w->p.staged_index = spec->staged_index;
     w->p.staged_offset = spec->staged_offset;
+    w->p.staged_raw_bytes = spec->staged_raw_bytes;
     w->p.body = spec->body;
     w->done = own_done;
     w->own_done = spec->done;

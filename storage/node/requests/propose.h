@@ -53,8 +53,9 @@ struct proposal_spec {
     struct slice body;     /* must stay until done */
     uint64_t staged_index; /* != 0: `body` is a chunk of it, and there is no op */
     uint64_t staged_offset;
-    bool raises_level;  /* of the cluster: all nodes were asked */
-    uint32_t remote_ms; /* how long another node is waited for; 0: 10 s */
+    uint32_t staged_raw_bytes; /* != 0: the chunk is a blob of so many octets */
+    bool raises_level;         /* of the cluster: all nodes were asked */
+    uint32_t remote_ms;        /* how long another node is waited for; 0: 10 s */
     /* On the volume's thread, with the operation's status and result bytes. */
     void (*done)(void *user, enum err status, struct slice result);
     void *user;

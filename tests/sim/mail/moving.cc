@@ -162,7 +162,7 @@ void Post::carry(cluster::Node *n, uint32_t shard, const struct store *s)
         m.carries[key] = now() + 20000; /* or until it is answered */
         struct buf body;
         buf_init(&body, SIZE_MAX / 2);
-        EXPECT_EQ(repl_body_read(s->t, s->prefix, due.body_index, due.body_ordinal, 0, due.body_bytes, &body), OK);
+        EXPECT_EQ(repl_body_read(s->t, s->prefix, due.body.index, due.body.ordinal, 0, due.body.bytes, &body), OK);
         CallRef c = own_call(n, due.to.v, due.method, 0, packed);
         struct u128 id = housekeeping_handoff_id({shard}, due.index, due.to);
         c->id.assign(reinterpret_cast<const char *>(id.b), sizeof(id.b));

@@ -52,7 +52,7 @@ void World::chores(struct kv_txn *t)
                 auto owed = model.shards[s].owed.find({due.index, due.to.v});
                 ASSERT_TRUE(owed != model.shards[s].owed.end()) << "a handoff that nobody owes";
                 c->content = owed->second.content;
-                EXPECT_EQ(due.body_bytes, c->content->body.size());
+                EXPECT_EQ(due.body.bytes, c->content->body.size());
             }
             carry_on(s, c, t);
         });
@@ -86,7 +86,7 @@ void World::carry_on(uint32_t shard, const std::shared_ptr<Carry> &c, struct kv_
     struct buf body;
     buf_init(&body, SIZE_MAX / 2);
     EXPECT_EQ(
-        repl_body_read(t, runs_[shard].prefix, c->due.body_index, c->due.body_ordinal, 0, c->due.body_bytes, &body),
+        repl_body_read(t, runs_[shard].prefix, c->due.body.index, c->due.body.ordinal, 0, c->due.body.bytes, &body),
         OK);
     EXPECT_TRUE(slice_eq(buf_slice(&body), slice_make(c->content->body.data(), c->content->body.size())))
         << "a handoff's body";
@@ -95,7 +95,7 @@ void World::carry_on(uint32_t shard, const std::shared_ptr<Carry> &c, struct kv_
     c->delivered = c->delivered || carried_before(shard, *c, t);
     if (c->delivered) {
         carry_done(shard, c);
-    } else if (c->due.body_bytes > INLINE_MAX && c->staged < c->due.body_bytes) {
+    } else if (c->due.body.bytes > INLINE_MAX && c->staged < c->due.body.bytes) {
         carry_stage(c);
     } else {
         carry_deliver(shard, c);
@@ -109,7 +109,7 @@ void World::carry_stage(const std::shared_ptr<Carry> &c)
     if (c->staged_index == 0) {
         Pb__OpStageBegin begin = PB__OP_STAGE_BEGIN__INIT;
         begin.account = account;
-        begin.size = c->due.body_bytes;
+        begin.size = c->due.body.bytes;
         begin.away = true;
         RequestRef r = request(c->due.to.v, METHOD_STAGE_BEGIN, account, &begin.base);
         r->internal = true;

@@ -248,7 +248,7 @@ TEST_F(Deliver, hands_off_to_other_shards_with_a_reference_of_their_own)
     ASSERT_EQ(OK, housekeeping_handoff_next(t, s.prefix, 0, {0}, &due, &packed_op));
     EXPECT_EQ(at, due.index);
     EXPECT_EQ(5u, due.to.v);
-    EXPECT_EQ(m.raw.size(), due.body_bytes);
+    EXPECT_EQ(m.raw.size(), due.body.bytes);
     EXPECT_EQ(ERR_NOTFOUND, housekeeping_handoff_next(t, s.prefix, due.index, due.to, &due, &packed_op));
     kv_abort(t);
     Pb__OpDeliver *forward = pb__op_deliver__unpack(nullptr, packed_op.len, buf_slice(&packed_op).p);

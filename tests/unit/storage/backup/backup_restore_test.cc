@@ -417,7 +417,7 @@ class Handoffs : public ::testing::Test
         buf_init(&body, 1 << 20);
         ASSERT_EQ(OK, kv_begin(a.s.kv, false, &t));
         ASSERT_EQ(OK, housekeeping_handoff_next(t, a.s.prefix, 0, {0}, &due, &op));
-        ASSERT_EQ(OK, repl_body_read(t, a.s.prefix, due.body_index, due.body_ordinal, 0, due.body_bytes, &body));
+        ASSERT_EQ(OK, repl_body_read(t, a.s.prefix, due.body.index, due.body.ordinal, 0, due.body.bytes, &body));
         kv_abort(t);
         struct u128 id = housekeeping_handoff_id({1}, due.index, {2});
         shard_test::Options o;
