@@ -132,6 +132,7 @@ void Node::submit(const Op &op)
     f->p.body = slice_make(f->op.body.data(), f->op.body.size());
     f->p.staged_index = op.staged_index;
     f->p.staged_offset = op.staged_offset;
+    f->p.staged_raw_bytes = op.staged_raw_bytes;
     f->p.done = done;
     queued.push_back(f);
 }

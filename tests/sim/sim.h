@@ -30,6 +30,7 @@ struct Op {
     std::string body;
     uint64_t staged_index = 0;
     uint64_t staged_offset = 0;
+    uint32_t staged_raw_bytes = 0;
     uint64_t tag = 0;
 };
 

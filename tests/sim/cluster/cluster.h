@@ -97,6 +97,7 @@ struct Proposal {
     std::string body;
     uint64_t staged_index = 0;
     uint64_t staged_offset = 0;
+    uint32_t staged_raw_bytes = 0;
     std::function<void(enum err, const std::string &)> done;
 };
 

@@ -163,6 +163,7 @@ void Node::submit(const Proposal &p)
     f->p.body = slice_make(f->asked.body.data(), f->asked.body.size());
     f->p.staged_index = p.staged_index;
     f->p.staged_offset = p.staged_offset;
+    f->p.staged_raw_bytes = p.staged_raw_bytes;
     f->p.done = done;
     queued_.push_back(f);
     wake_at = 0;

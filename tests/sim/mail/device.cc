@@ -3,6 +3,7 @@
 
 #include "../storage/wire.h"
 #include "post.h"
+#include "proto/rpc/level.h"
 #include "proto/rpc/flags.h"
 
 namespace post
@@ -187,9 +188,10 @@ void Post::deliver(Device *d)
     op.recipients = refs.data();
     op.n_recipients = refs.size();
     op.body = &source;
-    op.record = mail::bytes_of(m.record);
+    const packed_mail::Form form = form_of(m.body, m.record);
+    form.fill(&op);
     CallRef c = call(d, METHOD_DELIVER, &op.base);
-    c->body = m.body;
+    c->body = form.attachment;
     ASK(d, c, delivered(to, marker, r, s));
 }
 
@@ -208,7 +210,8 @@ void Post::append(Device *d, const Upload *u)
     op.account = a->id;
     op.mailbox = mail::text(name);
     op.body = &source;
-    op.record = mail::bytes_of(m.record);
+    const packed_mail::Form form = form_of(u != nullptr ? "" : m.body, m.record);
+    form.fill(&op);
     op.flags = below(2) == 0 ? FLAG_SEEN : 0;
     a->fates[marker];
     CallRef c = call(d, METHOD_APPEND, &op.base);
@@ -216,7 +219,7 @@ void Post::append(Device *d, const Upload *u)
         c->stays = true;
         c->shard = u->shard;
     }
-    c->body = u != nullptr ? "" : m.body;
+    c->body = form.attachment;
     ASK(d, c, appended(a, marker, box, r, s));
 }
 
@@ -250,13 +253,17 @@ void Post::upload_more(Device *d, const std::shared_ptr<Upload> &u)
     op.account = d->account->id;
     op.staged_index = u->index;
     op.offset = static_cast<uint32_t>(u->sent);
+    bool may_pack = level() >= LEVEL_PACKED;
+    const std::string octets = body.substr(u->sent, may_pack ? 1 + below(3 * ROW) : ROW * (1 + below(2)));
+    size_t n = octets.size();
+    op.raw_bytes = may_pack && chance(70) ? static_cast<uint32_t>(n) : 0;
     CallRef c = call(d, METHOD_STAGE_CHUNK, &op.base);
     c->stays = true;
     c->shard = u->shard;
     c->staged_index = u->index;
     c->staged_offset = u->sent;
-    c->body = body.substr(u->sent, ROW * (1 + below(2)));
-    size_t n = c->body.size();
+    c->staged_raw_bytes = op.raw_bytes;
+    c->body = op.raw_bytes != 0 ? packed_mail::blob(octets) : octets;
     ASK(d, c, {
         if (r.status == OK) {
             u->sent += n;

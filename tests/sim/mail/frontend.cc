@@ -2,6 +2,7 @@
  * an answer or the deadline has passed. Answers to earlier attempts still count. */
 #include "../storage/wire.h"
 #include "post.h"
+#include "proto/rpc/level.h"
 
 namespace post
 {
@@ -26,6 +27,14 @@ CallRef Post::call(Device *d, enum method m, const ProtobufCMessage *op)
     c->begun = stamp();
     c->deadline = now() + post.deadline_ms;
     return c;
+}
+
+/* Old and new frontends work side by side. */
+packed_mail::Form Post::form_of(const std::string &octets, const std::string &record)
+{
+    uint32_t packed = level() >= LEVEL_PACKED ? static_cast<uint32_t>(below(PACKED_ALL + 1)) : 0;
+    happened["mail with something packed"] += packed != 0;
+    return packed_mail::Form(octets, record, packed);
 }
 
 uint32_t Post::believed(const Device &d, const Account &a) const

@@ -36,7 +36,8 @@ static std::string body_of(uint64_t marker, size_t bytes)
             x ^= x >> 7;
             x ^= x << 17;
         }
-        body += i % 70 == 69 ? '\n' : static_cast<char>(x >> (i % 8 * 8));
+        uint8_t any = static_cast<uint8_t>(x >> (i % 8 * 8));
+        body += i % 70 == 69 ? '\n' : static_cast<char>(marker % 4 == 0 ? any : 'a' + any % 16); /* most compress */
     }
     return body;
 }

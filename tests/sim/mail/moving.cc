@@ -3,6 +3,7 @@
  * (storage/node/chores/handoffs.c). */
 #include "../storage/wire.h"
 #include "post.h"
+#include "storage/mailbox/content.h"
 
 namespace post
 {
@@ -99,6 +100,8 @@ void Post::drive(cluster::Node *n, const std::shared_ptr<Drive> &d, const struct
         c->body.assign(reinterpret_cast<const char *>(buf_slice(&r.body).p), r.body.len);
         c->staged_index = r.staged_index;
         c->staged_offset = r.staged_offset;
+        c->staged_raw_bytes = r.staged_raw_bytes;
+        happened["blobs staged by a move"] += r.staged_raw_bytes != 0;
         if (r.own_id) {
             c->id.assign(reinterpret_cast<const char *>(r.request_id.b), sizeof(r.request_id.b));
         }
@@ -162,7 +165,10 @@ void Post::carry(cluster::Node *n, uint32_t shard, const struct store *s)
         m.carries[key] = now() + 20000; /* or until it is answered */
         struct buf body;
         buf_init(&body, SIZE_MAX / 2);
-        EXPECT_EQ(repl_body_read(s->t, s->prefix, due.body.index, due.body.ordinal, 0, due.body.bytes, &body), OK);
+        bool attached = false;
+        EXPECT_EQ(content_attachment(s, due.body, &body, &attached), OK);
+        EXPECT_TRUE(attached) << "devices stage only what they append";
+        happened["blobs carried by a handoff"] += due.body.blob;
         CallRef c = own_call(n, due.to.v, due.method, 0, packed);
         struct u128 id = housekeeping_handoff_id({shard}, due.index, due.to);
         c->id.assign(reinterpret_cast<const char *>(id.b), sizeof(id.b));

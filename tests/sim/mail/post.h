@@ -12,6 +12,7 @@
 #include "storage/apply/housekeeping.h"
 #include "storage/apply/mover.h"
 #include "storage/mailbox/read_cache.h"
+#include "tests/support/packed_mail.hh"
 
 struct ProtobufCMessage;
 
@@ -33,12 +34,13 @@ struct PostOptions : cluster::Options {
     int call_loss_percent = 2;      /* of requests and of answers */
     int call_partition_per_min = 3; /* of each device and node */
     uint64_t deadline_ms = 15000;
-    uint64_t silence_ms = 2500; /* then another node is asked */
-    bool confirm_checks = true; /* false: a leader may refuse a request without confirming that it still leads */
-    int check_percent = 10;     /* of the starts: the whole store is verified */
-    int move_per_min = 0;       /* moves of accounts to another shard, if there are three or more shards */
-    int fence_loss_percent = 0; /* more loss, of the rows of moves: it keeps fences up for 10 s */
-    bool handoffs = false;      /* entries make them even when no account moves */
+    uint64_t silence_ms = 2500;  /* then another node is asked */
+    bool confirm_checks = true;  /* false: a leader may refuse a request without confirming that it still leads */
+    int check_percent = 10;      /* of the starts: the whole store is verified */
+    int move_per_min = 0;        /* moves of accounts to another shard, if there are three or more shards */
+    int fence_loss_percent = 0;  /* more loss, of the rows of moves: it keeps fences up for 10 s */
+    bool handoffs = false;       /* entries make them even when no account moves */
+    uint64_t packed_from_ms = 0; /* until then the cluster is one level below LEVEL_PACKED */
 };
 
 /* The result of a call. */
@@ -64,6 +66,7 @@ struct Call {
     std::string body;
     uint64_t staged_index = 0; /* of a chunk */
     uint64_t staged_offset = 0;
+    uint32_t staged_raw_bytes = 0;
     bool stays = false; /* it names something in that shard, so it does not follow an account that moved */
 
     uint64_t begun = 0; /* stamp */
@@ -172,6 +175,7 @@ class Post : public cluster::World
     bool is_cut(size_t device, uint64_t node) const;
     bool cut_off(const CallRef &c, uint64_t node);
     uint64_t &leader(const CallRef &c);
+    packed_mail::Form form_of(const std::string &octets, const std::string &record);
 
     /* moving.cc */
     CallRef own_call(cluster::Node *n, uint32_t shard, enum method m, uint64_t account, std::string op);
@@ -187,6 +191,7 @@ class Post : public cluster::World
     bool follow(const CallRef &c, const Answer &a);
 
     /* server.cc */
+    uint8_t level();
     void serve(cluster::Node *n, const CallRef &c, const Reply &reply);
     void serve_write(cluster::Node *n, const CallRef &c, const Reply &reply);
     bool precheck(cluster::Node *n, const CallRef &c, const Reply &reply);

@@ -3,6 +3,7 @@
 #include "../storage/wire.h"
 #include "post.h"
 #include "proto/rpc/level.h"
+#include "storage/apply/packed_check.h"
 #include "storage/apply/precheck.h"
 #include "storage/method/method.h"
 
@@ -30,11 +31,16 @@ void Post::serve(cluster::Node *n, const CallRef &c, const Reply &reply)
 
 /* --- writes (storage/node/requests/propose.c) --- */
 
-static struct entry_head head_of(const Call &c, uint64_t entry_ms)
+uint8_t Post::level()
+{
+    return now() < post.packed_from_ms ? LEVEL_PACKED - 1 : LEVEL_NOW;
+}
+
+static struct entry_head head_of(const Call &c, uint8_t level, uint64_t entry_ms)
 {
     struct entry_head h = {};
     h.method = static_cast<uint16_t>(c.method);
-    h.level = LEVEL_NOW;
+    h.level = level;
     h.shard.v = c.shard;
     h.account.v = c.account;
     h.entry_ms = entry_ms;
@@ -74,7 +80,7 @@ bool Post::precheck(cluster::Node *n, const CallRef &c, const Reply &reply)
         reply(status_answer(ERR_NOT_LEADER));
         return false;
     }
-    struct entry_head h = head_of(*c, n->clock.wall_ms);
+    struct entry_head h = head_of(*c, level(), n->clock.wall_ms);
     buf_init(&result, SIZE_MAX / 2);
     EXPECT_EQ(volume_state_prefix(n->volume, shard_id{c->shard}, prefix), OK);
     enum err e = storage_precheck(t, prefix, &h, slice_make(c->op.data(), c->op.size()),
@@ -110,8 +116,11 @@ void Post::propose(cluster::Node *n, const CallRef &c, const Reply &reply)
     p.body = c->body;
     p.staged_index = c->staged_index;
     p.staged_offset = c->staged_offset;
+    p.staged_raw_bytes = c->staged_raw_bytes;
+    EXPECT_LE(storage_op_level(c->method, packed_mail::view(c->op)), level());
+    EXPECT_EQ(storage_packed_check(c->method, packed_mail::view(c->op), packed_mail::view(c->body)), OK);
     if (!chunk) {
-        struct entry_head h = head_of(*c, n->clock.wall_ms);
+        struct entry_head h = head_of(*c, level(), n->clock.wall_ms);
         uint8_t head[ENTRY_HEAD_BYTES];
         rng_fill(&n->rng, h.random, sizeof(h.random));
         entry_head_encode(&h, head);

@@ -78,13 +78,13 @@ Pb__QueueMail *Sending::make_mail(Parts *parts, uint64_t sender)
 post::CallRef Sending::send_call(post::Device *d, uint32_t shard, uint64_t account, Pb__OpSend op,
                                  const std::string &body)
 {
-    std::string record = post::record_of(body);
+    const packed_mail::Form form = form_of(body, post::record_of(body));
     Pb__BodySource source = PB__BODY_SOURCE__INIT;
     source.size = static_cast<uint32_t>(body.size());
     op.body = &source;
-    op.record = mail::bytes_of(record);
+    form.fill(&op);
     post::CallRef c = call_at(d, shard, account, METHOD_SEND, &op.base);
-    c->body = body;
+    c->body = form.attachment;
     return c;
 }
 

@@ -4,13 +4,13 @@
 #include "replication/offline/check.h"
 #include "storage/apply/staging.h"
 #include "storage/check/check.h"
+#include "storage/mailbox/content.h"
 #include "world.h"
 
 namespace mail
 {
 
 constexpr uint32_t INLINE_MAX = 6000; /* larger ones are staged in the other shard */
-constexpr uint64_t ROW = REPL_BODY_CHUNK_DATA;
 
 /* --- handoffs --- */
 
@@ -83,26 +83,27 @@ void World::carry_on(uint32_t shard, const std::shared_ptr<Carry> &c, struct kv_
     if (c->busy) {
         return;
     }
-    struct buf body;
-    buf_init(&body, SIZE_MAX / 2);
-    EXPECT_EQ(
-        repl_body_read(t, runs_[shard].prefix, c->due.body.index, c->due.body.ordinal, 0, c->due.body.bytes, &body),
-        OK);
-    EXPECT_TRUE(slice_eq(buf_slice(&body), slice_make(c->content->body.data(), c->content->body.size())))
-        << "a handoff's body";
-    buf_fini(&body);
+    struct store from = {t, {}};
+    packed_mail::Buffer octets;
+    packed_mail::Buffer stored;
+    bool attached = false;
+    memcpy(from.prefix, runs_[shard].prefix, sizeof(from.prefix));
+    EXPECT_EQ(content_body_read(&from, c->due.body, 0, c->due.body.bytes, &octets.b), OK);
+    EXPECT_TRUE(octets.str() == c->content->body) << "a handoff's body";
+    EXPECT_EQ(content_attachment(&from, c->due.body, &stored.b, &attached), OK);
+    c->attachment = stored.str();
     c->busy = true;
     c->delivered = c->delivered || carried_before(shard, *c, t);
     if (c->delivered) {
         carry_done(shard, c);
-    } else if (c->due.body.bytes > INLINE_MAX && c->staged < c->due.body.bytes) {
-        carry_stage(c);
+    } else if ((!attached || c->due.body.bytes > INLINE_MAX) && c->staged < c->due.body.bytes) {
+        carry_stage(c, &from);
     } else {
         carry_deliver(shard, c);
     }
 }
 
-void World::carry_stage(const std::shared_ptr<Carry> &c)
+void World::carry_stage(const std::shared_ptr<Carry> &c, const struct store *from)
 {
     auto op = unpack<Pb__OpDeliver>(c->op);
     uint64_t account = op->recipients[c->stager % op->n_recipients]->account;
@@ -132,12 +133,17 @@ void World::carry_stage(const std::shared_ptr<Carry> &c)
     chunk.account = account;
     chunk.staged_index = c->staged_index;
     chunk.offset = static_cast<uint32_t>(c->staged);
+    packed_mail::Buffer stored;
+    ASSERT_EQ(content_chunk(from, c->due.body, c->staged, &stored.b, &chunk.raw_bytes), OK);
+    counts["blobs staged by a handoff"] += chunk.raw_bytes != 0;
     RequestRef r = request(c->due.to.v, METHOD_STAGE_CHUNK, account, &chunk.base);
     r->internal = true;
     r->staged_index = c->staged_index;
     r->staged_offset = c->staged;
-    r->body = c->content->body.substr(c->staged, ROW * 2);
-    r->done = [c, n = r->body.size()](enum err status, const std::string &) {
+    r->staged_raw_bytes = chunk.raw_bytes;
+    r->body = stored.str();
+    r->done = [c, n = repl_piece_span(static_cast<uint32_t>(r->body.size()), chunk.raw_bytes)](enum err status,
+                                                                                               const std::string &) {
         c->busy = false;
         if (status == OK) {
             c->staged += n;
@@ -155,6 +161,9 @@ void World::carry_deliver(uint32_t shard, const std::shared_ptr<Carry> &c)
     Pb__BodySource source = *op->body;
     source.staged_index = c->staged_index;
     copy.body = &source;
+    if (c->staged_index != 0) {
+        copy.packed &= ~PACKED_BODY;
+    }
     RequestRef r = request(c->due.to.v, METHOD_DELIVER, 0, &copy.base);
     r->id = step_id(shard, *c);
     r->internal = true;
@@ -162,7 +171,7 @@ void World::carry_deliver(uint32_t shard, const std::shared_ptr<Carry> &c)
     r->handoff = c->due.index;
     r->handoff_from = shard;
     if (c->staged_index == 0) {
-        r->body = c->content->body;
+        r->body = c->attachment;
     }
     r->done = [this, c](enum err status, const std::string &result) {
         enum err e = status == OK ? err_from_wire(get_le32(reinterpret_cast<const uint8_t *>(result.data()))) : status;

@@ -1,6 +1,7 @@
 /* What clients ask for, drawn from the seed and the committed state. */
 #include "proto/message/message.h"
 #include "proto/rpc/flags.h"
+#include "proto/rpc/level.h"
 #include "world.h"
 
 namespace mail
@@ -165,7 +166,7 @@ std::vector<std::string> World::some_keywords()
     return out;
 }
 
-static std::shared_ptr<const Content> make_content(const std::string &body)
+static std::shared_ptr<const Content> make_content(const std::string &body, bool staged, uint32_t packed)
 {
     auto c = std::make_shared<Content>();
     struct msg_parser *p;
@@ -176,6 +177,8 @@ static std::shared_ptr<const Content> make_content(const std::string &body)
     EXPECT_EQ(msg_parser_feed(p, slice_make(body.data(), body.size())), OK);
     EXPECT_EQ(msg_parser_finish(p, &record), OK);
     c->record.assign(reinterpret_cast<const char *>(buf_slice(&record).p), record.len);
+    c->form = packed_mail::Form(staged ? "" : body, c->record, packed);
+    c->record = c->form.record_as_read();
     msg_parser_free(p);
     buf_fini(&record);
     return c;
@@ -201,9 +204,9 @@ std::shared_ptr<const Content> World::some_content(bool large)
         x ^= x << 13;
         x ^= x >> 7;
         x ^= x << 17;
-        body += i % 70 == 69 ? '\n' : static_cast<char>(x >> 56);
+        body += i % 70 == 69 ? '\n' : static_cast<char>(n % 4 == 0 ? x >> 56 : 'a' + (x >> 60)); /* most compress */
     }
-    return make_content(body);
+    return make_content(body, large, options_.level >= LEVEL_PACKED ? static_cast<uint32_t>(below(PACKED_ALL + 1)) : 0);
 }
 
 /* --- mail --- */
@@ -264,7 +267,7 @@ void World::op_deliver(const AccountRef &a, Upload *u)
     op.recipients = mine.data();
     op.n_recipients = mine.size();
     op.body = &source;
-    op.record = bytes_of(content->record);
+    content->form.fill(&op);
     op.reverse_path = text(names.emplace_back("s@sim.test"));
     op.handoffs = handoff_list.data();
     op.n_handoffs = handoff_list.size();
@@ -278,7 +281,7 @@ void World::op_deliver(const AccountRef &a, Upload *u)
     op.n_wait = waiting.size();
     RequestRef r = request(a->shard, METHOD_DELIVER, !mine.empty() && chance(70) ? mine[0]->account : 0, &op.base);
     r->content = content;
-    r->body = u == nullptr ? content->body : "";
+    r->body = content->form.attachment;
     submit(r);
 }
 
@@ -298,14 +301,14 @@ void World::op_append(const AccountRef &a, Upload *u)
     op.account = a->id;
     op.mailbox = text(name);
     op.body = &source;
-    op.record = bytes_of(content->record);
+    content->form.fill(&op);
     op.flags = below(32);
     op.keywords = list.data();
     op.n_keywords = list.size();
     op.internal_s = chance(50) ? 0 : static_cast<int64_t>(below(2000000000)) - 100000;
     RequestRef r = request(a->shard, METHOD_APPEND, a->id, &op.base);
     r->content = content;
-    r->body = u == nullptr ? content->body : "";
+    r->body = content->form.attachment;
     submit(r);
 }
 
@@ -519,12 +522,17 @@ void World::upload_chunk(const std::shared_ptr<Upload> &u)
     op.account = u->account;
     op.staged_index = u->index;
     op.offset = static_cast<uint32_t>(u->acked);
+    bool may_pack = options_.level >= LEVEL_PACKED;
+    u->next = u->next != 0 ? u->next : may_pack ? 1 + below(3 * ROW) : ROW * (1 + below(3));
+    std::string octets = u->content->body.substr(u->acked, u->next);
+    op.raw_bytes =
+        may_pack && chance(70) ? static_cast<uint32_t>(octets.size()) : 0; /* a retry may have the other form */
     RequestRef r = request(u->shard, METHOD_STAGE_CHUNK, u->account, &op.base);
     r->staged_index = u->index;
     r->staged_offset = u->acked;
-    u->next = u->next != 0 ? u->next : ROW * (1 + below(3));
-    r->body = u->content->body.substr(u->acked, u->next);
-    r->done = [u, n = r->body.size()](enum err status, const std::string &) {
+    r->staged_raw_bytes = op.raw_bytes;
+    r->body = op.raw_bytes != 0 ? packed_mail::blob(octets) : octets;
+    r->done = [u, n = octets.size()](enum err status, const std::string &) {
         u->busy = false;
         if (status == OK) {
             u->acked += n;

@@ -16,6 +16,7 @@
 #include <vector>
 
 #include "wire.h"
+#include "tests/support/packed_mail.hh"
 
 namespace mail
 {
@@ -36,7 +37,8 @@ struct Flags {
 /* The mail that was sent. Messages that share an email share one Content, with one EMAILID and THREADID. */
 struct Content {
     std::string body;
-    std::string record;
+    std::string record;     /* as reads give it */
+    packed_mail::Form form; /* as it is sent */
 };
 
 struct Email {

@@ -1,5 +1,6 @@
 #include <stdlib.h>
 
+#include "proto/rpc/level.h"
 #include "world.h"
 
 namespace
@@ -20,7 +21,11 @@ mail::WorldOptions options_of(uint64_t seed)
     o.ops_per_step = 2 + static_cast<int>(seed % 11);
     o.handoff_outages = env("PB_SIM_HANDOFF_OUTAGES", 0) != 0;
     o.trace = env("PB_SIM_TRACE", 0) != 0;
-    o.level = static_cast<uint8_t>(std::min<uint64_t>(2 + seed / 2 % 5, 5));
+    o.level = static_cast<uint8_t>(std::min<uint64_t>(2 + seed / 2 % 7, LEVEL_NOW));
+    if (seed / 2 % 7 == 6) {
+        o.level = LEVEL_PACKED - 1;
+        o.rises_at_step = 5 + seed % 23;
+    }
     o.node.shards = o.shards;
     o.node.log_entries_max = 1 + seed % 13;
     o.node.dead_retention_ms = seed % 3 == 0 ? 60000 : 0;
@@ -59,6 +64,9 @@ TEST(StorageSim, KeepsItsPromisesUnderRandomLoadAndFaults)
         }
     }
     EXPECT_GT(acks, 100u);
+    for (const char *what : {"with something packed", "packed chunk OK", "blobs staged by a handoff"}) {
+        EXPECT_TRUE(only != 0 || counts[what] > 0) << what;
+    }
     for (const auto &[what, n] : counts) {
         if (env("PB_SIM_COUNTS", 0) != 0) {
             printf("%10llu %s\n", static_cast<unsigned long long>(n), what.c_str());
@@ -71,6 +79,7 @@ mail::WorldOptions script()
     mail::WorldOptions o = options_of(3);
     o.steps = 40;
     o.ops_per_step = 12;
+    o.rises_at_step = 15;
     return o;
 }
 

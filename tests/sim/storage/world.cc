@@ -3,7 +3,9 @@
 #include "proto/base/mem.h"
 #include "proto/base/rng.h"
 #include "proto/rpc/flags.h"
+#include "proto/rpc/level.h"
 #include "replication/log/log.h"
+#include "storage/apply/packed_check.h"
 
 namespace mail
 {
@@ -66,7 +68,7 @@ Entry World::entry_of(const Request &r, const struct entry_head &h) const
     e.id = r.id;
     e.entry_ms = h.entry_ms;
     e.op = r.op;
-    e.body_bytes = r.body.size();
+    e.body_bytes = r.content != nullptr && !r.body.empty() ? r.content->body.size() : r.body.size(); /* octets */
     e.content = r.content;
     e.index = runs_[r.shard].index;
     e.term = runs_[r.shard].term;
@@ -110,8 +112,9 @@ Outcome World::apply(const RequestRef &r, const sim::Op &op, Entry *out)
 enum err World::apply_chunk(const sim::Op &op)
 {
     uint64_t index = ++runs_[op.shard].index;
-    enum err e = model.chunk(op.shard, op.staged_index, op.staged_offset, op.body.size());
-    counts[std::string("chunk ") + err_name(e)]++;
+    enum err e = model.chunk(op.shard, op.staged_index, op.staged_offset,
+                             repl_piece_span(static_cast<uint32_t>(op.body.size()), op.staged_raw_bytes));
+    counts[std::string(op.staged_raw_bytes != 0 ? "packed chunk " : "chunk ") + err_name(e)]++;
     if (options_.trace) {
         printf("%llu s%u i%llu chunk of i%llu at %llu: %s\n", static_cast<unsigned long long>(step_), op.shard,
                static_cast<unsigned long long>(index), static_cast<unsigned long long>(op.staged_index),
@@ -131,6 +134,7 @@ void World::answered(const sim::Op &op, enum err status, const std::string &resu
         check_result(&model, e, expected, result);
         acks++;
         counts["of messages with overflow flags"] += overflows(expected);
+        counts["with something packed"] += r->content != nullptr && r->content->form.packed != 0 && expected.changed;
         counts["with a staged body"] += r->content != nullptr && r->body.empty() && expected.changed;
         counts[std::string(method_name(r->method)) + " " + err_name(expected.status)]++;
     } else if (status == ERR_FULL || status == ERR_OVERLOAD || status == ERR_UNAVAILABLE) {
@@ -250,6 +254,7 @@ bool World::attempt(const RequestRef &r, struct kv_txn *t)
         }
         return false;
     }
+    EXPECT_EQ(storage_packed_check(r->method, packed_mail::view(r->op), packed_mail::view(r->body)), OK);
     h.method = static_cast<uint16_t>(r->method);
     h.level = options_.level;
     h.shard.v = r->shard;
@@ -270,6 +275,7 @@ bool World::attempt(const RequestRef &r, struct kv_txn *t)
     op.tag = flights_.size();
     op.staged_index = r->staged_index;
     op.staged_offset = r->staged_offset;
+    op.staged_raw_bytes = r->staged_raw_bytes;
     if (r->staged_index == 0) {
         uint8_t head[ENTRY_HEAD_BYTES];
         entry_head_encode(&h, head);
@@ -394,7 +400,9 @@ void World::begin()
 void World::step(const struct kv_mem_faults &faults, int nomem_nth)
 {
     struct kv_txn *t;
-    step_++;
+    if (++step_ == options_.rises_at_step) {
+        options_.level = LEVEL_PACKED;
+    }
     ASSERT_EQ(kv_begin(node.kv, false, &t), OK);
     clients(t);
     chores(t);

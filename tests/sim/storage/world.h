@@ -20,8 +20,9 @@ namespace mail
 {
 
 struct WorldOptions {
-    uint8_t level = 3;   /* of the entries */
-    uint32_t shards = 3; /* the directory and two for mail */
+    uint8_t level = 3;          /* of the entries */
+    uint64_t rises_at_step = 0; /* then the level becomes LEVEL_PACKED; 0: never */
+    uint32_t shards = 3;        /* the directory and two for mail */
     int steps = 50;
     int ops_per_step = 8;
     int crash_percent = 8; /* of the turns */
@@ -50,6 +51,7 @@ struct Request {
     std::shared_ptr<const Content> content;
     uint64_t staged_index = 0; /* a chunk */
     uint64_t staged_offset = 0;
+    uint32_t staged_raw_bytes = 0;
     bool internal = false; /* the node's own: no client retries it */
     uint64_t handoff = 0;  /* index of the one that this delivers */
     uint32_t handoff_from = 0;
@@ -79,7 +81,8 @@ struct Carry {
     std::shared_ptr<const Content> content;
     uint64_t staged_index = 0;
     uint64_t staged = 0;
-    size_t stager = 0; /* which recipient's account reserves */
+    std::string attachment; /* the body as it is stored, unless it has to be staged */
+    size_t stager = 0;      /* which recipient's account reserves */
     bool busy = false;
     bool delivered = false;
 };
@@ -196,7 +199,7 @@ class World : public sim::Workload
     void chores(struct kv_txn *t);
     void carry_on(uint32_t shard, const std::shared_ptr<Carry> &c, struct kv_txn *t);
     bool carried_before(uint32_t shard, const Carry &c, struct kv_txn *t);
-    void carry_stage(const std::shared_ptr<Carry> &c);
+    void carry_stage(const std::shared_ptr<Carry> &c, const struct store *from);
     void carry_deliver(uint32_t shard, const std::shared_ptr<Carry> &c);
     void carry_done(uint32_t shard, const std::shared_ptr<Carry> &c);
     void forget_copies(uint32_t shard, struct kv_txn *t);
