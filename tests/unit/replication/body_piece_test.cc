@@ -29,10 +29,11 @@ class Pieces : public Store
 {
   protected:
     /* A CHUNK entry: its bytes are stored when it is appended, then it is applied. */
-    enum err add(uint64_t index, uint64_t offset, const std::string &bytes, uint64_t staged = STAGED)
+    enum err add(uint64_t index, uint64_t offset, const std::string &bytes, uint64_t staged = STAGED,
+                 uint32_t raw_bytes = 0)
     {
         enum err status = ERR_IO;
-        const struct body_piece p = {staged, offset};
+        const struct body_piece p = {staged, offset, raw_bytes};
         EXPECT_EQ(write([&](struct kv_txn *t) {
                       enum err e = body_write(t, R, index, REPL_ORDINAL_PIECE, 0, slice_of(bytes));
                       return e != OK ? e
@@ -129,15 +130,42 @@ class Pieces : public Store
 
 TEST_F(Pieces, TheEntrysDataComesBackAsItWent)
 {
-    const struct body_piece p = {0x1122334455667788, 0x99AABBCCDDEEFF00};
-    uint8_t data[BODY_PIECE_BYTES];
-    struct body_piece q;
-    body_piece_put(&p, data);
-    ASSERT_EQ(body_piece_get(slice_make(data, sizeof(data)), &q), OK);
-    EXPECT_EQ(q.staged, p.staged);
-    EXPECT_EQ(q.offset, p.offset);
-    EXPECT_EQ(body_piece_get(slice_make(data, sizeof(data) - 1), &q), ERR_CORRUPT);
-    EXPECT_EQ(body_piece_get(slice_make("", 0), &q), ERR_CORRUPT);
+    for (uint32_t raw_bytes : {0u, 0x01020304u}) {
+        const struct body_piece p = {0x1122334455667788, 0x99AABBCCDDEEFF00, raw_bytes};
+        uint8_t data[BODY_PIECE_BYTES_MAX];
+        struct body_piece q;
+        size_t n = body_piece_put(&p, data);
+        EXPECT_EQ(n, raw_bytes == 0 ? 16u : 20u); /* programs that know no packed pieces take only 16 */
+        ASSERT_EQ(body_piece_get(slice_make(data, n), &q), OK);
+        EXPECT_EQ(q.staged, p.staged);
+        EXPECT_EQ(q.offset, p.offset);
+        EXPECT_EQ(q.raw_bytes, p.raw_bytes);
+        EXPECT_EQ(body_piece_get(slice_make(data, n - 1), &q), ERR_CORRUPT);
+        EXPECT_EQ(body_piece_get(slice_make("", 0), &q), ERR_CORRUPT);
+    }
+}
+
+TEST_F(Pieces, APackedPieceCountsAsWhatItStandsFor)
+{
+    std::string got;
+    struct repl_piece piece;
+    auto find = [&](uint64_t offset) {
+        return read([&](struct kv_txn *t) { return repl_body_piece(t, PREFIX, STAGED, offset, &piece); });
+    };
+    ASSERT_EQ(add(10, 0, "plain"), OK);
+    ASSERT_EQ(add(11, 5, "zip", STAGED, 1000), OK);
+    EXPECT_EQ(add(12, 8, "within"), ERR_INVAL);
+    EXPECT_EQ(add(13, 5, "zip", STAGED, 999), ERR_INVAL);
+    EXPECT_EQ(add(14, 5, std::string(1000, 'x')), OK); /* sent again, in the other form */
+    ASSERT_EQ(add(15, 1005, "end"), OK);
+    EXPECT_EQ(bytes(), 1008u);
+    ASSERT_EQ(find(1004), OK);
+    EXPECT_EQ(std::make_tuple(piece.offset, piece.index, piece.bytes, piece.raw_bytes),
+              std::make_tuple(5u, 11u, 3u, 1000u));
+    EXPECT_EQ(find(1008), ERR_NOTFOUND);
+    EXPECT_EQ(get(4, 2, &got), ERR_UNSUPPORTED);
+    ASSERT_EQ(get(1005, 3, &got), OK);
+    EXPECT_EQ(got, "end");
 }
 
 TEST_F(Pieces, PiecesInOrderMakeABody)
@@ -327,7 +355,7 @@ TEST_F(Pieces, ACorruptPieceRowIsReportedToWhoeverNeedsIt)
     std::string s;
     enum err status = OK;
     uint64_t n = 0;
-    const struct body_piece p = {STAGED, 200};
+    const struct body_piece p = {STAGED, 200, 0};
     EXPECT_EQ(get(50, 100, &s), ERR_CORRUPT);
     EXPECT_EQ(read([&](struct kv_txn *t) { return repl_body_bytes(t, PREFIX, STAGED, 0, &n); }), ERR_CORRUPT);
     EXPECT_EQ(write([&](struct kv_txn *t) { return body_piece_apply(t, 20, &p, 5, 0, &status); }), ERR_CORRUPT);

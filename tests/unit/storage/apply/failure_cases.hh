@@ -33,6 +33,7 @@ struct Entry {
     std::vector<uint32_t> steps = {}; /* the move of kMover goes through these first */
     size_t queued = 0;                /* so many steps of the queue's story are applied first */
     int kept = 0;                     /* 1: the removed account is kept; 2: and its uploads are gone */
+    uint8_t level = 0;
 };
 
 inline const std::vector<queue_requests::Step> &queue_steps()
@@ -682,6 +683,31 @@ inline std::vector<Entry> restore_entries()
     return e;
 }
 
+/* Compressed mail: stored and handed off, appended with a staged body, and queued. */
+inline std::vector<Entry> packed_entries()
+{
+    std::vector<Entry> all;
+    auto add = [&all](Entry e, auto blank, const Mail &mail) {
+        const packed_mail::Form form(e.body, mail.record, PACKED_ALL);
+        form.fill(&blank);
+        e.op += pack(blank); /* of a field that comes twice the last one counts */
+        e.body = form.attachment;
+        e.level = LEVEL_PACKED;
+        all.push_back(e);
+    };
+    auto mail_of = [](const Entry &e) { return e.body.empty() ? simple_mail(9) : make_mail(e.body); };
+    for (const Entry &e : shard_entries()) {
+        if (e.method == METHOD_DELIVER) {
+            add(e, Pb__OpDeliver(PB__OP_DELIVER__INIT), mail_of(e));
+        } else if (e.method == METHOD_APPEND) {
+            add(e, Pb__OpAppend(PB__OP_APPEND__INIT), mail_of(e));
+        }
+    }
+    const auto &send = queue_steps().front();
+    add({send.method, send.op, 12, send.body}, Pb__OpSend(PB__OP_SEND__INIT), simple_mail(9));
+    return all;
+}
+
 /* This request is never an entry. The leader checks it and stores the chunk beside the log. */
 inline Entry chunk_request()
 {
@@ -707,6 +733,9 @@ inline void each_entry(const Loop &loop)
     loop(1, {METHOD_PURGE, pack(purge), 12, "", 0, 12, false, 0, {}, queued});
     loop(1, {METHOD_TRACE_DROP, "", 0, "", 0, 0, false, 0, {}, queued}); /* keeps no byte */
     for (const Entry &e : move_entries()) {
+        loop(1, e);
+    }
+    for (const Entry &e : packed_entries()) {
         loop(1, e);
     }
     for (const Entry &e : restore_entries()) {

@@ -24,6 +24,7 @@ Attempt attempt_of(Shard &s, const Entry &entry)
 {
     Attempt a = {s.head_of(entry.method, entry.account, {}), entry};
     a.head.keep = entry.keep;
+    a.head.level = std::max(a.head.level, entry.level);
     return a;
 }
 

@@ -180,7 +180,7 @@ class Rig
         std::string body(reinterpret_cast<const char *>(buf_slice(&request_.body).p), request_.body.len);
         if (request_.staged_index != 0) {
             Result r;
-            r.status = s.chunk(request_.staged_index, body, request_.staged_offset);
+            r.status = s.chunk(request_.staged_index, body, request_.staged_offset, request_.staged_raw_bytes);
             return r;
         }
         Options o;

@@ -32,6 +32,7 @@
 #include "storage/method/method.h"
 #include "storage/method/pop3_locks.h"
 #include "storage/method/session_table.h"
+#include "tests/support/packed_mail.hh"
 
 namespace shard_test
 {
@@ -507,11 +508,12 @@ class Shard
         op.account = id;
         op.mailbox = const_cast<char *>(mailbox.c_str());
         op.body = &body;
-        op.record = bin(mail.record);
+        const packed_mail::Form form(mail.raw, mail.record, packs);
+        form.fill(&op);
         op.flags = flags;
         op.keywords = k.data();
         op.n_keywords = k.size();
-        return apply(METHOD_APPEND, &op.base, id, mail.raw, o);
+        return apply(METHOD_APPEND, &op.base, id, form.attachment, o);
     }
 
     Result deliver(const std::vector<uint64_t> &accounts, const Mail &mail, const Options &o = {},
@@ -531,9 +533,10 @@ class Shard
         op.recipients = p.data();
         op.n_recipients = p.size();
         op.body = &body;
-        op.record = bin(mail.record);
+        const packed_mail::Form form(mail.raw, mail.record, packs);
+        form.fill(&op);
         op.handoff = o.handoff;
-        return apply(METHOD_DELIVER, &op.base, accounts.empty() ? 0 : accounts[0], mail.raw, o);
+        return apply(METHOD_DELIVER, &op.base, accounts.empty() ? 0 : accounts[0], form.attachment, o);
     }
 
     Result create(uint64_t id, const std::string &name, const Options &o = {})
@@ -671,24 +674,12 @@ class Shard
         return apply(METHOD_PURGE, &op.base, account);
     }
 
-    /* A chunk of a staged body, asked for as replication does and stored as one body. */
-    enum err chunk_in(struct kv_txn *t, uint64_t at, const std::string &bytes, uint64_t off)
-    {
-        uint64_t have = 0;
-        enum err e = repl_body_bytes(t, prefix, at, 0, &have);
-        bool adds = off == have;
-        if (e == OK) {
-            e = bound.staged(bound.ctx, t, at, adds ? static_cast<uint32_t>(bytes.size()) : 0);
-        }
-        return e == OK && adds ? body_write(t, get_be32(prefix), at, 0, off, slice_make(bytes.data(), bytes.size()))
-                               : e;
-    }
-    enum err chunk(uint64_t at, const std::string &bytes, uint64_t off)
+    enum err chunk(uint64_t at, const std::string &bytes, uint64_t off, uint32_t raw_bytes = 0)
     {
         struct kv_txn *t = nullptr;
         enum err e = kv_begin(kv, true, &t);
         if (e == OK) {
-            e = chunk_in(t, at, bytes, off);
+            e = packed_mail::chunk_apply(bound, t, prefix, {at, off, raw_bytes}, bytes);
             if (e != OK) {
                 kv_abort(t);
             }
@@ -809,6 +800,7 @@ class Shard
     bool use_cache = true;
     uint8_t level = 0;  /* of entries; 0: the first */
     bool keeps = false; /* the leader keeps what is expunged */
+    uint32_t packs = 0; /* what append and deliver compress */
     struct rng rng;
     struct housekeeping keeping = {0};
     struct check_totals last_totals;

@@ -209,7 +209,7 @@ TEST_F(Staging, an_incomplete_body_is_refused_before_it_is_logged_and_when_it_is
     EXPECT_EQ(ERR_INVAL, s.apply(METHOD_APPEND, &op.base, kAlice).status);
 }
 
-TEST_F(Staging, chunks_come_in_order_and_fill_rows)
+TEST_F(Staging, chunks_come_in_order)
 {
     Result r = begin(10 * kUnit + 5);
     uint64_t at = UNPACK(Pb__OpStageBeginResult, pb__op_stage_begin_result, r)->staged_index;

@@ -2,6 +2,7 @@
 #include "storage/backup/backup_restore.h"
 
 #include "files.h"
+#include "proto/rpc/level.h"
 #include "replication/log/saved.h"
 #include "storage/apply/housekeeping.h"
 #include "storage/directory/cluster.h"
@@ -84,6 +85,10 @@ class Source
         std::string text(rng_below(&dice, 9000), static_cast<char>('a' + rng_below(&dice, 26)));
         shard_test::Mail mail = simple_mail(static_cast<int>(rng_below(&dice, 40)), text + "\r\n");
         s.now_ms += rng_below(&dice, 60000);
+        if (s.index > 30) { /* from here on the forms of mail are mixed */
+            s.level = LEVEL_PACKED;
+            s.packs = s.index % (PACKED_ALL + 1);
+        }
         switch (rng_below(&dice, 9)) {
         case 0:
             s.store(id, mailbox, shard_test::uids({uid}), 1, FLAG_SEEN);

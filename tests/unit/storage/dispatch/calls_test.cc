@@ -93,6 +93,29 @@ TEST_F(Calls, a_large_body_is_read_apart)
     EXPECT_EQ(ERR_NOTFOUND, one.read(METHOD_QUEUE_BODY, &q.base).status) << "an email that is not queued";
 }
 
+TEST_F(Calls, a_compressed_body_is_offered_as_octets_and_a_damaged_one_holds_up_no_other)
+{
+    Letter l;
+    one.level = LEVEL_PACKED;
+    l.bytes = 2000;
+    l.packed = PACKED_ALL;
+    l.damaged = true;
+    send(l);
+    l.damaged = false;
+    send(l);
+    ASSERT_EQ(2u, serve(0));
+    EXPECT_EQ("", relay.work[0].body);
+    EXPECT_EQ(mail_of(l).raw, relay.work[1].body);
+    Pb__ReadQueueBody q = PB__READ_QUEUE_BODY__INIT;
+    q.account = kAlice;
+    q.email = relay.work[0].ref.email;
+    q.offset = 7;
+    q.length = UINT32_MAX;
+    EXPECT_EQ(ERR_CORRUPT, one.read(METHOD_QUEUE_BODY, &q.base).status);
+    q.email = relay.work[1].ref.email;
+    EXPECT_EQ(mail_of(l).raw.substr(7), one.read(METHOD_QUEUE_BODY, &q.base).attach);
+}
+
 TEST_F(Calls, bad_calls_and_too_many_relays_are_refused)
 {
     dispatch_take(d, &other, slice_str("\xff\xff"), now);

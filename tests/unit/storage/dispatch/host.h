@@ -32,6 +32,8 @@ struct Letter {
     uint32_t flags = 0;
     uint64_t warn_ms = 0;
     size_t bytes = 10;
+    uint32_t packed = 0;  /* needs entries of LEVEL_PACKED */
+    bool damaged = false; /* its last byte */
 };
 
 struct Work {
@@ -158,10 +160,12 @@ class Host : public ::testing::Test
         mail.warn_ms = l.warn_ms;
         body.size = static_cast<uint32_t>(text.raw.size());
         op.body = &body;
-        op.record = bin(text.record);
+        packed_mail::Form form(text.raw, text.record, l.packed);
+        form.attachment.back() ^= l.damaged;
+        form.fill(&op);
         op.mails = &mails;
         op.n_mails = 1;
-        commit(home(l.account), METHOD_SEND, l.account, packed(&op.base), text.raw);
+        commit(home(l.account), METHOD_SEND, l.account, packed(&op.base), form.attachment);
     }
 
     void report(Work w, Pb__QueueResult__What what, uint32_t retry_ms)
