@@ -1,7 +1,9 @@
 #include "bench/micro/mail.h"
 
 #include "bench/micro/micro.h"
-#include "proto/message/message.h"
+#include "proto/base/scope.h"
+#include "proto/pack/blob.h"
+#include "proto/pack/record.h"
 
 #define PLAIN_BYTES 4096
 #define ATTACHMENT_LINES 800 /* of 76 characters and a line end: 60 KiB */
@@ -70,4 +72,26 @@ void mail_record(struct slice message, struct buf *out)
     MICRO_OK(msg_parser_feed(p, message));
     MICRO_OK(msg_parser_finish(p, out));
     msg_parser_free(p);
+}
+
+void mail_packed_init(struct mail_packed *p, struct slice message)
+{
+    struct pack_encoder *encoder;
+    SCOPED_BUF(record, PACK_RECORD_RAW_MAX);
+    p->size = (uint32_t)message.n;
+    buf_init(&p->record, PACK_RECORD_RAW_MAX);
+    buf_init(&p->threading, PACK_THREADING_BYTES_MAX);
+    buf_init(&p->blob, PACK_BLOB_STORED_MAX);
+    mail_record(message, &record);
+    MICRO_OK(pack_encoder_new(&encoder));
+    MICRO_OK(pack_record(encoder, buf_slice(&record), &p->record, &p->threading));
+    MICRO_OK(pack_blob_encode(encoder, message, &p->blob));
+    pack_encoder_free(encoder);
+}
+
+void mail_packed_fini(struct mail_packed *p)
+{
+    buf_fini(&p->record);
+    buf_fini(&p->threading);
+    buf_fini(&p->blob);
 }

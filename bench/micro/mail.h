@@ -15,6 +15,17 @@ void mail_parts(struct buf *out);
 /* The record of a message (proto/message/message.h). */
 void mail_record(struct slice message, struct buf *out);
 
+/* A message as frontends send it: record and body are compressed (proto/pack). */
+struct mail_packed {
+    uint32_t size;
+    struct buf record;
+    struct buf threading;
+    struct buf blob;
+};
+
+void mail_packed_init(struct mail_packed *p, struct slice message);
+void mail_packed_fini(struct mail_packed *p);
+
 #ifdef __cplusplus
 }
 #endif

@@ -9,12 +9,14 @@
 #include "bench/micro/micro.h"
 #include "proto/base/bytes.h"
 #include "proto/base/mem.h"
+#include "proto/rpc/level.h"
 #include "replication/volume.h"
 #include "storage/apply/fsm.h"
 #include "storage/kv/kv_lmdb.h"
 #include "storage/kv/kv_mem.h"
 #include "storage/mailbox/pb.h"
 #include "storage/mailbox/read_cache.h"
+#include "storage/mailbox/row.h"
 #include "storage/method/method.h"
 #include "storage/method/pop3_locks.h"
 
@@ -175,7 +177,8 @@ void shard_write(struct shard *s, enum method m, const ProtobufCMessage *op, str
 {
     MICRO_MUST(s->n_writes < SHARD_BATCH);
     struct write *w = &s->writes[s->n_writes++];
-    struct entry_head h = {.method = (uint16_t)m,
+    struct entry_head h = {.level = LEVEL_NOW,
+                           .method = (uint16_t)m,
                            .shard = shard_number,
                            .account = {SHARD_ACCOUNT},
                            .entry_ms = clock_wall_ms(&s->clock.base),
@@ -265,20 +268,21 @@ uint64_t shard_inbox(struct shard *s)
  * rows. */
 void shard_fill(struct shard *s, uint32_t n, struct slice mail)
 {
-    struct buf record;
+    struct mail_packed packed;
     struct buf uids;
     Pb__OpAppend append = PB__OP_APPEND__INIT;
     Pb__BodySource source = PB__BODY_SOURCE__INIT;
     Pb__OpCopy copy = PB__OP_COPY__INIT;
-    buf_init(&record, OP_BYTES_MAX);
     buf_init(&uids, OP_BYTES_MAX);
-    mail_record(mail, &record);
+    mail_packed_init(&packed, mail);
     source.size = (uint32_t)mail.n;
     append.account = SHARD_ACCOUNT;
     append.mailbox = (char *)"INBOX";
     append.body = &source;
-    append.record = pb_bytes(buf_slice(&record));
-    shard_write(s, METHOD_APPEND, &append.base, mail);
+    append.packed = PACKED_ALL;
+    append.record = pb_bytes(buf_slice(&packed.record));
+    append.threading = pb_bytes(buf_slice(&packed.threading));
+    shard_write(s, METHOD_APPEND, &append.base, buf_slice(&packed.blob));
     shard_turn(s);
     copy.account = SHARD_ACCOUNT;
     copy.mailbox = shard_inbox(s);
@@ -291,6 +295,6 @@ void shard_fill(struct shard *s, uint32_t n, struct slice mail)
         shard_turn(s);
         have += add;
     }
-    buf_fini(&record);
+    mail_packed_fini(&packed);
     buf_fini(&uids);
 }

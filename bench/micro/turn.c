@@ -3,8 +3,10 @@
 #include "bench/micro/mail.h"
 #include "bench/micro/micro.h"
 #include "proto/base/mem.h"
+#include "proto/base/scope.h"
 #include "proto/rpc/flags.h"
 #include "storage/mailbox/pb.h"
+#include "storage/mailbox/row.h"
 
 #define BYTES_MAX ((size_t)64 * 1024)
 #define MESSAGES 1000
@@ -12,8 +14,7 @@
 struct turn {
     struct shard *shard;
     uint64_t inbox;
-    struct buf mail;
-    struct buf record;
+    struct mail_packed mail;
     struct buf uids;
     uint32_t uid; /* the last one stored to */
     bool flagged; /* so that every STORE changes something */
@@ -23,13 +24,12 @@ void *turn_open(enum shard_kv kind)
 {
     struct turn *t = mem_zalloc(sizeof(*t));
     MICRO_MUST(t != NULL);
-    buf_init(&t->mail, BYTES_MAX);
-    buf_init(&t->record, BYTES_MAX);
+    SCOPED_BUF(mail, BYTES_MAX);
     buf_init(&t->uids, BYTES_MAX);
-    mail_plain(&t->mail);
-    mail_record(buf_slice(&t->mail), &t->record);
+    mail_plain(&mail);
+    mail_packed_init(&t->mail, buf_slice(&mail));
     t->shard = shard_open(kind);
-    shard_fill(t->shard, MESSAGES, buf_slice(&t->mail));
+    shard_fill(t->shard, MESSAGES, buf_slice(&mail));
     t->inbox = shard_inbox(t->shard);
     return t;
 }
@@ -43,14 +43,16 @@ void turn_deliver(void *state)
     Pb__Recipient *recipients[] = {&recipient};
     recipient.account = SHARD_ACCOUNT;
     recipient.address = (char *)"bob@example.test";
-    source.size = (uint32_t)t->mail.len;
+    source.size = t->mail.size;
     op.recipients = recipients;
     op.n_recipients = 1;
     op.body = &source;
-    op.record = pb_bytes(buf_slice(&t->record));
+    op.packed = PACKED_ALL;
+    op.record = pb_bytes(buf_slice(&t->mail.record));
+    op.threading = pb_bytes(buf_slice(&t->mail.threading));
     op.reverse_path = (char *)"alice.liddell@mail.example.org";
     for (int i = 0; i < SHARD_BATCH; i++) {
-        shard_write(t->shard, METHOD_DELIVER, &op.base, buf_slice(&t->mail));
+        shard_write(t->shard, METHOD_DELIVER, &op.base, buf_slice(&t->mail.blob));
     }
     shard_turn(t->shard);
 }
@@ -60,14 +62,16 @@ void turn_append(void *state)
     struct turn *t = state;
     Pb__OpAppend op = PB__OP_APPEND__INIT;
     Pb__BodySource source = PB__BODY_SOURCE__INIT;
-    source.size = (uint32_t)t->mail.len;
+    source.size = t->mail.size;
     op.account = SHARD_ACCOUNT;
     op.mailbox = (char *)"INBOX";
     op.body = &source;
-    op.record = pb_bytes(buf_slice(&t->record));
+    op.packed = PACKED_ALL;
+    op.record = pb_bytes(buf_slice(&t->mail.record));
+    op.threading = pb_bytes(buf_slice(&t->mail.threading));
     op.flags = FLAG_SEEN;
     for (int i = 0; i < SHARD_BATCH; i++) {
-        shard_write(t->shard, METHOD_APPEND, &op.base, buf_slice(&t->mail));
+        shard_write(t->shard, METHOD_APPEND, &op.base, buf_slice(&t->mail.blob));
     }
     shard_turn(t->shard);
 }
@@ -113,8 +117,7 @@ void turn_close(void *state)
 {
     struct turn *t = state;
     shard_close(t->shard);
-    buf_fini(&t->mail);
-    buf_fini(&t->record);
+    mail_packed_fini(&t->mail);
     buf_fini(&t->uids);
     mem_free(t);
 }
