@@ -11,6 +11,7 @@
 #include "proto/rpc/level.h"
 #include "replication/log/body.h"
 #include "replication/volume.h"
+#include "storage/apply/packed_check.h"
 #include "storage/apply/precheck.h"
 #include "storage/check/check.h"
 #include "storage/kv/kv_mem.h"
@@ -93,19 +94,66 @@ void chunk_store(Shard *s, const std::string &op, const std::string &body)
 {
     Pb__OpStageChunk *c = pb__op_stage_chunk__unpack(nullptr, op.size(), reinterpret_cast<const uint8_t *>(op.data()));
     must(c != nullptr);
-    enum err e = s->chunk(c->staged_index, body, c->offset);
+    enum err e = s->chunk(c->staged_index, body, c->offset, c->raw_bytes);
     must(e == OK || !s->sound);
     pb__op_stage_chunk__free_unpacked(c, nullptr);
 }
 
-void write(Shard *s, Input *in, method m, uint8_t how, const std::string &op, const std::string &body)
+/* Compresses what a request brings, as a frontend does. Of a field that comes twice the last one counts. */
+template <class Op> bool compress_mail(Op blank, uint32_t bits, std::string *op, std::string *body)
+{
+    for (const Mail &m : mails()) {
+        if (m.raw == *body) {
+            const packed_mail::Form form(m.raw, m.record, bits);
+            form.fill(&blank);
+            *op += packed(&blank.base);
+            *body = form.attachment;
+            return true;
+        }
+    }
+    return false;
+}
+
+/* bits: not 0. False: the request brings nothing that could be compressed. */
+bool compress(method m, uint32_t bits, std::string *op, std::string *body)
+{
+    if (m == METHOD_STAGE_CHUNK && !body->empty()) {
+        Pb__OpStageChunk chunk = PB__OP_STAGE_CHUNK__INIT;
+        chunk.raw_bytes = static_cast<uint32_t>(body->size());
+        *op += packed(&chunk.base);
+        *body = packed_mail::blob(*body);
+        return true;
+    }
+    return (m == METHOD_DELIVER && compress_mail<Pb__OpDeliver>(PB__OP_DELIVER__INIT, bits, op, body)) ||
+           (m == METHOD_APPEND && compress_mail<Pb__OpAppend>(PB__OP_APPEND__INIT, bits, op, body)) ||
+           (m == METHOD_SEND && compress_mail<Pb__OpSend>(PB__OP_SEND__INIT, bits, op, body));
+}
+
+/* Whether a request says that its bytes are compressed. */
+bool claims_packed(method m, const std::string &op)
+{
+    bool brings_mail = m == METHOD_DELIVER || m == METHOD_APPEND || m == METHOD_SEND || m == METHOD_STAGE_CHUNK ||
+                       m == METHOD_ARRIVE_EMAIL;
+    return brings_mail && storage_op_level(m, packed_mail::view(op)) >= LEVEL_PACKED;
+}
+
+/* compressed: by `compress`. Other bytes that claim to be may not decode. Apply takes them, even past the leader's
+ * check, and the shard has a damaged mail from then on. */
+void write(Shard *s, Input *in, method m, uint8_t how, const std::string &op, const std::string &body, bool compressed)
 {
     entry_head h = head_of(s, in, m, how);
+    enum err form = storage_packed_check(m, packed_mail::view(op), packed_mail::view(body));
+    must(!fatal(form));
+    if (form != OK && (how & CHECK) != 0) {
+        return;
+    }
+    bool may_damage = claims_packed(m, op) && (!compressed || form != OK || (how & RAW) != 0);
     if ((needs_check(m, body) || (how & CHECK) != 0) && !passes(s, h, op, body)) {
         return;
     }
     if (m == METHOD_STAGE_CHUNK) {
         chunk_store(s, op, body);
+        s->sound = s->sound && !may_damage;
         return;
     }
     std::string first = s->apply(h, op, body);
@@ -113,6 +161,8 @@ void write(Shard *s, Input *in, method m, uint8_t how, const std::string &op, co
         bool by_state = m == METHOD_QUEUE_BEGIN || m == METHOD_QUEUE_REPORT; /* these say that nothing was left to do */
         must(s->apply(h, op, body) == first || by_state || !s->sound);
     }
+    bool taken = first.compare(0, APPLY_RESULT_HEAD_BYTES, std::string(APPLY_RESULT_HEAD_BYTES, '\0')) == 0;
+    s->sound = s->sound && !(may_damage && taken);
 }
 
 struct Reply {
@@ -185,16 +235,24 @@ void request(Shard *s, Input *in)
     method m = method_of(in->u8());
     uint8_t how = in->u8();
     std::string body;
+    uint32_t bits = 0;
     Words &w = words();
     if ((how & BODY) != 0) {
         uint8_t choice = in->u8();
         body = choice < 200 ? mails()[choice % mails().size()].raw : in->bytes(in->u16());
+        bits = choice / 50u % (PACKED_ALL + 1);
     }
     w.size = body.empty() ? kStagedBytes : body.size();
     std::string op = (how & RAW) != 0 ? in->bytes(in->u16()) : build(method_info(m)->request, in, w, 8);
     s->now_ms += (how & LATER) != 0 ? 3600001 : 1;
     if (m <= METHOD_WRITE_MAX) {
-        write(s, in, m, how, op, body);
+        bool compressed = bits != 0 && compress(m, bits, &op, &body);
+        if (compressed && (how & LATER) != 0) { /* then a byte is wrong, too */
+            std::string &part = in->u8() % 2 == 0 ? op : body;
+            part[in->u16() % part.size()] ^= static_cast<char>(in->u8());
+            compressed = false;
+        }
+        write(s, in, m, how, op, body, compressed);
     } else {
         read(s, m, how, op);
     }

@@ -392,7 +392,7 @@ void entry(Bytes *in, uint64_t term, buf *out)
 {
     repl_entry e;
     buf conf;
-    uint8_t data[BODY_PIECE_BYTES];
+    uint8_t data[BODY_PIECE_BYTES_MAX];
     uint8_t what = in->byte();
     memset(&e, 0, sizeof(e));
     buf_init(&conf, 1000);
@@ -403,9 +403,8 @@ void entry(Bytes *in, uint64_t term, buf *out)
         configuration(in, &conf);
         e.head.data = buf_slice(&conf);
     } else if (e.head.type == REPL_ENTRY_CHUNK && (what & 64) == 0) {
-        const body_piece p = {number(in, 4), number(in, 0) * 4};
-        body_piece_put(&p, data);
-        e.head.data = slice_make(data, sizeof(data));
+        const body_piece p = {number(in, 4), number(in, 0) * 4, (what & 128) != 0 ? 4u : 0u};
+        e.head.data = slice_make(data, body_piece_put(&p, data));
     }
     e.body = in->some(what >> 2 & 3);
     must(repl_message_put_entry(out, 0, &e) == OK);

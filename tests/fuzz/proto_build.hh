@@ -130,13 +130,20 @@ inline void field_put(const ProtobufCFieldDescriptor *f, uint8_t choice, Input *
     varint(out, v);
 }
 
+/* The fields that say what is compressed take no byte: bytes that fit them cannot be guessed, so the fuzzer sets them.
+ */
+inline bool is_about_compression(const std::string &name)
+{
+    return name == "packed" || name == "threading" || name == "raw_bytes";
+}
+
 /* A field is a byte: 0 leaves it out, others choose what it holds, or how many of it there are. */
 inline std::string build(const ProtobufCMessageDescriptor *d, Input *in, const Words &w, unsigned depth)
 {
     std::string out;
     for (unsigned i = 0; i < d->n_fields && !in->done(); i++) {
         const ProtobufCFieldDescriptor *f = &d->fields[i];
-        uint8_t choice = in->u8();
+        uint8_t choice = is_about_compression(f->name) ? 0 : in->u8();
         if (choice != 0 && f->label != PROTOBUF_C_LABEL_REPEATED) {
             field_put(f, choice, in, w, depth, &out);
         }

@@ -21,6 +21,7 @@
 #include "storage/kv/kv_mem.h"
 #include "storage/method/node_info.h"
 #include "tests/fuzz/proto_build.hh"
+#include "tests/support/packed_mail.hh"
 #include "tests/unit/storage/queue/queue_story.h"
 
 namespace shard_build
@@ -257,16 +258,9 @@ class Shard
         return result;
     }
 
-    /* A chunk of a staged body, asked for as replication does and stored as one body. */
-    enum err chunk(uint64_t at, const std::string &bytes, uint64_t off)
+    enum err chunk(uint64_t at, const std::string &bytes, uint64_t off, uint32_t raw_bytes = 0)
     {
-        uint64_t have = 0;
-        enum err e = repl_body_bytes(t, prefix, at, 0, &have);
-        bool adds = off == have && !bytes.empty();
-        if (e == OK) {
-            e = bound.staged(bound.ctx, t, at, adds ? static_cast<uint32_t>(bytes.size()) : 0);
-        }
-        return e == OK && adds ? body_write(t, kReplica, at, 0, off, slice_make(bytes.data(), bytes.size())) : e;
+        return packed_mail::chunk_apply(bound, t, prefix, {at, off, raw_bytes}, bytes);
     }
 
     void check()
