@@ -316,7 +316,14 @@ TEST_F(Check, finds_damaged_missing_and_orphaned_bodies)
     raw_put(orphan, &chunks.begin()->second);
     EXPECT_NE("", s.check());
     raw_put(orphan, nullptr);
-    std::string dead = chunks.rbegin()->first.substr(0, 15);
+    auto live = std::find_if(
+        chunks.rbegin(), chunks.rend(),
+        [&](const auto &chunk) { /* pieces are replication's */
+                                 const uint8_t *key = reinterpret_cast<const uint8_t *>(chunk.first.data());
+                                 return get_be16(key + 13) != REPL_ORDINAL_PIECE && !s.body_dead(get_be64(key + 5));
+        });
+    ASSERT_TRUE(live != chunks.rend());
+    std::string dead = live->first.substr(0, 15);
     dead[4] = 'Q';
     std::string when(8, '\0');
     raw_put(dead, &when);
