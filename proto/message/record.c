@@ -154,6 +154,47 @@ enum err msg_record_decode(struct slice record, struct msg_record *out)
     return OK;
 }
 
+static void write_fixed(uint8_t p[RECORD_FIXED_BYTES], const struct msg_record *r)
+{
+    p[0] = RECORD_VERSION;
+    p[1] = (uint8_t)(flag_if(!r->older, FLAG_SAYS) | flag_if(r->has_attachment, FLAG_ATTACHMENT) |
+                     (r->lacks & (FLAG_STRUCTURE_CUT | FLAG_PARTS_CUT)) |
+                     (r->lacks & MSG_LACKS_ENVELOPE) << ENVELOPE_CUT_SHIFT);
+    put_le16(p + 2, (uint16_t)r->sent_zone_min);
+    put_le32(p + 4, r->size_bytes);
+    put_le32(p + 8, r->header_bytes);
+    put_le32(p + 12, r->lines);
+    put_le64(p + 16, (uint64_t)r->sent_s);
+    put_le64(p + 24, r->message_id);
+    put_le64(p + 32, r->base_subject);
+    put_le64(p + 40, r->headers_cut);
+    put_le32(p + 48, r->n_parts);
+    put_le16(p + 52, (uint16_t)(r->references.n / 8));
+    put_le16(p + 54, (uint16_t)(r->parts.n - (size_t)r->n_parts * RECORD_PART_BYTES));
+}
+
+enum err msg_record_write(const struct msg_record *r, struct buf *out)
+{
+    const struct slice sections[LENGTHS_N] = {r->envelope, r->body, r->bodystructure, r->headers};
+    size_t start = out->len;
+    struct msg_out o = msg_out_make(out);
+    uint8_t fixed[RECORD_FIXED_BYTES];
+    write_fixed(fixed, r);
+    for (size_t i = 0; i < LENGTHS_N; i++) {
+        put_le32(fixed + LENGTHS_OFF + 4 * i, (uint32_t)sections[i].n);
+    }
+    msg_out_bytes(&o, fixed, sizeof(fixed));
+    msg_out_slice(&o, r->references);
+    msg_out_slice(&o, r->parts);
+    for (size_t i = 0; i < LENGTHS_N; i++) {
+        msg_out_slice(&o, sections[i]);
+    }
+    if (o.err != OK) {
+        buf_truncate(out, start);
+    }
+    return o.err;
+}
+
 /* The charset's name: a length byte and the bytes, behind the rows. */
 static bool decode_charset(const struct msg_record *r, uint16_t off, char out[MSG_CHARSET_BYTES])
 {

@@ -36,6 +36,8 @@ struct msg_summary {
 
 /* Appends the record; on ERR_NOMEM or ERR_LIMIT out is as it was. */
 MUST_CHECK enum err msg_record_encode(const struct msg_summary *s, const struct msg_tree *t, struct buf *out);
+/* The reverse of msg_record_decode: appends the record that has these fields. Errors as above. */
+MUST_CHECK enum err msg_record_write(const struct msg_record *r, struct buf *out);
 
 #ifdef __cplusplus
 }
