@@ -4,7 +4,7 @@
 #include "proto/base/assert.h"
 #include "proto/base/bytes.h"
 #include "proto/base/scope.h"
-#include "proto/pack/pack_internal.h"
+#include "proto/pack/coding.h"
 
 /* The first byte is this plus the number of frames. Other values are left for later forms. */
 #define FORM_BODY 0x10u
@@ -14,7 +14,8 @@ static enum err parse_frame(struct reader *in, struct pack_frame *out)
     uint8_t coding = reader_u8(in);
     uint64_t raw = reader_varint(in);
     uint64_t payload = coding == CODING_PLAIN ? raw : reader_varint(in);
-    if (in->failed || coding >= CODINGS || raw > PACK_FRAME_RAW_MAX || payload == 0 || payload > raw) {
+    if (in->failed || (coding >= CODINGS && coding != CODING_SPLIT) || raw > PACK_FRAME_RAW_MAX || payload == 0 ||
+        payload > raw) {
         return ERR_CORRUPT;
     }
     out->coding = coding;

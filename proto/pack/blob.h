@@ -34,7 +34,7 @@ struct pack_frame {
     uint32_t stored_bytes; /* what they take in the blob */
     uint32_t raw_off;      /* of its first octet among those of the blob; set by pack_blob_parse only */
     uint32_t stored_off;   /* of its first byte in the blob, head included; set by pack_blob_parse only */
-    uint8_t coding;        /* plain, or zstd with which dictionary */
+    uint8_t coding;        /* how it is stored; it means nothing outside this folder */
 };
 
 struct pack_blob {
@@ -56,8 +56,8 @@ MUST_CHECK enum err pack_blob_join(const struct pack_frame *frames, size_t n, st
 /* --- encoding --- */
 
 /* Appends the stored form of 1 to PACK_FRAME_RAW_MAX octets to out, which grows by no more than that form. It has been
- * decoded again and compared. Octets stay plain when zstd saves less than 1/16 of them, or fails in any way, so the
- * only errors are those of out: ERR_NOMEM and ERR_LIMIT, which leave it as it was. */
+ * decoded again and compared. Octets stay plain when compressing saves less than 1/16 of them, or fails in any way, so
+ * the only errors are those of out: ERR_NOMEM and ERR_LIMIT, which leave it as it was. */
 MUST_CHECK enum err pack_frame_encode(struct pack_encoder *e, struct slice octets, struct pack_frame *out_frame,
                                       struct buf *out);
 /* Appends a whole blob of 1 to PACK_BLOB_RAW_MAX octets, for callers that have them in one piece. Errors as above. */
@@ -65,7 +65,7 @@ MUST_CHECK enum err pack_blob_encode(struct pack_encoder *e, struct slice octets
 
 /* --- decoding --- */
 
-/* About 200 KiB, all of it allocated at the start. A thread owns one. */
+/* About 300 KiB, all of it allocated at the start. A thread owns one. */
 struct pack_decoder;
 
 /* ERR_NOMEM. */

@@ -1,28 +1,55 @@
+/* The settings of the codecs. They may change in any release: no reader depends on them. */
 #include "proto/pack/encoder.h"
 
 #include "proto/base/mem.h"
 #include "proto/pack/pack_internal.h"
 
-static enum err encoder_init(struct pack_encoder *e)
+static bool zstd_set(ZSTD_CCtx *zstd, ZSTD_cParameter parameter, int value)
 {
-    e->zstd = ZSTD_createCCtx();
-    e->lz4 = LZ4_createStreamHC();
-    if (e->zstd == NULL || e->lz4 == NULL || ZSTD_isError(ZSTD_CCtx_setParameter(e->zstd, ZSTD_c_contentSizeFlag, 0))) {
-        return ERR_NOMEM;
-    }
-    return pack_decoder_new(&e->decoder);
+    return !ZSTD_isError(ZSTD_CCtx_setParameter(zstd, parameter, value));
+}
+
+/* Without these two the frame header has ZSTD_HEAD_BYTES. */
+static bool zstd_set_short_head(ZSTD_CCtx *zstd)
+{
+    return zstd != NULL && zstd_set(zstd, ZSTD_c_contentSizeFlag, 0) && zstd_set(zstd, ZSTD_c_dictIDFlag, 0);
+}
+
+/* With a dictionary this leaves 1 % more than level 3 does, in three quarters of the time. */
+static bool zstd_set_small(ZSTD_CCtx *zstd)
+{
+    struct slice dictionary = pack_body_dictionaries[PACK_DICTIONARY_NOW];
+    return zstd_set(zstd, ZSTD_c_strategy, ZSTD_fast) && zstd_set(zstd, ZSTD_c_minMatch, 5) &&
+           zstd_set(zstd, ZSTD_c_hashLog, 14) &&
+           !ZSTD_isError(ZSTD_CCtx_loadDictionary(zstd, dictionary.p, dictionary.n));
+}
+
+static void lz4_load(struct pack_encoder *e)
+{
+    struct slice dictionary = pack_record_dictionaries[PACK_DICTIONARY_NOW];
+    memcpy(e->window, dictionary.p, dictionary.n);
+    (void)LZ4_initStream(&e->lz4_loaded, sizeof(e->lz4_loaded));
+    (void)LZ4_loadDict(&e->lz4_loaded, (const char *)e->window, (int)dictionary.n);
+}
+
+static bool encoder_init(struct pack_encoder *e)
+{
+    uint8_t *room;
+    lz4_load(e);
+    buf_init(&e->unpacked, PACK_RECORD_RAW_MAX);
+    e->zstd_small = ZSTD_createCCtx();
+    e->zstd_large = ZSTD_createCCtx();
+    return zstd_set_short_head(e->zstd_small) && zstd_set_small(e->zstd_small) && zstd_set_short_head(e->zstd_large) &&
+           zstd_set(e->zstd_large, ZSTD_c_compressionLevel, 3) &&
+           buf_reserve(&e->unpacked, PACK_RECORD_RAW_MAX, &room) == OK && pack_decoder_new(&e->decoder) == OK;
 }
 
 enum err pack_encoder_new(struct pack_encoder **out)
 {
     struct pack_encoder *e = mem_zalloc(sizeof(*e));
-    if (e == NULL) {
-        return ERR_NOMEM;
-    }
-    enum err err = encoder_init(e);
-    if (err != OK) {
+    if (e == NULL || !encoder_init(e)) {
         pack_encoder_free(e);
-        return err;
+        return ERR_NOMEM;
     }
     *out = e;
     return OK;
@@ -33,8 +60,9 @@ void pack_encoder_free(struct pack_encoder *e)
     if (e == NULL) {
         return;
     }
-    (void)ZSTD_freeCCtx(e->zstd);
-    (void)LZ4_freeStreamHC(e->lz4);
+    (void)ZSTD_freeCCtx(e->zstd_small);
+    (void)ZSTD_freeCCtx(e->zstd_large);
     pack_decoder_free(e->decoder);
+    buf_fini(&e->unpacked);
     mem_free(e);
 }

@@ -1,52 +1,66 @@
-/* One frame of a blob: the blocks of a zstd frame, or the plain octets, and then the crc32c of the octets. */
+/* One frame of a blob: one part, or the two of a split frame, and then the crc32c of the octets. */
 #include "proto/base/assert.h"
 #include "proto/base/bytes.h"
 #include "proto/base/hash.h"
-#include "proto/base/mem.h"
 #include "proto/pack/pack_internal.h"
 
-#define SAVING_MIN_SHARE 16
+/* le16 offset of the run, le16 lines, u8 groups of a line, u8 coding of the text, u8 coding of the data, le16 stored
+ * bytes of the text. The text and the data follow. */
+#define SPLIT_HEAD_BYTES 9
 
-/* The magic number; no content size, dictionary id or checksum; a window of 128 KiB. */
-static const uint8_t zstd_head[ZSTD_HEAD_BYTES] = {0x28, 0xb5, 0x2f, 0xfd, 0x00, 0x38};
-
-struct pack_decoder {
-    ZSTD_DCtx *zstd;
-    uint8_t frame[ZSTD_HEAD_BYTES + PACK_FRAME_RAW_MAX]; /* zstd wants its header and the blocks in one piece */
+/* The text is all that lies before and behind the run. */
+struct split {
+    struct base64_run run;
+    struct pack_part text;
+    struct pack_part data;
 };
 
-enum err pack_decoder_new(struct pack_decoder **out)
+static bool split_parse(struct slice payload, size_t raw_bytes, struct split *out)
 {
-    struct pack_decoder *d = mem_alloc(sizeof(*d));
-    if (d == NULL) {
-        return ERR_NOMEM;
-    }
-    memcpy(d->frame, zstd_head, sizeof(zstd_head));
-    d->zstd = ZSTD_createDCtx();
-    if (d->zstd == NULL) {
-        pack_decoder_free(d);
-        return ERR_NOMEM;
-    }
-    *out = d;
-    return OK;
+    struct reader in = reader_make(payload);
+    out->run.off = reader_le16(&in);
+    out->run.lines = reader_le16(&in);
+    out->run.groups = reader_u8(&in);
+    out->text.coding = reader_u8(&in);
+    out->data.coding = reader_u8(&in);
+    out->text.stored = reader_bytes(&in, reader_le16(&in));
+    out->data.stored = reader_bytes(&in, reader_left(&in));
+    return !in.failed && out->run.off + base64_run_octets(&out->run) <= raw_bytes;
 }
 
-void pack_decoder_free(struct pack_decoder *d)
+static void split_head_put(const struct split *s, uint8_t out[SPLIT_HEAD_BYTES])
 {
-    if (d == NULL) {
-        return;
-    }
-    (void)ZSTD_freeDCtx(d->zstd);
-    mem_free(d);
+    put_le16(out, (uint16_t)s->run.off);
+    put_le16(out + 2, (uint16_t)s->run.lines);
+    out[4] = (uint8_t)s->run.groups;
+    out[5] = s->text.coding;
+    out[6] = s->data.coding;
+    put_le16(out + 7, (uint16_t)s->text.stored.n);
 }
 
-static bool decompress(struct pack_decoder *d, struct slice blocks, uint8_t *out, size_t raw_bytes)
+static bool split_decode(struct pack_decoder *d, struct slice payload, uint8_t *out, size_t raw_bytes)
 {
-    size_t n = ZSTD_HEAD_BYTES + blocks.n;
-    memcpy(d->frame + ZSTD_HEAD_BYTES, blocks.p, blocks.n);
-    /* zstd would go on with whatever follows the last block, also with frames in the formats before its 1.0. */
-    return ZSTD_findFrameCompressedSize(d->frame, n) == n &&
-           ZSTD_decompressDCtx(d->zstd, out, raw_bytes, d->frame, n) == raw_bytes;
+    struct split s;
+    if (!split_parse(payload, raw_bytes, &s)) {
+        return false;
+    }
+    size_t run_octets = base64_run_octets(&s.run);
+    size_t text_bytes = raw_bytes - run_octets;
+    if (!pack_part_decode(d, s.text, out, text_bytes) ||
+        !pack_part_decode(d, s.data, d->data, base64_run_data_bytes(&s.run))) {
+        return false;
+    }
+    memmove(out + s.run.off + run_octets, out + s.run.off, text_bytes - s.run.off);
+    base64_run_put(&d->base64, &s.run, d->data, out + s.run.off);
+    return true;
+}
+
+static bool payload_decode(struct pack_decoder *d, struct pack_part payload, uint8_t *out, size_t raw_bytes)
+{
+    if (payload.coding == CODING_SPLIT) {
+        return split_decode(d, payload.stored, out, raw_bytes);
+    }
+    return pack_part_decode(d, payload, out, raw_bytes);
 }
 
 enum err pack_frame_decode(struct pack_decoder *d, const struct pack_frame *frame, struct slice stored, uint8_t *out)
@@ -54,45 +68,58 @@ enum err pack_frame_decode(struct pack_decoder *d, const struct pack_frame *fram
     if (stored.n != frame->stored_bytes) {
         return ERR_CORRUPT;
     }
-    struct slice payload = slice_make(stored.p, stored.n - CHECKSUM_BYTES);
-    if (frame->coding == CODING_PLAIN) {
-        memcpy(out, payload.p, frame->raw_bytes);
-    } else if (!decompress(d, payload, out, frame->raw_bytes)) {
-        return ERR_CORRUPT;
-    }
-    if (crc32c(0, out, frame->raw_bytes) != get_le32(payload.p + payload.n)) {
+    struct pack_part payload = {frame->coding, {stored.p, stored.n - CHECKSUM_BYTES}};
+    if (!payload_decode(d, payload, out, frame->raw_bytes) ||
+        crc32c(0, out, frame->raw_bytes) != get_le32(stored.p + payload.stored.n)) {
         return ERR_CORRUPT;
     }
     return OK;
 }
 
-/* False when the octets are better left plain. */
-static bool compress(struct pack_encoder *e, struct slice octets, struct slice *out_blocks)
+/* e->octets has the data of the run. The result is shorter than the octets, as a run has over 200 bytes more than its
+ * data. */
+static struct pack_part split_encode(struct pack_encoder *e, struct slice octets, const struct base64_run *run)
 {
-    size_t n = ZSTD_compress2(e->zstd, e->result, sizeof(e->result), octets.p, octets.n);
-    if (ZSTD_isError(n)) {
-        return false;
+    struct split s = {.run = *run};
+    struct slice data = slice_make(e->octets, base64_run_data_bytes(run));
+    struct slice behind = slice_sub(octets, run->off + base64_run_octets(run), octets.n);
+    uint8_t *text = e->octets + data.n;
+    memcpy(text, octets.p, run->off);
+    memcpy(text + run->off, behind.p, behind.n);
+    s.text = pack_part_encode(e, slice_make(text, run->off + behind.n), e->stored + SPLIT_HEAD_BYTES);
+    s.data = pack_part_encode(e, data, e->stored + SPLIT_HEAD_BYTES + s.text.stored.n);
+    split_head_put(&s, e->stored);
+    return (struct pack_part){CODING_SPLIT, {e->stored, SPLIT_HEAD_BYTES + s.text.stored.n + s.data.stored.n}};
+}
+
+static struct pack_part payload_encode(struct pack_encoder *e, struct slice octets)
+{
+    struct base64_run run;
+    if (base64_run_take(&e->decoder->base64, octets, &run, e->octets)) {
+        return split_encode(e, octets, &run);
     }
-    *out_blocks = slice_sub(slice_make(e->result, n), ZSTD_HEAD_BYTES, n);
-    return out_blocks->n * SAVING_MIN_SHARE <= octets.n * (SAVING_MIN_SHARE - 1) &&
-           decompress(e->decoder, *out_blocks, e->again, octets.n) && memcmp(e->again, octets.p, octets.n) == 0;
+    return pack_part_encode(e, octets, e->stored);
+}
+
+/* A fault in an encoder must not become lost mail. */
+static bool gives_octets(struct pack_encoder *e, struct pack_part payload, struct slice octets)
+{
+    return payload_decode(e->decoder, payload, e->octets, octets.n) && memcmp(e->octets, octets.p, octets.n) == 0;
 }
 
 enum err pack_frame_encode(struct pack_encoder *e, struct slice octets, struct pack_frame *out_frame, struct buf *out)
 {
     ASSERT(octets.n >= 1 && octets.n <= PACK_FRAME_RAW_MAX);
-    struct pack_frame f = {.raw_bytes = (uint32_t)octets.n, .coding = CODING_ALONE};
-    struct slice payload;
-    uint8_t *p;
-    if (!compress(e, octets, &payload)) {
-        f.coding = CODING_PLAIN;
-        payload = octets;
+    struct pack_part payload = payload_encode(e, octets);
+    if (!pack_pays(octets.n, payload.stored.n) || !gives_octets(e, payload, octets)) {
+        payload = (struct pack_part){CODING_PLAIN, octets};
     }
-    f.stored_bytes = (uint32_t)payload.n + CHECKSUM_BYTES;
-    TRY(buf_reserve(out, f.stored_bytes, &p));
-    memcpy(p, payload.p, payload.n);
-    put_le32(p + payload.n, crc32c(0, octets.p, octets.n));
-    buf_commit(out, f.stored_bytes);
-    *out_frame = f;
+    uint32_t n = (uint32_t)payload.stored.n + CHECKSUM_BYTES;
+    uint8_t *p;
+    TRY(buf_reserve(out, n, &p));
+    memcpy(p, payload.stored.p, payload.stored.n);
+    put_le32(p + payload.stored.n, crc32c(0, octets.p, octets.n));
+    buf_commit(out, n);
+    *out_frame = (struct pack_frame){.raw_bytes = (uint32_t)octets.n, .stored_bytes = n, .coding = payload.coding};
     return OK;
 }

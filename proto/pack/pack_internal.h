@@ -1,31 +1,54 @@
-/* What the files of this folder share. */
+/* The insides of the encoder and the decoder, and the steps that frames are made of. */
 #ifndef PROTO_PACK_PACK_INTERNAL_H
 #define PROTO_PACK_PACK_INTERNAL_H
 
-#include <lz4hc.h>
+#include <lz4.h>
 #include <zstd.h>
 
+#include "proto/pack/base64_run.h"
 #include "proto/pack/blob.h"
+#include "proto/pack/coding.h"
+#include "proto/pack/record.h"
 
-#define CHECKSUM_BYTES 4
-
-/* The first byte of a frame's description, and of a packed record. */
-enum coding {
-    CODING_PLAIN,
-    CODING_ALONE, /* compressed without a dictionary */
-    CODINGS,
-};
-
-/* The frame header of RFC 8878, 3.1.1.1, which is the same for all frames and is not stored. */
+/* The frame header of RFC 8878, 3.1.1.1. It is not stored. */
 #define ZSTD_HEAD_BYTES 6
 
-struct pack_encoder {
-    ZSTD_CCtx *zstd;
-    LZ4_streamHC_t *lz4;
-    struct pack_decoder *decoder;
-    uint8_t plain[PACK_FRAME_RAW_MAX];                      /* the sections of a record in their stored order */
-    uint8_t result[ZSTD_COMPRESSBOUND(PACK_FRAME_RAW_MAX)]; /* what a codec wrote */
-    uint8_t again[PACK_FRAME_RAW_MAX];                      /* the result, decoded for the comparison */
+struct pack_decoder {
+    ZSTD_DCtx *zstd;
+    ZSTD_DDict *dictionaries[PACK_DICTIONARIES];
+    struct base64_tables base64;
+    uint8_t frame[ZSTD_HEAD_BYTES + PACK_FRAME_RAW_MAX]; /* zstd wants its header and the blocks in one piece */
+    uint8_t data[BASE64_RUN_DATA_MAX];
 };
+
+struct pack_encoder {
+    ZSTD_CCtx *zstd_small; /* with the dictionary */
+    ZSTD_CCtx *zstd_large;
+    struct pack_decoder *decoder;
+    LZ4_stream_t lz4_loaded; /* has seen the dictionary in `window`, and nothing else */
+    LZ4_stream_t lz4;
+    struct buf unpacked;                     /* scratch for the comparison of a record */
+    uint8_t window[2 * PACK_RECORD_RAW_MAX]; /* the dictionary, then the sections of a record */
+    uint8_t octets[PACK_FRAME_RAW_MAX];      /* the parts of a split frame; the frame decoded again */
+    uint8_t zstd_frame[ZSTD_COMPRESSBOUND(PACK_FRAME_RAW_MAX)]; /* as zstd wrote it */
+    uint8_t stored[PACK_FRAME_STORED_MAX];                      /* the frame or record that is being made */
+};
+
+/* Bytes that are plain, or zstd's blocks. */
+struct pack_part {
+    uint8_t coding; /* below CODINGS */
+    struct slice stored;
+};
+
+/* Compressing pays when it saves a sixteenth. */
+static inline bool pack_pays(size_t raw_bytes, size_t stored_bytes)
+{
+    return stored_bytes * 16 <= raw_bytes * 15;
+}
+
+/* Writes at most raw.n bytes to out. */
+struct pack_part pack_part_encode(struct pack_encoder *e, struct slice raw, uint8_t *out);
+/* False unless the part gives exactly raw_bytes. It has at most PACK_FRAME_RAW_MAX bytes. */
+bool pack_part_decode(struct pack_decoder *d, struct pack_part part, uint8_t *out, size_t raw_bytes);
 
 #endif /* PROTO_PACK_PACK_INTERNAL_H */

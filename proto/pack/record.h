@@ -1,11 +1,12 @@
-/* The stored form of a message's record (proto/message/message.h): its numbers in a short head, its sections in one LZ4
- * block, and a checksum. README.md has the layout.
+/* The stored form of a message's record (proto/message/message.h): its numbers in a short head, its sections in two LZ4
+ * blocks, and a checksum for each. README.md has the layout.
  *
  * The hashes that only a delivery needs (message_id, base_subject, references) are no part of it. They travel beside it
  * as `threading`, and read as 0 and empty afterwards. So a record that was read from the store cannot be delivered
  * again: parse the octets instead.
  *
- * A reader keeps one `struct buf` as scratch, with a limit of PACK_RECORD_RAW_MAX or more, and replaces
+ * A reader keeps one `struct buf` as scratch, with a limit of PACK_RECORD_RAW_MAX or more. It starts empty, keeps a
+ * copy of the dictionary from one call to the next, and must be used for nothing else. The reader replaces
  *
  *     msg_record_decode(bytes, &m)      by      pack_record_unpack(bytes, PACK_NEED_ENVELOPE, &scratch, &m)
  *
@@ -49,8 +50,9 @@ enum pack_need {
     PACK_NEED_ALL,      /* body, bodystructure, parts, msg_part_at, msg_part_find */
 };
 
-/* The sections of out point into scratch, which is emptied first, or into `packed`. Those that were not asked for may
- * be empty. A caller that finds that it needs more calls again. ERR_CORRUPT, ERR_NOMEM. */
+/* The sections of out point into scratch, until the next call, or into `packed`. Those that were not asked for may
+ * be empty, and damage to them may go unnoticed. A caller that finds that it needs more calls again. ERR_CORRUPT,
+ * ERR_NOMEM: out then means nothing. */
 MUST_CHECK enum err pack_record_unpack(struct slice packed, enum pack_need need, struct buf *scratch,
                                        struct msg_record *out);
 /* Appends the record in the plain layout, for msg_record_decode and for replies. On ERR_CORRUPT, ERR_NOMEM or ERR_LIMIT
