@@ -35,30 +35,34 @@ static bool line_decode(const struct base64_tables *t, const uint8_t *line, size
     return all >> 24 == 0;
 }
 
-/* The lines from `off` on that end where lines of this length would. What is in them is not looked at. */
-static struct base64_run lines_alike(struct slice octets, size_t off, size_t line_bytes)
+static bool ends_line(struct slice octets, size_t end)
+{
+    return end <= octets.n && memcmp(octets.p + end - 2, "\r\n", 2) == 0;
+}
+
+/* The line at `off`, if it can be one of a run, and those behind it of the same length. What is in those is not looked
+ * at yet, so that searching takes a small part of the time that decoding does. */
+static struct base64_run candidate_at(const struct base64_tables *t, struct slice octets, size_t off, size_t line_bytes)
 {
     struct base64_run run = {.off = off, .groups = line_bytes / 4};
-    if (line_bytes % 4 != 2 || run.groups < LINE_GROUPS_MIN || run.groups > LINE_GROUPS_MAX) {
+    uint8_t unused[3 * LINE_GROUPS_MAX];
+    if (line_bytes % 4 != 2 || run.groups < LINE_GROUPS_MIN || run.groups > LINE_GROUPS_MAX ||
+        !ends_line(octets, off + RUN_LINES_MIN * line_bytes) || !line_decode(t, octets.p + off, run.groups, unused)) {
         return run;
     }
-    for (size_t end = off + line_bytes; end <= octets.n && memcmp(octets.p + end - 2, "\r\n", 2) == 0;
-         end += line_bytes) {
+    while (ends_line(octets, off + (run.lines + 1) * line_bytes)) {
         run.lines++;
     }
     return run;
 }
 
-/* Only the first line of each candidate is tried, so that this takes a small part of the time that decoding does. */
 static struct base64_run longest_candidate(const struct base64_tables *t, struct slice octets)
 {
     struct base64_run best = {.lines = 0};
-    uint8_t unused[3 * LINE_GROUPS_MAX];
     for (size_t off = 0; off < octets.n;) {
         size_t line_bytes = slice_find(slice_sub(octets, off, octets.n), '\n') + 1;
-        struct base64_run run = lines_alike(octets, off, line_bytes);
-        if (run.lines >= RUN_LINES_MIN && base64_run_octets(&run) > base64_run_octets(&best) &&
-            line_decode(t, octets.p + off, run.groups, unused)) {
+        struct base64_run run = candidate_at(t, octets, off, line_bytes);
+        if (base64_run_octets(&run) > base64_run_octets(&best)) {
             best = run;
         }
         off += line_bytes * size_max(run.lines, 1);

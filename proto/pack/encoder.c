@@ -28,8 +28,8 @@ static void lz4_load(struct pack_encoder *e)
 {
     struct slice dictionary = pack_record_dictionaries[PACK_DICTIONARY_NOW];
     memcpy(e->window, dictionary.p, dictionary.n);
-    (void)LZ4_initStream(&e->lz4_loaded, sizeof(e->lz4_loaded));
-    (void)LZ4_loadDict(&e->lz4_loaded, (const char *)e->window, (int)dictionary.n);
+    LZ4_resetStreamHC_fast(LZ4_initStreamHC(&e->lz4_loaded, sizeof(e->lz4_loaded)), LZ4_LEVEL);
+    (void)LZ4_loadDictHC(&e->lz4_loaded, (const char *)e->window, (int)dictionary.n);
 }
 
 static bool encoder_init(struct pack_encoder *e)
