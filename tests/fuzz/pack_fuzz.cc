@@ -1,0 +1,106 @@
+/* Any bytes as a blob, as a packed record, and as a mail that is compressed and must come back. */
+#include <cstdlib>
+
+#include "proto/message/record.h"
+#include "proto/pack/blob.h"
+#include "proto/pack/record.h"
+#include "tests/unit/proto/pack/forge.hh"
+
+namespace
+{
+
+void must(bool x)
+{
+    if (!x) {
+        abort();
+    }
+}
+
+struct Buf {
+    buf b;
+    explicit Buf(size_t limit_bytes)
+    {
+        buf_init(&b, limit_bytes);
+    }
+    ~Buf()
+    {
+        buf_fini(&b);
+    }
+};
+
+pack_encoder *encoder;
+pack_decoder *decoder;
+
+void as_blob(slice bytes)
+{
+    pack_blob b;
+    if (pack_blob_parse(slice_sub(bytes, 0, PACK_BLOB_HEAD_MAX), bytes.n, &b) != OK) {
+        return;
+    }
+    must(b.raw_bytes <= PACK_BLOB_RAW_MAX && bytes.n <= PACK_BLOB_STORED_MAX);
+    for (uint32_t i = 0; i < b.n_frames; i++) {
+        const pack_frame &f = b.frames[i];
+        std::vector<uint8_t> out(f.raw_bytes);
+        err e = pack_frame_decode(decoder, &f, slice_make(bytes.p + f.stored_off, f.stored_bytes), out.data());
+        must(e == OK || e == ERR_CORRUPT);
+    }
+}
+
+/* What unpacks has passed the check that apply makes, and expands to a plain record. */
+void as_record(slice bytes)
+{
+    Buf scratch(PACK_RECORD_RAW_MAX);
+    Buf plain(PACK_RECORD_RAW_MAX);
+    msg_record r;
+    size_t raw_bytes;
+    for (pack_need need : {PACK_NEED_NUMBERS, PACK_NEED_ENVELOPE, PACK_NEED_HEADERS}) {
+        err e = pack_record_unpack(bytes, need, &scratch.b, &r);
+        must(e == OK || e == ERR_CORRUPT);
+    }
+    if (pack_record_expand(bytes, &scratch.b, &plain.b) == OK) {
+        must(pack_record_check(bytes, &r, &raw_bytes) == OK && raw_bytes == plain.b.len);
+        must(msg_record_decode(buf_slice(&plain.b), &r) == OK);
+    }
+}
+
+void as_body(slice octets)
+{
+    Buf blob(PACK_BLOB_STORED_MAX);
+    Buf again(octets.n);
+    must(pack_blob_encode(encoder, octets, &blob.b) == OK);
+    must(pack_blob_decode(decoder, buf_slice(&blob.b), &again.b) == OK && slice_eq(buf_slice(&again.b), octets));
+}
+
+void as_mail(slice octets)
+{
+    Buf record(PACK_RECORD_RAW_MAX), packed(PACK_RECORD_RAW_MAX), threading(PACK_THREADING_BYTES_MAX);
+    Buf scratch(PACK_RECORD_RAW_MAX), again(PACK_RECORD_RAW_MAX);
+    msg_parser *parser;
+    msg_record r;
+    must(msg_parser_new(&msg_limits_default, &parser) == OK && msg_parser_feed(parser, octets) == OK &&
+         msg_parser_finish(parser, &record.b) == OK);
+    msg_parser_free(parser);
+    must(pack_record(encoder, buf_slice(&record.b), &packed.b, &threading.b) == OK);
+    must(pack_record_unpack(buf_slice(&packed.b), PACK_NEED_ALL, &scratch.b, &r) == OK);
+    must(pack_threading_parse(buf_slice(&threading.b), &r) == OK && msg_record_write(&r, &again.b) == OK);
+    must(slice_eq(buf_slice(&again.b), buf_slice(&record.b)));
+}
+
+} // namespace
+
+extern "C" int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+{
+    if (encoder == nullptr) {
+        must(pack_encoder_new(&encoder) == OK && pack_decoder_new(&decoder) == OK);
+    }
+    slice bytes = slice_make(data, size);
+    as_blob(bytes);
+    as_record(bytes);
+    std::string sealed = Forged(bytes).sealed(); /* no mutation would get past the checksums */
+    as_record(slice_make(sealed.data(), sealed.size()));
+    if (size > 0) {
+        as_body(slice_sub(bytes, 0, PACK_BLOB_RAW_MAX));
+        as_mail(bytes);
+    }
+    return 0;
+}
