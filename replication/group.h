@@ -45,6 +45,9 @@ struct repl_fsm {
     enum err (*staged)(void *ctx, struct kv_txn *txn, uint64_t index, uint32_t bytes);
     /* The state lies under another prefix from now on (a copy replaced it). NULL: it never does (one server only). */
     void (*moved)(void *ctx, const uint8_t prefix[5]);
+    /* Whether every program that may get the rows of this command's body reads short chunks (replication/log/body.h).
+     * A pure function of the entry's data. NULL: never. */
+    bool (*reads_short_chunks)(struct slice data);
 };
 
 /* A write waiting in the inbox. Owned by the submitter until done is called (on the volume's thread, after the commit).

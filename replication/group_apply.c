@@ -5,6 +5,16 @@
 #include "replication/group_run.h"
 #include "replication/log/key.h"
 
+enum err group_body_write(const struct group *g, struct kv_txn *t, const struct repl_entry *entry)
+{
+    if (entry->body.n == 0) {
+        return OK;
+    }
+    bool may_cut = entry->head.type == REPL_ENTRY_COMMAND && g->fsm.reads_short_chunks != NULL &&
+                   g->fsm.reads_short_chunks(entry->head.data);
+    return body_write_entry(t, g->replica, entry, may_cut);
+}
+
 enum err group_append(struct group *g, struct kv_txn *t, const struct repl_entry *entry)
 {
     struct repl_meta *m = &g->next;
@@ -16,9 +26,7 @@ enum err group_append(struct group *g, struct kv_txn *t, const struct repl_entry
         TRY(log_range_put(t, g->replica, range));
     }
     TRY(log_entry_put(t, g->replica, head));
-    if (entry->body.n > 0) {
-        TRY(body_write(t, g->replica, head->index, repl_entry_ordinal(head->type), 0, entry->body));
-    }
+    TRY(group_body_write(g, t, entry));
     if (head->type == REPL_ENTRY_CHANGE) {
         TRY(log_configuration_put(t, g->replica, head->index, head->data));
     }

@@ -215,6 +215,8 @@ void group_entry_of(struct proposal *p, uint64_t index, uint64_t term, struct re
 
 /* --- group_apply.c: one entry --- */
 
+/* Writes the chunks of an entry's body, if it has one. */
+MUST_CHECK enum err group_body_write(const struct group *g, struct kv_txn *t, const struct repl_entry *entry);
 /* Appends the rows of one entry to the log, and its body. */
 MUST_CHECK enum err group_append(struct group *g, struct kv_txn *t, const struct repl_entry *entry);
 /* Applies one entry that is in the log, body included. */

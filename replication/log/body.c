@@ -26,7 +26,7 @@ enum err repl_body_read(struct kv_txn *t, const uint8_t prefix[5], uint64_t inde
     if (n == 0) {
         return OK;
     }
-    if (off > UINT64_MAX - n || (off + n) / REPL_BODY_CHUNK_DATA >= UINT32_MAX) {
+    if (off > UINT64_MAX - n || (off + n) / REPL_BODY_CHUNK_DATA >= BODY_SHORT_FIRST) {
         return ERR_NOTFOUND;
     }
     enum err e = body_read(t, get_be32(prefix), index, ordinal, off, off + n, out);

@@ -15,16 +15,29 @@ extern "C" {
 
 #define REPL_BODY_CHUNK_DATA (KV_CHUNK_BYTES - 4)
 
+/* LMDB loses about one and a half rows of each leaf that it splits, and gives a row of more than half a page a page of
+ * its own. Compressed mail would leave two fifths of its pages empty. So a small body can lie in short chunks, five of
+ * which fill a leaf. Their numbers begin at BODY_SHORT_FIRST. From four of them on, a whole page is cheaper. */
+#define BODY_SHORT_DATA 782u
+#define BODY_SHORT_BYTES_MAX (4 * (size_t)BODY_SHORT_DATA)
+#define BODY_SHORT_FIRST 0x80000000u
+
+/* The data of every chunk but a body's last. */
+static inline size_t body_chunk_full(uint32_t chunk)
+{
+    return chunk >= BODY_SHORT_FIRST ? BODY_SHORT_DATA : REPL_BODY_CHUNK_DATA;
+}
+
 /* --- for state machines and readers; prefix as from volume_state_prefix --- */
 
 /* Appends bytes [off, off + n) of body (index, ordinal) to out. ERR_NOTFOUND; ERR_CORRUPT: a checksum is wrong;
  * ERR_UNSUPPORTED: some of them lie in a packed piece. */
 MUST_CHECK enum err repl_body_read(struct kv_txn *t, const uint8_t prefix[5], uint64_t index, uint16_t ordinal,
                                    uint64_t off, size_t n, struct buf *out);
-/* The first chunk of a body that is not staged, where it lies in the store: all of the body, if it is shorter than
- * REPL_BODY_CHUNK_DATA. ERR_NOTFOUND, ERR_CORRUPT. */
-MUST_CHECK enum err repl_body_first_chunk(struct kv_txn *t, const uint8_t prefix[5], uint64_t index, uint16_t ordinal,
-                                          struct slice *out);
+/* The first REPL_BODY_CHUNK_DATA bytes of a body that is not staged, or all of a shorter one: where they lie in the
+ * store, or gathered in `room`. ERR_NOTFOUND, ERR_CORRUPT. */
+MUST_CHECK enum err repl_body_start(struct kv_txn *t, const uint8_t prefix[5], uint64_t index, uint16_t ordinal,
+                                    uint8_t room[BODY_SHORT_BYTES_MAX], struct slice *out);
 
 /* A piece of a staged body. Its bytes are body (index, REPL_ORDINAL_PIECE). */
 struct repl_piece {
@@ -64,6 +77,8 @@ static inline uint16_t repl_entry_ordinal(enum repl_entry_type type)
 /* Writes the chunks of bytes [off, off + n) of a body; off is a multiple of REPL_BODY_CHUNK_DATA. */
 MUST_CHECK enum err body_write(struct kv_txn *t, uint32_t replica, uint64_t index, uint16_t ordinal, uint64_t off,
                                struct slice bytes);
+/* Writes the body that came with an entry. may_cut: a small one goes into short chunks. */
+MUST_CHECK enum err body_write_entry(struct kv_txn *t, uint32_t replica, const struct repl_entry *entry, bool may_cut);
 /* Deletes the chunks of every body of an entry: it is cut off the log. */
 MUST_CHECK enum err body_drop(struct kv_txn *t, uint32_t replica, uint64_t index);
 MUST_CHECK enum err body_is_dead(struct kv_txn *t, uint32_t replica, uint64_t index, uint16_t ordinal, bool *out_dead);

@@ -13,13 +13,28 @@ static uint32_t chunk_crc(const uint8_t *key, const uint8_t *p, size_t n)
     return crc32c(crc32c(0, key + KEY_HEAD_BYTES, PLACE_BYTES), p, n);
 }
 
-enum err body_write(struct kv_txn *t, uint32_t replica, uint64_t index, uint16_t ordinal, uint64_t off,
-                    struct slice bytes)
+static uint32_t chunk_of(struct slice key)
 {
-    ASSERT(off % REPL_BODY_CHUNK_DATA == 0 && off / REPL_BODY_CHUNK_DATA < UINT32_MAX);
-    uint32_t chunk = (uint32_t)(off / REPL_BODY_CHUNK_DATA);
-    for (size_t at = 0; at < bytes.n; at += REPL_BODY_CHUNK_DATA) {
-        struct slice part = slice_sub(bytes, at, at + REPL_BODY_CHUNK_DATA);
+    return get_be32(key.p + KEY_BODY_BYTES);
+}
+
+static uint64_t chunk_offset(uint32_t chunk)
+{
+    return (uint64_t)(chunk % BODY_SHORT_FIRST) * body_chunk_full(chunk);
+}
+
+static bool is_chunk(struct slice key, uint32_t replica, uint64_t index, uint16_t ordinal, uint32_t chunk)
+{
+    struct repl_key want = key_chunk(replica, index, ordinal, chunk);
+    return slice_eq(key, key_slice(&want));
+}
+
+static enum err chunks_write(struct kv_txn *t, uint32_t replica, uint64_t index, uint16_t ordinal, uint32_t chunk,
+                             struct slice bytes)
+{
+    size_t full = body_chunk_full(chunk);
+    for (size_t at = 0; at < bytes.n; at += full) {
+        struct slice part = slice_sub(bytes, at, at + full);
         struct repl_key k = key_chunk(replica, index, ordinal, chunk++);
         uint8_t *row;
         TRY(kv_reserve(t, key_slice(&k), CRC_BYTES + part.n, &row));
@@ -29,9 +44,25 @@ enum err body_write(struct kv_txn *t, uint32_t replica, uint64_t index, uint16_t
     return OK;
 }
 
+enum err body_write(struct kv_txn *t, uint32_t replica, uint64_t index, uint16_t ordinal, uint64_t off,
+                    struct slice bytes)
+{
+    ASSERT(off % REPL_BODY_CHUNK_DATA == 0 && off / REPL_BODY_CHUNK_DATA < BODY_SHORT_FIRST);
+    return chunks_write(t, replica, index, ordinal, (uint32_t)(off / REPL_BODY_CHUNK_DATA), bytes);
+}
+
+enum err body_write_entry(struct kv_txn *t, uint32_t replica, const struct repl_entry *entry, bool may_cut)
+{
+    uint16_t ordinal = repl_entry_ordinal(entry->head.type);
+    if (may_cut && entry->body.n > BODY_SHORT_DATA && entry->body.n <= BODY_SHORT_BYTES_MAX) {
+        return chunks_write(t, replica, entry->head.index, ordinal, BODY_SHORT_FIRST, entry->body);
+    }
+    return body_write(t, replica, entry->head.index, ordinal, 0, entry->body);
+}
+
 enum err body_chunk_decode(struct slice key, struct slice row, struct slice *out_data)
 {
-    if (key.n != KEY_BODY_BYTES + 4 || row.n <= CRC_BYTES || row.n > KV_CHUNK_BYTES) {
+    if (key.n != KEY_BODY_BYTES + 4 || row.n <= CRC_BYTES || row.n - CRC_BYTES > body_chunk_full(chunk_of(key))) {
         return ERR_CORRUPT;
     }
     struct slice data = slice_sub(row, CRC_BYTES, row.n);
@@ -42,23 +73,55 @@ enum err body_chunk_decode(struct slice key, struct slice row, struct slice *out
     return OK;
 }
 
-enum err repl_body_first_chunk(struct kv_txn *t, const uint8_t prefix[5], uint64_t index, uint16_t ordinal,
-                               struct slice *out)
+/* The cursor stands at the first of them. */
+static enum err gather_short(struct kv_cursor *c, struct slice key, struct slice row,
+                             uint8_t room[BODY_SHORT_BYTES_MAX], struct slice *out)
 {
-    struct repl_key k = key_chunk(get_be32(prefix), index, ordinal, 0);
+    struct repl_key next = {.n = (uint8_t)key.n};
+    size_t n = 0;
+    memcpy(next.b, key.p, key.n);
+    for (bool more = true; more && slice_eq(key, key_slice(&next));) {
+        struct slice data;
+        TRY(body_chunk_decode(key, row, &data));
+        memcpy(room + n, data.p, data.n);
+        n += data.n;
+        if (data.n < BODY_SHORT_DATA || n == BODY_SHORT_BYTES_MAX) {
+            break;
+        }
+        put_be32(next.b + KEY_BODY_BYTES, chunk_of(key) + 1);
+        TRY(row_optional(kv_cursor_next(c, &key, &row), &more));
+    }
+    *out = slice_make(room, n);
+    return OK;
+}
+
+enum err repl_body_start(struct kv_txn *t, const uint8_t prefix[5], uint64_t index, uint16_t ordinal,
+                         uint8_t room[BODY_SHORT_BYTES_MAX], struct slice *out)
+{
+    uint32_t replica = get_be32(prefix);
+    struct repl_key first = key_chunk(replica, index, ordinal, 0);
+    struct slice key;
     struct slice row;
-    TRY(kv_get(t, key_slice(&k), &row));
-    return body_chunk_decode(key_slice(&k), row, out);
+    SCOPED_CURSOR(c);
+    TRY(kv_cursor_open(t, &c));
+    TRY(kv_cursor_seek(c, key_slice(&first), &key, &row));
+    if (is_chunk(key, replica, index, ordinal, BODY_SHORT_FIRST)) {
+        return gather_short(c, key, row, room, out);
+    }
+    if (!slice_eq(key, key_slice(&first))) {
+        return ERR_NOTFOUND;
+    }
+    return body_chunk_decode(key, row, out);
 }
 
 /* Appends the part of one chunk that lies in [from, to) of the body. */
-static enum err read_chunk(struct slice key, struct slice row, uint64_t chunk_off, uint64_t from, uint64_t to,
-                           struct buf *out)
+static enum err read_chunk(struct slice key, struct slice row, uint64_t from, uint64_t to, struct buf *out)
 {
     struct slice data;
     TRY(body_chunk_decode(key, row, &data));
+    uint64_t chunk_off = chunk_offset(chunk_of(key));
     uint64_t end = chunk_off + data.n;
-    if (end < to && data.n < REPL_BODY_CHUNK_DATA) {
+    if (end < to && data.n < body_chunk_full(chunk_of(key))) {
         return ERR_NOTFOUND; /* the body ends here */
     }
     return buf_append_slice(out, slice_sub(data, u64_minus(from, chunk_off), u64_min(end, to) - chunk_off));
@@ -72,18 +135,17 @@ enum err body_range_read(struct kv_cursor *c, uint32_t replica, uint64_t index, 
     struct slice key;
     struct slice row;
     TRY(kv_cursor_seek(c, key_slice(&want), &key, &row));
-    for (;;) {
-        uint64_t off = (uint64_t)chunk * REPL_BODY_CHUNK_DATA;
-        want = key_chunk(replica, index, ordinal, chunk++);
-        if (!slice_eq(key, key_slice(&want))) {
-            return ERR_NOTFOUND;
-        }
-        TRY(read_chunk(key, row, off, from, to, out));
-        if (off + REPL_BODY_CHUNK_DATA >= to) {
+    if (is_chunk(key, replica, index, ordinal, BODY_SHORT_FIRST)) {
+        chunk = BODY_SHORT_FIRST;
+    }
+    for (; is_chunk(key, replica, index, ordinal, chunk); chunk++) {
+        TRY(read_chunk(key, row, from, to, out));
+        if (chunk_offset(chunk) + body_chunk_full(chunk) >= to) {
             return OK;
         }
         TRY(kv_cursor_next(c, &key, &row));
     }
+    return ERR_NOTFOUND;
 }
 
 static bool is_chunk_of(struct slice key, uint32_t replica, uint64_t index, uint16_t ordinal)
@@ -106,7 +168,7 @@ enum err body_chunk_bytes(struct kv_cursor *c, uint32_t replica, uint64_t index,
     if (row.n <= CRC_BYTES || row.n > KV_CHUNK_BYTES) {
         return ERR_CORRUPT;
     }
-    *out_bytes = (uint64_t)get_be32(key.p + KEY_BODY_BYTES) * REPL_BODY_CHUNK_DATA + row.n - CRC_BYTES;
+    *out_bytes = chunk_offset(chunk_of(key)) + row.n - CRC_BYTES;
     return OK;
 }
 

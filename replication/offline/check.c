@@ -85,6 +85,7 @@ static enum err check_chunk(struct walk *w, struct slice key, struct slice row)
         TRY(end_body(w));
         const struct body_walk fresh = {.open = true, .replica = w->replica.number, .index = index, .ordinal = ordinal};
         *b = fresh;
+        b->next_chunk = chunk & BODY_SHORT_FIRST;
     }
     if (chunk != b->next_chunk || b->short_chunk) {
         problem(w, "body chunk: one before it is missing or too short", key);
@@ -92,7 +93,7 @@ static enum err check_chunk(struct walk *w, struct slice key, struct slice row)
     }
     b->next_chunk = chunk + 1;
     b->bytes += data.n;
-    b->short_chunk = data.n < REPL_BODY_CHUNK_DATA;
+    b->short_chunk = data.n < body_chunk_full(chunk);
     return OK;
 }
 

@@ -248,15 +248,6 @@ enum err restore_base(struct restore *r, uint64_t index, uint64_t term)
     return OK;
 }
 
-static enum err body_put(struct restore *r, const struct repl_entry *entry)
-{
-    if (entry->body.n == 0) {
-        return OK;
-    }
-    return body_write(r->txn, r->group.replica, entry->head.index, repl_entry_ordinal(entry->head.type), 0,
-                      entry->body);
-}
-
 enum err restore_entry(struct restore *r, const struct repl_entry *entry)
 {
     struct repl_meta *m = &r->group.next;
@@ -264,7 +255,7 @@ enum err restore_entry(struct restore *r, const struct repl_entry *entry)
         return ERR_CORRUPT;
     }
     TRY(txn_begin(r));
-    TRY(body_put(r, entry));
+    TRY(group_body_write(&r->group, r->txn, entry));
     TRY(group_apply(&r->group, r->txn, &entry->head, &r->spare));
     m->last_term = entry->head.term;
     return commit_some(r, entry->head.data.n + entry->body.n, 1);

@@ -267,6 +267,13 @@ static enum err fsm_staged(void *ctx, struct kv_txn *txn, uint64_t index, uint32
     return e;
 }
 
+static bool fsm_reads_short_chunks(struct slice data)
+{
+    struct entry_head head;
+    struct slice op;
+    return entry_decode(data, &head, &op) == OK && head.level >= LEVEL_PACKED;
+}
+
 void storage_fsm_bind(struct storage_fsm *f, struct repl_fsm *out)
 {
     out->ctx = f;
@@ -274,4 +281,5 @@ void storage_fsm_bind(struct storage_fsm *f, struct repl_fsm *out)
     out->committed = fsm_committed;
     out->aborted = fsm_aborted;
     out->staged = fsm_staged;
+    out->reads_short_chunks = fsm_reads_short_chunks;
 }

@@ -151,7 +151,7 @@ static enum err chunk_row(void *ctx, const struct key *prefix, struct slice rest
         return OK;
     }
     r->totals.body_bytes += value.n;
-    bool first = get_be32(rest.p + 10) == 0;
+    bool first = get_be32(rest.p + 10) % BODY_SHORT_FIRST == 0;
     if (!first || get_be16(rest.p + 8) == REPL_ORDINAL_PIECE) { /* replication checks references to pieces */
         return OK;
     }

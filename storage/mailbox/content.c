@@ -40,14 +40,15 @@ static enum err stored_read(const struct store *s, struct body_ref ref, uint64_t
 
 struct blob {
     struct body_ref ref;
-    struct slice first; /* its first row, which is all of most blobs */
+    struct slice first; /* its first bytes, which are all of most blobs */
     struct pack_blob head;
+    uint8_t room[BODY_SHORT_BYTES_MAX];
 };
 
 static enum err blob_open(const struct store *s, struct body_ref ref, struct blob *out)
 {
     out->ref = ref;
-    TRY(repl_body_first_chunk(s->t, s->prefix, ref.index, ref.ordinal, &out->first));
+    TRY(repl_body_start(s->t, s->prefix, ref.index, ref.ordinal, out->room, &out->first));
     uint64_t stored_bytes = out->first.n;
     if (stored_bytes == REPL_BODY_CHUNK_DATA) {
         TRY(repl_body_bytes(s->t, s->prefix, ref.index, ref.ordinal, &stored_bytes));

@@ -62,7 +62,7 @@ class Restoring
     {
         must(kv_mem_new(&kv) == OK);
         const struct restore_config cfg = {kv, {1}, {1}};
-        const struct repl_fsm fsm = {nullptr, apply, nullptr, nullptr, nullptr, nullptr};
+        const struct repl_fsm fsm = {nullptr, apply, nullptr, nullptr, nullptr, nullptr, nullptr};
         must(restore_begin(&cfg, &fsm, &r) == OK);
     }
     ~Restoring()

@@ -246,7 +246,7 @@ class Node
         c.log_entries_max = 16;
         c.send = send;
         c.send_ctx = this;
-        repl_fsm fsm = {this, apply, nullptr, nullptr, nullptr, moved};
+        repl_fsm fsm = {this, apply, nullptr, nullptr, nullptr, moved, nullptr};
         must(volume_open(&c, &volume_) == OK);
         enum err e = kind_ == JOINER ? volume_replica_join(volume_, SHARD, {SELF}, &fsm)
                                      : volume_replica_open(volume_, SHARD, {SELF}, &fsm);

@@ -81,6 +81,7 @@ static enum err shard_open(const struct node_common *n, uint64_t dedupe_ms, stru
     uint8_t prefix[5];
     TRY(storage_fsm_new(&cfg, &s->fsm));
     storage_fsm_bind(s->fsm, &s->inner);
+    fsm.reads_short_chunks = s->inner.reads_short_chunks;
     TRY(replica_open(n, s->id, &fsm));
     TRY(volume_state_prefix(n->volume, s->id, prefix));
     storage_fsm_set_prefix(s->fsm, prefix);

@@ -194,7 +194,7 @@ void Machine::moved(void *ctx, const uint8_t prefix[5])
 
 struct repl_fsm Machine::fsm()
 {
-    struct repl_fsm f = {this, apply, committed, aborted, staged, moved};
+    struct repl_fsm f = {this, apply, committed, aborted, staged, moved, nullptr};
     return f;
 }
 

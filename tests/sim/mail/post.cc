@@ -91,7 +91,7 @@ struct repl_fsm Post::open(cluster::Node *n, uint32_t shard)
     if (caches_[n->id - 1] == nullptr) {
         EXPECT_EQ(read_cache_new(CACHE_BYTES, &caches_[n->id - 1]), OK);
     }
-    return {m.get(), apply, committed, aborted, staged, moved};
+    return {m.get(), apply, committed, aborted, staged, moved, m->inner.reads_short_chunks};
 }
 
 void Post::restored(

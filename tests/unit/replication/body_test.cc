@@ -62,6 +62,39 @@ class Body : public Store
     }
 };
 
+TEST_F(Body, ASmallOneThatMayBeCutLiesInShortChunksAndReadsTheSame)
+{
+    const size_t unit = BODY_SHORT_DATA;
+    const std::pair<size_t, size_t> rows_of[] = {{1, 1},        {unit, 1},         {unit + 1, 2}, {2 * unit, 2},
+                                                 {4 * unit, 4}, {4 * unit + 1, 1}, {3 * unit, 3}};
+    uint64_t index = 0;
+    for (auto [n, n_rows] : rows_of) {
+        const std::string body = pattern(n);
+        const repl_entry entry = {{++index, 1, REPL_ENTRY_COMMAND, static_cast<uint32_t>(n), {}}, slice_of(body)};
+        const size_t before = rows(under(R, 'B')).size();
+        std::string got;
+        ASSERT_EQ(write([&](struct kv_txn *t) { return body_write_entry(t, R, &entry, true); }), OK);
+        EXPECT_EQ(rows(under(R, 'B')).size() - before, n_rows) << n;
+        EXPECT_EQ(bytes(index), n);
+        for (size_t from : {size_t{0}, size_t{1}, unit - 1, unit, 2 * unit + 1, n - 1, n, CHUNK, CHUNK + 1}) {
+            for (size_t length : {size_t{1}, size_t{2}, unit, unit + 1, n}) {
+                ASSERT_EQ(get(index, from, length, &got), from + length <= n ? OK : ERR_NOTFOUND) << n << " " << from;
+                EXPECT_TRUE(got.empty() || got == body.substr(from, length));
+            }
+        }
+    }
+    for (index = 1; index <= std::size(rows_of) + 1; index++) {
+        std::vector<uint8_t> room(BODY_SHORT_BYTES_MAX);
+        enum err e = read([&](struct kv_txn *t) {
+            struct slice start;
+            TRY(repl_body_start(t, PREFIX, index, 0, room.data(), &start));
+            EXPECT_TRUE(string_of(start) == pattern(rows_of[index - 1].first)) << index;
+            return OK;
+        });
+        EXPECT_EQ(e, index <= std::size(rows_of) ? OK : ERR_NOTFOUND);
+    }
+}
+
 TEST_F(Body, EveryRangeAroundTheChunkBordersReadsBack)
 {
     std::string body = pattern(3 * CHUNK + 100);

@@ -96,6 +96,26 @@ TEST_F(Check, EveryMissingRowIsFound)
     }
 }
 
+TEST_F(Check, ABodyInShortChunksIsInOrderUntilOneOfThemIsMissing)
+{
+    start(3);
+    ASSERT_EQ(one(0, "cut", std::string(2000, 'b')), OK);
+    ASSERT_EQ(one(0, "whole", std::string(2000, 'b')), OK);
+    close();
+    EXPECT_TRUE(run().problems.empty());
+    EXPECT_EQ(totals.body_bytes, 30u * 9000 + 4 + 2 * 2000);
+    int full = 0;
+    for (const Row &row : rows()) {
+        if (row.key[4] == 'B' && row.value.size() == 4 + BODY_SHORT_DATA) {
+            full++;
+            del(row.key);
+            EXPECT_FALSE(run().problems.empty());
+            put(row.key, row.value);
+        }
+    }
+    EXPECT_EQ(full, 2);
+}
+
 TEST_F(Check, StrangeRowsAreFound)
 {
     for (const std::string &key : {std::string("\0\0\0\1Z", 5), std::string("\0\0\0\1L\1", 6), std::string("abc"),

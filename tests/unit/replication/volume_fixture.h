@@ -70,9 +70,13 @@ struct Machine {
         m->added += m->staged == OK ? bytes : 0;
         return m->staged;
     }
+    static bool reads_short_chunks(struct slice data)
+    {
+        return slice_eq_str(data, "cut");
+    }
     struct repl_fsm fsm()
     {
-        struct repl_fsm f = {this, apply, on_committed, on_aborted, on_staged, nullptr};
+        struct repl_fsm f = {this, apply, on_committed, on_aborted, on_staged, nullptr, reads_short_chunks};
         return f;
     }
 };
