@@ -45,6 +45,9 @@ struct repl_fsm {
     enum err (*staged)(void *ctx, struct kv_txn *txn, uint64_t index, uint32_t bytes);
     /* The state lies under another prefix from now on (a copy replaced it). NULL: it never does (one server only). */
     void (*moved)(void *ctx, const uint8_t prefix[5]);
+    /* Whether every program that may get the rows of this command's body reads short chunks (replication/log/body.h).
+     * A pure function of the entry's data. NULL: never. */
+    bool (*reads_short_chunks)(struct slice data);
 };
 
 /* A write waiting in the inbox. Owned by the submitter until done is called (on the volume's thread, after the commit).
@@ -52,7 +55,7 @@ struct repl_fsm {
 struct proposal {
     struct queue_node node;
     uint64_t index;    /* the volume's own: of its entry, */
-    uint8_t piece[16]; /* and that entry's data when it is a chunk */
+    uint8_t piece[20]; /* and that entry's data when it is a chunk */
     uint32_t shard;
     bool grows;        /* refused with ERR_FULL above the watermark */
     struct slice data; /* must stay valid until done */
@@ -63,6 +66,9 @@ struct proposal {
      * Whatever else the state machine says (repl_fsm.staged). */
     uint64_t staged_index;
     uint64_t staged_offset;
+    /* != 0: the chunk is packed, and stands for so many bytes of the body (replication/log/body.h). Programs that do
+     * not know such chunks stop the shard at one: the proposer sees to it that there are none. */
+    uint32_t staged_raw_bytes;
     /* status OK: the entry is durable and applied, result is what apply produced (valid during the call). Otherwise it
      * was not logged (ERR_FULL, ERR_NOT_LEADER, ERR_OVERLOAD, ERR_LIMIT) or its fate is unknown (ERR_UNAVAILABLE: retry
      * with the same request id; leadership was lost). Must not call into the volume but for volume_leads,

@@ -5,6 +5,16 @@
 #include "replication/group_run.h"
 #include "replication/log/key.h"
 
+enum err group_body_write(const struct group *g, struct kv_txn *t, const struct repl_entry *entry)
+{
+    if (entry->body.n == 0) {
+        return OK;
+    }
+    bool may_cut = entry->head.type == REPL_ENTRY_COMMAND && g->fsm.reads_short_chunks != NULL &&
+                   g->fsm.reads_short_chunks(entry->head.data);
+    return body_write_entry(t, g->replica, entry, may_cut);
+}
+
 enum err group_append(struct group *g, struct kv_txn *t, const struct repl_entry *entry)
 {
     struct repl_meta *m = &g->next;
@@ -16,9 +26,7 @@ enum err group_append(struct group *g, struct kv_txn *t, const struct repl_entry
         TRY(log_range_put(t, g->replica, range));
     }
     TRY(log_entry_put(t, g->replica, head));
-    if (entry->body.n > 0) {
-        TRY(body_write(t, g->replica, head->index, repl_entry_ordinal(head->type), 0, entry->body));
-    }
+    TRY(group_body_write(g, t, entry));
     if (head->type == REPL_ENTRY_CHANGE) {
         TRY(log_configuration_put(t, g->replica, head->index, head->data));
     }
@@ -37,7 +45,7 @@ static enum err judge_chunk(struct group *g, struct kv_txn *t, const struct body
     enum err said = OK;
     TRY(body_piece_place(t, g->replica, piece, bytes, &adds, out_status));
     if (g->fsm.staged != NULL) {
-        said = g->fsm.staged(g->fsm.ctx, t, piece->staged, adds ? bytes : 0);
+        said = g->fsm.staged(g->fsm.ctx, t, piece->staged, adds ? repl_piece_span(bytes, piece->raw_bytes) : 0);
     }
     if (said == ERR_FULL || said == ERR_NOMEM || said == ERR_CORRUPT || said == ERR_IO) {
         return said;
