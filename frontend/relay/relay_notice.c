@@ -1,6 +1,7 @@
 #include "frontend/relay/relay_notice.h"
 
 #include "frontend/relay/relay_dsn.h"
+#include "frontend/session/upload.h"
 #include "proto/base/assert.h"
 #include "proto/base/clock.h"
 #include "proto/base/rng.h"
@@ -81,36 +82,25 @@ static enum err record_of(struct slice text, struct buf *record)
 
 /* --- one entry stores it and removes the notices --- */
 
-static void upload_drop(struct backend_upload **upload)
+static void upload_drop(struct upload **upload)
 {
-    if (*upload != NULL) {
-        backend_upload_free(*upload);
-    }
+    upload_free(*upload);
 }
 
 /* op has all but the body and its record. */
 static enum err commit_with_text(struct backend *b, const Pb__QueueWork *notice, Pb__OpSend op, struct slice text,
                                  struct arena *arena)
 {
-    Pb__BodySource source;
-    struct backend_request req = {.shard = {notice->shard},
-                                  .account = {notice->ref->account},
-                                  .method = METHOD_SEND,
-                                  .message = &op.base,
-                                  .pinned = true};
-    SCOPED(upload_drop) struct backend_upload *upload = NULL;
+    const struct upload_home home = {.shard = {notice->shard}, .account = {notice->ref->account}, .stays = true};
+    const struct upload_request req = UPLOAD_REQUEST(METHOD_SEND, op);
+    SCOPED(upload_drop) struct upload *upload = NULL;
     SCOPED_BUF(record, DSN_BYTES_MAX);
     SCOPED_REPLY(reply);
     TRY(record_of(text, &record));
-    TRY(backend_upload_begin(b, req.shard, req.account, text.n, &upload));
-    backend_upload_for_delivery(upload);
-    TRY(backend_upload_write(upload, text));
-    TRY(backend_upload_finish(upload, &source, &req.attach));
-    op.body = &source;
-    op.record = (ProtobufCBinaryData){.len = record.len, .data = (uint8_t *)buf_slice(&record).p};
-    TRY(backend_call(b, &req, arena, &reply));
-    backend_upload_used(upload);
-    return OK;
+    TRY(upload_begin(b, &home, 1, text.n, &upload));
+    TRY(upload_write(upload, text));
+    TRY(upload_finish(upload, buf_slice(&record)));
+    return upload_commit(upload, 0, &req, arena, &reply);
 }
 
 static enum err commit_dsn(struct backend *b, const struct relay_dsn *dsn, const struct account_ref *reader,

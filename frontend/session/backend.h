@@ -92,28 +92,6 @@ MUST_CHECK enum err backend_account_call(struct backend *b, struct account_ref *
 MUST_CHECK enum err backend_resolve(struct backend *b, struct slice address, struct arena *arena,
                                     const Pb__ReadResolveResult **out);
 
-/* A body on its way to DELIVER or APPEND: a small one is attached to the request, a larger one is staged in storage
- * chunk by chunk as it arrives, so that a frontend holds at most one chunk of it. One upload is for one account (its
- * shard). write and finish fail as any call does, with ERR_LIMIT when the body is larger than what size_hint reserved,
- * and with ERR_FULL when storage has too many uploads under way. */
-struct backend_upload;
-MUST_CHECK enum err backend_upload_begin(struct backend *b, struct shard_id shard, struct account_id account,
-                                         uint64_t size_hint, struct backend_upload **out);
-/* For a delivery the body stays in the shard that the upload was begun for, also if the account moves. Call it before
- * the first write. */
-void backend_upload_for_delivery(struct backend_upload *u);
-/* False: the body is attached to the request. True: it is staged in *out_shard, and the request must go there, pinned.
- */
-bool backend_upload_staged(const struct backend_upload *u, struct shard_id *out_shard);
-MUST_CHECK enum err backend_upload_write(struct backend_upload *u, struct slice bytes);
-/* Ends it: source is what goes into the request, attach its attachment (valid until upload_free). */
-MUST_CHECK enum err backend_upload_finish(struct backend_upload *u, Pb__BodySource *out_source,
-                                          struct slice *out_attach);
-/* Also aborts a staged upload that no request used. */
-void backend_upload_free(struct backend_upload *u);
-/* The request that used it was answered OK: nothing to abort. */
-void backend_upload_used(struct backend_upload *u);
-
 /* --- change hints (session/watch.c) --- */
 struct conn;
 struct backend_watch;

@@ -146,6 +146,7 @@ void node_close(struct node *n)
     __atomic_store_n(&n->listed, false, __ATOMIC_RELEASE);
     __atomic_store_n(&n->circuit, false, __ATOMIC_RELEASE);
     __atomic_store_n(&n->knows_leader, false, __ATOMIC_RELEASE);
+    __atomic_store_n(&n->level, 0, __ATOMIC_RELAXED);
     __atomic_store_n(&n->state, NODE_FREE, __ATOMIC_SEQ_CST);
 }
 

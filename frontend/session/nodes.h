@@ -47,6 +47,11 @@ void nodes_close(struct nodes *m);
 bool nodes_ready(const struct nodes *m);
 /* The cluster's (proto/rpc/level.h), as the last answer said; 0: not known yet. It never falls. */
 uint8_t nodes_level(const struct nodes *m);
+/* No node that calls go to has said that its program knows less than this level. */
+bool nodes_know(const struct nodes *m, uint8_t level);
+/* The cluster seems to be new, and is about to leave its first level. True until a few seconds after the first answer.
+ */
+bool nodes_level_due(const struct nodes *m);
 /* Shards in the map, the directory included; 0: no node has answered yet. */
 uint32_t nodes_shards(const struct nodes *m);
 /* The cluster's time in milliseconds since the epoch, as the directory's leader told it within the last second: storage

@@ -28,6 +28,7 @@ struct node {
     bool listed;       /* atomic; the node table's row id leads here */
     bool circuit;      /* atomic; open */
     bool knows_leader; /* atomic; of the directory, in its last answer */
+    uint8_t level;     /* atomic; that its program knows, in its last answer; 0: none yet */
     struct rpc_client *client;
     struct rpc_subscriber *sub;
     char *rpc;
@@ -60,6 +61,7 @@ struct nodes {
     bool rows_known;           /* atomic; the node table is known: only listed nodes are routed to */
     struct route_table *table; /* atomic; NULL before the first answer */
     uint8_t level;             /* atomic; of the cluster */
+    uint64_t table_ms;         /* when the table was made; written before it */
     struct u128 cluster;
     bool cluster_known;
     bool cluster_told;

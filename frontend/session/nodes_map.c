@@ -7,7 +7,9 @@
 #include "proto/base/log.h"
 #include "proto/base/mem.h"
 #include "proto/base/metrics.h"
+#include "proto/base/minmax.h"
 #include "proto/base/scope.h"
+#include "proto/rpc/level.h"
 
 #define TOLD_MS 10000
 #define WHY_BYTES_MAX 512
@@ -143,6 +145,7 @@ static bool table_make(struct nodes *m, const Pb__ReadMapResult *map)
     for (uint32_t i = 0; i < n; i++) {
         t->shards[i].slot = SLOT_NONE;
     }
+    m->table_ms = clock_mono_ms(clock_system());
     __atomic_store_n(&m->table, t, __ATOMIC_RELEASE);
     return true;
 }
@@ -237,6 +240,9 @@ void nodes_absorb(struct nodes *m, struct node *n, struct slice answer, struct a
 {
     ProtobufCAllocator alloc = backend_allocator(arena);
     const Pb__ReadMapResult *map = pb__read_map_result__unpack(&alloc, answer.n, answer.p);
+    if (map != NULL) { /* calls go there also if it is another cluster's by now */
+        __atomic_store_n(&n->level, (uint8_t)u32_min(u32_max(map->level, LEVEL_FIRST), UINT8_MAX), __ATOMIC_RELAXED);
+    }
     if (map != NULL && cluster_is_ours(m, n, map)) {
         if (!n->listed) {
             __atomic_store_n(&n->id, map->node, __ATOMIC_RELEASE);

@@ -112,7 +112,7 @@ static bool refresh_due(struct nodes *m, uint64_t now)
         __atomic_store_n(&m->poked, false, __ATOMIC_RELEASE);
         return true;
     }
-    return age >= (m->table == NULL ? POKE_MS : REFRESH_MS);
+    return age >= (nodes_level_due(m) ? POKE_MS : REFRESH_MS);
 }
 
 /* Whether something is awaited from the node: an answer, its link, or the end of its last call. */
@@ -126,7 +126,7 @@ static bool node_waits(const struct node *n)
  * a node has answered, or has not. */
 static uint64_t refresh_pause(const struct nodes *m, uint64_t now)
 {
-    bool hurry = m->table == NULL || __atomic_load_n(&m->poked, __ATOMIC_ACQUIRE);
+    bool hurry = nodes_level_due(m) || __atomic_load_n(&m->poked, __ATOMIC_ACQUIRE);
     uint64_t pause = hurry ? POKE_MS : REFRESH_MS;
     uint64_t next = m->polled_ms + pause;
     for (unsigned i = 0; i < m->n_slots && !hurry; i++) {

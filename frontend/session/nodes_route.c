@@ -1,8 +1,11 @@
 #include "frontend/session/nodes_internal.h"
+#include "proto/base/clock.h"
 #include "proto/base/metrics.h"
+#include "proto/rpc/level.h"
 
-#define HOPS_MAX 3       /* hints followed without a pause */
-#define CALL_NODES_MAX 4 /* asked in one nodes_call */
+#define HOPS_MAX 3        /* hints followed without a pause */
+#define CALL_NODES_MAX 4  /* asked in one nodes_call */
+#define LEVEL_DUE_MS 3000 /* a new cluster's first node raises the level at its next tick, within a second */
 
 METRIC_COUNTER(metric_not_leader, "pillarbox_route_not_leader_total",
                "Storage calls that went to a node that does not lead the shard");
@@ -217,6 +220,28 @@ bool nodes_lost(const struct nodes *m, const struct node_route *r)
 uint8_t nodes_level(const struct nodes *m)
 {
     return __atomic_load_n(&m->level, __ATOMIC_RELAXED);
+}
+
+bool nodes_know(const struct nodes *m, uint8_t level)
+{
+    unsigned used = nodes_used(m);
+    for (unsigned i = 0; i < used; i++) {
+        const struct node *n = &m->nodes[i];
+        uint8_t known = __atomic_load_n(&n->level, __ATOMIC_RELAXED);
+        if (known != 0 && known < level && node_state(n) == NODE_LIVE && node_routable(n)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+bool nodes_level_due(const struct nodes *m)
+{
+    if (__atomic_load_n(&m->table, __ATOMIC_ACQUIRE) == NULL) {
+        return true;
+    }
+    return nodes_level(m) <= LEVEL_FIRST && nodes_know(m, LEVEL_FIRST + 1) &&
+           clock_mono_ms(clock_system()) - m->table_ms < LEVEL_DUE_MS;
 }
 
 bool nodes_ready(const struct nodes *m)

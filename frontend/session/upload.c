@@ -1,56 +1,149 @@
-/* Bodies on their way to storage: small ones wait in memory for their request, larger ones go out chunk by chunk as
- * they arrive. */
+#include "frontend/session/upload.h"
+
 #include "frontend/session/backend_internal.h"
+#include "frontend/session/packing.h"
 #include "proto/base/mem.h"
+#include "proto/base/metrics.h"
 #include "proto/base/minmax.h"
+#include "proto/base/rng.h"
 #include "proto/base/scope.h"
+#include "proto/pack/blob.h"
+#include "proto/pack/record.h"
 #include "proto/rpc/flags.h"
 
 #define ARENA_BYTES 4096
 #define RESERVE_SLACK (128u * 1024) /* room for trace headers, and for a SIZE= that was a guess */
 
-struct backend_upload {
-    struct backend *backend;
-    struct shard_id shard;
-    struct account_id account;
-    uint64_t reserve;      /* bytes to reserve when it must be staged */
-    uint64_t expected;     /* size_hint; 0: unknown */
-    struct buf pending;    /* not sent yet: the whole body, or less than a chunk of it */
-    uint64_t staged_index; /* 0: nothing staged */
-    uint64_t sent;
-    bool used;
-    bool for_delivery; /* the body stays in its shard when the account moves */
+METRIC_COUNTER(metric_octets, "pillarbox_upload_octets_total",
+               "Octets of mail that storage has taken from this frontend");
+METRIC_COUNTER(metric_bytes, "pillarbox_upload_sent_bytes_total",
+               "Bytes that were sent for them: bodies and records, compressed or not");
+
+enum form { FORM_OPEN, FORM_PLAIN, FORM_PACKED };
+
+struct home {
+    struct upload_home at;
+    uint64_t staged_index; /* 0: nothing is staged, or a request has used it */
+    enum err failed;
 };
 
-enum err backend_upload_begin(struct backend *b, struct shard_id shard, struct account_id account, uint64_t size_hint,
-                              struct backend_upload **out)
+struct upload {
+    struct backend *backend;
+    uint64_t reserve;  /* octets to reserve when it must be staged */
+    uint64_t expected; /* size_hint; 0: unknown */
+    uint64_t sent;     /* octets of the chunks so far */
+    enum form form;    /* open until something is sent; packed may become plain later, but plain stays */
+    /* What is not sent yet. While a piece is on its way its blob stands here instead of its octets, so that an upload
+     * never holds both. */
+    struct buf pending;
+    uint32_t piece_octets; /* of the piece that is on its way: a chunk, or the attachment */
+    uint32_t piece_bytes;  /* that it takes at the front of `pending` */
+    struct slice record;
+    struct buf packed_record;
+    struct buf threading;
+    Pb__BodySource source;
+    uint32_t n_homes;
+    struct home homes[];
+};
+
+enum err upload_begin(struct backend *b, const struct upload_home *homes, uint32_t n_homes, uint64_t size_hint,
+                      struct upload **out)
 {
-    struct backend_upload *u = mem_zalloc(sizeof(*u));
+    struct upload *u = mem_zalloc(sizeof(*u) + n_homes * sizeof(u->homes[0]));
     if (u == NULL) {
         return ERR_NOMEM;
     }
     u->backend = b;
-    u->shard = shard;
-    u->account = account;
     /* Twice the size, since lines that a client ends in LF get a CR. */
     u->reserve = size_hint == 0 ? b->cfg.upload_bytes_max + RESERVE_SLACK : 2 * size_hint + RESERVE_SLACK;
     u->reserve = size_min(u->reserve, STAGE_BODY_BYTES_MAX);
     u->expected = size_min(size_hint, u->reserve);
     buf_init(&u->pending, 2 * BODY_INLINE_MAX);
+    buf_init(&u->packed_record, PACK_RECORD_RAW_MAX);
+    buf_init(&u->threading, PACK_THREADING_BYTES_MAX);
+    for (; u->n_homes < n_homes; u->n_homes++) {
+        u->homes[u->n_homes].at = homes[u->n_homes];
+    }
     *out = u;
     return OK;
 }
 
-static enum err upload_call(struct backend_upload *u, enum method m, const ProtobufCMessage *msg, struct slice attach,
-                            struct arena *arena, struct backend_reply *reply)
+/* --- the form of a piece --- */
+
+/* Puts `front` in the place of the piece, and takes its memory. */
+static enum err piece_replace(struct upload *u, struct buf *front)
 {
-    struct backend_request req = {.shard = u->shard,
-                                  .account = u->account,
-                                  .method = m,
-                                  .message = msg,
-                                  .attach = attach,
-                                  .pinned = u->staged_index != 0};
-    return backend_call(u->backend, &req, arena, reply);
+    size_t bytes = front->len;
+    TRY(buf_append_slice(front, slice_sub(buf_slice(&u->pending), u->piece_bytes, u->pending.len)));
+    struct buf old = u->pending;
+    u->pending = *front;
+    *front = old;
+    u->piece_bytes = (uint32_t)bytes;
+    return OK;
+}
+
+static struct slice piece_of(const struct upload *u)
+{
+    return slice_sub(buf_slice(&u->pending), 0, u->piece_bytes);
+}
+
+/* Makes the next piece of so many pending octets. */
+static enum err piece_make(struct upload *u, size_t octets)
+{
+    struct pack_encoder *encoder;
+    u->piece_octets = u->piece_bytes = (uint32_t)octets;
+    if (u->form == FORM_OPEN) {
+        u->form = packing_allowed(u->backend) ? FORM_PACKED : FORM_PLAIN;
+    }
+    if (u->form == FORM_PLAIN) {
+        return OK;
+    }
+    SCOPED_BUF(blob, u->pending.limit_bytes);
+    TRY(packing_encoder(&encoder));
+    TRY(pack_blob_encode(encoder, piece_of(u), &blob));
+    return piece_replace(u, &blob);
+}
+
+static void decoder_drop(struct pack_decoder **d)
+{
+    pack_decoder_free(*d);
+}
+
+/* A leader has refused the packed form: it has not heard of the new level yet, or its cluster was restored from a
+ * backup of a lower one. The rest of this mail goes plain. */
+static enum err form_plain(struct upload *u)
+{
+    if (u->piece_bytes > 0) {
+        SCOPED(decoder_drop) struct pack_decoder *decoder = NULL;
+        SCOPED_BUF(octets, u->pending.limit_bytes);
+        TRY(pack_decoder_new(&decoder));
+        TRY(pack_blob_decode(decoder, piece_of(u), &octets));
+        TRY(piece_replace(u, &octets));
+    }
+    u->form = FORM_PLAIN;
+    return OK;
+}
+
+static bool form_refused(const struct upload *u, enum err e)
+{
+    return e == ERR_UNSUPPORTED && u->form == FORM_PACKED;
+}
+
+static void piece_count(const struct upload *u, size_t record_bytes)
+{
+    metric_add(&metric_octets, u->piece_octets);
+    metric_add(&metric_bytes, (int64_t)(u->piece_bytes + record_bytes));
+}
+
+/* --- staging at one home --- */
+
+static struct backend_request home_request(const struct home *h, enum method m, const ProtobufCMessage *message)
+{
+    return (struct backend_request){.shard = h->at.shard,
+                                    .account = h->at.account,
+                                    .method = m,
+                                    .message = message,
+                                    .pinned = h->staged_index != 0};
 }
 
 /* ERR_LIMIT means here that storage has no room for one more upload now: the size of this one has been checked. */
@@ -62,113 +155,224 @@ static enum err limit_is_full(enum err e)
     return e;
 }
 
-static enum err stage_begin(struct backend_upload *u, struct arena *arena)
+static enum err stage_begin(const struct upload *u, struct home *h)
 {
     Pb__OpStageBegin op = PB__OP_STAGE_BEGIN__INIT;
+    struct backend_request req = home_request(h, METHOD_STAGE_BEGIN, &op.base);
+    SCOPED_ARENA(arena, ARENA_BYTES);
     SCOPED_REPLY(reply);
-    op.account = u->account.v;
+    op.account = h->at.account.v;
     op.size = (uint32_t)u->reserve;
     op.expected = (uint32_t)u->expected;
-    op.away = u->for_delivery;
-    enum err e = upload_call(u, METHOD_STAGE_BEGIN, &op.base, slice_str(""), arena, &reply);
-    if (e != OK) {
-        return limit_is_full(e);
-    }
-    u->shard = reply.shard; /* where the account lives by now */
-    u->staged_index = ((const Pb__OpStageBeginResult *)(const void *)reply.message)->staged_index;
+    op.away = h->at.stays;
+    TRY(limit_is_full(backend_call(u->backend, &req, &arena, &reply)));
+    h->at.shard = reply.shard; /* where the account lives by now */
+    h->staged_index = ((const Pb__OpStageBeginResult *)(const void *)reply.message)->staged_index;
     return OK;
 }
 
-static enum err chunk_send(struct backend_upload *u, size_t n, struct arena *arena)
+static enum err chunk_call(const struct upload *u, const struct home *h)
 {
     Pb__OpStageChunk op = PB__OP_STAGE_CHUNK__INIT;
+    struct backend_request req = home_request(h, METHOD_STAGE_CHUNK, &op.base);
+    SCOPED_ARENA(arena, ARENA_BYTES);
     SCOPED_REPLY(reply);
-    op.account = u->account.v;
-    op.staged_index = u->staged_index;
+    op.account = h->at.account.v;
+    op.staged_index = h->staged_index;
     op.offset = (uint32_t)u->sent;
-    enum err e = upload_call(u, METHOD_STAGE_CHUNK, &op.base, slice_sub(buf_slice(&u->pending), 0, n), arena, &reply);
+    op.raw_bytes = u->form == FORM_PACKED ? u->piece_octets : 0;
+    req.attach = piece_of(u);
+    return backend_call(u->backend, &req, &arena, &reply);
+}
+
+/* The first chunk begins the staging. */
+static enum err stage_chunk(struct upload *u, struct home *h)
+{
+    if (h->staged_index == 0) {
+        TRY(stage_begin(u, h));
+    }
+    enum err e = chunk_call(u, h);
+    if (form_refused(u, e)) {
+        TRY(form_plain(u));
+        e = chunk_call(u, h);
+    }
     if (e == ERR_NOTFOUND || e == ERR_STALE) {
         return ERR_UNAVAILABLE; /* a reservation that has ended (it is an hour old) is no missing mailbox */
     }
-    if (e != OK) {
-        return limit_is_full(e);
-    }
-    u->sent += n;
-    buf_consume(&u->pending, n);
+    TRY(limit_is_full(e));
+    piece_count(u, 0);
     return OK;
 }
 
-/* Sends chunks as long as there are `least` bytes for one. The first begins the staging. */
-static enum err chunks_send(struct backend_upload *u, size_t least)
+static void stage_abort(const struct upload *u, struct home *h)
 {
+    if (h->staged_index == 0) {
+        return;
+    }
+    Pb__OpStageAbort op = PB__OP_STAGE_ABORT__INIT;
+    struct backend_request req = home_request(h, METHOD_STAGE_ABORT, &op.base);
     SCOPED_ARENA(arena, ARENA_BYTES);
-    if (u->staged_index == 0) {
-        TRY(stage_begin(u, &arena));
-    }
-    while (u->pending.len >= least) {
-        TRY(chunk_send(u, size_min(u->pending.len, STAGE_CHUNK_BYTES), &arena));
-        arena_reset(&arena);
-    }
-    return OK;
+    SCOPED_REPLY(reply);
+    op.account = h->at.account.v;
+    op.staged_index = h->staged_index;
+    /* If it fails, storage purges the reservation when it expires. */
+    (void)!backend_call(u->backend, &req, &arena, &reply);
+    h->staged_index = 0;
 }
 
-enum err backend_upload_write(struct backend_upload *u, struct slice bytes)
+/* --- all homes --- */
+
+/* Takes OK, which changes nothing. */
+static void home_fail(const struct upload *u, struct home *h, enum err e)
 {
-    while (bytes.n > 0) {
-        /* One more than what may be attached: then it must be staged. */
-        size_t n = size_min(bytes.n, BODY_INLINE_MAX + 1 - u->pending.len);
-        if (u->sent + u->pending.len + n > u->reserve) {
-            return ERR_LIMIT;
+    if (e != OK && h->failed == OK) {
+        h->failed = e;
+        stage_abort(u, h);
+    }
+}
+
+/* Fails all homes with e. Takes OK, too. Returns OK if a home is left. */
+static enum err homes_fail(struct upload *u, enum err e)
+{
+    enum err left = ERR_INVAL;
+    for (uint32_t i = 0; i < u->n_homes; i++) {
+        home_fail(u, &u->homes[i], e);
+        if (left != OK) {
+            left = u->homes[i].failed;
         }
-        TRY(buf_append(&u->pending, bytes.p, n));
-        bytes = slice_sub(bytes, n, bytes.n);
-        if (u->pending.len > BODY_INLINE_MAX) {
-            TRY(chunks_send(u, STAGE_CHUNK_BYTES));
+    }
+    return left;
+}
+
+static enum err chunk_send(struct upload *u)
+{
+    TRY(piece_make(u, size_min(u->pending.len, STAGE_CHUNK_BYTES)));
+    for (uint32_t i = 0; i < u->n_homes; i++) {
+        if (u->homes[i].failed == OK) {
+            home_fail(u, &u->homes[i], stage_chunk(u, &u->homes[i]));
         }
     }
-    return OK;
+    u->sent += u->piece_octets;
+    buf_consume(&u->pending, u->piece_bytes);
+    u->piece_octets = u->piece_bytes = 0;
+    return homes_fail(u, OK);
 }
 
-enum err backend_upload_finish(struct backend_upload *u, Pb__BodySource *out_source, struct slice *out_attach)
+static enum err octets_take(struct upload *u, struct slice octets)
 {
-    Pb__BodySource source = PB__BODY_SOURCE__INIT;
-    if (u->staged_index != 0) {
-        TRY(chunks_send(u, 1));
+    if (u->sent + u->pending.len + octets.n > u->reserve) {
+        return ERR_LIMIT;
     }
-    source.staged_index = u->staged_index;
-    source.size = (uint32_t)(u->sent + u->pending.len);
-    *out_source = source;
-    *out_attach = buf_slice(&u->pending);
+    while (octets.n > 0) {
+        if (u->pending.len == BODY_INLINE_MAX) { /* and there is more, so it cannot be attached */
+            TRY(chunk_send(u));
+        }
+        size_t n = size_min(octets.n, BODY_INLINE_MAX - u->pending.len);
+        TRY(buf_append(&u->pending, octets.p, n));
+        octets = slice_sub(octets, n, octets.n);
+    }
     return OK;
 }
 
-void backend_upload_for_delivery(struct backend_upload *u)
+enum err upload_write(struct upload *u, struct slice octets)
 {
-    u->for_delivery = true;
+    TRY(homes_fail(u, OK));
+    return homes_fail(u, octets_take(u, octets));
 }
 
-bool backend_upload_staged(const struct backend_upload *u, struct shard_id *out_shard)
+static enum err mail_end(struct upload *u)
 {
-    *out_shard = u->shard;
-    return u->staged_index != 0;
+    struct pack_encoder *encoder;
+    while (u->sent > 0 && u->pending.len > 0) {
+        TRY(chunk_send(u));
+    }
+    if (u->pending.len > 0) {
+        TRY(piece_make(u, u->pending.len));
+    }
+    if (u->form != FORM_PACKED) {
+        return OK;
+    }
+    TRY(packing_encoder(&encoder));
+    return pack_record(encoder, u->record, &u->packed_record, &u->threading);
 }
 
-void backend_upload_used(struct backend_upload *u)
+enum err upload_finish(struct upload *u, struct slice record)
 {
-    u->used = true;
+    TRY(homes_fail(u, OK));
+    u->record = record;
+    return homes_fail(u, mail_end(u));
 }
 
-void backend_upload_free(struct backend_upload *u)
+enum err upload_status(const struct upload *u, uint32_t home)
 {
-    if (u->staged_index != 0 && !u->used) {
-        Pb__OpStageAbort op = PB__OP_STAGE_ABORT__INIT;
-        SCOPED_REPLY(reply);
-        SCOPED_ARENA(arena, ARENA_BYTES);
-        op.account = u->account.v;
-        op.staged_index = u->staged_index;
-        /* If it fails, storage purges the reservation when it expires. */
-        (void)!upload_call(u, METHOD_STAGE_ABORT, &op.base, slice_str(""), &arena, &reply);
+    return u->homes[home].failed;
+}
+
+/* --- the request --- */
+
+static ProtobufCBinaryData field_of(struct slice s)
+{
+    return (ProtobufCBinaryData){.len = s.n, .data = (uint8_t *)(uintptr_t)s.p};
+}
+
+static void request_fill(struct upload *u, const struct home *h, const struct upload_request *req)
+{
+    pb__body_source__init(&u->source);
+    u->source.staged_index = h->staged_index;
+    u->source.size = (uint32_t)(u->sent + u->piece_octets);
+    *req->body = &u->source;
+    if (u->form != FORM_PACKED) {
+        *req->record = field_of(u->record);
+        *req->threading = field_of(slice_str(""));
+        *req->packed = PB__PACKED__PACKED_NONE;
+        return;
+    }
+    *req->record = field_of(buf_slice(&u->packed_record));
+    *req->threading = field_of(buf_slice(&u->threading));
+    *req->packed = PB__PACKED__PACKED_RECORD | (u->piece_bytes > 0 ? PB__PACKED__PACKED_BODY : 0);
+}
+
+static enum err request_call(struct upload *u, const struct home *h, const struct upload_request *req,
+                             const struct u128 *id, struct arena *arena, struct backend_reply *out)
+{
+    struct backend_request call = home_request(h, req->method, req->message);
+    call.pinned = call.pinned || h->at.stays;
+    call.attach = piece_of(u);
+    call.request_id = id;
+    request_fill(u, h, req);
+    return backend_call(u->backend, &call, arena, out);
+}
+
+/* Both forms go with one request id: an earlier leader may have stored the packed one, and its answer was lost. */
+enum err upload_commit(struct upload *u, uint32_t home, const struct upload_request *req, struct arena *arena,
+                       struct backend_reply *out)
+{
+    struct home *h = &u->homes[home];
+    struct u128 id = rng_u128(rng_system());
+    memset(out, 0, sizeof(*out));
+    TRY(h->failed);
+    enum err e = request_call(u, h, req, &id, arena, out);
+    if (form_refused(u, e)) {
+        backend_reply_fini(out);
+        TRY(form_plain(u));
+        e = request_call(u, h, req, &id, arena, out);
+    }
+    TRY(e);
+    h->staged_index = 0;
+    piece_count(u, req->record->len + req->threading->len);
+    return OK;
+}
+
+void upload_free(struct upload *u)
+{
+    if (u == NULL) {
+        return;
+    }
+    for (uint32_t i = 0; i < u->n_homes; i++) {
+        stage_abort(u, &u->homes[i]);
     }
     buf_fini(&u->pending);
+    buf_fini(&u->packed_record);
+    buf_fini(&u->threading);
     mem_free(u);
 }

@@ -67,44 +67,23 @@ bool smtp_body_memory_low(const struct smtp_body *b)
            __atomic_load_n(&budget_used, __ATOMIC_RELAXED) > s->cfg->body_budget_bytes / 2;
 }
 
-static enum err begin_uploads(struct smtp_body *b)
+static enum err begin_upload(struct smtp_body *b)
 {
-    const struct smtp_server_config *cfg = b->session->cfg;
-    struct smtp_envelope *e = &b->session->envelope;
-    for (uint32_t i = 0; i < b->n; i++) {
-        TRY(backend_upload_begin(cfg->backend, e->homes[i].shard, e->homes[i].account, e->options.size,
-                                 &b->uploads[i]));
-        backend_upload_for_delivery(b->uploads[i]);
+    const struct smtp_envelope *e = &b->session->envelope;
+    struct upload_home homes[SMTP_HOMES_MAX];
+    for (uint32_t i = 0; i < e->n_homes; i++) {
+        homes[i] = (struct upload_home){.shard = e->homes[i].shard, .account = e->homes[i].account, .stays = true};
     }
-    return OK;
+    return upload_begin(b->session->cfg->backend, homes, e->n_homes, e->options.size, &b->upload);
 }
 
 enum err smtp_body_begin(struct smtp_body *b, struct smtp_session *s)
 {
-    struct smtp_envelope *e = &s->envelope;
     memset(b, 0, sizeof(*b));
     b->session = s;
-    b->n = e->n_homes;
     buf_init(&b->record, 2 * MESSAGE_RECORD_MAX);
-    b->uploads = arena_calloc(&s->arena, b->n, sizeof(struct backend_upload *));
-    b->failed = arena_calloc(&s->arena, b->n, sizeof(enum err));
-    if (b->uploads == NULL || b->failed == NULL) {
-        return ERR_NOMEM;
-    }
     TRY(body_charge(b, IDLE_BYTES));
-    return begin_uploads(b);
-}
-
-/* Frees the upload of a home that failed. */
-static void write_home(struct smtp_body *b, uint32_t home, struct slice bytes)
-{
-    if (b->failed[home] == OK) {
-        b->failed[home] = backend_upload_write(b->uploads[home], bytes);
-        if (b->failed[home] != OK) {
-            backend_upload_free(b->uploads[home]);
-            b->uploads[home] = NULL;
-        }
-    }
+    return begin_upload(b);
 }
 
 enum err smtp_body_write(struct smtp_body *b, struct slice bytes)
@@ -114,72 +93,56 @@ enum err smtp_body_write(struct smtp_body *b, struct slice bytes)
     }
     b->bytes += bytes.n;
     TRY(body_charge(b, IDLE_BYTES + PARSER_BYTES + b->signer_bytes + u64_min(b->bytes, PARSER_KEEPS_MAX) +
-                           b->n * u64_min(b->bytes, STAGE_CHUNK_BYTES)));
+                           u64_min(b->bytes, BODY_INLINE_MAX)));
     if (b->parser == NULL) {
         TRY(msg_parser_new(&msg_limits_default, &b->parser));
     }
     TRY(msg_parser_feed(b->parser, bytes));
-    for (uint32_t i = 0; i < b->n; i++) {
-        write_home(b, i, bytes);
-    }
+    b->lost = upload_write(b->upload, bytes) != OK;
     return OK;
 }
 
 bool smtp_body_lost(const struct smtp_body *b)
 {
-    for (uint32_t i = 0; i < b->n; i++) {
-        if (b->failed[i] == OK) {
-            return false;
-        }
-    }
-    return true;
+    return b->lost;
 }
 
 /* The outcome is settled for each target. */
-static void call_deliver(struct smtp_body *b, uint32_t home, const struct backend_request *req, struct arena *arena)
+static void call_deliver(struct smtp_body *b, uint32_t home, Pb__OpDeliver *op, struct arena *arena)
 {
+    const struct upload_request req = UPLOAD_REQUEST(METHOD_DELIVER, *op);
     SCOPED_REPLY(reply);
-    enum err err = backend_call(b->session->cfg->backend, req, arena, &reply);
-    if (err == OK) {
-        backend_upload_used(b->uploads[home]);
-    }
+    enum err err = upload_commit(b->upload, home, &req, arena, &reply);
     smtp_envelope_settle(&b->session->envelope, home, err, (const Pb__OpDeliverResult *)reply.message);
 }
 
-/* The request id is made inside backend_call and kept over its retries: a copy is stored once, however often it is
- * sent. */
 static enum err deliver_home(struct smtp_body *b, uint32_t home, const struct smtp_send_content *outgoing,
                              struct arena *arena)
 {
     const struct smtp_envelope *e = &b->session->envelope;
     Pb__OpDeliver op = PB__OP_DELIVER__INIT;
-    Pb__BodySource source = PB__BODY_SOURCE__INIT;
-    struct backend_request req = {
-        .shard = e->homes[home].shard,
-        .account = e->homes[home].account,
-        .method = METHOD_DELIVER,
-        .message = &op.base,
-        .pinned = true, /* storage hands the message on to accounts that have moved */
-    };
-    TRY(b->failed[home]);
-    TRY(backend_upload_finish(b->uploads[home], &source, &req.attach));
+    TRY(upload_status(b->upload, home));
     TRY(smtp_envelope_fill(e, home, arena, &op));
-    op.body = &source;
-    op.record.data = (uint8_t *)buf_slice(&b->record).p;
-    op.record.len = b->record.len;
     if (smtp_send_needed(e, home)) {
-        TRY(smtp_send_commit(b->session, home, &req, outgoing, arena));
-        backend_upload_used(b->uploads[home]);
-    } else if (op.n_recipients + op.n_handoffs > 0) { /* a loop may have left nothing */
-        call_deliver(b, home, &req, arena);
+        return smtp_send_commit(b->session, b->upload, home, &op, outgoing, arena);
     }
+    if (op.n_recipients + op.n_handoffs > 0) { /* a loop may have left nothing */
+        call_deliver(b, home, &op, arena);
+    }
+    return OK;
+}
+
+static enum err body_finish(struct smtp_body *b)
+{
+    TRY(msg_parser_finish(b->parser, &b->record));
+    b->lost = upload_finish(b->upload, buf_slice(&b->record)) != OK; /* each home has its own reason */
     return OK;
 }
 
 void smtp_body_deliver(struct smtp_body *b, const struct smtp_send_content *outgoing)
 {
-    enum err err = msg_parser_finish(b->parser, &b->record);
-    for (uint32_t i = 0; i < b->n; i++) {
+    enum err err = body_finish(b);
+    for (uint32_t i = 0; i < b->session->envelope.n_homes; i++) {
         SCOPED_ARENA(arena, REQUEST_BYTES_MAX);
         enum err home = err;
         if (home == OK) {
@@ -193,12 +156,8 @@ void smtp_body_deliver(struct smtp_body *b, const struct smtp_send_content *outg
 
 void smtp_body_fini(struct smtp_body *b)
 {
-    for (uint32_t i = 0; b->uploads != NULL && i < b->n; i++) {
-        if (b->uploads[i] != NULL) {
-            backend_upload_free(b->uploads[i]);
-            b->uploads[i] = NULL;
-        }
-    }
+    upload_free(b->upload);
+    b->upload = NULL;
     msg_parser_free(b->parser);
     b->parser = NULL;
     buf_fini(&b->record);

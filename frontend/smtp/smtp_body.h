@@ -15,20 +15,18 @@ extern "C" {
 
 struct smtp_body {
     struct smtp_session *session;
-    struct msg_parser *parser;       /* from the first byte on */
-    struct backend_upload **uploads; /* one a home; NULL after its failure */
-    enum err *failed;                /* of each home; OK: its upload goes on */
-    uint32_t n;
-    uint64_t bytes;        /* of content */
-    uint64_t signer_bytes; /* memory that the signer holds for the message; the next write charges it */
-    uint64_t charged;      /* to the process's budget */
+    struct msg_parser *parser; /* from the first byte on */
+    struct upload *upload;     /* its homes are the envelope's */
+    bool lost;                 /* all of them have failed */
+    uint64_t bytes;            /* of content */
+    uint64_t signer_bytes;     /* memory that the signer holds for the message; the next write charges it */
+    uint64_t charged;          /* to the process's budget */
     struct buf record;
 };
 
-/* ERR_OVERLOAD: the budget is spent. If the upload to one home cannot begin, all of it fails: the client has not sent
- * anything yet. */
+/* ERR_OVERLOAD: the budget is spent. ERR_NOMEM. */
 MUST_CHECK enum err smtp_body_begin(struct smtp_body *b, struct smtp_session *s);
-/* ERR_NOMEM of the parser, ERR_OVERLOAD of the budget; a home's failure is kept in failed[] and the others go on. */
+/* ERR_NOMEM of the parser, ERR_OVERLOAD of the budget; a home's failure is told at the end, and the others go on. */
 MUST_CHECK enum err smtp_body_write(struct smtp_body *b, struct slice bytes);
 /* All homes have failed: the rest of the message need not be parsed. */
 bool smtp_body_lost(const struct smtp_body *b);

@@ -160,8 +160,6 @@ static void take_delivery(struct sending *x, const Pb__OpDeliver *local)
 {
     Pb__OpSend *op = &x->op;
     op->id = x->session->envelope.id;
-    op->body = local->body;
-    op->record = local->record;
     op->reverse_path = local->reverse_path;
     op->recipients = local->recipients;
     op->n_recipients = local->n_recipients;
@@ -176,14 +174,13 @@ static void take_delivery(struct sending *x, const Pb__OpDeliver *local)
     }
 }
 
-static enum err send_call(struct sending *x, const struct backend_request *delivery, struct backend_reply *out)
+static enum err send_call(struct sending *x, struct upload *upload, const Pb__OpDeliver *delivery,
+                          struct backend_reply *out)
 {
     const struct smtp_envelope *e = &x->session->envelope;
-    struct backend_request req = *delivery;
-    req.method = METHOD_SEND;
-    req.message = &x->op.base;
+    const struct upload_request req = UPLOAD_REQUEST(METHOD_SEND, x->op);
     TRY(look_up_sender(x));
-    take_delivery(x, (const Pb__OpDeliver *)delivery->message);
+    take_delivery(x, delivery);
     if (e->sent_copy) {
         TRY(add_sent_copy(x));
     }
@@ -196,7 +193,7 @@ static enum err send_call(struct sending *x, const struct backend_request *deliv
     if (e->user != NULL) {
         TRY(send_limits_begin(cfg->backend, &cfg->limits, &x->session->account, &x->op, x->arena, &x->ticket));
     }
-    return backend_call(cfg->backend, &req, x->arena, out);
+    return upload_commit(upload, x->home, &req, x->arena, out);
 }
 
 static void send_settle(struct sending *x, const Pb__OpSendResult *result)
@@ -213,7 +210,7 @@ static void send_settle(struct sending *x, const Pb__OpSendResult *result)
     }
 }
 
-enum err smtp_send_commit(struct smtp_session *s, uint32_t home, const struct backend_request *delivery,
+enum err smtp_send_commit(struct smtp_session *s, struct upload *upload, uint32_t home, const Pb__OpDeliver *delivery,
                           const struct smtp_send_content *content, struct arena *arena)
 {
     struct sending x = {.session = s, .content = content, .arena = arena, .home = home, .op = PB__OP_SEND__INIT};
@@ -222,7 +219,7 @@ enum err smtp_send_commit(struct smtp_session *s, uint32_t home, const struct ba
     if (x.op.mails == NULL) {
         return ERR_NOMEM;
     }
-    enum err err = send_call(&x, delivery, &reply);
+    enum err err = send_call(&x, upload, delivery, &reply);
     const Pb__OpSendResult *result = (const Pb__OpSendResult *)reply.message;
     send_limits_end(s->cfg->backend, x.ticket, err, result);
     TRY(err);

@@ -2,6 +2,7 @@
 #ifndef FRONTEND_SMTP_SMTP_SEND_H
 #define FRONTEND_SMTP_SMTP_SEND_H
 
+#include "frontend/session/upload.h"
 #include "frontend/smtp/smtp_session.h"
 
 #ifdef __cplusplus
@@ -19,8 +20,9 @@ struct smtp_send_content {
 bool smtp_send_needed(const struct smtp_envelope *e, uint32_t home);
 /* delivery: the DELIVER of the local copies, made by smtp_envelope_fill; it is sent as part of the SEND. Settles the
  * home when it succeeds. Blocks. */
-MUST_CHECK enum err smtp_send_commit(struct smtp_session *s, uint32_t home, const struct backend_request *delivery,
-                                     const struct smtp_send_content *content, struct arena *arena);
+MUST_CHECK enum err smtp_send_commit(struct smtp_session *s, struct upload *upload, uint32_t home,
+                                     const Pb__OpDeliver *delivery, const struct smtp_send_content *content,
+                                     struct arena *arena);
 
 #ifdef __cplusplus
 }

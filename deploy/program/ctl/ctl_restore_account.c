@@ -6,9 +6,11 @@
 #include <unistd.h>
 
 #include "deploy/program/ctl/ctl_audit.h"
+#include "deploy/program/ctl/ctl_level.h"
 #include "deploy/program/ctl/ctl_restore.h"
 #include "proto/base/mem.h"
 #include "proto/base/scope.h"
+#include "proto/rpc/level.h"
 #include "storage/backup/backup_restore.h"
 #include "storage/directory/directory.h"
 #include "storage/kv/kv_lmdb.h"
@@ -68,6 +70,9 @@ enum err mail_ask(const struct mail_side *s, enum method method, const ProtobufC
                                        .out_reply = out_reply,
                                        .out_attach = attach};
         arena_reset(&s->ctl->arena);
+        if (s->encoder != NULL) { /* the shard's leader may hear of the level a moment after the node that was asked */
+            return ctl_level_write(s->ctl, LEVEL_PACKED, &x);
+        }
         return ctl_exchange(s->ctl, &x);
     }
     size_t n = protobuf_c_message_get_packed_size(message);
@@ -299,6 +304,16 @@ static enum err folders_restore(struct account_run *r)
 
 /* --- the whole --- */
 
+static enum err encoder_open(struct mail_side *to)
+{
+    enum err e = ctl_level_await(to->ctl, LEVEL_PACKED);
+    if (e == ERR_UNSUPPORTED) {
+        return OK;
+    }
+    TRY(e);
+    return pack_encoder_new(&to->encoder);
+}
+
 static enum err restore_account_run(struct account_run *r)
 {
     enum err e = ctl_account(r->ctl, r->asked->to, &r->to.shard, &r->to.account);
@@ -310,6 +325,7 @@ static enum err restore_account_run(struct account_run *r)
                                        r->asked->to);
     }
     TRY(from_open(r));
+    TRY(encoder_open(&r->to));
     return folders_restore(r);
 }
 
@@ -330,6 +346,7 @@ int ctl_restore_account(struct ctl *c, const struct backup_set *set, const struc
                 err_text(e));
     }
     store_remove(&r);
+    pack_encoder_free(r.to.encoder);
     arena_fini(&r.arena);
     arena_fini(&r.names);
     buf_fini(&r.why);

@@ -6,6 +6,7 @@
 
 #include "deploy/program/ctl/ctl_audit.h"
 #include "deploy/program/ctl/ctl_restore.h"
+#include "deploy/program/ctl/ctl_restore_upload.h"
 #include "proto/base/bytes.h"
 #include "proto/base/mem.h"
 #include "proto/base/minmax.h"
@@ -15,7 +16,7 @@
 
 #define KEYWORDS_MAX 1024
 #define ATTACH_BYTES_MAX ((size_t)1 << 20)
-#define COLUMNS (FETCH_COL_FLAGS | FETCH_COL_INTERNAL | FETCH_COL_SIZE | FETCH_COL_RECORD | FETCH_COL_CONTENT)
+#define COLUMNS (FETCH_COL_FLAGS | FETCH_COL_INTERNAL | FETCH_COL_SIZE | FETCH_COL_CONTENT)
 
 /* A message that the cluster's mailbox has. */
 struct have {
@@ -48,7 +49,6 @@ struct message {
     const uint8_t *overflow_more;
     int64_t internal_s;
     uint32_t size;
-    struct slice record;
     struct slice content; /* empty: the message is too large for a page */
 };
 
@@ -210,21 +210,15 @@ static enum err is_there(struct mail_run *r, const struct message *m, bool *out)
 
 /* --- what is not --- */
 
-static enum err restore_mail_stage(struct mail_run *r, const struct message *m, uint64_t *out_index)
+static enum err restore_mail_write(struct mail_run *r, const struct message *m, struct restore_upload *upload)
 {
-    Pb__OpStageBegin begin = PB__OP_STAGE_BEGIN__INIT;
-    ProtobufCMessage *reply = NULL;
-    begin.account = r->to->account.v;
-    begin.size = begin.expected = m->size;
-    TRY(mail_ask(r->to, METHOD_STAGE_BEGIN, &begin.base, slice_str(""), &reply, NULL));
-    *out_index = ((const Pb__OpStageBeginResult *)(const void *)reply)->staged_index;
+    _Static_assert(FETCH_CONTENT_MAX == BODY_INLINE_MAX, "a message that a page holds is attached, and no other");
+    if (m->content.n == m->size) {
+        return restore_upload_write(upload, m->content);
+    }
     for (uint32_t off = 0; off < m->size; off += STAGE_CHUNK_BYTES) {
-        Pb__OpStageChunk chunk = PB__OP_STAGE_CHUNK__INIT;
-        chunk.account = r->to->account.v;
-        chunk.staged_index = *out_index;
-        chunk.offset = off;
         TRY(body_read(r->from, r->from_mailbox, m->uid, off, piece(m->size, off), &r->a));
-        TRY(mail_ask(r->to, METHOD_STAGE_CHUNK, &chunk.base, buf_slice(&r->a), NULL, NULL));
+        TRY(restore_upload_write(upload, buf_slice(&r->a)));
     }
     return OK;
 }
@@ -246,13 +240,10 @@ static bool has_keyword(const struct message *m, size_t i)
 static enum err restore_mail_append(struct mail_run *r, const Pb__ReadFetchResult *page, const struct message *m)
 {
     Pb__OpAppend op = PB__OP_APPEND__INIT;
-    Pb__BodySource source = PB__BODY_SOURCE__INIT;
     char *keywords[KEYWORDS_MAX];
-    enum err e = OK;
+    SCOPED(restore_upload_fini) struct restore_upload upload = {0};
     op.account = r->to->account.v;
     op.mailbox = (char *)(uintptr_t)r->to_name;
-    op.body = &source;
-    op.record = (ProtobufCBinaryData){.len = m->record.n, .data = (uint8_t *)(uintptr_t)m->record.p};
     op.flags = m->flags & FLAG_SYSTEM_MASK;
     op.internal_s = m->internal_s;
     op.has_internal_s = true;
@@ -262,18 +253,13 @@ static enum err restore_mail_append(struct mail_run *r, const Pb__ReadFetchResul
             keywords[op.n_keywords++] = page->keywords[i];
         }
     }
-    source.size = m->size;
-    if (m->content.n != m->size) {
-        e = restore_mail_stage(r, m, &source.staged_index);
-    }
-    if (e != OK) {
-        return e;
-    }
+    TRY(restore_upload_begin(&upload, r->to, m->size));
+    TRY(restore_mail_write(r, m, &upload));
     if (r->counts->messages == 0) { /* one line a mailbox, with its first message */
         struct ctl *c = r->to->ctl;
         ctl_audit(c, r->to->user, "", arena_printf(&c->arena, "mail_of=%s mailbox=%s", r->from->user, r->to_name));
     }
-    return mail_ask(r->to, METHOD_APPEND, &op.base, m->content, NULL, NULL);
+    return restore_upload_append(&upload, op);
 }
 
 /* --- the backup's pages --- */
@@ -317,8 +303,7 @@ static enum err restore_page(struct mail_run *r, const Pb__ReadFetchResult *page
             }
             overflows++;
         }
-        m.record = reader_bytes(&texts, get_le32(fetch_column_value(page, FETCH_LENS, 2 * i)));
-        m.content = reader_bytes(&texts, get_le32(fetch_column_value(page, FETCH_LENS, 2 * i + 1)));
+        m.content = reader_bytes(&texts, get_le32(fetch_column_value(page, FETCH_LENS, i)));
         if (texts.failed) {
             return ERR_CORRUPT;
         }

@@ -1,9 +1,11 @@
 #include "frontend/imap/imap_date.h"
 #include "frontend/imap/imap_session.h"
+#include "frontend/session/upload.h"
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
 #include "proto/message/message.h"
 #include "proto/rpc/flags.h"
+#include "proto/rpc/line_end.h"
 
 #define TAIL_BYTES_MAX 1024
 #define RECORD_BYTES_MAX ((size_t)64 * 1024)
@@ -43,7 +45,7 @@ static bool append_parse(struct imap_cursor *c, struct imap_command *cmd)
 struct append {
     struct imap_session *s;
     struct msg_parser *parser;
-    struct backend_upload *upload;
+    struct upload *upload;
     enum err failed; /* storage or memory refused: the rest is read and dropped */
     uint8_t last;    /* the byte of the message that came last */
 };
@@ -74,7 +76,7 @@ static void append_keep(struct append *ap, struct slice bytes)
         ap->failed = msg_parser_feed(ap->parser, bytes);
     }
     if (ap->failed == OK) {
-        ap->failed = backend_upload_write(ap->upload, bytes);
+        ap->failed = upload_write(ap->upload, bytes);
     }
 }
 
@@ -139,56 +141,27 @@ static bool read_line_end(struct imap_session *s)
     return false;
 }
 
-/* A request with a staged body goes to the shard where the body was staged, even if the account has moved since. */
-static enum err append_call(struct append *ap, const Pb__OpAppend *req, struct slice attach, struct arena *arena,
-                            struct backend_reply *reply)
-{
-    struct imap_session *s = ap->s;
-    struct backend_request call = {
-        .account = s->account.id, .method = METHOD_APPEND, .message = &req->base, .attach = attach, .pinned = true};
-    if (!backend_upload_staged(ap->upload, &call.shard)) {
-        return backend_account_call(s->cfg->backend, &s->account, METHOD_APPEND, &req->base, attach, arena, reply);
-    }
-    return backend_call(s->cfg->backend, &call, arena, reply);
-}
-
-/* How many bytes of CRLF a message lacks that ends in this byte. */
-static uint32_t line_end_missing(uint8_t last)
-{
-    if (last == '\n') {
-        return 0;
-    }
-    if (last == '\r') {
-        return 1;
-    }
-    return 2;
-}
-
 static enum err send_append(struct append *ap, struct imap_command *cmd)
 {
     const struct append_args *a = cmd->args;
     struct imap_session *s = ap->s;
-    Pb__BodySource source = PB__BODY_SOURCE__INIT;
     Pb__OpAppend req = PB__OP_APPEND__INIT;
-    struct slice attach;
+    const struct upload_request call = UPLOAD_REQUEST(METHOD_APPEND, req);
     SCOPED_REPLY(reply);
     SCOPED_BUF(record, RECORD_BYTES_MAX);
     TRY(msg_parser_finish(ap->parser, &record));
-    TRY(backend_upload_finish(ap->upload, &source, &attach));
+    TRY(upload_finish(ap->upload, buf_slice(&record)));
     req.account = s->account.id.v;
     req.mailbox = a->mailbox;
-    req.body = &source;
-    req.record.data = (uint8_t *)(uintptr_t)buf_slice(&record).p;
-    req.record.len = record.len;
     req.flags = a->flags.system;
     req.keywords = a->flags.keywords;
     req.n_keywords = a->flags.n_keywords;
     req.internal_s = a->internal_s;
     req.has_internal_s = a->has_internal_s;
     req.line_end_bytes = line_end_missing(ap->last);
-    TRY(append_call(ap, &req, attach, cmd->arena, &reply));
+    TRY(upload_commit(ap->upload, 0, &call, cmd->arena, &reply));
     const Pb__OpAppendResult *r = (const Pb__OpAppendResult *)reply.message;
-    backend_upload_used(ap->upload);
+    s->account.shard = reply.shard; /* the account may have moved */
     (void)imap_ok(cmd, arena_printf(cmd->arena, "APPENDUID %u %u", r->uidvalidity, r->uid), NULL);
     s->dirty = true;
     return OK;
@@ -196,8 +169,9 @@ static enum err send_append(struct append *ap, struct imap_command *cmd)
 
 static enum err append_begin(struct append *ap, const struct append_args *a)
 {
+    const struct upload_home home = {.shard = ap->s->account.shard, .account = ap->s->account.id};
     TRY(msg_parser_new(&msg_limits_default, &ap->parser));
-    return backend_upload_begin(ap->s->cfg->backend, ap->s->account.shard, ap->s->account.id, a->bytes, &ap->upload);
+    return upload_begin(ap->s->cfg->backend, &home, 1, a->bytes, &ap->upload);
 }
 
 /* A client that waits hears NO before it sends the message. Otherwise the message is on its way and has to be read. */
@@ -238,9 +212,7 @@ static enum err append_run(struct imap_session *s, struct imap_command *cmd)
     struct append ap = {.s = s};
     cmd->about = IMAP_ABOUT_TARGET;
     enum err e = append_stream(&ap, cmd);
-    if (ap.upload != NULL) {
-        backend_upload_free(ap.upload);
-    }
+    upload_free(ap.upload);
     if (ap.parser != NULL) {
         msg_parser_free(ap.parser);
     }

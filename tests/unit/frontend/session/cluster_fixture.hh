@@ -22,6 +22,7 @@ class FakeNode
     std::string url, pub;
     std::vector<uint64_t> leaders, terms; /* by shard, the directory first */
     std::vector<Row> rows;
+    uint32_t program_level = 0, cluster_level = 0;
     Answer answer; /* of everything but the map; default: the leader answers, others name it */
     std::map<uint64_t, uint64_t> modseqs;
     std::map<uint64_t, uint32_t> moved; /* accounts that it says live in another shard */
@@ -162,6 +163,7 @@ class FakeNode
     std::string map()
     {
         Pb__ReadMapResult m = PB__READ_MAP_RESULT__INIT;
+        Pb__ClusterRow cluster = PB__CLUSTER_ROW__INIT;
         std::vector<Pb__NodeRow> list(rows.size());
         std::vector<Pb__NodeRow *> pointers;
         for (size_t i = 0; i < rows.size(); i++) {
@@ -180,6 +182,9 @@ class FakeNode
         m.n_nodes = pointers.size();
         m.nodes = pointers.data();
         m.node = id;
+        m.level = program_level;
+        cluster.level = cluster_level;
+        m.cluster = &cluster;
         return pack(&m.base);
     }
 
@@ -208,6 +213,24 @@ class FakeNode
         return pack(&a.base);
     }
 
+    std::string result(const struct rpc_request *r)
+    {
+        Pb__OpStageBeginResult staged = PB__OP_STAGE_BEGIN_RESULT__INIT;
+        staged.staged_index = id;
+        switch (r->head.method) {
+        case METHOD_MAP:
+            return map();
+        case METHOD_WATCH:
+            return watched(r->meta);
+        case METHOD_STAGE_BEGIN:
+            return pack(&staged.base);
+        case METHOD_DELIVER:
+            return "";
+        default:
+            return account();
+        }
+    }
+
     void serve(struct rpc_request *r)
     {
         std::string meta;
@@ -222,9 +245,7 @@ class FakeNode
                 hint = leaders[r->head.shard.v];
             }
             if (e == OK) {
-                meta = r->head.method == METHOD_MAP     ? map()
-                       : r->head.method == METHOD_WATCH ? watched(r->meta)
-                                                        : account();
+                meta = result(r);
             }
         }
         rpc_request_reply(r, e, hint, slice_make(meta.data(), meta.size()), slice_make(nullptr, 0));

@@ -5,6 +5,7 @@
 #ifndef TESTS_UNIT_FRONTEND_SMTP_FAKE_FRONTEND_HH
 #define TESTS_UNIT_FRONTEND_SMTP_FAKE_FRONTEND_HH
 
+#include "frontend/session/upload.h"
 #include "tests/unit/frontend/smtp/fake_session.hh"
 
 extern "C" {
@@ -389,40 +390,65 @@ void backend_reply_fini(backend_reply *r)
     memset(r, 0, sizeof(*r));
 }
 
-err backend_upload_begin(backend *, shard_id shard, account_id account, uint64_t, backend_upload **out)
+/* It attaches a mail of any size, and never compresses. */
+struct upload {
+    std::vector<upload_home> homes;
+    std::string bytes;
+    slice record = {};
+    Pb__BodySource source = PB__BODY_SOURCE__INIT;
+    err failed = OK;
+    size_t used = 0;
+};
+err upload_begin(backend *, const upload_home *homes, uint32_t n_homes, uint64_t, upload **out)
 {
     if (fake().upload_begin_error != OK) {
         return fake().upload_begin_error;
     }
     fake().uploads_open++;
-    *out = reinterpret_cast<backend_upload *>(new fake_upload{shard.v, account.v, "", false});
+    *out = new upload();
+    (*out)->homes.assign(homes, homes + n_homes);
     return OK;
 }
-void backend_upload_for_delivery(backend_upload *)
+err upload_write(upload *u, slice octets)
 {
+    u->bytes.append(reinterpret_cast<const char *>(octets.p), octets.n);
+    if (u->failed == OK) {
+        u->failed = fake().upload_write_error;
+    }
+    return u->failed;
 }
-err backend_upload_write(backend_upload *u, slice bytes)
+err upload_finish(upload *u, slice record)
 {
-    reinterpret_cast<fake_upload *>(u)->bytes.append(reinterpret_cast<const char *>(bytes.p), bytes.n);
-    return fake().upload_write_error;
+    u->record = record;
+    u->source.size = (uint32_t)u->bytes.size();
+    return u->failed;
 }
-err backend_upload_finish(backend_upload *u, Pb__BodySource *out_source, slice *out_attach)
+err upload_status(const upload *u, uint32_t)
 {
-    auto *f = reinterpret_cast<fake_upload *>(u);
-    out_source->size = (uint32_t)f->bytes.size();
-    *out_attach = slice_make(f->bytes.data(), f->bytes.size());
-    return OK;
+    return u->failed;
 }
-void backend_upload_used(backend_upload *u)
+err upload_commit(upload *u, uint32_t home, const upload_request *req, arena *arena, backend_reply *out)
 {
-    reinterpret_cast<fake_upload *>(u)->used = true;
+    backend_request call = {};
+    call.shard = u->homes.at(home).shard;
+    call.account = u->homes[home].account;
+    call.pinned = u->homes[home].stays;
+    call.method = req->method;
+    call.message = req->message;
+    call.attach = slice_make(u->bytes.data(), u->bytes.size());
+    *req->body = &u->source;
+    *req->record = ProtobufCBinaryData{u->record.n, const_cast<uint8_t *>(u->record.p)};
+    err e = backend_call(nullptr, &call, arena, out);
+    u->used += e == OK;
+    return e;
 }
-void backend_upload_free(backend_upload *u)
+void upload_free(upload *u)
 {
-    auto *f = reinterpret_cast<fake_upload *>(u);
-    fake().uploads_open--;
-    fake().uploads_aborted += f->used ? 0 : 1;
-    delete f;
+    if (u != nullptr) {
+        fake().uploads_open--;
+        fake().uploads_aborted += (int)(u->homes.size() - u->used);
+        delete u;
+    }
 }
 
 } // extern "C"

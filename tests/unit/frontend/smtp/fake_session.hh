@@ -56,13 +56,6 @@ struct conn {
     }
 };
 
-struct fake_upload {
-    uint32_t shard;
-    uint64_t account;
-    std::string bytes;
-    bool used = false;
-};
-
 /* Storage as far as the protocols see it, with the failures a test asks for. */
 struct fake_backend {
     struct target {
