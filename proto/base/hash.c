@@ -53,10 +53,55 @@ uint32_t crc32c_portable(uint32_t crc, const void *p, size_t n)
 }
 
 #if defined(__x86_64__)
+/* The instruction takes three cycles, but one can begin in each. So long input is summed as three lanes at a time. */
+#define LANE_BYTES ((size_t)256)
+
+/* lane_tables[k][b] is what a sum with byte b in place k becomes over LANE_BYTES zero bytes. */
+static uint32_t lane_tables[4][256];
+static pthread_once_t lane_tables_once = PTHREAD_ONCE_INIT;
+
+__attribute__((target("sse4.2"))) static void lane_tables_fill(void)
+{
+    for (unsigned k = 0; k < 4; k++) {
+        for (uint32_t b = 0; b < 256; b++) {
+            uint64_t sum = b << 8 * k;
+            for (size_t i = 0; i < LANE_BYTES; i += 8) {
+                sum = _mm_crc32_u64(sum, 0);
+            }
+            lane_tables[k][b] = (uint32_t)sum;
+        }
+    }
+}
+
+/* The sum over two lanes, of which the second was summed from 0: a CRC is linear. */
+static uint64_t lanes_join(uint64_t first, uint64_t second)
+{
+    return second ^ lane_tables[0][first & 255] ^ lane_tables[1][first >> 8 & 255] ^ lane_tables[2][first >> 16 & 255] ^
+           lane_tables[3][first >> 24 & 255];
+}
+
+__attribute__((target("sse4.2"))) static uint64_t lanes_sum(uint64_t a, const uint8_t *at)
+{
+    uint64_t b = 0;
+    uint64_t c = 0;
+    for (size_t i = 0; i < LANE_BYTES; i += 8) {
+        a = _mm_crc32_u64(a, get_le64(at + i));
+        b = _mm_crc32_u64(b, get_le64(at + LANE_BYTES + i));
+        c = _mm_crc32_u64(c, get_le64(at + 2 * LANE_BYTES + i));
+    }
+    return lanes_join(lanes_join(a, b), c);
+}
+
 __attribute__((target("sse4.2"))) static uint32_t crc32c_sse42(uint32_t crc, const void *p, size_t n)
 {
     const uint8_t *at = p;
     uint64_t wide = (uint32_t)~crc;
+    if (n >= 3 * LANE_BYTES) {
+        (void)pthread_once(&lane_tables_once, lane_tables_fill);
+    }
+    for (; n >= 3 * LANE_BYTES; n -= 3 * LANE_BYTES, at += 3 * LANE_BYTES) {
+        wide = lanes_sum(wide, at);
+    }
     for (; n >= 8; n -= 8, at += 8) {
         wide = _mm_crc32_u64(wide, get_le64(at));
     }

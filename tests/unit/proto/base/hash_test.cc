@@ -31,12 +31,12 @@ TEST(Crc32c, MatchesTheVectorsOfRfc3720)
 TEST(Crc32c, FastAndPortableAgreeAtEveryLengthAlignmentAndSplit)
 {
     std::mt19937 random(3);
-    std::vector<uint8_t> bytes(200);
+    std::vector<uint8_t> bytes(2400);
     for (auto &b : bytes) {
         b = static_cast<uint8_t>(random());
     }
     for (size_t from = 0; from < 9; from++) {
-        for (size_t n = 0; n + from <= 80; n++) {
+        for (size_t n = 0; n + from <= bytes.size(); n++) {
             uint32_t whole = crc32c(0, bytes.data() + from, n);
             ASSERT_EQ(whole, crc32c_portable(0, bytes.data() + from, n));
             size_t cut = n == 0 ? 0 : random() % n;
