@@ -134,6 +134,18 @@ static void structure_body(struct walk *w, uint32_t depth)
     expect(w, ')');
 }
 
+/* The search goes by the first letter, which is much rarer in a structure than quotes are. */
+static bool has_global(struct slice text, char first)
+{
+    const uint8_t *end = text.p + text.n;
+    for (const uint8_t *p = text.p + 1; (p = memchr(p, first, (size_t)(end - p))) != NULL; p++) {
+        if (end - p > 7 && p[-1] == '"' && slice_ieq_str(slice_make(p, 7), "global\"")) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* A quick look for message/global, which nearly no message has: a part that is no multipart begins with its quoted
  * type and subtype. */
 static bool may_have_global(struct slice text)
@@ -141,13 +153,7 @@ static bool may_have_global(struct slice text)
     if (text.n < 3 || (text.p[1] == '"' && (text.p[2] | 0x20) != 'm')) {
         return false;
     }
-    const uint8_t *end = text.p + text.n;
-    for (const uint8_t *p = text.p; (p = memchr(p, '"', (size_t)(end - p))) != NULL; p++) {
-        if (end - p > 8 && (p[1] | 0x20) == 'g' && slice_ieq_str(slice_make(p, 8), "\"global\"")) {
-            return true;
-        }
-    }
-    return false;
+    return has_global(text, 'g') || has_global(text, 'G');
 }
 
 void imap_structure_write(struct imap_out *o, struct slice text)

@@ -30,7 +30,6 @@ static size_t copy_run(struct pop3_stuff *s, struct slice in, uint8_t *out, size
 {
     size_t n = slice_find(in, '\n');
     memcpy(out + *io_n, in.p, n);
-    replace_nul(out + *io_n, n);
     *io_n += n;
     if (n > 0) {
         s->cr = in.p[n - 1] == '\r';
@@ -70,6 +69,7 @@ enum err pop3_stuff_feed(struct pop3_stuff *s, struct slice in, struct buf *out)
             at += copy_run(s, slice_sub(in, at, in.n), p, &n);
         }
     }
+    replace_nul(p, n);
     buf_commit(out, n);
     return OK;
 }

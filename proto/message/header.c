@@ -6,7 +6,7 @@
 
 #include "proto/base/mem.h"
 
-#define NAMES_FEW 32 /* sorted on the stack */
+#define NAMES_FEW 32 /* comparing the lengths of so many is cheaper than sorting them for each message */
 
 /* End of the field that starts at p: after the line end that no white space follows. */
 static const uint8_t *field_end(const uint8_t *p, const uint8_t *end)
@@ -97,14 +97,27 @@ static int name_cmp(const void *a, const void *b)
     return 0;
 }
 
-/* names are in the order of name_cmp. */
+static bool is_listed(struct slice name, const struct slice *names, size_t n)
+{
+    if (n > NAMES_FEW) {
+        return bsearch(&name, names, n, sizeof(*names), name_cmp) != NULL;
+    }
+    for (size_t i = 0; i < n; i++) {
+        if (names[i].n == name.n && (memcmp(names[i].p, name.p, name.n) == 0 || slice_ieq(names[i], name))) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* More than NAMES_FEW names are in the order of name_cmp. */
 static enum err select_fields(struct slice block, const struct slice *names, size_t n, bool not_listed, struct buf *out)
 {
     struct slice name;
     struct slice value;
     struct slice line;
     while (msg_header_next(&block, &name, &value, &line)) {
-        bool listed = name.n > 0 && n > 0 && bsearch(&name, names, n, sizeof(*names), name_cmp) != NULL;
+        bool listed = name.n > 0 && is_listed(name, names, n);
         if (listed == not_listed) {
             continue;
         }
@@ -120,23 +133,20 @@ static enum err select_fields(struct slice block, const struct slice *names, siz
 enum err msg_headers_select(struct slice header_block, const struct slice *names, size_t n, bool not_listed,
                             struct buf *out)
 {
-    struct slice few[NAMES_FEW];
     size_t before = out->len;
-    struct slice *sorted = n <= NAMES_FEW ? few : mem_calloc(n, sizeof(*sorted));
-    if (sorted == NULL) {
-        return ERR_NOMEM;
-    }
-    if (n > 0) {
-        memcpy(sorted, names, n * sizeof(*sorted));
+    struct slice *sorted = NULL;
+    if (n > NAMES_FEW) {
+        sorted = mem_dup(names, n * sizeof(*sorted));
+        if (sorted == NULL) {
+            return ERR_NOMEM;
+        }
         qsort(sorted, n, sizeof(*sorted), name_cmp);
     }
-    enum err e = select_fields(header_block, sorted, n, not_listed, out);
+    enum err e = select_fields(header_block, sorted != NULL ? sorted : names, n, not_listed, out);
     if (e != OK) {
         buf_truncate(out, before);
     }
-    if (sorted != few) {
-        mem_free(sorted);
-    }
+    mem_free(sorted);
     return e;
 }
 
