@@ -5,6 +5,7 @@
 #include "frontend/imap/imap_session.h"
 #include "frontend/imap/imap_whole.h"
 #include "frontend/net/fiber.h"
+#include "frontend/session/body_step.h"
 #include "proto/base/log.h"
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
@@ -48,7 +49,7 @@ static enum err read_chunk(struct imap_fetch_run *run, uint32_t uid, struct imap
     req.mailbox = run->view->mailbox.v;
     req.uid = uid;
     req.offset = io_range->from;
-    req.length = u32_min(io_range->length, CHUNK_BYTES);
+    req.length = body_step(io_range->from, io_range->length, CHUNK_BYTES);
     SCOPED_ARENA(arena, 4096);
     SCOPED_REPLY(reply);
     TRY(imap_call(run->s, METHOD_BODY, &req.base, &arena, &reply));
@@ -214,6 +215,8 @@ static enum err picked_fields(struct imap_fetch_run *run, const struct imap_fetc
 static enum err kept_fields(struct imap_fetch_run *run, const struct imap_fetch_arg *arg, struct slice headers)
 {
     SCOPED_BUF(picked, PICKED_BYTES_MAX);
+    uint8_t *room;
+    TRY(buf_reserve(&picked, headers.n + 4, &room)); /* one allocation, where growing would take four */
     TRY(msg_headers_select(headers, arg->section->names, arg->section->n_names, false, &picked));
     out_selected(run, arg, buf_slice(&picked));
     return OK;

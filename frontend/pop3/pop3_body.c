@@ -4,8 +4,9 @@
 #include "frontend/pop3/pop3_stuff.h"
 #include "proto/base/metrics.h"
 #include "proto/base/scope.h"
+#include "proto/rpc/flags.h"
 
-#define READ_BYTES (128 * 1024)
+#define READ_BYTES STAGE_CHUNK_BYTES /* so that storage decodes no frame twice */
 #define READ_BYTES_TOP (16 * 1024)
 #define WRITE_BYTES (16 * 1024)
 #define CALL_BYTES_MAX 4096

@@ -2,6 +2,7 @@
  * connection ends instead, and the server drops what it has. */
 #include "frontend/relay/relay_internal.h"
 #include "frontend/relay/relay_stuff.h"
+#include "frontend/session/body_step.h"
 #include "proto/base/scope.h"
 
 #define CHUNK_BYTES (64u << 10)
@@ -23,7 +24,7 @@ static enum err write_chunk(struct relay_courier *c, struct relay_stuff *stuff, 
     read.account = work->ref->account;
     read.email = work->ref->email;
     read.offset = *io_offset;
-    read.length = u32_min(work->size - *io_offset, CHUNK_BYTES);
+    read.length = body_step(*io_offset, work->size - *io_offset, CHUNK_BYTES);
     struct backend_request request = {.shard = {work->shard},
                                       .account = {read.account},
                                       .method = METHOD_QUEUE_BODY,

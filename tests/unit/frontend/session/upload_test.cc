@@ -1,5 +1,6 @@
 #include "frontend/session/upload.h"
 
+#include "frontend/session/body_step.h"
 #include "proto/base/mem.h"
 #include "proto/pack/blob.h"
 #include "proto/rpc/level.h"
@@ -344,6 +345,18 @@ TEST_F(UploadAndLevels, AHomeFailsAloneAndWhatNobodyUsesIsGivenBack)
     m.commits = false;
     send(m);
     EXPECT_EQ(1, nodes[2]->calls(METHOD_STAGE_ABORT));
+}
+
+TEST(BodyStep, ALongReadEndsEachCallWhereAFrameEnds)
+{
+    for (uint32_t most : {PACK_FRAME_RAW_MAX, PACK_BLOB_RAW_MAX}) {
+        EXPECT_EQ(most, body_step(77, most, most)) << "what fits takes one call";
+        for (uint32_t offset = 0; offset < 2 * STAGE_CHUNK_BYTES; offset++) {
+            uint32_t n = body_step(offset, most + 1, most);
+            uint32_t in_chunk = (offset + n) % STAGE_CHUNK_BYTES;
+            ASSERT_TRUE(n > 0 && n <= most && (in_chunk == 0 || in_chunk == PACK_FRAME_RAW_MAX)) << offset;
+        }
+    }
 }
 
 } // namespace
