@@ -45,6 +45,7 @@ static enum err nodes_start(struct backend *b, struct buf *why)
 
 static enum err backend_start(struct backend *b, struct buf *why)
 {
+    upload_metrics_register();
     TRY(reply_cache_open(CACHE_BYTES_MAX, &b->resolved));
     TRY(reply_cache_open(CACHE_BYTES_MAX, &b->settings));
     TRY(watch_registry_open(b, &b->watches));

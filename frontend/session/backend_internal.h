@@ -38,6 +38,9 @@ MUST_CHECK enum err session_registry_start(struct session_registry *r);
 void session_registry_stop(struct session_registry *r);
 void session_registry_close(struct session_registry *r);
 
+/* session/upload.c */
+void upload_metrics_register(void);
+
 /* A read of a shard from a thread that may block: two seconds at most. The reply lies in the arena. */
 MUST_CHECK enum err backend_ask(struct backend *b, struct shard_id shard, enum method method,
                                 const ProtobufCMessage *request, struct arena *arena, ProtobufCMessage **out);

@@ -46,6 +46,12 @@ struct upload {
     struct home homes[];
 };
 
+void upload_metrics_register(void)
+{
+    metric_register(&metric_octets);
+    metric_register(&metric_bytes);
+}
+
 enum err upload_begin(struct backend *b, const struct upload_home *homes, uint32_t n_homes, uint64_t size_hint,
                       struct upload **out)
 {
