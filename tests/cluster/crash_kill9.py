@@ -1,5 +1,7 @@
 #!/usr/bin/env python3
-"""kill -9 of `pillarbox all` at random moments under load: crash_kill9.py [ROUNDS]."""
+"""kill -9 of `pillarbox all` at random moments under load: crash_kill9.py [ROUNDS].
+
+The first rounds run below the level of compression, so that the others copy, move and delete mail of both forms."""
 
 import sys
 import time
@@ -14,10 +16,12 @@ def main(rounds):
         def fault(_load):
             time.sleep(rig.rng.uniform(0.4, 1.8))
             rig.server.kill9()
-        for _ in range(rounds):
+        for number in range(rounds):
+            if number == rounds // 4:
+                del rig.server.settings["cluster.level_max"]  # from this round's restart on
             rig.round("kill -9", fault)
         rig.enough(40, rare=rounds >= ROUNDS)
-    Rig().run(kills)
+    Rig({"cluster.level_max": "5"}).run(kills)
 
 
 if __name__ == "__main__":
