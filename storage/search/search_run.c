@@ -28,9 +28,8 @@ static enum err match_deep(struct search *s, struct email_reader *emails, struct
 {
     struct email_row email;
     struct msg_record record;
-    struct slice bytes;
-    TRY(email_reader_get(emails, m->row->email, &email, &bytes));
-    TRY(msg_record_decode(bytes, &record));
+    enum pack_need need = s->n_texts > 0 ? PACK_NEED_ALL : PACK_NEED_HEADERS; /* only BODY and TEXT look at parts */
+    TRY(email_reader_record(emails, m->row->email, need, &email, &record));
     m->email = &email;
     m->record = &record;
     TRY(search_eval(s, m, SEARCH_RECORD, out));
