@@ -317,6 +317,14 @@ TEST_F(UploadAndLevels, NodesThatRunAnOlderProgramAgainGetPlainMail)
     EXPECT_TRUE(eventually([&] { return send(m) == "p"; }));
 }
 
+TEST_F(UploadAndLevels, TheFirstMailOfANewClusterWaitsForTheLevel)
+{
+    begin(LEVEL_PACKED, LEVEL_FIRST);
+    Mail m = Mails::of(3000, {one});
+    m.halfway = [&] { levels(LEVEL_PACKED, LEVEL_PACKED); }; /* the frontend hears of it with the next map */
+    EXPECT_EQ("z", send(m));
+}
+
 TEST_F(UploadAndLevels, AClusterThatStaysAtItsFirstLevelIsNotWaitedForAgain)
 {
     begin(LEVEL_PACKED, LEVEL_FIRST);
