@@ -3,6 +3,8 @@
 #include "replication/volume.h"
 
 #define FIRST_CHUNK_RECORD (KV_CHUNK_BYTES - sizeof(struct email_row))
+#define PAGE_BYTES 4096
+#define CACHE_LINE_BYTES 64
 
 /* --- counted rows: le32, only there from two references on --- */
 
@@ -203,6 +205,7 @@ enum err email_reader_open(struct email_reader *r, const struct store *s, struct
     r->store = s;
     r->account = a;
     r->at = 0;
+    r->page = NULL;
     buf_init(&r->long_record, (size_t)EMAIL_CHUNKS_MAX * KV_CHUNK_BYTES);
     buf_init(&r->sections, PACK_RECORD_RAW_MAX);
     buf_init(&r->plain, PACK_RECORD_RAW_MAX);
@@ -223,6 +226,20 @@ static bool is_first_chunk(struct slice rest, uint64_t email)
     return rest.n == sizeof(uint64_t) && get_be64(rest.p) == email;
 }
 
+/* The rows that come next mostly lie in this page of memory, each before the last one, where the processor does not
+ * look ahead. Waiting for them one by one takes longer than decoding them. */
+static void reader_prefetch(struct email_reader *r, struct slice value)
+{
+    const uint8_t *page = value.p - (uintptr_t)value.p % PAGE_BYTES;
+    if (page == r->page) {
+        return;
+    }
+    r->page = page;
+    for (size_t at = PAGE_BYTES; at > 0; at -= CACHE_LINE_BYTES) {
+        __builtin_prefetch(page + at - CACHE_LINE_BYTES);
+    }
+}
+
 /* Puts the cursor at the email's first chunk: a step when it is the next row, else a seek. */
 static enum err reader_position(struct email_reader *r, uint64_t email, struct slice *out_value)
 {
@@ -232,6 +249,7 @@ static enum err reader_position(struct email_reader *r, uint64_t email, struct s
         enum err e = scan_next(&r->scan, &rest, out_value);
         TRY(store_optional(e));
         if (e != ERR_NOTFOUND && is_first_chunk(rest, email)) {
+            reader_prefetch(r, *out_value);
             return OK;
         }
     }

@@ -42,6 +42,7 @@ struct email_reader {
     struct buf sections;    /* of a packed record, decoded */
     struct buf plain;       /* a packed record in the plain layout */
     uint64_t at;            /* email the cursor stands at, 0 = none */
+    const uint8_t *page;    /* of memory, that was prefetched last */
 };
 
 MUST_CHECK enum err email_reader_open(struct email_reader *r, const struct store *s, struct account_id a);
