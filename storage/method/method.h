@@ -19,6 +19,7 @@ struct pop3_locks;
 struct verified_table;
 struct session_table;
 struct read_cache;
+struct text_use;
 
 /* All that an answer depends on, but for the request. Pointers may be NULL where the caller has no such thing. */
 struct read_context {
@@ -34,6 +35,7 @@ struct read_context {
     struct session_table *sessions; /* sessions that frontends have reported; storage/method/session_table.h */
     const struct node_info *node;   /* storage/method/node_info.h */
     struct arena *arena;            /* the call's */
+    struct text_use *text;          /* the call's; storage/text/text_index.h */
 };
 
 /* Whether the method is about the node, so that any node answers it and not only the shard's leader. */
