@@ -2,7 +2,8 @@
  * in steps of rising cost: the row, the message record, the header block, the text of the body. A key that cannot be
  * decided yet is unknown, and AND, OR and NOT combine unknowns, so most messages cost no more than their row. Decided
  * keys are not evaluated again, and all text keys share one pass over the body. Text compares as substring under
- * i;unicode-casemap (RFC 5051), after decoding.
+ * i;unicode-casemap (RFC 5051), after decoding. The full-text index (storage/text) says along with the row which texts
+ * a message cannot have; whether it has one is always decided by reading it.
  *
  * Searched are the header, the body's text parts and the headers of messages in it, and for TEXT also the MIME headers
  * of parts, with the decoded names of attachments. Of a message with more parts than the parser tells apart (message.h)
@@ -18,6 +19,7 @@
 #include "proto/message/message.h"
 #include "proto/schema/read.pb-c.h"
 #include "storage/mailbox/keyword.h"
+#include "storage/text/text_query.h"
 
 #ifdef __cplusplus
 extern "C" {
@@ -56,6 +58,8 @@ struct search {
     struct account_id account;
     uint32_t mailbox;
     struct arena *arena;
+    struct text_use *text; /* may be NULL */
+    uint32_t messages;     /* in the mailbox; only needed with `text` */
     /* search_compile's */
     struct search_key *root;
     size_t n_keys;
@@ -66,10 +70,14 @@ struct search {
     uint32_t uid_min;
     struct search_key **active; /* room for all keys that look for text */
     size_t n_texts;
+    struct text_needle needles[TEXT_NEEDLES_MAX]; /* that the index is asked about */
+    size_t n_needles;
     /* search_run's, kept from message to message */
     struct search_budget budget;
-    unsigned spent; /* since the last look at the clock */
-    bool progress;  /* a message has been finished */
+    unsigned spent;     /* since the last look at the clock */
+    uint64_t cost_left; /* bounds the work when the budget has no clock */
+    struct text_query *query;
+    bool progress; /* a message has been finished */
     uint64_t serial;
     struct buf header;
     struct buf raw;

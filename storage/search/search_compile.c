@@ -101,6 +101,15 @@ static enum err compile_text(struct search *s, struct search_key *k)
     return OK;
 }
 
+static void ask_index(struct search *s, struct search_key *k)
+{
+    if (s->text != NULL && s->n_needles < TEXT_NEEDLES_MAX && text_needle_narrows(k->needle)) {
+        k->indexed = true;
+        k->asked = (uint8_t)s->n_needles;
+        s->needles[s->n_needles++] = (struct text_needle){.text = k->needle, .zones = k->zones};
+    }
+}
+
 static enum err compile_field(struct search *s, struct search_key *k)
 {
     k->name = slice_str(k->pb->name);
@@ -115,6 +124,11 @@ static enum err compile_field(struct search *s, struct search_key *k)
             k->needle.n = n;
         }
     }
+    k->zones = TEXT_IN_HEADER;
+    /* A name that begins with white space is found inside a folded field, whose text the index has as a whole only. */
+    if (k->op == PB__SEARCH_KEY__OP__ADDRESS ? search_is_address(k->name) : k->name.p[0] > ' ') {
+        ask_index(s, k);
+    }
     return OK;
 }
 
@@ -125,6 +139,8 @@ static enum err compile_body(struct search *s, struct search_key *k)
         k->op = PB__SEARCH_KEY__OP__ALL; /* everything contains the empty string */
     }
     s->n_texts++;
+    k->zones = k->op == PB__SEARCH_KEY__OP__BODY ? TEXT_IN_BODY : TEXT_IN_BOTH;
+    ask_index(s, k);
     return OK;
 }
 
@@ -260,7 +276,8 @@ static enum err order_keys(struct search *s, struct search_key *k)
 {
     if (k->n_children == 0) {
         k->cost = leaf_cost(k);
-        k->level = leaf_level(k->cost);
+        k->reads = leaf_level(k->cost);
+        k->level = k->indexed ? SEARCH_ROW : k->reads;
         return OK;
     }
     k->level = SEARCH_BODY;
@@ -319,7 +336,7 @@ static enum err narrow_by_key(struct search *s, struct search_key *k)
 
 /* --- all --- */
 
-static void search_init(struct search *s)
+void search_init(struct search *s)
 {
     s->n_keys = 0;
     s->sets = NULL;
@@ -328,6 +345,8 @@ static void search_init(struct search *s)
     s->narrowed = false;
     s->uid_min = 1;
     s->n_texts = 0;
+    s->n_needles = 0;
+    s->query = NULL;
     s->spent = 0;
     s->progress = false;
     s->serial = 0;
@@ -366,6 +385,8 @@ void search_fini(struct search *s)
     mem_free(s->sets);
     s->sets = NULL;
     s->n_sets = 0;
+    text_query_free(s->query);
+    s->query = NULL;
     uidset_fini(&s->narrow);
     buf_fini(&s->header);
     buf_fini(&s->raw);

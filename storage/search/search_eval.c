@@ -137,7 +137,8 @@ static enum err eval_key(struct search *s, const struct search_key *k, struct se
         return eval_header(s, k, m, level, out);
     case PB__SEARCH_KEY__OP__BODY:
     case PB__SEARCH_KEY__OP__TEXT:
-        return OK; /* search_scan gives the answer */
+        *out = level == SEARCH_END ? SEARCH_NO : SEARCH_UNKNOWN; /* search_scan says YES */
+        return OK;
     case PB__SEARCH_KEY__OP__ALL:
         *out = SEARCH_YES;
         return OK;
@@ -180,6 +181,25 @@ static enum err eval_key(struct search *s, const struct search_key *k, struct se
     return ERR_INVAL;
 }
 
+/* NO when the index says that the message cannot have the key's text. */
+static enum err eval_index(struct search *s, const struct search_key *k, struct search_message *m,
+                           enum search_answer *out)
+{
+    bool slow = false;
+    if (!m->asked && s->query != NULL) {
+        m->answer = text_query_ask(s->query, m->row->email, &slow);
+        m->asked = true;
+    }
+    if (search_key_zones(k, m) == 0) {
+        s->text->excluded++;
+        *out = SEARCH_NO;
+    }
+    if (slow) {
+        TRY(search_spend(s, SEARCH_COST_CLOCK));
+    }
+    return OK;
+}
+
 static enum err eval(struct search *s, struct search_key *k, struct search_message *m, enum search_level level,
                      enum search_answer *out)
 {
@@ -192,7 +212,12 @@ static enum err eval(struct search *s, struct search_key *k, struct search_messa
         *out = (enum search_answer)k->answer;
         return OK;
     }
-    TRY(eval_key(s, k, m, level, &answer));
+    if (k->indexed) {
+        TRY(eval_index(s, k, m, &answer));
+    }
+    if (answer == SEARCH_UNKNOWN && k->reads <= level) {
+        TRY(eval_key(s, k, m, level, &answer));
+    }
     k->serial = s->serial;
     k->answer = (uint8_t)answer;
     *out = answer;

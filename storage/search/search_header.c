@@ -3,7 +3,7 @@
 
 /* A longer value is decoded in pieces that end at white space, so that hostile headers cost no memory. */
 #define PIECE_BYTES ((size_t)16 * 1024)
-/* A value up to this size that is plain text is compared on the stack. */
+/* A value up to this size that is plain text is casemapped on the stack. */
 #define PLAIN_BYTES 512
 
 enum err search_read(const struct search *s, const struct search_message *m, uint32_t off, uint32_t n, struct buf *out)
@@ -38,34 +38,6 @@ enum err search_value_text(struct search *s, struct slice value, enum err (*put)
         TRY(msg_header_decode(slice_sub(value, 0, n), &s->decoded));
         TRY(put(ctx, buf_slice(&s->decoded)));
         value = slice_sub(value, n, value.n);
-    }
-    return OK;
-}
-
-struct value_match {
-    struct search *s;
-    struct slice needle;
-    bool address;
-    bool found;
-};
-
-/* Keeps the end of the piece: the needle may begin there. */
-static enum err match_piece(void *ctx, struct slice utf8)
-{
-    struct value_match *v = ctx;
-    struct buf *mapped = &v->s->mapped;
-    size_t before = mapped->len;
-    if (v->found) {
-        return OK;
-    }
-    TRY(msg_casemap(utf8, mapped));
-    if (v->address) {
-        uint8_t *added = mapped->base + mapped->off + before;
-        buf_truncate(mapped, before + search_drop_quotes(added, mapped->len - before));
-    }
-    v->found = search_contains(buf_slice(mapped), v->needle);
-    if (mapped->len >= v->needle.n) {
-        buf_consume(mapped, mapped->len - (v->needle.n - 1));
     }
     return OK;
 }
@@ -127,32 +99,46 @@ static bool plain_addresses(struct slice value, uint8_t *s, size_t *out_n)
     return !quoted;
 }
 
-static bool plain_contains(struct slice value, struct slice needle, bool address, bool *out)
+/* Appends the text of a plain value. *out_plain is false for any other. */
+static enum err put_plain(struct slice value, bool address, struct buf *out, bool *out_plain)
 {
     uint8_t upper[PLAIN_BYTES];
     uint8_t addresses[2 * PLAIN_BYTES]; /* a comma may get a space */
-    if (value.n > PLAIN_BYTES || !plain_text(value, upper)) {
-        return false;
+    size_t n = value.n;
+    *out_plain = value.n <= PLAIN_BYTES && plain_text(value, upper) &&
+                 (!address || plain_addresses(slice_make(upper, value.n), addresses, &n));
+    if (!*out_plain) {
+        return OK;
     }
-    struct slice text = slice_make(upper, value.n);
-    if (address) {
-        size_t n;
-        if (!plain_addresses(text, addresses, &n)) {
-            return false;
-        }
-        text = slice_make(addresses, n);
-    }
-    *out = search_contains(text, needle);
-    return true;
+    return buf_append(out, address ? addresses : upper, n);
 }
 
-static enum err value_contains(struct search *s, const struct search_key *k, struct slice value, bool *out)
+struct field_text {
+    struct buf *mapped;
+    bool address;
+    enum err (*added)(void *ctx);
+    void *ctx;
+};
+
+static enum err put_piece(void *ctx, struct slice utf8)
 {
-    bool address = k->op == PB__SEARCH_KEY__OP__ADDRESS;
-    struct value_match v = {.s = s, .needle = k->needle, .address = address, .found = k->needle.n == 0};
-    if (v.found || plain_contains(value, k->needle, address, &v.found)) {
-        *out = v.found;
-        return OK;
+    struct field_text *f = ctx;
+    size_t before = f->mapped->len;
+    TRY(msg_casemap(utf8, f->mapped));
+    if (f->address && f->mapped->len > before) {
+        uint8_t *added = f->mapped->base + f->mapped->off + before;
+        buf_truncate(f->mapped, before + search_drop_quotes(added, f->mapped->len - before));
+    }
+    return f->added(f->ctx);
+}
+
+enum err search_field_text(struct search *s, struct slice value, bool address, enum err (*added)(void *ctx), void *ctx)
+{
+    struct field_text f = {.mapped = &s->mapped, .address = address, .added = added, .ctx = ctx};
+    bool plain;
+    TRY(put_plain(value, address, &s->mapped, &plain));
+    if (plain) {
+        return added(ctx);
     }
     if (address) {
         /* RFC 3501, 6.4.4: the addresses as in the ENVELOPE, without comments and with decoded names. */
@@ -160,8 +146,33 @@ static enum err value_contains(struct search *s, const struct search_key *k, str
         TRY(msg_addresses_text(value, &s->raw));
         value = buf_slice(&s->raw);
     }
-    buf_reset(&s->mapped);
-    TRY(search_value_text(s, value, match_piece, &v));
+    return search_value_text(s, value, put_piece, &f);
+}
+
+struct value_match {
+    struct buf *mapped;
+    struct slice needle;
+    bool found;
+};
+
+/* Keeps the end of the piece: the needle may begin there. */
+static enum err match_piece(void *ctx)
+{
+    struct value_match *v = ctx;
+    v->found = v->found || search_contains(buf_slice(v->mapped), v->needle);
+    if (v->mapped->len >= v->needle.n) {
+        buf_consume(v->mapped, v->mapped->len - (v->needle.n - 1));
+    }
+    return OK;
+}
+
+static enum err value_contains(struct search *s, const struct search_key *k, struct slice value, bool *out)
+{
+    struct value_match v = {.mapped = &s->mapped, .needle = k->needle, .found = k->needle.n == 0};
+    if (!v.found) {
+        buf_reset(&s->mapped);
+        TRY(search_field_text(s, value, k->op == PB__SEARCH_KEY__OP__ADDRESS, match_piece, &v));
+    }
     *out = v.found;
     return OK;
 }

@@ -6,18 +6,23 @@
 #include "proto/message/message.h"
 #include "storage/mailbox/email.h"
 #include "storage/search/search.h"
+#include "storage/text/text_find.h"
 
 #ifdef __cplusplus
 extern "C" {
 #endif
 
-/* In order of cost. Keys about the body are answered by search_scan, before SEARCH_BODY is evaluated. */
-enum search_level { SEARCH_ROW, SEARCH_RECORD, SEARCH_HEADER, SEARCH_BODY };
+/* In order of cost. search_scan works at SEARCH_BODY. At SEARCH_END a text that it has not found is not there. */
+enum search_level { SEARCH_ROW, SEARCH_RECORD, SEARCH_HEADER, SEARCH_BODY, SEARCH_END };
 enum search_answer { SEARCH_UNKNOWN, SEARCH_NO, SEARCH_YES };
 
 struct search_key {
     Pb__SearchKey__Op op;
     uint8_t level;  /* enum search_level: the lowest that can decide the key */
+    uint8_t reads;  /* the same without the index, of a key without children */
+    uint8_t zones;  /* TEXT_IN_*: where its text is looked for */
+    bool indexed;   /* the index is asked about its text, */
+    uint8_t asked;  /* as this of search.needles */
     uint8_t cost;   /* order among its siblings */
     uint8_t answer; /* enum search_answer for the message `serial` */
     int keyword;    /* KEYWORD: its number; -1: no message has it */
@@ -35,6 +40,8 @@ struct search_key {
 struct search_message {
     uint32_t uid;
     const struct message_row *row;
+    bool asked;      /* the index has been, */
+    uint64_t answer; /* and this is what it said */
     /* from SEARCH_RECORD on */
     const struct email_row *email;
     const struct msg_record *record;
@@ -48,7 +55,20 @@ static inline bool search_decided(const struct search *s, const struct search_ke
 
 static inline bool search_contains(struct slice hay, struct slice needle)
 {
-    return needle.n == 0 || (hay.n >= needle.n && memmem(hay.p, hay.n, needle.p, needle.n) != NULL);
+    return needle.n == 0 || text_find(hay, needle) < hay.n;
+}
+
+/* The zones in which the message can have the key's text, as far as the index has been asked. */
+static inline unsigned search_key_zones(const struct search_key *k, const struct search_message *m)
+{
+    return k->indexed && m->asked ? k->zones & text_answer_zones(m->answer, k->asked) : k->zones;
+}
+
+/* The fields for which the index has the text that ADDRESS compares. */
+static inline bool search_is_address(struct slice name)
+{
+    enum msg_field f = msg_field_find(name);
+    return f == MSG_FIELD_FROM || f == MSG_FIELD_TO || f == MSG_FIELD_CC || f == MSG_FIELD_BCC;
 }
 
 /* Removes quotes and brackets, without which addresses are compared: those of the field (msg_addresses_text) and those
@@ -68,6 +88,10 @@ static inline size_t search_drop_quotes(uint8_t *p, size_t n)
 #define SEARCH_COST_CLOCK 256
 MUST_CHECK enum err search_spend(struct search *s, unsigned cost);
 
+/* --- search_compile.c --- */
+/* Makes a search without keys, which search_fini ends. */
+void search_init(struct search *s);
+
 /* --- search_eval.c --- */
 /* Evaluates the whole program; SEARCH_UNKNOWN when the level cannot decide it. */
 MUST_CHECK enum err search_eval(struct search *s, struct search_message *m, enum search_level level,
@@ -79,6 +103,10 @@ MUST_CHECK enum err search_field(struct search *s, const struct search_key *k, s
 /* Calls put with the decoded text of a header value, in pieces of bounded size, each valid during the call. */
 MUST_CHECK enum err search_value_text(struct search *s, struct slice value,
                                       enum err (*put)(void *ctx, struct slice utf8), void *ctx);
+/* Appends the text that a HEADER or ADDRESS key is compared with to search.mapped, in pieces of bounded size. Calls
+ * added after each, which may consume from the buffer. */
+MUST_CHECK enum err search_field_text(struct search *s, struct slice value, bool address, enum err (*added)(void *ctx),
+                                      void *ctx);
 /* Appends a range of the message's bytes. */
 MUST_CHECK enum err search_read(const struct search *s, const struct search_message *m, uint32_t off, uint32_t n,
                                 struct buf *out);
@@ -95,9 +123,22 @@ MUST_CHECK enum err search_blocks(struct search *s, struct search_message *m, ui
 /* Parses the message again if its record lacks parts. Then m->record has all parts that the parser tells apart. */
 MUST_CHECK enum err search_load_parts(struct search *s, struct search_message *m);
 
+/* --- search_text.c --- */
+/* A pass over the texts of one zone of a message. */
+struct search_pass {
+    struct search *s;
+    struct search_message *m;
+    /* Called when search.mapped has new text, with SEARCH_TEXT_END behind each. It consumes what it needs no more. */
+    enum err (*take)(struct search_pass *p);
+    size_t kept;    /* bytes at the front of search.mapped that take has seen */
+    bool done;      /* set by take, to end the pass */
+    bool addresses; /* address fields come once more, as ADDRESS compares them */
+};
+MUST_CHECK enum err search_pass_run(struct search_pass *p, enum text_zone zone);
+
 /* --- search_scan.c --- */
-/* One pass over the text of the message for all undecided text keys. It stops as soon as the program is decided;
- * otherwise all text keys are decided afterwards. */
+/* One pass over the text of the message for all undecided text keys. Those that are found become YES. It stops as soon
+ * as the program is decided. */
 MUST_CHECK enum err search_scan(struct search *s, struct search_message *m);
 
 #ifdef __cplusplus

@@ -1,3 +1,4 @@
+#include "proto/base/minmax.h"
 #include "proto/base/scope.h"
 #include "storage/mailbox/message.h"
 #include "storage/search/search_internal.h"
@@ -7,6 +8,10 @@
 
 enum err search_spend(struct search *s, unsigned cost)
 {
+    if (s->budget.clock == NULL) {
+        s->cost_left = u64_minus(s->cost_left, cost);
+        return s->cost_left == 0 ? ERR_LIMIT : OK;
+    }
     s->spent += cost;
     if (s->spent < SEARCH_COST_CLOCK) {
         return OK;
@@ -39,7 +44,7 @@ static enum err match_deep(struct search *s, struct email_reader *emails, struct
     }
     if (*out == SEARCH_UNKNOWN) {
         TRY(search_scan(s, m));
-        TRY(search_eval(s, m, SEARCH_BODY, out));
+        TRY(search_eval(s, m, SEARCH_END, out));
     }
     return search_spend(s, m->header_loaded ? COST_HEADER : COST_RECORD);
 }
@@ -105,6 +110,10 @@ enum err search_run(struct search *s, uint32_t from_uid, const struct search_bud
     s->progress = false;
     if (from_uid < s->uid_min) {
         from_uid = s->uid_min;
+    }
+    if (s->n_needles > 0 && s->query == NULL) {
+        uint64_t messages = uids == NULL ? s->messages : u64_min(s->messages, uidset_count(uids));
+        s->query = text_query_new(s->text, s->store, s->account, s->needles, s->n_needles, messages);
     }
     TRY(email_reader_open(&emails, s->store, s->account));
     TRY(message_walk_open(&w, s->store, s->account, s->mailbox, uids, from_uid));

@@ -33,7 +33,7 @@ MUST_CHECK enum err text_index_status(struct kv *index, const struct store *shar
                                       struct text_status *out);
 
 struct text_limits {
-    uint64_t account_emails_min; /* an account that has had fewer emails gets no index: TEXT_ACCOUNT_EMAILS_MIN */
+    uint64_t account_emails_min; /* an account with fewer emails gets no index: TEXT_ACCOUNT_EMAILS_MIN */
     uint64_t batch_emails_min;   /* fewer new emails wait: TEXT_BATCH_EMAILS_MIN; 1 indexes all */
     uint32_t step_emails_max;    /* 0: as many as a segment takes */
     /* A step takes no further email after end_ms (monotonic). It takes at least one, and one costs 0.2 s at most.

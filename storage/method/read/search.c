@@ -75,6 +75,8 @@ static enum err method_search_run(struct read_context *rc, const ProtobufCMessag
     Pb__ReadSearchResult answer = PB__READ_SEARCH_RESULT__INIT;
     (void)attach;
     TRY(method_mailbox(&store, req->account, req->mailbox, &acct, &row));
+    s.text = rc->text;
+    s.messages = row.messages;
     TRY(compile_request(rc, &s, req, &row));
     if (!nothing_matches(req->key, &row)) {
         TRY(search_run(&s, req->from_uid, &b, &found));

@@ -1,0 +1,263 @@
+/* The texts of a message, decoded and casemapped: for the matcher (search_scan.c) and for the index. */
+#include "storage/search/search_text.h"
+
+#include "proto/base/mem.h"
+#include "storage/search/search_internal.h"
+
+#define RANGE_BYTES ((uint32_t)8 * 1024) /* read at a time */
+#define STEP_BYTES ((size_t)2 * 1024)    /* casemapped at a time */
+#define GATHER_BYTES ((size_t)512)       /* short texts are handed over together */
+#define SOURCE_COST_MAX ((uint64_t)1024 * SEARCH_COST_CLOCK)
+
+/* --- text, in pieces --- */
+
+static enum err hand_over(struct search_pass *p, size_t bytes_min)
+{
+    struct buf *mapped = &p->s->mapped;
+    if (p->done || mapped->len < p->kept + bytes_min) {
+        return OK;
+    }
+    TRY(p->take(p));
+    p->kept = mapped->len;
+    return OK;
+}
+
+/* Bytes of the next step, which does not cut a character. */
+static size_t step_bytes(struct slice utf8)
+{
+    size_t n = STEP_BYTES;
+    if (utf8.n <= n) {
+        return utf8.n;
+    }
+    while (n > STEP_BYTES - 4 && (utf8.p[n] & 0xc0) == 0x80) {
+        n--;
+    }
+    return n;
+}
+
+static enum err put_text(void *ctx, struct slice utf8)
+{
+    struct search_pass *p = ctx;
+    while (utf8.n > 0 && !p->done) {
+        size_t n = step_bytes(utf8);
+        TRY(msg_casemap(slice_sub(utf8, 0, n), &p->s->mapped));
+        TRY(hand_over(p, GATHER_BYTES));
+        utf8 = slice_sub(utf8, n, utf8.n);
+    }
+    return OK;
+}
+
+/* Text has been added to search.mapped. */
+static enum err put_mapped(void *ctx)
+{
+    return hand_over(ctx, GATHER_BYTES);
+}
+
+static enum err end_text(struct search_pass *p)
+{
+    TRY(buf_append_u8(&p->s->mapped, SEARCH_TEXT_END));
+    return hand_over(p, GATHER_BYTES);
+}
+
+/* --- header blocks --- */
+
+/* The decoded name of an attachment, if it is encoded by RFC 2231: then the parameter has a "*". */
+static enum err put_file_name(struct search_pass *p, struct slice field, struct slice value)
+{
+    enum msg_field f = msg_field_find(field);
+    bool named = f == MSG_FIELD_CONTENT_TYPE || f == MSG_FIELD_CONTENT_DISPOSITION;
+    if (!named || slice_find(value, '*') == value.n) {
+        return OK;
+    }
+    buf_reset(&p->s->decoded);
+    TRY(msg_param_text(value, f == MSG_FIELD_CONTENT_TYPE ? "name" : "filename", &p->s->decoded));
+    TRY(put_text(p, buf_slice(&p->s->decoded)));
+    return end_text(p);
+}
+
+/* The field's name, a colon and its decoded value; of a line that is no field, the line. */
+static enum err put_field(struct search_pass *p, struct slice field, struct slice value)
+{
+    if (field.n > 0) {
+        TRY(put_text(p, field));
+        TRY(put_text(p, slice_str(":")));
+    }
+    TRY(search_value_text(p->s, value, put_text, p));
+    TRY(end_text(p));
+    TRY(put_file_name(p, field, value));
+    if (p->addresses && search_is_address(field)) {
+        TRY(search_field_text(p->s, value, true, put_mapped, p));
+        TRY(end_text(p));
+    }
+    return search_spend(p->s, 1 + (unsigned)(value.n / 16));
+}
+
+static enum err put_block(void *ctx, struct slice block, bool *out_done)
+{
+    struct search_pass *p = ctx;
+    struct slice field;
+    struct slice value;
+    struct slice line;
+    while (!p->done && msg_header_next(&block, &field, &value, &line)) {
+        TRY(put_field(p, field, value));
+    }
+    *out_done = p->done;
+    return OK;
+}
+
+/* --- bytes of the message --- */
+
+static enum err put_bytes(struct search_pass *p, struct msg_decoder *d, uint32_t off, uint32_t left)
+{
+    struct search *s = p->s;
+    while (left > 0 && !p->done) {
+        uint32_t n = left < RANGE_BYTES ? left : RANGE_BYTES;
+        buf_reset(&s->raw);
+        buf_reset(&s->decoded);
+        TRY(search_read(s, p->m, off, n, &s->raw));
+        TRY(msg_decoder_feed(d, buf_slice(&s->raw), &s->decoded));
+        TRY(put_text(p, buf_slice(&s->decoded)));
+        TRY(search_spend(s, SEARCH_COST_CLOCK));
+        off += n;
+        left -= n;
+    }
+    if (!p->done) {
+        buf_reset(&s->decoded);
+        TRY(msg_decoder_finish(d, &s->decoded));
+        TRY(put_text(p, buf_slice(&s->decoded)));
+    }
+    return end_text(p);
+}
+
+static enum err put_range(struct search_pass *p, enum msg_encoding encoding, const char *charset, uint32_t off,
+                          uint32_t bytes)
+{
+    struct msg_decoder *d;
+    TRY(msg_decoder_new(encoding, charset, &d));
+    enum err e = put_bytes(p, d, off, bytes);
+    msg_decoder_free(d);
+    return e;
+}
+
+static enum err put_header(struct search_pass *p, uint32_t off, uint32_t bytes)
+{
+    return search_blocks(p->s, p->m, off, off + bytes, put_block, p);
+}
+
+static enum err put_part(struct search_pass *p, uint32_t index)
+{
+    struct msg_part part;
+    struct msg_part parent;
+    TRY(msg_part_at(p->m->record, index, &part));
+    if (index > 0) {
+        TRY(msg_part_at(p->m->record, part.parent, &parent));
+        if (parent.kind == MSG_PART_MESSAGE) {
+            TRY(put_header(p, part.header_off, part.header_bytes)); /* text of the outer message's body */
+        }
+    }
+    if (part.kind == MSG_PART_LEAF && part.is_text) {
+        TRY(put_range(p, part.encoding, part.charset, part.body_off, part.body_bytes));
+    }
+    return search_spend(p->s, 1);
+}
+
+/* The MIME header of a part in a multipart, which only TEXT searches. put_header_zone and put_part do other headers. */
+static enum err put_mime_header(struct search_pass *p, uint32_t index)
+{
+    struct msg_part part;
+    struct msg_part parent;
+    TRY(msg_part_at(p->m->record, index, &part));
+    TRY(msg_part_at(p->m->record, part.parent, &parent));
+    if (parent.kind != MSG_PART_MULTIPART) {
+        return OK;
+    }
+    return put_header(p, part.header_off, part.header_bytes);
+}
+
+/* --- zones --- */
+
+static enum err put_header_zone(struct search_pass *p)
+{
+    TRY(put_header(p, 0, p->m->record->header_bytes));
+    TRY(hand_over(p, 1)); /* a match saves parsing the message */
+    if (!p->done) {
+        TRY(search_load_parts(p->s, p->m));
+    }
+    for (uint32_t i = 1; !p->done && i < p->m->record->n_parts; i++) {
+        TRY(put_mime_header(p, i));
+    }
+    return OK;
+}
+
+static enum err put_body_zone(struct search_pass *p)
+{
+    TRY(search_load_parts(p->s, p->m));
+    const struct msg_record *r = p->m->record;
+    for (uint32_t i = 0; !p->done && i < r->n_parts; i++) {
+        TRY(put_part(p, i));
+    }
+    /* Parts that even a new record lacks: the body is searched undecoded. */
+    if (!p->done && msg_record_lacks(r, MSG_LACKS_PARTS) && r->header_bytes < r->size_bytes) {
+        TRY(put_range(p, MSG_ENC_8BIT, "utf-8", r->header_bytes, r->size_bytes - r->header_bytes));
+    }
+    return OK;
+}
+
+enum err search_pass_run(struct search_pass *p, enum text_zone zone)
+{
+    buf_reset(&p->s->mapped);
+    p->kept = 0;
+    TRY(zone == TEXT_ZONE_HEADER ? put_header_zone(p) : put_body_zone(p));
+    return hand_over(p, 1);
+}
+
+/* --- for the index --- */
+
+struct search_source {
+    struct search_pass pass; /* first: source_take gets its address */
+    struct search search;    /* without keys and clock */
+    search_text_fn fn;
+    void *ctx;
+};
+
+enum err search_source_new(const struct store *store, struct search_source **out)
+{
+    struct search_source *source = mem_zalloc(sizeof(*source));
+    if (source == NULL) {
+        return ERR_NOMEM;
+    }
+    source->search.store = store;
+    search_init(&source->search);
+    *out = source;
+    return OK;
+}
+
+void search_source_free(struct search_source *source)
+{
+    if (source != NULL) {
+        search_fini(&source->search);
+        mem_free(source);
+    }
+}
+
+static enum err source_take(struct search_pass *p)
+{
+    struct search_source *source = (struct search_source *)p;
+    TRY(source->fn(source->ctx, buf_slice(&p->s->mapped)));
+    buf_reset(&p->s->mapped);
+    return OK;
+}
+
+enum err search_source_read(struct search_source *source, const struct email_row *email, struct slice record,
+                            enum text_zone zone, search_text_fn fn, void *ctx)
+{
+    struct msg_record decoded;
+    struct search_message m = {.email = email, .record = &decoded};
+    TRY(msg_record_decode(record, &decoded));
+    source->fn = fn;
+    source->ctx = ctx;
+    source->search.cost_left = SOURCE_COST_MAX;
+    source->pass =
+        (struct search_pass){.s = &source->search, .m = &m, .take = source_take, .addresses = zone == TEXT_ZONE_HEADER};
+    return search_pass_run(&source->pass, zone);
+}

@@ -1,0 +1,18 @@
+/* Looks for a string in text. */
+#ifndef STORAGE_TEXT_TEXT_FIND_H
+#define STORAGE_TEXT_TEXT_FIND_H
+
+#include "proto/base/slice.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+/* Where the needle, which is not empty, first begins in hay; hay.n when it is not there. */
+size_t text_find(struct slice hay, struct slice needle);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* STORAGE_TEXT_TEXT_FIND_H */

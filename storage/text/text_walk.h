@@ -1,0 +1,27 @@
+/* The numbers of the emails that an account has within a range. */
+#ifndef STORAGE_TEXT_TEXT_WALK_H
+#define STORAGE_TEXT_TEXT_WALK_H
+
+#include "storage/mailbox/key.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+struct text_walk {
+    struct scan scan;
+    uint32_t first;
+    uint32_t last;
+};
+
+MUST_CHECK enum err text_walk_open(struct text_walk *w, const struct store *shard, struct account_id a, uint32_t first,
+                                   uint32_t last);
+/* ERR_NOTFOUND at the end. */
+MUST_CHECK enum err text_walk_next(struct text_walk *w, uint32_t *out_email);
+void text_walk_close(struct text_walk *w);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* STORAGE_TEXT_TEXT_WALK_H */

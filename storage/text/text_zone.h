@@ -1,0 +1,16 @@
+/* The two parts of a mail's text, which the index keeps apart. */
+#ifndef STORAGE_TEXT_TEXT_ZONE_H
+#define STORAGE_TEXT_TEXT_ZONE_H
+
+enum text_zone {
+    TEXT_ZONE_HEADER, /* the header, and the MIME headers of parts */
+    TEXT_ZONE_BODY,   /* what SEARCH BODY looks at */
+    TEXT_ZONES
+};
+
+/* Sets of zones. */
+#define TEXT_IN_HEADER (1u << TEXT_ZONE_HEADER)
+#define TEXT_IN_BODY (1u << TEXT_ZONE_BODY)
+#define TEXT_IN_BOTH (TEXT_IN_HEADER | TEXT_IN_BODY)
+
+#endif /* STORAGE_TEXT_TEXT_ZONE_H */
