@@ -364,6 +364,7 @@ class Shard
         rc.logins = logins;
         rc.sessions = sessions;
         rc.node = node;
+        rc.text = text;
         rc.arena = &arena;
         mem_fail_nth(fail_alloc_nth);
         r.status = storage_method_run(&rc, m, slice_make(bytes.data(), bytes.size()), &meta, &attach);
@@ -806,6 +807,7 @@ class Shard
     struct verified_table *logins = nullptr;
     struct session_table *sessions = nullptr;
     const struct node_info *node = nullptr;
+    struct text_use *text = nullptr;
     bool use_cache = true;
     uint8_t level = 0;  /* of entries; 0: the first */
     bool keeps = false; /* the leader keeps what is expunged */
