@@ -77,7 +77,7 @@ bool text_token_next(struct slice *io_rest, struct text_token *out)
 
 /* Whether two characters, given by their first bytes, often stand together in a word or a number. This has no branches,
  * which random text would mislead. */
-static unsigned usual_pair(uint8_t a, uint8_t b)
+static inline unsigned usual_pair(uint8_t a, uint8_t b)
 {
     unsigned first = (unsigned)a - 'A';
     unsigned second = (unsigned)b - 'A';
