@@ -36,7 +36,7 @@ struct text_limits {
     uint64_t account_emails_min; /* an account with fewer emails gets no index: TEXT_ACCOUNT_EMAILS_MIN */
     uint64_t batch_emails_min;   /* fewer new emails wait: TEXT_BATCH_EMAILS_MIN; 1 indexes all */
     uint32_t step_emails_max;    /* 0: as many as a segment takes */
-    /* A step takes no further email after end_ms (monotonic). It takes at least one, and one costs 0.2 s at most.
+    /* A step takes no further email after end_ms (monotonic). It takes at least one; the largest cost about 0.2 s.
      * Steps of 200 ms or more make segments that need few merges. clock may be NULL: no limit of time. */
     struct clock *clock;
     uint64_t end_ms;

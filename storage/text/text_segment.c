@@ -232,13 +232,17 @@ uint32_t text_segment_place(const struct text_segment *s, uint64_t email)
     return low;
 }
 
+/* ERR_NOTFOUND: the row of the email is damaged, and says nothing. */
 static enum err id_compare(struct text_segment *s, const struct store *shard, uint32_t place)
 {
     struct email_row row;
     SCOPED_BUF(id, sizeof(uint64_t));
     uint64_t at = blob_offset(s, TEXT_BLOB_IDS) + (uint64_t)place * sizeof(uint64_t);
     TRY(range_read(s, at, at + sizeof(uint64_t), &id));
-    TRY(email_get(shard, s->rows.account, text_segment_number(s, place), &row));
+    enum err e = email_get(shard, s->rows.account, text_segment_number(s, place), &row);
+    if (e != OK) {
+        return e == ERR_CORRUPT ? ERR_NOTFOUND : e;
+    }
     return slice_eq(buf_slice(&id), slice_make(row.emailid, sizeof(uint64_t))) ? OK : ERR_CORRUPT;
 }
 
@@ -259,10 +263,14 @@ static enum err history_compare(struct text_segment *s, const struct store *shar
     while ((e = scan_prev(&sc, &rest, &value)) == OK && rest.n >= sizeof(uint64_t) &&
            get_be64(rest.p) >= s->head.first && unknown < UNKNOWN_EMAILS_MAX) {
         uint32_t place = text_segment_place(s, get_be64(rest.p));
-        if (place < s->head.emails && text_segment_number(s, place) == get_be64(rest.p)) {
-            return id_compare(s, shard, place);
+        if (place == s->head.emails || text_segment_number(s, place) != get_be64(rest.p)) {
+            unknown += rest.n == sizeof(uint64_t) ? 1 : 0;
+            continue;
         }
-        unknown += rest.n == sizeof(uint64_t) ? 1 : 0;
+        e = id_compare(s, shard, place);
+        if (e != ERR_NOTFOUND) {
+            return e;
+        }
     }
     TRY(store_optional(e));
     return unknown == 0 ? OK : ERR_CORRUPT;

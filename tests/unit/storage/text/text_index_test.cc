@@ -285,6 +285,18 @@ TEST_F(TextIndex, a_damaged_mail_stops_no_step_and_is_not_hidden_from_a_search)
     EXPECT_EQ(ERR_CORRUPT, search(text(OP(BODY), word(3))).status);
 }
 
+TEST_F(TextIndex, a_damaged_row_of_the_last_email_does_not_make_its_segment_over_and_over)
+{
+    fill(s, 1, 3);
+    struct key k;
+    key_account(&k, Snapshot(s).get(), {kAccount}, ACCOUNT_EMAILS);
+    key_u64(&k, 3);
+    const std::string damaged = "short";
+    set_row(s.kv, string_of(key_slice(&k)), &damaged);
+    EXPECT_TRUE(step(s));
+    EXPECT_FALSE(step(s));
+}
+
 TEST_F(TextIndex, parts_that_the_record_lacks_are_indexed)
 {
     std::string raw = "MIME-Version: 1.0\r\nContent-Type: multipart/mixed; boundary=b\r\n\r\n";
