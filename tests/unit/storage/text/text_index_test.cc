@@ -91,6 +91,18 @@ TEST_F(TextIndex, keys_about_fields_of_the_record_are_narrowed)
     EXPECT_EQ(19u, use.excluded);
 }
 
+TEST_F(TextIndex, words_that_only_the_addresses_of_a_field_have_are_found)
+{
+    add("From: \"Wood\\ward\" <x@y>\r\n\r\n");
+    add("Cc: =?utf-8?q?Wood=22ward?= <x@y>\r\n\r\n");
+    add("Sender: \"Wood\\ward\" <x@y>\r\n\r\n");
+    catch_up(s);
+    EXPECT_EQ(Uids{1}, found(named(OP(ADDRESS), "From", "woodward")));
+    EXPECT_EQ(Uids{2}, found(named(OP(ADDRESS), "Cc", "woodward")));
+    EXPECT_EQ(Uids{3}, found(named(OP(ADDRESS), "Sender", "woodward")));
+    EXPECT_EQ(Uids{}, found(text(OP(TEXT), "woodward")));
+}
+
 TEST_F(TextIndex, the_ends_of_words_in_a_needle_narrow)
 {
     add("\r\nthe cat sat\r\n");
