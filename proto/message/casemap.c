@@ -2,6 +2,8 @@
 
 #include <utf8proc.h>
 
+#include "proto/base/bytes.h"
+
 /* The longest full decomposition in Unicode has 18 code points. */
 #define DECOMPOSED_MAX 32
 #define UTF8_BYTES_MAX 4
@@ -41,6 +43,16 @@ static size_t map_next(struct slice s, size_t *io_i, uint8_t *to)
     return map_char(c, to);
 }
 
+/* Maps eight characters at once if they all are US-ASCII. */
+static bool map_ascii(const uint8_t *from, uint8_t *to)
+{
+    const uint64_t ones = UINT64_C(0x0101010101010101);
+    uint64_t v = get_le64(from);
+    uint64_t lower = (v + ones * (0x80 - 'a')) & ~(v + ones * (0x7f - 'z')) & ones * 0x80;
+    put_le64(to, v ^ lower >> 2);
+    return (v & ones * 0x80) == 0;
+}
+
 static enum err casemap(struct slice utf8, struct buf *out)
 {
     size_t i = 0;
@@ -48,7 +60,12 @@ static enum err casemap(struct slice utf8, struct buf *out)
         uint8_t step[STEP_BYTES + DECOMPOSED_MAX * UTF8_BYTES_MAX];
         size_t n = 0;
         while (i < utf8.n && n < STEP_BYTES) {
-            n += map_next(utf8, &i, step + n);
+            if (utf8.n - i >= sizeof(uint64_t) && map_ascii(utf8.p + i, step + n)) {
+                i += sizeof(uint64_t);
+                n += sizeof(uint64_t);
+            } else {
+                n += map_next(utf8, &i, step + n);
+            }
         }
         TRY(buf_append(out, step, n));
     }
