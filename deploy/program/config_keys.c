@@ -65,6 +65,9 @@ const struct config_key config_keys[] = {
        "ctl user restore`; quotas do not count them. 0: nothing "
        "is kept. Set the same on all nodes. A lower value deletes what is older. On a nearly full disk nothing more is "
        "kept, and the oldest kept messages are deleted first."),
+    BOOL("storage.text_index", storage_text_index, "true",
+         "Whether this node keeps a full-text index, which makes SEARCH faster. Searches find the same without it. "
+         "false deletes the index at the next start."),
     MS("storage.dedupe_window", storage_dedupe_ms, "15 min", 6 * MINUTE, DAY,
        "How long the result of a write is remembered, so that a retry gets the same answer and is not carried out "
        "again."),

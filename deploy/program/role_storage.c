@@ -101,6 +101,7 @@ enum err storage_start(const struct config *c, bool in_process, struct storage *
         .history_bytes = c->relay_history_bytes,
         .copy_bytes_per_s = c->storage_copy_bytes_per_s,
         .sole_log_bytes = c->storage_sole_log_bytes,
+        .text_index = c->storage_text_index,
         .flush_delay_ms = (uint32_t)c->storage_flush_delay_ms,
         .dedupe_ms = c->storage_dedupe_ms,
         .lease_drift_percent = (uint32_t)c->read_lease_drift_percent,

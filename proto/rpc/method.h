@@ -30,6 +30,7 @@
     X(ACCOUNT_DISABLE, account_disable, 21, OpAccountDisable, NONE)                                                    \
     X(ACCOUNT_RENAME, account_rename, 22, OpAccountRename, NONE)                                                       \
     X(ACCOUNT_RESTORE, account_restore, 23, OpAccountRestore, NONE)                                                    \
+    X(INDEX_SET, index_set, 24, OpIndexSet, NONE)                                                                      \
     X(MAILBOX_CREATE, mailbox_create, 32, OpMailboxCreate, RESULT(mailbox_create))                                     \
     X(MAILBOX_DELETE, mailbox_delete, 33, OpMailboxDelete, NONE)                                                       \
     X(MAILBOX_RENAME, mailbox_rename, 34, OpMailboxRename, NONE)                                                       \
@@ -74,6 +75,8 @@
     X(MAILBOXES, mailboxes, 145, ReadMailboxes, ReadMailboxesResult)                                                   \
     X(LOGIN, login, 146, ReadLogin, ReadLoginResult)                                                                   \
     X(REMOVED, removed, 147, ReadRemoved, ReadRemovedResult)                                                           \
+    X(INDEX_STATUS, index_status, 148, ReadIndexStatus, ReadIndexStatusResult)                                         \
+    X(INDEX_BUILD, index_build, 149, ReadIndexBuild, ReadIndexBuildResult)                                             \
     X(MOVES, moves, 150, ReadMoves, ReadMovesResult)                                                                   \
     X(SELECT, select, 160, ReadSelect, ReadSelectResult)                                                               \
     X(SYNC, sync, 161, ReadSync, ReadSyncResult)                                                                       \

@@ -7,6 +7,7 @@
 #include "storage/apply/purge_queue.h"
 #include "storage/apply/queue_transit.h"
 #include "storage/apply/staging.h"
+#include "storage/mailbox/index_switch.h"
 #include "storage/mailbox/moving.h"
 
 /* --- a mailbox --- */
@@ -193,6 +194,7 @@ static enum err remove_rest(struct op_context *ox, struct account_id a, bool *ou
     static const enum account_table tables[] = {ACCOUNT_NODES, ACCOUNT_SUBSCRIBED, ACCOUNT_TREE, ACCOUNT_SECRET};
     uint32_t budget = PURGE_ROWS_MAX;
     struct key k;
+    TRY(index_switch_put(&ox->store, a, false));
     key_shard(&k, &ox->store, SHARD_COPIES);
     key_u64(&k, a.v);
     TRY(store_del_range(&ox->store, &k, &budget, out_done));

@@ -153,6 +153,7 @@ static bool is_account_table(uint8_t table)
     case ACCOUNT_SCHEDULED:
     case ACCOUNT_QUEUED_BYTES:
     case ACCOUNT_HOLD:
+    case ACCOUNT_INDEX_OFF:
     case ACCOUNT_SEND_COUNTS:
     case ACCOUNT_QUEUED:
     case ACCOUNT_PARCELS:

@@ -65,6 +65,22 @@ static enum err check_secret(struct check_account *a, const struct key *row_key)
     return OK;
 }
 
+static enum err index_switch_row(void *ctx, const struct key *prefix, struct slice rest, struct slice value)
+{
+    struct check_account *a = ctx;
+    if (rest.n != 0 || value.n != 0) {
+        check_report_row(a->run, prefix, rest, "a switch of the full-text index that cannot be read");
+    }
+    return OK;
+}
+
+static enum err check_index_switch(struct check_account *a)
+{
+    struct key prefix;
+    key_account(&prefix, &a->run->store, a->id, ACCOUNT_INDEX_OFF);
+    return check_walk(a->run, &prefix, a, index_switch_row);
+}
+
 static void check_totals_of(struct check_account *a, const struct key *row_key)
 {
     static const struct counted none;
@@ -97,6 +113,7 @@ static enum err check_rows(struct check_account *a, const struct key *row_key)
     }
     TRY(check_kept(a));
     TRY(check_queue(a));
+    TRY(check_index_switch(a));
     if (!parts) {
         TRY(check_emails(a));
     }

@@ -52,6 +52,7 @@ enum account_table {
     ACCOUNT_DEDUPE = 'D',       /* bucket(4) request id(16) piece(2) */
     ACCOUNT_SCHEDULED = 'F',    /* one row */
     ACCOUNT_HOLD = 'H',         /* one row */
+    ACCOUNT_INDEX_OFF = 'I',    /* one row */
     ACCOUNT_SEND_COUNTS = 'L',  /* one row */
     ACCOUNT_MAILBOXES = 'M',    /* mailbox(4) */
     ACCOUNT_NODES = 'N',        /* node(4) */

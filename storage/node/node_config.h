@@ -27,6 +27,7 @@ struct node_config {
     uint64_t history_bytes;         /* and how much of them in each shard */
     uint64_t copy_bytes_per_s;      /* sent of copies of replicas, all together; 0 = no bound */
     uint64_t sole_log_bytes;        /* of a shard whose only server this is: how much of the log stays; default 4 MiB */
+    bool text_index;                /* the node keeps a full-text index, in <data_dir>/text.mdb */
     uint32_t flush_delay_ms;
     uint64_t dedupe_ms;           /* 15 minutes */
     uint32_t lease_drift_percent; /* of reads, 0 = no leases (replication/raft/lease.h) */

@@ -20,6 +20,9 @@ static enum err check_page(struct op_context *ox, struct slice after, struct sli
         struct moving_row row;
         TRY(moving_row_take(&page, &row));
         TRY(queue_arrival_check(ox, &row));
+        if (row.key.p[0] == ACCOUNT_INDEX_OFF && ox->head.level < LEVEL_TEXT_INDEX) {
+            return ERR_INVAL;
+        }
         if (slice_cmp(row.key, last) <= 0) {
             return ERR_INVAL;
         }

@@ -1,4 +1,5 @@
 /* ReadAccount: what a login and a quota check need. ERR_NOTFOUND. */
+#include "storage/mailbox/index_switch.h"
 #include "storage/mailbox/kept.h"
 #include "storage/mailbox/secret.h"
 #include "storage/method/read.h"
@@ -29,11 +30,13 @@ static enum err account_run(struct read_context *rc, const ProtobufCMessage *req
     struct account_row row;
     struct secret secret;
     struct kept_totals kept;
+    bool index_off;
     Pb__ReadAccountResult answer = PB__READ_ACCOUNT_RESULT__INIT;
     (void)attach;
     TRY(account_get_live(&s, a, &row));
     TRY(store_required(secret_get(&s, a, &secret)));
     TRY(kept_totals_get(&s, a, &kept));
+    TRY(index_switch_get(&s, a, &index_off));
     answer.name = arena_slice_str(rc->arena, secret.name);
     if (answer.name == NULL) {
         return ERR_NOMEM;
@@ -46,6 +49,7 @@ static enum err account_run(struct read_context *rc, const ProtobufCMessage *req
     answer.modseq = row.modseq;
     answer.kept_messages = kept.messages;
     answer.kept_bytes = kept.bytes;
+    answer.index_off = index_off;
     TRY(fill_secret(rc, &secret, req->have_version == row.secret_version, &answer));
     return pb_pack(&answer.base, meta);
 }

@@ -1,0 +1,19 @@
+/* Whether an account does without the full-text index. The switch is replicated, although each node's index is its own:
+ * an empty row that exists only while the index is off. */
+#ifndef STORAGE_MAILBOX_INDEX_SWITCH_H
+#define STORAGE_MAILBOX_INDEX_SWITCH_H
+
+#include "storage/mailbox/key.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+MUST_CHECK enum err index_switch_get(const struct store *s, struct account_id a, bool *out_off);
+MUST_CHECK enum err index_switch_put(const struct store *s, struct account_id a, bool off);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* STORAGE_MAILBOX_INDEX_SWITCH_H */
