@@ -86,8 +86,16 @@ static void finding(struct walk *w, uint64_t page, const char *what)
 
 /* --- pages --- */
 
+static bool walk_stopped(const struct walk *w)
+{
+    return w->cfg->stop != NULL && __atomic_load_n(w->cfg->stop, __ATOMIC_RELAXED);
+}
+
 static bool page_read(struct walk *w, uint64_t page, uint8_t *out)
 {
+    if (walk_stopped(w)) {
+        return false;
+    }
     if (pread(w->fd, out, w->page_bytes, (off_t)(page * w->page_bytes)) != (ssize_t)w->page_bytes) {
         finding(w, page, "cannot be read");
         return false;
@@ -425,7 +433,7 @@ static enum err walk_all(struct walk *w, const struct meta *newest, uint64_t met
     }
     tree_check(w, &newest->trees[1], meta_page);
     tree_check(w, &newest->trees[0], meta_page);
-    return OK;
+    return walk_stopped(w) ? ERR_SHUTDOWN : OK;
 }
 
 static enum err file_verify(struct walk *w, const char *path, struct buf *why)

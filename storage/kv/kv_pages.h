@@ -18,6 +18,7 @@ struct kv_pages_config {
     /* One damage; `what` is static text. May be NULL. */
     void (*finding)(void *ctx, uint64_t page, const char *what);
     void *ctx;
+    const bool *stop; /* may be NULL. Another thread sets it, atomically, to end the walk with ERR_SHUTDOWN */
 };
 
 struct kv_pages_totals {

@@ -10,6 +10,7 @@
 #include <string>
 #include <vector>
 
+#include "storage/kv/kv_cache.h"
 #include "storage/kv/kv_lmdb.h"
 #include "storage/kv/kv_mem.h"
 
@@ -56,6 +57,17 @@ inline enum err open_lmdb(const std::string &path, struct kv **out, uint64_t map
         struct slice s = buf_slice(&why);
         reason->assign(reinterpret_cast<const char *>(s.p), s.n);
     }
+    buf_fini(&why);
+    return e;
+}
+
+inline enum err open_cache(const std::string &path, struct kv **out, uint64_t map_bytes = 1 << 30,
+                           const bool *stop = nullptr)
+{
+    struct kv_cache_config cfg = {path.c_str(), map_bytes, stop};
+    struct buf why;
+    buf_init(&why, 1000);
+    enum err e = kv_cache_open(&cfg, out, &why);
     buf_fini(&why);
     return e;
 }

@@ -1,4 +1,4 @@
-/* What both stores promise (proto/base/kv.h): every test runs on LMDB and in memory. */
+/* What all stores promise (proto/base/kv.h): every test runs on a volume, on a cache and in memory. */
 #include <map>
 #include <memory>
 #include <optional>
@@ -17,6 +17,9 @@ class Kv : public testing::TestWithParam<const char *>
         if (std::string(GetParam()) == "lmdb") {
             dir = std::make_unique<TempDir>();
             ASSERT_EQ(open_lmdb(dir->file(), &kv), OK);
+        } else if (std::string(GetParam()) == "cache") {
+            dir = std::make_unique<TempDir>();
+            ASSERT_EQ(open_cache(dir->file(), &kv), OK);
         } else {
             ASSERT_EQ(kv_mem_new(&kv), OK);
         }
@@ -29,7 +32,7 @@ class Kv : public testing::TestWithParam<const char *>
     struct kv *kv = nullptr;
 };
 
-INSTANTIATE_TEST_SUITE_P(Stores, Kv, testing::Values("lmdb", "mem"),
+INSTANTIATE_TEST_SUITE_P(Stores, Kv, testing::Values("lmdb", "cache", "mem"),
                          [](const auto &i) { return std::string(i.param); });
 
 TEST_P(Kv, KeepsWhatWasCommittedAndForgetsWhatWasAborted)

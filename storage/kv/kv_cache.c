@@ -1,0 +1,468 @@
+#include "storage/kv/kv_cache.h"
+
+#include <errno.h>
+#include <limits.h>
+#include <lmdb.h>
+#include <stdio.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "proto/base/arena.h"
+#include "proto/base/explain.h"
+#include "proto/base/mem.h"
+#include "storage/kv/kv_pages.h"
+#include "storage/kv/map_guard.h"
+
+#define READERS_MAX 512
+#define COPIES_BYTES_MAX ((size_t)256 << 20)
+
+struct cache {
+    struct kv base;
+    MDB_env *env;
+    MDB_dbi dbi;
+    int fd; /* LMDB's */
+    uint64_t map_bytes;
+    struct stat written; /* the file after this store's last write */
+    const char *broken;  /* atomic */
+};
+
+struct cache_txn {
+    struct kv_txn base;
+    MDB_txn *txn;
+    bool write;
+    enum err failed;     /* LMDB refuses everything after a failure */
+    struct arena copies; /* of the keys and values that were given out */
+};
+
+struct cache_cursor {
+    struct kv_cursor base;
+    MDB_cursor *cursor;
+    bool past_end;
+};
+
+static struct cache *cache_of(struct kv *kv)
+{
+    return (struct cache *)(void *)kv;
+}
+
+static struct cache_txn *txn_of(struct kv_txn *t)
+{
+    return (struct cache_txn *)(void *)t;
+}
+
+static struct cache_cursor *cursor_of(struct kv_cursor *c)
+{
+    return (struct cache_cursor *)(void *)c;
+}
+
+static MDB_val val_of(struct slice s)
+{
+    return (MDB_val){.mv_size = s.n, .mv_data = (void *)(uintptr_t)s.p};
+}
+
+/* --- calls of LMDB, under the guard --- */
+
+enum verb { OPEN, BEGIN, COMMIT, ABORT, GET, PUT, DEL, CURSOR_OPEN, CURSOR_GET, CURSOR_DEL, COPY };
+
+struct call {
+    enum verb verb;
+    struct cache *cache;
+    const char *path;
+    MDB_txn *txn;
+    MDB_cursor *cursor;
+    unsigned flags; /* or the MDB_cursor_op */
+    MDB_val key;
+    MDB_val value;
+    void *copy; /* gets the key and then the value */
+    int rc;
+    bool faulted;
+};
+
+static int call_make(struct call *x)
+{
+    const struct cache *c = x->cache;
+    switch (x->verb) {
+    case OPEN:
+        return mdb_env_open(c->env, x->path, x->flags, 0600);
+    case BEGIN:
+        return mdb_txn_begin(c->env, NULL, x->flags, &x->txn);
+    case COMMIT:
+        return mdb_txn_commit(x->txn);
+    case ABORT:
+        mdb_txn_abort(x->txn);
+        break;
+    case GET:
+        return mdb_get(x->txn, c->dbi, &x->key, &x->value);
+    case PUT:
+        return mdb_put(x->txn, c->dbi, &x->key, &x->value, x->flags);
+    case DEL:
+        return mdb_del(x->txn, c->dbi, &x->key, NULL);
+    case CURSOR_OPEN:
+        return mdb_cursor_open(x->txn, c->dbi, &x->cursor);
+    case CURSOR_GET:
+        return mdb_cursor_get(x->cursor, &x->key, &x->value, (MDB_cursor_op)x->flags);
+    case CURSOR_DEL:
+        return mdb_cursor_del(x->cursor, 0);
+    case COPY:
+        memcpy(x->copy, x->key.mv_data, x->key.mv_size);
+        memcpy((uint8_t *)x->copy + x->key.mv_size, x->value.mv_data, x->value.mv_size);
+        break;
+    }
+    return MDB_SUCCESS;
+}
+
+static void call_guarded(void *arg)
+{
+    struct call *x = arg;
+    x->rc = call_make(x);
+}
+
+static void on_assertion(MDB_env *env, const char *text)
+{
+    (void)env;
+    (void)text;
+    map_guard_give_up();
+}
+
+static enum err cache_break(struct cache *c, const char *why)
+{
+    const char *none = NULL;
+    __atomic_compare_exchange_n(&c->broken, &none, why, false, __ATOMIC_RELAXED, __ATOMIC_RELAXED);
+    return ERR_CORRUPT;
+}
+
+static enum err call_run(struct cache *c, struct call *x)
+{
+    x->cache = c;
+    x->faulted = !map_guard_run(call_guarded, x);
+    if (x->faulted) {
+        x->rc = MDB_PANIC;
+        return cache_break(c, "a page is damaged or cannot be read");
+    }
+    switch (x->rc) {
+    case MDB_SUCCESS:
+        return OK;
+    case MDB_NOTFOUND:
+        return ERR_NOTFOUND;
+    case MDB_MAP_FULL:
+    case MDB_TXN_FULL:
+    case ENOSPC:
+    case EDQUOT:
+    case EFBIG:
+    case EIO: /* LMDB's word for a short write */
+        return ERR_FULL;
+    case ENOMEM:
+        return ERR_NOMEM;
+    case MDB_READERS_FULL:
+        return ERR_OVERLOAD;
+    default:
+        return cache_break(c, x->rc < 0 ? mdb_strerror(x->rc) : "it cannot be written");
+    }
+}
+
+static enum err txn_usable(const struct cache_txn *t)
+{
+    if (__atomic_load_n(&cache_of(t->base.kv)->broken, __ATOMIC_RELAXED) != NULL) {
+        return ERR_CORRUPT;
+    }
+    return t->failed;
+}
+
+static enum err txn_run(struct cache_txn *t, struct call *x)
+{
+    TRY(txn_usable(t));
+    x->txn = t->txn;
+    enum err e = call_run(cache_of(t->base.kv), x);
+    if (e != ERR_NOTFOUND) {
+        t->failed = e;
+    }
+    return e;
+}
+
+static enum err txn_read(struct cache_txn *t, struct call *x, struct slice *out_key, struct slice *out_value)
+{
+    TRY(txn_run(t, x));
+    if (x->key.mv_size > KV_KEY_BYTES_MAX || x->value.mv_size > COPIES_BYTES_MAX) {
+        return cache_break(cache_of(t->base.kv), "a row is damaged");
+    }
+    x->verb = COPY;
+    x->copy = arena_alloc(&t->copies, x->key.mv_size + x->value.mv_size);
+    if (x->copy == NULL) {
+        return ERR_NOMEM;
+    }
+    TRY(txn_run(t, x));
+    *out_key = slice_make(x->copy, x->key.mv_size);
+    *out_value = slice_make((uint8_t *)x->copy + x->key.mv_size, x->value.mv_size);
+    return OK;
+}
+
+static enum err txn_write(struct cache_txn *t, struct call *x)
+{
+    enum err e = txn_run(t, x);
+    arena_reset(&t->copies);
+    return e;
+}
+
+/* --- transactions --- */
+
+const char *kv_cache_broken(struct kv *kv)
+{
+    struct cache *c = cache_of(kv);
+    struct stat now;
+    if (fstat(c->fd, &now) != 0 || now.st_nlink == 0) {
+        (void)cache_break(c, "it was deleted");
+    } else if (now.st_size != c->written.st_size || now.st_mtim.tv_sec != c->written.st_mtim.tv_sec ||
+               now.st_mtim.tv_nsec != c->written.st_mtim.tv_nsec) {
+        (void)cache_break(c, "another program has written to it");
+    }
+    return __atomic_load_n(&c->broken, __ATOMIC_RELAXED);
+}
+
+static enum err cache_begin(struct kv *kv, bool write, struct kv_txn **out)
+{
+    struct cache *c = cache_of(kv);
+    struct call x = {.verb = BEGIN, .flags = write ? 0 : MDB_RDONLY};
+    if ((write ? kv_cache_broken(kv) : __atomic_load_n(&c->broken, __ATOMIC_RELAXED)) != NULL) {
+        return ERR_CORRUPT;
+    }
+    struct cache_txn *t = mem_zalloc(sizeof(*t));
+    if (t == NULL) {
+        return ERR_NOMEM;
+    }
+    enum err e = call_run(c, &x);
+    if (e != OK) {
+        mem_free(t);
+        return e;
+    }
+    t->base = (struct kv_txn){.ops = kv->ops, .kv = kv};
+    t->txn = x.txn;
+    t->write = write;
+    arena_init(&t->copies, COPIES_BYTES_MAX);
+    *out = &t->base;
+    return OK;
+}
+
+/* A write transaction may have written pages although it was not committed. */
+static enum err txn_end(struct cache_txn *t, enum verb how)
+{
+    struct cache *c = cache_of(t->base.kv);
+    struct call x = {.verb = how, .txn = t->txn};
+    enum err e = call_run(c, &x);
+    if (how == COMMIT && x.faulted) {
+        x.verb = ABORT; /* LMDB has not ended the transaction, which holds the writer's lock */
+        (void)call_run(c, &x);
+    }
+    if (t->write && fstat(c->fd, &c->written) != 0) {
+        e = cache_break(c, "it cannot be read");
+    }
+    arena_fini(&t->copies);
+    mem_free(t);
+    return e;
+}
+
+static void cache_abort(struct kv_txn *t)
+{
+    (void)txn_end(txn_of(t), ABORT);
+}
+
+static enum err cache_commit(struct kv_txn *t)
+{
+    enum err e = txn_usable(txn_of(t));
+    if (e != OK) {
+        cache_abort(t);
+        return e;
+    }
+    return txn_end(txn_of(t), COMMIT);
+}
+
+static void cache_publish(struct kv *kv)
+{
+    (void)kv; /* no commit is hidden */
+}
+
+/* --- keys and cursors --- */
+
+static enum err cache_get(struct kv_txn *t, struct slice key, struct slice *out_value)
+{
+    return txn_read(txn_of(t), &(struct call){.verb = GET, .key = val_of(key)}, &key, out_value);
+}
+
+static enum err cache_put(struct kv_txn *t, struct slice key, struct slice value)
+{
+    return txn_write(txn_of(t), &(struct call){.verb = PUT, .key = val_of(key), .value = val_of(value)});
+}
+
+static enum err cache_reserve(struct kv_txn *t, struct slice key, size_t value_n, uint8_t **out_p)
+{
+    struct call x = {.verb = PUT, .flags = MDB_RESERVE, .key = val_of(key), .value.mv_size = value_n};
+    TRY(txn_write(txn_of(t), &x));
+    *out_p = x.value.mv_data; /* a page in memory, not in the map */
+    return OK;
+}
+
+static enum err cache_del(struct kv_txn *t, struct slice key)
+{
+    return txn_write(txn_of(t), &(struct call){.verb = DEL, .key = val_of(key)});
+}
+
+static enum err cache_cursor_open(struct kv_txn *t, struct kv_cursor **out)
+{
+    struct call x = {.verb = CURSOR_OPEN};
+    struct cache_cursor *c = mem_zalloc(sizeof(*c));
+    if (c == NULL) {
+        return ERR_NOMEM;
+    }
+    enum err e = txn_run(txn_of(t), &x);
+    if (e != OK) {
+        mem_free(c);
+        return e;
+    }
+    c->base = (struct kv_cursor){.ops = t->ops, .txn = t};
+    c->cursor = x.cursor;
+    *out = &c->base;
+    return OK;
+}
+
+static void cache_cursor_close(struct kv_cursor *c)
+{
+    mdb_cursor_close(cursor_of(c)->cursor);
+    mem_free(c);
+}
+
+static enum err cursor_move(struct kv_cursor *base, MDB_cursor_op op, struct slice key, struct slice *out_key,
+                            struct slice *out_value)
+{
+    struct cache_cursor *c = cursor_of(base);
+    struct call x = {.verb = CURSOR_GET, .cursor = c->cursor, .flags = op, .key = val_of(key)};
+    enum err e = txn_read(txn_of(base->txn), &x, out_key, out_value);
+    c->past_end = e == ERR_NOTFOUND && op != MDB_PREV;
+    return e;
+}
+
+static enum err cache_cursor_seek(struct kv_cursor *c, struct slice key, struct slice *out_key, struct slice *out_value)
+{
+    return cursor_move(c, MDB_SET_RANGE, key, out_key, out_value);
+}
+
+static enum err cache_cursor_next(struct kv_cursor *c, struct slice *out_key, struct slice *out_value)
+{
+    if (cursor_of(c)->past_end) {
+        return ERR_NOTFOUND;
+    }
+    return cursor_move(c, MDB_NEXT, slice_str(""), out_key, out_value);
+}
+
+static enum err cache_cursor_prev(struct kv_cursor *c, struct slice *out_key, struct slice *out_value)
+{
+    return cursor_move(c, cursor_of(c)->past_end ? MDB_LAST : MDB_PREV, slice_str(""), out_key, out_value);
+}
+
+static enum err cache_cursor_del(struct kv_cursor *c)
+{
+    return txn_write(txn_of(c->txn), &(struct call){.verb = CURSOR_DEL, .cursor = cursor_of(c)->cursor});
+}
+
+/* --- the file --- */
+
+/* Free pages are not counted, and so count as used. */
+static void cache_stat(struct kv *kv, struct kv_stat *out)
+{
+    const struct cache *c = cache_of(kv);
+    struct stat st;
+    uint64_t bytes = fstat(c->fd, &st) == 0 ? (uint64_t)st.st_size : 0;
+    *out = (struct kv_stat){.map_bytes = c->map_bytes, .used_bytes = bytes, .file_bytes = bytes};
+}
+
+static void cache_close(struct kv *kv)
+{
+    mdb_env_close(cache_of(kv)->env);
+    mem_free(kv);
+}
+
+static const struct kv_ops cache_ops = {
+    .begin = cache_begin,
+    .commit = cache_commit,
+    .commit_durable = cache_commit,
+    .publish = cache_publish,
+    .abort = cache_abort,
+    .get = cache_get,
+    .put = cache_put,
+    .reserve = cache_reserve,
+    .del = cache_del,
+    .cursor_open = cache_cursor_open,
+    .cursor_close = cache_cursor_close,
+    .cursor_seek = cache_cursor_seek,
+    .cursor_next = cache_cursor_next,
+    .cursor_prev = cache_cursor_prev,
+    .cursor_del = cache_cursor_del,
+    .stat = cache_stat,
+    .close = cache_close,
+};
+
+static enum err file_verify(const struct kv_cache_config *cfg, struct buf *why)
+{
+    struct stat st;
+    struct kv_pages_totals totals;
+    if (stat(cfg->path, &st) != 0) {
+        return OK; /* LMDB makes it, or says why it cannot */
+    }
+    if (!S_ISREG(st.st_mode)) {
+        return EXPLAIN(why, ERR_CORRUPT, "%s: not a regular file", cfg->path);
+    }
+    TRY(kv_pages_verify(cfg->path, &(struct kv_pages_config){.stop = cfg->stop}, &totals, why));
+    if (totals.findings > 0) {
+        return EXPLAIN(why, ERR_CORRUPT, "%s: its pages are damaged", cfg->path);
+    }
+    return OK;
+}
+
+/* LMDB's table of readers is a second mapped file. No other process needs it, so it loses its name at once: then
+ * nobody can damage it. */
+static int env_open(struct cache *c, const char *path)
+{
+    char lock[PATH_MAX];
+    struct call x = {.verb = OPEN, .path = path, .flags = MDB_NOSUBDIR | MDB_NOTLS | MDB_NOMETASYNC};
+    snprintf(lock, sizeof(lock), "%s-lock", path);
+    (void)mdb_env_set_mapsize(c->env, c->map_bytes); /* these three cannot fail before the file is open */
+    (void)mdb_env_set_maxreaders(c->env, READERS_MAX);
+    (void)mdb_env_set_assert(c->env, on_assertion);
+    (void)unlink(lock);
+    (void)call_run(c, &x);
+    (void)unlink(lock);
+    return x.rc;
+}
+
+static enum err env_start(struct cache *c, const char *path, struct buf *why)
+{
+    struct kv_txn *t;
+    int rc = env_open(c, path);
+    if (rc != MDB_SUCCESS) {
+        return EXPLAIN(why, rc < 0 ? ERR_CORRUPT : ERR_IO, "%s: %s", path, mdb_strerror(rc));
+    }
+    if (mdb_env_get_fd(c->env, &c->fd) != MDB_SUCCESS || fstat(c->fd, &c->written) != 0) {
+        return EXPLAIN(why, ERR_IO, "%s: %s", path, strerror(errno));
+    }
+    TRY(cache_begin(&c->base, false, &t));
+    rc = mdb_dbi_open(txn_of(t)->txn, NULL, 0, &c->dbi);
+    cache_abort(t);
+    return rc == MDB_SUCCESS ? OK : ERR_CORRUPT;
+}
+
+enum err kv_cache_open(const struct kv_cache_config *cfg, struct kv **out, struct buf *why)
+{
+    TRY(file_verify(cfg, why));
+    struct cache *c = mem_zalloc(sizeof(*c));
+    if (c == NULL || mdb_env_create(&c->env) != MDB_SUCCESS) {
+        mem_free(c);
+        return ERR_NOMEM;
+    }
+    c->base.ops = &cache_ops;
+    c->map_bytes = cfg->map_bytes;
+    enum err e = env_start(c, cfg->path, why);
+    if (e != OK) {
+        cache_close(&c->base);
+        return e;
+    }
+    *out = &c->base;
+    return OK;
+}

@@ -1,0 +1,39 @@
+/* kv in one LMDB file, for rows that can be made again. Unlike the volume (kv_lmdb.h) it has no write-ahead log and
+ * never stops the process. When anything is wrong with the file the store is *broken*: it answers ERR_CORRUPT from then
+ * on, and its owner closes it and deletes the file.
+ *
+ * LMDB trusts its pages. So they are verified when the file is opened, nothing is written to a file that somebody else
+ * has changed since, LMDB runs under a guard against faults (map_guard.h), and callers get copies instead of slices
+ * of the map. Values are not verified: whoever writes rows keeps checksums.
+ *
+ * A commit is one flush. A power cut may undo the last commit, and leaves the file whole. Threads as in kv_lmdb.h. The
+ * caller sees to it that one process has the file. A transaction reads at most 256 MiB between two writes (ERR_NOMEM).
+ */
+#ifndef STORAGE_KV_KV_CACHE_H
+#define STORAGE_KV_KV_CACHE_H
+
+#include "proto/base/buf.h"
+#include "proto/base/kv.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+struct kv_cache_config {
+    const char *path;   /* made when missing, mode 0600 */
+    uint64_t map_bytes; /* the file's bound */
+    const bool *stop;   /* as in kv_pages_config */
+};
+
+/* Blocks while it reads the tree's pages. ERR_CORRUPT, ERR_IO, ERR_FULL, ERR_NOMEM, with the reason in why;
+ * ERR_SHUTDOWN: *stop was set. */
+MUST_CHECK enum err kv_cache_open(const struct kv_cache_config *cfg, struct kv **out, struct buf *why);
+/* Why the store is broken (static text), or NULL. It also looks whether somebody has changed or deleted the file. The
+ * writer's thread, between its transactions. */
+const char *kv_cache_broken(struct kv *kv);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* STORAGE_KV_KV_CACHE_H */

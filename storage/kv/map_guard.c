@@ -1,0 +1,54 @@
+#include "storage/kv/map_guard.h"
+
+#include <pthread.h>
+#include <setjmp.h>
+#include <signal.h>
+
+static _Thread_local sigjmp_buf *volatile way_out;
+static struct sigaction segv_before;
+static struct sigaction bus_before;
+
+void map_guard_give_up(void)
+{
+    if (way_out != NULL) {
+        siglongjmp(*way_out, 1);
+    }
+}
+
+/* Any other fault goes to the former handler: the instruction is run again, and faults again. */
+static void on_fault(int number, siginfo_t *info, void *context)
+{
+    bool sent = info->si_code <= 0; /* by kill, not by an instruction */
+    (void)context;
+    if (!sent) {
+        map_guard_give_up();
+    }
+    (void)sigaction(number, number == SIGBUS ? &bus_before : &segv_before, NULL);
+    if (sent) {
+        (void)raise(number);
+    }
+}
+
+/* With SA_NODEFER the handler blocks no signal, so the jump need not restore the signal mask. */
+static void handlers_install(void)
+{
+    struct sigaction action = {.sa_sigaction = on_fault, .sa_flags = SA_SIGINFO | SA_NODEFER | SA_ONSTACK};
+    sigemptyset(&action.sa_mask);
+    (void)sigaction(SIGSEGV, &action, &segv_before);
+    (void)sigaction(SIGBUS, &action, &bus_before);
+}
+
+bool map_guard_run(void (*function)(void *arg), void *arg)
+{
+    static pthread_once_t once = PTHREAD_ONCE_INIT;
+    sigjmp_buf here;
+    (void)pthread_once(&once, handlers_install);
+    if (sigsetjmp(here, 0) != 0) {
+        way_out = NULL;
+        return false;
+    }
+    way_out = &here;
+    function(arg);
+    way_out = NULL;
+    return true;
+}

@@ -1,0 +1,23 @@
+/* Survives a fault of code that reads a mapped file which may be damaged or cut short. The process's handlers of
+ * SIGSEGV and SIGBUS stay in charge of every fault outside of a guarded call. Any thread; a call costs no system call.
+ */
+#ifndef STORAGE_KV_MAP_GUARD_H
+#define STORAGE_KV_MAP_GUARD_H
+
+#include <stdbool.h>
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+/* Runs the function. False: it faulted or gave up, and was left at that point. What it held then is lost, so it should
+ * hold no lock that others need. Calls do not nest. */
+bool map_guard_run(void (*function)(void *arg), void *arg);
+/* Leaves the guarded function as a fault would. It returns if none runs on this thread. */
+void map_guard_give_up(void);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* STORAGE_KV_MAP_GUARD_H */
