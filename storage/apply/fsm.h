@@ -28,6 +28,9 @@ struct storage_fsm_config {
     struct shard_id shard;
     uint8_t prefix[5];  /* volume_state_prefix */
     uint64_t dedupe_ms; /* dedupe records older than this by entry time are dropped (15 minutes) */
+    /* May be NULL. Told of each account that an entry has worked on, before the entry is committed. */
+    void (*touched)(void *ctx, struct shard_id shard, struct account_id account);
+    void *touched_ctx;
 };
 
 MUST_CHECK enum err storage_fsm_new(const struct storage_fsm_config *cfg, struct storage_fsm **out);

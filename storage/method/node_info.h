@@ -1,10 +1,11 @@
-/* What the methods STATUS, MAP and SHARD ask their node. storage/node provides the functions in every read context.
- * Called from reader threads. */
+/* What the methods STATUS, MAP, SHARD and INDEX_* ask their node. storage/node provides the functions in every read
+ * context. Called from reader threads. */
 #ifndef STORAGE_METHOD_NODE_INFO_H
 #define STORAGE_METHOD_NODE_INFO_H
 
 #include "proto/base/id.h"
 #include "proto/base/kv.h"
+#include "proto/schema/read.pb-c.h"
 
 #ifdef __cplusplus
 extern "C" {
@@ -54,6 +55,11 @@ struct node_condition {
 
 #define NODE_CONDITIONS_MAX 16
 
+struct node_index_info {
+    Pb__IndexState state;
+    bool building; /* work is left that index_build has asked for */
+};
+
 struct node_info {
     void *ctx;
     void (*facts)(void *ctx, struct node_facts *out);
@@ -64,6 +70,9 @@ struct node_info {
     bool (*group)(void *ctx, struct shard_id shard, struct node_group_info *out);
     /* The members, this node included; returns how many. NULL: there is no cluster. */
     size_t (*conditions)(void *ctx, struct node_condition out[NODE_CONDITIONS_MAX]);
+    /* The node's full-text index; both may be NULL. Account 0: all accounts. */
+    void (*index)(void *ctx, struct node_index_info *out);
+    enum err (*index_build)(void *ctx, struct shard_id shard, struct account_id account);
 };
 
 #ifdef __cplusplus

@@ -15,6 +15,7 @@
 #include "storage/node/cluster/leaders.h"
 #include "storage/node/cluster/node_table.h"
 #include "storage/node/cluster/peers.h"
+#include "storage/node/indexer/indexer.h"
 #include "storage/node/node_store.h"
 #include "storage/node/requests/requests.h"
 #include "storage/node/writer/writer.h"
@@ -28,6 +29,7 @@ struct node {
     struct node_common common;
     struct node_identity identity; /* as it was at the start */
     struct cluster cluster;
+    struct indexer *indexer;
     struct writer *writer;
     struct requests requests;
     struct rpc_server *rpc;
@@ -84,6 +86,29 @@ static void replicas_close(struct node *n)
     }
 }
 
+/* --- the full-text index --- */
+
+static enum err indexer_make(struct node *n)
+{
+    const struct index_host host = index_host_of(&n->common, n->cfg);
+    return indexer_new(&host, &n->indexer);
+}
+
+static void indexer_unmake(struct node *n)
+{
+    indexer_free(n->indexer);
+}
+
+static enum err indexer_begin(struct node *n)
+{
+    return indexer_start(n->indexer);
+}
+
+static void indexer_end(struct node *n)
+{
+    indexer_stop(n->indexer);
+}
+
 /* --- the volume's thread --- */
 
 /* What reads waited for may be applied now. */
@@ -107,10 +132,19 @@ static void queue_changed(void *ctx, struct shard_id shard, const struct queue_e
     dispatcher_events(n->dispatcher, shard, events, count);
 }
 
+static void account_touched(void *ctx, struct shard_id shard, struct account_id account)
+{
+    const struct node *n = ctx;
+    indexer_account_changed(n->indexer, shard, account);
+}
+
 static enum err writer_make(struct node *n)
 {
-    const struct writer_events on = {
-        .ctx = n, .turned = turn_ended, .leads = look_for_handoffs, .queue_changed = queue_changed};
+    const struct writer_events on = {.ctx = n,
+                                     .turned = turn_ended,
+                                     .leads = look_for_handoffs,
+                                     .queue_changed = queue_changed,
+                                     .touched = account_touched};
     return writer_new(&n->common, &n->cluster, n->cfg->dedupe_ms, &on, &n->writer);
 }
 
@@ -208,6 +242,7 @@ static enum err requests_make(struct node *n)
     const struct requests_config rc = {
         .cluster = &n->cluster,
         .writer = n->writer,
+        .indexer = n->indexer,
         .on = {.ctx = n, .handoffs_made = look_for_handoffs, .reply_after_handoffs = reply_after_handoffs},
         .relays = {.ctx = n, .take = relay_called},
         .readers = n->cfg->readers == 0 ? READERS : n->cfg->readers,
@@ -331,6 +366,7 @@ static const struct part {
     {peers_make, peers_unmake}, /* the volume lets go of received frames when it is closed */
     {store_open, store_close},
     {replicas_open, replicas_close},
+    {indexer_make, indexer_unmake},
     {writer_make, writer_unmake},
     {table_make, table_unmake},
     {NULL, server_close}, /* requests that were passed on are answered when the calls to other nodes end */
@@ -344,6 +380,7 @@ static const struct part {
     {chores_run, chores_end},
     {moves_run, moves_end},
     {dispatcher_begin, dispatcher_end},
+    {indexer_begin, indexer_end},
     {NULL, requests_end}, /* first: what the readers propose is answered by the volume's thread */
 };
 #define N_PARTS (sizeof(parts) / sizeof(parts[0]))

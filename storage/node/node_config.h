@@ -13,7 +13,7 @@ extern "C" {
 struct rpc_tls; /* proto/rpc/tls.h */
 
 struct node_config {
-    const char *data_dir;        /* made when missing, mode 0700; holds node.id, volume.mdb, ctl.sock */
+    const char *data_dir;        /* made when missing, mode 0700; holds node.id, volume.mdb, text.mdb, ctl.sock */
     uint32_t shards;             /* at first start; later starts use what the directory shard says */
     const char *const *rpc_urls; /* besides ipc://<data_dir>/ctl.sock, which is always there */
     size_t n_rpc_urls;

@@ -26,11 +26,10 @@ static void forward_done(struct rpc_call *call)
     mem_free(f);
 }
 
-/* True: the leader's answer will be the reply. */
-static bool forward_request(const struct cluster *c, struct rpc_request *r)
+bool forward_request(const struct cluster *c, struct rpc_request *r, struct node_id to)
 {
     uint64_t now = clock_mono_ms(c->node->clock);
-    if (!r->head.forward || now >= r->deadline_ms) {
+    if (!r->head.forward || to.v == 0 || to.v == c->node->self.v || now >= r->deadline_ms) {
         return false;
     }
     struct forwarded *f = mem_zalloc(sizeof(*f));
@@ -46,7 +45,7 @@ static bool forward_request(const struct cluster *c, struct rpc_request *r)
     f->call.attach = r->attach;
     f->call.done = forward_done;
     f->call.user = f;
-    if (forward_call(c, r->head.shard, &f->call) != OK) {
+    if (node_rpc_send_to(c->rpc, to, &f->call) != OK) {
         mem_free(f);
         return false;
     }
@@ -56,7 +55,7 @@ static bool forward_request(const struct cluster *c, struct rpc_request *r)
 void forward_or_refuse(const struct cluster *c, struct rpc_request *r)
 {
     struct node_id leader = leaders_get(c->leaders, r->head.shard, NULL);
-    if (forward_request(c, r)) {
+    if (forward_request(c, r, leader)) {
         return;
     }
     bool other = leader.v != c->node->self.v; /* this one may be elected and not serve yet */

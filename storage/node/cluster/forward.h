@@ -14,6 +14,9 @@ extern "C" {
  * rpc_client_send. */
 MUST_CHECK enum err forward_call(const struct cluster *c, struct shard_id shard, struct rpc_call *call);
 
+/* Passes a request on to another node, if it asks to be forwarded. True: that node's answer will be its reply. */
+bool forward_request(const struct cluster *c, struct rpc_request *r, struct node_id to);
+
 /* Takes a request that this node cannot serve. If it asks to be forwarded, the leader's answer becomes its reply. Else
  * it is refused with ERR_NOT_LEADER, and with the leader as hint if that is known. */
 void forward_or_refuse(const struct cluster *c, struct rpc_request *r);

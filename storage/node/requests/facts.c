@@ -6,6 +6,7 @@
 #include "storage/directory/nodes.h"
 #include "storage/node/cluster/conditions.h"
 #include "storage/node/cluster/leaders.h"
+#include "storage/node/indexer/indexer.h"
 
 static void facts_node(void *ctx, struct node_facts *out)
 {
@@ -81,6 +82,18 @@ static size_t facts_conditions(void *ctx, struct node_condition out[NODE_CONDITI
     return count;
 }
 
+static void facts_index(void *ctx, struct node_index_info *out)
+{
+    const struct facts *f = ctx;
+    indexer_info(f->indexer, out);
+}
+
+static enum err facts_index_build(void *ctx, struct shard_id shard, struct account_id account)
+{
+    const struct facts *f = ctx;
+    return indexer_build(f->indexer, shard, account);
+}
+
 struct node_info facts_info(struct facts *f)
 {
     return (struct node_info){.ctx = f,
@@ -88,5 +101,7 @@ struct node_info facts_info(struct facts *f)
                               .shard = facts_shard,
                               .leader = facts_leader,
                               .group = facts_group,
-                              .conditions = facts_conditions};
+                              .conditions = facts_conditions,
+                              .index = facts_index,
+                              .index_build = facts_index_build};
 }

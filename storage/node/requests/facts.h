@@ -1,4 +1,4 @@
-/* What the methods STATUS, MAP and SHARD ask their node (storage/method/node_info.h). */
+/* What the methods STATUS, MAP, SHARD and INDEX_* ask their node (storage/method/node_info.h). */
 #ifndef STORAGE_NODE_REQUESTS_FACTS_H
 #define STORAGE_NODE_REQUESTS_FACTS_H
 
@@ -10,10 +10,13 @@
 extern "C" {
 #endif
 
+struct indexer;
+
 struct facts {
     const struct node_common *node;
     const struct cluster *cluster;
     struct writer *writer;
+    struct indexer *indexer;
 };
 
 /* f must outlive what is returned. */

@@ -10,8 +10,10 @@
 #include "storage/method/pop3_locks.h"
 #include "storage/method/session_table.h"
 #include "storage/node/cluster/forward.h"
+#include "storage/node/indexer/indexer.h"
 #include "storage/node/requests/backup_pulls.h"
 #include "storage/node/requests/facts.h"
+#include "storage/node/requests/index_calls.h"
 #include "storage/node/requests/searches.h"
 
 #define QUEUE_MAX 8192
@@ -29,6 +31,7 @@ struct readers {
     const struct node_common *node;
     const struct cluster *cluster;
     struct writer *writer;
+    struct indexer *indexer;
     struct proposer *proposer;
     struct facts facts;
     struct node_info info;
@@ -55,6 +58,21 @@ struct reader_thread {
     struct buf attach;
 };
 
+/* The methods that use the full-text index borrow it. */
+static enum err method_run(struct reader_thread *rd, const struct rpc_request *r, struct read_context *rc)
+{
+    struct text_use text;
+    if (r->head.method != METHOD_SEARCH && r->head.method != METHOD_INDEX_STATUS) {
+        return storage_method_run(rc, r->head.method, r->meta, &rd->meta, &rd->attach);
+    }
+    indexer_use_begin(rd->all->indexer, &text);
+    rc->text = &text;
+    enum err e = storage_method_run(rc, r->head.method, r->meta, &rd->meta, &rd->attach);
+    rc->text = NULL;
+    indexer_use_end(rd->all->indexer, r->head.shard, r->head.account, &text);
+    return e;
+}
+
 static enum err read_answer(struct reader_thread *rd, struct rpc_request *r, struct kv_txn *t, uint64_t term)
 {
     const struct readers *all = rd->all;
@@ -77,7 +95,7 @@ static enum err read_answer(struct reader_thread *rd, struct rpc_request *r, str
     if (!storage_method_local(r->head.method) && (!volume_leads(n->volume, r->head.shard, &now) || now != term)) {
         return ERR_NOT_LEADER; /* a copy may have replaced the replica since the snapshot: another prefix */
     }
-    TRY(storage_method_run(&rc, r->head.method, r->meta, &rd->meta, &rd->attach));
+    TRY(method_run(rd, r, &rc));
     return rd->meta.len + rd->attach.len > META_BYTES_MAX ? ERR_LIMIT : OK;
 }
 
@@ -109,6 +127,9 @@ static void reader_handle(struct reader_thread *rd, struct rpc_request *r)
 {
     if (storage_method_volume(r->head.method)) {
         backup_pulls_request(rd->all->cluster, rd->all->writer, r);
+        return;
+    }
+    if (index_calls_pass_on(rd->all->cluster, r)) {
         return;
     }
     const struct node_common *n = rd->all->node;
@@ -225,8 +246,8 @@ static enum err readers_start(struct readers *p, uint32_t threads)
     return pool_open(&pc, &p->threads);
 }
 
-enum err readers_open(const struct cluster *c, struct writer *w, struct proposer *proposer, uint32_t threads,
-                      struct readers **out)
+enum err readers_open(const struct cluster *c, struct writer *w, struct indexer *indexer, struct proposer *proposer,
+                      uint32_t threads, struct readers **out)
 {
     struct readers *p = mem_zalloc(sizeof(*p));
     if (p == NULL) {
@@ -235,8 +256,9 @@ enum err readers_open(const struct cluster *c, struct writer *w, struct proposer
     p->node = c->node;
     p->cluster = c;
     p->writer = w;
+    p->indexer = indexer;
     p->proposer = proposer;
-    p->facts = (struct facts){.node = c->node, .cluster = c, .writer = w};
+    p->facts = (struct facts){.node = c->node, .cluster = c, .writer = w, .indexer = indexer};
     p->info = facts_info(&p->facts);
     p->searching_max = threads > 1 ? threads - 1 : 1;
     searches_init(&p->searches);

@@ -12,10 +12,11 @@
 extern "C" {
 #endif
 
+struct indexer;
 struct readers;
 
-MUST_CHECK enum err readers_open(const struct cluster *c, struct writer *w, struct proposer *p, uint32_t threads,
-                                 struct readers **out);
+MUST_CHECK enum err readers_open(const struct cluster *c, struct writer *w, struct indexer *indexer, struct proposer *p,
+                                 uint32_t threads, struct readers **out);
 /* Answers what waits, and ends the threads. */
 void readers_close(struct readers *r);
 /* Any thread. Answers ERR_OVERLOAD when the queue is full. */

@@ -13,7 +13,7 @@ enum err requests_open(struct requests *r, const struct requests_config *cfg)
     r->callers = (struct callers){.node = r->node, .operators = cfg->operators, .frontend_here = cfg->frontend_here};
     TRY(audit_new(&r->audit));
     TRY(proposer_new(cfg->cluster, cfg->writer, &r->callers, &cfg->on, &r->proposer));
-    TRY(readers_open(cfg->cluster, cfg->writer, r->proposer, cfg->readers, &r->readers));
+    TRY(readers_open(cfg->cluster, cfg->writer, cfg->indexer, r->proposer, cfg->readers, &r->readers));
     return linear_new(cfg->cluster, r->readers, &r->linear);
 }
 

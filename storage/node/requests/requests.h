@@ -32,6 +32,7 @@ struct requests {
 struct requests_config {
     const struct cluster *cluster;
     struct writer *writer;
+    struct indexer *indexer;
     struct propose_events on;
     struct relay_calls relays;
     uint32_t readers; /* threads */

@@ -69,9 +69,9 @@ static enum err replica_open(const struct node_common *n, struct shard_id shard,
     return volume_replica_join(n->volume, shard, n->self, fsm);
 }
 
-static enum err shard_open(const struct node_common *n, uint64_t dedupe_ms, struct shard *s)
+static enum err shard_open(const struct node_common *n, const struct storage_fsm_config *each, struct shard *s)
 {
-    struct storage_fsm_config cfg = {.shard = s->id, .dedupe_ms = dedupe_ms};
+    struct storage_fsm_config cfg = *each;
     struct repl_fsm fsm = {.ctx = s,
                            .apply = shard_apply,
                            .committed = shard_committed,
@@ -79,6 +79,7 @@ static enum err shard_open(const struct node_common *n, uint64_t dedupe_ms, stru
                            .staged = shard_staged,
                            .moved = shard_moved};
     uint8_t prefix[5];
+    cfg.shard = s->id;
     TRY(storage_fsm_new(&cfg, &s->fsm));
     storage_fsm_bind(s->fsm, &s->inner);
     TRY(replica_open(n, s->id, &fsm));
@@ -87,15 +88,15 @@ static enum err shard_open(const struct node_common *n, uint64_t dedupe_ms, stru
     return OK;
 }
 
-static enum err replicas_open(const struct node_common *n, uint64_t dedupe_ms, struct shards *s)
+static enum err replicas_open(const struct node_common *n, const struct storage_fsm_config *each, struct shards *s)
 {
     for (uint32_t i = 0; i < s->n; i++) {
-        TRY(shard_open(n, dedupe_ms, &s->at[i]));
+        TRY(shard_open(n, each, &s->at[i]));
     }
     return OK;
 }
 
-enum err shards_open(const struct node_common *n, uint64_t dedupe_ms, struct shards **out)
+enum err shards_open(const struct node_common *n, const struct storage_fsm_config *each, struct shards **out)
 {
     struct shards *s = mem_zalloc(sizeof(*s) + n->n_shards * sizeof(s->at[0]));
     if (s == NULL) {
@@ -110,7 +111,7 @@ enum err shards_open(const struct node_common *n, uint64_t dedupe_ms, struct sha
         list_init(&s->at[i].changed);
         list_init(&s->at[i].committed);
     }
-    enum err e = replicas_open(n, dedupe_ms, s);
+    enum err e = replicas_open(n, each, s);
     if (e != OK) {
         shards_close(s);
         return e;

@@ -13,8 +13,9 @@ extern "C" {
 struct shards;
 
 /* Opens a replica of each shard. Node 1 makes the groups that are missing, as their only voter; on other nodes a new
- * replica waits for the group's leader. */
-MUST_CHECK enum err shards_open(const struct node_common *n, uint64_t dedupe_ms, struct shards **out);
+ * replica waits for the group's leader. `each` configures their state machines, but for the shard. */
+MUST_CHECK enum err shards_open(const struct node_common *n, const struct storage_fsm_config *each,
+                                struct shards **out);
 /* Before volume_close. */
 void shards_close(struct shards *s);
 

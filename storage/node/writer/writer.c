@@ -231,7 +231,8 @@ static void *writer_run(void *arg)
 
 static enum err parts_new(struct writer *w, uint64_t dedupe_ms)
 {
-    TRY(shards_open(w->node, dedupe_ms, &w->shards));
+    const struct storage_fsm_config each = {.dedupe_ms = dedupe_ms, .touched = w->on.touched, .touched_ctx = w->on.ctx};
+    TRY(shards_open(w->node, &each, &w->shards));
     TRY(hints_new(w->node, w->shards, w->on.leads, w->on.ctx, &w->hints));
     return groups_new(w->node, w->cluster, &w->groups);
 }

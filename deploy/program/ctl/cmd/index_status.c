@@ -9,6 +9,7 @@ static void page_add(Pb__ReadIndexStatusResult *sum, const Pb__ReadIndexStatusRe
     sum->file_bytes = page->file_bytes;
     sum->accounts += page->accounts;
     sum->accounts_off += page->accounts_off;
+    sum->accounts_small += page->accounts_small;
     sum->indexed += page->indexed;
     sum->waiting += page->waiting;
     sum->bytes += page->bytes;
@@ -51,6 +52,7 @@ static int node_print(struct ctl *c, const struct ctl_index *x, const struct ctl
     CTL_ROW(c, {CTL_NUMBER("node", node->id)}, {CTL_TEXT("state", none ? "unknown" : state_name(sum.state))},
             {CTL_NUMBER("users", sum.accounts), .none = none},
             {CTL_NUMBER("users_off", sum.accounts_off), .none = none},
+            {CTL_NUMBER("users_small", sum.accounts_small), .none = none},
             {CTL_NUMBER("indexed", sum.indexed), .none = none}, {CTL_NUMBER("waiting", sum.waiting), .none = none},
             {CTL_BYTES("bytes", sum.bytes), .title = "size", .none = none},
             {CTL_BYTES("file_bytes", sum.file_bytes), .title = "file", .none = none});

@@ -29,7 +29,8 @@ static enum err account_show(struct ctl *c, const struct showing *s)
     ctl_usage_print(c, s->name, &usage, ctl_out_fields);
     CTL_FIELDS(c, {CTL_NUMBER("account", s->account.v)}, {CTL_NUMBER("shard", s->shard.v)},
                {CTL_BOOL("disabled", r->disabled)}, {CTL_TEXT("password_scheme", scheme.name)},
-               {CTL_BOOL("password_imported", scheme.imported)}, {CTL_BOOL("text_index", !r->index_off)});
+               {CTL_BOOL("password_imported", scheme.imported)},
+               {CTL_BOOL("text_index", !r->index_off), .only = r->index_off ? 0 : CTL_TABLE | CTL_JSON});
     return OK;
 }
 

@@ -1,0 +1,19 @@
+/* The accounts of a shard, one after the other. */
+#ifndef STORAGE_MAILBOX_ACCOUNT_NEXT_H
+#define STORAGE_MAILBOX_ACCOUNT_NEXT_H
+
+#include "storage/mailbox/row.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+/* The first account with this number or a higher one, in any state; one seek. ERR_NOTFOUND, ERR_CORRUPT. */
+MUST_CHECK enum err account_next(const struct store *s, uint64_t from, struct account_id *out,
+                                 struct account_row *out_row);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* STORAGE_MAILBOX_ACCOUNT_NEXT_H */

@@ -1,0 +1,159 @@
+#include "storage/node/indexer/index_file.h"
+
+#include <stdio.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "proto/base/explain.h"
+#include "proto/base/kv_scope.h"
+#include "proto/base/log.h"
+#include "proto/base/metrics.h"
+#include "storage/kv/kv_cache.h"
+
+/* The row: le32 version, cluster(16), le64 node, le64 swept_ms. Its key is of no form that storage/text uses. */
+#define STAMP_KEY "owner"
+#define STAMP_VERSION 1
+#define STAMP_OWNER_BYTES 28
+#define STAMP_BYTES 36
+
+METRIC_COUNTER(metric_deleted, "pillarbox_index_deletions_total", "Times that the whole full-text index was given up");
+
+void index_file_init(struct index_file *f, const struct index_host *host)
+{
+    *f = (struct index_file){.host = host};
+    snprintf(f->path, sizeof(f->path), "%s/text.mdb", host->data_dir);
+    pthread_mutex_init(&f->lock, NULL);
+    pthread_cond_init(&f->returned, NULL);
+    metric_register(&metric_deleted);
+}
+
+static void file_close(struct index_file *f)
+{
+    pthread_mutex_lock(&f->lock);
+    struct kv *kv = f->kv;
+    f->kv = NULL;
+    while (f->borrowed > 0) {
+        pthread_cond_wait(&f->returned, &f->lock);
+    }
+    pthread_mutex_unlock(&f->lock);
+    if (kv != NULL) {
+        kv_close(kv);
+    }
+}
+
+void index_file_fini(struct index_file *f)
+{
+    file_close(f);
+    pthread_cond_destroy(&f->returned);
+    pthread_mutex_destroy(&f->lock);
+}
+
+uint64_t index_file_bytes(const struct index_file *f)
+{
+    struct stat st;
+    return stat(f->path, &st) == 0 ? (uint64_t)st.st_size : 0;
+}
+
+void index_file_delete(struct index_file *f, const char *reason)
+{
+    bool was_open = f->kv != NULL;
+    file_close(f);
+    if (unlink(f->path) == 0 || was_open) {
+        metric_inc(&metric_deleted);
+        log_warn("index.deleted", "the full-text index was given up; searches read the mail until there is a new one",
+                 LOG_STR("reason", reason));
+    }
+}
+
+/* --- whose it is --- */
+
+static void stamp_encode(const struct index_file *f, uint8_t out[STAMP_BYTES])
+{
+    put_le32(out, STAMP_VERSION);
+    memcpy(out + 4, f->host->cluster.b, 16);
+    put_le64(out + 20, f->host->self.v);
+    put_le64(out + STAMP_OWNER_BYTES, f->swept_ms);
+}
+
+static enum err stamp_put(const struct index_file *f, struct kv *kv)
+{
+    uint8_t stamp[STAMP_BYTES];
+    SCOPED_TXN(t);
+    stamp_encode(f, stamp);
+    TRY(kv_begin(kv, true, &t));
+    TRY(kv_put(t, slice_str(STAMP_KEY), slice_make(stamp, sizeof(stamp))));
+    return kv_commit(kv_txn_take(&t));
+}
+
+static enum err stamp_check(struct index_file *f, struct kv *kv, struct buf *why)
+{
+    uint8_t want[STAMP_BYTES];
+    struct slice have;
+    SCOPED_TXN(t);
+    stamp_encode(f, want);
+    TRY(kv_begin(kv, false, &t));
+    if (kv_get(t, slice_str(STAMP_KEY), &have) != OK || have.n != STAMP_BYTES ||
+        memcmp(have.p, want, STAMP_OWNER_BYTES) != 0) {
+        return EXPLAIN(why, ERR_CORRUPT, "%s: it is of another store or of another version", f->path);
+    }
+    f->swept_ms = get_le64(have.p + STAMP_OWNER_BYTES);
+    return OK;
+}
+
+enum err index_file_swept(struct index_file *f, uint64_t wall_ms)
+{
+    f->swept_ms = wall_ms;
+    return stamp_put(f, f->kv);
+}
+
+/* --- opening --- */
+
+static enum err file_open(struct index_file *f, const bool *stop, struct buf *why)
+{
+    const struct kv_cache_config cfg = {.path = f->path, .map_bytes = f->host->map_bytes, .stop = stop};
+    struct kv *kv;
+    bool is_new = access(f->path, F_OK) != 0;
+    TRY(kv_cache_open(&cfg, &kv, why));
+    f->swept_ms = clock_wall_ms(f->host->clock);
+    enum err e = is_new ? stamp_put(f, kv) : stamp_check(f, kv, why);
+    if (e != OK) {
+        kv_close(kv);
+        return e;
+    }
+    pthread_mutex_lock(&f->lock);
+    f->kv = kv;
+    pthread_mutex_unlock(&f->lock);
+    return OK;
+}
+
+enum err index_file_open(struct index_file *f, const bool *stop, struct buf *why)
+{
+    char reason[1200];
+    enum err e = file_open(f, stop, why);
+    if (e != ERR_CORRUPT && e != ERR_IO) {
+        return e;
+    }
+    snprintf(reason, sizeof(reason), "%.*s", (int)why->len, (const char *)buf_slice(why).p);
+    buf_reset(why);
+    index_file_delete(f, reason);
+    return file_open(f, stop, why);
+}
+
+/* --- searches --- */
+
+struct kv *index_file_borrow(struct index_file *f)
+{
+    pthread_mutex_lock(&f->lock);
+    struct kv *kv = f->kv;
+    f->borrowed += kv != NULL;
+    pthread_mutex_unlock(&f->lock);
+    return kv;
+}
+
+void index_file_return(struct index_file *f)
+{
+    pthread_mutex_lock(&f->lock);
+    f->borrowed--;
+    pthread_cond_signal(&f->returned);
+    pthread_mutex_unlock(&f->lock);
+}

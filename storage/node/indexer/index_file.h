@@ -1,0 +1,45 @@
+/* The file of the index, <data_dir>/text.mdb. Besides the rows of storage/text it has one that says whose it is.
+ * The indexer's thread opens, writes and deletes it; searches borrow it. */
+#ifndef STORAGE_NODE_INDEXER_INDEX_FILE_H
+#define STORAGE_NODE_INDEXER_INDEX_FILE_H
+
+#include <pthread.h>
+
+#include "storage/node/indexer/index_host.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+struct index_file {
+    const struct index_host *host;
+    char path[1100];
+    uint64_t swept_ms; /* wall clock: when the last check of all accounts began, or the file was made */
+    struct kv *kv;     /* NULL: it is closed. Changed under the lock */
+    uint32_t borrowed;
+    pthread_mutex_t lock;
+    pthread_cond_t returned;
+};
+
+void index_file_init(struct index_file *f, const struct index_host *host);
+/* Closes it. */
+void index_file_fini(struct index_file *f);
+/* A file that is damaged, another node's or of another version is logged and made anew. Errors as kv_cache_open: no
+ * new one could be made, or *stop was set. */
+MUST_CHECK enum err index_file_open(struct index_file *f, const bool *stop, struct buf *why);
+/* Of the file on the disk, open or not; 0: there is none. */
+uint64_t index_file_bytes(const struct index_file *f);
+/* Waits for those who have borrowed it, and deletes it. Logs the reason if there was a file. */
+void index_file_delete(struct index_file *f, const char *reason);
+/* Sets swept_ms, also for later starts. */
+MUST_CHECK enum err index_file_swept(struct index_file *f, uint64_t wall_ms);
+
+/* Any thread. NULL: there is no index now, and nothing is to be returned. */
+struct kv *index_file_borrow(struct index_file *f);
+void index_file_return(struct index_file *f);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* STORAGE_NODE_INDEXER_INDEX_FILE_H */

@@ -1,0 +1,46 @@
+/* All that the indexer knows of its node. Tests put a shard in memory and a clock of their own behind it. */
+#ifndef STORAGE_NODE_INDEXER_INDEX_HOST_H
+#define STORAGE_NODE_INDEXER_INDEX_HOST_H
+
+#include "proto/base/clock.h"
+#include "storage/mailbox/key.h"
+#include "storage/node/indexer/pace.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+struct node_common;
+struct node_config;
+
+struct index_facts {
+    struct pace_load load;
+    uint64_t disk_free_bytes;
+    bool above_watermark; /* the volume refuses mail */
+};
+
+struct index_host {
+    bool enabled;
+    struct u128 cluster;
+    struct node_id self;
+    uint32_t n_shards; /* with the directory */
+    const char *data_dir;
+    uint64_t map_bytes;     /* the index's bound */
+    uint64_t reserve_bytes; /* the volume's watermark */
+    struct kv *volume;
+    struct clock *clock;
+    /* On the indexer's thread. */
+    const void *ctx;
+    void (*facts)(const void *ctx, struct index_facts *out);
+    /* Of the shard's replica; another one after a copy has replaced it, or after it was emptied. ERR_NOTFOUND. */
+    enum err (*prefix)(const void *ctx, struct shard_id shard, uint8_t out[STORE_PREFIX_BYTES]);
+};
+
+/* n outlives what is returned. */
+struct index_host index_host_of(const struct node_common *n, const struct node_config *cfg);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* STORAGE_NODE_INDEXER_INDEX_HOST_H */

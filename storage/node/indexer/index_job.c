@@ -1,0 +1,253 @@
+#include "storage/node/indexer/index_job.h"
+
+#include "proto/base/log.h"
+#include "proto/base/metrics.h"
+#include "proto/base/minmax.h"
+#include "storage/mailbox/account_next.h"
+#include "storage/mailbox/index_switch.h"
+
+#define WALK_ACCOUNTS_MAX 1000 /* in one step */
+
+METRIC_COUNTER(metric_emails, "pillarbox_index_emails_total", "Messages whose text was put into the full-text index");
+
+static struct store store_of(const struct index_round *r, struct shard_id shard)
+{
+    struct store s = {.t = r->snapshot};
+    memcpy(s.prefix, r->prefixes[shard.v], sizeof(s.prefix));
+    return s;
+}
+
+static struct text_owner owner_of(const struct index_round *r, struct shard_id shard, uint64_t account)
+{
+    struct text_owner o = {.account = {account}};
+    memcpy(o.prefix, r->prefixes[shard.v], sizeof(o.prefix));
+    return o;
+}
+
+/* The first account from `from` on of which the index has rows in this shard; 0: there is none. */
+static enum err indexed_next(const struct index_round *r, struct shard_id shard, uint64_t from, uint64_t *out)
+{
+    struct text_owner after = owner_of(r, shard, from - 1);
+    struct text_owner next;
+    enum err e = text_index_next(r->index, &after, &next);
+    TRY(store_optional(e));
+    *out = e == OK && memcmp(next.prefix, after.prefix, sizeof(next.prefix)) == 0 ? next.account.v : 0;
+    return OK;
+}
+
+/* --- an account --- */
+
+/* ERR_NOTFOUND: the account is to have no index here. */
+static enum err account_wanted(const struct store *s, const struct job *job, struct account_row *out)
+{
+    bool off = false;
+    TRY(account_get(s, job->account, out));
+    TRY(index_switch_get(s, job->account, &off));
+    return off || job->drop || account_readable(out->state) != OK ? ERR_NOTFOUND : OK;
+}
+
+static enum err account_drop(const struct index_round *r, struct job *job, struct index_write *out)
+{
+    uint64_t next = 0;
+    TRY(indexed_next(r, job->shard, job->account.v, &next));
+    if (next == job->account.v) {
+        out->what = INDEX_WRITE_DROP_ACCOUNT;
+        out->owner = owner_of(r, job->shard, job->account.v);
+    }
+    return OK;
+}
+
+/* The words of deleted mail must go also when there is no room to write a segment without them. */
+static enum err account_check(const struct index_round *r, const struct store *s, struct job *job,
+                              struct index_write *out)
+{
+    TRY(text_index_check(r->index, s, job->account, true, &job->from, &out->change));
+    if (out->change != NULL && !r->room && text_change_info(out->change).bytes > 0) {
+        text_change_free(out->change);
+        out->change = NULL;
+        job->drop = true;
+    }
+    return OK;
+}
+
+/* Whether mail waits that was there when the operator asked. What has come since is not waited for: on a busy account
+ * there would be no end. */
+static enum err goal_open(const struct index_round *r, const struct store *s, struct job *job, uint64_t next_email,
+                          bool *out)
+{
+    struct text_status status;
+    TRY(text_index_status(r->index, s, job->account, &status));
+    if (job->goal == 0) {
+        job->goal = next_email;
+    }
+    *out = status.waiting > u64_minus(next_email, job->goal);
+    return OK;
+}
+
+static enum err account_index(const struct index_round *r, const struct store *s, struct job *job, uint64_t next_email,
+                              struct index_write *out)
+{
+    bool all = false;
+    if (job->asked) {
+        TRY(goal_open(r, s, job, next_email, &all));
+    }
+    const struct text_limits limits = {.account_emails_min = TEXT_ACCOUNT_EMAILS_MIN,
+                                       .batch_emails_min = all ? 1 : TEXT_BATCH_EMAILS_MIN,
+                                       .clock = r->host->clock,
+                                       .end_ms = r->end_ms};
+    TRY(text_index_step(r->index, s, job->account, &limits, &out->change));
+    if (job->asked && !all && out->change != NULL && text_change_info(out->change).emails_read > 0) {
+        job->asked = false;
+        job->rank = JOB_BACKLOG;
+    }
+    return OK;
+}
+
+static enum err account_step(const struct index_round *r, struct job *job, struct index_write *out, bool *out_more)
+{
+    const struct store s = store_of(r, job->shard);
+    struct account_row row;
+    enum err e = account_wanted(&s, job, &row);
+    TRY(store_optional(e));
+    bool checks = e == OK && job->from != 0;
+    if (e == ERR_NOTFOUND) {
+        TRY(account_drop(r, job, out));
+    } else if (checks) {
+        TRY(account_check(r, &s, job, out));
+    } else if (r->room) {
+        TRY(account_index(r, &s, job, row.next_email, out));
+    }
+    if (out->change != NULL) {
+        out->what = INDEX_WRITE_CHANGE;
+    }
+    *out_more = checks || out->what != INDEX_WRITE_NOTHING;
+    return OK;
+}
+
+/* --- a shard --- */
+
+static enum err walk_add(const struct index_round *r, const struct job *walk, uint64_t account)
+{
+    const struct job job = {.shard = walk->shard,
+                            .account = {account},
+                            .rank = walk->rank,
+                            .asked = walk->asked,
+                            .from = walk->check ? 1 : 0};
+    return agenda_add(r->agenda, &job, clock_mono_ms(r->host->clock));
+}
+
+/* Makes jobs for the accounts that are large enough. *out_next: where the next step begins; 0: this was the last. */
+static enum err walk_accounts(const struct index_round *r, const struct job *walk, uint64_t *out_next)
+{
+    const struct store s = store_of(r, walk->shard);
+    struct account_id a = {walk->from - 1};
+    struct account_row row;
+    for (int i = 0; i < WALK_ACCOUNTS_MAX; i++) {
+        enum err e = account_next(&s, a.v + 1, &a, &row);
+        if (e != OK) {
+            *out_next = 0;
+            return store_optional(e);
+        }
+        if (row.next_email > TEXT_ACCOUNT_EMAILS_MIN) {
+            TRY(walk_add(r, walk, a.v));
+        }
+    }
+    *out_next = a.v + 1;
+    return OK;
+}
+
+/* The index may have accounts that the shard has forgotten. */
+static enum err walk_indexed(const struct index_round *r, const struct job *walk, uint64_t before)
+{
+    uint64_t account = 0;
+    TRY(indexed_next(r, walk->shard, walk->from, &account));
+    while (account != 0 && account < before) {
+        TRY(walk_add(r, walk, account));
+        TRY(indexed_next(r, walk->shard, account + 1, &account));
+    }
+    return OK;
+}
+
+static enum err walk_step(const struct index_round *r, struct job *walk, bool *out_more)
+{
+    uint64_t next = 0;
+    TRY(walk_accounts(r, walk, &next));
+    TRY(walk_indexed(r, walk, next == 0 ? UINT64_MAX : next));
+    walk->from = next;
+    *out_more = next != 0;
+    return OK;
+}
+
+/* --- replicas that have left --- */
+
+static bool replica_is_here(const struct index_round *r, const uint8_t prefix[STORE_PREFIX_BYTES])
+{
+    for (uint32_t i = 1; i < r->host->n_shards; i++) {
+        if (memcmp(r->prefixes[i], prefix, STORE_PREFIX_BYTES) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static enum err replicas_step(const struct index_round *r, struct index_write *out, bool *out_more)
+{
+    struct text_owner after = {.account = {0}};
+    for (;;) {
+        enum err e = text_index_next(r->index, &after, &out->owner);
+        if (e != OK) {
+            return store_optional(e);
+        }
+        if (!replica_is_here(r, out->owner.prefix)) {
+            out->what = INDEX_WRITE_DROP_REPLICA;
+            *out_more = true;
+            return OK;
+        }
+        after = out->owner;
+        after.account.v = UINT64_MAX;
+    }
+}
+
+enum err index_job_step(const struct index_round *r, struct job *io_job, struct index_write *out, bool *out_more)
+{
+    *out = (struct index_write){.what = INDEX_WRITE_NOTHING};
+    *out_more = false;
+    if (io_job->shard.v == 0) {
+        return replicas_step(r, out, out_more);
+    }
+    if (io_job->account.v == 0) {
+        return walk_step(r, io_job, out_more);
+    }
+    return account_step(r, io_job, out, out_more);
+}
+
+/* --- writing --- */
+
+static enum err change_write(struct kv *index, const struct job *job, const struct text_change *change)
+{
+    struct text_change_info info = text_change_info(change);
+    TRY(text_index_commit(index, change));
+    metric_add(&metric_emails, info.emails_read);
+    if (info.unsound > 0) {
+        log_warn("index.unsound", "a part of an account's full-text index was damaged or outdated, and is made anew",
+                 LOG_U64("shard", job->shard.v), LOG_U64("account", job->account.v), LOG_U64("segments", info.unsound));
+    }
+    return OK;
+}
+
+enum err index_job_write(struct kv *index, struct job *io_job, struct index_write *w)
+{
+    bool done = false;
+    enum err e = OK;
+    if (w->what == INDEX_WRITE_CHANGE) {
+        e = change_write(index, io_job, w->change);
+    } else if (w->what == INDEX_WRITE_DROP_ACCOUNT) {
+        e = text_index_drop_account(index, &w->owner, &done);
+        io_job->drop = io_job->drop && !done;
+    } else if (w->what == INDEX_WRITE_DROP_REPLICA) {
+        e = text_index_drop_replica(index, w->owner.prefix, &done);
+    }
+    text_change_free(w->change);
+    w->change = NULL;
+    return e;
+}

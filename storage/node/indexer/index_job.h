@@ -1,0 +1,43 @@
+/* One step of a job (agenda.h). A step reads a snapshot of the volume and decides; what it has decided is written after
+ * the snapshot has ended. The indexer's thread only. */
+#ifndef STORAGE_NODE_INDEXER_INDEX_JOB_H
+#define STORAGE_NODE_INDEXER_INDEX_JOB_H
+
+#include "storage/node/indexer/agenda.h"
+#include "storage/node/indexer/index_host.h"
+#include "storage/text/text_index.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+/* What the steps of one snapshot share. */
+struct index_round {
+    const struct index_host *host;
+    struct agenda *agenda;
+    struct kv *index;
+    struct kv_txn *snapshot;
+    const uint8_t (*prefixes)[STORE_PREFIX_BYTES]; /* of each shard, from before the snapshot */
+    uint64_t begun_ms;
+    uint64_t end_ms;
+    bool room; /* the index may grow */
+};
+
+/* What is to be written. All zero: nothing. */
+struct index_write {
+    enum { INDEX_WRITE_NOTHING, INDEX_WRITE_CHANGE, INDEX_WRITE_DROP_ACCOUNT, INDEX_WRITE_DROP_REPLICA } what;
+    struct text_change *change;
+    struct text_owner owner;
+};
+
+/* Moves the job on. *out_more: it has further steps. Errors of the two stores. */
+MUST_CHECK enum err index_job_step(const struct index_round *r, struct job *io_job, struct index_write *out,
+                                   bool *out_more);
+/* Carries the write out and frees its change. ERR_FULL; other errors of the index. */
+MUST_CHECK enum err index_job_write(struct kv *index, struct job *io_job, struct index_write *w);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* STORAGE_NODE_INDEXER_INDEX_JOB_H */

@@ -1,0 +1,424 @@
+#include "storage/node/indexer/indexer.h"
+
+#include "proto/base/cond.h"
+#include "proto/base/kv_scope.h"
+#include "proto/base/log.h"
+#include "proto/base/mem.h"
+#include "proto/base/metrics.h"
+#include "proto/base/minmax.h"
+#include "storage/kv/kv_cache.h"
+#include "storage/node/indexer/index_file.h"
+#include "storage/node/indexer/index_job.h"
+
+#define TICK_MS 1000
+#define URGENT_STEP_MS 250
+
+METRIC_GAUGE(metric_growing, "pillarbox_index_on", "1 while the node keeps its full-text index up");
+METRIC_GAUGE(metric_file, "pillarbox_index_file_bytes", "Size of the file of the full-text index");
+METRIC_GAUGE(metric_jobs, "pillarbox_index_jobs", "Accounts and shards that the indexer has still to look at");
+METRIC_HISTOGRAM(metric_step, "pillarbox_index_step_seconds", "Steps of the indexer's work");
+METRIC_COUNTER(metric_uncovered, "pillarbox_index_uncovered_total",
+               "Messages that searches asked the full-text index about, and that it did not cover");
+METRIC_COUNTER(metric_excluded, "pillarbox_index_excluded_total",
+               "Times that the full-text index spared a search the text of a message");
+
+struct indexer {
+    struct index_host host;
+    struct agenda agenda;
+    struct index_file file;
+    pthread_t thread;
+    bool started;
+    bool stop; /* atomic */
+
+    /* Under the lock. */
+    pthread_mutex_t lock;
+    pthread_cond_t wake;
+    bool woken;
+    bool retry; /* an operator has asked: earlier failures are forgotten, and the state is not known yet */
+    Pb__IndexState state;
+
+    /* This thread. */
+    struct pace pace;
+    uint64_t open_ms;    /* the file is not opened before then */
+    uint64_t room_ms;    /* it does not grow before then */
+    uint64_t lost_bytes; /* of a file that was deleted for room: a new one waits until twice as many are free */
+    bool room;
+    bool failed; /* the last attempt to open the file */
+    uint8_t prefixes[][STORE_PREFIX_BYTES];
+};
+
+static uint64_t indexer_now_ms(const struct indexer *x)
+{
+    return clock_mono_ms(x->host.clock);
+}
+
+/* A job that finds no memory is made up for by the daily sweep. */
+static void job_add(struct indexer *x, const struct job *job)
+{
+    (void)!agenda_add(&x->agenda, job, indexer_now_ms(x));
+}
+
+/* A walk of each shard, and the job for replicas that have left. */
+static enum err walks_add(struct indexer *x, struct job walk)
+{
+    walk.from = 1;
+    for (walk.shard.v = 0; walk.shard.v < x->host.n_shards; walk.shard.v++) {
+        TRY(agenda_add(&x->agenda, &walk, indexer_now_ms(x)));
+    }
+    return OK;
+}
+
+/* --- the file, and room for it --- */
+
+static void room_look(struct indexer *x, const struct index_facts *facts, uint64_t now)
+{
+    uint64_t spare = u64_minus(facts->disk_free_bytes, x->host.reserve_bytes);
+    if (spare < INDEXER_MARGIN_BYTES / 2) {
+        x->lost_bytes = u64_max(x->lost_bytes, index_file_bytes(&x->file));
+        index_file_delete(&x->file, "mail needs the room on the disk");
+    }
+    bool enough = spare >= INDEXER_MARGIN_BYTES + 2 * x->lost_bytes && !facts->above_watermark;
+    if (x->room && !enough) {
+        x->room_ms = now + INDEXER_NO_ROOM_MS;
+    }
+    bool room = enough && now >= x->room_ms;
+    if (room && !x->room) {
+        x->lost_bytes = 0;
+        (void)!walks_add(x, (struct job){.rank = JOB_BACKLOG});
+    }
+    x->room = room;
+}
+
+static void file_open(struct indexer *x, uint64_t now)
+{
+    SCOPED_BUF(why, 2048);
+    x->open_ms = now + INDEXER_RETRY_MS;
+    enum err e = index_file_open(&x->file, &x->stop, &why);
+    if (e == OK) {
+        (void)!walks_add(x, (struct job){.rank = JOB_BACKLOG});
+    } else if (e != ERR_SHUTDOWN && !x->failed) {
+        log_warn("index.failed", "the full-text index cannot be made; searches read the mail",
+                 LOG_SLICE("reason", buf_slice(&why)), LOG_ERR(e));
+    }
+    x->failed = e != OK;
+}
+
+static void file_look(struct indexer *x, const struct index_facts *facts, uint64_t now)
+{
+    const char *broken = x->file.kv == NULL ? NULL : kv_cache_broken(x->file.kv);
+    if (broken != NULL) {
+        index_file_delete(&x->file, broken);
+    }
+    room_look(x, facts, now);
+    if (x->file.kv == NULL && now >= x->open_ms && (x->room || index_file_bytes(&x->file) > 0)) {
+        file_open(x, now);
+    }
+}
+
+static Pb__IndexState state_now(const struct indexer *x)
+{
+    if (!x->room) {
+        return PB__INDEX_STATE__INDEX_NO_ROOM;
+    }
+    if (x->file.kv != NULL) {
+        return PB__INDEX_STATE__INDEX_ON;
+    }
+    return x->failed ? PB__INDEX_STATE__INDEX_FAILED : PB__INDEX_STATE__INDEX_OPENING;
+}
+
+static void state_enter(struct indexer *x, bool retried)
+{
+    Pb__IndexState state = state_now(x);
+    if (state == PB__INDEX_STATE__INDEX_NO_ROOM && x->state != state) {
+        log_warn("index.no_room", "the full-text index has no room to grow; searches read the mail that it lacks");
+    }
+    metric_set(&metric_growing, state == PB__INDEX_STATE__INDEX_ON);
+    metric_set(&metric_file, (int64_t)index_file_bytes(&x->file));
+    metric_set(&metric_jobs, (int64_t)agenda_count(&x->agenda));
+    pthread_mutex_lock(&x->lock);
+    x->state = state;
+    x->retry = x->retry && !retried;
+    pthread_mutex_unlock(&x->lock);
+}
+
+/* --- work that no entry announces --- */
+
+static void replicas_look(struct indexer *x)
+{
+    for (struct shard_id shard = {1}; shard.v < x->host.n_shards; shard.v++) {
+        uint8_t prefix[STORE_PREFIX_BYTES] = {0};
+        (void)x->host.prefix(x->host.ctx, shard, prefix); /* no row has the prefix of zeros */
+        if (memcmp(prefix, x->prefixes[shard.v], sizeof(prefix)) != 0) {
+            memcpy(x->prefixes[shard.v], prefix, sizeof(prefix));
+            job_add(x, &(struct job){.rank = JOB_BACKLOG});
+            job_add(x, &(struct job){.shard = shard, .rank = JOB_BACKLOG, .from = 1});
+        }
+    }
+}
+
+static void sweep_look(struct indexer *x)
+{
+    uint64_t wall_ms = clock_wall_ms(x->host.clock);
+    if (wall_ms - x->file.swept_ms >= INDEXER_SWEEP_MS) { /* also after the clock was set back */
+        (void)!index_file_swept(&x->file, wall_ms);
+        (void)!walks_add(x, (struct job){.rank = JOB_BACKLOG, .check = true});
+    }
+}
+
+/* --- a round: steps over one snapshot, until one has something to write --- */
+
+/* Nobody tries a failed job again before the account changes or is searched, or the daily sweep comes. */
+static void job_end(struct indexer *x, struct job *job, enum err e, bool more)
+{
+    bool broken = e != OK && kv_cache_broken(x->file.kv) != NULL;
+    if (e != OK && !broken) {
+        log_warn("index.skipped", "mail could not be indexed; searches read it", LOG_U64("shard", job->shard.v),
+                 LOG_U64("account", job->account.v), LOG_ERR(e));
+    }
+    if (broken && job->asked) { /* the operator still waits, now for a new index */
+        job_add(x, &(struct job){
+                       .shard = job->shard, .account = job->account, .rank = JOB_ASKED, .asked = true, .from = 1});
+    }
+    if (e == OK && more) {
+        job->rank = job->rank == JOB_CHANGED ? JOB_BACKLOG : job->rank;
+        job_add(x, job);
+    }
+    agenda_done(&x->agenda);
+}
+
+/* *io_job is the first job, and then the one whose write is left. */
+static void round_read(struct indexer *x, struct index_round *r, struct job *io_job, struct index_write *out)
+{
+    bool alone = io_job->rank <= JOB_ASKED; /* who waits has seen mail that an older snapshot may lack */
+    do {
+        bool more = false;
+        enum err e = index_job_step(r, io_job, out, &more);
+        if (e == OK && out->what != INDEX_WRITE_NOTHING) {
+            return;
+        }
+        job_end(x, io_job, e, more);
+    } while (!alone && indexer_now_ms(x) < r->end_ms && agenda_take_background(&x->agenda, r->begun_ms, io_job));
+}
+
+static void round_write(struct indexer *x, struct job *job, struct index_write *w)
+{
+    bool grows = w->what == INDEX_WRITE_CHANGE && x->room;
+    enum err e = index_job_write(x->file.kv, job, w);
+    if (e != ERR_FULL) {
+        job_end(x, job, e, true);
+        return;
+    }
+    x->room_ms = indexer_now_ms(x) + INDEXER_NO_ROOM_MS;
+    x->room = false;
+    if (!grows) {
+        index_file_delete(&x->file, "it is too full for deleting from it");
+    }
+    state_enter(x, false);
+    job->from = 1; /* a check may have wanted to erase */
+    job_end(x, job, OK, true);
+}
+
+static void round_run(struct indexer *x, struct job *job, uint64_t now)
+{
+    bool urgent = job->rank <= JOB_ASKED;
+    struct index_write w = {.what = INDEX_WRITE_NOTHING};
+    struct index_round r = {.host = &x->host,
+                            .agenda = &x->agenda,
+                            .index = x->file.kv,
+                            .prefixes = (const uint8_t(*)[STORE_PREFIX_BYTES])x->prefixes,
+                            .begun_ms = now,
+                            .end_ms = now + (urgent ? URGENT_STEP_MS : pace_step_ms(&x->pace, now)),
+                            .room = x->room};
+    enum err e = kv_begin(x->host.volume, false, &r.snapshot);
+    if (e != OK) {
+        job_end(x, job, e, false);
+        return;
+    }
+    round_read(x, &r, job, &w);
+    kv_abort(r.snapshot);
+    if (w.what != INDEX_WRITE_NOTHING) {
+        round_write(x, job, &w);
+    }
+    uint64_t end = indexer_now_ms(x);
+    metric_observe_us(&metric_step, (end - now) * 1000);
+    if (!urgent) {
+        pace_worked(&x->pace, end - now, end);
+    }
+}
+
+/* --- the thread --- */
+
+static bool retry_look(struct indexer *x)
+{
+    pthread_mutex_lock(&x->lock);
+    bool retry = x->retry;
+    pthread_mutex_unlock(&x->lock);
+    if (retry) {
+        x->open_ms = 0;
+        x->room_ms = 0;
+        x->lost_bytes = 0;
+    }
+    return retry;
+}
+
+uint64_t indexer_turn(struct indexer *x)
+{
+    struct index_facts facts;
+    struct job job;
+    bool retried = retry_look(x);
+    x->host.facts(x->host.ctx, &facts);
+    pace_look(&x->pace, facts.load, indexer_now_ms(x));
+    file_look(x, &facts, indexer_now_ms(x));
+    state_enter(x, retried);
+    if (x->file.kv == NULL) {
+        return TICK_MS;
+    }
+    replicas_look(x);
+    sweep_look(x);
+    uint64_t now = indexer_now_ms(x);
+    if (!agenda_take_urgent(&x->agenda, now, &job) &&
+        (pace_rests(&x->pace, now) || !agenda_take_background(&x->agenda, now, &job))) {
+        return TICK_MS;
+    }
+    round_run(x, &job, now);
+    return 0;
+}
+
+/* False: the thread is to end. */
+static bool indexer_sleep(struct indexer *x, uint64_t ms)
+{
+    pthread_mutex_lock(&x->lock);
+    if (!x->woken && ms > 0) {
+        cond_wait_ms(&x->wake, &x->lock, ms);
+    }
+    x->woken = false;
+    pthread_mutex_unlock(&x->lock);
+    return !__atomic_load_n(&x->stop, __ATOMIC_RELAXED);
+}
+
+static void indexer_wake(struct indexer *x, bool retry)
+{
+    pthread_mutex_lock(&x->lock);
+    x->woken = true;
+    x->retry = x->retry || retry;
+    pthread_cond_signal(&x->wake);
+    pthread_mutex_unlock(&x->lock);
+}
+
+/* It has no pulse: the node is of use without it, so the watchdog need not know it. */
+static void *indexer_run(void *arg)
+{
+    struct indexer *x = arg;
+    if (!x->host.enabled) {
+        index_file_delete(&x->file, "storage.text_index is false");
+        return NULL;
+    }
+    while (indexer_sleep(x, indexer_turn(x))) {
+    }
+    return NULL;
+}
+
+enum err indexer_new(const struct index_host *host, struct indexer **out)
+{
+    struct indexer *x = mem_zalloc(sizeof(*x) + host->n_shards * sizeof(x->prefixes[0]));
+    if (x == NULL) {
+        return ERR_NOMEM;
+    }
+    x->host = *host;
+    x->state = host->enabled ? PB__INDEX_STATE__INDEX_OPENING : PB__INDEX_STATE__INDEX_OFF;
+    agenda_init(&x->agenda);
+    index_file_init(&x->file, &x->host);
+    pthread_mutex_init(&x->lock, NULL);
+    pthread_cond_init(&x->wake, NULL);
+    metric_register(&metric_growing);
+    metric_register(&metric_uncovered);
+    metric_register(&metric_excluded);
+    *out = x;
+    return OK;
+}
+
+enum err indexer_start(struct indexer *x)
+{
+    if (pthread_create(&x->thread, NULL, indexer_run, x) != 0) {
+        return ERR_NOMEM;
+    }
+    x->started = true;
+    (void)pthread_setname_np(x->thread, "pb-indexer"); /* for operators' eyes only */
+    return OK;
+}
+
+void indexer_stop(struct indexer *x)
+{
+    if (x == NULL || !x->started) {
+        return;
+    }
+    __atomic_store_n(&x->stop, true, __ATOMIC_RELAXED);
+    indexer_wake(x, false);
+    pthread_join(x->thread, NULL);
+    x->started = false;
+}
+
+void indexer_free(struct indexer *x)
+{
+    if (x == NULL) {
+        return;
+    }
+    index_file_fini(&x->file);
+    agenda_fini(&x->agenda);
+    pthread_cond_destroy(&x->wake);
+    pthread_mutex_destroy(&x->lock);
+    mem_free(x);
+}
+
+/* --- other threads --- */
+
+static bool is_account(const struct indexer *x, struct shard_id shard, struct account_id account)
+{
+    return x->host.enabled && shard.v != 0 && shard.v < x->host.n_shards && account.v != 0;
+}
+
+void indexer_account_changed(struct indexer *x, struct shard_id shard, struct account_id account)
+{
+    if (is_account(x, shard, account)) {
+        job_add(x, &(struct job){.shard = shard, .account = account, .rank = JOB_CHANGED});
+    }
+}
+
+void indexer_use_begin(struct indexer *x, struct text_use *out)
+{
+    *out = (struct text_use){.index = index_file_borrow(&x->file)};
+}
+
+void indexer_use_end(struct indexer *x, struct shard_id shard, struct account_id account, const struct text_use *use)
+{
+    if (use->index != NULL) {
+        index_file_return(&x->file);
+    }
+    metric_add(&metric_uncovered, (int64_t)use->uncovered);
+    metric_add(&metric_excluded, (int64_t)use->excluded);
+    if (is_account(x, shard, account) && (use->unsound || use->uncovered >= TEXT_BATCH_EMAILS_MIN)) {
+        job_add(x, &(struct job){.shard = shard, .account = account, .rank = JOB_SEARCHED, .from = use->unsound});
+        indexer_wake(x, false);
+    }
+}
+
+enum err indexer_build(struct indexer *x, struct shard_id shard, struct account_id account)
+{
+    struct job job = {.shard = shard, .account = account, .rank = JOB_ASKED, .asked = true, .check = true, .from = 1};
+    if (is_account(x, shard, account)) {
+        TRY(agenda_add(&x->agenda, &job, indexer_now_ms(x)));
+    } else if (x->host.enabled && account.v == 0) {
+        TRY(walks_add(x, job));
+    }
+    indexer_wake(x, x->host.enabled);
+    return OK;
+}
+
+void indexer_info(struct indexer *x, struct node_index_info *out)
+{
+    out->building = agenda_asked(&x->agenda);
+    pthread_mutex_lock(&x->lock);
+    out->state = x->retry ? PB__INDEX_STATE__INDEX_OPENING : x->state;
+    out->building = out->building || x->retry;
+    pthread_mutex_unlock(&x->lock);
+}

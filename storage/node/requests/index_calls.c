@@ -1,0 +1,38 @@
+#include "storage/node/requests/index_calls.h"
+
+#include "proto/base/scope.h"
+#include "proto/rpc/method.h"
+#include "proto/schema/read.pb-c.h"
+#include "storage/mailbox/pb.h"
+#include "storage/node/cluster/forward.h"
+
+#define ARENA_BYTES (64 * 1024)
+
+/* 0 also for a request that cannot be read: its method will refuse it. */
+static uint64_t node_named(const struct rpc_request *r)
+{
+    ProtobufCMessage *m;
+    SCOPED_ARENA(arena, ARENA_BYTES);
+    if (pb_unpack(method_info(r->head.method)->request, r->meta, &arena, &m) != OK) {
+        return 0;
+    }
+    if (r->head.method == METHOD_INDEX_STATUS) {
+        return ((const Pb__ReadIndexStatus *)(const void *)m)->node;
+    }
+    return ((const Pb__ReadIndexBuild *)(const void *)m)->node;
+}
+
+bool index_calls_pass_on(const struct cluster *c, struct rpc_request *r)
+{
+    if (r->head.method != METHOD_INDEX_STATUS && r->head.method != METHOD_INDEX_BUILD) {
+        return false;
+    }
+    struct node_id to = {node_named(r)};
+    if (to.v == 0 || to.v == c->node->self.v) {
+        return false;
+    }
+    if (!forward_request(c, r, to)) {
+        rpc_request_reply(r, ERR_UNAVAILABLE, 0, slice_str(""), slice_str(""));
+    }
+    return true;
+}
