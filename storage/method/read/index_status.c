@@ -17,7 +17,7 @@ static struct kv *index_of(const struct read_context *rc)
 static struct text_status status_of(struct kv *index, const struct store *s, struct account_id a, uint64_t emails)
 {
     struct text_status status;
-    if (index == NULL || text_index_status(index, s, a, &status) != OK) {
+    if (index == NULL || emails < TEXT_ACCOUNT_EMAILS_MIN || text_index_status(index, s, a, &status) != OK) {
         return (struct text_status){.waiting = emails};
     }
     return status;
@@ -34,11 +34,11 @@ static enum err account_count(struct kv *index, const struct store *s, struct ac
     TRY(index_switch_get(s, a, &off));
     sum->accounts++;
     sum->accounts_off += off;
-    if (emails < TEXT_ACCOUNT_EMAILS_MIN) {
-        sum->accounts_small += !off;
+    struct text_status status = status_of(index, s, a, emails);
+    if (!off && status.segments == 0 && u64_min(emails, row->used_messages) < TEXT_ACCOUNT_EMAILS_MIN) {
+        sum->accounts_small++;
         return OK;
     }
-    struct text_status status = status_of(index, s, a, emails);
     sum->indexed += status.indexed;
     sum->waiting += off ? 0 : status.waiting;
     sum->bytes += status.bytes;

@@ -100,9 +100,8 @@ static enum err stamp_check(struct index_file *f, struct kv *kv, struct buf *why
     return OK;
 }
 
-enum err index_file_swept(struct index_file *f, uint64_t wall_ms)
+enum err index_file_save(struct index_file *f)
 {
-    f->swept_ms = wall_ms;
     return stamp_put(f, f->kv);
 }
 

@@ -32,7 +32,7 @@ static enum err indexed_next(const struct index_round *r, struct shard_id shard,
     enum err e = text_index_next(r->index, &after, &next);
     TRY(store_optional(e));
     *out = e == OK && memcmp(next.prefix, after.prefix, sizeof(next.prefix)) == 0 ? next.account.v : 0;
-    return OK;
+    return *out == 0 || *out >= from ? OK : ERR_CORRUPT; /* a damaged tree must not lead in a circle */
 }
 
 /* --- an account --- */
@@ -193,7 +193,7 @@ static bool replica_is_here(const struct index_round *r, const uint8_t prefix[ST
 static enum err replicas_step(const struct index_round *r, struct index_write *out, bool *out_more)
 {
     struct text_owner after = {.account = {0}};
-    for (;;) {
+    for (uint32_t i = 0; i < r->host->n_shards; i++) {
         enum err e = text_index_next(r->index, &after, &out->owner);
         if (e != OK) {
             return store_optional(e);
@@ -206,6 +206,7 @@ static enum err replicas_step(const struct index_round *r, struct index_write *o
         after = out->owner;
         after.account.v = UINT64_MAX;
     }
+    return ERR_CORRUPT; /* a replica has come twice */
 }
 
 enum err index_job_step(const struct index_round *r, struct job *io_job, struct index_write *out, bool *out_more)

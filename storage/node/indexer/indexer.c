@@ -43,6 +43,7 @@ struct indexer {
     uint64_t room_ms;    /* it does not grow before then */
     uint64_t lost_bytes; /* of a file that was deleted for room: a new one waits until twice as many are free */
     bool room;
+    bool sweeping;
     bool failed; /* the last attempt to open the file */
     uint8_t prefixes[][STORE_PREFIX_BYTES];
 };
@@ -160,9 +161,19 @@ static void sweep_look(struct indexer *x)
 {
     uint64_t wall_ms = clock_wall_ms(x->host.clock);
     if (wall_ms - x->file.swept_ms >= INDEXER_SWEEP_MS) { /* also after the clock was set back */
-        (void)!index_file_swept(&x->file, wall_ms);
+        x->file.swept_ms = wall_ms;
+        x->sweeping = true;
         (void)!walks_add(x, (struct job){.rank = JOB_BACKLOG, .check = true});
     }
+}
+
+/* A sweep is noted in the file only at its end, so that the next start repeats one that was cut short. */
+static void sweep_end(struct indexer *x)
+{
+    if (x->sweeping) {
+        (void)!index_file_save(&x->file);
+    }
+    x->sweeping = false;
 }
 
 /* --- a round: steps over one snapshot, until one has something to write --- */
@@ -261,6 +272,21 @@ static bool retry_look(struct indexer *x)
     return retry;
 }
 
+static bool job_take(struct indexer *x, uint64_t now, struct job *out)
+{
+    if (agenda_take_urgent(&x->agenda, now, out)) {
+        return true;
+    }
+    if (pace_rests(&x->pace, now)) {
+        return false;
+    }
+    if (agenda_take_background(&x->agenda, now, out)) {
+        return true;
+    }
+    sweep_end(x);
+    return false;
+}
+
 uint64_t indexer_turn(struct indexer *x)
 {
     struct index_facts facts;
@@ -276,8 +302,7 @@ uint64_t indexer_turn(struct indexer *x)
     replicas_look(x);
     sweep_look(x);
     uint64_t now = indexer_now_ms(x);
-    if (!agenda_take_urgent(&x->agenda, now, &job) &&
-        (pace_rests(&x->pace, now) || !agenda_take_background(&x->agenda, now, &job))) {
+    if (!job_take(x, now, &job)) {
         return TICK_MS;
     }
     round_run(x, &job, now);
