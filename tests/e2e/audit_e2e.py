@@ -57,6 +57,8 @@ STEPS = [
     Step(f"user add {NEW} --quota 1KiB", [(NEW, "", "quota_bytes=1024 quota_messages=0")], SECRET),
     Step(f"user quota {NEW} 2KiB 7", [(NEW, "quota_bytes=1024 quota_messages=0", "quota_bytes=2048 quota_messages=7")]),
     Step(f"user quota {NEW}", []),
+    Step(f"user index {NEW} off", [(NEW, "text_index=yes", "text_index=no")]),
+    Step(f"user index {NEW}", []),
     Step("user import old@example.test", [("old@example.test", "", NO_QUOTA)], HASH),
     Step("user passwd old@example.test", [("old@example.test", "scheme=SHA512-CRYPT", "scheme=ARGON2ID password=new")], SECRET),
     Step("user disable NEW@example.test", [(NEW, "disabled=no", "disabled=yes")]),
@@ -112,7 +114,7 @@ STEPS = [
     Step("node drain 2 --no-wait", [("node 2", NODE_2 + "west draining=no", NODE_2 + "west draining=yes")]),
 ]
 CHANGES_NOTHING = {"account hashes", "alias list", "backup verify", "certificate list", "check",
-                   "cluster status", "dkim list", "domain dns", "domain list", "identity list",
+                   "cluster status", "dkim list", "domain dns", "domain list", "identity list", "index build", "index status",
                    "limit list", "limit show", "node list", "queue list", "queue show", "queue status", "route list", "session list",
                    "shard status", "status", "tls results", "trace", "user list", "user removed", "user show", "user usage"}
 WITHOUT_A_NODE = {"backup receive", "cluster init", "cluster recover"}  # they work on files, so no node can write a line

@@ -26,13 +26,15 @@ DIRECTORY_LIST = 129  # proto/rpc/method.h
 SHOWING = ["account hashes", "account move --status", f"account undelete {A} --list", "alias list", "cluster status --shards", "dkim list", "domain dns example.test",
            "domain list", f"identity list {A}", "limit list", f"limit show {A}", "node list", "queue list", f"queue show --from {A}", "queue status",
            "route list", "session list", "shard status", "status", "tls results", f"trace {A}", "user list", f"user quota {A}", f"user show {A}",
-           "user usage", "user removed", "certificate list", "domain default-quota example.test", f"mail expunge {A} --before 0d --dry-run"]
+           "user usage", "user removed", "certificate list", "domain default-quota example.test", f"mail expunge {A} --before 0d --dry-run",
+           "index status", f"user index {A}"]
 COUNTING = [f"queue {how} --to nobody@x.test" for how in ("bounce", "drop", "hold", "release", "retry")] + ["account import {file} --dry-run"]
 EMPTY = {"account hashes", "account move", "certificate list", "tls results", "user removed"}  # lists that have no rows here
 NO_TABLE = {"domain dns", "queue show"}
 OF_NOBODY = ["account hashes nowhere.test", "user list nowhere.test", "alias list nowhere.test", "dkim list nowhere.test", "user usage nowhere.test",
              "limit show nowhere.test", "domain dns nowhere.test"] + [f"{verb} nobody@example.test" for verb in (
-                 "user show", "user usage", "user quota", "identity list", "session list", "limit show", "account undelete --list", "mail expunge --before 1d")]
+                 "user show", "user usage", "user quota", "identity list", "session list", "limit show", "account undelete --list", "mail expunge --before 1d",
+                 "user index", "index status", "index build")]
 
 
 def columns(text):
@@ -223,7 +225,7 @@ class Users(Ctl):
         listed, = (u for u in self.ask("user", "list") if u["user"] == user)
         wanted = dict(listed, disabled=False, password_scheme="ARGON2ID", password_imported=False, used_bytes=len(octets), quota_bytes=2000,
                       used_messages=1, quota_messages=0, percent=len(octets) // 20, kept_bytes=len(octets), kept_messages=1, identities=["@z.test"],
-                      held="stolen", queued_recipients=2)
+                      held="stolen", queued_recipients=2, text_index=True)
         self.assertEqual({key: shown[key] for key in wanted}, wanted)
         self.assertEqual(sorted(shown["forward"]), ["home@y.test", user])
         self.assertEqual(sorted(a["alias"] for a in shown["aliases"]), ["far@example.test", "near@example.test"])

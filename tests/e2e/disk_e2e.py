@@ -28,12 +28,12 @@ MESSAGE_BYTES = 100000
 RECOVERY_S = 20
 
 
-def mount_tmpfs(path):
+def mount_tmpfs(path, size=DISK_BYTES):
     """A tmpfs that only this process and its children see, so that it goes with them. Why not, or None."""
     libc = ctypes.CDLL(None, use_errno=True)
     if libc.unshare(CLONE_NEWNS) != 0 or libc.mount(b"none", b"/", None, MS_REC_PRIVATE, None) != 0:
         return os.strerror(ctypes.get_errno())
-    if libc.mount(b"none", path.encode(), b"tmpfs", 0, f"size={DISK_BYTES},mode=700".encode()) != 0:
+    if libc.mount(b"none", path.encode(), b"tmpfs", 0, f"size={size},mode=700".encode()) != 0:
         return os.strerror(ctypes.get_errno())
     return None
 

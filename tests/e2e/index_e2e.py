@@ -1,0 +1,270 @@
+#!/usr/bin/env python3
+"""The full-text index under the real program: whatever happens to it, searches find the same and the node goes on."""
+
+import json
+import os
+import random
+import re
+import shutil
+import stat
+import subprocess
+import unittest
+
+import case
+import disk_e2e
+import pillarbox
+from queue_case import eventually
+from search_mail import ENOUGH, append, letter, search, verify
+
+
+class Index(case.ServerCase):
+    """Alice has enough mail for an index."""
+    users = ("alice", "bob")
+
+    @classmethod
+    def setUpClass(cls):
+        super().setUpClass()
+        self = cls()
+        cls.addClassCleanup(self.doCleanups)
+        append(self.wire_imap("alice"), range(1, ENOUGH + 1))
+
+    def status(self, *user):
+        row, = json.loads(self.server.ctl("index", "status", *map(self.address, user), "--json").stdout)
+        return row
+
+    def build(self, *user):
+        self.server.ctl("index", "build", *map(self.address, user), "--wait")
+
+    def metric(self, name):
+        return int(re.search(rf"(?m)^{name} (\d+)", self.server.get("/metrics")[1])[1])
+
+    def file(self):
+        return os.path.join(self.server.data, "text.mdb")
+
+    def stop(self):
+        self.assertEqual([p.terminate() for p in reversed(self.server.processes)], [0] * len(self.server.processes))
+        self.server.kill9()
+
+    def verify(self, user="alice", count=ENOUGH, series="first"):
+        verify(self.wire_imap(user, "INBOX"), count, series)
+
+    def assert_narrows(self, user="alice", series="first"):
+        client = self.wire_imap(user, "INBOX")
+        before = self.metric("pillarbox_index_excluded_total")
+        self.assertEqual(search(client, "BODY", f"{series}317x"), [317])
+        self.assertGreater(self.metric("pillarbox_index_excluded_total") - before, ENOUGH * 0.9)
+
+    def assert_comes_back(self):
+        """By itself, or because of the searches."""
+        self.verify()
+        eventually(lambda: self.status("alice")["indexed"] == ENOUGH, "a new index")
+        self.assert_narrows()
+        self.verify()
+
+
+class Searching(Index):
+    def test_answers_are_the_same_with_none_some_and_all_mail_indexed(self):
+        user = self.new_user("half")
+        client = self.wire_imap(user, "INBOX")
+        append(client, range(1, 101))
+        self.build(user)
+        self.assertEqual([self.status(user)[k] for k in ("users_small", "indexed", "waiting")], [1, 0, 0])
+        verify(client, 100)
+        append(client, range(101, ENOUGH + 1))
+        self.build(user)
+        append(client, range(ENOUGH + 1, ENOUGH + 49))
+        verify(client, ENOUGH + 48)
+        self.assertEqual([self.status(user)[k] for k in ("state", "indexed", "waiting")], ["on", ENOUGH, 48])
+        self.build()
+        self.assertEqual((self.status(user)["indexed"], self.status()["waiting"]), (ENOUGH + 48, 0))
+        verify(client, ENOUGH + 48)
+        self.assert_narrows(user)
+        for n in range(ENOUGH + 49, ENOUGH + 59, 2):  # in the moment after the 250, and after the OK
+            self.deliver(user, letter(n))
+            client.must("NOOP")
+            self.assertEqual(search(client, "TEXT", f"first{n}x"), [n])
+            client.append("INBOX", letter(n + 1))
+            self.assertEqual(search(client, "TEXT", f"first{n + 1}x"), [n + 1])
+        client.must(r"STORE 1:3 +FLAGS (\Deleted)")
+        client.must("EXPUNGE")
+        self.build(user)
+        self.assertEqual(self.status(user)["indexed"], ENOUGH + 55)
+        self.server.ctl("user", "remove", user)
+
+    def test_off_by_account(self):
+        alice = self.address("alice")
+        self.build()
+        self.assertEqual(self.server.ctl("user", "index", alice, "off").stdout, f"user\t{alice}\ntext_index\tno\n")
+        self.assertIn("text_index\tno\n", self.server.ctl("user", "show", alice).stdout)
+        eventually(lambda: self.status("alice")["bytes"] == 0, "the index to go by itself")
+        self.verify()
+        self.build()
+        self.assertEqual([self.status()[k] for k in ("users_off", "indexed", "waiting")], [1, 0, 0])
+        self.assertEqual(self.server.ctl("user", "index", alice, "maybe", check=False).returncode, 2)
+        self.server.ctl("user", "index", alice, "on")
+        self.assert_comes_back()
+
+    def test_off_for_the_node(self):
+        self.stop()
+        self.server.settings["storage.text_index"] = "false"
+        self.server.start()
+        self.build()
+        self.verify()
+        self.assertEqual((self.status()["state"], self.status()["indexed"], os.path.exists(self.file())), ("off", 0, False))
+        self.stop()
+        del self.server.settings["storage.text_index"]
+        self.server.start()
+        eventually(lambda: self.status("alice")["indexed"] == ENOUGH, "an index of the mail that is there")
+        self.assertEqual(stat.S_IMODE(os.stat(self.file()).st_mode), 0o600)
+
+    def test_the_commands_of_the_page(self):
+        with open(os.path.join(pillarbox.ROOT, "deploy/docs/operating/search.md")) as f:
+            page = f.read()
+        for command in re.findall(r"(?m)^    pillarbox ctl (.*)$", page):
+            self.server.ctl(*command.split())
+        self.assertEqual([key for key in self.status() if f"`{key}`" not in page], [])
+
+
+class Damage(Index):
+    def scribble(self, start):
+        with open(self.file(), "r+b") as f:
+            f.seek(start)
+            f.write(random.Random(start).randbytes(os.path.getsize(self.file()) - start))
+
+    def harms(self):
+        return {"deleted": lambda: os.unlink(self.file()), "cut": lambda: os.truncate(self.file(), 8192),
+                "garbage": lambda: self.scribble(0), "garbage behind the first pages": lambda: self.scribble(8192)}
+
+    def test_while_the_node_runs(self):
+        for name, harm in self.harms().items():
+            with self.subTest(name):
+                self.build()
+                before = self.metric("pillarbox_index_deletions_total")
+                client = self.wire_imap("alice", "INBOX")
+                harm()
+                verify(client, ENOUGH)
+                self.build()
+                self.assertEqual(self.metric("pillarbox_index_deletions_total"), before + 1)
+                self.assert_narrows()
+
+    def test_while_it_is_stopped(self):
+        for name, harm in self.harms().items():
+            with self.subTest(name):
+                self.build()
+                self.stop()
+                harm()
+                self.server.start()
+                self.assert_comes_back()
+
+    def test_kill_9_while_it_builds_and_afterwards(self):
+        for _ in range(3):
+            self.build()
+            os.unlink(self.file())
+            self.server.ctl("index", "build")
+            self.server.kill9()
+            self.server.start()
+            self.assert_comes_back()
+        self.server.kill9()
+        self.server.start()
+        self.build()
+        self.assert_narrows()
+        self.assertNotRegex(self.server.get("/metrics")[1], r"(?m)^pillarbox_index_emails_total [1-9]", "a sound index is kept")
+
+
+class OlderMail(Index):
+    """The store goes back in time while the index stays, and other mail gets the numbers of what was indexed."""
+
+    def restore(self, backup, data):
+        return subprocess.run([self.server.program, "ctl", "--data", data, "restore", "--from", backup], check=True,
+                              capture_output=True, text=True, timeout=pillarbox.CTL_S).stdout
+
+    def go_back(self, back):
+        append(self.wire_imap("bob"), range(1, ENOUGH + 1))
+        self.build()
+        self.assert_narrows("bob")
+        self.stop()
+        aside = shutil.move(self.file(), self.server.folder)  # a restore wants an empty directory
+        shutil.rmtree(self.server.data)
+        back()
+        shutil.move(aside, self.file())
+        self.server.start()
+        append(self.wire_imap("bob"), range(1, ENOUGH + 1), "second")
+        self.verify("bob", series="second")
+        self.assertEqual(search(self.wire_imap("bob", "INBOX"), "BODY", "first317x"), [])
+        self.build()
+        self.assert_narrows("bob", "second")
+
+    def test_a_backup_and_a_copy_of_the_store(self):
+        backup, copy = (os.path.join(self.server.folder, name) for name in ("backup", "copy"))
+        self.build()
+        self.server.ctl("backup", backup)
+        self.stop()
+        self.assertEqual(self.server.check()[0], 0)
+        shutil.copytree(self.server.data, copy, ignore=shutil.ignore_patterns("text.mdb", "ctl.sock"))
+        self.server.start()
+        self.go_back(lambda: self.restore(backup, self.server.data))
+        self.assertIn("it is of another store", self.server.logs())
+        self.stop()
+        shutil.rmtree(self.server.data)
+        shutil.copytree(copy, self.server.data)
+        self.server.start()
+        self.go_back(lambda: shutil.copytree(copy, self.server.data))
+
+    def test_a_backup_holds_none_of_the_index(self):
+        def rows(name):
+            backup, data = (os.path.join(self.server.folder, name + end) for end in (".backup", ".data"))
+            self.server.ctl("backup", backup)
+            said = self.restore(backup, data)
+            self.assertNotIn("text.mdb", os.listdir(data))
+            return int(re.search(r"(\d+) rows", said)[1])
+        self.stop()
+        self.server.settings["storage.text_index"] = "false"
+        self.server.start()
+        without = rows("without")
+        self.stop()
+        del self.server.settings["storage.text_index"]
+        self.server.start()
+        self.build()
+        self.assertEqual(rows("with"), without)
+
+
+class FullDisk(Index):
+    @classmethod
+    def setUpClass(cls):
+        cls.server = pillarbox.Server()
+        os.makedirs(cls.server.data)
+        refused = disk_e2e.mount_tmpfs(cls.server.data, 160 << 20)
+        if refused:
+            cls.server.abandon()
+            raise unittest.SkipTest(f"no mount namespace here: {refused}")
+        cls.server.start()
+        cls.server.add_domain()
+        cls.server.add_user("alice")
+
+    def test_the_index_goes_before_mail_is_refused_and_comes_back_with_room(self):
+        client = self.wire_imap("alice", "INBOX")
+        append(client, range(1, ENOUGH))
+        self.build()
+        filler = os.path.join(self.server.data, "filler")
+        with open(filler, "wb") as f:
+            os.posix_fallocate(f.fileno(), 0, shutil.disk_usage(self.server.data).free - (24 << 20))
+        eventually(lambda: not os.path.exists(self.file()), "the index to give its room")
+        self.deliver("alice", letter(ENOUGH))
+        self.verify()
+        refused = self.server.ctl("index", "build", "--wait", check=False)
+        self.assertEqual((refused.returncode, "no room" in refused.stderr, self.status()["state"]), (1, True, "no_room"))
+        os.unlink(filler)
+        self.build()
+        self.assert_narrows()
+
+    @classmethod
+    def tearDownClass(cls):
+        try:
+            cls.server.stop()
+        finally:
+            subprocess.run(["umount", "-l", cls.server.data], check=False)
+            shutil.rmtree(cls.server.folder, ignore_errors=True)
+
+
+if __name__ == "__main__":
+    case.main()
