@@ -182,7 +182,7 @@ static enum err txn_run(struct cache_txn *t, struct call *x)
 static enum err txn_read(struct cache_txn *t, struct call *x, struct slice *out_key, struct slice *out_value)
 {
     TRY(txn_run(t, x));
-    if (x->key.mv_size > KV_KEY_BYTES_MAX || x->value.mv_size > COPIES_BYTES_MAX) {
+    if (x->value.mv_data == NULL || x->key.mv_size > KV_KEY_BYTES_MAX || x->value.mv_size > COPIES_BYTES_MAX) {
         return cache_break(cache_of(t->base.kv), "a row is damaged");
     }
     x->verb = COPY;
@@ -218,11 +218,21 @@ const char *kv_cache_broken(struct kv *kv)
     return __atomic_load_n(&c->broken, __ATOMIC_RELAXED);
 }
 
+/* A fault while LMDB begins a transaction would lose its memory, so the two meta pages have to be there. */
+static bool may_read(struct cache *c)
+{
+    struct stat now;
+    if (fstat(c->fd, &now) == 0 && now.st_size < 2 * sysconf(_SC_PAGESIZE)) {
+        (void)cache_break(c, "it was cut short");
+    }
+    return __atomic_load_n(&c->broken, __ATOMIC_RELAXED) == NULL;
+}
+
 static enum err cache_begin(struct kv *kv, bool write, struct kv_txn **out)
 {
     struct cache *c = cache_of(kv);
     struct call x = {.verb = BEGIN, .flags = write ? 0 : MDB_RDONLY};
-    if ((write ? kv_cache_broken(kv) : __atomic_load_n(&c->broken, __ATOMIC_RELAXED)) != NULL) {
+    if (write ? kv_cache_broken(kv) != NULL : !may_read(c)) {
         return ERR_CORRUPT;
     }
     struct cache_txn *t = mem_zalloc(sizeof(*t));
