@@ -34,7 +34,7 @@ NO_TABLE = {"domain dns", "queue show"}
 OF_NOBODY = ["account hashes nowhere.test", "user list nowhere.test", "alias list nowhere.test", "dkim list nowhere.test", "user usage nowhere.test",
              "limit show nowhere.test", "domain dns nowhere.test"] + [f"{verb} nobody@example.test" for verb in (
                  "user show", "user usage", "user quota", "identity list", "session list", "limit show", "account undelete --list", "mail expunge --before 1d",
-                 "user index", "index status", "index build")]
+                 "user index", "index status")]
 
 
 def columns(text):

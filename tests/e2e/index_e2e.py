@@ -101,6 +101,7 @@ class Searching(Index):
         self.build()
         self.assertEqual([self.status()[k] for k in ("users_off", "indexed", "waiting")], [1, 0, 0])
         self.assertEqual(self.server.ctl("user", "index", alice, "maybe", check=False).returncode, 2)
+        self.assertEqual(self.server.ctl("index", "build", self.address("nobody"), check=False).returncode, 1)
         self.server.ctl("user", "index", alice, "on")
         self.assert_comes_back()
 

@@ -2,6 +2,7 @@
 #include <algorithm>
 
 #include "proto/rpc/flags.h"
+#include "proto/rpc/level.h"
 #include "world.h"
 
 namespace mail
@@ -35,8 +36,13 @@ void World::op_folder(const AccountRef &a)
 void World::op_misc(const AccountRef &a)
 {
     std::string name = some_name(*a);
-    uint64_t pick = below(12);
-    if (pick == 10) {
+    uint64_t pick = below(options_.level >= LEVEL_TEXT_INDEX ? 13 : 12);
+    if (pick == 12) {
+        Pb__OpIndexSet op = PB__OP_INDEX_SET__INIT;
+        op.account = a->id;
+        op.off = chance(60);
+        submit(request(a->shard, METHOD_INDEX_SET, a->id, &op.base));
+    } else if (pick == 10) {
         Pb__OpCredentialsSet op = PB__OP_CREDENTIALS_SET__INIT;
         op.account = a->id;
         op.if_version = chance(50) ? 0 : a->version + below(2);

@@ -113,6 +113,7 @@ Outcome Model::run(const Entry &e)
         {METHOD_ACCOUNT_RENAME, &Model::account_rename},
         {METHOD_ACCOUNT_RESTORE, &Model::account_restore},
         {METHOD_QUOTA_SET, &Model::quota_set},
+        {METHOD_INDEX_SET, &Model::index_set},
         {METHOD_CREDENTIALS_SET, &Model::credentials_set},
         {METHOD_ACCOUNT_DISABLE, &Model::account_disable},
         {METHOD_MAILBOX_CREATE, &Model::mailbox_create},

@@ -97,6 +97,7 @@ struct Account {
     uint64_t version = 1; /* of the credentials */
     uint64_t since = 0;   /* the version from which on sessions are good */
     bool disabled = false;
+    bool index_off = false;
     std::map<std::string, MailboxRef> tree; /* by full name; null: \NoSelect */
     std::map<uint64_t, MailboxRef> by_id;   /* that were seen, deleted ones too */
     std::set<std::string> subscribed;
@@ -239,6 +240,7 @@ class Model
     Outcome account_restore(const Entry &e);
     Outcome account_rename(const Entry &e);
     Outcome quota_set(const Entry &e);
+    Outcome index_set(const Entry &e);
     Outcome credentials_set(const Entry &e);
     Outcome account_disable(const Entry &e);
     Outcome mailbox_create(const Entry &e);

@@ -184,6 +184,19 @@ Outcome Model::quota_set(const Entry &e)
     return o;
 }
 
+Outcome Model::index_set(const Entry &e)
+{
+    auto req = unpack<Pb__OpIndexSet>(e.op);
+    Outcome o;
+    AccountRef a = find(e, req->account);
+    o.status = a == nullptr ? ERR_NOTFOUND : OK;
+    if (o.status == OK && !e.dry) {
+        a->index_off = req->off != 0;
+        o.changed = true;
+    }
+    return o;
+}
+
 Outcome Model::credentials_set(const Entry &e)
 {
     auto req = unpack<Pb__OpCredentialsSet>(e.op);

@@ -434,6 +434,10 @@ inline std::vector<Entry> shard_entries()
     Pb__OpQuotaSet quota = PB__OP_QUOTA_SET__INIT;
     quota.account = kAlice;
     e.push_back({METHOD_QUOTA_SET, pack(quota), kAlice, ""});
+    Pb__OpIndexSet index = PB__OP_INDEX_SET__INIT;
+    index.account = kAlice;
+    index.off = true;
+    e.push_back({METHOD_INDEX_SET, pack(index), kAlice, ""});
 
     Pb__OpStageBegin begin = PB__OP_STAGE_BEGIN__INIT;
     begin.account = kAlice;

@@ -45,6 +45,7 @@ struct node_info facts_of(Shard *s)
         i->here = shard.v == static_cast<Shard *>(ctx)->shard.v;
         memcpy(i->prefix, static_cast<Shard *>(ctx)->prefix, 5);
     };
+    info.index = [](void *, struct node_index_info *i) { *i = {PB__INDEX_STATE__INDEX_OPENING, true}; };
     info.leader = [](void *, struct shard_id) { return node_id{9}; };
     info.group = [](void *, struct shard_id, struct node_group_info *g) {
         *g = {};
@@ -237,6 +238,8 @@ class MethodFailure : public ::testing::Test
         add(METHOD_TLS_COUNTS, ask(&directory, METHOD_TLS_COUNTS, Pb__ReadTlsCounts(PB__READ_TLS_COUNTS__INIT)));
         add(METHOD_SHARD, ask(&s, METHOD_SHARD, Pb__ReadShard(PB__READ_SHARD__INIT)));
         add(METHOD_STATUS, ask(&s, METHOD_STATUS, Pb__ReadStatus(PB__READ_STATUS__INIT)));
+        add(METHOD_INDEX_STATUS, ask(&s, METHOD_INDEX_STATUS, Pb__ReadIndexStatus(PB__READ_INDEX_STATUS__INIT)));
+        add(METHOD_INDEX_BUILD, ask(&s, METHOD_INDEX_BUILD, Pb__ReadIndexBuild(PB__READ_INDEX_BUILD__INIT)));
         Pb__ReadBackupLog log = PB__READ_BACKUP_LOG__INIT;
         log.index = kLogFirst;
         log.term_before = 3;
@@ -448,7 +451,8 @@ TEST_F(MethodFailure, a_failed_read_comes_back_as_its_error)
         s.use_cache = cached;
         for (const Case &c : cases()) {
             uint64_t fired = fail_each(c, false);
-            EXPECT_TRUE(fired > 0 || c.method == METHOD_SHARD || c.method == METHOD_SESSION_LIST)
+            EXPECT_TRUE(fired > 0 || c.method == METHOD_SHARD || c.method == METHOD_SESSION_LIST ||
+                        c.method == METHOD_INDEX_BUILD)
                 << "method " << c.method << " read nothing";
         }
     }
