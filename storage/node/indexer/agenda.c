@@ -63,11 +63,11 @@ static void entry_merge(struct agenda *a, struct entry *x, const struct job *job
     if (job->rank == JOB_CHANGED) {
         x->committed_ms = now_ms + AGENDA_COMMIT_MS;
     }
-    if (job->asked) {
-        a->asked += !to->asked;
-        to->goal = to->asked ? u64_min(to->goal, job->goal) : job->goal;
-        to->asked = true;
+    if (job_is_urgent(job)) {
+        to->goal = job_is_urgent(to) ? u64_min(to->goal, job->goal) : job->goal;
     }
+    a->asked += job->asked && !to->asked;
+    to->asked = to->asked || job->asked;
     to->check = to->check || job->check;
     to->drop = to->drop || job->drop;
     if (to->from == 0 || (job->from != 0 && job->from < to->from)) {

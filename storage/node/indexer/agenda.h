@@ -37,8 +37,13 @@ struct job {
     /* Of a walk: the next account. Of an account: the email from which its segments are still to be checked; 0: none
      * are. */
     uint64_t from;
-    uint64_t goal; /* of an asked account: emails below this number are to be indexed; 0: not known yet */
+    uint64_t goal; /* of an urgent account: emails below this number are waited for; 0: not known yet */
 };
+
+static inline bool job_is_urgent(const struct job *job)
+{
+    return job->rank <= JOB_ASKED;
+}
 
 struct agenda {
     pthread_mutex_t lock;

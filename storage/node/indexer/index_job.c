@@ -70,8 +70,8 @@ static enum err account_check(const struct index_round *r, const struct store *s
     return OK;
 }
 
-/* Whether mail waits that was there when the operator asked. What has come since is not waited for: on a busy account
- * there would be no end. */
+/* Whether mail waits that was there when the job became urgent. What has come since is not waited for: on a busy
+ * account there would be no end. */
 static enum err goal_open(const struct index_round *r, const struct store *s, struct job *job, uint64_t next_email,
                           bool *out)
 {
@@ -87,16 +87,16 @@ static enum err goal_open(const struct index_round *r, const struct store *s, st
 static enum err account_index(const struct index_round *r, const struct store *s, struct job *job, uint64_t next_email,
                               struct index_write *out)
 {
-    bool all = false;
-    if (job->asked) {
-        TRY(goal_open(r, s, job, next_email, &all));
+    bool awaited = false;
+    if (job_is_urgent(job)) {
+        TRY(goal_open(r, s, job, next_email, &awaited));
     }
     const struct text_limits limits = {.account_emails_min = TEXT_ACCOUNT_EMAILS_MIN,
-                                       .batch_emails_min = all ? 1 : TEXT_BATCH_EMAILS_MIN,
+                                       .batch_emails_min = job->asked && awaited ? 1 : TEXT_BATCH_EMAILS_MIN,
                                        .clock = r->host->clock,
                                        .end_ms = r->end_ms};
     TRY(text_index_step(r->index, s, job->account, &limits, &out->change));
-    if (job->asked && !all && out->change != NULL && text_change_info(out->change).emails_read > 0) {
+    if (job_is_urgent(job) && !awaited && out->change != NULL && text_change_info(out->change).emails_read > 0) {
         job->asked = false;
         job->rank = JOB_BACKLOG;
     }

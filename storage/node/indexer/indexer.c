@@ -200,7 +200,7 @@ static void job_end(struct indexer *x, struct job *job, enum err e, bool more)
 /* *io_job is the first job, and then the one whose write is left. */
 static void round_read(struct indexer *x, struct index_round *r, struct job *io_job, struct index_write *out)
 {
-    bool alone = io_job->rank <= JOB_ASKED; /* who waits has seen mail that an older snapshot may lack */
+    bool alone = job_is_urgent(io_job); /* who waits has seen mail that an older snapshot may lack */
     do {
         bool more = false;
         enum err e = index_job_step(r, io_job, out, &more);
@@ -231,7 +231,7 @@ static void round_write(struct indexer *x, struct job *job, struct index_write *
 
 static void round_run(struct indexer *x, struct job *job, uint64_t now)
 {
-    bool urgent = job->rank <= JOB_ASKED;
+    bool urgent = job_is_urgent(job);
     struct index_write w = {.what = INDEX_WRITE_NOTHING};
     struct index_round r = {.host = &x->host,
                             .agenda = &x->agenda,

@@ -212,6 +212,17 @@ TEST_F(Indexer, an_operator_does_not_wait_for_mail_that_keeps_coming)
     EXPECT_GE(indexed(), kEmails);
 }
 
+TEST_F(Indexer, one_search_does_not_buy_full_speed_for_mail_that_keeps_coming)
+{
+    facts.load.entries = UINT64_C(1) << 40;
+    searched(kEmails);
+    for (int turns = 0; indexer_turn(x) == 0; turns++) {
+        ASSERT_LT(turns, 20);
+        mail(kBig, TEXT_BATCH_EMAILS_MIN);
+    }
+    EXPECT_GE(indexed(), kEmails);
+}
+
 TEST_F(Indexer, a_thousand_changed_accounts_cost_one_snapshot)
 {
     after(0);
