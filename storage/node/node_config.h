@@ -13,7 +13,7 @@ extern "C" {
 struct rpc_tls; /* proto/rpc/tls.h */
 
 struct node_config {
-    const char *data_dir;        /* made when missing, mode 0700; holds node.id, volume.mdb, ctl.sock */
+    const char *data_dir;        /* made when missing, mode 0700; holds node.id, volume.mdb, text.mdb, ctl.sock */
     uint32_t shards;             /* at first start; later starts use what the directory shard says */
     const char *const *rpc_urls; /* besides ipc://<data_dir>/ctl.sock, which is always there */
     size_t n_rpc_urls;
@@ -27,6 +27,7 @@ struct node_config {
     uint64_t history_bytes;         /* and how much of them in each shard */
     uint64_t copy_bytes_per_s;      /* sent of copies of replicas, all together; 0 = no bound */
     uint64_t sole_log_bytes;        /* of a shard whose only server this is: how much of the log stays; default 4 MiB */
+    bool text_index;                /* the node keeps a full-text index, in <data_dir>/text.mdb */
     uint32_t flush_delay_ms;
     uint64_t dedupe_ms;           /* 15 minutes */
     uint32_t lease_drift_percent; /* of reads, 0 = no leases (replication/raft/lease.h) */
