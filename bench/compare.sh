@@ -1,47 +1,77 @@
 #!/usr/bin/env bash
 # Runs one load after the other against Pillarbox, Dovecot and Postfix on this machine and prints how they compare.
 #
-#   ./bench/compare.sh [--quick] [--seconds N] [--only ROW]... [--tuned] [--flush-delay-ms N] [--bin FILE] [--data DIR]
-#                      [--port-base N] [--json FILE] [--list]
+#   ./bench/compare.sh [--quick] [--seconds N] [--rounds N] [--only ROW]... [--before FILE] [--without SERVER]... [--tuned]
+#                      [--mail NAME=DIR]... [--texts N] [--keep DIR] [--flush-delay-ms N] [--bin FILE] [--data DIR] [--port-base N]
+#                      [--json FILE] [--list]
 #
 #   --quick            small mailboxes and 2 seconds each: shows that it works, not how fast
 #   --seconds N        length of each measurement (5)
-#   --only ROW         only this row of the table (repeat for more); --list prints their names
+#   --rounds N         measures each row N times, the servers in turn, and prints the medians (1)
+#   --only ROW         only this row of the table, or those of a pattern like 'text_*' (repeat for more); --list prints their names
+#   --before FILE      also this older Pillarbox, as the server `before`
+#   --without SERVER   leaves a server out (repeat for more)
+#   --mail NAME=DIR    one more kind of mail for the row `disk`, a folder of .eml files; the kind `real` has a bar
+#   --texts N          messages that the rows text_* and body_* search (100000)
+#   --keep DIR         keeps those messages and Dovecot's stores of them for the next run; Xapian needs over half an hour for them
 #   --tuned            also Dovecot with login processes that serve many connections (service_count = 0)
 #   --flush-delay-ms N Pillarbox sleeps N ms in each flush (one in a commit), to stand for an ordinary disk
 #   --bin FILE         another Pillarbox than build/release/program/pillarbox
 #   --data DIR         where all mail and sockets lie; removed at the end (a new folder below ${TMPDIR:-/tmp})
-#   --port-base N      loopback ports N to N+499 (14000)
+#   --port-base N      loopback ports N to N+899 (14000)
 #   --json FILE        keeps every result, one JSON object a line
 #
 # Needs root: Dovecot and Postfix (installed from Debian when missing, never started by their packages) change users.
 set -euo pipefail
+shopt -s inherit_errexit
 
 root=$(cd "$(dirname "$0")/.." && pwd)
 here=$root/bench
 seconds=5
+rounds=1
 tuned=false
 flush_delay=0
 bin=$root/build/release/program/pillarbox
+before_bin=
 data=
+keep=
 base=14000
 json=
 only=()
+without=()
+corpora=()
+corpus_divisor=1
 domain=example.test
 many=10000 # messages of the mailboxes for FETCH and SEARCH, and of the one for SELECT
 huge=100000
+texts=100000
 idle=400 # connections of the row `idle`
 
-usage() { sed -n '2,19s/^# \{0,1\}//p' "$0"; exit "$1"; }
+usage() { sed -n '2,/^set /s/^# \{0,1\}//p' "$0"; exit "$1"; }
 say() { printf '==> %s\n' "$*" >&2; }
 fail() { printf 'compare: %s\n' "$*" >&2; exit 1; }
 
 . "$here/support/rows.sh"
+. "$here/support/disk.sh"
+
+wanted() {
+  local pattern
+  [ ${#only[@]} -gt 0 ] || return 0
+  # shellcheck disable=SC2053
+  for pattern in "${only[@]}"; do [[ $1 != $pattern ]] || return 0; done
+  return 1
+}
 
 while [ $# -gt 0 ]; do
   case "$1" in
-    --quick) seconds=2; many=1000; huge=4000; idle=40; shift ;;
+    --quick) seconds=2; many=1000; huge=4000; idle=40; texts=1000; corpus_divisor=10; shift ;;
     --seconds) seconds=${2:?--seconds needs a number}; shift 2 ;;
+    --rounds) rounds=${2:?--rounds needs a number}; shift 2 ;;
+    --before) before_bin=${2:?--before needs a file}; shift 2 ;;
+    --without) without+=("${2:?--without needs a server}"); shift 2 ;;
+    --mail) corpus_add "${2:?--mail needs NAME=DIR}"; shift 2 ;;
+    --texts) texts=${2:?--texts needs a number}; shift 2 ;;
+    --keep) keep=${2:?--keep needs a folder}; shift 2 ;;
     --only) only+=("${2:?--only needs a row}"); shift 2 ;;
     --tuned) tuned=true; shift ;;
     --flush-delay-ms) flush_delay=${2:?--flush-delay-ms needs a number}; shift 2 ;;
@@ -54,11 +84,19 @@ while [ $# -gt 0 ]; do
     *) echo "compare: unknown argument '$1'" >&2; usage 2 >&2 ;;
   esac
 done
-case "$seconds$flush_delay$base" in *[!0-9]*) fail "--seconds, --flush-delay-ms and --port-base take numbers" ;; esac
-[ "$(id -u)" = 0 ] || fail "needs root (Dovecot and Postfix change users)"
+case "$seconds$rounds$texts$flush_delay$base" in
+  *[!0-9]*) fail "--seconds, --rounds, --texts, --flush-delay-ms and --port-base take numbers" ;;
+esac
+[ "$rounds" -gt 0 ] && [ "$texts" -ge 100 ] || fail "there must be one round and 100 texts at least"
 for r in "${only[@]}"; do
-  rows_names | grep -qx -- "$r" || fail "no row '$r'; --list prints them"
+  compgen -W "$(rows_names)" -X "!$r" >/dev/null || fail "no row '$r'; --list prints them"
 done
+for s in "${without[@]}"; do
+  [[ " $(rows | cut -d'|' -f4 | xargs) " == *" $s "* ]] || fail "no server '$s' can be left out; bench/README.md lists the servers"
+done
+if [ -z "$before_bin" ]; then without+=(before); elif [ ! -x "$before_bin" ]; then fail "$before_bin is no program"; fi
+[ "$tuned" = true ] || without+=(dovecot_tuned)
+[ "$(id -u)" = 0 ] || fail "needs root (Dovecot and Postfix change users)"
 
 load=$root/build/release/bench/pb_bench_load
 if [ ! -x "$load" ] || [ ! -x "${load%_load}_sink" ] || [ ! -x "$bin" ]; then
@@ -70,31 +108,38 @@ fi
 if [ -z "$data" ]; then data=$(mktemp -d "${TMPDIR:-/tmp}/pillarbox-bench.XXXXXX"); else mkdir -p "$data"; fi
 data=$(cd "$data" && pwd)
 chmod 755 "$data"
-results=$data/results.jsonl
+mkdir -p "${keep:=$data}/search-$texts"
+kept=$(cd "$keep/search-$texts" && pwd)
+results=${json:-$data/results.jsonl}
 : >"$results"
 
 . "$here/support/servers.sh"
 trap servers_stop EXIT
 trap 'exit 130' INT TERM
 
-wanted() {
-  local r
-  [ ${#only[@]} -gt 0 ] || return 0
-  for r in "${only[@]}"; do [ "$r" != "$1" ] || return 0; done
-  return 1
-}
-
-# One measurement; a failure is a row without a figure, not the end of the comparison.
-measure() {
-  local server=$1 row=$2 out
-  shift 2
-  if out=$("$load" "$@" --server "$server" --cgroup "$(cgroup_of "$server")" 2>"$data/load.err"); then
-    printf '{"row": "%s", %s\n' "$row" "${out#\{}" | tee -a "$results" >&2
+# attempt COMMAND...: the members of the JSON object that it prints. A failure is a row without a figure, not the end of the comparison.
+attempt() {
+  local out
+  if out=$("$@" 2>"$data/load.err"); then
+    sed 's/^{//; s/}$//; s/"server": "[a-z_]*", //' <<<"$out"
   else
-    say "$row on $server failed: $(head -c 400 "$data/load.err")"
-    printf '{"row": "%s", "server": "%s", "failed": true}\n' "$row" "$server" >>"$results"
+    say "failed: $(tail -c 400 "$data/load.err")"
+    echo '"failed": true'
   fi
 }
+
+# measure_load SERVER ROUND. Only the first round warms up. What a load leaves for the text index is done before the next one begins.
+measure_load() {
+  local server=$1 work arguments used
+  read -ra work <<<"$(row_work_at "$server")"
+  read -ra arguments <<<"$row_args"
+  attempt "$load" "${work[@]}" --domain "$domain" --seconds "$seconds" --warm $(($2 == 1)) "${arguments[@]}" \
+    --cgroup "$(cgroup_of "$server")"
+  used=$(cpu_us_of "$server")
+  if [[ $row_work =~ ^(lmtp|smtp|append)$ ]] && index_build "$server"; then echo ", \"index_cpu_us\": $(($(cpu_us_of "$server") - used))"; fi
+}
+
+measure_text() { attempt search measure "$(imap "$1")" "$text_user" "$kept/words.json" "$name" "$seconds" "$(cgroup_of "$1")"; }
 
 fill() {
   local server=$1
@@ -106,20 +151,50 @@ fill() {
 declare -A filled
 . "$here/support/fill.sh"
 
-servers_start
+# once KEY COMMAND...
+once() { [ -n "${filled[$1]:-}" ] || { filled[$1]=1; "${@:2}"; }; }
+
+# prepare SERVER: all that the row needs of it.
+prepare() {
+  local server=$1 set
+  if [ "$server" = postfix ]; then once postfix postfix_start postfix; return; fi
+  server_up "$server"
+  case "$server $row_work" in
+    "dovecot smtp") once dovecot.postfix postfix_start dovecot ;;
+    *" submit") once "$server.unsigned" unsigned_users ctl "$server" ;;
+  esac
+  for set in $row_sets; do once "$server.$set" "fill_$set" "$server"; done
+  index_build "$server" || true
+}
+
+# measure_row SERVER...: in every second round they take their turns backwards.
+measure_row() {
+  local round i server members
+  for server in "$@"; do prepare "$server"; done
+  for round in $(seq "$rounds"); do
+    for i in $(seq $#); do
+      server=${*:round % 2 ? i : $# + 1 - i:1}
+      # Dovecot takes seconds for each search without an index.
+      [[ $round -gt 1 && "$row_work $server" == "text dovecot" ]] && continue
+      if [ "$row_work" = text ]; then members=$(measure_text "$server"); else members=$(measure_load "$server" "$round"); fi
+      printf '{"row": "%s", "server": "%s", %s}\n' "$name" "$server" "${members//$'\n'/}" | tee -a "$results" >&2
+    done
+  done
+}
+
+find_cgroups
+sink_start
 for name in $(rows_names); do
   wanted "$name" || continue
   row_of "$name"
-  for server in $(servers_of "$row_servers"); do
-    for set in $row_sets; do
-      if [ -z "${filled[$server.$set]:-}" ]; then "fill_$set" "$server"; filled[$server.$set]=1; fi
-    done
-  done
-  for server in $(servers_of "$row_servers"); do
-    # shellcheck disable=SC2046,SC2086
-    measure "$server" "$name" $(row_work_at "$server") --domain "$domain" --seconds "$seconds" $row_args
-  done
+  # shellcheck disable=SC2086
+  mapfile -t taking_part < <(servers_of pillarbox before $row_servers)
+  if [ "$row_work" = disk ]; then
+    corpora_generate
+    disk_rows "${taking_part[@]}"
+  else
+    measure_row "${taking_part[@]}"
+  fi
 done
 
-[ -z "$json" ] || cp "$results" "$json"
 python3 "$here/support/table.py" "$results"

@@ -22,8 +22,6 @@ base=14000
 domain=example.test
 flush_delay=0
 copy_rate=64 # MiB a second
-tuned=false
-only=()
 parts=()
 
 say() { printf '==> %s\n' "$*" >&2; }

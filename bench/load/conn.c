@@ -133,6 +133,14 @@ static const char *auth_plain(const struct conn *c, char *room, size_t cap)
     return room;
 }
 
+/* Connections of one user take different messages in turn, so that each STORE changes a flag. */
+static uint64_t store_sequence(const struct conn *c)
+{
+    const struct options *o = c->run->o;
+    uint64_t sharing = (o->connections + o->users - 1) / o->users;
+    return (c->ops / 2 * sharing + c->index / o->users) % o->messages + 1;
+}
+
 static const char *value_of(const struct conn *c, char which, char *room, size_t cap)
 {
     const struct options *o = c->run->o;
@@ -168,7 +176,7 @@ static const char *value_of(const struct conn *c, char which, char *room, size_t
         number = c->repetition;
         break;
     case 'q':
-        number = c->ops / 2 % o->messages + 1;
+        number = store_sequence(c);
         break;
     case 'l':
         number = c->mail.size_bytes;

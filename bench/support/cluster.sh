@@ -11,15 +11,19 @@ missed=0
 
 dev() { PILLARBOX_DEV_DIR=$data/$running PB_BIN=$bin PB_LOG_LEVEL=warn timeout --foreground 400 "$dev" "$@"; }
 
+cluster_start() { # cluster_start NAME ARGUMENT...
+  running=$1
+  dev start --nodes 3 --frontends 1 --insecure-auth --net "$net" --port-base "$port_base" "${settings[@]}" "${@:2}" >"$data/$1.start" 2>&1 ||
+    fail "the cluster does not start: $(tail -n 3 "$data/$1.start")"
+}
+
 # cluster_up NAME ARGUMENT...: one cluster at a time; the last one stays when it has this name.
 cluster_up() {
   local name=$1
   shift
   [ "$running" != "$name" ] || { settle 120; spread; return; }
   cluster_down
-  running=$name
-  dev start --nodes 3 --frontends 1 --insecure-auth --net "$net" --port-base "$port_base" "${settings[@]}" "$@" >"$data/$name.start" 2>&1 ||
-    fail "the cluster does not start: $(tail -n 3 "$data/$name.start")"
+  cluster_start "$name" "$@"
   spread
 }
 cluster_down() {
@@ -31,11 +35,20 @@ cluster_down() {
   running=
 }
 
+# as_before COMMAND...: runs it for a second cluster, of the older program.
+as_before() {
+  local running=before_cluster bin=$before_bin port_base=$((port_base + 3000)) lmtp=$((lmtp + 3000))
+  "$@"
+}
+
+cluster_index_build() { ! has_index "$bin" || dev ctl -- index build --wait || fail "the cluster cannot build its text index"; }
+
 all_stop() {
   trap - EXIT
   trap '' INT TERM
   if [ -n "$loading" ]; then kill -TERM "$loading" 2>/dev/null || true; fi
   cluster_down
+  as_before cluster_down
   servers_stop
 }
 
@@ -64,6 +77,8 @@ run() { "$load" "$@" --server cluster --domain "$domain"; }
 deliver() { run lmtp --port "$lmtp" --users $written --warm 0 "$@"; }
 field() { sed -n "s/.*\"$2\": \([0-9.]*\).*/\1/p" <<<"$1"; } # field JSON KEY
 calc() { awk "BEGIN { printf \"%.${2:-2}f\", $1 }"; }        # calc EXPRESSION [DIGITS]
+# median NAME KEY: of the results in $data/NAME.rounds
+median() { field "$(cat "$data/$1.rounds")" "$2" | sort -n | awk '{ v[NR] = $1 } END { print (v[int((NR + 1) / 2)] + v[int(NR / 2) + 1]) / 2 }'; }
 now_ms() { echo $(($(date +%s%N) / 1000000)); }
 
 # --- processes: name, then microseconds of CPU since their start ---
@@ -81,6 +96,8 @@ cpu_since() {
     BEGIN { n = split(before, w); for (i = 1; i < n; i += 2) was[w[i]] = w[i + 1] }
     { printf("%s%s %." digits "f", (NR > 1 ? ", " : ""), $1, ($2 - was[$1]) / by) }'
 }
+# cpu_sum_since BEFORE DIVISOR: of all processes together
+cpu_sum_since() { cpu_since "$1" "$2" 2 | tr , '\n' | awk '{ sum += $2 } END { printf "%.0f", sum }'; }
 
 # --- results ---
 

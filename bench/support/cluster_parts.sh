@@ -2,42 +2,107 @@
 
 normal() { cluster_up normal --users $users; }
 
-one_up() {
-  [ ${#started[@]} -eq 0 ] || return 0
-  pillarbox_start
-  started=("$!")
-  wait_port "$(port_of pillarbox 143)" pillarbox
-  pillarbox_users
-}
 one_down() {
-  kill -TERM "${started[0]}"
-  wait "${started[0]}" || true
-  started=()
+  server_down pillarbox
   rm -rf "$data/pillarbox"
 }
-one_deliver() { "$load" lmtp --port "$(port_of pillarbox 424)" --users $written --warm 0 --server one --domain "$domain" "$@"; }
 
 rate_line() { # rate_line LABEL JSON
   report "$1: $(field "$2" ops_per_s)/s, p50 $(field "$2" p50_ms) ms, p99 $(field "$2" p99_ms) ms"
 }
 
+# writes_one SERVER ARGUMENT...: a load of the single node.
+writes_one() {
+  "$load" lmtp --port "$(port_of "$1" 424)" --users $written --warm 0 --server "$1" --domain "$domain" "${@:2}"
+  index_build "$1" || true
+}
+
+# writes_three ARGUMENT...: a load of the cluster, with the CPU time a delivery of all its processes: during the load, and until all is
+# in the text index.
+writes_three() {
+  local before result ops during
+  before=$(cpu_us | tr '\n' ' ')
+  result=$(deliver "$@") || fail "a delivery to the cluster failed"
+  ops=$(field "$result" ops)
+  during=$(cpu_sum_since "$before" "$ops")
+  say "$running: $(field "$result" ops_per_s)/s; CPU us a delivery: $(cpu_since "$before" "$ops" 0)"
+  cluster_index_build
+  echo "$result \"cpu_us\": $during, \"indexed_cpu_us\": $(cpu_sum_since "$before" "$ops")"
+}
+
+writes_line() { # writes_line LABEL NAME
+  local line
+  line="$1: $(median "$2" ops_per_s)/s, p50 $(median "$2" p50_ms) ms, p99 $(median "$2" p99_ms) ms"
+  if [[ $2 == three* ]]; then line+="; CPU us a delivery $(median "$2" cpu_us), $(median "$2" indexed_cpu_us) with all of its text index"; fi
+  report "$line"
+}
+
+writes_with() { # writes_with CONNECTIONS
+  local n=$1 round arguments
+  rm -f "$data"/*.rounds
+  for round in $(seq "${rounds:-3}"); do
+    arguments=(--connections "$n" --seconds "$seconds" --seed "$round$n")
+    writes_one pillarbox "${arguments[@]}" >>"$data/one.rounds"
+    writes_three "${arguments[@]}" >>"$data/three.rounds"
+    if [ -n "$before_bin" ]; then as_before writes_three "${arguments[@]}" >>"$data/three_before.rounds"; fi
+    if [ -n "$before_bin" ]; then writes_one before "${arguments[@]}" >>"$data/one_before.rounds"; fi
+  done
+  writes_line "$n connections, one node" one
+  writes_line "$n connections, three nodes" three
+  bar "$n connections, rate against one node" "$(calc "$(median three ops_per_s) / $(median one ops_per_s)")" '>=' 0.35 ''
+  [ -n "$before_bin" ] || return 0
+  writes_line "$n connections, one node before" one_before
+  writes_line "$n connections, three nodes before" three_before
+  bar "$n connections, CPU a delivery against before" "$(median three cpu_us)" '<' "$(median three_before cpu_us)" ' us'
+}
+
 part_writes() {
   part=writes
-  local n one many before
+  local first=(--connections 8 --ops "$written" --seed 7) # so that no measurement makes mailboxes
   normal
-  one_up
-  one_deliver --connections 8 --ops $written --seed 7 >/dev/null
-  deliver --connections 8 --ops $written --seed 7 >/dev/null
-  for n in 16 128; do
-    one=$(one_deliver --connections $n --seconds "$seconds" --seed "1$n")
-    rate_line "$n connections, one node" "$one"
-    before=$(cpu_us | tr '\n' ' ')
-    many=$(deliver --connections $n --seconds "$seconds" --seed "2$n")
-    rate_line "$n connections, three nodes" "$many"
-    report "CPU us a delivery: $(cpu_since "$before" "$(field "$many" ops)" 0)"
-    bar "$n connections, rate against one node" "$(calc "$(field "$many" ops_per_s) / $(field "$one" ops_per_s)")" '>=' 0.35 ''
-  done
+  server_up pillarbox
+  writes_one pillarbox "${first[@]}" >/dev/null
+  deliver "${first[@]}" >/dev/null
+  if [ -n "$before_bin" ]; then
+    as_before cluster_start before_cluster --users $users
+    as_before spread
+    server_up before
+    writes_one before "${first[@]}" >/dev/null
+    as_before deliver "${first[@]}" >/dev/null
+  fi
+  writes_with 16
+  writes_with 128
   one_down
+  if [ -n "$before_bin" ]; then as_before cluster_down; server_down before; fi
+}
+
+# disk_of_three CORPUS: as disk_of_pillarbox, for a new cluster.
+disk_of_three() {
+  local empty sent full
+  cluster_down
+  cluster_start disk --users 1
+  dev stop >/dev/null 2>&1
+  empty=$(disk nodes "$data/disk"/node-*/data)
+  cluster_start disk
+  sent=$(disk deliver "$lmtp" "u0001@$domain" "${1#*=}")
+  settle 60
+  cluster_index_build
+  dev stop >/dev/null 2>&1
+  full=$(disk nodes "$data/disk"/node-*/data)
+  disk_result "$1" three_nodes "\"sent\": $sent, \"empty\": $empty, \"full\": $full"
+  cluster_down
+  rm -rf "$data/disk"
+}
+
+part_disk() {
+  local corpus results=$data/disk.jsonl
+  corpora_generate
+  for corpus in "${corpora[@]}"; do
+    say "disk of ${corpus%%=*}"
+    disk_of_pillarbox pillarbox "$corpus"
+    disk_of_three "$corpus"
+  done
+  python3 "$here/support/table.py" "$results"
 }
 
 part_relay() {
@@ -46,8 +111,8 @@ part_relay() {
   for setting in "${to_sink[@]}"; do options+=(--set "$setting"); done
   [ -n "$sink" ] || sink_start
   cluster_up relay "${options[@]}"
-  one_up
-  unsigned_users "$bin" ctl --data "$data/pillarbox"
+  server_up pillarbox
+  unsigned_users ctl pillarbox
   unsigned_users dev ctl --
   submit() { "$load" submit --port "$1" --connections $n --users $n --domain "$unsigned" --delivered-port "$sink_port" "${@:2}"; }
   for n in 16 128; do
@@ -121,6 +186,7 @@ share() { sort -n | awk -v p="$1" '{ v[NR] = $1 } END { i = int((NR * p + 999) /
 
 part_failover() {
   part=failover
+  local rounds=${rounds:-12}
   local i line longest=() failed=0
   normal
   for ((i = 1; i <= rounds; i++)); do

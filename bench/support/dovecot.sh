@@ -1,5 +1,5 @@
 # Dovecot with its defaults, but for what bench/README.md lists: own folder and ports, users from a file, plain passwords,
-# limits that would refuse the load.
+# limits that would refuse the load. The home of u0403, whose mail the text rows search, lies in $kept.
 
 dovecot_start() {
   local name=$1 d=$data/$1 more=
@@ -8,6 +8,21 @@ dovecot_start() {
   chmod 755 "$d"
   case "$name" in
     dovecot_fsync) more='mail_fsync = always' ;;
+    dovecot_zstd) more='mail_plugins = zlib
+plugin {
+  zlib_save = zstd
+  zlib_save_level = 3
+}' ;;
+    dovecot_xapian) more='mail_plugins = fts fts_xapian
+plugin {
+  fts = xapian
+  fts_xapian = partial=3 full=20
+  fts_autoindex = yes
+  fts_enforced = yes
+}
+service indexer-worker {
+  vsz_limit = 0
+}' ;;
     dovecot_tuned) more='service imap-login {
   service_count = 0
   process_min_avail = 2
@@ -17,8 +32,9 @@ service pop3-login {
   process_min_avail = 2
 }' ;;
   esac
-  awk -v d="$d" -v domain="$domain" 'BEGIN {
-    for (i = 1; i <= 420; i++) printf "u%04d@%s:{PLAIN}pw:65534:65534::%s/mail/u%04d::\n", i, domain, d, i }' >"$d/users"
+  awk -v d="$d" -v domain="$domain" -v kept="$kept/$name" 'BEGIN {
+    for (i = 1; i <= 500; i++) printf "u%04d@%s:{PLAIN}pw:65534:65534::%s::\n", i, domain, i == 403 ? kept : sprintf("%s/mail/u%04d", d, i)
+  }' >"$d/users"
   cat >"$d/dovecot.conf" <<EOT
 base_dir = $d/run
 state_dir = $d/run

@@ -7,7 +7,7 @@ imap() { port_of "$1" 143; }
 fill_users() {
   say "$1: users"
   fill "$1" lmtp --port "$(port_of "$1" 424)" --users 200 --connections 8 --ops 200 --seed 7
-  if [ "$1" = pillarbox ]; then
+  if [ "$(family_of "$1")" = pillarbox ]; then
     fill "$1" login --port "$(imap "$1")" --users 200 --connections 200 --ops-each 1
   fi
 }
@@ -32,8 +32,58 @@ fill_bodies() {
 
 # u0401: Big, ten times the INBOX.
 fill_huge() {
-  if [ -z "${filled[$1.many]:-}" ]; then fill_many "$1"; filled[$1.many]=1; fi
+  once "$1.many" fill_many "$1"
   say "$1: a mailbox of $huge messages"
   fill "$1" create --port "$(imap "$1")" --user-first 401 --mailbox Big --ops 1
   fill "$1" copy --port "$(imap "$1")" --user-first 401 --mailbox Big --ops $((huge / many))
+}
+
+# u0403: INBOX of $texts different notes. The notes, the words to search for and Dovecot's stores lie in $kept. Each gets its name
+# or a mark only when it is complete, so a run that was interrupted can be repeated.
+text_user=u0403@$domain
+
+search() { python3 "$here/support/search.py" "$@"; }
+
+notes_make() {
+  [ ! -e "$kept/words.json" ] || return 0
+  say "$texts notes, and words that stand in them"
+  "$here/corpus.py" plain "$texts" "$kept/corpus" --seed 2
+  search words "$kept/corpus" >"$kept/words.new"
+  mv "$kept/words.new" "$kept/words.json"
+}
+
+notes_append() {
+  say "$1: a mailbox of $texts notes"
+  search append "$(imap "$1")" "$text_user" "$kept/corpus"
+}
+
+notes_for_dovecot() {
+  [ ! -e "$kept/dovecot.filled" ] || return 0
+  rm -rf "$kept/dovecot"
+  install -d -o 65534 -g 65534 "$kept/dovecot"
+  server_up dovecot
+  notes_append dovecot
+  touch "$kept/dovecot.filled"
+}
+
+# The index is made in one go, from a copy of the plain store. doveadm goes on where it was interrupted.
+notes_for_xapian() {
+  local doveadm=(doveadm -c "$data/dovecot_xapian/dovecot.conf")
+  [ ! -e "$kept/dovecot_xapian.filled" ] || return 0
+  if [ ! -d "$kept/dovecot_xapian" ]; then
+    cp -aT "$kept/dovecot" "$kept/copy"
+    mv "$kept/copy" "$kept/dovecot_xapian"
+  fi
+  say "dovecot_xapian: the index, some 50 messages a second"
+  "${doveadm[@]}" -v index -u "$text_user" INBOX >&2
+  "${doveadm[@]}" fts optimize -u "$text_user"
+  touch "$kept/dovecot_xapian.filled"
+}
+
+fill_texts() {
+  notes_make
+  if [ "$(family_of "$1")" = pillarbox ]; then notes_append "$1"; return; fi
+  notes_for_dovecot
+  if [ "$1" = dovecot_xapian ]; then notes_for_xapian; fi
+  find "$kept/$1" -type f -exec cat {} + >/dev/null # into the page cache, where a store that was just filled is, too
 }

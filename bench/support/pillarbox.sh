@@ -4,25 +4,40 @@
 to_sink=(relay.enabled=true "relay.smarthost=127.0.0.1:$sink_port" relay.tls=off "dns.servers=127.0.0.1:$((base + 53))"
   limits.user_recipients_hour=100000000 limits.user_recipients_day=100000000)
 
+program_of() { if [ "$1" = before ]; then echo "$before_bin"; else echo "$bin"; fi; }
+ctl() { "$(program_of "$1")" ctl --data "$data/$1" "${@:2}"; } # ctl SERVER ARGUMENT...
+
+# pillarbox_start [SERVER]
 pillarbox_start() {
-  local d=$data/pillarbox
-  local setting key environment=() # an older program (--bin) would refuse these keys as options
+  local name=${1:-pillarbox}
+  local d=$data/$name
+  local setting key environment=() # an older program would refuse these keys as options
+  if [ "$name" = pillarbox_scan ]; then environment=(PILLARBOX_STORAGE_TEXT_INDEX=false); fi
   for setting in "${to_sink[@]}"; do
     key=${setting%%=*} key=${key//./_}
     environment+=("PILLARBOX_${key^^}=${setting#*=}")
   done
   mkdir -p "$d"
   local args=(--set "data_dir=$d" --set hostname=mail.$domain --set auth.insecure=true --set log_level=warn
-    --set "storage.flush_delay_ms=$flush_delay" --set "storage.copy_rate=${copy_rate:-64} MiB" --set "submission.listen=127.0.0.1:$(port_of pillarbox 587)" --set submissions.listen= --set pop3s.listen=
-    --set imaps.listen= --set "smtp.listen=127.0.0.1:$(port_of pillarbox 525)"
-    --set "lmtp.listen=127.0.0.1:$(port_of pillarbox 424)" --set "pop3.listen=127.0.0.1:$(port_of pillarbox 110)"
-    --set "imap.listen=127.0.0.1:$(port_of pillarbox 143)" --set "admin.listen=127.0.0.1:$(port_of pillarbox 80)")
-  in_cgroup pillarbox "$data/pillarbox.log" env "${environment[@]}" "$bin" all "${args[@]}"
+    --set "storage.flush_delay_ms=$flush_delay" --set "storage.copy_rate=${copy_rate:-64} MiB" --set "submission.listen=127.0.0.1:$(port_of "$name" 587)" --set submissions.listen= --set pop3s.listen=
+    --set imaps.listen= --set "smtp.listen=127.0.0.1:$(port_of "$name" 525)"
+    --set "lmtp.listen=127.0.0.1:$(port_of "$name" 424)" --set "pop3.listen=127.0.0.1:$(port_of "$name" 110)"
+    --set "imap.listen=127.0.0.1:$(port_of "$name" 143)" --set "admin.listen=127.0.0.1:$(port_of "$name" 80)")
+  in_cgroup "$name" "$d.log" env "${environment[@]}" "$(program_of "$name")" all "${args[@]}"
 }
 
+# pillarbox_users [SERVER]
 pillarbox_users() {
-  "$bin" ctl --data "$data/pillarbox" domain add "$domain"
-  printf 'pw\n' | "$bin" ctl --data "$data/pillarbox" user add-many "$domain" 420 >/dev/null
+  ctl "${1:-pillarbox}" domain add "$domain" >/dev/null
+  printf 'pw\n' | ctl "${1:-pillarbox}" user add-many "$domain" 420 >/dev/null
+}
+
+has_index() { [[ $("$1" ctl --help 2>&1) == *"index build"* ]]; } # has_index PROGRAM
+
+# index_build SERVER: waits until all of its mail is in its text index. False if it keeps none.
+index_build() {
+  [[ $1 == pillarbox || $1 == before ]] && has_index "$(program_of "$1")" || return 1
+  ctl "$1" index build --wait || fail "$1 cannot build its text index"
 }
 
 unsigned_users() { # unsigned_users CTL...: users whose mail is not signed, as Postfix's is not

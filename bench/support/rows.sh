@@ -1,39 +1,46 @@
 unsigned=unsigned.test # a domain without DKIM keys
 
 # The rows of the comparison: name | work | mailboxes that it needs | servers | arguments of the load program.
-# Servers: `all` are pillarbox and dovecot (and dovecot_tuned with --tuned); `sync` is dovecot_fsync as well, for what is
-# written; `relay` is Dovecot behind Postfix; `out` is Postfix alone.
+# Pillarbox and the older program of --before take part in every row, beside the servers that it names.
 rows() {
+  local all="dovecot dovecot_tuned" sync="dovecot dovecot_fsync" key words
   cat <<EOT
-lmtp_4k_1|lmtp|users|sync|--connections 1 --users 200
-lmtp_4k_16|lmtp|users|sync|--connections 16 --users 200
-lmtp_4k_128|lmtp|users|sync|--connections 128 --users 200
-lmtp_64k_1|lmtp|users|all|--connections 1 --users 200 --size 65536
-lmtp_64k_16|lmtp|users|all|--connections 16 --users 200 --size 65536
-lmtp_64k_128|lmtp|users|all|--connections 128 --users 200 --size 65536
-smtp_4k_16|smtp|users|relay|--connections 16 --users 16
-smtp_4k_128|smtp|users|relay|--connections 128 --users 16
-smtp_64k_16|smtp|users|relay|--connections 16 --users 16 --size 65536
-relay_4k_16|submit||out|--connections 16 --users 16 --domain $unsigned
-relay_4k_128|submit||out|--connections 128 --users 128 --domain $unsigned
-relay_signed|submit||out|--connections 16 --users 16
-append_4k_16|append|users|sync|--connections 16 --users 16
-fetch_flags|fetch_flags|many|all|--connections 4 --user-first 401 --messages $many
-fetch_envelope|fetch_envelope|many|all|--connections 4 --user-first 401 --messages $many
-fetch_headers|fetch_headers|many|all|--connections 4 --user-first 401 --messages $many
-fetch_structure|fetch_structure|many|all|--connections 4 --user-first 401 --messages $many
-fetch_list|fetch_list|many|all|--connections 4 --user-first 401 --messages $many
-fetch_body|fetch_body|bodies|all|--connections 4 --user-first 402 --messages 500
-store_1|store|small|sync|--connections 1 --user-first 301 --messages 100 --watchers 1
-store_16|store|small|sync|--connections 16 --user-first 301 --users 16 --messages 100 --watchers 16
-search_header|search_header|many|all|--connections 4 --user-first 401 --messages $many
-search_date|search_date|many|all|--connections 4 --user-first 401 --messages $many
-login|login|users|all|--connections 16 --users 200
-pop3|pop3|small|all|--connections 8 --user-first 301 --users 16 --messages 100
-pop3_poll|pop3_poll|small|all|--connections 8 --user-first 301 --users 16 --messages 100
-select|select|huge|all|--connections 8 --user-first 401 --mailbox Big
-idle|lmtp|users|all|--connections 1 --users 200 --interval-ms 25 --watchers $idle
+disk|disk||dovecot dovecot_zstd|
+lmtp_4k_1|lmtp|users|$sync|--connections 1 --users 200
+lmtp_4k_16|lmtp|users|$sync dovecot_zstd|--connections 16 --users 200
+lmtp_4k_128|lmtp|users|$sync|--connections 128 --users 200
+lmtp_64k_1|lmtp|users|$all|--connections 1 --users 200 --size 65536
+lmtp_64k_16|lmtp|users|$all dovecot_zstd|--connections 16 --users 200 --size 65536
+lmtp_64k_128|lmtp|users|$all|--connections 128 --users 200 --size 65536
+smtp_4k_16|smtp|users|dovecot|--connections 16 --users 16
+smtp_4k_128|smtp|users|dovecot|--connections 128 --users 16
+smtp_64k_16|smtp|users|dovecot|--connections 16 --users 16 --size 65536
+relay_4k_16|submit||postfix|--connections 16 --users 16 --domain $unsigned
+relay_4k_128|submit||postfix|--connections 128 --users 128 --domain $unsigned
+relay_signed|submit||postfix|--connections 16 --users 16
+append_4k_1|append|users|$sync|--connections 1 --users 1
+append_4k_16|append|users|$sync dovecot_zstd|--connections 16 --users 16
+fetch_flags|fetch_flags|many|$all|--connections 4 --user-first 401 --messages $many
+fetch_envelope|fetch_envelope|many|$all dovecot_zstd|--connections 4 --user-first 401 --messages $many
+fetch_headers|fetch_headers|many|$all dovecot_zstd|--connections 4 --user-first 401 --messages $many
+fetch_structure|fetch_structure|many|$all|--connections 4 --user-first 401 --messages $many
+fetch_list|fetch_list|many|$all|--connections 4 --user-first 401 --messages $many
+fetch_body|fetch_body|bodies|$all dovecot_zstd|--connections 4 --user-first 402 --messages 500
+store_1|store|small|$sync|--connections 1 --user-first 301 --messages 100 --watchers 1
+store_16|store|small|$sync|--connections 16 --user-first 301 --users 16 --messages 100 --watchers 16
+store_shared|store|small|$sync|--connections 4 --user-first 301 --messages 100 --watchers 2
+store_fetch|store_fetch|small|$sync|--connections 1 --user-first 301 --messages 100
+search_header|search_header|many|$all|--connections 4 --user-first 401 --messages $many
+search_date|search_date|many|$all|--connections 4 --user-first 401 --messages $many
+login|login|users|$all|--connections 16 --users 200
+pop3|pop3|small|$all|--connections 8 --user-first 301 --users 16 --messages 100
+pop3_poll|pop3_poll|small|$all|--connections 8 --user-first 301 --users 16 --messages 100
+select|select|huge|$all|--connections 8 --user-first 401 --mailbox Big
+idle|lmtp|users|$all|--connections 1 --users 200 --interval-ms 25 --watchers $idle
 EOT
+  for key in text body; do
+    for words in 1in10000 1in1000 1in100 common 2chars 1char; do echo "${key}_$words|text|texts|pillarbox_scan dovecot dovecot_xapian|"; done
+  done
 }
 
 rows_names() { rows | cut -d'|' -f1; }

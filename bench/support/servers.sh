@@ -1,9 +1,9 @@
 # Starts and stops the servers under test, each in a control group of its own, all below $data and on loopback only.
-# They are all up during a run, but only one is loaded at a time.
+# A server stays up once a row has needed it, but only one is loaded at a time.
 
-servers=(pillarbox dovecot dovecot_fsync postfix)
-if [ "$tuned" = true ]; then servers+=(dovecot_tuned); fi
-started=()
+servers=(pillarbox dovecot dovecot_fsync postfix dovecot_tuned before pillarbox_scan dovecot_zstd dovecot_xapian)
+declare -A pid_of=() # of the servers that server_up has started
+started=()           # other process ids
 sink_port=$((base + 26)) # where all mail for other domains goes
 sink=                    # its process id
 
@@ -17,13 +17,12 @@ port_of() {
 
 cgroup_of() { echo "$cgroups/pillarbox-bench-$$-$1"; }
 
+family_of() { case "$1" in dovecot*) echo dovecot ;; postfix) echo postfix ;; *) echo pillarbox ;; esac; }
+
+# servers_of SERVER...: those of them that take part in this run.
 servers_of() {
-  case "$1" in
-    sync) echo pillarbox dovecot dovecot_fsync ;;
-    out) echo pillarbox postfix ;;
-    relay) echo pillarbox dovecot ;;
-    *) if [ "$tuned" = true ]; then echo pillarbox dovecot dovecot_tuned; else echo pillarbox dovecot; fi ;;
-  esac
+  local s
+  for s in "$@"; do [[ " ${without[*]} " == *" $s "* ]] || echo "$s"; done
 }
 
 # Version 1 has a hierarchy for CPU time, version 2 one for everything.
@@ -65,29 +64,28 @@ sink_start() {
   wait_port "$sink_port" "the sink"
 }
 
-# Whether rows are wanted whose names begin like this.
-any_wanted() { [ ${#only[@]} -eq 0 ] || printf '%s\n' "${only[@]}" | grep -q "^$1"; }
+# server_up SERVER: starts a Pillarbox or a Dovecot unless it runs. A new store gets its users.
+server_up() {
+  local new=true
+  [ -z "${pid_of[$1]:-}" ] || return 0
+  [ ! -d "$data/$1" ] || new=false
+  "$(family_of "$1")_start" "$1"
+  pid_of[$1]=$!
+  wait_port "$(port_of "$1" 143)" "$1"
+  if $new && [ "$(family_of "$1")" = pillarbox ]; then pillarbox_users "$1"; fi
+}
 
-servers_start() {
-  local s
-  find_cgroups
-  sink_start
-  for s in "${servers[@]}"; do
-    [ "$s" != postfix ] || continue
-    say "start $s"
-    case "$s" in
-      pillarbox) pillarbox_start ;;
-      *) dovecot_start "$s" ;;
-    esac
-    started+=("$!")
-    wait_port "$(port_of "$s" 143)" "$s"
-    if [ "$s" = pillarbox ]; then pillarbox_users; fi
-  done
-  if any_wanted smtp; then postfix_start dovecot; fi
-  if any_wanted relay; then
-    postfix_start postfix
-    unsigned_users "$bin" ctl --data "$data/pillarbox"
-  fi
+server_down() {
+  kill -TERM "${pid_of[$1]}"
+  wait "${pid_of[$1]}" || fail "$1 did not stop cleanly: $(tail -n 3 "$data/$1.log")"
+  unset "pid_of[$1]"
+}
+
+# Microseconds of CPU time that a server has used.
+cpu_us_of() {
+  local group
+  group=$(cgroup_of "$1")
+  if [ -f "$group/cpuacct.usage" ]; then echo $(($(cat "$group/cpuacct.usage") / 1000)); else sed -n 's/^usage_usec //p' "$group/cpu.stat"; fi
 }
 
 # Processes in the control group. Its files have no size, so they must be read.
@@ -97,7 +95,7 @@ pids_of() { cat "$(cgroup_of "$1")/cgroup.procs" 2>/dev/null || true; }
 servers_stop() {
   local pid s i
   trap - EXIT
-  for pid in "${started[@]}" $sink; do kill -TERM "$pid" 2>/dev/null || true; done
+  for pid in "${pid_of[@]}" "${started[@]}" $sink; do kill -TERM "$pid" 2>/dev/null || true; done
   for s in "${servers[@]}"; do
     for i in $(seq 1 100); do
       [ -n "$(pids_of "$s")" ] || break

@@ -1,21 +1,33 @@
 #!/usr/bin/env python3
-"""Prints the comparison from compare.sh's results (one JSON object a line): for each row and server the rate, p99, CPU and
-memory, then Pillarbox against each Dovecot and the bar of its row."""
+"""Prints the comparison from files of results (one JSON object a line): for each row and server the median of its rounds, then
+Pillarbox against each other server, and the bars. README.md says how to read it."""
 
 import json
+import statistics
 import sys
+from collections.abc import Iterable, Iterator
+from typing import Any, NamedTuple
+
+Line = dict[str, Any]
+Row = dict[str, list[Line]]  # the rounds of each server
 
 OURS = "pillarbox"
-# row: (what, against which server, factor). "rate" is ops_per_s, "cpu" is CPU per operation the other way round, both as
-# Pillarbox over Dovecot; "notice_ms" and "idle_kib" are bounds of Pillarbox's own figures.
-BARS = {
-    "lmtp_4k_16": [("rate", "dovecot", 8), ("cpu", "dovecot", 8)],
-    "append_4k_16": [("rate", "dovecot", 2)],
+NOT_SLOWER = ("rate", "before", 1)
+# row: (what, against which server, figure). "rate" is ops_per_s, "cpu" is CPU per operation the other way round, both as Pillarbox
+# over that server; the others are BOUNDS of Pillarbox's own figures.
+BARS: dict[str, list[tuple[str, str, float]]] = {
+    "lmtp_4k_1": [("rate", "dovecot", 3), NOT_SLOWER],
+    "lmtp_4k_16": [("rate", "dovecot", 12), ("cpu", "dovecot", 8), NOT_SLOWER],
+    "lmtp_64k_16": [NOT_SLOWER],
+    "append_4k_1": [("rate", "dovecot", 3), NOT_SLOWER],
+    "append_4k_16": [("rate", "dovecot", 4), NOT_SLOWER],
     "fetch_flags": [("rate", "dovecot", 3)],
-    "fetch_envelope": [("rate", "dovecot", 8)],
-    "fetch_headers": [("rate", "dovecot", 3)],
-    "fetch_body": [("rate", "dovecot", 1)],
-    "store_16": [("rate", "dovecot", 0.7), ("rate", "dovecot_fsync", 2)],
+    "fetch_envelope": [("rate", "dovecot", 8), NOT_SLOWER],
+    "fetch_headers": [("rate", "dovecot", 3), NOT_SLOWER],
+    "fetch_body": [("rate", "dovecot", 1), NOT_SLOWER],
+    "store_16": [("rate", "dovecot", 1.5), ("rate", "dovecot_fsync", 4)],
+    "store_shared": [NOT_SLOWER],
+    "store_fetch": [NOT_SLOWER],
     "login": [("rate", "dovecot", 8)],
     "pop3": [("rate", "dovecot", 4)],
     "select": [("rate", "dovecot", 2)],
@@ -24,72 +36,154 @@ BARS = {
     "smtp_4k_16": [("rate", "dovecot", 8)],
     "relay_4k_16": [("rate", "postfix", 3), ("cpu", "postfix", 4)],
     "relay_4k_128": [("rate", "postfix", 3), ("cpu", "postfix", 4)],
-    "idle": [("notice_ms", None, 10), ("idle_kib", None, 16)],
+    "idle": [("notice_p99_ms", "", 10), ("pss_per_watcher_kib", "", 16)],
+    **{f"{key}_{words}": [("rate", "dovecot", 100), ("rate", "dovecot_xapian", 1)]
+       for key in ("text", "body") for words in ("1in10000", "1in1000", "1in100")},
+    **{f"{key}_{words}": [("rate", "pillarbox_scan", 1)] for key in ("text", "body") for words in ("common", "2chars", "1char")},
 }
+BOUNDS = {"notice_p99_ms": "ms", "pss_per_watcher_kib": "KiB"}
+DISK_BARS = {"disk_real": 1.0, "disk_newsletter": 0.35, "disk_attach": 0.8}  # bytes a byte of mail
+INDEX_PERCENT_MAX = 25
+DISK_COLUMNS = ("mail", "bodies", "records", "index", "log", "requests", "files")
+RATE_FORM = "{:16} {:14} {:>12} {:>9} {:>9} {:>10} {:>8} {:>9} {:>9}"
+DISK_FORM = "{:16} {:14} {:>8} {:>7}" + " {:>8}" * len(DISK_COLUMNS)
 
 
-def figures(line):
-    """The row's figures as text."""
-    if line.get("failed"):
-        return ["failed", "", "", "", ""]
-    return [f'{line["ops_per_s"]:,.0f}/s', f'{line["p50_ms"]:.2f}', f'{line["p99_ms"]:.2f}',
-            f'{line["server_cpu_us_per_op"]:,.0f}', f'{line["pss_kib"] / 1024:,.0f}']
+class Verdict(NamedTuple):
+    bar: str
+    reached: str
+    met: bool
+    remark: str = ""
 
 
-def ratio(what, ours, theirs):
+def failed(rounds: list[Line]) -> bool:
+    return any(line.get("failed") for line in rounds)
+
+
+def median(rounds: list[Line], key: str) -> float:
+    return statistics.median(line.get(key, 0) for line in rounds)
+
+
+def ratio(what: str, ours: list[Line], theirs: list[Line]) -> float:
     key = "ops_per_s" if what == "rate" else "server_cpu_us_per_op"
-    a, b = ours.get(key, 0), theirs.get(key, 0)
+    a, b = median(ours, key), median(theirs, key)
     if what == "cpu":
         a, b = b, a
     return a / b if b else 0.0
 
 
-def verdict(bar, row):
-    """(the bar, what was reached, met or missed); None when a server was not measured."""
-    what, against, factor = bar
-    ours = row[OURS]
-    if against is None:
-        key = {"notice_ms": "notice_p99_ms", "idle_kib": "pss_per_watcher_kib"}[what]
-        unit = {"notice_ms": "ms", "idle_kib": "KiB"}[what]
-        return f"at most {factor} {unit}", f"{ours[key]:.1f} {unit}", ours[key] <= factor
-    if against not in row or row[against].get("failed"):
-        return None
-    reached = ratio(what, ours, row[against])
-    name = "the rate" if what == "rate" else "less CPU"
-    return f"{factor}x {name} of {against}", f"{reached:.2f}x", reached >= factor
+def wrong_answers(rounds: list[Line]) -> list[str]:
+    return [answer for line in rounds for answer in line.get("wrong", [])]
 
 
-def print_row(name, row):
-    for server, line in row.items():
-        text = [name, server] + figures(line)
-        if server == OURS or line.get("failed") or row.get(OURS, {"failed": 1}).get("failed"):
-            text += ["", ""]
-        else:
-            text += [f"{ratio('rate', row[OURS], line):.2f}x", f"{ratio('cpu', row[OURS], line):.2f}x"]
-        print("{:16} {:14} {:>12} {:>9} {:>9} {:>10} {:>8} {:>9} {:>9}".format(*text))
-        if "notice_p50_ms" in line and line["notices"]:
-            print(f'{"":31} notice p50 {line["notice_p50_ms"]:.1f} ms, p99 {line["notice_p99_ms"]:.1f} ms; '
-                  f'{line["pss_per_watcher_kib"]:.1f} KiB for each of {line["watchers"]} idle connections')
+def figures(rounds: list[Line]) -> list[str]:
+    if failed(rounds):
+        return ["failed", "", "", "", ""]
+    rate, pss_kib = median(rounds, "ops_per_s"), median(rounds, "pss_kib")
+    return [f"{rate:,.{2 if rate < 10 else 0}f}/s", f"{median(rounds, 'p50_ms'):.2f}", f"{median(rounds, 'p99_ms'):.2f}",
+            f"{median(rounds, 'server_cpu_us_per_op'):,.0f}", f"{pss_kib / 1024:,.0f}" if pss_kib else ""]
 
 
-def main():
-    rows = {}
-    with open(sys.argv[1], encoding="utf-8") as f:
-        for text in f:
-            line = json.loads(text)
-            rows.setdefault(line["row"], {})[line["server"]] = line
-    print("{:16} {:14} {:>12} {:>9} {:>9} {:>10} {:>8} {:>9} {:>9}".format(
-        "row", "server", "rate", "p50 ms", "p99 ms", "CPU us/op", "PSS MiB", "our rate", "our CPU"))
+def remarks(rounds: list[Line]) -> Iterator[str]:
+    if median(rounds, "notices"):
+        yield (f"notice p50 {median(rounds, 'notice_p50_ms'):.1f} ms, p99 {median(rounds, 'notice_p99_ms'):.1f} ms; "
+               f"{median(rounds, 'pss_per_watcher_kib'):.1f} KiB for each of {rounds[0]['watchers']} idle connections")
+    if median(rounds, "index_cpu_us"):
+        yield f"afterwards {median(rounds, 'index_cpu_us') / max(1, median(rounds, 'ops')):,.0f} us/op until all is in the text index"
+    if wrong := wrong_answers(rounds):
+        yield f"{len(wrong)} of {sum(line.get('ops', 0) for line in rounds)} answers are wrong, such as {wrong[0]}"
+
+
+def rate_lines(name: str, row: Row) -> Iterator[str]:
+    for server, rounds in row.items():
+        compared = server != OURS and OURS in row and not failed(rounds + row[OURS])
+        ratios = [f"{ratio(what, row[OURS], rounds):.2f}x" if compared else "" for what in ("rate", "cpu")]
+        yield RATE_FORM.format(name, server, *figures(rounds), *ratios)
+        yield from (f"{'':31} {remark}" for remark in remarks(rounds))
+
+
+def rate_verdict(what: str, against: str, factor: float, row: Row) -> Verdict:
+    bar = f"{factor}x {'the rate of' if what == 'rate' else 'less CPU than'} {against}"
+    if failed(row[against]):
+        return Verdict(bar, "failed", False)
+    reached = ratio(what, row[OURS], row[against])
+    each = [ratio(what, [ours], [theirs]) for ours, theirs in zip(row[OURS], row[against])]
+    return Verdict(bar, f"{reached:.2f}x", reached >= factor, f"rounds {min(each):.2f} to {max(each):.2f}" if len(each) > 1 else "")
+
+
+def rate_verdicts(name: str, row: Row) -> Iterator[Verdict]:
+    for what, against, figure in BARS.get(name, []):
+        if what in BOUNDS:
+            reached = median(row[OURS], what)
+            yield Verdict(f"at most {figure} {BOUNDS[what]}", f"{reached:.1f} {BOUNDS[what]}", reached <= figure)
+        elif against in row:
+            yield rate_verdict(what, against, figure, row)
+    if "wrong" in row[OURS][0]:
+        wrong = wrong_answers(row[OURS] + row.get("pillarbox_scan", []))
+        yield Verdict("no wrong answer", str(len(wrong)), not wrong)
+
+
+def per_byte(line: Line, column: str) -> float:
+    """Pages count as far as they were added to an empty store. Files count whole."""
+    empty = 0 if column == "files" else line.get("empty", {}).get(column, 0)
+    return (line["full"].get(column, 0) - empty) / line["sent"]["octets"]
+
+
+def is_whole(line: Line) -> bool:
+    """Whether the measured pages hold every message, on each node."""
+    full = line["full"]
+    return "nodes" not in full or full.get("stored") == full["nodes"] * line["sent"]["messages"]
+
+
+def disk_lines(name: str, row: Row) -> Iterator[str]:
+    for server, (line, *_) in row.items():
+        columns = [f"{per_byte(line, column):.3f}" if column in line["full"] else "" for column in DISK_COLUMNS]
+        yield DISK_FORM.format(name, server, line["sent"]["messages"], f"{line['sent']['octets'] / 1e6:.1f}", *columns)
+        if not is_whole(line):
+            yield f"{'':31} these figures are wrong: the stores hold {line['full'].get('stored', 0)} messages"
+
+
+def disk_verdicts(name: str, row: Row) -> Iterator[Verdict]:
+    line = row[OURS][0]
+    mail = per_byte(line, "mail")
+    if name in DISK_BARS:
+        yield Verdict(f"at most {DISK_BARS[name]} bytes a byte", f"{mail:.3f}", mail <= DISK_BARS[name] and is_whole(line))
+    if "indexed" in line:
+        percent = 100 * per_byte(line, "index") / mail
+        complete = line["indexed"] == line["sent"]["messages"]
+        yield Verdict(f"index at most {INDEX_PERCENT_MAX} % of the mail", f"{percent:.1f} %", percent <= INDEX_PERCENT_MAX and complete,
+                      "" if complete else f"only {line['indexed']} messages are indexed")
+
+
+def verdicts(name: str, row: Row) -> Iterable[Verdict]:
+    if OURS not in row or failed(row[OURS]):
+        return [Verdict("a figure", "failed", False)] if OURS in row else []
+    return disk_verdicts(name, row) if name.startswith("disk_") else rate_verdicts(name, row)
+
+
+def table(lines: Iterable[Line]) -> Iterator[str]:
+    rows: dict[str, Row] = {}
+    for line in lines:
+        rows.setdefault(line["row"], {}).setdefault(line["server"], []).append(line)
+    disk = [text for name, row in rows.items() if name.startswith("disk_") for text in disk_lines(name, row)]
+    rates = [text for name, row in rows.items() if not name.startswith("disk_") for text in rate_lines(name, row)]
+    if disk:
+        yield from (DISK_FORM.format("bytes a byte", "server", "messages", "MB", *DISK_COLUMNS), *disk, "")
+    if rates:
+        yield from (RATE_FORM.format("row", "server", "rate", "p50 ms", "p99 ms", "CPU us/op", "PSS MiB", "our rate", "our CPU"), *rates, "")
+    yield f"{'row':16} {'bar':34} {'reached':>10}"
     for name, row in rows.items():
-        print_row(name, row)
-    print(f'\n{"row":16} {"bar":34} {"reached":>10}')
-    for name, row in rows.items():
-        for bar in BARS.get(name, []) if not row.get(OURS, {"failed": 1}).get("failed") else []:
-            v = verdict(bar, row)
-            if v is not None:
-                print(f'{name:16} {v[0]:34} {v[1]:>10}   {"met" if v[2] else "missed"}')
-    return 0
+        for verdict in verdicts(name, row):
+            yield f"{name:16} {verdict.bar:34} {verdict.reached:>10}   {'met' if verdict.met else 'missed':6}   {verdict.remark}"
+
+
+def main() -> None:
+    lines: list[Line] = []
+    for path in sys.argv[1:]:
+        with open(path, encoding="utf-8") as f:
+            lines += map(json.loads, f)
+    print("\n".join(text.rstrip() for text in table(lines)))
 
 
 if __name__ == "__main__":
-    sys.exit(main())
+    main()

@@ -8,12 +8,13 @@ want=${1:-build}
 build_pkgs=(build-essential cmake ninja-build ccache pkg-config liburing-dev liblmdb-dev libnng-dev libprotobuf-c-dev
   protobuf-c-compiler libraft-dev android-libboringssl-dev libutf8proc-dev libargon2-dev libcrypt-dev libidn2-dev
   libyaml-dev libzstd-dev liblz4-dev libc-ares-dev libjansson-dev ca-certificates openssl file)
+text_pkgs=(fortunes fortunes-de fortunes-ru fortunes-zh wamerican) # the words of generated mail (bench/corpus.py)
 test_pkgs=(libgtest-dev clang clang-format clang-tidy llvm libclang-rt-14-dev git python3 curl swaks isync fetchmail
   libnet-ssleay-perl netcat-openbsd procps valgrind strace nbdkit libnbd-bin fuse3 e2fsprogs mount nftables faketime
   shellcheck flake8 mypy iproute2 msmtp python3-dkim python3-nacl knot knot-dnsutils knot-dnssecutils unbound dns-root-data postfix
-  libsasl2-modules mandoc pebble debootstrap systemd systemd-container rspamd fail2ban python3-systemd prometheus
+  libsasl2-modules mandoc pebble debootstrap systemd systemd-container rspamd fail2ban python3-systemd prometheus "${text_pkgs[@]}"
   php-common php-cgi roundcube-sqlite3 roundcube-core) # in this order, or apt takes Apache for Roundcube
-bench_pkgs=(dovecot-imapd dovecot-pop3d dovecot-lmtpd dovecot-fts-xapian postfix python3)
+bench_pkgs=(dovecot-imapd dovecot-pop3d dovecot-lmtpd dovecot-fts-xapian postfix python3 "${text_pkgs[@]}")
 
 as_root() {
   if [ "$(id -u)" = 0 ]; then
