@@ -5,10 +5,10 @@ disk_user=411 # the next one of Dovecot
 
 disk() { python3 "$here/support/disk.py" "$@"; }
 
-# Adds the generated kinds to $corpora, which holds NAME=FOLDER.
+# Adds the generated kinds to $corpora, which holds NAME=FOLDER. A user gets a text index from 500 messages on.
 corpora_generate() {
   local kind
-  for kind in plain=1500 newsletter=300 attach=244 modern=1000; do
+  for kind in plain=1500 newsletter=500 attach=500 modern=1000; do
     "$here/corpus.py" "${kind%=*}" $((${kind#*=} / corpus_divisor)) "$data/corpus/${kind%=*}"
     corpora+=("${kind%=*}=$data/corpus/${kind%=*}")
   done

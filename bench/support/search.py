@@ -15,7 +15,7 @@ import statistics
 import sys
 import time
 from collections import Counter
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from pathlib import Path
 from typing import NamedTuple
 
@@ -95,11 +95,11 @@ def search(imap: mailio.Imap, key: str, word: str) -> tuple[float, int]:
     return ms, sum(len(line.split()) - 2 for line in lines if line.startswith(b"* SEARCH"))
 
 
-def measure(imap: mailio.Imap, key: str, words: list[Hits], seconds: float, cgroup: Path) -> dict[str, object]:
+def measure(imap: mailio.Imap, key: str, words: list[Hits], seconds: float, server_cpu_us: Callable[[], float]) -> dict[str, object]:
     """Each word once, as far as the time allows. `wrong` has the words with other hits than the messages have."""
     times, wrong = [], []
     imap.command(b"EXAMINE INBOX")
-    cpu_before = cpu_us(cgroup)
+    cpu_before = server_cpu_us()
     for hits in words:
         ms, found = search(imap, key, hits.word)
         times.append(ms)
@@ -108,7 +108,7 @@ def measure(imap: mailio.Imap, key: str, words: list[Hits], seconds: float, cgro
         if sum(times) >= seconds * 1000:
             break
     return {"ops": len(times), "ops_per_s": 1000 / statistics.mean(times), "p50_ms": statistics.median(times), "p99_ms": max(times),
-            "server_cpu_us_per_op": (cpu_us(cgroup) - cpu_before) / len(times), "wrong": wrong}
+            "server_cpu_us_per_op": (server_cpu_us() - cpu_before) / len(times), "wrong": wrong}
 
 
 def main(step: str = "", *args: str) -> None:
@@ -120,7 +120,7 @@ def main(step: str = "", *args: str) -> None:
         port, user, words_file, row, seconds, cgroup = args
         key, name = row.split("_")
         words = [Hits(*hits) for hits in json.loads(Path(words_file).read_text())[name]]
-        print(json.dumps(measure(mailio.Imap(int(port), user), key, words, float(seconds), Path(cgroup))))
+        print(json.dumps(measure(mailio.Imap(int(port), user), key, words, float(seconds), lambda: cpu_us(Path(cgroup)))))
     else:
         raise SystemExit(__doc__)
 

@@ -139,6 +139,8 @@ def disk_lines(name: str, row: Row) -> Iterator[str]:
     for server, (line, *_) in row.items():
         columns = [f"{per_byte(line, column):.3f}" if column in line["full"] else "" for column in DISK_COLUMNS]
         yield DISK_FORM.format(name, server, line["sent"]["messages"], f"{line['sent']['octets'] / 1e6:.1f}", *columns)
+        if line.get("indexed") == 0:
+            yield f"{'':31} too few messages for a text index"
         if not is_whole(line):
             yield f"{'':31} these figures are wrong: the stores hold {line['full'].get('stored', 0)} messages"
 
@@ -148,7 +150,7 @@ def disk_verdicts(name: str, row: Row) -> Iterator[Verdict]:
     mail = per_byte(line, "mail")
     if name in DISK_BARS:
         yield Verdict(f"at most {DISK_BARS[name]} bytes a byte", f"{mail:.3f}", mail <= DISK_BARS[name] and is_whole(line))
-    if "indexed" in line:
+    if line.get("indexed"):
         percent = 100 * per_byte(line, "index") / mail
         complete = line["indexed"] == line["sent"]["messages"]
         yield Verdict(f"index at most {INDEX_PERCENT_MAX} % of the mail", f"{percent:.1f} %", percent <= INDEX_PERCENT_MAX and complete,
