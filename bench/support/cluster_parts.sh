@@ -27,13 +27,14 @@ writes_three() {
   during=$(cpu_sum_since "$before" "$ops")
   say "$running: $(field "$result" ops_per_s)/s; CPU us a delivery: $(cpu_since "$before" "$ops" 0)"
   cluster_index_build
-  echo "$result \"cpu_us\": $during, \"indexed_cpu_us\": $(cpu_sum_since "$before" "$ops")"
+  echo "${result%\}}, \"cpu_us\": $during, \"indexed_cpu_us\": $(cpu_sum_since "$before" "$ops")}"
 }
 
 writes_line() { # writes_line LABEL NAME
   local line
   line="$1: $(median "$2" ops_per_s)/s, p50 $(median "$2" p50_ms) ms, p99 $(median "$2" p99_ms) ms"
-  if [[ $2 == three* ]]; then line+="; CPU us a delivery $(median "$2" cpu_us), $(median "$2" indexed_cpu_us) with all of its text index"; fi
+  if [[ $2 == three* ]]; then line+="; CPU us a delivery $(median "$2" cpu_us)"; fi
+  if [ "$2" = three ]; then line+=", $(median "$2" indexed_cpu_us) until the text index is complete"; fi
   report "$line"
 }
 
@@ -44,8 +45,9 @@ writes_with() { # writes_with CONNECTIONS
     arguments=(--connections "$n" --seconds "$seconds" --seed "$round$n")
     writes_one pillarbox "${arguments[@]}" >>"$data/one.rounds"
     writes_three "${arguments[@]}" >>"$data/three.rounds"
-    if [ -n "$before_bin" ]; then as_before writes_three "${arguments[@]}" >>"$data/three_before.rounds"; fi
-    if [ -n "$before_bin" ]; then writes_one before "${arguments[@]}" >>"$data/one_before.rounds"; fi
+    [ -n "$before_bin" ] || continue
+    as_before writes_three "${arguments[@]}" >>"$data/three_before.rounds"
+    writes_one before "${arguments[@]}" >>"$data/one_before.rounds"
   done
   writes_line "$n connections, one node" one
   writes_line "$n connections, three nodes" three
