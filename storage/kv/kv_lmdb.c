@@ -285,9 +285,14 @@ static void lmdb_stat(struct kv *base, struct kv_stat *out)
 
 const struct kv_ops lmdb_ops = {
     .begin = lmdb_begin,
+    .begin_since = lmdb_begin_since,
     .commit = lmdb_commit,
     .commit_durable = lmdb_commit_durable,
+    .commit_deferred = lmdb_commit_deferred,
     .publish = lmdb_publish,
+    .hidden = lmdb_hidden_state,
+    .last_commit = lmdb_last_commit,
+    .on_wanted = lmdb_on_wanted,
     .abort = lmdb_abort,
     .get = lmdb_get,
     .put = lmdb_put,

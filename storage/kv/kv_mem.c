@@ -9,8 +9,11 @@
 
 struct mem_kv {
     struct kv base;
-    struct mem_node *root; /* as committed */
-    uint64_t bytes;        /* of keys and values */
+    struct mem_node *root;         /* as committed */
+    uint64_t bytes;                /* of keys and values */
+    bool deferred;                 /* the last commit was; then a crash goes back to: */
+    struct mem_node *durable_root; /* referenced */
+    uint64_t durable_bytes;
     uint64_t limit_bytes;
     struct kv_mem_faults faults;
     bool crashed;
@@ -27,6 +30,7 @@ struct mem_txn {
     struct mem_node *root;
     uint64_t bytes;
     bool write;
+    bool deferred;
     enum err failed; /* a write that failed: only abort is left, as on LMDB */
 };
 
@@ -134,9 +138,23 @@ static void mem_abort(struct kv_txn *base)
     txn_free(txn_of(base));
 }
 
+static void durable_forget(struct mem_kv *kv)
+{
+    mem_tree_unref(kv->durable_root);
+    kv->durable_root = NULL;
+    kv->deferred = false;
+}
+
 static void swap_root(struct mem_kv *kv, struct mem_txn *t)
 {
     struct mem_node *before = kv->root;
+    if (!t->deferred) {
+        durable_forget(kv);
+    } else if (!kv->deferred) {
+        kv->deferred = true;
+        kv->durable_root = mem_tree_ref(before);
+        kv->durable_bytes = kv->bytes;
+    }
     kv->root = t->root;
     kv->bytes = t->bytes;
     kv->commits++;
@@ -147,6 +165,30 @@ static void swap_root(struct mem_kv *kv, struct mem_txn *t)
 static void mem_publish(struct kv *base)
 {
     (void)base;
+}
+
+static enum kv_hidden mem_hidden(struct kv *base)
+{
+    (void)base;
+    return KV_HIDDEN_NONE;
+}
+
+static void mem_on_wanted(struct kv *base, void (*wake)(void *ctx), void *ctx)
+{
+    (void)base;
+    (void)wake;
+    (void)ctx;
+}
+
+static uint64_t mem_last_commit(struct kv *base)
+{
+    return kv_of(base)->commits;
+}
+
+static enum err mem_begin_since(struct kv *base, uint64_t commit, struct kv_txn **out)
+{
+    ASSERT(commit <= kv_of(base)->commits);
+    return mem_begin(base, false, out);
 }
 
 static enum err txn_commit(struct mem_kv *kv, struct mem_txn *t)
@@ -180,6 +222,12 @@ static enum err mem_commit(struct kv_txn *base)
     enum err e = txn_commit(kv_of(base->kv), t);
     txn_free(t);
     return e;
+}
+
+static enum err mem_commit_deferred(struct kv_txn *base)
+{
+    txn_of(base)->deferred = true;
+    return mem_commit(base);
 }
 
 /* --- single keys --- */
@@ -369,15 +417,21 @@ static void mem_close(struct kv *base)
     struct mem_kv *kv = kv_of(base);
     ASSERT(kv->crashed || list_empty(&kv->txns));
     drop_txns(kv);
+    durable_forget(kv);
     mem_tree_unref(kv->root);
     mem_free(kv);
 }
 
 static const struct kv_ops mem_ops = {
     .begin = mem_begin,
+    .begin_since = mem_begin_since,
     .commit = mem_commit,
     .commit_durable = mem_commit,
+    .commit_deferred = mem_commit_deferred,
     .publish = mem_publish,
+    .hidden = mem_hidden,
+    .last_commit = mem_last_commit,
+    .on_wanted = mem_on_wanted,
     .abort = mem_abort,
     .get = mem_get,
     .put = mem_put,
@@ -431,6 +485,12 @@ void kv_mem_reopen(struct kv *kv)
     struct mem_kv *m = kv_of(kv);
     const struct kv_mem_faults none = {0};
     drop_txns(m);
+    if (m->deferred) {
+        mem_tree_unref(m->root);
+        m->root = mem_tree_ref(m->durable_root);
+        m->bytes = m->durable_bytes;
+    }
+    durable_forget(m);
     m->faults = none;
     m->crashed = false;
 }

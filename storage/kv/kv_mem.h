@@ -26,7 +26,8 @@ struct kv_mem_faults *kv_mem_faults(struct kv *kv);
 bool kv_mem_crashed(const struct kv *kv);
 /* The machine dies now. */
 void kv_mem_crash(struct kv *kv);
-/* As after power-on: the store has what was committed, and no faults are set. Outstanding transactions are freed. */
+/* As after power-on: the store has what was committed, and no faults are set. Outstanding transactions are freed. A
+ * crash has taken back the deferred commits that no other commit followed. */
 void kv_mem_reopen(struct kv *kv);
 /* Writes fail with ERR_FULL when keys and values would take more than this (default: 1 TiB). */
 void kv_mem_limit(struct kv *kv, uint64_t bytes);

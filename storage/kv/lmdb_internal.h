@@ -31,13 +31,16 @@ struct lmdb_txn {
 struct lmdb_hidden {
     uint64_t commits;
     size_t changes_n;
-    struct buf changes;    /* payloads of their records */
-    pthread_t thread;      /* atomic: the last one that wrote, which must publish them */
-    bool any;              /* atomic: commits > 0 */
-    bool wanted;           /* atomic: a reader has begun since the last publish */
-    uint64_t rounds;       /* of publishing */
-    pthread_mutex_t mutex; /* rounds */
+    struct buf changes;      /* payloads of their records */
+    pthread_t thread;        /* atomic: the last one that wrote, which must publish them */
+    uint64_t last;           /* atomic: the number of the last commit, hidden or not */
+    uint64_t visible;        /* atomic: of the last one that is published */
+    uint64_t visible_before; /* atomic: the same before the last publish */
+    bool wanted;             /* atomic: a reader has asked for recent commits since the last publish */
+    pthread_mutex_t mutex;   /* waiting for `visible`; wake */
     pthread_cond_t published;
+    void (*wake)(void *ctx);
+    void *wake_ctx;
 };
 
 enum checkpoint_phase {
@@ -93,10 +96,17 @@ MUST_CHECK enum err lmdb_error(const char *what, int rc);
 /* --- lmdb_txn.c --- */
 
 enum err lmdb_begin(struct kv *base, bool write, struct kv_txn **out);
+enum err lmdb_begin_since(struct kv *base, uint64_t commit, struct kv_txn **out);
 enum err lmdb_commit(struct kv_txn *base);
 enum err lmdb_commit_durable(struct kv_txn *base);
+enum err lmdb_commit_deferred(struct kv_txn *base);
 void lmdb_abort(struct kv_txn *base);
 void lmdb_publish(struct kv *base);
+enum kv_hidden lmdb_hidden_state(struct kv *base);
+uint64_t lmdb_last_commit(struct kv *base);
+void lmdb_on_wanted(struct kv *base, void (*wake)(void *ctx), void *ctx);
+/* Makes deferred commits durable, if there is room. Between transactions. */
+void lmdb_flush_deferred(struct lmdb_kv *kv);
 void lmdb_delay(uint32_t ms);
 /* LMDB's commit, without a flush. */
 MUST_CHECK enum err lmdb_pages_commit(struct lmdb_kv *kv, MDB_txn *txn);

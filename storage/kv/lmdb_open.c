@@ -279,6 +279,7 @@ void lmdb_close(struct kv *base)
     struct lmdb_kv *kv = lmdb_kv_of(base);
     lmdb_publish(base);
     ASSERT(kv->writer.txn == NULL && !kv->writer.busy);
+    lmdb_flush_deferred(kv);
     lmdb_checkpoint_stop(kv);
     for (struct lmdb_txn *t = kv->pool; t != NULL;) {
         struct lmdb_txn *next = t->next;

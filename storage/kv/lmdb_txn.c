@@ -4,8 +4,8 @@
  * the work: LMDB copies and writes each page that the transaction touched, and the next transaction touches most of
  * them again. So while nobody reads, kv_commit_durable leaves LMDB's transaction open, and the next transaction
  * continues in it. Such commits are hidden: durable and answered, but in no state that a reader can have. A reader that
- * begins waits until they are published. After a reader has begun, commits are published at once, so that further
- * readers need not wait. */
+ * needs one wakes the writer and waits until they are published. After such a reader the next commit is published at
+ * once, so that a client that writes and reads in turn does not wait. */
 #include <errno.h>
 #include <string.h>
 #include <time.h>
@@ -13,11 +13,17 @@
 #include "proto/base/assert.h"
 #include "proto/base/fault.h"
 #include "proto/base/mem.h"
+#include "proto/base/metrics.h"
 #include "storage/kv/lmdb_internal.h"
 
 /* Hidden commits are published when they reach one of these, which bounds the time that a reader waits. */
 #define HIDDEN_BYTES_MAX ((size_t)4 << 20)
 #define HIDDEN_CHANGES_MAX 8192
+/* Deferred commits are flushed when they reach this: the next record has to find room for them. */
+#define DEFERRED_BYTES_MAX ((size_t)1 << 20)
+
+METRIC_COUNTER(metric_publishes, "pillarbox_store_publishes_total",
+               "Times that commits were made visible to readers; each writes the pages that they changed");
 
 /* --- readers --- */
 
@@ -67,24 +73,61 @@ static enum err begin_read(struct lmdb_kv *kv, struct kv_txn **out)
     return OK;
 }
 
-/* Afterwards every reader sees what was committed before this call. */
-static void wait_published(struct lmdb_kv *kv)
+/* A publish that clears `wanted` after it was set here has the commit, which was made before. */
+static void wait_published(struct lmdb_hidden *h, uint64_t commit)
 {
-    struct lmdb_hidden *h = &kv->hidden;
-    if (pthread_equal(__atomic_load_n(&h->thread, __ATOMIC_RELAXED), pthread_self())) {
-        lmdb_publish(&kv->base); /* reads of the writer's thread do not set `wanted` */
-        return;
-    }
-    __atomic_store_n(&h->wanted, true, __ATOMIC_RELAXED);
-    if (!__atomic_load_n(&h->any, __ATOMIC_ACQUIRE)) {
-        return;
-    }
     ASSERT(pthread_mutex_lock(&h->mutex) == 0);
-    uint64_t rounds = h->rounds;
-    while (__atomic_load_n(&h->any, __ATOMIC_ACQUIRE) && h->rounds == rounds) {
+    __atomic_store_n(&h->wanted, true, __ATOMIC_SEQ_CST);
+    if (h->wake != NULL) {
+        h->wake(h->wake_ctx);
+    }
+    while (__atomic_load_n(&h->visible, __ATOMIC_ACQUIRE) < commit) {
         ASSERT(pthread_cond_wait(&h->published, &h->mutex) == 0);
     }
     ASSERT(pthread_mutex_unlock(&h->mutex) == 0);
+}
+
+enum err lmdb_begin_since(struct kv *base, uint64_t commit, struct kv_txn **out)
+{
+    struct lmdb_kv *kv = lmdb_kv_of(base);
+    struct lmdb_hidden *h = &kv->hidden;
+    bool is_hidden = __atomic_load_n(&h->visible, __ATOMIC_ACQUIRE) < commit;
+    if (pthread_equal(__atomic_load_n(&h->thread, __ATOMIC_RELAXED), pthread_self())) {
+        if (is_hidden) {
+            lmdb_publish(base);
+        }
+        return begin_read(kv, out); /* reads of the writer's thread do not set `wanted` */
+    }
+    if (is_hidden) {
+        wait_published(h, commit);
+    }
+    if (commit > __atomic_load_n(&h->visible_before, __ATOMIC_RELAXED)) {
+        __atomic_store_n(&h->wanted, true, __ATOMIC_SEQ_CST); /* it reads what was just written, and may do so again */
+    }
+    return begin_read(kv, out);
+}
+
+void lmdb_on_wanted(struct kv *base, void (*wake)(void *ctx), void *ctx)
+{
+    struct lmdb_hidden *h = &lmdb_kv_of(base)->hidden;
+    ASSERT(pthread_mutex_lock(&h->mutex) == 0);
+    h->wake = wake;
+    h->wake_ctx = ctx;
+    ASSERT(pthread_mutex_unlock(&h->mutex) == 0);
+}
+
+enum kv_hidden lmdb_hidden_state(struct kv *base)
+{
+    const struct lmdb_hidden *h = &lmdb_kv_of(base)->hidden;
+    if (h->commits == 0) {
+        return KV_HIDDEN_NONE;
+    }
+    return __atomic_load_n(&h->wanted, __ATOMIC_SEQ_CST) ? KV_HIDDEN_WANTED : KV_HIDDEN_UNREAD;
+}
+
+uint64_t lmdb_last_commit(struct kv *base)
+{
+    return __atomic_load_n(&lmdb_kv_of(base)->hidden.last, __ATOMIC_ACQUIRE);
 }
 
 /* --- the writer --- */
@@ -110,12 +153,10 @@ static enum err begin_write(struct lmdb_kv *kv, struct kv_txn **out)
 
 enum err lmdb_begin(struct kv *base, bool write, struct kv_txn **out)
 {
-    struct lmdb_kv *kv = lmdb_kv_of(base);
     if (write) {
-        return begin_write(kv, out);
+        return begin_write(lmdb_kv_of(base), out);
     }
-    wait_published(kv);
-    return begin_read(kv, out);
+    return lmdb_begin_since(base, lmdb_last_commit(base), out);
 }
 
 enum err lmdb_carry_out(struct lmdb_kv *kv, MDB_txn *txn, struct slice payload)
@@ -206,6 +247,14 @@ static enum err record_commit(struct lmdb_kv *kv)
     return OK;
 }
 
+void lmdb_flush_deferred(struct lmdb_kv *kv)
+{
+    wal_begin(kv->wal);
+    if (wal_deferred_bytes(kv->wal) > 0) {
+        (void)!record_commit(kv); /* without room they may be lost, as in a crash */
+    }
+}
+
 /* Takes the last record back: LMDB could not commit it, so the next start must not carry it out. */
 static void record_void(struct lmdb_kv *kv)
 {
@@ -252,27 +301,35 @@ enum err lmdb_pages_commit(struct lmdb_kv *kv, MDB_txn *txn)
     return OK;
 }
 
-/* LMDB's commit of the open transaction. ERR_FULL, ERR_NOMEM: the transaction is lost, and the hidden commits in it
- * must be carried out again. */
-static enum err txn_publish(struct lmdb_kv *kv)
+/* All commits up to this one are visible. */
+static void readers_release(struct lmdb_hidden *h, uint64_t commit)
+{
+    ASSERT(pthread_mutex_lock(&h->mutex) == 0);
+    __atomic_store_n(&h->visible_before, h->visible, __ATOMIC_RELAXED);
+    __atomic_store_n(&h->visible, commit, __ATOMIC_RELEASE);
+    __atomic_store_n(&h->last, commit, __ATOMIC_RELEASE);
+    ASSERT(pthread_cond_broadcast(&h->published) == 0);
+    ASSERT(pthread_mutex_unlock(&h->mutex) == 0);
+}
+
+/* LMDB's commit of the open transaction, whose last commit has this number. ERR_FULL, ERR_NOMEM: the transaction is
+ * lost, and the hidden commits in it must be carried out again. */
+static enum err txn_publish(struct lmdb_kv *kv, uint64_t commit)
 {
     struct lmdb_hidden *h = &kv->hidden;
     MDB_txn *txn = kv->writer.txn;
     kv->writer.txn = NULL;
-    __atomic_store_n(&h->wanted, false, __ATOMIC_RELAXED);
     fault_pass(FAULT_PUBLISH_BEFORE);
     enum err e = lmdb_pages_commit(kv, txn);
     if (e != OK && h->commits > 0) {
         return e;
     }
-    if (h->commits > 0) {
-        h->commits = 0;
-        ASSERT(pthread_mutex_lock(&h->mutex) == 0);
-        __atomic_store_n(&h->any, false, __ATOMIC_RELEASE);
-        h->rounds++;
-        ASSERT(pthread_cond_broadcast(&h->published) == 0);
-        ASSERT(pthread_mutex_unlock(&h->mutex) == 0);
+    __atomic_store_n(&h->wanted, false, __ATOMIC_SEQ_CST);
+    if (e == OK) {
+        readers_release(h, commit);
+        metric_inc(&metric_publishes);
     }
+    h->commits = 0;
     buf_reset(&h->changes);
     h->changes_n = 0;
     return e;
@@ -285,7 +342,7 @@ void lmdb_publish(struct kv *base)
         return;
     }
     ASSERT(!kv->writer.busy && pthread_equal(kv->hidden.thread, pthread_self())); /* LMDB's writer is one thread's */
-    enum err e = txn_publish(kv);
+    enum err e = txn_publish(kv, kv->hidden.last);
     if (e != OK) {
         lmdb_fatal("publish of what was committed", err_text(e), (int)e); /* the next start carries out the log */
     }
@@ -311,14 +368,14 @@ static void hidden_add(struct lmdb_kv *kv)
 {
     struct lmdb_hidden *h = &kv->hidden;
     h->commits++;
-    __atomic_store_n(&h->any, true, __ATOMIC_RELEASE);
+    __atomic_store_n(&h->last, h->last + 1, __ATOMIC_RELEASE);
 }
 
 /* kept_n: bytes of hidden.changes without this commit's. If this commit finds no room, the hidden ones still do: theirs
  * was taken before (lmdb_room.c). */
 static enum err make_visible(struct lmdb_kv *kv, bool recorded, size_t kept_n)
 {
-    enum err e = txn_publish(kv);
+    enum err e = txn_publish(kv, kv->hidden.last + 1);
     if (e == OK) {
         lmdb_checkpoint_tick(kv);
         return OK;
@@ -343,7 +400,8 @@ static enum err commit_write(struct lmdb_kv *kv, bool visible)
     size_t kept_n = h->changes.len;
     bool changed = !wal_is_empty(kv->wal);
     bool may_hide = changed && !visible && t->failed == OK && hide_prepare(kv);
-    if (changed && t->failed == OK) {
+    bool recorded = changed || wal_deferred_bytes(kv->wal) > 0;
+    if (recorded && t->failed == OK) {
         t->failed = record_commit(kv);
     }
     if (t->failed != OK) {
@@ -360,7 +418,7 @@ static enum err commit_write(struct lmdb_kv *kv, bool visible)
         hidden_add(kv);
         return OK;
     }
-    return make_visible(kv, changed, kept_n);
+    return make_visible(kv, recorded, kept_n);
 }
 
 enum err lmdb_commit(struct kv_txn *base)
@@ -372,6 +430,24 @@ enum err lmdb_commit(struct kv_txn *base)
         return OK;
     }
     return commit_write(lmdb_kv_of(base->kv), true);
+}
+
+enum err lmdb_commit_deferred(struct kv_txn *base)
+{
+    struct lmdb_txn *t = lmdb_txn_of(base);
+    struct lmdb_kv *kv = lmdb_kv_of(base->kv);
+    ASSERT(t->write && t->cursors_open == 0);
+    if (t->failed != OK || wal_is_empty(kv->wal) ||
+        wal_deferred_bytes(kv->wal) + wal_payload(kv->wal).n > DEFERRED_BYTES_MAX || !hide_prepare(kv)) {
+        return commit_write(kv, false);
+    }
+    wal_defer(kv->wal);
+    t->busy = false;
+    hidden_add(kv);
+    if (lmdb_hidden_state(base->kv) == KV_HIDDEN_WANTED) {
+        lmdb_publish(base->kv);
+    }
+    return OK;
 }
 
 enum err lmdb_commit_durable(struct kv_txn *base)

@@ -83,9 +83,9 @@ void wal_close(struct wal *w)
 
 /* --- gathering --- */
 
-void wal_begin(struct wal *w)
+static void transaction_forget(struct wal *w)
 {
-    buf_reset(&w->record);
+    buf_truncate(&w->record, w->deferred_n);
     if (w->record.cap > RECORD_KEPT_BYTES) {
         buf_shrink(&w->record);
     }
@@ -94,9 +94,18 @@ void wal_begin(struct wal *w)
     w->later = NULL;
 }
 
+void wal_begin(struct wal *w)
+{
+    if (w->deferred_done) {
+        w->deferred_done = false;
+        w->deferred_n = 0;
+    }
+    transaction_forget(w);
+}
+
 bool wal_is_empty(const struct wal *w)
 {
-    return w->record.len == 0;
+    return w->record.len == w->deferred_n;
 }
 
 /* Adds a change to the record, except for the value's bytes: the caller writes them to *out_value. */
@@ -169,12 +178,24 @@ struct slice wal_payload(struct wal *w)
     wal_fetch(w);
     struct slice record = buf_slice(&w->record);
     ASSERT(record.n >= WAL_HEAD_BYTES);
-    return slice_make(record.p + WAL_HEAD_BYTES, record.n - WAL_HEAD_BYTES);
+    return slice_sub(record, WAL_HEAD_BYTES + wal_deferred_bytes(w), record.n);
 }
 
 size_t wal_changes(const struct wal *w)
 {
     return w->changes_n;
+}
+
+void wal_defer(struct wal *w)
+{
+    wal_fetch(w);
+    w->deferred_n = w->record.len;
+    transaction_forget(w);
+}
+
+size_t wal_deferred_bytes(const struct wal *w)
+{
+    return w->deferred_n == 0 ? 0 : w->deferred_n - WAL_HEAD_BYTES;
 }
 
 /* --- writing --- */
@@ -216,64 +237,55 @@ static enum err file_fill(struct wal *w, uint64_t end)
     return OK;
 }
 
-/* Writes the record's head, and zeros up to the block's end. */
-static enum err record_seal(struct wal *w, enum wal_kind kind)
+/* Fills in the head, writes the record with the zeros up to its block's end, and flushes it. */
+static enum err record_flush(struct wal *w, enum wal_kind kind, uint8_t *record, size_t payload_n)
+{
+    size_t n = wal_record_bytes(payload_n);
+    put_le32(record, WAL_MAGIC);
+    put_le64(record + 8, w->store);
+    put_le64(record + 16, w->seq + 1);
+    put_le32(record + 24, (uint32_t)kind);
+    put_le32(record + 28, (uint32_t)payload_n);
+    put_le32(record + WAL_CRC_AT, crc32c(0, record + WAL_CRC_FROM, WAL_HEAD_BYTES - WAL_CRC_FROM + payload_n));
+    TRY(write_all(w->fds[w->now], record, n, w->at));
+    uint64_t from_us = clock_perf_us();
+    if (fdatasync(w->fds[w->now]) != 0) {
+        return ERR_IO;
+    }
+    metric_observe_us(&metric_flush, clock_perf_us() - from_us);
+    w->at += n;
+    w->seq++;
+    return OK;
+}
+
+static enum err changes_flush(struct wal *w)
 {
     size_t payload_n = w->record.len - WAL_HEAD_BYTES;
     size_t pad = wal_record_bytes(payload_n) - w->record.len;
     uint8_t *p;
     TRY(buf_reserve(&w->record, pad, &p));
     memset(p, 0, pad);
-    uint8_t *head = w->record.base + w->record.off;
-    put_le32(head, WAL_MAGIC);
-    put_le64(head + 8, w->store);
-    put_le64(head + 16, w->seq + 1);
-    put_le32(head + 24, (uint32_t)kind);
-    put_le32(head + 28, (uint32_t)payload_n);
-    put_le32(head + WAL_CRC_AT, crc32c(0, head + WAL_CRC_FROM, WAL_HEAD_BYTES - WAL_CRC_FROM + payload_n));
     buf_commit(&w->record, pad);
-    return OK;
-}
-
-static enum err record_flush(struct wal *w, enum wal_kind kind)
-{
-    TRY(record_seal(w, kind));
-    struct slice record = buf_slice(&w->record);
-    if (kind == WAL_COMMIT) {
-        TRY(file_fill(w, w->at + record.n));
-    }
-    TRY(write_all(w->fds[w->now], record.p, record.n, w->at));
-    uint64_t from_us = clock_perf_us();
-    if (fdatasync(w->fds[w->now]) != 0) {
-        return ERR_IO;
-    }
-    metric_observe_us(&metric_flush, clock_perf_us() - from_us);
-    w->at += record.n;
-    w->seq++;
-    return OK;
-}
-
-static enum err record_write(struct wal *w, enum wal_kind kind)
-{
-    enum err e = record_flush(w, kind);
-    wal_begin(w);
-    return e;
+    TRY(file_fill(w, w->at + w->record.len));
+    return record_flush(w, WAL_COMMIT, w->record.base + w->record.off, payload_n);
 }
 
 enum err wal_commit(struct wal *w)
 {
-    ASSERT(!wal_is_empty(w));
+    ASSERT(w->record.len > 0 && !w->deferred_done);
     wal_fetch(w);
-    return record_write(w, WAL_COMMIT);
+    enum err e = changes_flush(w);
+    w->deferred_done = e == OK && w->deferred_n > 0;
+    transaction_forget(w);
+    return e;
 }
 
 enum err wal_void(struct wal *w)
 {
-    uint8_t *p;
+    uint8_t record[WAL_BLOCK_BYTES] = {0};
     ASSERT(wal_is_empty(w) && w->at > 0);
-    TRY(buf_reserve(&w->record, WAL_HEAD_BYTES, &p));
-    buf_commit(&w->record, WAL_HEAD_BYTES);
-    return record_write(w, WAL_VOID);
+    w->deferred_done = false;
+    return record_flush(w, WAL_VOID, record, 0);
 }
 
 uint64_t wal_seq(const struct wal *w)

@@ -46,7 +46,7 @@ void wal_close(struct wal *w);
 
 /* --- the current transaction --- */
 
-/* Forgets what was gathered. */
+/* Forgets what was gathered, but for deferred changes that no record has. */
 void wal_begin(struct wal *w);
 /* ERR_NOMEM, ERR_LIMIT: the transaction must be aborted. */
 MUST_CHECK enum err wal_put(struct wal *w, struct slice key, struct slice value);
@@ -62,10 +62,16 @@ bool wal_is_empty(const struct wal *w);
 struct slice wal_payload(struct wal *w);
 size_t wal_changes(const struct wal *w);
 
+/* Ends the transaction without a record: its changes will be at the start of the next one. */
+void wal_defer(struct wal *w);
+/* Of the changes that wait so. After wal_begin. */
+size_t wal_deferred_bytes(const struct wal *w);
+
 /* Writes the changes as a record and flushes it; blocks. ERR_FULL, ERR_NOMEM: no valid record was written. ERR_IO: the
  * outcome is unknown, and the process must stop. */
 MUST_CHECK enum err wal_commit(struct wal *w);
-/* Takes back the record that was committed last. Needs no new blocks. After an error the process must stop. */
+/* Takes back the record that was committed last; its deferred changes wait again. Needs no new blocks. After an
+ * error the process must stop. */
 MUST_CHECK enum err wal_void(struct wal *w);
 
 /* The number of the last record; 0: there is none. */

@@ -22,7 +22,9 @@ struct wal {
     uint64_t seq;               /* of the last record */
     uint64_t store;
     struct buf record;    /* of the current transaction, with room for its head */
-    size_t changes_n;     /* in the record */
+    size_t deferred_n;    /* bytes at the record's start, with the head, that are of earlier transactions */
+    bool deferred_done;   /* the last record had them */
+    size_t changes_n;     /* of the current transaction */
     const uint8_t *later; /* where a value is written, ... */
     size_t later_to;      /* ... where it goes in the record, ... */
     size_t later_n;       /* ... and its size; 0: none */

@@ -5,6 +5,8 @@
 
 #include <atomic>
 #include <chrono>
+#include <condition_variable>
+#include <mutex>
 #include <thread>
 
 #include "disk_sim.h"
@@ -124,6 +126,50 @@ TEST_F(Hidden, WhileAReaderWaitsTheNextCommitPublishes)
     std::this_thread::sleep_for(std::chrono::milliseconds(30));
     ASSERT_EQ(put_durable("b", "2"), OK);
     reader.join();
+}
+
+TEST_F(Hidden, AReaderOfEarlierCommitsNeitherWaitsNorAsksForLaterOnes)
+{
+    uint64_t earlier = kv_last_commit(kv);
+    put(kv, "b", "0");
+    ASSERT_EQ(put_durable("b", "1"), OK);
+    std::thread([&] {
+        struct kv_txn *t;
+        ASSERT_EQ(kv_begin_since(kv, earlier, &t), OK);
+        EXPECT_EQ(get(t, "a"), "0");
+        kv_abort(t);
+    }).join();
+    EXPECT_EQ(kv_hidden_state(kv), KV_HIDDEN_UNREAD);
+}
+
+/* The writer sleeps as a node's does, and publishes only when it is woken. */
+TEST_F(Hidden, AReaderThatNeedsOneWakesTheWriter)
+{
+    struct Sleeper {
+        std::mutex lock;
+        std::condition_variable woken;
+    } writer;
+    auto wake = [](void *ctx) {
+        std::lock_guard<std::mutex> held(static_cast<Sleeper *>(ctx)->lock);
+        static_cast<Sleeper *>(ctx)->woken.notify_one();
+    };
+    kv_on_wanted(kv, wake, &writer);
+    for (int i = 0; i < 100 && !HasFailure(); i++) {
+        put(kv, "b", "0"); /* after a reader one commit is published at once */
+        ASSERT_EQ(put_durable("a", std::to_string(i)), OK);
+        ASSERT_EQ(kv_hidden_state(kv), KV_HIDDEN_UNREAD);
+        std::thread reader([&] { EXPECT_EQ(read("a"), std::to_string(i)); });
+        std::unique_lock<std::mutex> held(writer.lock);
+        while (kv_hidden_state(kv) != KV_HIDDEN_WANTED && !HasFailure()) {
+            auto until = std::chrono::system_clock::now() + std::chrono::seconds(30);
+            EXPECT_EQ(writer.woken.wait_until(held, until), std::cv_status::no_timeout);
+        }
+        held.unlock();
+        kv_publish(kv);
+        reader.join();
+        EXPECT_EQ(kv_hidden_state(kv), KV_HIDDEN_NONE);
+    }
+    kv_on_wanted(kv, nullptr, nullptr);
 }
 
 /* Otherwise each reader would wait for the writer's turn. */
