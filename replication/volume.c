@@ -379,6 +379,11 @@ struct node_id volume_leader(struct volume *v, struct shard_id shard)
     return (struct node_id){read_atomic(v, shard, offsetof(struct group, leader))};
 }
 
+enum err volume_snapshot(struct volume *v, struct shard_id shard, struct kv_txn **out)
+{
+    return kv_begin_since(v->cfg.kv, read_atomic(v, shard, offsetof(struct group, last_commit)), out);
+}
+
 enum err volume_state_prefix(struct volume *v, struct shard_id shard, uint8_t out_prefix[5])
 {
     const struct group *g = volume_group(v, shard);

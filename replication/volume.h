@@ -157,6 +157,9 @@ uint64_t volume_term(struct volume *v, struct shard_id shard);
 struct node_id volume_leader(struct volume *v, struct shard_id shard);
 /* True when this node leads the shard and has committed an entry of its term; term for (term, token) checks. */
 bool volume_leads(struct volume *v, struct shard_id shard, uint64_t *out_term);
+/* A read transaction for this shard's rows alone: it has all that was committed of them, and does not wait for commits
+ * of other shards to be published. Errors of kv_begin. */
+MUST_CHECK enum err volume_snapshot(struct volume *v, struct shard_id shard, struct kv_txn **out);
 /* Key prefix (5 bytes: replica number, 'S') of the shard's state, and of its bodies. ERR_NOTFOUND. */
 MUST_CHECK enum err volume_state_prefix(struct volume *v, struct shard_id shard, uint8_t out_prefix[5]);
 struct volume_stats {

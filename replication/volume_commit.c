@@ -138,6 +138,32 @@ static enum err write_all(struct volume *v, struct kv_txn *t, struct turn *turn)
     return fault_hit(FAULT_COMMIT_BEFORE);
 }
 
+/* Whether the transaction only applies entries that a majority has on disk, or trims behind them. Nothing then rests on
+ * its being durable here: after a crash the entries are applied again, with the same results. A configuration counts as
+ * applied only when that is durable. */
+static bool only_applies(const struct volume *v)
+{
+    LIST_FOREACH (it, &v->batch) {
+        const struct group *g = LIST_ENTRY(it, const struct group, batch);
+        if (g->appended > 0 || !group_is_durable(g) || g->cut_from != 0 || g->copied > 0 || g->change_index != 0) {
+            return false;
+        }
+    }
+    return true;
+}
+
+static enum err commit_turn(struct volume *v, const struct turn *turn, struct kv_txn *t)
+{
+    if (turn->entries > 0 && only_applies(v)) {
+        return kv_commit_deferred(t);
+    }
+    uint64_t from_us = clock_perf_us();
+    TRY(kv_commit_durable(t));
+    volume_count(&v->stats.commits, 1);
+    volume_count(&v->stats.commit_us_total, clock_perf_us() - from_us);
+    return OK;
+}
+
 static enum err write_turn(struct volume *v, struct turn *turn)
 {
     SCOPED_TXN(t);
@@ -147,10 +173,7 @@ static enum err write_turn(struct volume *v, struct turn *turn)
         v->garbage = v->garbage && !turn->cleaned;
         return OK;
     }
-    uint64_t from_us = clock_perf_us();
-    TRY(kv_commit_durable(kv_txn_take(&t)));
-    volume_count(&v->stats.commits, 1);
-    volume_count(&v->stats.commit_us_total, clock_perf_us() - from_us);
+    TRY(commit_turn(v, turn, kv_txn_take(&t)));
     fault_pass(FAULT_COMMIT_AFTER);
     return OK;
 }
@@ -179,6 +202,7 @@ static void turn_committed(struct volume *v, const struct turn *turn)
         struct group *g = LIST_ENTRY(it, struct group, batch);
         g->was_alone = group_is_alone(g);
         size_t answers = g->was_alone ? g->taken : g->answers;
+        __atomic_store_n(&g->last_commit, kv_last_commit(v->cfg.kv), __ATOMIC_RELEASE); /* before `applied` moves */
         group_committed(g, turn->now_ms, turn->wall_ms);
         g->answers = answers; /* still to be given */
         v->purge_at_ms = u64_min(v->purge_at_ms, g->purge_at_ms);

@@ -53,6 +53,34 @@ TEST_F(Peers, AProposalIsAnsweredAfterAMajorityHasItAndNotBefore)
     EXPECT_EQ(w.result, "w");
 }
 
+TEST_F(Peers, ApplyingNeedsNoFlushAndIsDoneAgainAfterACrash)
+{
+    struct volume_stats before;
+    struct volume_stats after;
+    start();
+    volume_stats(nodes[1]->volume, &before);
+    ASSERT_EQ(one(1, "answered"), OK);
+    run(1000);
+    volume_stats(nodes[1]->volume, &after);
+    EXPECT_EQ(after.commits, before.commits + 1);
+    for (uint64_t id = 1; id <= 3; id++) {
+        stop(id);
+        kv_mem_crash(nodes[id]->kv);
+        kv_mem_reopen(nodes[id]->kv);
+        EXPECT_EQ(state(id).find("answered"), std::string::npos);
+    }
+    open(2);
+    open(3);
+    run(10000);
+    open(1);
+    run(3000);
+    ASSERT_EQ(one(leader(), "later"), OK);
+    run(1000);
+    EXPECT_NE(state(1).find("answered"), std::string::npos);
+    EXPECT_EQ(state(2), state(1));
+    EXPECT_EQ(state(3), state(1));
+}
+
 TEST_F(Peers, AnAnswerToTheLeaderLeavesAfterTheCommitOnly)
 {
     Write w(SHARD.v, "w");
