@@ -348,7 +348,6 @@ bool rpc_client_connected(const struct rpc_client *c)
 
 static enum err client_connect(struct rpc_client *c, const struct rpc_client_config *cfg, struct buf *why)
 {
-    rpc_nng_init();
     if (rpc_url_is_inproc(cfg->url)) {
         return inproc_port_get(cfg->url, &c->port);
     }

@@ -70,7 +70,8 @@ MUST_CHECK bool rpc_client_cancel(struct rpc_client *c, const struct rpc_call *c
  * own. */
 MUST_CHECK enum err rpc_client_call(struct rpc_client *c, struct rpc_call *call);
 
-/* SUB side of change hints: `on_hint` runs on an nng thread. on_link(up/down) tells when hints may have been missed. */
+/* Receives change hints. on_link(up/down) tells when hints may have been missed. Both run on the transport's thread, or
+ * within a process on the server's, and on_link maybe inside rpc_subscriber_open: they must not block. */
 struct rpc_subscriber;
 struct rpc_subscriber_config {
     const char *url;

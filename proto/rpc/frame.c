@@ -77,9 +77,10 @@ void rpc_hint_encode(const struct rpc_hint *h, uint8_t out[RPC_HINT_BYTES])
     put_le64(out + 8, h->epoch);
     put_le64(out + 16, h->seq);
     put_le64(out + 24, h->account.v);
-    put_le64(out + 32, h->mailbox.v);
+    put_le32(out + 32, (uint32_t)h->mailbox.v);
+    put_le32(out + 36, h->change.uid);
     put_le64(out + 40, h->modseq);
-    put_le32(out + 48, 0);
+    put_le32(out + 48, (uint32_t)h->change.kind | h->change.flags << 8);
 }
 
 enum err rpc_hint_decode(struct slice frame, struct rpc_hint *out)
@@ -91,7 +92,10 @@ enum err rpc_hint_decode(struct slice frame, struct rpc_hint *out)
     out->epoch = get_le64(frame.p + 8);
     out->seq = get_le64(frame.p + 16);
     out->account.v = get_le64(frame.p + 24);
-    out->mailbox.v = get_le64(frame.p + 32);
+    out->mailbox.v = get_le32(frame.p + 32);
     out->modseq = get_le64(frame.p + 40);
+    out->change.kind = frame.p[48] > RPC_CHANGE_FLAGS ? RPC_CHANGE_UNKNOWN : (enum rpc_change_kind)frame.p[48];
+    out->change.uid = get_le32(frame.p + 36);
+    out->change.flags = get_le32(frame.p + 48) >> 8;
     return OK;
 }

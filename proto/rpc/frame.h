@@ -46,8 +46,10 @@ MUST_CHECK enum err rpc_frame_decode(struct slice frame, struct rpc_head *out, s
  * its process) and a sequence number per shard. After a gap the reader asks what has changed (ReadWatch). Fixed 48
  * bytes after a 4-byte topic "HINT".
  *
- *   0 "HINT"   4 u32 shard   8 u64 epoch   16 u64 seq   24 u64 account   32 u64 mailbox   40 u64 modseq   48 u32
- * reserved (0)
+ *    0 "HINT"       4 u32 shard     8 u64 epoch    16 u64 seq   24 u64 account
+ *   32 u32 mailbox 36 u32 uid      40 u64 modseq   48 u8 kind   49 u24 flags
+ *
+ * Programs before level 6 send zeros for kind, uid and flags, and look at none of these nor at the mailbox.
  *
  * Every account hint raises its shard's seq by one. Heartbeats (account 0) repeat the latest: for a shard, each second
  * while it changed in the last RPC_HINT_QUIET_S seconds; and once a second one for RPC_HINT_SHARD_ALL, whose seq counts
@@ -56,6 +58,20 @@ MUST_CHECK enum err rpc_frame_decode(struct slice frame, struct rpc_head *out, s
 #define RPC_HINT_SHARD_ALL UINT32_MAX
 #define RPC_HINT_QUIET_S 3
 
+/* What is known of the one entry that gave an account a MODSEQ. A session that knows it need not read it. */
+enum rpc_change_kind {
+    RPC_CHANGE_UNKNOWN,
+    RPC_CHANGE_MAILBOX, /* it changed messages of the hint's mailbox, and of no other */
+    RPC_CHANGE_FLAGS,   /* and there only the flags of one message; the mailbox's keywords are as before */
+};
+#define RPC_CHANGE_FLAGS_MAX UINT32_C(0xffffff) /* the system flags and the first 16 keywords */
+
+struct rpc_change {
+    enum rpc_change_kind kind;
+    uint32_t uid;   /* RPC_CHANGE_FLAGS: the message, */
+    uint32_t flags; /* and all the flags that it has now */
+};
+
 struct rpc_hint {
     struct shard_id shard;
     uint64_t epoch;
@@ -63,6 +79,7 @@ struct rpc_hint {
     struct account_id account; /* 0: heartbeat of the shard's sequence */
     struct mailbox_id mailbox;
     uint64_t modseq;
+    struct rpc_change change;
 };
 #define RPC_HINT_BYTES 52
 void rpc_hint_encode(const struct rpc_hint *h, uint8_t out[RPC_HINT_BYTES]);

@@ -16,6 +16,7 @@ struct inproc_port {
     uint32_t running;          /* those that are with the handler; at most the server's contexts */
     bool feeding;              /* a thread is feeding the handler from `waiting` */
     struct list waiting;
+    struct list subscribers; /* they are called with the mutex held */
     char url[];
 };
 
@@ -46,6 +47,7 @@ static struct inproc_port *port_new(const char *url)
     (void)pthread_mutex_init(&p->mutex, NULL);
     (void)pthread_cond_init(&p->idle, NULL);
     list_init(&p->waiting);
+    list_init(&p->subscribers);
     list_push_back(&ports, &p->node);
     return p;
 }
@@ -83,6 +85,43 @@ void inproc_port_put(struct inproc_port *p)
     }
 }
 
+/* --- hints --- */
+
+static void subscribers_tell_link(struct inproc_port *p, bool up)
+{
+    LIST_FOREACH (it, &p->subscribers) {
+        const struct rpc_subscriber_config *cfg = LIST_ENTRY(it, struct inproc_subscriber, node)->cfg;
+        cfg->on_link(cfg->user, up);
+    }
+}
+
+void inproc_port_subscribe(struct inproc_port *p, struct inproc_subscriber *s)
+{
+    (void)pthread_mutex_lock(&p->mutex);
+    list_push_back(&p->subscribers, &s->node);
+    if (p->open) {
+        s->cfg->on_link(s->cfg->user, true);
+    }
+    (void)pthread_mutex_unlock(&p->mutex);
+}
+
+void inproc_port_unsubscribe(struct inproc_port *p, struct inproc_subscriber *s)
+{
+    (void)pthread_mutex_lock(&p->mutex);
+    list_remove(&s->node);
+    (void)pthread_mutex_unlock(&p->mutex);
+}
+
+void inproc_port_publish(struct inproc_port *p, const struct rpc_hint *h)
+{
+    (void)pthread_mutex_lock(&p->mutex);
+    LIST_FOREACH (it, &p->subscribers) {
+        const struct rpc_subscriber_config *cfg = LIST_ENTRY(it, struct inproc_subscriber, node)->cfg;
+        cfg->on_hint(cfg->user, h);
+    }
+    (void)pthread_mutex_unlock(&p->mutex);
+}
+
 /* --- the server's side --- */
 
 enum err inproc_port_bind(struct inproc_port *p, struct rpc_server *srv)
@@ -92,6 +131,7 @@ enum err inproc_port_bind(struct inproc_port *p, struct rpc_server *srv)
     if (e == OK) {
         p->server = srv;
         __atomic_store_n(&p->open, true, __ATOMIC_RELEASE);
+        subscribers_tell_link(p, true);
     }
     (void)pthread_mutex_unlock(&p->mutex);
     return e;
@@ -101,6 +141,7 @@ void inproc_port_unbind(struct inproc_port *p)
 {
     (void)pthread_mutex_lock(&p->mutex);
     __atomic_store_n(&p->open, false, __ATOMIC_RELEASE);
+    subscribers_tell_link(p, false);
     while (p->entered > 0) {
         (void)pthread_cond_wait(&p->idle, &p->mutex);
     }

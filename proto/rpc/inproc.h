@@ -12,6 +12,7 @@
 #define PROTO_RPC_INPROC_H
 
 #include "proto/base/list.h"
+#include "proto/rpc/client.h"
 #include "proto/rpc/server_internal.h"
 
 #ifdef __cplusplus
@@ -45,6 +46,17 @@ MUST_CHECK bool inproc_port_enter(struct inproc_port *p);
 void inproc_port_leave(struct inproc_port *p);
 /* After inproc_port_enter. Takes m. */
 void inproc_port_run(struct inproc_port *p, struct inproc_call *c, nng_msg *m);
+
+/* Hints go to a port's subscribers by a call on the publishing thread. A subscriber's link is up while the port is
+ * bound. */
+struct inproc_subscriber {
+    struct list node;
+    const struct rpc_subscriber_config *cfg;
+};
+void inproc_port_subscribe(struct inproc_port *p, struct inproc_subscriber *s);
+/* When it returns, no callback of s runs. */
+void inproc_port_unsubscribe(struct inproc_port *p, struct inproc_subscriber *s);
+void inproc_port_publish(struct inproc_port *p, const struct rpc_hint *h);
 
 #ifdef __cplusplus
 }

@@ -152,10 +152,10 @@ void server_request_run(struct server_request *r)
 
 /* --- life --- */
 
-static enum err port_take(struct rpc_server *srv, const char *url)
+static enum err port_take(struct rpc_server *srv, const char *url, struct inproc_port **io_port)
 {
     struct inproc_port *p = NULL;
-    if (srv->port != NULL) {
+    if (*io_port != NULL) {
         return ERR_INVAL;
     }
     TRY(inproc_port_get(url, &p));
@@ -164,13 +164,21 @@ static enum err port_take(struct rpc_server *srv, const char *url)
         inproc_port_put(p);
         return e;
     }
-    srv->port = p;
+    *io_port = p;
     return OK;
 }
 
-static enum err inproc_listen(struct rpc_server *srv, const char *url, struct buf *why)
+static void port_give(struct inproc_port *p)
 {
-    enum err e = port_take(srv, url);
+    if (p != NULL) {
+        inproc_port_unbind(p);
+        inproc_port_put(p);
+    }
+}
+
+static enum err inproc_listen(struct rpc_server *srv, const char *url, struct inproc_port **io_port, struct buf *why)
+{
+    enum err e = port_take(srv, url, io_port);
     if (e != OK && why != NULL && buf_printf(why, "listen %s: %s", url, err_text(e)) != OK) {
         buf_reset(why);
     }
@@ -186,14 +194,7 @@ static enum err listen_one(struct rpc_server *srv, const char *url, bool pub, st
         }
         return rpc_socket_error(error, "listen", url, why);
     }
-    if (!pub) {
-        return inproc_listen(srv, url, why);
-    }
-    int rv = server_pub_listen(srv, url);
-    if (rv == 0) {
-        return OK;
-    }
-    return rpc_nng_error(rv, "listen", url, why);
+    return inproc_listen(srv, url, pub ? &srv->hints : &srv->port, why);
 }
 
 static enum err listen_all(struct rpc_server *srv, const struct rpc_server_config *cfg, struct buf *why)
@@ -223,7 +224,6 @@ enum err rpc_server_open(const struct rpc_server_config *cfg, struct rpc_server 
         srv->contexts = CONTEXTS_DEFAULT;
     }
     (void)pthread_rwlock_init(&srv->gate, NULL);
-    rpc_nng_init();
     enum err e = listen_all(srv, cfg, why);
     if (e != OK) {
         rpc_server_close(srv);
@@ -259,12 +259,9 @@ void rpc_server_close(struct rpc_server *srv)
     for (int i = 0; i < CLOSE_WAIT_MS && server_stream_sending(srv); i++) {
         pause_ms(1);
     }
-    if (srv->port != NULL) {
-        inproc_port_unbind(srv->port);
-        inproc_port_put(srv->port);
-    }
+    port_give(srv->port);
     server_stream_close(srv);
-    server_pub_close(srv);
+    port_give(srv->hints);
     (void)pthread_rwlock_destroy(&srv->gate);
     mem_free(srv);
 }
@@ -276,5 +273,7 @@ void rpc_server_publish(struct rpc_server *srv, const struct rpc_hint *h)
     if (srv->streams != NULL) {
         server_stream_publish(srv, p, sizeof(p));
     }
-    server_pub_publish(srv, p, sizeof(p));
+    if (srv->hints != NULL) {
+        inproc_port_publish(srv->hints, h);
+    }
 }

@@ -1,5 +1,5 @@
-/* The server's parts: requests and their replies (server.c), calls within the process (inproc.h), nng's PUB for hints
- * within it (server_pub.c), tcp and ipc (server_stream.c). */
+/* The server's parts: requests and their replies (server.c), calls and hints within the process (inproc.h), tcp and ipc
+ * (server_stream.c). */
 #ifndef PROTO_RPC_SERVER_INTERNAL_H
 #define PROTO_RPC_SERVER_INTERNAL_H
 
@@ -32,9 +32,8 @@ struct rpc_server {
     uint32_t outstanding;  /* atomic: requests with the handler */
 
     /* inproc */
-    struct inproc_port *port; /* NULL: no inproc url */
-    nng_socket pub;
-    bool has_pub;
+    struct inproc_port *port;  /* NULL: no inproc url */
+    struct inproc_port *hints; /* the same */
 
     struct stream_server *streams; /* NULL: no tcp or ipc url */
 };
@@ -42,11 +41,6 @@ struct rpc_server {
 /* Decodes r->msg and hands it to the handler, or refuses it. `send` is called sooner or later, maybe before it returns.
  */
 void server_request_run(struct server_request *r);
-
-/* --- server_pub.c --- nng's errors */
-MUST_CHECK int server_pub_listen(struct rpc_server *srv, const char *url);
-void server_pub_publish(struct rpc_server *srv, const uint8_t *p, size_t n);
-void server_pub_close(struct rpc_server *srv);
 
 /* --- server_stream.c --- errno */
 MUST_CHECK int server_stream_listen(struct rpc_server *srv, const char *url, bool pub);

@@ -135,7 +135,7 @@ TEST(Frame, AnUnknownStatusIsNotTakenForAKnownOne)
 
 TEST(Hint, SurvivesTheRoundTripAndRefusesOtherSizes)
 {
-    struct rpc_hint h = {{3}, 77, 12, {5}, {6}, 99};
+    struct rpc_hint h = {{3}, 77, 12, {5}, {6}, 99, {RPC_CHANGE_FLAGS, UINT32_MAX, RPC_CHANGE_FLAGS_MAX}};
     uint8_t p[RPC_HINT_BYTES + 1] = {};
     rpc_hint_encode(&h, p);
     struct rpc_hint got;
@@ -146,6 +146,12 @@ TEST(Hint, SurvivesTheRoundTripAndRefusesOtherSizes)
     EXPECT_EQ(5u, got.account.v);
     EXPECT_EQ(6u, got.mailbox.v);
     EXPECT_EQ(99u, got.modseq);
+    EXPECT_EQ(RPC_CHANGE_FLAGS, got.change.kind);
+    EXPECT_EQ(UINT32_MAX, got.change.uid);
+    EXPECT_EQ(RPC_CHANGE_FLAGS_MAX, got.change.flags);
+    p[48] = RPC_CHANGE_FLAGS + 1; /* of a later program */
+    ASSERT_EQ(OK, rpc_hint_decode(slice_make(p, RPC_HINT_BYTES), &got));
+    EXPECT_EQ(RPC_CHANGE_UNKNOWN, got.change.kind);
     for (size_t n = 0; n <= RPC_HINT_BYTES + 1; n++) {
         if (n != RPC_HINT_BYTES) {
             EXPECT_EQ(ERR_CORRUPT, rpc_hint_decode(slice_make(p, n), &got)) << n;

@@ -575,23 +575,6 @@ TEST(Rpc, AnIpcSocketIsForItsOwnerOnly)
 
 /* --- hints --- */
 
-namespace
-{
-
-/* Over inproc subscribers share a message by nng's count of references. ThreadSanitizer does not see into libnng and
- * takes the last one's free for a race with the other's copy (tests/support/tsan.cc has the case of one). */
-size_t subscribers_of(const std::string &transport)
-{
-#ifdef __SANITIZE_THREAD__
-    return transport == "inproc" ? 1 : 2;
-#else
-    (void)transport;
-    return 2;
-#endif
-}
-
-} // namespace
-
 TEST_P(Transport, HintsReachEverySubscriberInOrder)
 {
     Server srv;
@@ -599,13 +582,13 @@ TEST_P(Transport, HintsReachEverySubscriberInOrder)
     std::string pub = fresh_url(GetParam());
     ASSERT_EQ(OK, srv.open(fresh_url("inproc"), pub));
     std::list<Listener> all;
-    while (all.size() < subscribers_of(GetParam())) {
+    while (all.size() < 2) {
         all.emplace_back(pub);
     }
     auto each = [&](const std::function<bool(Listener &)> &f) { return std::all_of(all.begin(), all.end(), f); };
     ASSERT_TRUE(eventually([&] { return each([](Listener &l) { return l.ups == 1; }); }));
     /* The publisher's side of a link may come up a moment later: repeat the first until both have it. */
-    struct rpc_hint h = {{1}, 9, 0, {5}, {6}, 0};
+    struct rpc_hint h = {{1}, 9, 0, {5}, {6}, 0, {}};
     ASSERT_TRUE(eventually([&] {
         rpc_server_publish(srv.s, &h);
         return each([](Listener &l) { return l.count() > 0; });
