@@ -318,9 +318,29 @@ enum err op_dedupe_find(struct op_context *ox, const struct op_account *owner, u
 
 /* --- the end --- */
 
-static enum err op_announce(struct op_context *ox, struct account_id a, uint32_t mailbox, uint64_t modseq)
+/* Only operations that change messages and nothing else are described, if they keep to one mailbox of the account. */
+static struct rpc_change change_of(const struct op_context *ox, const struct op_mailbox *m)
 {
-    struct storage_event ev = {.shard = ox->head.shard, .account = a, .mailbox = {mailbox}, .modseq = modseq};
+    unsigned method = ox->head.method;
+    bool plain = method == METHOD_STORE || method == METHOD_EXPUNGE || method == METHOD_APPEND ||
+                 method == METHOD_DELIVER || method == METHOD_COPY;
+    for (const struct op_mailbox *other = ox->mailboxes; other != NULL && plain; other = other->next) {
+        plain = other == m || other->account != m->account || !other->dirty;
+    }
+    if (!plain) {
+        return (struct rpc_change){.kind = RPC_CHANGE_UNKNOWN};
+    }
+    return m->change.kind == RPC_CHANGE_FLAGS ? m->change : (struct rpc_change){.kind = RPC_CHANGE_MAILBOX};
+}
+
+/* m: NULL when no mailbox has changed. */
+static enum err op_announce(struct op_context *ox, const struct op_account *a, const struct op_mailbox *m)
+{
+    struct storage_event ev = {.shard = ox->head.shard, .account = a->id, .modseq = a->modseq};
+    if (m != NULL) {
+        ev.mailbox.v = m->id;
+        ev.change = change_of(ox, m);
+    }
     return event_log_push(ox->events, &ev);
 }
 
@@ -332,7 +352,7 @@ static enum err flush_mailboxes(struct op_context *ox)
         }
         TRY(mailbox_put(&ox->store, m->account->id, m->id, &m->row));
         if (m->account->modseq != 0) {
-            TRY(op_announce(ox, m->account->id, m->id, m->account->modseq));
+            TRY(op_announce(ox, m->account, m));
         }
     }
     return OK;
@@ -357,7 +377,7 @@ enum err op_context_flush(struct op_context *ox)
         }
         TRY(account_put(&ox->store, a->id, &a->row));
         if (a->modseq != 0 && !has_dirty_mailbox(ox, a)) {
-            TRY(op_announce(ox, a->id, 0, a->modseq));
+            TRY(op_announce(ox, a, NULL));
         }
     }
     return OK;

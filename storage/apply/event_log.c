@@ -49,7 +49,7 @@ static enum err make_room(struct event_log *l)
 enum err event_log_push(struct event_log *l, const struct storage_event *ev)
 {
     TRY(make_room(l));
-    if (l->n > l->committed) {
+    if (l->n > l->committed && ev->change.kind != RPC_CHANGE_FLAGS) {
         struct storage_event *last = &l->events[l->n - 1];
         if (last->account.v == ev->account.v && last->mailbox.v == ev->mailbox.v) {
             *last = *ev;

@@ -23,7 +23,7 @@ struct event_log {
 void event_log_init(struct event_log *l);
 void event_log_fini(struct event_log *l);
 /* Only memory can fail. A further event of the same account and mailbox in the open transaction replaces the one before
- * it. */
+ * it, unless it carries flags: sessions can follow those only if none is missing. */
 MUST_CHECK enum err event_log_push(struct event_log *l, const struct storage_event *ev);
 void event_log_commit(struct event_log *l);
 void event_log_abort(struct event_log *l);

@@ -3,6 +3,7 @@
 #ifndef STORAGE_APPLY_FSM_H
 #define STORAGE_APPLY_FSM_H
 
+#include "proto/rpc/frame.h"
 #include "replication/group.h"
 #include "storage/apply/entry.h"
 #include "storage/queue/queue_event.h"
@@ -22,6 +23,7 @@ struct storage_event { /* a change to publish after the commit */
     struct account_id account;
     struct mailbox_id mailbox;
     uint64_t modseq;
+    struct rpc_change change;
 };
 
 struct storage_fsm_config {

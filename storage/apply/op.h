@@ -14,6 +14,7 @@
 #include <protobuf-c/protobuf-c.h>
 
 #include "proto/base/arena.h"
+#include "proto/rpc/frame.h"
 #include "proto/rpc/level.h"
 #include "proto/rpc/method.h"
 #include "proto/schema/op.pb-c.h"
@@ -44,6 +45,7 @@ struct op_mailbox {
     uint32_t id;
     struct mailbox_row row;
     bool dirty;
+    struct rpc_change change; /* for its hint, if the operation can say more than RPC_CHANGE_MAILBOX */
     struct op_mailbox *next;
 };
 

@@ -141,6 +141,16 @@ static enum err fill_columns(struct op_context *ox, const struct plan *p, Pb__Op
     return fill_overflow(ox, p, answer);
 }
 
+/* The usual STORE fits into its hint: other sessions then need not read it. */
+static void describe_change(struct plan *p)
+{
+    if (p->rows.n != 1 || p->keywords.n_fresh > 0 || p->rows.list[0].flags.bits > RPC_CHANGE_FLAGS_MAX) {
+        return;
+    }
+    const struct op_row *r = &p->rows.list[0];
+    p->mailbox->change = (struct rpc_change){.kind = RPC_CHANGE_FLAGS, .uid = r->uid, .flags = (uint32_t)r->flags.bits};
+}
+
 static enum err store_commit(struct op_context *ox, const void *request, void *plan, struct buf *result)
 {
     struct plan *p = plan;
@@ -150,6 +160,7 @@ static enum err store_commit(struct op_context *ox, const void *request, void *p
         TRY(op_keywords_commit(ox, p->mailbox, &p->keywords));
     }
     TRY(change_rows(ox, request, p));
+    describe_change(p);
     TRY(op_rows_uids(ox, &p->rows, &uids));
     TRY(op_pack_uids(ox, uids, &answer.changed_uids));
     TRY(op_pack_uids(ox, p->modified, &answer.modified_uids));
