@@ -12,7 +12,7 @@ static enum err purge_due_next(const struct worker *by, struct shard_id shard, s
     uint8_t prefix[5];
     TRY(worker_led_prefix(by, shard, prefix));
     SCOPED_TXN(t);
-    TRY(kv_begin(by->node->kv, false, &t));
+    TRY(volume_snapshot(by->node->volume, shard, &t));
     return housekeeping_purge_due(t, prefix, clock_wall_ms(by->node->clock), h, &out->account, &out->mailbox, out_due);
 }
 

@@ -102,7 +102,10 @@ static enum err snapshot_begin(const struct node_common *n, const struct rpc_req
     if (clock_mono_ms(n->clock) > r->deadline_ms) {
         return ERR_TIMEOUT;
     }
-    return kv_begin(n->kv, false, out);
+    if (r->head.method <= METHOD_WRITE_MAX || storage_method_local(r->head.method)) {
+        return kv_begin(n->kv, false, out); /* these may look at other shards */
+    }
+    return volume_snapshot(n->volume, r->head.shard, out);
 }
 
 static void reader_handle(struct reader_thread *rd, struct rpc_request *r)

@@ -6,8 +6,8 @@
 #include "proto/base/minmax.h"
 
 #define BEAT_MS 1000
-/* Hints within this time are merged. Each makes its watchers read, and readers make the writer publish each turn by
- * itself (storage/kv/lmdb_txn.c). The first hint after a pause goes at once. */
+/* Hints within this time leave together, so that a watcher is woken, and reads, once for all of them. The first hint
+ * after a pause goes at once. */
 #define GAP_MS 5
 #define QUIET_MS (RPC_HINT_QUIET_S * 1000)
 
@@ -72,6 +72,7 @@ static void events_publish(struct hints *h, struct rpc_server *to, struct shard_
         hint.account = events[i].account;
         hint.mailbox = events[i].mailbox;
         hint.modseq = events[i].modseq;
+        hint.change = events[i].change;
         h->beat_seq++;
         rpc_server_publish(to, &hint);
     }

@@ -13,6 +13,10 @@
 #include "storage/node/writer/shards.h"
 #include "storage/node/writer/store_metrics.h"
 
+/* Hidden commits that no reader asks for are published when the thread has time and there are this many, which keeps
+ * short what a reader may have to wait for, or when no more have come for a while. */
+#define HIDDEN_COMMITS 32
+#define QUIET_MS 10
 #define STOP_TURN_MS 20   /* while the node stops: between looks whether the thread may end */
 #define HAND_OVER_MS 2000 /* for others to take over; there may be none */
 
@@ -39,13 +43,17 @@ struct writer {
     struct groups *groups; /* but for groups_seen */
     struct rpc_server *hints_to;
     uint64_t stop_ms;   /* since when it is to stop; 0: it is not */
+    uint64_t commit;    /* the store's last one, */
+    uint64_t commit_ms; /* and since when */
+    uint64_t published; /* the last one that was seen not to be hidden */
     uint64_t looked_ms; /* store_metrics_update */
 };
 
 /* --- what comes, on any thread --- */
 
-static void writer_wake(struct writer *w)
+static void writer_wake(void *ctx)
 {
+    struct writer *w = ctx;
     pthread_mutex_lock(&w->lock);
     pthread_cond_signal(&w->wake);
     pthread_mutex_unlock(&w->lock);
@@ -144,22 +152,41 @@ static bool inbox_is_empty(const struct writer *w)
     return queue_is_empty(&w->proposals) && queue_is_empty(&w->received) && queue_is_empty(&w->pulls);
 }
 
-/* Sleeps until something came, `ms` have passed or the node stops. True: it stops. */
+/* Publishes hidden commits if a reader wants them, or if they are due. Returns the time until they are. */
+static uint64_t publish_due(struct writer *w, bool idle)
+{
+    struct kv *kv = w->node->kv;
+    uint64_t now = clock_perf_us() / 1000;
+    if (kv_last_commit(kv) != w->commit) {
+        w->commit = kv_last_commit(kv);
+        w->commit_ms = now;
+    }
+    bool many = idle && w->commit - w->published >= HIDDEN_COMMITS;
+    if (kv_hidden_state(kv) == KV_HIDDEN_UNREAD && !many && now - w->commit_ms < QUIET_MS) {
+        return QUIET_MS - (now - w->commit_ms);
+    }
+    kv_publish(kv);
+    w->published = w->commit;
+    return UINT64_MAX;
+}
+
+/* Sleeps until something came, `ms` have passed, hidden commits are due or wanted, or the node stops. True: it stops. A
+ * reader sets KV_HIDDEN_WANTED before it takes the lock to wake this thread, so no wake-up is lost. */
 static bool inbox_wait(struct writer *w, uint64_t ms)
 {
-    if (inbox_is_empty(w) && ms > 0) {
-        kv_publish(w->node->kv); /* readers wait for that, not for the next turn */
-    }
+    ms = u64_min(ms, publish_due(w, ms > 0 && inbox_is_empty(w)));
     pthread_mutex_lock(&w->lock);
-    bool stop = w->stop;
-    if (stop) {
+    if (w->stop) {
         ms = u64_min(ms, STOP_TURN_MS);
     }
-    if (inbox_is_empty(w) && ms > 0) {
+    if (inbox_is_empty(w) && ms > 0 && kv_hidden_state(w->node->kv) != KV_HIDDEN_WANTED) {
         cond_wait_ms(&w->wake, &w->lock, ms);
     }
-    stop = w->stop;
+    bool stop = w->stop;
     pthread_mutex_unlock(&w->lock);
+    if (kv_hidden_state(w->node->kv) == KV_HIDDEN_WANTED) {
+        (void)publish_due(w, false); /* the reader does not wait for the turn's flush */
+    }
     return stop;
 }
 
@@ -216,6 +243,7 @@ static void *writer_run(void *arg)
     uint64_t wait = 0;
     struct pulse pulse; /* groups_run wants a turn twice a second */
     pulse_begin(&pulse, "storage writer");
+    kv_on_wanted(w->node->kv, writer_wake, w);
     while (!inbox_wait(w, wait) || wait == 0 || !may_end(w)) {
         pulls_take(w, volume_pull);
         wait = turn_ended(w, volume_turn(w->node->volume, proposals_take(w), received_take(w)));
@@ -223,6 +251,7 @@ static void *writer_run(void *arg)
     }
     pulse_end(&pulse);
     kv_publish(w->node->kv);
+    kv_on_wanted(w->node->kv, NULL, NULL);
     pulls_end(w);
     return NULL;
 }
