@@ -41,8 +41,10 @@ static enum err expunge_chunk(struct imap_session *s, const struct uidset *chunk
     SCOPED_UIDSET(gone);
     TRY(imap_put_uids(chunk, &arena, &req.uids));
     TRY(imap_call(s, METHOD_EXPUNGE, &req.base, &arena, &reply));
-    TRY(imap_get_uids(&((const Pb__OpExpungeResult *)reply.message)->uids, &gone));
-    return imap_view_vanish(s->view, &gone);
+    const Pb__OpExpungeResult *r = (const Pb__OpExpungeResult *)reply.message;
+    TRY(imap_get_uids(&r->uids, &gone));
+    TRY(imap_view_vanish(s->view, &gone));
+    return gone.n > 0 ? imap_view_own_add(s->view, r->modseq, NULL) : OK;
 }
 
 static enum err expunge_all(struct imap_session *s, const struct uidset *uids)

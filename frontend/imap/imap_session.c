@@ -291,7 +291,7 @@ static enum err on_input(struct conn *c, void *session)
  * For other errors the session ends, so that the client does not stay out of date. */
 static void on_notify(struct imap_session *s)
 {
-    if (!s->idling || s->view == NULL || backend_watch_modseq(s->watch) == s->watch_seen) {
+    if (!s->idling || s->view == NULL || imap_sync_follow(s)) {
         return;
     }
     for (unsigned i = 0; i < IDLE_SYNC_TRIES && !s->ended; i++) {

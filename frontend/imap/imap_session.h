@@ -32,13 +32,13 @@ struct imap_session {
     struct account_ref account;  /* from login on */
     struct imap_view *view;      /* in state selected */
     struct backend_watch *watch; /* of the account, while a mailbox is selected */
-    uint64_t watch_seen;         /* its modseq at the last sync */
+    uint64_t watch_seen;         /* the account's changes up to this MODSEQ are in the view, or elsewhere */
     /* Takes the next line in place of a command: DONE, SASL responses. The slice is the line without its end. */
     enum err (*take_line)(struct imap_session *s, struct slice line);
     struct imap_pending *pending; /* the command that take_line is for; NULL when none waits */
     bool idling;
     bool condstore;
-    bool dirty;      /* this session changed the mailbox: sync before the tagged reply */
+    bool dirty;      /* its command changed more of the mailbox than it knows: sync before the tagged reply */
     bool leaving;    /* its own command may have taken the selected mailbox away */
     bool lost;       /* the selected mailbox is gone */
     bool ended;      /* BYE was said */

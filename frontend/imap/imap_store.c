@@ -3,6 +3,7 @@
 #include "frontend/imap/imap_flag.h"
 #include "frontend/imap/imap_sync.h"
 #include "proto/base/mem.h"
+#include "proto/base/minmax.h"
 #include "proto/base/scope.h"
 #include "proto/rpc/flags.h"
 
@@ -72,6 +73,19 @@ static enum err take_rows(struct imap_stored *st, const Pb__OpStoreResult *r, co
     return OK;
 }
 
+/* Remembers what the client is about to be told, so that it is not told again. */
+static enum err note_own(struct imap_view *v, const Pb__OpStoreResult *r, const struct uidset *uids)
+{
+    uint64_t latest = 0;
+    if (r->modseq > 0) {
+        return imap_view_own_add(v, r->modseq, uids);
+    }
+    for (size_t at = 0; at < r->modseqs.len; at += 8) {
+        latest = u64_max(latest, get_le64(r->modseqs.data + at));
+    }
+    return latest > v->modseq ? imap_view_own_told(v, latest, uids) : OK;
+}
+
 static enum err take_result(struct imap_session *s, const Pb__OpStoreResult *r, struct imap_stored *st)
 {
     SCOPED_UIDSET(set);
@@ -79,9 +93,7 @@ static enum err take_result(struct imap_session *s, const Pb__OpStoreResult *r, 
     TRY(uidset_union(&st->failed, &set));
     TRY(imap_get_uids(&r->changed_uids, &set));
     TRY(take_rows(st, r, &set));
-    if (r->modseq > 0) {
-        TRY(imap_view_own_add(s->view, r->modseq, &set));
-    }
+    TRY(note_own(s->view, r, &set));
     st->modseq = r->modseq;
     return imap_report_keywords(s, r->keywords, r->n_keywords);
 }

@@ -64,6 +64,7 @@ enum err imap_report_keywords(struct imap_session *s, char *const *names, size_t
     TRY(imap_view_set_keywords(s->view, names, n, &changed));
     if (changed) {
         imap_out_flag_tables(&s->out, s->view);
+        s->view->ahead = true; /* a keyword's number in an older hint may mean another name */
     }
     return OK;
 }
@@ -96,10 +97,14 @@ static enum err apply_steps(struct imap_view *v, const Pb__ReadSyncResult *r)
     return imap_view_vanish(v, &set);
 }
 
-/* "* 5 FETCH (UID 7 FLAGS (\Seen) MODSEQ (12))" */
+/* "* 5 FETCH (UID 7 FLAGS (\Seen) MODSEQ (12))", unless the message is expunged or the client knows that. */
 static void report_change(struct imap_session *s, uint32_t seq, const struct imap_row *row)
 {
     struct imap_out *o = &s->out;
+    struct imap_uid uid = {row->uid};
+    if (seq == 0 || uidset_has(&s->view->gone, row->uid) || imap_view_own_has(s->view, uid, row->modseq)) {
+        return;
+    }
     imap_out_str(o, "* ");
     imap_out_u64(o, seq);
     imap_out_str(o, " FETCH (UID ");
@@ -114,7 +119,7 @@ static void report_change(struct imap_session *s, uint32_t seq, const struct ima
     imap_out_str(o, ")\r\n");
 }
 
-/* Flags that other sessions changed, in UID order. Expunged messages are left out. */
+/* Flags that other sessions changed, in UID order. */
 static enum err report_changes(struct imap_session *s, const Pb__ReadSyncResult *r)
 {
     SCOPED_UIDSET(set);
@@ -132,11 +137,7 @@ static enum err report_changes(struct imap_session *s, const Pb__ReadSyncResult 
         row.flags = get_le64(r->changed_flags.data + 8 * i);
         row.modseq = get_le64(r->changed_modseqs.data + 8 * i);
         TRY(imap_overflow_next(&overflow, row.flags, &row.overflow));
-        struct imap_uid uid = {row.uid};
-        uint32_t seq = imap_view_walk(s->view, &walk, uid).v;
-        if (seq != 0 && !uidset_has(&s->view->gone, row.uid) && !imap_view_own_has(s->view, uid, row.modseq)) {
-            report_change(s, seq, &row);
-        }
+        report_change(s, imap_view_walk(s->view, &walk, (struct imap_uid){row.uid}).v, &row);
     }
     return OK;
 }
@@ -246,8 +247,52 @@ enum err imap_sync(struct imap_session *s, bool expunge)
     }
     s->watch_seen = seen;
     s->dirty = false;
+    s->view->ahead = false;
     imap_view_own_prune(s->view, s->view->modseq);
     return OK;
+}
+
+/* The account's change of this MODSEQ, when the view has all before it. False: it has to be read. */
+static bool follow_change(struct imap_session *s, uint64_t modseq)
+{
+    struct imap_view *v = s->view;
+    struct mailbox_id mailbox;
+    struct rpc_change change;
+    if (!backend_watch_change(s->watch, modseq, &mailbox, &change)) {
+        return false;
+    }
+    if (mailbox.v != v->mailbox.v) {
+        s->watch_seen = modseq;
+        return true;
+    }
+    if (change.kind != RPC_CHANGE_FLAGS || v->ahead) {
+        return false;
+    }
+    const struct imap_row row = {.uid = change.uid, .flags = change.flags, .modseq = modseq};
+    report_change(s, imap_view_seq(v, (struct imap_uid){row.uid}).v, &row);
+    v->modseq = modseq;
+    return true;
+}
+
+/* Each change of an account takes its next MODSEQ. So a session that can account for every number has missed nothing,
+ * and a hint that was lost or merged shows as a number that it cannot account for. */
+bool imap_sync_follow(struct imap_session *s)
+{
+    struct imap_view *v = s->view;
+    if (s->watch == NULL) {
+        return false;
+    }
+    uint64_t hinted = backend_watch_modseq(s->watch);
+    uint64_t next = u64_max(s->watch_seen, v->modseq) + 1;
+    for (;; next++) {
+        if (imap_view_own_made(v, next)) {
+            v->modseq = next;
+        } else if (next > hinted || !follow_change(s, next)) {
+            break;
+        }
+    }
+    imap_view_own_prune(v, v->modseq);
+    return next > hinted;
 }
 
 /* After RENAME INBOX the session has the new, empty INBOX selected (RFC 3501, 6.3.5). */
@@ -277,9 +322,9 @@ void imap_sync_after(struct imap_session *s, struct imap_command *cmd)
     }
     s->leaving = (cmd->descriptor->flags & IMAP_CMD_LEAVES) != 0;
     bool expunge = cmd->uid || (cmd->descriptor->flags & IMAP_CMD_NO_EXPUNGE) == 0;
-    bool hint = s->watch == NULL || backend_watch_modseq(s->watch) != s->watch_seen;
+    s->view->ahead = s->view->ahead || (cmd->descriptor->flags & IMAP_CMD_WRITE) == 0; /* FETCH reads the latest */
     enum err e = OK;
-    if (hint || s->dirty || (cmd->descriptor->flags & IMAP_CMD_SYNC) != 0) {
+    if (s->dirty || (cmd->descriptor->flags & IMAP_CMD_SYNC) != 0 || !imap_sync_follow(s)) {
         e = imap_sync(s, expunge);
     } else if (expunge) {
         e = imap_report_expunges(s);

@@ -14,7 +14,11 @@ extern "C" {
  * OK), unless the session's own command did it. */
 MUST_CHECK enum err imap_sync(struct imap_session *s, bool expunge);
 
-/* Before a tagged reply: syncs if the command asks for it, this session changed something, or a hint came. Errors are
+/* Brings the view as far as the hints have come, without asking storage: it steps over this session's own changes and
+ * those of other mailboxes, and reports the flags that hints carry. False: the rest needs imap_sync. */
+bool imap_sync_follow(struct imap_session *s);
+
+/* Before a tagged reply: follows the hints, and syncs if that is not enough or the command asks for it. Errors are
  * left for the next time, except for commands that exist to ask (NOOP): they fail. */
 void imap_sync_after(struct imap_session *s, struct imap_command *cmd);
 

@@ -283,6 +283,7 @@ static enum err own_reserve(struct imap_view *v)
         uidset_fini(&v->own[0].uids);
         memmove(v->own, v->own + 1, (IMAP_OWN_MAX - 1) * sizeof(v->own[0]));
         v->n_own--;
+        v->ahead = true;
     }
     if (v->n_own < v->own_cap) {
         return OK;
@@ -297,21 +298,53 @@ static enum err own_reserve(struct imap_view *v)
     return OK;
 }
 
-enum err imap_view_own_add(struct imap_view *v, uint64_t modseq, const struct uidset *uids)
+enum err imap_view_own_told(struct imap_view *v, uint64_t modseq, const struct uidset *uids)
 {
     TRY(own_reserve(v));
     struct imap_own *o = &v->own[v->n_own];
-    o->modseq = modseq;
+    *o = (struct imap_own){.modseq = modseq};
     uidset_init(&o->uids);
-    TRY(uidset_copy(&o->uids, uids));
+    if (uids != NULL) {
+        TRY(uidset_copy(&o->uids, uids));
+    }
     v->n_own++;
+    return OK;
+}
+
+enum err imap_view_own_add(struct imap_view *v, uint64_t modseq, const struct uidset *uids)
+{
+    TRY(imap_view_own_told(v, modseq, uids));
+    v->own[v->n_own - 1].made = true;
     return OK;
 }
 
 bool imap_view_own_has(const struct imap_view *v, struct imap_uid uid, uint64_t modseq)
 {
     for (size_t i = 0; i < v->n_own; i++) {
-        if (v->own[i].modseq == modseq && uidset_has(&v->own[i].uids, uid.v)) {
+        if (v->own[i].modseq >= modseq && uidset_has(&v->own[i].uids, uid.v)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool imap_view_own_has_any(const struct imap_view *v, const struct uidset *uids)
+{
+    for (size_t i = 0; i < v->n_own; i++) {
+        const struct uidset *own = &v->own[i].uids;
+        for (uint32_t uid = uidset_next(own, 0); uid != 0; uid = uidset_next(own, uid)) {
+            if (uidset_has(uids, uid)) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
+bool imap_view_own_made(const struct imap_view *v, uint64_t modseq)
+{
+    for (size_t i = 0; i < v->n_own; i++) {
+        if (v->own[i].modseq == modseq && v->own[i].made) {
             return true;
         }
     }

@@ -29,10 +29,11 @@ struct imap_keywords {
     uint32_t n;
 };
 
-/* A change that this session made and has reported. */
+/* What a command of this session has reported: the messages as they were at `modseq`. */
 struct imap_own {
     uint64_t modseq;
     struct uidset uids;
+    bool made; /* the command made the change of this MODSEQ, and has reported all of it */
 };
 
 struct imap_view {
@@ -46,6 +47,7 @@ struct imap_view {
     struct imap_keywords keywords;
     bool read_only;       /* EXAMINE */
     bool inbox;           /* selected by the name INBOX */
+    bool ahead;           /* the client may have been told of later flags than `modseq` and `own` say */
     uint32_t told_exists; /* the last EXISTS and RECENT sent */
     uint32_t told_recent;
     struct imap_own *own; /* oldest first */
@@ -89,10 +91,15 @@ MUST_CHECK enum err imap_view_drop_gone(struct imap_view *v);
 MUST_CHECK enum err imap_view_set_keywords(struct imap_view *v, char *const *names, size_t n, bool *out_changed);
 struct slice imap_view_keyword(const struct imap_view *v, uint32_t i);
 
-/* Notes a change that this session made and reported. When there are too many, the oldest is forgotten, and may be
- * reported twice. */
+/* Notes a change that this session made and reported. uids: the messages whose flags it reported; NULL: none. When
+ * there are too many, the oldest is forgotten, and may be reported twice. */
 MUST_CHECK enum err imap_view_own_add(struct imap_view *v, uint64_t modseq, const struct uidset *uids);
+/* The same for a command that changed nothing, but reported the flags that the messages had at `modseq`. */
+MUST_CHECK enum err imap_view_own_told(struct imap_view *v, uint64_t modseq, const struct uidset *uids);
+/* Whether the client was told of the message as it was at `modseq`, or later. */
 bool imap_view_own_has(const struct imap_view *v, struct imap_uid uid, uint64_t modseq);
+bool imap_view_own_has_any(const struct imap_view *v, const struct uidset *uids);
+bool imap_view_own_made(const struct imap_view *v, uint64_t modseq);
 /* Forgets what a sync up to `modseq` has covered. */
 void imap_view_own_prune(struct imap_view *v, uint64_t modseq);
 

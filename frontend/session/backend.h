@@ -123,6 +123,9 @@ MUST_CHECK enum err backend_watch_add(struct backend *b, const struct account_re
                                       struct backend_watch **out);
 /* The modseq last heard of for the account; a session compares with what it has. Thread-safe, cheap. */
 uint64_t backend_watch_modseq(const struct backend_watch *w);
+/* What the account's change with this MODSEQ was. False: its hint did not say, did not come, or is forgotten. */
+bool backend_watch_change(struct backend_watch *w, uint64_t modseq, struct mailbox_id *out_mailbox,
+                          struct rpc_change *out);
 /* The session could not read what changed: wakes it again as soon as the account's shard answers. */
 void backend_watch_again(struct backend_watch *w);
 void backend_watch_remove(struct backend_watch *w);

@@ -1,4 +1,5 @@
-/* Change hints wake the connections that watch an account; their sessions then read what changed.
+/* Change hints wake the connections that watch an account; their sessions then read what changed, unless the hints
+ * say it (struct rpc_change).
  *
  * Hints may be lost with a slow subscriber or a broken link. So every second each node says how many it has sent
  * (proto/rpc/frame.h). When this process has counted fewer, or heard nothing for 3 s, it asks for the MODSEQs of the
@@ -14,6 +15,10 @@
 #include "proto/base/clock.h"
 #include "proto/base/mem.h"
 #include "proto/base/metrics.h"
+
+/* Changes that are remembered of an account: few, and twice as many each time that a session misses one for that. */
+#define CHANGES_MIN 8
+#define CHANGES_MAX 256
 
 METRIC_COUNTER(metric_hints, "pillarbox_hints_total", "Change hints received");
 METRIC_GAUGE(metric_watches, "pillarbox_watches", "Sessions watching an account");
@@ -52,12 +57,44 @@ static bool watched_advance(struct watched *w, struct shard_id shard, uint64_t m
     return true;
 }
 
-void watch_account_hinted(struct watch_registry *r, struct account_id a, struct shard_id shard, uint64_t modseq)
+/* n: a multiple of the number before. Without memory it stays as it is, and sessions read more often. */
+static void changes_resize(struct watched *w, uint32_t n)
 {
-    struct stripe *s = stripe_of(r, a);
+    struct watched_change *changes = mem_calloc(n, sizeof(*changes));
+    if (changes == NULL) {
+        return;
+    }
+    for (uint32_t i = 0; i < w->n_changes; i++) {
+        if (w->changes[i].modseq != 0) {
+            changes[w->changes[i].modseq % n] = w->changes[i];
+        }
+    }
+    mem_free(w->changes);
+    w->changes = changes;
+    w->n_changes = n;
+}
+
+static void change_note(struct watched *w, const struct rpc_hint *h)
+{
+    if (h->change.kind == RPC_CHANGE_UNKNOWN) {
+        return;
+    }
+    if (w->n_changes == 0) {
+        changes_resize(w, CHANGES_MIN);
+    }
+    if (w->n_changes > 0) {
+        w->changes[h->modseq % w->n_changes] = (struct watched_change){h->modseq, (uint32_t)h->mailbox.v, h->change};
+    }
+}
+
+/* Wakes the account's sessions if the hint is new. */
+static void account_hinted(struct watch_registry *r, const struct rpc_hint *h)
+{
+    struct stripe *s = stripe_of(r, h->account);
     pthread_mutex_lock(&s->lock);
-    struct watched *w = watched_find(s, a);
-    if (w != NULL && watched_advance(w, shard, modseq)) {
+    struct watched *w = watched_find(s, h->account);
+    if (w != NULL && watched_advance(w, h->shard, h->modseq)) {
+        change_note(w, h);
         watched_wake(w);
     }
     pthread_mutex_unlock(&s->lock);
@@ -134,7 +171,7 @@ static void on_hint(void *user, unsigned slot, const struct rpc_hint *h)
     pthread_mutex_unlock(&r->lock);
     if (h->account.v != 0) {
         metric_inc(&metric_hints);
-        watch_account_hinted(r, h->account, h->shard, h->modseq);
+        account_hinted(r, h);
     }
 }
 
@@ -273,6 +310,27 @@ uint64_t backend_watch_modseq(const struct backend_watch *w)
     return __atomic_load_n(&w->account->modseq, __ATOMIC_ACQUIRE);
 }
 
+bool backend_watch_change(struct backend_watch *w, uint64_t modseq, struct mailbox_id *out_mailbox,
+                          struct rpc_change *out)
+{
+    struct watched *a = w->account;
+    struct watched_change c = {.modseq = 0};
+    pthread_mutex_lock(&w->stripe->lock);
+    if (a->n_changes > 0) {
+        c = a->changes[modseq % a->n_changes];
+    }
+    if (c.modseq > modseq && a->n_changes < CHANGES_MAX) {
+        changes_resize(a, 2 * a->n_changes);
+    }
+    pthread_mutex_unlock(&w->stripe->lock);
+    if (c.modseq != modseq) {
+        return false;
+    }
+    out_mailbox->v = c.mailbox;
+    *out = c.change;
+    return true;
+}
+
 void backend_watch_again(struct backend_watch *w)
 {
     struct watch_registry *r = w->registry;
@@ -292,6 +350,7 @@ void backend_watch_remove(struct backend_watch *w)
     list_remove(&w->node);
     if (list_empty(&w->account->watches)) {
         hmap_remove(&s->map, &w->account->node);
+        mem_free(w->account->changes);
         mem_free(w->account);
     }
     pthread_mutex_unlock(&s->lock);

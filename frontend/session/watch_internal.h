@@ -15,6 +15,12 @@ extern "C" {
 #define WATCH_STRIPES 64
 #define SHARD_BITS 8192 /* shards beyond share the last */
 
+struct watched_change {
+    uint64_t modseq; /* 0: none */
+    uint32_t mailbox;
+    struct rpc_change change;
+};
+
 struct watched {
     struct hmap_node node;
     struct account_id account;
@@ -22,6 +28,8 @@ struct watched {
     uint64_t modseq; /* atomic */
     bool again;      /* a session could not read: wake it with the next answer */
     struct list watches;
+    struct watched_change *changes; /* what the last hints said, each at its MODSEQ modulo n_changes */
+    uint32_t n_changes;
 };
 
 struct backend_watch {
@@ -75,8 +83,6 @@ static inline bool bits_has(const struct shard_bits *b, struct shard_id shard)
     return (b->bits[i / 64] >> (i % 64) & 1) != 0;
 }
 
-/* A hint: the account, which lives in that shard, has reached modseq. Wakes its sessions if that is new. */
-void watch_account_hinted(struct watch_registry *r, struct account_id a, struct shard_id shard, uint64_t modseq);
 /* The shard has answered for the account. Wakes its sessions also if one could not read (backend_watch_again). */
 void watch_account_answered(struct watch_registry *r, struct account_id a, struct shard_id shard, uint64_t modseq);
 /* The account has moved: it will be asked for there. */

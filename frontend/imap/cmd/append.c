@@ -190,7 +190,7 @@ static enum err send_append(struct append *ap, struct imap_command *cmd)
     const Pb__OpAppendResult *r = (const Pb__OpAppendResult *)reply.message;
     backend_upload_used(ap->upload);
     (void)imap_ok(cmd, arena_printf(cmd->arena, "APPENDUID %u %u", r->uidvalidity, r->uid), NULL);
-    s->dirty = true;
+    s->dirty = s->dirty || (s->view != NULL && r->mailbox == s->view->mailbox.v);
     return OK;
 }
 

@@ -10,10 +10,12 @@ static enum err send_copy(struct imap_session *s, Pb__OpCopy *req, const struct 
     SCOPED_ARENA(arena, IMAP_ARENA_BYTES_MAX);
     TRY(imap_put_uids(chunk, &arena, &req->uids));
     TRY(imap_call(s, METHOD_COPY, &req->base, &arena, &reply));
-    if (!req->undo) {
-        return imap_copied_add(copied, (const Pb__OpCopyResult *)reply.message);
+    if (req->undo) {
+        return OK;
     }
-    return OK;
+    const Pb__OpCopyResult *r = (const Pb__OpCopyResult *)reply.message;
+    s->dirty = s->dirty || r->to_mailbox == req->mailbox;
+    return imap_copied_add(copied, r);
 }
 
 /* RFC 3501, 6.4.7: COPY copies all or nothing. If this call fails as well, storage undoes the copy after a while. */
@@ -66,7 +68,6 @@ static enum err copy_messages(struct imap_session *s, struct imap_command *cmd, 
     const char *code = NULL;
     SCOPED(imap_copied_fini) struct imap_copied copied = {0};
     TRY(copy_all(s, a->to, uids, &copied));
-    s->dirty = true; /* the target may be the selected mailbox */
     TRY(imap_copied_code(&copied, cmd->arena, &code));
     if (copied.source.n == 0) { /* RFC 2180, 4.4.1: what the client sees was expunged by somebody else */
         return imap_no(cmd, "EXPUNGEISSUED", "None of the messages exists any more");

@@ -15,8 +15,11 @@ static enum err move_chunk(struct imap_session *s, const char *to, const struct 
     req.mailbox = s->view->mailbox.v;
     req.to = (char *)(uintptr_t)to;
     TRY(imap_put_uids(chunk, &arena, &req.uids));
+    bool was_dirty = s->dirty;
+    s->dirty = true; /* unless all of them leave the mailbox: then the result says everything */
     TRY(imap_call(s, METHOD_MOVE, &req.base, &arena, &reply));
-    TRY(imap_copied_add(&moved, (const Pb__OpCopyResult *)reply.message));
+    const Pb__OpCopyResult *r = (const Pb__OpCopyResult *)reply.message;
+    TRY(imap_copied_add(&moved, r));
     TRY(imap_copied_code(&moved, &arena, &code));
     if (code == NULL) {
         return OK;
@@ -25,6 +28,10 @@ static enum err move_chunk(struct imap_session *s, const char *to, const struct 
     imap_write_reply(s, slice_make(NULL, 0), NULL, &untagged);
     *io_moved += uidset_count(&moved.source);
     TRY(imap_view_vanish(s->view, &moved.source));
+    if (r->to_mailbox != req.mailbox && uidset_count(&moved.source) == uidset_count(chunk)) {
+        TRY(imap_view_own_add(s->view, r->modseq, NULL));
+        s->dirty = was_dirty;
+    }
     return imap_report_expunges(s);
 }
 
@@ -44,7 +51,6 @@ static enum err move_run(struct imap_session *s, struct imap_command *cmd)
         if (!more) {
             break;
         }
-        s->dirty = true;
         TRY(move_chunk(s, a->to, &chunk, &moved));
     }
     if (moved == 0 && wanted > 0) { /* RFC 2180, 4.4.1: as with COPY */

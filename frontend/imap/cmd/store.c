@@ -226,14 +226,14 @@ static enum err store_run(struct imap_session *s, struct imap_command *cmd)
     const struct store_args *a = cmd->args;
     SCOPED_UIDSET(uids);
     SCOPED(totals_fini) struct store_totals totals = {0};
+    TRY(imap_resolve(s, cmd, &a->set, &uids));
     /* Otherwise store_silent would take this session's earlier changes for those of others. */
-    if (a->silent && s->view->n_own > 0) {
+    if (a->silent && imap_view_own_has_any(s->view, &uids)) {
         TRY(imap_sync(s, cmd->uid));
     }
     if (s->ended) {
         return OK;
     }
-    TRY(imap_resolve(s, cmd, &a->set, &uids));
     TRY(store_all(s, cmd, &uids, &totals));
     return store_finish(s, cmd, &totals, uidset_count(&uids));
 }
