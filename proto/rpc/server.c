@@ -277,3 +277,17 @@ void rpc_server_publish(struct rpc_server *srv, const struct rpc_hint *h)
         inproc_port_publish(srv->hints, h);
     }
 }
+
+void rpc_server_hold(struct rpc_server *srv)
+{
+    if (srv->streams != NULL) {
+        server_stream_hold(srv->streams);
+    }
+}
+
+void rpc_server_release(struct rpc_server *srv)
+{
+    if (srv->streams != NULL) {
+        server_stream_release(srv->streams);
+    }
+}

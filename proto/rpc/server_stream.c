@@ -45,7 +45,9 @@ struct peer {
     bool pub;
     bool closed;
     bool paused;
-    uint32_t handled; /* requests with the handler */
+    bool held; /* it has frames that wait for rpc_server_release, and is in stream_server.held */
+    struct peer *next_held;
+    uint32_t handled; /* requests with the handler, and others that keep it alive */
     uint32_t unsent;  /* replies not yet written */
 };
 
@@ -68,6 +70,9 @@ struct stream_server {
     uint32_t inflight; /* handled + unsent of all peers: at srv->contexts reading stops */
     uint32_t n_paused;
     bool stopping;
+    bool holding;     /* from rpc_server_hold on, */
+    pthread_t holder; /* by this thread */
+    struct peer *held;
 };
 
 /* --- back-pressure --- */
@@ -118,6 +123,48 @@ static void unlock_and_resume(struct stream_server *ss)
     }
 }
 
+/* --- many frames in one write --- */
+
+/* With the mutex held. Whether the calling thread's next frame for this peer is to wait. */
+static bool peer_holds(struct peer *p)
+{
+    struct stream_server *ss = p->ss;
+    if (!ss->holding || !pthread_equal(ss->holder, pthread_self())) {
+        return false;
+    }
+    if (!p->held) {
+        p->held = true;
+        p->handled++;
+        p->next_held = ss->held;
+        ss->held = p;
+    }
+    return true;
+}
+
+void server_stream_hold(struct stream_server *ss)
+{
+    (void)pthread_mutex_lock(&ss->mutex);
+    ss->holding = true;
+    ss->holder = pthread_self();
+    (void)pthread_mutex_unlock(&ss->mutex);
+}
+
+void server_stream_release(struct stream_server *ss)
+{
+    (void)pthread_mutex_lock(&ss->mutex);
+    ss->holding = false;
+    while (ss->held != NULL) {
+        struct peer *p = ss->held;
+        ss->held = p->next_held;
+        p->held = false;
+        (void)pthread_mutex_unlock(&ss->mutex);
+        rpc_stream_flush(p->stream);
+        (void)pthread_mutex_lock(&ss->mutex);
+        peer_unuse(p);
+    }
+    (void)pthread_mutex_unlock(&ss->mutex);
+}
+
 /* --- requests --- */
 
 static void request_send(struct server_request *r, nng_msg *m)
@@ -127,8 +174,9 @@ static void request_send(struct server_request *r, nng_msg *m)
     struct stream_server *ss = p->ss;
     (void)pthread_mutex_lock(&ss->mutex);
     p->unsent++;
+    bool holds = peer_holds(p);
     (void)pthread_mutex_unlock(&ss->mutex);
-    bool sent = m != NULL && rpc_stream_send(p->stream, q->tag, m, 0) == OK;
+    bool sent = m != NULL && (holds ? rpc_stream_hold : rpc_stream_send)(p->stream, q->tag, m, 0) == OK;
     if (!sent && m != NULL) {
         nng_msg_free(m);
     }
@@ -432,7 +480,7 @@ void server_stream_publish(struct rpc_server *srv, const uint8_t *p, size_t n)
             continue;
         }
         memcpy(nng_msg_body(m), p, n);
-        if (rpc_stream_send(peer->stream, 0, m, HINTS_QUEUED) != OK) {
+        if ((peer_holds(peer) ? rpc_stream_hold : rpc_stream_send)(peer->stream, 0, m, HINTS_QUEUED) != OK) {
             nng_msg_free(m);
         }
     }

@@ -19,6 +19,7 @@
 #define OUT_BYTES (64 * 1024)
 #define COPY_BYTES_MAX (8 * 1024) /* frames up to this are gathered by copying: many of them are one write */
 #define FRAME_COST 64             /* of a frame that waits, besides its bytes */
+#define HELD_MAX 64               /* frames that wait for a flush */
 #define READS_A_RUN 8             /* after so many reads other streams get their turn */
 
 struct out_frame {
@@ -264,10 +265,10 @@ static void out_gather(struct rpc_stream *s)
 static ssize_t tls_write(struct rpc_stream *s)
 {
     if (s->out_to > s->out_from || s->big == NULL) {
-        return rpc_tls_session_write(s->tls, s->out + s->out_from, s->out_to - s->out_from);
+        return rpc_tls_session_write(s->tls, s->out + s->out_from, s->out_to - s->out_from, s->big != NULL);
     }
     return rpc_tls_session_write(s->tls, (uint8_t *)nng_msg_body(s->big) + s->big_from,
-                                 nng_msg_len(s->big) - s->big_from);
+                                 nng_msg_len(s->big) - s->big_from, false);
 }
 
 static ssize_t out_write(struct rpc_stream *s)
@@ -343,7 +344,8 @@ static void told_sent(struct rpc_stream *s, uint32_t n)
     }
 }
 
-enum err rpc_stream_send(struct rpc_stream *s, uint64_t tag, nng_msg *m, uint32_t queued_max)
+/* Writes once `write_at` frames wait. */
+static enum err frame_add(struct rpc_stream *s, uint64_t tag, nng_msg *m, uint32_t queued_max, uint32_t write_at)
 {
     struct out_frame *f = mem_alloc(sizeof(*f));
     if (f == NULL) {
@@ -365,10 +367,28 @@ enum err rpc_stream_send(struct rpc_stream *s, uint64_t tag, nng_msg *m, uint32_
     s->queued++;
     s->queued_bytes += nng_msg_len(m) + FRAME_COST;
     /* If bytes wait already, the socket is full, and its next event sends the rest. */
-    uint32_t sent = s->out_to == 0 ? out_run(s) : 0;
+    uint32_t sent = s->out_to == 0 && s->queued >= write_at ? out_run(s) : 0;
     (void)pthread_mutex_unlock(&s->mutex);
     told_sent(s, sent);
     return OK;
+}
+
+enum err rpc_stream_send(struct rpc_stream *s, uint64_t tag, nng_msg *m, uint32_t queued_max)
+{
+    return frame_add(s, tag, m, queued_max, 1);
+}
+
+enum err rpc_stream_hold(struct rpc_stream *s, uint64_t tag, nng_msg *m, uint32_t queued_max)
+{
+    return frame_add(s, tag, m, queued_max, nng_msg_len(m) > COPY_BYTES_MAX ? 1 : HELD_MAX);
+}
+
+void rpc_stream_flush(struct rpc_stream *s)
+{
+    (void)pthread_mutex_lock(&s->mutex);
+    uint32_t sent = s->out_to == 0 ? out_run(s) : 0;
+    (void)pthread_mutex_unlock(&s->mutex);
+    told_sent(s, sent);
 }
 
 bool rpc_stream_sending(struct rpc_stream *s)

@@ -14,7 +14,8 @@
 #include "proto/rpc/tls_internal.h"
 #include "proto/tls/tls_io.h"
 
-#define IN_BYTES (32 * 1024) /* read ahead, since BoringSSL asks separately for each record's head and body */
+#define IN_BYTES (32 * 1024)     /* read ahead, since BoringSSL asks separately for each record's head and body */
+#define RECORD_BYTES (16 * 1024) /* of plain text in one record of TLS */
 #define FAILURE_BYTES 160
 
 struct rpc_tls_session {
@@ -22,6 +23,7 @@ struct rpc_tls_session {
     SSL *ssl;
     enum rpc_caller peer; /* written by the handshake (tls_internal.h) */
     int fd;
+    int send_flags; /* MSG_MORE while a record is written that others follow */
     size_t in_from, in_to;
     char failure[FAILURE_BYTES]; /* "": none */
     uint8_t in[IN_BYTES];
@@ -55,9 +57,10 @@ static int session_recv(struct tls_io *io, BIO *bio, void *p, size_t n)
 
 static int session_send(struct tls_io *io, BIO *bio, const void *p, size_t n)
 {
+    const struct rpc_tls_session *t = (struct rpc_tls_session *)io;
     ssize_t sent;
     do {
-        sent = send(((struct rpc_tls_session *)io)->fd, p, n, MSG_NOSIGNAL);
+        sent = send(t->fd, p, n, MSG_NOSIGNAL | t->send_flags);
     } while (sent < 0 && errno == EINTR);
     if (sent < 0 && errno == EAGAIN) {
         BIO_set_retry_write(bio);
@@ -192,10 +195,14 @@ ssize_t rpc_tls_session_read(struct rpc_tls_session *t, void *p, size_t n)
     return tls_session_result(t, SSL_read(t->ssl, p, (int)size_min(n, INT_MAX)));
 }
 
-ssize_t rpc_tls_session_write(struct rpc_tls_session *t, const void *p, size_t n)
+/* A record at a time, and all but the last with MSG_MORE: the peer is then woken for full packets, not for each record.
+ */
+ssize_t rpc_tls_session_write(struct rpc_tls_session *t, const void *p, size_t n, bool more)
 {
     ERR_clear_error();
-    int r = tls_session_result(t, SSL_write(t->ssl, p, (int)size_min(n, INT_MAX)));
+    t->send_flags = more || n > RECORD_BYTES ? MSG_MORE : 0;
+    int r = tls_session_result(t, SSL_write(t->ssl, p, (int)size_min(n, RECORD_BYTES)));
+    t->send_flags = 0;
     if (r == 0) {
         errno = EPIPE;
         r = -1;

@@ -27,9 +27,10 @@ enum rpc_caller rpc_tls_session_peer(const struct rpc_tls_session *t);
 /* The subject of the peer's certificate (RFC 2253), cut to n bytes with its NUL. */
 void rpc_tls_session_subject(const struct rpc_tls_session *t, char *out, size_t n);
 /* As read and write on the socket, after the handshake: errno is EAGAIN, or EPROTO for a failure of TLS. Less than n
- * may be written; what was refused with EAGAIN must be offered again, with at least as many bytes. */
+ * may be written; what was refused with EAGAIN must be offered again, with at least as many bytes. more: the caller
+ * writes again at once, so the kernel may wait with its last packet. */
 ssize_t rpc_tls_session_read(struct rpc_tls_session *t, void *p, size_t n);
-ssize_t rpc_tls_session_write(struct rpc_tls_session *t, const void *p, size_t n);
+ssize_t rpc_tls_session_write(struct rpc_tls_session *t, const void *p, size_t n, bool more);
 /* Why it failed; NULL when TLS did not. */
 const char *rpc_tls_session_failure(const struct rpc_tls_session *t);
 

@@ -41,7 +41,7 @@ struct writer {
     struct shards *shards;
     struct hints *hints;
     struct groups *groups; /* but for groups_seen */
-    struct rpc_server *hints_to;
+    struct rpc_server *server;
     uint64_t stop_ms;   /* since when it is to stop; 0: it is not */
     uint64_t commit;    /* the store's last one, */
     uint64_t commit_ms; /* and since when */
@@ -229,12 +229,23 @@ static uint64_t turn_ended(struct writer *w, uint64_t wait)
     uint64_t others = w->on.turned(w->on.ctx, now);
     uint64_t groups = groups_run(w->groups, now);
     left_replicas_run(w->cluster->left_replicas, now);
-    hints_publish(w->hints, w->hints_to, now);
+    rpc_server_hold(w->server);
+    hints_publish(w->hints, w->server, now);
+    rpc_server_release(w->server);
     store_metrics_update(w->node, now, &w->looked_ms);
     if (wait == 0) {
         return 0;
     }
     return u64_min(u64_min(wait, hints_wait_ms(w->hints, now) + 1), u64_min(others, groups) + 1);
+}
+
+/* Its answers leave together: a write for each would cost both sides more than applying a STORE does. */
+static uint64_t turn_run(struct writer *w)
+{
+    rpc_server_hold(w->server);
+    uint64_t wait = volume_turn(w->node->volume, proposals_take(w), received_take(w));
+    rpc_server_release(w->server);
+    return wait;
 }
 
 static void *writer_run(void *arg)
@@ -246,7 +257,7 @@ static void *writer_run(void *arg)
     kv_on_wanted(w->node->kv, writer_wake, w);
     while (!inbox_wait(w, wait) || wait == 0 || !may_end(w)) {
         pulls_take(w, volume_pull);
-        wait = turn_ended(w, volume_turn(w->node->volume, proposals_take(w), received_take(w)));
+        wait = turn_ended(w, turn_run(w));
         pulse_beat(&pulse);
     }
     pulse_end(&pulse);
@@ -289,9 +300,9 @@ enum err writer_new(const struct node_common *n, const struct cluster *c, uint64
     return OK;
 }
 
-enum err writer_start(struct writer *w, struct rpc_server *hints_to)
+enum err writer_start(struct writer *w, struct rpc_server *server)
 {
-    w->hints_to = hints_to;
+    w->server = server;
     if (pthread_create(&w->thread, NULL, writer_run, w) != 0) {
         return ERR_NOMEM;
     }

@@ -610,6 +610,33 @@ TEST_P(Transport, HintsReachEverySubscriberInOrder)
     }
 }
 
+TEST_P(Raw, HeldRepliesLeaveWhenTheyAreReleasedAndOtherThreadsDoNotWait)
+{
+    Server srv;
+    srv.handler = [&](struct rpc_request *r) { srv.hold_or_echo(r); };
+    std::string url = fresh_url(GetParam());
+    ASSERT_EQ(OK, srv.open(url));
+    struct rpc_client *c = client_open(url, 20);
+    struct rpc_client *other = client_open(url);
+    ASSERT_TRUE(eventually([&] { return rpc_client_connected(c); }));
+    Flock f(20);
+    for (size_t i = 0; i < 20; i++) {
+        ASSERT_EQ(OK, f.send(c, i, "slow", 60000));
+    }
+    ASSERT_TRUE(eventually([&] { return srv.held_count() == 20; }));
+    rpc_server_hold(srv.s);
+    srv.answers = true;
+    srv.release();
+    struct rpc_call call = call_make("fast", "");
+    EXPECT_EQ(OK, rpc_client_call(other, &call));
+    rpc_reply_fini(&call.reply);
+    EXPECT_EQ(0, f.done);
+    rpc_server_release(srv.s);
+    EXPECT_TRUE(eventually([&] { return f.done == 20; }));
+    rpc_client_close(other);
+    rpc_client_close(c);
+}
+
 TEST_P(Transport, ASubscriberHearsThatItsLinkWentDownAndUp)
 {
     std::string pub = fresh_url(GetParam());
