@@ -131,11 +131,14 @@ class WithAllHints(EachChangeOnce, Case):
 class BadHints(threading.Thread):
     """Between a frontend and its node. Loses hints, holds them back, and strips them to what older nodes send."""
 
+    LOSE, PASS = 0.07, 1  # in place of a random number
+
     def __init__(self, node_port):
         super().__init__(daemon=True)
         self.node_port = node_port
         self.listener = socket.create_server(("127.0.0.1", 0))
         self.spoilt = 0
+        self.fate = None  # of all hints instead of chance: PASS or LOSE
 
     def run(self):
         while True:
@@ -152,7 +155,8 @@ class BadHints(threading.Thread):
         while octets := node.recv(65536):
             for frame in frames.feed(octets):
                 hint = frame[rpc_proxy.PREFIX.size:]
-                how = rng.random() if hint and struct.unpack_from("<Q", hint, 24)[0] != 0 else 1
+                is_change = hint and struct.unpack_from("<Q", hint, 24)[0] != 0
+                how = (self.fate or rng.random()) if is_change else self.PASS
                 self.spoilt += how < 0.1
                 if how < 0.05:
                     frame = frame[:rpc_proxy.PREFIX.size] + hint[:36] + bytes(4) + hint[40:48] + bytes(4)
@@ -177,7 +181,23 @@ class WithBadHints(EachChangeOnce, Case):
         cls.server.add_domain()
 
     def tearDown(self):
-        self.assertGreater(self.hints.spoilt, 20)
+        self.hints.fate = None
+        self.assertGreater(self.hints.spoilt, 0)
+
+    def test_a_hint_does_not_take_back_what_a_fetch_has_told(self):
+        self.hints.fate = BadHints.PASS
+        user = self.account("behind", 1)
+        reader, writer, watcher = Session(self, user), Session(self, user), Session(self, user).idle()
+        writer.c.must("STORE 1 FLAGS (\\Draft)")
+        watcher.wait_for({1: {"\\Draft"}})
+        reader.take(reader.c.must("NOOP"))
+        writer.c.must("STORE 1 FLAGS (\\Seen)")
+        watcher.wait_for({1: {"\\Seen"}})
+        self.hints.fate = BadHints.LOSE
+        writer.c.must("STORE 1 FLAGS (\\Flagged)")
+        reader.take(reader.c.must("UID FETCH 1 (FLAGS MODSEQ)"), [1])
+        self.assertEqual({1: {"\\Flagged"}}, reader.flags)
+        watcher.wait_for(reader.flags)
 
 
 class NothingIsReadBack(Case):
