@@ -106,6 +106,7 @@ TEST_F(ImapView, OnlyOurOwnChangesAreOurs)
     Uids a({{1, 3}});
     ASSERT_EQ(OK, imap_view_own_add(&v, 10, &a.set));
     EXPECT_TRUE(imap_view_own_has(&v, imap_uid{2}, 10));
+    EXPECT_TRUE(imap_view_own_has(&v, imap_uid{2}, 9)); /* an earlier change is in what was told */
     EXPECT_FALSE(imap_view_own_has(&v, imap_uid{2}, 11));
     EXPECT_FALSE(imap_view_own_has(&v, imap_uid{4}, 10));
     imap_view_own_prune(&v, 9);
@@ -121,8 +122,9 @@ TEST_F(ImapView, TheMemoryOfOwnChangesIsBounded)
         ASSERT_EQ(OK, imap_view_own_add(&v, i, &a.set));
     }
     EXPECT_EQ(static_cast<size_t>(IMAP_OWN_MAX), v.n_own);
-    EXPECT_FALSE(imap_view_own_has(&v, imap_uid{1}, 10));
-    EXPECT_TRUE(imap_view_own_has(&v, imap_uid{1}, 11));
+    EXPECT_FALSE(imap_view_own_made(&v, 10));
+    EXPECT_TRUE(imap_view_own_made(&v, 11));
+    EXPECT_TRUE(v.ahead); /* hints must not report what is forgotten */
 }
 
 TEST_F(ImapView, KeywordsAreComparedByName)
