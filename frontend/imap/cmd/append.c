@@ -163,7 +163,7 @@ static enum err send_append(struct append *ap, struct imap_command *cmd)
     const Pb__OpAppendResult *r = (const Pb__OpAppendResult *)reply.message;
     s->account.shard = reply.shard; /* the account may have moved */
     (void)imap_ok(cmd, arena_printf(cmd->arena, "APPENDUID %u %u", r->uidvalidity, r->uid), NULL);
-    s->dirty = true;
+    s->dirty = s->dirty || (s->view != NULL && r->mailbox == s->view->mailbox.v);
     return OK;
 }
 
