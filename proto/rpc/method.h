@@ -46,6 +46,7 @@
     X(STAGE_CHUNK, stage_chunk, 65, OpStageChunk, NONE)                                                                \
     X(STAGE_ABORT, stage_abort, 66, OpStageAbort, NONE)                                                                \
     X(PURGE, purge, 67, OpPurge, NONE)                                                                                 \
+    X(SUMMARIZE, summarize, 68, OpSummarize, NONE)                                                                     \
     X(UNDELETE, undelete, 80, OpUndelete, RESULT(undelete))                                                            \
     X(KEPT_DROP, kept_drop, 81, OpKeptDrop, NONE)                                                                      \
     X(MOVE_START, move_start, 96, OpMoveStart, NONE)                                                                   \

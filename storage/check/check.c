@@ -147,6 +147,7 @@ static bool is_account_table(uint8_t table)
     case ACCOUNT_THREADS:
     case ACCOUNT_KEYWORD_USES:
     case ACCOUNT_CHANGES:
+    case ACCOUNT_SUMMARIES:
     case ACCOUNT_EXPUNGED:
     case ACCOUNT_KEPT_TOTAL:
     case ACCOUNT_KEPT:

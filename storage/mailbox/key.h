@@ -67,6 +67,7 @@ enum account_table {
     ACCOUNT_THREADS = 't',      /* message-id hash(8) subject hash(8) */
     ACCOUNT_KEYWORD_USES = 'u', /* mailbox(4) keyword(2) */
     ACCOUNT_CHANGES = 'v',      /* mailbox(4) modseq(8) uid(4) */
+    ACCOUNT_SUMMARIES = 'w',    /* mailbox(4) set(1) bound(4) */
     ACCOUNT_EXPUNGED = 'x',     /* mailbox(4) modseq(8) piece(1) */
     ACCOUNT_KEPT_TOTAL = 'Z',   /* one row */
     ACCOUNT_KEPT = 'z',         /* ms(8) mailbox(4) uid(4) piece(2) */
