@@ -36,6 +36,9 @@ void op_context_fini(struct op_context *ox)
         uidset_fini(&ox->sets[i]);
     }
     ox->n_sets = 0;
+    for (struct op_mailbox *m = ox->mailboxes; m != NULL; m = m->next) {
+        summary_edit_fini(&m->summary);
+    }
 }
 
 enum err op_prepare(struct op_context *ox, const struct storage_op *op, const void *req, void **out_plan)
@@ -141,6 +144,7 @@ enum err op_mailbox_add(struct op_context *ox, struct op_account *a, uint32_t id
     m->account = a;
     m->id = id;
     m->row = *row;
+    summary_edit_init(&m->summary, &ox->store, a->id, id);
     struct op_mailbox **end = &ox->mailboxes;
     while (*end != NULL) {
         end = &(*end)->next;
@@ -196,6 +200,7 @@ struct mailbox_work op_work(struct op_context *ox, struct op_mailbox *m)
         .mailbox = m->id,
         .acct = &m->account->row,
         .row = &m->row,
+        .summary = &m->summary,
         .modseq = op_modseq(ox, m->account),
         .entry_ms = ox->head.entry_ms,
     };
@@ -330,6 +335,7 @@ static enum err flush_mailboxes(struct op_context *ox)
         if (!m->dirty) {
             continue;
         }
+        TRY(summary_edit_flush(&m->summary));
         TRY(mailbox_put(&ox->store, m->account->id, m->id, &m->row));
         if (m->account->modseq != 0) {
             TRY(op_announce(ox, m->account->id, m->id, m->account->modseq));

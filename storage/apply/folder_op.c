@@ -12,14 +12,15 @@ static uint32_t next_uidvalidity(const struct op_context *ox, struct account_row
     return acct->uidvalidity;
 }
 
-enum err folder_room(const struct op_account *a, size_t n)
+enum err folder_room(const struct op_context *ox, const struct op_account *a, size_t n)
 {
+    uint32_t most = ox->head.level >= LEVEL_FOLDERS ? TREE_NODES_MAX : TREE_NODES_FIRST_MAX;
     /* Ids are given out once; an account that has used up 2^32 of them, or of UIDVALIDITY, is refused rather than
      * wrapped. */
-    if (a->row.next_mailbox > UINT32_MAX - 2 * TREE_NODES_MAX || a->row.uidvalidity > UINT32_MAX - 2 * TREE_NODES_MAX) {
+    if (a->row.next_mailbox > UINT32_MAX - 2 * most || a->row.uidvalidity > UINT32_MAX - 2 * most) {
         return ERR_LIMIT;
     }
-    if (a->row.nodes > TREE_NODES_MAX || n > TREE_NODES_MAX - a->row.nodes) {
+    if (a->row.nodes > most || n > most - a->row.nodes) {
         return ERR_LIMIT;
     }
     return OK;
@@ -48,6 +49,7 @@ enum err folder_make(struct op_context *ox, struct op_account *a, uint32_t paren
     row.modseq = modseq;
     row.created_modseq = modseq;
     row.expunge_floor = modseq;
+    row.summarized = ox->head.level >= LEVEL_SUMMARIES ? SUMMARY_WHOLE : 0;
     struct tree_entry entry = {.node = node, .mailbox = id};
     TRY(tree_put(&ox->store, a->id, parent, name, entry));
     TRY(op_mailbox_add(ox, a, id, &row, out));

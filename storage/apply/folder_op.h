@@ -9,7 +9,7 @@ extern "C" {
 #endif
 
 /* ERR_LIMIT: may the account have n more nodes? */
-MUST_CHECK enum err folder_room(const struct op_account *a, size_t n);
+MUST_CHECK enum err folder_room(const struct op_context *ox, const struct op_account *a, size_t n);
 /* Makes a mailbox at a node of the tree. node 0: also makes the node (the caller has asked folder_room); else the node
  * was \NoSelect. */
 MUST_CHECK enum err folder_make(struct op_context *ox, struct op_account *a, uint32_t parent, struct slice name,

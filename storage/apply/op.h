@@ -43,6 +43,7 @@ struct op_mailbox {
     struct op_account *account;
     uint32_t id;
     struct mailbox_row row;
+    struct summary_edit summary;
     bool dirty;
     struct op_mailbox *next;
 };

@@ -1,3 +1,4 @@
+#include "proto/base/minmax.h"
 #include "proto/base/scope.h"
 #include "storage/check/check_internal.h"
 #include "storage/mailbox/keyword.h"
@@ -17,7 +18,17 @@ struct check_mailbox {
     uint32_t history_rows;
     uint32_t keyword_rows;
     uint32_t uses[KEYWORDS_MAX]; /* messages with the keyword, less what the mailbox has counted */
+    /* The sets of the summary, as the messages say. They cover the UIDs below summary_uid. */
+    struct uidset summary[SUMMARY_SETS];
+    uint32_t summary_uid;
 };
+
+static void check_mailbox_fini(struct check_mailbox *m)
+{
+    for (size_t set = 0; set < SUMMARY_SETS; set++) {
+        uidset_fini(&m->summary[set]);
+    }
+}
 
 static void prefix_of(const struct check_mailbox *m, struct key *k, enum account_table table)
 {
@@ -27,6 +38,68 @@ static void prefix_of(const struct check_mailbox *m, struct key *k, enum account
 static void report(struct check_mailbox *m, const struct key *prefix, struct slice rest, const char *what)
 {
     check_report_row(m->a->run, prefix, rest, what);
+}
+
+/* --- the summary --- */
+
+/* The UIDs from summary_uid to just below `end` belong into these sets. */
+static enum err expect_in_summary(struct check_mailbox *m, uint32_t end, unsigned sets)
+{
+    end = u32_min(end, m->row.summarized);
+    if (end <= m->summary_uid) {
+        return OK;
+    }
+    for (unsigned set = 0; set < SUMMARY_SETS; set++) {
+        if ((sets >> set & 1) != 0) {
+            TRY(uidset_add_range(&m->summary[set], m->summary_uid, end - 1));
+        }
+    }
+    m->summary_uid = end;
+    return OK;
+}
+
+struct stored_set {
+    struct check_mailbox *m;
+    struct uidset runs;
+    uint32_t bound; /* of the row before */
+};
+
+static void stored_set_fini(struct stored_set *s)
+{
+    uidset_fini(&s->runs);
+}
+
+static enum err summary_row(void *ctx, const struct key *prefix, struct slice rest, struct slice value)
+{
+    struct stored_set *s = ctx;
+    size_t first = s->runs.n;
+    uint32_t bound = s->bound;
+    bool readable;
+    TRY(check_found(summary_decode(rest, value, &s->runs, &s->bound), &readable));
+    if (!readable || s->runs.runs[first].first <= bound || s->runs.n - first > SUMMARY_ROW_RUNS_MAX) {
+        report(s->m, prefix, rest, "a row of the summary that cannot be read");
+    }
+    return OK;
+}
+
+static bool sets_equal(const struct uidset *a, const struct uidset *b)
+{
+    return a->n == b->n && (a->n == 0 || memcmp(a->runs, b->runs, a->n * sizeof(*a->runs)) == 0);
+}
+
+static enum err compare_summary(struct check_mailbox *m)
+{
+    TRY(expect_in_summary(m, m->row.uidnext, SUMMARY_OF_GONE));
+    for (unsigned set = 0; set < SUMMARY_SETS; set++) {
+        struct key prefix;
+        SCOPED(stored_set_fini) struct stored_set stored = {.m = m};
+        summary_key(&prefix, &m->a->run->store, m->a->id, m->id, (enum summary_set)set);
+        TRY(check_walk(m->a->run, &prefix, &stored, summary_row));
+        if (!sets_equal(&stored.runs, &m->summary[set])) {
+            check_report(m->a->run, &prefix, "the summary differs from the messages");
+        }
+    }
+    return OK;
 }
 
 /* --- messages --- */
@@ -88,6 +161,8 @@ static enum err message_row(void *ctx, const struct key *prefix, struct slice re
     }
     m->last_created = row.created_modseq;
     count_message(m, uid, &row);
+    TRY(expect_in_summary(m, uid, SUMMARY_OF_GONE));
+    TRY(expect_in_summary(m, uid + 1, summary_of_flags(row.flags)));
     m->a->run->totals.messages++;
     struct counted *email = counts_get(&m->a->emails, row.email, 0);
     if (email == NULL) {
@@ -273,7 +348,7 @@ static enum err check_deleted(struct check_mailbox *m)
 
 static enum err mailbox_row(void *ctx, const struct key *prefix, struct slice rest, struct slice value)
 {
-    struct check_mailbox m = {.a = ctx};
+    SCOPED(check_mailbox_fini) struct check_mailbox m = {.a = ctx, .summary_uid = 1};
     bool found = false;
     (void)value;
     if (rest.n == 4 && get_be32(rest.p) != 0) {
@@ -293,6 +368,7 @@ static enum err mailbox_row(void *ctx, const struct key *prefix, struct slice re
         return check_deleted(&m);
     }
     compare(&m);
+    TRY(compare_summary(&m));
     m.a->live_messages += m.have.messages;
     m.a->live_bytes += m.have.size_bytes;
     struct counted *live = counts_get(&m.a->mailboxes, m.id, 0);
@@ -322,7 +398,8 @@ static enum err owned_row(void *ctx, const struct key *prefix, struct slice rest
 enum err check_mailboxes(struct check_account *a)
 {
     static const enum account_table owned[] = {ACCOUNT_MESSAGES, ACCOUNT_CHANGES,  ACCOUNT_OVERFLOW,
-                                               ACCOUNT_EXPUNGED, ACCOUNT_KEYWORDS, ACCOUNT_KEYWORD_USES};
+                                               ACCOUNT_EXPUNGED, ACCOUNT_KEYWORDS, ACCOUNT_KEYWORD_USES,
+                                               ACCOUNT_SUMMARIES};
     struct key prefix;
     key_account(&prefix, &a->run->store, a->id, ACCOUNT_MAILBOXES);
     TRY(check_walk(a->run, &prefix, a, mailbox_row));

@@ -1,6 +1,7 @@
 #include "storage/mailbox/ahead.h"
 
 #include "proto/base/scope.h"
+#include "storage/mailbox/summary.h"
 
 /* The next number under a prefix of 4 or 8 bytes big-endian, from `from` on. */
 static enum err next_number(const struct store *s, const struct key *prefix, const struct key *from, size_t bytes,
@@ -48,6 +49,16 @@ static enum err forget_expunged(const struct store *s, struct account_id a, uint
     return store_del_range(s, &history, &budget, &done);
 }
 
+/* No message will ever have the UIDs that are skipped. */
+static enum err skip_uids(const struct store *s, struct account_id a, uint32_t mailbox, struct mailbox_row *row)
+{
+    SCOPED(summary_edit_fini) struct summary_edit edit = {.store = NULL};
+    summary_edit_init(&edit, s, a, mailbox);
+    TRY(summary_edit_change(&edit, row, row->uidnext, row->uidnext + AHEAD_UIDS - 1, 0, SUMMARY_OF_GONE));
+    row->uidnext += AHEAD_UIDS;
+    return summary_edit_flush(&edit);
+}
+
 static enum err mailbox_advance(const struct store *s, struct account_id a, uint32_t mailbox, uint64_t modseq)
 {
     struct mailbox_row row;
@@ -60,7 +71,7 @@ static enum err mailbox_advance(const struct store *s, struct account_id a, uint
     row.expunge_floor = modseq;
     row.modseq = modseq;
     if (row.uidnext < UINT32_MAX - 2 * AHEAD_UIDS) { /* else its UIDs are nearly used up, and it stays as it is */
-        row.uidnext += AHEAD_UIDS;
+        TRY(skip_uids(s, a, mailbox, &row));
     }
     return mailbox_put(s, a, mailbox, &row);
 }

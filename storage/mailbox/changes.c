@@ -62,7 +62,7 @@ static enum err first_new(const struct store *s, struct account_id a, uint32_t m
 }
 
 enum err changes_new_page(const struct store *s, struct account_id a, uint32_t mailbox, uint64_t since,
-                          uint64_t *io_upto, size_t runs_max, struct uidset *out, struct uidset *out_unseen)
+                          uint64_t *io_upto, size_t runs_max, struct uidset *out)
 {
     struct message_row row;
     uint32_t uid;
@@ -85,17 +85,14 @@ enum err changes_new_page(const struct store *s, struct account_id a, uint32_t m
         }
         last = row.created_modseq;
         TRY(uidset_add(out, uid));
-        if (out_unseen != NULL && (row.flags & FLAG_SEEN) == 0) {
-            TRY(uidset_add(out_unseen, uid));
-        }
     }
     return store_optional(e);
 }
 
 enum err changes_new(const struct store *s, struct account_id a, uint32_t mailbox, uint64_t since, uint64_t upto,
-                     struct uidset *out, struct uidset *out_unseen)
+                     struct uidset *out)
 {
-    return changes_new_page(s, a, mailbox, since, &upto, SIZE_MAX, out, out_unseen);
+    return changes_new_page(s, a, mailbox, since, &upto, SIZE_MAX, out);
 }
 
 /* --- changed rows --- */
@@ -155,5 +152,5 @@ enum err changes_uids(const struct store *s, struct account_id a, uint32_t mailb
         TRY(uidset_add(out, uid));
     }
     TRY(store_optional(e));
-    return changes_new(s, a, mailbox, since, upto, out, NULL);
+    return changes_new(s, a, mailbox, since, upto, out);
 }

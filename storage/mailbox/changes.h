@@ -9,13 +9,13 @@
 extern "C" {
 #endif
 
-/* New rows: their UID came to be after `since` and not after `upto`. unseen may be NULL. O(new). */
+/* New rows: their UID came to be after `since` and not after `upto`. O(new). */
 MUST_CHECK enum err changes_new(const struct store *s, struct account_id a, uint32_t mailbox, uint64_t since,
-                                uint64_t upto, struct uidset *out, struct uidset *out_unseen);
+                                uint64_t upto, struct uidset *out);
 /* The same for a page: the entries whose UIDs make runs_max runs, and at least one. *io_upto is lowered to where the
  * page ends: it has all new rows up to that MODSEQ. out is empty before. */
 MUST_CHECK enum err changes_new_page(const struct store *s, struct account_id a, uint32_t mailbox, uint64_t since,
-                                     uint64_t *io_upto, size_t runs_max, struct uidset *out, struct uidset *out_unseen);
+                                     uint64_t *io_upto, size_t runs_max, struct uidset *out);
 
 /* Walks the rows that changed after `since`, in order of (MODSEQ, UID); also new ones that changed again. */
 struct changes_walk {

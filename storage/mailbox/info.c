@@ -1,6 +1,6 @@
 #include "storage/mailbox/info.h"
 
-#include "proto/base/hash.h"
+#include "proto/base/minmax.h"
 #include "proto/base/scope.h"
 #include "storage/mailbox/pb.h"
 #include "storage/mailbox/subscription.h"
@@ -46,129 +46,194 @@ enum err info_fill(const struct store *s, struct account_id a, uint32_t mailbox,
 
 /* --- the list --- */
 
-struct listed {
-    Pb__MailboxInfo info;
-    struct mailbox_row row;
-    struct slice name;
-    struct listed *next; /* of the same hash bucket */
-};
+/* A place is the letter of a table, and then a folder's name or the rest of a subscription's key. */
+#define SUBSCRIPTION_KEY_BYTES 9
+#define ENTRY_BYTES_MIN 7 /* in a reply: its tag and length, and a name of one letter */
 
 struct lister {
     const struct store *store;
     struct account_id account;
     struct arena *arena;
-    Pb__MailboxInfo **list;
-    size_t n;
+    struct info_page *page;
     size_t cap;
-    struct listed **buckets;
-    size_t mask;
+    size_t bytes;
+    uint32_t subscribed; /* folders in the page that are */
+    bool full;
+    struct key subscription; /* the place of the last entry, if that is no folder */
 };
 
-static enum err info_push(struct lister *l, Pb__MailboxInfo *info)
+struct listed {
+    Pb__MailboxInfo info;
+    struct mailbox_row row;
+};
+
+/* Whether the next entry is one of those to leave out. */
+static bool list_skips(struct lister *l)
 {
-    if (l->n == l->cap) {
-        size_t cap = l->cap * 2;
-        Pb__MailboxInfo **grown = arena_calloc(l->arena, cap, sizeof(Pb__MailboxInfo *));
-        if (grown == NULL) {
-            return ERR_NOMEM;
-        }
-        memcpy(grown, l->list, l->n * sizeof(Pb__MailboxInfo *));
-        l->list = grown;
-        l->cap = cap;
+    if (l->page->skip == 0) {
+        return false;
     }
-    l->list[l->n++] = info;
-    return OK;
+    l->page->skip--;
+    return true;
 }
 
-static struct listed **bucket_of(const struct lister *l, struct slice name)
+static enum err list_entry_new(struct lister *l, struct slice name, struct listed **out)
 {
-    return &l->buckets[hash_stable(name.p, name.n) & l->mask];
-}
-
-static enum err add_item(struct lister *l, const struct tree_item *item)
-{
-    struct listed *x = arena_zalloc(l->arena, sizeof(*x));
+    struct listed *x = arena_alloc(l->arena, sizeof(*x));
     if (x == NULL) {
         return ERR_NOMEM;
     }
     pb__mailbox_info__init(&x->info);
+    x->info.name = arena_slice_str(l->arena, name);
+    if (x->info.name == NULL) {
+        return ERR_NOMEM;
+    }
+    *out = x;
+    return OK;
+}
+
+/* Adds the entry, unless the page is full. */
+static enum err list_push(struct lister *l, struct listed *x)
+{
+    l->bytes += protobuf_c_message_get_packed_size(&x->info.base) + 4;
+    l->full = l->page->n > 0 && l->bytes > l->page->bytes_max;
+    if (l->full) {
+        return OK;
+    }
+    if (l->page->n == l->cap) {
+        return ERR_CORRUPT; /* more than the account has counted */
+    }
+    l->page->list[l->page->n++] = &x->info;
+    return OK;
+}
+
+static enum err list_folder(struct lister *l, const struct tree_item *item)
+{
+    struct listed *x;
+    bool subscribed = false;
+    TRY(list_entry_new(l, item->path, &x));
     if (item->entry.mailbox == 0) {
         x->info.noselect = true;
     } else {
         TRY(store_required(mailbox_get_live(l->store, l->account, item->entry.mailbox, &x->row)));
         info_from_row(item->entry.mailbox, &x->row, &x->info);
     }
-    x->info.name = arena_slice_str(l->arena, item->path);
-    if (x->info.name == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY(subscription_has(l->store, l->account, item->path, &subscribed));
     x->info.has_children = item->has_children;
-    x->name = item->path;
-    struct listed **bucket = bucket_of(l, x->name);
-    x->next = *bucket;
-    *bucket = x;
-    return info_push(l, &x->info);
+    x->info.subscribed = subscribed;
+    l->subscribed += subscribed;
+    return list_push(l, x);
 }
 
-static enum err mark_subscribed(struct lister *l, struct slice name)
+static enum err list_folders(struct lister *l, struct slice after)
 {
-    for (struct listed *x = *bucket_of(l, name); x != NULL; x = x->next) {
-        if (slice_eq(x->name, name)) {
-            x->info.subscribed = true;
-            return OK;
+    SCOPED(tree_scan_close) struct tree_scan w = {.store = NULL};
+    tree_scan_open(&w, l->store, l->account, 0);
+    if (after.n > 0) {
+        struct name_path path;
+        if (name_split(after, &path) != OK) {
+            return ERR_INVAL;
+        }
+        TRY(tree_scan_skip(&w, &path));
+    }
+    while (!l->full) {
+        struct tree_item item;
+        enum err e = tree_scan_next(&w, &item);
+        if (e != OK) {
+            return store_optional(e);
+        }
+        if (!list_skips(l)) {
+            TRY(list_folder(l, &item));
         }
     }
-    Pb__MailboxInfo *info = arena_alloc(l->arena, sizeof(*info));
-    if (info == NULL) {
-        return ERR_NOMEM;
-    }
-    pb__mailbox_info__init(info);
-    info->name = arena_slice_str(l->arena, name);
-    info->subscribed = true;
-    info->nonexistent = true;
-    if (info->name == NULL) {
-        return ERR_NOMEM;
-    }
-    return info_push(l, info);
+    return OK;
 }
 
-static enum err walk_subscriptions(struct lister *l)
+/* Adds a subscribed name that no folder has. */
+static enum err list_subscription(struct lister *l, struct slice rest, struct slice name)
 {
-    struct key prefix;
+    struct name_path path;
+    struct tree_entry entry;
+    uint32_t parent;
+    struct listed *x;
+    if (rest.n != SUBSCRIPTION_KEY_BYTES || name_split(name, &path) != OK) {
+        return ERR_CORRUPT;
+    }
+    enum err e = tree_find(l->store, l->account, &path, &entry, &parent);
+    if (e != ERR_NOTFOUND || list_skips(l)) {
+        return store_optional(e);
+    }
+    TRY(list_entry_new(l, name, &x));
+    x->info.subscribed = true;
+    x->info.nonexistent = true;
+    TRY(list_push(l, x));
+    if (!l->full) {
+        l->subscription.n = 0;
+        key_bytes(&l->subscription, rest.p, rest.n);
+    }
+    return OK;
+}
+
+static enum err list_subscriptions(struct lister *l, struct slice after)
+{
+    struct key k;
     struct slice rest;
     struct slice value;
-    enum err e;
     SCOPED(scan_close) struct scan sc = {.c = NULL};
-    key_account(&prefix, l->store, l->account, ACCOUNT_SUBSCRIBED);
-    TRY(scan_open(&sc, l->store, &prefix));
-    while ((e = scan_next(&sc, &rest, &value)) == OK) {
-        TRY(mark_subscribed(l, value));
+    key_account(&k, l->store, l->account, ACCOUNT_SUBSCRIBED);
+    TRY(scan_open(&sc, l->store, &k));
+    key_bytes(&k, after.p, after.n);
+    key_u8(&k, 0); /* the smallest key behind it */
+    enum err e = scan_seek(&sc, &k, &rest, &value);
+    for (; e == OK && !l->full; e = scan_next(&sc, &rest, &value)) {
+        TRY(list_subscription(l, rest, value));
     }
     return store_optional(e);
 }
 
-enum err info_list(const struct store *s, struct account_id a, struct arena *arena, Pb__MailboxInfo ***out,
-                   size_t *out_n)
+static enum err list_fill(struct lister *l, const struct account_row *acct)
 {
-    struct tree_list tree;
-    struct lister l = {.store = s, .account = a, .arena = arena};
-    TRY(tree_list(s, a, 0, arena, &tree));
-    size_t buckets = 16;
-    while (buckets < tree.n) {
-        buckets *= 2;
+    struct slice after = l->page->after;
+    struct slice rest = after.n == 0 ? after : slice_sub(after, 1, after.n);
+    if (after.n > 0 && after.p[0] == ACCOUNT_SUBSCRIBED && rest.n == SUBSCRIPTION_KEY_BYTES) {
+        return list_subscriptions(l, rest);
     }
-    l.mask = buckets - 1;
-    l.cap = tree.n + 16;
-    l.buckets = arena_calloc(arena, buckets, sizeof(struct listed *));
-    l.list = arena_calloc(arena, l.cap, sizeof(Pb__MailboxInfo *));
-    if (l.buckets == NULL || l.list == NULL) {
+    if (after.n > 0 && after.p[0] != ACCOUNT_TREE) {
+        return ERR_INVAL;
+    }
+    TRY(list_folders(l, rest));
+    if (l->full || l->subscribed == acct->subscriptions) {
+        return OK;
+    }
+    return list_subscriptions(l, slice_str(""));
+}
+
+static enum err list_note_last(struct lister *l)
+{
+    const Pb__MailboxInfo *last = l->page->list[l->page->n - 1];
+    struct slice rest = last->nonexistent ? key_slice(&l->subscription) : slice_str(last->name);
+    uint8_t *place = arena_alloc(l->arena, 1 + rest.n);
+    if (place == NULL) {
         return ERR_NOMEM;
     }
-    for (size_t i = 0; i < tree.n; i++) {
-        TRY(add_item(&l, &tree.items[i]));
+    place[0] = last->nonexistent ? ACCOUNT_SUBSCRIBED : ACCOUNT_TREE;
+    memcpy(place + 1, rest.p, rest.n);
+    l->page->last = slice_make(place, 1 + rest.n);
+    return OK;
+}
+
+enum err info_list(const struct store *s, struct account_id a, const struct account_row *acct, struct arena *arena,
+                   struct info_page *page)
+{
+    struct lister l = {.store = s, .account = a, .arena = arena, .page = page};
+    l.cap = size_min((size_t)acct->nodes + acct->subscriptions, page->bytes_max / ENTRY_BYTES_MIN) + 1;
+    page->list = arena_alloc(arena, l.cap * sizeof(Pb__MailboxInfo *));
+    if (page->list == NULL) {
+        return ERR_NOMEM;
     }
-    TRY(walk_subscriptions(&l));
-    *out = l.list;
-    *out_n = l.n;
+    TRY(list_fill(&l, acct));
+    if (l.full) {
+        return list_note_last(&l);
+    }
     return OK;
 }

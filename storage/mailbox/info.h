@@ -16,9 +16,24 @@ void info_from_row(uint32_t mailbox, const struct mailbox_row *row, Pb__MailboxI
 /* Everything; row as above, the name in the arena. */
 MUST_CHECK enum err info_fill(const struct store *s, struct account_id a, uint32_t mailbox,
                               const struct mailbox_row *row, struct arena *arena, Pb__MailboxInfo *out);
-/* The whole list, with what is only subscribed, in the arena. */
-MUST_CHECK enum err info_list(const struct store *s, struct account_id a, struct arena *arena, Pb__MailboxInfo ***out,
-                              size_t *out_n);
+
+/* A page of the account's list, which has the folders in the order of a tree_scan, and then the names that are only
+ * subscribed. */
+struct info_page {
+    /* set by the caller */
+    struct slice after; /* `last` of the page before, or empty */
+    uint32_t skip;      /* entries to leave out at the beginning */
+    size_t bytes_max;   /* of the packed entries */
+    /* in the arena */
+    Pb__MailboxInfo **list;
+    size_t n;
+    struct slice last; /* the place of the page's last entry, at most INFO_PLACE_BYTES_MAX; empty: the list has ended */
+};
+#define INFO_PLACE_BYTES_MAX (1 + NAME_BYTES_MAX)
+
+/* ERR_INVAL: `after` is no place. */
+MUST_CHECK enum err info_list(const struct store *s, struct account_id a, const struct account_row *acct,
+                              struct arena *arena, struct info_page *page);
 
 #ifdef __cplusplus
 }

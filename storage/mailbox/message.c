@@ -61,6 +61,7 @@ enum err message_add(struct mailbox_work *w, const struct message_row *row, cons
     TRY(message_put(w->store, w->account, w->mailbox, uid, &full));
     TRY(count_keywords(w, uid, 0, flags));
     TRY(flagset_put(w->store, w->account, w->mailbox, uid, 0, flags));
+    TRY(summary_edit_change(w->summary, w->row, uid, uid, 0, summary_of_flags(full.flags)));
     w->row->uidnext = uid + 1;
     w->row->messages++;
     w->row->recent++;
@@ -104,6 +105,7 @@ enum err message_set_flags(struct mailbox_work *w, uint32_t uid, struct message_
     TRY(message_put(w->store, w->account, w->mailbox, uid, row));
     TRY(count_keywords(w, uid, had, flags));
     TRY(flagset_put(w->store, w->account, w->mailbox, uid, had, flags));
+    TRY(summary_edit_change(w->summary, w->row, uid, uid, summary_of_flags(had), summary_of_flags(row->flags)));
     count_flags(w->row, had, UINT32_MAX);
     count_flags(w->row, row->flags, 1);
     w->row->modseq = w->modseq;
@@ -119,6 +121,7 @@ enum err message_remove(struct mailbox_work *w, uint32_t uid, const struct messa
     TRY(change_forget(w, uid, row));
     TRY(count_keywords(w, uid, row->flags, &none));
     TRY(flagset_put(w->store, w->account, w->mailbox, uid, row->flags, &none));
+    TRY(summary_edit_change(w->summary, w->row, uid, uid, summary_of_flags(row->flags), SUMMARY_OF_GONE));
     if (!keep_email) {
         TRY(email_ref_drop(w->store, w->account, row->email, w->entry_ms));
     }
@@ -134,23 +137,6 @@ enum err message_remove(struct mailbox_work *w, uint32_t uid, const struct messa
     }
     w->row->modseq = w->modseq;
     return OK;
-}
-
-enum err message_uids(const struct store *s, struct account_id a, uint32_t mailbox, struct uidset *out,
-                      struct uidset *out_unseen)
-{
-    struct message_row row;
-    uint32_t uid;
-    enum err e;
-    SCOPED(message_walk_close) struct message_walk w = {.next = 0};
-    TRY(message_walk_open(&w, s, a, mailbox, NULL, 1));
-    while ((e = message_walk_next(&w, &uid, &row)) == OK) {
-        TRY(uidset_add(out, uid));
-        if (out_unseen != NULL && (row.flags & FLAG_SEEN) == 0) {
-            TRY(uidset_add(out_unseen, uid));
-        }
-    }
-    return store_optional(e);
 }
 
 /* --- walking --- */

@@ -1,12 +1,14 @@
-/* All changes of message rows go through these functions, so that counters, quota, change index, expunge history, email
- * references and overflow rows stay in step. The account's and the mailbox's rows are the caller's copies: it puts them
- * once, when the operation is through. Only store errors come back; whether a change is allowed is checked before. */
+/* All changes of message rows go through these functions, so that counters, quota, change index, summary, expunge
+ * history, email references and overflow rows stay in step. The account's and the mailbox's rows are the caller's
+ * copies: it puts them once, and flushes the summary, when the operation is through. Only store errors come back;
+ * whether a change is allowed is checked before. */
 #ifndef STORAGE_MAILBOX_MESSAGE_H
 #define STORAGE_MAILBOX_MESSAGE_H
 
 #include "proto/base/uidset.h"
 #include "storage/mailbox/email.h"
 #include "storage/mailbox/keyword.h"
+#include "storage/mailbox/summary.h"
 
 #ifdef __cplusplus
 extern "C" {
@@ -22,7 +24,8 @@ struct mailbox_work {
     uint32_t mailbox;
     struct account_row *acct;
     struct mailbox_row *row;
-    uint64_t modseq; /* of this entry */
+    struct summary_edit *summary; /* may be NULL for a deleted mailbox, whose summary is not kept up */
+    uint64_t modseq;              /* of this entry */
     uint64_t entry_ms;
 };
 
@@ -51,10 +54,6 @@ MUST_CHECK enum err history_read_page(const struct store *s, struct account_id a
                                       uint64_t *io_upto, size_t bytes_max, struct uidset *out);
 
 /* --- reading --- */
-
-/* The UIDs that exist, by a scan; unseen may be NULL. */
-MUST_CHECK enum err message_uids(const struct store *s, struct account_id a, uint32_t mailbox, struct uidset *out,
-                                 struct uidset *out_unseen);
 
 /* Steps through the rows of a mailbox whose UIDs are in a set, seeking over gaps. */
 struct message_walk {

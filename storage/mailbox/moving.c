@@ -6,6 +6,7 @@
 #include "proto/rpc/queue.h"
 #include "storage/mailbox/kept.h"
 #include "storage/mailbox/secret.h"
+#include "storage/mailbox/summary.h"
 
 /* --- the source's row --- */
 
@@ -178,7 +179,7 @@ static const struct {
 } shapes[] = {
     {ACCOUNT_SECRET, 0, 0, 10, KV_CHUNK_BYTES},
     {ACCOUNT_DEDUPE, 22, 22, 0, KV_CHUNK_BYTES},
-    {ACCOUNT_MAILBOXES, 4, 4, sizeof(struct mailbox_row), sizeof(struct mailbox_row)},
+    {ACCOUNT_MAILBOXES, 4, 4, MAILBOX_ROW_SHORT_BYTES, sizeof(struct mailbox_row)},
     {ACCOUNT_NODES, 4, 4, 5, 4 + 255},
     {ACCOUNT_SUBSCRIBED, 9, 9, 1, KV_CHUNK_BYTES},
     {ACCOUNT_TREE, 5, 4 + 255, 8, 8},
@@ -189,6 +190,7 @@ static const struct {
     {ACCOUNT_EMAIL_REFS, 8, 8, 4, 4},
     {ACCOUNT_THREADS, 16, 16, 20, 20},
     {ACCOUNT_CHANGES, 16, 16, 0, 0},
+    {ACCOUNT_SUMMARIES, 9, 9, SUMMARY_RUN_BYTES, SUMMARY_ROW_RUNS_MAX *SUMMARY_RUN_BYTES},
     {ACCOUNT_EXPUNGED, 13, 13, 0, KV_CHUNK_BYTES},
     {ACCOUNT_KEPT, 18, 18, 1, KV_CHUNK_BYTES},
     {ACCOUNT_QUEUED_BYTES, 0, 0, 8, 8},
@@ -200,13 +202,16 @@ static const struct {
     {MOVING_COPIES, 16, 16, 24, KV_CHUNK_BYTES},
 };
 
-/* Checks the rows that are read before the account is whole: its name, the records of requests and of copies, and what
- * is kept. */
+/* Checks the rows that are read before the account is whole: its name, its mailboxes, the records of requests and of
+ * copies, and what is kept. */
 static bool row_readable(struct slice key, struct slice value)
 {
     if (key.p[0] == ACCOUNT_SECRET) {
         size_t name = get_le16(value.p + 8);
         return name <= SECRET_NAME_BYTES_MAX && value.n >= 10 + name && value.n - 10 - name <= SECRET_BYTES_MAX;
+    }
+    if (key.p[0] == ACCOUNT_MAILBOXES) {
+        return value.n == MAILBOX_ROW_SHORT_BYTES || value.n == sizeof(struct mailbox_row);
     }
     if (key.p[0] == ACCOUNT_DEDUPE) {
         return value.n >= 4 || get_be16(key.p + key.n - 2) != 0; /* the first piece begins with a status */

@@ -71,9 +71,14 @@ enum err account_put(const struct store *s, struct account_id a, const struct ac
 enum err mailbox_get(const struct store *s, struct account_id a, uint32_t mailbox, struct mailbox_row *out)
 {
     struct key k;
-    struct mailbox_row row;
+    struct slice v;
+    struct mailbox_row row = {.summarized = 0};
     key_mailbox(&k, s, a, ACCOUNT_MAILBOXES, mailbox);
-    TRY(store_get_row(s, &k, &row, sizeof(row)));
+    TRY(store_get(s, &k, &v));
+    if (v.n != sizeof(row) && v.n != MAILBOX_ROW_SHORT_BYTES) {
+        return ERR_CORRUPT;
+    }
+    memcpy(&row, v.p, v.n);
     if (row.version != ROW_VERSION) {
         return ERR_CORRUPT;
     }
@@ -99,7 +104,7 @@ enum err mailbox_put(const struct store *s, struct account_id a, uint32_t mailbo
 {
     struct key k;
     key_mailbox(&k, s, a, ACCOUNT_MAILBOXES, mailbox);
-    return store_put_row(s, &k, row, sizeof(*row));
+    return store_put_row(s, &k, row, row->summarized == 0 ? MAILBOX_ROW_SHORT_BYTES : sizeof(*row));
 }
 
 enum err message_get(const struct store *s, struct account_id a, uint32_t mailbox, uint32_t uid,

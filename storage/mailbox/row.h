@@ -71,7 +71,12 @@ struct mailbox_row {
     uint64_t expunge_floor; /* expunge history is complete above this modseq */
     uint32_t history_rows;
     uint32_t counted; /* 1: it counts the messages of each keyword */
+    /* The rest is stored only when it is not zero. */
+    uint32_t summarized; /* its summary covers the UIDs below this one (summary.h) */
+    uint32_t zero;
 };
+
+#define MAILBOX_ROW_SHORT_BYTES offsetof(struct mailbox_row, summarized)
 
 struct message_row {
     uint64_t email;
@@ -105,11 +110,11 @@ struct body_ref {
 };
 
 #ifdef __cplusplus
-static_assert(sizeof(struct account_row) == 112 && sizeof(struct mailbox_row) == 104 &&
+static_assert(sizeof(struct account_row) == 112 && sizeof(struct mailbox_row) == 112 &&
                   sizeof(struct message_row) == 56 && sizeof(struct email_row) == 80,
               "rows are on disk");
 #else
-_Static_assert(sizeof(struct account_row) == 112 && sizeof(struct mailbox_row) == 104 &&
+_Static_assert(sizeof(struct account_row) == 112 && sizeof(struct mailbox_row) == 112 &&
                    sizeof(struct message_row) == 56 && sizeof(struct email_row) == 80,
                "rows are on disk");
 #endif

@@ -1,39 +1,44 @@
 #include "storage/mailbox/subscription.h"
 
 #include "proto/base/hash.h"
+#include "proto/base/scope.h"
 
-static void name_key(struct key *k, const struct store *s, struct account_id a, struct slice name, uint8_t sequence)
+static void hash_key(struct key *k, const struct store *s, struct account_id a, struct slice name)
 {
     key_account(k, s, a, ACCOUNT_SUBSCRIBED);
     key_u64(k, hash_stable(name.p, name.n));
+}
+
+static void name_key(struct key *k, const struct store *s, struct account_id a, struct slice name, uint8_t sequence)
+{
+    hash_key(k, s, a, name);
     key_u8(k, sequence);
 }
 
 /* The name's sequence number, or the first free one with ERR_NOTFOUND, or ERR_LIMIT. */
 static enum err subscription_find(const struct store *s, struct account_id a, struct slice name, uint8_t *out_sequence)
 {
-    uint8_t room = SUBSCRIPTION_COLLISIONS_MAX;
-    for (uint8_t i = 0; i < SUBSCRIPTION_COLLISIONS_MAX; i++) {
-        struct key k;
-        struct slice v;
-        name_key(&k, s, a, name, i);
-        enum err e = store_get(s, &k, &v);
-        if (e == OK && slice_eq(v, name)) {
-            *out_sequence = i;
+    struct key prefix;
+    struct slice rest;
+    struct slice value;
+    enum err e;
+    uint8_t room = 0;
+    SCOPED(scan_close) struct scan sc = {.c = NULL};
+    hash_key(&prefix, s, a, name);
+    TRY(scan_open(&sc, s, &prefix));
+    while ((e = scan_next(&sc, &rest, &value)) == OK) {
+        if (rest.n != 1) {
+            return ERR_CORRUPT;
+        }
+        if (slice_eq(value, name)) {
+            *out_sequence = rest.p[0];
             return OK;
         }
-        if (e != OK && e != ERR_NOTFOUND) {
-            return e;
-        }
-        if (e == ERR_NOTFOUND && room == SUBSCRIPTION_COLLISIONS_MAX) {
-            room = i;
-        }
+        room = (uint8_t)(room + (rest.p[0] == room));
     }
+    TRY(store_optional(e));
     *out_sequence = room;
-    if (room == SUBSCRIPTION_COLLISIONS_MAX) {
-        return ERR_LIMIT;
-    }
-    return ERR_NOTFOUND;
+    return room < SUBSCRIPTION_COLLISIONS_MAX ? ERR_NOTFOUND : ERR_LIMIT;
 }
 
 enum err subscription_has(const struct store *s, struct account_id a, struct slice name, bool *out)
@@ -47,18 +52,10 @@ enum err subscription_has(const struct store *s, struct account_id a, struct sli
     return OK;
 }
 
-enum err subscription_check(const struct store *s, struct account_id a, const struct account_row *acct,
-                            struct slice name)
+enum err subscription_check(const struct store *s, struct account_id a, struct slice name)
 {
     uint8_t sequence;
-    enum err e = subscription_find(s, a, name, &sequence);
-    if (e == ERR_NOTFOUND) {
-        if (acct->subscriptions >= SUBSCRIPTIONS_MAX) {
-            return ERR_LIMIT;
-        }
-        return OK;
-    }
-    return e;
+    return store_optional(subscription_find(s, a, name, &sequence));
 }
 
 enum err subscription_add(const struct store *s, struct account_id a, struct account_row *acct, struct slice name)

@@ -9,7 +9,8 @@
 extern "C" {
 #endif
 
-#define SUBSCRIPTIONS_MAX 10000
+#define SUBSCRIPTIONS_MAX 24000       /* of an account */
+#define SUBSCRIPTIONS_FIRST_MAX 10000 /* below LEVEL_FOLDERS */
 #define SUBSCRIPTION_COLLISIONS_MAX 8
 
 MUST_CHECK enum err subscription_has(const struct store *s, struct account_id a, struct slice name, bool *out);
@@ -19,9 +20,8 @@ MUST_CHECK enum err subscription_add(const struct store *s, struct account_id a,
                                      struct slice name);
 MUST_CHECK enum err subscription_remove(const struct store *s, struct account_id a, struct account_row *acct,
                                         struct slice name);
-/* May this name be added? ERR_LIMIT. */
-MUST_CHECK enum err subscription_check(const struct store *s, struct account_id a, const struct account_row *acct,
-                                       struct slice name);
+/* ERR_LIMIT when too many names have the same hash for this one to be added. */
+MUST_CHECK enum err subscription_check(const struct store *s, struct account_id a, struct slice name);
 
 #ifdef __cplusplus
 }

@@ -161,152 +161,85 @@ enum err tree_del(const struct store *s, struct account_id a, uint32_t parent, s
     return store_del_must(s, &k);
 }
 
-/* --- listing --- */
+/* --- walking --- */
 
-struct listing {
-    struct tree_item *raw; /* by (parent, name), as the rows lie */
-    size_t n;
-    size_t cap;
-    struct tree_list *out;
-    struct arena *arena;
-};
-
-static enum err tree_grow(struct listing *l)
+void tree_scan_open(struct tree_scan *w, const struct store *s, struct account_id a, uint32_t root)
 {
-    size_t cap = l->cap == 0 ? 32 : l->cap * 2;
-    struct tree_item *raw = arena_alloc(l->arena, cap * sizeof(*raw));
-    if (raw == NULL) {
-        return ERR_NOMEM;
-    }
-    if (l->n > 0) {
-        memcpy(raw, l->raw, l->n * sizeof(*raw));
-    }
-    l->raw = raw;
-    l->cap = cap;
-    return OK;
+    w->store = s;
+    w->account = a;
+    w->root = root;
 }
 
-static enum err load_one(struct listing *l, struct slice rest, struct slice value)
+void tree_scan_close(struct tree_scan *w)
 {
-    if (rest.n <= 4 || rest.n > 4 + NAME_COMPONENT_BYTES_MAX || l->n == TREE_NODES_MAX) {
-        return ERR_CORRUPT;
+    for (size_t i = 0; i <= NAME_DEPTH_MAX; i++) {
+        scan_close(&w->levels[i].scan);
     }
-    if (l->n == l->cap) {
-        TRY(tree_grow(l));
-    }
-    struct tree_item *item = &l->raw[l->n];
-    struct slice name = slice_sub(rest, 4, rest.n);
-    uint8_t *copy = arena_dup(l->arena, name.p, name.n);
-    if (copy == NULL) {
-        return ERR_NOMEM;
-    }
-    memset(item, 0, sizeof(*item));
-    item->parent = get_be32(rest.p);
-    item->name = slice_make(copy, name.n);
-    TRY(entry_decode(value, &item->entry));
-    l->n++;
-    return OK;
 }
 
-static enum err tree_load(struct listing *l, const struct store *s, struct account_id a)
+/* Goes down to the first child of a node whose name is not before `from`, if there is one. A level keeps its cursor for
+ * the next node. */
+static enum err walk_descend(struct tree_scan *w, uint32_t node, size_t path_bytes, struct slice from)
 {
-    struct key prefix;
-    struct slice rest;
-    struct slice value;
-    enum err e;
-    SCOPED(scan_close) struct scan sc = {.c = NULL};
-    key_account(&prefix, s, a, ACCOUNT_TREE);
-    TRY(scan_open(&sc, s, &prefix));
-    while ((e = scan_next(&sc, &rest, &value)) == OK) {
-        TRY(load_one(l, rest, value));
+    struct tree_level *l = &w->levels[w->depth];
+    struct key k;
+    key_mailbox(&l->scan.prefix, w->store, w->account, ACCOUNT_TREE, node);
+    if (l->scan.c == NULL) {
+        k = l->scan.prefix;
+        TRY(scan_open(&l->scan, w->store, &k));
     }
+    child_key(&k, w->store, w->account, node, from);
+    enum err e = scan_seek(&l->scan, &k, &l->name, &l->value);
+    w->begun = true;
+    l->path_bytes = path_bytes;
+    l->waiting = e == OK;
+    w->depth += l->waiting;
     return store_optional(e);
 }
 
-/* First raw row with that parent. */
-static size_t first_child(const struct listing *l, uint32_t parent)
+/* Gives out the child that waits in the deepest level, and goes down to its own children from `from` on. */
+static enum err walk_take(struct tree_scan *w, struct slice from, struct tree_item *out)
 {
-    size_t lo = 0;
-    size_t hi = l->n;
-    while (lo < hi) {
-        size_t mid = lo + (hi - lo) / 2;
-        if (l->raw[mid].parent < parent) {
-            lo = mid + 1;
-        } else {
-            hi = mid;
-        }
+    struct tree_level *l = &w->levels[w->depth - 1];
+    struct tree_item item = {.depth = w->depth};
+    if (l->name.n == 0 || l->name.n > NAME_COMPONENT_BYTES_MAX || w->depth > NAME_DEPTH_MAX ||
+        w->given == TREE_NODES_MAX) {
+        return ERR_CORRUPT;
     }
-    return lo;
-}
-
-static enum err join_path(struct listing *l, const struct tree_item *parent, struct tree_item *item)
-{
-    if (parent == NULL) {
-        item->path = item->name;
-        item->depth = 1;
-        return OK;
-    }
-    size_t n = parent->path.n + 1 + item->name.n;
-    uint8_t *p = arena_alloc(l->arena, n);
-    if (p == NULL) {
-        return ERR_NOMEM;
-    }
-    memcpy(p, parent->path.p, parent->path.n);
-    p[parent->path.n] = '/';
-    memcpy(p + parent->path.n + 1, item->name.p, item->name.n);
-    item->path = slice_make(p, n);
-    item->depth = parent->depth + 1;
+    TRY(entry_decode(l->value, &item.entry));
+    l->waiting = false;
+    w->given++;
+    memcpy(w->path + l->path_bytes, l->name.p, l->name.n);
+    item.path = slice_make(w->path, l->path_bytes + l->name.n);
+    w->path[item.path.n] = '/';
+    TRY(walk_descend(w, item.entry.node, item.path.n + 1, from));
+    item.has_children = w->depth > item.depth;
+    *out = item;
     return OK;
 }
 
-/* Depth first with a stack of positions among siblings. */
-static enum err tree_order(struct listing *l, uint32_t root)
+enum err tree_scan_skip(struct tree_scan *w, const struct name_path *path)
 {
-    struct {
-        size_t next;
-        uint32_t parent;
-        struct tree_item *item;
-    } stack[NAME_DEPTH_MAX + 1];
-    size_t top = 0;
-    stack[0].next = first_child(l, root);
-    stack[0].parent = root;
-    stack[0].item = NULL;
-    for (;;) {
-        size_t i = stack[top].next;
-        if (i == l->n || l->raw[i].parent != stack[top].parent) {
-            if (top == 0) {
-                return OK;
-            }
-            top--;
-            continue;
-        }
-        stack[top].next++;
-        if (top == NAME_DEPTH_MAX || l->out->n == l->n) {
-            return ERR_CORRUPT;
-        }
-        struct tree_item *item = &l->out->items[l->out->n++];
-        *item = l->raw[i];
-        TRY(join_path(l, stack[top].item, item));
-        size_t child = first_child(l, item->entry.node);
-        item->has_children = child < l->n && l->raw[child].parent == item->entry.node;
-        if (item->has_children) {
-            top++;
-            stack[top].next = child;
-            stack[top].parent = item->entry.node;
-            stack[top].item = item;
-        }
+    TRY(walk_descend(w, w->root, 0, path->part[0]));
+    for (size_t i = 0; i < path->n && w->depth == i + 1 && slice_eq(w->levels[i].name, path->part[i]); i++) {
+        struct tree_item passed;
+        TRY(walk_take(w, i + 1 < path->n ? path->part[i + 1] : slice_str(""), &passed));
     }
+    return OK;
 }
 
-enum err tree_list(const struct store *s, struct account_id a, uint32_t root, struct arena *arena,
-                   struct tree_list *out)
+enum err tree_scan_next(struct tree_scan *w, struct tree_item *out)
 {
-    struct listing l = {.raw = NULL, .n = 0, .cap = 0, .out = out, .arena = arena};
-    out->n = 0;
-    TRY(tree_load(&l, s, a));
-    out->items = arena_alloc(arena, (l.n + 1) * sizeof(*out->items));
-    if (out->items == NULL) {
-        return ERR_NOMEM;
+    if (!w->begun) {
+        TRY(walk_descend(w, w->root, 0, slice_str("")));
     }
-    return tree_order(&l, root);
+    for (; w->depth > 0; w->depth--) {
+        struct tree_level *l = &w->levels[w->depth - 1];
+        enum err e = l->waiting ? OK : scan_next(&l->scan, &l->name, &l->value);
+        if (e != ERR_NOTFOUND) {
+            TRY(e);
+            return walk_take(w, slice_str(""), out);
+        }
+    }
+    return ERR_NOTFOUND;
 }

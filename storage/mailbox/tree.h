@@ -3,7 +3,6 @@
 #ifndef STORAGE_MAILBOX_TREE_H
 #define STORAGE_MAILBOX_TREE_H
 
-#include "proto/base/arena.h"
 #include "storage/mailbox/key.h"
 #include "storage/mailbox/name.h"
 
@@ -11,7 +10,8 @@
 extern "C" {
 #endif
 
-#define TREE_NODES_MAX 5000 /* of an account */
+#define TREE_NODES_MAX 12000      /* of an account */
+#define TREE_NODES_FIRST_MAX 5000 /* below LEVEL_FOLDERS */
 
 struct tree_entry {
     uint32_t node;
@@ -40,22 +40,37 @@ MUST_CHECK enum err tree_del(const struct store *s, struct account_id a, uint32_
                              uint32_t node);
 
 struct tree_item {
-    uint32_t parent;
     struct tree_entry entry;
-    struct slice name; /* the component */
-    struct slice path; /* the full name */
-    uint32_t depth;    /* components in path */
+    struct slice path; /* the name below the walk's root; valid until the next step */
+    size_t depth;      /* components in path */
     bool has_children;
 };
 
-struct tree_list {
-    struct tree_item *items; /* parents before children, siblings in name order */
-    size_t n;
+/* Steps through the nodes below a root: parents before children, siblings in the order of their names. */
+struct tree_scan {
+    const struct store *store;
+    struct account_id account;
+    struct tree_level {
+        struct scan scan;   /* over the children of one node */
+        size_t path_bytes;  /* of that node's path, with the separator */
+        bool waiting;       /* the scan stands at a child that has not been given out: */
+        struct slice name;  /* its name */
+        struct slice value; /* and its row */
+    } levels[NAME_DEPTH_MAX + 1];
+    size_t depth;  /* levels in use */
+    uint32_t root; /* 0: the whole tree */
+    uint32_t given;
+    bool begun;
+    uint8_t path[NAME_BYTES_MAX + 1];
 };
 
-/* The whole tree, or only what is below `root` (0 = all), in the arena. */
-MUST_CHECK enum err tree_list(const struct store *s, struct account_id a, uint32_t root, struct arena *arena,
-                              struct tree_list *out);
+/* w is all zero before. The store must not change until the walk is closed. */
+void tree_scan_open(struct tree_scan *w, const struct store *s, struct account_id a, uint32_t root);
+/* Before the first step: makes the walk begin behind the place of this path, whether or not it exists. */
+MUST_CHECK enum err tree_scan_skip(struct tree_scan *w, const struct name_path *path);
+/* ERR_NOTFOUND at the end. */
+MUST_CHECK enum err tree_scan_next(struct tree_scan *w, struct tree_item *out);
+void tree_scan_close(struct tree_scan *w);
 
 #ifdef __cplusplus
 }

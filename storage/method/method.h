@@ -18,7 +18,6 @@ struct node_info;
 struct pop3_locks;
 struct verified_table;
 struct session_table;
-struct read_cache;
 
 /* All that an answer depends on, but for the request. Pointers may be NULL where the caller has no such thing. */
 struct read_context {
@@ -28,7 +27,6 @@ struct read_context {
     uint64_t term;   /* of this leadership */
     uint64_t now_ms; /* monotonic */
     uint64_t deadline_ms;
-    struct read_cache *cache;       /* UIDs of mailboxes, shared by the readers; storage/mailbox/read_cache.h */
     struct pop3_locks *pop3;        /* the leader's leases; storage/method/pop3_locks.h */
     struct verified_table *logins;  /* logins that frontends have verified; storage/method/read/login.c */
     struct session_table *sessions; /* sessions that frontends have reported; storage/method/session_table.h */

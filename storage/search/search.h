@@ -84,6 +84,8 @@ MUST_CHECK enum err search_check_depth(struct slice packed);
 /* Keeps views of `key`. ERR_INVAL (malformed), ERR_LIMIT (depth, keys, bytes of a text), ERR_NOMEM. search_fini in
  * every case. */
 MUST_CHECK enum err search_compile(struct search *s, const Pb__SearchKey *key, const struct keyword_table *keywords);
+/* After search_compile: only messages with these UIDs are looked at. ERR_NOMEM. */
+MUST_CHECK enum err search_narrow(struct search *s, const struct uidset *set);
 /* Messages from from_uid on. ERR_LIMIT, ERR_TIMEOUT (search_budget), store errors. */
 MUST_CHECK enum err search_run(struct search *s, uint32_t from_uid, const struct search_budget *budget,
                                struct search_result *out);

@@ -280,7 +280,7 @@ static enum err order_keys(struct search *s, struct search_key *k)
 
 /* --- narrowing --- */
 
-static enum err narrow_to(struct search *s, const struct uidset *set)
+enum err search_narrow(struct search *s, const struct uidset *set)
 {
     if (!s->narrowed) {
         s->narrowed = true;
@@ -299,7 +299,7 @@ static enum err narrow_by_key(struct search *s, struct search_key *k)
 {
     if (k->op == PB__SEARCH_KEY__OP__UIDS) {
         k->op = PB__SEARCH_KEY__OP__ALL;
-        return narrow_to(s, &s->sets[k->set]);
+        return search_narrow(s, &s->sets[k->set]);
     }
     if (k->op == PB__SEARCH_KEY__OP__NEW_SINCE_UID && k->pb->number <= UINT32_MAX) {
         k->op = PB__SEARCH_KEY__OP__ALL;

@@ -12,6 +12,14 @@ struct plan {
     bool there;
 };
 
+/* Entries of lower levels know no summaries. The source sends the page again, until this leader has heard of the level.
+ */
+static bool is_too_new(const struct op_context *ox, const struct moving_row *row)
+{
+    bool summarized = row->key.p[0] == ACCOUNT_MAILBOXES && row->value.n != MAILBOX_ROW_SHORT_BYTES;
+    return ox->head.level < LEVEL_SUMMARIES && (summarized || row->key.p[0] == ACCOUNT_SUMMARIES);
+}
+
 /* Checks that each row can belong to an account, and that the keys ascend. */
 static enum err check_page(struct op_context *ox, struct slice after, struct slice page, struct slice *out_last)
 {
@@ -20,7 +28,7 @@ static enum err check_page(struct op_context *ox, struct slice after, struct sli
         struct moving_row row;
         TRY(moving_row_take(&page, &row));
         TRY(queue_arrival_check(ox, &row));
-        if (slice_cmp(row.key, last) <= 0) {
+        if (slice_cmp(row.key, last) <= 0 || is_too_new(ox, &row)) {
             return ERR_INVAL;
         }
         last = row.key;

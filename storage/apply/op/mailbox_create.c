@@ -23,7 +23,7 @@ static enum err mailbox_create_prepare(struct op_context *ox, const void *reques
     if (p->depth == p->path.n && p->at.mailbox != 0) {
         return ERR_EXISTS;
     }
-    return folder_room(p->account, p->path.n - p->depth);
+    return folder_room(ox, p->account, p->path.n - p->depth);
 }
 
 static enum err make_mailbox(struct op_context *ox, const Pb__OpMailboxCreate *req, struct plan *p,

@@ -1,6 +1,7 @@
 /* OpMailboxRename: moves one node of the tree; its children come along, UIDVALIDITY stays. Missing parents of the new
  * name become mailboxes. RENAME INBOX (RFC 3501, 6.3.5): its mailbox takes the new name, a fresh one becomes INBOX,
  * INBOX's children stay. ERR_NOTFOUND, ERR_EXISTS, ERR_INVAL (below itself), ERR_LIMIT (too deep, too many). */
+#include "proto/base/scope.h"
 #include "storage/apply/folder_op.h"
 
 struct plan {
@@ -14,22 +15,31 @@ struct plan {
     struct op_mailbox *inbox; /* set for RENAME INBOX */
 };
 
+/* ERR_LIMIT when a name below the node would have too many components. */
+static enum err check_depth(struct op_context *ox, const struct plan *p)
+{
+    struct tree_item item;
+    enum err e;
+    SCOPED(tree_scan_close) struct tree_scan below = {.store = NULL};
+    tree_scan_open(&below, &ox->store, p->account->id, p->node.node);
+    while ((e = tree_scan_next(&below, &item)) == OK) {
+        if (p->to.n + item.depth > NAME_DEPTH_MAX) {
+            return ERR_LIMIT;
+        }
+    }
+    return store_optional(e);
+}
+
 /* The new name may not lie below the old one, and no child may get too deep. */
 static enum err check_subtree(struct op_context *ox, const struct plan *p)
 {
-    struct tree_list below;
     bool inside = false;
-    uint32_t deepest = 0;
     TRY(tree_is_below(&ox->store, p->account->id, p->to_at.node, p->node.node, &inside));
     if (inside) {
         return ERR_INVAL;
     }
-    TRY(tree_list(&ox->store, p->account->id, p->node.node, ox->arena, &below));
-    for (size_t i = 0; i < below.n; i++) {
-        deepest = below.items[i].depth > deepest ? below.items[i].depth : deepest;
-    }
-    if (p->to.n + deepest > NAME_DEPTH_MAX) {
-        return ERR_LIMIT;
+    if (p->to.n > p->from.n) {
+        return check_depth(ox, p);
     }
     return OK;
 }
@@ -47,7 +57,7 @@ static enum err mailbox_rename_check(struct op_context *ox, struct plan *p)
     if (ox->head.level < LEVEL_RENAME_ROOM) {
         makes = p->to.n - p->to_depth + 1;
     }
-    TRY(folder_room(p->account, makes));
+    TRY(folder_room(ox, p->account, makes));
     if (name_is_inbox(&p->from)) {
         return op_mailbox(ox, p->account, p->account->row.inbox, &p->inbox);
     }

@@ -23,7 +23,11 @@ static enum err mailbox_subscribe_prepare(struct op_context *ox, const void *req
     if (p->already || !req->subscribed) {
         return OK;
     }
-    return subscription_check(&ox->store, p->account->id, &p->account->row, p->name);
+    if (p->account->row.subscriptions >=
+        (ox->head.level >= LEVEL_FOLDERS ? SUBSCRIPTIONS_MAX : SUBSCRIPTIONS_FIRST_MAX)) {
+        return ERR_LIMIT;
+    }
+    return subscription_check(&ox->store, p->account->id, p->name);
 }
 
 static enum err mailbox_subscribe_commit(struct op_context *ox, const void *request, void *plan, struct buf *result)

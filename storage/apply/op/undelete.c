@@ -148,7 +148,7 @@ static enum err find_named(struct op_context *ox, struct plan *p, struct slice n
     if (p->depth == p->path.n && p->at.mailbox != 0) {
         return store_required(op_mailbox(ox, p->account, p->at.mailbox, &p->to));
     }
-    return folder_room(p->account, p->path.n - p->depth);
+    return folder_room(ox, p->account, p->path.n - p->depth);
 }
 
 static enum err find_target(struct op_context *ox, const Pb__OpUndelete *req, struct plan *p)

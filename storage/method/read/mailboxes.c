@@ -3,25 +3,20 @@
 
 /* A page of the folder list: as many mailboxes as fit into the reply. */
 static enum err list_all(struct read_context *rc, const struct store *s, const Pb__ReadMailboxes *req,
-                         Pb__ReadMailboxesResult *answer)
+                         const struct account_row *acct, Pb__ReadMailboxesResult *answer)
 {
-    struct account_id a = {req->account};
-    Pb__MailboxInfo **all;
-    size_t n;
-    size_t bytes = 0;
-    TRY(info_list(s, a, rc->arena, &all, &n));
-    size_t from = req->from < n ? req->from : n;
-    size_t to = from;
-    while (to < n) {
-        bytes += protobuf_c_message_get_packed_size(&all[to]->base) + 4;
-        if (bytes > REPLY_BYTES_MAX) {
-            break;
-        }
-        to++;
+    struct info_page page = {
+        .after = pb_slice(req->after),
+        .skip = req->after.len == 0 ? req->from : 0,
+        .bytes_max = REPLY_BYTES_MAX - INFO_PLACE_BYTES_MAX,
+    };
+    TRY(info_list(s, (struct account_id){req->account}, acct, rc->arena, &page));
+    answer->mailboxes = page.list;
+    answer->n_mailboxes = page.n;
+    if (page.last.n > 0) {
+        answer->next = req->from + (uint32_t)page.n;
+        answer->last = pb_bytes(page.last);
     }
-    answer->mailboxes = all + from;
-    answer->n_mailboxes = to - from;
-    answer->next = to < n ? (uint32_t)to : 0;
     return OK;
 }
 
@@ -70,7 +65,7 @@ static enum err mailboxes_run(struct read_context *rc, const ProtobufCMessage *r
     if (req->name[0] != '\0') {
         TRY(list_one(rc, &s, req, &answer));
     } else {
-        TRY(list_all(rc, &s, req, &answer));
+        TRY(list_all(rc, &s, req, &row, &answer));
     }
     answer.modseq = row.modseq;
     return pb_pack(&answer.base, meta);

@@ -5,6 +5,7 @@
 
 #include "proto/base/scope.h"
 #include "storage/method/read.h"
+#include "storage/search/search_flags.h"
 
 #define BUDGET_MS_DEFAULT 300
 #define BUDGET_MS_MAX 800
@@ -37,24 +38,6 @@ static enum err compile_request(struct read_context *rc, struct search *s, const
     return search_compile(s, req->key, &table);
 }
 
-/* Whether the mailbox's counters already say that no message matches. */
-static bool nothing_matches(const Pb__SearchKey *k, const struct mailbox_row *row)
-{
-    if (k->op == PB__SEARCH_KEY__OP__FLAGS) {
-        return ((k->flags_set & FLAG_DELETED) != 0 && row->deleted == 0) ||
-               ((k->flags_clear & FLAG_SEEN) != 0 && row->unseen == 0);
-    }
-    if (k->op != PB__SEARCH_KEY__OP__AND) {
-        return false;
-    }
-    for (size_t i = 0; i < k->n_children; i++) {
-        if (nothing_matches(k->children[i], row)) {
-            return true;
-        }
-    }
-    return false;
-}
-
 static void found_fini(struct search_result *r)
 {
     uidset_fini(&r->uids);
@@ -71,17 +54,17 @@ static enum err method_search_run(struct read_context *rc, const ProtobufCMessag
     struct search_budget b = search_budget_of(rc, req->budget_ms);
     struct account_row acct;
     struct mailbox_row row;
+    uint32_t rest_uid;
     SCOPED(found_fini) struct search_result found = {.modseq = 0};
     Pb__ReadSearchResult answer = PB__READ_SEARCH_RESULT__INIT;
     (void)attach;
     TRY(method_mailbox(&store, req->account, req->mailbox, &acct, &row));
     TRY(compile_request(rc, &s, req, &row));
-    if (!nothing_matches(req->key, &row)) {
-        TRY(search_run(&s, req->from_uid, &b, &found));
-    }
+    TRY(search_narrow_by_flags(&s, req->key, &row, req->from_uid, &rest_uid));
+    TRY(search_run(&s, req->from_uid, &b, &found));
     TRY(method_pack_uids(rc->arena, &found.uids, &answer.uids));
     answer.modseq = found.modseq;
-    answer.next_uid = found.next_uid;
+    answer.next_uid = found.next_uid != 0 ? found.next_uid : rest_uid;
     return pb_pack(&answer.base, meta);
 }
 

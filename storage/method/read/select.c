@@ -1,7 +1,7 @@
 /* ReadSelect: all that SELECT answers with, the UIDs as runs, a page at a time. Each page is read from its own
  * snapshot: ReadSync since the first page's HIGHESTMODSEQ finds later changes. ERR_NOTFOUND (also \NoSelect). */
 #include "proto/base/scope.h"
-#include "storage/mailbox/read_cache.h"
+#include "storage/mailbox/uids.h"
 #include "storage/method/read.h"
 
 static enum err find_mailbox(struct read_context *rc, const struct store *s, const Pb__ReadSelect *req,
@@ -33,18 +33,38 @@ static enum err find_mailbox(struct read_context *rc, const struct store *s, con
     return OK;
 }
 
+static enum err first_unseen(struct uids_query q, uint32_t *out)
+{
+    uint32_t next;
+    SCOPED_UIDSET(unseen);
+    q.kind = UIDS_UNSEEN;
+    q.from_uid = 1;
+    q.runs_max = 1;
+    TRY(uids_read(&q, &unseen, &next));
+    *out = uidset_at(&unseen, 0);
+    return OK;
+}
+
 static enum err fill_uids(struct read_context *rc, const struct store *s, const Pb__ReadSelect *req,
                           const struct mailbox_row *row, size_t room, Pb__ReadSelectResult *answer)
 {
-    struct account_id a = {req->account};
-    SCOPED(mailbox_uids_fini) struct mailbox_uids sets;
-    mailbox_uids_init(&sets);
+    struct uids_query q = {
+        .store = s,
+        .account = {req->account},
+        .mailbox = (uint32_t)answer->info->mailbox,
+        .row = row,
+        .kind = UIDS_ALL,
+        .from_uid = req->from_uid,
+        .runs_max = uids_runs_for(room),
+    };
+    uint32_t next;
+    SCOPED_UIDSET(uids);
     if (req->from_uid >= row->uidnext) {
         return OK; /* no UID was asked for: spare the caller the time that they take */
     }
-    TRY(mailbox_uids_load(s, rc->cache, rc->shard, a, (uint32_t)answer->info->mailbox, row, &sets));
-    answer->first_unseen_uid = uidset_at(&sets.unseen, 0);
-    return method_pack_uids_page(rc->arena, &sets.uids, req->from_uid, room, &answer->uids, &answer->next_uid);
+    TRY(first_unseen(q, &answer->first_unseen_uid));
+    TRY(uids_read(&q, &uids, &next));
+    return method_pack_uids_page(rc->arena, &uids, 0, room, &answer->uids, &answer->next_uid);
 }
 
 static enum err fill_mailbox(struct read_context *rc, const struct store *s, const Pb__ReadSelect *req,

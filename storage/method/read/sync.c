@@ -5,7 +5,7 @@
 
 #include "proto/base/scope.h"
 #include "storage/mailbox/changes.h"
-#include "storage/mailbox/read_cache.h"
+#include "storage/mailbox/uids.h"
 #include "storage/method/read.h"
 
 /* Bounds of a page. The changes of one entry always fit: it changes OP_UIDS_MAX messages at most, also with all
@@ -118,12 +118,12 @@ static enum err read_delta(struct read_context *rc, struct sync *y, Pb__ReadSync
     SCOPED_UIDSET(fresh);
     SCOPED_UIDSET(gone);
     TRY(read_changed(rc, y));
-    TRY(changes_new_page(y->store, y->account, y->mailbox, y->req->since, &y->upto, SYNC_NEW_RUNS_MAX, &fresh, NULL));
+    TRY(changes_new_page(y->store, y->account, y->mailbox, y->req->since, &y->upto, SYNC_NEW_RUNS_MAX, &fresh));
     uint64_t upto = y->upto;
     TRY(history_read_page(y->store, y->account, y->mailbox, y->req->since, &y->upto, SYNC_VANISHED_BYTES_MAX, &gone));
     if (y->upto < upto) {
         uidset_clear(&fresh);
-        TRY(changes_new(y->store, y->account, y->mailbox, y->req->since, y->upto, &fresh, NULL));
+        TRY(changes_new(y->store, y->account, y->mailbox, y->req->since, y->upto, &fresh));
     }
     cut_page(y, y->upto + 1);
     TRY(pack_changed(rc, y, answer));
@@ -135,11 +135,19 @@ static enum err read_delta(struct read_context *rc, struct sync *y, Pb__ReadSync
 
 static enum err read_full(struct read_context *rc, struct sync *y, size_t room, Pb__ReadSyncResult *answer)
 {
-    SCOPED(mailbox_uids_fini) struct mailbox_uids sets;
-    mailbox_uids_init(&sets);
+    struct uids_query q = {
+        .store = y->store,
+        .account = y->account,
+        .mailbox = y->mailbox,
+        .row = y->row,
+        .kind = UIDS_ALL,
+        .runs_max = uids_runs_for(room),
+    };
+    uint32_t next;
+    SCOPED_UIDSET(uids);
     answer->full = true;
-    TRY(mailbox_uids_load(y->store, rc->cache, rc->shard, y->account, y->mailbox, y->row, &sets));
-    return method_pack_uids_page(rc->arena, &sets.uids, 0, room, &answer->uids, &answer->next_uid);
+    TRY(uids_read(&q, &uids, &next));
+    return method_pack_uids_page(rc->arena, &uids, 0, room, &answer->uids, &answer->next_uid);
 }
 
 static enum err sync_fill(struct read_context *rc, struct sync *y, Pb__ReadSyncResult *answer)

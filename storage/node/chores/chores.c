@@ -12,6 +12,7 @@
 #include "storage/node/chores/own_row.h"
 #include "storage/node/chores/purge_due.h"
 #include "storage/node/chores/retention.h"
+#include "storage/node/chores/summaries.h"
 #include "storage/node/chores/trace_prune.h"
 #include "storage/node/cluster/node_table.h"
 
@@ -37,8 +38,9 @@ struct chores {
     bool any_dirty;
     bool stop;
     /* The chores thread only: */
-    struct housekeeping *purge;  /* by shard */
-    struct handoffs_walk *walks; /* by shard */
+    struct housekeeping *purge;       /* by shard */
+    struct handoffs_walk *walks;      /* by shard */
+    struct summaries_pass *summaries; /* by shard */
     struct node_identity identity;
     struct own_row row;
     struct dead_nodes *dead_nodes;
@@ -207,6 +209,7 @@ static void once_a_second(struct chores *c)
     purge_all(c);
     retention_tick(&c->worker, &c->stop);
     trace_prune_tick(&c->worker, &c->stop);
+    summaries_tick(&c->worker, c->summaries);
 }
 
 static void *chores_run(void *arg)
@@ -236,7 +239,8 @@ static enum err parts_new(struct chores *c, const struct chores_config *cfg)
     c->dirty = mem_calloc(n, sizeof(*c->dirty));
     c->purge = mem_calloc(n, sizeof(*c->purge));
     c->walks = mem_calloc(n, sizeof(*c->walks));
-    if (c->dirty == NULL || c->purge == NULL || c->walks == NULL) {
+    c->summaries = mem_calloc(n, sizeof(*c->summaries));
+    if (c->dirty == NULL || c->purge == NULL || c->walks == NULL || c->summaries == NULL) {
         return ERR_NOMEM;
     }
     for (uint32_t i = 0; i < n; i++) {
@@ -301,6 +305,7 @@ void chores_free(struct chores *c)
     mem_free(c->dirty);
     mem_free(c->purge);
     mem_free(c->walks);
+    mem_free(c->summaries);
     dead_nodes_free(c->dead_nodes);
     pthread_cond_destroy(&c->wake);
     pthread_mutex_destroy(&c->lock);

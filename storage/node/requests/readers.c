@@ -5,7 +5,6 @@
 #include "proto/base/metrics.h"
 #include "proto/base/pool.h"
 #include "proto/base/verified.h"
-#include "storage/mailbox/read_cache.h"
 #include "storage/method/method.h"
 #include "storage/method/pop3_locks.h"
 #include "storage/method/session_table.h"
@@ -15,7 +14,6 @@
 #include "storage/node/requests/searches.h"
 
 #define QUEUE_MAX 8192
-#define CACHE_BYTES ((size_t)64 * 1024 * 1024)
 #define LOGINS_MAX 1000000                         /* passwords and addresses: 120 MB */
 #define LOGINS_MS (UINT64_C(7) * 24 * 3600 * 1000) /* the most of auth.cache_lifetime; frontends look at the age */
 #define ARENA_BYTES (64 * 1024 * 1024)
@@ -32,7 +30,6 @@ struct readers {
     struct proposer *proposer;
     struct facts facts;
     struct node_info info;
-    struct read_cache *cache;
     struct pop3_locks *pop3;
     struct verified_table *logins;
     struct session_table *sessions;
@@ -65,7 +62,6 @@ static enum err read_answer(struct reader_thread *rd, struct rpc_request *r, str
         .term = term,
         .now_ms = clock_mono_ms(n->clock),
         .deadline_ms = r->deadline_ms,
-        .cache = all->cache,
         .pop3 = all->pop3,
         .logins = all->logins,
         .sessions = all->sessions,
@@ -204,9 +200,8 @@ static void reader_end(void *owner, void *memory)
     arena_fini(&rd->arena);
 }
 
-static enum err caches_open(struct readers *p)
+static enum err shared_open(struct readers *p)
 {
-    TRY(read_cache_new(CACHE_BYTES, &p->cache));
     TRY(pop3_locks_new(&p->pop3));
     TRY(verified_open(LOGINS_MAX, LOGINS_MS, &p->logins));
     return session_table_new(&p->sessions);
@@ -221,7 +216,7 @@ static enum err readers_start(struct readers *p, uint32_t threads)
                                    .run = reader_run,
                                    .begin = reader_begin,
                                    .end = reader_end};
-    TRY(caches_open(p));
+    TRY(shared_open(p));
     return pool_open(&pc, &p->threads);
 }
 
@@ -259,7 +254,6 @@ void readers_close(struct readers *p)
     verified_close(p->logins);
     pop3_locks_free(p->pop3);
     session_table_free(p->sessions);
-    read_cache_free(p->cache);
     mem_free(p);
 }
 
