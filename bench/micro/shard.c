@@ -14,14 +14,12 @@
 #include "storage/kv/kv_lmdb.h"
 #include "storage/kv/kv_mem.h"
 #include "storage/mailbox/pb.h"
-#include "storage/mailbox/read_cache.h"
 #include "storage/method/method.h"
 #include "storage/method/pop3_locks.h"
 
 #define OP_BYTES_MAX ((size_t)64 * 1024)
 #define REPLY_BYTES_MAX ((size_t)1 << 20)
 #define ARENA_BYTES_MAX ((size_t)64 << 20)
-#define CACHE_BYTES ((size_t)4 << 20)
 #define CHECKPOINT_BYTES ((uint64_t)64 << 20)
 #define MAP_BYTES ((uint64_t)1 << 30)
 #define COPY_MAX 1000
@@ -47,7 +45,6 @@ struct shard {
     struct volume *volume;
     struct storage_fsm *fsm;
     uint8_t prefix[5];
-    struct read_cache *cache;
     struct pop3_locks *pop3;
     struct arena arena;
     struct write writes[SHARD_BATCH];
@@ -137,7 +134,6 @@ struct shard *shard_open(enum shard_kv kind)
     } else {
         MICRO_OK(kv_mem_new(&s->kv));
     }
-    MICRO_OK(read_cache_new(CACHE_BYTES, &s->cache));
     MICRO_OK(pop3_locks_new(&s->pop3));
     open_volume(s);
     create_account(s);
@@ -150,7 +146,6 @@ void shard_close(struct shard *s)
     volume_close(s->volume);
     storage_fsm_free(s->fsm);
     pop3_locks_free(s->pop3);
-    read_cache_free(s->cache);
     kv_close(s->kv);
     if (s->folder[0] != '\0') {
         remove_lmdb(s);
@@ -219,7 +214,6 @@ void shard_read(struct shard *s, enum method m, const ProtobufCMessage *request,
                               .term = 1,
                               .now_ms = s->clock.ms,
                               .deadline_ms = s->clock.ms + 1000,
-                              .cache = s->cache,
                               .pop3 = s->pop3,
                               .arena = &s->arena};
     memcpy(rc.prefix, s->prefix, sizeof(rc.prefix));
