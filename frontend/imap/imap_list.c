@@ -8,9 +8,12 @@
 #include "proto/base/scope.h"
 #include "proto/rpc/flags.h"
 
-/* Steps that one LIST may take. 5,000 mailboxes with the largest number of patterns take a tenth of it; patterns
- * that are made to be slow reach it within a second. */
+/* Steps that one LIST may take: so many, and some more for each byte of the names, which is enough to match each name
+ * with a few patterns. Patterns that are made to be slow reach the limit within a second or two. */
 #define STEPS_MAX 50000000
+#define STEPS_A_BYTE 4
+/* Memory for a list that is needed as a whole: 12,000 names of 1,000 bytes fit. */
+#define WHOLE_LIST_BYTES_MAX ((size_t)16 * 1024 * 1024)
 
 /* A mailbox, or the name of a parent that does not exist. */
 struct entry {
@@ -222,10 +225,10 @@ static bool patterns_init(struct lister *ls, struct arena *arena)
     return true;
 }
 
-enum err imap_list_format(const struct imap_list *l, Pb__MailboxInfo **mailboxes, size_t n, struct arena *arena,
-                          struct imap_out *out)
+static enum err format_within(const struct imap_list *l, Pb__MailboxInfo **mailboxes, size_t n, struct arena *arena,
+                              uint64_t *io_steps, struct imap_out *out)
 {
-    struct lister ls = {.l = l, .n = n, .out = out, .steps_left = STEPS_MAX};
+    struct lister ls = {.l = l, .n = n, .out = out, .steps_left = *io_steps};
     ls.entries = arena_calloc(arena, n + 1, sizeof(struct entry));
     if (ls.entries == NULL || !patterns_init(&ls, arena)) {
         return ERR_LIMIT;
@@ -235,6 +238,7 @@ enum err imap_list_format(const struct imap_list *l, Pb__MailboxInfo **mailboxes
     }
     for (size_t i = 0; i < n; i++) {
         ls.entries[i].info = mailboxes[i];
+        ls.steps_left += STEPS_A_BYTE * strlen(mailboxes[i]->name);
     }
     if (l->lsub || l->recursive_match) {
         list_lift(&ls, arena);
@@ -246,56 +250,89 @@ enum err imap_list_format(const struct imap_list *l, Pb__MailboxInfo **mailboxes
             out_line(&ls, e, is_selected);
         }
     }
+    *io_steps = ls.steps_left;
     if (ls.steps_left > 0) {
         return OK;
     }
     return ERR_LIMIT;
 }
 
-struct mailboxes {
-    Pb__MailboxInfo **list; /* in the session's arena */
-    size_t n;
+enum err imap_list_format(const struct imap_list *l, Pb__MailboxInfo **mailboxes, size_t n, struct arena *arena,
+                          struct imap_out *out)
+{
+    uint64_t steps = STEPS_MAX;
+    return format_within(l, mailboxes, n, arena, &steps, out);
+}
+
+/* --- the pages of storage --- */
+
+struct pages {
+    struct imap_session *session;
+    Pb__ReadMailboxes req; /* for the next page */
+    struct buf after;
+    bool more;
 };
 
-static enum err add_page(struct mailboxes *all, const Pb__ReadMailboxesResult *r, struct arena *arena)
+static void pages_fini(struct pages *p)
 {
-    Pb__MailboxInfo **list = arena_calloc(arena, all->n + r->n_mailboxes + 1, sizeof(*list));
+    buf_fini(&p->after);
+}
+
+/* The reply's message stays in the arena. */
+static enum err page_read(struct pages *p, struct arena *arena, const Pb__ReadMailboxesResult **out)
+{
+    SCOPED_REPLY(reply);
+    TRY(imap_call(p->session, METHOD_MAILBOXES, &p->req.base, arena, &reply));
+    const Pb__ReadMailboxesResult *r = (const Pb__ReadMailboxesResult *)reply.message;
+    if (r->next != 0 && r->next <= p->req.from) {
+        return ERR_CORRUPT; /* it would never end */
+    }
+    buf_reset(&p->after);
+    TRY(buf_append(&p->after, r->last.data, r->last.len));
+    p->req.after = (ProtobufCBinaryData){.len = p->after.len, .data = (uint8_t *)(uintptr_t)buf_slice(&p->after).p};
+    p->req.from = r->next;
+    p->more = r->next != 0;
+    *out = r;
+    return OK;
+}
+
+/* Answers page by page, so that no list is too long for the memory of a session. */
+static enum err list_by_pages(struct pages *p, const struct imap_list *l)
+{
+    uint64_t steps = STEPS_MAX;
+    while (p->more && p->session->out.err == OK) {
+        const Pb__ReadMailboxesResult *r;
+        SCOPED_ARENA(arena, IMAP_ARENA_BYTES_MAX);
+        TRY(page_read(p, &arena, &r));
+        TRY(format_within(l, r->mailboxes, r->n_mailboxes, &arena, &steps, &p->session->out));
+    }
+    return OK;
+}
+
+static enum err list_at_once(struct pages *p, const struct imap_list *l)
+{
+    SCOPED_ARENA(arena, WHOLE_LIST_BYTES_MAX);
+    SCOPED_BUF(all, WHOLE_LIST_BYTES_MAX); /* an array of pointers into the arena */
+    while (p->more) {
+        const Pb__ReadMailboxesResult *r;
+        TRY(page_read(p, &arena, &r));
+        TRY(buf_append(&all, r->mailboxes, r->n_mailboxes * sizeof(Pb__MailboxInfo *)));
+    }
+    Pb__MailboxInfo **list = arena_dup(&arena, buf_slice(&all).p, all.len);
     if (list == NULL) {
         return ERR_LIMIT;
     }
-    if (all->n > 0) {
-        memcpy(list, all->list, all->n * sizeof(*list));
-    }
-    if (r->n_mailboxes > 0) {
-        memcpy(list + all->n, r->mailboxes, r->n_mailboxes * sizeof(*list));
-    }
-    all->list = list;
-    all->n += r->n_mailboxes;
-    return OK;
+    return imap_list_format(l, list, all.len / sizeof(Pb__MailboxInfo *), &arena, &p->session->out);
 }
 
-static enum err read_page(struct imap_session *s, Pb__ReadMailboxes *req, struct mailboxes *all)
+/* Whether the answer for a name can depend on its descendants. For LSUB it cannot when the pattern ends with "*": what
+ * is below a name that matches then matches, too. */
+static bool needs_whole_list(const struct imap_list *l)
 {
-    SCOPED_REPLY(reply);
-    TRY(imap_call(s, METHOD_MAILBOXES, &req->base, &s->arena, &reply));
-    const Pb__ReadMailboxesResult *r = (const Pb__ReadMailboxesResult *)reply.message;
-    TRY(add_page(all, r, &s->arena));
-    if (r->next != 0 && r->next <= req->from) {
-        return ERR_CORRUPT; /* it would never end */
+    if (l->lsub) {
+        return l->patterns[0][strlen(l->patterns[0]) - 1] != '*';
     }
-    req->from = r->next;
-    return OK;
-}
-
-/* The messages of the replies stay in the arena. */
-static enum err read_all(struct imap_session *s, struct mailboxes *all)
-{
-    Pb__ReadMailboxes req = PB__READ_MAILBOXES__INIT;
-    req.account = s->account.id.v;
-    do {
-        TRY(read_page(s, &req, all));
-    } while (req.from != 0);
-    return OK;
+    return l->recursive_match;
 }
 
 enum err imap_list_run(struct imap_session *s, const struct imap_list *l)
@@ -306,7 +343,11 @@ enum err imap_list_run(struct imap_session *s, const struct imap_list *l)
         imap_out_str(&s->out, " (\\Noselect) \"/\" \"\"\r\n");
         return OK;
     }
-    struct mailboxes all = {.n = 0};
-    TRY(read_all(s, &all));
-    return imap_list_format(l, all.list, all.n, &s->arena, &s->out);
+    SCOPED(pages_fini) struct pages p = {.session = s, .req = PB__READ_MAILBOXES__INIT, .more = true};
+    buf_init(&p.after, IMAP_ARENA_BYTES_MAX);
+    p.req.account = s->account.id.v;
+    if (needs_whole_list(l)) {
+        return list_at_once(&p, l);
+    }
+    return list_by_pages(&p, l);
 }

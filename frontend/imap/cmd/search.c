@@ -48,6 +48,25 @@ static enum err narrow_modseq(struct imap_session *s, const struct imap_search *
     return imap_search_uids(s, &key, &again, io_modseq);
 }
 
+static bool is_all(const Pb__SearchKey *key)
+{
+    while (key->op == PB__SEARCH_KEY__OP__AND && key->n_children == 1) {
+        key = key->children[0];
+    }
+    return key->op == PB__SEARCH_KEY__OP__ALL;
+}
+
+/* The view is up to date, so it has the answer to ALL. */
+static enum err find_matches(struct imap_session *s, const struct imap_search *search, struct uidset *out,
+                             uint64_t *out_modseq)
+{
+    if (!is_all(search->key) || search->has_modseq) {
+        return imap_search_uids(s, search->key, out, out_modseq);
+    }
+    TRY(uidset_copy(out, &s->view->uids));
+    return uidset_subtract(out, &s->view->gone);
+}
+
 static enum err search_run(struct imap_session *s, struct imap_command *cmd)
 {
     const struct imap_search *search = cmd->args;
@@ -63,7 +82,7 @@ static enum err search_run(struct imap_session *s, struct imap_command *cmd)
     SCOPED_UIDSET(found);
     SCOPED_UIDSET(numbers);
     TRY(imap_search_resolve(search, s->view, cmd->arena));
-    TRY(imap_search_uids(s, search->key, &found, &modseq));
+    TRY(find_matches(s, search, &found, &modseq));
     TRY(narrow_modseq(s, search, &found, cmd->arena, &modseq));
     TRY(to_numbers(s, cmd, &found, &numbers));
     imap_search_format(&s->out, search, cmd->tag, cmd->uid, &numbers, modseq);
