@@ -14,7 +14,6 @@
 #include "storage/apply/precheck.h"
 #include "storage/check/check.h"
 #include "storage/kv/kv_mem.h"
-#include "storage/mailbox/read_cache.h"
 #include "storage/method/read.h"
 #include "storage/method/method.h"
 #include "storage/method/node_info.h"
@@ -44,7 +43,6 @@ enum how : uint8_t {
     CHECK = 16,    /* the leader checks the request first */
     STRANGE = 32,  /* the head is the input's */
     KNOWN_ID = 64, /* a request id that another may have */
-    CACHE = 128,   /* the reader has its cache */
 };
 
 bool fatal(enum err e)
@@ -115,16 +113,9 @@ void write(Shard *s, Input *in, method m, uint8_t how, const std::string &op, co
     }
 }
 
-struct Reply {
-    enum err status;
-    std::string meta;
-    std::string attach;
-};
-
-Reply read_once(Shard *s, method m, const std::string &request, read_cache *cache)
+void read(Shard *s, method m, const std::string &request)
 {
     static node_info info = node_info_make();
-    Reply r;
     arena a;
     buf meta;
     buf attach;
@@ -139,36 +130,18 @@ Reply read_once(Shard *s, method m, const std::string &request, read_cache *cach
     rc.term = kTerm;
     rc.now_ms = 1000;
     rc.deadline_ms = 31000;
-    rc.cache = cache;
     rc.node = &info;
     rc.arena = &a;
     must(pop3_locks_new(&rc.pop3) == OK);
     must(verified_open(100, 1000, &rc.logins) == OK);
-    r.status = storage_method_run(&rc, m, slice_make(request.data(), request.size()), &meta, &attach);
-    must(!fatal(r.status) || !s->sound || m == METHOD_BACKUP_LOG); /* it reads the log, and this shard has none */
+    enum err status = storage_method_run(&rc, m, slice_make(request.data(), request.size()), &meta, &attach);
+    must(!fatal(status) || !s->sound || m == METHOD_BACKUP_LOG); /* it reads the log, and this shard has none */
     must(RPC_HEAD_BYTES + meta.len + attach.len <= RPC_FRAME_BYTES_MAX);
-    r.meta.assign(reinterpret_cast<const char *>(buf_slice(&meta).p), meta.len);
-    r.attach.assign(reinterpret_cast<const char *>(buf_slice(&attach).p), attach.len);
     pop3_locks_free(rc.pop3);
     verified_close(rc.logins);
     buf_fini(&meta);
     buf_fini(&attach);
     arena_fini(&a);
-    return r;
-}
-
-void read(Shard *s, method m, uint8_t how, const std::string &request)
-{
-    Reply plain = read_once(s, m, request, nullptr);
-    if ((how & CACHE) != 0 && m != METHOD_POP3_LOCK && m != METHOD_SEARCH) {
-        read_cache *cache = nullptr;
-        must(read_cache_new(1 << 20, &cache) == OK);
-        for (int i = 0; i < 2; i++) {
-            Reply cached = read_once(s, m, request, cache);
-            must(!s->sound || (cached.status == plain.status && (plain.status != OK || cached.meta == plain.meta)));
-        }
-        read_cache_free(cache);
-    }
 }
 
 /* A method's own number chooses it, so that inputs keep their meaning when methods are added. */
@@ -196,7 +169,7 @@ void request(Shard *s, Input *in)
     if (m <= METHOD_WRITE_MAX) {
         write(s, in, m, how, op, body);
     } else {
-        read(s, m, how, op);
+        read(s, m, op);
     }
 }
 

@@ -9,10 +9,9 @@
 namespace post
 {
 
-constexpr uint64_t CACHE_BYTES = 64 * 1024;
 constexpr uint64_t HOUSEKEEPING_MS = 1000;
 
-Post::Post(uint64_t seed, const PostOptions &o) : World(seed, o), post(o), machines_(o.nodes), caches_(o.nodes)
+Post::Post(uint64_t seed, const PostOptions &o) : World(seed, o), post(o), machines_(o.nodes)
 {
     for (auto &m : machines_) {
         m.resize(o.shards);
@@ -88,9 +87,6 @@ struct repl_fsm Post::open(cluster::Node *n, uint32_t shard)
     cfg.shard.v = shard;
     EXPECT_EQ(storage_fsm_new(&cfg, &m->fsm), OK);
     storage_fsm_bind(m->fsm, &m->inner);
-    if (caches_[n->id - 1] == nullptr) {
-        EXPECT_EQ(read_cache_new(CACHE_BYTES, &caches_[n->id - 1]), OK);
-    }
     return {m.get(), apply, committed, aborted, staged, moved};
 }
 
@@ -119,8 +115,6 @@ void Post::stopped(cluster::Node *n)
         storage_fsm_free(m->fsm);
         m->fsm = nullptr;
     }
-    read_cache_free(caches_[n->id - 1]);
-    caches_[n->id - 1] = nullptr;
 }
 
 /* Takes the hints, as storage/node does. */

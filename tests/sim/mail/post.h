@@ -11,7 +11,6 @@
 #include "storage/apply/fsm.h"
 #include "storage/apply/housekeeping.h"
 #include "storage/apply/mover.h"
-#include "storage/mailbox/read_cache.h"
 
 struct ProtobufCMessage;
 
@@ -241,7 +240,6 @@ class Post : public cluster::World
 
   protected:
     std::vector<std::vector<std::unique_ptr<Machine>>> machines_; /* [node][shard] */
-    std::vector<struct read_cache *> caches_;                     /* by node */
     std::multimap<uint64_t, std::function<void()>> later_;
     std::map<uint64_t, std::unique_ptr<Account>> accounts_;
     std::vector<std::unique_ptr<Device>> devices_;

@@ -3,6 +3,7 @@
  */
 #include "replication/offline/check.h"
 #include "storage/apply/staging.h"
+#include "storage/apply/summarizing.h"
 #include "storage/check/check.h"
 #include "world.h"
 
@@ -222,10 +223,33 @@ void World::drop_kept(uint32_t shard)
     queue_.push_back(r);
 }
 
+void World::summarize(uint32_t shard, struct kv_txn *t)
+{
+    struct store s = {};
+    struct summarizing_place at = {};
+    uint32_t budget = UINT32_MAX;
+    s.t = t;
+    memcpy(s.prefix, runs_[shard].prefix, sizeof(s.prefix));
+    enum err e = summarizing_find(&s, &at, &budget);
+    if (e == ERR_NOTFOUND) {
+        return;
+    }
+    ASSERT_EQ(e, OK);
+    Pb__OpSummarize op = PB__OP_SUMMARIZE__INIT;
+    op.from_account = at.account.v;
+    op.from_mailbox = at.mailbox;
+    RequestRef r = request(shard, METHOD_SUMMARIZE, 0, &op.base);
+    r->internal = true;
+    queue_.push_back(r);
+}
+
 void World::housekeep(uint32_t shard, struct kv_txn *t, bool always)
 {
     if (shard > 0 && chance(4)) {
         drop_kept(shard);
+    }
+    if (options_.last_level_step != 0 && chance(20)) {
+        summarize(shard, t);
     }
     ShardRun &run = runs_[shard];
     uint64_t account = 0;
@@ -266,7 +290,7 @@ static void finding(void *, const struct check_finding *f)
 
 Reader World::reader(uint32_t shard, struct kv_txn *t)
 {
-    return Reader(&model, shard, t, runs_[shard].prefix, cache_, runs_[shard].term);
+    return Reader(&model, shard, t, runs_[shard].prefix, runs_[shard].term);
 }
 
 void World::check(uint32_t shard, struct kv_txn *t)

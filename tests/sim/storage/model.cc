@@ -90,7 +90,7 @@ Outcome Model::apply(const Entry &e)
     Outcome o = run(e);
     o.entry_ms = e.entry_ms;
     o.recorded = e.method != METHOD_PURGE && e.method != METHOD_KEPT_DROP && e.method != METHOD_HANDOFF_DONE &&
-                 !tried_again(e, o);
+                 e.method != METHOD_SUMMARIZE && !tried_again(e, o);
     if (!e.dry && o.recorded) {
         s.done[e.id] = o;
     }
@@ -130,10 +130,17 @@ Outcome Model::run(const Entry &e)
         {METHOD_STAGE_BEGIN, &Model::stage_begin},
         {METHOD_STAGE_ABORT, &Model::stage_abort},
         {METHOD_PURGE, &Model::purge},
+        {METHOD_SUMMARIZE, &Model::summarize},
         {METHOD_UNDELETE, &Model::undelete},
         {METHOD_KEPT_DROP, &Model::kept_drop},
     };
     return (this->*handlers.at(e.method))(e);
+}
+
+/* Nothing changes that a client could see. */
+Outcome Model::summarize(const Entry &)
+{
+    return {};
 }
 
 /* Live accounts only. */

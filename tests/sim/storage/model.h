@@ -268,6 +268,7 @@ class Model
     Outcome stage_begin(const Entry &e);
     Outcome stage_abort(const Entry &e);
     Outcome purge(const Entry &e);
+    Outcome summarize(const Entry &e);
     void stage_drop(uint32_t shard, uint64_t index);
 
     std::set<uint64_t> ticked_; /* accounts of this entry */

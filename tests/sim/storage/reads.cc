@@ -9,9 +9,8 @@ namespace mail
 
 constexpr size_t CALL_ARENA_BYTES = 16 << 20;
 
-Reader::Reader(Model *m, uint32_t shard, struct kv_txn *t, const uint8_t prefix[5], struct read_cache *cache,
-               uint64_t term)
-    : model_(m), shard_(shard), t_(t), cache_(cache), term_(term)
+Reader::Reader(Model *m, uint32_t shard, struct kv_txn *t, const uint8_t prefix[5], uint64_t term)
+    : model_(m), shard_(shard), t_(t), term_(term)
 {
     memcpy(prefix_, prefix, sizeof(prefix_));
 }
@@ -31,7 +30,6 @@ enum err Reader::call(enum method m, const ProtobufCMessage *req, std::string *m
     rc.shard.v = shard_;
     rc.term = term_;
     rc.deadline_ms = UINT64_MAX;
-    rc.cache = cache_;
     rc.arena = &arena;
     enum err e = storage_method_run(&rc, m, slice_make(packed.data(), packed.size()), &meta_buf, &attach_buf);
     if (e == OK) {
@@ -217,6 +215,8 @@ void Reader::info(Account &, Mailbox &m, const Pb__MailboxInfo &info)
 void Reader::check_mailbox(Account &a, const std::string &name, Mailbox &m, bool bodies, struct rng *r)
 {
     select(a, name, m, r);
+    search(a, m, FLAG_DELETED, 0);
+    search(a, m, 0, FLAG_SEEN);
     fetch(a, m, 0, r);
     fetch(a, m, 1 + rng_below(r, m.modseq), r);
     vanished(a, m, r);
@@ -250,6 +250,34 @@ void Reader::select(Account &a, const std::string &name, Mailbox &m, struct rng 
     info(a, m, *res->info);
     check_keywords(m, res->keywords, res->n_keywords);
     EXPECT_TRUE(numbers_come_again(m) || res->n_keywords == m.keywords.size());
+}
+
+void Reader::search(Account &a, Mailbox &m, uint64_t set, uint64_t clear)
+{
+    Pb__ReadSearch req = PB__READ_SEARCH__INIT;
+    Pb__SearchKey key = PB__SEARCH_KEY__INIT;
+    std::vector<uint32_t> want;
+    std::vector<uint32_t> got;
+    for (const auto &[uid, msg] : m.messages) {
+        if ((msg.flags.system & (set | clear)) == set) {
+            want.push_back(uid);
+        }
+    }
+    key.op = PB__SEARCH_KEY__OP__FLAGS;
+    key.flags_set = set;
+    key.flags_clear = clear;
+    req.account = a.id;
+    req.mailbox = m.id;
+    req.key = &key;
+    do {
+        std::string meta;
+        ASSERT_EQ(call(METHOD_SEARCH, &req.base, &meta, nullptr), OK);
+        Msg<Pb__ReadSearchResult> res(&pb__read_search_result__descriptor, meta);
+        std::vector<uint32_t> page = uids_of(res->uids);
+        got.insert(got.end(), page.begin(), page.end());
+        req.from_uid = res->next_uid;
+    } while (req.from_uid != 0);
+    EXPECT_EQ(got, want) << "search for flags " << set << " without " << clear;
 }
 
 void Reader::fetch(Account &a, Mailbox &m, uint64_t changed_since, struct rng *r)

@@ -7,7 +7,6 @@
 #include "model.h"
 #include "proto/base/rng.h"
 #include "storage/method/method.h"
-#include "storage/mailbox/read_cache.h"
 
 namespace mail
 {
@@ -17,8 +16,7 @@ struct Session;
 class Reader
 {
   public:
-    Reader(Model *m, uint32_t shard, struct kv_txn *t, const uint8_t prefix[5], struct read_cache *cache,
-           uint64_t term);
+    Reader(Model *m, uint32_t shard, struct kv_txn *t, const uint8_t prefix[5], uint64_t term);
 
     /* One call; meta and attachment are the reply's. */
     enum err call(enum method m, const ProtobufCMessage *req, std::string *meta, std::string *attach);
@@ -38,6 +36,7 @@ class Reader
     void info(Account &a, Mailbox &m, const Pb__MailboxInfo &info);
     void check_mailbox(Account &a, const std::string &name, Mailbox &m, bool bodies, struct rng *r);
     void select(Account &a, const std::string &name, Mailbox &m, struct rng *r);
+    void search(Account &a, Mailbox &m, uint64_t set, uint64_t clear);
     void fetch(Account &a, Mailbox &m, uint64_t changed_since, struct rng *r);
     void fetch_rows(Mailbox &m, uint64_t changed_since, const Pb__ReadFetchResult &page, const std::string &attach,
                     std::map<uint32_t, Message>::const_iterator *at);
@@ -49,7 +48,6 @@ class Reader
     uint32_t shard_;
     struct kv_txn *t_;
     uint8_t prefix_[5];
-    struct read_cache *cache_;
     uint64_t term_;
 };
 

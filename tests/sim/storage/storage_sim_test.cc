@@ -21,6 +21,9 @@ mail::WorldOptions options_of(uint64_t seed)
     o.handoff_outages = env("PB_SIM_HANDOFF_OUTAGES", 0) != 0;
     o.trace = env("PB_SIM_TRACE", 0) != 0;
     o.level = static_cast<uint8_t>(std::min<uint64_t>(2 + seed / 2 % 5, 5));
+    if (o.level == 5 && seed % 3 != 0) { /* mailboxes get their summaries under load */
+        o.last_level_step = 1 + static_cast<int>(seed % 29);
+    }
     o.node.shards = o.shards;
     o.node.log_entries_max = 1 + seed % 13;
     o.node.dead_retention_ms = seed % 3 == 0 ? 60000 : 0;

@@ -3,6 +3,7 @@
 #include "proto/base/mem.h"
 #include "proto/base/rng.h"
 #include "proto/rpc/flags.h"
+#include "proto/rpc/level.h"
 #include "replication/log/log.h"
 
 namespace mail
@@ -14,7 +15,6 @@ World::World(uint64_t seed, const WorldOptions &o)
     : node(seed, this, o.node), model(o.shards), options_(o), runs_(o.shards)
 {
     rng_seeded_init(&rng_, seed * 7919 + 1);
-    EXPECT_EQ(read_cache_new(32 * 1024, &cache_), OK);
 }
 
 World::~World()
@@ -24,7 +24,6 @@ World::~World()
     for (ShardRun &r : runs_) {
         storage_fsm_free(r.fsm);
     }
-    read_cache_free(cache_);
 }
 
 bool World::chance(int percent)
@@ -243,7 +242,11 @@ bool World::attempt(const RequestRef &r, struct kv_txn *t)
         }
         return false;
     }
-    if (storage_op_level(r->method, slice_make(r->op.data(), r->op.size())) > options_.level) {
+    /* A new leader may not have heard yet that the level has risen. */
+    bool risen =
+        options_.last_level_step != 0 && step_ >= static_cast<uint64_t>(options_.last_level_step) && !chance(10);
+    uint8_t level = risen ? LEVEL_NOW : options_.level;
+    if (storage_op_level(r->method, slice_make(r->op.data(), r->op.size())) > level) {
         counts["of a later level"]++; /* the leader refuses them, too */
         if (r->done) {
             r->done(ERR_UNSUPPORTED, "");
@@ -251,7 +254,7 @@ bool World::attempt(const RequestRef &r, struct kv_txn *t)
         return false;
     }
     h.method = static_cast<uint16_t>(r->method);
-    h.level = options_.level;
+    h.level = level;
     h.shard.v = r->shard;
     h.account.v = r->account;
     h.entry_ms = now;
@@ -344,8 +347,6 @@ void World::recover()
         answer(flights_.at(op.tag), ERR_UNAVAILABLE, "");
     }
     delayed_.clear();
-    read_cache_free(cache_);
-    ASSERT_EQ(read_cache_new(32 * 1024, &cache_), OK);
     if (!quiet_ && chance(25)) { /* it dies again while it starts */
         struct kv_mem_faults f = {};
         (chance(50) ? f.crash_before_commit_nth : f.crash_after_commit_nth) = 1 + below(3);

@@ -14,14 +14,15 @@
 #include "storage/apply/fsm.h"
 #include "storage/apply/precheck.h"
 #include "storage/apply/housekeeping.h"
-#include "storage/mailbox/read_cache.h"
+#include "storage/mailbox/row.h"
 
 namespace mail
 {
 
 struct WorldOptions {
-    uint8_t level = 3;   /* of the entries */
-    uint32_t shards = 3; /* the directory and two for mail */
+    uint8_t level = 3;       /* of the entries */
+    int last_level_step = 0; /* from this step on most entries have LEVEL_NOW; 0: never */
+    uint32_t shards = 3;     /* the directory and two for mail */
     int steps = 50;
     int ops_per_step = 8;
     int crash_percent = 8; /* of the turns */
@@ -200,6 +201,7 @@ class World : public sim::Workload
     void carry_deliver(uint32_t shard, const std::shared_ptr<Carry> &c);
     void carry_done(uint32_t shard, const std::shared_ptr<Carry> &c);
     void forget_copies(uint32_t shard, struct kv_txn *t);
+    void summarize(uint32_t shard, struct kv_txn *t);
     void housekeep(uint32_t shard, struct kv_txn *t, bool always);
     void drop_kept(uint32_t shard);
     void end_unfinished();
@@ -218,7 +220,6 @@ class World : public sim::Workload
     std::map<uint64_t, uint64_t> modseq_before_;                                /* by account */
     std::map<std::tuple<uint32_t, uint64_t, uint32_t>, uint64_t> delivered_ms_; /* handoffs: from, index, to */
     struct kv_mem_faults left_ = {};                                            /* of the last turn's faults */
-    struct read_cache *cache_ = nullptr;
     uint64_t step_ = 0;
     uint64_t next_id_ = 1;
     int64_t skew_ms_ = 0;

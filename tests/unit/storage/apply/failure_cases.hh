@@ -3,6 +3,7 @@
 #define TESTS_UNIT_STORAGE_APPLY_FAILURE_CASES_HH
 
 #include <functional>
+#include <set>
 
 #include "proto/rpc/level.h"
 #include "proto/schema/queue_admin.pb-c.h"
@@ -33,6 +34,7 @@ struct Entry {
     std::vector<uint32_t> steps = {}; /* the move of kMover goes through these first */
     size_t queued = 0;                /* so many steps of the queue's story are applied first */
     int kept = 0;                     /* 1: the removed account is kept; 2: and its uploads are gone */
+    bool summaries = false;           /* the mailboxes get their summaries first */
 };
 
 inline const std::vector<queue_requests::Step> &queue_steps()
@@ -240,6 +242,12 @@ inline void prepare(Shard &s, const Entry &entry)
     s.shard.v == 0 ? set_up_directory(s) : set_up(s);
     if (entry.kept != 0 || entry.method == METHOD_ACCOUNT_REMOVE) {
         s.level = LEVEL_ACCOUNTS;
+    }
+    if (entry.summaries || entry.method == METHOD_SUMMARIZE) {
+        s.level = LEVEL_SUMMARIES;
+    }
+    if (entry.summaries) {
+        s.summarize();
     }
     for (size_t i = 0; i < entry.queued; i++) {
         const auto &step = queue_steps()[i];
@@ -695,9 +703,16 @@ using Loop = std::function<void(uint32_t shard, const Entry &)>;
 
 inline void each_entry(const Loop &loop)
 {
-    for (const Entry &e : shard_entries()) {
+    const std::set<int> change_summaries = {METHOD_APPEND, METHOD_STORE, METHOD_EXPUNGE, METHOD_MOVE, METHOD_UNDELETE};
+    std::set<int> done;
+    for (Entry e : shard_entries()) {
         loop(1, e);
+        e.summaries = change_summaries.count(e.method) != 0 && done.insert(e.method).second;
+        if (e.summaries) {
+            loop(1, e);
+        }
     }
+    loop(1, {METHOD_SUMMARIZE, "", 0, ""});
     size_t queued = 0;
     for (const auto &step : queue_steps()) {
         loop(1, {step.method, step.op, 12, step.body, 0, 0, false, 0, {}, queued++});

@@ -607,10 +607,9 @@ TEST_P(ModelRun, agrees_with_the_store_after_every_operation)
 
 TEST_P(ModelRun, leaves_byte_equal_state_on_a_second_replica)
 {
-    /* The same entries with other transaction boundaries and another cache history. */
+    /* The same entries with other transaction boundaries. */
     Model a(GetParam());
     Model b(GetParam());
-    b.s.use_cache = false;
     for (int i = 0; i < 300; i++) {
         a.step();
         b.step();

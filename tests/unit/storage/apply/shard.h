@@ -16,8 +16,10 @@
 #include "proto/base/rng.h"
 #include "proto/base/uidset.h"
 #include "proto/base/verified.h"
+#include "proto/base/uidset.h"
 #include "proto/message/message.h"
 #include "proto/rpc/flags.h"
+#include "proto/rpc/level.h"
 #include "proto/rpc/method.h"
 #include "proto/schema/op.pb-c.h"
 #include "proto/schema/read.pb-c.h"
@@ -28,7 +30,7 @@
 #include "storage/apply/housekeeping.h"
 #include "storage/check/check.h"
 #include "storage/kv/kv_mem.h"
-#include "storage/mailbox/read_cache.h"
+#include "storage/mailbox/row.h"
 #include "storage/method/method.h"
 #include "storage/method/pop3_locks.h"
 #include "storage/method/session_table.h"
@@ -242,7 +244,6 @@ class Shard
         cfg.dedupe_ms = 900000;
         EXPECT_EQ(OK, storage_fsm_new(&cfg, &fsm));
         storage_fsm_bind(fsm, &bound);
-        EXPECT_EQ(OK, read_cache_new(1 << 20, &cache));
         EXPECT_EQ(OK, pop3_locks_new(&pop3));
         EXPECT_EQ(OK, verified_open(100, 1000000, &logins));
         EXPECT_EQ(OK, session_table_new(&sessions));
@@ -253,7 +254,6 @@ class Shard
         pop3_locks_free(pop3);
         verified_close(logins);
         session_table_free(sessions);
-        read_cache_free(cache);
         storage_fsm_free(fsm);
         if (owned) {
             kv_close(kv);
@@ -359,7 +359,6 @@ class Shard
         rc.term = term;
         rc.now_ms = mono_ms;
         rc.deadline_ms = mono_ms + 1000;
-        rc.cache = use_cache ? cache : nullptr;
         rc.pop3 = pop3;
         rc.logins = logins;
         rc.sessions = sessions;
@@ -671,6 +670,18 @@ class Shard
         return apply(METHOD_PURGE, &op.base, account);
     }
 
+    /* One step that gives summaries to the mailboxes of lower levels. */
+    Result summarize()
+    {
+        Pb__OpSummarize op = PB__OP_SUMMARIZE__INIT;
+        struct entry_head h = head_of(METHOD_SUMMARIZE, 0, {});
+        h.level = LEVEL_SUMMARIES;
+        Result r = apply_head(h, packed(&op.base));
+        EXPECT_EQ(OK, r.error);
+        EXPECT_EQ(OK, r.status);
+        return r;
+    }
+
     /* A chunk of a staged body, asked for as replication does and stored as one body. */
     enum err chunk_in(struct kv_txn *t, uint64_t at, const std::string &bytes, uint64_t off)
     {
@@ -801,12 +812,10 @@ class Shard
     uint8_t prefix[5];
     struct storage_fsm *fsm = nullptr;
     struct repl_fsm bound;
-    struct read_cache *cache = nullptr;
     struct pop3_locks *pop3 = nullptr;
     struct verified_table *logins = nullptr;
     struct session_table *sessions = nullptr;
     const struct node_info *node = nullptr;
-    bool use_cache = true;
     uint8_t level = 0;  /* of entries; 0: the first */
     bool keeps = false; /* the leader keeps what is expunged */
     struct rng rng;

@@ -1,3 +1,4 @@
+#include <atomic>
 #include <thread>
 
 #include "storage/apply/dedupe.h"
@@ -245,69 +246,27 @@ TEST_F(Mailbox, flagsets_add_up)
     EXPECT_TRUE(flagset_has_keyword(&a, 199));
 }
 
-TEST(ReadCache, keeps_the_newest_within_its_bytes)
+TEST(Pop3Locks, are_shared_by_threads)
 {
-    struct read_cache *c = nullptr;
-    struct mailbox_uids u;
-    struct mailbox_uids got;
-    uint64_t modseq;
-    ASSERT_EQ(OK, read_cache_new(20000, &c));
-    mailbox_uids_init(&u);
-    mailbox_uids_init(&got);
-    ASSERT_EQ(OK, uidset_add_range(&u.uids, 1, 100));
-    read_cache_put(c, {1}, {5}, 3, 10, &u);
-    EXPECT_EQ(ERR_NOTFOUND, read_cache_get(c, {1}, {5}, 3, 9, &got, &modseq)); /* newer than the snapshot */
-    ASSERT_EQ(OK, read_cache_get(c, {1}, {5}, 3, 12, &got, &modseq));
-    EXPECT_EQ(10u, modseq);
-    EXPECT_EQ(100u, uidset_count(&got.uids));
-    ASSERT_EQ(OK, uidset_add(&u.uids, 101));
-    read_cache_put(c, {1}, {5}, 3, 9, &u); /* older: not taken */
-    ASSERT_EQ(OK, read_cache_get(c, {1}, {5}, 3, 12, &got, &modseq));
-    EXPECT_EQ(100u, uidset_count(&got.uids));
-    for (uint32_t i = 100; i < 1000; i++) {
-        read_cache_put(c, {1}, {5}, i, 1, &u);
-        EXPECT_EQ(OK, read_cache_get(c, {1}, {5}, 3, 12, &got, &modseq)) << "used all the time, yet gone after " << i;
-    }
-    EXPECT_EQ(ERR_NOTFOUND, read_cache_get(c, {1}, {5}, 100, 12, &got, &modseq));
-    EXPECT_EQ(ERR_NOTFOUND, read_cache_get(c, {2}, {5}, 3, 12, &got, &modseq));
-    mailbox_uids_fini(&u);
-    mailbox_uids_fini(&got);
-    read_cache_free(c);
-    read_cache_free(nullptr);
-}
-
-TEST(ReadCache, is_shared_by_threads)
-{
-    struct read_cache *c = nullptr;
     struct pop3_locks *locks = nullptr;
-    ASSERT_EQ(OK, read_cache_new(30000, &c));
+    std::atomic<int> holders[7] = {};
     ASSERT_EQ(OK, pop3_locks_new(&locks));
     std::vector<std::thread> threads;
     for (uint32_t n = 0; n < 4; n++) {
-        threads.emplace_back([c, locks, n] {
-            struct mailbox_uids u;
-            mailbox_uids_init(&u);
-            EXPECT_EQ(OK, uidset_add_range(&u.uids, 1, n + 1));
+        threads.emplace_back([&] {
             for (uint32_t i = 0; i < 3000; i++) {
-                uint64_t modseq;
                 struct u128 token;
-                struct mailbox_uids got;
-                mailbox_uids_init(&got);
-                read_cache_put(c, {1}, {i % 50}, n, i, &u);
-                enum err e = read_cache_get(c, {1}, {i % 50}, n, UINT64_MAX, &got, &modseq);
-                EXPECT_TRUE(e == ERR_NOTFOUND || uidset_count(&got.uids) == n + 1);
-                mailbox_uids_fini(&got);
                 if (pop3_locks_take(locks, {i % 7 + 1}, slice_make(nullptr, 0), {{1}, 1}, i, &token) == OK) {
+                    EXPECT_EQ(0, holders[i % 7]++);
+                    holders[i % 7]--;
                     pop3_locks_release(locks, {i % 7 + 1}, slice_make(token.b, 16));
                 }
             }
-            mailbox_uids_fini(&u);
         });
     }
     for (auto &t : threads) {
         t.join();
     }
-    read_cache_free(c);
     pop3_locks_free(locks);
 }
 

@@ -1,5 +1,5 @@
 /* Runs every read method with the Nth read of the store or the Nth allocation failing. The error is returned, and the
- * leader's cache and locks stay valid. */
+ * leader's locks stay valid. */
 #include <functional>
 #include <set>
 
@@ -369,12 +369,6 @@ class MethodFailure : public ::testing::Test
         }
     }
 
-    void cache_renew()
-    {
-        read_cache_free(s.cache);
-        ASSERT_EQ(OK, read_cache_new(1 << 20, &s.cache));
-    }
-
     /* Whether the failure came. */
     bool fail_once(const Case &c, bool memory, uint64_t n, Result *out)
     {
@@ -396,14 +390,12 @@ class MethodFailure : public ::testing::Test
 
     uint64_t fail_each(const Case &c, bool memory)
     {
-        cache_renew();
         Result want = c.run();
         EXPECT_EQ(OK, want.status) << c.method;
         for (uint64_t n = 1; n < 5000; n++) {
             Result got;
-            cache_renew();
             bool fired = fail_once(c, memory, n, &got);
-            Result after = c.run(); /* with whatever the cache holds now */
+            Result after = c.run();
             EXPECT_EQ(OK, after.status) << c.method << " after " << n;
             EXPECT_EQ(want.bytes, after.bytes) << c.method << " after " << n;
             EXPECT_EQ(want.attach, after.attach) << c.method << " after " << n;
@@ -411,7 +403,7 @@ class MethodFailure : public ::testing::Test
                 EXPECT_EQ(want.bytes, got.bytes) << c.method;
                 return n - 1;
             }
-            if (memory && got.status == OK && (s.use_cache || c.method == METHOD_SESSIONS)) {
+            if (memory && got.status == OK && c.method == METHOD_SESSIONS) {
                 EXPECT_EQ(want.bytes, got.bytes) << c.method; /* what is kept for later was left out */
             } else {
                 EXPECT_EQ(memory ? ERR_NOMEM : ERR_CORRUPT, got.status) << "method " << c.method << ", failure " << n;
@@ -444,8 +436,7 @@ TEST_F(MethodFailure, every_method_has_a_case)
 
 TEST_F(MethodFailure, a_failed_read_comes_back_as_its_error)
 {
-    for (bool cached : {false, true}) {
-        s.use_cache = cached;
+    for (int summaries = 0; summaries < 2; summaries++, s.summarize()) {
         for (const Case &c : cases()) {
             uint64_t fired = fail_each(c, false);
             EXPECT_TRUE(fired > 0 || c.method == METHOD_SHARD || c.method == METHOD_SESSION_LIST)
@@ -456,8 +447,7 @@ TEST_F(MethodFailure, a_failed_read_comes_back_as_its_error)
 
 TEST_F(MethodFailure, a_failed_allocation_comes_back_as_its_error)
 {
-    for (bool cached : {false, true}) {
-        s.use_cache = cached;
+    for (int summaries = 0; summaries < 2; summaries++, s.summarize()) {
         for (const Case &c : cases()) {
             EXPECT_GT(fail_each(c, true), 0u) << "method " << c.method << " allocated nothing";
         }

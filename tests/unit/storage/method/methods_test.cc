@@ -278,26 +278,6 @@ TEST_F(Methods, body_comes_by_ranges)
     EXPECT_EQ(ERR_EXPUNGED, s.read(METHOD_BODY, &q.base).status);
 }
 
-TEST_F(Methods, select_is_the_same_with_and_without_its_cache)
-{
-    fill(20);
-    for (int i = 0; i < 60; i++) {
-        uint32_t uid = 1 + static_cast<uint32_t>(rng_below(&s.rng, 25));
-        if (i % 3 == 0) {
-            ASSERT_EQ(OK, s.store(kAlice, inbox, uids({uid}), i % 2, FLAG_SEEN).status);
-        } else if (i % 3 == 1) {
-            ASSERT_EQ(OK, s.expunge(kAlice, inbox, uids({uid})).status);
-        } else {
-            ASSERT_EQ(OK, s.append(kAlice, "INBOX", simple_mail(i)).status);
-        }
-        s.use_cache = true;
-        Result with = s.select(kAlice, "INBOX");
-        s.use_cache = false;
-        Result without = s.select(kAlice, "INBOX");
-        EXPECT_EQ(without.bytes, with.bytes);
-    }
-}
-
 TEST_F(Methods, select_by_id_and_what_is_not_there)
 {
     ASSERT_EQ(OK, s.create(kAlice, "a/b").status);
