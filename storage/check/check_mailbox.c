@@ -69,14 +69,23 @@ static void stored_set_fini(struct stored_set *s)
     uidset_fini(&s->runs);
 }
 
-static enum err summary_row(void *ctx, const struct key *prefix, struct slice rest, struct slice value)
+static enum err stored_set_add(struct stored_set *s, struct slice rest, struct slice value)
+{
+    struct summary_row row;
+    TRY(summary_decode(rest, value, &row));
+    if (row.runs[0].first <= s->bound) {
+        return ERR_CORRUPT;
+    }
+    s->bound = row.bound;
+    return summary_row_append(&row, &s->runs);
+}
+
+static enum err stored_set_row(void *ctx, const struct key *prefix, struct slice rest, struct slice value)
 {
     struct stored_set *s = ctx;
-    size_t first = s->runs.n;
-    uint32_t bound = s->bound;
     bool readable;
-    TRY(check_found(summary_decode(rest, value, &s->runs, &s->bound), &readable));
-    if (!readable || s->runs.runs[first].first <= bound || s->runs.n - first > SUMMARY_ROW_RUNS_MAX) {
+    TRY(check_found(stored_set_add(s, rest, value), &readable));
+    if (!readable) {
         report(s->m, prefix, rest, "a row of the summary that cannot be read");
     }
     return OK;
@@ -94,7 +103,7 @@ static enum err compare_summary(struct check_mailbox *m)
         struct key prefix;
         SCOPED(stored_set_fini) struct stored_set stored = {.m = m};
         summary_key(&prefix, &m->a->run->store, m->a->id, m->id, (enum summary_set)set);
-        TRY(check_walk(m->a->run, &prefix, &stored, summary_row));
+        TRY(check_walk(m->a->run, &prefix, &stored, stored_set_row));
         if (!sets_equal(&stored.runs, &m->summary[set])) {
             check_report(m->a->run, &prefix, "the summary differs from the messages");
         }

@@ -1,5 +1,6 @@
 #include "storage/mailbox/summary.h"
 
+#include "proto/base/mem.h"
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
 
@@ -9,27 +10,46 @@ void summary_key(struct key *k, const struct store *s, struct account_id a, uint
     key_u8(k, (uint8_t)set);
 }
 
-enum err summary_decode(struct slice rest, struct slice value, struct uidset *io, uint32_t *out_bound)
+enum err summary_decode(struct slice rest, struct slice value, struct summary_row *out)
 {
-    if (rest.n != 4 || value.n == 0 || value.n % SUMMARY_RUN_BYTES != 0) {
+    out->n = value.n / SUMMARY_RUN_BYTES;
+    if (rest.n != 4 || value.n % SUMMARY_RUN_BYTES != 0 || out->n == 0 || out->n > SUMMARY_ROW_RUNS_MAX) {
         return ERR_CORRUPT;
     }
-    uint32_t bound = get_be32(rest.p);
-    uint64_t lowest = io->n == 0 ? 1 : (uint64_t)uidset_max(io) + 2;
-    for (size_t at = 0; at < value.n; at += SUMMARY_RUN_BYTES) {
-        uint32_t first = get_le32(value.p + at);
-        uint32_t last = get_le32(value.p + at + 4);
-        if (first < lowest || first > last || last > bound) {
+    out->bound = get_be32(rest.p);
+    uint64_t lowest = 1;
+    for (size_t i = 0; i < out->n; i++) {
+        struct summary_run r = {get_le32(value.p + i * SUMMARY_RUN_BYTES),
+                                get_le32(value.p + i * SUMMARY_RUN_BYTES + 4)};
+        if (r.first < lowest || r.first > r.last || r.last > out->bound) {
             return ERR_CORRUPT;
         }
-        TRY(uidset_add_range(io, first, last));
-        lowest = (uint64_t)last + 2;
+        out->runs[i] = r;
+        lowest = (uint64_t)r.last + 2;
     }
-    *out_bound = bound;
+    return OK;
+}
+
+enum err summary_row_append(const struct summary_row *row, struct uidset *io)
+{
+    if (io->n > 0 && row->runs[0].first - 1 <= uidset_max(io)) {
+        return ERR_CORRUPT;
+    }
+    for (size_t i = 0; i < row->n; i++) {
+        TRY(uidset_add_range(io, row->runs[i].first, row->runs[i].last));
+    }
     return OK;
 }
 
 /* --- the rows in a window --- */
+
+/* The rows of a set that are being changed. Changes to UIDs from `from` to just below `bound` need no other row. */
+struct summary_window {
+    struct uidset runs;
+    uint32_t from; /* 0: no row is loaded */
+    uint32_t bound;
+    bool stored; /* there is a row with that bound */
+};
 
 static void row_key(struct key *k, const struct summary_edit *e, enum summary_set set, uint32_t bound)
 {
@@ -67,6 +87,7 @@ static enum err window_take_row(struct summary_edit *e, enum summary_set set, ui
     struct key k;
     struct slice rest;
     struct slice value;
+    struct summary_row row;
     SCOPED(scan_close) struct scan sc = {.c = NULL};
     summary_key(&k, e->store, e->account, e->mailbox, set);
     TRY(scan_open(&sc, e->store, &k));
@@ -77,7 +98,9 @@ static enum err window_take_row(struct summary_edit *e, enum summary_set set, ui
         w->bound = UINT32_MAX;
         return store_optional(found);
     }
-    return summary_decode(rest, value, &w->runs, &w->bound);
+    TRY(summary_decode(rest, value, &row));
+    w->bound = row.bound;
+    return summary_row_append(&row, &w->runs);
 }
 
 /* Writes the window as rows of about equal length. The last one keeps the window's bound. */
@@ -127,15 +150,24 @@ void summary_edit_init(struct summary_edit *e, const struct store *s, struct acc
 
 void summary_edit_fini(struct summary_edit *e)
 {
-    for (size_t set = 0; set < SUMMARY_SETS; set++) {
-        if (e->windows[set].runs.runs != NULL) { /* most edits change nothing */
-            uidset_fini(&e->windows[set].runs);
-        }
+    if (e->windows == NULL) {
+        return;
     }
+    for (size_t set = 0; set < SUMMARY_SETS; set++) {
+        uidset_fini(&e->windows[set].runs);
+    }
+    mem_free(e->windows);
+    e->windows = NULL;
 }
 
 static enum err set_change(struct summary_edit *e, enum summary_set set, uint32_t first, uint32_t last, bool member)
 {
+    if (e->windows == NULL) {
+        e->windows = mem_calloc(SUMMARY_SETS, sizeof(*e->windows));
+    }
+    if (e->windows == NULL) {
+        return ERR_NOMEM;
+    }
     TRY(window_cover(e, set, first, last));
     if (member) {
         return uidset_add_range(&e->windows[set].runs, first, last);
@@ -160,7 +192,7 @@ enum err summary_edit_change(struct summary_edit *e, const struct mailbox_row *r
 
 enum err summary_edit_flush(struct summary_edit *e)
 {
-    for (unsigned set = 0; set < SUMMARY_SETS; set++) {
+    for (unsigned set = 0; e->windows != NULL && set < SUMMARY_SETS; set++) {
         TRY(window_flush(e, (enum summary_set)set));
     }
     return OK;

@@ -42,25 +42,31 @@ static inline unsigned summary_of_flags(uint64_t flags)
 
 /* The prefix of a set's rows. */
 void summary_key(struct key *k, const struct store *s, struct account_id a, uint32_t mailbox, enum summary_set set);
-/* Adds the runs of a row, met in a scan of that prefix, behind those of `io`. ERR_CORRUPT. */
-MUST_CHECK enum err summary_decode(struct slice rest, struct slice value, struct uidset *io, uint32_t *out_bound);
+
+struct summary_row {
+    uint32_t bound;
+    size_t n;
+    struct summary_run {
+        uint32_t first;
+        uint32_t last;
+    } runs[SUMMARY_ROW_RUNS_MAX];
+};
+
+/* A row met in a scan of that prefix. ERR_CORRUPT. */
+MUST_CHECK enum err summary_decode(struct slice rest, struct slice value, struct summary_row *out);
+/* Adds the row's runs behind those of `io`. ERR_CORRUPT: they do not lie behind them, or touch them. */
+MUST_CHECK enum err summary_row_append(const struct summary_row *row, struct uidset *io);
 
 /* --- changes --- */
 
-/* The rows of a set that are being changed. Changes to UIDs from `from` to just below `bound` need no other row. */
-struct summary_window {
-    struct uidset runs;
-    uint32_t from; /* 0: no row is loaded */
-    uint32_t bound;
-    bool stored; /* there is a row with that bound */
-};
+struct summary_window;
 
 /* Collects the changes to one mailbox's summary, so that changes in ascending order write each row once. */
 struct summary_edit {
     const struct store *store;
     struct account_id account;
     uint32_t mailbox;
-    struct summary_window windows[SUMMARY_SETS];
+    struct summary_window *windows; /* one for each set; NULL until something changes, which it mostly does not */
 };
 
 void summary_edit_init(struct summary_edit *e, const struct store *s, struct account_id a, uint32_t mailbox);

@@ -46,17 +46,16 @@ static enum err page_advance(struct page *p, uint32_t end, bool inside)
     return OK;
 }
 
-static enum err page_add_row(struct page *p, struct slice rest, struct slice value, struct uidset *runs)
+static enum err page_add_row(struct page *p, struct slice rest, struct slice value)
 {
-    uint32_t bound;
-    uidset_clear(runs);
-    TRY(summary_decode(rest, value, runs, &bound));
-    if (uidset_max(runs) >= p->q->row->uidnext) {
+    struct summary_row row;
+    TRY(summary_decode(rest, value, &row));
+    if (row.runs[row.n - 1].last >= p->q->row->uidnext) {
         return ERR_CORRUPT;
     }
-    for (size_t i = 0; i < runs->n; i++) {
-        TRY(page_advance(p, runs->runs[i].first, false));
-        TRY(page_advance(p, runs->runs[i].last + 1, true));
+    for (size_t i = 0; i < row.n; i++) {
+        TRY(page_advance(p, row.runs[i].first, false));
+        TRY(page_advance(p, row.runs[i].last + 1, true));
     }
     return OK;
 }
@@ -67,14 +66,13 @@ static enum err page_from_summary(struct page *p)
     struct key k;
     struct slice rest;
     struct slice value;
-    SCOPED_UIDSET(runs);
     SCOPED(scan_close) struct scan sc = {.c = NULL};
     summary_key(&k, q->store, q->account, q->mailbox, kinds[q->kind].set);
     TRY(scan_open(&sc, q->store, &k));
     key_u32(&k, p->next);
     enum err e = scan_seek(&sc, &k, &rest, &value);
     for (; e == OK && !page_full(p); e = scan_next(&sc, &rest, &value)) {
-        TRY(page_add_row(p, rest, value, &runs));
+        TRY(page_add_row(p, rest, value));
     }
     TRY(store_optional(e));
     return page_advance(p, q->row->uidnext, false);
