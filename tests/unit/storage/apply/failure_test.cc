@@ -291,6 +291,7 @@ TEST(Failure, every_write_method_has_an_operation)
         METHOD_WRITE_LIST(METHOD_NUMBER)
 #undef METHOD_NUMBER
     };
+    s.level = LEVEL_NOW;
     for (enum method m : all) {
         struct entry_head h = s.head_of(m, 0, {});
         EXPECT_NE(ERR_UNSUPPORTED, m == METHOD_STAGE_CHUNK ? OK : s.apply_head(h, "").status) << m;
