@@ -44,6 +44,7 @@ struct op_mailbox {
     struct op_account *account;
     uint32_t id;
     struct mailbox_row row;
+    struct summary_edit summary;
     bool dirty;
     struct rpc_change change; /* for its hint, if the operation can say more than RPC_CHANGE_MAILBOX */
     struct op_mailbox *next;

@@ -12,6 +12,15 @@ struct plan {
     bool there;
 };
 
+/* A row that entries of this level do not know. The source sends the page again, until this leader has heard of the
+ * level. */
+static bool is_too_new(const struct op_context *ox, const struct moving_row *row)
+{
+    bool summarized = row->key.p[0] == ACCOUNT_MAILBOXES && row->value.n != MAILBOX_ROW_SHORT_BYTES;
+    return (ox->head.level < LEVEL_SUMMARIES && (summarized || row->key.p[0] == ACCOUNT_SUMMARIES)) ||
+           (ox->head.level < LEVEL_TEXT_INDEX && row->key.p[0] == ACCOUNT_INDEX_OFF);
+}
+
 /* Checks that each row can belong to an account, and that the keys ascend. */
 static enum err check_page(struct op_context *ox, struct slice after, struct slice page, struct slice *out_last)
 {
@@ -20,10 +29,7 @@ static enum err check_page(struct op_context *ox, struct slice after, struct sli
         struct moving_row row;
         TRY(moving_row_take(&page, &row));
         TRY(queue_arrival_check(ox, &row));
-        if (row.key.p[0] == ACCOUNT_INDEX_OFF && ox->head.level < LEVEL_TEXT_INDEX) {
-            return ERR_INVAL;
-        }
-        if (slice_cmp(row.key, last) <= 0) {
+        if (slice_cmp(row.key, last) <= 0 || is_too_new(ox, &row)) {
             return ERR_INVAL;
         }
         last = row.key;

@@ -16,7 +16,6 @@ World::World(uint64_t seed, const WorldOptions &o)
     : node(seed, this, o.node), model(o.shards), options_(o), runs_(o.shards)
 {
     rng_seeded_init(&rng_, seed * 7919 + 1);
-    EXPECT_EQ(read_cache_new(32 * 1024, &cache_), OK);
 }
 
 World::~World()
@@ -26,7 +25,6 @@ World::~World()
     for (ShardRun &r : runs_) {
         storage_fsm_free(r.fsm);
     }
-    read_cache_free(cache_);
 }
 
 bool World::chance(int percent)
@@ -247,7 +245,11 @@ bool World::attempt(const RequestRef &r, struct kv_txn *t)
         }
         return false;
     }
-    if (storage_op_level(r->method, slice_make(r->op.data(), r->op.size())) > options_.level) {
+    /* A new leader may not have heard yet that the level has risen. */
+    uint8_t needed = storage_op_level(r->method, slice_make(r->op.data(), r->op.size()));
+    bool late = options_.rises_at_step != 0 && options_.level == LEVEL_PACKED && needed < LEVEL_PACKED && chance(10);
+    uint8_t level = late ? LEVEL_PACKED - 1 : options_.level;
+    if (needed > level) {
         counts["of a later level"]++; /* the leader refuses them, too */
         if (r->done) {
             r->done(ERR_UNSUPPORTED, "");
@@ -256,7 +258,7 @@ bool World::attempt(const RequestRef &r, struct kv_txn *t)
     }
     EXPECT_EQ(storage_packed_check(r->method, packed_mail::view(r->op), packed_mail::view(r->body)), OK);
     h.method = static_cast<uint16_t>(r->method);
-    h.level = options_.level;
+    h.level = level;
     h.shard.v = r->shard;
     h.account.v = r->account;
     h.entry_ms = now;
@@ -350,8 +352,6 @@ void World::recover()
         answer(flights_.at(op.tag), ERR_UNAVAILABLE, "");
     }
     delayed_.clear();
-    read_cache_free(cache_);
-    ASSERT_EQ(read_cache_new(32 * 1024, &cache_), OK);
     if (!quiet_ && chance(25)) { /* it dies again while it starts */
         struct kv_mem_faults f = {};
         (chance(50) ? f.crash_before_commit_nth : f.crash_after_commit_nth) = 1 + below(3);

@@ -14,7 +14,7 @@
 #include "storage/apply/fsm.h"
 #include "storage/apply/precheck.h"
 #include "storage/apply/housekeeping.h"
-#include "storage/mailbox/read_cache.h"
+#include "storage/mailbox/row.h"
 
 namespace mail
 {
@@ -203,6 +203,7 @@ class World : public sim::Workload
     void carry_deliver(uint32_t shard, const std::shared_ptr<Carry> &c);
     void carry_done(uint32_t shard, const std::shared_ptr<Carry> &c);
     void forget_copies(uint32_t shard, struct kv_txn *t);
+    void summarize(uint32_t shard, struct kv_txn *t);
     void housekeep(uint32_t shard, struct kv_txn *t, bool always);
     void drop_kept(uint32_t shard);
     void end_unfinished();
@@ -221,7 +222,6 @@ class World : public sim::Workload
     std::map<uint64_t, uint64_t> modseq_before_;                                /* by account */
     std::map<std::tuple<uint32_t, uint64_t, uint32_t>, uint64_t> delivered_ms_; /* handoffs: from, index, to */
     struct kv_mem_faults left_ = {};                                            /* of the last turn's faults */
-    struct read_cache *cache_ = nullptr;
     uint64_t step_ = 0;
     uint64_t next_id_ = 1;
     int64_t skew_ms_ = 0;

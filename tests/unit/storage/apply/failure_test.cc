@@ -130,7 +130,7 @@ void fail_each_check(uint32_t shard, const Entry &entry, const Fault &arm, const
 bool is_a_step(const Entry &e)
 {
     return e.method == METHOD_PURGE || e.method == METHOD_KEPT_DROP || e.method == METHOD_QUEUE_BEGIN ||
-           e.method == METHOD_QUEUE_REPORT;
+           e.method == METHOD_QUEUE_REPORT || e.method == METHOD_SUMMARIZE;
 }
 
 /* A fault of the store in memory, armed and asked about. */
@@ -292,6 +292,7 @@ TEST(Failure, every_write_method_has_an_operation)
         METHOD_WRITE_LIST(METHOD_NUMBER)
 #undef METHOD_NUMBER
     };
+    s.level = LEVEL_NOW;
     for (enum method m : all) {
         struct entry_head h = s.head_of(m, 0, {});
         EXPECT_NE(ERR_UNSUPPORTED, m == METHOD_STAGE_CHUNK ? OK : s.apply_head(h, "").status) << m;
