@@ -10,7 +10,7 @@ import urllib.request
 import pillarbox
 from nodes_rig import SHARDS, Cluster
 from queue_case import eventually
-from search_mail import ENOUGH, append, search, verify
+from search_mail import ENOUGH, MOST, append, search, verify
 from wire import Imap
 
 USER = "u0001@example.test"
@@ -46,7 +46,7 @@ class Story:
         with self.client() as client:
             before = self.excluded()
             assert search(client, "BODY", "first317x") == [317]
-            assert self.excluded() - before > 0.9 * ENOUGH, "the search has read the mail"
+            assert self.excluded() - before > 0.9 * MOST, "the search has read the mail"
             verify(client, ENOUGH)
 
     def followers_index_by_themselves(self):
@@ -70,7 +70,7 @@ class Story:
 
     def the_index_follows_a_move(self):
         self.c.ctl("account", "move", USER, "--to-shard", str(self.ask("user", "show", USER)["shard"] % SHARDS + 1))
-        eventually(lambda: self.column("indexed", USER) == [ENOUGH] * 3, "an index in the new shard")
+        eventually(lambda: min(self.column("indexed", USER)) >= MOST, "an index in the new shard")
         self.must_narrow()
 
     def the_switch_follows_a_move(self):

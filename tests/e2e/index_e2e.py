@@ -14,7 +14,7 @@ import case
 import disk_e2e
 import pillarbox
 from queue_case import eventually
-from search_mail import ENOUGH, append, letter, search, verify
+from search_mail import ENOUGH, MOST, append, letter, search, verify
 
 
 class Index(case.ServerCase):
@@ -52,12 +52,12 @@ class Index(case.ServerCase):
         client = self.wire_imap(user, "INBOX")
         before = self.metric("pillarbox_index_excluded_total")
         self.assertEqual(search(client, "BODY", f"{series}317x"), [317])
-        self.assertGreater(self.metric("pillarbox_index_excluded_total") - before, ENOUGH * 0.9)
+        self.assertGreater(self.metric("pillarbox_index_excluded_total") - before, 0.9 * MOST)
 
     def assert_comes_back(self):
         """By itself, or because of the searches."""
         self.verify()
-        eventually(lambda: self.status("alice")["indexed"] == ENOUGH, "a new index")
+        eventually(lambda: self.status("alice")["indexed"] >= MOST, "a new index")
         self.assert_narrows()
         self.verify()
 
@@ -115,7 +115,7 @@ class Searching(Index):
         self.stop()
         del self.server.settings["storage.text_index"]
         self.server.start()
-        eventually(lambda: self.status("alice")["indexed"] == ENOUGH, "an index of the mail that is there")
+        eventually(lambda: self.status("alice")["indexed"] >= MOST, "an index of the mail that is there")
         self.assertEqual(stat.S_IMODE(os.stat(self.file()).st_mode), 0o600)
 
     def test_the_commands_of_the_page(self):

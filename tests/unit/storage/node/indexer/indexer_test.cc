@@ -401,10 +401,12 @@ TEST_F(Indexer, its_thread_replaces_a_deleted_file_under_searches_and_changes)
         for (int i = 0; info().building && i < 60000; i++) {
             usleep(1000);
         }
-        EXPECT_EQ(kEmails, indexed());
+        EXPECT_TRUE(has_accounts());
     }
     done = true;
     others.join();
+    indexer_stop(x); /* the shard in memory is for one thread */
+    EXPECT_EQ(kEmails, indexed());
 }
 
 } // namespace
