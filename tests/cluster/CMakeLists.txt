@@ -31,8 +31,9 @@ pb_cluster(accounts_move 600)
 pb_cluster(nodes_health 400)
 pb_cluster(nodes_logins 600)
 pb_cluster(nodes_queue 300)
+pb_cluster(nodes_index 300)
 pb_cluster(queue_kill9 900)
 pb_cluster(queue_shared 400)
 set_tests_properties(cluster_nodes_faults cluster_nodes_five cluster_nodes_drain cluster_nodes_grow cluster_nodes_limits cluster_nodes_undelete cluster_nodes_upgrade
   cluster_backup_restore cluster_accounts_move cluster_nodes_health cluster_nodes_logins cluster_nodes_queue cluster_queue_kill9 cluster_queue_shared
-  PROPERTIES RESOURCE_LOCK cluster_net)
+  cluster_nodes_index PROPERTIES RESOURCE_LOCK cluster_net)
