@@ -9,6 +9,7 @@
 #include "bench/micro/micro.h"
 #include "proto/base/bytes.h"
 #include "proto/base/mem.h"
+#include "proto/rpc/level.h"
 #include "replication/volume.h"
 #include "storage/apply/fsm.h"
 #include "storage/kv/kv_lmdb.h"
@@ -171,6 +172,7 @@ void shard_write(struct shard *s, enum method m, const ProtobufCMessage *op, str
     MICRO_MUST(s->n_writes < SHARD_BATCH);
     struct write *w = &s->writes[s->n_writes++];
     struct entry_head h = {.method = (uint16_t)m,
+                           .level = LEVEL_NOW,
                            .shard = shard_number,
                            .account = {SHARD_ACCOUNT},
                            .entry_ms = clock_wall_ms(&s->clock.base),

@@ -56,7 +56,11 @@ struct imap_seq imap_view_walk(const struct imap_view *v, struct imap_view_walk 
 {
     struct imap_seq seq = {0};
     while (w->run < v->uids.n && v->uids.runs[w->run].last < uid.v) {
-        w->run++;
+        size_t step = 1; /* doubles, so that a far UID is reached in few steps */
+        while (w->run + 2 * step <= v->uids.n && v->uids.runs[w->run + 2 * step - 1].last < uid.v) {
+            step *= 2;
+        }
+        w->run += step;
     }
     if (w->run < v->uids.n && v->uids.runs[w->run].first <= uid.v) {
         seq.v = v->uids.runs[w->run].before + (uid.v - v->uids.runs[w->run].first) + 1;

@@ -175,6 +175,12 @@ static void replace(struct uidset *s, struct uidset *with)
     *s = *with;
 }
 
+/* Index of the next run after run i that ends at v or later. Mostly that is its neighbour. */
+static size_t next_run(const struct uidset *s, size_t i, uint32_t v)
+{
+    return i + 1 == s->n || s->runs[i + 1].last >= v ? i + 1 : lower_run(s, v);
+}
+
 enum err uidset_intersect(struct uidset *dst, const struct uidset *a, const struct uidset *b)
 {
     size_t i = 0;
@@ -190,9 +196,9 @@ enum err uidset_intersect(struct uidset *dst, const struct uidset *a, const stru
             uidset_push(dst, first, last);
         }
         if (x->last < y->last) {
-            i++;
+            i = next_run(a, i, y->first);
         } else {
-            k++;
+            k = next_run(b, k, x->first);
         }
     }
     return OK;

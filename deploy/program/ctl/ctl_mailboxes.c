@@ -21,6 +21,7 @@ enum err ctl_mailboxes(struct ctl *c, struct shard_id shard, struct account_id a
     Pb__ReadMailboxes req = PB__READ_MAILBOXES__INIT;
     req.account = account.v;
     req.name = (char *)(uintptr_t)name;
+    SCOPED_ARENA(places, c->arena.limit_bytes);
     do {
         SCOPED_ARENA(arena, c->arena.limit_bytes);
         const Pb__ReadMailboxesResult *page;
@@ -33,7 +34,10 @@ enum err ctl_mailboxes(struct ctl *c, struct shard_id shard, struct account_id a
                 return ERR_NOTFOUND;
             }
         }
+        arena_reset(&places);
         req.from = page->next;
+        req.after.data = arena_dup(&places, page->last.data, page->last.len);
+        req.after.len = req.after.data == NULL ? 0 : page->last.len; /* `from` alone will do */
     } while (req.from != 0);
     return OK;
 }

@@ -203,6 +203,8 @@ static enum err folders_page(struct account_run *r, Pb__ReadMailboxes *req, stru
         TRY(folder_add(r, all, page->mailboxes[i]));
     }
     req->from = page->next;
+    req->after.data = arena_dup(&r->names, page->last.data, page->last.len);
+    req->after.len = req->after.data == NULL ? 0 : page->last.len; /* `from` alone will do */
     return OK;
 }
 
