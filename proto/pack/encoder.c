@@ -24,6 +24,13 @@ static bool zstd_set_small(ZSTD_CCtx *zstd)
            !ZSTD_isError(ZSTD_CCtx_loadDictionary(zstd, dictionary.p, dictionary.n));
 }
 
+/* Matches of five bytes come by chance in text without repetitions, and keep zstd from skipping over it. Without them
+ * prose and HTML take 2 % more. */
+static bool zstd_set_large(ZSTD_CCtx *zstd)
+{
+    return zstd_set(zstd, ZSTD_c_compressionLevel, 3) && zstd_set(zstd, ZSTD_c_minMatch, 6);
+}
+
 static void lz4_load(struct pack_encoder *e)
 {
     struct slice dictionary = pack_record_dictionaries[PACK_DICTIONARY_NOW];
@@ -40,8 +47,8 @@ static bool encoder_init(struct pack_encoder *e)
     e->zstd_small = ZSTD_createCCtx();
     e->zstd_large = ZSTD_createCCtx();
     return zstd_set_short_head(e->zstd_small) && zstd_set_small(e->zstd_small) && zstd_set_short_head(e->zstd_large) &&
-           zstd_set(e->zstd_large, ZSTD_c_compressionLevel, 3) &&
-           buf_reserve(&e->unpacked, PACK_RECORD_RAW_MAX, &room) == OK && pack_decoder_new(&e->decoder) == OK;
+           zstd_set_large(e->zstd_large) && buf_reserve(&e->unpacked, PACK_RECORD_RAW_MAX, &room) == OK &&
+           pack_decoder_new(&e->decoder) == OK;
 }
 
 enum err pack_encoder_new(struct pack_encoder **out)
