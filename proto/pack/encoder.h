@@ -1,4 +1,4 @@
-/* What compressing needs: the contexts of zstd and LZ4 and room for a result, about 2 MiB. A loop makes one when it
+/* What compressing needs: the contexts of zstd and LZ4 and room for a result, 2 to 3 MiB. A loop makes one when it
  * starts and lends it to its sessions. No call that takes it blocks or yields, and none leaves anything in it for the
  * next one. Not thread-safe. */
 #ifndef PROTO_PACK_ENCODER_H

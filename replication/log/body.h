@@ -16,7 +16,7 @@ extern "C" {
 #define REPL_BODY_CHUNK_DATA (KV_CHUNK_BYTES - 4)
 
 /* LMDB loses about one and a half rows of each leaf that it splits, and gives a row of more than half a page a page of
- * its own. Compressed mail would leave two fifths of its pages empty. So a small body can lie in short chunks, five of
+ * its own. Compressed mail would leave a third of its pages empty. So a small body can lie in short chunks, five of
  * which fill a leaf. Their numbers begin at BODY_SHORT_FIRST. From four of them on, a whole page is cheaper. */
 #define BODY_SHORT_DATA 782u
 #define BODY_SHORT_BYTES_MAX (4 * (size_t)BODY_SHORT_DATA)
