@@ -15,11 +15,11 @@ static bool zstd_set_short_head(ZSTD_CCtx *zstd)
     return zstd != NULL && zstd_set(zstd, ZSTD_c_contentSizeFlag, 0) && zstd_set(zstd, ZSTD_c_dictIDFlag, 0);
 }
 
-/* With a dictionary this leaves 1 % more than level 3 does, in three quarters of the time. */
+/* With a dictionary this leaves 3 % more than level 3 does, in little more than half the time. */
 static bool zstd_set_small(ZSTD_CCtx *zstd)
 {
     struct slice dictionary = pack_body_dictionaries[PACK_DICTIONARY_NOW];
-    return zstd_set(zstd, ZSTD_c_strategy, ZSTD_fast) && zstd_set(zstd, ZSTD_c_minMatch, 5) &&
+    return zstd_set(zstd, ZSTD_c_strategy, ZSTD_fast) && zstd_set(zstd, ZSTD_c_minMatch, 6) &&
            zstd_set(zstd, ZSTD_c_hashLog, 14) &&
            !ZSTD_isError(ZSTD_CCtx_loadDictionary(zstd, dictionary.p, dictionary.n));
 }
