@@ -2,6 +2,7 @@
  * store.
  */
 #include "replication/offline/check.h"
+#include "proto/rpc/level.h"
 #include "storage/apply/staging.h"
 #include "storage/apply/summarizing.h"
 #include "storage/check/check.h"
