@@ -1,6 +1,7 @@
 /* The power goes at every write and flush of a store, and any choice of the unsynced sectors of its files may have
  * arrived: what was committed is there, what was not is there as a whole or not at all, and the store opens. The same
  * when it goes again while the store recovers. */
+#include <cerrno>
 #include <fstream>
 
 #include "disk_sim.h"
@@ -28,6 +29,7 @@ constexpr uint64_t MAP_BYTES = 64 << 20;
 struct Mark {
     size_t events;
     Rows rows;
+    bool deferred = false; /* a power cut may take it back */
 };
 
 std::string random_key(std::mt19937_64 &rng)
@@ -36,7 +38,7 @@ std::string random_key(std::mt19937_64 &rng)
 }
 
 /* Some rows more, some changed, some gone; values up to several pages. */
-enum err commit_some(struct kv *kv, std::mt19937_64 &rng, Rows *io_rows)
+enum err commit_some(struct kv *kv, std::mt19937_64 &rng, Rows *io_rows, bool deferred = false)
 {
     struct kv_txn *t;
     EXPECT_EQ(kv_begin(kv, true, &t), OK);
@@ -52,11 +54,21 @@ enum err commit_some(struct kv *kv, std::mt19937_64 &rng, Rows *io_rows)
             (*io_rows)[key] = value;
         }
     }
-    enum err e = rng() % 2 == 0 ? kv_commit(t) : kv_commit_durable(t);
+    auto durable = rng() % 2 == 0 ? kv_commit : kv_commit_durable;
+    enum err e = deferred ? kv_commit_deferred(t) : durable(t);
     if (rng() % 4 == 0) {
         kv_publish(kv);
     }
     return e;
+}
+
+/* The log has no room for it. That brings a checkpoint, which has the deferred commits before any record has them. */
+void commit_refused(struct kv *kv, std::mt19937_64 &rng)
+{
+    Rows ignored;
+    disk::fault = [](const disk::Event &e, size_t *) { return e.kind == disk::Kind::WRITE && e.is_log() ? ENOSPC : 0; };
+    EXPECT_EQ(commit_some(kv, rng, &ignored), ERR_FULL);
+    disk::fault = nullptr;
 }
 
 Rows rows_of(struct kv *kv)
@@ -84,7 +96,7 @@ class PowerCut : public testing::Test
         disk::record = nullptr;
     }
     /* A store from its creation on. */
-    void live(uint64_t checkpoint_bytes = CHECKPOINT_BYTES)
+    void live(uint64_t checkpoint_bytes = CHECKPOINT_BYTES, bool defers = false)
     {
         QuickDir dir;
         struct kv *kv = nullptr;
@@ -93,8 +105,12 @@ class PowerCut : public testing::Test
         ASSERT_EQ(open_lmdb(dir.file(), &kv, MAP_BYTES, checkpoint_bytes), OK);
         marks.push_back({events.size(), rows});
         for (int i = 0; i < COMMITS; i++) {
-            ASSERT_EQ(commit_some(kv, rng, &rows), OK);
-            marks.push_back({events.size(), rows});
+            bool deferred = defers && i % 4 != 0;
+            ASSERT_EQ(commit_some(kv, rng, &rows, deferred), OK);
+            marks.push_back({events.size(), rows, deferred});
+            if (deferred && i % 8 == 2) {
+                commit_refused(kv, rng);
+            }
         }
         disk::record = nullptr;
         kv_publish(kv);
@@ -127,6 +143,9 @@ class PowerCut : public testing::Test
         size_t next = static_cast<size_t>(acked + 1);
         bool before = got == (acked < 0 ? Rows() : marks[static_cast<size_t>(acked)].rows);
         bool after = next < marks.size() && got == marks[next].rows;
+        for (int i = acked; i > 0 && marks[static_cast<size_t>(i)].deferred; i--) {
+            before = before || got == marks[static_cast<size_t>(i - 1)].rows;
+        }
         EXPECT_TRUE(before || after) << "event " << n << ", commit " << acked << ": " << got.size() << " rows";
         Rows rows = got;
         EXPECT_EQ(commit_some(kv, rng, &rows), OK);
@@ -191,6 +210,12 @@ TEST_F(PowerCut, AtAnyMomentLeavesTheLastCommitOrTheOneUnderWay)
 {
     live();
     ASSERT_GT(events.size(), size_t{3 * COMMITS});
+    cut_at_each(events.size(), CHOICES);
+}
+
+TEST_F(PowerCut, TakesBackOnlyDeferredCommitsThatNoOtherHasFollowed)
+{
+    live(SELDOM_BYTES, true);
     cut_at_each(events.size(), CHOICES);
 }
 
