@@ -263,6 +263,9 @@ static struct slice original_header(const struct relay_dsn *dsn)
 static enum err put_original(const struct dsn_writer *w)
 {
     struct slice returned = w->dsn->original;
+    if (returned.n == 0) {
+        return OK;
+    }
     if (w->dsn->whole && w->gravest->action == PB__QUEUE_ACTION__ACTION_FAILED &&
         (w->message->flags & (QUEUE_FLAG_RET_HEADERS | QUEUE_FLAG_REQUIRETLS)) == 0) {
         TRY(begin_part(w, "message", w->global ? "global" : "rfc822", !utf8_is_ascii(returned)));

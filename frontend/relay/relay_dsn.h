@@ -22,7 +22,7 @@ struct relay_dsn {
     uint64_t now_ms;
     const Pb__QueueWork *const *notices; /* of one message; at least one */
     size_t n_notices;
-    struct slice original; /* the beginning of the message */
+    struct slice original; /* the beginning of the message; empty: nothing of it is returned */
     bool whole;            /* it is all of it */
 };
 

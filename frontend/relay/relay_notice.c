@@ -48,7 +48,8 @@ static enum err find_reader(struct backend *b, const Pb__QueueWork *notice, stru
 
 /* --- its text --- */
 
-/* The beginning of the message. It lies in the notice, or in the reply. */
+/* The beginning of the message. It lies in the notice, or in the reply. It is empty if the stored message is damaged:
+ * the sender must still hear of its failure. */
 static enum err read_original(struct backend *b, const Pb__QueueWork *notice, struct arena *arena,
                               struct backend_reply *reply, struct slice *out)
 {
@@ -62,7 +63,12 @@ static enum err read_original(struct backend *b, const Pb__QueueWork *notice, st
     read.email = notice->ref->email;
     read.offset = notice->message->skip;
     read.length = RELAY_DSN_RETURN_BYTES_MAX;
-    TRY(backend_account_call(b, &owner, METHOD_QUEUE_BODY, &read.base, slice_str(""), arena, reply));
+    enum err e = backend_account_call(b, &owner, METHOD_QUEUE_BODY, &read.base, slice_str(""), arena, reply);
+    if (e == ERR_CORRUPT) {
+        *out = slice_str("");
+        return OK;
+    }
+    TRY(e);
     *out = reply->attach;
     return OK;
 }
