@@ -3,19 +3,27 @@
 #include "proto/base/log.h"
 #include "proto/base/metrics.h"
 #include "proto/base/scope.h"
-#include "proto/message/message.h"
+#include "proto/pack/record.h"
 #include "storage/apply/sending.h"
 
 METRIC_COUNTER_L(metric_refused, "pillarbox_handoffs_total", "Handoffs between shards", "result=\"refused\"");
 
-/* As in the header of the message; empty when it has none. */
-static struct slice message_id(struct slice record)
+static enum err record_of(const Pb__OpDeliver *op, struct buf *scratch, struct msg_record *out)
+{
+    if ((op->packed & PACKED_RECORD) != 0) {
+        return pack_record_unpack(pb_slice(op->record), PACK_NEED_HEADERS, scratch, out);
+    }
+    return msg_record_decode(pb_slice(op->record), out);
+}
+
+/* As in the header of the message; empty when it has none. It may lie in scratch. */
+static struct slice message_id(const Pb__OpDeliver *op, struct buf *scratch)
 {
     struct msg_record r;
     struct slice name;
     struct slice value;
     struct slice line;
-    if (msg_record_decode(record, &r) != OK) {
+    if (record_of(op, scratch, &r) != OK) {
         return slice_str("");
     }
     struct slice rest = r.headers;
@@ -29,14 +37,16 @@ static struct slice message_id(struct slice record)
 
 static void log_recipient(const struct handoff_outcome *c, const Pb__OpDeliver *op, const Pb__Recipient *r, enum err e)
 {
-    struct slice id = message_id(slice_make(op->record.data, op->record.len));
+    SCOPED_BUF(scratch, PACK_RECORD_RAW_MAX);
     if (e != OK) {
+        struct slice id = message_id(op, &scratch);
         metric_inc(&metric_refused);
         log_error("handoff.refused", "accepted mail could not be delivered", LOG_STR("id", op->id),
                   LOG_SLICE("message_id", id), LOG_STR("recipient", r->address), LOG_U64("account_id", r->account),
                   LOG_STR("from", op->reverse_path), LOG_U64("shard", c->from.v), LOG_U64("index", c->due->index),
                   LOG_ERR(e));
     } else if (c->due->to.v == c->from.v && !c->due->postponed) {
+        struct slice id = message_id(op, &scratch);
         log_info("handoff.delivered", "mail that waited for room is delivered", LOG_STR("id", op->id),
                  LOG_SLICE("message_id", id), LOG_STR("recipient", r->address), LOG_U64("account_id", r->account),
                  LOG_STR("from", op->reverse_path));
