@@ -15,6 +15,7 @@ import mail
 import pillarbox
 from queue_case import QueueCase, eventually
 from remote import Rule
+from reports import outcomes, wait_inbox
 
 PLAIN = {"cluster.level_max": "5"}
 FRAME = 65536
@@ -148,6 +149,38 @@ class WaysIn(Case):
         self.assertLess(self.sent_share(bounce), 0.2)
         eventually(lambda: inbox.noop() and self.uids(inbox), "the report")
         self.assertIn(octets.partition(b"\r\n\r\n")[2], self.octets("bounced")[0])
+
+
+class Trouble(Case):
+    settings = {"limits.user_failed_percent": "0"}
+
+    def test_the_log_names_the_message_of_a_copy_that_waited(self):
+        full = self.server.add_user("full", "--quota", "100")
+        self.server.ctl("alias", "add", "--forward", full, full, "full@far.test")  # so the mail is taken
+        self.smtp().sendmail("sender@outside.test", [full], text(2000, "waiting"))
+        self.server.ctl("user", "quota", full, "0")
+        line = eventually(lambda: re.search(r'.*"handoff.delivered".*', self.server.logs()), "the copy")[0]
+        self.assertIn('"message_id":"<waiting.2000@example.test>"', line)
+
+    def test_the_failure_of_a_damaged_mail_is_reported_without_it(self):
+        self.remote.rules = [Rule("RCPT", "452 4.2.2 mailbox full")]
+        client = self.sender("damaged")
+        lines = [noise(900 + i)[-900:].replace(b".", b"x") + b"\r\n" for i in range(40)]  # stored as they are
+        for n in 12, 40:  # a small body comes with its notice, and a large one is asked for
+            client.sendmail(client.user, ["later@far.test"], f"From: {client.user}\r\n\r\n".encode() + b"".join(lines[:n]))
+        self.assertEqual(self.server.processes[0].terminate(), 0)
+        with open(os.path.join(self.server.data, "volume.mdb"), "r+b") as f:
+            stored = f.read()
+            for line in lines:
+                stored = stored.replace(line[:16], bytes(16))
+            f.seek(0)
+            f.write(stored)
+        self.server.restart()
+        self.server.ctl("queue", "bounce", "--all")
+        for dsn in wait_inbox(self.imap("damaged"), 2):
+            self.assertEqual(outcomes([dsn])[0][:2], ("later@far.test", "failed"))
+            self.assertEqual([part.get_content_type() for part in dsn.get_payload()], ["text/plain", "message/delivery-status"])
+        self.wait_queued([])
 
 
 class BothForms(Case):
