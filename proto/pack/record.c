@@ -8,6 +8,9 @@
 #include "proto/base/minmax.h"
 #include "proto/pack/record_layout.h"
 
+_Static_assert(MSG_LACKS_ENVELOPE == 1 && MSG_LACKS_BODYSTRUCTURE == 2 && MSG_LACKS_PARTS == 4,
+               "these bits are on disk");
+
 struct head {
     uint64_t numbers[NUMBERS];
     size_t sections_bytes;

@@ -29,9 +29,6 @@ enum number {
 #define FLAG_HAS_ATTACHMENT 8u
 #define FLAG_OLDER 16u
 
-_Static_assert(MSG_LACKS_ENVELOPE == 1 && MSG_LACKS_BODYSTRUCTURE == 2 && MSG_LACKS_PARTS == 4,
-               "these bits are on disk");
-
 /* Message-ID and base subject, before the references. */
 #define THREADING_FIXED_BYTES 16u
 

@@ -455,7 +455,10 @@ static enum err env_start(struct cache *c, const char *path, struct buf *why)
     TRY(cache_begin(&c->base, false, &t));
     rc = mdb_dbi_open(txn_of(t)->txn, NULL, 0, &c->dbi);
     cache_abort(t);
-    return rc == MDB_SUCCESS ? OK : ERR_CORRUPT;
+    if (rc != MDB_SUCCESS) {
+        return ERR_CORRUPT;
+    }
+    return OK;
 }
 
 enum err kv_cache_open(const struct kv_cache_config *cfg, struct kv **out, struct buf *why)

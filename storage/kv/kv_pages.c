@@ -433,7 +433,10 @@ static enum err walk_all(struct walk *w, const struct meta *newest, uint64_t met
     }
     tree_check(w, &newest->trees[1], meta_page);
     tree_check(w, &newest->trees[0], meta_page);
-    return walk_stopped(w) ? ERR_SHUTDOWN : OK;
+    if (walk_stopped(w)) {
+        return ERR_SHUTDOWN;
+    }
+    return OK;
 }
 
 static enum err file_verify(struct walk *w, const char *path, struct buf *why)

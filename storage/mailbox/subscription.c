@@ -38,7 +38,10 @@ static enum err subscription_find(const struct store *s, struct account_id a, st
     }
     TRY(store_optional(e));
     *out_sequence = room;
-    return room < SUBSCRIPTION_COLLISIONS_MAX ? ERR_NOTFOUND : ERR_LIMIT;
+    if (room >= SUBSCRIPTION_COLLISIONS_MAX) {
+        return ERR_LIMIT;
+    }
+    return ERR_NOTFOUND;
 }
 
 enum err subscription_has(const struct store *s, struct account_id a, struct slice name, bool *out)

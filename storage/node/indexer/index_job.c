@@ -32,7 +32,10 @@ static enum err indexed_next(const struct index_round *r, struct shard_id shard,
     enum err e = text_index_next(r->index, &after, &next);
     TRY(store_optional(e));
     *out = e == OK && memcmp(next.prefix, after.prefix, sizeof(next.prefix)) == 0 ? next.account.v : 0;
-    return *out == 0 || *out >= from ? OK : ERR_CORRUPT; /* a damaged tree must not lead in a circle */
+    if (*out != 0 && *out < from) {
+        return ERR_CORRUPT; /* a damaged tree must not lead in a circle */
+    }
+    return OK;
 }
 
 /* --- an account --- */
@@ -43,7 +46,10 @@ static enum err account_wanted(const struct store *s, const struct job *job, str
     bool off = false;
     TRY(account_get(s, job->account, out));
     TRY(index_switch_get(s, job->account, &off));
-    return off || job->drop || account_readable(out->state) != OK ? ERR_NOTFOUND : OK;
+    if (off || job->drop || account_readable(out->state) != OK) {
+        return ERR_NOTFOUND;
+    }
+    return OK;
 }
 
 static enum err account_drop(const struct index_round *r, struct job *job, struct index_write *out)

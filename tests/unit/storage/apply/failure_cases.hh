@@ -35,7 +35,7 @@ struct Entry {
     size_t queued = 0;                /* so many steps of the queue's story are applied first */
     int kept = 0;                     /* 1: the removed account is kept; 2: and its uploads are gone */
     uint8_t level = 0;
-    bool summaries = false;           /* the mailboxes get their summaries first */
+    bool summaries = false; /* the mailboxes get their summaries first */
 };
 
 inline const std::vector<queue_requests::Step> &queue_steps()
