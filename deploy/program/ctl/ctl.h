@@ -64,8 +64,9 @@ struct ctl_exchange {
     enum method method;
     const ProtobufCMessage *message;
     struct slice attach;
-    ProtobufCMessage **out_reply; /* may be NULL */
-    struct buf *out_attach;       /* appended to; may be NULL */
+    ProtobufCMessage **out_reply;  /* may be NULL */
+    struct buf *out_attach;        /* appended to; may be NULL */
+    const struct u128 *request_id; /* of a write that is tried again; NULL: a new one */
 };
 MUST_CHECK enum err ctl_exchange(struct ctl *c, const struct ctl_exchange *x);
 /* The cluster as the node sees it; in the arena. */

@@ -143,7 +143,7 @@ static enum err exchange_retry(struct ctl *c, const struct ctl_exchange *x, stru
 {
     uint64_t deadline = clock_mono_ms(clock_system()) + CALL_MS;
     struct shard_id shard = x->shard;
-    struct u128 id = rng_u128(rng_system());
+    struct u128 id = x->request_id != NULL ? *x->request_id : rng_u128(rng_system());
     uint64_t issue = clock_wall_ms(clock_system());
     for (;;) {
         struct rpc_call call = {.head = {.method = (uint16_t)x->method,

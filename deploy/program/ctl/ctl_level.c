@@ -2,6 +2,7 @@
 
 #include <time.h>
 
+#include "proto/base/rng.h"
 #include "proto/rpc/level.h"
 
 #define TRIES 400
@@ -28,8 +29,12 @@ static bool level_pause(struct ctl *c, uint32_t level)
 
 enum err ctl_level_write(struct ctl *c, uint32_t level, const struct ctl_exchange *x)
 {
+    /* One id for all tries: the leader before the one that refuses may have done it, and its answer was lost. */
+    struct u128 id = rng_u128(rng_system());
+    struct ctl_exchange same = *x;
+    same.request_id = &id;
     for (int i = 0; i < TRIES; i++) {
-        enum err e = ctl_exchange(c, x);
+        enum err e = ctl_exchange(c, &same);
         if (e != ERR_UNSUPPORTED || !level_pause(c, level)) {
             return e;
         }
