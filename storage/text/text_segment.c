@@ -232,7 +232,7 @@ uint32_t text_segment_place(const struct text_segment *s, uint64_t email)
     return low;
 }
 
-/* ERR_NOTFOUND: the row of the email is damaged, and says nothing. */
+/* ERR_NOTFOUND: the email says nothing, as its row is damaged, or it is queued mail, which has zeros for an id. */
 static enum err id_compare(struct text_segment *s, const struct store *shard, uint32_t place)
 {
     struct email_row row;
@@ -243,7 +243,10 @@ static enum err id_compare(struct text_segment *s, const struct store *shard, ui
     if (e != OK) {
         return e == ERR_CORRUPT ? ERR_NOTFOUND : e;
     }
-    return slice_eq(buf_slice(&id), slice_make(row.emailid, sizeof(uint64_t))) ? OK : ERR_CORRUPT;
+    if (!slice_eq(buf_slice(&id), slice_make(row.emailid, sizeof(uint64_t)))) {
+        return ERR_CORRUPT;
+    }
+    return get_le64(row.emailid) == 0 ? ERR_NOTFOUND : OK;
 }
 
 /* An EMAILID comes from the random bits of the log entry that made the email. If the last email that both the segment

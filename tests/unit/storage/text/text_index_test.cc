@@ -355,6 +355,25 @@ TEST_F(TextFork, email_numbers_that_now_mean_other_mail_are_not_believed)
     EXPECT_EQ(7u, use.excluded);
 }
 
+TEST_F(TextFork, queued_mail_has_no_id_and_is_no_proof_of_a_common_history)
+{
+    fill(s, 6, 10);
+    fill(other, 106, 110);
+    for (Shard *shard : {&s, &other}) {
+        struct key k;
+        key_account(&k, Snapshot(*shard).get(), {kAccount}, ACCOUNT_EMAILS);
+        key_u64(&k, 10);
+        const std::string key = string_of(key_slice(&k));
+        std::string row = shard->rows().at(key.substr(4));
+        memset(&row[offsetof(struct email_row, emailid)], 0, sizeof(email_row::emailid));
+        set_row(shard->kv, key, &row);
+    }
+    catch_up(s);
+    EXPECT_EQ(Uids{8}, found_in(other, text(OP(BODY), word(108))));
+    EXPECT_EQ(Uids{8}, found(text(OP(BODY), word(8))));
+    EXPECT_EQ(9u, use.excluded);
+}
+
 TEST_F(TextFork, an_index_that_is_ahead_serves_for_the_common_mail_and_is_made_anew)
 {
     fill(s, 6, 10);
