@@ -24,6 +24,10 @@ struct cache {
     uint64_t map_bytes;
     struct stat written; /* the file after this store's last write */
     const char *broken;  /* atomic */
+    /* A fault has left LMDB in the middle of a write transaction, which cannot be ended: its list of cursors points
+     * into the lost stack, and ending frees them. It holds the writer's lock, which has to stay mapped. */
+    bool stuck;
+    struct cache *next_stuck;
 };
 
 struct cache_txn {
@@ -68,6 +72,7 @@ struct call {
     enum verb verb;
     struct cache *cache;
     const char *path;
+    bool write; /* of the transaction */
     MDB_txn *txn;
     MDB_cursor *cursor;
     unsigned flags; /* or the MDB_cursor_op */
@@ -75,7 +80,6 @@ struct call {
     MDB_val value;
     void *copy; /* gets the key and then the value */
     int rc;
-    bool faulted;
 };
 
 static int call_make(struct call *x)
@@ -134,8 +138,13 @@ static enum err cache_break(struct cache *c, const char *why)
 static enum err call_run(struct cache *c, struct call *x)
 {
     x->cache = c;
-    x->faulted = !map_guard_run(call_guarded, x);
-    if (x->faulted) {
+    if (x->write && c->stuck) {
+        return ERR_CORRUPT;
+    }
+    if (!map_guard_run(call_guarded, x)) {
+        if (x->write) {
+            c->stuck = true;
+        }
         x->rc = MDB_PANIC;
         return cache_break(c, "a page is damaged or cannot be read");
     }
@@ -171,6 +180,7 @@ static enum err txn_usable(const struct cache_txn *t)
 static enum err txn_run(struct cache_txn *t, struct call *x)
 {
     TRY(txn_usable(t));
+    x->write = t->write;
     x->txn = t->txn;
     enum err e = call_run(cache_of(t->base.kv), x);
     if (e != ERR_NOTFOUND) {
@@ -231,7 +241,7 @@ static bool may_read(struct cache *c)
 static enum err cache_begin(struct kv *kv, bool write, struct kv_txn **out)
 {
     struct cache *c = cache_of(kv);
-    struct call x = {.verb = BEGIN, .flags = write ? 0 : MDB_RDONLY};
+    struct call x = {.verb = BEGIN, .write = write, .flags = write ? 0 : MDB_RDONLY};
     if (write ? kv_cache_broken(kv) != NULL : !may_read(c)) {
         return ERR_CORRUPT;
     }
@@ -256,12 +266,8 @@ static enum err cache_begin(struct kv *kv, bool write, struct kv_txn **out)
 static enum err txn_end(struct cache_txn *t, enum verb how)
 {
     struct cache *c = cache_of(t->base.kv);
-    struct call x = {.verb = how, .txn = t->txn};
+    struct call x = {.verb = how, .write = t->write, .txn = t->txn};
     enum err e = call_run(c, &x);
-    if (how == COMMIT && x.faulted) {
-        x.verb = ABORT; /* LMDB has not ended the transaction, which holds the writer's lock */
-        (void)call_run(c, &x);
-    }
     if (t->write && fstat(c->fd, &c->written) != 0) {
         e = cache_break(c, "it cannot be read");
     }
@@ -335,7 +341,9 @@ static enum err cache_cursor_open(struct kv_txn *t, struct kv_cursor **out)
 
 static void cache_cursor_close(struct kv_cursor *c)
 {
-    mdb_cursor_close(cursor_of(c)->cursor);
+    if (!txn_of(c->txn)->write || !cache_of(c->txn->kv)->stuck) {
+        mdb_cursor_close(cursor_of(c)->cursor);
+    }
     mem_free(c);
 }
 
@@ -383,10 +391,18 @@ static void cache_stat(struct kv *kv, struct kv_stat *out)
     *out = (struct kv_stat){.map_bytes = c->map_bytes, .used_bytes = bytes, .file_bytes = bytes};
 }
 
+/* A stuck store stays until the process ends, and gives back only its room on the disk. */
 static void cache_close(struct kv *kv)
 {
-    mdb_env_close(cache_of(kv)->env);
-    mem_free(kv);
+    static struct cache *all_stuck;
+    struct cache *c = cache_of(kv);
+    if (c->stuck) {
+        (void)!ftruncate(c->fd, 0);
+        c->next_stuck = __atomic_exchange_n(&all_stuck, c, __ATOMIC_RELAXED);
+        return;
+    }
+    mdb_env_close(c->env);
+    mem_free(c);
 }
 
 static const struct kv_ops cache_ops = {

@@ -5,6 +5,7 @@
 #include <signal.h>
 #include <sys/stat.h>
 
+#include <functional>
 #include <random>
 
 #include "kv_fixture.h"
@@ -119,6 +120,27 @@ TEST_F(KvCache, a_file_that_is_cut_under_a_reader_breaks_the_store_and_no_more)
         EXPECT_NE(nullptr, kv_cache_broken(kv));
         EXPECT_EQ(ERR_CORRUPT, open());
     }
+}
+
+TEST_F(KvCache, a_file_that_is_cut_under_the_writer_breaks_the_store_and_no_more)
+{
+    const std::function<enum err(struct kv_txn *)> writes[] = {
+        [](struct kv_txn *t) { return kv_put(t, str("key20"), str("new")); },
+        [](struct kv_txn *t) { return kv_del(t, str("key20")); },
+    };
+    for (const auto &write : writes) {
+        struct kv_txn *t;
+        struct slice v;
+        fill_anew();
+        ASSERT_EQ(OK, kv_begin(kv, true, &t));
+        ASSERT_EQ(OK, kv_get(t, str("key20"), &v));
+        std::filesystem::resize_file(dir.file(), 8192);
+        EXPECT_EQ(ERR_CORRUPT, write(t));
+        kv_abort(t);
+        EXPECT_NE(nullptr, kv_cache_broken(kv));
+    }
+    fill_anew();
+    EXPECT_EQ(ERR_NOTFOUND, read_all());
 }
 
 TEST_F(KvCache, garbage_in_an_open_file_is_survived_and_nothing_is_written_after_it)
