@@ -35,7 +35,8 @@ struct cache_txn {
     MDB_txn *txn;
     bool write;
     enum err failed;     /* LMDB refuses everything after a failure */
-    struct arena copies; /* of the keys and values that were given out */
+    struct arena copies; /* of the keys and values that cursors gave out */
+    struct arena got;    /* of the value that the last get gave out */
 };
 
 struct cache_cursor {
@@ -189,14 +190,15 @@ static enum err txn_run(struct cache_txn *t, struct call *x)
     return e;
 }
 
-static enum err txn_read(struct cache_txn *t, struct call *x, struct slice *out_key, struct slice *out_value)
+static enum err txn_read(struct cache_txn *t, struct call *x, struct arena *to, struct slice *out_key,
+                         struct slice *out_value)
 {
     TRY(txn_run(t, x));
     if (x->value.mv_data == NULL || x->key.mv_size > KV_KEY_BYTES_MAX || x->value.mv_size > COPIES_BYTES_MAX) {
         return cache_break(cache_of(t->base.kv), "a row is damaged");
     }
     x->verb = COPY;
-    x->copy = arena_alloc(&t->copies, x->key.mv_size + x->value.mv_size);
+    x->copy = arena_alloc(to, x->key.mv_size + x->value.mv_size);
     if (x->copy == NULL) {
         return ERR_NOMEM;
     }
@@ -258,6 +260,7 @@ static enum err cache_begin(struct kv *kv, bool write, struct kv_txn **out)
     t->txn = x.txn;
     t->write = write;
     arena_init(&t->copies, COPIES_BYTES_MAX);
+    arena_init(&t->got, COPIES_BYTES_MAX);
     *out = &t->base;
     return OK;
 }
@@ -272,6 +275,7 @@ static enum err txn_end(struct cache_txn *t, enum verb how)
         e = cache_break(c, "it cannot be read");
     }
     arena_fini(&t->copies);
+    arena_fini(&t->got);
     mem_free(t);
     return e;
 }
@@ -300,7 +304,9 @@ static void cache_publish(struct kv *kv)
 
 static enum err cache_get(struct kv_txn *t, struct slice key, struct slice *out_value)
 {
-    return txn_read(txn_of(t), &(struct call){.verb = GET, .key = val_of(key)}, &key, out_value);
+    struct arena *got = &txn_of(t)->got;
+    arena_reset(got);
+    return txn_read(txn_of(t), &(struct call){.verb = GET, .key = val_of(key)}, got, &key, out_value);
 }
 
 static enum err cache_put(struct kv_txn *t, struct slice key, struct slice value)
@@ -352,7 +358,7 @@ static enum err cursor_move(struct kv_cursor *base, MDB_cursor_op op, struct sli
 {
     struct cache_cursor *c = cursor_of(base);
     struct call x = {.verb = CURSOR_GET, .cursor = c->cursor, .flags = op, .key = val_of(key)};
-    enum err e = txn_read(txn_of(base->txn), &x, out_key, out_value);
+    enum err e = txn_read(txn_of(base->txn), &x, &txn_of(base->txn)->copies, out_key, out_value);
     c->past_end = e == ERR_NOTFOUND && op != MDB_PREV;
     return e;
 }

@@ -7,8 +7,10 @@
  * of the map. Values are not verified: whoever writes rows keeps checksums.
  *
  * A commit is one flush. A power cut may undo the last commit, and leaves the file whole. Threads as in kv_lmdb.h. The
- * caller sees to it that one process has the file. A transaction reads at most 256 MiB between two writes (ERR_NOMEM).
- */
+ * caller sees to it that one process has the file.
+ *
+ * Unlike in kv.h, a value from kv_get is valid only until the transaction's next kv_get: a search reads much of the
+ * file, and would keep a copy of it all. Cursors read at most 256 MiB between two writes (ERR_NOMEM). */
 #ifndef STORAGE_KV_KV_CACHE_H
 #define STORAGE_KV_KV_CACHE_H
 

@@ -180,6 +180,7 @@ static enum err row_load(struct text_segment *s, uint32_t number)
     size_t bytes = u32_min(ROW_BYTES, s->head.bytes - number * ROW_BYTES);
     segment_key(&k, &s->rows, TABLE_CONTENT, s->head.last);
     key_u16(&k, (uint16_t)number);
+    s->row.n = 0;
     TRY(store_required(store_get(&s->rows.store, &k, &value)));
     if (!row_sound(s->head.sum, &k, value, bytes)) {
         return ERR_CORRUPT;

@@ -89,7 +89,8 @@ struct text_segment {
     uint32_t row_number;
 };
 
-/* Opens a segment if it is about the mail that `shard` has. text_segment_close in every case. */
+/* Opens a segment if it is about the mail that `shard` has. text_segment_close in every case. Its blobs are read before
+ * the transaction opens another one: the index's store keeps only the row that was got last. */
 MUST_CHECK enum err text_segment_open(struct text_segment *s, const struct text_rows *rows, const struct text_head *h,
                                       const struct store *shard);
 void text_segment_close(struct text_segment *s);

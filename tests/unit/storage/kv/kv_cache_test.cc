@@ -143,6 +143,21 @@ TEST_F(KvCache, a_file_that_is_cut_under_the_writer_breaks_the_store_and_no_more
     EXPECT_EQ(ERR_NOTFOUND, read_all());
 }
 
+/* As a search does that looks for many words in a large index. */
+TEST_F(KvCache, a_reader_that_gets_300_megabytes_does_not_keep_them)
+{
+    struct kv_txn *t;
+    struct slice v;
+    enum err e = OK;
+    fill_anew();
+    ASSERT_EQ(OK, kv_begin(kv, false, &t));
+    for (size_t bytes = 0; e == OK && bytes < 300000000; bytes += v.n) {
+        e = kv_get(t, str("key20"), &v);
+    }
+    EXPECT_EQ(OK, e);
+    kv_abort(t);
+}
+
 TEST_F(KvCache, garbage_in_an_open_file_is_survived_and_nothing_is_written_after_it)
 {
     std::mt19937 random(1);
