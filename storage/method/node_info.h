@@ -58,6 +58,8 @@ struct node_condition {
 struct node_index_info {
     Pb__IndexState state;
     bool building; /* work is left that index_build has asked for */
+    /* Of that work. ERR_STALE: none was asked for since the node started. ERR_NONEMPTY: some of it has failed. */
+    enum err outcome;
 };
 
 struct node_info {

@@ -66,5 +66,11 @@ const char *ctl_index_why(enum err e)
     if (e == ERR_UNAVAILABLE) {
         return "it does not answer";
     }
+    if (e == ERR_STALE) {
+        return "it was restarted meanwhile, and has forgotten the request; repeat the command";
+    }
+    if (e == ERR_NONEMPTY) {
+        return "some mail could not be indexed (see index.skipped in its log)";
+    }
     return err_text(e);
 }

@@ -36,6 +36,7 @@ struct indexer {
     bool woken;
     bool retry; /* an operator has asked: earlier failures are forgotten, and the state is not known yet */
     Pb__IndexState state;
+    enum err outcome; /* as in node_index_info */
 
     /* This thread. */
     struct pace pace;
@@ -51,6 +52,13 @@ struct indexer {
 static uint64_t indexer_now_ms(const struct indexer *x)
 {
     return clock_mono_ms(x->host.clock);
+}
+
+static void outcome_set(struct indexer *x, enum err outcome)
+{
+    pthread_mutex_lock(&x->lock);
+    x->outcome = outcome;
+    pthread_mutex_unlock(&x->lock);
 }
 
 /* A job that finds no memory is made up for by the daily sweep. */
@@ -185,6 +193,9 @@ static void job_end(struct indexer *x, struct job *job, enum err e, bool more)
     if (e != OK && !broken) {
         log_warn("index.skipped", "mail could not be indexed; searches read it", LOG_U64("shard", job->shard.v),
                  LOG_U64("account", job->account.v), LOG_ERR(e));
+        if (job->asked) {
+            outcome_set(x, ERR_NONEMPTY);
+        }
     }
     if (broken && job->asked) { /* the operator still waits, now for a new index */
         job_add(x, &(struct job){
@@ -351,6 +362,7 @@ enum err indexer_new(const struct index_host *host, struct indexer **out)
     }
     x->host = *host;
     x->state = host->enabled ? PB__INDEX_STATE__INDEX_OPENING : PB__INDEX_STATE__INDEX_OFF;
+    x->outcome = ERR_STALE;
     agenda_init(&x->agenda);
     index_file_init(&x->file, &x->host);
     pthread_mutex_init(&x->lock, NULL);
@@ -430,6 +442,9 @@ void indexer_use_end(struct indexer *x, struct shard_id shard, struct account_id
 enum err indexer_build(struct indexer *x, struct shard_id shard, struct account_id account)
 {
     struct job job = {.shard = shard, .account = account, .rank = JOB_ASKED, .asked = true, .check = true, .from = 1};
+    if (!agenda_asked(&x->agenda)) { /* otherwise another operator still waits for the outcome */
+        outcome_set(x, OK);
+    }
     if (is_account(x, shard, account)) {
         TRY(agenda_add(&x->agenda, &job, indexer_now_ms(x)));
     } else if (x->host.enabled && account.v == 0) {
@@ -445,5 +460,6 @@ void indexer_info(struct indexer *x, struct node_index_info *out)
     pthread_mutex_lock(&x->lock);
     out->state = x->retry ? PB__INDEX_STATE__INDEX_OPENING : x->state;
     out->building = out->building || x->retry;
+    out->outcome = x->outcome;
     pthread_mutex_unlock(&x->lock);
 }

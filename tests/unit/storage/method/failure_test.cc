@@ -45,7 +45,7 @@ struct node_info facts_of(Shard *s)
         i->here = shard.v == static_cast<Shard *>(ctx)->shard.v;
         memcpy(i->prefix, static_cast<Shard *>(ctx)->prefix, 5);
     };
-    info.index = [](void *, struct node_index_info *i) { *i = {PB__INDEX_STATE__INDEX_OPENING, true}; };
+    info.index = [](void *, struct node_index_info *i) { *i = {PB__INDEX_STATE__INDEX_OPENING, true, OK}; };
     info.leader = [](void *, struct shard_id) { return node_id{9}; };
     info.group = [](void *, struct shard_id, struct node_group_info *g) {
         *g = {};

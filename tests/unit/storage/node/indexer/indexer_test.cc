@@ -201,6 +201,24 @@ TEST_F(Indexer, new_mail_waits_until_it_is_worth_a_segment_or_an_operator_asks)
     EXPECT_EQ(kEmails + TEXT_BATCH_EMAILS_MIN + 1, indexed());
 }
 
+TEST_F(Indexer, an_operator_learns_of_work_that_was_skipped_or_forgotten)
+{
+    ASSERT_EQ(OK, indexer_build(x, {0}, {0}));
+    restart();
+    after(0);
+    EXPECT_EQ(ERR_STALE, info().outcome);
+    const auto begin = volume.ops.begin;
+    volume.ops.begin = [](struct kv *, bool, struct kv_txn **) { return ERR_NOMEM; };
+    ASSERT_EQ(OK, indexer_build(x, s.shard, {kBig}));
+    after(0);
+    EXPECT_FALSE(info().building);
+    EXPECT_EQ(ERR_NONEMPTY, info().outcome);
+    volume.ops.begin = begin;
+    ASSERT_EQ(OK, indexer_build(x, s.shard, {kBig}));
+    after(0);
+    EXPECT_EQ(OK, info().outcome);
+}
+
 TEST_F(Indexer, an_operator_does_not_wait_for_mail_that_keeps_coming)
 {
     ASSERT_EQ(OK, indexer_build(x, s.shard, {kBig}));
