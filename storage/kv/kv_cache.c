@@ -24,6 +24,10 @@ struct cache {
     uint64_t map_bytes;
     struct stat written; /* the file after this store's last write */
     const char *broken;  /* atomic */
+    /* A fault has left LMDB in the middle of a write transaction, which cannot be ended: its list of cursors points
+     * into the lost stack, and ending frees them. It holds the writer's lock, which has to stay mapped. */
+    bool stuck;
+    struct cache *next_stuck;
 };
 
 struct cache_txn {
@@ -31,7 +35,8 @@ struct cache_txn {
     MDB_txn *txn;
     bool write;
     enum err failed;     /* LMDB refuses everything after a failure */
-    struct arena copies; /* of the keys and values that were given out */
+    struct arena copies; /* of the keys and values that cursors gave out */
+    struct arena got;    /* of the value that the last get gave out */
 };
 
 struct cache_cursor {
@@ -68,6 +73,7 @@ struct call {
     enum verb verb;
     struct cache *cache;
     const char *path;
+    bool write; /* of the transaction */
     MDB_txn *txn;
     MDB_cursor *cursor;
     unsigned flags; /* or the MDB_cursor_op */
@@ -75,7 +81,6 @@ struct call {
     MDB_val value;
     void *copy; /* gets the key and then the value */
     int rc;
-    bool faulted;
 };
 
 static int call_make(struct call *x)
@@ -134,8 +139,13 @@ static enum err cache_break(struct cache *c, const char *why)
 static enum err call_run(struct cache *c, struct call *x)
 {
     x->cache = c;
-    x->faulted = !map_guard_run(call_guarded, x);
-    if (x->faulted) {
+    if (x->write && c->stuck) {
+        return ERR_CORRUPT;
+    }
+    if (!map_guard_run(call_guarded, x)) {
+        if (x->write) {
+            c->stuck = true;
+        }
         x->rc = MDB_PANIC;
         return cache_break(c, "a page is damaged or cannot be read");
     }
@@ -171,6 +181,7 @@ static enum err txn_usable(const struct cache_txn *t)
 static enum err txn_run(struct cache_txn *t, struct call *x)
 {
     TRY(txn_usable(t));
+    x->write = t->write;
     x->txn = t->txn;
     enum err e = call_run(cache_of(t->base.kv), x);
     if (e != ERR_NOTFOUND) {
@@ -179,14 +190,15 @@ static enum err txn_run(struct cache_txn *t, struct call *x)
     return e;
 }
 
-static enum err txn_read(struct cache_txn *t, struct call *x, struct slice *out_key, struct slice *out_value)
+static enum err txn_read(struct cache_txn *t, struct call *x, struct arena *to, struct slice *out_key,
+                         struct slice *out_value)
 {
     TRY(txn_run(t, x));
     if (x->value.mv_data == NULL || x->key.mv_size > KV_KEY_BYTES_MAX || x->value.mv_size > COPIES_BYTES_MAX) {
         return cache_break(cache_of(t->base.kv), "a row is damaged");
     }
     x->verb = COPY;
-    x->copy = arena_alloc(&t->copies, x->key.mv_size + x->value.mv_size);
+    x->copy = arena_alloc(to, x->key.mv_size + x->value.mv_size);
     if (x->copy == NULL) {
         return ERR_NOMEM;
     }
@@ -231,7 +243,7 @@ static bool may_read(struct cache *c)
 static enum err cache_begin(struct kv *kv, bool write, struct kv_txn **out)
 {
     struct cache *c = cache_of(kv);
-    struct call x = {.verb = BEGIN, .flags = write ? 0 : MDB_RDONLY};
+    struct call x = {.verb = BEGIN, .write = write, .flags = write ? 0 : MDB_RDONLY};
     if (write ? kv_cache_broken(kv) != NULL : !may_read(c)) {
         return ERR_CORRUPT;
     }
@@ -248,6 +260,7 @@ static enum err cache_begin(struct kv *kv, bool write, struct kv_txn **out)
     t->txn = x.txn;
     t->write = write;
     arena_init(&t->copies, COPIES_BYTES_MAX);
+    arena_init(&t->got, COPIES_BYTES_MAX);
     *out = &t->base;
     return OK;
 }
@@ -256,16 +269,13 @@ static enum err cache_begin(struct kv *kv, bool write, struct kv_txn **out)
 static enum err txn_end(struct cache_txn *t, enum verb how)
 {
     struct cache *c = cache_of(t->base.kv);
-    struct call x = {.verb = how, .txn = t->txn};
+    struct call x = {.verb = how, .write = t->write, .txn = t->txn};
     enum err e = call_run(c, &x);
-    if (how == COMMIT && x.faulted) {
-        x.verb = ABORT; /* LMDB has not ended the transaction, which holds the writer's lock */
-        (void)call_run(c, &x);
-    }
     if (t->write && fstat(c->fd, &c->written) != 0) {
         e = cache_break(c, "it cannot be read");
     }
     arena_fini(&t->copies);
+    arena_fini(&t->got);
     mem_free(t);
     return e;
 }
@@ -294,7 +304,9 @@ static void cache_publish(struct kv *kv)
 
 static enum err cache_get(struct kv_txn *t, struct slice key, struct slice *out_value)
 {
-    return txn_read(txn_of(t), &(struct call){.verb = GET, .key = val_of(key)}, &key, out_value);
+    struct arena *got = &txn_of(t)->got;
+    arena_reset(got);
+    return txn_read(txn_of(t), &(struct call){.verb = GET, .key = val_of(key)}, got, &key, out_value);
 }
 
 static enum err cache_put(struct kv_txn *t, struct slice key, struct slice value)
@@ -335,7 +347,9 @@ static enum err cache_cursor_open(struct kv_txn *t, struct kv_cursor **out)
 
 static void cache_cursor_close(struct kv_cursor *c)
 {
-    mdb_cursor_close(cursor_of(c)->cursor);
+    if (!txn_of(c->txn)->write || !cache_of(c->txn->kv)->stuck) {
+        mdb_cursor_close(cursor_of(c)->cursor);
+    }
     mem_free(c);
 }
 
@@ -344,7 +358,7 @@ static enum err cursor_move(struct kv_cursor *base, MDB_cursor_op op, struct sli
 {
     struct cache_cursor *c = cursor_of(base);
     struct call x = {.verb = CURSOR_GET, .cursor = c->cursor, .flags = op, .key = val_of(key)};
-    enum err e = txn_read(txn_of(base->txn), &x, out_key, out_value);
+    enum err e = txn_read(txn_of(base->txn), &x, &txn_of(base->txn)->copies, out_key, out_value);
     c->past_end = e == ERR_NOTFOUND && op != MDB_PREV;
     return e;
 }
@@ -383,10 +397,18 @@ static void cache_stat(struct kv *kv, struct kv_stat *out)
     *out = (struct kv_stat){.map_bytes = c->map_bytes, .used_bytes = bytes, .file_bytes = bytes};
 }
 
+/* A stuck store stays until the process ends, and gives back only its room on the disk. */
 static void cache_close(struct kv *kv)
 {
-    mdb_env_close(cache_of(kv)->env);
-    mem_free(kv);
+    static struct cache *all_stuck;
+    struct cache *c = cache_of(kv);
+    if (c->stuck) {
+        (void)!ftruncate(c->fd, 0);
+        c->next_stuck = __atomic_exchange_n(&all_stuck, c, __ATOMIC_RELAXED);
+        return;
+    }
+    mdb_env_close(c->env);
+    mem_free(c);
 }
 
 static const struct kv_ops cache_ops = {
