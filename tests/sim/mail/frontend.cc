@@ -10,6 +10,7 @@ namespace post
 constexpr uint64_t WALL_MS = 1700000000000;
 constexpr uint64_t REFUSED_MS = 30; /* pause after an attempt that was refused */
 constexpr uint64_t LATE_MS = 8000;  /* of a request, at most */
+constexpr uint64_t DRAWS_MAX = 6;
 
 CallRef Post::call(Device *d, enum method m, const ProtobufCMessage *op)
 {
@@ -92,6 +93,10 @@ bool Post::cut_off(const CallRef &c, uint64_t node)
 void Post::attempt(const CallRef &c)
 {
     uint64_t id = leader(c) != 0 && chance(95) ? leader(c) : 1 + below(nodes.size());
+    uint64_t unanswered = ++unanswered_[{c->device, c->shard}];
+    if (unanswered > DRAWS_MAX) { /* a frontend asks all nodes in turn; draws can miss one for longer than a lease */
+        id = 1 + unanswered % nodes.size();
+    }
     uint64_t number = ++c->attempts;
     c->open++;
     c->silent_at = now() + post.silence_ms;
@@ -156,6 +161,7 @@ static std::string core_of(const Call &c, const Answer &a)
 
 void Post::answered(const CallRef &c, uint64_t number, uint64_t node, const Answer &a, uint64_t hint)
 {
+    unanswered_[{c->device, c->shard}] = 0;
     if (c->finished) {
         bool both = is_recorded(*c) && !try_again(a.status) && !try_again(c->answer.status);
         EXPECT_TRUE(!both || (a.status == c->answer.status && core_of(*c, a) == core_of(*c, c->answer)))

@@ -248,10 +248,11 @@ class Post : public cluster::World
     std::multimap<uint64_t, std::function<void()>> later_;
     std::map<uint64_t, std::unique_ptr<Account>> accounts_;
     std::vector<std::unique_ptr<Device>> devices_;
-    std::vector<CallRef> calls_;                              /* not finished */
-    std::map<std::pair<size_t, uint32_t>, uint64_t> leaders_; /* device, shard */
-    std::map<std::pair<size_t, uint64_t>, uint64_t> cut_;     /* device, node: until when */
-    uint64_t overloaded_until_ = 0;                           /* nodes that hang until then turn requests away */
+    std::vector<CallRef> calls_;                                 /* not finished */
+    std::map<std::pair<size_t, uint32_t>, uint64_t> leaders_;    /* device, shard */
+    std::map<std::pair<size_t, uint32_t>, uint64_t> unanswered_; /* attempts in a row, by device and shard */
+    std::map<std::pair<size_t, uint64_t>, uint64_t> cut_;        /* device, node: until when */
+    uint64_t overloaded_until_ = 0;                              /* nodes that hang until then turn requests away */
     uint64_t stamp_ = 0;
     uint64_t next_marker_ = 1;
     uint64_t next_name_ = 1;
