@@ -39,7 +39,8 @@ def size_of(number):
 def message(marker):
     """The octets of a message, from its marker "NAME.NUMBER" alone."""
     name, number = marker.rsplit(".", 1)
-    return mail.made(int(number), size_of(int(number)), name)
+    make = mail.dense if int(number) % 3 == 0 else mail.made  # the others compress to one small row
+    return make(int(number), size_of(int(number)), name)
 
 
 def delivered(marker):

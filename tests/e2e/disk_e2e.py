@@ -72,7 +72,7 @@ class FullDisk(Disk):
     def wait_for(self, wanted):
         deadline = time.monotonic() + RECOVERY_S
         while time.monotonic() < deadline:
-            if self.deliver_code(mail.made(0, MESSAGE_BYTES)) == wanted:
+            if self.deliver_code(mail.dense(0, MESSAGE_BYTES)) == wanted:
                 return
             time.sleep(0.2)
         self.fail(f"no {wanted} within {RECOVERY_S} s\n{self.status()}{self.server.logs()[-3000:]}")
@@ -81,7 +81,7 @@ class FullDisk(Disk):
         return [float(line.split()[1]) for line in self.server.get("/metrics")[1].splitlines() if line.split()[0] == name][0]
 
     def test_mail_is_refused_deleting_and_reading_go_on_and_space_is_used_again(self):
-        octets = mail.made(1, MESSAGE_BYTES)
+        octets = mail.dense(1, MESSAGE_BYTES)
         stored = 0
         while self.deliver_code(octets) == 250:
             stored += 1
@@ -171,7 +171,7 @@ class FullAtStart(Disk):
         while node.alive():
             self.assertLess(time.monotonic(), deadline, "no checkpoint came")
             try:
-                acknowledged += self.deliver_code(mail.made(acknowledged, MESSAGE_BYTES)) == 250
+                acknowledged += self.deliver_code(mail.dense(acknowledged, MESSAGE_BYTES)) == 250
             except (wire.Closed, OSError):
                 pass
         self.assertEqual(node.process.wait(), -signal.SIGKILL)
@@ -194,7 +194,7 @@ class FullAtStart(Disk):
     def test_it_waits_for_room_and_then_carries_out_the_log(self):
         if shutil.which("prlimit") is None:
             self.skipTest("no prlimit")
-        self.assertEqual(self.deliver_code(mail.made(99, 2 << 20)), 250)  # the file is longer than what is allowed below
+        self.assertEqual(self.deliver_code(mail.dense(99, 2 << 20)), 250)  # the file is longer than what is allowed below
         acknowledged = 1 + self.die_before_a_checkpoint()
         self.assertGreater(acknowledged, 1)
         self.launch_without_room()
@@ -262,7 +262,7 @@ class Damaged(Disk):
         with smtplib.LMTP("127.0.0.1", cls.server.ports["lmtp"]) as c:
             for i in range(30):
                 user = cls.users[i % 2]
-                c.sendmail("a@example.org", [f"{user}@example.test"], mail.made(i, (500, 5000, 200000)[i % 3]))
+                c.sendmail("a@example.org", [f"{user}@example.test"], mail.dense(i, (500, 5000, 200000)[i % 3]))
         for p in reversed(cls.server.processes):
             p.terminate()
         cls.copy = os.path.join(cls.server.folder, "copy")

@@ -180,7 +180,7 @@ class Retention(Undeleting):
         c = self.imap("space", "INBOX")
         self.until(lambda: self.metric("pillarbox_store_used_bytes"), 30, "the metric is there")
         before = self.metric("pillarbox_store_used_bytes")
-        uids = [self.append(c, mail.made(i, 2 << 20, "space")) for i in range(12)]
+        uids = [self.append(c, mail.dense(i, 2 << 20, "space")) for i in range(12)]
         filled = before + (22 << 20)
         self.until(lambda: self.metric("pillarbox_store_used_bytes") >= filled, 30, "24 MiB are stored")
         start = time.monotonic()
@@ -206,13 +206,13 @@ class Pressed(Undeleting):
         user = self.server.add_user("pressed")
         c = self.imap("pressed", "INBOX")
         for i in range(20):
-            self.expunge(c, self.append(c, mail.made(i, 1 << 20, "kept")))
+            self.expunge(c, self.append(c, mail.dense(i, 1 << 20, "kept")))
         self.assertEqual(len(self.listed(user)), 20)
         refused, stored = False, 0
         deadline = time.monotonic() + 120
         while stored < 60 or not refused:
             self.assertLess(time.monotonic(), deadline, f"{stored} stored, {len(self.listed(user))} kept\n{self.server.ctl('status').stdout}")
-            if c.append("INBOX", "", None, mail.made(stored, 1 << 20, "new"))[0] == "OK":
+            if c.append("INBOX", "", None, mail.dense(stored, 1 << 20, "new"))[0] == "OK":
                 stored += 1
             else:
                 refused = True

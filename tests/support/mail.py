@@ -1,6 +1,7 @@
 """The messages that tests send: the corpus of tests/data/mail, and made ones."""
 
 import os
+import random
 import re
 
 from pillarbox import ROOT
@@ -34,6 +35,13 @@ def made(number, size=600, marker="m", author="sender@example.test"):
     line = f"{marker} {number} " + "x" * 60 + "\r\n"
     body = line * max(1, (size - len(head)) // len(line))
     return (head + body).encode()
+
+
+def dense(number: int, size: int, marker: str = "m") -> bytes:
+    """As `made`, but it does not compress: it takes its size on disk, and its runs of x can be found there."""
+    rng = random.Random(number)
+    lines = (b"x" * 20 + rng.randbytes(950).translate(None, b"\0\r\n") + b"\r\n" for _ in range(size // 960))
+    return made(number, 0, marker) + b"".join(lines)
 
 
 def without_trace(octets):
