@@ -58,7 +58,7 @@ class World:
     def message(self, size=600):
         """A new one, and its marker."""
         self.number += 1
-        return mail.made(self.number, size, "link"), f"link-{self.number}"
+        return mail.dense(self.number, size, "link"), f"link-{self.number}"
 
     def box(self, messages=0):
         """A new mailbox with so many messages, selected."""
@@ -407,7 +407,7 @@ class Client:
     def append(self):
         self.sent += 1
         box, marker = self.rng.choice("AB"), f"{self.user}-{self.sent}"
-        self.c.append(box, mail.made(self.sent, LARGE if self.sent % 15 == 0 else 900, self.user))
+        self.c.append(box, mail.dense(self.sent, LARGE if self.sent % 15 == 0 else 900, self.user))
         self.add(box, [(marker, frozenset())])
 
     def some(self):
