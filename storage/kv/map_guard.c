@@ -19,8 +19,9 @@ void map_guard_give_up(void)
 static void on_fault(int number, siginfo_t *info, void *context)
 {
     bool sent = info->si_code <= 0; /* by kill, not by an instruction */
-    (void)context;
     if (!sent) {
+        /* The jump does not restore the signal mask, which would cost each guarded call a system call. */
+        (void)pthread_sigmask(SIG_SETMASK, &((const ucontext_t *)context)->uc_sigmask, NULL);
         map_guard_give_up();
     }
     (void)sigaction(number, number == SIGBUS ? &bus_before : &segv_before, NULL);
@@ -29,7 +30,6 @@ static void on_fault(int number, siginfo_t *info, void *context)
     }
 }
 
-/* With SA_NODEFER the handler blocks no signal, so the jump need not restore the signal mask. */
 static void handlers_install(void)
 {
     struct sigaction action = {.sa_sigaction = on_fault, .sa_flags = SA_SIGINFO | SA_NODEFER | SA_ONSTACK};
