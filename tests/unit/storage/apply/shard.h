@@ -289,7 +289,11 @@ class Shard
         entry_head_encode(&h, reinterpret_cast<uint8_t *>(&data[0]));
         data += op;
         if (!body.empty()) {
-            enum err e = body_write(t, get_be32(prefix), index, 0, 0, slice_make(body.data(), body.size()));
+            struct repl_entry entry = {};
+            entry.head.index = index;
+            entry.body = slice_make(body.data(), body.size());
+            bool may_cut = bound.reads_short_chunks(slice_make(data.data(), data.size()));
+            enum err e = body_write_entry(t, get_be32(prefix), &entry, may_cut);
             if (e != OK) {
                 return e;
             }

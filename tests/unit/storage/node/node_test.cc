@@ -107,7 +107,9 @@ TEST_F(NodeTest, OnANearlyFullDiskOnlyWhatGrowsIsRefused)
         if (method_info(m) == nullptr || m == METHOD_STAGE_BEGIN || m == METHOD_STAGE_CHUNK) {
             continue;
         }
-        struct rpc_call c = call_of(1, alice.id, m, "\xff\xff\xff\xff\xff", "");
+        bool mail = m == METHOD_DELIVER || m == METHOD_APPEND || m == METHOD_SEND; /* nonsense is refused sooner */
+        const std::string request = mail ? "" : "\xff\xff\xff\xff\xff";
+        struct rpc_call c = call_of(1, alice.id, m, request, "");
         enum err e = run(&c).e();
         EXPECT_EQ(storage_op_grows(m) ? ERR_FULL : ERR_INVAL, e) << method_info(m)->name << " " << err_name(e);
     }
