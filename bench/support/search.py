@@ -36,7 +36,9 @@ class Hits(NamedTuple):
 
 
 class Texts:
-    """The decoded header and body of each message of one part, read by Python's parser, which no server shares."""
+    """The decoded header and body of each message of one part, read by Python's parser, which no server shares.
+
+    Case is folded letter by letter, as the servers do it: "ss" is not found in a sharp s."""
 
     def __init__(self, folder: Path) -> None:
         self.heads: list[str] = []
@@ -45,8 +47,8 @@ class Texts:
             message = email.message_from_bytes(octets)
             body = message.get_payload(decode=True)
             assert isinstance(body, bytes), "only messages of one part can be searched"
-            self.heads.append("\n".join(f"{name}: {decoded(value)}" for name, value in message.items()).casefold())
-            self.bodies.append(body.decode(message.get_content_charset("us-ascii")).casefold())
+            self.heads.append("\n".join(f"{name}: {decoded(value)}" for name, value in message.items()).lower())
+            self.bodies.append(body.decode(message.get_content_charset("us-ascii")).lower())
 
     def hits(self, word: str) -> Hits:
         """A word is also found inside another one (RFC 9051, 6.4.4)."""
