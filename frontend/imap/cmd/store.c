@@ -210,6 +210,7 @@ static enum err store_finish(struct imap_session *s, struct imap_command *cmd, c
                              uint32_t wanted)
 {
     uint32_t failed = uidset_count(&totals->failed);
+    s->dirty = s->dirty || totals->stored < wanted; /* others changed or expunged some; the hint may be on its way */
     if (failed > 0) {
         return reply_modified(s, cmd, &totals->failed);
     }
