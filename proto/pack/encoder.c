@@ -31,12 +31,14 @@ static bool zstd_set_large(ZSTD_CCtx *zstd)
     return zstd_set(zstd, ZSTD_c_compressionLevel, 3) && zstd_set(zstd, ZSTD_c_minMatch, 6);
 }
 
+/* LZ4's HC mode would save 1 to 2 % of a small mail's size more, but take a tenth of a delivery's time: its state of
+ * 256 KiB has to be copied for each record. */
 static void lz4_load(struct pack_encoder *e)
 {
     struct slice dictionary = pack_record_dictionaries[PACK_DICTIONARY_NOW];
     memcpy(e->window, dictionary.p, dictionary.n);
-    LZ4_resetStreamHC_fast(LZ4_initStreamHC(&e->lz4_loaded, sizeof(e->lz4_loaded)), LZ4_LEVEL);
-    (void)LZ4_loadDictHC(&e->lz4_loaded, (const char *)e->window, (int)dictionary.n);
+    (void)LZ4_loadDict(LZ4_initStream(&e->lz4_loaded, sizeof(e->lz4_loaded)), (const char *)e->window,
+                       (int)dictionary.n);
 }
 
 static bool encoder_init(struct pack_encoder *e)

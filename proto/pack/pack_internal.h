@@ -2,7 +2,7 @@
 #ifndef PROTO_PACK_PACK_INTERNAL_H
 #define PROTO_PACK_PACK_INTERNAL_H
 
-#include <lz4hc.h>
+#include <lz4.h>
 #include <zstd.h>
 
 #include "proto/pack/base64_run.h"
@@ -12,9 +12,6 @@
 
 /* The frame header of RFC 8878, 3.1.1.1. It is not stored. */
 #define ZSTD_HEAD_BYTES 6
-
-/* Higher levels save less than 1 % more. The fast mode leaves 12 % more, for ever. */
-#define LZ4_LEVEL 3
 
 struct pack_decoder {
     ZSTD_DCtx *zstd;
@@ -28,8 +25,8 @@ struct pack_encoder {
     ZSTD_CCtx *zstd_small; /* with the dictionary */
     ZSTD_CCtx *zstd_large;
     struct pack_decoder *decoder;
-    LZ4_streamHC_t lz4_loaded; /* has seen the dictionary in `window`, and nothing else */
-    LZ4_streamHC_t lz4;
+    LZ4_stream_t lz4_loaded; /* has seen the dictionary in `window`, and nothing else */
+    LZ4_stream_t lz4;
     struct buf unpacked;                     /* scratch for the comparison of a record */
     uint8_t window[2 * PACK_RECORD_RAW_MAX]; /* the dictionary, then the sections of a record */
     uint8_t octets[PACK_FRAME_RAW_MAX];      /* the parts of a split frame; the frame decoded again */

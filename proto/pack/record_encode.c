@@ -30,17 +30,17 @@ static struct blocks blocks_plain(struct pack_encoder *e, struct msg_record *r)
 static uint8_t lz4_begin(struct pack_encoder *e, size_t sections_bytes)
 {
     if (RECORD_FIXED_BYTES + pack_record_dictionaries[PACK_DICTIONARY_NOW].n + sections_bytes > PACK_RECORD_RAW_MAX) {
-        LZ4_resetStreamHC_fast(LZ4_initStreamHC(&e->lz4, sizeof(e->lz4)), LZ4_LEVEL);
+        (void)LZ4_initStream(&e->lz4, sizeof(e->lz4));
         return CODING_COMPRESSED;
     }
-    e->lz4 = e->lz4_loaded; /* LZ4 1.9 does not export LZ4_attach_HC_dictionary */
+    e->lz4 = e->lz4_loaded; /* LZ4 1.9 does not export LZ4_attach_dictionary */
     return CODING_COMPRESSED + PACK_DICTIONARY_NOW;
 }
 
 /* 0 when the block would take more than `room`. */
 static size_t lz4_block(struct pack_encoder *e, const uint8_t *p, size_t n, uint8_t *out, size_t room)
 {
-    return (size_t)LZ4_compress_HC_continue(&e->lz4, (const char *)p, (char *)out, (int)n, (int)room);
+    return (size_t)LZ4_compress_fast_continue(&e->lz4, (const char *)p, (char *)out, (int)n, (int)room, 1);
 }
 
 /* False when the blocks would be longer than the plain ones. */

@@ -71,7 +71,7 @@ OWNERS = [
     (r"(argon2|crypt)\.h", [r"frontend/session/"]),
     (r"utf8proc\.h", [r"proto/message/", r"storage/mailbox/name[^/]*$"]),  # case maps; NFC of mailbox names
     (r"zstd\.h", [r"proto/pack/", r"storage/backup/"]),
-    (r"(zdict|lz4|lz4hc)\.h", [r"proto/pack/"]),
+    (r"(zdict|lz4)\.h", [r"proto/pack/"]),
     (r"iconv\.h", [r"proto/message/"]),
     (r"idn2\.h", [r"proto/message/", r"frontend/smtp/"]),
 ]
