@@ -11,8 +11,9 @@
 /* The longest tokens of a needle are looked up, and the first grams of each. More would hardly narrow further. */
 #define TOKENS_MAX 4
 #define GRAMS_MAX 8
-#define WORD_BYTES_MIN 3
 #define IDEOGRAPH_BYTES_MIN 6
+/* A token that stands in more words of the average email than this is taken to be in all emails. */
+#define POSTINGS_AN_EMAIL 8
 
 struct places {
     uint64_t bits[TEXT_EMAILS_MAX / 64];
@@ -23,6 +24,7 @@ struct match {
     const struct text_zone_head *head;
     struct text_blobs blobs;
     struct slice needle;
+    uint64_t n_postings; /* read for the current token */
     struct buf blob;
     struct buf postings;
 };
@@ -110,6 +112,7 @@ static enum err add_block(struct match *m, uint32_t number, struct slice pattern
         if (hit < end) {
             while (text_block_place(&block, &place)) {
                 TRY(places_add(m, set, place));
+                m->n_postings++;
             }
             hit = end + text_find(block.words, pattern);
         }
@@ -128,7 +131,12 @@ static enum err add_with_word(struct match *m, struct slice word, struct places 
     }
     memcpy(bytes + 1, word.p, word.n);
     struct slice pattern = slice_make(bytes + from, to - from);
+    m->n_postings = 0;
     for (uint32_t i = 0; i < m->head->word_blocks; i++) {
+        if (m->n_postings > (uint64_t)POSTINGS_AN_EMAIL * m->segment->head.emails) {
+            memset(set, 0xff, sizeof(*set));
+            return OK;
+        }
         TRY(text_segment_blob(m->segment, m->blobs.words + i, &m->blob));
         size_t hit = text_find(buf_slice(&m->blob), pattern);
         if (hit < m->blob.len) {
@@ -146,7 +154,7 @@ static size_t best_tokens(struct slice needle, struct text_token out[TOKENS_MAX 
     struct text_token t;
     size_t n = 0;
     while (text_token_next(&needle, &t)) {
-        if (t.bytes.n < (t.ideographs ? IDEOGRAPH_BYTES_MIN : WORD_BYTES_MIN)) {
+        if (t.ideographs && t.bytes.n < IDEOGRAPH_BYTES_MIN) {
             continue;
         }
         size_t at = n;

@@ -115,6 +115,23 @@ TEST_F(TextIndex, the_ends_of_words_in_a_needle_narrow)
     }
 }
 
+TEST_F(TextIndex, one_or_two_letters_narrow_unless_they_stand_in_very_many_words)
+{
+    std::string many = "\r\n";
+    for (int n = 0; n < 2000; n++) {
+        many += word(n) + "\r\n";
+    }
+    add(many);
+    add("\r\na quick fox\r\n");
+    catch_up(s);
+    for (const char *needle : {"ox", "q"}) {
+        EXPECT_EQ(Uids{2}, found(text(OP(BODY), needle)));
+        EXPECT_EQ(1u, use.excluded) << needle;
+    }
+    EXPECT_EQ(Uids{1}, found(text(OP(BODY), "st")));
+    EXPECT_EQ(0u, use.excluded);
+}
+
 TEST_F(TextIndex, scripts_without_spaces_are_narrowed)
 {
     const std::string head = "Content-Type: text/plain; charset=utf-8\r\n\r\n";
@@ -153,12 +170,12 @@ TEST_F(TextIndex, mail_that_is_not_indexed_is_read_and_counted)
     EXPECT_EQ(10u, use.excluded);
 }
 
-TEST_F(TextIndex, the_index_is_not_opened_for_two_letters_or_for_a_few_of_many_messages)
+TEST_F(TextIndex, the_index_is_not_opened_for_punctuation_or_for_a_few_of_many_messages)
 {
     fill(s, 1, 300);
     catch_up(s);
     uint64_t before = kv_mem_operations(index);
-    EXPECT_EQ(300u, found(text(OP(TEXT), "ai")).size());
+    EXPECT_EQ(300u, found(text(OP(TEXT), ").")).size());
     EXPECT_EQ(before, kv_mem_operations(index));
     EXPECT_EQ(Uids{}, found(all_of({uid_key({5}), text(OP(TEXT), word(6))})));
     EXPECT_EQ(0u, use.excluded + use.uncovered);
