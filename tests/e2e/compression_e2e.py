@@ -357,8 +357,8 @@ class Disk(case.ServerCase):
         self.server.ctl("backup", backup)
         self.server.ctl("restore", "--from", backup, "--account", self.address("alice"), "--to", self.new_user("copy"))
         self.assertEqual(self.server.processes[0].terminate(), 0)
-        self.assertLess(os.path.getsize(os.path.join(self.server.data, "volume.mdb")), sum(map(len, mails)) / 2)
         self.server.restart()
+        self.assertLess(eventually(lambda: metric(self.server, "store_used_bytes"), "the size"), sum(map(len, mails)) / 5)
 
 
 if __name__ == "__main__":
