@@ -175,6 +175,8 @@ static enum err keep_content(struct smtp_content *c, struct slice bytes)
         return write_bytes(c, bytes);
     }
     SCOPED_BUF(filtered, bytes.n + FIELDS_BYTES_MAX + SMTP_HEAD_EXTRA_BYTES);
+    uint8_t *room;
+    TRY(buf_reserve(&filtered, bytes.n, &room)); /* or it grows line by line */
     TRY(smtp_head_feed(&c->head, bytes, &filtered));
     return write_filtered(c, buf_slice(&filtered));
 }

@@ -270,6 +270,21 @@ static enum err name_byte(struct smtp_head *h, uint8_t c, size_t *out_n, struct 
     return buf_append_u8(&h->field, c);
 }
 
+/* Takes the letters of a name together, as far as they are there. */
+static enum err name_feed(struct smtp_head *h, struct slice rest, size_t *out_n, struct buf *out)
+{
+    size_t room = size_min(rest.n, NAME_BYTES_MAX - h->field.len);
+    size_t n = 0;
+    while (n < room && rest.p[n] > ' ' && rest.p[n] < 0x7f && rest.p[n] != ':') {
+        n++;
+    }
+    if (n == 0 || !name_goes_on(h, rest.p[0])) {
+        return name_byte(h, rest.p[0], out_n, out);
+    }
+    *out_n = n;
+    return buf_append(&h->field, rest.p, n);
+}
+
 /* A file that is submitted as it is may begin with a byte order mark, which is dropped, or with the "From " line of an
  * mbox, which becomes a field. Otherwise its header would count as the body, Bcc included. */
 static enum err first_name_byte(struct smtp_head *h, uint8_t c, size_t *out_n, struct buf *out)
@@ -345,7 +360,7 @@ enum err smtp_head_feed(struct smtp_head *h, struct slice in, struct buf *out)
             if (h->sender != NULL && !h->has_field) {
                 TRY(first_name_byte(h, in.p[at], &n, out));
             } else {
-                TRY(name_byte(h, in.p[at], &n, out));
+                TRY(name_feed(h, slice_sub(in, at, in.n), &n, out));
             }
             break;
         case SMTP_HEAD_LINE:
