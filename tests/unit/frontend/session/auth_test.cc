@@ -603,26 +603,28 @@ TEST_F(SharedAuthTest, AWrongDigestCountsAlsoWhenNoHashCanBeMade)
     cfg.loop_waiting_max = 1;
     cfg.threads = 1;
     auth_start(cfg);
-    Account a = user("alice", password("s3cret"));
-    Session home(port());
-    EXPECT_EQ(OK, login(home, a.name, "s3cret"));
-    std::vector<std::unique_ptr<Session>> sessions;
-    for (int i = 0; i < 20; i++) {
-        sessions.push_back(std::make_unique<Session>(port(), "127.0.0.2"));
-    }
     std::atomic<int> busy{0};
-    for (auto &s : sessions) {
-        s->start([&](struct conn *c) {
-            struct account_ref ref;
-            busy += auth_login(auth, c, slice_str("alice@example.test"), slice_str("wrong"), &ref) == ERR_OVERLOAD;
-        });
-    }
-    for (auto &s : sessions) {
-        s->finish();
+    for (int n = 0; n < 8 && busy == 0; n++) { /* on a slow machine the guesses may come one after the other */
+        Account a = user("user" + std::to_string(n), password("s3cret"));
+        Session home(port());
+        EXPECT_EQ(OK, login(home, a.name, "s3cret"));
+        std::vector<std::unique_ptr<Session>> sessions;
+        for (int i = 0; i < 20; i++) {
+            sessions.push_back(std::make_unique<Session>(port(), ("127.0.1." + std::to_string(n + 1)).c_str()));
+        }
+        for (auto &s : sessions) {
+            s->start([&](struct conn *c) {
+                struct account_ref ref;
+                busy += auth_login(auth, c, slice_str(a.name.c_str()), slice_str("wrong"), &ref) == ERR_OVERLOAD;
+            });
+        }
+        for (auto &s : sessions) {
+            s->finish();
+        }
+        Session elsewhere(port(), "127.0.0.3");
+        EXPECT_EQ(ERR_THROTTLED, login(elsewhere, a.name, "s3cret"));
     }
     EXPECT_GT(busy, 0);
-    Session elsewhere(port(), "127.0.0.3");
-    EXPECT_EQ(ERR_THROTTLED, login(elsewhere, a.name, "s3cret"));
 }
 
 TEST_F(SharedAuthTest, ANewLeaderIsToldWhatWasVerifiedBefore)

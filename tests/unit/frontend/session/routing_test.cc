@@ -315,7 +315,7 @@ TEST_F(ClusterTest, WithoutALeaderACallEndsAtItsDeadlineAndTheNextOneWorks)
     enum err e;
     uint64_t began = now_ms();
     EXPECT_EQ(0u, call(1, 1200, &e));
-    EXPECT_EQ(ERR_UNAVAILABLE, e);
+    EXPECT_TRUE(e == ERR_UNAVAILABLE || e == ERR_TIMEOUT) << err_name(e); /* the last try may be under way then */
     EXPECT_GE(now_ms() - began, 600u);
     EXPECT_LT(now_ms() - began, 2500u);
     everybody({3, 3, 3, 3}, 6);
