@@ -13,6 +13,8 @@ import time
 GREETING = b"PBXRPC1\n"
 PREFIX = struct.Struct("<IIQ")
 METHOD_AT = 6
+STATUS_AT = 12
+ERR_UNSUPPORTED = 20  # proto/base/err.h
 LATE_S = 0.05
 WAIT_S = 30
 
@@ -24,6 +26,7 @@ CUT_BEHIND = "cut behind"  # the link is cut right behind it: it is being done w
 TWICE = "twice"            # it arrives twice
 LATE = "late"              # it arrives once more, after its reply
 FAULTS = (REFUSE, TEAR, LOSE_REPLY, CUT_BEHIND, TWICE, LATE)
+TOO_EARLY = "too early"    # it is done, but the reply is that of a next leader who has not heard of the cluster's level
 
 
 class Frames:
@@ -73,6 +76,7 @@ class Link:
         self.frames = {self.client: Frames(), self.storage: Frames()}
         self.out = {self.client: b"", self.storage: b""}
         self.lose = set()  # tags whose reply is swallowed, with a cut behind it
+        self.deny = set()  # tags whose reply gets ERR_UNSUPPORTED
         self.again = {}    # tag -> request to be sent again after its reply
         self.owed = []     # tags of what arrived twice and is not answered twice yet
         self.open = True
@@ -130,6 +134,8 @@ class Link:
         else:
             if fault == LOSE_REPLY:
                 self.lose.add(tag_of(frame))
+            elif fault == TOO_EARLY:
+                self.deny.add(tag_of(frame))
             elif fault == LATE:
                 self.again[tag_of(frame)] = frame
             elif fault == TWICE:
@@ -141,6 +147,10 @@ class Link:
         if tag in self.lose:
             self.cut()
             return
+        if tag in self.deny:
+            self.deny.remove(tag)
+            at = PREFIX.size + STATUS_AT
+            frame = frame[:at] + struct.pack("<I", ERR_UNSUPPORTED) + frame[at + 4:]
         if tag in self.owed:
             self.owed.remove(tag)
         late = self.again.pop(tag, None)

@@ -8,9 +8,9 @@
 #define TRIES 400
 #define PAUSE_MS 25
 
-static uint32_t level_now(const Pb__ReadMapResult *map)
+uint32_t ctl_level_of(const Pb__ReadMapResult *map)
 {
-    return map->cluster == NULL ? LEVEL_FIRST : map->cluster->level;
+    return map->cluster == NULL || map->cluster->level == 0 ? LEVEL_FIRST : map->cluster->level;
 }
 
 /* Pauses if the level is about to be there, or a shard's leader is about to learn of it. False: it is not. */
@@ -20,7 +20,7 @@ static bool level_pause(struct ctl *c, uint32_t level)
     if (ctl_map(c, &map) != OK || map->level < level) {
         return false;
     }
-    if (map->n_nodes > 1 && level_now(map) > LEVEL_FIRST && level_now(map) < level) {
+    if (map->n_nodes > 1 && ctl_level_of(map) > LEVEL_FIRST && ctl_level_of(map) < level) {
         return false;
     }
     nanosleep(&(struct timespec){.tv_nsec = PAUSE_MS * 1000000L}, NULL);
@@ -47,7 +47,7 @@ enum err ctl_level_await(struct ctl *c, uint32_t level)
     for (int i = 0; i < TRIES; i++) {
         const Pb__ReadMapResult *map;
         TRY(ctl_map(c, &map));
-        if (level_now(map) >= level) {
+        if (ctl_level_of(map) >= level) {
             return OK;
         }
         if (!level_pause(c, level)) {

@@ -5,6 +5,8 @@
 
 #include "deploy/program/ctl/ctl.h"
 
+/* The cluster's level as far as the node has heard of it. */
+uint32_t ctl_level_of(const Pb__ReadMapResult *map);
 /* As ctl_exchange. ERR_UNSUPPORTED: some node runs an older program. */
 MUST_CHECK enum err ctl_level_write(struct ctl *c, uint32_t level, const struct ctl_exchange *x);
 /* For a command of several writes, before the first one. ERR_UNSUPPORTED as above. */

@@ -5,6 +5,7 @@
 #include "deploy/program/config.h"
 #include "deploy/program/ctl/ctl_audit.h"
 #include "deploy/program/ctl/ctl_backup.h"
+#include "deploy/program/ctl/ctl_level.h"
 #include "deploy/program/ctl/ctl_nodes.h"
 #include "proto/base/clock.h"
 #include "proto/base/mem.h"
@@ -16,6 +17,7 @@ struct asked {
     uint32_t shard;
     uint64_t node; /* 0: any */
     uint32_t shards;
+    uint32_t level;    /* the cluster had at least this one before the first shard was saved */
     uint64_t *leaders; /* by shard; mem_free */
 };
 
@@ -58,6 +60,7 @@ static enum err open_set(struct backup_run *r, struct asked *a)
     }
     memcpy(cluster.b, map->cluster_id.data, sizeof(cluster.b));
     a->shards = map->shards;
+    a->level = ctl_level_of(map);
     a->leaders = mem_calloc(map->n_leaders, sizeof(*a->leaders));
     if (a->leaders == NULL) {
         return ERR_NOMEM;
@@ -126,6 +129,24 @@ static enum err take_all(struct backup_run *r, const struct asked *a)
     return OK;
 }
 
+/* The node may not have heard of a rise yet, but the cluster's level never exceeds the one that the node knows. */
+static bool level_may_have_risen(struct backup_run *r, const struct asked *a)
+{
+    const Pb__ReadMapResult *map;
+    return ctl_map(r->ctl, &map) != OK || map->level > a->level;
+}
+
+/* A backup's level is the one in its directory, and must be at least that of all its rows and entries. So the directory
+ * is saved again, behind the other shards, if the level may have risen since it was saved. */
+static enum err take_level(struct backup_run *r, const struct asked *a)
+{
+    const struct shard_id directory = {0};
+    if (backup_set_tip(r->set, directory) == NULL || (backup_wanted(a, directory.v) && !level_may_have_risen(r, a))) {
+        return OK;
+    }
+    return take_more(r, directory);
+}
+
 static void backup_report(const struct backup_run *r)
 {
     double s = (double)(clock_perf_us() - r->began_us) / 1e6;
@@ -153,6 +174,7 @@ static enum err write_locked(struct backup_run *r, const struct asked *a)
 {
     TRY(backup_audit(r, a));
     TRY(take_all(r, a));
+    TRY(take_level(r, a));
     if (r->set->n == 0) {
         (void)!buf_printf(&r->why, "node %llu leads no shard", (unsigned long long)a->node); /* a courtesy */
         return ERR_NOTFOUND;

@@ -1,6 +1,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "deploy/program/ctl/ctl_level.h"
 #include "deploy/program/ctl/ctl_nodes.h"
 #include "deploy/program/ctl/ctl_out.h"
 #include "proto/base/minmax.h"
@@ -32,14 +33,6 @@ static void cluster_hex(const Pb__ReadMapResult *map, char out[33])
     u128_hex(&id, out);
 }
 
-static uint32_t cluster_level(const Pb__ReadMapResult *map)
-{
-    if (map->cluster != NULL && map->cluster->level != 0) {
-        return map->cluster->level;
-    }
-    return LEVEL_FIRST;
-}
-
 static void head_print(struct ctl *c, const Pb__ReadMapResult *map)
 {
     char hex[33];
@@ -49,13 +42,13 @@ static void head_print(struct ctl *c, const Pb__ReadMapResult *map)
     if (ctl_out_form(c) == CTL_LINES) {
         printf("cluster  %s\nanswers  node %" PRIu64 ", leads %zu\nshards   %zu, led %zu\n", hex, map->node,
                cluster_status_leads(map, map->node), map->n_leaders, led);
-        printf("level    %u (node %" PRIu64 "'s program knows %u)\nreplicas %u\n", cluster_level(map), map->node, known,
+        printf("level    %u (node %" PRIu64 "'s program knows %u)\nreplicas %u\n", ctl_level_of(map), map->node, known,
                ctl_replicas(map));
         return;
     }
     CTL_FIELDS(c, {CTL_TEXT("cluster", hex)}, {CTL_NUMBER("node", map->node), .title = "node that answers"},
                {CTL_NUMBER("shards", map->n_leaders)}, {CTL_NUMBER("led", led)},
-               {CTL_NUMBER("level", cluster_level(map))}, {CTL_NUMBER("program_level", known)},
+               {CTL_NUMBER("level", ctl_level_of(map))}, {CTL_NUMBER("program_level", known)},
                {CTL_NUMBER("replicas", ctl_replicas(map))});
 }
 
