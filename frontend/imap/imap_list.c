@@ -4,9 +4,11 @@
 
 #include "frontend/imap/imap_match.h"
 #include "frontend/net/fiber.h"
+#include "proto/base/folder_list.h"
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
 #include "proto/rpc/flags.h"
+#include "proto/rpc/level.h"
 
 /* Steps that one LIST may take: so many, and some more for each byte of the names, which is enough to match each name
  * with a few patterns. Patterns that are made to be slow reach the limit within a second or two. */
@@ -55,10 +57,14 @@ static void list_spend(struct lister *ls, uint64_t steps)
     fiber_breathe();
 }
 
+static bool selects_subscribed(const struct imap_list *l)
+{
+    return l->lsub || l->select_subscribed;
+}
+
 static bool selected(const struct imap_list *l, const Pb__MailboxInfo *m)
 {
-    bool subscribed = l->lsub || l->select_subscribed;
-    if (subscribed ? !m->subscribed : m->nonexistent) {
+    if (selects_subscribed(l) ? !m->subscribed : m->nonexistent) {
         return false;
     }
     return !l->select_special_use || m->special_use != SPECIAL_USE_NONE;
@@ -225,10 +231,20 @@ static bool patterns_init(struct lister *ls, struct arena *arena)
     return true;
 }
 
+/* A folder that was subscribed between two pages has come twice. */
+static void entry_add(struct lister *ls, const Pb__MailboxInfo *m)
+{
+    if (ls->n == 0 || strcmp(ls->entries[ls->n - 1].info->name, m->name) != 0) {
+        ls->entries[ls->n++].info = m;
+    } else if (m->subscribed) {
+        ls->entries[ls->n - 1].info = m;
+    }
+}
+
 static enum err format_within(const struct imap_list *l, Pb__MailboxInfo **mailboxes, size_t n, struct arena *arena,
                               uint64_t *io_steps, struct imap_out *out)
 {
-    struct lister ls = {.l = l, .n = n, .out = out, .steps_left = *io_steps};
+    struct lister ls = {.l = l, .out = out, .steps_left = *io_steps};
     ls.entries = arena_calloc(arena, n + 1, sizeof(struct entry));
     if (ls.entries == NULL || !patterns_init(&ls, arena)) {
         return ERR_LIMIT;
@@ -237,13 +253,13 @@ static enum err format_within(const struct imap_list *l, Pb__MailboxInfo **mailb
         qsort(mailboxes, n, sizeof(mailboxes[0]), by_name);
     }
     for (size_t i = 0; i < n; i++) {
-        ls.entries[i].info = mailboxes[i];
+        entry_add(&ls, mailboxes[i]);
         ls.steps_left += STEPS_A_BYTE * strlen(mailboxes[i]->name);
     }
     if (l->lsub || l->recursive_match) {
         list_lift(&ls, arena);
     }
-    for (size_t i = 0; i < n && out->err == OK && ls.steps_left > 0; i++) {
+    for (size_t i = 0; i < ls.n && out->err == OK && ls.steps_left > 0; i++) {
         const struct entry *e = &ls.entries[i];
         bool is_selected = selected(l, e->info);
         if ((is_selected || e->child_hidden) && matches(&ls, slice_str(e->info->name))) {
@@ -270,6 +286,7 @@ struct pages {
     struct imap_session *session;
     Pb__ReadMailboxes req; /* for the next page */
     struct buf after;
+    uint8_t beginning; /* `after` of the first page, if it has one */
     bool more;
 };
 
@@ -335,6 +352,15 @@ static bool needs_whole_list(const struct imap_list *l)
     return l->recursive_match;
 }
 
+/* Asks for a list in which a selected name keeps its place while folders come and go. */
+static void pages_choose(struct pages *p, const struct imap_list *l)
+{
+    if (selects_subscribed(l) && backend_level(p->session->cfg->backend) >= LEVEL_FOLDERS) {
+        p->beginning = needs_whole_list(l) ? FOLDER_LIST_UNSUBSCRIBED_FIRST : FOLDER_LIST_SUBSCRIBED;
+        p->req.after = (ProtobufCBinaryData){.len = 1, .data = &p->beginning};
+    }
+}
+
 enum err imap_list_run(struct imap_session *s, const struct imap_list *l)
 {
     /* An empty pattern asks for the separator (RFC 3501, 6.3.8). */
@@ -346,6 +372,7 @@ enum err imap_list_run(struct imap_session *s, const struct imap_list *l)
     SCOPED(pages_fini) struct pages p = {.session = s, .req = PB__READ_MAILBOXES__INIT, .more = true};
     buf_init(&p.after, IMAP_ARENA_BYTES_MAX);
     p.req.account = s->account.id.v;
+    pages_choose(&p, l);
     if (needs_whole_list(l)) {
         return list_at_once(&p, l);
     }

@@ -1,5 +1,6 @@
 #include "storage/mailbox/info.h"
 
+#include "proto/base/folder_list.h"
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
 #include "storage/mailbox/pb.h"
@@ -46,20 +47,37 @@ enum err info_fill(const struct store *s, struct account_id a, uint32_t mailbox,
 
 /* --- the list --- */
 
-/* A place is the letter of a table, and then a folder's name or the rest of a subscription's key. */
+/* A place is a letter, and then a folder's name or the rest of a subscription's key. The letter says which of the two
+ * follows, and of which list the place is: the usual one has the letters of the tables, the others those of
+ * proto/base/folder_list.h. */
 #define SUBSCRIPTION_KEY_BYTES 9
 #define ENTRY_BYTES_MIN 7 /* in a reply: its tag and length, and a name of one letter */
+
+struct order {
+    uint8_t folder_letter;
+    uint8_t subscription_letter;
+    bool by_subscription; /* a subscribed folder stands among the subscriptions */
+};
+
+static struct order order_of(struct slice place)
+{
+    if (place.n > 0 && (place.p[0] == FOLDER_LIST_UNSUBSCRIBED_FIRST || place.p[0] == FOLDER_LIST_SUBSCRIBED)) {
+        return (struct order){FOLDER_LIST_UNSUBSCRIBED_FIRST, FOLDER_LIST_SUBSCRIBED, true};
+    }
+    return (struct order){ACCOUNT_TREE, ACCOUNT_SUBSCRIBED, false};
+}
 
 struct lister {
     const struct store *store;
     struct account_id account;
     struct arena *arena;
     struct info_page *page;
+    struct order order;
     size_t cap;
     size_t bytes;
     uint32_t subscribed; /* folders in the page that are */
     bool full;
-    struct key subscription; /* the place of the last entry, if that is no folder */
+    struct key subscription; /* the place of the last entry, if that stands among the subscriptions */
 };
 
 struct listed {
@@ -107,18 +125,27 @@ static enum err list_push(struct lister *l, struct listed *x)
     return OK;
 }
 
+static enum err list_entry_fill(const struct lister *l, struct tree_entry entry, struct listed *x)
+{
+    if (entry.mailbox == 0) {
+        x->info.noselect = true;
+        return OK;
+    }
+    TRY(store_required(mailbox_get_live(l->store, l->account, entry.mailbox, &x->row)));
+    info_from_row(entry.mailbox, &x->row, &x->info);
+    return OK;
+}
+
 static enum err list_folder(struct lister *l, const struct tree_item *item)
 {
     struct listed *x;
     bool subscribed = false;
-    TRY(list_entry_new(l, item->path, &x));
-    if (item->entry.mailbox == 0) {
-        x->info.noselect = true;
-    } else {
-        TRY(store_required(mailbox_get_live(l->store, l->account, item->entry.mailbox, &x->row)));
-        info_from_row(item->entry.mailbox, &x->row, &x->info);
-    }
     TRY(subscription_has(l->store, l->account, item->path, &subscribed));
+    if (subscribed && l->order.by_subscription) {
+        return OK;
+    }
+    TRY(list_entry_new(l, item->path, &x));
+    TRY(list_entry_fill(l, item->entry, x));
     x->info.has_children = item->has_children;
     x->info.subscribed = subscribed;
     l->subscribed += subscribed;
@@ -149,7 +176,16 @@ static enum err list_folders(struct lister *l, struct slice after)
     return OK;
 }
 
-/* Adds a subscribed name that no folder has. */
+static enum err list_subscription_fill(const struct lister *l, struct tree_entry folder, struct listed *x)
+{
+    bool children = false;
+    TRY(list_entry_fill(l, folder, x));
+    TRY(tree_has_children(l->store, l->account, folder.node, &children));
+    x->info.has_children = children;
+    return OK;
+}
+
+/* Adds a subscribed name, unless it stands among the folders. */
 static enum err list_subscription(struct lister *l, struct slice rest, struct slice name)
 {
     struct name_path path;
@@ -160,12 +196,16 @@ static enum err list_subscription(struct lister *l, struct slice rest, struct sl
         return ERR_CORRUPT;
     }
     enum err e = tree_find(l->store, l->account, &path, &entry, &parent);
-    if (e != ERR_NOTFOUND || list_skips(l)) {
-        return store_optional(e);
+    TRY(store_optional(e));
+    if ((e == OK && !l->order.by_subscription) || list_skips(l)) {
+        return OK;
     }
     TRY(list_entry_new(l, name, &x));
     x->info.subscribed = true;
-    x->info.nonexistent = true;
+    x->info.nonexistent = e != OK;
+    if (e == OK) {
+        TRY(list_subscription_fill(l, entry, x));
+    }
     TRY(list_push(l, x));
     if (!l->full) {
         l->subscription.n = 0;
@@ -195,10 +235,11 @@ static enum err list_fill(struct lister *l, const struct account_row *acct)
 {
     struct slice after = l->page->after;
     struct slice rest = after.n == 0 ? after : slice_sub(after, 1, after.n);
-    if (after.n > 0 && after.p[0] == ACCOUNT_SUBSCRIBED && rest.n == SUBSCRIPTION_KEY_BYTES) {
+    if (after.n > 0 && after.p[0] == l->order.subscription_letter &&
+        (rest.n == 0 || rest.n == SUBSCRIPTION_KEY_BYTES)) {
         return list_subscriptions(l, rest);
     }
-    if (after.n > 0 && after.p[0] != ACCOUNT_TREE) {
+    if (after.n > 0 && after.p[0] != l->order.folder_letter) {
         return ERR_INVAL;
     }
     TRY(list_folders(l, rest));
@@ -211,12 +252,13 @@ static enum err list_fill(struct lister *l, const struct account_row *acct)
 static enum err list_note_last(struct lister *l)
 {
     const Pb__MailboxInfo *last = l->page->list[l->page->n - 1];
-    struct slice rest = last->nonexistent ? key_slice(&l->subscription) : slice_str(last->name);
+    bool is_subscription = l->subscription.n > 0;
+    struct slice rest = is_subscription ? key_slice(&l->subscription) : slice_str(last->name);
     uint8_t *place = arena_alloc(l->arena, 1 + rest.n);
     if (place == NULL) {
         return ERR_NOMEM;
     }
-    place[0] = last->nonexistent ? ACCOUNT_SUBSCRIBED : ACCOUNT_TREE;
+    place[0] = is_subscription ? l->order.subscription_letter : l->order.folder_letter;
     memcpy(place + 1, rest.p, rest.n);
     l->page->last = slice_make(place, 1 + rest.n);
     return OK;
@@ -225,7 +267,7 @@ static enum err list_note_last(struct lister *l)
 enum err info_list(const struct store *s, struct account_id a, const struct account_row *acct, struct arena *arena,
                    struct info_page *page)
 {
-    struct lister l = {.store = s, .account = a, .arena = arena, .page = page};
+    struct lister l = {.store = s, .account = a, .arena = arena, .page = page, .order = order_of(page->after)};
     l.cap = size_min((size_t)acct->nodes + acct->subscriptions, page->bytes_max / ENTRY_BYTES_MIN) + 1;
     page->list = arena_alloc(arena, l.cap * sizeof(Pb__MailboxInfo *));
     if (page->list == NULL) {

@@ -21,7 +21,7 @@ MUST_CHECK enum err info_fill(const struct store *s, struct account_id a, uint32
  * subscribed. */
 struct info_page {
     /* set by the caller */
-    struct slice after; /* `last` of the page before, or empty */
+    struct slice after; /* `last` of the page before; at first empty, or one of proto/base/folder_list.h */
     uint32_t skip;      /* entries to leave out at the beginning */
     size_t bytes_max;   /* of the packed entries */
     /* in the arena */

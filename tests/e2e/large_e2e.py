@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """An account with more than 10,000 folders, and mailboxes of an older program that get their summaries."""
 
+import concurrent.futures
 import imaplib
 import os
 import tarfile
@@ -26,6 +27,17 @@ class ManyFolders(case.ServerCase):
     def names(self, answer: tuple) -> list[bytes]:
         return [line.split(b' "/" ')[1].strip(b'"') for line in self.ok(answer)]
 
+    def assert_subscriptions_stay_while_their_folders_come_and_go(self, imap: imaplib.IMAP4) -> None:
+        client = self.wire_imap("alice")
+        for command in 'LSUB "" *', 'LSUB "" *x', 'LIST (SUBSCRIBED) "" *', 'LIST (SUBSCRIBED RECURSIVEMATCH) "" *':
+            with self.subTest(command), concurrent.futures.ThreadPoolExecutor() as pool:
+                answer = pool.submit(client.must, command)
+                while not answer.done():
+                    self.ok(imap.rename("top", "away"))
+                    self.ok(imap.rename("away", "top"))
+                names = [line.split(b'"')[3] for line in answer.result() if b'"top/' in line]
+                self.assertEqual((len(names), len(set(names))), (CHAINS, CHAINS))
+
     def test_they_are_listed_renamed_and_deleted(self) -> None:
         eventually(lambda: "level    6 " in self.server.ctl("cluster", "status").stdout, "the cluster's level")
         imap = self.imap("alice")
@@ -39,6 +51,7 @@ class ManyFolders(case.ServerCase):
         self.assertEqual(len(self.names(imap.list('""', "top/%"))), CHAINS)
         self.assertEqual(len(self.names(imap.lsub())), DEFAULTS + CHAINS)
         self.assertEqual(len(self.names(imap.lsub('""', "top/%"))), CHAINS)
+        self.assert_subscriptions_stay_while_their_folders_come_and_go(imap)
         self.ok(imap.append(chain(CHAINS - 1), None, None, MAIL))
         statuses = [r for r in self.wire_imap("alice").must('LIST "" * RETURN (STATUS (MESSAGES))') if r.startswith(b"* STATUS")]
         self.assertEqual(len(statuses), have)

@@ -120,6 +120,16 @@ TEST_F(ImapList, RecursiveMatchDoesNotTellOfChildrenThatAreInTheAnswer)
               list(" (SUBSCRIBED RECURSIVEMATCH) \"\" (x x/b)"));
 }
 
+TEST_F(ImapList, AFolderThatWasSubscribedBetweenTwoPagesIsToldOnce)
+{
+    add("a")->has_children = true;
+    add("a", true)->has_children = true;
+    add("a/b", true);
+    for (int order = 0; order < 2; order++) {
+        EXPECT_EQ("* LSUB () \"/\" \"a\"\r\n", list(" \"\" %", true));
+    }
+}
+
 TEST_F(ImapList, APatternThatIsNoModifiedUtf7MatchesNothing)
 {
     add("a");

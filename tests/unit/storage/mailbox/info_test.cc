@@ -4,6 +4,7 @@
 #include <set>
 #include <utility>
 
+#include "proto/base/folder_list.h"
 #include "storage/mailbox/subscription.h"
 #include "tests/unit/storage/apply/move_rig.h"
 
@@ -150,10 +151,31 @@ TEST_F(FolderList, a_change_between_two_pages_hides_no_other_folder)
     EXPECT_TRUE(all == names);
 }
 
+TEST_F(FolderList, a_subscribed_name_comes_once_while_its_folder_comes_or_goes)
+{
+    for (int i = 0; i < 150; i++) {
+        ASSERT_EQ(OK, subscribe(long_name('a', i)));
+        ASSERT_EQ(OK, s.create(kAlice, long_name(i % 2 == 0 ? 'a' : 'b', i)).status);
+    }
+    for (char beginning : {FOLDER_LIST_SUBSCRIBED, FOLDER_LIST_UNSUBSCRIBED_FIRST}) {
+        Names names;
+        after = std::string(1, beginning);
+        for (pages = 1; page(s, false, &names); pages++) {
+            for (int i = 0; i < 150; i++) {
+                ASSERT_TRUE(s.remove(kAlice, long_name('a', i)).status == OK ||
+                            s.create(kAlice, long_name('a', i)).status == OK);
+            }
+        }
+        EXPECT_GT(pages, 2);
+        EXPECT_EQ(6u + 150 + (beginning == FOLDER_LIST_SUBSCRIBED ? 0 : 2 * 15 + 75), names.size());
+        EXPECT_EQ(names.size(), std::set<std::string>(names.begin(), names.end()).size());
+    }
+}
+
 TEST_F(FolderList, a_place_that_is_none_is_refused)
 {
-    for (const std::string &place :
-         {std::string("x"), std::string("Ta//b"), std::string("S12"), "T" + std::string(300, 'n')}) {
+    for (const std::string &place : {std::string("x"), std::string("Ta//b"), std::string("S12"), std::string("s12"),
+                                     "T" + std::string(300, 'n')}) {
         Pb__ReadMailboxes q = PB__READ_MAILBOXES__INIT;
         q.account = kAlice;
         q.after = bin(place);
