@@ -162,12 +162,17 @@ static enum err walk_accounts(const struct index_round *r, const struct job *wal
     return OK;
 }
 
-/* The index may have accounts that the shard has forgotten. */
-static enum err walk_indexed(const struct index_round *r, const struct job *walk, uint64_t before)
+/* The index may have accounts that the shard has forgotten. If they are many, the next step begins before *io_next. */
+static enum err walk_indexed(const struct index_round *r, const struct job *walk, uint64_t *io_next)
 {
+    uint64_t before = *io_next == 0 ? UINT64_MAX : *io_next;
     uint64_t account = 0;
     TRY(indexed_next(r, walk->shard, walk->from, &account));
-    while (account != 0 && account < before) {
+    for (int i = 0; account != 0 && account < before; i++) {
+        if (i == WALK_ACCOUNTS_MAX) {
+            *io_next = account;
+            return OK;
+        }
         TRY(walk_add(r, walk, account));
         TRY(indexed_next(r, walk->shard, account + 1, &account));
     }
@@ -178,7 +183,7 @@ static enum err walk_step(const struct index_round *r, struct job *walk, bool *o
 {
     uint64_t next = 0;
     TRY(walk_accounts(r, walk, &next));
-    TRY(walk_indexed(r, walk, next == 0 ? UINT64_MAX : next));
+    TRY(walk_indexed(r, walk, &next));
     walk->from = next;
     *out_more = next != 0;
     return OK;

@@ -7,6 +7,7 @@
 
 #include "proto/rpc/level.h"
 #include "storage/node/indexer/agenda.h"
+#include "storage/node/indexer/index_job.h"
 #include "tests/unit/storage/apply/shard.h"
 #include "tests/unit/storage/kv/kv_fixture.h"
 
@@ -287,6 +288,45 @@ TEST_F(Indexer, an_account_that_is_switched_off_or_removed_loses_its_index)
     restart(); /* before it has heard of that */
     after(0);
     EXPECT_FALSE(has_accounts());
+}
+
+TEST_F(Indexer, a_walk_takes_several_steps_over_many_accounts_that_only_the_index_has)
+{
+    struct agenda agenda;
+    struct text_use use;
+    struct kv_txn *t;
+    after(0);
+    indexer_use_begin(x, &use);
+    ASSERT_EQ(OK, kv_begin(use.index, true, &t));
+    for (uint64_t account = 100; account < 2600; account++) {
+        uint8_t key[STORE_PREFIX_BYTES + 9] = {};
+        memcpy(key, prefix, sizeof(prefix));
+        put_be64(key + sizeof(prefix), account);
+        ASSERT_EQ(OK, kv_put(t, slice_make(key, sizeof(key)), slice_str("row")));
+    }
+    ASSERT_EQ(OK, kv_commit(t));
+    uint8_t prefixes[2][STORE_PREFIX_BYTES] = {};
+    memcpy(prefixes[1], prefix, sizeof(prefix));
+    agenda_init(&agenda);
+    struct index_round r = {};
+    r.host = &host;
+    r.agenda = &agenda;
+    r.index = use.index;
+    r.prefixes = prefixes;
+    struct job walk = {};
+    walk.shard = s.shard;
+    walk.from = 1;
+    int steps = 0;
+    ASSERT_EQ(OK, kv_begin(s.kv, false, &r.snapshot));
+    for (bool more = true; more && steps < 10; steps++) {
+        struct index_write w;
+        EXPECT_EQ(OK, index_job_step(&r, &walk, &w, &more));
+    }
+    EXPECT_EQ(3, steps);
+    EXPECT_EQ(1u + 2500, agenda_count(&agenda));
+    kv_abort(r.snapshot);
+    agenda_fini(&agenda);
+    indexer_use_end(x, s.shard, {kBig}, &use);
 }
 
 TEST_F(Indexer, a_replica_that_has_left_loses_its_index)
