@@ -5,7 +5,6 @@ The full disk is a small tmpfs in a mount namespace of this process alone. Where
 skipped, and says so.
 """
 
-import ctypes
 import os
 import random
 import resource
@@ -14,28 +13,16 @@ import signal
 import smtplib
 import subprocess
 import time
-import unittest
 
 import case
 import mail
 import pillarbox
 import wire
+from small_disk import SmallDisk
 
-CLONE_NEWNS = 0x20000
-MS_REC_PRIVATE = 0x4000 | 0x40000
 DISK_BYTES = 48 << 20
 MESSAGE_BYTES = 100000
 RECOVERY_S = 20
-
-
-def mount_tmpfs(path, size=DISK_BYTES):
-    """A tmpfs that only this process and its children see, so that it goes with them. Why not, or None."""
-    libc = ctypes.CDLL(None, use_errno=True)
-    if libc.unshare(CLONE_NEWNS) != 0 or libc.mount(b"none", b"/", None, MS_REC_PRIVATE, None) != 0:
-        return os.strerror(ctypes.get_errno())
-    if libc.mount(b"none", path.encode(), b"tmpfs", 0, f"size={size},mode=700".encode()) != 0:
-        return os.strerror(ctypes.get_errno())
-    return None
 
 
 class Disk(case.ServerCase):
@@ -53,18 +40,9 @@ class Disk(case.ServerCase):
             return c.reply()[0]
 
 
-class FullDisk(Disk):
-    @classmethod
-    def setUpClass(cls):
-        cls.server = pillarbox.Server({"storage.reserve": "8 MiB", "storage.map_size": "1 GiB"})
-        os.makedirs(cls.server.data)
-        refused = mount_tmpfs(cls.server.data)
-        if refused:
-            cls.server.abandon()
-            raise unittest.SkipTest(f"no mount namespace here: {refused}")
-        cls.server.start()
-        cls.server.add_domain()
-        cls.server.add_user("alice")
+class FullDisk(SmallDisk, Disk):
+    settings = {"storage.reserve": "8 MiB", "storage.map_size": "1 GiB"}
+    disk_bytes = DISK_BYTES
 
     def status(self):
         return self.server.ctl("status").stdout

@@ -8,13 +8,12 @@ import re
 import shutil
 import stat
 import subprocess
-import unittest
 
 import case
-import disk_e2e
 import pillarbox
 from queue_case import eventually
 from search_mail import ENOUGH, MOST, append, letter, search, verify
+from small_disk import SmallDisk
 
 
 class Index(case.ServerCase):
@@ -229,18 +228,8 @@ class OlderMail(Index):
         self.assertEqual(rows("with"), without)
 
 
-class FullDisk(Index):
-    @classmethod
-    def setUpClass(cls):
-        cls.server = pillarbox.Server()
-        os.makedirs(cls.server.data)
-        refused = disk_e2e.mount_tmpfs(cls.server.data, 160 << 20)
-        if refused:
-            cls.server.abandon()
-            raise unittest.SkipTest(f"no mount namespace here: {refused}")
-        cls.server.start()
-        cls.server.add_domain()
-        cls.server.add_user("alice")
+class FullDisk(SmallDisk, Index):
+    disk_bytes = 160 << 20
 
     def test_the_index_goes_before_mail_is_refused_and_comes_back_with_room(self):
         client = self.wire_imap("alice", "INBOX")
@@ -257,14 +246,6 @@ class FullDisk(Index):
         os.unlink(filler)
         self.build()
         self.assert_narrows()
-
-    @classmethod
-    def tearDownClass(cls):
-        try:
-            cls.server.stop()
-        finally:
-            subprocess.run(["umount", "-l", cls.server.data], check=False)
-            shutil.rmtree(cls.server.folder, ignore_errors=True)
 
 
 if __name__ == "__main__":
