@@ -44,6 +44,11 @@ def multipart(parts, fields=b""):
             b"\r\n--b\r\n".join(parts) + b"\r\n--b--\r\n")
 
 
+def circular(readers):
+    """Nearly all of it is header, and so stands in its record too."""
+    return b"To: " + b",\r\n ".join(b"r%d@b.example" % i for i in range(readers)) + b"\r\nSubject: to all\r\n\r\nHello.\r\n"
+
+
 def made_mails():
     picture = b"Content-Type: image/png\r\nContent-Transfer-Encoding: base64\r\n\r\n" + mail.crlf(base64.encodebytes(noise(200000)))
     people = b"To: " + b",\r\n ".join(b'"Person %d" <person%d@long-domain.example>' % (i, i) for i in range(10000))
@@ -53,7 +58,9 @@ def made_mails():
     across = [m[:edge - 4] + b" zebrafish " + m[edge + 7:] for m, edge in zip(across, (FRAME, CHUNK))]
     return ([b"x"] + [text(edge + d) for edge in EDGES for d in (-1, 0, 1)] + [noise(n) for n in (100, FRAME, 2 * FRAME, 400001)] +
             [re.sub(rb"\r(?!\n)|(?<!\r)\n", b"x", m) for m in across] +
-            [multipart([text(70000), picture, text(FRAME)]),
+            [circular(400),  # its record has the header and lacks the ENVELOPE
+             b"Date: Mon, 31 Dec 2007 23:30:00 -0500\r\n\r\nIn UTC it is the next year.\r\n",
+             multipart([text(70000), picture, text(FRAME)]),
              multipart(photos, people + b"\r\nX-Junk: " + b"j" * 300000 + b"\r\nSubject: more than a record holds\r\n")])
 
 
@@ -86,11 +93,11 @@ class Case(QueueCase):
         """Names the first difference only: the values are long."""
         self.assertEqual(len(got), len(wanted))
         for number, (a, b) in enumerate(zip(got, wanted), 1):
-            self.assertTrue(a == b, f"number {number} differs: {str(a)[:200]}")
+            if a != b:
+                self.fail(f"number {number} differs: {str(a)[:200]}")
 
 
 class WaysIn(Case):
-    """A new server. The first test in order of name sends its very first mail."""
     settings = {"limits.user_failed_percent": "0"}
 
     def test_append(self):
@@ -98,7 +105,8 @@ class WaysIn(Case):
         mails = [text(size) for size in (20000, 300000)]
         for octets in mails:
             self.assertLess(self.sent_share(lambda: c.append("INBOX", octets)), 0.2)
-        self.same(self.octets("append"), mails)
+        self.assertLess(self.sent_share(lambda: c.append("INBOX", circular(100))), 1, "its record is compressed too")
+        self.same(self.octets("append"), mails + [circular(100)])
 
     def test_smtp_and_lmtp_to_several_shards(self):
         users = [self.new_user(f"reader{i}") for i in range(5)]
@@ -133,7 +141,9 @@ class WaysIn(Case):
                 self.assertLess(self.sent_share(lambda: how(to, octets)), 0.2)
                 head, _, body = self.remote.wait_messages(1, to=to)[0].data.partition(b"\r\n\r\n")
                 self.assertIn(b"DKIM-Signature:", head)
-                self.same([body], [octets.partition(b"\r\n\r\n")[2]])
+                sent_head, _, sent_body = octets.partition(b"\r\n\r\n")
+                self.assertIn(sent_head, head)
+                self.same([body], [sent_body])
 
     def test_the_report_of_a_failure(self):
         self.remote.rules = [Rule("RCPT", "550 5.1.1 no such user", match="<gone")]
@@ -168,6 +178,7 @@ class Trouble(Case):
         lines = [noise(900 + i)[-900:].replace(b".", b"x") + b"\r\n" for i in range(40)]  # stored as they are
         for n in 12, 40:  # a small body comes with its notice, and a large one is asked for
             client.sendmail(client.user, ["later@far.test"], f"From: {client.user}\r\n\r\n".encode() + b"".join(lines[:n]))
+        client.quit()  # the server would wait for it
         self.assertEqual(self.server.processes[0].terminate(), 0)
         with open(os.path.join(self.server.data, "volume.mdb"), "r+b") as f:
             stored = f.read()
@@ -274,9 +285,10 @@ class BothForms(Case):
             self.same(new.lines(), old.lines())
 
     def test_a_quota_counts_octets(self):
-        c = self.wire_imap(self.server.add_user("small", "--quota", "500000"))
-        c.append("INBOX", text(300000))
-        self.assertIn("OVERQUOTA", c.ask(b"APPEND INBOX {300000+}\r\n" + text(300000))[1])
+        for size in 30000, 300000:  # attached, and staged
+            c = self.wire_imap(self.server.add_user(f"quota{size}", "--quota", str(2 * size - 1)))
+            c.append("INBOX", text(size))
+            self.assertIn("OVERQUOTA", c.ask(b"APPEND INBOX {%d+}\r\n" % size + text(size))[1])
 
     def test_a_backup_gives_both_forms_back_to_an_account_and_to_a_cluster(self):
         backup = os.path.join(self.server.folder, "backup")
@@ -287,6 +299,7 @@ class BothForms(Case):
             self.same(self.octets(copy), self.octets(user))
             self.assertEqual(self.threads(copy), self.threads(user))
             self.assertEqual(self.wire_pop3(copy).ask("STAT"), self.wire_pop3(user).ask("STAT"))
+        self.server.ctl("backup", backup, "--incremental")  # it has the copies as log entries
         self.server.kill9()
         self.assertEqual(self.server.check()[0], 0)
         shutil.rmtree(self.server.data)
@@ -294,7 +307,7 @@ class BothForms(Case):
         self.server.ctl("restore", "--from", backup)
         self.assertEqual(self.server.check()[0], 0)
         self.server.restart()
-        for user in "old", "new":
+        for user in "old", "new", "new-copy":
             self.same(self.octets(user), self.mails)
 
 
