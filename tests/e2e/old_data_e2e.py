@@ -11,6 +11,7 @@ import tarfile
 
 import case
 import pillarbox
+from compression_e2e import metric
 from queue_case import eventually
 from remote import Remote
 
@@ -89,9 +90,15 @@ class Level2(case.ServerCase):
         self.remote.wait_messages(to="friend@remote.test")
 
     def test_old_and_compressed_mail_lie_side_by_side(self) -> None:
-        wait_level(self.server, 6)
+        def goes_compressed(mailbox: str) -> bool:
+            before = metric(self.server, "upload_sent_bytes_total")
+            self.ok(imap.append(mailbox, None, None, LARGE))
+            return metric(self.server, "upload_sent_bytes_total") - before < len(LARGE) / 2
+
         with self.imap(ALICE) as imap:
-            imap.append("Work", None, None, LARGE)
+            self.ok(imap.create("Probes"))
+            eventually(lambda: goes_compressed("Probes"), "the frontend to hear of the level")
+            self.assertTrue(goes_compressed("Work"))
         work = self.imap(ALICE, "Work")
         self.assertEqual(self.uids(work, "UNSEEN", "BODY", '"of many"'), [1, 2])
         self.assertTrue(self.body_of(work, 1).endswith(LARGE))
