@@ -8,6 +8,7 @@ import re
 import shutil
 import stat
 import subprocess
+import time
 import unittest
 
 import case
@@ -26,7 +27,8 @@ class Index(case.ServerCase):
         super().setUpClass()
         self = cls()
         cls.addClassCleanup(self.doCleanups)
-        append(self.wire_imap("alice"), range(1, ENOUGH + 1))
+        with self.wire_imap("alice") as client:
+            append(client, range(1, ENOUGH + 1))
 
     def status(self, *user):
         row, = json.loads(self.server.ctl("index", "status", *map(self.address, user), "--json").stdout)
@@ -42,8 +44,15 @@ class Index(case.ServerCase):
         return os.path.join(self.server.data, "text.mdb")
 
     def stop(self):
+        self.doCleanups()  # closes the clients, for which the server would wait
         self.assertEqual([p.terminate() for p in reversed(self.server.processes)], [0] * len(self.server.processes))
         self.server.kill9()
+
+    def start(self, index=True):
+        self.server.settings.pop("storage.text_index", None)
+        if not index:
+            self.server.settings["storage.text_index"] = "false"
+        self.server.start()
 
     def verify(self, user="alice", count=ENOUGH, series="first"):
         verify(self.wire_imap(user, "INBOX"), count, series)
@@ -66,8 +75,11 @@ class Searching(Index):
     def test_answers_are_the_same_with_none_some_and_all_mail_indexed(self):
         user = self.new_user("half")
         client = self.wire_imap(user, "INBOX")
+        self.build()
+        read = self.metric("pillarbox_index_emails_total")
         append(client, range(1, 101))
         self.build(user)
+        self.assertEqual(self.metric("pillarbox_index_emails_total"), read, "a small account gets no index")
         self.assertEqual([self.status(user)[k] for k in ("users_small", "indexed", "waiting")], [1, 0, 0])
         verify(client, 100)
         append(client, range(101, ENOUGH + 1))
@@ -107,14 +119,12 @@ class Searching(Index):
 
     def test_off_for_the_node(self):
         self.stop()
-        self.server.settings["storage.text_index"] = "false"
-        self.server.start()
+        self.start(index=False)
         self.build()
         self.verify()
         self.assertEqual((self.status()["state"], self.status()["indexed"], os.path.exists(self.file())), ("off", 0, False))
         self.stop()
-        del self.server.settings["storage.text_index"]
-        self.server.start()
+        self.start()
         eventually(lambda: self.status("alice")["indexed"] >= MOST, "an index of the mail that is there")
         self.assertEqual(stat.S_IMODE(os.stat(self.file()).st_mode), 0o600)
 
@@ -137,7 +147,7 @@ class Damage(Index):
                 "garbage": lambda: self.scribble(0), "garbage behind the first pages": lambda: self.scribble(8192)}
 
     def test_while_the_node_runs(self):
-        for name, harm in self.harms().items():
+        for name, harm in {**self.harms(), "written to, and still sound": lambda: os.utime(self.file(), (1, 1))}.items():
             with self.subTest(name):
                 self.build()
                 before = self.metric("pillarbox_index_deletions_total")
@@ -149,7 +159,7 @@ class Damage(Index):
                 self.assert_narrows()
 
     def test_while_it_is_stopped(self):
-        for name, harm in self.harms().items():
+        for name, harm in {**self.harms(), "empty": lambda: os.truncate(self.file(), 0)}.items():
             with self.subTest(name):
                 self.build()
                 self.stop()
@@ -157,14 +167,23 @@ class Damage(Index):
                 self.server.start()
                 self.assert_comes_back()
 
+    def kill_at_size(self, size):
+        """Looks much more often than `eventually`: the whole build takes milliseconds."""
+        deadline = time.monotonic() + pillarbox.START_S
+        while not os.path.exists(self.file()) or os.path.getsize(self.file()) < size:
+            self.assertLess(time.monotonic(), deadline, "the index does not grow")
+            time.sleep(0.0002)
+        self.server.kill9()
+
     def test_kill_9_while_it_builds_and_afterwards(self):
-        for _ in range(3):
-            self.build()
-            os.unlink(self.file())
-            self.server.ctl("index", "build")
+        for size in 0, 4 * 4096:  # while the file is made, and while the first mail is written to it
             self.server.kill9()
+            os.unlink(self.file())
+            self.server.launch()
+            self.kill_at_size(size)
             self.server.start()
             self.assert_comes_back()
+        self.build()
         self.server.kill9()
         self.server.start()
         self.build()
@@ -187,9 +206,11 @@ class OlderMail(Index):
         aside = shutil.move(self.file(), self.server.folder)  # a restore wants an empty directory
         shutil.rmtree(self.server.data)
         back()
-        shutil.move(aside, self.file())
-        self.server.start()
+        self.start(index=False)  # an indexer would drop at once what reaches beyond the account's last mail
         append(self.wire_imap("bob"), range(1, ENOUGH + 1), "second")
+        self.stop()
+        shutil.move(aside, self.file())
+        self.start()
         self.verify("bob", series="second")
         self.assertEqual(search(self.wire_imap("bob", "INBOX"), "BODY", "first317x"), [])
         self.build()
@@ -212,21 +233,20 @@ class OlderMail(Index):
         self.go_back(lambda: shutil.copytree(copy, self.server.data))
 
     def test_a_backup_holds_none_of_the_index(self):
-        def rows(name):
+        def content(name):
             backup, data = (os.path.join(self.server.folder, name + end) for end in (".backup", ".data"))
             self.server.ctl("backup", backup)
             said = self.restore(backup, data)
             self.assertNotIn("text.mdb", os.listdir(data))
-            return int(re.search(r"(\d+) rows", said)[1])
+            files = sum(len(names) for _, _, names in os.walk(backup))
+            return files, int(re.search(r"(\d+) rows", said)[1])
         self.stop()
-        self.server.settings["storage.text_index"] = "false"
-        self.server.start()
-        without = rows("without")
+        self.start(index=False)
+        without = content("without")
         self.stop()
-        del self.server.settings["storage.text_index"]
-        self.server.start()
+        self.start()
         self.build()
-        self.assertEqual(rows("with"), without)
+        self.assertEqual(content("with"), without)
 
 
 class FullDisk(Index):

@@ -1,5 +1,6 @@
 """Mail for tests of the full-text index, in several scripts and encodings, and what each search must find in it."""
 
+import functools
 import re
 from email.message import EmailMessage
 from email.policy import SMTP
@@ -20,6 +21,7 @@ ROWS = [("body", "Die Größenordnung stimmt", "iso-8859-1", "BODY", "RÖßENORD
         ("file", "报价单据.pdf", "utf-8", "TEXT", "报价单")]
 
 
+@functools.cache  # making a letter takes longer than storing it
 def letter(n: int, series: str = "first") -> bytes:
     """Only this one has the word of its series and number: first17x."""
     where, text, charset = ROWS[n % ROUND][:3] if n % ROUND < len(ROWS) else ("", "", "utf-8")
