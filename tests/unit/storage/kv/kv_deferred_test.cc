@@ -1,6 +1,9 @@
 /* Deferred commits cost no flush. A crash takes back those that no other commit has followed, and nothing else. */
 #include <errno.h>
 
+#include <algorithm>
+#include <thread>
+
 #include "disk_sim.h"
 #include "kv_fixture.h"
 
@@ -53,6 +56,16 @@ class Deferred : public testing::Test
         kv_close(again);
         return both;
     }
+    /* A full disk also brings a checkpoint, which need not be whole by the next record. So a crash shows too little. */
+    bool next_record_has(const std::string &bytes)
+    {
+        std::vector<Event> events;
+        disk::record = &events;
+        EXPECT_EQ(put_with(kv, kv_commit_durable, "c", "1"), OK);
+        disk::record = nullptr;
+        return std::any_of(events.begin(), events.end(),
+                           [&](const Event &e) { return e.is_log() && e.bytes.find(bytes) != std::string::npos; });
+    }
     QuickDir dir;
     struct kv *kv = nullptr;
 };
@@ -77,11 +90,33 @@ TEST_F(Deferred, IsDurableWithTheNextCommitAndIsWrittenOnce)
     EXPECT_EQ(after_a_crash(), "22");
 }
 
+TEST_F(Deferred, IsDurableWithACommitThatChangesNothing)
+{
+    struct kv_txn *t;
+    ASSERT_EQ(kv_begin(kv, true, &t), OK);
+    ASSERT_EQ(kv_commit_durable(t), OK);
+    EXPECT_EQ(after_a_crash(), "10");
+}
+
 TEST_F(Deferred, IsDurableWhenTheStoreIsClosed)
 {
     kv_close(kv);
     ASSERT_EQ(open_lmdb(dir.file(), &kv), OK);
     EXPECT_EQ(a_and_b(kv), "10");
+
+    /* With no record since the last checkpoint, closing has no other reason to make one. */
+    ASSERT_EQ(put_with(kv, kv_commit_deferred, "b", "1"), OK);
+    kv_close(kv);
+    ASSERT_EQ(open_lmdb(dir.file(), &kv), OK);
+    EXPECT_EQ(a_and_b(kv), "11");
+}
+
+TEST_F(Deferred, IsPublishedAtOnceWhereReadersCome)
+{
+    kv_publish(kv);
+    std::thread([&] { EXPECT_EQ(a_and_b(kv), "10"); }).join();
+    ASSERT_EQ(put_with(kv, kv_commit_deferred, "b", "1"), OK);
+    EXPECT_EQ(kv_hidden_state(kv), KV_HIDDEN_NONE);
 }
 
 TEST_F(Deferred, SurvivesATransactionThatIsGivenUp)
@@ -101,22 +136,16 @@ TEST_F(Deferred, SurvivesARecordThatIsRefusedOrTakenBack)
     disk::fault = [](const Event &e, size_t *) { return e.kind == Kind::WRITE && e.is_log() ? ENOSPC : 0; };
     EXPECT_EQ(put_with(kv, kv_commit, "b", "x"), ERR_FULL);
     disk::fault = nullptr;
-    ASSERT_EQ(put_with(kv, kv_commit, "c", "1"), OK);
+    EXPECT_TRUE(next_record_has("a1"));
     EXPECT_EQ(after_a_crash(), "10");
 
     ASSERT_EQ(put_with(kv, kv_commit_deferred, "a", "2"), OK);
     kv_publish(kv);
-    std::vector<Event> events;
     disk::fault = [](const Event &e, size_t *) { return e.kind == Kind::WRITE && e.file.empty() ? ENOSPC : 0; };
     EXPECT_EQ(put_with(kv, kv_commit, "b", "x"), ERR_FULL);
     disk::fault = nullptr;
-    disk::record = &events;
-    ASSERT_EQ(put_with(kv, kv_commit_durable, "c", "2"), OK);
-    disk::record = nullptr;
+    EXPECT_TRUE(next_record_has("a2"));
     EXPECT_EQ(after_a_crash(), "20");
-    /* A full disk also brings a checkpoint, which need not be whole by the next record. */
-    ASSERT_FALSE(events.empty());
-    EXPECT_NE(events.front().bytes.find("a2"), std::string::npos);
 }
 
 TEST_F(Deferred, TooManyAreFlushed)
