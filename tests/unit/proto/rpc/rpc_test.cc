@@ -632,7 +632,15 @@ TEST_P(Raw, HeldRepliesLeaveWhenTheyAreReleasedAndOtherThreadsDoNotWait)
     rpc_reply_fini(&call.reply);
     EXPECT_EQ(0, f.done);
     rpc_server_release(srv.s);
-    EXPECT_TRUE(eventually([&] { return f.done == 20; }));
+    EXPECT_TRUE(eventually([&] { return f.by_status[OK] == 20; }));
+
+    /* From then on this thread's replies leave at once again. */
+    srv.answers = false;
+    Flock later(1);
+    ASSERT_EQ(OK, later.send(other, 0, "slow", 60000));
+    EXPECT_TRUE(eventually([&] { return srv.held_count() == 1; }));
+    srv.release();
+    EXPECT_TRUE(eventually([&] { return later.by_status[OK] == 1; }));
     rpc_client_close(other);
     rpc_client_close(c);
 }
