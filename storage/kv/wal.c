@@ -21,7 +21,7 @@
 /* A transaction of unusual size does not keep its memory. */
 #define RECORD_KEPT_BYTES ((size_t)16 << 20)
 
-METRIC_HISTOGRAM(metric_flush, "pillarbox_store_flush_seconds", "Duration of fdatasync on the write-ahead log");
+METRIC_HISTOGRAM(metric_flush, "pillarbox_store_flush_seconds", "Duration of writing and flushing a record of the write-ahead log");
 
 uint64_t wal_record_bytes(size_t payload_n)
 {
@@ -41,6 +41,7 @@ static enum err file_open(struct wal *w, int i, const char *path, struct buf *wh
         return EXPLAIN(why, ERR_IO, "%s: cannot open: %s", name, strerror(errno));
     }
     w->filled[i] = (uint64_t)st.st_size;
+    w->direct_fds[i] = open(name, O_WRONLY | O_DIRECT | O_CLOEXEC);
     return OK;
 }
 
@@ -60,7 +61,7 @@ enum err wal_open(const struct wal_config *cfg, struct wal **out, struct buf *wh
     }
     w->store = cfg->store;
     buf_init(&w->record, WAL_RECORD_BYTES_MAX);
-    w->fds[0] = w->fds[1] = -1;
+    w->fds[0] = w->fds[1] = w->direct_fds[0] = w->direct_fds[1] = -1;
     enum err e = files_open(w, cfg->path, why);
     if (e != OK) {
         wal_close(w);
@@ -75,6 +76,9 @@ void wal_close(struct wal *w)
     for (int i = 0; i < WAL_FILES; i++) {
         if (w->fds[i] >= 0) {
             close(w->fds[i]);
+        }
+        if (w->direct_fds[i] >= 0) {
+            close(w->direct_fds[i]);
         }
     }
     buf_fini(&w->record);
@@ -200,6 +204,14 @@ size_t wal_deferred_bytes(const struct wal *w)
 
 /* --- writing --- */
 
+static enum err write_error(int reason)
+{
+    if (reason == ENOSPC || reason == EDQUOT || reason == EFBIG) {
+        return ERR_FULL;
+    }
+    return ERR_IO;
+}
+
 static enum err write_all(int fd, const uint8_t *p, size_t n, uint64_t at)
 {
     while (n > 0) {
@@ -207,10 +219,10 @@ static enum err write_all(int fd, const uint8_t *p, size_t n, uint64_t at)
         if (done < 0 && errno == EINTR) {
             continue;
         }
-        if (done < 0 && (errno == ENOSPC || errno == EDQUOT || errno == EFBIG)) {
-            return ERR_FULL;
+        if (done < 0) {
+            return write_error(errno);
         }
-        if (done <= 0) {
+        if (done == 0) {
             return ERR_IO;
         }
         p += done;
@@ -218,6 +230,22 @@ static enum err write_all(int fd, const uint8_t *p, size_t n, uint64_t at)
         at += (uint64_t)done;
     }
     return OK;
+}
+
+/* What O_DIRECT does not take goes through the page cache. EINVAL: the disk has larger blocks than ours. */
+static enum err record_write(struct wal *w, const uint8_t *record, size_t n)
+{
+    size_t written = 0;
+    if (w->direct_fds[w->now] >= 0 && n <= WAL_DIRECT_BYTES_MAX) {
+        uint8_t *copy = w->direct_room + (WAL_BLOCK_BYTES - (uintptr_t)w->direct_room % WAL_BLOCK_BYTES);
+        ssize_t done = pwrite(w->direct_fds[w->now], memcpy(copy, record, n), n, (off_t)w->at);
+        if (done >= 0) {
+            written = (size_t)done;
+        } else if (errno != EINVAL && errno != EINTR) {
+            return write_error(errno);
+        }
+    }
+    return write_all(w->fds[w->now], record + written, n - written, w->at + written);
 }
 
 /* Gives the file blocks up to `end` and for one record more: wal_void must never lack space. */
@@ -247,8 +275,8 @@ static enum err record_flush(struct wal *w, enum wal_kind kind, uint8_t *record,
     put_le32(record + 24, (uint32_t)kind);
     put_le32(record + 28, (uint32_t)payload_n);
     put_le32(record + WAL_CRC_AT, crc32c(0, record + WAL_CRC_FROM, WAL_HEAD_BYTES - WAL_CRC_FROM + payload_n));
-    TRY(write_all(w->fds[w->now], record, n, w->at));
     uint64_t from_us = clock_perf_us();
+    TRY(record_write(w, record, n));
     if (fdatasync(w->fds[w->now]) != 0) {
         return ERR_IO;
     }

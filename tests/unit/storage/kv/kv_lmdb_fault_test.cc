@@ -72,12 +72,12 @@ class Fallible : public testing::Test
         disk::full = false;
         kv_close(kv);
     }
-    enum err commit_with(const Fault &f)
+    enum err commit_with(const Fault &f, size_t bytes = 300000) /* by default the log's file grows */
     {
         struct kv_txn *t;
         EXPECT_EQ(kv_begin(kv, true, &t), OK);
         EXPECT_EQ(kv_put(t, str("a"), str("2")), OK);
-        EXPECT_EQ(kv_put(t, str("big"), str(std::string(300000, 'x'))), OK); /* the log's file grows */
+        EXPECT_EQ(kv_put(t, str("big"), str(std::string(bytes, 'x'))), OK);
         disk::fault = f;
         enum err e = kv_commit(t);
         disk::fault = nullptr;
@@ -174,6 +174,21 @@ TEST_F(Fallible, AShortWriteOfTheLogIsGoneOnWith)
                   return 0;
               }),
               OK);
+    EXPECT_EQ(value_after_a_crash(), "2");
+}
+
+TEST_F(Fallible, NoSpaceForASmallRecordIsAFullDisk)
+{
+    EXPECT_EQ(commit_with(always(is_log_write, ENOSPC), 10), ERR_FULL);
+    EXPECT_EQ(value_after_a_crash(), "1");
+}
+
+TEST_F(Fallible, ARecordThatTheDiskDoesNotTakeDirectlyGoesThroughThePageCache)
+{
+    int tries = 0;
+    EXPECT_EQ(commit_with([&](const Event &e, size_t *) { return is_log_write(e) && tries++ == 0 ? EINVAL : 0; }, 10),
+              OK);
+    EXPECT_EQ(tries, 2);
     EXPECT_EQ(value_after_a_crash(), "2");
 }
 

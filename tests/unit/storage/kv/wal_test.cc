@@ -103,6 +103,21 @@ TEST_F(Wal, GivesBackWhatWasCommittedInOrder)
     EXPECT_EQ(wal_seq(w), 2u);
 }
 
+TEST_F(Wal, RecordsWrittenDirectlyAndThroughThePageCacheMixInOneFile)
+{
+    std::vector<std::string> values;
+    for (size_t bytes : {10, 300000, 10, 262000, 262200, 5000, 1000000, 10}) {
+        add(values.emplace_back(bytes, static_cast<char>('a' + values.size())));
+    }
+    reopen();
+    std::vector<Changes> records;
+    ASSERT_EQ(wal_replay(w, 0, collect, &records), OK);
+    ASSERT_EQ(records.size(), values.size());
+    for (size_t i = 0; i < values.size(); i++) {
+        EXPECT_TRUE(records[i][0].second == values[i]) << i;
+    }
+}
+
 TEST_F(Wal, AValueThatIsFilledInLaterIsTakenFromItsPlace)
 {
     std::string place = "????";
