@@ -1,5 +1,6 @@
 #include "proto/message/message.h"
 
+#include <pthread.h>
 #include <utf8proc.h>
 
 #include "proto/base/bytes.h"
@@ -24,6 +25,37 @@ static size_t map_char(utf8proc_int32_t c, uint8_t *to)
     return bytes;
 }
 
+/* What the characters of two bytes become: accented Latin, Greek, Cyrillic, Hebrew and Arabic. */
+static struct {
+    uint8_t bytes[7];
+    uint8_t n; /* 0: it does not fit, or the two bytes are no character */
+} two_byte_maps[0x800];
+static pthread_once_t two_byte_maps_once = PTHREAD_ONCE_INIT;
+
+static void two_byte_maps_fill(void)
+{
+    for (utf8proc_int32_t c = 0x80; c < 0x800; c++) {
+        uint8_t mapped[DECOMPOSED_MAX * UTF8_BYTES_MAX];
+        size_t n = map_char(c, mapped);
+        if (n <= sizeof(two_byte_maps[c].bytes)) {
+            memcpy(two_byte_maps[c].bytes, mapped, n);
+            two_byte_maps[c].n = (uint8_t)n;
+        }
+    }
+}
+
+/* 0 unless the text begins with a character of that table. */
+static size_t map_two_bytes(struct slice s, uint8_t *to)
+{
+    if (s.n < 2 || (s.p[0] & 0xe0) != 0xc0 || (s.p[1] & 0xc0) != 0x80) {
+        return 0;
+    }
+    size_t c = (size_t)(s.p[0] & 0x1f) << 6 | (s.p[1] & 0x3f);
+    (void)pthread_once(&two_byte_maps_once, two_byte_maps_fill);
+    memcpy(to, two_byte_maps[c].bytes, sizeof(two_byte_maps[c].bytes));
+    return two_byte_maps[c].n;
+}
+
 /* One character of the input, mapped; *io_i moves behind it. A byte that is no UTF-8 is U+FFFD. */
 static size_t map_next(struct slice s, size_t *io_i, uint8_t *to)
 {
@@ -32,6 +64,11 @@ static size_t map_next(struct slice s, size_t *io_i, uint8_t *to)
         (*io_i)++;
         *to = ascii_upper(b);
         return 1;
+    }
+    size_t mapped = map_two_bytes(slice_sub(s, *io_i, s.n), to);
+    if (mapped > 0) {
+        *io_i += 2;
+        return mapped;
     }
     utf8proc_int32_t c;
     utf8proc_ssize_t n = utf8proc_iterate(s.p + *io_i, (utf8proc_ssize_t)(s.n - *io_i), &c);

@@ -196,6 +196,19 @@ static size_t give_up_escape(struct msg_qp *d, uint8_t *to, size_t n)
     return n;
 }
 
+/* Bytes of the words at the start, which stay as they are: up to an "=" or a control, without the last spaces. */
+static size_t words_bytes(struct slice s)
+{
+    size_t n = 0;
+    while (n < s.n && s.p[n] >= ' ' && s.p[n] != '=') {
+        n++;
+    }
+    while (n > 0 && s.p[n - 1] == ' ') {
+        n--;
+    }
+    return n;
+}
+
 size_t msg_qp_feed(struct msg_qp *d, struct slice in, uint8_t *to)
 {
     size_t n = d->blanks_n <= MSG_QP_BLANKS_MAX ? d->blanks_n : 0;
@@ -209,6 +222,12 @@ size_t msg_qp_feed(struct msg_qp *d, struct slice in, uint8_t *to)
             n = give_up_escape(d, to, n);
         }
         n = put_text(d, c, to, n);
+        if (c > ' ' && c != '=') {
+            size_t more = words_bytes(slice_sub(in, i + 1, in.n));
+            memcpy(to + n, in.p + i + 1, more);
+            n += more;
+            i += more;
+        }
     }
     if (d->blanks_n > 0 && d->blanks_n <= MSG_QP_BLANKS_MAX) {
         n -= d->blanks_n;
