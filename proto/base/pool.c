@@ -16,6 +16,7 @@ struct pool {
     pthread_mutex_t lock;
     pthread_cond_t wake;
     uint32_t n_idle;
+    uint32_t n_to_wake; /* when the lock is given up */
     bool stop;
     uint32_t n_threads;
     struct pool_thread threads[];
@@ -109,14 +110,20 @@ void pool_lock(struct pool *p)
     pthread_mutex_lock(&p->lock);
 }
 
+/* A thread that was signalled under the lock would wake only to wait for it. */
 void pool_unlock(struct pool *p)
 {
+    uint32_t n = p->n_to_wake;
+    p->n_to_wake = 0;
     pthread_mutex_unlock(&p->lock);
+    for (; n > 0; n--) {
+        pthread_cond_signal(&p->wake);
+    }
 }
 
 void pool_wake(struct pool *p)
 {
-    if (p->n_idle > 0) {
-        pthread_cond_signal(&p->wake);
+    if (p->n_to_wake < p->n_idle) {
+        p->n_to_wake++;
     }
 }
