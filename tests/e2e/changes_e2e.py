@@ -1,5 +1,6 @@
 """Sessions learn of changes from their own results and from hints, without reading them back, and miss none."""
 
+import json
 import os
 import random
 import re
@@ -74,6 +75,9 @@ class Case(case.ServerCase):
         for _ in range(messages):
             c.append("INBOX", MAIL)
         return user
+
+    def metric(self, name):
+        return int(re.search(rf"^pillarbox_{name} (\d+)", self.server.get("/metrics")[1], re.M)[1])
 
 
 class EachChangeOnce:
@@ -202,14 +206,11 @@ class WithBadHints(EachChangeOnce, Case):
 
 class NothingIsReadBack(Case):
     def counts(self):
-        text = self.server.get("/metrics")[1]
-        names = ("pillarbox_storage_read_seconds_count", "pillarbox_store_publishes_total")
-        return [int(re.search(rf"^{name} (\d+)", text, re.M)[1]) for name in names] + [time.monotonic()]
+        return self.metric("storage_read_seconds_count"), time.monotonic()
 
-    def expect_cheap(self, before, reads_needed=0):
-        reads, publishes, seconds = (b - a for a, b in zip(before, self.counts()))
-        self.assertLess(reads, reads_needed + BACKGROUND + seconds * 10)
-        self.assertLess(publishes, 2 * reads_needed + BACKGROUND + 20 + seconds * 110)  # 32 commits or 10 ms bring one
+    def expect_cheap(self, before):
+        reads, seconds = (b - a for a, b in zip(before, self.counts()))
+        self.assertLess(reads, BACKGROUND + seconds * 10)
 
     def test_stores_of_three_sessions_and_their_watcher(self):
         user = self.account("stores")
@@ -249,6 +250,29 @@ class NothingIsReadBack(Case):
             c.append("Other", MAIL)
         told = re.search(rb"HIGHESTMODSEQ (\d+)", b" ".join(c.must("FETCH 1 MODSEQ")))[1]
         self.assertIn(b"HIGHESTMODSEQ %s)" % told, self.wire_imap(user).must("STATUS INBOX (HIGHESTMODSEQ)")[0])
+
+
+class Publishing(Case):
+    def publishes(self, c, before_each=lambda: None):
+        """Of 300 APPENDs, and their seconds."""
+        before, began = self.metric("store_publishes_total"), time.monotonic()
+        for _ in range(300):
+            before_each()
+            c.append("INBOX", MAIL)
+        return self.metric("store_publishes_total") - before, time.monotonic() - began
+
+    def test_writes_that_nobody_reads_share_a_publish(self):
+        c = self.wire_imap(self.new_user("alone"))
+        time.sleep(1)  # since the last read
+        publishes, seconds = self.publishes(c)
+        self.assertLess(publishes, BACKGROUND + seconds * 150)  # 10 ms without a commit bring one
+
+    def test_while_mail_is_read_a_write_is_published_before_anybody_waits_for_it(self):
+        users = {json.loads(self.server.ctl("user", "show", user, "--json").stdout)["shard"]: user
+                 for user in (self.new_user(f"reads{i}") for i in range(12))}
+        writer, reader = (self.wire_imap(user) for user in list(users.values())[:2])
+        publishes, _ = self.publishes(writer, lambda: reader.must("STATUS INBOX (MESSAGES)"))
+        self.assertGreater(publishes, 200)
 
 
 if __name__ == "__main__":

@@ -111,13 +111,17 @@ static void reader_answer(struct reader_thread *rd, struct rpc_request *r, struc
     metric_observe_us(&metric_read, clock_perf_us() - start);
 }
 
-static enum err snapshot_begin(const struct node_common *n, const struct rpc_request *r, struct kv_txn **out)
+static enum err snapshot_begin(const struct readers *p, const struct rpc_request *r, struct kv_txn **out)
 {
+    const struct node_common *n = p->node;
     if (clock_mono_ms(n->clock) > r->deadline_ms) {
         return ERR_TIMEOUT;
     }
     if (r->head.method <= METHOD_WRITE_MAX || storage_method_local(r->head.method)) {
         return kv_begin(n->kv, false, out); /* these may look at other shards */
+    }
+    if (r->head.shard.v != 0) { /* deliveries read the directory */
+        writer_mail_read(p->writer);
     }
     return volume_snapshot(n->volume, r->head.shard, out);
 }
@@ -142,7 +146,7 @@ static void reader_handle(struct reader_thread *rd, struct rpc_request *r)
         forward_or_refuse(rd->all->cluster, r);
         return;
     }
-    enum err e = snapshot_begin(n, r, &t);
+    enum err e = snapshot_begin(rd->all, r, &t);
     if (e != OK) {
         rpc_request_reply(r, e, 0, slice_str(""), slice_str(""));
         return;

@@ -13,10 +13,11 @@
 #include "storage/node/writer/shards.h"
 #include "storage/node/writer/store_metrics.h"
 
-/* Hidden commits that no reader asks for are published when the thread has time and there are this many, which keeps
- * short what a reader may have to wait for, or when no more have come for a while. */
-#define HIDDEN_COMMITS 32
+/* Hidden commits that no reader asks for are published when no more have come for a while, or when the thread has time
+ * and they are as old as this share of the time since mail was last read. So where clients read, they find little or
+ * nothing hidden, and where none does, many commits share one publish. */
 #define QUIET_MS 10
+#define UNREAD_SHARE 32
 #define STOP_TURN_MS 20   /* while the node stops: between looks whether the thread may end */
 #define HAND_OVER_MS 2000 /* for others to take over; there may be none */
 
@@ -33,6 +34,7 @@ struct writer {
     struct queue pulls;
     bool pulls_ended;     /* atomic: no more are taken */
     uint32_t writes_open; /* atomic: proposals that are not answered */
+    uint64_t read_ms;     /* atomic: when mail was last read */
     pthread_mutex_t lock; /* only for sleeping and waking */
     pthread_cond_t wake;
     bool stop;
@@ -45,18 +47,20 @@ struct writer {
     uint64_t stop_ms;   /* since when it is to stop; 0: it is not */
     uint64_t commit;    /* the store's last one, */
     uint64_t commit_ms; /* and since when */
-    uint64_t published; /* the last one that was seen not to be hidden */
+    uint64_t hidden_ms; /* since when commits are hidden; 0: none is */
     uint64_t looked_ms; /* store_metrics_update */
 };
 
 /* --- what comes, on any thread --- */
 
+/* The lock waits out a thread that has looked at its inbox and is not yet asleep. Signalled under the lock, the thread
+ * would wake only to wait for that. */
 static void writer_wake(void *ctx)
 {
     struct writer *w = ctx;
     pthread_mutex_lock(&w->lock);
-    pthread_cond_signal(&w->wake);
     pthread_mutex_unlock(&w->lock);
+    pthread_cond_signal(&w->wake);
 }
 
 static void inbox_push(struct writer *w, struct queue *q, struct queue_node *node)
@@ -75,6 +79,11 @@ void writer_submit(struct writer *w, struct proposal *p)
 void writer_answered(struct writer *w)
 {
     __atomic_sub_fetch(&w->writes_open, 1, __ATOMIC_RELAXED);
+}
+
+void writer_mail_read(struct writer *w)
+{
+    __atomic_store_n(&w->read_ms, clock_perf_us() / 1000, __ATOMIC_RELAXED);
 }
 
 void writer_receive(struct writer *w, struct repl_received *r)
@@ -161,12 +170,19 @@ static uint64_t publish_due(struct writer *w, bool idle)
         w->commit = kv_last_commit(kv);
         w->commit_ms = now;
     }
-    bool many = idle && w->commit - w->published >= HIDDEN_COMMITS;
-    if (kv_hidden_state(kv) == KV_HIDDEN_UNREAD && !many && now - w->commit_ms < QUIET_MS) {
-        return QUIET_MS - (now - w->commit_ms);
+    if (w->hidden_ms == 0) {
+        w->hidden_ms = now;
+    }
+    uint64_t due = w->commit_ms + QUIET_MS;
+    if (idle) {
+        uint64_t unread_ms = u64_minus(now, __atomic_load_n(&w->read_ms, __ATOMIC_RELAXED));
+        due = u64_min(due, w->hidden_ms + unread_ms / UNREAD_SHARE);
+    }
+    if (kv_hidden_state(kv) == KV_HIDDEN_UNREAD && now < due) {
+        return due - now;
     }
     kv_publish(kv);
-    w->published = w->commit;
+    w->hidden_ms = 0;
     return UINT64_MAX;
 }
 
