@@ -8,10 +8,14 @@
 #include "proto/base/log.h"
 #include "proto/base/mem.h"
 
+#define PREFETCH_BYTES 4096
+#define CACHE_LINE_BYTES 64
+
 struct lmdb_cursor {
     struct kv_cursor base;
     MDB_cursor *cursor;
     bool past_end;
+    uintptr_t page; /* that the last step forward ended in; 0: there was none */
 };
 
 static struct lmdb_cursor *cursor_of(struct kv_cursor *c)
@@ -207,6 +211,18 @@ static enum err lmdb_cursor_seek(struct kv_cursor *base, struct slice key, struc
     return e;
 }
 
+/* A scan that goes on into another leaf will read most of it, and would wait for the memory of one row after another. */
+static void page_prefetch(struct lmdb_cursor *c, const uint8_t *key)
+{
+    const uint8_t *page = key - (uintptr_t)key % PREFETCH_BYTES;
+    if (c->page != (uintptr_t)page && c->page != 0) {
+        for (size_t left = PREFETCH_BYTES; left > 0; left -= CACHE_LINE_BYTES) {
+            __builtin_prefetch(page + left - 1); /* rows fill a page from its end */
+        }
+    }
+    c->page = (uintptr_t)page;
+}
+
 static enum err lmdb_cursor_next(struct kv_cursor *base, struct slice *out_key, struct slice *out_value)
 {
     struct lmdb_cursor *c = cursor_of(base);
@@ -215,6 +231,9 @@ static enum err lmdb_cursor_next(struct kv_cursor *base, struct slice *out_key, 
         return ERR_NOTFOUND;
     }
     enum err e = cursor_move(c, &k, MDB_NEXT, out_key, out_value);
+    if (e == OK) {
+        page_prefetch(c, out_key->p);
+    }
     c->past_end = e == ERR_NOTFOUND;
     return e;
 }
