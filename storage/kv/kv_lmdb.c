@@ -211,7 +211,7 @@ static enum err lmdb_cursor_seek(struct kv_cursor *base, struct slice key, struc
     return e;
 }
 
-/* A scan that goes on into another leaf will read most of it, and would wait for the memory of one row after another. */
+/* A scan that goes on into another leaf will read most of it, and would wait for the memory of each row in turn. */
 static void page_prefetch(struct lmdb_cursor *c, const uint8_t *key)
 {
     const uint8_t *page = key - (uintptr_t)key % PREFETCH_BYTES;
