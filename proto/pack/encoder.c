@@ -31,7 +31,7 @@ static bool zstd_set_large(ZSTD_CCtx *zstd)
     return zstd_set(zstd, ZSTD_c_compressionLevel, 3) && zstd_set(zstd, ZSTD_c_minMatch, 6);
 }
 
-/* LZ4's HC mode would save 1 to 2 % of a small mail's size more, but take a tenth of a delivery's time: its state of
+/* LZ4's HC mode would save 2 to 7 % of small mail's pages, but take a tenth of a delivery's time: its state of
  * 256 KiB has to be copied for each record. */
 static void lz4_load(struct pack_encoder *e)
 {

@@ -21,7 +21,8 @@
 /* A transaction of unusual size does not keep its memory. */
 #define RECORD_KEPT_BYTES ((size_t)16 << 20)
 
-METRIC_HISTOGRAM(metric_flush, "pillarbox_store_flush_seconds", "Time to write and flush a record of the write-ahead log");
+METRIC_HISTOGRAM(metric_flush, "pillarbox_store_flush_seconds",
+                 "Time to write and flush a record of the write-ahead log");
 
 uint64_t wal_record_bytes(size_t payload_n)
 {
