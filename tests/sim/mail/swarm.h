@@ -77,6 +77,9 @@ inline PostOptions swarm(uint64_t seed)
     }
     o.move_per_min = o.shards > 2 ? some({0, 30, 120}) : 0; /* the first shard is the directory's: nobody leaves it */
     o.move_per_min = static_cast<int>(env("PB_SIM_MOVES", static_cast<uint64_t>(o.move_per_min)));
+    if (o.move_per_min > 0) {
+        o.converge_ms *= 3; /* accounts that return to a shard wait in turn until their old rows are purged */
+    }
     o.packed_from_ms = one_of({0, o.ms / 4, o.ms / 2});
     return o;
 }
