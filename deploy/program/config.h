@@ -107,6 +107,43 @@ struct config {
     const char *imap_listen;
     const char *imaps_listen;
     const char *admin_listen;
+    /* behind balancers */
+    const char *proxy_networks;
+    uint64_t proxy_timeout_ms;
+    const char *smtp_proxy_listen;
+    const char *submission_proxy_listen;
+    const char *submissions_proxy_listen;
+    const char *lmtp_proxy_listen;
+    const char *pop3_proxy_listen;
+    const char *pop3s_proxy_listen;
+    const char *imap_proxy_listen;
+    const char *imaps_proxy_listen;
+    const char *smtp_xclient_networks;
+    /* mail from other servers */
+    bool smtp_verify;
+    uint64_t smtp_verify_ms;
+    const char *smtp_authserv_id;
+    const char *smtp_trusted_sealers;
+    const char *smtp_filter_networks;
+    const char *smtp_spool_dir;
+    uint64_t smtp_spool_bytes;
+    /* Rspamd */
+    const char *rspamd_url;
+    uint64_t rspamd_timeout_ms;
+    const char *rspamd_on_failure;
+    const char *rspamd_controller_url;
+    const char *rspamd_password_file;
+    /* milters */
+    const char *milter_servers;
+    uint64_t milter_timeout_ms;
+    const char *milter_on_failure;
+    /* reports */
+    const char *reports_sender;
+    const char *reports_organization;
+    bool reports_dmarc;
+    bool reports_tls;
+    uint64_t reports_lease_ms;
+    /* against abuse */
     /* protocols */
     uint64_t message_bytes_max;
     uint64_t smtp_recipients_max;

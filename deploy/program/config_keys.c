@@ -214,6 +214,64 @@ const struct config_key config_keys[] = {
     STR("imaps.listen", imaps_listen, "127.0.0.1:2993", "IMAP over TLS."),
     STR("admin.listen", admin_listen, "127.0.0.1:2080", "HTTP: /metrics, /healthz, /readyz."),
 
+    STR("proxy.networks", proxy_networks, "", "Networks of the balancers that may connect to the proxy_listen ports."),
+    MS("proxy.timeout", proxy_timeout_ms, "5 s", 100, MINUTE, "Time for a balancer to send its PROXY header."),
+    STR("smtp.proxy_listen", smtp_proxy_listen, "", "As smtp.listen, for balancers that send a PROXY header."),
+    STR("submission.proxy_listen", submission_proxy_listen, "", "As submission.listen, with a PROXY header."),
+    STR("submissions.proxy_listen", submissions_proxy_listen, "", "As submissions.listen, with a PROXY header."),
+    STR("lmtp.proxy_listen", lmtp_proxy_listen, "", "As lmtp.listen, with a PROXY header."),
+    STR("pop3.proxy_listen", pop3_proxy_listen, "", "As pop3.listen, with a PROXY header."),
+    STR("pop3s.proxy_listen", pop3s_proxy_listen, "", "As pop3s.listen, with a PROXY header."),
+    STR("imap.proxy_listen", imap_proxy_listen, "", "As imap.listen, with a PROXY header."),
+    STR("imaps.proxy_listen", imaps_proxy_listen, "", "As imaps.listen, with a PROXY header."),
+    STR("smtp.xclient_networks", smtp_xclient_networks, "",
+        "Networks of servers that may tell their own client's address by XCLIENT."),
+
+    BOOL("smtp.verify", smtp_verify, "true",
+         "Whether SPF, DKIM, DMARC and ARC of mail from other servers are checked. `pillarbox ctl domain dmarc` says "
+         "what becomes of mail that fails."),
+    MS("smtp.verify_timeout", smtp_verify_ms, "20 s", 100, 2 * MINUTE,
+       "After this long no more DNS queries are begun for SPF, and again for the other checks of a message."),
+    STR("smtp.authserv_id", smtp_authserv_id, "",
+        "Our name in Authentication-Results fields. Set the same on all frontends. Empty: hostname."),
+    STR("smtp.trusted_sealers", smtp_trusted_sealers, "",
+        "Domains of lists and forwarders, with commas between them, whose ARC seal is believed when it says that a "
+        "message had passed DMARC."),
+    STR("smtp.filter_networks", smtp_filter_networks, "",
+        "Networks of filters in front of smtp.listen. Their mail is neither verified nor filtered, and no limit "
+        "against abuse holds for them."),
+    STR("smtp.spool_dir", smtp_spool_dir, "/var/tmp",
+        "Where mail above 128 KiB waits, in files without names, until it is verified and filtered. If nothing can be "
+        "written there it waits in memory, within half of smtp.body_budget."),
+    BYTES("smtp.spool_size", smtp_spool_bytes, "4 GiB", 1 * MIB, 64 * TIB,
+          "The most that waits in smtp.spool_dir. Further messages are answered 452 4.3.1."),
+
+    STR("rspamd.url", rspamd_url, "", "Rspamd's scanner, e.g. http://127.0.0.1:11333. Empty: no spam filter."),
+    MS("rspamd.timeout", rspamd_timeout_ms, "15 s", 100, 5 * MINUTE, "Time limit for Rspamd to judge a message."),
+    ENUM("rspamd.on_failure", rspamd_on_failure, "defer", "defer|accept",
+         "What becomes of mail while Rspamd does not answer. defer: its sender has to try again."),
+    STR("rspamd.controller_url", rspamd_controller_url, "",
+        "Rspamd's controller, e.g. http://127.0.0.1:11334. It learns from mail that users move into or out of Junk. "
+        "Empty: nothing is taught."),
+    STR("rspamd.password_file", rspamd_password_file, "", "File with the controller's password."),
+
+    STR("milter.servers", milter_servers, "",
+        "Milters that judge mail from other servers, in this order, before Rspamd: host:port or unix:PATH, with commas "
+        "between them."),
+    MS("milter.timeout", milter_timeout_ms, "60 s", 100, 5 * MINUTE, "Time limit for a milter to judge a message."),
+    ENUM("milter.on_failure", milter_on_failure, "defer", "defer|accept",
+         "What becomes of mail while a milter does not answer. defer: its sender has to try again."),
+
+    STR("reports.sender", reports_sender, "",
+        "The address, in one of our domains, from which DMARC and TLS reports are sent. Empty: none are."),
+    STR("reports.organization", reports_organization, "", "Our name in reports. Empty: the domain of reports.sender."),
+    BOOL("reports.dmarc", reports_dmarc, "true", "Whether domains that ask for DMARC aggregate reports get them."),
+    BOOL("reports.tls", reports_tls, "true", "Whether domains that ask for TLS reports get them."),
+    MS("reports.lease", reports_lease_ms, "5 min", SECOND, HOUR,
+       "After this long another frontend takes over from a dead one that sent reports."),
+
+    /* against abuse */
+
     BYTES("message_size_max", message_bytes_max, "50 MiB", 64 * KIB, 512 * MIB,
           "Largest message (SMTP SIZE, IMAP APPEND)."),
     NUM("smtp.recipients_max", smtp_recipients_max, "1000", 1, 10000, "Recipients of one SMTP transaction."),

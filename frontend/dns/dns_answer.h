@@ -18,6 +18,7 @@ enum dns_type {
     DNS_HOST = 0, /* no type of DNS: addresses of both families, by /etc/hosts and the search list; never secure */
     DNS_A = 1,
     DNS_CNAME = 5,
+    DNS_PTR = 12,
     DNS_MX = 15,
     DNS_TXT = 16,
     DNS_AAAA = 28,

@@ -252,6 +252,7 @@ static enum err decode(struct slice packet, enum dns_type type, struct reader *r
     case DNS_AAAA:
         return dns_record_set(record, reader_bytes(r, 16), arena);
     case DNS_CNAME:
+    case DNS_PTR:
         return decode_name(packet, r, arena, record);
     case DNS_MX:
         record->preference = read_be16(r);

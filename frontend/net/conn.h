@@ -64,6 +64,10 @@ uint64_t conn_id(const struct conn *c); /* unique in the process, for logs */
 const char *conn_peer_ip(const struct conn *c);
 const struct sockaddr_storage *conn_peer_addr(const struct conn *c);
 
+/* From now on the client is at this address, as a trusted server in front of us says. Limits by address count it there:
+ * ERR_LIMIT when that address has its share of connections, and then nothing has changed. ERR_NOMEM. */
+MUST_CHECK enum err conn_set_peer(struct conn *c, const struct sockaddr_storage *peer);
+
 /* --- input --- */
 /* Buffered unread bytes; the view is valid until the next conn_* call on this connection. */
 struct slice conn_peek(struct conn *c);

@@ -25,6 +25,13 @@
 extern "C" {
 #endif
 
+struct dmarc_tally;
+struct dns;
+struct filters;
+struct guard;
+struct networks;
+struct spool_place;
+
 extern const struct conn_proto smtp_proto;
 extern const struct conn_proto submission_proto;
 extern const struct conn_proto lmtp_proto;
@@ -63,6 +70,18 @@ struct smtp_server_config {
     bool pipelining_strict; /* input after a command that must end a group is 554 and the end */
     bool detail_folders;    /* "+detail" goes to the folder of that name when there is one */
     bool quota_permanent;   /* over quota is 552 5.2.2 instead of 452 4.2.2 */
+
+    /* Mail from other servers. NULL: there is none of it. */
+    const struct networks *xclient_networks;
+    const struct networks *filter_networks; /* whose mail is neither verified nor filtered nor limited */
+    struct guard *guard;
+    struct spool_place *spool;   /* needed to verify and to filter */
+    struct dns *verify_dns;      /* NULL: mail is not verified */
+    uint64_t verify_ms;          /* DNS is asked for so long for SPF, and again for the rest */
+    const char *authserv_id;     /* NULL or "": hostname */
+    const char *trusted_sealers; /* "domain, domain" */
+    struct dmarc_tally *dmarc_tally;
+    struct filters *filters;
 
     /* Mail that leaves. */
     bool relay_accept;      /* false: addresses elsewhere are refused */

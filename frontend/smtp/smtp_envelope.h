@@ -34,6 +34,8 @@ extern "C" {
 #define SMTP_HOME_TARGETS_MAX 180
 #define SMTP_MAILS_MAX 100
 
+struct spf_result;
+
 /* NOTIFY and ORCPT of a RCPT. */
 struct smtp_dsn {
     uint32_t notify;
@@ -44,16 +46,18 @@ struct smtp_target {
     struct smtp_dsn dsn;
     struct account_id account;
     struct shard_id shard;
-    uint32_t home;   /* index into homes */
-    char *mailbox;   /* folder of +detail; "" = INBOX */
-    char *address;   /* RCPT's */
-    char *name;      /* of the account */
-    char *alias;     /* that names the account, "" without */
-    bool first;      /* of its shard at its home: targets elsewhere share one handoff row a shard */
-    bool may_wait;   /* if its mailbox is full, storage may keep the copy, as others of its alias get the mail */
-    bool waits;      /* after delivery: storage keeps the copy */
-    bool logged;     /* the mail log has its line */
-    enum err status; /* after delivery */
+    uint32_t home;    /* index into homes */
+    char *mailbox;    /* folder of +detail; "" = INBOX */
+    char *address;    /* RCPT's */
+    char *name;       /* of the account */
+    char *alias;      /* that names the account, "" without */
+    bool first;       /* of its shard at its home: targets elsewhere share one handoff row a shard */
+    bool may_wait;    /* if its mailbox is full, storage may keep the copy, as others of its alias get the mail */
+    bool has_senders; /* the account has lists of senders */
+    bool junk;        /* its copy goes to Junk */
+    bool waits;       /* after delivery: storage keeps the copy */
+    bool logged;      /* the mail log has its line */
+    enum err status;  /* after delivery */
 };
 
 /* A message for the queue of one account: a user's own, or what one RCPT has forwarded. */
@@ -108,7 +112,8 @@ struct smtp_envelope {
     uint64_t begin_ms;
     char *reverse_path; /* "" = null */
     struct smtp_mail_options options;
-    char *user; /* the login; NULL: this is no submission */
+    const struct spf_result *spf; /* NULL until somebody has asked for it (smtp_verify.h) */
+    char *user;                   /* the login; NULL: this is no submission */
     struct account_id user_account;
     struct shard_id shard; /* the user's; without a user any shard, for mail that is no account's */
     bool relays;           /* false: addresses elsewhere are missed */

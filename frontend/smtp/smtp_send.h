@@ -11,9 +11,11 @@ extern "C" {
 
 /* What the queue must know of the content. */
 struct smtp_send_content {
-    uint32_t skip;           /* bytes at its beginning that do not leave */
-    uint32_t flags;          /* QUEUE_FLAG_* */
-    struct slice signatures; /* header fields that go in front of it */
+    uint32_t skip;                   /* bytes at its beginning that do not leave */
+    uint32_t flags;                  /* QUEUE_FLAG_* */
+    struct slice signatures;         /* header fields that go in front of it */
+    const struct verdicts *verdicts; /* NULL: it was not verified */
+    struct slice results;            /* with them: the value of our Authentication-Results field */
 };
 
 /* False: DELIVER does for this home. */

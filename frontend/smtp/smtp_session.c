@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "frontend/session/networks.h"
 #include "frontend/smtp/smtp_data.h"
 #include "proto/base/assert.h"
 #include "proto/base/log.h"
@@ -59,6 +60,18 @@ void smtp_session_forget(struct smtp_session *s)
     conn_handle_detach(s->conn);
     s->state = SMTP_STATE_START;
     smtp_session_reset(s);
+}
+
+bool smtp_session_from_outside(const struct smtp_session *s)
+{
+    if (s->role != SMTP_ROLE_MX) {
+        return false;
+    }
+    if (s->cfg->filter_networks == NULL) {
+        return true;
+    }
+    struct network_address client = network_address_of(conn_peer_addr(s->conn));
+    return !networks_have(s->cfg->filter_networks, &client);
 }
 
 void smtp_session_fini(struct smtp_session *s)

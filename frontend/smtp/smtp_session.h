@@ -5,6 +5,7 @@
 #include "frontend/net/line.h"
 #include "frontend/smtp/smtp.h"
 #include "frontend/smtp/smtp_envelope.h"
+#include "frontend/smtp/smtp_guard.h"
 #include "frontend/smtp/smtp_reply.h"
 
 #ifdef __cplusplus
@@ -57,6 +58,7 @@ struct smtp_session {
     uint32_t auth_failures;
     uint32_t queue_waits; /* pauses of smtp_queue_ready */
     int last_code;
+    struct smtp_guard guard;
     struct arena arena; /* the transaction's */
     struct smtp_envelope envelope;
 };
@@ -98,6 +100,9 @@ static inline bool smtp_session_is(const struct smtp_session *s, unsigned roles)
 {
     return ((unsigned)s->role & roles) != 0;
 }
+
+/* The client is another site's server: it is on the MX, and is no filter of ours. */
+bool smtp_session_from_outside(const struct smtp_session *s);
 
 void smtp_session_fini(struct smtp_session *s);
 

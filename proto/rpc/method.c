@@ -2,10 +2,12 @@
 
 #include <stddef.h>
 
+#include "proto/schema/guard.pb-c.h"
 #include "proto/schema/op.pb-c.h"
 #include "proto/schema/queue.pb-c.h"
 #include "proto/schema/queue_admin.pb-c.h"
 #include "proto/schema/read.pb-c.h"
+#include "proto/schema/report.pb-c.h"
 #include "proto/schema/setting.pb-c.h"
 #include "proto/schema/tls_report.pb-c.h"
 

@@ -62,7 +62,10 @@
     X(QUEUE_REPORT, queue_report, 114, OpQueueReport, RESULT(queue_report))                                            \
     X(QUEUE_CHANGE, queue_change, 115, OpQueueChange, RESULT(queue_change))                                            \
     X(QUEUE_SWITCH, queue_switch, 116, OpQueueSwitch, NONE)                                                            \
-    X(TRACE_DROP, trace_drop, 117, OpTraceDrop, NONE)
+    X(TRACE_DROP, trace_drop, 117, OpTraceDrop, NONE)                                                                  \
+    X(DMARC_COUNT, dmarc_count, 118, OpDmarcCount, NONE)                                                               \
+    X(REPORT_DONE, report_done, 119, OpReportDone, NONE)                                                               \
+    X(GUARD_REMEMBER, guard_remember, 120, OpGuardRemember, NONE)
 
 #define METHOD_READ_LIST(X)                                                                                            \
     X(RESOLVE, resolve, 128, ReadResolve, ReadResolveResult)                                                           \
@@ -72,6 +75,9 @@
     X(SETTINGS, settings, 132, ReadSettings, ReadSettingsResult)                                                       \
     X(SEND_COUNTS, send_counts, 133, ReadSendCounts, ReadSendCountsResult)                                             \
     X(TLS_COUNTS, tls_counts, 134, ReadTlsCounts, ReadTlsCountsResult)                                                 \
+    X(DMARC_COUNTS, dmarc_counts, 135, ReadDmarcCounts, ReadDmarcCountsResult)                                         \
+    X(GUARD_COUNT, guard_count, 136, ReadGuardCount, ReadGuardCountResult)                                             \
+    X(GUARD_RECALL, guard_recall, 137, ReadGuardRecall, ReadGuardRecallResult)                                         \
     X(ACCOUNT, account, 144, ReadAccount, ReadAccountResult)                                                           \
     X(MAILBOXES, mailboxes, 145, ReadMailboxes, ReadMailboxesResult)                                                   \
     X(LOGIN, login, 146, ReadLogin, ReadLoginResult)                                                                   \
@@ -138,6 +144,13 @@
     X(SEND_COUNT)                                                                                                      \
     X(SEND_COUNTS)                                                                                                     \
     X(TLS_COUNT)                                                                                                       \
+    X(TLS_COUNTS)                                                                                                      \
+    X(DMARC_COUNT)                                                                                                     \
+    X(DMARC_COUNTS)                                                                                                    \
+    X(REPORT_DONE)                                                                                                     \
+    X(GUARD_COUNT)                                                                                                     \
+    X(GUARD_REMEMBER)                                                                                                  \
+    X(GUARD_RECALL)                                                                                                    \
     X(QUEUE_TAKE)                                                                                                      \
     X(QUEUE_BODY)                                                                                                      \
     X(QUEUE_REPORT)

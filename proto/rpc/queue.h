@@ -28,6 +28,7 @@ extern "C" {
 #define QUEUE_FLAG_BY_RETURN (1u << 7)    /* DELIVERBY's mode is R, not N (RFC 2852) */
 #define QUEUE_FLAG_BY_TRACE (1u << 8)     /* DELIVERBY's T */
 #define QUEUE_FLAG_REQUIRETLS (1u << 16)
+#define QUEUE_FLAG_BINARY (1u << 17) /* BODY=BINARYMIME (RFC 3030): the content is not made of lines */
 /* A relay that does not know one of these bits gets no mail that has it. */
 #define QUEUE_FLAGS_MUST 0xffff0000u
 

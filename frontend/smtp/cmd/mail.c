@@ -2,6 +2,7 @@
 #include "frontend/smtp/smtp_queue.h"
 #include "frontend/smtp/smtp_sender.h"
 #include "frontend/smtp/smtp_session.h"
+#include "frontend/smtp/smtp_verify.h"
 #include "proto/base/piece.h"
 #include "proto/rpc/level.h"
 
@@ -63,6 +64,11 @@ static struct smtp_status mail_begin(struct smtp_session *s, struct slice args)
     if (s->envelope.reverse_path == NULL) {
         return smtp_status_of(ERR_NOMEM, false);
     }
+    st = smtp_guard_mail(s);
+    if (st.code != 250) {
+        return st;
+    }
+    smtp_verify_mail(s);
     if (s->envelope.options.priority > 0 && !may_raise_priority(s)) { /* RFC 6710, 4.1 */
         s->envelope.options.priority = 0;
         return (struct smtp_status){250, "2.3.6", "0 is the highest priority that you may give"};

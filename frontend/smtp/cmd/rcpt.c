@@ -111,7 +111,10 @@ static struct smtp_status rcpt_accept(struct smtp_session *s, const struct smtp_
     if (r->n_targets == 0) {
         return r->kind == PB__READ_RESOLVE_RESULT__KIND__NOT_LOCAL ? no_relay : no_user;
     }
-    struct smtp_status st = check_queue(s, options, r, arena);
+    struct smtp_status st = smtp_guard_rcpt(s, to->mailbox);
+    if (st.code == 250) {
+        st = check_queue(s, options, r, arena);
+    }
     if (st.code != 250) {
         return st;
     }
@@ -175,6 +178,7 @@ static enum err rcpt_run(struct smtp_session *s, struct slice args)
     if (st.code != 250) {
         smtp_metric_add(s->role, SMTP_METRIC_RECIPIENTS_REFUSED, 1);
         smtp_log_refused(s, address, &st);
+        smtp_guard_rcpt_refused(s, &st);
         return smtp_reply_status(s, st);
     }
     TRY(smtp_session_enter(s, SMTP_STATE_RCPT));

@@ -43,7 +43,7 @@ struct SettingOp {
     Pb__AcmeNames names = PB__ACME_NAMES__INIT;
     Pb__AcmeAccount account = PB__ACME_ACCOUNT__INIT;
     Pb__AcmeChallenges challenges = PB__ACME_CHALLENGES__INIT;
-    Pb__AcmeLease lease = PB__ACME_LEASE__INIT;
+    Pb__Lease lease = PB__LEASE__INIT;
     Pb__Setting setting = PB__SETTING__INIT;
     Pb__OpSettingSet op = PB__OP_SETTING_SET__INIT;
 };

@@ -1,0 +1,1 @@
+pb_library(pb_filter DIRS frontend/filter LINK pb_verify pb_http pb_session PkgConfig::JANSSON)

@@ -1,0 +1,69 @@
+/* Other programs that judge a message before it is accepted: milters, then Rspamd. One struct filters serves all
+ * threads. */
+#ifndef FRONTEND_FILTER_FILTER_H
+#define FRONTEND_FILTER_FILTER_H
+
+#include "frontend/dns/dns.h"
+#include "frontend/session/held.h"
+#include "frontend/verify/verdict.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+struct filters;
+
+struct filter_config {
+    const char *servers; /* "": none */
+    uint64_t timeout_ms;
+    bool fail_open; /* mail is accepted while the filter does not answer */
+};
+
+struct filters_config {
+    struct filter_config milter; /* "host:port, unix:PATH" */
+    struct filter_config rspamd; /* a URL */
+};
+
+/* *out is NULL when there is no filter. ERR_INVAL, ERR_IO with the reason in why. */
+MUST_CHECK enum err filters_open(const struct filters_config *cfg, struct filters **out, struct buf *why);
+/* After the event loops have ended. NULL is fine. */
+void filters_close(struct filters *f);
+
+struct filter_mail {
+    const char *hostname; /* ours */
+    const char *id;
+    const char *ip;
+    uint16_t port;
+    const char *helo;
+    const char *tls;    /* "TLSv1.3 TLS_AES_128_GCM_SHA256"; "" without */
+    const char *sender; /* "": null */
+    const char *const *recipients;
+    uint32_t n_recipients;
+    const struct verdicts *verdicts; /* NULL: it is not verified */
+    struct held *content;            /* filters may change it */
+};
+
+/* From the mildest to the hardest. */
+enum filter_action { FILTER_ACCEPT, FILTER_JUNK, FILTER_GREYLIST, FILTER_DEFER, FILTER_DISCARD, FILTER_REJECT };
+
+#define FILTER_TEXT_BYTES 200
+
+struct filter_outcome {
+    enum filter_action action;
+    const char *by; /* "rspamd", "milter"; static */
+    /* The reply for DEFER and REJECT. */
+    int code;
+    char enhanced[12];
+    char text[FILTER_TEXT_BYTES]; /* printable ASCII */
+    char note[FILTER_TEXT_BYTES]; /* for the log: the score, the name of a virus */
+};
+
+/* Blocks the fiber. The hardest action counts, and no filter is asked after one from DEFER on. A filter that fails
+ * gives DEFER, unless it fails open. */
+void filters_judge(struct filters *f, const struct filter_mail *mail, struct filter_outcome *out);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* FRONTEND_FILTER_FILTER_H */

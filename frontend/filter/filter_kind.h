@@ -1,0 +1,32 @@
+/* What a kind of filter has to do. filter.c finds and connects to it, and decides what its failures mean. */
+#ifndef FRONTEND_FILTER_FILTER_KIND_H
+#define FRONTEND_FILTER_FILTER_KIND_H
+
+#include "frontend/filter/filter.h"
+#include "frontend/net/dial.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+struct filter_call {
+    const struct filter_mail *mail;
+    struct dial *dial;  /* connected */
+    const char *server; /* host:port, or the path of a socket */
+    const char *path;   /* of the URL, without a final slash */
+    uint64_t until_ms;  /* on the system's monotonic clock */
+};
+
+/* What is left of the call's time; at least 1. */
+uint64_t filter_call_left_ms(const struct filter_call *call);
+
+/* Both block the fiber. `out` comes as ACCEPT with empty texts. An error has its reason in why, and leaves the message
+ * as it was. */
+MUST_CHECK enum err milter_judge(const struct filter_call *call, struct filter_outcome *out, struct buf *why);
+MUST_CHECK enum err rspamd_judge(const struct filter_call *call, struct filter_outcome *out, struct buf *why);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* FRONTEND_FILTER_FILTER_KIND_H */

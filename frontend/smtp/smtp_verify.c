@@ -1,0 +1,45 @@
+#include "frontend/smtp/smtp_verify.h"
+
+#include "frontend/session/networks.h"
+#include "frontend/verify/spf.h"
+
+bool smtp_verify_wanted(const struct smtp_session *s)
+{
+    return s->cfg->verify_dns != NULL && smtp_session_from_outside(s);
+}
+
+static struct dns_asker asker_of(const struct smtp_session *s)
+{
+    return dns_asker_make(s->cfg->verify_dns, s->cfg->verify_ms);
+}
+
+static struct spf_query spf_query_of(const struct smtp_session *s)
+{
+    struct network_address client = network_address_of(conn_peer_addr(s->conn));
+    return (struct spf_query){
+        .ip = ip_make(slice_make(client.b, sizeof(client.b))), .helo = s->helo, .sender = s->envelope.reverse_path};
+}
+
+void smtp_verify_mail(struct smtp_session *s)
+{
+    if (smtp_verify_wanted(s)) {
+        struct dns_asker dns = asker_of(s);
+        struct spf_query query = spf_query_of(s);
+        spf_prefetch(&dns.asker, &query);
+    }
+}
+
+const struct spf_result *smtp_verify_spf(struct smtp_session *s)
+{
+    if (s->envelope.spf != NULL || !smtp_verify_wanted(s)) {
+        return s->envelope.spf;
+    }
+    struct spf_result *result = arena_alloc(&s->arena, sizeof(*result));
+    if (result != NULL) {
+        struct dns_asker dns = asker_of(s);
+        struct spf_query query = spf_query_of(s);
+        spf_check(&dns.asker, &query, &s->arena, result);
+    }
+    s->envelope.spf = result;
+    return result;
+}

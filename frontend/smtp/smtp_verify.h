@@ -1,0 +1,23 @@
+/* SPF, DKIM, ARC and DMARC of a session's message, each begun as early as it can be. Results lie in the transaction's
+ * arena. */
+#ifndef FRONTEND_SMTP_SMTP_VERIFY_H
+#define FRONTEND_SMTP_SMTP_VERIFY_H
+
+#include "frontend/smtp/smtp_session.h"
+#include "frontend/verify/verdict.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+bool smtp_verify_wanted(const struct smtp_session *s);
+/* The envelope has its sender. Does not block. */
+void smtp_verify_mail(struct smtp_session *s);
+/* Blocks at the first call of a transaction. NULL: the mail is not verified, or memory is out. */
+const struct spf_result *smtp_verify_spf(struct smtp_session *s);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* FRONTEND_SMTP_SMTP_VERIFY_H */

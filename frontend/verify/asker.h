@@ -1,0 +1,31 @@
+/* How the checks of this folder reach DNS, so that tests can answer from a table. */
+#ifndef FRONTEND_VERIFY_ASKER_H
+#define FRONTEND_VERIFY_ASKER_H
+
+#include "frontend/dns/dns.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+struct asker {
+    /* As dns_lookup and dns_prefetch. */
+    enum err (*lookup)(struct asker *a, const char *name, enum dns_type type, struct arena *arena,
+                       struct dns_answer *out);
+    void (*prefetch)(struct asker *a, const char *name, enum dns_type type);
+};
+
+/* Asks a resolver. Once its time is over every look-up is ERR_TIMEOUT. */
+struct dns_asker {
+    struct asker asker;
+    struct dns *dns;
+    uint64_t until_ms;
+};
+
+struct dns_asker dns_asker_make(struct dns *dns, uint64_t time_ms);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* FRONTEND_VERIFY_ASKER_H */

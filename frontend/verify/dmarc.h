@@ -1,0 +1,23 @@
+/* Has the domain of a message's author vouched for it, and what does it ask for otherwise? RFC 9989. */
+#ifndef FRONTEND_VERIFY_DMARC_H
+#define FRONTEND_VERIFY_DMARC_H
+
+#include "frontend/verify/asker.h"
+#include "frontend/verify/verdict.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+/* Finds the author's domain, sends the first question, and does not wait. header: the fields, each with its CRLF.
+ * whole: false when there are more of them, which makes the author ambiguous. */
+void dmarc_begin(struct asker *dns, struct slice header, bool whole, struct arena *arena, struct dmarc_result *out);
+/* Completes v->dmarc by v->spf and v->dkim. Blocks in DNS. Only the result is left in the arena. Without memory the
+ * verdict is TEMPERROR. */
+void dmarc_finish(struct asker *dns, struct arena *arena, struct verdicts *v);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* FRONTEND_VERIFY_DMARC_H */

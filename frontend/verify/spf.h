@@ -1,0 +1,28 @@
+/* May this host send mail for that domain? RFC 7208. */
+#ifndef FRONTEND_VERIFY_SPF_H
+#define FRONTEND_VERIFY_SPF_H
+
+#include "frontend/dns/endpoint.h"
+#include "frontend/verify/asker.h"
+#include "frontend/verify/verdict.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+struct spf_query {
+    struct ip ip;
+    const char *helo;
+    const char *sender; /* the reverse-path; "": null */
+};
+
+/* Sends the first question, and does not wait. */
+void spf_prefetch(struct asker *dns, const struct spf_query *q);
+/* Blocks in DNS. Only the result is left in the arena. Without memory the verdict is TEMPERROR. */
+void spf_check(struct asker *dns, const struct spf_query *q, struct arena *arena, struct spf_result *out);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* FRONTEND_VERIFY_SPF_H */

@@ -1,0 +1,94 @@
+/* What SPF, DKIM, ARC and DMARC say of a message. Texts lie in the arena of the check, and are never NULL. Domains are
+ * in lower case, as DNS spells them. */
+#ifndef FRONTEND_VERIFY_VERDICT_H
+#define FRONTEND_VERIFY_VERDICT_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "proto/base/slice.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+/* RFC 8601, 2.7. */
+enum verdict {
+    VERDICT_NONE,
+    VERDICT_PASS,
+    VERDICT_FAIL,
+    VERDICT_SOFTFAIL,
+    VERDICT_NEUTRAL,
+    VERDICT_POLICY,
+    VERDICT_TEMPERROR,
+    VERDICT_PERMERROR
+};
+
+/* "pass". */
+const char *verdict_name(enum verdict v);
+
+struct spf_result {
+    enum verdict verdict;
+    const char *domain; /* whose record was asked for */
+    bool of_helo;       /* the sender is null, so that is the client's name for itself */
+    const char *why;    /* a few static words */
+};
+
+#define DKIM_SIGNATURES_MAX 8 /* that are checked */
+
+struct dkim_result {
+    enum verdict verdict;
+    const char *domain;
+    const char *selector;
+    const char *begins; /* the first 8 characters of b=, which tell signatures apart (RFC 6008) */
+    const char *why;    /* a few static words */
+};
+
+struct dkim_results {
+    struct dkim_result list[DKIM_SIGNATURES_MAX];
+    uint32_t n;
+};
+
+struct arc_result {
+    enum verdict verdict; /* NONE, PASS or FAIL */
+    uint32_t instances;   /* the highest that the message has */
+    const char *sealer;   /* with PASS: the domain of the newest seal */
+    bool dmarc_passed;    /* with PASS: the newest set's results say so */
+    const char *why;      /* a few static words */
+    bool sealable;        /* one more set may be added (RFC 8617, 5.1) */
+    struct slice chain;   /* what a new seal covers of the older sets, in relaxed form */
+};
+
+enum dmarc_policy { DMARC_POLICY_NONE, DMARC_POLICY_QUARANTINE, DMARC_POLICY_REJECT };
+
+/* A policy record as it was found, for reports. */
+struct dmarc_record {
+    const char *domain; /* that has it; "": none was found */
+    enum dmarc_policy p, sp, np;
+    bool dkim_strict, spf_strict;
+    bool testing;
+    const char *rua; /* as written */
+};
+
+struct dmarc_result {
+    enum verdict verdict;     /* NONE, PASS, FAIL, TEMPERROR or PERMERROR */
+    const char *domain;       /* of the author; "" when the header does not name exactly one */
+    bool ambiguous;           /* readers may differ on who the author is */
+    enum dmarc_policy policy; /* what is asked for this domain's mail that fails; with t=y one step less */
+    bool spf_aligned, dkim_aligned;
+    struct dmarc_record record;
+    const char *why; /* a few static words */
+};
+
+struct verdicts {
+    struct spf_result spf;
+    struct dkim_results dkim;
+    struct arc_result arc;
+    struct dmarc_result dmarc;
+};
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* FRONTEND_VERIFY_VERDICT_H */
