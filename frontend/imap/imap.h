@@ -11,13 +11,21 @@
 #include <stdint.h>
 
 #include "frontend/net/conn.h"
+#include "proto/base/id.h"
 
 #ifdef __cplusplus
 extern "C" {
 #endif
 
+struct account_ref;
 struct auth;
 struct backend;
+struct uidset;
+
+/* A user has put messages into the \Junk folder, or from there into another folder than \Trash. `mailbox` and `uids` say
+ * where they are now. It is called on the session's fiber, and must not block. */
+typedef void (*imap_junk_fn)(void *user, const struct account_ref *account, struct mailbox_id mailbox,
+                             const struct uidset *uids, bool junk);
 
 /* What a client may ask for; everything that the network sizes is bounded by one of these. */
 struct imap_limits {
@@ -34,6 +42,8 @@ struct imap_limits {
 struct imap_server_config {
     struct backend *backend;
     struct auth *auth;
+    imap_junk_fn on_junk; /* may be NULL */
+    void *on_junk_user;
     struct imap_limits limits;
     uint64_t login_ms;   /* silence before login; 1 min. The whole login may take three times that */
     uint64_t idle_ms;    /* silence after login (RFC 3501, 5.4: not below 30 min); 30 min */

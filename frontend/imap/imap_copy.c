@@ -25,6 +25,7 @@ enum err imap_copied_add(struct imap_copied *c, const Pb__OpCopyResult *r)
     TRY(uidset_union(&c->source, &set));
     TRY(imap_get_uids(&r->dest_uids, &set));
     TRY(uidset_union(&c->dest, &set));
+    c->to.v = r->to_mailbox;
     c->uidvalidity = r->uidvalidity;
     return OK;
 }

@@ -18,6 +18,7 @@ bool imap_parse_copy(struct imap_cursor *c, struct imap_command *cmd);
 
 /* What was copied so far, chunk by chunk: the sets correspond in order. Zeroed = nothing. */
 struct imap_copied {
+    struct mailbox_id to;
     uint32_t uidvalidity;
     struct uidset source;
     struct uidset dest;

@@ -97,6 +97,7 @@ static enum err view_fill(struct imap_session *s, struct imap_view *v, const Pb_
     bool changed;
     v->mailbox.v = r->info->mailbox;
     v->uidvalidity = r->info->uidvalidity;
+    v->special_use = r->info->special_use;
     v->modseq = r->info->highestmodseq;
     TRY(imap_get_uids(&r->uids, &uids));
     TRY(imap_read_uids(s, r->info, r->next_uid, &uids));

@@ -76,6 +76,7 @@ void imap_session_forget(struct imap_session *s)
 {
     imap_unselect(s);
     memset(&s->account, 0, sizeof(s->account));
+    s->target.v = 0;
     conn_handle_detach(s->conn);
     s->condstore = false;
     s->state = IMAP_STATE_NOT_AUTHENTICATED;

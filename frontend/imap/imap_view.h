@@ -39,6 +39,7 @@ struct imap_own {
 struct imap_view {
     struct mailbox_id mailbox;
     uint32_t uidvalidity;
+    uint32_t special_use;
     uint64_t modseq;       /* everything up to it is in the view */
     struct uidset uids;    /* what the client counts */
     struct uidset gone;    /* expunged in storage, not yet told; part of uids */

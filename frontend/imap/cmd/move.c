@@ -1,4 +1,5 @@
 #include "frontend/imap/imap_copy.h"
+#include "frontend/imap/imap_junk.h"
 #include "frontend/imap/imap_sync.h"
 #include "proto/base/scope.h"
 #include "proto/rpc/flags.h"
@@ -20,6 +21,7 @@ static enum err move_chunk(struct imap_session *s, const char *to, const struct 
     TRY(imap_call(s, METHOD_MOVE, &req.base, &arena, &reply));
     const Pb__OpCopyResult *r = (const Pb__OpCopyResult *)reply.message;
     TRY(imap_copied_add(&moved, r));
+    imap_junk_copied(s, to, &moved);
     TRY(imap_copied_code(&moved, &arena, &code));
     if (code == NULL) {
         return OK;

@@ -1,0 +1,49 @@
+#include "frontend/imap/imap_junk.h"
+
+#include "proto/base/scope.h"
+#include "proto/rpc/flags.h"
+
+/* A mailbox has its special use for life, so the session remembers that of its last target. */
+static enum err target_find(struct imap_session *s, const char *name, struct mailbox_id mailbox)
+{
+    if (s->target.v == mailbox.v) {
+        return OK;
+    }
+    Pb__ReadMailboxes req = PB__READ_MAILBOXES__INIT;
+    req.account = s->account.id.v;
+    req.name = (char *)(uintptr_t)name;
+    SCOPED_ARENA(arena, IMAP_ARENA_BYTES_MAX);
+    SCOPED_REPLY(reply);
+    TRY(imap_call(s, METHOD_MAILBOXES, &req.base, &arena, &reply));
+    const Pb__ReadMailboxesResult *r = (const Pb__ReadMailboxesResult *)reply.message;
+    if (r->n_mailboxes != 1 || r->mailboxes[0]->mailbox != mailbox.v) {
+        return ERR_STALE; /* it has been renamed since */
+    }
+    s->target = mailbox;
+    s->target_special_use = r->mailboxes[0]->special_use;
+    return OK;
+}
+
+static void tell(struct imap_session *s, bool from_junk, const struct uidset *uids)
+{
+    bool to_junk = s->target_special_use == SPECIAL_USE_JUNK;
+    if (to_junk != from_junk && s->target_special_use != SPECIAL_USE_TRASH) {
+        s->cfg->on_junk(s->cfg->on_junk_user, &s->account, s->target, uids, to_junk);
+    }
+}
+
+void imap_junk_copied(struct imap_session *s, const char *to, const struct imap_copied *copied)
+{
+    if (s->cfg->on_junk != NULL && copied->dest.n > 0 && target_find(s, to, copied->to) == OK) {
+        tell(s, s->view->special_use == SPECIAL_USE_JUNK, &copied->dest);
+    }
+}
+
+void imap_junk_appended(struct imap_session *s, const char *to, const Pb__OpAppendResult *appended)
+{
+    SCOPED_UIDSET(uids);
+    if (s->cfg->on_junk != NULL && target_find(s, to, (struct mailbox_id){appended->mailbox}) == OK &&
+        uidset_add(&uids, appended->uid) == OK) {
+        tell(s, false, &uids);
+    }
+}

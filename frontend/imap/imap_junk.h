@@ -1,0 +1,21 @@
+/* Tells imap_server_config.on_junk what users put into the \Junk folder or take out of it. Nothing here can fail a
+ * command, and nothing is done without that callback. */
+#ifndef FRONTEND_IMAP_IMAP_JUNK_H
+#define FRONTEND_IMAP_IMAP_JUNK_H
+
+#include "frontend/imap/imap_copy.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+/* `to` is the name of the mailbox that has got the messages. Both ask storage about it, unless it is the same one as
+ * the last time. */
+void imap_junk_copied(struct imap_session *s, const char *to, const struct imap_copied *copied);
+void imap_junk_appended(struct imap_session *s, const char *to, const Pb__OpAppendResult *appended);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* FRONTEND_IMAP_IMAP_JUNK_H */
