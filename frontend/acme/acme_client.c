@@ -21,7 +21,7 @@ void acme_client_fini(struct acme_client *c)
 {
     buf_fini(&c->fields);
     buf_fini(&c->body);
-    acme_json_drop(&c->json);
+    http_json_drop(&c->json);
 }
 
 /* --- requests --- */
@@ -30,7 +30,7 @@ static enum err exchange(struct acme_client *c, const char *url, struct slice jo
 {
     buf_reset(&c->fields);
     buf_reset(&c->body);
-    acme_json_drop(&c->json);
+    http_json_drop(&c->json);
     c->response = (struct http_response){.body = &c->body, .fields = &c->fields};
     c->retry_after_s = 0;
     enum err e = acme_http_authority(c->acme, url, jose, &c->response, c->why);
@@ -42,7 +42,7 @@ static enum err exchange(struct acme_client *c, const char *url, struct slice jo
     if (nonce.n < sizeof(c->nonce) && acme_is_base64url(nonce)) {
         (void)snprintf(c->nonce, sizeof(c->nonce), "%.*s", (int)nonce.n, (const char *)nonce.p);
     }
-    c->json = acme_json_parse(buf_slice(&c->body));
+    c->json = http_json_parse(buf_slice(&c->body), 0);
     c->retry_after_s = acme_retry_after_s(http_response_field(&c->response, "Retry-After"), acme_wall_s(c->acme));
     return OK;
 }
@@ -158,10 +158,10 @@ static enum err urls_find(struct acme_client *c)
     char new_account[HTTP_URL_BYTES];
     TRY(client_get(c, c->acme->cfg.directory));
     SCOPED_JSON(directory) = json_incref(c->json);
-    TRY(acme_client_url(c, slice_str(acme_json_text(directory, "newNonce")), c->urls.new_nonce));
-    TRY(acme_client_url(c, slice_str(acme_json_text(directory, "newOrder")), c->urls.new_order));
-    TRY(acme_client_url(c, slice_str(acme_json_text(directory, "newAccount")), new_account));
-    return account_find(c, new_account, acme_json_text(json_object_get(directory, "meta"), "termsOfService"));
+    TRY(acme_client_url(c, slice_str(http_json_text(directory, "newNonce")), c->urls.new_nonce));
+    TRY(acme_client_url(c, slice_str(http_json_text(directory, "newOrder")), c->urls.new_order));
+    TRY(acme_client_url(c, slice_str(http_json_text(directory, "newAccount")), new_account));
+    return account_find(c, new_account, http_json_text(json_object_get(directory, "meta"), "termsOfService"));
 }
 
 enum err acme_client_open(struct acme_client *c)

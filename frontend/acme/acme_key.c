@@ -108,7 +108,7 @@ static enum err header_write(const EVP_PKEY *key, const struct acme_message *m, 
         TRY(succeeded(json_object_set_new(header, "kid", json_string(m->account)) == 0));
     } else {
         TRY(jwk_write(key, &jwk));
-        TRY(succeeded(json_object_set_new(header, "jwk", acme_json_parse(buf_slice(&jwk))) == 0));
+        TRY(succeeded(json_object_set_new(header, "jwk", http_json_parse(buf_slice(&jwk), 0)) == 0));
     }
     size_t n = json_dumpb(header, text, sizeof(text), JSON_COMPACT);
     if (n == 0 || n > sizeof(text)) {

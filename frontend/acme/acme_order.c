@@ -17,7 +17,7 @@ struct order_urls {
 
 static bool status_is(const struct acme_client *c, const char *status)
 {
-    return strcmp(acme_json_text(c->json, "status"), status) == 0;
+    return strcmp(http_json_text(c->json, "status"), status) == 0;
 }
 
 /* Reads an authorization or an order again until it has left a status. The last reply says when to begin. */
@@ -57,7 +57,7 @@ static enum err order_place(struct acme_client *c, const char *name, struct orde
     const json_t *first = json_array_get(json_object_get(c->json, "authorizations"), 0);
     TRY(acme_client_url(c, http_response_field(&c->response, "Location"), urls->order));
     TRY(acme_client_url(c, slice_str(json_string_value(first)), urls->authorization));
-    return acme_client_url(c, slice_str(acme_json_text(c->json, "finalize")), urls->finalize);
+    return acme_client_url(c, slice_str(http_json_text(c->json, "finalize")), urls->finalize);
 }
 
 /* --- the proof that the name is ours (7.5) --- */
@@ -65,14 +65,14 @@ static enum err order_place(struct acme_client *c, const char *name, struct orde
 static enum err challenge_answer(struct acme_client *c, const json_t *challenge, const char *authorization)
 {
     char url[HTTP_URL_BYTES];
-    const char *token = acme_json_text(challenge, "token");
+    const char *token = http_json_text(challenge, "token");
     SCOPED_BUF(answer, PAYLOAD_BYTES_MAX);
-    TRY(acme_client_url(c, slice_str(acme_json_text(challenge, "url")), url));
+    TRY(acme_client_url(c, slice_str(http_json_text(challenge, "url")), url));
     TRY(acme_key_authorization(c->key, token, &answer));
     TRY(buf_append_u8(&answer, 0));
     TRY(acme_challenge_open(c->acme, token, (const char *)buf_slice(&answer).p));
     /* An order that was given up may have left the challenge in progress. */
-    if (strcmp(acme_json_text(challenge, "status"), "pending") == 0) {
+    if (strcmp(http_json_text(challenge, "status"), "pending") == 0) {
         TRY(acme_client_post(c, url, "{}"));
     }
     return poll_while(c, authorization, "pending");
@@ -86,7 +86,7 @@ static enum err challenge_pass(struct acme_client *c, const char *authorization)
         return EXPLAIN(c->why, ERR_UNSUPPORTED, "it offers no HTTP-01 challenge");
     }
     enum err e = challenge_answer(c, challenge, authorization);
-    acme_challenge_close(c->acme, acme_json_text(challenge, "token"));
+    acme_challenge_close(c->acme, http_json_text(challenge, "token"));
     return e;
 }
 
@@ -125,7 +125,7 @@ enum err acme_order(struct acme_client *c, const char *name, struct slice key, s
     TRY(order_place(c, name, &urls));
     TRY(authorize(c, &urls));
     TRY(finalize(c, &urls, name, key));
-    TRY(acme_client_url(c, slice_str(acme_json_text(c->json, "certificate")), certificate));
+    TRY(acme_client_url(c, slice_str(http_json_text(c->json, "certificate")), certificate));
     TRY(acme_client_post(c, certificate, ""));
     if (c->body.len > ACME_CHAIN_BYTES_MAX) {
         return EXPLAIN(c->why, ERR_LIMIT, "the chain has more than %d bytes", ACME_CHAIN_BYTES_MAX);

@@ -4,54 +4,9 @@
 #include "proto/base/piece.h"
 #include "proto/message/message.h"
 
-#define DEPTH_MAX 16
 #define PROBLEM_PREFIX "urn:ietf:params:acme:error:"
 #define TYPE_BYTES_MAX 60
 #define DETAIL_BYTES_MAX 300
-
-/* Jansson recurses up to 2,048 levels, for which a fiber's stack is too small. */
-static bool is_shallow(struct slice text)
-{
-    size_t depth = 0;
-    bool in_string = false;
-    for (size_t i = 0; i < text.n && depth <= DEPTH_MAX; i++) {
-        uint8_t c = text.p[i];
-        if (in_string) {
-            i += c == '\\';
-            in_string = c != '"';
-        } else {
-            in_string = c == '"';
-            depth += c == '[' || c == '{';
-            depth -= (c == ']' || c == '}') && depth > 0;
-        }
-    }
-    return depth <= DEPTH_MAX;
-}
-
-json_t *acme_json_parse(struct slice text)
-{
-    if (text.n == 0 || !is_shallow(text)) {
-        return NULL;
-    }
-    json_t *json = json_loadb((const char *)text.p, text.n, 0, NULL);
-    if (!json_is_object(json)) {
-        json_decref(json);
-        return NULL;
-    }
-    return json;
-}
-
-void acme_json_drop(json_t **json)
-{
-    json_decref(*json);
-    *json = NULL;
-}
-
-const char *acme_json_text(const json_t *object, const char *member)
-{
-    const char *text = json_string_value(json_object_get(object, member));
-    return text == NULL ? "" : text;
-}
 
 bool acme_is_base64url(struct slice text)
 {
@@ -74,7 +29,7 @@ const json_t *acme_http_challenge(const json_t *authorization)
     const json_t *challenges = json_object_get(authorization, "challenges");
     for (size_t i = 0; i < json_array_size(challenges); i++) {
         const json_t *c = json_array_get(challenges, i);
-        if (strcmp(acme_json_text(c, "type"), "http-01") == 0 && token_valid(slice_str(acme_json_text(c, "token")))) {
+        if (strcmp(http_json_text(c, "type"), "http-01") == 0 && token_valid(slice_str(http_json_text(c, "token")))) {
             return c;
         }
     }
@@ -83,7 +38,7 @@ const json_t *acme_http_challenge(const json_t *authorization)
 
 static const char *problem_type(const json_t *problem)
 {
-    const char *type = acme_json_text(problem, "type");
+    const char *type = http_json_text(problem, "type");
     if (strncmp(type, PROBLEM_PREFIX, strlen(PROBLEM_PREFIX)) == 0) {
         return type + strlen(PROBLEM_PREFIX);
     }
@@ -112,7 +67,7 @@ void acme_problem_describe(const json_t *problem, struct buf *out)
     }
     append_printable(out, problem_type(problem), TYPE_BYTES_MAX);
     (void)!buf_append_str(out, ": ");
-    append_printable(out, acme_json_text(problem, "detail"), DETAIL_BYTES_MAX);
+    append_printable(out, http_json_text(problem, "detail"), DETAIL_BYTES_MAX);
 }
 
 /* Retry-After = HTTP-date / delay-seconds. The usual form of HTTP-date is one of RFC 5322. */

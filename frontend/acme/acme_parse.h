@@ -2,11 +2,10 @@
 #ifndef FRONTEND_ACME_ACME_PARSE_H
 #define FRONTEND_ACME_ACME_PARSE_H
 
-#include <jansson.h>
 #include <stdbool.h>
 
+#include "frontend/http/http_json.h"
 #include "proto/base/buf.h"
-#include "proto/base/scope.h"
 
 #ifdef __cplusplus
 extern "C" {
@@ -15,13 +14,6 @@ extern "C" {
 #define ACME_CHALLENGE_PATH "/.well-known/acme-challenge/"
 #define ACME_TOKEN_BYTES_MAX 128
 #define ACME_RETRY_AFTER_S_MAX (7 * 24 * 3600)
-
-/* NULL: it is no JSON object, or nested too deeply. */
-json_t *acme_json_parse(struct slice text);
-void acme_json_drop(json_t **json);
-#define SCOPED_JSON(name) SCOPED(acme_json_drop) json_t *name
-/* The member's text; "" when there is none. The object may be NULL. */
-const char *acme_json_text(const json_t *object, const char *member);
 
 /* The HTTP-01 challenge of an authorization. NULL: it has none with a valid token. */
 const json_t *acme_http_challenge(const json_t *authorization);

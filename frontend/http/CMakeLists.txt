@@ -1,1 +1,1 @@
-pb_library(pb_http DIRS frontend/http LINK pb_dns)
+pb_library(pb_http DIRS frontend/http LINK pb_dns PkgConfig::JANSSON)

@@ -1,20 +1,25 @@
 #include "frontend/http/http_client.h"
 
-#include "frontend/net/dial.h"
+#include <inttypes.h>
+
 #include "frontend/net/fiber.h"
 #include "frontend/net/loop.h"
 #include "proto/base/explain.h"
+#include "proto/base/minmax.h"
 #include "proto/base/scope.h"
 
 #define CONNECT_MS 5000
 #define WATCH_MS 100
 #define HEAD_BYTES_MAX 4096
+#define FLUSH_BYTES (64 * 1024)
 
 struct fetch {
     struct loop_timer watch; /* first */
     const struct http_request *request;
+    struct http_response *response;
     struct dial *dial;
     uint64_t deadline_ms;
+    bool cut_off; /* the server takes no more of the request */
     struct buf *why;
 };
 
@@ -45,7 +50,7 @@ static enum err dialed(const struct fetch *f, enum err e)
     if (e == OK) {
         return OK;
     }
-    if (e == ERR_SHUTDOWN) {
+    if (e == ERR_SHUTDOWN || e == ERR_TIMEOUT) {
         return EXPLAIN(f->why, ERR_TIMEOUT, "the server took too long");
     }
     return EXPLAIN(f->why, e, "%s", dial_failure(f->dial));
@@ -76,61 +81,154 @@ static enum err shake_hands(const struct fetch *f)
     return dialed(f, e);
 }
 
-static enum err send_request(const struct fetch *f)
+/* --- the response --- */
+
+static uint64_t left_ms(const struct fetch *f)
 {
-    const struct http_request *r = f->request;
-    SCOPED_BUF(head, HEAD_BYTES_MAX);
-    TRY(buf_printf(&head, "%s %.*s HTTP/1.1\r\nHost: %.*s\r\nUser-Agent: Pillarbox\r\nConnection: close\r\n",
-                   r->content.n > 0 ? "POST" : "GET", (int)r->path.n, (const char *)r->path.p, (int)r->host_field.n,
-                   (const char *)r->host_field.p));
-    if (r->content.n > 0) {
-        TRY(buf_printf(&head, "Content-Type: %s\r\nContent-Length: %zu\r\n", r->content_type, r->content.n));
-    }
-    TRY(buf_append_str(&head, "\r\n"));
-    TRY(dial_write(f->dial, buf_slice(&head)));
-    TRY(dial_write(f->dial, r->content));
-    return dial_flush(f->dial, r->timeout_ms);
+    return u64_minus(f->deadline_ms, loop_now_ms(fiber_loop()));
 }
 
-static enum err read_response(const struct fetch *f, struct http_response *response)
+static enum err take_input(const struct fetch *f)
 {
-    while (response->stage != HTTP_COMPLETE) {
-        enum err e = dial_read(f->dial, f->request->timeout_ms);
-        if (e == ERR_CLOSED && response->stage == HTTP_BODY_UNTIL_CLOSE) {
+    struct slice input = dial_peek(f->dial);
+    size_t offered = input.n;
+    enum err e = http_response_feed(f->response, &input);
+    if (e != OK) {
+        return EXPLAIN(f->why, e, "the answer is too large, or not HTTP");
+    }
+    dial_consume(f->dial, offered - input.n);
+    return OK;
+}
+
+static enum err read_response(const struct fetch *f)
+{
+    while (f->response->stage != HTTP_COMPLETE) {
+        enum err e = dial_read(f->dial, left_ms(f));
+        if (e == ERR_CLOSED && f->response->stage == HTTP_BODY_UNTIL_CLOSE) {
             return OK;
         }
         TRY(dialed(f, e));
-        struct slice input = dial_peek(f->dial);
-        size_t offered = input.n;
-        e = http_response_feed(response, &input);
-        if (e != OK) {
-            return EXPLAIN(f->why, e, "the answer is too large, or not HTTP");
-        }
-        dial_consume(f->dial, offered - input.n);
+        TRY(take_input(f));
     }
     return OK;
 }
 
-static enum err fetch_run(struct fetch *f, struct http_response *response)
+/* --- the request --- */
+
+enum err http_field_add(struct buf *fields, const char *name, struct slice value)
+{
+    uint8_t *room;
+    TRY(buf_reserve(fields, strlen(name) + value.n + strlen(": \r\n"), &room));
+    TRY(buf_append_str(fields, name));
+    TRY(buf_append_str(fields, ": "));
+    for (size_t i = 0; i < value.n; i++) {
+        TRY(buf_append_u8(fields, value.p[i] < ' ' || value.p[i] == 0x7f ? ' ' : value.p[i]));
+    }
+    return buf_append_str(fields, "\r\n");
+}
+
+static enum err write_head(const struct fetch *f)
+{
+    const struct http_request *r = f->request;
+    bool post = r->source != NULL || r->content.n > 0;
+    SCOPED_BUF(head, HEAD_BYTES_MAX);
+    TRY(buf_printf(&head, "%s %.*s HTTP/1.1\r\nHost: %.*s\r\nUser-Agent: Pillarbox\r\nConnection: close\r\n",
+                   post ? "POST" : "GET", (int)r->path.n, (const char *)r->path.p, (int)r->host_field.n,
+                   (const char *)r->host_field.p));
+    if (post) {
+        TRY(buf_printf(&head, "Content-Type: %s\r\nContent-Length: %" PRIu64 "\r\n", r->content_type,
+                       r->source != NULL ? r->source->bytes : r->content.n));
+    }
+    TRY(dial_write(f->dial, buf_slice(&head)));
+    TRY(dial_write(f->dial, r->fields));
+    return dial_write(f->dial, slice_str("\r\n"));
+}
+
+/* A server may answer before it has the whole request, and then close the connection or just stop reading (RFC 9112,
+ * 9.5). Either cuts the request off, and the response says the rest. */
+static enum err flush_listening(struct fetch *f)
+{
+    for (;;) {
+        enum err e = dial_flush(f->dial, u64_min(left_ms(f), WATCH_MS));
+        if (e != OK && e != ERR_TIMEOUT && e != ERR_CLOSED) {
+            return dialed(f, e);
+        }
+        if (dial_read(f->dial, 0) == OK) {
+            TRY(take_input(f));
+        }
+        f->cut_off = e == ERR_CLOSED || f->response->status >= 200;
+        if (f->cut_off) {
+            return OK;
+        }
+        if (left_ms(f) == 0) {
+            return dialed(f, ERR_TIMEOUT);
+        }
+        if (e == OK) {
+            return OK;
+        }
+    }
+}
+
+/* Small pieces wait for each other, so that a small request is one packet. */
+static enum err write_source(struct fetch *f, const struct http_source *source)
+{
+    size_t waiting_bytes = 0;
+    for (uint64_t offset = 0; offset < source->bytes && !f->cut_off;) {
+        struct slice piece;
+        TRY(source->read(source->user, offset, &piece));
+        if (piece.n == 0 || piece.n > source->bytes - offset) {
+            return EXPLAIN(f->why, ERR_CORRUPT, "the content has another length than was announced");
+        }
+        TRY(dial_write(f->dial, piece));
+        offset += piece.n;
+        waiting_bytes += piece.n;
+        if (waiting_bytes >= FLUSH_BYTES) {
+            TRY(flush_listening(f));
+            waiting_bytes = 0;
+        }
+    }
+    return OK;
+}
+
+static enum err exchange(struct fetch *f)
+{
+    TRY(write_head(f));
+    TRY(dial_write(f->dial, f->request->content));
+    if (f->request->source != NULL) {
+        TRY(write_source(f, f->request->source));
+    }
+    if (!f->cut_off) {
+        TRY(flush_listening(f));
+    }
+    return read_response(f);
+}
+
+enum err http_exchange(struct dial *dial, const struct http_request *r, struct http_response *response, struct buf *why)
+{
+    struct fetch f = {.request = r, .response = response, .dial = dial, .why = why};
+    f.deadline_ms = loop_now_ms(fiber_loop()) + r->timeout_ms;
+    return exchange(&f);
+}
+
+static enum err fetch_run(struct fetch *f)
 {
     TRY(connect_any(f));
     if (f->request->tls != NULL) {
         TRY(shake_hands(f));
     }
-    TRY(dialed(f, send_request(f)));
-    return read_response(f, response);
+    return exchange(f);
 }
 
 enum err http_fetch(const struct http_request *r, struct http_response *response, struct buf *why)
 {
     struct loop *loop = fiber_loop();
-    struct fetch f = {.request = r, .deadline_ms = loop_now_ms(loop) + r->timeout_ms, .why = why};
+    struct fetch f = {.request = r, .response = response, .deadline_ms = loop_now_ms(loop) + r->timeout_ms, .why = why};
     if (r->n_addresses == 0) {
         return EXPLAIN(why, ERR_NOTFOUND, "%s has no address in DNS", r->host);
     }
     loop_timer_init(&f.watch, on_watch);
     loop_timer_arm(loop, &f.watch, WATCH_MS);
-    enum err e = fetch_run(&f, response);
+    enum err e = fetch_run(&f);
     loop_timer_cancel(loop, &f.watch);
     dial_free(f.dial);
     return e;

@@ -4,13 +4,21 @@
 
 #include "frontend/dns/endpoint.h"
 #include "frontend/http/http_response.h"
-#include "frontend/net/tls_client.h"
+#include "frontend/net/dial.h"
 
 #ifdef __cplusplus
 extern "C" {
 #endif
 
 #define HTTP_ADDRESSES_A_FAMILY 2
+
+/* Content that is not in memory as a whole. */
+struct http_source {
+    uint64_t bytes;
+    /* Some bytes from the offset on, which stay valid until the next call. It may block the fiber. */
+    enum err (*read)(void *user, uint64_t offset, struct slice *out);
+    void *user;
+};
 
 /* The caller makes sure that its texts hold no spaces or line ends. */
 struct http_request {
@@ -19,8 +27,10 @@ struct http_request {
     uint16_t port;
     struct slice path;
     struct tls_client *tls; /* NULL: plain HTTP */
+    struct slice fields;    /* further header fields, made by http_field_add */
 
-    struct slice content; /* makes it a POST; without it, it is a GET */
+    struct slice content;             /* makes it a POST; without it, it is a GET */
+    const struct http_source *source; /* in the place of `content` */
     const char *content_type;
 
     uint64_t timeout_ms; /* for all of it */
@@ -33,9 +43,16 @@ struct http_request {
 /* Adds an address, unless the request has enough of its family. */
 void http_request_address(struct http_request *r, struct ip ip);
 
-/* Blocks the fiber. OK with any status. ERR_AUTH: the certificate is not valid. That and other errors have their reason
- * in why. */
+/* Appends a header field. Control characters of the value become spaces. ERR_LIMIT and ERR_NOMEM leave `fields` as it
+ * was. */
+MUST_CHECK enum err http_field_add(struct buf *fields, const char *name, struct slice value);
+
+/* Blocks the fiber. OK with any status, also one that came before the content was sent whole. ERR_AUTH: the certificate
+ * is not valid. That and other errors have their reason in why, but for those of the source. */
 MUST_CHECK enum err http_fetch(const struct http_request *r, struct http_response *response, struct buf *why);
+/* The same on a connection that the caller has made. It does not look at host, port, tls, stopped and addresses. */
+MUST_CHECK enum err http_exchange(struct dial *dial, const struct http_request *r, struct http_response *response,
+                                  struct buf *why);
 
 #ifdef __cplusplus
 }

@@ -1,4 +1,4 @@
-/* URLs of HTTPS (RFC 9110, 4.2.2). Pure. */
+/* URLs of HTTP and HTTPS (RFC 9110, 4.2). Pure. */
 #ifndef FRONTEND_HTTP_HTTP_URL_H
 #define FRONTEND_HTTP_HTTP_URL_H
 
@@ -21,6 +21,9 @@ struct http_url {
 
 /* ERR_INVAL: another scheme, a user name, a fragment, too long, or anything but visible ASCII. */
 MUST_CHECK enum err http_url_parse(struct slice text, struct http_url *out);
+/* The same for another scheme than "https://". */
+MUST_CHECK enum err http_url_parse_as(struct slice text, const char *scheme, uint16_t default_port,
+                                      struct http_url *out);
 
 #ifdef __cplusplus
 }

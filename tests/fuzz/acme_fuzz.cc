@@ -55,10 +55,10 @@ void use_as_chain(slice text)
 
 void use_as_body(slice text)
 {
-    SCOPED_JSON(json) = acme_json_parse(text);
+    SCOPED_JSON(json) = http_json_parse(text, 0);
     const json_t *challenge = acme_http_challenge(json);
-    must(challenge == nullptr || acme_is_base64url(slice_str(acme_json_text(challenge, "token"))));
-    use_as_field(slice_str(acme_json_text(challenge, "url")));
+    must(challenge == nullptr || acme_is_base64url(slice_str(http_json_text(challenge, "token"))));
+    use_as_field(slice_str(http_json_text(challenge, "url")));
     use_as_problem(json_object_get(challenge, "error"));
     use_as_problem(json);
 }

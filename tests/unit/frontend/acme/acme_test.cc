@@ -25,7 +25,7 @@ TEST(AcmeParse, retry_after_is_seconds_or_a_date_and_bounded)
 
 bool parses(const std::string &text)
 {
-    SCOPED_JSON(json) = acme_json_parse(slice_str(text.c_str()));
+    SCOPED_JSON(json) = http_json_parse(slice_str(text.c_str()), 0);
     return json != nullptr;
 }
 
