@@ -1,6 +1,7 @@
 #include <stdio.h>
 
 #include "deploy/program/certificates.h"
+#include "deploy/program/incoming.h"
 #include "deploy/program/roles.h"
 #include "deploy/program/routing.h"
 #include "proto/base/scope.h"
@@ -22,6 +23,7 @@ enum err role_config_check(const struct config *c, struct buf *why)
 {
     TRY(listeners_check(c, why));
     TRY(routing_check(c, why));
+    TRY(incoming_check(c, why));
     return certificates_acme_check(c, why);
 }
 

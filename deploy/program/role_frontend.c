@@ -10,6 +10,7 @@
 #include "frontend/smtp/smtp.h"
 #include "deploy/program/certificates.h"
 #include "deploy/program/cluster_tls.h"
+#include "deploy/program/incoming.h"
 #include "deploy/program/open_ports.h"
 #include "deploy/program/roles.h"
 #include "proto/base/log.h"
@@ -28,6 +29,7 @@ struct frontend {
     struct backend *backend;
     struct auth *auth;
     struct dkim_signer *signer;
+    struct incoming incoming;
     struct sending sending;
     struct server *server;
     struct smtp_server_config smtp;
@@ -290,6 +292,7 @@ static void frontend_free(struct frontend *f)
     }
     certificates_close(f->certificates);
     sending_stop(&f->sending);
+    incoming_close(&f->incoming);
     dkim_signer_close(f->signer);
     if (f->auth != NULL) {
         auth_close(f->auth);
@@ -308,6 +311,7 @@ static enum err parts_start(struct frontend *f, const char *rpc_urls, const char
     TRY(backend_start(f, rpc_urls, pub_url, why));
     TRY(dkim_signer_open(f->backend, &f->signer));
     protocols_make(f);
+    TRY(incoming_open(f->config, &f->incoming, &f->smtp, why));
     enum io_backend io;
     TRY(loop_backend_decide(io_backend_parse(f->config->io_backend), &io, why));
     TRY(sending_start(f->config, f->backend, io, &f->sending, why));

@@ -7,6 +7,8 @@
 #define CACHE_BYTES_MAX (16 * 1024 * 1024)
 
 struct dns {
+    uint32_t waiting_max;
+    uint32_t waiting;    /* atomic */
     struct memo answers; /* by type and name */
     pthread_t thread;
     struct dns_channel *channel; /* the thread closes it when it has seen `stopped` */
@@ -69,6 +71,7 @@ enum err dns_open(const struct dns_config *cfg, struct dns **out, struct buf *wh
     if (d == NULL) {
         return ERR_NOMEM;
     }
+    d->waiting_max = cfg->waiting_max;
     memo_init(&d->answers, clock_system(), CACHE_BYTES_MAX);
     pthread_mutex_init(&d->lock, NULL);
     list_init(&d->questions);
@@ -136,11 +139,23 @@ static enum err hold_answer(struct dns *d, struct slice name, enum dns_type type
     return OK;
 }
 
+/* Each look-up that waits holds a fiber, and a stranger's servers decide for how long. */
+static enum err answer_wait(struct dns *d, struct memo_item *item)
+{
+    enum err e = ERR_OVERLOAD;
+    if (__atomic_add_fetch(&d->waiting, 1, __ATOMIC_RELAXED) <= d->waiting_max || d->waiting_max == 0 ||
+        memo_filled(item)) {
+        e = memo_wait(item);
+    }
+    (void)__atomic_sub_fetch(&d->waiting, 1, __ATOMIC_RELAXED);
+    return e;
+}
+
 enum err dns_lookup(struct dns *d, const char *name, enum dns_type type, struct arena *arena, struct dns_answer *out)
 {
     SCOPED_MEMO_ITEM(item);
     TRY(hold_answer(d, slice_str(name), type, &item));
-    TRY(memo_wait(item));
+    TRY(answer_wait(d, item));
     TRY(dns_answer_copy(item->value, arena, out));
     out->ttl_s = (uint32_t)((memo_left_ms(item) + 999) / 1000);
     return OK;

@@ -18,6 +18,7 @@ struct dns_config {
     const char *servers; /* "127.0.0.1:5353, ::1"; "": those of /etc/resolv.conf */
     uint64_t timeout_ms; /* of one question, over all servers and tries */
     enum dns_trust trust_ad;
+    uint32_t waiting_max; /* look-ups that may wait at a time; then only the cache answers. 0: no limit */
 };
 
 /* Starts a thread. ERR_INVAL, ERR_IO with the reason in why. */

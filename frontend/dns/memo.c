@@ -168,10 +168,15 @@ static void park_unlocked(struct memo_item *item)
     pthread_mutex_lock(&item->memo->lock);
 }
 
+bool memo_filled(const struct memo_item *item)
+{
+    return __atomic_load_n(&item->filled, __ATOMIC_ACQUIRE);
+}
+
 enum err memo_wait(struct memo_item *item)
 {
     struct memo *m = item->memo;
-    if (__atomic_load_n(&item->filled, __ATOMIC_ACQUIRE)) {
+    if (memo_filled(item)) {
         return item->result;
     }
     pthread_mutex_lock(&m->lock);

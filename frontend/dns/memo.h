@@ -59,6 +59,7 @@ void memo_release(struct memo_item **held);
 /* The steps of memo_get, for values that another thread makes. A new item must be filled once, and lives until then. */
 MUST_CHECK enum err memo_hold(struct memo *m, struct slice key, struct memo_item **out, bool *out_new);
 void memo_fill(struct memo_item *item, enum err result);
+bool memo_filled(const struct memo_item *item);
 /* Blocks the fiber, or the thread when called without one. */
 MUST_CHECK enum err memo_wait(struct memo_item *item);
 

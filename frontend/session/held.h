@@ -44,6 +44,8 @@ MUST_CHECK enum err held_field_insert(struct held *h, uint32_t position, struct 
 MUST_CHECK enum err held_field_replace(struct held *h, struct slice name, uint32_t nth, struct slice value);
 /* nth 0: all of that name. */
 void held_field_remove(struct held *h, struct slice name, uint32_t nth);
+/* Removes the fields of that name whose value is unwanted. */
+void held_fields_drop(struct held *h, struct slice name, bool (*unwanted)(void *user, struct slice value), void *user);
 
 #ifdef __cplusplus
 }

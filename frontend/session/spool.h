@@ -21,6 +21,9 @@ struct spool_place {
 /* Whether files can be made in the folder. ERR_IO with the reason in why. */
 MUST_CHECK enum err spool_folder_check(const char *folder, struct buf *why);
 
+/* More than half of the room is in use. */
+bool spool_place_low(const struct spool_place *place);
+
 struct spool {
     struct spool_place *place;
     int fd;              /* -1: none yet */

@@ -86,3 +86,16 @@ enum smtp_authres_verdict smtp_authres_feed(struct smtp_authres *a, struct slice
     }
     return SMTP_AUTHRES_MORE;
 }
+
+bool smtp_authres_is_ours(struct slice value, struct slice name)
+{
+    struct smtp_authres a = {0};
+    enum smtp_authres_verdict v = SMTP_AUTHRES_MORE;
+    for (size_t i = 0; i < value.n && v == SMTP_AUTHRES_MORE; i++) {
+        v = smtp_authres_feed(&a, name, value.p[i]);
+    }
+    if (v == SMTP_AUTHRES_MORE) {
+        v = smtp_authres_finish(&a, name);
+    }
+    return v == SMTP_AUTHRES_OURS;
+}

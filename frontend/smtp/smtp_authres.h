@@ -25,6 +25,8 @@ struct smtp_authres { /* zeroed = ready */
 
 /* The next byte of the field's value. name: ours. */
 enum smtp_authres_verdict smtp_authres_feed(struct smtp_authres *a, struct slice name, uint8_t c);
+/* For a whole value. */
+bool smtp_authres_is_ours(struct slice value, struct slice name);
 /* The field has ended. */
 enum smtp_authres_verdict smtp_authres_finish(const struct smtp_authres *a, struct slice name);
 

@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "frontend/session/spool.h"
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
 #include "proto/rpc/flags.h"
@@ -63,6 +64,9 @@ static void body_discharge(struct smtp_body *b)
 bool smtp_body_memory_low(const struct smtp_body *b)
 {
     const struct smtp_session *s = b->session;
+    if (s->cfg->spool != NULL && s->role == SMTP_ROLE_MX && spool_place_low(s->cfg->spool)) {
+        return true;
+    }
     return __atomic_load_n(&budget_used_by[s->role], __ATOMIC_RELAXED) > role_budget(s) / 2 ||
            __atomic_load_n(&budget_used, __ATOMIC_RELAXED) > s->cfg->body_budget_bytes / 2;
 }
@@ -100,6 +104,11 @@ enum err smtp_body_write(struct smtp_body *b, struct slice bytes)
     TRY(msg_parser_feed(b->parser, bytes));
     b->lost = upload_write(b->upload, bytes) != OK;
     return OK;
+}
+
+enum err smtp_body_charge_held(struct smtp_body *b, uint64_t bytes)
+{
+    return body_charge(b, IDLE_BYTES + bytes);
 }
 
 bool smtp_body_lost(const struct smtp_body *b)

@@ -1,5 +1,6 @@
 #include "frontend/smtp/smtp_content.h"
 
+#include "frontend/smtp/smtp_judge.h"
 #include "frontend/smtp/smtp_sender.h"
 #include "frontend/smtp/smtp_trace.h"
 #include "proto/base/scope.h"
@@ -14,12 +15,14 @@ void smtp_content_init(struct smtp_content *c, struct smtp_session *s)
     c->session = s;
     c->verdict = smtp_status_of(OK, false);
     smtp_head_init(&c->head);
+    smtp_hold_init(&c->hold, s);
     buf_init(&c->date, FIELDS_BYTES_MAX / 4);
     buf_init(&c->message_id, FIELDS_BYTES_MAX / 4);
 }
 
 static void content_release(struct smtp_content *c)
 {
+    smtp_hold_fini(&c->hold);
     smtp_body_fini(&c->body);
     dkim_message_free(c->dkim);
     c->dkim = NULL;
@@ -77,8 +80,10 @@ void smtp_content_begin(struct smtp_content *c)
 {
     struct smtp_session *s = c->session;
     c->head.user = s;
-    if (s->role != SMTP_ROLE_LMTP) { /* a trusted peer's Authentication-Results are its own to make */
-        c->head.hostname = slice_str(s->cfg->hostname);
+    c->holds = smtp_hold_wanted(s);
+    /* A trusted server's Authentication-Results are its own to make, and the hold looks after those of held mail. */
+    if (s->role == SMTP_ROLE_SUBMISSION || (!c->holds && smtp_session_from_outside(s))) {
+        c->head.hostname = slice_str(smtp_session_authserv_id(s));
     }
     if (s->envelope.n_remotes > 0) {
         c->head.delivered_to = note_delivered_to;
@@ -102,6 +107,17 @@ static enum err write_bytes(struct smtp_content *c, struct slice bytes)
         c->body.signer_bytes = dkim_message_bytes(c->dkim);
     }
     return smtp_body_write(&c->body, bytes);
+}
+
+/* It stands above our Received (RFC 8601, 4). */
+static enum err write_results(struct smtp_content *c)
+{
+    if (c->outgoing.results.n == 0) {
+        return OK;
+    }
+    TRY(write_bytes(c, slice_str("Authentication-Results: ")));
+    TRY(write_bytes(c, c->outgoing.results));
+    return write_bytes(c, slice_str("\r\n"));
 }
 
 static enum err write_trace(struct smtp_content *c)
@@ -129,6 +145,7 @@ static enum err write_trace(struct smtp_content *c)
     struct slice fields = buf_slice(&b);
     c->outgoing.skip = (uint32_t)slice_find(fields, '\n') + 1; /* Return-Path is for mailboxes only */
     TRY(smtp_body_write(&c->body, slice_sub(fields, 0, c->outgoing.skip)));
+    TRY(write_results(c));
     return write_bytes(c, slice_sub(fields, c->outgoing.skip, fields.n));
 }
 
@@ -154,6 +171,28 @@ static enum err judge_header(struct smtp_content *c)
     return dkim_message_set_domain(c->dkim, domain);
 }
 
+/* Text without a header may be of any length. A header that is too long to be held cannot be judged. */
+static enum err hold_bytes(struct smtp_content *c, struct slice bytes)
+{
+    TRY(smtp_hold_write(&c->hold, bytes));
+    if (c->hold.mail.state == HELD_CUT && c->head.state != SMTP_HEAD_BODY && smtp_session_from_outside(c->session)) {
+        smtp_content_refuse(c, (struct smtp_status){552, "5.3.4", "the header is too large"});
+        return OK;
+    }
+    return smtp_body_charge_held(&c->body, smtp_hold_memory(&c->hold));
+}
+
+static enum err pass_on(struct smtp_content *c, struct slice bytes)
+{
+    if (c->holds) {
+        return hold_bytes(c, bytes);
+    }
+    if (c->outgoing.skip == 0) {
+        TRY(write_trace(c));
+    }
+    return write_bytes(c, bytes);
+}
+
 /* What the header filter has let through. */
 static enum err write_filtered(struct smtp_content *c, struct slice bytes)
 {
@@ -163,16 +202,13 @@ static enum err write_filtered(struct smtp_content *c, struct slice bytes)
     if (smtp_content_refused(c)) {
         return OK;
     }
-    if (c->outgoing.skip == 0) {
-        TRY(write_trace(c));
-    }
-    return write_bytes(c, bytes);
+    return pass_on(c, bytes);
 }
 
 static enum err keep_content(struct smtp_content *c, struct slice bytes)
 {
     if (c->head.state == SMTP_HEAD_BODY) {
-        return write_bytes(c, bytes);
+        return pass_on(c, bytes);
     }
     SCOPED_BUF(filtered, bytes.n + FIELDS_BYTES_MAX + SMTP_HEAD_EXTRA_BYTES);
     uint8_t *room;
@@ -201,6 +237,32 @@ static enum err finish_header(struct smtp_content *c)
     return write_filtered(c, buf_slice(&filtered));
 }
 
+static enum err write_held(struct smtp_content *c)
+{
+    SCOPED_BUF(room, HELD_PIECE_BYTES);
+    struct slice piece = slice_make(NULL, 0);
+    c->outgoing.verdicts = smtp_hold_verdicts(&c->hold);
+    c->outgoing.results = buf_slice(&c->hold.results);
+    TRY(write_trace(c));
+    for (uint64_t at = 0; at < held_bytes(&c->hold.mail) && !smtp_body_lost(&c->body); at += piece.n) {
+        TRY(held_read(&c->hold.mail, at, &room, &piece));
+        TRY(write_bytes(c, piece));
+    }
+    held_fini(&c->hold.mail);
+    return OK;
+}
+
+static enum err judge_held(struct smtp_content *c)
+{
+    TRY(smtp_hold_finish(&c->hold));
+    struct smtp_status st = smtp_judge(c->session, &c->hold.mail, smtp_hold_verdicts(&c->hold));
+    if (st.code != 250 || c->session->envelope.discarded) {
+        smtp_content_refuse(c, st);
+        return OK;
+    }
+    return write_held(c);
+}
+
 static enum err sign_and_commit(struct smtp_content *c)
 {
     const struct smtp_mail_options *o = &c->session->envelope.options;
@@ -227,7 +289,10 @@ void smtp_content_commit(struct smtp_content *c)
     if (!smtp_content_refused(c) && c->head.state != SMTP_HEAD_BODY && !smtp_body_lost(&c->body)) {
         refuse_on_error(c, finish_header(c));
     }
-    if (!smtp_content_refused(c)) {
+    if (!smtp_content_refused(c) && c->holds) {
+        refuse_on_error(c, judge_held(c));
+    }
+    if (!smtp_content_refused(c) && !c->session->envelope.discarded) {
         refuse_on_error(c, sign_and_commit(c));
         smtp_metric_deliver_us(c->session->role, clock_perf_us() - begin_us);
     }

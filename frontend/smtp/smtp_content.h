@@ -1,12 +1,13 @@
 /* The content of a message, whether DATA or BDAT brings it: our fields are added, the header is filtered and judged,
- * and the result goes to the signer and to storage. Nothing here fails: what goes wrong becomes the verdict, and from
- * then on bytes are only counted. Blocks in the backend. */
+ * and the result goes to the signer and to storage, after a wait if it must be judged first. Nothing here fails: what
+ * goes wrong becomes the verdict, and from then on bytes are only counted. Blocks in the backend. */
 #ifndef FRONTEND_SMTP_SMTP_CONTENT_H
 #define FRONTEND_SMTP_SMTP_CONTENT_H
 
 #include "frontend/sign/dkim.h"
 #include "frontend/smtp/smtp_body.h"
 #include "frontend/smtp/smtp_head.h"
+#include "frontend/smtp/smtp_hold.h"
 
 #ifdef __cplusplus
 extern "C" {
@@ -17,6 +18,8 @@ struct smtp_content {
     struct smtp_status verdict; /* of the whole message; 250 unless it is refused */
     uint64_t bytes;             /* of the client's */
     struct smtp_head head;
+    bool holds; /* it goes through `hold` on its way to `body` */
+    struct smtp_hold hold;
     struct smtp_body body;
     struct dkim_message *dkim; /* NULL: it is not signed */
     struct smtp_send_content outgoing;

@@ -113,6 +113,7 @@ struct smtp_envelope {
     char *reverse_path; /* "" = null */
     struct smtp_mail_options options;
     const struct spf_result *spf; /* NULL until somebody has asked for it (smtp_verify.h) */
+    bool discarded;               /* a filter wants the message accepted and dropped */
     char *user;                   /* the login; NULL: this is no submission */
     struct account_id user_account;
     struct shard_id shard; /* the user's; without a user any shard, for mail that is no account's */

@@ -1,17 +1,20 @@
 #include "frontend/smtp/smtp_folder.h"
 
+#include "frontend/smtp/smtp_envelope_internal.h"
 #include "proto/base/scope.h"
 #include "proto/message/message.h"
 #include "proto/rpc/flags.h"
 
 #define PAGE_BYTES_MAX (4 * 1024 * 1024)
 #define MAPPED_BYTES_MAX (64 * 1024)
+#define JUNK_NAME_BYTES_FREE 16 /* the log entry has room for such a name with each recipient */
 
 struct search {
     struct backend *backend;
     const Pb__ResolvedTarget *target;
     struct buf wanted; /* the name without regard to case */
     struct buf mapped; /* likewise, of the folder that is looked at */
+    uint32_t use;      /* or the SPECIAL_USE_* that is wanted */
     enum err (*look_at)(struct search *s, const Pb__MailboxInfo *m);
     struct arena *arena;
     char *found;
@@ -71,7 +74,7 @@ static enum err take_folder(struct search *s, const char *name)
 
 static enum err look_at_use(struct search *s, const Pb__MailboxInfo *m)
 {
-    if (s->n > 0 || !takes_mail(m) || m->special_use != SPECIAL_USE_SENT) {
+    if (s->n > 0 || !takes_mail(m) || m->special_use != s->use) {
         return OK;
     }
     return take_folder(s, m->name);
@@ -137,14 +140,38 @@ char *smtp_folder_find(struct backend *b, const Pb__ResolvedTarget *t, struct ar
     return arena_strdup(arena, none ? "" : t->detail);
 }
 
+/* The folder that is marked for the search's use, else the one with the usual name. */
+static enum err find_by_use(struct search *s, const char *usual)
+{
+    s->look_at = look_at_use;
+    TRY(look_at_all(s));
+    if (s->n == 0) {
+        return take_folder(s, usual);
+    }
+    return OK;
+}
+
 enum err smtp_folder_find_sent(struct backend *b, const struct account_ref *a, struct arena *arena, char **out)
 {
     Pb__ResolvedTarget owner = {.account = a->id.v, .shard = a->shard.v};
-    struct search s = {.backend = b, .target = &owner, .look_at = look_at_use, .arena = arena};
-    TRY(look_at_all(&s));
-    if (s.n == 0) {
-        TRY(take_folder(&s, "Sent"));
-    }
+    struct search s = {.backend = b, .target = &owner, .use = SPECIAL_USE_SENT, .arena = arena};
+    TRY(find_by_use(&s, "Sent"));
     *out = s.found;
+    return OK;
+}
+
+enum err smtp_folder_set_junk(struct backend *b, struct smtp_envelope *e, struct smtp_target *t)
+{
+    Pb__ResolvedTarget owner = {.account = t->account.v, .shard = t->shard.v};
+    struct search s = {.backend = b, .target = &owner, .use = SPECIAL_USE_JUNK, .arena = e->arena};
+    enum err err = find_by_use(&s, "Junk");
+    if (err == ERR_NOTFOUND) { /* the account is gone, as the delivery will find */
+        return OK;
+    }
+    TRY(err);
+    if (strlen(s.found) > JUNK_NAME_BYTES_FREE && smtp_envelope_charge(e, strlen(s.found)) != OK) {
+        TRY(take_folder(&s, "Junk"));
+    }
+    t->mailbox = s.found;
     return OK;
 }

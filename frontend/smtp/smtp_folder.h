@@ -1,8 +1,9 @@
-/* Which of a user's folders gets a message: that of "user+folder@", or the one for sent mail. */
+/* Which of a user's folders gets a message: that of "user+folder@", or the one for sent mail or for junk. */
 #ifndef FRONTEND_SMTP_SMTP_FOLDER_H
 #define FRONTEND_SMTP_SMTP_FOLDER_H
 
 #include "frontend/session/backend.h"
+#include "frontend/smtp/smtp_envelope.h"
 
 #ifdef __cplusplus
 extern "C" {
@@ -16,6 +17,9 @@ char *smtp_folder_find(struct backend *b, const Pb__ResolvedTarget *t, struct ar
 /* The folder that is marked \Sent, else "Sent". In the arena. Blocks. */
 MUST_CHECK enum err smtp_folder_find_sent(struct backend *b, const struct account_ref *a, struct arena *arena,
                                           char **out);
+
+/* Directs a copy to the folder that is marked \Junk, else to "Junk". Storage takes INBOX if there is none. Blocks. */
+MUST_CHECK enum err smtp_folder_set_junk(struct backend *b, struct smtp_envelope *e, struct smtp_target *t);
 
 #ifdef __cplusplus
 }

@@ -33,6 +33,9 @@ static const char *outcome(const struct smtp_envelope *e, const struct line *l, 
     if (l->st->code >= 400) {
         return "message refused";
     }
+    if (e->discarded) {
+        return "message discarded, as a filter asks";
+    }
     if (t->waits) {
         return "message waits for room in the mailbox";
     }
@@ -41,6 +44,9 @@ static const char *outcome(const struct smtp_envelope *e, const struct line *l, 
     }
     if (e->options.release_ms != 0) {
         return "message waits for its release";
+    }
+    if (t->junk) {
+        return "message stored as junk";
     }
     return "message stored";
 }
@@ -58,6 +64,8 @@ static void log_remote(const struct smtp_session *s, struct line l, struct smtp_
 {
     if (l.st->code >= 400) {
         l.text = "message refused";
+    } else if (s->envelope.discarded) {
+        l.text = "message discarded, as a filter asks";
     } else if (s->envelope.mails[r->mail].loops) {
         l.event = "smtp.no_copy";
         l.text = "this address has forwarded the message before";

@@ -74,6 +74,14 @@ bool smtp_session_from_outside(const struct smtp_session *s)
     return !networks_have(s->cfg->filter_networks, &client);
 }
 
+const char *smtp_session_authserv_id(const struct smtp_session *s)
+{
+    if (slice_str(s->cfg->authserv_id).n == 0) {
+        return s->cfg->hostname;
+    }
+    return s->cfg->authserv_id;
+}
+
 void smtp_session_fini(struct smtp_session *s)
 {
     buf_wipe(&s->sasl_user);

@@ -104,6 +104,9 @@ static inline bool smtp_session_is(const struct smtp_session *s, unsigned roles)
 /* The client is another site's server: it is on the MX, and is no filter of ours. */
 bool smtp_session_from_outside(const struct smtp_session *s);
 
+/* Our name in Authentication-Results. */
+const char *smtp_session_authserv_id(const struct smtp_session *s);
+
 void smtp_session_fini(struct smtp_session *s);
 
 int64_t smtp_session_now_s(const struct smtp_session *s);

@@ -8,7 +8,7 @@ bool smtp_verify_wanted(const struct smtp_session *s)
     return s->cfg->verify_dns != NULL && smtp_session_from_outside(s);
 }
 
-static struct dns_asker asker_of(const struct smtp_session *s)
+struct dns_asker smtp_verify_asker(const struct smtp_session *s)
 {
     return dns_asker_make(s->cfg->verify_dns, s->cfg->verify_ms);
 }
@@ -23,7 +23,7 @@ static struct spf_query spf_query_of(const struct smtp_session *s)
 void smtp_verify_mail(struct smtp_session *s)
 {
     if (smtp_verify_wanted(s)) {
-        struct dns_asker dns = asker_of(s);
+        struct dns_asker dns = smtp_verify_asker(s);
         struct spf_query query = spf_query_of(s);
         spf_prefetch(&dns.asker, &query);
     }
@@ -36,7 +36,7 @@ const struct spf_result *smtp_verify_spf(struct smtp_session *s)
     }
     struct spf_result *result = arena_alloc(&s->arena, sizeof(*result));
     if (result != NULL) {
-        struct dns_asker dns = asker_of(s);
+        struct dns_asker dns = smtp_verify_asker(s);
         struct spf_query query = spf_query_of(s);
         spf_check(&dns.asker, &query, &s->arena, result);
     }

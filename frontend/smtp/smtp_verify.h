@@ -1,9 +1,9 @@
-/* SPF, DKIM, ARC and DMARC of a session's message, each begun as early as it can be. Results lie in the transaction's
- * arena. */
+/* Whether a session's mail is verified, and the check that needs only the envelope: SPF. */
 #ifndef FRONTEND_SMTP_SMTP_VERIFY_H
 #define FRONTEND_SMTP_SMTP_VERIFY_H
 
 #include "frontend/smtp/smtp_session.h"
+#include "frontend/verify/asker.h"
 #include "frontend/verify/verdict.h"
 
 #ifdef __cplusplus
@@ -11,6 +11,8 @@ extern "C" {
 #endif
 
 bool smtp_verify_wanted(const struct smtp_session *s);
+/* Its time begins now. */
+struct dns_asker smtp_verify_asker(const struct smtp_session *s);
 /* The envelope has its sender. Does not block. */
 void smtp_verify_mail(struct smtp_session *s);
 /* Blocks at the first call of a transaction. NULL: the mail is not verified, or memory is out. */

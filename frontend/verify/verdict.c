@@ -9,3 +9,10 @@ const char *verdict_name(enum verdict v)
     };
     return names[v];
 }
+
+const char *dmarc_policy_name(enum dmarc_policy p)
+{
+    static const char *const names[] = {
+        [DMARC_POLICY_NONE] = "none", [DMARC_POLICY_QUARANTINE] = "quarantine", [DMARC_POLICY_REJECT] = "reject"};
+    return names[p];
+}

@@ -61,6 +61,9 @@ struct arc_result {
 
 enum dmarc_policy { DMARC_POLICY_NONE, DMARC_POLICY_QUARANTINE, DMARC_POLICY_REJECT };
 
+/* "quarantine". */
+const char *dmarc_policy_name(enum dmarc_policy p);
+
 /* A policy record as it was found, for reports. */
 struct dmarc_record {
     const char *domain; /* that has it; "": none was found */

@@ -5,6 +5,7 @@
 #ifndef TESTS_UNIT_FRONTEND_SMTP_FAKE_FRONTEND_HH
 #define TESTS_UNIT_FRONTEND_SMTP_FAKE_FRONTEND_HH
 
+#include "frontend/filter/filter.h"
 #include "frontend/session/upload.h"
 #include "tests/unit/frontend/smtp/fake_session.hh"
 
@@ -29,6 +30,17 @@ uint64_t conn_id(const conn *)
 const char *conn_peer_ip(const conn *)
 {
     return "192.0.2.7";
+}
+const sockaddr_storage *conn_peer_addr(const conn *)
+{
+    static const sockaddr_storage address = [] {
+        sockaddr_storage a{};
+        auto *in = reinterpret_cast<sockaddr_in *>(&a);
+        in->sin_family = AF_INET;
+        in->sin_addr.s_addr = htonl(0xc0000207);
+        return a;
+    }();
+    return &address;
 }
 slice conn_peek(conn *c)
 {
@@ -138,6 +150,23 @@ err fiber_spawn(loop *, fiber_fn fn, void *arg)
 {
     fn(arg);
     return OK;
+}
+
+/* DNS has no names, and filters find nothing. */
+err dns_lookup(dns *, const char *name, dns_type, arena *, dns_answer *out)
+{
+    *out = dns_answer{};
+    out->name = name;
+    out->no_name = true;
+    return OK;
+}
+void dns_prefetch(dns *, const char *, dns_type)
+{
+}
+void filters_judge(filters *, const filter_mail *, filter_outcome *out)
+{
+    *out = filter_outcome{};
+    out->by = "";
 }
 
 bool auth_allowed(const auth *, const conn *)

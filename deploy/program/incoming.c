@@ -1,0 +1,85 @@
+#include "deploy/program/incoming.h"
+
+#include "deploy/program/routing.h"
+#include "proto/base/explain.h"
+#include "proto/base/log.h"
+#include "proto/base/minmax.h"
+#include "proto/base/scope.h"
+
+static enum err networks_read(const char *key, const char *text, struct networks *out, struct buf *why)
+{
+    enum err e = networks_parse(text, out, why);
+    if (e != OK) {
+        return EXPLAIN(why, e, " (%s)", key);
+    }
+    return OK;
+}
+
+static struct filter_config filter_config_of(const char *servers, uint64_t timeout_ms, const char *on_failure)
+{
+    return (struct filter_config){
+        .servers = servers, .timeout_ms = timeout_ms, .fail_open = strcmp(on_failure, "accept") == 0};
+}
+
+/* What a configuration can have wrong. */
+static enum err settings_read(const struct config *c, struct incoming *in, struct buf *why)
+{
+    const struct filters_config filters = {
+        .milter = filter_config_of(c->milter_servers, c->milter_timeout_ms, c->milter_on_failure),
+        .rspamd = filter_config_of(c->rspamd_url, c->rspamd_timeout_ms, c->rspamd_on_failure)};
+    TRY(networks_read("smtp.filter_networks", c->smtp_filter_networks, &in->filter_networks, why));
+    TRY(networks_read("smtp.xclient_networks", c->smtp_xclient_networks, &in->xclient_networks, why));
+    return filters_open(&filters, &in->filters, why);
+}
+
+enum err incoming_check(const struct config *c, struct buf *why)
+{
+    SCOPED(incoming_close) struct incoming in = {.dns = NULL};
+    return settings_read(c, &in, why);
+}
+
+static struct spool_place spool_place_of(const struct config *c)
+{
+    SCOPED_BUF(why, 4096);
+    bool receives = c->smtp_listen[0] != '\0' || c->smtp_proxy_listen[0] != '\0';
+    if (spool_folder_check(c->smtp_spool_dir, &why) == OK) {
+        return (struct spool_place){.folder = c->smtp_spool_dir, .bytes_max = c->smtp_spool_bytes};
+    }
+    if (receives) {
+        log_warn("smtp.spool", "large mail waits in memory until it is judged", LOG_SLICE("why", buf_slice(&why)),
+                 LOG_STR("remedy", "set smtp.spool_dir to a folder that can be written"));
+    }
+    return (struct spool_place){.bytes_max = u64_max(c->smtp_body_budget_bytes / 2, c->message_bytes_max)};
+}
+
+/* The resolvers are the relay's. The cache is not, so that strangers cannot crowd its answers out. */
+static enum err resolver_open(const struct config *c, struct dns **out, struct buf *why)
+{
+    struct dns_config resolvers = routing_dns_config(c);
+    resolvers.waiting_max = (uint32_t)c->fibers_max / 4;
+    return dns_open(&resolvers, out, why);
+}
+
+enum err incoming_open(const struct config *c, struct incoming *in, struct smtp_server_config *smtp, struct buf *why)
+{
+    TRY(settings_read(c, in, why));
+    if (c->smtp_verify) {
+        TRY(resolver_open(c, &in->dns, why));
+    }
+    in->spool = spool_place_of(c);
+    smtp->filter_networks = &in->filter_networks;
+    smtp->xclient_networks = &in->xclient_networks;
+    smtp->spool = &in->spool;
+    smtp->verify_dns = in->dns;
+    smtp->verify_ms = c->smtp_verify_ms;
+    smtp->authserv_id = c->smtp_authserv_id;
+    smtp->trusted_sealers = c->smtp_trusted_sealers;
+    smtp->filters = in->filters;
+    return OK;
+}
+
+void incoming_close(struct incoming *in)
+{
+    filters_close(in->filters);
+    dns_close(in->dns);
+}

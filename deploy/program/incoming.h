@@ -1,0 +1,25 @@
+/* What a frontend needs to verify and to filter mail from other servers. */
+#ifndef DEPLOY_PROGRAM_INCOMING_H
+#define DEPLOY_PROGRAM_INCOMING_H
+
+#include "deploy/program/config.h"
+#include "frontend/filter/filter.h"
+#include "frontend/session/networks.h"
+#include "frontend/smtp/smtp.h"
+
+struct incoming {
+    struct networks filter_networks;
+    struct networks xclient_networks;
+    struct spool_place spool;
+    struct dns *dns;         /* NULL: mail is not verified */
+    struct filters *filters; /* NULL: there is none */
+};
+
+/* ERR_INVAL with the reason in why. */
+MUST_CHECK enum err incoming_check(const struct config *c, struct buf *why);
+/* Hands the parts to smtp. The caller has zeroed `in`, and closes it in any case, after the event loops have ended. */
+MUST_CHECK enum err incoming_open(const struct config *c, struct incoming *in, struct smtp_server_config *smtp,
+                                  struct buf *why);
+void incoming_close(struct incoming *in);
+
+#endif /* DEPLOY_PROGRAM_INCOMING_H */

@@ -1,0 +1,108 @@
+#include "frontend/smtp/smtp_hold.h"
+
+#include "frontend/smtp/smtp_authres.h"
+#include "frontend/smtp/smtp_verify.h"
+#include "frontend/verify/dmarc.h"
+#include "frontend/verify/results_field.h"
+
+#define CHECKS_BYTES_MAX (4 * 1024 * 1024)
+
+bool smtp_hold_wanted(const struct smtp_session *s)
+{
+    const struct smtp_envelope *e = &s->envelope;
+    if (s->cfg->spool == NULL || s->role == SMTP_ROLE_SUBMISSION) {
+        return false;
+    }
+    if ((s->cfg->verify_dns != NULL || s->cfg->filters != NULL) && smtp_session_from_outside(s)) {
+        return true;
+    }
+    for (uint32_t i = 0; i < e->n_targets; i++) {
+        if (e->targets[i].has_senders) {
+            return true;
+        }
+    }
+    return false;
+}
+
+void smtp_hold_init(struct smtp_hold *h, struct smtp_session *s)
+{
+    *h = (struct smtp_hold){.session = s, .verifies = smtp_verify_wanted(s)};
+    held_init(&h->mail, s->cfg->spool);
+    arena_init(&h->arena, CHECKS_BYTES_MAX);
+    buf_init(&h->results, RESULTS_FIELD_BYTES_MAX);
+}
+
+void smtp_hold_fini(struct smtp_hold *h)
+{
+    held_fini(&h->mail);
+    arena_fini(&h->arena);
+    buf_fini(&h->results);
+}
+
+/* The header has ended, so DNS can look for keys and policy while the body comes. */
+static enum err checks_begin(struct smtp_hold *h)
+{
+    struct dns_asker dns = smtp_verify_asker(h->session);
+    struct slice header = buf_slice(&h->mail.header);
+    bool whole = h->mail.state != HELD_CUT;
+    dmarc_begin(&dns.asker, header, whole, &h->arena, &h->verdicts.dmarc);
+    return signatures_begin(&dns.asker, slice_sub(header, 0, whole ? header.n : 0), &h->arena, &h->signatures);
+}
+
+enum err smtp_hold_write(struct smtp_hold *h, struct slice bytes)
+{
+    struct slice body;
+    TRY(held_write(&h->mail, bytes, &body));
+    if (!h->verifies || h->mail.state == HELD_HEADER) {
+        return OK;
+    }
+    if (h->signatures == NULL) {
+        TRY(checks_begin(h));
+    }
+    signatures_write(h->signatures, body);
+    return OK;
+}
+
+size_t smtp_hold_memory(const struct smtp_hold *h)
+{
+    return h->mail.header.len + h->mail.body.memory.len + h->arena.used_bytes;
+}
+
+static enum err checks_finish(struct smtp_hold *h)
+{
+    struct smtp_session *s = h->session;
+    if (h->signatures == NULL) { /* a header without a body */
+        TRY(checks_begin(h));
+    }
+    const struct spf_result *spf = smtp_verify_spf(s);
+    if (spf == NULL) {
+        return ERR_NOMEM;
+    }
+    struct dns_asker dns = smtp_verify_asker(s);
+    h->verdicts.spf = *spf;
+    signatures_finish(h->signatures, &dns.asker, smtp_session_now_s(s), &h->verdicts);
+    dmarc_finish(&dns.asker, &h->arena, &h->verdicts);
+    return results_field_value(&h->verdicts, smtp_session_authserv_id(s), conn_peer_ip(s->conn), &h->results);
+}
+
+static bool claims_our_name(void *session, struct slice value)
+{
+    return smtp_authres_is_ours(value, slice_str(smtp_session_authserv_id(session)));
+}
+
+/* Forged results are removed only now, since a signature may cover them. */
+enum err smtp_hold_finish(struct smtp_hold *h)
+{
+    if (h->verifies) {
+        TRY(checks_finish(h));
+    }
+    if (smtp_session_from_outside(h->session)) {
+        held_fields_drop(&h->mail, slice_str("Authentication-Results"), claims_our_name, h->session);
+    }
+    return OK;
+}
+
+const struct verdicts *smtp_hold_verdicts(const struct smtp_hold *h)
+{
+    return h->verifies ? &h->verdicts : NULL;
+}

@@ -1,0 +1,41 @@
+/* A message that must be judged before it is stored: its results stand at its top, and filters need all of it. It waits
+ * in the frontend, and is verified as it comes. */
+#ifndef FRONTEND_SMTP_SMTP_HOLD_H
+#define FRONTEND_SMTP_SMTP_HOLD_H
+
+#include "frontend/session/held.h"
+#include "frontend/smtp/smtp_session.h"
+#include "frontend/verify/signatures.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+struct smtp_hold {
+    struct smtp_session *session;
+    struct held mail;
+    bool verifies;
+    struct arena arena;            /* of the checks */
+    struct signatures *signatures; /* from the end of the header on */
+    struct verdicts verdicts;
+    struct buf results; /* the value of our Authentication-Results; empty when it is not verified */
+};
+
+/* Whether the transaction's message is verified, filtered, or compared with a user's lists. */
+bool smtp_hold_wanted(const struct smtp_session *s);
+void smtp_hold_init(struct smtp_hold *h, struct smtp_session *s);
+void smtp_hold_fini(struct smtp_hold *h);
+/* Never blocks. ERR_FULL, ERR_IO: of the spool. ERR_NOMEM. */
+MUST_CHECK enum err smtp_hold_write(struct smtp_hold *h, struct slice bytes);
+/* What the message takes of memory now. */
+size_t smtp_hold_memory(const struct smtp_hold *h);
+/* The message has ended: completes the checks, and removes results that claim to be ours. Blocks in DNS. ERR_NOMEM. */
+MUST_CHECK enum err smtp_hold_finish(struct smtp_hold *h);
+/* After that. NULL: it is not verified. */
+const struct verdicts *smtp_hold_verdicts(const struct smtp_hold *h);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* FRONTEND_SMTP_SMTP_HOLD_H */

@@ -1,0 +1,254 @@
+#include "frontend/smtp/smtp_judge.h"
+
+#include "frontend/filter/filter.h"
+#include "frontend/smtp/smtp_folder.h"
+#include "frontend/smtp/smtp_lists.h"
+#include "frontend/smtp/smtp_path.h"
+#include "frontend/smtp/smtp_policy.h"
+#include "proto/base/log.h"
+#include "proto/base/metrics.h"
+
+/* What became of a message. */
+enum fate { FATE_ACCEPTED, FATE_JUNK, FATE_GREYLISTED, FATE_DEFERRED, FATE_DISCARDED, FATE_REFUSED, FATE_COUNT };
+
+#define LABELLED(NAME, HELP, LABEL, VALUE)                                                                             \
+    {                                                                                                                  \
+        .type = METRIC_TYPE_COUNTER, .name = (NAME), .help = (HELP), .labels = LABEL "=\"" VALUE "\""                  \
+    }
+#define FATE(VALUE)                                                                                                    \
+    {                                                                                                                  \
+        VALUE, LABELLED("pillarbox_smtp_judged_total", "Messages that were verified or filtered", "fate", VALUE)       \
+    }
+#define DMARC(VALUE) LABELLED("pillarbox_smtp_dmarc_total", "Messages by the result of DMARC", "result", VALUE)
+
+static struct {
+    const char *name;
+    struct metric metric;
+} fates[FATE_COUNT] = {FATE("accepted"), FATE("junk"),      FATE("greylisted"),
+                       FATE("deferred"), FATE("discarded"), FATE("refused")};
+
+static struct metric dmarc_results[VERDICT_PERMERROR + 1] = {[VERDICT_NONE] = DMARC("none"),
+                                                             [VERDICT_PASS] = DMARC("pass"),
+                                                             [VERDICT_FAIL] = DMARC("fail"),
+                                                             [VERDICT_TEMPERROR] = DMARC("temperror"),
+                                                             [VERDICT_PERMERROR] = DMARC("permerror")};
+
+struct judging {
+    struct smtp_session *s;
+    struct held *mail;
+    const struct verdicts *verdicts; /* NULL: it was not verified */
+    struct smtp_policy policy;
+    struct filter_outcome filtered;
+    bool welcome; /* every recipient's list allows the sender */
+    enum fate fate;
+    struct smtp_status status;
+};
+
+void smtp_judge_metrics_register(void)
+{
+    for (size_t i = 0; i < FATE_COUNT; i++) {
+        metric_register(&fates[i].metric);
+    }
+    for (size_t i = 0; i <= VERDICT_PERMERROR; i++) {
+        if (dmarc_results[i].name != NULL) {
+            metric_register(&dmarc_results[i]);
+        }
+    }
+}
+
+/* --- filters and lists --- */
+
+static enum err ask_filters(struct judging *j)
+{
+    struct smtp_session *s = j->s;
+    const struct smtp_envelope *e = &s->envelope;
+    if (s->cfg->filters == NULL || !smtp_session_from_outside(s)) {
+        return OK;
+    }
+    const char **recipients = arena_calloc(&s->arena, e->n_rcpts, sizeof(*recipients));
+    if (recipients == NULL) {
+        return ERR_NOMEM;
+    }
+    for (uint32_t i = 0; i < e->n_rcpts; i++) {
+        recipients[i] = e->rcpts[i].address;
+    }
+    const struct sockaddr_in *client = (const void *)conn_peer_addr(s->conn); /* both families have the port there */
+    const struct filter_mail mail = {.hostname = smtp_session_authserv_id(s),
+                                     .id = e->id,
+                                     .ip = conn_peer_ip(s->conn),
+                                     .port = ntohs(client->sin_port),
+                                     .helo = s->helo,
+                                     .tls = conn_tls_description(s->conn),
+                                     .sender = e->reverse_path,
+                                     .recipients = recipients,
+                                     .n_recipients = e->n_rcpts,
+                                     .verdicts = j->verdicts,
+                                     .content = j->mail};
+    filters_judge(s->cfg->filters, &mail, &j->filtered);
+    return OK;
+}
+
+static enum err apply_lists(struct judging *j)
+{
+    struct smtp_envelope *e = &j->s->envelope;
+    j->welcome = e->n_remotes == 0;
+    for (uint32_t i = 0; i < e->n_targets; i++) {
+        struct smtp_target *t = &e->targets[i];
+        enum smtp_listed listed = SMTP_LISTED_NOT;
+        if (t->has_senders) {
+            TRY(smtp_lists_judge(j->s, t, buf_slice(&j->mail->header), j->verdicts, &listed));
+        }
+        bool spam = j->filtered.action == FILTER_JUNK && listed != SMTP_LISTED_ALLOWED;
+        t->junk = t->junk || spam || listed == SMTP_LISTED_BLOCKED;
+        j->welcome = j->welcome && listed == SMTP_LISTED_ALLOWED;
+    }
+    return OK;
+}
+
+static enum err find_junk_folders(struct judging *j)
+{
+    struct smtp_envelope *e = &j->s->envelope;
+    for (uint32_t i = 0; i < e->n_targets; i++) {
+        if (e->targets[i].junk) {
+            TRY(smtp_folder_set_junk(j->s->cfg->backend, e, &e->targets[i]));
+            j->fate = FATE_JUNK;
+        }
+    }
+    return OK;
+}
+
+/* --- the decision --- */
+
+static void refuse(struct judging *j, struct smtp_status st)
+{
+    j->status = st;
+    j->fate = smtp_status_temporary(&st) ? FATE_DEFERRED : FATE_REFUSED;
+}
+
+static enum err refuse_as_filter_says(struct judging *j)
+{
+    const struct filter_outcome *f = &j->filtered;
+    struct smtp_status st = {f->code, arena_strdup(&j->s->arena, f->enhanced), arena_strdup(&j->s->arena, f->text)};
+    if (st.enhanced == NULL || st.text == NULL) {
+        return ERR_NOMEM;
+    }
+    refuse(j, st);
+    return OK;
+}
+
+static enum err follow_filters(struct judging *j)
+{
+    if (j->filtered.action == FILTER_DEFER || j->filtered.action == FILTER_REJECT) {
+        return refuse_as_filter_says(j);
+    }
+    if (j->filtered.action == FILTER_DISCARD) {
+        j->fate = FATE_DISCARDED;
+        j->s->envelope.discarded = true;
+        return OK;
+    }
+    TRY(apply_lists(j));
+    if (j->filtered.action == FILTER_GREYLIST && !j->welcome) {
+        j->status = smtp_guard_greylist(j->s);
+    }
+    if (j->status.code != 250) {
+        j->fate = FATE_GREYLISTED;
+        return OK;
+    }
+    return find_junk_folders(j);
+}
+
+static enum err decide(struct judging *j)
+{
+    if (j->verdicts != NULL) {
+        TRY(smtp_policy_apply(j->s, j->verdicts, &j->policy));
+    }
+    if (j->policy.status.code != 250) {
+        refuse(j, j->policy.status);
+        return OK;
+    }
+    TRY(ask_filters(j));
+    return follow_filters(j);
+}
+
+/* --- who hears of it --- */
+
+/* The best of a message's signatures. */
+static enum verdict dkim_verdict(const struct dkim_results *dkim)
+{
+    for (uint32_t i = 0; i < dkim->n; i++) {
+        if (dkim->list[i].verdict == VERDICT_PASS) {
+            return VERDICT_PASS;
+        }
+    }
+    return dkim->n > 0 ? dkim->list[0].verdict : VERDICT_NONE;
+}
+
+static void write_line(const struct judging *j)
+{
+    const struct verdicts *v = j->verdicts;
+    const char *author = "";
+    const char *results[4] = {"", "", "", ""};
+    if (v != NULL) {
+        author = v->dmarc.domain;
+        results[0] = verdict_name(v->spf.verdict);
+        results[1] = verdict_name(dkim_verdict(&v->dkim));
+        results[2] = verdict_name(v->dmarc.verdict);
+        results[3] = verdict_name(v->arc.verdict);
+    }
+    log_info("smtp.judged", "message judged", LOG_STR("id", j->s->envelope.id), LOG_STR("fate", fates[j->fate].name),
+             LOG_STR("author", author), LOG_STR("spf", results[0]), LOG_STR("dkim", results[1]),
+             LOG_STR("dmarc", results[2]), LOG_STR("arc", results[3]), LOG_STR("filter", j->filtered.by),
+             LOG_STR("note", j->filtered.note), LOG_STR("ip", conn_peer_ip(j->s->conn)));
+}
+
+static void count_for_reports(const struct judging *j)
+{
+    const struct smtp_envelope *e = &j->s->envelope;
+    const struct dmarc_event event = {.ip = conn_peer_ip(j->s->conn),
+                                      .sender_domain = smtp_path_domain(e->reverse_path),
+                                      .recipient_domain = smtp_path_domain(e->rcpts[0].address),
+                                      .verdicts = j->verdicts,
+                                      .disposition = j->policy.done,
+                                      .override = j->policy.override};
+    dmarc_tally_add(j->s->cfg->dmarc_tally, &event);
+}
+
+/* One user's block list says nothing of the client. */
+static enum smtp_conduct conduct_of(const struct judging *j)
+{
+    if (j->fate == FATE_REFUSED || j->fate == FATE_DISCARDED) {
+        return SMTP_CONDUCT_REFUSED;
+    }
+    if (j->filtered.action == FILTER_JUNK || j->policy.done != DMARC_POLICY_NONE) {
+        return SMTP_CONDUCT_JUNK;
+    }
+    return SMTP_CONDUCT_GOOD;
+}
+
+static void tell(const struct judging *j)
+{
+    write_line(j);
+    metric_inc(&fates[j->fate].metric);
+    if (j->verdicts != NULL && dmarc_results[j->verdicts->dmarc.verdict].name != NULL) {
+        metric_inc(&dmarc_results[j->verdicts->dmarc.verdict]);
+    }
+    if (smtp_status_temporary(&j->status) || !smtp_session_from_outside(j->s)) { /* the first comes again */
+        return;
+    }
+    smtp_guard_judged(j->s, conduct_of(j), j->verdicts);
+    if (j->verdicts != NULL) {
+        count_for_reports(j);
+    }
+}
+
+struct smtp_status smtp_judge(struct smtp_session *s, struct held *mail, const struct verdicts *verdicts)
+{
+    const struct smtp_status good = smtp_status_of(OK, false);
+    struct judging j = {
+        .s = s, .mail = mail, .verdicts = verdicts, .policy = {.status = good}, .filtered = {.by = ""}, .status = good};
+    if (decide(&j) != OK) {
+        refuse(&j, smtp_status_of(ERR_UNAVAILABLE, false));
+    }
+    tell(&j);
+    return j.status;
+}
