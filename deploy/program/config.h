@@ -131,6 +131,7 @@ struct config {
     const char *rspamd_url;
     uint64_t rspamd_timeout_ms;
     const char *rspamd_on_failure;
+    bool rspamd_junk;
     const char *rspamd_controller_url;
     const char *rspamd_password_file;
     /* milters */

@@ -247,9 +247,12 @@ const struct config_key config_keys[] = {
           "The most that waits in smtp.spool_dir. Further messages are answered 452 4.3.1."),
 
     STR("rspamd.url", rspamd_url, "", "Rspamd's scanner, e.g. http://127.0.0.1:11333. Empty: no spam filter."),
-    MS("rspamd.timeout", rspamd_timeout_ms, "15 s", 100, 5 * MINUTE, "Time limit for Rspamd to judge a message."),
+    MS("rspamd.timeout", rspamd_timeout_ms, "15 s", 100, 5 * MINUTE,
+       "Time limit for Rspamd to judge or to learn a message."),
     ENUM("rspamd.on_failure", rspamd_on_failure, "defer", "defer|accept",
          "What becomes of mail while Rspamd does not answer. defer: its sender has to try again."),
+    BOOL("rspamd.junk", rspamd_junk, "true",
+         "Whether mail that Rspamd marks as spam goes to Junk. false: it only gets the header fields."),
     STR("rspamd.controller_url", rspamd_controller_url, "",
         "Rspamd's controller, e.g. http://127.0.0.1:11334. It learns from mail that users move into or out of Junk. "
         "Empty: nothing is taught."),

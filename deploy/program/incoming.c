@@ -24,9 +24,12 @@ static struct filter_config filter_config_of(const char *servers, uint64_t timeo
 /* What a configuration can have wrong. */
 static enum err settings_read(const struct config *c, struct incoming *in, struct buf *why)
 {
-    const struct filters_config filters = {
+    struct filters_config filters = {
+        .dns = in->dns,
         .milter = filter_config_of(c->milter_servers, c->milter_timeout_ms, c->milter_on_failure),
         .rspamd = filter_config_of(c->rspamd_url, c->rspamd_timeout_ms, c->rspamd_on_failure)};
+    filters.rspamd.marks_only = !c->rspamd_junk;
+    TRY(teacher_url_check(c->rspamd_controller_url, why));
     TRY(networks_read("smtp.filter_networks", c->smtp_filter_networks, &in->filter_networks, why));
     TRY(networks_read("smtp.xclient_networks", c->smtp_xclient_networks, &in->xclient_networks, why));
     return filters_open(&filters, &in->filters, why);
@@ -62,15 +65,15 @@ static enum err resolver_open(const struct config *c, struct dns **out, struct b
 
 enum err incoming_open(const struct config *c, struct incoming *in, struct smtp_server_config *smtp, struct buf *why)
 {
-    TRY(settings_read(c, in, why));
-    if (c->smtp_verify) {
+    if (c->smtp_verify || c->rspamd_url[0] != '\0' || c->milter_servers[0] != '\0') {
         TRY(resolver_open(c, &in->dns, why));
     }
+    TRY(settings_read(c, in, why));
     in->spool = spool_place_of(c);
     smtp->filter_networks = &in->filter_networks;
     smtp->xclient_networks = &in->xclient_networks;
     smtp->spool = &in->spool;
-    smtp->verify_dns = in->dns;
+    smtp->verify_dns = c->smtp_verify ? in->dns : NULL;
     smtp->verify_ms = c->smtp_verify_ms;
     smtp->authserv_id = c->smtp_authserv_id;
     smtp->trusted_sealers = c->smtp_trusted_sealers;
@@ -78,8 +81,23 @@ enum err incoming_open(const struct config *c, struct incoming *in, struct smtp_
     return OK;
 }
 
+enum err incoming_teacher_open(const struct config *c, enum io_backend io, struct incoming *in,
+                               struct imap_server_config *imap, struct buf *why)
+{
+    const struct teacher_config cfg = {.url = c->rspamd_controller_url,
+                                       .password_file = c->rspamd_password_file,
+                                       .timeout_ms = c->rspamd_timeout_ms,
+                                       .backend = imap->backend,
+                                       .io = io};
+    TRY(teacher_open(&cfg, &in->teacher, why));
+    imap->on_junk = in->teacher != NULL ? teacher_add : NULL;
+    imap->on_junk_user = in->teacher;
+    return OK;
+}
+
 void incoming_close(struct incoming *in)
 {
+    teacher_close(in->teacher);
     filters_close(in->filters);
     dns_close(in->dns);
 }

@@ -4,6 +4,8 @@
 
 #include "deploy/program/config.h"
 #include "frontend/filter/filter.h"
+#include "frontend/filter/teacher.h"
+#include "frontend/imap/imap.h"
 #include "frontend/session/networks.h"
 #include "frontend/smtp/smtp.h"
 
@@ -11,8 +13,9 @@ struct incoming {
     struct networks filter_networks;
     struct networks xclient_networks;
     struct spool_place spool;
-    struct dns *dns;         /* NULL: mail is not verified */
+    struct dns *dns;         /* NULL: mail is neither verified nor filtered */
     struct filters *filters; /* NULL: there is none */
+    struct teacher *teacher; /* NULL: Rspamd is not taught */
 };
 
 /* ERR_INVAL with the reason in why. */
@@ -20,6 +23,9 @@ MUST_CHECK enum err incoming_check(const struct config *c, struct buf *why);
 /* Hands the parts to smtp. The caller has zeroed `in`, and closes it in any case, after the event loops have ended. */
 MUST_CHECK enum err incoming_open(const struct config *c, struct incoming *in, struct smtp_server_config *smtp,
                                   struct buf *why);
+/* Lets Rspamd learn from what the users of `imap` move. */
+MUST_CHECK enum err incoming_teacher_open(const struct config *c, enum io_backend io, struct incoming *in,
+                                          struct imap_server_config *imap, struct buf *why);
 void incoming_close(struct incoming *in);
 
 #endif /* DEPLOY_PROGRAM_INCOMING_H */

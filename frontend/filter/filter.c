@@ -1,11 +1,9 @@
 #include "frontend/filter/filter.h"
 
-#include <stdio.h>
-#include <sys/un.h>
-
-#include "frontend/dns/endpoint.h"
 #include "frontend/filter/breaker.h"
-#include "frontend/filter/filter_kind.h"
+#include "frontend/filter/client_name.h"
+#include "frontend/filter/filter_server.h"
+#include "frontend/filter/rspamd.h"
 #include "proto/base/clock.h"
 #include "proto/base/explain.h"
 #include "proto/base/log.h"
@@ -15,10 +13,8 @@
 #include "proto/base/piece.h"
 #include "proto/base/scope.h"
 
-#define FILTERS_MAX 9
+#define MILTERS_MAX 8
 #define CALLS_MAX 512 /* at a time, of one filter: each holds a fiber */
-#define CONNECT_MS 3000
-#define ADDRESSES_MAX 4
 #define RSPAMD_PORT 11333
 
 struct kind {
@@ -47,89 +43,67 @@ static struct kind rspamd_kind = KIND(rspamd);
 struct filter {
     struct kind *kind;
     struct filter_config cfg;
-    const char *server; /* as it is written */
-    const char *path;
-    const char *host; /* NULL: `server` is the path of a socket */
-    uint16_t port;
+    struct filter_server server;
     struct breaker breaker;
     uint32_t calls; /* atomic */
 };
 
 struct filters {
     struct arena arena;
-    struct dns *dns; /* the system's resolvers, since only they know the names of services */
-    struct filter list[FILTERS_MAX];
+    struct dns *servers_dns;
+    struct dns *clients_dns;
+    struct filter list[MILTERS_MAX + 1];
     size_t n;
 };
 
 /* --- the list --- */
 
-static enum err filter_add(struct filters *f, struct filter one, struct slice server, uint16_t default_port)
+static void filter_add(struct filters *f, struct kind *kind, const struct filter_config *cfg,
+                       const struct filter_server *server)
 {
-    struct endpoint at = {.port = 0};
-    if (f->n == FILTERS_MAX) {
-        return ERR_INVAL;
-    }
-    if (slice_istarts_with(server, "unix:/") && server.n < sizeof(((struct sockaddr_un *)NULL)->sun_path)) {
-        server = slice_sub(server, strlen("unix:"), server.n);
-    } else if (endpoint_parse(server, default_port, &at) == OK && at.port != 0) {
-        one.host = arena_slice_str(&f->arena, at.host);
-        one.port = at.port;
-    } else {
-        return ERR_INVAL;
-    }
-    one.server = arena_slice_str(&f->arena, server);
-    if (one.server == NULL || one.path == NULL || (one.port != 0 && one.host == NULL)) {
-        return ERR_NOMEM;
-    }
-    metric_register(&one.kind->seconds);
-    metric_register(&one.kind->failures);
-    f->list[f->n++] = one;
-    return OK;
+    metric_register(&kind->seconds);
+    metric_register(&kind->failures);
+    f->list[f->n++] = (struct filter){.kind = kind, .cfg = *cfg, .server = *server};
 }
 
 static enum err milters_add(struct filters *f, const struct filter_config *cfg, struct buf *why)
 {
     for (struct slice rest = slice_str(cfg->servers); rest.n > 0;) {
-        struct slice server = piece_take(&rest, ',');
-        enum err e = filter_add(f, (struct filter){.kind = &milter_kind, .cfg = *cfg, .path = ""}, server, 0);
+        struct slice text = piece_take(&rest, ',');
+        struct filter_server server;
+        enum err e = f->n < MILTERS_MAX ? filter_server_parse(text, &f->arena, &server) : ERR_INVAL;
         if (e != OK) {
             return EXPLAIN(why, e, "milter.servers: '%.*s' is not host:port or unix:/PATH, or there are more than %d",
-                           (int)server.n, (const char *)server.p, FILTERS_MAX - 1);
+                           (int)text.n, (const char *)text.p, MILTERS_MAX);
         }
+        filter_add(f, &milter_kind, cfg, &server);
     }
     return OK;
 }
 
 static enum err rspamd_add(struct filters *f, const struct filter_config *cfg, struct buf *why)
 {
-    struct slice url = slice_str(cfg->servers);
-    enum err e = ERR_INVAL;
-    if (url.n == 0) {
+    struct filter_server server;
+    if (cfg->servers[0] == '\0') {
         return OK;
     }
-    if (slice_istarts_with(url, "http://")) {
-        url = slice_sub(url, strlen("http://"), url.n - (url.p[url.n - 1] == '/'));
-        size_t slash = slice_find(url, '/');
-        const char *path = arena_slice_str(&f->arena, slice_sub(url, slash, url.n));
-        e = filter_add(f, (struct filter){.kind = &rspamd_kind, .cfg = *cfg, .path = path}, slice_sub(url, 0, slash),
-                       RSPAMD_PORT);
+    enum err e = filter_server_parse_url(slice_str(cfg->servers), RSPAMD_PORT, &f->arena, &server);
+    if (e != OK) { /* not quoted: it may have a password */
+        return EXPLAIN(why, e, "rspamd.url is not http://HOST:PORT");
     }
-    if (e != OK) {
-        return EXPLAIN(why, e, "rspamd.url: '%s' is not http://HOST:PORT", cfg->servers);
-    }
+    filter_add(f, &rspamd_kind, cfg, &server);
     return OK;
 }
 
 static enum err filters_start(struct filters *f, const struct filters_config *cfg, struct buf *why)
 {
-    const struct dns_config of_system = {.servers = "", .timeout_ms = CONNECT_MS};
+    f->clients_dns = cfg->dns;
     TRY(milters_add(f, &cfg->milter, why));
     TRY(rspamd_add(f, &cfg->rspamd, why));
     if (f->n == 0) {
         return OK;
     }
-    return dns_open(&of_system, &f->dns, why);
+    return filter_server_dns_open(&f->servers_dns, why);
 }
 
 enum err filters_open(const struct filters_config *cfg, struct filters **out, struct buf *why)
@@ -151,7 +125,7 @@ enum err filters_open(const struct filters_config *cfg, struct filters **out, st
 void filters_close(struct filters *f)
 {
     if (f != NULL) {
-        dns_close(f->dns);
+        dns_close(f->servers_dns);
         arena_fini(&f->arena);
         mem_free(f);
     }
@@ -170,107 +144,85 @@ uint64_t filter_call_left_ms(const struct filter_call *call)
     return u64_max(call->until_ms, now + 1) - now;
 }
 
-static void call_fini(struct filter_call *call)
+void filter_text_set(char out[FILTER_TEXT_BYTES], struct slice text)
 {
-    dial_free(call->dial);
-    call->dial = NULL;
+    size_t n = size_min(text.n, FILTER_TEXT_BYTES - 1);
+    for (size_t i = 0; i < n; i++) {
+        uint8_t c = text.p[i] < ' ' ? ' ' : text.p[i];
+        out[i] = (char)(c > '~' ? '?' : c);
+    }
+    out[n] = '\0';
 }
 
-static enum err connect_to(struct filter_call *call, const struct sockaddr_storage *to)
+static void breaker_tell(struct filter *one, bool succeeded)
 {
-    call_fini(call);
-    TRY(dial_new(&call->dial));
-    return dial_connect(call->dial, to, NULL, u64_min(CONNECT_MS, filter_call_left_ms(call)));
+    enum breaker_change change = breaker_note(&one->breaker, succeeded, now_ms());
+    if (change == BREAKER_OPENED) {
+        log_error("filter.down", "a filter fails, and is asked only now and then until it answers",
+                  LOG_STR("filter", one->kind->name), LOG_STR("server", one->server.name),
+                  LOG_STR("mail", one->cfg.fail_open ? "accepted" : "deferred"));
+    } else if (change == BREAKER_CLOSED) {
+        log_info("filter.up", "a filter answers again", LOG_STR("filter", one->kind->name),
+                 LOG_STR("server", one->server.name));
+    }
 }
 
-static enum err addresses_find(struct filters *f, const struct filter *one, struct sockaddr_storage *out, size_t *out_n)
+/* Only a filter that cannot be reached or is too slow counts for the breaker. One that refuses a message at once keeps
+ * nobody waiting, and a sender who knows such a message must not be able to turn the filter off with it. */
+static enum err call_run(struct filters *f, struct filter *one, struct filter_call *call, struct filter_outcome *out,
+                         struct buf *why)
 {
-    struct ip ip;
-    struct dns_answer answer;
-    SCOPED_ARENA(arena, DNS_ANSWER_BYTES_MAX);
-    *out_n = 1;
-    if (one->host == NULL) {
-        struct sockaddr_un *local = (struct sockaddr_un *)(void *)out;
-        *local = (struct sockaddr_un){.sun_family = AF_UNIX};
-        memcpy(local->sun_path, one->server, strlen(one->server));
-        return OK;
+    enum err e = filter_server_connect(&one->server, f->servers_dns, call->until_ms, &call->dial, why);
+    if (e != OK) {
+        breaker_tell(one, false);
+        return e;
     }
-    if (ip_parse(slice_str(one->host), &ip) == OK) {
-        out[0] = ip_socket_address(&ip, one->port);
-        return OK;
-    }
-    TRY(dns_lookup(f->dns, one->host, DNS_HOST, &arena, &answer));
-    *out_n = size_min(answer.n_records, ADDRESSES_MAX);
-    for (size_t i = 0; i < *out_n; i++) {
-        ip = ip_make(answer.records[i].data);
-        out[i] = ip_socket_address(&ip, one->port);
-    }
-    return OK;
-}
-
-static enum err call_connect(struct filters *f, const struct filter *one, struct filter_call *call, struct buf *why)
-{
-    struct sockaddr_storage addresses[ADDRESSES_MAX] = {{0}};
-    size_t n = 0;
-    if (addresses_find(f, one, addresses, &n) != OK || n == 0) {
-        return EXPLAIN(why, ERR_UNAVAILABLE, "DNS has no address for it");
-    }
-    enum err e = ERR_CLOSED;
-    for (size_t i = 0; i < n && (e == ERR_CLOSED || e == ERR_TIMEOUT); i++) {
-        e = connect_to(call, &addresses[i]);
-    }
-    if (e != OK && call->dial != NULL) {
-        return EXPLAIN(why, e, "%s", dial_failure(call->dial));
+    e = one->kind->judge(call, out, why);
+    if (e == OK || e == ERR_TIMEOUT) {
+        breaker_tell(one, e == OK);
     }
     return e;
 }
 
-static enum err call_run(struct filters *f, const struct filter *one, const struct filter_mail *mail,
-                         struct filter_outcome *out, struct buf *why)
+static enum err call_make(struct filters *f, struct filter *one, const struct filter_mail *mail,
+                          const char *client_name, struct filter_outcome *out)
 {
-    SCOPED(call_fini)
-    struct filter_call call = {
-        .mail = mail, .server = one->server, .path = one->path, .until_ms = now_ms() + one->cfg.timeout_ms};
-    TRY(call_connect(f, one, &call, why));
-    return one->kind->judge(&call, out, why);
-}
-
-static void note_result(struct filter *one, const struct filter_mail *mail, enum err e, struct slice why)
-{
+    SCOPED_BUF(why, 1024);
+    struct filter_call call = {.mail = mail,
+                               .server = one->server.name,
+                               .path = one->server.path,
+                               .until_ms = now_ms() + one->cfg.timeout_ms,
+                               .client_name = client_name,
+                               .marks_only = one->cfg.marks_only};
+    uint64_t begin_us = clock_perf_us();
+    enum err e = call_run(f, one, &call, out, &why);
+    dial_free(call.dial);
+    metric_observe_us(&one->kind->seconds, clock_perf_us() - begin_us);
     if (e != OK) {
         log_warn("filter.failed", "a filter did not judge a message", LOG_STR("filter", one->kind->name),
-                 LOG_STR("server", one->server), LOG_STR("id", mail->id), LOG_STR("ip", mail->ip),
-                 LOG_SLICE("why", why), LOG_ERR(e));
+                 LOG_STR("server", one->server.name), LOG_STR("id", mail->id), LOG_STR("ip", mail->ip),
+                 LOG_SLICE("why", buf_slice(&why)), LOG_ERR(e));
     }
-    enum breaker_change change = breaker_note(&one->breaker, e == OK, now_ms());
-    if (change == BREAKER_OPENED) {
-        log_error("filter.down", "a filter fails, and is asked only now and then until it answers",
-                  LOG_STR("filter", one->kind->name), LOG_STR("server", one->server),
-                  LOG_STR("mail", one->cfg.fail_open ? "accepted" : "deferred"));
-    } else if (change == BREAKER_CLOSED) {
-        log_info("filter.up", "a filter answers again", LOG_STR("filter", one->kind->name),
-                 LOG_STR("server", one->server));
-    }
+    return e;
 }
 
 static enum err filter_ask(struct filters *f, struct filter *one, const struct filter_mail *mail,
-                           struct filter_outcome *out)
+                           const char *client_name, struct filter_outcome *out)
 {
     enum err e = ERR_OVERLOAD;
     if (__atomic_add_fetch(&one->calls, 1, __ATOMIC_RELAXED) <= CALLS_MAX && breaker_admits(&one->breaker, now_ms())) {
-        SCOPED_BUF(why, 1024);
-        uint64_t begin_us = clock_perf_us();
-        e = call_run(f, one, mail, out, &why);
-        metric_observe_us(&one->kind->seconds, clock_perf_us() - begin_us);
-        note_result(one, mail, e, buf_slice(&why));
+        e = call_make(f, one, mail, client_name, out);
     }
     (void)__atomic_sub_fetch(&one->calls, 1, __ATOMIC_RELAXED);
     return e;
 }
 
-static struct filter_outcome outcome_of_failure(const struct filter *one)
+static struct filter_outcome outcome_of_failure(const struct filter *one, const struct filter_mail *mail)
 {
     metric_inc(&one->kind->failures);
+    if (one->kind == &rspamd_kind) {
+        rspamd_marks_remove(mail->content); /* they would pass for Rspamd's */
+    }
     return (struct filter_outcome){.action = one->cfg.fail_open ? FILTER_ACCEPT : FILTER_DEFER,
                                    .by = one->kind->name,
                                    .code = 451,
@@ -281,11 +233,13 @@ static struct filter_outcome outcome_of_failure(const struct filter *one)
 
 void filters_judge(struct filters *f, const struct filter_mail *mail, struct filter_outcome *out)
 {
+    char client_name[DNS_NAME_BYTES_MAX + 1];
+    client_name_find(f->clients_dns, mail->ip, client_name);
     *out = (struct filter_outcome){.action = FILTER_ACCEPT, .by = ""};
     for (size_t i = 0; i < f->n && out->action < FILTER_DEFER; i++) {
         struct filter_outcome one = {.action = FILTER_ACCEPT, .by = f->list[i].kind->name};
-        if (filter_ask(f, &f->list[i], mail, &one) != OK) {
-            one = outcome_of_failure(&f->list[i]);
+        if (filter_ask(f, &f->list[i], mail, client_name, &one) != OK) {
+            one = outcome_of_failure(&f->list[i], mail);
         }
         if (one.action >= out->action) {
             *out = one;

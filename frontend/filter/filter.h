@@ -16,12 +16,14 @@ struct filters;
 struct filter_config {
     const char *servers; /* "": none */
     uint64_t timeout_ms;
-    bool fail_open; /* mail is accepted while the filter does not answer */
+    bool fail_open;  /* mail is accepted while the filter does not answer */
+    bool marks_only; /* Rspamd's spam gets its header fields, but does not go to Junk */
 };
 
 struct filters_config {
     struct filter_config milter; /* "host:port, unix:PATH" */
     struct filter_config rspamd; /* a URL */
+    struct dns *dns;             /* for the names of clients; outlives the filters */
 };
 
 /* *out is NULL when there is no filter. ERR_INVAL, ERR_IO with the reason in why. */

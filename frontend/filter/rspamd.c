@@ -1,9 +1,42 @@
-#include "frontend/filter/filter_kind.h"
+#include "frontend/filter/rspamd.h"
+
+#include "frontend/http/http_client.h"
+#include "frontend/http/http_url.h"
+#include "proto/base/scope.h"
+
+struct reading {
+    const struct held *message;
+    struct buf *room;
+};
+
+static enum err read_held(void *user, uint64_t offset, struct slice *out)
+{
+    const struct reading *r = user;
+    return held_read(r->message, offset, r->room, out);
+}
+
+static enum err post_message(const struct filter_call *call, struct http_response *response, struct buf *why)
+{
+    SCOPED_BUF(path, HTTP_URL_BYTES + sizeof("/checkv2"));
+    SCOPED_BUF(fields, RSPAMD_FIELDS_BYTES_MAX);
+    SCOPED_BUF(room, HELD_PIECE_BYTES);
+    TRY(buf_printf(&path, "%s/checkv2", call->path));
+    TRY(rspamd_request_fields(call, &fields));
+    struct reading reading = {call->mail->content, &room};
+    const struct http_source source = {.bytes = held_bytes(reading.message), .read = read_held, .user = &reading};
+    const struct http_request request = {.host_field = slice_str(call->server),
+                                         .path = buf_slice(&path),
+                                         .fields = buf_slice(&fields),
+                                         .source = &source,
+                                         .content_type = "message/rfc822",
+                                         .timeout_ms = filter_call_left_ms(call)};
+    return http_exchange(call->dial, &request, response, why);
+}
 
 enum err rspamd_judge(const struct filter_call *call, struct filter_outcome *out, struct buf *why)
 {
-    (void)call;
-    (void)out;
-    (void)why;
-    return ERR_UNSUPPORTED;
+    SCOPED_BUF(body, RSPAMD_ANSWER_BYTES_MAX);
+    struct http_response response = {.body = &body};
+    TRY(post_message(call, &response, why));
+    return rspamd_answer_apply(call, response.status, &body, out, why);
 }

@@ -1,0 +1,340 @@
+#include "frontend/filter/teacher.h"
+
+#include <pthread.h>
+
+#include "frontend/filter/filter_server.h"
+#include "frontend/filter/lessons.h"
+#include "frontend/filter/rspamd.h"
+#include "frontend/http/http_client.h"
+#include "frontend/http/http_url.h"
+#include "frontend/net/fiber.h"
+#include "frontend/session/body_step.h"
+#include "proto/base/clock.h"
+#include "proto/base/explain.h"
+#include "proto/base/file.h"
+#include "proto/base/log.h"
+#include "proto/base/mem.h"
+#include "proto/base/metrics.h"
+#include "proto/base/scope.h"
+
+#define CONTROLLER_PORT 11334
+#define PAUSE_MS 20 /* after each message */
+#define RETRY_MS 1000
+#define COMPLAIN_MS 60000
+#define STORAGE_MS 5000
+#define PIECE_BYTES (128 * 1024)
+#define PASSWORD_BYTES_MAX 1024
+#define ANSWER_BYTES_MAX (64 * 1024)
+
+#define LESSONS_COUNTER(result)                                                                                        \
+    METRIC_COUNTER_L(lessons_##result, "pillarbox_rspamd_lessons_total",                                               \
+                     "Messages that users moved into or out of Junk", "result=\"" #result "\"")
+LESSONS_COUNTER(spam);
+LESSONS_COUNTER(ham);
+LESSONS_COUNTER(skipped);
+LESSONS_COUNTER(failed);
+LESSONS_COUNTER(dropped);
+
+struct teacher {
+    struct teacher_config cfg;
+    struct arena arena;
+    struct filter_server controller;
+    struct buf password;
+    struct dns *dns;
+    struct loop *loop;
+    pthread_t thread;
+    bool running;
+    struct loop_task wake_task, stop_task;
+
+    pthread_mutex_t lock; /* of these two */
+    struct lessons lessons;
+    bool awake; /* wake_task is posted, or the fiber runs */
+
+    /* These belong to the thread. */
+    bool working; /* the fiber runs */
+    bool stopped;
+    struct dial *dial;
+    uint64_t complain_ms;
+};
+
+/* --- one lesson --- */
+
+/* The lesson's message, of which one piece is in memory. */
+struct reading {
+    struct backend *backend;
+    struct account_ref account;
+    struct lesson lesson;
+    uint32_t bytes;
+    struct backend_reply piece;
+};
+
+static void reading_fini(struct reading *r)
+{
+    backend_reply_fini(&r->piece);
+}
+
+static enum err piece_fetch(struct reading *r, uint32_t offset)
+{
+    Pb__ReadBody body = PB__READ_BODY__INIT;
+    body.account = r->account.id.v;
+    body.mailbox = r->lesson.mailbox.v;
+    body.uid = r->lesson.uid;
+    body.offset = offset;
+    body.length = offset == 0 ? PIECE_BYTES : body_step(offset, r->bytes - offset, PIECE_BYTES);
+    const struct backend_request request = {.shard = r->account.shard,
+                                            .account = r->account.id,
+                                            .method = METHOD_BODY,
+                                            .message = &body.base,
+                                            .timeout_ms = STORAGE_MS};
+    SCOPED_ARENA(arena, 4096);
+    backend_reply_fini(&r->piece);
+    TRY(backend_call(r->backend, &request, &arena, &r->piece));
+    r->bytes = ((const Pb__ReadBodyResult *)r->piece.message)->size;
+    return OK;
+}
+
+/* The first piece is there already: it has brought the size. */
+static enum err piece_read(void *user, uint64_t offset, struct slice *out)
+{
+    struct reading *r = user;
+    if (offset > 0) {
+        TRY(piece_fetch(r, (uint32_t)offset));
+    }
+    *out = r->piece.attach;
+    return OK;
+}
+
+static enum err post_message(struct teacher *t, struct reading *r, struct http_response *response, struct buf *why)
+{
+    SCOPED_BUF(path, HTTP_URL_BYTES + sizeof("/learnspam"));
+    SCOPED(buf_wipe) struct buf fields = {.limit_bytes = 2 * PASSWORD_BYTES_MAX};
+    TRY(buf_printf(&path, "%s/learn%s", t->controller.path, r->lesson.spam ? "spam" : "ham"));
+    TRY(http_field_add(&fields, "Deliver-To", slice_str(r->account.name)));
+    if (t->password.len > 0) {
+        TRY(http_field_add(&fields, "Password", slice_trim(buf_slice(&t->password))));
+    }
+    const struct http_source source = {.bytes = r->bytes, .read = piece_read, .user = r};
+    const struct http_request request = {.host_field = slice_str(t->controller.name),
+                                         .path = buf_slice(&path),
+                                         .fields = buf_slice(&fields),
+                                         .source = &source,
+                                         .content_type = "message/rfc822",
+                                         .timeout_ms = t->cfg.timeout_ms};
+    return http_exchange(t->dial, &request, response, why);
+}
+
+static void complain(struct teacher *t, const struct reading *r, enum err e, struct slice why)
+{
+    if (!t->stopped && loop_now_ms(t->loop) >= t->complain_ms) {
+        t->complain_ms = loop_now_ms(t->loop) + COMPLAIN_MS;
+        log_warn("rspamd.learn", "Rspamd cannot be taught", LOG_STR("server", t->controller.name),
+                 LOG_STR("user", r->account.name), LOG_SLICE("why", why), LOG_ERR(e));
+    }
+}
+
+static void pause_for(const struct teacher *t, uint64_t ms)
+{
+    for (uint64_t slept_ms = 0; slept_ms < ms && !t->stopped; slept_ms += PAUSE_MS) {
+        fiber_sleep(PAUSE_MS);
+    }
+}
+
+/* Lessons wait for a controller that is away. */
+static enum err controller_await(struct teacher *t, const struct reading *r)
+{
+    while (!t->stopped) {
+        SCOPED_BUF(why, 1024);
+        uint64_t until_ms = clock_mono_ms(clock_system()) + t->cfg.timeout_ms;
+        enum err e = filter_server_connect(&t->controller, t->dns, until_ms, &t->dial, &why);
+        if (e == OK && !t->stopped) {
+            return OK;
+        }
+        complain(t, r, e, buf_slice(&why));
+        pause_for(t, RETRY_MS);
+    }
+    return ERR_SHUTDOWN;
+}
+
+/* ERR_EXISTS: Rspamd knows the message already, or finds too few words in it. */
+static enum err teach(struct teacher *t, struct reading *r, struct buf *why)
+{
+    SCOPED_BUF(body, ANSWER_BYTES_MAX);
+    struct http_response response = {.body = &body};
+    TRY(piece_fetch(r, 0));
+    TRY(controller_await(t, r));
+    TRY(post_message(t, r, &response, why));
+    return rspamd_answer_learned(response.status, buf_slice(&body), why);
+}
+
+static void lesson_give(struct teacher *t, struct reading *r)
+{
+    SCOPED_BUF(why, 1024);
+    enum err e = teach(t, r, &why);
+    dial_free(t->dial);
+    t->dial = NULL;
+    if (e == OK) {
+        metric_inc(r->lesson.spam ? &lessons_spam : &lessons_ham);
+    } else if (e == ERR_EXISTS || e == ERR_EXPUNGED || e == ERR_NOTFOUND) {
+        metric_inc(&lessons_skipped);
+    } else {
+        metric_inc(&lessons_failed);
+        complain(t, r, e, buf_slice(&why));
+    }
+}
+
+/* --- the thread --- */
+
+static bool lesson_next(struct teacher *t, struct reading *r)
+{
+    (void)pthread_mutex_lock(&t->lock);
+    bool found = lessons_take(&t->lessons, &r->account, &r->lesson);
+    t->awake = found;
+    (void)pthread_mutex_unlock(&t->lock);
+    return found;
+}
+
+static void teacher_work(void *arg)
+{
+    struct teacher *t = arg;
+    SCOPED(reading_fini) struct reading r = {.backend = t->cfg.backend};
+    t->working = true;
+    while (!t->stopped && lesson_next(t, &r)) {
+        lesson_give(t, &r);
+        pause_for(t, PAUSE_MS);
+    }
+    t->working = false;
+    if (t->stopped) {
+        loop_stop(t->loop);
+    }
+}
+
+static void on_wake(struct loop *l, struct loop_task *task)
+{
+    struct teacher *t = LIST_ENTRY(task, struct teacher, wake_task);
+    if (fiber_spawn(l, teacher_work, t) != OK) { /* the next lesson tries again */
+        (void)pthread_mutex_lock(&t->lock);
+        t->awake = false;
+        (void)pthread_mutex_unlock(&t->lock);
+    }
+}
+
+static void on_stop(struct loop *l, struct loop_task *task)
+{
+    struct teacher *t = LIST_ENTRY(task, struct teacher, stop_task);
+    t->stopped = true;
+    if (t->dial != NULL) {
+        dial_cancel(t->dial);
+    }
+    if (!t->working) {
+        loop_stop(l);
+    }
+}
+
+static void *teacher_thread(void *loop)
+{
+    loop_run(loop);
+    return NULL;
+}
+
+void teacher_add(void *teacher, const struct account_ref *account, struct mailbox_id mailbox, const struct uidset *uids,
+                 bool spam)
+{
+    struct teacher *t = teacher;
+    (void)pthread_mutex_lock(&t->lock);
+    metric_add(&lessons_dropped, lessons_add(&t->lessons, account, mailbox, uids, spam));
+    bool was_awake = t->awake;
+    t->awake = true;
+    (void)pthread_mutex_unlock(&t->lock);
+    if (!was_awake) {
+        loop_post(t->loop, &t->wake_task);
+    }
+}
+
+/* --- life --- */
+
+static enum err url_parse(const char *url, struct arena *arena, struct filter_server *out, struct buf *why)
+{
+    enum err e = filter_server_parse_url(slice_str(url), CONTROLLER_PORT, arena, out);
+    if (e != OK) { /* not quoted: it may have a password */
+        return EXPLAIN(why, e, "rspamd.controller_url is not http://HOST:PORT");
+    }
+    return OK;
+}
+
+enum err teacher_url_check(const char *url, struct buf *why)
+{
+    struct filter_server controller;
+    SCOPED_ARENA(arena, 16 * HTTP_URL_BYTES);
+    return url[0] == '\0' ? OK : url_parse(url, &arena, &controller, why);
+}
+
+static enum err password_read(struct teacher *t, struct buf *why)
+{
+    enum err e = t->cfg.password_file[0] == '\0' ? OK : file_read(t->cfg.password_file, &t->password, why);
+    if (e != OK) {
+        return EXPLAIN(why, e, " (rspamd.password_file)");
+    }
+    return OK;
+}
+
+static enum err teacher_start(struct teacher *t, struct buf *why)
+{
+    const struct loop_config loop = {.backend = t->cfg.io, .fibers_max = 4};
+    struct metric *const counters[] = {&lessons_spam, &lessons_ham, &lessons_skipped, &lessons_failed,
+                                       &lessons_dropped};
+    TRY(url_parse(t->cfg.url, &t->arena, &t->controller, why));
+    TRY(password_read(t, why));
+    TRY(filter_server_dns_open(&t->dns, why));
+    TRY(loop_new(&loop, &t->loop));
+    for (size_t i = 0; i < sizeof(counters) / sizeof(counters[0]); i++) {
+        metric_register(counters[i]);
+    }
+    if (pthread_create(&t->thread, NULL, teacher_thread, t->loop) != 0) {
+        return ERR_LIMIT;
+    }
+    (void)pthread_setname_np(t->thread, "pb-teacher"); /* for operators' eyes only */
+    t->running = true;
+    return OK;
+}
+
+enum err teacher_open(const struct teacher_config *cfg, struct teacher **out, struct buf *why)
+{
+    *out = NULL;
+    if (cfg->url[0] == '\0') {
+        return OK;
+    }
+    struct teacher *t = mem_alloc(sizeof(*t));
+    if (t == NULL) {
+        return ERR_NOMEM;
+    }
+    *t = (struct teacher){
+        .cfg = *cfg, .wake_task.fn = on_wake, .stop_task.fn = on_stop, .lock = PTHREAD_MUTEX_INITIALIZER};
+    arena_init(&t->arena, 16 * HTTP_URL_BYTES);
+    buf_init(&t->password, PASSWORD_BYTES_MAX);
+    lessons_init(&t->lessons);
+    enum err e = teacher_start(t, why);
+    if (e != OK) {
+        teacher_close(t);
+        return e;
+    }
+    *out = t;
+    return OK;
+}
+
+void teacher_close(struct teacher *t)
+{
+    if (t == NULL) {
+        return;
+    }
+    if (t->running) {
+        loop_post(t->loop, &t->stop_task);
+        dns_stop(t->dns);
+        (void)pthread_join(t->thread, NULL);
+    }
+    loop_free(t->loop);
+    dns_close(t->dns);
+    lessons_fini(&t->lessons);
+    buf_wipe(&t->password);
+    arena_fini(&t->arena);
+    mem_free(t);
+}
