@@ -23,7 +23,7 @@
 #define COMPLAIN_MS 60000
 #define STORAGE_MS 5000
 #define PIECE_BYTES (128 * 1024)
-#define PASSWORD_BYTES_MAX 1024
+#define PASSWORD_BYTES_MAX 8192 /* file_read needs room for a block more than the file has */
 #define ANSWER_BYTES_MAX (64 * 1024)
 
 #define LESSONS_COUNTER(result)                                                                                        \

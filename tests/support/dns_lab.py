@@ -68,6 +68,7 @@ server:
   do-not-query-localhost: no
 {forbidden}
   local-zone: "test." nodefault
+  local-zone: "127.in-addr.arpa." nodefault
   module-config: "validator iterator"
   aggressive-nsec: no
   trust-anchor-file: "{folder}/anchors"

@@ -1,0 +1,210 @@
+"""Mail from other servers is judged by Debian's Rspamd, and users teach it."""
+
+import email
+import itertools
+import json
+import re
+import signal
+import smtplib
+import time
+import unittest
+
+import case
+from acme_lab import events, metrics
+from dns_lab import DnsLab
+from queue_case import eventually
+from rspamd_lab import RspamdLab
+
+GTUBE = "JS*C4JDBQADN1.NSBN3*2IDNEN*GTUBE-STANDARD-ANTI-UBE-TEST-EMAIL*C.34X\r\n"
+REJECT, ADD_HEADER, REWRITE_SUBJECT = "X" + GTUBE, "Y" + GTUBE, "Z" + GTUBE
+FORGED = "X-Spam: No\r\nx-spam-status: No, score=-99\r\nX-Spam-Level : -\r\n"
+RECORDS = """
+2.0.0.127.in-addr.arpa PTR mx.far.test.
+mx.far.test A 127.0.0.2
+3.0.0.127.in-addr.arpa PTR mx.far.test.
+far.test TXT "v=spf1 ip4:127.0.0.2 -all"
+_dmarc.far.test TXT "v=DMARC1; p=quarantine"
+"""
+numbers = itertools.count()
+
+
+def setUpModule():
+    global dns, rspamd
+    dns = DnsLab(RECORDS)
+    unittest.addModuleCleanup(dns.close)
+    rspamd = RspamdLab(f"127.0.0.1:{dns.port}")
+    unittest.addModuleCleanup(rspamd.close)
+
+
+def letter(text=None, fields="", **wish):
+    """Without a text it has words of its own, enough to learn from. rspamd_lab.py says what can be wished."""
+    n = next(numbers)
+    text = text or " ".join(f"word{n}x{i}" for i in range(20)) + "\r\n"
+    return (f"{fields}From: friend@far.test\r\nSubject: hello\r\nMessage-ID: <{n}@far.test>\r\nX-Test: {json.dumps(wish)}\r\n\r\n{text}").encode()
+
+
+class Case(case.ServerCase):
+    more_settings = {}
+
+    @classmethod
+    def setUpClass(cls):
+        cls.settings = dns.settings() | rspamd.settings() | cls.more_settings
+        super().setUpClass()
+
+    def send(self, message, to=("alice",), sender="friend@far.test", client="127.0.0.2", helo="mx.far.test", tls=False):
+        """The reply to the end of the data."""
+        with smtplib.SMTP("127.0.0.1", self.server.ports["smtp"], local_hostname=helo, source_address=(client, 0)) as c:
+            if tls:
+                c.starttls(context=self.tls())
+            c.ehlo()
+            self.assertEqual(c.mail(f"<{sender}>", ["SMTPUTF8"])[0], 250)
+            for user in to:
+                self.assertEqual(c.rcpt(self.address(user))[0], 250)
+            code, text = c.data(message)
+            return f"{code} {text.decode()}"
+
+    def find(self, message):
+        """The folder in which alice has it, and its header there."""
+        c = self.imap("alice")
+        for folder in ("INBOX", "Junk"):
+            self.ok(c.select(folder))
+            for uid in self.uids(c, "HEADER", "Message-ID", re.search(rb"Message-ID: (\S+)", message)[1].decode()):
+                return folder, email.message_from_bytes(self.ok(c.uid("FETCH", str(uid), "(BODY.PEEK[HEADER])"))[0][1])
+        return None, None
+
+    def arrives(self, message, folder, **how):
+        self.assertRegex(self.send(message, **how), "^250 ")
+        found, header = self.find(message)
+        self.assertEqual(found, folder)
+        return header
+
+    def told(self, **how):
+        return json.loads(self.arrives(letter(tell=True), "INBOX", **how)["X-Told"])
+
+
+class Actions(Case):
+    def test_good_mail_gets_its_score_in_the_place_of_a_forged_one(self):
+        header = self.arrives(letter(fields=FORGED, score=2.5), "INBOX")
+        self.assertEqual((header.get_all("X-Spam"), header.get_all("X-Spam-Level"), len(header.get_all("X-Spam-Status"))), (None, ["**"], 1))
+        self.assertRegex(header["X-Spam-Status"], r"(?s)^No, score=2\.50 symbols=.*TEST\(2\.50\)")
+
+    def test_spam_is_marked_and_goes_to_junk(self):
+        for message, subject in ((letter(ADD_HEADER, FORGED), "hello"), (letter(REWRITE_SUBJECT), "[SPAM] hello"), (letter(score=7), "hello"),
+                                 (letter(action="quarantine"), "hello")):
+            header = self.arrives(message, "Junk")
+            self.assertEqual((header.get_all("X-Spam"), header.get_all("Subject")), (["Yes"], [subject]))
+            self.assertRegex(header["X-Spam-Status"], "^Yes, ")
+
+    def test_refused_deferred_and_discarded_mail_is_not_stored(self):
+        for message, reply in ((letter(REJECT), "554 5.7.1 Gtube pattern"), (letter(score=20), "554 5.7.1 message refused as spam"),
+                               (letter(action="soft reject", message="slow\r\n250 dówn"), "451 4.7.1 slow  250 d??wn"),
+                               (letter(action="discard"), "250 ")):
+            self.assertEqual(self.send(message)[:len(reply)], reply)
+            self.assertEqual(self.find(message)[0], None)
+
+    def test_greylisting_is_left_to_the_guard(self):
+        self.send(letter(score=5), client="127.0.0.3")
+        self.assertRegex(events(self.server, "smtp.judged")[-1]["note"], "^greylist, score 5.00")
+
+    def test_fields_are_added_and_removed(self):
+        milter = {"remove_headers": {"X-Old": 0}, "add_headers": {"X-New": {"value": "one\ntwo", "order": 0}}}
+        header = self.arrives(letter(fields="X-Old: 1\r\nX-Old: 2\r\n", milter=milter), "INBOX")
+        self.assertEqual((header["X-Old"], header["X-New"]), (None, "one\r\n\ttwo"))
+
+    def test_it_is_told_of_client_and_envelope(self):
+        told = self.told(tls=True)
+        self.assertEqual(told, {"ip": "127.0.0.2", "name": "mx.far.test", "helo": "mx.far.test", "sender": "friend@far.test", "tls": True,
+                                "id": events(self.server, "smtp.judged")[-1]["id"], "recipients": 1, "first": "alice@example.test",
+                                "bytes": told["bytes"], "broken": False})
+        self.assertNotIn("name", self.told(client="127.0.0.3"), "this client's name leads to another address")
+
+    def test_unusual_senders_do_not_count_as_broken(self):
+        for sender, spelled in (("", ""), ("jörg@bücher.test", "j%C3%B6rg@xn--bcher-kva.test"), ('"a, b"@far.test', "a, b@far.test")):
+            told = self.told(sender=sender)
+            self.assertEqual((told["sender"], told["broken"]), (spelled, False))
+
+    def test_a_thousand_recipients(self):
+        self.assertEqual(self.told(to=[f"alice+{i}" for i in range(1000)])["recipients"], 1000)
+
+    def test_mail_of_lmtp_and_of_users_is_not_judged(self):
+        self.deliver("bob", letter(REJECT))
+        self.assertEqual(self.submission("bob").sendmail(self.address("bob"), [self.address("carol")],
+                                                         letter(REJECT).replace(b"friend@far.test", b"bob@example.test")), {})
+
+    def test_large_mail_reaches_it_whole(self):
+        message = letter(("x" * 998 + "\r\n") * 3000, "Content-Type: application/octet-stream\r\n", tell=True)
+        self.assertEqual(json.loads(self.arrives(message, "INBOX")["X-Told"])["bytes"], len(message))
+
+    # --- learning ---
+
+    def lessons(self):
+        return {name.split('"')[1]: int(n) for name, n in metrics(self.server, "pillarbox_rspamd_lessons_total").items()}
+
+    def learns(self, act, **expected):
+        """After `act`, the server's counts rise by these, and by no others."""
+        before = self.lessons()
+        act()
+        eventually(lambda: sum(self.lessons().values()) >= sum(before.values()) + sum(expected.values()), "the lessons")
+        self.assertEqual({name: n - before[name] for name, n in self.lessons().items() if n != before[name]}, expected)
+
+    def test_moving_mail_into_and_out_of_junk_teaches_it(self):
+        user = self.new_user("dave")
+        large = letter(" ".join(f"long{i}\r\n" for i in range(30000)))
+        for message in (letter(), letter(), large):
+            self.deliver(user, message)
+        c = self.wire_imap(user, "INBOX")
+        size = re.search(r"SIZE (\d+)", str(c.must("UID FETCH 3 RFC822.SIZE")))[1]
+        before = rspamd.learned()
+        self.learns(lambda: [c.must(x) for x in ("UID COPY 1 Archive", "UID COPY 1 Junk", "UID MOVE 2:3 Junk")], spam=3)
+        self.assertIn(f"lesson of {user}, {size} bytes", rspamd.process.log())
+        self.learns(lambda: self.ok(self.imap(user).append("Junk", None, None, letter())), spam=1)
+        self.assertEqual(rspamd.learned()["BAYES_SPAM"], before["BAYES_SPAM"] + 4)
+        self.learns(lambda: c.must("UID COPY 1 Junk"), skipped=1)
+        self.learns(lambda: self.ok(self.imap(user).append("Junk", None, None, letter("few words\r\n"))), skipped=1)
+        c.must("SELECT Junk")
+        self.learns(lambda: [c.must(x) for x in ("UID MOVE 1 Trash", "UID COPY 3 Junk", "UID MOVE 2 INBOX")], ham=1)
+        self.assertEqual(rspamd.learned()["BAYES_HAM"], before["BAYES_HAM"] + 1)
+
+
+class Away(Case):
+    more_settings = {"rspamd.timeout": "2 s"}
+
+    def test_mail_is_deferred_until_it_is_back_and_lessons_wait(self):
+        deferred = "451 4.7.1 mail cannot be checked now, try again later"
+        rspamd.signal(signal.SIGSTOP)
+        begun = time.monotonic()
+        self.assertEqual(self.send(letter()), deferred)
+        self.assertGreater(time.monotonic() - begun, 1.9)
+        self.assertEqual(events(self.server, "filter.failed")[0]["why"], "the server took too long")
+        rspamd.kill()
+        self.ok(self.imap("bob").append("Junk", None, None, letter()))
+        eventually(lambda: events(self.server, "rspamd.learn"), "a complaint")
+        self.assertEqual({self.send(letter()) for _ in range(20)}, {deferred})
+        self.assertEqual(len(events(self.server, "filter.down")), 1)
+        self.assertLess(len(events(self.server, "filter.failed")), 15, "the breaker lets only few through")
+        rspamd.start()
+        eventually(lambda: self.send(letter()).startswith("250 "), "the breaker to close")
+        self.assertEqual(len(events(self.server, "filter.up")), 1)
+        eventually(lambda: metrics(self.server, "pillarbox_rspamd_lessons_total")['{result="spam"}'] == 1, "the lesson")
+
+
+class Lenient(Case):
+    more_settings = {"rspamd.on_failure": "accept", "rspamd.junk": "false", "rspamd.password_file": ""}
+
+    def test_spam_is_only_marked(self):
+        self.assertEqual(self.arrives(letter(score=7), "INBOX")["X-Spam"], "Yes")
+        self.assertRegex(self.send(letter(REJECT)), "^554 ")
+
+    def test_the_controller_wants_its_password(self):
+        self.ok(self.imap("bob").append("Junk", None, None, letter()))
+        self.assertRegex(eventually(lambda: events(self.server, "rspamd.learn"), "a complaint")[0]["why"], "^status 40[13]: ")
+
+    def test_without_it_mail_is_accepted_but_not_its_forged_fields(self):
+        rspamd.kill()
+        header = self.arrives(letter(REJECT, FORGED), "INBOX")
+        self.assertEqual([name for name in header if name.lower().startswith("x-spam")], [])
+        self.ok(self.imap("bob").append("Junk", None, None, letter()))  # the server has to end while this lesson waits
+
+
+if __name__ == "__main__":
+    case.main()
