@@ -158,6 +158,7 @@ once() { [ -n "${filled[$1]:-}" ] || { filled[$1]=1; "${@:2}"; }; }
 prepare() {
   local server=$1 set
   if [ "$server" = postfix ]; then once postfix postfix_start postfix; return; fi
+  if [ "$row_work" = smtp ]; then once resolver resolver_start; fi
   server_up "$server"
   case "$server $row_work" in
     "dovecot smtp") once dovecot.postfix postfix_start dovecot ;;

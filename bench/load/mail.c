@@ -3,8 +3,10 @@
 #include <string.h>
 
 #include "bench/load/die.h"
+#include "proto/base/file.h"
 #include "proto/base/mem.h"
 #include "proto/base/rng.h"
+#include "proto/base/scope.h"
 
 /* @N is a place for N digits of the number, @2 the number modulo 100 (senders). */
 static const char headers[] = "Return-Path: <bounce-@9@lists.sender@2.example>\r\n"
@@ -117,6 +119,19 @@ void mail_init(struct mail *m, size_t size_bytes, uint64_t seed)
     put_text(&w, size_bytes - strlen(end), &rng);
     put(&w, end, strlen(end));
     memcpy(m->bytes + size_bytes, ".\r\n", 3);
+}
+
+void mail_load(struct mail *m, const char *path)
+{
+    SCOPED_BUF(text, SIZE_MAX / 2);
+    if (file_read(path, &text, NULL) != OK || buf_append_str(&text, ".\r\n") != OK) {
+        die("cannot read %s", path);
+    }
+    *m = (struct mail){.bytes = mem_alloc(text.len), .size_bytes = text.len - 3};
+    if (m->bytes == NULL) {
+        die("no memory for messages");
+    }
+    memcpy(m->bytes, buf_slice(&text).p, text.len);
 }
 
 void mail_fini(struct mail *m)

@@ -26,6 +26,8 @@ struct mail {
 
 /* size_bytes >= MAIL_BYTES_MIN; seed makes the text differ. Ends the program when memory is out. */
 void mail_init(struct mail *m, size_t size_bytes, uint64_t seed);
+/* The message of a file instead, which never varies. */
+void mail_load(struct mail *m, const char *path);
 void mail_fini(struct mail *m);
 void mail_vary(struct mail *m, uint64_t number);
 

@@ -36,6 +36,7 @@ static const struct option_row rows[] = {
     NUM("ops", ops, 0, "end after so many operations instead, without warm-up"),
     NUM("ops-each", ops_each, 0, "the same for each connection"),
     NUM("size", size, 4096, "bytes of a message"),
+    STR("mail", mail, "", "send this file as it is instead; its lines end in CRLF, and none begins with a dot"),
     NUM("user-first", user_first, 1, "first user: uNNNN@domain; connection i is user i modulo --users"),
     NUM("users", users, 1, "users in turn"),
     STR("domain", domain, "example.test", "their domain"),

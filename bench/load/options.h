@@ -19,6 +19,7 @@ struct options {
     const char *domain;
     const char *password;
     const char *mailbox;
+    const char *mail;
     uint64_t port;
     uint64_t pid;
     uint64_t connections;

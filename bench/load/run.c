@@ -58,7 +58,9 @@ void run_init(struct run *r, const struct options *o)
         bool watcher = i >= o->connections;
         conn_init(&r->conns[i], r, watcher ? i - o->connections : i, (uint16_t)(watcher ? o->watch_port : o->port),
                   watcher ? steps_imap_idle : o->work->setup);
-        if (!watcher && sends_mail(o->work)) {
+        if (!watcher && sends_mail(o->work) && o->mail[0] != '\0') {
+            mail_load(&r->conns[i].mail, o->mail);
+        } else if (!watcher && sends_mail(o->work)) {
             mail_init(&r->conns[i].mail, (size_t)o->size, o->seed * 1000 + i);
         }
     }

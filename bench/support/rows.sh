@@ -15,6 +15,8 @@ lmtp_64k_128|lmtp|users|$all|--connections 128 --users 200 --size 65536
 smtp_4k_16|smtp|users|dovecot|--connections 16 --users 16
 smtp_4k_128|smtp|users|dovecot|--connections 128 --users 16
 smtp_64k_16|smtp|users|dovecot|--connections 16 --users 16 --size 65536
+smtp_signed_4k|smtp|users||--connections 16 --users 16 --mail $data/signed-4096.eml
+smtp_signed_64k|smtp|users||--connections 16 --users 16 --size 65536 --mail $data/signed-65536.eml
 relay_4k_16|submit||postfix|--connections 16 --users 16 --domain $unsigned
 relay_4k_128|submit||postfix|--connections 128 --users 128 --domain $unsigned
 relay_signed|submit||postfix|--connections 16 --users 16

@@ -64,6 +64,14 @@ sink_start() {
   wait_port "$sink_port" "the sink"
 }
 
+# DNS for the smtp rows, and their signed mail.
+resolver_start() {
+  python3 "$here/support/sender.py" "$data" $((base + 53))
+  /usr/sbin/unbound -d -c "$data/unbound.conf" >"$data/unbound.log" 2>&1 &
+  started+=($!)
+  wait_port $((base + 53)) "the resolver"
+}
+
 # server_up SERVER: starts a Pillarbox or a Dovecot unless it runs. A new store gets its users.
 server_up() {
   local new=true

@@ -11,10 +11,10 @@ build_pkgs=(build-essential cmake ninja-build ccache pkg-config liburing-dev lib
 text_pkgs=(fortunes fortunes-de fortunes-ru fortunes-zh wamerican) # the words of generated mail (bench/corpus.py)
 test_pkgs=(libgtest-dev clang clang-format clang-tidy llvm libclang-rt-14-dev git python3 curl swaks isync fetchmail
   libnet-ssleay-perl netcat-openbsd procps valgrind strace nbdkit libnbd-bin fuse3 e2fsprogs mount nftables faketime
-  shellcheck flake8 mypy iproute2 msmtp python3-dkim python3-nacl knot knot-dnsutils knot-dnssecutils unbound dns-root-data postfix
+  shellcheck flake8 mypy iproute2 msmtp python3-dkim python3-authres python3-nacl knot knot-dnsutils knot-dnssecutils unbound dns-root-data postfix
   libsasl2-modules mandoc pebble debootstrap systemd systemd-container rspamd fail2ban python3-systemd prometheus "${text_pkgs[@]}"
   php-common php-cgi roundcube-sqlite3 roundcube-core) # in this order, or apt takes Apache for Roundcube
-bench_pkgs=(dovecot-imapd dovecot-pop3d dovecot-lmtpd dovecot-fts-xapian postfix python3 "${text_pkgs[@]}")
+bench_pkgs=(dovecot-imapd dovecot-pop3d dovecot-lmtpd dovecot-fts-xapian postfix unbound python3 python3-dkim python3-authres "${text_pkgs[@]}")
 
 as_root() {
   if [ "$(id -u)" = 0 ]; then

@@ -22,9 +22,10 @@ from remote import Remote
 STOP_S = 15
 WAIT_S = 60
 SPARE = address("spare")  # nobody works with this account
+OTHER = address("other")  # nor with this one
 PASSWORD = "spare password"
 FRIEND = "friend@remote.test"
-INDEX_OFF = ("user", "index", SPARE, "off")
+QUARANTINE = ("domain", "dmarc", SPARE.split("@")[1], "quarantine")
 
 
 def ended(pid):
@@ -57,12 +58,20 @@ class Upgrade:
 
     def common(self, c, zone):
         """What both versions know works whoever is there."""
-        assert "level    5 " in c.ctl("cluster", "status"), c.ctl("cluster", "status")
+        assert "level    6 " in c.ctl("cluster", "status"), c.ctl("cluster", "status")
         c.ctl("cluster", "replicas", "3")
         c.ctl("node", "zone", "3", zone)
         c.ctl("shard", "transfer", "1", "2")
         c.ctl("alias", "add-target", address("friends"), f"{zone}@remote.test")
         self.mail_leaves(c, 0)
+
+    def mail_arrives(self, c, frontend):
+        """No From: a domain with a policy takes it for junk, and one of an older cluster has none."""
+        with smtplib.SMTP("127.0.0.1", c.status()["frontends"][frontend]["smtp"], "client.example.test", WAIT_S) as door:
+            door.sendmail("someone@remote.test", [OTHER], "Subject: no author\r\n\r\nHello.\r\n")
+        with imaplib.IMAP4("127.0.0.1", c.status()["frontends"][frontend]["imap"], WAIT_S) as imap:
+            imap.login(OTHER, PASSWORD)
+            return [int(imap.select(folder)[1][0]) for folder in ("INBOX", "Junk")]
 
     def mail_leaves(self, c, frontend):
         self.letters += 1
@@ -72,7 +81,7 @@ class Upgrade:
         self.remote.wait_messages(self.letters, to=FRIEND)
 
     def not_yet(self, c):
-        assert "not yet" in self.refused(c, *INDEX_OFF)
+        assert "not yet" in self.refused(c, *QUARANTINE)
 
     def one(self, c):
         self.restart(c, 1, self.new)
@@ -103,10 +112,10 @@ class Upgrade:
             imap.send(b"up APPEND INBOX {%d+}\r\n%s" % (len(octets), octets[:400000]))
             self.restart(c, 1, self.new)
             deadline = time.monotonic() + WAIT_S
-            while "level    6 " not in c.ctl("cluster", "status"):
+            while "level    7 " not in c.ctl("cluster", "status"):
                 assert time.monotonic() < deadline, c.ctl("cluster", "status")
                 time.sleep(0.3)
-            c.ctl(*INDEX_OFF)
+            c.ctl(*QUARANTINE)
             imap.send(octets[400000:] + b"\r\n")
             assert imap.readline().startswith(b"up OK")
             imap.select("INBOX")
@@ -156,16 +165,20 @@ def main():
 
     def play(rig):
         rig.cluster.ctl("user", "add", SPARE, stdin=PASSWORD + "\n")
+        rig.cluster.ctl("user", "add", OTHER, stdin=PASSWORD + "\n")
         rig.round("all old", lambda c: None)
         rig.round("one node is new", up.one)
         rig.round("a second is new, the first goes back", up.two_and_one_back)
         rig.round("a leader dies", up.killed)
         up.frontend(rig.cluster, 0)
         up.mail_leaves(rig.cluster, 0)  # a new frontend, old nodes
+        assert up.mail_arrives(rig.cluster, 0) == [1, 0]
         rig.round("all nodes are new", up.all)
         up.mail_leaves(rig.cluster, 1)  # an old frontend, new nodes
+        assert up.mail_arrives(rig.cluster, 1) == [2, 0]
         up.frontend(rig.cluster, 1)
         up.mail_leaves(rig.cluster, 1)
+        assert up.mail_arrives(rig.cluster, 1) == [2, 1]
         rig.round("all new", lambda c: None)
         rig.round("the old program is refused", up.no_way_back)
         assert len(remote.messages_to(FRIEND)) == up.letters

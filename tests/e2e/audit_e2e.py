@@ -73,6 +73,7 @@ STEPS = [
     Step("user remove old@example.test", [("old@example.test", "account=* messages=0 bytes=0", "")]),
     Step("user restore old@example.test", [("old@example.test", "", "name=old@example.test account=*")]),
     Step("user rename old@example.test young@example.test", [("old@example.test", "name=old@example.test", "name=young@example.test")]),
+    Step("domain dmarc other.test reject", [("other.test", "mark", "reject")]),
     Step("domain default-quota other.test 1KiB", [("other.test", NO_QUOTA, "quota_bytes=1024 quota_messages=0")]),
     Step("domain add from.test --no-dkim", [("from.test", "", "hosted=yes")]),
     Step("domain rename from.test to.test --no-alias", [("from.test", "name=from.test", "name=to.test"), ("from.test", "name=from.test", "")]),

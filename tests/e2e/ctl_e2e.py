@@ -26,7 +26,8 @@ DIRECTORY_LIST = 129  # proto/rpc/method.h
 SHOWING = ["account hashes", "account move --status", f"account undelete {A} --list", "alias list", "cluster status --shards", "dkim list", "domain dns example.test",
            "domain list", f"identity list {A}", "limit list", f"limit show {A}", "node list", "queue list", f"queue show --from {A}", "queue status",
            "route list", "session list", "shard status", "status", "tls results", f"trace {A}", "user list", f"user quota {A}", f"user show {A}",
-           "user usage", "user removed", "certificate list", "domain default-quota example.test", f"mail expunge {A} --before 0d --dry-run",
+           "user usage", "user removed", "certificate list", "domain default-quota example.test", "domain dmarc example.test",
+           f"mail expunge {A} --before 0d --dry-run",
            "index status", f"user index {A}"]
 COUNTING = [f"queue {how} --to nobody@x.test" for how in ("bounce", "drop", "hold", "release", "retry")] + ["account import {file} --dry-run"]
 EMPTY = {"account hashes", "account move", "certificate list", "tls results", "user removed"}  # lists that have no rows here

@@ -81,13 +81,17 @@ class Level2(case.ServerCase):
         self.assertTrue(self.body_of(self.imap(ALICE, "Work"), 1).endswith(LARGE))
 
     def test_the_level_rises_and_mail_leaves(self) -> None:
-        wait_level(self.server, 6)
+        wait_level(self.server, 7)
         self.server.kill9()
         status, report = self.server.check()
         self.server.restart()
         self.assertEqual(status, 0, report)
         self.submission(ALICE).sendmail(ALICE, ["friend@remote.test"], f"From: {ALICE}\r\n".encode() + SMALL)
         self.remote.wait_messages(to="friend@remote.test")
+
+    def test_its_domain_only_marks_mail_that_fails_dmarc_until_it_is_told_more(self) -> None:
+        self.assertIn("dmarc\tmark\n", self.server.ctl("domain", "dmarc", "example.test").stdout)
+        self.assertIn("dmarc\treject\n", self.server.ctl("domain", "dmarc", "example.test", "reject").stdout)
 
     def test_old_and_compressed_mail_lie_side_by_side(self) -> None:
         def goes_compressed(mailbox: str) -> bool:
@@ -121,6 +125,10 @@ class Level4(Level2):
 
 class Level5(Level2):
     level = 5
+
+
+class Level6(Level2):
+    level = 6
 
 
 if __name__ == "__main__":
