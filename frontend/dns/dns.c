@@ -124,7 +124,7 @@ static void hand_to_thread(struct dns *d, struct slice name, enum dns_type type,
 
 static enum err hold_answer(struct dns *d, struct slice name, enum dns_type type, struct memo_item **out)
 {
-    if (!dns_name_valid(name)) {
+    if (!dns_name_askable(name, type)) {
         return ERR_INVAL;
     }
     uint8_t key[1 + DNS_NAME_BYTES_MAX] = {(uint8_t)type};

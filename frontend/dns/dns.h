@@ -28,8 +28,8 @@ void dns_stop(struct dns *d);
 /* Nobody may be in dns_lookup. NULL is fine. */
 void dns_close(struct dns *d);
 
-/* Blocks the fiber, or the thread when called without one. The name is ASCII, without a final dot. A name that does not
- * exist is OK. The answer lies in the arena and takes DNS_ANSWER_BYTES_MAX of it at most.
+/* Blocks the fiber, or the thread when called without one. The name is printable ASCII, without a final dot. A name
+ * that does not exist is OK. The answer lies in the arena and takes DNS_ANSWER_BYTES_MAX of it at most.
  *
  * ERR_INVAL: DNS can have no such name. Worth another try later: ERR_TIMEOUT, ERR_UNAVAILABLE (the resolver failed,
  * which it also does for bogus signatures), ERR_CORRUPT, ERR_LIMIT, ERR_OVERLOAD, ERR_NOMEM, ERR_SHUTDOWN. */

@@ -26,7 +26,7 @@ enum dns_type {
     DNS_TLSA = 52
 };
 
-/* Names are in lower case, without the final dot, and have '?' for each byte that no host name has. */
+/* Names are in lower case, without the final dot, and have '?' for each byte other than letters, digits and "-_/:". */
 struct dns_record {
     /* An address of 4 or 16 bytes, a name, the strings of a TXT joined, or TLSA's association data. A NUL follows. */
     struct slice data;

@@ -76,6 +76,8 @@ static enum err status_error(int status)
         return ERR_TIMEOUT;
     case ARES_EDESTRUCTION:
         return ERR_SHUTDOWN;
+    case ARES_EBADNAME: /* later versions of c-ares send no name with a '+' or the like */
+        return ERR_INVAL;
     default:
         return ERR_UNAVAILABLE;
     }

@@ -48,23 +48,41 @@ static bool is_name_byte(uint8_t c)
     return (c >= 'a' && c <= 'z') || (c >= '0' && c <= '9') || c == '-' || c == '_';
 }
 
-bool dns_name_valid(struct slice name)
+static bool is_printable(uint8_t c)
+{
+    return c >= ' ' && c < 0x7f && c != '.';
+}
+
+static bool has_labels_of(struct slice name, bool (*allowed)(uint8_t c))
 {
     size_t label = 0;
     for (size_t i = 0; i < name.n; i++) {
         if (name.p[i] == '.' && label > 0) {
             label = 0;
-        } else if (!is_name_byte(name.p[i]) || ++label > LABEL_BYTES_MAX) {
+        } else if (!allowed(name.p[i]) || ++label > LABEL_BYTES_MAX) {
             return false;
         }
     }
     return label > 0 && name.n <= DNS_NAME_BYTES_MAX;
 }
 
+bool dns_name_valid(struct slice name)
+{
+    return has_labels_of(name, is_name_byte);
+}
+
+bool dns_name_askable(struct slice name, enum dns_type type)
+{
+    if (type == DNS_HOST) {
+        return dns_name_valid(name);
+    }
+    return has_labels_of(name, is_printable);
+}
+
 size_t dns_packet_query(uint16_t id, const char *name, enum dns_type type, uint8_t out[DNS_QUERY_BYTES_MAX])
 {
     struct slice rest = slice_str(name);
-    ASSERT(dns_name_valid(rest));
+    ASSERT(dns_name_askable(rest, type));
     memset(out, 0, DNS_QUERY_BYTES_MAX);
     put_be16(out, id);
     put_be16(out + 2, FLAG_RECURSION_DESIRED | FLAG_AUTHENTIC);
@@ -119,7 +137,7 @@ static enum err name_append(struct name *name, size_t *length, struct slice labe
     }
     for (size_t i = 0; i < label.n; i++) {
         uint8_t c = ascii_lower(label.p[i]);
-        if (!is_name_byte(c)) {
+        if (!is_name_byte(c) && c != '/' && c != ':') {
             c = '?';
         }
         name->text[(*length)++] = (char)c;

@@ -13,7 +13,9 @@ extern "C" {
 
 /* Labels of 1 to 63 letters, digits, '-' and '_', without a final dot. */
 bool dns_name_valid(struct slice name);
-/* Writes the question for a valid name, and returns its length. It asks for the AD bit (RFC 6840, 5.7). */
+/* DNS itself also takes labels of any other printable ASCII, and the macros of SPF make them: "a+b=c.example". */
+bool dns_name_askable(struct slice name, enum dns_type type);
+/* Writes the question for an askable name, and returns its length. It asks for the AD bit (RFC 6840, 5.7). */
 size_t dns_packet_query(uint16_t id, const char *name, enum dns_type type, uint8_t out[DNS_QUERY_BYTES_MAX]);
 /* The records of the type at the end of the CNAME chain that starts at the question's name. Without records the TTL is
  * the one of RFC 2308, 5.

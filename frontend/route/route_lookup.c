@@ -2,6 +2,7 @@
 
 #include <stdio.h>
 
+#include "frontend/dns/dns_packet.h"
 #include "proto/base/minmax.h"
 
 #define SCRATCH_BYTES_MAX (1024 * 1024)
@@ -43,11 +44,11 @@ enum err route_lookup_ask(struct route_lookup *l, const char *prefix, const char
                           struct dns_answer *out)
 {
     struct full_name full = full_name(prefix, name);
-    enum err e = dns_lookup(resolver_for(l, type), full.text, type, &l->scratch, out);
-    if (e == ERR_INVAL) {
+    if (!dns_name_valid(slice_str(full.text))) {
         *out = (struct dns_answer){.name = name, .no_name = true};
         return OK;
     }
+    enum err e = dns_lookup(resolver_for(l, type), full.text, type, &l->scratch, out);
     if (e != OK) {
         l->failed = true;
         l->ttl_ms = u64_min(l->ttl_ms, ROUTER_FAILURE_TTL_MS);
@@ -60,7 +61,9 @@ enum err route_lookup_ask(struct route_lookup *l, const char *prefix, const char
 void route_lookup_prefetch(struct route_lookup *l, const char *prefix, const char *name, enum dns_type type)
 {
     struct full_name full = full_name(prefix, name);
-    dns_prefetch(resolver_for(l, type), full.text, type);
+    if (dns_name_valid(slice_str(full.text))) {
+        dns_prefetch(resolver_for(l, type), full.text, type);
+    }
 }
 
 static void add_address(struct route_server *server, struct ip ip)

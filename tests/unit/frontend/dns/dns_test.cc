@@ -169,7 +169,7 @@ class Client : public ::testing::Test
     err open(const std::string &servers, uint64_t timeout_ms = 60000, dns_trust trust = DNS_TRUST_LOOPBACK)
     {
         SCOPED_BUF(why, 1000);
-        dns_config cfg = {servers.c_str(), timeout_ms, trust};
+        dns_config cfg = {servers.c_str(), timeout_ms, trust, 0};
         return dns_open(&cfg, &d, &why);
     }
     std::future<std::string> ask(const char *name = "a.test")
@@ -245,11 +245,20 @@ TEST_F(Client, a_stop_ends_all_waits)
     EXPECT_EQ("ERR_SHUTDOWN", ask("b.test").get());
 }
 
+TEST_F(Client, a_name_that_no_host_has_is_asked_for)
+{
+    ASSERT_EQ(OK, open(resolver.address));
+    dns_prefetch(d, "a/b.test", DNS_TXT);
+    EXPECT_TRUE(resolver.asked(60000));
+    EXPECT_TRUE(dns_name_askable(slice_str("a+b=c d.test"), DNS_A));
+    EXPECT_FALSE(dns_name_askable(slice_str("a+b.test"), DNS_HOST));
+}
+
 TEST_F(Client, bad_servers_and_names_are_refused)
 {
     EXPECT_EQ(ERR_INVAL, open("localhost"));
     ASSERT_EQ(OK, open(resolver.address));
-    for (const std::string &name : {""s, "a..test"s, "a.test."s, "a b"s, std::string(64, 'x')}) {
+    for (const std::string &name : {""s, "a..test"s, "a.test."s, "a\tb"s, "k\xc3\xb6ln.test"s, std::string(64, 'x')}) {
         EXPECT_EQ("ERR_INVAL", ask(name.c_str()).get()) << name;
     }
 }
