@@ -3,7 +3,7 @@ pb_library(pb_config SOURCES ${CMAKE_CURRENT_SOURCE_DIR}/config.c ${CMAKE_CURREN
 
 pb_library(pb_cluster_tls SOURCES ${CMAKE_CURRENT_SOURCE_DIR}/cluster_tls.c ${CMAKE_CURRENT_SOURCE_DIR}/open_ports.c LINK pb_config pb_rpc)
 
-pb_library(pb_zone DIRS deploy/program/zone LINK pb_dns pb_sign)
+pb_library(pb_zone DIRS deploy/program/zone LINK pb_dns pb_sign pb_verify)
 
 pb_library(pb_import DIRS deploy/program/import LINK pb_session pb_storage PkgConfig::JANSSON)
 

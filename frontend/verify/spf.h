@@ -14,6 +14,7 @@ struct spf_query {
     struct ip ip;
     const char *helo;
     const char *sender; /* the reverse-path; "": null */
+    bool explain;       /* a FAIL may cost one more look-up, for the text that exp= names */
 };
 
 /* Sends the first question, and does not wait. */

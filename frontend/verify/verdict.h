@@ -29,9 +29,10 @@ const char *verdict_name(enum verdict v);
 
 struct spf_result {
     enum verdict verdict;
-    const char *domain; /* whose record was asked for */
-    bool of_helo;       /* the sender is null, so that is the client's name for itself */
-    const char *why;    /* a few static words */
+    const char *domain;      /* whose record was asked for; "": the sender has no domain that DNS could know */
+    bool of_helo;            /* the sender is null, so that is the client's name for itself */
+    const char *why;         /* a few static words */
+    const char *explanation; /* of a FAIL in the domain's own words, if the query wants it */
 };
 
 #define DKIM_SIGNATURES_MAX 8 /* that are checked */
@@ -69,14 +70,14 @@ struct dmarc_record {
     const char *domain; /* that has it; "": none was found */
     enum dmarc_policy p, sp, np;
     bool dkim_strict, spf_strict;
-    bool testing;
-    const char *rua; /* as written */
+    bool testing;    /* t=y, or pct=0 */
+    const char *rua; /* its valid URIs as they are written, with commas between them */
 };
 
 struct dmarc_result {
     enum verdict verdict;     /* NONE, PASS, FAIL, TEMPERROR or PERMERROR */
     const char *domain;       /* of the author; "" when the header does not name exactly one */
-    bool ambiguous;           /* readers may differ on who the author is */
+    bool ambiguous;           /* readers may differ on who the author is; the verdict is PERMERROR */
     enum dmarc_policy policy; /* what is asked for this domain's mail that fails; with t=y one step less */
     bool spf_aligned, dkim_aligned;
     struct dmarc_record record;

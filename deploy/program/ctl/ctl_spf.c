@@ -3,9 +3,9 @@
 #include <stdio.h>
 
 #include "deploy/program/ctl/ctl_setting.h"
-#include "deploy/program/zone/spf.h"
 #include "frontend/route/route_rule.h"
 #include "frontend/route/smarthost.h"
+#include "frontend/verify/spf_record.h"
 #include "proto/base/scope.h"
 
 #define TERMS_BYTES_MAX 8192
@@ -23,7 +23,7 @@ struct senders {
 bool ctl_spf_term_valid(struct slice text)
 {
     struct spf_term t;
-    if (spf_term_parse(text, &t) != OK || !t.allows) {
+    if (spf_term_parse(text, &t) != OK || t.qualifier != VERDICT_PASS) {
         return false;
     }
     if (t.kind == SPF_A || t.kind == SPF_INCLUDE) {

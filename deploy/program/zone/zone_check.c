@@ -3,7 +3,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 
-#include "deploy/program/zone/spf.h"
+#include "deploy/program/zone/zone_spf.h"
 #include "proto/base/minmax.h"
 #include "proto/base/piece.h"
 
@@ -112,10 +112,10 @@ static enum err check_mx(struct check *c)
 
 /* --- SPF --- */
 
-static enum err evaluate(struct check *c, const struct spf_term *sender, struct spf_result *out)
+static enum err evaluate(struct check *c, const struct spf_term *sender, struct zone_spf_result *out)
 {
     const char *why;
-    enum err e = spf_evaluate(c->dns, c->record->name, sender, out, &why);
+    enum err e = zone_spf_evaluate(c->dns, c->record->name, sender, out, &why);
     if (e == ERR_PROTOCOL) {
         found(c, ZONE_WRONG, "%s", why);
     }
@@ -124,7 +124,7 @@ static enum err evaluate(struct check *c, const struct spf_term *sender, struct 
 
 static enum err check_sender(struct check *c, struct spf_term sender, struct slice text)
 {
-    struct spf_result result;
+    struct zone_spf_result result;
     TRY(evaluate(c, &sender, &result));
     if (!result.pass && result.unsure) {
         found(c, ZONE_UNKNOWN, "whether it covers %.*s depends on a macro, ptr or exists", (int)text.n, text.p);
@@ -147,14 +147,14 @@ static enum err check_spf_term(struct check *c, struct slice text)
         found(c, ZONE_WRONG, "%.*s has no address", (int)term.domain.n, term.domain.p);
     }
     for (size_t i = 0; i < all.n; i++) {
-        TRY(check_sender(c, spf_term_of(all.list[i]), text));
+        TRY(check_sender(c, zone_spf_sender(all.list[i]), text));
     }
     return OK;
 }
 
 static enum err check_spf(struct check *c)
 {
-    struct spf_result stranger;
+    struct zone_spf_result stranger;
     TRY(evaluate(c, &(struct spf_term){.kind = SPF_ALL}, &stranger));
     if (stranger.pass) {
         found(c, ZONE_WRONG, "it lets everybody send");

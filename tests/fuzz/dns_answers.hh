@@ -1,0 +1,69 @@
+/* DNS that answers from a fuzzer's input. Each line is the answer to the next question, with '|' between its records.
+ * An empty line says that there is no such name, and "!" that no answer came. */
+#ifndef TESTS_FUZZ_DNS_ANSWERS_HH
+#define TESTS_FUZZ_DNS_ANSWERS_HH
+
+#include "frontend/dns/dns_packet.h"
+#include "frontend/verify/asker.h"
+#include "proto/base/assert.h"
+#include "proto/base/piece.h"
+
+struct Answers : asker {
+    explicit Answers(slice lines) : asker{look_up, send_ahead}, all(slice_sub(lines, 0, 60000))
+    {
+    }
+
+    static err add_record(slice data, dns_type type, arena *memory, dns_answer *out)
+    {
+        uint8_t address[16] = {};
+        if (type == DNS_A || type == DNS_AAAA) {
+            memcpy(address, data.p, data.n < 16 ? data.n : 16);
+            data = slice_make(address, type == DNS_A ? 4 : 16);
+        } else if (type != DNS_TXT && !dns_name_valid(data)) {
+            data = slice_str("?");
+        }
+        return dns_record_set(&out->records[out->n_records++], data, memory);
+    }
+    static err look_up(asker *a, const char *name, dns_type type, arena *memory, dns_answer *out)
+    {
+        Answers *self = static_cast<Answers *>(a);
+        if (!dns_name_askable(slice_str(name), type)) {
+            return ERR_INVAL;
+        }
+        self->asked++;
+        self->rest = self->rest.n > 0 ? self->rest : self->all;
+        slice line = piece_cut(&self->rest, '\n');
+        if (slice_eq_str(line, "!")) {
+            return ERR_TIMEOUT;
+        }
+        *out = {name, line.n == 0, false, 0, static_cast<dns_record *>(arena_calloc(memory, 12, sizeof(dns_record))),
+                0};
+        while (line.n > 0 && out->n_records < 12) {
+            ASSERT(add_record(piece_cut(&line, '|'), type, memory, out) == OK);
+        }
+        return OK;
+    }
+    static void send_ahead(asker *, const char *name, dns_type)
+    {
+        ASSERT(strlen(name) < 1024);
+    }
+
+    slice all, rest = {};
+    unsigned asked = 0;
+};
+
+/* Fit for a quoted string of a header field. */
+inline bool is_safe_text(const char *text)
+{
+    while (*text >= ' ' && *text < 0x7f && *text != '"' && *text != '\\') {
+        text++;
+    }
+    return *text == '\0';
+}
+
+inline bool is_domain_or_empty(const char *text)
+{
+    return *text == '\0' || dns_name_valid(slice_str(text));
+}
+
+#endif /* TESTS_FUZZ_DNS_ANSWERS_HH */
