@@ -81,6 +81,7 @@ static enum err checks_finish(struct smtp_hold *h)
     struct dns_asker dns = smtp_verify_asker(s);
     h->verdicts.spf = *spf;
     signatures_finish(h->signatures, &dns.asker, smtp_session_now_s(s), &h->verdicts);
+    dns = smtp_verify_asker(s); /* a signer's slow DNS must not use up the time for the author's */
     dmarc_finish(&dns.asker, &h->arena, &h->verdicts);
     return results_field_value(&h->verdicts, smtp_session_authserv_id(s), conn_peer_ip(s->conn), &h->results);
 }

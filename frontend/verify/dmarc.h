@@ -1,9 +1,10 @@
-/* Has the domain of a message's author vouched for it, and what does it ask for otherwise? RFC 9989. */
+/* Has the domain of a message's author vouched for it, and what does it ask for otherwise? RFC 9989.
+ * dmarc_organisation and dmarc_record_parse come with this header. */
 #ifndef FRONTEND_VERIFY_DMARC_H
 #define FRONTEND_VERIFY_DMARC_H
 
-#include "frontend/verify/asker.h"
-#include "frontend/verify/verdict.h"
+#include "frontend/verify/dmarc_record.h"
+#include "frontend/verify/dmarc_walk.h"
 
 #ifdef __cplusplus
 extern "C" {
@@ -13,7 +14,10 @@ extern "C" {
  * whole: false when there are more of them, which makes the author ambiguous. */
 void dmarc_begin(struct asker *dns, struct slice header, bool whole, struct arena *arena, struct dmarc_result *out);
 /* Completes v->dmarc by v->spf and v->dkim. Blocks in DNS. Only the result is left in the arena. Without memory the
- * verdict is TEMPERROR. */
+ * verdict is TEMPERROR. A TEMPERROR that has found the record has the hardest policy that another try could end with.
+ *
+ * The asker needs time of its own. If it shared a deadline with SPF or DKIM, a forger could use that up with slow DNS
+ * of its own domain, and get TEMPERROR in place of FAIL. */
 void dmarc_finish(struct asker *dns, struct arena *arena, struct verdicts *v);
 
 #ifdef __cplusplus

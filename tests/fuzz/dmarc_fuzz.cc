@@ -1,0 +1,78 @@
+/* A header, an empty line, the domain that SPF has passed, one that has signed, and the answers of DNS. An author is
+ * the only host that ENVELOPE finds, walks end, and texts are fit for a header field. */
+#include <string>
+
+#include "frontend/verify/dmarc.h"
+#include "frontend/verify/spelling.h"
+#include "proto/base/scope.h"
+#include "proto/message/address.h"
+#include "proto/message/message.h"
+#include "tests/fuzz/dns_answers.hh"
+
+namespace
+{
+
+/* Lines end in CRLF, as they do behind SMTP. */
+std::string take_header(slice *io_input)
+{
+    std::string header;
+    for (;;) {
+        slice line = piece_cut(io_input, '\n');
+        line.n -= line.n > 0 && line.p[line.n - 1] == '\r';
+        if (line.n == 0) {
+            return header;
+        }
+        header += std::string(line.p, line.p + line.n) + "\r\n";
+    }
+}
+
+const char *domain_of(slice text, arena *memory)
+{
+    const char *domain;
+    return spelling_of_domain(text, memory, &domain) == OK ? domain : "";
+}
+
+void compare_with_envelope(slice header, const char *author)
+{
+    static uint8_t texts[MSG_ADDRESS_TEXTS * 4096];
+    slice name, value, line;
+    msg_address a;
+    bool found = false;
+    msg_address_init(&a, texts, 4096);
+    while (msg_header_next(&header, &name, &value, &line)) {
+        msg_lex l = msg_lex_make(value);
+        while (slice_ieq_str(name, "From") && msg_address_next(&l, &a)) {
+            SCOPED_ARENA(memory, 256);
+            ASSERT(a.host.n == 0 || strcmp(domain_of(msg_text_slice(&a.host), &memory), author) == 0);
+            found |= a.host.n > 0;
+        }
+    }
+    ASSERT(found || author[0] == '\0');
+}
+
+} // namespace
+
+extern "C" int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+{
+    SCOPED_ARENA(memory, 4096);
+    slice input = slice_make(data, size);
+    std::string text = take_header(&input);
+    slice header = slice_make(text.data(), text.size());
+    verdicts v = {};
+    v.spf.verdict = v.dkim.list[0].verdict = VERDICT_PASS;
+    v.spf.domain = domain_of(piece_cut(&input, '\n'), &memory);
+    v.dkim.list[v.dkim.n++].domain = domain_of(piece_cut(&input, '\n'), &memory);
+    Answers dns(input);
+    dmarc_begin(&dns, header, true, &memory, &v.dmarc);
+    dmarc_finish(&dns, &memory, &v);
+    const dmarc_result &r = v.dmarc;
+    if (!r.ambiguous) {
+        compare_with_envelope(header, r.domain);
+    }
+    ASSERT(dns.asked <= 4 + 5 * 8); /* three records, the test for np, and five walks if they fail */
+    ASSERT(r.verdict != VERDICT_TEMPERROR || slice_find(input, '!') < input.n);
+    ASSERT((r.verdict == VERDICT_PASS) == (r.spf_aligned || r.dkim_aligned));
+    ASSERT(is_domain_or_empty(r.domain) && is_domain_or_empty(r.record.domain));
+    ASSERT(is_safe_text(r.why) && is_safe_text(r.record.rua));
+    return 0;
+}
