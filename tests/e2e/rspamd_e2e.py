@@ -11,6 +11,7 @@ import unittest
 
 import case
 from acme_lab import events, metrics
+from dkim_sign import Key
 from dns_lab import DnsLab
 from queue_case import eventually
 from rspamd_lab import RspamdLab
@@ -29,8 +30,9 @@ numbers = itertools.count()
 
 
 def setUpModule():
-    global dns, rspamd
-    dns = DnsLab(RECORDS)
+    global key, dns, rspamd
+    key = Key()
+    dns = DnsLab(RECORDS + key.record("far.test"))
     unittest.addModuleCleanup(dns.close)
     rspamd = RspamdLab(f"127.0.0.1:{dns.port}")
     unittest.addModuleCleanup(rspamd.close)
@@ -117,6 +119,23 @@ class Actions(Case):
                                 "id": events(self.server, "smtp.judged")[-1]["id"], "recipients": 1, "first": "alice@example.test",
                                 "bytes": told["bytes"], "broken": False})
         self.assertNotIn("name", self.told(client="127.0.0.3"), "this client's name leads to another address")
+
+    def symbols(self, message, **how):
+        """Those of SPF, DKIM and DMARC. Rspamd's log must say that they came from us."""
+        status = self.arrives(message, "INBOX", **how)["X-Spam-Status"]
+        names = set(re.findall(r"((?:R_SPF|R_DKIM|DMARC)_\w+)\(", status))
+        qid = f"qid: <{events(self.server, 'smtp.judged')[-1]['id']}>"
+        line = eventually(lambda: [x for x in rspamd.process.log().splitlines() if qid in x], "its log")[0]
+        self.assertEqual(set(re.findall(r"(\w+)\([-.\d]+\){http header;}", line)), names)
+        return names
+
+    def test_our_verdicts_of_spf_and_dmarc_become_its_symbols(self):
+        self.assertEqual(self.symbols(letter()), {"R_SPF_ALLOW", "R_DKIM_NA", "DMARC_POLICY_ALLOW"})
+        self.assertEqual(self.symbols(letter(), client="127.0.0.3"), {"R_SPF_FAIL", "R_DKIM_NA", "DMARC_POLICY_QUARANTINE"})
+
+    def test_our_verdicts_of_dkim_become_its_symbols(self):
+        self.assertEqual(self.symbols(key.sign(letter(), "far.test"), client="127.0.0.3"), {"R_SPF_FAIL", "R_DKIM_ALLOW", "DMARC_POLICY_ALLOW"})
+        self.assertIn("R_DKIM_REJECT", self.symbols(key.sign(letter(), "far.test") + b"more\r\n"))
 
     def test_unusual_senders_do_not_count_as_broken(self):
         for sender, spelled in (("", ""), ("jörg@bücher.test", "j%C3%B6rg@xn--bcher-kva.test"), ('"a, b"@far.test', "a, b@far.test")):

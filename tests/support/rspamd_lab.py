@@ -34,7 +34,7 @@ options {{
   dns {{ nameserver = ["{dns}"]; timeout = 1s; retransmits = 1; }}
 }}
 lang_detection {{ languages = "{folder}/none"; }}
-logging {{ type = "console"; level = "info"; }}
+logging {{ type = "console"; level = "info"; log_format = "qid: <$qid> $symbols_scores_params"; }}
 worker "normal" {{ bind_socket = "127.0.0.1:{port}"; count = 1; }}
 worker "controller" {{ bind_socket = "127.0.0.1:{controller_port}"; count = 1; password = "{password}"; }}
 lua = "{folder}/rules.lua";
