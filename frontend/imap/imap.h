@@ -22,8 +22,8 @@ struct auth;
 struct backend;
 struct uidset;
 
-/* A user has put messages into the \Junk folder, or from there into another folder than \Trash. `mailbox` and `uids` say
- * where they are now. It is called on the session's fiber, and must not block. */
+/* A user has put messages into the \Junk folder, or from there into another folder than \Trash. `mailbox` and `uids`
+ * say where they are now. It is called on the session's fiber, and must not block. */
 typedef void (*imap_junk_fn)(void *user, const struct account_ref *account, struct mailbox_id mailbox,
                              const struct uidset *uids, bool junk);
 

@@ -33,7 +33,7 @@ struct imap_session {
     struct imap_view *view;      /* in state selected */
     struct backend_watch *watch; /* of the account, while a mailbox is selected */
     uint64_t watch_seen;         /* the account's changes up to this MODSEQ are in the view, or elsewhere */
-    struct mailbox_id target; /* where messages were last put, for imap_junk.c; 0: nowhere */
+    struct mailbox_id target;    /* where messages were last put, for imap_junk.c; 0: nowhere */
     uint32_t target_special_use;
     /* Takes the next line in place of a command: DONE, SASL responses. The slice is the line without its end. */
     enum err (*take_line)(struct imap_session *s, struct slice line);
