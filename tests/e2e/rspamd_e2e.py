@@ -151,8 +151,13 @@ class Actions(Case):
                                                          letter(REJECT).replace(b"friend@far.test", b"bob@example.test")), {})
 
     def test_large_mail_reaches_it_whole(self):
-        message = letter(("x" * 998 + "\r\n") * 3000, "Content-Type: application/octet-stream\r\n", tell=True)
+        message = letter(("x" * 998 + "\r\n") * 900, "Content-Type: application/octet-stream\r\n", tell=True)
         self.assertEqual(json.loads(self.arrives(message, "INBOX")["X-Told"])["bytes"], len(message))
+
+    def test_mail_that_it_refuses_to_read_does_not_open_the_breaker(self):
+        for _ in range(5):
+            self.assertRegex(self.send(letter(("x" * 998 + "\r\n") * 1100)), "^451 4.7.1 ")
+        self.arrives(letter(), "INBOX")
 
     # --- learning ---
 
@@ -219,7 +224,7 @@ class Lenient(Case):
         self.assertRegex(eventually(lambda: events(self.server, "rspamd.learn"), "a complaint")[0]["why"], "^status 40[13]: ")
 
     def test_without_it_mail_is_accepted_but_not_its_forged_fields(self):
-        rspamd.kill()
+        rspamd.kill()  # by its name this test is the suite's last
         header = self.arrives(letter(REJECT, FORGED), "INBOX")
         self.assertEqual([name for name in header if name.lower().startswith("x-spam")], [])
         self.ok(self.imap("bob").append("Junk", None, None, letter()))  # the server has to end while this lesson waits

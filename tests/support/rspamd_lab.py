@@ -31,6 +31,7 @@ options {{
   disable_hyperscan = true;
   enable_test_patterns = true;
   local_addrs = [];
+  max_message = 1000000;
   dns {{ nameserver = ["{dns}"]; timeout = 1s; retransmits = 1; }}
 }}
 lang_detection {{ languages = "{folder}/none"; }}
