@@ -153,7 +153,7 @@ static enum err read_host(struct slice value, struct msg_text *host, const char 
 /* The host, and nothing behind it that a parser could join to it. */
 static bool begins_with_host(struct slice text, struct slice host)
 {
-    if (host.n == 0 || !slice_ieq(slice_sub(text, 0, host.n), host)) {
+    if (!slice_ieq(slice_sub(text, 0, host.n), host)) {
         return false;
     }
     text = slice_sub(text, host.n, text.n);
@@ -175,7 +175,7 @@ static bool has_no_other_domain(struct slice text, struct slice host)
 {
     for (size_t at = slice_find(text, '@'); at < text.n; at = slice_find(text, '@')) {
         text = slice_sub(text, at + 1, text.n);
-        if (!begins_with_host(text, host) && !begins_with_end_of_name(text)) {
+        if (host.n == 0 || !(begins_with_host(text, host) || begins_with_end_of_name(text))) {
             return false;
         }
     }

@@ -321,6 +321,7 @@ TEST(DmarcAuthor, a_field_in_which_a_program_could_find_another_domain_is_ambigu
              "\"a@bank.test\" <>",
              "\"a@bank.test\"",
              "(a@bank.test)",
+             "a@<bank.test>",
              "\"Bank <a@bank.test>",
              "\\\"<a@bank.test>\\\" <b@d.test>",
              "<b@d.test> (a@bank.test) x",
