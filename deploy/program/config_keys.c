@@ -231,7 +231,7 @@ const struct config_key config_keys[] = {
          "Whether SPF, DKIM, DMARC and ARC of mail from other servers are checked. `pillarbox ctl domain dmarc` says "
          "what becomes of mail that fails."),
     MS("smtp.verify_timeout", smtp_verify_ms, "20 s", 100, 2 * MINUTE,
-       "After this long no more DNS queries are begun for SPF, and again for the other checks of a message."),
+       "After this long no more DNS queries are begun for a check: for SPF, for signatures, for DMARC."),
     STR("smtp.authserv_id", smtp_authserv_id, "",
         "Our name in Authentication-Results fields. Set the same on all frontends. Empty: hostname."),
     STR("smtp.trusted_sealers", smtp_trusted_sealers, "",

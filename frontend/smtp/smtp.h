@@ -77,7 +77,7 @@ struct smtp_server_config {
     struct guard *guard;
     struct spool_place *spool;   /* needed to verify and to filter */
     struct dns *verify_dns;      /* NULL: mail is not verified */
-    uint64_t verify_ms;          /* DNS is asked for so long for SPF, and again for the rest */
+    uint64_t verify_ms;          /* each check may ask DNS for so long */
     const char *authserv_id;     /* NULL or "": hostname */
     const char *trusted_sealers; /* "domain, domain" */
     struct dmarc_tally *dmarc_tally;

@@ -102,6 +102,12 @@ static enum dmarc_policy policy_asked(const struct dmarc_result *r)
     return r->verdict == VERDICT_FAIL ? r->policy : DMARC_POLICY_NONE;
 }
 
+/* Another try could end in a failure for which something is asked. */
+static bool is_undecided(const struct dmarc_result *r)
+{
+    return r->verdict == VERDICT_TEMPERROR && (r->record.domain[0] == '\0' || r->policy != DMARC_POLICY_NONE);
+}
+
 static struct smtp_status refusal(const struct dmarc_result *r)
 {
     if (r->ambiguous) {
@@ -113,7 +119,7 @@ static struct smtp_status refusal(const struct dmarc_result *r)
 enum err smtp_policy_apply(struct smtp_session *s, const struct verdicts *v, struct smtp_policy *out)
 {
     enum dmarc_policy asked = policy_asked(&v->dmarc);
-    bool unknown = v->dmarc.verdict == VERDICT_TEMPERROR;
+    bool unknown = is_undecided(&v->dmarc);
     struct range ours = {.least = DMARC_POLICY_REJECT, .most = DMARC_POLICY_NONE};
     *out = (struct smtp_policy){.status = smtp_status_of(OK, false)};
     if (asked == DMARC_POLICY_NONE && !unknown) {

@@ -21,6 +21,8 @@ bank.test TXT "v=spf1 ip4:{ALLOWED} -all"
 _dmarc.bank.test TXT "v=DMARC1; p=reject"
 _dmarc.shop.test TXT "v=DMARC1; p=quarantine"
 _dmarc.club.test TXT "v=DMARC1; p=none"
+club.test TXT "v=spf1 include:bogus.test -all"
+shop.test TXT "v=spf1 include:bogus.test -all"
 _dmarc.bogus.test TXT "v=DMARC1; p=reject"
 other.test TXT "v=spf1 ip4:{STRANGER} -all"
 """
@@ -200,6 +202,7 @@ class Policies(Incoming):
 
     def test_while_dns_fails_a_domain_with_a_policy_lets_the_sender_try_again(self):
         self.assertEqual([self.fate(domain, letter("a@bogus.test")) for domain in (MARKED, REJECTING)], ["INBOX", "451 4.4.3"])
+        self.assertEqual([self.fate(REJECTING, letter(a), sender=a) for a in ("a@club.test", "a@shop.test")], ["INBOX", "451 4.4.3"])
 
     def test_only_a_trusted_seal_that_says_pass_stands_in_for_dmarc(self):
         def sealed(domain, result):
