@@ -105,7 +105,8 @@ class Actions(Case):
             self.assertEqual(self.find(message)[0], None)
 
     def test_greylisting_is_left_to_the_guard(self):
-        self.send(letter(score=5), client="127.0.0.3")
+        eventually(lambda: self.send(letter(score=5), client="127.0.0.4").startswith("451 4.7."), "the guard to have read its notes")
+        self.assertEqual(events(self.server, "smtp.judged")[-1]["fate"], "greylisted")
         self.assertRegex(events(self.server, "smtp.judged")[-1]["note"], "^greylist, score 5.00")
 
     def test_fields_are_added_and_removed(self):
