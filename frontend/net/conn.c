@@ -1,12 +1,12 @@
 #include "frontend/net/conn.h"
 
-#include <arpa/inet.h>
 #include <netinet/tcp.h>
 #include <sys/socket.h>
 
 #include "frontend/net/conn_internal.h"
 #include "frontend/net/fiber.h"
 #include "frontend/net/net_metrics.h"
+#include "frontend/net/peer.h"
 #include "proto/base/assert.h"
 #include "proto/base/mem.h"
 
@@ -31,21 +31,6 @@ static void on_sent(void *user, int n)
 
 static const struct io_sink conn_sink = {.received = on_received, .sent = on_sent};
 
-static void ip_text(const struct sockaddr_storage *a, char out[INET6_ADDRSTRLEN])
-{
-    const struct sockaddr_in *v4 = (const struct sockaddr_in *)(const void *)a;
-    const struct sockaddr_in6 *v6 = (const struct sockaddr_in6 *)(const void *)a;
-    const char *p = NULL;
-    if (a->ss_family == AF_INET) {
-        p = inet_ntop(AF_INET, &v4->sin_addr, out, INET6_ADDRSTRLEN);
-    } else if (a->ss_family == AF_INET6) {
-        p = inet_ntop(AF_INET6, &v6->sin6_addr, out, INET6_ADDRSTRLEN);
-    }
-    if (p == NULL) {
-        out[0] = '\0';
-    }
-}
-
 static uint64_t next_id(void)
 {
     static uint64_t last; /* atomic */
@@ -56,7 +41,9 @@ static void on_timer(struct loop *l, struct loop_timer *t)
 {
     (void)l;
     struct conn *c = LIST_ENTRY(t, struct conn, timer);
-    if (c->state == CONN_HANDSHAKE || c->securing) {
+    if (c->state == CONN_PROXY) {
+        conn_proxy_expired(c);
+    } else if (c->state == CONN_HANDSHAKE || c->securing) {
         metric_inc(&net_metric_tls_failures);
         c->tls_failed = true;
         conn_abort(c);
@@ -94,7 +81,7 @@ static struct conn *conn_alloc(struct loop *l, const struct conn_env *env, int f
     c->idle_ms = env->proto->idle_ms;
     c->active_ms = l->now_ms;
     c->peer = *peer;
-    ip_text(peer, c->peer_ip);
+    peer_text(peer, c->peer_ip);
     list_init(&c->node);
     list_init(&c->silent);
     loop_defer_init(&c->turn, conn_turn);
@@ -104,8 +91,40 @@ static struct conn *conn_alloc(struct loop *l, const struct conn_env *env, int f
     buf_init(&c->wire, SIZE_MAX);
     loop_timer_init(&c->timer, on_timer);
     loop_timer_init(&c->stall, conn_out_stalled);
-    c->state = env->implicit_tls ? CONN_HANDSHAKE : CONN_OPEN;
+    c->state = CONN_PROXY;
+    c->peer_pending = env->proxy_ms != 0;
     return c;
+}
+
+/* The only place where the state changes. */
+static void conn_enter(struct conn *c, enum conn_state to)
+{
+    ASSERT(to > c->state);
+    c->state = to;
+    loop_timer_cancel(c->loop, &c->timer);
+}
+
+/* The client is known, and all bytes from here on are its own. */
+static enum err enter_client(struct conn *c)
+{
+    if (!c->env->implicit_tls) {
+        conn_enter(c, CONN_OPEN);
+        return OK;
+    }
+    TRY(tls_session_new(c->env->tls, c->env->proto->alpn, &c->raw, &c->tls));
+    conn_enter(c, CONN_HANDSHAKE);
+    loop_timer_arm(c->loop, &c->timer, c->env->handshake_ms);
+    return OK;
+}
+
+static enum err conn_begin(struct conn *c)
+{
+    if (c->peer_pending) {
+        loop_timer_arm(c->loop, &c->timer, c->env->proxy_ms);
+    } else {
+        TRY(enter_client(c));
+    }
+    return io_attach(c->loop->io, c->fd, &conn_sink, c, &c->sock);
 }
 
 enum err conn_new(struct loop *l, const struct conn_env *env, int fd, const struct sockaddr_storage *peer,
@@ -115,15 +134,7 @@ enum err conn_new(struct loop *l, const struct conn_env *env, int fd, const stru
     if (c == NULL) {
         return ERR_NOMEM;
     }
-    if (env->implicit_tls) {
-        enum err e = tls_session_new(env->tls, env->proto->alpn, &c->raw, &c->tls);
-        if (e != OK) {
-            mem_free(c);
-            return e;
-        }
-        loop_timer_arm(l, &c->timer, env->handshake_ms);
-    }
-    enum err e = io_attach(l->io, fd, &conn_sink, c, &c->sock);
+    enum err e = conn_begin(c);
     if (e != OK) {
         loop_timer_cancel(l, &c->timer);
         tls_session_free(c->tls);
@@ -155,7 +166,7 @@ static void conn_free(struct conn *c)
     }
     list_remove(&c->node);
     metric_add(&net_metric_connections, -1);
-    c->env->released(c->env->owner, c->env, &c->peer);
+    c->env->released(c->env->owner, c->env, conn_peer_counted(c));
     mem_free(c);
 }
 
@@ -317,14 +328,6 @@ static void become_idle(struct conn *c)
     }
 }
 
-/* The only place where the state changes. */
-static void conn_enter(struct conn *c, enum conn_state to)
-{
-    ASSERT(to > c->state);
-    c->state = to;
-    loop_timer_cancel(c->loop, &c->timer);
-}
-
 static void enter_closing(struct conn *c)
 {
     conn_enter(c, CONN_CLOSING);
@@ -399,10 +402,33 @@ static bool turn_handshake(struct conn *c)
     return turn_closing(c);
 }
 
+/* A drain lets the header come, so that the client hears from its session why it has to go. */
+static bool turn_proxy(struct conn *c)
+{
+    if (!c->dead && !c->close_wanted) {
+        conn_proxy_step(c);
+    }
+    if (c->peer_pending && !c->dead && !c->close_wanted && !c->eof) {
+        return true;
+    }
+    if (c->peer_pending || enter_client(c) != OK) {
+        enter_closing(c);
+        return turn_closing(c);
+    }
+    if (c->state == CONN_OPEN) {
+        return turn_open(c);
+    }
+    conn_tls_step(c); /* the ClientHello may have come with the header */
+    conn_in_pace(c);
+    return true;
+}
+
 /* False: the connection is over. */
 static bool turn_state(struct conn *c)
 {
     switch (c->state) {
+    case CONN_PROXY:
+        return turn_proxy(c);
     case CONN_HANDSHAKE:
         return turn_handshake(c);
     case CONN_OPEN:
@@ -446,16 +472,6 @@ const struct conn_proto *conn_proto(const struct conn *c)
 uint64_t conn_id(const struct conn *c)
 {
     return c->id;
-}
-
-const char *conn_peer_ip(const struct conn *c)
-{
-    return c->peer_ip;
-}
-
-const struct sockaddr_storage *conn_peer_addr(const struct conn *c)
-{
-    return &c->peer;
 }
 
 void conn_set_idle_ms(struct conn *c, uint64_t idle_ms)

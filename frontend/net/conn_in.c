@@ -2,6 +2,7 @@
 #include "frontend/net/conn_internal.h"
 #include "frontend/net/fiber.h"
 #include "frontend/net/net_metrics.h"
+#include "frontend/net/proxy_header.h"
 #include "proto/base/assert.h"
 #include "proto/base/minmax.h"
 
@@ -9,11 +10,18 @@
 
 /* --- receiving --- */
 
-/* Receiving goes on as long as all received bytes fit into `in`. */
+/* Receiving goes on as long as all received bytes fit into `in`. A PROXY header gathers in raw. */
+static bool has_room(const struct conn *c)
+{
+    if (c->state == CONN_PROXY) {
+        return c->raw.len < PROXY_HEADER_BYTES_MAX;
+    }
+    return c->raw.len == 0 && c->in.len < c->in.limit_bytes;
+}
+
 void conn_in_pace(struct conn *c)
 {
-    bool room = c->raw.len == 0 && c->in.len < c->in.limit_bytes;
-    bool want = !c->dead && !c->eof && (room || c->state >= CONN_CLOSING);
+    bool want = !c->dead && !c->eof && (has_room(c) || c->state >= CONN_CLOSING);
     if (want == c->reading) {
         return;
     }
@@ -139,7 +147,7 @@ void conn_in_refill(struct conn *c)
     }
     if (c->tls_up) {
         refill_tls(c);
-    } else if (c->tls == NULL && !c->securing) {
+    } else if (c->tls == NULL && !c->securing && c->state != CONN_PROXY) {
         refill_plain(c);
     }
     conn_in_pace(c);

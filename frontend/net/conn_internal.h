@@ -23,17 +23,22 @@ struct conn_env {
     void *user;
     struct tls_context *tls; /* NULL: none */
     bool implicit_tls;
-    bool operators; /* outside the limits */
+    bool operators;      /* outside the limits */
+    const char *refusal; /* the line for a client over a limit; NULL: none */
+    uint64_t proxy_ms;   /* a PROXY header comes first, within this time; 0: none does */
     uint64_t handshake_ms;
     uint64_t write_stall_ms;
     size_t out_bytes_high;
-    /* The connection is gone: give its place back. On the loop's thread. */
+    /* The owner counts connections by their peers; a peer of NULL is one whose PROXY header has not come. Both run on
+     * the loop's thread. moved fails as conn_set_peer does. released: the connection is gone. */
+    enum err (*moved)(void *owner, const struct sockaddr_storage *from, const struct sockaddr_storage *to);
     void (*released)(void *owner, const struct conn_env *env, const struct sockaddr_storage *peer);
     void *owner;
 };
 
 /* In the order of a connection's life, which comparisons rely on. */
 enum conn_state {
+    CONN_PROXY,     /* a balancer's header is awaited; other connections leave this state at once */
     CONN_HANDSHAKE, /* implicit TLS */
     CONN_OPEN,      /* the protocol has it */
     CONN_CLOSING,   /* the session is gone; queued output leaves */
@@ -59,6 +64,7 @@ struct conn {
     unsigned waiting; /* enum conn_wait; 0: the fiber is not parked in a conn_* call */
 
     bool opened : 1;       /* proto->open was called: proto->close will be */
+    bool peer_pending : 1; /* no PROXY header has been taken yet: peer is the balancer */
     bool fresh : 1;        /* input came that proto->input has not been called for */
     bool eof : 1;          /* the peer sent FIN or close_notify */
     bool dead : 1;         /* reset, evicted or out of memory: nothing can be sent or received */
@@ -86,7 +92,7 @@ struct conn {
     struct buf wire; /* what is being sent */
     size_t lingered_bytes;
 
-    struct loop_timer timer; /* handshake, idle, linger: by state */
+    struct loop_timer timer; /* header, handshake, idle, linger: by state */
     struct loop_timer stall;
     uint64_t id;
     uint64_t idle_ms;
@@ -112,6 +118,16 @@ void conn_force(struct conn *c);
 void conn_turn_soon(struct conn *c);
 /* The connection is broken: nothing more can be exchanged. */
 void conn_abort(struct conn *c);
+
+/* conn_peer.c */
+/* The peer as conn_env's callbacks take it. */
+const struct sockaddr_storage *conn_peer_counted(const struct conn *c);
+/* Tells a client that it is over a limit. One try, never waiting: one that does not take its line goes without. */
+void conn_refuse(const struct conn_env *env, int fd);
+/* Takes the PROXY header from raw if all of it is there, which ends peer_pending. A bad header, or a client over its
+ * limit, aborts the connection. */
+void conn_proxy_step(struct conn *c);
+void conn_proxy_expired(struct conn *c);
 
 /* conn_wait.c */
 /* Wakes the fiber if it is parked for one of these reasons (enum conn_wait). */

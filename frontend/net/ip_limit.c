@@ -43,6 +43,15 @@ static void key_of(const struct sockaddr_storage *a, uint8_t key[KEY_BYTES])
     }
 }
 
+bool ip_limit_same(const struct sockaddr_storage *a, const struct sockaddr_storage *b)
+{
+    uint8_t a_key[KEY_BYTES];
+    uint8_t b_key[KEY_BYTES];
+    key_of(a, a_key);
+    key_of(b, b_key);
+    return memcmp(a_key, b_key, KEY_BYTES) == 0;
+}
+
 static struct entry *ip_limit_find(const struct shard *s, uint64_t hash, const uint8_t key[KEY_BYTES])
 {
     for (struct hmap_node *n = hmap_first(&s->map, hash); n != NULL; n = hmap_next(n)) {

@@ -4,6 +4,7 @@
 #define FRONTEND_NET_IP_LIMIT_H
 
 #include <netinet/in.h>
+#include <stdbool.h>
 #include <stddef.h>
 
 #include "proto/base/err.h"
@@ -20,6 +21,8 @@ void ip_limit_free(struct ip_limit *l);
 /* ERR_LIMIT when the address has its share already, ERR_NOMEM. After OK call ip_limit_leave once. */
 MUST_CHECK enum err ip_limit_enter(struct ip_limit *l, const struct sockaddr_storage *a);
 void ip_limit_leave(struct ip_limit *l, const struct sockaddr_storage *a);
+/* Whether the two count as one client. */
+bool ip_limit_same(const struct sockaddr_storage *a, const struct sockaddr_storage *b);
 /* Addresses held now, for tests. */
 size_t ip_limit_count(struct ip_limit *l);
 

@@ -2,6 +2,8 @@
 #ifndef FRONTEND_NET_NET_METRICS_H
 #define FRONTEND_NET_NET_METRICS_H
 
+#include <stdbool.h>
+
 #include "proto/base/metrics.h"
 
 #ifdef __cplusplus
@@ -12,6 +14,10 @@ extern struct metric net_metric_connections;
 extern struct metric net_metric_accepted;
 extern struct metric net_metric_refused;
 extern struct metric net_metric_evicted;
+extern struct metric net_metric_proxy_client;
+extern struct metric net_metric_proxy_local;
+extern struct metric net_metric_proxy_bad;
+extern struct metric net_metric_proxy_stranger;
 extern struct metric net_metric_tls_handshakes;
 extern struct metric net_metric_tls_failures;
 extern struct metric net_metric_bytes_in;
@@ -22,6 +28,9 @@ extern struct metric net_metric_backend_epoll;
 
 /* Exports zeros from the start. */
 void net_metrics_register(void);
+
+/* Lets one caller a minute log what may happen at every connection. *io_last_ms starts as 0; any thread. */
+bool net_complaint_due(uint64_t *io_last_ms, uint64_t now_ms);
 
 #ifdef __cplusplus
 }

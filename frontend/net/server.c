@@ -1,12 +1,12 @@
 #include "frontend/net/server.h"
 
-#include <arpa/inet.h>
 #include <signal.h>
 #include <stdio.h>
 #include <time.h>
 #include <unistd.h>
 
 #include "frontend/net/net_metrics.h"
+#include "frontend/net/peer.h"
 #include "frontend/net/server_internal.h"
 #include "proto/base/assert.h"
 #include "proto/base/clock.h"
@@ -48,20 +48,23 @@ static enum err listener_init(struct server *s, struct server_listener *l, const
                               struct buf *why)
 {
     ASSERT(!cfg->implicit_tls || cfg->tls != NULL);
+    ASSERT(!cfg->proxied || (!cfg->operators && s->cfg.is_balancer != NULL && s->cfg.proxy_ms != 0));
     l->env = (struct conn_env){
         .proto = cfg->proto,
         .user = cfg->user,
         .tls = cfg->tls,
         .implicit_tls = cfg->implicit_tls,
         .operators = cfg->operators,
+        .proxy_ms = cfg->proxied ? s->cfg.proxy_ms : 0,
         .handshake_ms = s->cfg.handshake_ms,
         .write_stall_ms = s->cfg.write_stall_ms,
         .out_bytes_high = s->cfg.out_bytes_high,
+        .moved = server_accept_moved,
         .released = server_accept_released,
         .owner = s,
     };
-    if (cfg->refusal != NULL) {
-        l->refusal = mem_strdup(cfg->refusal);
+    if (cfg->refusal != NULL && !cfg->implicit_tls) {
+        l->env.refusal = l->refusal = mem_strdup(cfg->refusal);
         if (l->refusal == NULL) {
             return server_complain(why, cfg->address, ERR_NOMEM);
         }
@@ -314,7 +317,5 @@ unsigned server_connections(const struct server *s)
 uint16_t server_port(const struct server *s, unsigned listener)
 {
     ASSERT(listener < s->n_listeners);
-    const struct sockaddr_storage *a = &s->listeners[listener].addresses[0].addr;
-    return ntohs(a->ss_family == AF_INET6 ? ((const struct sockaddr_in6 *)(const void *)a)->sin6_port
-                                          : ((const struct sockaddr_in *)(const void *)a)->sin_port);
+    return peer_port(&s->listeners[listener].addresses[0].addr);
 }

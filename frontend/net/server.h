@@ -1,7 +1,8 @@
 /* The threads of a frontend: N loops, each with an SO_REUSEPORT listener for every configured address, and the drain.
  *
  * Limits here: connections in all, connections per client IP (IPv6 by /64) over all listeners of the process but the
- * operators'; a refused connection gets proto's refusal line if it has one and is closed. */
+ * operators'; a refused connection gets proto's refusal line if it has one and is closed. Behind a balancer the client
+ * is the one that the PROXY header names, and connections that wait for their header may take half of all places. */
 #ifndef FRONTEND_NET_SERVER_H
 #define FRONTEND_NET_SERVER_H
 
@@ -23,6 +24,7 @@ struct listener_config {
     bool implicit_tls;       /* handshake first (IMAPS, submissions, POP3S) */
     const char *refusal;     /* e.g. "* BYE too many connections\r\n", sent to connections over a limit; may be NULL */
     bool operators;          /* not counted by the limits, so that operators reach a flooded server */
+    bool proxied;            /* for balancers only, which begin each connection with a PROXY header */
 };
 
 struct server_config {
@@ -34,6 +36,10 @@ struct server_config {
     uint64_t handshake_ms;   /* TLS handshake limit */
     uint64_t write_stall_ms; /* a client that takes no byte for this long is evicted */
     size_t out_bytes_high;   /* conn_write blocks above it */
+    /* For proxied listeners. */
+    uint64_t proxy_ms;                                                               /* the time for a header */
+    bool (*is_balancer)(const void *balancers, const struct sockaddr_storage *peer); /* called on every loop */
+    const void *balancers;
 };
 
 /* Whether listeners can stand beside each other: each address can be read, and none is another owner's as well, also by

@@ -6,11 +6,11 @@
 #include <unistd.h>
 
 #include "frontend/net/net_metrics.h"
+#include "frontend/net/peer.h"
 #include "frontend/net/server_internal.h"
 #include "proto/base/log.h"
 
 #define RETRY_MS 100
-#define COMPLAIN_EVERY_MS 60000
 #define OPERATORS_MAX 64
 
 /* --- limits --- */
@@ -25,10 +25,41 @@ static enum err place_take(unsigned *taken, unsigned max)
     return ERR_LIMIT;
 }
 
+/* peer is NULL while a PROXY header is awaited. A connection whose address is not known counts for no address. */
+static enum err peer_enter(struct server *s, const struct sockaddr_storage *peer)
+{
+    if (peer == NULL) {
+        return place_take(&s->pending, (s->cfg.connections_max + 1) / 2);
+    }
+    if (peer->ss_family == AF_UNSPEC) {
+        return OK;
+    }
+    return ip_limit_enter(s->ip_limit, peer);
+}
+
+static void peer_leave(struct server *s, const struct sockaddr_storage *peer)
+{
+    if (peer == NULL) {
+        (void)__atomic_sub_fetch(&s->pending, 1, __ATOMIC_RELAXED);
+    } else if (peer->ss_family != AF_UNSPEC) {
+        ip_limit_leave(s->ip_limit, peer);
+    }
+}
+
+enum err server_accept_moved(void *owner, const struct sockaddr_storage *from, const struct sockaddr_storage *to)
+{
+    if (from != NULL && ip_limit_same(from, to)) {
+        return OK;
+    }
+    TRY(peer_enter(owner, to));
+    peer_leave(owner, from);
+    return OK;
+}
+
 static enum err place_take_limited(struct server *s, const struct sockaddr_storage *peer)
 {
     TRY(place_take(&s->limited, s->cfg.connections_max));
-    enum err e = ip_limit_enter(s->ip_limit, peer);
+    enum err e = peer_enter(s, peer);
     if (e != OK) {
         (void)__atomic_sub_fetch(&s->limited, 1, __ATOMIC_RELAXED);
     }
@@ -52,21 +83,15 @@ void server_accept_released(void *owner, const struct conn_env *env, const struc
     if (env->operators) {
         (void)__atomic_sub_fetch(&s->operators, 1, __ATOMIC_RELAXED);
     } else {
-        ip_limit_leave(s->ip_limit, peer);
+        peer_leave(s, peer);
         (void)__atomic_sub_fetch(&s->limited, 1, __ATOMIC_RELAXED);
     }
     (void)__atomic_sub_fetch(&s->connections, 1, __ATOMIC_RELEASE);
 }
 
-/* One try, never waiting: a refused client that does not take its line goes without. */
 static void accept_refuse(const struct server_listener *listener, int fd)
 {
-    metric_inc(&net_metric_refused);
-    if (listener->refusal != NULL && !listener->env.implicit_tls) {
-        ssize_t n = send(fd, listener->refusal, strlen(listener->refusal), MSG_DONTWAIT | MSG_NOSIGNAL);
-        (void)n;
-        (void)shutdown(fd, SHUT_WR);
-    }
+    conn_refuse(&listener->env, fd);
     (void)close(fd);
 }
 
@@ -79,11 +104,9 @@ static bool out_of_resources(int error)
 
 static void complain_rarely(struct server *s, uint64_t now_ms, int error)
 {
-    uint64_t last = __atomic_load_n(&s->complained_ms, __ATOMIC_RELAXED);
-    if (last != 0 && now_ms - last < COMPLAIN_EVERY_MS) {
+    if (!net_complaint_due(&s->complained_ms, now_ms)) {
         return;
     }
-    __atomic_store_n(&s->complained_ms, now_ms, __ATOMIC_RELAXED);
     log_error("net.accept", "connections cannot be accepted", LOG_I64("errno", error), LOG_STR("text", strerror(error)),
               LOG_STR("remedy", out_of_resources(error) ? "raise the limit of open files or of memory" : ""));
 }
@@ -113,23 +136,47 @@ void server_accept_retry(struct loop *l, struct loop_timer *t)
     }
 }
 
-static void accept_take(struct server_socket *ss, int fd)
+static void accept_admit(struct server_socket *ss, int fd, const struct sockaddr_storage *peer)
 {
     struct server_loop *sl = ss->owner;
+    const struct conn_env *env = &ss->listener->env;
+    const struct sockaddr_storage *counted = env->proxy_ms != 0 ? NULL : peer;
+    if (accept_enter(sl->server, env, counted) != OK) {
+        accept_refuse(ss->listener, fd);
+        return;
+    }
+    if (conn_new(sl->loop, env, fd, peer, &sl->conns) != OK) {
+        server_accept_released(sl->server, env, counted);
+        accept_refuse(ss->listener, fd);
+    }
+}
+
+/* Whoever may send a PROXY header can claim any address, so not a byte of a stranger is read. */
+static void stranger_refuse(const struct server_socket *ss, int fd, const struct sockaddr_storage *peer)
+{
+    static uint64_t logged_ms;
+    char ip[INET6_ADDRSTRLEN];
+    metric_inc(&net_metric_proxy_stranger);
+    if (net_complaint_due(&logged_ms, ss->owner->loop->now_ms)) {
+        peer_text(peer, ip);
+        log_warn("net.proxy_stranger", "a port for balancers was reached from outside of proxy.networks",
+                 LOG_STR("protocol", ss->listener->env.proto->name), LOG_STR("ip", ip));
+    }
+    (void)close(fd);
+}
+
+static void accept_take(struct server_socket *ss, int fd)
+{
+    const struct server_config *cfg = &ss->owner->server->cfg;
     struct sockaddr_storage peer = {.ss_family = AF_UNSPEC};
     socklen_t len = sizeof(peer);
     metric_inc(&net_metric_accepted);
     if (getpeername(fd, (struct sockaddr *)&peer, &len) != 0) {
         (void)close(fd); /* reset before we looked */
-        return;
-    }
-    if (accept_enter(sl->server, &ss->listener->env, &peer) != OK) {
-        accept_refuse(ss->listener, fd);
-        return;
-    }
-    if (conn_new(sl->loop, &ss->listener->env, fd, &peer, &sl->conns) != OK) {
-        server_accept_released(sl->server, &ss->listener->env, &peer);
-        accept_refuse(ss->listener, fd);
+    } else if (ss->listener->env.proxy_ms != 0 && !cfg->is_balancer(cfg->balancers, &peer)) {
+        stranger_refuse(ss, fd, &peer);
+    } else {
+        accept_admit(ss, fd, &peer);
     }
 }
 

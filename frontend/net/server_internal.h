@@ -23,7 +23,7 @@ struct server_address {
 /* What a listener_config became; shared by all loops. */
 struct server_listener {
     struct conn_env env;
-    char *refusal; /* NULL: none */
+    char *refusal; /* the memory of env.refusal */
     struct server_address addresses[SERVER_ADDRESSES_MAX];
     unsigned n_addresses;
 };
@@ -63,6 +63,7 @@ struct server {
     unsigned connections;   /* atomic: all that live */
     unsigned limited;       /* atomic: those that connections_max counts */
     unsigned operators;     /* atomic: those that it does not */
+    unsigned pending;       /* atomic: those of the limited that wait for a PROXY header */
     unsigned accepting;     /* atomic: loops that have not closed their listeners */
     bool drained;           /* the caller's thread */
     uint64_t complained_ms; /* atomic: when a failing accept was logged last */
@@ -82,6 +83,8 @@ void server_accept_drain(struct loop *l, struct loop_task *t);
 /* Ends all connections. */
 void server_accept_force(struct loop *l, struct loop_task *t);
 void server_accept_retry(struct loop *l, struct loop_timer *t);
+MUST_CHECK enum err server_accept_moved(void *owner, const struct sockaddr_storage *from,
+                                        const struct sockaddr_storage *to);
 void server_accept_released(void *owner, const struct conn_env *env, const struct sockaddr_storage *peer);
 
 #ifdef __cplusplus

@@ -13,9 +13,11 @@
  *   HANDLE         leaves a handle in Shared
  *   STARTTLS, TLS  upgrades; tells conn_tls_description
  *   WHO            peer address
+ *   PEER ip        sets it, and answers the name of the result
  *   QUIT           says BYE and closes */
 #include <stdlib.h>
 
+#include "frontend/net/peer.h"
 #include "net_fixture.h"
 
 namespace net_test
@@ -154,6 +156,11 @@ static enum err run_line(struct conn *c, const std::string &l)
     }
     if (cmd == "TLS") {
         return conn_printf(c, "%s\r\n", conn_tls_description(c));
+    }
+    if (cmd == "PEER") {
+        struct sockaddr_storage peer;
+        TRY(peer_parse(AF_INET, slice_str(arg.c_str()), &peer));
+        return conn_printf(c, "%s\r\n", err_name(conn_set_peer(c, &peer)));
     }
     if (cmd == "WHO") {
         return conn_printf(c, "%s\r\n", conn_peer_ip(c));

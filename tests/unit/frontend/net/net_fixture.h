@@ -235,6 +235,8 @@ class Server
         const struct conn_proto *proto = &line_proto;
         struct tls_context *tls = nullptr;
         bool implicit_tls = false;
+        bool proxied = false; /* everybody is a balancer */
+        uint64_t proxy_ms = 20000;
     };
     Server(enum io_backend backend, const Options &o)
     {
@@ -247,12 +249,15 @@ class Server
         cfg.handshake_ms = o.handshake_ms;
         cfg.write_stall_ms = o.stall_ms;
         cfg.out_bytes_high = o.high;
+        cfg.proxy_ms = o.proxy_ms;
+        cfg.is_balancer = [](const void *, const struct sockaddr_storage *) { return true; };
         struct listener_config l = {};
         l.address = "127.0.0.1:0";
         l.proto = o.proto;
         l.user = &shared;
         l.tls = o.tls;
         l.implicit_tls = o.implicit_tls;
+        l.proxied = o.proxied;
         l.refusal = "REFUSED\r\n";
         struct buf why;
         buf_init(&why, 4096);
