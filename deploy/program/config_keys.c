@@ -214,7 +214,9 @@ const struct config_key config_keys[] = {
     STR("imaps.listen", imaps_listen, "127.0.0.1:2993", "IMAP over TLS."),
     STR("admin.listen", admin_listen, "127.0.0.1:2080", "HTTP: /metrics, /healthz, /readyz."),
 
-    STR("proxy.networks", proxy_networks, "", "Networks of the balancers that may connect to the proxy_listen ports."),
+    STR("proxy.networks", proxy_networks, "",
+        "Networks of the balancers, e.g. 10.0.5.0/24, 2001:db8:5::/64. Only they may connect to the proxy_listen "
+        "ports, and they are believed whatever client they name."),
     MS("proxy.timeout", proxy_timeout_ms, "5 s", 100, MINUTE, "Time for a balancer to send its PROXY header."),
     STR("smtp.proxy_listen", smtp_proxy_listen, "", "As smtp.listen, for balancers that send a PROXY header."),
     STR("submission.proxy_listen", submission_proxy_listen, "", "As submission.listen, with a PROXY header."),
@@ -225,7 +227,7 @@ const struct config_key config_keys[] = {
     STR("imap.proxy_listen", imap_proxy_listen, "", "As imap.listen, with a PROXY header."),
     STR("imaps.proxy_listen", imaps_proxy_listen, "", "As imaps.listen, with a PROXY header."),
     STR("smtp.xclient_networks", smtp_xclient_networks, "",
-        "Networks of servers that may tell their own client's address by XCLIENT."),
+        "Networks of servers that may tell their own client's address and name by XCLIENT, on SMTP and LMTP."),
 
     BOOL("smtp.verify", smtp_verify, "true",
          "Whether SPF, DKIM, DMARC and ARC of mail from other servers are checked. `pillarbox ctl domain dmarc` says "

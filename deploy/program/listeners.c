@@ -1,13 +1,17 @@
-/* Finds listeners of a configuration that cannot be used together. */
+/* Finds listeners of a configuration that cannot be used. */
 #include <stdio.h>
 #include <string.h>
 
 #include "frontend/net/server.h"
+#include "frontend/session/networks.h"
 #include "deploy/program/config_keys.h"
 #include "deploy/program/roles.h"
+#include "proto/base/explain.h"
+#include "proto/base/scope.h"
 
 #define PLACES_MAX 64
 #define PLACE_BYTES_MAX 100
+#define REASON_BYTES_MAX 1024
 
 struct places {
     struct server_place list[PLACES_MAX];
@@ -15,11 +19,17 @@ struct places {
     size_t n;
 };
 
+static bool is_for_balancers(const char *key)
+{
+    const char *dot = strchr(key, '.');
+    return dot != NULL && strcmp(dot, ".proxy_listen") == 0;
+}
+
 /* storage.listen and similar keys are urls of the RPC, and not checked here. */
 static bool is_listener(const char *key)
 {
     const char *dot = strchr(key, '.');
-    return dot != NULL && strcmp(dot, ".listen") == 0 && strcmp(key, "storage.listen") != 0;
+    return is_for_balancers(key) || (dot != NULL && strcmp(dot, ".listen") == 0 && strcmp(key, "storage.listen") != 0);
 }
 
 /* The addresses of a list, separated by commas. */
@@ -40,6 +50,28 @@ static enum err places_add(struct places *p, const char *key, const char *list, 
     return OK;
 }
 
+enum err listeners_balancers(const struct config *c, struct networks *out, struct buf *why)
+{
+    SCOPED_BUF(reason, REASON_BYTES_MAX);
+    if (networks_parse(c->proxy_networks, out, &reason) != OK) {
+        return EXPLAIN(why, ERR_INVAL, "proxy.networks: %.*s\n", (int)reason.len, (const char *)buf_slice(&reason).p);
+    }
+    return OK;
+}
+
+static enum err balancers_check(const struct config *c, const struct places *p, struct buf *why)
+{
+    struct networks balancers;
+    TRY(listeners_balancers(c, &balancers, why));
+    for (size_t i = 0; i < p->n && balancers.n == 0; i++) {
+        if (is_for_balancers(p->list[i].owner)) {
+            return EXPLAIN(why, ERR_INVAL, "%s needs proxy.networks: the addresses of the balancers\n",
+                           p->list[i].owner);
+        }
+    }
+    return OK;
+}
+
 enum err listeners_check(const struct config *c, struct buf *why)
 {
     struct places p = {.n = 0};
@@ -49,5 +81,6 @@ enum err listeners_check(const struct config *c, struct buf *why)
             TRY(places_add(&p, k->key, config_text(c, k), why));
         }
     }
-    return server_places_check(p.list, p.n, why);
+    TRY(server_places_check(p.list, p.n, why));
+    return balancers_check(c, &p, why);
 }

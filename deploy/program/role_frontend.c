@@ -7,18 +7,21 @@
 #include "frontend/pop3/pop3.h"
 #include "frontend/session/auth.h"
 #include "frontend/session/backend.h"
+#include "frontend/session/networks.h"
 #include "frontend/smtp/smtp.h"
 #include "deploy/program/certificates.h"
 #include "deploy/program/cluster_tls.h"
 #include "deploy/program/incoming.h"
 #include "deploy/program/open_ports.h"
 #include "deploy/program/roles.h"
+#include "proto/base/explain.h"
 #include "proto/base/log.h"
 #include "proto/base/mem.h"
 #include "proto/base/scope.h"
 
 #define LISTENERS_MAX 64
 #define TEXT_BYTES_MAX 8192
+#define KEY_BYTES_MAX 32
 #define FILES_RESERVED 512 /* listeners of all loops, storage, logs, operators' connections */
 
 /* A frontend's parts in the order of their start. They stop in reverse order. */
@@ -38,13 +41,15 @@ struct frontend {
     struct admin_config admin;
     struct listener_config listeners[LISTENERS_MAX];
     size_t n_listeners;
+    struct networks balancers;
     char text[TEXT_BYTES_MAX]; /* listener addresses, NUL-separated */
     size_t text_used;
 };
 
-/* Copies a comma-separated list into f->text and calls add for each piece. */
-static enum err each_piece(struct frontend *f, const char *list,
-                           enum err (*add)(struct frontend *f, char *piece, void *arg), void *arg)
+/* --- listeners --- */
+
+/* A listener like `kind` for each address of a comma-separated list, which is copied into f->text. */
+static enum err listeners_add(struct frontend *f, const char *list, struct listener_config kind)
 {
     size_t n = strlen(list) + 1;
     if (n > sizeof(f->text) - f->text_used) {
@@ -54,36 +59,30 @@ static enum err each_piece(struct frontend *f, const char *list,
     f->text_used += n;
     char *save = NULL;
     for (char *p = strtok_r(copy, ", ", &save); p != NULL; p = strtok_r(NULL, ", ", &save)) {
-        TRY(add(f, p, arg));
+        if (f->n_listeners == LISTENERS_MAX) {
+            return ERR_LIMIT;
+        }
+        kind.address = p;
+        f->listeners[f->n_listeners++] = kind;
     }
     return OK;
 }
 
-/* --- listeners --- */
-
-struct listener_kind {
-    const struct conn_proto *proto;
-    void *user;
-    bool implicit_tls;
-    const char *refusal;
-    bool operators;
-};
-
-static enum err listener_add(struct frontend *f, char *address, void *arg)
+static enum err listeners_of_key(struct frontend *f, const char *name, const char *list, struct listener_config kind,
+                                 struct buf *why)
 {
-    const struct listener_kind *k = arg;
-    if (f->n_listeners == LISTENERS_MAX) {
-        return ERR_LIMIT;
+    char key[KEY_BYTES_MAX];
+    (void)snprintf(key, sizeof(key), "%s.%s", name, kind.proxied ? "proxy_listen" : "listen");
+    kind.tls = kind.operators ? NULL : certificates_tls(f->certificates);
+    if (kind.implicit_tls && kind.tls == NULL) {
+        if (list[0] != '\0') {
+            log_warn("frontend.no_tls", "listener left out: no certificate is configured", LOG_STR("key", key));
+        }
+        return OK;
     }
-    f->listeners[f->n_listeners++] = (struct listener_config){
-        .address = address,
-        .proto = k->proto,
-        .user = k->user,
-        .tls = certificates_tls(f->certificates),
-        .implicit_tls = k->implicit_tls,
-        .refusal = k->refusal,
-        .operators = k->operators,
-    };
+    if (listeners_add(f, list, kind) != OK) {
+        return EXPLAIN(why, ERR_LIMIT, "%s: too many addresses", key);
+    }
     return OK;
 }
 
@@ -96,43 +95,59 @@ static enum err listeners_make(struct frontend *f, struct buf *why)
     const struct config *c = f->config;
     struct acme *acme = certificates_acme(f->certificates);
     const struct {
-        const char *key;
-        const char *list;
-        struct listener_kind kind;
+        const char *name;
+        const char *listen;
+        const char *proxy_listen;
+        struct listener_config kind;
     } all[] = {
-        {"smtp.listen", c->smtp_listen, {&smtp_proto, &f->smtp, false, REFUSAL_SMTP, false}},
-        {"submission.listen", c->submission_listen, {&submission_proto, &f->smtp, false, REFUSAL_SMTP, false}},
-        {"submissions.listen", c->submissions_listen, {&submission_proto, &f->smtp, true, NULL, false}},
-        {"lmtp.listen", c->lmtp_listen, {&lmtp_proto, &f->smtp, false, REFUSAL_SMTP, false}},
-        {"pop3.listen", c->pop3_listen, {&pop3_proto, &f->pop3, false, REFUSAL_POP3, false}},
-        {"pop3s.listen", c->pop3s_listen, {&pop3_proto, &f->pop3, true, NULL, false}},
-        {"imap.listen", c->imap_listen, {&imap_proto, &f->imap, false, REFUSAL_IMAP, false}},
-        {"imaps.listen", c->imaps_listen, {&imap_proto, &f->imap, true, NULL, false}},
-        {"acme.listen", acme != NULL ? c->acme_listen : "", {&acme_proto, acme, false, NULL, false}},
-        {"admin.listen", c->admin_listen, {&admin_proto, &f->admin, false, NULL, true}},
+        {"smtp",
+         c->smtp_listen,
+         c->smtp_proxy_listen,
+         {.proto = &smtp_proto, .user = &f->smtp, .refusal = REFUSAL_SMTP}},
+        {"submission",
+         c->submission_listen,
+         c->submission_proxy_listen,
+         {.proto = &submission_proto, .user = &f->smtp, .refusal = REFUSAL_SMTP}},
+        {"submissions",
+         c->submissions_listen,
+         c->submissions_proxy_listen,
+         {.proto = &submission_proto, .user = &f->smtp, .implicit_tls = true}},
+        {"lmtp",
+         c->lmtp_listen,
+         c->lmtp_proxy_listen,
+         {.proto = &lmtp_proto, .user = &f->smtp, .refusal = REFUSAL_SMTP}},
+        {"pop3",
+         c->pop3_listen,
+         c->pop3_proxy_listen,
+         {.proto = &pop3_proto, .user = &f->pop3, .refusal = REFUSAL_POP3}},
+        {"pop3s",
+         c->pop3s_listen,
+         c->pop3s_proxy_listen,
+         {.proto = &pop3_proto, .user = &f->pop3, .implicit_tls = true}},
+        {"imap",
+         c->imap_listen,
+         c->imap_proxy_listen,
+         {.proto = &imap_proto, .user = &f->imap, .refusal = REFUSAL_IMAP}},
+        {"imaps",
+         c->imaps_listen,
+         c->imaps_proxy_listen,
+         {.proto = &imap_proto, .user = &f->imap, .implicit_tls = true}},
+        {"acme", acme != NULL ? c->acme_listen : "", "", {.proto = &acme_proto, .user = acme}},
+        {"admin", c->admin_listen, "", {.proto = &admin_proto, .user = &f->admin, .operators = true}},
     };
     for (size_t i = 0; i < sizeof(all) / sizeof(all[0]); i++) {
-        struct listener_kind kind = all[i].kind;
-        if (kind.implicit_tls && certificates_tls(f->certificates) == NULL) {
-            if (all[i].list[0] != '\0') {
-                log_warn("frontend.no_tls", "listener left out: no certificate is configured",
-                         LOG_STR("key", all[i].key));
-            }
-            continue;
-        }
-        size_t first = f->n_listeners;
-        enum err e = each_piece(f, all[i].list, listener_add, &kind);
-        if (e != OK) {
-            (void)!buf_printf(why, "%s: too many addresses", all[i].key);
-            return e;
-        }
-        if (kind.proto == &admin_proto) {
-            for (; first < f->n_listeners; first++) {
-                f->listeners[first].tls = NULL;
-            }
-        }
+        struct listener_config kind = all[i].kind;
+        TRY(listeners_of_key(f, all[i].name, all[i].listen, kind, why));
+        kind.proxied = true;
+        TRY(listeners_of_key(f, all[i].name, all[i].proxy_listen, kind, why));
     }
     return OK;
+}
+
+static bool is_balancer(const void *balancers, const struct sockaddr_storage *peer)
+{
+    struct network_address address = network_address_of(peer);
+    return networks_have(balancers, &address);
 }
 
 /* --- protocols --- */
@@ -274,6 +289,7 @@ static enum err server_up(struct frontend *f, enum io_backend io, struct buf *wh
 {
     const struct config *c = f->config;
     TRY(listeners_make(f, why));
+    TRY(listeners_balancers(c, &f->balancers, why));
     struct server_config sc = {.backend = io,
                                .threads = (unsigned)c->frontend_threads,
                                .connections_max = connections_max(c),
@@ -281,7 +297,10 @@ static enum err server_up(struct frontend *f, enum io_backend io, struct buf *wh
                                .fibers_max = (unsigned)c->fibers_max,
                                .handshake_ms = c->handshake_ms,
                                .write_stall_ms = c->write_stall_ms,
-                               .out_bytes_high = c->out_bytes_high};
+                               .out_bytes_high = c->out_bytes_high,
+                               .proxy_ms = c->proxy_timeout_ms,
+                               .is_balancer = is_balancer,
+                               .balancers = &f->balancers};
     return server_start(&sc, f->listeners, f->n_listeners, &f->server, why);
 }
 

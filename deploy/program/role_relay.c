@@ -48,6 +48,9 @@ int role_relay(struct service *s)
     alone.relay_enabled = true;
     alone.smtp_listen = alone.submission_listen = alone.submissions_listen = alone.lmtp_listen = "";
     alone.pop3_listen = alone.pop3s_listen = alone.imap_listen = alone.imaps_listen = "";
+    alone.smtp_proxy_listen = alone.submission_proxy_listen = alone.submissions_proxy_listen = "";
+    alone.lmtp_proxy_listen = alone.pop3_proxy_listen = alone.pop3s_proxy_listen = "";
+    alone.imap_proxy_listen = alone.imaps_proxy_listen = "";
     alone.tls_certificate = alone.tls_directory = alone.acme_directory = alone.acme_contact = alone.auth_key_file = "";
     alone.frontend_threads = alone.auth_threads = alone.connections_max = 1;
     alone.auth_cache_entries = 0;

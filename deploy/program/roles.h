@@ -6,6 +6,7 @@
 #include "deploy/program/service/service.h"
 #include "frontend/relay/relay.h"
 
+struct networks;
 struct node;
 struct frontend;
 struct rpc_tls;
@@ -51,9 +52,11 @@ uint32_t sending_connections_max(const struct config *c);
 
 /* What `pillarbox config` and a reload check beyond single values. ERR_INVAL with the reasons. */
 MUST_CHECK enum err role_config_check(const struct config *c, struct buf *why);
-/* Checks the protocols' listeners: each address is valid, and no two keys have the same. ERR_INVAL with the reasons, a
- * line each. */
+/* Checks the protocols' listeners: each address is valid, no two keys have the same, and those for balancers have
+ * proxy.networks. ERR_INVAL with the reasons, a line each. */
 MUST_CHECK enum err listeners_check(const struct config *c, struct buf *why);
+/* Reads proxy.networks. ERR_INVAL with the reason. */
+MUST_CHECK enum err listeners_balancers(const struct config *c, struct networks *out, struct buf *why);
 
 /* Raises the soft limit of open files, mostly 1,024, to the hard limit. Returns the limit that holds now. */
 #define FILES_UNKNOWN UINT64_MAX

@@ -76,19 +76,27 @@ static void certificate_advise(const struct setup *s)
     }
 }
 
+/* A balancer is taken to offer the standard ports. */
 static void clients_advise(const struct setup *s)
 {
+    const struct config *c = &s->config;
     const struct {
         const char *protocol;
         const char *listen;
+        const char *proxy_listen;
+        const char *balancer_port;
         const char *security;
-    } ports[] = {{"IMAP", s->config.imaps_listen, "TLS"},       {"IMAP", s->config.imap_listen, "STARTTLS"},
-                 {"POP3", s->config.pop3s_listen, "TLS"},       {"POP3", s->config.pop3_listen, "STARTTLS"},
-                 {"SMTP", s->config.submissions_listen, "TLS"}, {"SMTP", s->config.submission_listen, "STARTTLS"}};
+    } ports[] = {{"IMAP", c->imaps_listen, c->imaps_proxy_listen, "993", "TLS"},
+                 {"IMAP", c->imap_listen, c->imap_proxy_listen, "143", "STARTTLS"},
+                 {"POP3", c->pop3s_listen, c->pop3s_proxy_listen, "995", "TLS"},
+                 {"POP3", c->pop3_listen, c->pop3_proxy_listen, "110", "STARTTLS"},
+                 {"SMTP", c->submissions_listen, c->submissions_proxy_listen, "465", "TLS"},
+                 {"SMTP", c->submission_listen, c->submission_proxy_listen, "587", "STARTTLS"}};
     char address[ADDRESS_BYTES_MAX];
     puts("\nMail programs log in with the whole address as the user's name:\n");
     for (size_t i = 0; i < sizeof(ports) / sizeof(ports[0]); i++) {
-        const char *port = listener_address(ports[i].listen, address);
+        bool balanced = ports[i].proxy_listen[0] != '\0';
+        const char *port = balanced ? ports[i].balancer_port : listener_address(ports[i].listen, address);
         if (port != NULL) {
             printf("    %s  %s  port %s  %s\n", ports[i].protocol, s->answers.hostname, port, ports[i].security);
         }

@@ -76,20 +76,28 @@ static uint16_t listener_port(const char *listen, const struct zone_facts *f)
     return (uint16_t)port;
 }
 
+/* A balancer is taken to offer the standard ports. */
 static void gather_listeners(const struct config *config, struct zone_facts *f)
 {
-    const char *const listeners[ZONE_SERVICES] = {
-        [ZONE_SUBMISSIONS] = config->submissions_listen,
-        [ZONE_SUBMISSION] = config->submission_listen,
-        [ZONE_IMAPS] = config->imaps_listen,
-        [ZONE_IMAP] = config->imap_listen,
-        [ZONE_POP3S] = config->pop3s_listen,
-        [ZONE_POP3] = config->pop3_listen,
+    const struct {
+        const char *listen;
+        const char *proxy_listen;
+        uint16_t balancer_port;
+    } listeners[ZONE_SERVICES] = {
+        [ZONE_SUBMISSIONS] = {config->submissions_listen, config->submissions_proxy_listen, 465},
+        [ZONE_SUBMISSION] = {config->submission_listen, config->submission_proxy_listen, 587},
+        [ZONE_IMAPS] = {config->imaps_listen, config->imaps_proxy_listen, 993},
+        [ZONE_IMAP] = {config->imap_listen, config->imap_proxy_listen, 143},
+        [ZONE_POP3S] = {config->pop3s_listen, config->pop3s_proxy_listen, 995},
+        [ZONE_POP3] = {config->pop3_listen, config->pop3_proxy_listen, 110},
     };
     for (size_t i = 0; i < ZONE_SERVICES; i++) {
-        f->ports[i] = listener_port(listeners[i], f);
+        bool balanced = listeners[i].proxy_listen[0] != '\0';
+        f->ports[i] = balanced ? listeners[i].balancer_port : listener_port(listeners[i].listen, f);
     }
-    if (f->n_mx == 0 && config->smtp_listen[0] != '\0') {
+    if (f->n_mx == 0 && config->smtp_proxy_listen[0] != '\0') {
+        f->mx[f->n_mx++] = f->host;
+    } else if (f->n_mx == 0 && config->smtp_listen[0] != '\0') {
         f->mx[f->n_mx++] = f->host;
         f->mx_needs_mapping = !f->standard_ports && listener_port(config->smtp_listen, f) != SMTP_PORT;
     }
