@@ -128,12 +128,14 @@ static enum err write_trace(struct smtp_content *c)
         .id = s->envelope.id,
         .helo = s->helo,
         .ip = s->role == SMTP_ROLE_SUBMISSION ? NULL : conn_peer_ip(s->conn),
+        .name = s->told.name,
         .tls = conn_is_tls(s->conn) ? conn_tls_description(s->conn) : "",
         .mailbox = s->envelope.n_rcpts == 1 ? s->envelope.rcpts[0].address : NULL,
         .reverse_path = s->envelope.reverse_path,
         .now_s = smtp_session_now_s(s),
         .lmtp = s->role == SMTP_ROLE_LMTP,
-        .extended = s->extended,
+        .extended =
+            s->told.proto == SMTP_XCLIENT_PROTO_UNTOLD ? s->extended : s->told.proto == SMTP_XCLIENT_PROTO_EXTENDED,
         .authenticated = s->authenticated,
         .utf8 = s->envelope.options.utf8,
     };

@@ -10,6 +10,11 @@
 #include "proto/base/minmax.h"
 #include "proto/message/utf8.h"
 
+enum err smtp_greet_banner(struct smtp_session *s)
+{
+    return conn_printf(s->conn, "220 %s %s ready\r\n", s->cfg->hostname, s->role == SMTP_ROLE_LMTP ? "LMTP" : "ESMTP");
+}
+
 static enum err offer_commands(struct smtp_session *s)
 {
     for (size_t i = 0; smtp_command_table[i] != NULL; i++) {

@@ -9,6 +9,8 @@
 extern "C" {
 #endif
 
+/* The 220 with which a session begins. */
+MUST_CHECK enum err smtp_greet_banner(struct smtp_session *s);
 /* Begins the session. Any name is taken, as no mail may be refused for it (RFC 5321, 4.1.4): computers are called
  * "ASUS-PC Office". What is kept of it has no control characters. */
 void smtp_greet_name(struct smtp_session *s, struct slice name, bool extended);

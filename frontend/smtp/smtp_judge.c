@@ -1,6 +1,7 @@
 #include "frontend/smtp/smtp_judge.h"
 
 #include "frontend/filter/filter.h"
+#include "frontend/net/peer.h"
 #include "frontend/smtp/smtp_folder.h"
 #include "frontend/smtp/smtp_lists.h"
 #include "frontend/smtp/smtp_path.h"
@@ -72,11 +73,10 @@ static enum err ask_filters(struct judging *j)
     for (uint32_t i = 0; i < e->n_rcpts; i++) {
         recipients[i] = e->rcpts[i].address;
     }
-    const struct sockaddr_in *client = (const void *)conn_peer_addr(s->conn); /* both families have the port there */
     const struct filter_mail mail = {.hostname = smtp_session_authserv_id(s),
                                      .id = e->id,
                                      .ip = conn_peer_ip(s->conn),
-                                     .port = ntohs(client->sin_port),
+                                     .port = peer_port(conn_peer_addr(s->conn)),
                                      .helo = s->helo,
                                      .tls = conn_tls_description(s->conn),
                                      .sender = e->reverse_path,

@@ -2,6 +2,7 @@
 
 #include "frontend/smtp/smtp.h"
 #include "frontend/smtp/smtp_data.h"
+#include "frontend/smtp/smtp_greet.h"
 #include "proto/base/log.h"
 #include "proto/base/minmax.h"
 
@@ -54,7 +55,7 @@ static enum smtp_role role_of(struct conn *c)
 /* RFC 5321, 3.1: the client waits for the banner. Who does not is no mail server. */
 static enum err pregreet(struct smtp_session *s)
 {
-    if (s->role == SMTP_ROLE_MX && s->cfg->greet_delay_ms > 0) {
+    if (s->role == SMTP_ROLE_MX && s->cfg->greet_delay_ms > 0 && smtp_session_has_address(s)) {
         conn_pause(s->conn, s->cfg->greet_delay_ms);
     }
     if (conn_peek(s->conn).n == 0) {
@@ -86,7 +87,7 @@ static enum err server_open(struct conn *c, void *session)
         return server_drained(s);
     }
     TRY(pregreet(s));
-    return conn_printf(c, "220 %s %s ready\r\n", s->cfg->hostname, s->role == SMTP_ROLE_LMTP ? "LMTP" : "ESMTP");
+    return smtp_greet_banner(s);
 }
 
 /* The first byte of a command is a letter. Anything else is another protocol (TLS on a plaintext port, a web form's

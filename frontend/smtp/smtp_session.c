@@ -44,8 +44,10 @@ void smtp_session_reset(struct smtp_session *s)
 void smtp_session_greet(struct smtp_session *s, struct slice helo, bool extended)
 {
     ASSERT(helo.n <= SMTP_HELO_BYTES_MAX);
-    memcpy(s->helo, helo.p, helo.n);
-    s->helo[helo.n] = '\0';
+    if (!s->told.helo) {
+        memcpy(s->helo, helo.p, helo.n);
+        s->helo[helo.n] = '\0';
+    }
     s->extended = extended;
     s->state = SMTP_STATE_READY;
     smtp_session_reset(s);
@@ -53,7 +55,9 @@ void smtp_session_greet(struct smtp_session *s, struct slice helo, bool extended
 
 void smtp_session_forget(struct smtp_session *s)
 {
-    s->helo[0] = '\0';
+    if (!s->told.helo) {
+        s->helo[0] = '\0';
+    }
     s->extended = false;
     s->authenticated = false;
     memset(&s->account, 0, sizeof(s->account));
@@ -64,7 +68,7 @@ void smtp_session_forget(struct smtp_session *s)
 
 bool smtp_session_from_outside(const struct smtp_session *s)
 {
-    if (s->role != SMTP_ROLE_MX) {
+    if (s->role != SMTP_ROLE_MX || !smtp_session_has_address(s)) {
         return false;
     }
     if (s->cfg->filter_networks == NULL) {

@@ -7,6 +7,7 @@
 #include "frontend/smtp/smtp_envelope.h"
 #include "frontend/smtp/smtp_guard.h"
 #include "frontend/smtp/smtp_reply.h"
+#include "frontend/smtp/smtp_xclient.h"
 
 #ifdef __cplusplus
 extern "C" {
@@ -34,6 +35,13 @@ enum smtp_args { SMTP_ARGS_NONE, SMTP_ARGS_OPTIONAL, SMTP_ARGS_REQUIRED };
 /* Whose turn it is in AUTH. */
 enum smtp_sasl { SMTP_SASL_PLAIN, SMTP_SASL_LOGIN_USER, SMTP_SASL_LOGIN_PASSWORD };
 
+/* What XCLIENT has said besides the address. It holds until the session ends. */
+struct smtp_told {
+    char name[SMTP_XCLIENT_VALUE_BYTES_MAX + 1]; /* the client's host name; "": not known */
+    bool helo;                                   /* the session's helo was told, and later greetings leave it */
+    enum smtp_xclient_proto proto;
+};
+
 struct smtp_data;
 
 struct smtp_session {
@@ -53,6 +61,7 @@ struct smtp_session {
     bool extended;          /* EHLO or LHLO: pipelining and parameters are in force */
     bool authenticated;
     char helo[SMTP_HELO_BYTES_MAX + 1];
+    struct smtp_told told;
     struct account_ref account; /* when authenticated */
     uint32_t errors;
     uint32_t auth_failures;
@@ -93,7 +102,7 @@ MUST_CHECK enum err smtp_session_enter(struct smtp_session *s, enum smtp_state s
 void smtp_session_reset(struct smtp_session *s);
 /* After a greeting by HELO, EHLO or LHLO: READY. */
 void smtp_session_greet(struct smtp_session *s, struct slice helo, bool extended);
-/* START, at the banner and after STARTTLS: nothing said in the clear counts (RFC 3207, 4.2). */
+/* START, at the banner and after XCLIENT and STARTTLS: nothing said in the clear counts (RFC 3207, 4.2). */
 void smtp_session_forget(struct smtp_session *s);
 
 static inline bool smtp_session_is(const struct smtp_session *s, unsigned roles)
@@ -101,7 +110,14 @@ static inline bool smtp_session_is(const struct smtp_session *s, unsigned roles)
     return ((unsigned)s->role & roles) != 0;
 }
 
-/* The client is another site's server: it is on the MX, and is no filter of ours. */
+/* False for a balancer's health check, and when a balancer or XCLIENT could not name the client. The MX takes no mail
+ * from such a session (cmd/mail.c), since nothing about it can be checked. */
+static inline bool smtp_session_has_address(const struct smtp_session *s)
+{
+    return conn_peer_ip(s->conn)[0] != '\0';
+}
+
+/* The client is another site's server: it is on the MX, has an address, and is no filter of ours. */
 bool smtp_session_from_outside(const struct smtp_session *s);
 
 /* Our name in Authentication-Results. */

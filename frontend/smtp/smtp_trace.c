@@ -31,6 +31,17 @@ static enum err append_safe(struct buf *out, const char *z, bool utf8)
     return OK;
 }
 
+/* TCP-info = address-literal / (Domain FWS address-literal) */
+static enum err append_tcp_info(const struct smtp_trace *t, struct buf *out)
+{
+    TRY(buf_append_str(out, " ("));
+    if (t->name != NULL && t->name[0] != '\0') {
+        TRY(append_safe(out, t->name, t->utf8));
+        TRY(buf_append_str(out, " "));
+    }
+    return buf_printf(out, "[%s%s])", strchr(t->ip, ':') != NULL ? "IPv6:" : "", t->ip);
+}
+
 /* FROM clause. RFC 5321 wants it; on submission it would tell the world where the user sits, so there it is left out.
  */
 static enum err append_from(const struct smtp_trace *t, struct buf *out)
@@ -40,7 +51,10 @@ static enum err append_from(const struct smtp_trace *t, struct buf *out)
     }
     TRY(buf_append_str(out, " from "));
     TRY(append_safe(out, t->helo[0] != '\0' ? t->helo : "unknown", t->utf8));
-    return buf_printf(out, " ([%s%s])\r\n\t", strchr(t->ip, ':') != NULL ? "IPv6:" : "", t->ip);
+    if (t->ip[0] != '\0') {
+        TRY(append_tcp_info(t, out));
+    }
+    return buf_append_str(out, "\r\n\t");
 }
 
 /* FOR clause: with one recipient only, so that blind copies stay blind. The mailbox went through the path grammar; a

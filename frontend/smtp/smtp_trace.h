@@ -16,7 +16,8 @@ struct smtp_trace {
     const char *hostname;
     const char *id;           /* of the message, in our logs too */
     const char *helo;         /* as the client said; "" when it said nothing */
-    const char *ip;           /* NULL: hidden (submission) */
+    const char *ip;           /* NULL: hidden (submission); "": not known */
+    const char *name;         /* the client's host name, as XCLIENT told it; NULL or "": not known */
     const char *tls;          /* "TLSv1.3 TLS_AES_128_GCM_SHA256"; "" without */
     const char *mailbox;      /* for <...>, NULL with several recipients */
     const char *reverse_path; /* "" is the null one */

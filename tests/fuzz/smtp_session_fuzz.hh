@@ -4,6 +4,7 @@
 
 #include <cstdlib>
 
+#include "frontend/session/networks.h"
 #include "frontend/smtp/smtp.h"
 #include "frontend/smtp/smtp_author.h"
 #include "frontend/smtp/smtp_dot.h"
@@ -188,6 +189,9 @@ inline void fuzz_session(const struct conn_proto &proto, uint8_t how, slice in)
     cfg.signer = reinterpret_cast<dkim_signer *>(&cfg);
     cfg.message_bytes_max = 4096;
     cfg.recipients_max = 8;
+    networks proxies;
+    must(networks_parse("192.0.2.0/24", &proxies, nullptr) == OK);
+    cfg.xclient_networks = &proxies;
     cfg.pipelining_strict = (how & 2) != 0; /* off: the input gets further */
     Session s(proto, &cfg);
     s.c.tls_listener = true;

@@ -5,8 +5,9 @@ static enum err help_run(struct smtp_session *s, struct slice args)
     (void)args;
     TRY(conn_write_str(s->conn, "214 2.0.0 commands:"));
     for (size_t i = 0; smtp_command_table[i] != NULL; i++) {
-        if (smtp_session_is(s, smtp_command_table[i]->roles)) {
-            TRY(conn_printf(s->conn, " %s", smtp_command_table[i]->name));
+        const struct smtp_command *c = smtp_command_table[i];
+        if (smtp_session_is(s, c->roles) && (c->offered == NULL || c->offered(s))) {
+            TRY(conn_printf(s->conn, " %s", c->name));
         }
     }
     return conn_write_str(s->conn, "\r\n");

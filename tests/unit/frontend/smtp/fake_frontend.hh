@@ -27,20 +27,19 @@ uint64_t conn_id(const conn *)
 {
     return 1;
 }
-const char *conn_peer_ip(const conn *)
+const char *conn_peer_ip(const conn *c)
 {
-    return "192.0.2.7";
+    return c->peer_ip;
 }
-const sockaddr_storage *conn_peer_addr(const conn *)
+const sockaddr_storage *conn_peer_addr(const conn *c)
 {
-    static const sockaddr_storage address = [] {
-        sockaddr_storage a{};
-        auto *in = reinterpret_cast<sockaddr_in *>(&a);
-        in->sin_family = AF_INET;
-        in->sin_addr.s_addr = htonl(0xc0000207);
-        return a;
-    }();
-    return &address;
+    return &c->peer;
+}
+err conn_set_peer(conn *c, const sockaddr_storage *peer)
+{
+    c->peer = *peer;
+    peer_text(peer, c->peer_ip);
+    return OK;
 }
 slice conn_peek(conn *c)
 {

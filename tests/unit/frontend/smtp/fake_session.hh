@@ -15,6 +15,7 @@
 #include "frontend/net/conn.h"
 #include "frontend/net/fiber.h"
 #include "frontend/net/loop.h"
+#include "frontend/net/peer.h"
 #include "frontend/session/any_shard.h"
 #include "frontend/session/auth.h"
 #include "frontend/session/backend.h"
@@ -28,6 +29,8 @@ struct conn {
     const struct conn_proto *proto = nullptr;
     void *user = nullptr;
     void *session = nullptr;
+    sockaddr_storage peer = peer_make(AF_INET, reinterpret_cast<const uint8_t *>("\xc0\x00\x02\x07"));
+    char peer_ip[INET6_ADDRSTRLEN] = "192.0.2.7";
     std::string in;
     std::deque<std::string> steps; /* what the client sends, each once the server waits */
     bool at_once = false;          /* the next step is there without waiting */
