@@ -95,7 +95,8 @@ static void end_early(struct imap_fetch_run *run, const struct imap_row *row, en
 {
     if (e != OK && run->out->err == OK) {
         log_warn("imap.body", "a message's bytes ended early; closing the connection",
-                 LOG_STR("user", run->s->account.name), LOG_U64("uid", row->uid), LOG_ERR(e));
+                 LOG_STR("user", run->s->account.name), LOG_STR("ip", conn_peer_ip(run->s->conn)),
+                 LOG_U64("uid", row->uid), LOG_ERR(e));
         run->out->err = ERR_CLOSED;
     }
 }

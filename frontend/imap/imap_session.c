@@ -57,7 +57,8 @@ void imap_session_enter(struct imap_session *s, enum imap_state state)
         return;
     }
     log_error("imap.state", "a command entered a state that may not follow", LOG_U64("from", s->state),
-              LOG_U64("to", state), LOG_STR("user", s->account.name), LOG_U64("conn", conn_id(s->conn)));
+              LOG_U64("to", state), LOG_STR("user", s->account.name), LOG_STR("ip", conn_peer_ip(s->conn)),
+              LOG_U64("conn", conn_id(s->conn)));
     imap_bye(s, "[SERVERBUG] Internal error", "state");
     imap_out_flush(&s->out);
     s->out.err = ERR_INVAL;

@@ -119,7 +119,8 @@ void imap_whole_format(struct imap_fetch_run *run, uint32_t uid, size_t field)
         enum err e = imap_whole_use(run, uid, part_of(field), copy_piece, &p);
         if (e != OK) {
             log_warn("imap.whole", "a message's structure ended early; closing the connection",
-                     LOG_STR("user", run->s->account.name), LOG_U64("uid", uid), LOG_ERR(e));
+                     LOG_STR("user", run->s->account.name), LOG_STR("ip", conn_peer_ip(run->s->conn)),
+                     LOG_U64("uid", uid), LOG_ERR(e));
             run->out->err = ERR_CLOSED;
             return;
         }

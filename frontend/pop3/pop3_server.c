@@ -105,7 +105,8 @@ static enum err server_tick(struct pop3_session *s)
         return ERR_TIMEOUT;
     }
     if (pop3_session_now_ms(s) - s->active_ms >= s->cfg->idle_ms) {
-        log_info("pop3.autologout", "idle session ended", LOG_STR("user", s->account.name));
+        log_info("pop3.autologout", "idle session ended", LOG_STR("user", s->account.name),
+                 LOG_STR("ip", conn_peer_ip(s->conn)));
         return ERR_TIMEOUT;
     }
     /* The timer ticks every lock_renew_ms. Half of it as the age means that each tick renews the lock, unless a command

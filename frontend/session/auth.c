@@ -220,9 +220,11 @@ static void hash_upgrade(struct attempt *t, struct account_ref *account)
     }
     enum err e = hash_replace(t, account);
     if (e == OK) {
-        log_info("auth.upgraded", "imported password hash replaced", LOG_STR("user", account->name));
+        log_info("auth.upgraded", "imported password hash replaced", LOG_STR("user", account->name),
+                 LOG_STR("ip", conn_peer_ip(t->conn)));
     } else if (e != ERR_STALE) {
-        log_warn("auth.upgrade", "imported password hash stays", LOG_STR("user", account->name), LOG_ERR(e));
+        log_warn("auth.upgrade", "imported password hash stays", LOG_STR("user", account->name),
+                 LOG_STR("ip", conn_peer_ip(t->conn)), LOG_ERR(e));
     }
 }
 

@@ -11,6 +11,7 @@ EVENTS = "deploy/docs/operating/log-events.md"
 METRICS = "deploy/docs/operating/metrics.md"
 LEVELS = {"log_debug": "debug", "log_info": "info", "log_warn": "warn", "log_error": "error"}
 
+SESSIONS = ("frontend/imap/", "frontend/pop3/", "frontend/smtp/")
 STRING = re.compile(r'"([^"\\\n]*)"')
 TAKES_EVENT = re.compile(r"(?:#define\s+(?=\w+\([^()]*\bevent\b)|\b(?=\w+\([^()]*\bconst char \*event\b))(\w+)\(([^()]*)\)")
 ROW = re.compile(r"^\| `([a-z0-9_.]+)` \|([^|]*)\|", re.M)
@@ -81,6 +82,15 @@ def events(tree):
             yield f"{at}: {event} is logged as {', '.join(sorted(levels[event]))}"
 
 
+def addresses(tree):
+    """What the protocols log belongs to a session, and names its client."""
+    for path in tree.select((".c",), SESSIONS):
+        text, code = tree.text(path), tree.code(path)
+        for m in re.finditer(r"\b(" + "|".join(LEVELS) + r")\s*\(", code):
+            if not any(text[start:end].strip().startswith('LOG_STR("ip",') for start, end in arguments(code, m.end())):
+                yield f'{path}:{line_of(text, m.start())}: a log line of a session has no "ip"'
+
+
 def metrics(tree):
     """The table of metrics has each metric of the source, and no other."""
     known, used = rows(tree, METRICS), set()
@@ -126,4 +136,4 @@ def paths(tree):
                 yield f"{path}:{line_of(text, m.start())}: there is no {named}"
 
 
-ALL = [events, metrics, links, paths]
+ALL = [events, addresses, metrics, links, paths]

@@ -126,6 +126,9 @@ class Rules(Case):
         self.put("storage/a.c", "void f(void)\n{\n    o->free(1);\n    o.time(1);\n    page_free(2);\n    lead_time(3);\n}\n")
         self.assertEqual(self.found(rules.banned), [])
 
+    def test_a_sessions_log_line_without_its_client_is_found(self):
+        self.fails(documented.addresses, "frontend/pop3/a.c", 'log_info("a.b", "x", LOG_STR("ip", ip));\nlog_warn("a.c", "ip");\n', "a.c:2:")
+
     def test_a_wrong_guard_is_found(self):
         self.fails(rules.guards, "storage/x.h", "#ifndef X_H\n#define X_H\n#endif\n", "STORAGE_X_H")
 

@@ -63,7 +63,7 @@ static enum err id_run(struct imap_session *s, struct imap_command *cmd)
 {
     const struct id_args *a = cmd->args;
     log_debug("imap.id", "client", LOG_SLICE("name", a->name), LOG_SLICE("version", a->version),
-              LOG_U64("conn", conn_id(s->conn)));
+              LOG_STR("ip", conn_peer_ip(s->conn)), LOG_U64("conn", conn_id(s->conn)));
     if (a->origin.n > 0 && a->origin.n < sizeof(s->origin)) {
         memcpy(s->origin, a->origin.p, a->origin.n);
         s->origin[a->origin.n] = '\0';
