@@ -32,6 +32,7 @@ accounts() {
   printf 'hosts: files dns\n' >"$out/etc/nsswitch.conf"
   # A named volume takes owner and mode from here.
   install -d -m 0700 -o 10001 -g 10001 "$out/var/lib/pillarbox"
+  install -d -m 1777 "$out/var/tmp"
 }
 
 install -D -m 0755 "$program" "$out/usr/bin/pillarbox"

@@ -3,6 +3,7 @@
 //
 //   node manifests_test.mjs ROOT        PB_NPM_KUBERNETES: the npm folder; PB_BIN: the program
 
+import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import fs from 'node:fs';
 import path from 'node:path';
@@ -39,10 +40,12 @@ function program() {
   const keys = execFileSync(process.env.PB_BIN, ['config'], { encoding: 'utf8' });
   const source = fs.readFileSync(path.join(root, 'frontend/admin/admin.c'), 'utf8');
   const unbound = fs.readFileSync(path.join(root, 'deploy/container/unbound.conf'), 'utf8');
+  const defaults = Object.fromEntries(flat(yaml.parse(keys)));
   return {
+    spool: { folder: defaults['smtp.spool_dir'], gib: Number(defaults['smtp.spool_size'].match(/^(\d+) GiB$/)[1]) },
     resolver: unbound.match(/^ +interface: (\S+)/m)[1].replace('@', ':'),
     adminPaths: [...source.matchAll(/slice_eq_str\(path, "([^"]+)"\)/g)].map((m) => m[1]),
-    environment: flat(yaml.parse(keys)).map(([k]) => `PILLARBOX_${k.toUpperCase().replaceAll('.', '_')}`),
+    environment: Object.keys(defaults).map((k) => `PILLARBOX_${k.toUpperCase().replaceAll('.', '_')}`),
   };
 }
 
@@ -53,17 +56,38 @@ function load() {
   return { entries: kustomization.resources.flatMap(documents), kustomization, configs, program: program() };
 }
 
+// An overlay as kustomize makes it, for those that add documents and have JSON patches with "add" (RFC 6902, 4.1).
+function overlaid(set, folder) {
+  const copy = structuredClone(set);
+  const kustomization = yaml.parse(read(`${folder}/kustomization.yaml`));
+  const [below, ...own] = kustomization.resources;
+  assert.equal(path.join(base, folder, below), base);
+  copy.entries.push(...own.flatMap((file) => documents(`${folder}/${file}`)));
+  for (const { path: file, target } of kustomization.patches) {
+    const { doc } = copy.entries.find((e) => e.doc.kind === target.kind && e.doc.metadata.name === target.name);
+    for (const { op, path: pointer, value } of yaml.parse(read(`${folder}/${file}`))) {
+      const steps = pointer.split('/').slice(1);
+      const last = steps.pop();
+      const list = steps.reduce((at, step) => at[step], doc);
+      assert.equal(op, 'add');
+      list.splice(last === '-' ? list.length : Number(last), 0, value);
+    }
+  }
+  return copy;
+}
+
 function files(set) { // nothing in the folder that kustomize does not know
   const there = fs.readdirSync(base).filter((f) => f.endsWith('.yaml') && f !== 'kustomization.yaml').sort();
   const listed = [...set.kustomization.resources].sort();
   return JSON.stringify(there) === JSON.stringify(listed) ? [] : [`kustomization.yaml lists ${listed}, there are ${there}`];
 }
 
-function configuration(set) { // as the program reads it
+function configuration(set) { // as the program reads it, with the frontends' environment
+  const env = { ...process.env, ...Object.fromEntries(container(set, 'Deployment').env.map((e) => [e.name, e.value])) };
   return set.kustomization.configMapGenerator.flatMap((g) => {
     const file = path.join(base, g.files[0].split('=')[1]);
     try {
-      execFileSync(process.env.PB_BIN, ['config', '--config', file], { stdio: ['ignore', 'ignore', 'pipe'] });
+      execFileSync(process.env.PB_BIN, ['config', '--config', file], { env, stdio: ['ignore', 'ignore', 'pipe'] });
       return [];
     } catch (e) {
       return [`${file}: ${e.stderr}`];
@@ -99,8 +123,16 @@ const ruled = { // correct for Kubernetes, wrong for us
   'a pod that is killed while it drains': (s) => { of(s, 'Deployment').spec.template.spec.terminationGracePeriodSeconds = 30; },
   'frontends that send without a resolver': (s) => { delete container(s, 'Deployment').env; },
   'relays without a way out': (s) => { of(s, 'NetworkPolicy', 2).spec.egress[1].ports.shift(); },
+  'no place for mail that is judged': (s) => { container(s, 'Deployment').volumeMounts.pop(); },
   'keys for everybody': (s) => { of(s, 'Job').spec.template.spec.volumes[0].projected.defaultMode = 0o444; },
   'a committed key': (s) => { s.entries.push({ file: 'x', doc: { apiVersion: 'v1', kind: 'Secret', metadata: { name: 'x' } } }); },
+};
+const balanced = { // in the overlay
+  'headers from everybody': (s) => { delete of(s, 'NetworkPolicy', 1).spec.ingress[0].from; },
+  'a balancer that is kept out': (s) => { of(s, 'NetworkPolicy', 1).spec.ingress[0].ports.pop(); },
+  'headers for a port that takes none': (s) => { s.entries.at(-1).doc.spec.ports[0].targetPort = 'smtp'; },
+  'headers from the nodes': (s) => { delete s.entries.at(-1).doc.spec.externalTrafficPolicy; },
+  'a port for balancers where nobody listens': (s) => { container(s, 'Deployment').env.pop(); },
 };
 
 function unfound(set, mistakes, errors) {
@@ -115,8 +147,9 @@ function unfound(set, mistakes, errors) {
 
 const set = load();
 const check = (s) => typedErrors(modules, s.entries);
-const wrong = [...files(set), ...check(set), ...ruleErrors(set), ...configuration(set)];
+const balancer = overlaid(set, '../overlays/balancer'); // it only adds, so its types are the base's too
+const wrong = [...files(set), ...check(balancer), ...[set, balancer].flatMap((s) => [...ruleErrors(s), ...configuration(s)])];
 for (const line of wrong) console.log(line);
-if (wrong.length === 0) wrong.push(...unfound(set, typed, check), ...unfound(set, ruled, ruleErrors));
-console.log(wrong.length === 0 ? `ok: ${set.entries.length} documents` : `${wrong.length} mistakes`);
+if (wrong.length === 0) wrong.push(...unfound(set, typed, check), ...unfound(set, ruled, ruleErrors), ...unfound(balancer, balanced, ruleErrors));
+console.log(wrong.length === 0 ? `ok: ${balancer.entries.length} documents` : `${wrong.length} mistakes`);
 process.exit(wrong.length === 0 ? 0 : 1);

@@ -13,6 +13,9 @@ const name = (doc) => `${doc.kind}/${doc.metadata.name}`;
 const pod = (doc) => doc.spec.template.spec;
 const ours = (doc) => pod(doc).containers.filter((c) => !c.command); // those that run the image's own program
 const ports = (doc) => pod(doc).containers.flatMap((c) => c.ports ?? []);
+const variable = (doc, key) => ours(doc)[0].env?.find((e) => e.name === key)?.value;
+// The protocol behind a container's port for balancers, such as proxy-25.
+const proxied = (port) => Object.keys(NUMBERS).find((protocol) => port === `proxy-${NUMBERS[protocol]}`);
 const selects = (selector, doc) =>
   Object.entries(selector).every(([k, v]) => doc.spec.template.metadata.labels?.[k] === v);
 
@@ -102,10 +105,42 @@ function listeners(set) {
   for (const doc of servers(set)) {
     const config = set.configs[pod(doc).volumes.find((v) => v.configMap)?.configMap.name];
     want(lines, config, `${name(doc)}: its configuration is not in the kustomization`);
-    for (const p of config ? ports(doc) : []) {
+    for (const p of config ? ports(doc).filter((c) => !proxied(c.name)) : []) {
       const key = p.name === 'admin' && doc.kind === 'StatefulSet' ? 'storage.admin' : LISTEN[p.name] ?? `${p.name}.listen`;
       want(lines, String(config[key]).endsWith(`:${p.containerPort}`), `${name(doc)}: ${key} is not port ${p.containerPort}`);
     }
+  }
+  return lines;
+}
+
+// Whoever reaches a port that takes PROXY headers can claim any address.
+function balancers(set) {
+  const lines = [];
+  for (const doc of servers(set)) {
+    const rules = kind(set, 'NetworkPolicy').filter((d) => selects(d.spec.podSelector.matchLabels, doc)).flatMap((d) => d.spec.ingress);
+    for (const p of ports(doc).filter((c) => proxied(c.name))) {
+      const key = `PILLARBOX_${proxied(p.name).toUpperCase()}_PROXY_LISTEN`;
+      const from = rules.filter((r) => r.ports.some((a) => a.port === p.name)).flatMap((r) => r.from ?? [{}]);
+      want(lines, variable(doc, key) === `*:${p.containerPort}`, `${name(doc)}: ${key} is not port ${p.containerPort}`);
+      want(lines, from.map((f) => f.ipBlock?.cidr ?? 'others').join() === variable(doc, 'PILLARBOX_PROXY_NETWORKS'),
+        `${name(doc)}: ${p.name} is open to proxy.networks and to nobody else`);
+    }
+  }
+  for (const doc of kind(set, 'Service').filter((d) => d.spec.ports.some((p) => proxied(p.targetPort)))) {
+    want(lines, doc.spec.ports.every((p) => proxied(p.targetPort) === p.name), `${name(doc)}: each port leads to its own for balancers`);
+    want(lines, doc.spec.externalTrafficPolicy === 'Local', `${name(doc)}: externalTrafficPolicy Local`);
+  }
+  return lines;
+}
+
+// The root file system is read-only, and mail from other servers waits in files while it is judged.
+function spool(set) {
+  const lines = [];
+  const { folder, gib } = set.program.spool;
+  for (const doc of servers(set).filter((d) => ports(d).some((p) => p.name === 'smtp'))) {
+    const mount = ours(doc)[0].volumeMounts.find((m) => m.mountPath === folder && !m.readOnly);
+    const limit = pod(doc).volumes.find((v) => v.name === mount?.name)?.emptyDir?.sizeLimit;
+    want(lines, /^\d+Gi$/.test(limit) && parseInt(limit, 10) > gib, `${name(doc)}: an emptyDir at ${folder} for more than ${gib} GiB`);
   }
   return lines;
 }
@@ -165,7 +200,6 @@ function draining(set) {
 // Each pod that sends mail asks the resolver beside it, and may reach what that takes.
 function sending(set) {
   const lines = [];
-  const variable = (doc, key) => ours(doc)[0].env?.find((e) => e.name === key)?.value;
   const senders = kind(set, 'Deployment').filter((doc) => variable(doc, 'PILLARBOX_RELAY_ENABLED') !== 'false');
   want(lines, senders.length > 0, 'nothing sends mail');
   for (const doc of senders) {
@@ -186,5 +220,6 @@ function secrets(set) {
   return kind(set, 'Secret').map((doc) => `${name(doc)}: keys do not belong in the repository`);
 }
 
-export const rules = { security, probes, services, policies, listeners, environment, nodes, images, draining, sending, versions, secrets };
+export const rules = { security, probes, services, policies, listeners, balancers, spool, environment, nodes, images, draining, sending,
+  versions, secrets };
 export const ruleErrors = (set) => Object.values(rules).flatMap((rule) => rule(set));

@@ -126,7 +126,13 @@ spec:
             - name: login-key
               mountPath: /etc/pillarbox/login
               readOnly: true
+            - name: spool
+              mountPath: /var/tmp
       volumes:
+        # Large mail waits here while it is judged: smtp.spool_dir, up to smtp.spool_size (4 GiB).
+        - name: spool
+          emptyDir:
+            sizeLimit: 5Gi
         - name: config
           configMap:
             name: pillarbox-frontend

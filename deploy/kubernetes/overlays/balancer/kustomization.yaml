@@ -1,0 +1,14 @@
+# The base behind a load balancer that sends PROXY headers. What your own overlay has to add: deploy/docs/KUBERNETES.md.
+apiVersion: kustomize.config.k8s.io/v1beta1
+kind: Kustomization
+resources:
+  - ../../base
+  - service.yaml
+patches:
+  - path: frontend.yaml
+    target: {kind: Deployment, name: pillarbox-frontend}
+  - path: network-policy.yaml
+    target: {kind: NetworkPolicy, name: pillarbox-frontend}
+labels:
+  - pairs:
+      app.kubernetes.io/name: pillarbox
