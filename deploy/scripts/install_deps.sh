@@ -12,7 +12,7 @@ text_pkgs=(fortunes fortunes-de fortunes-ru fortunes-zh wamerican) # the words o
 test_pkgs=(libgtest-dev clang clang-format clang-tidy llvm libclang-rt-14-dev git python3 curl swaks isync fetchmail
   libnet-ssleay-perl netcat-openbsd procps valgrind strace nbdkit libnbd-bin fuse3 e2fsprogs mount nftables faketime
   shellcheck flake8 mypy iproute2 msmtp python3-dkim python3-authres python3-nacl knot knot-dnsutils knot-dnssecutils unbound dns-root-data postfix
-  libsasl2-modules mandoc pebble debootstrap systemd systemd-container rspamd fail2ban python3-systemd prometheus "${text_pkgs[@]}"
+  libsasl2-modules mandoc pebble debootstrap systemd systemd-container rspamd fail2ban haproxy python3-systemd prometheus "${text_pkgs[@]}"
   php-common php-cgi roundcube-sqlite3 roundcube-core) # in this order, or apt takes Apache for Roundcube
 bench_pkgs=(dovecot-imapd dovecot-pop3d dovecot-lmtpd dovecot-fts-xapian postfix unbound python3 python3-dkim python3-authres "${text_pkgs[@]}")
 
@@ -108,7 +108,7 @@ done
 if [ ${#rest[@]} -gt 0 ]; then as_root apt-get install -y -q --no-install-recommends --no-remove "${rest[@]}"; fi
 for p in "${missing[@]}"; do # nor may the next boot
   case $p in
-    postfix | knot | unbound | rspamd | fail2ban | prometheus) units=("$p") ;;
+    postfix | knot | unbound | rspamd | fail2ban | haproxy | prometheus) units=("$p") ;;
     roundcube-core) units=(roundcube-cleandb.timer roundcube-gc.timer) ;;
     php-common) units=(phpsessionclean.timer) ;;
     *) continue ;;

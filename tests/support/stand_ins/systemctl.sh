@@ -15,6 +15,7 @@ daemon() {
     pillarbox) exec "${run[@]}" pillarbox all --config /etc/pillarbox/pillarbox.yaml ;;
     rspamd) exec "${run[@]}" setpriv --reuid _rspamd --regid _rspamd --init-groups rspamd -f ;;
     fail2ban) mkdir -p /run/fail2ban && exec "${run[@]}" fail2ban-server -xf start ;;
+    haproxy) exec "${run[@]}" haproxy -W -db -f /etc/haproxy/haproxy.cfg ;;
     prometheus)
       . /etc/default/prometheus
       # shellcheck disable=SC2086 # ARGS is words
@@ -29,6 +30,7 @@ supervise() {
   daemon &
   echo $! >"$state.pid"
   wait $! || status=$?
+  [ "$unit-$status" != haproxy-143 ] || status=0 # SuccessExitStatus= of its unit
   echo "$status" >"$state.status"
 }
 
