@@ -11,6 +11,7 @@ import case
 import pillarbox
 import ports
 import wire
+from dns_lab import DnsLab
 from machine import eventually
 
 # The test's own address is in every list, so whatever inherits from it shows.
@@ -20,6 +21,10 @@ FILTER, OFFICE, RELAY = "192.0.2.25", "192.0.2.80", "192.0.2.99"
 PER_IP = 4
 FAILURES = 2
 PORTS = dict(zip(("smtp", "lmtp", "imap"), ports.block()))
+RECORDS = """
+far.test TXT "v=spf1 ip6:2001:db8::7 -all"
+helo.far.test TXT "v=spf1 ip4:203.0.113.7 -all"
+"""
 LOCAL = b"\r\n\r\n\0\r\nQUIT\n\x20\0\0\0"
 
 
@@ -32,6 +37,13 @@ class Told(case.ServerCase):
     settings = {"proxy.networks": f"{HERE}, ::1", "smtp.xclient_networks": f"{HERE}, {RELAY}", "smtp.filter_networks": f"{HERE}, {FILTER}",
                 "auth.trusted_networks": f"{HERE}, {OFFICE}", "auth.failures_per_minute_ip": FAILURES, "frontend.connections_per_ip_max": PER_IP,
                 **{f"{name}.proxy_listen": f"127.0.0.1:{port}" for name, port in PORTS.items()}}
+
+    @classmethod
+    def setUpClass(cls):
+        dns = DnsLab(RECORDS)
+        cls.addClassCleanup(dns.close)
+        cls.settings = {**cls.settings, **dns.settings()}
+        super().setUpClass()
 
     def behind(self, name, first_bytes):
         c = wire.Smtp(PORTS[name])
@@ -46,7 +58,7 @@ class Told(case.ServerCase):
 
     def swaks(self, port, options):
         """The header of the message that it has sent."""
-        r = subprocess.run(["swaks", "--server", f"127.0.0.1:{port}", "--from", "sender@example.org", "--to", self.address("alice"),
+        r = subprocess.run(["swaks", "--server", f"127.0.0.1:{port}", "--from", "sender@far.test", "--to", self.address("alice"),
                             "--helo", "proxy.example.test", *options.split()], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=60)
         self.assertEqual(r.returncode, 0, r.stdout)
         with self.imap("alice", "INBOX") as c:
@@ -64,7 +76,7 @@ class Told(case.ServerCase):
         ends = "--proxy-source-port 54321 --proxy-dest-port 25 --proxy-source"
         got = self.swaks(PORTS["smtp"], f"--proxy-version 1 --proxy-family TCP6 --proxy-dest ::1 {ends} 2001:db8::7 --tls")
         self.assertIn("from proxy.example.test ([IPv6:2001:db8::7]) by", got)
-        self.assertIn("Authentication-Results:", got)
+        self.assertIn("spf=pass", got)
         got = self.swaks(PORTS["smtp"], f"--proxy-version 2 --proxy-family AF_INET --proxy-dest 10.0.0.1 {ends} {FILTER}")
         self.assertIn(f"([{FILTER}])", got)
         self.assertNotIn("Authentication-Results:", got)
@@ -127,12 +139,12 @@ class Told(case.ServerCase):
     # --- XCLIENT ---
 
     def test_swaks_describes_its_client(self):
-        told = "--xclient-addr 203.0.113.7 --xclient-port 54321 --xclient-name far.example.org --xclient-helo helo.example.org --xclient-proto SMTP"
-        got = self.swaks(self.server.ports["smtp"], told)
-        self.assertIn("from helo.example.org (far.example.org [203.0.113.7]) by mail.example.test with SMTP id", got)
-        self.assertIn("Authentication-Results:", got)
-        self.logged("smtp.xclient", ip="203.0.113.7", name="far.example.org", via=HERE)
-        self.logged("smtp.message", ip="203.0.113.7", helo="helo.example.org")
+        told = "--xclient-addr 203.0.113.7 --xclient-port 54321 --xclient-name host.far.test --xclient-helo helo.far.test --xclient-proto SMTP"
+        got = self.swaks(self.server.ports["smtp"], told + " --from <>")
+        self.assertIn("from helo.far.test (host.far.test [203.0.113.7]) by mail.example.test with SMTP id", got)
+        self.assertIn("spf=pass smtp.helo=helo.far.test", got)
+        self.logged("smtp.xclient", ip="203.0.113.7", name="host.far.test", via=HERE)
+        self.logged("smtp.message", ip="203.0.113.7", helo="helo.far.test")
         got = self.swaks(self.server.ports["smtp"], f"--xclient-addr {FILTER} --xclient-name [UNAVAILABLE]")
         self.assertIn(f"from proxy.example.test ([{FILTER}])", got)
         self.assertNotIn("Authentication-Results:", got)
