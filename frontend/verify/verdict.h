@@ -49,6 +49,8 @@ struct dkim_results {
     uint32_t n;
 };
 
+struct sha256_state_st; /* BoringSSL's SHA256_CTX */
+
 struct arc_result {
     enum verdict verdict; /* NONE, PASS or FAIL */
     uint32_t instances;   /* the highest that the message has */
@@ -56,7 +58,8 @@ struct arc_result {
     bool dmarc_passed;    /* with PASS: the newest set's results say so */
     const char *why;      /* a few static words */
     bool sealable;        /* one more set may be added (RFC 8617, 5.1) */
-    struct slice chain;   /* what a new seal covers of the older sets, in relaxed form */
+    /* With PASS: a hash that has had what a new seal covers of the older sets. Otherwise NULL. */
+    const struct sha256_state_st *chain;
 };
 
 enum dmarc_policy { DMARC_POLICY_NONE, DMARC_POLICY_QUARANTINE, DMARC_POLICY_REJECT };

@@ -4,10 +4,12 @@
 
 # What each target links (one line a target), and the corpora it has besides its own folder.
 set(LINK_acme pb_acme)
+set(LINK_arc pb_verify)
 set(LINK_backup pb_backup pb_kv)
 set(LINK_config pb_config)
 set(LINK_dns pb_route)
 set(LINK_dkim pb_sign)
+set(LINK_dkim_verify pb_verify)
 set(LINK_imap pb_imap)
 set(LINK_import pb_import)
 set(LINK_lmtp pb_smtp)
@@ -31,6 +33,8 @@ set(LINK_zone pb_zone)
 foreach(name dkim lmtp mime pop3 records smtp)
   set(CORPUS_${name} ${CMAKE_SOURCE_DIR}/tests/data/mail)
 endforeach()
+set(CORPUS_arc ${CMAKE_SOURCE_DIR}/tests/data/auth/dkim)
+set(CORPUS_dkim_verify ${CMAKE_SOURCE_DIR}/tests/data/auth/dkim_rfc)
 set(CORPUS_pack ${CMAKE_SOURCE_DIR}/tests/data/packed)
 
 set(PB_FUZZ_SECONDS 5 CACHE STRING "Length of a short run of one fuzz target, after its corpus")

@@ -1,0 +1,120 @@
+#include "frontend/verify/dkim_choice.h"
+
+#include "frontend/verify/dkim_tags.h"
+#include "proto/base/minmax.h"
+#include "proto/base/scope.h"
+#include "proto/message/address.h"
+#include "proto/message/idn.h"
+
+#define AUTHOR_ARENA_BYTES (64 * 1024)
+
+/* The domain of the first address in From. Both spellings are empty if there is none. */
+struct author {
+    struct slice ascii, written;
+};
+
+static bool take_named(struct slice *rest, const char *name, struct dkim_header_field *out)
+{
+    while (dkim_header_next(rest, out)) {
+        if (slice_ieq_str(out->name, name)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static enum err find_author(struct slice header, struct arena *arena, struct author *out)
+{
+    struct dkim_header_field from;
+    struct msg_address address;
+    uint8_t *memory = arena_calloc(arena, MSG_ADDRESS_TEXTS, IDN_DOMAIN_BYTES_MAX);
+    if (memory == NULL) {
+        return ERR_NOMEM;
+    }
+    if (!take_named(&header, "From", &from)) {
+        return OK;
+    }
+    struct msg_lex lex = msg_lex_make(from.value);
+    msg_address_init(&address, memory, IDN_DOMAIN_BYTES_MAX);
+    if (!msg_address_next(&lex, &address)) {
+        return OK;
+    }
+    out->written = msg_text_slice(&address.host);
+    if (idn_to_ascii(arena, out->written, &out->ascii) == ERR_NOMEM) {
+        return ERR_NOMEM;
+    }
+    return OK;
+}
+
+/* How many labels two domains have in common at their ends; more than that if they are the same. */
+static size_t nearness(struct slice a, struct slice b)
+{
+    size_t labels = 0;
+    if (a.n > 0 && slice_ieq(a, b)) {
+        return SIZE_MAX;
+    }
+    while (a.n > 0 && b.n > 0 && ascii_lower(a.p[a.n - 1]) == ascii_lower(b.p[b.n - 1])) {
+        a.n--;
+        b.n--;
+        labels += (a.n == 0 || a.p[a.n - 1] == '.') && (b.n == 0 || b.p[b.n - 1] == '.');
+    }
+    return labels;
+}
+
+static size_t rank_of(const struct dkim_header_field *f, const struct author *author)
+{
+    struct dkim_tags tags;
+    if (!dkim_tags_parse(f->value, &tags)) {
+        return 0;
+    }
+    struct slice domain = dkim_tags_get(&tags, "d", "");
+    return size_max(nearness(domain, author->ascii), nearness(domain, author->written));
+}
+
+/* The field takes the last place, and the first of the lowest rank leaves. */
+static void offer(const struct dkim_header_field *f, size_t rank, size_t ranks[DKIM_SIGNATURES_MAX],
+                  struct dkim_choice *c)
+{
+    size_t worst = 0;
+    for (size_t i = 1; i < c->n; i++) {
+        if (ranks[i] < ranks[worst]) {
+            worst = i;
+        }
+    }
+    if (rank < ranks[worst]) {
+        return;
+    }
+    for (size_t i = worst; i + 1 < c->n; i++) {
+        c->fields[i] = c->fields[i + 1];
+        ranks[i] = ranks[i + 1];
+    }
+    c->fields[c->n - 1] = *f;
+    ranks[c->n - 1] = rank;
+}
+
+/* The choice is full, and `rest` has not been looked at. */
+static enum err improve(struct slice header, struct slice rest, struct dkim_choice *c)
+{
+    SCOPED_ARENA(arena, AUTHOR_ARENA_BYTES);
+    struct author author = {0};
+    size_t ranks[DKIM_SIGNATURES_MAX];
+    TRY(find_author(header, &arena, &author));
+    for (size_t i = 0; i < DKIM_SIGNATURES_MAX; i++) {
+        ranks[i] = rank_of(&c->fields[i], &author);
+    }
+    for (struct dkim_header_field f; take_named(&rest, "DKIM-Signature", &f);) {
+        offer(&f, rank_of(&f, &author), ranks, c);
+    }
+    return OK;
+}
+
+enum err dkim_choice_make(struct slice header, struct dkim_choice *out)
+{
+    struct slice rest = header;
+    for (out->n = 0; out->n < DKIM_SIGNATURES_MAX; out->n++) {
+        if (!take_named(&rest, "DKIM-Signature", &out->fields[out->n])) {
+            return OK;
+        }
+    }
+    return improve(header, rest, out);
+}

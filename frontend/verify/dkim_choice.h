@@ -1,0 +1,25 @@
+/* Chooses the DKIM-Signature fields that are checked. If there are too many, those whose domain is nearest to the
+ * author's are taken, and among equals the older ones: added signatures shall not hide the author's. Pure. */
+#ifndef FRONTEND_VERIFY_DKIM_CHOICE_H
+#define FRONTEND_VERIFY_DKIM_CHOICE_H
+
+#include "frontend/verify/verdict.h"
+#include "frontend/verify/dkim_header.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+struct dkim_choice {
+    struct dkim_header_field fields[DKIM_SIGNATURES_MAX]; /* in the header's order */
+    uint32_t n;
+};
+
+/* ERR_NOMEM. */
+MUST_CHECK enum err dkim_choice_make(struct slice header, struct dkim_choice *out);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* FRONTEND_VERIFY_DKIM_CHOICE_H */

@@ -1,0 +1,20 @@
+/* Any bytes as a message with ARC sets: the work is bounded, and the parts of the result agree. */
+#include "frontend/verify/arc_sets.h"
+#include "tests/unit/frontend/verify/signatures_fixture.hh"
+
+using namespace signed_mail;
+
+extern "C" int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+{
+    Keys keys;
+    keys.records["*"] = {RSA_RECORD};
+    const Checked c = check(std::string(data, data + size), keys);
+    const bool passes = c.chain.verdict == VERDICT_PASS;
+    ASSERT(c.begun == OK && keys.asked <= DKIM_SIGNATURES_MAX + DKIM_FORMS + ARC_SETS_MAX);
+    ASSERT(passes || c.chain.verdict == VERDICT_FAIL || (c.chain.verdict == VERDICT_NONE && c.chain.instances == 0));
+    ASSERT(passes == !c.sealer.empty() && passes == (c.chain.chain != nullptr));
+    ASSERT(passes || !c.chain.dmarc_passed);
+    ASSERT(!c.chain.sealable || c.chain.instances < ARC_SETS_MAX);
+    (void)arc_results_dmarc_passed(slice_make(data, size));
+    return 0;
+}
