@@ -14,6 +14,7 @@
 #define THREADS_MAX 8
 #define QUEUE_MAX 2048 /* a second of one thread's work */
 #define ARENA_BYTES (256 * 1024)
+#define SET_BYTES_MAX (16 * 1024)
 
 struct dkim_signer {
     struct backend *backend;
@@ -27,6 +28,11 @@ struct dkim_message {
     bool keyless;             /* the domain is known, and has no key that signs */
     const Pb__DkimKeys *ring; /* NULL unless it has one */
     struct slice domain;
+    struct dkim_field field; /* has the digest and the names once the message has ended */
+    struct buf names;
+    enum err failure;       /* of a write to a forwarded message */
+    struct buf set;         /* the last ARC set: most forwards of a message are of one domain */
+    const char *set_domain; /* NULL: there is none */
 };
 
 enum err dkim_signer_open(struct backend *b, struct dkim_signer **out)
@@ -62,7 +68,16 @@ enum err dkim_message_new(struct dkim_signer *s, struct dkim_message **out)
     m->signer = s;
     dkim_canon_init(&m->canon);
     arena_init(&m->arena, ARENA_BYTES);
+    buf_init(&m->names, DKIM_FIELD_BYTES_MAX);
+    buf_init(&m->set, SET_BYTES_MAX);
     *out = m;
+    return OK;
+}
+
+enum err dkim_message_new_forward(struct dkim_signer *s, bool binary, struct dkim_message **out)
+{
+    TRY(dkim_message_new(s, out));
+    dkim_canon_init_arc(&(*out)->canon, binary ? DKIM_LINES_CRLF : DKIM_LINES_ANY);
     return OK;
 }
 
@@ -71,13 +86,19 @@ void dkim_message_free(struct dkim_message *m)
     if (m != NULL) {
         dkim_canon_fini(&m->canon);
         arena_fini(&m->arena);
+        buf_fini(&m->names);
+        buf_fini(&m->set);
         mem_free(m);
     }
 }
 
 enum err dkim_message_write(struct dkim_message *m, struct slice bytes)
 {
-    if (m->keyless) {
+    if (m->keyless || m->failure != OK) {
+        return OK;
+    }
+    if (m->canon.for_arc) {
+        m->failure = dkim_canon_write(&m->canon, bytes);
         return OK;
     }
     return dkim_canon_write(&m->canon, bytes);
@@ -106,14 +127,50 @@ enum err dkim_message_set_domain(struct dkim_message *m, const char *domain)
     return OK;
 }
 
+static enum err sign_field(struct dkim_message *m, struct buf *out)
+{
+    if (m->names.len == 0) {
+        m->failure = dkim_canon_finish(&m->canon, &m->field.digest, &m->names);
+    }
+    TRY(m->failure);
+    m->field.names = buf_slice(&m->names);
+    m->field.domain = m->domain;
+    m->field.now_s = cluster_now_s(m->signer);
+    return dkim_pool_sign(m->signer->pool, &m->field, m->ring, out);
+}
+
 enum err dkim_message_sign(struct dkim_message *m, struct buf *out)
 {
     if (m->ring == NULL || !m->canon.has_from) {
         return OK;
     }
-    struct dkim_field field = {.domain = m->domain, .now_s = cluster_now_s(m->signer)};
-    SCOPED_BUF(names, DKIM_FIELD_BYTES_MAX);
-    TRY(dkim_canon_finish(&m->canon, &field.digest, &names));
-    field.names = buf_slice(&names);
-    return dkim_pool_sign(m->signer->pool, &field, m->ring, out);
+    return sign_field(m, out);
+}
+
+static enum err seal_anew(struct dkim_message *m, const char *domain)
+{
+    m->set_domain = NULL;
+    m->ring = NULL;
+    buf_reset(&m->set);
+    arena_reset(&m->arena);
+    TRY(dkim_message_set_domain(m, domain));
+    if (m->ring != NULL) {
+        TRY(sign_field(m, &m->set));
+    }
+    m->set_domain = arena_strdup(&m->arena, domain);
+    return OK;
+}
+
+enum err dkim_message_seal(struct dkim_message *m, const char *domain, const struct arc_result *arc,
+                           struct slice results, struct slice *out)
+{
+    TRY(m->failure);
+    m->field.arc = arc;
+    m->field.results = results;
+    bool instance_taken = arc->verdict != VERDICT_FAIL && m->canon.seals != arc->instances;
+    if (!instance_taken && (m->set_domain == NULL || strcmp(m->set_domain, domain) != 0)) {
+        TRY(seal_anew(m, domain));
+    }
+    *out = buf_slice(&m->set);
+    return OK;
 }

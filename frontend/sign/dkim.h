@@ -1,5 +1,6 @@
-/* Signs outgoing mail with the keys that the directory has for a domain (RFC 6376, RFC 8463). One signer serves all
- * threads; a message belongs to one fiber at a time. The caller decides in whose name a user may sign. */
+/* Signs outgoing mail with the keys that the directory has for a domain (RFC 6376, RFC 8463), and seals mail that is
+ * forwarded (RFC 8617). One signer serves all threads; a message belongs to one fiber at a time. The caller decides in
+ * whose name a user may sign. */
 #ifndef FRONTEND_SIGN_DKIM_H
 #define FRONTEND_SIGN_DKIM_H
 
@@ -9,6 +10,7 @@
 extern "C" {
 #endif
 
+struct arc_result;
 struct backend;
 struct dkim_signer;
 struct dkim_message;
@@ -18,6 +20,8 @@ MUST_CHECK enum err dkim_signer_open(struct backend *b, struct dkim_signer **out
 void dkim_signer_close(struct dkim_signer *s);
 
 MUST_CHECK enum err dkim_message_new(struct dkim_signer *s, struct dkim_message **out);
+/* A message for dkim_message_seal. Writes to it do not fail; sealing does then. binary: its body is sent as it is. */
+MUST_CHECK enum err dkim_message_new_forward(struct dkim_signer *s, bool binary, struct dkim_message **out);
 /* NULL is fine. */
 void dkim_message_free(struct dkim_message *m);
 
@@ -35,6 +39,12 @@ MUST_CHECK enum err dkim_message_set_domain(struct dkim_message *m, const char *
  * Appends nothing without a domain, without keys or without a From field. Blocks the fiber.
  * ERR_OVERLOAD: too many messages wait. ERR_CORRUPT: a key cannot be used. */
 MUST_CHECK enum err dkim_message_sign(struct dkim_message *m, struct buf *out);
+/* Ends a forwarded message, and gives the ARC set that goes in front of it, valid until the next call. It may be called
+ * for several domains, with the same chain, which is sealable, and the same value of our Authentication-Results field.
+ * The set is empty if the domain has no RSA key that signs, or if a filter has added a set. Blocks and fails as
+ * dkim_message_set_domain and dkim_message_sign do. */
+MUST_CHECK enum err dkim_message_seal(struct dkim_message *m, const char *domain, const struct arc_result *arc,
+                                      struct slice results, struct slice *out);
 
 #ifdef __cplusplus
 }

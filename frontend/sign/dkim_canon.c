@@ -36,6 +36,7 @@ static const struct {
     {"feedback-id", false},
     {"auto-submitted", false},
     {"autocrypt", false},
+    {"dkim-signature", false}, /* only for ARC */
 };
 #define N_SIGNED (sizeof(signed_fields) / sizeof(signed_fields[0]))
 
@@ -63,7 +64,14 @@ void dkim_canon_init(struct dkim_canon *c)
 {
     *c = (struct dkim_canon){.state = DKIM_CANON_SKIP, .line_ends = 1};
     buf_init(&c->fields, DKIM_FIELDS_BYTES_MAX);
-    SHA256_Init(&c->body);
+    dkim_body_init(&c->body, DKIM_RELAXED, DKIM_LINES_ANY);
+}
+
+void dkim_canon_init_arc(struct dkim_canon *c, enum dkim_lines lines)
+{
+    dkim_canon_init(c);
+    dkim_body_init(&c->body, DKIM_RELAXED, lines);
+    c->for_arc = true;
 }
 
 void dkim_canon_fini(struct dkim_canon *c)
@@ -71,12 +79,11 @@ void dkim_canon_fini(struct dkim_canon *c)
     buf_fini(&c->fields);
 }
 
-/* --- header --- */
-
 static enum err name_end(struct dkim_canon *c)
 {
     struct slice name = slice_make(c->name, c->name_bytes);
-    if (field_index(name) == N_SIGNED) {
+    c->seals += slice_eq_str(name, "arc-seal");
+    if (field_index(name) == N_SIGNED || (!c->for_arc && slice_eq_str(name, "dkim-signature"))) {
         c->state = DKIM_CANON_SKIP;
         return OK;
     }
@@ -103,29 +110,15 @@ static enum err name_byte(struct dkim_canon *c, uint8_t b)
 
 static enum err value_text(struct dkim_canon *c, struct slice text)
 {
+    if (c->state == DKIM_CANON_SKIP) {
+        return OK;
+    }
     if (c->space && c->state == DKIM_CANON_VALUE) {
         TRY(buf_append_u8(&c->fields, ' '));
     }
     c->state = DKIM_CANON_VALUE;
     return buf_append_slice(&c->fields, text);
 }
-
-/* --- body --- */
-
-/* Line ends and white space are written only when text follows, since neither counts at an end. */
-static void body_text(struct dkim_canon *c, struct slice text)
-{
-    for (uint64_t i = 0; i < c->line_ends; i++) {
-        SHA256_Update(&c->body, "\r\n", 2);
-    }
-    if (c->space) {
-        SHA256_Update(&c->body, " ", 1);
-    }
-    SHA256_Update(&c->body, text.p, text.n);
-    c->has_body = true;
-}
-
-/* --- both --- */
 
 /* The first byte and what follows that is canonical as it stands: words with single spaces between them. */
 static struct slice text_run(struct slice s)
@@ -139,27 +132,16 @@ static struct slice text_run(struct slice s)
 
 static enum err take_text(struct dkim_canon *c, struct slice rest, size_t *out_taken)
 {
-    if (c->state != DKIM_CANON_BODY && c->line_ends > 0) {
+    if (c->line_ends > 0) {
         c->state = DKIM_CANON_NAME;
         c->name_bytes = 0;
     }
     struct slice text = slice_make(rest.p, 1);
-    if (c->state != DKIM_CANON_NAME) {
-        text = text_run(rest);
-    }
-    switch (c->state) {
-    case DKIM_CANON_SKIP:
-        break;
-    case DKIM_CANON_NAME:
+    if (c->state == DKIM_CANON_NAME) {
         TRY(name_byte(c, text.p[0]));
-        break;
-    case DKIM_CANON_COLON:
-    case DKIM_CANON_VALUE:
+    } else {
+        text = text_run(rest);
         TRY(value_text(c, text));
-        break;
-    case DKIM_CANON_BODY:
-        body_text(c, text);
-        break;
     }
     c->space = false;
     c->line_ends = 0;
@@ -167,31 +149,31 @@ static enum err take_text(struct dkim_canon *c, struct slice rest, size_t *out_t
     return OK;
 }
 
-static void take_space(struct dkim_canon *c)
-{
-    c->space = true;
-    if (c->state != DKIM_CANON_BODY) {
-        c->line_ends = 0; /* the field is folded */
-    }
-}
-
 static void take_line_end(struct dkim_canon *c)
 {
     c->space = false;
-    c->line_ends++;
-    if (c->state != DKIM_CANON_BODY && c->line_ends == 2) {
+    if (++c->line_ends == 2) {
         c->state = DKIM_CANON_BODY;
-        c->line_ends = 0;
+    }
+}
+
+/* The header may have ended with the CR of its empty line. */
+static void take_body(struct dkim_canon *c, struct slice bytes)
+{
+    if (bytes.n > 0) {
+        dkim_body_write(&c->body, slice_sub(bytes, c->after_cr && bytes.p[0] == '\n', bytes.n));
+        c->after_cr = false;
     }
 }
 
 enum err dkim_canon_write(struct dkim_canon *c, struct slice bytes)
 {
-    while (bytes.n > 0) {
+    while (bytes.n > 0 && c->state != DKIM_CANON_BODY) {
         uint8_t b = bytes.p[0];
         size_t taken = 1;
         if (is_space(b)) {
-            take_space(c);
+            c->space = true;
+            c->line_ends = 0; /* the field is folded */
         } else if (!is_line_end(b)) {
             TRY(take_text(c, bytes, &taken));
         } else if (b == '\r' || !c->after_cr) {
@@ -200,6 +182,7 @@ enum err dkim_canon_write(struct dkim_canon *c, struct slice bytes)
         c->after_cr = b == '\r';
         bytes = slice_sub(bytes, taken, bytes.n);
     }
+    take_body(c, bytes);
     return OK;
 }
 
@@ -237,10 +220,8 @@ static enum err hash_fields(struct slice fields, SHA256_CTX *header, struct buf 
 
 enum err dkim_canon_finish(struct dkim_canon *c, struct dkim_digest *out, struct buf *out_names)
 {
-    if (c->has_body) {
-        SHA256_Update(&c->body, "\r\n", 2);
-    }
-    SHA256_Final(out->body, &c->body);
+    dkim_body_finish(&c->body);
+    memcpy(out->body, c->body.hash, sizeof(out->body));
     SHA256_Init(&out->header);
     return hash_fields(buf_slice(&c->fields), &out->header, out_names);
 }

@@ -16,6 +16,7 @@
 #define CACHE_SLOTS 1024
 
 METRIC_COUNTER(metric_signatures, "pillarbox_dkim_signatures_total", "DKIM signatures made");
+METRIC_COUNTER(metric_seals, "pillarbox_arc_seals_total", "ARC sets made");
 METRIC_GAUGE(metric_waiting, "pillarbox_dkim_queue", "Messages waiting for their DKIM signatures");
 
 struct dkim_pool {
@@ -76,16 +77,24 @@ static enum err sign_by(const struct sign_job *j, Pb__DkimKey__Algorithm algorit
             EVP_PKEY *parsed;
             TRY(cache_get(cache, key, &parsed));
             TRY(dkim_field_write(j->field, key, parsed, j->out));
+            if (j->field->arc != NULL) {
+                metric_inc(&metric_seals);
+                return OK;
+            }
             metric_inc(&metric_signatures);
         }
     }
     return OK;
 }
 
-/* RSA comes first, for verifiers that look at one signature and do not know Ed25519. */
+/* RSA comes first, for verifiers that look at one signature and do not know Ed25519. A hop has one ARC set, so that
+ * is made with RSA alone. */
 static enum err sign_all(const struct sign_job *j, struct cache_slot *cache)
 {
     TRY(sign_by(j, PB__DKIM_KEY__ALGORITHM__RSA, cache));
+    if (j->field->arc != NULL) {
+        return OK;
+    }
     return sign_by(j, PB__DKIM_KEY__ALGORITHM__ED25519, cache);
 }
 

@@ -15,7 +15,8 @@ struct dkim_pool;
 MUST_CHECK enum err dkim_pool_open(uint32_t threads, uint32_t queue_max, struct dkim_pool **out);
 void dkim_pool_close(struct dkim_pool *p);
 
-/* Appends a field for each key of the ring that signs. Blocks the fiber. ERR_OVERLOAD, ERR_CORRUPT. */
+/* Appends a field for each key of the ring that signs, or an ARC set by its RSA key. Blocks the fiber. ERR_OVERLOAD,
+ * ERR_CORRUPT. */
 MUST_CHECK enum err dkim_pool_sign(struct dkim_pool *p, const struct dkim_field *field, const Pb__DkimKeys *ring,
                                    struct buf *out);
 

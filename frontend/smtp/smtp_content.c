@@ -1,6 +1,7 @@
 #include "frontend/smtp/smtp_content.h"
 
 #include "frontend/smtp/smtp_judge.h"
+#include "frontend/smtp/smtp_seal.h"
 #include "frontend/smtp/smtp_sender.h"
 #include "frontend/smtp/smtp_trace.h"
 #include "proto/base/scope.h"
@@ -243,6 +244,8 @@ static enum err write_held(struct smtp_content *c)
     struct slice piece = slice_make(NULL, 0);
     c->outgoing.verdicts = smtp_hold_verdicts(&c->hold);
     c->outgoing.results = buf_slice(&c->hold.results);
+    c->dkim = smtp_seal_begin(c->session, c->outgoing.verdicts);
+    c->outgoing.sealer = c->dkim;
     TRY(write_trace(c));
     for (uint64_t at = 0; at < held_bytes(&c->hold.mail) && !smtp_body_lost(&c->body); at += piece.n) {
         TRY(held_read(&c->hold.mail, at, &room, &piece));

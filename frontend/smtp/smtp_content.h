@@ -21,7 +21,7 @@ struct smtp_content {
     bool holds; /* it goes through `hold` on its way to `body` */
     struct smtp_hold hold;
     struct smtp_body body;
-    struct dkim_message *dkim; /* NULL: it is not signed */
+    struct dkim_message *dkim; /* NULL: it is neither signed nor sealed */
     struct smtp_send_content outgoing;
     struct buf date; /* the fields that may be added */
     struct buf message_id;

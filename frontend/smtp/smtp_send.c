@@ -4,6 +4,8 @@
 #include "frontend/smtp/smtp_folder.h"
 #include "frontend/smtp/smtp_parcel.h"
 #include "frontend/smtp/smtp_path.h"
+#include "frontend/smtp/smtp_seal.h"
+#include "proto/base/minmax.h"
 #include "proto/base/scope.h"
 #include "proto/message/utf8.h"
 #include "proto/rpc/flags.h"
@@ -17,6 +19,7 @@ struct sending {
     bool sender_is_ours;
     Pb__OpSend op;
     struct send_ticket *ticket;
+    size_t seal_room; /* what the recipients have left of their share of the log entry */
 };
 
 static bool mail_leaves_from(const struct smtp_mail *m, uint32_t home)
@@ -77,6 +80,7 @@ static enum err fill_prefix(struct sending *x, const struct smtp_mail *mail, Pb_
         m->flags |= QUEUE_FLAG_8BIT | QUEUE_FLAG_UTF8;
     }
     TRY(buf_append_slice(&prefix, x->content->signatures));
+    smtp_seal_append(x->session, x->content, mail->tenant, &x->seal_room, &prefix);
     m->prefix.len = prefix.len;
     m->prefix.data = arena_dup(x->arena, buf_slice(&prefix).p, prefix.len);
     if (m->prefix.data == NULL) {
@@ -215,6 +219,7 @@ enum err smtp_send_commit(struct smtp_session *s, struct upload *upload, uint32_
 {
     struct sending x = {.session = s, .content = content, .arena = arena, .home = home, .op = PB__OP_SEND__INIT};
     SCOPED_REPLY(reply);
+    x.seal_room = (size_t)u64_minus(SMTP_TARGET_BYTES_MAX, s->envelope.bytes);
     x.op.mails = arena_calloc(arena, s->envelope.n_mails, sizeof(Pb__QueueMail *));
     if (x.op.mails == NULL) {
         return ERR_NOMEM;

@@ -16,6 +16,7 @@ struct smtp_send_content {
     struct slice signatures;         /* header fields that go in front of it */
     const struct verdicts *verdicts; /* NULL: it was not verified */
     struct slice results;            /* with them: the value of our Authentication-Results field */
+    struct dkim_message *sealer;     /* with them, of smtp_seal_begin */
 };
 
 /* False: DELIVER does for this home. */

@@ -5,14 +5,13 @@ import base64
 import itertools
 import pathlib
 import re
-import shlex
 import smtplib
 import subprocess
 from concurrent.futures import ThreadPoolExecutor
 
 import case
 import mail
-from dkim_verify import verify
+from dkim_verify import keys_of, verify
 from dns_lab import DnsLab
 from pillarbox import DOMAIN
 from queue_case import QueueCase, eventually
@@ -36,12 +35,6 @@ ODD = {
     "long lines": FROM + b"References:" + b" <id@remote.test>" * 200 + b"\r\n\r\n" + b"x" * 5000 + b"\r\n",
     "staged": FROM + b"\r\n" + b"a line  with spaces \r\n" * 40000,
 }
-
-
-def keys_of(zone: str) -> dict[str, str]:
-    """The DKIM records of a zone file."""
-    lines = [shlex.split(line) for line in zone.splitlines() if re.match(r"\S+\._domainkey\.", line)]
-    return {words[0].rstrip("."): "".join(words[3:]) for words in lines}
 
 
 def without_obsolete_spaces(message: bytes) -> bytes:

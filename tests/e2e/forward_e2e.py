@@ -30,8 +30,10 @@ class Forwards(SendingCase):
             client.sendmail(STRANGER, [self.alias(name, f"{name}@far.test")], octets)
             got = self.left_for(f"{name}@far.test")
             self.assertRegex(got.sender, r"^SRS0=.*=outside.test=stranger@example.test$")
-            self.assertTrue(got.data.startswith(f"Delivered-To: {name}@example.test\r\nReceived: from ".encode()))
+            self.assertTrue(got.data.startswith(f"Delivered-To: {name}@example.test\r\n".encode()))
             self.assertTrue(got.data.endswith(octets))
+            checks = [b"ARC-Seal", b"ARC-Message-Signature", b"ARC-Authentication-Results", b"Authentication-Results"] if name == "mx" else []
+            self.assertEqual(re.findall(rb"(?m)^(\S+):", got.data[:-len(octets)]), [b"Delivered-To", *checks, b"Received"])
 
     def test_a_stranger_who_claims_an_address_of_ours_is_rewritten_and_bounces_reach_its_owner(self) -> None:
         claimed = self.new_user("claimed")

@@ -222,6 +222,15 @@ err dkim_message_new(dkim_signer *, dkim_message **out)
     *out = new dkim_message();
     return OK;
 }
+err dkim_message_new_forward(dkim_signer *s, bool, dkim_message **out)
+{
+    return dkim_message_new(s, out);
+}
+err dkim_message_seal(dkim_message *, const char *, const arc_result *, slice, slice *out)
+{
+    *out = slice_str("");
+    return OK;
+}
 void dkim_message_free(dkim_message *m)
 {
     delete m;

@@ -1,0 +1,99 @@
+#!/usr/bin/env python3
+"""Mail from outside that is forwarded gets an ARC set, which dkimpy verifies against the records that `ctl domain dns` printed."""
+
+import itertools
+import random
+import re
+
+import case
+import dkim_sign
+from dkim_verify import chains, keys_of, verify
+from dns_lab import DnsLab
+from pillarbox import DOMAIN
+from queue_case import eventually
+from sending import SendingCase, letter
+
+STRANGER = "stranger@outside.test"
+LETTER = letter(STRANGER, "To: someone@example.test\r\n")
+NUMBERS = itertools.count()
+
+
+def seals(message: bytes) -> list[str]:
+    """Instance, status and domain of each, from the top."""
+    fields = re.findall(r"(?m)^ARC-Seal:(.*(?:\n[ \t].*)*)", message.decode("latin-1"))
+    return [" ".join(re.findall(rf"\s{tag}=([^;]*);", field)[0] for tag in ("i", "cv", "d")) for field in fields]
+
+
+class Seals(SendingCase):
+    users = ()
+
+    @classmethod
+    def setUpClass(cls) -> None:
+        cls.key = dkim_sign.Key()
+        foreign = "\n".join(cls.key.record(domain) for domain in ("outside.test", "lists.test"))
+        cls.dns = DnsLab(foreign)
+        cls.addClassCleanup(cls.dns.close)
+        cls.settings = cls.dns.settings()
+        super().setUpClass()
+        cls.server.ctl("domain", "add", "köln.test")
+        cls.server.ctl("domain", "add", "keyless.test", "--no-dkim")
+        zones = "\n".join(cls.server.ctl("domain", "dns", domain).stdout for domain in (DOMAIN, "köln.test"))
+        cls.keys = keys_of(foreign + "\n" + zones)
+        cls.dns.publish("\n".join(line for line in zones.splitlines() if re.match(r"\S+\._domainkey\.", line)))
+
+    def forwarded(self, octets: bytes, *domains: str, client=None) -> list[bytes]:
+        """By one transaction, through a new alias in each domain."""
+        names = [f"a{next(NUMBERS)}" for _ in domains]
+        for name, domain in zip(names, domains):
+            self.server.ctl("alias", "add", f"{name}@{domain}", f"{name}@far.test")
+        (client or self.smtp()).sendmail(STRANGER, [f"{name}@{domain}" for name, domain in zip(names, domains)], octets)
+        return [self.left_for(f"{name}@far.test").data for name in names]
+
+    def test_each_domain_that_forwards_seals_with_its_own_key_what_was_found(self) -> None:
+        got = self.forwarded(self.key.sign(LETTER, "outside.test"), DOMAIN, DOMAIN, "keyless.test", "xn--kln-sna.test")
+        self.assertEqual([seals(m) for m in got], [["1 none example.test"]] * 2 + [[], ["1 none xn--kln-sna.test"]])
+        self.assertEqual(chains(got, self.keys), ["pass", "pass", "none", "pass"])
+        self.assertRegex(got[0], rb"(?s)ARC-Authentication-Results: i=1; ([^:]*dkim=pass header.d=outside.test[^:]*)Authentication-Results: \1")
+        self.assertEqual(verify(got[:1], self.keys), [["k1._domainkey.outside.test"]])
+        changed = [got[0] + b"P.S.\r\n", got[0].replace(b"a letter", b"a bill"), got[0].replace(b"dkim=pass", b"dkim=fail", 1),
+                   got[0].replace(b"s=k1;", b"s=k2;")]
+        self.assertEqual(chains(changed, self.keys), ["fail"] * 4)
+        self.assertRegex(self.server.get("/metrics")[1], r"\npillarbox_arc_seals_total [1-9]")
+
+    def test_a_chain_goes_on_also_over_a_set_of_ours(self) -> None:
+        second, = self.forwarded(self.key.seal(LETTER, "lists.test", "dmarc=pass"), DOMAIN)
+        third, = self.forwarded(second, "xn--kln-sna.test")
+        self.assertEqual(seals(third), ["3 pass xn--kln-sna.test", "2 pass example.test", "1 none lists.test"])
+        self.assertEqual(chains([second, third], self.keys), ["pass", "pass"])
+
+    def test_a_broken_chain_gets_one_last_seal_which_covers_only_its_own_set(self) -> None:
+        broken = self.key.seal(LETTER, "lists.test", "dmarc=pass") + b"P.S.\r\n"
+        ended, = self.forwarded(broken, DOMAIN)
+        self.assertEqual(seals(ended), ["2 fail example.test", "1 none lists.test"])
+        self.assertEqual(chains([ended.replace(broken, LETTER + b"P.S.\r\n")], self.keys), ["ended"])
+        self.assertEqual(seals(self.forwarded(ended, DOMAIN)[0]), seals(ended))
+
+    def test_a_full_chain_and_mail_that_was_not_verified_get_no_seal(self) -> None:
+        full = b"ARC-Seal: i=50; cv=pass; d=lists.test;\r\n" + LETTER
+        self.assertEqual(seals(self.forwarded(full, DOMAIN)[0]), ["50 pass lists.test"])
+        self.assertEqual(seals(self.forwarded(LETTER, DOMAIN, client=self.lmtp())[0]), [])
+
+    def test_random_messages_are_sealed_as_they_leave(self) -> None:
+        rng, client = random.Random(1), self.smtp()
+        words = (b" ", b"  ", b"\t", b"some plain words", b".", b"\xc3\xa4", b"\r\n x")
+        self.server.ctl("alias", "add", "random@" + DOMAIN, "random@far.test")
+        for size in [0, 1, 50000] + [60] * 30:
+            fields = [rng.choice((b"To:", b"SUBJECT:", b"X-Note:")) + b"".join(rng.choices(words, k=9)) + b"\r\n" for _ in range(rng.randrange(9))]
+            body = b"".join(rng.choices(words + (b"\r\n",) * 2, k=size))
+            client.sendmail(STRANGER, ["random@" + DOMAIN], b"From: a@outside.test\r\n" + b"".join(fields) + b"\r\n" + body)
+        self.assertEqual(chains([m.data for m in self.remote.wait_messages(33, to="random@far.test")], self.keys), ["pass"] * 33)
+
+    def test_forwards_whose_seals_find_no_room_leave_without(self) -> None:
+        many = b"".join(b"DKIM-Signature: d=%s.test; s=%s\r\n" % (b"d" * 60 + b".ddd" * 40, b"s" * 60) for _ in range(8))
+        got = self.forwarded(many + LETTER, *[DOMAIN] * 18)
+        self.assertEqual(set(chains(got, self.keys)), {"pass", "none"})
+        eventually(lambda: "smtp.not_sealed" in self.server.logs(), "the event in the log")
+
+
+if __name__ == "__main__":
+    case.main()
