@@ -1,1 +1,1 @@
-set(LINK pb_verify)
+set(LINK pb_verify PkgConfig::YAML)
