@@ -207,6 +207,7 @@ void verify_run(void *state)
     }
     signatures_finish(s, &v->dns, 1, &said);
     dmarc_finish(&v->dns, &arena, &said);
+    MICRO_MUST(said.spf.verdict == VERDICT_PASS && said.dmarc.verdict == VERDICT_PASS);
     MICRO_MUST(said.dkim.n == v->kind.signatures && (said.arc.verdict == VERDICT_PASS) == v->kind.arc);
     for (uint32_t i = 0; i < said.dkim.n; i++) {
         MICRO_MUST(said.dkim.list[i].verdict == VERDICT_PASS);

@@ -1,22 +1,22 @@
 #include "frontend/verify/dkim_choice.h"
 
 #include "frontend/verify/dkim_tags.h"
+#include "frontend/verify/dmarc_author.h"
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
-#include "proto/message/address.h"
 #include "proto/message/idn.h"
 
 #define AUTHOR_ARENA_BYTES (64 * 1024)
 
-/* The domain of the first address in From. Both spellings are empty if there is none. */
+/* The author's domain. Both spellings are empty if there is none, or no certain one. */
 struct author {
-    struct slice ascii, written;
+    struct slice ascii, unicode;
 };
 
-static bool take_named(struct slice *rest, const char *name, struct dkim_header_field *out)
+static bool take_signature(struct slice *rest, struct dkim_header_field *out)
 {
     while (dkim_header_next(rest, out)) {
-        if (slice_ieq_str(out->name, name)) {
+        if (slice_ieq_str(out->name, "DKIM-Signature")) {
             return true;
         }
     }
@@ -25,25 +25,11 @@ static bool take_named(struct slice *rest, const char *name, struct dkim_header_
 
 static enum err find_author(struct slice header, struct arena *arena, struct author *out)
 {
-    struct dkim_header_field from;
-    struct msg_address address;
-    uint8_t *memory = arena_calloc(arena, MSG_ADDRESS_TEXTS, IDN_DOMAIN_BYTES_MAX);
-    if (memory == NULL) {
-        return ERR_NOMEM;
-    }
-    if (!take_named(&header, "From", &from)) {
-        return OK;
-    }
-    struct msg_lex lex = msg_lex_make(from.value);
-    msg_address_init(&address, memory, IDN_DOMAIN_BYTES_MAX);
-    if (!msg_address_next(&lex, &address)) {
-        return OK;
-    }
-    out->written = msg_text_slice(&address.host);
-    if (idn_to_ascii(arena, out->written, &out->ascii) == ERR_NOMEM) {
-        return ERR_NOMEM;
-    }
-    return OK;
+    const char *domain;
+    const char *why;
+    TRY(dmarc_author(header, arena, &domain, &why));
+    out->ascii = slice_str(domain);
+    return idn_to_unicode(arena, out->ascii, &out->unicode);
 }
 
 /* How many labels two domains have in common at their ends; more than that if they are the same. */
@@ -68,7 +54,7 @@ static size_t rank_of(const struct dkim_header_field *f, const struct author *au
         return 0;
     }
     struct slice domain = dkim_tags_get(&tags, "d", "");
-    return size_max(nearness(domain, author->ascii), nearness(domain, author->written));
+    return size_max(nearness(domain, author->ascii), nearness(domain, author->unicode));
 }
 
 /* The field takes the last place, and the first of the lowest rank leaves. */
@@ -98,11 +84,13 @@ static enum err improve(struct slice header, struct slice rest, struct dkim_choi
     SCOPED_ARENA(arena, AUTHOR_ARENA_BYTES);
     struct author author = {0};
     size_t ranks[DKIM_SIGNATURES_MAX];
-    TRY(find_author(header, &arena, &author));
+    if (find_author(header, &arena, &author) == ERR_NOMEM) {
+        return ERR_NOMEM;
+    }
     for (size_t i = 0; i < DKIM_SIGNATURES_MAX; i++) {
         ranks[i] = rank_of(&c->fields[i], &author);
     }
-    for (struct dkim_header_field f; take_named(&rest, "DKIM-Signature", &f);) {
+    for (struct dkim_header_field f; take_signature(&rest, &f);) {
         offer(&f, rank_of(&f, &author), ranks, c);
     }
     return OK;
@@ -112,7 +100,7 @@ enum err dkim_choice_make(struct slice header, struct dkim_choice *out)
 {
     struct slice rest = header;
     for (out->n = 0; out->n < DKIM_SIGNATURES_MAX; out->n++) {
-        if (!take_named(&rest, "DKIM-Signature", &out->fields[out->n])) {
+        if (!take_signature(&rest, &out->fields[out->n])) {
             return OK;
         }
     }

@@ -1,12 +1,9 @@
 #include "frontend/verify/dkim_signature.h"
 
-#include "frontend/dns/dns_answer.h"
-#include "proto/base/scope.h"
-#include "proto/message/idn.h"
+#include "frontend/dns/dns_packet.h"
+#include "frontend/verify/spelling.h"
 
-#define LABEL_BYTES_MAX 63
 #define BEGINS_BYTES 8
-#define NAMES_ARENA_BYTES (64 * 1024)
 
 void dkim_signature_decide(struct dkim_signature *s, enum verdict verdict, const char *why)
 {
@@ -25,40 +22,11 @@ static void require(struct dkim_signature *s, bool holds, const char *otherwise)
 
 /* --- names --- */
 
-static bool is_alphanumeric(uint8_t c)
-{
-    return (ascii_lower(c) >= 'a' && ascii_lower(c) <= 'z') || (c >= '0' && c <= '9');
-}
-
-/* The ABNF has no '_', but selectors in use do. */
-static bool is_dns_name(struct slice name)
-{
-    size_t label = 0;
-    for (size_t i = 0; i < name.n; i++) {
-        uint8_t c = name.p[i];
-        if (c == '.' && label > 0) {
-            label = 0;
-        } else if ((!is_alphanumeric(c) && c != '-' && c != '_') || ++label > LABEL_BYTES_MAX) {
-            return false;
-        }
-    }
-    return label > 0 && name.n <= DNS_NAME_BYTES_MAX;
-}
-
 /* As DNS spells it (RFC 8616, 5), or "" if it is no name. */
 static enum err read_name(struct slice text, struct arena *arena, const char **out)
 {
-    SCOPED_ARENA(scratch, NAMES_ARENA_BYTES);
-    struct slice ascii = {0};
-    enum err e = idn_to_ascii(&scratch, text, &ascii);
-    if (e != OK && e != ERR_INVAL) {
-        return ERR_NOMEM;
-    }
     *out = "";
-    if (e == OK && is_dns_name(ascii)) {
-        *out = arena_slice_str(arena, ascii);
-    }
-    if (*out == NULL) {
+    if (spelling_of_domain(text, arena, out) == ERR_NOMEM) {
         return ERR_NOMEM;
     }
     return OK;
@@ -69,7 +37,7 @@ static const char *begins_of(struct slice b, struct arena *arena)
     uint8_t digits[BEGINS_BYTES];
     size_t n = 0;
     for (size_t i = 0; i < b.n && n < sizeof(digits); i++) {
-        if (is_alphanumeric(b.p[i]) || b.p[i] == '+' || b.p[i] == '/') {
+        if (spelling_is_plain(b.p[i], "+/")) {
             digits[n++] = b.p[i];
         }
     }
@@ -86,7 +54,7 @@ static enum err read_names(const struct dkim_tags *tags, struct arena *arena, st
     if (r->begins == NULL || s->key_name == NULL) {
         return ERR_NOMEM;
     }
-    require(s, is_dns_name(slice_str(s->key_name)), "bad domain or selector");
+    require(s, dns_name_valid(slice_str(s->key_name)), "bad domain or selector");
     return OK;
 }
 
@@ -102,12 +70,8 @@ static enum err read_identity(const struct dkim_tags *tags, struct arena *arena,
     if (at != NULL) {
         TRY(read_name(slice_sub(identity, (size_t)(at - identity.p) + 1, identity.n), arena, &name));
     }
-    size_t n = strlen(s->result.domain);
-    s->for_subdomain = strlen(name) > n && name[strlen(name) - n - 1] == '.';
-    if (s->for_subdomain) {
-        name += strlen(name) - n;
-    }
-    require(s, strcmp(name, s->result.domain) == 0, "identity is outside the domain");
+    s->for_subdomain = strcmp(name, s->result.domain) != 0;
+    require(s, spelling_is_within(name, s->result.domain), "identity is outside the domain");
     return OK;
 }
 

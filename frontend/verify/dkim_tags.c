@@ -1,21 +1,13 @@
 #include "frontend/verify/dkim_tags.h"
 
+#include "frontend/verify/spelling.h"
 #include "proto/base/b64.h"
-
-static bool is_letter(uint8_t c)
-{
-    return ascii_lower(c) >= 'a' && ascii_lower(c) <= 'z';
-}
 
 /* tag-name = ALPHA *ALNUMPUNC */
 static bool is_tag_name(struct slice name)
 {
-    for (size_t i = 1; i < name.n; i++) {
-        if (!is_letter(name.p[i]) && (name.p[i] < '0' || name.p[i] > '9') && name.p[i] != '_') {
-            return false;
-        }
-    }
-    return name.n > 0 && is_letter(name.p[0]);
+    struct slice rest = name;
+    return spelling_take_plain(&rest, "_").n > 0 && rest.n == 0 && spelling_is_letter(name.p[0]);
 }
 
 static const struct dkim_tag *find_tag(const struct dkim_tags *tags, struct slice name)

@@ -1,4 +1,4 @@
-/* Characters and domain names, as SPF and DMARC read them. Pure. */
+/* Characters and domain names, as the checks of this folder read them. Pure. */
 #ifndef FRONTEND_VERIFY_SPELLING_H
 #define FRONTEND_VERIFY_SPELLING_H
 

@@ -6,6 +6,7 @@
 #include <openssl/mem.h>
 #include <openssl/nid.h>
 #include <openssl/rsa.h>
+#include <yaml.h>
 
 #include <fstream>
 #include <random>
@@ -125,39 +126,50 @@ struct ArcCase {
     string name, message, cv;
 };
 
-/* Reads as much YAML as the suite has: what a line is follows from its indentation. No two groups give one name
- * different keys. */
+string text_of(const yaml_node_t *node)
+{
+    return {node->data.scalar.value, node->data.scalar.value + node->data.scalar.length};
+}
+
+/* Names may occur twice, so a mapping is a list. */
+std::vector<std::pair<string, yaml_node_t *>> members(yaml_document_t *doc, const yaml_node_t *map)
+{
+    std::vector<std::pair<string, yaml_node_t *>> all;
+    for (const yaml_node_pair_t *p = map->data.mapping.pairs.start; p < map->data.mapping.pairs.top; p++) {
+        all.emplace_back(text_of(yaml_document_get_node(doc, p->key)), yaml_document_get_node(doc, p->value));
+    }
+    return all;
+}
+
+yaml_node_t *member(yaml_document_t *doc, const yaml_node_t *map, const string &name)
+{
+    const auto all = members(doc, map);
+    return std::find_if(all.begin(), all.end(), [&](auto &m) { return m.first == name; })->second;
+}
+
+/* No two groups of cases give one name different keys. */
 std::vector<ArcCase> arc_suite(Keys &keys)
 {
-    std::istringstream text(file("arc/arc-draft-validation-tests.yml"));
+    const string text = file("arc/arc-draft-validation-tests.yml");
     std::vector<ArcCase> cases;
-    string section, *record = nullptr;
-    bool in_message = false;
-    for (string line; std::getline(text, line);) {
-        const size_t depth = std::min(line.find_first_not_of(' '), line.size());
-        string key, value;
-        std::istringstream(line) >> key >> value;
-        if (in_message && (depth >= 6 || key.empty())) {
-            cases.back().message += line.substr(std::min<size_t>(6, line.size())) + "\r\n";
-            continue;
+    SCOPED(yaml_parser_delete) yaml_parser_t parser = {};
+    yaml_parser_initialize(&parser);
+    yaml_parser_set_input_string(&parser, of(text).p, text.size());
+    for (;;) {
+        SCOPED(yaml_document_delete) yaml_document_t doc = {};
+        ASSERT(yaml_parser_load(&parser, &doc));
+        const yaml_node_t *group = yaml_document_get_root_node(&doc);
+        if (group == nullptr) {
+            return cases;
         }
-        in_message = key == "message:";
-        if (key.empty() || key[0] == '#') {
-            continue;
+        for (const auto &[name, record] : members(&doc, member(&doc, group, "txt-records"))) {
+            keys.records[name] = {text_of(record)};
         }
-        if (depth == 0) {
-            section = key;
-        } else if (section == "tests:" && depth == 2) {
-            cases.push_back({key.substr(0, key.size() - 1), "", ""});
-        } else if (section == "tests:" && key == "cv:") {
-            cases.back().cv = value;
-        } else if (section == "txt-records:" && depth == 2) {
-            record = &(keys.records[key.substr(0, key.size() - 1)] = {""})[0];
-        } else if (section == "txt-records:") {
-            *record += line;
+        for (const auto &[name, c] : members(&doc, member(&doc, group, "tests"))) {
+            const string message = replaced(text_of(member(&doc, c, "message")), "\n", "\r\n");
+            cases.push_back({name, message, text_of(member(&doc, c, "cv"))});
         }
     }
-    return cases;
 }
 
 class ArcSuite : public testing::Test
@@ -176,7 +188,7 @@ TEST_F(ArcSuite, every_case_has_its_result)
     EXPECT_EQ(175u, cases.size());
     for (const ArcCase &c : cases) {
         const Checked got = check(c.message, keys);
-        EXPECT_STRCASEEQ(c.cv == "|" ? "fail" : c.cv.c_str(), verdict_name(got.chain.verdict))
+        EXPECT_STRCASEEQ(c.cv.empty() ? "fail" : c.cv.c_str(), verdict_name(got.chain.verdict))
             << c.name << ", " << got.arc;
         EXPECT_TRUE(got == check(c.message, keys, 0, 1)) << c.name;
         EXPECT_EQ(got.chain.verdict == VERDICT_PASS, got.chain.chain != nullptr) << c.name;
