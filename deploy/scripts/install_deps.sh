@@ -13,6 +13,7 @@ test_pkgs=(libgtest-dev clang clang-format clang-tidy llvm libclang-rt-14-dev gi
   libnet-ssleay-perl netcat-openbsd procps valgrind strace nbdkit libnbd-bin fuse3 e2fsprogs mount nftables faketime
   shellcheck flake8 mypy iproute2 msmtp python3-dkim python3-authres python3-nacl knot knot-dnsutils knot-dnssecutils unbound dns-root-data postfix
   libsasl2-modules mandoc pebble debootstrap systemd systemd-container rspamd fail2ban haproxy python3-systemd prometheus "${text_pkgs[@]}"
+  clamav-daemon clamav-milter
   php-common php-cgi roundcube-sqlite3 roundcube-core) # in this order, or apt takes Apache for Roundcube
 bench_pkgs=(dovecot-imapd dovecot-pop3d dovecot-lmtpd dovecot-fts-xapian postfix unbound python3 python3-dkim python3-authres "${text_pkgs[@]}")
 
@@ -96,6 +97,9 @@ esac
 case " ${missing[*]} " in # else it would make its database in a PostgreSQL or MySQL that the machine has
   *" roundcube-core "*) echo "roundcube-core roundcube/dbconfig-install boolean false" | as_root debconf-set-selections ;;
 esac
+case " ${missing[*]} " in # the tests bring a signature of their own
+  *" clamav-daemon "*) echo "clamav-freshclam clamav-freshclam/autoupdate_freshclam select manual" | as_root debconf-set-selections ;;
+esac
 as_root apt-get update -q
 rest=()
 for p in "${missing[@]}"; do
@@ -109,6 +113,8 @@ if [ ${#rest[@]} -gt 0 ]; then as_root apt-get install -y -q --no-install-recomm
 for p in "${missing[@]}"; do # nor may the next boot
   case $p in
     postfix | knot | unbound | rspamd | fail2ban | haproxy | prometheus) units=("$p") ;;
+    clamav-daemon) units=(clamav-daemon clamav-daemon.socket clamav-freshclam) ;;
+    clamav-milter) units=("$p") ;;
     roundcube-core) units=(roundcube-cleandb.timer roundcube-gc.timer) ;;
     php-common) units=(phpsessionclean.timer) ;;
     *) continue ;;

@@ -1,9 +1,275 @@
-#include "frontend/filter/filter_kind.h"
+/* Tells a milter of one message, from the client's connection to the end of the body, and follows its answers. All of
+ * it happens at the end of the data, so a refusal of an early step is the reply to the message, too. */
+#include <stdio.h>
+
+#include "frontend/filter/milter_draft.h"
+#include "frontend/filter/milter_link.h"
+#include "proto/base/bytes.h"
+#include "proto/base/explain.h"
+#include "proto/base/piece.h"
+#include "proto/base/scope.h"
+#include "proto/message/message.h"
+
+#define NAME_BYTES_MAX 998
+#define NO_FIELD "X-Malformed-Line" /* the name for a line of the header that has none */
+
+struct dialogue {
+    struct milter_link link;
+    const struct filter_mail *mail;
+    struct filter_outcome *out;
+    struct buf data; /* of the next packet */
+    bool over;       /* the milter has judged */
+};
+
+static void dialogue_fini(struct dialogue *d)
+{
+    buf_fini(&d->data);
+}
+
+/* --- asking --- */
+
+static enum err put_string(struct dialogue *d, struct slice text)
+{
+    TRY(buf_append_slice(&d->data, text));
+    return buf_append_u8(&d->data, '\0');
+}
+
+/* A macro without a value is left out. */
+static enum err put_macro(struct dialogue *d, const char *name, struct slice value)
+{
+    if (value.n == 0) {
+        return OK;
+    }
+    TRY(put_string(d, slice_str(name)));
+    return put_string(d, value);
+}
+
+/* Sends the macros that have been put, with the message's id. */
+static enum err define(struct dialogue *d, enum milter_step step)
+{
+    TRY(put_macro(d, "i", slice_str(d->mail->id)));
+    TRY(milter_link_define(&d->link, step, buf_slice(&d->data)));
+    buf_reset(&d->data);
+    return OK;
+}
+
+/* Sends the data that has been put. */
+static enum err ask(struct dialogue *d, enum milter_step step, struct milter_packet *out)
+{
+    TRY(milter_link_ask(&d->link, step, buf_slice(&d->data), out));
+    buf_reset(&d->data);
+    return OK;
+}
+
+static enum err follow(struct dialogue *d, const struct milter_packet *answer)
+{
+    if (answer->reply == MILTER_CONTINUE || answer->reply == MILTER_SKIP) {
+        return OK;
+    }
+    d->over = true;
+    if (answer->reply == MILTER_REFUSE) {
+        milter_packet_refusal(answer, d->out);
+    } else if (answer->reply == MILTER_DISCARD) {
+        d->out->action = FILTER_DISCARD;
+    } else if (answer->reply != MILTER_ACCEPT) {
+        return EXPLAIN(d->link.why, ERR_PROTOCOL, "it has sent a packet out of turn");
+    }
+    return OK;
+}
+
+static enum err tell(struct dialogue *d, enum milter_step step)
+{
+    struct milter_packet answer;
+    TRY(ask(d, step, &answer));
+    return follow(d, &answer);
+}
+
+/* --- the envelope --- */
+
+/* A client without a name is called by its address in brackets. */
+static enum err tell_connection(struct dialogue *d)
+{
+    const struct filter_mail *m = d->mail;
+    struct slice name = slice_str(d->link.call->client_name);
+    char literal[64];
+    char port[sizeof("65535")];
+    uint8_t family_and_port[3] = {strchr(m->ip, ':') != NULL ? '6' : '4'};
+    (void)snprintf(literal, sizeof(literal), "[%s]", m->ip);
+    (void)snprintf(port, sizeof(port), "%u", m->port);
+    put_be16(family_and_port + 1, m->port);
+    TRY(put_macro(d, "j", slice_str(m->hostname)));
+    TRY(put_macro(d, "{daemon_name}", slice_str(m->hostname)));
+    TRY(put_macro(d, "v", slice_str("Pillarbox")));
+    TRY(put_macro(d, "_", slice_str(literal)));
+    TRY(put_macro(d, "{client_name}", name.n > 0 ? name : slice_str("unknown")));
+    TRY(put_macro(d, "{client_addr}", slice_str(m->ip)));
+    TRY(put_macro(d, "{client_port}", slice_str(port)));
+    TRY(define(d, MILTER_STEP_CONNECT));
+    TRY(put_string(d, name.n > 0 ? name : slice_str(literal)));
+    TRY(buf_append(&d->data, family_and_port, sizeof(family_and_port)));
+    TRY(put_string(d, slice_str(m->ip)));
+    return tell(d, MILTER_STEP_CONNECT);
+}
+
+static enum err tell_helo(struct dialogue *d)
+{
+    struct slice tls = slice_str(d->mail->tls);
+    TRY(put_macro(d, "{tls_version}", piece_cut(&tls, ' ')));
+    TRY(put_macro(d, "{cipher}", tls));
+    TRY(define(d, MILTER_STEP_HELO));
+    TRY(put_string(d, slice_str(d->mail->helo)));
+    return tell(d, MILTER_STEP_HELO);
+}
+
+static enum err put_path(struct dialogue *d, const char *address)
+{
+    TRY(buf_printf(&d->data, "<%s>", address));
+    return buf_append_u8(&d->data, '\0');
+}
+
+static enum err tell_sender(struct dialogue *d)
+{
+    TRY(put_macro(d, "{mail_addr}", slice_str(d->mail->sender)));
+    TRY(define(d, MILTER_STEP_MAIL));
+    TRY(put_path(d, d->mail->sender));
+    return tell(d, MILTER_STEP_MAIL);
+}
+
+static enum err ask_recipient(struct dialogue *d, const char *address, struct milter_packet *out)
+{
+    TRY(put_macro(d, "{rcpt_addr}", slice_str(address)));
+    TRY(define(d, MILTER_STEP_RCPT));
+    TRY(put_path(d, address));
+    return ask(d, MILTER_STEP_RCPT, out);
+}
+
+/* The client has heard 250 for each recipient, and gets one reply for all. If one is deferred, all are. If only some
+ * are refused, all get the message: to leave them out would lose it without a word. */
+static enum err tell_recipients(struct dialogue *d)
+{
+    struct filter_outcome refusal = *d->out;
+    uint32_t refused = 0;
+    for (uint32_t i = 0; i < d->mail->n_recipients && !d->over; i++) {
+        struct milter_packet answer;
+        TRY(ask_recipient(d, d->mail->recipients[i], &answer));
+        if (answer.reply != MILTER_REFUSE) {
+            TRY(follow(d, &answer));
+            continue;
+        }
+        if (refusal.action != FILTER_DEFER) {
+            milter_packet_refusal(&answer, &refusal);
+        }
+        milter_text_append(d->out->note, slice_str(refused++ == 0 ? "refused in vain: " : ", "));
+        milter_text_append(d->out->note, slice_str(d->mail->recipients[i]));
+    }
+    if (refusal.action == FILTER_DEFER || refused == d->mail->n_recipients) {
+        *d->out = refusal;
+        d->over = true;
+    }
+    return OK;
+}
+
+static enum err tell_data(struct dialogue *d)
+{
+    return tell(d, MILTER_STEP_DATA);
+}
+
+/* --- the content --- */
+
+/* Lines of a value end in LF. A NUL or a longer value would make the milter hang up, and so let a sender choose that
+ * its message is not judged. */
+static enum err put_value(struct dialogue *d, struct slice value)
+{
+    if (!milter_link_wants_space(&d->link) && slice_istarts_with(value, " ")) {
+        value = slice_sub(value, 1, value.n);
+    }
+    for (size_t i = 0; i < value.n && d->data.len + 1 < MILTER_DATA_BYTES_MAX; i++) {
+        if (!slice_eq_str(slice_sub(value, i, i + 2), "\r\n")) {
+            TRY(buf_append_u8(&d->data, value.p[i] == '\0' ? ' ' : value.p[i]));
+        }
+    }
+    return buf_append_u8(&d->data, '\0');
+}
+
+static enum err tell_fields(struct dialogue *d)
+{
+    struct slice rest = buf_slice(&d->mail->content->header);
+    struct slice name;
+    struct slice value;
+    struct slice field;
+    while (!d->over && milter_link_wants(&d->link, MILTER_STEP_FIELD) &&
+           msg_header_next(&rest, &name, &value, &field)) {
+        TRY(put_string(d, name.n > 0 ? slice_sub(name, 0, NAME_BYTES_MAX) : slice_str(NO_FIELD)));
+        TRY(put_value(d, value));
+        TRY(tell(d, MILTER_STEP_FIELD));
+    }
+    return OK;
+}
+
+static enum err tell_header_end(struct dialogue *d)
+{
+    return tell(d, MILTER_STEP_HEADER_END);
+}
+
+static enum err tell_body(struct dialogue *d)
+{
+    const struct spool *body = &d->mail->content->body;
+    struct milter_packet answer = {.reply = MILTER_CONTINUE};
+    struct slice piece = slice_str("");
+    SCOPED_BUF(room, MILTER_DATA_BYTES_MAX);
+    if (!milter_link_wants(&d->link, MILTER_STEP_BODY)) {
+        return OK;
+    }
+    for (uint64_t at = 0; at < spool_bytes(body) && answer.reply == MILTER_CONTINUE; at += piece.n) {
+        TRY(spool_read(body, at, &room, &piece));
+        TRY(milter_link_ask(&d->link, MILTER_STEP_BODY, piece, &answer));
+    }
+    return follow(d, &answer);
+}
+
+/* Leaves the first packet that asks for no change. */
+static enum err take_changes(struct dialogue *d, struct milter_draft *draft, struct milter_packet *io_packet)
+{
+    while (io_packet->reply >= MILTER_QUARANTINE) {
+        if (io_packet->reply == MILTER_QUARANTINE) {
+            d->out->action = FILTER_JUNK;
+            filter_text_set(d->out->note, io_packet->text);
+        } else {
+            milter_draft_change(draft, io_packet);
+        }
+        TRY(milter_link_read(&d->link, io_packet));
+    }
+    return OK;
+}
+
+static enum err tell_end(struct dialogue *d)
+{
+    struct milter_packet answer;
+    SCOPED(milter_draft_fini) struct milter_draft draft = {0};
+    milter_draft_init(&draft, d->mail->content);
+    TRY(define(d, MILTER_STEP_END));
+    TRY(ask(d, MILTER_STEP_END, &answer));
+    TRY(take_changes(d, &draft, &answer));
+    TRY(follow(d, &answer));
+    /* A sender can make changes fail, by fields that the milter removes. That must not lift a quarantine. */
+    if (d->out->action > FILTER_JUNK || (d->out->action == FILTER_JUNK && draft.failure != OK)) {
+        return OK;
+    }
+    return milter_draft_commit(&draft, d->link.why);
+}
 
 enum err milter_judge(const struct filter_call *call, struct filter_outcome *out, struct buf *why)
 {
-    (void)call;
-    (void)out;
-    (void)why;
-    return ERR_UNSUPPORTED;
+    static enum err (*const parts[])(struct dialogue *) = {
+        tell_connection, tell_helo,       tell_sender, tell_recipients, tell_data,
+        tell_fields,     tell_header_end, tell_body,   tell_end,
+    };
+    SCOPED(dialogue_fini) struct dialogue d = {.link = {.call = call, .why = why}, .mail = call->mail, .out = out};
+    buf_init(&d.data, MILTER_DATA_BYTES_MAX);
+    TRY(milter_link_negotiate(&d.link));
+    for (size_t i = 0; i < sizeof(parts) / sizeof(parts[0]) && !d.over; i++) {
+        TRY(parts[i](&d));
+    }
+    milter_link_quit(&d.link);
+    return OK;
 }

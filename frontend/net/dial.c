@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
+#include <sys/un.h>
 #include <unistd.h>
 
 #include "frontend/net/loop_internal.h"
@@ -203,7 +204,8 @@ static bool begin_connect(int fd, const struct sockaddr_storage *to, const struc
             return false;
         }
     }
-    return connect(fd, (const struct sockaddr *)to, sizeof(*to)) == 0 || errno == EINPROGRESS;
+    size_t bytes = to->ss_family == AF_UNIX ? sizeof(struct sockaddr_un) : sizeof(*to);
+    return connect(fd, (const struct sockaddr *)to, (socklen_t)bytes) == 0 || errno == EINPROGRESS;
 }
 
 enum err dial_connect(struct dial *d, const struct sockaddr_storage *to, const struct sockaddr_storage *source,
