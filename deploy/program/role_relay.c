@@ -22,6 +22,8 @@ enum err sending_start(const struct config *c, struct backend *backend, enum io_
     struct relay_config config = {.backend = backend,
                                   .router = s->router,
                                   .hostname = c->hostname,
+                                  .hold = c->relay_hold,
+                                  .lifetime_ms = c->relay_lifetime_ms,
                                   .io = io,
                                   .threads = (unsigned)c->relay_threads,
                                   .connections_max = sending_connections_max(c),

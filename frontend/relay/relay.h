@@ -21,6 +21,8 @@ struct relay_config {
     struct backend *backend;
     struct router *router;
     const char *hostname;
+    const char *hold; /* for DSNs that leave, as is lifetime_ms */
+    uint64_t lifetime_ms;
     enum io_backend io; /* decided: not AUTO */
     unsigned threads;
     uint32_t connections_max; /* of all threads */

@@ -259,15 +259,18 @@ static struct slice original_header(const struct relay_dsn *dsn)
     return slice_sub(dsn->original, 0, n);
 }
 
-/* Only a failure returns the content (RFC 3461, 4.3), and none under REQUIRETLS (RFC 8689, 5). */
+/* Only a failure returns the content (RFC 3461, 4.3), and none under REQUIRETLS (RFC 8689, 5). Nor is binary content
+ * returned, which a DSN cannot hold, or a stranger's, which would leave in our name. */
 static enum err put_original(const struct dsn_writer *w)
 {
+    const uint32_t header_only =
+        QUEUE_FLAG_RET_HEADERS | QUEUE_FLAG_REQUIRETLS | QUEUE_FLAG_BINARY | QUEUE_FLAG_DSN_LEAVES;
     struct slice returned = w->dsn->original;
     if (returned.n == 0) {
         return OK;
     }
     if (w->dsn->whole && w->gravest->action == PB__QUEUE_ACTION__ACTION_FAILED &&
-        (w->message->flags & (QUEUE_FLAG_RET_HEADERS | QUEUE_FLAG_REQUIRETLS)) == 0) {
+        (w->message->flags & header_only) == 0) {
         TRY(begin_part(w, "message", w->global ? "global" : "rfc822", !utf8_is_ascii(returned)));
         return buf_append_slice(w->out, returned);
     }

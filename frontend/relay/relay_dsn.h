@@ -26,7 +26,7 @@ struct relay_dsn {
     bool whole;            /* it is all of it */
 };
 
-/* Appends the DSN as it is stored in a mailbox. Errors are those of the buffer. */
+/* Appends the DSN as it is stored in a mailbox: its first line is Return-Path. Errors are those of the buffer. */
 MUST_CHECK enum err relay_dsn_write(const struct relay_dsn *dsn, struct buf *out);
 
 #ifdef __cplusplus

@@ -1,12 +1,15 @@
 #include "frontend/relay/relay_notice.h"
 
 #include "frontend/relay/relay_dsn.h"
+#include "frontend/session/site_hint.h"
 #include "frontend/session/upload.h"
 #include "proto/base/assert.h"
 #include "proto/base/clock.h"
 #include "proto/base/rng.h"
 #include "proto/base/scope.h"
+#include "proto/message/idn.h"
 #include "proto/message/message.h"
+#include "proto/message/utf8.h"
 #include "proto/rpc/queue.h"
 
 #define DSN_BYTES_MAX (4u * 1024 * 1024) /* above the longest reply for each recipient of RELAY_NOTICES_MAX notices */
@@ -93,15 +96,22 @@ static void upload_drop(struct upload **upload)
     upload_free(*upload);
 }
 
-/* op has all but the body and its record. */
-static enum err commit_with_text(struct backend *b, const Pb__QueueWork *notice, Pb__OpSend op, struct slice text,
-                                 struct arena *arena)
+/* op has the DSN's recipient. */
+static enum err commit_dsn(struct backend *b, const struct relay_dsn *dsn, Pb__OpSend op, struct slice text,
+                           struct arena *arena)
 {
-    const struct upload_home home = {.shard = {notice->shard}, .account = {notice->ref->account}, .stays = true};
+    const Pb__QueueWork *first = dsn->notices[0];
+    const struct upload_home home = {.shard = {first->shard}, .account = {first->ref->account}, .stays = true};
     const struct upload_request req = UPLOAD_REQUEST(METHOD_SEND, op);
+    Pb__QueueRef *settles[RELAY_NOTICES_MAX];
     SCOPED(upload_drop) struct upload *upload = NULL;
     SCOPED_BUF(record, DSN_BYTES_MAX);
     SCOPED_REPLY(reply);
+    op.id = first->message->id;
+    op.settles = settles;
+    for (; op.n_settles < dsn->n_notices; op.n_settles++) {
+        settles[op.n_settles] = dsn->notices[op.n_settles]->ref;
+    }
     TRY(record_of(text, &record));
     TRY(upload_begin(b, &home, 1, text.n, &upload));
     TRY(upload_write(upload, text));
@@ -109,41 +119,99 @@ static enum err commit_with_text(struct backend *b, const Pb__QueueWork *notice,
     return upload_commit(upload, 0, &req, arena, &reply);
 }
 
-static enum err commit_dsn(struct backend *b, const struct relay_dsn *dsn, const struct account_ref *reader,
-                           struct slice text, struct arena *arena)
+static enum err store_dsn(struct backend *b, const struct relay_dsn *dsn, struct slice text, struct arena *arena)
 {
     const Pb__QueueWork *first = dsn->notices[0];
-    Pb__QueueRef *settles[RELAY_NOTICES_MAX];
+    struct account_ref reader;
     Pb__Recipient recipient = PB__RECIPIENT__INIT;
     Pb__Recipient *recipients[] = {&recipient};
     Pb__Handoff handoff = PB__HANDOFF__INIT;
     Pb__Handoff *handoffs[] = {&handoff};
     Pb__OpSend op = PB__OP_SEND__INIT;
-    recipient.account = reader->id.v;
+    TRY(find_reader(b, first, arena, &reader));
+    recipient.account = reader.id.v;
     recipient.address = (char *)dsn->to;
-    if (reader->shard.v == first->shard || reader->id.v == first->ref->account) {
+    if (reader.shard.v == first->shard || reader.id.v == first->ref->account) {
         op.recipients = recipients;
         op.n_recipients = 1;
     } else {
-        handoff.shard = reader->shard.v;
+        handoff.shard = reader.shard.v;
         handoff.recipients = recipients;
         handoff.n_recipients = 1;
         op.handoffs = handoffs;
         op.n_handoffs = 1;
     }
-    op.id = first->message->id;
-    op.settles = settles;
-    for (; op.n_settles < dsn->n_notices; op.n_settles++) {
-        settles[op.n_settles] = dsn->notices[op.n_settles]->ref;
-    }
-    return commit_with_text(b, first, op, text, arena);
+    return commit_dsn(b, dsn, op, text, arena);
 }
 
-enum err relay_notice_deliver(struct backend *b, const char *hostname, const Pb__QueueWork *const *notices, size_t n)
+/* --- a sender elsewhere --- */
+
+/* In small letters, as DNS spells it. ERR_NOTFOUND: no mail can go to the address. */
+static enum err find_domain(const char *address, struct arena *arena, char **out)
+{
+    const char *at = strrchr(address, '@');
+    struct slice ascii;
+    if (at == NULL) {
+        return ERR_NOTFOUND;
+    }
+    enum err e = idn_to_ascii(arena, slice_str(at + 1), &ascii);
+    if (e == ERR_INVAL) {
+        return ERR_NOTFOUND;
+    }
+    TRY(e);
+    *out = arena_slice_str(arena, ascii);
+    if (*out == NULL) {
+        return ERR_NOMEM;
+    }
+    return OK;
+}
+
+/* It has the null reverse-path, and the tenant of the message that it tells of. No limit counts it. */
+static Pb__QueueMessage message_of(const struct relay_dsn *dsn, struct slice text)
+{
+    const Pb__QueueMessage *original = dsn->notices[0]->message;
+    Pb__QueueMessage m = PB__QUEUE_MESSAGE__INIT;
+    m.id = original->id;
+    m.tenant = original->tenant;
+    m.skip = (uint32_t)slice_find(text, '\n') + 1;
+    m.flags = QUEUE_FLAG_FORWARDED | QUEUE_FLAG_NO_DSN | (original->flags & QUEUE_FLAG_REQUIRETLS); /* RFC 8689, 5 */
+    if (!utf8_is_ascii(text)) {
+        m.flags |= QUEUE_FLAG_8BIT;
+    }
+    if (!utf8_is_ascii(slice_str(dsn->to))) {
+        m.flags |= QUEUE_FLAG_UTF8;
+    }
+    return m;
+}
+
+static enum err queue_dsn(const struct relay_config *config, const struct relay_dsn *dsn, struct slice text,
+                          struct arena *arena)
+{
+    Pb__QueueMessage message = message_of(dsn, text);
+    Pb__QueueRcpt rcpt = PB__QUEUE_RCPT__INIT;
+    Pb__QueueParcel parcel = PB__QUEUE_PARCEL__INIT;
+    Pb__QueueMail mail = PB__QUEUE_MAIL__INIT;
+    Pb__OpSend op = PB__OP_SEND__INIT;
+    rcpt.address = (char *)dsn->to;
+    rcpt.notify = QUEUE_NOTIFY_NEVER;
+    TRY(find_domain(dsn->to, arena, &parcel.domain));
+    parcel.site = site_hint_get(message.tenant, parcel.domain);
+    parcel.rcpts = (Pb__QueueRcpt *[]){&rcpt};
+    parcel.n_rcpts = 1;
+    mail.message = &message;
+    mail.parcels = (Pb__QueueParcel *[]){&parcel};
+    mail.n_parcels = 1;
+    mail.lifetime_ms = config->lifetime_ms;
+    mail.hold = (char *)config->hold;
+    op.mails = (Pb__QueueMail *[]){&mail};
+    op.n_mails = 1;
+    return commit_dsn(config->backend, dsn, op, text, arena);
+}
+
+enum err relay_notice_deliver(const struct relay_config *config, const Pb__QueueWork *const *notices, size_t n)
 {
     ASSERT(n > 0 && n <= RELAY_NOTICES_MAX);
-    struct account_ref reader;
-    struct relay_dsn dsn = {.hostname = hostname,
+    struct relay_dsn dsn = {.hostname = config->hostname,
                             .to = sender_of(notices[0]->message),
                             .random = rng_u128(rng_system()),
                             .now_ms = clock_wall_ms(clock_system()),
@@ -152,9 +220,11 @@ enum err relay_notice_deliver(struct backend *b, const char *hostname, const Pb_
     SCOPED_ARENA(arena, ARENA_BYTES_MAX);
     SCOPED_BUF(text, DSN_BYTES_MAX);
     SCOPED_REPLY(reply);
-    TRY(find_reader(b, notices[0], &arena, &reader));
-    TRY(read_original(b, notices[0], &arena, &reply, &dsn.original));
+    TRY(read_original(config->backend, notices[0], &arena, &reply, &dsn.original));
     dsn.whole = notices[0]->message->skip + dsn.original.n >= notices[0]->size;
     TRY(relay_dsn_write(&dsn, &text));
-    return commit_dsn(b, &dsn, &reader, buf_slice(&text), &arena);
+    if ((notices[0]->message->flags & QUEUE_FLAG_DSN_LEAVES) != 0) {
+        return queue_dsn(config, &dsn, buf_slice(&text), &arena);
+    }
+    return store_dsn(config->backend, &dsn, buf_slice(&text), &arena);
 }

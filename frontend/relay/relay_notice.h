@@ -1,10 +1,11 @@
-/* Tells senders what became of their mail: writes the DSN for notices, and delivers it. */
+/* Tells senders what became of their mail: writes the DSN for notices, and delivers it or queues it for
+ * their server. */
 #ifndef FRONTEND_RELAY_RELAY_NOTICE_H
 #define FRONTEND_RELAY_RELAY_NOTICE_H
 
 #include <stddef.h>
 
-#include "frontend/session/backend.h"
+#include "frontend/relay/relay.h"
 #include "proto/schema/queue.pb-c.h"
 
 #ifdef __cplusplus
@@ -16,7 +17,7 @@ extern "C" {
 /* notices: leased, and all of one message. Blocks the fiber.
  * OK: the DSN is committed and the notices are gone with it; nothing is left to report. The same holds for ERR_STALE
  * and a single notice. ERR_NOTFOUND: there is nobody to tell, for good. Any other error: try again later. */
-MUST_CHECK enum err relay_notice_deliver(struct backend *b, const char *hostname, const Pb__QueueWork *const *notices,
+MUST_CHECK enum err relay_notice_deliver(const struct relay_config *config, const Pb__QueueWork *const *notices,
                                          size_t n);
 
 #ifdef __cplusplus

@@ -18,7 +18,7 @@ static enum err deliver_dsn(struct relay_parcel *const *group, size_t n)
     for (size_t i = 0; i < n; i++) {
         notices[i] = group[i]->work;
     }
-    return relay_notice_deliver(config->backend, config->hostname, notices, n);
+    return relay_notice_deliver(config, notices, n);
 }
 
 static void end_notice(struct relay_parcel *p, enum err e)

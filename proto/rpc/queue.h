@@ -22,13 +22,14 @@ extern "C" {
 #define QUEUE_FLAG_UTF8 (1u << 1)         /* SMTPUTF8 was given, and the sender or the header needs it */
 #define QUEUE_FLAG_RET_FULL (1u << 2)     /* RET=FULL */
 #define QUEUE_FLAG_RET_HEADERS (1u << 3)  /* RET=HDRS */
-#define QUEUE_FLAG_NO_DSN (1u << 4)       /* the sender is null or not ours: outcomes are traced, and make no notice */
+#define QUEUE_FLAG_NO_DSN (1u << 4)       /* the sender is null or in doubt: outcomes are traced, and make no notice */
 #define QUEUE_FLAG_FORWARDED (1u << 5)    /* it came from outside; no limit counts it */
 #define QUEUE_FLAG_TLS_OPTIONAL (1u << 6) /* "TLS-Required: No" (RFC 8689, 3) */
 #define QUEUE_FLAG_BY_RETURN (1u << 7)    /* DELIVERBY's mode is R, not N (RFC 2852) */
 #define QUEUE_FLAG_BY_TRACE (1u << 8)     /* DELIVERBY's T */
 #define QUEUE_FLAG_REQUIRETLS (1u << 16)
-#define QUEUE_FLAG_BINARY (1u << 17) /* BODY=BINARYMIME (RFC 3030): the content is not made of lines */
+#define QUEUE_FLAG_BINARY (1u << 17)     /* BODY=BINARYMIME (RFC 3030): the content is not made of lines */
+#define QUEUE_FLAG_DSN_LEAVES (1u << 18) /* the sender is proven and not ours: DSNs are sent to its server */
 /* A relay that does not know one of these bits gets no mail that has it. */
 #define QUEUE_FLAGS_MUST 0xffff0000u
 
