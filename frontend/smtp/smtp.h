@@ -1,9 +1,9 @@
 /* The three mail receivers: SMTP for other servers (port 25), submission for users (587, 465; RFC 6409) and LMTP for a
  * mail server in front of us (RFC 2033). RFC 5321 with PIPELINING (2920), SIZE (1870), 8BITMIME (6152),
- * ENHANCEDSTATUSCODES (2034), SMTPUTF8 (6531), STARTTLS (3207), AUTH (4954); on submission also CHUNKING (3030), DSN
- * (3461), FUTURERELEASE (4865), DELIVERBY (2852), MT-PRIORITY (6710) and REQUIRETLS (8689). A listener's user pointer
- * is a struct smtp_server_config that outlives the server; it is only read. The role comes from the protocol, so one
- * config can serve all three.
+ * ENHANCEDSTATUSCODES (2034), SMTPUTF8 (6531), STARTTLS (3207), CHUNKING (3030), DSN (3461), REQUIRETLS (8689) and
+ * LIMITS (9422); on submission also AUTH (4954), FUTURERELEASE (4865), DELIVERBY (2852) and MT-PRIORITY (6710), and on
+ * the other two BINARYMIME (3030). A listener's user pointer is a struct smtp_server_config that outlives the server;
+ * it is only read. The role comes from the protocol, so one config can serve all three.
  *
  * A 250 after DATA means: durable on a majority (ARCHITECTURE, section 1). No reply means: unknown, the client sends
  * again. */

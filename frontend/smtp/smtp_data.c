@@ -5,6 +5,7 @@
 #include "frontend/smtp/smtp_content.h"
 #include "frontend/smtp/smtp_dot.h"
 #include "frontend/smtp/smtp_log.h"
+#include "frontend/smtp/smtp_notify.h"
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
 
@@ -29,6 +30,7 @@ static enum err data_begin(struct smtp_session *s)
     }
     d->s = s;
     d->dot.policy = smtp_session_bare(s);
+    d->dot.binary = s->envelope.options.binary;
     d->begin_ms = smtp_session_mono_ms(s);
     d->heard_ms = d->begin_ms;
     smtp_content_init(&d->content, s);
@@ -203,8 +205,21 @@ static enum err reply_all(struct smtp_data *d, struct smtp_status whole)
     return OK;
 }
 
+/* Some servers declare BINARYMIME for any message. One that is made of lines is forwarded like all other mail. */
+static void check_binary(struct smtp_data *d)
+{
+    if (!d->dot.not_lines || smtp_content_refused(&d->content)) {
+        return;
+    }
+    struct smtp_status st = smtp_notify_binary(d->s);
+    if (st.code != 250) {
+        smtp_content_refuse(&d->content, st);
+    }
+}
+
 static enum err data_deliver(struct smtp_data *d)
 {
+    check_binary(d);
     smtp_metric_add(d->s->role, SMTP_METRIC_BYTES, d->content.bytes);
     smtp_content_commit(&d->content);
     return reply_all(d, d->content.verdict);
@@ -281,6 +296,11 @@ enum err smtp_data_tick(struct smtp_session *s)
 void smtp_data_gone(struct smtp_session *s)
 {
     (void)!data_end(s->data, data_abandon(s->data, conn_draining(s->conn) ? ERR_SHUTDOWN : ERR_CLOSED));
+}
+
+enum err smtp_data_refuse_unaddressed(struct smtp_session *s)
+{
+    return smtp_reply(s, s->role == SMTP_ROLE_LMTP ? 503 : 554, "5.5.1", "no valid recipients");
 }
 
 enum err smtp_data_run(struct smtp_session *s)

@@ -19,6 +19,8 @@ struct smtp_chunk {
 MUST_CHECK enum err smtp_data_run(struct smtp_session *s);
 /* The same for a chunk of BDAT. */
 MUST_CHECK enum err smtp_data_chunk(struct smtp_session *s, struct smtp_chunk chunk);
+/* Answers DATA or BDAT that was pipelined behind recipients that were all refused (RFC 2920, 3.1; RFC 2033, 4.2). */
+MUST_CHECK enum err smtp_data_refuse_unaddressed(struct smtp_session *s);
 /* The connection's idle timer while a message is under way: a client that was silent for too long is given up. */
 MUST_CHECK enum err smtp_data_tick(struct smtp_session *s);
 /* The client is gone, or was cut off, before the end of its message. */

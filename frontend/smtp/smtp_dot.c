@@ -11,6 +11,12 @@ static void dot_put(struct writer *w, uint8_t c)
     w->p[w->n++] = c;
 }
 
+static void line_end(struct smtp_dot *d)
+{
+    d->state = d->binary && !d->in_line ? SMTP_DOT_OCTETS : SMTP_DOT_LINE_START;
+    d->in_line = false;
+}
+
 static void put_bare_lf(struct smtp_dot *d, struct writer *w)
 {
     d->bare = true;
@@ -18,13 +24,18 @@ static void put_bare_lf(struct smtp_dot *d, struct writer *w)
         dot_put(w, '\r');
     }
     dot_put(w, '\n');
-    d->state = d->chunked ? SMTP_DOT_LINE_START : SMTP_DOT_TEXT; /* in DATA only CRLF begins a line */
+    if (d->chunked) {
+        line_end(d);
+    } else {
+        d->state = SMTP_DOT_TEXT; /* in DATA only CRLF begins a line */
+    }
 }
 
 /* The CR held back turned out to stand alone. */
 static void put_bare_cr(struct smtp_dot *d, struct writer *w)
 {
     d->bare = true;
+    d->in_line = true;
     dot_put(w, d->policy == SMTP_BARE_NORMALIZE ? ' ' : '\r');
 }
 
@@ -36,6 +47,7 @@ static void text_byte(struct smtp_dot *d, struct writer *w, uint8_t c)
         put_bare_lf(d, w);
     } else {
         dot_put(w, c);
+        d->in_line = true;
         d->state = SMTP_DOT_TEXT;
     }
 }
@@ -45,7 +57,7 @@ static void after_cr(struct smtp_dot *d, struct writer *w, uint8_t c)
     if (c == '\n') {
         dot_put(w, '\r');
         dot_put(w, '\n');
-        d->state = SMTP_DOT_LINE_START;
+        line_end(d);
         return;
     }
     put_bare_cr(d, w);
@@ -60,6 +72,25 @@ static size_t copy_text(struct writer *w, struct slice in)
     memcpy(w->p + w->n, in.p, n);
     w->n += n;
     return n;
+}
+
+static bool in_octets(const struct smtp_dot *d)
+{
+    return d->state == SMTP_DOT_OCTETS || d->state == SMTP_DOT_OCTETS_CR;
+}
+
+static void copy_octets(struct smtp_dot *d, struct writer *w, struct slice in)
+{
+    bool cr = d->state == SMTP_DOT_OCTETS_CR;
+    bool not_lines = d->not_lines;
+    for (size_t i = 0; i < in.n && !not_lines; i++) {
+        not_lines = in.p[i] == '\0' || (in.p[i] == '\n') != cr;
+        cr = in.p[i] == '\r';
+    }
+    d->not_lines = not_lines;
+    d->state = cr ? SMTP_DOT_OCTETS_CR : SMTP_DOT_OCTETS;
+    memcpy(w->p + w->n, in.p, in.n);
+    w->n += in.n;
 }
 
 static void dot_step(struct smtp_dot *d, struct writer *w, uint8_t c)
@@ -93,6 +124,8 @@ static void dot_step(struct smtp_dot *d, struct writer *w, uint8_t c)
     case SMTP_DOT_CR:
         after_cr(d, w, c);
         return;
+    case SMTP_DOT_OCTETS:
+    case SMTP_DOT_OCTETS_CR:
     case SMTP_DOT_END:
         return;
     }
@@ -104,6 +137,11 @@ enum err smtp_dot_feed(struct smtp_dot *d, struct slice in, struct buf *out, siz
     TRY(buf_reserve(out, SMTP_DOT_OUT_BYTES(in.n), &w.p));
     size_t at = 0;
     while (at < in.n && d->state != SMTP_DOT_END) {
+        if (in_octets(d)) {
+            copy_octets(d, &w, slice_sub(in, at, in.n));
+            at = in.n;
+            break;
+        }
         if (d->state == SMTP_DOT_TEXT) {
             at += copy_text(&w, slice_sub(in, at, in.n));
             if (at == in.n) {
@@ -120,7 +158,8 @@ enum err smtp_dot_feed(struct smtp_dot *d, struct slice in, struct buf *out, siz
 enum err smtp_dot_finish(struct smtp_dot *d, struct buf *out)
 {
     size_t used = 0;
-    if (d->state != SMTP_DOT_LINE_START) {
+    d->not_lines = d->not_lines || d->state == SMTP_DOT_OCTETS_CR;
+    if (d->state != SMTP_DOT_LINE_START && !in_octets(d)) {
         TRY(smtp_dot_feed(d, slice_str("\r\n"), out, &used));
     }
     d->state = SMTP_DOT_END;

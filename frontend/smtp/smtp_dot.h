@@ -4,7 +4,8 @@
  * The end is CRLF.CRLF and nothing else: LF.LF, LF.CRLF, CRLF.LF, CR.CR and all their kin are content (SMTP smuggling).
  * The CRLF of the DATA command counts as the first one. Dots are unstuffed only after CRLF.
  *
- * The chunks of BDAT go through it for their line ends alone. */
+ * The chunks of BDAT go through it for their line ends alone. Under BINARYMIME (RFC 3030, 3) only the header is made of
+ * lines, and the body passes unchanged. */
 #ifndef FRONTEND_SMTP_SMTP_DOT_H
 #define FRONTEND_SMTP_SMTP_DOT_H
 
@@ -21,6 +22,8 @@ enum smtp_dot_state {
     SMTP_DOT_DOT_CR,     /* CRLF . CR */
     SMTP_DOT_TEXT,       /* in a line */
     SMTP_DOT_CR,         /* a CR that is not written yet */
+    SMTP_DOT_OCTETS,     /* in a binary body */
+    SMTP_DOT_OCTETS_CR,  /* the same, behind a CR */
     SMTP_DOT_END
 };
 
@@ -28,7 +31,10 @@ struct smtp_dot { /* zeroed = at the start of the data with SMTP_BARE_REJECT */
     enum smtp_dot_state state;
     enum smtp_bare policy; /* REJECT writes as KEEP does: the caller looks at `bare` */
     bool chunked;          /* BDAT: dots mean nothing */
-    bool bare;             /* a CR or LF stood alone */
+    bool binary;           /* with chunked: BINARYMIME */
+    bool in_line;          /* the present line has bytes */
+    bool bare;             /* a CR or LF stood alone, outside of a binary body */
+    bool not_lines;        /* a binary body has such a CR or LF, or a NUL: DATA could not carry it */
 };
 
 /* Bytes that smtp_dot_feed may write for n bytes of input. */
@@ -38,7 +44,8 @@ struct smtp_dot { /* zeroed = at the start of the data with SMTP_BARE_REJECT */
  * machine is spoilt). Stops behind the end: *out_consumed < in.n leaves pipelined commands. */
 MUST_CHECK enum err smtp_dot_feed(struct smtp_dot *d, struct slice in, struct buf *out, size_t *out_consumed);
 
-/* Behind the last chunk: ends a line that is open. Needs room for SMTP_DOT_OUT_BYTES(2). */
+/* Behind the last chunk: ends a line that is open, unless the body is binary. Needs room for
+ * SMTP_DOT_OUT_BYTES(2). */
 MUST_CHECK enum err smtp_dot_finish(struct smtp_dot *d, struct buf *out);
 
 static inline bool smtp_dot_ended(const struct smtp_dot *d)

@@ -36,6 +36,20 @@ enum err smtp_envelope_charge(struct smtp_envelope *e, size_t bytes)
     return OK;
 }
 
+enum err smtp_envelope_merge_dsn(struct smtp_envelope *e, struct smtp_dsn *dsn, const struct smtp_rcpt *r)
+{
+    if ((r->dsn.notify & ~dsn->notify & QUEUE_NOTIFY_SUCCESS) == 0) {
+        return OK;
+    }
+    TRY(smtp_envelope_charge(e, strlen(r->dsn.orcpt)));
+    if (dsn->notify == 0) {
+        dsn->notify = QUEUE_NOTIFY_FAILURE | QUEUE_NOTIFY_DELAY;
+    }
+    dsn->notify = (dsn->notify & ~QUEUE_NOTIFY_NEVER) | r->dsn.notify;
+    dsn->orcpt = r->dsn.orcpt;
+    return OK;
+}
+
 /* The same mailbox twice is one target, within a home. LMTP recipients at different homes are committed separately,
  * so each keeps its own target. */
 static bool find_target(const struct smtp_envelope *e, uint32_t home, struct account_id account, const char *mailbox,
@@ -147,7 +161,7 @@ static enum err add_target(struct smtp_envelope *e, const Pb__ResolvedTarget *t,
     const char *mailbox = e->detail_folders && t->detail != NULL ? t->detail : "";
     if (find_target(e, n.home, n.account, mailbox, out)) {
         e->targets[*out].may_wait = e->targets[*out].may_wait && may_wait;
-        return OK;
+        return smtp_envelope_merge_dsn(e, &e->targets[*out].dsn, r);
     }
     uint32_t in_shard = smtp_envelope_count_shard(e, n.home, n.shard);
     if (e->n_targets + e->n_remotes >= e->targets_max || in_shard == SMTP_HOME_TARGETS_MAX) {
@@ -202,6 +216,9 @@ static enum err add_all(struct smtp_envelope *e, struct smtp_rcpt *r, const Pb__
     }
     for (size_t i = 0; i < to->n_targets; i++) {
         const Pb__ResolvedTarget *t = to->targets[i];
+        if (r->n + r->n_remotes > 0) { /* one target answers for the success of an alias (RFC 3461, 5.2.7.3) */
+            r->dsn.notify = smtp_options_without_success(r->dsn.notify);
+        }
         if (t->account == 0) {
             TRY(add_elsewhere(e, r, t));
         } else {
@@ -219,7 +236,8 @@ bool smtp_envelope_needs_queue(const struct smtp_envelope *e, const struct smtp_
 {
     bool dsn = options->notify != 0 || options->orcpt.n > 0 || e->options.envid[0] != '\0' ||
                (e->options.flags & (QUEUE_FLAG_RET_FULL | QUEUE_FLAG_RET_HEADERS)) != 0;
-    return dsn || e->options.release_ms != 0 || e->sent_copy;
+    bool success = (options->notify & QUEUE_NOTIFY_SUCCESS) != 0; /* servers give the other parameters routinely */
+    return success || (dsn && e->submitted) || e->options.release_ms != 0 || e->sent_copy;
 }
 
 static enum err add_rcpt(struct smtp_envelope *e, const char *address, const struct smtp_rcpt_options *options,

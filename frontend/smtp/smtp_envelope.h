@@ -118,6 +118,8 @@ struct smtp_envelope {
     struct account_id user_account;
     struct shard_id shard; /* the user's; without a user any shard, for mail that is no account's */
     bool relays;           /* false: addresses elsewhere are missed */
+    bool submitted;
+    bool sender_proven; /* without a login: the sender may be told what becomes of the message (smtp_notify.h) */
     bool sent_copy;
     size_t hold_bytes; /* of the configured reason for holding mails */
     char *held;        /* after delivery: why the mails do not leave, or NULL */

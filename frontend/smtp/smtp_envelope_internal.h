@@ -13,6 +13,8 @@ MUST_CHECK enum err smtp_envelope_grow(struct smtp_envelope *e, void **io_array,
                                        size_t item);
 /* Counts bytes of the log entry. ERR_LIMIT. */
 MUST_CHECK enum err smtp_envelope_charge(struct smtp_envelope *e, size_t bytes);
+/* A RCPT leads to a target that an earlier one has reached: its wish for a notice of success still counts. */
+MUST_CHECK enum err smtp_envelope_merge_dsn(struct smtp_envelope *e, struct smtp_dsn *dsn, const struct smtp_rcpt *r);
 /* A home's targets in a shard. */
 uint32_t smtp_envelope_count_shard(const struct smtp_envelope *e, uint32_t home, struct shard_id shard);
 /* The first mail of a submission. */

@@ -10,12 +10,12 @@
 #define REMOTE_BYTES 12
 #define PARCEL_BYTES 16
 #define MAIL_BYTES 160
-#define USER_MAIL_BYTES 3072 /* signatures, limits, ENVID */
+#define USER_MAIL_BYTES 3072 /* signatures, limits */
 
 static enum err mail_add(struct smtp_envelope *e, const struct smtp_mail *m)
 {
     size_t texts = 2 * (strlen(e->reverse_path) + strlen(m->tenant)) + slice_str(m->delivered_to).n + e->hold_bytes;
-    TRY(smtp_envelope_charge(e, texts + (e->user != NULL ? USER_MAIL_BYTES : MAIL_BYTES)));
+    TRY(smtp_envelope_charge(e, texts + strlen(e->options.envid) + (e->user != NULL ? USER_MAIL_BYTES : MAIL_BYTES)));
     if (e->n_mails == SMTP_MAILS_MAX) {
         return ERR_LIMIT;
     }
@@ -112,7 +112,7 @@ enum err smtp_envelope_add_remote(struct smtp_envelope *e, const struct smtp_rcp
     TRY(remote_parse(e->arena, t->remote_address, &remote));
     *out = find_address(e, r->home, slice_str(remote.address));
     if (*out < e->n_remotes) {
-        return OK;
+        return smtp_envelope_merge_dsn(e, &e->remotes[*out].dsn, r);
     }
     if (e->n_targets + e->n_remotes >= e->targets_max || e->n_remotes == QUEUE_SEND_PARCELS_MAX) {
         return ERR_LIMIT;

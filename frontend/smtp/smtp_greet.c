@@ -26,21 +26,46 @@ static enum err offer_commands(struct smtp_session *s)
     return OK;
 }
 
-static enum err offer_queue(struct smtp_session *s)
+static enum err offer_schedule(struct smtp_session *s, uint64_t now_ms)
 {
-    struct smtp_offer offer = smtp_queue_offer(s);
-    time_t latest_s = (time_t)(offer.now_ms / 1000) + SMTP_HOLD_S_MAX;
+    time_t latest_s = (time_t)(now_ms / 1000) + SMTP_HOLD_S_MAX;
     struct tm tm;
     char latest[32];
-    if ((offer.what & SMTP_OFFER_QUEUE) == 0) {
-        return OK;
-    }
-    if ((offer.what & SMTP_OFFER_TLS) != 0) {
-        TRY(conn_write_str(s->conn, "250-REQUIRETLS\r\n"));
-    }
     (void)strftime(latest, sizeof(latest), "%Y-%m-%dT%H:%M:%SZ", gmtime_r(&latest_s, &tm));
-    return conn_printf(s->conn, "250-DSN\r\n250-DELIVERBY\r\n250-MT-PRIORITY\r\n250-FUTURERELEASE %d %s\r\n",
-                       SMTP_HOLD_S_MAX, latest);
+    return conn_printf(s->conn, "250-DELIVERBY\r\n250-MT-PRIORITY\r\n250-FUTURERELEASE %d %s\r\n", SMTP_HOLD_S_MAX,
+                       latest);
+}
+
+static enum err offer_parameters(struct smtp_session *s)
+{
+    static const struct {
+        unsigned what;
+        const char *line;
+    } lines[] = {
+        {SMTP_OFFER_BINARY, "250-BINARYMIME\r\n"},
+        {SMTP_OFFER_REQUIRETLS, "250-REQUIRETLS\r\n"},
+        {SMTP_OFFER_DSN, "250-DSN\r\n"},
+    };
+    struct smtp_offer offer = smtp_queue_offer(s);
+    for (size_t i = 0; i < sizeof(lines) / sizeof(lines[0]); i++) {
+        if ((offer.what & lines[i].what) != 0) {
+            TRY(conn_write_str(s->conn, lines[i].line));
+        }
+    }
+    if ((offer.what & SMTP_OFFER_SCHEDULE) != 0) {
+        return offer_schedule(s, offer.now_ms);
+    }
+    return OK;
+}
+
+/* RFC 9422. So many mailboxes fit into one transaction, whichever shards they are in. */
+static enum err offer_limits(struct smtp_session *s)
+{
+    uint32_t recipients = u32_min(s->cfg->recipients_max, SMTP_HOME_TARGETS_MAX);
+    if (s->role == SMTP_ROLE_LMTP) {
+        recipients = u32_min(recipients, SMTP_HOMES_MAX);
+    }
+    return conn_printf(s->conn, "250-LIMITS RCPTMAX=%" PRIu32 "\r\n", recipients);
 }
 
 /* One character of a name that may stand in logs: no controls (those of U+0080 to U+009F neither), only UTF-8. */
@@ -89,6 +114,7 @@ enum err smtp_greet_extended(struct smtp_session *s, struct slice args)
     TRY(conn_printf(s->conn, "250-%s\r\n250-PIPELINING\r\n250-SIZE %" PRIu64 "\r\n", s->cfg->hostname,
                     s->cfg->message_bytes_max));
     TRY(offer_commands(s));
-    TRY(offer_queue(s));
+    TRY(offer_parameters(s));
+    TRY(offer_limits(s));
     return conn_write_str(s->conn, "250-8BITMIME\r\n250-ENHANCEDSTATUSCODES\r\n250 SMTPUTF8\r\n");
 }

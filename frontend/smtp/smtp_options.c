@@ -124,10 +124,13 @@ static bool take_size(struct parsing *p, struct slice value)
     return value.n <= 20 && slice_u64(value, &p->mail->size) == OK;
 }
 
-/* RFC 6152. What counts is what the content has. */
+/* RFC 6152, RFC 3030. For the next server, what counts is what the content has. */
 static bool take_body(struct parsing *p, struct slice value)
 {
-    (void)p;
+    p->mail->binary = slice_ieq_str(value, "BINARYMIME");
+    if (p->mail->binary) {
+        return (p->offer->what & SMTP_OFFER_BINARY) != 0;
+    }
     return slice_ieq_str(value, "7BIT") || slice_ieq_str(value, "8BITMIME");
 }
 
@@ -272,20 +275,20 @@ static const struct parameter mail_parameters[] = {
     {"BODY", SMTP_OFFER_ESMTP, take_body, "syntax: BODY=7BIT or BODY=8BITMIME"},
     {"SMTPUTF8", SMTP_OFFER_ESMTP, take_utf8, "SMTPUTF8 has no value"},
     {"AUTH", SMTP_OFFER_AUTH, take_auth, "syntax: AUTH=address"},
-    {"RET", SMTP_OFFER_QUEUE, take_ret, "syntax: RET=FULL or RET=HDRS"},
-    {"ENVID", SMTP_OFFER_QUEUE, take_envid, "syntax: ENVID=xtext, up to 100 printable characters"},
-    {"HOLDFOR", SMTP_OFFER_QUEUE, take_hold_for, "syntax: HOLDFOR=seconds, up to 30 days, without HOLDUNTIL"},
-    {"HOLDUNTIL", SMTP_OFFER_QUEUE, take_hold_until,
+    {"RET", SMTP_OFFER_DSN, take_ret, "syntax: RET=FULL or RET=HDRS"},
+    {"ENVID", SMTP_OFFER_DSN, take_envid, "syntax: ENVID=xtext, up to 100 printable characters"},
+    {"HOLDFOR", SMTP_OFFER_SCHEDULE, take_hold_for, "syntax: HOLDFOR=seconds, up to 30 days, without HOLDUNTIL"},
+    {"HOLDUNTIL", SMTP_OFFER_SCHEDULE, take_hold_until,
      "syntax: HOLDUNTIL=YYYY-MM-DDThh:mm:ssZ, within 30 days, without HOLDFOR"},
-    {"BY", SMTP_OFFER_QUEUE, take_by, "syntax: BY=seconds;N or, with more than 0 seconds, BY=seconds;R"},
-    {"MT-PRIORITY", SMTP_OFFER_QUEUE, take_priority, "syntax: MT-PRIORITY=number from -9 to 9"},
-    {"REQUIRETLS", SMTP_OFFER_QUEUE | SMTP_OFFER_TLS, take_requiretls, "REQUIRETLS has no value"},
+    {"BY", SMTP_OFFER_SCHEDULE, take_by, "syntax: BY=seconds;N or, with more than 0 seconds, BY=seconds;R"},
+    {"MT-PRIORITY", SMTP_OFFER_SCHEDULE, take_priority, "syntax: MT-PRIORITY=number from -9 to 9"},
+    {"REQUIRETLS", SMTP_OFFER_REQUIRETLS, take_requiretls, "REQUIRETLS has no value"},
     {NULL, 0, NULL, NULL},
 };
 
 static const struct parameter rcpt_parameters[] = {
-    {"NOTIFY", SMTP_OFFER_QUEUE, take_notify, "syntax: NOTIFY=NEVER, or any of SUCCESS,FAILURE,DELAY"},
-    {"ORCPT", SMTP_OFFER_QUEUE, take_orcpt, "syntax: ORCPT=type;xtext, up to 500 printable characters"},
+    {"NOTIFY", SMTP_OFFER_DSN, take_notify, "syntax: NOTIFY=NEVER, or any of SUCCESS,FAILURE,DELAY"},
+    {"ORCPT", SMTP_OFFER_DSN, take_orcpt, "syntax: ORCPT=type;xtext, up to 500 printable characters"},
     {NULL, 0, NULL, NULL},
 };
 
@@ -323,7 +326,7 @@ static struct smtp_status parse_parameters(struct parsing *p, const struct param
         if (!found->take(p, value)) {
             return (struct smtp_status){501, "5.5.4", found->refusal};
         }
-        if ((found->needs & SMTP_OFFER_QUEUE) != 0) { /* libraries repeat the others: SIZE, BODY */
+        if ((found->needs & (SMTP_OFFER_ESMTP | SMTP_OFFER_AUTH)) == 0) { /* libraries repeat the others: SIZE, BODY */
             seen |= bit;
         }
     }
@@ -350,4 +353,12 @@ struct smtp_status smtp_options_parse_rcpt(struct slice text, const struct smtp_
     struct parsing p = {.offer = offer, .rcpt = out};
     *out = (struct smtp_rcpt_options){.orcpt = slice_str("")};
     return parse_parameters(&p, rcpt_parameters, text);
+}
+
+uint32_t smtp_options_without_success(uint32_t notify)
+{
+    if (notify == QUEUE_NOTIFY_SUCCESS) {
+        return QUEUE_NOTIFY_NEVER;
+    }
+    return notify & ~QUEUE_NOTIFY_SUCCESS;
 }

@@ -16,9 +16,11 @@ extern "C" {
 enum {
     SMTP_OFFER_ESMTP = 1, /* SIZE, BODY, SMTPUTF8 */
     SMTP_OFFER_AUTH = 2,
-    SMTP_OFFER_QUEUE = 4, /* DSN, FUTURERELEASE, DELIVERBY, MT-PRIORITY */
-    SMTP_OFFER_TLS = 8,   /* with the queue: REQUIRETLS */
-    SMTP_OFFER_UTF8 = 16  /* in ORCPT */
+    SMTP_OFFER_SCHEDULE = 4, /* FUTURERELEASE, DELIVERBY, MT-PRIORITY */
+    SMTP_OFFER_REQUIRETLS = 8,
+    SMTP_OFFER_UTF8 = 16, /* in ORCPT */
+    SMTP_OFFER_DSN = 32,
+    SMTP_OFFER_BINARY = 64
 };
 
 /* What a session may use. */
@@ -31,7 +33,8 @@ struct smtp_offer {
 struct smtp_mail_options {
     uint64_t size;
     bool utf8;
-    uint32_t flags; /* QUEUE_FLAG_* of RET, BY and REQUIRETLS */
+    bool binary;    /* BODY=BINARYMIME */
+    uint32_t flags; /* QUEUE_FLAG_* of RET, BY and REQUIRETLS; at the end also that of a binary body */
     int32_t priority;
     uint64_t release_ms;
     uint64_t by_ms;
@@ -48,6 +51,8 @@ struct smtp_status smtp_options_parse_mail(struct slice text, const struct smtp_
                                            struct smtp_mail_options *out);
 struct smtp_status smtp_options_parse_rcpt(struct slice text, const struct smtp_offer *offer,
                                            struct smtp_rcpt_options *out);
+/* A NOTIFY that asks for the same, except for a notice of success. */
+uint32_t smtp_options_without_success(uint32_t notify);
 
 #ifdef __cplusplus
 }

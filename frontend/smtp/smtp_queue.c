@@ -1,6 +1,7 @@
 #include "frontend/smtp/smtp_queue.h"
 
 #include "frontend/session/any_shard.h"
+#include "frontend/smtp/smtp_notify.h"
 #include "proto/message/utf8.h"
 #include "proto/rpc/level.h"
 
@@ -60,22 +61,43 @@ static uint64_t cluster_now_ms(const struct smtp_session *s)
     return (uint64_t)((int64_t)smtp_session_wall_ms(s) - backend_clock_ahead_ms(s->cfg->backend));
 }
 
+/* BINARYMIME is missing: most servers could not be given such mail, and a mail program can encode it instead. */
+static unsigned offer_to_users(const struct smtp_session *s)
+{
+    unsigned what = SMTP_OFFER_AUTH;
+    if (!cluster_is_new(s) && backend_level(s->cfg->backend) < LEVEL_QUEUE) {
+        return what;
+    }
+    if (conn_is_tls(s->conn)) {
+        what |= SMTP_OFFER_REQUIRETLS;
+    }
+    return what | SMTP_OFFER_DSN | SMTP_OFFER_SCHEDULE;
+}
+
+/* Without DSN the client sends the notices itself. REQUIRETLS needs no queue: without one, no mail is passed on. */
+static unsigned offer_to_servers(const struct smtp_session *s)
+{
+    unsigned what = SMTP_OFFER_BINARY;
+    if (smtp_notify_possible(s)) {
+        what |= SMTP_OFFER_DSN;
+    }
+    if (conn_is_tls(s->conn)) {
+        what |= SMTP_OFFER_REQUIRETLS;
+    }
+    return what;
+}
+
 struct smtp_offer smtp_queue_offer(const struct smtp_session *s)
 {
     struct smtp_offer offer = {0};
-    if (s->extended) {
-        offer.what = SMTP_OFFER_ESMTP;
-    }
-    if (!s->extended || s->role != SMTP_ROLE_SUBMISSION) {
+    if (!s->extended) {
         return offer;
     }
-    offer.now_ms = cluster_now_ms(s);
-    offer.what |= SMTP_OFFER_AUTH;
-    if (cluster_is_new(s) || backend_level(s->cfg->backend) >= LEVEL_QUEUE) {
-        offer.what |= SMTP_OFFER_QUEUE;
-    }
-    if (conn_is_tls(s->conn)) {
-        offer.what |= SMTP_OFFER_TLS;
+    if (s->role == SMTP_ROLE_SUBMISSION) {
+        offer.what = SMTP_OFFER_ESMTP | offer_to_users(s);
+        offer.now_ms = cluster_now_ms(s);
+    } else {
+        offer.what = SMTP_OFFER_ESMTP | offer_to_servers(s);
     }
     if (s->envelope.options.utf8) {
         offer.what |= SMTP_OFFER_UTF8;

@@ -17,6 +17,7 @@ struct sending {
     struct arena *arena;
     uint32_t home;
     bool sender_is_ours;
+    bool sender_is_elsewhere; /* its domain is not ours */
     Pb__OpSend op;
     struct send_ticket *ticket;
     size_t seal_room; /* what the recipients have left of their share of the log entry */
@@ -27,6 +28,17 @@ static bool mail_leaves_from(const struct smtp_mail *m, uint32_t home)
     return m->home == home && !m->loops;
 }
 
+/* The first of a home's targets whose delivery the sender is told of; NULL: there is none. */
+static const struct smtp_target *find_confirmed(const struct smtp_envelope *e, uint32_t home)
+{
+    for (uint32_t i = 0; i < e->n_targets; i++) {
+        if (e->targets[i].home == home && (e->targets[i].dsn.notify & QUEUE_NOTIFY_SUCCESS) != 0) {
+            return &e->targets[i];
+        }
+    }
+    return NULL;
+}
+
 bool smtp_send_needed(const struct smtp_envelope *e, uint32_t home)
 {
     for (uint32_t i = 0; i < e->n_mails; i++) {
@@ -34,7 +46,7 @@ bool smtp_send_needed(const struct smtp_envelope *e, uint32_t home)
             return true;
         }
     }
-    return false;
+    return e->sender_proven && find_confirmed(e, home) != NULL;
 }
 
 static enum err look_up_sender(struct sending *x)
@@ -47,6 +59,7 @@ static enum err look_up_sender(struct sending *x)
     }
     enum err err = backend_resolve(x->session->cfg->backend, slice_str(e->reverse_path), x->arena, &r);
     x->sender_is_ours = err == OK && r->kind == PB__READ_RESOLVE_RESULT__KIND__LOCAL;
+    x->sender_is_elsewhere = err == OK && r->kind == PB__READ_RESOLVE_RESULT__KIND__NOT_LOCAL;
     if (err == ERR_INVAL) {
         return OK;
     }
@@ -89,13 +102,14 @@ static enum err fill_prefix(struct sending *x, const struct smtp_mail *mail, Pb_
     return OK;
 }
 
-static enum err fill_message(struct sending *x, const struct smtp_mail *mail, Pb__QueueMessage *m)
+/* What notices need. */
+static void describe_message(struct sending *x, char *tenant, Pb__QueueMessage *m)
 {
     struct smtp_envelope *e = &x->session->envelope;
     pb__queue_message__init(m);
     m->id = e->id;
     m->reverse_path = e->reverse_path;
-    m->tenant = mail->tenant;
+    m->tenant = tenant;
     m->skip = x->content->skip;
     m->envid = e->options.envid;
     m->flags = e->options.flags | x->content->flags;
@@ -103,10 +117,17 @@ static enum err fill_message(struct sending *x, const struct smtp_mail *mail, Pb
     m->deliver_by_ms = e->options.by_ms;
     if (e->user == NULL) {
         m->flags |= QUEUE_FLAG_FORWARDED;
-        TRY(rewrite_sender(x, m));
     }
     if (!x->sender_is_ours) {
-        m->flags |= QUEUE_FLAG_NO_DSN;
+        m->flags |= x->sender_is_elsewhere && e->sender_proven ? QUEUE_FLAG_DSN_LEAVES : QUEUE_FLAG_NO_DSN;
+    }
+}
+
+static enum err fill_message(struct sending *x, const struct smtp_mail *mail, Pb__QueueMessage *m)
+{
+    describe_message(x, mail->tenant, m);
+    if (x->session->envelope.user == NULL) {
+        TRY(rewrite_sender(x, m));
     }
     if (!utf8_is_ascii(slice_str(m->reverse_path))) {
         m->flags |= QUEUE_FLAG_UTF8;
@@ -144,6 +165,26 @@ static enum err add_mail(struct sending *x, uint32_t index)
     return OK;
 }
 
+/* Notices of local copies belong to the first mail. If nothing leaves, they get one without parcels. */
+static enum err add_mail_for_notices(struct sending *x)
+{
+    struct {
+        Pb__QueueMessage message;
+        Pb__QueueMail mail;
+        Pb__QueueMail *mails[1];
+    } *a = arena_alloc(x->arena, sizeof(*a));
+    if (a == NULL) {
+        return ERR_NOMEM;
+    }
+    describe_message(x, find_confirmed(&x->session->envelope, x->home)->name, &a->message);
+    pb__queue_mail__init(&a->mail);
+    a->mail.message = &a->message;
+    a->mails[0] = &a->mail;
+    x->op.mails = a->mails;
+    x->op.n_mails = 1;
+    return OK;
+}
+
 /* It has no address, so a full mailbox leaves it out and makes no bounce. */
 static enum err add_sent_copy(struct sending *x)
 {
@@ -171,7 +212,8 @@ static void take_delivery(struct sending *x, const Pb__OpDeliver *local)
     op->n_handoffs = local->n_handoffs;
     op->wait = local->wait;
     op->n_wait = local->n_wait;
-    if (!x->sender_is_ours) { /* nobody would hear of a full mailbox, so every copy may wait for room */
+    /* Another server's sender may not hear of a full mailbox, so every copy may wait for room. */
+    if (!x->sender_is_ours || x->session->envelope.sender_proven) {
         for (op->n_wait = 0; op->n_wait < op->n_recipients; op->n_wait++) {
             op->wait[op->n_wait] = (uint32_t)op->n_wait;
         }
@@ -192,6 +234,9 @@ static enum err send_call(struct sending *x, struct upload *upload, const Pb__Op
         if (mail_leaves_from(&e->mails[i], x->home)) {
             TRY(add_mail(x, i));
         }
+    }
+    if (x->op.n_mails == 0) {
+        TRY(add_mail_for_notices(x));
     }
     const struct smtp_server_config *cfg = x->session->cfg;
     if (e->user != NULL) {

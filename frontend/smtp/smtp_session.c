@@ -33,6 +33,7 @@ void smtp_session_reset(struct smtp_session *s)
     arena_fini(&s->arena);
     arena_init(&s->arena, TRANSACTION_BYTES_MAX);
     s->envelope.arena = &s->arena;
+    s->envelope.submitted = s->role == SMTP_ROLE_SUBMISSION;
     s->envelope.per_rcpt = s->role == SMTP_ROLE_LMTP;
     s->envelope.detail_folders = s->cfg->detail_folders;
     s->envelope.targets_max = s->cfg->recipients_max;

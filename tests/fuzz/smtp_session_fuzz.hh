@@ -65,6 +65,27 @@ inline void fuzz_dot(slice in, size_t piece)
     must(ended ? got == want : want.compare(0, got.size(), got) == 0 && want.size() - got.size() <= 2);
 }
 
+/* Under BINARYMIME any input is the body behind a header, and passes unchanged. */
+inline void fuzz_binary(slice body, size_t piece)
+{
+    smtp_dot d = {};
+    d.chunked = d.binary = true;
+    const std::string in = "A: b\r\n\r\n" + text_of(body);
+    buf out;
+    buf_init(&out, SMTP_DOT_OUT_BYTES(in.size() + 2));
+    for (size_t at = 0; at < in.size(); at += piece) {
+        size_t used = 0;
+        must(smtp_dot_feed(&d, slice_sub(slice_make(in.data(), in.size()), at, at + piece), &out, &used) == OK);
+    }
+    must(smtp_dot_finish(&d, &out) == OK && text_of(buf_slice(&out)) == in && !d.bare);
+    buf_fini(&out);
+    bool lines = true;
+    for (size_t i = 1; i < in.size(); i++) {
+        lines = lines && in[i] != '\0' && (in[i] != '\r' || in[i + 1] == '\n') && (in[i] != '\n' || in[i - 1] == '\r');
+    }
+    must(d.not_lines != lines);
+}
+
 inline void fuzz_head(slice in, size_t piece)
 {
     smtp_head h;
@@ -131,6 +152,7 @@ inline void fuzz_parsers(uint8_t how, slice in)
 {
     size_t piece = 1 + (how >> 1) % 16;
     fuzz_dot(in, piece);
+    fuzz_binary(in, piece);
     fuzz_head(in, piece);
     fuzz_path(in, (how & 1) != 0);
     fuzz_options(in);

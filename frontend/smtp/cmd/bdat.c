@@ -5,7 +5,7 @@ static enum err bdat_refuse(struct smtp_session *s)
 {
     s->take_input = NULL;
     if (s->state == SMTP_STATE_MAIL) {
-        return smtp_reply(s, 554, "5.5.1", "no valid recipients");
+        return smtp_data_refuse_unaddressed(s);
     }
     return smtp_reply(s, 503, "5.5.1", "MAIL and RCPT first");
 }
@@ -47,10 +47,10 @@ static enum err bdat_run(struct smtp_session *s, struct slice args)
     return OK;
 }
 
-/* RFC 3030, without BINARYMIME */
+/* RFC 3030 */
 SMTP_CMD(bdat) = {
     .name = "BDAT",
-    .roles = SMTP_ROLE_SUBMISSION,
+    .roles = SMTP_ROLES_ALL,
     .states = SMTP_STATES_ALL,
     .args = SMTP_ARGS_REQUIRED,
     .syntax = "size [LAST]",

@@ -3,9 +3,11 @@
 static enum err data_run(struct smtp_session *s, struct slice args)
 {
     (void)args;
-    /* Pipelined behind recipients that were all refused (RFC 2920, 3.1; RFC 2033, 4.2). */
+    if (s->envelope.options.binary) { /* RFC 3030, 3 */
+        return smtp_reply(s, 503, "5.5.1", "BODY=BINARYMIME needs BDAT");
+    }
     if (s->state == SMTP_STATE_MAIL) {
-        return smtp_reply(s, s->role == SMTP_ROLE_LMTP ? 503 : 554, "5.5.1", "no valid recipients");
+        return smtp_data_refuse_unaddressed(s);
     }
     return smtp_data_run(s);
 }

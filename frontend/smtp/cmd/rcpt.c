@@ -1,6 +1,7 @@
 #include "frontend/smtp/smtp_folder.h"
 #include "frontend/smtp/smtp_log.h"
 #include "frontend/smtp/smtp_lookup.h"
+#include "frontend/smtp/smtp_notify.h"
 #include "frontend/smtp/smtp_queue.h"
 #include "proto/base/scope.h"
 
@@ -102,7 +103,7 @@ static struct smtp_status check_queue(struct smtp_session *s, const struct smtp_
 }
 
 static struct smtp_status rcpt_accept(struct smtp_session *s, const struct smtp_path *to,
-                                      const struct smtp_rcpt_options *options, const Pb__ReadResolveResult *r,
+                                      struct smtp_rcpt_options *options, const Pb__ReadResolveResult *r,
                                       struct arena *arena)
 {
     if (r->no_domains) {
@@ -112,6 +113,9 @@ static struct smtp_status rcpt_accept(struct smtp_session *s, const struct smtp_
         return r->kind == PB__READ_RESOLVE_RESULT__KIND__NOT_LOCAL ? no_relay : no_user;
     }
     struct smtp_status st = smtp_guard_rcpt(s, to->mailbox);
+    if (st.code == 250) {
+        st = smtp_notify_rcpt(s, r, options);
+    }
     if (st.code == 250) {
         st = check_queue(s, options, r, arena);
     }
@@ -133,7 +137,7 @@ static struct smtp_status rcpt_accept(struct smtp_session *s, const struct smtp_
 }
 
 static struct smtp_status rcpt_add(struct smtp_session *s, const struct smtp_path *to,
-                                   const struct smtp_rcpt_options *options)
+                                   struct smtp_rcpt_options *options)
 {
     if (to->utf8 && !s->envelope.options.utf8) {
         return (struct smtp_status){553, "5.6.7", "this address needs SMTPUTF8"};

@@ -22,7 +22,7 @@ class SmtpOptions : public testing::Test
     {
         return smtp_options_parse_rcpt(slice_str(text.c_str()), &offer, &rcpt).code;
     }
-    smtp_offer offer = {SMTP_OFFER_ESMTP | SMTP_OFFER_QUEUE | SMTP_OFFER_TLS, NOW_MS};
+    smtp_offer offer = {SMTP_OFFER_ESMTP | SMTP_OFFER_DSN | SMTP_OFFER_SCHEDULE | SMTP_OFFER_REQUIRETLS, NOW_MS};
     smtp_mail_options mail = {};
     smtp_rcpt_options rcpt = {};
 };
@@ -82,7 +82,7 @@ TEST_F(SmtpOptions, ValuesMayBeAsLargeAsTheirLimits)
 
 TEST_F(SmtpOptions, OnlyWhatIsOfferedIsKnown)
 {
-    offer.what = SMTP_OFFER_QUEUE | SMTP_OFFER_UTF8;
+    offer.what = SMTP_OFFER_DSN | SMTP_OFFER_UTF8;
     EXPECT_EQ(parse_mail("REQUIRETLS"), 555);
     EXPECT_EQ(parse_rcpt("ORCPT=utf-8;\xc3\xa9@b notify=delay,Success"), 250);
     EXPECT_EQ(rcpt.notify, QUEUE_NOTIFY_DELAY | QUEUE_NOTIFY_SUCCESS);

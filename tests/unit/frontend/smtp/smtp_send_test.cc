@@ -6,6 +6,8 @@
 #include <memory>
 
 #include "frontend/smtp/smtp.h"
+#include "frontend/smtp/smtp_session.h"
+#include "frontend/verify/verdict.h"
 #include "proto/base/log.h"
 #include "proto/rpc/flags.h"
 #include "proto/rpc/level.h"
@@ -386,6 +388,172 @@ TEST_F(SmtpSend, ARefusedChunkIsNeverTakenForCommands)
         EXPECT_EQ(s->c.closed, strlen(line) > 4) << line;
     }
     EXPECT_TRUE(sent.empty());
+}
+
+/* Mail from servers, on the MX and by LMTP. */
+class SmtpServers : public SmtpSend
+{
+  protected:
+    /* Sends the wire in two pieces at every split. Nothing but its own replies may come, and then that to NOOP. */
+    void expect_at_every_split(const string &from, const string &wire, const string &replies, const string &stored)
+    {
+        for (size_t split = 0; split <= wire.size(); split++) {
+            sent.clear();
+            begin({"away@example.test"}, from);
+            if (wire.compare(0, 4, "BDAT") != 0) {
+                ASSERT_EQ(ask("DATA"), "354 end d");
+            }
+            string said = s->talk({wire.substr(0, split), wire.substr(split) + "NOOP\r\n"});
+            string codes;
+            for (size_t at = 0; at < said.size(); at = said.find('\n', at) + 1) {
+                codes += said.substr(at, 4);
+            }
+            ASSERT_EQ(codes, replies + "250 ") << testing::PrintToString(wire) << split;
+            ASSERT_EQ(sent.empty() ? "" : content(), stored) << testing::PrintToString(wire) << split;
+        }
+    }
+    static string chunks(const string &text, size_t cut)
+    {
+        return "BDAT " + std::to_string(cut) + "\r\n" + text.substr(0, cut) + "BDAT " +
+               std::to_string(text.size() - cut) + " LAST\r\n" + text.substr(cut);
+    }
+    /* Begins a transaction on the MX whose sender has this verdict. */
+    void begin_with_spf(verdict v, const string &parameters)
+    {
+        cfg.verify_dns = reinterpret_cast<dns *>(this);
+        connect(smtp_proto);
+        begin({}, "<s@far.test> " + parameters);
+        spf.verdict = v;
+        s->state<smtp_session>()->envelope.spf = &spf;
+    }
+    spf_result spf = {};
+};
+
+TEST_F(SmtpServers, NothingInAChunkEndsTheMessageAndNothingButItsDotEndsData)
+{
+    struct End {
+        string sent, by_data, by_bdat; /* as LMTP stores it */
+    };
+    const End ends[] = {{"\n.\n", "\r\n.\r\n", "\r\n.\r\n"},  {"\n.\r\n", "\r\n.\r\n", "\r\n.\r\n"},
+                        {"\r\n.\n", "\r\n\r\n", "\r\n.\r\n"}, {"\r.\r", "\r.\r", "\r.\r"},
+                        {"\r.\r\n", "\r.\r\n", "\r.\r\n"},    {"\r\n.\r", "\r\n\r", "\r\n.\r"}};
+    const string front = "A: b\r\n\r\nc", back = "RSET\r\n";
+    cfg.error_delay_ms = 0;
+    for (const struct conn_proto *proto : {&smtp_proto, &lmtp_proto}) {
+        const bool mx = proto == &smtp_proto;
+        connect(*proto);
+        for (const End &end : ends) {
+            const string text = front + end.sent + back;
+            expect_at_every_split("<>", text + ".\r\n", mx ? "550 " : "250 ", mx ? "" : front + end.by_data + back);
+            for (size_t cut = front.size(); cut <= front.size() + end.sent.size(); cut++) {
+                expect_at_every_split("<>", chunks(text, cut), mx ? "250 550 " : "250 250 ",
+                                      mx ? "" : front + end.by_bdat + back);
+            }
+            expect_at_every_split("<> BODY=BINARYMIME", chunks(text, front.size() + 1), "250 250 ", text);
+            EXPECT_NE(mail()->message->flags & QUEUE_FLAG_BINARY, 0u);
+        }
+        const string dotted = front + "\r\n.\r\n..\r\nBDAT 0 LAST\r\n";
+        expect_at_every_split("<>", chunks(dotted, front.size() + 3), "250 250 ", dotted);
+    }
+}
+
+TEST_F(SmtpServers, ABinaryMessageNeedsBdatAndHasAHeaderOfLines)
+{
+    const string from = "<> BODY=BINARYMIME";
+    connect(smtp_proto);
+    begin({"away@example.test"}, from);
+    EXPECT_EQ(ask("DATA"), "503 5.5.1");
+    EXPECT_EQ(ask("RSET"), "250 2.0.0");
+    expect_at_every_split(from, chunks("A: b\nC: d\r\n\r\n", 0), "250 550 ", "");
+    expect_at_every_split(from, chunks("A: b\r\n\r\ntext\r\nopen", 7), "250 250 ", "A: b\r\n\r\ntext\r\nopen");
+    EXPECT_EQ(mail()->message->flags & QUEUE_FLAG_BINARY, 0u);
+    connect(lmtp_proto);
+    expect_at_every_split(from, chunks("A: b\n\nc\n", 5), "250 250 ", "A: b\r\n\r\nc\n");
+    connect();
+    EXPECT_EQ(ask("MAIL FROM:" + from), "501 5.5.4");
+}
+
+TEST_F(SmtpServers, LmtpAnswersTheLastChunkForEachRecipient)
+{
+    connect(lmtp_proto);
+    begin({"alice@example.test", "bob@example.test"});
+    reply = s->send(chunks(LETTER, 3));
+    EXPECT_EQ(std::count(reply.begin(), reply.end(), '\n'), 3);
+    begin({});
+    EXPECT_EQ(ask("BDAT 2 LAST\r\n"), "503 5.5.1");
+}
+
+TEST_F(SmtpServers, DsnIsOfferedOnlyIfNoticesCanBeSent)
+{
+    auto offered = [this](const struct conn_proto &proto) { return connect(proto).find("250-DSN") != string::npos; };
+    EXPECT_TRUE(offered(lmtp_proto));
+    EXPECT_FALSE(offered(smtp_proto)) << "without SPF no sender is proven";
+    cfg.relay_accept = false;
+    EXPECT_FALSE(offered(lmtp_proto));
+    cfg.relay_accept = true;
+    fake().level = LEVEL_FIRST;
+    EXPECT_FALSE(offered(lmtp_proto));
+}
+
+TEST_F(SmtpServers, OnlyTheWishForANoticeOfSuccessNeedsTheQueue)
+{
+    connect(lmtp_proto);
+    begin({"alice@example.test ORCPT=rfc822;a@b", "bob@example.test NOTIFY=FAILURE,DELAY"}, "<s@far.test> ENVID=e");
+    EXPECT_STREQ(s->state<smtp_session>()->envelope.targets[0].dsn.orcpt, "");
+    EXPECT_EQ(data(), "250 2.0.0");
+    EXPECT_TRUE(sent.empty());
+    begin({"away@example.test ORCPT=rfc822;a@b"}, "<s@far.test>");
+    data();
+    EXPECT_EQ(mail()->message->flags, QUEUE_FLAG_FORWARDED | QUEUE_FLAG_NO_DSN) << "it has not asked";
+    EXPECT_STREQ(mail()->parcels[0]->rcpts[0]->orcpt, "rfc822;a@b");
+}
+
+TEST_F(SmtpServers, OnlyASenderWhoPassesSpfIsTold)
+{
+    for (verdict v : {VERDICT_NONE, VERDICT_SOFTFAIL, VERDICT_TEMPERROR, VERDICT_PASS}) {
+        begin_with_spf(v, "");
+        EXPECT_EQ(ask("RCPT TO:<away@example.test> NOTIFY=SUCCESS,FAILURE"), "250 2.1.5");
+        data();
+        EXPECT_EQ(mail()->message->flags & ~QUEUE_FLAG_FORWARDED,
+                  v == VERDICT_PASS ? QUEUE_FLAG_DSN_LEAVES : QUEUE_FLAG_NO_DSN);
+        EXPECT_EQ(mail()->parcels[0]->rcpts[0]->notify & QUEUE_NOTIFY_SUCCESS, v == VERDICT_PASS ? 2u : 0u);
+    }
+    begin_with_spf(VERDICT_PASS, "");
+    EXPECT_EQ(ask("RCPT TO:<alice@example.test>"), "250 2.1.5");
+    EXPECT_EQ(ask("RCPT TO:<alice@example.test> NOTIFY=SUCCESS"), "250 2.1.5");
+    data();
+    EXPECT_EQ(mail()->n_parcels, 0u);
+    EXPECT_NE(last().op->recipients[0]->notify & QUEUE_NOTIFY_SUCCESS, 0u) << "the second RCPT has asked";
+}
+
+TEST_F(SmtpServers, AForwardThatMayFailUntoldIsRefused)
+{
+    const std::pair<verdict, string> rows[] = {{VERDICT_NONE, "55"}, {VERDICT_TEMPERROR, "45"}, {VERDICT_PASS, "25"}};
+    for (const auto &[v, code] : rows) {
+        begin_with_spf(v, "REQUIRETLS");
+        EXPECT_EQ(ask("RCPT TO:<away@example.test>").substr(0, 2), code);
+        EXPECT_EQ(ask("RCPT TO:<keep@example.test>"), "250 2.1.5");
+        begin_with_spf(v, "BODY=BINARYMIME");
+        EXPECT_EQ(ask("RCPT TO:<away@example.test>"), "250 2.1.5");
+        EXPECT_EQ(s->send("BDAT 3 LAST\r\n\r\n\r").substr(0, 2), code);
+    }
+}
+
+TEST_F(SmtpServers, AsManyMailboxesAsLimitsSaysAreTakenWhereverTheyAre)
+{
+    for (const struct conn_proto *proto : {&smtp_proto, &lmtp_proto}) {
+        for (uint32_t spread : {0, 1}) {
+            const string offers = connect(*proto);
+            const uint32_t limit = static_cast<uint32_t>(std::stoul(offers.substr(offers.find("RCPTMAX=") + 8)));
+            cfg.verify_dns = reinterpret_cast<dns *>(this);
+            begin({});
+            for (uint32_t i = 1; i <= limit; i++) {
+                const string address = string(200, 'u') + std::to_string(i) + "@example.test";
+                fake().directory[address] = {{i, 1 + i * spread, "", "", ""}};
+                ASSERT_EQ(ask("RCPT TO:<" + address + "> ORCPT=rfc822;" + address), "250 2.1.5") << i;
+            }
+        }
+    }
 }
 
 TEST_F(SmtpSend, NeitherAnAliasNorTheNullPathEscapesTheUsersLimits)

@@ -1,0 +1,231 @@
+#!/usr/bin/env python3
+"""What EHLO promises to other servers, on port 25 and by LMTP: notices, binary content, REQUIRETLS, limits and large messages."""
+
+import email
+import os
+import pathlib
+import shutil
+import smtplib
+import tempfile
+import unittest
+from typing import Iterable
+
+import case
+import hostile
+import pillarbox
+import ports
+from dns_lab import DnsLab
+from queue_case import eventually
+from remote import EXTENSIONS, Message, Rule
+from reports import outcomes
+from sending import SendingCase, letter
+from wire import Smtp
+
+MIB = 1024 * 1024
+HEAD = b"Subject: octets\r\nMIME-Version: 1.0\r\nContent-Type: application/octet-stream\r\nContent-Transfer-Encoding: binary\r\n\r\n"
+OCTETS = HEAD + bytes(range(256)) * 1000 + b"\r\n.\r\nMAIL FROM:<x@far.test>\n.\n\r"
+BINARY = ["BODY=BINARYMIME"]
+
+POSTFIX = {"main.cf": """compatibility_level = 3.6
+queue_directory = {folder}/queue
+data_directory = {folder}/data
+maillog_file = {folder}/postfix.log
+maillog_file_prefixes = {folder}
+myhostname = postfix.proven.test
+mydestination =
+alias_maps =
+local_recipient_maps =
+inet_protocols = ipv4
+mynetworks = 127.0.0.1
+smtpd_peername_lookup = no
+smtp_dns_support_level = disabled
+relayhost = [127.0.0.1]:{world}
+""", "master.cf": """127.0.0.1:{to_smtp} inet n - n - - smtpd -o content_filter=smtp:[127.0.0.1]:{smtp}
+127.0.0.1:{to_lmtp} inet n - n - - smtpd -o content_filter=lmtp:inet:127.0.0.1:{lmtp}
+cleanup unix n - n - 0 cleanup
+qmgr unix n - n 300 1 qmgr
+rewrite unix - - n - - trivial-rewrite
+bounce unix - - n - 0 bounce
+defer unix - - n - 0 bounce
+trace unix - - n - 0 bounce
+smtp unix - - n - - smtp
+lmtp unix - - n - - lmtp
+scache unix - - n - 1 scache
+postlog unix-dgram n - n - 1 postlogd
+"""}
+
+
+def chunked(client: smtplib.SMTP, sender: str, recipient: str, octets: bytes, options: Iterable[str] = (), chunk_bytes: int = 100000) -> str:
+    """Sends by BDAT. The first refusal, or the last reply."""
+    client.ehlo_or_helo_if_needed()
+    replies = [client.mail(sender, list(options)), client.rcpt(recipient)]
+    for at in range(0, len(octets), chunk_bytes):
+        chunk = octets[at:at + chunk_bytes]
+        client.send(b"BDAT %d%b\r\n%b" % (len(chunk), b" LAST" * (at + chunk_bytes >= len(octets)), chunk))
+        replies.append(client.getreply())
+    code, text = next((reply for reply in replies if reply[0] != 250), replies[-1])
+    return f"{code} {text.decode()}"
+
+
+class Promises(SendingCase):
+    @classmethod
+    def setUpClass(cls) -> None:
+        lab = DnsLab('proven.test TXT "v=spf1 ip4:127.0.0.1 -all"\nforged.test TXT "v=spf1 -all"')
+        cls.addClassCleanup(lab.close)
+        cls.settings = lab.settings()
+        super().setUpClass()
+        cls.remote.rules = [Rule("RCPT", "550 5.1.1 no such user", match="<gone"), Rule("body", "554 5.6.0 not this", match="Delivered-To: picky")]
+        eventually(lambda: "DSN" in cls.offers("smtp"), "the queue")
+
+    @classmethod
+    def offers(cls, listener: str) -> list[str]:
+        with Smtp.greeted(cls.server.ports[listener], "LHLO" if listener == "lmtp" else "EHLO") as client:
+            return client.capabilities
+
+    def alias(self, name: str, *targets: str) -> str:
+        self.server.ctl("alias", "add", self.address(name), *targets)
+        return self.address(name)
+
+    def remote_offers(self, *extensions: str) -> None:
+        self.remote.extensions = [*EXTENSIONS, *extensions]
+        self.remote.hang_up()
+
+    def notice(self, sender: str) -> tuple[Message, list[tuple[str, str, str]]]:
+        got = self.left_for(sender)
+        self.assertEqual(got.sender, "")
+        return got, outcomes([email.message_from_bytes(got.data)])
+
+    def test_each_port_offers_what_it_keeps(self) -> None:
+        for listener, limit in (("smtp", 180), ("lmtp", 128), ("submission", 180)):
+            offers = self.offers(listener)
+            self.assertLessEqual({"CHUNKING", "DSN", f"LIMITS RCPTMAX={limit}"}, set(offers))
+            self.assertEqual(("BINARYMIME" in offers, "REQUIRETLS" in offers), (listener != "submission", False))
+
+    def test_a_proven_sender_is_told_once_of_the_delivery_to_an_alias(self) -> None:
+        self.remote_offers("DSN")
+        team = self.alias("team", self.new_user("one"), self.new_user("two"), "three@far.test")
+        for sender in ("a@forged.test", "a@proven.test"):
+            self.smtp().sendmail(sender, [team], letter(sender), ["ENVID=e+2B1", "RET=FULL"], ["NOTIFY=SUCCESS", "ORCPT=rfc822;old@example.test"])
+        got, told = self.notice("a@proven.test")
+        self.assertEqual(told, [(team, "delivered", "2.0.0")])
+        self.assertRegex(got.data, rb"(?s)\AFrom: Mail Delivery.*Original-Envelope-Id: e\+1\r\n.*Original-Recipient: rfc822;old@example.test\r\n")
+        for forwarded in self.remote.wait_messages(2, to="three@far.test"):
+            self.assertEqual(forwarded.rcpt_parameters["three@far.test"], {"NOTIFY": "NEVER", "ORCPT": "rfc822;old@example.test"})
+        self.stored("two", 2)
+        self.wait_queued([])
+        self.assertEqual([len(self.remote.messages_to(f"a@{domain}.test")) for domain in ("forged", "proven")], [0, 1])
+
+    def test_a_full_mailbox_is_refused_and_not_confirmed(self) -> None:
+        full = self.server.add_user("full", "--quota", "100")
+        with self.assertRaisesRegex(smtplib.SMTPDataError, "452"):
+            self.lmtp().sendmail("full@proven.test", [full], letter(), [], ["NOTIFY=SUCCESS"])
+        self.wait_queued([])
+        self.assertEqual(self.remote.messages_to("full@proven.test"), [])
+
+    def test_binary_content_is_stored_and_forwarded_as_it_came(self) -> None:
+        self.remote_offers("CHUNKING", "BINARYMIME")
+        user = self.new_user("binary")
+        both = self.alias("both", user, "binary@far.test")
+        for client in (self.smtp(), self.lmtp()):
+            self.assertRegex(chunked(client, "b@forged.test", both, OCTETS, BINARY), "^250")
+        for got in self.remote.wait_messages(2, to="binary@far.test"):
+            self.assertEqual(got.parameters["BODY"], "BINARYMIME")
+            self.assertEqual(int(got.parameters["SIZE"]), len(got.data))
+            self.assertTrue(got.data.endswith(OCTETS))
+        self.stored(user, 2)
+        self.assertTrue(self.body_of(self.imap(user, "INBOX"), 1).endswith(OCTETS.replace(b"\0", b"\x80")))
+        pop3 = self.wire_pop3(user)
+        self.assertTrue(pop3.ask("RETR 1").startswith(b"+OK"))
+        self.assertEqual(pop3.lines()[-4:], [b".", b"MAIL FROM:<x@far.test>", b".", b""])
+
+    def test_binary_mail_returns_if_its_recipient_or_its_chunk_is_refused(self) -> None:
+        self.remote_offers("CHUNKING", "BINARYMIME")
+        for name, status in (("gone", "5.1.1"), ("picky", "5.6.0")):
+            self.assertRegex(chunked(self.smtp(), f"to-{name}@proven.test", self.alias(name, f"{name}@far.test"), OCTETS, BINARY), "^250")
+            self.assertEqual(self.notice(f"to-{name}@proven.test")[1], [(f"{name}@far.test", "failed", status)])
+
+    def test_binary_content_never_leaves_by_data_but_text_that_is_called_so_does(self) -> None:
+        self.remote_offers("CHUNKING")
+        away = self.alias("away", "away@far.test")
+        self.assertRegex(chunked(self.smtp(), "e@forged.test", away, OCTETS, BINARY), "^554 5.6.3")
+        self.assertRegex(chunked(self.smtp(), "e@proven.test", away, OCTETS, BINARY), "^250")
+        got, told = self.notice("e@proven.test")
+        self.assertEqual(told, [("away@far.test", "failed", "5.6.3")])
+        self.assertNotIn(b"\0", got.data)
+        self.assertRegex(chunked(self.smtp(), "e@forged.test", away, HEAD + b".\r\ntext\r\n", BINARY), "^250")
+        self.assertTrue(self.left_for("away@far.test").raw.endswith(HEAD + b"..\r\ntext\r\n"))
+
+    def test_requiretls_holds_for_a_forward_and_for_its_bounce(self) -> None:
+        secret = self.alias("secret", "secret@far.test")
+        client = self.smtp()
+        client.starttls(context=self.tls())
+        self.assertRegex(chunked(client, "f@forged.test", secret, letter(), ["REQUIRETLS"]), "^550 5.7.30")
+        client.rset()
+        message = chunked(client, "f@proven.test", secret, letter(), ["REQUIRETLS"]).split()[-1]
+        eventually(lambda: self.events(message).count("failed") == 2, "the smarthost without TLS to be refused for both")
+        self.assertRegex(self.server.ctl("trace", message).stdout, r"(?s)secret@far.test.*5\.7\.30.*f@proven.test.*5\.7\.30")
+        self.assertEqual(self.remote.messages_to("secret@far.test") + self.remote.messages_to("f@proven.test"), [])
+
+    def start_postfix(self) -> list[int]:
+        """The ports at which it takes mail for our port 25, and for LMTP."""
+        if os.geteuid() != 0 or not os.path.exists("/usr/lib/postfix/sbin/master"):
+            raise unittest.SkipTest("needs Postfix and root")
+        folder = pathlib.Path(tempfile.mkdtemp(prefix="pb-postfix-"))
+        self.addCleanup(shutil.rmtree, folder)
+        folder.chmod(0o755)
+        to_smtp, to_lmtp = ports.block()[:2]
+        for name, text in POSTFIX.items():
+            (folder / name).write_text(text.format(folder=folder, world=self.remote.port, to_smtp=to_smtp, to_lmtp=to_lmtp, **self.server.ports))
+        (folder / "queue/pid").mkdir(parents=True)
+        for name in ["data"] + [f"queue/{name}" for name in "active bounce corrupt defer deferred hold incoming private public trace".split()]:
+            (folder / name).mkdir()
+            shutil.chown(folder / name, "postfix")
+        master = pillarbox.Process("master", ["/usr/lib/postfix/sbin/master", "-c", folder], folder)
+        self.addCleanup(master.terminate)
+        log = folder / "postfix.log"
+        self.addCleanup(lambda: print(log.read_text()[-4000:]))
+        eventually(lambda: log.exists() and "daemon started" in log.read_text(), "Postfix")
+        return [to_smtp, to_lmtp]
+
+    def test_postfix_hands_over_the_duty_to_notify(self) -> None:
+        self.remote_offers()
+        user, lost = self.new_user("postfix"), self.alias("lost", "gone.away@far.test")
+        for n, port in enumerate(self.start_postfix()):
+            with smtplib.SMTP("127.0.0.1", port, local_hostname="client.test") as client:
+                for name, to, notify in (("plain", user, []), ("good", user, ["NOTIFY=SUCCESS"]), ("bad", lost, ["NOTIFY=FAILURE"])):
+                    client.sendmail(f"{name}{n}@proven.test", [to], letter(), [], notify)
+            for name, outcome in (("good", (user, "delivered", "2.0.0")), ("bad", ("gone.away@far.test", "failed", "5.1.1"))):
+                got, told = self.notice(f"{name}{n}@proven.test")
+                self.assertEqual(told, [outcome])
+                self.assertIn(b"Reporting-MTA: dns; mail.example.test\r\n", got.data)
+            self.assertRegex(got.data, rb"Original-Recipient: rfc822;lost@example.test\r\n")
+            self.assertNotIn(b"Hello.", got.data)
+        self.stored(user, 4)
+        self.assertEqual(self.remote.messages_to("plain0@proven.test") + self.remote.messages_to("plain1@proven.test"), [])
+
+
+class Large(unittest.TestCase):
+    def test_50_mib_pass_a_frontend_with_constant_memory(self) -> None:
+        server = pillarbox.Server(split=True)
+        server.environment["ASAN_OPTIONS"] = os.environ.get("ASAN_OPTIONS", "") + ":quarantine_size_mb=0"
+        self.addCleanup(server.start().stop)
+        server.add_domain()
+        user, frontend = server.add_user("large"), server.processes[-1].pid
+        octets = HEAD + (b"x" * 998 + b"\r\n") * ((50 * MIB - len(HEAD)) // 1000)
+        for listener, connect in (("smtp", smtplib.SMTP), ("lmtp", smtplib.LMTP)):
+            with connect("127.0.0.1", server.ports[listener], local_hostname="client.test") as client:
+                client.sendmail("a@far.test", [user], octets[:MIB])
+                for way in ("DATA", "BDAT"):
+                    before, peak = hostile.memory(frontend), hostile.Peak(frontend)
+                    peak.start()
+                    if way == "DATA":
+                        client.sendmail("a@far.test", [user], octets)
+                    else:
+                        self.assertRegex(chunked(client, "a@far.test", user, octets, BINARY, len(octets)), "^250")
+                    grown = peak.stop() - before
+                    print(f"{listener} {way}: {grown / MIB:.1f} MiB more than {before / MIB:.1f}")
+                    self.assertLess(grown, 8 * MIB)
+
+
+if __name__ == "__main__":
+    case.main()
