@@ -311,6 +311,7 @@ static enum err check_directory(struct check_run *r)
     }
     TRY(check_settings(r));
     TRY(check_tls_counts(r));
+    TRY(check_reports(r));
     TRY(check_cluster(r));
     return check_nodes(r);
 }

@@ -4,10 +4,12 @@
 
 #include "proto/base/hash.h"
 #include "proto/base/scope.h"
+#include "proto/rpc/report.h"
 #include "storage/mailbox/pb.h"
 
 #define DAY_BYTES 4
 #define WORD_BYTES_MAX 40
+#define IP_BYTES_MAX 45
 
 static bool is_word(const char *text, size_t bytes_max)
 {
@@ -24,6 +26,12 @@ bool dir_tls_count_valid(const Pb__TlsCount *count)
     return count->domain[0] != '\0' && is_word(count->domain, DIR_DOMAIN_BYTES_MAX) &&
            is_word(count->host, DIR_DOMAIN_BYTES_MAX) && is_word(count->policy, WORD_BYTES_MAX) &&
            is_word(count->result, WORD_BYTES_MAX);
+}
+
+bool dir_tls_count_details_valid(const Pb__TlsCount *count)
+{
+    return strlen(count->policy_text) <= REPORT_POLICY_BYTES_MAX && is_word(count->sending_ip, IP_BYTES_MAX) &&
+           is_word(count->receiving_ip, IP_BYTES_MAX);
 }
 
 /* A key has no room for two names, so a hash stands for what follows the domain. */
@@ -78,6 +86,11 @@ static enum err rows_put(const struct store *s, uint32_t rows)
     return store_put_row(s, &k, v, sizeof(v));
 }
 
+static char *common_text(char *x, const char *y)
+{
+    return strcmp(x, y) == 0 ? x : "";
+}
+
 /* Adds what the row has to the sum; a row that is not there yet is counted. */
 static enum err add_stored(const struct store *s, const struct key *k, struct arena *a, Pb__TlsCount *sum)
 {
@@ -91,7 +104,10 @@ static enum err add_stored(const struct store *s, const struct key *k, struct ar
     }
     TRY(e);
     TRY(pb_unpack_stored(&pb__tls_count__descriptor, value, a, &stored));
-    sum->sessions += ((const Pb__TlsCount *)(void *)stored)->sessions;
+    const Pb__TlsCount *before = (const Pb__TlsCount *)(void *)stored;
+    sum->sessions += before->sessions;
+    sum->sending_ip = common_text(sum->sending_ip, before->sending_ip);
+    sum->receiving_ip = common_text(sum->receiving_ip, before->receiving_ip);
     return OK;
 }
 

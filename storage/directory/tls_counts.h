@@ -16,6 +16,8 @@ extern "C" {
 
 /* It has a domain, and its texts are short and printable ASCII. */
 bool dir_tls_count_valid(const Pb__TlsCount *count);
+/* The fields that LEVEL_REPORTS has brought are within their bounds. */
+bool dir_tls_count_details_valid(const Pb__TlsCount *count);
 /* Adds the sessions of a valid count to its row. */
 MUST_CHECK enum err dir_tls_count_add(const struct store *s, struct arena *a, const Pb__TlsCount *count);
 /* Removes up to `budget` of the oldest rows, while they are too old or too many. */

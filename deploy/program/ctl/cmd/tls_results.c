@@ -5,12 +5,12 @@
 #include "deploy/program/ctl/ctl_out.h"
 #include "deploy/program/ctl/ctl_setting.h"
 #include "proto/base/clock.h"
-#include "proto/rpc/tls_report.h"
+#include "proto/rpc/report.h"
 #include "proto/schema/tls_report.pb-c.h"
 
 static void print_count(struct ctl *c, const Pb__TlsCount *count)
 {
-    struct civil_time t = civil_time_from_ms((uint64_t)count->day * TLS_REPORT_DAY_MS);
+    struct civil_time t = civil_time_from_ms((uint64_t)count->day * REPORT_DAY_MS);
     const char *result = count->result;
     char day[16];
     if (result[0] == '\0') {

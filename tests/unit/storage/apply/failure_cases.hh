@@ -10,6 +10,7 @@
 #include "storage/apply/mover.h"
 #include "storage/apply/op.h"
 #include "tests/unit/storage/apply/shard.h"
+#include "tests/unit/storage/directory/report_requests.h"
 #include "tests/unit/storage/directory/tls_count_request.h"
 #include "tests/unit/storage/directory/setting_op.hh"
 #include "tests/unit/storage/queue/queue_story.h"
@@ -220,6 +221,9 @@ inline void set_up_directory(Shard &s)
           SettingOp(PB__SETTING_KIND__SETTING_STS, "expired.test")}) {
         ASSERT_EQ(OK, s.apply(METHOD_SETTING_SET, &o.op.base, 0).status);
     }
+    ASSERT_EQ(
+        OK,
+        s.apply_head(s.head_of(METHOD_DMARC_COUNT, 0, {}), dmarc_count_request(s.now_ms, {{"remote.test"}})).status);
     Pb__OpAliasSet old = PB__OP_ALIAS_SET__INIT;
     old.address = const_cast<char *>("old@example.test");
     old.targets = &a.name;
@@ -582,6 +586,9 @@ inline std::vector<Entry> directory_entries()
     dir_move.to = 3;
     e.push_back({METHOD_DIR_ACCOUNT_MOVE, pack(dir_move), 0, ""});
     e.push_back({METHOD_TLS_COUNT, tls_count_request(), 0, ""});
+    const uint64_t now_ms = Shard().now_ms, later_ms = 9 * uint64_t{REPORT_DAY_MS}; /* the first report has expired */
+    e.push_back({METHOD_DMARC_COUNT, dmarc_count_request(now_ms, {{"a.test"}, {"a.test"}}), 0, "", later_ms});
+    e.push_back({METHOD_REPORT_DONE, report_done_request(report_named(now_ms, "remote.test")), 0, "", later_ms});
     Pb__OpDomainSet d = PB__OP_DOMAIN_SET__INIT;
     d.name = const_cast<char *>("other.test");
     e.push_back({METHOD_DOMAIN_SET, pack(d), 0, ""});

@@ -28,6 +28,7 @@ struct SettingOp {
         setting.acme_account = kind == PB__SETTING_KIND__SETTING_ACME_ACCOUNT ? &account : nullptr;
         setting.acme_challenges = kind == PB__SETTING_KIND__SETTING_ACME_CHALLENGES ? &challenges : nullptr;
         setting.acme_lease = kind == PB__SETTING_KIND__SETTING_ACME_LEASE ? &lease : nullptr;
+        setting.report_lease = kind == PB__SETTING_KIND__SETTING_REPORT_LEASE ? &lease : nullptr;
         op.setting = &setting;
     }
     SettingOp(const SettingOp &) = delete;

@@ -2,7 +2,7 @@
 #ifndef TESTS_UNIT_STORAGE_DIRECTORY_TLS_COUNT_REQUEST_H
 #define TESTS_UNIT_STORAGE_DIRECTORY_TLS_COUNT_REQUEST_H
 
-#include "proto/rpc/tls_report.h"
+#include "proto/rpc/report.h"
 #include "proto/schema/tls_report.pb-c.h"
 #include "tests/unit/storage/apply/shard.h"
 
@@ -13,7 +13,7 @@ inline std::string tls_count_request()
     old.domain = const_cast<char *>("remote.test");
     old.sessions = 1;
     Pb__TlsCount today = old;
-    today.day = uint32_t(shard_test::Shard().now_ms / TLS_REPORT_DAY_MS);
+    today.day = uint32_t(shard_test::Shard().now_ms / REPORT_DAY_MS);
     Pb__TlsCount *counts[] = {&today, &today, &old};
     Pb__OpTlsCount op = PB__OP_TLS_COUNT__INIT;
     op.counts = counts;

@@ -3,7 +3,7 @@
 #include <set>
 
 #include "proto/rpc/level.h"
-#include "proto/rpc/tls_report.h"
+#include "proto/rpc/report.h"
 #include "tests/unit/storage/apply/shard.h"
 
 using namespace shard_test;
@@ -27,7 +27,7 @@ class TlsCounts : public ::testing::Test
         std::vector<Pb__TlsCount> counts(domains.size(), PB__TLS_COUNT__INIT);
         std::vector<Pb__TlsCount *> list;
         for (Pb__TlsCount &count : counts) {
-            count.day = uint32_t(s.now_ms / TLS_REPORT_DAY_MS) + days_ahead;
+            count.day = uint32_t(s.now_ms / REPORT_DAY_MS) + days_ahead;
             count.domain = count.host = const_cast<char *>(domains[list.size()].c_str());
             count.result = const_cast<char *>(result);
             count.sessions = 2;
@@ -98,10 +98,10 @@ TEST_F(TlsCounts, pages_have_each_row_once)
 TEST_F(TlsCounts, rows_last_a_week)
 {
     ASSERT_EQ(OK, add({"old.test"}));
-    s.now_ms += uint64_t{DIR_TLS_COUNT_DAYS} * TLS_REPORT_DAY_MS;
+    s.now_ms += uint64_t{DIR_TLS_COUNT_DAYS} * REPORT_DAY_MS;
     ASSERT_EQ(OK, add({"a.test"}));
     EXPECT_EQ((Lines{"old.test 2", "a.test 2"}), read());
-    s.now_ms += TLS_REPORT_DAY_MS;
+    s.now_ms += REPORT_DAY_MS;
     ASSERT_EQ(OK, add({"a.test"}));
     EXPECT_EQ((Lines{"a.test 2", "a.test 2"}), read());
     EXPECT_EQ("", s.check());
@@ -121,7 +121,7 @@ TEST_F(TlsCounts, a_bad_count_refuses_its_batch)
     EXPECT_EQ(ERR_INVAL, add({"a.test", std::string(254, 'x')}));
     EXPECT_EQ(ERR_INVAL, add({"a.test"}, "\x1b[2J"));
     EXPECT_EQ(ERR_INVAL, add({"a.test"}, "", 2));
-    EXPECT_EQ(ERR_LIMIT, add(std::vector<std::string>(TLS_REPORT_BATCH_MAX + 1, "a.test")));
+    EXPECT_EQ(ERR_LIMIT, add(std::vector<std::string>(REPORT_BATCH_MAX + 1, "a.test")));
     EXPECT_EQ(Lines{}, read());
 }
 

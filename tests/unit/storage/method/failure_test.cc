@@ -9,6 +9,7 @@
 #include "storage/method/read.h"
 #include "storage/method/node_info.h"
 #include "tests/unit/storage/apply/shard.h"
+#include "tests/unit/storage/directory/report_requests.h"
 #include "tests/unit/storage/directory/tls_count_request.h"
 #include "tests/unit/storage/directory/setting_op.hh"
 
@@ -191,6 +192,8 @@ class MethodFailure : public ::testing::Test
         al.n_targets = 1;
         ASSERT_EQ(OK, directory.apply(METHOD_ALIAS_SET, &al.base, 0).status);
         ASSERT_EQ(OK, directory.apply_head(directory.head_of(METHOD_TLS_COUNT, 0, {}), tls_count_request()).status);
+        const std::string count = dmarc_count_request(directory.now_ms, {{"remote.test"}});
+        ASSERT_EQ(OK, directory.apply_head(directory.head_of(METHOD_DMARC_COUNT, 0, {}), count).status);
         Pb__OpNodeSet n = PB__OP_NODE_SET__INIT;
         n.peer = const_cast<char *>("tcp://b:1");
         ASSERT_EQ(OK, directory.apply(METHOD_NODE_SET, &n.base, 0).status);
@@ -236,6 +239,11 @@ class MethodFailure : public ::testing::Test
         }
         add(METHOD_MAP, ask(&directory, METHOD_MAP, Pb__ReadMap(PB__READ_MAP__INIT)));
         add(METHOD_TLS_COUNTS, ask(&directory, METHOD_TLS_COUNTS, Pb__ReadTlsCounts(PB__READ_TLS_COUNTS__INIT)));
+        Pb__ReadDmarcCounts counts = PB__READ_DMARC_COUNTS__INIT;
+        add(METHOD_DMARC_COUNTS, ask(&directory, METHOD_DMARC_COUNTS, counts));
+        static Pb__Report report = report_named(directory.now_ms, "remote.test");
+        counts.of = &report;
+        add(METHOD_DMARC_COUNTS, ask(&directory, METHOD_DMARC_COUNTS, counts));
         add(METHOD_SHARD, ask(&s, METHOD_SHARD, Pb__ReadShard(PB__READ_SHARD__INIT)));
         add(METHOD_STATUS, ask(&s, METHOD_STATUS, Pb__ReadStatus(PB__READ_STATUS__INIT)));
         add(METHOD_INDEX_STATUS, ask(&s, METHOD_INDEX_STATUS, Pb__ReadIndexStatus(PB__READ_INDEX_STATUS__INIT)));

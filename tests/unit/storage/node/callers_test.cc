@@ -88,7 +88,8 @@ TEST_F(Callers, AFrontendWritesWhatAcmeKeepsByComparingAndRemovesOnlyHostNames)
                                                             {PB__SETTING_KIND__SETTING_ACME_HOST, "mx.test"},
                                                             {PB__SETTING_KIND__SETTING_ACME_ACCOUNT, "*"},
                                                             {PB__SETTING_KIND__SETTING_ACME_CHALLENGES, "*"},
-                                                            {PB__SETTING_KIND__SETTING_ACME_LEASE, "*"}};
+                                                            {PB__SETTING_KIND__SETTING_ACME_LEASE, "*"},
+                                                            {PB__SETTING_KIND__SETTING_REPORT_LEASE, "*"}};
     for (const auto &[kind, name] : all) {
         SettingOp o(kind, name);
         EXPECT_EQ(ERR_PERM, write(o)) << kind;
