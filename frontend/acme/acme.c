@@ -10,7 +10,6 @@
 #include "proto/base/log.h"
 #include "proto/base/mem.h"
 #include "proto/base/minmax.h"
-#include "proto/base/rng.h"
 #include "proto/message/idn.h"
 #include "proto/rpc/level.h"
 
@@ -210,7 +209,7 @@ static enum err acme_init(struct acme *a, struct buf *why)
     TRY(loop_new(&loop, &a->loop));
     hostname_take(a);
     a->ready_ms = acme_now_ms() + READY_MS_MAX;
-    a->id = rng_u64(rng_system()) | 1;
+    a->lease = lease_make(a->cfg.backend, PB__SETTING_KIND__SETTING_ACME_LEASE, a->cfg.lease_ms);
     a->hosts.kind = PB__SETTING_KIND__SETTING_ACME_HOST;
     a->domains.kind = PB__SETTING_KIND__SETTING_ACME_DOMAIN;
     acme_try_metrics_register();

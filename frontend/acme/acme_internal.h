@@ -1,5 +1,5 @@
 /* The state that the files of this folder share. All of it belongs to ACME's own loop, unless a comment says otherwise.
- */
+ * Times in ms are of the monotonic clock. */
 #ifndef FRONTEND_ACME_ACME_INTERNAL_H
 #define FRONTEND_ACME_ACME_INTERNAL_H
 
@@ -9,6 +9,7 @@
 #include "frontend/dns/memo.h"
 #include "frontend/http/http_client.h"
 #include "frontend/http/http_url.h"
+#include "frontend/session/lease.h"
 
 #ifdef __cplusplus
 extern "C" {
@@ -68,8 +69,7 @@ struct acme {
     char adopted[ACME_NAME_BYTES];  /* the last domain of a listing that is not finished */
     uint64_t complain_ms;           /* before this, trouble with the directory is not logged again */
 
-    uint64_t id;             /* of this process, in the lease */
-    uint64_t leads_until_ms; /* by the monotonic clock, as all _ms here */
+    struct lease lease;
     struct acme_worker workers[ACME_WORKERS];
     unsigned orders; /* under way */
     struct acme_urls urls;

@@ -6,7 +6,6 @@
 #include "proto/base/clock.h"
 #include "proto/base/rng.h"
 #include "proto/base/scope.h"
-#include "proto/message/message.h"
 #include "proto/rpc/queue.h"
 
 #define DSN_BYTES_MAX (4u * 1024 * 1024) /* above the longest reply for each recipient of RELAY_NOTICES_MAX notices */
@@ -73,25 +72,7 @@ static enum err read_original(struct backend *b, const Pb__QueueWork *notice, st
     return OK;
 }
 
-static void parser_drop(struct msg_parser **parser)
-{
-    msg_parser_free(*parser);
-}
-
-static enum err record_of(struct slice text, struct buf *record)
-{
-    SCOPED(parser_drop) struct msg_parser *parser = NULL;
-    TRY(msg_parser_new(&msg_limits_default, &parser));
-    TRY(msg_parser_feed(parser, text));
-    return msg_parser_finish(parser, record);
-}
-
 /* --- one entry stores it and removes the notices --- */
-
-static void upload_drop(struct upload **upload)
-{
-    upload_free(*upload);
-}
 
 /* op has all but the body and its record. */
 static enum err commit_with_text(struct backend *b, const Pb__QueueWork *notice, Pb__OpSend op, struct slice text,
@@ -99,14 +80,7 @@ static enum err commit_with_text(struct backend *b, const Pb__QueueWork *notice,
 {
     const struct upload_home home = {.shard = {notice->shard}, .account = {notice->ref->account}, .stays = true};
     const struct upload_request req = UPLOAD_REQUEST(METHOD_SEND, op);
-    SCOPED(upload_drop) struct upload *upload = NULL;
-    SCOPED_BUF(record, DSN_BYTES_MAX);
-    SCOPED_REPLY(reply);
-    TRY(record_of(text, &record));
-    TRY(upload_begin(b, &home, 1, text.n, &upload));
-    TRY(upload_write(upload, text));
-    TRY(upload_finish(upload, buf_slice(&record)));
-    return upload_commit(upload, 0, &req, arena, &reply);
+    return upload_whole(b, &home, text, &req, arena);
 }
 
 static enum err commit_dsn(struct backend *b, const struct relay_dsn *dsn, const struct account_ref *reader,

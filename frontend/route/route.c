@@ -1,5 +1,6 @@
 #include "frontend/route/route.h"
 
+#include "frontend/route/route_report.h"
 #include "frontend/route/route_resolve.h"
 #include "frontend/route/route_table.h"
 #include "proto/message/idn.h"
@@ -135,6 +136,9 @@ static enum err find_mx_hosts(struct search *s)
     TRY(set_site(s, mx->site_name));
     if (route_resolve_servers(s->router, s->mail.to_domain, s->mx, &s->servers) != OK) {
         return no_route(s, "4.3.0", "the stored MTA-STS policies cannot be read");
+    }
+    if ((s->query->flags & QUEUE_FLAG_TLS_OPTIONAL) == 0) { /* else each TLS report would be the cause of the next */
+        route_report_count_failures((struct route_servers *)s->servers->value, s->mail.to_domain, s->router->tally);
     }
     return OK;
 }

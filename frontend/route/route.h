@@ -39,7 +39,8 @@ struct route_hop {
     bool smarthost;
     uint64_t reuse; /* a connection serves all hops that have the same number */
     enum route_policy policy;
-    bool reported; /* the domain asks for TLS reports */
+    bool reported;           /* the domain asks for TLS reports */
+    const char *policy_text; /* for them */
 };
 
 struct route_query {

@@ -204,8 +204,32 @@ static void hop_set_address(struct route_hop *hop, const struct choice *c, const
     }
 }
 
-static enum err write_hops(const struct choice *c, const struct candidate *candidates, bool reported,
-                           struct arena *arena, struct route *route)
+bool route_sts_matters(const struct route_server *server)
+{
+    enum route_dane dane = server->facts.dane;
+    return server->refusal.status == NULL && (dane == ROUTE_DANE_NONE || dane == ROUTE_DANE_UNUSABLE);
+}
+
+const char *route_policy_text(const struct route_servers *servers, const struct route_server *server,
+                              enum route_policy policy)
+{
+    const char *text = policy == ROUTE_POLICY_DANE ? server->tlsa_text : servers->sts_text;
+    return policy != ROUTE_POLICY_NONE && text != NULL ? text : "";
+}
+
+static enum err hop_set_reports(struct route_hop *hop, const struct route_servers *servers,
+                                const struct route_server *server, struct arena *arena)
+{
+    hop->reported = servers->reported;
+    hop->policy_text = arena_strdup(arena, route_policy_text(servers, server, hop->policy));
+    if (hop->policy_text == NULL) {
+        return ERR_NOMEM;
+    }
+    return OK;
+}
+
+static enum err write_hops(const struct choice *c, const struct candidate *candidates,
+                           const struct route_servers *servers, struct arena *arena, struct route *route)
 {
     struct route_hop *hop = arena_alloc(arena, route->n_hops * sizeof(*hop));
     const char *helo = arena_strdup(arena, c->helo);
@@ -215,9 +239,9 @@ static enum err write_hops(const struct choice *c, const struct candidate *candi
     route->hops = hop;
     uint64_t reuse = hash_on(c->attempt->way->smarthosts_id, slice_str(helo));
     for (size_t i = 0; i < c->n_candidates && candidates[i].n_hops > 0; i++) {
-        struct route_hop common = {
-            .helo = helo, .peer.other_name = c->attempt->domain, .reuse = reuse, .reported = reported};
+        struct route_hop common = {.helo = helo, .peer.other_name = c->attempt->domain, .reuse = reuse};
         TRY(hop_set_server(&common, &candidates[i], arena));
+        TRY(hop_set_reports(&common, servers, candidates[i].server, arena));
         for (size_t k = 0; k < candidates[i].n_hops; k++, hop++) {
             *hop = common;
             hop_set_address(hop, c, candidates[i].addresses[k], candidates[i].port);
@@ -245,5 +269,5 @@ enum err route_hops_make(const struct route_servers *servers, const struct route
     size_t hops_max = size_max(ROUTE_MX_HOPS_MAX, HOPS_A_SERVER * attempt->way->route->n_smarthosts);
     size_t left = deal_hops(candidates, c.n_candidates, HOPS_A_SERVER, hops_max);
     route->n_hops = hops_max - deal_hops(candidates, c.n_candidates, hops_max, left);
-    return write_hops(&c, candidates, servers->reported, arena, route);
+    return write_hops(&c, candidates, servers, arena, route);
 }

@@ -26,12 +26,16 @@ struct route_server {
     const char *tlsa_name; /* the TLSA base domain */
     const struct tlsa *tlsa;
     size_t n_tlsa;
+    const char *tlsa_text; /* for TLS reports; may be NULL */
 };
 
 struct route_servers {
     struct route_server *list; /* by preference; ROUTE_MX_HOSTS_MAX at most */
     size_t n;
-    bool reported; /* the domain asks for TLS reports */
+    bool reported;           /* the domain asks for TLS reports */
+    const char *sts_text;    /* for them; may be NULL */
+    const char *sts_failure; /* why the policy could not be fetched; may be NULL */
+    bool counted;            /* atomic: route_report_count_failures has seen them */
 };
 
 struct route_attempt {
@@ -43,6 +47,12 @@ struct route_attempt {
     uint16_t port;
     struct rng *rng;
 };
+
+/* Whether the domain's MTA-STS policy decides on the TLS of this server. */
+bool route_sts_matters(const struct route_server *server);
+/* The text of that policy for TLS reports; empty when there is none, or the domain wants no reports. */
+const char *route_policy_text(const struct route_servers *servers, const struct route_server *server,
+                              enum route_policy policy);
 
 /* Sets the route's hops, in the arena, or its status and text. ERR_NOMEM. */
 MUST_CHECK enum err route_hops_make(const struct route_servers *servers, const struct route_attempt *attempt,

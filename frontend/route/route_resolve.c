@@ -1,11 +1,10 @@
 #include "frontend/route/route_resolve.h"
 
 #include "frontend/route/dane.h"
+#include "frontend/route/route_report.h"
 #include "frontend/route/sts.h"
-#include "frontend/route/tls_tally.h"
 #include "proto/base/minmax.h"
 
-#define REPORTS_TXT_PREFIX "_smtp._tls."
 #define PARTIAL_TTL_FACTOR 10
 #define PARTIAL_TTL_MS_MAX (2 * 60 * 1000)
 
@@ -116,7 +115,7 @@ static void ask_ahead(struct route_lookup *l, const char *domain, const struct r
         route_lookup_prefetch(l, "", mx->hosts[i].name, DNS_AAAA);
     }
     route_lookup_prefetch(l, STS_TXT_PREFIX, domain, DNS_TXT);
-    route_lookup_prefetch(l, REPORTS_TXT_PREFIX, domain, DNS_TXT);
+    route_lookup_prefetch(l, STS_REPORTS_TXT_PREFIX, domain, DNS_TXT);
 }
 
 static void find_hosts(struct route_lookup *l, bool mx_secure, struct arena *arena, struct route_servers *servers)
@@ -131,64 +130,36 @@ static void find_hosts(struct route_lookup *l, bool mx_secure, struct arena *are
     }
 }
 
-static bool sts_matters(const struct route_server *server)
-{
-    enum route_dane dane = server->facts.dane;
-    return server->refusal.status == NULL && (dane == ROUTE_DANE_NONE || dane == ROUTE_DANE_UNUSABLE);
-}
-
-/* Counts what is wrong before any connection is made. */
-static void count_failure(struct router *r, const struct route_server *server, struct tls_event event)
-{
-    event.host = server->host;
-    if (server->facts.dane == ROUTE_DANE_FAILED) {
-        event.policy = ROUTE_POLICY_DANE;
-        event.failure = "dnssec-invalid";
-    } else if (sts_matters(server) && server->facts.sts != STS_MODE_NONE && !server->facts.sts_covers) {
-        event.failure = "validation-failure";
-    } else {
-        return;
-    }
-    tls_tally_add(r->tally, &event);
-}
-
 static enum err find_policy(struct route_lookup *l, const char *domain, const struct route_servers *servers,
                             struct sts_result *result)
 {
     for (size_t i = 0; i < servers->n; i++) {
-        if (sts_matters(&servers->list[i])) {
+        if (route_sts_matters(&servers->list[i])) {
             return sts_find(l, domain, result);
         }
     }
     return OK;
 }
 
-static enum err apply_policy(struct route_lookup *l, const char *domain, struct route_servers *servers)
+static enum err apply_policy(struct route_lookup *l, const char *domain, struct arena *arena,
+                             struct route_servers *servers)
 {
     struct dns_answer txt;
     struct sts_result sts = {.policy.mode = STS_MODE_NONE};
     servers->reported =
-        route_lookup_ask(l, REPORTS_TXT_PREFIX, domain, DNS_TXT, &txt) == OK && sts_reports_wanted(&txt);
+        route_lookup_ask(l, STS_REPORTS_TXT_PREFIX, domain, DNS_TXT, &txt) == OK && sts_report_addresses(&txt).n > 0;
     TRY(find_policy(l, domain, servers, &sts));
     if (__atomic_load_n(&l->router->stopped, __ATOMIC_ACQUIRE)) {
         return ERR_SHUTDOWN; /* the failures are not the domain's */
     }
-    const struct tls_event event = {.domain = domain,
-                                    .host = "",
-                                    .policy = ROUTE_POLICY_STS,
-                                    .failure = sts.failure,
-                                    .reported = servers->reported};
-    if (sts.failure != NULL) {
-        tls_tally_add(l->router->tally, &event);
-    }
+    servers->sts_failure = sts.failure;
     for (size_t i = 0; i < servers->n; i++) {
         struct route_server *server = &servers->list[i];
         server->facts.sts = sts.policy.mode;
         server->facts.sts_covers = sts_policy_covers(&sts.policy, server->host);
         server->facts.sts_unknown = sts.unknown;
-        count_failure(l->router, server, event);
     }
-    return OK;
+    return route_report_describe(servers, sts.policy.text, arena);
 }
 
 static enum err mx_servers_make(const void *arg, struct memo_item *item)
@@ -205,7 +176,7 @@ static enum err mx_servers_make(const void *arg, struct memo_item *item)
     } else {
         ask_ahead(&l, of->domain, mx);
         find_hosts(&l, mx->secure, &item->arena, servers);
-        TRY(apply_policy(&l, of->domain, servers));
+        TRY(apply_policy(&l, of->domain, &item->arena, servers));
     }
     item->ttl_ms = servers_ttl_ms(&l, servers, began_ms);
     return OK;

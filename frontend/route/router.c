@@ -80,7 +80,7 @@ void router_free(struct router *r)
     if (r == NULL) {
         return;
     }
-    tls_tally_close(r->tally);
+    tally_close(r->tally);
     if (r->smarthost_dns != r->dns) {
         dns_close(r->smarthost_dns);
     }
@@ -110,6 +110,9 @@ void router_count_tls(struct router *r, const struct route_query *q, const struc
                                     .host = hop->host,
                                     .policy = hop->policy,
                                     .failure = tls_tally_failure(verdict),
-                                    .reported = hop->reported};
+                                    .reported = hop->reported,
+                                    .policy_text = hop->policy_text,
+                                    .source = &hop->source,
+                                    .address = &hop->address};
     tls_tally_add(r->tally, &event);
 }

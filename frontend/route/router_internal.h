@@ -20,7 +20,7 @@ struct router {
     struct dns *dns;
     struct dns *smarthost_dns; /* may be the same */
     struct tls_client *tls;
-    struct tls_tally *tally;
+    struct tally *tally;
 
     struct memo table;      /* the one struct route_table */
     struct memo mx_sets;    /* struct route_mx by domain */

@@ -105,7 +105,7 @@ struct slice sts_announced_id(const struct dns_answer *txt)
     return id;
 }
 
-bool sts_reports_wanted(const struct dns_answer *txt)
+struct slice sts_report_addresses(const struct dns_answer *txt)
 {
-    return record_value(txt, "v=TLSRPTv1", "rua").n > 0;
+    return record_value(txt, "v=TLSRPTv1", "rua");
 }

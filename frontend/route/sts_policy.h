@@ -11,6 +11,7 @@ extern "C" {
 #define STS_POLICY_BYTES_MAX 65536
 #define STS_AGE_S_MAX 31557600
 #define STS_ID_BYTES_MAX 32
+#define STS_REPORTS_TXT_PREFIX "_smtp._tls."
 
 enum sts_mode { STS_MODE_NONE, STS_MODE_TESTING, STS_MODE_ENFORCE };
 
@@ -26,8 +27,8 @@ bool sts_policy_covers(const struct sts_policy *policy, const char *mx_host);
 
 /* The id in the TXT records of _mta-sts; empty when they announce no policy. */
 struct slice sts_announced_id(const struct dns_answer *txt);
-/* Whether the TXT records of _smtp._tls ask for reports. */
-bool sts_reports_wanted(const struct dns_answer *txt);
+/* The list of URIs in the TXT records of _smtp._tls; empty when they ask for no reports. */
+struct slice sts_report_addresses(const struct dns_answer *txt);
 
 #ifdef __cplusplus
 }

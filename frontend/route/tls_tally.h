@@ -4,13 +4,11 @@
 #define FRONTEND_ROUTE_TLS_TALLY_H
 
 #include "frontend/route/route.h"
+#include "frontend/session/tally.h"
 
 #ifdef __cplusplus
 extern "C" {
 #endif
-
-struct backend;
-struct tls_tally;
 
 struct tls_event {
     const char *domain;
@@ -18,13 +16,14 @@ struct tls_event {
     enum route_policy policy;
     const char *failure; /* a static word of RFC 8460, 4.3; "" for success */
     bool reported;
+    const char *policy_text;                         /* lines; REPORT_POLICY_BYTES_MAX at most */
+    const struct sockaddr_storage *source, *address; /* of the connection; may be NULL */
 };
 
-MUST_CHECK enum err tls_tally_open(struct backend *backend, struct tls_tally **out);
-/* Stores what is left. NULL is fine. */
-void tls_tally_close(struct tls_tally *t);
+/* The caller ends it by tally_close. */
+MUST_CHECK enum err tls_tally_open(struct backend *backend, struct tally **out);
 /* Any thread; never waits for storage. */
-void tls_tally_add(struct tls_tally *t, const struct tls_event *event);
+void tls_tally_add(struct tally *t, const struct tls_event *event);
 const char *tls_tally_failure(enum tls_verdict verdict);
 
 #ifdef __cplusplus

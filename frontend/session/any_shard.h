@@ -10,6 +10,8 @@ extern "C" {
 
 /* One of the shards that hold mail, by chance. */
 struct shard_id any_shard(const struct backend *b);
+/* The same, but always the same shard for one number. */
+struct shard_id any_shard_for(const struct backend *b, uint64_t number);
 
 #ifdef __cplusplus
 }

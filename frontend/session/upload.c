@@ -354,7 +354,7 @@ enum err upload_commit(struct upload *u, uint32_t home, const struct upload_requ
                        struct backend_reply *out)
 {
     struct home *h = &u->homes[home];
-    struct u128 id = rng_u128(rng_system());
+    struct u128 id = req->id != NULL ? *req->id : rng_u128(rng_system());
     memset(out, 0, sizeof(*out));
     TRY(h->failed);
     enum err e = request_call(u, h, req, &id, arena, out);

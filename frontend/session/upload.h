@@ -36,7 +36,7 @@ MUST_CHECK enum err upload_finish(struct upload *u, struct slice record);
  * ERR_FULL when storage has too many uploads under way. */
 MUST_CHECK enum err upload_status(const struct upload *u, uint32_t home);
 
-/* A request that takes a mail. upload_commit fills in the fields that are named here. */
+/* A request that takes a mail. upload_commit fills in the message's fields that are named here. */
 struct upload_request {
     enum method method;
     const ProtobufCMessage *message;
@@ -44,11 +44,12 @@ struct upload_request {
     ProtobufCBinaryData *record;
     ProtobufCBinaryData *threading;
     uint32_t *packed;
+    const struct u128 *id; /* of the request; NULL: a fresh one */
 };
 /* op: an OpDeliver, OpSend or OpAppend. */
 #define UPLOAD_REQUEST(method, op)                                                                                     \
     {                                                                                                                  \
-        (method), &(op).base, &(op).body, &(op).record, &(op).threading, &(op).packed                                  \
+        (method), &(op).base, &(op).body, &(op).record, &(op).threading, &(op).packed, NULL                            \
     }
 
 /* After upload_finish: sends the request with the mail to a home. Returns as backend_call does. */
@@ -56,6 +57,10 @@ MUST_CHECK enum err upload_commit(struct upload *u, uint32_t home, const struct 
                                   struct arena *arena, struct backend_reply *out);
 /* Also aborts what was staged and not committed. Takes NULL. */
 void upload_free(struct upload *u);
+
+/* All of these steps for a mail that is in memory, and one home. The request's reply is dropped. */
+MUST_CHECK enum err upload_whole(struct backend *b, const struct upload_home *home, struct slice text,
+                                 const struct upload_request *req, struct arena *arena);
 
 #ifdef __cplusplus
 }

@@ -44,7 +44,7 @@ void parse_as(slice packet, dns_type type)
         must(data.p[data.n] == 0 && (type != DNS_A || data.n == 4) && (type != DNS_AAAA || data.n == 16));
     }
     must(sts_announced_id(&answer).n <= STS_ID_BYTES_MAX);
-    (void)sts_reports_wanted(&answer);
+    (void)sts_report_addresses(&answer);
     use_as_mx(&answer);
 }
 

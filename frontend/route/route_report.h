@@ -1,0 +1,21 @@
+/* What TLS reports (RFC 8460) say of a domain before any connection is made. */
+#ifndef FRONTEND_ROUTE_ROUTE_REPORT_H
+#define FRONTEND_ROUTE_ROUTE_REPORT_H
+
+#include "frontend/route/route_hops.h"
+#include "frontend/session/tally.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+/* Gives the servers the texts of their policies, in the arena, if the domain asks for reports. ERR_NOMEM. */
+MUST_CHECK enum err route_report_describe(struct route_servers *servers, struct slice sts_policy, struct arena *arena);
+/* Counts what is wrong with the policies, once for each look-up. Any thread. */
+void route_report_count_failures(struct route_servers *servers, const char *domain, struct tally *tally);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* FRONTEND_ROUTE_ROUTE_REPORT_H */
