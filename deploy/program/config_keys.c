@@ -268,12 +268,14 @@ const struct config_key config_keys[] = {
          "What becomes of mail while a milter does not answer. defer: its sender has to try again."),
 
     STR("reports.sender", reports_sender, "",
-        "The address, in one of our domains, from which DMARC and TLS reports are sent. Empty: none are."),
+        "The address from which DMARC and TLS reports are sent. Its domain must be ours, with a DKIM key. Empty: none "
+        "are sent."),
     STR("reports.organization", reports_organization, "", "Our name in reports. Empty: the domain of reports.sender."),
     BOOL("reports.dmarc", reports_dmarc, "true", "Whether domains that ask for DMARC aggregate reports get them."),
     BOOL("reports.tls", reports_tls, "true", "Whether domains that ask for TLS reports get them."),
     MS("reports.lease", reports_lease_ms, "5 min", SECOND, HOUR,
-       "After this long another frontend takes over from a dead one that sent reports."),
+       "After this long another frontend takes over from a dead one that sent reports. DMARC counts are stored five "
+       "times as often."),
 
     /* against abuse */
 

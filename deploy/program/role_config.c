@@ -2,6 +2,7 @@
 
 #include "deploy/program/certificates.h"
 #include "deploy/program/incoming.h"
+#include "deploy/program/reports.h"
 #include "deploy/program/roles.h"
 #include "deploy/program/routing.h"
 #include "proto/base/scope.h"
@@ -22,6 +23,7 @@ static enum err role_config_print(const struct config *c)
 enum err role_config_check(const struct config *c, struct buf *why)
 {
     TRY(listeners_check(c, why));
+    TRY(reports_check(c, why));
     TRY(routing_check(c, why));
     TRY(incoming_check(c, why));
     return certificates_acme_check(c, why);

@@ -13,6 +13,7 @@
 #include "deploy/program/cluster_tls.h"
 #include "deploy/program/incoming.h"
 #include "deploy/program/open_ports.h"
+#include "deploy/program/reports.h"
 #include "deploy/program/roles.h"
 #include "proto/base/explain.h"
 #include "proto/base/log.h"
@@ -34,6 +35,7 @@ struct frontend {
     struct dkim_signer *signer;
     struct incoming incoming;
     struct sending sending;
+    struct reports reports;
     struct server *server;
     struct smtp_server_config smtp;
     struct imap_server_config imap;
@@ -310,6 +312,7 @@ static void frontend_free(struct frontend *f)
         server_stop(f->server);
     }
     certificates_close(f->certificates);
+    reports_close(&f->reports);
     sending_stop(&f->sending);
     incoming_close(&f->incoming);
     dkim_signer_close(f->signer);
@@ -335,6 +338,7 @@ static enum err parts_start(struct frontend *f, const char *rpc_urls, const char
     TRY(loop_backend_decide(io_backend_parse(f->config->io_backend), &io, why));
     TRY(incoming_teacher_open(f->config, io, &f->incoming, &f->imap, why));
     TRY(sending_start(f->config, f->backend, io, &f->sending, why));
+    TRY(reports_open(f->config, &f->reports, &f->smtp, why));
     TRY(certificates_acme_open(f->certificates, f->config, f->backend, io, why));
     TRY(server_up(f, io, why));
     certificates_acme_begin(f->certificates);

@@ -7,7 +7,7 @@ set -euo pipefail
 want=${1:-build}
 build_pkgs=(build-essential cmake ninja-build ccache pkg-config liburing-dev liblmdb-dev libnng-dev libprotobuf-c-dev
   protobuf-c-compiler libraft-dev android-libboringssl-dev libutf8proc-dev libargon2-dev libcrypt-dev libidn2-dev
-  libyaml-dev libzstd-dev liblz4-dev libc-ares-dev libjansson-dev ca-certificates openssl file)
+  libyaml-dev libzstd-dev liblz4-dev zlib1g-dev libc-ares-dev libjansson-dev ca-certificates openssl file)
 text_pkgs=(fortunes fortunes-de fortunes-ru fortunes-zh wamerican) # the words of generated mail (bench/corpus.py)
 test_pkgs=(libgtest-dev clang clang-format clang-tidy llvm libclang-rt-14-dev git python3 curl swaks isync fetchmail
   libnet-ssleay-perl netcat-openbsd procps valgrind strace nbdkit libnbd-bin fuse3 e2fsprogs mount nftables faketime

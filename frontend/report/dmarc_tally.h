@@ -3,11 +3,13 @@
 #define FRONTEND_REPORT_DMARC_TALLY_H
 
 #include "frontend/verify/verdict.h"
+#include "proto/base/err.h"
 
 #ifdef __cplusplus
 extern "C" {
 #endif
 
+struct backend;
 struct dmarc_tally;
 
 /* Why a message was not treated as its domain asks. */
@@ -15,14 +17,19 @@ enum dmarc_override { DMARC_OVERRIDE_NONE, DMARC_OVERRIDE_LOCAL_POLICY, DMARC_OV
 
 struct dmarc_event {
     const char *ip;
-    const char *sender_domain;    /* of the reverse-path; "": null */
-    const char *recipient_domain; /* of the first RCPT */
+    const char *recipient; /* of the first RCPT */
+    struct slice header;
     const struct verdicts *verdicts;
     enum dmarc_policy disposition; /* what was done */
     enum dmarc_override override;
 };
 
-/* Any thread; never waits for storage. t may be NULL. */
+/* sender: the address that our reports come from; it outlives the tally. every_ms: how often sums are stored. */
+MUST_CHECK enum err dmarc_tally_open(struct backend *b, const char *sender, uint64_t every_ms,
+                                     struct dmarc_tally **out);
+/* Stores what is left. NULL is fine. */
+void dmarc_tally_close(struct dmarc_tally *t);
+/* Any thread; never waits for storage. t may be NULL. Other receivers' reports and answers to ours are not counted. */
 void dmarc_tally_add(struct dmarc_tally *t, const struct dmarc_event *event);
 
 #ifdef __cplusplus

@@ -36,6 +36,8 @@ static const struct {
     {"feedback-id", false},
     {"auto-submitted", false},
     {"autocrypt", false},
+    {"tls-report-domain", false}, /* RFC 8460, 5.3 */
+    {"tls-report-submitter", false},
     {"dkim-signature", false}, /* only for ARC */
 };
 #define N_SIGNED (sizeof(signed_fields) / sizeof(signed_fields[0]))

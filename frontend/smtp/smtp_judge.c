@@ -4,7 +4,6 @@
 #include "frontend/net/peer.h"
 #include "frontend/smtp/smtp_folder.h"
 #include "frontend/smtp/smtp_lists.h"
-#include "frontend/smtp/smtp_path.h"
 #include "frontend/smtp/smtp_policy.h"
 #include "proto/base/log.h"
 #include "proto/base/metrics.h"
@@ -205,8 +204,8 @@ static void count_for_reports(const struct judging *j)
 {
     const struct smtp_envelope *e = &j->s->envelope;
     const struct dmarc_event event = {.ip = conn_peer_ip(j->s->conn),
-                                      .sender_domain = smtp_path_domain(e->reverse_path),
-                                      .recipient_domain = smtp_path_domain(e->rcpts[0].address),
+                                      .recipient = e->rcpts[0].address,
+                                      .header = buf_slice(&j->mail->header),
                                       .verdicts = j->verdicts,
                                       .disposition = j->policy.done,
                                       .override = j->policy.override};

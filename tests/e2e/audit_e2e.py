@@ -117,6 +117,7 @@ STEPS = [
 CHANGES_NOTHING = {"account hashes", "alias list", "backup verify", "certificate list", "check",
                    "cluster status", "dkim list", "domain dns", "domain list", "identity list", "index build", "index status",
                    "limit list", "limit show", "node list", "queue list", "queue show", "queue status", "route list", "session list",
+                   "report list", "report print",
                    "shard status", "status", "tls results", "trace", "user list", "user removed", "user show", "user usage"}
 WITHOUT_A_NODE = {"backup receive", "cluster init", "cluster recover"}  # they work on files, so no node can write a line
 NEEDS_AN_AUTHORITY = {"certificate renew"}  # acme_e2e.py looks for its line

@@ -25,12 +25,13 @@ DIRECTORY_LIST = 129  # proto/rpc/method.h
 # Each verb that names --json, with arguments that give it something to print. A new one needs an entry here.
 SHOWING = ["account hashes", "account move --status", f"account undelete {A} --list", "alias list", "cluster status --shards", "dkim list", "domain dns example.test",
            "domain list", f"identity list {A}", "limit list", f"limit show {A}", "node list", "queue list", f"queue show --from {A}", "queue status",
+           "report list",
            "route list", "session list", "shard status", "status", "tls results", f"trace {A}", "user list", f"user quota {A}", f"user show {A}",
            "user usage", "user removed", "certificate list", "domain default-quota example.test", "domain dmarc example.test",
            f"mail expunge {A} --before 0d --dry-run",
            "index status", f"user index {A}"]
 COUNTING = [f"queue {how} --to nobody@x.test" for how in ("bounce", "drop", "hold", "release", "retry")] + ["account import {file} --dry-run"]
-EMPTY = {"account hashes", "account move", "certificate list", "tls results", "user removed"}  # lists that have no rows here
+EMPTY = {"account hashes", "account move", "certificate list", "report list", "tls results", "user removed"}  # lists that have no rows here
 NO_TABLE = {"domain dns", "queue show"}
 OF_NOBODY = ["account hashes nowhere.test", "user list nowhere.test", "alias list nowhere.test", "dkim list nowhere.test", "user usage nowhere.test",
              "limit show nowhere.test", "domain dns nowhere.test"] + [f"{verb} nobody@example.test" for verb in (

@@ -47,8 +47,8 @@ EDGES = {
     "frontend/guard/": ["proto/", "frontend/net/", "frontend/session/", "frontend/dns/", "frontend/guard/"],
     "frontend/filter/": ["proto/", "frontend/net/", "frontend/session/", "frontend/dns/", "frontend/http/", "frontend/verify/",
                          "frontend/filter/"],
-    "frontend/report/": ["proto/", "frontend/net/", "frontend/session/", "frontend/dns/", "frontend/http/", "frontend/verify/",
-                         "frontend/sign/", "frontend/report/"],
+    "frontend/report/": ["proto/", "frontend/net/", "frontend/session/", "frontend/dns/", "frontend/verify/",
+                         "frontend/route/sts_policy.h", "frontend/sign/", "frontend/report/"],
     "frontend/route/": ["proto/", "frontend/net/", "frontend/session/", "frontend/dns/", "frontend/http/", "frontend/route/"],
     "frontend/http/": ["proto/", "frontend/net/", "frontend/dns/", "frontend/http/"],
     "frontend/acme/": ["proto/", "frontend/net/", "frontend/session/", "frontend/dns/", "frontend/http/", "frontend/acme/"],
@@ -80,6 +80,7 @@ OWNERS = [
     (r"utf8proc\.h", [r"proto/message/", r"storage/mailbox/name[^/]*$"]),  # case maps; NFC of mailbox names
     (r"zstd\.h", [r"proto/pack/", r"storage/backup/"]),
     (r"(zdict|lz4)\.h", [r"proto/pack/"]),
+    (r"zlib\.h", [r"frontend/report/"]),
     (r"iconv\.h", [r"proto/message/"]),
     (r"idn2\.h", [r"proto/message/", r"frontend/smtp/"]),
 ]

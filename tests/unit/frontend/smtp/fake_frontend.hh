@@ -6,6 +6,7 @@
 #define TESTS_UNIT_FRONTEND_SMTP_FAKE_FRONTEND_HH
 
 #include "frontend/filter/filter.h"
+#include "frontend/report/dmarc_tally.h"
 #include "frontend/session/upload.h"
 #include "tests/unit/frontend/smtp/fake_session.hh"
 
@@ -253,6 +254,10 @@ err dkim_message_set_domain(dkim_message *m, const char *domain)
 err dkim_message_sign(dkim_message *m, buf *out)
 {
     return buf_printf(out, "Signed: %s %zu\r\n", m->domain.c_str(), m->bytes);
+}
+
+void dmarc_tally_add(dmarc_tally *, const dmarc_event *)
+{
 }
 
 shard_id any_shard(const backend *)

@@ -1,0 +1,30 @@
+/* What a DMARC report says of one message (RFC 9990). Pure. */
+#ifndef FRONTEND_REPORT_DMARC_ROW_H
+#define FRONTEND_REPORT_DMARC_ROW_H
+
+#include "frontend/report/dmarc_tally.h"
+#include "proto/schema/report.pb-c.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+/* `count` points into this structure, and to the event's texts. */
+struct dmarc_row {
+    Pb__DmarcCount count;
+    Pb__DmarcPolicy policy;
+    Pb__DmarcRow row;
+    Pb__DmarcSignature signatures[DKIM_SIGNATURES_MAX];
+    Pb__DmarcSignature *signature_list[DKIM_SIGNATURES_MAX];
+};
+
+/* Whether the message belongs in a report. sender: as for dmarc_tally_open. */
+bool dmarc_row_wanted(const struct dmarc_event *event, const char *sender);
+/* The number of messages is left 0. Signatures are left out where the count would be too large for a tally. */
+void dmarc_row_make(const struct dmarc_event *event, uint32_t day, struct dmarc_row *out);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* FRONTEND_REPORT_DMARC_ROW_H */

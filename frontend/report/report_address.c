@@ -1,0 +1,107 @@
+#include "frontend/report/report_address.h"
+
+#include "proto/base/piece.h"
+#include "proto/message/idn.h"
+
+#define LOCAL_BYTES_MAX 64
+#define DOMAIN_BYTES_MAX 253
+#define URI_BYTES_MAX 1024
+
+/* Words of letters, digits and `others`, with single dots between them. */
+static bool is_dotted(struct slice text, const char *others, size_t bytes_max)
+{
+    uint8_t before = '.';
+    for (size_t i = 0; i < text.n; before = text.p[i++]) {
+        uint8_t c = ascii_lower(text.p[i]);
+        bool in_word = (c >= 'a' && c <= 'z') || (c >= '0' && c <= '9') || (c != '\0' && strchr(others, c) != NULL);
+        if (!in_word && (c != '.' || before == '.')) {
+            return false;
+        }
+    }
+    return before != '.' && text.n <= bytes_max;
+}
+
+enum err report_address_parse(struct slice text, struct arena *arena, const char **out)
+{
+    struct slice domain;
+    struct slice local = piece_cut(&text, '@');
+    if (!is_dotted(local, "!#$%&'*+-/=?^_`{|}~", LOCAL_BYTES_MAX) || text.n == 0) {
+        return ERR_INVAL;
+    }
+    TRY(idn_to_ascii(arena, text, &domain));
+    if (!is_dotted(domain, "-_", DOMAIN_BYTES_MAX) || slice_find(domain, '.') == domain.n) {
+        return ERR_INVAL;
+    }
+    const char *address = arena_printf(arena, "%.*s@%.*s", (int)local.n, local.p, (int)domain.n, domain.p);
+    if (address == NULL) {
+        return ERR_NOMEM;
+    }
+    *out = address;
+    return OK;
+}
+
+const char *report_address_domain(const char *address)
+{
+    return strrchr(address, '@') + 1;
+}
+
+void report_addresses_add(struct report_addresses *to, const char *address)
+{
+    for (size_t i = 0; i < to->n; i++) {
+        if (slice_ieq_str(slice_str(to->list[i]), address)) {
+            return;
+        }
+    }
+    if (to->n < REPORT_ADDRESSES_MAX) {
+        to->list[to->n++] = address;
+    }
+}
+
+/* -1 for what is no hexadecimal digit. */
+static int hex_at(struct slice text, size_t at)
+{
+    static const char digits[] = "0123456789abcdef";
+    const char *digit = at < text.n ? memchr(digits, ascii_lower(text.p[at]), sizeof(digits) - 1) : NULL;
+    return digit != NULL ? (int)(digit - digits) : -1;
+}
+
+static enum err percent_decode(struct slice text, uint8_t room[URI_BYTES_MAX], struct slice *out)
+{
+    size_t n = 0;
+    for (size_t i = 0; i < text.n; i++) {
+        bool escaped = text.p[i] == '%';
+        if (n == URI_BYTES_MAX || (escaped && (hex_at(text, i + 1) < 0 || hex_at(text, i + 2) < 0))) {
+            return ERR_INVAL;
+        }
+        room[n++] = escaped ? (uint8_t)(16 * hex_at(text, i + 1) + hex_at(text, i + 2)) : text.p[i];
+        i += escaped ? 2 : 0;
+    }
+    *out = slice_make(room, n);
+    return OK;
+}
+
+/* "mailto:" address ["?" fields] ["!" size]. Both ends are ignored; the size is of RFC 7489. */
+static enum err uri_parse(struct slice uri, struct arena *arena, const char **out)
+{
+    uint8_t room[URI_BYTES_MAX];
+    struct slice address;
+    if (!slice_ieq_str(piece_cut(&uri, ':'), "mailto")) {
+        return ERR_INVAL;
+    }
+    uri = piece_cut(&uri, '!');
+    TRY(percent_decode(piece_take(&uri, '?'), room, &address));
+    return report_address_parse(address, arena, out);
+}
+
+enum err report_addresses_parse(struct slice uris, struct arena *arena, struct report_addresses *to)
+{
+    while (uris.n > 0 && to->n < REPORT_ADDRESSES_MAX) {
+        const char *address;
+        enum err e = uri_parse(piece_take(&uris, ','), arena, &address);
+        if (e != ERR_INVAL) {
+            TRY(e);
+            report_addresses_add(to, address);
+        }
+    }
+    return OK;
+}

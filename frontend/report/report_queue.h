@@ -1,0 +1,36 @@
+/* Signs the mail of a report, and hands it to storage: to the queue, or to mailboxes of our own. */
+#ifndef FRONTEND_REPORT_REPORT_QUEUE_H
+#define FRONTEND_REPORT_REPORT_QUEUE_H
+
+#include "frontend/report/report.h"
+#include "frontend/report/report_address.h"
+#include "frontend/session/backend.h"
+#include "frontend/sign/dkim.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+#define REPORT_MAIL_ID_BYTES 17
+
+struct report_queue {
+    struct backend *backend;
+    struct dkim_signer *signer;
+    const struct report_author *author;
+    const char *hold; /* as relay.hold */
+};
+
+/* What the mail log and `ctl trace` call the mail. */
+void report_mail_id(const Pb__Report *head, char out[REPORT_MAIL_ID_BYTES]);
+
+/* Blocks the fiber. Any frontend sends a report to the same shard under the same request id, so storage takes it once
+ * within its dedupe window. ERR_AUTH: the author's domain has no key that signs. ERR_NOTFOUND: all addresses are ours,
+ * and nobody has them. Also fails as backend_call does. */
+MUST_CHECK enum err report_queue_put(const struct report_queue *q, const Pb__Report *head,
+                                     const struct report_addresses *to, struct slice mail, struct arena *arena);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* FRONTEND_REPORT_REPORT_QUEUE_H */
