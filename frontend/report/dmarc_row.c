@@ -54,7 +54,10 @@ static const char *reason_of(const struct dmarc_event *event)
     if (event->disposition != d->policy) {
         return "other"; /* DNS has failed */
     }
-    return d->record.testing ? "policy_test_mode" : "";
+    if (d->record.testing) {
+        return "policy_test_mode";
+    }
+    return "";
 }
 
 /* RFC 9990 wants passing signatures of the author's domain first, and those that do not pass last. */
@@ -68,7 +71,10 @@ static enum rank rank_of(const struct dkim_result *signature, const struct dmarc
     if (strcmp(signature->domain, d->domain) == 0) {
         return RANK_AUTHOR;
     }
-    return strcmp(signature->domain, d->record.domain) == 0 ? RANK_POLICY_DOMAIN : RANK_PASSES;
+    if (strcmp(signature->domain, d->record.domain) == 0) {
+        return RANK_POLICY_DOMAIN;
+    }
+    return RANK_PASSES;
 }
 
 static void add_signature(struct dmarc_row *r, const struct dkim_result *result)

@@ -61,20 +61,31 @@ void report_addresses_add(struct report_addresses *to, const char *address)
 static int hex_at(struct slice text, size_t at)
 {
     static const char digits[] = "0123456789abcdef";
-    const char *digit = at < text.n ? memchr(digits, ascii_lower(text.p[at]), sizeof(digits) - 1) : NULL;
-    return digit != NULL ? (int)(digit - digits) : -1;
+    for (int value = 0; value < 16 && at < text.n; value++) {
+        if (ascii_lower(text.p[at]) == digits[value]) {
+            return value;
+        }
+    }
+    return -1;
 }
 
 static enum err percent_decode(struct slice text, uint8_t room[URI_BYTES_MAX], struct slice *out)
 {
     size_t n = 0;
     for (size_t i = 0; i < text.n; i++) {
-        bool escaped = text.p[i] == '%';
-        if (n == URI_BYTES_MAX || (escaped && (hex_at(text, i + 1) < 0 || hex_at(text, i + 2) < 0))) {
+        if (n == URI_BYTES_MAX) {
             return ERR_INVAL;
         }
-        room[n++] = escaped ? (uint8_t)(16 * hex_at(text, i + 1) + hex_at(text, i + 2)) : text.p[i];
-        i += escaped ? 2 : 0;
+        if (text.p[i] != '%') {
+            room[n++] = text.p[i];
+            continue;
+        }
+        int high = hex_at(text, ++i);
+        int low = hex_at(text, ++i);
+        if (high < 0 || low < 0) {
+            return ERR_INVAL;
+        }
+        room[n++] = (uint8_t)(16 * high + low);
     }
     *out = slice_make(room, n);
     return OK;

@@ -61,7 +61,10 @@ static enum err read_rows(const struct report_source *from, const Pb__Report *wh
         after = page->next;
     } while (after.len > 0);
     r->rows = keep_list(&rows, arena, &r->n_rows);
-    return r->rows != NULL ? OK : ERR_NOMEM;
+    if (r->rows == NULL) {
+        return ERR_NOMEM;
+    }
+    return OK;
 }
 
 static enum err read_counts(const struct report_source *from, struct arena *arena, struct report *r)
@@ -78,7 +81,10 @@ static enum err read_counts(const struct report_source *from, struct arena *aren
         read.after = page->next;
     } while (read.after.len > 0);
     r->counts = keep_list(&counts, arena, &r->n_counts);
-    return r->counts != NULL ? OK : ERR_NOMEM;
+    if (r->counts == NULL) {
+        return ERR_NOMEM;
+    }
+    return OK;
 }
 
 enum err report_read(const struct report_source *from, const Pb__Report *which, struct arena *arena, struct report *out)

@@ -76,13 +76,17 @@ static enum err find_addresses(struct attempt *a)
     if (e == OK && a->to.unknown > 0 && (waited_ms < PATIENCE_MS || a->to.addresses.n == 0)) {
         e = ERR_UNAVAILABLE;
     }
-    if (e != OK) {
-        a->why = "DNS does not say who gets it";
-        return waited_ms >= GIVE_UP_MS && e != ERR_SHUTDOWN ? ERR_NOTFOUND : e;
+    a->why = "DNS does not say who gets it";
+    if (e != OK && e != ERR_SHUTDOWN && waited_ms >= GIVE_UP_MS) {
+        return ERR_NOTFOUND;
+    }
+    TRY(e);
+    if (a->to.addresses.n > 0) {
+        return OK;
     }
     a->why = a->to.refused > 0 ? "its addresses are in other domains, which have not agreed"
                                : "the domain names no mailto: address";
-    return a->to.addresses.n > 0 ? OK : ERR_NOTFOUND;
+    return ERR_NOTFOUND;
 }
 
 static const char *why_not_queued(enum err e)
@@ -90,7 +94,10 @@ static const char *why_not_queued(enum err e)
     if (e == ERR_AUTH) {
         return "the domain of reports.sender has no DKIM key that signs";
     }
-    return e == ERR_NOTFOUND ? "nobody in our domains has its address" : "storage does not take its mail";
+    if (e == ERR_NOTFOUND) {
+        return "nobody in our domains has its address";
+    }
+    return "storage does not take its mail";
 }
 
 /* ERR_NOTFOUND: it is not to be sent. */
@@ -133,7 +140,7 @@ static enum err attempt_run(struct attempt *a)
     return e;
 }
 
-static void log_attempt(const struct attempt *a, enum err e)
+static void tell_outcome(const struct attempt *a, enum err e)
 {
     const char *kind = report_kind_name(a->which);
     char day[REPORT_DAY_BYTES];
@@ -141,14 +148,17 @@ static void log_attempt(const struct attempt *a, enum err e)
     report_day_text(a->which->day, day);
     report_mail_id(a->which, id);
     if (e != OK) {
+        metric_inc(&outcomes[a->which->kind][OUTCOME_DEFERRED]);
         log_warn("report.deferred", "a report is tried again later", LOG_STR("kind", kind), LOG_STR("day", day),
                  LOG_STR("domain", a->which->domain), LOG_STR("why", a->why), LOG_ERR(e));
     } else if (a->sent) {
+        metric_inc(&outcomes[a->which->kind][OUTCOME_SENT]);
         log_info("report.sent", "a report is in the queue", LOG_STR("kind", kind), LOG_STR("day", day),
                  LOG_STR("domain", a->which->domain), LOG_STR("id", id), LOG_U64("count", a->which->count),
                  LOG_U64("omitted", a->which->omitted), LOG_U64("addresses", a->to.addresses.n),
                  LOG_U64("left_out", a->to.refused + a->to.unknown));
     } else {
+        metric_inc(&outcomes[a->which->kind][OUTCOME_UNWANTED]);
         log_info("report.unwanted", "a report is dropped", LOG_STR("kind", kind), LOG_STR("day", day),
                  LOG_STR("domain", a->which->domain), LOG_STR("why", a->why));
     }
@@ -160,9 +170,7 @@ enum err report_send(const struct report_queue *q, struct dns *dns, const Pb__Re
     struct attempt a = {.queue = q, .dns = dns, .which = which, .arena = &arena};
     enum err e = attempt_run(&a);
     if (e != ERR_SHUTDOWN) {
-        log_attempt(&a, e);
-        enum outcome ended = a.sent ? OUTCOME_SENT : OUTCOME_UNWANTED;
-        metric_inc(&outcomes[which->kind][e == OK ? ended : OUTCOME_DEFERRED]);
+        tell_outcome(&a, e);
     }
     return e;
 }

@@ -23,7 +23,10 @@ static enum err append(json_t *object, const char *name, json_t *value)
     if (json_object_get(object, name) == NULL) {
         (void)json_object_set_new(object, name, json_array());
     }
-    return json_array_append_new(json_object_get(object, name), value) == 0 ? OK : ERR_NOMEM;
+    if (json_array_append_new(json_object_get(object, name), value) != 0) {
+        return ERR_NOMEM;
+    }
+    return OK;
 }
 
 /* An empty text is left out. */
@@ -64,8 +67,12 @@ static enum err add_count(json_t *entry, const Pb__TlsCount *count)
     bool failed = count->result[0] != '\0';
     json_t *total = json_object_get(json_object_get(entry, "summary"),
                                     failed ? "total-failure-session-count" : "total-successful-session-count");
-    (void)json_integer_set(total, (json_int_t)((uint64_t)json_integer_value(total) + count->sessions));
-    return failed ? add_failure(entry, count) : OK;
+    uint64_t sum = (uint64_t)json_integer_value(total) + count->sessions;
+    (void)json_integer_set(total, (json_int_t)sum);
+    if (failed) {
+        return add_failure(entry, count);
+    }
+    return OK;
 }
 
 /* Counts share an entry of "policies" when their policy has the same type and text. `known` has the entries so far. */
@@ -101,7 +108,7 @@ static json_t *document_new(const Pb__Report *head, const struct report_author *
 
 static int put_dumped(const char *text, size_t bytes, void *out)
 {
-    return buf_append(out, text, bytes) == OK ? 0 : -1;
+    return buf_append(out, text, bytes) != OK;
 }
 
 enum err report_write_tls(const struct report *r, const struct report_author *by, struct buf *out)

@@ -82,7 +82,10 @@ static enum err await_turn(struct reporter *r)
     do {
         TRY(chore_sleep(&r->chore, PACE_MS));
     } while (r->workers == WORKERS_MAX);
-    return lease_held(&r->lease) && !r->cannot_sign ? OK : ERR_STALE;
+    if (!lease_held(&r->lease) || r->cannot_sign) {
+        return ERR_STALE;
+    }
+    return OK;
 }
 
 static bool is_sent_here(const struct reporter *r, const Pb__Report *report)

@@ -52,28 +52,29 @@ const char *tls_tally_failure(enum tls_verdict verdict)
     return "validation-failure";
 }
 
-/* Empty for an address that is not known. */
+/* Writes nothing for AF_UNSPEC. */
 static void address_text(const struct sockaddr_storage *address, char out[INET6_ADDRSTRLEN])
 {
-    out[0] = '\0';
-    if (address != NULL && address->ss_family == AF_INET) {
+    if (address->ss_family == AF_INET) {
         (void)inet_ntop(AF_INET, &((const struct sockaddr_in *)address)->sin_addr, out, INET6_ADDRSTRLEN);
-    } else if (address != NULL && address->ss_family == AF_INET6) {
+    } else if (address->ss_family == AF_INET6) {
         (void)inet_ntop(AF_INET6, &((const struct sockaddr_in6 *)address)->sin6_addr, out, INET6_ADDRSTRLEN);
     }
 }
 
 void tls_tally_add(struct tally *t, const struct tls_event *event)
 {
-    char sending_ip[INET6_ADDRSTRLEN];
-    char receiving_ip[INET6_ADDRSTRLEN];
+    char sending_ip[INET6_ADDRSTRLEN] = "";
+    char receiving_ip[INET6_ADDRSTRLEN] = "";
     bool failed = event->failure[0] != '\0';
     metric_inc(failed ? &policies[event->policy].failures : &policies[event->policy].successes);
     if (!event->reported) {
         return;
     }
-    address_text(failed ? event->source : NULL, sending_ip); /* reports have addresses of failures only */
-    address_text(failed ? event->address : NULL, receiving_ip);
+    if (failed && event->address != NULL) { /* reports have the addresses of failures only */
+        address_text(event->source, sending_ip);
+        address_text(event->address, receiving_ip);
+    }
     Pb__TlsCount count = PB__TLS_COUNT__INIT;
     count.day = tally_day(t);
     count.domain = (char *)event->domain;

@@ -17,7 +17,7 @@ struct tls_event {
     const char *failure; /* a static word of RFC 8460, 4.3; "" for success */
     bool reported;
     const char *policy_text;                         /* lines; REPORT_POLICY_BYTES_MAX at most */
-    const struct sockaddr_storage *source, *address; /* of the connection; may be NULL */
+    const struct sockaddr_storage *source, *address; /* of the connection; both NULL without one */
 };
 
 /* The caller ends it by tally_close. */

@@ -144,6 +144,7 @@ class Reports(unittest.TestCase):
         eventually(lambda: len(events(second, "report.sent")) == 2 and events(second, "report.unwanted"), "the second frontend takes over")
         self.assertEqual(self.waiting(first), [])
         self.assertEqual(metrics(second, "pillarbox_report_leader"), {"": 1})
+        self.assertEqual(metrics(second, 'pillarbox_reports_total{kind="dmarc",result="sent"}'), {"": 2})
         self.await_empty_queue(first)
 
         self.assertEqual(sorted((m.sender, m.recipients) for m in self.remote.messages), [(SENDER, ["d@a.test"]), (SENDER, ["d@agreed.test"])])
