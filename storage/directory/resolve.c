@@ -1,6 +1,8 @@
 #include "storage/directory/resolve.h"
 
 #include "proto/base/scope.h"
+#include "storage/directory/relayed.h"
+#include "storage/directory/settings.h"
 
 #define POSTMASTER_DOMAINS_MAX 1000 /* domains searched for a postmaster */
 
@@ -11,6 +13,7 @@ struct work {
     struct slice detail; /* of the address that the alias stood for */
     struct dir_account forwarder;
     const struct work *parent; /* that address; NULL for the first */
+    bool stays;                /* an alias domain has led here, and those lead only to domains of ours */
 };
 
 struct resolver {
@@ -49,6 +52,28 @@ static void add_target(struct resolver *r, const struct dir_target *t)
     }
 }
 
+/* Where the domain begins; 0 without one. */
+static size_t domain_at(struct slice address)
+{
+    size_t at = address.n;
+    while (at > 0 && address.p[at - 1] != '@') {
+        at--;
+    }
+    return at;
+}
+
+/* The local part of an address that has one, in another domain. */
+static enum err address_move(struct arena *a, struct slice address, struct slice domain, struct slice *out)
+{
+    const char *text = arena_printf(a, "%.*s%.*s", (int)domain_at(address), (const char *)address.p, (int)domain.n,
+                                    (const char *)domain.p);
+    if (text == NULL) {
+        return ERR_NOMEM;
+    }
+    *out = slice_str(text);
+    return OK;
+}
+
 /* next: what the work for all of its targets has in common. */
 static enum err expand_alias(struct resolver *r, const struct dir_name *n, struct work next)
 {
@@ -59,6 +84,11 @@ static enum err expand_alias(struct resolver *r, const struct dir_name *n, struc
     }
     for (size_t i = 0; i < list.n; i++) {
         next.address = list.list[i];
+        next.stays = slice_istarts_with(next.address, "@");
+        if (next.stays) {
+            struct slice domain = slice_sub(next.address, 1, next.address.n);
+            TRY(address_move(r->arena, next.parent->address, domain, &next.address));
+        }
         enqueue(r, &next);
     }
     return OK;
@@ -100,20 +130,12 @@ static enum err try_name(struct resolver *r, const struct work *w, const struct 
     TRY(e);
     next.forwarder = t.account;
     e = try_forward(r, n, next);
-    if (e == ERR_NOTFOUND) {
-        add_target(r, &t);
+    if (e != ERR_NOTFOUND) {
+        return e;
     }
-    return store_optional(e);
-}
-
-/* Where the domain begins; 0 without one. */
-static size_t domain_at(struct slice address)
-{
-    size_t at = address.n;
-    while (at > 0 && address.p[at - 1] != '@') {
-        at--;
-    }
-    return at;
+    TRY(dir_setting_exists(r->store, PB__SETTING_KIND__SETTING_SENDERS, t.name, &t.has_senders));
+    add_target(r, &t);
+    return OK;
 }
 
 /* Looks a name up in each spelling of the domain that is ours: where both are, each has names of its own. */
@@ -148,6 +170,30 @@ static enum err try_local(struct resolver *r, const struct work *w, const struct
     return try_domains(r, w, ours, n.local, detail);
 }
 
+static enum err add_relayed(struct resolver *r, const struct work *w, struct slice domain)
+{
+    struct dir_target t = {.name = w->address, .alias = w->alias, .forwarder = w->forwarder, .relayed = true};
+    if (t.alias.n == 0) { /* older frontends take it for a forward, which needs an alias */
+        TRY(address_move(r->arena, slice_str("@"), domain, &t.alias));
+    }
+    add_target(r, &t);
+    return OK;
+}
+
+/* ERR_NOTFOUND. */
+static enum err try_relayed(struct resolver *r, const struct work *w, const struct dir_spellings *ours,
+                            struct slice local)
+{
+    for (size_t i = 0; i < ours->n; i++) {
+        bool relayed;
+        TRY(dir_relayed_has(r->store, r->arena, ours->list[i], local, &relayed));
+        if (relayed) {
+            return add_relayed(r, w, ours->list[i]);
+        }
+    }
+    return ERR_NOTFOUND;
+}
+
 /* What follows the first "+" of a local part names a folder, unless somebody has the whole name. */
 static enum err look_up(struct resolver *r, const struct work *w, const struct dir_spellings *ours, struct slice local)
 {
@@ -158,7 +204,10 @@ static enum err look_up(struct resolver *r, const struct work *w, const struct d
     if (e == ERR_NOTFOUND && plus < local.n) {
         e = try_local(r, w, ours, slice_sub(local, 0, plus), detail);
     }
-    if (e == ERR_NOTFOUND) { /* the domain's catch-all */
+    if (e == ERR_NOTFOUND) { /* before the catch-all, whose user could otherwise send as the other server's users */
+        e = try_relayed(r, w, ours, local);
+    }
+    if (e == ERR_NOTFOUND) {
         e = try_domains(r, w, ours, slice_make(NULL, 0), detail);
     }
     return e;
@@ -213,7 +262,7 @@ static enum err find_postmaster(struct resolver *r, struct slice *io_address)
 /* Adds an address that an alias names and that has no account here: it is remote, or nobody's. */
 static void add_other(struct resolver *r, const struct work *w, bool ours)
 {
-    if (!ours) {
+    if (!ours && !w->stays) {
         struct dir_target t = {.name = w->address, .alias = w->alias, .forwarder = w->forwarder};
         add_target(r, &t);
     } else if (r->out->n_nobody < DIR_WORK_MAX) {

@@ -1,7 +1,9 @@
 /* Resolves an address to the accounts and remote addresses that get its mail. Aliases may name each other: loops are
  * cut, and there are at most DIR_TARGETS_MAX results and four times as many look-ups. A name that is unknown as it
- * stands is looked up without its "+detail", then as the domain's catch-all. The detail goes along through aliases. A
- * domain is found in both its spellings. "postmaster" without a domain is that of the first domain that has one.
+ * stands is looked up without its "+detail", then among the relayed names (relayed.h), then as the alias "@domain".
+ * That is the domain's catch-all, or with the target "@other" it leads to the same name in that domain of ours. The
+ * detail goes along through aliases. A domain is found in both its spellings. "postmaster" without a domain is that of
+ * the first domain that has one.
  *
  * An alias with the name of an account is that account's forward. Only dir_resolve_forwarded follows it. */
 #ifndef STORAGE_DIRECTORY_RESOLVE_H
@@ -23,6 +25,8 @@ struct dir_target {
     struct slice detail;          /* after the '+', not folded; a view into the address */
     struct slice alias;           /* the alias that names it, empty without */
     struct dir_account forwarder; /* the last account whose forward led here; account 0: none */
+    bool has_senders;             /* the account has lists of senders */
+    bool relayed;                 /* remote, and in a domain of ours. If no alias names it, `alias` is "@domain" */
 };
 
 struct dir_resolved {

@@ -23,8 +23,8 @@ const struct dir_setting_kind dir_setting_kinds[] = {
     {PB__SETTING_KIND__SETTING_ACME_CHALLENGES, LEVEL_ACME, DIR_SETTING_CLUSTER, 32 * 1024, 1},
     {PB__SETTING_KIND__SETTING_ACME_LEASE, LEVEL_ACME, DIR_SETTING_CLUSTER, 1024, 1},
     {PB__SETTING_KIND__SETTING_INCOMING, LEVEL_INCOMING, DIR_SETTING_DOMAIN, 1024, ONE_FOR_EACH_OWNER},
-    {PB__SETTING_KIND__SETTING_RECIPIENTS, LEVEL_RECIPIENTS, DIR_SETTING_DOMAIN, DIR_SETTING_BYTES_MAX,
-     ONE_FOR_EACH_OWNER},
+    {PB__SETTING_KIND__SETTING_RECIPIENTS, LEVEL_RECIPIENTS, DIR_SETTING_DOMAIN | DIR_SETTING_PART,
+     DIR_SETTING_BYTES_MAX, ONE_FOR_EACH_OWNER},
     {PB__SETTING_KIND__SETTING_SENDERS, LEVEL_RECIPIENTS, DIR_SETTING_USER, DIR_SETTING_BYTES_MAX, ONE_FOR_EACH_OWNER},
     {PB__SETTING_KIND__SETTING_REPORT_LEASE, LEVEL_REPORTS, DIR_SETTING_CLUSTER, 1024, 1},
     {PB__SETTING_KIND__SETTING_NONE, 0, 0, 0, 0},
@@ -57,9 +57,25 @@ static enum dir_setting_form form_of(const struct dir_setting_kind *kind, struct
         return DIR_SETTING_CLUSTER;
     }
     if (slice_find(name, '@') < name.n) {
-        return DIR_SETTING_USER;
+        return (kind->forms & DIR_SETTING_PART) != 0 ? DIR_SETTING_PART : DIR_SETTING_USER;
     }
     return DIR_SETTING_DOMAIN;
+}
+
+char *dir_setting_part_name(struct arena *a, struct slice domain, uint32_t part)
+{
+    return arena_printf(a, "%u@%.*s", part, (int)domain.n, (const char *)domain.p);
+}
+
+static enum err part_parse(struct arena *a, const char *name, struct dir_setting_name *io)
+{
+    uint64_t part;
+    TRY(dir_name_parse(a, slice_str(name), &io->owner));
+    if (slice_u64(io->owner.local, &part) != OK || part >= DIR_SETTING_PARTS) {
+        return ERR_INVAL;
+    }
+    io->text = dir_setting_part_name(a, io->owner.domain, (uint32_t)part);
+    return OK;
 }
 
 enum err dir_setting_name_parse(struct arena *a, Pb__SettingKind kind, const char *name, struct dir_setting_name *out)
@@ -73,6 +89,8 @@ enum err dir_setting_name_parse(struct arena *a, Pb__SettingKind kind, const cha
     if (n.form == DIR_SETTING_USER) {
         TRY(dir_name_parse(a, slice_str(name), &n.owner));
         n.text = dir_name_text(a, &n.owner);
+    } else if (n.form == DIR_SETTING_PART) {
+        TRY(part_parse(a, name, &n));
     } else {
         TRY(dir_domain_parse(a, slice_str(name), &n.owner.domain));
         n.text = arena_slice_str(a, n.owner.domain);
@@ -91,7 +109,7 @@ enum err dir_setting_check_owner(const struct store *s, const struct dir_setting
     if (n->form == DIR_SETTING_USER) {
         return dir_account_get(s, &n->owner, &account);
     }
-    if (n->form == DIR_SETTING_DOMAIN) {
+    if (n->form == DIR_SETTING_DOMAIN || n->form == DIR_SETTING_PART) {
         TRY(dir_domain_exists(s, n->owner.domain, &exists));
     }
     if (!exists) {
@@ -187,6 +205,16 @@ enum err dir_setting_get(const struct store *s, Pb__SettingKind kind, const char
     return setting_load(s, kind, slice_str(name), a, out);
 }
 
+enum err dir_setting_exists(const struct store *s, Pb__SettingKind kind, struct slice name, bool *out)
+{
+    struct key k;
+    bool absent;
+    setting_key(&k, s, kind, name);
+    TRY(store_range_empty(s, &k, &absent));
+    *out = !absent;
+    return OK;
+}
+
 enum err dir_setting_next(const struct store *s, Pb__SettingKind kind, const char *after, struct arena *a,
                           Pb__Setting **out)
 {
@@ -271,11 +299,10 @@ static enum err written_del(const struct store *s, Pb__SettingKind kind, struct 
 enum err dir_setting_del(const struct store *s, Pb__SettingKind kind, struct slice name)
 {
     struct key k;
-    bool absent;
+    bool exists;
     uint32_t count;
-    setting_key(&k, s, kind, name);
-    TRY(store_range_empty(s, &k, &absent));
-    if (absent) {
+    TRY(dir_setting_exists(s, kind, name, &exists));
+    if (!exists) {
         return OK;
     }
     TRY(dir_setting_count(s, kind, &count));
@@ -285,6 +312,7 @@ enum err dir_setting_del(const struct store *s, Pb__SettingKind kind, struct sli
     if (dir_setting_followed(kind)) {
         TRY(written_del(s, kind, name));
     }
+    setting_key(&k, s, kind, name);
     TRY(store_del_long(s, &k));
     return count_put(s, kind, count - 1);
 }
@@ -316,8 +344,28 @@ static enum err del_owned(const struct store *s, enum dir_setting_form form, str
     return OK;
 }
 
+static enum err del_parts(const struct store *s, Pb__SettingKind kind, struct slice domain)
+{
+    uint32_t count;
+    SCOPED_ARENA(arena, SIZE_MAX / 2);
+    TRY(dir_setting_count(s, kind, &count));
+    for (uint32_t part = 0; count > 0 && part < DIR_SETTING_PARTS; part++) {
+        const char *name = dir_setting_part_name(&arena, domain, part);
+        if (name == NULL) {
+            return ERR_NOMEM;
+        }
+        TRY(dir_setting_del(s, kind, slice_str(name)));
+    }
+    return OK;
+}
+
 enum err dir_settings_del_domain(const struct store *s, struct slice domain)
 {
+    for (const struct dir_setting_kind *k = dir_setting_kinds; k->id != PB__SETTING_KIND__SETTING_NONE; k++) {
+        if ((k->forms & DIR_SETTING_PART) != 0) {
+            TRY(del_parts(s, k->id, domain));
+        }
+    }
     return del_owned(s, DIR_SETTING_DOMAIN, domain);
 }
 

@@ -11,13 +11,15 @@ extern "C" {
 #endif
 
 #define DIR_SETTING_BYTES_MAX (64 * 1024)
+#define DIR_SETTING_PARTS 64
 
 /* What a name stands for. */
 enum dir_setting_form {
     DIR_SETTING_CLUSTER = 1, /* "*" */
     DIR_SETTING_DOMAIN = 2,  /* one of ours */
     DIR_SETTING_USER = 4,
-    DIR_SETTING_WORD = 8, /* anything that is spelled like a domain */
+    DIR_SETTING_WORD = 8,  /* anything that is spelled like a domain */
+    DIR_SETTING_PART = 16, /* "7@domain": a part of what is too large for one setting of the domain */
 };
 
 struct dir_setting_kind {
@@ -45,6 +47,8 @@ struct dir_setting_name {
 /* ERR_INVAL: there is no such kind, or it has no such names. */
 MUST_CHECK enum err dir_setting_name_parse(struct arena *a, Pb__SettingKind kind, const char *name,
                                            struct dir_setting_name *out);
+/* The name of a domain's part, in the arena; NULL without memory. */
+char *dir_setting_part_name(struct arena *a, struct slice domain, uint32_t part);
 /* ERR_NOTFOUND: the name is of a domain or user that does not exist in this spelling. */
 MUST_CHECK enum err dir_setting_check_owner(const struct store *s, const struct dir_setting_name *n);
 /* Whether it has the value of its kind, and no other. */
@@ -55,6 +59,7 @@ uint8_t dir_setting_level(const Pb__Setting *setting);
 /* Names are folded from here on. ERR_NOTFOUND. */
 MUST_CHECK enum err dir_setting_get(const struct store *s, Pb__SettingKind kind, const char *name, struct arena *a,
                                     Pb__Setting **out);
+MUST_CHECK enum err dir_setting_exists(const struct store *s, Pb__SettingKind kind, struct slice name, bool *out);
 /* The first one whose name comes behind `after`, which may be empty. ERR_NOTFOUND, ERR_INVAL (too long for a name). */
 MUST_CHECK enum err dir_setting_next(const struct store *s, Pb__SettingKind kind, const char *after, struct arena *a,
                                      Pb__Setting **out);

@@ -1,7 +1,7 @@
 /* OpAliasSet: makes, replaces or removes an alias: an address of one of our domains, or "@domain" for its catch-all,
- * that stands for other addresses. With the name of an account it is that account's forward. ERR_NOTFOUND (domain; or
- * alias, to remove), ERR_EXISTS (an account has the name, below LEVEL_QUEUE), ERR_STALE (compare), ERR_INVAL,
- * ERR_LIMIT. */
+ * that stands for other addresses. With the name of an account it is that account's forward. From LEVEL_RECIPIENTS on,
+ * "@domain" may have the one target "@other", which makes it an alias domain. ERR_NOTFOUND (domain; or alias, to
+ * remove), ERR_EXISTS (an account has the name, below LEVEL_QUEUE), ERR_STALE (compare), ERR_INVAL, ERR_LIMIT. */
 #include "storage/apply/dir_op.h"
 
 struct plan {
@@ -9,8 +9,15 @@ struct plan {
     struct dir_targets targets;
 };
 
-static enum err check_targets(const Pb__OpAliasSet *req, struct dir_targets *out)
+static bool is_whole_domain(const char *address)
 {
+    return strrchr(address, '@') == address;
+}
+
+static enum err check_targets(const struct op_context *ox, const Pb__OpAliasSet *req, struct dir_targets *out)
+{
+    bool alias_domain = ox->head.level >= LEVEL_RECIPIENTS && req->n_targets == 1 && is_whole_domain(req->address) &&
+                        is_whole_domain(req->targets[0]);
     if (req->n_targets > DIR_TARGETS_MAX) {
         return ERR_LIMIT;
     }
@@ -20,7 +27,7 @@ static enum err check_targets(const Pb__OpAliasSet *req, struct dir_targets *out
     for (size_t i = 0; i < req->n_targets; i++) {
         struct slice t = slice_str(req->targets[i]);
         size_t at = slice_find(t, '@');
-        if (t.n > DIR_ADDRESS_BYTES_MAX || at == 0 || at + 1 >= t.n || slice_find(t, ' ') < t.n) {
+        if (t.n > DIR_ADDRESS_BYTES_MAX || (at == 0 && !alias_domain) || at + 1 >= t.n || slice_find(t, ' ') < t.n) {
             return ERR_INVAL;
         }
         out->list[i] = t;
@@ -71,7 +78,7 @@ static enum err alias_set_prepare(struct op_context *ox, const void *request, vo
 {
     const Pb__OpAliasSet *req = request;
     struct plan *p = plan;
-    TRY(check_targets(req, &p->targets));
+    TRY(check_targets(ox, req, &p->targets));
     TRY(check_name(ox, req, p));
     if (req->compare && ox->head.level >= LEVEL_ACCOUNTS) {
         return check_expected(ox, req, &p->name);

@@ -30,7 +30,9 @@ static enum err fill_target(struct arena *a, const struct dir_target *t, Pb__Res
     out->alias = alias;
     if (out->account != 0) {
         out->name = name;
+        out->has_senders = t->has_senders;
     } else {
+        out->relayed = t->relayed;
         out->remote_address = name;
         out->forwarder = t->forwarder.account.v;
         out->shard = t->forwarder.shard.v;

@@ -216,6 +216,7 @@ inline void set_up_directory(Shard &s)
     for (const SettingOp &o :
          {SettingOp(PB__SETTING_KIND__SETTING_IDENTITIES, a.name), SettingOp(PB__SETTING_KIND__SETTING_DKIM, d.name),
           SettingOp(PB__SETTING_KIND__SETTING_ACME_DOMAIN, d.name),
+          SettingOp(PB__SETTING_KIND__SETTING_RECIPIENTS, "7@empty.test"),
           SettingOp(PB__SETTING_KIND__SETTING_ACME_HOST, "mx.test"),
           SettingOp(PB__SETTING_KIND__SETTING_STS, "expired.test")}) {
         ASSERT_EQ(OK, s.apply(METHOD_SETTING_SET, &o.op.base, 0).status);

@@ -2,6 +2,7 @@
 
 #include "proto/rpc/level.h"
 #include "tests/unit/storage/apply/shard.h"
+#include "tests/unit/storage/directory/setting_op.hh"
 
 using namespace shard_test;
 
@@ -58,6 +59,17 @@ class Directory : public ::testing::Test
         return s.apply(METHOD_ALIAS_SET, &op.base, 0).status;
     }
 
+    /* A domain's setting, or a part of its list with one name. */
+    enum err relay(const std::string &setting, bool listed_only, std::string name = "")
+    {
+        SettingOp set(PB__SETTING_KIND__SETTING_RECIPIENTS, setting);
+        char *names[] = {name.data()};
+        set.recipients.listed_only = listed_only;
+        set.recipients.names = names;
+        set.recipients.n_names = !name.empty();
+        return s.apply(METHOD_SETTING_SET, &set.op.base, 0).status;
+    }
+
     /* "NOT_LOCAL", "NO_SUCH_USER" or the targets, sorted. */
     std::string resolve(const std::string &address)
     {
@@ -76,6 +88,7 @@ class Directory : public ::testing::Test
         for (size_t i = 0; i < a->n_targets; i++) {
             const Pb__ResolvedTarget *t = a->targets[i];
             std::string text = t->account != 0 ? t->name : std::string("remote ") + t->remote_address;
+            text += std::string(t->relayed ? " relayed" : "") + (t->has_senders ? " with lists" : "");
             all.push_back(text + (t->detail[0] != '\0' ? std::string(" +") + t->detail : ""));
         }
         std::sort(all.begin(), all.end());
@@ -261,6 +274,88 @@ TEST_F(Directory, a_catch_all_gets_what_nobody_else_does)
     EXPECT_EQ("alice@example.test", resolve("whoever@example.test"));
     ASSERT_EQ(OK, alias("@example.test", {}, true));
     EXPECT_EQ("NO_SUCH_USER", resolve("whoever@example.test"));
+}
+
+TEST_F(Directory, an_alias_domain_stands_for_the_same_names_in_another)
+{
+    s.level = LEVEL_RECIPIENTS;
+    ASSERT_EQ(OK, domain("xn--kln-sna.test"));
+    ASSERT_EQ(OK, add("alice@example.test").status);
+    ASSERT_EQ(OK, add("bob@example.test").status);
+    ASSERT_EQ(OK, alias("@xn--kln-sna.test", {"@Example.test"}));
+    EXPECT_EQ("alice@example.test +Lists", resolve("Alice+Lists@k\xc3\xb6ln.test"));
+    EXPECT_EQ("NO_SUCH_USER", resolve("carol@xn--kln-sna.test"));
+    ASSERT_EQ(OK, add("alice@xn--kln-sna.test").status);
+    EXPECT_EQ("alice@xn--kln-sna.test +x", resolve("alice+x@xn--kln-sna.test"));
+    ASSERT_EQ(OK, alias("@example.test", {"alice@example.test"}));
+    EXPECT_EQ("alice@example.test", resolve("carol@xn--kln-sna.test"));
+    EXPECT_EQ("bob@example.test", resolve("bob@xn--kln-sna.test"));
+}
+
+TEST_F(Directory, an_alias_domain_leads_neither_in_circles_nor_out_of_here)
+{
+    s.level = LEVEL_RECIPIENTS;
+    ASSERT_EQ(OK, domain("other.test"));
+    ASSERT_EQ(OK, alias("@other.test", {"@example.test"}));
+    for (const char *target : {"@other.test", "@example.test", "@far.test", "@."}) {
+        ASSERT_EQ(OK, alias("@example.test", {target}));
+        EXPECT_EQ("NO_SUCH_USER", resolve("x@other.test")) << target;
+    }
+    EXPECT_EQ(ERR_INVAL, alias("x@other.test", {"@example.test"}));
+    EXPECT_EQ(ERR_INVAL, alias("@other.test", {"@example.test", "x@example.test"}));
+    EXPECT_EQ(ERR_INVAL, alias("@other.test", {"@x@example.test"}));
+    s.level = LEVEL_RECIPIENTS - 1;
+    EXPECT_EQ(ERR_INVAL, alias("@other.test", {"@example.test"}));
+}
+
+TEST_F(Directory, a_relayed_address_comes_after_users_and_aliases_and_before_the_catch_all)
+{
+    s.level = LEVEL_RECIPIENTS;
+    ASSERT_EQ(OK, domain("other.test"));
+    ASSERT_EQ(OK, add("alice@example.test").status);
+    ASSERT_EQ(OK, relay("example.test", false));
+    for (const char *local : {"x%far.test", "far.test!x", "x@far.test", "x+%far.test", "x\xef\xbc\x85y.test"}) {
+        EXPECT_EQ("NO_SUCH_USER", resolve(local + std::string("@example.test"))) << local;
+    }
+    ASSERT_EQ(OK, alias("team@example.test", {"alice@example.test", "Bob@example.test"}));
+    ASSERT_EQ(OK, alias("@example.test", {"alice@example.test"}));
+    ASSERT_EQ(OK, alias("@other.test", {"@example.test"}));
+    EXPECT_EQ("alice@example.test +x", resolve("alice+x@example.test"));
+    EXPECT_EQ("alice@example.test, remote Bob@example.test relayed", resolve("team@example.test"));
+    EXPECT_EQ("remote bob+x@example.test relayed", resolve("bob+x@other.test"));
+    ASSERT_EQ(OK, add("bob@example.test").status);
+    EXPECT_EQ("bob@example.test", resolve("bob@example.test"));
+}
+
+TEST_F(Directory, a_list_names_what_is_relayed_and_goes_with_its_domain)
+{
+    s.level = LEVEL_RECIPIENTS;
+    const std::string part = "32@xn--kln-sna.test"; /* bob's, in every release */
+    EXPECT_EQ(ERR_NOTFOUND, relay(part, false, "bob"));
+    ASSERT_EQ(OK, domain("xn--kln-sna.test"));
+    EXPECT_EQ(ERR_INVAL, relay("64@xn--kln-sna.test", false, "bob"));
+    ASSERT_EQ(OK, relay(part, false, "bob"));
+    EXPECT_EQ("NO_SUCH_USER", resolve("bob@xn--kln-sna.test"));
+    ASSERT_EQ(OK, relay("xn--kln-sna.test", true));
+    EXPECT_EQ("remote Bob+x@k\xc3\xb6ln.test relayed", resolve("Bob+x@k\xc3\xb6ln.test"));
+    EXPECT_EQ("remote postmaster@xn--kln-sna.test relayed", resolve("postmaster@xn--kln-sna.test"));
+    EXPECT_EQ("NO_SUCH_USER", resolve("carol@xn--kln-sna.test"));
+    EXPECT_EQ("NO_SUCH_USER", resolve("bob+%far.test@xn--kln-sna.test"));
+    ASSERT_EQ(OK, domain("xn--kln-sna.test", true));
+    ASSERT_EQ(OK, domain("xn--kln-sna.test"));
+    ASSERT_EQ(OK, relay("xn--kln-sna.test", true));
+    EXPECT_EQ("NO_SUCH_USER", resolve("bob@xn--kln-sna.test"));
+}
+
+TEST_F(Directory, says_which_accounts_have_lists_of_senders)
+{
+    s.level = LEVEL_RECIPIENTS;
+    SettingOp lists(PB__SETTING_KIND__SETTING_SENDERS, "al@example.test");
+    ASSERT_EQ(OK, add("al@example.test").status);
+    ASSERT_EQ(OK, add("bob@example.test").status);
+    ASSERT_EQ(OK, alias("team@example.test", {"al@example.test", "bob@example.test"}));
+    ASSERT_EQ(OK, s.apply(METHOD_SETTING_SET, &lists.op.base, 0).status);
+    EXPECT_EQ("al@example.test with lists, bob@example.test", resolve("team@example.test"));
 }
 
 TEST_F(Directory, lists_come_in_pages)

@@ -20,6 +20,8 @@ struct SettingOp {
         setting.limits = kind == PB__SETTING_KIND__SETTING_LIMITS ? &limits : nullptr;
         setting.route = kind == PB__SETTING_KIND__SETTING_ROUTE ? &route : nullptr;
         setting.sts = kind == PB__SETTING_KIND__SETTING_STS ? &sts : nullptr;
+        setting.recipients = kind == PB__SETTING_KIND__SETTING_RECIPIENTS ? &recipients : nullptr;
+        setting.senders = kind == PB__SETTING_KIND__SETTING_SENDERS ? &senders : nullptr;
         entry.error = text.data();
         names.names = &first_entry;
         names.n_names = 1;
@@ -38,6 +40,8 @@ struct SettingOp {
     Pb__SendLimits limits = PB__SEND_LIMITS__INIT;
     Pb__Route route = PB__ROUTE__INIT;
     Pb__StsPolicy sts = PB__STS_POLICY__INIT;
+    Pb__Recipients recipients = PB__RECIPIENTS__INIT;
+    Pb__Senders senders = PB__SENDERS__INIT;
     Pb__AcmeName entry = PB__ACME_NAME__INIT;
     Pb__AcmeName *first_entry = &entry;
     Pb__AcmeNames names = PB__ACME_NAMES__INIT;

@@ -184,6 +184,9 @@ class MethodFailure : public ::testing::Test
         ASSERT_EQ(OK, directory.apply(METHOD_SETTING_SET, &grants.op.base, 0).status);
         SettingOp host(PB__SETTING_KIND__SETTING_ACME_HOST, "mx.test");
         ASSERT_EQ(OK, directory.apply(METHOD_SETTING_SET, &host.op.base, 0).status);
+        SettingOp relayed(PB__SETTING_KIND__SETTING_RECIPIENTS, d.name);
+        relayed.recipients.listed_only = true;
+        ASSERT_EQ(OK, directory.apply(METHOD_SETTING_SET, &relayed.op.base, 0).status);
         Pb__OpAliasSet al = PB__OP_ALIAS_SET__INIT;
         char *targets[] = {a.name};
         al.address = const_cast<char *>("team@example.test");
@@ -213,7 +216,8 @@ class MethodFailure : public ::testing::Test
 
     void add_directory(Add add)
     {
-        for (const char *who : {"alice@example.test", "team@example.test", "alice+detail@example.test"}) {
+        for (const char *who : {"alice@example.test", "team@example.test", "alice+detail@example.test",
+                                "postmaster@example.test", "x+y@example.test"}) {
             Pb__ReadResolve q = PB__READ_RESOLVE__INIT;
             q.address = const_cast<char *>(who);
             add(METHOD_RESOLVE, ask(&directory, METHOD_RESOLVE, q));

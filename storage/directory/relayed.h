@@ -1,0 +1,26 @@
+/* Relayed domains: domains of ours whose addresses go on to another server unless they are users or aliases here. The
+ * domain's setting RECIPIENTS says so. A list of the names that go on is spread by a hash over the setting's parts, so
+ * that it may have a few hundred thousand names and a look-up reads a few of them. */
+#ifndef STORAGE_DIRECTORY_RELAYED_H
+#define STORAGE_DIRECTORY_RELAYED_H
+
+#include "storage/directory/directory.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+/* The part of the list that has this folded local part. Stored lists depend on it. */
+uint32_t dir_relayed_part(struct slice name);
+/* False if the next server could read another destination out of the folded local part: "a%b", "b!a", "a@b". */
+bool dir_relayed_safe(struct slice name);
+/* Whether the address goes on. domain: as it is stored. local: as it was written. Every list has postmaster, and a name
+ * stands for its "+detail" forms. */
+MUST_CHECK enum err dir_relayed_has(const struct store *s, struct arena *a, struct slice domain, struct slice local,
+                                    bool *out);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* STORAGE_DIRECTORY_RELAYED_H */
