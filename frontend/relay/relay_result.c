@@ -96,6 +96,16 @@ static void gather_outcomes(struct relay_parcel *p)
     }
 }
 
+/* The mail stays for its whole lifetime, in which an operator can mend the server that refuses it. */
+static void defer_failures(struct relay_parcel *p)
+{
+    for (size_t i = 0; i < p->work->parcel->n_rcpts; i++) {
+        if (p->fates[i].result == RELAY_FAILED) {
+            p->fates[i].result = RELAY_DEFERRED;
+        }
+    }
+}
+
 static void hand_in(struct relay_parcel *p)
 {
     relay_site_leave(p);
@@ -110,6 +120,9 @@ void relay_parcel_finish(struct relay_parcel *p)
     p->result.what = PB__QUEUE_RESULT__WHAT__TRIED;
     p->result.retry_ms = (uint32_t)relay_backoff_ms(age_ms, p->work->ref->attempt, r->config.retry_first_ms,
                                                     r->config.retry_max_ms, &r->rng);
+    if ((p->work->message->flags & QUEUE_FLAG_KEEP) != 0) {
+        defer_failures(p);
+    }
     gather_outcomes(p);
     if (p->work->parcel->action == PB__QUEUE_ACTION__ACTION_NONE) {
         relay_log_attempt(p);

@@ -65,9 +65,11 @@ struct smtp_mail {
     uint32_t home;
     struct account_id account; /* 0: an alias that is no account's */
     struct shard_id shard;
-    char *tenant;       /* the login, or the alias that forwards */
+    char *tenant;       /* the login, the alias that forwards, or "@domain" of a relayed domain */
     char *delivered_to; /* the address of the RCPT that is forwarded; NULL: none is */
-    bool loops;         /* the header has this Delivered-To already, so the mail is left out */
+    bool relayed;       /* a stranger's, for the server of a relayed domain */
+    uint32_t passes;    /* Relayed-For fields of the header that name the tenant */
+    bool loops;         /* the header says that it has come this way before, so the mail is left out */
 };
 
 struct smtp_remote {
@@ -147,7 +149,8 @@ bool smtp_envelope_needs_queue(const struct smtp_envelope *e, const struct smtp_
 MUST_CHECK enum err smtp_envelope_add(struct smtp_envelope *e, const char *address,
                                       const struct smtp_rcpt_options *options, const Pb__ReadResolveResult *to);
 
-/* The message has a Delivered-To field with this value: that RCPT does not forward it again. */
+/* The message has a Delivered-To field with this value: that RCPT does not forward it again. Or it has a Relayed-For
+ * field with this "@domain": after a few of them the message is not relayed for that domain again. */
 void smtp_envelope_mark_loop(struct smtp_envelope *e, struct slice delivered_to);
 /* Whether loops leave nothing to do for a RCPT or, with NULL, for any. */
 bool smtp_envelope_loops(const struct smtp_envelope *e, const struct smtp_rcpt *r);

@@ -5,6 +5,7 @@
 #include "proto/rpc/queue.h"
 
 #define USER_ALIAS_MAILS_MAX 4
+#define RELAY_PASSES_MAX 3 /* a mailing list or a forward may bring a message to the same domain again */
 
 /* What the entry needs beside the texts. */
 #define REMOTE_BYTES 12
@@ -37,30 +38,53 @@ static bool may_have_own_mail(const struct smtp_envelope *e, const struct smtp_r
     return e->n_mails <= USER_ALIAS_MAILS_MAX || e->mails[e->n_mails - 1].delivered_to == r->address;
 }
 
-/* The mail for a target of a RCPT. What a user sends through an alias is queued and counted as that user's. */
-static enum err mail_find(struct smtp_envelope *e, const struct smtp_rcpt *r, const Pb__ResolvedTarget *t,
-                          uint32_t *out)
+/* What a user sends through an alias is queued and counted as that user's. */
+static struct smtp_mail users_mail(const struct smtp_envelope *e, const struct smtp_rcpt *r,
+                                   const Pb__ResolvedTarget *t)
 {
-    struct smtp_mail m = {.home = r->home, .account = {t->forwarder}, .shard = {t->shard}};
-    if (e->user != NULL) {
-        m = e->mails[0];
-    }
-    if (e->user == NULL || (t->alias[0] != '\0' && may_have_own_mail(e, r))) {
+    struct smtp_mail m = e->mails[0];
+    if (t->alias[0] != '\0' && may_have_own_mail(e, r)) {
         m.delivered_to = r->address;
     }
-    for (*out = 0; *out < e->n_mails; ++*out) {
-        if (e->mails[*out].delivered_to == m.delivered_to && e->mails[*out].account.v == m.account.v) {
-            return OK;
-        }
-    }
+    return m;
+}
+
+/* The recipients that a stranger names in a relayed domain share a mail. It has no Delivered-To, which their own server
+ * would take for a loop. The tenant is NULL without memory. */
+static struct smtp_mail strangers_mail(const struct smtp_envelope *e, const struct smtp_rcpt *r,
+                                       const Pb__ResolvedTarget *t, const char *domain)
+{
+    struct smtp_mail m = {.home = r->home, .account = {t->forwarder}, .shard = {t->shard}, .relayed = t->relayed};
     if (m.account.v == 0) {
         m.shard = e->homes[r->home].shard;
     }
-    if (e->user == NULL) {
+    if (t->relayed && t->alias[0] == '\0') {
+        m.tenant = arena_printf(e->arena, "@%s", domain);
+    } else {
         m.tenant = arena_strdup(e->arena, t->alias);
+        m.delivered_to = r->address;
     }
+    return m;
+}
+
+static bool mail_same(const struct smtp_mail *a, const struct smtp_mail *b)
+{
+    return a->delivered_to == b->delivered_to && a->account.v == b->account.v && a->home == b->home &&
+           a->relayed == b->relayed && (a->delivered_to != NULL || strcmp(a->tenant, b->tenant) == 0);
+}
+
+/* Finds or adds the mail for a target of a RCPT. */
+static enum err mail_find(struct smtp_envelope *e, const struct smtp_rcpt *r, const Pb__ResolvedTarget *t,
+                          struct smtp_remote *io)
+{
+    struct smtp_mail m = e->user != NULL ? users_mail(e, r, t) : strangers_mail(e, r, t, io->domain);
     if (m.tenant == NULL) {
         return ERR_NOMEM;
+    }
+    for (io->mail = 0; io->mail < e->n_mails; io->mail++) {
+        if (mail_same(&e->mails[io->mail], &m)) {
+            return OK;
+        }
     }
     return mail_add(e, &m);
 }
@@ -117,7 +141,7 @@ enum err smtp_envelope_add_remote(struct smtp_envelope *e, const struct smtp_rcp
     if (e->n_targets + e->n_remotes >= e->targets_max || e->n_remotes == QUEUE_SEND_PARCELS_MAX) {
         return ERR_LIMIT;
     }
-    TRY(mail_find(e, r, t, &remote.mail));
+    TRY(mail_find(e, r, t, &remote));
     remote.first = find_domain(e, remote.mail, remote.domain);
     if (remote.first == e->n_remotes) {
         TRY(smtp_envelope_charge(e, strlen(remote.domain) + PARCEL_BYTES));
@@ -138,6 +162,9 @@ void smtp_envelope_mark_loop(struct smtp_envelope *e, struct slice delivered_to)
         struct smtp_mail *m = &e->mails[i];
         if (m->delivered_to != NULL && slice_ieq_str(delivered_to, m->delivered_to)) {
             m->loops = true;
+        }
+        if (m->relayed && m->delivered_to == NULL && slice_ieq_str(delivered_to, m->tenant)) {
+            m->loops = ++m->passes >= RELAY_PASSES_MAX;
         }
     }
 }

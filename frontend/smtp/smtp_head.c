@@ -135,7 +135,7 @@ static void field_begin(struct smtp_head *h)
     } else if (h->hostname.n > 0 && slice_ieq_str(name, "Authentication-Results")) {
         h->kind = SMTP_HEAD_AUTHRES;
         memset(&h->authres, 0, sizeof(h->authres));
-    } else if (h->delivered_to != NULL && slice_ieq_str(name, "Delivered-To")) {
+    } else if (h->delivered_to != NULL && (slice_ieq_str(name, "Delivered-To") || slice_ieq_str(name, "Relayed-For"))) {
         h->kind = SMTP_HEAD_DELIVERED_TO;
     } else if (h->delivered_to != NULL && slice_ieq_str(name, "TLS-Required")) {
         h->kind = SMTP_HEAD_TLS_REQUIRED;

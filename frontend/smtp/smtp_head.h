@@ -51,7 +51,7 @@ struct smtp_head {               /* smtp_head_init, then what is wanted; smtp_he
     /* NULL: this is no submission. Otherwise it is called once, with the message's From: and Sender: fields as they
      * came. It appends the Sender: field that replaces the message's own, or nothing if those are good. */
     enum err (*sender)(void *user, struct slice from, struct slice sender, struct buf *out);
-    /* NULL: the message does not leave. Otherwise it is called for each Delivered-To: field. */
+    /* NULL: the message does not leave. Otherwise it is called for each Delivered-To: and Relayed-For: field. */
     void (*delivered_to)(void *user, struct slice address);
     void *user;
 

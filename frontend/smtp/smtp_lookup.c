@@ -34,6 +34,11 @@ size_t smtp_lookup_count_local(const Pb__ReadResolveResult *r)
     return n;
 }
 
+bool smtp_lookup_is_relayed(const Pb__ReadResolveResult *r)
+{
+    return r->n_targets == 1 && r->targets[0]->relayed;
+}
+
 /* An answer with one target elsewhere. The texts outlive it. */
 static enum err answer_remote(const char *address, const char *alias, struct arena *arena,
                               const Pb__ReadResolveResult **out)
@@ -80,13 +85,14 @@ static enum err find_postmaster(struct smtp_session *s, struct arena *arena, con
     return backend_resolve(s->cfg->backend, slice_str("postmaster"), arena, out);
 }
 
-/* Replaces the directory's answer if the address is one of SRS. That goes before a catch-all. */
+/* Replaces the directory's answer if the address is one of SRS. That goes before a catch-all. The server of a relayed
+ * domain may make such addresses, too. */
 static enum err follow_srs(struct smtp_session *s, const struct smtp_path *to, struct arena *arena,
                            const Pb__ReadResolveResult **io_r)
 {
     const char *sender = NULL;
     enum err err = srs_reverse(s->cfg->backend, to->mailbox, arena, &sender);
-    if (err == ERR_NOTFOUND) {
+    if (err == ERR_NOTFOUND || (err == ERR_AUTH && smtp_lookup_is_relayed(*io_r))) {
         return OK;
     }
     if (err == ERR_EXPIRED) {
@@ -103,8 +109,8 @@ static enum err follow_srs(struct smtp_session *s, const struct smtp_path *to, s
     return OK;
 }
 
-static enum err find_targets(struct smtp_session *s, const struct smtp_path *to, struct arena *arena,
-                             const Pb__ReadResolveResult **out)
+enum err smtp_lookup_rcpt(struct smtp_session *s, const struct smtp_path *to, struct arena *arena,
+                          const Pb__ReadResolveResult **out)
 {
     bool ours = true;
     if (to->bare) {
@@ -120,18 +126,20 @@ static enum err find_targets(struct smtp_session *s, const struct smtp_path *to,
     if ((*out)->kind == PB__READ_RESOLVE_RESULT__KIND__NOT_LOCAL) {
         return OK;
     }
+    if (smtp_lookup_is_relayed(*out) && (*out)->n_aliases == 0) { /* it goes on with its capitals and quotes */
+        (*out)->targets[0]->remote_address = (char *)(uintptr_t)to->mailbox;
+        (*out)->targets[0]->alias = "";
+    }
     return follow_srs(s, to, arena, out);
 }
 
-enum err smtp_lookup_rcpt(struct smtp_session *s, const struct smtp_path *to, struct arena *arena,
-                          const Pb__ReadResolveResult **out)
+const Pb__ReadResolveResult *smtp_lookup_follow(const struct smtp_session *s, const Pb__ReadResolveResult *r)
 {
-    TRY(find_targets(s, to, arena, out));
-    const Pb__ReadResolveResult *forwarded = (*out)->forwarded;
+    const Pb__ReadResolveResult *forwarded = r->forwarded;
     /* Where forwards cannot be followed, the accounts keep their mail. */
     if (forwarded != NULL && forwarded->n_targets > 0 &&
         (s->cfg->relay_accept || smtp_lookup_count_local(forwarded) == forwarded->n_targets)) {
-        *out = forwarded;
+        return forwarded;
     }
-    return OK;
+    return r;
 }

@@ -11,13 +11,17 @@ extern "C" {
 
 MUST_CHECK enum err smtp_lookup_domain(struct smtp_session *s, struct slice domain, bool *out_ours);
 
-/* The targets of a RCPT, in the arena, with forwards followed. An address elsewhere is its own target on submission,
- * and has none on the other ports. An SRS address of ours has the sender that it stands for: ERR_PERM if the message is
- * no bounce, ERR_AUTH if we did not make the address or it is too old. */
+/* The targets of a RCPT, in the arena. An address elsewhere is its own target on submission, and has none on the other
+ * ports. A relayed address is its own target, without an alias. An SRS address of ours has the sender that it stands
+ * for: ERR_PERM if the message is no bounce, ERR_AUTH if we did not make the address or it is too old. */
 MUST_CHECK enum err smtp_lookup_rcpt(struct smtp_session *s, const struct smtp_path *to, struct arena *arena,
                                      const Pb__ReadResolveResult **out);
+/* The targets when the accounts' forwards are followed. */
+const Pb__ReadResolveResult *smtp_lookup_follow(const struct smtp_session *s, const Pb__ReadResolveResult *r);
 
 size_t smtp_lookup_count_local(const Pb__ReadResolveResult *r);
+/* Whether the address leads to the server of a relayed domain, and nowhere else. */
+bool smtp_lookup_is_relayed(const Pb__ReadResolveResult *r);
 
 #ifdef __cplusplus
 }

@@ -22,6 +22,10 @@ static struct metric counters[SMTP_METRIC_COUNT][ROLES] = {
     [SMTP_METRIC_REFUSED] = ROLE_COUNTERS("pillarbox_smtp_refused_total", "Messages answered 5xx after the data"),
     [SMTP_METRIC_RECIPIENTS_REFUSED] =
         ROLE_COUNTERS("pillarbox_smtp_recipients_refused_total", "RCPT commands refused"),
+    [SMTP_METRIC_RECIPIENTS_RELAYED] =
+        ROLE_COUNTERS("pillarbox_smtp_recipients_relayed_total", "RCPT commands accepted for a relayed domain"),
+    [SMTP_METRIC_SENDERS_BLOCKED] =
+        ROLE_COUNTERS("pillarbox_smtp_senders_blocked_total", "Recipients whose own list has blocked the sender"),
     [SMTP_METRIC_BYTES] = ROLE_COUNTERS("pillarbox_smtp_bytes_total", "Bytes of message content received"),
     [SMTP_METRIC_AUTH_FAILURES] = ROLE_COUNTERS("pillarbox_smtp_auth_failures_total", "Failed AUTH commands"),
 };

@@ -2,6 +2,7 @@
 
 #include "frontend/sign/srs.h"
 #include "frontend/smtp/smtp_folder.h"
+#include "frontend/smtp/smtp_lookup.h"
 #include "frontend/smtp/smtp_parcel.h"
 #include "frontend/smtp/smtp_path.h"
 #include "proto/base/scope.h"
@@ -43,7 +44,7 @@ static enum err look_up_sender(struct sending *x)
         return OK;
     }
     enum err err = backend_resolve(x->session->cfg->backend, slice_str(e->reverse_path), x->arena, &r);
-    x->sender_is_ours = err == OK && r->kind == PB__READ_RESOLVE_RESULT__KIND__LOCAL;
+    x->sender_is_ours = err == OK && r->kind == PB__READ_RESOLVE_RESULT__KIND__LOCAL && !smtp_lookup_is_relayed(r);
     if (err == ERR_INVAL) {
         return OK;
     }
@@ -72,6 +73,8 @@ static enum err fill_prefix(struct sending *x, const struct smtp_mail *mail, Pb_
     SCOPED_BUF(prefix, QUEUE_PREFIX_BYTES_MAX);
     if (mail->delivered_to != NULL) { /* RFC 9228 */
         TRY(buf_printf(&prefix, "Delivered-To: %s\r\n", mail->delivered_to));
+    } else if (mail->relayed) {
+        TRY(buf_printf(&prefix, "Relayed-For: %s\r\n", mail->tenant));
     }
     if (!utf8_is_ascii(buf_slice(&prefix))) {
         m->flags |= QUEUE_FLAG_8BIT | QUEUE_FLAG_UTF8;
@@ -99,10 +102,15 @@ static enum err fill_message(struct sending *x, const struct smtp_mail *mail, Pb
     m->deliver_by_ms = e->options.by_ms;
     if (e->user == NULL) {
         m->flags |= QUEUE_FLAG_FORWARDED;
+    }
+    if (e->user == NULL && !mail->relayed) { /* a relayed domain's server knows us, and wants the real sender */
         TRY(rewrite_sender(x, m));
     }
     if (!x->sender_is_ours) {
         m->flags |= QUEUE_FLAG_NO_DSN;
+    }
+    if (!x->sender_is_ours && mail->relayed) {
+        m->flags |= QUEUE_FLAG_KEEP;
     }
     if (!utf8_is_ascii(slice_str(m->reverse_path))) {
         m->flags |= QUEUE_FLAG_UTF8;

@@ -27,6 +27,7 @@ extern "C" {
 #define QUEUE_FLAG_TLS_OPTIONAL (1u << 6) /* "TLS-Required: No" (RFC 8689, 3) */
 #define QUEUE_FLAG_BY_RETURN (1u << 7)    /* DELIVERBY's mode is R, not N (RFC 2852) */
 #define QUEUE_FLAG_BY_TRACE (1u << 8)     /* DELIVERBY's T */
+#define QUEUE_FLAG_KEEP (1u << 15)        /* it stays in the queue when it is refused, since nobody would be told */
 #define QUEUE_FLAG_REQUIRETLS (1u << 16)
 #define QUEUE_FLAG_BINARY (1u << 17) /* BODY=BINARYMIME (RFC 3030): the content is not made of lines */
 /* A relay that does not know one of these bits gets no mail that has it. */

@@ -1,4 +1,5 @@
 #include "frontend/smtp/smtp_folder.h"
+#include "frontend/smtp/smtp_lists.h"
 #include "frontend/smtp/smtp_log.h"
 #include "frontend/smtp/smtp_lookup.h"
 #include "frontend/smtp/smtp_queue.h"
@@ -129,6 +130,9 @@ static struct smtp_status rcpt_accept(struct smtp_session *s, const struct smtp_
     if (err != OK) {
         return too_many; /* also when the arena is full: the transaction is as large as it may be */
     }
+    if (smtp_lookup_is_relayed(r)) {
+        smtp_metric_add(s->role, SMTP_METRIC_RECIPIENTS_RELAYED, 1);
+    }
     return good;
 }
 
@@ -156,7 +160,11 @@ static struct smtp_status rcpt_add(struct smtp_session *s, const struct smtp_pat
     if (err != OK) {
         return smtp_status_of(err, s->cfg->quota_permanent);
     }
-    return rcpt_accept(s, to, options, r, &arena);
+    struct smtp_status st = smtp_lists_rcpt(s, r);
+    if (st.code != 250) {
+        return st;
+    }
+    return rcpt_accept(s, to, options, smtp_lookup_follow(s, r), &arena);
 }
 
 static enum err rcpt_run(struct smtp_session *s, struct slice args)
