@@ -53,6 +53,10 @@ STEPS = [
     Step("dkim import keys.test old {key}", [("keys.test", "", "old=pending")]),
     Step("dkim activate keys.test --force", [("keys.test", "old=pending", "old=signing")]),
     Step("dkim remove keys.test old --force", [("keys.test", "old=signing", "")]),
+    Step("domain alias keys.test other.test", [("@keys.test", "", "@other.test")]),
+    Step("domain alias keys.test --off", [("@keys.test", "@other.test", "")]),
+    Step("domain relay keys.test --all", [("keys.test", "relayed=no", "relayed=all")]),
+    Step("domain relay keys.test --only b a", [("keys.test", "relayed=all", "relayed=listed only=a b")]),
     Step("domain remove keys.test", [("keys.test", "hosted=yes", "")]),
     Step(f"user add {NEW} --quota 1KiB", [(NEW, "", "quota_bytes=1024 quota_messages=0")], SECRET),
     Step(f"user quota {NEW} 2KiB 7", [(NEW, "quota_bytes=1024 quota_messages=0", "quota_bytes=2048 quota_messages=7")]),
@@ -79,6 +83,9 @@ STEPS = [
     Step(f"session kick {NEW}", [(NEW, "", "sessions=ended")]),
     Step(f"identity add {NEW} a@x.test @y.test", [(NEW, "", "a@x.test"), (NEW, "", "@y.test")]),
     Step(f"identity remove {NEW} a@x.test", [(NEW, "a@x.test", "")]),
+    Step(f"sender block {NEW} a@x.test @y.test", [(NEW, "", "blocked=@y.test a@x.test")]),
+    Step(f"sender allow {NEW} a@x.test", [(NEW, "blocked=a@x.test", "allowed=a@x.test")]),
+    Step(f"sender remove {NEW} y.test", [(NEW, "blocked=@y.test", "")]),
     Step("limit set example.test --messages-day 900", [("example.test", "", "messages_day=900")]),
     Step("limit set example.test --total --messages-day 5000", [("example.test", "messages_day=900", "messages_day=900 total_messages_day=5000")]),
     Step("limit remove example.test", [("example.test", "messages_day=900 total_messages_day=5000", "total_messages_day=5000")]),
@@ -115,7 +122,7 @@ STEPS = [
 ]
 CHANGES_NOTHING = {"account hashes", "alias list", "backup verify", "certificate list", "check",
                    "cluster status", "dkim list", "domain dns", "domain list", "identity list", "index build", "index status",
-                   "limit list", "limit show", "node list", "queue list", "queue show", "queue status", "route list", "session list",
+                   "limit list", "limit show", "node list", "queue list", "queue show", "queue status", "route list", "sender list", "session list",
                    "shard status", "status", "tls results", "trace", "user list", "user removed", "user show", "user usage"}
 WITHOUT_A_NODE = {"backup receive", "cluster init", "cluster recover"}  # they work on files, so no node can write a line
 NEEDS_AN_AUTHORITY = {"certificate renew"}  # acme_e2e.py looks for its line

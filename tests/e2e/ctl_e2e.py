@@ -27,14 +27,14 @@ SHOWING = ["account hashes", "account move --status", f"account undelete {A} --l
            "domain list", f"identity list {A}", "limit list", f"limit show {A}", "node list", "queue list", f"queue show --from {A}", "queue status",
            "route list", "session list", "shard status", "status", "tls results", f"trace {A}", "user list", f"user quota {A}", f"user show {A}",
            "user usage", "user removed", "certificate list", "domain default-quota example.test", f"mail expunge {A} --before 0d --dry-run",
-           "index status", f"user index {A}"]
+           "index status", f"user index {A}", "domain relay example.test", "sender list"]
 COUNTING = [f"queue {how} --to nobody@x.test" for how in ("bounce", "drop", "hold", "release", "retry")] + ["account import {file} --dry-run"]
 EMPTY = {"account hashes", "account move", "certificate list", "tls results", "user removed"}  # lists that have no rows here
 NO_TABLE = {"domain dns", "queue show"}
 OF_NOBODY = ["account hashes nowhere.test", "user list nowhere.test", "alias list nowhere.test", "dkim list nowhere.test", "user usage nowhere.test",
-             "limit show nowhere.test", "domain dns nowhere.test"] + [f"{verb} nobody@example.test" for verb in (
+             "limit show nowhere.test", "domain dns nowhere.test", "domain relay nowhere.test"] + [f"{verb} nobody@example.test" for verb in (
                  "user show", "user usage", "user quota", "identity list", "session list", "limit show", "account undelete --list", "mail expunge --before 1d",
-                 "user index", "index status")]
+                 "user index", "index status", "sender list")]
 
 
 def columns(text):
@@ -92,7 +92,7 @@ class Forms(Ctl):
         for command in [f"mail expunge {A} --before 1d", "domain add köln.test --no-dkim", f"alias add sales@köln.test {A} {WIDE}",
                         f"identity add {A} @x.test", "limit set example.test --messages-day 0 --messages-hour 9", "limit set --all --total --messages-day 99",
                         "route add out --to x.test,y.test --smarthost [::1]:9,127.0.0.1 --connections 2", f"queue hold --account {WIDE}",
-                        "shard transfer 1 1"]:
+                        f"sender block {A} x.test", "shard transfer 1 1"]:
             self.server.ctl(*command.split())
         self.deliver("alice", mail.made(2))
         eventually(lambda: [s["protocol"] for s in self.ask("session", "list")] == ["imap"], "the session")

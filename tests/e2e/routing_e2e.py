@@ -92,6 +92,16 @@ class MxRecords(RoutingCase):
         self.ends("backup.test", "4.3.2")
         self.assertEqual((len(better.connections), we.commands("MAIL"), worse.connections), (1, [], []))
 
+    def test_a_backup_mx_passes_mail_only_to_better_hosts(self):
+        first, last = self.site("first.test", BUSY), self.site("last.test")
+        self.lab.publish("""backed.test MX 1 mx.first.test
+                            backed.test MX 2 mail.example.test
+                            backed.test MX 3 mx.last.test""")
+        self.server.ctl("domain", "add", "backed.test", "--no-dkim")
+        self.server.ctl("domain", "relay", "backed.test", "--all")
+        self.smtp().sendmail("stranger@outside.test", ["waits@backed.test"], "Subject: s\r\n\r\nHello.\r\n")
+        self.assertEqual((self.attempt("waits@")["event"], len(first.connections), last.connections), ("relay.deferred", 1, []))
+
     def test_a_host_that_never_takes_mail_is_not_asked_again(self):
         self.site("never.test", Rule("banner", "521 5.3.2 no mail here"))
         self.ends("never.test", "5.3.2")

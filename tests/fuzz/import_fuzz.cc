@@ -33,6 +33,20 @@ void read_back(enum import_format format, const struct import_entry *e, bool as_
     }
 }
 
+/* As a list, the same bytes give items that have a domain and no spaces. */
+void read_as_list(const uint8_t *data, size_t size)
+{
+    struct import_options options = {};
+    struct import_list list = {};
+    SCOPED_BUF(file, IMPORT_FILE_BYTES_MAX);
+    SCOPED(import_set_fini) struct import_set set;
+    import_set_init(&set, &options);
+    ASSERT(buf_append(&file, data, size) == OK && import_list_read(&set, import_item_sender, &file, &list) == OK);
+    for (size_t i = 0; i < list.n; i++) {
+        ASSERT(strchr(list.items[i], '@') != nullptr && strpbrk(list.items[i], " \t\n") == nullptr);
+    }
+}
+
 } // namespace
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
@@ -40,6 +54,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     if (size == 0) {
         return 0;
     }
+    read_as_list(data + 1, size - 1);
     struct import_options options = {};
     options.format = static_cast<enum import_format>((data[0] & 7) % (IMPORT_ALIASES + 1));
     options.domain = (data[0] & 8) != 0 ? "a.test" : nullptr;

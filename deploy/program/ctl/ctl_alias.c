@@ -43,6 +43,23 @@ enum err ctl_alias_get(struct ctl *c, const char *address, struct ctl_targets *o
     }
 }
 
+enum err ctl_alias_get_domain(struct ctl *c, const char *domain, struct ctl_targets *out)
+{
+    const char *address = arena_printf(&c->arena, "@%s", domain);
+    if (address == NULL) {
+        return ERR_NOMEM;
+    }
+    return ctl_alias_get(c, address, out);
+}
+
+const char *ctl_targets_domain(const struct ctl_targets *t)
+{
+    if (t->n == 0 || t->list[0][0] != '@') {
+        return NULL;
+    }
+    return t->list[0] + 1;
+}
+
 size_t ctl_targets_find(struct ctl *c, const struct ctl_targets *t, const char *address)
 {
     size_t i = 0;

@@ -15,6 +15,10 @@ struct ctl_targets {
 
 /* The alias of exactly this address. */
 MUST_CHECK enum err ctl_alias_get(struct ctl *c, const char *address, struct ctl_targets *out);
+/* The alias "@domain": its catch-all, or what makes it an alias domain. */
+MUST_CHECK enum err ctl_alias_get_domain(struct ctl *c, const char *domain, struct ctl_targets *out);
+/* The domain to which an alias domain with these targets leads; NULL: they are addresses. */
+const char *ctl_targets_domain(const struct ctl_targets *t);
 /* The place of an address among them, in either spelling of its domain; t->n if it is not there. */
 size_t ctl_targets_find(struct ctl *c, const struct ctl_targets *t, const char *address);
 /* Appends an address that is not there yet. ERR_LIMIT. */

@@ -83,6 +83,10 @@ static enum err change_edit(struct ctl *c, const struct ctl_targets *old, struct
     struct change *ch = user;
     ch->old = *old;
     ch->anybody = ch->loop = ch->keeps = false;
+    if (ctl_targets_domain(old) != NULL) {
+        change_say(ch, ch->address, "is an alias domain, and has no catch-all of its own (see `domain alias --off`)");
+        return ERR_PERM;
+    }
     TRY(ch->verb->edit(c, old, &ch->given, made));
     for (size_t i = 0; i < made->n; i++) {
         TRY(look_at(c, ch, made->list[i]));

@@ -2,6 +2,7 @@
 
 #include <stdio.h>
 
+#include "deploy/program/ctl/ctl_alias.h"
 #include "deploy/program/ctl/ctl_list.h"
 #include "deploy/program/ctl/ctl_names.h"
 #include "proto/base/hash.h"
@@ -14,13 +15,19 @@
 #define ADDRESS_BYTES 512
 #define SETS_BYTES_MAX (256 * 1024 * 1024)
 
+struct own_address {
+    const struct own_address *next;
+    char *text;
+};
+
 struct search {
     const char *user;
     uint64_t account;
     ctl_alias_found found;
-    struct hmap reaching; /* address_key of the account and of the aliases found so far */
-    struct hmap asked;    /* hashes of the aliases that the directory was asked for */
-    struct arena nodes;   /* of both sets */
+    struct hmap reaching;          /* address_key of the account and of the aliases found so far */
+    struct hmap asked;             /* hashes of the aliases that the directory was asked for */
+    struct arena nodes;            /* of both sets, and of the list */
+    const struct own_address *own; /* the same as `reaching`, newest first */
 };
 
 static enum err set_add(struct search *s, struct hmap *set, uint64_t key)
@@ -44,6 +51,16 @@ static uint64_t address_key(const char *address)
     return hash_table_key(name.local.p, slice_find(name.local, '+')) + hash_table_key(name.domain.p, name.domain.n);
 }
 
+static enum err own_add(struct search *s, const char *address)
+{
+    struct own_address own = {s->own, arena_strdup(&s->nodes, address)};
+    s->own = arena_dup(&s->nodes, &own, sizeof(own));
+    if (own.text == NULL || s->own == NULL) {
+        return ERR_NOMEM;
+    }
+    return set_add(s, &s->reaching, address_key(address));
+}
+
 /* False only if none of its targets is among the addresses and catch-alls found so far. */
 static bool may_reach(const struct search *s, const Pb__DirectoryItem *alias)
 {
@@ -59,9 +76,8 @@ static bool may_reach(const struct search *s, const Pb__DirectoryItem *alias)
 
 /* An alias is the user's if it leads to the account, by however many steps. The directory is asked as submission asks
  * it; for a catch-all, with a name that nobody has. */
-static enum err alias_judge(struct ctl *c, const Pb__DirectoryItem *alias, void *user)
+static enum err alias_judge(struct ctl *c, const Pb__DirectoryItem *alias, struct search *s)
 {
-    struct search *s = user;
     const Pb__ReadResolveResult *r;
     char unused[ADDRESS_BYTES];
     const char *address = alias->name;
@@ -83,7 +99,27 @@ static enum err alias_judge(struct ctl *c, const Pb__DirectoryItem *alias, void 
     for (size_t i = 0; i < r->n_targets; i++) {
         if (r->targets[i]->account == s->account) {
             s->found(c, s->user, alias->name, kind);
-            return set_add(s, &s->reaching, address_key(alias->name));
+            return own_add(s, alias->name);
+        }
+    }
+    return OK;
+}
+
+/* An alias domain stands for one alias for each of the user's addresses in the other domain. */
+static enum err alias_visit(struct ctl *c, const Pb__DirectoryItem *alias, void *user)
+{
+    struct search *s = user;
+    if (ctl_targets_domain(&(struct ctl_targets){alias->targets, alias->n_targets}) == NULL) {
+        return alias_judge(c, alias, s);
+    }
+    uint64_t other = address_key(alias->targets[0]);
+    for (const struct own_address *own = s->own; own != NULL; own = own->next) {
+        char name[ADDRESS_BYTES];
+        char *target = own->text;
+        const char *at = strrchr(target, '@');
+        snprintf(name, sizeof(name), "%.*s%s", (int)(at - target), target, alias->name);
+        if (address_key(at) == other) {
+            TRY(alias_judge(c, &(Pb__DirectoryItem){.name = name, .targets = &target, .n_targets = 1}, s));
         }
     }
     return OK;
@@ -97,10 +133,10 @@ enum err ctl_aliases_of(struct ctl *c, const char *user, struct account_id accou
     arena_init(&search.nodes, SETS_BYTES_MAX);
     hmap_init(&search.reaching);
     hmap_init(&search.asked);
-    enum err e = set_add(&search, &search.reaching, address_key(search.user));
+    enum err e = own_add(&search, user);
     while (e == OK && search.reaching.count > known) {
         known = search.reaching.count;
-        e = ctl_list_visit(c, PB__READ_DIRECTORY_LIST__WHAT__ALIASES, "", alias_judge, &search);
+        e = ctl_list_visit(c, PB__READ_DIRECTORY_LIST__WHAT__ALIASES, "", alias_visit, &search);
     }
     hmap_fini(&search.asked);
     hmap_fini(&search.reaching);

@@ -16,6 +16,7 @@ enum ctl_import_change {
     CHANGE_DISABLED = 1 << 4,
     CHANGE_ALIAS_NEW = 1 << 5,
     CHANGE_TARGETS = 1 << 6,
+    CHANGE_SENDERS = 1 << 7, /* the file has lists, and what is missing of them is added */
 };
 #define CHANGES_OF_USER (CHANGE_PASSWORD | CHANGE_HASH | CHANGE_QUOTA | CHANGE_DISABLED)
 
@@ -53,7 +54,7 @@ MUST_CHECK enum err ctl_import_plan_domains(struct ctl *c, struct ctl_import *jo
 unsigned ctl_import_changes(const struct ctl_import *job, size_t i);
 /* Threads for steps that call the node and may hash a password. */
 uint32_t ctl_import_threads(const struct ctl_import *job);
-/* Domains, then users, then aliases. Each write is whole, so another run goes on where this one stopped. */
+/* Domains, then users, then aliases and lists. Each write is whole, so another run goes on where this one stopped. */
 MUST_CHECK enum err ctl_import_apply(struct ctl *c, struct ctl_import *job);
 
 #endif /* DEPLOY_PROGRAM_CTL_CTL_IMPORT_H */

@@ -5,11 +5,14 @@
 
 #include "deploy/program/ctl/ctl_audit.h"
 #include "deploy/program/ctl/ctl_batch.h"
+#include "deploy/program/ctl/ctl_level.h"
 #include "deploy/program/ctl/ctl_quota.h"
+#include "deploy/program/ctl/ctl_senders.h"
 #include "frontend/session/auth.h"
 #include "frontend/session/credentials_hash.h"
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
+#include "proto/rpc/level.h"
 
 /* New users are hashed and written a round at a time, so that a run that is ended loses few hashes. */
 #define ROUND_USERS (2 * CTL_CALLERS * CTL_BATCH_MAX)
@@ -252,6 +255,9 @@ static enum err alias_write(struct ctl *c, size_t i, void *user)
     if ((ctl_import_changes(job, i) & (CHANGE_ALIAS_NEW | CHANGE_TARGETS)) == 0) {
         return OK;
     }
+    if (e->targets[0][0] == '@') {
+        TRY(ctl_level_await(c, LEVEL_RECIPIENTS));
+    }
     TRY(stored_name(c, job, e, &op.address));
     for (op.targets = e->targets; op.n_targets < e->n_targets; op.n_targets++) {
         TRY(buf_printf(&words, "%s ", e->targets[op.n_targets]));
@@ -268,6 +274,29 @@ static enum err aliases_write(struct ctl *c, struct ctl_import *job)
     return ctl_parallel(c, CTL_IMPORT_VERB, CTL_CALLERS, job->set.n_entries, alias_write, job);
 }
 
+/* --- lists of senders --- */
+
+static enum err lists_write(struct ctl *c, size_t i, void *user)
+{
+    struct ctl_import *job = user;
+    const struct import_entry *e = import_entry_at(&job->set, i);
+    char *name;
+    if ((ctl_import_changes(job, i) & CHANGE_SENDERS) == 0) {
+        return OK;
+    }
+    const struct ctl_senders given = {ctl_set_of(e->blocked.items, e->blocked.n),
+                                      ctl_set_of(e->allowed.items, e->allowed.n)};
+    TRY(stored_name(c, job, e, &name));
+    TRY(ctl_senders_change(c, name, job->update ? ctl_senders_put : ctl_senders_add_new, &given));
+    ctl_progress_add(&job->progress, 1);
+    return OK;
+}
+
+static enum err senders_write(struct ctl *c, struct ctl_import *job)
+{
+    return ctl_parallel(c, CTL_IMPORT_VERB, CTL_CALLERS, job->set.n_entries, lists_write, job);
+}
+
 enum err ctl_import_apply(struct ctl *c, struct ctl_import *job)
 {
     static const struct {
@@ -277,7 +306,8 @@ enum err ctl_import_apply(struct ctl *c, struct ctl_import *job)
     } stages[] = {{"domains added", 0, domains_make},
                   {"users added", CHANGE_USER_NEW, users_make},
                   {"users updated", CHANGES_OF_USER, users_update},
-                  {"aliases set", CHANGE_ALIAS_NEW | CHANGE_TARGETS, aliases_write}};
+                  {"aliases set", CHANGE_ALIAS_NEW | CHANGE_TARGETS, aliases_write},
+                  {"lists of senders set", CHANGE_SENDERS, senders_write}};
     for (size_t i = 0; i < sizeof(stages) / sizeof(stages[0]); i++) {
         job->progress = ctl_progress_begin(stages[i].what, changes_count(job, stages[i].changes));
         enum err e = stages[i].run(c, job);

@@ -18,7 +18,7 @@ unsigned ctl_import_changes(const struct ctl_import *job, size_t i)
     if (job->update) {
         return job->found[i].changes;
     }
-    return job->found[i].changes & (CHANGE_USER_NEW | CHANGE_ALIAS_NEW);
+    return job->found[i].changes & (CHANGE_USER_NEW | CHANGE_ALIAS_NEW | CHANGE_SENDERS);
 }
 
 uint32_t ctl_import_threads(const struct ctl_import *job)
@@ -173,6 +173,21 @@ static enum err account_compare(struct ctl *c, const struct ctl_import *job, con
     return hash_compare(c, e, has->credentials, &found->changes);
 }
 
+/* The target of an alias domain is ours, or is made by this run. */
+static enum err target_domain_look_up(struct ctl *c, const struct ctl_import *job, const struct import_domain *d,
+                                      const char *target, struct ctl_import_found *found)
+{
+    const char *stored;
+    enum err e = ctl_domain_find(c, target + 1, &stored);
+    if (e != ERR_NOTFOUND) {
+        return e;
+    }
+    if (d == NULL || !job->domains[d->index].create) {
+        found->nobody = target;
+    }
+    return OK;
+}
+
 /* Only targets in the file's domains are looked at, and none with a +detail, whose user may be in the file. */
 static enum err target_look_up(struct ctl *c, const struct ctl_import *job, const char *target,
                                struct ctl_import_found *found)
@@ -182,6 +197,9 @@ static enum err target_look_up(struct ctl *c, const struct ctl_import *job, cons
     TRY(import_address_fold(&c->arena, slice_str(target), &address));
     const struct import_entry *e = import_entry_find(&job->set, address);
     const struct import_domain *d = import_domain_find(&job->set, strrchr(address, '@') + 1);
+    if (target[0] == '@') {
+        return target_domain_look_up(c, job, d, target, found);
+    }
     if (d == NULL || strchr(address, '+') != NULL ||
         (e != NULL && !e->bad && (e->password != NULL || e->n_targets > 0))) {
         return OK;
@@ -226,7 +244,11 @@ static bool names_itself(struct ctl *c, const struct import_entry *e)
 static const char *entry_problem(const struct import_entry *e, const struct ctl_import_found *found, bool to_itself)
 {
     bool user = e->password != NULL || found->is_user;
-    bool of_user = e->quota_bytes.value != 0 || e->quota_messages.value != 0 || e->disabled.value != 0;
+    bool of_user = e->quota_bytes.value != 0 || e->quota_messages.value != 0 || e->disabled.value != 0 ||
+                   e->blocked.n + e->allowed.n > 0;
+    if (found->nobody != NULL && found->nobody[0] == '@') {
+        return "is an alias of a domain that is not ours; mail for a whole domain leaves only by `domain relay`";
+    }
     if (e->password != NULL && found->is_alias && found->account.v == 0) {
         return "is an alias here, and cannot become a user before `pillarbox ctl alias remove`";
     }
@@ -281,6 +303,9 @@ static enum err entry_decide(struct ctl *c, struct ctl_import *job, struct impor
     }
     if (e->n_targets > (size_t)to_itself && !found->is_alias) { /* panels give each user an alias to itself */
         found->changes |= CHANGE_ALIAS_NEW;
+    }
+    if (e->blocked.n + e->allowed.n > 0) {
+        found->changes |= CHANGE_SENDERS;
     }
     bool sets_targets = (ctl_import_changes(job, e->index) & (CHANGE_ALIAS_NEW | CHANGE_TARGETS)) != 0;
     if (sets_targets && !to_itself && (found->is_user || e->password != NULL)) {

@@ -8,7 +8,7 @@ enum err ctl_quota_default(struct ctl *c, const char *domain, struct ctl_quota *
 {
     Pb__Setting *setting = NULL;
     enum err e = ctl_setting_get(c, PB__SETTING_KIND__SETTING_QUOTA, domain, &setting);
-    if (e != ERR_UNSUPPORTED && e != ERR_INVAL) { /* a node that has no settings, or none of this kind */
+    if (e != ERR_UNSUPPORTED) { /* an older node has no settings */
         TRY(e);
     }
     *out = (struct ctl_quota){.bytes = 0};

@@ -154,6 +154,9 @@ static enum err alias_follow(struct ctl *c, const Pb__DirectoryItem *item, void 
     for (size_t i = 0; i < item->n_targets; i++) {
         const char *target;
         TRY(ctl_rename_address(c, user, item->targets[i], &target));
+        if (target[0] == '@' && ctl_name_same(c, target, item->name)) { /* the domain has moved into its alias domain */
+            return ctl_alias_replace(c, item->name, &(struct ctl_targets){.n = 0}, NULL);
+        }
         if (target != item->targets[i]) {
             return ctl_alias_change(c, item->name, targets_edit, user);
         }

@@ -10,8 +10,12 @@
 
 static enum err settings_read(struct ctl *c, const Pb__ReadSettings *req, Pb__ReadSettingsResult **out)
 {
-    ProtobufCMessage *reply = NULL;
-    TRY(ctl_call(c, (struct shard_id){0}, (struct account_id){0}, METHOD_SETTINGS, &req->base, &reply));
+    static Pb__ReadSettingsResult none = PB__READ_SETTINGS_RESULT__INIT;
+    ProtobufCMessage *reply = &none.base;
+    enum err e = ctl_call(c, (struct shard_id){0}, (struct account_id){0}, METHOD_SETTINGS, &req->base, &reply);
+    if (e != ERR_INVAL) { /* an older node does not know the kind, and so has none of it */
+        TRY(e);
+    }
     *out = (Pb__ReadSettingsResult *)(void *)reply;
     return OK;
 }

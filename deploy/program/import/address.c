@@ -104,9 +104,6 @@ enum err import_address(struct import_set *s, const struct import_row *r, struct
 static const char *target_problem(const struct import_row *r, struct slice text)
 {
     bool has_domain = slice_find(text, '@') < text.n;
-    if (text.p[0] == '@') {
-        return "a whole domain: give each address an alias of its own";
-    }
     if (r->json && has_domain) {
         return NULL;
     }

@@ -19,6 +19,8 @@ static const char *const names[FIELD_N] = {
     [FIELD_ALIASES] = "alias aliases aliase ",
     [FIELD_TARGETS] = "target targets goto destination destinations forward forwards forwardto forwarding forwardings "
                       "recipients weiterleitung ziel ",
+    [FIELD_BLOCKED] = "blockedsenders ",
+    [FIELD_ALLOWED] = "allowedsenders ",
 };
 
 /* "quotamb", "quotainbytes". 0: it is no such name. */

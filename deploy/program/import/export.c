@@ -126,16 +126,33 @@ static json_int_t json_quota(struct import_number quota)
     return (json_int_t)u64_min(quota.value, INT64_MAX);
 }
 
+/* Takes the object, and leaves an empty list out. NULL if the object is, or a text is not UTF-8. */
+static json_t *object_with_list(json_t *object, const char *key, char *const *texts, size_t n)
+{
+    bool whole = n == 0 || json_object_set_new(object, key, json_array()) == 0;
+    for (size_t i = 0; i < n && whole; i++) {
+        whole = json_array_append_new(json_object_get(object, key), json_string(texts[i])) == 0;
+    }
+    if (!whole) {
+        json_decref(object);
+        return NULL;
+    }
+    return object;
+}
+
+static enum err json_user(const struct import_entry *e, struct buf *out)
+{
+    json_t *object = json_pack("{sssssIsIsb}", "address", e->address, "password", e->password, "quota_bytes",
+                               json_quota(e->quota_bytes), "quota_messages", json_quota(e->quota_messages), "disabled",
+                               e->disabled.value != 0);
+    object = object_with_list(object, "blocked_senders", e->blocked.items, e->blocked.n);
+    return object_append(object_with_list(object, "allowed_senders", e->allowed.items, e->allowed.n), out);
+}
+
 static enum err json_alias(const struct import_entry *e, struct buf *out)
 {
-    json_t *targets = json_array();
-    for (size_t i = 0; i < e->n_targets; i++) {
-        if (json_array_append_new(targets, json_string(e->targets[i])) != 0) {
-            json_decref(targets);
-            return ERR_UNSUPPORTED;
-        }
-    }
-    return object_append(json_pack("{ssso}", "address", e->address, "targets", targets), out);
+    json_t *object = json_pack("{ss}", "address", e->address);
+    return object_append(object_with_list(object, "targets", e->targets, e->n_targets), out);
 }
 
 /* --- entries --- */
@@ -151,10 +168,7 @@ enum err export_head(enum import_format format, struct buf *out)
 enum err export_user(enum import_format format, const struct import_entry *e, struct buf *out)
 {
     if (format == IMPORT_JSON) {
-        return object_append(json_pack("{sssssIsIsb}", "address", e->address, "password", e->password, "quota_bytes",
-                                       json_quota(e->quota_bytes), "quota_messages", json_quota(e->quota_messages),
-                                       "disabled", e->disabled.value != 0),
-                             out);
+        return json_user(e, out);
     }
     if (!can_hold(format, e)) {
         return ERR_UNSUPPORTED;

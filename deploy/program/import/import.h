@@ -47,6 +47,12 @@ struct import_number {
     uint64_t value;
 };
 
+/* Texts in the set's arena, in the order of the file; zeroed at first. */
+struct import_list {
+    char **items;
+    size_t n;
+};
+
 /* All that the file says of one address. With a password it is a user; with targets an alias or the user's forward. */
 struct import_entry {
     struct hmap_node node;
@@ -62,6 +68,7 @@ struct import_entry {
     struct import_number quota_bytes, quota_messages, disabled;
     char **targets;
     size_t n_targets;
+    struct import_list blocked, allowed; /* the user's lists of senders */
 };
 
 struct import_message {
@@ -85,6 +92,18 @@ void import_set_init(struct import_set *s, const struct import_options *options)
 void import_set_fini(struct import_set *s);
 /* Fills the set, and leaves the file decoded. What is wrong with the file is no error, but the set's messages. */
 MUST_CHECK enum err import_read(struct import_set *s, struct buf *io_file);
+
+/* A list of senders, or of the addresses of a relayed domain. A kind gives an item the form in which it is stored, in
+ * the scratch arena, or adds a message. A name without a domain is a domain to the first kind, and gets the options'
+ * domain from the second. */
+typedef enum err (*import_item_kind)(struct import_set *s, uint32_t line, struct slice text, const char **out);
+MUST_CHECK enum err import_item_sender(struct import_set *s, uint32_t line, struct slice text, const char **out);
+MUST_CHECK enum err import_item_relayed(struct import_set *s, uint32_t line, struct slice text, const char **out);
+/* Appends one item, or those of a file. What is wrong with them is no error, but the set's messages. */
+MUST_CHECK enum err import_list_add(struct import_set *s, import_item_kind kind, uint32_t line, struct slice text,
+                                    struct import_list *io);
+MUST_CHECK enum err import_list_read(struct import_set *s, import_item_kind kind, struct buf *io_file,
+                                     struct import_list *io);
 
 struct import_entry *import_entry_at(const struct import_set *s, size_t i);
 struct import_domain *import_domain_at(const struct import_set *s, size_t i);

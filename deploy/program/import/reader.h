@@ -19,6 +19,8 @@ enum import_field {
     FIELD_DISABLED,
     FIELD_ALIASES,
     FIELD_TARGETS,
+    FIELD_BLOCKED,
+    FIELD_ALLOWED,
     FIELD_N,
 };
 
@@ -70,6 +72,8 @@ const char *import_shown(struct import_set *s, struct slice value);
 /* Finds or makes it. */
 MUST_CHECK enum err import_entry_get(struct import_set *s, const char *address, uint32_t line,
                                      struct import_entry **out);
+/* Appends a copy of the text to an array that grows in the set's arena. */
+MUST_CHECK enum err import_text_append(struct import_set *s, const char *text, char ***io_texts, size_t *io_n);
 /* Notes, once for each name, that a column, key or field has no meaning here. */
 MUST_CHECK enum err import_ignored(struct import_set *s, uint32_t line, const char *what, struct slice name);
 

@@ -76,22 +76,10 @@ static enum err target_add(struct import_set *s, uint32_t line, struct import_en
     if (n == DIR_TARGETS_MAX) {
         return import_bad(s, line, "%s has more than %d targets", e->address, DIR_TARGETS_MAX);
     }
-    if ((n & (n - 1)) == 0) { /* the array is full at each power of two */
-        char **more = arena_calloc(&s->arena, 2 * n + 1, sizeof(*more));
-        if (more == NULL) {
-            return ERR_NOMEM;
-        }
-        for (size_t i = 0; i < n; i++) {
-            more[i] = e->targets[i];
-        }
-        e->targets = more;
+    if (n > 0 && (target[0] == '@' || e->targets[0][0] == '@')) {
+        return import_bad(s, line, "%s has a whole domain among its targets, which must be the only one", e->address);
     }
-    e->targets[n] = arena_strdup(&s->arena, target);
-    if (e->targets[n] == NULL) {
-        return ERR_NOMEM;
-    }
-    e->n_targets++;
-    return OK;
+    return import_text_append(s, target, &e->targets, &e->n_targets);
 }
 
 /* PostfixAdmin hands mail to its vacation program by the target "user#domain@some.domain". The address has the same
@@ -110,6 +98,10 @@ static enum err targets_merge(struct import_set *s, const struct import_row *r, 
     for (struct slice item = item_take(r, &list); item.n > 0; item = item_take(r, &list)) {
         const char *target = NULL;
         TRY(import_target(s, r, item, &target));
+        if (target[0] == '@' && e->address[0] != '@') {
+            return import_bad(s, r->line, "the target %s is a whole domain, which only @DOMAIN can have",
+                              import_shown(s, item));
+        }
         if (is_vacation(target, e->address)) {
             TRY(import_note(s, r->line, "the target %s is a vacation reply, and is left out", target));
         } else {
@@ -134,6 +126,20 @@ static enum err aliases_merge(struct import_set *s, const struct import_row *r, 
             alias->only_alias = true;
             TRY(target_add(s, r->line, alias, e->address));
         }
+    }
+    return OK;
+}
+
+static enum err senders_merge(struct import_set *s, const struct import_row *r, enum import_field field,
+                              struct import_list *io)
+{
+    struct slice list = r->cells[field];
+    size_t n_bad = s->n_bad;
+    for (struct slice item = item_take(r, &list); item.n > 0; item = item_take(r, &list)) {
+        TRY(import_list_add(s, import_item_sender, r->line, item, io));
+    }
+    if (s->n_bad != n_bad) {
+        return ERR_INVAL;
     }
     return OK;
 }
@@ -196,6 +202,8 @@ static enum err row_merge(struct import_set *s, const struct import_row *r, stru
     }
     TRY(user_merge(s, r->line, &said, e));
     TRY(targets_merge(s, r, e));
+    TRY(senders_merge(s, r, FIELD_BLOCKED, &e->blocked));
+    TRY(senders_merge(s, r, FIELD_ALLOWED, &e->allowed));
     return aliases_merge(s, r, e);
 }
 

@@ -73,6 +73,27 @@ struct import_message *import_message_at(const struct import_set *s, size_t i)
     return pointer_at(&s->messages, i);
 }
 
+enum err import_text_append(struct import_set *s, const char *text, char ***io_texts, size_t *io_n)
+{
+    size_t n = *io_n;
+    if ((n & (n - 1)) == 0) { /* the array is full at each power of two */
+        char **more = arena_calloc(&s->arena, 2 * n + 1, sizeof(*more));
+        if (more == NULL) {
+            return ERR_NOMEM;
+        }
+        for (size_t i = 0; i < n; i++) {
+            more[i] = (*io_texts)[i];
+        }
+        *io_texts = more;
+    }
+    (*io_texts)[n] = arena_strdup(&s->arena, text);
+    if ((*io_texts)[n] == NULL) {
+        return ERR_NOMEM;
+    }
+    *io_n = n + 1;
+    return OK;
+}
+
 /* --- names --- */
 
 static void *named_find(const struct hmap *map, const char *name)

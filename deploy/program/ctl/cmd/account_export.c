@@ -11,6 +11,8 @@
 #include "deploy/program/ctl/ctl_list.h"
 #include "deploy/program/ctl/ctl_names.h"
 #include "deploy/program/ctl/ctl_parallel.h"
+#include "deploy/program/ctl/ctl_senders.h"
+#include "deploy/program/ctl/ctl_setting.h"
 #include "deploy/program/ctl/ctl_users.h"
 #include "deploy/program/import/export.h"
 #include "proto/base/scope.h"
@@ -27,6 +29,7 @@ struct export_job {
     int error; /* errno of the file */
     struct buf line;
     size_t n_unfit, n_aliases_left;
+    bool any_senders; /* some user of the cluster has lists of senders */
     struct ctl_progress progress;
 };
 
@@ -118,19 +121,53 @@ static enum err line_put(struct export_job *x, const char *address, enum err mad
     return OK;
 }
 
-static enum err user_put(struct ctl *c, const struct ctl_user *u, void *user)
+/* One is enough, so ERR_EXISTS ends the walk. */
+static enum err senders_visit(struct ctl *c, const Pb__Setting *setting, void *user)
 {
-    struct export_job *x = user;
+    (void)c;
+    (void)setting;
+    (void)user;
+    return ERR_EXISTS;
+}
+
+static enum err senders_look_for(struct ctl *c, struct export_job *x)
+{
+    enum err e = ctl_setting_list(c, PB__SETTING_KIND__SETTING_SENDERS, senders_visit, NULL);
+    x->any_senders = e == ERR_EXISTS;
+    if (e == ERR_EXISTS || e == ERR_UNSUPPORTED) { /* an older node has no settings */
+        return OK;
+    }
+    return e;
+}
+
+static enum err user_write(struct ctl *c, const struct ctl_user *u, struct export_job *x)
+{
+    struct ctl_senders lists = {.blocked.n = 0};
+    if (x->any_senders && x->format == IMPORT_JSON) {
+        TRY(ctl_senders_get(c, u->name, &lists));
+    }
     const struct import_entry e = {.address = u->name,
+                                   .blocked = {lists.blocked.list, lists.blocked.n},
+                                   .allowed = {lists.allowed.list, lists.allowed.n},
                                    .password = u->hash[0] != '\0' ? u->hash : IMPORT_NO_PASSWORD,
                                    .quota_bytes.value = u->quota.bytes,
                                    .quota_messages.value = u->quota.messages,
                                    .disabled.value = u->disabled};
-    (void)c;
     if (!x->to_terminal) { /* there the lines are their own progress */
         ctl_progress_add(&x->progress, 1);
     }
     return line_put(x, e.address, export_user(x->format, &e, &x->line));
+}
+
+/* Each user gets an arena, since a page of long lists would fill the walk's. */
+static enum err user_put(struct ctl *c, const struct ctl_user *u, void *user)
+{
+    struct arena walks = c->arena;
+    arena_init(&c->arena, walks.limit_bytes);
+    enum err e = user_write(c, u, user);
+    arena_fini(&c->arena);
+    c->arena = walks;
+    return e;
 }
 
 static enum err alias_put(struct ctl *c, const Pb__DirectoryItem *item, void *user)
@@ -159,6 +196,7 @@ static enum err export_write(struct ctl *c, struct export_job *x)
                          arena_printf(&c->arena, "format=%s", import_format_name(x->format))));
     TRY(line_put(x, "", export_head(x->format, &x->line)));
     if (export_has_users(x->format)) {
+        TRY(senders_look_for(c, x));
         TRY(ctl_users_walk(c, x->domain, user_put, x));
     }
     TRY(ctl_list_visit(c, PB__READ_DIRECTORY_LIST__WHAT__ALIASES, x->domain, alias_put, x));
@@ -198,6 +236,9 @@ static int export_tell(const struct export_job *x, enum err e)
         fprintf(stderr,
                 "pillarbox ctl: account export: aliases are not in a passwd-file; --format virtual writes these %zu\n",
                 x->n_aliases_left);
+    }
+    if (x->any_senders && x->format != IMPORT_JSON) {
+        fprintf(stderr, "pillarbox ctl: account export: users' lists of senders are written only by --format jsonl\n");
     }
     return x->n_unfit > 0;
 }

@@ -1,11 +1,10 @@
 #include <stdio.h>
 
+#include "deploy/program/ctl/ctl_file.h"
 #include "deploy/program/ctl/ctl_import.h"
 #include "deploy/program/ctl/ctl_input.h"
 #include "deploy/program/ctl/ctl_out.h"
-#include "deploy/program/ctl/ctl_text.h"
 #include "frontend/session/credentials_hash.h"
-#include "proto/base/file.h"
 #include "proto/base/scope.h"
 
 #define LINE_BYTES_MAX 8192
@@ -55,25 +54,6 @@ static bool options_take(int *argc, char **argv, struct import_options *out)
 }
 
 /* --- the report --- */
-
-static const char *shown_path(const struct request *r)
-{
-    return strcmp(r->path, "-") == 0 ? "stdin" : r->path;
-}
-
-/* As compilers write them, so that an editor finds the line. */
-static enum err message_print(const struct request *r, const struct import_message *m)
-{
-    SCOPED_BUF(line, LINE_BYTES_MAX);
-    TRY(ctl_text_append(&line, shown_path(r)));
-    if (m->line > 0) {
-        TRY(buf_printf(&line, ":%u", m->line));
-    }
-    TRY(buf_append_str(&line, m->bad ? ": " : ": note: "));
-    TRY(ctl_text_append(&line, m->text));
-    fprintf(stderr, "%.*s\n", (int)line.len, (const char *)buf_slice(&line).p);
-    return OK;
-}
 
 static void messages_list(struct ctl *c, const struct import_set *s, const char *name, bool bad)
 {
@@ -153,28 +133,12 @@ static void summary_print(struct ctl *c, const struct ctl_import *job, bool writ
 
 /* --- the command --- */
 
-static enum err input_read(const char *path, struct buf *out, struct buf *why)
-{
-    char chunk[64 * 1024];
-    if (strcmp(path, "-") != 0) {
-        return file_read(path, out, why);
-    }
-    for (size_t n = 1; n > 0;) {
-        n = fread(chunk, 1, sizeof(chunk), stdin);
-        TRY(buf_append(out, chunk, n));
-    }
-    if (ferror(stdin)) {
-        return ERR_IO;
-    }
-    return OK;
-}
-
 /* False: the reason was printed. */
 static bool file_take(const struct request *r, struct import_set *set)
 {
     SCOPED_BUF(file, IMPORT_FILE_BYTES_MAX);
     SCOPED_BUF(why, LINE_BYTES_MAX);
-    enum err e = input_read(r->path, &file, &why);
+    enum err e = ctl_file_read(r->path, &file, &why);
     if (e == OK) {
         e = import_read(set, &file);
     }
@@ -193,8 +157,8 @@ static enum err plan_tell(struct ctl *c, const struct request *r, struct ctl_imp
         planned = ctl_import_plan(c, job);
     }
     import_messages_sort(&job->set);
-    for (size_t i = 0; i < job->set.n_messages && (ctl_out_form(c) != CTL_JSON || planned != OK); i++) {
-        TRY(message_print(r, import_message_at(&job->set, i)));
+    if (ctl_out_form(c) != CTL_JSON || planned != OK) {
+        TRY(ctl_file_messages_print(r->path, &job->set));
     }
     return planned;
 }

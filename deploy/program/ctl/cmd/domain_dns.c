@@ -3,6 +3,7 @@
 #include "deploy/program/ctl/ctl_dkim.h"
 #include "deploy/program/ctl/ctl_names.h"
 #include "deploy/program/ctl/ctl_out.h"
+#include "deploy/program/ctl/ctl_relayed.h"
 #include "deploy/program/ctl/ctl_spf.h"
 #include "deploy/program/open_ports.h"
 #include "frontend/dns/endpoint.h"
@@ -104,7 +105,8 @@ static enum err try_reader(struct ctl *c, const char *local, const char *domain,
         return ERR_NOMEM;
     }
     TRY(ctl_resolve(c, address, &r));
-    if (r->kind == PB__READ_RESOLVE_RESULT__KIND__LOCAL && r->n_targets > 0) {
+    /* Of a relayed domain's addresses only postmaster is sure to exist. */
+    if (r->n_targets > 0 && (!r->targets[0]->relayed || r->n_aliases > 0 || strcmp(local, "postmaster") == 0)) {
         *io_address = address;
     }
     return OK;
@@ -118,6 +120,19 @@ static enum err gather_readers(struct ctl *c, struct zone_facts *f)
     return try_reader(c, "tls-reports", f->domain, &f->tls_reports);
 }
 
+static enum err relayed_note(struct ctl *c, const char *domain)
+{
+    enum ctl_relayed how;
+    TRY(ctl_relayed_get(c, domain, &how));
+    if (how != CTL_RELAYED_NO) {
+        fprintf(stderr,
+                "%s is relayed. If the other server sends its mail too, give its addresses with --spf. If that "
+                "is the first MX host, keep its record, with a lower number than ours.\n",
+                domain);
+    }
+    return OK;
+}
+
 static enum err zone_gather(struct ctl *c, const struct config *config, struct slice spf, struct zone_facts *f,
                             struct zone *out, struct buf *why)
 {
@@ -129,6 +144,7 @@ static enum err zone_gather(struct ctl *c, const struct config *config, struct s
     }
     gather_listeners(config, f);
     TRY(gather_readers(c, f));
+    TRY(relayed_note(c, f->domain));
     TRY(ctl_spf_gather(c, config, spf, f, why));
     return zone_make(f, &c->arena, out);
 }

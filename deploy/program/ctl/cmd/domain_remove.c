@@ -1,17 +1,34 @@
 #include <stdio.h>
 
+#include "deploy/program/ctl/ctl_alias.h"
 #include "deploy/program/ctl/ctl_audit.h"
 #include "deploy/program/ctl/ctl_input.h"
+#include "deploy/program/ctl/ctl_list.h"
 #include "deploy/program/ctl/ctl_names.h"
+#include "storage/directory/directory.h"
+
+/* ERR_PERM: it is an alias domain that leads to "@domain". */
+static enum err alias_check(struct ctl *c, const Pb__DirectoryItem *item, void *domain)
+{
+    const struct ctl_targets targets = {item->targets, item->n_targets};
+    if (ctl_targets_domain(&targets) == NULL || ctl_targets_find(c, &targets, domain) != 0) {
+        return OK;
+    }
+    fprintf(stderr, "pillarbox ctl: domain remove: the alias domain %s leads to it (see `domain alias --off`)\n",
+            item->name + 1);
+    return ERR_PERM;
+}
 
 static enum err domain_remove(struct ctl *c, const char *domain)
 {
     Pb__OpDomainSet op = PB__OP_DOMAIN_SET__INIT;
-    const char *name = domain;
-    TRY(ctl_domain_find(c, domain, &name));
-    op.name = (char *)(uintptr_t)name;
+    char whole[DIR_ADDRESS_BYTES_MAX]; /* the walk resets the arena */
+    TRY(ctl_domain_find(c, domain, &domain));
+    snprintf(whole, sizeof(whole), "@%s", domain);
+    TRY(ctl_list_visit(c, PB__READ_DIRECTORY_LIST__WHAT__ALIASES, "", alias_check, whole));
+    op.name = whole + 1;
     op.remove = 1;
-    ctl_audit(c, name, "hosted=yes", "");
+    ctl_audit(c, op.name, "hosted=yes", "");
     return ctl_call(c, (struct shard_id){0}, (struct account_id){0}, METHOD_DOMAIN_SET, &op.base, NULL);
 }
 
@@ -23,6 +40,9 @@ static int domain_remove_run(struct ctl *c, int argc, char **argv)
     enum err e = domain_remove(c, argv[0]);
     if (e == ERR_NONEMPTY) {
         fprintf(stderr, "pillarbox ctl: domain remove %s: it still has users or aliases\n", argv[0]);
+        return 1;
+    }
+    if (e == ERR_PERM) {
         return 1;
     }
     if (e != OK) {

@@ -11,9 +11,11 @@
 #include "deploy/program/ctl/ctl_names.h"
 #include "deploy/program/ctl/ctl_nodes.h"
 #include "deploy/program/ctl/ctl_parallel.h"
+#include "deploy/program/ctl/ctl_relayed.h"
 #include "deploy/program/ctl/ctl_rename.h"
 #include "deploy/program/ctl/ctl_setting.h"
 #include "proto/rpc/level.h"
+#include "storage/directory/settings.h"
 
 #define VERB "domain rename"
 #define USERS PB__READ_DIRECTORY_LIST__WHAT__ACCOUNTS
@@ -175,13 +177,28 @@ static enum err domain_set(struct ctl *c, const char *domain, bool remove)
     return ctl_call(c, (struct shard_id){0}, (struct account_id){0}, METHOD_DOMAIN_SET, &op.base, NULL);
 }
 
+/* The list comes first, so that it is whole when it counts. It joins the one that the new domain may have. */
+static enum err relayed_copy(struct ctl *c, const struct renaming *r)
+{
+    enum ctl_relayed how;
+    struct ctl_set names;
+    TRY(ctl_relayed_get(c, r->old_domain, &how));
+    if (how != CTL_RELAYED_LISTED) {
+        return OK;
+    }
+    TRY(ctl_relayed_list(c, r->old_domain, &names));
+    return ctl_relayed_list_change(c, r->new_domain, ctl_set_add, &names);
+}
+
+/* All but the certificates, which are for the old domain's names. */
 static enum err settings_copy(struct ctl *c, const struct renaming *r)
 {
-    static const Pb__SettingKind kinds[] = {PB__SETTING_KIND__SETTING_DKIM, PB__SETTING_KIND__SETTING_LIMITS,
-                                            PB__SETTING_KIND__SETTING_QUOTA};
-    for (size_t i = 0; i < sizeof(kinds) / sizeof(kinds[0]); i++) {
-        Pb__Setting *setting;
-        TRY(ctl_setting_get(c, kinds[i], r->old_domain, &setting));
+    TRY(relayed_copy(c, r));
+    for (const struct dir_setting_kind *k = dir_setting_kinds; k->id != PB__SETTING_KIND__SETTING_NONE; k++) {
+        Pb__Setting *setting = NULL;
+        if ((k->forms & DIR_SETTING_DOMAIN) != 0 && k->id != PB__SETTING_KIND__SETTING_ACME_DOMAIN) {
+            TRY(ctl_setting_get(c, k->id, r->old_domain, &setting));
+        }
         if (setting != NULL) {
             TRY(ctl_setting_copy(c, setting, r->new_domain));
         }
@@ -206,8 +223,8 @@ static enum err user_move(struct ctl *c, size_t i, void *user)
     return ctl_rename_in_shard(c, name, m->shard, m->account);
 }
 
-/* The copy keeps the old targets, as the new ones may not be there yet. A catch-all cannot lead to another one, so it
- * keeps its targets, too. */
+/* The copy keeps the old targets, as the new ones may not be there yet. The alias "@domain" keeps its targets, too,
+ * since programs of lower levels know no alias domains. */
 static enum err alias_move(struct ctl *c, const Pb__DirectoryItem *item, void *user)
 {
     struct renaming *r = user;

@@ -7,6 +7,7 @@
 #include "deploy/program/ctl/ctl_names.h"
 #include "deploy/program/ctl/ctl_nodes.h"
 #include "deploy/program/ctl/ctl_queue.h"
+#include "deploy/program/ctl/ctl_senders.h"
 #include "deploy/program/ctl/ctl_session.h"
 #include "deploy/program/ctl/ctl_usage.h"
 #include "frontend/session/auth.h"
@@ -46,6 +47,17 @@ static enum err forward_show(struct ctl *c, const struct showing *s)
         addresses[n] = t->account != 0 ? t->name : t->remote_address;
     }
     CTL_FIELDS(c, {CTL_TEXTS("forward", addresses, n)});
+    return OK;
+}
+
+/* Only their sizes: `sender list` has the entries. */
+static enum err senders_show(struct ctl *c, const struct showing *s)
+{
+    struct ctl_senders lists;
+    TRY(ctl_senders_get(c, s->name, &lists));
+    unsigned forms = lists.blocked.n + lists.allowed.n > 0 ? 0 : CTL_TABLE | CTL_JSON;
+    CTL_FIELDS(c, {CTL_NUMBER("blocked_senders", lists.blocked.n), .only = forms},
+               {CTL_NUMBER("allowed_senders", lists.allowed.n), .only = forms});
     return OK;
 }
 
@@ -101,6 +113,7 @@ static enum err user_show(struct ctl *c, const Pb__ResolvedTarget *user, bool *o
     ctl_out_object(c);
     TRY(account_show(c, &s));
     TRY(forward_show(c, &s));
+    TRY(senders_show(c, &s));
     TRY(sending_show(c, &s));
     TRY(lists_show(c, &s));
     ctl_out_end(c);

@@ -323,9 +323,48 @@ TEST(ImportMaps, WhatIsNoAddressIsRefusedByName)
     for (const auto &[line, cause] : lines) {
         expect_refused("root: al\n" + line, 2, cause, with_domain());
     }
-    expect_refused("@b.test @a.test", 1, "a whole domain");
+    EXPECT_EQ(entries_of("@b.test @a.test"), "@b.test >@a.test\n");
+    expect_refused("al@b.test @a.test", 1, "a whole domain");
+    expect_refused("@b.test @a.test, al@a.test", 1, "a whole domain");
     expect_refused("/^x.*@a.test$/ al@a.test", 1, "pattern");
     expect_refused("root: al", 1, "--domain");
+}
+
+/* The items, then the lines that are bad. */
+std::string list_of(import_item_kind kind, const std::string &text, struct import_options options = {})
+{
+    SCOPED_BUF(file, IMPORT_FILE_BYTES_MAX);
+    SCOPED(import_set_fini) struct import_set set;
+    struct import_list list = {};
+    std::string out;
+    import_set_init(&set, &options);
+    EXPECT_EQ(buf_append(&file, text.data(), text.size()), OK);
+    EXPECT_EQ(import_list_read(&set, kind, &file, &list), OK);
+    for (size_t i = 0; i < list.n; i++) {
+        out += list.items[i] + " "s;
+    }
+    for (size_t i = 0; i < set.n_messages; i++) {
+        out += import_message_at(&set, i)->bad ? std::to_string(import_message_at(&set, i)->line) + "! " : "";
+    }
+    return out;
+}
+
+TEST(Import, ListsAreReadAsPeopleSaveThem)
+{
+    const std::pair<const char *, const char *> senders[] = {
+        {"Al@B.test\r\n\r\n@c.test\r\nd.test # not x@y.test\r\n", "al@b.test @c.test @d.test "},
+        {"*@a.test\n*.b.test\n.c.test\nStraße@köln.test", "@a.test @b.test @c.test straße@xn--kln-sna.test "},
+        {"\"Doe, Al\" <al@a.test>; Bo <mailto:bo@a.test>, 'cy@a.test'", "al@a.test bo@a.test cy@a.test "},
+        {"Name,E-Mail\nAl Doe,al@a.test,2020\n", "al@a.test "},
+        {"al@a.test\tREJECT write to abuse@b.test\nb.test REJECT\n", "al@a.test @b.test "},
+        {"a.test\nspam\nads*@a.test\nal@\nal@*.a.test\n", "@a.test 2! 3! 4! 5! "},
+        {" \n", "0! "}};
+    for (const auto &[text, items] : senders) {
+        EXPECT_EQ(list_of(import_item_sender, text), items) << text;
+    }
+    EXPECT_EQ(list_of(import_item_relayed, "Al\nBo OK\nb.test!x\n", with_domain()), "al@a.test bo@a.test 3! ");
+    EXPECT_EQ(list_of(import_item_relayed, "ProxyAddresses\nSMTP:Al@a.test;smtp:bo@b.test\n", with_domain()),
+              "al@a.test bo@b.test ");
 }
 
 TEST(Import, WithoutMemoryNothingIsHalfRead)

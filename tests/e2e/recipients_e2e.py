@@ -1,0 +1,217 @@
+#!/usr/bin/env python3
+"""Relayed domains, alias domains, and users' lists of senders."""
+
+import imaplib
+import os
+import re
+from concurrent.futures import ThreadPoolExecutor
+
+import case
+from remote import Remote, Rule
+from sending import SendingCase, letter, transact
+
+STRANGER = "Stranger@outside.test"
+LETTER = letter(STRANGER)
+
+
+class Recipients(SendingCase):
+    users = ("alice",)
+    settings = {"storage.undelete_retention": "1 h"}
+    old: Remote
+
+    @classmethod
+    def setUpClass(cls) -> None:
+        """The route is there before the relay reads and keeps the routes."""
+        super().setUpClass()
+        cls.old = cls.enterClassContext(Remote())
+        cls.server.ctl(*f"route add half --to half.test --smarthost 127.0.0.1:{cls.old.port} --tls off".split())
+
+    @classmethod
+    def tearDownClass(cls) -> None:
+        for process in reversed(cls.server.processes):
+            process.terminate()
+        status, said = cls.server.check()
+        defects = cls.server.defects()
+        cls.server.abandon()
+        assert (status, defects) == (0, []), said
+
+    def ctl(self, command: str, stdin: str = "") -> str:
+        return self.server.ctl(*command.split(), stdin=stdin).stdout
+
+    def domain(self, name: str, *commands: str) -> None:
+        for command in (f"domain add {name} --no-dkim", *commands):
+            self.ctl(command)
+
+    def codes(self, sender: str, *addresses: str) -> list[int]:
+        """Of the replies to RCPT on port 25. Each gets a connection, since refusals slow a session down."""
+        found = []
+        for address in addresses:
+            with self.smtp() as client:
+                client.ehlo()
+                client.docmd(f"MAIL FROM:<{sender}>")
+                found.append(client.docmd(f"RCPT TO:<{address}>")[0])
+        return found
+
+    def file(self, octets: bytes) -> str:
+        path = os.path.join(self.server.folder, "list.txt")
+        with open(path, "wb") as f:
+            f.write(octets)
+        return path
+
+    def lists(self, user: str) -> list[str]:
+        return [f"{row['list']} {row['sender']}" for row in self.ask("sender", "list", user)]
+
+    def metric(self, name: str) -> int:
+        return sum(map(int, re.findall(rf"\npillarbox_smtp_{name}_total\S* (\d+)", self.server.get("/metrics")[1])))
+
+    # --- relayed domains ---
+
+    def test_a_domain_that_is_half_migrated_keeps_its_users_and_passes_the_rest_on(self) -> None:
+        old = self.old
+        self.domain("half.test", "domain relay half.test --all")
+        moved, before = self.new_user("moved@half.test"), self.metric("recipients_relayed")
+        others = ["Not.Yet+Tag@half.test", '"two words"@half.test']
+        self.assertRegex(transact(self.smtp(), STRANGER, [moved, *others], LETTER), "^250 ")
+        got, = old.wait_messages(1)
+        self.assertEqual((got.sender, got.recipients), (STRANGER, others))
+        self.assertTrue(got.data.startswith(b"Relayed-For: @half.test\r\n") and got.data.endswith(LETTER))
+        self.assertNotIn(b"Delivered-To", got.data)
+        self.stored(moved, 1)
+        self.assertEqual(self.metric("recipients_relayed") - before, 2)
+
+        self.submission(moved).sendmail(moved, ["colleague@half.test"], letter(moved))
+        self.assertEqual(old.wait_messages(1, to="colleague@half.test")[0].sender, moved)
+        self.lmtp().sendmail("", ["bounce@half.test"], LETTER)
+        self.assertEqual(old.wait_messages(1, to="bounce@half.test")[0].sender, "")
+
+    def test_a_relayed_domain_is_no_open_relay_and_gives_no_identity(self) -> None:
+        self.domain("gate.test", "alias add @gate.test alice@example.test", "domain relay gate.test --all")
+        self.assertRegex(transact(self.submission("alice"), "boss@gate.test", [], LETTER), "^553 ")
+        self.ctl("alias remove @gate.test")
+        self.assertEqual(self.codes(STRANGER, "x%far.test@gate.test", "far.test!x@gate.test", '"x@far.test"@gate.test', "@gate.test:x@far.test",
+                                    "x@sub.gate.test"), [550] * 5)
+        self.assertEqual(self.codes("", "@far.test:x@gate.test", "SRS0=aaaa=aa=far.test=x@gate.test"), [250, 250])
+
+    def test_a_long_list_refuses_unknown_names_and_goes_along_with_its_domain(self) -> None:
+        self.domain("listed.test", "domain dmarc listed.test reject")
+        table = "# relay_recipients\r\n" + "".join(f"First.Last{n}@listed.test\tOK\r\n" for n in range(10000)) + "x@other.test OK\r\n"
+        self.assertEqual(self.ctl(f"domain relay listed.test --only --file {self.file(table.encode('utf-16'))}"), "relayed\tlisted\naddresses\t10000\n")
+        self.ctl("domain relay listed.test --add new")
+        self.ctl("domain relay listed.test --remove first.last7@listed.test")
+        self.assertIn("stdin:2: 'a%b@listed.test' is never relayed",
+                      self.server.ctl(*"domain relay listed.test --only --file -".split(), stdin="a\t\na%b@listed.test\n", check=False).stderr)
+        self.assertIn("no address of this domain", self.fails(1, "domain", "relay", "listed.test", "--only", "x@other.test"))
+        self.ctl("domain rename listed.test renamed.test --no-alias")
+        self.assertEqual(self.codes(STRANGER, *(f"{name}@renamed.test" for name in ("first.last9999+x", "NEW", "postmaster", "first.last7", "x"))),
+                         [250, 250, 250, 550, 550])
+        self.assertIn("reject", self.ctl("domain dmarc renamed.test"))
+        self.assertIn({"domain": "renamed.test", "relayed": "listed"}, self.ask("domain", "list"))
+        self.assertIn("renamed.test", self.ctl("domain list").splitlines())
+        self.ctl("domain relay renamed.test --only b a")
+        self.assertEqual(self.ctl("domain relay renamed.test --list"), "a@renamed.test\nb@renamed.test\n")
+        self.assertEqual(self.ctl("domain relay renamed.test --off"), "relayed\tno\n")
+        self.assertIn("has no list", self.fails(1, "domain", "relay", "renamed.test", "--add", "a"))
+
+    def test_mail_that_the_next_server_refuses_stays_until_that_is_mended(self) -> None:
+        self.domain("broken.test", "domain relay broken.test --all")
+        self.remote.rules = [Rule("RCPT", "554 5.7.1 relay access denied", match="@broken.test")]
+        self.smtp().sendmail(STRANGER, ["kept@broken.test"], LETTER)
+        self.smtp().sendmail("colleague@broken.test", ["also@broken.test"], LETTER)
+        self.wait_queued(["kept@broken.test", "also@broken.test"], "--state", "waiting")
+        self.assertIn("relay access denied", self.ctl("queue show --to kept@broken.test"))
+        user = self.new_user("told")
+        self.submission(user).sendmail(user, ["bounced@broken.test"], letter(user))
+        self.assertEqual(self.stored(user, 1)[0].get_content_type(), "multipart/report")
+        self.remote.rules = []
+        self.ctl("queue retry --domain broken.test")
+        self.left_for("kept@broken.test")
+        self.left_for("also@broken.test")
+
+    def test_mail_that_the_next_server_sends_back_is_refused_in_the_end(self) -> None:
+        self.domain("loop.test", "domain relay loop.test --all")
+        octets = LETTER
+        for n in range(1, 4):
+            self.smtp().sendmail(STRANGER, ["nobody@loop.test"], octets)
+            octets = self.remote.wait_messages(n, to="nobody@loop.test")[-1].data
+        self.assertRegex(transact(self.smtp(), STRANGER, ["nobody@loop.test"], octets), "^554 5.4.6")
+
+    # --- alias domains ---
+
+    def test_users_get_mail_and_send_in_an_alias_domain_and_do_not_log_in_there(self) -> None:
+        self.domain("main.test")
+        self.ctl("domain add köln.test")
+        self.ctl("domain alias köln.test main.test")
+        user, other = self.new_user("anna@main.test"), "anna@xn--kln-sna.test"
+        self.ctl("alias add team@main.test anna@köln.test")
+        self.smtp().sendmail(STRANGER, ["Anna+x@xn--kln-sna.test"], LETTER)
+        self.stored(user, 1)
+        self.assertEqual(self.codes(STRANGER, "nobody@xn--kln-sna.test"), [550])
+        self.assertEqual([row["address"] for row in self.ask("identity", "list", user)], [user, other, "team@main.test", "team@xn--kln-sna.test"])
+        self.submission(user).sendmail(other, ["signed@far.test"], letter(other))
+        self.assertRegex(self.left_for("signed@far.test").data, rb"\sd=xn--kln-sna.test;")
+        self.assertRegex(transact(self.submission("alice"), other, [], LETTER), "^553 ")
+        with imaplib.IMAP4("127.0.0.1", self.server.ports["imap"]) as client:
+            self.assertRaises(imaplib.IMAP4.error, client.login, other, self.password(user))
+
+    def test_an_alias_domain_follows_renames_and_is_exported_and_imported(self) -> None:
+        self.domain("one.test")
+        self.assertIn("not ours", self.server.ctl(*"account import - --format virtual".split(), stdin="@one.test @far.test\n", check=False).stderr)
+        self.ctl("account import - --format virtual --create-domains", "@second.test @one.test\ninfo@one.test alice@example.test\n")
+        self.assertIn("lead back", self.fails(1, "domain", "alias", "one.test", "second.test"))
+        self.assertIn("is an alias domain", self.fails(1, "alias", "add-target", "@second.test", "alice@example.test"))
+        self.assertIn("second.test leads to it", self.fails(1, "domain", "remove", "one.test"))
+        self.ctl("domain rename one.test third.test --no-alias")
+        self.assertIn({"domain": "second.test", "alias_of": "third.test"}, self.ask("domain", "list"))
+        self.assertEqual(self.ctl("account export --format virtual --domain second.test"), "@second.test\t@third.test\n")
+        self.assertEqual(self.codes(STRANGER, "info@second.test"), [250])
+        self.ctl("domain rename third.test second.test --no-alias")
+        self.assertEqual(self.ctl("account export --format virtual --domain second.test"), "info@second.test\talice@example.test\n")
+
+    # --- lists of senders ---
+
+    def test_a_blocked_sender_is_refused_for_that_user_alone(self) -> None:
+        picky, easy = self.new_user("picky"), self.new_user("easy")
+        self.ctl(f"sender block {picky} outside.test")
+        self.ctl(f"sender allow {picky} friend@outside.test")
+        self.ctl(f"alias add both@example.test {picky} {easy}")
+        self.ctl(f"alias add only@example.test {picky}")
+        before = self.metric("senders_blocked")
+        refused = self.smtp().sendmail("x@mail.outside.test", [picky, "only@example.test", "both@example.test"], LETTER)
+        self.assertEqual({address: code for address, (code, _) in refused.items()}, {picky: 550, "only@example.test": 550})
+        self.smtp().sendmail("bounces@service.test", [picky], LETTER)
+        self.lmtp().sendmail(STRANGER, [picky], letter("other@service.test"))
+        self.smtp().sendmail("friend@outside.test", [picky], letter("friend@outside.test"))
+        self.stored(picky, 3, "Junk")
+        self.assertEqual(self.stored(picky, 1)[0]["From"], "friend@outside.test")
+        self.stored(easy, 1)
+        self.assertEqual(self.metric("senders_blocked") - before, 5)
+
+    def test_a_user_who_forwards_all_mail_blocks_strangers_and_colleagues(self) -> None:
+        user = self.new_user("away")
+        self.ctl(f"alias add --forward {user} away@far.test")
+        self.ctl(f"sender block {user} {STRANGER} alice@example.test")
+        self.assertEqual(self.codes(STRANGER, user), [550])
+        self.assertRegex(transact(self.submission("alice"), "alice@example.test", [user], letter()), "^550 5.7.1")
+
+    def test_lists_go_along_with_their_user(self) -> None:
+        user, new = self.new_user("keeper"), "keeper@lists.test"
+        self.domain("lists.test")
+        with ThreadPoolExecutor(4) as pool:
+            list(pool.map(lambda n: self.ctl(f"sender block {user} @spam{n}.test"), range(4)))
+        self.ctl(f"sender allow {user} --file -", "\ufeffBob <Bob@Köln.test>\r\n*@spam0.test\r\n")
+        self.ctl(f"sender remove {user} spam1.test @spam2.test")
+        self.assertIn("on neither list", self.fails(1, "sender", "remove", user, "spam3.test", "x@y.test"))
+        self.assertIn("64 KiB", self.fails(1, "sender", "block", user, "--file", self.file(b"".join(b"%d@many.test\n" % n for n in range(9000)))))
+        expected = ["blocked @spam3.test", "allowed @spam0.test", "allowed bob@xn--kln-sna.test"]
+        for command in (f"user rename {user} {new}", f"user remove {new}", f"user restore {new}"):
+            self.ctl(command)
+        self.assertEqual(self.lists(new), expected)
+        self.assertIn("blocked_senders\t1\nallowed_senders\t2\n", self.ctl(f"user show {new}"))
+        exported = self.ctl("account export --format jsonl --domain lists.test")
+        self.ctl(f"user remove {new} --erase")
+        self.ctl("account import -", exported)
+        self.assertEqual(self.lists(new), expected)
+
+
+if __name__ == "__main__":
+    case.main()
