@@ -58,7 +58,8 @@ EDGES = {
     "frontend/pop3/": ["proto/", "frontend/net/", "frontend/session/", "frontend/pop3/"],
     "frontend/admin/": ["proto/", "frontend/net/", "frontend/session/", "frontend/admin/"],
     "frontend/": ["proto/", "frontend/"],
-    "deploy/program/import/": ["proto/", "storage/directory/directory.h", "frontend/session/credentials_hash.h", "deploy/program/import/"],
+    "deploy/program/import/": ["proto/", "storage/directory/directory.h", "storage/directory/relayed.h",
+                               "frontend/session/credentials_hash.h", "deploy/program/import/"],
     "deploy/program/": [""],
 }
 
