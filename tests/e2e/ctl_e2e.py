@@ -93,7 +93,7 @@ class Forms(Ctl):
         for command in [f"mail expunge {A} --before 1d", "domain add köln.test --no-dkim", f"alias add sales@köln.test {A} {WIDE}",
                         f"identity add {A} @x.test", "limit set example.test --messages-day 0 --messages-hour 9", "limit set --all --total --messages-day 99",
                         "route add out --to x.test,y.test --smarthost [::1]:9,127.0.0.1 --connections 2", f"queue hold --account {WIDE}",
-                        f"sender block {A} x.test", "shard transfer 1 1"]:
+                        f"sender block {WIDE} x.test", "shard transfer 1 1"]:
             self.server.ctl(*command.split())
         self.deliver("alice", mail.made(2))
         eventually(lambda: [s["protocol"] for s in self.ask("session", "list")] == ["imap"], "the session")
