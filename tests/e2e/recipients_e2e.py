@@ -165,7 +165,7 @@ class Recipients(SendingCase):
         self.assertEqual(self.ctl("account export --format virtual --domain second.test"), "@second.test\t@third.test\n")
         self.assertEqual(self.codes(STRANGER, "info@second.test"), [250])
         self.ctl("domain rename third.test second.test --no-alias")
-        self.assertEqual(self.ctl("account export --format virtual --domain second.test"), "info@second.test\talice@example.test\n")
+        self.assertEqual(self.ctl("alias list second.test"), "info@second.test\talice@example.test\n")
 
     # --- lists of senders ---
 
