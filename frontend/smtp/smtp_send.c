@@ -44,7 +44,7 @@ static enum err look_up_sender(struct sending *x)
         return OK;
     }
     enum err err = backend_resolve(x->session->cfg->backend, slice_str(e->reverse_path), x->arena, &r);
-    x->sender_is_ours = err == OK && r->kind == PB__READ_RESOLVE_RESULT__KIND__LOCAL && !smtp_lookup_is_relayed(r);
+    x->sender_is_ours = err == OK && smtp_lookup_count_local(r) > 0; /* a DSN needs a mailbox here */
     if (err == ERR_INVAL) {
         return OK;
     }

@@ -223,8 +223,8 @@ static enum err user_move(struct ctl *c, size_t i, void *user)
     return ctl_rename_in_shard(c, name, m->shard, m->account);
 }
 
-/* The copy keeps the old targets, as the new ones may not be there yet. The alias "@domain" keeps its targets, too,
- * since programs of lower levels know no alias domains. */
+/* The copy keeps the old targets, as the new ones may not be there yet. The old catch-all or alias domain keeps its
+ * targets, too. */
 static enum err alias_move(struct ctl *c, const Pb__DirectoryItem *item, void *user)
 {
     struct renaming *r = user;
