@@ -109,6 +109,14 @@ class Actions(Case):
         self.assertEqual(events(self.server, "smtp.judged")[-1]["fate"], "greylisted")
         self.assertRegex(events(self.server, "smtp.judged")[-1]["note"], "^greylist, score 5.00")
 
+    def test_an_allowed_sender_is_kept_out_of_junk_unless_it_is_forged(self):
+        user = self.new_user("trusting")
+        self.server.ctl("sender", "allow", user, "friend@far.test")
+        for message, client, counts in ((letter(score=7), "127.0.0.2", [1, 0]), (letter(score=7), "127.0.0.3", [1, 1]),
+                                        (key.sign(letter(score=5), "far.test"), "127.0.0.5", [2, 1])):
+            self.assertRegex(self.send(message, to=(user,), client=client), "^250 ")
+            self.assertEqual([len(self.uids(self.imap(user, folder))) for folder in ("INBOX", "Junk")], counts)
+
     def test_fields_are_added_and_removed(self):
         milter = {"remove_headers": {"X-Old": 0}, "add_headers": {"X-New": {"value": "one\ntwo", "order": 0}}}
         header = self.arrives(letter(fields="X-Old: 1\r\nX-Old: 2\r\n", milter=milter), "INBOX")

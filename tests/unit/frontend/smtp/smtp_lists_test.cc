@@ -83,8 +83,10 @@ TEST(SmtpLists, AnAllowedAuthorMustBeProved)
 
     v = unproved();
     v.dkim.n = 2;
-    v.dkim.list[0] = {VERDICT_PASS, "b.test", "", "", ""};
-    v.dkim.list[1] = {VERDICT_FAIL, "a.test", "", "", ""};
+    v.dkim.list[0].verdict = VERDICT_PASS;
+    v.dkim.list[0].domain = "b.test";
+    v.dkim.list[1].verdict = VERDICT_FAIL;
+    v.dkim.list[1].domain = "a.test";
     EXPECT_EQ(l.of("", from, &v), kNot);
     v.dkim.list[1].verdict = VERDICT_PASS;
     EXPECT_EQ(l.of("", from, &v), kAllowed);
@@ -96,7 +98,8 @@ TEST(SmtpLists, AnAllowedEnvelopeNeedsItsOwnSpf)
 {
     Lists l = {{}, {"list@a.test"}};
     struct verdicts v = unproved();
-    v.spf = {VERDICT_SOFTFAIL, "a.test", false, ""};
+    v.spf.verdict = VERDICT_SOFTFAIL;
+    v.spf.domain = "a.test";
     EXPECT_EQ(l.of("list+7@a.test", "From: y@b.test\r\n", &v), kNot);
     v.spf.verdict = VERDICT_PASS;
     EXPECT_EQ(l.of("list+7@a.test", "From: y@b.test\r\n", &v), kAllowed);
