@@ -1,6 +1,7 @@
 #include "frontend/smtp/smtp_content.h"
 
 #include "frontend/smtp/smtp_judge.h"
+#include "frontend/smtp/smtp_seal.h"
 #include "frontend/smtp/smtp_sender.h"
 #include "frontend/smtp/smtp_trace.h"
 #include "proto/base/scope.h"
@@ -128,12 +129,14 @@ static enum err write_trace(struct smtp_content *c)
         .id = s->envelope.id,
         .helo = s->helo,
         .ip = s->role == SMTP_ROLE_SUBMISSION ? NULL : conn_peer_ip(s->conn),
+        .name = s->told.name,
         .tls = conn_is_tls(s->conn) ? conn_tls_description(s->conn) : "",
         .mailbox = s->envelope.n_rcpts == 1 ? s->envelope.rcpts[0].address : NULL,
         .reverse_path = s->envelope.reverse_path,
         .now_s = smtp_session_now_s(s),
         .lmtp = s->role == SMTP_ROLE_LMTP,
-        .extended = s->extended,
+        .extended =
+            s->told.proto == SMTP_XCLIENT_PROTO_UNTOLD ? s->extended : s->told.proto == SMTP_XCLIENT_PROTO_EXTENDED,
         .authenticated = s->authenticated,
         .utf8 = s->envelope.options.utf8,
     };
@@ -243,6 +246,8 @@ static enum err write_held(struct smtp_content *c)
     struct slice piece = slice_make(NULL, 0);
     c->outgoing.verdicts = smtp_hold_verdicts(&c->hold);
     c->outgoing.results = buf_slice(&c->hold.results);
+    c->dkim = smtp_seal_begin(c->session, c->outgoing.verdicts);
+    c->outgoing.sealer = c->dkim;
     TRY(write_trace(c));
     for (uint64_t at = 0; at < held_bytes(&c->hold.mail) && !smtp_body_lost(&c->body); at += piece.n) {
         TRY(held_read(&c->hold.mail, at, &room, &piece));
