@@ -25,7 +25,10 @@ enum err ctl_relayed_get(struct ctl *c, const char *domain, enum ctl_relayed *ou
     }
     *out = CTL_RELAYED_NO;
     if (setting != NULL) {
-        *out = setting->recipients->listed_only ? CTL_RELAYED_LISTED : CTL_RELAYED_ALL;
+        *out = CTL_RELAYED_ALL;
+    }
+    if (setting != NULL && setting->recipients->listed_only) {
+        *out = CTL_RELAYED_LISTED;
     }
     return OK;
 }
@@ -111,7 +114,7 @@ static enum err parts_size(struct ctl *c, const struct ctl_set *names, struct pa
         struct slice name = slice_str(names->list[i]);
         uint32_t part = dir_relayed_part(name);
         counts[part]++;
-        io[part].bytes += name.n + (name.n < 128 ? 2 : 3);
+        io[part].bytes += name.n + 2 + (name.n >= 128); /* with its tag and length */
     }
     for (size_t i = 0; i < DIR_SETTING_PARTS; i++) {
         if (io[i].bytes > PART_NAMES_BYTES_MAX) {

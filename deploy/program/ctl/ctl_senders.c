@@ -2,7 +2,6 @@
 
 #include <stdio.h>
 
-#include "deploy/program/ctl/ctl_alias.h"
 #include "deploy/program/ctl/ctl_audit.h"
 #include "deploy/program/ctl/ctl_file.h"
 #include "deploy/program/ctl/ctl_identity.h"
@@ -22,10 +21,10 @@ struct change {
 
 static struct ctl_senders senders_of(const Pb__Setting *setting)
 {
-    const Pb__Senders *s = setting == NULL ? NULL : setting->senders;
-    if (s == NULL) {
+    if (setting == NULL || setting->senders == NULL) {
         return (struct ctl_senders){.blocked.n = 0};
     }
+    const Pb__Senders *s = setting->senders;
     return (struct ctl_senders){ctl_set_of(s->blocked, s->n_blocked), ctl_set_of(s->allowed, s->n_allowed)};
 }
 
@@ -56,21 +55,27 @@ enum err ctl_senders_add_new(struct ctl *c, const struct ctl_senders *given, str
     return ctl_senders_put(c, &missing, io);
 }
 
-/* The entries that only `lists` has, for the audit log. NULL without memory. */
-static const char *difference_words(struct ctl *c, struct ctl_senders lists, const struct ctl_senders *other)
+static enum err difference_append(const char *name, const struct ctl_set *list, const struct ctl_set *other,
+                                  struct buf *out)
 {
-    if (ctl_set_remove(c, &lists.blocked, &other->blocked) != OK ||
-        ctl_set_remove(c, &lists.allowed, &other->allowed) != OK) {
+    for (size_t i = 0; i < list->n; i++) {
+        if (!ctl_set_has(other, list->list[i])) {
+            TRY(buf_printf(out, " %s%s", name, list->list[i]));
+            name = "";
+        }
+    }
+    return OK;
+}
+
+/* The entries that only `lists` has, for the audit log. NULL without memory. */
+static const char *difference_words(struct ctl *c, const struct ctl_senders *lists, const struct ctl_senders *other)
+{
+    SCOPED_BUF(words, SIZE_MAX / 2);
+    if (difference_append("blocked=", &lists->blocked, &other->blocked, &words) != OK ||
+        difference_append("allowed=", &lists->allowed, &other->allowed, &words) != OK) {
         return NULL;
     }
-    const char *blocked = ctl_targets_text(c, &(struct ctl_targets){lists.blocked.list, lists.blocked.n});
-    const char *allowed = ctl_targets_text(c, &(struct ctl_targets){lists.allowed.list, lists.allowed.n});
-    if (blocked == NULL || allowed == NULL) {
-        return NULL;
-    }
-    const char *words = arena_printf(&c->arena, "%s%s%s%s", lists.blocked.n > 0 ? " blocked=" : "", blocked,
-                                     lists.allowed.n > 0 ? " allowed=" : "", allowed);
-    return words == NULL ? NULL : words + (words[0] == ' ');
+    return arena_slice_str(&c->arena, slice_trim(buf_slice(&words)));
 }
 
 /* ERR_EXISTS: nothing changes. */
@@ -93,7 +98,7 @@ static enum err setting_edit(struct ctl *c, Pb__OpSettingSet *op, void *user)
     }
     op->setting->senders = &ch->value;
     op->remove = made.blocked.n + made.allowed.n == 0;
-    ctl_audit(c, op->setting->name, difference_words(c, old, &made), difference_words(c, made, &old));
+    ctl_audit(c, op->setting->name, difference_words(c, &old, &made), difference_words(c, &made, &old));
     return OK;
 }
 
@@ -131,7 +136,7 @@ static int verb_fail(const char *what, const char *user, enum err e)
 int ctl_senders_verb_run(struct ctl *c, const struct ctl_senders_verb *verb, int argc, char **argv)
 {
     const char *path = ctl_option(&argc, argv, "--file");
-    if (argc < (path == NULL ? 2 : 1)) {
+    if (argc == 0 || (argc == 1 && path == NULL)) {
         return CTL_USAGE;
     }
     const struct ctl_items items = {verb->what, import_item_sender, argv + 1, (size_t)argc - 1, path};

@@ -41,8 +41,11 @@ enum err ctl_set_add(struct ctl *c, struct ctl_set *io, const struct ctl_set *ot
     if (both == NULL) {
         return ERR_NOMEM;
     }
-    for (size_t i = 0; i < io->n + other->n; i++) {
-        both[i] = i < io->n ? io->list[i] : other->list[i - io->n];
+    for (size_t i = 0; i < io->n; i++) {
+        both[i] = io->list[i];
+    }
+    for (size_t i = 0; i < other->n; i++) {
+        both[io->n + i] = other->list[i];
     }
     *io = ctl_set_of(both, io->n + other->n);
     return OK;

@@ -109,7 +109,10 @@ static struct slice word_take(struct slice *io_text)
 static enum err cell_read(struct list_reader *r, struct slice cell)
 {
     bool found = false;
-    cell = slice_sub(cell, slice_find(cell, '<') < cell.n ? slice_find(cell, '<') : 0, cell.n);
+    size_t bracket = slice_find(cell, '<');
+    if (bracket < cell.n) {
+        cell = slice_sub(cell, bracket, cell.n);
+    }
     for (struct slice word = word_take(&cell); word.n > 0 && (has_at(word) || !found); word = word_take(&cell)) {
         found = has_at(word);
         if (found) {

@@ -42,8 +42,11 @@ static enum err chain_check(struct ctl *c, const struct aliasing *a)
 static enum err alias_edit(struct ctl *c, const struct ctl_targets *old, struct ctl_targets *made, void *user)
 {
     const struct aliasing *a = user;
+    if (a->target == NULL && ctl_targets_domain(old) == NULL) {
+        return refuse(a, "it is no alias domain");
+    }
     if (a->target == NULL) {
-        return ctl_targets_domain(old) == NULL ? refuse(a, "it is no alias domain") : OK;
+        return OK;
     }
     if (old->n > 0 && ctl_targets_domain(old) == NULL) {
         return refuse(a, "it has a catch-all; remove that first (`pillarbox ctl alias remove @DOMAIN`)");

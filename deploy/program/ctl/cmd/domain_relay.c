@@ -205,7 +205,10 @@ static int relaying_fail(const char *domain, enum err e)
     if (e == ERR_NOTFOUND) {
         return ctl_missing(VERB, domain, e, CTL_NO_SUCH_DOMAIN);
     }
-    return e == ERR_PERM ? 1 : ctl_setting_fail(VERB, domain, e);
+    if (e == ERR_PERM) { /* the reason was printed */
+        return 1;
+    }
+    return ctl_setting_fail(VERB, domain, e);
 }
 
 static int domain_relay_run(struct ctl *c, int argc, char **argv)
