@@ -8,7 +8,6 @@
 #include "proto/base/rng.h"
 #include "proto/base/scope.h"
 #include "proto/message/idn.h"
-#include "proto/message/message.h"
 #include "proto/message/utf8.h"
 #include "proto/rpc/queue.h"
 
@@ -76,25 +75,7 @@ static enum err read_original(struct backend *b, const Pb__QueueWork *notice, st
     return OK;
 }
 
-static void parser_drop(struct msg_parser **parser)
-{
-    msg_parser_free(*parser);
-}
-
-static enum err record_of(struct slice text, struct buf *record)
-{
-    SCOPED(parser_drop) struct msg_parser *parser = NULL;
-    TRY(msg_parser_new(&msg_limits_default, &parser));
-    TRY(msg_parser_feed(parser, text));
-    return msg_parser_finish(parser, record);
-}
-
 /* --- one entry stores it and removes the notices --- */
-
-static void upload_drop(struct upload **upload)
-{
-    upload_free(*upload);
-}
 
 /* op has the DSN's recipient. */
 static enum err commit_dsn(struct backend *b, const struct relay_dsn *dsn, Pb__OpSend op, struct slice text,
@@ -104,19 +85,12 @@ static enum err commit_dsn(struct backend *b, const struct relay_dsn *dsn, Pb__O
     const struct upload_home home = {.shard = {first->shard}, .account = {first->ref->account}, .stays = true};
     const struct upload_request req = UPLOAD_REQUEST(METHOD_SEND, op);
     Pb__QueueRef *settles[RELAY_NOTICES_MAX];
-    SCOPED(upload_drop) struct upload *upload = NULL;
-    SCOPED_BUF(record, DSN_BYTES_MAX);
-    SCOPED_REPLY(reply);
     op.id = first->message->id;
     op.settles = settles;
     for (; op.n_settles < dsn->n_notices; op.n_settles++) {
         settles[op.n_settles] = dsn->notices[op.n_settles]->ref;
     }
-    TRY(record_of(text, &record));
-    TRY(upload_begin(b, &home, 1, text.n, &upload));
-    TRY(upload_write(upload, text));
-    TRY(upload_finish(upload, buf_slice(&record)));
-    return upload_commit(upload, 0, &req, arena, &reply);
+    return upload_whole(b, &home, text, &req, arena);
 }
 
 static enum err store_dsn(struct backend *b, const struct relay_dsn *dsn, struct slice text, struct arena *arena)

@@ -2,6 +2,7 @@
 
 #include "frontend/sign/srs.h"
 #include "frontend/smtp/smtp_folder.h"
+#include "frontend/smtp/smtp_lookup.h"
 #include "frontend/smtp/smtp_parcel.h"
 #include "frontend/smtp/smtp_path.h"
 #include "frontend/smtp/smtp_seal.h"
@@ -17,7 +18,7 @@ struct sending {
     struct arena *arena;
     uint32_t home;
     bool sender_is_ours;
-    bool sender_is_elsewhere; /* its domain is not ours */
+    bool sender_is_elsewhere; /* another server takes its mail */
     Pb__OpSend op;
     struct send_ticket *ticket;
     size_t seal_room; /* what the recipients have left of their share of the log entry */
@@ -58,8 +59,9 @@ static enum err look_up_sender(struct sending *x)
         return OK;
     }
     enum err err = backend_resolve(x->session->cfg->backend, slice_str(e->reverse_path), x->arena, &r);
-    x->sender_is_ours = err == OK && r->kind == PB__READ_RESOLVE_RESULT__KIND__LOCAL;
-    x->sender_is_elsewhere = err == OK && r->kind == PB__READ_RESOLVE_RESULT__KIND__NOT_LOCAL;
+    x->sender_is_ours = err == OK && smtp_lookup_count_local(r) > 0; /* a DSN needs a mailbox here */
+    x->sender_is_elsewhere =
+        err == OK && (r->kind == PB__READ_RESOLVE_RESULT__KIND__NOT_LOCAL || smtp_lookup_is_relayed(r));
     if (err == ERR_INVAL) {
         return OK;
     }
@@ -88,6 +90,8 @@ static enum err fill_prefix(struct sending *x, const struct smtp_mail *mail, Pb_
     SCOPED_BUF(prefix, QUEUE_PREFIX_BYTES_MAX);
     if (mail->delivered_to != NULL) { /* RFC 9228 */
         TRY(buf_printf(&prefix, "Delivered-To: %s\r\n", mail->delivered_to));
+    } else if (mail->relayed) {
+        TRY(buf_printf(&prefix, "Relayed-For: %s\r\n", mail->tenant));
     }
     if (!utf8_is_ascii(buf_slice(&prefix))) {
         m->flags |= QUEUE_FLAG_8BIT | QUEUE_FLAG_UTF8;
@@ -126,8 +130,12 @@ static void describe_message(struct sending *x, char *tenant, Pb__QueueMessage *
 static enum err fill_message(struct sending *x, const struct smtp_mail *mail, Pb__QueueMessage *m)
 {
     describe_message(x, mail->tenant, m);
-    if (x->session->envelope.user == NULL) {
+    /* A relayed domain's server knows us, and wants the real sender. */
+    if (x->session->envelope.user == NULL && !mail->relayed) {
         TRY(rewrite_sender(x, m));
+    }
+    if ((m->flags & QUEUE_FLAG_NO_DSN) != 0 && mail->relayed) {
+        m->flags |= QUEUE_FLAG_KEEP;
     }
     if (!utf8_is_ascii(slice_str(m->reverse_path))) {
         m->flags |= QUEUE_FLAG_UTF8;

@@ -20,6 +20,8 @@ struct SettingOp {
         setting.limits = kind == PB__SETTING_KIND__SETTING_LIMITS ? &limits : nullptr;
         setting.route = kind == PB__SETTING_KIND__SETTING_ROUTE ? &route : nullptr;
         setting.sts = kind == PB__SETTING_KIND__SETTING_STS ? &sts : nullptr;
+        setting.recipients = kind == PB__SETTING_KIND__SETTING_RECIPIENTS ? &recipients : nullptr;
+        setting.senders = kind == PB__SETTING_KIND__SETTING_SENDERS ? &senders : nullptr;
         entry.error = text.data();
         names.names = &first_entry;
         names.n_names = 1;
@@ -28,6 +30,7 @@ struct SettingOp {
         setting.acme_account = kind == PB__SETTING_KIND__SETTING_ACME_ACCOUNT ? &account : nullptr;
         setting.acme_challenges = kind == PB__SETTING_KIND__SETTING_ACME_CHALLENGES ? &challenges : nullptr;
         setting.acme_lease = kind == PB__SETTING_KIND__SETTING_ACME_LEASE ? &lease : nullptr;
+        setting.report_lease = kind == PB__SETTING_KIND__SETTING_REPORT_LEASE ? &lease : nullptr;
         op.setting = &setting;
     }
     SettingOp(const SettingOp &) = delete;
@@ -38,6 +41,8 @@ struct SettingOp {
     Pb__SendLimits limits = PB__SEND_LIMITS__INIT;
     Pb__Route route = PB__ROUTE__INIT;
     Pb__StsPolicy sts = PB__STS_POLICY__INIT;
+    Pb__Recipients recipients = PB__RECIPIENTS__INIT;
+    Pb__Senders senders = PB__SENDERS__INIT;
     Pb__AcmeName entry = PB__ACME_NAME__INIT;
     Pb__AcmeName *first_entry = &entry;
     Pb__AcmeNames names = PB__ACME_NAMES__INIT;
