@@ -109,6 +109,7 @@ static bool is_shard_table(uint8_t table)
     case SHARD_BODY_REFS:
     case SHARD_COPIES:
     case SHARD_DIRECTORY:
+    case SHARD_GUARD:
     case SHARD_HANDOFFS:
     case SHARD_ARRIVALS:
     case SHARD_KEPT:
@@ -240,6 +241,7 @@ enum err storage_check(struct kv_txn *t, const uint8_t prefix[5], const struct c
     TRY(check_names(&r));
     TRY(check_traces(&r));
     TRY(check_accounts(&r));
+    TRY(check_guard(&r));
     TRY(check_kept_shard(&r));
     TRY(check_queue_shard(&r));
     TRY(check_bodies(&r));

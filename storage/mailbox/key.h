@@ -29,6 +29,7 @@ enum shard_table {
     SHARD_BODY_REFS = 'b',     /* index(8) ordinal(2) */
     SHARD_COPIES = 'c',        /* account(8) copy id(16) */
     SHARD_DIRECTORY = 'd',     /* directory table byte, ... */
+    SHARD_GUARD = 'g',         /* storage/guard/guard_rows.h */
     SHARD_HANDOFFS = 'h',      /* index(8) shard(4) piece(2) */
     SHARD_HOLDS = 'H',         /* account(8): the account has a hold */
     SHARD_ARRIVALS = 'i',      /* account(8) */

@@ -5,6 +5,7 @@
 #include "proto/base/metrics.h"
 #include "proto/base/pool.h"
 #include "proto/base/verified.h"
+#include "storage/method/guard_sums.h"
 #include "storage/method/method.h"
 #include "storage/method/pop3_locks.h"
 #include "storage/method/session_table.h"
@@ -18,6 +19,7 @@
 #define QUEUE_MAX 8192
 #define LOGINS_MAX 1000000                         /* passwords and addresses: 120 MB */
 #define LOGINS_MS (UINT64_C(7) * 24 * 3600 * 1000) /* the most of auth.cache_lifetime; frontends look at the age */
+#define SUMS_ROWS 8192                             /* 16 MiB */
 #define ARENA_BYTES (64 * 1024 * 1024)
 #define META_BYTES_MAX (RPC_FRAME_BYTES_MAX - RPC_HEAD_BYTES)
 
@@ -36,6 +38,7 @@ struct readers {
     struct pop3_locks *pop3;
     struct verified_table *logins;
     struct session_table *sessions;
+    struct guard_sums *sums;
     struct pool *threads;
     /* Under its lock. */
     struct queue_node *head; /* oldest first; searches wait apart */
@@ -83,6 +86,7 @@ static enum err read_answer(struct reader_thread *rd, struct rpc_request *r, str
         .pop3 = all->pop3,
         .logins = all->logins,
         .sessions = all->sessions,
+        .sums = all->sums,
         .node = &all->info,
         .arena = &rd->arena,
     };
@@ -111,6 +115,12 @@ static void reader_answer(struct reader_thread *rd, struct rpc_request *r, struc
     metric_observe_us(&metric_read, clock_perf_us() - start);
 }
 
+/* Deliveries read the directory, and frontends ask about clients all the time. */
+static bool reads_mail(const struct rpc_request *r)
+{
+    return r->head.shard.v != 0 && r->head.method != METHOD_GUARD_COUNT && r->head.method != METHOD_GUARD_RECALL;
+}
+
 static enum err snapshot_begin(const struct readers *p, const struct rpc_request *r, struct kv_txn **out)
 {
     const struct node_common *n = p->node;
@@ -120,7 +130,7 @@ static enum err snapshot_begin(const struct readers *p, const struct rpc_request
     if (r->head.method <= METHOD_WRITE_MAX || storage_method_local(r->head.method)) {
         return kv_begin(n->kv, false, out); /* these may look at other shards */
     }
-    if (r->head.shard.v != 0) { /* deliveries read the directory */
+    if (reads_mail(r)) {
         writer_mail_read(p->writer);
     }
     return volume_snapshot(n->volume, r->head.shard, out);
@@ -232,6 +242,7 @@ static enum err shared_open(struct readers *p)
 {
     TRY(pop3_locks_new(&p->pop3));
     TRY(verified_open(LOGINS_MAX, LOGINS_MS, &p->logins));
+    TRY(guard_sums_new(SUMS_ROWS, &p->sums));
     return session_table_new(&p->sessions);
 }
 
@@ -283,6 +294,7 @@ void readers_close(struct readers *p)
     verified_close(p->logins);
     pop3_locks_free(p->pop3);
     session_table_free(p->sessions);
+    guard_sums_free(p->sums);
     mem_free(p);
 }
 

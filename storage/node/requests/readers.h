@@ -1,5 +1,5 @@
 /* The reader threads: they answer read methods, and check writes that need a look at the state, over short snapshots of
- * the store. What they share (POP3's locks, logins and sessions of frontends) is theirs alone. */
+ * the store. What they share (POP3's locks, logins, sessions and counts of frontends) is theirs alone. */
 #ifndef STORAGE_NODE_REQUESTS_READERS_H
 #define STORAGE_NODE_REQUESTS_READERS_H
 

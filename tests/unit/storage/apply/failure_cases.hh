@@ -6,6 +6,7 @@
 #include <set>
 
 #include "proto/rpc/level.h"
+#include "proto/schema/guard.pb-c.h"
 #include "proto/schema/queue_admin.pb-c.h"
 #include "storage/apply/mover.h"
 #include "storage/apply/op.h"
@@ -596,6 +597,13 @@ inline std::vector<Entry> directory_entries()
     d.name = const_cast<char *>("empty.test");
     d.remove = true;
     e.push_back({METHOD_DOMAIN_SET, pack(d), 0, ""});
+    Pb__OpGuardRemember notes = PB__OP_GUARD_REMEMBER__INIT;
+    uint64_t keys[] = {1, 2, 1};
+    protobuf_c_boolean withdrawn[] = {false, false, true};
+    notes.keys = keys;
+    notes.withdrawn = withdrawn;
+    notes.n_keys = notes.n_withdrawn = 3;
+    e.push_back({METHOD_GUARD_REMEMBER, pack(notes), 0, ""});
     Pb__OpDirAccountAdd a = PB__OP_DIR_ACCOUNT_ADD__INIT;
     a.name = const_cast<char *>("bob@example.test");
     a.shards = 4;

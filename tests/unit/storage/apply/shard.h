@@ -29,6 +29,7 @@
 #include "storage/apply/precheck.h"
 #include "storage/apply/housekeeping.h"
 #include "storage/check/check.h"
+#include "storage/method/guard_sums.h"
 #include "storage/kv/kv_mem.h"
 #include "storage/mailbox/row.h"
 #include "storage/method/method.h"
@@ -248,6 +249,7 @@ class Shard
         EXPECT_EQ(OK, pop3_locks_new(&pop3));
         EXPECT_EQ(OK, verified_open(100, 1000000, &logins));
         EXPECT_EQ(OK, session_table_new(&sessions));
+        EXPECT_EQ(OK, guard_sums_new(1, &sums));
         rng_seeded_init(&rng, 42);
     }
     ~Shard()
@@ -255,6 +257,7 @@ class Shard
         pop3_locks_free(pop3);
         verified_close(logins);
         session_table_free(sessions);
+        guard_sums_free(sums);
         storage_fsm_free(fsm);
         if (owned) {
             kv_close(kv);
@@ -367,6 +370,7 @@ class Shard
         rc.pop3 = pop3;
         rc.logins = logins;
         rc.sessions = sessions;
+        rc.sums = sums;
         rc.node = node;
         rc.text = text;
         rc.arena = &arena;
@@ -811,6 +815,7 @@ class Shard
     struct pop3_locks *pop3 = nullptr;
     struct verified_table *logins = nullptr;
     struct session_table *sessions = nullptr;
+    struct guard_sums *sums = nullptr;
     const struct node_info *node = nullptr;
     struct text_use *text = nullptr;
     uint8_t level = 0;  /* of entries; 0: the first */

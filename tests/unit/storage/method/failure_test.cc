@@ -7,6 +7,7 @@
 #include "proto/rpc/level.h"
 #include "proto/schema/queue_admin.pb-c.h"
 #include "storage/method/read.h"
+#include "proto/schema/guard.pb-c.h"
 #include "storage/method/node_info.h"
 #include "tests/unit/storage/apply/shard.h"
 #include "tests/unit/storage/directory/report_requests.h"
@@ -293,6 +294,8 @@ class MethodFailure : public ::testing::Test
     void add_logins(Add add)
     {
         add(METHOD_SESSIONS, [this] { return tell_sessions(2); });
+        add(METHOD_GUARD_COUNT, ask(&s, METHOD_GUARD_COUNT, Pb__ReadGuardCount(PB__READ_GUARD_COUNT__INIT)));
+        add(METHOD_GUARD_RECALL, ask(&s, METHOD_GUARD_RECALL, Pb__ReadGuardRecall(PB__READ_GUARD_RECALL__INIT)));
         add(METHOD_SESSION_LIST, ask(&s, METHOD_SESSION_LIST, Pb__ReadSessionList(PB__READ_SESSION_LIST__INIT)));
         Pb__ReadSessionKick kick = PB__READ_SESSION_KICK__INIT;
         kick.account = kAlice;
@@ -455,7 +458,7 @@ TEST_F(MethodFailure, a_failed_read_comes_back_as_its_error)
         for (const Case &c : cases()) {
             uint64_t fired = fail_each(c, false);
             EXPECT_TRUE(fired > 0 || c.method == METHOD_SHARD || c.method == METHOD_SESSION_LIST ||
-                        c.method == METHOD_INDEX_BUILD)
+                        c.method == METHOD_INDEX_BUILD || c.method == METHOD_GUARD_COUNT)
                 << "method " << c.method << " read nothing";
         }
     }
