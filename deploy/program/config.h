@@ -145,6 +145,18 @@ struct config {
     bool reports_tls;
     uint64_t reports_lease_ms;
     /* against abuse */
+    const char *abuse_good_networks;
+    uint64_t abuse_connections_max;
+    uint64_t abuse_connections_minute;
+    uint64_t abuse_messages_minute;
+    uint64_t abuse_bad_recipients_minute;
+    uint64_t abuse_network_factor;
+    uint64_t abuse_user_sessions_max;
+    uint64_t abuse_tarpit_ms;
+    const char *abuse_dns_lists;
+    uint64_t abuse_refuse_weight;
+    bool abuse_greylist;
+    uint64_t abuse_greylist_delay_ms;
     /* protocols */
     uint64_t message_bytes_max;
     uint64_t smtp_recipients_max;

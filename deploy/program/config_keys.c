@@ -191,11 +191,11 @@ const struct config_key config_keys[] = {
         "know each other's verified logins, also after a restart. Empty, or no such file: each frontend remembers only "
         "its own."),
     NUM("auth.failures_per_minute_ip", auth_failures_ip, "60", 1, 1000000,
-        "Failed logins a minute from one address before its logins are refused. Users who have logged in from there "
-        "lately are neither counted nor refused."),
+        "Failed logins a minute from one address, over all frontends, before its logins are refused. Users who have "
+        "logged in from there lately are neither counted nor refused."),
     NUM("auth.failures_per_minute_user", auth_failures_user, "20", 1, 1000000,
-        "Failed logins a minute of one user before the user's logins are refused. Each address that the user has "
-        "logged in from lately has a limit of its own."),
+        "Failed logins a minute of one user, over all frontends, before the user's logins are refused. Each address "
+        "that the user has logged in from lately has a limit of its own."),
     STR("auth.trusted_networks", auth_trusted_networks, "",
         "Networks of webmails and offices, e.g. 10.1.0.0/16, 2001:db8::/48. auth.failures_per_minute_ip does not hold "
         "there. A webmail may tell its user's own address by IMAP ID (x-originating-ip), for which it does hold."),
@@ -277,7 +277,34 @@ const struct config_key config_keys[] = {
        "After this long another frontend takes over from a dead one that sent reports. DMARC counts are stored five "
        "times as often."),
 
-    /* against abuse */
+    STR("abuse.good_networks", abuse_good_networks, "",
+        "Networks whose clients never wait, and have no limits by address but those of failed logins."),
+    NUM("abuse.connections_max", abuse_connections_max, "0", 0, 10000000,
+        "Open connections of one IPv4 address or IPv6 /64, over all frontends and protocols but LMTP. 0: no limit."),
+    NUM("abuse.connections_per_minute", abuse_connections_minute, "0", 0, 10000000,
+        "New connections a minute of one address, counted likewise. 0: no limit."),
+    NUM("abuse.messages_per_minute", abuse_messages_minute, "0", 0, 10000000,
+        "Messages a minute that one address may begin on smtp.listen, over all frontends. 0: no limit."),
+    NUM("abuse.bad_recipients_per_minute", abuse_bad_recipients_minute, "0", 0, 10000000,
+        "Recipients a minute that do not exist, of one address or user, over all frontends. 0: no limit."),
+    NUM("abuse.network_factor", abuse_network_factor, "10", 0, 65536,
+        "An IPv4 /24 or IPv6 /48 may do so many times as much as one address. This holds for "
+        "auth.failures_per_minute_ip, too. 0: networks have no limits."),
+    NUM("abuse.user_sessions_max", abuse_user_sessions_max, "0", 0, 10000000,
+        "IMAP and submission sessions of one user, over all frontends. 0: no limit."),
+    MS("abuse.tarpit", abuse_tarpit_ms, "0 s", 0, MINUTE,
+       "How long the command after MAIL or a refused RCPT waits, for a client that DNS lists refuse or that has had "
+       "half of abuse.bad_recipients_per_minute."),
+    STR("abuse.dns_lists", abuse_dns_lists, "",
+        "DNS lists of addresses, with commas between them: zone[=answer[-answer]][*weight]. A weight is 1 unless it is "
+        "given, and below 0 for lists of good senders."),
+    NUM("abuse.refuse_weight", abuse_refuse_weight, "3", 1, 100000,
+        "Mail is refused when the lists that have its client weigh this much. A lower weight makes it a suspect."),
+    BOOL("abuse.greylist", abuse_greylist, "false",
+         "Whether suspects have to try again: clients on DNS lists, without a confirmed reverse name or a full name in "
+         "HELO, or whose sender fails SPF."),
+    MS("abuse.greylist_delay", abuse_greylist_delay_ms, "4 min", SECOND, 4 * HOUR,
+       "How long after its first attempt a greylisted message is taken. This holds for Rspamd's greylisting, too."),
 
     BYTES("message_size_max", message_bytes_max, "50 MiB", 64 * KIB, 512 * MIB,
           "Largest message (SMTP SIZE, IMAP APPEND)."),
@@ -304,8 +331,8 @@ const struct config_key config_keys[] = {
           "Memory for all messages that are being received. Servers (smtp.listen) and users (submission) may take half "
           "of it each; further messages are answered 451 4.3.2."),
     MS("smtp.greet_delay", smtp_greet_delay_ms, "0 s", 0, 1 * MINUTE,
-       "How long smtp.listen waits with its greeting. A client that talks earlier is refused. 0: the client is refused "
-       "only if it has talked already."),
+       "How long smtp.listen waits with its greeting for clients that are not known good. One that talks earlier is "
+       "refused. 0: it is refused only if it has talked already."),
     BYTES("imap.line_max", imap_line_bytes_max, "64 KiB", 1 * KIB, 1 * MIB,
           "Longest IMAP command line, without its literals."),
     MS("imap.login_timeout", imap_login_ms, "1 min", 1 * SECOND, HOUR, "Time for an IMAP client to log in."),

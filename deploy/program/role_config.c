@@ -1,5 +1,6 @@
 #include <stdio.h>
 
+#include "deploy/program/abuse.h"
 #include "deploy/program/certificates.h"
 #include "deploy/program/incoming.h"
 #include "deploy/program/reports.h"
@@ -26,6 +27,7 @@ enum err role_config_check(const struct config *c, struct buf *why)
     TRY(reports_check(c, why));
     TRY(routing_check(c, why));
     TRY(incoming_check(c, why));
+    TRY(abuse_check(c, why));
     return certificates_acme_check(c, why);
 }
 

@@ -9,6 +9,7 @@
 #include "frontend/session/backend.h"
 #include "frontend/session/networks.h"
 #include "frontend/smtp/smtp.h"
+#include "deploy/program/abuse.h"
 #include "deploy/program/certificates.h"
 #include "deploy/program/cluster_tls.h"
 #include "deploy/program/incoming.h"
@@ -32,6 +33,7 @@ struct frontend {
     struct rpc_tls *storage_tls; /* NULL: plain */
     struct backend *backend;
     struct auth *auth;
+    struct guard *guard; /* NULL: nothing needs it */
     struct dkim_signer *signer;
     struct incoming incoming;
     struct sending sending;
@@ -168,6 +170,7 @@ static void smtp_make(struct frontend *f)
     smtp_server_config_init(&f->smtp);
     f->smtp.backend = f->backend;
     f->smtp.auth = f->auth;
+    f->smtp.guard = f->guard;
     f->smtp.hostname = c->hostname;
     f->smtp.recipients_max = (uint32_t)c->smtp_recipients_max;
     f->smtp.message_bytes_max = c->message_bytes_max;
@@ -205,6 +208,7 @@ static void protocols_make(struct frontend *f)
     smtp_make(f);
     f->imap = (struct imap_server_config){
         .backend = f->backend, .auth = f->auth, .login_ms = c->imap_login_ms, .idle_ms = c->imap_idle_ms};
+    f->imap.clients = guard_limits(f->guard);
     f->imap.limits.line_bytes_max = c->imap_line_bytes_max;
     f->imap.limits.message_bytes_max = c->message_bytes_max;
     f->imap.limits.errors_max = (uint32_t)c->imap_errors_max;
@@ -212,6 +216,7 @@ static void protocols_make(struct frontend *f)
     pop3_server_config_init(&f->pop3);
     f->pop3.backend = f->backend;
     f->pop3.auth = f->auth;
+    f->pop3.clients = guard_limits(f->guard);
     f->pop3.hostname = c->hostname;
     f->pop3.login_ms = c->pop3_login_ms;
     f->pop3.idle_ms = c->pop3_idle_ms;
@@ -253,6 +258,7 @@ static enum err backend_start(struct frontend *f, const char *rpc_urls, const ch
                              .cache_ms = (uint32_t)c->auth_cache_ms,
                              .failures_per_minute_ip = (uint32_t)c->auth_failures_ip,
                              .failures_per_minute_user = (uint32_t)c->auth_failures_user,
+                             .network_factor = (uint32_t)c->abuse_network_factor,
                              .trusted_networks = c->auth_trusted_networks,
                              .default_domain = c->auth_default_domain,
                              .key_file = c->auth_key_file,
@@ -316,6 +322,7 @@ static void frontend_free(struct frontend *f)
     sending_stop(&f->sending);
     incoming_close(&f->incoming);
     dkim_signer_close(f->signer);
+    guard_close(f->guard);
     if (f->auth != NULL) {
         auth_close(f->auth);
     }
@@ -331,6 +338,7 @@ static enum err parts_start(struct frontend *f, const char *rpc_urls, const char
     TRY(listeners_check(f->config, why));
     TRY(certificates_open(f->config, &f->certificates, why));
     TRY(backend_start(f, rpc_urls, pub_url, why));
+    TRY(abuse_open(f->config, f->backend, &f->guard, why));
     TRY(dkim_signer_open(f->backend, &f->signer));
     protocols_make(f);
     TRY(incoming_open(f->config, &f->incoming, &f->smtp, why));
@@ -373,6 +381,7 @@ enum err frontend_reload(void *user, const struct config *c, struct buf *why)
 void frontend_stop(struct frontend *f)
 {
     relays_drain(f->sending.relays);
+    guard_stop(f->guard);
     server_drain(f->server, f->config->drain_ms);
     frontend_free(f);
 }

@@ -19,6 +19,7 @@ extern "C" {
 
 struct account_ref;
 struct auth;
+struct client_limits;
 struct backend;
 struct uidset;
 
@@ -45,9 +46,10 @@ struct imap_server_config {
     imap_junk_fn on_junk; /* may be NULL */
     void *on_junk_user;
     struct imap_limits limits;
-    uint64_t login_ms;   /* silence before login; 1 min. The whole login may take three times that */
-    uint64_t idle_ms;    /* silence after login (RFC 3501, 5.4: not below 30 min); 30 min */
-    uint64_t literal_ms; /* silence within the message of APPEND; 2 min */
+    struct client_limits *clients; /* NULL: none */
+    uint64_t login_ms;             /* silence before login; 1 min. The whole login may take three times that */
+    uint64_t idle_ms;              /* silence after login (RFC 3501, 5.4: not below 30 min); 30 min */
+    uint64_t literal_ms;           /* silence within the message of APPEND; 2 min */
 };
 
 extern const struct imap_limits imap_limits_default;

@@ -37,11 +37,15 @@ void imap_login(struct imap_session *s, struct slice user, struct slice password
     uint64_t start_ms = loop_now_ms(conn_loop(s->conn));
     struct account_ref account;
     enum err e = auth_login_from(s->cfg->auth, s->conn, slice_str(s->origin), user, password, &account);
+    if (e == OK) {
+        e = client_login(s->cfg->clients, &s->client, account.id);
+    }
     if (e != OK) {
         login_refuse(s, user, mechanism, e, out_reply);
         return;
     }
     if (backend_session_begin(s->cfg->backend, &account, s->conn) != OK) {
+        client_logout(s->cfg->clients, &s->client);
         login_refuse(s, user, mechanism, ERR_OVERLOAD, out_reply);
         return;
     }

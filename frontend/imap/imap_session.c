@@ -76,6 +76,7 @@ void imap_session_login(struct imap_session *s, const struct account_ref *accoun
 void imap_session_forget(struct imap_session *s)
 {
     imap_unselect(s);
+    client_logout(s->cfg->clients, &s->client);
     memset(&s->account, 0, sizeof(s->account));
     s->target.v = 0;
     conn_handle_detach(s->conn);
@@ -150,6 +151,10 @@ static enum err on_open(struct conn *c, void *session)
     imap_session_forget(s);
     imap_metrics_init();
     imap_metrics_session(1);
+    if (!client_enter(s->cfg->clients, &s->client, conn_peer_addr(c), CLIENT_UNKNOWN)) {
+        imap_bye(s, "[LIMIT] too many connections", "limit");
+        return session_finish(s);
+    }
     const char *capabilities = imap_capabilities(s, &s->arena);
     struct imap_reply greeting = {.code = capabilities, .text = "Pillarbox ready"};
     imap_write_reply(s, slice_make(NULL, 0), NULL, &greeting);
@@ -351,6 +356,7 @@ static void on_close(struct conn *c, void *session)
     (void)c;
     log_end(s);
     imap_metrics_session(-1);
+    client_leave(s->cfg->clients, &s->client);
     imap_close_mailbox(s);
     if (s->pending != NULL) {
         buf_fini(&s->pending->user);

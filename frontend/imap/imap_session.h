@@ -13,6 +13,7 @@
 #include "frontend/imap/imap_out.h"
 #include "frontend/imap/imap_view.h"
 #include "frontend/session/auth.h"
+#include "frontend/session/client_limits.h"
 #include "frontend/session/backend.h"
 
 #ifdef __cplusplus
@@ -46,6 +47,7 @@ struct imap_session {
     bool ended;      /* BYE was said */
     uint32_t errors; /* BAD in a row */
     uint32_t auth_failures;
+    struct client client;
     uint64_t opened_ms;   /* loop time */
     uint64_t login_by_ms; /* loop time at which a session that is not logged in ends */
     uint64_t commands;

@@ -10,6 +10,7 @@
 
 #include "frontend/net/conn.h"
 #include "frontend/session/auth.h"
+#include "frontend/session/client_limits.h"
 #include "frontend/session/backend.h"
 #include "proto/base/clock.h"
 
@@ -22,15 +23,16 @@ extern const struct conn_proto pop3_proto;
 struct pop3_server_config {
     struct backend *backend;
     struct auth *auth;
-    const char *hostname;       /* in the banner */
-    struct clock *clock;        /* NULL: the system's */
-    uint32_t line_bytes_max;    /* of a command with its line end; RFC 2449, 4 asks for 255 */
-    uint32_t errors_max;        /* wrong commands, then the end */
-    uint32_t auth_failures_max; /* of a connection */
-    uint32_t messages_max;      /* of a maildrop; only the oldest ones are served */
-    uint32_t lock_renew_ms;     /* how often the lease is renewed, also while idle or in the middle of RETR */
-    uint64_t login_ms;          /* from the banner to a login */
-    uint64_t idle_ms;           /* autologout (RFC 1939, 3: 10 minutes at least) */
+    struct client_limits *clients; /* NULL: none */
+    const char *hostname;          /* in the banner */
+    struct clock *clock;           /* NULL: the system's */
+    uint32_t line_bytes_max;       /* of a command with its line end; RFC 2449, 4 asks for 255 */
+    uint32_t errors_max;           /* wrong commands, then the end */
+    uint32_t auth_failures_max;    /* of a connection */
+    uint32_t messages_max;         /* of a maildrop; only the oldest ones are served */
+    uint32_t lock_renew_ms;        /* how often the lease is renewed, also while idle or in the middle of RETR */
+    uint64_t login_ms;             /* from the banner to a login */
+    uint64_t idle_ms;              /* autologout (RFC 1939, 3: 10 minutes at least) */
 };
 
 /* The defaults; backend, auth and hostname are the caller's to set. */

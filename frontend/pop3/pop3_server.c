@@ -46,6 +46,10 @@ static enum err server_open(struct conn *c, void *session)
     if (conn_draining(c)) {
         return pop3_server_drained(s);
     }
+    if (!client_enter(s->cfg->clients, &s->client, conn_peer_addr(c), CLIENT_UNKNOWN)) {
+        TRY(conn_write_str(c, "-ERR [SYS/TEMP] too many connections\r\n"));
+        return ERR_CLOSED;
+    }
     return conn_printf(c, "+OK %s ready\r\n", s->cfg->hostname);
 }
 
@@ -144,6 +148,7 @@ static void server_close(struct conn *c, void *session)
     struct pop3_session *s = session;
     if (s->cfg != NULL) {
         pop3_lock_release_later(&s->lock, s->cfg->backend, &s->account, conn_loop(c));
+        client_leave(s->cfg->clients, &s->client);
     }
     pop3_ahead_drop(s);
     pop3_drop_fini(&s->drop);

@@ -32,6 +32,7 @@ struct pop3_session {
     enum err (*take_line)(struct pop3_session *s, struct slice line);
     uint32_t errors;
     uint32_t auth_failures;
+    struct client client;
     uint64_t active_ms; /* the last command; before the login: the banner */
     char user[256];     /* of USER; "" = none */
     struct account_ref account;

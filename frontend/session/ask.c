@@ -22,7 +22,7 @@ enum err backend_ask(struct backend *b, struct shard_id shard, enum method metho
                             .meta = slice_make(meta, n),
                             .timeout_ms = ASK_TIMEOUT_MS};
     enum err e = nodes_call(b->nodes, &route, &call);
-    if (e != OK) {
+    if (e != OK || out == NULL) {
         rpc_reply_fini(&call.reply);
         return e;
     }

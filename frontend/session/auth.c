@@ -7,6 +7,7 @@
 #include "frontend/session/auth_limits.h"
 #include "frontend/session/auth_pool.h"
 #include "frontend/session/auth_share.h"
+#include "frontend/session/counters_share.h"
 #include "proto/base/bytes.h"
 #include "proto/base/clock.h"
 #include "proto/base/log.h"
@@ -30,6 +31,7 @@ METRIC_COUNTER_L(metric_error, "pillarbox_auth_logins_total", "Logins by result"
 struct auth {
     struct auth_config cfg;
     struct auth_limits *limits;
+    struct counters_share *failures_share;
     struct verified_table *verified;
     struct auth_tell *tell; /* NULL: the key is this process's own, and nobody else knows its digests */
     struct auth_pool *pool;
@@ -63,8 +65,10 @@ static enum err limits_open(struct auth *a, struct buf *why)
 {
     const struct auth_limits_config cfg = {.per_minute_ip = or_default(a->cfg.failures_per_minute_ip, 60),
                                            .per_minute_user = or_default(a->cfg.failures_per_minute_user, 20),
-                                           .trusted = a->cfg.trusted_networks};
-    return auth_limits_open(&cfg, &a->limits, why);
+                                           .trusted = a->cfg.trusted_networks,
+                                           .network_factor = a->cfg.network_factor};
+    TRY(auth_limits_open(&cfg, &a->limits, why));
+    return counters_share_open(a->cfg.backend, auth_limits_counters(a->limits), &a->failures_share);
 }
 
 static enum err memory_open(struct auth *a, struct buf *why)
@@ -117,6 +121,7 @@ void auth_close(struct auth *a)
     auth_pool_close(a->pool);
     auth_tell_close(a->tell);
     verified_close(a->verified);
+    counters_share_close(a->failures_share);
     auth_limits_close(a->limits);
     explicit_bzero(a->key, sizeof(a->key));
     mem_free(a);

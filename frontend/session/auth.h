@@ -27,6 +27,7 @@ struct auth_config {
     uint32_t cache_ms;                 /* how long they are known, here and elsewhere */
     uint32_t failures_per_minute_ip;   /* default 60 */
     uint32_t failures_per_minute_user; /* default 20; also of a user from an address where it is known */
+    uint32_t network_factor;           /* a network may fail so many times as often as an address; 0: no limit */
     const char *trusted_networks;      /* addresses without a limit of their own; NULL: none */
     const char *default_domain;        /* of users without one; NULL, "": none is added */
     const char *key_file;              /* shared by frontends; NULL, "": each for itself */

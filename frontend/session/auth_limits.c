@@ -1,15 +1,15 @@
 #include "frontend/session/auth_limits.h"
 
 #include "frontend/session/auth_known.h"
-#include "frontend/session/auth_throttle.h"
 #include "proto/base/mem.h"
+#include "proto/rpc/guard.h"
 
 #define PAIR_BYTES_MAX (256 + 8)
+#define COUNTS_MAX 3 /* of one attempt */
 
 struct auth_limits {
-    struct auth_throttle *by_ip;
-    struct auth_throttle *by_user;
-    struct auth_throttle *by_pair;
+    struct auth_limits_config cfg;
+    struct counters *failures;
     struct auth_known *known;
     struct networks trusted;
 };
@@ -21,9 +21,8 @@ static enum err parts_open(const struct auth_limits_config *cfg, struct auth_lim
         (void)!buf_append_str(why, " in auth.trusted_networks");
         return e;
     }
-    TRY(auth_throttle_open(cfg->per_minute_ip, &l->by_ip));
-    TRY(auth_throttle_open(cfg->per_minute_user, &l->by_user));
-    TRY(auth_throttle_open(cfg->per_minute_user, &l->by_pair));
+    l->cfg = *cfg;
+    TRY(counters_new(&l->failures));
     return auth_known_open(&l->known);
 }
 
@@ -48,10 +47,13 @@ void auth_limits_close(struct auth_limits *l)
         return;
     }
     auth_known_close(l->known);
-    auth_throttle_close(l->by_pair);
-    auth_throttle_close(l->by_user);
-    auth_throttle_close(l->by_ip);
+    counters_free(l->failures);
     mem_free(l);
+}
+
+struct counters *auth_limits_counters(struct auth_limits *l)
+{
+    return l->failures;
 }
 
 bool auth_limits_trust(const struct auth_limits *l, const struct network_address *a)
@@ -69,34 +71,54 @@ static struct slice pair_key(const struct auth_who *w, struct slice client, uint
     return slice_make(out, user.n + 1 + client.n);
 }
 
-bool auth_limits_closed(struct auth_limits *l, const struct auth_who *w, uint64_t now_ms)
+static struct count failures_of(enum guard_subject subject, struct slice name, uint64_t limit)
+{
+    return (struct count){.key = guard_key(GUARD_TOPIC_BAD_LOGINS, subject, name),
+                          .limit = (uint32_t)u64_min(limit, UINT32_MAX),
+                          .window_ms = COUNT_MINUTE_MS};
+}
+
+/* The counts that an attempt belongs to. Returns their number. */
+static size_t counts_of(struct auth_limits *l, const struct auth_who *w, uint64_t now_ms, struct count out[COUNTS_MAX])
 {
     uint8_t pair[PAIR_BYTES_MAX];
     struct slice client = network_address_client(&w->address);
-    uint32_t own = w->counted ? 1 : 0;
     if (auth_known_has(l->known, w->user, client, now_ms)) {
-        return auth_throttle_closed(l->by_pair, pair_key(w, client, pair), own, now_ms);
+        out[0] = failures_of(GUARD_OTHER, pair_key(w, client, pair), l->cfg.per_minute_user);
+        return 1;
     }
-    return (!auth_limits_trust(l, &w->address) && auth_throttle_closed(l->by_ip, client, own, now_ms)) ||
-           auth_throttle_closed(l->by_user, w->user, own, now_ms);
+    out[0] = failures_of(GUARD_USER, w->user, l->cfg.per_minute_user);
+    if (auth_limits_trust(l, &w->address)) {
+        return 1;
+    }
+    out[1] = failures_of(GUARD_ADDRESS, client, l->cfg.per_minute_ip);
+    out[2] = failures_of(GUARD_NETWORK, network_address_network(&w->address),
+                         (uint64_t)l->cfg.per_minute_ip * l->cfg.network_factor);
+    return l->cfg.network_factor == 0 ? 2 : 3;
+}
+
+bool auth_limits_closed(struct auth_limits *l, const struct auth_who *w, uint64_t now_ms)
+{
+    struct count counts[COUNTS_MAX];
+    uint64_t own = w->counted ? 1 : 0;
+    for (size_t i = 0, n = counts_of(l, w, now_ms, counts); i < n; i++) {
+        if (counters_get(l->failures, counts[i].key, now_ms) >= counts[i].limit + own) {
+            return true;
+        }
+    }
+    return false;
 }
 
 void auth_limits_failed(struct auth_limits *l, struct auth_who *w, uint64_t now_ms)
 {
-    uint8_t pair[PAIR_BYTES_MAX];
-    struct slice client = network_address_client(&w->address);
+    struct count counts[COUNTS_MAX];
     if (w->counted) {
         return;
     }
     w->counted = true;
-    if (auth_known_has(l->known, w->user, client, now_ms)) {
-        auth_throttle_failed(l->by_pair, pair_key(w, client, pair), now_ms);
-        return;
+    for (size_t i = 0, n = counts_of(l, w, now_ms, counts); i < n; i++) {
+        counters_add(l->failures, &counts[i], now_ms);
     }
-    if (!auth_limits_trust(l, &w->address)) {
-        auth_throttle_failed(l->by_ip, client, now_ms);
-    }
-    auth_throttle_failed(l->by_user, w->user, now_ms);
 }
 
 void auth_limits_passed(struct auth_limits *l, const struct auth_who *w, uint64_t now_ms)

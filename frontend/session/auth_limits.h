@@ -3,13 +3,14 @@
  * - a user from an address where this user has logged in within a week: the pair has a limit of its own. Whatever
  *   others do at the same address (a webmail, an office), or elsewhere to the same user, does not lock this one out.
  *   This process knows that of itself; auth.c learns it from other frontends and from before a restart;
- * - everything else: limits by address and by user, over all attempts of this kind. Who tries one password on many
- *   users meets the first, who tries many on one user the second.
+ * - everything else: limits by address, by network and by user, over all attempts of this kind. Who tries one password
+ *   on many users meets the first two, who tries many on one user the third.
  *
- * Addresses in trusted networks have no limit of their own. Thread-safe. */
+ * Addresses in trusted networks have no limit of their own, nor one of their network. Thread-safe. */
 #ifndef FRONTEND_SESSION_AUTH_LIMITS_H
 #define FRONTEND_SESSION_AUTH_LIMITS_H
 
+#include "frontend/session/counters.h"
 #include "frontend/session/networks.h"
 
 #ifdef __cplusplus
@@ -22,6 +23,7 @@ struct auth_limits_config {
     uint32_t per_minute_ip;   /* failures */
     uint32_t per_minute_user; /* failures; also of a known pair */
     const char *trusted;      /* networks */
+    uint32_t network_factor;  /* a network's limit is so many times that of an address; 0: it has none */
 };
 
 /* Who tries: the user as it was typed, in lower case. */
@@ -34,6 +36,8 @@ struct auth_who {
 /* ERR_INVAL, ERR_LIMIT: trusted, with the reason in why. */
 MUST_CHECK enum err auth_limits_open(const struct auth_limits_config *cfg, struct auth_limits **out, struct buf *why);
 void auth_limits_close(struct auth_limits *l);
+/* The failures, to be shared with other frontends. */
+struct counters *auth_limits_counters(struct auth_limits *l);
 bool auth_limits_trust(const struct auth_limits *l, const struct network_address *a);
 /* Whether the failures of this minute have reached the limit. */
 bool auth_limits_closed(struct auth_limits *l, const struct auth_who *w, uint64_t now_ms);

@@ -41,7 +41,8 @@ void session_registry_close(struct session_registry *r);
 /* session/upload.c */
 void upload_metrics_register(void);
 
-/* A read of a shard from a thread that may block: two seconds at most. The reply lies in the arena. */
+/* One try of a call from a thread that may block: two seconds at most. The reply lies in the arena; out is NULL for a
+ * method without one. */
 MUST_CHECK enum err backend_ask(struct backend *b, struct shard_id shard, enum method method,
                                 const ProtobufCMessage *request, struct arena *arena, ProtobufCMessage **out);
 

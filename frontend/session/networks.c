@@ -38,12 +38,25 @@ enum err network_address_parse(struct slice text, struct network_address *out)
     return OK;
 }
 
+const char *network_address_text(const struct network_address *a, char out[INET6_ADDRSTRLEN])
+{
+    if (is_v4(a)) {
+        return inet_ntop(AF_INET, a->b + sizeof(v4_prefix), out, INET6_ADDRSTRLEN);
+    }
+    return inet_ntop(AF_INET6, a->b, out, INET6_ADDRSTRLEN);
+}
+
 struct slice network_address_client(const struct network_address *a)
 {
     if (is_v4(a)) {
         return slice_make(a->b + sizeof(v4_prefix), 4);
     }
     return slice_make(a->b, 8);
+}
+
+struct slice network_address_network(const struct network_address *a)
+{
+    return slice_sub(network_address_client(a), 0, is_v4(a) ? 3 : 6);
 }
 
 /* address ["/" bits] */

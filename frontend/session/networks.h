@@ -35,8 +35,12 @@ bool networks_have(const struct networks *n, const struct network_address *a);
 struct network_address network_address_of(const struct sockaddr_storage *sa);
 /* "192.0.2.1", "2001:db8::1". ERR_INVAL. */
 MUST_CHECK enum err network_address_parse(struct slice text, struct network_address *out);
+/* Returns out. */
+const char *network_address_text(const struct network_address *a, char out[INET6_ADDRSTRLEN]);
 /* What counts as one client: an IPv4 address, or an IPv6 /64. Points into a. */
 struct slice network_address_client(const struct network_address *a);
+/* What counts as one network: an IPv4 /24, or an IPv6 /48. Points into a. */
+struct slice network_address_network(const struct network_address *a);
 
 #ifdef __cplusplus
 }

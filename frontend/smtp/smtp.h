@@ -59,7 +59,7 @@ struct smtp_server_config {
     uint32_t errors_hard;       /* 421 and the end */
     uint32_t error_delay_ms;
     uint32_t auth_failures_max; /* of a connection */
-    uint32_t greet_delay_ms;    /* MX: talking before the banner is refused; 0 looks only at what is there at once */
+    uint32_t greet_delay_ms;    /* MX, with a guard: how long unknown clients must be silent before the banner */
     uint64_t command_ms;        /* waiting for a command */
     uint64_t data_read_ms;      /* waiting for more data */
     uint64_t data_deadline_ms;  /* a whole DATA */

@@ -35,11 +35,18 @@ static enum err bad_arguments(struct smtp_session *s, const struct smtp_command 
  * is a spammer, or an attacker speaks through it. */
 static bool sent_ahead(struct smtp_session *s, const struct smtp_command *c)
 {
+    if (smtp_guard_known_good(s) && strcmp(c->name, "EHLO") == 0) {
+        return false;
+    }
     return s->cfg->pipelining_strict && (c->last || !s->extended) && conn_peek(s->conn).n > 0;
 }
 
 static enum err dispatch_run(struct smtp_session *s, const struct smtp_command *c, struct slice args)
 {
+    struct smtp_status st = smtp_guard_command(s);
+    if (st.code != 250) {
+        return smtp_reply_status(s, st);
+    }
     if (sent_ahead(s, c)) {
         log_info("smtp.pipelining", "input ahead of a reply", LOG_STR("role", smtp_role_name(s->role)),
                  LOG_STR("ip", conn_peer_ip(s->conn)), LOG_STR("command", c->name));

@@ -1,41 +1,205 @@
 #include "frontend/smtp/smtp_guard.h"
 
+#include "frontend/guard/guard.h"
+#include "frontend/smtp/smtp_verify.h"
+#include "proto/base/metrics.h"
+
 static const struct smtp_status good = {250, "2.0.0", ""};
+static const struct smtp_status too_many_connections = {421, "4.7.0", "too many connections"};
+static const struct smtp_status too_many_messages = {450, "4.7.1", "too many messages, try again in a minute"};
+static const struct smtp_status too_many_bad = {421, "4.7.0", "too many unknown recipients, try again in a minute"};
+static const struct smtp_status listed = {554, "5.7.1", "your address is on block lists; write to postmaster"};
+static const struct smtp_status greylisted = {451, "4.7.1", "greylisted, try again in a few minutes"};
+
+METRIC_COUNTER(metric_listed, "pillarbox_guard_listed_refusals_total", "Recipients refused because of DNS lists");
+METRIC_COUNTER(metric_tarpit, "pillarbox_guard_tarpit_total", "Commands after which a client was slowed down");
+
+/* LMTP's client is a server of ours. */
+static struct client_limits *limits_of(const struct smtp_session *s)
+{
+    return s->role == SMTP_ROLE_LMTP ? NULL : guard_limits(s->cfg->guard);
+}
+
+static bool is_server(const struct smtp_session *s, enum client_standing standing)
+{
+    return s->cfg->guard != NULL && s->role == SMTP_ROLE_MX && s->guard.client.standing == standing;
+}
+
+/* --- the connection --- */
 
 struct smtp_status smtp_guard_client(struct smtp_session *s)
 {
-    (void)s;
+    struct guard *g = s->cfg->guard;
+    const struct network_address address = network_address_of(conn_peer_addr(s->conn));
+    bool known = g != NULL && s->role == SMTP_ROLE_MX && guard_known_good(g, &address);
+    smtp_guard_close(s);
+    s->guard = (struct smtp_guard){.looked_up = false};
+    if (!client_enter(limits_of(s), &s->guard.client, conn_peer_addr(s->conn), known ? CLIENT_GOOD : CLIENT_UNKNOWN)) {
+        return too_many_connections;
+    }
+    if (is_server(s, CLIENT_UNKNOWN)) {
+        guard_reputation_prefetch(g, &address);
+    } else if (is_server(s, CLIENT_GOOD)) {
+        guard_recheck(g, &address);
+    }
     return good;
+}
+
+void smtp_guard_close(struct smtp_session *s)
+{
+    if (s->guard.client.entered) {
+        client_leave(limits_of(s), &s->guard.client);
+    }
+}
+
+uint32_t smtp_guard_greet_delay_ms(const struct smtp_session *s)
+{
+    return is_server(s, CLIENT_UNKNOWN) && guard_knows_all(s->cfg->guard) ? s->cfg->greet_delay_ms : 0;
+}
+
+bool smtp_guard_known_good(const struct smtp_session *s)
+{
+    return is_server(s, CLIENT_GOOD) || is_server(s, CLIENT_EXEMPT);
+}
+
+enum err smtp_guard_login(struct smtp_session *s)
+{
+    return client_login(limits_of(s), &s->guard.client, s->account.id);
+}
+
+/* --- limits, and the tarpit --- */
+
+static bool is_refused_by_lists(const struct smtp_session *s)
+{
+    return s->guard.looked_up && s->guard.reputation == GUARD_REPUTATION_REFUSED;
+}
+
+static void tarpit(struct smtp_session *s)
+{
+    if (is_server(s, CLIENT_UNKNOWN) && guard_config(s->cfg->guard)->tarpit_ms > 0 &&
+        (is_refused_by_lists(s) || client_near_limit(limits_of(s), &s->guard.client, CLIENT_BAD_RECIPIENTS))) {
+        metric_inc(&metric_tarpit);
+        smtp_pace_slow(s, guard_config(s->cfg->guard)->tarpit_ms);
+    }
+}
+
+/* All commands are refused alike, so that the client learns nothing more about who exists. */
+struct smtp_status smtp_guard_command(const struct smtp_session *s)
+{
+    return s->guard.ending ? too_many_bad : good;
 }
 
 struct smtp_status smtp_guard_mail(struct smtp_session *s)
 {
-    (void)s;
+    if (client_refused(limits_of(s), &s->guard.client, CLIENT_BAD_RECIPIENTS)) {
+        return too_many_bad;
+    }
+    tarpit(s);
+    if (client_refused(limits_of(s), &s->guard.client, CLIENT_MESSAGES)) {
+        return too_many_messages;
+    }
+    client_count(limits_of(s), &s->guard.client, CLIENT_MESSAGES);
     return good;
+}
+
+/* 550 is for addresses that do not exist or are not ours. Full mailboxes and the like are not the client's fault. */
+void smtp_guard_rcpt_refused(struct smtp_session *s, const struct smtp_status *st)
+{
+    if (st->code == 550) {
+        s->guard.ending = client_refused(limits_of(s), &s->guard.client, CLIENT_BAD_RECIPIENTS);
+    }
+    if (st->code == 550 && !s->guard.ending) {
+        client_count(limits_of(s), &s->guard.client, CLIENT_BAD_RECIPIENTS);
+    }
+    if (!s->guard.ending) {
+        tarpit(s);
+    }
+}
+
+/* --- lists and greylisting --- */
+
+/* RFC 5321, 4.5.1; and who is refused wrongly needs somebody to write to. */
+static bool is_postmaster(const char *address)
+{
+    struct slice text = slice_str(address);
+    return slice_ieq_str(slice_sub(text, 0, slice_find(text, '@')), "postmaster");
+}
+
+static struct smtp_status greylist(struct smtp_session *s, const char *recipient, const char *why)
+{
+    const struct spf_result *spf = smtp_verify_spf(s);
+    const struct guard_attempt attempt = {.client = &s->guard.client.address,
+                                          .sender = s->envelope.reverse_path,
+                                          .recipient = recipient,
+                                          .pool_domain =
+                                              spf != NULL && spf->verdict == VERDICT_PASS ? spf->domain : NULL,
+                                          .why = why};
+    return guard_greylist_passes(s->cfg->guard, &attempt) ? good : greylisted;
+}
+
+/* Why the client is a suspect; NULL: it is none. */
+static const char *suspicion(struct smtp_session *s)
+{
+    if (s->guard.reputation == GUARD_REPUTATION_VOUCHED) {
+        return NULL;
+    }
+    if (s->guard.reputation == GUARD_REPUTATION_LISTED) {
+        return "DNS lists";
+    }
+    if (s->guard.reputation == GUARD_REPUTATION_NAMELESS) {
+        return "no confirmed reverse name";
+    }
+    if (strpbrk(s->helo, ".:") == NULL) {
+        return "HELO is no full name";
+    }
+    const struct spf_result *spf = smtp_verify_spf(s);
+    return spf != NULL && (spf->verdict == VERDICT_FAIL || spf->verdict == VERDICT_SOFTFAIL) ? "SPF" : NULL;
 }
 
 struct smtp_status smtp_guard_rcpt(struct smtp_session *s, const char *address)
 {
-    (void)s;
-    (void)address;
-    return good;
+    if (!is_server(s, CLIENT_UNKNOWN) || is_postmaster(address)) {
+        return good;
+    }
+    if (!s->guard.looked_up) {
+        s->guard.reputation = (uint8_t)guard_reputation(s->cfg->guard, &s->guard.client.address);
+        s->guard.looked_up = true;
+    }
+    if (is_refused_by_lists(s)) {
+        metric_inc(&metric_listed);
+        return listed;
+    }
+    const char *why = guard_config(s->cfg->guard)->greylist_suspects ? suspicion(s) : NULL;
+    return why == NULL ? good : greylist(s, address, why);
 }
 
-void smtp_guard_rcpt_refused(struct smtp_session *s, const struct smtp_status *st)
-{
-    (void)s;
-    (void)st;
-}
-
+/* The first recipient stands for all. */
 struct smtp_status smtp_guard_greylist(struct smtp_session *s)
 {
-    (void)s;
+    for (uint32_t i = 0; is_server(s, CLIENT_UNKNOWN) && i < s->envelope.n_rcpts; i++) {
+        if (!is_postmaster(s->envelope.rcpts[i].address)) {
+            return greylist(s, s->envelope.rcpts[i].address, "filter");
+        }
+    }
     return good;
+}
+
+/* Mail to postmaster has not met the lists, so it earns nothing. */
+static bool may_earn(const struct smtp_session *s, const struct verdicts *v)
+{
+    bool clean = is_server(s, CLIENT_GOOD) || (s->guard.looked_up && s->guard.reputation != GUARD_REPUTATION_LISTED &&
+                                               s->guard.reputation != GUARD_REPUTATION_REFUSED);
+    return clean && v != NULL && (v->spf.verdict == VERDICT_PASS || v->dmarc.verdict == VERDICT_PASS);
 }
 
 void smtp_guard_judged(struct smtp_session *s, enum smtp_conduct conduct, const struct verdicts *verdicts)
 {
-    (void)s;
-    (void)conduct;
-    (void)verdicts;
+    if (!is_server(s, CLIENT_UNKNOWN) && !is_server(s, CLIENT_GOOD)) {
+        return;
+    }
+    if (conduct == SMTP_CONDUCT_GOOD) {
+        guard_saw_good(s->cfg->guard, &s->guard.client.address, may_earn(s, verdicts));
+    } else {
+        guard_saw_junk(s->cfg->guard, &s->guard.client.address);
+    }
 }

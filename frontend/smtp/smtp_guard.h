@@ -2,6 +2,7 @@
 #ifndef FRONTEND_SMTP_SMTP_GUARD_H
 #define FRONTEND_SMTP_SMTP_GUARD_H
 
+#include "frontend/session/client_limits.h"
 #include "frontend/smtp/smtp_reply.h"
 
 #ifdef __cplusplus
@@ -11,11 +12,25 @@ extern "C" {
 struct verdicts;
 
 struct smtp_guard { /* zeroed at first */
-    bool known;
+    struct client client;
+    bool looked_up;     /* DNS was asked about the client */
+    uint8_t reputation; /* then: an enum guard_reputation */
+    bool ending;        /* the client has had too many bad recipients */
 };
 
-/* The client has a new address, by XCLIENT. */
+/* The client has connected, or has a new address by XCLIENT. Does not block. */
 struct smtp_status smtp_guard_client(struct smtp_session *s);
+/* Does not block. */
+void smtp_guard_close(struct smtp_session *s);
+/* How long the client has to wait for the greeting. */
+uint32_t smtp_guard_greet_delay_ms(const struct smtp_session *s);
+/* Whether the client is a server that has earned that, or is exempt. It is never slowed down, and may talk before it
+ * is greeted and before the reply to its EHLO. */
+bool smtp_guard_known_good(const struct smtp_session *s);
+/* The session has an account. ERR_LIMIT: the user has too many. */
+MUST_CHECK enum err smtp_guard_login(struct smtp_session *s);
+/* Before each command. */
+struct smtp_status smtp_guard_command(const struct smtp_session *s);
 /* The envelope has its sender. */
 struct smtp_status smtp_guard_mail(struct smtp_session *s);
 /* Before a recipient that exists is added. */

@@ -94,15 +94,15 @@ static enum err write_reply(struct smtp_session *s, int code, const char *enhanc
     return conn_printf(s->conn, "%d %s %s\r\n", code, enhanced, text);
 }
 
-/* Counts the client's errors: delays the late ones, ends the session at the hard limit. */
+/* Counts the client's errors. Beyond the soft limit its next command waits; at the hard limit the session ends. */
 static enum err punish(struct smtp_session *s)
 {
     s->errors++;
     if (s->errors >= s->cfg->errors_hard) {
         return smtp_reply_close(s, 421, "4.7.0", "too many errors");
     }
-    if (s->errors > s->cfg->errors_soft) {
-        conn_pause(s->conn, s->cfg->error_delay_ms);
+    if (s->errors > s->cfg->errors_soft && !smtp_guard_known_good(s)) {
+        smtp_pace_slow(s, s->cfg->error_delay_ms);
     }
     return OK;
 }

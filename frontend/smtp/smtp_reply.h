@@ -35,7 +35,7 @@ static inline bool smtp_status_temporary(const struct smtp_status *s)
     return s->code >= 400 && s->code < 500;
 }
 
-/* Writes "code enhanced text". A 5xx counts as an error of the client: late ones are delayed, too many end in 421. The
+/* Writes "code enhanced text". A 5xx counts as an error of the client: late ones slow it down, too many end in 421. The
  * error that comes back ends the session (the peer is gone, or errors_hard). */
 MUST_CHECK enum err smtp_reply_status(struct smtp_session *s, struct smtp_status st);
 MUST_CHECK enum err smtp_reply(struct smtp_session *s, int code, const char *enhanced, const char *text);

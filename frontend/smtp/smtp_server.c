@@ -8,7 +8,6 @@
 
 /* Longest command line we ever read, whatever is configured; AUTH's own lines have their limit in cmd/auth.c. */
 #define LINE_BYTES_CAP 8192
-#define IN_BYTES_MAX (64 * 1024)
 
 void smtp_server_config_init(struct smtp_server_config *cfg)
 {
@@ -53,17 +52,16 @@ static enum smtp_role role_of(struct conn *c)
 }
 
 /* RFC 5321, 3.1: the client waits for the banner. Who does not is no mail server. */
-static enum err pregreet(struct smtp_session *s)
+static enum err server_greet(struct smtp_session *s)
 {
-    if (s->role == SMTP_ROLE_MX && s->cfg->greet_delay_ms > 0 && smtp_session_has_address(s)) {
-        conn_pause(s->conn, s->cfg->greet_delay_ms);
+    if (conn_peek(s->conn).n > 0 && !smtp_guard_known_good(s)) {
+        log_info("smtp.pregreet", "input before the banner", LOG_STR("role", smtp_role_name(s->role)),
+                 LOG_STR("ip", conn_peer_ip(s->conn)));
+        return smtp_reply_close(s, 554, "5.5.0", "protocol synchronization error");
     }
-    if (conn_peek(s->conn).n == 0) {
-        return OK;
-    }
-    log_info("smtp.pregreet", "input before the banner", LOG_STR("role", smtp_role_name(s->role)),
-             LOG_STR("ip", conn_peer_ip(s->conn)));
-    return smtp_reply_close(s, 554, "5.5.0", "protocol synchronization error");
+    s->greeted = true;
+    conn_set_idle_ms(s->conn, s->cfg->command_ms);
+    return smtp_greet_banner(s);
 }
 
 static enum err server_drained(struct smtp_session *s)
@@ -80,14 +78,21 @@ static enum err server_open(struct conn *c, void *session)
     s->conn = c;
     s->cfg = conn_user(c);
     s->role = role_of(c);
-    conn_set_idle_ms(c, s->cfg->command_ms);
     smtp_metric_add(s->role, SMTP_METRIC_CONNECTIONS, 1);
     smtp_session_forget(s);
     if (conn_draining(c)) {
         return server_drained(s);
     }
-    TRY(pregreet(s));
-    return smtp_greet_banner(s);
+    struct smtp_status st = smtp_guard_client(s);
+    if (st.code != 250) {
+        return smtp_reply_status(s, st);
+    }
+    uint32_t delay_ms = smtp_guard_greet_delay_ms(s);
+    if (delay_ms == 0) {
+        return server_greet(s);
+    }
+    conn_set_idle_ms(c, delay_ms); /* the timer or the client's input goes on, so no fiber waits */
+    return OK;
 }
 
 /* The first byte of a command is a letter. Anything else is another protocol (TLS on a plaintext port, a web form's
@@ -160,7 +165,14 @@ static enum err server_input(struct conn *c, void *session)
 {
     struct smtp_session *s = session;
     bool more = true;
+    if (!s->greeted) {
+        TRY(server_greet(s));
+    }
     while (more && conn_peek(c).n > 0) {
+        if (s->take_input == NULL && smtp_pace_holds(s)) {
+            s->line_ms = 0;
+            return OK;
+        }
         TRY(take_some(s, &more));
         if (conn_draining(c)) {
             return server_drained(s);
@@ -178,9 +190,11 @@ static enum err server_input(struct conn *c, void *session)
 static enum err server_event(struct conn *c, void *session, enum conn_event ev)
 {
     struct smtp_session *s = session;
-    (void)c;
     switch (ev) {
     case CONN_EVENT_TIMEOUT:
+        if (!s->greeted || s->pace.until_ms != 0) {
+            return server_input(c, s);
+        }
         if (s->data != NULL) {
             return smtp_data_tick(s);
         }
@@ -208,13 +222,14 @@ static void server_gone(struct conn *c, void *session)
 static void server_close(struct conn *c, void *session)
 {
     (void)c;
+    smtp_guard_close(session);
     smtp_session_fini(session);
 }
 
 #define SMTP_PROTO(proto_name, proto_alpn)                                                                             \
     {                                                                                                                  \
         .name = (proto_name), .alpn = (proto_alpn), .session_bytes = sizeof(struct smtp_session),                      \
-        .in_bytes_max = IN_BYTES_MAX, .idle_ms = 300 * 1000, .open = server_open, .input = server_input,               \
+        .in_bytes_max = SMTP_IN_BYTES_MAX, .idle_ms = 300 * 1000, .open = server_open, .input = server_input,          \
         .event = server_event, .close = server_close, .gone = server_gone,                                             \
     }
 

@@ -6,6 +6,7 @@
 #include "frontend/smtp/smtp.h"
 #include "frontend/smtp/smtp_envelope.h"
 #include "frontend/smtp/smtp_guard.h"
+#include "frontend/smtp/smtp_pace.h"
 #include "frontend/smtp/smtp_reply.h"
 #include "frontend/smtp/smtp_xclient.h"
 
@@ -67,7 +68,9 @@ struct smtp_session {
     uint32_t auth_failures;
     uint32_t queue_waits; /* pauses of smtp_queue_ready */
     int last_code;
+    bool greeted;
     struct smtp_guard guard;
+    struct smtp_pace pace;
     struct arena arena; /* the transaction's */
     struct smtp_envelope envelope;
 };

@@ -184,6 +184,7 @@ inline void fuzz_session(const struct conn_proto &proto, uint8_t how, slice in)
     fake().call = fuzz_storage;
     smtp_server_config cfg;
     smtp_server_config_init(&cfg);
+    cfg.error_delay_ms = 0; /* no timer runs here */
     cfg.backend = reinterpret_cast<backend *>(&cfg);
     cfg.auth = reinterpret_cast<auth *>(&cfg);
     cfg.signer = reinterpret_cast<dkim_signer *>(&cfg);

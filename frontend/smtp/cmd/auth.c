@@ -46,6 +46,7 @@ static enum err auth_refuse(struct smtp_session *s, enum err err)
 static enum err session_begin(struct smtp_session *s, struct slice user, struct slice password)
 {
     TRY(auth_login(s->cfg->auth, s->conn, user, password, &s->account));
+    TRY(smtp_guard_login(s));
     return backend_session_begin(s->cfg->backend, &s->account, s->conn);
 }
 

@@ -4,8 +4,6 @@
 
 #include <string>
 
-#include "frontend/session/auth_throttle.h"
-
 namespace
 {
 
@@ -15,11 +13,11 @@ class AuthLimits : public ::testing::Test
     struct auth_limits *l = nullptr;
     uint64_t now = 1000;
 
-    void open(uint32_t per_ip, uint32_t per_user, const char *trusted = "")
+    void open(uint32_t per_ip, uint32_t per_user, const char *trusted = "", uint32_t network_factor = 0)
     {
         struct buf why;
         buf_init(&why, 1000);
-        const struct auth_limits_config cfg = {per_ip, per_user, trusted};
+        const struct auth_limits_config cfg = {per_ip, per_user, trusted, network_factor};
         ASSERT_EQ(OK, auth_limits_open(&cfg, &l, &why));
         buf_fini(&why);
     }
@@ -55,21 +53,41 @@ class AuthLimits : public ::testing::Test
 
 } // namespace
 
-TEST(AuthThrottle, ClosesAfterItsFailuresAndOpensAfterTheMinute)
+TEST_F(AuthLimits, ANetworkHasALimitButNotForKnownPairsAndTrustedAddresses)
 {
-    struct auth_throttle *t;
-    ASSERT_EQ(auth_throttle_open(3, &t), OK);
-    struct slice k = slice_str("192.0.2.1");
-    for (int i = 0; i < 3; i++) {
-        EXPECT_FALSE(auth_throttle_closed(t, k, 0, 100));
-        auth_throttle_failed(t, k, 100);
+    open(2, 20, "2001:db8:0:9::/64", 2);
+    pass("alice", "2001:db8:0:3::1");
+    fail("bob", "2001:db8:0:1::1", 2);
+    EXPECT_FALSE(closed("carol", "2001:db8:0:3::1"));
+    fail("bob", "2001:db8:0:2::1", 2);
+    EXPECT_TRUE(closed("carol", "2001:db8:0:3::1"));
+    EXPECT_FALSE(closed("carol", "2001:db8:1::1"));
+    EXPECT_FALSE(closed("carol", "2001:db8:0:9::1"));
+    EXPECT_FALSE(closed("alice", "2001:db8:0:3::1"));
+}
+
+TEST_F(AuthLimits, ACountEndsWithItsMinuteAndOutlivesAStormOfSmallOnes)
+{
+    open(1, 1);
+    counters *c = auth_limits_counters(l);
+    const count heavy = {1, 3200, COUNT_MINUTE_MS};
+    count_report due[16];
+    for (int i = 0; i < 99; i++) {
+        counters_add(c, &heavy, now);
     }
-    EXPECT_TRUE(auth_throttle_closed(t, k, 0, 100));
-    EXPECT_FALSE(auth_throttle_closed(t, k, 1, 100)) << "the last failure is the asker's own";
-    EXPECT_FALSE(auth_throttle_closed(t, slice_str("192.0.2.2"), 0, 100));
-    EXPECT_TRUE(auth_throttle_closed(t, k, 0, 60099));
-    EXPECT_FALSE(auth_throttle_closed(t, k, 0, 60100));
-    auth_throttle_close(t);
+    for (count once = {2, 3200, COUNT_MINUTE_MS}; once.key < 500000; once.key++) {
+        counters_add(c, &once, now);
+    }
+    EXPECT_EQ(0u, counters_take_due(c, now, due, 16)) << "none has a 32nd of its limit";
+    EXPECT_EQ(100u, counters_add(c, &heavy, now));
+    ASSERT_EQ(1u, counters_take_due(c, now + 500, due, 16));
+    EXPECT_EQ(59500u, due[0].keep_ms);
+    EXPECT_EQ(0u, counters_take_due(c, now + 1000, due, 16));
+    EXPECT_EQ(1u, counters_take_due(c, now + 4000, due, 16)) << "for a new leader";
+    counters_heard(c, 1, 7, now + 4000);
+    EXPECT_EQ(107u, counters_get(c, 1, now + 5000));
+    EXPECT_EQ(100u, counters_get(c, 1, now + 59999)) << "storage is away";
+    EXPECT_EQ(0u, counters_get(c, 1, now + 60000));
 }
 
 TEST_F(AuthLimits, OnePasswordTriedOnManyUsersMeetsTheLimitOfTheAddress)
@@ -151,7 +169,7 @@ TEST_F(AuthLimits, ABadListOfNetworksIsRefusedWithItsReason)
 {
     struct buf why;
     buf_init(&why, 1000);
-    const struct auth_limits_config cfg = {1, 1, "10.0.0.0/99"};
+    const struct auth_limits_config cfg = {1, 1, "10.0.0.0/99", 0};
     EXPECT_EQ(ERR_INVAL, auth_limits_open(&cfg, &l, &why));
     EXPECT_GT(why.len, 0u);
     buf_fini(&why);

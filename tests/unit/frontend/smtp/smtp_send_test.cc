@@ -63,6 +63,7 @@ class SmtpSend : public testing::Test
         setting.srs = &srs_keys;
         fake().settings[PB__SETTING_KIND__SETTING_SRS] = &setting;
         smtp_server_config_init(&cfg);
+        cfg.error_delay_ms = 0;
         cfg.auth = reinterpret_cast<auth *>(this);
         cfg.signer = reinterpret_cast<dkim_signer *>(this);
         cfg.limits.recipients_hour = 500;

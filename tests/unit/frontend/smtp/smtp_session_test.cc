@@ -49,6 +49,7 @@ class SmtpSession : public testing::Test
         fake().directory["postmaster@mx.test"] = fake().directory["alice@example.test"];
         fake().call = [this](const backend_request &r, std::string *meta, std::string *) { return storage(r, meta); };
         smtp_server_config_init(&cfg);
+        cfg.error_delay_ms = 0;
         cfg.backend = reinterpret_cast<backend *>(this);
         cfg.auth = reinterpret_cast<auth *>(this);
         cfg.hostname = "mx.test";
@@ -709,18 +710,6 @@ TEST_F(SmtpSession, MailLoopsAreCut)
     s.open();
     EXPECT_EQ(codes(s.talk({"EHLO c\r\n", mail, to_alice, "DATA\r\n", loop + "\r\n.\r\n"})), "250 250 250 354 554");
     EXPECT_EQ(codes(s.talk({mail, to_alice, "DATA\r\n", loop.substr(13) + "\r\n.\r\n"})), "250 250 354 250");
-}
-
-TEST_F(SmtpSession, ErrorsAreSlowedDownAndThenEnded)
-{
-    Session s(smtp_proto, &cfg);
-    s.open();
-    std::string out;
-    for (int i = 0; i < 30 && !s.c.closed; i++) {
-        out = s.send("FOO\r\n");
-    }
-    EXPECT_EQ(out, "421 4.7.0 too many errors\r\n");
-    EXPECT_EQ(fake().slept_ms.size(), (size_t)(cfg.errors_hard - cfg.errors_soft - 1));
 }
 
 TEST_F(SmtpSession, SlowAndEndlessDataIsGivenUp)

@@ -1,0 +1,25 @@
+#include "frontend/session/guard_calls.h"
+
+#include "frontend/session/backend_internal.h"
+#include "proto/base/metrics.h"
+#include "proto/rpc/level.h"
+
+METRIC_COUNTER(metric_failed, "pillarbox_guard_exchanges_failed_total",
+               "Exchanges of counts and notes about clients with storage that failed");
+
+uint32_t guard_calls_shards(const struct backend *b)
+{
+    uint32_t with_directory = nodes_shards(b->nodes);
+    if (with_directory == 0 || backend_level(b) < LEVEL_GUARD) {
+        return 0;
+    }
+    return guard_shards(with_directory - 1);
+}
+
+enum err guard_calls_ask(struct backend *b, struct shard_id shard, enum method method, const ProtobufCMessage *request,
+                         struct arena *arena, ProtobufCMessage **out)
+{
+    enum err e = backend_ask(b, shard, method, request, arena, out);
+    metric_add(&metric_failed, e != OK);
+    return e;
+}
