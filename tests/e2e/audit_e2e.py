@@ -82,6 +82,7 @@ STEPS = [
     Step("domain add from.test --no-dkim", [("from.test", "", "hosted=yes")]),
     Step("domain rename from.test to.test --no-alias", [("from.test", "name=from.test", "name=to.test"), ("from.test", "name=from.test", "")]),
     Step(f"session kick {NEW}", [(NEW, "", "sessions=ended")]),
+    Step("client forget 192.0.2.7", [("192.0.2.7", "known_good=no", "known_good=no")]),
     Step(f"identity add {NEW} a@x.test @y.test", [(NEW, "", "a@x.test"), (NEW, "", "@y.test")]),
     Step(f"identity remove {NEW} a@x.test", [(NEW, "a@x.test", "")]),
     Step(f"sender block {NEW} a@x.test @y.test", [(NEW, "", "blocked=@y.test a@x.test")]),
@@ -121,7 +122,7 @@ STEPS = [
     Step("shard unpin 0", [("shard 0", "nodes={other} leader={voter}", "")]),
     Step("node drain 2 --no-wait", [("node 2", NODE_2 + "west draining=no", NODE_2 + "west draining=yes")]),
 ]
-CHANGES_NOTHING = {"account hashes", "alias list", "backup verify", "certificate list", "check",
+CHANGES_NOTHING = {"account hashes", "alias list", "backup verify", "certificate list", "check", "client show",
                    "cluster status", "dkim list", "domain dns", "domain list", "identity list", "index build", "index status",
                    "limit list", "limit show", "node list", "queue list", "queue show", "queue status", "route list", "sender list", "session list",
                    "report list", "report print",

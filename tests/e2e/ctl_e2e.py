@@ -29,7 +29,7 @@ SHOWING = ["account hashes", "account move --status", f"account undelete {A} --l
            "route list", "session list", "shard status", "status", "tls results", f"trace {A}", "user list", f"user quota {A}", f"user show {A}",
            "user usage", "user removed", "certificate list", "domain default-quota example.test", "domain dmarc example.test",
            f"mail expunge {A} --before 0d --dry-run",
-           "index status", f"user index {A}", "domain relay example.test", "sender list"]
+           "index status", f"user index {A}", "domain relay example.test", "sender list", "client show 192.0.2.7"]
 COUNTING = [f"queue {how} --to nobody@x.test" for how in ("bounce", "drop", "hold", "release", "retry")] + ["account import {file} --dry-run"]
 EMPTY = {"account hashes", "account move", "certificate list", "report list", "tls results", "user removed"}  # lists that have no rows here
 NO_TABLE = {"domain dns", "queue show"}

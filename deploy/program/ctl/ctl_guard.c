@@ -1,0 +1,41 @@
+#include "deploy/program/ctl/ctl_guard.h"
+
+#include <stdio.h>
+
+#include "deploy/program/ctl/ctl_level.h"
+#include "proto/base/clock.h"
+#include "proto/rpc/level.h"
+
+bool ctl_guard_address(const char *verb, const char *text, struct network_address *out)
+{
+    if (network_address_parse(slice_str(text), out) != OK) {
+        fprintf(stderr, "pillarbox ctl: %s: give an IP address, such as 192.0.2.7 or 2001:db8::7\n", verb);
+        return false;
+    }
+    return true;
+}
+
+enum err ctl_guard_shard(struct ctl *c, uint64_t key, struct shard_id *out)
+{
+    uint32_t shards;
+    TRY(ctl_shards(c, &shards));
+    *out = guard_shard_of(key, guard_shards(u32_max(shards, 1)));
+    return OK;
+}
+
+enum err ctl_guard_good_until(struct ctl *c, const struct network_address *a, uint64_t *out_ms)
+{
+    Pb__ReadGuardRecall req = PB__READ_GUARD_RECALL__INIT;
+    ProtobufCMessage *reply;
+    struct shard_id shard;
+    req.kind = GUARD_NOTE_GOOD;
+    req.key = guard_key(GUARD_TOPIC_GOOD, GUARD_ADDRESS, network_address_client(a));
+    TRY(ctl_level_await(c, LEVEL_GUARD));
+    TRY(ctl_guard_shard(c, req.key, &shard));
+    TRY(ctl_call(c, shard, (struct account_id){0}, METHOD_GUARD_RECALL, &req.base, &reply));
+    const Pb__ReadGuardRecallResult *note = (const Pb__ReadGuardRecallResult *)(const void *)reply;
+    bool good = note->n_at_ms == 1 && note->n_withdrawn == 1 && !note->withdrawn[0];
+    uint64_t until_ms = good ? note->at_ms[0] + guard_note_lifetime_ms(GUARD_NOTE_GOOD) : 0;
+    *out_ms = until_ms > clock_wall_ms(clock_system()) ? until_ms : 0;
+    return OK;
+}
