@@ -2,7 +2,8 @@
 """Logins on three storage nodes and two frontends: nodes_logins.py.
 
 A login that one frontend has verified needs no hash on the others, also after the shard's leader was killed and after all frontends were restarted.
-A new password, a disabled or removed user and a kick end sessions on both frontends, also while the leader of the user's shard dies."""
+A new password, a disabled or removed user and a kick end sessions on both frontends, also while the leader of the user's shard dies.
+Failed logins, first attempts of greylisted mail and known good senders hold on the other frontend, after new leaders have taken over."""
 
 import base64
 import os
@@ -13,6 +14,7 @@ import urllib.request
 from concurrent.futures import ThreadPoolExecutor
 
 import pillarbox
+from abuse_rig import eventually, imap_login, offer
 from crash_disk import need, wait_for
 from nodes_rig import SHARDS, Cluster
 from wire import Closed, Imap, Pop3, Smtp
@@ -21,6 +23,8 @@ USERS = [f"u{i:04}@example.test" for i in range(1, 61)]
 EACH = 10     # users of a try, who live in all shards
 ENDED_S = 10  # a report of the frontends, and one more that finds no leader
 ELECTED_S = 20
+FAILURES = 12
+GOOD, TRIED = ([f"127.{n}.{i}.1" for i in range(8)] for n in (6, 7))  # so many that each shard has some of their keys
 SPREAD_S = 60  # nodes lead ten seconds after they came up, and shards are handed over a few at a time
 ENDED = (b"* BYE This login has ended", b"* BYE The selected mailbox was deleted", b"-ERR [AUTH] this login has ended", b"421 4.7.0 this login has ended")
 
@@ -75,11 +79,20 @@ class Session:
         self.c.close()
 
 
+def offers(door, sources, sender="s@sender.test"):
+    """The codes that suspects get: their name has no dot."""
+    return {offer(door["smtp"], source, USERS[0], sender, "pc") for source in sources}
+
+
+def guess_is_throttled(door, n):
+    return b"Too many" in imap_login(door["imap"], "127.8.0.1", f"guess{n}@example.test", "guess")
+
+
 class Logins:
     def __init__(self):
         release = os.environ.get("PB_RELEASE_BIN", "")
         self.program = release if release and os.path.exists(release) else pillarbox.binary()
-        self.c = Cluster(self.program)
+        self.c = Cluster(self.program, settings=["abuse.greylist=true", "abuse.greylist_delay=1 s", f"auth.failures_per_minute_ip={FAILURES}"])
 
     def doors(self):
         return self.c.status()["frontends"]
@@ -130,6 +143,18 @@ class Logins:
         self.c.kill([node])
         return node
 
+    def make_clients_known(self, door):
+        assert offers(door, TRIED + GOOD) == {451}
+        assert not any(guess_is_throttled(door, n) for n in range(FAILURES))
+        eventually(lambda: offers(door, GOOD) == {250}, "they pass", 0.3)
+        eventually(lambda: all("known_good\tyes" in self.c.ctl("client", "show", ip) for ip in GOOD), "storage has the notes")
+
+    def must_know_clients(self, door):
+        numbers = iter(range(1000))
+        eventually(lambda: offers(door, ["127.8.1.1"], f"s@{next(numbers)}.test") == {451}, "it has read the notes", 0.2)
+        assert offers(door, TRIED) == offers(door, GOOD, "s@another.test") == {250}
+        assert any(guess_is_throttled(door, n) or time.sleep(0.5) for n in range(FAILURES)), "it counts for itself"
+
     # --- the stories ---
 
     def each_node_leads_its_share(self):
@@ -145,10 +170,12 @@ class Logins:
 
     def new_leaders_are_told(self):
         """By frontend 1, which knows everybody; frontend 2 has forgotten them."""
+        self.make_clients_known(self.doors()[0])
         node = self.c.leader()
         self.c.kill([node])
         wait_for("all shards have a leader", self.all_led, ELECTED_S, self.c.logs)
         self.restart_frontends(2)
+        self.must_know_clients(self.doors()[1])
         taken = []
         for i in range(0, len(USERS), EACH):
             taken.append(self.log_in(self.doors()[1], USERS[i:i + EACH]))
