@@ -3,6 +3,9 @@
 # Limits are counted, and never reached.
 to_sink=(relay.enabled=true "relay.smarthost=127.0.0.1:$sink_port" relay.tls=off "dns.servers=127.0.0.1:$((base + 53))"
   limits.user_recipients_hour=100000000 limits.user_recipients_day=100000000)
+# All that is asked of mail from other servers but a spam filter. The sender is known good after its first message.
+incoming=(abuse.{connections_max,connections_per_minute,messages_per_minute,bad_recipients_per_minute}=1000000 abuse.greylist=true
+  "abuse.tarpit=5 s" abuse.dns_lists=list.example "reports.sender=u0001@$domain")
 
 program_of() { if [ "$1" = before ]; then echo "$before_bin"; else echo "$bin"; fi; }
 ctl() { "$(program_of "$1")" ctl --data "$data/$1" "${@:2}"; } # ctl SERVER ARGUMENT...
@@ -13,7 +16,7 @@ pillarbox_start() {
   local d=$data/$name
   local setting key environment=() # an older program would refuse these keys as options
   if [ "$name" = pillarbox_scan ]; then environment=(PILLARBOX_STORAGE_TEXT_INDEX=false); fi
-  for setting in "${to_sink[@]}"; do
+  for setting in "${to_sink[@]}" "${incoming[@]}"; do
     key=${setting%%=*} key=${key//./_}
     environment+=("PILLARBOX_${key^^}=${setting#*=}")
   done

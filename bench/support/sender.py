@@ -18,6 +18,8 @@ RECORDS = f"""
 . SOA ns.example hostmaster.example 1 3600 900 604800 3600
 {DOMAIN} TXT "v=spf1 include:_spf.{DOMAIN} -all"
 _spf.{DOMAIN} TXT "v=spf1 ip4:192.0.2.0/24 ip6:2001:db8::/32 ip4:127.0.0.0/8 -all"
+1.0.0.127.in-addr.arpa PTR out.{DOMAIN}
+out.{DOMAIN} A 127.0.0.1
 _dmarc.{DOMAIN} TXT "v=DMARC1; p=reject; rua=mailto:reports@{DOMAIN}"
 """
 UNBOUND = """server:
@@ -30,6 +32,7 @@ UNBOUND = """server:
   do-ip6: no
   module-config: "iterator"
   local-zone: "." static
+  local-zone: "127.in-addr.arpa." nodefault
 """
 HEADER = f"""From: "The Sender" <news@{DOMAIN}>
 To: "A. Recipient" <user@example.test>

@@ -184,6 +184,20 @@ class Receiving(case.ServerCase):
         self.assertEqual((code, text[:5]), (452, b"4.2.2"))
         self.assertEqual(self.count("small"), 1)
 
+    def test_a_full_mailbox_is_refused_after_the_data_only_if_that_reply_is_its_own(self):
+        full, other = self.server.add_user("brimful", "--quota", "10"), self.new_user("roomy")
+
+        def replies(size, *to):
+            c = self.wire_smtp()
+            c.send(f"MAIL FROM:<a@example.org> SIZE={size}\r\n" + "".join(f"RCPT TO:<{a}>\r\n" for a in to) + "DATA\r\n")
+            codes = [c.reply()[0] for _ in range(len(to) + 2)]
+            return codes[1:] + ([c.ask("Subject: more than ten bytes\r\n\r\n.")[0]] if codes[-1] == 354 else [])
+        self.assertEqual(replies(40, full), [250, 354, 452])
+        self.assertEqual(replies(1000000, full), [452, 554])
+        self.assertEqual(replies(40, full, other), [452, 250, 354, 250])
+        self.assertEqual(replies(40, other, full), [250, 452, 354, 250])
+        self.assertEqual([self.count("brimful"), self.count("roomy")], [0, 2])
+
 
 class Submission(case.ServerCase):
     def test_a_user_sends_to_a_local_user_after_login(self):

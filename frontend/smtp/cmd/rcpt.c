@@ -5,6 +5,7 @@
 #include "frontend/smtp/smtp_notify.h"
 #include "frontend/smtp/smtp_queue.h"
 #include "proto/base/scope.h"
+#include "proto/rpc/flags.h"
 
 static const struct smtp_status good = {250, "2.1.5", "recipient ok"};
 static const struct smtp_status no_user = {550, "5.1.1", "no such mailbox here"};
@@ -77,9 +78,24 @@ static enum err find_folders(struct smtp_session *s, const Pb__ReadResolveResult
     return OK;
 }
 
-static enum err check_targets(struct smtp_session *s, const Pb__ReadResolveResult *r, struct arena *arena)
+/* Most servers send a small message for one mailbox with its commands in one group. The reply to its data then speaks
+ * of that mailbox alone, so asking storage for room now would only cost a call. */
+static bool delivery_answers_for_room(struct smtp_session *s, const struct smtp_rcpt_options *options,
+                                      const Pb__ReadResolveResult *r)
 {
-    TRY(check_room(s, r, arena));
+    const struct smtp_envelope *e = &s->envelope;
+    struct slice next = conn_peek(s->conn);
+    return s->role == SMTP_ROLE_MX && e->n_rcpts == 0 && r->n_targets == 1 && e->options.size <= BODY_INLINE_MAX &&
+           !smtp_envelope_needs_queue(e, options) &&
+           (slice_istarts_with(next, "DATA\r\n") || slice_istarts_with(next, "BDAT "));
+}
+
+static enum err check_targets(struct smtp_session *s, const struct smtp_rcpt_options *options,
+                              const Pb__ReadResolveResult *r, struct arena *arena)
+{
+    if (!delivery_answers_for_room(s, options, r)) {
+        TRY(check_room(s, r, arena));
+    }
     return find_folders(s, r, arena);
 }
 
@@ -123,7 +139,7 @@ static struct smtp_status rcpt_accept(struct smtp_session *s, const struct smtp_
     if (st.code != 250) {
         return st;
     }
-    enum err err = check_targets(s, r, arena);
+    enum err err = check_targets(s, options, r, arena);
     if (err != OK) {
         return smtp_status_of(err, s->cfg->quota_permanent);
     }
