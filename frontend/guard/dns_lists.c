@@ -31,7 +31,10 @@ static enum err range_parse(struct slice text, struct dns_list *l)
     struct slice first = piece_take(&text, '-');
     TRY(answer_parse(first, &l->first));
     TRY(answer_parse(two ? slice_trim(text) : first, &l->last));
-    return l->first <= l->last ? OK : ERR_INVAL;
+    if (l->first > l->last) {
+        return ERR_INVAL;
+    }
+    return OK;
 }
 
 static enum err weight_parse(struct slice text, int32_t *out)
@@ -57,7 +60,10 @@ static enum err list_parse(struct slice text, struct dns_list *l)
     if (weighted) {
         TRY(weight_parse(slice_trim(text), &l->weight));
     }
-    return l->zone.n <= ZONE_BYTES_MAX && dns_name_valid(l->zone) ? OK : ERR_INVAL;
+    if (l->zone.n > ZONE_BYTES_MAX || !dns_name_valid(l->zone)) {
+        return ERR_INVAL;
+    }
+    return OK;
 }
 
 enum err dns_lists_parse(const char *text, struct dns_lists *out, struct buf *why)

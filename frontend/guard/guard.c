@@ -4,7 +4,10 @@
 
 struct client_limits *guard_limits(struct guard *g)
 {
-    return g == NULL ? NULL : g->limits;
+    if (g == NULL) {
+        return NULL;
+    }
+    return g->limits;
 }
 
 const struct guard_config *guard_config(const struct guard *g)

@@ -141,7 +141,10 @@ enum guard_reputation guard_reputation(struct guard *g, const struct network_add
     if (weight > 0) {
         return weight >= g->cfg.refuse_weight ? GUARD_REPUTATION_REFUSED : GUARD_REPUTATION_LISTED;
     }
-    return g->cfg.greylist_suspects && is_nameless(g, a) ? GUARD_REPUTATION_NAMELESS : GUARD_REPUTATION_CLEAN;
+    if (g->cfg.greylist_suspects && is_nameless(g, a)) {
+        return GUARD_REPUTATION_NAMELESS;
+    }
+    return GUARD_REPUTATION_CLEAN;
 }
 
 /* --- known good clients --- */

@@ -94,7 +94,10 @@ static size_t counts_of(struct auth_limits *l, const struct auth_who *w, uint64_
     out[1] = failures_of(GUARD_ADDRESS, client, l->cfg.per_minute_ip);
     out[2] = failures_of(GUARD_NETWORK, network_address_network(&w->address),
                          (uint64_t)l->cfg.per_minute_ip * l->cfg.network_factor);
-    return l->cfg.network_factor == 0 ? 2 : 3;
+    if (l->cfg.network_factor == 0) {
+        return 2;
+    }
+    return 3;
 }
 
 bool auth_limits_closed(struct auth_limits *l, const struct auth_who *w, uint64_t now_ms)

@@ -110,7 +110,10 @@ static struct meters meters_of_user(const struct client_limits *l, struct accoun
 
 static struct meters meters_of(const struct client_limits *l, const struct client *c, enum client_measure what)
 {
-    return c->user.v != 0 ? meters_of_user(l, c->user, what) : meters_of_address(l, c, what);
+    if (c->user.v != 0) {
+        return meters_of_user(l, c->user, what);
+    }
+    return meters_of_address(l, c, what);
 }
 
 /* --- using them --- */

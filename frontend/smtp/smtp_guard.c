@@ -17,7 +17,10 @@ METRIC_COUNTER(metric_tarpit, "pillarbox_guard_tarpit_total", "Commands after wh
 /* LMTP's client is a server of ours. */
 static struct client_limits *limits_of(const struct smtp_session *s)
 {
-    return s->role == SMTP_ROLE_LMTP ? NULL : guard_limits(s->cfg->guard);
+    if (s->role == SMTP_ROLE_LMTP) {
+        return NULL;
+    }
+    return guard_limits(s->cfg->guard);
 }
 
 static bool is_server(const struct smtp_session *s, enum client_standing standing)
@@ -54,7 +57,10 @@ void smtp_guard_close(struct smtp_session *s)
 
 uint32_t smtp_guard_greet_delay_ms(const struct smtp_session *s)
 {
-    return is_server(s, CLIENT_UNKNOWN) && guard_knows_all(s->cfg->guard) ? s->cfg->greet_delay_ms : 0;
+    if (is_server(s, CLIENT_UNKNOWN) && guard_knows_all(s->cfg->guard)) {
+        return s->cfg->greet_delay_ms;
+    }
+    return 0;
 }
 
 bool smtp_guard_known_good(const struct smtp_session *s)
@@ -86,7 +92,10 @@ static void tarpit(struct smtp_session *s)
 /* All commands are refused alike, so that the client learns nothing more about who exists. */
 struct smtp_status smtp_guard_command(const struct smtp_session *s)
 {
-    return s->guard.ending ? too_many_bad : good;
+    if (s->guard.ending) {
+        return too_many_bad;
+    }
+    return good;
 }
 
 struct smtp_status smtp_guard_mail(struct smtp_session *s)
@@ -134,7 +143,10 @@ static struct smtp_status greylist(struct smtp_session *s, const char *recipient
                                           .pool_domain =
                                               spf != NULL && spf->verdict == VERDICT_PASS ? spf->domain : NULL,
                                           .why = why};
-    return guard_greylist_passes(s->cfg->guard, &attempt) ? good : greylisted;
+    if (guard_greylist_passes(s->cfg->guard, &attempt)) {
+        return good;
+    }
+    return greylisted;
 }
 
 /* Why the client is a suspect; NULL: it is none. */
@@ -153,7 +165,10 @@ static const char *suspicion(struct smtp_session *s)
         return "HELO is no full name";
     }
     const struct spf_result *spf = smtp_verify_spf(s);
-    return spf != NULL && (spf->verdict == VERDICT_FAIL || spf->verdict == VERDICT_SOFTFAIL) ? "SPF" : NULL;
+    if (spf != NULL && (spf->verdict == VERDICT_FAIL || spf->verdict == VERDICT_SOFTFAIL)) {
+        return "SPF";
+    }
+    return NULL;
 }
 
 struct smtp_status smtp_guard_rcpt(struct smtp_session *s, const char *address)
@@ -170,7 +185,10 @@ struct smtp_status smtp_guard_rcpt(struct smtp_session *s, const char *address)
         return listed;
     }
     const char *why = guard_config(s->cfg->guard)->greylist_suspects ? suspicion(s) : NULL;
-    return why == NULL ? good : greylist(s, address, why);
+    if (why == NULL) {
+        return good;
+    }
+    return greylist(s, address, why);
 }
 
 /* The first recipient stands for all. */
