@@ -207,7 +207,7 @@ class BothForms(Case):
         try:
             cls.sent_old = cls.fill("old", [thread(0), text(300000)])
             cls.server.kill9()
-            del cls.server.settings["cluster.level_max"]
+            cls.server.settings["cluster.level_max"] = "6"
             cls.server.restart()
             eventually(lambda: '"cluster_level":6' in cls.server.logs(), "the level")
             cls.server.kill9()  # now its first answer has the level

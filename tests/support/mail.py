@@ -51,7 +51,8 @@ def without_trace(octets):
 
 
 def strip_trace(octets, fields):
-    rest = octets
+    """Our Authentication-Results, right below Return-Path, goes too and is not counted."""
+    rest = re.sub(rb"\A(Return-Path:[^\r\n]*\r\n)Authentication-Results:[^\r\n]*\r\n(?:\t[^\r\n]*\r\n)*", rb"\1", octets)
     for _ in range(fields):
         m = re.match(rb"(?i)(return-path|received|delivered-to):[^\r\n]*\r\n(?:[ \t][^\r\n]*\r\n)*", rest)
         if not m:

@@ -551,19 +551,20 @@ TEST_F(SharedAuthTest, WhoIsKnownAtAnAddressIsKnownThereAtEveryFrontend)
     Account bob = user("bob", password("s3cret"));
     Session s(port());
     EXPECT_EQ(OK, login(s, alice.name, "s3cret"));
+    auto use_up_the_address = [&] { /* a new frontend may have heard already that it is */
+        for (int i = 0; i < 3; i++) {
+            EXPECT_NE(OK, login(s, "u" + std::to_string(i) + "@example.test", "wrong"));
+        }
+    };
     for (int restarts = 0; restarts < 2; restarts++) {
         another(secret);
-        for (int i = 0; i < 3; i++) {
-            EXPECT_EQ(ERR_AUTH, login(s, "u" + std::to_string(i) + "@example.test", "wrong"));
-        }
+        use_up_the_address();
         EXPECT_EQ(ERR_THROTTLED, login(s, bob.name, "s3cret")) << "new here";
         EXPECT_EQ(ERR_AUTH, login(s, alice.name, "wrong"));
         EXPECT_EQ(OK, login(s, alice.name, "s3cret"));
     }
     another("another key, as long as the first one is");
-    for (int i = 0; i < 3; i++) {
-        EXPECT_EQ(ERR_AUTH, login(s, "u" + std::to_string(i) + "@example.test", "wrong"));
-    }
+    use_up_the_address();
     EXPECT_EQ(ERR_THROTTLED, login(s, alice.name, "s3cret"));
 }
 
