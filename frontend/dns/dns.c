@@ -5,10 +5,13 @@
 #include "proto/base/mem.h"
 
 #define CACHE_BYTES_MAX (16 * 1024 * 1024)
+/* While servers keep silent the channel sends 640 questions a second, and all others wait behind them. */
+#define QUEUED_AHEAD_MAX 256
 
 struct dns {
     uint32_t waiting_max;
     uint32_t waiting;    /* atomic */
+    uint32_t queued;     /* atomic: the length of `questions` */
     struct memo answers; /* by type and name */
     pthread_t thread;
     struct dns_channel *channel; /* the thread closes it when it has seen `stopped` */
@@ -34,6 +37,7 @@ static void *dns_thread(void *arg)
         }
         pthread_mutex_unlock(&d->lock);
         if (next != NULL) {
+            (void)__atomic_sub_fetch(&d->queued, 1, __ATOMIC_RELAXED);
             dns_channel_ask(d->channel, LIST_ENTRY(next, struct dns_question, node));
         } else {
             dns_channel_turn(d->channel);
@@ -103,8 +107,17 @@ void dns_close(struct dns *d)
     }
 }
 
+static uint32_t queued(const struct dns *d)
+{
+    return __atomic_load_n(&d->queued, __ATOMIC_RELAXED);
+}
+
 static void hand_to_thread(struct dns *d, struct slice name, enum dns_type type, struct memo_item *item)
 {
+    if (d->waiting_max > 0 && queued(d) >= QUEUED_AHEAD_MAX + d->waiting_max) { /* of look-ups that could not wait */
+        memo_fill(item, ERR_OVERLOAD);
+        return;
+    }
     struct dns_question *q = mem_alloc(sizeof(*q));
     if (q == NULL) {
         memo_fill(item, ERR_NOMEM);
@@ -117,6 +130,7 @@ static void hand_to_thread(struct dns *d, struct slice name, enum dns_type type,
         turn_away(q);
     } else {
         list_push_back(&d->questions, &q->node);
+        (void)__atomic_add_fetch(&d->queued, 1, __ATOMIC_RELAXED);
         dns_channel_wake(d->channel);
     }
     pthread_mutex_unlock(&d->lock);
@@ -164,7 +178,7 @@ enum err dns_lookup(struct dns *d, const char *name, enum dns_type type, struct 
 void dns_prefetch(struct dns *d, const char *name, enum dns_type type)
 {
     struct memo_item *item = NULL;
-    if (hold_answer(d, slice_str(name), type, &item) == OK) {
+    if (queued(d) < QUEUED_AHEAD_MAX && hold_answer(d, slice_str(name), type, &item) == OK) {
         memo_release(&item);
     }
 }

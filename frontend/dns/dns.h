@@ -35,7 +35,8 @@ void dns_close(struct dns *d);
  * which it also does for bogus signatures), ERR_CORRUPT, ERR_LIMIT, ERR_OVERLOAD, ERR_NOMEM, ERR_SHUTDOWN. */
 MUST_CHECK enum err dns_lookup(struct dns *d, const char *name, enum dns_type type, struct arena *arena,
                                struct dns_answer *out);
-/* Sends the question and does not wait, so that several look-ups take the time of one. */
+/* Sends the question and does not wait, so that several look-ups take the time of one. Does nothing while many
+ * questions wait for their turn. */
 void dns_prefetch(struct dns *d, const char *name, enum dns_type type);
 
 #ifdef __cplusplus

@@ -229,6 +229,17 @@ TEST_F(Client, a_burst_is_paced_and_not_stopped_by_unanswered_questions)
     EXPECT_GE(clock_mono_ms(clock_system()) - began_ms, 300u);
 }
 
+TEST_F(Client, questions_that_nobody_waits_for_do_not_keep_a_look_up_waiting)
+{
+    ASSERT_EQ(OK, open(resolver.address, 1000));
+    for (int i = 0; i < 20000; i++) { /* as many as leave in half a minute */
+        dns_prefetch(d, (std::to_string(i) + ".test").c_str(), DNS_TXT);
+    }
+    auto waiting = ask();
+    EXPECT_EQ(std::future_status::ready, waiting.wait_for(std::chrono::seconds(15)));
+    dns_stop(d);
+}
+
 TEST_F(Client, silence_times_out)
 {
     ASSERT_EQ(OK, open(resolver.address, 100));
