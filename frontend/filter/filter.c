@@ -1,7 +1,7 @@
 #include "frontend/filter/filter.h"
 
+#include "frontend/dns/reverse.h"
 #include "frontend/filter/breaker.h"
-#include "frontend/filter/client_name.h"
 #include "frontend/filter/filter_server.h"
 #include "frontend/filter/rspamd.h"
 #include "proto/base/clock.h"
@@ -233,8 +233,11 @@ static struct filter_outcome outcome_of_failure(const struct filter *one, const 
 
 void filters_judge(struct filters *f, const struct filter_mail *mail, struct filter_outcome *out)
 {
-    char client_name[DNS_NAME_BYTES_MAX + 1];
-    client_name_find(f->clients_dns, mail->ip, client_name);
+    char client_name[DNS_NAME_BYTES_MAX + 1] = ""; /* Rspamd gives mail without one 3.5 points */
+    struct ip ip;
+    if (ip_parse(slice_str(mail->ip), &ip) == OK) {
+        (void)!dns_confirmed_name(f->clients_dns, &ip, client_name);
+    }
     *out = (struct filter_outcome){.action = FILTER_ACCEPT, .by = ""};
     for (size_t i = 0; i < f->n && out->action < FILTER_DEFER; i++) {
         struct filter_outcome one = {.action = FILTER_ACCEPT, .by = f->list[i].kind->name};

@@ -1,7 +1,5 @@
 #include "frontend/guard/dns_lists.h"
 
-#include <stdio.h>
-
 #include "frontend/dns/dns_packet.h"
 #include "proto/base/bytes.h"
 #include "proto/base/explain.h"
@@ -78,21 +76,6 @@ enum err dns_lists_parse(const char *text, struct dns_lists *out, struct buf *wh
         }
     }
     return OK;
-}
-
-const char *dns_reverse_name(const struct network_address *a, struct slice zone, char out[DNS_NAME_BYTES_MAX + 1])
-{
-    const size_t room = DNS_NAME_BYTES_MAX + 1;
-    size_t n = 0;
-    if (network_address_client(a).n == 4) {
-        n = (size_t)snprintf(out, room, "%u.%u.%u.%u.", a->b[15], a->b[14], a->b[13], a->b[12]);
-    } else {
-        for (size_t i = sizeof(a->b); i-- > 0;) {
-            n += (size_t)snprintf(out + n, room - n, "%x.%x.", a->b[i] & 15u, (unsigned)a->b[i] >> 4);
-        }
-    }
-    (void)snprintf(out + n, room - n, "%.*s", (int)zone.n, (const char *)zone.p);
-    return out;
 }
 
 enum dns_listing dns_list_read(const struct dns_list *l, const struct dns_answer *answer)

@@ -1,5 +1,4 @@
-/* DNS lists of addresses (RFC 5782) with weights: their configuration, the names to ask for, and what answers mean.
- * Pure. */
+/* DNS lists of addresses (RFC 5782) with weights: their configuration, and what answers mean. Pure. */
 #ifndef FRONTEND_GUARD_DNS_LISTS_H
 #define FRONTEND_GUARD_DNS_LISTS_H
 
@@ -26,9 +25,6 @@ struct dns_lists {
 /* "zone[=127.0.0.2[-127.0.0.9]][*weight], ...". The zones point into the text. ERR_INVAL, ERR_LIMIT with the reason in
  * why. */
 MUST_CHECK enum err dns_lists_parse(const char *text, struct dns_lists *out, struct buf *why);
-
-/* The address in reverse before the zone, which is a list's or that of PTR records. Returns out. */
-const char *dns_reverse_name(const struct network_address *a, struct slice zone, char out[DNS_NAME_BYTES_MAX + 1]);
 
 enum dns_listing {
     DNS_LISTING_NO,

@@ -1,11 +1,11 @@
 /* What DNS says of an address: the lists, and whether it has a name that leads back to it. */
+#include "frontend/dns/reverse.h"
 #include "frontend/guard/guard_internal.h"
 #include "proto/base/log.h"
 #include "proto/base/metrics.h"
 #include "proto/base/scope.h"
 
 #define ARENA_BYTES (2 * DNS_ANSWER_BYTES_MAX + 64 * 1024)
-#define NAMES_MAX 3 /* PTR records that are followed */
 #define RECHECK_MS (10 * COUNT_MINUTE_MS)
 #define ZONES_BYTES_MAX 1024
 
@@ -15,6 +15,11 @@
 LIST_METRIC(metric_listed, "listed");
 LIST_METRIC(metric_unlisted, "not_listed");
 LIST_METRIC(metric_failed, "failed");
+
+static struct ip ip_of(const struct network_address *a)
+{
+    return ip_make(slice_make(a->b, sizeof(a->b)));
+}
 
 /* --- lists --- */
 
@@ -33,7 +38,8 @@ static bool list_has(struct guard *g, const struct dns_list *l, const struct net
     char name[DNS_NAME_BYTES_MAX + 1];
     struct dns_answer answer;
     SCOPED_ARENA(arena, ARENA_BYTES);
-    enum err e = dns_lookup(g->dns, dns_reverse_name(a, l->zone, name), DNS_A, &arena, &answer);
+    const struct ip ip = ip_of(a);
+    enum err e = dns_lookup(g->dns, dns_reverse_name(&ip, l->zone, name), DNS_A, &arena, &answer);
     if (e != OK) {
         list_failed(g, l, err_text(e));
         return false;
@@ -50,8 +56,9 @@ static bool list_has(struct guard *g, const struct dns_list *l, const struct net
 static void lists_prefetch(struct guard *g, const struct network_address *a)
 {
     char name[DNS_NAME_BYTES_MAX + 1];
+    const struct ip ip = ip_of(a);
     for (size_t i = 0; i < g->cfg.lists.n; i++) {
-        dns_prefetch(g->dns, dns_reverse_name(a, g->cfg.lists.list[i].zone, name), DNS_A);
+        dns_prefetch(g->dns, dns_reverse_name(&ip, g->cfg.lists.list[i].zone, name), DNS_A);
     }
 }
 
@@ -75,59 +82,22 @@ static int32_t lists_weigh(struct guard *g, const struct network_address *a)
 
 /* --- the reverse name --- */
 
-static bool is_v4(const struct network_address *a)
-{
-    return network_address_client(a).n == 4;
-}
-
-static const char *pointer_name(const struct network_address *a, char out[DNS_NAME_BYTES_MAX + 1])
-{
-    return dns_reverse_name(a, slice_str(is_v4(a) ? "in-addr.arpa" : "ip6.arpa"), out);
-}
-
-/* True also when DNS fails. */
-static bool name_may_lead_to(struct guard *g, const char *name, const struct network_address *a)
-{
-    struct slice wanted = is_v4(a) ? network_address_client(a) : slice_make(a->b, sizeof(a->b));
-    struct dns_answer answer;
-    SCOPED_ARENA(arena, ARENA_BYTES);
-    enum err e = dns_lookup(g->dns, name, is_v4(a) ? DNS_A : DNS_AAAA, &arena, &answer);
-    if (e != OK) {
-        return e != ERR_INVAL;
-    }
-    for (size_t i = 0; i < answer.n_records; i++) {
-        if (slice_eq(answer.records[i].data, wanted)) {
-            return true;
-        }
-    }
-    return false;
-}
-
-/* RFC 8601, 3. */
+/* False also when DNS fails. */
 static bool is_nameless(struct guard *g, const struct network_address *a)
 {
     char name[DNS_NAME_BYTES_MAX + 1];
-    struct dns_answer names;
-    SCOPED_ARENA(arena, ARENA_BYTES);
-    if (dns_lookup(g->dns, pointer_name(a, name), DNS_PTR, &arena, &names) != OK) {
-        return false;
-    }
-    for (size_t i = 0; i < size_min(names.n_records, NAMES_MAX); i++) {
-        if (name_may_lead_to(g, (const char *)names.records[i].data.p, a)) {
-            return false;
-        }
-    }
-    return true;
+    const struct ip ip = ip_of(a);
+    return dns_confirmed_name(g->dns, &ip, name) == ERR_NOTFOUND;
 }
 
 /* --- both --- */
 
 void guard_reputation_prefetch(struct guard *g, const struct network_address *a)
 {
-    char name[DNS_NAME_BYTES_MAX + 1];
+    const struct ip ip = ip_of(a);
     lists_prefetch(g, a);
     if (g->cfg.greylist_suspects) {
-        dns_prefetch(g->dns, pointer_name(a, name), DNS_PTR);
+        dns_confirmed_name_prefetch(g->dns, &ip);
     }
 }
 

@@ -3,6 +3,7 @@
 
 #include <string>
 
+#include "frontend/dns/reverse.h"
 #include "frontend/guard/guard_internal.h"
 #include "proto/base/log.h"
 #include "proto/base/scope.h"
@@ -169,7 +170,8 @@ TEST(DnsLists, WhatIsNoListIsRefused)
 TEST(DnsLists, AnIpv6AddressIsAskedForByItsNibbles)
 {
     char name[DNS_NAME_BYTES_MAX + 1];
-    network_address a = address("2001:db8:1:2:3:4:567:89ab"); /* RFC 5782, 2.4 */
+    struct ip a = {};
+    ASSERT_EQ(OK, ip_parse(slice_str("2001:db8:1:2:3:4:567:89ab"), &a)); /* RFC 5782, 2.4 */
     EXPECT_STREQ("b.a.9.8.7.6.5.0.4.0.0.0.3.0.0.0.2.0.0.0.1.0.0.0.8.b.d.0.1.0.0.2.ugly.example.com",
                  dns_reverse_name(&a, slice_str("ugly.example.com"), name));
 }

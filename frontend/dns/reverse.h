@@ -1,0 +1,25 @@
+/* Names that are made of an address, and the name that DNS has for one. */
+#ifndef FRONTEND_DNS_REVERSE_H
+#define FRONTEND_DNS_REVERSE_H
+
+#include "frontend/dns/dns.h"
+#include "frontend/dns/endpoint.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+/* The address in reverse before the zone (RFC 5782, 2). Returns out. */
+const char *dns_reverse_name(const struct ip *ip, struct slice zone, char out[DNS_NAME_BYTES_MAX + 1]);
+
+/* A name of the address that leads back to it (RFC 8601, 3). Blocks for four look-ups at most. Without one `out` is "",
+ * and the result is ERR_NOTFOUND, or a look-up's failure if another try may find one. */
+MUST_CHECK enum err dns_confirmed_name(struct dns *d, const struct ip *ip, char out[DNS_NAME_BYTES_MAX + 1]);
+/* Sends its first question. */
+void dns_confirmed_name_prefetch(struct dns *d, const struct ip *ip);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* FRONTEND_DNS_REVERSE_H */
