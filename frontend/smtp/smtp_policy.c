@@ -80,13 +80,10 @@ static enum err rcpt_apply(struct smtp_session *s, const struct smtp_rcpt *r, en
     return OK;
 }
 
-static bool sealer_trusted(const struct smtp_session *s, const struct arc_result *arc)
+static bool sealer_trusted(const struct smtp_session *s, const char *sealer)
 {
-    if (arc->verdict != VERDICT_PASS || !arc->dmarc_passed) {
-        return false;
-    }
-    for (struct slice rest = slice_str(s->cfg->trusted_sealers); rest.n > 0;) {
-        if (slice_ieq_str(piece_take(&rest, ','), arc->sealer)) {
+    for (struct slice rest = slice_str(s->cfg->trusted_sealers); rest.n > 0 && sealer[0] != '\0';) {
+        if (slice_ieq_str(piece_take(&rest, ','), sealer)) {
             return true;
         }
     }
@@ -125,15 +122,16 @@ enum err smtp_policy_apply(struct smtp_session *s, const struct verdicts *v, str
     if (asked == DMARC_POLICY_NONE && !unknown) {
         return OK;
     }
-    if (!v->dmarc.ambiguous && sealer_trusted(s, &v->arc)) {
+    if (!v->dmarc.ambiguous && v->arc.dmarc_passed && sealer_trusted(s, v->arc.sealer)) {
         out->override = DMARC_OVERRIDE_TRUSTED_FORWARDER;
         return OK;
     }
+    unknown = unknown || (!v->dmarc.ambiguous && sealer_trusted(s, v->arc.unchecked_sealer));
     for (uint32_t i = 0; i < s->envelope.n_rcpts; i++) {
         TRY(rcpt_apply(s, &s->envelope.rcpts[i], asked, &ours));
     }
     if (unknown && ours.most != DMARC_POLICY_NONE) {
-        out->status = (struct smtp_status){451, "4.4.3", "DNS of the domain in From does not answer, try again later"};
+        out->status = (struct smtp_status){451, "4.4.3", "DNS does not answer for the sender, try again later"};
     } else if (milder(asked, ours.least) == DMARC_POLICY_REJECT) {
         out->status = refusal(&v->dmarc);
         out->done = DMARC_POLICY_REJECT;

@@ -9,7 +9,7 @@
 static void log_unsealed(const struct smtp_session *s, const char *tenant, enum err err)
 {
     log_warn("smtp.not_sealed", "a message is forwarded without an ARC set", LOG_STR("id", s->envelope.id),
-             LOG_STR("alias", tenant), LOG_ERR(err));
+             LOG_STR("alias", tenant), LOG_STR("ip", conn_peer_ip(s->conn)), LOG_ERR(err));
 }
 
 struct dkim_message *smtp_seal_begin(const struct smtp_session *s, const struct verdicts *v)

@@ -1,6 +1,8 @@
 #include "frontend/verify/arc.h"
 
 #include "frontend/verify/arc_sets.h"
+#include "frontend/verify/dmarc_author.h"
+#include "frontend/verify/spelling.h"
 #include "proto/base/scope.h"
 
 /* The keys of older seals are asked for one by one, so a forged chain makes few questions (RFC 8617, 9.2). */
@@ -34,6 +36,23 @@ static enum err read_seals(struct arc *a, const struct arc_sets *sets, struct ar
     return OK;
 }
 
+/* Some sealers name the author's organisation, and some name nobody. */
+static enum err check_author(struct arc *a, struct slice named, struct slice header, struct arena *arena)
+{
+    const char *vouched;
+    const char *author;
+    const char *why;
+    if (!a->result.dmarc_passed || named.n == 0) {
+        return OK;
+    }
+    enum err e = spelling_of_domain(named, arena, &vouched);
+    if (e == OK) {
+        e = dmarc_author(header, arena, &author, &why);
+    }
+    a->result.dmarc_passed = e == OK && spelling_is_within(author, vouched);
+    return e == ERR_NOMEM ? e : OK;
+}
+
 static enum err read_newest(struct arc *a, const struct dkim_header_field *set, struct dkim_header *header,
                             struct arena *arena)
 {
@@ -44,8 +63,9 @@ static enum err read_newest(struct arc *a, const struct dkim_header_field *set, 
         TRY(dkim_signature_read_arc(f, "relaxed/relaxed", header, arena, &a->readings[a->n_readings++]));
     }
     /* The results are about the author who was named then. */
-    a->result.dmarc_passed = a->readings[0].covers_from && arc_results_dmarc_passed(set[ARC_RESULTS].value);
-    return OK;
+    struct slice named = {0};
+    a->result.dmarc_passed = a->readings[0].covers_from && arc_results_dmarc_passed(set[ARC_RESULTS].value, &named);
+    return check_author(a, named, header->text, arena);
 }
 
 static enum err read_chain(struct arc *a, const struct arc_sets *sets, struct dkim_header *header, struct asker *dns,
@@ -63,7 +83,7 @@ static enum err read_chain(struct arc *a, const struct arc_sets *sets, struct dk
 
 enum err arc_begin(struct arc *a, struct dkim_header *header, struct asker *dns, struct arena *arena)
 {
-    *a = (struct arc){.result = {.sealer = "", .why = "", .sealable = true}};
+    *a = (struct arc){.result = {.sealer = "", .why = "", .sealable = true, .unchecked_sealer = ""}};
     if (!arc_sets_present(header->text)) {
         return OK;
     }
@@ -86,13 +106,17 @@ enum err arc_begin(struct arc *a, struct dkim_header *header, struct asker *dns,
 static const struct dkim_signature *first_broken(struct arc *a, const struct dkim_body bodies[DKIM_FORMS],
                                                  struct asker *dns, int64_t now_s)
 {
-    bool holds = false;
-    for (uint32_t i = 0; i < a->n_readings && !holds; i++) {
+    const struct dkim_signature *broken = &a->readings[0];
+    for (uint32_t i = 0; i < a->n_readings && broken != NULL; i++) {
         dkim_check_message(&a->readings[i], bodies, dns, now_s);
-        holds = a->readings[i].result.verdict == VERDICT_PASS;
+        if (a->readings[i].result.verdict == VERDICT_PASS) {
+            broken = NULL;
+        } else if (a->readings[i].result.verdict == VERDICT_TEMPERROR) {
+            broken = &a->readings[i];
+        }
     }
-    if (!holds) {
-        return &a->readings[0];
+    if (broken != NULL) {
+        return broken;
     }
     for (uint32_t i = a->result.instances; i-- > 0;) {
         dkim_check_header(&a->seals[i], dns);
@@ -109,9 +133,14 @@ void arc_finish(struct arc *a, const struct dkim_body bodies[DKIM_FORMS], struct
         return;
     }
     const struct dkim_signature *broken = first_broken(a, bodies, dns, now_s);
-    if (broken != NULL) {
-        fail_chain(a, broken->result.why);
-    } else {
-        a->result.sealer = a->seals[a->result.instances - 1].result.domain;
+    const char *sealer = a->seals[a->result.instances - 1].result.domain;
+    if (broken == NULL) {
+        a->result.sealer = sealer;
+        return;
     }
+    if (broken->result.verdict == VERDICT_TEMPERROR) {
+        a->result.sealable = false; /* cv=fail would end for good a chain that the next server may find whole */
+        a->result.unchecked_sealer = a->result.dmarc_passed ? sealer : "";
+    }
+    fail_chain(a, broken->result.why);
 }

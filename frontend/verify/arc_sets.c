@@ -58,29 +58,52 @@ static struct slice results_position(struct slice value)
     return slice_str("");
 }
 
+/* Passes a word, a quoted string or a sign, and returns the word. */
+static struct slice take_any(struct msg_lex *l)
+{
+    struct msg_text nowhere = {0};
+    struct slice word = take_word(l);
+    if (word.n == 0 && l->p < l->end && *l->p == '"') {
+        msg_lex_quoted(l, &nowhere);
+    } else if (word.n == 0 && l->p < l->end) {
+        l->p++;
+    }
+    return word;
+}
+
 /* Passes the next semicolon that is in no comment and in no quoted string. False: there is none. */
 static bool next_result(struct msg_lex *l)
 {
-    struct msg_text nowhere = {0};
     while (!take_sign(l, ';')) {
         if (l->p == l->end) {
             return false;
         }
-        if (*l->p == '"') {
-            msg_lex_quoted(l, &nowhere);
-        } else {
-            l->p++;
-        }
+        (void)take_any(l);
     }
     return true;
 }
 
-bool arc_results_dmarc_passed(struct slice value)
+/* The value of header.from in the rest of a result, or nothing. */
+static struct slice take_author(struct msg_lex *l)
+{
+    while (!take_sign(l, ';') && l->p < l->end) {
+        if (slice_ieq_str(take_any(l), "header.from") && take_sign(l, '=')) {
+            (void)take_sign(l, '"');
+            struct slice word = take_word(l);
+            return take_sign(l, '@') ? take_word(l) : word;
+        }
+    }
+    return slice_str("");
+}
+
+bool arc_results_dmarc_passed(struct slice value, struct slice *out_author)
 {
     struct msg_lex l = msg_lex_make(value);
     while (next_result(&l)) {
         if (slice_ieq_str(take_word(&l), "dmarc") && take_sign(&l, '=')) {
-            return slice_ieq_str(take_word(&l), "pass");
+            bool passed = slice_ieq_str(take_word(&l), "pass");
+            *out_author = take_author(&l);
+            return passed;
         }
     }
     return false;

@@ -26,8 +26,9 @@ struct arc_sets {
 bool arc_sets_present(struct slice header);
 /* The sets are all zeros before. */
 void arc_sets_collect(struct slice header, struct arc_sets *sets);
-/* Does the value of an ARC-Authentication-Results field say dmarc=pass? */
-bool arc_results_dmarc_passed(struct slice value);
+/* Does the value of an ARC-Authentication-Results field say dmarc=pass? Then out_author is the domain that it names, or
+ * empty. */
+bool arc_results_dmarc_passed(struct slice value, struct slice *out_author);
 
 #ifdef __cplusplus
 }

@@ -56,9 +56,11 @@ struct arc_result {
     enum verdict verdict; /* NONE, PASS or FAIL */
     uint32_t instances;   /* the highest that the message has */
     const char *sealer;   /* with PASS: the domain of the newest seal */
-    bool dmarc_passed;    /* with PASS: the newest set's results say so */
+    bool dmarc_passed;    /* with PASS: the newest set's results say so of this author */
     const char *why;      /* a few static words */
     bool sealable;        /* one more set may be added (RFC 8617, 5.1) */
+    /* With a FAIL that another try may turn into a PASS with dmarc_passed: the sealer. Otherwise "". */
+    const char *unchecked_sealer;
     /* With PASS: a hash that has had what a new seal covers of the older sets. Otherwise NULL. */
     const struct sha256_state_st *chain;
 };

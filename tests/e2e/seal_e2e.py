@@ -4,11 +4,13 @@
 import itertools
 import random
 import re
+import tempfile
 
 import case
 import dkim_sign
 from dkim_verify import chains, keys_of, verify
 from dns_lab import DnsLab
+from milter import Milter, packet
 from pillarbox import DOMAIN
 from queue_case import eventually
 from sending import SendingCase, letter
@@ -33,7 +35,11 @@ class Seals(SendingCase):
         foreign = "\n".join(cls.key.record(domain) for domain in ("outside.test", "lists.test"))
         cls.dns = DnsLab(foreign)
         cls.addClassCleanup(cls.dns.close)
-        cls.settings = cls.dns.settings()
+        folder = tempfile.TemporaryDirectory(prefix="pb-milter-")
+        cls.addClassCleanup(folder.cleanup)
+        cls.milter = Milter(f"{folder.name}/milter")
+        cls.addClassCleanup(cls.milter.close)
+        cls.settings = {**cls.dns.settings(), "milter.servers": f"unix:{folder.name}/milter"}
         super().setUpClass()
         cls.server.ctl("domain", "add", "köln.test")
         cls.server.ctl("domain", "add", "keyless.test", "--no-dkim")
@@ -72,6 +78,18 @@ class Seals(SendingCase):
         self.assertEqual(seals(ended), ["2 fail example.test", "1 none lists.test"])
         self.assertEqual(chains([ended.replace(broken, LETTER + b"P.S.\r\n")], self.keys), ["ended"])
         self.assertEqual(seals(self.forwarded(ended, DOMAIN)[0]), seals(ended))
+
+    def test_a_chain_whose_keys_dns_does_not_give_is_left_for_the_next_server_to_check(self) -> None:
+        got, = self.forwarded(self.key.seal(LETTER, "bogus.test", "dmarc=pass"), DOMAIN)
+        self.assertEqual(seals(got), ["1 none bogus.test"])
+
+    def test_the_seal_covers_the_message_as_a_filter_has_left_it(self) -> None:
+        changes = packet("m", 1, "Subject", "changed") + packet("h", "Cc", "c@far.test") + packet("b", b"Other text.\r\n") + packet("a")
+        self.milter.script(lambda step, _: changes if step == "E" else None)
+        self.addCleanup(self.milter.script)
+        got, = self.forwarded(self.key.seal(LETTER, "lists.test", "dmarc=pass"), DOMAIN)
+        self.assertRegex(got, rb"(?s)\r\nSubject: changed\r\n.*Cc: c@far.test\r\n\r\nOther text.\r\n\Z")
+        self.assertEqual((seals(got), chains([got], self.keys)), (["2 pass example.test", "1 none lists.test"], ["pass"]))
 
     def test_a_full_chain_and_mail_that_was_not_verified_get_no_seal(self) -> None:
         full = b"ARC-Seal: i=50; cv=pass; d=lists.test;\r\n" + LETTER

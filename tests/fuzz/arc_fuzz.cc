@@ -15,6 +15,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     ASSERT(passes == !c.sealer.empty() && passes == (c.chain.chain != nullptr));
     ASSERT(passes || !c.chain.dmarc_passed);
     ASSERT(!c.chain.sealable || c.chain.instances < ARC_SETS_MAX);
-    (void)arc_results_dmarc_passed(slice_make(data, size));
+    struct slice author;
+    (void)arc_results_dmarc_passed(slice_make(data, size), &author);
     return 0;
 }

@@ -216,11 +216,17 @@ TEST_F(ArcSuite, dmarc_counts_as_passed_only_in_a_chain_that_holds_and_covers_th
     EXPECT_TRUE(check(message("cv_pass_i1_1"), keys).chain.dmarc_passed);
     EXPECT_FALSE(check(message("cv_fail_i1_as_invalid"), keys).chain.dmarc_passed);
     EXPECT_FALSE(check(message("ams_fields_h_empty"), keys).chain.dmarc_passed);
-    EXPECT_TRUE(arc_results_dmarc_passed(slice_str("i=1; a.test;\r\n (why) DMARC = Pass (p=none)")));
+    struct slice author = {};
+    EXPECT_TRUE(arc_results_dmarc_passed(slice_str("i=1; a.test;\r\n (why) DMARC = Pass (p=none)"), &author));
+    EXPECT_EQ(0u, author.n);
+    for (const string named : {"b.test; dkim=pass header.from=c.test", "\"b.test\"", "user@b.test (why)"}) {
+        const string value = "i=1; a; dmarc=pass (header.from=c.test) reason=\";\" action=none header.from=" + named;
+        EXPECT_TRUE(arc_results_dmarc_passed(of(value), &author) && slice_eq_str(author, "b.test")) << named;
+    }
     for (const char *value :
          {"i=1; a; dmarc=fail; dmarc=pass", "i=1; a; spf=pass (; dmarc=pass)", "i=1; a; dmarc=passe",
           "i=1; a; spf=pass smtp.mailfrom=\"x\\\"; dmarc=pass \"@b", "i=1; a; x.dmarc=pass", ""}) {
-        EXPECT_FALSE(arc_results_dmarc_passed(slice_str(value))) << value;
+        EXPECT_FALSE(arc_results_dmarc_passed(slice_str(value), &author)) << value;
     }
 }
 
