@@ -124,14 +124,14 @@ static enum err field_format(struct slice name, struct slice value, struct buf *
     return buf_append_str(out, "\r\n");
 }
 
-/* Puts a field in the place of `old`, a part of the header that may be empty. */
-static enum err header_splice(struct held *h, struct slice old, struct slice name, struct slice value)
+/* Puts text in the place of `old`, a part of the header that may be empty. */
+static enum err header_splice(struct held *h, struct slice old, struct slice text)
 {
     struct slice header = buf_slice(&h->header);
     size_t at = old.p == NULL ? 0 : (size_t)(old.p - header.p);
     SCOPED_BUF(changed, h->header.limit_bytes);
     TRY(buf_append_slice(&changed, slice_sub(header, 0, at)));
-    TRY(field_format(name, value, &changed));
+    TRY(buf_append_slice(&changed, text));
     TRY(buf_append_slice(&changed, slice_sub(header, at + old.n, header.n)));
     struct buf before = h->header;
     h->header = changed;
@@ -139,7 +139,15 @@ static enum err header_splice(struct held *h, struct slice old, struct slice nam
     return OK;
 }
 
-enum err held_field_insert(struct held *h, uint32_t position, struct slice name, struct slice value)
+static enum err field_put(struct held *h, struct slice old, struct slice name, struct slice value)
+{
+    SCOPED_BUF(field, h->header.limit_bytes);
+    TRY(field_format(name, value, &field));
+    return header_splice(h, old, buf_slice(&field));
+}
+
+/* The empty part of the header behind so many fields. */
+static struct slice place_at(const struct held *h, uint32_t position)
 {
     struct slice rest = buf_slice(&h->header);
     struct slice place = slice_sub(rest, 0, 0);
@@ -154,7 +162,20 @@ enum err held_field_insert(struct held *h, uint32_t position, struct slice name,
         }
         place = slice_sub(rest, 0, 0);
     }
-    return header_splice(h, place, name, value);
+    return place;
+}
+
+enum err held_field_insert(struct held *h, uint32_t position, struct slice name, struct slice value)
+{
+    return field_put(h, place_at(h, position), name, value);
+}
+
+enum err held_end_cut_header(struct held *h)
+{
+    if (h->state != HELD_CUT) {
+        return OK;
+    }
+    return header_splice(h, place_at(h, HELD_LAST), slice_str(empty_line));
 }
 
 enum err held_field_replace(struct held *h, struct slice name, uint32_t nth, struct slice value)
@@ -166,7 +187,7 @@ enum err held_field_replace(struct held *h, struct slice name, uint32_t nth, str
     uint32_t seen = 0;
     while (msg_header_next(&rest, &field_name, &field_value, &field)) {
         if (slice_ieq(field_name, name) && ++seen == nth) {
-            return header_splice(h, field, name, value);
+            return field_put(h, field, name, value);
         }
     }
     return held_field_insert(h, HELD_LAST, name, value);

@@ -265,6 +265,12 @@ static enum err judge_held(struct smtp_content *c)
         smtp_content_refuse(c, st);
         return OK;
     }
+    if (conn_gone(c->session->conn)) { /* the client can hear no reply, and will send the message again */
+        return ERR_CLOSED;
+    }
+    if (smtp_session_from_outside(c->session)) {
+        TRY(held_end_cut_header(&c->hold.mail));
+    }
     return write_held(c);
 }
 

@@ -49,7 +49,7 @@ class Incoming(case.ServerCase):
         cls.dns = DnsLab("\n".join([RECORDS] + [cls.key.record(d) for d in ("bank.test", "other.test", "lists.test")]))
         cls.addClassCleanup(cls.dns.close)
         cls.settings = {**cls.dns.settings(), "smtp.authserv_id": "mx.example.test", "smtp.filter_networks": FILTER,
-                        "smtp.trusted_sealers": "forwarder.test, lists.test", **cls.more}
+                        "smtp.trusted_sealers": "bogus.test, lists.test", **cls.more}
         super().setUpClass()
 
     def user(self, domain=MARKED):
@@ -146,6 +146,12 @@ class Results(Incoming):
         self.assertTrue(self.arrives(text).endswith(text))
         self.assertRegex(self.send(letter(head="X-Padding: of many fields\r\n" * 40000), self.user()), "^552 5.3.4 the header")
 
+    def test_forged_results_cannot_hide_behind_a_broken_line_and_a_mebibyte(self):
+        forged = OURS.decode() + " dmarc=pass\r\n"
+        for broken in ("no field\r\n", "X-\u00e4: odd\r\n"):
+            got = self.arrives(letter(head=broken + forged * 20000))
+            self.assertEqual(got.split(b"\r\n\r\n")[0].count(OURS), 1, broken)
+
 
 class Policies(Incoming):
     @classmethod
@@ -209,6 +215,20 @@ class Policies(Incoming):
             return self.fate(REJECTING, self.key.seal(letter(), domain, f"dmarc={result} header.from=bank.test"))
         self.assertEqual([sealed("lists.test", "pass"), sealed("lists.test", "fail"), sealed("other.test", "pass")],
                          ["INBOX", "550 5.7.26", "550 5.7.26"])
+
+    def test_a_trusted_seal_speaks_only_for_the_author_whom_it_names(self):
+        def sealed(author, named):
+            return self.fate(REJECTING, self.key.seal(letter(author), "lists.test", f"dmarc=pass header.from={named}"))
+        self.assertEqual([sealed("a@bank.test", "other.test"), sealed("a@news.bank.test", "Bank.test")], ["550 5.7.26", "INBOX"])
+
+    def test_while_dns_of_a_trusted_sealer_fails_its_mail_is_not_refused(self):
+        def sealed(domain, result):
+            return self.fate(domain, self.key.seal(letter(), "bogus.test", f"dmarc={result} header.from=bank.test"))
+        self.assertEqual([sealed(REJECTING, "pass"), sealed(REJECTING, "fail"), sealed(MARKED, "pass")], ["451 4.4.3", "550 5.7.26", "INBOX"])
+
+    def test_postmaster_without_a_domain_is_judged_by_the_mailbox_behind_it(self):
+        self.server.ctl("alias", "add", "postmaster@" + MARKED, self.user(REJECTING))
+        self.assertRegex(self.send(letter(), "postmaster"), "^550 5.7.26")
 
     def test_the_log_says_why_a_message_was_refused(self):
         user = self.user(REJECTING)

@@ -125,6 +125,10 @@ bool conn_ended(const conn *c)
 {
     return c->ended;
 }
+bool conn_gone(const conn *)
+{
+    return false;
+}
 
 void loop_timer_init(loop_timer *t, void (*fn)(loop *, loop_timer *))
 {
