@@ -4,6 +4,7 @@
 
 #include "frontend/filter/milter_draft.h"
 #include "frontend/filter/milter_link.h"
+#include "frontend/net/fiber.h"
 #include "proto/base/bytes.h"
 #include "proto/base/explain.h"
 #include "proto/base/piece.h"
@@ -202,6 +203,7 @@ static enum err tell_fields(struct dialogue *d)
         TRY(put_string(d, name.n > 0 ? slice_sub(name, 0, NAME_BYTES_MAX) : slice_str(NO_FIELD)));
         TRY(put_value(d, value));
         TRY(tell(d, MILTER_STEP_FIELD));
+        fiber_breathe(); /* a milter need not answer */
     }
     return OK;
 }
@@ -223,6 +225,7 @@ static enum err tell_body(struct dialogue *d)
     for (uint64_t at = 0; at < spool_bytes(body) && answer.reply == MILTER_CONTINUE; at += piece.n) {
         TRY(spool_read(body, at, &room, &piece));
         TRY(milter_link_ask(&d->link, MILTER_STEP_BODY, piece, &answer));
+        fiber_breathe();
     }
     return follow(d, &answer);
 }
@@ -236,6 +239,7 @@ static enum err take_changes(struct dialogue *d, struct milter_draft *draft, str
             filter_text_set(d->out->note, io_packet->text);
         } else {
             milter_draft_change(draft, io_packet);
+            fiber_breathe(); /* a change may walk the whole header */
         }
         TRY(milter_link_read(&d->link, io_packet));
     }

@@ -4,6 +4,7 @@
 
 #include "frontend/filter/rspamd.h"
 #include "frontend/http/http_json.h"
+#include "frontend/net/fiber.h"
 #include "proto/base/explain.h"
 #include "proto/message/message.h"
 #include "proto/message/utf8.h"
@@ -150,6 +151,7 @@ static void changes_make(struct edit *edit, json_t *changes,
         size_t n = json_is_array(how) ? json_array_size(how) : 1;
         for (size_t i = 0; i < n && edit->changes < CHANGES_MAX; i++, edit->changes++) {
             change(edit, name, json_is_array(how) ? json_array_get(how, i) : how);
+            fiber_breathe();
         }
     }
 }

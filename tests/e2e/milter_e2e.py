@@ -4,6 +4,7 @@
 import base64
 import os
 import pathlib
+import select
 import shutil
 import smtplib
 import socket
@@ -55,11 +56,19 @@ class Scripted(Case):
         cls.make_folder()
         cls.milter = Milter(f"{cls.folder}/milter")
         cls.addClassCleanup(cls.milter.close)
-        cls.settings = {"milter.servers": f"unix:{cls.folder}/milter"}
+        cls.settings = {"milter.servers": f"unix:{cls.folder}/milter", "frontend.threads": "1"}
         super().setUpClass()
 
     def answers(self, step: str, *packets: bytes, **how: Any) -> None:
         self.milter.script(lambda letter, _: b"".join(packets) if letter == step else None, **how)
+
+    def begun(self, octets: bytes) -> smtplib.SMTP:
+        """A client that has sent all but the end of the data."""
+        client = self.smtp()
+        client.ehlo()
+        self.assertEqual([client.mail(STRANGER)[0], client.rcpt(self.user)[0], client.docmd("DATA")[0]], [250, 250, 354])
+        client.send(octets)
+        return client
 
     def test_it_is_told_of_every_step_with_the_usual_macros(self) -> None:
         self.milter.script()
@@ -127,6 +136,29 @@ class Scripted(Case):
         self.answers("E", *[packet("m", 1, "X-Twice", "")] * 1001, packet("q", "odd"), packet("a"))
         self.assertRegex(self.send(), "^250")
         self.assertTrue(self.stored("Junk")[0].endswith(LETTER))
+
+    def test_many_changes_of_a_long_header_keep_no_other_client_waiting(self) -> None:
+        self.answers("E", *[packet("m", 2, "X-Twice", "")] * 200, packet("r"), steps=milter.NO_FIELDS)
+        client, other = self.begun(b"A:\r\n" * 100000 + LETTER), self.smtp()
+        client.send(b".\r\n")
+        served = 0
+        while served < 5 and not select.select([client.sock], [], [], 0)[0]:
+            served += len(self.milter.told("E"))
+            other.noop()
+        self.assertEqual(served, 5)
+        self.assertEqual(client.getreply()[0], 550)
+
+    def test_a_message_is_not_stored_if_its_connection_broke_while_it_was_judged(self) -> None:
+        client = self.begun(LETTER)
+
+        def reset(step: str, _: bytes) -> None:
+            if step == "C":
+                client.sock.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
+                client.close()
+        self.milter.script(reset)
+        client.sock.sendall(b".\r\n")
+        eventually(lambda: f'"to":"{self.user}"' in self.server.logs(), "the mail log")
+        self.assertEqual(self.stored(), [])
 
     def test_a_milter_that_misbehaves_defers_the_mail(self) -> None:
         for step, answer in (("O", b""), ("O", packet("O", 1, 0, 0)), ("B", b""), ("M", packet("h", "A", "b")), ("E", b"220 ready\r\n"),
