@@ -8,6 +8,8 @@
 #define JUNK_MIN 3                                /* in an hour, for a withdrawal */
 #define NETWORK_GOOD_HOUR_MAX 256                 /* new notes, so that one network cannot use up the room for them */
 #define NETWORK_ATTEMPTS_MINUTE_MAX 256
+#define ADDRESS_ATTEMPTS_MINUTE_MAX 16 /* so that it leaves room for its neighbours' */
+#define CLOCKS_APART_MS (10 * COUNT_MINUTE_MS)
 #define NAME_BYTES_MAX 255
 
 #define STANDING_METRIC(var, change)                                                                                   \
@@ -138,6 +140,14 @@ static bool attempt_defer(const struct guard_attempt *t, uint64_t left_ms)
     return false;
 }
 
+static bool attempt_has_room(struct guard *g, const struct network_address *a)
+{
+    return guard_tick(g, GUARD_TOPIC_ATTEMPT, network_address_client(a), COUNT_MINUTE_MS) <=
+               ADDRESS_ATTEMPTS_MINUTE_MAX &&
+           guard_tick(g, GUARD_TOPIC_ATTEMPT, network_address_network(a), COUNT_MINUTE_MS) <=
+               NETWORK_ATTEMPTS_MINUTE_MAX;
+}
+
 /* Without storage this may be the retry of what another frontend has deferred, so it passes. */
 static bool attempt_first(struct guard *g, const struct guard_attempt *t, struct note note)
 {
@@ -145,8 +155,7 @@ static bool attempt_first(struct guard *g, const struct guard_attempt *t, struct
         metric_inc(&metric_waived);
         return true;
     }
-    if (guard_tick(g, GUARD_TOPIC_ATTEMPT, network_address_network(t->client), COUNT_MINUTE_MS) <=
-        NETWORK_ATTEMPTS_MINUTE_MAX) {
+    if (attempt_has_room(g, t->client)) {
         notes_make(g->notes, GUARD_NOTE_ATTEMPT, note);
     }
     return attempt_defer(t, g->cfg.greylist_delay_ms);
@@ -156,8 +165,15 @@ bool guard_greylist_passes(struct guard *g, const struct guard_attempt *attempt)
 {
     const struct note note = {.key = attempt_key(attempt), .at_ms = now_ms(g)};
     struct note first;
+    if (guard_known_good(g, attempt->client)) { /* since its session began */
+        return true;
+    }
     if (!notes_get(g->notes, GUARD_NOTE_ATTEMPT, note.key, note.at_ms, &first)) {
         return attempt_first(g, attempt, note);
+    }
+    if (first.at_ms > note.at_ms + CLOCKS_APART_MS) { /* storage's times never go back, even when its clock does */
+        metric_inc(&metric_waived);
+        return true;
     }
     if (note.at_ms < first.at_ms + g->cfg.greylist_delay_ms) {
         return attempt_defer(attempt, first.at_ms + g->cfg.greylist_delay_ms - note.at_ms);

@@ -129,6 +129,37 @@ TEST_F(Guard, OneNetworkCannotUseUpTheRoomForNotes)
     EXPECT_EQ(256u, unsent(GUARD_NOTE_GOOD));
 }
 
+TEST_F(Guard, OneAddressCannotKeepTheAttemptsOfItsNeighboursFromBeingRemembered)
+{
+    for (int i = 0; i < 5000; i++) {
+        ASSERT_FALSE(passes("192.0.2.66", std::to_string(i)));
+    }
+    EXPECT_FALSE(passes("192.0.2.1"));
+    pass(60000);
+    EXPECT_TRUE(passes("192.0.2.1"));
+}
+
+TEST_F(Guard, WhoHasPassedOnceIsNotGreylistedForTheRestOfItsSession)
+{
+    EXPECT_FALSE(passes("192.0.2.1"));
+    pass(60000);
+    EXPECT_TRUE(passes("192.0.2.1"));
+    EXPECT_TRUE(passes("192.0.2.1", "other@b.test"));
+}
+
+TEST_F(Guard, NobodyWaitsForAClockThatWasAheadOnce)
+{
+    note first;
+    EXPECT_FALSE(passes("192.0.2.1"));
+    ASSERT_EQ(1u, notes_unsent(g.notes, GUARD_NOTE_ATTEMPT, &first, 1));
+    first.at_ms += 5000;
+    notes_learn(g.notes, GUARD_NOTE_ATTEMPT, first);
+    EXPECT_FALSE(passes("192.0.2.1")) << "clocks may differ a little";
+    first.at_ms += 365 * kDay;
+    notes_learn(g.notes, GUARD_NOTE_ATTEMPT, first);
+    EXPECT_TRUE(passes("192.0.2.1"));
+}
+
 TEST_F(Guard, NobodyIsGreylistedWhileStorageIsAway)
 {
     later_ms += 6000;
