@@ -171,19 +171,33 @@ static const char *suspicion(struct smtp_session *s)
     return NULL;
 }
 
+static void reputation_look_up(struct smtp_session *s)
+{
+    if (!s->guard.looked_up) {
+        s->guard.reputation = (uint8_t)guard_reputation(s->cfg->guard, &s->guard.client.address);
+        s->guard.looked_up = true;
+    }
+}
+
+struct smtp_status smtp_guard_lists(struct smtp_session *s, const char *address)
+{
+    if (!is_server(s, CLIENT_UNKNOWN) || is_postmaster(address) || guard_config(s->cfg->guard)->lists.n == 0) {
+        return good;
+    }
+    reputation_look_up(s);
+    if (is_refused_by_lists(s)) {
+        metric_inc(&metric_listed);
+        return listed;
+    }
+    return good;
+}
+
 struct smtp_status smtp_guard_rcpt(struct smtp_session *s, const char *address)
 {
     if (!is_server(s, CLIENT_UNKNOWN) || is_postmaster(address)) {
         return good;
     }
-    if (!s->guard.looked_up) {
-        s->guard.reputation = (uint8_t)guard_reputation(s->cfg->guard, &s->guard.client.address);
-        s->guard.looked_up = true;
-    }
-    if (is_refused_by_lists(s)) {
-        metric_inc(&metric_listed);
-        return listed;
-    }
+    reputation_look_up(s);
     const char *why = guard_config(s->cfg->guard)->greylist_suspects ? suspicion(s) : NULL;
     if (why == NULL) {
         return good;

@@ -33,6 +33,8 @@ MUST_CHECK enum err smtp_guard_login(struct smtp_session *s);
 struct smtp_status smtp_guard_command(const struct smtp_session *s);
 /* The envelope has its sender. */
 struct smtp_status smtp_guard_mail(struct smtp_session *s);
+/* Before a recipient is looked up, so that a client which DNS lists refuse does not learn who exists. */
+struct smtp_status smtp_guard_lists(struct smtp_session *s, const char *address);
 /* Before a recipient that exists is added. */
 struct smtp_status smtp_guard_rcpt(struct smtp_session *s, const char *address);
 /* A recipient was refused. */

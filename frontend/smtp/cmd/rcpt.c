@@ -184,6 +184,9 @@ static enum err rcpt_run(struct smtp_session *s, struct slice args)
         struct smtp_rcpt_options options;
         st = smtp_options_parse_rcpt(rest, &offer, &options);
         if (st.code == 250) {
+            st = smtp_guard_lists(s, to.mailbox);
+        }
+        if (st.code == 250) {
             st = rcpt_add(s, &to, &options);
         }
     }
