@@ -287,7 +287,7 @@ const struct config_key config_keys[] = {
         "Messages a minute that one address may begin on smtp.listen, over all frontends. 0: no limit."),
     NUM("abuse.bad_recipients_per_minute", abuse_bad_recipients_minute, "0", 0, 10000000,
         "Recipients a minute that do not exist, of one address or user, over all frontends. 0: no limit."),
-    NUM("abuse.network_factor", abuse_network_factor, "10", 0, 65536,
+    NUM("abuse.network_factor", abuse_network_factor, "0", 0, 65536,
         "An IPv4 /24 or IPv6 /48 may do so many times as much as one address. This holds for "
         "auth.failures_per_minute_ip, too. 0: networks have no limits."),
     NUM("abuse.user_sessions_max", abuse_user_sessions_max, "0", 0, 10000000,

@@ -6,8 +6,10 @@ import select
 import socket
 import time
 import unittest
+from concurrent.futures import ThreadPoolExecutor
 
 import case
+import pillarbox
 from abuse_rig import ALICE, Client, Frontend, Rig, eventually, imap_login, offer
 from abuse_storm import Storm, send_good
 from dns_lab import DnsLab
@@ -152,7 +154,7 @@ class Abuse(unittest.TestCase):
         self.a.wait_logged("guard.listed", ip="127.2.2.1", lists="two.test", weight=1)
         self.a.wait_logged("guard.list_failed", list="one.test")
         self.a.wait_logged("guard.list_failed", list="good.test")
-        self.assertEqual([offer(self.a.smtp, "127.2.0.1", to) for to in ("Postmaster@example.test", "postmaster")], [250, 250])
+        self.assertEqual([offer(self.a.smtp, "127.2.0.1", to) for to in ("Postmaster@example.test", "postmaster", NOBODY)], [250, 250, 554])
 
     def test_lists_that_do_not_answer_refuse_nobody(self):
         with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as deaf:
@@ -226,6 +228,18 @@ class Abuse(unittest.TestCase):
         self.assertEqual(select.select([guesser.sock], [], [], 0)[0], [])
         self.assertLessEqual(seen["harvester 550"], 100 * BAD // 2)
         self.assertEqual((seen["hasty 554"] > 0, seen["spammer 451"] > 0, seen["spammer 250"]), (True, True, 0), seen)
+
+
+class Defaults(unittest.TestCase):
+    def test_failed_logins_of_neighbours_lock_nobody_out(self):
+        server = pillarbox.Server({"auth.failures_per_minute_ip": 1})
+        self.addCleanup(server.stop)
+        server.start()
+        server.ctl("domain", "add", pillarbox.DOMAIN, "--no-dkim")
+        user = server.add_user("bob")
+        with ThreadPoolExecutor(12) as pool:
+            list(pool.map(lambda i: imap_login(server.ports["imap"], f"127.1.1.{i}", f"u{i}@example.test", "guess"), range(1, 13)))
+        self.assertRegex(imap_login(server.ports["imap"], "127.1.1.99", user, "pw-bob"), b"^OK")
 
 
 if __name__ == "__main__":

@@ -16,7 +16,7 @@ from abuse_rig import ALICE, Client, Frontend, Rig, eventually
 
 GOOD = [f"127.99.{i}.1" for i in range(4)]
 SETTINGS = {"abuse.greylist": "true", "abuse.greylist_delay": "1 s", "abuse.bad_recipients_per_minute": 10, "abuse.tarpit": "5 s",
-            "abuse.connections_max": 100, "abuse.connections_per_minute": 600, "abuse.messages_per_minute": 600}
+            "abuse.connections_max": 100, "abuse.connections_per_minute": 600, "abuse.messages_per_minute": 600, "abuse.network_factor": 10}
 AGAIN_S = 3   # after which a bad client comes again
 ARRIVALS_S = 2000
 
