@@ -107,7 +107,8 @@ static enum err find_route(struct relay_parcel *p, struct relay_site **out_site)
     p->query = (struct route_query){.tenant = w->message->tenant,
                                     .domain = w->parcel->domain,
                                     .flags = w->message->flags,
-                                    .attempt = w->ref->attempt};
+                                    .attempt = w->ref->attempt,
+                                    .bounce = w->message->reverse_path[0] == '\0'};
     TRY(router_find(p->relay->config.router, &p->query, &p->arena, &p->route));
     count_bytes(p, sizeof(*p) + p->arena.used_bytes);
     if (p->route.site != w->parcel->site) {

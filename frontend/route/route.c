@@ -137,7 +137,8 @@ static enum err find_mx_hosts(struct search *s)
     if (route_resolve_servers(s->router, s->mail.to_domain, s->mx, &s->servers) != OK) {
         return no_route(s, "4.3.0", "the stored MTA-STS policies cannot be read");
     }
-    if ((s->query->flags & QUEUE_FLAG_TLS_OPTIONAL) == 0) { /* else each TLS report would be the cause of the next */
+    bool optional = (s->query->flags & QUEUE_FLAG_TLS_OPTIONAL) != 0; /* else each TLS report would cause the next */
+    if (!optional && !s->query->bounce) {
         route_report_count_failures((struct route_servers *)s->servers->value, s->mail.to_domain, s->router->tally);
     }
     return OK;

@@ -110,7 +110,7 @@ void router_count_tls(struct router *r, const struct route_query *q, const struc
                                     .host = hop->host,
                                     .policy = hop->policy,
                                     .failure = tls_tally_failure(verdict),
-                                    .reported = hop->reported,
+                                    .reported = hop->reported && !q->bounce,
                                     .policy_text = hop->policy_text,
                                     .source = &hop->source,
                                     .address = &hop->address};

@@ -169,6 +169,11 @@ class Reports(unittest.TestCase):
     def test_a_tls_report_passes_the_policy_that_failed_and_makes_no_other(self):
         server = self.new_server({"relay.enabled": "true", "reports.sender": "reports@late.test"}, split=False).start()
         self.populate(server)
+        with smtplib.LMTP("127.0.0.1", server.ports["lmtp"]) as client:  # a stranger's notice is not counted
+            client.sendmail("stranger@signed.test", [BOB], "Subject: Tell me\r\n\r\n", rcpt_options=["NOTIFY=SUCCESS"])
+        self.remote.wait_messages(to="stranger@signed.test")
+        self.await_empty_queue(server)
+        self.remote.hang_up()
         with smtplib.SMTP("127.0.0.1", server.ports["submission"]) as client:
             client.login(ALICE, "secret")
             client.sendmail(ALICE, ["x@signed.test"], f"From: {ALICE}\r\n\r\nText.\r\n")

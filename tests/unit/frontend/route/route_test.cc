@@ -146,7 +146,7 @@ class Hops : public ::testing::Test
 
     std::vector<route_server> list;
     std::set<uint64_t> connections;
-    route_query query = {"alice@example.test", "a.test", 0, 1};
+    route_query query = {"alice@example.test", "a.test", 0, 1, false};
     Pb__Route setting = PB__ROUTE__INIT;
     ip source = {true, {0x20, 0x01, 0x0d, 0xb8, 99}};
     route_rule rule = {"rule", &setting, 0, &source, 0};
@@ -243,7 +243,7 @@ TEST_F(Hops, every_allocation_may_fail)
 void expect_mail_to_wait(void *arg)
 {
     SCOPED_ARENA(memory, 65536);
-    route_query query = {"alice@example.test", "[127.0.0.1]", 0, 1};
+    route_query query = {"alice@example.test", "[127.0.0.1]", 0, 1, false};
     route found = {};
     EXPECT_EQ(OK, router_find(static_cast<router *>(arg), &query, &memory, &found));
     EXPECT_EQ(0u, found.n_hops);
