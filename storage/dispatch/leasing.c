@@ -299,6 +299,16 @@ static void offers_settle(struct dispatch *d, struct dispatch_shard *sh, struct 
     }
 }
 
+/* Where a DSN goes matters to a notice only, so any relay may have the mail itself. */
+static uint32_t flags_needed(const Pb__QueueWork *work)
+{
+    uint32_t needed = work->message->flags & QUEUE_FLAGS_MUST;
+    if (work->parcel->action == PB__QUEUE_ACTION__ACTION_NONE) {
+        return needed & ~QUEUE_FLAG_DSN_LEAVES;
+    }
+    return needed;
+}
+
 static void offers_hand_over(struct dispatch *d, struct leasing *l)
 {
     struct taker *t = l->holder;
@@ -306,7 +316,7 @@ static void offers_hand_over(struct dispatch *d, struct leasing *l)
         answer_release(d, t, &l->offers, 0);
     }
     LIST_FOREACH_SAFE (it, &l->offers) {
-        if ((offer_of(it)->work.message->flags & QUEUE_FLAGS_MUST & ~t->knows) == 0) {
+        if ((flags_needed(&offer_of(it)->work) & ~t->knows) == 0) {
             offer_move(offer_of(it), &t->leased);
         }
     }

@@ -180,6 +180,19 @@ TEST_F(Calls, mail_with_an_unknown_must_waits_without_blocking_other_mail)
     EXPECT_EQ(41u, serve(kLease / 2));
 }
 
+TEST_F(Calls, only_the_notices_of_a_sender_elsewhere_wait_for_a_relay_that_can_send_them)
+{
+    Letter letter;
+    letter.flags = QUEUE_FLAG_DSN_LEAVES;
+    letter.warn_ms = kLease;
+    send(letter);
+    ASSERT_EQ(1u, serve(1000));
+    defer_all(100 * kLease);
+    EXPECT_EQ(0u, serve(10 * kLease));
+    relay.knows = QUEUE_FLAG_DSN_LEAVES;
+    EXPECT_EQ(1u, serve(kLease / 2));
+}
+
 TEST_F(Calls, a_node_that_stops_releases_what_it_has_not_handed_out)
 {
     send();
