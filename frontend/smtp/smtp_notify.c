@@ -13,7 +13,7 @@ static const struct smtp_status good = {250, "2.0.0", "ok"};
 bool smtp_notify_possible(const struct smtp_session *s)
 {
     bool provable = smtp_verify_wanted(s) || !smtp_session_from_outside(s);
-    return provable && s->cfg->relay_accept && backend_level(s->cfg->backend) >= LEVEL_QUEUE;
+    return provable && s->cfg->relay_accept && backend_level(s->cfg->backend) >= LEVEL_INCOMING;
 }
 
 static bool prove_sender(struct smtp_session *s)
@@ -49,6 +49,16 @@ static void withhold_success(const struct smtp_session *s, struct smtp_rcpt_opti
     options->notify = smtp_options_without_success(options->notify);
 }
 
+static bool any_relayed(const Pb__ReadResolveResult *to)
+{
+    for (size_t i = 0; i < to->n_targets; i++) {
+        if (to->targets[i]->relayed) {
+            return true;
+        }
+    }
+    return false;
+}
+
 struct smtp_status smtp_notify_rcpt(struct smtp_session *s, const Pb__ReadResolveResult *to,
                                     struct smtp_rcpt_options *io_options)
 {
@@ -62,7 +72,10 @@ struct smtp_status smtp_notify_rcpt(struct smtp_session *s, const Pb__ReadResolv
     bool requiretls = leaves && (s->envelope.options.flags & QUEUE_FLAG_REQUIRETLS) != 0;
     bool success = (io_options->notify & QUEUE_NOTIFY_SUCCESS) != 0;
     bool asked = success || requiretls || (leaves && (io_options->notify & NOTIFY_ANY) != 0);
-    if (asked && !prove_sender(s) && success) {
+    /* Without NOTIFY a sender expects to hear of a failure. That goes by SPF alone: a server in front takes forged
+     * mail. */
+    bool expected = io_options->notify == 0 && any_relayed(to) && smtp_session_from_outside(s);
+    if ((asked || expected) && !prove_sender(s) && success) {
         withhold_success(s, io_options);
     }
     if (!leaves && (io_options->notify & NOTIFY_ANY) == 0) { /* Postfix gives each recipient an ORCPT */

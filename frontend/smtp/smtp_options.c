@@ -156,11 +156,17 @@ static bool take_ret(struct parsing *p, struct slice value)
     return full || slice_ieq_str(value, "HDRS");
 }
 
+/* A server passes on what its own client has said, and would bounce the mail if that were refused. */
+static bool may_ignore(const struct parsing *p)
+{
+    return (p->offer->what & SMTP_OFFER_LENIENT) != 0;
+}
+
 /* RFC 3461, 4.4 */
 static bool take_envid(struct parsing *p, struct slice value)
 {
     if (value.n > SMTP_ENVID_BYTES_MAX || !is_xtext(value, false)) {
-        return false;
+        return may_ignore(p);
     }
     memcpy(p->mail->envid, value.p, value.n);
     return true;
@@ -258,9 +264,12 @@ static bool take_notify(struct parsing *p, struct slice value)
 static bool take_orcpt(struct parsing *p, struct slice value)
 {
     size_t end = slice_find(value, ';');
+    if (value.n > SMTP_ORCPT_BYTES_MAX || !smtp_keyword_valid(slice_sub(value, 0, end)) ||
+        !is_xtext(slice_sub(value, end + 1, value.n), (p->offer->what & SMTP_OFFER_UTF8) != 0)) {
+        return may_ignore(p);
+    }
     p->rcpt->orcpt = value;
-    return value.n <= SMTP_ORCPT_BYTES_MAX && smtp_keyword_valid(slice_sub(value, 0, end)) &&
-           is_xtext(slice_sub(value, end + 1, value.n), (p->offer->what & SMTP_OFFER_UTF8) != 0);
+    return true;
 }
 
 struct parameter {

@@ -20,6 +20,7 @@ enum {
     SMTP_OFFER_REQUIRETLS = 8,
     SMTP_OFFER_UTF8 = 16, /* in ORCPT */
     SMTP_OFFER_DSN = 32,
+    SMTP_OFFER_LENIENT = 128, /* an ENVID or ORCPT that is not valid is left out */
     SMTP_OFFER_BINARY = 64
 };
 

@@ -79,7 +79,7 @@ static unsigned offer_to_servers(const struct smtp_session *s)
 {
     unsigned what = SMTP_OFFER_BINARY;
     if (smtp_notify_possible(s)) {
-        what |= SMTP_OFFER_DSN;
+        what |= SMTP_OFFER_DSN | SMTP_OFFER_LENIENT;
     }
     if (conn_is_tls(s->conn)) {
         what |= SMTP_OFFER_REQUIRETLS;

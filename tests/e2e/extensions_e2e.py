@@ -122,6 +122,23 @@ class Promises(SendingCase):
         self.wait_queued([])
         self.assertEqual(self.remote.messages_to("full@proven.test"), [])
 
+    def test_a_relayed_domain_returns_mail_to_senders_who_pass_spf_and_keeps_the_rest(self) -> None:
+        self.remote_offers()
+        self.server.ctl("domain", "add", "relayed.test", "--no-dkim")
+        self.server.ctl("domain", "relay", "relayed.test", "--all")
+        kept = {"gone.forged": (self.smtp, "r@forged.test", ["NOTIFY=FAILURE"]), "gone.never": (self.smtp, "r@proven.test", ["NOTIFY=NEVER"]),
+                "gone.filtered": (self.lmtp, "r@forged.test", [])}
+        told = {"gone.plain": (self.smtp, "plain@proven.test", []), "gone.asked": (self.smtp, "asked@proven.test", ["NOTIFY=FAILURE"]),
+                "gone.ours": (self.lmtp, "colleague@relayed.test", ["NOTIFY=FAILURE"])}
+        for name, (connect, sender, notify) in {**kept, **told}.items():
+            connect().sendmail(sender, [f"{name}@relayed.test"], letter(sender), [], notify)
+        for name, (_, sender, _) in told.items():
+            self.assertEqual(self.notice(sender)[1], [(f"{name}@relayed.test", "failed", "5.1.1")])
+        self.wait_queued([f"{name}@relayed.test" for name in kept], "--state", "waiting")
+        self.assertEqual(self.remote.messages_to("r@forged.test") + self.remote.messages_to("r@proven.test"), [])
+        self.server.ctl("queue", "drop", "--domain", "relayed.test")
+        self.wait_queued([])
+
     def test_binary_content_is_stored_and_forwarded_as_it_came(self) -> None:
         self.remote_offers("CHUNKING", "BINARYMIME")
         user = self.new_user("binary")
@@ -194,13 +211,14 @@ class Promises(SendingCase):
             with smtplib.SMTP("127.0.0.1", port, local_hostname="client.test") as client:
                 for name, to, notify in (("plain", user, []), ("good", user, ["NOTIFY=SUCCESS"]), ("bad", lost, ["NOTIFY=FAILURE"])):
                     client.sendmail(f"{name}{n}@proven.test", [to], letter(), [], notify)
+                client.sendmail(f"plain{n}@proven.test", [user], letter(), ["ENVID=" + "e" * 120], ["ORCPT=rfc822;j+C3+B6rg@example.test"])
             for name, outcome in (("good", (user, "delivered", "2.0.0")), ("bad", ("gone.away@far.test", "failed", "5.1.1"))):
                 got, told = self.notice(f"{name}{n}@proven.test")
                 self.assertEqual(told, [outcome])
                 self.assertIn(b"Reporting-MTA: dns; mail.example.test\r\n", got.data)
             self.assertRegex(got.data, rb"Original-Recipient: rfc822;lost@example.test\r\n")
             self.assertNotIn(b"Hello.", got.data)
-        self.stored(user, 4)
+        self.stored(user, 6)
         self.assertEqual(self.remote.messages_to("plain0@proven.test") + self.remote.messages_to("plain1@proven.test"), [])
 
 

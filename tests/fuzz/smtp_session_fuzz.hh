@@ -200,7 +200,7 @@ inline void fuzz_session(const struct conn_proto &proto, uint8_t how, slice in)
     fake().directory["a@b"] = {{1, 10, "", "", ""}};
     fake().directory["c@b"] = {{2, 20, "", "", ""}, {3, 10, "", "", ""}, {1, 10, "", "", ""}};
     fake().directory["away@b"] = {{0, 0, "", "", "x@y", "away@b"}};
-    fake().level = LEVEL_QUEUE;
+    fake().level = LEVEL_NOW;
     fake().domain = "b";
     fake().password = "p";
     fake().call = fuzz_storage;

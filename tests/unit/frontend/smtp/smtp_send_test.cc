@@ -53,7 +53,7 @@ class SmtpSend : public testing::Test
     {
         log_set_level(LOG_LEVEL_ERROR);
         fake() = fake_backend();
-        fake().level = LEVEL_QUEUE;
+        fake().level = LEVEL_NOW;
         fake().directory["alice@example.test"] = {{1, 10, "alice@example.test", "", ""}};
         fake().directory["bob@example.test"] = {{2, 20, "bob@example.test", "", ""}};
         fake().directory["away@example.test"] = {{0, 0, "", "", "x@far.test", "away@example.test"}};
@@ -492,8 +492,19 @@ TEST_F(SmtpServers, DsnIsOfferedOnlyIfNoticesCanBeSent)
     cfg.relay_accept = false;
     EXPECT_FALSE(offered(lmtp_proto));
     cfg.relay_accept = true;
-    fake().level = LEVEL_FIRST;
-    EXPECT_FALSE(offered(lmtp_proto));
+    fake().level = LEVEL_INCOMING - 1;
+    EXPECT_FALSE(offered(lmtp_proto)) << "the cluster may still go back to relays that cannot send them";
+}
+
+TEST_F(SmtpServers, AnEnvidOrOrcptThatCannotBeKeptCostsNoMail)
+{
+    connect(lmtp_proto);
+    for (const string &bad : {string(600, 'x'), string("j+C3+B6rg@b"), string("a+0D+0Ab")}) {
+        begin({"away@example.test NOTIFY=FAILURE ORCPT=rfc822;" + bad}, "<s@far.test> ENVID=" + bad);
+        ASSERT_EQ(data(), "250 2.0.0");
+        EXPECT_STREQ(mail()->message->envid, "");
+        EXPECT_STREQ(mail()->parcels[0]->rcpts[0]->orcpt, "");
+    }
 }
 
 TEST_F(SmtpServers, OnlyTheWishForANoticeOfSuccessNeedsTheQueue)
