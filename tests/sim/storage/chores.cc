@@ -465,8 +465,10 @@ void World::check_empty()
             bool body = key[0] == 'B' || key[0] == 'Q';
             bool shard_account = key == std::string("Sa\0\0\0\0\0\0\0\0A", 11);
             bool directory = s == 0 && key.compare(0, 2, "Sd") == 0 && (key[2] == 'c' || key[2] == 'd');
+            bool noted = key.compare(0, 2, "Sg") == 0 || /* only later notes and counts drop these */
+                         (s == 0 && key.compare(0, 2, "Sd") == 0 && (key[2] == 'w' || key[2] == 'W' || key[2] == 'x'));
             EXPECT_FALSE(body) << "a body of shard " << s << " stays";
-            EXPECT_TRUE(key[0] != 'S' || shard_account || directory)
+            EXPECT_TRUE(key[0] != 'S' || shard_account || directory || noted)
                 << "a row of shard " << s << " stays, table " << key[1] << (key.size() > 10 ? key[10] : ' ');
         }
     }

@@ -2,7 +2,11 @@
 #include <algorithm>
 
 #include "proto/rpc/flags.h"
+#include "proto/rpc/guard.h"
 #include "proto/rpc/level.h"
+#include "proto/rpc/report.h"
+#include "proto/schema/guard.pb-c.h"
+#include "proto/schema/report.pb-c.h"
 #include "world.h"
 
 namespace mail
@@ -164,8 +168,50 @@ void World::op_account()
     }
 }
 
+/* What frontends note of incoming mail. The model has nothing of it; the store's own check reads the rows. */
+static void note_incoming(uint64_t pick, uint32_t day, const std::function<void(enum method, ProtobufCMessage *)> &send)
+{
+    std::string domain = "d" + std::to_string(pick % 4) + ".test";
+    std::string ip = "192.0.2." + std::to_string(pick % 5);
+    Pb__DmarcPolicy policy = PB__DMARC_POLICY__INIT;
+    Pb__DmarcRow row = PB__DMARC_ROW__INIT;
+    Pb__DmarcCount count = PB__DMARC_COUNT__INIT;
+    Pb__DmarcCount *counts[] = {&count};
+    Pb__OpDmarcCount add = PB__OP_DMARC_COUNT__INIT;
+    row.ip = text(ip);
+    row.messages = 1;
+    count.day = day;
+    count.domain = text(domain);
+    count.policy = &policy;
+    count.row = &row;
+    add.counts = counts;
+    add.n_counts = 1;
+    send(METHOD_DMARC_COUNT, &add.base);
+
+    Pb__Report report = PB__REPORT__INIT;
+    Pb__OpReportDone done = PB__OP_REPORT_DONE__INIT;
+    report.day = day - 2;
+    report.domain = text(domain);
+    done.report = &report;
+    send(METHOD_REPORT_DONE, &done.base);
+
+    uint64_t key = 1 + pick % 7;
+    protobuf_c_boolean withdrawn = pick % 3 == 0;
+    Pb__OpGuardRemember remember = PB__OP_GUARD_REMEMBER__INIT;
+    remember.kind = static_cast<uint32_t>(pick % GUARD_NOTE_KINDS);
+    remember.keys = &key;
+    remember.withdrawn = &withdrawn;
+    remember.n_keys = remember.n_withdrawn = 1;
+    send(METHOD_GUARD_REMEMBER, &remember.base);
+}
+
 void World::op_directory()
 {
+    if (options_.level >= LEVEL_REPORTS) {
+        note_incoming(below(420), report_day(node.clock.wall_ms), [this](enum method m, ProtobufCMessage *op) {
+            submit(request(m == METHOD_GUARD_REMEMBER ? 1 : 0, m, 0, op));
+        });
+    }
     static const std::string domain = "Sim.test";
     std::string name = address();
     std::string other = address();

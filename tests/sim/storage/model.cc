@@ -90,7 +90,7 @@ Outcome Model::apply(const Entry &e)
     Outcome o = run(e);
     o.entry_ms = e.entry_ms;
     o.recorded = e.method != METHOD_PURGE && e.method != METHOD_KEPT_DROP && e.method != METHOD_HANDOFF_DONE &&
-                 e.method != METHOD_SUMMARIZE && !tried_again(e, o);
+                 e.method != METHOD_SUMMARIZE && e.method != METHOD_REPORT_DONE && !tried_again(e, o);
     if (!e.dry && o.recorded) {
         s.done[e.id] = o;
     }
@@ -132,6 +132,9 @@ Outcome Model::run(const Entry &e)
         {METHOD_STAGE_ABORT, &Model::stage_abort},
         {METHOD_PURGE, &Model::purge},
         {METHOD_SUMMARIZE, &Model::summarize},
+        {METHOD_DMARC_COUNT, &Model::summarize},
+        {METHOD_REPORT_DONE, &Model::summarize},
+        {METHOD_GUARD_REMEMBER, &Model::summarize},
         {METHOD_UNDELETE, &Model::undelete},
         {METHOD_KEPT_DROP, &Model::kept_drop},
     };
