@@ -72,8 +72,7 @@ struct smtp_status smtp_notify_rcpt(struct smtp_session *s, const Pb__ReadResolv
     bool requiretls = leaves && (s->envelope.options.flags & QUEUE_FLAG_REQUIRETLS) != 0;
     bool success = (io_options->notify & QUEUE_NOTIFY_SUCCESS) != 0;
     bool asked = success || requiretls || (leaves && (io_options->notify & NOTIFY_ANY) != 0);
-    /* Without NOTIFY a sender expects to hear of a failure. That goes by SPF alone: a server in front takes forged
-     * mail. */
+    /* Without NOTIFY a sender expects to hear of a failure. Only SPF counts: a server in front takes forgeries. */
     bool expected = io_options->notify == 0 && any_relayed(to) && smtp_session_from_outside(s);
     if ((asked || expected) && !prove_sender(s) && success) {
         withhold_success(s, io_options);
