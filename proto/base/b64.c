@@ -79,17 +79,19 @@ enum err b64_decode(struct buf *out, struct slice in)
 enum err b64_encode(struct buf *out, struct slice in)
 {
     static const char alphabet[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
+    size_t n = (in.n + 2) / 3 * 4;
+    uint8_t *to;
+    TRY(buf_reserve(out, n, &to));
     for (size_t at = 0; at < in.n; at += 3) {
         struct slice group = slice_sub(in, at, at + 3);
-        char quad[] = "====";
         uint32_t bits = 0;
         for (size_t i = 0; i < group.n; i++) {
             bits |= (uint32_t)group.p[i] << (16 - 8 * i);
         }
-        for (size_t i = 0; i <= group.n; i++) {
-            quad[i] = alphabet[bits >> (18 - 6 * i) & 63];
+        for (size_t i = 0; i < 4; i++, to++) {
+            *to = (uint8_t)(i <= group.n ? alphabet[bits >> (18 - 6 * i) & 63] : '=');
         }
-        TRY(buf_append_str(out, quad));
     }
+    buf_commit(out, n);
     return OK;
 }

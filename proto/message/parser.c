@@ -1,3 +1,4 @@
+#include "proto/message/delimiter.h"
 #include "proto/message/field.h"
 #include "proto/message/lex.h"
 #include "proto/message/message.h"
@@ -7,9 +8,6 @@
 
 #include "proto/base/mem.h"
 #include "proto/base/minmax.h"
-
-/* "--" boundary "--" and the padding that is looked at behind it. */
-#define DELIMITER_BYTES_MAX 512
 
 #define DEPTH_MAX 1024
 #define HEADER_BYTES_MIN 1024
@@ -74,7 +72,7 @@ struct msg_parser {
     uint32_t delimiter_off;     /* the candidate's first byte in the message */
     uint32_t delimiter_eol;     /* bytes of the line end in front of it */
     size_t delimiter_bytes;     /* how much of it is in `delimiter`; 0 while the chunk still has it */
-    uint8_t delimiter[DELIMITER_BYTES_MAX];
+    uint8_t delimiter[MSG_DELIMITER_BYTES_MAX];
 };
 
 static uint32_t clamp(uint32_t v, uint32_t lo, uint32_t hi)
@@ -288,38 +286,10 @@ static enum err close_from(struct msg_parser *p, uint32_t level, uint32_t at, ui
 
 /* --- delimiter lines --- */
 
-static bool is_padding(struct slice s)
-{
-    for (size_t i = 0; i < s.n; i++) {
-        if (s.p[i] != ' ' && s.p[i] != '\t' && s.p[i] != '\r') {
-            return false;
-        }
-    }
-    return true;
-}
-
-/* delimiter := "--" boundary ; close-delimiter := delimiter "--" ; both with transport-padding. The line must be just
- * that, so a boundary that begins like another one is not taken for it. A boundary that was declared with spaces at its
- * end has them in front of the last "--". */
-static bool line_matches(struct slice line, struct slice boundary, bool *out_closing)
-{
-    if (line.n < 2 + boundary.n || memcmp(line.p + 2, boundary.p, boundary.n) != 0) {
-        return false;
-    }
-    struct slice rest = slice_sub(line, 2 + boundary.n, line.n);
-    if (is_padding(rest)) {
-        *out_closing = false;
-        return true;
-    }
-    *out_closing = true;
-    rest = msg_trim(rest);
-    return rest.n >= 2 && rest.p[0] == '-' && rest.p[1] == '-' && is_padding(slice_sub(rest, 2, rest.n));
-}
-
 /* The innermost open multipart of which this line is a delimiter; n_open when there is none. */
 static uint32_t find_delimiter(const struct msg_parser *p, struct slice line, bool *out_closing)
 {
-    if (line.n < 2 || line.n > DELIMITER_BYTES_MAX || line.p[0] != '-' || line.p[1] != '-') {
+    if (!msg_delimiter_possible(line)) {
         return p->n_open;
     }
     for (uint32_t level = p->n_open; level-- > 0;) {
@@ -328,7 +298,7 @@ static uint32_t find_delimiter(const struct msg_parser *p, struct slice line, bo
             continue;
         }
         struct slice boundary = slice_make(buf_slice(&p->boundaries).p + o->boundary_off, o->boundary_bytes);
-        if (line_matches(line, boundary, out_closing)) {
+        if (msg_delimiter_matches(line, boundary, out_closing)) {
             if (*out_closing || !o->ended) {
                 return level;
             }
@@ -420,7 +390,7 @@ static enum err candidate_feed(struct msg_parser *p, const uint8_t *b, size_t n,
     size_t take = lf == NULL ? left : (size_t)(lf - from);
     struct slice line = slice_make(from, take);
     if (p->delimiter_bytes > 0 || lf == NULL) {
-        if (take > DELIMITER_BYTES_MAX - p->delimiter_bytes) {
+        if (take > MSG_DELIMITER_BYTES_MAX - p->delimiter_bytes) {
             return candidate_drop(p);
         }
         memcpy(p->delimiter + p->delimiter_bytes, from, take);
