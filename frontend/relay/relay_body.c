@@ -1,9 +1,5 @@
 /* A message's way from storage to the server, one chunk at a time. Whatever fails, the final dot is not sent: the
- * connection ends instead, and the server drops what it has. For a binary message "BDAT 0 LAST" is that dot. */
-#include <inttypes.h>
-#include <stdio.h>
-
-#include "frontend/relay/relay_envelope.h"
+ * connection ends instead, and the server drops what it has. */
 #include "frontend/relay/relay_internal.h"
 #include "frontend/relay/relay_stuff.h"
 #include "frontend/session/body_step.h"
@@ -17,15 +13,6 @@
 static enum err write_to_client(void *client, struct slice bytes)
 {
     return relay_client_write(client, bytes);
-}
-
-/* stuff: NULL for a binary message, whose octets leave as they are. */
-static enum err write_bytes(struct relay_courier *c, struct relay_stuff *stuff, struct slice bytes)
-{
-    if (stuff == NULL) {
-        return relay_client_write(&c->client, bytes);
-    }
-    return relay_stuff_write(stuff, bytes);
 }
 
 static enum err write_chunk(struct relay_courier *c, struct relay_stuff *stuff, uint32_t *io_offset)
@@ -51,7 +38,7 @@ static enum err write_chunk(struct relay_courier *c, struct relay_stuff *stuff, 
         return relay_client_fail(&c->client, "4.3.0", "the message in the queue has another size than expected");
     }
     *io_offset += (uint32_t)reply.attach.n;
-    return write_bytes(c, stuff, reply.attach);
+    return relay_stuff_write(stuff, reply.attach);
 }
 
 static enum err check_server_listens(struct relay_client *client)
@@ -67,40 +54,28 @@ static enum err write_content(struct relay_courier *c, struct relay_stuff *stuff
 {
     const Pb__QueueWork *work = c->parcel->work;
     uint32_t offset = work->message->skip;
-    TRY(write_bytes(c, stuff, slice_make(work->message->prefix.data, work->message->prefix.len)));
+    TRY(relay_stuff_write(stuff, slice_make(work->message->prefix.data, work->message->prefix.len)));
     if (work->body.len == work->size) {
-        return write_bytes(c, stuff, slice_sub(slice_make(work->body.data, work->body.len), offset, work->size));
+        return relay_stuff_write(stuff, slice_sub(slice_make(work->body.data, work->body.len), offset, work->size));
     }
     while (offset < work->size) {
-        TRY(check_server_listens(&c->client));
         TRY(write_chunk(c, stuff, &offset));
         TRY(relay_client_flush(&c->client, "the message"));
+        TRY(check_server_listens(&c->client));
     }
     return OK;
 }
 
-static enum err write_end(struct relay_courier *c, struct relay_stuff *stuff)
+static enum err write_message(struct relay_courier *c)
 {
+    struct relay_stuff stuff = {.write = write_to_client, .user = &c->client};
+    TRY(write_content(c, &stuff));
     if (!relay_report_await_dot(c->parcel)) {
         return relay_client_fail(&c->client, "4.3.0", "the attempt was given up before the end of the message");
     }
     TRY(check_server_listens(&c->client));
-    if (stuff == NULL) {
-        TRY(relay_client_write(&c->client, slice_str("BDAT 0 LAST\r\n")));
-    } else {
-        TRY(relay_stuff_end(stuff));
-    }
+    TRY(relay_stuff_end(&stuff));
     c->stage = RELAY_DOT_SENT;
-    return relay_client_flush(&c->client, "the message");
-}
-
-/* All of the message is one chunk of BDAT. */
-static enum err write_binary(struct relay_courier *c)
-{
-    char command[sizeof("BDAT 18446744073709551615\r\n")];
-    (void)snprintf(command, sizeof(command), "BDAT %" PRIu64 "\r\n", relay_message_bytes(c->parcel->work));
-    TRY(relay_client_write(&c->client, slice_str(command)));
-    TRY(write_content(c, NULL));
     return relay_client_flush(&c->client, "the message");
 }
 
@@ -120,10 +95,10 @@ static enum err read_early_refusal(struct relay_client *client)
 
 /* Unless the server says yes or no, it may have the message. The stage then stays RELAY_DOT_SENT, so that the next
  * server does not get another copy at once (RFC 1047). */
-static enum err end_message(struct relay_courier *c, struct relay_stuff *stuff)
+enum err relay_body_send(struct relay_courier *c)
 {
     struct relay_client *client = &c->client;
-    if (write_end(c, stuff) != OK) {
+    if (write_message(c) != OK) {
         return read_early_refusal(client);
     }
     enum err e = relay_client_read(client, "the end of the message", 2 * client->config->timeout_ms);
@@ -135,29 +110,4 @@ static enum err end_message(struct relay_courier *c, struct relay_stuff *stuff)
     }
     c->stage = RELAY_SENDING;
     return e;
-}
-
-enum err relay_body_send(struct relay_courier *c)
-{
-    struct relay_stuff stuff = {.write = write_to_client, .user = &c->client};
-    if (write_content(c, &stuff) != OK) {
-        return read_early_refusal(&c->client);
-    }
-    return end_message(c, &stuff);
-}
-
-enum err relay_body_send_binary(struct relay_courier *c)
-{
-    struct relay_client *client = &c->client;
-    if (write_binary(c) != OK) {
-        return read_early_refusal(client);
-    }
-    TRY(relay_client_read(client, "BDAT", client->config->timeout_ms));
-    if (client->reply.code >= 400) {
-        return OK;
-    }
-    if (client->reply.code >= 300) {
-        return relay_client_refused(client);
-    }
-    return end_message(c, NULL);
 }

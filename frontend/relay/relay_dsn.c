@@ -259,12 +259,11 @@ static struct slice original_header(const struct relay_dsn *dsn)
     return slice_sub(dsn->original, 0, n);
 }
 
-/* Only a failure returns the content (RFC 3461, 4.3), and none under REQUIRETLS (RFC 8689, 5). Nor is binary content
- * returned, which a DSN cannot hold, or a stranger's, which would leave in our name. */
+/* Only a failure returns the content (RFC 3461, 4.3), and none under REQUIRETLS (RFC 8689, 5). Nor is a stranger's
+ * content returned, which would leave in our name. */
 static enum err put_original(const struct dsn_writer *w)
 {
-    const uint32_t header_only =
-        QUEUE_FLAG_RET_HEADERS | QUEUE_FLAG_REQUIRETLS | QUEUE_FLAG_BINARY | QUEUE_FLAG_DSN_LEAVES;
+    const uint32_t header_only = QUEUE_FLAG_RET_HEADERS | QUEUE_FLAG_REQUIRETLS | QUEUE_FLAG_DSN_LEAVES;
     struct slice returned = w->dsn->original;
     if (returned.n == 0) {
         return OK;

@@ -16,8 +16,6 @@ static const struct relay_obstacle no_utf8 = {
     "5.6.7", "an address or the header is not ASCII, and the server does not offer SMTPUTF8"};
 static const struct relay_obstacle no_8bit = {"5.6.3",
                                               "the message has 8-bit text, and the server does not offer 8BITMIME"};
-static const struct relay_obstacle no_binary = {
-    "5.6.3", "the message has binary content, and the server does not offer BINARYMIME"};
 static const struct relay_obstacle too_large = {"5.3.4", "the message is larger than the server accepts"};
 static const struct relay_obstacle too_late = {"5.4.7", "the time that the sender has set for delivery is over"};
 static const struct relay_obstacle no_deliverby = {
@@ -53,18 +51,6 @@ static bool needs_requiretls(const struct relay_envelope *e)
 {
     const Pb__QueueMessage *m = e->work->message;
     return message_has(e, QUEUE_FLAG_REQUIRETLS) && (m->reverse_path[0] != '\0' || m->sender[0] != '\0');
-}
-
-/* Converting a message would break its signatures. */
-static const struct relay_obstacle *body_obstacle(const struct relay_envelope *e)
-{
-    if (relay_is_binary(e->work)) {
-        return relay_offers(&e->offer, RELAY_BINARYMIME) && relay_offers(&e->offer, RELAY_CHUNKING) ? NULL : &no_binary;
-    }
-    if (message_has(e, QUEUE_FLAG_8BIT) && !relay_offers(&e->offer, RELAY_8BITMIME)) {
-        return &no_8bit;
-    }
-    return NULL;
 }
 
 /* A domain never needs it, since it can be written with A-labels. */
@@ -116,8 +102,8 @@ const struct relay_obstacle *relay_envelope_obstacle(const struct relay_envelope
     if (!e->utf8 && needs_utf8(e, rcpt)) {
         return &no_utf8;
     }
-    if (body_obstacle(e) != NULL) {
-        return body_obstacle(e);
+    if (message_has(e, QUEUE_FLAG_8BIT) && !relay_offers(&e->offer, RELAY_8BITMIME)) {
+        return &no_8bit; /* converting it would break its signatures */
     }
     if (e->offer.size_max != 0 && relay_message_bytes(e->work) > e->offer.size_max) {
         return &too_large;
@@ -155,6 +141,7 @@ static enum err append_flags(const struct relay_envelope *e, struct buf *out)
         enum relay_extension extension;
         const char *text;
     } parameters[] = {
+        {QUEUE_FLAG_8BIT, RELAY_8BITMIME, " BODY=8BITMIME"},
         {QUEUE_FLAG_REQUIRETLS, RELAY_REQUIRETLS, " REQUIRETLS"},
         {QUEUE_FLAG_RET_FULL, RELAY_DSN, " RET=FULL"},
         {QUEUE_FLAG_RET_HEADERS, RELAY_DSN, " RET=HDRS"},
@@ -178,11 +165,6 @@ enum err relay_envelope_mail(const struct relay_envelope *e, struct buf *out)
     }
     if (e->utf8) {
         TRY(buf_append_str(out, " SMTPUTF8"));
-    }
-    if (relay_is_binary(e->work)) {
-        TRY(buf_append_str(out, " BODY=BINARYMIME"));
-    } else if (message_has(e, QUEUE_FLAG_8BIT)) {
-        TRY(buf_append_str(out, " BODY=8BITMIME"));
     }
     TRY(append_flags(e, out));
     if (relay_offers(&e->offer, RELAY_DSN)) {

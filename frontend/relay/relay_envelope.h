@@ -32,12 +32,6 @@ MUST_CHECK enum err relay_envelope_rcpt(const struct relay_envelope *e, const Pb
 /* Of the message as it leaves, before dots are doubled. */
 uint64_t relay_message_bytes(const Pb__QueueWork *work);
 
-/* Such a message leaves by BDAT, and never by DATA (RFC 3030, 3). */
-static inline bool relay_is_binary(const Pb__QueueWork *work)
-{
-    return (work->message->flags & QUEUE_FLAG_BINARY) != 0;
-}
-
 #ifdef __cplusplus
 }
 #endif

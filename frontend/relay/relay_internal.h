@@ -258,8 +258,6 @@ MUST_CHECK enum err relay_transact(struct relay_courier *c, const struct route_h
 /* --- relay_body.c --- */
 /* After 354: sends the message and the final dot, and reads the reply. Fails as the client's calls do. */
 MUST_CHECK enum err relay_body_send(struct relay_courier *c);
-/* The same by BDAT, after the replies to RCPT. */
-MUST_CHECK enum err relay_body_send_binary(struct relay_courier *c);
 
 /* --- relay_log.c --- */
 void relay_metrics_register(void);

@@ -69,8 +69,6 @@ static void read_extension(struct relay_offer *offer, struct slice line)
         {"PIPELINING", RELAY_PIPELINING},
         {"SIZE", RELAY_SIZE},
         {"8BITMIME", RELAY_8BITMIME},
-        {"CHUNKING", RELAY_CHUNKING},
-        {"BINARYMIME", RELAY_BINARYMIME},
         {"SMTPUTF8", RELAY_SMTPUTF8},
         {"DSN", RELAY_DSN},
         {"STARTTLS", RELAY_STARTTLS},

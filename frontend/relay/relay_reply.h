@@ -27,9 +27,7 @@ enum relay_extension {
     RELAY_DELIVERBY = 1 << 7,
     RELAY_MT_PRIORITY = 1 << 8,
     RELAY_AUTH_PLAIN = 1 << 9,
-    RELAY_AUTH_LOGIN = 1 << 10,
-    RELAY_CHUNKING = 1 << 11,
-    RELAY_BINARYMIME = 1 << 12
+    RELAY_AUTH_LOGIN = 1 << 10
 };
 
 /* What a server offers in its reply to EHLO. */

@@ -77,9 +77,6 @@ static enum err write_commands(const struct transaction *t, struct buf *out)
     for (size_t i = 0; i < t->offered.n; i++) {
         TRY(relay_envelope_rcpt(&t->envelope, t->parcel->work->parcel->rcpts[t->offered.at[i]], out));
     }
-    if (relay_is_binary(t->parcel->work)) {
-        return OK;
-    }
     return buf_append_str(out, "DATA\r\n");
 }
 
@@ -112,9 +109,6 @@ static enum err skip_replies(struct transaction *t, size_t n_rcpts)
     for (size_t i = 0; i < n_rcpts; i++) {
         TRY(next_reply(t, "RCPT", 2));
     }
-    if (relay_is_binary(t->parcel->work)) {
-        return OK;
-    }
     TRY(next_reply(t, "DATA", 3));
     if (t->client->reply.code < 400) {
         return relay_client_command(t->client, ".", "");
@@ -138,22 +132,13 @@ static enum err offer_recipients(struct transaction *t)
     return OK;
 }
 
-static enum err send_message(struct transaction *t)
+static enum err offer_message(struct transaction *t)
 {
-    if (relay_is_binary(t->parcel->work)) {
-        return relay_body_send_binary(t->courier); /* RSET follows, as it must after a refused chunk */
-    }
     TRY(next_reply(t, "DATA", 3));
     if (t->client->reply.code < 400) {
         TRY(relay_body_send(t->courier));
         t->courier->needs_reset = false;
     }
-    return OK;
-}
-
-static enum err offer_message(struct transaction *t)
-{
-    TRY(send_message(t));
     note_reply(t, t->accepted.at, t->accepted.n);
     if (!t->client->in_step) {
         return relay_client_fail(t->client, "4.4.2", "the server has ended the session during the message");

@@ -33,7 +33,7 @@ struct backend_config {
     const char *pub_url;       /* events of a node that names no address of its own */
     uint32_t inflight_max;     /* of each node */
     uint32_t timeout_ms;       /* default deadline of a call; 30,000 */
-    uint32_t upload_bytes_max; /* largest body: what is reserved for an upload of unknown size; 64 MiB */
+    uint32_t upload_bytes_max; /* the size that an upload of unknown size is taken to have; 64 MiB */
     const struct rpc_tls *tls; /* for tcp urls, outlives the backend; NULL: plain */
 };
 

@@ -60,8 +60,8 @@ enum err upload_begin(struct backend *b, const struct upload_home *homes, uint32
         return ERR_NOMEM;
     }
     u->backend = b;
-    /* Twice the size, since lines that a client ends in LF get a CR. */
-    u->reserve = size_hint == 0 ? b->cfg.upload_bytes_max + RESERVE_SLACK : 2 * size_hint + RESERVE_SLACK;
+    /* Twice the size, since lines that a client ends in LF get a CR, and binary parts become base64. */
+    u->reserve = 2 * (size_hint == 0 ? b->cfg.upload_bytes_max : size_hint) + RESERVE_SLACK;
     u->reserve = size_min(u->reserve, STAGE_BODY_BYTES_MAX);
     u->expected = size_min(size_hint, u->reserve);
     buf_init(&u->pending, 2 * BODY_INLINE_MAX);

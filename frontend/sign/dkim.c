@@ -74,10 +74,10 @@ enum err dkim_message_new(struct dkim_signer *s, struct dkim_message **out)
     return OK;
 }
 
-enum err dkim_message_new_forward(struct dkim_signer *s, bool binary, struct dkim_message **out)
+enum err dkim_message_new_forward(struct dkim_signer *s, struct dkim_message **out)
 {
     TRY(dkim_message_new(s, out));
-    dkim_canon_init_arc(&(*out)->canon, binary ? DKIM_LINES_CRLF : DKIM_LINES_ANY);
+    dkim_canon_init_arc(&(*out)->canon);
     return OK;
 }
 

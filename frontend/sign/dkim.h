@@ -20,8 +20,8 @@ MUST_CHECK enum err dkim_signer_open(struct backend *b, struct dkim_signer **out
 void dkim_signer_close(struct dkim_signer *s);
 
 MUST_CHECK enum err dkim_message_new(struct dkim_signer *s, struct dkim_message **out);
-/* A message for dkim_message_seal. Writes to it do not fail; sealing does then. binary: its body is sent as it is. */
-MUST_CHECK enum err dkim_message_new_forward(struct dkim_signer *s, bool binary, struct dkim_message **out);
+/* A message for dkim_message_seal. Writes to it do not fail; sealing does then. */
+MUST_CHECK enum err dkim_message_new_forward(struct dkim_signer *s, struct dkim_message **out);
 /* NULL is fine. */
 void dkim_message_free(struct dkim_message *m);
 

@@ -69,10 +69,9 @@ void dkim_canon_init(struct dkim_canon *c)
     dkim_body_init(&c->body, DKIM_RELAXED, DKIM_LINES_ANY);
 }
 
-void dkim_canon_init_arc(struct dkim_canon *c, enum dkim_lines lines)
+void dkim_canon_init_arc(struct dkim_canon *c)
 {
     dkim_canon_init(c);
-    dkim_body_init(&c->body, DKIM_RELAXED, lines);
     c->for_arc = true;
 }
 

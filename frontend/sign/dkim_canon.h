@@ -1,6 +1,6 @@
 /* The relaxed forms of a message's header and body (RFC 6376, 3.4.2 and 3.4.4). Pure, and resumable at every byte. The
  * body is hashed as it comes; of the header only the fields that are signed are kept. A lone CR or LF ends a line, as
- * it does when the message is sent, except in a binary body. */
+ * it does when the message is sent. */
 #ifndef FRONTEND_SIGN_DKIM_CANON_H
 #define FRONTEND_SIGN_DKIM_CANON_H
 
@@ -37,7 +37,7 @@ struct dkim_canon {
 };
 
 void dkim_canon_init(struct dkim_canon *c);
-void dkim_canon_init_arc(struct dkim_canon *c, enum dkim_lines lines);
+void dkim_canon_init_arc(struct dkim_canon *c);
 void dkim_canon_fini(struct dkim_canon *c);
 /* ERR_LIMIT: DKIM_FIELDS_BYTES_MAX. After an error only fini may follow. */
 MUST_CHECK enum err dkim_canon_write(struct dkim_canon *c, struct slice bytes);

@@ -90,14 +90,22 @@ enum err smtp_body_begin(struct smtp_body *b, struct smtp_session *s)
     return begin_upload(b);
 }
 
+static uint64_t body_memory(const struct smtp_body *b)
+{
+    if (b->bytes == 0) {
+        return IDLE_BYTES;
+    }
+    return IDLE_BYTES + PARSER_BYTES + b->signer_bytes + u64_min(b->bytes, PARSER_KEEPS_MAX) +
+           u64_min(b->bytes, BODY_INLINE_MAX);
+}
+
 enum err smtp_body_write(struct smtp_body *b, struct slice bytes)
 {
     if (bytes.n == 0) {
         return OK;
     }
     b->bytes += bytes.n;
-    TRY(body_charge(b, IDLE_BYTES + PARSER_BYTES + b->signer_bytes + u64_min(b->bytes, PARSER_KEEPS_MAX) +
-                           u64_min(b->bytes, BODY_INLINE_MAX)));
+    TRY(body_charge(b, body_memory(b)));
     if (b->parser == NULL) {
         TRY(msg_parser_new(&msg_limits_default, &b->parser));
     }
@@ -108,7 +116,7 @@ enum err smtp_body_write(struct smtp_body *b, struct slice bytes)
 
 enum err smtp_body_charge_held(struct smtp_body *b, uint64_t bytes)
 {
-    return body_charge(b, IDLE_BYTES + bytes);
+    return body_charge(b, body_memory(b) + bytes);
 }
 
 bool smtp_body_lost(const struct smtp_body *b)

@@ -28,7 +28,7 @@ struct smtp_body {
 MUST_CHECK enum err smtp_body_begin(struct smtp_body *b, struct smtp_session *s);
 /* ERR_NOMEM of the parser, ERR_OVERLOAD of the budget; a home's failure is told at the end, and the others go on. */
 MUST_CHECK enum err smtp_body_write(struct smtp_body *b, struct slice bytes);
-/* Charges the memory of a message that is held back, before anything is written. ERR_OVERLOAD. */
+/* Charges the memory in which content waits before it is written. ERR_OVERLOAD. */
 MUST_CHECK enum err smtp_body_charge_held(struct smtp_body *b, uint64_t bytes);
 /* All homes have failed: the rest of the message need not be parsed. */
 bool smtp_body_lost(const struct smtp_body *b);

@@ -24,6 +24,7 @@ void smtp_content_init(struct smtp_content *c, struct smtp_session *s)
 static void content_release(struct smtp_content *c)
 {
     smtp_hold_fini(&c->hold);
+    smtp_binary_fini(&c->binary);
     smtp_body_fini(&c->body);
     dkim_message_free(c->dkim);
     c->dkim = NULL;
@@ -48,6 +49,11 @@ static void refuse_on_error(struct smtp_content *c, enum err err)
     if (err != OK) {
         smtp_content_refuse(c, smtp_status_of(err, c->session->cfg->quota_permanent));
     }
+}
+
+static bool takes_more(const struct smtp_content *c)
+{
+    return !smtp_content_refused(c) && !smtp_body_lost(&c->body);
 }
 
 /* --- the beginning --- */
@@ -93,6 +99,9 @@ void smtp_content_begin(struct smtp_content *c)
     if (s->role == SMTP_ROLE_SUBMISSION && !smtp_content_refused(c)) {
         refuse_on_error(c, prepare_submission(c));
     }
+    if (s->envelope.options.binary && !smtp_content_refused(c)) {
+        refuse_on_error(c, smtp_binary_init(&c->binary, smtp_session_bare(s)));
+    }
 }
 
 /* --- the bytes --- */
@@ -108,6 +117,26 @@ static enum err write_bytes(struct smtp_content *c, struct slice bytes)
         c->body.signer_bytes = dkim_message_bytes(c->dkim);
     }
     return smtp_body_write(&c->body, bytes);
+}
+
+static enum err write_converted(struct smtp_content *c, struct smtp_status st, const struct buf *lines)
+{
+    if (st.code != 250) {
+        smtp_content_refuse(c, st);
+        return OK;
+    }
+    TRY(write_bytes(c, buf_slice(lines)));
+    return smtp_body_charge_held(&c->body, msg_binary_memory(c->binary.parts));
+}
+
+/* The client's bytes, which follow our fields. They may get the message refused. */
+static enum err write_incoming(struct smtp_content *c, struct slice bytes)
+{
+    if (!c->session->envelope.options.binary) {
+        return write_bytes(c, bytes);
+    }
+    SCOPED_BUF(lines, SMTP_BINARY_OUT_BYTES_MAX);
+    return write_converted(c, smtp_binary_feed(&c->binary, bytes, &lines), &lines);
 }
 
 /* It stands above our Received (RFC 8601, 4). */
@@ -193,7 +222,7 @@ static enum err pass_on(struct smtp_content *c, struct slice bytes)
     if (c->outgoing.skip == 0) {
         TRY(write_trace(c));
     }
-    return write_bytes(c, bytes);
+    return write_incoming(c, bytes);
 }
 
 /* What the header filter has let through. */
@@ -226,7 +255,7 @@ void smtp_content_write(struct smtp_content *c, struct slice bytes)
     if (c->bytes > c->session->cfg->message_bytes_max) {
         refuse_on_error(c, ERR_LIMIT);
     }
-    if (!smtp_content_refused(c) && !smtp_body_lost(&c->body)) {
+    if (takes_more(c)) {
         refuse_on_error(c, keep_content(c, bytes));
     }
 }
@@ -249,9 +278,9 @@ static enum err write_held(struct smtp_content *c)
     c->dkim = smtp_seal_begin(c->session, c->outgoing.verdicts);
     c->outgoing.sealer = c->dkim;
     TRY(write_trace(c));
-    for (uint64_t at = 0; at < held_bytes(&c->hold.mail) && !smtp_body_lost(&c->body); at += piece.n) {
+    for (uint64_t at = 0; takes_more(c) && at < held_bytes(&c->hold.mail); at += piece.n) {
         TRY(held_read(&c->hold.mail, at, &room, &piece));
-        TRY(write_bytes(c, piece));
+        TRY(write_incoming(c, piece));
     }
     held_fini(&c->hold.mail);
     return OK;
@@ -266,6 +295,12 @@ static enum err judge_held(struct smtp_content *c)
         return OK;
     }
     return write_held(c);
+}
+
+static enum err finish_binary(struct smtp_content *c)
+{
+    SCOPED_BUF(lines, SMTP_BINARY_OUT_BYTES_MAX);
+    return write_converted(c, smtp_binary_finish(&c->binary, &lines), &lines);
 }
 
 static enum err sign_and_commit(struct smtp_content *c)
@@ -291,11 +326,14 @@ void smtp_content_commit(struct smtp_content *c)
 {
     uint64_t begin_us = clock_perf_us();
     /* When storage has failed in the middle of the header, half a From field is no reason to refuse for good. */
-    if (!smtp_content_refused(c) && c->head.state != SMTP_HEAD_BODY && !smtp_body_lost(&c->body)) {
+    if (takes_more(c) && c->head.state != SMTP_HEAD_BODY) {
         refuse_on_error(c, finish_header(c));
     }
     if (!smtp_content_refused(c) && c->holds) {
         refuse_on_error(c, judge_held(c));
+    }
+    if (takes_more(c) && c->session->envelope.options.binary && !c->session->envelope.discarded) {
+        refuse_on_error(c, finish_binary(c));
     }
     if (!smtp_content_refused(c) && !c->session->envelope.discarded) {
         refuse_on_error(c, sign_and_commit(c));

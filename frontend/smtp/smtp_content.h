@@ -1,10 +1,12 @@
 /* The content of a message, whether DATA or BDAT brings it: our fields are added, the header is filtered and judged,
- * and the result goes to the signer and to storage, after a wait if it must be judged first. Nothing here fails: what
- * goes wrong becomes the verdict, and from then on bytes are only counted. Blocks in the backend. */
+ * and the result goes to the signer and to storage, after a wait if it must be judged first. A binary message is
+ * judged as it came, and converted after that. Nothing here fails: what goes wrong becomes the verdict, and from then
+ * on bytes are only counted. Blocks in the backend. */
 #ifndef FRONTEND_SMTP_SMTP_CONTENT_H
 #define FRONTEND_SMTP_SMTP_CONTENT_H
 
 #include "frontend/sign/dkim.h"
+#include "frontend/smtp/smtp_binary.h"
 #include "frontend/smtp/smtp_body.h"
 #include "frontend/smtp/smtp_head.h"
 #include "frontend/smtp/smtp_hold.h"
@@ -20,6 +22,7 @@ struct smtp_content {
     struct smtp_head head;
     bool holds; /* it goes through `hold` on its way to `body` */
     struct smtp_hold hold;
+    struct smtp_binary binary; /* under BINARYMIME */
     struct smtp_body body;
     struct dkim_message *dkim; /* NULL: it is neither signed nor sealed */
     struct smtp_send_content outgoing;

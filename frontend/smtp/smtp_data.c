@@ -5,7 +5,6 @@
 #include "frontend/smtp/smtp_content.h"
 #include "frontend/smtp/smtp_dot.h"
 #include "frontend/smtp/smtp_log.h"
-#include "frontend/smtp/smtp_notify.h"
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
 
@@ -83,11 +82,10 @@ static enum err read_piece(struct smtp_data *d, struct buf *out)
 
 static enum err take_piece(struct smtp_data *d, struct buf *scratch)
 {
-    static const struct smtp_status bare = {550, "5.6.0", "bare CR or LF in the message: lines end in CR LF"};
     buf_reset(scratch);
     TRY(read_piece(d, scratch));
-    if (d->dot.bare && d->dot.policy == SMTP_BARE_REJECT) {
-        smtp_content_refuse(&d->content, bare);
+    if (smtp_dot_refuses(&d->dot)) {
+        smtp_content_refuse(&d->content, smtp_status_of_bare());
     }
     smtp_content_write(&d->content, buf_slice(scratch));
     /* A refused message is read to its end so that the client hears the reply, but not for ever. */
@@ -205,21 +203,8 @@ static enum err reply_all(struct smtp_data *d, struct smtp_status whole)
     return OK;
 }
 
-/* Some servers declare BINARYMIME for any message. One that is made of lines is forwarded like all other mail. */
-static void check_binary(struct smtp_data *d)
-{
-    if (!d->dot.not_lines || smtp_content_refused(&d->content)) {
-        return;
-    }
-    struct smtp_status st = smtp_notify_binary(d->s);
-    if (st.code != 250) {
-        smtp_content_refuse(&d->content, st);
-    }
-}
-
 static enum err data_deliver(struct smtp_data *d)
 {
-    check_binary(d);
     smtp_metric_add(d->s->role, SMTP_METRIC_BYTES, d->content.bytes);
     smtp_content_commit(&d->content);
     return reply_all(d, d->content.verdict);

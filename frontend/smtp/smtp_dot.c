@@ -74,25 +74,6 @@ static size_t copy_text(struct writer *w, struct slice in)
     return n;
 }
 
-static bool in_octets(const struct smtp_dot *d)
-{
-    return d->state == SMTP_DOT_OCTETS || d->state == SMTP_DOT_OCTETS_CR;
-}
-
-static void copy_octets(struct smtp_dot *d, struct writer *w, struct slice in)
-{
-    bool cr = d->state == SMTP_DOT_OCTETS_CR;
-    bool not_lines = d->not_lines;
-    for (size_t i = 0; i < in.n && !not_lines; i++) {
-        not_lines = in.p[i] == '\0' || (in.p[i] == '\n') != cr;
-        cr = in.p[i] == '\r';
-    }
-    d->not_lines = not_lines;
-    d->state = cr ? SMTP_DOT_OCTETS_CR : SMTP_DOT_OCTETS;
-    memcpy(w->p + w->n, in.p, in.n);
-    w->n += in.n;
-}
-
 static void dot_step(struct smtp_dot *d, struct writer *w, uint8_t c)
 {
     switch (d->state) {
@@ -125,7 +106,6 @@ static void dot_step(struct smtp_dot *d, struct writer *w, uint8_t c)
         after_cr(d, w, c);
         return;
     case SMTP_DOT_OCTETS:
-    case SMTP_DOT_OCTETS_CR:
     case SMTP_DOT_END:
         return;
     }
@@ -137,8 +117,9 @@ enum err smtp_dot_feed(struct smtp_dot *d, struct slice in, struct buf *out, siz
     TRY(buf_reserve(out, SMTP_DOT_OUT_BYTES(in.n), &w.p));
     size_t at = 0;
     while (at < in.n && d->state != SMTP_DOT_END) {
-        if (in_octets(d)) {
-            copy_octets(d, &w, slice_sub(in, at, in.n));
+        if (d->state == SMTP_DOT_OCTETS) {
+            memcpy(w.p + w.n, in.p + at, in.n - at);
+            w.n += in.n - at;
             at = in.n;
             break;
         }
@@ -158,8 +139,7 @@ enum err smtp_dot_feed(struct smtp_dot *d, struct slice in, struct buf *out, siz
 enum err smtp_dot_finish(struct smtp_dot *d, struct buf *out)
 {
     size_t used = 0;
-    d->not_lines = d->not_lines || d->state == SMTP_DOT_OCTETS_CR;
-    if (d->state != SMTP_DOT_LINE_START && !in_octets(d)) {
+    if (d->state != SMTP_DOT_LINE_START && d->state != SMTP_DOT_OCTETS) {
         TRY(smtp_dot_feed(d, slice_str("\r\n"), out, &used));
     }
     d->state = SMTP_DOT_END;

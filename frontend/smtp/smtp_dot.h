@@ -5,7 +5,7 @@
  * The CRLF of the DATA command counts as the first one. Dots are unstuffed only after CRLF.
  *
  * The chunks of BDAT go through it for their line ends alone. Under BINARYMIME (RFC 3030, 3) only the header is made of
- * lines, and the body passes unchanged. */
+ * lines, and the body passes unchanged: smtp_binary.h looks after it. */
 #ifndef FRONTEND_SMTP_SMTP_DOT_H
 #define FRONTEND_SMTP_SMTP_DOT_H
 
@@ -23,18 +23,16 @@ enum smtp_dot_state {
     SMTP_DOT_TEXT,       /* in a line */
     SMTP_DOT_CR,         /* a CR that is not written yet */
     SMTP_DOT_OCTETS,     /* in a binary body */
-    SMTP_DOT_OCTETS_CR,  /* the same, behind a CR */
     SMTP_DOT_END
 };
 
 struct smtp_dot { /* zeroed = at the start of the data with SMTP_BARE_REJECT */
     enum smtp_dot_state state;
-    enum smtp_bare policy; /* REJECT writes as KEEP does: the caller looks at `bare` */
+    enum smtp_bare policy; /* REJECT writes as KEEP does: the caller asks smtp_dot_refuses */
     bool chunked;          /* BDAT: dots mean nothing */
     bool binary;           /* with chunked: BINARYMIME */
     bool in_line;          /* the present line has bytes */
     bool bare;             /* a CR or LF stood alone, outside of a binary body */
-    bool not_lines;        /* a binary body has such a CR or LF, or a NUL: DATA could not carry it */
 };
 
 /* Bytes that smtp_dot_feed may write for n bytes of input. */
@@ -47,6 +45,11 @@ MUST_CHECK enum err smtp_dot_feed(struct smtp_dot *d, struct slice in, struct bu
 /* Behind the last chunk: ends a line that is open, unless the body is binary. Needs room for
  * SMTP_DOT_OUT_BYTES(2). */
 MUST_CHECK enum err smtp_dot_finish(struct smtp_dot *d, struct buf *out);
+
+static inline bool smtp_dot_refuses(const struct smtp_dot *d)
+{
+    return d->bare && d->policy == SMTP_BARE_REJECT;
+}
 
 static inline bool smtp_dot_ended(const struct smtp_dot *d)
 {

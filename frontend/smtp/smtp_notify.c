@@ -27,9 +27,9 @@ static bool prove_sender(struct smtp_session *s)
     return e->sender_proven;
 }
 
-/* For mail of which we keep no copy, and which many servers cannot be given. It is refused unless its sender would
- * hear of a failure. A bounce is taken, since nobody hears of its refusal either. */
-static struct smtp_status check_forward(struct smtp_session *s, struct smtp_status refusal)
+/* Many servers cannot be given mail with REQUIRETLS. If we keep no copy, it is refused unless its sender would hear of
+ * a failure. A bounce is taken, since nobody hears of its refusal either. */
+static struct smtp_status check_requiretls_forward(struct smtp_session *s)
 {
     if (s->envelope.reverse_path[0] == '\0' || prove_sender(s)) {
         return good;
@@ -37,7 +37,8 @@ static struct smtp_status check_forward(struct smtp_session *s, struct smtp_stat
     if (s->envelope.spf != NULL && s->envelope.spf->verdict == VERDICT_TEMPERROR) {
         return (struct smtp_status){451, "4.7.24", "the sender's SPF record cannot be read now, try again later"};
     }
-    return refusal;
+    return (struct smtp_status){550, "5.7.30",
+                                "this address forwards mail, and takes REQUIRETLS only from senders who pass SPF"};
 }
 
 /* The next server of a forward must not send the notice either. */
@@ -52,8 +53,6 @@ static void withhold_success(const struct smtp_session *s, struct smtp_rcpt_opti
 struct smtp_status smtp_notify_rcpt(struct smtp_session *s, const Pb__ReadResolveResult *to,
                                     struct smtp_rcpt_options *io_options)
 {
-    static const struct smtp_status unprotected = {
-        550, "5.7.30", "this address forwards mail, and takes REQUIRETLS only from senders who pass SPF"};
     if (s->role == SMTP_ROLE_SUBMISSION) {
         return good;
     }
@@ -69,24 +68,7 @@ struct smtp_status smtp_notify_rcpt(struct smtp_session *s, const Pb__ReadResolv
         io_options->orcpt.n = 0;
     }
     if (requiretls && local == 0) {
-        return check_forward(s, unprotected);
-    }
-    return good;
-}
-
-struct smtp_status smtp_notify_binary(struct smtp_session *s)
-{
-    static const struct smtp_status binary = {
-        554, "5.6.3", "a recipient forwards mail, and takes binary content only from senders who pass SPF"};
-    struct smtp_envelope *e = &s->envelope;
-    e->options.flags |= QUEUE_FLAG_BINARY;
-    for (uint32_t i = 0; i < e->n_rcpts; i++) {
-        if (e->rcpts[i].n == 0) {
-            return check_forward(s, binary);
-        }
-    }
-    if (e->n_remotes > 0) {
-        (void)prove_sender(s);
+        return check_requiretls_forward(s);
     }
     return good;
 }

@@ -17,8 +17,6 @@ bool smtp_notify_possible(const struct smtp_session *s);
 /* Takes from the parameters of a RCPT what will not be acted on. Any code but 250 refuses it. May block in DNS. */
 struct smtp_status smtp_notify_rcpt(struct smtp_session *s, const Pb__ReadResolveResult *to,
                                     struct smtp_rcpt_options *io_options);
-/* The body has turned out not to be made of lines. Any code but 250 refuses the message. May block in DNS. */
-struct smtp_status smtp_notify_binary(struct smtp_session *s);
 
 #ifdef __cplusplus
 }

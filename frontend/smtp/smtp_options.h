@@ -34,7 +34,7 @@ struct smtp_mail_options {
     uint64_t size;
     bool utf8;
     bool binary;    /* BODY=BINARYMIME */
-    uint32_t flags; /* QUEUE_FLAG_* of RET, BY and REQUIRETLS; at the end also that of a binary body */
+    uint32_t flags; /* QUEUE_FLAG_* of RET, BY and REQUIRETLS */
     int32_t priority;
     uint64_t release_ms;
     uint64_t by_ms;

@@ -61,7 +61,7 @@ static uint64_t cluster_now_ms(const struct smtp_session *s)
     return (uint64_t)((int64_t)smtp_session_wall_ms(s) - backend_clock_ahead_ms(s->cfg->backend));
 }
 
-/* BINARYMIME is missing: most servers could not be given such mail, and a mail program can encode it instead. */
+/* BINARYMIME is missing: mail programs encode their attachments themselves. */
 static unsigned offer_to_users(const struct smtp_session *s)
 {
     unsigned what = SMTP_OFFER_AUTH;

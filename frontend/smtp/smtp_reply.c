@@ -68,6 +68,11 @@ struct smtp_status smtp_status_of_loop(void)
     return status_make(554, "5.4.6", "this address has forwarded the message before, it is in a loop");
 }
 
+struct smtp_status smtp_status_of_bare(void)
+{
+    return status_make(550, "5.6.0", "bare CR or LF in the message: lines end in CR LF");
+}
+
 struct smtp_status smtp_status_of_auth(enum err e)
 {
     if (e == OK) {

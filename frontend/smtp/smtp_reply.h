@@ -26,6 +26,9 @@ struct smtp_status smtp_status_of(enum err e, bool quota_permanent);
 /* For a message that would be forwarded as it has been before. */
 struct smtp_status smtp_status_of_loop(void);
 
+/* For a message with a CR or LF that stands alone. */
+struct smtp_status smtp_status_of_bare(void);
+
 /* A reply to AUTH. */
 struct smtp_status smtp_status_of_auth(enum err e);
 

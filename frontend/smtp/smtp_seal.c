@@ -4,7 +4,6 @@
 #include "frontend/smtp/smtp_path.h"
 #include "frontend/verify/verdict.h"
 #include "proto/base/log.h"
-#include "proto/rpc/queue.h"
 
 static void log_unsealed(const struct smtp_session *s, const char *tenant, enum err err)
 {
@@ -18,7 +17,7 @@ struct dkim_message *smtp_seal_begin(const struct smtp_session *s, const struct 
     if (s->envelope.n_mails == 0 || v == NULL || !v->arc.sealable || s->cfg->signer == NULL) {
         return NULL;
     }
-    enum err err = dkim_message_new_forward(s->cfg->signer, (s->envelope.options.flags & QUEUE_FLAG_BINARY) != 0, &m);
+    enum err err = dkim_message_new_forward(s->cfg->signer, &m);
     if (err != OK) {
         log_unsealed(s, "", err);
     }

@@ -29,8 +29,7 @@ extern "C" {
 #define QUEUE_FLAG_BY_TRACE (1u << 8)     /* DELIVERBY's T */
 #define QUEUE_FLAG_KEEP (1u << 15)        /* it stays in the queue when it is refused, since nobody would be told */
 #define QUEUE_FLAG_REQUIRETLS (1u << 16)
-#define QUEUE_FLAG_BINARY (1u << 17)     /* BODY=BINARYMIME (RFC 3030): the content is not made of lines */
-#define QUEUE_FLAG_DSN_LEAVES (1u << 18) /* the sender is proven and not ours: DSNs are sent to its server */
+#define QUEUE_FLAG_DSN_LEAVES (1u << 17) /* the sender is proven and not ours: DSNs are sent to its server */
 /* A relay that does not know one of these bits gets no mail that has it. */
 #define QUEUE_FLAGS_MUST 0xffff0000u
 

@@ -8,7 +8,6 @@ import shutil
 import smtplib
 import tempfile
 import unittest
-from typing import Iterable
 
 import case
 import hostile
@@ -18,12 +17,13 @@ from dns_lab import DnsLab
 from queue_case import eventually
 from remote import EXTENSIONS, Message, Rule
 from reports import outcomes
-from sending import SendingCase, letter
+from sending import SendingCase, chunked, letter
 from wire import Smtp
 
 MIB = 1024 * 1024
 HEAD = b"Subject: octets\r\nMIME-Version: 1.0\r\nContent-Type: application/octet-stream\r\nContent-Transfer-Encoding: binary\r\n\r\n"
-OCTETS = HEAD + bytes(range(256)) * 1000 + b"\r\n.\r\nMAIL FROM:<x@far.test>\n.\n\r"
+OCTETS = bytes(range(256)) * 1000 + b"\r\n.\r\nMAIL FROM:<x@far.test>\n.\n\r\n--between us\r"
+MIXED = b"Content-Type: multipart/mixed; boundary=between\r\nContent-Transfer-Encoding: binary\r\n\r\n--between\r\n\r\n%b\r\n--between\r\n%b\r\n--between--\r\n"
 BINARY = ["BODY=BINARYMIME"]
 
 POSTFIX = {"main.cf": """compatibility_level = 3.6
@@ -55,18 +55,6 @@ postlog unix-dgram n - n - 1 postlogd
 """}
 
 
-def chunked(client: smtplib.SMTP, sender: str, recipient: str, octets: bytes, options: Iterable[str] = (), chunk_bytes: int = 100000) -> str:
-    """Sends by BDAT. The first refusal, or the last reply."""
-    client.ehlo_or_helo_if_needed()
-    replies = [client.mail(sender, list(options)), client.rcpt(recipient)]
-    for at in range(0, len(octets), chunk_bytes):
-        chunk = octets[at:at + chunk_bytes]
-        client.send(b"BDAT %d%b\r\n%b" % (len(chunk), b" LAST" * (at + chunk_bytes >= len(octets)), chunk))
-        replies.append(client.getreply())
-    code, text = next((reply for reply in replies if reply[0] != 250), replies[-1])
-    return f"{code} {text.decode()}"
-
-
 class Promises(SendingCase):
     @classmethod
     def setUpClass(cls) -> None:
@@ -74,7 +62,7 @@ class Promises(SendingCase):
         cls.addClassCleanup(lab.close)
         cls.settings = lab.settings()
         super().setUpClass()
-        cls.remote.rules = [Rule("RCPT", "550 5.1.1 no such user", match="<gone"), Rule("body", "554 5.6.0 not this", match="Delivered-To: picky")]
+        cls.remote.rules = [Rule("RCPT", "550 5.1.1 no such user", match="<gone")]
         eventually(lambda: "DSN" in cls.offers("smtp"), "the queue")
 
     @classmethod
@@ -122,38 +110,24 @@ class Promises(SendingCase):
         self.wait_queued([])
         self.assertEqual(self.remote.messages_to("full@proven.test"), [])
 
-    def test_binary_content_is_stored_and_forwarded_as_it_came(self) -> None:
-        self.remote_offers("CHUNKING", "BINARYMIME")
+    def test_a_binary_attachment_reaches_every_reader_whole(self) -> None:
+        self.remote_offers()
         user = self.new_user("binary")
         both = self.alias("both", user, "binary@far.test")
         for client in (self.smtp(), self.lmtp()):
-            self.assertRegex(chunked(client, "b@forged.test", both, OCTETS, BINARY), "^250")
-        for got in self.remote.wait_messages(2, to="binary@far.test"):
-            self.assertEqual(got.parameters["BODY"], "BINARYMIME")
-            self.assertEqual(int(got.parameters["SIZE"]), len(got.data))
-            self.assertTrue(got.data.endswith(OCTETS))
-        self.stored(user, 2)
-        self.assertTrue(self.body_of(self.imap(user, "INBOX"), 1).endswith(OCTETS.replace(b"\0", b"\x80")))
-        pop3 = self.wire_pop3(user)
-        self.assertTrue(pop3.ask("RETR 1").startswith(b"+OK"))
-        self.assertEqual(pop3.lines()[-4:], [b".", b"MAIL FROM:<x@far.test>", b".", b""])
+            self.assertRegex(chunked(client, "b@forged.test", both, MIXED % (b"See this.", HEAD + OCTETS), BINARY), "^250")
+        read = [email.message_from_bytes(got.data) for got in self.remote.wait_messages(2, to="binary@far.test")] + self.stored(user, 2)
+        pop3 = self.pop3(user)
+        read += [email.message_from_bytes(b"\r\n".join(pop3.retr(n)[1])) for n in (1, 2)]
+        for message in read:
+            self.assertEqual([part["Content-Transfer-Encoding"] for part in message.walk()], ["8bit", None, "base64"])
+            self.assertEqual([part.get_payload(decode=True) for part in message.walk()], [None, b"See this.", OCTETS])
 
-    def test_binary_mail_returns_if_its_recipient_or_its_chunk_is_refused(self) -> None:
-        self.remote_offers("CHUNKING", "BINARYMIME")
-        for name, status in (("gone", "5.1.1"), ("picky", "5.6.0")):
-            self.assertRegex(chunked(self.smtp(), f"to-{name}@proven.test", self.alias(name, f"{name}@far.test"), OCTETS, BINARY), "^250")
-            self.assertEqual(self.notice(f"to-{name}@proven.test")[1], [(f"{name}@far.test", "failed", status)])
-
-    def test_binary_content_never_leaves_by_data_but_text_that_is_called_so_does(self) -> None:
-        self.remote_offers("CHUNKING")
-        away = self.alias("away", "away@far.test")
-        self.assertRegex(chunked(self.smtp(), "e@forged.test", away, OCTETS, BINARY), "^554 5.6.3")
-        self.assertRegex(chunked(self.smtp(), "e@proven.test", away, OCTETS, BINARY), "^250")
-        got, told = self.notice("e@proven.test")
-        self.assertEqual(told, [("away@far.test", "failed", "5.6.3")])
-        self.assertNotIn(b"\0", got.data)
-        self.assertRegex(chunked(self.smtp(), "e@forged.test", away, HEAD + b".\r\ntext\r\n", BINARY), "^250")
-        self.assertTrue(self.left_for("away@far.test").raw.endswith(HEAD + b"..\r\ntext\r\n"))
+    def test_only_a_binary_part_may_have_a_bare_line_end(self) -> None:
+        user, client = self.new_user("bare"), self.smtp()
+        for text, reply in ((b"one\n.\ntwo" + b"\r\nmore" * 50000, "^550 5.6.0"), (b"one", "^250")):
+            self.assertRegex(chunked(client, "b@forged.test", user, MIXED % (text, HEAD + OCTETS), BINARY), reply)
+        self.stored(user, 1)
 
     def test_requiretls_holds_for_a_forward_and_for_its_bounce(self) -> None:
         secret = self.alias("secret", "secret@far.test")
@@ -221,7 +195,7 @@ class Large(unittest.TestCase):
                     if way == "DATA":
                         client.sendmail("a@far.test", [user], octets)
                     else:
-                        self.assertRegex(chunked(client, "a@far.test", user, octets, BINARY, len(octets)), "^250")
+                        self.assertRegex(chunked(client, "a@far.test", user, octets, BINARY, len(octets)), "^250")  # 68 MiB are stored
                     grown = peak.stop() - before
                     print(f"{listener} {way}: {grown / MIB:.1f} MiB more than {before / MIB:.1f}")
                     self.assertLess(grown, 8 * MIB)

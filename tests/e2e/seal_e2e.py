@@ -11,7 +11,7 @@ from dkim_verify import chains, keys_of, verify
 from dns_lab import DnsLab
 from pillarbox import DOMAIN
 from queue_case import eventually
-from sending import SendingCase, letter
+from sending import SendingCase, chunked, letter
 
 STRANGER = "stranger@outside.test"
 LETTER = letter(STRANGER, "To: someone@example.test\r\n")
@@ -59,6 +59,16 @@ class Seals(SendingCase):
                    got[0].replace(b"s=k1;", b"s=k2;")]
         self.assertEqual(chains(changed, self.keys), ["fail"] * 4)
         self.assertRegex(self.server.get("/metrics")[1], r"\npillarbox_arc_seals_total [1-9]")
+
+    def test_binary_mail_is_verified_as_it_came_and_sealed_as_it_leaves(self) -> None:
+        binary = bytes(range(256)).replace(b"\n", b"\r\n") + b"\r\n"  # dkimpy would sign a lone LF as CRLF
+        for encoding, body, holds in (("binary", binary, []), ("8bit", b"\xe4\r\n", ["k1._domainkey.outside.test"])):
+            self.server.ctl("alias", "add", f"{encoding}@{DOMAIN}", f"{encoding}@far.test")
+            octets = self.key.sign(letter(STRANGER, f"Content-Transfer-Encoding: {encoding}\r\n", "") + body, "outside.test")
+            self.assertRegex(chunked(self.smtp(), STRANGER, f"{encoding}@{DOMAIN}", octets, ["BODY=BINARYMIME"]), "^250")
+            got = self.left_for(f"{encoding}@far.test").data
+            self.assertRegex(got, rb"ARC-Authentication-Results: i=1; [^:]*dkim=pass header.d=outside.test")
+            self.assertEqual((chains([got], self.keys), verify([got], self.keys)), (["pass"], [holds]))
 
     def test_a_chain_goes_on_also_over_a_set_of_ours(self) -> None:
         second, = self.forwarded(self.key.seal(LETTER, "lists.test", "dmarc=pass"), DOMAIN)

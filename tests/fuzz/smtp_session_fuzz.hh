@@ -7,6 +7,7 @@
 #include "frontend/session/networks.h"
 #include "frontend/smtp/smtp.h"
 #include "frontend/smtp/smtp_author.h"
+#include "frontend/smtp/smtp_binary.h"
 #include "frontend/smtp/smtp_dot.h"
 #include "frontend/smtp/smtp_head.h"
 #include "frontend/smtp/smtp_path.h"
@@ -65,25 +66,35 @@ inline void fuzz_dot(slice in, size_t piece)
     must(ended ? got == want : want.compare(0, got.size(), got) == 0 && want.size() - got.size() <= 2);
 }
 
-/* Under BINARYMIME any input is the body behind a header, and passes unchanged. */
-inline void fuzz_binary(slice body, size_t piece)
+/* Empty: it is refused. */
+inline std::string convert_binary(slice in, size_t piece, smtp_bare policy)
 {
-    smtp_dot d = {};
-    d.chunked = d.binary = true;
-    const std::string in = "A: b\r\n\r\n" + text_of(body);
+    smtp_binary b;
     buf out;
-    buf_init(&out, SMTP_DOT_OUT_BYTES(in.size() + 2));
-    for (size_t at = 0; at < in.size(); at += piece) {
-        size_t used = 0;
-        must(smtp_dot_feed(&d, slice_sub(slice_make(in.data(), in.size()), at, at + piece), &out, &used) == OK);
+    bool good = true;
+    must(smtp_binary_init(&b, policy) == OK);
+    buf_init(&out, size_t{1} << 26);
+    for (size_t at = 0; at < in.n && good; at += piece) {
+        good = smtp_binary_feed(&b, slice_sub(in, at, at + piece), &out).code == 250;
     }
-    must(smtp_dot_finish(&d, &out) == OK && text_of(buf_slice(&out)) == in && !d.bare);
+    good = good && smtp_binary_finish(&b, &out).code == 250;
+    std::string converted = good ? text_of(buf_slice(&out)) : "";
     buf_fini(&out);
-    bool lines = true;
-    for (size_t i = 1; i < in.size(); i++) {
-        lines = lines && in[i] != '\0' && (in[i] != '\r' || in[i + 1] == '\n') && (in[i] != '\n' || in[i - 1] == '\r');
+    smtp_binary_fini(&b);
+    return converted;
+}
+
+/* A binary message is refused or becomes lines, however it is split. */
+inline void fuzz_binary(slice in, size_t piece)
+{
+    for (smtp_bare policy : {SMTP_BARE_REJECT, SMTP_BARE_NORMALIZE}) {
+        const std::string lines = convert_binary(in, piece, policy);
+        must(lines == convert_binary(in, 65536, policy));
+        must(lines.empty() || lines.back() == '\n');
+        for (size_t i = 0; i < lines.size(); i++) {
+            must((lines[i] == '\n') == (i > 0 && lines[i - 1] == '\r'));
+        }
     }
-    must(d.not_lines != lines);
 }
 
 inline void fuzz_head(slice in, size_t piece)

@@ -25,6 +25,18 @@ def transact(client: smtplib.SMTP, sender: str, recipients: Iterable[str], octet
     return f"{code} {text.decode()}"
 
 
+def chunked(client: smtplib.SMTP, sender: str, recipient: str, octets: bytes, options: Iterable[str] = (), chunk_bytes: int = 100000) -> str:
+    """Sends by BDAT. The first refusal, or the last reply."""
+    client.ehlo_or_helo_if_needed()
+    replies = [client.mail(sender, list(options)), client.rcpt(recipient)]
+    for at in range(0, len(octets), chunk_bytes):
+        chunk = octets[at:at + chunk_bytes]
+        client.send(b"BDAT %d%b\r\n%b" % (len(chunk), b" LAST" * (at + chunk_bytes >= len(octets)), chunk))
+        replies.append(client.getreply())
+    code, text = next((reply for reply in replies if reply[0] != 250), replies[-1])
+    return f"{code} {text.decode()}"
+
+
 class SendingCase(QueueCase):
     @classmethod
     def setUpClass(cls) -> None:

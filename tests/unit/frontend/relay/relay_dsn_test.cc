@@ -70,8 +70,8 @@ TEST_F(Dsn, AFailureHasTheFieldsOfRfc3464AndTheMessage)
 TEST_F(Dsn, OnlyTheHeaderComesBackWhenTheContentMayNot)
 {
     const std::string header_only = "text/rfc822-headers\r\n\r\n" + HEADER + BOUNDARY;
-    for (uint32_t flags : {QUEUE_FLAG_RET_HEADERS, QUEUE_FLAG_RET_FULL | QUEUE_FLAG_REQUIRETLS, QUEUE_FLAG_BINARY,
-                           QUEUE_FLAG_DSN_LEAVES}) {
+    for (uint32_t flags :
+         {QUEUE_FLAG_RET_HEADERS, QUEUE_FLAG_RET_FULL | QUEUE_FLAG_REQUIRETLS, QUEUE_FLAG_DSN_LEAVES}) {
         message.flags = flags;
         EXPECT_TRUE(has(header_only));
     }

@@ -157,15 +157,6 @@ TEST_F(RelayEnvelope, OnlyParametersThatTheServerOffersAreSent)
     EXPECT_NE(with(RELAY_DSN).find("NOTIFY=SUCCESS,FAILURE,DELAY "), std::string::npos);
 }
 
-TEST_F(RelayEnvelope, BinaryContentNeedsBothExtensions)
-{
-    message.flags = QUEUE_FLAG_BINARY | QUEUE_FLAG_8BIT;
-    EXPECT_EQ(with(ALL & ~RELAY_CHUNKING), "5.6.3");
-    EXPECT_EQ(with(ALL & ~RELAY_BINARYMIME), "5.6.3");
-    EXPECT_EQ(with(RELAY_CHUNKING | RELAY_BINARYMIME),
-              "MAIL FROM:<a@here.test> BODY=BINARYMIME\r\nRCPT TO:<b@there.test>\r\n");
-}
-
 TEST_F(RelayEnvelope, ABounceIsNotGivenUpForWantOfRequireTls)
 {
     message.flags = QUEUE_FLAG_REQUIRETLS;

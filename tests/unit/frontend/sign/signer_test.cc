@@ -101,11 +101,11 @@ TEST_F(Signer, without_memory_no_message_leaves_unsigned)
 
 TEST_F(Signer, it_seals_with_an_rsa_key_unless_a_filter_has_added_a_set)
 {
-    auto seal = [&](const std::string &message, bool binary = false) {
+    auto seal = [&](const std::string &message) {
         const struct arc_result none = {};
         struct dkim_message *m = nullptr;
         struct slice set = {};
-        EXPECT_EQ(OK, dkim_message_new_forward(signer, binary, &m));
+        EXPECT_EQ(OK, dkim_message_new_forward(signer, &m));
         EXPECT_EQ(OK, dkim_message_write(m, slice_str(message.c_str())));
         enum err e = dkim_message_seal(m, "example.test", &none, slice_str("mx.test; none"), &set);
         std::string said = e == OK ? std::string(set.p, set.p + set.n) : err_name(e);
@@ -123,7 +123,6 @@ TEST_F(Signer, it_seals_with_an_rsa_key_unless_a_filter_has_added_a_set)
         EXPECT_EQ(OK, settings_set(backend, &op));
         EXPECT_EQ(0u, seal("From: a\r\n").find("ARC-Seal: i=1; a=rsa-sha256; cv=none; d=example.test; s=one;"));
         EXPECT_NE(std::string::npos, seal("\r\nx\n").find(hash_of_x_crlf));
-        EXPECT_EQ(std::string::npos, seal("\r\nx\n", true).find(hash_of_x_crlf));
         EXPECT_EQ("", seal("ARC-Seal: i=1\r\nFrom: a\r\n"));
         EXPECT_EQ("ERR_LIMIT", seal("To: " + std::string(DKIM_FIELDS_BYTES_MAX, 'x')));
     });

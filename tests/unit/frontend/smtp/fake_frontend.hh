@@ -222,7 +222,7 @@ err dkim_message_new(dkim_signer *, dkim_message **out)
     *out = new dkim_message();
     return OK;
 }
-err dkim_message_new_forward(dkim_signer *s, bool, dkim_message **out)
+err dkim_message_new_forward(dkim_signer *s, dkim_message **out)
 {
     return dkim_message_new(s, out);
 }

@@ -450,26 +450,32 @@ TEST_F(SmtpServers, NothingInAChunkEndsTheMessageAndNothingButItsDotEndsData)
                 expect_at_every_split("<>", chunks(text, cut), mx ? "250 550 " : "250 250 ",
                                       mx ? "" : front + end.by_bdat + back);
             }
-            expect_at_every_split("<> BODY=BINARYMIME", chunks(text, front.size() + 1), "250 250 ", text);
-            EXPECT_NE(mail()->message->flags & QUEUE_FLAG_BINARY, 0u);
+            expect_at_every_split("<> BODY=BINARYMIME", chunks(text, front.size() + 1), mx ? "250 550 " : "250 250 ",
+                                  mx ? "" : front + end.by_bdat + back);
         }
         const string dotted = front + "\r\n.\r\n..\r\nBDAT 0 LAST\r\n";
         expect_at_every_split("<>", chunks(dotted, front.size() + 3), "250 250 ", dotted);
     }
 }
 
-TEST_F(SmtpServers, ABinaryMessageNeedsBdatAndHasAHeaderOfLines)
+TEST_F(SmtpServers, ABinaryMessageNeedsBdatAndIsStoredAsLines)
 {
-    const string from = "<> BODY=BINARYMIME";
+    const string from = "<> BODY=BINARYMIME", field = "Content-Transfer-Encoding: ";
+    cfg.error_delay_ms = 0;
     connect(smtp_proto);
     begin({"away@example.test"}, from);
     EXPECT_EQ(ask("DATA"), "503 5.5.1");
     EXPECT_EQ(ask("RSET"), "250 2.0.0");
     expect_at_every_split(from, chunks("A: b\nC: d\r\n\r\n", 0), "250 550 ", "");
-    expect_at_every_split(from, chunks("A: b\r\n\r\ntext\r\nopen", 7), "250 250 ", "A: b\r\n\r\ntext\r\nopen");
-    EXPECT_EQ(mail()->message->flags & QUEUE_FLAG_BINARY, 0u);
+    expect_at_every_split(from, chunks("A: b\r\n\r\ntext\r\nopen", 7), "250 250 ", "A: b\r\n\r\ntext\r\nopen\r\n");
+    expect_at_every_split(from, chunks("A: b\r\n\r\nopen\r", 7), "250 550 ", "");
+    expect_at_every_split(from, chunks(field + "binary\r\n\r\n\xff\n.\r", 7), "250 250 ",
+                          field + "base64\r\n\r\n/wouDQ==\r\n");
+    EXPECT_EQ(mail()->message->flags & QUEUE_FLAG_8BIT, 0u);
+    begin({"away@example.test"}, from);
+    EXPECT_NE(s->send(chunks("A: " + string(300000, 'b') + "\r\n\r\n", 0)).find("\n554 5.6.5 "), string::npos);
     connect(lmtp_proto);
-    expect_at_every_split(from, chunks("A: b\n\nc\n", 5), "250 250 ", "A: b\r\n\r\nc\n");
+    expect_at_every_split(from, chunks(field + "binary\n\nc\n", 5), "250 250 ", field + "base64\r\n\r\nYwo=\r\n");
     connect();
     EXPECT_EQ(ask("MAIL FROM:" + from), "501 5.5.4");
 }
@@ -534,9 +540,6 @@ TEST_F(SmtpServers, AForwardThatMayFailUntoldIsRefused)
         begin_with_spf(v, "REQUIRETLS");
         EXPECT_EQ(ask("RCPT TO:<away@example.test>").substr(0, 2), code);
         EXPECT_EQ(ask("RCPT TO:<keep@example.test>"), "250 2.1.5");
-        begin_with_spf(v, "BODY=BINARYMIME");
-        EXPECT_EQ(ask("RCPT TO:<away@example.test>"), "250 2.1.5");
-        EXPECT_EQ(s->send("BDAT 3 LAST\r\n\r\n\r").substr(0, 2), code);
     }
 }
 
