@@ -3,6 +3,7 @@
 
 #include <string>
 
+#include "frontend/dns/reverse.h"
 #include "frontend/guard/guard_internal.h"
 #include "proto/base/log.h"
 #include "proto/base/scope.h"
@@ -129,6 +130,37 @@ TEST_F(Guard, OneNetworkCannotUseUpTheRoomForNotes)
     EXPECT_EQ(256u, unsent(GUARD_NOTE_GOOD));
 }
 
+TEST_F(Guard, OneAddressCannotKeepTheAttemptsOfItsNeighboursFromBeingRemembered)
+{
+    for (int i = 0; i < 5000; i++) {
+        ASSERT_FALSE(passes("192.0.2.66", std::to_string(i)));
+    }
+    EXPECT_FALSE(passes("192.0.2.1"));
+    pass(60000);
+    EXPECT_TRUE(passes("192.0.2.1"));
+}
+
+TEST_F(Guard, WhoHasPassedOnceIsNotGreylistedForTheRestOfItsSession)
+{
+    EXPECT_FALSE(passes("192.0.2.1"));
+    pass(60000);
+    EXPECT_TRUE(passes("192.0.2.1"));
+    EXPECT_TRUE(passes("192.0.2.1", "other@b.test"));
+}
+
+TEST_F(Guard, NobodyWaitsForAClockThatWasAheadOnce)
+{
+    note first;
+    EXPECT_FALSE(passes("192.0.2.1"));
+    ASSERT_EQ(1u, notes_unsent(g.notes, GUARD_NOTE_ATTEMPT, &first, 1));
+    first.at_ms += 5000;
+    notes_learn(g.notes, GUARD_NOTE_ATTEMPT, first);
+    EXPECT_FALSE(passes("192.0.2.1")) << "clocks may differ a little";
+    first.at_ms += 365 * kDay;
+    notes_learn(g.notes, GUARD_NOTE_ATTEMPT, first);
+    EXPECT_TRUE(passes("192.0.2.1"));
+}
+
 TEST_F(Guard, NobodyIsGreylistedWhileStorageIsAway)
 {
     later_ms += 6000;
@@ -169,7 +201,8 @@ TEST(DnsLists, WhatIsNoListIsRefused)
 TEST(DnsLists, AnIpv6AddressIsAskedForByItsNibbles)
 {
     char name[DNS_NAME_BYTES_MAX + 1];
-    network_address a = address("2001:db8:1:2:3:4:567:89ab"); /* RFC 5782, 2.4 */
+    struct ip a = {};
+    ASSERT_EQ(OK, ip_parse(slice_str("2001:db8:1:2:3:4:567:89ab"), &a)); /* RFC 5782, 2.4 */
     EXPECT_STREQ("b.a.9.8.7.6.5.0.4.0.0.0.3.0.0.0.2.0.0.0.1.0.0.0.8.b.d.0.1.0.0.2.ugly.example.com",
                  dns_reverse_name(&a, slice_str("ugly.example.com"), name));
 }
