@@ -65,7 +65,7 @@ static void after_cr(struct smtp_dot *d, struct writer *w, uint8_t c)
 }
 
 /* Inside a line, up to the next CR or LF. */
-static size_t copy_text(struct writer *w, struct slice in)
+static size_t copy_to_line_end(struct writer *w, struct slice in)
 {
     size_t lf = slice_find(in, '\n');
     size_t n = slice_find(slice_sub(in, 0, lf), '\r');
@@ -124,7 +124,7 @@ enum err smtp_dot_feed(struct smtp_dot *d, struct slice in, struct buf *out, siz
             break;
         }
         if (d->state == SMTP_DOT_TEXT) {
-            at += copy_text(&w, slice_sub(in, at, in.n));
+            at += copy_to_line_end(&w, slice_sub(in, at, in.n));
             if (at == in.n) {
                 break;
             }
