@@ -552,9 +552,9 @@ TEST_F(SharedAuthTest, WhoIsKnownAtAnAddressIsKnownThereAtEveryFrontend)
     Session s(port());
     EXPECT_EQ(OK, login(s, alice.name, "s3cret"));
     auto use_up_the_address = [&] { /* a new frontend may have heard already that it is */
-        for (int i = 0; i < 3; i++) {
-            EXPECT_NE(OK, login(s, "u" + std::to_string(i) + "@example.test", "wrong"));
-        }
+                                    for (int i = 0; i < 3; i++) {
+                                        EXPECT_NE(OK, login(s, "u" + std::to_string(i) + "@example.test", "wrong"));
+                                    }
     };
     for (int restarts = 0; restarts < 2; restarts++) {
         another(secret);
