@@ -22,7 +22,7 @@ static struct filter_config filter_config_of(const char *servers, uint64_t timeo
 }
 
 /* What a configuration can have wrong. */
-static enum err settings_read(const struct config *c, struct incoming *in, struct buf *why)
+static enum err networks_and_filters_open(const struct config *c, struct incoming *in, struct buf *why)
 {
     struct filters_config filters = {
         .dns = in->dns,
@@ -38,7 +38,7 @@ static enum err settings_read(const struct config *c, struct incoming *in, struc
 enum err incoming_check(const struct config *c, struct buf *why)
 {
     SCOPED(incoming_close) struct incoming in = {.dns = NULL};
-    return settings_read(c, &in, why);
+    return networks_and_filters_open(c, &in, why);
 }
 
 static struct spool_place spool_place_of(const struct config *c)
@@ -68,7 +68,7 @@ enum err incoming_open(const struct config *c, struct incoming *in, struct smtp_
     if (c->smtp_verify || c->rspamd_url[0] != '\0' || c->milter_servers[0] != '\0') {
         TRY(resolver_open(c, &in->dns, why));
     }
-    TRY(settings_read(c, in, why));
+    TRY(networks_and_filters_open(c, in, why));
     in->spool = spool_place_of(c);
     smtp->filter_networks = &in->filter_networks;
     smtp->xclient_networks = &in->xclient_networks;

@@ -182,7 +182,7 @@ static enum verdict dkim_verdict(const struct dkim_results *dkim)
     return dkim->n > 0 ? dkim->list[0].verdict : VERDICT_NONE;
 }
 
-static void write_line(const struct judging *j)
+static void log_judgement(const struct judging *j)
 {
     const struct verdicts *v = j->verdicts;
     const char *author = "";
@@ -224,9 +224,9 @@ static enum smtp_conduct conduct_of(const struct judging *j)
     return SMTP_CONDUCT_GOOD;
 }
 
-static void tell(const struct judging *j)
+static void announce_fate(const struct judging *j)
 {
-    write_line(j);
+    log_judgement(j);
     metric_inc(&fates[j->fate].metric);
     if (j->verdicts != NULL && dmarc_results[j->verdicts->dmarc.verdict].name != NULL) {
         metric_inc(&dmarc_results[j->verdicts->dmarc.verdict]);
@@ -248,6 +248,6 @@ struct smtp_status smtp_judge(struct smtp_session *s, struct held *mail, const s
     if (decide(&j) != OK) {
         refuse(&j, smtp_status_of(ERR_UNAVAILABLE, false));
     }
-    tell(&j);
+    announce_fate(&j);
     return j.status;
 }

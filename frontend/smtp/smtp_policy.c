@@ -105,7 +105,7 @@ static bool is_undecided(const struct dmarc_result *r)
     return r->verdict == VERDICT_TEMPERROR && (r->record.domain[0] == '\0' || r->policy != DMARC_POLICY_NONE);
 }
 
-static struct smtp_status refusal(const struct dmarc_result *r)
+static struct smtp_status dmarc_refusal(const struct dmarc_result *r)
 {
     if (r->ambiguous) {
         return (struct smtp_status){550, "5.7.1", "the From field must name the author, in one domain"};
@@ -133,7 +133,7 @@ enum err smtp_policy_apply(struct smtp_session *s, const struct verdicts *v, str
     if (unknown && ours.most != DMARC_POLICY_NONE) {
         out->status = (struct smtp_status){451, "4.4.3", "DNS does not answer for the sender, try again later"};
     } else if (milder(asked, ours.least) == DMARC_POLICY_REJECT) {
-        out->status = refusal(&v->dmarc);
+        out->status = dmarc_refusal(&v->dmarc);
         out->done = DMARC_POLICY_REJECT;
     } else {
         out->done = milder(milder(asked, ours.most), DMARC_POLICY_QUARANTINE);

@@ -19,7 +19,7 @@ static void hash_bytes(struct dkim_body *b, const void *p, size_t n)
     b->bytes += n;
 }
 
-static void take_text(struct dkim_body *b, struct slice text)
+static void hash_text(struct dkim_body *b, struct slice text)
 {
     static const char ends[] = "\r\n\r\n\r\n\r\n\r\n\r\n\r\n\r\n\r\n\r\n\r\n\r\n\r\n\r\n\r\n\r\n";
     while (b->line_ends > 0) {
@@ -34,7 +34,7 @@ static void take_text(struct dkim_body *b, struct slice text)
     hash_bytes(b, text.p, text.n);
 }
 
-static void take_line_end(struct dkim_body *b)
+static void hold_line_end(struct dkim_body *b)
 {
     b->space = false;
     b->line_ends++;
@@ -44,9 +44,9 @@ static void take_line_end(struct dkim_body *b)
 static void take_lone(struct dkim_body *b, uint8_t c)
 {
     if (b->lines == DKIM_LINES_ANY) {
-        take_line_end(b);
+        hold_line_end(b);
     } else {
-        take_text(b, slice_make(&c, 1));
+        hash_text(b, slice_make(&c, 1));
     }
 }
 
@@ -86,7 +86,7 @@ static size_t plain_bytes(struct slice s)
 }
 
 /* The first byte, which is text, and what follows that is canonical as it stands. That is mostly many lines. */
-static struct slice text_run(const struct dkim_body *b, struct slice s)
+static struct slice canonical_run(const struct dkim_body *b, struct slice s)
 {
     size_t n = s.n;
     if (b->form == DKIM_RELAXED || b->lines == DKIM_LINES_ANY) {
@@ -105,15 +105,15 @@ static size_t take_next(struct dkim_body *b, struct slice s)
     bool after_cr = b->after_cr;
     b->after_cr = c == '\r';
     if (after_cr && c == '\n') {
-        take_line_end(b);
+        hold_line_end(b);
         return 1;
     }
     if (after_cr) {
         take_lone(b, '\r');
     }
     if (is_text(b, c)) {
-        struct slice run = text_run(b, s);
-        take_text(b, run);
+        struct slice run = canonical_run(b, s);
+        hash_text(b, run);
         return run.n;
     }
     if (c == '\n') {

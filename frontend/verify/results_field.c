@@ -8,7 +8,7 @@ static bool is_token_byte(uint8_t c)
 }
 
 /* A value is a token or a quoted string (RFC 2045, 5.1). What neither can hold becomes "?". */
-static enum err append_value(struct buf *out, const char *text)
+static enum err append_token_or_string(struct buf *out, const char *text)
 {
     struct slice value = slice_sub(slice_str(text), 0, VALUE_BYTES_MAX);
     size_t token = 0;
@@ -34,7 +34,7 @@ static enum err append_property(struct buf *out, const char *name, const char *v
         return OK;
     }
     TRY(buf_append_str(out, name));
-    return append_value(out, value);
+    return append_token_or_string(out, value);
 }
 
 /* method: with its "=". why: static words. */
@@ -76,7 +76,7 @@ static enum err append_dmarc(struct buf *out, const struct dmarc_result *r)
 
 enum err results_field_value(const struct verdicts *v, const char *authserv_id, const char *ip, struct buf *out)
 {
-    TRY(append_value(out, authserv_id));
+    TRY(append_token_or_string(out, authserv_id));
     TRY(append_result(out, "spf=", v->spf.verdict, v->spf.why));
     TRY(append_property(out, v->spf.of_helo ? " smtp.helo=" : " smtp.mailfrom=", v->spf.domain));
     TRY(append_dkim(out, &v->dkim));

@@ -192,7 +192,7 @@ class SlowUploads(hostile.HostileCase):
 
     def test_messages_of_strangers_that_stand_still_keep_memory_for_others(self):
         def run():
-            socks = [self.begin("stranger") for _ in range(50)]
+            socks = [self.begin("stranger") for _ in range(80)]
             self.assertEqual(self.code_of(mail.made(2, 300000, "trusted"))[0], 250)
             c = self.submission("alice")
             self.assertEqual(c.sendmail(self.address("alice"), [self.address("bob")], mail.made(3, 300000, "user", self.address("alice"))), {})
