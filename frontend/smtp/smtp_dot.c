@@ -11,7 +11,7 @@ static void dot_put(struct writer *w, uint8_t c)
     w->p[w->n++] = c;
 }
 
-static void line_end(struct smtp_dot *d)
+static void next_line_begin(struct smtp_dot *d)
 {
     d->state = d->binary && !d->in_line ? SMTP_DOT_OCTETS : SMTP_DOT_LINE_START;
     d->in_line = false;
@@ -25,7 +25,7 @@ static void put_bare_lf(struct smtp_dot *d, struct writer *w)
     }
     dot_put(w, '\n');
     if (d->chunked) {
-        line_end(d);
+        next_line_begin(d);
     } else {
         d->state = SMTP_DOT_TEXT; /* in DATA only CRLF begins a line */
     }
@@ -57,7 +57,7 @@ static void after_cr(struct smtp_dot *d, struct writer *w, uint8_t c)
     if (c == '\n') {
         dot_put(w, '\r');
         dot_put(w, '\n');
-        line_end(d);
+        next_line_begin(d);
         return;
     }
     put_bare_cr(d, w);
@@ -65,7 +65,7 @@ static void after_cr(struct smtp_dot *d, struct writer *w, uint8_t c)
 }
 
 /* Inside a line, up to the next CR or LF. */
-static size_t copy_text(struct writer *w, struct slice in)
+static size_t copy_to_line_end(struct writer *w, struct slice in)
 {
     size_t lf = slice_find(in, '\n');
     size_t n = slice_find(slice_sub(in, 0, lf), '\r');
@@ -124,7 +124,7 @@ enum err smtp_dot_feed(struct smtp_dot *d, struct slice in, struct buf *out, siz
             break;
         }
         if (d->state == SMTP_DOT_TEXT) {
-            at += copy_text(&w, slice_sub(in, at, in.n));
+            at += copy_to_line_end(&w, slice_sub(in, at, in.n));
             if (at == in.n) {
                 break;
             }
