@@ -6,6 +6,7 @@
 #include <openssl/evp.h>
 #include <openssl/rsa.h>
 
+#include "frontend/verify/rsa_keys.h"
 #include "proto/base/scope.h"
 
 #define RSA_BITS_MIN 1024 /* RFC 8301, 3.2 */
@@ -49,14 +50,33 @@ static RSA *parse_rsa(struct slice der)
     return rsa;
 }
 
-static void check_rsa(struct dkim_signature *s, struct slice key, struct slice b)
+/* NULL: the signature has got its verdict. */
+static RSA *read_rsa(struct dkim_signature *s, struct slice p)
 {
-    RSA *rsa = parse_rsa(key);
+    SCOPED_BUF(der, DKIM_BASE64_BYTES_MAX);
+    if (!decode_or_decide(s, p, "bad key", &der)) {
+        return NULL;
+    }
+    RSA *rsa = parse_rsa(buf_slice(&der));
     if (rsa == NULL || RSA_bits(rsa) > RSA_BITS_MAX) {
         dkim_signature_decide(s, VERDICT_PERMERROR, "bad key");
     } else if (RSA_bits(rsa) < RSA_BITS_MIN) {
         dkim_signature_decide(s, VERDICT_POLICY, "key is too short");
     } else {
+        rsa_keys_keep(p, rsa);
+        return rsa;
+    }
+    RSA_free(rsa);
+    return NULL;
+}
+
+static void check_rsa(struct dkim_signature *s, struct slice p, struct slice b)
+{
+    RSA *rsa = rsa_keys_find(p);
+    if (rsa == NULL) {
+        rsa = read_rsa(s, p);
+    }
+    if (rsa != NULL) {
         decide_by_key(s, RSA_verify(NID_sha256, s->header_hash, sizeof(s->header_hash), b.p, b.n, rsa));
     }
     RSA_free(rsa);
@@ -64,8 +84,13 @@ static void check_rsa(struct dkim_signature *s, struct slice key, struct slice b
 }
 
 /* The hash is the message that Ed25519 signs (RFC 8463, 3). */
-static void check_ed25519(struct dkim_signature *s, struct slice key, struct slice b)
+static void check_ed25519(struct dkim_signature *s, struct slice p, struct slice b)
 {
+    SCOPED_BUF(decoded, DKIM_BASE64_BYTES_MAX);
+    if (!decode_or_decide(s, p, "bad key", &decoded)) {
+        return;
+    }
+    struct slice key = buf_slice(&decoded);
     if (key.n != ED25519_PUBLIC_KEY_LEN) {
         dkim_signature_decide(s, VERDICT_PERMERROR, "bad key");
         return;
@@ -76,15 +101,14 @@ static void check_ed25519(struct dkim_signature *s, struct slice key, struct sli
 
 static void check_with_key(struct dkim_signature *s, struct slice p)
 {
-    SCOPED_BUF(key, DKIM_BASE64_BYTES_MAX);
     SCOPED_BUF(b, DKIM_BASE64_BYTES_MAX);
-    if (!decode_or_decide(s, p, "bad key", &key) || !decode_or_decide(s, s->b, "bad base64", &b)) {
+    if (!decode_or_decide(s, s->b, "bad base64", &b)) {
         return;
     }
     if (strcmp(s->key_type, "rsa") == 0) {
-        check_rsa(s, buf_slice(&key), buf_slice(&b));
+        check_rsa(s, p, buf_slice(&b));
     } else {
-        check_ed25519(s, buf_slice(&key), buf_slice(&b));
+        check_ed25519(s, p, buf_slice(&b));
     }
 }
 
