@@ -35,6 +35,15 @@ static bool line_decode(const struct base64_tables *t, const uint8_t *line, size
     return all >> 24 == 0;
 }
 
+/* From the end, where a line of quoted-printable has its "=". Text has a space there soon. */
+static bool has_only_letters(const struct base64_tables *t, const uint8_t *line, size_t n)
+{
+    while (n > 0 && t->values[line[n - 1]] >= 0) {
+        n--;
+    }
+    return n == 0;
+}
+
 static bool ends_line(struct slice octets, size_t end)
 {
     return end <= octets.n && memcmp(octets.p + end - 2, "\r\n", 2) == 0;
@@ -45,9 +54,8 @@ static bool ends_line(struct slice octets, size_t end)
 static struct base64_run candidate_at(const struct base64_tables *t, struct slice octets, size_t off, size_t line_bytes)
 {
     struct base64_run run = {.off = off, .groups = line_bytes / 4};
-    uint8_t unused[3 * LINE_GROUPS_MAX];
     if (line_bytes % 4 != 2 || run.groups < LINE_GROUPS_MIN || run.groups > LINE_GROUPS_MAX ||
-        !ends_line(octets, off + RUN_LINES_MIN * line_bytes) || !line_decode(t, octets.p + off, run.groups, unused)) {
+        !ends_line(octets, off + RUN_LINES_MIN * line_bytes) || !has_only_letters(t, octets.p + off, line_bytes - 2)) {
         return run;
     }
     while (ends_line(octets, off + (run.lines + 1) * line_bytes)) {
