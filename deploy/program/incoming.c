@@ -1,16 +1,40 @@
 #include "deploy/program/incoming.h"
 
 #include "deploy/program/routing.h"
+#include "frontend/smtp/smtp_path.h"
 #include "proto/base/explain.h"
 #include "proto/base/log.h"
 #include "proto/base/minmax.h"
+#include "proto/base/piece.h"
 #include "proto/base/scope.h"
+#include "proto/message/utf8.h"
 
 static enum err networks_read(const char *key, const char *text, struct networks *out, struct buf *why)
 {
     enum err e = networks_parse(text, out, why);
     if (e != OK) {
         return EXPLAIN(why, e, " (%s)", key);
+    }
+    return OK;
+}
+
+static bool is_host_name(struct slice name)
+{
+    return smtp_domain_valid(name) && utf8_is_ascii(name) && name.p[0] != '[';
+}
+
+static enum err host_names_check(const struct config *c, struct buf *why)
+{
+    if (c->smtp_authserv_id[0] != '\0' && !is_host_name(slice_str(c->smtp_authserv_id))) {
+        return EXPLAIN(why, ERR_INVAL, "smtp.authserv_id: '%s' is no host name", c->smtp_authserv_id);
+    }
+    for (struct slice rest = slice_str(c->smtp_trusted_sealers); rest.n > 0;) {
+        struct slice domain = piece_take(&rest, ',');
+        if (!is_host_name(domain)) {
+            return EXPLAIN(why, ERR_INVAL,
+                           "smtp.trusted_sealers: '%.*s' is no domain as DNS spells it; put commas between several",
+                           (int)domain.n, (const char *)domain.p);
+        }
     }
     return OK;
 }
@@ -30,6 +54,7 @@ static enum err networks_and_filters_open(const struct config *c, struct incomin
         .rspamd = filter_config_of(c->rspamd_url, c->rspamd_timeout_ms, c->rspamd_on_failure)};
     filters.rspamd.marks_only = !c->rspamd_junk;
     TRY(teacher_url_check(c->rspamd_controller_url, why));
+    TRY(host_names_check(c, why));
     TRY(networks_read("smtp.filter_networks", c->smtp_filter_networks, &in->filter_networks, why));
     TRY(networks_read("smtp.xclient_networks", c->smtp_xclient_networks, &in->xclient_networks, why));
     return filters_open(&filters, &in->filters, why);

@@ -345,7 +345,7 @@ static enum err parts_start(struct frontend *f, const char *rpc_urls, const char
     enum io_backend io;
     TRY(loop_backend_decide(io_backend_parse(f->config->io_backend), &io, why));
     TRY(incoming_teacher_open(f->config, io, &f->incoming, &f->imap, why));
-    TRY(sending_start(f->config, f->backend, io, &f->sending, why));
+    TRY(sending_start(f->config, f->backend, f->signer, io, &f->sending, why));
     TRY(reports_open(f->config, &f->reports, &f->smtp, why));
     TRY(certificates_acme_open(f->certificates, f->config, f->backend, io, why));
     TRY(server_up(f, io, why));

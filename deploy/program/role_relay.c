@@ -12,8 +12,8 @@ uint32_t sending_connections_max(const struct config *c)
     return (uint32_t)u64_min(c->relay_connections_max, files_limit_raise() / 4);
 }
 
-enum err sending_start(const struct config *c, struct backend *backend, enum io_backend io, struct sending *s,
-                       struct buf *why)
+enum err sending_start(const struct config *c, struct backend *backend, struct dkim_signer *signer, enum io_backend io,
+                       struct sending *s, struct buf *why)
 {
     if (!c->relay_enabled) {
         return OK;
@@ -22,6 +22,7 @@ enum err sending_start(const struct config *c, struct backend *backend, enum io_
     struct relay_config config = {.backend = backend,
                                   .router = s->router,
                                   .hostname = c->hostname,
+                                  .signer = signer,
                                   .hold = c->relay_hold,
                                   .lifetime_ms = c->relay_lifetime_ms,
                                   .io = io,

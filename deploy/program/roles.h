@@ -44,8 +44,8 @@ struct sending {
     struct relays *relays;
 };
 /* The caller has zeroed s, and calls sending_stop in any case, before it closes the backend. */
-MUST_CHECK enum err sending_start(const struct config *c, struct backend *backend, enum io_backend io,
-                                  struct sending *s, struct buf *why);
+MUST_CHECK enum err sending_start(const struct config *c, struct backend *backend, struct dkim_signer *signer,
+                                  enum io_backend io, struct sending *s, struct buf *why);
 void sending_stop(struct sending *s);
 /* relay.connections_max, and no more than a quarter of the files that the process may open. */
 uint32_t sending_connections_max(const struct config *c);

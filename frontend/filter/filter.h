@@ -41,6 +41,7 @@ struct filter_mail {
     const char *sender; /* "": null */
     const char *const *recipients;
     uint32_t n_recipients;
+    bool leaves;                     /* a copy goes on to another server */
     const struct verdicts *verdicts; /* NULL: it is not verified */
     struct held *content;            /* filters may change it */
 };

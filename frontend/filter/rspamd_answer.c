@@ -210,14 +210,16 @@ static void marks_add(struct held *message, const json_t *answer, bool spam)
 
 /* --- the answer --- */
 
-static void header_change(struct held *message, const json_t *answer, bool spam)
+/* A new subject breaks the author's signature, for which the next server may refuse a copy that leaves. */
+static void header_change(const struct filter_mail *mail, const json_t *answer, bool spam)
 {
+    struct held *message = mail->content;
     const json_t *milter = json_object_get(answer, "milter");
     struct slice subject = member_text(answer, "subject");
     struct edit edit = {.message = message};
     changes_make(&edit, json_object_get(milter, "remove_headers"), field_remove);
     changes_make(&edit, json_object_get(milter, "add_headers"), field_add);
-    if (slice_eq_str(member_text(answer, "action"), "rewrite subject") && subject.n > 0) {
+    if (slice_eq_str(member_text(answer, "action"), "rewrite subject") && subject.n > 0 && !mail->leaves) {
         (void)!held_field_replace(message, slice_str("Subject"), 1, subject);
     }
     marks_add(message, answer, spam);
@@ -255,7 +257,7 @@ enum err rspamd_answer_apply(const struct filter_call *call, uint64_t status, st
     bool only_mark = (action->action == FILTER_JUNK && call->marks_only) ||
                      json_is_true(json_object_get(json_object_get(answer, "milter"), "no_action"));
     outcome_fill(answer, only_mark ? FILTER_ACCEPT : action->action, out);
-    header_change(call->mail->content, answer, action->spam);
+    header_change(call->mail, answer, action->spam);
     return OK;
 }
 

@@ -13,6 +13,7 @@ extern "C" {
 #endif
 
 struct backend;
+struct dkim_signer;
 struct relays;
 struct router;
 
@@ -21,7 +22,8 @@ struct relay_config {
     struct backend *backend;
     struct router *router;
     const char *hostname;
-    const char *hold; /* for DSNs that leave, as is lifetime_ms */
+    struct dkim_signer *signer; /* for DSNs that leave, as are the next two */
+    const char *hold;
     uint64_t lifetime_ms;
     enum io_backend io; /* decided: not AUTO */
     unsigned threads;

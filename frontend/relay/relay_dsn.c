@@ -140,7 +140,8 @@ static enum err put_header(const struct dsn_writer *w)
     struct msg_fields original;
     msg_fields_read(&original, dsn->original);
     struct slice message_id = slice_trim(original.value[MSG_FIELD_MESSAGE_ID]);
-    TRY(buf_printf(w->out, "Return-Path: <>\r\nFrom: Mail Delivery System <MAILER-DAEMON@%s>\r\n", dsn->hostname));
+    const char *domain = dsn->from_domain != NULL ? dsn->from_domain : dsn->hostname;
+    TRY(buf_printf(w->out, "Return-Path: <>\r\nFrom: Mail Delivery System <MAILER-DAEMON@%s>\r\n", domain));
     TRY(put_field(w, "To: ", slice_str(dsn->to)));
     TRY(put_date(w, "Date: ", dsn->now_ms));
     TRY(buf_printf(w->out, "Subject: %s\r\nMessage-ID: <%s@%s>\r\n", w->gravest->subject, w->token, dsn->hostname));

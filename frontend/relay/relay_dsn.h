@@ -17,6 +17,7 @@ extern "C" {
 
 struct relay_dsn {
     const char *hostname;
+    const char *from_domain; /* NULL: the host name */
     const char *to;
     struct u128 random; /* for the Message-ID, and for a boundary that no sender can foresee */
     uint64_t now_ms;

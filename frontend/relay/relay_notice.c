@@ -3,8 +3,10 @@
 #include "frontend/relay/relay_dsn.h"
 #include "frontend/session/site_hint.h"
 #include "frontend/session/upload.h"
+#include "frontend/sign/dkim.h"
 #include "proto/base/assert.h"
 #include "proto/base/clock.h"
+#include "proto/base/piece.h"
 #include "proto/base/rng.h"
 #include "proto/base/scope.h"
 #include "proto/message/idn.h"
@@ -158,14 +160,41 @@ static Pb__QueueMessage message_of(const struct relay_dsn *dsn, struct slice tex
     return m;
 }
 
-static enum err queue_dsn(const struct relay_config *config, const struct relay_dsn *dsn, struct slice text,
+/* It comes from the domain that the message was for, and is signed, so that it passes DMARC however it leaves. Without
+ * a key it comes from the host's name, for which SPF can vouch. */
+static enum err write_signed(struct dkim_signer *signer, struct relay_dsn dsn, struct arena *arena, struct buf *text,
+                             struct buf *signatures)
+{
+    char *domain = NULL;
+    enum err e = find_domain(dsn.notices[0]->message->tenant, arena, &domain);
+    if (e != ERR_NOTFOUND) {
+        TRY(e);
+        dsn.from_domain = domain;
+        TRY(relay_dsn_write(&dsn, text));
+        struct slice leaving = buf_slice(text);
+        (void)piece_cut(&leaving, '\n'); /* Return-Path */
+        TRY(dkim_sign_whole(signer, domain, leaving, signatures));
+    }
+    if (signatures->len > 0) {
+        return OK;
+    }
+    dsn.from_domain = NULL;
+    buf_reset(text);
+    return relay_dsn_write(&dsn, text);
+}
+
+static enum err queue_dsn(const struct relay_config *config, const struct relay_dsn *dsn, struct buf *written,
                           struct arena *arena)
 {
+    SCOPED_BUF(signatures, QUEUE_PREFIX_BYTES_MAX);
+    TRY(write_signed(config->signer, *dsn, arena, written, &signatures));
+    struct slice text = buf_slice(written);
     Pb__QueueMessage message = message_of(dsn, text);
     Pb__QueueRcpt rcpt = PB__QUEUE_RCPT__INIT;
     Pb__QueueParcel parcel = PB__QUEUE_PARCEL__INIT;
     Pb__QueueMail mail = PB__QUEUE_MAIL__INIT;
     Pb__OpSend op = PB__OP_SEND__INIT;
+    message.prefix = (ProtobufCBinaryData){.len = signatures.len, .data = signatures.base};
     rcpt.address = (char *)dsn->to;
     rcpt.notify = QUEUE_NOTIFY_NEVER;
     TRY(find_domain(dsn->to, arena, &parcel.domain));
@@ -196,9 +225,9 @@ enum err relay_notice_deliver(const struct relay_config *config, const Pb__Queue
     SCOPED_REPLY(reply);
     TRY(read_original(config->backend, notices[0], &arena, &reply, &dsn.original));
     dsn.whole = notices[0]->message->skip + dsn.original.n >= notices[0]->size;
-    TRY(relay_dsn_write(&dsn, &text));
     if ((notices[0]->message->flags & QUEUE_FLAG_DSN_LEAVES) != 0) {
-        return queue_dsn(config, &dsn, buf_slice(&text), &arena);
+        return queue_dsn(config, &dsn, &text, &arena);
     }
+    TRY(relay_dsn_write(&dsn, &text));
     return store_dsn(config->backend, &dsn, buf_slice(&text), &arena);
 }

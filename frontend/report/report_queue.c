@@ -158,21 +158,12 @@ static void sending_init(struct sending *s, const struct report_queue *q, const 
     s->op.handoffs = s->handoffs;
 }
 
-static void signing_drop(struct dkim_message **m)
-{
-    dkim_message_free(*m);
-}
-
 /* As mailboxes have it: behind a Return-Path, which does not leave. */
 static enum err put_signed(const struct report_queue *q, struct slice mail, struct buf *out, uint32_t *out_skip)
 {
-    SCOPED(signing_drop) struct dkim_message *m = NULL;
     TRY(buf_printf(out, "Return-Path: <%s>\r\n", q->author->address));
     size_t skip = out->len;
-    TRY(dkim_message_new(q->signer, &m));
-    TRY(dkim_message_set_domain(m, q->author->domain));
-    TRY(dkim_message_write(m, mail));
-    TRY(dkim_message_sign(m, out));
+    TRY(dkim_sign_whole(q->signer, q->author->domain, mail, out));
     if (out->len == skip) {
         return ERR_AUTH;
     }

@@ -81,6 +81,7 @@ static enum err ask_filters(struct judging *j)
                                      .sender = e->reverse_path,
                                      .recipients = recipients,
                                      .n_recipients = e->n_rcpts,
+                                     .leaves = e->n_remotes > 0,
                                      .verdicts = j->verdicts,
                                      .content = j->mail};
     filters_judge(s->cfg->filters, &mail, &j->filtered);

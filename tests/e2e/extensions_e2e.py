@@ -13,6 +13,7 @@ import case
 import hostile
 import pillarbox
 import ports
+from dkim_verify import keys_of, verify
 from dns_lab import DnsLab
 from queue_case import eventually
 from remote import EXTENSIONS, Message, Rule
@@ -96,12 +97,23 @@ class Promises(SendingCase):
             self.smtp().sendmail(sender, [team], letter(sender), ["ENVID=e+2B1", "RET=FULL"], ["NOTIFY=SUCCESS", "ORCPT=rfc822;old@example.test"])
         got, told = self.notice("a@proven.test")
         self.assertEqual(told, [(team, "delivered", "2.0.0")])
-        self.assertRegex(got.data, rb"(?s)\AFrom: Mail Delivery.*Original-Envelope-Id: e\+1\r\n.*Original-Recipient: rfc822;old@example.test\r\n")
+        self.assertRegex(got.data, rb"(?s)From: Mail Delivery.*Original-Envelope-Id: e\+1\r\n.*Original-Recipient: rfc822;old@example.test\r\n")
         for forwarded in self.remote.wait_messages(2, to="three@far.test"):
             self.assertEqual(forwarded.rcpt_parameters["three@far.test"], {"NOTIFY": "NEVER", "ORCPT": "rfc822;old@example.test"})
         self.stored("two", 2)
         self.wait_queued([])
         self.assertEqual([len(self.remote.messages_to(f"a@{domain}.test")) for domain in ("forged", "proven")], [0, 1])
+
+    def test_a_notice_for_a_sender_elsewhere_is_signed_by_the_domain_that_it_comes_from(self) -> None:
+        self.remote_offers()
+        for domain, options in (("keyed.test", []), ("keyless.test", ["--no-dkim"])):
+            self.server.ctl("domain", "add", domain, *options)
+            self.smtp().sendmail(f"{domain}@proven.test", [self.new_user(f"u@{domain}")], letter(), [], ["NOTIFY=SUCCESS"])
+        keyed, keyless = (self.notice(f"{domain}@proven.test")[0].data for domain in ("keyed.test", "keyless.test"))
+        keys = keys_of(self.server.ctl("domain", "dns", "keyed.test").stdout)
+        self.assertEqual([sorted(passing) for passing in verify([keyed, keyless], keys)], [sorted(keys), []])
+        self.assertIn(b"From: Mail Delivery System <MAILER-DAEMON@keyed.test>", keyed)
+        self.assertIn(b"From: Mail Delivery System <MAILER-DAEMON@mail.example.test>", keyless)
 
     def test_a_full_mailbox_is_refused_and_not_confirmed(self) -> None:
         full = self.server.add_user("full", "--quota", "100")

@@ -5,6 +5,7 @@ import json
 import os
 import re
 import smtplib
+import subprocess
 import tempfile
 
 import case
@@ -291,6 +292,12 @@ class NoSpoolFolder(case.ServerCase):
 class Off(case.ServerCase):
     settings = {"smtp.verify": "false"}
     users = ("alice",)
+
+    def test_names_that_could_match_nothing_are_refused(self):
+        for setting, status in (("smtp.authserv_id=mx b", 2), ("smtp.trusted_sealers=a.test b.test", 2), ("smtp.trusted_sealers=@a.test", 2),
+                                ("smtp.trusted_sealers=a.test, B.test", 0)):
+            r = subprocess.run([self.server.program, "config", "--set", setting], capture_output=True, text=True, timeout=60)
+            self.assertEqual((r.returncode, setting.split("=")[0] in r.stderr), (status, status != 0), setting)
 
     def test_nothing_is_added_and_forged_results_still_go(self):
         self.smtp().sendmail("a@nowhere.test", [self.address("alice")], letter(head="Authentication-Results: mail.example.test; dmarc=pass\r\n"))

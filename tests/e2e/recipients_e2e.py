@@ -201,6 +201,7 @@ class Recipients(SendingCase):
         self.ctl(f"sender allow {user} --file -", "\ufeffBob <Bob@Köln.test>\r\n*@spam0.test\r\n")
         self.ctl(f"sender remove {user} spam1.test @spam2.test")
         self.assertIn("on neither list", self.fails(1, "sender", "remove", user, "spam3.test", "x@y.test"))
+        self.assertIn("is an IP address", self.fails(1, "sender", "block", user, "192.0.2.7"))
         self.assertIn("64 KiB", self.fails(1, "sender", "block", user, "--file", self.file(b"".join(b"%d@many.test\n" % n for n in range(9000)))))
         expected = ["blocked @spam3.test", "allowed @spam0.test", "allowed bob@xn--kln-sna.test"]
         for command in (f"user rename {user} {new}", f"user remove {new}", f"user restore {new}"):

@@ -97,6 +97,11 @@ class Actions(Case):
             self.assertEqual((header.get_all("X-Spam"), header.get_all("Subject")), (["Yes"], [subject]))
             self.assertRegex(header["X-Spam-Status"], "^Yes, ")
 
+    def test_spam_that_is_forwarded_keeps_its_subject(self):
+        self.server.ctl("alias", "add", self.address("both"), self.address("alice"), "friend@elsewhere.test")
+        header = self.arrives(letter(REWRITE_SUBJECT), "Junk", to=("both",))
+        self.assertEqual((header["X-Spam"], header["Subject"]), ("Yes", "hello"))
+
     def test_refused_deferred_and_discarded_mail_is_not_stored(self):
         for message, reply in ((letter(REJECT), "554 5.7.1 Gtube pattern"), (letter(score=20), "554 5.7.1 message refused as spam"),
                                (letter(action="soft reject", message="slow\r\n250 dówn"), "451 4.7.1 slow  250 d??wn"),

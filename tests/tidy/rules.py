@@ -52,7 +52,7 @@ EDGES = {
     "frontend/route/": ["proto/", "frontend/net/", "frontend/session/", "frontend/dns/", "frontend/http/", "frontend/route/"],
     "frontend/http/": ["proto/", "frontend/net/", "frontend/dns/", "frontend/http/"],
     "frontend/acme/": ["proto/", "frontend/net/", "frontend/session/", "frontend/dns/", "frontend/http/", "frontend/acme/"],
-    "frontend/relay/": ["proto/", "frontend/net/", "frontend/session/", "frontend/route/", "frontend/relay/"],
+    "frontend/relay/": ["proto/", "frontend/net/", "frontend/session/", "frontend/sign/", "frontend/route/", "frontend/relay/"],
     "frontend/smtp/": ["proto/", "frontend/net/", "frontend/session/", "frontend/dns/", "frontend/verify/", "frontend/sign/",
                        "frontend/guard/", "frontend/filter/", "frontend/report/", "frontend/smtp/"],
     "frontend/pop3/": ["proto/", "frontend/net/", "frontend/session/", "frontend/pop3/"],

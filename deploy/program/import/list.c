@@ -31,6 +31,10 @@ enum err import_item_sender(struct import_set *s, uint32_t line, struct slice te
     if (whole == NULL) {
         return ERR_NOMEM;
     }
+    if (!has_at(text) && strspn(whole + 1, "0123456789./") == strlen(whole + 1)) {
+        return import_bad(s, line, "%s is an IP address, and a list has mail addresses and domains",
+                          import_shown(s, text));
+    }
     if (!has_at(text) && slice_find(text, '.') == text.n) {
         return import_bad(s, line, "%s is neither an address nor a domain", import_shown(s, text));
     }
