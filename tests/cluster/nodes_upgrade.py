@@ -22,10 +22,10 @@ from remote import Remote
 STOP_S = 15
 WAIT_S = 60
 SPARE = address("spare")  # nobody works with this account
-OTHER = address("other")  # nor with this one
+OTHER = "other@strict.test"  # nor with this domain
 PASSWORD = "spare password"
 FRIEND = "friend@remote.test"
-QUARANTINE = ("domain", "dmarc", SPARE.split("@")[1], "quarantine")
+QUARANTINE = ("domain", "dmarc", "strict.test", "quarantine")
 
 
 def ended(pid):
@@ -165,6 +165,7 @@ def main():
 
     def play(rig):
         rig.cluster.ctl("user", "add", SPARE, stdin=PASSWORD + "\n")
+        rig.cluster.ctl("domain", "add", "strict.test")
         rig.cluster.ctl("user", "add", OTHER, stdin=PASSWORD + "\n")
         rig.round("all old", lambda c: None)
         rig.round("one node is new", up.one)
