@@ -94,6 +94,9 @@ enum err import_address(struct import_set *s, const struct import_row *r, struct
     const char *whole = NULL;
     TRY(address_complete(s, r, text, &whole));
     enum err e = import_address_fold(&s->scratch, slice_str(whole), out);
+    if (e == OK && address_problem(r, slice_str(*out)) != NULL) { /* IDNA makes three dots of an ellipsis */
+        e = ERR_INVAL;
+    }
     if (e == ERR_INVAL) {
         return import_bad(s, r->line, "%s is no address that the directory takes", import_shown(s, text));
     }
