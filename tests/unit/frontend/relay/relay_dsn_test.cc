@@ -31,7 +31,8 @@ class Dsn : public ::testing::Test
         parcel.reply = &reply;
         work.parcel = &parcel;
         work.message = &message;
-        struct relay_dsn dsn = {"mail.near.test", "a@near.test", {}, 0, notices, 1, slice_str(original.c_str()), whole};
+        struct relay_dsn dsn = {
+            "mail.near.test", nullptr, "a@near.test", {}, 0, notices, 1, slice_str(original.c_str()), whole};
         SCOPED_BUF(out, 1 << 20);
         TRY(relay_dsn_write(&dsn, &out));
         text.assign((const char *)buf_slice(&out).p, out.len);
