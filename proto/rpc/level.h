@@ -12,7 +12,7 @@
 #define PROTO_RPC_LEVEL_H
 
 #define LEVEL_FIRST 1
-#define LEVEL_NOW 8
+#define LEVEL_NOW 9
 
 /* What each level brought. A descriptor names the one that its operation needs, and apply compares an entry's level
  * with the one that changed a meaning. */
@@ -38,5 +38,6 @@
 #define LEVEL_GUARD 7            /* what the cluster knows of clients */
 #define LEVEL_METADATA 8         /* annotations of mailboxes and accounts */
 #define LEVEL_SIEVE 8            /* scripts, the outcomes of their runs, and deliveries in parts */
+#define LEVEL_NOTICES 9          /* mail that is given up is reported to its sender, or to the account that it was for */
 
 #endif /* PROTO_RPC_LEVEL_H */
