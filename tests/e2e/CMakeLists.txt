@@ -5,11 +5,15 @@ endif()
 find_package(Python3 REQUIRED COMPONENTS Interpreter)
 set(PB_NPM "" CACHE PATH "Where the npm clients are installed (tests/run.sh does it)")
 
-# pb_e2e(NAME SUITE [ENV x=y ...] [ARGS ...]): a ctest e2e_NAME that runs SUITE_e2e.py.
+# pb_e2e(NAME SUITE [LONG] [ENV x=y ...] [ARGS ...]): a ctest e2e_NAME that runs SUITE_e2e.py. LONG: only in `tests/run.sh long`.
 function(pb_e2e name suite)
-  cmake_parse_arguments(A "" "" "ENV;ARGS" ${ARGN})
+  cmake_parse_arguments(A "LONG" "" "ENV;ARGS" ${ARGN})
+  set(labels full e2e)
+  if(A_LONG)
+    set(labels long)
+  endif()
   add_test(NAME e2e_${name} COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/${suite}_e2e.py ${A_ARGS})
-  set_tests_properties(e2e_${name} PROPERTIES LABELS "full;e2e" TIMEOUT 300 SKIP_RETURN_CODE 77
+  set_tests_properties(e2e_${name} PROPERTIES LABELS "${labels}" TIMEOUT 300 SKIP_RETURN_CODE 77
     ENVIRONMENT "PB_BIN=$<TARGET_FILE:pillarbox>;PB_NPM=${PB_NPM};PYTHONDONTWRITEBYTECODE=1;PYTHONPATH=${CMAKE_SOURCE_DIR}/tests/support;${A_ENV}")
 endfunction()
 

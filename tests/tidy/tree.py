@@ -35,7 +35,7 @@ class Tree:
     def _walk(self):
         for base, dirs, files in os.walk(self.root):
             dirs[:] = [d for d in dirs if d not in SKIPPED_DIRS]
-            for name in files:
+            for name in set(files) - {".git"}:  # a file in a linked work tree
                 yield os.path.relpath(os.path.join(base, name), self.root).replace(os.sep, "/")
 
     def text(self, path):
