@@ -162,7 +162,7 @@ enum err certificates_acme_open(struct certificates *all, const struct config *c
         }
         return OK;
     }
-    if (c->acme_listen[0] == '\0') {
+    if (c->acme_listen[0] == '\0' && c->acme_proxy_listen[0] == '\0') {
         log_warn("acme.no_listener", "this frontend answers no challenges", LOG_STR("remedy", "acme.listen: \"*:80\""));
     }
     cfg.backend = backend;

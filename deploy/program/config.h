@@ -120,6 +120,8 @@ struct config {
     const char *imap_proxy_listen;
     const char *imaps_proxy_listen;
     const char *managesieve_proxy_listen;
+    const char *acme_proxy_listen;
+    const char *admin_proxy_listen;
     const char *smtp_xclient_networks;
     /* mail from other servers */
     bool smtp_verify;

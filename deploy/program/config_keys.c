@@ -229,6 +229,8 @@ const struct config_key config_keys[] = {
     STR("imap.proxy_listen", imap_proxy_listen, "", "As imap.listen, with a PROXY header."),
     STR("imaps.proxy_listen", imaps_proxy_listen, "", "As imaps.listen, with a PROXY header."),
     STR("managesieve.proxy_listen", managesieve_proxy_listen, "", "As managesieve.listen, with a PROXY header."),
+    STR("acme.proxy_listen", acme_proxy_listen, "", "As acme.listen, with a PROXY header."),
+    STR("admin.proxy_listen", admin_proxy_listen, "", "As admin.listen, with a PROXY header: for health checks."),
     STR("smtp.xclient_networks", smtp_xclient_networks, "",
         "Networks of servers that may tell their own client's address and name by XCLIENT, on SMTP and LMTP."),
 

@@ -157,8 +157,14 @@ static enum err listeners_make(struct frontend *f, struct buf *why)
           .user = &f->managesieve,
           .refusal = MANAGESIEVE_REFUSAL,
           .optional = listeners_managesieve_is_optional(c)}},
-        {"acme", acme != NULL ? c->acme_listen : "", "", {.proto = &acme_proto, .user = acme}},
-        {"admin", c->admin_listen, "", {.proto = &admin_proto, .user = &f->admin, .operators = true}},
+        {"acme",
+         acme != NULL ? c->acme_listen : "",
+         acme != NULL ? c->acme_proxy_listen : "",
+         {.proto = &acme_proto, .user = acme}},
+        {"admin",
+         c->admin_listen,
+         c->admin_proxy_listen,
+         {.proto = &admin_proto, .user = &f->admin, .operators = true}},
     };
     for (size_t i = 0; i < sizeof(all) / sizeof(all[0]); i++) {
         struct listener_config kind = all[i].kind;

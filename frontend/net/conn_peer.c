@@ -24,7 +24,9 @@ const struct sockaddr_storage *conn_peer_counted(const struct conn *c)
 
 enum err conn_set_peer(struct conn *c, const struct sockaddr_storage *peer)
 {
-    TRY(c->env->moved(c->env->owner, conn_peer_counted(c), peer));
+    if (!c->env->operators) { /* their connections count for no address */
+        TRY(c->env->moved(c->env->owner, conn_peer_counted(c), peer));
+    }
     c->peer_pending = false;
     c->peer = *peer;
     peer_text(peer, c->peer_ip);

@@ -67,7 +67,7 @@ static enum err listener_init(struct server *s, struct server_listener *l, const
                               struct buf *why)
 {
     ASSERT(!cfg->implicit_tls || cfg->tls != NULL);
-    ASSERT(!cfg->proxied || (!cfg->operators && s->cfg.is_balancer != NULL && s->cfg.proxy_ms != 0));
+    ASSERT(!cfg->proxied || (s->cfg.is_balancer != NULL && s->cfg.proxy_ms != 0));
     l->env = (struct conn_env){
         .proto = cfg->proto,
         .user = cfg->user,

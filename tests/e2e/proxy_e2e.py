@@ -20,7 +20,7 @@ STRANGER = "127.0.0.2"
 FILTER, OFFICE, RELAY = "192.0.2.25", "192.0.2.80", "192.0.2.99"
 PER_IP = 4
 FAILURES = 2
-PORTS = dict(zip(("smtp", "lmtp", "imap"), ports.block()))
+PORTS = dict(zip(("smtp", "lmtp", "imap", "admin"), ports.block()))
 RECORDS = """
 far.test TXT "v=spf1 ip6:2001:db8::7 -all"
 helo.far.test TXT "v=spf1 ip4:203.0.113.7 -all"
@@ -122,6 +122,16 @@ class Told(case.ServerCase):
         self.assertRegex(self.behind("imap", header("198.51.100.9")).line(), rb"^\* OK")
         c = self.wire_smtp()
         self.assertEqual((c.ask(f"XCLIENT ADDR={busy}")[0], c.closed()), (421, True))
+
+    def test_health_checks_may_have_a_header_and_count_for_no_address(self):
+        client = "198.51.100.10"
+        for first_bytes in [LOCAL] + [header(client)] * (PER_IP + 1):
+            with socket.create_connection((HERE, PORTS["admin"]), 60) as s:
+                s.sendall(first_bytes + b"GET /readyz HTTP/1.1\r\nHost: target\r\n\r\n")
+                self.assertRegex(s.recv(100), rb"^HTTP/1.1 200 ")
+        self.assertRegex(self.behind("imap", header(client)).line(), rb"^\* OK")
+        with socket.create_connection((HERE, PORTS["admin"]), 60, (STRANGER, 0)) as s:
+            self.assertEqual(s.recv(100), b"")
 
     def test_the_configuration_is_checked(self):
         for settings, why in ((["imaps.proxy_listen=*:3993"], "imaps.proxy_listen needs proxy.networks"),

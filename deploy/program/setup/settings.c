@@ -243,7 +243,7 @@ static enum err acme_set(struct edit *e)
     } else if (s->config.acme_directory[0] == '\0') {
         TRY(key_set(e, "acme.directory", SETUP_ACME_DIRECTORY));
     }
-    if (s->config.acme_listen[0] == '\0') {
+    if (s->config.acme_listen[0] == '\0' && s->config.acme_proxy_listen[0] == '\0') {
         TRY(key_set(e, "acme.listen", "*:80"));
     }
     return key_set(e, "acme.contact", a->acme_contact);
