@@ -1,0 +1,251 @@
+#include "proto/message/domain_name.h"
+
+#include <arpa/inet.h>
+
+#include "proto/base/piece.h"
+#include "proto/base/scope.h"
+#include "proto/message/idn.h"
+#include "proto/message/normal.h"
+#include "proto/message/utf8.h"
+
+#define SCRATCH_BYTES (256 * 1024)
+
+/* What labels may have besides small letters, digits, and hyphens between them. */
+enum {
+    ALLOW_CAPITALS = 1,
+    ALLOW_UNDERSCORES = 2,
+    ALLOW_OUTER_HYPHENS = 4,
+    ALLOW_UTF8 = 8,
+    /* Characters count instead of octets: 30 Japanese letters take 90 octets, and their A-label fewer than 63. */
+    ALLOW_U_LABEL_LENGTH = 16,
+
+    LABELS_DNS = ALLOW_CAPITALS | ALLOW_UNDERSCORES | ALLOW_OUTER_HYPHENS,
+    LABELS_HOSTED = ALLOW_CAPITALS | ALLOW_UNDERSCORES | ALLOW_UTF8,
+    LABELS_SMTP = LABELS_HOSTED | ALLOW_U_LABEL_LENGTH,
+};
+
+static const char missing[] = "the domain is missing";
+static const char empty_label[] = "a part of the domain is empty";
+static const char too_long[] = "the domain is too long: DNS allows 253 characters";
+
+/* --- labels --- */
+
+/* Bytes of the character at the start of the text, which is not empty. 0: no label may have it. */
+static size_t character_bytes(struct slice text, unsigned allow)
+{
+    uint8_t c = text.p[0];
+    if (c >= 0x80 && (allow & ALLOW_UTF8) != 0) {
+        return utf8_character_bytes(text);
+    }
+    return (c >= 'a' && c <= 'z') || (c >= '0' && c <= '9') || c == '-' ||
+           (c >= 'A' && c <= 'Z' && (allow & ALLOW_CAPITALS) != 0) || (c == '_' && (allow & ALLOW_UNDERSCORES) != 0);
+}
+
+/* Reads the label at the start of the text, as far as its characters go. Returns what is wrong with that much. */
+static const char *label_scan(struct slice text, unsigned allow, size_t *out_bytes)
+{
+    size_t at = 0;
+    size_t characters = 0;
+    for (size_t n; at < text.n && (n = character_bytes(slice_sub(text, at, text.n), allow)) > 0; at += n) {
+        characters++;
+    }
+    *out_bytes = at;
+    if (at == 0) {
+        return empty_label;
+    }
+    if (characters > DOMAIN_LABEL_BYTES_MAX || (at > DOMAIN_LABEL_BYTES_MAX && (allow & ALLOW_U_LABEL_LENGTH) == 0)) {
+        return "a part of the domain is too long: DNS allows 63 characters between two dots";
+    }
+    if ((allow & ALLOW_OUTER_HYPHENS) == 0 && (text.p[0] == '-' || text.p[at - 1] == '-')) {
+        return "no part of a domain begins or ends with a dash";
+    }
+    return NULL;
+}
+
+static const char *labels_problem(struct slice name, unsigned allow, size_t bytes_max)
+{
+    for (size_t at = 0, n = 0; at <= name.n; at += n + 1) {
+        const char *problem = label_scan(slice_sub(name, at, name.n), allow, &n);
+        if (at + n < name.n && name.p[at + n] != '.') {
+            return "a domain has only letters, digits, dashes and dots, as example.org does";
+        }
+        if (problem != NULL) {
+            return problem;
+        }
+    }
+    if (name.n > bytes_max) {
+        return too_long;
+    }
+    return NULL;
+}
+
+/* address-literal = "[" (IPv4-address-literal / "IPv6:" IPv6-addr) "]" */
+static size_t literal_scan(struct slice text)
+{
+    char copy[INET6_ADDRSTRLEN] = "";
+    struct in6_addr address;
+    int family = AF_INET;
+    size_t end = slice_find(text, ']');
+    struct slice inside = slice_sub(text, 1, end);
+    if (slice_istarts_with(inside, "IPv6:")) {
+        family = AF_INET6;
+        inside = slice_sub(inside, strlen("IPv6:"), inside.n);
+    }
+    if (end == text.n || inside.n >= sizeof(copy) || slice_find(inside, '\0') < inside.n) {
+        return 0;
+    }
+    memcpy(copy, inside.p, inside.n);
+    if (inet_pton(family, copy, &address) != 1) {
+        return 0;
+    }
+    return end + 1;
+}
+
+/* Domain = sub-domain *("." sub-domain) */
+size_t domain_name_scan(struct slice text)
+{
+    size_t end = 0;
+    size_t n;
+    if (slice_istarts_with(text, "[")) {
+        return literal_scan(text);
+    }
+    for (size_t at = 0; label_scan(slice_sub(text, at, text.n), LABELS_SMTP, &n) == NULL; at = end + 1) {
+        end = at + n;
+        if (end == text.n || text.p[end] != '.') {
+            break;
+        }
+    }
+    return end;
+}
+
+/* --- the degrees --- */
+
+static const char *host_label_problem(struct slice name)
+{
+    if (slice_find(name, '.') < name.n) {
+        return "it is one part of a name, without a dot";
+    }
+    return labels_problem(name, 0, DOMAIN_LABEL_BYTES_MAX);
+}
+
+static const char *host_problem(struct slice name)
+{
+    uint64_t number;
+    struct slice last = name;
+    while (slice_find(last, '.') < last.n) {
+        (void)piece_cut(&last, '.');
+    }
+    if (last.n == name.n || slice_u64(last, &number) == OK) {
+        return "a host name has a dot, and does not end in a number";
+    }
+    return labels_problem(name, 0, DOMAIN_DNS_BYTES_MAX);
+}
+
+static const char *smtp_or_literal_problem(struct slice name)
+{
+    if (name.p[0] != '[') {
+        return labels_problem(name, LABELS_SMTP, DOMAIN_BYTES_MAX);
+    }
+    if (literal_scan(name) != name.n) {
+        return "an IP address is written as [192.0.2.1] or [IPv6:2001:db8::1]";
+    }
+    return NULL;
+}
+
+static const char *stored_problem(struct slice name)
+{
+    if (slice_find(name, '@') < name.n) {
+        return "a domain has no @";
+    }
+    if (slice_find(name, '*') < name.n) {
+        return "there are no wildcards: each subdomain is added by itself, and all addresses of one domain are "
+               "`alias add @DOMAIN TARGET`";
+    }
+    if (name.p[name.n - 1] == '.') {
+        return "write the domain without the dot at its end";
+    }
+    if (name.p[0] == '.' || memmem(name.p, name.n, "..", 2) != NULL) {
+        return empty_label;
+    }
+    if (slice_find(name, ' ') < name.n || slice_find(name, '\t') < name.n) {
+        return "a domain has no spaces";
+    }
+    if (name.p[0] == '-') {
+        return "a domain does not begin with a dash";
+    }
+    return NULL;
+}
+
+/* IDNA maps before it encodes, also to what no name may have: a full-width slash becomes "/". So its result counts. */
+static const char *remote_problem(struct slice name)
+{
+    struct slice ascii;
+    SCOPED_ARENA(scratch, SCRATCH_BYTES);
+    if (idn_to_ascii(&scratch, name, &ascii) != OK || ascii.n == 0) {
+        return "DNS has no spelling for the domain (IDNA 2008)";
+    }
+    if (name.p[0] == '[') {
+        return smtp_or_literal_problem(name);
+    }
+    return labels_problem(ascii, LABELS_SMTP, DOMAIN_BYTES_MAX);
+}
+
+/* It is stored with A-labels. A name that has none is stored case-folded, and mail reaches it in that spelling. */
+static const char *hosted_problem(struct slice name)
+{
+    struct slice stored;
+    SCOPED_ARENA(scratch, SCRATCH_BYTES);
+    const char *problem = stored_problem(name);
+    if (problem != NULL) {
+        return problem;
+    }
+    if (name.n > IDN_DOMAIN_BYTES_MAX) {
+        return too_long;
+    }
+    if (idn_to_ascii(&scratch, name, &stored) != OK && normal_casefold(&scratch, name, &stored) != OK) {
+        return "the domain is not UTF-8";
+    }
+    return labels_problem(stored, LABELS_HOSTED, DOMAIN_DNS_BYTES_MAX);
+}
+
+const char *domain_name_problem(struct slice name, enum domain_syntax syntax)
+{
+    if (name.n == 0) {
+        return missing;
+    }
+    switch (syntax) {
+    case DOMAIN_HOST_LABEL:
+        return host_label_problem(name);
+    case DOMAIN_HOST:
+        return host_problem(name);
+    case DOMAIN_DNS:
+        return labels_problem(name, LABELS_DNS, DOMAIN_DNS_BYTES_MAX);
+    case DOMAIN_SMTP:
+        return labels_problem(name, LABELS_SMTP, DOMAIN_BYTES_MAX);
+    case DOMAIN_SMTP_OR_LITERAL:
+        return smtp_or_literal_problem(name);
+    case DOMAIN_REMOTE:
+        return remote_problem(name);
+    case DOMAIN_HOSTED:
+        return hosted_problem(name);
+    case DOMAIN_STORED:
+        return stored_problem(name);
+    }
+    return missing;
+}
+
+bool domain_name_valid(struct slice name, enum domain_syntax syntax)
+{
+    return domain_name_problem(name, syntax) == NULL;
+}
+
+enum err domain_name_parse(struct arena *a, struct slice name, enum domain_syntax syntax, struct slice *out_ascii)
+{
+    struct slice ascii;
+    TRY(idn_to_ascii(a, name, &ascii));
+    if (!domain_name_valid(ascii, syntax)) {
+        return ERR_INVAL;
+    }
+    *out_ascii = ascii;
+    return OK;
+}
