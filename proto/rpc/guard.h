@@ -25,6 +25,7 @@ enum guard_topic {
     GUARD_TOPIC_NO_JUNK = 9,
     GUARD_TOPIC_LOGGED = 10,
     GUARD_TOPIC_RECHECKED = 11,
+    GUARD_TOPIC_SRS_RETURNS = 20,
 };
 
 enum guard_subject { GUARD_ADDRESS = 1, GUARD_NETWORK = 2, GUARD_USER = 3, GUARD_OTHER = 4 };

@@ -12,7 +12,16 @@ struct plan {
     uint32_t n_expired;
 };
 
-/* Nobody removes other domains' MTA-STS policies, so each new one takes its expired neighbours away. */
+static int64_t expiry_s(const Pb__Setting *setting)
+{
+    if (setting->kind == PB__SETTING_KIND__SETTING_STS) {
+        return setting->sts->expires_s;
+    }
+    return setting->srs_sender->expires_s;
+}
+
+/* Nobody removes other domains' MTA-STS policies or the senders of SRS, so each new one takes its expired neighbours
+ * away. */
 static enum err find_expired(struct op_context *ox, struct plan *p)
 {
     Pb__Setting *next = &p->setting;
@@ -21,7 +30,7 @@ static enum err find_expired(struct op_context *ox, struct plan *p)
         if (e != OK) {
             return store_optional(e);
         }
-        if (next->sts->expires_s <= op_now_s(ox)) {
+        if (expiry_s(next) <= op_now_s(ox)) {
             p->expired[p->n_expired++] = next->name;
         }
     }
@@ -31,7 +40,7 @@ static enum err find_expired(struct op_context *ox, struct plan *p)
 static enum err check_room(struct op_context *ox, const struct dir_setting_kind *kind, struct plan *p)
 {
     uint32_t count;
-    if (kind->id == PB__SETTING_KIND__SETTING_STS) {
+    if (kind->id == PB__SETTING_KIND__SETTING_STS || kind->id == PB__SETTING_KIND__SETTING_SRS_SENDER) {
         TRY(find_expired(ox, p));
     }
     TRY(dir_setting_count(&ox->store, kind->id, &count));

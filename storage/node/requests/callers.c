@@ -43,8 +43,9 @@ static bool is_of_acme(Pb__SettingKind kind)
            kind == PB__SETTING_KIND__SETTING_ACME_CHALLENGES || kind == PB__SETTING_KIND__SETTING_ACME_LEASE;
 }
 
-/* Other domains' MTA-STS policies, an SRS key where there is none yet, the lease for reports, the mark of a user
- * with Sieve scripts, and what ACME keeps. Of that they remove only host names, which have no owner to go with. */
+/* Other domains' MTA-STS policies, an SRS key where there is none yet, the senders of SRS, the lease for reports, the
+ * mark of a user with Sieve scripts, and what ACME keeps. Of that they remove only host names, which have no owner to
+ * go with. */
 static bool may_write_setting(const Pb__OpSettingSet *op)
 {
     if (op->setting == NULL) {
@@ -53,7 +54,8 @@ static bool may_write_setting(const Pb__OpSettingSet *op)
     if (op->setting->kind == PB__SETTING_KIND__SETTING_SRS) {
         return op->compare && op->setting->version == 0;
     }
-    if (op->setting->kind == PB__SETTING_KIND__SETTING_SIEVE_MARK) {
+    if (op->setting->kind == PB__SETTING_KIND__SETTING_SIEVE_MARK ||
+        op->setting->kind == PB__SETTING_KIND__SETTING_SRS_SENDER) {
         return !op->remove;
     }
     if (is_of_acme(op->setting->kind) || op->setting->kind == PB__SETTING_KIND__SETTING_REPORT_LEASE) {
