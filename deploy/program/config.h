@@ -199,6 +199,7 @@ struct config {
     const char *relay_user;
     const char *relay_password_file;
     const char *relay_tls;
+    const char *relay_dkim;
     const char *relay_authorities;
     uint64_t relay_sts_port;
     bool relay_private_mx;

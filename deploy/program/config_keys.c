@@ -382,13 +382,16 @@ const struct config_key config_keys[] = {
     ENUM("relay.tls", relay_tls, "verify", "verify|require|may|off",
          "TLS toward relay.smarthost. verify: with a trusted certificate for its name. require: with any certificate. "
          "may: if it is offered."),
+    ENUM("relay.dkim", relay_dkim, "both", "both|rsa|none",
+         "Which of our own DKIM signatures leave with mail for which no route says so. Some smarthosts take one at "
+         "most, or sign by themselves."),
     STR("relay.authorities", relay_authorities, "",
         "PEM file of the certificate authorities that are trusted for smarthosts and for MTA-STS. Empty: the "
         "system's, /etc/ssl/certs/ca-certificates.crt."),
     NUM("relay.sts_port", relay_sts_port, "443", 1, 65535, "Port from which MTA-STS policies are fetched; for tests."),
     BOOL("relay.private_mx", relay_private_mx, "false", "Whether MX hosts may have loopback or private addresses."),
     NUM("relay.connections_max", relay_connections_max, "1000", 1, 10000,
-        "Connections of this process to other mail servers."),
+        "Connections of this process to other mail servers. One sender gets about half of them at most."),
     NUM("relay.site_connections_max", relay_site_connections_max, "20", 1, 1000,
         "Connections of the whole cluster to one site: a smarthost, or the domains that have the same MX hosts."),
     MS("relay.retry_first", relay_retry_first_ms, "450 s", 100, DAY,

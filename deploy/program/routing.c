@@ -56,7 +56,10 @@ enum err routing_check(const struct config *c, struct buf *why)
 
 enum err routing_open(const struct config *c, struct backend *backend, struct router **out, struct buf *why)
 {
+    enum route_dkim dkim = ROUTE_DKIM_BOTH;
+    TRY(route_dkim_parse(c->relay_dkim, &dkim));
     const struct router_config cfg = {.backend = backend,
+                                      .dkim = dkim,
                                       .dns = routing_dns_config(c),
                                       .smarthosts_by_system = c->dns_smarthosts_by_system,
                                       .hostname = c->hostname,

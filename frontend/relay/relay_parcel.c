@@ -1,4 +1,5 @@
 /* The parcels that a relay holds: their memory, their way to a site, and how long they may stay. */
+#include "frontend/relay/relay_dkim.h"
 #include "frontend/relay/relay_internal.h"
 #include "frontend/session/site_hint.h"
 #include "proto/base/mem.h"
@@ -113,6 +114,7 @@ static enum err find_route(struct relay_parcel *p, struct relay_site **out_site)
                                     .bounce = w->message->reverse_path[0] == '\0'};
     TRY(router_find(p->relay->config.router, &p->query, &p->arena, &p->route));
     count_bytes(p, sizeof(*p) + p->arena.used_bytes);
+    w->message->prefix.len = relay_dkim_filter(w->message->prefix.data, w->message->prefix.len, p->route.dkim);
     if (p->route.site != w->parcel->site) {
         p->result.site = p->route.site;
         site_hint_set(p->query.tenant, p->query.domain, p->route.site);

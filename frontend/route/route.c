@@ -158,6 +158,16 @@ static enum err choose_hops(struct search *s)
     return route_hops_make(s->servers->value, &attempt, s->arena, &s->route);
 }
 
+static enum err choose_signatures(struct search *s)
+{
+    TRY(choose_rule(s, ROUTE_TOPIC_DKIM));
+    const struct route_rule *rule = s->rules[ROUTE_TOPIC_DKIM];
+    if (rule == NULL || route_dkim_parse(rule->route->dkim, &s->route.dkim) != OK) {
+        s->route.dkim = s->router->cfg.dkim;
+    }
+    return OK;
+}
+
 static enum err search_run(struct search *s)
 {
     TRY(describe_mail(s));
@@ -169,6 +179,7 @@ static enum err search_run(struct search *s)
     TRY(choose_rule(s, ROUTE_TOPIC_WAY));
     TRY(choose_rule(s, ROUTE_TOPIC_SOURCE));
     TRY(choose_rule(s, ROUTE_TOPIC_DOMAIN_LIMITS));
+    TRY(choose_signatures(s));
     s->route.domain_limits = limits_of(s->rules[ROUTE_TOPIC_DOMAIN_LIMITS]);
     if (s->rules[ROUTE_TOPIC_WAY]->route->n_smarthosts > 0) {
         TRY(find_smarthosts(s));

@@ -27,6 +27,12 @@ enum route_tls {
 /* Which of the recipient's policies asks for TLS (RFC 8460, 4.4). */
 enum route_policy { ROUTE_POLICY_NONE, ROUTE_POLICY_STS, ROUTE_POLICY_DANE };
 
+/* Which of our own signatures leave. */
+enum route_dkim { ROUTE_DKIM_BOTH, ROUTE_DKIM_RSA, ROUTE_DKIM_NONE };
+
+/* From "both", "rsa" or "none". ERR_INVAL. */
+MUST_CHECK enum err route_dkim_parse(const char *word, enum route_dkim *out);
+
 /* One address of one server. */
 struct route_hop {
     const char *host;
@@ -61,6 +67,7 @@ struct route {
     uint64_t site;
     const char *site_name; /* for people */
     struct route_limits site_limits, domain_limits;
+    enum route_dkim dkim;
     const struct route_hop *hops; /* in the order in which to try them */
     size_t n_hops;
     const char *status, *text; /* why all servers or some have no hop: "5.1.10" is final, "4.4.3" is not */

@@ -37,6 +37,19 @@ enum err route_rule_make(const char *name, const Pb__Route *route, struct arena 
     return OK;
 }
 
+enum err route_dkim_parse(const char *word, enum route_dkim *out)
+{
+    static const char *const words[] = {
+        [ROUTE_DKIM_BOTH] = "both", [ROUTE_DKIM_RSA] = "rsa", [ROUTE_DKIM_NONE] = "none"};
+    for (enum route_dkim i = 0; i < sizeof(words) / sizeof(words[0]); i++) {
+        if (strcmp(word, words[i]) == 0) {
+            *out = i;
+            return OK;
+        }
+    }
+    return ERR_INVAL;
+}
+
 bool route_decides(const Pb__Route *route, enum route_topic topic)
 {
     bool limits = (route->connections_max > 0 || route->messages_minute > 0) && route->n_smarthosts == 0;
@@ -45,6 +58,7 @@ bool route_decides(const Pb__Route *route, enum route_topic topic)
         [ROUTE_TOPIC_SOURCE] = route->n_sources > 0 || route->helo[0] != '\0',
         [ROUTE_TOPIC_SITE_LIMITS] = limits && route->n_to == 0,
         [ROUTE_TOPIC_DOMAIN_LIMITS] = limits && route->n_to > 0,
+        [ROUTE_TOPIC_DKIM] = route->dkim[0] != '\0',
     };
     return decides[topic];
 }

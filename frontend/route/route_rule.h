@@ -3,6 +3,7 @@
 #define FRONTEND_ROUTE_ROUTE_RULE_H
 
 #include "frontend/dns/endpoint.h"
+#include "frontend/route/route.h"
 #include "frontend/route/route_mx.h"
 #include "proto/schema/setting.pb-c.h"
 
@@ -16,6 +17,7 @@ enum route_topic {
     ROUTE_TOPIC_SOURCE, /* our addresses and name */
     ROUTE_TOPIC_SITE_LIMITS,
     ROUTE_TOPIC_DOMAIN_LIMITS,
+    ROUTE_TOPIC_DKIM,
     ROUTE_TOPICS
 };
 

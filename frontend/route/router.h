@@ -20,6 +20,7 @@ struct router_config {
     const char *hostname;
     const char *authorities;             /* path of a PEM file; NULL: none is trusted */
     struct smarthost_options smarthosts; /* for mail whose way no route gives */
+    enum route_dkim dkim;                /* for mail of which no route says it */
     uint16_t port;                       /* of MX hosts, and of smarthosts that name none */
     uint16_t sts_port;
     bool private_mx;

@@ -155,6 +155,9 @@ uint8_t dir_setting_level(const Pb__Setting *setting)
             level = k->level;
         }
     }
+    if (setting != NULL && setting->route != NULL && setting->route->dkim[0] != '\0' && level < LEVEL_ROUTE_DKIM) {
+        return LEVEL_ROUTE_DKIM;
+    }
     return level;
 }
 

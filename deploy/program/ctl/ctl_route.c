@@ -62,6 +62,7 @@ static enum err route_describe(const void *of, struct buf *out)
     TRY(way_append(out, r));
     TRY(option_append(out, "--source", r->sources, r->n_sources));
     TRY(option_append(out, "--helo", &r->helo, 1));
+    TRY(option_append(out, "--dkim", &r->dkim, 1));
     TRY(number_append(out, " --connections ", r->connections_max));
     return number_append(out, " --messages-minute ", r->messages_minute);
 }

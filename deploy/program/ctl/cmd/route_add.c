@@ -155,6 +155,7 @@ static enum err read_options(struct addition *a)
     a->replace = ctl_flag(&a->argc, a->argv, "--replace");
     a->route.direct = ctl_flag(&a->argc, a->argv, "--direct");
     a->route.helo = (char *)option_or(a, "--helo", "");
+    a->route.dkim = (char *)option_or(a, "--dkim", "");
     TRY(read_lists(a));
     TRY(read_limit(a, "--connections", 1000, &a->route.connections_max));
     TRY(read_limit(a, "--messages-minute", 10000000, &a->route.messages_minute));
@@ -171,6 +172,10 @@ static const char *route_problem(const char *name, const Pb__Route *r)
     if (r->helo[0] != '\0' && !dns_name_valid(slice_str(r->helo))) {
         return "--helo takes a host name";
     }
+    enum route_dkim dkim;
+    if (route_decides(r, ROUTE_TOPIC_DKIM) && route_dkim_parse(r->dkim, &dkim) != OK) {
+        return "--dkim takes both, rsa or none";
+    }
     if (r->direct && r->n_smarthosts > 0) {
         return "mail goes either --direct or to a --smarthost";
     }
@@ -178,8 +183,9 @@ static const char *route_problem(const char *name, const Pb__Route *r)
         return "senders share a site's limits unless they have their own --source or --smarthost (see `pillarbox ctl "
                "limit`)";
     }
-    if (!limits && !route_decides(r, ROUTE_TOPIC_WAY) && !route_decides(r, ROUTE_TOPIC_SOURCE)) {
-        return "it needs --smarthost, --direct, --source, --helo or a limit";
+    if (!limits && !route_decides(r, ROUTE_TOPIC_WAY) && !route_decides(r, ROUTE_TOPIC_SOURCE) &&
+        !route_decides(r, ROUTE_TOPIC_DKIM)) {
+        return "it needs --smarthost, --direct, --source, --helo, --dkim or a limit";
     }
     return NULL;
 }
@@ -233,8 +239,9 @@ CTL_CMD(route_add) = {
     .name = "route add",
     .args = "NAME [--from SENDERS] [--to DOMAINS] [--site MX_HOSTS] [--direct | --smarthost HOSTS [--tls MODE] "
             "[--user USER --password-file FILE]] [--source ADDRESSES] [--helo NAME] [--connections N] "
-            "[--messages-minute N] [--replace]",
+            "[--messages-minute N] [--dkim both|rsa|none] [--replace]",
     .help = "say how mail leaves that fits --from, --to and --site; lists have commas, and *.DOMAIN stands for the "
-            "names below it; way, source and limits each come from the first route, by name, that fits and has them",
+            "names below it; way, source, limits and signatures each come from the first route, by name, that fits and "
+            "has them",
     .run = route_add_run,
 };

@@ -24,7 +24,8 @@ static enum err list_route(struct ctl *c, const Pb__Setting *setting, void *user
             {CTL_TEXTS("to", r->to, r->n_to)}, {CTL_TEXTS("site", r->site, r->n_site)},
             {CTL_ROWS("smarthosts", smarthosts_print, r)}, {CTL_TEXTS("sources", r->sources, r->n_sources)},
             {CTL_TEXT("helo", r->helo)}, {CTL_BOOL("direct", r->direct)},
-            {CTL_NUMBER("connections", r->connections_max)}, {CTL_NUMBER("messages_minute", r->messages_minute)});
+            {CTL_NUMBER("connections", r->connections_max)}, {CTL_NUMBER("messages_minute", r->messages_minute)},
+            {CTL_TEXT("dkim", r->dkim)});
     return OK;
 }
 

@@ -1,0 +1,20 @@
+/* Which of our own DKIM signatures leave with a message. It is signed when it is accepted, and its route is known only
+ * at each attempt. Pure. */
+#ifndef FRONTEND_RELAY_RELAY_DKIM_H
+#define FRONTEND_RELAY_RELAY_DKIM_H
+
+#include "frontend/route/route.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+/* Removes the unwanted signatures from a QueueMessage.prefix, in place, and returns its new length. The signatures that
+ * a message came with are in its body. */
+size_t relay_dkim_filter(uint8_t *prefix, size_t n, enum route_dkim wanted);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* FRONTEND_RELAY_RELAY_DKIM_H */
