@@ -28,6 +28,8 @@ enum plant {
     PLANT_QUEUE_BODY_GONE,   /* a message and its body go while some of its parcels still wait */
     PLANT_MARKS_UNSEEN,      /* an outcome is chosen without a look at the marks */
     PLANT_PART_UNASKED,      /* a part is woken though its recipient was refused */
+    PLANT_HANDOFF_UNTOLD,    /* a copy that another shard has refused goes without a notice */
+    PLANT_OWNER_UNTOLD,      /* a failure that the sender cannot hear of is told to nobody */
 };
 
 #ifdef PB_PLANT

@@ -22,16 +22,18 @@ extern "C" {
 #define QUEUE_FLAG_UTF8 (1u << 1)         /* SMTPUTF8 was given, and the sender or the header needs it */
 #define QUEUE_FLAG_RET_FULL (1u << 2)     /* RET=FULL */
 #define QUEUE_FLAG_RET_HEADERS (1u << 3)  /* RET=HDRS */
-#define QUEUE_FLAG_NO_DSN (1u << 4)       /* the sender is null or in doubt: outcomes are traced, and make no notice */
+#define QUEUE_FLAG_NO_DSN (1u << 4)       /* the sender is null or not proven, and is told nothing */
 #define QUEUE_FLAG_FORWARDED (1u << 5)    /* it came from outside; no limit counts it */
 #define QUEUE_FLAG_TLS_OPTIONAL (1u << 6) /* "TLS-Required: No" (RFC 8689, 3) */
 #define QUEUE_FLAG_BY_RETURN (1u << 7)    /* DELIVERBY's mode is R, not N (RFC 2852) */
 #define QUEUE_FLAG_BY_TRACE (1u << 8)     /* DELIVERBY's T */
 #define QUEUE_FLAG_OWNER_TOLD (1u << 9)   /* a redirect's DSN goes to the script's owner, and no script runs on it */
+#define QUEUE_FLAG_EXPENDABLE (1u << 10)  /* spam or a notice: only a NOTIFY that asks for it tells of its failure */
 #define QUEUE_FLAG_KEEP (1u << 15)        /* it stays in the queue when it is refused, since nobody would be told */
 #define QUEUE_FLAG_REQUIRETLS (1u << 16)
 #define QUEUE_FLAG_DSN_LEAVES (1u << 17) /* the sender is proven and not ours: DSNs are sent to its server */
 #define QUEUE_FLAG_LOCAL (1u << 18)      /* each parcel has one recipient, a user of ours: a relay stores it there */
+#define QUEUE_FLAG_FOR_OWNER (1u << 19)  /* only in ReadQueueTake.knows: the relay obeys QueueParcel.for_owner */
 /* A relay that does not know one of these bits gets no mail that has it. */
 #define QUEUE_FLAGS_MUST 0xffff0000u
 
@@ -48,6 +50,11 @@ extern "C" {
 #define QUEUE_SITE_NOTICES 1
 /* Parcels of a message with QUEUE_FLAG_LOCAL wait in the lane of the site that has this name, which is no domain. */
 #define QUEUE_SITE_LOCAL_NAME "local delivery"
+/* Parcels that have failed, with nobody to tell of it, are held in the lane of this site. */
+#define QUEUE_SITE_UNDELIVERABLE_NAME "undeliverable mail"
+
+/* A notice up to this size is stored in a full mailbox too (Recipient.notice). */
+#define QUEUE_SHORT_NOTICE_BYTES_MAX (16u * 1024)
 
 /* The site of a name: of a domain whose servers are not known yet, or of the servers. Above QUEUE_SITE_NOTICES. */
 uint64_t queue_site_of(struct slice name);
