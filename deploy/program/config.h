@@ -187,6 +187,7 @@ struct config {
     uint64_t sieve_redirects_max;
     uint64_t sieve_redirects_hour;
     uint64_t sieve_replies_hour;
+    const char *sieve_reply_sender;
     /* sending */
     bool submission_sent_copy;
     const char *submission_priority_users;
