@@ -15,22 +15,23 @@
 
 /* Rows of each kind that one call looks at. */
 #define LOOK_MAX 256
+/* Accounts that one call looks at when it has found an idle one, and wants more for the same entry. */
+#define LOOK_IDLE_MAX 4096
 /* Marks stay so long after their end, so that one entry drops many of them. */
 #define MARKS_LINGER_MS (3600 * UINT64_C(1000))
 
 struct due {
     struct store store;
     uint64_t wall_ms;
-    uint64_t account;
-    uint64_t mailbox;
-    bool due;
+    uint8_t level;
+    struct housekeeping_purge *step;
 };
 
 static void set_due(struct due *d, uint64_t account, uint64_t mailbox)
 {
-    d->account = account;
-    d->mailbox = mailbox;
-    d->due = true;
+    d->step->op.account = account;
+    d->step->op.mailbox = mailbox;
+    d->step->due = true;
 }
 
 /* --- handoffs --- */
@@ -183,13 +184,13 @@ static enum err look_at_table(struct due *d, enum shard_table table,
                               enum err (*at)(struct due *d, struct slice rest, struct slice value))
 {
     struct key prefix;
-    if (d->due) {
+    if (d->step->due) {
         return OK;
     }
     SCOPED(scan_close) struct scan sc = {.c = NULL};
     key_shard(&prefix, &d->store, table);
     TRY(scan_open(&sc, &d->store, &prefix));
-    for (unsigned i = 0; i < LOOK_MAX && !d->due; i++) {
+    for (unsigned i = 0; i < LOOK_MAX && !d->step->due; i++) {
         struct slice rest;
         struct slice value;
         enum err e = scan_next(&sc, &rest, &value);
@@ -201,24 +202,45 @@ static enum err look_at_table(struct due *d, enum shard_table table,
     return OK;
 }
 
-static enum err look_at_marks(struct due *d, struct account_id a)
+/* Whether the account has old dedupe records or marks. Entries drop those of their account, but an idle account has no
+ * entries. */
+static enum err account_due(const struct due *d, struct account_id a, const struct account_row *row, bool *out)
 {
-    uint64_t first_ms;
-    TRY(marks_first_end(&d->store, a, &first_ms));
-    if (u64_minus(d->wall_ms, first_ms) > MARKS_LINGER_MS) {
-        set_due(d, a.v, 0);
+    uint64_t first_ms = UINT64_MAX;
+    bool lives = row->state == ACCOUNT_LIVE || row->state == ACCOUNT_SHARD || row->state == ACCOUNT_RESTORABLE;
+    bool away = row->state == ACCOUNT_MOVED || row->state == ACCOUNT_CANCELLED;
+    if (row->state == ACCOUNT_LIVE) {
+        TRY(marks_first_end(&d->store, a, &first_ms));
     }
+    *out = ((lives || away) && dedupe_expiry_due(row, d->wall_ms, DEDUPE_MS_DEFAULT)) ||
+           (away && moved_over(row, d->wall_ms)) || u64_minus(d->wall_ms, first_ms) > MARKS_LINGER_MS;
     return OK;
 }
 
-/* Looks for accounts with old dedupe records or marks. Entries drop those of their account, but an idle account has no
- * entries. */
+/* Adds a due account to the step, or makes it the step. False: it needs another step than the one that is begun. */
+static bool step_take_account(struct due *d, uint64_t account, uint32_t state)
+{
+    struct housekeeping_purge *step = d->step;
+    if (d->level >= LEVEL_PURGE_IDLE && purge_takes_idle(state)) {
+        step->idle[step->op.n_idle++] = account;
+        step->due = step->op.n_idle == PURGE_IDLE_MAX;
+        return true;
+    }
+    if (step->op.n_idle > 0) {
+        step->due = true;
+        return false;
+    }
+    set_due(d, account, 0);
+    return true;
+}
+
 static enum err look_at_account(struct due *d, struct scan *sc, uint64_t *io_next)
 {
     struct key at;
     struct slice rest;
     struct slice value;
     struct account_row row;
+    bool due;
     key_shard(&at, &d->store, SHARD_ACCOUNTS);
     key_u64(&at, *io_next);
     key_u8(&at, ACCOUNT_ROW);
@@ -235,14 +257,9 @@ static enum err look_at_account(struct due *d, struct scan *sc, uint64_t *io_nex
         return ERR_CORRUPT;
     }
     memcpy(&row, value.p, sizeof(row));
-    bool lives = row.state == ACCOUNT_LIVE || row.state == ACCOUNT_SHARD || row.state == ACCOUNT_RESTORABLE;
-    bool away = row.state == ACCOUNT_MOVED || row.state == ACCOUNT_CANCELLED;
-    if (((lives || away) && dedupe_expiry_due(&row, d->wall_ms, DEDUPE_MS_DEFAULT)) ||
-        (away && moved_over(&row, d->wall_ms))) {
-        set_due(d, account, 0);
-    }
-    if (row.state == ACCOUNT_LIVE) {
-        return look_at_marks(d, (struct account_id){account});
+    TRY(account_due(d, (struct account_id){account}, &row, &due));
+    if (due && !step_take_account(d, account, row.state)) {
+        *io_next = account;
     }
     return OK;
 }
@@ -250,13 +267,14 @@ static enum err look_at_account(struct due *d, struct scan *sc, uint64_t *io_nex
 static enum err look_at_accounts(struct due *d, struct housekeeping *h)
 {
     struct key prefix;
-    if (d->due) {
+    const struct housekeeping_purge *step = d->step;
+    if (step->due) {
         return OK;
     }
     SCOPED(scan_close) struct scan sc = {.c = NULL};
     key_shard(&prefix, &d->store, SHARD_ACCOUNTS);
     TRY(scan_open(&sc, &d->store, &prefix));
-    for (unsigned i = 0; i < LOOK_MAX && !d->due; i++) {
+    for (unsigned i = 0; i < (step->op.n_idle > 0 ? LOOK_IDLE_MAX : LOOK_MAX) && !step->due; i++) {
         enum err e = look_at_account(d, &sc, &h->next_account);
         if (e == ERR_NOTFOUND) {
             h->next_account = 0;
@@ -267,19 +285,20 @@ static enum err look_at_accounts(struct due *d, struct housekeeping *h)
     return OK;
 }
 
-enum err housekeeping_purge_due(struct kv_txn *t, const uint8_t prefix[5], uint64_t wall_ms, struct housekeeping *h,
-                                uint64_t *out_account, uint64_t *out_mailbox, bool *out_due)
+enum err housekeeping_purge_due(struct kv_txn *t, const uint8_t prefix[5], uint64_t wall_ms, uint8_t level,
+                                struct housekeeping *h, struct housekeeping_purge *out)
 {
-    struct due d = {.store = {.t = t}, .wall_ms = wall_ms};
+    struct due d = {.store = {.t = t}, .wall_ms = wall_ms, .level = level, .step = out};
     memcpy(d.store.prefix, prefix, sizeof(d.store.prefix));
-    TRY(parts_expiry_due(&d.store, wall_ms, &d.due)); /* a step for the shard itself */
+    out->due = false;
+    pb__op_purge__init(&out->op);
+    out->op.idle = out->idle;
+    TRY(parts_expiry_due(&d.store, wall_ms, &out->due)); /* a step for the shard itself */
     TRY(look_at_table(&d, SHARD_PURGE, look_at_queue));
     TRY(look_at_table(&d, SHARD_STAGED, look_at_staged));
     TRY(look_at_table(&d, SHARD_COPIES, look_at_copy));
     TRY(look_at_accounts(&d, h));
-    *out_account = d.account;
-    *out_mailbox = d.mailbox;
-    *out_due = d.due;
+    out->due = out->due || out->op.n_idle > 0;
     return OK;
 }
 

@@ -7,6 +7,7 @@
 #include "proto/base/id.h"
 #include "proto/base/kv.h"
 #include "proto/rpc/method.h"
+#include "storage/apply/purge_steps.h"
 #include "storage/mailbox/row.h"
 
 #ifdef __cplusplus
@@ -44,11 +45,17 @@ struct housekeeping {
     uint64_t next_account; /* where the walk over accounts for old dedupe records goes on; start with 0 */
 };
 
-/* Looks for work in bounded time (a few hundred rows). out_due: propose OpPurge{account, mailbox} with a fresh request
- * id, then ask again. When nothing is due call again after some seconds: the walk over accounts goes on. */
-MUST_CHECK enum err housekeeping_purge_due(struct kv_txn *t, const uint8_t prefix[5], uint64_t wall_ms,
-                                           struct housekeeping *h, uint64_t *out_account, uint64_t *out_mailbox,
-                                           bool *out_due);
+struct housekeeping_purge {
+    bool due;
+    Pb__OpPurge op; /* points into `idle` */
+    uint64_t idle[PURGE_IDLE_MAX];
+};
+
+/* Looks for work in bounded time (a few thousand rows). If a step is due, propose out->op with a fresh request id, then
+ * ask again. When nothing is due call again after some seconds: the walk over accounts goes on. level: the cluster's.
+ */
+MUST_CHECK enum err housekeeping_purge_due(struct kv_txn *t, const uint8_t prefix[5], uint64_t wall_ms, uint8_t level,
+                                           struct housekeeping *h, struct housekeeping_purge *out);
 
 /* What a shard keeps of expunged messages (storage/apply/keeping.h). Propose OpKeptDrop with a time after the oldest
  * while that is due. */

@@ -13,6 +13,13 @@ extern "C" {
 #define PURGE_STAGED_MAX 100
 #define PURGE_DEDUPE_MAX 1000
 #define PURGE_MARKS_MAX 1000
+#define PURGE_IDLE_MAX 256 /* accounts of one entry */
+
+/* Whether OpPurge.idle is for an account in this state. The others have steps of their own. */
+static inline bool purge_takes_idle(uint32_t state)
+{
+    return state == ACCOUNT_LIVE || state == ACCOUNT_SHARD;
+}
 
 /* Purges a deleted mailbox: first its messages (they are kept if its deletion and this entry say so: keeping.h), then
  * its other rows, then its own row. out_done: nothing is left of it. */

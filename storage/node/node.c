@@ -7,6 +7,7 @@
 #include "proto/rpc/level.h"
 #include "proto/rpc/server.h"
 #include "storage/node/chores/account_moves.h"
+#include "storage/node/chores/housekeeper.h"
 #include "storage/node/chores/chores.h"
 #include "storage/node/chores/dispatcher.h"
 #include "storage/node/chores/twins.h"
@@ -34,6 +35,7 @@ struct node {
     struct requests requests;
     struct rpc_server *rpc;
     struct chores *chores;
+    struct housekeeper *housekeeper;
     struct account_moves *moves;
     struct dispatcher *dispatcher;
     char data_dir[1024];
@@ -323,6 +325,17 @@ static void chores_end(struct node *n)
     chores_stop(n->chores);
 }
 
+static enum err housekeeper_begin(struct node *n)
+{
+    const struct worker w = worker_of(n);
+    return housekeeper_open(&w, &n->housekeeper);
+}
+
+static void housekeeper_end(struct node *n)
+{
+    housekeeper_close(n->housekeeper);
+}
+
 static enum err moves_run(struct node *n)
 {
     const struct worker w = worker_of(n);
@@ -378,6 +391,7 @@ static const struct part {
     {server_open, NULL}, /* from here on requests come: all that they reach has been made */
     {writer_run, writer_end},
     {chores_run, chores_end},
+    {housekeeper_begin, housekeeper_end},
     {moves_run, moves_end},
     {dispatcher_begin, dispatcher_end},
     {indexer_begin, indexer_end},

@@ -1,17 +1,36 @@
 /* OpPurge, proposed by the leader: one bounded step of housekeeping. account 0: for the shard itself. mailbox 0: for
- * the whole account (everything of a removed one, old dedupe records and marks of a live one). Nothing happens when
- * nothing is due. */
+ * the whole account (everything of a removed one, old dedupe records and marks of a live one). idle: the old dedupe
+ * records and marks of many accounts. Nothing happens when nothing is due. */
 #include "storage/apply/purge_steps.h"
 
+#include "proto/base/minmax.h"
 #include "storage/apply/dedupe.h"
 #include "storage/apply/purge_queue.h"
 #include "storage/mailbox/marks.h"
 
-static enum err purge_live_account(struct op_context *ox, struct op_account *a)
+/* rows_max: of each kind. */
+static enum err purge_expired(struct op_context *ox, struct op_account *a, uint32_t rows_max)
 {
-    TRY(marks_expire(&ox->store, a->id, ox->head.entry_ms, PURGE_MARKS_MAX));
-    a->dirty = dedupe_expiry_due(&a->row, ox->head.entry_ms, DEDUPE_MS_DEFAULT);
-    return dedupe_expire(&ox->store, a->id, &a->row, ox->head.entry_ms, DEDUPE_MS_DEFAULT, PURGE_DEDUPE_MAX);
+    uint64_t now_ms = ox->head.entry_ms;
+    TRY(marks_expire(&ox->store, a->id, now_ms, u64_min(rows_max, PURGE_MARKS_MAX)));
+    a->dirty = a->dirty || dedupe_expiry_due(&a->row, now_ms, DEDUPE_MS_DEFAULT);
+    return dedupe_expire(&ox->store, a->id, &a->row, now_ms, DEDUPE_MS_DEFAULT,
+                         (uint32_t)u64_min(rows_max, PURGE_DEDUPE_MAX));
+}
+
+/* The accounts share the entry's rows evenly. One that has more stays due. */
+static enum err purge_idle_accounts(struct op_context *ox, const Pb__OpPurge *req)
+{
+    size_t n = u64_min(req->n_idle, PURGE_IDLE_MAX);
+    for (size_t i = 0; i < n; i++) {
+        struct op_account *a;
+        enum err e = op_account_any(ox, req->idle[i], &a);
+        if (e == OK && purge_takes_idle(a->row.state)) {
+            e = purge_expired(ox, a, (uint32_t)(PURGE_ROWS_MAX / n));
+        }
+        TRY(store_optional(e));
+    }
+    return OK;
 }
 
 static enum err purge_queued_mailbox(struct op_context *ox, struct op_account *a, uint64_t mailbox)
@@ -34,7 +53,7 @@ static enum err purge_kept_account(struct op_context *ox, struct op_account *a)
     struct purge_queued q;
     enum err e = purge_queue_get(&ox->store, a->id, 0, &q);
     if (e == ERR_NOTFOUND) {
-        return purge_live_account(ox, a);
+        return purge_expired(ox, a, PURGE_ROWS_MAX);
     }
     TRY(e);
     return purge_account(ox, a);
@@ -43,6 +62,9 @@ static enum err purge_kept_account(struct op_context *ox, struct op_account *a)
 static enum err purge_step(struct op_context *ox, const Pb__OpPurge *req)
 {
     struct op_account *a;
+    if (req->n_idle > 0 && ox->head.level >= LEVEL_PURGE_IDLE) {
+        return purge_idle_accounts(ox, req);
+    }
     if (req->account == 0) {
         return purge_shard(ox);
     }
@@ -70,7 +92,7 @@ static enum err purge_step(struct op_context *ox, const Pb__OpPurge *req)
         if (a->row.state == ACCOUNT_RESTORABLE) {
             return purge_kept_account(ox, a);
         }
-        return purge_live_account(ox, a);
+        return purge_expired(ox, a, PURGE_ROWS_MAX);
     }
 }
 
@@ -85,5 +107,7 @@ static enum err purge_commit(struct op_context *ox, const void *request, void *p
 STORAGE_OP(purge) = {
     .method = METHOD_PURGE,
     .gate = OP_GATE_OPEN,
+    .level = LEVEL_PURGE_IDLE,
+    .level_field = 3,
     .commit = purge_commit,
 };

@@ -1,14 +1,10 @@
 /* The chores thread does what a node has to do by itself. Between ticks it delivers handoffs. Once a second it also
- * does the housekeeping that apply asks for, and looks after the node's own state and its view of the other nodes. One
- * thread; out: proposals of the node's own.
+ * looks after the node's own state and its view of the other nodes. One thread; out: proposals of the node's own.
  *
  * Handoffs (ARCHITECTURE, section 6.6): a message for recipients in several shards is committed once, in the first
  * shard, with one handoff row for each other shard. They are delivered with request ids derived from (shard, index,
  * target), so that a retry, also after a crash, delivers nothing twice; then each row is removed by an entry. All work
- * is found in the state, so a restart resumes it.
- *
- * The reply to such a delivery waits up to CHORES_REPLY_MS, so that mail is normally visible everywhere when SMTP
- * answers; the acknowledgement itself rests on the first commit. */
+ * is found in the state, so a restart resumes it. */
 #ifndef STORAGE_NODE_CHORES_CHORES_H
 #define STORAGE_NODE_CHORES_CHORES_H
 
@@ -18,8 +14,6 @@
 #ifdef __cplusplus
 extern "C" {
 #endif
-
-#define CHORES_REPLY_MS 2000
 
 struct chores;
 
@@ -44,7 +38,7 @@ void chores_stop(struct chores *c);
 void chores_free(struct chores *c);
 
 /* A delivery with handoffs was committed in a shard: its reply goes out when they are delivered, or after
- * CHORES_REPLY_MS. Takes the request over; result is copied. Any thread. */
+ * HANDOFF_REPLY_MS. Takes the request over; result is copied. Any thread. */
 void chores_reply_after_handoffs(struct chores *c, struct rpc_request *r, struct slice result);
 
 /* Handoffs may wait in this shard. Any thread. */

@@ -1,5 +1,5 @@
 /* Housekeeping that apply asks for: what deleted mailboxes and removed accounts leave, old dedupe records, uploads and
- * copies that were given up. Each step is an entry. The chores thread. */
+ * copies that were given up. Each step is an entry. The housekeeping thread. */
 #ifndef STORAGE_NODE_CHORES_PURGE_DUE_H
 #define STORAGE_NODE_CHORES_PURGE_DUE_H
 

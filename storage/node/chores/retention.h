@@ -9,8 +9,8 @@
 extern "C" {
 #endif
 
-/* Once a second, on the chores thread. Above the disk watermark it drops the oldest of what is kept. Ends early when
- * *stop (atomic) is set. */
+/* Once a second, on the housekeeping thread. Above the disk watermark it drops the oldest of what is kept. Ends early
+ * when *stop (atomic) is set. */
 void retention_tick(const struct worker *by, const bool *stop);
 
 #ifdef __cplusplus

@@ -7,7 +7,7 @@
 #include "storage/node/chores/propose_wait.h"
 #include "storage/node/cluster/node_table.h"
 
-#define WORK_MS 100               /* of a tick; handoffs wait meanwhile */
+#define WORK_MS 100               /* of a tick; the rest of the time belongs to clients */
 #define REST_MS (15u * 60 * 1000) /* between two passes through a shard */
 #define LOOK_ROWS_MAX 10000       /* in one snapshot */
 

@@ -8,7 +8,7 @@
 extern "C" {
 #endif
 
-/* Once a second, on the chores thread. Ends early when *stop (atomic) is set. */
+/* Once a second, on the housekeeping thread. Ends early when *stop (atomic) is set. */
 void trace_prune_tick(const struct worker *by, const bool *stop);
 
 #ifdef __cplusplus

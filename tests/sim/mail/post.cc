@@ -166,17 +166,16 @@ void Post::housekeep()
             uint64_t term;
             struct kv_txn *t;
             uint8_t prefix[5];
-            Pb__OpPurge op = PB__OP_PURGE__INIT;
-            bool due = false;
+            struct housekeeping_purge step;
             if (!volume_leads(n->volume, shard_id{s}, &term) || kv_begin(n->kv, false, &t) != OK) {
                 continue;
             }
             EXPECT_EQ(volume_state_prefix(n->volume, shard_id{s}, prefix), OK);
-            enum err e = housekeeping_purge_due(t, prefix, n->clock.wall_ms, &machine(n.get(), s).housekeeping,
-                                                &op.account, &op.mailbox, &due);
+            enum err e =
+                housekeeping_purge_due(t, prefix, n->clock.wall_ms, level(), &machine(n.get(), s).housekeeping, &step);
             kv_abort(t);
-            if (e == OK && due) {
-                CallRef c = own_call(n.get(), s, METHOD_PURGE, op.account, mail::pack(&op.base));
+            if (e == OK && step.due) {
+                CallRef c = own_call(n.get(), s, METHOD_PURGE, step.op.account, mail::pack(&step.op.base));
                 happened["purge steps"]++;
                 propose(n.get(), c, [](const Answer &) {});
             }

@@ -262,22 +262,16 @@ void World::housekeep(uint32_t shard, struct kv_txn *t, bool always)
         summarize(shard, t);
     }
     ShardRun &run = runs_[shard];
-    uint64_t account = 0;
-    uint64_t mailbox = 0;
-    bool due = false;
+    struct housekeeping_purge step;
     forget_copies(shard, t);
     if (run.purging || (!always && chance(50))) {
         return;
     }
-    ASSERT_EQ(housekeeping_purge_due(t, run.prefix, node.clock.wall_ms, &run.housekeeping, &account, &mailbox, &due),
-              OK);
-    if (!due) {
+    ASSERT_EQ(housekeeping_purge_due(t, run.prefix, node.clock.wall_ms, options_.level, &run.housekeeping, &step), OK);
+    if (!step.due) {
         return;
     }
-    Pb__OpPurge op = PB__OP_PURGE__INIT;
-    op.account = account;
-    op.mailbox = mailbox;
-    RequestRef r = request(shard, METHOD_PURGE, account, &op.base);
+    RequestRef r = request(shard, METHOD_PURGE, step.op.account, &step.op.base);
     r->internal = true;
     r->done = [&run](enum err, const std::string &) { run.purging = false; };
     run.purging = true;

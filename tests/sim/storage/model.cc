@@ -309,6 +309,9 @@ Outcome Model::purge(const Entry &e)
     constexpr uint64_t STAGE_MS = 3600000;
     constexpr uint64_t COPY_MS = 600000;
     auto req = unpack<Pb__OpPurge>(e.op);
+    if (req->n_idle > 0) {
+        return Outcome();
+    }
     ShardFacts &s = shards[e.shard];
     auto old = [&e](uint64_t since, uint64_t ms) { return e.entry_ms > since && e.entry_ms - since > ms; };
     std::vector<uint64_t> drop;

@@ -812,6 +812,12 @@ inline std::vector<Entry> outcome_entries()
         all.push_back({METHOD_PURGE, pack(purge), account, "", 3 * queue_requests::kHourMs});
         all.back().marked = true;
     }
+    uint64_t idle[] = {0, kAlice};
+    Pb__OpPurge many = PB__OP_PURGE__INIT;
+    many.idle = idle;
+    many.n_idle = 2;
+    all.push_back({METHOD_PURGE, pack(many), 0, "", 3 * queue_requests::kHourMs});
+    all.back().marked = true;
     return all;
 }
 

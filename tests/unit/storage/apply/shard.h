@@ -712,26 +712,33 @@ class Shard
         ASSERT_EQ(OK, chunk(at, bytes, off));
     }
 
-    bool purge_due(uint64_t *account, uint64_t *mailbox)
+    void purge_look(struct housekeeping_purge *step)
     {
         struct kv_txn *t = nullptr;
-        bool due = false;
         EXPECT_EQ(OK, kv_begin(kv, false, &t));
-        EXPECT_EQ(OK, housekeeping_purge_due(t, prefix, now_ms, &keeping, account, mailbox, &due));
+        EXPECT_EQ(OK, housekeeping_purge_due(t, prefix, now_ms, level, &keeping, step));
         kv_abort(t);
-        return due;
+    }
+
+    bool purge_due(uint64_t *account, uint64_t *mailbox)
+    {
+        struct housekeeping_purge step;
+        purge_look(&step);
+        *account = step.op.account;
+        *mailbox = step.op.mailbox;
+        return step.due;
     }
 
     /* Purges until nothing is due. Returns the number of steps. */
     int purge_all(int steps_max = 1000)
     {
         int steps = 0;
-        uint64_t account;
-        uint64_t mailbox;
         int idle = 0;
         while (steps < steps_max && idle < 3) {
-            if (purge_due(&account, &mailbox)) {
-                Result r = purge(account, mailbox);
+            struct housekeeping_purge step;
+            purge_look(&step);
+            if (step.due) {
+                Result r = apply(METHOD_PURGE, &step.op.base, step.op.account);
                 EXPECT_EQ(OK, r.error);
                 EXPECT_EQ(OK, r.status);
                 steps++;
