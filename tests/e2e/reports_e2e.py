@@ -2,7 +2,6 @@
 
 import email
 import email.policy
-import glob
 import gzip
 import imaplib
 import json
@@ -23,6 +22,7 @@ from dkim_e2e import keys_of
 from dkim_verify import verify
 from queue_case import eventually
 from remote import Remote
+from wall_clock import WallClock
 from routing_case import main
 
 DAY_S = 86400
@@ -60,22 +60,16 @@ def rows_of(xml: bytes) -> list[tuple[str, ...]]:
 
 class Reports(unittest.TestCase):
     def setUp(self):
-        library = glob.glob("/usr/lib/*/faketime/libfaketimeMT.so.1")
-        if not library:
-            self.skipTest("not installed: libfaketime")
         self.remote = self.enterContext(Remote())
         self.lab = self.enterContext(dns_lab.DnsLab(RECORDS + f"_{self.remote.port}._tcp.mx.signed.test TLSA {TLSA}"))
-        self.clock = self.lab.folder / "clock"
-        self.environment = {"LD_PRELOAD": library[0], "FAKETIME_TIMESTAMP_FILE": str(self.clock), "FAKETIME_CACHE_DURATION": "1",
-                            "FAKETIME_DONT_FAKE_MONOTONIC": "1",
-                            "ASAN_OPTIONS": os.environ.get("ASAN_OPTIONS", "") + ":verify_asan_link_order=0"}
+        self.clock = WallClock(self.lab.folder)
+        self.environment = self.clock.environment
         self.begin_s = (int(time.time()) // DAY_S - 2) * DAY_S  # dkimpy refuses signatures from the future
         self.day = time.strftime("%Y-%m-%d", time.gmtime(self.begin_s))
         self.set_clock(hours=12)
 
     def set_clock(self, hours):
-        pathlib.Path(f"{self.clock}.new").write_text(f"{int(self.begin_s + hours * 3600 - time.time()):+}\n")
-        os.replace(f"{self.clock}.new", self.clock)
+        self.clock.move(self.begin_s + hours * 3600 - time.time())
 
     def new_server(self, settings, split):
         server = pillarbox.Server({**self.lab.settings(), "reports.sender": SENDER, "reports.lease": "2 s", "relay.port": self.remote.port,
