@@ -81,7 +81,7 @@ class Level2(case.ServerCase):
         self.assertTrue(self.body_of(self.imap(ALICE, "Work"), 1).endswith(LARGE))
 
     def test_the_level_rises_and_mail_leaves(self) -> None:
-        wait_level(self.server, 8)
+        wait_level(self.server, 9)
         self.server.kill9()
         status, report = self.server.check()
         self.server.restart()
@@ -133,6 +133,10 @@ class Level6(Level2):
 
 class Level7(Level2):
     level = 7
+
+
+class Level8(Level2):
+    level = 8
 
 
 if __name__ == "__main__":
