@@ -2,7 +2,6 @@
 
 #include "frontend/scripts/script_deliver.h"
 #include "proto/base/scope.h"
-#include "proto/message/normal.h"
 
 /* What is to become of the message itself. */
 struct fate {
@@ -78,11 +77,9 @@ static enum err target_create(const struct imap_actions *a, const struct sieve_c
 {
     Pb__OpMailboxCreate req = PB__OP_MAILBOX_CREATE__INIT;
     struct slice use = slice_str(copy->special_use);
-    struct slice name;
     SCOPED_REPLY(reply);
-    TRY(normal_nfc(a->host->arena, slice_str(copy->mailbox), &name));
     req.account = a->mail->s->account.id.v;
-    req.name = arena_slice_str(a->host->arena, name);
+    req.name = arena_strdup(a->host->arena, copy->mailbox);
     if (req.name == NULL) {
         return ERR_NOMEM;
     }

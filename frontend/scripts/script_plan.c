@@ -6,7 +6,6 @@
 #include "frontend/scripts/script_queue.h"
 #include "frontend/scripts/script_redirect.h"
 #include "proto/base/piece.h"
-#include "proto/message/normal.h"
 #include "proto/message/utf8.h"
 #include "proto/rpc/flags.h"
 #include "proto/rpc/outcome.h"
@@ -60,9 +59,7 @@ static enum err copy_set_flags(struct arena *arena, const char *flags, Pb__Outco
 static enum err copy_to_new_folder(struct script_plan *p, const struct sieve_copy *copy, Pb__OutcomeCopy *io)
 {
     struct slice use = slice_str(copy->special_use);
-    struct slice name;
-    TRY(normal_nfc(p->host->arena, slice_str(copy->mailbox), &name));
-    io->mailbox = arena_slice_str(p->host->arena, name);
+    io->mailbox = arena_strdup(p->host->arena, copy->mailbox);
     io->create = true;
     io->special_use = folders_use_of(slice_sub(use, 1, use.n));
     if (io->mailbox == NULL) {

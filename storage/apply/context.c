@@ -4,6 +4,7 @@
 #include "proto/base/scope.h"
 #include "storage/apply/dedupe.h"
 #include "storage/apply/event_log.h"
+#include "storage/mailbox/spelling.h"
 
 bool op_error_is_fatal(enum err e)
 {
@@ -167,13 +168,20 @@ enum err op_mailbox(struct op_context *ox, struct op_account *a, uint64_t mailbo
     return op_mailbox_add(ox, a, (uint32_t)mailbox, &row, out);
 }
 
-enum err op_name(struct op_context *ox, const char *name, struct name_path *out)
+enum err op_name_spell(struct op_context *ox, const struct op_account *a, struct slice name, struct slice *out)
 {
-    TRY(name_split(slice_str(name), out));
-    if (ox->precheck) {
-        return name_check_nfc(ox->arena, slice_str(name));
+    if (ox->head.level < LEVEL_NAME_FORMS) {
+        *out = name;
+        return OK;
     }
-    return OK;
+    return spelling_find(&ox->store, a->id, name, ox->arena, out);
+}
+
+enum err op_name(struct op_context *ox, const struct op_account *a, const char *name, struct name_path *out)
+{
+    struct slice spelled;
+    TRY(op_name_spell(ox, a, slice_str(name), &spelled));
+    return name_split(spelled, out);
 }
 
 enum err op_mailbox_named(struct op_context *ox, struct op_account *a, const char *name, struct op_mailbox **out)
@@ -181,7 +189,7 @@ enum err op_mailbox_named(struct op_context *ox, struct op_account *a, const cha
     struct name_path path;
     struct tree_entry entry;
     uint32_t parent;
-    TRY(op_name(ox, name, &path));
+    TRY(op_name(ox, a, name, &path));
     if (name_is_inbox(&path)) {
         return op_mailbox(ox, a, a->row.inbox, out);
     }

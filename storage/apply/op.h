@@ -141,8 +141,12 @@ MUST_CHECK enum err op_mailbox_named(struct op_context *ox, struct op_account *a
 /* Enters a mailbox that commit has just made. */
 MUST_CHECK enum err op_mailbox_add(struct op_context *ox, struct op_account *a, uint32_t id,
                                    const struct mailbox_row *row, struct op_mailbox **out);
-/* Splits a name from a request; in a precheck it must be NFC too. */
-MUST_CHECK enum err op_name(struct op_context *ox, const char *name, struct name_path *out);
+/* A request's name of a mailbox as the account spells it (storage/mailbox/spelling.h); below LEVEL_NAME_FORMS as it is.
+ */
+MUST_CHECK enum err op_name_spell(struct op_context *ox, const struct op_account *a, struct slice name,
+                                  struct slice *out);
+/* The same, split. ERR_INVAL, ERR_LIMIT. */
+MUST_CHECK enum err op_name(struct op_context *ox, const struct op_account *a, const char *name, struct name_path *out);
 
 /* This entry's MODSEQ of the account: one step an entry. The account becomes dirty. */
 uint64_t op_modseq(struct op_context *ox, struct op_account *a);

@@ -2,6 +2,7 @@
  * mailbox is made. */
 #include "storage/apply/folder_op.h"
 #include "storage/apply/outcome.h"
+#include "storage/mailbox/spelling.h"
 #include "storage/mailbox/subscription.h"
 
 /* A mailbox that gets a copy. */
@@ -9,6 +10,7 @@ struct copy_target {
     struct op_mailbox *mailbox; /* NULL until it is made */
     struct slice name;          /* of one that is to be made, with INBOX in its one spelling */
     uint32_t special_use;       /* the same */
+    struct slice key;           /* the same: the name in a form that all its spellings share */
 };
 
 struct copies_plan {
@@ -27,11 +29,17 @@ struct copies_plan {
 static enum err plan_new_mailbox(struct copies_plan *p, const Pb__OutcomeCopy *copy, struct copy_target *out)
 {
     struct folder_place place;
-    TRY(name_split(slice_str(copy->mailbox), &place.path));
+    struct slice name;
+    TRY(op_name_spell(p->ox, p->account, slice_str(copy->mailbox), &name));
+    TRY(name_split(name, &place.path));
     TRY(folder_place_find(p->ox, p->account, &place));
     size_t nodes = p->nodes + place.path.n - place.depth;
     TRY(folder_room(p->ox, p->account, nodes));
-    TRY(name_canonical(p->ox->arena, slice_str(copy->mailbox), &out->name));
+    TRY(name_canonical(p->ox->arena, name, &out->name));
+    out->key = out->name;
+    if (p->ox->head.level >= LEVEL_NAME_FORMS) {
+        TRY(spelling_key(out->name, p->ox->arena, &out->key));
+    }
     p->nodes = nodes;
     out->special_use = copy->special_use;
     return OK;
@@ -66,7 +74,7 @@ static enum err plan_target(struct copies_plan *p, const char *name, struct copy
 static size_t plan_list_target(struct copies_plan *p, const struct copy_target *t)
 {
     for (size_t i = 0; i < p->n_targets; i++) {
-        if (p->targets[i].mailbox == t->mailbox && slice_eq(p->targets[i].name, t->name)) {
+        if (p->targets[i].mailbox == t->mailbox && slice_eq(p->targets[i].key, t->key)) {
             return i;
         }
     }
@@ -114,6 +122,7 @@ static enum err target_subscribe(struct op_context *ox, struct op_account *a, st
 static enum err target_make(struct op_context *ox, struct op_account *a, struct copy_target *t)
 {
     struct folder_place place;
+    TRY(op_name_spell(ox, a, t->name, &t->name));
     TRY(name_split(t->name, &place.path));
     TRY(folder_place_find(ox, a, &place));
     if (folder_place_has_mailbox(&place)) {

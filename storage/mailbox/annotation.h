@@ -29,7 +29,7 @@ struct annotation_place {
     uint32_t node;
 };
 
-/* Sets the node from a mailbox's name in NFC; "" is the server. ERR_NOTFOUND, also for what is no name. */
+/* Sets the node from a mailbox's name as it is stored; "" is the server. ERR_NOTFOUND, also for what is no name. */
 MUST_CHECK enum err annotation_place_find(struct annotation_place *io, struct slice mailbox);
 
 /* Appends the value. ERR_NOTFOUND. */

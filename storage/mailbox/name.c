@@ -77,28 +77,6 @@ enum err name_canonical(struct arena *a, struct slice full, struct slice *out)
     return OK;
 }
 
-enum err name_to_nfc(struct arena *a, struct slice in, struct slice *out)
-{
-    if (utf8_is_ascii(in)) {
-        *out = in;
-        return OK;
-    }
-    if (!name_utf8_valid(in)) {
-        return ERR_INVAL;
-    }
-    return normal_nfc(a, in, out);
-}
-
-enum err name_check_nfc(struct arena *a, struct slice name)
-{
-    struct slice nfc;
-    TRY(name_to_nfc(a, name, &nfc));
-    if (!slice_eq(nfc, name)) {
-        return ERR_INVAL;
-    }
-    return OK;
-}
-
 enum err name_casefold(struct arena *a, struct slice in, struct slice *out)
 {
     if (!utf8_is_ascii(in)) {

@@ -1,6 +1,5 @@
-/* Mailbox names: UTF-8 in NFC, '/' between components, at most 255 bytes a component and 16 deep; INBOX in any case is
- * INBOX, also as the first component. Apply treats names as bytes (the rules of Unicode may differ between replicas'
- * libraries): that a name is NFC is checked by storage_precheck, before it is logged. */
+/* Mailbox names: UTF-8, '/' between components, at most 255 bytes a component and 16 deep; INBOX in any case is INBOX,
+ * also as the first component. Here names are octets; spelling.h knows their normal forms. */
 #ifndef STORAGE_MAILBOX_NAME_H
 #define STORAGE_MAILBOX_NAME_H
 
@@ -30,10 +29,6 @@ bool name_is_inbox(const struct name_path *p);
 /* The name with INBOX in its one spelling, in the arena: what subscriptions are kept by. */
 MUST_CHECK enum err name_canonical(struct arena *a, struct slice full, struct slice *out);
 
-/* ERR_INVAL for what is not UTF-8. */
-MUST_CHECK enum err name_to_nfc(struct arena *a, struct slice in, struct slice *out);
-/* ERR_INVAL unless the name is NFC already; ERR_NOMEM. */
-MUST_CHECK enum err name_check_nfc(struct arena *a, struct slice name);
 /* For addresses: NFKC with case folding; ASCII is just lowered. ERR_INVAL, ERR_NOMEM. */
 MUST_CHECK enum err name_casefold(struct arena *a, struct slice in, struct slice *out);
 

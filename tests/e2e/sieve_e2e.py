@@ -89,8 +89,8 @@ class Filing(SieveCase):
         spam = self.ruled(SPAM)
         large = mail.dense(1, 700_000)
         self.smtp().sendmail(STRANGER, [user, spam], b"X-Spam-Flag: YES\r\n" + large)
-        self.assertEqual([self.flags(user, "B&APw-ro"), self.flags(user, "INBOX"), self.flags(spam, "Junk")], [{"$Work", "\\Flagged"}, set(), {"\\Seen"}])
-        self.assertTrue(self.octets(user, "B&APw-ro")[0].endswith(large))
+        self.assertEqual([self.flags(user, "Bu&Awg-ro"), self.flags(user, "INBOX"), self.flags(spam, "Junk")], [{"$Work", "\\Flagged"}, set(), {"\\Seen"}])
+        self.assertTrue(self.octets(user, "Bu&Awg-ro")[0].endswith(large))
         self.assertEqual(self.where(spam), {"Junk": 1})
 
     def test_the_body_is_searched_to_its_end_and_as_it_is_stored(self):

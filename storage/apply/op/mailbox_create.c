@@ -15,7 +15,7 @@ static enum err mailbox_create_prepare(struct op_context *ox, const void *reques
         return ERR_INVAL;
     }
     TRY(op_own_account(ox, req->account, &p->account));
-    TRY(op_name(ox, req->name, &p->place.path));
+    TRY(op_name(ox, p->account, req->name, &p->place.path));
     TRY(folder_place_find(ox, p->account, &p->place));
     if (folder_place_has_mailbox(&p->place)) {
         return ERR_EXISTS;

@@ -17,13 +17,13 @@ struct plan {
 /* A value of the store holds 4,080 bytes. A longer name loses its last components. */
 #define KEEP_AS_BYTES_MAX 4000
 
-static enum err keep_as(struct op_context *ox, const char *name, struct slice *out)
+static enum err keep_as(struct op_context *ox, struct slice name, struct slice *out)
 {
     struct slice full;
     if (!ox->head.keep) {
         return OK;
     }
-    TRY(name_canonical(ox->arena, slice_str(name), &full));
+    TRY(name_canonical(ox->arena, name, &full));
     while (full.n > KEEP_AS_BYTES_MAX) {
         full.n--;
         while (full.p[full.n] != '/') {
@@ -54,9 +54,11 @@ static enum err mailbox_delete_prepare(struct op_context *ox, const void *reques
 {
     const Pb__OpMailboxDelete *req = request;
     struct plan *p = plan;
+    struct slice name;
     TRY(op_own_account(ox, req->account, &p->account));
-    TRY(op_name(ox, req->name, &p->path));
-    TRY(keep_as(ox, req->name, &p->keep_as));
+    TRY(op_name_spell(ox, p->account, slice_str(req->name), &name));
+    TRY(name_split(name, &p->path));
+    TRY(keep_as(ox, name, &p->keep_as));
     return mailbox_delete_check(ox, p);
 }
 

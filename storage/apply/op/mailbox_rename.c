@@ -67,13 +67,30 @@ static enum err mailbox_rename_check(struct op_context *ox, struct plan *p)
     return check_subtree(ox, p);
 }
 
+/* A folder can be renamed to another spelling of its own name. So where the new name leads to the folder itself, its
+ * last component counts as it was given. */
+static enum err find_new_name(struct op_context *ox, const char *to, struct plan *p)
+{
+    struct name_path given;
+    TRY(op_name(ox, p->account, to, &p->to));
+    bool itself = p->to.n == p->from.n;
+    for (size_t i = 0; itself && i < p->to.n; i++) {
+        itself = slice_eq(p->to.part[i], p->from.part[i]);
+    }
+    if (itself) {
+        TRY(name_split(slice_str(to), &given));
+        p->to.part[p->to.n - 1] = given.part[given.n - 1];
+    }
+    return OK;
+}
+
 static enum err mailbox_rename_prepare(struct op_context *ox, const void *request, void *plan)
 {
     const Pb__OpMailboxRename *req = request;
     struct plan *p = plan;
     TRY(op_own_account(ox, req->account, &p->account));
-    TRY(op_name(ox, req->from, &p->from));
-    TRY(op_name(ox, req->to, &p->to));
+    TRY(op_name(ox, p->account, req->from, &p->from));
+    TRY(find_new_name(ox, req->to, p));
     return mailbox_rename_check(ox, p);
 }
 

@@ -9,16 +9,27 @@ struct plan {
     bool already;
 };
 
+/* A subscription is spelled as its mailbox. But one that is stored in another spelling is found by its octets. */
+static enum err find_subscription(struct op_context *ox, struct slice name, struct plan *p, bool *out_has)
+{
+    struct slice spelled;
+    TRY(name_canonical(ox->arena, name, &p->name));
+    TRY(subscription_has(&ox->store, p->account->id, p->name, out_has));
+    if (*out_has) {
+        return OK;
+    }
+    TRY(op_name_spell(ox, p->account, p->name, &spelled));
+    TRY(name_canonical(ox->arena, spelled, &p->name));
+    return subscription_has(&ox->store, p->account->id, p->name, out_has);
+}
+
 static enum err mailbox_subscribe_prepare(struct op_context *ox, const void *request, void *plan)
 {
     const Pb__OpMailboxSubscribe *req = request;
-    struct name_path path;
     bool has = false;
     struct plan *p = plan;
     TRY(op_own_account(ox, req->account, &p->account));
-    TRY(op_name(ox, req->name, &path));
-    TRY(name_canonical(ox->arena, slice_str(req->name), &p->name));
-    TRY(subscription_has(&ox->store, p->account->id, p->name, &has));
+    TRY(find_subscription(ox, slice_str(req->name), p, &has));
     p->already = has == (req->subscribed != 0);
     if (p->already || !req->subscribed) {
         return OK;

@@ -78,9 +78,11 @@ static enum err metadata_set_prepare(struct op_context *ox, const void *request,
     const Pb__OpMetadataSet *req = request;
     struct plan *p = plan;
     struct op_account *a;
+    struct slice mailbox;
     TRY(op_own_account(ox, req->account, &a));
     p->at = (struct annotation_place){.store = &ox->store, .account = a->id};
-    TRY(annotation_place_find(&p->at, slice_str(req->mailbox)));
+    TRY(op_name_spell(ox, a, slice_str(req->mailbox), &mailbox));
+    TRY(annotation_place_find(&p->at, mailbox));
     TRY(changes_check(req, p));
     return changes_fit(req, p);
 }

@@ -140,7 +140,7 @@ static enum err find_named(struct op_context *ox, struct plan *p, struct slice n
     if (text == NULL) {
         return ERR_NOMEM;
     }
-    TRY(op_name(ox, text, &p->path));
+    TRY(op_name(ox, p->account, text, &p->path));
     if (name_is_inbox(&p->path)) {
         return store_required(op_mailbox(ox, p->account, p->account->row.inbox, &p->to));
     }

@@ -2,6 +2,7 @@
  * and ERR_LIMIT (the mailbox's name). */
 #include "proto/base/scope.h"
 #include "storage/mailbox/kept.h"
+#include "storage/mailbox/spelling.h"
 #include "storage/mailbox/tree.h"
 #include "storage/method/read.h"
 
@@ -14,7 +15,7 @@ struct page {
     const struct store *store;
     struct account_id account;
     const Pb__ReadKept *req;
-    struct slice name; /* the mailbox asked for, in canonical form; empty: all mailboxes */
+    struct slice name; /* the mailbox asked for, as spelling_key gives it; empty: all mailboxes */
     uint32_t mailbox;  /* the one with this name now; 0: none */
     uint32_t rows;
     uint32_t rows_max;
@@ -56,14 +57,15 @@ static enum err find_mailbox(struct read_context *rc, struct page *p)
 {
     struct name_path path;
     struct tree_entry entry;
-    struct slice nfc;
+    struct slice name;
     uint32_t parent;
     if (p->req->name[0] == '\0') {
         return OK;
     }
-    TRY(name_to_nfc(rc->arena, slice_str(p->req->name), &nfc));
-    TRY(name_canonical(rc->arena, nfc, &p->name));
-    TRY(name_split(p->name, &path));
+    TRY(spelling_find(p->store, p->account, slice_str(p->req->name), rc->arena, &name));
+    TRY(name_canonical(rc->arena, name, &name));
+    TRY(name_split(name, &path));
+    TRY(spelling_key(name, rc->arena, &p->name));
     enum err e = tree_find(p->store, p->account, &path, &entry, &parent);
     if (e != OK) {
         return store_optional(e);
@@ -117,21 +119,29 @@ static enum err add_row(struct page *p, const struct kept_key *at, const struct 
     return OK;
 }
 
-static bool is_wanted(const struct page *p, const struct kept_key *at, const struct kept *kept)
+static enum err is_wanted(const struct page *p, const struct kept_key *at, const struct kept *kept, bool *out)
 {
-    return p->name.n == 0 || at->mailbox == p->mailbox || slice_eq(kept->name, p->name);
+    struct slice name = p->name;
+    SCOPED_ARENA(arena, SIZE_MAX / 2);
+    if (p->name.n > 0 && at->mailbox != p->mailbox) {
+        TRY(spelling_key(kept->name, &arena, &name));
+    }
+    *out = slice_eq(name, p->name);
+    return OK;
 }
 
 /* Reads the message at this key and adds it if it is wanted. ERR_LIMIT: the page is full. */
 static enum err take_row(struct page *p, const struct kept_key *at)
 {
     struct kept kept;
+    bool wanted;
     if (p->looked++ == LOOK_MAX) {
         return ERR_LIMIT;
     }
     buf_reset(&p->value);
     TRY(store_required(kept_get(p->store, p->account, at, &p->value, &kept)));
-    if (!is_wanted(p, at, &kept)) {
+    TRY(is_wanted(p, at, &kept, &wanted));
+    if (!wanted) {
         return OK;
     }
     return add_row(p, at, &kept);

@@ -1,4 +1,5 @@
 /* ReadMailboxes: the folder list in pages, or one mailbox (STATUS). ERR_NOTFOUND, ERR_INVAL. */
+#include "storage/mailbox/spelling.h"
 #include "storage/method/read.h"
 
 /* A page of the folder list: as many mailboxes as fit into the reply. */
@@ -37,7 +38,7 @@ static enum err list_one(struct read_context *rc, const struct store *s, const P
     pb__mailbox_info__init(info);
     answer->mailboxes[0] = info;
     answer->n_mailboxes = 1;
-    TRY(name_to_nfc(rc->arena, slice_str(req->name), &name));
+    TRY(spelling_find(s, a, slice_str(req->name), rc->arena, &name));
     TRY(name_split(name, &path));
     TRY(tree_find(s, a, &path, &entry, &parent));
     if (entry.mailbox == 0) {

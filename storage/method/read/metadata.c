@@ -2,6 +2,7 @@
 #include "proto/base/scope.h"
 #include "proto/schema/metadata.pb-c.h"
 #include "storage/mailbox/annotation.h"
+#include "storage/mailbox/spelling.h"
 #include "storage/method/read.h"
 
 #define ENTRY_TAGS_BYTES 16
@@ -94,11 +95,7 @@ static enum err metadata_run(struct read_context *rc, const ProtobufCMessage *re
     (void)attach;
     TRY(metadata_request_check(req));
     TRY(account_get_live(&s, at.account, &row));
-    enum err e = name_to_nfc(rc->arena, mailbox, &mailbox);
-    if (e == ERR_INVAL || e == ERR_LIMIT) {
-        return ERR_NOTFOUND;
-    }
-    TRY(e);
+    TRY(spelling_find(&s, at.account, mailbox, rc->arena, &mailbox));
     TRY(annotation_place_find(&at, mailbox));
     return entries_append(rc, at, req, meta);
 }

@@ -1,6 +1,7 @@
 /* ReadSelect: all that SELECT answers with, the UIDs as runs, a page at a time. Each page is read from its own
  * snapshot: ReadSync since the first page's HIGHESTMODSEQ finds later changes. ERR_NOTFOUND (also \NoSelect). */
 #include "proto/base/scope.h"
+#include "storage/mailbox/spelling.h"
 #include "storage/mailbox/uids.h"
 #include "storage/method/read.h"
 
@@ -19,7 +20,7 @@ static enum err find_mailbox(struct read_context *rc, const struct store *s, con
         *out = (uint32_t)req->mailbox;
         return OK;
     }
-    TRY(name_to_nfc(rc->arena, slice_str(req->name), &name));
+    TRY(spelling_find(s, a, slice_str(req->name), rc->arena, &name));
     TRY(name_split(name, &path));
     if (name_is_inbox(&path)) {
         *out = acct->inbox;

@@ -230,8 +230,10 @@ static int account_undelete_run(struct ctl *c, int argc, char **argv)
     if (!time_option(since, &u.since_ms) || !time_option(until, &u.until_ms)) {
         return CTL_USAGE;
     }
-    if (into != NULL && (into[0] == '\0' || name_check_nfc(&c->arena, slice_str(into)) != OK)) {
-        fputs("pillarbox ctl: account undelete: a folder's name is UTF-8 in NFC\n", stderr);
+    struct name_path path;
+    if (into != NULL && name_split(slice_str(into), &path) == ERR_INVAL) {
+        fputs("pillarbox ctl: account undelete: a folder's name is UTF-8, without control characters or empty parts\n",
+              stderr);
         return CTL_USAGE;
     }
     u.user = argv[0];

@@ -93,17 +93,32 @@ TEST_F(Folders, bad_names_are_refused)
     EXPECT_EQ(ERR_NOTFOUND, s.create(77, "x").status);
 }
 
-TEST_F(Folders, a_name_that_is_not_nfc_is_refused_before_it_is_logged)
+TEST_F(Folders, entries_of_older_levels_compare_octets_and_reads_find_both_forms)
 {
-    Pb__OpMailboxCreate op = PB__OP_MAILBOX_CREATE__INIT;
-    bool done;
-    op.account = kAlice;
-    op.name = const_cast<char *>("o\xcc\x88"); /* o and a combining diaeresis */
-    EXPECT_EQ(ERR_INVAL, s.precheck(METHOD_MAILBOX_CREATE, &op.base, kAlice, 0, {}, &done, nullptr));
-    op.name = const_cast<char *>("\xc3\xb6");
-    EXPECT_EQ(OK, s.precheck(METHOD_MAILBOX_CREATE, &op.base, kAlice, 0, {}, &done, nullptr));
-    ASSERT_EQ(OK, s.create(kAlice, "\xc3\xb6").status);
-    EXPECT_NE(0u, s.mailbox_id(kAlice, "o\xcc\x88")); /* reads normalise */
+    const std::string composed = "\xc3\xb6", decomposed = "o\xcc\x88";
+    s.level = LEVEL_NAME_FORMS - 1;
+    ASSERT_EQ(OK, s.create(kAlice, decomposed).status);
+    uint64_t first = s.mailbox_id(kAlice, decomposed);
+    EXPECT_NE(0u, first);
+    EXPECT_EQ(first, s.mailbox_id(kAlice, composed));
+    EXPECT_EQ(ERR_NOTFOUND, s.remove(kAlice, composed).status);
+    s.level = LEVEL_NAME_FORMS;
+    EXPECT_EQ(ERR_EXISTS, s.create(kAlice, composed).status);
+    EXPECT_EQ(OK, s.remove(kAlice, composed).status);
+}
+
+TEST_F(Folders, a_name_whose_decomposed_form_is_too_long_is_found_by_it)
+{
+    std::string composed, decomposed;
+    for (int i = 0; i < 85; i++) {
+        composed += "\xed\x95\x9c"; /* a Hangul syllable of three letters */
+        decomposed += "\xe1\x84\x92\xe1\x85\xa1\xe1\x86\xab";
+    }
+    s.level = LEVEL_NAME_FORMS;
+    EXPECT_EQ(ERR_LIMIT, s.create(kAlice, "inbox/" + decomposed).status);
+    ASSERT_EQ(OK, s.create(kAlice, "inbox/" + composed).status);
+    EXPECT_NE(0u, s.mailbox_id(kAlice, "Inbox/" + decomposed));
+    EXPECT_EQ(OK, s.remove(kAlice, "INBOX/" + decomposed).status);
 }
 
 TEST_F(Folders, delete_with_children_leaves_noselect_that_create_revives)

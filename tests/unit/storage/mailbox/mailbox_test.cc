@@ -57,14 +57,9 @@ TEST_F(Mailbox, names_split_into_components)
     EXPECT_EQ("INBOX/Sub", text(canonical));
 }
 
-TEST_F(Mailbox, names_become_nfc_and_addresses_fold)
+TEST_F(Mailbox, addresses_fold)
 {
     struct slice out;
-    ASSERT_EQ(OK, name_to_nfc(&arena, slice_str("u\xcc\x88"), &out));
-    EXPECT_EQ("\xc3\xbc", text(out));
-    EXPECT_EQ(ERR_INVAL, name_check_nfc(&arena, slice_str("u\xcc\x88")));
-    EXPECT_EQ(OK, name_check_nfc(&arena, slice_str("\xc3\xbc")));
-    EXPECT_EQ(ERR_INVAL, name_to_nfc(&arena, slice_str("\xff"), &out));
     ASSERT_EQ(OK, name_casefold(&arena, slice_str("STRASSE"), &out));
     EXPECT_EQ("strasse", text(out));
     ASSERT_EQ(OK, name_casefold(&arena,
@@ -75,7 +70,7 @@ TEST_F(Mailbox, names_become_nfc_and_addresses_fold)
     EXPECT_EQ(ERR_INVAL, name_casefold(&arena, slice_str("\xc3"), &out));
     struct arena small;
     arena_init(&small, 16);
-    EXPECT_EQ(ERR_NOMEM, name_to_nfc(&small, slice_str("u\xcc\x88 and so on"), &out));
+    EXPECT_EQ(ERR_NOMEM, name_casefold(&small, slice_str("u\xcc\x88 and so on"), &out));
     arena_fini(&small);
 }
 
