@@ -6,7 +6,6 @@ import gzip
 import imaplib
 import json
 import os
-import pathlib
 import smtplib
 import time
 import unittest
