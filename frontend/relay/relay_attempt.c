@@ -49,7 +49,8 @@ static bool use_session(struct tour *t, const struct route_hop *hop)
     return true;
 }
 
-static void try_hop(struct tour *t, const struct route_hop *hop)
+/* False: the server has refused long lines, and is to get the message again in a new session. */
+static bool try_hop(struct tour *t, const struct route_hop *hop)
 {
     struct relay_courier *c = t->courier;
     c->stage = RELAY_OPENING;
@@ -62,11 +63,11 @@ static void try_hop(struct tour *t, const struct route_hop *hop)
     t->connected = t->connected || c->client.connected;
     t->loops = c->client.loops;
     if (open) {
-        (void)use_session(t, hop); /* a new one is never stale */
-    } else {
-        t->served = t->served || c->client.below_policy || c->client.status[0] == '5';
-        leave_failed_hop(c, hop);
+        return use_session(t, hop);
     }
+    t->served = t->served || c->client.below_policy || c->client.status[0] == '5';
+    leave_failed_hop(c, hop);
+    return true;
 }
 
 /* A delivery is reported at once, since a crash before that sends the message twice. */
@@ -101,8 +102,8 @@ enum relay_reach relay_attempt(struct relay_courier *c)
     }
     const struct route_hop *tried = try_open_connection(&t);
     for (size_t i = 0; i < route->n_hops && !tour_is_over(&t); i++) {
-        if (&route->hops[i] != tried) {
-            try_hop(&t, &route->hops[i]);
+        if (&route->hops[i] != tried && !try_hop(&t, &route->hops[i])) {
+            (void)try_hop(&t, &route->hops[i]);
         }
     }
     if (t.served) {

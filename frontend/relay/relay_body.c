@@ -1,9 +1,14 @@
 /* A message's way from storage to the server, one chunk at a time. Whatever fails, the final dot is not sent: the
  * connection ends instead, and the server drops what it has. */
+#include "frontend/net/fiber.h"
+#include "frontend/relay/relay_envelope.h"
 #include "frontend/relay/relay_internal.h"
 #include "frontend/relay/relay_stuff.h"
+#include "frontend/scripts/script_deliver.h"
 #include "frontend/session/body_step.h"
+#include "frontend/session/downgrade.h"
 #include "proto/base/scope.h"
+#include "proto/message/fold.h"
 
 #define CHUNK_BYTES (64u << 10)
 #define CHUNK_MS 10000
@@ -34,16 +39,20 @@ enum err relay_body_read(const struct relay_parcel *p, uint32_t offset, struct a
     return OK;
 }
 
-static enum err write_chunk(struct relay_courier *c, struct relay_stuff *stuff, uint32_t *io_offset)
+/* The message passes the downgrade, if there is one, and then gets its dots. */
+struct transfer {
+    struct relay_courier *courier;
+    struct downgrade *downgrade;
+    struct relay_stuff stuff;
+    size_t unflushed_bytes; /* of the downgrade's */
+    enum err client_error;
+    size_t column;
+    bool has_long_line; /* among what has left unchanged */
+};
+
+static void transfer_fini(struct transfer *t)
 {
-    SCOPED_ARENA(arena, RELAY_CHUNK_ARENA_BYTES);
-    SCOPED_REPLY(reply);
-    enum err e = relay_body_read(c->parcel, *io_offset, &arena, &reply);
-    if (e != OK) {
-        return relay_client_fail(&c->client, "4.3.0", "the message cannot be read from the queue: %s", err_text(e));
-    }
-    *io_offset += (uint32_t)reply.attach.n;
-    return relay_stuff_write(stuff, reply.attach);
+    downgrade_free(t->downgrade);
 }
 
 static enum err check_server_listens(struct relay_client *client)
@@ -54,32 +63,90 @@ static enum err check_server_listens(struct relay_client *client)
     return OK;
 }
 
-/* A small message stays unflushed, and leaves in one write with its dot. */
-static enum err write_content(struct relay_courier *c, struct relay_stuff *stuff)
+static enum err transfer_flush(struct transfer *t)
 {
-    const Pb__QueueWork *work = c->parcel->work;
+    t->unflushed_bytes = 0;
+    TRY(relay_client_flush(&t->courier->client, "the message"));
+    return check_server_listens(&t->courier->client);
+}
+
+/* A part that has waited in the downgrade comes all at once. */
+static enum err write_downgraded(void *user, struct slice bytes)
+{
+    struct transfer *t = user;
+    t->unflushed_bytes += bytes.n;
+    t->client_error = relay_stuff_write(&t->stuff, bytes);
+    if (t->client_error == OK && t->unflushed_bytes >= CHUNK_BYTES) {
+        t->client_error = transfer_flush(t);
+        fiber_breathe();
+    }
+    return t->client_error;
+}
+
+static enum err explain_downgrade(struct transfer *t, enum err e)
+{
+    if (e != OK && t->client_error == OK) {
+        return relay_client_fail(&t->courier->client, "4.3.0", "the message cannot be converted: %s", err_text(e));
+    }
+    return e;
+}
+
+static enum err transfer_write(struct transfer *t, struct slice bytes)
+{
+    if (t->downgrade != NULL) {
+        return explain_downgrade(t, downgrade_feed(t->downgrade, bytes));
+    }
+    t->has_long_line = t->has_long_line || msg_has_long_line(bytes, &t->column);
+    return relay_stuff_write(&t->stuff, bytes);
+}
+
+static enum err write_chunk(struct transfer *t, uint32_t *io_offset)
+{
+    struct relay_courier *c = t->courier;
+    SCOPED_ARENA(arena, RELAY_CHUNK_ARENA_BYTES);
+    SCOPED_REPLY(reply);
+    enum err e = relay_body_read(c->parcel, *io_offset, &arena, &reply);
+    if (e != OK) {
+        return relay_client_fail(&c->client, "4.3.0", "the message cannot be read from the queue: %s", err_text(e));
+    }
+    *io_offset += (uint32_t)reply.attach.n;
+    return transfer_write(t, reply.attach);
+}
+
+/* A small message stays unflushed, and leaves in one write with its dot. */
+static enum err write_content(struct transfer *t)
+{
+    const Pb__QueueWork *work = t->courier->parcel->work;
     uint32_t offset = work->message->skip;
-    TRY(relay_stuff_write(stuff, slice_make(work->message->prefix.data, work->message->prefix.len)));
+    TRY(transfer_write(t, slice_make(work->message->prefix.data, work->message->prefix.len)));
     if (work->body.len == work->size) {
-        return relay_stuff_write(stuff, slice_sub(slice_make(work->body.data, work->body.len), offset, work->size));
+        return transfer_write(t, slice_sub(slice_make(work->body.data, work->body.len), offset, work->size));
     }
     while (offset < work->size) {
-        TRY(write_chunk(c, stuff, &offset));
-        TRY(relay_client_flush(&c->client, "the message"));
-        TRY(check_server_listens(&c->client));
+        TRY(write_chunk(t, &offset));
+        TRY(transfer_flush(t));
     }
     return OK;
 }
 
-static enum err write_message(struct relay_courier *c)
+static enum err write_content_downgraded(struct transfer *t, bool utf8)
 {
-    struct relay_stuff stuff = {.write = write_to_client, .user = &c->client};
-    TRY(write_content(c, &stuff));
+    const struct downgrade_config config = {
+        .write = write_downgraded, .user = t, .place = t->courier->parcel->relay->config.scripts->spool, .utf8 = utf8};
+    TRY(explain_downgrade(t, downgrade_new(&config, &t->downgrade)));
+    TRY(write_content(t));
+    return explain_downgrade(t, downgrade_finish(t->downgrade));
+}
+
+static enum err write_message(struct transfer *t, const struct relay_envelope *envelope)
+{
+    struct relay_courier *c = t->courier;
+    TRY(envelope->downgrade ? write_content_downgraded(t, envelope->utf8) : write_content(t));
     if (!relay_report_await_dot(c->parcel)) {
         return relay_client_fail(&c->client, "4.3.0", "the attempt was given up before the end of the message");
     }
     TRY(check_server_listens(&c->client));
-    TRY(relay_stuff_end(&stuff));
+    TRY(relay_stuff_end(&t->stuff));
     c->stage = RELAY_DOT_SENT;
     return relay_client_flush(&c->client, "the message");
 }
@@ -100,10 +167,11 @@ static enum err read_early_refusal(struct relay_client *client)
 
 /* Unless the server says yes or no, it may have the message. The stage then stays RELAY_DOT_SENT, so that the next
  * server does not get another copy at once (RFC 1047). */
-enum err relay_body_send(struct relay_courier *c)
+static enum err send_message(struct transfer *t, const struct relay_envelope *envelope)
 {
+    struct relay_courier *c = t->courier;
     struct relay_client *client = &c->client;
-    if (write_message(c) != OK) {
+    if (write_message(t, envelope) != OK) {
         return read_early_refusal(client);
     }
     enum err e = relay_client_read(client, "the end of the message", 2 * client->config->timeout_ms);
@@ -114,5 +182,18 @@ enum err relay_body_send(struct relay_courier *c)
         return relay_client_refused(client);
     }
     c->stage = RELAY_SENDING;
+    return e;
+}
+
+/* No server tells beforehand whether it takes long lines, and their replies have no common form. */
+enum err relay_body_send(struct relay_courier *c, const struct relay_envelope *envelope)
+{
+    SCOPED(transfer_fini) struct transfer t = {.courier = c, .stuff = {.write = write_to_client, .user = &c->client}};
+    enum err e = send_message(&t, envelope);
+    if (e == OK && t.has_long_line && c->client.reply.code >= 500) {
+        c->parcel->long_lines_refused = true;
+        c->stage = RELAY_SENDING;
+        return ERR_STALE;
+    }
     return e;
 }

@@ -14,8 +14,6 @@ static const struct relay_obstacle no_requiretls = {
     "5.7.30", "the message demands REQUIRETLS, which the server does not offer over verified TLS"};
 static const struct relay_obstacle no_utf8 = {
     "5.6.7", "an address or the header is not ASCII, and the server does not offer SMTPUTF8"};
-static const struct relay_obstacle no_8bit = {"5.6.3",
-                                              "the message has 8-bit text, and the server does not offer 8BITMIME"};
 static const struct relay_obstacle too_large = {"5.3.4", "the message is larger than the server accepts"};
 static const struct relay_obstacle too_late = {"5.4.7", "the time that the sender has set for delivery is over"};
 static const struct relay_obstacle no_deliverby = {
@@ -68,6 +66,7 @@ uint64_t relay_message_bytes(const Pb__QueueWork *work)
 struct relay_envelope relay_envelope_make(const Pb__QueueWork *work, const struct relay_offer *offer, uint64_t wall_ms)
 {
     struct relay_envelope e = {.work = work, .offer = *offer};
+    e.downgrade = message_has(&e, QUEUE_FLAG_8BIT) && !relay_offers(offer, RELAY_8BITMIME);
     e.by_s = (int64_t)(work->message->deliver_by_ms - wall_ms) / 1000;
     for (size_t i = 0; i < work->parcel->n_rcpts && !e.utf8; i++) {
         e.utf8 = relay_offers(offer, RELAY_SMTPUTF8) && needs_utf8(&e, work->parcel->rcpts[i]);
@@ -101,9 +100,6 @@ const struct relay_obstacle *relay_envelope_obstacle(const struct relay_envelope
     }
     if (!e->utf8 && needs_utf8(e, rcpt)) {
         return &no_utf8;
-    }
-    if (message_has(e, QUEUE_FLAG_8BIT) && !relay_offers(&e->offer, RELAY_8BITMIME)) {
-        return &no_8bit; /* converting it would break its signatures */
     }
     if (e->offer.size_max != 0 && relay_message_bytes(e->work) > e->offer.size_max) {
         return &too_large;
@@ -159,7 +155,7 @@ enum err relay_envelope_mail(const struct relay_envelope *e, struct buf *out)
     const Pb__QueueMessage *m = e->work->message;
     TRY(buf_append_str(out, "MAIL FROM:"));
     TRY(append_path(e, m->reverse_path, out));
-    if (relay_offers(&e->offer, RELAY_SIZE)) {
+    if (relay_offers(&e->offer, RELAY_SIZE) && !e->downgrade) { /* its size is not known before it is converted */
         TRY(buf_append_str(out, " SIZE="));
         TRY(buf_append_u64_dec(out, relay_message_bytes(e->work)));
     }

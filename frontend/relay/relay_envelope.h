@@ -13,8 +13,9 @@ extern "C" {
 struct relay_envelope {
     const Pb__QueueWork *work;
     struct relay_offer offer;
-    int64_t by_s; /* until the time of DELIVERBY */
-    bool utf8;    /* the transaction uses SMTPUTF8 */
+    int64_t by_s;   /* until the time of DELIVERBY */
+    bool utf8;      /* the transaction uses SMTPUTF8 */
+    bool downgrade; /* the message leaves in 7 bits and short lines, which breaks its signatures */
 };
 
 /* Why a server cannot be given something. Trying again does not help. */

@@ -130,6 +130,7 @@ struct relay_parcel {
 
     struct relay_fate *fates; /* one for each recipient */
     bool delivered;           /* to one of them at least */
+    bool long_lines_refused;  /* in this attempt, which goes on with the message downgraded */
     /* Room for the result, taken at the start: a delivery must be reported also when memory is out. */
     Pb__QueueOutcome *outcomes;
     uint32_t *outcome_rcpts;
@@ -263,7 +264,7 @@ const struct route_hop *relay_hop_for(const struct relay_parcel *p, uint64_t reu
 
 /* --- relay_transaction.c --- */
 /* Offers the recipients whose fate is not final to the open session. After an error the client says what went wrong.
- * ERR_STALE: a session that was used before has ended, and nothing was tried. */
+ * ERR_STALE: a session that was used before has ended, and nothing was tried; or as from relay_body_send. */
 MUST_CHECK enum err relay_transact(struct relay_courier *c, const struct route_hop *hop);
 
 /* --- relay_body.c --- */
@@ -272,8 +273,10 @@ MUST_CHECK enum err relay_transact(struct relay_courier *c, const struct route_h
  * another size than the parcel says. Other errors are those of backend_call. */
 MUST_CHECK enum err relay_body_read(const struct relay_parcel *p, uint32_t offset, struct arena *arena,
                                     struct backend_reply *out);
-/* After 354: sends the message and the final dot, and reads the reply. Fails as the client's calls do. */
-MUST_CHECK enum err relay_body_send(struct relay_courier *c);
+/* After 354: sends the message and the final dot, and reads the reply. Fails as the client's calls do.
+ * ERR_STALE, once for a parcel: the server has refused it with long lines, and may take it downgraded. */
+struct relay_envelope;
+MUST_CHECK enum err relay_body_send(struct relay_courier *c, const struct relay_envelope *envelope);
 
 /* --- relay_log.c --- */
 void relay_metrics_register(void);

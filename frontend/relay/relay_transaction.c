@@ -136,7 +136,7 @@ static enum err offer_message(struct transaction *t)
 {
     TRY(next_reply(t, "DATA", 3));
     if (t->client->reply.code < 400) {
-        TRY(relay_body_send(t->courier));
+        TRY(relay_body_send(t->courier, &t->envelope));
         t->courier->needs_reset = false;
     }
     note_reply(t, t->accepted.at, t->accepted.n);
@@ -218,6 +218,7 @@ enum err relay_transact(struct relay_courier *c, const struct route_hop *hop)
     bool used = c->client.transactions > 0;
     c->stage = RELAY_SENDING;
     t.envelope = relay_envelope_make(p->work, &c->client.offer, relay_wall_ms(p->relay));
+    t.envelope.downgrade = t.envelope.downgrade || p->long_lines_refused;
     for (size_t i = 0; i < p->work->parcel->n_rcpts; i++) {
         if (!p->fates[i].final) {
             consider_recipient(&t, (uint8_t)i);

@@ -218,7 +218,7 @@ class Replies(RelayCase):
             Row(DELIVERED, remote={"extensions": EXTENSIONS + ("DSN", "MT-PRIORITY")}, message=eight_bit, to="jörg",
                 options=["SMTPUTF8", "RET=HDRS", "ENVID=a+2Bb", "MT-PRIORITY=-2"]),
             Row("failed 5.6.7", remote={"extensions": ["8BITMIME"]}, options=["SMTPUTF8"], to="jörg"),
-            Row("failed 5.6.3", remote={"extensions": ()}, message=eight_bit),
+            Row(DELIVERED, remote={"extensions": ()}, message=eight_bit),
             Row("failed 5.3.4", remote={"extensions": ["SIZE 10"]}),
             Row("failed 5.3.3", options=["BY=600;R"]),
         ])

@@ -1,0 +1,339 @@
+/* The 7-bit forms of header text: encoded words (RFC 2047) and encoded parameters (RFC 2231). */
+#include "proto/base/b64.h"
+#include "proto/base/minmax.h"
+#include "proto/base/scope.h"
+#include "proto/message/fold.h"
+#include "proto/message/lex.h"
+#include "proto/message/message.h"
+#include "proto/message/utf8.h"
+
+#define PLAIN_BYTES_MAX 900    /* of a word or a parameter, which then fits a line with what stands around it */
+#define ENCODED_WORD_BYTES 75  /* RFC 2047, 2 */
+#define SECTION_OCTETS 20      /* of a parameter's value in one line */
+#define ONE_SECTION_OCTETS 100 /* a value up to this size is not cut, since more readers know that form */
+#define ATTRIBUTE_BYTES_MAX 40
+
+struct writer {
+    struct buf *out;
+    const char *charset;
+    bool utf8;       /* 8-bit text may stay */
+    size_t word_max; /* a longer word is encoded */
+};
+
+static bool needs_encoding(const struct writer *w, struct slice text)
+{
+    return text.n > w->word_max || (!w->utf8 && !utf8_is_ascii(text));
+}
+
+/* --- encoded words --- */
+
+static enum err put_encoded(const struct writer *w, struct slice text)
+{
+    size_t octets_max = (ENCODED_WORD_BYTES - strlen("=?") - strlen("?b?") - strlen("?=") - strlen(w->charset)) / 4 * 3;
+    for (const char *before = ""; text.n > 0; before = "\r\n ") {
+        size_t n = size_min(text.n, octets_max);
+        for (size_t back = 0; back < 3 && n < text.n && (text.p[n] & 0xc0) == 0x80; back++) {
+            n--; /* a word has whole characters */
+        }
+        TRY(buf_printf(w->out, "%s=?%s?b?", before, w->charset));
+        TRY(b64_encode(w->out, slice_sub(text, 0, n)));
+        TRY(buf_append_str(w->out, "?="));
+        text = slice_sub(text, n, text.n);
+    }
+    return OK;
+}
+
+/* Takes white space and a word off the front. The word is empty at the end. */
+static struct slice take_word(struct slice *io_text, struct slice *out_space)
+{
+    size_t begin = 0;
+    while (begin < io_text->n && msg_is_space(io_text->p[begin])) {
+        begin++;
+    }
+    size_t end = begin;
+    while (end < io_text->n && !msg_is_space(io_text->p[end])) {
+        end++;
+    }
+    struct slice word = slice_sub(*io_text, begin, end);
+    *out_space = slice_sub(*io_text, 0, begin);
+    *io_text = slice_sub(*io_text, end, io_text->n);
+    return word;
+}
+
+static bool is_encoded_word(struct slice word)
+{
+    return word.n >= 8 && word.n <= PLAIN_BYTES_MAX && slice_istarts_with(word, "=?") &&
+           slice_eq_str(slice_sub(word, word.n - 2, word.n), "?=") && utf8_is_ascii(word);
+}
+
+/* Encodes each run of words that need it. Readers drop white space between two encoded words, so that goes into the
+ * run. */
+static enum err put_text(const struct writer *w, struct slice text)
+{
+    struct slice run = slice_make(NULL, 0);
+    struct slice space;
+    bool after_encoded = false;
+    for (struct slice word = take_word(&text, &space); word.n > 0; word = take_word(&text, &space)) {
+        bool encoded = is_encoded_word(word);
+        if (!encoded && needs_encoding(w, word)) {
+            if (run.n == 0) {
+                TRY(buf_append_slice(w->out, space));
+                run.p = after_encoded ? space.p : word.p;
+            }
+            run.n = (size_t)(word.p + word.n - run.p);
+            continue;
+        }
+        TRY(put_encoded(w, slice_make(run.p, run.n > 0 && encoded ? run.n + space.n : run.n)));
+        TRY(buf_append_slice(w->out, space));
+        TRY(buf_append_slice(w->out, word));
+        run.n = 0;
+        after_encoded = encoded;
+    }
+    TRY(put_encoded(w, run));
+    return buf_append_slice(w->out, space);
+}
+
+/* --- structured fields --- */
+
+/* The bytes in front of the first of `stops` that is outside of quoted strings and comments. */
+static size_t span_until(struct slice text, const char *stops)
+{
+    struct msg_lex l = msg_lex_make(text);
+    struct msg_text nowhere = {.cap = 0};
+    while (l.p < l.end && (*l.p == '\0' || strchr(stops, *l.p) == NULL)) {
+        if (*l.p == '"') {
+            msg_lex_quoted(&l, &nowhere);
+        } else if (*l.p == '(') {
+            msg_lex_comment(&l, NULL);
+        } else {
+            l.p++;
+        }
+    }
+    return text.n - (size_t)(l.end - l.p);
+}
+
+static enum err unquote(struct slice text, struct buf *out)
+{
+    for (size_t i = 0; i < text.n; i++) {
+        if (text.p[i] == '\\' && i + 1 < text.n) {
+            TRY(buf_append_u8(out, text.p[++i]));
+        } else if (text.p[i] != '"') {
+            TRY(buf_append_u8(out, text.p[i]));
+        }
+    }
+    return OK;
+}
+
+/* A name or a comment is encoded as a whole, since its special characters lose their quotes. */
+static enum err put_phrase(const struct writer *w, struct slice phrase)
+{
+    struct writer whole = *w;
+    whole.word_max = 0;
+    SCOPED_BUF(text, phrase.n);
+    TRY(unquote(phrase, &text));
+    return put_text(&whole, buf_slice(&text));
+}
+
+/* Only the comments of the text are encoded. */
+static enum err put_commented(const struct writer *w, struct slice text)
+{
+    while (text.n > 0) {
+        size_t n = span_until(text, "(");
+        TRY(buf_append_slice(w->out, slice_sub(text, 0, n)));
+        struct msg_lex l = msg_lex_make(slice_sub(text, n, text.n));
+        if (l.p < l.end) {
+            msg_lex_comment(&l, NULL);
+        }
+        struct slice comment = slice_sub(text, n, text.n - (size_t)(l.end - l.p));
+        text = slice_sub(text, n + comment.n, text.n);
+        if (needs_encoding(w, comment) && comment.p[comment.n - 1] == ')') {
+            TRY(buf_append_u8(w->out, '('));
+            TRY(put_phrase(w, slice_sub(comment, 1, comment.n - 1)));
+            comment = slice_str(")");
+        }
+        TRY(buf_append_slice(w->out, comment));
+    }
+    return OK;
+}
+
+/* address = [display-name] "<" addr-spec ">" / addr-spec / display-name ":" [group-list] ";" */
+static enum err put_addresses(const struct writer *w, struct slice list)
+{
+    while (list.n > 0) {
+        struct slice item = slice_sub(list, 0, span_until(list, "<:,;"));
+        uint8_t stop = item.n < list.n ? list.p[item.n] : ',';
+        list = slice_sub(list, item.n, list.n);
+        bool is_name = stop == '<' || stop == ':' || span_until(item, "@(") == item.n;
+        if (is_name && needs_encoding(w, item)) {
+            TRY(buf_append_u8(w->out, ' ')); /* white space stands on both sides of an encoded word */
+            TRY(put_phrase(w, msg_trim(item)));
+            TRY(buf_append_u8(w->out, ' '));
+        } else {
+            TRY(put_commented(w, item));
+        }
+        struct slice behind = slice_sub(list, 0, stop == '<' ? slice_find(list, '>') + 1 : 1);
+        TRY(buf_append_slice(w->out, behind));
+        list = slice_sub(list, behind.n, list.n);
+    }
+    return OK;
+}
+
+static enum err put_percent_encoded(const struct writer *w, struct slice octets)
+{
+    for (size_t i = 0; i < octets.n; i++) {
+        uint8_t c = octets.p[i];
+        bool plain = c > ' ' && c < 0x7f && strchr("*'%()<>@,;:\\\"/[]?=", c) == NULL;
+        TRY(plain ? buf_append_u8(w->out, c) : buf_printf(w->out, "%%%02X", c));
+    }
+    return OK;
+}
+
+/* attribute ["*" section] "*=" [charset "''"] percent-encoded octets */
+static enum err put_encoded_parameter(const struct writer *w, struct slice attribute, struct slice value)
+{
+    const int name_bytes = (int)attribute.n;
+    if (value.n <= ONE_SECTION_OCTETS) {
+        TRY(buf_printf(w->out, "\r\n %.*s*=%s''", name_bytes, (const char *)attribute.p, w->charset));
+        return put_percent_encoded(w, value);
+    }
+    TRY(buf_printf(w->out, "\r\n %.*s*0*=%s''", name_bytes, (const char *)attribute.p, w->charset));
+    for (size_t section = 0; value.n > 0; section++) {
+        size_t n = size_min(value.n, SECTION_OCTETS);
+        for (size_t more = 0; more < 3 && n < value.n && (value.p[n] & 0xc0) == 0x80; more++) {
+            n++; /* some readers decode each section by itself */
+        }
+        if (section > 0) {
+            TRY(buf_printf(w->out, ";\r\n %.*s*%zu*=", name_bytes, (const char *)attribute.p, section));
+        }
+        TRY(put_percent_encoded(w, slice_sub(value, 0, n)));
+        value = slice_sub(value, n, value.n);
+    }
+    return OK;
+}
+
+static enum err put_parameter(const struct writer *w, struct slice parameter)
+{
+    size_t equals = slice_find(parameter, '=');
+    struct slice attribute = msg_trim(slice_sub(parameter, 0, equals));
+    struct slice value = msg_trim(slice_sub(parameter, equals + 1, parameter.n));
+    if (!needs_encoding(w, value) || attribute.n == 0 || attribute.n > ATTRIBUTE_BYTES_MAX ||
+        slice_find(attribute, '*') < attribute.n || slice_ieq_str(attribute, "boundary")) {
+        return put_commented(w, parameter);
+    }
+    SCOPED_BUF(text, value.n);
+    TRY(unquote(value, &text));
+    return put_encoded_parameter(w, attribute, buf_slice(&text));
+}
+
+static enum err put_parameters(const struct writer *w, struct slice value)
+{
+    while (value.n > 0) {
+        size_t n = span_until(value, ";");
+        TRY(put_parameter(w, slice_sub(value, 0, n)));
+        TRY(buf_append_slice(w->out, slice_sub(value, n, n + 1)));
+        value = slice_sub(value, n + 1, value.n);
+    }
+    return OK;
+}
+
+/* --- fields --- */
+
+typedef enum err (*value_writer)(const struct writer *w, struct slice value);
+
+/* Most fields that are not named here are text. */
+static value_writer writer_of(struct slice name)
+{
+    static const struct {
+        const char *name;
+        value_writer put;
+    } rows[] = {
+        {"From", put_addresses},
+        {"Sender", put_addresses},
+        {"To", put_addresses},
+        {"Cc", put_addresses},
+        {"Bcc", put_addresses},
+        {"Reply-To", put_addresses},
+        {"Mail-Reply-To", put_addresses},
+        {"Mail-Followup-To", put_addresses},
+        {"Disposition-Notification-To", put_addresses},
+        {"List-Id", put_addresses},
+        {"Content-Type", put_parameters},
+        {"Content-Disposition", put_parameters},
+        {"Content-ID", put_commented},
+        {"Content-Location", put_commented},
+        {"Content-Transfer-Encoding", put_commented},
+        {"MIME-Version", put_commented},
+        {"Date", put_commented},
+        {"Message-ID", put_commented},
+        {"In-Reply-To", put_commented},
+        {"References", put_commented},
+        {"Received", put_commented},
+        {"Return-Path", put_commented},
+        {"Delivered-To", put_commented},
+        {"Authentication-Results", put_commented},
+        {"DKIM-Signature", put_commented},
+        {"Autocrypt", put_commented},
+        {"Face", put_commented},
+        {"Thread-Index", put_commented},
+    };
+    if (slice_istarts_with(name, "Resent-")) {
+        name = slice_sub(name, strlen("Resent-"), name.n);
+    }
+    for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
+        if (slice_ieq_str(name, rows[i].name)) {
+            return rows[i].put;
+        }
+    }
+    return slice_istarts_with(name, "List-") || slice_istarts_with(name, "ARC-") ? put_commented : put_text;
+}
+
+static enum err unfold(struct slice value, struct buf *out)
+{
+    for (size_t i = 0; i < value.n; i++) {
+        if (value.p[i] != '\r' && value.p[i] != '\n') {
+            TRY(buf_append_u8(out, value.p[i]));
+        }
+    }
+    return OK;
+}
+
+static enum err field_encode(struct writer w, struct slice name, struct slice value, struct slice field)
+{
+    size_t value_at = (size_t)(value.p - field.p);
+    enum utf8_stop stop;
+    SCOPED_BUF(line, value.n);
+    if (utf8_valid_bytes(value, &stop) == value.n) {
+        w.charset = "utf-8";
+    }
+    TRY(unfold(value, &line));
+    TRY(buf_append_slice(w.out, slice_sub(field, 0, value_at)));
+    TRY(writer_of(name)(&w, buf_slice(&line)));
+    return buf_append_slice(w.out, slice_sub(field, value_at + value.n, field.n));
+}
+
+static enum err header_encode(struct writer w, struct slice header)
+{
+    struct slice name;
+    struct slice value;
+    struct slice field;
+    while (msg_header_next(&header, &name, &value, &field)) {
+        size_t column = 0;
+        if (name.n > 0 && (msg_has_long_line(field, &column) || (!w.utf8 && !utf8_is_ascii(value)))) {
+            TRY(field_encode(w, name, value, field));
+        } else {
+            TRY(buf_append_slice(w.out, field));
+        }
+    }
+    return buf_append_slice(w.out, header);
+}
+
+enum err msg_header_encode(struct slice header, const char *charset, struct buf *out)
+{
+    return header_encode((struct writer){.out = out, .charset = charset, .word_max = PLAIN_BYTES_MAX}, header);
+}
+
+enum err msg_header_encode_long(struct slice header, const char *charset, struct buf *out)
+{
+    return header_encode((struct writer){.out = out, .charset = charset, .utf8 = true, .word_max = PLAIN_BYTES_MAX},
+                         header);
+}

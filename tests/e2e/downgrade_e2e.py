@@ -1,0 +1,91 @@
+#!/usr/bin/env python3
+"""8-bit text and long lines reach every server, and read as before. Python's email package is the reader, and dkimpy the verifier."""
+
+import email
+import email.policy
+import itertools
+from typing import Any
+
+import case
+from queue_case import eventually
+from remote import EXTENSIONS, Message, Rule
+from sending import SendingCase
+
+NUMBERS = itertools.count()
+STRANGER = "stranger@outside.test"
+FROM = b"From: alice@example.test\r\n"
+MIME = b"MIME-Version: 1.0\r\n"
+TEXT = b"Content-Type: text/plain; charset=utf-8\r\nContent-Transfer-Encoding: 8bit\r\n\r\n"
+UMLAUTS = "Grüße aus Köln \r\n.\r\n".encode()
+LONG = b"<p>" + b"word " * 400 + b"</p>\r\n"
+TOO_LONG = "500 5.6.0 a line is too long"
+
+
+def multipart(subtype: bytes, *parts: bytes) -> bytes:
+    delimiter = b"\r\n--" + subtype
+    return b"Content-Type: multipart/%s; boundary=%s\r\n" % (subtype, subtype) + b"".join(delimiter + b"\r\n" + p for p in parts) + delimiter + b"--\r\n"
+
+
+NESTED = ('Subject: Grüße =?utf-8?q?aus_?= Köln\r\nTo: "Müller, Jörg" <j@far.test>\r\n'.encode() + b"References:" + b" <id@far.test>" * 100 + b"\r\n" + MIME
+          + multipart(b"mixed", multipart(b"alternative", TEXT + UMLAUTS, b"Content-Type: text/html\r\n\r\n" + LONG),
+                      'Content-Type: image/png; name="Bär.png"\r\n\r\n'.encode() + b"\x89PNG\r\n",
+                      b"Content-Type: application/pdf\r\nContent-Transfer-Encoding: base64\r\n\r\n" + b"YWJj" * 500,
+                      b"Content-Type: message/rfc822\r\n\r\n" + "Subject: Müll\r\n".encode() + TEXT + UMLAUTS))
+LATE = MIME + TEXT + b"a line of a text that does not fit into memory\r\n" * 6000 + UMLAUTS + LONG
+
+
+def as_read(octets: bytes) -> list[Any]:
+    parts = email.message_from_bytes(octets, policy=email.policy.default).walk()
+    return [(p.get_content_type(), p.get_filename(), p.get_payload(decode=True), [str(p[name]) for name in ("Subject", "To", "References")]) for p in parts]
+
+
+class Case(SendingCase):
+    users = ("alice",)
+
+    def server_is(self, *rules: Rule, eight_bit: bool = True) -> None:
+        """The session that the relay may have kept is ended, so that it hears of the extensions."""
+        self.remote.extensions = [e for e in EXTENSIONS if eight_bit or e not in ("8BITMIME", "SMTPUTF8")]
+        self.remote.rules = list(rules)
+        self.remote.hang_up()
+
+    def assert_converted(self, got: Message, sent: bytes) -> None:
+        self.assertTrue(got.data.isascii())
+        self.assertLessEqual(max(map(len, got.data.split(b"\r\n"))), 998)
+        self.assertEqual(as_read(got.data), as_read(sent))
+
+
+class Forwards(Case):
+    def forward(self, octets: bytes) -> str:
+        name = f"r{next(NUMBERS)}"
+        self.server.ctl("alias", "add", "--forward", self.address(name), f"{name}@far.test")
+        self.lmtp().sendmail(STRANGER, [self.address(name)], octets)
+        return f"{name}@far.test"
+
+    def test_a_server_that_takes_the_message_gets_it_unchanged(self) -> None:
+        self.server_is()
+        got = self.left_for(self.forward(NESTED))
+        self.assertTrue(got.data.endswith(NESTED))
+        self.assertEqual(got.parameters["BODY"], "8BITMIME")
+
+    def test_a_server_without_8bitmime_gets_it_converted(self) -> None:
+        self.server_is(eight_bit=False)
+        for sent in (NESTED, LATE):
+            got = self.left_for(self.forward(sent))
+            self.assert_converted(got, sent)
+            self.assertEqual(got.parameters, {})
+
+    def test_a_server_that_refuses_long_lines_gets_it_converted(self) -> None:
+        for stage, sent in (("dot", MIME + TEXT + LONG), ("dot", LATE), ("body", MIME + TEXT + LONG)):
+            self.server_is(Rule(stage, TOO_LONG, nth=1))
+            self.assert_converted(self.left_for(self.forward(sent)), sent)
+
+    def test_only_long_lines_are_offered_twice_and_no_more(self) -> None:
+        self.server_is(Rule("dot", "550 5.7.1 unwanted"))
+        for sent, offers in ((MIME + TEXT + LONG, 2), (MIME + TEXT + UMLAUTS, 1)):
+            to = self.forward(sent)
+            eventually(lambda: any('"relay.failed"' in line and to in line for line in self.server.logs().splitlines()), "the failure")
+            self.assertEqual(len([m for m in self.remote.offered if m.recipients == [to]]), offers)
+
+
+if __name__ == "__main__":
+    case.main()
