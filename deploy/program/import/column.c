@@ -16,6 +16,7 @@ static const char *const names[FIELD_N] = {
     [FIELD_MESSAGES] = "quotamessages messagequota messagesquota maxmessages ",
     [FIELD_ACTIVE] = "active isactive enabled isenabled status aktiv ",
     [FIELD_DISABLED] = "disabled isdisabled inactive locked suspended nologin gesperrt ",
+    [FIELD_NETWORKS] = "allownets allowrealnets ",
     [FIELD_ALIASES] = "alias aliases aliase ",
     [FIELD_TARGETS] = "target targets goto destination destinations forward forwards forwardto forwarding forwardings "
                       "recipients weiterleitung ziel ",

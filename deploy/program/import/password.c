@@ -1,6 +1,7 @@
 /* A row's password. No message shows it. */
 #include "deploy/program/import/reader.h"
 #include "frontend/session/credentials_hash.h"
+#include "proto/base/piece.h"
 #include "proto/base/scope.h"
 #include "proto/message/utf8.h"
 
@@ -53,17 +54,19 @@ static size_t prefix_bytes(struct slice text)
     return n + 1;
 }
 
+static bool is_clear_scheme(struct slice name)
+{
+    return import_is_among(piece_cut(&name, '.'), "PLAIN CLEAR CLEARTEXT ");
+}
+
 static enum err password_refuse(struct import_set *s, const struct import_row *r, struct slice text, enum err e)
 {
-    if (e == ERR_NOTFOUND && slice_eq_str(text, "x")) {
-        return import_bad(s, r->line, "the password is 'x', which stands for a hash in a shadow file");
-    }
     if (e == ERR_NOTFOUND) {
         return import_bad(s, r->line,
                           "the password does not name its {SCHEME}: give --scheme PLAIN if it is in clear, or the "
                           "scheme of such hashes, as --scheme CRYPT");
     }
-    if (r->cells[FIELD_CLEAR].n > 0 || import_is_among(slice_str(s->options.scheme), "PLAIN CLEAR CLEARTEXT ")) {
+    if (r->cells[FIELD_CLEAR].n > 0 || is_clear_scheme(slice_str(s->options.scheme))) {
         return import_bad(s, r->line,
                           "the password looks like a hash, but %s; write {PLAIN} before it if it is in clear",
                           hash_problem(e));
@@ -95,22 +98,64 @@ static bool names_scheme(struct slice text)
     return hash_parse(text, NULL, &ignored) != ERR_NOTFOUND;
 }
 
-/* "*" and "!" stand for no password, and "!" before a hash locks it, as in a shadow file. True: nothing is left. */
-static bool lock_take(struct slice *io_text, struct import_entry *out)
+/* Takes the marks with which passwd(1), usermod(8), pw(8) and their like lock a hash. */
+static bool lock_marks_take(struct slice *io_text)
+{
+    static const char *const marks[] = {"*LOCKED*", "*LK*", "*AL*", "*NP*", "!", "*"};
+    size_t before = io_text->n;
+    for (size_t i = 0; i < sizeof(marks) / sizeof(marks[0]);) {
+        if (slice_istarts_with(*io_text, marks[i])) {
+            *io_text = slice_sub(*io_text, strlen(marks[i]), io_text->n);
+            i = 0;
+        } else {
+            i++;
+        }
+    }
+    return io_text->n < before;
+}
+
+/* "$id$...$...", also of a method that is not taken. */
+static bool is_modular_crypt(struct slice text)
+{
+    struct slice rest = slice_sub(text, 1, text.n);
+    return slice_istarts_with(text, "$") && piece_cut(&rest, '$').n > 0 && slice_find(rest, '$') < rest.n;
+}
+
+/* A clear password may begin with "!" or "*" too. So these lock only where a hash is expected or follows. */
+static bool is_locked_hash(const struct import_set *s, const struct import_row *r, struct slice rest)
+{
+    bool hashed =
+        r->cells[FIELD_CLEAR].n == 0 && s->options.scheme != NULL && !is_clear_scheme(slice_str(s->options.scheme));
+    return hashed || r->shadow || names_scheme(rest) || is_modular_crypt(rest);
+}
+
+/* A lock may stand before or behind "{SCHEME}". It disables the user, and is taken off the text. The text becomes empty
+ * if there are only marks. */
+static enum err lock_take(struct import_set *s, const struct import_row *r, struct slice *io_text, bool *out_locked)
 {
     struct slice text = import_trim(*io_text);
-    if (import_is_among(text, "* ! !! !* {CRYPT}* {CRYPT}! ")) {
-        out->password = IMPORT_NO_PASSWORD;
-        return true;
+    struct slice prefix = slice_sub(text, 0, slice_istarts_with(text, "{") ? slice_find(text, '}') + 1 : 0);
+    if (is_clear_scheme(slice_sub(prefix, 1, prefix.n - 1)) || !names_scheme(text)) {
+        prefix.n = 0;
     }
-    struct slice locked = slice_sub(text, 1, text.n);
-    if (slice_istarts_with(text, "!") && names_scheme(locked)) {
-        out->disabled = (struct import_number){.given = true, .value = true};
-        *io_text = locked;
+    struct slice rest = slice_sub(text, prefix.n, text.n);
+    bool marked = lock_marks_take(&rest);
+    *out_locked = false;
+    if (marked && rest.n == 0) {
+        *out_locked = import_is_among(slice_sub(text, prefix.n, text.n), "*LOCKED* *LK* *AL* *LOCKED** ");
+        *io_text = rest;
+    } else if (marked && (prefix.n > 0 || is_locked_hash(s, r, rest))) {
+        const char *unlocked = arena_printf(&s->scratch, "%.*s%.*s", (int)prefix.n, (const char *)prefix.p, (int)rest.n,
+                                            (const char *)rest.p);
+        if (unlocked == NULL) {
+            return ERR_NOMEM;
+        }
+        *out_locked = true;
+        *io_text = slice_str(unlocked);
     } else if (names_scheme(text)) {
         *io_text = slice_sub(*io_text, (size_t)(text.p - io_text->p), io_text->n);
     }
-    return false;
+    return OK;
 }
 
 static enum err password_parse(struct import_set *s, const struct import_row *r, enum import_field field,
@@ -119,6 +164,9 @@ static enum err password_parse(struct import_set *s, const struct import_row *r,
     enum err e = hash_parse(text, field == FIELD_CLEAR ? "PLAIN" : s->options.scheme, out);
     if (e == ERR_INVAL && out->kind != HASH_CLEAR) { /* there may be a no-break space behind a hash */
         e = hash_parse(import_trim(text), s->options.scheme, out);
+    }
+    if (slice_eq_str(text, "x") && (e == ERR_NOTFOUND || r->has_uid)) {
+        return import_bad(s, r->line, "the password is 'x', which stands for a hash in a shadow file");
     }
     if (e != OK) {
         return password_refuse(s, r, text, e);
@@ -135,13 +183,27 @@ static enum err password_parse(struct import_set *s, const struct import_row *r,
 enum err import_password(struct import_set *s, const struct import_row *r, struct import_entry *out)
 {
     enum import_field field;
+    bool locked;
     struct password_hash h = {.scheme = NULL};
     TRY(password_field(s, r, &field));
     struct slice text = r->cells[field];
-    if (field == FIELD_IGNORED || lock_take(&text, out)) {
+    if (field == FIELD_IGNORED) {
+        return OK;
+    }
+    TRY(lock_take(s, r, &text, &locked));
+    if (locked) {
+        out->disabled = (struct import_number){.given = true, .value = true};
+    }
+    if (text.n == 0) {
+        out->password = IMPORT_NO_PASSWORD;
         return OK;
     }
     TRY(password_parse(s, r, field, text, &h));
+    if (h.kind == HASH_CLEAR && (locked || r->shadow) && !slice_istarts_with(text, "{")) {
+        return import_bad(s, r->line,
+                          "the password is a hash that is locked or from a shadow file, and is not taken for a clear "
+                          "one: give --scheme CRYPT, or write * for none");
+    }
     SCOPED_BUF(formatted, FORMATTED_BYTES_MAX);
     TRY(hash_format(&h, &formatted));
     out->clear = h.kind == HASH_CLEAR;

@@ -17,6 +17,7 @@ enum import_field {
     FIELD_MESSAGES,
     FIELD_ACTIVE,
     FIELD_DISABLED,
+    FIELD_NETWORKS, /* from which alone the user may log in */
     FIELD_ALIASES,
     FIELD_TARGETS,
     FIELD_BLOCKED,
@@ -41,6 +42,8 @@ struct import_row {
     uint64_t quota_unit;
     bool exact;        /* spaces around a clear password belong to it */
     bool json;         /* addresses may have any characters, and only spaces part those of a list */
+    bool has_uid;      /* it is a line as those of /etc/passwd */
+    bool shadow;       /* it is a line of a shadow file, so its password is a hash */
     bool targets_once; /* another line with targets for the address is a mistake */
 };
 

@@ -187,7 +187,13 @@ static enum err cells_parse(struct import_set *s, const struct import_row *r, st
     if (s->n_bad != n_bad) {
         return ERR_INVAL;
     }
-    return OK;
+    if (r->cells[FIELD_NETWORKS].n == 0) {
+        return OK;
+    }
+    out->disabled = (struct import_number){.given = true, .value = true};
+    return import_note(s, r->line,
+                       "the user is disabled, since logins cannot be limited to the networks of allow_nets; "
+                       "`user enable` allows them from anywhere");
 }
 
 static enum err row_merge(struct import_set *s, const struct import_row *r, struct import_entry *e)

@@ -303,6 +303,44 @@ TEST(ImportPasswd, QuotaRulesAndLocksAreRead)
     expect_refused("al@a.test:*\nsecret", 2, "not user:password");
 }
 
+TEST(ImportPasswd, ALockedHashNeverBecomesAPassword)
+{
+    const std::string bare = "$1$saltsalt$qjXMvbEw8oaL.CzflDtaK/";
+    for (const char *scheme : {static_cast<const char *>(nullptr), "PLAIN", "CRYPT"}) {
+        for (std::string lock : {"!", "!!", "*", "*LOCKED*", "*LK*", "!*", "{CRYPT}!", "!{CRYPT}", "{CRYPT}*LOCKED*"}) {
+            for (std::string line : {"al@a.test:" + lock + bare + ":19000:0:99999:7:::", "al@a.test:" + lock + bare,
+                                     "address,password\nal@a.test," + lock + bare}) {
+                File f(line, with_scheme(scheme));
+                EXPECT_EQ(f.entries() + f.messages(false), "al@a.test {MD5-CRYPT}" + bare + " disabled\n") << line;
+            }
+        }
+        EXPECT_EQ(entries_of("al@a.test:*LK*\nbo@a.test:!!\n", with_scheme(scheme)),
+                  "al@a.test * disabled\nbo@a.test *\n");
+    }
+    EXPECT_EQ(entries_of("al@a.test:!abJnggxhB/yWI", with_scheme("CRYPT")),
+              "al@a.test {DES-CRYPT}abJnggxhB/yWI disabled\n");
+    expect_refused("al@a.test:!abJnggxhB/yWI:19000:0:99999:7:::", 1, "not taken for a clear one", with_scheme("PLAIN"));
+    expect_refused("al@a.test:!!$md5$secret$secret", 1, "password", with_scheme("PLAIN"));
+    expect_refused("al@a.test:x:1:1::/home:/bin/sh", 1, "shadow", with_scheme("PLAIN"));
+    EXPECT_EQ(entries_of("al@a.test:!!wow\nbo@a.test:{PLAIN}!", with_scheme("PLAIN")),
+              "al@a.test {PLAIN}!!wow\nbo@a.test {PLAIN}!\n");
+}
+
+TEST(ImportPasswd, AnAccountThatWasRestrictedOrHasExpiredIsDisabled)
+{
+    for (std::string line :
+         {"al@a.test:" + hash + "::::::allow_nets=10.0.0.0/8,::1", "al@a.test:" + hash + "::::::allow_real_nets=",
+          "address,password,active,allow_nets\nal@a.test," + hash + ",1,10.0.0.0/8",
+          "{\"address\":\"al@a.test\",\"password\":\"" + hash + "\",\"allow_nets\":\"::1\"}"}) {
+        File f(line);
+        EXPECT_EQ(f.entries(), "al@a.test HASH disabled\n") << line;
+        EXPECT_NE(f.messages(false).find("allow_nets"), std::string::npos) << line;
+    }
+    expect_refused("al@a.test:*:::allow_nets=10.0.0.0/8", 1, "seventh colon");
+    EXPECT_EQ(entries_of("al@a.test:" + hash + ":19000:0:99999:7::1:\nbo@a.test:" + hash + ":19000:0:99999:7::99999:"),
+              "al@a.test HASH disabled\nbo@a.test HASH\n");
+}
+
 TEST(ImportMaps, ContinuationsCatchAllsAndBareNamesAreRead)
 {
     EXPECT_EQ(entries_of("b.test yes\nx@b.test al@a.test,\n# between\n\tbo  cy@c.test\n@b.test\tal\nj.doe al\n",
