@@ -2,17 +2,22 @@
 
 #include "frontend/dns/dns_channel.h"
 #include "frontend/dns/dns_packet.h"
+#include "proto/base/hash.h"
 #include "proto/base/mem.h"
+#include "proto/base/minmax.h"
 
 #define CACHE_BYTES_MAX (16 * 1024 * 1024)
 /* While servers keep silent the channel sends 640 questions a second, and all others wait behind them. */
 #define QUEUED_AHEAD_MAX 256
+#define SHARE_COUNTERS 4096 /* clients or domains that meet in a counter share their places */
+#define DOMAIN_WEIGHT 4
 
 struct dns {
     uint32_t waiting_max;
-    uint32_t waiting;    /* atomic */
-    uint32_t queued;     /* atomic: the length of `questions` */
-    struct memo answers; /* by type and name */
+    uint32_t waiting;                                              /* atomic */
+    uint32_t of_client[SHARE_COUNTERS], of_domain[SHARE_COUNTERS]; /* atomic: look-ups of dns_lookup_for */
+    uint32_t queued;                                               /* atomic: the length of `questions` */
+    struct memo answers;                                           /* by type and name */
     pthread_t thread;
     struct dns_channel *channel; /* the thread closes it when it has seen `stopped` */
     pthread_mutex_t lock;        /* of what follows */
@@ -136,7 +141,8 @@ static void hand_to_thread(struct dns *d, struct slice name, enum dns_type type,
     pthread_mutex_unlock(&d->lock);
 }
 
-static enum err hold_answer(struct dns *d, struct slice name, enum dns_type type, struct memo_item **out)
+/* may_ask: false leaves a name that the cache does not have with ERR_OVERLOAD. */
+static enum err hold_answer(struct dns *d, struct slice name, enum dns_type type, bool may_ask, struct memo_item **out)
 {
     if (!dns_name_askable(name, type)) {
         return ERR_INVAL;
@@ -147,8 +153,10 @@ static enum err hold_answer(struct dns *d, struct slice name, enum dns_type type
     }
     bool is_new = false;
     TRY(memo_hold(&d->answers, slice_make(key, 1 + name.n), out, &is_new));
-    if (is_new) {
+    if (is_new && may_ask) {
         hand_to_thread(d, name, type, *out);
+    } else if (is_new) {
+        memo_fill(*out, ERR_OVERLOAD);
     }
     return OK;
 }
@@ -165,20 +173,64 @@ static enum err answer_wait(struct dns *d, struct memo_item *item)
     return e;
 }
 
-enum err dns_lookup(struct dns *d, const char *name, enum dns_type type, struct arena *arena, struct dns_answer *out)
+static enum err look_up(struct dns *d, const char *name, enum dns_type type, bool may_wait, struct arena *arena,
+                        struct dns_answer *out)
 {
     SCOPED_MEMO_ITEM(item);
-    TRY(hold_answer(d, slice_str(name), type, &item));
+    TRY(hold_answer(d, slice_str(name), type, may_wait, &item));
+    if (!may_wait && !memo_filled(item)) {
+        return ERR_OVERLOAD;
+    }
     TRY(answer_wait(d, item));
     TRY(dns_answer_copy(item->value, arena, out));
     out->ttl_s = (uint32_t)((memo_left_ms(item) + 999) / 1000);
     return OK;
 }
 
+enum err dns_lookup(struct dns *d, const char *name, enum dns_type type, struct arena *arena, struct dns_answer *out)
+{
+    return look_up(d, name, type, true, arena, out);
+}
+
+/* Stands for the domain that somebody has registered: two labels, or three below the likes of "co.uk". */
+static uint64_t registered_domain_hash(struct slice name)
+{
+    uint64_t hash = 0;
+    unsigned labels = 0;
+    for (size_t n = 1; n <= name.n; n++) {
+        uint8_t c = ascii_lower(name.p[name.n - n]);
+        labels += c == '.';
+        if (c == '.' && labels >= 2 && !(n <= strlen(".com.au") && name.p[name.n - 3] == '.')) {
+            break;
+        }
+        hash = 131 * hash + c;
+    }
+    return hash;
+}
+
+static uint32_t *share_counter(uint32_t counters[SHARE_COUNTERS], uint64_t key)
+{
+    return &counters[hash_table_key(&key, sizeof(key)) % SHARE_COUNTERS];
+}
+
+enum err dns_lookup_for(struct dns *d, uint64_t client, const char *name, enum dns_type type, struct arena *arena,
+                        struct dns_answer *out)
+{
+    uint32_t *of_client = share_counter(d->of_client, client);
+    uint32_t *of_domain = share_counter(d->of_domain, registered_domain_hash(slice_str(name)));
+    uint64_t free_places = u64_minus(d->waiting_max, __atomic_load_n(&d->waiting, __ATOMIC_RELAXED));
+    uint64_t taken = u64_max(__atomic_fetch_add(of_client, 1, __ATOMIC_RELAXED),
+                             (uint64_t)DOMAIN_WEIGHT * __atomic_fetch_add(of_domain, 1, __ATOMIC_RELAXED));
+    enum err e = look_up(d, name, type, d->waiting_max == 0 || taken < free_places, arena, out);
+    (void)__atomic_sub_fetch(of_client, 1, __ATOMIC_RELAXED);
+    (void)__atomic_sub_fetch(of_domain, 1, __ATOMIC_RELAXED);
+    return e;
+}
+
 void dns_prefetch(struct dns *d, const char *name, enum dns_type type)
 {
     struct memo_item *item = NULL;
-    if (queued(d) < QUEUED_AHEAD_MAX && hold_answer(d, slice_str(name), type, &item) == OK) {
+    if (queued(d) < QUEUED_AHEAD_MAX && hold_answer(d, slice_str(name), type, true, &item) == OK) {
         memo_release(&item);
     }
 }

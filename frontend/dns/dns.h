@@ -35,6 +35,11 @@ void dns_close(struct dns *d);
  * which it also does for bogus signatures), ERR_CORRUPT, ERR_LIMIT, ERR_OVERLOAD, ERR_NOMEM, ERR_SHUTDOWN. */
 MUST_CHECK enum err dns_lookup(struct dns *d, const char *name, enum dns_type type, struct arena *arena,
                                struct dns_answer *out);
+/* The same for a name that a client has chosen, who thereby decides how long the answer takes. Of the places for
+ * waiting look-ups one client gets half of what the others leave, and one domain a fifth. Beyond that only the cache
+ * answers. client: any number that stands for it. */
+MUST_CHECK enum err dns_lookup_for(struct dns *d, uint64_t client, const char *name, enum dns_type type,
+                                   struct arena *arena, struct dns_answer *out);
 /* Sends the question and does not wait, so that several look-ups take the time of one. Does nothing while many
  * questions wait for their turn. */
 void dns_prefetch(struct dns *d, const char *name, enum dns_type type);

@@ -137,3 +137,10 @@ bool ip_is_public(const struct ip *ip)
     }
     return (ip->bytes[0] & 0xe0) == 0x20;
 }
+
+uint64_t ip_client(const struct ip *ip)
+{
+    uint64_t client = 0;
+    memcpy(&client, ip->bytes, ip->v6 ? 8 : 4);
+    return client;
+}

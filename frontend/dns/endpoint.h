@@ -32,6 +32,8 @@ struct sockaddr_storage ip_socket_address(const struct ip *ip, uint16_t port);
 bool ip_is_loopback(const struct ip *ip);
 /* False for addresses that lead to this machine, into a private network, or to no single host (RFC 6890). */
 bool ip_is_public(const struct ip *ip);
+/* A number that stands for the client: its IPv4 address, or its /64. */
+uint64_t ip_client(const struct ip *ip);
 
 #ifdef __cplusplus
 }

@@ -37,7 +37,7 @@ static enum err confirm(struct dns *d, const char *name, const struct ip *ip)
 {
     struct dns_answer answer = {0};
     SCOPED_ARENA(arena, DNS_ANSWER_BYTES_MAX);
-    enum err e = dns_lookup(d, name, ip->v6 ? DNS_AAAA : DNS_A, &arena, &answer);
+    enum err e = dns_lookup_for(d, ip_client(ip), name, ip->v6 ? DNS_AAAA : DNS_A, &arena, &answer);
     if (e != ERR_INVAL) {
         TRY(e);
     }
@@ -56,7 +56,7 @@ enum err dns_confirmed_name(struct dns *d, const struct ip *ip, char out[DNS_NAM
     enum err result = ERR_NOTFOUND;
     SCOPED_ARENA(arena, DNS_ANSWER_BYTES_MAX);
     out[0] = '\0';
-    TRY(dns_lookup(d, pointer_name(ip, pointer), DNS_PTR, &arena, &names));
+    TRY(dns_lookup_for(d, ip_client(ip), pointer_name(ip, pointer), DNS_PTR, &arena, &names));
     for (size_t i = 0; i < names.n_records && i < NAMES_MAX; i++) {
         const char *name = (const char *)names.records[i].data.p;
         enum err e = confirm(d, name, ip);

@@ -70,7 +70,7 @@ struct report_source report_source_of(struct backend *b)
 /* ERR_NOTFOUND: nobody gets it. */
 static enum err find_addresses(struct attempt *a)
 {
-    struct dns_asker dns = dns_asker_make(a->dns, DNS_MS);
+    struct dns_asker dns = dns_asker_make(a->dns, 0, DNS_MS);
     uint64_t waited_ms = u64_minus(report_now_ms(a->queue->backend), report_due_ms(a->which->day));
     enum err e = report_to_find(&dns.asker, a->which, a->arena, &a->to);
     if (e == OK && a->to.unknown > 0 && (waited_ms < PATIENCE_MS || a->to.addresses.n == 0)) {

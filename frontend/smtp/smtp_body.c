@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "frontend/net/fiber.h"
 #include "frontend/session/spool.h"
 #include "frontend/smtp/smtp_sieve.h"
 #include "proto/base/minmax.h"
@@ -169,6 +170,7 @@ static enum err upload_waiting(struct smtp_body *b)
     for (uint64_t at = 0; !b->lost && at < held_bytes(&b->waiting); at += piece.n) {
         TRY(held_read(&b->waiting, at, &room, &piece));
         TRY(parse_and_upload(b, piece));
+        fiber_breathe();
     }
     return OK;
 }

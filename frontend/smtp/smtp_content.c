@@ -1,5 +1,6 @@
 #include "frontend/smtp/smtp_content.h"
 
+#include "frontend/net/fiber.h"
 #include "frontend/smtp/smtp_judge.h"
 #include "frontend/smtp/smtp_seal.h"
 #include "frontend/smtp/smtp_sender.h"
@@ -285,6 +286,7 @@ static enum err write_held(struct smtp_content *c)
     for (uint64_t at = 0; takes_more(c) && at < held_bytes(&c->hold.mail); at += piece.n) {
         TRY(held_read(&c->hold.mail, at, &room, &piece));
         TRY(write_incoming(c, piece));
+        fiber_breathe();
     }
     held_fini(&c->hold.mail);
     return OK;

@@ -25,7 +25,7 @@ struct smtp_hold {
 bool smtp_hold_wanted(const struct smtp_session *s);
 void smtp_hold_init(struct smtp_hold *h, struct smtp_session *s);
 void smtp_hold_fini(struct smtp_hold *h);
-/* Never blocks. ERR_FULL, ERR_IO: of the spool. ERR_NOMEM. */
+/* Waits for nothing, but breathes. ERR_FULL, ERR_IO: of the spool. ERR_NOMEM. */
 MUST_CHECK enum err smtp_hold_write(struct smtp_hold *h, struct slice bytes);
 /* What the message takes of memory now. */
 size_t smtp_hold_memory(const struct smtp_hold *h);

@@ -2,6 +2,7 @@
 
 #include "frontend/session/settings.h"
 #include "frontend/smtp/smtp_path.h"
+#include "frontend/verify/dmarc.h"
 #include "proto/base/piece.h"
 #include "proto/base/scope.h"
 #include "proto/rpc/level.h"
@@ -99,12 +100,6 @@ static enum dmarc_policy policy_asked(const struct dmarc_result *r)
     return r->verdict == VERDICT_FAIL ? r->policy : DMARC_POLICY_NONE;
 }
 
-/* Another try could end in a failure for which something is asked. */
-static bool is_undecided(const struct dmarc_result *r)
-{
-    return r->verdict == VERDICT_TEMPERROR && (r->record.domain[0] == '\0' || r->policy != DMARC_POLICY_NONE);
-}
-
 static struct smtp_status dmarc_refusal(const struct dmarc_result *r)
 {
     if (r->ambiguous) {
@@ -116,7 +111,7 @@ static struct smtp_status dmarc_refusal(const struct dmarc_result *r)
 enum err smtp_policy_apply(struct smtp_session *s, const struct verdicts *v, struct smtp_policy *out)
 {
     enum dmarc_policy asked = policy_asked(&v->dmarc);
-    bool unknown = is_undecided(&v->dmarc);
+    bool unknown = dmarc_is_undecided(&v->dmarc);
     struct range ours = {.least = DMARC_POLICY_REJECT, .most = DMARC_POLICY_NONE};
     *out = (struct smtp_policy){.status = smtp_status_of(OK, false)};
     if (asked == DMARC_POLICY_NONE && !unknown) {

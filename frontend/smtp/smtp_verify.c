@@ -8,16 +8,21 @@ bool smtp_verify_wanted(const struct smtp_session *s)
     return s->cfg->verify_dns != NULL && smtp_session_from_outside(s);
 }
 
+static struct ip client_ip(const struct smtp_session *s)
+{
+    struct network_address client = network_address_of(conn_peer_addr(s->conn));
+    return ip_make(slice_make(client.b, sizeof(client.b)));
+}
+
 struct dns_asker smtp_verify_asker(const struct smtp_session *s)
 {
-    return dns_asker_make(s->cfg->verify_dns, s->cfg->verify_ms);
+    const struct ip ip = client_ip(s);
+    return dns_asker_make(s->cfg->verify_dns, ip_client(&ip), s->cfg->verify_ms);
 }
 
 static struct spf_query spf_query_of(const struct smtp_session *s)
 {
-    struct network_address client = network_address_of(conn_peer_addr(s->conn));
-    return (struct spf_query){
-        .ip = ip_make(slice_make(client.b, sizeof(client.b))), .helo = s->helo, .sender = s->envelope.reverse_path};
+    return (struct spf_query){.ip = client_ip(s), .helo = s->helo, .sender = s->envelope.reverse_path};
 }
 
 void smtp_verify_mail(struct smtp_session *s)

@@ -47,7 +47,7 @@ static enum err check_author(struct arc *a, struct slice named, struct slice hea
     }
     enum err e = spelling_of_domain(named, arena, &vouched);
     if (e == OK) {
-        e = dmarc_author(header, arena, &author, &why);
+        e = dmarc_author(header, arena, &author, &(struct dmarc_others){.n = 0}, &why);
     }
     a->result.dmarc_passed = e == OK && spelling_is_within(author, vouched);
     return e == ERR_NOMEM ? e : OK;

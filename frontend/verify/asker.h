@@ -19,10 +19,11 @@ struct asker {
 struct dns_asker {
     struct asker asker;
     struct dns *dns;
+    uint64_t client; /* as dns_lookup_for takes it */
     uint64_t until_ms;
 };
 
-struct dns_asker dns_asker_make(struct dns *dns, uint64_t time_ms);
+struct dns_asker dns_asker_make(struct dns *dns, uint64_t client, uint64_t time_ms);
 
 #ifdef __cplusplus
 }

@@ -1,5 +1,6 @@
 #include "frontend/verify/dkim_check.h"
 
+#include "frontend/net/fiber.h"
 #include <openssl/bytestring.h>
 #include <openssl/curve25519.h>
 #include <openssl/err.h>
@@ -181,6 +182,7 @@ void dkim_check_header(struct dkim_signature *s, struct asker *dns)
     enum err e = dns->lookup(dns, s->key_name, DNS_TXT, &arena, &answer);
     if (e == OK) {
         check_with_answer(s, &answer);
+        fiber_breathe(); /* a message may need 60 of these, and the answers may be cached */
     } else if (e == ERR_INVAL) {
         dkim_signature_decide(s, VERDICT_PERMERROR, "bad domain or selector");
     } else {

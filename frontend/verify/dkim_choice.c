@@ -27,7 +27,7 @@ static enum err find_author(struct slice header, struct arena *arena, struct aut
 {
     const char *domain;
     const char *why;
-    TRY(dmarc_author(header, arena, &domain, &why));
+    TRY(dmarc_author(header, arena, &domain, &(struct dmarc_others){.n = 0}, &why));
     out->ascii = slice_str(domain);
     return idn_to_unicode(arena, out->ascii, &out->unicode);
 }

@@ -1,8 +1,9 @@
 /* Hashes the canonical forms of header fields (RFC 6376, 3.4.1 and 3.4.2), and finds those that a signature names
- * (5.4.2). Pure. */
+ * (5.4.2). Breathes in long headers. */
 #ifndef FRONTEND_VERIFY_DKIM_HEADER_H
 #define FRONTEND_VERIFY_DKIM_HEADER_H
 
+#include "frontend/verify/breath.h"
 #include "frontend/verify/dkim_body.h"
 #include "proto/message/message.h"
 
@@ -17,7 +18,11 @@ struct dkim_header_field {
 
 static inline bool dkim_header_next(struct slice *io_rest, struct dkim_header_field *out)
 {
-    return msg_header_next(io_rest, &out->name, &out->value, &out->whole);
+    if (!msg_header_next(io_rest, &out->name, &out->value, &out->whole)) {
+        return false;
+    }
+    breathe_in_text(io_rest->n, out->whole.n);
+    return true;
 }
 
 /* With its CRLF. */

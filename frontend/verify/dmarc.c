@@ -10,13 +10,18 @@ static void conclude(struct dmarc_result *r, enum verdict verdict, const char *w
     r->why = why;
 }
 
+static struct dmarc_result result_of_domain(const char *domain)
+{
+    return (struct dmarc_result){.domain = domain, .why = "", .record = {.domain = "", .rua = ""}};
+}
+
 void dmarc_begin(struct asker *dns, struct slice header, bool whole, struct arena *arena, struct dmarc_result *out)
 {
     const char *why = "the header is too long";
     enum err e = ERR_PROTOCOL;
-    *out = (struct dmarc_result){.domain = "", .why = "", .record = {.domain = "", .rua = ""}};
+    *out = result_of_domain("");
     if (whole) {
-        e = dmarc_author(header, arena, &out->domain, &why);
+        e = dmarc_author(header, arena, &out->domain, &out->others, &why);
     }
     if (e == OK) {
         dmarc_walk_prefetch(dns, out->domain);
@@ -105,9 +110,8 @@ static enum err apply_np(struct asker *dns, struct dmarc_result *r)
     return e;
 }
 
-static enum err judge_message(struct asker *dns, struct arena *arena, struct verdicts *v)
+static enum err judge_message(struct asker *dns, struct arena *arena, const struct verdicts *v, struct dmarc_result *r)
 {
-    struct dmarc_result *r = &v->dmarc;
     struct alignment a = {.dns = dns, .author = r->domain};
     TRY(dmarc_discover(dns, r->domain, arena, &r->record));
     bool inherited = strcmp(r->record.domain, r->domain) != 0;
@@ -130,17 +134,51 @@ static enum err judge_message(struct asker *dns, struct arena *arena, struct ver
     return OK;
 }
 
+static void judge_domain(struct asker *dns, struct arena *arena, const struct verdicts *v, struct dmarc_result *r)
+{
+    enum err e = judge_message(dns, arena, v, r);
+    if (e == ERR_NOTFOUND) {
+        conclude(r, VERDICT_NONE, "no record");
+    } else if (e == ERR_INVAL) {
+        conclude(r, VERDICT_PERMERROR, "the record has no valid policy");
+    } else if (e != OK) {
+        conclude(r, VERDICT_TEMPERROR, "no answer from DNS");
+    }
+}
+
+static bool is_protected_failure(const struct dmarc_result *r)
+{
+    return r->verdict == VERDICT_FAIL && r->policy != DMARC_POLICY_NONE;
+}
+
+bool dmarc_is_undecided(const struct dmarc_result *r)
+{
+    return r->verdict == VERDICT_TEMPERROR && (r->record.domain[0] == '\0' || r->policy != DMARC_POLICY_NONE);
+}
+
+/* Another domain in a sloppy name does harm only if it protects itself, and has not vouched for the message. */
+static void judge_other(struct asker *dns, struct arena *arena, const char *domain, struct verdicts *v)
+{
+    struct dmarc_result other = result_of_domain(domain);
+    judge_domain(dns, arena, v, &other);
+    if (is_protected_failure(&other)) {
+        v->dmarc = result_of_domain("");
+        v->dmarc.ambiguous = true;
+        conclude(&v->dmarc, VERDICT_PERMERROR, "From also names a protected domain");
+    } else if (dmarc_is_undecided(&other) && !is_protected_failure(&v->dmarc)) {
+        v->dmarc = result_of_domain(v->dmarc.domain);
+        conclude(&v->dmarc, VERDICT_TEMPERROR, other.why);
+    }
+}
+
 void dmarc_finish(struct asker *dns, struct arena *arena, struct verdicts *v)
 {
+    const struct dmarc_others others = v->dmarc.others;
     if (v->dmarc.domain[0] == '\0') {
         return;
     }
-    enum err e = judge_message(dns, arena, v);
-    if (e == ERR_NOTFOUND) {
-        conclude(&v->dmarc, VERDICT_NONE, "no record");
-    } else if (e == ERR_INVAL) {
-        conclude(&v->dmarc, VERDICT_PERMERROR, "the record has no valid policy");
-    } else if (e != OK) {
-        conclude(&v->dmarc, VERDICT_TEMPERROR, "no answer from DNS");
+    judge_domain(dns, arena, v, &v->dmarc);
+    for (uint32_t i = 0; i < others.n && !v->dmarc.ambiguous; i++) {
+        judge_other(dns, arena, others.list[i], v);
     }
 }

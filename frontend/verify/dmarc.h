@@ -19,6 +19,8 @@ void dmarc_begin(struct asker *dns, struct slice header, bool whole, struct aren
  * The asker needs time of its own. If it shared a deadline with SPF or DKIM, a forger could use that up with slow DNS
  * of its own domain, and get TEMPERROR in place of FAIL. */
 void dmarc_finish(struct asker *dns, struct arena *arena, struct verdicts *v);
+/* Another try could end in a failure for which something is asked. */
+bool dmarc_is_undecided(const struct dmarc_result *r);
 
 #ifdef __cplusplus
 }

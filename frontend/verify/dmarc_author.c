@@ -1,10 +1,12 @@
 /* The domain is the one that our own parser finds. Every other "@" in From, also in encoded words, is a risk that
  * another parser finds a second one. If all of them lead to the same domain, the field may be as sloppy as real mail
  * is. If not, it must be one mailbox in faultless syntax, so that all parsers know the others for a part of the name.
+ * Or it must end in a plain address, and then the domains of all other readings are listed.
  */
 #include "frontend/verify/dmarc_author.h"
 
 #include "frontend/dns/endpoint.h"
+#include "frontend/verify/breath.h"
 #include "frontend/verify/spelling.h"
 #include "proto/base/scope.h"
 #include "proto/message/address.h"
@@ -80,6 +82,7 @@ static bool has_plain_lines(struct slice header)
             return false;
         }
         header = slice_sub(header, lf + 1, header.n);
+        breathe_in_text(header.n, lf + 1);
     }
     return true;
 }
@@ -103,6 +106,7 @@ static enum err find_from(struct slice header, struct slice *out, const char **o
     struct slice from = {0};
     bool passed = false;
     while (msg_header_next(&header, &name, &value, &line)) {
+        breathe_in_text(header.n, line.n);
         if ((name.n == 0 || !utf8_is_ascii(name)) && (!passed || resembles_from(line))) {
             return ambiguous(out_why, "a line of the header is no field");
         }
@@ -233,11 +237,16 @@ static bool words_hide_no_syntax(struct slice text)
     return true;
 }
 
-/* Some programs decode first and parse then, or show the name only up to a NUL or a line end. */
+/* Some programs show the name only up to a NUL or a line end. */
+static bool has_line_end(struct slice decoded)
+{
+    return count_of(decoded, '\0') + count_of(decoded, '\r') + count_of(decoded, '\n') > 0;
+}
+
+/* Some programs decode first and parse then. */
 static bool decoding_adds_no_syntax(struct slice value, struct slice decoded)
 {
-    return count_of(decoded, '<') == count_of(value, '<') &&
-           count_of(decoded, '\0') + count_of(decoded, '\r') + count_of(decoded, '\n') == 0;
+    return count_of(decoded, '<') == count_of(value, '<') && !has_line_end(decoded);
 }
 
 static enum err check_other_readings(struct slice value, struct slice host, const char **out_why)
@@ -257,6 +266,139 @@ static enum err check_other_readings(struct slice value, struct slice host, cons
     return ambiguous(out_why, "From can be read in several ways");
 }
 
+/* --- sloppy, with other domains in the name --- */
+
+struct readings {
+    struct arena *arena;
+    const char *author;
+    struct dmarc_others others;
+};
+
+/* name "<" dot-atom "@" dot-atom [FWS] ">" [CFWS] */
+static bool split_last_address(struct slice value, struct slice *out_name, struct slice *out_host)
+{
+    const uint8_t *open = memrchr(value.p, '<', value.n);
+    if (open == NULL) {
+        return false;
+    }
+    *out_name = slice_sub(value, 0, (size_t)(open - value.p));
+    struct slice rest = slice_trim(slice_sub(value, out_name->n + 1, value.n));
+    struct slice local = take_up_to(&rest, SPECIALS SPACES);
+    if (local.n == 0 || find_word(local) < local.n || !spelling_take(&rest, '@')) {
+        return false;
+    }
+    *out_host = take_up_to(&rest, SPECIALS SPACES);
+    rest = slice_trim(rest);
+    return spelling_take(&rest, '>') && slice_find(rest, '@') == rest.n && find_word(rest) == rest.n &&
+           after_comments(rest).n == 0;
+}
+
+/* A single label is a word of the name, as in "Ann @ Home". ERR_INVAL: the text has a dot, but is no domain. */
+static enum err add_reading(struct readings *r, struct slice text)
+{
+    SCOPED_ARENA(scratch, 2 * PART_BYTES_MAX);
+    const char *domain;
+    if (utf8_is_ascii(text) && slice_find(spelling_without_final_dot(text), '.') + 1 >= text.n) {
+        return OK;
+    }
+    TRY(spelling_of_domain(text, &scratch, &domain));
+    bool known = strchr(domain, '.') == NULL || strcmp(domain, r->author) == 0;
+    for (uint32_t i = 0; i < r->others.n; i++) {
+        known = known || strcmp(domain, r->others.list[i]) == 0;
+    }
+    if (known) {
+        return OK;
+    }
+    if (r->others.n == DMARC_OTHERS_MAX) {
+        return ERR_LIMIT;
+    }
+    r->others.list[r->others.n] = arena_strdup(r->arena, domain);
+    return r->others.list[r->others.n++] == NULL ? ERR_NOMEM : OK;
+}
+
+/* Lenient parsers join the words behind an "@", so "Jobs@Shop.Test Careers" does not name shop.test. Beyond the first
+ * word only letters and digits count, and not what a reader could overlook. */
+static void join_words(struct slice text, const char *stops, struct msg_text *out)
+{
+    bool first = true;
+    for (text = after_comments(text); text.n > 0 && !spelling_is_in(text.p[0], stops) && out->n < out->cap;) {
+        uint8_t c = text.p[0];
+        bool joins = spelling_is_plain(c, "-._") || (first && c >= 0x80);
+        if (joins) {
+            out->b[out->n++] = c;
+        }
+        first = first && joins;
+        text = c == '(' ? after_comments(text) : slice_sub(text, 1, text.n);
+    }
+    while (out->n > 0 && spelling_is_in(out->b[out->n - 1], "-._")) {
+        out->n--;
+    }
+}
+
+static enum err add_readings_of_name(struct readings *r, struct slice name, const char *stops)
+{
+    for (size_t at = slice_find(name, '@'); at < name.n; at = slice_find(name, '@')) {
+        uint8_t memory[PART_BYTES_MAX];
+        struct msg_text joined = {.b = memory, .cap = sizeof(memory)};
+        name = slice_sub(name, at + 1, name.n);
+        join_words(name, stops, &joined);
+        TRY(add_reading(r, msg_text_slice(&joined)));
+    }
+    return OK;
+}
+
+/* A host that is no domain has been looked at as a part of the name. */
+static enum err add_readings_of_envelope(struct readings *r, struct slice value)
+{
+    uint8_t memory[MSG_ADDRESS_TEXTS * PART_BYTES_MAX];
+    struct msg_address a;
+    struct msg_lex l = msg_lex_make(value);
+    msg_address_init(&a, memory, PART_BYTES_MAX);
+    while (msg_address_next(&l, &a)) {
+        enum err e = add_reading(r, msg_text_slice(&a.host));
+        if (e != ERR_INVAL) {
+            TRY(e);
+        }
+    }
+    return OK;
+}
+
+/* Brackets inside an encoded word are text, so the words behind them count. */
+static enum err add_all_readings(struct readings *r, struct slice value, struct slice name)
+{
+    SCOPED_BUF(decoded, DECODED_BYTES_MAX);
+    TRY(add_readings_of_envelope(r, value));
+    TRY(add_readings_of_name(r, name, "<>,;@"));
+    if (find_word(name) == name.n) {
+        return OK;
+    }
+    TRY(msg_header_decode(slice_trim(name), &decoded));
+    if (has_line_end(buf_slice(&decoded))) {
+        return ERR_INVAL;
+    }
+    return add_readings_of_name(r, buf_slice(&decoded), "<,;@");
+}
+
+/* ERR_PROTOCOL: the field has readings that cannot be listed. */
+static enum err read_sloppy(struct slice value, struct arena *arena, const char **out_domain, struct dmarc_others *out)
+{
+    struct readings r = {.arena = arena};
+    struct slice name, host;
+    if (!split_last_address(value, &name, &host)) {
+        return ERR_PROTOCOL;
+    }
+    enum err e = spelling_of_domain(host, arena, &r.author);
+    if (e == OK) {
+        e = add_all_readings(&r, value, name);
+    }
+    if (e != OK) {
+        return e == ERR_NOMEM ? e : ERR_PROTOCOL;
+    }
+    *out_domain = r.author;
+    *out = r.others;
+    return OK;
+}
+
 /* --- the domain --- */
 
 /* "[192.0.2.1]", "[IPv6:2001:db8::1]" */
@@ -270,15 +412,10 @@ static bool is_address_literal(struct slice host)
     return ip_parse(slice_sub(host, tag_bytes, host.n - 1), &ip) == OK;
 }
 
-enum err dmarc_author(struct slice header, struct arena *arena, const char **out_domain, const char **out_why)
+static enum err read_certain(struct slice value, struct arena *arena, const char **out_domain, const char **out_why)
 {
     uint8_t memory[PART_BYTES_MAX];
     struct msg_text host = {.b = memory, .cap = sizeof(memory)};
-    struct slice value;
-    if (!has_plain_lines(header)) {
-        return ambiguous(out_why, "NUL or bare CR or LF in the header");
-    }
-    TRY(find_from(header, &value, out_why));
     TRY(read_host(value, &host, out_why));
     TRY(check_other_readings(value, msg_text_slice(&host), out_why));
     if (host.n == 0 || is_address_literal(msg_text_slice(&host))) {
@@ -287,6 +424,21 @@ enum err dmarc_author(struct slice header, struct arena *arena, const char **out
     enum err e = spelling_of_domain(msg_text_slice(&host), arena, out_domain);
     if (e == ERR_INVAL) {
         return ambiguous(out_why, "malformed domain in From");
+    }
+    return e;
+}
+
+enum err dmarc_author(struct slice header, struct arena *arena, const char **out_domain,
+                      struct dmarc_others *out_others, const char **out_why)
+{
+    struct slice value;
+    if (!has_plain_lines(header)) {
+        return ambiguous(out_why, "NUL or bare CR or LF in the header");
+    }
+    TRY(find_from(header, &value, out_why));
+    enum err e = read_certain(value, arena, out_domain, out_why);
+    if (e == ERR_PROTOCOL) {
+        return read_sloppy(value, arena, out_domain, out_others);
     }
     return e;
 }

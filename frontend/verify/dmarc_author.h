@@ -1,21 +1,23 @@
 /* The domain of a message's author (RFC 9989, 5.3.1). DMARC protects the address that the reader sees, so a header has
  * an author only if mail programs, which parse From in many ways, cannot find another domain in it than our ENVELOPE
- * does. A name that stands properly beside the address may say anything. Pure. */
+ * does. A name that stands properly beside the address may say anything. A sloppy name may have other domains, which
+ * the caller must judge too. Pure. */
 #ifndef FRONTEND_VERIFY_DMARC_AUTHOR_H
 #define FRONTEND_VERIFY_DMARC_AUTHOR_H
 
+#include "frontend/verify/verdict.h"
 #include "proto/base/arena.h"
 
 #ifdef __cplusplus
 extern "C" {
 #endif
 
-/* header: the fields, each with its CRLF. The domain is spelled as in DNS; it is all that is left in the arena.
+/* header: the fields, each with its CRLF. Domains are spelled as in DNS; they are all that is left in the arena.
  *
  * ERR_NOTFOUND: From plainly has no domain ("MAILER-DAEMON", an empty group, an address literal).
  * ERR_PROTOCOL: the author is ambiguous, and *out_why has a few static words. ERR_NOMEM. */
 MUST_CHECK enum err dmarc_author(struct slice header, struct arena *arena, const char **out_domain,
-                                 const char **out_why);
+                                 struct dmarc_others *out_others, const char **out_why);
 
 #ifdef __cplusplus
 }

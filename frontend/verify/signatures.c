@@ -34,6 +34,7 @@ static enum err begin_dkim(struct signatures *s, struct dkim_header *header, str
     for (; s->n_dkim < choice.n; s->n_dkim++) {
         TRY(dkim_signature_read(&choice.fields[s->n_dkim], header, arena, &s->dkim[s->n_dkim]));
         dkim_check_prefetch(&s->dkim[s->n_dkim], dns);
+        fiber_breathe();
     }
     return OK;
 }

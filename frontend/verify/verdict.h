@@ -79,6 +79,14 @@ struct dmarc_record {
     const char *rua; /* its valid URIs as they are written, with commas between them */
 };
 
+#define DMARC_OTHERS_MAX 4
+
+/* Domains beside the author's that a lenient mail program could find in From. */
+struct dmarc_others {
+    const char *list[DMARC_OTHERS_MAX];
+    uint32_t n;
+};
+
 struct dmarc_result {
     enum verdict verdict;     /* NONE, PASS, FAIL, TEMPERROR or PERMERROR */
     const char *domain;       /* of the author; "" when the header does not name exactly one */
@@ -86,6 +94,7 @@ struct dmarc_result {
     enum dmarc_policy policy; /* what is asked for this domain's mail that fails; with t=y one step less */
     bool spf_aligned, dkim_aligned;
     struct dmarc_record record;
+    struct dmarc_others others;
     const char *why; /* a few static words */
 };
 

@@ -32,29 +32,36 @@ const char *domain_of(slice text, arena *memory)
     return spelling_of_domain(text, memory, &domain) == OK ? domain : "";
 }
 
-void compare_with_envelope(slice header, const char *author)
+/* The domain is the author's, has been judged beside it, or is none that could be protected. */
+bool is_accounted_for(const char *domain, const dmarc_result &r)
+{
+    bool listed = strcmp(domain, r.domain) == 0 || strchr(domain, '.') == nullptr;
+    for (uint32_t i = 0; i < r.others.n; i++) {
+        listed |= strcmp(domain, r.others.list[i]) == 0;
+    }
+    return listed;
+}
+
+void compare_with_envelope(slice header, const dmarc_result &r)
 {
     static uint8_t texts[MSG_ADDRESS_TEXTS * 4096];
     slice name, value, line;
     msg_address a;
-    bool found = false;
     msg_address_init(&a, texts, 4096);
     while (msg_header_next(&header, &name, &value, &line)) {
         msg_lex l = msg_lex_make(value);
         while (slice_ieq_str(name, "From") && msg_address_next(&l, &a)) {
             SCOPED_ARENA(memory, 256);
-            ASSERT(a.host.n == 0 || strcmp(domain_of(msg_text_slice(&a.host), &memory), author) == 0);
-            found |= a.host.n > 0;
+            ASSERT(a.host.n == 0 || is_accounted_for(domain_of(msg_text_slice(&a.host), &memory), r));
         }
     }
-    ASSERT(found || author[0] == '\0');
 }
 
 } // namespace
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-    SCOPED_ARENA(memory, 4096);
+    SCOPED_ARENA(memory, 5 * 4096);
     slice input = slice_make(data, size);
     std::string text = take_header(&input);
     slice header = slice_make(text.data(), text.size());
@@ -64,12 +71,13 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     v.dkim.list[v.dkim.n++].domain = domain_of(piece_cut(&input, '\n'), &memory);
     Answers dns(input);
     dmarc_begin(&dns, header, true, &memory, &v.dmarc);
-    dmarc_finish(&dns, &memory, &v);
     const dmarc_result &r = v.dmarc;
     if (!r.ambiguous) {
-        compare_with_envelope(header, r.domain);
+        compare_with_envelope(header, r);
     }
-    ASSERT(dns.asked <= 4 + 5 * 8); /* three records, the test for np, and five walks if they fail */
+    size_t domains = 1 + r.others.n;
+    dmarc_finish(&dns, &memory, &v);
+    ASSERT(dns.asked <= domains * (4 + 5 * 8)); /* three records, the test for np, and five walks if they fail */
     ASSERT(r.verdict != VERDICT_TEMPERROR || slice_find(input, '!') < input.n);
     ASSERT((r.verdict == VERDICT_PASS) == (r.spf_aligned || r.dkim_aligned));
     ASSERT(is_domain_or_empty(r.domain) && is_domain_or_empty(r.record.domain));

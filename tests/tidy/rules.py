@@ -48,7 +48,7 @@ EDGES = {
     "frontend/managesieve/": ["proto/", "frontend/net/", "frontend/session/", "frontend/sieve/", "frontend/scripts/",
                               "frontend/managesieve/"],
     "frontend/dns/": ["proto/", "frontend/net/", "frontend/dns/"],
-    "frontend/verify/": ["proto/", "frontend/dns/", "frontend/verify/"],
+    "frontend/verify/": ["proto/", "frontend/net/fiber.h", "frontend/dns/", "frontend/verify/"],
     "frontend/sign/": ["proto/", "frontend/net/", "frontend/session/", "frontend/verify/", "frontend/sign/"],
     "frontend/guard/": ["proto/", "frontend/net/", "frontend/session/", "frontend/dns/", "frontend/guard/"],
     "frontend/filter/": ["proto/", "frontend/net/", "frontend/session/", "frontend/dns/", "frontend/http/", "frontend/verify/",

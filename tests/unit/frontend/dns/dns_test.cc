@@ -240,6 +240,39 @@ TEST_F(Client, questions_that_nobody_waits_for_do_not_keep_a_look_up_waiting)
     dns_stop(d);
 }
 
+TEST_F(Client, a_slow_domain_and_a_slow_client_leave_places_for_the_others)
+{
+    SCOPED_BUF(why, 1000);
+    dns_config cfg = {resolver.address.c_str(), 600000, DNS_TRUST_LOOPBACK, 20};
+    ASSERT_EQ(OK, dns_open(&cfg, &d, &why));
+    std::vector<std::future<err>> all;
+    auto waits = [&](uint64_t client, const std::string &name) {
+        all.push_back(std::async(std::launch::async, [this, client, name] {
+            SCOPED_ARENA(memory, DNS_ANSWER_BYTES_MAX);
+            dns_answer a;
+            return dns_lookup_for(d, client, name.c_str(), DNS_TXT, &memory, &a);
+        }));
+        while (!resolver.asked(0) && all.back().wait_for(std::chrono::milliseconds(1)) != std::future_status::ready) {
+        }
+        if (!resolver.asked(0)) {
+            return false;
+        }
+        resolver.ignore();
+        return true;
+    };
+    int of_domain = 0, of_client = 0;
+    for (uint64_t i = 0; i < 20; i++) {
+        of_domain += waits(100 + i, std::to_string(i) + ".Slow.co.uk");
+    }
+    for (uint64_t i = 0; i < 20; i++) {
+        of_client += waits(1, "slow" + std::to_string(i) + ".test");
+    }
+    EXPECT_TRUE(of_domain >= 4 && of_domain <= 5) << of_domain; /* one that has asked may not count as waiting yet */
+    EXPECT_TRUE(of_client >= 6 && of_client <= 9) << of_client;
+    EXPECT_TRUE(waits(2, "quick.co.uk") || waits(3, "quick.org.uk")); /* the first may meet another in a counter */
+    dns_stop(d);
+}
+
 TEST_F(Client, silence_times_out)
 {
     ASSERT_EQ(OK, open(resolver.address, 100));

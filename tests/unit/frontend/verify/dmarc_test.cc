@@ -213,14 +213,23 @@ TEST_F(Dmarc, lack_of_memory_is_a_temporary_error_and_never_a_fail)
 
 /* --- the author --- */
 
-/* The domain, "" for none, or "?" for an ambiguous one. */
-std::string author(const std::string &header, bool whole = true)
+/* The domain, "" for none, or "?" for an ambiguous one. bank.test protects itself, and SPF passes for d.test. */
+std::string author(const std::string &header, bool whole = true, std::set<std::string> *out_others = nullptr)
 {
-    SCOPED_ARENA(memory, 256);
+    SCOPED_ARENA(memory, 4096);
     Published dns;
-    dmarc_result r;
-    dmarc_begin(&dns, slice_make(header.data(), header.size()), whole, &memory, &r);
+    dns.add("_dmarc.bank.test", DNS_TXT, "v=DMARC1; p=reject");
+    verdicts v = {};
+    v.spf.verdict = VERDICT_PASS;
+    v.spf.domain = "d.test";
+    const dmarc_result &r = v.dmarc;
+    dmarc_begin(&dns, slice_make(header.data(), header.size()), whole, &memory, &v.dmarc);
     EXPECT_EQ(r.ambiguous ? VERDICT_PERMERROR : VERDICT_NONE, r.verdict);
+    if (out_others != nullptr) {
+        *out_others = {r.others.list, r.others.list + r.others.n};
+    } else {
+        dmarc_finish(&dns, &memory, &v);
+    }
     return r.domain + std::string(r.ambiguous ? "?" : "");
 }
 
@@ -286,10 +295,25 @@ TEST(DmarcAuthor, what_real_senders_write_has_an_author)
              "Ann (x\\)) <a(her box)@d.test(her host)>",
              "a@d.test (A.), Bo <b@D.test>",
              "Team: a@d.test, b@d.test;",
+             "Events @ St. Mary's <a@d.test>",
+             "Events @ St. Mary's, London <a@d.test>",
+             "Team @ Home, London <a@d.test>",
+             "Jobs@Bank.Test Careers <a@d.test>",
+             "Caf\u00e9 @ M\u00fcller & S\u00f6hne (Bonn) <a@d.test>",
+             "3 for 2 @ 9.99! <a@d.test>",
+             "b@other.test <a@d.test>",
+             "Bo <b@other.test> via List <a@d.test>",
+             "news@mail.d.test <a@d.test>",
+             "\"Shop <a@d.test>",
+             "Shop :( <a@d.test>",
+             "=?utf-8?q?Bo_=3Cb=40other.test=3E?= <a@d.test>",
+             "=?utf-8?q?Bo_=3Cb=40bank.test=3E_via_List?= <a@d.test>",
          }) {
         EXPECT_EQ("d.test", from(value)) << value;
     }
     EXPECT_EQ("xn--kln-sna.test", from("a@Köln.test"));
+    EXPECT_EQ("bank.test", from("\"Bank <a@bank.test>"));
+    EXPECT_EQ("bank.test", from("<b@d.test> <a@bank.test>"));
     EXPECT_EQ("bank.test", from("a@ｂank。test")) << "what it looks like";
 }
 
@@ -311,9 +335,19 @@ TEST(DmarcAuthor, a_field_in_which_a_program_could_find_another_domain_is_ambigu
              "a@bank.test <b@d.test>",
              "a @ bank.test <b@d.test>",
              "a@bank(<).test <b@d.test>",
-             "a@d.test ing <b@d.test>",
+             "a@ba nk.test <b@d.test>",
+             "a@bank.test ! <b@d.test>",
+             "a@bank.test . <b@d.test>",
+             "a@bank.test \u200b <b@d.test>",
+             "a@bank.test\u200b <b@d.test>",
+             "a@\uff42ank\u3002test <b@d.test>",
+             "a@news.bank.test <b@d.test>",
+             "a@bank\\.test <b@d.test>",
+             "\"a@bank.test <b@d.test>",
+             "Bank <a@bank.test> via List <b@d.test>",
+             "a@1.test a@2.test, a@3.test, a@4.test, a@5.test, a@6.test, <b@d.test>",
              "<b@d.test> a@bank.test",
-             "<b@d.test> <a@bank.test>",
+             "<a@bank.test> <b@d.test>",
              "<a@bank.test <b@d.test>>",
              "\"a@bank.test\", <b@d.test>",
              "\"a@bank.test\": b@d.test;",
@@ -322,7 +356,6 @@ TEST(DmarcAuthor, a_field_in_which_a_program_could_find_another_domain_is_ambigu
              "\"a@bank.test\"",
              "(a@bank.test)",
              "a@<bank.test>",
-             "\"Bank <a@bank.test>",
              "\\\"<a@bank.test>\\\" <b@d.test>",
              "<b@d.test> (a@bank.test) x",
              "\"a@bank.test\"@d.test",
@@ -382,7 +415,7 @@ std::set<std::string> envelope_hosts(const std::string &value)
     return hosts;
 }
 
-TEST(DmarcAuthor, the_author_is_the_only_host_of_the_envelope)
+TEST(DmarcAuthor, each_domain_of_the_envelope_is_judged)
 {
     const char *pieces[] = {"a@d.test", "<a@d.test>", "b@bank.test", "<b@bank.test>",
                             "ann",      "@",          "<",           ">",
@@ -397,12 +430,16 @@ TEST(DmarcAuthor, the_author_is_the_only_host_of_the_envelope)
         for (size_t n = 1 + random() % 7; n > 0; n--) {
             value += pieces[random() % std::size(pieces)];
         }
-        std::string domain = from(value);
-        if (domain != "?") {
-            ASSERT_EQ(domain.empty() ? std::set<std::string>{} : std::set<std::string>{domain}, envelope_hosts(value))
-                << value;
-            with_author += !domain.empty();
+        std::set<std::string> judged;
+        std::string domain = author("From: " + value + "\r\n", true, &judged);
+        if (domain == "?") {
+            continue;
         }
+        judged.insert(domain);
+        for (const std::string &host : envelope_hosts(value)) {
+            ASSERT_TRUE(judged.count(host) > 0 || (host != "bank.test" && host != "d.test")) << value;
+        }
+        with_author += !domain.empty();
     }
     EXPECT_GT(with_author, 2000u);
 }
