@@ -12,7 +12,7 @@
 #define LAST_REPORTS_MS 2000 /* after transactions were cut */
 #define ROUTING_FIBERS 512
 #define NOTIFYING_FIBERS 8
-#define STORING_FIBERS 16
+#define STORING_FIBERS 64
 #define COUNTING_FIBERS 8
 #define FIBERS_BESIDE_COURIERS 8192 /* the crews, and one for each node and shard */
 
@@ -118,6 +118,7 @@ static void relay_init(struct relay *r)
     r->start_task.fn = relay_on_start;
     r->drain_task.fn = relay_on_drain;
     rng_seeded_init(&r->rng, r->id);
+    list_init(&r->shares.waiting);
     hmap_init(&r->shards);
     hmap_init(&r->domains);
     hmap_init(&r->sites);

@@ -40,6 +40,19 @@ struct relay_poller {
     enum err failure; /* of the last call */
 };
 
+#define RELAY_SHARES 1024 /* names that meet in one share its fibers */
+
+/* What one recipient or one sender has of the storing crew. */
+struct relay_share {
+    uint16_t running, waiting;
+};
+
+struct relay_shares {
+    struct relay_share recipients[RELAY_SHARES], senders[RELAY_SHARES];
+    struct list waiting;
+    uint32_t n_waiting;
+};
+
 struct relay {
     struct relay_config config; /* with this thread's share of connections_max */
     uint64_t id;
@@ -57,6 +70,7 @@ struct relay {
     struct list parcels;
     size_t n_parcels, parcel_bytes;
     struct relay_crew routing, notifying, storing, counting;
+    struct relay_shares shares;
     struct hmap shards, domains, sites;
     struct list active_sites, idle_sites; /* the idle ones oldest first */
     size_t n_idle_sites;
@@ -117,6 +131,7 @@ struct relay_parcel {
     Pb__QueueWork *work;
     const struct relay_poller *poller;
     struct queue_lease lease;
+    struct relay_share *recipient_share, *sender_share; /* of a parcel for one of our users */
 
     struct route_query query;
     struct route route;
@@ -222,6 +237,12 @@ void relay_report_count_failed(struct list *job);
 
 /* --- relay_notify.c: the notifying crew's work --- */
 void relay_notify(struct list *job);
+
+/* --- relay_share.c --- */
+
+/* False: the parcel was taken over. It comes to the storing crew again, or goes back to the queue. */
+bool relay_share_begin(struct relay_parcel *p);
+void relay_share_end(struct relay_parcel *done);
 
 /* --- relay_local.c: the storing crew's work --- */
 void relay_local_deliver(struct list *job);

@@ -171,7 +171,11 @@ void relay_local_deliver(struct list *job)
     struct local_delivery d = {.parcel = p, .arena = &arena, .reason = "the recipient does not take it"};
     p->route = (struct route){.site = p->work->parcel->site, .site_name = QUEUE_SITE_LOCAL_NAME};
     relay_site_leave(p);
+    if (!relay_share_begin(p)) {
+        return;
+    }
     enum err e = try_local_delivery(&d);
+    relay_share_end(p);
     if (e == OK) {
         end_delivered(p);
     } else if (e == ERR_STALE) {
