@@ -195,18 +195,20 @@ static enum smtp_bare bare_policy(const char *text)
 static void scripts_make(struct frontend *f)
 {
     const struct config *c = f->config;
-    f->scripts = (struct script_config){.backend = f->backend,
-                                        .spool = &f->incoming.spool,
-                                        .signer = f->signer,
-                                        .hostname = c->hostname,
-                                        .limits = sieve_limits_default,
-                                        .redirects_hour = (uint32_t)c->sieve_redirects_hour,
-                                        .letters_hour = (uint32_t)c->sieve_replies_hour,
-                                        .detail_folders = c->smtp_detail_folders,
-                                        .relay_accept = c->relay_accept,
-                                        .relay_hold = c->relay_hold,
-                                        .relay_lifetime_ms = c->relay_lifetime_ms,
-                                        .relay_warn_ms = c->relay_warn_after_ms};
+    f->scripts =
+        (struct script_config){.backend = f->backend,
+                               .spool = &f->incoming.spool,
+                               .signer = f->signer,
+                               .hostname = c->hostname,
+                               .authserv_id = c->smtp_authserv_id[0] != '\0' ? c->smtp_authserv_id : c->hostname,
+                               .limits = sieve_limits_default,
+                               .redirects_hour = (uint32_t)c->sieve_redirects_hour,
+                               .letters_hour = (uint32_t)c->sieve_replies_hour,
+                               .detail_folders = c->smtp_detail_folders,
+                               .relay_accept = c->relay_accept,
+                               .relay_hold = c->relay_hold,
+                               .relay_lifetime_ms = c->relay_lifetime_ms,
+                               .relay_warn_ms = c->relay_warn_after_ms};
     script_metrics_register();
     f->scripts.limits.redirects = (uint32_t)c->sieve_redirects_max;
 }

@@ -2,6 +2,7 @@
 
 #include "frontend/imap/imap_fetch.h"
 #include "frontend/scripts/script_deliver.h"
+#include "frontend/scripts/script_turn.h"
 #include "proto/base/rng.h"
 #include "proto/base/scope.h"
 #include "proto/message/message.h"
@@ -66,6 +67,7 @@ static enum err facts_of_mail(const struct imap_sieve *run, const struct imap_ma
     out->occasion = SIEVE_AT_IMAP_FILTER;
     out->to = out->owner;
     out->hostname = run->s->cfg->scripts->hostname;
+    out->authserv_id = run->s->cfg->scripts->authserv_id;
     out->mailbox = run->mailbox_name;
     out->unique = arena_strdup(host->arena, unique);
     if (out->unique == NULL) {
@@ -98,7 +100,7 @@ static enum err mail_filter(const struct imap_sieve *run, struct imap_mail *mail
     script_host_init(&host, s->cfg->backend, &s->account, arena);
     TRY(imap_mail_view(mail, &message));
     TRY(facts_of_mail(run, mail, &host, &facts));
-    TRY(sieve_run(&job, arena, &result));
+    TRY(script_turn_run(&job, arena, &result));
     arena->limit_bytes += IMAP_ARENA_BYTES_MAX; /* the run may have used it up, and the actions need room */
     if (result.failed != NULL) {
         outcome->problem = imap_sieve_problem(&result.problem, arena);

@@ -18,6 +18,7 @@ struct script_config {
     struct spool_place *spool;
     struct dkim_signer *signer; /* NULL: letters are not signed */
     const char *hostname;
+    const char *authserv_id;
     struct sieve_limits limits;
     uint32_t redirects_hour; /* recipients, of one account; 0: no limit */
     uint32_t letters_hour;

@@ -42,7 +42,6 @@ static void deciding_fini(struct deciding *d)
     arena_fini(&d->scratch);
     arena_fini(&d->runs[0]);
     arena_fini(&d->runs[1]);
-    script_turn_end(d->recipient->account.id);
 }
 
 static void deciding_init(struct deciding *d)
@@ -58,8 +57,11 @@ static void deciding_init(struct deciding *d)
     d->facts = script_host_facts(&d->host);
     d->facts.from = m->reverse_path;
     d->facts.to = d->recipient->address;
+    d->facts.more_to = d->recipient->more_addresses;
+    d->facts.n_more_to = d->recipient->n_more_addresses;
     d->facts.login = m->login;
     d->facts.hostname = m->cfg->hostname;
+    d->facts.authserv_id = m->cfg->authserv_id;
     d->facts.remote_host = m->remote_host;
     d->facts.remote_ip = m->remote_ip;
     d->facts.unique = d->unique;
@@ -98,7 +100,7 @@ static enum err plan_otherwise(struct deciding *d, struct script_version *own)
     struct script_plan plan = plan_begin(d);
     struct script_version *v;
     d->host.marks_known = true;
-    TRY(sieve_run(&d->job, &d->runs[1], &second));
+    TRY(script_turn_run(&d->job, &d->runs[1], &second));
     if (!only_stores_as(&second, own->header)) {
         return OK;
     }
@@ -278,7 +280,7 @@ static enum err carry_out(struct deciding *d)
 
 static enum err run_and_carry_out(struct deciding *d)
 {
-    TRY(sieve_run(&d->job, &d->runs[0], &d->result));
+    TRY(script_turn_run(&d->job, &d->runs[0], &d->result));
     return carry_out(d);
 }
 
@@ -326,7 +328,8 @@ static enum err decide_with_scripts(struct deciding *d)
 enum err script_decide(const struct script_mail *m, const struct script_recipient *r, struct arena *arena,
                        struct script_decision *out)
 {
-    TRY(script_turn_begin(r->account.id));
+    SCOPED(script_turn_end) struct script_turn turn = {.fiber = NULL};
+    TRY(script_turn_begin(&turn, SCRIPT_POOL_DELIVERY, r->account.id));
     SCOPED(deciding_fini) struct deciding d = {.mail = m, .recipient = r, .lasting = arena, .account = r->account};
     deciding_init(&d);
     TRY(decide_with_scripts(&d));

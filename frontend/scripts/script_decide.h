@@ -31,7 +31,9 @@ struct script_mail {
 
 struct script_recipient {
     struct account_ref account;
-    const char *address; /* as it was named */
+    const char *address;               /* as it was named */
+    const char *const *more_addresses; /* by which the same transaction has named it too */
+    uint32_t n_more_addresses;
     const char *mailbox; /* of a keep; "": INBOX */
     bool junk;
     struct upload_home home; /* of the caller's request */

@@ -1,8 +1,8 @@
 #include "frontend/scripts/script_host.h"
 
-#include "frontend/net/fiber.h"
 #include "frontend/scripts/script_marks.h"
 #include "frontend/scripts/script_store.h"
+#include "frontend/scripts/script_turn.h"
 #include "frontend/session/identity.h"
 #include "frontend/session/metadata.h"
 #include "proto/base/clock.h"
@@ -16,6 +16,7 @@ static enum err question_begin(struct script_host *h, struct slice text, char **
     if (++h->calls > CALLS_MAX) {
         return ERR_LIMIT;
     }
+    TRY(script_turn_expect(0)); /* the run's memory is kept while storage answers */
     if (slice_find(text, '\0') < text.n) {
         return ERR_NOTFOUND;
     }
@@ -150,7 +151,7 @@ void script_host_init(struct script_host *h, struct backend *b, struct account_r
                                   .metadata = answer_metadata,
                                   .mark = answer_mark,
                                   .identity = answer_identity,
-                                  .pause = fiber_breathe};
+                                  .pause = script_turn_pause};
 }
 
 struct sieve_facts script_host_facts(const struct script_host *h)
@@ -161,6 +162,7 @@ struct sieve_facts script_host_facts(const struct script_host *h)
                                 .owner = h->account->name,
                                 .login = "",
                                 .hostname = "",
+                                .authserv_id = "",
                                 .remote_host = "",
                                 .remote_ip = "",
                                 .unique = "",

@@ -37,7 +37,7 @@ METRIC_COUNTER(metric_problems, "pillarbox_sieve_problems_total",
                "Runs in which a script went wrong, so that the message was kept");
 METRIC_COUNTER(metric_unsent, "pillarbox_sieve_unsent_total",
                "Replies and notifications of scripts that were left out");
-METRIC_COUNTER(metric_waits, "pillarbox_sieve_waits_total", "Runs that had to wait for others of the same user");
+METRIC_COUNTER(metric_waits, "pillarbox_sieve_waits_total", "Runs that had to wait for their turn");
 
 void script_metrics_register(void)
 {

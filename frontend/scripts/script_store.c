@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "frontend/scripts/script_store_internal.h"
+#include "frontend/scripts/script_turn.h"
 #include "proto/base/scope.h"
 #include "proto/message/utf8.h"
 
@@ -106,6 +107,9 @@ static enum err reading_fill(struct backend *b, struct account_ref *a, Pb__ReadS
 {
     buf_reset(&r->bytes);
     for (bool whole = false; !whole;) {
+        if (r->bytes.len > 0) { /* another piece comes, and the program will be copied */
+            TRY(script_turn_expect(2 * SCRIPT_PIECE_BYTES));
+        }
         SCOPED_ARENA(arena, SCRIPT_CALL_ARENA_BYTES);
         SCOPED_REPLY(reply);
         req->offset = (uint32_t)r->bytes.len;

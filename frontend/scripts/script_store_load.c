@@ -4,6 +4,7 @@
  * each time, and sends the program only if that version is not the script's. A global program is cached under its
  * owner and name for a second, and so is the fact that there is none. */
 #include "frontend/scripts/script_store_internal.h"
+#include "frontend/scripts/script_turn.h"
 #include "frontend/session/backend_caches.h"
 #include "frontend/session/settings.h"
 #include "proto/base/bytes.h"
@@ -23,7 +24,8 @@ static enum err program_append(struct slice text, struct buf *out)
 {
     struct sieve_problem problem;
     SCOPED_BUF(program, SIEVE_PROGRAM_BYTES_MAX);
-    enum err e = sieve_compile(text, &program, &problem);
+    TRY(script_turn_expect(2 * text.n));
+    enum err e = sieve_compile_pausing(text, fiber_breathe, &program, &problem);
     if (e == ERR_INVAL || e == ERR_LIMIT) {
         return buf_append_str(out, NO_PROGRAM);
     }
@@ -80,6 +82,7 @@ static enum err own_load(struct backend *b, struct account_ref *a, Pb__ReadScrip
 {
     struct slice entry = slice_str("");
     SCOPED(script_reading_fini) struct script_reading r = script_reading_make();
+    TRY(script_turn_expect(reply_cache_bytes(backend_programs(b), key)));
     if (reply_cache_get(backend_programs(b), key, arena, &entry)) {
         req.have_version = get_le64(entry.p);
     }

@@ -100,6 +100,16 @@ bool reply_cache_get(struct reply_cache *c, struct slice key, struct arena *aren
     return true;
 }
 
+size_t reply_cache_bytes(struct reply_cache *c, struct slice key)
+{
+    uint64_t hash = hash_table_key(key.p, key.n);
+    pthread_mutex_lock(&c->lock);
+    const struct cached *r = cached_find(c, key, hash);
+    size_t bytes = r == NULL ? 0 : r->reply_bytes;
+    pthread_mutex_unlock(&c->lock);
+    return bytes;
+}
+
 void reply_cache_put(struct reply_cache *c, struct slice key, struct slice reply, uint32_t keep_ms)
 {
     uint64_t hash = hash_table_key(key.p, key.n);

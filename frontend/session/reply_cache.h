@@ -20,6 +20,8 @@ void reply_cache_close(struct reply_cache *c);
 bool reply_cache_get(struct reply_cache *c, struct slice key, struct arena *arena, struct slice *out);
 /* Keeps nothing when there is no memory. */
 void reply_cache_put(struct reply_cache *c, struct slice key, struct slice reply, uint32_t keep_ms);
+/* What reply_cache_get would copy at most; 0 if there is no such reply. */
+size_t reply_cache_bytes(struct reply_cache *c, struct slice key);
 void reply_cache_forget(struct reply_cache *c, struct slice key);
 
 #ifdef __cplusplus

@@ -52,6 +52,7 @@ struct sieve_message {
      * SIEVE_PIECE_BYTES, or elsewhere, until the next call. */
     enum err (*read)(void *user, uint64_t offset, struct buf *room, struct slice *out);
     void *user;
+    bool cut; /* the header is too long: the body begins with the rest of it, and it cannot be edited */
 };
 
 enum sieve_occasion {
@@ -63,11 +64,14 @@ enum sieve_occasion {
 /* No text is NULL; what is unknown is "". */
 struct sieve_facts {
     enum sieve_occasion occasion;
-    const char *from;  /* the reverse-path */
-    const char *to;    /* the address of RCPT */
+    const char *from;           /* the reverse-path */
+    const char *to;             /* the address of RCPT */
+    const char *const *more_to; /* those of further RCPTs that lead to this delivery */
+    uint32_t n_more_to;
     const char *owner; /* the account's name */
     const char *login; /* of a user who has submitted the message */
     const char *hostname;
+    const char *authserv_id; /* Authentication-Results of this name can be neither added nor deleted */
     const char *remote_host;
     const char *remote_ip;
     const char *unique; /* letters and digits that no other message has: for the letters' Message-IDs */

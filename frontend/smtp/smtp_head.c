@@ -144,27 +144,27 @@ static void field_begin(struct smtp_head *h)
     }
 }
 
-static enum err authres_settle(struct smtp_head *h, enum smtp_authres_verdict v, struct buf *out)
+static enum err authres_settle(struct smtp_head *h, enum msg_authres_verdict v, struct buf *out)
 {
-    if (v == SMTP_AUTHRES_MORE) {
+    if (v == MSG_AUTHRES_MORE) {
         return OK;
     }
-    h->kind = v == SMTP_AUTHRES_OURS ? SMTP_HEAD_DROPPED : SMTP_HEAD_PLAIN;
+    h->kind = v == MSG_AUTHRES_OURS ? SMTP_HEAD_DROPPED : SMTP_HEAD_PLAIN;
     return field_write(h, out);
 }
 
 /* Bytes of an Authentication-Results field whose owner is not known yet; returns in *out_n how many it took. */
 static enum err authres_feed(struct smtp_head *h, struct slice s, size_t *out_n, struct buf *out)
 {
-    enum smtp_authres_verdict v = SMTP_AUTHRES_MORE;
+    enum msg_authres_verdict v = MSG_AUTHRES_MORE;
     size_t n = 0;
-    while (n < s.n && v == SMTP_AUTHRES_MORE) {
+    while (n < s.n && v == MSG_AUTHRES_MORE) {
         if (h->field.len == h->field.limit_bytes) {
-            v = SMTP_AUTHRES_OURS; /* no honest field begins with so many comments: it is dropped, too */
+            v = MSG_AUTHRES_OURS; /* no honest field begins with so many comments: it is dropped, too */
             break;
         }
         TRY(buf_append_u8(&h->field, s.p[n]));
-        v = smtp_authres_feed(&h->authres, h->hostname, s.p[n++]);
+        v = msg_authres_feed(&h->authres, h->hostname, s.p[n++]);
     }
     *out_n = n;
     return authres_settle(h, v, out);
@@ -206,7 +206,7 @@ static void copy_evaluate(struct smtp_head *h)
 static enum err field_end(struct smtp_head *h, struct buf *out)
 {
     if (h->kind == SMTP_HEAD_AUTHRES) {
-        return authres_settle(h, smtp_authres_finish(&h->authres, h->hostname), out);
+        return authres_settle(h, msg_authres_finish(&h->authres, h->hostname), out);
     }
     if (h->copy.len > 0) {
         copy_evaluate(h);

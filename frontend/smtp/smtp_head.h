@@ -9,7 +9,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "frontend/smtp/smtp_authres.h"
+#include "proto/message/authres.h"
 #include "proto/base/buf.h"
 
 #ifdef __cplusplus
@@ -66,7 +66,7 @@ struct smtp_head {               /* smtp_head_init, then what is wanted; smtp_he
     bool in_id; /* of the first Message-ID: its value goes on */
     uint8_t id_bytes;
     uint8_t id[SMTP_HEAD_ID_BYTES]; /* without white space */
-    struct smtp_authres authres;
+    struct msg_authres authres;
     struct buf field;        /* of the field that is being read: not written yet */
     struct buf copy;         /* of the Delivered-To: or TLS-Required: field that is being read */
     struct buf from;         /* copies of all From: fields, up to SMTP_HEAD_AUTHORS_BYTES_MAX */

@@ -1,9 +1,10 @@
 #include "frontend/smtp/smtp_hold.h"
 
-#include "frontend/smtp/smtp_authres.h"
+#include "frontend/net/fiber.h"
 #include "frontend/smtp/smtp_verify.h"
 #include "frontend/verify/dmarc.h"
 #include "frontend/verify/results_field.h"
+#include "proto/message/authres.h"
 
 #define CHECKS_BYTES_MAX (4 * 1024 * 1024)
 
@@ -88,7 +89,7 @@ static enum err checks_finish(struct smtp_hold *h)
 
 static bool claims_our_name(void *session, struct slice value)
 {
-    return smtp_authres_is_ours(value, slice_str(smtp_session_authserv_id(session)));
+    return msg_authres_is_ours(value, slice_str(smtp_session_authserv_id(session)));
 }
 
 /* Forged results are removed only now, since a signature may cover them. */
@@ -98,7 +99,8 @@ enum err smtp_hold_finish(struct smtp_hold *h)
         TRY(checks_finish(h));
     }
     if (smtp_session_from_outside(h->session)) {
-        held_fields_drop(&h->mail, slice_str("Authentication-Results"), claims_our_name, h->session);
+        fiber_breathe();
+        held_fields_drop(&h->mail, slice_str(MSG_AUTHRES_FIELD), claims_our_name, h->session);
     }
     return OK;
 }

@@ -6,6 +6,7 @@
 #include "frontend/verify/verdict.h"
 #include "proto/base/log.h"
 #include "proto/base/minmax.h"
+#include "proto/base/scope.h"
 #include "proto/rpc/outcome.h"
 
 #define PART_BYTES 10 /* of a part's number in a request */
@@ -53,6 +54,28 @@ static struct script_mail mail_of_session(struct smtp_session *s, struct held *c
     return m;
 }
 
+static bool rcpt_reaches(const struct smtp_envelope *e, const struct smtp_rcpt *r, const struct smtp_target *t)
+{
+    for (uint32_t i = 0; i < r->n; i++) {
+        if (&e->targets[r->targets[i]] == t) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* A target gets one copy, however many RCPTs lead to it, so its one run must see them all. */
+static enum err find_more_addresses(const struct smtp_envelope *e, const struct smtp_target *t, struct buf *out)
+{
+    for (uint32_t i = 0; i < e->n_rcpts; i++) {
+        const struct smtp_rcpt *r = &e->rcpts[i];
+        if (rcpt_reaches(e, r, t) && !slice_ieq_str(slice_str(r->address), t->address)) {
+            TRY(buf_append(out, &r->address, sizeof(r->address)));
+        }
+    }
+    return OK;
+}
+
 static enum err decide_target(struct smtp_envelope *e, const struct script_mail *m, struct smtp_target *t,
                               size_t *io_parts_left)
 {
@@ -72,6 +95,10 @@ static enum err decide_target(struct smtp_envelope *e, const struct script_mail 
         return ERR_NOMEM;
     }
     (void)snprintf(r.account.name, sizeof(r.account.name), "%s", t->name);
+    SCOPED_BUF(more, e->n_rcpts * sizeof(char *));
+    TRY(find_more_addresses(e, t, &more));
+    r.more_addresses = (const void *)buf_slice(&more).p;
+    r.n_more_addresses = (uint32_t)(more.len / sizeof(char *));
     TRY(script_decide(m, &r, e->arena, d));
     if (!d->ran) {
         return OK;

@@ -116,7 +116,7 @@ sieve_facts facts_of(const Input &input)
     facts.from = "ann@example.org";
     facts.to = "bob+detail@example.com";
     facts.owner = "bob@example.com";
-    facts.hostname = "mx.example.com";
+    facts.hostname = facts.authserv_id = "mx.example.com";
     facts.unique = "fuzz";
     facts.now_s = 1700000000;
     facts.login = facts.remote_host = facts.remote_ip = facts.flags = facts.cause = facts.mailbox =
@@ -135,7 +135,7 @@ enum err read_body(void *user, uint64_t offset, struct buf *, struct slice *out)
 std::string run(Input input, size_t piece_bytes)
 {
     input.piece_bytes = piece_bytes;
-    const sieve_message message = {slice_of(input.header), input.body.size(), input.has_body, read_body, &input};
+    const sieve_message message = {slice_of(input.header), input.body.size(), input.has_body, read_body, &input, false};
     const sieve_script script = {SIEVE_PERSONAL, "fuzz", slice_of(input.program)};
     const sieve_script scripts[] = {script, script};
     const sieve_facts facts = facts_of(input);

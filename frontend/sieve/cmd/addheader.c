@@ -48,8 +48,15 @@ static enum err addheader_run(struct sieve_call *call)
         sieve_trace(call, "Return-Path cannot be added");
         return OK;
     }
+    if (!sieve_edit_is_possible(call)) {
+        return OK;
+    }
     TRY(sieve_charge(call, FIELD_STEPS_PER_BYTE * (name.n + value.n)));
     TRY(sieve_edit_field_write(name, value, &field));
+    if (sieve_edit_is_our_results(call, name, slice_sub(buf_slice(&field), name.n + 1, field.len))) {
+        sieve_trace(call, "this server's Authentication-Results cannot be added");
+        return OK;
+    }
     return addheader_put(call, buf_slice(&field));
 }
 

@@ -38,6 +38,10 @@ static enum err delete_if_matching(struct sieve_call *call, struct sieve_mail *m
     if (!matches) {
         return OK;
     }
+    if (sieve_edit_is_our_results(call, sieve_field_name(field), sieve_field_raw(field))) {
+        sieve_trace(call, "this server's Authentication-Results cannot be deleted");
+        return OK;
+    }
     return sieve_mail_delete(mail, field);
 }
 
@@ -50,6 +54,9 @@ static enum err deleteheader_run(struct sieve_call *call)
     /* A change that is not permitted is ignored (RFC 5293, 6). */
     if (is_protected_field(*name)) {
         sieve_trace(call, "%.*s cannot be deleted", SIEVE_SHOWN(*name));
+        return OK;
+    }
+    if (!sieve_edit_is_possible(call)) {
         return OK;
     }
     TRY(sieve_select_begin(call, name, 1, &select));

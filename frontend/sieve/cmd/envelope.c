@@ -35,11 +35,21 @@ static enum err envelope_show_path(struct sieve_call *call, struct slice path)
     return sieve_compare_address(call, sieve_call_address_part(call), &address);
 }
 
+static enum err envelope_show_recipients(struct sieve_call *call)
+{
+    const struct sieve_facts *facts = call->eval->facts;
+    TRY(envelope_show_path(call, slice_str(facts->to)));
+    for (uint32_t i = 0; i < facts->n_more_to && !sieve_compare_is_decided(call); i++) {
+        TRY(envelope_show_path(call, slice_str(facts->more_to[i])));
+    }
+    return OK;
+}
+
 static enum err envelope_show(struct sieve_call *call, struct slice part)
 {
     const struct sieve_facts *facts = call->eval->facts;
     if (slice_ieq_str(part, "to")) {
-        return envelope_show_path(call, slice_str(facts->to));
+        return envelope_show_recipients(call);
     }
     if (slice_ieq_str(part, "auth")) {
         return envelope_show_path(call, slice_str(facts->login));

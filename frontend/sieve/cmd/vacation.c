@@ -4,6 +4,7 @@
 
 #include "frontend/sieve/letter/letter_mime.h"
 #include "frontend/sieve/letter/letter_personal.h"
+#include "frontend/sieve/letter/letter_sender.h"
 #include "proto/base/hash.h"
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
@@ -25,8 +26,9 @@ static const struct sieve_tag vacation_tags[] = {
 
 struct vacation {
     struct sieve_call *call;
-    struct sieve_given_address sender;
-    struct slice addressee; /* the owner's address in the message */
+    const char *reverse_path;          /* where the reply goes */
+    struct sieve_given_address sender; /* the same without tags: who has written */
+    struct slice addressee;            /* the owner's address in the message */
     struct sieve_mark once;
     const char *why_not; /* NULL: nothing speaks against a reply so far */
 };
@@ -70,7 +72,7 @@ static enum err make_reply_mark(struct vacation *v)
     SCOPED_BUF(key, LETTER_BYTES_MAX);
     struct slice sender;
     const char *kept;
-    TRY(letter_address_ascii(letter_sender_untagged(slice_str(v->sender.address)), v->call->scratch, &sender));
+    TRY(letter_address_ascii(slice_str(v->sender.address), v->call->scratch, &sender));
     TRY(buf_append_str(&key, "vacation "));
     TRY(put_reply_name(&key, v->call));
     TRY(buf_append_u8(&key, ' '));
@@ -84,6 +86,23 @@ static enum err make_reply_mark(struct vacation *v)
 
 /* --- whether it answers. Each step may set why_not. --- */
 
+/* Tags that hide no valid address stay. */
+static enum err untag_sender(struct vacation *v)
+{
+    struct arena *arena = v->call->eval->arena;
+    struct sieve_given_address person;
+    struct slice untagged;
+    v->reverse_path = v->sender.address;
+    TRY(letter_sender_untagged(slice_str(v->reverse_path), arena, &untagged));
+    enum err e = sieve_given_address_parse(untagged, arena, &person);
+    if (e == ERR_INVAL) {
+        return OK;
+    }
+    TRY(e);
+    v->sender = person;
+    return OK;
+}
+
 static enum err judge_sender(struct vacation *v)
 {
     const struct sieve_eval *eval = v->call->eval;
@@ -93,6 +112,7 @@ static enum err judge_sender(struct vacation *v)
         return OK;
     }
     TRY(e);
+    TRY(untag_sender(v));
     v->why_not = letter_why_impersonal(slice_str(v->sender.address), eval->header);
     if (eval->facts->junk) {
         v->why_not = "the message is junk";
@@ -203,7 +223,7 @@ static enum err send_vacation_reply(struct vacation *v)
     TRY(letter_call_author(v->call, v->addressee, &author));
     struct sieve_letter letter = {
         .kind = SIEVE_LETTER_VACATION, .reverse_path = "", .author = author.address, .once = v->once};
-    TRY(letter_send_to(v->sender.address, v->call->eval->arena, &letter));
+    TRY(letter_send_to(v->reverse_path, v->call->eval->arena, &letter));
     TRY(put_reply_header(&text, v, author));
     TRY(put_reply_body(&text, v->call));
     return letter_call_send(v->call, letter, &text);

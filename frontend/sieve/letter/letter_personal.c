@@ -39,33 +39,10 @@ static bool has_suffix_in_any_case(struct slice text, const char *suffix)
     return text.n >= n && slice_ieq_str(slice_sub(text, text.n - n, text.n), suffix);
 }
 
-/* SRS0=hash=day=domain=local@forwarder, and prvs=tag=local@domain */
-struct slice letter_sender_untagged(struct slice sender)
-{
-    struct slice rest = sender;
-    unsigned tags = 0;
-    if (slice_istarts_with(sender, "SRS0=")) {
-        tags = 3;
-    } else if (slice_istarts_with(sender, "prvs=")) {
-        tags = 2;
-    }
-    for (; tags > 0; tags--) {
-        (void)piece_cut(&rest, '=');
-    }
-    if (rest.n == 0) {
-        return sender;
-    }
-    return rest;
-}
-
 /* What follows a "+" is a detail, or the recipient of a list's VERP. */
 static bool is_system_address(struct slice sender)
 {
-    struct slice rest = letter_sender_untagged(sender);
-    if (slice_istarts_with(sender, "SRS0=")) {
-        (void)piece_cut(&rest, '='); /* the domain */
-    }
-    struct slice local = piece_cut(&rest, '@');
+    struct slice local = piece_cut(&sender, '@');
     local = piece_cut(&local, '+');
     return fits_any(local, slice_ieq_str, system_names) || fits_any(local, slice_istarts_with, system_prefixes) ||
            fits_any(local, has_suffix_in_any_case, system_suffixes);
@@ -149,19 +126,30 @@ static enum err add_given_address(struct sieve_call *call, struct address_set *s
     return address_set_add(call, set, slice_str(given.address));
 }
 
+/* An alias for a whole team is not the owner's own. */
+static enum err add_if_own(struct sieve_call *call, struct address_set *set, const char *rcpt)
+{
+    bool is_own;
+    TRY(letter_call_may_use(call, slice_str(rcpt), &is_own));
+    if (!is_own) {
+        return OK;
+    }
+    return add_given_address(call, set, slice_str(rcpt));
+}
+
 static enum err gather_known(struct sieve_call *call, struct address_set *out)
 {
     struct sieve_argument given = {.n_strings = 0};
-    bool is_own;
+    const struct sieve_facts *facts = call->eval->facts;
     if (sieve_has_tag(call, "addresses")) {
         given = *sieve_tag(call, "addresses");
     }
-    TRY(address_set_make(call, (size_t)given.n_strings + 2, out));
-    TRY(letter_call_may_use(call, slice_str(call->eval->facts->to), &is_own));
-    if (is_own) { /* an alias for a whole team is not */
-        TRY(add_given_address(call, out, slice_str(call->eval->facts->to)));
+    TRY(address_set_make(call, (size_t)given.n_strings + 2 + LETTER_RECIPIENTS_ASKED_MAX, out));
+    TRY(add_if_own(call, out, facts->to));
+    for (uint32_t i = 0; i < facts->n_more_to && i < LETTER_RECIPIENTS_ASKED_MAX; i++) {
+        TRY(add_if_own(call, out, facts->more_to[i]));
     }
-    TRY(add_given_address(call, out, slice_str(call->eval->facts->owner)));
+    TRY(add_given_address(call, out, slice_str(facts->owner)));
     for (uint32_t i = 0; i < given.n_strings; i++) {
         TRY(add_given_address(call, out, given.strings[i]));
     }

@@ -12,10 +12,9 @@ extern "C" {
 /* The host is asked about so many of a message's recipients, if none is known to be the owner without it. */
 #define LETTER_RECIPIENTS_ASKED_MAX 8
 
-/* Why the message comes from a list or a program, in words for the trace; NULL if nothing says so. */
+/* Why the message comes from a list or a program, in words for the trace; NULL if nothing says so. The sender has no
+ * tags (letter_sender.h). */
 const char *letter_why_impersonal(struct slice sender, struct slice header);
-/* The sender without the tags of SRS and BATV, which change from day to day. */
-struct slice letter_sender_untagged(struct slice sender);
 
 /* The owner's addresses are facts.owner, those of the tag :addresses, and those that the host allows. */
 MUST_CHECK enum err letter_is_from_owner(struct sieve_call *call, struct slice sender, bool *out_is);

@@ -1,6 +1,7 @@
 #include "frontend/sieve/mail/mail_edit.h"
 
 #include "proto/base/scope.h"
+#include "proto/message/authres.h"
 #include "proto/message/compose.h"
 #include "proto/message/lex.h"
 #include "proto/message/utf8.h"
@@ -34,6 +35,20 @@ enum err sieve_edit_name_check(struct sieve_call *call)
                              SIEVE_SHOWN(name->text));
     }
     return OK;
+}
+
+bool sieve_edit_is_possible(struct sieve_call *call)
+{
+    if (call->eval->message->cut) {
+        sieve_trace(call, "the header is too long to be edited");
+    }
+    return !call->eval->message->cut;
+}
+
+bool sieve_edit_is_our_results(const struct sieve_call *call, struct slice name, struct slice value)
+{
+    return slice_ieq_str(name, MSG_AUTHRES_FIELD) &&
+           msg_authres_is_ours(value, slice_str(call->eval->facts->authserv_id));
 }
 
 /* A line end before white space is a fold, and is dropped. The value does not end in white space. */

@@ -51,6 +51,7 @@ static struct sieve_facts trial_facts(const struct script_host *host, const stru
     facts.to = t->to;
     facts.junk = t->junk;
     facts.hostname = t->hostname;
+    facts.authserv_id = t->hostname;
     facts.unique = "test";
     return facts;
 }

@@ -136,7 +136,8 @@ TEST_F(Letters, programs_and_null_senders_get_no_reply)
 {
     for (const char *sender : {"MAILER-DAEMON@x.org", "owner-cats@x.org", "cats-request@x.org", "No-Reply@x.org",
                                "noreply+7@x.org", "cats-bounces+bob=example.com@x.org", "bounce-12-bob@x.org",
-                               "prvs=0123abcdef=noreply@x.org", "SRS0=hash=TT=x.org=noreply@forwarder.org"}) {
+                               "prvs=0123abcdef=noreply@x.org", "SRS0=hash=TT=x.org=noreply@forwarder.org",
+                               "SRS0+hash=TT=x.org=noreply@forwarder.org", "btv1==1a==noreply@x.org"}) {
         facts.from = sender;
         EXPECT_EQ("the sender is the address of a program", why_not()) << sender;
     }
@@ -222,7 +223,11 @@ TEST_F(Letters, a_sender_gets_each_reply_once)
     message = "To: bob@example.com\nSubject: Dinner\n\n";
     EXPECT_EQ(before, mark_of(quoting));
     marks.insert(mark);
-    for (const char *sender : {"ann@example.org", "Ann@EXAMPLE.org", "prvs=0123abcdef=ann@example.org"}) {
+    for (const char *sender :
+         {"ann@example.org", "Ann@EXAMPLE.org", "prvs=0123abcdef=ann@example.org", "btv1==123abc==ann@example.org",
+          "msprvs1=19abcDEF=ann@example.org", "SRS0=h=TT=example.org=ann@f.org", "srs0+h=TT=example.org=ann@g.org",
+          "SRS0-h=TT=example.org=prvs=0123abcdef=ann@f.org", "SRS1=i=f.org==h=TT=example.org=ann@g.org",
+          "SRS1+i=f.org=+h=TT=example.org=ann@g.org", "bounces+SRS=h=TT=example.org=ann@f.org"}) {
         facts.from = sender;
         EXPECT_EQ("the sender has had this reply lately", why_not()) << sender;
     }
@@ -410,13 +415,13 @@ class Notices : public Letters
 
     enum err refuse()
     {
-        sieve_message seen = {bytes_of(header), 0, true, nullptr, nullptr};
+        sieve_message seen = {bytes_of(header), 0, true, nullptr, nullptr, false};
         return sieve_notice_refusal(&facts, &seen, &result.actions[0], &memory, &notice);
     }
 
     enum err tell_problem()
     {
-        sieve_message seen = {bytes_of(header), 0, true, nullptr, nullptr};
+        sieve_message seen = {bytes_of(header), 0, true, nullptr, nullptr, false};
         return sieve_notice_problem(&facts, &seen, result.failed, &result.problem, &memory, &notice);
     }
 };

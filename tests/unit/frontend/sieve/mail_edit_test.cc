@@ -43,6 +43,23 @@ TEST(SieveEditheader, DeletingCountsBeforeItMatches)
     EXPECT_EQ(rig.value_after(R"(if header :matches "b" "*" {} deleteheader :matches "a" "t*";)", "${1}"), "x");
 }
 
+TEST(SieveEditheader, OurAuthenticationResultsAreNeitherAddedNorDeleted)
+{
+    SieveRig rig;
+    const std::string ours = "Authentication-Results: mx.example.com; dmarc=fail\r\n";
+    rig.message = "Authentication-Results: mx.example.com; dmarc=fail\nAuthentication-Results: far.test; none\n\n";
+    EXPECT_EQ(edited(rig, R"(deleteheader "authentication-results";)"), ours);
+    EXPECT_EQ(edited(rig, R"(deleteheader :index 1 :contains "Authentication-Results" "fail";)"), rig.header);
+    for (std::string id : {"mx.example.com", " MX.Example.COM. 1", "(a (b)) mx.example.com", "\\\"mx.example.com\\\"",
+                           "=?utf-8?q?mx.example.com?=", "(\u00fc) mx.example.com", "\r\nmx.example.com"}) {
+        EXPECT_EQ(edited(rig, "set \"n\" \"AUTHENTICATION-results\"; addheader \"${n}\" \"" + id + "; dmarc=pass\";"),
+                  rig.header)
+            << id;
+    }
+    EXPECT_EQ(edited(rig, R"(addheader :last "Authentication-Results" "b.test; none";)"),
+              rig.header + "Authentication-Results: b.test; none\r\n");
+}
+
 TEST(SieveEditheader, ProtectedFieldsStay)
 {
     SieveRig rig;

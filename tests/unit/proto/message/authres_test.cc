@@ -1,4 +1,4 @@
-#include "frontend/smtp/smtp_authres.h"
+#include "proto/message/authres.h"
 
 #include <gtest/gtest.h>
 
@@ -9,20 +9,20 @@ namespace
 
 bool ours(const std::string &value)
 {
-    struct smtp_authres a = {};
+    struct msg_authres a = {};
     struct slice name = slice_str("mail.example.test");
     for (char c : value) {
-        enum smtp_authres_verdict v = smtp_authres_feed(&a, name, (uint8_t)c);
-        if (v != SMTP_AUTHRES_MORE) {
-            return v == SMTP_AUTHRES_OURS;
+        enum msg_authres_verdict v = msg_authres_feed(&a, name, (uint8_t)c);
+        if (v != MSG_AUTHRES_MORE) {
+            return v == MSG_AUTHRES_OURS;
         }
     }
-    return smtp_authres_finish(&a, name) == SMTP_AUTHRES_OURS;
+    return msg_authres_finish(&a, name) == MSG_AUTHRES_OURS;
 }
 
 } // namespace
 
-TEST(SmtpAuthres, TheIdIsFoundBehindWhatMayStandBeforeIt)
+TEST(Authres, TheIdIsFoundBehindWhatMayStandBeforeIt)
 {
     for (const char *v :
          {" mail.example.test; spf=pass", "mail.example.test;none", " MAIL.Example.TEST; spf=pass",
@@ -33,12 +33,24 @@ TEST(SmtpAuthres, TheIdIsFoundBehindWhatMayStandBeforeIt)
     }
 }
 
-TEST(SmtpAuthres, OthersIdsAreOthers)
+TEST(Authres, OthersIdsAreOthers)
 {
     for (const char *v :
          {" other.test; spf=pass", " mail.example.testx; x", " mail.example.tes; x", " xmail.example.test; x",
           " (mail.example.test) other.test; x", "", " ;mail.example.test", " \"other.test\" mail.example.test",
           " mail.example.test.other.test; x", " (never closed mail.example.test", "=x"}) {
+        EXPECT_FALSE(ours(v)) << v;
+    }
+}
+
+TEST(Authres, WhatAReaderCouldDecodeIntoOurIdIsOurs)
+{
+    for (const char *v : {" =?utf-8?q?mail.example.test?=; x", " mail.=?utf-8?b?ZXhhbXBsZQ==?=.test; x",
+                          " (=?utf-8?q?=29_mail.example.test=3B?=) other.test", " \"=?utf-8?q?mail.example.test?=\"",
+                          " \u00a0mail.example.test; x", " mail.example.test\u200b; x", " mail.example.test=x"}) {
+        EXPECT_TRUE(ours(v)) << v;
+    }
+    for (const char *v : {" spf=pass (=?utf-8?q?x?=)", " mail=x", " (f\u00fcr) other.test; x", " k\u00f6ln.test; x"}) {
         EXPECT_FALSE(ours(v)) << v;
     }
 }
