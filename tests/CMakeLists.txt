@@ -1,5 +1,24 @@
 find_package(GTest REQUIRED)
 
+# Google Test's headers and the inline checks of AddressSanitizer were nearly half of a test's compile time. So the headers are compiled
+# once, and the tests' own code is checked by calls.
+add_library(pb_gtest_flags INTERFACE)
+target_compile_options(pb_gtest_flags INTERFACE -Wall -Wextra -Wno-missing-field-initializers)
+if(PB_SANITIZE STREQUAL "address" AND CMAKE_CXX_COMPILER_ID STREQUAL GNU)
+  target_compile_options(pb_gtest_flags INTERFACE --param=asan-instrumentation-with-call-threshold=0)
+endif()
+file(CONFIGURE OUTPUT ${CMAKE_CURRENT_BINARY_DIR}/empty.cc CONTENT "")
+add_library(pb_gtest_headers OBJECT ${CMAKE_CURRENT_BINARY_DIR}/empty.cc)
+target_link_libraries(pb_gtest_headers PRIVATE pb_flags pb_gtest_flags GTest::gtest)
+target_precompile_headers(pb_gtest_headers PRIVATE
+  <gtest/gtest.h> <algorithm> <chrono> <filesystem> <functional> <map> <mutex> <random> <set> <thread>)
+
+# pb_gtest(TARGET): its sources are tests, or what tests share.
+function(pb_gtest target)
+  target_link_libraries(${target} PRIVATE pb_gtest_flags)
+  target_precompile_headers(${target} REUSE_FROM pb_gtest_headers)
+endfunction()
+
 # One test program a folder of tests/unit, which mirrors the tree: tests/unit/storage/kv -> unit_storage_kv.
 file(GLOB_RECURSE unit_sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/unit/*_test.cc)
 set(unit_dirs "")
@@ -18,7 +37,7 @@ foreach(d ${unit_dirs})
   include(${d}/link.cmake)
   target_link_libraries(unit_${name} PRIVATE ${LINK} pb_flags GTest::gtest_main)
   target_compile_definitions(unit_${name} PRIVATE PB_TEST_DATA="tests/data")
-  target_compile_options(unit_${name} PRIVATE -Wall -Wextra)
+  pb_gtest(unit_${name})
   # From the root, so that no path of this clone is compiled in: what another clone compiled serves this one.
   add_test(NAME unit_${name} COMMAND unit_${name} WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
   set_tests_properties(unit_${name} PROPERTIES LABELS quick TIMEOUT 300)

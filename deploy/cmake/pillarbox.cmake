@@ -20,7 +20,7 @@ set(CMAKE_CXX_FLAGS_DEBUG "-O0 -g1")
 find_program(CCACHE ccache)
 if(CCACHE)
   set(CMAKE_C_COMPILER_LAUNCHER ${CCACHE})
-  set(CMAKE_CXX_COMPILER_LAUNCHER ${CCACHE})
+  set(CMAKE_CXX_COMPILER_LAUNCHER env CCACHE_SLOPPINESS=pch_defines,time_macros ${CCACHE}) # or it keeps nothing that has a precompiled header
 endif()
 
 add_library(pb_flags INTERFACE)
