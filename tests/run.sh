@@ -1,15 +1,16 @@
 #!/usr/bin/env bash
 # Installs what is missing, builds, and runs the tests; works in a fresh clone on a fresh Debian 12 or 13.
 #
-#   tests/run.sh                  all of them
+#   tests/run.sh                  the short run, as CI does it
+#   tests/run.sh long             the rest: larger sizes, fuzzing, other programs at length
 #   tests/run.sh LABEL...         those with some labels, of quick full fuzz e2e cluster sim
 #   tests/run.sh --changed        only those that the change can affect, in minutes (tests/support/changed.py)
 #
-# tests/README.md says what is tested, and how to run one test or the long ones.
+# tests/README.md says what is tested, and how to run one test or some for hours.
 #
-# Builds, all below build/: asan (gcc, address + undefined), tsan (the unit tests of what has threads), fuzz (clang libFuzzer), release
-# (what the crash rounds kill, the micro-benchmarks count and thousands of simulated minutes run in) and older (what upgrades begin
-# with). Then all tests run in one ctest, whose summary comes last. One that fails is run once more; what passes then is named as
+# Builds, all below build/: asan (gcc, address + undefined), tsan (the unit tests of what has threads), release (what the crash rounds
+# kill and the micro-benchmarks count) and older (what upgrades begin with); for the long run fuzz (clang libFuzzer) and the
+# simulators of release. Then all tests run in one ctest, whose summary comes last. One that fails is run once more; what passes then is named as
 # unsteady. A test that cannot run exits 77 and counts as skipped; with CI=true it counts as failed.
 set -euo pipefail
 cd "$(dirname "$0")/.."
@@ -34,7 +35,6 @@ phase() { # phase NAME COMMAND...: runs it and remembers what it took; its outpu
 }
 
 want() { # want LABEL...: whether one of them was asked for
-  [ ${#labels[@]} -eq 0 ] && return 0
   local asked label
   for asked in "${labels[@]}"; do
     for label in "$@"; do [ "$asked" = "$label" ] && return 0; done
@@ -55,8 +55,7 @@ build() { # build PRESET TARGET...
 }
 
 build_asan() { configure asan && build asan all; }
-# The simulator runs six times as long in the same time without sanitizers and with optimisation.
-build_release() { configure release -DPB_TESTS=ON && build release pillarbox micro_count sim_mail sim_queue sim_outcome sim_planted; }
+build_release() { configure release -DPB_TESTS=ON && build release "$@"; }
 # clang warns of more than gcc does; our warnings are errors in the builds by gcc.
 build_fuzz() { configure fuzz -DPB_WERROR=OFF && build fuzz fuzzers; }
 
@@ -83,22 +82,21 @@ api_types() { # without them one test is skipped
 
 # What the tests of the labels need, and in `lists` one list of tests for each build (ctest_merge.py).
 prepare_labels() {
-  if want full e2e; then phase "install npm clients" npm_packages tests/e2e build/npm; fi
+  if want full e2e long; then phase "install npm clients" npm_packages tests/e2e build/npm; fi
   if want full; then phase "install API types" api_types; fi
   phase "build asan" build_asan
   lists=(build/asan)
-  if want full cluster sim; then
-    phase "build release" build_release
-    if want full sim; then lists+=('build/release=sim:^sim_(mail_many|queue|outcome|planted)'); fi
-  fi
-  if want full cluster; then phase "build older" python3 tests/support/older.py; fi
+  if want full cluster long; then phase "build release" build_release pillarbox micro_count; fi
+  if want full cluster e2e long; then phase "build older" python3 tests/support/older.py; fi
   if want quick; then
     phase "build tsan" build_tsan
     lists+=("build/tsan=quick:$threaded")
   fi
-  if want full fuzz; then
+  if want long; then # without sanitizers and with optimisation a simulator gets six times as far
+    phase "build simulators" build_release sim_mail sim_queue sim_outcome sim_planted
+    lists+=('build/release=long:^sim_')
     phase "build fuzz" build_fuzz
-    lists+=(build/fuzz=fuzz)
+    lists+=(build/fuzz=long)
   fi
 }
 
@@ -114,6 +112,7 @@ prepare_changed() {
 }
 
 labels=("$@")
+if [ $# -eq 0 ]; then labels=(quick full); fi
 prepare=prepare_labels
 if [ "$*" = --changed ]; then
   labels=()
@@ -121,8 +120,8 @@ if [ "$*" = --changed ]; then
 fi
 for label in "${labels[@]}"; do
   case $label in
-    quick | full | fuzz | e2e | cluster | sim) ;;
-    *) echo "usage: tests/run.sh [--changed | quick|full|fuzz|e2e|cluster|sim...]" >&2 && exit 2 ;;
+    quick | full | fuzz | e2e | cluster | sim | long) ;;
+    *) echo "usage: tests/run.sh [--changed | long | quick|full|fuzz|e2e|cluster|sim...]" >&2 && exit 2 ;;
   esac
 done
 

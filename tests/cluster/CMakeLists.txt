@@ -4,9 +4,14 @@ if(PB_FUZZ OR PB_SANITIZE STREQUAL "thread")
 endif()
 find_package(Python3 REQUIRED COMPONENTS Interpreter)
 
+# pb_cluster(NAME TIMEOUT_S [LONG]): a ctest cluster_NAME that runs NAME.py. LONG: only in `tests/run.sh long`.
 function(pb_cluster name timeout_s)
+  set(labels full cluster)
+  if(LONG IN_LIST ARGN)
+    set(labels long)
+  endif()
   add_test(NAME cluster_${name} COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/${name}.py)
-  set_tests_properties(cluster_${name} PROPERTIES LABELS "full;cluster" TIMEOUT ${timeout_s} PROCESSORS 2 SKIP_RETURN_CODE 77
+  set_tests_properties(cluster_${name} PROPERTIES LABELS "${labels}" TIMEOUT ${timeout_s} PROCESSORS 2 SKIP_RETURN_CODE 77
     ENVIRONMENT "PB_BIN=$<TARGET_FILE:pillarbox>;PYTHONDONTWRITEBYTECODE=1;PYTHONPATH=${CMAKE_SOURCE_DIR}/tests/support")
 endfunction()
 
@@ -17,10 +22,10 @@ pb_cluster(link_faults 300)
 pb_cluster(crash_powercut 300)
 pb_cluster(crash_full 300)
 pb_cluster(crash_ioerror 500)
-pb_cluster(queue_large 300)
+pb_cluster(queue_large 300 LONG)
 # Three or five storage nodes and two frontends: one cluster at a time, since it has addresses of its own.
 pb_cluster(nodes_faults 900)
-pb_cluster(nodes_five 600)
+pb_cluster(nodes_five 600 LONG)
 pb_cluster(nodes_drain 600)
 pb_cluster(nodes_grow 600)
 pb_cluster(nodes_limits 400)

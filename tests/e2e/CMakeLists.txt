@@ -91,7 +91,7 @@ pb_e2e(bounce bounce)
 pb_e2e(downgrade downgrade)
 # The pages about other programs, each on a machine of its own.
 foreach(suite postfix spam roundcube fail2ban haproxy prometheus)
-  pb_e2e(${suite} ${suite})
+  pb_e2e(${suite} ${suite} LONG)
 endforeach()
 pb_e2e(quickstart quickstart)
 # Hostile clients; not two at a time, since each measures what another user feels meanwhile.

@@ -76,7 +76,7 @@ foreach(source ${fuzz_sources})
     add_test(NAME fuzz_run_${name}
              COMMAND fuzz_${name} -seed=1 -max_total_time=${PB_FUZZ_SECONDS} -timeout=10 -rss_limit_mb=2048 -max_len=65536
                      -print_final_stats=1 -artifact_prefix=${found}- ${words} ${found} ${corpus})
-    set_tests_properties(fuzz_run_${name} PROPERTIES LABELS "full;fuzz" TIMEOUT ${limit})
+    set_tests_properties(fuzz_run_${name} PROPERTIES LABELS long TIMEOUT ${limit})
   else()
     target_sources(fuzz_${name} PRIVATE replay_main.cc)
     add_test(NAME fuzz_replay_${name} COMMAND fuzz_${name} ${corpus})

@@ -9,3 +9,4 @@ foreach(suite service install)
   set_tests_properties(package_${suite} PROPERTIES LABELS full TIMEOUT 1200 SKIP_RETURN_CODE 77
     ENVIRONMENT "PB_BUILD=${CMAKE_BINARY_DIR};PYTHONDONTWRITEBYTECODE=1;PYTHONPATH=${CMAKE_SOURCE_DIR}/tests/support")
 endforeach()
+set_tests_properties(package_service PROPERTIES LABELS long)

@@ -18,6 +18,9 @@ foreach(l ${sim_links})
   set(LINK "")
   set(LABEL quick)
   include(${l})
+  if(NOT PB_SANITIZE AND name MATCHES "^(queue|outcome|planted)$") # the same as with sanitizers, on more seeds
+    set(LABEL long)
+  endif()
   set(lib "")
   if(srcs)
     set(lib pb_sim_${name})
@@ -42,7 +45,7 @@ if(NOT PB_FUZZ AND NOT PB_SANITIZE)
     math(EXPR last "${half} * ${PB_SIM_MANY}")
     math(EXPR first "${last} - ${PB_SIM_MANY} + 1")
     add_test(NAME sim_mail_many_${half} COMMAND sim_mail)
-    set_tests_properties(sim_mail_many_${half} PROPERTIES LABELS "full;sim" TIMEOUT 1800
+    set_tests_properties(sim_mail_many_${half} PROPERTIES LABELS long TIMEOUT 1800
       ENVIRONMENT "PB_SIM_FROM=${first};PB_SIM_SEEDS=${last};PB_SIM_MS=60000")
   endforeach()
 endif()

@@ -7,6 +7,9 @@ import subprocess
 
 import pillarbox
 
+# Its speed is not measured, and so it compiles in half the time.
+QUICK_BUILD = ["-DCMAKE_BUILD_TYPE=Plain", "-DCMAKE_C_FLAGS=-Og", "-DPB_WERROR=OFF", "-DPB_BENCH=OFF", "-DPB_MICRO=OFF"]
+
 
 def build() -> tuple[str | None, str]:
     """Its path, or None and why not: without the project's history (an exported tree, a shallow clone) there is no older version."""
@@ -27,7 +30,7 @@ def build() -> tuple[str | None, str]:
     subprocess.run(["tar", "-x", "-C", folder], stdin=tree.stdout, check=True)
     assert tree.wait() == 0, f"git archive {commit}"
     env = dict(os.environ, CCACHE_BASEDIR=folder, CCACHE_NOHASHDIR="true")
-    for command in [["cmake", "--preset", "release"], ["ninja", "-C", "build/release", "pillarbox"]]:
+    for command in [["cmake", "--preset", "release"] + QUICK_BUILD, ["ninja", "-C", "build/release", "pillarbox"]]:
         r = subprocess.run(command, cwd=folder, env=env, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=1500)
         assert r.returncode == 0, f"{commit} cannot be built: {r.stdout[-4000:]}"
     return binary, ""
