@@ -3,8 +3,6 @@
 #include "deploy/program/routing.h"
 #include "proto/base/explain.h"
 #include "proto/base/scope.h"
-#include "proto/message/utf8.h"
-#include "proto/rpc/queue.h"
 
 #define ARENA_BYTES (64 * 1024)
 #define STORES_PER_LEASE 5
@@ -31,20 +29,12 @@ enum err reports_check(const struct config *c, struct buf *why)
 static enum err reporter_start(const struct config *c, struct reports *r, const struct smtp_server_config *smtp,
                                struct buf *why)
 {
-    enum utf8_stop stop;
-    struct slice hold = slice_sub(slice_str(c->relay_hold), 0, QUEUE_REPLY_BYTES_MAX);
-    hold.n = utf8_valid_bytes(hold, &stop);
-    const struct reporter_config cfg = {.queue = {.backend = smtp->backend,
-                                                  .signer = smtp->signer,
-                                                  .author = &r->author,
-                                                  .hold = arena_slice_str(&r->arena, hold)},
-                                        .dns = routing_dns_config(c),
-                                        .dmarc = c->reports_dmarc,
-                                        .tls = c->reports_tls,
-                                        .lease_ms = c->reports_lease_ms};
-    if (cfg.queue.hold == NULL) {
-        return ERR_NOMEM;
-    }
+    const struct reporter_config cfg = {
+        .queue = {.backend = smtp->backend, .submit = &smtp->submit, .author = &r->author},
+        .dns = routing_dns_config(c),
+        .dmarc = c->reports_dmarc,
+        .tls = c->reports_tls,
+        .lease_ms = c->reports_lease_ms};
     return reporter_open(&cfg, &r->reporter, why);
 }
 

@@ -192,23 +192,36 @@ static enum smtp_bare bare_policy(const char *text)
     return SMTP_BARE_REJECT;
 }
 
+static struct submit_config submit_config_of(const struct frontend *f)
+{
+    const struct config *c = f->config;
+    return (struct submit_config){.backend = f->backend,
+                                  .signer = f->signer,
+                                  .hold = c->relay_hold,
+                                  .lifetime_ms = c->relay_lifetime_ms,
+                                  .warn_ms = c->relay_warn_after_ms,
+                                  .limits = {.messages_hour = (uint32_t)c->limits_messages_hour,
+                                             .messages_day = (uint32_t)c->limits_messages_day,
+                                             .recipients_hour = (uint32_t)c->limits_recipients_hour,
+                                             .recipients_day = (uint32_t)c->limits_recipients_day,
+                                             .failed_percent = (uint32_t)c->limits_failed_percent,
+                                             .queued_bytes = c->limits_queued_bytes}};
+}
+
 static void scripts_make(struct frontend *f)
 {
     const struct config *c = f->config;
     f->scripts =
         (struct script_config){.backend = f->backend,
                                .spool = &f->incoming.spool,
-                               .signer = f->signer,
+                               .submit = &f->smtp.submit,
                                .hostname = c->hostname,
                                .authserv_id = c->smtp_authserv_id[0] != '\0' ? c->smtp_authserv_id : c->hostname,
                                .limits = sieve_limits_default,
                                .redirects_hour = (uint32_t)c->sieve_redirects_hour,
                                .letters_hour = (uint32_t)c->sieve_replies_hour,
                                .detail_folders = c->smtp_detail_folders,
-                               .relay_accept = c->relay_accept,
-                               .relay_hold = c->relay_hold,
-                               .relay_lifetime_ms = c->relay_lifetime_ms,
-                               .relay_warn_ms = c->relay_warn_after_ms};
+                               .relay_accept = c->relay_accept};
     script_metrics_register();
     f->scripts.limits.redirects = (uint32_t)c->sieve_redirects_max;
 }
@@ -238,16 +251,7 @@ static void smtp_make(struct frontend *f)
     f->smtp.detail_folders = c->smtp_detail_folders;
     f->smtp.quota_permanent = c->smtp_quota_permanent;
     f->smtp.relay_accept = c->relay_accept;
-    f->smtp.relay_hold = c->relay_hold;
-    f->smtp.relay_lifetime_ms = c->relay_lifetime_ms;
-    f->smtp.relay_warn_ms = c->relay_warn_after_ms;
-    f->smtp.signer = f->signer;
-    f->smtp.limits = (struct send_limits_config){.messages_hour = (uint32_t)c->limits_messages_hour,
-                                                 .messages_day = (uint32_t)c->limits_messages_day,
-                                                 .recipients_hour = (uint32_t)c->limits_recipients_hour,
-                                                 .recipients_day = (uint32_t)c->limits_recipients_day,
-                                                 .failed_percent = (uint32_t)c->limits_failed_percent,
-                                                 .queued_bytes = c->limits_queued_bytes};
+    f->smtp.submit = submit_config_of(f);
     f->smtp.sent_copy = c->submission_sent_copy;
     f->smtp.priority_users = c->submission_priority_users;
 }

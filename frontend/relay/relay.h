@@ -13,10 +13,10 @@ extern "C" {
 #endif
 
 struct backend;
-struct dkim_signer;
 struct relays;
 struct router;
 struct script_config;
+struct submit_config;
 
 /* What the pointers name outlives the relays. The numbers are those of the keys relay.*. */
 struct relay_config {
@@ -24,10 +24,8 @@ struct relay_config {
     struct router *router;
     const char *hostname;
     const struct script_config *scripts; /* for mail to our own users */
-    struct dkim_signer *signer;          /* for DSNs that leave, as are the next two */
-    const char *hold;
-    uint64_t lifetime_ms;
-    enum io_backend io; /* decided: not AUTO */
+    const struct submit_config *submit;  /* for DSNs that leave */
+    enum io_backend io;                  /* decided: not AUTO */
     unsigned threads;
     uint32_t connections_max; /* of all threads */
     uint32_t site_connections_max;

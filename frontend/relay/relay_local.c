@@ -108,21 +108,19 @@ static uint32_t notify_without_success(uint32_t notify)
 static enum err deliver_held(struct local_delivery *d, struct held *mail)
 {
     Pb__QueueWork *work = d->parcel->work;
-    Pb__QueueMessage told = *work->message;
-    told.prefix.len = 0; /* it is part of the held message, behind the Return-Path */
-    told.skip = (uint32_t)slice_find(buf_slice(&mail->header), '\n') + 1;
     struct script_delivery delivery = {
         .id = work->message->id,
         .reverse_path = work->message->reverse_path,
         .address = work->parcel->rcpts[0]->address,
         .flags = work->message->flags,
+        .submitter = work->message->submitter,
         .account = {.id = {d->target->account}, .shard = {d->target->shard}},
         .has_sieve = d->target->has_sieve,
         .mailbox = "",
         .home = {.shard = {work->shard}, .account = {work->ref->account}, .stays = true},
         .settles = &work->ref,
         .n_settles = 1,
-        .told = &told,
+        .told = work->message,
         .notify = notify_without_success(work->parcel->rcpts[0]->notify),
     };
     snprintf(delivery.account.name, sizeof(delivery.account.name), "%s", d->target->name);

@@ -2,18 +2,14 @@
 
 #include <stdio.h>
 
+#include "frontend/mail/submit_text.h"
 #include "frontend/relay/relay_dsn.h"
 #include "frontend/scripts/script_deliver.h"
-#include "frontend/session/site_hint.h"
-#include "frontend/session/upload.h"
-#include "frontend/sign/dkim.h"
 #include "proto/base/assert.h"
 #include "proto/base/clock.h"
-#include "proto/base/piece.h"
 #include "proto/base/rng.h"
 #include "proto/base/scope.h"
-#include "proto/message/idn.h"
-#include "proto/message/utf8.h"
+#include "proto/message/mail_address.h"
 #include "proto/rpc/queue.h"
 
 #define DSN_BYTES_MAX (4u * 1024 * 1024) /* above the longest reply for each recipient of RELAY_NOTICES_MAX notices */
@@ -118,19 +114,6 @@ static struct script_delivery settling_delivery(const struct relay_dsn *dsn, Pb_
                                     .n_settles = dsn->n_notices};
 }
 
-/* op has the DSN's mail. */
-static enum err commit_dsn(struct backend *b, const struct relay_dsn *dsn, Pb__OpSend op, struct slice text,
-                           struct arena *arena)
-{
-    Pb__QueueRef *settles[RELAY_NOTICES_MAX];
-    const struct script_delivery d = settling_delivery(dsn, settles);
-    const struct upload_request req = UPLOAD_REQUEST(METHOD_SEND, op);
-    op.id = (char *)d.id;
-    op.settles = d.settles;
-    op.n_settles = d.n_settles;
-    return upload_whole(b, &d.home, text, &req, arena);
-}
-
 /* The reader's scripts may file the DSN. If they redirect it in vain, the DSN of that is stored without them. */
 static enum err store_dsn(const struct script_config *scripts, const struct relay_dsn *dsn, struct slice text,
                           struct arena *arena)
@@ -149,93 +132,53 @@ static enum err store_dsn(const struct script_config *scripts, const struct rela
 
 /* --- a sender elsewhere --- */
 
-/* In small letters, as DNS spells it. ERR_NOTFOUND: no mail can go to the address. */
-static enum err find_domain(const char *address, struct arena *arena, char **out)
+/* author: an address whose domain the DSN comes from, and is signed by. NULL: it comes from the host's name. */
+static enum err queue_dsn_from(const struct submit_config *cfg, struct relay_dsn dsn, const char *author,
+                               struct arena *arena)
 {
-    const char *at = strrchr(address, '@');
-    struct slice ascii;
-    if (at == NULL) {
-        return ERR_NOTFOUND;
+    Pb__QueueRef *settles[RELAY_NOTICES_MAX];
+    const struct script_delivery d = settling_delivery(&dsn, settles);
+    const Pb__QueueMessage *original = dsn.notices[0]->message;
+    SCOPED_BUF(text, DSN_BYTES_MAX);
+    if (author != NULL) {
+        dsn.from_domain = mail_address_domain(author);
     }
-    enum err e = idn_to_ascii(arena, slice_str(at + 1), &ascii);
-    if (e == ERR_INVAL) {
-        return ERR_NOTFOUND;
-    }
-    TRY(e);
-    *out = arena_slice_str(arena, ascii);
-    if (*out == NULL) {
-        return ERR_NOMEM;
-    }
-    return OK;
-}
-
-/* It has the null reverse-path, and the tenant of the message that it tells of. No limit counts it. */
-static Pb__QueueMessage message_of(const struct relay_dsn *dsn, struct slice text)
-{
-    const Pb__QueueMessage *original = dsn->notices[0]->message;
-    Pb__QueueMessage m = PB__QUEUE_MESSAGE__INIT;
-    m.id = original->id;
-    m.tenant = original->tenant;
-    m.skip = (uint32_t)slice_find(text, '\n') + 1;
-    m.flags = QUEUE_FLAG_FORWARDED | QUEUE_FLAG_NO_DSN | (original->flags & QUEUE_FLAG_REQUIRETLS); /* RFC 8689, 5 */
-    if (!utf8_is_ascii(text)) {
-        m.flags |= QUEUE_FLAG_8BIT;
-    }
-    if (!utf8_is_ascii(slice_str(dsn->to))) {
-        m.flags |= QUEUE_FLAG_UTF8;
-    }
-    return m;
+    TRY(relay_dsn_write(&dsn, &text));
+    const struct submit_text t = {.kind = SUBMIT_NOTICE,
+                                  .id = d.id,
+                                  .reverse_path = "",
+                                  .tenant = original->tenant,
+                                  .author = author,
+                                  .to = &dsn.to,
+                                  .n_to = 1,
+                                  .text = buf_slice(&text),
+                                  .flags = original->flags & QUEUE_FLAG_REQUIRETLS, /* RFC 8689, 5 */
+                                  .home = d.home,
+                                  .settles = d.settles,
+                                  .n_settles = d.n_settles};
+    return submit_text(cfg, &t, arena);
 }
 
 /* It comes from the domain that the message was for, and is signed, so that it passes DMARC however it leaves. Without
  * a key it comes from the host's name, for which SPF can vouch. */
-static enum err write_signed(struct dkim_signer *signer, struct relay_dsn dsn, struct arena *arena, struct buf *text,
-                             struct buf *signatures)
+static enum err queue_dsn(const struct submit_config *cfg, const struct relay_dsn *dsn, struct arena *arena)
 {
-    char *domain = NULL;
-    enum err e = find_domain(dsn.notices[0]->message->tenant, arena, &domain);
-    if (e != ERR_NOTFOUND) {
-        TRY(e);
-        dsn.from_domain = domain;
-        TRY(relay_dsn_write(&dsn, text));
-        struct slice leaving = buf_slice(text);
-        (void)piece_cut(&leaving, '\n'); /* Return-Path */
-        TRY(dkim_sign_whole(signer, domain, leaving, signatures));
+    struct slice domain;
+    const char *tenant_domain = mail_address_domain(dsn->notices[0]->message->tenant);
+    enum err e = domain_name_parse(arena, slice_str(tenant_domain), DOMAIN_SMTP, &domain);
+    if (e == ERR_INVAL) {
+        return queue_dsn_from(cfg, *dsn, NULL, arena);
     }
-    if (signatures->len > 0) {
-        return OK;
+    TRY(e);
+    const char *author = arena_printf(arena, "MAILER-DAEMON@%.*s", (int)domain.n, (const char *)domain.p);
+    if (author == NULL) {
+        return ERR_NOMEM;
     }
-    dsn.from_domain = NULL;
-    buf_reset(text);
-    return relay_dsn_write(&dsn, text);
-}
-
-static enum err queue_dsn(const struct relay_config *config, const struct relay_dsn *dsn, struct buf *written,
-                          struct arena *arena)
-{
-    SCOPED_BUF(signatures, QUEUE_PREFIX_BYTES_MAX);
-    TRY(write_signed(config->signer, *dsn, arena, written, &signatures));
-    struct slice text = buf_slice(written);
-    Pb__QueueMessage message = message_of(dsn, text);
-    Pb__QueueRcpt rcpt = PB__QUEUE_RCPT__INIT;
-    Pb__QueueParcel parcel = PB__QUEUE_PARCEL__INIT;
-    Pb__QueueMail mail = PB__QUEUE_MAIL__INIT;
-    Pb__OpSend op = PB__OP_SEND__INIT;
-    message.prefix = (ProtobufCBinaryData){.len = signatures.len, .data = signatures.base};
-    rcpt.address = (char *)dsn->to;
-    rcpt.notify = QUEUE_NOTIFY_NEVER;
-    TRY(find_domain(dsn->to, arena, &parcel.domain));
-    parcel.site = site_hint_get(message.tenant, parcel.domain);
-    parcel.rcpts = (Pb__QueueRcpt *[]){&rcpt};
-    parcel.n_rcpts = 1;
-    mail.message = &message;
-    mail.parcels = (Pb__QueueParcel *[]){&parcel};
-    mail.n_parcels = 1;
-    mail.lifetime_ms = config->lifetime_ms;
-    mail.hold = (char *)config->hold;
-    op.mails = (Pb__QueueMail *[]){&mail};
-    op.n_mails = 1;
-    return commit_dsn(config->backend, dsn, op, text, arena);
+    e = queue_dsn_from(cfg, *dsn, author, arena);
+    if (e == ERR_AUTH) {
+        return queue_dsn_from(cfg, *dsn, NULL, arena);
+    }
+    return e;
 }
 
 enum err relay_notice_deliver(const struct relay_config *config, const Pb__QueueWork *const *notices, size_t n)
@@ -253,7 +196,7 @@ enum err relay_notice_deliver(const struct relay_config *config, const Pb__Queue
     TRY(read_original(config->backend, notices[0], &arena, &reply, &dsn.original));
     dsn.whole = notices[0]->message->skip + dsn.original.n >= notices[0]->size;
     if ((notices[0]->message->flags & QUEUE_FLAG_DSN_LEAVES) != 0) {
-        return queue_dsn(config, &dsn, &text, &arena);
+        return queue_dsn(config->submit, &dsn, &arena);
     }
     TRY(relay_dsn_write(&dsn, &text));
     return store_dsn(config->scripts, &dsn, buf_slice(&text), &arena);

@@ -1,7 +1,7 @@
 /* Results and renewals on their way to storage. One call is under way for each shard, and what gathers meanwhile is the
  * next one. */
 #include "frontend/relay/relay_internal.h"
-#include "frontend/session/send_limits.h"
+#include "frontend/mail/send_limits.h"
 #include "proto/base/clock.h"
 #include "proto/base/log.h"
 #include "proto/base/mem.h"

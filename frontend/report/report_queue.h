@@ -1,11 +1,10 @@
-/* Signs the mail of a report, and hands it to storage: to the queue, or to mailboxes of our own. */
+/* Sends the mail of a report, once however many frontends try. */
 #ifndef FRONTEND_REPORT_REPORT_QUEUE_H
 #define FRONTEND_REPORT_REPORT_QUEUE_H
 
+#include "frontend/mail/submit_config.h"
 #include "frontend/report/report.h"
 #include "frontend/report/report_address.h"
-#include "frontend/session/backend.h"
-#include "frontend/sign/dkim.h"
 
 #ifdef __cplusplus
 extern "C" {
@@ -15,9 +14,8 @@ extern "C" {
 
 struct report_queue {
     struct backend *backend;
-    struct dkim_signer *signer;
+    const struct submit_config *submit;
     const struct report_author *author;
-    const char *hold; /* as relay.hold */
 };
 
 /* What the mail log and `ctl trace` call the mail. */

@@ -2,7 +2,7 @@
 #ifndef FRONTEND_SCRIPTS_SCRIPT_CONFIG_H
 #define FRONTEND_SCRIPTS_SCRIPT_CONFIG_H
 
-#include "frontend/session/backend.h"
+#include "frontend/mail/submit_config.h"
 #include "frontend/session/held.h"
 #include "frontend/sieve/sieve.h"
 
@@ -10,23 +10,18 @@
 extern "C" {
 #endif
 
-struct dkim_signer;
-
 /* One for a process. It is only read. */
 struct script_config {
     struct backend *backend;
     struct spool_place *spool;
-    struct dkim_signer *signer; /* NULL: letters are not signed */
+    const struct submit_config *submit;
     const char *hostname;
     const char *authserv_id;
     struct sieve_limits limits;
     uint32_t redirects_hour; /* recipients, of one account; 0: no limit */
     uint32_t letters_hour;
-    bool detail_folders; /* as in smtp_server_config, and so are the next four */
+    bool detail_folders; /* as in smtp_server_config, and so is the next */
     bool relay_accept;
-    const char *relay_hold;
-    uint64_t relay_lifetime_ms;
-    uint64_t relay_warn_ms;
 };
 
 /* A view for a run. It lives as long as the message stays as it is. */

@@ -8,6 +8,7 @@
 #include "frontend/scripts/script_redirect.h"
 #include "frontend/scripts/script_store.h"
 #include "frontend/scripts/script_turn.h"
+#include "frontend/session/identity.h"
 #include "frontend/sieve/sieve_notice.h"
 #include "proto/base/minmax.h"
 #include "proto/base/rng.h"
@@ -76,7 +77,8 @@ static void deciding_init(struct deciding *d)
 static struct script_plan plan_begin(struct deciding *d)
 {
     d->host.calls = 0;
-    return (struct script_plan){.mail = d->mail, .recipient = d->recipient, .host = &d->host, .job = &d->job};
+    return (struct script_plan){
+        .mail = d->mail, .recipient = d->recipient, .host = &d->host, .job = &d->job, .lasting = d->lasting};
 }
 
 /* --- duplicates that arrive together --- */
@@ -168,6 +170,19 @@ static enum err refusal_text(struct slice reason, struct arena *arena, const cha
     return OK;
 }
 
+/* The letter comes from the address that the message was for. If that has only forwarded it to the owner, the owner's
+ * words must not leave in its name. */
+static enum err write_refusal(struct deciding *d, const struct sieve_action *reject, struct sieve_letter *out)
+{
+    struct sieve_facts facts = d->facts;
+    enum identity identity;
+    TRY(identity_find(d->mail->cfg->backend, &d->account, facts.to, &identity));
+    if (identity == IDENTITY_NONE) {
+        facts.to = facts.owner;
+    }
+    return sieve_notice_refusal(&facts, &d->message, reject, &d->scratch, out);
+}
+
 static enum err decide_refusal(struct deciding *d)
 {
     const struct sieve_action *reject = find_reject(&d->result);
@@ -180,7 +195,7 @@ static enum err decide_refusal(struct deciding *d)
     if (d->recipient->refusable || !d->mail->vouched || d->recipient->junk) {
         return OK;
     }
-    enum err e = sieve_notice_refusal(&d->facts, &d->message, reject, &d->scratch, &letter);
+    enum err e = write_refusal(d, reject, &letter);
     if (e == ERR_NOTFOUND) {
         return OK;
     }
@@ -230,7 +245,7 @@ static enum err commit_other_versions(struct deciding *d, const struct script_ve
 
 static bool is_plain_keep(const struct deciding *d, const Pb__Outcome *o)
 {
-    if (d->plan.n_versions != 1 || o->n_copies != 1 || o->n_mails + o->n_marks > 0) {
+    if (d->plan.n_versions != 1 || o->n_copies != 1 || o->n_mails + o->n_marks > 0 || o->count != NULL) {
         return false;
     }
     const Pb__OutcomeCopy *copy = o->copies[0];
@@ -267,10 +282,14 @@ static enum err carry_out(struct deciding *d)
     TRY(find_own_version(d, &own));
     TRY(plan_duplicates(d, own));
     TRY(script_redirect_mark(&d->plan));
+    for (uint32_t i = 0; i < d->plan.n_versions; i++) {
+        TRY(script_part_commit_charged(&d->parts, &d->plan.versions[i]));
+    }
     TRY(give_own_version(d, own));
     TRY(commit_other_versions(d, own));
     TRY(script_part_commit_letters(&d->parts, &d->result));
     TRY(decide_refusal(d));
+    d->decision.tickets = d->plan.tickets;
     script_log_run(&d->plan, &d->result);
     if (own->header.p == d->message.header.p) {
         return OK;

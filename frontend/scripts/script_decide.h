@@ -20,11 +20,12 @@ struct script_mail {
     const char *id;       /* in the mail log */
     const char *reverse_path;
     const char *login;
+    const char *submitter; /* the login, also of a message that has come by local redirects; may be NULL */
     const char *remote_host;
     const char *remote_ip;
     bool vouched;                    /* the sender has logged in, or passes SPF */
     uint32_t flags;                  /* QUEUE_FLAG_*; a redirect keeps those about TLS and UTF-8 */
-    const char *signing_domain;      /* of a user's own message; "": a redirect is not signed */
+    const char *signing_domain;      /* of a user's own message; NULL: a redirect is not signed */
     const struct verdicts *verdicts; /* NULL: it was not verified, and a redirect is not sealed */
     struct slice results;            /* with them: the value of our Authentication-Results field */
 };
@@ -52,10 +53,11 @@ struct script_decision {
     ProtobufCBinaryData outcome;
     uint64_t parts[SCRIPT_PARTS_MAX];
     size_t n_parts;
-    size_t room_bytes;   /* that it takes */
-    bool stores;         /* some mailbox gets a copy */
-    const char *refusal; /* not NULL: it is rejected, for this reason, which is one line of ASCII */
-    bool refusal_sent;   /* the last part tells the sender of it */
+    size_t room_bytes;           /* that it takes */
+    bool stores;                 /* some mailbox gets a copy */
+    const char *refusal;         /* not NULL: it is rejected, for this reason, which is one line of ASCII */
+    bool refusal_sent;           /* the last part tells the sender of it */
+    struct send_ticket *tickets; /* for send_limits_end_outcomes, after the caller's request */
 };
 
 /* The decision lies in the arena. A script that goes wrong is no error: the message is kept, and the owner is told.

@@ -1,5 +1,6 @@
 #include "frontend/scripts/script_deliver.h"
 
+#include "frontend/mail/submit.h"
 #include "frontend/scripts/script_log.h"
 #include "frontend/scripts/script_part.h"
 #include "proto/base/rng.h"
@@ -17,8 +18,7 @@ static struct script_mail mail_of_stranger(const struct script_config *cfg, cons
                                 .reverse_path = reverse_path,
                                 .login = "",
                                 .remote_host = "",
-                                .remote_ip = "",
-                                .signing_domain = ""};
+                                .remote_ip = ""};
 }
 
 static enum err commit_delivery(const struct script_config *cfg, const struct script_delivery *d,
@@ -28,8 +28,7 @@ static enum err commit_delivery(const struct script_config *cfg, const struct sc
     Pb__Recipient *rows[] = {&row};
     Pb__Handoff handoff = PB__HANDOFF__INIT;
     Pb__Handoff *handoffs[] = {&handoff};
-    Pb__QueueMail told = PB__QUEUE_MAIL__INIT;
-    Pb__QueueMail *mails[] = {&told};
+    Pb__QueueMail *mails[1];
     Pb__OpSend op = PB__OP_SEND__INIT;
     const struct upload_request req = UPLOAD_REQUEST(METHOD_SEND, op);
     SCOPED_REPLY(reply);
@@ -52,9 +51,11 @@ static enum err commit_delivery(const struct script_config *cfg, const struct sc
         op.handoffs = handoffs;
         op.n_handoffs = 1;
         row.notify = d->notify;
-        told.message = d->told;
+    }
+    if (op.n_handoffs > 0 && d->told != NULL) {
+        TRY(submit_row_for_notices(d->told, mail, arena, &mails[0]));
         op.mails = mails;
-        op.n_mails = d->told != NULL;
+        op.n_mails = 1;
     }
     return upload_held(cfg->backend, &d->home, mail, &req, arena, &reply);
 }
@@ -64,6 +65,7 @@ enum err script_deliver(const struct script_config *cfg, const struct script_del
 {
     struct script_mail m = mail_of_stranger(cfg, d->id, d->reverse_path, mail);
     m.flags = d->flags;
+    m.submitter = d->submitter;
     m.vouched = (d->flags & QUEUE_FLAG_DSN_LEAVES) != 0;
     const struct script_recipient r = {.account = d->account,
                                        .address = d->address,
@@ -81,7 +83,9 @@ enum err script_deliver(const struct script_config *cfg, const struct script_del
         *out_reason = decision.refusal;
         return ERR_PERM;
     }
-    return commit_delivery(cfg, d, &decision, mail, arena);
+    enum err e = commit_delivery(cfg, d, &decision, mail, arena);
+    send_limits_end_outcomes(cfg->backend, decision.tickets, e);
+    return e;
 }
 
 enum err script_send(const struct script_config *cfg, struct account_ref *a, const struct sieve_job *job,
@@ -89,19 +93,21 @@ enum err script_send(const struct script_config *cfg, struct account_ref *a, con
 {
     /* A user can store any Return-Path, so mail leaves in the user's own name (RFC 6785, 3.4). */
     struct script_mail m = mail_of_stranger(cfg, job->facts->unique, a->name, (struct held *)(uintptr_t)mail);
-    m.login = a->name;
+    m.login = m.submitter = a->name;
     const struct script_recipient r = {
         .address = a->name, .mailbox = "", .home = {.shard = a->shard, .account = a->id, .stays = true}};
     struct script_host host;
     struct script_plan plan = {.mail = &m, .recipient = &r, .host = &host, .job = job, .skips_copies = true};
     const struct script_parts parts = {.plan = &plan, .run = rng_u64(rng_system())};
     SCOPED_ARENA(arena, SIEVE_ARENA_BYTES);
+    plan.lasting = &arena;
     script_host_init(&host, cfg->backend, a, &arena);
     TRY(script_plan_make(&plan, result));
     for (uint32_t i = 0; i < plan.n_versions; i++) {
         TRY(script_part_commit_version(&parts, &plan.versions[i]));
     }
     TRY(script_part_commit_letters(&parts, result));
+    send_limits_end_outcomes(cfg->backend, plan.tickets, OK);
     script_log_run(&plan, result);
     *out_keep = plan.must_keep;
     return OK;

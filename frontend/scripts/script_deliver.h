@@ -16,6 +16,7 @@ struct script_delivery {
     const char *reverse_path; /* "": null */
     const char *address;      /* the recipient as it was named */
     uint32_t flags;           /* QUEUE_FLAG_* with which it was queued */
+    const char *submitter;    /* likewise; may be NULL */
     struct account_ref account;
     bool has_sieve;          /* of its ResolvedTarget; without it no script is looked for */
     const char *mailbox;     /* of a keep; "": INBOX */
@@ -24,7 +25,7 @@ struct script_delivery {
     size_t n_settles;
     /* An account in another shard than the home gets the message later, and may refuse it then. That becomes a notice
      * of this message, as `notify` (QUEUE_NOTIFY_*) asks. NULL: nobody is told. */
-    Pb__QueueMessage *told;
+    const Pb__QueueMessage *told;
     uint32_t notify;
 };
 

@@ -6,6 +6,7 @@
 #include "frontend/sieve/sieve_notice.h"
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
+#include "proto/rpc/outcome.h"
 
 #define OUTCOME_BYTES_MAX (48 * 1024) /* beside a body and a record in one frame */
 #define REQUEST_BYTES_MAX (1024 * 1024)
@@ -29,8 +30,8 @@ static bool parts_are_used_up(const struct script_parts *parts)
     return parts->out != NULL && parts->out->n_parts >= size_min(SCRIPT_PARTS_MAX, parts->plan->recipient->parts_max);
 }
 
-static enum err commit_dormant(const struct script_parts *parts, Pb__OpDeliver op, const struct held *content,
-                               struct arena *arena)
+static enum err commit_dormant(const struct script_parts *parts, struct shard_id shard, Pb__OpDeliver op,
+                               const struct held *content, struct arena *arena)
 {
     const struct script_plan *p = parts->plan;
     const struct upload_request req = UPLOAD_REQUEST(METHOD_DELIVER, op);
@@ -39,7 +40,7 @@ static enum err commit_dormant(const struct script_parts *parts, Pb__OpDeliver o
     if (parts_are_used_up(parts)) {
         return ERR_LIMIT;
     }
-    handoff.shard = p->host->account->shard.v;
+    handoff.shard = shard.v;
     handoff.recipients = op.recipients;
     handoff.n_recipients = op.n_recipients;
     op.n_recipients = 0;
@@ -59,20 +60,21 @@ static enum err commit_at_once(const struct script_plan *p, Pb__OpDeliver op, co
     return upload_held(p->host->backend, &p->recipient->home, content, &req, arena, &reply);
 }
 
-static enum err commit_outcome(const struct script_parts *parts, Pb__Outcome *outcome, const struct held *content)
+static enum err commit_outcome(const struct script_parts *parts, const struct account_ref *account,
+                               Pb__Outcome *outcome, const struct held *content)
 {
     struct script_plan *p = parts->plan;
     Pb__Recipient row = PB__RECIPIENT__INIT;
     Pb__OpDeliver op = PB__OP_DELIVER__INIT;
     SCOPED_ARENA(arena, REQUEST_BYTES_MAX);
-    if (outcome->n_unless == 0 && parts->guard != NULL) {
+    if (outcome->n_unless == 0 && parts->guard != NULL && account == p->host->account) {
         outcome->unless = parts->guard->unless;
         outcome->n_unless = parts->guard->n_unless;
     }
     outcome->message = parts->run;
     TRY(script_part_pack(outcome, &arena, &row.outcome));
     row.has_outcome = true;
-    row.account = p->host->account->id.v;
+    row.account = account->id.v;
     row.address = (char *)(uintptr_t)p->recipient->address;
     op.recipients = (Pb__Recipient *[]){&row};
     op.n_recipients = 1;
@@ -82,16 +84,38 @@ static enum err commit_outcome(const struct script_parts *parts, Pb__Outcome *ou
     if (parts->out == NULL) {
         return commit_at_once(p, op, content, &arena);
     }
-    return commit_dormant(parts, op, content, &arena);
+    return commit_dormant(parts, account->shard, op, content, &arena);
 }
 
 enum err script_part_commit_version(const struct script_parts *parts, struct script_version *v)
 {
     const struct held content = held_with_header(parts->plan->mail->content, v->header);
-    if (v->outcome.n_copies + v->outcome.n_mails + v->outcome.n_marks == 0) {
+    if (v->outcome.n_copies + v->outcome.n_mails + v->outcome.n_marks == 0 && v->outcome.count == NULL) {
         return OK;
     }
-    return commit_outcome(parts, &v->outcome, &content);
+    return commit_outcome(parts, parts->plan->host->account, &v->outcome, &content);
+}
+
+enum err script_part_commit_charged(const struct script_parts *parts, struct script_version *v)
+{
+    const struct held content = held_with_header(parts->plan->mail->content, v->header);
+    Pb__QueueMail *mails[OUTCOME_MAILS_MAX];
+    Pb__Outcome theirs = PB__OUTCOME__INIT;
+    size_t n_own = 0;
+    if (v->charged.id.v == 0 || v->charged.id.v == parts->plan->host->account->id.v) {
+        return OK;
+    }
+    theirs.mails = mails;
+    for (size_t i = 0; i < v->outcome.n_mails; i++) {
+        Pb__QueueMail *mail = v->outcome.mails[i];
+        if (mail->account == v->charged.id.v && theirs.n_mails < OUTCOME_MAILS_MAX) {
+            mails[theirs.n_mails++] = mail;
+        } else {
+            v->outcome.mails[n_own++] = mail;
+        }
+    }
+    v->outcome.n_mails = n_own;
+    return commit_outcome(parts, &v->charged, &theirs, &content);
 }
 
 /* --- letters --- */
@@ -105,21 +129,22 @@ static enum err letter_hold(const struct sieve_letter *letter, struct held *io)
     return held_write(io, letter->text, &body);
 }
 
-static enum err letter_address(struct script_plan *p, const struct script_queue *q, const struct sieve_letter *letter)
+static enum err letter_address(struct script_plan *p, const struct sieve_letter *letter, struct submit_rcpts *io_to,
+                               Pb__Outcome *io)
 {
     for (uint32_t i = 0; i < letter->n_to; i++) {
         const struct sieve_address to = {.address = letter->to[i], .notify = "", .ret = ""};
-        enum err e = script_queue_add(q, &to);
+        enum err e = script_queue_add(p, &to, io_to);
         if (e == ERR_NOTFOUND || e == ERR_PERM || e == ERR_LIMIT) {
             script_log_unsent(p, to.address, e);
         } else {
             TRY(e);
         }
     }
-    enum err e = script_plan_count(p, "letters of the hour", p->mail->cfg->letters_hour, q->outcome);
+    enum err e = script_plan_count(p, "letters of the hour", (uint32_t)io_to->n, p->mail->cfg->letters_hour, io);
     if (e == ERR_THROTTLED) {
         script_log_unsent(p, letter->to[0], e);
-        q->outcome->n_mails = 0;
+        io_to->n = 0;
         return OK;
     }
     return e;
@@ -129,24 +154,23 @@ enum err script_part_commit_letter(const struct script_parts *parts, const struc
 {
     struct script_plan *p = parts->plan;
     Pb__Outcome outcome = PB__OUTCOME__INIT;
-    const struct script_queue q = {
-        .mail = p->mail, .owner = p->host->account->name, .arena = p->host->arena, .outcome = &outcome};
-    TRY(letter_address(p, &q, letter));
-    if (outcome.n_mails == 0 && letter->n_to > 0) {
+    struct submit_rcpts to = {.n = 0};
+    TRY(letter_address(p, letter, &to, &outcome));
+    if (to.n == 0 && letter->n_to > 0) {
         return OK;
     }
     SCOPED(held_fini) struct held content = {.body.fd = -1};
     held_init(&content, p->mail->cfg->spool);
     TRY(letter_hold(letter, &content));
-    if (outcome.n_mails > 0) {
-        TRY(script_queue_end_letter(&q, letter, &content));
+    if (to.n > 0) {
+        TRY(script_queue_letter(p, letter, &to, &content, &outcome));
     }
     if (letter->fcc != NULL) {
         TRY(script_plan_copy(p, NULL, letter->fcc, &outcome));
     }
     TRY(script_plan_marks(p, &letter->once, 1, &outcome));
     TRY(script_plan_unless(p, &outcome));
-    return commit_outcome(parts, &outcome, &content);
+    return commit_outcome(parts, p->host->account, &outcome, &content);
 }
 
 /* The operator reads of a global script's problem in the log; the owner could do nothing about it. */

@@ -19,6 +19,9 @@ struct script_parts {
 /* The outcome lies in the arena. ERR_LIMIT: storage would not take it. */
 MUST_CHECK enum err script_part_pack(const Pb__Outcome *outcome, struct arena *arena, ProtobufCBinaryData *out);
 MUST_CHECK enum err script_part_commit_version(const struct script_parts *parts, struct script_version *v);
+/* Storage counts mail for the account in whose queue it is. So redirects that count against another user's limits are
+ * taken out of the version, and become a part for that user. */
+MUST_CHECK enum err script_part_commit_charged(const struct script_parts *parts, struct script_version *v);
 /* Leaves out a letter that nobody can get, or that would pass the hour's limit. */
 MUST_CHECK enum err script_part_commit_letter(const struct script_parts *parts, const struct sieve_letter *letter);
 /* The letters among the actions, and the notice of the plan's problem unless the owner has had it. */

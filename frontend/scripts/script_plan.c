@@ -3,7 +3,6 @@
 #include <stdio.h>
 
 #include "frontend/scripts/script_marks.h"
-#include "frontend/scripts/script_queue.h"
 #include "frontend/scripts/script_redirect.h"
 #include "proto/base/piece.h"
 #include "proto/message/utf8.h"
@@ -182,9 +181,8 @@ enum err script_plan_unless(struct script_plan *p, Pb__Outcome *io)
 }
 
 /* Storage counts, so the limit holds however many deliveries are under way. It is read here to say why. */
-enum err script_plan_count(struct script_plan *p, const char *name, uint32_t max, Pb__Outcome *io)
+enum err script_plan_count(struct script_plan *p, const char *name, uint32_t add, uint32_t max, Pb__Outcome *io)
 {
-    uint32_t add = script_queue_recipients(io);
     uint32_t count;
     if (max == 0 || add == 0) {
         return OK;
@@ -264,7 +262,7 @@ enum err script_plan_make(struct script_plan *p, const struct sieve_result *resu
         TRY(plan_action(p, &result->actions[i]));
     }
     for (uint32_t i = 0; i < p->n_versions; i++) {
-        if (p->versions[i].outcome.n_mails > 0) {
+        if (p->versions[i].to.n > 0) {
             TRY(script_redirect_end(p, result, &p->versions[i]));
         }
     }

@@ -4,6 +4,7 @@
 #ifndef FRONTEND_SCRIPTS_SCRIPT_PLAN_H
 #define FRONTEND_SCRIPTS_SCRIPT_PLAN_H
 
+#include "frontend/mail/submit_rcpt.h"
 #include "frontend/scripts/script_decide.h"
 #include "frontend/scripts/script_host.h"
 #include "proto/schema/outcome.pb-c.h"
@@ -18,6 +19,8 @@ extern "C" {
 struct script_version {
     struct slice header;
     Pb__Outcome outcome;
+    struct submit_rcpts to;     /* of its redirects */
+    struct account_ref charged; /* whose limits count them; id 0: nobody's */
 };
 
 struct script_plan {
@@ -25,6 +28,7 @@ struct script_plan {
     const struct script_recipient *recipient;
     struct script_host *host;
     const struct sieve_job *job;
+    struct arena *lasting; /* of the tickets */
     struct script_version versions[SCRIPT_VERSIONS_MAX];
     uint32_t n_versions;
     bool skips_copies;          /* the caller does the STORE actions */
@@ -34,6 +38,7 @@ struct script_plan {
     bool files_junk;                   /* a copy goes to the folder for spam */
     const struct sieve_script *failed; /* the first problem; NULL: none */
     struct sieve_problem problem;
+    struct send_ticket *tickets; /* of the mails that count against limits on sending */
 };
 
 /* The caller has set what stands before `versions`, and skips_copies. Letters and rejects are left to it. */
@@ -50,8 +55,10 @@ MUST_CHECK enum err script_plan_unless(struct script_plan *p, Pb__Outcome *io);
 /* Only the first problem is told. what: a name or an address that the script has given. */
 void script_plan_problem(struct script_plan *p, const struct sieve_action *action, const char *text, const char *what);
 bool script_plan_has_copies(const struct script_plan *p);
-/* Counts the outcome's mails against a limit of the hour; 0: none. ERR_THROTTLED: they would pass it. */
-MUST_CHECK enum err script_plan_count(struct script_plan *p, const char *name, uint32_t max, Pb__Outcome *io);
+/* Counts the recipients of an outcome's mails against a limit of the hour; 0: none. ERR_THROTTLED: they would pass it.
+ */
+MUST_CHECK enum err script_plan_count(struct script_plan *p, const char *name, uint32_t add, uint32_t max,
+                                      Pb__Outcome *io);
 
 #ifdef __cplusplus
 }

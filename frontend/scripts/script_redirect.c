@@ -10,12 +10,6 @@
 #define ID_BYTES_MAX 1000
 #define REDIRECTED_S (24 * 3600)
 
-static struct script_queue queue_of_version(const struct script_plan *p, struct script_version *v)
-{
-    return (struct script_queue){
-        .mail = p->mail, .owner = p->host->account->name, .arena = p->host->arena, .outcome = &v->outcome};
-}
-
 static enum err from_fields_of(struct slice header, struct buf *out)
 {
     const struct slice name = slice_str("From");
@@ -130,7 +124,6 @@ enum err script_redirect_mark(struct script_plan *p)
 
 enum err script_redirect_plan(struct script_plan *p, const struct sieve_action *action, struct script_version *v)
 {
-    const struct script_queue q = queue_of_version(p, v);
     TRY(look_for_earlier_redirect(p));
     if (p->redirected_before) {
         p->must_keep = true;
@@ -138,7 +131,7 @@ enum err script_redirect_plan(struct script_plan *p, const struct sieve_action *
     }
     enum err e = check_redirected_author(p, v->header);
     if (e == OK) {
-        e = script_queue_add(&q, &action->to);
+        e = script_queue_add(p, &action->to, &v->to);
     }
     if (e == ERR_AUTH) {
         script_plan_problem(p, action, "you may not send mail with this From field, so it is not redirected",
@@ -167,16 +160,14 @@ static const struct sieve_action *first_redirect(const struct sieve_result *resu
 
 enum err script_redirect_end(struct script_plan *p, const struct sieve_result *result, struct script_version *v)
 {
-    const struct script_queue q = queue_of_version(p, v);
-    const struct held content = held_with_header(p->mail->content, v->header);
-    enum err e = script_plan_count(p, "redirects of the hour", p->mail->cfg->redirects_hour, &v->outcome);
+    enum err e =
+        script_plan_count(p, "redirects of the hour", (uint32_t)v->to.n, p->mail->cfg->redirects_hour, &v->outcome);
     if (e == ERR_THROTTLED) {
         const struct sieve_action *action = first_redirect(result);
         script_plan_problem(p, action, "too much mail was redirected within an hour", action->to.address);
-        v->outcome.n_mails = 0;
         p->must_keep = true;
         return OK;
     }
     TRY(e);
-    return script_queue_end_redirect(&q, &content, p->must_keep || script_plan_has_copies(p) || p->recipient->junk);
+    return script_queue_redirects(p, v, p->must_keep || script_plan_has_copies(p) || p->recipient->junk);
 }

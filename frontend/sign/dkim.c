@@ -174,17 +174,3 @@ enum err dkim_message_seal(struct dkim_message *m, const char *domain, const str
     *out = buf_slice(&m->set);
     return OK;
 }
-
-static void signing_drop(struct dkim_message **m)
-{
-    dkim_message_free(*m);
-}
-
-enum err dkim_sign_whole(struct dkim_signer *s, const char *domain, struct slice message, struct buf *out)
-{
-    SCOPED(signing_drop) struct dkim_message *m = NULL;
-    TRY(dkim_message_new(s, &m));
-    TRY(dkim_message_set_domain(m, domain));
-    TRY(dkim_message_write(m, message));
-    return dkim_message_sign(m, out);
-}

@@ -39,8 +39,6 @@ MUST_CHECK enum err dkim_message_set_domain(struct dkim_message *m, const char *
  * Appends nothing without a domain, without keys or without a From field. Blocks the fiber.
  * ERR_OVERLOAD: too many messages wait. ERR_CORRUPT: a key cannot be used. */
 MUST_CHECK enum err dkim_message_sign(struct dkim_message *m, struct buf *out);
-/* All of these steps, for a message that is at hand. */
-MUST_CHECK enum err dkim_sign_whole(struct dkim_signer *s, const char *domain, struct slice message, struct buf *out);
 /* Ends a forwarded message, and gives the ARC set that goes in front of it, valid until the next call. It may be called
  * for several domains, with the same chain, which is sealable, and the same value of our Authentication-Results field.
  * The set is empty if the domain has no RSA key that signs, or if a filter has added a set. Blocks and fails as

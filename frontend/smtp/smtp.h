@@ -16,7 +16,7 @@
 #include "frontend/net/conn.h"
 #include "frontend/session/auth.h"
 #include "frontend/session/backend.h"
-#include "frontend/session/send_limits.h"
+#include "frontend/mail/submit_config.h"
 #include "frontend/sign/dkim.h"
 #include "proto/base/clock.h"
 #include "proto/base/rng.h"
@@ -87,12 +87,8 @@ struct smtp_server_config {
     struct filters *filters;
 
     /* Mail that leaves. */
-    bool relay_accept;      /* false: addresses elsewhere are refused */
-    const char *relay_hold; /* not "": it is held, for this reason */
-    uint64_t relay_lifetime_ms;
-    uint64_t relay_warn_ms;
-    struct dkim_signer *signer; /* NULL: it is not signed */
-    struct send_limits_config limits;
+    bool relay_accept; /* false: addresses elsewhere are refused */
+    struct submit_config submit;
     const char *priority_users; /* "user@domain, @domain": who may raise MT-PRIORITY; NULL: nobody */
     bool sent_copy;             /* a submitted message is also stored in its sender's \Sent folder */
 };

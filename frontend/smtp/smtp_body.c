@@ -146,7 +146,7 @@ static void call_deliver(struct smtp_body *b, uint32_t home, Pb__OpDeliver *op, 
     smtp_envelope_settle(&b->session->envelope, home, err, (const Pb__OpDeliverResult *)reply.message);
 }
 
-static enum err deliver_home(struct smtp_body *b, uint32_t home, const struct smtp_send_content *outgoing,
+static enum err deliver_home(struct smtp_body *b, uint32_t home, const struct submit_content *outgoing,
                              struct arena *arena)
 {
     const struct smtp_envelope *e = &b->session->envelope;
@@ -183,7 +183,7 @@ static enum err body_finish(struct smtp_body *b)
     return OK;
 }
 
-void smtp_body_deliver(struct smtp_body *b, const struct smtp_send_content *outgoing)
+void smtp_body_deliver(struct smtp_body *b, const struct submit_content *outgoing)
 {
     if (b->waits && !smtp_sieve_run(b->session, &b->waiting, outgoing)) {
         return;
@@ -199,6 +199,7 @@ void smtp_body_deliver(struct smtp_body *b, const struct smtp_send_content *outg
             smtp_envelope_settle(&b->session->envelope, i, home, NULL);
         }
     }
+    smtp_sieve_end(b->session);
 }
 
 void smtp_body_fini(struct smtp_body *b)

@@ -40,7 +40,7 @@ bool smtp_body_lost(const struct smtp_body *b);
 /* More than half of what the role may take is in use: a message that stands still must make room. */
 bool smtp_body_memory_low(const struct smtp_body *b);
 /* Commits at every home, by DELIVER or SEND, and settles the envelope's targets. */
-void smtp_body_deliver(struct smtp_body *b, const struct smtp_send_content *outgoing);
+void smtp_body_deliver(struct smtp_body *b, const struct submit_content *outgoing);
 /* Always, and earlier when the message is refused: gives back what it holds; aborts uploads that were not delivered. */
 void smtp_body_fini(struct smtp_body *b);
 

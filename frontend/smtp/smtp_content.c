@@ -2,7 +2,6 @@
 
 #include "frontend/net/fiber.h"
 #include "frontend/smtp/smtp_judge.h"
-#include "frontend/smtp/smtp_seal.h"
 #include "frontend/smtp/smtp_sender.h"
 #include "frontend/smtp/smtp_trace.h"
 #include "proto/base/scope.h"
@@ -18,6 +17,8 @@ void smtp_content_init(struct smtp_content *c, struct smtp_session *s)
     c->verdict = smtp_status_of(OK, false);
     smtp_head_init(&c->head);
     smtp_hold_init(&c->hold, s);
+    submit_content_init(&c->outgoing, &s->cfg->submit);
+    c->outgoing.client_ip = conn_peer_ip(s->conn);
     buf_init(&c->date, FIELDS_BYTES_MAX / 4);
     buf_init(&c->message_id, FIELDS_BYTES_MAX / 4);
 }
@@ -27,8 +28,7 @@ static void content_release(struct smtp_content *c)
     smtp_hold_fini(&c->hold);
     smtp_binary_fini(&c->binary);
     smtp_body_fini(&c->body);
-    dkim_message_free(c->dkim);
-    c->dkim = NULL;
+    submit_content_fini(&c->outgoing);
 }
 
 void smtp_content_fini(struct smtp_content *c)
@@ -78,8 +78,8 @@ static enum err prepare_submission(struct smtp_content *c)
     c->head.sender = smtp_sender_field;
     c->head.add_date = buf_slice(&c->date);
     c->head.add_message_id = buf_slice(&c->message_id);
-    if (e->n_remotes > 0 && s->cfg->signer != NULL) {
-        return dkim_message_new(s->cfg->signer, &c->dkim);
+    if (e->n_remotes > 0) {
+        return submit_content_begin_signed(&c->outgoing);
     }
     return OK;
 }
@@ -107,15 +107,12 @@ void smtp_content_begin(struct smtp_content *c)
 
 /* --- the bytes --- */
 
-/* Bytes that are stored, and that leave if the message does. */
+/* Bytes that are stored, and that are signed and leave if the message does. Nothing changes them after this. */
 static enum err write_bytes(struct smtp_content *c, struct slice bytes)
 {
-    if (c->session->envelope.n_mails > 0 && !utf8_is_ascii(bytes)) {
-        c->outgoing.flags |= QUEUE_FLAG_8BIT;
-    }
-    if (c->dkim != NULL) {
-        TRY(dkim_message_write(c->dkim, bytes));
-        c->body.signer_bytes = dkim_message_bytes(c->dkim);
+    if (c->session->envelope.n_mails > 0) {
+        TRY(submit_content_write(&c->outgoing, bytes));
+        c->body.signer_bytes = submit_content_bytes(&c->outgoing);
     }
     return smtp_body_write(&c->body, bytes);
 }
@@ -197,15 +194,10 @@ static enum err judge_header(struct smtp_content *c)
     if (st.code != 250) {
         smtp_content_refuse(c, st);
     }
-    if (c->dkim == NULL && !(s->authenticated && c->body.waits)) {
+    if (smtp_content_refused(c) || !s->authenticated || (s->envelope.n_remotes == 0 && !c->body.waits)) {
         return OK;
     }
-    TRY(smtp_sender_signing_domain(s, domain, &domain));
-    c->outgoing.signing_domain = domain;
-    if (c->dkim == NULL) {
-        return OK;
-    }
-    return dkim_message_set_domain(c->dkim, domain);
+    return submit_content_set_author(&c->outgoing, s->account.name, domain);
 }
 
 /* Text without a header may be of any length. A header that is too long to be held cannot be judged. */
@@ -280,8 +272,9 @@ static enum err write_held(struct smtp_content *c)
     struct slice piece = slice_make(NULL, 0);
     c->outgoing.verdicts = smtp_hold_verdicts(&c->hold);
     c->outgoing.results = buf_slice(&c->hold.results);
-    c->dkim = smtp_seal_begin(c->session, c->outgoing.verdicts);
-    c->outgoing.sealer = c->dkim;
+    if (c->session->envelope.n_mails > 0 && !c->session->authenticated) {
+        submit_content_begin_sealed(&c->outgoing, c->session->envelope.id);
+    }
     TRY(write_trace(c));
     for (uint64_t at = 0; takes_more(c) && at < held_bytes(&c->hold.mail); at += piece.n) {
         TRY(held_read(&c->hold.mail, at, &room, &piece));
@@ -318,19 +311,14 @@ static enum err finish_binary(struct smtp_content *c)
 static enum err sign_and_commit(struct smtp_content *c)
 {
     const struct smtp_mail_options *o = &c->session->envelope.options;
-    SCOPED_BUF(signatures, QUEUE_PREFIX_BYTES_MAX);
-    struct smtp_send_content outgoing = c->outgoing;
     if (o->utf8 && c->head.has_8bit) {
-        outgoing.flags |= QUEUE_FLAG_UTF8;
+        c->outgoing.flags |= QUEUE_FLAG_UTF8;
     }
     if (c->head.tls_optional && (o->flags & QUEUE_FLAG_REQUIRETLS) == 0) { /* RFC 8689, 4.1 */
-        outgoing.flags |= QUEUE_FLAG_TLS_OPTIONAL;
+        c->outgoing.flags |= QUEUE_FLAG_TLS_OPTIONAL;
     }
-    if (c->dkim != NULL) {
-        TRY(dkim_message_sign(c->dkim, &signatures));
-    }
-    outgoing.signatures = buf_slice(&signatures);
-    smtp_body_deliver(&c->body, &outgoing);
+    TRY(submit_content_end(&c->outgoing));
+    smtp_body_deliver(&c->body, &c->outgoing);
     return OK;
 }
 

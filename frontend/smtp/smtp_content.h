@@ -5,7 +5,6 @@
 #ifndef FRONTEND_SMTP_SMTP_CONTENT_H
 #define FRONTEND_SMTP_SMTP_CONTENT_H
 
-#include "frontend/sign/dkim.h"
 #include "frontend/smtp/smtp_binary.h"
 #include "frontend/smtp/smtp_body.h"
 #include "frontend/smtp/smtp_head.h"
@@ -24,8 +23,7 @@ struct smtp_content {
     struct smtp_hold hold;
     struct smtp_binary binary; /* under BINARYMIME */
     struct smtp_body body;
-    struct dkim_message *dkim; /* NULL: it is neither signed nor sealed */
-    struct smtp_send_content outgoing;
+    struct submit_content outgoing;
     struct buf date; /* the fields that may be added */
     struct buf message_id;
 };

@@ -78,10 +78,9 @@ struct smtp_mail {
 struct smtp_remote {
     struct smtp_dsn dsn;
     char *address;
-    char *domain;   /* the end of the address, as DNS spells it */
-    char *alias;    /* that names it, "" without */
-    uint32_t mail;  /* index into mails */
-    uint32_t first; /* index of the mail's first remote in this domain */
+    char *domain;  /* the end of the address, as DNS spells it */
+    char *alias;   /* that names it, "" without */
+    uint32_t mail; /* index into mails */
     bool logged;
 };
 

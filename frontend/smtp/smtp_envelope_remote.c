@@ -1,7 +1,7 @@
 /* The addresses elsewhere of an envelope, and the mails that take them into the queue. */
+#include "frontend/mail/submit_rcpt.h"
 #include "frontend/smtp/smtp_envelope_internal.h"
 #include "frontend/smtp/smtp_path.h"
-#include "proto/message/idn.h"
 #include "proto/rpc/queue.h"
 
 #define USER_ALIAS_MAILS_MAX 4
@@ -93,19 +93,11 @@ static enum err mail_find(struct smtp_envelope *e, const struct smtp_rcpt *r, co
 static enum err remote_parse(struct arena *arena, const char *text, struct smtp_remote *out)
 {
     struct smtp_path path;
-    struct slice ascii;
+    struct submit_rcpt rcpt;
     TRY(smtp_path_parse_remote(text, &path));
-    const char *domain = smtp_path_domain(path.mailbox);
-    int before = (int)(domain - path.mailbox);
-    TRY(idn_to_ascii(arena, slice_str(domain), &ascii));
-    if (!msg_domain_valid(ascii)) {
-        return ERR_INVAL;
-    }
-    out->address = arena_printf(arena, "%.*s%.*s", before, path.mailbox, (int)ascii.n, (const char *)ascii.p);
-    if (out->address == NULL) {
-        return ERR_NOMEM;
-    }
-    out->domain = out->address + before;
+    TRY(submit_rcpt_remote(path.mailbox, arena, &rcpt));
+    out->address = rcpt.address;
+    out->domain = rcpt.domain;
     return OK;
 }
 
@@ -142,8 +134,7 @@ enum err smtp_envelope_add_remote(struct smtp_envelope *e, const struct smtp_rcp
         return ERR_LIMIT;
     }
     TRY(mail_find(e, r, t, &remote));
-    remote.first = find_domain(e, remote.mail, remote.domain);
-    if (remote.first == e->n_remotes) {
+    if (find_domain(e, remote.mail, remote.domain) == e->n_remotes) {
         TRY(smtp_envelope_charge(e, strlen(remote.domain) + PARCEL_BYTES));
     }
     TRY(smtp_envelope_charge(e, strlen(remote.address) + strlen(r->dsn.orcpt) + REMOTE_BYTES));

@@ -1,11 +1,10 @@
 #include "frontend/smtp/smtp_queue.h"
 
+#include "frontend/mail/submit.h"
 #include "frontend/session/any_shard.h"
 #include "frontend/smtp/smtp_notify.h"
-#include "proto/message/utf8.h"
 #include "proto/rpc/level.h"
 
-#define HOLD_BYTES_MAX 400 /* fits into a reply */
 #define WAIT_STEP_MS 50
 #define WAIT_STEPS_MAX 100
 
@@ -40,7 +39,6 @@ static enum err prepare_user(struct smtp_session *s, struct arena *scratch)
 enum err smtp_queue_prepare(struct smtp_session *s, struct arena *scratch)
 {
     struct smtp_envelope *e = &s->envelope;
-    enum utf8_stop stop;
     if (e->shard.v != 0) {
         return OK;
     }
@@ -51,7 +49,7 @@ enum err smtp_queue_prepare(struct smtp_session *s, struct arena *scratch)
     }
     e->copies_wait = true;
     e->relays = s->cfg->relay_accept;
-    e->hold_bytes = utf8_valid_bytes(slice_sub(slice_str(s->cfg->relay_hold), 0, HOLD_BYTES_MAX), &stop);
+    e->hold_bytes = submit_hold_reason(&s->cfg->submit).n;
     return OK;
 }
 

@@ -51,16 +51,6 @@ struct smtp_status smtp_sender_check_authors(struct smtp_session *s, struct slic
     return smtp_status_of(e, false);
 }
 
-enum err smtp_sender_signing_domain(struct smtp_session *s, const char *author_domain, const char **out)
-{
-    bool ours = false; /* a grant may name a domain elsewhere */
-    if (author_domain != NULL) {
-        TRY(smtp_lookup_domain(s, slice_str(author_domain), &ours));
-    }
-    *out = ours ? author_domain : smtp_path_domain(s->account.name);
-    return OK;
-}
-
 /* --- the field that says who sent it --- */
 
 /* Whether the fields name one address in all, and that is the session's. */

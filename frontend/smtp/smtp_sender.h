@@ -16,8 +16,6 @@ struct smtp_status smtp_sender_check(struct smtp_session *s, const struct smtp_p
 /* from: the message's From: fields. 550 unless each address is an identity or in no domain of ours. *out_domain: that
  * of the first identity, in the transaction's arena, or NULL. Blocks in the directory. */
 struct smtp_status smtp_sender_check_authors(struct smtp_session *s, struct slice from, const char **out_domain);
-/* The domain whose keys sign: that author's if it is ours, else the login's. */
-MUST_CHECK enum err smtp_sender_signing_domain(struct smtp_session *s, const char *author_domain, const char **out);
 
 /* For smtp_head: the message's From: and Sender: fields as they came. Appends a Sender: field with the login's name
  * unless the only author is the login, or the client's own Sender: says who it is. A message that leaves and has no

@@ -33,9 +33,9 @@ void smtp_server_config_init(struct smtp_server_config *cfg)
     cfg->pipelining_strict = true;
     cfg->detail_folders = true;
     cfg->relay_accept = true;
-    cfg->relay_hold = "";
-    cfg->relay_lifetime_ms = 5 * 24 * 3600 * 1000;
-    cfg->relay_warn_ms = 4 * 3600 * 1000;
+    cfg->submit.hold = "";
+    cfg->submit.lifetime_ms = 5 * 24 * 3600 * 1000;
+    cfg->submit.warn_ms = 4 * 3600 * 1000;
     smtp_metrics_register();
 }
 

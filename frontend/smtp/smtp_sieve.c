@@ -30,7 +30,7 @@ static bool sender_is_vouched_for(const struct smtp_session *s, const struct ver
 }
 
 static struct script_mail mail_of_session(struct smtp_session *s, struct held *content,
-                                          const struct smtp_send_content *outgoing)
+                                          const struct submit_content *outgoing)
 {
     struct script_mail m = {.cfg = s->cfg->scripts,
                             .content = content,
@@ -41,15 +41,12 @@ static struct script_mail mail_of_session(struct smtp_session *s, struct held *c
                             .remote_ip = conn_peer_ip(s->conn),
                             .vouched = sender_is_vouched_for(s, outgoing->verdicts),
                             .flags = s->envelope.options.flags | outgoing->flags,
-                            .signing_domain = "",
+                            .signing_domain = outgoing->signing_domain,
                             .verdicts = outgoing->verdicts,
                             .results = outgoing->results};
     if (s->authenticated) { /* where a user sits is not told to recipients */
-        m.login = s->account.name;
+        m.login = m.submitter = s->account.name;
         m.remote_ip = "";
-    }
-    if (outgoing->signing_domain != NULL) {
-        m.signing_domain = outgoing->signing_domain;
     }
     return m;
 }
@@ -172,7 +169,17 @@ static bool has_work(const struct smtp_envelope *e, bool refused)
     return work && !(refused && e->sent_copy);
 }
 
-bool smtp_sieve_run(struct smtp_session *s, struct held *content, const struct smtp_send_content *outgoing)
+void smtp_sieve_end(const struct smtp_session *s)
+{
+    for (uint32_t i = 0; i < s->envelope.n_targets; i++) {
+        const struct smtp_target *t = &s->envelope.targets[i];
+        if (t->sieve != NULL) {
+            send_limits_end_outcomes(s->cfg->backend, t->sieve->tickets, t->status);
+        }
+    }
+}
+
+bool smtp_sieve_run(struct smtp_session *s, struct held *content, const struct submit_content *outgoing)
 {
     struct smtp_envelope *e = &s->envelope;
     const struct script_mail m = mail_of_session(s, content, outgoing);

@@ -220,7 +220,7 @@ inline void fuzz_session(const struct conn_proto &proto, uint8_t how, slice in)
     cfg.error_delay_ms = 0; /* no timer runs here */
     cfg.backend = reinterpret_cast<backend *>(&cfg);
     cfg.auth = reinterpret_cast<auth *>(&cfg);
-    cfg.signer = reinterpret_cast<dkim_signer *>(&cfg);
+    cfg.submit.signer = reinterpret_cast<dkim_signer *>(&cfg);
     cfg.message_bytes_max = 4096;
     cfg.recipients_max = 8;
     networks proxies;

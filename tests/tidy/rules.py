@@ -43,26 +43,28 @@ EDGES = {
     "frontend/imap/": ["proto/", "frontend/net/", "frontend/session/", "frontend/sieve/", "frontend/scripts/",
                        "frontend/imap/"],
     "frontend/sieve/": ["proto/base/", "proto/message/", "frontend/sieve/"],
-    "frontend/scripts/": ["proto/", "frontend/net/", "frontend/session/", "frontend/verify/", "frontend/sign/", "frontend/sieve/",
-                          "frontend/dns/", "frontend/scripts/"],
+    "frontend/scripts/": ["proto/", "frontend/net/", "frontend/session/", "frontend/verify/", "frontend/mail/", "frontend/sieve/",
+                          "frontend/scripts/"],
     "frontend/managesieve/": ["proto/", "frontend/net/", "frontend/session/", "frontend/sieve/", "frontend/scripts/",
                               "frontend/managesieve/"],
     "frontend/dns/": ["proto/", "frontend/net/", "frontend/dns/"],
     "frontend/verify/": ["proto/", "frontend/net/fiber.h", "frontend/dns/", "frontend/verify/"],
     "frontend/sign/": ["proto/", "frontend/net/", "frontend/session/", "frontend/verify/", "frontend/sign/"],
+    "frontend/mail/": ["proto/", "frontend/net/", "frontend/session/", "frontend/verify/", "frontend/sign/",
+                       "frontend/sieve/sieve.h", "frontend/mail/"],
     "frontend/guard/": ["proto/", "frontend/net/", "frontend/session/", "frontend/dns/", "frontend/guard/"],
     "frontend/filter/": ["proto/", "frontend/net/", "frontend/session/", "frontend/dns/", "frontend/http/", "frontend/verify/",
                          "frontend/filter/"],
     "frontend/report/": ["proto/", "frontend/net/", "frontend/session/", "frontend/dns/", "frontend/verify/",
-                         "frontend/route/sts_policy.h", "frontend/sign/", "frontend/report/"],
+                         "frontend/route/sts_policy.h", "frontend/mail/", "frontend/report/"],
     "frontend/route/": ["proto/", "frontend/net/", "frontend/session/", "frontend/dns/", "frontend/http/", "frontend/route/"],
     "frontend/http/": ["proto/", "frontend/net/", "frontend/dns/", "frontend/http/"],
     "frontend/acme/": ["proto/", "frontend/net/", "frontend/session/", "frontend/dns/", "frontend/http/", "frontend/acme/"],
-    "frontend/relay/": ["proto/", "frontend/net/", "frontend/session/", "frontend/sign/", "frontend/route/", "frontend/scripts/",
+    "frontend/relay/": ["proto/", "frontend/net/", "frontend/session/", "frontend/mail/", "frontend/route/", "frontend/scripts/",
                         "frontend/relay/"],
     "frontend/smtp/": ["proto/", "frontend/net/", "frontend/session/", "frontend/dns/", "frontend/verify/", "frontend/sign/",
                        "frontend/guard/", "frontend/filter/", "frontend/report/", "frontend/sieve/", "frontend/scripts/",
-                       "frontend/smtp/"],
+                       "frontend/mail/", "frontend/smtp/"],
     "frontend/pop3/": ["proto/", "frontend/net/", "frontend/session/", "frontend/pop3/"],
     "frontend/admin/": ["proto/", "frontend/net/", "frontend/session/", "frontend/admin/"],
     "frontend/": ["proto/", "frontend/"],
@@ -102,6 +104,8 @@ BANNED = [
     (r"atoi|atol|atof", "hides errors: slice_u64", []),
     (r"malloc|calloc|realloc|free|strdup|strndup|asprintf|vasprintf", "only proto/base allocates: mem.h",
      [r"proto/base/"]),
+    (r"srs_forward|dkim_message_\w+|send_limits_begin", "only frontend/mail signs, rewrites senders and applies limits: submit.h",
+     [r"frontend/(mail|sign)/"]),
     (r"clock_gettime|gettimeofday|time", "only proto/base reads clocks: clock.h", [r"proto/base/"]),
 ]
 
@@ -178,6 +182,16 @@ def banned(tree):
                 yield f"{path}:{line_of(code, m.start())}: {m.group(1)}(): {why}"
 
 
+def queue_rows(tree):
+    """No frontend code but frontend/mail makes the rows of a message for the queue."""
+    kinds = "Mail|Message|Parcel|Rcpt"
+    made = re.compile(rf"\bpb__queue_({kinds.lower()})__init\b|\bPB__QUEUE_({kinds.upper()})__INIT\b|\bPb__Queue({kinds})( +\w|\))")
+    for path in tree.program_code():
+        if path.startswith(("frontend/", "deploy/")) and not path.startswith("frontend/mail/"):
+            for m in made.finditer(tree.code(path)):
+                yield f"{path}:{line_of(tree.code(path), m.start())}: makes a row of the queue: use frontend/mail/submit.h"
+
+
 def guards(tree):
     """A header's guard is its path."""
     for path in tree.select((".h", ".hh")):
@@ -218,4 +232,4 @@ def tables(tree):
                     yield f"{path}:1: does not define its descriptor {prefix}_{name} (struct {kind})"
 
 
-ALL = [edges, circles, owners, banned, guards, unfinished, machine, tables]
+ALL = [edges, circles, owners, banned, queue_rows, guards, unfinished, machine, tables]

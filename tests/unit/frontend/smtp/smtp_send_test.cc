@@ -67,8 +67,8 @@ class SmtpSend : public testing::Test
         smtp_server_config_init(&cfg);
         cfg.error_delay_ms = 0;
         cfg.auth = reinterpret_cast<auth *>(this);
-        cfg.signer = reinterpret_cast<dkim_signer *>(this);
-        cfg.limits.recipients_hour = 500;
+        cfg.submit.signer = reinterpret_cast<dkim_signer *>(this);
+        cfg.submit.limits.recipients_hour = 500;
         cfg.errors_hard = 10000;
     }
     ~SmtpSend() override

@@ -1,8 +1,8 @@
 /* The frontend's part in the limits on mail that leaves (deploy/docs/operating/limits.md). An account's own limits go
  * with each SEND, and its shard counts. The totals of its domain and of the cluster are counted in the directory, and
  * only where such a limit is set. Calls block the fiber. */
-#ifndef FRONTEND_SESSION_SEND_LIMITS_H
-#define FRONTEND_SESSION_SEND_LIMITS_H
+#ifndef FRONTEND_MAIL_SEND_LIMITS_H
+#define FRONTEND_MAIL_SEND_LIMITS_H
 
 #include "frontend/session/backend.h"
 #include "proto/schema/queue.pb-c.h"
@@ -24,15 +24,21 @@ struct send_limits_config {
 /* What send_limits_begin leaves for send_limits_end. */
 struct send_ticket;
 
-/* Once before the SEND of a user's message, when it has all its mails: fills their `limits` and `hold_account`, in the
- * arena. A message without parcels that may leave is left alone. Fails as backend_call does. */
+/* Once before a user's message is committed, when it has all its mails: fills `limits` and `hold_account` of those for
+ * other servers, in the arena. A message without parcels that may leave gets no ticket. Fails as backend_call does. */
 MUST_CHECK enum err send_limits_begin(struct backend *b, const struct send_limits_config *cfg,
-                                      const struct account_ref *user, Pb__OpSend *op, struct arena *arena,
-                                      struct send_ticket **out);
+                                      const struct account_ref *user, Pb__QueueMail *const *mails, size_t n_mails,
+                                      struct arena *arena, struct send_ticket **out);
 /* After that SEND, however it ended; `result` is read when `status` is OK. Logs that the account has been held, and
  * gives back to the totals what does not leave. The ticket may be NULL. */
 void send_limits_end(struct backend *b, const struct send_ticket *ticket, enum err status,
                      const Pb__OpSendResult *result);
+
+/* Storage does not say what the mails of a script's outcome have caused, so the account is looked at before and after.
+ * This puts the ticket, which may be NULL, on a list. Fails as backend_call does. */
+MUST_CHECK enum err send_limits_join(struct backend *b, struct send_ticket *ticket, struct send_ticket **io_list);
+/* As send_limits_end, after the request that has carried the outcomes out. The list may be NULL. */
+void send_limits_end_outcomes(struct backend *b, const struct send_ticket *list, enum err status);
 
 /* For relays, once storage has taken the report that recipients of this work have failed: counts them in the totals. */
 void send_limits_count_failed(struct backend *b, const Pb__QueueWork *work, uint32_t recipients);
@@ -43,4 +49,4 @@ void send_limits_log_held(const Pb__QueueMessage *message, const char *reason);
 }
 #endif
 
-#endif /* FRONTEND_SESSION_SEND_LIMITS_H */
+#endif /* FRONTEND_MAIL_SEND_LIMITS_H */

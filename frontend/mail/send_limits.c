@@ -1,4 +1,4 @@
-#include "frontend/session/send_limits.h"
+#include "frontend/mail/send_limits.h"
 
 #include "frontend/session/limit_values.h"
 #include "frontend/session/settings.h"
@@ -24,8 +24,10 @@ struct policy {
 
 struct send_ticket {
     struct policy policy;
-    const Pb__QueueMessage *message;
+    Pb__QueueMessage message; /* its id, and the user as its tenant */
     struct account_ref user;
+    struct send_ticket *next;
+    bool was_held;  /* when it joined a list */
     bool counted;   /* in the totals */
     char *exceeded; /* a total, in words; NULL: none was asked */
 };
@@ -84,14 +86,26 @@ static enum err user_policy_load(struct backend *b, const struct send_limits_con
 
 /* --- totals --- */
 
-static enum err account_is_held(struct backend *b, struct account_ref user, bool *out)
+/* *out is "" if it is not held. */
+static enum err read_hold(struct backend *b, struct account_ref user, struct arena *arena, const char **out)
 {
     Pb__ReadSendCounts req = PB__READ_SEND_COUNTS__INIT;
-    SCOPED_ARENA(arena, ARENA_BYTES);
     SCOPED_REPLY(reply);
     req.account = user.id.v;
-    TRY(backend_account_call(b, &user, METHOD_SEND_COUNTS, &req.base, slice_str(""), &arena, &reply));
-    *out = ((const Pb__ReadSendCountsResult *)reply.message)->held[0] != '\0';
+    TRY(backend_account_call(b, &user, METHOD_SEND_COUNTS, &req.base, slice_str(""), arena, &reply));
+    *out = arena_strdup(arena, ((const Pb__ReadSendCountsResult *)reply.message)->held);
+    if (*out == NULL) {
+        return ERR_NOMEM;
+    }
+    return OK;
+}
+
+static enum err account_is_held(struct backend *b, struct account_ref user, bool *out)
+{
+    const char *reason;
+    SCOPED_ARENA(arena, ARENA_BYTES);
+    TRY(read_hold(b, user, &arena, &reason));
+    *out = reason[0] != '\0';
     return OK;
 }
 
@@ -136,21 +150,27 @@ static void log_uncorrected(const Pb__QueueMessage *message, enum err e)
 
 /* --- submission --- */
 
-static uint32_t leaving_recipients(const Pb__OpSend *op)
+static bool is_for_other_servers(const Pb__QueueMail *mail)
+{
+    return (mail->message->flags & QUEUE_FLAG_LOCAL) == 0;
+}
+
+static uint32_t leaving_recipients(Pb__QueueMail *const *mails, size_t n_mails)
 {
     size_t n = 0;
-    for (size_t i = 0; i < op->n_mails; i++) {
-        for (size_t k = 0; k < op->mails[i]->n_parcels && op->mails[i]->hold[0] == '\0'; k++) {
-            n += op->mails[i]->parcels[k]->n_rcpts;
+    for (size_t i = 0; i < n_mails; i++) {
+        for (size_t k = 0; k < mails[i]->n_parcels && mails[i]->hold[0] == '\0' && is_for_other_servers(mails[i]);
+             k++) {
+            n += mails[i]->parcels[k]->n_rcpts;
         }
     }
     return (uint32_t)n;
 }
 
 enum err send_limits_begin(struct backend *b, const struct send_limits_config *cfg, const struct account_ref *user,
-                           Pb__OpSend *op, struct arena *arena, struct send_ticket **out)
+                           Pb__QueueMail *const *mails, size_t n_mails, struct arena *arena, struct send_ticket **out)
 {
-    uint32_t recipients = leaving_recipients(op);
+    uint32_t recipients = leaving_recipients(mails, n_mails);
     metric_register(&metric_holds);
     if (recipients == 0) {
         *out = NULL;
@@ -160,23 +180,41 @@ enum err send_limits_begin(struct backend *b, const struct send_limits_config *c
     if (t == NULL) {
         return ERR_NOMEM;
     }
-    t->message = op->mails[0]->message;
     t->user = *user;
+    pb__queue_message__init(&t->message);
+    t->message.id = mails[0]->message->id;
+    t->message.tenant = t->user.name;
     TRY(user_policy_load(b, cfg, user->name, arena, &t->policy));
     t->policy.count.recipients = recipients;
     TRY(totals_take(b, t, arena));
-    for (size_t i = 0; i < op->n_mails; i++) {
-        op->mails[i]->limits = &t->policy.each;
+    for (size_t i = 0; i < n_mails; i++) {
+        if (!is_for_other_servers(mails[i])) {
+            continue;
+        }
+        mails[i]->limits = &t->policy.each;
         if (t->exceeded != NULL) {
-            op->mails[i]->hold_account = t->exceeded;
+            mails[i]->hold_account = t->exceeded;
         }
     }
     *out = t;
     return OK;
 }
 
-/* Mail in a stopped queue is answered as held too, but leaves without a release. A SEND without an answer may have been
- * committed. */
+/* A request without an answer may have been committed. */
+static bool is_refused(enum err status)
+{
+    return status == ERR_FULL || status == ERR_QUOTA || status == ERR_THROTTLED || status == ERR_INVAL ||
+           status == ERR_NOTFOUND;
+}
+
+static void totals_refund(struct backend *b, const struct send_ticket *t)
+{
+    Pb__OpSendCount refund = t->policy.count;
+    refund.what = PB__OP_SEND_COUNT__WHAT__REFUND;
+    log_uncorrected(&t->message, totals_correct(b, &refund));
+}
+
+/* Mail in a stopped queue is answered as held too, but leaves without a release. */
 static bool is_refundable(struct backend *b, const struct send_ticket *t, enum err status,
                           const Pb__OpSendResult *result)
 {
@@ -184,8 +222,7 @@ static bool is_refundable(struct backend *b, const struct send_ticket *t, enum e
     if (status == OK) {
         return result->held[0] != '\0' && account_is_held(b, t->user, &held) == OK && held;
     }
-    return status == ERR_FULL || status == ERR_QUOTA || status == ERR_THROTTLED || status == ERR_INVAL ||
-           status == ERR_NOTFOUND;
+    return is_refused(status);
 }
 
 void send_limits_end(struct backend *b, const struct send_ticket *ticket, enum err status,
@@ -195,12 +232,40 @@ void send_limits_end(struct backend *b, const struct send_ticket *ticket, enum e
         return;
     }
     if (status == OK && result->limit_reached) {
-        send_limits_log_held(ticket->message, result->held);
+        send_limits_log_held(&ticket->message, result->held);
     }
     if (ticket->counted && is_refundable(b, ticket, status, result)) {
-        Pb__OpSendCount refund = ticket->policy.count;
-        refund.what = PB__OP_SEND_COUNT__WHAT__REFUND;
-        log_uncorrected(ticket->message, totals_correct(b, &refund));
+        totals_refund(b, ticket);
+    }
+}
+
+/* --- outcomes of scripts --- */
+
+enum err send_limits_join(struct backend *b, struct send_ticket *ticket, struct send_ticket **io_list)
+{
+    if (ticket == NULL) {
+        return OK;
+    }
+    TRY(account_is_held(b, ticket->user, &ticket->was_held));
+    ticket->next = *io_list;
+    *io_list = ticket;
+    return OK;
+}
+
+void send_limits_end_outcomes(struct backend *b, const struct send_ticket *list, enum err status)
+{
+    bool logged = false; /* the tickets of one message have one user */
+    for (const struct send_ticket *t = list; t != NULL; t = t->next) {
+        const char *reason = "";
+        SCOPED_ARENA(arena, ARENA_BYTES);
+        bool held = status == OK && !t->was_held && read_hold(b, t->user, &arena, &reason) == OK && reason[0] != '\0';
+        if (held && !logged) {
+            send_limits_log_held(&t->message, reason);
+            logged = true;
+        }
+        if (t->counted && (held || is_refused(status))) {
+            totals_refund(b, t);
+        }
     }
 }
 

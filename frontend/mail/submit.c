@@ -1,0 +1,406 @@
+#include "frontend/mail/submit.h"
+
+#include <stdio.h>
+
+#include "frontend/mail/submit_parcel.h"
+#include "frontend/session/held.h"
+#include "frontend/sieve/sieve.h"
+#include "frontend/sign/srs.h"
+#include "proto/base/minmax.h"
+#include "proto/base/scope.h"
+#include "proto/message/mail_address.h"
+#include "proto/message/utf8.h"
+#include "proto/rpc/queue.h"
+
+#define HOLD_BYTES_MAX 400
+#define REPORT_LIFETIME_MS (24u * 3600 * 1000) /* RFC 8460, 5.5 */
+#define REDIRECT_KEEPS_FLAGS (QUEUE_FLAG_UTF8 | QUEUE_FLAG_TLS_OPTIONAL | QUEUE_FLAG_REQUIRETLS)
+
+struct row {
+    Pb__QueueMail mail;
+    Pb__QueueMessage message;
+};
+
+static char *row_text(const char *text)
+{
+    if (text == NULL) {
+        return "";
+    }
+    return (char *)(uintptr_t)text;
+}
+
+struct slice submit_hold_reason(const struct submit_config *cfg)
+{
+    enum utf8_stop stop;
+    struct slice reason = slice_sub(slice_str(cfg->hold), 0, HOLD_BYTES_MAX);
+    return slice_sub(reason, 0, utf8_valid_bytes(reason, &stop));
+}
+
+/* --- who hears of a failure --- */
+
+static enum submit_sender sender_by_targets(const Pb__ReadResolveResult *r)
+{
+    for (size_t i = 0; i < r->n_targets; i++) {
+        if (r->targets[i]->account != 0) {
+            return SUBMIT_SENDER_LOCAL;
+        }
+    }
+    if (r->kind == PB__READ_RESOLVE_RESULT__KIND__NOT_LOCAL || (r->n_targets == 1 && r->targets[0]->relayed)) {
+        return SUBMIT_SENDER_REMOTE;
+    }
+    return SUBMIT_SENDER_NOBODY;
+}
+
+static enum err submit_find_sender(struct submit *s)
+{
+    const Pb__ReadResolveResult *r = NULL;
+    if (s->sender != SUBMIT_SENDER_UNKNOWN) {
+        return OK;
+    }
+    if (s->reverse_path[0] == '\0' || s->kind == SUBMIT_USER) { /* a login's DSN goes to its account in any case */
+        s->sender = s->reverse_path[0] == '\0' ? SUBMIT_SENDER_NOBODY : SUBMIT_SENDER_LOCAL;
+        return OK;
+    }
+    enum err e = backend_resolve(s->cfg->backend, slice_str(s->reverse_path), s->arena, &r);
+    if (e == ERR_INVAL) {
+        s->sender = SUBMIT_SENDER_NOBODY;
+        return OK;
+    }
+    TRY(e);
+    s->sender = sender_by_targets(r);
+    return OK;
+}
+
+static bool is_automatic(const struct submit *s)
+{
+    return s->kind == SUBMIT_REPLY || s->kind == SUBMIT_NOTICE || s->kind == SUBMIT_REPORT;
+}
+
+/* The QUEUE_FLAG_* that say who is told when the mail fails. */
+static uint32_t notice_flags(const struct submit *s, const struct submit_mail *mail)
+{
+    if (is_automatic(s)) {
+        return QUEUE_FLAG_NO_DSN;
+    }
+    if (s->sender == SUBMIT_SENDER_LOCAL) {
+        return 0;
+    }
+    if (s->sender == SUBMIT_SENDER_REMOTE && s->sender_proven) {
+        return QUEUE_FLAG_DSN_LEAVES;
+    }
+    if (s->kind == SUBMIT_REDIRECT && !s->kept) { /* the message would be gone without a word */
+        return QUEUE_FLAG_OWNER_TOLD;
+    }
+    if (mail->relayed) {
+        return QUEUE_FLAG_NO_DSN | QUEUE_FLAG_KEEP;
+    }
+    return QUEUE_FLAG_NO_DSN;
+}
+
+static enum err row_set_notices(struct submit *s, const struct submit_mail *mail, struct row *row)
+{
+    if (!is_automatic(s)) {
+        TRY(submit_find_sender(s));
+    }
+    row->message.flags |= notice_flags(s, mail);
+    if ((row->message.flags & QUEUE_FLAG_OWNER_TOLD) != 0) {
+        row->message.sender = row->message.tenant;
+        row->mail.warn_ms = 0;
+    }
+    return OK;
+}
+
+/* --- the reverse-path --- */
+
+/* Another domain's SPF record does not name us, and ours must not vouch for a sender who has not logged in, or for a
+ * header that somebody else has changed. A relayed domain's server knows us, and wants the real sender. */
+static bool needs_srs(const struct submit *s, const struct submit_mail *mail)
+{
+    return (s->kind == SUBMIT_FORWARD && !mail->relayed) || (s->kind == SUBMIT_REDIRECT && !s->keeps_sender);
+}
+
+/* A sender that cannot be rewritten becomes the null path. */
+static enum err rewrite_sender(const struct submit *s, Pb__QueueMessage *m)
+{
+    const char *rewritten = "";
+    enum err e = srs_forward(s->cfg->backend, m->reverse_path, mail_address_domain(m->tenant), s->arena, &rewritten);
+    if (e != ERR_LIMIT && e != ERR_INVAL) {
+        TRY(e);
+    }
+    m->sender = m->reverse_path;
+    m->reverse_path = row_text(rewritten);
+    return OK;
+}
+
+/* first: of the row's recipients. */
+static enum err row_set_sender(struct submit *s, const struct submit_mail *mail, const struct submit_rcpt *first,
+                               struct row *row)
+{
+    if (first->tenant_is_sender && s->reverse_path[0] != '\0') { /* RFC 6009, 6 */
+        row->message.reverse_path = row->message.tenant;
+        return OK;
+    }
+    if (!first->local && needs_srs(s, mail)) {
+        TRY(rewrite_sender(s, &row->message));
+    }
+    return row_set_notices(s, mail, row);
+}
+
+/* --- whose mail it is --- */
+
+static bool tenant_is_submitter(const struct submit *s, const struct submit_mail *mail)
+{
+    return strcmp(row_text(s->submitter), mail->tenant) == 0;
+}
+
+/* A script of the same domain passes a user's message on as an alias would, so it is counted as that user's. Otherwise
+ * a second account would lift the limits. A script of another domain must not be able to have the user held. */
+static enum err find_colleague(struct submit *s, const struct submit_mail *mail)
+{
+    const Pb__ReadResolveResult *r = NULL;
+    const char *submitter = row_text(s->submitter);
+    if (submitter[0] == '\0' || strcmp(mail_address_domain(submitter), mail_address_domain(mail->tenant)) != 0) {
+        return OK;
+    }
+    TRY(backend_resolve(s->cfg->backend, slice_str(submitter), s->arena, &r));
+    for (size_t i = 0; i < r->n_targets; i++) {
+        const Pb__ResolvedTarget *t = r->targets[i];
+        if (t->account != 0 && strcmp(t->name, submitter) == 0) {
+            s->charged.id.v = t->account;
+            s->charged.shard.v = t->shard;
+        }
+    }
+    return OK;
+}
+
+static enum err find_charged(struct submit *s, const struct submit_mail *mail)
+{
+    if (s->charged.id.v != 0 || row_text(s->submitter)[0] == '\0') {
+        return OK;
+    }
+    (void)snprintf(s->charged.name, sizeof(s->charged.name), "%s", s->submitter);
+    if (tenant_is_submitter(s, mail)) {
+        s->charged.id = mail->account;
+        s->charged.shard = mail->shard;
+        return OK;
+    }
+    if (s->kind == SUBMIT_REDIRECT) {
+        return find_colleague(s, mail);
+    }
+    return OK;
+}
+
+/* A hold of an account stops what its user has written or brought, and lets the mail of others pass. */
+static bool is_own_mail(const struct submit *s, const struct submit_mail *mail)
+{
+    return s->kind == SUBMIT_USER || s->kind == SUBMIT_REPLY ||
+           (s->kind == SUBMIT_REDIRECT && tenant_is_submitter(s, mail));
+}
+
+static enum err row_set_leaving(struct submit *s, const struct submit_mail *mail, struct row *row)
+{
+    TRY(find_charged(s, mail));
+    if (s->charged.id.v != 0) { /* strangers must not use up the room of a user who forwards */
+        row->mail.account = s->charged.id.v;
+        row->mail.queued_bytes_max = s->cfg->limits.queued_bytes;
+        row->message.flags &= ~QUEUE_FLAG_FORWARDED;
+    }
+    row->mail.hold = arena_slice_str(s->arena, submit_hold_reason(s->cfg));
+    if (row->mail.hold == NULL) {
+        return ERR_NOMEM;
+    }
+    return OK;
+}
+
+static void row_set_local(const struct submit *s, const struct submit_mail *mail, struct row *row)
+{
+    row->message.flags |= QUEUE_FLAG_LOCAL;
+    if (s->kind == SUBMIT_REDIRECT || tenant_is_submitter(s, mail)) {
+        row->message.submitter = row_text(s->submitter);
+    }
+}
+
+/* --- what goes in front of the message --- */
+
+static enum err prefix_put_trace(const struct submit *s, const struct submit_mail *mail, struct buf *out)
+{
+    if (s->kind == SUBMIT_REDIRECT) {
+        return buf_printf(out, SIEVE_REDIRECTED_FIELD ": %s\r\n", mail->tenant);
+    }
+    if (mail->delivered_to != NULL) {
+        return buf_printf(out, "Delivered-To: %s\r\n", mail->delivered_to);
+    }
+    if (mail->relayed) {
+        return buf_printf(out, "Relayed-For: %s\r\n", mail->tenant);
+    }
+    return OK;
+}
+
+static enum err row_set_prefix(struct submit *s, const struct submit_mail *mail, Pb__QueueMessage *m)
+{
+    SCOPED_BUF(prefix, QUEUE_PREFIX_BYTES_MAX);
+    TRY(prefix_put_trace(s, mail, &prefix));
+    if (!utf8_is_ascii(buf_slice(&prefix))) {
+        m->flags |= QUEUE_FLAG_8BIT | QUEUE_FLAG_UTF8;
+    }
+    TRY(buf_append_slice(&prefix, buf_slice(&s->content->signatures)));
+    submit_content_seal(s->content, s->id, mail->tenant, &s->seal_bytes_max, &prefix);
+    m->prefix = (ProtobufCBinaryData){.len = prefix.len, .data = arena_dup(s->arena, buf_slice(&prefix).p, prefix.len)};
+    if (m->prefix.data == NULL) {
+        return ERR_NOMEM;
+    }
+    return OK;
+}
+
+/* --- rows --- */
+
+static enum err mails_make_room(struct submit *s)
+{
+    if (s->n_mails < s->cap_mails) {
+        return OK;
+    }
+    size_t cap = size_max(4, 2 * s->cap_mails);
+    Pb__QueueMail **mails = arena_calloc(s->arena, cap, sizeof(Pb__QueueMail *));
+    if (mails == NULL) {
+        return ERR_NOMEM;
+    }
+    for (size_t i = 0; i < s->n_mails; i++) {
+        mails[i] = s->mails[i];
+    }
+    s->mails = mails;
+    s->cap_mails = cap;
+    return OK;
+}
+
+static struct row *row_new(struct arena *arena)
+{
+    struct row *row = arena_alloc(arena, sizeof(*row));
+    if (row != NULL) {
+        pb__queue_mail__init(&row->mail);
+        pb__queue_message__init(&row->message);
+        row->mail.message = &row->message;
+    }
+    return row;
+}
+
+/* Appends a row with what notices need. */
+static enum err row_append(struct submit *s, const struct submit_mail *mail, struct row **out)
+{
+    TRY(mails_make_room(s));
+    struct row *row = row_new(s->arena);
+    if (row == NULL) {
+        return ERR_NOMEM;
+    }
+    Pb__QueueMessage *m = &row->message;
+    m->id = row_text(s->id);
+    m->reverse_path = row_text(s->reverse_path);
+    m->tenant = row_text(mail->tenant);
+    m->skip = s->content->skip;
+    m->envid = row_text(s->envid);
+    m->priority = s->priority;
+    m->deliver_by_ms = s->deliver_by_ms;
+    m->flags = s->content->flags | (s->kind == SUBMIT_REDIRECT ? s->flags & REDIRECT_KEEPS_FLAGS : s->flags);
+    if (!is_own_mail(s, mail)) {
+        m->flags |= QUEUE_FLAG_FORWARDED;
+    }
+    s->mails[s->n_mails++] = &row->mail;
+    *out = row;
+    return OK;
+}
+
+static void row_set_times(const struct submit *s, Pb__QueueMail *mail)
+{
+    mail->release_ms = s->release_ms;
+    mail->lifetime_ms = s->kind == SUBMIT_REPORT ? REPORT_LIFETIME_MS : s->cfg->lifetime_ms;
+    if (!is_automatic(s)) {
+        mail->warn_ms = s->cfg->warn_ms;
+    }
+}
+
+static enum err add_row(struct submit *s, const struct submit_mail *mail, const struct submit_rcpt *first)
+{
+    struct row *row;
+    TRY(row_append(s, mail, &row));
+    row->mail.account = mail->account.v;
+    row->mail.shard = mail->shard.v;
+    row->message.flags |= first->ret;
+    row_set_times(s, &row->mail);
+    if (first->local) {
+        row_set_local(s, mail, row);
+    } else {
+        TRY(row_set_leaving(s, mail, row));
+    }
+    TRY(row_set_sender(s, mail, first, row));
+    if (!utf8_is_ascii(slice_str(row->message.reverse_path))) {
+        row->message.flags |= QUEUE_FLAG_UTF8;
+    }
+    TRY(row_set_prefix(s, mail, &row->message));
+    return submit_parcels_fill(first, (size_t)(mail->rcpts + mail->n_rcpts - first), s->arena, &row->mail);
+}
+
+enum err submit_add(struct submit *s, const struct submit_mail *mail)
+{
+    for (size_t i = 0; i < mail->n_rcpts; i++) {
+        size_t first = 0;
+        while (!submit_rcpts_share_row(&mail->rcpts[first], &mail->rcpts[i])) {
+            first++;
+        }
+        if (first == i) {
+            TRY(add_row(s, mail, &mail->rcpts[i]));
+        }
+    }
+    return OK;
+}
+
+enum err submit_add_for_notices(struct submit *s, const char *tenant)
+{
+    const struct submit_mail mail = {.tenant = tenant};
+    struct row *row;
+    TRY(row_append(s, &mail, &row));
+    return row_set_notices(s, &mail, row);
+}
+
+enum err submit_row_for_notices(const Pb__QueueMessage *queued, const struct held *mail, struct arena *arena,
+                                Pb__QueueMail **out)
+{
+    struct row *row = row_new(arena);
+    if (row == NULL) {
+        return ERR_NOMEM;
+    }
+    row->message = *queued;
+    row->message.prefix.len = 0; /* it is part of the delivered message, behind the Return-Path */
+    row->message.skip = (uint32_t)slice_find(buf_slice(&mail->header), '\n') + 1;
+    *out = &row->mail;
+    return OK;
+}
+
+/* --- the commit --- */
+
+static enum err limits_begin(const struct submit *s, struct arena *arena, struct send_ticket **out)
+{
+    if (s->charged.id.v == 0) {
+        return OK;
+    }
+    return send_limits_begin(s->cfg->backend, &s->cfg->limits, &s->charged, s->mails, s->n_mails, arena, out);
+}
+
+enum err submit_commit(struct submit *s, Pb__OpSend *op, struct upload *upload, uint32_t home,
+                       struct backend_reply *out)
+{
+    const struct upload_request req = UPLOAD_REQUEST(METHOD_SEND, *op);
+    struct send_ticket *ticket = NULL;
+    op->id = row_text(s->id);
+    op->mails = s->mails;
+    op->n_mails = s->n_mails;
+    TRY(limits_begin(s, s->arena, &ticket));
+    enum err e = upload_commit(upload, home, &req, s->arena, out);
+    send_limits_end(s->cfg->backend, ticket, e, (const Pb__OpSendResult *)out->message);
+    return e;
+}
+
+enum err submit_count(struct submit *s, struct arena *lasting, struct send_ticket **io_tickets)
+{
+    struct send_ticket *ticket = NULL;
+    TRY(limits_begin(s, lasting, &ticket));
+    return send_limits_join(s->cfg->backend, ticket, io_tickets);
+}

@@ -1,0 +1,101 @@
+/* The one way into the queue. A caller says what kind of message it has, who sent it and who gets it. This module
+ * decides the reverse-path (SRS), who hears of a failure, holds and limits, and makes the queue's rows.
+ *
+ *     struct submit s = {.cfg = cfg, .kind = SUBMIT_USER, ...};
+ *     submit_add(&s, &mail);     once for each address of ours that answers for some of the recipients
+ *     submit_commit(&s, ...);    or submit_count(&s), and s.mails go into the outcome of a script
+ *
+ * submit_text.h does all steps for a message that the server has written itself. Only on a fiber: calls block, and also
+ * fail as backend_call does. */
+#ifndef FRONTEND_MAIL_SUBMIT_H
+#define FRONTEND_MAIL_SUBMIT_H
+
+#include "frontend/mail/submit_content.h"
+#include "frontend/mail/submit_rcpt.h"
+#include "frontend/session/upload.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+enum submit_kind {
+    SUBMIT_USER,     /* a user has logged in and sends it */
+    SUBMIT_FORWARD,  /* it came from another server, for an alias, a user's forward or a relayed domain */
+    SUBMIT_REDIRECT, /* a script passes it on */
+    SUBMIT_REPLY,    /* a script has written it: a vacation reply, a notification or a refusal */
+    SUBMIT_NOTICE,   /* the server has written it about other mail or an account: a DSN or a warning */
+    SUBMIT_REPORT    /* of DMARC or TLS */
+};
+
+/* What the directory says of a reverse-path. */
+enum submit_sender {
+    SUBMIT_SENDER_UNKNOWN, /* it was not asked yet */
+    SUBMIT_SENDER_NOBODY,  /* the null path, or an address of ours without a mailbox */
+    SUBMIT_SENDER_LOCAL,
+    SUBMIT_SENDER_REMOTE /* another server takes its mail */
+};
+
+/* One message. Its texts outlive the rows, which point to them. */
+struct submit {
+    const struct submit_config *cfg;
+    struct arena *arena; /* of the rows */
+    enum submit_kind kind;
+    const struct submit_content *content; /* ended */
+    const char *id;                       /* in the mail log */
+    const char *reverse_path;             /* as it came; "": null */
+    bool sender_proven;                   /* the reverse-path is not forged, so it may be sent notices */
+    /* The user who has submitted or stored the message, or the one that a script answers. NULL or "": none has. */
+    const char *submitter;
+    bool keeps_sender; /* of a redirect: it has the header that the reverse-path's owner has just sent or stored */
+    bool kept;         /* of a redirect: the script's owner has a copy, or would not miss the message */
+
+    /* The parameters of MAIL. All may be left out. */
+    uint32_t flags; /* QUEUE_FLAG_* about TLS, UTF-8, RET and DELIVERBY */
+    const char *envid;
+    int32_t priority;
+    uint64_t deliver_by_ms;
+    uint64_t release_ms;
+    size_t seal_bytes_max; /* the room for the ARC sets that are still to come */
+
+    /* Set by this module. */
+    enum submit_sender sender;
+    Pb__QueueMail **mails;
+    size_t n_mails, cap_mails;
+    struct account_ref charged; /* whose limits count the mails for other servers; id 0: nobody's. A login's is given */
+};
+
+/* Some recipients of a message, and who answers for them. */
+struct submit_mail {
+    const char *tenant;        /* the login, the alias that forwards, the script's owner, or "@domain" if relayed */
+    struct account_id account; /* in whose queue it waits; 0: in the shard's own */
+    struct shard_id shard;     /* of the account; 0: that of the request */
+    const char *delivered_to;  /* the address that has forwarded it (RFC 9228); NULL: none has */
+    bool relayed;              /* a stranger's, for the server of a relayed domain */
+    const struct submit_rcpt *rcpts;
+    size_t n_rcpts;
+};
+
+/* Appends to s->mails: one row for the recipients that can share a transaction. */
+MUST_CHECK enum err submit_add(struct submit *s, const struct submit_mail *mail);
+/* For a message that has only mailboxes as recipients: appends a row without parcels, to which storage attaches the
+ * notices about them. */
+MUST_CHECK enum err submit_add_for_notices(struct submit *s, const char *tenant);
+/* The same row for a queued message that is being delivered to a mailbox. mail: as it is stored there. ERR_NOMEM. */
+MUST_CHECK enum err submit_row_for_notices(const Pb__QueueMessage *queued, const struct held *mail, struct arena *arena,
+                                           Pb__QueueMail **out);
+
+/* Commits s->mails in one SEND with what `op` has already, within the limits of the user who is charged. */
+MUST_CHECK enum err submit_commit(struct submit *s, Pb__OpSend *op, struct upload *upload, uint32_t home,
+                                  struct backend_reply *out);
+/* In place of that, for mails that go into an outcome: gives them their limits. The ticket lies in `lasting`, and joins
+ * the list that send_limits_end_outcomes takes. */
+MUST_CHECK enum err submit_count(struct submit *s, struct arena *lasting, struct send_ticket **io_tickets);
+
+/* The reason for which mail to other servers begins as held; empty: it does not. It fits into a reply. */
+struct slice submit_hold_reason(const struct submit_config *cfg);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* FRONTEND_MAIL_SUBMIT_H */

@@ -1,0 +1,27 @@
+/* What all who send mail need. */
+#ifndef FRONTEND_MAIL_SUBMIT_CONFIG_H
+#define FRONTEND_MAIL_SUBMIT_CONFIG_H
+
+#include "frontend/mail/send_limits.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+struct dkim_signer;
+
+/* One for a process. It is only read. */
+struct submit_config {
+    struct backend *backend;
+    struct dkim_signer *signer; /* NULL: nothing is signed */
+    const char *hold;           /* not "": mail for other servers is held, for this reason */
+    uint64_t lifetime_ms;
+    uint64_t warn_ms;
+    struct send_limits_config limits;
+};
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* FRONTEND_MAIL_SUBMIT_CONFIG_H */

@@ -1,0 +1,225 @@
+#include "frontend/mail/submit_content.h"
+
+#include "frontend/net/fiber.h"
+#include "frontend/session/held.h"
+#include "frontend/session/identity.h"
+#include "frontend/sign/dkim.h"
+#include "frontend/verify/verdict.h"
+#include "proto/base/log.h"
+#include "proto/base/scope.h"
+#include "proto/message/author.h"
+#include "proto/message/mail_address.h"
+#include "proto/message/message.h"
+#include "proto/message/utf8.h"
+#include "proto/rpc/queue.h"
+
+void submit_content_init(struct submit_content *c, const struct submit_config *cfg)
+{
+    *c = (struct submit_content){.cfg = cfg, .client_ip = ""};
+    buf_init(&c->signatures, QUEUE_PREFIX_BYTES_MAX);
+}
+
+void submit_content_fini(struct submit_content *c)
+{
+    dkim_message_free(c->dkim);
+    c->dkim = NULL;
+    c->seals = false;
+    buf_fini(&c->signatures);
+}
+
+/* --- signatures --- */
+
+enum err submit_content_begin_signed(struct submit_content *c)
+{
+    if (c->cfg->signer == NULL) {
+        return OK;
+    }
+    return dkim_message_new(c->cfg->signer, &c->dkim);
+}
+
+static enum err content_set_domain(struct submit_content *c, const char *domain)
+{
+    c->signing_domain = domain;
+    if (c->dkim == NULL) {
+        return OK;
+    }
+    return dkim_message_set_domain(c->dkim, domain);
+}
+
+enum err submit_content_set_author(struct submit_content *c, const char *user, const char *author_domain)
+{
+    bool ours = author_domain != NULL; /* a grant may name a domain elsewhere */
+    if (ours && !slice_ieq_str(slice_str(author_domain), mail_address_domain(user))) {
+        TRY(identity_domain_is_ours(c->cfg->backend, slice_str(author_domain), &ours));
+    }
+    return content_set_domain(c, ours ? author_domain : mail_address_domain(user));
+}
+
+enum err submit_content_write(struct submit_content *c, struct slice bytes)
+{
+    if (!utf8_is_ascii(bytes)) {
+        c->flags |= QUEUE_FLAG_8BIT;
+    }
+    if (c->dkim == NULL) {
+        return OK;
+    }
+    return dkim_message_write(c->dkim, bytes);
+}
+
+size_t submit_content_bytes(const struct submit_content *c)
+{
+    if (c->dkim == NULL) {
+        return 0;
+    }
+    return dkim_message_bytes(c->dkim);
+}
+
+enum err submit_content_end(struct submit_content *c)
+{
+    if (c->dkim == NULL || c->seals) {
+        return OK;
+    }
+    return dkim_message_sign(c->dkim, &c->signatures);
+}
+
+/* --- seals --- */
+
+static void log_unsealed(const struct submit_content *c, const char *id, const char *tenant, enum err e)
+{
+    if (e != OK) {
+        log_warn("smtp.not_sealed", "a message is forwarded without an ARC set", LOG_STR("id", id),
+                 LOG_STR("alias", tenant), LOG_STR("ip", c->client_ip), LOG_ERR(e));
+    }
+}
+
+void submit_content_begin_sealed(struct submit_content *c, const char *id)
+{
+    if (c->dkim == NULL && c->verdicts != NULL && c->verdicts->arc.sealable && c->cfg->signer != NULL) {
+        log_unsealed(c, id, "", dkim_message_new_forward(c->cfg->signer, &c->dkim));
+        c->seals = c->dkim != NULL;
+    }
+}
+
+static enum err append_set(const struct submit_content *c, const char *tenant, size_t *io_room, struct buf *prefix)
+{
+    struct slice set;
+    TRY(dkim_message_seal(c->dkim, mail_address_domain(tenant), &c->verdicts->arc, c->results, &set));
+    if (set.n > *io_room) {
+        return ERR_LIMIT;
+    }
+    *io_room -= set.n;
+    return buf_append_slice(prefix, set);
+}
+
+void submit_content_seal(const struct submit_content *c, const char *id, const char *tenant, size_t *io_room,
+                         struct buf *prefix)
+{
+    if (c->seals) {
+        log_unsealed(c, id, tenant, append_set(c, tenant, io_room, prefix));
+    }
+}
+
+/* --- messages at hand --- */
+
+static uint32_t return_path_bytes(struct slice header)
+{
+    if (!slice_istarts_with(header, "Return-Path:")) {
+        return 0;
+    }
+    return (uint32_t)slice_sub(header, 0, slice_find(header, '\n') + 1).n;
+}
+
+static enum err content_take_held(struct submit_content *c, const struct held *mail)
+{
+    SCOPED_BUF(room, HELD_PIECE_BYTES);
+    struct slice piece = slice_make(NULL, 0);
+    c->skip = return_path_bytes(buf_slice(&mail->header));
+    for (uint64_t at = c->skip; at < held_bytes(mail); at += piece.n) {
+        TRY(held_read(mail, at, &room, &piece));
+        TRY(submit_content_write(c, piece));
+        fiber_breathe();
+    }
+    return submit_content_end(c);
+}
+
+enum err submit_content_of_text(struct submit_content *c, struct slice text, const char *author)
+{
+    c->skip = return_path_bytes(text);
+    if (author != NULL) {
+        TRY(submit_content_begin_signed(c));
+        TRY(content_set_domain(c, mail_address_domain(author)));
+    }
+    TRY(submit_content_write(c, slice_sub(text, c->skip, text.n)));
+    return submit_content_end(c);
+}
+
+enum err submit_content_of_reply(struct submit_content *c, const struct held *mail, const struct account_ref *owner,
+                                 const char *author)
+{
+    enum identity identity;
+    if (!utf8_is_ascii(buf_slice(&mail->header))) {
+        c->flags |= QUEUE_FLAG_UTF8;
+    }
+    TRY(identity_find(c->cfg->backend, owner, author, &identity));
+    TRY(submit_content_begin_signed(c));
+    TRY(submit_content_set_author(c, owner->name, identity == IDENTITY_NONE ? NULL : mail_address_domain(author)));
+    return content_take_held(c, mail);
+}
+
+/* --- redirects --- */
+
+bool submit_redirect_is_logins(const struct submit_redirect *r, const struct held *mail)
+{
+    return r->login[0] != '\0' && (strcmp(r->login, r->owner) == 0 || slice_eq(r->header, buf_slice(&mail->header)));
+}
+
+static enum err select_from(struct slice header, struct buf *out)
+{
+    const struct slice name = slice_str("From");
+    return msg_headers_select(header, &name, 1, false, out);
+}
+
+static bool all_authors_are_of(struct slice from, const char *domain)
+{
+    struct msg_authors authors = {.fields = from};
+    enum err e = msg_authors_next(&authors);
+    while (e == OK && slice_ieq_str(slice_str(mail_address_domain(authors.address)), domain)) {
+        e = msg_authors_next(&authors);
+    }
+    return e == ERR_NOTFOUND;
+}
+
+/* The domain that signs a user's message whose header a script has changed; NULL: none does. The script's owner answers
+ * for the change. But a From that the login has not proven may name the owner's domain, whose signature would then
+ * vouch for a forgery. A From that the script has written was checked as a submission's is. */
+static enum err find_editors_domain(const struct submit_content *c, const struct held *mail,
+                                    const struct submit_redirect *r, const char **out)
+{
+    SCOPED_BUF(now, 2 * HELD_HEADER_BYTES_MAX);
+    SCOPED_BUF(before, 2 * HELD_HEADER_BYTES_MAX);
+    TRY(select_from(buf_slice(&mail->header), &now));
+    TRY(select_from(r->header, &before));
+    bool same_from = slice_eq(buf_slice(&now), buf_slice(&before));
+    *out = mail_address_domain(r->owner);
+    if (same_from && strcmp(r->login, r->owner) == 0) {
+        *out = c->signing_domain;
+    } else if (same_from && !all_authors_are_of(buf_slice(&now), c->signing_domain)) {
+        *out = NULL;
+    }
+    return OK;
+}
+
+enum err submit_content_of_redirect(struct submit_content *c, const struct held *mail, const struct submit_redirect *r)
+{
+    const char *domain = c->signing_domain;
+    if (domain != NULL && !slice_eq(r->header, buf_slice(&mail->header))) {
+        TRY(find_editors_domain(c, mail, r, &domain));
+    }
+    if (domain != NULL) {
+        TRY(submit_content_begin_signed(c));
+        TRY(content_set_domain(c, domain));
+    } else if (r->login[0] == '\0') {
+        submit_content_begin_sealed(c, r->id);
+    }
+    return content_take_held(c, mail);
+}

@@ -1,0 +1,84 @@
+/* The bytes of a message on their way out, and which key signs them. What is written here is final: it leaves as it is.
+ * A domain's key signs only a header that one of its users has sent or changed last, or that the server has written.
+ * Mail from other servers is sealed (RFC 8617) and never signed.
+ *
+ * Only on a fiber. Calls that name a domain or end the message block, and fail as those of dkim.h do. */
+#ifndef FRONTEND_MAIL_SUBMIT_CONTENT_H
+#define FRONTEND_MAIL_SUBMIT_CONTENT_H
+
+#include "frontend/mail/submit_config.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+struct dkim_message;
+struct held;
+struct verdicts;
+
+struct submit_content {
+    const struct submit_config *cfg;
+    uint32_t skip;                   /* bytes at the stored message's beginning that do not leave: its Return-Path */
+    uint32_t flags;                  /* QUEUE_FLAG_* that follow from the bytes */
+    const char *signing_domain;      /* of a user's own message; else NULL */
+    const struct verdicts *verdicts; /* NULL: it was not verified */
+    struct slice results;            /* with them: the value of our Authentication-Results field */
+    const char *client_ip;           /* for the log */
+    struct dkim_message *dkim;       /* NULL: it is neither signed nor sealed */
+    bool seals;
+    struct buf signatures; /* the fields that go in front of it, once it has ended */
+};
+
+void submit_content_init(struct submit_content *c, const struct submit_config *cfg);
+/* May be called more than once. */
+void submit_content_fini(struct submit_content *c);
+
+/* --- a message that streams by --- */
+
+/* Before the first byte of a user's message that leaves. */
+MUST_CHECK enum err submit_content_begin_signed(struct submit_content *c);
+/* Once its header is known; sets signing_domain. author_domain: of the address in From that the user may send with;
+ * NULL: there is none. */
+MUST_CHECK enum err submit_content_set_author(struct submit_content *c, const char *user, const char *author_domain);
+/* Before the first byte of a stranger's message that leaves, with `verdicts` and `results` set. A seal is a courtesy to
+ * the next server, so mail that cannot be sealed leaves as it is. */
+void submit_content_begin_sealed(struct submit_content *c, const char *id);
+/* Never blocks. */
+MUST_CHECK enum err submit_content_write(struct submit_content *c, struct slice bytes);
+/* The memory that the signer holds. */
+size_t submit_content_bytes(const struct submit_content *c);
+MUST_CHECK enum err submit_content_end(struct submit_content *c);
+
+/* --- a message that is at hand: these do all steps --- */
+
+/* A message that the server has written. It is signed by the domain of `author`, an address, unless
+ * that is NULL. */
+MUST_CHECK enum err submit_content_of_text(struct submit_content *c, struct slice text, const char *author);
+/* One that the script of `owner` has written. The author's domain signs only if the owner may send with that address.
+ */
+MUST_CHECK enum err submit_content_of_reply(struct submit_content *c, const struct held *mail,
+                                            const struct account_ref *owner, const char *author);
+
+/* What has happened to a message before a script redirects it. */
+struct submit_redirect {
+    const char *id;
+    const char *owner;   /* of the script */
+    const char *login;   /* of the session that has brought the message; "": none */
+    struct slice header; /* as it came */
+};
+/* `signing_domain`, `verdicts` and `results` are set as they were when the message came. mail: as it leaves. */
+MUST_CHECK enum err submit_content_of_redirect(struct submit_content *c, const struct held *mail,
+                                               const struct submit_redirect *r);
+/* Whether the message leaves in the name of the user who has brought it: no other user has changed its header. */
+bool submit_redirect_is_logins(const struct submit_redirect *r, const struct held *mail);
+
+/* Appends the ARC set of the tenant's domain, if the message is sealed and the domain has a key. *io_room: how many
+ * bytes the sets may still take. */
+void submit_content_seal(const struct submit_content *c, const char *id, const char *tenant, size_t *io_room,
+                         struct buf *prefix);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* FRONTEND_MAIL_SUBMIT_CONTENT_H */

@@ -1,0 +1,114 @@
+#include "frontend/mail/submit_rcpt.h"
+
+#include "proto/message/idn.h"
+#include "proto/message/mail_address.h"
+
+enum err submit_rcpt_remote(const char *address, struct arena *arena, struct submit_rcpt *out)
+{
+    char *spelled;
+    if (!mail_address_valid(slice_str(address), MAIL_ADDRESS_REMOTE)) {
+        return ERR_INVAL;
+    }
+    TRY(mail_address_to_ascii(arena, slice_str(address), &spelled));
+    *out = (struct submit_rcpt){
+        .address = spelled, .domain = (char *)(uintptr_t)mail_address_domain(spelled), .orcpt = ""};
+    return OK;
+}
+
+/* The address keeps the spelling of the account's name. */
+static enum err rcpt_of_account(const Pb__ResolvedTarget *t, struct arena *arena, struct submit_rcpt *out)
+{
+    const char *domain = mail_address_domain(t->name);
+    struct slice ascii;
+    TRY(idn_to_ascii(arena, slice_str(domain), &ascii));
+    struct submit_rcpt r = {.domain = arena_slice_str(arena, ascii), .orcpt = "", .local = true};
+    if (t->detail[0] == '\0') {
+        r.address = arena_strdup(arena, t->name);
+    } else {
+        r.address = arena_printf(arena, "%.*s+%s@%s", (int)(domain - t->name - 1), t->name, t->detail, domain);
+    }
+    if (r.address == NULL || r.domain == NULL) {
+        return ERR_NOMEM;
+    }
+    *out = r;
+    return OK;
+}
+
+static enum err rcpts_append(struct submit_rcpts *list, struct submit_rcpt r, const struct submit_address *to)
+{
+    for (size_t i = 0; i < list->n; i++) {
+        if (slice_ieq_str(slice_str(r.address), list->all[i].address)) {
+            return OK;
+        }
+    }
+    if (list->n == SUBMIT_RCPTS_MAX) {
+        return ERR_LIMIT;
+    }
+    r.notify = to->notify;
+    r.ret = to->ret;
+    r.tenant_is_sender = to->tenant_is_sender;
+    list->all[list->n++] = r;
+    return OK;
+}
+
+static enum err rcpts_add_remote(struct submit_rcpts *list, const char *address, const struct submit_address *to,
+                                 struct arena *arena)
+{
+    struct submit_rcpt r;
+    if (!to->may_leave) {
+        return ERR_PERM;
+    }
+    TRY(submit_rcpt_remote(address, arena, &r));
+    return rcpts_append(list, r, to);
+}
+
+static enum err rcpts_add_target(struct submit_rcpts *list, const Pb__ResolvedTarget *t,
+                                 const struct submit_address *to, struct arena *arena)
+{
+    struct submit_rcpt r;
+    if (t->account == 0) {
+        return rcpts_add_remote(list, t->remote_address, to, arena);
+    }
+    TRY(rcpt_of_account(t, arena, &r));
+    return rcpts_append(list, r, to);
+}
+
+static enum err rcpts_expand(struct submit_rcpts *list, struct backend *b, const struct submit_address *to,
+                             struct arena *arena)
+{
+    const Pb__ReadResolveResult *r = NULL;
+    TRY(backend_resolve(b, slice_str(to->address), arena, &r));
+    bool relayed = r->n_targets == 1 && r->targets[0]->relayed && r->n_aliases == 0;
+    if (r->kind == PB__READ_RESOLVE_RESULT__KIND__NOT_LOCAL || relayed) {
+        return rcpts_add_remote(list, to->address, to, arena);
+    }
+    if (r->forwarded != NULL && r->forwarded->n_targets > 0 && to->may_leave) {
+        r = r->forwarded;
+    }
+    if (r->n_targets == 0) {
+        return ERR_NOTFOUND;
+    }
+    for (size_t i = 0; i < r->n_targets; i++) {
+        TRY(rcpts_add_target(list, r->targets[i], to, arena));
+    }
+    return OK;
+}
+
+enum err submit_rcpts_add(struct submit_rcpts *list, struct backend *b, const struct submit_address *to,
+                          struct arena *arena)
+{
+    if (list->all == NULL) {
+        list->all = arena_alloc(arena, SUBMIT_RCPTS_MAX * sizeof(*list->all));
+    }
+    if (list->all == NULL) {
+        return ERR_NOMEM;
+    }
+    struct submit_rcpts longer = *list;
+    enum err e = rcpts_expand(&longer, b, to, arena);
+    if (e == ERR_INVAL) {
+        return ERR_NOTFOUND;
+    }
+    TRY(e);
+    *list = longer;
+    return OK;
+}

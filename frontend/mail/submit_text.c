@@ -1,0 +1,74 @@
+#include "frontend/mail/submit_text.h"
+
+#include "proto/base/scope.h"
+#include "proto/message/utf8.h"
+#include "proto/rpc/level.h"
+#include "proto/rpc/queue.h"
+
+static enum err find_recipients(struct backend *b, const struct submit_text *t, struct arena *arena,
+                                struct submit_rcpts *out)
+{
+    for (size_t i = 0; i < t->n_to; i++) {
+        struct submit_address to = {.address = t->to[i], .may_leave = !t->stays};
+        if (t->kind == SUBMIT_NOTICE) {
+            to.notify = QUEUE_NOTIFY_NEVER;
+        }
+        enum err e = submit_rcpts_add(out, b, &to, arena);
+        if (e != ERR_NOTFOUND && e != ERR_PERM && e != ERR_LIMIT) {
+            TRY(e);
+        }
+    }
+    if (out->n == 0) {
+        return ERR_NOTFOUND;
+    }
+    return OK;
+}
+
+static enum err check_recipients(struct backend *b, const struct submit_rcpts *to, struct submit_content *io_content)
+{
+    for (size_t i = 0; i < to->n; i++) {
+        if (to->all[i].local && backend_level(b) < LEVEL_SIEVE) {
+            return ERR_UNSUPPORTED;
+        }
+        if (!to->all[i].local && !utf8_is_ascii(slice_str(to->all[i].address))) { /* the header names it too */
+            io_content->flags |= QUEUE_FLAG_UTF8;
+        }
+    }
+    return OK;
+}
+
+static enum err commit_text(const struct submit *s, const struct submit_text *t)
+{
+    Pb__OpSend op = PB__OP_SEND__INIT;
+    struct upload_request req = UPLOAD_REQUEST(METHOD_SEND, op);
+    req.id = t->request_id;
+    op.id = (char *)(uintptr_t)t->id;
+    op.reverse_path = (char *)(uintptr_t)t->reverse_path;
+    op.mails = s->mails;
+    op.n_mails = s->n_mails;
+    op.settles = t->settles;
+    op.n_settles = t->n_settles;
+    return upload_whole(s->cfg->backend, &t->home, t->text, &req, s->arena);
+}
+
+enum err submit_text(const struct submit_config *cfg, const struct submit_text *t, struct arena *arena)
+{
+    struct submit_rcpts to = {.n = 0};
+    SCOPED(submit_content_fini) struct submit_content content = {.cfg = cfg};
+    submit_content_init(&content, cfg);
+    TRY(find_recipients(cfg->backend, t, arena, &to));
+    TRY(check_recipients(cfg->backend, &to, &content));
+    TRY(submit_content_of_text(&content, t->text, t->author));
+    if (t->author != NULL && content.signatures.len == 0) {
+        return ERR_AUTH;
+    }
+    struct submit s = {.cfg = cfg,
+                       .arena = arena,
+                       .kind = t->kind,
+                       .content = &content,
+                       .id = t->id,
+                       .reverse_path = t->reverse_path,
+                       .flags = t->flags};
+    TRY(submit_add(&s, &(struct submit_mail){.tenant = t->tenant, .rcpts = to.all, .n_rcpts = to.n}));
+    return commit_text(&s, t);
+}

@@ -1,0 +1,39 @@
+/* Sends a message that the server has written itself, in one call: a DSN, a warning or a report. Our own users get it
+ * through their scripts. No limit counts it, no hold of an account stops it, and its failure makes no notice. */
+#ifndef FRONTEND_MAIL_SUBMIT_TEXT_H
+#define FRONTEND_MAIL_SUBMIT_TEXT_H
+
+#include "frontend/mail/submit.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+struct submit_text {
+    enum submit_kind kind; /* SUBMIT_NOTICE or SUBMIT_REPORT */
+    const char *id;        /* in the mail log */
+    const char *reverse_path;
+    const char *tenant; /* the address of ours by whose routes it leaves */
+    const char *author; /* an address whose domain must sign it; NULL: it is not signed */
+    const char *const *to;
+    size_t n_to;
+    bool stays;        /* it is about the recipients' own accounts, so it does not follow their forwards */
+    struct slice text; /* with CRLF. A Return-Path at its beginning does not leave */
+    uint32_t flags;    /* QUEUE_FLAG_* about TLS */
+
+    struct upload_home home;       /* whose shard queues it */
+    const struct u128 *request_id; /* storage takes it once within its dedupe window; NULL: a fresh one */
+    Pb__QueueRef **settles;        /* notices that the same entry removes */
+    size_t n_settles;
+};
+
+/* Blocks the fiber. Addresses that no mail can go to are left out; ERR_NOTFOUND: that leaves none. ERR_AUTH: the
+ * author's domain has no key that signs. ERR_UNSUPPORTED: the cluster is too old to deliver it to our own users.
+ * ERR_STALE (settles), and as backend_call fails. */
+MUST_CHECK enum err submit_text(const struct submit_config *cfg, const struct submit_text *t, struct arena *arena);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* FRONTEND_MAIL_SUBMIT_TEXT_H */
