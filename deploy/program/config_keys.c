@@ -371,7 +371,7 @@ const struct config_key config_keys[] = {
         "If not empty, mail for other domains is held in the queue with this reason, until `ctl queue release`."),
     BOOL("relay.enabled", relay_enabled, "true",
          "Whether this process sends queued mail to other servers (roles frontend and all). Mail is queued in any "
-         "case."),
+         "case, and mail between local users is delivered."),
     NUM("relay.threads", relay_threads, "1", 1, 16, "Threads that send. Each site is served by one of them."),
     STR("relay.smarthost", relay_smarthost, "",
         "The server that gets mail for other domains: host, host:port or [IPv6]:port. Port 465, or smtps:// in front, "

@@ -1,4 +1,4 @@
-/* Sending, as a part of a frontend or alone. */
+/* Sending, as a part of a frontend or alone. Without relay.enabled, one thread still delivers to our own users. */
 #include "deploy/program/roles.h"
 #include "deploy/program/routing.h"
 #include "frontend/relay/relay.h"
@@ -16,17 +16,16 @@ uint32_t sending_connections_max(const struct config *c)
 enum err sending_start(const struct config *c, const struct script_config *scripts, enum io_backend io,
                        struct sending *s, struct buf *why)
 {
-    if (!c->relay_enabled) {
-        return OK;
+    if (c->relay_enabled) {
+        TRY(routing_open(c, scripts->backend, &s->router, why));
     }
-    TRY(routing_open(c, scripts->backend, &s->router, why));
     struct relay_config config = {.backend = scripts->backend,
                                   .router = s->router,
                                   .hostname = c->hostname,
                                   .scripts = scripts,
                                   .submit = scripts->submit,
                                   .io = io,
-                                  .threads = (unsigned)c->relay_threads,
+                                  .threads = c->relay_enabled ? (unsigned)c->relay_threads : 1,
                                   .connections_max = sending_connections_max(c),
                                   .site_connections_max = (uint32_t)c->relay_site_connections_max,
                                   .lease_ms = (uint32_t)c->relay_lease_ms,

@@ -172,7 +172,9 @@ void relays_drain(struct relays *all)
     for (unsigned i = 0; i < all->n; i++) {
         loop_post(all->each[i].loop, &all->each[i].drain_task);
     }
-    router_stop(all->router);
+    if (all->router != NULL) {
+        router_stop(all->router);
+    }
 }
 
 void relays_stop(struct relays *all)

@@ -57,6 +57,9 @@ static enum err parcel_admit(struct relay_parcel *p, const Pb__QueueWork *work)
         work->parcel->n_rcpts > QUEUE_PARCEL_RCPTS_MAX) {
         return ERR_CORRUPT;
     }
+    if (r->config.router == NULL && work->parcel->action == PB__QUEUE_ACTION__ACTION_NONE && !relay_is_local(work)) {
+        return ERR_UNSUPPORTED;
+    }
     TRY(copy_work(p, work));
     TRY(relay_shard_get(r, work->shard, &p->shard));
     TRY(relay_site_get(r, work->parcel->site, &p->lane));

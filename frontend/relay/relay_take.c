@@ -149,6 +149,7 @@ static enum err take_once(struct relay_poller *p, bool leaving)
     take.relay = r->id;
     take.got = p->got;
     take.leaving = leaving;
+    take.local_only = r->config.router == NULL;
     take.knows = QUEUE_FLAG_REQUIRETLS | QUEUE_FLAG_DSN_LEAVES | QUEUE_FLAG_LOCAL;
     take.lease_ms = r->config.lease_ms;
     if (!leaving) {
@@ -235,7 +236,8 @@ static struct relay_poller *poller_for(struct relay *r, uint64_t node)
 void relay_pollers_start(struct relay *r)
 {
     uint64_t nodes[NODES_MAX];
-    if (backend_level(r->config.backend) < LEVEL_QUEUE) {
+    /* An older node would give mail for other servers to a relay without a router. */
+    if (backend_level(r->config.backend) < (r->config.router == NULL ? LEVEL_LOCAL_RELAYS : LEVEL_QUEUE)) {
         return;
     }
     size_t n = backend_node_ids(r->config.backend, nodes);

@@ -2,6 +2,7 @@
 #ifndef PROTO_RPC_QUEUE_H
 #define PROTO_RPC_QUEUE_H
 
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -58,6 +59,8 @@ extern "C" {
 
 /* The site of a name: of a domain whose servers are not known yet, or of the servers. Above QUEUE_SITE_NOTICES. */
 uint64_t queue_site_of(struct slice name);
+/* Notices and mail for our own users: what a relay takes that sends nothing to other servers. */
+bool queue_site_is_local(uint64_t site);
 /* The relay that sends a site's mail; 0 when there is none. A relay that comes or goes changes only its own share. */
 uint64_t queue_site_owner(uint64_t site, const uint64_t *relays, size_t n_relays);
 

@@ -73,6 +73,17 @@ static void sites_sum(struct census_site *sites, size_t n, struct census *out)
     }
 }
 
+static uint64_t count_unserved(const struct dispatch *d, const struct swept *swept)
+{
+    if (d->n_drawn > 0) {
+        return 0;
+    }
+    if (d->n_drawn_local > 0) {
+        return swept->remote_parcels;
+    }
+    return swept->remote_parcels + swept->local_parcels;
+}
+
 enum err census_take(const struct dispatch *d, struct census *out)
 {
     struct census_site *sites = mem_alloc(d->n_shards * sizeof(out->sites));
@@ -86,6 +97,7 @@ enum err census_take(const struct dispatch *d, struct census *out)
         out->stopped_shards += sh->term != 0 && sh->stopped;
         if (sh->term != 0 && sh->totals.messages > 0) {
             totals_sum(&out->totals, &sh->totals);
+            out->unserved += count_unserved(d, &sh->sweep.last);
             out->oldest_ms = u64_min(out->oldest_ms, sh->sweep.last.oldest_wall_ms);
             memcpy(&sites[n], sh->sweep.last.sites, sizeof(out->sites));
             n += CENSUS_SITES;

@@ -43,6 +43,7 @@ struct taker {
     uint32_t knows;
     uint32_t lease_ms;
     bool leaving;
+    bool local_only; /* it sends nothing to other servers */
     bool drawn;
     void *call; /* that waits; NULL: none */
     uint64_t got;
@@ -87,6 +88,7 @@ struct watch {
 /* What a sweep has seen. */
 struct swept {
     uint64_t oldest_wall_ms;
+    uint64_t local_parcels, remote_parcels; /* that are not held */
     struct census_site sites[CENSUS_SITES];
 };
 
@@ -140,6 +142,8 @@ struct dispatch {
     struct taker *takers[RELAYS_MAX];
     uint32_t n_drawn;
     uint64_t drawn[RELAYS_MAX];
+    uint32_t n_drawn_local; /* those that are local_only have a draw of their own */
+    uint64_t drawn_local[RELAYS_MAX];
     size_t n_backlogs;
     uint64_t filled_ms; /* when their number last reached host.backlogs_max */
     uint64_t lease_rest_until_ms;

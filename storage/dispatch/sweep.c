@@ -85,8 +85,21 @@ static enum err report_aged(struct step *st, const struct lane_entry *e)
     return OK;
 }
 
+static void count_parcel(struct swept *seen, const struct lane_entry *e)
+{
+    if (e->lane == LANE_HELD) {
+        return;
+    }
+    if (queue_site_is_local(e->site)) {
+        seen->local_parcels++;
+    } else {
+        seen->remote_parcels++;
+    }
+}
+
 static enum err row_sweep(struct step *st, const struct lane_entry *e)
 {
+    count_parcel(&st->sweep->seen, e);
     TRY(report_aged(st, e));
     TRY(count_site(st, e));
     return count_oldest(st, e->id);

@@ -22,8 +22,12 @@ static struct taker *taker_find(const struct dispatch *d, uint64_t id)
     return NULL;
 }
 
+/* Local mail is left to relays that send, as long as there are any. */
 struct taker *takers_owner(const struct dispatch *d, uint64_t site)
 {
+    if (d->n_drawn == 0 && queue_site_is_local(site)) {
+        return taker_find(d, queue_site_owner(site, d->drawn_local, d->n_drawn_local));
+    }
     return taker_find(d, queue_site_owner(site, d->drawn, d->n_drawn));
 }
 
@@ -79,6 +83,7 @@ static void taker_called(struct dispatch *d, struct taker *t, const Pb__ReadQueu
     t->lease_ms = take->lease_ms;
     t->knows = take->knows;
     t->leaving = take->leaving;
+    t->local_only = take->local_only;
     t->got = take->got;
     t->called_ms = d->now.mono_ms;
     t->answer_ms = t->called_ms + u32_min(take->wait_ms, queue_lease_wait_ms(t->lease_ms));
@@ -98,6 +103,9 @@ enum err takers_call(struct dispatch *d, void *call, struct slice request)
         return ERR_INVAL;
     }
     struct taker *t = taker_find(d, take->relay);
+    if (t == NULL && take->local_only && d->n_takers >= RELAYS_MAX / 2) { /* relays that send must find a place */
+        return ERR_LIMIT;
+    }
     if (t == NULL) {
         TRY(taker_new(d, take->relay, &t));
     }
@@ -130,13 +138,15 @@ static uint64_t drawn_until_ms(const struct dispatch *d, const struct taker *t)
 static void owners_draw(struct dispatch *d)
 {
     bool changed = false;
-    d->n_drawn = 0;
+    d->n_drawn = d->n_drawn_local = 0;
     for (uint32_t i = 0; i < d->n_takers; i++) {
         struct taker *t = d->takers[i];
         bool drawn = d->now.mono_ms < drawn_until_ms(d, t);
         changed = changed || drawn != t->drawn;
         t->drawn = drawn;
-        if (drawn) {
+        if (drawn && t->local_only) {
+            d->drawn_local[d->n_drawn_local++] = t->id;
+        } else if (drawn) {
             d->drawn[d->n_drawn++] = t->id;
         }
     }

@@ -101,7 +101,7 @@ groups:
           description: "`pillarbox ctl queue list` shows for whom, and why."
 
       - alert: PillarboxQueueWithoutRelay
-        expr: pillarbox_queue_relays == 0 and pillarbox_queue_messages > 0
+        expr: pillarbox_queue_relays == 0 and pillarbox_queue_messages > 0 unless pillarbox_queue_unserved_parcels == 0
         for: 10m
         labels: {severity: critical}
         annotations:

@@ -18,6 +18,7 @@ METRIC_GAUGE(metric_notices, "pillarbox_queue_notices", "Outcomes that wait for 
 METRIC_GAUGE(metric_oldest, "pillarbox_queue_oldest_seconds", "Age of the oldest message in the queue");
 METRIC_GAUGE(metric_stopped, "pillarbox_queue_stopped_shards", "Shards led by this node whose queue is stopped");
 METRIC_GAUGE(metric_relays, "pillarbox_queue_relays", "Relays that take mail from this node");
+METRIC_GAUGE(metric_unserved, "pillarbox_queue_unserved_parcels", "Parcels that wait because no relay would take them");
 METRIC_TOP(metric_sites, "pillarbox_queue_site_parcels", "Parcels that wait, for the sites with most", "site");
 
 static void totals_set(const struct queue_totals *totals)
@@ -48,6 +49,7 @@ void queue_gauges_set(const struct census *c, uint64_t wall_ms, bool *io_stopped
     metric_set(&metric_oldest, (int64_t)(u64_minus(wall_ms, c->oldest_ms) / 1000));
     metric_set(&metric_stopped, c->stopped_shards);
     metric_set(&metric_relays, c->relays);
+    metric_set(&metric_unserved, (int64_t)c->unserved);
     if (c->stopped_shards > 0 && !*io_stopped) {
         log_warn("queue.stopped", "the queue is stopped: no mail leaves until `pillarbox ctl queue start`",
                  LOG_U64("shards", c->stopped_shards));
