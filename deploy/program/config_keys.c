@@ -359,6 +359,9 @@ const struct config_key config_keys[] = {
         "To how many recipients a user's scripts may redirect in an hour. Further mail is kept. 0: no limit."),
     NUM("sieve.replies_hour", sieve_replies_hour, "200", 0, 1000000,
         "How many vacation replies, notifications and refusals a user's scripts may send in an hour. 0: no limit."),
+    ENUM("sieve.reply_sender", sieve_reply_sender, "empty", "empty|user",
+         "The envelope sender of vacation replies, refusals and notifications about bounces. `user` takes the address "
+         "in their From, for sending services that refuse MAIL FROM:<>."),
 
     BOOL(
         "submission.sent_copy", submission_sent_copy, "false",

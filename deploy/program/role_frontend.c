@@ -220,6 +220,7 @@ static void scripts_make(struct frontend *f)
                                .limits = sieve_limits_default,
                                .redirects_hour = (uint32_t)c->sieve_redirects_hour,
                                .letters_hour = (uint32_t)c->sieve_replies_hour,
+                               .letters_from_user = strcmp(c->sieve_reply_sender, "user") == 0,
                                .detail_folders = c->smtp_detail_folders,
                                .relay_accept = c->relay_accept};
     script_metrics_register();

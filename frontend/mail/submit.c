@@ -136,7 +136,7 @@ static enum err rewrite_sender(const struct submit *s, Pb__QueueMessage *m)
 static enum err row_set_sender(struct submit *s, const struct submit_mail *mail, const struct submit_rcpt *first,
                                struct row *row)
 {
-    if (first->tenant_is_sender && s->reverse_path[0] != '\0') { /* RFC 6009, 6 */
+    if (s->kind == SUBMIT_REDIRECT && first->tenant_is_sender && s->reverse_path[0] != '\0') { /* RFC 6009, 6 */
         row->message.reverse_path = row->message.tenant;
         return OK;
     }

@@ -20,7 +20,8 @@ struct script_config {
     struct sieve_limits limits;
     uint32_t redirects_hour; /* recipients, of one account; 0: no limit */
     uint32_t letters_hour;
-    bool detail_folders; /* as in smtp_server_config, and so is the next */
+    bool letters_from_user; /* letters have their author as reverse-path, in place of the null path */
+    bool detail_folders;    /* as in smtp_server_config, and so is the next */
     bool relay_accept;
 };
 

@@ -3,6 +3,7 @@
 #include "frontend/scripts/script_log.h"
 #include "frontend/scripts/script_marks.h"
 #include "frontend/scripts/script_queue.h"
+#include "frontend/sieve/letter/letter_call.h"
 #include "frontend/sieve/sieve_notice.h"
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
@@ -10,6 +11,7 @@
 
 #define OUTCOME_BYTES_MAX (48 * 1024) /* beside a body and a record in one frame */
 #define REQUEST_BYTES_MAX (1024 * 1024)
+#define ANSWERED_AUTOMATIC_S (7 * 24 * 3600) /* longer than servers try a message before they bounce it */
 
 enum err script_part_pack(const Pb__Outcome *outcome, struct arena *arena, ProtobufCBinaryData *out)
 {
@@ -129,11 +131,11 @@ static enum err letter_hold(const struct sieve_letter *letter, struct held *io)
     return held_write(io, letter->text, &body);
 }
 
-static enum err letter_address(struct script_plan *p, const struct sieve_letter *letter, struct submit_rcpts *io_to,
-                               Pb__Outcome *io)
+static enum err letter_address(struct script_plan *p, const struct sieve_letter *letter, const char *notify,
+                               struct submit_rcpts *io_to, Pb__Outcome *io)
 {
     for (uint32_t i = 0; i < letter->n_to; i++) {
-        const struct sieve_address to = {.address = letter->to[i], .notify = "", .ret = ""};
+        const struct sieve_address to = {.address = letter->to[i], .notify = notify, .ret = ""};
         enum err e = script_queue_add(p, &to, io_to);
         if (e == ERR_NOTFOUND || e == ERR_PERM || e == ERR_LIMIT) {
             script_log_unsent(p, to.address, e);
@@ -150,12 +152,34 @@ static enum err letter_address(struct script_plan *p, const struct sieve_letter 
     return e;
 }
 
-enum err script_part_commit_letter(const struct script_parts *parts, const struct sieve_letter *letter)
+/* sieve.reply_sender=user. A letter with a sender can be bounced or refused, and so can the answer to that. So only one
+ * letter a week that answers automatic mail gets a sender; *out_mark remembers it. */
+static enum err letter_give_sender(const struct script_plan *p, struct sieve_letter *io, struct sieve_mark *out_mark)
+{
+    const struct sieve_facts *facts = p->job->facts;
+    uint32_t answered = 0;
+    if (!p->mail->cfg->letters_from_user || io->reverse_path[0] != '\0' || io->n_to == 0) {
+        return OK;
+    }
+    if (facts->occasion == SIEVE_AT_DELIVERY &&
+        (facts->from[0] == '\0' || letter_is_auto_submitted(p->job->message->header))) {
+        *out_mark = (struct sieve_mark){.key = slice_str("answered automatic mail"), .seconds = ANSWERED_AUTOMATIC_S};
+        TRY(script_marks_read(p->host->backend, p->host->account, out_mark->key, &answered));
+    }
+    if (answered == 0) {
+        io->reverse_path = io->author;
+    }
+    return OK;
+}
+
+/* notify: as NOTIFY has it. mark: one more to leave, unless its time is 0. */
+static enum err commit_letter(const struct script_parts *parts, const struct sieve_letter *letter, const char *notify,
+                              struct sieve_mark mark)
 {
     struct script_plan *p = parts->plan;
     Pb__Outcome outcome = PB__OUTCOME__INIT;
     struct submit_rcpts to = {.n = 0};
-    TRY(letter_address(p, letter, &to, &outcome));
+    TRY(letter_address(p, letter, notify, &to, &outcome));
     if (to.n == 0 && letter->n_to > 0) {
         return OK;
     }
@@ -168,9 +192,19 @@ enum err script_part_commit_letter(const struct script_parts *parts, const struc
     if (letter->fcc != NULL) {
         TRY(script_plan_copy(p, NULL, letter->fcc, &outcome));
     }
-    TRY(script_plan_marks(p, &letter->once, 1, &outcome));
+    TRY(script_plan_marks(p, (struct sieve_mark[]){letter->once, mark}, 2, &outcome));
     TRY(script_plan_unless(p, &outcome));
+    outcome.n_unless -= mark.seconds > 0;
     return commit_outcome(parts, p->host->account, &outcome, &content);
+}
+
+enum err script_part_commit_letter(const struct script_parts *parts, const struct sieve_letter *letter)
+{
+    struct sieve_letter sent = *letter;
+    struct sieve_mark mark = {.seconds = 0};
+    TRY(letter_give_sender(parts->plan, &sent, &mark));
+    bool given = sent.reverse_path != letter->reverse_path;
+    return commit_letter(parts, &sent, given ? "NEVER" : "", mark); /* RFC 3834, 3.3 */
 }
 
 /* The operator reads of a global script's problem in the log; the owner could do nothing about it. */
