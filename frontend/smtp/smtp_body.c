@@ -4,6 +4,7 @@
 
 #include "frontend/net/fiber.h"
 #include "frontend/session/spool.h"
+#include "frontend/smtp/smtp_sent.h"
 #include "frontend/smtp/smtp_sieve.h"
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
@@ -88,7 +89,7 @@ enum err smtp_body_begin(struct smtp_body *b, struct smtp_session *s)
     memset(b, 0, sizeof(*b));
     b->session = s;
     buf_init(&b->record, 2 * MESSAGE_RECORD_MAX);
-    b->waits = smtp_sieve_wanted(s);
+    b->waits = smtp_sieve_wanted(s) || s->envelope.sent_copy;
     held_init(&b->waiting, s->cfg->spool);
     TRY(body_charge(b, IDLE_BYTES));
     return begin_upload(b);
@@ -175,6 +176,18 @@ static enum err upload_waiting(struct smtp_body *b)
     return OK;
 }
 
+enum err smtp_body_end_header(struct smtp_body *b)
+{
+    if (!b->waits || b->session->envelope.sent_bcc.n > 0 || smtp_sieve_wanted(b->session)) {
+        return OK;
+    }
+    TRY(upload_waiting(b));
+    held_fini(&b->waiting);
+    held_init(&b->waiting, b->session->cfg->spool);
+    b->waits = false;
+    return OK;
+}
+
 static enum err body_finish(struct smtp_body *b)
 {
     TRY(upload_waiting(b));
@@ -185,7 +198,7 @@ static enum err body_finish(struct smtp_body *b)
 
 void smtp_body_deliver(struct smtp_body *b, const struct submit_content *outgoing)
 {
-    if (b->waits && !smtp_sieve_run(b->session, &b->waiting, outgoing)) {
+    if (smtp_sieve_wanted(b->session) && !smtp_sieve_run(b->session, &b->waiting, outgoing)) {
         return;
     }
     enum err err = body_finish(b);
@@ -200,6 +213,7 @@ void smtp_body_deliver(struct smtp_body *b, const struct submit_content *outgoin
         }
     }
     smtp_sieve_end(b->session);
+    smtp_sent_store_with_bcc(b->session, &b->waiting);
 }
 
 void smtp_body_fini(struct smtp_body *b)

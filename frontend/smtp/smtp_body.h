@@ -19,7 +19,7 @@ struct smtp_body {
     struct smtp_session *session;
     struct msg_parser *parser; /* from the first byte on */
     struct upload *upload;     /* its homes are the envelope's */
-    bool waits;                /* in `waiting`, for the scripts */
+    bool waits;                /* in `waiting`, for the scripts or for a copy with Bcc */
     struct held waiting;
     bool lost;             /* all of them have failed */
     uint64_t bytes;        /* of content */
@@ -33,6 +33,8 @@ MUST_CHECK enum err smtp_body_begin(struct smtp_body *b, struct smtp_session *s)
 /* ERR_NOMEM of the parser, ERR_OVERLOAD of the budget, ERR_FULL and ERR_IO of the spool; a home's failure is told at
  * the end, and the others go on. */
 MUST_CHECK enum err smtp_body_write(struct smtp_body *b, struct slice bytes);
+/* The envelope knows the message's Bcc fields now. Fails as smtp_body_write does. */
+MUST_CHECK enum err smtp_body_end_header(struct smtp_body *b);
 /* Charges the memory in which content waits before it is written. ERR_OVERLOAD. */
 MUST_CHECK enum err smtp_body_charge_held(struct smtp_body *b, uint64_t bytes);
 /* All homes have failed: the rest of the message need not be parsed. */

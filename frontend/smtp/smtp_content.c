@@ -76,6 +76,7 @@ static enum err prepare_submission(struct smtp_content *c)
     TRY(smtp_trace_date(date_s, &c->date));
     TRY(smtp_trace_message_id(e->id, s->cfg->hostname, &c->message_id));
     c->head.sender = smtp_sender_field;
+    c->head.keeps_bcc = e->sent_copy;
     c->head.add_date = buf_slice(&c->date);
     c->head.add_message_id = buf_slice(&c->message_id);
     if (e->n_remotes > 0) {
@@ -230,6 +231,10 @@ static enum err write_filtered(struct smtp_content *c, struct slice bytes)
     }
     if (smtp_content_refused(c)) {
         return OK;
+    }
+    if (c->head.state == SMTP_HEAD_BODY) {
+        c->session->envelope.sent_bcc = smtp_head_bcc(&c->head);
+        TRY(smtp_body_end_header(&c->body));
     }
     return pass_on(c, bytes);
 }

@@ -125,8 +125,9 @@ struct smtp_envelope {
     bool submitted;
     bool sender_proven; /* without a login: the sender may be told what becomes of the message (smtp_notify.h) */
     bool sent_copy;
-    size_t hold_bytes; /* of the configured reason for holding mails */
-    char *held;        /* after delivery: why the mails do not leave, or NULL */
+    struct slice sent_bcc; /* the fields that only that copy has */
+    size_t hold_bytes;     /* of the configured reason for holding mails */
+    char *held;            /* after delivery: why the mails do not leave, or NULL */
     bool detail_folders;
     bool per_rcpt;    /* LMTP */
     bool copies_wait; /* storage can keep copies for full mailboxes (LEVEL_COPIES_WAIT) */

@@ -13,6 +13,7 @@ void smtp_head_init(struct smtp_head *h)
     buf_init(&h->copy, SMTP_HEAD_VALUE_BYTES);
     buf_init(&h->from, SMTP_HEAD_AUTHORS_BYTES_MAX);
     buf_init(&h->senders, SMTP_HEAD_AUTHORS_BYTES_MAX);
+    buf_init(&h->bcc, SMTP_HEAD_BCC_BYTES_MAX);
     buf_init(&h->held, SMTP_HEAD_AUTHORS_BYTES_MAX);
     buf_init(&h->sender_field, 4096);
 }
@@ -23,6 +24,7 @@ void smtp_head_fini(struct smtp_head *h)
     buf_fini(&h->copy);
     buf_fini(&h->from);
     buf_fini(&h->senders);
+    buf_fini(&h->bcc);
     buf_fini(&h->held);
     buf_fini(&h->sender_field);
 }
@@ -85,6 +87,9 @@ static enum err head_write(struct smtp_head *h, struct slice s, struct buf *out)
 
 static enum err head_put(struct smtp_head *h, struct slice s, struct buf *out)
 {
+    if (h->kind == SMTP_HEAD_BCC) {
+        return head_copy(&h->bcc, slice_sub(s, 0, h->keeps_bcc ? s.n : 0));
+    }
     if (h->delivered_to != NULL && h->kind != SMTP_HEAD_DROPPED && !utf8_is_ascii(s)) {
         h->has_8bit = true;
     }
@@ -114,7 +119,7 @@ static enum smtp_head_kind submitted_kind(struct slice name)
         return SMTP_HEAD_SENDER;
     }
     if (slice_ieq_str(name, "Bcc") || slice_ieq_str(name, "Resent-Bcc")) {
-        return SMTP_HEAD_DROPPED;
+        return SMTP_HEAD_BCC;
     }
     return SMTP_HEAD_PLAIN;
 }
@@ -345,6 +350,15 @@ struct slice smtp_head_id(const struct smtp_head *h)
         return slice_make(h->id, h->id_bytes);
     }
     return slice_trim(slice_sub(h->add_message_id, sizeof(name) - 1, h->add_message_id.n));
+}
+
+struct slice smtp_head_bcc(const struct smtp_head *h)
+{
+    struct slice lines = buf_slice(&h->bcc);
+    while (lines.n > 0 && lines.p[lines.n - 1] != '\n') {
+        lines.n--;
+    }
+    return lines;
 }
 
 enum err smtp_head_feed(struct smtp_head *h, struct slice in, struct buf *out)

@@ -23,8 +23,9 @@ extern "C" {
 #define SMTP_HEAD_AUTHORS_BYTES_MAX (64 * 1024)
 /* What smtp_head_feed may write beyond its input. */
 #define SMTP_HEAD_EXTRA_BYTES (SMTP_HEAD_FIELD_BYTES_MAX + SMTP_HEAD_AUTHORS_BYTES_MAX + 4096)
-#define SMTP_HEAD_ID_BYTES 255     /* as much of a Message-ID is kept for the log */
-#define SMTP_HEAD_VALUE_BYTES 1024 /* and of a field whose value is looked at */
+#define SMTP_HEAD_BCC_BYTES_MAX (128 * 1024) /* a thousand long addresses */
+#define SMTP_HEAD_ID_BYTES 255               /* as much of a Message-ID is kept for the log */
+#define SMTP_HEAD_VALUE_BYTES 1024           /* and of a field whose value is looked at */
 
 enum smtp_head_state {
     SMTP_HEAD_LINE_START,
@@ -38,6 +39,7 @@ enum smtp_head_kind {
     SMTP_HEAD_PLAIN,
     SMTP_HEAD_AUTHRES, /* held in `field` until it is known whose it is */
     SMTP_HEAD_DROPPED,
+    SMTP_HEAD_BCC, /* dropped too, but copied */
     SMTP_HEAD_FROM,
     SMTP_HEAD_SENDER,
     SMTP_HEAD_DELIVERED_TO,
@@ -54,6 +56,7 @@ struct smtp_head {               /* smtp_head_init, then what is wanted; smtp_he
     /* NULL: the message does not leave. Otherwise it is called for each Delivered-To: and Relayed-For: field. */
     void (*delivered_to)(void *user, struct slice address);
     void *user;
+    bool keeps_bcc; /* in `bcc` */
 
     enum smtp_head_state state;
     enum smtp_head_kind kind;
@@ -71,6 +74,7 @@ struct smtp_head {               /* smtp_head_init, then what is wanted; smtp_he
     struct buf copy;         /* of the Delivered-To: or TLS-Required: field that is being read */
     struct buf from;         /* copies of all From: fields, up to SMTP_HEAD_AUTHORS_BYTES_MAX */
     struct buf senders;      /* copies of the Sender: fields */
+    struct buf bcc;          /* the Bcc: and Resent-Bcc: fields, up to SMTP_HEAD_BCC_BYTES_MAX */
     struct buf held;         /* the header from the first Sender: field on: not written until `sender` has answered */
     struct buf sender_field; /* its answer */
     bool judged;             /* it has answered */
@@ -82,6 +86,8 @@ void smtp_head_fini(struct smtp_head *h);
 MUST_CHECK enum err smtp_head_feed(struct smtp_head *h, struct slice in, struct buf *out);
 /* "<...>" as the message has it or gets it; empty without. */
 struct slice smtp_head_id(const struct smtp_head *h);
+/* The whole lines of `bcc`. */
+struct slice smtp_head_bcc(const struct smtp_head *h);
 /* End of the message: a header without a body gets its fields too. */
 MUST_CHECK enum err smtp_head_finish(struct smtp_head *h, struct buf *out);
 

@@ -1,9 +1,8 @@
 #include "frontend/smtp/smtp_send.h"
 
-#include "frontend/smtp/smtp_folder.h"
+#include "frontend/smtp/smtp_sent.h"
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
-#include "proto/rpc/flags.h"
 #include "proto/rpc/queue.h"
 
 static bool mail_leaves_from(const struct smtp_mail *m, uint32_t home)
@@ -99,21 +98,6 @@ static enum err add_mails(struct submit *m, const struct smtp_envelope *e, uint3
     return submit_add_for_notices(m, find_confirmed(e, home)->name);
 }
 
-/* It has no address, so a full mailbox leaves it out and makes no bounce. */
-static enum err add_sent_copy(struct smtp_session *s, struct arena *arena, Pb__OpSend *op)
-{
-    Pb__Recipient *r = arena_alloc(arena, sizeof(*r));
-    if (r == NULL) {
-        return ERR_NOMEM;
-    }
-    pb__recipient__init(r);
-    r->account = s->account.id.v;
-    r->flags = FLAG_SEEN;
-    TRY(smtp_folder_find_sent(s->cfg->backend, &s->account, arena, &r->mailbox));
-    op->recipients[op->n_recipients++] = r;
-    return OK;
-}
-
 static void take_delivery(const struct submit *m, const Pb__OpDeliver *local, Pb__OpSend *op)
 {
     op->reverse_path = local->reverse_path;
@@ -153,9 +137,7 @@ enum err smtp_send_commit(struct smtp_session *s, struct upload *upload, uint32_
     SCOPED_REPLY(reply);
     TRY(add_mails(&m, &s->envelope, home));
     take_delivery(&m, delivery, &op);
-    if (s->envelope.sent_copy) {
-        TRY(add_sent_copy(s, arena, &op));
-    }
+    TRY(smtp_sent_add(s, arena, &op));
     TRY(submit_commit(&m, &op, upload, home, &reply));
     send_settle(&s->envelope, home, &op, (const Pb__OpSendResult *)reply.message);
     return OK;

@@ -1,0 +1,75 @@
+#include "frontend/smtp/smtp_sent.h"
+
+#include "frontend/session/upload.h"
+#include "frontend/smtp/smtp_folder.h"
+#include "proto/base/log.h"
+#include "proto/base/scope.h"
+#include "proto/rpc/flags.h"
+
+#define REQUEST_BYTES_MAX (2 * 1024 * 1024)
+
+/* Storage knows the sender's own copy by its empty address. */
+static enum err sent_recipient_new(struct smtp_session *s, struct arena *arena, Pb__Recipient **out)
+{
+    Pb__Recipient *r = arena_alloc(arena, sizeof(*r));
+    if (r == NULL) {
+        return ERR_NOMEM;
+    }
+    pb__recipient__init(r);
+    r->account = s->account.id.v;
+    r->flags = FLAG_SEEN;
+    TRY(smtp_folder_find_sent(s->cfg->backend, &s->account, arena, &r->mailbox));
+    *out = r;
+    return OK;
+}
+
+enum err smtp_sent_add(struct smtp_session *s, struct arena *arena, Pb__OpSend *io_op)
+{
+    if (!s->envelope.sent_copy || s->envelope.sent_bcc.n > 0) {
+        return OK;
+    }
+    TRY(sent_recipient_new(s, arena, &io_op->recipients[io_op->n_recipients]));
+    io_op->n_recipients++;
+    return OK;
+}
+
+/* The fields go to the end of the header, or behind its first line if the end is not held. */
+static enum err header_with_bcc(const struct held *mail, struct slice bcc, struct buf *out)
+{
+    struct slice header = buf_slice(&mail->header);
+    size_t at = mail->state == HELD_CUT ? slice_find(header, '\n') + 1 : header.n;
+    TRY(buf_append_slice(out, slice_sub(header, 0, at)));
+    TRY(buf_append_slice(out, bcc));
+    return buf_append_slice(out, slice_sub(header, at, header.n));
+}
+
+static enum err deliver_with_bcc(struct smtp_session *s, const struct held *mail)
+{
+    const struct upload_home home = {.shard = s->account.shard, .account = s->account.id};
+    Pb__Recipient *recipients[1];
+    Pb__OpDeliver op = PB__OP_DELIVER__INIT;
+    const struct upload_request req = UPLOAD_REQUEST(METHOD_DELIVER, op);
+    SCOPED_ARENA(arena, REQUEST_BYTES_MAX);
+    SCOPED_BUF(header, mail->header.len + s->envelope.sent_bcc.n);
+    SCOPED_REPLY(reply);
+    TRY(sent_recipient_new(s, &arena, &recipients[0]));
+    TRY(header_with_bcc(mail, s->envelope.sent_bcc, &header));
+    const struct held copy = held_with_header(mail, buf_slice(&header));
+    op.recipients = recipients;
+    op.n_recipients = 1;
+    op.reverse_path = s->envelope.reverse_path;
+    return upload_held(s->cfg->backend, &home, &copy, &req, &arena, &reply);
+}
+
+void smtp_sent_store_with_bcc(struct smtp_session *s, const struct held *mail)
+{
+    if (s->envelope.sent_bcc.n == 0 || !s->envelope.homes[0].queued) {
+        return;
+    }
+    enum err e = deliver_with_bcc(s, mail);
+    if (e != OK) {
+        log_warn("smtp.no_sent_copy", "a message is accepted, but has no copy in its sender's Sent folder",
+                 LOG_STR("id", s->envelope.id), LOG_STR("user", s->account.name), LOG_STR("ip", conn_peer_ip(s->conn)),
+                 LOG_ERR(e));
+    }
+}

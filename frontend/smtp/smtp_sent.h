@@ -1,0 +1,23 @@
+/* The copy of a submitted message in its sender's Sent folder (submission.sent_copy). A full mailbox leaves it out, and
+ * makes no bounce. Calls block. */
+#ifndef FRONTEND_SMTP_SMTP_SENT_H
+#define FRONTEND_SMTP_SMTP_SENT_H
+
+#include "frontend/session/held.h"
+#include "frontend/smtp/smtp_session.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+/* Before the commit. A copy that has the recipients' bytes becomes one more recipient of the request. */
+MUST_CHECK enum err smtp_sent_add(struct smtp_session *s, struct arena *arena, Pb__OpSend *io_op);
+/* After the commit. A copy with Bcc has a body of its own, which no recipient can reach. The message is accepted by
+ * then, so a failure is only logged. */
+void smtp_sent_store_with_bcc(struct smtp_session *s, const struct held *mail);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* FRONTEND_SMTP_SMTP_SENT_H */
