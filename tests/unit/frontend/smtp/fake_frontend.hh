@@ -147,6 +147,9 @@ void loop_timer_arm(loop *l, loop_timer *t, uint64_t delay_ms)
     t->at_ms = delay_ms;
     fake().timers.push_back(t);
 }
+void fiber_breathe()
+{
+}
 void fiber_sleep(uint64_t ms)
 {
     fake().slept_ms.push_back(ms);

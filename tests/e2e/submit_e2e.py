@@ -1,0 +1,185 @@
+#!/usr/bin/env python3
+"""What frontend/mail decides for the mail of scripts: whose key signs it, whose limits count it, and who its sender is. And mail
+between our own users where nothing sends to other servers."""
+
+import email
+import re
+
+import case
+from dkim_verify import keys_of, verify
+from queue_case import eventually
+from remote import Message
+from sending import SendingCase, letter, transact
+
+REQUIRE = 'require ["copy", "editheader", "enotify", "envelope", "imapsieve", "reject", "vacation", "variables"];\n'
+EDIT = 'deleteheader "Subject"; addheader "Subject" "other words";\n'
+STRANGER = "stranger@far.test"
+
+
+class ScriptCase(SendingCase):
+    def user(self, address: str, script: str = "") -> str:
+        address = self.new_user(address)
+        if script:
+            self.server.ctl("sieve", "put", address, "--activate", "--no-wait", stdin=REQUIRE + script)
+        return address
+
+    def submit(self, user: str, *to: str, author: str = "") -> None:
+        self.assertRegex(transact(self.submission(user), user, to, letter(author or user, f"To: {to[0]}\r\n")), "^250 ")
+
+
+class TwoDomains(ScriptCase):
+    keys: dict[str, str]
+
+    @classmethod
+    def setUpClass(cls) -> None:
+        super().setUpClass()
+        cls.server.add_domain("shop.test")
+        cls.keys = keys_of("".join(cls.server.ctl("domain", "dns", domain).stdout for domain in ("example.test", "shop.test")))
+        cls.server.add_user("anna")
+
+    def signers(self, message: Message) -> set[str]:
+        return {name.split("._domainkey.")[1] for name in verify([message.data], self.keys)[0]}
+
+    # --- signatures ---
+
+    def test_the_authors_domain_signs_only_the_header_that_the_author_sent(self) -> None:
+        bob = self.user("bob@shop.test", f'redirect "same@far.test"; {EDIT} redirect "edited@far.test";')
+        self.submit("anna@example.test", bob)
+        same, edited = self.left_for("same@far.test"), self.left_for("edited@far.test")
+        self.assertEqual((same.sender, self.signers(same)), ("anna@example.test", {"example.test"}))
+        self.assertRegex(edited.sender, r"^SRS0=.*=example.test=anna@shop.test$")
+        self.assertEqual(self.signers(edited), {"shop.test"})
+
+    def test_an_edit_does_not_get_the_authors_signature_by_a_local_redirect_or_an_alias(self) -> None:
+        self.server.ctl("alias", "add", "out@example.test", "alias@far.test")
+        passer = self.user("passer", 'redirect "chain@far.test";')
+        self.submit("anna@example.test", self.user("editor@shop.test", f'{EDIT} redirect "{passer}"; redirect "out@example.test";'))
+        for address in ("chain@far.test", "alias@far.test"):
+            self.assertEqual(self.signers(self.left_for(address)), {"shop.test"})
+            self.assertRegex(self.left_for(address).sender, "^SRS0=")
+
+    def test_an_editors_domain_does_not_sign_a_from_that_no_login_has_proven(self) -> None:
+        self.submit("anna@example.test", self.user("tagger@shop.test", f'{EDIT} redirect "unproven@far.test";'), author=STRANGER)
+        self.assertEqual(self.signers(self.left_for("unproven@far.test")), set())
+
+    def test_a_refusal_does_not_leave_in_the_name_of_a_user_who_forwards(self) -> None:
+        mover, grumpy = self.user("mover"), self.user("grumpy@shop.test", 'reject "My words.";')
+        self.server.ctl("alias", "add", "--forward", mover, grumpy)
+        writer = self.user("writer")
+        self.submit(writer, mover, "anna@example.test")
+        refusal, = self.stored(writer, 1)
+        self.assertIn(grumpy, refusal["From"])
+        self.assertEqual({re.search(r"\bd=([^;]+)", field)[1] for field in refusal.get_all("DKIM-Signature")}, {"shop.test"})
+
+    # --- limits ---
+
+    def limited(self, name: str, script: str = "") -> str:
+        user = self.user(name, script)
+        self.server.ctl("limit", "set", user, "--recipients-hour", "3")
+        return user
+
+    def assert_second_message_holds(self, user: str, send, to: str) -> None:
+        """Each message makes two recipients at far.test, and the limit is three."""
+        send()
+        self.remote.wait_messages(1, to=f"{to}2@far.test")
+        send()
+        self.assertEqual(eventually(lambda: self.held_accounts().get(user), "the hold"), "more than 3 recipients in an hour")
+        eventually(lambda: re.search(rf"limit\.held.*{user}", self.server.logs()), "the log line")
+        self.wait_queued([f"{to}1@far.test", f"{to}2@far.test"], "--from", user)
+        self.assertEqual(len(self.remote.messages_to(f"{to}2@far.test")), 1)
+
+    def test_redirects_of_what_the_owner_submits_count(self) -> None:
+        user = self.limited("self", 'redirect "a1@far.test"; redirect "a2@far.test";')
+        self.assert_second_message_holds(user, lambda: self.submit(user, "self+folder@example.test"), "a")
+        self.deliver(user, letter(STRANGER), STRANGER)  # the mail of others still passes
+        self.remote.wait_messages(2, to="a2@far.test")
+
+    def test_redirects_of_what_the_owner_stores_count(self) -> None:
+        user = self.limited("storer", 'redirect :copy "b1@far.test"; redirect :copy "b2@far.test";')
+        client = self.wire_imap(user)
+        [script] = self.ask("sieve", "list", user)
+        client.must(f'SETMETADATA INBOX (/shared/imapsieve/script "{script["name"]}")')
+        self.assert_second_message_holds(user, lambda: client.append("INBOX", letter(user)), "b")
+
+    def test_notifications_about_what_the_owner_submits_count(self) -> None:
+        user = self.limited("bell", 'notify "mailto:c1@far.test,c2@far.test";')
+        self.assert_second_message_holds(user, lambda: self.submit(user, user), "c")
+
+    def test_a_message_that_comes_back_by_another_domains_redirect_still_counts(self) -> None:
+        user = self.limited("thrower", 'redirect "d1@far.test"; redirect "d2@far.test";')
+        mirror = self.user("mirror@shop.test", f'redirect "{user}";')
+        self.assert_second_message_holds(user, lambda: self.submit(user, mirror), "d")
+
+    def test_redirects_by_a_second_account_of_the_domain_count_for_the_submitter(self) -> None:
+        user, second = self.limited("first"), self.limited("second", 'redirect "e1@far.test"; redirect "e2@far.test";')
+        self.assert_second_message_holds(user, lambda: self.submit(user, second), "e")
+        self.assertNotIn(second, self.held_accounts())
+
+    def test_a_script_of_another_domain_has_nobody_held(self) -> None:
+        user, other = self.limited("customer"), self.limited("fan@shop.test", 'redirect "f1@far.test"; redirect "f2@far.test";')
+        for _ in range(2):
+            self.submit(user, other)
+        self.remote.wait_messages(2, to="f2@far.test")
+        self.assertEqual({user, other} & set(self.held_accounts()), set())
+
+
+class RepliesFromUsers(ScriptCase):
+    settings = {"sieve.reply_sender": "user"}
+
+    def test_a_vacation_reply_and_a_refusal_have_their_author_as_sender(self) -> None:
+        away, grumpy, asker = self.user("away", 'vacation "Back soon.";'), self.user("grumpy", 'reject "No.";'), self.user("asker")
+        self.deliver(away, letter(STRANGER, f"To: {away}\r\n"), STRANGER)
+        reply = self.left_for(STRANGER)
+        self.assertEqual((reply.sender, reply.rcpt_parameters[STRANGER]), (away, {"NOTIFY": "NEVER"}))
+        self.submit(asker, grumpy, "witness@far.test")
+        self.assertEqual(self.stored(asker, 1)[0]["Return-Path"], f"<{grumpy}>")
+
+    def test_notifications_about_bounces_do_not_loop(self) -> None:
+        bell = self.user("bell", 'notify "mailto:phone@far.test";')
+        for count in (1, 2):
+            self.deliver(bell, letter("MAILER-DAEMON@far.test"), "")
+            self.remote.wait_messages(count, to="phone@far.test")
+        self.assertEqual([m.sender for m in self.remote.messages_to("phone@far.test")], [bell, ""])
+
+
+class WithoutRelay(ScriptCase):
+    settings = {"relay.enabled": "false"}
+
+    def gauge(self, name: str) -> str:
+        return re.search(rf"(?m)^{name} (\d+)", self.server.get("/metrics")[1])[1]
+
+    def test_local_mail_arrives_and_mail_for_other_servers_waits_untouched(self) -> None:
+        asker, deputy = self.user("asker"), self.user("deputy")
+        away = self.user("away", f'vacation "Back soon."; redirect "{deputy}";')
+        self.submit(asker, away, "waits@far.test")
+        self.assertEqual(self.stored(deputy, 1)[0]["X-Sieve-Redirected-From"], away)
+        self.assertEqual(self.stored(asker, 1)[0]["Auto-Submitted"], "auto-replied")
+        eventually(lambda: self.gauge("pillarbox_queue_unserved_parcels") == "1", "the gauge of the alert")
+        self.assertEqual(self.gauge("pillarbox_queue_relays"), "0")
+        self.assertEqual([(p["to"], p["attempts"]) for p in self.ask("queue", "list")], [(["waits@far.test"], 0)])
+        self.server.ctl("queue", "bounce", "--all")
+        self.assertEqual(self.stored(asker, 2)[1].get_content_type(), "multipart/report")
+        eventually(lambda: self.gauge("pillarbox_queue_unserved_parcels") == "0", "the end of the alert")
+        self.assertEqual(self.remote.connections, [])
+
+
+class SentCopy(ScriptCase):
+    settings = {"submission.sent_copy": "true"}
+
+    def test_only_the_copy_in_sent_has_bcc(self) -> None:
+        writer, plain, ruled = self.user("writer"), self.user("plain"), self.user("ruled", 'redirect :copy "onward@far.test";')
+        bcc = "Bcc: secret@far.test,\r\n secret2@far.test\r\nResent-Bcc: secret3@far.test\r\n"
+        body = "A line of text.\r\n" * 20000
+        for to in ([writer, plain, "open@far.test"], [ruled]):
+            self.assertRegex(transact(self.submission(writer), writer, to, letter(writer, bcc, body)), "^250 ")
+        for copy in self.stored(writer, 2, "Sent"):
+            self.assertEqual((copy["Bcc"], copy["Resent-Bcc"]), ("secret@far.test,\r\n secret2@far.test", "secret3@far.test"))
+            self.assertEqual(copy.get_payload(), body)
+        others = [self.stored(user, 1)[0] for user in (writer, plain, ruled)]
+        for copy in others + [email.message_from_bytes(self.left_for(to).data) for to in ("open@far.test", "onward@far.test")]:
+            self.assertNotIn("secret", copy.as_string())
+            self.assertEqual(copy.get_payload(), body)
+
+
+if __name__ == "__main__":
+    case.main()
