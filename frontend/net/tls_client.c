@@ -24,13 +24,29 @@ static const uint16_t signatures[] = {SSL_SIGN_ECDSA_SECP256R1_SHA256, SSL_SIGN_
                                       SSL_SIGN_ECDSA_SECP521R1_SHA512, SSL_SIGN_ED25519,
                                       SSL_SIGN_RSA_PSS_RSAE_SHA256,    SSL_SIGN_RSA_PSS_RSAE_SHA384,
                                       SSL_SIGN_RSA_PSS_RSAE_SHA512,    SSL_SIGN_RSA_PKCS1_SHA256,
-                                      SSL_SIGN_RSA_PKCS1_SHA384,       SSL_SIGN_RSA_PKCS1_SHA512};
+                                      SSL_SIGN_RSA_PKCS1_SHA384,       SSL_SIGN_RSA_PKCS1_SHA512,
+                                      SSL_SIGN_RSA_PKCS1_SHA1,         SSL_SIGN_ECDSA_SHA1};
+#define N_SIGNATURES (sizeof(signatures) / sizeof(signatures[0]))
+#define N_LEGACY_SIGNATURES 2 /* the last ones */
+
+#define CURVES "X25519:P-256:P-384:P-521"
+/* Later versions of BoringSSL leave some ciphers out of ALL. Names that a version does not have are ignored. */
+#define LEGACY_CIPHERS "ALL:ECDHE-RSA-AES128-SHA256:DES-CBC3-SHA"
+
+static enum err legacy_configure(SSL_CTX *ctx)
+{
+    if (ctx == NULL || !SSL_CTX_set_min_proto_version(ctx, TLS1_VERSION) || !SSL_CTX_set1_curves_list(ctx, CURVES) ||
+        !SSL_CTX_set_cipher_list(ctx, LEGACY_CIPHERS) ||
+        !SSL_CTX_set_verify_algorithm_prefs(ctx, signatures, N_SIGNATURES)) {
+        return ERR_NOMEM;
+    }
+    return OK;
+}
 
 static enum err client_configure(SSL_CTX *ctx, const char *authorities_pem, struct buf *why)
 {
-    if (ctx == NULL || !SSL_CTX_set_min_proto_version(ctx, TLS1_2_VERSION) ||
-        !SSL_CTX_set1_curves_list(ctx, "X25519:P-256:P-384:P-521") ||
-        !SSL_CTX_set_verify_algorithm_prefs(ctx, signatures, sizeof(signatures) / sizeof(signatures[0]))) {
+    if (ctx == NULL || !SSL_CTX_set_min_proto_version(ctx, TLS1_2_VERSION) || !SSL_CTX_set1_curves_list(ctx, CURVES) ||
+        !SSL_CTX_set_verify_algorithm_prefs(ctx, signatures, N_SIGNATURES - N_LEGACY_SIGNATURES)) {
         return ERR_NOMEM;
     }
     if (authorities_pem != NULL && !SSL_CTX_load_verify_locations(ctx, authorities_pem, NULL)) {
@@ -39,14 +55,21 @@ static enum err client_configure(SSL_CTX *ctx, const char *authorities_pem, stru
     return OK;
 }
 
+static enum err contexts_make(struct tls_client *c, const char *authorities_pem, struct buf *why)
+{
+    c->ssl_ctx = SSL_CTX_new(TLS_method());
+    c->legacy_ctx = SSL_CTX_new(TLS_method());
+    TRY(legacy_configure(c->legacy_ctx));
+    return client_configure(c->ssl_ctx, authorities_pem, why);
+}
+
 enum err tls_client_new(const char *authorities_pem, struct tls_client **out, struct buf *why)
 {
     struct tls_client *c = mem_zalloc(sizeof(*c));
     if (c == NULL) {
         return ERR_NOMEM;
     }
-    c->ssl_ctx = SSL_CTX_new(TLS_method());
-    enum err err = client_configure(c->ssl_ctx, authorities_pem, why);
+    enum err err = contexts_make(c, authorities_pem, why);
     ERR_clear_error();
     if (err != OK) {
         tls_client_free(c);
@@ -60,6 +83,7 @@ void tls_client_free(struct tls_client *c)
 {
     if (c != NULL) {
         SSL_CTX_free(c->ssl_ctx);
+        SSL_CTX_free(c->legacy_ctx);
         mem_free(c);
     }
 }

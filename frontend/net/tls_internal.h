@@ -31,7 +31,8 @@ struct tls_context {
 };
 
 struct tls_client {
-    SSL_CTX *ssl_ctx; /* its store has the authorities */
+    SSL_CTX *ssl_ctx;    /* its store has the authorities */
+    SSL_CTX *legacy_ctx; /* for opportunistic TLS */
 };
 
 /* tls_client.c: whether the certificates that the server has sent prove what `peer` asks for. */

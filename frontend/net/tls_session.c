@@ -153,7 +153,7 @@ enum err tls_session_new(struct tls_context *ctx, const char *alpn, struct buf *
 enum err tls_session_new_client(struct tls_client *client, const struct tls_peer *peer, enum tls_verdict *verdict,
                                 struct buf *in, struct tls_session **out_tls)
 {
-    struct tls_session *tls = session_over(client->ssl_ctx, in);
+    struct tls_session *tls = session_over(peer->opportunistic ? client->legacy_ctx : client->ssl_ctx, in);
     if (tls == NULL) {
         return ERR_NOMEM;
     }

@@ -10,7 +10,6 @@
 #define TICKS_PER_LEASE 20
 #define DRAIN_TICK_MS 10
 #define LAST_REPORTS_MS 2000 /* after transactions were cut */
-#define ROUTING_FIBERS 512
 #define NOTIFYING_FIBERS 8
 #define STORING_FIBERS 64
 #define COUNTING_FIBERS 8
@@ -38,6 +37,9 @@ static void relay_tick(struct relay *r)
     relay_parcels_tick(r);
     relay_domains_tick(r);
     relay_sites_tick(r);
+    relay_senders_run(r);
+    relay_couriers_tick(r);
+    relay_throttle_tick(&r->throttle, relay_now_ms(r));
     relay_top_tick(relay_now_ms(r));
     relay_crew_start(&r->routing);
     relay_crew_start(&r->notifying);
@@ -70,6 +72,8 @@ static void relay_main(void *arg)
     relay_domains_free(r);
     relay_sites_free(r);
     relay_shards_free(r);
+    relay_senders_fini(&r->senders);
+    relay_throttle_fini(&r->throttle);
     for (size_t i = 0; i < NODES_MAX; i++) {
         buf_fini(&r->pollers[i].draw);
     }
@@ -108,8 +112,8 @@ static void *relay_thread(void *arg)
 
 static void relay_init(struct relay *r)
 {
-    struct list *const lists[] = {&r->sleepers,       &r->parcels,          &r->active_sites, &r->idle_sites,
-                                  &r->blocked_proven, &r->blocked_unproven, &r->idle_couriers};
+    struct list *const lists[] = {&r->sleepers,   &r->parcels,  &r->active_sites,
+                                  &r->idle_sites, &r->couriers, &r->idle_couriers};
     for (size_t i = 0; i < sizeof(lists) / sizeof(lists[0]); i++) {
         list_init(lists[i]);
     }
@@ -122,7 +126,9 @@ static void relay_init(struct relay *r)
     hmap_init(&r->shards);
     hmap_init(&r->domains);
     hmap_init(&r->sites);
-    relay_crew_init(&r->routing, r->loop, ROUTING_FIBERS, relay_parcel_route);
+    relay_senders_init(&r->senders);
+    relay_slowdown_init(r);
+    relay_crew_init(&r->routing, r->loop, RELAY_LOOKUPS_MAX, relay_parcel_route);
     relay_crew_init(&r->notifying, r->loop, NOTIFYING_FIBERS, relay_notify);
     relay_crew_init(&r->storing, r->loop, STORING_FIBERS, relay_local_deliver);
     relay_crew_init(&r->counting, r->loop, COUNTING_FIBERS, relay_report_count_failed);

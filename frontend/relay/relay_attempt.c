@@ -7,8 +7,10 @@ struct tour {
     struct relay_courier *courier;
     unsigned sessions;
     bool connected;
-    bool loops;  /* we are one of the MX hosts, so those that follow would pass the mail back to us */
-    bool served; /* a server has dealt with the parcel, or the obstacle concerns no other mail of the site */
+    bool loops;   /* we are one of the MX hosts, so those that follow would pass the mail back to us */
+    bool skipped; /* a server pauses, and was left out */
+    bool slowed;  /* a server has too many of our connections */
+    bool served;  /* a server has dealt with the parcel, or the obstacle concerns no other mail of the site */
 };
 
 const struct route_hop *relay_hop_for(const struct relay_parcel *p, uint64_t reuse)
@@ -34,10 +36,12 @@ static bool use_session(struct tour *t, const struct route_hop *hop)
 {
     struct relay_courier *c = t->courier;
     char *tls = arena_strdup(&c->parcel->arena, dial_tls_description(c->client.dial));
+    c->client.signal = RELAY_SIGNAL_NONE;
     enum err e = relay_transact(c, hop);
-    if (e == ERR_STALE) {
+    if (e == ERR_STALE && !c->client.interrupted) {
         return false;
     }
+    relay_slowdown_after_transaction(c, hop);
     if (tls != NULL) {
         c->parcel->result.tls = tls;
     }
@@ -66,6 +70,7 @@ static bool try_hop(struct tour *t, const struct route_hop *hop)
         return use_session(t, hop);
     }
     t->served = t->served || c->client.below_policy || c->client.status[0] == '5';
+    t->slowed = relay_slowdown_after_refusal(c, hop);
     leave_failed_hop(c, hop);
     return true;
 }
@@ -74,8 +79,28 @@ static bool try_hop(struct tour *t, const struct route_hop *hop)
 static bool tour_is_over(const struct tour *t)
 {
     const struct relay_parcel *p = t->courier->parcel;
-    return p->delivered || t->loops || t->sessions >= SESSIONS_MAX || t->courier->stage == RELAY_DOT_SENT ||
-           relay_fates_final(p) == p->work->parcel->n_rcpts;
+    return p->delivered || t->loops || t->slowed || t->courier->gave_way || t->sessions >= SESSIONS_MAX ||
+           t->courier->stage == RELAY_DOT_SENT || relay_fates_final(p) == p->work->parcel->n_rcpts;
+}
+
+static bool may_try(struct tour *t, const struct route_hop *hop)
+{
+    struct relay_parcel *p = t->courier->parcel;
+    if (relay_slowdown_skips(p, hop)) {
+        t->skipped = true;
+        return false;
+    }
+    return !p->ipv6_refused || !route_hop_is_ipv6(hop);
+}
+
+/* A delivery has ended the attempt before IPv4 could decide. Recipients without a fate come back at once. */
+static void forget_ipv6_refusals(struct relay_parcel *p)
+{
+    for (size_t i = 0; i < p->work->parcel->n_rcpts; i++) {
+        if (p->fates[i].ipv6 && !p->fates[i].final && p->fates[i].result == RELAY_FAILED) {
+            p->fates[i] = (struct relay_fate){.reply = NULL};
+        }
+    }
 }
 
 /* The hop that the courier's open connection has served; NULL: none. */
@@ -87,7 +112,7 @@ static const struct route_hop *try_open_connection(struct tour *t)
         return NULL;
     }
     const struct route_hop *hop = relay_hop_for(t->courier->parcel, client->reuse);
-    if (hop == NULL || !use_session(t, hop)) {
+    if (hop == NULL || !may_try(t, hop) || !use_session(t, hop)) {
         return NULL;
     }
     return hop;
@@ -102,12 +127,18 @@ enum relay_reach relay_attempt(struct relay_courier *c)
     }
     const struct route_hop *tried = try_open_connection(&t);
     for (size_t i = 0; i < route->n_hops && !tour_is_over(&t); i++) {
-        if (&route->hops[i] != tried && !try_hop(&t, &route->hops[i])) {
+        if (&route->hops[i] != tried && may_try(&t, &route->hops[i]) && !try_hop(&t, &route->hops[i])) {
             (void)try_hop(&t, &route->hops[i]);
         }
     }
+    if (c->parcel->ipv6_refused && c->parcel->delivered) {
+        forget_ipv6_refusals(c->parcel);
+    }
     if (t.served) {
         return RELAY_SERVED;
+    }
+    if (t.skipped || c->gave_way) {
+        return RELAY_REACH_UNKNOWN;
     }
     return t.connected ? RELAY_REFUSED : RELAY_UNREACHED;
 }

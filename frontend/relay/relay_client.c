@@ -17,6 +17,12 @@
 
 enum err relay_client_fail(struct relay_client *c, const char *status, const char *format, ...)
 {
+    if (c->interrupted) {
+        (void)snprintf(c->text, sizeof(c->text), "the server stalled while other mail waited for a connection");
+        (void)snprintf(c->status, sizeof(c->status), "4.4.2");
+        c->remote = false;
+        return ERR_UNAVAILABLE;
+    }
     va_list args;
     va_start(args, format);
     (void)vsnprintf(c->text, sizeof(c->text), format, args);
@@ -40,6 +46,18 @@ enum err relay_client_refused(struct relay_client *c)
 
 /* --- commands and replies --- */
 
+static void wait_begin(struct relay_client *c)
+{
+    c->waits_since_ms = loop_now_ms(fiber_loop());
+}
+
+/* Passes the result of the wait on. */
+static enum err wait_end(struct relay_client *c, enum err result)
+{
+    c->waits_since_ms = 0;
+    return result;
+}
+
 enum err relay_client_write(struct relay_client *c, struct slice bytes)
 {
     c->in_step = false;
@@ -51,7 +69,8 @@ enum err relay_client_write(struct relay_client *c, struct slice bytes)
 
 enum err relay_client_flush(struct relay_client *c, const char *what)
 {
-    if (dial_flush(c->dial, c->config->timeout_ms) != OK) {
+    wait_begin(c);
+    if (wait_end(c, dial_flush(c->dial, c->config->timeout_ms)) != OK) {
         return relay_client_fail(c, "4.4.2", "cannot send %s: %s", what, dial_failure(c->dial));
     }
     return OK;
@@ -68,7 +87,7 @@ static enum err parse_input(struct relay_client *c, const char *what)
     return OK;
 }
 
-enum err relay_client_read(struct relay_client *c, const char *what, uint64_t timeout_ms)
+static enum err await_reply(struct relay_client *c, const char *what, uint64_t timeout_ms)
 {
     uint64_t deadline_ms = loop_now_ms(fiber_loop()) + timeout_ms;
     c->reply = (struct relay_reply){.complete = false};
@@ -84,6 +103,42 @@ enum err relay_client_read(struct relay_client *c, const char *what, uint64_t ti
         }
         TRY(parse_input(c, what));
     }
+    return OK;
+}
+
+/* RFC 3207 has 530 for it, and servers use other codes, too. x.1.x and x.2.x are about an address or a mailbox. */
+static bool asks_for_tls(const struct relay_reply *reply)
+{
+    static const char *const words[] = {"tls", "ssl", "encrypt", NULL};
+    const char *detail = reply->status + 1;
+    if (reply->code < 400 || strncmp(detail, ".1.", 3) == 0 || strncmp(detail, ".2.", 3) == 0) {
+        return false;
+    }
+    return reply->code == 530 || strcmp(detail, ".7.10") == 0 || strcmp(detail, ".7.11") == 0 ||
+           relay_reply_mentions(reply, words);
+}
+
+static void weigh_reply(struct relay_client *c)
+{
+    static const char cause[] = " (the TLS handshake with this server had failed)";
+    c->insists_on_tls = c->handshake_failed && asks_for_tls(&c->reply);
+    if (c->insists_on_tls) {
+        c->reply.text[sizeof(c->reply.text) - sizeof(cause)] = '\0';
+        relay_text_append(c->reply.text, slice_str(cause));
+        return;
+    }
+    enum relay_signal signal = relay_signal_of(&c->reply);
+    if (signal > c->signal) {
+        c->signal = signal;
+        memcpy(c->signal_status, c->reply.status, sizeof(c->signal_status));
+    }
+}
+
+enum err relay_client_read(struct relay_client *c, const char *what, uint64_t timeout_ms)
+{
+    wait_begin(c);
+    TRY(wait_end(c, await_reply(c, what, timeout_ms)));
+    weigh_reply(c);
     if (c->reply.code == 421) {
         return relay_client_refused(c);
     }
@@ -173,7 +228,9 @@ static enum err connect_to_hop(struct relay_client *c, const struct route_hop *h
     if (c->cancelled || dial_new(&c->dial) != OK) {
         return relay_client_fail(c, "4.3.0", "this server cannot open a connection now");
     }
-    if (dial_connect(c->dial, &hop->address, &hop->source, c->config->connect_timeout_ms) != OK) {
+    c->server = hop->server;
+    wait_begin(c);
+    if (wait_end(c, dial_connect(c->dial, &hop->address, &hop->source, c->config->connect_timeout_ms)) != OK) {
         return relay_client_fail(c, "4.4.1", "cannot connect to %s: %s", hop->host, dial_failure(c->dial));
     }
     c->connected = true;
@@ -197,6 +254,7 @@ static enum err await_greeting(struct relay_client *c, const struct route_hop *h
         return relay_client_fail(c, "5.4.6", "%s leads back to this server, which does not have the domain", hop->host);
     }
     enum err e = expect_class(c, 2);
+    c->greeted = e == OK;
     if (c->reply.code == 521 && !hop->smarthost) {
         c->status[0] = '5';
     }
@@ -232,14 +290,25 @@ static enum err shake_hands(struct relay_client *c, struct opening *o)
     struct router *router = c->config->router;
     enum tls_verdict verdict;
     c->in_step = false;
-    o->tls_broke = dial_start_tls(c->dial, router_tls(router), &o->hop->peer, c->config->timeout_ms, &verdict) != OK;
-    if (!c->cancelled) {
+    wait_begin(c);
+    o->tls_broke =
+        wait_end(c, dial_start_tls(c->dial, router_tls(router), &o->hop->peer, c->config->timeout_ms, &verdict)) != OK;
+    if (!c->cancelled && !c->interrupted) {
         router_count_tls(router, o->query, o->hop, verdict);
     }
     if (o->tls_broke) {
         return tls_lacking(c, o, verdict);
     }
     return OK;
+}
+
+/* With TLS 1.3 a server that wants our certificate ends the session only after our part of the handshake. */
+static enum err say_hello_again(struct relay_client *c, struct opening *o)
+{
+    c->reply.complete = false;
+    enum err e = say_hello(c, o->hop);
+    o->tls_broke = e != OK && !c->reply.complete;
+    return e;
 }
 
 /* RFC 3207 */
@@ -251,7 +320,7 @@ static enum err negotiate_tls(struct relay_client *c, struct opening *o)
     }
     if (offered && c->reply.code == 220) {
         TRY(shake_hands(c, o));
-        return say_hello(c, o->hop);
+        return say_hello_again(c, o);
     }
     router_count_tls(c->config->router, o->query, o->hop, TLS_VERDICT_NOT_OFFERED);
     if (o->tls == ROUTE_TLS_MAY) {
@@ -266,6 +335,7 @@ static enum err negotiate_tls(struct relay_client *c, struct opening *o)
 static enum err open_once(struct relay_client *c, struct opening *o)
 {
     const struct route_hop *hop = o->hop;
+    c->greeted = false;
     TRY(connect_to_hop(c, hop));
     if (o->tls == ROUTE_TLS_IMPLICIT) {
         TRY(shake_hands(c, o));
@@ -287,10 +357,12 @@ static enum err open_once(struct relay_client *c, struct opening *o)
 enum err relay_client_open(struct relay_client *c, const struct route_query *q, const struct route_hop *hop)
 {
     struct opening o = {.query = q, .hop = hop, .tls = hop->tls};
-    c->connected = c->below_policy = c->loops = false;
+    c->connected = c->below_policy = c->loops = c->interrupted = c->handshake_failed = false;
+    c->signal = RELAY_SIGNAL_NONE;
     enum err e = open_once(c, &o);
-    if (o.tls_broke && o.tls == ROUTE_TLS_MAY && hop->user == NULL) {
+    if (o.tls_broke && o.tls == ROUTE_TLS_MAY && hop->user == NULL && !c->interrupted) {
         relay_client_close(c);
+        c->handshake_failed = true;
         o.tls = ROUTE_TLS_OFF;
         return open_once(c, &o);
     }
@@ -313,6 +385,14 @@ void relay_client_close(struct relay_client *c)
     c->dial = NULL;
     c->in_step = false;
     c->transactions = 0;
+}
+
+void relay_client_interrupt(struct relay_client *c)
+{
+    if (c->dial != NULL) {
+        c->interrupted = true;
+        dial_cancel(c->dial);
+    }
 }
 
 void relay_client_cancel(struct relay_client *c)

@@ -8,6 +8,8 @@
 #define PROVEN_MS 60000
 #define DEAD_MS_MAX 60000
 #define RETURNS_MAX 2
+#define STALLED_MS 2000          /* a wait this long gives way to a sender with fewer connections */
+#define OPENING_STALLED_MS 30000 /* replaces relay.timeout before MAIL while mail waits for connections */
 
 /* --- sharing the relay's connections --- */
 
@@ -16,16 +18,12 @@ static bool is_proven(const struct relay_site *s)
     return relay_now_ms(s->relay) < s->proven_until_ms;
 }
 
-/* Tarpits must not take all. Sites that have taken no mail lately share half of the connections, and half of that is
- * kept for each one's first. */
-static bool relay_has_connection_for(const struct relay_site *s)
+static enum relay_claim claim_at(const struct relay_site *s)
 {
-    const struct relay *r = s->relay;
-    uint32_t unproven_max = (r->config.connections_max + 1) / 2;
-    if (s->connections > 0) {
-        unproven_max /= 2;
+    if (is_proven(s)) {
+        return RELAY_CLAIM_PROVEN;
     }
-    return r->connections < r->config.connections_max && (is_proven(s) || r->unproven_connections < unproven_max);
+    return s->busy_connections == 0 ? RELAY_CLAIM_UNPROVEN_FIRST : RELAY_CLAIM_UNPROVEN_FURTHER;
 }
 
 static bool site_bears_another(const struct relay_site *s)
@@ -37,32 +35,10 @@ static bool site_bears_another(const struct relay_site *s)
     return s->connections < most && relay_window_allows(&s->window, s->connections, relay_now_ms(s->relay));
 }
 
-static void block_site(struct relay_site *s)
+/* Idle connections are not kept then. */
+static bool senders_lack_connections(const struct relay *r)
 {
-    struct relay *r = s->relay;
-    struct list *line = is_proven(s) ? &r->blocked_proven : &r->blocked_unproven;
-    if (s->connections > 0 || !list_empty(&s->blocked_node)) {
-        return;
-    }
-    if (list_empty(line)) {
-        relay_wake_all(&r->idle_couriers);
-    }
-    list_push_back(line, &s->blocked_node);
-}
-
-static void unblock_sites(struct list *line)
-{
-    while (!list_empty(line) && relay_has_connection_for(LIST_ENTRY(line->next, struct relay_site, blocked_node))) {
-        relay_site_run(LIST_ENTRY(list_pop_front(line), struct relay_site, blocked_node));
-    }
-}
-
-/* Whether a site without any connection waits for this one's place. */
-static bool is_in_the_way(const struct relay_courier *c)
-{
-    const struct relay *r = c->site->relay;
-    bool full = r->connections >= r->config.connections_max;
-    return (full && !list_empty(&r->blocked_proven)) || ((full || c->unproven) && !list_empty(&r->blocked_unproven));
+    return r->connections >= r->config.connections_max && !list_empty(&r->senders.await_connection);
 }
 
 /* --- feedback --- */
@@ -75,11 +51,6 @@ static void learn_from_service(struct relay_courier *c, const struct relay_parce
     if (p->delivered) {
         relay_window_succeeded(&s->window, s->connections, now_ms);
         s->proven_until_ms = now_ms + PROVEN_MS;
-    }
-    if (c->unproven && is_proven(s)) {
-        c->unproven = false;
-        s->relay->unproven_connections--;
-        unblock_sites(&s->relay->blocked_unproven);
     }
 }
 
@@ -100,6 +71,9 @@ static void learn_from_failure(struct relay_site *s, const struct relay_parcel *
 
 static void learn_from(struct relay_courier *c, const struct relay_parcel *p, enum relay_reach reach)
 {
+    if (reach == RELAY_REACH_UNKNOWN) {
+        return;
+    }
     if (reach == RELAY_UNREACHED) {
         relay_note_unreached(c->site, p->fates[0].reply->text);
     } else {
@@ -114,12 +88,19 @@ static void learn_from(struct relay_courier *c, const struct relay_parcel *p, en
 
 /* --- a courier's life --- */
 
+static void put_down_parcel(struct relay_courier *c)
+{
+    relay_sender_disconnects(c->parcel, c->unproven);
+    c->site->busy_connections--;
+    c->parcel->courier = NULL;
+    c->parcel = NULL;
+}
+
 static void carry_parcel(struct relay_courier *c)
 {
     struct relay_parcel *p = c->parcel;
     enum relay_reach reach = relay_attempt(c);
-    c->parcel = NULL;
-    p->courier = NULL;
+    put_down_parcel(c);
     if (!c->client.cancelled) {
         learn_from(c, p, reach);
     } else if (c->stage != RELAY_DOT_SENT && relay_fates_final(p) == 0 &&
@@ -128,8 +109,9 @@ static void carry_parcel(struct relay_courier *c)
         return;
     }
     /* Servers refuse connections beyond a limit of theirs, and go on serving the others. */
-    if (reach != RELAY_SERVED && c->site->connections > 1 && p->returns < RETURNS_MAX) {
+    if ((reach == RELAY_UNREACHED || reach == RELAY_REFUSED) && c->site->connections > 1 && p->returns < RETURNS_MAX) {
         p->returns++;
+        p->ipv6_refused = false;
         memset(p->fates, 0, p->work->parcel->n_rcpts * sizeof(*p->fates));
         relay_site_add(p);
         return;
@@ -141,8 +123,9 @@ static void carry_parcel(struct relay_courier *c)
 
 static bool is_worth_keeping(const struct relay_courier *c)
 {
-    return c->client.in_step && !c->client.cancelled && c->client.transactions < KEEP_TRANSACTIONS &&
-           !c->site->relay->draining && !is_in_the_way(c);
+    return c->client.in_step && !c->client.cancelled && !c->client.interrupted &&
+           c->client.transactions < KEEP_TRANSACTIONS && !c->site->relay->draining &&
+           !senders_lack_connections(c->site->relay);
 }
 
 static void await_parcel(struct relay_courier *c)
@@ -162,7 +145,7 @@ static void courier_free(struct relay_courier *c)
 {
     c->site->connections--;
     c->site->relay->connections--;
-    c->site->relay->unproven_connections -= c->unproven;
+    list_remove(&c->of_relay);
     relay_count_connections(-1);
     mem_free(c);
 }
@@ -174,6 +157,7 @@ static void courier_main(void *arg)
     c->fiber = fiber_self();
     while (c->parcel != NULL) {
         carry_parcel(c);
+        relay_senders_run(s->relay);
         if (is_worth_keeping(c)) {
             await_parcel(c);
         }
@@ -181,8 +165,7 @@ static void courier_main(void *arg)
     relay_client_close(&c->client);
     struct relay_domain *domain = c->domain;
     courier_free(c);
-    unblock_sites(&s->relay->blocked_unproven); /* first, since their share is bounded */
-    unblock_sites(&s->relay->blocked_proven);
+    relay_senders_run(s->relay);
     relay_domain_leave(&domain);
     relay_site_run(s);
 }
@@ -194,7 +177,11 @@ static void hand_over(struct relay_courier *c, struct relay_parcel *p)
     relay_site_leave(p);
     c->parcel = p;
     c->stage = RELAY_OPENING;
+    c->unproven = !is_proven(s);
+    c->gave_way = false;
     p->courier = c;
+    s->busy_connections++;
+    relay_sender_connects(p, c->unproven);
 }
 
 static bool courier_start(struct relay_site *s, struct relay_parcel *p)
@@ -204,16 +191,15 @@ static bool courier_start(struct relay_site *s, struct relay_parcel *p)
     if (c == NULL) {
         return false;
     }
-    *c = (struct relay_courier){.site = s, .client.config = &r->config, .unproven = !is_proven(s)};
+    *c = (struct relay_courier){.site = s, .client.config = &r->config};
+    list_push_back(&r->couriers, &c->of_relay);
     s->connections++;
     r->connections++;
-    r->unproven_connections += c->unproven;
     relay_count_connections(1);
-    list_remove(&s->blocked_node);
     hand_over(c, p);
     if (fiber_spawn(r->loop, courier_main, c) != OK) {
+        put_down_parcel(c);
         courier_free(c);
-        p->courier = NULL;
         relay_parcel_release(p, RELAY_TROUBLE_RETRY_MS);
     }
     return true;
@@ -229,7 +215,8 @@ static void courier_resume(struct list *idle_node, struct relay_parcel *p)
     }
 }
 
-bool relay_courier_assign(struct relay_site *s, struct relay_parcel *p)
+/* False: the site has no idle courier, and may not or cannot have another one. */
+static bool find_courier(struct relay_site *s, struct relay_parcel *p)
 {
     LIST_FOREACH (it, &s->idle_couriers) {
         if (relay_hop_for(p, LIST_ENTRY(it, struct relay_courier, idle_node)->client.reuse) != NULL) {
@@ -237,15 +224,42 @@ bool relay_courier_assign(struct relay_site *s, struct relay_parcel *p)
             return true;
         }
     }
-    if (site_bears_another(s) && relay_has_connection_for(s)) {
+    if (site_bears_another(s) && s->relay->connections < s->relay->config.connections_max) {
         return courier_start(s, p);
     }
     if (!list_empty(&s->idle_couriers)) { /* it gives up its connection for another */
         courier_resume(s->idle_couriers.prev, p);
         return true;
     }
-    block_site(s);
     return false;
+}
+
+bool relay_courier_assign(struct relay_site *s, struct relay_parcel *p)
+{
+    struct relay *r = s->relay;
+    enum relay_claim claim = claim_at(s);
+    bool within_share = relay_sender_may_connect(r, p->sender, claim);
+    if (within_share && find_courier(s, p)) {
+        return true;
+    }
+    bool site_is_full = !site_bears_another(s) && list_empty(&s->idle_couriers);
+    bool line_moves = s->busy_connections > 0 && relay_now_ms(r) < p->waits_since_ms + STALLED_MS;
+    if (site_is_full || line_moves || (within_share && r->connections < r->config.connections_max)) {
+        return false;
+    }
+    relay_sender_await_connection(p, claim);
+    return true;
+}
+
+/* --- time --- */
+
+/* How long it has waited for its server. A message that may have arrived is waited for in any case. */
+static uint64_t stalled_ms(const struct relay_courier *c)
+{
+    if (c->stage == RELAY_DOT_SENT || c->client.waits_since_ms == 0) {
+        return 0;
+    }
+    return relay_now_ms(c->site->relay) - c->client.waits_since_ms;
 }
 
 void relay_courier_tick(struct relay_courier *c)
@@ -255,5 +269,39 @@ void relay_courier_tick(struct relay_courier *c)
     bool drained = r->draining && (c->stage == RELAY_OPENING || now_ms >= r->cut_ms);
     if (drained || (c->stage != RELAY_DOT_SENT && queue_lease_is_over(&c->parcel->lease, now_ms))) {
         relay_client_cancel(&c->client);
+    } else if (c->stage == RELAY_OPENING && stalled_ms(c) > OPENING_STALLED_MS &&
+               !list_empty(&r->senders.await_connection)) {
+        relay_client_interrupt(&c->client);
+    }
+}
+
+/* Among those of senders with more connections, the one that has stalled longest; NULL: none. */
+static struct relay_courier *find_stalled(const struct relay *r, const struct relay_sender *waiting)
+{
+    struct relay_courier *found = NULL;
+    LIST_FOREACH (it, &r->couriers) {
+        struct relay_courier *c = LIST_ENTRY(it, struct relay_courier, of_relay);
+        if (c->parcel != NULL && relay_sender_has_more(c->parcel->sender, waiting, 1) &&
+            stalled_ms(c) > (found != NULL ? stalled_ms(found) : STALLED_MS)) {
+            found = c;
+        }
+    }
+    return found;
+}
+
+void relay_couriers_tick(struct relay *r)
+{
+    const struct relay_sender *waiting = relay_senders_next(r);
+    if (!senders_lack_connections(r)) {
+        return;
+    }
+    relay_wake_all(&r->idle_couriers);
+    if (waiting == NULL || r->senders.used.connections < r->config.connections_max) {
+        return;
+    }
+    struct relay_courier *c = find_stalled(r, waiting);
+    if (c != NULL) {
+        c->gave_way = true;
+        relay_client_interrupt(&c->client);
     }
 }

@@ -7,6 +7,7 @@
 #include "frontend/net/fiber.h"
 #include "frontend/relay/relay_client.h"
 #include "frontend/relay/relay_pace.h"
+#include "frontend/relay/relay_throttle.h"
 #include "frontend/relay/relay_wait.h"
 #include "frontend/session/backend_node.h"
 #include "proto/base/hmap.h"
@@ -24,6 +25,8 @@ extern "C" {
 #define RELAY_FAILED PB__QUEUE_OUTCOME__RESULT__FAILED
 
 #define RELAY_TROUBLE_RETRY_MS 1000 /* of a parcel for which there is no memory or router now */
+
+#define RELAY_LOOKUPS_MAX 1024 /* parcels in the router at a time */
 
 struct relay_domain;
 struct relay_shard;
@@ -53,6 +56,36 @@ struct relay_shares {
     uint32_t n_waiting;
 };
 
+/* What a sender has of a relay, or all senders together. */
+struct relay_usage {
+    uint32_t parcels, lookups;
+    uint32_t connections; /* that carry a parcel */
+    uint32_t unproven;    /* those of them to sites that have taken no mail lately */
+};
+
+/* The senders of one of our domains. */
+struct relay_customer {
+    uint64_t id;
+    struct hmap_node by_id;
+    uint32_t senders, connections;
+};
+
+/* A QueueMessage.tenant, while the relay has mail of it for other servers. */
+struct relay_sender {
+    uint64_t id;
+    struct hmap_node by_id;
+    struct relay_customer *customer;
+    struct relay_usage used;
+    struct list unrouted, for_proven, for_unproven; /* parcels that wait for its share of look-ups, or of connections */
+    struct list lookup_node, connection_node;
+};
+
+struct relay_senders {
+    struct hmap by_id, customers;
+    struct relay_usage used;
+    struct list await_lookup, await_connection; /* senders; some may wait no longer */
+};
+
 struct relay {
     struct relay_config config; /* with this thread's share of connections_max */
     uint64_t id;
@@ -75,9 +108,11 @@ struct relay {
     struct list active_sites, idle_sites; /* the idle ones oldest first */
     size_t n_idle_sites;
 
-    uint32_t connections, unproven_connections;
-    struct list blocked_proven, blocked_unproven; /* sites that wait for their first connection */
-    struct list idle_couriers;                    /* their fibers */
+    uint32_t connections;
+    struct list couriers;
+    struct list idle_couriers; /* their fibers */
+    struct relay_senders senders;
+    struct relay_throttle throttle;
 
     uint64_t reached;         /* counts the attempts that reached a server, from 1 */
     uint32_t unreached_sites; /* since the last of them */
@@ -104,10 +139,10 @@ struct relay_site {
 
     struct relay_window window;
     uint32_t connections;
+    uint32_t busy_connections; /* that carry a parcel */
     struct list idle_couriers; /* the last one used is first, so that the others time out */
-    struct list blocked_node;
-    uint64_t proven_until_ms; /* it has taken mail lately */
-    uint64_t unreached_at;    /* relay.reached when it last counted as unreached */
+    uint64_t proven_until_ms;  /* it has taken mail lately */
+    uint64_t unreached_at;     /* relay.reached when it last counted as unreached */
 
     struct arena failure_arena;
     Pb__QueueReply *failure; /* why it is dead */
@@ -120,6 +155,7 @@ struct relay_fate {
     Pb__QueueReply *reply; /* NULL: nothing yet */
     bool final;            /* no further server is tried */
     bool passed_dsn;
+    bool ipv6; /* the reply came by IPv6 */
 };
 
 struct relay_parcel {
@@ -127,11 +163,14 @@ struct relay_parcel {
     struct arena arena; /* for all that it points to */
     size_t bytes;       /* counted in relay.parcel_bytes */
     struct list of_relay;
-    struct list node; /* in the line in which it waits: a crew's, a domain's, a site's, or for its receipt */
+    struct list node; /* in the line in which it waits: a crew's, sender's, domain's or site's, or for its receipt */
     Pb__QueueWork *work;
     const struct relay_poller *poller;
     struct queue_lease lease;
     struct relay_share *recipient_share, *sender_share; /* of a parcel for one of our users */
+
+    struct relay_sender *sender; /* NULL: it is not for another server */
+    bool awaits_share;           /* in one of its sender's lines */
 
     struct route_query query;
     struct route route;
@@ -139,13 +178,15 @@ struct relay_parcel {
     struct relay_site *lane, *site; /* in whose backlog it counts; NULL: none */
     struct relay_domain *domain;    /* of which it has a turn */
     struct relay_courier *courier;
-    uint64_t waits_since_ms; /* at its domain or site; 0: it does not */
+    uint64_t waits_since_ms; /* at its sender, domain or site; 0: it does not */
     bool first_of_sender;    /* its domain's line had no other of its sender when it came */
     unsigned returns;        /* to its site's line, after a connection failed */
 
     struct relay_fate *fates; /* one for each recipient */
     bool delivered;           /* to one of them at least */
     bool long_lines_refused;  /* in this attempt, which goes on with the message downgraded */
+    bool ipv6_refused;        /* a server has refused our IPv6 address, and IPv4 is to decide */
+    uint64_t retry_ms;        /* 0: the usual wait */
     /* Room for the result, taken at the start: a delivery must be reported also when memory is out. */
     Pb__QueueOutcome *outcomes;
     uint32_t *outcome_rcpts;
@@ -164,13 +205,14 @@ enum relay_stage { RELAY_OPENING, RELAY_SENDING, RELAY_DOT_SENT };
 struct relay_courier {
     struct relay_site *site;
     struct fiber *fiber;
-    struct list idle_node;
+    struct list of_relay, idle_node;
     struct relay_parcel *parcel; /* NULL: idle or ending */
     struct relay_domain *domain; /* the last parcel's turn, kept until the connection is free or closed */
     struct relay_client client;
     enum relay_stage stage;
     bool needs_reset; /* the server has a transaction that was not ended */
-    bool unproven;
+    bool unproven;    /* its site was so when it got its parcel */
+    bool gave_way;    /* its attempt was ended for another sender's sake */
 };
 
 static inline uint64_t relay_now_ms(const struct relay *r)
@@ -207,6 +249,8 @@ void relay_parcel_free(struct relay_parcel *p);
 uint32_t relay_parcels_room(const struct relay *r);
 /* The routing crew's work. */
 void relay_parcel_route(struct list *job);
+/* For a parcel that has its route: it waits at its domain or its site. */
+void relay_parcel_line_up(struct relay_parcel *p);
 void relay_parcels_tick(struct relay *r);
 
 /* --- relay_result.c --- */
@@ -247,6 +291,42 @@ void relay_share_end(struct relay_parcel *done);
 /* --- relay_local.c: the storing crew's work --- */
 void relay_local_deliver(struct list *job);
 
+/* --- relay_sender.c --- */
+/* What a parcel asks for: a connection to a site that has taken mail lately, or another site's first or further one. */
+enum relay_claim { RELAY_CLAIM_PROVEN, RELAY_CLAIM_UNPROVEN_FIRST, RELAY_CLAIM_UNPROVEN_FURTHER };
+void relay_senders_init(struct relay_senders *all);
+/* The relay has no parcels any more. */
+void relay_senders_fini(struct relay_senders *all);
+/* A parcel counts for its sender from the first of these to the second. */
+MUST_CHECK enum err relay_sender_join(struct relay_parcel *p);
+void relay_sender_leave(struct relay_parcel *p);
+/* Whether the parcel's sender has at least as many parcels here as the average sender. */
+bool relay_sender_crowds(const struct relay_parcel *p);
+/* Gives the parcel to the routing crew as soon as its sender's share allows. The crew says when it is done. */
+void relay_sender_route(struct relay_parcel *p);
+void relay_sender_routed(struct relay_parcel *p);
+bool relay_sender_may_connect(const struct relay *r, const struct relay_sender *s, enum relay_claim claim);
+/* A connection begins and ends to carry the parcel. */
+void relay_sender_connects(const struct relay_parcel *p, bool unproven);
+void relay_sender_disconnects(const struct relay_parcel *p, bool unproven);
+/* Moves the parcel from its site's line to its sender's, so that other senders' parcels can pass. */
+void relay_sender_await_connection(struct relay_parcel *p, enum relay_claim claim);
+/* Whether a has more connections than b, by more than the margin. */
+bool relay_sender_has_more(const struct relay_sender *a, const struct relay_sender *b, uint32_t margin);
+/* The sender who is to get the next free connection; NULL: none. */
+struct relay_sender *relay_senders_next(struct relay *r);
+/* Sends parcels back to their sites while there are connections for them. Never blocks. */
+void relay_senders_run(struct relay *r);
+
+/* --- relay_slowdown.c --- */
+void relay_slowdown_init(struct relay *r);
+/* These learn from the replies of a transaction, and of a session that could not be opened. True: the attempt ends. */
+void relay_slowdown_after_transaction(struct relay_courier *c, const struct route_hop *hop);
+bool relay_slowdown_after_refusal(struct relay_courier *c, const struct route_hop *hop);
+/* Whether a pause keeps the parcel from this hop, or from all of them. The recipients' fates then say so. */
+bool relay_slowdown_skips(struct relay_parcel *p, const struct route_hop *hop);
+bool relay_slowdown_defers(struct relay_parcel *p);
+
 /* --- relay_domain.c --- */
 /* For a parcel whose route limits its domain: it comes to its site when it is its turn. */
 void relay_domain_add(struct relay_parcel *p);
@@ -263,20 +343,24 @@ uint32_t relay_site_appetite(const struct relay_site *s);
 void relay_site_add(struct relay_parcel *p);
 /* The parcel leaves the line in which it waits, and the backlogs. */
 void relay_site_leave(struct relay_parcel *p);
+/* It leaves only the backlogs, so that storage sends further parcels of its lane. */
+void relay_site_make_room(struct relay_parcel *p);
 /* Begins the parcels that can begin. Never blocks. */
 void relay_site_run(struct relay_site *s);
 void relay_sites_tick(struct relay *r);
 void relay_sites_free(struct relay *r);
 
 /* --- relay_courier.c --- */
-/* Gives the parcel to an idle courier or a new one. False: it has to wait. */
+/* Gives the parcel to an idle courier or a new one, or has it wait for its sender's share. False: it stays in line. */
 bool relay_courier_assign(struct relay_site *s, struct relay_parcel *p);
 /* Cancels it when its parcel must not go on. */
 void relay_courier_tick(struct relay_courier *c);
+/* Frees a connection for a sender who waits while all are taken. */
+void relay_couriers_tick(struct relay *r);
 
 /* --- relay_attempt.c --- */
-/* How far the best of the servers let us come. */
-enum relay_reach { RELAY_UNREACHED, RELAY_REFUSED, RELAY_SERVED };
+/* How far the best of the servers let us come. UNKNOWN: some were left out, or not waited for. */
+enum relay_reach { RELAY_REACH_UNKNOWN, RELAY_UNREACHED, RELAY_REFUSED, RELAY_SERVED };
 /* Tries the hops of the courier's parcel, and notes the recipients' fates. A connection that can be used again
  * stays open. */
 enum relay_reach relay_attempt(struct relay_courier *c);
@@ -307,6 +391,7 @@ void relay_count_nodes(int change);
 void relay_count_parcels(int change);
 void relay_count_connections(int change);
 void relay_count_opening(bool succeeded);
+void relay_count_pause(void);
 
 #ifdef __cplusplus
 }

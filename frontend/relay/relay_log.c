@@ -15,6 +15,7 @@ METRIC_COUNTER_L(metric_delivered, RECIPIENTS, RECIPIENTS_HELP, "result=\"delive
 METRIC_COUNTER_L(metric_failed, RECIPIENTS, RECIPIENTS_HELP, "result=\"failed\"");
 METRIC_COUNTER_L(metric_opened, SESSIONS, SESSIONS_HELP, "result=\"opened\"");
 METRIC_COUNTER_L(metric_not_opened, SESSIONS, SESSIONS_HELP, "result=\"failed\"");
+METRIC_COUNTER(metric_pauses, "pillarbox_relay_pauses_total", "Pauses that began since a server asked us to slow down");
 METRIC_GAUGE(metric_connections, "pillarbox_relay_connections", "Connections to other mail servers");
 METRIC_GAUGE(metric_nodes, "pillarbox_relay_nodes",
              "Storage nodes that answer calls for work, counted for each relay thread");
@@ -34,9 +35,9 @@ static const struct {
 
 void relay_metrics_register(void)
 {
-    struct metric *const all[] = {&metric_deferred, &metric_delivered,  &metric_failed,
-                                  &metric_opened,   &metric_not_opened, &metric_connections,
-                                  &metric_nodes,    &metric_parcels,    &metric_delay};
+    struct metric *const all[] = {&metric_deferred,   &metric_delivered,   &metric_failed, &metric_opened,
+                                  &metric_not_opened, &metric_connections, &metric_nodes,  &metric_parcels,
+                                  &metric_delay,      &metric_pauses};
     for (size_t i = 0; i < sizeof(all) / sizeof(all[0]); i++) {
         metric_register(all[i]);
     }
@@ -79,6 +80,11 @@ void relay_count_parcels(int change)
 void relay_count_connections(int change)
 {
     metric_add(&metric_connections, change);
+}
+
+void relay_count_pause(void)
+{
+    metric_inc(&metric_pauses);
 }
 
 void relay_count_opening(bool succeeded)

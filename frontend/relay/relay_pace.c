@@ -70,7 +70,7 @@ void relay_window_answered(struct relay_window *w)
 
 void relay_window_succeeded(struct relay_window *w, uint32_t open, uint64_t now_ms)
 {
-    if (now_ms >= w->calm_until_ms && w->size < open + WINDOW_UNUSED_MAX) {
+    if (now_ms >= u64_max(w->calm_until_ms, w->halved_until_ms) && w->size < open + WINDOW_UNUSED_MAX) {
         w->size += 1 / w->size;
     }
 }
@@ -87,6 +87,12 @@ void relay_window_failed(struct relay_window *w, uint32_t open, uint64_t dead_ms
         w->dead_ms = u64_min(u64_max(2 * w->dead_ms, DEAD_FIRST_MS), dead_ms_max);
         w->dead_until_ms = now_ms + w->dead_ms;
     }
+}
+
+void relay_window_halve(struct relay_window *w, uint64_t now_ms)
+{
+    w->size = w->size < 2 ? 1 : w->size / 2;
+    w->halved_until_ms = now_ms + CALM_MS;
 }
 
 bool relay_window_is_dead(const struct relay_window *w, uint64_t now_ms)

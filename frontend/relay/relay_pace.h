@@ -42,6 +42,7 @@ struct relay_window {
     double size;
     uint32_t failures; /* in a row */
     uint64_t calm_until_ms;
+    uint64_t halved_until_ms;
     uint64_t dead_until_ms;
     uint64_t dead_ms; /* how long it was dead last time */
 };
@@ -56,6 +57,8 @@ void relay_window_succeeded(struct relay_window *w, uint32_t open, uint64_t now_
 /* No server has let us begin: -1/N, and no further connection for a second. After RELAY_WINDOW_DEAD_FAILURES the site
  * is dead. Then comes one probe, and each probe that fails doubles the time. */
 void relay_window_failed(struct relay_window *w, uint32_t open, uint64_t dead_ms_max, uint64_t now_ms);
+/* A server has asked us to slow down: half the size, which does not grow for a second. */
+void relay_window_halve(struct relay_window *w, uint64_t now_ms);
 bool relay_window_is_dead(const struct relay_window *w, uint64_t now_ms);
 
 #ifdef __cplusplus

@@ -9,6 +9,7 @@
 #define HELD_BYTES_MAX (32u << 20)                      /* and a parcel for each connection */
 #define HELD_PARCELS_MAX 3072                           /* the same */
 #define WAIT_MS_MAX 60000                               /* storage can hold or expire only mail that no relay has */
+#define SHARE_WAIT_MS_MAX 100 /* then a parcel that waits for its sender's share leaves its lane's room to others */
 #define CROWDED_WAIT_MS_MAX 1000
 #define CROWDED_RETRY_MS 20000
 
@@ -62,13 +63,16 @@ static enum err parcel_admit(struct relay_parcel *p, const Pb__QueueWork *work)
     }
     TRY(copy_work(p, work));
     TRY(relay_shard_get(r, work->shard, &p->shard));
+    if (!relay_is_local(work) && work->parcel->action == PB__QUEUE_ACTION__ACTION_NONE) {
+        TRY(relay_sender_join(p));
+    }
     TRY(relay_site_get(r, work->parcel->site, &p->lane));
     p->lane->backlog++;
     count_bytes(p, sizeof(*p) + p->arena.used_bytes);
     if (relay_is_local(work)) {
         relay_crew_add(&r->storing, &p->node);
     } else if (work->parcel->action == PB__QUEUE_ACTION__ACTION_NONE) {
-        relay_crew_add(&r->routing, &p->node);
+        relay_sender_route(p);
     } else {
         relay_crew_add(&r->notifying, &p->node);
     }
@@ -98,6 +102,7 @@ enum err relay_parcel_take(const struct relay_poller *from, const Pb__QueueWork 
 void relay_parcel_free(struct relay_parcel *p)
 {
     count_bytes(p, 0);
+    relay_sender_leave(p);
     list_remove(&p->of_relay);
     p->relay->n_parcels--;
     relay_count_parcels(-1);
@@ -144,6 +149,15 @@ static void finish_without_hops(struct relay_parcel *p, struct relay_site *site)
     relay_parcel_finish(p);
 }
 
+void relay_parcel_line_up(struct relay_parcel *p)
+{
+    if (p->route.domain_limits.connections_max != 0 || p->route.domain_limits.messages_minute != 0) {
+        relay_domain_add(p);
+    } else {
+        relay_site_add(p);
+    }
+}
+
 void relay_parcel_route(struct list *job)
 {
     struct relay_parcel *p = LIST_ENTRY(job, struct relay_parcel, node);
@@ -151,30 +165,31 @@ void relay_parcel_route(struct list *job)
     p->in_router = true;
     bool found = find_route(p, &site) == OK;
     p->in_router = false;
+    relay_sender_routed(p);
     if (!found) {
         relay_parcel_release(p, RELAY_TROUBLE_RETRY_MS);
     } else if (relay_gives_up(p) || (p->route.n_hops > 0 && must_be_passed_on(p, site))) {
         relay_parcel_release(p, 0);
     } else if (p->route.n_hops == 0) {
         finish_without_hops(p, site);
-    } else if (p->route.domain_limits.connections_max != 0 || p->route.domain_limits.messages_minute != 0) {
-        relay_domain_add(p);
     } else {
-        relay_site_add(p);
+        relay_parcel_line_up(p);
     }
 }
 
 /* --- time --- */
 
-/* When slow sites have filled the memory, their parcels make room for those of others. */
+/* When slow sites have filled the memory, the senders who have most of it make room for the others. */
 static void check_waiting(struct relay_parcel *p, bool crowded)
 {
     struct relay *r = p->relay;
     uint64_t waited_ms = relay_now_ms(r) - p->waits_since_ms;
     if (relay_gives_up(p) || waited_ms > WAIT_MS_MAX) {
         relay_parcel_release(p, 0);
-    } else if (crowded && waited_ms > CROWDED_WAIT_MS_MAX) {
+    } else if (crowded && waited_ms > CROWDED_WAIT_MS_MAX && relay_sender_crowds(p)) {
         relay_parcel_release(p, CROWDED_RETRY_MS + rng_below(&r->rng, CROWDED_RETRY_MS));
+    } else if (p->awaits_share && waited_ms > SHARE_WAIT_MS_MAX) {
+        relay_site_make_room(p);
     }
 }
 

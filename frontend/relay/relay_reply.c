@@ -162,3 +162,27 @@ enum err relay_reply_parse(struct relay_reply *r, struct slice *io_input)
     }
     return OK;
 }
+
+static bool word_has(struct slice word, const char *part)
+{
+    for (size_t at = 0; at < word.n; at++) {
+        if (slice_istarts_with(slice_sub(word, at, word.n), part)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool relay_reply_mentions(const struct relay_reply *r, const char *const *parts)
+{
+    struct slice rest = slice_str(r->text);
+    while (rest.n > 0) {
+        struct slice word = piece_cut(&rest, ' ');
+        for (size_t i = 0; parts[i] != NULL && slice_find(word, '@') == word.n; i++) {
+            if (word_has(word, parts[i])) {
+                return true;
+            }
+        }
+    }
+    return false;
+}

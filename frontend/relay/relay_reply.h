@@ -56,6 +56,15 @@ struct relay_reply {
  * long. */
 MUST_CHECK enum err relay_reply_parse(struct relay_reply *r, struct slice *io_input);
 
+/* Whether the text has one of these parts of words, in any case, outside of addresses. The list ends with NULL. */
+bool relay_reply_mentions(const struct relay_reply *r, const char *const *parts);
+
+/* x.7.x: security or policy (RFC 3463, 3.8) */
+static inline bool relay_status_is_policy(const char *status)
+{
+    return slice_istarts_with(slice_str(status + 1), ".7.");
+}
+
 /* Appends as many whole characters as fit. Control characters and bytes that are not UTF-8 become '?'. */
 void relay_text_append(char text[QUEUE_REPLY_BYTES_MAX + 1], struct slice more);
 

@@ -129,6 +129,9 @@ void relay_parcel_finish(struct relay_parcel *p)
     p->result.what = PB__QUEUE_RESULT__WHAT__TRIED;
     p->result.retry_ms =
         (uint32_t)relay_backoff_ms(age_ms, p->work->ref->attempt, first_retry_ms(p), r->config.retry_max_ms, &r->rng);
+    if (p->retry_ms != 0) {
+        p->result.retry_ms = (uint32_t)p->retry_ms;
+    }
     if ((p->work->message->flags & QUEUE_FLAG_KEEP) != 0) {
         defer_failures(p);
     }

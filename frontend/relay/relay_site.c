@@ -28,7 +28,6 @@ static enum err site_new(struct relay *r, uint64_t id, struct hmap_node **out)
     list_push_back(&r->active_sites, &s->node);
     list_init(&s->waiting);
     list_init(&s->idle_couriers);
-    list_init(&s->blocked_node);
     loop_timer_init(&s->timer, site_on_timer);
     relay_window_init(&s->window);
     arena_init(&s->failure_arena, FAILURE_ARENA_BYTES);
@@ -42,7 +41,6 @@ static void site_free(struct relay_site *s)
     r->n_idle_sites -= s->idle;
     hmap_remove(&r->sites, &s->by_id);
     list_remove(&s->node);
-    list_remove(&s->blocked_node);
     loop_timer_cancel(r->loop, &s->timer);
     arena_fini(&s->failure_arena);
     mem_free(s);
@@ -130,15 +128,21 @@ static void leave_backlog(struct relay_site **io_site)
     }
 }
 
-void relay_site_leave(struct relay_parcel *p)
+void relay_site_make_room(struct relay_parcel *p)
 {
-    list_remove(&p->node);
-    p->waits_since_ms = 0;
     if (p->site != NULL) {
         p->site->guests--;
     }
     leave_backlog(&p->lane);
     leave_backlog(&p->site);
+}
+
+void relay_site_leave(struct relay_parcel *p)
+{
+    list_remove(&p->node);
+    p->waits_since_ms = 0;
+    p->awaits_share = false;
+    relay_site_make_room(p);
 }
 
 void relay_site_add(struct relay_parcel *p)
@@ -187,6 +191,10 @@ static bool begin_parcel(struct relay_site *s, struct relay_parcel *p)
         relay_parcel_finish(p);
         return true;
     }
+    if (relay_slowdown_defers(p)) {
+        relay_parcel_finish(p);
+        return true;
+    }
     s->limits = p->route.site_limits;
     uint64_t wait_ms = relay_rate_wait_ms(&s->rate, relay_now_ms(s->relay));
     if (wait_ms > 0 && s->limits.messages_minute != 0) {
@@ -206,7 +214,4 @@ void relay_site_run(struct relay_site *s)
         s->running = begin_parcel(s, LIST_ENTRY(s->waiting.next, struct relay_parcel, node));
     }
     s->running = false;
-    if (list_empty(&s->waiting)) {
-        list_remove(&s->blocked_node);
-    }
 }

@@ -33,13 +33,15 @@ static bool says_too_many(const struct relay_reply *reply)
            (strcmp(reply->status + 1, ".5.3") == 0 || strcmp(reply->status + 1, ".0.0") == 0);
 }
 
-static Pb__QueueOutcome__Result result_of(const struct relay_reply *reply)
+static Pb__QueueOutcome__Result result_of(const struct relay_client *client)
 {
+    const struct relay_reply *reply = &client->reply;
     if (reply->code < 300) {
         return RELAY_DELIVERED;
     }
     /* 530 asks for AUTH or TLS, which the operator can mend while the mail waits. */
-    if (reply->code < 500 || reply->code == 530 || (reply->code == 552 && strcmp(reply->status, "5.5.3") == 0)) {
+    if (reply->code < 500 || reply->code == 530 || client->insists_on_tls ||
+        (reply->code == 552 && strcmp(reply->status, "5.5.3") == 0)) {
         return RELAY_DEFERRED;
     }
     return RELAY_FAILED;
@@ -53,18 +55,49 @@ static bool server_will_notify(const struct transaction *t)
            (t->parcel->work->message->deliver_by_ms == 0 || relay_offers(offer, RELAY_DELIVERBY));
 }
 
+/* Whether a refusal may be meant for our address rather than for the message. */
+static bool may_concern_our_address(const struct relay_reply *reply)
+{
+    static const char *const words[] = {"ptr", "reverse", "rdns", "ipv6", NULL};
+    return relay_status_is_policy(reply->status) || relay_reply_mentions(reply, words);
+}
+
+/* A host that is left out for now may have one. */
+static bool may_have_ipv4(const struct route *route)
+{
+    for (size_t i = 0; i < route->n_hops; i++) {
+        if (!route_hop_is_ipv6(&route->hops[i])) {
+            return true;
+        }
+    }
+    return route->status != NULL && route->status[0] == '4';
+}
+
+/* Many machines have an IPv6 address without a name or a reputation, so IPv4 has the last word. A refusal by IPv4
+ * counts unless IPv6 has just brought a deferral. */
+static bool other_family_decides(const struct transaction *t, const struct relay_fate *so_far)
+{
+    if (route_hop_is_ipv6(t->hop)) {
+        return may_have_ipv4(&t->parcel->route);
+    }
+    return so_far->ipv6 && so_far->result == RELAY_DEFERRED;
+}
+
 /* The last reply is the fate of these recipients. */
 static void note_reply(struct transaction *t, const uint8_t *rcpts, size_t n)
 {
     struct relay_reply *reply = &t->client->reply;
-    struct relay_fate fate = {.result = result_of(reply)};
-    fate.final = fate.result != RELAY_DEFERRED;
-    if (!fate.final) {
+    struct relay_fate fate = {.result = result_of(t->client), .ipv6 = route_hop_is_ipv6(t->hop)};
+    bool doubtful = fate.result == RELAY_FAILED && may_concern_our_address(reply);
+    if (fate.result == RELAY_DEFERRED) {
         reply->status[0] = '4';
     }
     fate.passed_dsn = fate.result == RELAY_DELIVERED && server_will_notify(t);
     fate.reply = relay_words(&t->parcel->arena, reply->status, reply->text, t->hop->host, true);
     for (size_t i = 0; i < n; i++) {
+        bool left_open = doubtful && other_family_decides(t, &t->parcel->fates[rcpts[i]]);
+        t->parcel->ipv6_refused |= left_open && fate.ipv6;
+        fate.final = fate.result != RELAY_DEFERRED && !left_open;
         relay_fate_note(t->parcel, rcpts[i], fate);
     }
 }

@@ -43,11 +43,17 @@ struct route_hop {
     struct tls_peer peer;
     const char *user, *password; /* NULL: no AUTH. Never sent without TLS */
     bool smarthost;
-    uint64_t reuse; /* a connection serves all hops that have the same number */
+    uint64_t reuse;  /* a connection serves all hops that have the same number */
+    uint64_t server; /* the same for all addresses of a host that gets this mail from the same sources */
     enum route_policy policy;
     bool reported;           /* the domain asks for TLS reports */
     const char *policy_text; /* for them */
 };
+
+static inline bool route_hop_is_ipv6(const struct route_hop *hop)
+{
+    return hop->address.ss_family == AF_INET6;
+}
 
 struct route_query {
     const char *tenant; /* QueueMessage.tenant */

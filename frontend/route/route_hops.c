@@ -123,6 +123,9 @@ static void consider(struct choice *c, const struct route_server *server, struct
     } else {
         c->n_candidates++;
     }
+    if (server->ipv4_unknown) {
+        note_refusal(c, (struct route_refusal){"4.4.3", "the DNS look-up of the server's IPv4 addresses failed"});
+    }
 }
 
 /* Gives each candidate in turn up to `each` hops in all, and returns what is left. */
@@ -182,6 +185,8 @@ static enum err hop_set_server(struct route_hop *hop, const struct candidate *ca
     hop->peer.name = hop->host;
     hop->peer.check = plan->check;
     hop->peer.testing = plan->testing;
+    hop->peer.opportunistic = plan->tls == ROUTE_TLS_MAY && plan->check == TLS_CHECK_NONE;
+    hop->server = hash_on(hop->server + candidate->port, slice_str(hop->host));
     const uint16_t numbers[] = {candidate->port, (uint16_t)plan->tls, (uint16_t)plan->check};
     hop->reuse = hash_on(hash_on(hop->reuse, slice_str(hop->host)), slice_make(numbers, sizeof(numbers)));
     if (plan->check == TLS_CHECK_DANE) {
@@ -238,8 +243,9 @@ static enum err write_hops(const struct choice *c, const struct candidate *candi
     }
     route->hops = hop;
     uint64_t reuse = hash_on(c->attempt->way->smarthosts_id, slice_str(helo));
+    uint64_t way = hash_on(c->attempt->way->smarthosts_id, slice_str(c->any_source ? "" : c->attempt->source->name));
     for (size_t i = 0; i < c->n_candidates && candidates[i].n_hops > 0; i++) {
-        struct route_hop common = {.helo = helo, .peer.other_name = c->attempt->domain, .reuse = reuse};
+        struct route_hop common = {.helo = helo, .peer.other_name = c->attempt->domain, .reuse = reuse, .server = way};
         TRY(hop_set_server(&common, &candidates[i], arena));
         TRY(hop_set_reports(&common, servers, candidates[i].server, arena));
         for (size_t k = 0; k < candidates[i].n_hops; k++, hop++) {

@@ -18,6 +18,7 @@ struct route_server {
     const char *host;
     uint16_t preference;          /* of a smarthost: its index in the route */
     struct route_refusal refusal; /* why it has no address */
+    bool ipv4_unknown;            /* the look-up of its IPv4 addresses has failed */
     struct route_family {
         struct ip addresses[ROUTE_FAMILY_ADDRESSES_MAX];
         size_t n;

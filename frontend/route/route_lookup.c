@@ -119,10 +119,17 @@ struct dns_answer route_lookup_host(struct route_lookup *l, struct route_server 
     static const enum dns_type types[] = {DNS_A, DNS_AAAA};
     struct dns_answer first = {.name = server->host};
     bool failed = false;
+    if (route_mx_is_address(slice_str(server->host))) {
+        route_lookup_literal(l, server);
+        return first;
+    }
     server->refusal = no_address;
     for (size_t t = 0; t < sizeof(types) / sizeof(types[0]); t++) {
         struct dns_answer answer = {.name = server->host};
-        failed |= route_lookup_ask(l, "", server->host, types[t], &answer) != OK;
+        if (route_lookup_ask(l, "", server->host, types[t], &answer) != OK) {
+            failed = true;
+            server->ipv4_unknown |= types[t] == DNS_A;
+        }
         for (size_t i = 0; i < answer.n_records; i++) {
             add_public_address(l, server, ip_make(answer.records[i].data));
         }

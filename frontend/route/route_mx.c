@@ -37,6 +37,12 @@ bool route_name_fits(const char *pattern, const char *name)
     return name_bytes > suffix_bytes && strcmp(pattern + 1, name + name_bytes - suffix_bytes) == 0;
 }
 
+bool route_mx_is_address(struct slice host)
+{
+    struct ip ip;
+    return ip_parse(host, &ip) == OK;
+}
+
 static const char *provider_or_host(const char *host)
 {
     for (size_t i = 0; i < sizeof(providers) / sizeof(providers[0]); i++) {
@@ -110,7 +116,7 @@ static enum err add_hosts(struct route_mx *mx, const struct dns_record *sorted, 
 {
     uint32_t own = own_preference(sorted, n, own_host);
     for (size_t i = 0; i < n && sorted[i].preference < own && mx->n_hosts < ROUTE_MX_HOSTS_MAX; i++) {
-        if (dns_name_valid(sorted[i].data)) {
+        if (dns_name_valid(sorted[i].data) || route_mx_is_address(sorted[i].data)) {
             TRY(add_host(mx, sorted[i].data, sorted[i].preference, arena));
         }
     }

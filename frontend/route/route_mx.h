@@ -33,6 +33,9 @@ MUST_CHECK enum err route_mx_from_answer(const char *domain, struct dns_answer *
 /* From "[192.0.2.1]" or "[IPv6:2001:db8::1]". */
 MUST_CHECK enum err route_mx_from_literal(const char *literal, struct arena *arena, struct route_mx *out);
 
+/* RFC 5321 wants a name in an MX record, but some domains put an IP address there, and other servers use it. */
+bool route_mx_is_address(struct slice host);
+
 /* A pattern is a name, or "*.name" for all names below it. Both are in lower case. */
 bool route_name_fits(const char *pattern, const char *name);
 

@@ -111,6 +111,9 @@ enum err route_resolve_smarthosts(struct router *r, const struct route_rule *way
 static void ask_ahead(struct route_lookup *l, const char *domain, const struct route_mx *mx)
 {
     for (size_t i = 0; i < mx->n_hosts; i++) {
+        if (route_mx_is_address(slice_str(mx->hosts[i].name))) {
+            continue;
+        }
         route_lookup_prefetch(l, "", mx->hosts[i].name, DNS_A);
         route_lookup_prefetch(l, "", mx->hosts[i].name, DNS_AAAA);
     }

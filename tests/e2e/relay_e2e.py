@@ -5,10 +5,13 @@ import dataclasses
 import json
 import os
 import pathlib
+import re
 import signal
 import socket
+import ssl
 import time
 import urllib.request
+import warnings
 from typing import Any, Iterable, Optional, Sequence
 
 import case
@@ -151,7 +154,8 @@ class Replies(RelayCase):
 
     def run_table(self, name: str, rows: list[Row]) -> list[Remote]:
         remotes = [self.queue_row(row, f"{name}{i}.test") for i, row in enumerate(rows)]
-        outcomes = self.relay(timeout="3 s").outcomes([f"{row.to}@{name}{i}.test" for i, row in enumerate(rows)])
+        self.last_relay = self.relay(timeout="3 s")
+        outcomes = self.last_relay.outcomes([f"{row.to}@{name}{i}.test" for i, row in enumerate(rows)])
         for row, remote, outcome in zip(rows, remotes, outcomes):
             with self.subTest(str(row)[:300]):
                 self.assertEqual((outcome, len(remote.messages)), (row.outcome, int(row.outcome == DELIVERED)))
@@ -210,6 +214,34 @@ class Replies(RelayCase):
         self.assertTrue(all(remote.messages[0].connection.tls for remote in remotes[:len(encrypted)]))
         self.assertIn("REQUIRETLS", remotes[len(encrypted) - 1].messages[0].parameters)
         self.assertEqual([c for remote in remotes for c in remote.connections if c.login and not c.tls], [])
+
+    def test_old_tls_is_better_than_none_and_a_failed_handshake_is_named(self) -> None:
+        def version_1_0(context: ssl.SSLContext) -> None:
+            with warnings.catch_warnings():
+                warnings.simplefilter("ignore", DeprecationWarning)
+                context.minimum_version = context.maximum_version = ssl.TLSVersion.TLSv1
+            context.set_ciphers("ALL:@SECLEVEL=0")
+
+        def foreign_cipher(context: ssl.SSLContext) -> None:
+            context.maximum_version = ssl.TLSVersion.TLSv1_2
+            context.set_ciphers("ECDHE-ECDSA-AES256-SHA384")
+
+        def wants_certificate(context: ssl.SSLContext) -> None:
+            context.verify_mode = ssl.CERT_REQUIRED
+
+        old, foreign, demanding = ({"certificate": self.certificate, "tls": tls} for tls in (version_1_0, foreign_cipher, wants_certificate))
+        remotes = self.run_table("odd", [
+            Row(DELIVERED, remote=old, tls="may"),
+            Row("deferred 4.7.5", remote=old, tls="verify"),
+            Row(DELIVERED, remote=foreign, tls="may"),
+            Row(DELIVERED, remote=demanding, tls="may"),
+            Row("failed 5.1.1", [Rule("RCPT", "550 5.1.1 nobody at tls.test")], foreign, "may"),
+            Row("deferred 4.7.0", [Rule("MAIL", "530 5.7.0 not so")], foreign, "may", to="insisting"),
+            Row("deferred 4.7.1", [Rule("RCPT", "554 5.7.1 encryption is required")], foreign, "may", to="insisting"),
+        ])
+        self.assertEqual(remotes[0].messages[0].connection.tls, "TLSv1")
+        named = [a["to"] for a in self.last_relay.attempts() if "handshake with this server had failed" in a["result"]]
+        self.assertCountEqual(named, ["insisting@odd5.test", "insisting@odd6.test"])
 
     def test_extensions_are_used_where_needed_and_offered(self) -> None:
         eight_bit = LETTER + "Grüße\r\n".encode()
@@ -287,6 +319,24 @@ class Attempts(RelayCase):
         relay = Relay(self.server, {**taken, "tls.certificate": "/nowhere"})
         self.addCleanup(self.stop, relay)
         relay.wait_metric("pillarbox_relay_nodes 1")
+
+    def test_the_key_and_routes_say_which_of_our_signatures_leave(self) -> None:
+        remote = self.remote()
+        for which in ("both", "none"):
+            self.server.ctl("route", "add", which, "--to", f"{which}.test", "--dkim", which)
+        self.assertIn("none --to none.test --dkim none\n", self.server.ctl("route", "list").stdout)
+        self.assertIn({"name": "none", "dkim": "none"},
+                      [{key: route.get(key) for key in ("name", "dkim")} for route in json.loads(self.server.ctl("route", "list", "--json").stdout)])
+        foreign = b"DKIM-Signature: v=1; a=theirs; d=far.test\r\n"
+        self.send(["a@both.test", "a@none.test", "a@unrouted.test"], foreign + f"From: {self.address('alice')}\r\n".encode() + LETTER)
+        self.relay(remote, dkim="rsa")
+        algorithms = {m.recipients[0]: re.findall(rb"(?m)^DKIM-Signature: v=1; a=(\w+)", m.data) for m in remote.wait_messages(3)}
+        self.assertEqual(algorithms, {"a@both.test": [b"rsa", b"ed25519", b"theirs"], "a@none.test": [b"theirs"],
+                                      "a@unrouted.test": [b"rsa", b"theirs"]})
+        fullest = remote.messages_to("a@both.test")[0].data
+        for message in remote.messages:
+            self.assertEqual(int(message.parameters["SIZE"]), len(message.data))
+            self.assertEqual(*(re.sub(rb"(?m)^DKIM-Signature:.*\n( .*\n)*", b"", data) for data in (message.data, fullest)))
 
     def test_a_large_message_arrives_whole(self) -> None:
         remote = self.remote(Rule("body", Stall(0.3)), certificate=self.certificate)
@@ -451,6 +501,106 @@ class Sharing(RelayCase):
         self.assertEqual(len(without_dns.events("relay.unreachable")), 1)
         self.relay(remote)
         remote.wait_messages(30)
+
+
+class SlowDown(RelayCase):
+    def test_a_server_that_says_so_is_left_alone_and_the_next_one_is_not_rushed(self) -> None:
+        rules = [Rule("banner", "421 4.7.0 later"), Rule("EHLO", "421 4.7.0 later"), Rule("MAIL", "421 4.7.0 later"),
+                 Rule("dot", "421 4.7.28 unusual rate"), Rule("RCPT", "451 4.7.500 busy")]
+        hosts = [(self.remote(rule), self.remote(dataclasses.replace(rule))) for rule in rules]
+        for i, pair in enumerate(hosts):
+            self.route(f"slow{i}.test", [host.port for host in pair])
+        to = [f"friend@slow{i}.test" for i in range(len(rules))]
+        for n in range(40):
+            self.send([f"{n}{address}" for address in to])
+        relay = self.relay()
+        outcomes = relay.outcomes([f"{n}{address}" for address in to for n in range(40)])
+        self.assertEqual({outcome[:13] for outcome in outcomes}, {"deferred 4.7."})
+        self.assertGreaterEqual(len(relay.events("relay.slow_down")), len(rules))
+        for rule, (first, second) in zip(rules, hosts):
+            with self.subTest(rule.stage):
+                self.assertLess(max(len(first.connections), len(first.commands("MAIL"))), 20)
+                if rule.stage != "RCPT":
+                    self.assertEqual([c for c in second.connections if c.opened < first.connections[0].opened + 5], [])
+
+    def test_mail_leaves_after_the_pause_or_by_the_next_server(self) -> None:
+        recovers, never, backup = self.remote(Rule("dot", "421 4.7.28 later", nth=1)), self.remote(Rule("MAIL", "421 4.7.0 no")), self.remote()
+        self.route("recovers.test", [recovers.port])
+        self.route("backup.test", [never.port, backup.port])
+        self.send(["friend@recovers.test", "friend@backup.test"])
+        self.relay(retry_first="1500 ms")
+        self.assertGreater(recovers.wait_messages(1)[0].begun - recovers.offered[0].ended, 1.4)
+        self.assertGreater(backup.wait_messages(1)[0].begun - never.connections[0].opened, 0.2)
+
+    def test_neither_greylisting_nor_full_mailboxes_nor_another_sender_pause_a_server(self) -> None:
+        remote = self.remote(Rule("RCPT", "450 4.7.0 greylisted", match="@grey"), Rule("RCPT", "452 4.2.2 full", match="@full"),
+                             Rule("RCPT", "421 4.7.0 too many errors", match="@provoking"))
+        relay = self.relay(remote)
+        self.send_each(to := many(8, "grey.test") + many(8, "full.test"))
+        relay.outcomes(to)
+        for user, address, outcome in (("alice", "a@remote.test", DELIVERED), ("alice", "b@provoking.test", "deferred 4.7.0"),
+                                       ("alice", "c@remote.test", "deferred 4.7.0"), ("bob", "d@remote.test", DELIVERED)):
+            self.send([address], user=user)
+            self.assertEqual(relay.outcomes([address]), [outcome])
+
+
+class Stalls(RelayCase):
+    """Alice's mail stalls for minutes, and Bob's letter must not wait for it."""
+    users = ("alice", "bob", "carol", "dave")
+
+    def assert_the_letter_leaves(self, good: Remote, to: str = "friend@remote.test") -> None:
+        self.send([to], user="bob")
+        good.wait_messages(1, to, seconds=15)
+
+    def test_a_sender_has_only_a_share_of_the_connections_at_any_step(self) -> None:
+        stages = ("banner", "handshake", "RCPT", "dot")
+        good, tarpits = self.remote(), [self.remote(Rule(stage, STALL), certificate=self.certificate) for stage in stages]
+        for i, tarpit in enumerate(tarpits * 3):
+            self.route(f"step{i}.test", [tarpit.port], tls="may")
+        relay = self.relay(good, connections_max="12")
+        self.send([f"friend@step{i}.test" for i in range(12)])
+        eventually(lambda: sum(tarpit.stalled for tarpit in tarpits) >= 4, "stalled connections")
+        self.send_each(many(20))  # these wait for her share, in front of the letter
+        self.assert_the_letter_leaves(good)
+        self.assertEqual(sum(len(tarpit.connections) for tarpit in tarpits), 4)
+        self.assertEqual(relay.events("relay.deferred"), [])
+        for tarpit in tarpits:
+            tarpit.rules = []
+            tarpit.release()
+        self.assertEqual(relay.outcomes([f"friend@step{i}.test" for i in range(12)] + many(20)), [DELIVERED] * 32)
+
+    def test_a_stalled_connection_gives_way_when_several_senders_have_taken_all(self) -> None:
+        good, tarpit = self.remote(), self.remote(Rule("RCPT", STALL))
+        for i in range(4):
+            self.route(f"all{i}.test", [tarpit.port])
+        relay = self.relay(good, connections_max="4")
+        for i, user in enumerate(("alice", "alice", "carol", "dave")):
+            self.send([f"{user}@all{i}.test"], user=user)
+            tarpit.wait(lambda: tarpit.stalled == i + 1)
+        self.assert_the_letter_leaves(good)
+        self.assertEqual([(a["user"], a["status"]) for a in relay.events("relay.deferred")], [(self.address("alice"), "4.4.2")])
+
+    def test_a_sender_has_only_a_share_of_the_look_ups_and_the_memory(self) -> None:
+        good = self.remote()
+        self.route("routed.test", [good.port])
+        with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as silent:
+            silent.bind(("127.0.0.1", 0))
+            for n in range(6):
+                self.send([f"reader@silent{n}-{i}.test" for i in range(500)])
+            relay = Relay(self.server, {"dns.servers": f"127.0.0.1:{silent.getsockname()[1]}", "dns.timeout": "60 s"})
+            self.addCleanup(self.stop, relay)
+
+            def parcels() -> int:
+                return sum(map(int, re.findall(r"(?m)^pillarbox_relay_parcels (\d+)", relay.get("/metrics"))))
+            peak = 0
+
+            def has_given_back() -> bool:
+                nonlocal peak
+                peak = max(peak, now := parcels())
+                return peak > 1500 and now < peak
+            eventually(has_given_back, "the full relay to make room")
+            self.assertEqual(relay.attempts(), [])
+            self.assert_the_letter_leaves(good, "friend@routed.test")
 
 
 if __name__ == "__main__":

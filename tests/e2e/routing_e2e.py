@@ -55,6 +55,40 @@ class MxRecords(RoutingCase):
         self.assertEqual(len(v4.connections), 1)
         self.arrives("[IPv6:::1]", v6)
 
+    def test_an_mx_record_may_hold_an_address(self):
+        remote = self.remote()
+        self.lab.publish(f"numeric.test MX 10 {remote.host}.")
+        self.assertEqual(self.arrives("numeric.test", remote)["host"], remote.host)
+
+    def test_a_refusal_of_one_address_family_does_not_overrule_the_other(self):
+        try:
+            v6 = self.remote(host="::1")
+        except OSError:
+            self.skipTest("no IPv6 on loopback")
+        no_ptr, later = Rule("dot", "550 5.7.25 no PTR record"), Rule("dot", "451 4.3.0 later")
+        table = [([later], no_ptr, "4.3.0"), ([BUSY], no_ptr, "4.3.2"), ([later], Rule("RCPT", "550 your reverse DNS is missing"), "4.3.0"),
+                 ([later], Rule("RCPT", "550 5.1.1 who"), "5.1.1"), ([Rule("dot", "550 5.7.1 spam")], later, "5.7.1")]
+        for i, (v4_rules, v6_rule, status) in enumerate(table):
+            v6.rules = [v6_rule]
+            self.lab.publish(f"family{i}.test A {self.remote(*v4_rules).host}\nfamily{i}.test AAAA ::1")
+            self.ends(f"family{i}.test", status)
+        v4, v6.rules = self.remote(), [no_ptr]
+        self.lab.publish(f"""six-first.test MX 10 six.six-first.test
+                             six-first.test MX 20 four.six-first.test
+                             six.six-first.test AAAA ::1
+                             four.six-first.test A {v4.host}""")
+        self.arrives("six-first.test", v4)
+        self.ends("six.six-first.test", "5.7.25")
+
+    def test_a_host_that_asks_us_to_slow_down_does_not_pause_its_providers_other_hosts(self):
+        busy, calm = self.remote(Rule("MAIL", "421 4.7.0 slow down")), self.remote()
+        self.lab.publish("".join(f"{name}.test MX 0 {name}.mx.microsoft\n{name}.mx.microsoft A {remote.host}\n"
+                                 for name, remote in (("busy", busy), ("calm", calm))))
+        self.ends("busy.test", "4.7.0", "421")
+        self.ends("busy.test", "4.7.0", "has asked us to slow down")
+        self.assertEqual(self.arrives("calm.test", calm)["site"], "microsoft-365")
+        self.assertEqual(len(busy.connections), 1)
+
     def test_an_attempt_tries_five_addresses(self):
         hosts = [self.remote(BUSY) for _ in range(7)]
         self.lab.publish("".join(f"many.test A {host.host}\n" for host in hosts))
@@ -133,10 +167,10 @@ class PrivateAddresses(RoutingCase):
 
     def test_only_the_operator_can_send_mail_there(self):
         remote = self.site("inside.test")
-        self.lab.publish(f"mapped.test AAAA ::ffff:{remote.host}")
+        self.lab.publish(f"mapped.test AAAA ::ffff:{remote.host}\nnumeric.test MX 10 {remote.host}.")
         self.server.ctl("route", "add", "inside", "--to", "routed.test", "--smarthost", "mx.inside.test", "--tls", "off")
         self.assertEqual(self.lab.questions(), [])
-        for domain in ("inside.test", "mapped.test", f"[{remote.host}]"):
+        for domain in ("inside.test", "mapped.test", "numeric.test", f"[{remote.host}]"):
             self.ends(domain, "5.4.4", "private")
         self.assertEqual(remote.connections, [])
         self.arrives("routed.test", remote)
@@ -250,7 +284,7 @@ class Routes(RoutingCase):
                             ("add x --helo a\r\nQUIT", "control"), ("add x --direct --smarthost s.test", "either"),
                             ("add x --connections 0", "from 1"), ("add x --from a.test --connections 1", "ctl limit"),
                             (f"add x --smarthost s.test --tls off {login}", "without TLS"), (f"add x --direct {login}", "need --smarthost"),
-                            ("add x --smarthost s.test --tls yes", "one of"), ("remove x", "no such route")):
+                            ("add x --dkim ed25519", "--dkim takes"), ("add x --smarthost s.test --tls yes", "one of"), ("remove x", "no such route")):
             with self.subTest(line):
                 result = self.server.ctl("route", *line.split(" "), check=False)
                 self.assertTrue(result.returncode in (1, 2) and words in result.stderr, result)

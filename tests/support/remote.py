@@ -114,16 +114,19 @@ class Remote:
 
     certificate: (certificate, key) as Authority.issue() returns them. With it STARTTLS is offered, unless implicit_tls is set.
     users: {name: password}. With them AUTH is offered, also in clear, and MAIL needs it.
+    tls: changes the context of each handshake, for a server with other versions or ciphers.
     extensions: the other lines of the reply to EHLO, such as EXTENSIONS + ("DSN", "CHUNKING").
     """
 
     def __init__(self, rules: Iterable[Rule] = (), *, host: str = "127.0.0.1", port: int = 0, name: str = "mx.remote.test",
                  extensions: Iterable[str] = EXTENSIONS, certificate: Optional[tuple[str, str]] = None, implicit_tls: bool = False,
-                 users: Optional[dict[str, str]] = None, mechanisms: Iterable[str] = ("PLAIN", "LOGIN")) -> None:
+                 users: Optional[dict[str, str]] = None, mechanisms: Iterable[str] = ("PLAIN", "LOGIN"),
+                 tls: Callable[[ssl.SSLContext], None] = lambda _context: None) -> None:
         if not ipaddress.ip_address(host).is_loopback:
             raise ValueError(f"{host} is not a loopback address")
         self.rules, self.extensions, self.mechanisms = list(rules), list(extensions), list(mechanisms)
         self.host, self.name, self.certificate, self.implicit_tls, self.users = host, name, certificate, implicit_tls, users
+        self.adjust_tls = tls
         self.messages: list[Message] = []  # those that it took
         self.offered: list[Message] = []  # all that came whole, whatever happened at the dot
         self.connections: list[Connection] = []  # all so far
@@ -336,6 +339,7 @@ class _Session:
             raise EOFError
         context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
         context.load_cert_chain(*self.remote.certificate)
+        self.remote.adjust_tls(context)
         context.sni_callback = lambda _socket, name, _context: setattr(self.connection, "sni", name)
         self.stream = context.wrap_socket(self.tcp.dup(), server_side=True)  # hang_up() needs a socket that TLS does not own
         self.connection.tls = self.stream.version()

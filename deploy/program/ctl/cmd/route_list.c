@@ -25,7 +25,7 @@ static enum err list_route(struct ctl *c, const Pb__Setting *setting, void *user
             {CTL_ROWS("smarthosts", smarthosts_print, r)}, {CTL_TEXTS("sources", r->sources, r->n_sources)},
             {CTL_TEXT("helo", r->helo)}, {CTL_BOOL("direct", r->direct)},
             {CTL_NUMBER("connections", r->connections_max)}, {CTL_NUMBER("messages_minute", r->messages_minute)},
-            {CTL_TEXT("dkim", r->dkim)});
+            {CTL_TEXT("dkim", r->dkim), .optional = true});
     return OK;
 }
 

@@ -1,0 +1,159 @@
+/* What a server's request to slow down means for attempts and parcels. relay_throttle.c knows who pauses where. */
+#include <stdio.h>
+
+#include "frontend/relay/relay_internal.h"
+#include "proto/base/log.h"
+
+#define PAUSE_FIRST_MS 60000
+#define PAUSE_MS_MAX 600000
+#define OTHER_HOSTS_PARTS 6 /* a domain's other hosts are left alone for this part of the first pause */
+#define RETURNS_MINUTE 6000 /* after a pause, parcels come back from the queue at this rate */
+
+void relay_slowdown_init(struct relay *r)
+{
+    relay_throttle_init(&r->throttle, u64_min(r->config.retry_first_ms, PAUSE_FIRST_MS),
+                        u64_min(r->config.retry_max_ms, PAUSE_MS_MAX));
+}
+
+static struct relay_throttle_key key_of(const struct relay_parcel *p, const struct route_hop *hop)
+{
+    return (struct relay_throttle_key){hop->server, p->sender->id, p->sender->customer->id};
+}
+
+/* --- replies --- */
+
+static void note_signal(struct relay_courier *c, const struct route_hop *hop, enum relay_signal signal)
+{
+    struct relay *r = c->site->relay;
+    const struct relay_parcel *p = c->parcel;
+    if (relay_throttle_note(&r->throttle, key_of(p, hop), signal, c->client.signal_status, relay_now_ms(r))) {
+        relay_window_halve(&c->site->window, relay_now_ms(r));
+        relay_count_pause();
+        log_warn("relay.slow_down", "a server asks us to slow down, so mail for it pauses",
+                 LOG_STR("site", p->route.site_name), LOG_STR("host", hop->host), LOG_STR("user", p->query.tenant),
+                 LOG_STR("status", c->client.signal_status));
+    }
+}
+
+void relay_slowdown_after_transaction(struct relay_courier *c, const struct route_hop *hop)
+{
+    struct relay *r = c->site->relay;
+    if (c->parcel->delivered) {
+        relay_throttle_delivered(&r->throttle, key_of(c->parcel, hop), relay_now_ms(r));
+    } else {
+        note_signal(c, hop, c->client.signal);
+    }
+}
+
+static bool has_other_connection(const struct relay_courier *c, const struct route_hop *hop)
+{
+    LIST_FOREACH (it, &c->site->relay->couriers) {
+        const struct relay_courier *other = LIST_ENTRY(it, struct relay_courier, of_relay);
+        if (other != c && other->client.dial != NULL && other->client.server == hop->server) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* A host that greets with 421 for another reason than its policy is out of service, and the next one stands in for it.
+ * One that serves other connections of ours only limits their number, which the window finds. */
+bool relay_slowdown_after_refusal(struct relay_courier *c, const struct route_hop *hop)
+{
+    const struct relay_client *client = &c->client;
+    if (client->signal != RELAY_SIGNAL_STOP || (!client->greeted && !relay_status_is_policy(client->signal_status))) {
+        return false;
+    }
+    if (has_other_connection(c, hop)) {
+        return true;
+    }
+    note_signal(c, hop, RELAY_SIGNAL_STOP_ALL);
+    return false; /* the pause keeps the attempt from the other hosts */
+}
+
+/* --- parcels --- */
+
+/* The pauses of a parcel's hops. */
+struct pauses {
+    struct relay_pause *newest, *first_over;
+    const struct route_hop *newest_hop;
+    bool some_hop_free;
+    uint64_t others_wait_ms; /* until the hops that do not pause may be tried */
+};
+
+static struct pauses pauses_of(const struct relay_parcel *p)
+{
+    struct relay *r = p->relay;
+    struct pauses all = {.newest = NULL};
+    for (const struct route_hop *hop = p->route.hops; hop < p->route.hops + p->route.n_hops; hop++) {
+        struct relay_pause *pause = relay_throttle_find(&r->throttle, key_of(p, hop), relay_now_ms(r));
+        if (pause == NULL) {
+            all.some_hop_free = true;
+            continue;
+        }
+        if (all.first_over == NULL || pause->until_ms < all.first_over->until_ms) {
+            all.first_over = pause;
+        }
+        if (all.newest == NULL || pause->began_ms > all.newest->began_ms) {
+            all.newest = pause;
+            all.newest_hop = hop;
+            all.others_wait_ms = u64_minus(pause->began_ms + r->throttle.first_ms / OTHER_HOSTS_PARTS, relay_now_ms(r));
+        }
+    }
+    return all;
+}
+
+/* Without the server's own words, which may name another sender's recipient. */
+static void note_pause(struct relay_parcel *p, const struct pauses *all)
+{
+    char text[QUEUE_REPLY_BYTES_MAX + 1];
+    const char *status = all->newest->status;
+    (void)snprintf(text, sizeof(text), "%s has asked us to slow down (%s)", all->newest_hop->host, status);
+    relay_fates_note(p, relay_words(&p->arena, status, text, all->newest_hop->host, false));
+    if (all->some_hop_free) {
+        p->retry_ms = all->others_wait_ms;
+    }
+}
+
+bool relay_slowdown_skips(struct relay_parcel *p, const struct route_hop *hop)
+{
+    struct relay *r = p->relay;
+    if (r->throttle.entries.count == 0) {
+        return false;
+    }
+    struct pauses all = pauses_of(p);
+    if (all.newest == NULL ||
+        (all.others_wait_ms == 0 && relay_throttle_find(&r->throttle, key_of(p, hop), relay_now_ms(r)) == NULL)) {
+        return false;
+    }
+    note_pause(p, &all);
+    return true;
+}
+
+/* The usual waits would bring all of a mailing back at one moment, ever more seldom, and most of it would meet the next
+ * pause each time. */
+static uint64_t return_wait_ms(struct relay *r, struct relay_pause *pause)
+{
+    uint64_t wait_ms = relay_rate_wait_ms(&pause->returns, relay_now_ms(r));
+    if (wait_ms >= r->config.retry_max_ms) {
+        return r->config.retry_max_ms;
+    }
+    relay_rate_spend(&pause->returns, RETURNS_MINUTE, relay_now_ms(r));
+    return wait_ms;
+}
+
+bool relay_slowdown_defers(struct relay_parcel *p)
+{
+    if (p->relay->throttle.entries.count == 0) {
+        return false;
+    }
+    struct pauses all = pauses_of(p);
+    if (all.newest == NULL || (all.some_hop_free && all.others_wait_ms == 0)) {
+        return false;
+    }
+    note_pause(p, &all);
+    if (!all.some_hop_free) {
+        p->retry_ms = return_wait_ms(p->relay, all.first_over);
+    }
+    return true;
+}

@@ -1,0 +1,197 @@
+#include "frontend/relay/relay_throttle.h"
+
+#include <stdio.h>
+
+#include "proto/base/mem.h"
+#include "proto/base/minmax.h"
+
+enum scope { SCOPE_SENDER, SCOPE_DOMAIN, SCOPE_ALL, SCOPES };
+
+/* What one server has said to one scope since it last took its mail. */
+struct entry {
+    struct hmap_node node;
+    struct list use_node;
+    uint64_t forget_ms;
+    struct relay_pause pause;
+    uint64_t pause_ms; /* the length of the last one */
+    uint32_t run;
+    uint32_t n_witnesses;
+    uint64_t witnesses[RELAY_THROTTLE_WITNESSES];
+};
+
+enum relay_signal relay_signal_of(const struct relay_reply *reply)
+{
+    static const char *const greylisting[] = {"greylist", "graylist", "grey-list", "gray-list", NULL};
+    static const char *const throttling[] = {"throttl", NULL}; /* Amazon SES gives no status */
+    if (reply->code / 100 != 4 || strcmp(reply->status, "4.2.2") == 0 || relay_reply_mentions(reply, greylisting)) {
+        return RELAY_SIGNAL_NONE;
+    }
+    if (reply->code == 421) {
+        return RELAY_SIGNAL_STOP;
+    }
+    if (relay_reply_mentions(reply, throttling)) {
+        return RELAY_SIGNAL_SLOW;
+    }
+    if (strcmp(reply->status, "4.7.1") == 0) {
+        return RELAY_SIGNAL_VAGUE;
+    }
+    return relay_status_is_policy(reply->status) ? RELAY_SIGNAL_SLOW : RELAY_SIGNAL_NONE;
+}
+
+/* --- entries --- */
+
+static uint64_t entry_id(struct relay_throttle_key key, enum scope scope)
+{
+    const uint64_t whose[SCOPES] = {[SCOPE_SENDER] = key.sender, [SCOPE_DOMAIN] = key.domain};
+    return (key.server * 0x9e3779b97f4a7c15u + whose[scope]) * SCOPES + scope;
+}
+
+static struct entry *entry_find(const struct relay_throttle *t, struct relay_throttle_key key, enum scope scope)
+{
+    struct hmap_node *found = hmap_first(&t->entries, entry_id(key, scope));
+    if (found == NULL) {
+        return NULL;
+    }
+    return HMAP_ENTRY(found, struct entry, node);
+}
+
+static void free_oldest(struct relay_throttle *t)
+{
+    struct entry *e = LIST_ENTRY(list_pop_front(&t->by_use), struct entry, use_node);
+    hmap_remove(&t->entries, &e->node);
+    mem_free(e);
+}
+
+static struct entry *entry_new(struct relay_throttle *t, uint64_t id)
+{
+    if (t->entries.count == RELAY_THROTTLE_ENTRIES_MAX) {
+        free_oldest(t);
+    }
+    struct entry *e = mem_zalloc(sizeof(*e));
+    if (e == NULL || hmap_insert(&t->entries, &e->node, id) != OK) {
+        mem_free(e);
+        return NULL;
+    }
+    list_init(&e->use_node);
+    return e;
+}
+
+/* NULL without memory. */
+static struct entry *entry_use(struct relay_throttle *t, struct relay_throttle_key key, enum scope scope,
+                               uint64_t now_ms)
+{
+    struct entry *e = entry_find(t, key, scope);
+    if (e == NULL) {
+        e = entry_new(t, entry_id(key, scope));
+    }
+    if (e != NULL) {
+        e->forget_ms = now_ms + t->max_ms + RELAY_THROTTLE_FORGET_MS;
+        list_remove(&e->use_node);
+        list_push_back(&t->by_use, &e->use_node);
+    }
+    return e;
+}
+
+void relay_throttle_init(struct relay_throttle *t, uint64_t first_ms, uint64_t max_ms)
+{
+    *t = (struct relay_throttle){.first_ms = first_ms, .max_ms = max_ms};
+    hmap_init(&t->entries);
+    list_init(&t->by_use);
+}
+
+void relay_throttle_tick(struct relay_throttle *t, uint64_t now_ms)
+{
+    while (!list_empty(&t->by_use) && LIST_ENTRY(t->by_use.next, struct entry, use_node)->forget_ms <= now_ms) {
+        free_oldest(t);
+    }
+}
+
+void relay_throttle_fini(struct relay_throttle *t)
+{
+    relay_throttle_tick(t, UINT64_MAX);
+    hmap_fini(&t->entries);
+}
+
+/* --- pauses --- */
+
+/* False: it pauses already. Replies to what was under way when the pause began say nothing new. */
+static bool pause_begin(const struct relay_throttle *t, struct entry *e, const char *status, uint64_t now_ms)
+{
+    if (e == NULL || now_ms < e->pause.until_ms) {
+        return false;
+    }
+    e->pause_ms = u64_min(u64_max(2 * e->pause_ms, t->first_ms), t->max_ms);
+    e->pause = (struct relay_pause){.began_ms = now_ms, .until_ms = now_ms + e->pause_ms};
+    e->pause.returns.next_us = e->pause.until_ms * 1000;
+    (void)snprintf(e->pause.status, sizeof(e->pause.status), "%s", status);
+    return true;
+}
+
+static void add_witness(const struct relay_throttle *t, struct entry *e, uint64_t witness, const char *status,
+                        uint64_t now_ms)
+{
+    if (e == NULL) {
+        return;
+    }
+    for (uint32_t i = 0; i < e->n_witnesses; i++) {
+        if (e->witnesses[i] == witness) {
+            return;
+        }
+    }
+    e->witnesses[e->n_witnesses++] = witness;
+    if (e->n_witnesses == RELAY_THROTTLE_WITNESSES) {
+        e->n_witnesses = 0;
+        (void)pause_begin(t, e, status, now_ms);
+    }
+}
+
+bool relay_throttle_note(struct relay_throttle *t, struct relay_throttle_key key, enum relay_signal signal,
+                         const char *status, uint64_t now_ms)
+{
+    if (signal == RELAY_SIGNAL_NONE) {
+        return false;
+    }
+    if (signal == RELAY_SIGNAL_STOP_ALL) {
+        return pause_begin(t, entry_use(t, key, SCOPE_ALL, now_ms), status, now_ms);
+    }
+    struct entry *own = entry_use(t, key, SCOPE_SENDER, now_ms);
+    if (own == NULL) {
+        return false;
+    }
+    own->run = u32_min(own->run + 1, RELAY_THROTTLE_RUN);
+    if (signal != RELAY_SIGNAL_STOP && own->run < RELAY_THROTTLE_RUN) {
+        return false;
+    }
+    bool began = pause_begin(t, own, status, now_ms);
+    if (signal != RELAY_SIGNAL_VAGUE) {
+        add_witness(t, entry_use(t, key, SCOPE_DOMAIN, now_ms), key.sender, status, now_ms);
+        add_witness(t, entry_use(t, key, SCOPE_ALL, now_ms), key.domain, status, now_ms);
+    }
+    return began;
+}
+
+void relay_throttle_delivered(struct relay_throttle *t, struct relay_throttle_key key, uint64_t now_ms)
+{
+    for (enum scope scope = 0; scope < SCOPES; scope++) {
+        struct entry *e = entry_find(t, key, scope);
+        if (e == NULL) {
+            continue;
+        }
+        e->run = e->n_witnesses = 0;
+        if (now_ms >= e->pause.until_ms) {
+            e->pause_ms = 0;
+        }
+    }
+}
+
+struct relay_pause *relay_throttle_find(struct relay_throttle *t, struct relay_throttle_key key, uint64_t now_ms)
+{
+    struct relay_pause *last = NULL;
+    for (enum scope scope = 0; scope < SCOPES; scope++) {
+        struct entry *e = entry_find(t, key, scope);
+        if (e != NULL && e->pause.until_ms > (last != NULL ? last->until_ms : now_ms)) {
+            last = &e->pause;
+        }
+    }
+    return last;
+}

@@ -1,0 +1,65 @@
+/* Which servers have asked us to slow down, and whose mail pauses there. A sender can provoke such replies, so a pause
+ * is first that sender's alone. It spreads to the sender's domain, or to everybody, only when several are told so while
+ * the server takes no mail. Pure: times are passed in, as monotonic milliseconds. */
+#ifndef FRONTEND_RELAY_RELAY_THROTTLE_H
+#define FRONTEND_RELAY_RELAY_THROTTLE_H
+
+#include "frontend/relay/relay_pace.h"
+#include "frontend/relay/relay_reply.h"
+#include "proto/base/hmap.h"
+#include "proto/base/list.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+#define RELAY_THROTTLE_RUN 5       /* deferrals without a delivery between them that count as a 421 */
+#define RELAY_THROTTLE_WITNESSES 3 /* senders that pause their domain, or domains that pause everybody */
+#define RELAY_THROTTLE_ENTRIES_MAX 16384
+#define RELAY_THROTTLE_FORGET_MS 600000 /* after the last reply and the last pause */
+
+/* What a reply says about our rate, in rising order. */
+enum relay_signal {
+    RELAY_SIGNAL_NONE,
+    RELAY_SIGNAL_VAGUE,   /* 4.7.1, which greylisting also uses: a run pauses the sender, and never others */
+    RELAY_SIGNAL_SLOW,    /* another 4.7.x */
+    RELAY_SIGNAL_STOP,    /* 421 */
+    RELAY_SIGNAL_STOP_ALL /* 421 before the server knew the sender; no reply by itself says so */
+};
+
+enum relay_signal relay_signal_of(const struct relay_reply *reply);
+
+/* Hashes of the names. */
+struct relay_throttle_key {
+    uint64_t server, sender, domain;
+};
+
+struct relay_pause {
+    uint64_t began_ms, until_ms;
+    char status[sizeof("4.123.123")];
+    struct relay_rate returns; /* when the next parcel that it defers should come again */
+};
+
+struct relay_throttle {
+    uint64_t first_ms, max_ms; /* of a pause; each one without a delivery before it is twice as long */
+    struct hmap entries;
+    struct list by_use;
+};
+
+void relay_throttle_init(struct relay_throttle *t, uint64_t first_ms, uint64_t max_ms);
+void relay_throttle_fini(struct relay_throttle *t);
+/* Once for each transaction that has delivered nothing. True: a pause has begun. Without memory nothing is noted. */
+bool relay_throttle_note(struct relay_throttle *t, struct relay_throttle_key key, enum relay_signal signal,
+                         const char *status, uint64_t now_ms);
+/* The server has taken a message. A pause that has begun still runs to its end. */
+void relay_throttle_delivered(struct relay_throttle *t, struct relay_throttle_key key, uint64_t now_ms);
+/* Of the pauses that hold this mail up, the one that ends last; NULL: none. Valid until the next note or tick. */
+struct relay_pause *relay_throttle_find(struct relay_throttle *t, struct relay_throttle_key key, uint64_t now_ms);
+/* Frees what is forgotten. */
+void relay_throttle_tick(struct relay_throttle *t, uint64_t now_ms);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* FRONTEND_RELAY_RELAY_THROTTLE_H */
