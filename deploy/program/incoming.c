@@ -1,12 +1,12 @@
 #include "deploy/program/incoming.h"
 
 #include "deploy/program/routing.h"
-#include "proto/message/domain.h"
 #include "proto/base/explain.h"
 #include "proto/base/log.h"
 #include "proto/base/minmax.h"
 #include "proto/base/piece.h"
 #include "proto/base/scope.h"
+#include "proto/message/domain_name.h"
 #include "proto/message/utf8.h"
 
 static enum err networks_read(const char *key, const char *text, struct networks *out, struct buf *why)
@@ -20,7 +20,7 @@ static enum err networks_read(const char *key, const char *text, struct networks
 
 static bool is_host_name(struct slice name)
 {
-    return msg_domain_valid(name) && utf8_is_ascii(name) && name.p[0] != '[';
+    return domain_name_valid(name, DOMAIN_SMTP) && utf8_is_ascii(name);
 }
 
 static enum err host_names_check(const struct config *c, struct buf *why)

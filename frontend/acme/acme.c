@@ -11,6 +11,7 @@
 #include "proto/base/mem.h"
 #include "proto/base/minmax.h"
 #include "proto/message/idn.h"
+#include "proto/message/mail_address.h"
 #include "proto/rpc/level.h"
 
 #define ROUND_MS_MAX 3000
@@ -160,13 +161,13 @@ static void *acme_thread(void *arg)
 
 static bool contact_valid(const char *contact)
 {
-    const char *at = strchr(contact, '@');
+    struct mail_address parts = mail_address_split_str(contact);
     for (const char *p = contact; *p != '\0'; p++) {
         if (*p <= ' ' || *p > '~' || strchr(",:<>?\"\\", *p) != NULL) {
             return false;
         }
     }
-    return at != NULL && at != contact && at[1] != '\0' && strlen(contact) <= CONTACT_BYTES_MAX;
+    return parts.local.n > 0 && parts.domain.n > 0 && strlen(contact) <= CONTACT_BYTES_MAX;
 }
 
 enum err acme_config_check(const struct acme_config *cfg, struct buf *why)
@@ -193,7 +194,7 @@ static void hostname_take(struct acme *a)
     if (idn_to_ascii(&arena, slice_str(a->cfg.hostname), &ascii) == OK) {
         (void)snprintf(a->hostname, sizeof(a->hostname), "%.*s", (int)ascii.n, (const char *)ascii.p);
     }
-    if (!acme_name_valid(a->hostname)) {
+    if (!domain_name_valid(slice_str(a->hostname), DOMAIN_HOST)) {
         a->hostname[0] = '\0';
         log_warn("acme.hostname", "the host name gets no certificate: it is no full name in DNS",
                  LOG_STR("hostname", a->cfg.hostname));

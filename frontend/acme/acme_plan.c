@@ -3,46 +3,17 @@
 #include <stdio.h>
 
 #include "proto/base/hash.h"
-#include "proto/base/piece.h"
 #include "proto/base/scope.h"
+#include "proto/message/domain_name.h"
 #include "proto/message/idn.h"
 
 #define SCRATCH_BYTES (64 * 1024)
-#define HOST_NAME_BYTES_MAX 253
 
 /* --- names --- */
 
-/* RFC 1123, 2.1 */
-static bool label_valid(struct slice label)
-{
-    for (size_t i = 0; i < label.n; i++) {
-        uint8_t c = label.p[i];
-        if (!(c >= 'a' && c <= 'z') && !(c >= '0' && c <= '9') && c != '-') {
-            return false;
-        }
-    }
-    return label.n > 0 && label.n < ACME_LABEL_BYTES && label.p[0] != '-' && label.p[label.n - 1] != '-';
-}
-
-bool acme_name_valid(const char *name)
-{
-    uint64_t number;
-    const char *last = strrchr(name, '.');
-    if (last == NULL || last[1] == '\0' || strlen(name) > HOST_NAME_BYTES_MAX ||
-        slice_u64(slice_str(last + 1), &number) == OK) {
-        return false;
-    }
-    for (struct slice rest = slice_str(name); rest.n > 0;) {
-        if (!label_valid(piece_cut(&rest, '.'))) {
-            return false;
-        }
-    }
-    return true;
-}
-
 static enum err label_add(struct acme_plan *p, struct slice label)
 {
-    if (p->n_labels == ACME_LABELS_MAX || !(label_valid(label) || slice_eq_str(label, "@"))) {
+    if (p->n_labels == ACME_LABELS_MAX || !(domain_name_valid(label, DOMAIN_HOST_LABEL) || slice_eq_str(label, "@"))) {
         return ERR_INVAL;
     }
     memcpy(p->labels[p->n_labels++], label.p, label.n);
@@ -74,7 +45,7 @@ static void wanted_add(struct wanted *w, const char *label, struct slice domain)
     } else {
         (void)snprintf(name, sizeof(w->names[0]), "%s.%.*s", label, (int)domain.n, (const char *)domain.p);
     }
-    w->n += acme_name_valid(name);
+    w->n += domain_name_valid(slice_str(name), DOMAIN_HOST);
 }
 
 /* A domain that DNS cannot spell gets no names. */

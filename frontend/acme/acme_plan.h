@@ -28,8 +28,6 @@ struct acme_plan {
 
 /* names: labels, separated by commas or spaces. ERR_INVAL. */
 MUST_CHECK enum err acme_plan_init(struct acme_plan *p, const char *names, const char *directory, uint64_t retry_ms);
-/* Whether an authority can certify it: a host name in lower-case ASCII, with a dot, that is no address. */
-bool acme_name_valid(const char *name);
 
 /* Makes the setting's names those that the plan wants. A name that is not wanted any more keeps its certificate until
  * renewal would be due. New memory is in the arena. ERR_NOMEM. */

@@ -4,6 +4,7 @@
 #include "proto/base/piece.h"
 #include "proto/base/scope.h"
 #include "proto/message/idn.h"
+#include "proto/message/mail_address.h"
 
 #define TEXT_BYTES_MAX 1024
 #define ADDRESS_BYTES_MAX (4 * TEXT_BYTES_MAX)
@@ -44,10 +45,10 @@ static enum err append_ascii(struct buf *out, struct slice text)
 static enum err address_spell(const char *address, const char *our_name, struct buf *out)
 {
     SCOPED_ARENA(arena, ADDRESS_BYTES_MAX);
-    const char *at = strrchr(address, '@');
-    struct slice domain = slice_str(at != NULL ? at + 1 : our_name);
+    struct mail_address parts = mail_address_split_str(address);
+    struct slice domain = parts.has_at ? parts.domain : slice_str(our_name);
     struct slice ascii;
-    TRY(append_ascii(out, at != NULL ? slice_make(address, (size_t)(at - address)) : slice_str(address)));
+    TRY(append_ascii(out, parts.local));
     TRY(buf_append_u8(out, '@'));
     return append_ascii(out, idn_to_ascii(&arena, domain, &ascii) == OK ? ascii : domain);
 }

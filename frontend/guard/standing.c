@@ -2,6 +2,7 @@
 #include "frontend/guard/guard_internal.h"
 #include "proto/base/log.h"
 #include "proto/base/metrics.h"
+#include "proto/message/mail_address.h"
 
 #define RENEW_MS (UINT64_C(7) * 24 * 3600 * 1000) /* so a good sender costs one write a week */
 #define PROBATION_MS COUNT_HOUR_MS                /* after a withdrawal */
@@ -119,7 +120,7 @@ static size_t name_put(uint8_t *out, struct slice name)
 static uint64_t attempt_key(const struct guard_attempt *t)
 {
     uint8_t text[3 * (NAME_BYTES_MAX + 1)];
-    size_t n = name_put(text, slice_str(strrchr(t->sender, '@')));
+    size_t n = name_put(text, slice_str(t->sender + mail_address_split_str(t->sender).local.n)); /* "@domain" */
     n += name_put(text + n, slice_str(t->recipient));
     if (t->pool_domain != NULL) {
         n += name_put(text + n, slice_str(t->pool_domain));

@@ -7,6 +7,7 @@
 #include "proto/base/bytes.h"
 #include "proto/base/clock.h"
 #include "proto/base/hash.h"
+#include "proto/message/mail_address.h"
 #include "proto/message/utf8.h"
 #include "proto/rpc/report.h"
 
@@ -15,7 +16,7 @@ enum err report_author_make(const char *sender, const char *organization, struct
 {
     const char *address;
     TRY(report_address_parse(slice_str(sender), arena, &address));
-    const char *domain = report_address_domain(address);
+    const char *domain = mail_address_domain(address);
     *out = (struct report_author){address, domain, organization[0] != '\0' ? organization : domain};
     return OK;
 }

@@ -1,48 +1,19 @@
 #include "frontend/report/report_address.h"
 
 #include "proto/base/piece.h"
-#include "proto/message/idn.h"
+#include "proto/message/mail_address.h"
 
-#define LOCAL_BYTES_MAX 64
-#define DOMAIN_BYTES_MAX 253
 #define URI_BYTES_MAX 1024
-
-/* Words of letters, digits and `others`, with single dots between them. */
-static bool is_dotted(struct slice text, const char *others, size_t bytes_max)
-{
-    uint8_t before = '.';
-    for (size_t i = 0; i < text.n; before = text.p[i++]) {
-        uint8_t c = ascii_lower(text.p[i]);
-        bool in_word = (c >= 'a' && c <= 'z') || (c >= '0' && c <= '9') || (c != '\0' && strchr(others, c) != NULL);
-        if (!in_word && (c != '.' || before == '.')) {
-            return false;
-        }
-    }
-    return before != '.' && text.n <= bytes_max;
-}
 
 enum err report_address_parse(struct slice text, struct arena *arena, const char **out)
 {
-    struct slice domain;
-    struct slice local = piece_cut(&text, '@');
-    if (!is_dotted(local, "!#$%&'*+-/=?^_`{|}~", LOCAL_BYTES_MAX) || text.n == 0) {
+    char *address;
+    if (!mail_address_valid(text, MAIL_ADDRESS_PLAIN)) {
         return ERR_INVAL;
     }
-    TRY(idn_to_ascii(arena, text, &domain));
-    if (!is_dotted(domain, "-_", DOMAIN_BYTES_MAX) || slice_find(domain, '.') == domain.n) {
-        return ERR_INVAL;
-    }
-    const char *address = arena_printf(arena, "%.*s@%.*s", (int)local.n, local.p, (int)domain.n, domain.p);
-    if (address == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY(mail_address_to_ascii(arena, text, &address));
     *out = address;
     return OK;
-}
-
-const char *report_address_domain(const char *address)
-{
-    return strrchr(address, '@') + 1;
 }
 
 void report_addresses_add(struct report_addresses *to, const char *address)

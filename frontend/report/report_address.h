@@ -19,7 +19,6 @@ struct report_addresses {
 /* A dot-atom in ASCII, "@" and a host name, which comes out as DNS spells it. So the result is safe in a header field
  * and in a path of SMTP. ERR_INVAL, ERR_NOMEM. */
 MUST_CHECK enum err report_address_parse(struct slice text, struct arena *arena, const char **out);
-const char *report_address_domain(const char *address);
 
 /* Adds the address, unless it is there or the list is full. */
 void report_addresses_add(struct report_addresses *to, const char *address);

@@ -3,6 +3,7 @@
 #include "frontend/dns/dns_packet.h"
 #include "frontend/route/sts_policy.h"
 #include "frontend/verify/dmarc.h"
+#include "proto/message/mail_address.h"
 
 /* A name that DNS cannot have has no records. */
 static enum err ask_txt(struct asker *dns, const char *name, struct arena *arena, struct dns_answer *out)
@@ -50,7 +51,7 @@ static enum err add_consented(struct slice consent, const char *address, struct 
         report_addresses_add(&instead, address);
     }
     for (size_t i = 0; i < instead.n; i++) {
-        if (strcmp(report_address_domain(instead.list[i]), report_address_domain(address)) != 0) {
+        if (strcmp(mail_address_domain(instead.list[i]), mail_address_domain(address)) != 0) {
             return ERR_PERM;
         }
     }
@@ -64,7 +65,7 @@ static enum err add_consented(struct slice consent, const char *address, struct 
 static enum err add_verified(struct asker *dns, const char *domain, const char *address, struct arena *arena,
                              struct report_to *to)
 {
-    const char *host = report_address_domain(address);
+    const char *host = mail_address_domain(address);
     struct dns_answer txt;
     bool own;
     TRY(same_organisation(dns, domain, host, &own));

@@ -4,6 +4,7 @@
 #include "frontend/route/route_resolve.h"
 #include "frontend/route/route_table.h"
 #include "proto/message/idn.h"
+#include "proto/message/mail_address.h"
 #include "proto/rpc/queue.h"
 
 /* One call of router_find. */
@@ -49,12 +50,11 @@ static enum err ascii_domain(const char *domain, struct arena *arena, const char
 
 static enum err describe_mail(struct search *s)
 {
-    const char *tenant = s->query->tenant;
-    const char *at = strrchr(tenant, '@');
+    struct mail_address tenant = mail_address_split_str(s->query->tenant);
     s->mail.from_domain = "";
-    if (at != NULL) {
-        s->mail.from_user = slice_make(tenant, (size_t)(at - tenant));
-        TRY(ascii_domain(at + 1, s->arena, &s->mail.from_domain));
+    if (tenant.has_at) {
+        s->mail.from_user = tenant.local;
+        TRY(ascii_domain(mail_address_domain(s->query->tenant), s->arena, &s->mail.from_domain));
     }
     return ascii_domain(s->query->domain, s->arena, &s->mail.to_domain);
 }

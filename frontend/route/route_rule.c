@@ -1,6 +1,7 @@
 #include "frontend/route/route_rule.h"
 
 #include "proto/base/hash.h"
+#include "proto/message/mail_address.h"
 
 static uint64_t smarthosts_id(const Pb__Route *route)
 {
@@ -75,12 +76,9 @@ static bool any_fits(char *const *patterns, size_t n, const char *name)
 
 static bool sender_fits(const char *pattern, const struct route_mail *mail)
 {
-    const char *at = strrchr(pattern, '@');
-    if (at == NULL) {
-        return route_name_fits(pattern, mail->from_domain);
-    }
-    return slice_ieq(slice_make(pattern, (size_t)(at - pattern)), mail->from_user) &&
-           route_name_fits(at + 1, mail->from_domain);
+    struct mail_address parts = mail_address_split_str(pattern);
+    return (!parts.has_at || slice_ieq(parts.local, mail->from_user)) &&
+           route_name_fits(mail_address_domain(pattern), mail->from_domain);
 }
 
 bool route_fits_sender(const Pb__Route *route, const struct route_mail *mail)

@@ -9,6 +9,7 @@
 #include "frontend/session/settings.h"
 #include "proto/base/bytes.h"
 #include "proto/base/scope.h"
+#include "proto/message/mail_address.h"
 
 #define OWN_KEEP_MS (24 * 3600 * 1000)
 #define GLOBAL_KEEP_MS 1000
@@ -155,22 +156,13 @@ static enum err global_load(struct backend *b, const char *owner, const char *na
     return script_present(SIEVE_GLOBAL, name, program, arena, out);
 }
 
-static const char *domain_of_account(const struct account_ref *a)
-{
-    const char *at = strrchr(a->name, '@');
-    if (at == NULL) {
-        return "";
-    }
-    return at + 1;
-}
-
 enum err script_store_load_global(struct backend *b, const struct account_ref *a, const char *name, struct arena *arena,
                                   struct sieve_script *out)
 {
     if (!script_name_is_valid(slice_str(name))) {
         return ERR_NOTFOUND;
     }
-    enum err e = global_load(b, domain_of_account(a), name, arena, out);
+    enum err e = global_load(b, mail_address_domain(a->name), name, arena, out);
     if (e == ERR_NOTFOUND) {
         return global_load(b, "*", name, arena, out);
     }
@@ -195,13 +187,13 @@ enum err script_store_load_chain_around(struct backend *b, struct account_ref *a
 {
     uint32_t n = 0;
     TRY(chain_count(global_load(b, "*", "before", arena, &out[n]), &n));
-    TRY(chain_count(global_load(b, domain_of_account(a), "before", arena, &out[n]), &n));
+    TRY(chain_count(global_load(b, mail_address_domain(a->name), "before", arena, &out[n]), &n));
     if (own == NULL) {
         TRY(chain_count(script_store_load(b, a, NULL, arena, &out[n]), &n));
     } else {
         out[n++] = *own;
     }
-    TRY(chain_count(global_load(b, domain_of_account(a), "after", arena, &out[n]), &n));
+    TRY(chain_count(global_load(b, mail_address_domain(a->name), "after", arena, &out[n]), &n));
     TRY(chain_count(global_load(b, "*", "after", arena, &out[n]), &n));
     *out_n = n;
     return OK;

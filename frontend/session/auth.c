@@ -14,7 +14,7 @@
 #include "proto/base/mem.h"
 #include "proto/base/metrics.h"
 #include "proto/base/scope.h"
-#include "proto/message/idn.h"
+#include "proto/message/mail_address.h"
 
 #define USER_BYTES_MAX 255
 #define PASSWORD_BYTES_MAX 1024
@@ -156,7 +156,7 @@ static enum err account_find(struct attempt *t, struct account_ref *out)
     const Pb__ReadResolveResult *r;
     TRY(backend_resolve(t->auth->cfg.backend, t->who.user, &t->arena, &r));
     if (r->kind != PB__READ_RESOLVE_RESULT__KIND__LOCAL || r->n_targets != 1 || r->targets[0]->account == 0 ||
-        !idn_address_same(&t->arena, slice_str(r->targets[0]->name), t->who.user) ||
+        !mail_address_same(&t->arena, slice_str(r->targets[0]->name), t->who.user) ||
         strlen(r->targets[0]->name) >= sizeof(out->name)) {
         return ERR_NOTFOUND;
     }
@@ -409,7 +409,7 @@ static void attempt_finish(struct attempt *t, enum err e, uint64_t start_ms)
 static bool user_make(struct attempt *t, struct slice user)
 {
     const char *domain = t->auth->cfg.default_domain;
-    bool whole = slice_find(user, '@') < user.n || domain == NULL || domain[0] == '\0';
+    bool whole = mail_address_has_at(user) || domain == NULL || domain[0] == '\0';
     int n = snprintf(t->user_text, sizeof(t->user_text), "%.*s%s%s", (int)user.n, (const char *)user.p,
                      whole ? "" : "@", whole ? "" : domain);
     if (n < 0 || (size_t)n >= sizeof(t->user_text)) {
@@ -426,7 +426,7 @@ static bool user_make(struct attempt *t, struct slice user)
  * ever does. */
 static bool is_address(struct slice user)
 {
-    struct slice domain = slice_sub(user, slice_find(user, '@') + 1, user.n);
+    struct slice domain = mail_address_split(user).domain;
     return domain.n > 0 && slice_find(domain, '.') < domain.n;
 }
 

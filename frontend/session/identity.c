@@ -108,7 +108,7 @@ static enum err check_foreign(struct backend *b, const char *domain)
     SCOPED_ARENA(arena, ARENA_BYTES);
     struct slice rest;
     TRY(idn_to_ascii(&arena, slice_str(domain), &rest));
-    if (!msg_domain_valid(rest)) { /* IDNA has more dots than one, also for the end */
+    if (!domain_name_valid(rest, DOMAIN_SMTP_OR_LITERAL)) { /* IDNA has more dots than one, also for the end */
         return ERR_INVAL;
     }
     for (unsigned labels = 0; rest.n > 0; labels++) {

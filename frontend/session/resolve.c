@@ -6,6 +6,7 @@
 #include "proto/base/clock.h"
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
+#include "proto/message/mail_address.h"
 
 #define NEGATIVE_MS 2000
 #define ADDRESS_BYTES_MAX 512
@@ -40,12 +41,9 @@ static enum err resolve_ask(struct backend *b, struct slice address, struct aren
 static void lower(struct slice address, uint8_t *out)
 {
     size_t plus = slice_find(address, '+');
-    size_t at = address.n;
-    while (at > 0 && address.p[at - 1] != '@') {
-        at--;
-    }
+    struct mail_address parts = mail_address_split(address);
     for (size_t i = 0; i < address.n; i++) {
-        bool detail = i > plus && i < at;
+        bool detail = parts.has_at && i > plus && i < parts.local.n;
         out[i] = detail ? address.p[i] : ascii_lower(address.p[i]);
     }
 }

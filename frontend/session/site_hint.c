@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "proto/base/hash.h"
+#include "proto/message/mail_address.h"
 #include "proto/rpc/queue.h"
 
 #define HINTS 16384
@@ -16,10 +17,7 @@ static struct hint hints[HINTS];
 
 static uint64_t hint_key(const char *tenant, const char *domain)
 {
-    const char *at = strrchr(tenant, '@');
-    if (at != NULL) {
-        tenant = at + 1;
-    }
+    tenant = mail_address_domain(tenant);
     return hash_table_key(tenant, strlen(tenant)) * 31 + hash_table_key(domain, strlen(domain));
 }
 

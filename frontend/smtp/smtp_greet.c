@@ -8,6 +8,7 @@
 #include "frontend/smtp/smtp_queue.h"
 #include "proto/base/log.h"
 #include "proto/base/minmax.h"
+#include "proto/message/domain_name.h"
 #include "proto/message/utf8.h"
 
 enum err smtp_greet_banner(struct smtp_session *s)
@@ -101,7 +102,7 @@ void smtp_greet_name(struct smtp_session *s, struct slice name, bool extended)
 {
     uint8_t text[SMTP_HELO_BYTES_MAX];
     struct slice clean = clean_name(name, text);
-    if (s->state == SMTP_STATE_START && !msg_domain_valid(name)) {
+    if (s->state == SMTP_STATE_START && !domain_name_valid(name, DOMAIN_SMTP_OR_LITERAL)) {
         log_info("smtp.helo", "the client's name for itself is no host name", LOG_STR("role", smtp_role_name(s->role)),
                  LOG_SLICE("helo", clean), LOG_STR("ip", conn_peer_ip(s->conn)));
     }

@@ -3,6 +3,7 @@
 #include "frontend/guard/guard.h"
 #include "frontend/smtp/smtp_verify.h"
 #include "proto/base/metrics.h"
+#include "proto/message/mail_address.h"
 
 static const struct smtp_status good = {250, "2.0.0", ""};
 static const struct smtp_status too_many_connections = {421, "4.7.0", "too many connections"};
@@ -130,8 +131,7 @@ void smtp_guard_rcpt_refused(struct smtp_session *s, const struct smtp_status *s
 /* RFC 5321, 4.5.1; and who is refused wrongly needs somebody to write to. */
 static bool is_postmaster(const char *address)
 {
-    struct slice text = slice_str(address);
-    return slice_ieq_str(slice_sub(text, 0, slice_find(text, '@')), "postmaster");
+    return slice_ieq_str(mail_address_split_str(address).local, "postmaster");
 }
 
 static struct smtp_status greylist(struct smtp_session *s, const char *recipient, const char *why)

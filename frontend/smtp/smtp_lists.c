@@ -6,6 +6,7 @@
 #include "proto/base/scope.h"
 #include "proto/message/address.h"
 #include "proto/message/idn.h"
+#include "proto/message/mail_address.h"
 #include "proto/message/message.h"
 
 #define ARENA_BYTES (1024 * 1024)
@@ -44,8 +45,8 @@ static bool domain_within(struct slice domain, struct slice parent)
 /* 0: it does not fit. */
 static size_t entry_fit(const char *entry, const struct sender *who)
 {
-    struct slice domain = slice_str(smtp_path_domain(entry));
-    struct slice local = slice_make(entry, u64_minus(strlen(entry), domain.n + 1));
+    struct slice domain = mail_address_split_str(entry).domain;
+    struct slice local = mail_address_split_str(entry).local;
     if (local.n == 0) {
         return domain_within(who->domain, domain) ? domain.n : 0;
     }
@@ -112,8 +113,8 @@ static enum err judge_envelope(const Pb__Senders *lists, const char *reverse_pat
     if (smtp_path_parse_remote(reverse_path, &path) != OK) { /* null, or without a domain */
         return OK;
     }
-    const char *domain = smtp_path_domain(path.lookup);
-    TRY(sender_make(a, slice_make(path.lookup, (size_t)(domain - 1 - path.lookup)), slice_str(domain), &who));
+    struct mail_address parts = mail_address_split_str(path.lookup);
+    TRY(sender_make(a, parts.local, parts.domain, &who));
     enum smtp_listed listed = sender_look_up(lists, &who);
     if (listed != SMTP_LISTED_ALLOWED || verdicts == NULL || spf_vouches(verdicts, &who)) {
         *out = listed;

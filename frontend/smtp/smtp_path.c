@@ -2,17 +2,12 @@
 
 #include <string.h>
 
+#include "proto/base/scope.h"
 #include "proto/message/utf8.h"
 
 static bool is_alnum(uint8_t c)
 {
     return (c >= '0' && c <= '9') || (ascii_lower(c) >= 'a' && ascii_lower(c) <= 'z');
-}
-
-/* atext (RFC 5322, 3.2.3) */
-static bool is_atext(uint8_t c)
-{
-    return is_alnum(c) || (c != 0 && c < 0x80 && strchr("!#$%&'*+-/=?^_`{|}~", c) != NULL);
 }
 
 /* A position in the input and two outputs: the wire form and the form for look-ups. */
@@ -56,80 +51,46 @@ static enum err emit(struct scan *s, const uint8_t *p, size_t n, bool lookup)
     return OK;
 }
 
-/* One octet or one UTF-8 sequence at the position, into both forms. */
-static enum err emit_character(struct scan *s)
+static struct slice scan_rest(const struct scan *s)
 {
-    size_t n = utf8_character_bytes(slice_sub(s->in, s->at, s->in.n));
-    if (n == 0) {
+    return slice_sub(s->in, s->at, s->in.n);
+}
+
+/* The wire form keeps quotes and backslashes. */
+static enum err scan_local(struct scan *s)
+{
+    struct slice local = slice_sub(scan_rest(s), 0, mail_local_scan(scan_rest(s)));
+    if (local.n == 0) {
         return ERR_INVAL;
     }
-    if (n > 1) {
-        s->out->utf8 = true;
+    s->at += local.n;
+    s->out->utf8 = !utf8_is_ascii(local);
+    if (local.p[0] != '"') {
+        return emit(s, local.p, local.n, true);
     }
-    enum err err = emit(s, s->in.p + s->at, n, true);
-    s->at += n;
-    return err;
-}
-
-/* Dot-string = Atom *("." Atom); millions of addresses have dots in a row or at an end all the same. */
-static enum err scan_dot_string(struct scan *s)
-{
-    size_t begin = s->at;
-    for (int c = peek(s); c == '.' || c >= 0x80 || (c >= 0 && is_atext((uint8_t)c)); c = peek(s)) {
-        TRY(emit_character(s));
+    SCOPED_BUF(unquoted, MAIL_LOCAL_BYTES_MAX);
+    TRY(mail_local_unquote(local, &unquoted));
+    if (unquoted.len > 0) {
+        memcpy(s->out->lookup, buf_slice(&unquoted).p, unquoted.len);
     }
-    if (s->at > begin) {
-        return OK;
-    }
-    return ERR_INVAL;
-}
-
-/* Quoted-string = DQUOTE *(qtextSMTP / "\" %d32-126) DQUOTE, UTF-8 allowed (RFC 6531, 3.3). The wire form keeps quotes
- * and backslashes. */
-static enum err scan_quoted(struct scan *s)
-{
-    static const uint8_t quote = '"';
-    static const uint8_t backslash = '\\';
-    s->at++;
-    TRY(emit(s, &quote, 1, false));
-    for (;;) {
-        int c = peek(s);
-        if (c == '"') {
-            s->at++;
-            return emit(s, &quote, 1, false);
-        }
-        if (c == '\\') {
-            s->at++;
-            c = peek(s);
-            if (c >= 0x7f) {
-                return ERR_INVAL;
-            }
-            TRY(emit(s, &backslash, 1, false));
-        }
-        if (c < 0x20 || c == 0x7f) {
-            return ERR_INVAL;
-        }
-        TRY(emit_character(s));
-    }
+    s->lookup = unquoted.len;
+    return emit(s, local.p, local.n, false);
 }
 
 static enum err scan_domain(struct scan *s)
 {
-    struct slice rest = slice_sub(s->in, s->at, s->in.n);
-    s->out->literal = peek(s) == '[';
-    size_t n = s->out->literal ? msg_domain_literal_bytes(rest) : msg_domain_name_bytes(rest);
-    if (n == 0) {
+    struct slice domain = slice_sub(scan_rest(s), 0, domain_name_scan(scan_rest(s)));
+    if (domain.n == 0) {
         return ERR_INVAL;
     }
-    if (n > MSG_DOMAIN_BYTES_MAX) {
+    if (domain.n > DOMAIN_BYTES_MAX) {
         return ERR_LIMIT;
     }
-    for (size_t i = 0; i < n; i++) {
-        s->out->utf8 = s->out->utf8 || rest.p[i] >= 0x80;
-    }
-    s->at += n;
+    s->out->literal = domain.p[0] == '[';
+    s->out->utf8 = s->out->utf8 || !utf8_is_ascii(domain);
+    s->at += domain.n;
     (void)path_take(s, '.'); /* the dot of the root, "example.org." */
-    return emit(s, rest.p, n, true);
+    return emit(s, domain.p, domain.n, true);
 }
 
 /* A-d-l = "@" Domain *("," "@" Domain) ":" and is ignored (RFC 5321, 4.1.1.3: MUST be accepted, SHOULD be ignored). */
@@ -142,8 +103,7 @@ static enum err skip_route(struct scan *s)
         if (!path_take(s, '@')) {
             return ERR_INVAL;
         }
-        struct slice rest = slice_sub(s->in, s->at, s->in.n);
-        size_t n = rest.n > 0 && rest.p[0] == '[' ? msg_domain_literal_bytes(rest) : msg_domain_name_bytes(rest);
+        size_t n = domain_name_scan(scan_rest(s));
         if (n == 0) {
             return ERR_INVAL;
         }
@@ -170,12 +130,8 @@ static bool at_end(const struct scan *s)
 static enum err scan_mailbox(struct scan *s, bool sender)
 {
     static const uint8_t at_sign = '@';
-    if (peek(s) == '"') {
-        TRY(scan_quoted(s));
-    } else {
-        TRY(scan_dot_string(s));
-    }
-    if (s->lookup > SMTP_LOCAL_BYTES_MAX) {
+    TRY(scan_local(s));
+    if (s->lookup > MAIL_LOCAL_BYTES_MAX) {
         return ERR_LIMIT;
     }
     bool may_be_bare = sender ? s->bracket : slice_ieq_str(slice_make(s->out->lookup, s->lookup), "postmaster");

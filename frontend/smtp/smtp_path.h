@@ -9,20 +9,17 @@
 
 #include "proto/base/err.h"
 #include "proto/base/slice.h"
-#include "proto/message/domain.h"
+#include "proto/message/mail_address.h"
 
 #ifdef __cplusplus
 extern "C" {
 #endif
 
-/* RFC 5321 says 64; sender-rewriting and bounce addresses in the wild are longer. */
-#define SMTP_LOCAL_BYTES_MAX 255
-
 struct smtp_path {
     /* As on the wire, without <> and route; "" for <>. Each byte of the local part may have a backslash. */
-    char mailbox[2 * SMTP_LOCAL_BYTES_MAX + MSG_DOMAIN_BYTES_MAX + 4];
+    char mailbox[2 * MAIL_LOCAL_BYTES_MAX + DOMAIN_BYTES_MAX + 4];
     /* For the directory: the local part unquoted; no domain when it is bare. */
-    char lookup[SMTP_LOCAL_BYTES_MAX + MSG_DOMAIN_BYTES_MAX + 2];
+    char lookup[MAIL_LOCAL_BYTES_MAX + DOMAIN_BYTES_MAX + 2];
     bool null;    /* <> */
     bool literal; /* the domain is an address literal */
     bool utf8;    /* has octets above 127: needs SMTPUTF8 */

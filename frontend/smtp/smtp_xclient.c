@@ -3,6 +3,7 @@
 #include "frontend/net/peer.h"
 #include "frontend/smtp/smtp_path.h"
 #include "proto/base/piece.h"
+#include "proto/message/domain_name.h"
 #include "proto/message/transfer.h"
 
 #define IPV6_PREFIX "IPV6:"
@@ -43,7 +44,7 @@ static void text_set(char out[SMTP_XCLIENT_VALUE_BYTES_MAX + 1], struct slice va
 static bool take_name(struct told *t, struct slice value)
 {
     text_set(t->client.name, value);
-    return value.n == 0 || (value.p[0] != '[' && msg_domain_valid(value));
+    return value.n == 0 || domain_name_valid(value, DOMAIN_SMTP);
 }
 
 static bool take_helo(struct told *t, struct slice value)

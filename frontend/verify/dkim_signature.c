@@ -2,6 +2,7 @@
 
 #include "frontend/dns/dns_packet.h"
 #include "frontend/verify/spelling.h"
+#include "proto/message/mail_address.h"
 
 #define BEGINS_BYTES 8
 
@@ -64,11 +65,10 @@ static enum err read_identity(const struct dkim_tags *tags, struct arena *arena,
     if (dkim_tags_find(tags, "i") == NULL) {
         return OK;
     }
-    struct slice identity = dkim_tags_get(tags, "i", "");
-    const uint8_t *at = memrchr(identity.p, '@', identity.n);
+    struct mail_address identity = mail_address_split(dkim_tags_get(tags, "i", ""));
     const char *name = "";
-    if (at != NULL) {
-        TRY(read_name(slice_sub(identity, (size_t)(at - identity.p) + 1, identity.n), arena, &name));
+    if (identity.has_at) {
+        TRY(read_name(identity.domain, arena, &name));
     }
     s->for_subdomain = strcmp(name, s->result.domain) != 0;
     require(s, spelling_is_within(name, s->result.domain), "identity is outside the domain");

@@ -134,7 +134,8 @@ enum err msg_author_next(struct slice *io_rest, char out[MSG_AUTHOR_BYTES])
         if (e.domain == 0) {
             continue;
         }
-        if (e.broken || e.domain == 1 || !msg_domain_valid(slice_make(out + e.domain, e.n - e.domain))) {
+        if (e.broken || e.domain == 1 ||
+            !domain_name_valid(slice_make(out + e.domain, e.n - e.domain), DOMAIN_SMTP_OR_LITERAL)) {
             return ERR_INVAL;
         }
         out[e.n] = '\0';

@@ -4,13 +4,13 @@
 #ifndef PROTO_MESSAGE_AUTHOR_H
 #define PROTO_MESSAGE_AUTHOR_H
 
-#include "proto/message/domain.h"
+#include "proto/message/mail_address.h"
 
 #ifdef __cplusplus
 extern "C" {
 #endif
 
-#define MSG_AUTHOR_BYTES (255 + MSG_DOMAIN_BYTES_MAX + 2)
+#define MSG_AUTHOR_BYTES (MAIL_LOCAL_BYTES_MAX + DOMAIN_BYTES_MAX + 2)
 
 /* The next address of a field's value, without quotes and comments. Groups are entered, and names without a domain are
  * skipped. ERR_NOTFOUND at the end, ERR_INVAL when it cannot be read. */

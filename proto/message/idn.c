@@ -81,30 +81,3 @@ enum err idn_to_unicode(struct arena *a, struct slice domain, struct slice *out)
     int rc = idn2_to_unicode_8z8z(text, &made, 0);
     return idn_take(a, rc, made, out);
 }
-
-/* Behind the last "@"; the length of the address when it has none. */
-static size_t domain_at(struct slice address)
-{
-    for (size_t at = address.n; at > 0; at--) {
-        if (address.p[at - 1] == '@') {
-            return at;
-        }
-    }
-    return address.n;
-}
-
-bool idn_address_same(struct arena *a, struct slice x, struct slice y)
-{
-    size_t at_x = domain_at(x);
-    size_t at_y = domain_at(y);
-    struct slice domain_x = slice_sub(x, at_x, x.n);
-    struct slice domain_y = slice_sub(y, at_y, y.n);
-    if (!slice_ieq(slice_sub(x, 0, at_x), slice_sub(y, 0, at_y))) {
-        return false;
-    }
-    if (slice_ieq(domain_x, domain_y)) {
-        return true;
-    }
-    return idn_to_ascii(a, domain_x, &domain_x) == OK && idn_to_ascii(a, domain_y, &domain_y) == OK &&
-           slice_eq(domain_x, domain_y);
-}

@@ -4,8 +4,6 @@
 #ifndef PROTO_MESSAGE_IDN_H
 #define PROTO_MESSAGE_IDN_H
 
-#include <stdbool.h>
-
 #include "proto/base/arena.h"
 #include "proto/base/err.h"
 #include "proto/base/slice.h"
@@ -22,10 +20,6 @@ extern "C" {
 MUST_CHECK enum err idn_to_ascii(struct arena *a, struct slice domain, struct slice *out);
 /* The spelling for people; the name itself, in lower case, when it has no other. ERR_INVAL as above. */
 MUST_CHECK enum err idn_to_unicode(struct arena *a, struct slice domain, struct slice *out);
-
-/* Do two addresses name the same mailbox of the same domain? The part before the "@" is compared without regard to the
- * case of ASCII letters. False without memory. */
-bool idn_address_same(struct arena *a, struct slice x, struct slice y);
 
 #ifdef __cplusplus
 }

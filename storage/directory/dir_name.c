@@ -1,3 +1,5 @@
+/* What the directory may hold. Apply goes by this rule, so it never changes: old log entries must keep their outcome.
+ * Whether mail can reach a name is decided before it is sent here (proto/message/mail_address.h). */
 #include "storage/directory/directory.h"
 
 #include "storage/mailbox/name.h"

@@ -2,6 +2,7 @@
 
 #include "proto/base/hash.h"
 #include "proto/base/scope.h"
+#include "proto/message/mail_address.h"
 #include "storage/directory/settings.h"
 #include "storage/mailbox/name.h"
 
@@ -12,7 +13,7 @@ uint32_t dir_relayed_part(struct slice name)
 
 bool dir_relayed_safe(struct slice name)
 {
-    return slice_find(name, '%') == name.n && slice_find(name, '!') == name.n && slice_find(name, '@') == name.n;
+    return slice_find(name, '%') == name.n && slice_find(name, '!') == name.n && !mail_address_has_at(name);
 }
 
 /* name: NULL without memory. ERR_NOTFOUND. */

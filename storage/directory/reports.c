@@ -7,7 +7,8 @@
 
 #define TRIM_REPORTS_MAX (2 * REPORT_BATCH_MAX)
 
-static bool domain_valid(const char *domain)
+/* Apply's own rule, which only keeps the key sound and never changes. */
+static bool fits_key(const char *domain)
 {
     for (size_t i = 0; domain[i] != '\0'; i++) {
         if (i == DIR_DOMAIN_BYTES_MAX || domain[i] <= ' ' || domain[i] > '~') {
@@ -20,12 +21,12 @@ static bool domain_valid(const char *domain)
 bool dir_report_valid(const Pb__Report *report)
 {
     return report != NULL && (report->kind == PB__REPORT__KIND__DMARC || report->kind == PB__REPORT__KIND__TLS) &&
-           domain_valid(report->domain);
+           fits_key(report->domain);
 }
 
 bool dir_dmarc_count_valid(const Pb__DmarcCount *count)
 {
-    if (count->policy == NULL || count->row == NULL || !domain_valid(count->domain) ||
+    if (count->policy == NULL || count->row == NULL || !fits_key(count->domain) ||
         pb__dmarc_count__get_packed_size(count) > REPORT_COUNT_BYTES_MAX) {
         return false;
     }

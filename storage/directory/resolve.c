@@ -1,6 +1,7 @@
 #include "storage/directory/resolve.h"
 
 #include "proto/base/scope.h"
+#include "proto/message/mail_address.h"
 #include "storage/directory/relayed.h"
 #include "storage/directory/settings.h"
 
@@ -52,21 +53,12 @@ static void add_target(struct resolver *r, const struct dir_target *t)
     }
 }
 
-/* Where the domain begins; 0 without one. */
-static size_t domain_at(struct slice address)
-{
-    size_t at = address.n;
-    while (at > 0 && address.p[at - 1] != '@') {
-        at--;
-    }
-    return at;
-}
-
 /* The local part of an address that has one, in another domain. */
 static enum err address_move(struct arena *a, struct slice address, struct slice domain, struct slice *out)
 {
-    const char *text = arena_printf(a, "%.*s%.*s", (int)domain_at(address), (const char *)address.p, (int)domain.n,
-                                    (const char *)domain.p);
+    struct slice local = mail_address_split(address).local;
+    const char *text =
+        arena_printf(a, "%.*s@%.*s", (int)local.n, (const char *)local.p, (int)domain.n, (const char *)domain.p);
     if (text == NULL) {
         return ERR_NOMEM;
     }
@@ -231,18 +223,18 @@ static enum err look_up(struct resolver *r, const struct work *w, const struct d
 static enum err resolve_one(struct resolver *r, const struct work *w, struct slice *out_domain)
 {
     struct dir_spellings ours;
-    size_t at = domain_at(w->address);
+    struct mail_address address = mail_address_split(w->address);
     *out_domain = slice_make(NULL, 0);
-    enum err e = dir_domain_find(r->store, r->arena, slice_sub(w->address, at, w->address.n), &ours);
+    enum err e = dir_domain_find(r->store, r->arena, address.domain, &ours);
     if (e == ERR_INVAL) {
         return OK;
     }
     TRY(e);
-    if (ours.n == 0 || at < 2) {
+    if (ours.n == 0 || address.local.n == 0) {
         return OK;
     }
     *out_domain = ours.list[0];
-    return look_up(r, w, &ours, slice_sub(w->address, 0, at - 1));
+    return look_up(r, w, &ours, address.local);
 }
 
 /* RFC 5321, 4.5.1: <postmaster> without a domain means somebody wherever mail is taken. */

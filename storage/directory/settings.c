@@ -1,6 +1,7 @@
 #include "storage/directory/settings.h"
 
 #include "proto/base/scope.h"
+#include "proto/message/mail_address.h"
 #include "proto/rpc/level.h"
 #include "proto/rpc/script.h"
 #include "storage/mailbox/pb.h"
@@ -61,7 +62,7 @@ static enum dir_setting_form form_of(const struct dir_setting_kind *kind, struct
     if (slice_eq_str(name, "*")) {
         return DIR_SETTING_CLUSTER;
     }
-    if (slice_find(name, '@') < name.n) {
+    if (mail_address_has_at(name)) {
         return (kind->forms & DIR_SETTING_PART) != 0 ? DIR_SETTING_PART : DIR_SETTING_USER;
     }
     return DIR_SETTING_DOMAIN;

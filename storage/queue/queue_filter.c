@@ -1,11 +1,11 @@
 #include "storage/queue/queue_filter.h"
 
-#include "proto/message/idn.h"
+#include "proto/message/mail_address.h"
 #include "proto/rpc/queue.h"
 
 bool queue_filter_address(struct arena *arena, const char *wanted, const char *address)
 {
-    return idn_address_same(arena, slice_str(wanted), slice_str(address));
+    return mail_address_same(arena, slice_str(wanted), slice_str(address));
 }
 
 const char *queue_filter_sender(const Pb__QueueMessage *message)
@@ -15,11 +15,11 @@ const char *queue_filter_sender(const Pb__QueueMessage *message)
 
 bool queue_filter_from(struct arena *arena, const char *from, const char *address)
 {
-    if (strchr(from, '@') != NULL) {
+    if (mail_address_has_at(slice_str(from))) {
         return queue_filter_address(arena, from, address);
     }
-    const char *at = strrchr(address, '@');
-    return at != NULL && slice_ieq_str(slice_str(from), at + 1);
+    struct mail_address parts = mail_address_split_str(address);
+    return parts.has_at && slice_ieq_str(parts.domain, from);
 }
 
 bool queue_filter_message(struct arena *arena, const Pb__QueueFilter *f, const Pb__QueueMessage *message)

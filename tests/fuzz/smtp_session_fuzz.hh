@@ -155,7 +155,7 @@ inline void fuzz_authors(slice in)
 {
     char address[MSG_AUTHOR_BYTES];
     while (msg_author_next(&in, address) == OK) {
-        must(msg_domain_valid(slice_str(smtp_path_domain(address))));
+        must(domain_name_valid(mail_address_split_str(address).domain, DOMAIN_SMTP_OR_LITERAL));
     }
 }
 
@@ -168,7 +168,7 @@ inline void fuzz_parsers(uint8_t how, slice in)
     fuzz_path(in, (how & 1) != 0);
     fuzz_options(in);
     fuzz_authors(in);
-    (void)msg_domain_valid(in);
+    (void)domain_name_valid(in, DOMAIN_SMTP_OR_LITERAL);
 }
 
 /* Without a login, mail leaves only for the alias's target. */

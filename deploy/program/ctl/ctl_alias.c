@@ -4,7 +4,7 @@
 
 #include "deploy/program/ctl/ctl_audit.h"
 #include "proto/base/scope.h"
-#include "proto/message/idn.h"
+#include "proto/message/mail_address.h"
 #include "storage/directory/directory.h"
 
 #define CHANGE_TRIES 50
@@ -20,7 +20,7 @@ enum err ctl_alias_get(struct ctl *c, const char *address, struct ctl_targets *o
     if (req.alias == NULL) {
         return ERR_NOMEM;
     }
-    req.domain = strrchr(req.alias, '@') + 1;
+    req.domain = (char *)(uintptr_t)mail_address_domain(req.alias);
     *out = (struct ctl_targets){.n = 0};
     /* An older node begins at the domain's first alias, and is asked until its list has passed the address. */
     for (req.limit = 1;; req.limit = OLD_NODE_PAGE) {
@@ -29,7 +29,7 @@ enum err ctl_alias_get(struct ctl *c, const char *address, struct ctl_targets *o
         const Pb__ReadDirectoryListResult *r = (const Pb__ReadDirectoryListResult *)(const void *)reply;
         for (size_t i = 0; i < r->n_items; i++) {
             req.after = r->items[i]->name;
-            int order = slice_cmp(slice_make(req.after, (size_t)(strrchr(req.after, '@') - req.after)), name.local);
+            int order = slice_cmp(mail_address_split_str(req.after).local, name.local);
             if (order == 0) {
                 *out = (struct ctl_targets){r->items[i]->targets, r->items[i]->n_targets};
             }
@@ -54,7 +54,7 @@ enum err ctl_alias_get_domain(struct ctl *c, const char *domain, struct ctl_targ
 
 const char *ctl_targets_domain(const struct ctl_targets *t)
 {
-    if (t->n == 0 || t->list[0][0] != '@') {
+    if (t->n == 0 || !mail_address_is_whole_domain(t->list[0])) {
         return NULL;
     }
     return t->list[0] + 1;
@@ -63,7 +63,7 @@ const char *ctl_targets_domain(const struct ctl_targets *t)
 size_t ctl_targets_find(struct ctl *c, const struct ctl_targets *t, const char *address)
 {
     size_t i = 0;
-    while (i < t->n && !idn_address_same(&c->arena, slice_str(t->list[i]), slice_str(address))) {
+    while (i < t->n && !mail_address_same(&c->arena, slice_str(t->list[i]), slice_str(address))) {
         i++;
     }
     return i;

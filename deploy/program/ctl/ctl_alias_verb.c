@@ -5,6 +5,7 @@
 #include "deploy/program/ctl/ctl_input.h"
 #include "deploy/program/ctl/ctl_names.h"
 #include "frontend/smtp/smtp_path.h"
+#include "proto/message/mail_address.h"
 #include "storage/directory/directory.h"
 
 struct change {
@@ -53,16 +54,36 @@ static enum err find_owner(struct ctl *c, struct change *ch)
     return OK;
 }
 
+/* Why no mail can ever go to the target; NULL: it can. An alias reaches a user whatever that user's name is. */
+static const char *target_problem(const char *target, const Pb__ReadResolveResult *r)
+{
+    struct smtp_path path;
+    if (r->kind == PB__READ_RESOLVE_RESULT__KIND__LOCAL) {
+        return NULL;
+    }
+    if (r->kind == PB__READ_RESOLVE_RESULT__KIND__NO_SUCH_USER) {
+        return mail_address_problem(slice_str(target), MAIL_ADDRESS_HOSTED);
+    }
+    if (smtp_path_parse_remote(target, &path) == OK) { /* it may stand in angle brackets */
+        target = path.mailbox;
+    }
+    return mail_address_problem(slice_str(target), MAIL_ADDRESS_REMOTE);
+}
+
 static enum err look_at(struct ctl *c, struct change *ch, char *target)
 {
     const Pb__ReadResolveResult *r;
-    struct smtp_path path;
     if (ch->account == 0 && names(c, &target, 1, ch->address)) {
         ch->loop = true;
         change_say(ch, target, "is the alias itself");
         return OK;
     }
     TRY(ctl_resolve(c, target, &r));
+    const char *problem = target_problem(target, r);
+    if (problem != NULL && names(c, ch->given.list, ch->given.n, target)) {
+        fprintf(stderr, "pillarbox ctl: %s: no mail can be sent to '%s': %s\n", ch->verb->what, target, problem);
+        return ERR_PERM;
+    }
     bool loop = names(c, r->aliases, r->n_aliases, ch->address) || names(c, r->nobody, r->n_nobody, ch->address);
     ch->loop = ch->loop || loop;
     ch->anybody = ch->anybody || r->kind != PB__READ_RESOLVE_RESULT__KIND__NO_SUCH_USER;
@@ -70,10 +91,10 @@ static enum err look_at(struct ctl *c, struct change *ch, char *target)
     ch->keeps = ch->keeps || reaches(r, ch->account) || reaches(followed, ch->account);
     if (loop) {
         change_say(ch, target, "leads back to the alias: a loop, which mail does not follow");
+    } else if (problem != NULL) { /* an earlier release has stored it */
+        change_say(ch, target, "is no address to which mail can be sent: no copy goes there");
     } else if (r->kind == PB__READ_RESOLVE_RESULT__KIND__NO_SUCH_USER) {
         change_say(ch, target, "is nobody's address yet: no mail goes there until there is a user or an alias");
-    } else if (r->kind == PB__READ_RESOLVE_RESULT__KIND__NOT_LOCAL && smtp_path_parse_remote(target, &path) != OK) {
-        change_say(ch, target, "is no address to which mail can be sent: no copy goes there");
     }
     return OK;
 }
@@ -128,8 +149,11 @@ int ctl_alias_verb_run(struct ctl *c, const struct ctl_alias_verb *verb, int arg
     if (argc < 2) {
         return CTL_USAGE;
     }
-    for (int i = 0; i < argc; i++) {
-        if (!ctl_address_check(verb->what, argv[i], i == 0)) {
+    if (!ctl_new_address_check(verb->what, argv[0], true)) {
+        return 1;
+    }
+    for (int i = 1; i < argc; i++) {
+        if (!ctl_address_check(verb->what, argv[i], false)) {
             return 1;
         }
     }

@@ -10,6 +10,7 @@
 #include "proto/base/rng.h"
 #include "proto/base/scope.h"
 #include "proto/message/idn.h"
+#include "proto/message/mail_address.h"
 #include "storage/directory/directory.h"
 
 #define ADDRESS_BYTES 512
@@ -45,10 +46,16 @@ static uint64_t address_key(const char *address)
     SCOPED_ARENA(arena, 64 * 1024);
     struct dir_name name;
     if (dir_name_parse_alias(&arena, slice_str(address), &name) != OK ||
-        idn_to_ascii(&arena, slice_str(strrchr(address, '@') + 1), &name.domain) != OK) {
+        idn_to_ascii(&arena, mail_address_split_str(address).domain, &name.domain) != OK) {
         return 0;
     }
     return hash_table_key(name.local.p, slice_find(name.local, '+')) + hash_table_key(name.domain.p, name.domain.n);
+}
+
+/* The key of the address's "@domain". */
+static uint64_t domain_key(const char *address)
+{
+    return address_key(address + mail_address_split_str(address).local.n);
 }
 
 static enum err own_add(struct search *s, const char *address)
@@ -67,7 +74,7 @@ static bool may_reach(const struct search *s, const Pb__DirectoryItem *alias)
     for (size_t i = 0; i < alias->n_targets; i++) {
         uint64_t key = address_key(alias->targets[i]);
         if (key == 0 || hmap_first(&s->reaching, key) != NULL ||
-            hmap_first(&s->reaching, address_key(strrchr(alias->targets[i], '@'))) != NULL) {
+            hmap_first(&s->reaching, domain_key(alias->targets[i])) != NULL) {
             return true;
         }
     }
@@ -90,7 +97,7 @@ static enum err alias_judge(struct ctl *c, const Pb__DirectoryItem *alias, struc
         return OK;
     }
     TRY(set_add(s, &s->asked, hash));
-    if (address[0] == '@') {
+    if (mail_address_is_whole_domain(address)) {
         snprintf(unused, sizeof(unused), "%llx%s", (unsigned long long)rng_u64(rng_system()), alias->name);
         address = unused;
         kind = "catch-all";
@@ -116,9 +123,8 @@ static enum err alias_visit(struct ctl *c, const Pb__DirectoryItem *alias, void 
     for (const struct own_address *own = s->own; own != NULL; own = own->next) {
         char name[ADDRESS_BYTES];
         char *target = own->text;
-        const char *at = strrchr(target, '@');
-        snprintf(name, sizeof(name), "%.*s%s", (int)(at - target), target, alias->name);
-        if (address_key(at) == other) {
+        snprintf(name, sizeof(name), "%.*s%s", (int)mail_address_split_str(target).local.n, target, alias->name);
+        if (domain_key(target) == other) {
             TRY(alias_judge(c, &(Pb__DirectoryItem){.name = name, .targets = &target, .n_targets = 1}, s));
         }
     }

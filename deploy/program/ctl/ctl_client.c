@@ -15,6 +15,7 @@
 #include "proto/base/fault.h"
 #include "proto/base/rng.h"
 #include "proto/base/scope.h"
+#include "proto/message/mail_address.h"
 #include "proto/rpc/socket.h"
 #include "storage/mailbox/pb.h"
 
@@ -260,7 +261,7 @@ enum err ctl_account_make(struct ctl *c, const char *address, Pb__Credentials *c
     char *name; /* the account's own row has the same name as the directory */
     TRY(ctl_name(c, address, &name));
     TRY(name_reserve(c, name, &shard, &account));
-    TRY(ctl_quota_default(c, strrchr(name, '@') + 1, &quota));
+    TRY(ctl_quota_default(c, mail_address_domain(name), &quota));
     if (quota_bytes != NULL) {
         quota.bytes = *quota_bytes;
     }

@@ -11,12 +11,13 @@
 #include "deploy/program/ctl/ctl_zone.h"
 #include "proto/base/clock.h"
 #include "proto/base/rng.h"
+#include "proto/message/domain_name.h"
 
 enum err ctl_dns_name(struct ctl *c, const char *name, const char **out)
 {
     const char *ascii;
     TRY(ctl_domain_new(c, name, &ascii));
-    if (!zone_name_valid(slice_str(ascii))) {
+    if (!domain_name_valid(slice_str(ascii), DOMAIN_DNS)) {
         return ERR_INVAL;
     }
     *out = ascii;

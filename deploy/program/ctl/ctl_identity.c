@@ -5,7 +5,7 @@
 #include "deploy/program/ctl/ctl_audit.h"
 #include "deploy/program/ctl/ctl_input.h"
 #include "deploy/program/ctl/ctl_names.h"
-#include "proto/message/idn.h"
+#include "proto/message/mail_address.h"
 #include "storage/directory/directory.h"
 
 struct grants_change {
@@ -20,18 +20,11 @@ struct grants_change {
 static enum err grant_parse(struct ctl *c, const char *text, char **out)
 {
     struct dir_name name;
-    const char *at = strrchr(text, '@');
     if (strpbrk(text, "<>,;\"") != NULL) {
         return ERR_INVAL;
     }
     TRY(dir_name_parse_alias(&c->arena, slice_str(text), &name));
-    name.local = slice_make(text, (size_t)(at - text));
-    TRY(idn_to_ascii(&c->arena, slice_str(at + 1), &name.domain));
-    *out = dir_name_text(&c->arena, &name);
-    if (*out == NULL) {
-        return ERR_NOMEM;
-    }
-    return OK;
+    return mail_address_to_ascii(&c->arena, slice_str(text), out);
 }
 
 static size_t grant_find(const Pb__Identities *identities, const char *address)

@@ -28,6 +28,7 @@ struct ctl_import_found {
     bool is_alias;
     unsigned changes;        /* that would make it what the entry says */
     const char *old_targets; /* with CHANGE_TARGETS */
+    bool unreachable;        /* a target is elsewhere, and SMTP cannot name it */
     const char *nobody;      /* a target that no one has */
 };
 

@@ -12,6 +12,7 @@
 #include "frontend/session/credentials_hash.h"
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
+#include "proto/message/mail_address.h"
 #include "proto/rpc/level.h"
 
 /* New users are hashed and written a round at a time, so that a run that is ended loses few hashes. */
@@ -39,7 +40,7 @@ static size_t changes_count(const struct ctl_import *job, unsigned of)
 /* With the domain as the directory spells it. */
 static enum err stored_name(struct ctl *c, const struct ctl_import *job, const struct import_entry *e, char **out)
 {
-    int local = (int)(strrchr(e->address, '@') - e->address);
+    int local = (int)mail_address_split_str(e->address).local.n;
     *out = arena_printf(&c->arena, "%.*s@%s", local, e->address, job->domains[e->domain->index].stored);
     if (*out == NULL) {
         return ERR_NOMEM;
@@ -255,7 +256,7 @@ static enum err alias_write(struct ctl *c, size_t i, void *user)
     if ((ctl_import_changes(job, i) & (CHANGE_ALIAS_NEW | CHANGE_TARGETS)) == 0) {
         return OK;
     }
-    if (e->targets[0][0] == '@') {
+    if (mail_address_is_whole_domain(e->targets[0])) {
         TRY(ctl_level_await(c, LEVEL_RECIPIENTS));
     }
     TRY(stored_name(c, job, e, &op.address));

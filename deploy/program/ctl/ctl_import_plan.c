@@ -7,6 +7,7 @@
 #include "frontend/session/credentials_hash.h"
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
+#include "proto/message/mail_address.h"
 
 #define TARGETS_BYTES_MAX (64 * 1024)
 
@@ -188,7 +189,22 @@ static enum err target_domain_look_up(struct ctl *c, const struct ctl_import *jo
     return OK;
 }
 
-/* Only targets in the file's domains are looked at, and none with a +detail, whose user may be in the file. */
+/* A name of ours may have what SMTP cannot carry, such as a comma without quotes. A target elsewhere may not. */
+static enum err target_elsewhere_look_up(struct ctl *c, const char *target, struct ctl_import_found *found)
+{
+    const Pb__ReadResolveResult *r;
+    if (mail_address_valid(slice_str(target), MAIL_ADDRESS_REMOTE)) {
+        return OK;
+    }
+    TRY(ctl_resolve(c, target, &r));
+    if (r->kind == PB__READ_RESOLVE_RESULT__KIND__NOT_LOCAL) {
+        found->unreachable = true;
+    }
+    return OK;
+}
+
+/* Whether somebody has the target is asked only in the file's domains, and not with a +detail, whose user may be in the
+ * file. */
 static enum err target_look_up(struct ctl *c, const struct ctl_import *job, const char *target,
                                struct ctl_import_found *found)
 {
@@ -196,12 +212,14 @@ static enum err target_look_up(struct ctl *c, const struct ctl_import *job, cons
     const Pb__ReadResolveResult *r;
     TRY(import_address_fold(&c->arena, slice_str(target), &address));
     const struct import_entry *e = import_entry_find(&job->set, address);
-    const struct import_domain *d = import_domain_find(&job->set, strrchr(address, '@') + 1);
-    if (target[0] == '@') {
+    const struct import_domain *d = import_domain_find(&job->set, mail_address_domain(address));
+    if (mail_address_is_whole_domain(target)) {
         return target_domain_look_up(c, job, d, target, found);
     }
-    if (d == NULL || strchr(address, '+') != NULL ||
-        (e != NULL && !e->bad && (e->password != NULL || e->n_targets > 0))) {
+    if (d == NULL) {
+        return target_elsewhere_look_up(c, target, found);
+    }
+    if (strchr(address, '+') != NULL || (e != NULL && !e->bad && (e->password != NULL || e->n_targets > 0))) {
         return OK;
     }
     TRY(ctl_resolve(c, target, &r));
@@ -246,8 +264,11 @@ static const char *entry_problem(const struct import_entry *e, const struct ctl_
     bool user = e->password != NULL || found->is_user;
     bool of_user = e->quota_bytes.value != 0 || e->quota_messages.value != 0 || e->disabled.value != 0 ||
                    e->blocked.n + e->allowed.n > 0;
-    if (found->nobody != NULL && found->nobody[0] == '@') {
+    if (found->nobody != NULL && mail_address_is_whole_domain(found->nobody)) {
         return "is an alias of a domain that is not ours; mail for a whole domain leaves only by `domain relay`";
+    }
+    if (found->unreachable) {
+        return "has a target to which no mail can be sent";
     }
     if (e->password != NULL && found->is_alias && found->account.v == 0) {
         return "is an alias here, and cannot become a user before `pillarbox ctl alias remove`";

@@ -6,6 +6,7 @@
 #include "deploy/program/config.h"
 #include "deploy/program/ctl/ctl.h"
 #include "deploy/program/ctl/ctl_text.h"
+#include "proto/message/mail_address.h"
 
 static bool input_complain(const char *what, const char *name, const char *problem)
 {
@@ -13,58 +14,36 @@ static bool input_complain(const char *what, const char *name, const char *probl
     return false;
 }
 
-/* What is wrong with the domain, as far as ctl can tell; NULL: nothing. */
-static const char *domain_problem(const char *domain)
+/* problem: NULL if there is none. */
+static bool name_check(const char *what, const char *name, const char *problem)
 {
-    size_t n = strlen(domain);
-    if (n == 0) {
-        return "the domain is missing";
-    }
-    if (strchr(domain, '*') != NULL) {
-        return "there are no wildcards: each subdomain is added by itself, and all addresses of one domain are "
-               "`alias add @DOMAIN TARGET`";
-    }
-    if (domain[n - 1] == '.') {
-        return "write the domain without the dot at its end";
-    }
-    if (domain[0] == '.' || strstr(domain, "..") != NULL) {
-        return "a part of the domain is empty";
-    }
-    if (strpbrk(domain, " \t") != NULL) {
-        return "a domain has no spaces";
-    }
-    if (domain[0] == '-') {
-        return "a domain does not begin with a dash";
-    }
-    return NULL;
+    return problem == NULL || input_complain(what, ctl_printable(name) ? name : "ADDRESS", problem);
 }
 
 bool ctl_domain_check(const char *what, const char *domain)
 {
-    const char *problem = strchr(domain, '@') != NULL ? "a domain has no @" : domain_problem(domain);
-    return problem == NULL || input_complain(what, domain, problem);
+    return name_check(what, domain, domain_name_problem(slice_str(domain), DOMAIN_STORED));
+}
+
+bool ctl_new_domain_check(const char *what, const char *domain)
+{
+    return name_check(what, domain, domain_name_problem(slice_str(domain), DOMAIN_HOSTED));
 }
 
 bool ctl_address_check(const char *what, const char *address, bool catch_all)
 {
-    const char *at = strrchr(address, '@');
-    if (at == NULL) {
-        return input_complain(what, address, "an address is user@domain");
+    if (catch_all && mail_address_is_whole_domain(address)) {
+        return name_check(what, address, domain_name_problem(slice_str(address + 1), DOMAIN_STORED));
     }
-    if (!ctl_printable(address)) {
-        return input_complain(what, "ADDRESS", "an address has no control characters");
+    return name_check(what, address, mail_address_problem(slice_str(address), MAIL_ADDRESS_STORED));
+}
+
+bool ctl_new_address_check(const char *what, const char *address, bool catch_all)
+{
+    if (catch_all && mail_address_is_whole_domain(address)) {
+        return name_check(what, address, domain_name_problem(slice_str(address + 1), DOMAIN_HOSTED));
     }
-    if (strchr(address, '@') != at) {
-        return input_complain(what, address, "an address has one @");
-    }
-    if (at - address == 1 && address[0] == '*') {
-        return input_complain(what, address, "all addresses of a domain are `alias add @DOMAIN TARGET`, without the *");
-    }
-    if (at == address && !catch_all) {
-        return input_complain(what, address, "there is no user before the @");
-    }
-    const char *problem = domain_problem(at + 1);
-    return problem == NULL || input_complain(what, address, problem);
+    return name_check(what, address, mail_address_problem(slice_str(address), MAIL_ADDRESS_HOSTED));
 }
 
 bool ctl_bytes(const char *what, const char *text, uint64_t *out)

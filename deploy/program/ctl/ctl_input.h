@@ -8,9 +8,13 @@
 
 #include "proto/base/err.h"
 
+/* Names that are looked up. They may be ones that an earlier release has stored although no mail can reach them. An
+ * address is user@domain, and with catch_all also @domain. */
 MUST_CHECK bool ctl_domain_check(const char *what, const char *domain);
-/* user@domain; catch_all: also @domain. */
 MUST_CHECK bool ctl_address_check(const char *what, const char *address, bool catch_all);
+/* Names that are to be stored: mail must be able to reach them. */
+MUST_CHECK bool ctl_new_domain_check(const char *what, const char *domain);
+MUST_CHECK bool ctl_new_address_check(const char *what, const char *address, bool catch_all);
 /* "5GiB" */
 MUST_CHECK bool ctl_bytes(const char *what, const char *text, uint64_t *out);
 /* tcp://HOST:PORT; ipc is taken for tests. */

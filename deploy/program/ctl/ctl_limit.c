@@ -6,6 +6,7 @@
 #include "deploy/program/ctl/ctl_input.h"
 #include "deploy/program/ctl/ctl_names.h"
 #include "deploy/program/ctl/ctl_text.h"
+#include "proto/message/mail_address.h"
 
 const struct ctl_limit_name ctl_limit_names[LIMIT_KINDS] = {
     [LIMIT_MESSAGES_HOUR] = {"--messages-hour", "messages_hour"},
@@ -18,10 +19,10 @@ const struct ctl_limit_name ctl_limit_names[LIMIT_KINDS] = {
 static enum err subject_find(struct ctl *c, const char *name, struct ctl_limit_subject *out)
 {
     *out = (struct ctl_limit_subject){.name = LIMIT_CLUSTER};
-    if (strchr(name, '@') != NULL) {
+    if (mail_address_has_at(slice_str(name))) {
         TRY(ctl_account_find(c, name, &out->user));
         out->name = out->user->name;
-        out->domain = strrchr(out->name, '@') + 1;
+        out->domain = mail_address_domain(out->name);
     } else if (strcmp(name, "--all") != 0 && strcmp(name, LIMIT_CLUSTER) != 0) {
         TRY(ctl_domain_find(c, name, &out->domain));
         out->name = out->domain;

@@ -5,6 +5,7 @@
 
 #include "deploy/program/ctl/ctl_input.h"
 #include "proto/message/idn.h"
+#include "proto/message/mail_address.h"
 #include "storage/directory/directory.h"
 #include "storage/mailbox/name.h"
 
@@ -57,8 +58,8 @@ enum err ctl_domain_new(struct ctl *c, const char *domain, const char **out)
 
 enum err ctl_name(struct ctl *c, const char *address, char **out)
 {
-    const char *at = strrchr(address, '@');
-    const char *domain = at == NULL ? "" : at + 1;
+    struct mail_address parts = mail_address_split_str(address);
+    const char *domain = parts.has_at ? mail_address_domain(address) : "";
     if (domain[0] != '\0') { /* otherwise the node reports what is wrong */
         enum err e = ctl_domain_find(c, domain, &domain);
         if (e == ERR_NOTFOUND) {
@@ -66,8 +67,7 @@ enum err ctl_name(struct ctl *c, const char *address, char **out)
         }
         TRY(e);
     }
-    *out = at == NULL ? arena_strdup(&c->arena, address)
-                      : arena_printf(&c->arena, "%.*s@%s", (int)(at - address), address, domain);
+    *out = arena_printf(&c->arena, "%.*s%s", (int)(strlen(address) - parts.domain.n), address, domain);
     if (*out == NULL) {
         return ERR_NOMEM;
     }
@@ -86,7 +86,7 @@ enum err ctl_account_find(struct ctl *c, const char *address, const Pb__Resolved
         return ERR_NOMEM;
     }
     for (size_t i = 0; i < r->n_targets; i++) {
-        if (idn_address_same(&c->arena, slice_str(r->targets[i]->name), slice_str(address))) {
+        if (mail_address_same(&c->arena, slice_str(r->targets[i]->name), slice_str(address))) {
             *out = r->targets[i];
             return OK;
         }
@@ -109,13 +109,12 @@ bool ctl_name_same(struct ctl *c, const char *x, const char *y)
     struct slice folded_x;
     struct slice folded_y;
     return name_casefold(&c->arena, slice_str(x), &folded_x) == OK &&
-           name_casefold(&c->arena, slice_str(y), &folded_y) == OK && idn_address_same(&c->arena, folded_x, folded_y);
+           name_casefold(&c->arena, slice_str(y), &folded_y) == OK && mail_address_same(&c->arena, folded_x, folded_y);
 }
 
 const char *ctl_name_for_people(struct ctl *c, const char *name)
 {
-    const char *at = strrchr(name, '@');
-    const char *domain = at == NULL ? name : at + 1;
+    const char *domain = mail_address_domain(name);
     struct slice people;
     if (idn_to_unicode(&c->arena, slice_str(domain), &people) != OK || slice_eq_str(people, domain)) {
         return NULL;

@@ -5,11 +5,12 @@
 #include <unistd.h>
 
 #include "deploy/program/ctl/ctl_queue.h"
+#include "proto/message/mail_address.h"
 
 /* An address may begin with one dash, and a dash alone is stdin or stdout. */
 static bool is_option(const char *word)
 {
-    return word[0] == '-' && word[1] != '\0' && (word[1] == '-' || strchr(word, '@') == NULL);
+    return word[0] == '-' && word[1] != '\0' && (word[1] == '-' || !mail_address_has_at(slice_str(word)));
 }
 
 /* What follows the option in a usage text; NULL: it is not there. */

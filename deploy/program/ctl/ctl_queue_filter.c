@@ -9,6 +9,7 @@
 #include "deploy/program/ctl/ctl_text.h"
 #include "deploy/program/ctl/ctl_time.h"
 #include "proto/base/minmax.h"
+#include "proto/message/mail_address.h"
 #include "proto/message/utf8.h"
 #include "proto/rpc/queue.h"
 
@@ -28,8 +29,8 @@ static bool refuse_option(const char *what, const char *problem)
 
 static bool from_option(const char *what, char *value, Pb__QueueFilter *f)
 {
-    f->from = value + (value[0] == '@');
-    if (strchr(f->from, '@') != NULL) {
+    f->from = value + mail_address_is_whole_domain(value);
+    if (mail_address_has_at(slice_str(f->from))) {
         return ctl_address_check(what, value, false);
     }
     return ctl_domain_check(what, f->from);
@@ -38,7 +39,7 @@ static bool from_option(const char *what, char *value, Pb__QueueFilter *f)
 static bool to_option(const char *what, char *value, Pb__QueueFilter *f)
 {
     f->to = value;
-    return (value[0] != '@' && strchr(value, '@') != NULL) ||
+    return (mail_address_has_at(slice_str(value)) && !mail_address_is_whole_domain(value)) ||
            refuse_option(what, "--to takes an address, and --domain a domain");
 }
 
@@ -107,7 +108,7 @@ static bool options_read(const char *what, int argc, char **argv, Pb__QueueFilte
     if (argc > 1 || f->id[0] == '\0' || f->id[0] == '-') {
         return false;
     }
-    return strchr(f->id, '@') == NULL || refuse_option(what, "an address needs --from or --to before it");
+    return !mail_address_has_at(slice_str(f->id)) || refuse_option(what, "an address needs --from or --to before it");
 }
 
 /* Our domains as the directory spells them, and other domains as DNS does. */

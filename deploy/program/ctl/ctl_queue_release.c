@@ -7,6 +7,7 @@
 #include "deploy/program/ctl/ctl_out.h"
 #include "deploy/program/ctl/ctl_queue.h"
 #include "deploy/program/ctl/ctl_text.h"
+#include "proto/message/mail_address.h"
 #include "storage/directory/send_totals.h"
 #include "storage/queue/queue_filter.h"
 
@@ -20,18 +21,17 @@ static enum err total_reset(struct ctl *c, const Pb__QueueHeldAccount *held, str
 {
     Pb__OpSendCount op = PB__OP_SEND_COUNT__INIT;
     Pb__QueueLimits any = PB__QUEUE_LIMITS__INIT;
-    char *at = strrchr(held->name, '@');
-    if (at == NULL || strstr(held->reason, DIR_SEND_TOTAL_WORDS) == NULL) {
+    if (!mail_address_has_at(slice_str(held->name)) || strstr(held->reason, DIR_SEND_TOTAL_WORDS) == NULL) {
         return OK;
     }
     bool everybody = r->from[0] == '\0';
     bool by_cluster = slice_istarts_with(slice_str(held->reason), DIR_SEND_TOTAL_CLUSTER_WORDS);
-    if (strchr(r->from, '@') != NULL || (by_cluster && !everybody)) {
+    if (mail_address_has_at(slice_str(r->from)) || (by_cluster && !everybody)) {
         r->total_stays = true;
         return OK;
     }
     op.what = PB__OP_SEND_COUNT__WHAT__RESET;
-    op.domain = at + 1;
+    op.domain = (char *)(uintptr_t)mail_address_domain(held->name);
     op.domain_limits = &any;
     if (by_cluster) {
         op.cluster_limits = &any;

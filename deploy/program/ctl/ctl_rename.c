@@ -8,7 +8,7 @@
 #include "deploy/program/ctl/ctl_list.h"
 #include "deploy/program/ctl/ctl_names.h"
 #include "deploy/program/ctl/ctl_setting.h"
-#include "proto/message/idn.h"
+#include "proto/message/mail_address.h"
 #include "proto/rpc/level.h"
 
 /* --- names --- */
@@ -35,9 +35,9 @@ enum err ctl_rename_init(struct ctl *c, const char *from, const char *to, struct
 static bool is_old_name(struct ctl *c, const struct ctl_rename *r, const char *address, size_t local)
 {
     char folded[DIR_ADDRESS_BYTES_MAX + 1];
-    const char *name = arena_printf(&c->arena, "%.*s%s", (int)local, address, strrchr(address, '@'));
+    const char *name = arena_printf(&c->arena, "%.*s@%s", (int)local, address, mail_address_domain(address));
     return name != NULL && name_fold(c, name, folded) == OK &&
-           idn_address_same(&c->arena, slice_str(folded), slice_str(r->from));
+           mail_address_same(&c->arena, slice_str(folded), slice_str(r->from));
 }
 
 /* The user or alias that takes an address's mail first; "" if there is none. */
@@ -59,9 +59,8 @@ static enum err address_make(struct ctl *c, const struct ctl_rename *r, const ch
                              const char **out)
 {
     const char *rest = address + replaced;
-    const char *to_at = strrchr(r->to, '@');
-    *out = arena_printf(&c->arena, "%.*s%.*s%s", (int)(to_at - r->to), r->to, (int)(strrchr(rest, '@') - rest), rest,
-                        to_at);
+    *out = arena_printf(&c->arena, "%.*s%.*s@%s", (int)mail_address_split_str(r->to).local.n, r->to,
+                        (int)mail_address_split_str(rest).local.n, rest, mail_address_domain(r->to));
     if (*out == NULL) {
         return ERR_NOMEM;
     }
@@ -88,11 +87,12 @@ static enum err detail_follow(struct ctl *c, const struct ctl_rename *r, const c
 
 enum err ctl_rename_address(struct ctl *c, const struct ctl_rename *r, const char *address, const char **out)
 {
-    const char *at = strrchr(address, '@');
+    struct mail_address parts = mail_address_split_str(address);
     size_t plus = strcspn(address, "+");
-    size_t replaced = at == NULL || r->from[0] == '@' ? 0 : (size_t)(at - address); /* bytes of the local part */
+    /* Bytes of the local part. */
+    size_t replaced = !parts.has_at || mail_address_is_whole_domain(r->from) ? 0 : parts.local.n;
     *out = address;
-    if (at != NULL && is_old_name(c, r, address, replaced)) {
+    if (parts.has_at && is_old_name(c, r, address, replaced)) {
         return address_make(c, r, address, replaced, out);
     }
     if (plus < replaced && is_old_name(c, r, address, plus)) {
@@ -154,7 +154,8 @@ static enum err alias_follow(struct ctl *c, const Pb__DirectoryItem *item, void 
     for (size_t i = 0; i < item->n_targets; i++) {
         const char *target;
         TRY(ctl_rename_address(c, user, item->targets[i], &target));
-        if (target[0] == '@' && ctl_name_same(c, target, item->name)) { /* the domain has moved into its alias domain */
+        /* The domain has moved into its alias domain. */
+        if (mail_address_is_whole_domain(target) && ctl_name_same(c, target, item->name)) {
             return ctl_alias_replace(c, item->name, &(struct ctl_targets){.n = 0}, NULL);
         }
         if (target != item->targets[i]) {
@@ -167,7 +168,7 @@ static enum err alias_follow(struct ctl *c, const Pb__DirectoryItem *item, void 
 /* A route names a domain without the "@". */
 static enum err sender_renamed(struct ctl *c, const struct ctl_rename *r, const char *sender, const char **out)
 {
-    if (strchr(sender, '@') != NULL) {
+    if (mail_address_has_at(slice_str(sender))) {
         return ctl_rename_address(c, r, sender, out);
     }
     const char *domain = arena_printf(&c->arena, "@%s", sender);

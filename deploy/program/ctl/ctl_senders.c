@@ -142,7 +142,7 @@ int ctl_senders_verb_run(struct ctl *c, const struct ctl_senders_verb *verb, int
     const struct ctl_items items = {verb->what, import_item_sender, argv + 1, (size_t)argc - 1, path};
     struct ctl_senders given = {.blocked.n = 0};
     SCOPED(import_set_fini) struct import_set set = {.n_bad = 0};
-    import_set_init(&set, &(struct import_options){.format = IMPORT_DETECT});
+    import_set_init(&set, &(struct import_options){.stored = verb->removes});
     if (!ctl_address_check(verb->what, argv[0], false) ||
         !ctl_items_read(&items, &set, verb->allows ? &given.allowed : &given.blocked)) {
         return 1;

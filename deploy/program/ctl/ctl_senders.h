@@ -27,6 +27,7 @@ struct ctl_senders_verb {
     const char *what;
     ctl_senders_edit edit;
     bool allows; /* the entries are given as allowed ones, not as blocked ones */
+    bool removes;
 };
 int ctl_senders_verb_run(struct ctl *c, const struct ctl_senders_verb *verb, int argc, char **argv);
 

@@ -11,6 +11,7 @@
 #include "frontend/session/backend_lent.h"
 #include "proto/base/clock.h"
 #include "proto/base/scope.h"
+#include "proto/message/mail_address.h"
 #include "proto/rpc/level.h"
 #include "proto/rpc/script.h"
 #include "proto/schema/script.pb-c.h"
@@ -114,7 +115,8 @@ static bool subject_is_global(struct ctl_sieve *s)
 
 bool ctl_sieve_open(struct ctl *c, const char *verb, const char *subject, struct ctl_sieve *out)
 {
-    *out = (struct ctl_sieve){.ctl = c, .verb = verb, .owner = subject, .global = strchr(subject, '@') == NULL};
+    *out = (struct ctl_sieve){
+        .ctl = c, .verb = verb, .owner = subject, .global = !mail_address_has_at(slice_str(subject))};
     if ((out->global && !subject_is_global(out)) || (!out->global && !subject_is_user(out))) {
         return false;
     }

@@ -3,6 +3,7 @@
 #include "proto/base/scope.h"
 #include "proto/message/address.h"
 #include "proto/message/field.h"
+#include "proto/message/mail_address.h"
 
 #define MESSAGE_BYTES_MAX (512 * 1024 * 1024)
 #define ADDRESS_PART_BYTES 256
@@ -90,7 +91,7 @@ static const char *sender_guess(struct arena *arena, const struct held *mail, st
     if (fields.value[MSG_FIELD_RETURN_PATH].p != NULL) {
         return first_address_of(arena, fields.value[MSG_FIELD_RETURN_PATH]);
     }
-    if (slice_find(of_mbox, '@') < of_mbox.n || slice_ieq_str(of_mbox, "MAILER-DAEMON")) {
+    if (mail_address_has_at(of_mbox) || slice_ieq_str(of_mbox, "MAILER-DAEMON")) {
         return first_address_of(arena, of_mbox);
     }
     return first_address_of(arena, fields.value[MSG_FIELD_FROM]);

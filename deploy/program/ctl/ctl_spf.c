@@ -7,6 +7,7 @@
 #include "frontend/route/smarthost.h"
 #include "frontend/verify/spf_record.h"
 #include "proto/base/scope.h"
+#include "proto/message/mail_address.h"
 
 #define TERMS_BYTES_MAX 8192
 
@@ -27,7 +28,7 @@ bool ctl_spf_term_valid(struct slice text)
         return false;
     }
     if (t.kind == SPF_A || t.kind == SPF_INCLUDE) {
-        return zone_name_valid(t.domain);
+        return domain_name_valid(t.domain, DOMAIN_DNS);
     }
     return t.kind == SPF_IP4 || t.kind == SPF_IP6;
 }
@@ -37,8 +38,7 @@ static bool fits_some(const Pb__Route *route, const char *domain)
 {
     bool fits = route->n_from == 0;
     for (size_t i = 0; i < route->n_from && !fits; i++) {
-        const char *at = strrchr(route->from[i], '@');
-        fits = route_name_fits(at == NULL ? route->from[i] : at + 1, domain);
+        fits = route_name_fits(mail_address_domain(route->from[i]), domain);
     }
     return fits;
 }

@@ -1,5 +1,6 @@
 #include "deploy/program/import/reader.h"
 #include "proto/message/idn.h"
+#include "proto/message/mail_address.h"
 #include "proto/message/utf8.h"
 #include "storage/directory/directory.h"
 
@@ -8,8 +9,7 @@ enum err import_address_fold(struct arena *a, struct slice address, const char *
     struct dir_name name;
     struct slice ascii;
     TRY(dir_name_parse_alias(a, address, &name));
-    const uint8_t *at = memrchr(address.p, '@', address.n);
-    enum err e = idn_to_ascii(a, slice_sub(address, (size_t)(at - address.p) + 1, address.n), &ascii);
+    enum err e = idn_to_ascii(a, mail_address_split(address).domain, &ascii);
     if (e == OK) {
         name.domain = ascii;
     }
@@ -40,17 +40,11 @@ static bool has_unseen(struct slice text)
     return false;
 }
 
-static bool is_domain(struct slice domain)
-{
-    return domain.n > 0 && domain.p[0] != '.' && domain.p[0] != '-' && domain.p[domain.n - 1] != '.' &&
-           import_find_any(domain, "@*/=#?%!'$") == domain.n && memmem(domain.p, domain.n, "..", 2) == NULL;
-}
-
 /* NULL: nothing is wrong with it. */
-static const char *address_problem(const struct import_row *r, struct slice address)
+static const char *address_problem(const struct import_row *r, struct slice address, enum domain_syntax syntax)
 {
-    size_t at = slice_find(address, '@');
-    if (at == address.n) {
+    struct mail_address parts = mail_address_split(address);
+    if (!parts.has_at) {
         return "it has no domain; --domain gives one to such names";
     }
     if (has_unseen(address)) {
@@ -59,29 +53,30 @@ static const char *address_problem(const struct import_row *r, struct slice addr
     if (!r->json && !import_address_is_plain(address)) {
         return "it has a bracket, a quote or a separator";
     }
-    if (!is_domain(slice_sub(address, at + 1, address.n))) {
+    if (mail_address_has_at(parts.local) || !domain_name_valid(parts.domain, syntax)) {
         return "what follows the @ is no domain";
     }
-    if (slice_eq_str(slice_sub(address, 0, at), "*")) {
+    if (slice_eq_str(parts.local, "*")) {
         return "all addresses of a domain are @DOMAIN, without the *";
     }
-    if (at > DIR_LOCAL_BYTES_MAX || address.n > DIR_ADDRESS_BYTES_MAX) {
+    if (parts.local.n > DIR_LOCAL_BYTES_MAX || address.n > DIR_ADDRESS_BYTES_MAX) {
         return "it is too long";
     }
     return NULL;
 }
 
-static enum err address_complete(struct import_set *s, const struct import_row *r, struct slice text, const char **out)
+static enum err address_complete(struct import_set *s, const struct import_row *r, struct slice text,
+                                 enum domain_syntax syntax, const char **out)
 {
     struct slice domain = import_or(r->cells[FIELD_DOMAIN], slice_str(s->options.domain));
     const char *whole = arena_slice_str(&s->scratch, text);
-    if (whole != NULL && slice_find(text, '@') == text.n && domain.n > 0) {
+    if (whole != NULL && !mail_address_has_at(text) && domain.n > 0) {
         whole = arena_printf(&s->scratch, "%s@%.*s", whole, (int)domain.n, (const char *)domain.p);
     }
     if (whole == NULL) {
         return ERR_NOMEM;
     }
-    const char *problem = address_problem(r, slice_str(whole));
+    const char *problem = address_problem(r, slice_str(whole), syntax);
     if (problem != NULL) {
         return import_bad(s, r->line, "%s is no address: %s", import_shown(s, slice_str(whole)), problem);
     }
@@ -92,9 +87,10 @@ static enum err address_complete(struct import_set *s, const struct import_row *
 enum err import_address(struct import_set *s, const struct import_row *r, struct slice text, const char **out)
 {
     const char *whole = NULL;
-    TRY(address_complete(s, r, text, &whole));
+    enum domain_syntax syntax = s->options.stored ? DOMAIN_STORED : DOMAIN_HOSTED;
+    TRY(address_complete(s, r, text, syntax, &whole));
     enum err e = import_address_fold(&s->scratch, slice_str(whole), out);
-    if (e == OK && address_problem(r, slice_str(*out)) != NULL) { /* IDNA makes three dots of an ellipsis */
+    if (e == OK && address_problem(r, slice_str(*out), syntax) != NULL) { /* folding can make a separator */
         e = ERR_INVAL;
     }
     if (e == ERR_INVAL) {
@@ -103,10 +99,20 @@ enum err import_address(struct import_set *s, const struct import_row *r, struct
     return e;
 }
 
+enum err import_name(struct import_set *s, const struct import_row *r, struct slice text, const char **out)
+{
+    TRY(import_address(s, r, text, out));
+    const char *problem = mail_address_problem(slice_str(*out), MAIL_ADDRESS_HOSTED);
+    if (problem != NULL && !mail_address_is_whole_domain(*out)) {
+        return import_bad(s, r->line, "%s is no address: %s", import_shown(s, text), problem);
+    }
+    return OK;
+}
+
 /* What other servers deliver to, and this one does not. NULL: it is none of them. */
 static const char *target_problem(const struct import_row *r, struct slice text)
 {
-    bool has_domain = slice_find(text, '@') < text.n;
+    bool has_domain = mail_address_has_at(text);
     if (r->json && has_domain) {
         return NULL;
     }
@@ -128,5 +134,9 @@ enum err import_target(struct import_set *s, const struct import_row *r, struct 
     if (problem != NULL) {
         return import_bad(s, r->line, "the target %s is %s", import_shown(s, text), problem);
     }
-    return address_complete(s, r, text, out);
+    if (r->json && text.n > 2 && text.p[0] == '<' && text.p[text.n - 1] == '>') { /* as `alias add` takes it */
+        text = slice_sub(text, 1, text.n - 1);
+    }
+    bool literal = slice_istarts_with(mail_address_split(text).domain, "[");
+    return address_complete(s, r, text, literal ? DOMAIN_REMOTE : DOMAIN_HOSTED, out);
 }

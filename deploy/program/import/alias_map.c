@@ -3,6 +3,7 @@
 #include "deploy/program/import/reader.h"
 #include "proto/base/piece.h"
 #include "proto/base/scope.h"
+#include "proto/message/mail_address.h"
 
 struct map_line {
     uint32_t number;
@@ -58,8 +59,8 @@ static enum err map_line_take(struct import_set *s, struct import_lines *lines, 
 static bool declares_domain(struct import_set *s, const struct map_line *l)
 {
     const char *name = arena_printf(&s->scratch, "@%.*s", (int)l->key.n, (const char *)l->key.p);
-    if (s->options.format != IMPORT_VIRTUAL || slice_find(l->key, '.') == l->key.n ||
-        slice_find(l->key, '@') < l->key.n || slice_find(l->value, '@') < l->value.n) {
+    if (s->options.format != IMPORT_VIRTUAL || slice_find(l->key, '.') == l->key.n || mail_address_has_at(l->key) ||
+        mail_address_has_at(l->value)) {
         return false;
     }
     return import_is_among(l->value, "anything domain virtual ok x - ") ||
@@ -120,7 +121,7 @@ static enum err map_pass(struct import_set *s, struct slice text, bool with_doma
     while (lines.rest.n > 0) {
         struct map_line l;
         TRY(map_line_take(s, &lines, &l));
-        if (l.number != 0 && with_domain == (slice_find(l.key, '@') < l.key.n)) {
+        if (l.number != 0 && with_domain == mail_address_has_at(l.key)) {
             TRY(import_go_on(map_line_add(s, &l)));
         }
     }

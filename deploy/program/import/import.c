@@ -1,6 +1,7 @@
 #include "deploy/program/import/import.h"
 
 #include "deploy/program/import/reader.h"
+#include "proto/message/mail_address.h"
 
 #define SAMPLE_LINES 200
 
@@ -47,7 +48,7 @@ static enum import_format colon_line_format(struct slice rest)
     if (import_find_any(value, "{$*!") == 0 || (colons && value.p == rest.p && import_find_any(value, "|\"") > 0)) {
         return IMPORT_PASSWD;
     }
-    if (value.p != rest.p || slice_find(value, '@') < value.n) {
+    if (value.p != rest.p || mail_address_has_at(value)) {
         return IMPORT_ALIASES;
     }
     return IMPORT_DETECT; /* "root:alice" may as well be a password */
@@ -71,7 +72,7 @@ static enum import_format line_format(struct slice line)
         return IMPORT_CSV;
     }
     struct slice target = slice_sub(rest, 0, import_find_any(rest, " \t"));
-    if (slice_find(target, '@') < target.n) {
+    if (mail_address_has_at(target)) {
         return IMPORT_VIRTUAL;
     }
     return IMPORT_DETECT;

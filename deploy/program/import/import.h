@@ -32,6 +32,7 @@ struct import_options {
     const char *domain;  /* of names without one */
     const char *scheme;  /* of passwords that name none */
     uint64_t quota_unit; /* bytes, of numbers without a unit */
+    bool stored;         /* the names are to be removed, so they may be ones that no mail can reach */
 };
 
 struct import_domain {

@@ -1,14 +1,10 @@
 /* Lists of addresses as people save them: one on each line, a column of a table, a mail program's "Name <address>", or
  * a Postfix table, whose right side is passed over. */
 #include "deploy/program/import/reader.h"
+#include "proto/message/mail_address.h"
 #include "storage/directory/relayed.h"
 
 /* --- items --- */
-
-static bool has_at(struct slice text)
-{
-    return slice_find(text, '@') < text.n;
-}
 
 /* "*@example.test", "*.example.test" and ".example.test" are other programs' ways to name a domain. */
 static const char *sender_complete(struct import_set *s, struct slice text)
@@ -16,7 +12,7 @@ static const char *sender_complete(struct import_set *s, struct slice text)
     if (slice_istarts_with(text, "*@") || slice_istarts_with(text, "*.")) {
         text = slice_sub(text, 1, text.n);
     }
-    if (has_at(text)) {
+    if (mail_address_has_at(text)) {
         return arena_slice_str(&s->scratch, text);
     }
     text = slice_sub(text, slice_istarts_with(text, "."), text.n);
@@ -31,19 +27,19 @@ enum err import_item_sender(struct import_set *s, uint32_t line, struct slice te
     if (whole == NULL) {
         return ERR_NOMEM;
     }
-    if (!has_at(text) && strspn(whole + 1, "0123456789./") == strlen(whole + 1)) {
+    if (!mail_address_has_at(text) && strspn(whole + 1, "0123456789./") == strlen(whole + 1)) {
         return import_bad(s, line, "%s is an IP address, and a list has mail addresses and domains",
                           import_shown(s, text));
     }
-    if (!has_at(text) && slice_find(text, '.') == text.n) {
+    if (!mail_address_has_at(text) && slice_find(text, '.') == text.n) {
         return import_bad(s, line, "%s is neither an address nor a domain", import_shown(s, text));
     }
     TRY(import_address(s, &(struct import_row){.line = line}, slice_str(whole), &folded));
-    size_t local = strcspn(whole, "@");
+    size_t local = mail_address_split_str(whole).local.n;
     if (memchr(whole, '*', local) != NULL) {
         return import_bad(s, line, "%s is a pattern, and a list has addresses and domains", import_shown(s, text));
     }
-    char *made = arena_printf(&s->scratch, "%.*s%s", (int)local, whole, strrchr(folded, '@'));
+    char *made = arena_printf(&s->scratch, "%.*s@%s", (int)local, whole, mail_address_domain(folded));
     if (made == NULL) {
         return ERR_NOMEM;
     }
@@ -57,7 +53,7 @@ enum err import_item_sender(struct import_set *s, uint32_t line, struct slice te
 enum err import_item_relayed(struct import_set *s, uint32_t line, struct slice text, const char **out)
 {
     TRY(import_address(s, &(struct import_row){.line = line}, text, out));
-    if (!dir_relayed_safe(slice_make(*out, (size_t)(strrchr(*out, '@') - *out)))) {
+    if (!dir_relayed_safe(mail_address_split_str(*out).local)) {
         return import_bad(s, line, "%s is never relayed: the next server could send it elsewhere",
                           import_shown(s, text));
     }
@@ -117,8 +113,9 @@ static enum err cell_read(struct list_reader *r, struct slice cell)
     if (bracket < cell.n) {
         cell = slice_sub(cell, bracket, cell.n);
     }
-    for (struct slice word = word_take(&cell); word.n > 0 && (has_at(word) || !found); word = word_take(&cell)) {
-        found = has_at(word);
+    for (struct slice word = word_take(&cell); word.n > 0 && (mail_address_has_at(word) || !found);
+         word = word_take(&cell)) {
+        found = mail_address_has_at(word);
         if (found) {
             TRY(import_list_add(r->set, r->kind, r->lines.number, word, r->list));
         }
@@ -129,7 +126,7 @@ static enum err cell_read(struct list_reader *r, struct slice cell)
 /* In a line without any address, the first word of each cell is a domain or a name. */
 static enum err line_read(struct list_reader *r, struct slice line)
 {
-    bool addresses = has_at(line);
+    bool addresses = mail_address_has_at(line);
     for (struct slice cell = part_take(&line, ",;"); cell.n > 0; cell = part_take(&line, ",;")) {
         if (addresses) {
             TRY(cell_read(r, cell));
@@ -161,7 +158,7 @@ enum err import_list_read(struct import_set *s, import_item_kind kind, struct bu
     for (bool first = true; import_line_take(&r.lines, &line); first = first && line.n == 0) {
         arena_reset(&s->scratch);
         line = without_comment(line);
-        if (first && line.n > 0 && import_find_any(line, "@.") == line.n && has_at(r.lines.rest)) {
+        if (first && line.n > 0 && import_find_any(line, "@.") == line.n && mail_address_has_at(r.lines.rest)) {
             TRY(import_note(s, r.lines.number, "%s is taken for a heading", import_shown(s, line)));
         } else {
             TRY(line_read(&r, line));

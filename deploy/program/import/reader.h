@@ -86,6 +86,8 @@ struct import_column import_column_find(struct slice name);
 /* With the row's domain if it has none, folded. */
 MUST_CHECK enum err import_address(struct import_set *s, const struct import_row *r, struct slice text,
                                    const char **out);
+/* The same for a user or an alias, which mail must be able to reach. */
+MUST_CHECK enum err import_name(struct import_set *s, const struct import_row *r, struct slice text, const char **out);
 /* The same as it is written, since it may be another server's. */
 MUST_CHECK enum err import_target(struct import_set *s, const struct import_row *r, struct slice text,
                                   const char **out);

@@ -2,6 +2,7 @@
 #include <strings.h>
 
 #include "deploy/program/import/reader.h"
+#include "proto/message/mail_address.h"
 #include "storage/directory/directory.h"
 
 /* --- cells --- */
@@ -10,20 +11,20 @@ static enum err row_address(struct import_set *s, const struct import_row *r, co
 {
     struct slice address = r->cells[FIELD_ADDRESS];
     struct slice user = r->cells[FIELD_USER];
-    if (address.n > 0 && slice_find(user, '@') < user.n && !slice_ieq(address, user)) {
+    if (address.n > 0 && mail_address_has_at(user) && !slice_ieq(address, user)) {
         return import_bad(s, r->line, "there are two addresses, %s and %s: rename the column that is not the account's",
                           import_shown(s, address), import_shown(s, user));
     }
     struct slice domain = r->cells[FIELD_DOMAIN];
-    size_t at = slice_find(address, '@');
-    if (user.n > 0 && domain.n > 0 && at < address.n && !slice_ieq(slice_sub(address, at + 1, address.n), domain)) {
+    struct mail_address parts = mail_address_split(address);
+    if (user.n > 0 && domain.n > 0 && parts.has_at && !slice_ieq(parts.domain, domain)) {
         return import_bad(s, r->line, "%s is not in the domain %s: rename the column that is not the account's",
                           import_shown(s, address), import_shown(s, domain));
     }
     if (address.n == 0 && user.n == 0) {
         return import_bad(s, r->line, "there is no address");
     }
-    return import_address(s, r, import_or(address, user), out);
+    return import_name(s, r, import_or(address, user), out);
 }
 
 /* yes: what the column's "yes" means for `disabled`. */
@@ -76,7 +77,7 @@ static enum err target_add(struct import_set *s, uint32_t line, struct import_en
     if (n == DIR_TARGETS_MAX) {
         return import_bad(s, line, "%s has more than %d targets", e->address, DIR_TARGETS_MAX);
     }
-    if (n > 0 && (target[0] == '@' || e->targets[0][0] == '@')) {
+    if (n > 0 && (mail_address_is_whole_domain(target) || mail_address_is_whole_domain(e->targets[0]))) {
         return import_bad(s, line, "%s has a whole domain among its targets, which must be the only one", e->address);
     }
     return import_text_append(s, target, &e->targets, &e->n_targets);
@@ -86,7 +87,7 @@ static enum err target_add(struct import_set *s, uint32_t line, struct import_en
  * user, but may be in an alias domain. */
 static bool is_vacation(const char *target, const char *address)
 {
-    size_t n = strcspn(address, "@");
+    size_t n = mail_address_split_str(address).local.n;
     return n > 0 && strncasecmp(target, address, n) == 0 && target[n] == '#' &&
            target[n + strcspn(target + n, ".@")] == '.';
 }
@@ -98,7 +99,7 @@ static enum err targets_merge(struct import_set *s, const struct import_row *r, 
     for (struct slice item = item_take(r, &list); item.n > 0; item = item_take(r, &list)) {
         const char *target = NULL;
         TRY(import_target(s, r, item, &target));
-        if (target[0] == '@' && e->address[0] != '@') {
+        if (mail_address_is_whole_domain(target) && !mail_address_is_whole_domain(e->address)) {
             return import_bad(s, r->line, "the target %s is a whole domain, which only @DOMAIN can have",
                               import_shown(s, item));
         }
@@ -120,7 +121,7 @@ static enum err aliases_merge(struct import_set *s, const struct import_row *r, 
     for (struct slice item = item_take(r, &list); item.n > 0; item = item_take(r, &list)) {
         const char *address = NULL;
         struct import_entry *alias;
-        TRY(import_address(s, r, item, &address));
+        TRY(import_name(s, r, item, &address));
         TRY(import_entry_get(s, address, r->line, &alias));
         if (alias != e) {
             alias->only_alias = true;
@@ -165,7 +166,7 @@ static enum err user_merge(struct import_set *s, uint32_t line, const struct imp
     if (said->password == NULL || e->password != NULL) {
         return OK;
     }
-    if (e->address[0] == '@') {
+    if (mail_address_is_whole_domain(e->address)) {
         return import_bad(s, line, "%s is a catch-all, which has targets and no password", e->address);
     }
     e->clear = said->clear;
@@ -241,7 +242,7 @@ enum err import_row_spoil(struct import_set *s, const struct import_row *r)
     struct slice text = import_or(r->cells[FIELD_ADDRESS], r->cells[FIELD_USER]);
     const char *address = NULL;
     struct import_entry *entry;
-    if (slice_find(text, '@') < text.n && import_address_is_plain(text) &&
+    if (mail_address_has_at(text) && import_address_is_plain(text) &&
         import_address_fold(&s->scratch, text, &address) == OK) {
         TRY(import_entry_get(s, address, r->line, &entry));
         entry->bad = true;

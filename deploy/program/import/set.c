@@ -4,6 +4,7 @@
 
 #include "deploy/program/import/reader.h"
 #include "proto/base/hash.h"
+#include "proto/message/mail_address.h"
 
 #define ARENA_BYTES (4 * IMPORT_FILE_BYTES_MAX)
 #define SCRATCH_BYTES IMPORT_FILE_BYTES_MAX
@@ -156,7 +157,7 @@ enum err import_entry_get(struct import_set *s, const char *address, uint32_t li
         }
         e->index = s->n_entries;
         e->line = line;
-        TRY(domain_get(s, strrchr(address, '@') + 1, line, &e->domain));
+        TRY(domain_get(s, mail_address_domain(address), line, &e->domain));
         e->domain->n_entries++;
         TRY(pointer_add(&s->entries, e, &s->n_entries));
     }

@@ -1,6 +1,7 @@
 /* CSV and TSV. The header is the first record that names an address and one more field, with any separator. */
 #include "deploy/program/import/csv.h"
 #include "proto/base/minmax.h"
+#include "proto/message/mail_address.h"
 
 #define TITLE_LINES_MAX 1000
 #define SEPARATORS ",;\t|"
@@ -21,7 +22,7 @@ static bool record_is_header(const struct csv_record *r)
 {
     unsigned fields = 0;
     for (size_t i = 0; i < r->n; i++) {
-        if (slice_find(r->cells[i].text, '@') < r->cells[i].text.n) { /* "root: a@example.com, user, mail" */
+        if (mail_address_has_at(r->cells[i].text)) { /* "root: a@example.com, user, mail" */
             return false;
         }
         fields |= 1U << import_column_find(r->cells[i].text).field;
@@ -98,7 +99,7 @@ static bool record_has_address(const struct table *t, const struct csv_record *r
     for (size_t i = 0; i < r->n && i < t->n_columns; i++) {
         struct slice cell = import_trim(r->cells[i].text);
         bool is_address = t->columns[i].field == FIELD_ADDRESS || t->columns[i].field == FIELD_USER;
-        if (is_address && slice_find(cell, '@') < cell.n && slice_find(cell, ' ') == cell.n) {
+        if (is_address && mail_address_has_at(cell) && slice_find(cell, ' ') == cell.n) {
             return r->n > 1;
         }
     }

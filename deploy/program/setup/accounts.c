@@ -5,7 +5,7 @@
 #include "proto/base/piece.h"
 #include "proto/base/rng.h"
 #include "proto/base/scope.h"
-#include "proto/message/idn.h"
+#include "proto/message/mail_address.h"
 
 #define LIST_BYTES_MAX (1024 * 1024 * 1024)
 #define NAME_ARENA_BYTES (64 * 1024)
@@ -29,7 +29,7 @@ static bool list_has(const struct buf *list, const char *address)
     for (struct slice rest = buf_slice(list); rest.n > 0;) {
         SCOPED_ARENA(arena, NAME_ARENA_BYTES);
         struct slice line = piece_cut(&rest, '\n');
-        if (idn_address_same(&arena, piece_cut(&line, '\t'), slice_str(address))) {
+        if (mail_address_same(&arena, piece_cut(&line, '\t'), slice_str(address))) {
             return true;
         }
     }

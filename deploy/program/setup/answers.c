@@ -7,12 +7,11 @@
 #include "deploy/program/ctl/ctl_input.h"
 #include "deploy/program/installed.h"
 #include "deploy/program/setup/steps.h"
-#include "frontend/dns/dns_packet.h"
 #include "frontend/dns/endpoint.h"
 #include "proto/base/file.h"
 #include "proto/base/piece.h"
 #include "proto/base/scope.h"
-#include "proto/message/idn.h"
+#include "proto/message/mail_address.h"
 
 #define PASSWORD_BYTES_MAX 1024
 #define BYTE_ORDER_MARK "\xef\xbb\xbf"
@@ -62,7 +61,7 @@ static enum err dns_name_take(struct setup *s, const char *what, const char *tex
 {
     struct slice ascii;
     struct ip ip;
-    if (idn_to_ascii(&s->arena, slice_str(text), &ascii) != OK || !dns_name_valid(ascii) ||
+    if (domain_name_parse(&s->arena, slice_str(text), DOMAIN_HOSTED, &ascii) != OK ||
         slice_find(ascii, '.') == ascii.n || ip_parse(ascii, &ip) == OK) {
         return EXPLAIN(&s->why, ERR_INVAL, "'%s' is not a full %s", text, what);
     }
@@ -90,17 +89,16 @@ static const char *hostname_default(struct setup *s, const char *domain)
 
 static enum err user_complete(struct setup *s, const char *domain, struct setup_user *u)
 {
-    const char *at = strrchr(u->address, '@');
     const char *theirs = domain;
-    if (at == NULL) {
+    if (!mail_address_has_at(slice_str(u->address))) {
         u->address = arena_printf(&s->arena, "%s@%s", u->address, s->answers.domain);
     } else {
-        TRY(dns_name_take(s, "domain", at + 1, &theirs));
+        TRY(dns_name_take(s, "domain", mail_address_domain(u->address), &theirs));
     }
     if (u->address == NULL) {
         return ERR_NOMEM;
     }
-    if (u->address[0] == '-' || strcmp(theirs, domain) != 0 || !ctl_address_check("user add", u->address, false)) {
+    if (u->address[0] == '-' || strcmp(theirs, domain) != 0 || !ctl_new_address_check("user add", u->address, false)) {
         return EXPLAIN(&s->why, ERR_INVAL, "'%s' cannot be a user of %s", u->address, s->answers.domain);
     }
     return OK;
@@ -185,7 +183,7 @@ enum err answers_complete(struct setup *s)
     for (size_t i = 0; i < a->n_users; i++) {
         TRY(user_complete(s, domain, &a->users[i]));
     }
-    if (a->acme_contact != NULL && !ctl_address_check("--acme", a->acme_contact, false)) {
+    if (a->acme_contact != NULL && !mail_address_valid(slice_str(a->acme_contact), MAIL_ADDRESS_REMOTE)) {
         return EXPLAIN(&s->why, ERR_INVAL, "the contact for ACME must be a mail address");
     }
     return passwords_complete(s);

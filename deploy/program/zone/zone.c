@@ -4,7 +4,6 @@
 #include "frontend/sign/dkim_ring.h"
 #include "proto/base/scope.h"
 
-#define LABEL_BYTES_MAX 63
 #define KEY_RECORD_BYTES_MAX 1024
 #define MX_PREFERENCE 10
 
@@ -22,21 +21,6 @@ static const struct {
     [ZONE_POP3] = {"_pop3._tcp", 110, 30},
     [ZONE_SIEVE] = {"_sieve._tcp", 4190, 0},
 };
-
-bool zone_name_valid(struct slice name)
-{
-    size_t label = 0;
-    for (size_t i = 0; i < name.n; i++) {
-        uint8_t b = ascii_lower(name.p[i]);
-        bool allowed = (b >= 'a' && b <= 'z') || (b >= '0' && b <= '9') || b == '-' || b == '_';
-        if (b == '.' && label > 0) {
-            label = 0;
-        } else if (!allowed || ++label > LABEL_BYTES_MAX) {
-            return false;
-        }
-    }
-    return label > 0 && name.n <= DNS_NAME_BYTES_MAX;
-}
 
 const char *zone_purpose_name(enum zone_purpose purpose)
 {

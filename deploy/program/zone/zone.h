@@ -74,8 +74,6 @@ MUST_CHECK enum err zone_make(const struct zone_facts *facts, struct arena *aren
 MUST_CHECK enum err zone_dkim_record(const char *domain, const Pb__DkimKey *key, struct arena *arena,
                                      struct zone_record *out);
 
-/* Labels of letters, digits, '-' and '_', within the lengths of DNS. */
-bool zone_name_valid(struct slice name);
 const char *zone_purpose_name(enum zone_purpose purpose);
 const char *zone_type_name(enum dns_type type);
 

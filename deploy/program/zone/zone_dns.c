@@ -1,6 +1,7 @@
 #include "deploy/program/zone/zone_dns.h"
 
 #include "deploy/program/zone/zone.h"
+#include "proto/message/domain_name.h"
 
 enum err zone_dns_lookup(const struct zone_dns *dns, struct slice name, enum dns_type type, struct dns_answer *out)
 {
@@ -8,7 +9,7 @@ enum err zone_dns_lookup(const struct zone_dns *dns, struct slice name, enum dns
     if (name.n > 0 && name.p[name.n - 1] == '.') {
         name.n--;
     }
-    if (!zone_name_valid(name)) {
+    if (!domain_name_valid(name, DOMAIN_DNS)) {
         *out = (struct dns_answer){.no_name = true};
         return OK;
     }

@@ -5,7 +5,7 @@
 #include "proto/base/hash.h"
 #include "proto/base/scope.h"
 #include "proto/message/compose.h"
-#include "proto/message/idn.h"
+#include "proto/message/mail_address.h"
 #include "proto/message/message.h"
 #include "proto/message/utf8.h"
 
@@ -52,34 +52,19 @@ enum err letter_put_summary(struct buf *out, struct slice header)
 
 /* --- addresses --- */
 
-static struct slice letter_domain_of(struct slice address)
-{
-    size_t at = address.n;
-    while (at > 0 && address.p[at - 1] != '@') {
-        at--;
-    }
-    return slice_sub(address, at, address.n);
-}
-
 enum err letter_address_ascii(struct slice address, struct arena *arena, struct slice *out)
 {
-    struct slice domain = letter_domain_of(address);
-    struct slice ascii;
+    char *ascii;
     *out = address;
-    if (utf8_is_ascii(domain)) {
+    if (utf8_is_ascii(mail_address_split(address).domain)) {
         return OK;
     }
-    enum err e = idn_to_ascii(arena, domain, &ascii);
+    enum err e = mail_address_to_ascii(arena, address, &ascii);
     if (e == ERR_INVAL) {
         return OK;
     }
     TRY(e);
-    const char *joined = arena_printf(arena, "%.*s%.*s", (int)(address.n - domain.n), (const char *)address.p,
-                                      (int)ascii.n, (const char *)ascii.p);
-    if (joined == NULL) {
-        return ERR_NOMEM;
-    }
-    *out = slice_str(joined);
+    *out = slice_str(ascii);
     return OK;
 }
 
@@ -129,7 +114,7 @@ static enum err put_letter_id(struct buf *out, const struct letter_head *head)
     const struct sieve_facts *facts = head->facts;
     struct slice author;
     TRY(letter_address_ascii(slice_str(head->from.address), &arena, &author));
-    struct slice domain = letter_domain_of(author);
+    struct slice domain = mail_address_split(author).domain;
     return buf_printf(out, "Message-ID: <%s.%s%" PRIu32 ".%" PRIx64 "@%.*s>\r\n", facts->unique, head->kind,
                       head->number, hash_stable(facts->owner, strlen(facts->owner)), (int)domain.n,
                       (const char *)domain.p);

@@ -6,6 +6,7 @@
 #include "proto/base/hash.h"
 #include "proto/base/scope.h"
 #include "proto/message/compose.h"
+#include "proto/message/mail_address.h"
 
 #define TOLD_SECONDS (7 * 24 * 3600) /* after which a problem that is still there is told again */
 
@@ -55,11 +56,10 @@ static enum err put_problem_header(struct buf *out, const struct sieve_facts *fa
 
 static const char *problem_domain(const struct sieve_facts *facts)
 {
-    const char *at = strrchr(facts->owner, '@');
-    if (at == NULL) {
+    if (!mail_address_has_at(slice_str(facts->owner))) {
         return facts->hostname;
     }
-    return at + 1;
+    return mail_address_domain(facts->owner);
 }
 
 /* The mark goes by the problem's place and not by its text, which may quote the message: a stranger could otherwise

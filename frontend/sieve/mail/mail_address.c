@@ -3,45 +3,7 @@
 #include "proto/base/bytes.h"
 #include "proto/base/scope.h"
 #include "proto/message/address.h"
-
-bool sieve_mail_address_is_plain(uint8_t c)
-{
-    return c > ' ' && c != 0x7f && strchr("()<>[]:;@\\,\"", c) == NULL;
-}
-
-/* Dots in a row or at an end ask for no quotes here: millions of addresses have them, and are written without. */
-static bool local_needs_quotes(struct slice local)
-{
-    for (size_t i = 0; i < local.n; i++) {
-        if (!sieve_mail_address_is_plain(local.p[i])) {
-            return true;
-        }
-    }
-    return false;
-}
-
-static enum err local_write_quoted(struct slice local, struct buf *out)
-{
-    TRY(buf_append_u8(out, '"'));
-    for (size_t i = 0; i < local.n; i++) {
-        if (local.p[i] == '"' || local.p[i] == '\\') {
-            TRY(buf_append_u8(out, '\\'));
-        }
-        TRY(buf_append_u8(out, local.p[i]));
-    }
-    return buf_append_u8(out, '"');
-}
-
-enum err sieve_mail_address_write(struct slice local, struct slice domain, struct buf *out)
-{
-    if (local_needs_quotes(local)) {
-        TRY(local_write_quoted(local, out));
-    } else {
-        TRY(buf_append_slice(out, local));
-    }
-    TRY(buf_append_u8(out, '@'));
-    return buf_append_slice(out, domain);
-}
+#include "proto/message/mail_address.h"
 
 /* --- packed lists ---
  * An address is the lengths of `all`, `local` and `domain` as varints, then `all` and `local`. */
@@ -74,11 +36,11 @@ static enum err mailbox_pack(const struct msg_address *a, struct buf *all, struc
     struct slice local = msg_text_slice(&a->mailbox);
     struct slice domain = msg_text_slice(&a->host);
     buf_reset(all);
-    if (local.n == 0 || domain.n == 0 || slice_find(domain, '@') < domain.n) {
+    if (local.n == 0 || domain.n == 0 || mail_address_has_at(domain)) {
         TRY(broken_address_write(a, all));
         return address_pack(buf_slice(all), slice_str(""), 0, out);
     }
-    TRY(sieve_mail_address_write(local, domain, all));
+    TRY(mail_address_write(local, domain, MAIL_QUOTE_KEEP_DOTS, all));
     return address_pack(buf_slice(all), local, domain.n, out);
 }
 

@@ -31,11 +31,6 @@ bool sieve_mail_address_next(struct sieve_mail_addresses *list, struct sieve_mai
  * path, whose `all` is empty. The texts lie in the arena or in the path. ERR_INVAL: it is no path. ERR_NOMEM. */
 MUST_CHECK enum err sieve_mail_path_parse(struct slice path, struct arena *arena, struct sieve_mail_address *out);
 
-/* Appends an address as `all` spells it. */
-MUST_CHECK enum err sieve_mail_address_write(struct slice local, struct slice domain, struct buf *out);
-/* Whether the octet can stand in a local part without quotes: atext (RFC 5322, 3.2.3), a dot, or part of UTF-8. */
-bool sieve_mail_address_is_plain(uint8_t c);
-
 /* An address that a script gives. */
 struct sieve_given_address {
     const char *address; /* spelled as `all` is, and fit for RCPT and for a header field; it may have UTF-8 */

@@ -1,16 +1,10 @@
 /* Addresses that must be right: those of scripts, and the paths of the envelope. */
 #include "frontend/sieve/mail/mail_address.h"
 
-#include <arpa/inet.h>
-
 #include "proto/base/scope.h"
 #include "proto/message/lex.h"
+#include "proto/message/mail_address.h"
 #include "proto/message/utf8.h"
-
-/* As the SMTP server has them. */
-#define LOCAL_BYTES_MAX 255
-#define DOMAIN_BYTES_MAX 255
-#define LABEL_BYTES_MAX 63
 
 /* Skips white space and comments, and takes the octet if it comes then. */
 static bool strict_take(struct msg_lex *l, uint8_t c)
@@ -27,7 +21,7 @@ static bool strict_take(struct msg_lex *l, uint8_t c)
 static struct slice strict_atoms(struct msg_lex *l)
 {
     const uint8_t *from = l->p;
-    while (l->p < l->end && sieve_mail_address_is_plain(*l->p)) {
+    while (l->p < l->end && mail_local_octet_is_plain(*l->p)) {
         l->p++;
     }
     return slice_make(from, (size_t)(l->p - from));
@@ -80,7 +74,7 @@ static enum err strict_text_new(struct arena *arena, size_t bytes, struct msg_te
 static enum err strict_spell(struct slice local, struct slice domain, struct arena *arena, const char **out)
 {
     SCOPED_BUF(all, SIZE_MAX / 4);
-    TRY(sieve_mail_address_write(local, domain, &all));
+    TRY(mail_address_write(local, domain, MAIL_QUOTE_KEEP_DOTS, &all));
     *out = arena_slice_str(arena, buf_slice(&all));
     if (*out == NULL) {
         return ERR_NOMEM;
@@ -124,54 +118,6 @@ static bool is_printable_text(struct slice text)
     return utf8_valid_bytes(text, &stop) == text.n;
 }
 
-/* address-literal = "[" (IPv4-address-literal / "IPv6:" IPv6-addr) "]" (RFC 5321, 4.1.3) */
-static bool is_address_literal(struct slice literal)
-{
-    char text[INET6_ADDRSTRLEN] = "";
-    struct in6_addr address;
-    int family = AF_INET;
-    struct slice inside = slice_sub(literal, 1, literal.n - 1);
-    if (slice_istarts_with(inside, "IPv6:")) {
-        family = AF_INET6;
-        inside = slice_sub(inside, strlen("IPv6:"), inside.n);
-    }
-    if (literal.p[literal.n - 1] != ']' || inside.n >= sizeof(text)) {
-        return false;
-    }
-    memcpy(text, inside.p, inside.n);
-    return inet_pton(family, text, &address) == 1;
-}
-
-static bool is_host_label(struct slice label)
-{
-    for (size_t i = 0; i < label.n; i++) {
-        uint8_t c = ascii_lower(label.p[i]);
-        if (c < 0x80 && (c < 'a' || c > 'z') && (c < '0' || c > '9') && c != '-' && c != '_') {
-            return false;
-        }
-    }
-    return label.n > 0 && label.n <= LABEL_BYTES_MAX && label.p[0] != '-' && label.p[label.n - 1] != '-';
-}
-
-static bool is_mail_domain(struct slice domain)
-{
-    if (domain.n == 0 || domain.n > DOMAIN_BYTES_MAX || !is_printable_text(domain)) {
-        return false;
-    }
-    if (domain.p[0] == '[') {
-        return is_address_literal(domain);
-    }
-    for (size_t at = 0; at <= domain.n;) {
-        struct slice rest = slice_sub(domain, at, domain.n);
-        struct slice label = slice_sub(rest, 0, slice_find(rest, '.'));
-        if (!is_host_label(label)) {
-            return false;
-        }
-        at += label.n + 1;
-    }
-    return true;
-}
-
 /* Reads [phrase] "<". False: the text does not begin so. */
 static bool strict_phrase(struct msg_lex *l, struct msg_text *out)
 {
@@ -192,7 +138,8 @@ static enum err strict_addr_spec(struct msg_lex *l, struct msg_text *local, stru
         return ERR_INVAL;
     }
     *out_domain = strict_domain(l);
-    if (local->n == 0 || local->cut || !is_printable_text(msg_text_slice(local)) || !is_mail_domain(*out_domain)) {
+    if (local->n == 0 || local->cut || !is_printable_text(msg_text_slice(local)) ||
+        !domain_name_valid(*out_domain, DOMAIN_SMTP_OR_LITERAL)) {
         return ERR_INVAL;
     }
     return OK;
@@ -200,7 +147,7 @@ static enum err strict_addr_spec(struct msg_lex *l, struct msg_text *local, stru
 
 enum err sieve_given_address_parse(struct slice text, struct arena *arena, struct sieve_given_address *out)
 {
-    uint8_t memory[LOCAL_BYTES_MAX];
+    uint8_t memory[MAIL_LOCAL_BYTES_MAX];
     struct msg_text local = {.b = memory, .cap = sizeof(memory)};
     struct msg_text name;
     struct slice domain;

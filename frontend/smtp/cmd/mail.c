@@ -4,6 +4,7 @@
 #include "frontend/smtp/smtp_session.h"
 #include "frontend/smtp/smtp_verify.h"
 #include "proto/base/piece.h"
+#include "proto/message/mail_address.h"
 #include "proto/rpc/level.h"
 
 static struct smtp_status mail_check(struct smtp_session *s, const struct smtp_path *from)
@@ -31,10 +32,10 @@ static char *reverse_path(struct smtp_session *s, const struct smtp_path *from)
 
 static bool may_raise_priority(const struct smtp_session *s)
 {
-    struct slice domain = slice_str(strrchr(s->account.name, '@'));
+    const char *domain = s->account.name + mail_address_split_str(s->account.name).local.n; /* "@domain" */
     for (struct slice rest = slice_str(s->cfg->priority_users); rest.n > 0;) {
         struct slice who = piece_take(&rest, ',');
-        if (slice_ieq_str(who, s->account.name) || slice_ieq(who, domain)) {
+        if (slice_ieq_str(who, s->account.name) || slice_ieq_str(who, domain)) {
             return true;
         }
     }

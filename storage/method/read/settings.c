@@ -1,5 +1,6 @@
 /* ReadSettings: one setting by its name, or a page of those of a kind, by name or by version. A name that cannot exist
  * has no setting. */
+#include "proto/message/mail_address.h"
 #include "storage/directory/settings.h"
 #include "storage/method/read.h"
 
@@ -13,7 +14,7 @@ static enum err respell(const struct store *s, struct arena *a, const char *give
     struct dir_spellings all;
     const char *domain = given;
     if (n->form == DIR_SETTING_USER) {
-        domain = strrchr(given, '@') + 1;
+        domain = mail_address_domain(given);
     }
     TRY(dir_domain_spellings(a, slice_str(domain), &all));
     for (size_t i = 0; i < all.n; i++) {

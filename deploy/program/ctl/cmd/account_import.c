@@ -50,7 +50,7 @@ static bool options_take(int *argc, char **argv, struct import_options *out)
     if (out->scheme != NULL && !hash_scheme_known(out->scheme)) {
         return option_refuse("--scheme", out->scheme, "PLAIN, CRYPT or another of Dovecot's names, such as PLAIN-MD5");
     }
-    return out->domain == NULL || ctl_domain_check(CTL_IMPORT_VERB, out->domain);
+    return out->domain == NULL || ctl_new_domain_check(CTL_IMPORT_VERB, out->domain);
 }
 
 /* --- the report --- */

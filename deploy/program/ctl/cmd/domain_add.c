@@ -59,7 +59,7 @@ static int domain_add_run(struct ctl *c, int argc, char **argv)
     if (argc != 1) {
         return CTL_USAGE;
     }
-    if (!ctl_domain_check("domain add", argv[0])) {
+    if (!ctl_new_domain_check("domain add", argv[0])) {
         return 1;
     }
     enum err e = domain_add(c, argv[0], &is_new);

@@ -76,6 +76,9 @@ static int domain_alias_run(struct ctl *c, int argc, char **argv)
     if (argc != domains) {
         return CTL_USAGE;
     }
+    if (domains == 2 && !ctl_new_domain_check(VERB, argv[0])) {
+        return 1;
+    }
     for (int i = 0; i < domains; i++) {
         if (!ctl_domain_check(VERB, argv[i])) {
             return 1;

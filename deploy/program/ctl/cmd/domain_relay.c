@@ -12,6 +12,7 @@
 #include "frontend/route/route_mx.h"
 #include "frontend/route/route_rule.h"
 #include "proto/base/scope.h"
+#include "proto/message/mail_address.h"
 #include "proto/rpc/level.h"
 
 #define VERB "domain relay"
@@ -51,14 +52,14 @@ static enum err names_choose(struct relaying *r, struct ctl_set addresses)
 {
     size_t n = 0;
     for (size_t i = 0; i < addresses.n; i++) {
-        char *at = strrchr(addresses.list[i], '@');
-        if (strcmp(at + 1, r->dns_domain) != 0) {
+        struct mail_address parts = mail_address_split_str(addresses.list[i]);
+        if (!slice_eq_str(parts.domain, r->dns_domain)) {
             continue;
         }
-        if (at == addresses.list[i]) {
+        if (parts.local.n == 0) {
             return refuse(r, "the list names the whole domain, which is --all");
         }
-        *at = '\0';
+        addresses.list[i][parts.local.n] = '\0';
         addresses.list[n++] = addresses.list[i];
     }
     if (n == 0) {
@@ -177,7 +178,8 @@ static enum err relaying_do(struct ctl *c, struct relaying *r, const struct ctl_
     TRY(ctl_domain_find(c, r->domain, &r->domain));
     TRY(ctl_domain_new(c, r->domain, &r->dns_domain));
     TRY(ctl_relayed_get(c, r->domain, &r->old));
-    import_set_init(&set, &(struct import_options){.domain = r->domain});
+    bool removes = r->action != NULL && r->action->edit == ctl_set_remove;
+    import_set_init(&set, &(struct import_options){.domain = r->domain, .stored = removes});
     if (r->action != NULL && r->action->how == CTL_RELAYED_LISTED) {
         TRY(names_read(r, items, &set));
     }

@@ -14,6 +14,7 @@
 #include "deploy/program/ctl/ctl_relayed.h"
 #include "deploy/program/ctl/ctl_rename.h"
 #include "deploy/program/ctl/ctl_setting.h"
+#include "proto/message/mail_address.h"
 #include "proto/rpc/level.h"
 #include "storage/directory/settings.h"
 
@@ -243,7 +244,7 @@ static enum err alias_move(struct ctl *c, const Pb__DirectoryItem *item, void *u
     }
     TRY(ctl_alias_replace(c, t.name, &(struct ctl_targets){item->targets, item->n_targets}, NULL));
     r->aliases++;
-    if (item->name[0] == '@') {
+    if (mail_address_is_whole_domain(item->name)) {
         return OK;
     }
     char *pointer = (char *)(uintptr_t)t.name;
@@ -256,7 +257,7 @@ static enum err leftover_choose(struct ctl *c, const Pb__DirectoryItem *item, vo
     struct renaming *r = user;
     const char *name;
     TRY(ctl_rename_address(c, &r->names, item->name, &name));
-    if (item->name[0] != '@' && !has_moved(c, item, name)) {
+    if (!mail_address_is_whole_domain(item->name) && !has_moved(c, item, name)) {
         return OK;
     }
     return batch_add(c, r, item);
@@ -354,7 +355,7 @@ static int domain_rename_run(struct ctl *c, int argc, char **argv)
     if (argc != 2) {
         return CTL_USAGE;
     }
-    if (!ctl_domain_check(VERB, argv[0]) || !ctl_domain_check(VERB, argv[1])) {
+    if (!ctl_domain_check(VERB, argv[0]) || !ctl_new_domain_check(VERB, argv[1])) {
         return 1;
     }
     enum err e = domains_find(c, argv[0], argv[1], &r);

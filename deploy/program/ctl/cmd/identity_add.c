@@ -1,7 +1,15 @@
+#include <stdio.h>
+
 #include "deploy/program/ctl/ctl_identity.h"
+#include "proto/message/mail_address.h"
 
 static bool grant_add(Pb__Identities *identities, char *address, size_t at)
 {
+    const char *problem = domain_name_problem(mail_address_split_str(address).domain, DOMAIN_REMOTE);
+    if (problem != NULL) {
+        fprintf(stderr, "pillarbox ctl: identity add: '%s': %s\n", address, problem);
+        return false;
+    }
     if (at == identities->n_grants) {
         identities->grants[identities->n_grants++] = address;
     }

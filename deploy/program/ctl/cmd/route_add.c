@@ -8,7 +8,7 @@
 #include "proto/base/explain.h"
 #include "proto/base/piece.h"
 #include "proto/base/scope.h"
-#include "proto/message/idn.h"
+#include "proto/message/mail_address.h"
 
 #define NAME_BYTES_MAX 63
 
@@ -35,30 +35,38 @@ static const char *option_or(struct addition *a, const char *option, const char 
 /* Each checks one item, and appends it as it is stored. ERR_INVAL. */
 typedef enum err (*item_fn)(struct slice item, struct arena *arena, struct buf *out);
 
-static enum err name_item(struct slice item, struct arena *arena, struct buf *out)
+static enum err pattern_append(struct slice item, enum domain_syntax syntax, struct arena *arena, struct buf *out)
 {
     if (slice_istarts_with(item, "*.")) {
         TRY(buf_append_str(out, "*."));
         item = slice_sub(item, 2, item.n);
     }
-    TRY(idn_to_ascii(arena, item, &item));
-    if (!dns_name_valid(item)) {
-        return ERR_INVAL;
-    }
+    TRY(domain_name_parse(arena, item, syntax, &item));
     return buf_append_slice(out, item);
+}
+
+static enum err host_item(struct slice item, struct arena *arena, struct buf *out)
+{
+    return pattern_append(item, DOMAIN_DNS, arena, out);
+}
+
+static enum err domain_item(struct slice item, struct arena *arena, struct buf *out)
+{
+    return pattern_append(item, DOMAIN_HOSTED, arena, out);
 }
 
 static enum err sender_item(struct slice item, struct arena *arena, struct buf *out)
 {
-    size_t at = slice_find(item, '@');
-    if (at == item.n) {
-        return name_item(item, arena, out);
+    struct mail_address sender = mail_address_split(item);
+    if (!sender.has_at) {
+        return domain_item(item, arena, out);
     }
-    if (at == 0 || slice_istarts_with(item, "*@") || slice_find(item, ' ') < at) {
+    if (sender.local.n == 0 || slice_eq_str(sender.local, "*") || mail_address_has_at(sender.local) ||
+        slice_find(sender.local, ' ') < sender.local.n) {
         return ERR_INVAL;
     }
-    TRY(buf_append(out, item.p, at + 1));
-    return name_item(slice_sub(item, at + 1, item.n), arena, out);
+    TRY(buf_append(out, item.p, sender.local.n + 1));
+    return domain_item(sender.domain, arena, out);
 }
 
 static enum err address_item(struct slice item, struct arena *arena, struct buf *out)
@@ -109,8 +117,8 @@ static enum err read_lists(struct addition *a)
     Pb__Route *r = &a->route;
     const struct list_option options[] = {
         {"--from", "USER@DOMAIN, DOMAIN or *.DOMAIN", sender_item, &r->from, &r->n_from},
-        {"--to", "DOMAIN or *.DOMAIN", name_item, &r->to, &r->n_to},
-        {"--site", "an MX host or *.DOMAIN", name_item, &r->site, &r->n_site},
+        {"--to", "DOMAIN or *.DOMAIN", domain_item, &r->to, &r->n_to},
+        {"--site", "an MX host or *.DOMAIN", host_item, &r->site, &r->n_site},
         {"--source", "IP addresses", address_item, &r->sources, &r->n_sources},
     };
     for (size_t i = 0; i < sizeof(options) / sizeof(options[0]); i++) {

@@ -18,7 +18,7 @@ static enum err remove_edit(struct ctl *c, const struct ctl_senders *given, stru
 
 static int sender_remove_run(struct ctl *c, int argc, char **argv)
 {
-    static const struct ctl_senders_verb verb = {.what = "sender remove", .edit = remove_edit};
+    static const struct ctl_senders_verb verb = {.what = "sender remove", .edit = remove_edit, .removes = true};
     return ctl_senders_verb_run(c, &verb, argc, argv);
 }
 

@@ -7,6 +7,7 @@
 #include "deploy/program/ctl/ctl_text.h"
 #include "deploy/program/ctl/ctl_time.h"
 #include "proto/base/scope.h"
+#include "proto/message/mail_address.h"
 
 #define ID_WIDTH 16
 #define KIND_WIDTH 12
@@ -175,7 +176,7 @@ static int trace_run(struct ctl *c, int argc, char **argv)
     if (argc != 1 || argv[0][0] == '\0' || argv[0][0] == '-') {
         return CTL_USAGE;
     }
-    if (strchr(argv[0], '@') != NULL) {
+    if (mail_address_has_at(slice_str(argv[0]))) {
         m.req.address = argv[0];
     } else {
         m.req.id = argv[0];

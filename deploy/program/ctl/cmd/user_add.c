@@ -8,7 +8,7 @@ static int user_add_run(struct ctl *c, int argc, char **argv)
     if (argc != 1) {
         return CTL_USAGE;
     }
-    if (!ctl_address_check("user add", argv[0], false) ||
+    if (!ctl_new_address_check("user add", argv[0], false) ||
         (quota_text != NULL && !ctl_bytes("user add --quota", quota_text, &quota))) {
         return 1;
     }

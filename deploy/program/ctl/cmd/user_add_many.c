@@ -51,7 +51,7 @@ static int user_add_many_run(struct ctl *c, int argc, char **argv)
         return CTL_USAGE;
     }
     Pb__Credentials cred = PB__CREDENTIALS__INIT;
-    if (!ctl_domain_check("user add-many", argv[0]) || ctl_credentials(c, &cred) != OK) {
+    if (!ctl_new_domain_check("user add-many", argv[0]) || ctl_credentials(c, &cred) != OK) {
         return 1;
     }
     enum err e = all_make(c, argv[0], count, &cred);

@@ -29,7 +29,7 @@ static int user_import_run(struct ctl *c, int argc, char **argv)
     if (argc != 1) {
         return CTL_USAGE;
     }
-    if (!ctl_address_check("user import", argv[0], false)) {
+    if (!ctl_new_address_check("user import", argv[0], false)) {
         return 1;
     }
     Pb__Credentials cred = PB__CREDENTIALS__INIT;

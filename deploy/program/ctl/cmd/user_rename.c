@@ -82,7 +82,7 @@ static int user_rename_run(struct ctl *c, int argc, char **argv)
     if (argc != 2) {
         return CTL_USAGE;
     }
-    if (!ctl_address_check(VERB, argv[0], false) || !ctl_address_check(VERB, argv[1], false)) {
+    if (!ctl_address_check(VERB, argv[0], false) || !ctl_new_address_check(VERB, argv[1], false)) {
         return 1;
     }
     if (ctl_name_same(c, argv[0], argv[1])) {

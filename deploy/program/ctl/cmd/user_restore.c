@@ -153,11 +153,11 @@ static int user_restore_run(struct ctl *c, int argc, char **argv)
     if (argc != 1 || (id != NULL && (slice_u64(slice_str(id), &r.wanted) != OK || r.wanted == 0))) {
         return CTL_USAGE;
     }
+    if (!ctl_address_check(VERB, argv[0], false) || (as != NULL && !ctl_new_address_check(VERB, as, false))) {
+        return 1;
+    }
     if (as == NULL) {
         as = argv[0];
-    }
-    if (!ctl_address_check(VERB, argv[0], false) || !ctl_address_check(VERB, as, false)) {
-        return 1;
     }
     enum err e = user_restore(c, argv[0], as, &r);
     if (e != OK) {

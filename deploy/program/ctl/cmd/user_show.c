@@ -11,6 +11,7 @@
 #include "deploy/program/ctl/ctl_sieve.h"
 #include "deploy/program/ctl/ctl_usage.h"
 #include "frontend/session/auth.h"
+#include "proto/message/mail_address.h"
 #include "storage/directory/directory.h"
 
 /* Outside of the arena, which the parts reset. */
@@ -87,7 +88,7 @@ static enum err sending_show(struct ctl *c, const struct showing *s)
     CTL_FIELDS(c, {CTL_TEXTS("identities", identities.grants, identities.n_grants), .title = "may also send as"},
                {CTL_NUMBER("queued_recipients", queued.recipients[PB__QUEUE_ITEM__STATE__ANY])},
                {CTL_TIME_MS("queued_since", queued.oldest_ms)});
-    return ctl_limit_print(c, &(struct ctl_limit_subject){s->name, strrchr(s->name, '@') + 1, &user});
+    return ctl_limit_print(c, &(struct ctl_limit_subject){s->name, mail_address_domain(s->name), &user});
 }
 
 static enum err mailbox_print(struct ctl *c, const Pb__MailboxInfo *m, void *user)

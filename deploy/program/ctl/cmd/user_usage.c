@@ -8,6 +8,7 @@
 #include "deploy/program/ctl/ctl_parallel.h"
 #include "deploy/program/ctl/ctl_usage.h"
 #include "proto/base/scope.h"
+#include "proto/message/mail_address.h"
 
 #define WHAT "user usage"
 #define USERS_BYTES_MAX ((size_t)1 << 31) /* 80 bytes a user */
@@ -132,7 +133,7 @@ static enum err users_find(struct ctl *c, const char *name, struct report *r)
 {
     const Pb__ResolvedTarget *user;
     const char *stored;
-    if (strchr(name, '@') != NULL) {
+    if (mail_address_has_at(slice_str(name))) {
         TRY(ctl_account_find(c, name, &user));
         return user_add(r, user->name, user->shard, user->account);
     }

@@ -3,6 +3,7 @@
 
 #include "frontend/acme/acme_parse.h"
 #include "frontend/acme/acme_plan.h"
+#include "proto/message/domain_name.h"
 
 namespace
 {
@@ -53,10 +54,10 @@ TEST(AcmeParse, a_token_is_taken_only_from_a_whole_request_line)
 
 TEST(AcmePlan, names_are_what_an_authority_certifies)
 {
-    EXPECT_TRUE(acme_name_valid("mail.xn--kln-sna.test"));
+    EXPECT_TRUE(domain_name_valid(slice_str("mail.xn--kln-sna.test"), DOMAIN_HOST));
     for (const std::string &name : Names{"localhost", "192.0.2.1", "a..test", ".test", "a.test.", "-a.test", "a_b.test",
                                          "*.a.test", "a\".test", std::string(64, 'x') + ".test"}) {
-        EXPECT_FALSE(acme_name_valid(name.c_str())) << name;
+        EXPECT_FALSE(domain_name_valid(slice_str(name.c_str()), DOMAIN_HOST)) << name;
     }
 }
 

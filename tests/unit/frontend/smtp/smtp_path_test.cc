@@ -222,9 +222,9 @@ TEST(SmtpParam, BadGrammarIsRefused)
 TEST(SmtpDomain, GreetingNames)
 {
     for (const char *good : {"localhost", "mx.example.test", "[192.0.2.1]", "[IPv6:::1]", "my_host", "x--y"}) {
-        EXPECT_TRUE(msg_domain_valid(slice_str(good))) << good;
+        EXPECT_TRUE(domain_name_valid(slice_str(good), DOMAIN_SMTP_OR_LITERAL)) << good;
     }
     for (const char *bad : {"", "a b", "a..b", ".", "-", "[1.2.3.4", "[1.2.3.4]x", "a@b", "<a>"}) {
-        EXPECT_FALSE(msg_domain_valid(slice_str(bad))) << bad;
+        EXPECT_FALSE(domain_name_valid(slice_str(bad), DOMAIN_SMTP_OR_LITERAL)) << bad;
     }
 }

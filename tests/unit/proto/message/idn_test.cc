@@ -1,4 +1,5 @@
 #include "proto/message/idn.h"
+#include "proto/message/mail_address.h"
 
 #include <gtest/gtest.h>
 
@@ -34,7 +35,7 @@ class Idn : public testing::Test
     }
     bool same(const char *x, const char *y)
     {
-        return idn_address_same(&memory, slice_str(x), slice_str(y));
+        return mail_address_same(&memory, slice_str(x), slice_str(y));
     }
     arena memory;
 };
