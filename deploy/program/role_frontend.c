@@ -18,6 +18,7 @@
 #include "deploy/program/open_ports.h"
 #include "deploy/program/reports.h"
 #include "deploy/program/roles.h"
+#include "frontend/guard/srs_rate.h"
 #include "proto/base/explain.h"
 #include "proto/base/log.h"
 #include "proto/base/mem.h"
@@ -36,6 +37,7 @@ struct frontend {
     struct backend *backend;
     struct auth *auth;
     struct guard *guard; /* NULL: nothing needs it */
+    struct srs_rate *srs_rate;
     struct dkim_signer *signer;
     struct incoming incoming;
     struct script_config scripts;
@@ -234,6 +236,7 @@ static void smtp_make(struct frontend *f)
     f->smtp.backend = f->backend;
     f->smtp.auth = f->auth;
     f->smtp.guard = f->guard;
+    f->smtp.srs_rate = f->srs_rate;
     f->smtp.scripts = &f->scripts;
     f->smtp.hostname = c->hostname;
     f->smtp.recipients_max = (uint32_t)c->smtp_recipients_max;
@@ -387,6 +390,7 @@ static void frontend_free(struct frontend *f)
     sending_stop(&f->sending);
     incoming_close(&f->incoming);
     dkim_signer_close(f->signer);
+    srs_rate_close(f->srs_rate);
     guard_close(f->guard);
     if (f->auth != NULL) {
         auth_close(f->auth);
@@ -404,6 +408,7 @@ static enum err parts_start(struct frontend *f, const char *rpc_urls, const char
     TRY(certificates_open(f->config, &f->certificates, why));
     TRY(backend_start(f, rpc_urls, pub_url, why));
     TRY(abuse_open(f->config, f->backend, &f->guard, why));
+    TRY(srs_rate_open(f->backend, &f->srs_rate));
     TRY(dkim_signer_open(f->backend, &f->signer));
     protocols_make(f);
     TRY(incoming_open(f->config, &f->incoming, &f->smtp, why));

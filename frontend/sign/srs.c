@@ -1,11 +1,11 @@
 #include "frontend/sign/srs.h"
 
 #include "frontend/session/settings.h"
-#include "frontend/sign/srs_address.h"
+#include "frontend/sign/srs_senders.h"
 #include "proto/base/clock.h"
 #include "proto/base/rng.h"
 #include "proto/base/scope.h"
-#include "proto/message/idn.h"
+#include "proto/message/mail_address.h"
 #include "proto/rpc/level.h"
 
 #define KEY_BYTES 32
@@ -44,12 +44,26 @@ static enum err srs_load(struct backend *b, struct arena *arena, struct srs *out
         const Pb__Setting *setting;
         TRY(settings_get(b, PB__SETTING_KIND__SETTING_SRS, "*", arena, &setting));
         if (setting != NULL && setting->srs->n_keys > 0) {
-            *out = (struct srs){.keys = setting->srs, .day = (uint32_t)(clock_wall_ms(clock_system()) / DAY_MS)};
+            *out = (struct srs){.keys = setting->srs,
+                                .day = (uint32_t)(clock_wall_ms(clock_system()) / DAY_MS),
+                                .without_tokens = backend_level(b) < LEVEL_SRS_SENDERS};
             return OK;
         }
         TRY(make_first_key(b));
     }
     return ERR_UNAVAILABLE;
+}
+
+static enum err forward_by_token(struct backend *b, const struct srs *srs, const char *sender, struct slice domain,
+                                 struct arena *arena, const char **out)
+{
+    char token[SRS_TOKEN_BYTES];
+    const char *address;
+    TRY(srs_address_token(srs, sender, token));
+    TRY(srs_address_of_token(srs, token, domain, arena, &address));
+    TRY(srs_senders_put(b, srs, domain, token, sender));
+    *out = address;
+    return OK;
 }
 
 enum err srs_forward(struct backend *b, const char *sender, const char *domain, struct arena *arena, const char **out)
@@ -61,18 +75,28 @@ enum err srs_forward(struct backend *b, const char *sender, const char *domain, 
         *out = "";
         return OK;
     }
-    TRY(idn_to_ascii(&scratch, slice_str(domain), &ascii));
+    TRY(domain_name_parse(&scratch, slice_str(domain), DOMAIN_SMTP, &ascii));
     TRY(srs_load(b, &scratch, &srs));
-    return srs_address_forward(&srs, sender, ascii, arena, out);
+    enum err e = srs_address_forward(&srs, sender, ascii, arena, out);
+    if (e == ERR_LIMIT && !srs.without_tokens) {
+        return forward_by_token(b, &srs, sender, ascii, arena, out);
+    }
+    return e;
 }
 
 enum err srs_reverse(struct backend *b, const char *recipient, struct arena *arena, const char **out)
 {
     struct srs srs;
+    const char *found;
     SCOPED_ARENA(scratch, ARENA_BYTES);
-    if (!srs_address_is(recipient) || backend_level(b) < LEVEL_QUEUE) {
+    if (!mail_address_is_srs(slice_str(recipient)) || backend_level(b) < LEVEL_QUEUE) {
         return ERR_NOTFOUND;
     }
     TRY(srs_load(b, &scratch, &srs));
-    return srs_address_reverse(&srs, recipient, arena, out);
+    TRY(srs_address_reverse(&srs, recipient, arena, &found));
+    if (!mail_address_has_at(slice_str(found))) {
+        return srs_senders_get(b, &srs, found, arena, out);
+    }
+    *out = found;
+    return OK;
 }

@@ -14,8 +14,10 @@ extern "C" {
 
 struct backend;
 
-/* The reverse path for mail of `sender` that our `domain` forwards. The null path stays as it is. ERR_INVAL: the sender
- * is no address. ERR_LIMIT: the result would be longer than a path may be. */
+/* The reverse path for mail of `sender` that our `domain` forwards. It is ASCII, and its local part has 64 octets at
+ * most: a sender that does not fit is kept in the directory. The null path stays as it is. With two errors the mail
+ * should leave with the null path. ERR_INVAL: no mail can go back to the sender or to the domain. ERR_LIMIT: the sender
+ * neither fits nor can be kept. */
 MUST_CHECK enum err srs_forward(struct backend *b, const char *sender, const char *domain, struct arena *arena,
                                 const char **out);
 

@@ -7,13 +7,15 @@
 #include "proto/base/buf.h"
 #include "proto/base/piece.h"
 #include "proto/base/scope.h"
+#include "proto/message/mail_address.h"
+#include "proto/message/utf8.h"
 
 #define TAG_BYTES 4   /* "SRS0" */
 #define HASH_AT 5     /* behind "SRS0=" */
 #define HASH_DIGITS 7 /* 35 bits, and each guess takes an SMTP command */
 #define PAYLOAD_AT (HASH_AT + HASH_DIGITS + 1)
 #define DAY_DIGITS 2
-#define LABEL_BYTES_MAX 63
+#define IDN_ARENA_BYTES 8192
 
 static const char digits[] = "abcdefghijklmnopqrstuvwxyz234567";
 
@@ -22,61 +24,18 @@ static const char digits[] = "abcdefghijklmnopqrstuvwxyz234567";
 /* Appends the local part without its quoting. */
 static enum err address_split(const char *address, struct buf *out_local, struct slice *out_domain)
 {
-    const char *at = strrchr(address, '@');
-    if (at == NULL || at == address || at[1] == '\0') {
+    struct mail_address parts = mail_address_split_str(address);
+    if (parts.local.n == 0 || mail_local_scan(parts.local) != parts.local.n || parts.domain.n == 0) {
         return ERR_INVAL;
     }
-    for (const char *p = address; *p != '\0'; p++) {
-        if ((uint8_t)*p < ' ' || *p == 0x7f) {
-            return ERR_INVAL;
-        }
-    }
-    for (const char *p = address; p < at; p++) {
-        if (*p == '\\' && p + 1 < at) {
-            p++;
-        } else if (*p == '"') {
-            continue;
-        }
-        TRY(buf_append_u8(out_local, (uint8_t)*p));
-    }
-    *out_domain = slice_str(at + 1);
-    return OK;
-}
-
-/* Dot-string = Atom *("." Atom) */
-static bool is_dot_string(struct slice local)
-{
-    uint8_t before = '.';
-    for (size_t i = 0; i < local.n; i++) {
-        if (strchr(" ()<>[]:;@\\,\"", local.p[i]) != NULL || (local.p[i] == '.' && before == '.')) {
-            return false;
-        }
-        before = local.p[i];
-    }
-    return before != '.';
-}
-
-static enum err put_local(struct slice local, struct buf *out)
-{
-    if (is_dot_string(local)) {
-        return buf_append_slice(out, local);
-    }
-    TRY(buf_append_u8(out, '"'));
-    for (size_t i = 0; i < local.n; i++) {
-        if (local.p[i] == '"' || local.p[i] == '\\') {
-            TRY(buf_append_u8(out, '\\'));
-        }
-        TRY(buf_append_u8(out, local.p[i]));
-    }
-    return buf_append_u8(out, '"');
+    *out_domain = parts.domain;
+    return mail_local_unquote(parts.local, out_local);
 }
 
 static enum err address_join(struct slice local, struct slice domain, struct arena *arena, const char **out)
 {
     SCOPED_BUF(text, SRS_ADDRESS_BYTES_MAX);
-    TRY(put_local(local, &text));
-    TRY(buf_append_u8(&text, '@'));
-    TRY(buf_append_slice(&text, domain));
+    TRY(mail_address_write(local, domain, MAIL_QUOTE_RFC, &text));
     const char *copy = arena_slice_str(arena, buf_slice(&text));
     if (copy == NULL) {
         return ERR_NOMEM;
@@ -104,48 +63,34 @@ static void day_text(uint32_t day, char out[DAY_DIGITS])
     out[1] = digits[day % 32];
 }
 
-/* version: the tag's digit. payload: all behind the hash. */
-static enum err hash_text(ProtobufCBinaryData key, uint8_t version, struct slice payload, char out[HASH_DIGITS])
+/* The first digits of the text's HMAC. */
+static enum err mac_digits(ProtobufCBinaryData key, struct slice text, char *out, size_t n)
 {
-    uint8_t text[1 + SRS_ADDRESS_BYTES_MAX] = {version};
     uint8_t mac[EVP_MAX_MD_SIZE];
     unsigned mac_bytes;
-    for (size_t i = 0; i < payload.n; i++) {
-        text[1 + i] = ascii_lower(payload.p[i]);
-    }
-    if (HMAC(EVP_sha256(), key.data, key.len, text, 1 + payload.n, mac, &mac_bytes) == NULL) {
+    if (HMAC(EVP_sha256(), key.data, key.len, text.p, text.n, mac, &mac_bytes) == NULL) {
         return ERR_NOMEM;
     }
-    for (size_t i = 0; i < HASH_DIGITS; i++) {
+    for (size_t i = 0; i < n; i++) {
         out[i] = digits[mac[i] % 32];
     }
     return OK;
 }
 
+/* version: the tag's digit. payload: all behind the hash. */
+static enum err hash_text(ProtobufCBinaryData key, uint8_t version, struct slice payload, char out[HASH_DIGITS])
+{
+    uint8_t text[1 + SRS_ADDRESS_BYTES_MAX] = {version};
+    for (size_t i = 0; i < payload.n; i++) {
+        text[1 + i] = ascii_lower(payload.p[i]);
+    }
+    return mac_digits(key, slice_make(text, 1 + payload.n), out, HASH_DIGITS);
+}
+
 /* --- forward --- */
 
-static bool is_label(struct slice s)
-{
-    for (size_t i = 0; i < s.n; i++) {
-        if (strchr("abcdefghijklmnopqrstuvwxyz0123456789-", ascii_lower(s.p[i])) == NULL) {
-            return false;
-        }
-    }
-    return s.n > 0 && s.n <= LABEL_BYTES_MAX && s.p[0] != '-' && s.p[s.n - 1] != '-';
-}
-
-/* It becomes the domain of a bounce's recipient, and a stranger wrote it. */
-static bool is_host_name(struct slice s)
-{
-    while (slice_find(s, '.') < s.n) {
-        if (!is_label(piece_cut(&s, '.'))) {
-            return false;
-        }
-    }
-    return is_label(s);
-}
-
-/* If another forwarder made the address: the first forwarder's domain, and its local part behind "SRS0". */
+/* If another forwarder made the address: the first forwarder's domain, and its local part behind "SRS0". That domain
+ * will be in a bounce's recipient, and a stranger wrote it. */
 static bool find_first_hop(struct slice *io_local, struct slice *io_domain)
 {
     if (has_tag(*io_local, "SRS0")) {
@@ -155,7 +100,7 @@ static bool find_first_hop(struct slice *io_local, struct slice *io_domain)
     struct slice rest = slice_sub(*io_local, HASH_AT, io_local->n);
     (void)piece_cut(&rest, '=');
     struct slice first = piece_cut(&rest, '=');
-    if (!has_tag(*io_local, "SRS1") || !is_host_name(first) || !begins_with_separator(rest)) {
+    if (!has_tag(*io_local, "SRS1") || !domain_name_valid(first, DOMAIN_SMTP) || !begins_with_separator(rest)) {
         return false;
     }
     *io_local = rest;
@@ -163,48 +108,89 @@ static bool find_first_hop(struct slice *io_local, struct slice *io_domain)
     return true;
 }
 
+static enum err put_day(const struct srs *srs, struct buf *out)
+{
+    char day[DAY_DIGITS];
+    day_text(srs->day, day);
+    return buf_printf(out, "%c%c=", day[0], day[1]);
+}
+
+/* With A-labels, so that a domain alone does not make the next server need SMTPUTF8. */
+static enum err put_domain(struct slice domain, struct buf *out)
+{
+    SCOPED_ARENA(arena, IDN_ARENA_BYTES);
+    if (!utf8_is_ascii(domain)) {
+        TRY(domain_name_parse(&arena, domain, DOMAIN_SMTP, &domain));
+    }
+    return buf_append_slice(out, domain);
+}
+
 static enum err make_payload(const struct srs *srs, const char *sender, uint8_t *out_version, struct buf *out)
 {
     struct slice domain;
     SCOPED_BUF(unquoted, SRS_ADDRESS_BYTES_MAX);
     TRY(address_split(sender, &unquoted, &domain));
-    if (slice_find(domain, '=') < domain.n) {
+    if (!domain_name_valid(domain, DOMAIN_SMTP_OR_LITERAL)) {
         return ERR_INVAL;
     }
     struct slice local = buf_slice(&unquoted);
     *out_version = '1';
     if (!find_first_hop(&local, &domain)) {
-        char day[DAY_DIGITS];
-        day_text(srs->day, day);
         *out_version = '0';
-        TRY(buf_printf(out, "%c%c=", day[0], day[1]));
+        TRY(put_day(srs, out));
     }
-    TRY(buf_append_slice(out, domain));
+    TRY(put_domain(domain, out));
     TRY(buf_append_u8(out, '='));
     return buf_append_slice(out, local);
+}
+
+static bool local_fits(struct slice local)
+{
+    return local.n <= MAIL_LOCAL_RFC_BYTES_MAX && utf8_is_ascii(local) && mail_local_is_dot_string(local);
+}
+
+static enum err address_make(const struct srs *srs, uint8_t version, struct slice payload, struct slice domain,
+                             struct arena *arena, const char **out)
+{
+    char hash[HASH_DIGITS + 1] = "";
+    SCOPED_BUF(local, SRS_ADDRESS_BYTES_MAX);
+    TRY(hash_text(srs->keys->keys[0], version, payload, hash));
+    TRY(buf_printf(&local, "SRS%c=%s=", version, hash));
+    TRY(buf_append_slice(&local, payload));
+    if (!srs->without_tokens && !local_fits(buf_slice(&local))) {
+        return ERR_LIMIT;
+    }
+    return address_join(buf_slice(&local), domain, arena, out);
 }
 
 enum err srs_address_forward(const struct srs *srs, const char *sender, struct slice domain, struct arena *arena,
                              const char **out)
 {
     uint8_t version;
-    char hash[HASH_DIGITS + 1] = "";
     SCOPED_BUF(payload, SRS_ADDRESS_BYTES_MAX);
-    SCOPED_BUF(local, SRS_ADDRESS_BYTES_MAX);
     TRY(make_payload(srs, sender, &version, &payload));
-    TRY(hash_text(srs->keys->keys[0], version, buf_slice(&payload), hash));
-    TRY(buf_printf(&local, "SRS%c=%s=", version, hash));
-    TRY(buf_append_slice(&local, buf_slice(&payload)));
-    return address_join(buf_slice(&local), domain, arena, out);
+    return address_make(srs, version, buf_slice(&payload), domain, arena, out);
+}
+
+/* The hashes of addresses are made of texts that begin with a digit, so no token gives one away. */
+enum err srs_address_token(const struct srs *srs, const char *sender, char out[SRS_TOKEN_BYTES])
+{
+    SCOPED_BUF(text, SIZE_MAX / 2);
+    TRY(buf_printf(&text, "token %s", sender));
+    out[SRS_TOKEN_BYTES - 1] = '\0';
+    return mac_digits(srs->keys->keys[0], buf_slice(&text), out, SRS_TOKEN_BYTES - 1);
+}
+
+enum err srs_address_of_token(const struct srs *srs, const char *token, struct slice domain, struct arena *arena,
+                              const char **out)
+{
+    SCOPED_BUF(payload, SRS_ADDRESS_BYTES_MAX);
+    TRY(put_day(srs, &payload));
+    TRY(buf_printf(&payload, "=%s", token));
+    return address_make(srs, '0', buf_slice(&payload), domain, arena, out);
 }
 
 /* --- reverse --- */
-
-bool srs_address_is(const char *address)
-{
-    struct slice s = slice_str(address + (address[0] == '"'));
-    return slice_istarts_with(s, "SRS0=") || slice_istarts_with(s, "SRS1=");
-}
 
 static enum err check_hash(const struct srs *srs, struct slice local)
 {
@@ -238,12 +224,25 @@ static enum err check_day(const struct srs *srs, struct slice given)
     return ERR_EXPIRED;
 }
 
+static enum err token_copy(struct slice given, struct arena *arena, const char **out)
+{
+    char *token = arena_slice_str(arena, given);
+    if (token == NULL) {
+        return ERR_NOMEM;
+    }
+    for (size_t i = 0; i < given.n; i++) {
+        token[i] = (char)ascii_lower(given.p[i]);
+    }
+    *out = token;
+    return OK;
+}
+
 enum err srs_address_reverse(const struct srs *srs, const char *recipient, struct arena *arena, const char **out)
 {
     struct slice ours;
     SCOPED_BUF(given, SRS_ADDRESS_BYTES_MAX);
     SCOPED_BUF(local, SRS_ADDRESS_BYTES_MAX);
-    if (!srs_address_is(recipient)) {
+    if (!mail_address_is_srs(slice_str(recipient))) {
         return ERR_NOTFOUND;
     }
     enum err e = address_split(recipient, &given, &ours);
@@ -259,6 +258,9 @@ enum err srs_address_reverse(const struct srs *srs, const char *recipient, struc
         TRY(buf_append_str(&local, "SRS0"));
     }
     struct slice domain = piece_cut(&rest, '=');
+    if (domain.n == 0) {
+        return token_copy(rest, arena, out);
+    }
     TRY(buf_append_slice(&local, rest));
     return address_join(buf_slice(&local), domain, arena, out);
 }

@@ -29,6 +29,7 @@ struct dmarc_tally;
 struct dns;
 struct filters;
 struct guard;
+struct srs_rate;
 struct networks;
 struct script_config;
 struct spool_place;
@@ -78,6 +79,7 @@ struct smtp_server_config {
     const struct networks *xclient_networks;
     const struct networks *filter_networks; /* whose mail is neither verified nor filtered nor limited */
     struct guard *guard;
+    struct srs_rate *srs_rate;
     struct spool_place *spool;   /* needed to verify and to filter */
     struct dns *verify_dns;      /* NULL: mail is not verified */
     uint64_t verify_ms;          /* each check may ask DNS for so long */

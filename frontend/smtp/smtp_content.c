@@ -3,6 +3,7 @@
 #include "frontend/net/fiber.h"
 #include "frontend/smtp/smtp_judge.h"
 #include "frontend/smtp/smtp_sender.h"
+#include "frontend/smtp/smtp_srs.h"
 #include "frontend/smtp/smtp_trace.h"
 #include "proto/base/scope.h"
 #include "proto/message/utf8.h"
@@ -191,6 +192,9 @@ static enum err judge_header(struct smtp_content *c)
         st = smtp_status_of_loop();
     } else if (s->role == SMTP_ROLE_SUBMISSION) {
         st = smtp_sender_check_authors(s, buf_slice(&c->head.from), &domain);
+    }
+    if (st.code == 250) {
+        st = smtp_srs_judge(s, c->head.auto_submitted);
     }
     if (st.code != 250) {
         smtp_content_refuse(c, st);

@@ -92,6 +92,7 @@ struct smtp_missed {
 
 struct smtp_rcpt {
     char *address;
+    const char *srs_sender; /* whom the address stands for if it is one of our SRS addresses, else NULL */
     struct smtp_dsn dsn;
     uint32_t home;
     uint32_t *targets; /* indexes */

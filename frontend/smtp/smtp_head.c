@@ -1,5 +1,6 @@
 #include "frontend/smtp/smtp_head.h"
 
+#include "frontend/sieve/letter/letter_call.h"
 #include "proto/base/minmax.h"
 #include "proto/message/message.h"
 #include "proto/message/utf8.h"
@@ -97,7 +98,8 @@ static enum err head_put(struct smtp_head *h, struct slice s, struct buf *out)
         TRY(head_copy(&h->from, s));
     } else if (h->kind == SMTP_HEAD_SENDER) {
         TRY(head_copy(&h->senders, s));
-    } else if (h->kind == SMTP_HEAD_DELIVERED_TO || h->kind == SMTP_HEAD_TLS_REQUIRED) {
+    } else if (h->kind == SMTP_HEAD_DELIVERED_TO || h->kind == SMTP_HEAD_TLS_REQUIRED ||
+               h->kind == SMTP_HEAD_AUTO_SUBMITTED) {
         TRY(head_copy(&h->copy, s));
     }
     return head_write(h, s, out);
@@ -144,6 +146,8 @@ static void field_begin(struct smtp_head *h)
         h->kind = SMTP_HEAD_DELIVERED_TO;
     } else if (h->delivered_to != NULL && slice_ieq_str(name, "TLS-Required")) {
         h->kind = SMTP_HEAD_TLS_REQUIRED;
+    } else if (slice_ieq_str(name, "Auto-Submitted")) {
+        h->kind = SMTP_HEAD_AUTO_SUBMITTED;
     } else if (h->sender != NULL) {
         h->kind = submitted_kind(name);
     }
@@ -201,6 +205,8 @@ static void copy_evaluate(struct smtp_head *h)
     struct slice value = slice_trim(slice_sub(field, slice_find(field, ':') + 1, field.n));
     if (h->kind == SMTP_HEAD_DELIVERED_TO) {
         h->delivered_to(h->user, value);
+    } else if (h->kind == SMTP_HEAD_AUTO_SUBMITTED) {
+        h->auto_submitted = h->auto_submitted || letter_is_auto_submitted(field);
     } else if (slice_ieq_str(value, "No")) {
         h->tls_optional = true;
     }

@@ -43,7 +43,8 @@ enum smtp_head_kind {
     SMTP_HEAD_FROM,
     SMTP_HEAD_SENDER,
     SMTP_HEAD_DELIVERED_TO,
-    SMTP_HEAD_TLS_REQUIRED
+    SMTP_HEAD_TLS_REQUIRED,
+    SMTP_HEAD_AUTO_SUBMITTED
 };
 
 struct smtp_head {               /* smtp_head_init, then what is wanted; smtp_head_fini */
@@ -63,15 +64,16 @@ struct smtp_head {               /* smtp_head_init, then what is wanted; smtp_he
     bool has_date;
     bool has_message_id;
     bool has_field;
-    bool has_8bit;     /* looked for when the message leaves */
-    bool tls_optional; /* "TLS-Required: No" (RFC 8689, 3) */
+    bool has_8bit;       /* looked for when the message leaves */
+    bool tls_optional;   /* "TLS-Required: No" (RFC 8689, 3) */
+    bool auto_submitted; /* it has the field, with another value than "no" (RFC 3834, 5) */
     uint32_t received;
     bool in_id; /* of the first Message-ID: its value goes on */
     uint8_t id_bytes;
     uint8_t id[SMTP_HEAD_ID_BYTES]; /* without white space */
     struct msg_authres authres;
     struct buf field;        /* of the field that is being read: not written yet */
-    struct buf copy;         /* of the Delivered-To: or TLS-Required: field that is being read */
+    struct buf copy;         /* of the field that is being read, if its value is looked at */
     struct buf from;         /* copies of all From: fields, up to SMTP_HEAD_AUTHORS_BYTES_MAX */
     struct buf senders;      /* copies of the Sender: fields */
     struct buf bcc;          /* the Bcc: and Resent-Bcc: fields, up to SMTP_HEAD_BCC_BYTES_MAX */

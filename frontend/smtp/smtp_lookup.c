@@ -3,6 +3,8 @@
 #include "frontend/session/identity.h"
 #include "frontend/sign/srs.h"
 
+#define SRS_HOPS_MAX 4
+
 enum err smtp_lookup_domain(struct smtp_session *s, struct slice domain, bool *out_ours)
 {
     if (s->authenticated && slice_ieq_str(domain, smtp_path_domain(s->account.name))) {
@@ -74,32 +76,50 @@ static enum err find_postmaster(struct smtp_session *s, struct arena *arena, con
     return backend_resolve(s->cfg->backend, slice_str("postmaster"), arena, out);
 }
 
-/* Replaces the directory's answer if the address is one of SRS. That goes before a catch-all. The server of a relayed
- * domain may make such addresses, too. */
-static enum err follow_srs(struct smtp_session *s, const struct smtp_path *to, struct arena *arena,
-                           const Pb__ReadResolveResult **io_r)
+/* Replaces an address in one of our domains, and the directory's answer for it, by the sender that it stands for.
+ * ERR_NOTFOUND: it is no SRS address of ours. The server of a relayed domain may make such addresses, too. */
+static enum err reverse_srs(struct smtp_session *s, struct arena *arena, const char **io_address,
+                            const Pb__ReadResolveResult **io_r)
 {
-    const char *sender = NULL;
-    enum err err = srs_reverse(s->cfg->backend, to->mailbox, arena, &sender);
-    if (err == ERR_NOTFOUND || (err == ERR_AUTH && smtp_lookup_is_relayed(*io_r))) {
-        return OK;
+    struct smtp_path sender;
+    enum err err = srs_reverse(s->cfg->backend, *io_address, arena, io_address);
+    if (err == ERR_AUTH && smtp_lookup_is_relayed(*io_r)) {
+        return ERR_NOTFOUND;
     }
-    if (err == ERR_EXPIRED) {
+    if (err == ERR_EXPIRED || (err == OK && smtp_path_parse_remote(*io_address, &sender) != OK)) {
         return ERR_AUTH;
     }
     TRY(err);
-    if (s->envelope.reverse_path[0] != '\0') {
-        return ERR_PERM;
+    return backend_resolve(s->cfg->backend, slice_str(sender.lookup), arena, io_r);
+}
+
+/* An SRS address goes before a catch-all. It stands for another one of ours if the mail was forwarded here twice. */
+static enum err follow_srs(struct smtp_session *s, const struct smtp_path *to, struct arena *arena,
+                           const Pb__ReadResolveResult **io_r, const char **out_sender)
+{
+    const char *address = to->mailbox;
+    for (int i = 0; i < SRS_HOPS_MAX && (*io_r)->kind != PB__READ_RESOLVE_RESULT__KIND__NOT_LOCAL; i++) {
+        enum err err = reverse_srs(s, arena, &address, io_r);
+        if (err == ERR_NOTFOUND) {
+            break;
+        }
+        TRY(err);
     }
-    TRY(backend_resolve(s->cfg->backend, slice_str(sender), arena, io_r));
+    if (address == to->mailbox) {
+        return OK;
+    }
+    *out_sender = arena_strdup(s->envelope.arena, address);
+    if (*out_sender == NULL) {
+        return ERR_NOMEM;
+    }
     if ((*io_r)->kind == PB__READ_RESOLVE_RESULT__KIND__NOT_LOCAL) {
-        return answer_remote(sender, to->mailbox, arena, io_r);
+        return answer_remote(address, to->mailbox, arena, io_r);
     }
     return OK;
 }
 
 enum err smtp_lookup_rcpt(struct smtp_session *s, const struct smtp_path *to, struct arena *arena,
-                          const Pb__ReadResolveResult **out)
+                          const Pb__ReadResolveResult **out, const char **out_srs_sender)
 {
     bool ours = true;
     if (to->bare) {
@@ -119,7 +139,7 @@ enum err smtp_lookup_rcpt(struct smtp_session *s, const struct smtp_path *to, st
         (*out)->targets[0]->remote_address = (char *)(uintptr_t)to->mailbox;
         (*out)->targets[0]->alias = "";
     }
-    return follow_srs(s, to, arena, out);
+    return follow_srs(s, to, arena, out, out_srs_sender);
 }
 
 const Pb__ReadResolveResult *smtp_lookup_follow(const struct smtp_session *s, const Pb__ReadResolveResult *r)

@@ -12,10 +12,11 @@ extern "C" {
 MUST_CHECK enum err smtp_lookup_domain(struct smtp_session *s, struct slice domain, bool *out_ours);
 
 /* The targets of a RCPT, in the arena. An address elsewhere is its own target on submission, and has none on the other
- * ports. A relayed address is its own target, without an alias. An SRS address of ours has the sender that it stands
- * for: ERR_PERM if the message is no bounce, ERR_AUTH if we did not make the address or it is too old. */
+ * ports. A relayed address is its own target, without an alias. An SRS address of ours has the targets of the
+ * sender that it stands for, and *out_srs_sender becomes that sender, in the transaction's arena. ERR_AUTH: we did not
+ * make the SRS address, or it is too old. */
 MUST_CHECK enum err smtp_lookup_rcpt(struct smtp_session *s, const struct smtp_path *to, struct arena *arena,
-                                     const Pb__ReadResolveResult **out);
+                                     const Pb__ReadResolveResult **out, const char **out_srs_sender);
 /* The targets when the accounts' forwards are followed. */
 const Pb__ReadResolveResult *smtp_lookup_follow(const struct smtp_session *s, const Pb__ReadResolveResult *r);
 

@@ -43,10 +43,6 @@ class Forwards(SendingCase):
         self.smtp().sendmail("", [rewritten], LETTER)
         self.stored(claimed, 1)
 
-    def test_a_malformed_target_is_named_and_gets_no_mail(self) -> None:
-        self.assertIn("a(b@far.test is no address", self.server.ctl("alias", "add", "odd@example.test", "a(b@far.test").stderr)
-        self.assertRegex(transact(self.smtp(), STRANGER, ["odd@example.test"], LETTER), "^550 5.1.3")
-
     def test_a_catch_all_rewrites_into_its_own_domain(self) -> None:
         self.server.add_domain("second.test")
         self.alias("@second.test", "all@far.test")
@@ -114,14 +110,6 @@ class Forwards(SendingCase):
         self.assertEqual(got.sender, user)
         self.assertTrue(got.data.startswith(b"Delivered-To: pair@example.test\r\nDKIM-Signature:"))
         self.assertRegex(transact(self.submission(user), "", [pair], letter(user)), "^250 .* but held: ")
-
-    def test_a_bounce_finds_its_way_back_and_nothing_else_does(self) -> None:
-        self.smtp().sendmail("First+tag@outside.test", [self.alias("gone", "gone@far.test")], LETTER)
-        rewritten = self.left_for("gone@far.test").sender
-        self.assertRegex(transact(self.smtp(), "", [rewritten.replace("First", "victim")], LETTER), "^550 5.1.1")
-        self.assertRegex(transact(self.smtp(), STRANGER, [rewritten], LETTER), "^550 5.7.1")
-        self.assertRegex(transact(self.smtp(), "", [rewritten], LETTER), "^250 ")
-        self.assertEqual(self.left_for("First+tag@outside.test").sender, "")
 
     def test_a_message_that_comes_back_is_not_forwarded_again(self) -> None:
         circle = self.alias("circle", "circle@far.test")

@@ -170,12 +170,10 @@ static struct smtp_status rcpt_add(struct smtp_session *s, const struct smtp_pat
     }
     SCOPED_ARENA(arena, 1024 * 1024);
     const Pb__ReadResolveResult *r = NULL;
-    enum err err = smtp_lookup_rcpt(s, to, &arena, &r);
+    const char *srs_sender = NULL;
+    enum err err = smtp_lookup_rcpt(s, to, &arena, &r, &srs_sender);
     if (err == ERR_AUTH) {
         return (struct smtp_status){550, "5.1.1", "this return address is forged or too old"};
-    }
-    if (err == ERR_PERM) {
-        return (struct smtp_status){550, "5.7.1", "this return address takes bounces only"};
     }
     if (err != OK) {
         return smtp_status_of(err, s->cfg->quota_permanent);
@@ -184,7 +182,11 @@ static struct smtp_status rcpt_add(struct smtp_session *s, const struct smtp_pat
     if (st.code != 250) {
         return st;
     }
-    return rcpt_accept(s, to, options, smtp_lookup_follow(s, r), &arena);
+    st = rcpt_accept(s, to, options, smtp_lookup_follow(s, r), &arena);
+    if (st.code == 250) {
+        s->envelope.rcpts[s->envelope.n_rcpts - 1].srs_sender = srs_sender;
+    }
+    return st;
 }
 
 static enum err rcpt_run(struct smtp_session *s, struct slice args)

@@ -4,6 +4,7 @@
 #include "frontend/sign/dkim.h"
 #include "frontend/sign/dkim_pool.h"
 #include "frontend/sign/srs.h"
+#include "frontend/sign/srs_senders.h"
 #include "proto/base/mem.h"
 #include "proto/base/scope.h"
 #include "proto/rpc/level.h"
@@ -153,6 +154,32 @@ TEST_F(Signer, a_frontend_that_knew_of_no_srs_key_takes_the_one_that_another_mad
         EXPECT_STREQ("alice@a.test", address);
     });
     backend_close(other);
+}
+
+TEST_F(Signer, a_domain_that_has_used_its_share_keeps_no_more_senders_and_others_still_do)
+{
+    ASSERT_TRUE(eventually([&] { return backend_level(backend) >= LEVEL_SRS_SENDERS; }));
+    Session(port()).run([&](struct conn *) {
+        const char *sender = "";
+        struct srs today = {nullptr, 30000, false};
+        const struct slice flooded = slice_str("flooded.test");
+        EXPECT_EQ(OK, srs_senders_put(backend, &today, flooded, "first", "jörg@a.test"));
+        for (int i = 1; i < SRS_SENDERS_DOMAIN_DAY_MAX; i++) {
+            EXPECT_TRUE(srs_senders_share_take(flooded, today.day));
+        }
+        EXPECT_EQ(ERR_LIMIT, srs_senders_put(backend, &today, flooded, "second", "jürgen@a.test"));
+        EXPECT_EQ(OK, srs_senders_put(backend, &today, flooded, "first", "jörg@a.test")) << "it needs no write";
+        /* Two domains have the same share once in some thousand runs. */
+        EXPECT_TRUE(srs_senders_share_take(slice_str("b.test"), today.day) ||
+                    srs_senders_share_take(slice_str("c.test"), today.day));
+        today.day += 8;
+        EXPECT_EQ(OK, srs_senders_put(backend, &today, flooded, "first", "jörg@a.test"));
+        today.day += SRS_DAYS_MAX;
+        EXPECT_EQ(OK, srs_senders_get(backend, &today, "first", &arena, &sender)) << "the later address prolonged it";
+        EXPECT_STREQ("jörg@a.test", sender);
+        today.day += 8;
+        EXPECT_EQ(ERR_EXPIRED, srs_senders_get(backend, &today, "first", &arena, &sender));
+    });
 }
 
 TEST_F(Signer, a_frontend_neither_changes_nor_lists_keys)

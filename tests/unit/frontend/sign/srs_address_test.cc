@@ -14,6 +14,7 @@ struct Forwarder {
     const char *domain;
     std::vector<std::string> secrets;
     uint32_t day = 20470; /* the two digits wrap in ten days */
+    bool without_tokens = false;
 
     template <class F> std::string with_keys(F f)
     {
@@ -25,7 +26,7 @@ struct Forwarder {
         Pb__SrsKeys keys = PB__SRS_KEYS__INIT;
         keys.keys = list.data();
         keys.n_keys = list.size();
-        const struct srs srs = {&keys, day};
+        const struct srs srs = {&keys, day, without_tokens};
         const char *out = nullptr;
         enum err e = f(&srs, &arena, &out);
         return e == OK ? out : err_name(e);
@@ -34,6 +35,20 @@ struct Forwarder {
     {
         return with_keys([&](auto s, auto arena, auto out) {
             return srs_address_forward(s, a.c_str(), slice_str(domain), arena, out);
+        });
+    }
+    std::string token(const std::string &a)
+    {
+        char text[SRS_TOKEN_BYTES];
+        return with_keys([&](auto s, auto, auto out) {
+            *out = text;
+            return srs_address_token(s, a.c_str(), text);
+        });
+    }
+    std::string of_token(const std::string &t)
+    {
+        return with_keys([&](auto s, auto arena, auto out) {
+            return srs_address_of_token(s, t.c_str(), slice_str(domain), arena, out);
         });
     }
     std::string reverse(const std::string &a)
@@ -53,10 +68,36 @@ TEST_F(Srs, the_format_stays_as_bounces_on_their_way_have_it)
     EXPECT_EQ("SRS0=mpeeiym=7w=a.test=Alice@b.test", b.forward("Alice@a.test"));
 }
 
-TEST_F(Srs, every_sender_comes_back)
+TEST_F(Srs, only_what_gives_a_short_ascii_address_without_quotes_fits)
 {
+    EXPECT_EQ(64u, b.forward(std::string(41, 'x') + "@a.test").find('@'));
+    EXPECT_EQ("shop@xn--kln-sna.test", b.reverse(b.forward("shop@köln.test")));
+    for (std::string a :
+         {std::string(42, 'x') + "@a.test", std::string("jörg@a.test"), std::string("\"a b\"@a.test"),
+          std::string("a..b@a.test"), std::string("a@[192.0.2.1]"), "SRS0=" + std::string(45, 'x') + "@a.test"}) {
+        EXPECT_EQ("ERR_LIMIT", b.forward(a)) << a;
+    }
+}
+
+TEST_F(Srs, a_token_depends_on_sender_and_key_and_its_address_on_the_day)
+{
+    const std::string token = b.token("jörg@a.test");
+    std::string made = b.of_token(token);
+    EXPECT_NE(token, b.token("Jörg@a.test"));
+    EXPECT_NE(token, c.token("jörg@a.test"));
+    std::transform(made.begin(), made.end(), made.begin(), ascii_upper);
+    EXPECT_EQ(token, b.reverse(made));
+    EXPECT_EQ("ERR_AUTH", c.reverse(made));
+    b.day += 22;
+    EXPECT_EQ(token, b.token("jörg@a.test"));
+    EXPECT_EQ("ERR_EXPIRED", b.reverse(made));
+}
+
+TEST_F(Srs, without_tokens_every_sender_comes_back)
+{
+    b.without_tokens = true;
     for (const char *a : {"Alice@a.test", "list+u=x.test@a.test", "=@a.test", "\"two words\"@a.test",
-                          "\"a\\\"@\\\\\"@a.test", "\".a\"@a.test", "\"\"@a.test", "jörg@köln.test", "a@[IPv6:::1]",
+                          "\"a\\\"@\\\\\"@a.test", "\".a\"@a.test", "\"\"@a.test", "jörg@a.test", "a@[IPv6:::1]",
                           "srs0@a.test", "SRS1=x@a.test", "\"SRS1=h=x> y==z\"@a.test"}) {
         EXPECT_EQ(a, b.reverse(b.forward(a)));
     }
@@ -105,6 +146,7 @@ TEST_F(Srs, bad_and_overlong_addresses_are_refused)
     for (const char *a : {"alice", "@a.test", "a@", "a\r\nb@a.test", "a@x=y"}) {
         EXPECT_EQ("ERR_INVAL", b.forward(a));
     }
+    b.without_tokens = true;
     const std::string longest = std::string(224, 'x') + "@a.test";
     EXPECT_EQ(254u, b.forward(longest).size());
     EXPECT_EQ(longest, b.reverse(b.forward(longest)));

@@ -228,6 +228,7 @@ inline void set_up_directory(Shard &s)
           SettingOp(PB__SETTING_KIND__SETTING_ACME_DOMAIN, d.name),
           SettingOp(PB__SETTING_KIND__SETTING_RECIPIENTS, "7@empty.test"),
           SettingOp(PB__SETTING_KIND__SETTING_ACME_HOST, "mx.test"),
+          SettingOp(PB__SETTING_KIND__SETTING_SRS_SENDER, "expired"),
           SettingOp(PB__SETTING_KIND__SETTING_STS, "expired.test")}) {
         ASSERT_EQ(OK, s.apply(METHOD_SETTING_SET, &o.op.base, 0).status);
     }
@@ -690,6 +691,7 @@ inline std::vector<Entry> directory_entries()
     SettingOp grants(PB__SETTING_KIND__SETTING_IDENTITIES, "alice@example.test", 5000);
     SettingOp policy(PB__SETTING_KIND__SETTING_STS, "another.test");
     e.push_back({METHOD_SETTING_SET, pack(policy.op), 0, ""});
+    e.push_back({METHOD_SETTING_SET, pack(SettingOp(PB__SETTING_KIND__SETTING_SRS_SENDER, "another").op), 0, ""});
     e.push_back({METHOD_SETTING_SET, pack(SettingOp(PB__SETTING_KIND__SETTING_ACME_HOST, "mx.test").op), 0, ""});
     e.push_back({METHOD_SETTING_SET, pack(grants.op), 0, ""});
     grants.op.remove = true;

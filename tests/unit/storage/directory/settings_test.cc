@@ -206,6 +206,17 @@ TEST_F(Settings, a_new_policy_takes_expired_ones_away)
     EXPECT_EQ((Names{"a.test", "b.test"}), read(kSts));
 }
 
+TEST_F(Settings, a_new_srs_sender_takes_expired_ones_away)
+{
+    const auto kind = PB__SETTING_KIND__SETTING_SRS_SENDER;
+    SettingOp fresh(kind, "b");
+    fresh.srs_sender.expires_s = static_cast<int64_t>(s.now_ms / 1000) + 1000;
+    ASSERT_EQ(OK, set(fresh));
+    ASSERT_EQ(OK, set({kind, "c"}));
+    ASSERT_EQ(OK, set({kind, "a"}));
+    EXPECT_EQ((Names{"a", "b"}), read(kind));
+}
+
 TEST_F(Settings, certificates_are_listed_in_the_order_of_their_last_write)
 {
     Names all;

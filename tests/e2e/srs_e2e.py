@@ -1,0 +1,80 @@
+#!/usr/bin/env python3
+"""The return addresses of forwards (SRS): their form, and the mail that comes to them."""
+
+import case
+from remote import Message
+from sending import SendingCase, letter
+
+STRANGER = "stranger@outside.test"
+LETTER = letter(STRANGER)
+AUTOMATIC = letter(STRANGER, "Auto-Submitted: (away)\r\n auto-replied\r\n")
+
+
+class ReturnAddresses(SendingCase):
+    forwards = 0
+
+    def send(self, sender: str, recipients: list[str], octets: bytes) -> tuple[list[int], str]:
+        """The codes of the RCPTs, and the reply to the data. Addresses go as they are written."""
+        with self.smtp() as client:
+            client.ehlo()
+            client.command_encoding = "utf-8"
+            self.assertEqual(client.docmd(f"MAIL FROM:<{sender}> SMTPUTF8")[0], 250)
+            codes = [client.docmd(f"RCPT TO:<{address}>")[0] for address in recipients]
+            if 250 not in codes:
+                return codes, ""
+            code, text = client.data(octets)
+            return codes, f"{code} {text.decode().split()[0]}"
+
+    def forward(self, sender: str, domain: str = "example.test") -> Message:
+        type(self).forwards += 1
+        name = f"f{self.forwards}"
+        self.server.ctl("alias", "add", f"{name}@{domain}", f"{name}@far.test")
+        self.assertEqual(self.send(sender, [f"{name}@{domain}"], LETTER), ([250], "250 2.0.0"))
+        return self.left_for(f"{name}@far.test")
+
+    def test_every_sender_gets_a_short_ascii_address_that_leads_back_also_after_a_restart(self) -> None:
+        senders = ["x" * 35 + "@outside.test", "x" * 36 + "@outside.test", "Y" * 255 + "@outside.test", "jörg@outside.test",
+                   '"two words"@outside.test', "SRS0=hash=tt=a.test=" + "z" * 40 + "@second.test"]
+        rewritten = [self.forward(sender).sender for sender in senders]
+        self.assertRegex(rewritten[0], "=outside.test=x+@")
+        self.assertEqual(self.forward(senders[1]).sender.split("==")[1], rewritten[1].split("==")[1])
+        self.server.kill9()
+        status, report = self.server.check()
+        self.server.restart()
+        self.assertEqual(status, 0, report)
+        for sender, address in zip(senders, rewritten):
+            with self.subTest(sender):
+                self.assertRegex(address, r"^SRS0=[a-z0-9=.]{1,59}@example\.test$")
+                self.assertEqual(self.send("", [address.lower()], LETTER), ([250], "250 2.0.0"))
+                self.assertEqual(self.left_for(sender).sender, "")
+                self.assertEqual(self.send("", [address.replace("@", "a@")], LETTER), ([550], ""))
+
+    def test_any_sender_passes_rcpt_and_only_automatic_mail_is_passed_back(self) -> None:
+        rewritten = self.forward("First+tag@outside.test").sender
+        bystander = self.new_user("bystander")
+        for octets in (LETTER, letter(STRANGER, "Auto-Submitted: No (by hand)\r\n"), letter(STRANGER, body="Auto-Submitted: auto-replied\r\n")):
+            self.assertEqual(self.send("double-bounce@far.test", [rewritten], octets), ([250], "550 5.7.1"))
+        self.assertEqual(self.send(STRANGER, [bystander, rewritten], LETTER), ([250, 250], "550 5.7.1"))
+        for sender, octets in (("", LETTER), ("mailer-daemon@far.test", LETTER), ("away@far.test", AUTOMATIC)):
+            self.assertEqual(self.send(sender, [rewritten], octets), ([250], "250 2.0.0"))
+        self.remote.wait_messages(3, to="First+tag@outside.test")
+        self.wait_queued([])
+        self.assertEqual(len(self.remote.messages_to("First+tag@outside.test")), 3)
+        self.stored(bystander, 0)
+
+    def test_a_flood_is_deferred_in_any_case_of_the_letters_and_other_senders_are_not(self) -> None:
+        victim, other = self.new_user("victim"), self.new_user("other")
+        rewritten = self.forward(victim).sender
+        replies = [self.send("", [rewritten.upper() if i % 2 else rewritten], LETTER) for i in range(52)]
+        self.assertEqual(replies, [([250], "250 2.0.0")] * 50 + [([250], "451 4.7.1")] * 2)
+        self.assertEqual(self.send("", [self.forward(other).sender], LETTER), ([250], "250 2.0.0"))
+        self.stored(victim, 50)
+
+    def test_a_bounce_of_mail_that_was_forwarded_here_twice_reaches_its_sender(self) -> None:
+        twice = self.forward(self.forward("twice@outside.test").sender).sender
+        self.assertEqual(self.send("", [twice], LETTER), ([250], "250 2.0.0"))
+        self.left_for("twice@outside.test")
+
+
+if __name__ == "__main__":
+    case.main()
