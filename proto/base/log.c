@@ -7,6 +7,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "proto/base/bidi.h"
 #include "proto/base/bytes.h"
 #include "proto/base/clock.h"
 #include "proto/base/log_out.h"
@@ -205,7 +206,7 @@ static size_t put_hex(char *out, const char *prefix, uint8_t c)
 }
 
 /* The front of s (one character or one bad byte) as it stands in a JSON string; *out_taken bytes of s. Control
- * characters, C1 too, are escaped: a log is read on terminals. */
+ * characters, C1 and those of bidi.h too, are escaped: a log is read on terminals. */
 static size_t escape_unit(struct slice s, char out[UNIT_BYTES_MAX], size_t *out_taken)
 {
     uint8_t c = s.p[0];
@@ -224,6 +225,11 @@ static size_t escape_unit(struct slice s, char out[UNIT_BYTES_MAX], size_t *out_
     }
     if (c == 0xc2 && s.p[1] < 0xa0) {
         return put_hex(out, "\\u00", s.p[1]);
+    }
+    uint32_t bidi = n == 1 ? 0 : bidi_control(slice_sub(s, 0, n));
+    if (bidi != 0) {
+        size_t high = put_hex(out, "\\u", (uint8_t)(bidi >> 8));
+        return high + put_hex(out + high, "", (uint8_t)bidi);
     }
     memcpy(out, s.p, n);
     return n;

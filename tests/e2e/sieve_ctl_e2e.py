@@ -118,13 +118,24 @@ class SieveCtl(QueueCase):
 
     def test_a_terminal_gets_no_control_characters_of_a_script(self) -> None:
         user = self.new_user("escape")
-        script = b"# \x1b]0;title\x07 \xc2\x9b2J\r\n\tkeep;\n"
+        script = b"# \x1b]0;title\x07 \xc2\x9b2J \xe2\x80\xaetxt\r\n\tkeep;\n"
         self.install(user, script)
         self.assertEqual(self.sieve("get", user).stdout, script)
         ours, theirs = pty.openpty()
         with open(ours, "rb", buffering=0) as terminal, open(theirs, "wb") as stdout:
             self.sieve("get", user, stdout=stdout)
-            self.assertEqual(terminal.read(4096).split(), [b"#", b"?]0;title?", b"?2J", b"keep;"])
+            self.assertEqual(terminal.read(4096).split(), [b"#", b"?]0;title?", b"?2J", b"?txt", b"keep;"])
+
+    def test_a_table_gets_no_character_that_reverses_text_and_a_script_gets_the_name_as_it_is(self) -> None:
+        user, name = self.new_user("bidi"), "a\u202eb\u2067c\u061cd\u200de"
+        self.sieve("put", user, "--name", name, stdin=b"keep;")
+        self.assertIn("a?b?c?d\u200de".encode(), self.sieve("list", user, "--table").stdout)
+        for form in ((), ("--json",)):
+            self.assertIn(name.encode(), self.sieve("list", user, *form).stdout)
+        ours, theirs = pty.openpty()
+        with open(ours, "rb", buffering=0) as terminal, open(theirs, "wb") as stdout:
+            self.sieve("list", user, "--json", stdout=stdout)
+            self.assertIn(rb"a\u202eb\u2067c\u061cd", terminal.read(4096))
 
     def test_the_first_script_runs_as_soon_as_it_is_activated_and_later_ones_do_not_wait(self) -> None:
         user = self.new_user("first")

@@ -11,6 +11,7 @@
 #include "deploy/program/ctl/ctl_audit.h"
 #include "deploy/program/ctl/ctl_names.h"
 #include "deploy/program/ctl/ctl_quota.h"
+#include "deploy/program/ctl/ctl_text.h"
 #include "proto/base/clock.h"
 #include "proto/base/fault.h"
 #include "proto/base/rng.h"
@@ -286,7 +287,9 @@ int ctl_fail_why(const char *what, struct slice why, enum err e)
     if (why.n == 0) {
         why = slice_str(err_text(e));
     }
-    fprintf(stderr, "pillarbox ctl: %s: %.*s\n", what, (int)why.n, (const char *)why.p);
+    fprintf(stderr, "pillarbox ctl: %s: ", what);
+    ctl_text_lines(stderr, why);
+    fputc('\n', stderr);
     return 1;
 }
 

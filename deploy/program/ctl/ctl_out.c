@@ -114,6 +114,11 @@ static enum err time_append(struct buf *out, uint64_t seconds)
     return buf_append_str(out, text);
 }
 
+static enum err text_append(struct buf *out, enum ctl_form form, const char *text)
+{
+    return ctl_text_append_for(form == CTL_TABLE ? CTL_FOR_PEOPLE : ctl_text_reader(), out, text);
+}
+
 static enum err texts_append(struct buf *out, enum ctl_form form, const struct ctl_cell *cell)
 {
     const char *between = " ";
@@ -124,7 +129,7 @@ static enum err texts_append(struct buf *out, enum ctl_form form, const struct c
         if (i > 0) {
             TRY(buf_append_str(out, between));
         }
-        TRY(ctl_text_append(out, cell->texts[i]));
+        TRY(text_append(out, form, cell->texts[i]));
     }
     return OK;
 }
@@ -144,7 +149,7 @@ static enum err value_append(struct buf *out, enum ctl_form form, const struct c
     char size[16];
     switch (cell->type) {
     case CTL_CELL_TEXT:
-        return ctl_text_append(out, cell->text);
+        return text_append(out, form, cell->text);
     case CTL_CELL_TEXTS:
         return texts_append(out, form, cell);
     case CTL_CELL_NUMBERS:
@@ -171,7 +176,7 @@ static enum err cell_text(struct ctl_out *o, const struct ctl_cell *cell)
 {
     buf_reset(&o->cell);
     if (cell->shown != NULL) {
-        return ctl_text_append(&o->cell, cell->shown);
+        return text_append(&o->cell, o->form, cell->shown);
     }
     if (is_none(cell) || (o->form == CTL_TABLE && is_empty(cell))) {
         return buf_append_str(&o->cell, "-");

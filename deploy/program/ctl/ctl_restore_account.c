@@ -8,6 +8,7 @@
 #include "deploy/program/ctl/ctl_audit.h"
 #include "deploy/program/ctl/ctl_level.h"
 #include "deploy/program/ctl/ctl_restore.h"
+#include "deploy/program/ctl/ctl_text.h"
 #include "proto/base/mem.h"
 #include "proto/base/scope.h"
 #include "proto/rpc/level.h"
@@ -281,7 +282,8 @@ static enum err folder_restore(struct account_run *r, const struct folder *f)
         return restore_account_explain(r, e, "the folder cannot be made:", name);
     }
     e = ctl_restore_mail(&r->from, f->mailbox, &r->to, name, &counts, &r->why);
-    printf("%s\t%llu restored\t%llu already there\t%llu bytes\n", name, (unsigned long long)counts.messages,
+    ctl_text(name);
+    printf("\t%llu restored\t%llu already there\t%llu bytes\n", (unsigned long long)counts.messages,
            (unsigned long long)counts.there, (unsigned long long)counts.bytes);
     fflush(stdout);
     if (e != OK) {
@@ -364,8 +366,9 @@ int ctl_restore_account(struct ctl *c, const struct backup_set *set, const struc
     enum err e = restore_account_run(&r);
     if (e != OK) {
         struct slice w = buf_slice(&r.why);
-        fprintf(stderr, "pillarbox ctl: restore: %.*s%s%s\n", (int)w.n, (const char *)w.p, w.n > 0 ? ": " : "",
-                err_text(e));
+        fputs("pillarbox ctl: restore: ", stderr);
+        ctl_text_lines(stderr, w); /* it may name a user's folder */
+        fprintf(stderr, "%s%s\n", w.n > 0 ? ": " : "", err_text(e));
     }
     store_remove(&r);
     pack_encoder_free(r.to.encoder);

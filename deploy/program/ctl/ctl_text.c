@@ -1,7 +1,9 @@
 #include "deploy/program/ctl/ctl_text.h"
 
 #include <stdio.h>
+#include <unistd.h>
 
+#include "proto/base/bidi.h"
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
 #include "proto/message/utf8.h"
@@ -24,10 +26,20 @@ static struct slice character_take(struct slice *io, const char *invalid)
     return character;
 }
 
-static struct slice printable_take(struct slice *io)
+/* A list asks for each cell, so the answer is kept. */
+enum ctl_reader ctl_text_reader(void)
+{
+    static _Thread_local int terminal = -1;
+    if (terminal < 0) {
+        terminal = isatty(STDOUT_FILENO);
+    }
+    return terminal == 1 ? CTL_FOR_PEOPLE : CTL_FOR_SCRIPTS;
+}
+
+static struct slice printable_take(struct slice *io, enum ctl_reader reader)
 {
     struct slice character = character_take(io, "?");
-    if (is_control(character)) {
+    if (is_control(character) || (reader == CTL_FOR_PEOPLE && bidi_control(character) != 0)) {
         return slice_str("?");
     }
     return character;
@@ -45,21 +57,21 @@ bool ctl_printable(const char *text)
 void ctl_text(const char *text)
 {
     for (struct slice rest = slice_str(text); rest.n > 0;) {
-        struct slice character = printable_take(&rest);
+        struct slice character = printable_take(&rest, ctl_text_reader());
         fwrite(character.p, 1, character.n, stdout);
     }
 }
 
-void ctl_text_lines(struct slice text)
+void ctl_text_lines(FILE *to, struct slice text)
 {
     while (text.n > 0) {
         struct slice character = slice_sub(text, 0, 1);
         if (text.p[0] == '\n' || text.p[0] == '\t' || slice_istarts_with(text, "\r\n")) {
             text = slice_sub(text, 1, text.n);
         } else {
-            character = printable_take(&text);
+            character = printable_take(&text, CTL_FOR_PEOPLE);
         }
-        fwrite(character.p, 1, character.n, stdout);
+        fwrite(character.p, 1, character.n, to);
     }
 }
 
@@ -69,12 +81,17 @@ void ctl_text_padded(const char *text, int width)
     printf("%*s  ", width - (int)strnlen(text, (size_t)width), "");
 }
 
-enum err ctl_text_append(struct buf *out, const char *text)
+enum err ctl_text_append_for(enum ctl_reader reader, struct buf *out, const char *text)
 {
     for (struct slice rest = slice_str(text); rest.n > 0;) {
-        TRY(buf_append_slice(out, printable_take(&rest)));
+        TRY(buf_append_slice(out, printable_take(&rest, reader)));
     }
     return OK;
+}
+
+enum err ctl_text_append(struct buf *out, const char *text)
+{
+    return ctl_text_append_for(CTL_FOR_PEOPLE, out, text);
 }
 
 void ctl_text_json(const char *text)
@@ -84,6 +101,10 @@ void ctl_text_json(const char *text)
         struct slice character = character_take(&rest, UTF8_REPLACEMENT);
         if (is_control(character)) {
             printf("\\u%04x", character.p[character.n - 1]);
+            continue;
+        }
+        if (ctl_text_reader() == CTL_FOR_PEOPLE && bidi_control(character) != 0) {
+            printf("\\u%04x", bidi_control(character));
             continue;
         }
         if (character.p[0] == '"' || character.p[0] == '\\') {

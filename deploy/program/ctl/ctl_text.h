@@ -2,18 +2,27 @@
 #ifndef DEPLOY_PROGRAM_CTL_CTL_TEXT_H
 #define DEPLOY_PROGRAM_CTL_CTL_TEXT_H
 
+#include <stdio.h>
+
 #include "proto/base/arena.h"
 #include "proto/base/buf.h"
 
+/* Control characters and bytes that are not UTF-8 become question marks for everybody. For people, so do the characters
+ * that reverse text (proto/base/bidi.h); a script needs them to name the folder or user that has them. */
+enum ctl_reader { CTL_FOR_PEOPLE, CTL_FOR_SCRIPTS };
+
+/* Who reads stdout: people, if it is a terminal. */
+enum ctl_reader ctl_text_reader(void);
 /* Whether it has no control characters. */
 bool ctl_printable(const char *text);
-/* Prints it, with a question mark for each control character and for each byte that is not UTF-8. */
+/* Prints it for that reader. */
 void ctl_text(const char *text);
-/* The same for a text of several lines, which keeps its line ends and tabs. */
-void ctl_text_lines(struct slice text);
 /* The same, filled to a width in bytes, and with two spaces behind it. */
 void ctl_text_padded(const char *text, int width);
-/* Appends what ctl_text prints. */
+/* Prints a text of several lines for people. It keeps its line ends and tabs. */
+void ctl_text_lines(FILE *to, struct slice text);
+MUST_CHECK enum err ctl_text_append_for(enum ctl_reader reader, struct buf *out, const char *text);
+/* For people, as a message on stderr is. */
 MUST_CHECK enum err ctl_text_append(struct buf *out, const char *text);
 /* Prints it as a JSON string, with U+FFFD for each byte that is not UTF-8. */
 void ctl_text_json(const char *text);

@@ -114,7 +114,9 @@ static enum err line_put(struct export_job *x, const char *address, enum err mad
         return OK;
     }
     TRY(made);
-    if (x->line.len > 0 && fwrite(buf_slice(&x->line).p, x->line.len, 1, x->file) != 1) {
+    if (x->to_terminal) {
+        ctl_text_lines(x->file, buf_slice(&x->line));
+    } else if (x->line.len > 0 && fwrite(buf_slice(&x->line).p, x->line.len, 1, x->file) != 1) {
         return output_fail(x);
     }
     buf_reset(&x->line);

@@ -35,7 +35,7 @@ static int sieve_get_run(struct ctl *c, int argc, char **argv)
         return ctl_sieve_fail(&s, name, e);
     }
     if (isatty(STDOUT_FILENO)) {
-        ctl_text_lines(text);
+        ctl_text_lines(stdout, text);
     } else if (text.n > 0) {
         fwrite(text.p, 1, text.n, stdout);
     }

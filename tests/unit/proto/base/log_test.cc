@@ -268,6 +268,13 @@ TEST(Log, QuotesAndControlCharactersAreEscaped)
     EXPECT_NE(line.find("\\u001b[2J\\u007f\\u009b"), std::string::npos) << line;
 }
 
+TEST(Log, CharactersThatReverseTextAreEscaped)
+{
+    const std::string text = "a\xe2\x80\xae\xe2\x80\xac\xd8\x9c\xe2\x80\xa8\xe2\x80\x93";
+    std::string line = capture([&] { log_info("t", "m", LOG_STR("v", text.c_str())); });
+    EXPECT_NE(line.find("a\\u202e\\u202c\\u061c\\u2028\xe2\x80\x93"), std::string::npos) << line;
+}
+
 TEST(Log, Utf8StaysAndOtherBytesAreSpelled)
 {
     std::string good = "gr\xc3\xbc\xc3\x9f \xe2\x82\xac \xf0\x9f\x98\x80 \xef\xbf\xbf \xf4\x8f\xbf\xbf \xed\x9f\xbf";
