@@ -225,8 +225,12 @@ static enum err give_outcome(struct deciding *d, Pb__Outcome *o)
             o->part_copies += (uint32_t)d->plan.versions[i].outcome.n_copies;
         }
     }
+    if (o->part_copies > 0) { /* storage knows by it that they are one delivery, which may cross the quota */
+        o->message = d->parts.run;
+    }
     if (o->beyond != NULL) {
         o->beyond->part_copies = o->part_copies;
+        o->beyond->message = o->message;
     }
     return script_part_pack(o, d->lasting, &d->decision.outcome);
 }

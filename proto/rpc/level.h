@@ -38,6 +38,7 @@
 #define LEVEL_GUARD 7            /* what the cluster knows of clients */
 #define LEVEL_METADATA 8         /* annotations of mailboxes and accounts */
 #define LEVEL_SIEVE 8            /* scripts, the outcomes of their runs, and deliveries in parts */
+#define LEVEL_QUOTA 9            /* a delivery, or a copy to Trash, may cross the quota; users are warned */
 #define LEVEL_PURGE_IDLE 9       /* one OpPurge drops the old records of many idle accounts */
 #define LEVEL_NAME_FORMS 9       /* a mailbox's name is also looked up in its other normal forms */
 #define LEVEL_ROUTE_DKIM 9       /* a route says which of our DKIM signatures leave */

@@ -35,6 +35,7 @@
     X(SCRIPT_ACTIVATE, script_activate, 26, OpScriptActivate, NONE)                                                    \
     X(SCRIPT_RENAME, script_rename, 27, OpScriptRename, NONE)                                                          \
     X(SCRIPT_DELETE, script_delete, 28, OpScriptDelete, NONE)                                                          \
+    X(QUOTA_WARN, quota_warn, 29, OpQuotaWarn, NONE)                                                                   \
     X(MAILBOX_CREATE, mailbox_create, 32, OpMailboxCreate, RESULT(mailbox_create))                                     \
     X(MAILBOX_DELETE, mailbox_delete, 33, OpMailboxDelete, NONE)                                                       \
     X(MAILBOX_RENAME, mailbox_rename, 34, OpMailboxRename, NONE)                                                       \
@@ -127,6 +128,7 @@
     X(METADATA)                                                                                                        \
     X(RECENT_CLAIM)                                                                                                    \
     X(DELIVER)                                                                                                         \
+    X(QUOTA_WARN)                                                                                                      \
     X(APPEND)                                                                                                          \
     X(STORE)                                                                                                           \
     X(EXPUNGE)                                                                                                         \

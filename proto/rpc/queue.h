@@ -35,6 +35,7 @@ extern "C" {
 #define QUEUE_FLAG_DSN_LEAVES (1u << 17) /* the sender is proven and not ours: DSNs are sent to its server */
 #define QUEUE_FLAG_LOCAL (1u << 18)      /* each parcel has one recipient, a user of ours: a relay stores it there */
 #define QUEUE_FLAG_FOR_OWNER (1u << 19)  /* only in ReadQueueTake.knows: the relay obeys QueueParcel.for_owner */
+#define QUEUE_FLAG_WARNING (1u << 24)    /* it has no content: its notice asks for a warning to its account */
 /* A relay that does not know one of these bits gets no mail that has it. */
 #define QUEUE_FLAGS_MUST 0xffff0000u
 
@@ -46,6 +47,9 @@ extern "C" {
 #define QUEUE_BATCH_MAX 256          /* parcels of one OpQueueBegin, OpQueueReport or answer to ReadQueueTake */
 #define QUEUE_SMALL_BODY_BYTES 16384 /* bodies up to this size come with their parcel */
 #define QUEUE_SITE_ROOM 8            /* parcels that a relay takes of a site that it does not name */
+
+/* The status of a reply that gives the reason of a hold. */
+#define QUEUE_STATUS_HELD "4.7.0"
 
 /* Notices wait in the lane of this site. */
 #define QUEUE_SITE_NOTICES 1

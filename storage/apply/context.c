@@ -4,6 +4,7 @@
 #include "proto/base/scope.h"
 #include "storage/apply/dedupe.h"
 #include "storage/apply/event_log.h"
+#include "storage/apply/quota.h"
 #include "storage/mailbox/spelling.h"
 
 bool op_error_is_fatal(enum err e)
@@ -67,6 +68,7 @@ enum err op_account_add(struct op_context *ox, uint64_t account, const struct ac
     }
     a->id.v = account;
     a->row = *row;
+    a->percent_before = quota_percent(row);
     struct op_account **end = &ox->accounts;
     while (*end != NULL) {
         end = &(*end)->next;
@@ -276,19 +278,6 @@ enum err op_strings(struct op_context *ox, char *const *strings, size_t n, struc
 }
 
 /* --- limits --- */
-
-enum err op_quota_check(const struct op_account *a, uint64_t messages, uint64_t bytes)
-{
-    const struct account_row *r = &a->row;
-    if (r->quota_messages != 0 &&
-        (r->used_messages >= r->quota_messages || messages > r->quota_messages - r->used_messages)) {
-        return ERR_QUOTA;
-    }
-    if (r->quota_bytes != 0 && (r->used_bytes >= r->quota_bytes || bytes > r->quota_bytes - r->used_bytes)) {
-        return ERR_QUOTA;
-    }
-    return OK;
-}
 
 enum err op_uid_room(const struct op_mailbox *m, uint32_t messages)
 {

@@ -1,5 +1,6 @@
 #include "storage/apply/copying.h"
 
+#include "storage/apply/quota.h"
 #include "storage/apply/script_event.h"
 
 /* Collects the keywords that the messages have, by their numbers in the source. */
@@ -64,7 +65,7 @@ enum err op_copying_plan(struct op_context *ox, struct op_account *a, uint64_t m
     TRY(op_uids(ox, uids, &set));
     TRY(op_rows_collect(ox, c->from, set, &c->rows));
     if (!c->moving && c->rows.n > 0) {
-        TRY(op_quota_check(a, c->rows.n, op_rows_bytes(&c->rows)));
+        TRY(quota_check_copy(ox, c->to, c->rows.n, op_rows_bytes(&c->rows)));
     }
     TRY(op_uid_room(c->to, (uint32_t)c->rows.n));
     return plan_keywords(ox, c);

@@ -1,7 +1,9 @@
 #include "storage/apply/delivery.h"
 
 #include "proto/base/plant.h"
+#include "proto/rpc/flags.h"
 #include "storage/apply/handoff.h"
+#include "storage/apply/quota.h"
 
 /* Recipients times bytes of the record: bounds what one entry writes. */
 #define DELIVER_RECORD_BYTES_MAX (6u * 1024 * 1024)
@@ -164,7 +166,6 @@ static enum err deliver_copy(struct op_context *ox, struct op_mail *mail, struct
     struct flagset flags;
     uint8_t emailid[16];
     struct message_row row = {.internal_s = op_now_s(ox), .save_s = op_now_s(ox), .size = mail->body.ref.bytes};
-    TRY(op_quota_check(a, 1, row.size));
     TRY(find_mailbox(ox, a, r, &m));
     TRY(op_uid_room(m, 1));
     struct mailbox_work w = op_work(ox, m);
@@ -175,15 +176,35 @@ static enum err deliver_copy(struct op_context *ox, struct op_mail *mail, struct
     return message_add(&w, &row, &flags, &status->uid);
 }
 
+/* To the quota the sender's own copy is an APPEND, not a delivery. */
+static bool is_sent_copy(const Pb__Recipient *r)
+{
+    return r->address[0] == '\0' && r->flags == FLAG_SEEN;
+}
+
+static enum err deliver_to(struct op_context *ox, struct delivery *d, struct op_account *a, size_t recipient)
+{
+    if (d->outcomes != NULL && d->outcomes[recipient] != NULL) {
+        return outcome_carry_out(ox, &d->mail, a, d->outcomes[recipient], d->statuses[recipient]);
+    }
+    const Pb__Recipient *r = d->req->recipients[recipient];
+    if (is_sent_copy(r)) {
+        TRY(quota_check(a, 1, d->mail.body.ref.bytes));
+    } else if (!d->exempt) {
+        TRY(quota_check_delivery(ox, a, 1, d->mail.body.ref.bytes));
+    }
+    return deliver_copy(ox, &d->mail, a, r, d->statuses[recipient]);
+}
+
 static enum err deliver_one(struct op_context *ox, struct delivery *d, size_t recipient)
 {
     const Pb__Recipient *r = d->req->recipients[recipient];
     struct op_account *a;
     TRY(op_account(ox, r->account, &a));
-    if (d->outcomes != NULL && d->outcomes[recipient] != NULL) {
-        return outcome_carry_out(ox, &d->mail, a, d->outcomes[recipient], d->statuses[recipient]);
-    }
-    return deliver_copy(ox, &d->mail, a, r, d->statuses[recipient]);
+    a->addressed = a->addressed || (!is_sent_copy(r) && !d->exempt);
+    enum err e = deliver_to(ox, d, a, recipient);
+    d->statuses[recipient]->full = ox->head.level >= LEVEL_QUOTA && quota_is_full(&a->row);
+    return e;
 }
 
 enum err delivery_store(struct op_context *ox, struct delivery *d)

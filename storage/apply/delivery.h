@@ -20,6 +20,7 @@ struct delivery {
     uint32_t *away;
     bool any_away;
     bool queued;                  /* set by the caller: the queue takes the message too */
+    bool exempt;                  /* set by the caller: plain copies pass the quota, and cause no warning */
     Pb__DeliverStatus **statuses; /* for each recipient, from delivery_store on */
     Pb__Handoff **handoffs;       /* from delivery_plan_handoffs on */
     size_t n_handoffs;

@@ -1,10 +1,12 @@
 #include "storage/apply/entry.h"
 
 #include "proto/base/bytes.h"
+#include "proto/rpc/level.h"
 
 #define ENTRY_VERSION 1
 #define ENTRY_KEEP 0x80
 #define ENTRY_LEVELS 0x7f /* levels 1 to 127 */
+#define ENTRY_WARN_HOLDS 0x80
 
 void entry_head_encode(const struct entry_head *h, uint8_t out[ENTRY_HEAD_BYTES])
 {
@@ -18,6 +20,10 @@ void entry_head_encode(const struct entry_head *h, uint8_t out[ENTRY_HEAD_BYTES]
     put_le64(out + 24, h->issue_ms);
     memcpy(out + 32, h->request_id.b, sizeof(h->request_id.b));
     memcpy(out + 48, h->random, sizeof(h->random));
+    if (level >= LEVEL_QUOTA) {
+        out[78] = (uint8_t)(h->warnings.quota_percent | (h->warnings.holds ? ENTRY_WARN_HOLDS : 0));
+        out[79] = h->warnings.full_percent;
+    }
 }
 
 enum err entry_decode(struct slice data, struct entry_head *out, struct slice *out_op)
@@ -34,6 +40,12 @@ enum err entry_decode(struct slice data, struct entry_head *out, struct slice *o
     out->issue_ms = get_le64(data.p + 24);
     memcpy(out->request_id.b, data.p + 32, sizeof(out->request_id.b));
     memcpy(out->random, data.p + 48, sizeof(out->random));
+    out->warnings = (struct entry_warnings){.holds = false};
+    if (out->level >= LEVEL_QUOTA) {
+        out->warnings = (struct entry_warnings){.quota_percent = (uint8_t)(data.p[78] & ~ENTRY_WARN_HOLDS),
+                                                .full_percent = data.p[79],
+                                                .holds = (data.p[78] & ENTRY_WARN_HOLDS) != 0};
+    }
     *out_op = slice_sub(data, ENTRY_HEAD_BYTES, data.n);
     return OK;
 }

@@ -3,6 +3,9 @@
  *
  *   0 u8 version (1)   1 u8 level - 1, bit 7: keep   2 u16 method   4 u32 shard   8 u64 account   16 u64 entry_ms
  *  24 u64 issue_ms   32 u8[16] request id   48 u8[32] random   80 op bytes
+ *
+ * From LEVEL_QUOTA on the last two of the random bytes are the warnings: 78 u8 quota_percent, bit 7: holds   79 u8
+ * full_percent
  */
 #ifndef STORAGE_APPLY_ENTRY_H
 #define STORAGE_APPLY_ENTRY_H
@@ -19,11 +22,20 @@ extern "C" {
 
 #define ENTRY_HEAD_BYTES 80
 
+/* What users are warned of (storage/apply/warning.h). It is the leader's configuration, so apply gets it with the
+ * entry. */
+struct entry_warnings {
+    uint8_t quota_percent; /* up to 100; 0: no such warning */
+    uint8_t full_percent;
+    bool holds;
+};
+
 struct entry_head {
     uint8_t level; /* the cluster's level when the entry was proposed (proto/rpc/level.h): decides what the entry means.
                       0 counts as 1 */
     uint16_t method;
     bool keep; /* set by the leader: what this entry expunges can be brought back (storage/apply/keeping.h) */
+    struct entry_warnings warnings;
     struct shard_id shard;
     struct account_id account; /* that the request is about; 0: none */
     uint64_t entry_ms;         /* the leader's clock when it proposed the entry */

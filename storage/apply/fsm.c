@@ -7,6 +7,7 @@
 #include "storage/apply/event_log.h"
 #include "storage/apply/op_internal.h"
 #include "storage/apply/staging.h"
+#include "storage/apply/warning.h"
 
 /* Old dedupe records that each entry drops from its account. */
 #define EXPIRE_PER_ENTRY 4
@@ -144,6 +145,7 @@ static enum err fsm_execute(struct storage_fsm *f, struct op_context *ox, const 
     if (e != OK) { /* of prepare, or of a commit that changed nothing (OpDeliver) */
         TRY(put_status(&f->value, e));
     }
+    TRY(warnings_update(ox));
     if (!ox->unrecorded) {
         TRY(fsm_record(f, ox, owner));
     }

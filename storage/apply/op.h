@@ -37,6 +37,8 @@ struct op_account {
     struct account_row row;
     uint64_t modseq; /* that this entry gives its changes; 0: it has changed nothing visible yet (op_modseq) */
     bool dirty;
+    bool addressed;          /* this entry has a delivery for it, taken or not */
+    uint32_t percent_before; /* of its quota, when the entry began */
     struct op_account *next;
 };
 
@@ -167,10 +169,8 @@ static inline int64_t op_now_s(const struct op_context *ox)
 /* Packs a set as the bytes of a result field (arena memory). */
 MUST_CHECK enum err op_pack_uids(struct op_context *ox, const struct uidset *set, ProtobufCBinaryData *out);
 
-/* --- quota and limits (context.c) --- */
+/* --- limits (context.c) --- */
 
-/* ERR_QUOTA, ERR_LIMIT: may the account take this much more? */
-MUST_CHECK enum err op_quota_check(const struct op_account *a, uint64_t messages, uint64_t bytes);
 /* ERR_LIMIT when the mailbox has no UIDs left. */
 MUST_CHECK enum err op_uid_room(const struct op_mailbox *m, uint32_t messages);
 

@@ -2,8 +2,12 @@
  * mailbox is made. */
 #include "storage/apply/folder_op.h"
 #include "storage/apply/outcome.h"
+#include "storage/apply/quota.h"
+#include "storage/mailbox/marks.h"
 #include "storage/mailbox/spelling.h"
 #include "storage/mailbox/subscription.h"
+
+#define CROSSING_MARK_MS (3600 * UINT64_C(1000))
 
 /* A mailbox that gets a copy. */
 struct copy_target {
@@ -22,6 +26,40 @@ struct copies_plan {
     size_t target_of[OUTCOME_COPIES_MAX]; /* for each of the outcome's copies */
     size_t nodes;                         /* of the folder tree, that are added at most */
 };
+
+/* --- room --- */
+
+/* The outcome and the parts of one run are one delivery, but several entries. The one that fills the mailbox leaves a
+ * mark, by which the others pass. */
+static bool crossing_key(const struct copies_plan *p, uint8_t out[OUTCOME_KEY_BYTES])
+{
+    memcpy(out, "crossing", 8);
+    put_le64(out + 8, p->outcome->message);
+    return p->ox->head.level >= LEVEL_QUOTA && p->outcome->message != 0 && quota_is_full(&p->account->row);
+}
+
+static enum err crossing_leave(const struct copies_plan *p)
+{
+    uint8_t key[OUTCOME_KEY_BYTES];
+    const struct mark_row mark = {.expires_ms = p->ox->head.entry_ms + CROSSING_MARK_MS, .count = 1};
+    if (!crossing_key(p, key)) {
+        return OK;
+    }
+    return mark_put(&p->ox->store, p->account->id, key, &mark);
+}
+
+static enum err check_room(const struct copies_plan *p, uint64_t copies, uint32_t body_bytes)
+{
+    uint8_t key[OUTCOME_KEY_BYTES];
+    struct mark_row mark = {.count = 0};
+    if (crossing_key(p, key)) {
+        TRY(mark_get(&p->ox->store, p->account->id, key, p->ox->head.entry_ms, &mark));
+    }
+    if (copies == 0 || mark.count > 0) {
+        return OK;
+    }
+    return quota_check_delivery(p->ox, p->account, copies, copies * body_bytes);
+}
 
 /* --- the plan --- */
 
@@ -92,11 +130,7 @@ static enum err plan_copies(struct copies_plan *p, uint32_t body_bytes)
         }
         p->target_of[i] = plan_list_target(p, &t);
     }
-    uint64_t copies = (uint64_t)p->n_targets + p->outcome->part_copies;
-    if (copies == 0) {
-        return OK;
-    }
-    return op_quota_check(p->account, copies, copies * body_bytes);
+    return check_room(p, (uint64_t)p->n_targets + p->outcome->part_copies, body_bytes);
 }
 
 enum err outcome_check_copies(struct op_context *ox, struct op_account *a, const Pb__Outcome *o, uint32_t body_bytes)
@@ -192,5 +226,5 @@ enum err outcome_store_copies(struct op_context *ox, struct op_mail *mail, struc
         TRY(email_ref_take(&ox->store, a->id, row.email));
         TRY(target_store(&p, i, &row, &uid));
     }
-    return OK;
+    return crossing_leave(&p);
 }

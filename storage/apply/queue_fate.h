@@ -17,9 +17,6 @@ MUST_CHECK enum err queue_reply_new(struct op_context *ox, const char *status, c
 MUST_CHECK enum err queue_reply_copy(struct op_context *ox, const Pb__QueueReply *reply, const char *status,
                                      Pb__QueueReply **out);
 
-/* The status of a reply that gives the reason of a hold. */
-#define QUEUE_STATUS_HELD "4.7.0"
-
 /* Whether the sender wants to hear of this action. notify: of the recipient. */
 bool queue_notice_wanted(const Pb__QueueMessage *message, uint32_t notify, Pb__QueueAction action);
 /* Adds a notice to the message. It waits a little for more outcomes, so that they share a DSN. */

@@ -1,6 +1,7 @@
 #include "storage/apply/queue_limits.h"
 
 #include "storage/apply/queue_fate.h"
+#include "storage/apply/warning.h"
 #include "storage/queue/hold.h"
 #include "storage/queue/schedule.h"
 #include "storage/queue/send_counter.h"
@@ -16,6 +17,9 @@ enum err queue_limits_hold(const struct queue_mail *m, const char *reason, char 
     TRY(queue_text(m->q->ox, reason, QUEUE_REPLY_BYTES_MAX, &text));
     TRY(hold_put(m->q->store, m->account, m->q->now_ms, slice_str(text)));
     TRY(queue_mail_trace(m, (struct trace){.kind = PB__TRACE_EVENT__KIND__ACCOUNT_HELD, .reason = text}));
+    if (m->q->ox->head.warnings.holds && m->account.v != 0) {
+        TRY(warning_queue(m->q, m->account, PB__QUEUE_ACTION__ACTION_WARN_HELD, text));
+    }
     *out_held = text;
     return OK;
 }

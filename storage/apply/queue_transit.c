@@ -98,7 +98,7 @@ static enum err purge_message(struct queue_work *q, const struct op_account *a)
     }
     q->dirty = true;
     TRY(queued_del(q->store, a->id, email));
-    if (a->row.state == ACCOUNT_CANCELLED) {
+    if (a->row.state == ACCOUNT_CANCELLED || (e == OK && queued_is_warning(&row))) {
         return OK;
     }
     return email_ref_drop(q->store, a->id, email, q->now_ms);

@@ -147,6 +147,9 @@ static enum err mail_delete(struct queue_mail *m)
     TRY(queued_bytes_put(q->store, m->account, u64_minus(bytes, m->row.charged_bytes)));
     queue_totals_remove_message(&q->totals, m->row.size);
     TRY(queued_del(q->store, m->account, m->email));
+    if (queued_is_warning(&m->row)) {
+        return OK;
+    }
     return email_ref_drop(q->store, m->account, m->email, q->now_ms);
 }
 

@@ -36,6 +36,9 @@ static enum err check_queued(struct check_account *a, uint64_t email, const stru
     if (get_be16(rest.p + 8) != 0) {
         return OK;
     }
+    if (queued_is_warning(&row)) {
+        return check_has_parcel(a, email, prefix, rest);
+    }
     struct counted *refs = counts_get(&a->emails, email, 0);
     if (refs == NULL) {
         return ERR_NOMEM;

@@ -1,6 +1,6 @@
-/* An account's marks: what its Sieve scripts remember for a time, such as whom a vacation reply has gone to. A mark is
- * found by its key, and an index lists the marks by their end. One whose time is over counts as missing, also while its
- * rows are still there. Keys have OUTCOME_KEY_BYTES. */
+/* An account's marks: what its Sieve scripts remember for a time, such as whom a vacation reply has gone to, and how
+ * far it was warned of its quota. A mark is found by its key, and an index lists the marks by their end. One whose time
+ * is over counts as missing, also while its rows are still there. Keys have OUTCOME_KEY_BYTES. */
 #ifndef STORAGE_MAILBOX_MARKS_H
 #define STORAGE_MAILBOX_MARKS_H
 

@@ -450,6 +450,7 @@ static void node_init(struct node *n, const struct node_config *cfg, struct buf 
                                      .data_dir = n->data_dir,
                                      .started_ms = clock_mono_ms(clock_system()),
                                      .undelete_retention_ms = cfg->undelete_retention_ms,
+                                     .warnings = cfg->warnings,
                                      .history_ms = cfg->history_ms,
                                      .history_bytes = cfg->history_bytes,
                                      .level_known = level_known(cfg)};

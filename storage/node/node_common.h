@@ -6,6 +6,7 @@
 #include "proto/base/kv.h"
 #include "proto/base/rng.h"
 #include "replication/volume.h"
+#include "storage/apply/entry.h"
 
 #ifdef __cplusplus
 extern "C" {
@@ -22,7 +23,8 @@ struct node_common {
     char *data_dir;
     uint64_t started_ms;            /* monotonic */
     uint64_t undelete_retention_ms; /* of expunged messages; 0: they are not kept */
-    uint64_t history_ms;            /* bounds of each shard's traces */
+    struct entry_warnings warnings;
+    uint64_t history_ms; /* bounds of each shard's traces */
     uint64_t history_bytes;
     uint8_t level_known; /* the highest level of the cluster that this node may be asked to understand */
 };

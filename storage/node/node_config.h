@@ -6,6 +6,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "storage/apply/entry.h"
+
 #ifdef __cplusplus
 extern "C" {
 #endif
@@ -21,7 +23,8 @@ struct node_config {
     size_t n_pub_urls;
     uint32_t readers; /* reader threads; default 2 */
     uint64_t map_bytes;
-    uint64_t reserve_bytes;         /* disk watermark */
+    uint64_t reserve_bytes; /* disk watermark */
+    struct entry_warnings warnings;
     uint64_t undelete_retention_ms; /* of expunged messages; 0 = they are not kept */
     uint64_t history_ms;            /* how long traces of mail that leaves are kept, */
     uint64_t history_bytes;         /* and how much of them in each shard */

@@ -4,6 +4,7 @@
 #define STORAGE_QUEUE_QUEUED_H
 
 #include "proto/base/arena.h"
+#include "proto/rpc/queue.h"
 #include "proto/schema/queue.pb-c.h"
 #include "storage/mailbox/row.h"
 
@@ -21,6 +22,12 @@ struct queued_row {
     uint32_t counted;       /* 1: it counts against its account's limits, and so do its failures */
     uint32_t charged_bytes; /* its part of the account's queued bytes */
 };
+
+/* A warning to a user has an email's number, but no email (storage/apply/warning.h). */
+static inline bool queued_is_warning(const struct queued_row *row)
+{
+    return (row->flags & QUEUE_FLAG_WARNING) != 0 && row->size == 0;
+}
 
 #define QUEUED_KEY_BYTES 10 /* behind the table's letter */
 

@@ -1,4 +1,5 @@
 /* OpAppend. ERR_NOTFOUND (mailbox, account, reservation), ERR_QUOTA, ERR_INVAL, ERR_LIMIT. */
+#include "storage/apply/quota.h"
 #include "storage/apply/script_event.h"
 
 struct plan {
@@ -23,7 +24,7 @@ static enum err append_check(struct op_context *ox, const Pb__OpAppend *req, str
     if (line_end_bytes(ox, req) > 2) {
         return ERR_INVAL;
     }
-    TRY(op_quota_check(a, 1, p->mail.body.ref.bytes));
+    TRY(quota_check(a, 1, p->mail.body.ref.bytes));
     TRY(op_uid_room(p->mailbox, 1));
     TRY(op_strings(ox, req->keywords, req->n_keywords, &names));
     return op_keywords_plan(ox, p->mailbox, names, req->n_keywords, true, &p->keywords);

@@ -144,6 +144,22 @@ static enum err check_settles(struct op_context *ox, const Pb__OpSend *req)
     return OK;
 }
 
+/* The letter of a warning arrives although the mailbox is full. */
+static enum err exempt_warning(struct op_context *ox, struct sending *s)
+{
+    const Pb__OpSend *req = s->req;
+    struct queued_row mail;
+    if (req->n_settles != 1 || req->n_recipients != 1 || req->recipients[0]->account != req->settles[0]->account) {
+        return OK;
+    }
+    enum err e =
+        queued_get_row(&ox->store, (struct account_id){req->settles[0]->account}, req->settles[0]->email, &mail);
+    if (e == OK && ox->head.level >= LEVEL_QUOTA && queued_is_warning(&mail)) {
+        s->delivery.exempt = true;
+    }
+    return store_optional(e);
+}
+
 /* A refusal is not recorded when the request comes again under its id, or when its notices guard against duplicates. */
 static enum err send_refuse(struct op_context *ox, const Pb__OpSend *req, enum err e)
 {
@@ -159,6 +175,7 @@ static enum err send_plan(struct op_context *ox, struct sending *s)
     TRY(sending_check(s->req));
     TRY(check_settles(ox, s->req));
     TRY(delivery_prepare(ox, &s->local, &s->delivery));
+    TRY(exempt_warning(ox, s));
     postpone_locals(ox, s);
     TRY(find_homes(ox, s));
     return check_queued_bytes(ox, s);
@@ -200,6 +217,9 @@ static enum err refuse_untaken(struct op_context *ox, const struct sending *s)
 static const char *action_name(Pb__QueueAction action)
 {
     static const char *const names[] = {"", "failed", "delayed", "delivered", "relayed"};
+    if (action >= PB__QUEUE_ACTION__ACTION_WARN_QUOTA) {
+        return "warning";
+    }
     return (size_t)action < sizeof(names) / sizeof(names[0]) ? names[action] : "";
 }
 

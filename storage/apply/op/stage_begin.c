@@ -1,5 +1,6 @@
 /* OpStageBegin: reserves this entry's index for a body that will come in chunks. ERR_NOTFOUND, ERR_INVAL, ERR_LIMIT
  * (size; too many are open; what is expected does not fit into a budget now), ERR_QUOTA (it would not fit anyway). */
+#include "storage/apply/quota.h"
 #include "storage/apply/handoff.h"
 #include "storage/apply/staging.h"
 
@@ -35,7 +36,7 @@ static enum err stage_begin_check(const struct op_context *ox, const Pb__OpStage
     if (has_own_quota_check(ox, req)) {
         return OK;
     }
-    return op_quota_check(p->account, 1, 0);
+    return quota_check(p->account, 1, 0);
 }
 
 /* Deliveries, and the move itself, can stage a body here for an account that lives in another shard (adr/0010). */

@@ -3,6 +3,7 @@
  * else to the name that it had when the last of them was expunged. Missing mailboxes are made. Rows that are not kept
  * any more are left out. ERR_INVAL, ERR_LIMIT, ERR_QUOTA, ERR_NOTFOUND (account). */
 #include "proto/base/scope.h"
+#include "storage/apply/quota.h"
 #include "storage/apply/folder_op.h"
 #include "storage/apply/keeping.h"
 
@@ -178,7 +179,7 @@ static enum err undelete_prepare(struct op_context *ox, const void *request, voi
     if (p->n == 0) {
         return OK;
     }
-    TRY(op_quota_check(p->account, p->totals.messages, p->totals.bytes));
+    TRY(quota_check(p->account, p->totals.messages, p->totals.bytes));
     TRY(find_target(ox, req, p));
     if (p->to != NULL) {
         TRY(op_uid_room(p->to, (uint32_t)p->n));

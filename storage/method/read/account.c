@@ -1,4 +1,6 @@
 /* ReadAccount: what a login and a quota check need. ERR_NOTFOUND. */
+#include "storage/apply/quota.h"
+#include "storage/apply/warning.h"
 #include "storage/mailbox/index_switch.h"
 #include "storage/mailbox/kept.h"
 #include "storage/mailbox/secret.h"
@@ -31,12 +33,16 @@ static enum err account_run(struct read_context *rc, const ProtobufCMessage *req
     struct secret secret;
     struct kept_totals kept;
     bool index_off;
+    uint32_t warned = 100;
     Pb__ReadAccountResult answer = PB__READ_ACCOUNT_RESULT__INIT;
     (void)attach;
     TRY(account_get_live(&s, a, &row));
     TRY(store_required(secret_get(&s, a, &secret)));
     TRY(kept_totals_get(&s, a, &kept));
     TRY(index_switch_get(&s, a, &index_off));
+    if (quota_is_full(&row)) {
+        TRY(warning_percent_get(&s, a, &warned));
+    }
     answer.name = arena_slice_str(rc->arena, secret.name);
     if (answer.name == NULL) {
         return ERR_NOMEM;
@@ -50,6 +56,7 @@ static enum err account_run(struct read_context *rc, const ProtobufCMessage *req
     answer.kept_messages = kept.messages;
     answer.kept_bytes = kept.bytes;
     answer.index_off = index_off;
+    answer.warning_due = warned < 100;
     TRY(fill_secret(rc, &secret, req->have_version == row.secret_version, &answer));
     return pb_pack(&answer.base, meta);
 }

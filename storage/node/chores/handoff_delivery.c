@@ -8,6 +8,7 @@
 #include "storage/apply/fsm.h"
 #include "storage/apply/handoff.h"
 #include "storage/apply/precheck.h"
+#include "storage/apply/quota.h"
 #include "storage/apply/sending.h"
 #include "storage/mailbox/content.h"
 #include "storage/mailbox/pb.h"
@@ -187,12 +188,11 @@ static enum err stage_body(struct handoff_delivery *d, const Pb__OpDeliver *op, 
 static bool lacks_room(const struct handoff_delivery *d, const struct store *s, const Pb__OpDeliver *op,
                        const Pb__Recipient *r)
 {
-    struct op_account a = {.id = {r->account}};
-    uint32_t bytes = d->due.body.bytes;
+    struct account_row row;
     if (op->outcomes && r->has_outcome) {
-        return outcome_lacks_room(s, clock_wall_ms(d->by->node->clock), r, bytes);
+        return outcome_lacks_room(s, clock_wall_ms(d->by->node->clock), r, d->due.body.bytes);
     }
-    return account_get_live(s, a.id, &a.row) == OK && op_quota_check(&a, 1, bytes) == ERR_QUOTA;
+    return account_get_live(s, (struct account_id){r->account}, &row) == OK && quota_is_full(&row);
 }
 
 /* A copy that waits for room is tried some 250 times, and each try would write its body to the log. ERR_QUOTA: all its

@@ -93,6 +93,7 @@ static void entry_fill(const struct proposer *p, struct node_write *w, const str
     h.level = node_table_level(p->cluster->table);
     h.entry_ms = clock_wall_ms(n->clock);
     h.keep = keeps_expunged(p, h.method);
+    h.warnings = n->warnings;
     rng_fill(n->rng, h.random, sizeof(h.random));
     entry_head_encode(&h, w->data);
     if (op.n > 0) {

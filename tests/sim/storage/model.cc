@@ -197,6 +197,38 @@ enum err Model::quota(const Account &a, uint64_t messages, uint64_t bytes) const
     return many || much || full ? ERR_QUOTA : OK;
 }
 
+enum err Model::delivery_quota(const Entry &e, const Account &a, const Pb__Recipient &r) const
+{
+    bool sent_copy = r.address[0] == '\0' && r.flags == FLAG_SEEN;
+    return quota(a, 1, e.level >= 9 && !sent_copy ? 0 : e.content->body.size());
+}
+
+/* Of the usual names of Trash clients have only that one. */
+static bool is_trash(const Account &a, const Mailbox &m)
+{
+    auto marked = [](const auto &node) {
+        return node.second != nullptr && node.second->special_use == SPECIAL_USE_TRASH;
+    };
+    auto named = [&](const auto &node) {
+        return node.second.get() == &m && (node.first == "Trash" || node.first == "INBOX/Trash");
+    };
+    return m.special_use == SPECIAL_USE_TRASH ||
+           (std::none_of(a.tree.begin(), a.tree.end(), marked) && std::any_of(a.tree.begin(), a.tree.end(), named));
+}
+
+enum err Model::copy_quota(const Entry &e, const Account &a, const Mailbox &to, uint64_t messages, uint64_t bytes) const
+{
+    auto passes = [&](uint64_t used, uint64_t more, uint64_t limit) {
+        bool one = messages == 1 && (used <= limit || (to.messages.empty() && used <= 2 * limit + more));
+        return limit == 0 || used + more <= limit + limit / 10 || one;
+    };
+    if (e.level >= 9 && is_trash(a, to) && passes(a.used_messages(), messages, a.quota_messages) &&
+        passes(a.used_bytes(), bytes, a.quota_bytes)) {
+        return OK;
+    }
+    return quota(a, messages, bytes);
+}
+
 enum err Model::source(const Entry &e, const Pb__BodySource *s, const std::vector<uint64_t> &accounts) const
 {
     if (s->staged_index == 0) {

@@ -222,6 +222,8 @@ class Model
     MailboxRef by_id(const Account &a, uint64_t mailbox) const;
     uint64_t tick(Account &a);
     enum err quota(const Account &a, uint64_t messages, uint64_t bytes) const;
+    enum err delivery_quota(const Entry &e, const Account &a, const Pb__Recipient &r) const;
+    enum err copy_quota(const Entry &e, const Account &a, const Mailbox &to, uint64_t messages, uint64_t bytes) const;
     enum err source(const Entry &e, const Pb__BodySource *s, const std::vector<uint64_t> &accounts) const;
     void use_body(const Entry &e, const Pb__BodySource *s);
     void add(Account &a, Mailbox &m, Message msg);

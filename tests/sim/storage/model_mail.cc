@@ -82,7 +82,7 @@ Outcome Model::deliver(const Entry &e)
         const Pb__Recipient &r = *req->recipients[i];
         Delivered d;
         AccountRef a = find(e, r.account);
-        d.status = a == nullptr ? ERR_NOTFOUND : quota(*a, 1, e.content->body.size());
+        d.status = a == nullptr ? ERR_NOTFOUND : delivery_quota(e, *a, r);
         if (d.status == OK) {
             if (r.mailbox[0] == '\0' || named(*a, r.mailbox, &d.mailbox) != OK) {
                 d.mailbox = a->tree.at("INBOX");
@@ -267,7 +267,7 @@ enum err Model::plan_copy(const Entry &entry, const Account &a, uint64_t mailbox
         }
     }
     if (!moving && !out_uids->empty()) {
-        e = quota(a, out_uids->size(), bytes);
+        e = copy_quota(entry, a, **out_to, out_uids->size(), bytes);
     }
     return e == OK ? keyword_room(entry, **out_to, keywords) : e;
 }

@@ -259,6 +259,7 @@ bool World::attempt(const RequestRef &r, struct kv_txn *t)
     EXPECT_EQ(storage_packed_check(r->method, packed_mail::view(r->op), packed_mail::view(r->body)), OK);
     h.method = static_cast<uint16_t>(r->method);
     h.level = level;
+    h.warnings = {90, 100, true};
     h.shard.v = r->shard;
     h.account.v = r->account;
     h.entry_ms = now;

@@ -43,6 +43,7 @@ struct Entry {
     uint8_t level = 0;
     bool summaries = false; /* the mailboxes get their summaries first */
     bool marked = false;    /* Alice has marks, and there is a part */
+    bool full = false;      /* Alice's mailbox is, and she has not been warned */
 };
 
 inline const std::vector<queue_requests::Step> &queue_steps()
@@ -289,6 +290,14 @@ inline void prepare(Shard &s, const Entry &entry)
     if (entry.summaries || entry.method == METHOD_SUMMARIZE) {
         s.level = LEVEL_SUMMARIES;
     }
+    if (entry.full) {
+        Pb__OpQuotaSet op = PB__OP_QUOTA_SET__INIT;
+        op.account = kAlice;
+        op.quota_bytes = 1;
+        s.level = LEVEL_QUOTA;
+        s.warnings = {90, 100, true};
+        ASSERT_EQ(OK, s.apply(METHOD_QUOTA_SET, &op.base, kAlice).status);
+    }
     if (entry.summaries) {
         s.summarize();
     }
@@ -510,6 +519,10 @@ inline std::vector<Entry> shard_entries()
     Pb__OpQuotaSet quota = PB__OP_QUOTA_SET__INIT;
     quota.account = kAlice;
     e.push_back({METHOD_QUOTA_SET, pack(quota), kAlice, ""});
+    Pb__OpQuotaWarn warn = PB__OP_QUOTA_WARN__INIT;
+    warn.account = kAlice;
+    e.push_back({METHOD_QUOTA_WARN, pack(warn), kAlice, ""});
+    e.back().full = true;
     Pb__OpIndexSet index = PB__OP_INDEX_SET__INIT;
     index.account = kAlice;
     index.off = true;

@@ -272,6 +272,7 @@ class Shard
         h.method = static_cast<uint16_t>(m);
         h.keep = keeps;
         h.level = level;
+        h.warnings = warnings;
         h.shard = shard;
         h.account.v = o.account == UINT64_MAX ? account : o.account;
         h.entry_ms = now_ms;
@@ -828,6 +829,7 @@ class Shard
     struct text_use *text = nullptr;
     uint8_t level = 0;  /* of entries; 0: the first */
     bool keeps = false; /* the leader keeps what is expunged */
+    struct entry_warnings warnings = {};
     uint32_t packs = 0; /* what append and deliver compress */
     struct rng rng;
     struct housekeeping keeping = {0};

@@ -46,7 +46,8 @@ inline Stored stored_parcel(const struct store *s, struct parcel_id id)
         found.reply = content->reply->text;
     }
     if (parcel_is_notice(&p.row)) {
-        found.summary += actions[content->action] + std::string(content->reply->status);
+        found.summary += (content->action < std::size(actions) ? actions[content->action] : " warning ") +
+                         std::string(content->reply->status);
     }
     for (size_t i = 0; i < content->n_rcpts; i++) {
         found.summary += std::string(" ") + content->rcpts[i]->address;
