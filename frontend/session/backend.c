@@ -24,7 +24,9 @@
 #define TIMEOUT_DEFAULT_MS 30000
 #define INFLIGHT_DEFAULT 4096
 #define LOST_CHECK_MS 250
-#define MOVED_HOPS 3 /* followed without a pause */
+#define INSIST_TIMES UINT64_C(4)
+#define INSIST_MS_MAX 240000 /* storage refuses requests that were issued five minutes ago */
+#define MOVED_HOPS 3         /* followed without a pause */
 #define UPLOAD_DEFAULT_BYTES (64u * 1024 * 1024)
 
 METRIC_COUNTER(metric_calls, "pillarbox_backend_calls_total", "Storage calls by this frontend");
@@ -193,6 +195,7 @@ struct attempt {
     struct loop *loop;
     const bool *cancel; /* NULL: nobody does */
     bool done;
+    uint64_t insist_until_ms; /* the deadline from the first answer on that fails to come; 0: it stays */
 };
 
 static void attempt_wake(struct loop *l, struct loop_task *t)
@@ -307,14 +310,19 @@ static enum err call_until(struct backend *b, struct attempt *a, bool pinned, ui
         }
         a->call.timeout_ms = (uint32_t)(deadline - now);
         a->call.head.budget_ms = a->call.timeout_ms;
+        a->call.status = OK;
         enum err e = attempt_run(b->nodes, a, &again);
+        bool insists = a->call.status != OK && a->insist_until_ms > deadline;
+        if (insists) {
+            deadline = a->insist_until_ms;
+        }
         if (e == ERR_MOVED) {
             if (!backend_follow(a, pinned, &hops, &again)) {
                 return ERR_UNAVAILABLE;
             }
             e = ERR_UNAVAILABLE; /* what the caller hears if there is no time for the other shard */
         }
-        if (!retryable(e)) {
+        if (!retryable(e) && !insists) {
             return e;
         }
         rpc_reply_fini(&a->call.reply);
@@ -375,7 +383,11 @@ static enum err call_nodes(struct backend *b, const struct backend_request *req,
                                     .request_id = req->request_id != NULL ? *req->request_id : rng_u128(rng_system()),
                                     .issue_ms = nodes_wall_ms(b->nodes)};
     uint32_t timeout = req->timeout_ms == 0 ? b->cfg.timeout_ms : req->timeout_ms;
-    enum err e = call_until(b, &a, req->pinned, clock_mono_ms(clock_system()) + timeout);
+    uint64_t now_ms = clock_mono_ms(clock_system());
+    if (req->insists) {
+        a.insist_until_ms = now_ms + u64_min(INSIST_TIMES * timeout, INSIST_MS_MAX);
+    }
+    enum err e = call_until(b, &a, req->pinned, now_ms + timeout);
     if (method_info(req->method)->write) {
         fault_pass(FAULT_ANSWER_BEFORE);
     }

@@ -66,6 +66,9 @@ struct backend_request {
     /* The request names something that only its shard has, such as a staged body: it does not follow an account that
      * has moved since, but fails with ERR_UNAVAILABLE. */
     bool pinned;
+    /* A caller that is told of a failure would repeat the write. So once it has been sent and its answer has not come,
+     * the call goes on for four times as long, up to four minutes. */
+    bool insists;
 };
 
 struct backend_reply {

@@ -345,6 +345,7 @@ static enum err request_call(struct upload *u, const struct home *h, const struc
     call.pinned = call.pinned || h->at.stays;
     call.attach = piece_of(u);
     call.request_id = id;
+    call.insists = h->at.insists;
     request_fill(u, h, req);
     return backend_call(u->backend, &call, arena, out);
 }

@@ -24,6 +24,7 @@ struct upload_home {
     /* The mail stays in this shard also if the account moves: storage hands it on. Otherwise it follows the account
      * until it is staged. */
     bool stays;
+    bool insists; /* for upload_commit, as in struct backend_request */
 };
 
 /* size_hint: 0 if the size is not known. ERR_NOMEM. */

@@ -37,6 +37,9 @@ MUST_CHECK enum err sieve_compile_pausing(struct slice script, void (*pause)(voi
                                           struct sieve_problem *out_problem);
 /* False: another release has made it, so the script must be compiled again. */
 bool sieve_program_is_current(struct slice program);
+/* Whether some message might be redirected by the program and stored nowhere. It does not look at tests, and a script
+ * that is included may do anything. ERR_CORRUPT, ERR_NOMEM. */
+MUST_CHECK enum err sieve_program_may_only_redirect(struct slice program, bool *out);
 /* Appends the names that `require` takes, with a space between them. */
 MUST_CHECK enum err sieve_extensions_write(struct buf *out);
 

@@ -183,3 +183,29 @@ enum err sieve_program_read_call(struct reader *code, struct sieve_read_call *io
     }
     return OK;
 }
+
+static void skip_argument(struct reader *code)
+{
+    uint8_t form = reader_u8(code);
+    uint64_t n = form == FORM_NUMBER || form == FORM_STRINGS ? reader_varint(code) : 0;
+    for (; form == FORM_STRINGS && n > 0 && !code->failed; n--) {
+        (void)reader_bytes(code, reader_varint(code) / 2);
+    }
+}
+
+struct slice sieve_program_skip_call(struct reader *code, const char *tag, bool *out_tagged)
+{
+    struct slice name = reader_bytes(code, reader_u8(code));
+    *out_tagged = false;
+    for (int i = 0; i < 3; i++) { /* line, column and needs */
+        (void)reader_varint(code);
+    }
+    for (uint8_t n = reader_u8(code); n > 0; n--) {
+        *out_tagged = slice_ieq_str(reader_bytes(code, reader_u8(code)), tag) || *out_tagged;
+        skip_argument(code);
+    }
+    for (uint8_t n = reader_u8(code); n > 0; n--) {
+        skip_argument(code);
+    }
+    return name;
+}

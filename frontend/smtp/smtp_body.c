@@ -4,6 +4,7 @@
 
 #include "frontend/net/fiber.h"
 #include "frontend/session/spool.h"
+#include "frontend/smtp/smtp_quota.h"
 #include "frontend/smtp/smtp_sent.h"
 #include "frontend/smtp/smtp_sieve.h"
 #include "proto/base/minmax.h"
@@ -79,7 +80,8 @@ static enum err begin_upload(struct smtp_body *b)
     const struct smtp_envelope *e = &b->session->envelope;
     struct upload_home homes[SMTP_HOMES_MAX];
     for (uint32_t i = 0; i < e->n_homes; i++) {
-        homes[i] = (struct upload_home){.shard = e->homes[i].shard, .account = e->homes[i].account, .stays = true};
+        homes[i] = (struct upload_home){
+            .shard = e->homes[i].shard, .account = e->homes[i].account, .stays = true, .insists = true};
     }
     return upload_begin(b->session->cfg->backend, homes, e->n_homes, e->options.size, &b->upload);
 }
@@ -214,6 +216,7 @@ void smtp_body_deliver(struct smtp_body *b, const struct submit_content *outgoin
     }
     smtp_sieve_end(b->session);
     smtp_sent_store_with_bcc(b->session, &b->waiting);
+    smtp_quota_remember(&b->session->envelope);
 }
 
 void smtp_body_fini(struct smtp_body *b)

@@ -58,6 +58,7 @@ struct smtp_target {
     bool has_sieve;   /* it may have scripts */
     bool junk;        /* its copy goes to Junk */
     bool waits;       /* after delivery: storage keeps the copy */
+    bool full;        /* after delivery: the mailbox takes no more */
     bool logged;      /* the mail log has its line */
     enum err status;  /* after delivery */
     struct script_decision *sieve; /* NULL: no script has run */

@@ -43,6 +43,14 @@ static Pb__Handoff *handoff_of(Pb__OpDeliver *op, struct shard_id shard, uint32_
     return h;
 }
 
+/* A copy for a full mailbox waits where its refusal would be that of others too, who would then get the message again.
+ * Storage still refuses if nobody takes the message. */
+static bool may_wait(const struct smtp_envelope *e, const struct smtp_target *t)
+{
+    return t->may_wait ||
+           (e->copies_wait && (e->homes[t->home].queues || (!e->per_rcpt && e->n_targets + e->n_remotes > 1)));
+}
+
 static enum err fill_target(const struct smtp_envelope *e, const struct smtp_target *t, struct arena *arena,
                             Pb__OpDeliver *op)
 {
@@ -55,7 +63,7 @@ static enum err fill_target(const struct smtp_envelope *e, const struct smtp_tar
         op->outcomes = true;
     }
     if (is_direct(e, t)) {
-        if (t->may_wait) {
+        if (may_wait(e, t)) {
             op->wait[op->n_wait++] = (uint32_t)op->n_recipients;
         }
         op->recipients[op->n_recipients++] = r;
@@ -104,6 +112,7 @@ void smtp_envelope_settle(struct smtp_envelope *e, uint32_t home, enum err statu
             if (result != NULL && row < result->n_recipients) {
                 t->status = err_from_wire(result->recipients[row]->err);
                 t->waits = result->recipients[row]->waits;
+                t->full = result->recipients[row]->full;
             }
             row++;
         }

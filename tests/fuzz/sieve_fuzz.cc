@@ -187,6 +187,8 @@ bool compile(const std::string &script, std::string *out)
         return false;
     }
     ASSERT(sieve_program_is_current(buf_slice(&program)));
+    bool redirects;
+    ASSERT(sieve_program_may_only_redirect(buf_slice(&program), &redirects) != ERR_CORRUPT);
     *out = text_of(buf_slice(&program));
     return true;
 }

@@ -4,65 +4,14 @@
 #include "frontend/smtp/smtp_lookup.h"
 #include "frontend/smtp/smtp_notify.h"
 #include "frontend/smtp/smtp_queue.h"
+#include "frontend/smtp/smtp_quota.h"
 #include "proto/base/scope.h"
-#include "proto/rpc/flags.h"
 
 static const struct smtp_status good = {250, "2.1.5", "recipient ok"};
 static const struct smtp_status no_user = {550, "5.1.1", "no such mailbox here"};
 static const struct smtp_status no_relay = {550, "5.7.1", "relaying denied"};
 static const struct smtp_status no_domains = {451, "4.3.5", "this server has no mail domains yet, try again later"};
 static const struct smtp_status too_many = {452, "4.5.3", "too many recipients for one transaction"};
-
-/* ERR_QUOTA: the mailbox is full, or would be with the size that MAIL declared. The delivery checks once more. */
-static enum err check_quota(struct smtp_session *s, const Pb__ResolvedTarget *t, struct arena *arena)
-{
-    SCOPED_REPLY(reply);
-    Pb__ReadAccount req = PB__READ_ACCOUNT__INIT;
-    req.account = t->account;
-    struct backend_request call = {
-        .shard = {t->shard}, .account = {t->account}, .method = METHOD_ACCOUNT, .message = &req.base};
-    TRY(backend_call(s->cfg->backend, &call, arena, &reply));
-    const Pb__ReadAccountResult *a = (const Pb__ReadAccountResult *)reply.message;
-    if (a == NULL) {
-        return OK;
-    }
-    bool bytes = a->quota_bytes > 0 && a->used_bytes + s->envelope.options.size >= a->quota_bytes;
-    bool messages = a->quota_messages > 0 && a->used_messages >= a->quota_messages;
-    if (bytes || messages) {
-        return ERR_QUOTA;
-    }
-    return OK;
-}
-
-/* Full mailboxes are refused here when the reply to DATA could not name them: it stands for all recipients of an SMTP
- * transaction, or for all accounts of an alias. An alias is refused when all of its mailboxes are full; while storage
- * cannot keep copies for full mailboxes (envelope.copies_wait), when one is. */
-static enum err check_room(struct smtp_session *s, const Pb__ReadResolveResult *r, struct arena *arena)
-{
-    size_t n = smtp_lookup_count_local(r);
-    size_t full = 0;
-    if (n < r->n_targets && s->envelope.relays) { /* somebody elsewhere gets it */
-        return OK;
-    }
-    if (s->envelope.per_rcpt && (n == 1 || !s->envelope.copies_wait)) {
-        return OK;
-    }
-    for (size_t i = 0; i < r->n_targets; i++) {
-        if (r->targets[i]->account == 0) {
-            continue;
-        }
-        enum err err = check_quota(s, r->targets[i], arena);
-        if (err == ERR_QUOTA && s->envelope.copies_wait) {
-            full++;
-        } else if (err != OK) {
-            return err;
-        }
-    }
-    if (full == n) {
-        return ERR_QUOTA;
-    }
-    return OK;
-}
 
 static enum err find_folders(struct smtp_session *s, const Pb__ReadResolveResult *r, struct arena *arena)
 {
@@ -78,24 +27,10 @@ static enum err find_folders(struct smtp_session *s, const Pb__ReadResolveResult
     return OK;
 }
 
-/* Most servers send a small message for one mailbox with its commands in one group. The reply to its data then speaks
- * of that mailbox alone, so asking storage for room now would only cost a call. */
-static bool delivery_answers_for_room(struct smtp_session *s, const struct smtp_rcpt_options *options,
-                                      const Pb__ReadResolveResult *r)
-{
-    const struct smtp_envelope *e = &s->envelope;
-    struct slice next = conn_peek(s->conn);
-    return s->role == SMTP_ROLE_MX && e->n_rcpts == 0 && r->n_targets == 1 && e->options.size <= BODY_INLINE_MAX &&
-           !smtp_envelope_needs_queue(e, options) &&
-           (slice_istarts_with(next, "DATA\r\n") || slice_istarts_with(next, "BDAT "));
-}
-
 static enum err check_targets(struct smtp_session *s, const struct smtp_rcpt_options *options,
                               const Pb__ReadResolveResult *r, struct arena *arena)
 {
-    if (!delivery_answers_for_room(s, options, r)) {
-        TRY(check_room(s, r, arena));
-    }
+    TRY(smtp_quota_check(s, options, r, arena));
     return find_folders(s, r, arena);
 }
 

@@ -92,6 +92,31 @@ TEST(SieveCompile, AScriptOrAProgramThatIsTooLargeIsAProblem)
     EXPECT_EQ(SieveRig::problem_of(lines), "1:1: the script is too large when it is compiled");
 }
 
+TEST(SieveCompile, AProgramTellsWhetherItMayRedirectWithoutStoring)
+{
+    const std::pair<const char *, bool> scripts[] = {
+        {"", false},
+        {"discard;", false},
+        {"redirect \"a@x.test\";", true},
+        {"redirect :copy \"a@x.test\";", false},
+        {"redirect :copy \"a@x.test\"; discard;", true},
+        {"if size :over 1 { redirect \"a@x.test\"; } keep;", false},
+        {"if size :over 1 { redirect \"a@x.test\"; stop; } keep;", true},
+        {"if size :over 1 { redirect \"a@x.test\"; fileinto \"A\"; }", false},
+        {"if size :over 1 { fileinto \"A\"; } else { redirect \"a@x.test\"; }", true},
+        {"if exists [\"A\", \"B\"] { discard; } else { redirect :copy \"a@x.test\"; }", false},
+        {"foreverypart { keep; } redirect \"a@x.test\";", true},
+        {"include \"other\";", true},
+    };
+    for (const auto &[script, expected] : scripts) {
+        std::string program = SieveRig::program_of(
+            std::string("require [\"copy\", \"fileinto\", \"foreverypart\", \"include\"];") + script);
+        bool may = !expected;
+        EXPECT_EQ(OK, sieve_program_may_only_redirect(slice_make(program.data(), program.size()), &may));
+        EXPECT_EQ(expected, may) << script;
+    }
+}
+
 TEST(SieveCompile, AProgramOfAnotherVersionIsNotCurrent)
 {
     std::string program = SieveRig::program_of("keep;");

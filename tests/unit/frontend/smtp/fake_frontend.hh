@@ -8,6 +8,7 @@
 #include "frontend/filter/filter.h"
 #include "frontend/report/dmarc_tally.h"
 #include "frontend/scripts/script_decide.h"
+#include "frontend/scripts/script_store.h"
 #include "frontend/session/upload.h"
 #include "tests/unit/frontend/smtp/fake_session.hh"
 
@@ -164,6 +165,11 @@ err fiber_spawn(loop *, fiber_fn fn, void *arg)
 err script_decide(const script_mail *, const script_recipient *, arena *, script_decision *out)
 {
     *out = script_decision{};
+    return OK;
+}
+err script_store_load_chain(backend *, account_ref *, arena *, sieve_script *, uint32_t *out_n)
+{
+    *out_n = 0;
     return OK;
 }
 err dns_lookup(dns *, const char *name, dns_type, arena *, dns_answer *out)

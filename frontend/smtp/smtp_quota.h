@@ -1,0 +1,21 @@
+/* Refuses full mailboxes at RCPT. Storage has the last word, when it delivers (storage/apply/quota.h). */
+#ifndef FRONTEND_SMTP_SMTP_QUOTA_H
+#define FRONTEND_SMTP_SMTP_QUOTA_H
+
+#include "frontend/smtp/smtp_session.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+/* For the targets of a RCPT that is not in the envelope yet. ERR_QUOTA, and the errors of backend_call. */
+MUST_CHECK enum err smtp_quota_check(struct smtp_session *s, const struct smtp_rcpt_options *options,
+                                     const Pb__ReadResolveResult *r, struct arena *arena);
+/* After a delivery: remembers the mailboxes that it has left full. */
+void smtp_quota_remember(const struct smtp_envelope *e);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* FRONTEND_SMTP_SMTP_QUOTA_H */
