@@ -5,6 +5,7 @@
 
 #include "frontend/imap/imap_match.h"
 #include "frontend/net/fiber.h"
+#include "frontend/imap/imap_quota.h"
 #include "proto/base/folder_list.h"
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
@@ -272,6 +273,7 @@ enum err imap_list_format(const struct imap_list *l, Pb__MailboxInfo **mailboxes
 
 struct pages {
     struct imap_session *session;
+    const struct imap_status_items *status;
     Pb__ReadMailboxes req; /* for the next page */
     struct buf after;
     uint8_t beginning; /* `after` of the first page, if it has one */
@@ -292,6 +294,7 @@ static enum err page_read(struct pages *p, struct arena *arena, const Pb__ReadMa
     if (r->next != 0 && r->next <= p->req.from) {
         return ERR_CORRUPT; /* it would never end */
     }
+    TRY(imap_quota_measure_deleted(p->session, p->status, r->mailboxes, r->n_mailboxes));
     buf_reset(&p->after);
     TRY(buf_append(&p->after, r->last.data, r->last.len));
     p->req.after = (ProtobufCBinaryData){.len = p->after.len, .data = (uint8_t *)(uintptr_t)buf_slice(&p->after).p};
@@ -357,7 +360,8 @@ enum err imap_list_run(struct imap_session *s, const struct imap_list *l)
         imap_out_str(&s->out, " (\\Noselect) \"/\" \"\"\r\n");
         return OK;
     }
-    SCOPED(pages_fini) struct pages p = {.session = s, .req = PB__READ_MAILBOXES__INIT, .more = true};
+    SCOPED(pages_fini)
+    struct pages p = {.session = s, .status = &l->status, .req = PB__READ_MAILBOXES__INIT, .more = true};
     buf_init(&p.after, IMAP_ARENA_BYTES_MAX);
     p.req.account = s->account.id.v;
     pages_choose(&p, l);

@@ -102,11 +102,12 @@ static enum err search_step(struct imap_session *s, Pb__ReadSearch *req, struct 
     return OK;
 }
 
-enum err imap_search_uids(struct imap_session *s, Pb__SearchKey *key, struct uidset *out, uint64_t *out_modseq)
+enum err imap_search_mailbox(struct imap_session *s, struct mailbox_id mailbox, Pb__SearchKey *key, struct uidset *out,
+                             uint64_t *out_modseq)
 {
     Pb__ReadSearch req = PB__READ_SEARCH__INIT;
     req.account = s->account.id.v;
-    req.mailbox = s->view->mailbox.v;
+    req.mailbox = mailbox.v;
     req.key = key;
     req.budget_ms = BUDGET_MS;
     uint64_t modseq = 0;
@@ -119,6 +120,11 @@ enum err imap_search_uids(struct imap_session *s, Pb__SearchKey *key, struct uid
         }
     }
     return ERR_LIMIT;
+}
+
+enum err imap_search_uids(struct imap_session *s, Pb__SearchKey *key, struct uidset *out, uint64_t *out_modseq)
+{
+    return imap_search_mailbox(s, s->view->mailbox, key, out, out_modseq);
 }
 
 /* "* SEARCH 2 84 882 (MODSEQ 917162500)" */

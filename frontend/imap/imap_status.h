@@ -14,6 +14,7 @@ struct imap_status_item {
     const char *name;
     const char *capability; /* words for CAPABILITY, or NULL */
     bool condstore;         /* asking for it enables CONDSTORE */
+    bool deleted_bytes;     /* it needs that field of the info (imap_quota.h) */
     /* Writes the value. */
     void (*format)(struct imap_out *o, const Pb__MailboxInfo *info, const struct imap_limits *limits);
 };

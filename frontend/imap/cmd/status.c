@@ -1,6 +1,6 @@
 #include "frontend/imap/imap_status.h"
 
-#include "frontend/imap/imap_session.h"
+#include "frontend/imap/imap_quota.h"
 #include "proto/base/scope.h"
 
 struct status_args {
@@ -32,6 +32,7 @@ static enum err status_run(struct imap_session *s, struct imap_command *cmd)
     if (r->n_mailboxes == 0 || r->mailboxes[0]->noselect || r->mailboxes[0]->nonexistent) {
         return ERR_NOTFOUND;
     }
+    TRY(imap_quota_measure_deleted(s, &a->items, r->mailboxes, 1));
     imap_out_status(&s->out, &a->items, r->mailboxes[0]);
     return OK;
 }

@@ -1,0 +1,113 @@
+#include "frontend/imap/imap_quota.h"
+
+#include "frontend/imap/imap_search.h"
+#include "proto/base/minmax.h"
+#include "proto/base/scope.h"
+#include "proto/rpc/flags.h"
+
+#define STORAGE_UNIT_BYTES 1024
+
+enum err imap_quota_read(struct imap_session *s, struct arena *arena, const Pb__ReadAccountResult **out)
+{
+    Pb__ReadAccount req = PB__READ_ACCOUNT__INIT;
+    SCOPED_REPLY(reply);
+    req.account = s->account.id.v;
+    req.have_version = s->account.version;
+    TRY(imap_call(s, METHOD_ACCOUNT, &req.base, arena, &reply));
+    *out = (const Pb__ReadAccountResult *)reply.message;
+    return OK;
+}
+
+/* quota-resource = resource-name SP resource-usage SP resource-limit, with numbers of 63 bits */
+static void out_resource(struct imap_out *o, const char *name, uint64_t usage, uint64_t limit)
+{
+    imap_out_str(o, name);
+    imap_out_char(o, ' ');
+    imap_out_u64(o, usage);
+    imap_out_char(o, ' ');
+    imap_out_u64(o, u64_min(limit, INT64_MAX));
+}
+
+/* The usage is rounded up and the limit down, so that a full mailbox looks full. */
+void imap_out_quota(struct imap_out *o, const Pb__ReadAccountResult *account)
+{
+    imap_out_str(o, "* QUOTA \"\" (");
+    if (account->quota_bytes != 0) {
+        out_resource(o, "STORAGE", (account->used_bytes + STORAGE_UNIT_BYTES - 1) / STORAGE_UNIT_BYTES,
+                     u64_max(account->quota_bytes / STORAGE_UNIT_BYTES, 1));
+    }
+    if (account->quota_messages != 0) {
+        out_resource(o, account->quota_bytes != 0 ? " MESSAGE" : "MESSAGE", account->used_messages,
+                     account->quota_messages);
+    }
+    imap_out_str(o, ")\r\n");
+}
+
+/* --- DELETED-STORAGE --- */
+
+/* Adds the sizes of one page, and moves the request to the next. */
+static enum err add_page_sizes(struct imap_session *s, Pb__ReadFetch *req, uint64_t *io_bytes)
+{
+    SCOPED_ARENA(arena, IMAP_ARENA_BYTES_MAX);
+    SCOPED_REPLY(reply);
+    TRY(imap_call(s, METHOD_FETCH, &req->base, &arena, &reply));
+    const Pb__ReadFetchResult *r = (const Pb__ReadFetchResult *)reply.message;
+    if (r->next_uid != 0 && r->next_uid <= req->from_uid) {
+        return ERR_CORRUPT; /* it would never end */
+    }
+    for (size_t at = 0; at + 4 <= r->size.len; at += 4) {
+        *io_bytes += get_le32(r->size.data + at);
+    }
+    req->from_uid = r->next_uid;
+    return OK;
+}
+
+static enum err add_sizes(struct imap_session *s, const struct uidset *uids, Pb__MailboxInfo *io)
+{
+    Pb__ReadFetch req = PB__READ_FETCH__INIT;
+    SCOPED_ARENA(arena, IMAP_ARENA_BYTES_MAX);
+    req.account = s->account.id.v;
+    req.mailbox = io->mailbox;
+    req.columns = FETCH_COL_SIZE;
+    TRY(imap_put_uids(uids, &arena, &req.uids));
+    do {
+        TRY(add_page_sizes(s, &req, &io->deleted_bytes));
+    } while (req.from_uid != 0);
+    return OK;
+}
+
+static enum err measure_deleted(struct imap_session *s, Pb__MailboxInfo *io)
+{
+    Pb__SearchKey key = PB__SEARCH_KEY__INIT;
+    SCOPED_UIDSET(deleted);
+    SCOPED_UIDSET(chunk);
+    struct imap_chunks chunks = {.set = &deleted};
+    uint64_t modseq;
+    key.op = PB__SEARCH_KEY__OP__FLAGS;
+    key.flags_set = FLAG_DELETED;
+    TRY(imap_search_mailbox(s, (struct mailbox_id){io->mailbox}, &key, &deleted, &modseq));
+    for (;;) {
+        bool more;
+        TRY(imap_chunk_next(&chunks, OP_UIDS_MAX, &chunk, &more));
+        if (!more) {
+            return OK;
+        }
+        TRY(add_sizes(s, &chunk, io));
+    }
+}
+
+enum err imap_quota_measure_deleted(struct imap_session *s, const struct imap_status_items *items,
+                                    Pb__MailboxInfo *const *mailboxes, size_t n)
+{
+    bool needed = false;
+    for (size_t i = 0; i < items->n; i++) {
+        needed = needed || items->items[i]->deleted_bytes;
+    }
+    for (size_t i = 0; needed && i < n; i++) {
+        enum err e = mailboxes[i]->deleted == 0 ? OK : measure_deleted(s, mailboxes[i]);
+        if (e != OK && e != ERR_NOTFOUND && e != ERR_STALE) { /* the mailbox may be deleted meanwhile */
+            return e;
+        }
+    }
+    return OK;
+}

@@ -1,0 +1,25 @@
+/* QUOTA (RFC 9208). An account has one quota root, whose name is empty. All its mailboxes belong to it, unless it has
+ * no limit. */
+#ifndef FRONTEND_IMAP_IMAP_QUOTA_H
+#define FRONTEND_IMAP_IMAP_QUOTA_H
+
+#include "frontend/imap/imap_session.h"
+#include "frontend/imap/imap_status.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+/* The answer lies in the arena. */
+MUST_CHECK enum err imap_quota_read(struct imap_session *s, struct arena *arena, const Pb__ReadAccountResult **out);
+/* "* QUOTA "" (STORAGE 10 512)" CRLF */
+void imap_out_quota(struct imap_out *o, const Pb__ReadAccountResult *account);
+/* Sets deleted_bytes of each mailbox, if one of the items needs it. */
+MUST_CHECK enum err imap_quota_measure_deleted(struct imap_session *s, const struct imap_status_items *items,
+                                               Pb__MailboxInfo *const *mailboxes, size_t n);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* FRONTEND_IMAP_IMAP_QUOTA_H */
