@@ -215,6 +215,11 @@ struct config {
     uint64_t relay_lease_ms;
     uint64_t relay_connect_timeout_ms;
     uint64_t relay_timeout_ms;
+    uint64_t quota_warn_percent;
+    uint64_t quota_full_percent;
+    char *quota_warn_file;
+    char *quota_full_file;
+    bool limits_tell_user;
     uint64_t limits_messages_hour;
     uint64_t limits_messages_day;
     uint64_t limits_recipients_hour;

@@ -145,7 +145,8 @@ const struct config_key config_keys[] = {
     BYTES("frontend.output_high_water", out_bytes_high, "256 KiB", 4 * KIB, 64 * MIB,
           "A command waits while its connection has more unsent output than this."),
     MS("frontend.rpc_timeout", rpc_timeout_ms, "30 s", 100, 10 * MINUTE,
-       "Time limit of a storage call, retries included."),
+       "Time limit of a storage call, retries included. SMTP and LMTP wait four times as long, up to 4 minutes, for a "
+       "delivery that storage may have committed."),
     NUM("frontend.rpc_inflight_max", rpc_inflight_max, "4096", 16, 1000000,
         "Storage calls that may be unanswered at the same time."),
     MS("frontend.drain_timeout", drain_ms, "25 s", 0, HOUR,
@@ -428,6 +429,17 @@ const struct config_key config_keys[] = {
     BYTES("limits.user_queued_size", limits_queued_bytes, "8 GiB", 0, 64 * TIB,
           "While this much of a user's mail is in the queue, held or not, more is refused with a temporary error. 0: "
           "no limit."),
+    BOOL("limits.tell_user", limits_tell_user, "true",
+         "A user whose outgoing mail is held by a limit gets a letter about it. Set the same on all storage nodes."),
+
+    NUM("quota.warn_percent", quota_warn_percent, "90", 0, 100,
+        "A user is warned when a delivery finds this much of the quota used. 0: no such warning. Set the same on all "
+        "storage nodes."),
+    NUM("quota.full_percent", quota_full_percent, "100", 0, 100, "The same for the warning that the mailbox is full."),
+    STR("quota.warn_file", quota_warn_file, "",
+        "File with the text of the first warning, in UTF-8. Its first line is the subject. %{user}, %{percent} and "
+        "%{usage} are replaced. Frontends and relays read it at their start. Empty: a text in English."),
+    STR("quota.full_file", quota_full_file, "", "The same for the warning that the mailbox is full."),
 
     STR("dns.servers", dns_servers, "",
         "Resolvers, as address or address:port, separated by commas. Empty: those of /etc/resolv.conf."),

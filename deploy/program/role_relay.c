@@ -3,7 +3,10 @@
 #include "deploy/program/routing.h"
 #include "frontend/relay/relay.h"
 #include "frontend/scripts/script_deliver.h"
+#include "proto/base/explain.h"
+#include "proto/base/file.h"
 #include "proto/base/minmax.h"
+#include "proto/message/utf8.h"
 
 uint32_t sending_connections_max(const struct config *c)
 {
@@ -13,17 +16,39 @@ uint32_t sending_connections_max(const struct config *c)
     return (uint32_t)u64_min(c->relay_connections_max, files_limit_raise() / 4);
 }
 
+static enum err warning_text_read(const char *key, const char *path, struct buf *out, struct buf *why)
+{
+    enum utf8_stop stop;
+    buf_init(out, RELAY_WARNING_BYTES_MAX);
+    if (path[0] == '\0') {
+        return OK;
+    }
+    enum err e = file_read(path, out, why);
+    if (e != OK) {
+        return EXPLAIN(why, e, " (%s, at most %d bytes)", key, RELAY_WARNING_BYTES_MAX);
+    }
+    if (utf8_valid_bytes(buf_slice(out), &stop) < out->len || slice_find(buf_slice(out), '\n') == out->len) {
+        return EXPLAIN(why, ERR_INVAL, "%s: %s must be UTF-8, with the subject in its first line and the text below",
+                       key, path);
+    }
+    return OK;
+}
+
 enum err sending_start(const struct config *c, const struct script_config *scripts, enum io_backend io,
                        struct sending *s, struct buf *why)
 {
     if (c->relay_enabled) {
         TRY(routing_open(c, scripts->backend, &s->router, why));
     }
+    TRY(warning_text_read("quota.warn_file", c->quota_warn_file, &s->warn_text, why));
+    TRY(warning_text_read("quota.full_file", c->quota_full_file, &s->full_text, why));
     struct relay_config config = {.backend = scripts->backend,
                                   .router = s->router,
                                   .hostname = c->hostname,
                                   .scripts = scripts,
                                   .submit = scripts->submit,
+                                  .warn_text = buf_slice(&s->warn_text),
+                                  .full_text = buf_slice(&s->full_text),
                                   .io = io,
                                   .threads = c->relay_enabled ? (unsigned)c->relay_threads : 1,
                                   .connections_max = sending_connections_max(c),
@@ -41,6 +66,8 @@ void sending_stop(struct sending *s)
 {
     relays_stop(s->relays);
     router_free(s->router);
+    buf_fini(&s->warn_text);
+    buf_fini(&s->full_text);
 }
 
 /* A frontend that serves no clients, so that it can share the frontends' configuration without their secrets. */

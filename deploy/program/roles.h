@@ -43,6 +43,7 @@ struct script_config;
 struct sending {
     struct router *router;
     struct relays *relays;
+    struct buf warn_text, full_text;
 };
 /* Takes backend and signer from scripts. The caller has zeroed s, and calls sending_stop in any case, before it closes
  * the backend. */

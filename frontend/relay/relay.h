@@ -7,10 +7,13 @@
 
 #include "frontend/net/loop.h"
 #include "proto/base/err.h"
+#include "proto/base/slice.h"
 
 #ifdef __cplusplus
 extern "C" {
 #endif
+
+#define RELAY_WARNING_BYTES_MAX (16 * 1024) /* of the text of a warning */
 
 struct backend;
 struct relays;
@@ -25,6 +28,7 @@ struct relay_config {
     const char *hostname;
     const struct script_config *scripts; /* for mail to our own users */
     const struct submit_config *submit;  /* for DSNs that leave */
+    struct slice warn_text, full_text;   /* of the files quota.*_file; empty: our own */
     enum io_backend io;                  /* decided: not AUTO */
     unsigned threads;
     uint32_t connections_max; /* of all threads */

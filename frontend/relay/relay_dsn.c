@@ -14,15 +14,21 @@
 static const struct action {
     Pb__QueueAction action;
     const char *word, *status, *subject, *sentence;
+    bool held; /* the row is for mail that is held */
 } actions[] = {
     {PB__QUEUE_ACTION__ACTION_FAILED, "failed", "5.0.0", "Your message could not be delivered",
-     "Your message could not be delivered to these recipients.\r\nIt will not be tried again."},
+     "Your message could not be delivered to these recipients.\r\nIt will not be tried again.", false},
     {PB__QUEUE_ACTION__ACTION_DELAYED, "delayed", "4.0.0", "Your message is delayed",
-     "Your message has not reached these recipients yet.\r\nIt will be tried again, so you need not send it anew."},
+     "Your message has not reached these recipients yet.\r\nIt will be tried again, so you need not send it anew.",
+     false},
+    {PB__QUEUE_ACTION__ACTION_DELAYED, "delayed", "4.0.0", "Your message is delayed",
+     "Your message has not reached these recipients yet.\r\nIt is held, and does not leave until your postmaster "
+     "releases it.",
+     true},
     {PB__QUEUE_ACTION__ACTION_RELAYED, "relayed", "2.0.0", "Your message was passed on",
-     "Your message to these recipients was passed on to another server,\r\nwhich may not confirm its delivery."},
+     "Your message to these recipients was passed on to another server,\r\nwhich may not confirm its delivery.", false},
     {PB__QUEUE_ACTION__ACTION_DELIVERED, "delivered", "2.0.0", "Your message was delivered",
-     "Your message was delivered to these recipients."},
+     "Your message was delivered to these recipients.", false},
 };
 #define N_ACTIONS (sizeof(actions) / sizeof(actions[0]))
 
@@ -35,10 +41,17 @@ struct dsn_writer {
     struct buf *out;
 };
 
+static bool is_held(const Pb__QueueParcel *parcel)
+{
+    const Pb__QueueReply *reply = parcel->reply;
+    return parcel->action == PB__QUEUE_ACTION__ACTION_DELAYED && reply != NULL && !reply->remote &&
+           reply->host[0] == '\0' && strcmp(reply->status, QUEUE_STATUS_HELD) == 0;
+}
+
 static const struct action *action_of(const Pb__QueueParcel *parcel)
 {
     for (size_t i = 1; i < N_ACTIONS; i++) {
-        if (actions[i].action == parcel->action) {
+        if (actions[i].action == parcel->action && actions[i].held == is_held(parcel)) {
             return &actions[i];
         }
     }
@@ -57,13 +70,14 @@ static const Pb__QueueReply *reply_of(const Pb__QueueParcel *parcel)
 /* Whether the notice warns of a delay, and its mail is still being tried. */
 static bool will_retry(const Pb__QueueWork *notice)
 {
-    return notice->parcel->action == PB__QUEUE_ACTION__ACTION_DELAYED && notice->expires_ms != 0;
+    return notice->parcel->action == PB__QUEUE_ACTION__ACTION_DELAYED && notice->expires_ms != 0 &&
+           !is_held(notice->parcel);
 }
 
 /* A warning that has waited for a relay until its mail expired would contradict the failure beside it. */
 static bool is_outdated(const struct dsn_writer *w, const Pb__QueueWork *notice)
 {
-    return notice->parcel->action == PB__QUEUE_ACTION__ACTION_DELAYED && !will_retry(notice) &&
+    return notice->parcel->action == PB__QUEUE_ACTION__ACTION_DELAYED && notice->expires_ms == 0 &&
            w->gravest->action == PB__QUEUE_ACTION__ACTION_FAILED;
 }
 

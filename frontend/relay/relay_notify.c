@@ -1,6 +1,7 @@
 /* Gathers the notices of one message, and has their DSN delivered. */
 #include "frontend/relay/relay_internal.h"
 #include "frontend/relay/relay_notice.h"
+#include "frontend/relay/relay_warning.h"
 #include "proto/base/log.h"
 
 static bool of_same_message(const Pb__QueueWork *a, const Pb__QueueWork *b)
@@ -14,6 +15,9 @@ static enum err deliver_dsn(struct relay_parcel *const *group, size_t n)
     const Pb__QueueWork *notices[RELAY_NOTICES_MAX];
     if (relay_gives_up(group[0])) {
         return ERR_SHUTDOWN;
+    }
+    if ((group[0]->work->message->flags & QUEUE_FLAG_WARNING) != 0) {
+        return relay_warning_deliver(config, group[0]->work);
     }
     for (size_t i = 0; i < n; i++) {
         notices[i] = group[i]->work;

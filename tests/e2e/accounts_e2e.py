@@ -301,6 +301,7 @@ class Defaults(Accounts):
         self.deliver(plain, LETTER)
         self.deliver(plain, LETTER)
         self.assertRegex(transact(self.smtp(), "", [plain], LETTER), "^452 ")
+        self.assertRegex(self.wire_imap(plain).must("GETQUOTAROOT INBOX")[1], rb"STORAGE \d 1024 MESSAGE \d 2")
         self.assertEqual(self.ask("domain", "default-quota", "q.test", "2MiB", "--existing"),
                          {"bytes": 2 << 20, "messages": 0, "users_changed": 2})
         self.assertEqual([self.quota(u)[0] >> 20 for u in (early, plain, own)], [2, 2, 7])

@@ -102,7 +102,7 @@ class Failures(Case):
 
 
 class Delays(Case):
-    settings = {"relay.retry_first": "200 ms", "relay.retry_max": "400 ms", "relay.warn_after": "2 s", "relay.lifetime": "6 s"}
+    settings = {"relay.retry_first": "200 ms", "relay.retry_max": "400 ms", "relay.warn_after": "2 s", "relay.lifetime": "6 s", **case.NO_WARNINGS}
 
     def test_one_warning_comes_and_then_the_failure_with_the_last_reply(self):
         self.send(["full@far.test"])
@@ -115,7 +115,7 @@ class Delays(Case):
         self.assertIn("452 4.2.2 mailbox full", failure.get_payload(0).get_content())
 
     def test_a_dsn_waits_for_room_in_the_senders_mailbox(self):
-        self.server.ctl("user", "quota", self.user, "100")
+        self.fill(self.user)
         self.send(["gone@far.test"])
         eventually(lambda: [p for p in self.ask("queue", "list", "--state", "notice") if p["attempts"] > 2], "attempts to store the DSN")
         self.server.ctl("user", "quota", self.user, "0")

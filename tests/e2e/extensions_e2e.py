@@ -116,7 +116,7 @@ class Promises(SendingCase):
         self.assertIn(b"From: Mail Delivery System <MAILER-DAEMON@mail.example.test>", keyless)
 
     def test_a_full_mailbox_is_refused_and_not_confirmed(self) -> None:
-        full = self.server.add_user("full", "--quota", "100")
+        full = self.fill(self.new_user("full"))
         with self.assertRaisesRegex(smtplib.SMTPDataError, "452"):
             self.lmtp().sendmail("full@proven.test", [full], letter(), [], ["NOTIFY=SUCCESS"])
         self.wait_queued([])

@@ -12,7 +12,7 @@ LETTER = letter(STRANGER)
 
 
 class Forwards(SendingCase):
-    settings = {"limits.user_recipients_hour": "2"}
+    settings = {"limits.user_recipients_hour": "2", **case.NO_WARNINGS}
     users = ("alice",)
 
     def alias(self, name: str, *targets: str) -> str:
@@ -67,7 +67,7 @@ class Forwards(SendingCase):
         self.assertRegex(transact(self.submission(leaver), leaver, ["own@far.test"], letter(leaver)), r"queued, id \w+$")
 
     def test_a_full_mailbox_does_not_stop_its_forward(self) -> None:
-        full = self.server.add_user("full", "--quota", "100")
+        full = self.fill(self.new_user("full"))
         self.smtp().sendmail(STRANGER, [self.alias(full, full, "full@far.test")], LETTER)
         self.left_for("full@far.test")
         eventually(lambda: "message waits for room" in self.server.logs(), "the copy in the log")
@@ -79,7 +79,7 @@ class Forwards(SendingCase):
         return int(re.findall(r"\npillarbox_store_commits (\d+)", self.server.get("/metrics")[1])[0])
 
     def test_a_copy_that_is_large_is_not_written_again_until_there_is_room(self) -> None:
-        full = self.server.add_user("crammed", "--quota", "100")
+        full = self.fill(self.new_user("crammed"))
         first, second = self.new_user("first"), self.new_user("second")
         large = letter(STRANGER, body=("x" * 998 + "\r\n") * 5000)  # staged in 39 commits
         self.smtp().sendmail(STRANGER, [self.alias(full, full, "crammed@far.test")], large)

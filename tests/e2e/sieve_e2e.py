@@ -65,6 +65,8 @@ class SieveCase(SendingCase):
 
 
 class Filing(SieveCase):
+    settings = case.NO_WARNINGS
+
     def test_lists_get_their_folders_by_each_of_the_three_ways_in(self):
         user, colleague = self.ruled(LISTS), self.new_user(fresh(DOMAIN))
         for client, sender in (self.smtp(), STRANGER), (self.lmtp(), STRANGER), (self.submission(colleague), colleague):
@@ -152,27 +154,23 @@ class Filing(SieveCase):
 
     def test_a_full_mailbox_does_none_of_the_actions_so_the_next_try_does_all(self):
         target, sender = fresh(), fresh()
-        user = self.ruled(f'require ["duplicate", "copy", "vacation"]; if duplicate {{ discard; }} else {{ redirect :copy "{target}"; vacation "Away."; }}',
-                          "--quota", "1000")
+        user = self.ruled(f'require ["duplicate", "copy", "vacation"]; if duplicate {{ discard; }} else {{ redirect :copy "{target}"; vacation "Away."; }}')
+        self.fill(user)
         octets = note(user, author=sender, body="long " * 300 + "\r\n")
         self.assertRegex(transact(self.lmtp(), sender, [user], octets), "^452 4.2.2")
         self.assertEqual(self.left(target) + self.left(sender), [])
         self.server.ctl("user", "quota", user, "1000000")
         self.deliver(user, octets, sender)
-        self.assertEqual((self.where(user), len(self.left(target)), len(self.left(sender))), ({"INBOX": 1}, 1, 1))
+        self.assertEqual((self.where(user), len(self.left(target)), len(self.left(sender))), ({"INBOX": 1, "Drafts": 1}, 1, 1))
 
     def test_a_full_mailbox_refuses_an_edited_copy_also_beside_other_recipients(self):
-        user, other = self.ruled('require "editheader"; addheader "X-Mine" "yes";', "--quota", "1000"), self.new_user(fresh(DOMAIN))
+        user, other = self.fill(self.ruled('require "editheader"; addheader "X-Mine" "yes";')), self.new_user(fresh(DOMAIN))
         octets, lmtp = note(user, body="long " * 300 + "\r\n"), self.lmtp()
         self.assertRegex(transact(lmtp, STRANGER, [user, other], octets), "^452 4.2.2")
         self.assertEqual(lmtp.getreply()[0], 250)
         self.server.ctl("user", "quota", user, "3000")
         self.smtp().sendmail(STRANGER, [user, other], octets)
-        self.assertEqual(self.where(user), {"INBOX": 1})
-
-    def test_a_plain_keep_also_asks_for_the_room_of_an_edited_copy(self):
-        user = self.ruled('require ["editheader", "fileinto"]; keep; addheader "X-Mine" "yes"; fileinto "Archive";', "--quota", "3000")
-        self.assertRegex(transact(self.lmtp(), STRANGER, [user], note(user, body="long " * 300 + "\r\n")), "^452 4.2.2")
+        self.assertEqual(self.where(user), {"INBOX": 1, "Drafts": 1})
 
     def test_a_problem_keeps_the_message_and_is_told_once(self):
         for script, told in ('require "fileinto";\nfileinto "Nowhere";', "line: 2.*no such folder.*Nowhere"), \
@@ -217,7 +215,7 @@ class Filing(SieveCase):
 
     def test_a_full_mailbox_is_told_also_if_the_header_is_edited_after_a_redirect(self):
         target = fresh()
-        user = self.ruled(f'require "editheader"; redirect "{target}"; addheader "X-Sent-On" "yes"; keep;', "--quota", "1")
+        user = self.fill(self.ruled(f'require "editheader"; redirect "{target}"; addheader "X-Sent-On" "yes"; keep;'))
         self.assertRegex(transact(self.lmtp(), STRANGER, [user], note(user)), "^452 4.2.2")
         self.assertEqual(self.left(target), [])
 

@@ -17,7 +17,7 @@ STRANGER = "stranger@far.test"
 
 
 class LocalCase(QueueCase):
-    settings = {"storage.shards": "2"}
+    settings = {"storage.shards": "2", **case.NO_WARNINGS}
 
     def user(self, name: str, script: str = "", *options: str) -> str:
         address = self.server.add_user(name, *options)
@@ -148,7 +148,7 @@ class Colleagues(LocalCase):
         self.assertIn("Subject: hello", report)
 
     def test_mail_for_a_full_mailbox_waits_for_room(self) -> None:
-        full = self.user("full", "", "--quota", "1")
+        full = self.fill(self.user("full"))
         self.write(self.user_by_shard("feeder", f'redirect "{full}";', lambda shard: shard == self.shard_of(full)))
         eventually(lambda: [parcel["status"] for parcel in self.ask("queue", "list")] == ["4.2.2"], "the first attempt")
         self.server.ctl("user", "quota", full, "1MiB")

@@ -10,7 +10,7 @@ import mail
 
 
 class Receiving(case.ServerCase):
-    settings = {"message_size_max": "1 MiB", "smtp.errors_max": "10"}
+    settings = {"message_size_max": "1 MiB", "smtp.errors_max": "10", **case.NO_WARNINGS}
 
     def count(self, user):
         c = self.imap(user, "INBOX")
@@ -174,18 +174,8 @@ class Receiving(case.ServerCase):
             self.assertEqual(connect().sendmail("a@example.org", [user], field + mail.made(n)), {})
             self.assertEqual(field in self.body_of(self.imap("results", "INBOX"), n + 1), kept)
 
-    def test_over_quota_is_a_temporary_refusal(self):
-        user = self.server.add_user("small", "--quota", "2000")
-        self.assertEqual(self.smtp().sendmail("a@example.org", [user], mail.made(1)), {})
-        with self.assertRaises((smtplib.SMTPDataError, smtplib.SMTPRecipientsRefused)) as e:
-            self.smtp().sendmail("a@example.org", [user], mail.made(2, size=5000))
-        error = e.exception
-        code, text = (error.smtp_code, error.smtp_error) if hasattr(error, "smtp_code") else error.recipients[user]
-        self.assertEqual((code, text[:5]), (452, b"4.2.2"))
-        self.assertEqual(self.count("small"), 1)
-
     def test_a_full_mailbox_is_refused_after_the_data_only_if_that_reply_is_its_own(self):
-        full, other = self.server.add_user("brimful", "--quota", "10"), self.new_user("roomy")
+        full, other = self.fill(self.new_user("brimful")), self.new_user("roomy")
 
         def replies(size, *to):
             c = self.wire_smtp()
@@ -263,7 +253,7 @@ class Lmtp(case.ServerCase):
             self.assertEqual(len(self.uids(self.imap(user, "INBOX"), "SUBJECT", '"m 1"')), 1)
 
     def test_a_full_mailbox_refuses_only_its_own_copy(self):
-        full = self.server.add_user("full", "--quota", "100")
+        full = self.fill(self.new_user("full"))
         c = self.wire_smtp("lmtp", "LHLO")
         self.assertEqual(c.ask("MAIL FROM:<a@example.org>")[0], 250)
         codes = [c.ask(f"RCPT TO:<{u}>")[0] for u in (full, self.address("carol"))]

@@ -17,6 +17,7 @@ socket.setdefaulttimeout(120)
 imaplib._MAXLINE = 10 * 1000 * 1000
 poplib._MAXLINE = 100 * 1000
 LONG_S = 1
+NO_WARNINGS = {"quota.warn_percent": "0", "quota.full_percent": "0"}  # for tests that count the mail of full mailboxes
 
 
 class ServerCase(unittest.TestCase):
@@ -140,6 +141,12 @@ class ServerCase(unittest.TestCase):
     def deliver(self, user, octets, sender="sender@example.test"):
         """By LMTP: stored when this returns."""
         self.assertEqual(self.lmtp().sendmail(sender, [self.address(user)], octets), {})
+
+    def fill(self, user):
+        """Makes the mailbox full, by a draft and a quota of one byte. See NO_WARNINGS."""
+        self.wire_imap(user).append("Drafts", b"Subject: a draft\r\n\r\n")
+        self.server.ctl("user", "quota", self.address(user), "1")
+        return user
 
     def uids(self, client, *criteria):
         return [int(w) for w in self.ok(client.uid("SEARCH", *(criteria or ("ALL",))))[0].split()]
