@@ -36,11 +36,11 @@ enum tls_check { TLS_CHECK_NONE, TLS_CHECK_PKIX, TLS_CHECK_DANE };
 struct tls_peer {
     enum tls_check check;
     bool testing;           /* the handshake goes on whatever the verdict */
-    bool opportunistic;     /* the alternative is no TLS, so old versions and ciphers will do (RFC 7435) */
     const char *name;       /* for SNI, and to be found in the certificate; may be an IP address */
     const char *other_name; /* DANE-TA takes this one, too: the recipient's domain. NULL: none */
     const struct tlsa *records;
     size_t n_records;
+    bool opportunistic; /* the alternative is no TLS, so old versions and ciphers will do (RFC 7435) */
 };
 
 enum tls_verdict {
