@@ -126,7 +126,7 @@ if [ -n "$smarthost" ]; then
 elif [ "$domain" = example.test ]; then
   why="example.test exists nowhere, so no other server would take its mail; start with --domain YOUR-DOMAIN"
   outside="is held: $why."
-  args+=(--set "relay.hold=$why") # the relay still runs, for what users' scripts send to each other
+  args+=(--set "relay.hold=$why")
 else
   outside="goes straight to their servers. If your network blocks port 25, start with --smarthost."
 fi

@@ -38,7 +38,7 @@ void frontend_stop(struct frontend *f);
 /* The life of a process that is only a frontend, with c instead of the service's configuration. */
 int frontend_serve(const struct config *c, struct service *s);
 
-/* --- a frontend's relays; nothing without relay.enabled --- */
+/* --- a frontend's relays; without relay.enabled only one for local mail --- */
 struct script_config;
 struct sending {
     struct router *router;

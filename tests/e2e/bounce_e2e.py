@@ -125,15 +125,9 @@ class Delays(Case):
 class WithoutRelay(Case):
     settings = {"relay.enabled": "false", "relay.warn_after": "1 s", "relay.lifetime": "2 s"}
 
-    def test_mail_expires_and_the_first_relay_tells_of_the_failure_alone(self):
+    def test_the_sender_hears_of_the_expiry_all_the_same(self):
         self.send(["late@far.test"])
-        self.wait_queued(["late@far.test"] * 2, "--state", "notice")
-        self.server.kill9()
-        self.server.settings["relay.enabled"] = "true"
-        self.server.restart()
-        dsn, = self.told()
-        self.assertEqual(outcomes([dsn]), [("late@far.test", "failed", "4.4.7")])
-        self.assertNotIn("has not reached", dsn.get_payload(0).get_content())
+        self.assertEqual(outcomes(self.told())[-1], ("late@far.test", "failed", "4.4.7"))
         self.assertEqual(self.remote.messages, [])
 
 

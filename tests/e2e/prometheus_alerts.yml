@@ -115,11 +115,15 @@ tests:
       - {eval_time: 59m, exp_samples: [], expr: *firing}
       - {eval_time: 60m, exp_samples: [{labels: '{alertname="PillarboxQueueLong"}', value: 1}], expr: *firing}
 
-  - name: mail waits without a relay, and not with one (b) or without mail (c)
+  - name: mail waits without a relay, and not with one (b), without mail (c) or with local mail only (d)
     interval: 1m
     input_series:
       - {series: 'pillarbox_queue_relays{job="pillarbox", instance="a"}', values: 0x10}
       - {series: 'pillarbox_queue_messages{job="pillarbox", instance="a"}', values: 3x10}
+      - {series: 'pillarbox_queue_unserved_parcels{job="pillarbox", instance="a"}', values: 3x10}
+      - {series: 'pillarbox_queue_relays{job="pillarbox", instance="d"}', values: 0x10}
+      - {series: 'pillarbox_queue_messages{job="pillarbox", instance="d"}', values: 3x10}
+      - {series: 'pillarbox_queue_unserved_parcels{job="pillarbox", instance="d"}', values: 0x10}
       - {series: 'pillarbox_queue_relays{job="pillarbox", instance="b"}', values: 1x10}
       - {series: 'pillarbox_queue_messages{job="pillarbox", instance="b"}', values: 3x10}
       - {series: 'pillarbox_queue_relays{job="pillarbox", instance="c"}', values: 0x10}

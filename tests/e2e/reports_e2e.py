@@ -87,6 +87,7 @@ class Reports(unittest.TestCase):
         for user in (ALICE, BOB):
             self.ctl(server, "user", "add", user, stdin="secret\n")
         self.ctl(server, "alias", "add", "dmarc@example.test", ALICE, BOB)
+        self.ctl(server, "sieve", "put", BOB, "--activate", "--no-wait", stdin='require "editheader"; addheader "X-Script" "ran";')
         self.ctl(server, "alias", "add", SENDER, ALICE)
 
     def receive(self, server, domain, ip, to=ALICE, subject="Hello"):
@@ -151,6 +152,7 @@ class Reports(unittest.TestCase):
         self.assertIsNone(message["Return-Path"])
         own = [eventually(lambda: self.mailbox(second, user), "the report for our own domain") for user in (ALICE, BOB)]
         self.assertEqual([[rows_of(attachment(m)[2])[0][-1] for m in box] for box in own], [["example.test"]] * 2)
+        self.assertEqual([b"\r\nX-Script: ran\r\n" in box[0] for box in own], [False, True])
         self.assertSigned(first, data, "example.test")
         self.assertEqual(self.ctl(first, "report", "print", self.day, "dmarc", "a.test", check=False).returncode, 1)
 

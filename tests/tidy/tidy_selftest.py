@@ -122,6 +122,17 @@ class Rules(Case):
             with self.subTest(name=name):
                 self.fails(rules.banned, "storage/a.c", f"int x = {name}(0);\n", name)
 
+    def test_mail_that_is_signed_or_queued_outside_of_frontend_mail_is_found(self):
+        for call in ["srs_forward", "dkim_message_sign", "send_limits_begin"]:
+            with self.subTest(call=call):
+                self.fails(rules.banned, "frontend/smtp/a.c", f"int x = {call}(0);\n", "only frontend/mail")
+        for code in ["pb__queue_parcel__init(p);", "m = PB__QUEUE_MAIL__INIT;", "Pb__QueueMessage copy = *m;", "sizeof(Pb__QueueRcpt)"]:
+            with self.subTest(code=code):
+                self.fails(rules.queue_rows, "frontend/smtp/a.c", code + "\n", "makes a row of the queue")
+        self.put("frontend/smtp/a.c", "const Pb__QueueMessage *m;\n")
+        self.put("frontend/mail/a.c", "Pb__QueueMail mail = PB__QUEUE_MAIL__INIT;\n")
+        self.assertEqual(self.found(rules.queue_rows), [])
+
     def test_members_and_longer_names_are_not_banned_calls(self):
         self.put("storage/a.c", "void f(void)\n{\n    o->free(1);\n    o.time(1);\n    page_free(2);\n    lead_time(3);\n}\n")
         self.assertEqual(self.found(rules.banned), [])

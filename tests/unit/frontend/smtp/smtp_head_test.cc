@@ -48,6 +48,26 @@ void expect(const std::string &in, int add, const std::string &want, uint32_t re
     }
 }
 
+TEST(SmtpHead, bcc_fields_are_taken_out_and_kept_at_every_split)
+{
+    const std::string bcc = "BCC :\r\n a@b,\r\n\tc@d\r\n", resent = "Resent-Bcc: e@f\r\n";
+    const std::string in = bcc + "From: me\r\n" + resent + "\r\nBcc: text\r\n";
+    for (size_t split = 0; split <= in.size(); split++) {
+        smtp_head h;
+        buf out;
+        smtp_head_init(&h);
+        buf_init(&out, 1 << 20);
+        h.sender = sender;
+        h.keeps_bcc = true;
+        EXPECT_EQ(smtp_head_feed(&h, slice_make(in.data(), split), &out), OK);
+        EXPECT_EQ(smtp_head_feed(&h, slice_make(in.data() + split, in.size() - split), &out), OK);
+        EXPECT_TRUE(slice_eq_str(buf_slice(&out), "From: me\r\n\r\nBcc: text\r\n")) << split;
+        EXPECT_TRUE(slice_eq_str(smtp_head_bcc(&h), (bcc + resent).c_str())) << split;
+        buf_fini(&out);
+        smtp_head_fini(&h);
+    }
+}
+
 } // namespace
 
 TEST(SmtpHead, NothingChangesWhenNothingIsToBeAdded)

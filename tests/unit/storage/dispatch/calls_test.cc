@@ -168,6 +168,28 @@ TEST_F(Calls, each_site_goes_to_its_owner_until_that_is_silent_full_or_leaving)
     EXPECT_EQ(share + 120, serve(100)) << "leaving";
 }
 
+TEST_F(Calls, a_relay_for_local_mail_gets_nothing_else_and_nothing_while_another_relay_calls)
+{
+    const Letter local = {kAlice, "local", 1, queue_site_of(slice_str(QUEUE_SITE_LOCAL_NAME))};
+    other.id = 2;
+    other.local_only = true;
+    send({kAlice, "remote", 20, kSite, 1});
+    send(local);
+    EXPECT_EQ(21u, counted().unserved);
+    pass(1000, {&other});
+    ASSERT_EQ(1u, other.work.size());
+    EXPECT_EQ("local", other.work[0].id);
+    EXPECT_EQ(0u, counted().relays);
+    EXPECT_EQ(20u, counted().unserved);
+
+    pass(100, {&relay, &other});
+    send(local);
+    pass(1000, {&relay, &other});
+    EXPECT_EQ(1u, other.work.size());
+    EXPECT_EQ(21u, relay.work.size());
+    EXPECT_EQ(0u, counted().unserved);
+}
+
 TEST_F(Calls, mail_with_an_unknown_must_waits_without_blocking_other_mail)
 {
     Letter strict = {kAlice, "strict", 20};

@@ -51,6 +51,7 @@ struct Relay {
     std::map<uint64_t, uint32_t> rooms;
     uint32_t knows = 0;
     bool leaving = false;
+    bool local_only = false;
     uint64_t got = 0;
     int open_calls = 0;
     enum err status = OK;
@@ -217,6 +218,7 @@ class Host : public ::testing::Test
         q.n_sites = pointers.size();
         q.leaving = r.leaving;
         q.knows = r.knows;
+        q.local_only = r.local_only;
         q.lease_ms = kLease;
         q.wait_ms = 20000;
         return packed(&q.base);
