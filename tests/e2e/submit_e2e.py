@@ -11,7 +11,7 @@ from queue_case import eventually
 from remote import Message
 from sending import SendingCase, letter, transact
 
-REQUIRE = 'require ["copy", "editheader", "enotify", "envelope", "imapsieve", "reject", "vacation", "variables"];\n'
+REQUIRE = 'require ["copy", "editheader", "enotify", "reject", "vacation"];\n'
 EDIT = 'deleteheader "Subject"; addheader "Subject" "other words";\n'
 STRANGER = "stranger@far.test"
 
@@ -95,10 +95,10 @@ class TwoDomains(ScriptCase):
         self.remote.wait_messages(2, to="a2@far.test")
 
     def test_redirects_of_what_the_owner_stores_count(self) -> None:
-        user = self.limited("storer", 'redirect :copy "b1@far.test"; redirect :copy "b2@far.test";')
+        user = self.limited("storer")
+        self.server.ctl("sieve", "put", user, "--name", "events", stdin='require "imapsieve"; redirect "b1@far.test"; redirect "b2@far.test";')
         client = self.wire_imap(user)
-        [script] = self.ask("sieve", "list", user)
-        client.must(f'SETMETADATA INBOX (/shared/imapsieve/script "{script["name"]}")')
+        client.must('SETMETADATA INBOX (/shared/imapsieve/script "events")')
         self.assert_second_message_holds(user, lambda: client.append("INBOX", letter(user)), "b")
 
     def test_notifications_about_what_the_owner_submits_count(self) -> None:
