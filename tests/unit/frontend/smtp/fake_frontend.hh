@@ -6,6 +6,7 @@
 #define TESTS_UNIT_FRONTEND_SMTP_FAKE_FRONTEND_HH
 
 #include "frontend/filter/filter.h"
+#include "frontend/guard/srs_rate.h"
 #include "frontend/report/dmarc_tally.h"
 #include "frontend/scripts/script_decide.h"
 #include "frontend/scripts/script_store.h"
@@ -179,8 +180,16 @@ err dns_lookup(dns *, const char *name, dns_type, arena *, dns_answer *out)
     out->no_name = true;
     return OK;
 }
+err dns_lookup_for(dns *d, uint64_t, const char *name, dns_type type, arena *a, dns_answer *out)
+{
+    return dns_lookup(d, name, type, a, out);
+}
 void dns_prefetch(dns *, const char *, dns_type)
 {
+}
+bool srs_rate_take(srs_rate *, const network_address *, const char *)
+{
+    return true;
 }
 void filters_judge(filters *, const filter_mail *, filter_outcome *out)
 {
