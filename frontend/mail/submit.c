@@ -317,7 +317,8 @@ static void row_set_times(const struct submit *s, Pb__QueueMail *mail)
     }
 }
 
-static enum err add_row(struct submit *s, const struct submit_mail *mail, const struct submit_rcpt *first)
+/* It gets those of the n recipients from `first` on that can share it. */
+static enum err add_row(struct submit *s, const struct submit_mail *mail, const struct submit_rcpt *first, size_t n)
 {
     struct row *row;
     TRY(row_append(s, mail, &row));
@@ -335,18 +336,22 @@ static enum err add_row(struct submit *s, const struct submit_mail *mail, const 
         row->message.flags |= QUEUE_FLAG_UTF8;
     }
     TRY(row_set_prefix(s, mail, &row->message));
-    return submit_parcels_fill(first, (size_t)(mail->rcpts + mail->n_rcpts - first), s->arena, &row->mail);
+    return submit_parcels_fill(first, n, s->arena, &row->mail);
 }
 
 enum err submit_add(struct submit *s, const struct submit_mail *mail)
 {
+    static const struct submit_rcpt nobody;
+    if (mail->n_rcpts == 0) {
+        return add_row(s, mail, &nobody, 0);
+    }
     for (size_t i = 0; i < mail->n_rcpts; i++) {
         size_t first = 0;
         while (!submit_rcpts_share_row(&mail->rcpts[first], &mail->rcpts[i])) {
             first++;
         }
         if (first == i) {
-            TRY(add_row(s, mail, &mail->rcpts[i]));
+            TRY(add_row(s, mail, &mail->rcpts[i], mail->n_rcpts - i));
         }
     }
     return OK;

@@ -75,7 +75,8 @@ struct submit_mail {
     size_t n_rcpts;
 };
 
-/* Appends to s->mails: one row for the recipients that can share a transaction. */
+/* Appends to s->mails: one row for the recipients that can share a transaction. The first mail of a user may have
+ * none: its row then says when the local recipients get the message, and whose it is. */
 MUST_CHECK enum err submit_add(struct submit *s, const struct submit_mail *mail);
 /* For a message that has only mailboxes as recipients: appends a row without parcels, to which storage attaches the
  * notices about them. */

@@ -92,9 +92,6 @@ static enum err add_mails(struct submit *m, const struct smtp_envelope *e, uint3
     if (m->n_mails > 0) {
         return OK;
     }
-    if (e->user != NULL) {
-        return submit_add_for_notices(m, e->user);
-    }
     return submit_add_for_notices(m, find_confirmed(e, home)->name);
 }
 
