@@ -41,7 +41,8 @@ struct filter_mail {
     const char *sender; /* "": null */
     const char *const *recipients;
     uint32_t n_recipients;
-    bool leaves;                     /* a copy goes on to another server */
+    const char *account; /* the name of the one account that gets a copy; NULL: there are none, or several */
+    bool leaves;         /* a copy goes on to another server */
     const struct verdicts *verdicts; /* NULL: it is not verified */
     struct held *content;            /* filters may change it */
 };

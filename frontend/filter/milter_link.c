@@ -8,11 +8,18 @@
 #define VERSION_NEWEST 6
 #define UNSENT_BYTES_MAX (32 * 1024)
 
-/* What a milter may do at the end of a message. */
-enum { MAY_ADD_FIELDS = 0x01, MAY_REPLACE_BODY = 0x02, MAY_CHANGE_FIELDS = 0x10, MAY_QUARANTINE = 0x20 };
+/* All nine actions are offered, since libmilter hangs up if a milter has declared one that is not, even one that it
+ * never uses. A change of the envelope then fails the one message (milter_draft.c). */
+#define ALL_ACTIONS 0x1ff
 
-/* What it may ask for, beside the bits in the table. Unknown commands are never shown to it. */
-enum { NO_UNKNOWN = 0x100, MAY_SKIP = 0x400, NO_REPLY_UNKNOWN = 0x20000, LEADING_SPACE = 0x100000 };
+/* What it may ask for, beside the bits in the table. It never sees unknown commands or refused recipients. */
+enum {
+    NO_UNKNOWN = 0x100,
+    MAY_SKIP = 0x400,
+    REFUSED_RCPTS = 0x800,
+    NO_REPLY_UNKNOWN = 0x20000,
+    LEADING_SPACE = 0x100000
+};
 
 static const struct {
     char letter;
@@ -103,7 +110,7 @@ enum err milter_link_read(struct milter_link *l, struct milter_packet *out)
 
 static uint32_t steps_offered(void)
 {
-    uint32_t offered = NO_UNKNOWN | MAY_SKIP | NO_REPLY_UNKNOWN | LEADING_SPACE;
+    uint32_t offered = NO_UNKNOWN | MAY_SKIP | REFUSED_RCPTS | NO_REPLY_UNKNOWN | LEADING_SPACE;
     for (size_t i = 0; i < sizeof(steps) / sizeof(steps[0]); i++) {
         offered |= steps[i].unwanted | steps[i].unanswered;
     }
@@ -115,7 +122,7 @@ enum err milter_link_negotiate(struct milter_link *l)
     uint8_t offer[3 * sizeof(uint32_t)];
     struct milter_packet p;
     put_be32(offer, VERSION_NEWEST);
-    put_be32(offer + 4, MAY_ADD_FIELDS | MAY_REPLACE_BODY | MAY_CHANGE_FIELDS | MAY_QUARANTINE);
+    put_be32(offer + 4, ALL_ACTIONS);
     put_be32(offer + 8, steps_offered());
     TRY(link_write(l, slice_str("O"), slice_make(offer, sizeof(offer))));
     enum err e = milter_link_read(l, &p);

@@ -28,7 +28,7 @@ static bool take_string(struct slice *io_data, struct slice *out)
     return out->n < n;
 }
 
-/* The actions that the milter wishes for do not matter: some name all that they know. */
+/* The actions that the milter wishes for do not matter, nor do the lists of macros that may follow. */
 static bool read_options(struct slice data, struct milter_packet *p)
 {
     uint32_t actions;

@@ -81,6 +81,7 @@ static enum err ask_filters(struct judging *j)
                                      .sender = e->reverse_path,
                                      .recipients = recipients,
                                      .n_recipients = e->n_rcpts,
+                                     .account = e->n_targets == 1 ? e->targets[0].name : NULL,
                                      .leaves = e->n_remotes > 0,
                                      .verdicts = j->verdicts,
                                      .content = j->mail};

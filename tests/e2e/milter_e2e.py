@@ -1,7 +1,8 @@
 #!/usr/bin/env python3
-"""Milters judge mail on port 25: a scripted one for each answer of the protocol, then Debian's ClamAV and Rspamd."""
+"""Milters judge mail on port 25: a scripted one for each answer of the protocol, then Debian's ClamAV, Rspamd and Amavis."""
 
 import base64
+import getpass
 import os
 import pathlib
 import select
@@ -77,7 +78,7 @@ class Scripted(Case):
         reply = transact(client, STRANGER, [self.user], LARGE)
         told = self.milter.told
         self.assertRegex(self.milter.letters(), "^CHMRTLLLLNB{5,}E$")
-        self.assertEqual(told("O"), [struct.pack("!III", 6, 0x33, 0x1ff7ff)])
+        self.assertEqual(told("O"), [struct.pack("!III", 6, 0x1ff, 0x1fffff)])
         self.assertEqual(told("C"), [b"[127.0.0.1]\x004" + struct.pack("!H", client.sock.getsockname()[1]) + b"127.0.0.1\0"])
         self.assertEqual(told("H") + told("M") + told("R"), [f"{t}\0".encode() for t in ("client.example.test", f"<{STRANGER}>", f"<{self.user}>")])
         self.assertEqual(told("L")[2], b"Subject\0 folded\n\tline\0")
@@ -100,6 +101,12 @@ class Scripted(Case):
         self.answers("B", packet("s"), steps=milter.SKIP)
         self.assertRegex(self.send(LARGE), "^250")
         self.assertEqual(self.milter.letters(), "CHMRTLLLLNBE")
+
+    def test_it_may_declare_actions_that_it_does_not_use(self) -> None:
+        self.milter.script(actions=0x1ff)
+        self.assertRegex(self.send(), "^250")
+        self.answers("O", packet("O", 6, 0x100, 0x800, 0, "j {client_name}"))  # it names macros, and wants refused recipients
+        self.assertRegex(self.send(), "^250")
 
     def test_its_answer_to_any_step_is_the_reply(self) -> None:
         answers = {packet("r"): "^550 5.7.1", packet("t"): "^451 4.7.1", packet("d"): "^250", packet("a"): "^250",
@@ -216,7 +223,7 @@ def listens(family: socket.AddressFamily, address: Any) -> bool:
         return s.connect_ex(address) == 0
 
 
-class Real(Case):
+class Launching(Case):
     @classmethod
     def launch(cls, *argv: str) -> None:
         program = shutil.which(argv[0], path=os.environ["PATH"] + ":/usr/sbin")
@@ -224,8 +231,10 @@ class Real(Case):
             raise unittest.SkipTest(f"{argv[0]} is not installed")
         process = pillarbox.Process(argv[0], [program, *argv[1:]], cls.folder)
         cls.addClassCleanup(lambda: print(process.log()[-2000:]))
-        cls.addClassCleanup(process.terminate if argv[0] == "rspamd" else process.kill)  # Rspamd ends its workers
+        cls.addClassCleanup(process.terminate if argv[0] in ("rspamd", "amavisd") else process.kill)  # these end their workers
 
+
+class Real(Launching):
     @classmethod
     def setUpClass(cls) -> None:
         cls.make_folder()
@@ -254,6 +263,46 @@ class Real(Case):
             self.smtp().sendmail(STRANGER, [self.user], LETTER + GTUBE + b"\r\n")
         self.assertRegex(self.send(b"Subject: offer\r\n\r\nBuy.\r\n"), "^250")
         self.assertIn(b"\r\nX-Spam: Yes\r\n", self.stored()[0])
+
+
+AMAVIS = """
+$daemon_user = $daemon_group = '{user}';
+$MYHOME = $TEMPBASE = '{folder}/amavis'; $pid_file = "$MYHOME/pid"; $lock_file = "$MYHOME/lock"; $QUARANTINEDIR = undef;
+$myhostname = 'mail.example.test'; @local_domains_maps = (['example.test']);
+$unix_socketname = "$MYHOME/socket"; $inet_socket_port = undef; $protocol = 'AM.PDP'; $max_servers = 1;
+$enable_db = $enable_dkim_verification = $enable_dkim_signing = $do_syslog = 0; $logfile = "$MYHOME/log";
+$notify_method = $forward_method = undef; @bypass_virus_checks_maps = @bypass_spam_checks_maps = (1);
+$path = '/usr/bin'; $file = 'file'; @decoders = (['mail', \\&do_mime_decode]);
+$banned_filename_re = new_RE(qr'\\.exe$'); $final_banned_destiny = D_REJECT; $final_bad_header_destiny = D_PASS;
+1;
+"""
+
+
+class Amavis(Launching):
+    @classmethod
+    def setUpClass(cls) -> None:
+        cls.make_folder()
+        user = "amavis" if os.getuid() == 0 else getpass.getuser()  # it does not run as root
+        home = cls.folder / "amavis"
+        (home / "tmp").mkdir(parents=True)
+        cls.folder.chmod(0o755)
+        (cls.folder / "amavisd.conf").write_text(AMAVIS.format(folder=cls.folder, user=user))
+        if shutil.which("amavisd-milter", path="/usr/sbin") is None:
+            raise unittest.SkipTest("amavisd-milter is not installed")
+        for folder in (home, home / "tmp"):
+            folder.chmod(0o750)
+            shutil.chown(folder, user)
+        cls.launch("amavisd", "-c", f"{cls.folder}/amavisd.conf", "foreground")
+        as_user = ["setpriv", "--reuid", user, "--regid", user, "--clear-groups"] if os.getuid() == 0 else []
+        cls.launch(*as_user, "/usr/sbin/amavisd-milter", "-f", "-s", f"local:{home}/milter", "-S", f"{home}/socket", "-w", f"{home}/tmp", "-p", f"{home}/milter.pid")
+        cls.settings = {"milter.servers": f"unix:{home}/milter"}
+        super().setUpClass()
+        eventually(lambda: all(listens(socket.AF_UNIX, f"{home}/{name}") for name in ("socket", "milter")), "Amavis and its milter")
+
+    def test_it_marks_a_bad_header_and_refuses_a_banned_name(self) -> None:
+        self.assertRegex(self.send(b"Subject: twice\r\n" + LETTER), "^250")
+        self.assertRegex(self.stored()[0], rb"\r\nX-Amavis-Alert: BAD HEADER")
+        self.assertRegex(self.send(b'MIME-Version: 1.0\r\nContent-Type: application/octet-stream; name="a.exe"\r\n' + LETTER), "^554 5.7.0 .*BANNED")
 
 
 if __name__ == "__main__":

@@ -131,8 +131,13 @@ class Actions(Case):
         told = self.told(tls=True)
         self.assertEqual(told, {"ip": "127.0.0.2", "name": "mx.far.test", "helo": "mx.far.test", "sender": "friend@far.test", "tls": True,
                                 "id": events(self.server, "smtp.judged")[-1]["id"], "recipients": 1, "first": "alice@example.test",
-                                "bytes": told["bytes"], "broken": False})
+                                "bytes": told["bytes"], "broken": False, "principal": "alice@example.test"})
         self.assertNotIn("name", self.told(client="127.0.0.3"), "this client's name leads to another address")
+
+    def test_mail_for_an_alias_is_judged_by_what_its_account_has_taught(self):
+        self.server.ctl("alias", "add", self.address("sales"), self.address("alice"))
+        told = self.told(to=("sales",))
+        self.assertEqual((told["first"], told["principal"]), (self.address("sales"), self.address("alice")))
 
     def symbols(self, message, **how):
         """Those of SPF, DKIM and DMARC. Rspamd's log must say that they came from us."""

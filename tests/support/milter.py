@@ -28,9 +28,10 @@ class Milter:
         self._thread = threading.Thread(target=self._accept, daemon=True)
         self._thread.start()
 
-    def script(self, answer: Callable[[str, bytes], Optional[bytes]] = lambda letter, data: None, version: int = 6, steps: int = 0) -> None:
+    def script(self, answer: Callable[[str, bytes], Optional[bytes]] = lambda letter, data: None, version: int = 6, steps: int = 0,
+               actions: int = 0x33) -> None:
         """answer: the packets for a step. None continues, and b"" hangs up."""
-        self.answer, self.version, self.steps = answer, version, steps
+        self.answer, self.version, self.steps, self.actions = answer, version, steps, actions
         self.heard: list[tuple[str, bytes]] = []
 
     def told(self, letter: str) -> list[bytes]:
@@ -61,7 +62,9 @@ class Milter:
                 self.heard.append((letter, data))
                 if letter == "D" or self.steps & UNANSWERED.get(letter, 0):
                     continue
+                if letter == "O" and struct.unpack("!III", data)[1] & self.actions != self.actions:
+                    return  # as libmilter does
                 reply = self.answer(letter, data)
                 if reply == b"":
                     return
-                connection.sendall(reply or (packet("O", self.version, 0x3f, self.steps) if letter == "O" else packet("c")))
+                connection.sendall(reply or (packet("O", self.version, self.actions, self.steps) if letter == "O" else packet("c")))

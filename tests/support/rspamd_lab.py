@@ -70,6 +70,7 @@ local function told(task)
     ip = tostring(task:get_from_ip()), name = task:get_hostname(), helo = task:get_helo(), id = task:get_queue_id(),
     user = task:get_user(), sender = task:get_from("smtp")[1].addr, recipients = #recipients, first = recipients[1].addr,
     tls = task:get_request_header("TLS-Version") ~= nil, bytes = task:get_size(), broken = task:has_flag("broken_headers"),
+    principal = task:get_principal_recipient(),
   }, "json-compact")
 end
 
