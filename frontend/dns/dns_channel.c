@@ -8,6 +8,7 @@
 #include <sys/eventfd.h>
 #include <unistd.h>
 
+#include "frontend/dns/dns_direct.h"
 #include "frontend/dns/dns_packet.h"
 #include "frontend/dns/endpoint.h"
 #include "proto/base/explain.h"
@@ -17,7 +18,6 @@
 #include "proto/base/piece.h"
 #include "proto/base/rng.h"
 
-#define SERVERS_MAX 16
 #define QUESTIONS_MAX 32768 /* half of the ids that there are */
 #define HOST_ADDRESSES_MAX 64
 #define TICK_MS 50 /* how often timeouts are looked for while questions are open */
@@ -41,11 +41,12 @@ METRIC_COUNTER(metric_failures, "pillarbox_dns_failures_total", "DNS look-ups th
 
 struct dns_channel {
     ares_channel ares;
+    struct dns_direct direct;
     int epoll_fd, wake_fd;
     uint64_t timeout_ms;
     bool trust_ad;
     struct list waiting; /* questions with an item, the oldest first */
-    size_t n_questions;  /* that c-ares has, also past their deadline */
+    size_t n_questions;  /* that c-ares or `direct` has, also past their deadline */
 };
 
 /* --- answers --- */
@@ -76,8 +77,6 @@ static enum err status_error(int status)
         return ERR_TIMEOUT;
     case ARES_EDESTRUCTION:
         return ERR_SHUTDOWN;
-    case ARES_EBADNAME: /* later versions of c-ares send no name with a '+' or the like */
-        return ERR_INVAL;
     default:
         return ERR_UNAVAILABLE;
     }
@@ -97,23 +96,28 @@ static enum err keep_answer(struct memo_item *item, const struct dns_answer *a)
     return OK;
 }
 
-static enum err keep_packet(struct dns_question *q, int status, struct slice packet)
+static enum err keep_packet(struct dns_question *q, enum err result, struct slice packet)
 {
     struct dns_answer a;
-    TRY(status_error(status));
+    TRY(result);
     TRY(dns_packet_parse(packet, q->type, &q->item->arena, &a));
     a.secure = a.secure && q->channel->trust_ad;
     return keep_answer(q->item, &a);
 }
 
-static void on_packet(void *arg, int status, int timeouts, unsigned char *packet, int length)
+static void on_reply(void *question, enum err result, struct slice packet)
 {
-    struct dns_question *q = arg;
-    (void)timeouts;
+    struct dns_question *q = question;
     if (q->item != NULL) {
-        question_end(q, keep_packet(q, status, slice_make(packet, (size_t)length)));
+        question_end(q, keep_packet(q, result, packet));
     }
     question_free(q);
+}
+
+static void on_packet(void *arg, int status, int timeouts, unsigned char *packet, int length)
+{
+    (void)timeouts;
+    on_reply(arg, status_error(status), slice_make(packet, (size_t)length));
 }
 
 static struct slice address_bytes(const struct ares_addrinfo_node *node)
@@ -182,6 +186,8 @@ void dns_channel_ask(struct dns_channel *c, struct dns_question *q)
     } else if (q->type == DNS_HOST) {
         const struct ares_addrinfo_hints hints = {.ai_flags = ARES_AI_NOSORT, .ai_family = AF_UNSPEC};
         ares_getaddrinfo(c->ares, q->name, NULL, &hints, on_addresses, q);
+    } else if (!dns_name_askable(slice_str(q->name), DNS_HOST)) {
+        dns_direct_ask(&c->direct, q->name, q->type, q);
     } else {
         uint8_t packet[DNS_QUERY_BYTES_MAX];
         size_t n = dns_packet_query((uint16_t)rng_u64(rng_system()), q->name, q->type, packet);
@@ -207,6 +213,8 @@ static void handle_event(struct dns_channel *c, const struct epoll_event *event)
     if (event->data.fd == c->wake_fd) {
         eventfd_t wakes;
         (void)eventfd_read(c->wake_fd, &wakes);
+    } else if (dns_direct_ready(&c->direct, event->data.fd)) {
+        return;
     } else if ((event->events & EPOLLOUT) != 0) {
         ares_process_fd(c->ares, event->data.fd, event->data.fd);
     } else {
@@ -237,6 +245,7 @@ void dns_channel_turn(struct dns_channel *c)
         handle_event(c, &event);
     }
     ares_process_fd(c->ares, ARES_SOCKET_BAD, ARES_SOCKET_BAD); /* sends again what is due */
+    dns_direct_tick(&c->direct);
     end_overdue(c);
 }
 
@@ -263,14 +272,14 @@ static enum err server_parse(struct slice text, struct ares_addr_port_node *out)
 
 static enum err servers_set(struct dns_channel *c, struct slice list, struct buf *why)
 {
-    struct ares_addr_port_node servers[SERVERS_MAX];
+    struct ares_addr_port_node servers[DNS_SERVERS_MAX];
     if (list.n == 0) {
         return OK;
     }
     for (size_t i = 0; list.n > 0; i++) {
-        if (i == SERVERS_MAX || server_parse(piece_take(&list, ','), &servers[i]) != OK) {
+        if (i == DNS_SERVERS_MAX || server_parse(piece_take(&list, ','), &servers[i]) != OK) {
             return EXPLAIN(why, ERR_INVAL, "dns.servers takes up to %d IP addresses, as in \"127.0.0.1:5353, ::1\"",
-                           SERVERS_MAX);
+                           DNS_SERVERS_MAX);
         }
         if (i > 0) {
             servers[i - 1].next = &servers[i];
@@ -279,7 +288,8 @@ static enum err servers_set(struct dns_channel *c, struct slice list, struct buf
     return status_error(ares_set_servers_ports(c->ares, servers));
 }
 
-static bool servers_on_loopback(const struct dns_channel *c)
+/* Gives `direct` the servers that c-ares has found. Returns whether all are on loopback. */
+static bool servers_read(struct dns_channel *c)
 {
     struct ares_addr_port_node *servers = NULL;
     bool all = ares_get_servers_ports(c->ares, &servers) == ARES_SUCCESS;
@@ -287,6 +297,10 @@ static bool servers_on_loopback(const struct dns_channel *c)
         struct ip ip = {.v6 = s->family == AF_INET6};
         memcpy(ip.bytes, &s->addr, sizeof(ip.bytes));
         all = all && ip_is_loopback(&ip);
+        if (c->direct.n_servers < DNS_SERVERS_MAX) {
+            c->direct.servers[c->direct.n_servers++] =
+                ip_socket_address(&ip, s->udp_port != 0 ? (uint16_t)s->udp_port : 53);
+        }
     }
     ares_free_data(servers);
     return all;
@@ -324,7 +338,9 @@ static enum err channel_start(struct dns_channel *c, const struct dns_config *cf
     }
     TRY(library_start(c, why));
     TRY(servers_set(c, slice_str(cfg->servers), why));
-    c->trust_ad = cfg->trust_ad == DNS_TRUST_ALWAYS || (cfg->trust_ad == DNS_TRUST_LOOPBACK && servers_on_loopback(c));
+    c->direct.epoll_fd = c->epoll_fd;
+    bool on_loopback = servers_read(c);
+    c->trust_ad = cfg->trust_ad == DNS_TRUST_ALWAYS || (cfg->trust_ad == DNS_TRUST_LOOPBACK && on_loopback);
     return OK;
 }
 
@@ -336,6 +352,8 @@ enum err dns_channel_open(const struct dns_config *cfg, struct dns_channel **out
     }
     c->timeout_ms = cfg->timeout_ms;
     list_init(&c->waiting);
+    c->direct = (struct dns_direct){.timeout_ms = cfg->timeout_ms, .done = on_reply};
+    list_init(&c->direct.open);
     enum err e = channel_start(c, cfg, why);
     if (e != OK) {
         dns_channel_close(c);
@@ -349,6 +367,7 @@ enum err dns_channel_open(const struct dns_config *cfg, struct dns_channel **out
 
 void dns_channel_close(struct dns_channel *c)
 {
+    dns_direct_fini(&c->direct);
     if (c->ares != NULL) {
         ares_destroy(c->ares);
     }

@@ -4,6 +4,7 @@
 #include "proto/base/bytes.h"
 #include "proto/base/minmax.h"
 
+#define OPT_BYTES 11
 #define HEADER_BYTES 12
 #define LABEL_BYTES_MAX 63
 #define POINTERS_MAX 128 /* in one name */
@@ -101,7 +102,22 @@ size_t dns_packet_query(uint16_t id, const char *name, enum dns_type type, uint8
     uint8_t *opt = p + 5; /* RFC 6891, 6.1.2: eleven bytes, all others zero */
     put_be16(opt + 1, TYPE_OPT);
     put_be16(opt + 3, DNS_UDP_BYTES);
-    return (size_t)(opt + 11 - out);
+    return (size_t)(opt + OPT_BYTES - out);
+}
+
+enum dns_reply dns_packet_reply(struct slice query, struct slice packet)
+{
+    size_t question_end = query.n - OPT_BYTES;
+    if (packet.n < question_end || get_be16(packet.p) != get_be16(query.p) ||
+        (get_be16(packet.p + 2) & FLAG_RESPONSE) == 0 ||
+        !slice_ieq(slice_sub(packet, HEADER_BYTES, question_end), slice_sub(query, HEADER_BYTES, question_end))) {
+        return DNS_REPLY_FOREIGN;
+    }
+    uint16_t flags = get_be16(packet.p + 2);
+    if ((flags & FLAG_TRUNCATED) != 0) {
+        return DNS_REPLY_TRUNCATED;
+    }
+    return (flags & RCODE_MASK) == 0 || (flags & RCODE_MASK) == RCODE_NXDOMAIN ? DNS_REPLY_ANSWER : DNS_REPLY_FAILURE;
 }
 
 static uint16_t read_be16(struct reader *r)

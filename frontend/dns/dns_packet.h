@@ -17,6 +17,11 @@ bool dns_name_valid(struct slice name);
 bool dns_name_askable(struct slice name, enum dns_type type);
 /* Writes the question for an askable name, and returns its length. It asks for the AD bit (RFC 6840, 5.7). */
 size_t dns_packet_query(uint16_t id, const char *name, enum dns_type type, uint8_t out[DNS_QUERY_BYTES_MAX]);
+
+enum dns_reply { DNS_REPLY_FOREIGN, DNS_REPLY_TRUNCATED, DNS_REPLY_FAILURE, DNS_REPLY_ANSWER };
+
+/* What a packet is to a query of dns_packet_query, by its header and its question. */
+enum dns_reply dns_packet_reply(struct slice query, struct slice packet);
 /* The records of the type at the end of the CNAME chain that starts at the question's name. Without records the TTL is
  * the one of RFC 2308, 5.
  *

@@ -14,7 +14,7 @@ enum err spf_ask(const struct spf_client *c, const char *name, enum dns_type typ
                  struct dns_answer *out)
 {
     enum err e = c->dns->lookup(c->dns, name, type, arena, out);
-    if (e == ERR_INVAL) {
+    if (e == ERR_INVAL) { /* no zone can have such a name, as one with an empty label */
         *out = (struct dns_answer){.name = name, .no_name = true};
         return OK;
     }

@@ -52,6 +52,9 @@ void parse_as(slice packet, dns_type type)
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
+    uint8_t query[DNS_QUERY_BYTES_MAX];
+    size_t n = dns_packet_query(0, "a.test", DNS_TXT, query);
+    must(dns_packet_reply(slice_make(query, n), slice_make(data, size)) == DNS_REPLY_FOREIGN || size >= 24);
     for (dns_type type : {DNS_A, DNS_CNAME, DNS_MX, DNS_TXT, DNS_AAAA, DNS_SRV, DNS_TLSA}) {
         parse_as(slice_sub(slice_make(data, size), 0, UINT16_MAX), type);
     }

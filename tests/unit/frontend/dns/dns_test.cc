@@ -147,6 +147,51 @@ class Resolver
         ASSERT_EQ(2, recvfrom(fd_, p.data(), 2, 0, &from, &size)); /* the id */
         ASSERT_GT(sendto(fd_, p.data(), p.size(), 0, &from, size), 0);
     }
+    /* Answers whatever is asked, and returns the name in the form of the wire. */
+    std::string echo(unsigned flags = kSecure, bool other_id = false)
+    {
+        char query[DNS_QUERY_BYTES_MAX];
+        EXPECT_TRUE(asked(60000));
+        from_size_ = sizeof(from_);
+        ssize_t n = recvfrom(fd_, query, sizeof(query), MSG_DONTWAIT, &from_, &from_size_);
+        query_.assign(query, n > 0 ? size_t(n) : 0);
+        reply_again(flags, other_id);
+        return query_.c_str() + 12;
+    }
+    std::string reply(unsigned flags) const
+    {
+        return query_.substr(0, 2) + be16(flags) + be16(1) + be16(1) + be16(0) + be16(0) +
+               query_.substr(12, query_.size() - 23) + record(DNS_TXT, "\2hi");
+    }
+    void reply_again(unsigned flags = kSecure, bool other_id = false)
+    {
+        std::string p = reply(flags);
+        p[0] = char(p[0] ^ other_id);
+        EXPECT_GT(sendto(fd_, p.data(), p.size(), 0, &from_, from_size_), 0);
+    }
+    /* Takes one connection on the same port, and answers in two pieces. */
+    void truncate_and_answer_by_tcp()
+    {
+        sockaddr at;
+        socklen_t size = sizeof(at);
+        int listener = socket(AF_INET, SOCK_STREAM, 0);
+        ASSERT_EQ(0, getsockname(fd_, &at, &size));
+        if (bind(listener, &at, size) != 0) { /* a connection of another test has that port */
+            close(listener);
+            echo();
+            return;
+        }
+        ASSERT_EQ(0, listen(listener, 1));
+        echo(kSecure | 0x200);
+        int fd = accept(listener, nullptr, nullptr);
+        std::string query(2 + query_.size(), 0), p = be16(reply(kSecure).size()) + reply(kSecure);
+        EXPECT_EQ(ssize_t(query.size()), recv(fd, query.data(), query.size(), MSG_WAITALL));
+        EXPECT_EQ(query, be16(query_.size()) + query_);
+        EXPECT_EQ(1, write(fd, p.data(), 1));
+        EXPECT_GT(write(fd, p.data() + 1, p.size() - 1), 0);
+        close(fd);
+        close(listener);
+    }
     void ignore()
     {
         char byte;
@@ -157,6 +202,9 @@ class Resolver
 
   private:
     int fd_ = socket(AF_INET, SOCK_DGRAM, 0);
+    std::string query_;
+    sockaddr from_{};
+    socklen_t from_size_ = 0;
 };
 
 class Client : public ::testing::Test
@@ -296,6 +344,33 @@ TEST_F(Client, a_name_that_no_host_has_is_asked_for)
     EXPECT_TRUE(resolver.asked(60000));
     EXPECT_TRUE(dns_name_askable(slice_str("a+b=c d.test"), DNS_A));
     EXPECT_FALSE(dns_name_askable(slice_str("a+b.test"), DNS_HOST));
+}
+
+TEST_F(Client, such_a_name_goes_as_it_is_to_the_next_resolver_and_only_its_own_answer_counts)
+{
+    Resolver second;
+    ASSERT_EQ(OK, open(resolver.address + ", " + second.address));
+    auto waiting = ask("a+b=c\\ d.test");
+    EXPECT_EQ("\10a+b=c\\ d\4test", resolver.echo(0x8182));
+    second.echo(0x8180, true);
+    second.reply_again();
+    EXPECT_EQ("hi secure", waiting.get());
+}
+
+TEST_F(Client, such_a_name_gets_a_large_answer_by_tcp)
+{
+    ASSERT_EQ(OK, open(resolver.address));
+    auto waiting = ask("a+b.test");
+    resolver.truncate_and_answer_by_tcp();
+    EXPECT_EQ("hi secure", waiting.get());
+}
+
+TEST_F(Client, such_a_name_is_asked_again_and_times_out)
+{
+    ASSERT_EQ(OK, open(resolver.address, 300));
+    EXPECT_EQ("ERR_TIMEOUT", ask("a+b.test").get());
+    resolver.ignore();
+    resolver.ignore();
 }
 
 TEST_F(Client, bad_servers_and_names_are_refused)
