@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <sys/stat.h>
 
+#include "deploy/program/routing.h"
 #include "proto/base/explain.h"
 #include "proto/base/scope.h"
 
@@ -31,9 +32,9 @@ static struct tls_certificate *files_all(const struct files *f)
     return (struct tls_certificate *)(void *)f->list.base;
 }
 
-static enum err files_add(struct files *f, const char *chain, const char *key)
+static enum err files_add(struct files *f, const char *chain, const char *key, const char *folder)
 {
-    const struct tls_certificate file = {.chain_pem = chain, .key_pem = key};
+    const struct tls_certificate file = {.chain_pem = chain, .key_pem = key, .folder = folder};
     if (chain == NULL || key == NULL) {
         return ERR_NOMEM;
     }
@@ -53,7 +54,7 @@ static enum err add_pairs(struct files *f, const char *pairs, struct buf *why)
             return EXPLAIN(why, ERR_INVAL, "tls.more must be chain:key pairs separated by commas, and has %s", p);
         }
         *colon = '\0';
-        TRY(files_add(f, p, colon + 1));
+        TRY(files_add(f, p, colon + 1, NULL));
     }
     return OK;
 }
@@ -66,8 +67,12 @@ static enum err add_folder(struct files *f, const char *parent, DIR *dir, const 
     if (name[0] == '.' || (fstatat(dirfd(dir), name, &st, 0) == 0 && !S_ISDIR(st.st_mode))) {
         return OK;
     }
+    const char *folder = arena_strdup(&f->paths, name);
+    if (folder == NULL) {
+        return ERR_NOMEM;
+    }
     return files_add(f, arena_printf(&f->paths, "%s/%s/fullchain.pem", parent, name),
-                     arena_printf(&f->paths, "%s/%s/privkey.pem", parent, name));
+                     arena_printf(&f->paths, "%s/%s/privkey.pem", parent, name), folder);
 }
 
 static void folder_close(DIR **dir)
@@ -105,12 +110,13 @@ enum err certificate_files_load(const struct config *c, struct tls_context *tls,
     arena_init(&f.paths, PATHS_BYTES_MAX);
     buf_init(&f.list, PATHS_BYTES_MAX);
     if (cfg.first_is_default) {
-        TRY(files_add(&f, c->tls_certificate, c->tls_key));
+        TRY(files_add(&f, c->tls_certificate, c->tls_key, NULL));
     }
     TRY(add_pairs(&f, c->tls_more, why));
     if (c->tls_directory[0] != '\0') {
         TRY(add_folders(&f, c->tls_directory, why));
     }
+    cfg.authorities = c->relay_authorities[0] != '\0' ? c->relay_authorities : ROUTING_SYSTEM_AUTHORITIES;
     cfg.certificates = files_all(&f);
     cfg.n_certificates = files_count(&f);
     return tls_context_load(tls, &cfg, why);

@@ -123,7 +123,7 @@ static enum err listeners_make(struct frontend *f, struct buf *why)
         {"smtp",
          c->smtp_listen,
          c->smtp_proxy_listen,
-         {.proto = &smtp_proto, .user = &f->smtp, .refusal = REFUSAL_SMTP}},
+         {.proto = &smtp_proto, .user = &f->smtp, .refusal = REFUSAL_SMTP, .legacy_tls = true}},
         {"submission",
          c->submission_listen,
          c->submission_proxy_listen,

@@ -23,6 +23,7 @@ struct conn_env {
     void *user;
     struct tls_context *tls; /* NULL: none */
     bool implicit_tls;
+    bool legacy_tls;
     bool operators;      /* outside the limits */
     const char *refusal; /* the line for a client over a limit; NULL: none */
     uint64_t proxy_ms;   /* a PROXY header comes first, within this time; 0: none does */

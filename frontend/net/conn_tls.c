@@ -58,6 +58,9 @@ static enum err leave_plaintext(struct conn *c)
 static enum err shake_hands(struct conn *c)
 {
     TRY(tls_session_new(c->env->tls, c->env->proto->alpn, &c->raw, &c->tls));
+    if (c->env->legacy_tls) {
+        TRY(tls_session_allow_legacy(c->tls));
+    }
     conn_tls_step(c);
     while (!c->tls_up && !c->tls_failed && !c->dead && !c->eof && !c->forced) {
         conn_in_pace(c);

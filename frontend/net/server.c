@@ -73,6 +73,7 @@ static enum err listener_init(struct server *s, struct server_listener *l, const
         .user = cfg->user,
         .tls = cfg->tls,
         .implicit_tls = cfg->implicit_tls,
+        .legacy_tls = cfg->legacy_tls,
         .operators = cfg->operators,
         .proxy_ms = cfg->proxied ? s->cfg.proxy_ms : 0,
         .handshake_ms = s->cfg.handshake_ms,

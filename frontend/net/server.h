@@ -22,6 +22,7 @@ struct listener_config {
     void *user;              /* conn_user() */
     struct tls_context *tls; /* NULL: no TLS at all */
     bool implicit_tls;       /* handshake first (IMAPS, submissions, POP3S) */
+    bool legacy_tls;         /* TLS from 1.0 on, with old ciphers: for a port that takes the same in clear */
     const char *refusal;     /* e.g. "* BYE too many connections\r\n", sent to connections over a limit; may be NULL */
     bool operators;          /* not counted by the limits, so that operators reach a flooded server */
     bool proxied;            /* for balancers only, which begin each connection with a PROXY header */

@@ -2,6 +2,7 @@
 
 #include "frontend/net/tls_internal.h"
 #include "proto/base/assert.h"
+#include "proto/base/log.h"
 #include "proto/base/mem.h"
 #include "proto/base/scope.h"
 
@@ -32,6 +33,7 @@ enum err tls_context_new(struct tls_context **out_ctx)
     }
     /* A flood of handshakes must not keep a new certificate out. */
     ctx->lock = (pthread_rwlock_t)PTHREAD_RWLOCK_WRITER_NONRECURSIVE_INITIALIZER_NP;
+    ctx->rsa_lock = (pthread_mutex_t)PTHREAD_MUTEX_INITIALIZER;
     ctx->issued.by_expiry = true;
     enum err e = context_init(ctx);
     if (e != OK) {
@@ -49,6 +51,7 @@ void tls_context_free(struct tls_context *ctx)
     }
     tls_shelf_fini(&ctx->files);
     tls_shelf_fini(&ctx->issued);
+    tls_identity_unref(ctx->rsa);
     SSL_CTX_free(ctx->ssl_ctx);
     tls_tickets_free(ctx->tickets);
     (void)pthread_rwlock_destroy(&ctx->lock); /* cannot fail: nobody holds it */
@@ -69,6 +72,11 @@ static void name_lower(const char *name, char out[TLS_NAME_BYTES])
     out[n] = '\0';
 }
 
+static int64_t wall_s(void)
+{
+    return (int64_t)(clock_wall_ms(clock_system()) / 1000);
+}
+
 /* --- changes --- */
 
 static void change_begin(struct tls_context *ctx)
@@ -85,20 +93,56 @@ static void change_end(struct tls_context *ctx)
     (void)pthread_rwlock_unlock(&ctx->lock);
 }
 
-static enum err file_add(struct tls_shelf *shelf, const struct tls_certificate *file, struct buf *why)
+struct loading {
+    const struct tls_config *cfg;
+    struct tls_shelf shelf;
+    X509_STORE *authorities; /* read when the first file needs them */
+};
+
+static void loading_fini(struct loading *l)
+{
+    tls_shelf_fini(&l->shelf);
+    X509_STORE_free(l->authorities);
+}
+
+/* Without authorities no chain verifies. */
+static bool chain_verifies(struct loading *l, const struct tls_identity *id)
+{
+    if (l->authorities == NULL) {
+        l->authorities = X509_STORE_new();
+        if (l->authorities != NULL && l->cfg->authorities != NULL) {
+            (void)X509_STORE_load_locations(l->authorities, l->cfg->authorities, NULL);
+        }
+    }
+    return l->authorities != NULL && tls_identity_verifies(id, l->authorities);
+}
+
+static enum err file_shelve(struct loading *l, const struct tls_certificate *file, struct tls_identity *id)
+{
+    const struct tls_facts *facts = tls_identity_facts(id);
+    bool has_foreign_name = false;
+    for (size_t i = 0; file->folder != NULL && i < facts->n_names; i++) {
+        has_foreign_name = has_foreign_name || !tls_folder_has(file->folder, facts->names[i]);
+    }
+    const struct tls_origin origin = {
+        .source = file->chain_pem, .folder = file->folder, .verified = has_foreign_name && chain_verifies(l, id)};
+    return tls_shelf_add(&l->shelf, &origin, id);
+}
+
+static enum err file_add(struct loading *l, const struct tls_certificate *file, struct buf *why)
 {
     struct tls_identity *id;
     TRY(tls_identity_load(file->chain_pem, file->key_pem, &id, why));
-    enum err e = tls_shelf_add(shelf, file->chain_pem, id);
+    enum err e = file_shelve(l, file, id);
     tls_identity_unref(id);
     return e;
 }
 
 /* One broken certificate, perhaps a customer's, must not affect the others. */
-static enum err file_add_or_keep(struct tls_shelf *shelf, const struct tls_certificate *file,
-                                 const struct tls_shelf *old, struct buf *why)
+static enum err file_add_or_keep(struct loading *l, const struct tls_certificate *file, const struct tls_shelf *old,
+                                 struct buf *why)
 {
-    enum err e = file_add(shelf, file, why);
+    enum err e = file_add(l, file, why);
     if (e == OK || e == ERR_NOMEM) {
         return e;
     }
@@ -108,24 +152,31 @@ static enum err file_add_or_keep(struct tls_shelf *shelf, const struct tls_certi
         return OK;
     }
     (void)!buf_append_str(why, " (the old one stays in use)\n");
-    return tls_shelf_add(shelf, file->chain_pem, before);
+    return file_shelve(l, file, before);
+}
+
+static void warn_of_shared_name(const char *name, const char *served, const char *other)
+{
+    log_warn("tls.name_shared", "two certificate files have the same name", LOG_STR("name", name),
+             LOG_STR("served", served), LOG_STR("other", other));
 }
 
 enum err tls_context_load(struct tls_context *ctx, const struct tls_config *cfg, struct buf *why)
 {
-    SCOPED(tls_shelf_fini) struct tls_shelf shelf = {.n_added = 0};
+    SCOPED(loading_fini) struct loading l = {.cfg = cfg};
     const struct tls_identity *default_file = NULL;
     if (cfg->first_is_default) {
-        TRY(file_add(&shelf, &cfg->certificates[0], why));
-        default_file = tls_shelf_any(&shelf);
+        TRY(file_add(&l, &cfg->certificates[0], why));
+        default_file = tls_shelf_any(&l.shelf);
     }
-    for (size_t i = shelf.n_added; i < cfg->n_certificates; i++) {
-        TRY(file_add_or_keep(&shelf, &cfg->certificates[i], &ctx->files, why)); /* only this thread changes files */
+    for (size_t i = l.shelf.n_added; i < cfg->n_certificates; i++) {
+        TRY(file_add_or_keep(&l, &cfg->certificates[i], &ctx->files, why)); /* only this thread changes files */
     }
+    tls_shelf_each_shared(&l.shelf, wall_s(), warn_of_shared_name);
     change_begin(ctx);
     struct tls_shelf old = ctx->files;
-    ctx->files = shelf;
-    shelf = old;
+    ctx->files = l.shelf;
+    l.shelf = old;
     ctx->default_file = default_file;
     name_lower(cfg->hostname, ctx->hostname);
     change_end(ctx);
@@ -136,7 +187,7 @@ static enum err issued_replace(struct tls_shelf *shelf, const char *source, stru
 {
     tls_shelf_remove(shelf, source);
     for (size_t i = 0; i < n; i++) {
-        TRY(tls_shelf_add(shelf, source, list[i]));
+        TRY(tls_shelf_add(shelf, &(struct tls_origin){.source = source}, list[i]));
     }
     return OK;
 }
@@ -161,21 +212,31 @@ static const struct tls_identity *file_or_issued(const struct tls_identity *file
     return file;
 }
 
+/* A file that only claims the name yields to an issued certificate. NULL: there is no other. */
+static const struct tls_identity *file_by_name(const struct tls_context *ctx, const char *name, int64_t now_s)
+{
+    struct tls_match file = tls_shelf_find(&ctx->files, name, now_s);
+    if (file.unproven && tls_identity_valid(tls_shelf_find(&ctx->issued, name, now_s).id, now_s)) {
+        return NULL;
+    }
+    return file.id;
+}
+
 static const struct tls_identity *choose_by_name(const struct tls_context *ctx, const char *name, int64_t now_s)
 {
-    return file_or_issued(tls_shelf_find(&ctx->files, name, now_s), tls_shelf_find(&ctx->issued, name, now_s), now_s);
+    return file_or_issued(file_by_name(ctx, name, now_s), tls_shelf_find(&ctx->issued, name, now_s).id, now_s);
 }
 
 /* As a last resort any certificate is better than none: servers that send us mail seldom check its name. */
 static const struct tls_identity *choose_default(const struct tls_context *ctx, int64_t now_s)
 {
     const struct tls_identity *file = ctx->default_file;
-    const struct tls_identity *hosts = tls_shelf_find(&ctx->files, ctx->hostname, now_s);
+    const struct tls_identity *hosts = file_by_name(ctx, ctx->hostname, now_s);
     if (file == NULL || (!tls_identity_valid(file, now_s) && tls_identity_valid(hosts, now_s)) ||
         (!tls_identity_trusted(file, now_s) && tls_identity_trusted(hosts, now_s))) {
         file = hosts;
     }
-    const struct tls_identity *id = file_or_issued(file, tls_shelf_find(&ctx->issued, ctx->hostname, now_s), now_s);
+    const struct tls_identity *id = file_or_issued(file, tls_shelf_find(&ctx->issued, ctx->hostname, now_s).id, now_s);
     if (id != NULL) {
         return id;
     }
@@ -187,20 +248,36 @@ static int64_t look_begin(struct tls_context *ctx)
 {
     int rc = pthread_rwlock_rdlock(&ctx->lock);
     ASSERT(rc == 0);
-    return (int64_t)(clock_wall_ms(clock_system()) / 1000);
+    return wall_s();
 }
 
-bool tls_context_serve(struct tls_context *ctx, const char *server_name, SSL *ssl)
+static const struct tls_identity *choose(const struct tls_context *ctx, const char *server_name, int64_t now_s)
 {
     char name[TLS_NAME_BYTES];
     const struct tls_identity *id = NULL;
-    int64_t now_s = look_begin(ctx);
     if (server_name != NULL) {
         name_lower(server_name, name);
         id = choose_by_name(ctx, name, now_s);
     }
-    if (id == NULL) {
-        id = choose_default(ctx, now_s);
+    return id != NULL ? id : choose_default(ctx, now_s);
+}
+
+bool tls_context_serve(struct tls_context *ctx, const char *server_name, SSL *ssl)
+{
+    const struct tls_identity *id = choose(ctx, server_name, look_begin(ctx));
+    bool served = id != NULL && tls_identity_use(id, ssl);
+    (void)pthread_rwlock_unlock(&ctx->lock);
+    return served;
+}
+
+bool tls_context_serve_rsa(struct tls_context *ctx, const char *server_name, SSL *ssl)
+{
+    const struct tls_identity *id = choose(ctx, server_name, look_begin(ctx));
+    if (id == NULL || !tls_identity_is_rsa(id)) {
+        id = ctx->default_file;
+    }
+    if (id == NULL || !tls_identity_is_rsa(id)) {
+        id = tls_legacy_rsa(ctx);
     }
     bool served = id != NULL && tls_identity_use(id, ssl);
     (void)pthread_rwlock_unlock(&ctx->lock);

@@ -3,7 +3,8 @@
  *
  * A client gets for its server name, in this order: a valid file from an authority, a valid issued certificate, a valid
  * self-signed file, and then what has expired. A client that sends no name, or one that no certificate has, gets the
- * default file; the host name's certificate takes its place by the same order. */
+ * default file; the host name's certificate takes its place by the same order. A customer's file counts as
+ * from an authority only for the names of its folder, unless its chain verifies. */
 #ifndef FRONTEND_NET_TLS_H
 #define FRONTEND_NET_TLS_H
 
@@ -24,6 +25,7 @@ struct tls_identity;
 struct tls_certificate {
     const char *chain_pem; /* path: leaf first */
     const char *key_pem;   /* path */
+    const char *folder;    /* of a customer's file: its name says whose it is. NULL: the operator's own */
 };
 
 struct tls_config {
@@ -31,6 +33,7 @@ struct tls_config {
     size_t n_certificates;
     bool first_is_default;
     const char *hostname;
+    const char *authorities; /* path of the PEM file by which customers' chains are verified; may be NULL */
 };
 
 /* It has no certificate yet, and handshakes fail. ERR_NOMEM. */

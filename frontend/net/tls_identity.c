@@ -223,3 +223,26 @@ bool tls_identity_use(const struct tls_identity *id, SSL *ssl)
 {
     return SSL_set_chain_and_key(ssl, id->chain, id->n_chain, id->key, NULL) == 1;
 }
+
+bool tls_identity_is_rsa(const struct tls_identity *id)
+{
+    return EVP_PKEY_id(id->key) == EVP_PKEY_RSA;
+}
+
+bool tls_identity_verifies(const struct tls_identity *id, X509_STORE *authorities)
+{
+    STACK_OF(X509) *chain = sk_X509_new_null();
+    X509_STORE_CTX *check = X509_STORE_CTX_new();
+    bool good = chain != NULL && check != NULL;
+    for (size_t i = 0; good && i < id->n_chain; i++) {
+        X509 *x = X509_parse_from_buffer(id->chain[i]);
+        good = x != NULL && sk_X509_push(chain, x) != 0;
+        X509_free(good ? NULL : x);
+    }
+    good =
+        good && X509_STORE_CTX_init(check, authorities, sk_X509_value(chain, 0), chain) && X509_verify_cert(check) == 1;
+    X509_STORE_CTX_free(check);
+    sk_X509_pop_free(chain, X509_free);
+    ERR_clear_error();
+    return good;
+}

@@ -18,6 +18,9 @@ extern "C" {
 
 /* tls_identity.c: makes it the certificate of this handshake. */
 bool tls_identity_use(const struct tls_identity *id, SSL *ssl);
+bool tls_identity_is_rsa(const struct tls_identity *id);
+/* Whether its chain leads to one of these authorities. */
+bool tls_identity_verifies(const struct tls_identity *id, X509_STORE *authorities);
 
 struct tls_context {
     SSL_CTX *ssl_ctx; /* has no certificate: each handshake gets one */
@@ -28,6 +31,10 @@ struct tls_context {
     char hostname[TLS_NAME_BYTES]; /* in lower case */
     struct tls_shelf files, issued;
     const struct tls_identity *default_file; /* one of the files; may be NULL */
+
+    pthread_mutex_t rsa_lock; /* of the next two */
+    bool rsa_tried;
+    struct tls_identity *rsa; /* self-signed */
 };
 
 struct tls_client {
@@ -42,6 +49,15 @@ bool tls_name_is_address(const char *name);
 
 /* tls.c: gives the handshake the certificate for a server name, which may be NULL. False: there is none. */
 bool tls_context_serve(struct tls_context *ctx, const char *server_name, SSL *ssl);
+/* The same with a key of RSA: the usual certificate, the default file, or else one that is self-signed. */
+bool tls_context_serve_rsa(struct tls_context *ctx, const char *server_name, SSL *ssl);
+
+/* tls_legacy.c. False: memory is out. */
+bool tls_legacy_allow(SSL *ssl);
+/* Whether the client cannot use a certificate with a key of ECDSA. */
+bool tls_legacy_needs_rsa(const SSL_CLIENT_HELLO *hello);
+/* Call it under the context's lock. NULL: it could not be made. */
+const struct tls_identity *tls_legacy_rsa(struct tls_context *ctx);
 
 /* tls_session.c: the callbacks of a context's SSL_CTX. */
 void tls_session_configure(SSL_CTX *ssl_ctx);

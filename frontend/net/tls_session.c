@@ -19,6 +19,7 @@ struct tls_session {
     SSL *ssl;
     struct tls_context *ctx;
     const char *alpn;
+    bool legacy, needs_rsa;
     const struct tls_peer *peer; /* of a client, during the handshake */
     enum tls_verdict *verdict;
     struct buf *in; /* the connection's */
@@ -57,12 +58,20 @@ static struct tls_session *session_of(const SSL *ssl)
 
 /* --- callbacks during the handshake --- */
 
+static enum ssl_select_cert_result_t on_client_hello(const SSL_CLIENT_HELLO *hello)
+{
+    struct tls_session *tls = session_of(hello->ssl);
+    tls->needs_rsa = tls->legacy && tls_legacy_needs_rsa(hello);
+    return ssl_select_cert_success;
+}
+
 /* BoringSSL also calls this for a client that sends no name. */
 static int on_server_name(SSL *ssl, int *out_alert, void *arg)
 {
     (void)arg;
     const char *name = SSL_get_servername(ssl, TLSEXT_NAMETYPE_host_name);
-    if (!tls_context_serve(session_of(ssl)->ctx, name, ssl)) {
+    struct tls_session *tls = session_of(ssl);
+    if (!(tls->needs_rsa ? tls_context_serve_rsa : tls_context_serve)(tls->ctx, name, ssl)) {
         *out_alert = SSL_AD_HANDSHAKE_FAILURE;
         return SSL_TLSEXT_ERR_ALERT_FATAL;
     }
@@ -109,6 +118,7 @@ static enum ssl_verify_result_t on_server_certificate(SSL *ssl, uint8_t *out_ale
 
 void tls_session_configure(SSL_CTX *ssl_ctx)
 {
+    SSL_CTX_set_select_certificate_cb(ssl_ctx, on_client_hello);
     SSL_CTX_set_alpn_select_cb(ssl_ctx, on_alpn, NULL);
     int ok = SSL_CTX_set_tlsext_servername_callback(ssl_ctx, on_server_name) &
              SSL_CTX_set_tlsext_ticket_key_cb(ssl_ctx, on_ticket_key) &
@@ -148,6 +158,12 @@ enum err tls_session_new(struct tls_context *ctx, const char *alpn, struct buf *
     SSL_set_accept_state(tls->ssl);
     *out_tls = tls;
     return OK;
+}
+
+enum err tls_session_allow_legacy(struct tls_session *tls)
+{
+    tls->legacy = true;
+    return tls_legacy_allow(tls->ssl) ? OK : ERR_NOMEM;
 }
 
 enum err tls_session_new_client(struct tls_client *client, const struct tls_peer *peer, enum tls_verdict *verdict,

@@ -23,6 +23,8 @@ enum tls_progress { TLS_PROGRESS_MORE, TLS_PROGRESS_DONE, TLS_PROGRESS_FAILED };
  * or none. ERR_NOMEM. */
 MUST_CHECK enum err tls_session_new(struct tls_context *ctx, const char *alpn, struct buf *in,
                                     struct tls_session **out_tls);
+/* Before the handshake: takes TLS from 1.0 on, old ciphers, and clients that have only RSA. ERR_NOMEM. */
+MUST_CHECK enum err tls_session_allow_legacy(struct tls_session *tls);
 /* The client's side. peer and verdict live until the handshake has ended. The verdict is set when the server's
  * certificate has been checked. ERR_NOMEM. */
 MUST_CHECK enum err tls_session_new_client(struct tls_client *client, const struct tls_peer *peer,

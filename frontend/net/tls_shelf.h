@@ -16,20 +16,38 @@ struct tls_shelf {
     bool by_expiry; /* the one that lasts longer comes first, not the one that was added earlier */
 };
 
+struct tls_origin {
+    const char *source;
+    const char *folder; /* NULL: it is trusted for all its names */
+    bool verified;      /* its chain leads to a known authority */
+};
+
+/* Whether the name is the folder's, or below it. certbot may have added "-0001" to the folder's. */
+bool tls_folder_has(const char *folder, const char *name);
+
 void tls_shelf_fini(struct tls_shelf *s);
 /* Takes a reference. Several may have the same source. ERR_NOMEM. */
-MUST_CHECK enum err tls_shelf_add(struct tls_shelf *s, const char *source, struct tls_identity *id);
+MUST_CHECK enum err tls_shelf_add(struct tls_shelf *s, const struct tls_origin *origin, struct tls_identity *id);
 void tls_shelf_remove(struct tls_shelf *s, const char *source);
 
 /* These return NULL when there is none. The shelf keeps its reference. */
 struct tls_identity *tls_shelf_from(const struct tls_shelf *s, const char *source);
 struct tls_identity *tls_shelf_any(const struct tls_shelf *s);
+
+struct tls_match {
+    struct tls_identity *id;
+    bool unproven; /* the name is not that of its folder, and its chain does not verify */
+};
+
 /* The best one for a name in lower case. One that is valid now comes first, then one that has the name itself and not
- * only a wildcard, then one from an authority, then the one that was added first. */
-struct tls_identity *tls_shelf_find(const struct tls_shelf *s, const char *name, int64_t now_s);
+ * only a wildcard (unless it is unproven), then the better claim to the name, then the one that was added first. */
+struct tls_match tls_shelf_find(const struct tls_shelf *s, const char *name, int64_t now_s);
 
 /* Visits each one, in any order. */
 void tls_shelf_each(const struct tls_shelf *s, void (*visit)(void *user, const struct tls_identity *id), void *user);
+/* Visits the names that two sources have, if one of these has it outside of its folder. */
+void tls_shelf_each_shared(const struct tls_shelf *s, int64_t now_s,
+                           void (*visit)(const char *name, const char *served, const char *other));
 
 /* id may be NULL. */
 bool tls_identity_valid(const struct tls_identity *id, int64_t now_s);

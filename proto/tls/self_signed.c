@@ -3,6 +3,7 @@
 #include <openssl/ec_key.h>
 #include <openssl/err.h>
 #include <openssl/pem.h>
+#include <openssl/rsa.h>
 #include <openssl/x509v3.h>
 #include <stdio.h>
 
@@ -11,11 +12,19 @@
 #define DAY_S (24L * 60 * 60)
 #define COMMON_NAME_BYTES_MAX 64 /* RFC 5280, appendix A */
 
-static bool key_generate(EVP_PKEY *key)
+static bool p256_generate(EVP_PKEY *key)
 {
     EC_KEY *ec = EC_KEY_new_by_curve_name(NID_X9_62_prime256v1);
     bool good = ec != NULL && EC_KEY_generate_key(ec) && EVP_PKEY_set1_EC_KEY(key, ec);
     EC_KEY_free(ec);
+    return good;
+}
+
+static bool rsa_generate(EVP_PKEY *key)
+{
+    RSA *rsa = RSA_new();
+    bool good = rsa != NULL && RSA_generate_key_fips(rsa, 2048, NULL) && EVP_PKEY_set1_RSA(key, rsa);
+    RSA_free(rsa);
     return good;
 }
 
@@ -67,22 +76,33 @@ static enum err written_take(BIO *bio, int written, struct buf *out)
 static enum err pair_make(const char *host, X509 *x, EVP_PKEY *key, BIO *bio, struct buf *out_certificate,
                           struct buf *out_key)
 {
-    if (x == NULL || key == NULL || bio == NULL || !key_generate(key) || !certificate_fill(x, key, host)) {
+    if (x == NULL || bio == NULL || !certificate_fill(x, key, host)) {
         return ERR_TLS;
     }
     TRY(written_take(bio, PEM_write_bio_X509(bio, x), out_certificate));
     return written_take(bio, PEM_write_bio_PrivateKey(bio, key, NULL, NULL, 0, NULL, NULL), out_key);
 }
 
-enum err self_signed_make(const char *host, struct buf *out_certificate, struct buf *out_key)
+static enum err make_with(bool (*generate)(EVP_PKEY *key), const char *host, struct buf *out_certificate,
+                          struct buf *out_key)
 {
     X509 *x = X509_new();
     EVP_PKEY *key = EVP_PKEY_new();
     BIO *bio = BIO_new(BIO_s_mem());
-    enum err e = pair_make(host, x, key, bio, out_certificate, out_key);
+    enum err e = key != NULL && generate(key) ? pair_make(host, x, key, bio, out_certificate, out_key) : ERR_TLS;
     BIO_free(bio);
     EVP_PKEY_free(key);
     X509_free(x);
     ERR_clear_error();
     return e;
+}
+
+enum err self_signed_make(const char *host, struct buf *out_certificate, struct buf *out_key)
+{
+    return make_with(p256_generate, host, out_certificate, out_key);
+}
+
+enum err self_signed_make_rsa(const char *host, struct buf *out_certificate, struct buf *out_key)
+{
+    return make_with(rsa_generate, host, out_certificate, out_key);
 }

@@ -6,8 +6,10 @@ import os
 import pathlib
 import shutil
 import signal
+import smtplib
 import ssl
 import unittest
+import warnings
 
 import case
 import pillarbox
@@ -67,6 +69,44 @@ class Files(unittest.TestCase):
         self.server.start()
         self.assertTrue(self.shown("mail.z.test"))
         self.assertTrue(self.shown(None))
+
+    def test_a_customers_file_does_not_take_the_name_of_another(self):
+        own, wildcard = self.add("mail.bank.test-0001", "mail.bank.test"), self.add("zoo.test", "*.zoo.test")
+        claims = self.add("a-shop.test", "mail.shop.test,DNS:mail.bank.test,DNS:mail.zoo.test")
+        self.server.start()
+
+        def files_shown():
+            return [served(self.server.ports["imaps"], f"mail.{name}.test", self.server.ca)["subjectAltName"][0][1] for name in ("shop", "bank", "zoo")]
+        self.assertEqual(files_shown(), ["mail.shop.test", "mail.bank.test", "*.zoo.test"])
+        warned = {e["name"]: (pathlib.Path(e["served"]).parent, pathlib.Path(e["other"]).parent) for e in events(self.server, "tls.name_shared")}
+        self.assertEqual(warned, {"mail.bank.test": (own, claims), "mail.zoo.test": (wildcard, claims)})
+        self.assertEqual(self.server.processes[-1].terminate(), 0)
+        self.server.settings["relay.authorities"] = self.server.ca  # now its chain verifies
+        self.server.restart()
+        self.assertEqual(files_shown(), ["mail.shop.test", "mail.bank.test", "mail.shop.test"])
+
+    def test_only_port_25_takes_old_tls_and_senders_with_only_rsa(self):
+        self.server.start()
+
+        def cipher_on(port, ciphers, version):
+            context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+            context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
+            context.set_ciphers(ciphers + ":@SECLEVEL=0")
+            with warnings.catch_warnings(action="ignore"):
+                context.minimum_version = context.maximum_version = version
+            client = smtplib.SMTP("127.0.0.1", self.server.ports[port], timeout=60)
+            self.addCleanup(client.close)
+            try:
+                client.starttls(context=context)
+            except OSError:
+                return None
+            self.assertEqual(client.ehlo()[0], 250)
+            return client.sock.cipher()[0]
+        old, usual = ssl.TLSVersion.TLSv1, ssl.TLSVersion.TLSv1_2
+        for cipher, version in (("ECDHE-ECDSA-AES256-SHA", usual), ("ECDHE-RSA-AES256-GCM-SHA384", usual), ("AES256-GCM-SHA384", usual),
+                                ("ECDHE-ECDSA-AES128-SHA", old), ("AES128-SHA", old)):
+            self.assertEqual([cipher_on(port, cipher, version) for port in ("smtp", "submission")], [cipher, None])
+        self.assertEqual(cipher_on("smtp", "AES128-SHA:ECDHE-ECDSA-AES256-GCM-SHA384", usual), "ECDHE-ECDSA-AES256-GCM-SHA384")
 
     def test_expiry_is_a_metric_and_a_warning_for_the_certificates_in_use(self):
         for i in range(22):

@@ -153,9 +153,9 @@ class Certs
     {
         std::vector<struct tls_certificate> c;
         for (size_t i = 0; i < paths.size(); i += 2) {
-            c.push_back({paths[i].c_str(), paths[i + 1].c_str()});
+            c.push_back({paths[i].c_str(), paths[i + 1].c_str(), nullptr});
         }
-        struct tls_config cfg = {c.data(), c.size(), !c.empty(), "host.example"};
+        struct tls_config cfg = {c.data(), c.size(), !c.empty(), "host.example", nullptr};
         return explained([&](struct buf *why) { return tls_context_load(ctx, &cfg, why); }, out_why);
     }
     ~Certs()
