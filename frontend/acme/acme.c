@@ -106,6 +106,7 @@ static void acme_round(struct acme *a)
     }
     ready_now(a);
     acme_complain(a, "begin orders", acme_work_start(a));
+    acme_complain(a, "ask when to renew", acme_renewal_start(a));
     acme_complain(a, "add new domains", acme_adopt_domains(a));
 }
 

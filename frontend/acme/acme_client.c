@@ -73,7 +73,7 @@ static enum err expect_success(struct acme_client *c)
     return e;
 }
 
-static enum err client_get(struct acme_client *c, const char *url)
+enum err acme_client_get(struct acme_client *c, const char *url)
 {
     TRY(exchange(c, url, slice_str("")));
     return expect_success(c);
@@ -82,7 +82,7 @@ static enum err client_get(struct acme_client *c, const char *url)
 /* RFC 8555, 7.2 */
 static enum err nonce_fetch(struct acme_client *c)
 {
-    TRY(client_get(c, c->urls.new_nonce));
+    TRY(acme_client_get(c, c->urls.new_nonce));
     if (c->nonce[0] == '\0') {
         c->trouble = ACME_TROUBLE_AUTHORITY;
         return EXPLAIN(c->why, ERR_PROTOCOL, "it gives no nonce");
@@ -152,11 +152,21 @@ static enum err account_find(struct acme_client *c, const char *new_account, con
     return acme_client_post(c, c->urls.account, payload);
 }
 
-/* RFC 8555, 7.1.1 */
+/* RFC 8555, 7.1.1; RFC 9773, 3 */
+enum err acme_client_directory(struct acme_client *c)
+{
+    struct http_url url;
+    TRY(acme_client_get(c, c->acme->cfg.directory));
+    const char *renewal_info = http_json_text(c->json, "renewalInfo");
+    (void)snprintf(c->urls.renewal_info, HTTP_URL_BYTES, "%s",
+                   http_url_parse(slice_str(renewal_info), &url) == OK ? renewal_info : "");
+    return OK;
+}
+
 static enum err urls_find(struct acme_client *c)
 {
     char new_account[HTTP_URL_BYTES];
-    TRY(client_get(c, c->acme->cfg.directory));
+    TRY(acme_client_directory(c));
     SCOPED_JSON(directory) = json_incref(c->json);
     TRY(acme_client_url(c, slice_str(http_json_text(directory, "newNonce")), c->urls.new_nonce));
     TRY(acme_client_url(c, slice_str(http_json_text(directory, "newOrder")), c->urls.new_order));

@@ -40,13 +40,19 @@ void acme_client_fini(struct acme_client *c);
 
 /* Finds the authority's URLs and the account, which it registers if need be. An earlier client's are used again. */
 MUST_CHECK enum err acme_client_open(struct acme_client *c);
+/* A request without a signature that must succeed. */
+MUST_CHECK enum err acme_client_get(struct acme_client *c, const char *url);
+/* Makes the authority's directory the last reply, and sets urls.renewal_info. */
+MUST_CHECK enum err acme_client_directory(struct acme_client *c);
 /* A signed request that must succeed. Neither text may lie in the last reply. An empty payload makes a POST-as-GET. */
 MUST_CHECK enum err acme_client_post(struct acme_client *c, const char *url, const char *payload);
 /* Copies a URL of the last reply. ERR_PROTOCOL: it is none. */
 MUST_CHECK enum err acme_client_url(struct acme_client *c, struct slice text, char out[HTTP_URL_BYTES]);
 
-/* acme_order.c: gets a certificate for the name and the key, and appends its chain in PEM as the authority gave it. */
-MUST_CHECK enum err acme_order(struct acme_client *c, const char *name, struct slice key, struct buf *out_chain);
+/* acme_order.c: gets a certificate for the name and the key, and appends its chain in PEM as the authority gave it.
+ * old_chain: the one that it replaces, or empty. */
+MUST_CHECK enum err acme_order(struct acme_client *c, const char *name, struct slice key, struct slice old_chain,
+                               struct buf *out_chain);
 
 #ifdef __cplusplus
 }

@@ -26,6 +26,8 @@ struct acme_row {
     uint64_t version;
     bool seen; /* in the latest list of names */
     struct acme_due due;
+    uint64_t chains; /* acme_chains_hash */
+    int64_t ask_s;   /* when the authority is asked about their renewal */
     char name[];
 };
 
@@ -47,6 +49,7 @@ struct acme_worker {
 /* What the authority has told us. `account` is empty while that is not known. */
 struct acme_urls {
     char new_nonce[HTTP_URL_BYTES], new_order[HTTP_URL_BYTES], account[HTTP_URL_BYTES];
+    char renewal_info[HTTP_URL_BYTES]; /* empty: it has none */
 };
 
 struct acme {
@@ -73,6 +76,12 @@ struct acme {
     struct acme_worker workers[ACME_WORKERS];
     unsigned orders; /* under way */
     struct acme_urls urls;
+    struct acme_renewal {
+        char url[HTTP_URL_BYTES]; /* acme_urls.renewal_info */
+        int64_t url_until_s, paused_until_s;
+        uint32_t failures; /* in a row */
+        bool busy;
+    } renewal;
     struct acme_proof {
         char token[ACME_PROOF_BYTES], answer[ACME_PROOF_BYTES];
         uint64_t until_ms;
@@ -110,6 +119,10 @@ MUST_CHECK enum err acme_adopt_domains(struct acme *a);
 /* --- acme_work.c --- */
 /* The leader starts workers for the settings that are due. */
 MUST_CHECK enum err acme_work_start(struct acme *a);
+
+/* --- acme_renewal.c --- */
+/* The leader starts a fiber that asks for renewal information, if some is due. */
+MUST_CHECK enum err acme_renewal_start(struct acme *a);
 
 /* --- acme_try.c --- */
 /* Tries one name of the worker's setting, and stores and logs how that went. The entry is as it was read. An error

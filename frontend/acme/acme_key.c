@@ -199,3 +199,35 @@ enum err acme_key_csr(struct slice key, const char *name, struct buf *out)
     OPENSSL_free(der);
     return e;
 }
+
+/* --- certificates --- */
+
+static void certificate_drop(X509 **x)
+{
+    X509_free(*x);
+}
+
+static void issuer_drop(AUTHORITY_KEYID **issuer)
+{
+    AUTHORITY_KEYID_free(*issuer);
+}
+
+/* The serial number is given as the content of its DER, which may begin with a zero. */
+enum err acme_certificate_id(struct slice chain, struct buf *out)
+{
+    uint8_t der[64];
+    uint8_t *end = der;
+    SCOPED(memory_drop) BIO *bio = BIO_new_mem_buf(chain.p, (int)chain.n);
+    SCOPED(certificate_drop) X509 *leaf = bio != NULL ? PEM_read_bio_X509(bio, NULL, NULL, NULL) : NULL;
+    SCOPED(issuer_drop)
+    AUTHORITY_KEYID *issuer = leaf != NULL ? X509_get_ext_d2i(leaf, NID_authority_key_identifier, NULL, NULL) : NULL;
+    ERR_clear_error();
+    if (issuer == NULL || issuer->keyid == NULL ||
+        i2d_ASN1_INTEGER(X509_get_serialNumber(leaf), NULL) > (int)sizeof(der) ||
+        i2d_ASN1_INTEGER(X509_get_serialNumber(leaf), &end) < 3) {
+        return ERR_TLS;
+    }
+    TRY(base64url(out, slice_make(ASN1_STRING_get0_data(issuer->keyid), (size_t)ASN1_STRING_length(issuer->keyid))));
+    TRY(buf_append_u8(out, '.'));
+    return base64url(out, slice_make(der + 2, (size_t)(end - der) - 2));
+}

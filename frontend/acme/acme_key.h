@@ -10,6 +10,7 @@ extern "C" {
 #endif
 
 #define ACME_KEY_BYTES_MAX 1024
+#define ACME_CERTIFICATE_ID_BYTES 256
 
 MUST_CHECK enum err acme_key_generate(struct buf *out_key);
 
@@ -26,6 +27,9 @@ MUST_CHECK enum err acme_key_sign(struct slice key, const struct acme_message *m
 MUST_CHECK enum err acme_key_authorization(struct slice key, const char *token, struct buf *out);
 /* A request for a certificate of this key and one name, in base64url (RFC 8555, 7.4). */
 MUST_CHECK enum err acme_key_csr(struct slice key, const char *name, struct buf *out);
+/* The name by which the authority knows the first certificate of a chain in PEM (RFC 9773, 4.1). ERR_TLS: it has none.
+ */
+MUST_CHECK enum err acme_certificate_id(struct slice chain, struct buf *out);
 
 #ifdef __cplusplus
 }

@@ -106,6 +106,9 @@ static enum err setting_take(struct acme *a, struct acme_mirror *m, const Pb__Se
     }
     row->version = setting->version;
     row->due = acme_setting_due(&a->plan, setting);
+    uint64_t chains = acme_chains_hash(names);
+    row->ask_s = chains == row->chains ? row->ask_s : 0;
+    row->chains = chains;
     m->version = setting->version;
     return OK;
 }

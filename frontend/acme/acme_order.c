@@ -1,6 +1,4 @@
 /* One order for one name (RFC 8555, 7.4). */
-#include <stdio.h>
-
 #include "frontend/acme/acme_client.h"
 #include "frontend/acme/acme_key.h"
 #include "proto/base/explain.h"
@@ -48,12 +46,36 @@ static enum err expect_status(struct acme_client *c, const char *status, const j
     return e;
 }
 
-/* A name that is valid for a certificate needs no escapes. */
-static enum err order_place(struct acme_client *c, const char *name, struct order_urls *urls)
+/* Neither a name that is valid for a certificate nor a certificate's id needs escapes. */
+static enum err order_post(struct acme_client *c, const char *name, struct slice replaces)
 {
-    char payload[64 + ACME_NAME_BYTES];
-    (void)snprintf(payload, sizeof(payload), "{\"identifiers\":[{\"type\":\"dns\",\"value\":\"%s\"}]}", name);
-    TRY(acme_client_post(c, c->urls.new_order, payload));
+    SCOPED_BUF(payload, PAYLOAD_BYTES_MAX);
+    TRY(buf_printf(&payload, "{\"identifiers\":[{\"type\":\"dns\",\"value\":\"%s\"}]", name));
+    if (replaces.n > 0) {
+        TRY(buf_printf(&payload, ",\"replaces\":\"%.*s\"", (int)replaces.n, (const char *)replaces.p));
+    }
+    TRY(buf_append(&payload, "}", sizeof("}")));
+    return acme_client_post(c, c->urls.new_order, (const char *)buf_slice(&payload).p);
+}
+
+/* The authority may refuse `replaces` (RFC 9773, 5): the certificate is another authority's or another account's, or an
+ * order that was given up has named it already. */
+static enum err order_post_replacing(struct acme_client *c, const char *name, struct slice old_chain)
+{
+    SCOPED_BUF(id, ACME_CERTIFICATE_ID_BYTES);
+    if (c->urls.renewal_info[0] != '\0' && old_chain.n > 0 && acme_certificate_id(old_chain, &id) == OK) {
+        enum err e = order_post(c, name, buf_slice(&id));
+        if (e != ERR_PROTOCOL || c->trouble != ACME_TROUBLE_NAME) {
+            return e;
+        }
+        buf_reset(c->why);
+    }
+    return order_post(c, name, slice_make(NULL, 0));
+}
+
+static enum err order_place(struct acme_client *c, const char *name, struct slice old_chain, struct order_urls *urls)
+{
+    TRY(order_post_replacing(c, name, old_chain));
     const json_t *first = json_array_get(json_object_get(c->json, "authorizations"), 0);
     TRY(acme_client_url(c, http_response_field(&c->response, "Location"), urls->order));
     TRY(acme_client_url(c, slice_str(json_string_value(first)), urls->authorization));
@@ -117,12 +139,13 @@ static enum err finalize(struct acme_client *c, const struct order_urls *urls, c
     return expect_status(c, "valid", c->json, "the certificate was refused");
 }
 
-enum err acme_order(struct acme_client *c, const char *name, struct slice key, struct buf *out_chain)
+enum err acme_order(struct acme_client *c, const char *name, struct slice key, struct slice old_chain,
+                    struct buf *out_chain)
 {
     struct order_urls urls;
     char certificate[HTTP_URL_BYTES];
     TRY(acme_client_open(c));
-    TRY(order_place(c, name, &urls));
+    TRY(order_place(c, name, old_chain, &urls));
     TRY(authorize(c, &urls));
     TRY(finalize(c, &urls, name, key));
     TRY(acme_client_url(c, slice_str(http_json_text(c->json, "certificate")), certificate));

@@ -3,6 +3,7 @@
 #include "proto/base/minmax.h"
 #include "proto/base/piece.h"
 #include "proto/message/message.h"
+#include "proto/message/timestamp.h"
 
 #define PROBLEM_PREFIX "urn:ietf:params:acme:error:"
 #define TYPE_BYTES_MAX 60
@@ -81,6 +82,18 @@ int64_t acme_retry_after_s(struct slice field, int64_t now_s)
         seconds = (uint64_t)(at_s - now_s);
     }
     return (int64_t)u64_min(seconds, ACME_RETRY_AFTER_S_MAX);
+}
+
+bool acme_window_read(const json_t *information, struct acme_window *out)
+{
+    const json_t *suggested = json_object_get(information, "suggestedWindow");
+    struct acme_window w;
+    if (!msg_timestamp_parse(slice_str(http_json_text(suggested, "start")), &w.start_s) ||
+        !msg_timestamp_parse(slice_str(http_json_text(suggested, "end")), &w.end_s) || w.start_s >= w.end_s) {
+        return false;
+    }
+    *out = w;
+    return true;
 }
 
 /* request-line = method SP request-target SP HTTP-version */

@@ -4,6 +4,7 @@
 
 #include <stdbool.h>
 
+#include "frontend/acme/acme_plan.h"
 #include "frontend/http/http_json.h"
 #include "proto/base/buf.h"
 
@@ -23,6 +24,8 @@ bool acme_problem_is(const json_t *problem, const char *type);
 void acme_problem_describe(const json_t *problem, struct buf *out);
 /* The seconds that a Retry-After field asks for, ACME_RETRY_AFTER_S_MAX at most; 0 when it cannot be read. */
 int64_t acme_retry_after_s(struct slice field, int64_t now_s);
+/* The suggested window of renewal information (RFC 9773, 4.2). False: it has none that is valid. */
+bool acme_window_read(const json_t *information, struct acme_window *out);
 /* Whether it is base64url and not empty, as tokens and nonces are. */
 bool acme_is_base64url(struct slice text);
 

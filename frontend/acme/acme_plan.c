@@ -97,6 +97,16 @@ Pb__AcmeName *acme_names_find(const Pb__AcmeNames *names, const char *name)
     return NULL;
 }
 
+uint64_t acme_chains_hash(const Pb__AcmeNames *names)
+{
+    uint64_t sum = 0;
+    for (size_t i = 0; i < names->n_names; i++) {
+        const ProtobufCBinaryData *chain = &names->names[i]->chain;
+        sum += chain->len > 0 ? hash_stable(chain->data, chain->len) : 0;
+    }
+    return sum;
+}
+
 /* The list has room for it. */
 static enum err names_add(Pb__AcmeNames *names, const char *name, struct arena *arena)
 {
@@ -198,4 +208,19 @@ int64_t acme_renewal_s(const struct acme_plan *p, int64_t not_before_s, int64_t 
 {
     int64_t at_s = not_after_s - (not_after_s - not_before_s) / 3;
     return at_s > now_s + p->retry_s ? at_s : now_s + p->retry_s;
+}
+
+int64_t acme_renewal_within_s(const struct acme_plan *p, const Pb__AcmeName *name, struct acme_window window,
+                              uint64_t spread, int64_t now_s)
+{
+    if (window.start_s >= name->expires_s || (name->next_try_s >= window.start_s && name->next_try_s < window.end_s)) {
+        return name->next_try_s;
+    }
+    int64_t end_s = window.end_s < name->expires_s ? window.end_s : name->expires_s;
+    int64_t at_s = window.start_s + (int64_t)(spread % (uint64_t)(end_s - window.start_s));
+    int64_t soonest_s = now_s + p->retry_s;
+    if (at_s >= soonest_s) {
+        return at_s;
+    }
+    return name->next_try_s < soonest_s ? name->next_try_s : soonest_s;
 }

@@ -37,6 +37,8 @@ MUST_CHECK enum err acme_plan_apply(const struct acme_plan *p, Pb__Setting *sett
 Pb__AcmeNames *acme_names_of(const Pb__Setting *setting);
 /* NULL: there is none. */
 Pb__AcmeName *acme_names_find(const Pb__AcmeNames *names, const char *name);
+/* Changes with the certificates. 0: there is none. */
+uint64_t acme_chains_hash(const Pb__AcmeNames *names);
 
 /* When many names are due, the more urgent ones go first. */
 enum acme_urgency {
@@ -58,6 +60,16 @@ struct acme_due acme_setting_due(const struct acme_plan *p, const Pb__Setting *s
 int64_t acme_pause_s(int64_t first_s, uint32_t failures, int64_t max_s);
 /* When a third of the lifetime is left, but not at once. */
 int64_t acme_renewal_s(const struct acme_plan *p, int64_t not_before_s, int64_t not_after_s, int64_t now_s);
+
+/* When the authority wants a certificate renewed. The start is before the end. */
+struct acme_window {
+    int64_t start_s, end_s;
+};
+
+/* A time in the window, which `spread` chooses, unless the name's next try is in it already. It is never later than the
+ * certificate's expiry, and not at once: an authority may ask the same of the next certificate. */
+int64_t acme_renewal_within_s(const struct acme_plan *p, const Pb__AcmeName *name, struct acme_window window,
+                              uint64_t spread, int64_t now_s);
 
 #ifdef __cplusplus
 }

@@ -176,7 +176,7 @@ static enum err chain_accept(struct attempt *t)
 static enum err certificate_get(struct attempt *t, struct acme_client *c)
 {
     TRY(acme_key_generate(&t->key));
-    TRY(acme_order(c, t->next.name, buf_slice(&t->key), &t->chain));
+    TRY(acme_order(c, t->next.name, buf_slice(&t->key), slice_make(t->next.chain.data, t->next.chain.len), &t->chain));
     return chain_accept(t);
 }
 

@@ -288,6 +288,21 @@ class Misbehaviour(AcmeCase):
         self.authority.other_key.clear()
         self.await_shown(server, HOST, other_than=first)
 
+    def test_the_authority_says_when_to_renew(self):
+        in_a_month = time.time() + 30 * 86400
+        self.authority.windows = {HOST: (in_a_month, in_a_month + 60)}
+        server = self.new_server().start()
+        first, first_id = self.await_shown(server, HOST), self.authority.ids[HOST]
+        self.assertAlmostEqual(eventually(lambda: events(server, "acme.window"), "the window")[0]["seconds"], 30 * 86400, delta=200)
+        eventually(lambda: len(self.authority.times("renewal", HOST)) > 1, "a second question, by Retry-After")
+        self.assertEqual((len(events(server, "acme.window")), self.authority.replaces), (1, [None]))
+
+        self.authority.replaces.append(first_id)  # as if an order that was given up had named it
+        self.authority.windows[HOST] = (time.time() - 7200, time.time() - 3600)
+        self.await_shown(server, HOST, other_than=first)
+        self.assertEqual(self.authority.replaces[2:4], [first_id, None])
+        self.assertEqual(events(server, "acme.failed"), [])
+
     def test_each_fault_hits_its_own_name(self):
         faults = {
             "refused": ("new", problem(400, "rejectedIdentifier", "not \x1b[31mthis one"), "rejectedIdentifier: not ?[31mthis one"),

@@ -51,6 +51,10 @@ void use_as_chain(slice text)
     tls_identity *id;
     must(acme_key_generate(&key) == OK);
     must(tls_identity_parse(text, buf_slice(&key), &id, &why) == ERR_TLS); /* no chain fits a new key */
+    SCOPED_BUF(name, ACME_CERTIFICATE_ID_BYTES);
+    if (acme_certificate_id(text, &name) == OK) {
+        must_be_from('-', buf_slice(&name));
+    }
 }
 
 void use_as_body(slice text)
@@ -61,6 +65,8 @@ void use_as_body(slice text)
     use_as_field(slice_str(http_json_text(challenge, "url")));
     use_as_problem(json_object_get(challenge, "error"));
     use_as_problem(json);
+    acme_window window;
+    must(!acme_window_read(json, &window) || window.start_s < window.end_s);
 }
 
 void use_as_response(slice text)

@@ -58,6 +58,13 @@ def sign(authority: Authority, request: bytes, name: str, from_s: int, until_s: 
                         "-subj", "/CN=issued", "-extfile", "ext", "-startdate", dates[0], "-enddate", dates[1])
 
 
+def certificate_id(pem: bytes) -> str:
+    """RFC 9773, 4.1. The serial numbers of sign() need no zero in front."""
+    text = _openssl("/", "x509", "-noout", "-ext", "authorityKeyIdentifier", "-serial", stdin=pem).decode()
+    *_, key, serial = text.replace("keyid", "").replace(":", "").replace("serial=", "").split()
+    return ".".join(base64.urlsafe_b64encode(bytes.fromhex(part)).decode().rstrip("=") for part in (key, serial))
+
+
 class _Site:
     """An HTTPS address on loopback. `root` is the file by which clients trust what the authority issues."""
 
@@ -126,7 +133,8 @@ def _decoded(text: str) -> bytes:
 class Scripted(_Site):
     """Issues to anybody, with no look at signatures or challenges, unless `faults` has a reply for (step, name).
 
-    The steps are dir, nonce, account (these three with the name ""), new, authz, challenge, order, finalize and cert."""
+    The steps are dir, nonce, account (these three with the name ""), new, authz, challenge, order, finalize, cert and renewal.
+    It has renewal information once `windows` is set."""
 
     def __init__(self) -> None:
         super().__init__()
@@ -136,6 +144,9 @@ class Scripted(_Site):
         self.other_name: set[str] = set()  # names whose certificate is for another name
         self.other_key: set[str] = set()
         self.requests: list[tuple[str, str, float]] = []  # step, name, time
+        self.windows: Optional[dict[str, tuple[float, float]]] = None  # by name, in Unix time
+        self.replaces: list[Optional[str]] = []  # of each order
+        self.ids: dict[str, str] = {}  # of each name's last certificate
         self.contact: list[str] = []
         self._proven: set[str] = set()
         self._chains: dict[str, bytes] = {}
@@ -186,15 +197,25 @@ class Scripted(_Site):
         step, _, name = path[1:].partition("/")
         if step == "new":
             name = payload["identifiers"][0]["value"]
+        if step == "renewal":
+            name = {known: name for name, known in self.ids.items()}.get(name, "unknown")
         self.requests.append((step, name, time.time()))
         if (step, name) in self.faults:
             return self.faults[step, name]
+        if step == "renewal":
+            return self._of_renewal(name)
         return self._of_order(step, name, payload) if name else self._of_account(step, payload)
+
+    def _of_renewal(self, name: str) -> Reply:
+        if self.windows is None or name not in self.windows:
+            return problem(404, "malformed")
+        start, end = (time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(at)) for at in self.windows[name])
+        return Reply(200, {"suggestedWindow": {"start": start, "end": end}}, {"Retry-After": "1"})
 
     def _of_account(self, step: str, payload: dict[str, Any]) -> Reply:
         if step == "dir":
             return Reply(200, {"newNonce": self.url + "/nonce", "newAccount": self.url + "/account", "newOrder": self.url + "/new",
-                               "meta": {"termsOfService": self.url + "/terms"}})
+                               "meta": {"termsOfService": self.url + "/terms"}, **({} if self.windows is None else {"renewalInfo": self.url + "/renewal"})})
         if step == "nonce":
             return Reply(204)
         status = 200 if self.contact else 201
@@ -204,6 +225,9 @@ class Scripted(_Site):
 
     def _of_order(self, step: str, name: str, payload: dict[str, Any]) -> Reply:
         if step == "new":
+            self.replaces.append(payload.get("replaces"))
+            if "replaces" in payload and self.replaces.count(payload["replaces"]) > 1:
+                return problem(409, "alreadyReplaced")
             self._proven.discard(name)
             return Reply(201, {"status": "pending", "authorizations": [f"{self.url}/authz/{name}"], "finalize": f"{self.url}/finalize/{name}"},
                          {"Location": f"{self.url}/order/{name}"})
@@ -213,6 +237,8 @@ class Scripted(_Site):
             request = new_request(os.path.join(self.folder, "other.key")) if name in self.other_key else _decoded(payload["csr"])
             self._chains[name] = sign(self.authority, request, "other.test" if name in self.other_name else name,
                                       *self.terms.get(name, (-60, 90 * 86400)))
+            if self.windows is not None:
+                self.ids[name] = certificate_id(self._chains[name])
             return Reply(200, {"status": "valid", "certificate": f"{self.url}/cert/{name}"})
         if step == "cert":
             return Reply(200, self._chains[name])

@@ -150,4 +150,22 @@ TEST_F(AcmeDomain, a_certificate_that_comes_nearly_expired_is_not_renewed_at_onc
     EXPECT_EQ(kNow + 300, acme_renewal_s(&plan, kNow - 90 * ACME_DAY_S, kNow + 1000, kNow));
 }
 
+TEST_F(AcmeDomain, a_renewal_moves_into_the_window_but_not_beyond_the_expiry_and_not_to_now)
+{
+    configure("");
+    Pb__AcmeName name = PB__ACME_NAME__INIT;
+    name.next_try_s = kNow + 6000;
+    name.expires_s = kNow + 9000;
+    auto within = [&](int64_t start_s, int64_t end_s) {
+        return acme_renewal_within_s(&plan, &name, {kNow + start_s, kNow + end_s}, 1234, kNow) - kNow;
+    };
+    EXPECT_EQ(1234, within(1000, 2000));
+    EXPECT_EQ(6000, within(5000, 7000));
+    EXPECT_EQ(8234, within(8000, 20000));
+    EXPECT_EQ(6000, within(9000, 20000));
+    EXPECT_EQ(300, within(-2000, -1000));
+    name.next_try_s = kNow + 100;
+    EXPECT_EQ(100, within(-2000, -1000)); /* asking again does not put it off */
+}
+
 } // namespace
