@@ -264,6 +264,15 @@ TEST_F(Settings, those_of_acme_are_bounded_and_need_its_level)
     }
 }
 
+TEST_F(Settings, a_route_that_chooses_signatures_needs_the_level_that_brought_that)
+{
+    SettingOp o(kRoute, "ses");
+    EXPECT_EQ(LEVEL_QUEUE, dir_setting_level(&o.setting));
+    o.setting.route->dkim = const_cast<char *>("rsa");
+    EXPECT_EQ(LEVEL_ROUTE_DKIM, dir_setting_level(&o.setting));
+    EXPECT_EQ(OK, set(o));
+}
+
 TEST_F(Settings, the_check_finds_orphans_damage_and_wrong_counts)
 {
     auto row = [](const struct store *st) {
