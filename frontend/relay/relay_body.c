@@ -1,6 +1,5 @@
 /* A message's way from storage to the server, one chunk at a time. Whatever fails, the final dot is not sent: the
  * connection ends instead, and the server drops what it has. */
-#include "frontend/net/fiber.h"
 #include "frontend/relay/relay_envelope.h"
 #include "frontend/relay/relay_internal.h"
 #include "frontend/relay/relay_stuff.h"
@@ -78,7 +77,6 @@ static enum err write_downgraded(void *user, struct slice bytes)
     t->client_error = relay_stuff_write(&t->stuff, bytes);
     if (t->client_error == OK && t->unflushed_bytes >= CHUNK_BYTES) {
         t->client_error = transfer_flush(t);
-        fiber_breathe();
     }
     return t->client_error;
 }

@@ -3,6 +3,7 @@
 #include "frontend/scripts/script_log.h"
 #include "frontend/scripts/script_marks.h"
 #include "frontend/scripts/script_queue.h"
+#include "frontend/session/downgrade.h"
 #include "frontend/sieve/letter/letter_call.h"
 #include "frontend/sieve/sieve_notice.h"
 #include "proto/base/minmax.h"
@@ -122,13 +123,31 @@ enum err script_part_commit_charged(const struct script_parts *parts, struct scr
 
 /* --- letters --- */
 
-static enum err letter_hold(const struct sieve_letter *letter, struct held *io)
+static enum err letter_write(void *held, struct slice bytes)
 {
     struct slice body;
-    TRY(held_write(io, slice_str("Return-Path: <"), &body));
-    TRY(held_write(io, slice_str(letter->reverse_path), &body));
-    TRY(held_write(io, slice_str(">\r\n"), &body));
-    return held_write(io, letter->text, &body);
+    return held_write(held, bytes, &body);
+}
+
+static bool any_leaves(const struct submit_rcpts *to)
+{
+    for (size_t i = 0; i < to->n; i++) {
+        if (!to->all[i].local) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* A letter that leaves is downgraded before it is signed, as a user's own mail is. */
+static enum err letter_hold(const struct sieve_letter *letter, const struct submit_rcpts *to, struct held *io)
+{
+    const struct downgrade_config config = {
+        .write = letter_write, .user = io, .place = io->body.place, .utf8 = true, .keep_signed = true};
+    TRY(letter_write(io, slice_str("Return-Path: <")));
+    TRY(letter_write(io, slice_str(letter->reverse_path)));
+    TRY(letter_write(io, slice_str(">\r\n")));
+    return any_leaves(to) ? downgrade_whole(&config, letter->text) : letter_write(io, letter->text);
 }
 
 static enum err letter_address(struct script_plan *p, const struct sieve_letter *letter, const char *notify,
@@ -185,7 +204,7 @@ static enum err commit_letter(const struct script_parts *parts, const struct sie
     }
     SCOPED(held_fini) struct held content = {.body.fd = -1};
     held_init(&content, p->mail->cfg->spool);
-    TRY(letter_hold(letter, &content));
+    TRY(letter_hold(letter, &to, &content));
     if (to.n > 0) {
         TRY(script_queue_letter(p, letter, &to, &content, &outcome));
     }

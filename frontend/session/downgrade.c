@@ -1,5 +1,6 @@
 #include "frontend/session/downgrade.h"
 
+#include "frontend/net/fiber.h"
 #include "proto/base/mem.h"
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
@@ -147,6 +148,7 @@ static enum err body_survey(const struct spool *body, struct survey *out)
         enum utf8_stop stop = UTF8_END;
         (void)utf8_valid_bytes(slice_sub(piece, first, piece.n), &stop);
         s.is_utf8 = s.is_utf8 && stop != UTF8_INVALID;
+        fiber_breathe();
     }
     *out = s;
     return OK;
@@ -171,6 +173,7 @@ static enum err waiting_end(struct downgrade *d, bool at_delimiter)
     for (uint64_t at = 0; at < spool_bytes(&d->body); at += piece.n) {
         TRY(spool_read(&d->body, at, &room, &piece));
         TRY(encodes ? emit_encoded(d, piece) : emit(d, piece));
+        fiber_breathe();
     }
     spool_fini(&d->body);
     return encodes ? emit_encoded_end(d, at_delimiter) : OK;
@@ -335,4 +338,17 @@ enum err downgrade_finish(struct downgrade *d)
 {
     TRY(msg_walk_finish(d->walk));
     return text_end(d, false);
+}
+
+static void downgrade_drop(struct downgrade **d)
+{
+    downgrade_free(*d);
+}
+
+enum err downgrade_whole(const struct downgrade_config *cfg, struct slice message)
+{
+    SCOPED(downgrade_drop) struct downgrade *d = NULL;
+    TRY(downgrade_new(cfg, &d));
+    TRY(downgrade_feed(d, message));
+    return downgrade_finish(d);
 }

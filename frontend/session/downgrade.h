@@ -6,7 +6,8 @@
  * - A body with an encoding, a preamble and an epilogue are mended line by line as they stream.
  * - Header fields are encoded and folded (proto/message/fold.h), also those of parts and attached messages.
  *
- * Resumable at every byte; it blocks only where `write` does. What the parser would not look into passes as it is. */
+ * Resumable at every byte; it blocks only where `write` does, and lets other fibers run during a large part. What the
+ * parser would not look into passes as it is. */
 #ifndef FRONTEND_SESSION_DOWNGRADE_H
 #define FRONTEND_SESSION_DOWNGRADE_H
 
@@ -32,6 +33,8 @@ void downgrade_free(struct downgrade *d);
 /* These two fail as `write` and the spool do. After an error, and after the finish, only free may follow. */
 MUST_CHECK enum err downgrade_feed(struct downgrade *d, struct slice in);
 MUST_CHECK enum err downgrade_finish(struct downgrade *d);
+/* All of these steps, for a message that is at hand. */
+MUST_CHECK enum err downgrade_whole(const struct downgrade_config *cfg, struct slice message);
 /* What it takes of memory now. */
 size_t downgrade_memory(const struct downgrade *d);
 

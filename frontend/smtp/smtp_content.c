@@ -28,6 +28,8 @@ static void content_release(struct smtp_content *c)
 {
     smtp_hold_fini(&c->hold);
     smtp_binary_fini(&c->binary);
+    downgrade_free(c->downgrade);
+    c->downgrade = NULL;
     smtp_body_fini(&c->body);
     submit_content_fini(&c->outgoing);
 }
@@ -58,12 +60,42 @@ static bool takes_more(const struct smtp_content *c)
     return !smtp_content_refused(c) && !smtp_body_lost(&c->body);
 }
 
+/* Bytes that are stored, and that are signed and leave if the message does. Nothing changes them after this. */
+static enum err write_bytes(struct smtp_content *c, struct slice bytes)
+{
+    if (c->session->envelope.n_mails > 0) {
+        TRY(submit_content_write(&c->outgoing, bytes));
+        c->body.signer_bytes = submit_content_bytes(&c->outgoing);
+    }
+    return smtp_body_write(&c->body, bytes);
+}
+
 /* --- the beginning --- */
 
 static void note_delivered_to(void *session, struct slice address)
 {
     struct smtp_session *s = session;
     smtp_envelope_mark_loop(&s->envelope, address);
+}
+
+static enum err write_downgraded(void *content, struct slice bytes)
+{
+    return write_bytes(content, bytes);
+}
+
+/* A server on the way would change 8-bit text and long lines, and so break our signature. */
+static enum err downgrade_begin(struct smtp_content *c)
+{
+    const struct smtp_session *s = c->session;
+    const struct downgrade_config config = {.write = write_downgraded,
+                                            .user = c,
+                                            .place = s->cfg->spool,
+                                            .utf8 = s->envelope.options.utf8,
+                                            .keep_signed = true};
+    if (config.place == NULL) {
+        return OK;
+    }
+    return downgrade_new(&config, &c->downgrade);
 }
 
 static enum err prepare_submission(struct smtp_content *c)
@@ -81,6 +113,7 @@ static enum err prepare_submission(struct smtp_content *c)
     c->head.add_date = buf_slice(&c->date);
     c->head.add_message_id = buf_slice(&c->message_id);
     if (e->n_remotes > 0) {
+        TRY(downgrade_begin(c));
         return submit_content_begin_signed(&c->outgoing);
     }
     return OK;
@@ -109,16 +142,6 @@ void smtp_content_begin(struct smtp_content *c)
 
 /* --- the bytes --- */
 
-/* Bytes that are stored, and that are signed and leave if the message does. Nothing changes them after this. */
-static enum err write_bytes(struct smtp_content *c, struct slice bytes)
-{
-    if (c->session->envelope.n_mails > 0) {
-        TRY(submit_content_write(&c->outgoing, bytes));
-        c->body.signer_bytes = submit_content_bytes(&c->outgoing);
-    }
-    return smtp_body_write(&c->body, bytes);
-}
-
 static enum err write_converted(struct smtp_content *c, struct smtp_status st, const struct buf *lines)
 {
     if (st.code != 250) {
@@ -132,6 +155,10 @@ static enum err write_converted(struct smtp_content *c, struct smtp_status st, c
 /* The client's bytes, which follow our fields. They may get the message refused. */
 static enum err write_incoming(struct smtp_content *c, struct slice bytes)
 {
+    if (c->downgrade != NULL) { /* submission does not offer BINARYMIME */
+        TRY(downgrade_feed(c->downgrade, bytes));
+        return smtp_body_charge_held(&c->body, downgrade_memory(c->downgrade));
+    }
     if (!c->session->envelope.options.binary) {
         return write_bytes(c, bytes);
     }
@@ -340,6 +367,9 @@ void smtp_content_commit(struct smtp_content *c)
     }
     if (!smtp_content_refused(c) && c->holds) {
         refuse_on_error(c, judge_held(c));
+    }
+    if (takes_more(c) && c->downgrade != NULL) {
+        refuse_on_error(c, downgrade_finish(c->downgrade));
     }
     if (takes_more(c) && c->session->envelope.options.binary && !c->session->envelope.discarded) {
         refuse_on_error(c, finish_binary(c));

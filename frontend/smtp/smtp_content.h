@@ -5,6 +5,7 @@
 #ifndef FRONTEND_SMTP_SMTP_CONTENT_H
 #define FRONTEND_SMTP_SMTP_CONTENT_H
 
+#include "frontend/session/downgrade.h"
 #include "frontend/smtp/smtp_binary.h"
 #include "frontend/smtp/smtp_body.h"
 #include "frontend/smtp/smtp_head.h"
@@ -21,7 +22,8 @@ struct smtp_content {
     struct smtp_head head;
     bool holds; /* it goes through `hold` on its way to `body` */
     struct smtp_hold hold;
-    struct smtp_binary binary; /* under BINARYMIME */
+    struct smtp_binary binary;   /* under BINARYMIME */
+    struct downgrade *downgrade; /* of a user's message that leaves; else NULL */
     struct smtp_body body;
     struct submit_content outgoing;
     struct buf date; /* the fields that may be added */

@@ -7,6 +7,8 @@ import itertools
 from typing import Any
 
 import case
+from dkim_verify import keys_of, verify
+from pillarbox import DOMAIN
 from queue_case import eventually
 from remote import EXTENSIONS, Message, Rule
 from sending import SendingCase
@@ -39,8 +41,8 @@ def as_read(octets: bytes) -> list[Any]:
     return [(p.get_content_type(), p.get_filename(), p.get_payload(decode=True), [str(p[name]) for name in ("Subject", "To", "References")]) for p in parts]
 
 
-class Case(SendingCase):
-    users = ("alice",)
+class Downgrade(SendingCase):
+    users = ("alice", "bob")
 
     def server_is(self, *rules: Rule, eight_bit: bool = True) -> None:
         """The session that the relay may have kept is ended, so that it hears of the extensions."""
@@ -53,8 +55,50 @@ class Case(SendingCase):
         self.assertLessEqual(max(map(len, got.data.split(b"\r\n"))), 998)
         self.assertEqual(as_read(got.data), as_read(sent))
 
+    # --- users' own mail ---
 
-class Forwards(Case):
+    def submit(self, octets: bytes, *options: str) -> Message:
+        to = f"r{next(NUMBERS)}@far.test"
+        self.submission("alice").sendmail(self.address("alice"), [to], octets, options)
+        return self.left_for(to)
+
+    def assert_signed(self, messages: list[Message]) -> None:
+        keys = keys_of(self.server.ctl("domain", "dns", DOMAIN).stdout)
+        self.assertEqual(verify([m.data for m in messages], keys), [list(keys)] * len(messages))
+
+    def test_a_users_mail_is_converted_before_it_is_signed(self) -> None:
+        sent = [FROM + octets for octets in (NESTED, LATE, b"\r\n" + UMLAUTS, b"Subject: " + b"x" * 1500 + b"\r\n\r\n" + LONG)]
+        for eight_bit in (True, False):
+            self.server_is(eight_bit=eight_bit)
+            got = [self.submit(octets) for octets in sent]
+            for one, octets in zip(got, sent):
+                self.assert_converted(one, octets)
+                self.assertNotIn("BODY", one.parameters)
+            self.assert_signed(got)
+
+    def test_what_needs_nothing_or_stays_here_or_has_its_authors_signature_is_not_changed(self) -> None:
+        self.server_is()
+        bodies = [TEXT + b"only ASCII\r\n" * 20000, multipart(b"signed", TEXT + UMLAUTS, b"Content-Type: application/pgp-signature\r\n\r\nx")]
+        got = [self.submit(FROM + MIME + body) for body in bodies]
+        for one, body in zip(got, bodies):
+            self.assertTrue(one.data.endswith(body.partition(b"\r\n\r\n")[2]) and body.partition(b"\r\n\r\n")[0] in one.data)
+        self.assert_signed(got)
+        self.assertIn("Subject: Grüße\r\n".encode(), self.submit(FROM + NESTED.replace(b" =?utf-8?q?aus_?= K\xc3\xb6ln", b""), "SMTPUTF8").data)
+        self.submission("alice").sendmail(self.address("alice"), [self.address("bob")], FROM + b"\r\n" + UMLAUTS + LONG)
+        self.assertEqual(self.stored("bob", 1)[0].get_payload(decode=True), UMLAUTS + LONG)
+
+    def test_a_vacation_reply_is_converted_before_it_is_signed(self) -> None:
+        self.server_is()
+        away, entity = self.new_user("away"), multipart(b"alternative", TEXT + "Grüße".encode())
+        self.server.ctl("sieve", "put", away, "--activate", "--no-wait", stdin=f'require "vacation"; vacation :mime "{entity.decode()}";')
+        self.lmtp().sendmail("writer@far.test", [away], f"From: writer@far.test\r\nTo: {away}\r\n\r\nHello.\r\n")
+        got = self.left_for("writer@far.test")
+        self.assertTrue(got.data.isascii())
+        self.assertEqual(as_read(got.data)[1], as_read(entity)[1])
+        self.assert_signed([got])
+
+    # --- forwards ---
+
     def forward(self, octets: bytes) -> str:
         name = f"r{next(NUMBERS)}"
         self.server.ctl("alias", "add", "--forward", self.address(name), f"{name}@far.test")
