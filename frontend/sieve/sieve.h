@@ -124,7 +124,7 @@ struct sieve_host {
 };
 
 struct sieve_limits {
-    uint64_t steps;     /* a step is about the work of comparing one octet */
+    uint64_t steps;     /* a step is about the work of comparing one octet; a large message gets more */
     uint32_t actions;   /* of a run */
     uint32_t redirects; /* of a run */
     uint32_t letters;   /* notifications of a run */

@@ -210,6 +210,14 @@ void sieve_block_leave(struct sieve_call *call, const struct sieve_call *outer);
  *
  * A call may begin again after an end. Values need not outlive the function that takes them. Steps are charged. */
 MUST_CHECK enum err sieve_compare_begin(struct sieve_call *call, const struct sieve_argument *keys);
+/* The same for values that may be compared as a reader sees them (sieve_matcher_new_as_read). */
+enum sieve_values {
+    SIEVE_VALUES_EXACT,
+    SIEVE_VALUES_FIELDS, /* as they are read, but not under i;octet */
+    SIEVE_VALUES_TEXT    /* as they are read */
+};
+MUST_CHECK enum err sieve_compare_begin_as(struct sieve_call *call, const struct sieve_argument *keys,
+                                           enum sieve_values values);
 /* True: a value has matched, and further ones are ignored. */
 bool sieve_compare_is_decided(const struct sieve_call *call);
 /* True: the match type is :count, so only the number of values matters. */

@@ -99,6 +99,15 @@ enum err sieve_compare_check(struct sieve_call *call)
     return OK;
 }
 
+static enum err matcher_make(struct sieve_call *call, struct sieve_match how, const struct slice *keys, uint32_t n_keys,
+                             const char **out_why)
+{
+    if (call->compare->as_read) {
+        return sieve_matcher_new_as_read(how, keys, n_keys, &call->eval->budget, &call->compare->matcher, out_why);
+    }
+    return sieve_matcher_new(how, keys, n_keys, &call->eval->budget, &call->compare->matcher, out_why);
+}
+
 /* A variable may hold what a stranger has written, so a wrong expression is left out and does not end the script. */
 static enum err matcher_of_sound_keys(struct sieve_call *call, struct sieve_match how,
                                       const struct sieve_argument *keys, const char **out_why)
@@ -118,10 +127,10 @@ static enum err matcher_of_sound_keys(struct sieve_call *call, struct sieve_matc
         TRY(err);
         sound[n++] = keys->strings[i];
     }
-    return sieve_matcher_new(how, sound, n, &call->eval->budget, &call->compare->matcher, out_why);
+    return matcher_make(call, how, sound, n, out_why);
 }
 
-enum err sieve_compare_begin(struct sieve_call *call, const struct sieve_argument *keys)
+enum err sieve_compare_begin_as(struct sieve_call *call, const struct sieve_argument *keys, enum sieve_values values)
 {
     struct sieve_compare *compare = call->compare;
     struct sieve_match how = {.type = SIEVE_MATCH_IS};
@@ -129,7 +138,8 @@ enum err sieve_compare_begin(struct sieve_call *call, const struct sieve_argumen
     TRY(match_of_call(call, &how));
     sieve_matcher_free(&compare->matcher);
     *compare = (struct sieve_compare){.counting = how.type == SIEVE_MATCH_COUNT};
-    enum err err = sieve_matcher_new(how, keys->strings, keys->n_strings, &call->eval->budget, &compare->matcher, &why);
+    compare->as_read = values == SIEVE_VALUES_TEXT || (values == SIEVE_VALUES_FIELDS && how.comparator != SIEVE_OCTET);
+    enum err err = matcher_make(call, how, keys->strings, keys->n_strings, &why);
     if (err == ERR_INVAL && how.type == SIEVE_MATCH_REGEX) {
         err = matcher_of_sound_keys(call, how, keys, &why);
     }
@@ -141,6 +151,11 @@ enum err sieve_compare_begin(struct sieve_call *call, const struct sieve_argumen
         sieve_matcher_want_captures(compare->matcher);
     }
     return OK;
+}
+
+enum err sieve_compare_begin(struct sieve_call *call, const struct sieve_argument *keys)
+{
+    return sieve_compare_begin_as(call, keys, SIEVE_VALUES_EXACT);
 }
 
 bool sieve_compare_is_decided(const struct sieve_call *call)

@@ -47,6 +47,7 @@ struct sieve_decision {
 
 struct sieve_compare {
     struct sieve_matcher *matcher;
+    bool as_read;
     bool counting;
     uint32_t n_values; /* that were shown to it */
     /* For the trace: the start of the value that has matched, or else of the first one. */

@@ -4,6 +4,7 @@
 #include "proto/base/scope.h"
 
 #define EXPANDED_BYTES_MAX (2 * SIEVE_SCRIPT_BYTES_MAX)
+#define HEADER_BYTES_PER_BUDGET (256 * 1024)
 
 static void sieve_machine_fini(struct sieve_machine *machine)
 {
@@ -95,6 +96,12 @@ static void result_of_decision(const struct sieve_machine *machine, const struct
     }
 }
 
+/* The steps for the body are added as it is read (mail/mail_internal.h). */
+static uint64_t steps_of(const struct sieve_job *job)
+{
+    return job->limits->steps * (1 + job->message->header.n / HEADER_BYTES_PER_BUDGET);
+}
+
 enum err sieve_dialect_run(const struct sieve_dialect *dialect, const struct sieve_job *job, struct arena *arena,
                            struct sieve_result *out)
 {
@@ -102,7 +109,7 @@ enum err sieve_dialect_run(const struct sieve_dialect *dialect, const struct sie
     struct sieve_machine machine = {.eval = {.facts = job->facts,
                                              .limits = job->limits,
                                              .arena = arena,
-                                             .budget = {.steps = job->limits->steps, .pause = job->host->pause}},
+                                             .budget = {.steps = steps_of(job), .pause = job->host->pause}},
                                     .job = job,
                                     .dialect = dialect};
     buf_init(&machine.expanded, EXPANDED_BYTES_MAX);

@@ -3,13 +3,14 @@
 #include <pthread.h>
 #include <utf8proc.h>
 
-#include "proto/base/bytes.h"
+#include "proto/base/minmax.h"
+#include "proto/message/lanes.h"
 
 /* The longest full decomposition in Unicode has 18 code points. */
 #define DECOMPOSED_MAX 32
 #define UTF8_BYTES_MAX 4
 /* Room is reserved for several characters at once, not for each one. */
-#define STEP_BYTES 256
+#define STEP_BYTES 1024
 
 /* RFC 5051, 2: simple titlecase mapping, then the full decomposition with the tags ignored. */
 static size_t map_char(utf8proc_int32_t c, uint8_t *to)
@@ -51,20 +52,13 @@ static size_t map_two_bytes(struct slice s, uint8_t *to)
         return 0;
     }
     size_t c = (size_t)(s.p[0] & 0x1f) << 6 | (s.p[1] & 0x3f);
-    (void)pthread_once(&two_byte_maps_once, two_byte_maps_fill);
     memcpy(to, two_byte_maps[c].bytes, sizeof(two_byte_maps[c].bytes));
     return two_byte_maps[c].n;
 }
 
-/* One character of the input, mapped; *io_i moves behind it. A byte that is no UTF-8 is U+FFFD. */
+/* One character that is not US-ASCII, mapped; *io_i moves behind it. A byte that is no UTF-8 is U+FFFD. */
 static size_t map_next(struct slice s, size_t *io_i, uint8_t *to)
 {
-    uint8_t b = s.p[*io_i];
-    if (b < 0x80) {
-        (*io_i)++;
-        *to = ascii_upper(b);
-        return 1;
-    }
     size_t mapped = map_two_bytes(slice_sub(s, *io_i, s.n), to);
     if (mapped > 0) {
         *io_i += 2;
@@ -80,28 +74,38 @@ static size_t map_next(struct slice s, size_t *io_i, uint8_t *to)
     return map_char(c, to);
 }
 
-/* Maps eight characters at once if they all are US-ASCII. */
-static bool map_ascii(const uint8_t *from, uint8_t *to)
+/* Maps the US-ASCII at the front of n octets, which are at least LANES, in whole lanes. Returns how much that was. */
+static size_t map_ascii(const uint8_t *from, size_t n, uint8_t *to)
 {
-    const uint64_t ones = UINT64_C(0x0101010101010101);
-    uint64_t v = get_le64(from);
-    uint64_t lower = (v + ones * (0x80 - 'a')) & ~(v + ones * (0x7f - 'z')) & ones * 0x80;
-    put_le64(to, v ^ lower >> 2);
-    return (v & ones * 0x80) == 0;
+    size_t at = 0;
+    for (; n - at >= LANES; at += LANES) {
+        lanes v = lanes_at(from + at);
+        lanes upper = v ^ ((v >= 'a') & (v <= 'z') & 0x20);
+        memcpy(to + at, &upper, sizeof(upper));
+        size_t ascii = lanes_before(v < 0);
+        if (ascii < LANES) {
+            return at + ascii;
+        }
+    }
+    return at;
 }
 
 static enum err casemap(struct slice utf8, struct buf *out)
 {
     size_t i = 0;
+    (void)pthread_once(&two_byte_maps_once, two_byte_maps_fill);
     while (i < utf8.n) {
         uint8_t step[STEP_BYTES + DECOMPOSED_MAX * UTF8_BYTES_MAX];
         size_t n = 0;
         while (i < utf8.n && n < STEP_BYTES) {
-            if (utf8.n - i >= sizeof(uint64_t) && map_ascii(utf8.p + i, step + n)) {
-                i += sizeof(uint64_t);
-                n += sizeof(uint64_t);
-            } else {
+            if (utf8.p[i] >= 0x80) {
                 n += map_next(utf8, &i, step + n);
+            } else if (utf8.n - i >= LANES && utf8.p[i + 1] < 0x80) {
+                size_t ascii = map_ascii(utf8.p + i, size_min(utf8.n - i, STEP_BYTES + LANES - n), step + n);
+                i += ascii;
+                n += ascii;
+            } else {
+                step[n++] = ascii_upper(utf8.p[i++]);
             }
         }
         TRY(buf_append(out, step, n));

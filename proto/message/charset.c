@@ -7,82 +7,21 @@
 
 #define ICONV_NONE ((iconv_t)-1)
 #define STEP_BYTES 512
+/* iconv gets so little at a time that its output always fits. When the output is full glibc converts the input a second
+ * time, and modules that make two code points of one character have had bugs there. */
+#define ICONV_STEP_BYTES 256
+#define ICONV_GROWTH_MAX 12 /* TSCII makes four code points of one octet */
 
-struct charset_row {
+/* The Encoding Standard gives some charsets characters that glibc has in another one. */
+struct msg_charset_extension {
     const char *name;
-    const char *iconv; /* NULL: own code */
-    enum msg_charset_kind kind;
+    const char *other;
+    uint8_t jis_first; /* not 0: the other is CP932, and rows and cells of JIS X 0208 are counted from this octet */
 };
 
-#define BY_ICONV(name, iconv)                                                                                          \
-    {                                                                                                                  \
-        name, iconv, MSG_CHARSET_ICONV                                                                                 \
-    }
-
-/* WHATWG's habit of reading iso-8859-1 as Windows-1252 is not followed: 0x80..0x9f of mail that says Latin-1 are
- * controls, and a search for text misses nothing. Korean and Chinese names stand for their supersets, as mailers use
- * them. */
-static const struct charset_row rows[] = {
-    {"utf-8", NULL, MSG_CHARSET_UTF8},
-    {"utf8", NULL, MSG_CHARSET_UTF8},
-    {"us-ascii", NULL, MSG_CHARSET_UTF8},
-    {"ascii", NULL, MSG_CHARSET_UTF8},
-    {"ansi_x3.4-1968", NULL, MSG_CHARSET_UTF8},
-    {"iso-8859-1", NULL, MSG_CHARSET_LATIN1},
-    {"iso8859-1", NULL, MSG_CHARSET_LATIN1},
-    {"iso_8859-1", NULL, MSG_CHARSET_LATIN1},
-    {"latin1", NULL, MSG_CHARSET_LATIN1},
-    {"windows-1252", NULL, MSG_CHARSET_CP1252},
-    {"cp1252", NULL, MSG_CHARSET_CP1252},
-    BY_ICONV("iso-8859-2", "ISO-8859-2"),
-    BY_ICONV("iso-8859-3", "ISO-8859-3"),
-    BY_ICONV("iso-8859-4", "ISO-8859-4"),
-    BY_ICONV("iso-8859-5", "ISO-8859-5"),
-    BY_ICONV("iso-8859-6", "ISO-8859-6"),
-    BY_ICONV("iso-8859-7", "ISO-8859-7"),
-    BY_ICONV("iso-8859-8", "ISO-8859-8"),
-    BY_ICONV("iso-8859-8-i", "ISO-8859-8"),
-    BY_ICONV("iso-8859-9", "ISO-8859-9"),
-    BY_ICONV("iso-8859-10", "ISO-8859-10"),
-    BY_ICONV("iso-8859-13", "ISO-8859-13"),
-    BY_ICONV("iso-8859-14", "ISO-8859-14"),
-    BY_ICONV("iso-8859-15", "ISO-8859-15"),
-    BY_ICONV("iso-8859-16", "ISO-8859-16"),
-    BY_ICONV("windows-1250", "CP1250"),
-    BY_ICONV("cp1250", "CP1250"),
-    BY_ICONV("windows-1251", "CP1251"),
-    BY_ICONV("cp1251", "CP1251"),
-    BY_ICONV("windows-1253", "CP1253"),
-    BY_ICONV("windows-1254", "CP1254"),
-    BY_ICONV("windows-1255", "CP1255"),
-    BY_ICONV("windows-1256", "CP1256"),
-    BY_ICONV("windows-1257", "CP1257"),
-    BY_ICONV("windows-1258", "CP1258"),
-    BY_ICONV("windows-874", "CP874"),
-    BY_ICONV("tis-620", "TIS-620"),
-    BY_ICONV("koi8-r", "KOI8-R"),
-    BY_ICONV("koi8-u", "KOI8-U"),
-    BY_ICONV("macintosh", "MACINTOSH"),
-    BY_ICONV("gb2312", "GBK"),
-    BY_ICONV("gbk", "GBK"),
-    BY_ICONV("gb18030", "GB18030"),
-    BY_ICONV("big5", "BIG5"),
-    BY_ICONV("big5-hkscs", "BIG5-HKSCS"),
-    BY_ICONV("shift_jis", "CP932"),
-    BY_ICONV("shift-jis", "CP932"),
-    BY_ICONV("windows-31j", "CP932"),
-    BY_ICONV("cp932", "CP932"),
-    BY_ICONV("euc-jp", "EUC-JP"),
-    BY_ICONV("iso-2022-jp", "ISO-2022-JP"),
-    BY_ICONV("euc-kr", "CP949"),
-    BY_ICONV("ks_c_5601-1987", "CP949"),
-    BY_ICONV("ks_c_5601", "CP949"),
-    BY_ICONV("cp949", "CP949"),
-    BY_ICONV("iso-2022-kr", "ISO-2022-KR"),
-    BY_ICONV("utf-16", "UTF-16"),
-    BY_ICONV("utf-16le", "UTF-16LE"),
-    BY_ICONV("utf-16be", "UTF-16BE"),
-    BY_ICONV("utf-7", "UTF-7"),
+static const struct msg_charset_extension extensions[] = {
+    {"BIG5", "BIG5HKSCS", 0},  {"BIG5HKSCS", "BIG5", 0},         {"GB18030", "GBK", 0},
+    {"EUC-JP", "CP932", 0xa1}, {"ISO-2022-JP-2", "CP932", 0x21},
 };
 
 /* 0x80..0x9f; the five unassigned ones stay controls. */
@@ -92,56 +31,72 @@ static const uint16_t cp1252_high[32] = {
     0x2013, 0x2014, 0x2dc,  0x2122, 0x161,  0x203a, 0x153,  0x9d,   0x17e,  0x178,
 };
 
-static const struct charset_row *find_row(struct slice name)
+uint32_t msg_charset_cp1252(uint8_t octet)
 {
-    name = slice_sub(name, 0, slice_find(name, '*'));
-    for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
-        if (slice_ieq_str(name, rows[i].name)) {
-            return &rows[i];
+    if (octet >= 0x80 && octet < 0xa0) {
+        return cp1252_high[octet - 0x80];
+    }
+    return octet;
+}
+
+static enum msg_charset_kind kind_of(const char *name)
+{
+    static const char *const own[] = {
+        [MSG_CHARSET_UTF8] = "UTF-8", [MSG_CHARSET_ASCII] = "US-ASCII", [MSG_CHARSET_CP1252] = "CP1252"};
+    enum msg_charset_kind kind = MSG_CHARSET_UTF8;
+    while (kind != MSG_CHARSET_ICONV && strcmp(name, own[kind]) != 0) {
+        kind++;
+    }
+    return kind;
+}
+
+static const struct msg_charset_extension *extension_of(const char *name)
+{
+    for (size_t i = 0; i < sizeof(extensions) / sizeof(extensions[0]); i++) {
+        if (strcmp(name, extensions[i].name) == 0) {
+            return &extensions[i];
         }
     }
     return NULL;
 }
 
-static void set_kind(struct msg_charset *c, enum msg_charset_kind kind)
-{
-    c->kind = kind;
-    c->cd = ICONV_NONE;
-    c->name = NULL;
-    c->carry_n = 0;
-}
-
 void msg_charset_open_utf8(struct msg_charset *c)
 {
-    set_kind(c, MSG_CHARSET_UTF8);
+    *c = (struct msg_charset){.kind = MSG_CHARSET_UTF8, .name = "UTF-8", .cd = ICONV_NONE, .extension_cd = ICONV_NONE};
 }
 
-bool msg_charset_needs_iconv(struct slice name)
+bool msg_charset_needs_iconv(struct slice label)
 {
-    const struct charset_row *row = find_row(name);
-    return row != NULL && row->kind == MSG_CHARSET_ICONV;
+    const char *name = msg_charset_name(label);
+    return name != NULL && kind_of(name) == MSG_CHARSET_ICONV;
 }
 
-enum err msg_charset_open(struct msg_charset *c, struct slice name)
+static enum err converter_open(const char *name, iconv_t *out)
 {
-    const struct charset_row *row = find_row(name);
-    if (row == NULL) {
+    iconv_t cd = iconv_open("UTF-8", name);
+    if (cd != ICONV_NONE) {
+        *out = cd;
+        return OK;
+    }
+    /* EINVAL: this system lacks the module, as small container images do. */
+    if (errno == EINVAL) {
         return ERR_CHARSET;
     }
-    iconv_t cd = ICONV_NONE;
-    if (row->kind == MSG_CHARSET_ICONV) {
-        cd = iconv_open("UTF-8", row->iconv);
-        if (cd == ICONV_NONE) {
-            /* EINVAL: this system lacks the module, as small container images do. */
-            if (errno == EINVAL) {
-                return ERR_CHARSET;
-            }
-            return ERR_NOMEM;
-        }
+    return ERR_NOMEM;
+}
+
+enum err msg_charset_open(struct msg_charset *c, struct slice label)
+{
+    const char *name = msg_charset_name(label);
+    if (name == NULL) {
+        return ERR_CHARSET;
     }
-    set_kind(c, row->kind);
-    c->cd = cd;
-    c->name = row->iconv;
+    struct msg_charset opened = {.kind = kind_of(name), .name = name, .cd = ICONV_NONE, .extension_cd = ICONV_NONE};
+    if (opened.kind == MSG_CHARSET_ICONV) {
+        TRY(converter_open(name, &opened.cd));
+        opened.extension = extension_of(name);
+    }
+    *c = opened;
     return OK;
 }
 
@@ -150,13 +105,16 @@ void msg_charset_close(struct msg_charset *c)
     if (c->cd != ICONV_NONE) {
         (void)iconv_close(c->cd);
     }
-    set_kind(c, MSG_CHARSET_UTF8);
+    if (c->extension_cd != ICONV_NONE) {
+        (void)iconv_close(c->extension_cd);
+    }
+    msg_charset_open_utf8(c);
 }
 
-bool msg_charset_is(const struct msg_charset *c, struct slice name)
+bool msg_charset_is(const struct msg_charset *c, struct slice label)
 {
-    const struct charset_row *row = find_row(name);
-    return row != NULL && row->kind == c->kind && row->iconv == c->name;
+    const char *name = msg_charset_name(label);
+    return name != NULL && strcmp(name, c->name) == 0;
 }
 
 static enum err put_replacement(struct buf *out)
@@ -164,7 +122,32 @@ static enum err put_replacement(struct buf *out)
     return buf_append(out, UTF8_REPLACEMENT, UTF8_REPLACEMENT_BYTES);
 }
 
+static enum err feed_cp1252(struct slice in, struct buf *out)
+{
+    for (size_t i = 0; i < in.n;) {
+        uint8_t step[STEP_BYTES + 4];
+        size_t n = 0;
+        for (; i < in.n && n < STEP_BYTES; i++) {
+            if (in.p[i] < 0x80) {
+                step[n++] = in.p[i];
+            } else {
+                n += utf8_put(step + n, msg_charset_cp1252(in.p[i]));
+            }
+        }
+        TRY(buf_append(out, step, n));
+    }
+    return OK;
+}
+
 /* --- UTF-8 --- */
+
+static enum err put_not_utf8(const struct msg_charset *c, struct slice octets, struct buf *out)
+{
+    if (c->kind == MSG_CHARSET_ASCII) {
+        return feed_cp1252(octets, out);
+    }
+    return put_replacement(out);
+}
 
 static enum err feed_utf8(struct msg_charset *c, struct slice in, struct buf *out)
 {
@@ -181,7 +164,7 @@ static enum err feed_utf8(struct msg_charset *c, struct slice in, struct buf *ou
             c->carry_n = in.n;
             return OK;
         }
-        TRY(put_replacement(out));
+        TRY(put_not_utf8(c, slice_sub(in, 0, 1), out));
         in = slice_sub(in, 1, in.n);
     }
     return OK;
@@ -202,65 +185,121 @@ static enum err feed_utf8_carry(struct msg_charset *c, struct slice in, struct b
     return feed_utf8(c, in, out);
 }
 
-/* --- one byte a character --- */
-
-static size_t put_byte(enum msg_charset_kind kind, uint8_t b, uint8_t *to)
-{
-    if (kind == MSG_CHARSET_CP1252 && b >= 0x80 && b < 0xa0) {
-        return utf8_put(to, cp1252_high[b - 0x80]);
-    }
-    return utf8_put(to, b);
-}
-
-static enum err feed_bytes(enum msg_charset_kind kind, struct slice in, struct buf *out)
-{
-    for (size_t i = 0; i < in.n;) {
-        uint8_t step[STEP_BYTES + 4];
-        size_t n = 0;
-        while (i < in.n && n < STEP_BYTES) {
-            n += put_byte(kind, in.p[i++], step + n);
-        }
-        TRY(buf_append(out, step, n));
-    }
-    return OK;
-}
-
 /* --- iconv --- */
 
-/* Converts from the front of io_in until iconv stops. OK with errno 0: all is converted; else errno is iconv's, EILSEQ
- * or EINVAL. */
+/* Converts from the front of io_in, which has at most ICONV_STEP_BYTES. *out_errno is 0 when all is converted, and else
+ * iconv's: EILSEQ or EINVAL. */
 static enum err run_iconv(iconv_t cd, struct slice *io_in, struct buf *out, int *out_errno)
 {
-    for (;;) {
-        char step[STEP_BYTES];
-        char *in = (char *)(uintptr_t)io_in->p;
-        size_t in_left = io_in->n;
-        char *to = step;
-        size_t to_left = sizeof(step);
-        size_t rc = iconv(cd, &in, &in_left, &to, &to_left);
-        int why = rc == (size_t)-1 ? errno : 0;
-        TRY(buf_append(out, step, sizeof(step) - to_left));
-        *io_in = slice_make(in, in_left);
-        if (why != E2BIG) {
-            *out_errno = why;
+    char step[(ICONV_STEP_BYTES + 1) * ICONV_GROWTH_MAX];
+    char *in = (char *)(uintptr_t)io_in->p;
+    size_t in_left = io_in->n;
+    char *to = step;
+    size_t to_left = sizeof(step);
+    *out_errno = 0;
+    if (iconv(cd, &in, &in_left, &to, &to_left) == (size_t)-1) {
+        *out_errno = errno;
+    }
+    *io_in = slice_make(in, in_left);
+    return buf_append(out, step, sizeof(step) - to_left);
+}
+
+/* Writes what the converter holds back, and sets it to its first state. */
+static enum err flush_iconv(iconv_t cd, struct buf *out)
+{
+    char step[64];
+    char *to = step;
+    size_t to_left = sizeof(step);
+    (void)iconv(cd, NULL, NULL, &to, &to_left);
+    return buf_append(out, step, sizeof(step) - to_left);
+}
+
+/* The same character in Shift_JIS. Empty: the text begins with none of JIS X 0208, nor with a half-width kana. */
+static struct slice as_shift_jis(struct slice in, uint8_t first, uint8_t room[2])
+{
+    unsigned row = (unsigned)in.p[0] - first;
+    if (row >= 94 && in.p[0] >= 0xa1 && in.p[0] <= 0xdf) {
+        return slice_sub(in, 0, 1);
+    }
+    if (row >= 94 || in.n < 2 || (unsigned)in.p[1] - first >= 94) {
+        return slice_sub(in, 0, 0);
+    }
+    unsigned trail = row % 2 * 94 + in.p[1] - first;
+    room[0] = (uint8_t)(row / 2 + 0x81 + 0x40u * (row / 62));
+    room[1] = (uint8_t)(trail + 0x40 + (trail >= 0x3f));
+    return slice_make(room, 2);
+}
+
+/* Converts the first character by the extension. *out_bytes: its length; 0: it is unknown there too. */
+static enum err put_extended(struct msg_charset *c, struct slice in, struct buf *out, size_t *out_bytes)
+{
+    uint8_t room[2];
+    struct slice character = slice_sub(in, 0, 1 + (size_t)(in.p[0] > 0x80));
+    int why;
+    if (c->extension->jis_first != 0) {
+        character = as_shift_jis(in, c->extension->jis_first, room);
+    }
+    *out_bytes = 0;
+    if (character.n == 0) {
+        return OK;
+    }
+    if (c->extension_cd == ICONV_NONE) {
+        enum err e = converter_open(c->extension->other, &c->extension_cd);
+        if (e == ERR_CHARSET) {
             return OK;
         }
+        TRY(e);
     }
+    struct slice rest = character;
+    TRY(run_iconv(c->extension_cd, &rest, out, &why));
+    *out_bytes = character.n - rest.n;
+    if (why != 0 && c->extension->jis_first != 0) {
+        *out_bytes = character.n; /* its second octet would be taken for a first one */
+        return put_replacement(out);
+    }
+    return flush_iconv(c->extension_cd, out);
+}
+
+static size_t unit_bytes(const struct msg_charset *c)
+{
+    if (strncmp(c->name, "UTF-32", 6) == 0) {
+        return 4;
+    }
+    return 1 + (size_t)(strncmp(c->name, "UTF-16", 6) == 0);
+}
+
+/* Passes a character that the converter does not know. */
+static enum err put_unknown(struct msg_charset *c, struct slice *io_in, struct buf *out)
+{
+    size_t n = 0;
+    if (c->extension != NULL) {
+        TRY(put_extended(c, *io_in, out, &n));
+    }
+    if (n == 0) {
+        TRY(put_replacement(out));
+        n = unit_bytes(c);
+    }
+    *io_in = slice_sub(*io_in, n, io_in->n);
+    return OK;
 }
 
 static enum err feed_iconv(struct msg_charset *c, struct slice in, struct buf *out)
 {
     while (in.n > 0) {
+        struct slice step = slice_sub(in, 0, ICONV_STEP_BYTES);
+        struct slice rest = step;
         int why;
-        TRY(run_iconv(c->cd, &in, out, &why));
-        if (why == EINVAL && in.n < sizeof(c->carry)) {
+        TRY(run_iconv(c->cd, &rest, out, &why));
+        bool is_last = step.n == in.n;
+        in = slice_sub(in, step.n - rest.n, in.n);
+        bool incomplete = why == EINVAL && rest.n < sizeof(c->carry);
+        if ((incomplete && is_last) || (in.n == 1 && why != 0 && c->extension != NULL)) {
             memcpy(c->carry, in.p, in.n);
             c->carry_n = in.n;
             return OK;
         }
-        if (why != 0 && in.n > 0) {
-            TRY(put_replacement(out));
-            in = slice_sub(in, 1, in.n);
+        if (why != 0 && !incomplete && in.n > 0) {
+            TRY(put_unknown(c, &in, out));
         }
     }
     return OK;
@@ -283,12 +322,12 @@ static enum err feed_iconv_carry(struct msg_charset *c, struct slice in, struct 
 enum err msg_charset_feed(struct msg_charset *c, struct slice in, struct buf *out)
 {
     switch (c->kind) {
-    case MSG_CHARSET_LATIN1:
     case MSG_CHARSET_CP1252:
-        return feed_bytes(c->kind, in, out);
+        return feed_cp1252(in, out);
     case MSG_CHARSET_ICONV:
         return feed_iconv_carry(c, in, out);
     case MSG_CHARSET_UTF8:
+    case MSG_CHARSET_ASCII:
         break;
     }
     return feed_utf8_carry(c, in, out);
@@ -296,18 +335,18 @@ enum err msg_charset_feed(struct msg_charset *c, struct slice in, struct buf *ou
 
 enum err msg_charset_finish(struct msg_charset *c, struct buf *out)
 {
-    char step[64];
-    char *to = step;
-    size_t to_left = sizeof(step);
-    bool cut = c->carry_n > 0;
+    struct slice cut = slice_make(c->carry, c->carry_n);
     c->carry_n = 0;
     if (c->kind == MSG_CHARSET_ICONV) {
-        (void)iconv(c->cd, NULL, NULL, &to, &to_left);
+        TRY(flush_iconv(c->cd, out));
     }
-    if (cut) {
-        TRY(put_replacement(out));
+    if (cut.n == 0) {
+        return OK;
     }
-    return buf_append(out, step, sizeof(step) - to_left);
+    if (c->kind == MSG_CHARSET_ICONV) {
+        return put_unknown(c, &cut, out);
+    }
+    return put_not_utf8(c, cut, out);
 }
 
 static enum err feed_all(struct msg_charset *c, struct slice in, struct buf *out)

@@ -54,6 +54,7 @@ enum err msg_tree_outline(const struct msg_tree *t, struct arena *arena, struct 
         const struct msg_node *node = &t->nodes[i];
         parts[i].part = outline_place(t, i);
         parts[i].fields_bytes = parts[i].part.header_bytes - node->blank_bytes;
+        parts[i].view = (enum msg_view_kind)node->view;
         parts[i].end = u32_max(parts[i].end, i + 1);
         parts[node->parent].end = u32_max(parts[node->parent].end, parts[i].end);
         outline_type(slice_make(names + node->head.off, node->head.n), &parts[i]);

@@ -4,7 +4,7 @@
 #define PROTO_MESSAGE_OUTLINE_H
 
 #include "proto/base/arena.h"
-#include "proto/message/message.h"
+#include "proto/message/view.h"
 
 #ifdef __cplusplus
 extern "C" {
@@ -17,6 +17,7 @@ struct msg_outline_part {
     /* As the part is treated, so text/plain without a Content-Type. Both are empty if that has a second slash. */
     struct slice type;
     struct slice subtype;
+    enum msg_view_kind view;
     /* Of a multipart: what its body begins and ends with, outside of the delimiter lines (RFC 2046, 5.1.1). */
     uint32_t preamble_bytes;
     uint32_t epilogue_bytes;

@@ -1,5 +1,7 @@
 #include "proto/message/transfer.h"
 
+#include "proto/message/lanes.h"
+
 /* --- base64 --- */
 
 #define PAD 254
@@ -200,6 +202,15 @@ static size_t give_up_escape(struct msg_qp *d, uint8_t *to, size_t n)
 static size_t words_bytes(struct slice s)
 {
     size_t n = 0;
+    while (s.n - n >= LANES) {
+        lanes v = lanes_at(s.p + n);
+        size_t words = lanes_before(((v >= 0) & (v < ' ')) | (v == '='));
+        if (words < LANES) {
+            n += words;
+            break;
+        }
+        n += LANES;
+    }
     while (n < s.n && s.p[n] >= ' ' && s.p[n] != '=') {
         n++;
     }

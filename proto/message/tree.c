@@ -4,6 +4,7 @@
 #include "proto/base/mem.h"
 #include "proto/base/minmax.h"
 #include "proto/message/record.h"
+#include "proto/message/view.h"
 
 /* Parentheses, spaces and two numbers, in BODY and in BODYSTRUCTURE. */
 #define PUNCTUATION_BYTES 52
@@ -286,6 +287,9 @@ enum err msg_tree_describe(struct msg_tree *t, uint32_t index, const struct msg_
     node->family = (uint8_t)out_content->family;
     node->is_text = out_content->is_text;
     node->is_html = out_content->is_html;
+    if (t->outline && out_content->kind == MSG_PART_LEAF) {
+        node->view = (uint8_t)msg_view_kind_of(out_content->is_text, f->value[MSG_FIELD_CONTENT_TYPE]);
+    }
     t->has_attachment |= out_content->is_attachment;
     return OK;
 }
@@ -296,6 +300,7 @@ static enum err add_empty_child(struct msg_tree *t, uint32_t parent, uint32_t at
     TRY(msg_tree_add(t, parent, at, &index));
     struct msg_node *node = &t->nodes[index];
     node->is_text = true;
+    node->view = MSG_VIEW_PLAIN;
     TRY(charset_keep(t, "us-ascii", &node->charset_off));
     if (t->outline) {
         return outline_name(t, node, slice_str("text"), slice_str("plain"));

@@ -38,6 +38,7 @@ struct msg_node {
     uint8_t kind;          /* enum msg_part_kind */
     uint8_t encoding;      /* enum msg_encoding */
     uint8_t family;        /* enum msg_family */
+    uint8_t view;          /* enum msg_view_kind, in an outline */
     bool is_text;
     bool is_html;
     bool has_child;

@@ -1,5 +1,8 @@
 #include "proto/message/utf8.h"
 
+#include "proto/base/bytes.h"
+#include "proto/message/lanes.h"
+
 /* Bytes of the character that starts with b, or 0; and the range its second byte must be in. */
 static unsigned char_bytes(uint8_t b, uint8_t *lo, uint8_t *hi)
 {
@@ -23,11 +26,13 @@ static unsigned char_bytes(uint8_t b, uint8_t *lo, uint8_t *hi)
 static size_t ascii_bytes(const uint8_t *p, size_t n)
 {
     size_t i = 0;
-    for (; i + 8 <= n; i += 8) {
-        uint64_t v;
-        memcpy(&v, p + i, sizeof(v));
-        if ((v & UINT64_C(0x8080808080808080)) != 0) {
-            break;
+    if (n > 0 && p[0] >= 0x80) {
+        return 0;
+    }
+    for (; i + LANES <= n; i += LANES) {
+        size_t ascii = lanes_before(lanes_at(p + i) < 0);
+        if (ascii < LANES) {
+            return i + ascii;
         }
     }
     while (i < n && p[i] < 0x80) {
@@ -86,6 +91,10 @@ size_t utf8_put(uint8_t *to, uint32_t c)
         to[0] = (uint8_t)(0xc0 | c >> 6);
         to[1] = (uint8_t)(0x80 | (c & 0x3f));
         return 2;
+    }
+    if (c >= 0x10000) {
+        put_be32(to, 0xf0808080 | (c >> 18) << 24 | (c >> 12 & 0x3f) << 16 | (c >> 6 & 0x3f) << 8 | (c & 0x3f));
+        return 4;
     }
     to[0] = (uint8_t)(0xe0 | c >> 12);
     to[1] = (uint8_t)(0x80 | (c >> 6 & 0x3f));

@@ -18,7 +18,7 @@ size_t utf8_valid_bytes(struct slice s, enum utf8_stop *out_stop);
 /* The length of the character at the front; 0 when no valid one is there. */
 size_t utf8_character_bytes(struct slice s);
 bool utf8_is_ascii(struct slice s);
-/* Writes 1 to 3 bytes for a code point below U+10000. */
+/* Writes the 1 to 4 bytes of a code point. */
 size_t utf8_put(uint8_t *to, uint32_t c);
 
 #ifdef __cplusplus

@@ -5,7 +5,10 @@
 #include <cstdlib>
 #include <cstring>
 
+#include "proto/message/charset.h"
+#include "proto/message/canon.h"
 #include "proto/message/message.h"
+#include "proto/message/view.h"
 
 namespace
 {
@@ -69,22 +72,51 @@ void parse(slice message, const msg_limits &limits, size_t piece, buf *out)
     msg_parser_free(p);
 }
 
-void decode_parts(slice message, slice record)
+// The text as it is compared.
+void read_text(slice body, const msg_part &part, msg_view_kind kind, size_t piece, buf *out)
+{
+    msg_view view;
+    msg_canon canon = {};
+    buf text;
+    buf_init(&text, size_t{1} << 26);
+    must(msg_view_open(&view, kind, part.encoding, part.charset) == OK);
+    for (size_t at = 0; at < body.n; at += piece) {
+        must(msg_view_feed(&view, slice_sub(body, at, at + piece), &text) == OK);
+        must(msg_canon_feed(&canon, buf_slice(&text), out) == OK);
+        buf_reset(&text);
+    }
+    must(msg_view_finish(&view, &text) == OK);
+    must(msg_canon_finish(&canon, buf_slice(&text), out) == OK);
+    msg_view_close(&view);
+    buf_fini(&text);
+}
+
+// Where iconv finds a mistake can depend on the pieces, so only the charsets of our own code are compared.
+void view_part(slice body, const msg_part &part, size_t piece)
+{
+    for (msg_view_kind kind : {MSG_VIEW_FLOWED_DELSP, MSG_VIEW_HTML}) {
+        buf whole;
+        buf pieces;
+        buf_init(&whole, size_t{1} << 26);
+        buf_init(&pieces, size_t{1} << 26);
+        read_text(body, part, kind, SIZE_MAX / 2, &whole);
+        read_text(body, part, kind, piece, &pieces);
+        must(msg_charset_needs_iconv(slice_str(part.charset)) || slice_eq(buf_slice(&whole), buf_slice(&pieces)));
+        buf_fini(&whole);
+        buf_fini(&pieces);
+    }
+}
+
+void decode_parts(slice message, slice record, size_t piece)
 {
     msg_record r;
     must(msg_record_decode(record, &r) == OK);
     for (uint32_t i = 0; i < r.n_parts && i < 4; i++) {
         msg_part part;
         must(msg_part_at(&r, i, &part) == OK);
-        msg_decoder *d = nullptr;
+        view_part(slice_sub(message, part.body_off, size_t{part.body_off} + part.body_bytes), part, piece);
         buf out;
         buf_init(&out, size_t{1} << 26);
-        must(msg_decoder_new(part.encoding, part.charset, &d) == OK);
-        must(msg_decoder_feed(d, slice_sub(message, part.body_off, size_t{part.body_off} + part.body_bytes), &out) ==
-             OK);
-        must(msg_decoder_finish(d, &out) == OK);
-        msg_decoder_free(d);
-        buf_reset(&out);
         slice header = slice_sub(message, part.header_off, size_t{part.header_off} + part.header_bytes);
         must(msg_header_decode(header, &out) == OK);
         must(msg_param_text(header, "filename", &out) == OK);
@@ -116,7 +148,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     must(slice_eq(buf_slice(&whole), buf_slice(&pieces)));
     must(whole.len <= msg_limits_default.record_bytes_max);
     look_at_record(buf_slice(&whole), true);
-    decode_parts(rest, buf_slice(&whole));
+    decode_parts(rest, buf_slice(&whole), data[0]);
     buf_fini(&whole);
     buf_fini(&pieces);
     return 0;

@@ -47,7 +47,7 @@ static enum err address_show(struct sieve_call *call, struct sieve_mail *mail, s
 
 static enum err address_test(struct sieve_call *call, bool *out_result)
 {
-    return sieve_select_compare(call, address_show, out_result);
+    return sieve_select_compare(call, address_show, SIEVE_VALUES_EXACT, out_result);
 }
 
 SIEVE_COMMAND(address) = {

@@ -100,7 +100,8 @@ static enum err body_test(struct sieve_call *call, bool *out_result)
         return OK;
     }
     TRY(sieve_call_mail(call, &mail));
-    TRY(sieve_compare_begin(call, &call->positions[0]));
+    bool exact = sieve_has_tag(call, "raw") || sieve_has_tag(call, "content");
+    TRY(sieve_compare_begin_as(call, &call->positions[0], exact ? SIEVE_VALUES_EXACT : SIEVE_VALUES_TEXT));
     TRY(body_show(call, mail));
     return sieve_compare_end(call, out_result);
 }

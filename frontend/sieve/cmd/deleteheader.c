@@ -29,7 +29,7 @@ static enum err delete_if_matching(struct sieve_call *call, struct sieve_mail *m
         struct slice text;
         TRY(sieve_field_text(mail, field, &text));
         /* As a stream, since a command that is no test leaves the match variables alone. */
-        TRY(sieve_compare_begin(call, patterns));
+        TRY(sieve_compare_begin_as(call, patterns, SIEVE_VALUES_FIELDS));
         TRY(sieve_compare_open(call));
         TRY(sieve_compare_feed(call, text));
         TRY(sieve_compare_close(call));

@@ -109,12 +109,12 @@ static enum err header_show_parameters(struct sieve_call *call, struct sieve_mai
 static enum err header_test(struct sieve_call *call, bool *out_result)
 {
     if (sieve_has_tag(call, "param")) {
-        return sieve_select_compare(call, header_show_parameters, out_result);
+        return sieve_select_compare(call, header_show_parameters, SIEVE_VALUES_FIELDS, out_result);
     }
     if (sieve_has_tag(call, "type") || sieve_has_tag(call, "subtype") || sieve_has_tag(call, "contenttype")) {
-        return sieve_select_compare(call, header_show_type, out_result);
+        return sieve_select_compare(call, header_show_type, SIEVE_VALUES_EXACT, out_result);
     }
-    return sieve_select_compare(call, header_show_text, out_result);
+    return sieve_select_compare(call, header_show_text, SIEVE_VALUES_FIELDS, out_result);
 }
 
 SIEVE_COMMAND(header) = {

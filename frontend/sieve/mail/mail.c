@@ -26,6 +26,7 @@ enum err sieve_mail_new(const struct sieve_message *message, struct arena *arena
         .message = message,
         .arena = arena,
         .budget = budget,
+        .steps_to_grant = SIEVE_MAIL_STEPS_PER_BODY_BYTE * message->body_bytes,
         .fields = {.arena = arena, .budget = budget},
         .header_bytes = message->header.n,
         .header = message->header,

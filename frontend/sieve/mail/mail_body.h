@@ -27,14 +27,14 @@ MUST_CHECK enum err sieve_mail_stream(struct sieve_mail *mail, uint64_t off, uin
 
 enum sieve_body_form {
     SIEVE_BODY_CONTENT, /* without its transfer encoding, and in UTF-8 if its type is text */
-    SIEVE_BODY_TEXT,    /* always valid UTF-8, and HTML without its markup */
+    SIEVE_BODY_TEXT,    /* as proto/message/view.h shows it: always valid UTF-8 */
     SIEVE_BODY_FORMS
 };
 
 /* The body of a part of the outline. */
 MUST_CHECK enum err sieve_mail_decode(struct sieve_mail *mail, const struct msg_outline_part *part,
                                       enum sieve_body_form form, struct sieve_sink *sink);
-/* Whether people read the part as text: its type is text or XHTML, and its transfer encoding is known
+/* Whether people read the part as text: it has a view, and its transfer encoding is known
  * (RFC 2045, 6.4). */
 bool sieve_part_is_readable(const struct msg_outline_part *part);
 

@@ -144,11 +144,12 @@ enum err sieve_select_next(struct sieve_select *select, struct sieve_field **out
     return OK;
 }
 
-enum err sieve_select_compare(struct sieve_call *call, sieve_field_show show, bool *out_result)
+enum err sieve_select_compare(struct sieve_call *call, sieve_field_show show, enum sieve_values values,
+                              bool *out_result)
 {
     struct sieve_select select;
     TRY(sieve_select_begin(call, call->positions[0].strings, call->positions[0].n_strings, &select));
-    TRY(sieve_compare_begin(call, &call->positions[1]));
+    TRY(sieve_compare_begin_as(call, &call->positions[1], values));
     while (!sieve_compare_is_decided(call)) {
         struct sieve_field *field;
         TRY(sieve_select_next(&select, &field));

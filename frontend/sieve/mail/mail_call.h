@@ -53,7 +53,8 @@ MUST_CHECK enum err sieve_select_next(struct sieve_select *select, struct sieve_
 /* The whole of a test whose arguments are names and keys: `show` hands the values of each field to
  * sieve_compare_value. */
 typedef enum err (*sieve_field_show)(struct sieve_call *call, struct sieve_mail *mail, struct sieve_field *field);
-MUST_CHECK enum err sieve_select_compare(struct sieve_call *call, sieve_field_show show, bool *out_result);
+MUST_CHECK enum err sieve_select_compare(struct sieve_call *call, sieve_field_show show, enum sieve_values values,
+                                         bool *out_result);
 
 enum sieve_address_part {
     SIEVE_ADDRESS_ALL,

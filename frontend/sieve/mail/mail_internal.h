@@ -17,6 +17,12 @@ extern "C" {
  * as it stands (RFC 5228, 2.7.2). */
 #define SIEVE_MAIL_CONVERTERS_MAX 4000
 
+/* The budget grows with the body, but only while the body is read, so that no other work gains time by a large message.
+ * The first number is granted for each byte that is read, until the second has been granted for each byte of the body.
+ * A test takes 5 to 10 steps for a byte of usual text. */
+#define SIEVE_MAIL_STEPS_PER_READ_BYTE 200
+#define SIEVE_MAIL_STEPS_PER_BODY_BYTE 2000
+
 /* A header that sieve_mail_header has given out. */
 struct sieve_mail_version {
     struct slice header;
@@ -27,13 +33,16 @@ struct sieve_mail_version {
 struct sieve_mail_memo {
     struct sieve_fields *fields;           /* in `part_headers`; NULL: not read */
     struct slice bodies[SIEVE_BODY_FORMS]; /* in `part_bodies`; `p` is NULL: not kept */
+    bool is_too_long[SIEVE_BODY_FORMS];    /* to be kept */
+    bool has_converter;                    /* it is counted in `n_converters` */
 };
 
 struct sieve_mail {
     const struct sieve_message *message;
     struct arena *arena;
     struct sieve_budget *budget;
-    uint64_t n_converters; /* of iconv, that were opened */
+    uint64_t steps_to_grant; /* that sieve_mail_grant can still add to the budget */
+    uint64_t n_converters;   /* of iconv, for fields and parts */
 
     struct sieve_fields fields;
     size_t header_bytes;
@@ -51,6 +60,8 @@ struct sieve_mail {
     uint64_t window_off; /* in the body */
 };
 
+/* Adds steps to the budget for so many bytes of the body or of its text, which are about to be looked at. */
+void sieve_mail_grant(struct sieve_mail *mail, size_t bytes);
 /* The fields of a part that is not SIEVE_PART_TOP. */
 MUST_CHECK enum err sieve_mail_part_fields(struct sieve_mail *mail, uint32_t part, struct sieve_fields **out);
 /* A sink's `put` for a sink whose user is a struct buf. */

@@ -18,6 +18,14 @@ uint64_t sieve_mail_body_off(const struct sieve_mail *mail)
     return mail->message->header.n + strlen("\r\n");
 }
 
+void sieve_mail_grant(struct sieve_mail *mail, size_t bytes)
+{
+    uint64_t steps = u64_min((uint64_t)SIEVE_MAIL_STEPS_PER_READ_BYTE * bytes, mail->steps_to_grant);
+    steps = u64_min(steps, UINT64_MAX - mail->budget->steps);
+    mail->steps_to_grant -= steps;
+    mail->budget->steps += steps;
+}
+
 /* `off` counts from the start of the body, and lies within it. */
 static enum err piece_fetch(struct sieve_mail *mail, uint64_t off, struct slice *out)
 {
@@ -55,6 +63,7 @@ enum err sieve_mail_stream(struct sieve_mail *mail, uint64_t off, uint64_t bytes
         TRY(piece_at(mail, at, &piece));
         piece = slice_sub(piece, 0, end - at);
         at += piece.n;
+        sieve_mail_grant(mail, piece.n);
         TRY(sink->put(sink, piece));
     }
     return OK;

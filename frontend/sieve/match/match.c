@@ -6,12 +6,16 @@
 
 #include "frontend/sieve/match/method.h"
 #include "proto/base/mem.h"
+#include "proto/message/canon.h"
+#include "proto/message/utf8.h"
 
 #define PIECE_BYTES 4096
 #define KEYS_BYTES_MAX (1024 * 1024)
 #define STEPS_OF_MATCHER 500
 #define STEPS_OF_KEY 50
 #define STEPS_OF_PIECE 20
+#define STEPS_OF_READ_KEY_OCTET 10
+#define STEPS_OF_READ_WIDE_OCTET 2
 
 struct sieve_matcher {
     struct match_task task;
@@ -19,6 +23,10 @@ struct sieve_matcher {
     uint64_t n_values;
     struct buf held; /* text that may end within a character */
     struct buf folded;
+    bool reads;   /* keys and values are compared as they are read */
+    bool reading; /* the value being shown has yet to be brought into that form */
+    struct msg_canon canon;
+    struct buf as_read;
     bool wants_captures;
     struct sieve_captures captures;
 };
@@ -43,11 +51,21 @@ static enum err fold_for_method(struct sieve_matcher *m, struct slice *io_text)
     return match_fold(&m->task, *io_text, &m->folded, io_text);
 }
 
+static enum err reading_pay(struct sieve_matcher *m, struct slice piece)
+{
+    return sieve_budget_spend(m->task.budget, piece.n * (utf8_is_ascii(piece) ? 1 : STEPS_OF_READ_WIDE_OCTET));
+}
+
 static enum err matcher_add_key(struct sieve_matcher *m, struct slice key, size_t *io_room)
 {
     TRY(sieve_budget_spend(m->task.budget, STEPS_OF_KEY + key.n));
     if (key.n > *io_room) {
         return refuse_large_keys(m);
+    }
+    if (m->reads) {
+        buf_reset(&m->as_read);
+        TRY(msg_canon_text(key, &m->as_read));
+        key = buf_slice(&m->as_read);
     }
     TRY(fold_for_method(m, &key));
     if (key.n > *io_room) {
@@ -61,8 +79,20 @@ static enum err matcher_add_key(struct sieve_matcher *m, struct slice key, size_
     return e;
 }
 
+static enum err matcher_choose_form(struct sieve_matcher *m, const struct slice *keys, uint32_t n_keys)
+{
+    const struct sieve_match *how = &m->task.how;
+    m->reads = m->reads && how->type <= SIEVE_MATCH_REGEX && how->comparator != SIEVE_ASCII_NUMERIC;
+    for (uint32_t i = 0; i < n_keys && m->reads; i++) {
+        TRY(sieve_budget_spend(m->task.budget, STEPS_OF_READ_KEY_OCTET * keys[i].n));
+        m->reads = !match_key_is_about_blanks(how->type, keys[i]);
+    }
+    return OK;
+}
+
 static enum err matcher_prepare(struct sieve_matcher *m, const struct slice *keys, uint32_t n_keys)
 {
+    TRY(matcher_choose_form(m, keys, n_keys));
     m->task.state = mem_zalloc(m->method->state_bytes);
     if (m->task.state == NULL) {
         return ERR_NOMEM;
@@ -78,8 +108,8 @@ static enum err matcher_prepare(struct sieve_matcher *m, const struct slice *key
     return m->method->prepare(&m->task);
 }
 
-enum err sieve_matcher_new(struct sieve_match how, const struct slice *keys, uint32_t n_keys,
-                           struct sieve_budget *budget, struct sieve_matcher **out, const char **out_why)
+static enum err matcher_new(struct sieve_match how, bool reads, const struct slice *keys, uint32_t n_keys,
+                            struct sieve_budget *budget, struct sieve_matcher **out, const char **out_why)
 {
     TRY(sieve_match_check(how, out_why));
     TRY(sieve_budget_spend(budget, STEPS_OF_MATCHER));
@@ -88,9 +118,11 @@ enum err sieve_matcher_new(struct sieve_match how, const struct slice *keys, uin
         return ERR_NOMEM;
     }
     m->task = (struct match_task){.how = how, .budget = budget};
+    m->reads = reads;
     m->method = methods[how.type];
-    /* The sizes of pieces and of keys bound these two. */
+    /* The sizes of pieces, of keys and of whole values bound these. */
     buf_init(&m->held, SIZE_MAX / 2);
+    buf_init(&m->as_read, SIZE_MAX / 2);
     buf_init(&m->folded, SIZE_MAX / 2);
     enum err e = matcher_prepare(m, keys, n_keys);
     if (e == ERR_INVAL) {
@@ -104,6 +136,18 @@ enum err sieve_matcher_new(struct sieve_match how, const struct slice *keys, uin
     return OK;
 }
 
+enum err sieve_matcher_new(struct sieve_match how, const struct slice *keys, uint32_t n_keys,
+                           struct sieve_budget *budget, struct sieve_matcher **out, const char **out_why)
+{
+    return matcher_new(how, false, keys, n_keys, budget, out, out_why);
+}
+
+enum err sieve_matcher_new_as_read(struct sieve_match how, const struct slice *keys, uint32_t n_keys,
+                                   struct sieve_budget *budget, struct sieve_matcher **out, const char **out_why)
+{
+    return matcher_new(how, true, keys, n_keys, budget, out, out_why);
+}
+
 void sieve_matcher_free(struct sieve_matcher **matcher)
 {
     struct sieve_matcher *m = *matcher;
@@ -115,6 +159,7 @@ void sieve_matcher_free(struct sieve_matcher **matcher)
         mem_free(m->task.state);
     }
     buf_fini(&m->held);
+    buf_fini(&m->as_read);
     buf_fini(&m->folded);
     mem_free(m);
     *matcher = NULL;
@@ -128,6 +173,8 @@ static bool looks_at_text(const struct sieve_matcher *m)
 void sieve_matcher_begin(struct sieve_matcher *m)
 {
     m->n_values++;
+    m->reading = m->reads;
+    m->canon.held_n = 0;
     buf_reset(&m->held);
     if (looks_at_text(m)) {
         m->method->begin(&m->task);
@@ -139,6 +186,31 @@ static enum err feed_method(struct sieve_matcher *m, struct slice piece)
     TRY(sieve_budget_spend(m->task.budget, STEPS_OF_PIECE));
     TRY(fold_for_method(m, &piece));
     return m->method->feed(&m->task, piece);
+}
+
+static enum err feed_text(struct sieve_matcher *m, struct slice piece)
+{
+    if (!m->reading) {
+        return feed_method(m, piece);
+    }
+    buf_reset(&m->as_read);
+    TRY(reading_pay(m, piece));
+    TRY(msg_canon_feed(&m->canon, piece, &m->as_read));
+    return feed_method(m, buf_slice(&m->as_read));
+}
+
+static enum err feed_rest(struct sieve_matcher *m)
+{
+    struct slice rest = buf_slice(&m->held);
+    if (m->reading) {
+        buf_reset(&m->as_read);
+        TRY(msg_canon_finish(&m->canon, rest, &m->as_read));
+        rest = buf_slice(&m->as_read);
+    }
+    if (rest.n == 0) {
+        return OK;
+    }
+    return feed_method(m, rest);
 }
 
 /* The length of the text without a last character that may go on. */
@@ -154,12 +226,12 @@ static size_t before_open_character(struct slice text)
 
 static enum err feed_whole_characters(struct sieve_matcher *m, struct slice piece)
 {
-    if (m->task.how.comparator != SIEVE_UNICODE_CASEMAP) {
+    if (m->task.how.comparator != SIEVE_UNICODE_CASEMAP && !m->reading) {
         return feed_method(m, piece);
     }
     TRY(buf_append_slice(&m->held, piece));
     size_t whole = before_open_character(buf_slice(&m->held));
-    TRY(feed_method(m, slice_sub(buf_slice(&m->held), 0, whole)));
+    TRY(feed_text(m, slice_sub(buf_slice(&m->held), 0, whole)));
     buf_consume(&m->held, whole);
     return OK;
 }
@@ -175,8 +247,8 @@ enum err sieve_matcher_feed(struct sieve_matcher *m, struct slice piece)
 enum err sieve_matcher_end(struct sieve_matcher *m)
 {
     TRY(sieve_budget_spend(m->task.budget, STEPS_OF_PIECE));
-    if (looks_at_text(m) && m->held.len > 0) {
-        TRY(feed_method(m, buf_slice(&m->held)));
+    if (looks_at_text(m)) {
+        TRY(feed_rest(m));
     }
     if (!looks_at_text(m)) {
         return OK;
@@ -184,18 +256,46 @@ enum err sieve_matcher_end(struct sieve_matcher *m)
     return m->method->end(&m->task);
 }
 
-enum err sieve_matcher_value(struct sieve_matcher *m, struct slice value)
+static enum err match_whole(struct sieve_matcher *m, struct slice value)
 {
-    if (m->task.matched) {
-        return OK;
-    }
     sieve_matcher_begin(m);
+    m->reading = false;
     TRY(sieve_matcher_feed(m, value));
     TRY(sieve_matcher_end(m));
     if (m->task.matched && m->wants_captures && m->method->capture != NULL) {
         return m->method->capture(&m->task, value, &m->captures);
     }
     return OK;
+}
+
+static enum err whole_as_read(struct sieve_matcher *m, struct slice value)
+{
+    buf_reset(&m->as_read);
+    while (value.n > PIECE_BYTES) {
+        size_t n = before_open_character(slice_sub(value, 0, PIECE_BYTES));
+        TRY(msg_canon_feed(&m->canon, slice_sub(value, 0, n), &m->as_read));
+        TRY(reading_pay(m, slice_sub(value, 0, n)));
+        value = slice_sub(value, n, value.n);
+    }
+    TRY(reading_pay(m, value));
+    return msg_canon_finish(&m->canon, value, &m->as_read);
+}
+
+/* The value is first compared as it is, so that match variables get its own characters where they can. */
+enum err sieve_matcher_value(struct sieve_matcher *m, struct slice value)
+{
+    if (m->task.matched) {
+        return OK;
+    }
+    TRY(match_whole(m, value));
+    if (m->task.matched || !m->reads) {
+        return OK;
+    }
+    TRY(whole_as_read(m, value));
+    if (slice_eq(value, buf_slice(&m->as_read))) {
+        return OK;
+    }
+    return match_whole(m, buf_slice(&m->as_read));
 }
 
 bool sieve_matcher_is_decided(const struct sieve_matcher *m)

@@ -81,6 +81,11 @@ struct sieve_matcher;
  * long as the matcher, which has some megabytes of the heap at most, whatever the size of the values. */
 MUST_CHECK enum err sieve_matcher_new(struct sieve_match how, const struct slice *keys, uint32_t n_keys,
                                       struct sieve_budget *budget, struct sieve_matcher **out, const char **out_why);
+/* The same for values that are text for a reader: they and the keys are compared in the form of proto/message/canon.h.
+ * That does not hold for :value, :count and i;ascii-numeric, nor if a key asks for what this form hides. */
+MUST_CHECK enum err sieve_matcher_new_as_read(struct sieve_match how, const struct slice *keys, uint32_t n_keys,
+                                              struct sieve_budget *budget, struct sieve_matcher **out,
+                                              const char **out_why);
 /* Takes the address of the pointer, as SCOPED gives it. The pointer may be NULL. */
 void sieve_matcher_free(struct sieve_matcher **matcher);
 
@@ -108,7 +113,7 @@ struct sieve_captures {
 /* Call it before the first value if the script has variables. Finding them costs steps. */
 void sieve_matcher_want_captures(struct sieve_matcher *m);
 /* Of the first key that has matched the first value that matched. They are parts of that value, in the caller's memory:
- * copy them before it goes. */
+ * copy them before it goes. If it has only matched as it is read, they are parts of that form, in the matcher's. */
 const struct sieve_captures *sieve_matcher_captures(const struct sieve_matcher *m);
 
 #ifdef __cplusplus

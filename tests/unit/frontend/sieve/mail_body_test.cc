@@ -4,7 +4,6 @@
 #include <cstdio>
 
 #include "frontend/sieve/mail/mail_body.h"
-#include "frontend/sieve/mail/mail_html.h"
 #include "proto/base/mem.h"
 #include "tests/unit/frontend/sieve/mail_checks.h"
 
@@ -95,20 +94,6 @@ TEST(SieveBody, BrokenMimeIsReadAsTheStoreReadsIt)
     expect_true(rig, {R"(body :is "a${unicode:fffd}")"});
 }
 
-static std::string html_text(const std::string &html, size_t split)
-{
-    sieve_html state = {};
-    struct buf out;
-    buf_init(&out, 1 << 20);
-    struct slice all = slice_make(html.data(), html.size());
-    EXPECT_TRUE(sieve_html_feed(&state, slice_sub(all, 0, split), &out) == OK &&
-                sieve_html_feed(&state, slice_sub(all, split, all.n), &out) == OK &&
-                sieve_html_finish(&state, &out) == OK);
-    std::string text = SieveRig::text(buf_slice(&out));
-    buf_fini(&out);
-    return text;
-}
-
 TEST(SieveBody, AFloodOfCharsetsEndsNoScript)
 {
     SieveRig rig;
@@ -119,26 +104,66 @@ TEST(SieveBody, AFloodOfCharsetsEndsNoScript)
     expect_true(rig, {R"(body :is "а")", R"(body :is "last")"});
 }
 
-TEST(SieveBody, HtmlBecomesTheTextThatIsShown)
+TEST(SieveBody, TextIsComparedAsItIsReadInAnyPieces)
 {
-    const char *const rows[][2] = {
-        {"<!DOCTYPE html><HTML><body>\r\n two\r\n  <i>wo</i>rds </body>", "two words"},
-        {"<p>a</p> <P>b<br/>c<table><tr><td>d<td>e", "a\r\nb\r\nc\r\nd e"},
-        {"a<style type='x'>p>b{}</b></STYLE >b<script>1<2<</script>c<style/>d", "abcd"},
-        {"a<!-- <b> -- > --->b<!-->c", "abc"},
-        {"<a href = \"x>y\" title='>' it's>link</a>", "link"},
-        {"&lt;b&gt; &amp;amp; &euro;&AElig;&zwnj;&#65;&#x1F600;&#150;&#0;&#99999999999;",
-         "<b> &amp; €Æ\u200cA😀–\ufffd\ufffd"},
-        {"a&nbsp;&#32;b&shy;c &copy 1 &unknown; AT&T &#; &#xg;", "a bc © 1 &unknown; AT&T &#; &#xg;"},
-        {"1 < 2 <3 &", "1 < 2 <3 &"},
-        {"&aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa;<aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa><",
-         "&aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa;<"},
-    };
-    for (const auto &row : rows) {
-        for (size_t split = 0; split <= strlen(row[0]); split++) {
-            ASSERT_EQ(html_text(row[0], split), row[1]) << split;
-        }
+    SieveRig rig;
+    rig.message = "Content-Type: multipart/report; boundary=b\n\n--b\n\nthe annual\n\tmeeting in Montre\u0301al\n"
+                  "--b\nContent-Type: text/html\n\nflight\u00a0LH<b>1</b>\u200c23 Geb&uuml;h\u00adr\n"
+                  "--b\nContent-Type: text/plain; format=flowed; delsp=yes\n\n> gar \n> den\n"
+                  "--b\nContent-Type: message/delivery-status\n\nFinal-Recipient: rfc822; lost@far.test\n--b--\n";
+    for (size_t piece_bytes : {1, 1000}) {
+        rig.piece_bytes = piece_bytes;
+        expect_true(rig, {R"(body :is "The annual meeting in Montréal")", R"(body :contains "annual   meeting")",
+                          R"(body :matches "*annual meeting*é*")", R"(body :regex "annual meet(ing)? in")",
+                          R"(body :comparator "i;octet" :contains "annual meeting")", R"(body :contains "> garden")",
+                          R"(body :comparator "i;unicode-casemap" :contains "FLIGHT LH123 GEBÜHR")",
+                          R"(body :contains "Gebu${unicode:308}hr")", R"(body :contains "lost@far.test")",
+                          R"(body :raw :contains "annual${hex:0d 0a 09}meeting")"});
+        expect_false(rig, {R"(body :raw :contains "annual meeting")", R"(body :content "text" :contains "Montréal")",
+                           R"(body :content "text" :contains "garden")", R"(body :contains "annualmeeting")"});
     }
+}
+
+TEST(SieveBody, AKeyAboutBlanksSeesThem)
+{
+    const char *const tests[] = {R"(body :contains "   ")",
+                                 R"(body :matches "*   *")",
+                                 R"(body :contains "${unicode:200b}")",
+                                 R"(body :contains "${hex:0a}-- ${hex:0d}")",
+                                 R"(body :regex "a {3}b")",
+                                 R"(body :regex "a[^${hex:0a}]*c")",
+                                 R"(body :regex "a\\s\\s")"};
+    SieveRig rig;
+    for (const char *test : tests) {
+        rig.message = "A: b\n\na   b\u200b c\n-- \n";
+        expect_true(rig, {test});
+        rig.message = "A: b\n\na b\nc -- d\n";
+        expect_false(rig, {test});
+    }
+}
+
+TEST(SieveBody, TheBudgetGrowsWithTheBodyWhileItIsRead)
+{
+    SieveRig rig;
+    rig.limits.steps = 1000000;
+    std::string rule = R"(if body :contains "lottery" { stop; })";
+    for (const char *type : {"text/html", "text/plain; charset=koi8-r"}) {
+        rig.message =
+            std::string("Content-Type: ") + type + "\n\n" + times(2000, "<p>a lot \xd4\xc5\xcb\xd3\xd4</p>\n") + "end";
+        EXPECT_EQ(rig.run("require \"body\";" + times(40, rule) + R"(if body :contains "end" { discard; })"),
+                  "discard");
+        expect_has(rig.run("require \"body\";" + times(1000, rule)), "takes too long");
+    }
+    expect_has(rig.run(times(5000, R"(if header "a" "b" {})")), "takes too long");
+}
+
+TEST(SieveBody, PartsThatAreReadAgainKeepTheirCharset)
+{
+    SieveRig rig;
+    std::string part = "--b\nContent-Type: text/plain; charset=koi8-r\n\n" + std::string(100, '\xc1');
+    rig.message = "Content-Type: multipart/mixed; boundary=b\n\n--b\n\n" + std::string(4 * 1024 * 1024 - 100, 'x') +
+                  "\n" + times(2100, part + "\n") + part + "\xc2\n--b--\n";
+    expect_true(rig, {R"(allof(not body :is "", body :contains "аб"))"});
 }
 
 TEST(SieveMime, OptionsTakeTypesAndParametersApart)
@@ -306,8 +331,18 @@ TEST(SieveView, FiftyMebibytesAreStreamedInSmallPiecesWithinTheBudget)
     EXPECT_EQ(bytes, 50u * 1024 * 1022 * 3 / 4);
     EXPECT_LT(view.arena.used_bytes, 4096u);
     EXPECT_GT(view.budget.steps, sieve_limits_default.steps / 2);
-    view.budget.steps = 1000000;
-    EXPECT_EQ(sieve_mail_decode(view.mail, &outline.parts[0], SIEVE_BODY_CONTENT, &sink), ERR_LIMIT);
+}
+
+TEST(SieveView, ALargeBodyWithLittleTextIsDecodedOnce)
+{
+    ViewOf view("Content-Type: text/html\r\n", "a<img src='" + std::string(1 << 16, 'x') + "'>", 1 << 20, 100);
+    msg_outline outline;
+    sieve_sink sink = {[](sieve_sink *, struct slice) { return OK; }, nullptr, false};
+    ASSERT_EQ(sieve_mail_outline(view.mail, &outline), OK);
+    ASSERT_EQ(sieve_mail_decode(view.mail, &outline.parts[0], SIEVE_BODY_TEXT, &sink), OK);
+    uint64_t read_bytes = view.read_bytes;
+    ASSERT_EQ(sieve_mail_decode(view.mail, &outline.parts[0], SIEVE_BODY_TEXT, &sink), OK);
+    EXPECT_EQ(view.read_bytes, read_bytes);
 }
 
 TEST(SieveView, ASmallBodyIsDecodedOnce)

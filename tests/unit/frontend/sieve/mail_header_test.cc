@@ -21,6 +21,26 @@ TEST(SieveHeader, OnlyATabAtAFoldBecomesASpace)
     EXPECT_EQ(rig.value_after(R"(if header :matches "subject" "*" {})", "${1}"), "a\tb c \td \n\te");
 }
 
+TEST(SieveHeader, ValuesAreComparedAsTheyAreReadButAddressesAreNot)
+{
+    SieveRig rig;
+    rig.message = "Subject: Bu\u0308ro  \n   report\u00a0no. 1\nX-Composed: Büro\nFrom: bo\u200bss@example.org\n\n";
+    expect_true(rig, {R"(header :is "subject" "Büro report no. 1")", R"(header :contains "subject" "ro  report")",
+                      R"(header :is "x-composed" "Bu${unicode:308}ro")", R"(header :regex "subject" "^Büro rep")",
+                      R"(header :contains "subject" "     ")"});
+    expect_false(rig, {R"(header :comparator "i;octet" :contains "subject" "Büro")",
+                       R"(header :contains "subject" "      ")", R"(address "from" "boss@example.org")"});
+    EXPECT_EQ(rig.value_after(R"(if header :matches "subject" "Büro * no. ?" {})", "${1}${2}"), "report1");
+}
+
+TEST(SieveHeader, TheBudgetGrowsWithTheHeader)
+{
+    SieveRig rig;
+    rig.message = "To: " + std::string(900000, 'x') + "\n\n";
+    rig.limits.steps = 5000000;
+    EXPECT_EQ(rig.run(times(3, R"(if header :contains "to" "y" {})")), "implicit keep");
+}
+
 TEST(SieveHeader, AnIndexCountsThroughTheNamesInTheirOrder)
 {
     SieveRig rig;

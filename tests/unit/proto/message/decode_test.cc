@@ -144,7 +144,59 @@ TEST(Decode, MakesUndecodableBytesReplacementCharacters)
     EXPECT_EQ("\xef\xbf\xbd", decode_all(MSG_ENC_8BIT, "utf-8", "\xe2\x82"));
     EXPECT_EQ("A\xef\xbf\xbd", decode_all(MSG_ENC_8BIT, "shift_jis", "A\x82"));
     EXPECT_EQ("\xef\xbf\xbd\xef\xbf\xbd!", decode_all(MSG_ENC_8BIT, "euc-kr", "\xff\xff!"));
-    EXPECT_EQ("\xc3\xa9\xef\xbf\xbd", decode_all(MSG_ENC_8BIT, "us-ascii", "\xc3\xa9\xe9"));
+    EXPECT_EQ("\ufffdh", decode_all(MSG_ENC_8BIT, "utf-16le", std::string("\0\xdch\0", 4)));
+    EXPECT_EQ("\ufffdあ", decode_all(MSG_ENC_7BIT, "iso-2022-jp", "\x1b$B/!$\"\x1b(B"));
+}
+
+TEST(Decode, LabelsInAnySpellingStandForTheirSupersets)
+{
+    const struct {
+        std::vector<const char *> labels;
+        const char *octets;
+        const char *text;
+    } rows[] = {
+        {{"iso-8859-1", "L1", "ISO_8859-1:1987", "cp-1252", "Win1252", "x-cp1252", "us-ascii"},
+         "\x8cuvre \xe9",
+         "Œuvre é"},
+        {{"us-ascii", "ansi_x3.4-1968"}, "\xc3\xa9", "é"},
+        {{"latin2", "iso8859-2", "ISO 8859_2", "csISOLatin2", "8859-2", "iso-8859-2*pl"}, "\xb3", "ł"},
+        {{"iso-8859-9", "latin5"}, "\x80\xf0", "€ğ"},
+        {{"iso-8859-11", "tis620", "dos-874"}, "\x80\xa1", "€ก"},
+        {{"cp850", "IBM-850", "windows-850", "csPC850Multilingual"}, "\x81", "ü"},
+        {{"ibm866", "866", "csIBM866"}, "\xef", "я"},
+        {{"koi8-u", "koi8-ru"}, "\xa4\xae", "єў"},
+        {{"x-mac-cyrillic", "MacCyrillic"}, "\xdf", "я"},
+        {{"ibm037", "cp37"}, "\xc1", "A"},
+        {{"gb2312", "cp936", "x-gbk", "chinese", "euc-cn"}, "\x81\x40\x80\x95\x32\x82\x36\x80", "丂€𠀀€"},
+        {{"big5", "x-x-big5", "cp950", "big5-hkscs"}, "\xa3\xe1\x9d\xef\xa4\xa4", "€嘅中"},
+        {{"x-sjis", "ms932", "Shift-JIS", "ms_kanji"}, "\x87\x40\xb1\\", "①ｱ\\"},
+        {{"euc-jp", "x-euc-jp"}, "\xad\xa1\x8e\xb1\xf9\xf5\xa4\xa2", "①ｱ﨑あ"},
+        {{"iso-2022-jp", "csISO2022JP"}, "\x1b$B-!yu$\"\x1b(I1\x1b(B\xb2", "①﨑あｱｲ"},
+        {{"euc-kr", "korean", "windows-949"}, "\x8c\x63", "똠"},
+        {{"unicode", "ucs-2", "utf16"}, "\xfe\xff\x30\x42", "あ"},
+    };
+    for (const auto &row : rows) {
+        for (const char *label : row.labels) {
+            EXPECT_EQ(row.text, decode_all(MSG_ENC_8BIT, label, row.octets)) << label;
+        }
+    }
+}
+
+TEST(Decode, CharactersAcrossTheStepsOfIconvAreWhole)
+{
+    std::string in = "a";
+    std::string text = "a";
+    for (int i = 0; i < 600; i++) {
+        in += i % 2 == 0 ? "\xa4\xa2" : "\xad\xa1";
+        text += i % 2 == 0 ? "あ" : "①";
+        if (i == 300) {
+            for (int k = 0; k < 400; k++) {
+                in += "\x8f\xb0\xa1";
+                text += "丂";
+            }
+        }
+    }
+    EXPECT_EQ(text, decode(MSG_ENC_8BIT, "euc-jp", in));
 }
 
 TEST(Decode, ReadsTransferEncodingAndCharsetTogether)
@@ -166,7 +218,8 @@ TEST(Decode, ConvertsSearchKeysOfAllowedCharsetsOnly)
     EXPECT_EQ(OK, msg_charset_to_utf8("ISO-8859-1", slice_str("\xe9"), &out.b));
     EXPECT_EQ(OK, msg_charset_to_utf8("utf-8", slice_str("x"), &out.b));
     EXPECT_EQ("\xc3\xa9x", out.str());
-    for (const char *name : {"", "iso-2022-cn-ext", "ISO-2022-CN-EXT", "utf-8//ignore", "../x", "INTERNAL", "UCS-4"}) {
+    for (const char *name :
+         {"", "iso-2022-cn-ext", "ISO-2022-CN-EXT", "utf-8//ignore", "../x", "INTERNAL", "x-", "cp"}) {
         EXPECT_EQ(ERR_CHARSET, msg_charset_to_utf8(name, slice_str("x"), &out.b)) << name;
     }
     EXPECT_EQ("\xc3\xa9x", out.str());
