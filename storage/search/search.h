@@ -2,13 +2,14 @@
  * in steps of rising cost: the row, the message record, the header block, the text of the body. A key that cannot be
  * decided yet is unknown, and AND, OR and NOT combine unknowns, so most messages cost no more than their row. Decided
  * keys are not evaluated again, and all text keys share one pass over the body. Text compares as substring under
- * i;unicode-casemap (RFC 5051), after decoding. The full-text index (storage/text) says along with the row which texts
- * a message cannot have; whether it has one is always decided by reading it.
+ * i;unicode-casemap (RFC 5051), as a reader sees it (proto/message/view.h and canon.h). The full-text index
+ * (storage/text) says along with the row which texts a message cannot have; whether it has one is always decided by
+ * reading it.
  *
- * Searched are the header, the body's text parts and the headers of messages in it, and for TEXT also the MIME headers
- * of parts, with the decoded names of attachments. Of a message with more parts than the parser tells apart (message.h)
- * the whole body is searched undecoded, too. Memory: the key tree in the arena, and about half a MiB of buffers for a
- * message of any size, 2 MiB when its record lacks some of its parts. */
+ * Searched are the header, the body's texts, HTML also as its source, and the headers of messages in it, and for TEXT
+ * also the MIME headers of parts, with the decoded names of attachments. Of a message with more parts than the parser
+ * tells apart (message.h) the whole body is searched undecoded, too. Memory: the key tree in the arena, and about half
+ * a MiB of buffers for a message of any size, 2 MiB when its record lacks some of its parts. */
 #ifndef STORAGE_SEARCH_SEARCH_H
 #define STORAGE_SEARCH_SEARCH_H
 
@@ -82,6 +83,7 @@ struct search {
     struct buf header;
     struct buf raw;
     struct buf decoded;
+    struct buf canonical;
     struct buf mapped;
     struct buf parts;        /* a record made from the message, */
     struct msg_record whole; /* decoded */

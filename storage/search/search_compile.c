@@ -92,7 +92,10 @@ static enum err compile_text(struct search *s, struct search_key *k)
         return ERR_LIMIT;
     }
     SCOPED_BUF(mapped, SEARCH_NEEDLE_BYTES_MAX);
-    TRY(msg_casemap(pb_slice(k->pb->text), &mapped));
+    buf_reset(&s->canonical);
+    TRY(msg_canon_text(pb_slice(k->pb->text), &s->canonical));
+    /* Characters without width alone are found nowhere. The empty text would be found everywhere. */
+    TRY(msg_casemap(s->canonical.len > 0 ? buf_slice(&s->canonical) : pb_slice(k->pb->text), &mapped));
     void *copy = arena_dup(s->arena, buf_slice(&mapped).p, mapped.len);
     if (copy == NULL) {
         return ERR_NOMEM;
@@ -353,6 +356,7 @@ void search_init(struct search *s)
     buf_init(&s->header, SEARCH_HEADER_BYTES_MAX);
     buf_init(&s->raw, SIZE_MAX / 2);
     buf_init(&s->decoded, SIZE_MAX / 2);
+    buf_init(&s->canonical, SIZE_MAX / 2);
     buf_init(&s->mapped, SIZE_MAX / 2);
     buf_init(&s->parts, SIZE_MAX / 2);
 }
@@ -391,6 +395,7 @@ void search_fini(struct search *s)
     buf_fini(&s->header);
     buf_fini(&s->raw);
     buf_fini(&s->decoded);
+    buf_fini(&s->canonical);
     buf_fini(&s->mapped);
     buf_fini(&s->parts);
 }

@@ -1,3 +1,4 @@
+#include "proto/message/utf8.h"
 #include "storage/mailbox/content.h"
 #include "storage/search/search_internal.h"
 
@@ -12,6 +13,25 @@ enum err search_read(const struct search *s, const struct search_message *m, uin
         return ERR_CORRUPT; /* the record names bytes past the message's end */
     }
     return content_read(s->store, m->email, off, n, out);
+}
+
+enum err search_map(struct search *s, struct msg_canon *canon, struct slice utf8)
+{
+    buf_reset(&s->canonical);
+    TRY(msg_canon_feed(canon, utf8, &s->canonical));
+    return msg_casemap(buf_slice(&s->canonical), &s->mapped);
+}
+
+enum err search_map_last(struct search *s, struct msg_canon *canon, struct slice utf8)
+{
+    buf_reset(&s->canonical);
+    TRY(msg_canon_finish(canon, utf8, &s->canonical));
+    return msg_casemap(buf_slice(&s->canonical), &s->mapped);
+}
+
+bool search_value_is_plain(struct slice value)
+{
+    return slice_find(value, '?') == value.n && utf8_is_ascii(value);
 }
 
 static size_t piece_bytes(struct slice value)
@@ -34,22 +54,28 @@ enum err search_value_text(struct search *s, struct slice value, enum err (*put)
 {
     while (value.n > 0) {
         size_t n = piece_bytes(value);
-        buf_reset(&s->decoded);
-        TRY(msg_header_decode(slice_sub(value, 0, n), &s->decoded));
-        TRY(put(ctx, buf_slice(&s->decoded)));
+        struct slice text = slice_sub(value, 0, n);
+        if (!search_value_is_plain(text)) {
+            buf_reset(&s->decoded);
+            TRY(msg_header_decode(text, &s->decoded));
+            text = buf_slice(&s->decoded);
+        }
+        TRY(put(ctx, text));
         value = slice_sub(value, n, value.n);
     }
     return OK;
 }
 
-/* The casemap of US-ASCII text without encoded words is upper case. False for other text. */
+/* Printable US-ASCII without encoded words and with single spaces is compared in upper case. False for other text. */
 static bool plain_text(struct slice value, uint8_t *upper)
 {
+    uint8_t before = 0;
     for (size_t i = 0; i < value.n; i++) {
         uint8_t c = value.p[i];
-        if (c >= 0x80 || c == '\n' || (c == '=' && i + 1 < value.n && value.p[i + 1] == '?')) {
+        if ((c >= 0x80) | (c < ' ') | ((c == '?') & (before == '=')) | ((c == ' ') & (before == ' '))) {
             return false;
         }
+        before = c;
         upper[i] = ascii_upper(c);
     }
     return true;
@@ -67,7 +93,7 @@ static bool plain_addresses(struct slice value, uint8_t *s, size_t *out_n)
     bool angle = false;
     for (size_t i = 0; i < value.n; i++) {
         uint8_t c = value.p[i];
-        if (c == '\\') {
+        if (c == '\\' || (c == ' ' && quoted && n > 0 && s[n - 1] == ' ')) {
             return false;
         }
         if (c == '"') {
@@ -114,27 +140,34 @@ static enum err put_plain(struct slice value, bool address, struct buf *out, boo
 }
 
 struct field_text {
-    struct buf *mapped;
+    struct search *s;
+    struct msg_canon canon;
     bool address;
     enum err (*added)(void *ctx);
     void *ctx;
 };
 
-static enum err put_piece(void *ctx, struct slice utf8)
+/* Text has been added to search.mapped behind `before`. */
+static enum err piece_added(struct field_text *f, size_t before)
 {
-    struct field_text *f = ctx;
-    size_t before = f->mapped->len;
-    TRY(msg_casemap(utf8, f->mapped));
-    if (f->address && f->mapped->len > before) {
-        uint8_t *added = f->mapped->base + f->mapped->off + before;
-        buf_truncate(f->mapped, before + search_drop_quotes(added, f->mapped->len - before));
+    struct buf *mapped = &f->s->mapped;
+    if (f->address && mapped->len > before) {
+        buf_truncate(mapped, before + search_drop_quotes(mapped->base + mapped->off + before, mapped->len - before));
     }
     return f->added(f->ctx);
 }
 
+static enum err put_piece(void *ctx, struct slice utf8)
+{
+    struct field_text *f = ctx;
+    size_t before = f->s->mapped.len;
+    TRY(search_map(f->s, &f->canon, utf8));
+    return piece_added(f, before);
+}
+
 enum err search_field_text(struct search *s, struct slice value, bool address, enum err (*added)(void *ctx), void *ctx)
 {
-    struct field_text f = {.mapped = &s->mapped, .address = address, .added = added, .ctx = ctx};
+    struct field_text f = {.s = s, .address = address, .added = added, .ctx = ctx};
     bool plain;
     TRY(put_plain(value, address, &s->mapped, &plain));
     if (plain) {
@@ -146,7 +179,10 @@ enum err search_field_text(struct search *s, struct slice value, bool address, e
         TRY(msg_addresses_text(value, &s->raw));
         value = buf_slice(&s->raw);
     }
-    return search_value_text(s, value, put_piece, &f);
+    TRY(search_value_text(s, value, put_piece, &f));
+    size_t before = s->mapped.len;
+    TRY(search_map_last(s, &f.canon, slice_str("")));
+    return piece_added(&f, before);
 }
 
 struct value_match {

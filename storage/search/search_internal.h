@@ -3,6 +3,7 @@
 #define STORAGE_SEARCH_SEARCH_INTERNAL_H
 
 #include "proto/message/field.h"
+#include "proto/message/canon.h"
 #include "proto/message/message.h"
 #include "storage/mailbox/email.h"
 #include "storage/search/search.h"
@@ -31,7 +32,7 @@ struct search_key {
     size_t set;           /* UIDS: which of search.sets */
     struct slice name;    /* HEADER, ADDRESS */
     enum msg_field field; /* the same, MSG_FIELD_OTHER when the record does not keep it */
-    struct slice needle;  /* casemapped text */
+    struct slice needle;  /* canonical and casemapped text */
     struct search_key *children;
     size_t n_children;
 };
@@ -100,6 +101,11 @@ MUST_CHECK enum err search_eval(struct search *s, struct search_message *m, enum
 /* --- search_header.c --- */
 /* Whether the header block has the key's field with its text in the value. An empty text asks for the field only. */
 MUST_CHECK enum err search_field(struct search *s, const struct search_key *k, struct slice block, bool *out);
+/* Whether a header value is its own decoded text, but for the line ends of its folds. */
+bool search_value_is_plain(struct slice value);
+/* Appends the next piece of a text to search.mapped, canonical and casemapped. The second one takes the last piece. */
+MUST_CHECK enum err search_map(struct search *s, struct msg_canon *canon, struct slice utf8);
+MUST_CHECK enum err search_map_last(struct search *s, struct msg_canon *canon, struct slice utf8);
 /* Calls put with the decoded text of a header value, in pieces of bounded size, each valid during the call. */
 MUST_CHECK enum err search_value_text(struct search *s, struct slice value,
                                       enum err (*put)(void *ctx, struct slice utf8), void *ctx);
@@ -130,6 +136,7 @@ struct search_pass {
     struct search_message *m;
     /* Called when search.mapped has new text, with SEARCH_TEXT_END behind each. It consumes what it needs no more. */
     enum err (*take)(struct search_pass *p);
+    struct msg_canon canon;
     size_t kept;    /* bytes at the front of search.mapped that take has seen */
     bool done;      /* set by take, to end the pass */
     bool addresses; /* address fields come once more, as ADDRESS compares them */

@@ -1,7 +1,9 @@
-/* The texts of a message, decoded and casemapped: for the matcher (search_scan.c) and for the index. */
+/* The texts of a message, decoded, canonical and casemapped: for the matcher (search_scan.c) and for the index. */
 #include "storage/search/search_text.h"
 
 #include "proto/base/mem.h"
+#include "proto/base/scope.h"
+#include "proto/message/view.h"
 #include "storage/search/search_internal.h"
 
 #define RANGE_BYTES ((uint32_t)8 * 1024) /* read at a time */
@@ -40,7 +42,7 @@ static enum err put_text(void *ctx, struct slice utf8)
     struct search_pass *p = ctx;
     while (utf8.n > 0 && !p->done) {
         size_t n = step_bytes(utf8);
-        TRY(msg_casemap(slice_sub(utf8, 0, n), &p->s->mapped));
+        TRY(search_map(p->s, &p->canon, slice_sub(utf8, 0, n)));
         TRY(hand_over(p, GATHER_BYTES));
         utf8 = slice_sub(utf8, n, utf8.n);
     }
@@ -53,8 +55,14 @@ static enum err put_mapped(void *ctx)
     return hand_over(ctx, GATHER_BYTES);
 }
 
-static enum err end_text(struct search_pass *p)
+/* Takes the text's last piece. */
+static enum err end_text(struct search_pass *p, struct slice utf8)
 {
+    if (utf8.n > STEP_BYTES) {
+        TRY(put_text(p, utf8));
+        utf8.n = 0;
+    }
+    TRY(search_map_last(p->s, &p->canon, utf8));
     TRY(buf_append_u8(&p->s->mapped, SEARCH_TEXT_END));
     return hand_over(p, GATHER_BYTES);
 }
@@ -71,23 +79,30 @@ static enum err put_file_name(struct search_pass *p, struct slice field, struct 
     }
     buf_reset(&p->s->decoded);
     TRY(msg_param_text(value, f == MSG_FIELD_CONTENT_TYPE ? "name" : "filename", &p->s->decoded));
-    TRY(put_text(p, buf_slice(&p->s->decoded)));
-    return end_text(p);
+    return end_text(p, buf_slice(&p->s->decoded));
 }
 
 /* The field's name, a colon and its decoded value; of a line that is no field, the line. */
-static enum err put_field(struct search_pass *p, struct slice field, struct slice value)
+static enum err put_field_text(struct search_pass *p, struct slice field, struct slice value)
 {
+    if (field.n > 0 && value.p == field.p + field.n + 1 && search_value_is_plain(value)) {
+        return end_text(p, slice_make(field.p, field.n + 1 + value.n));
+    }
     if (field.n > 0) {
         TRY(put_text(p, field));
         TRY(put_text(p, slice_str(":")));
     }
     TRY(search_value_text(p->s, value, put_text, p));
-    TRY(end_text(p));
+    return end_text(p, slice_str(""));
+}
+
+static enum err put_field(struct search_pass *p, struct slice field, struct slice value)
+{
+    TRY(put_field_text(p, field, value));
     TRY(put_file_name(p, field, value));
     if (p->addresses && search_is_address(field)) {
         TRY(search_field_text(p->s, value, true, put_mapped, p));
-        TRY(end_text(p));
+        TRY(end_text(p, slice_str("")));
     }
     return search_spend(p->s, 1 + (unsigned)(value.n / 16));
 }
@@ -107,36 +122,77 @@ static enum err put_block(void *ctx, struct slice block, bool *out_done)
 
 /* --- bytes of the message --- */
 
-static enum err put_bytes(struct search_pass *p, struct msg_decoder *d, uint32_t off, uint32_t left)
+static enum err put_view(struct search_pass *p, const struct msg_part *part, enum msg_view_kind kind)
 {
+    SCOPED(msg_view_close) struct msg_view view = {.decoder = NULL};
     struct search *s = p->s;
-    while (left > 0 && !p->done) {
+    uint32_t off = part->body_off;
+    TRY(msg_view_open(&view, kind, part->encoding, part->charset));
+    for (uint32_t left = part->body_bytes; left > 0 && !p->done;) {
         uint32_t n = left < RANGE_BYTES ? left : RANGE_BYTES;
         buf_reset(&s->raw);
         buf_reset(&s->decoded);
         TRY(search_read(s, p->m, off, n, &s->raw));
-        TRY(msg_decoder_feed(d, buf_slice(&s->raw), &s->decoded));
+        TRY(msg_view_feed(&view, buf_slice(&s->raw), &s->decoded));
         TRY(put_text(p, buf_slice(&s->decoded)));
         TRY(search_spend(s, SEARCH_COST_CLOCK));
         off += n;
         left -= n;
     }
-    if (!p->done) {
-        buf_reset(&s->decoded);
-        TRY(msg_decoder_finish(d, &s->decoded));
-        TRY(put_text(p, buf_slice(&s->decoded)));
-    }
-    return end_text(p);
+    buf_reset(&s->decoded);
+    TRY(msg_view_finish(&view, &s->decoded));
+    return end_text(p, buf_slice(&s->decoded));
 }
 
-static enum err put_range(struct search_pass *p, enum msg_encoding encoding, const char *charset, uint32_t off,
-                          uint32_t bytes)
+struct kind_search {
+    bool is_text;
+    enum msg_view_kind kind;
+};
+
+static enum err kind_in_block(void *ctx, struct slice block, bool *out_done)
 {
-    struct msg_decoder *d;
-    TRY(msg_decoder_new(encoding, charset, &d));
-    enum err e = put_bytes(p, d, off, bytes);
-    msg_decoder_free(d);
-    return e;
+    struct kind_search *k = ctx;
+    struct slice field;
+    struct slice value;
+    struct slice line;
+    *out_done = false;
+    while (!*out_done && msg_header_next(&block, &field, &value, &line)) {
+        if (slice_ieq_str(field, "Content-Type")) {
+            k->kind = msg_view_kind_of(k->is_text, value);
+            *out_done = true;
+        }
+    }
+    return OK;
+}
+
+static enum err kind_by_header(struct search_pass *p, const struct msg_part *part, enum msg_view_kind *out)
+{
+    struct kind_search k = {.is_text = part->is_text, .kind = msg_view_kind_of(part->is_text, slice_str(""))};
+    bool found = false;
+    if (part->index == 0) {
+        TRY(kind_in_block(&k, p->m->record->headers, &found));
+    }
+    if (!found) {
+        TRY(search_blocks(p->s, p->m, part->header_off, part->body_off, kind_in_block, &k));
+    }
+    *out = k.kind;
+    return OK;
+}
+
+/* The source of HTML is a second text: it has the addresses of links, for one. */
+static enum err put_leaf(struct search_pass *p, const struct msg_part *part, struct msg_view_hints hints)
+{
+    enum msg_view_kind kind;
+    if (!msg_view_kind_by_hints(hints, part, &kind)) {
+        TRY(kind_by_header(p, part, &kind));
+    }
+    if (kind != MSG_VIEW_NONE) {
+        TRY(put_view(p, part, kind));
+    }
+    if (kind == MSG_VIEW_HTML && !p->done) {
+        TRY(put_view(p, part, MSG_VIEW_PLAIN));
+    }
+    return OK;
 }
 
 static enum err put_header(struct search_pass *p, uint32_t off, uint32_t bytes)
@@ -144,7 +200,7 @@ static enum err put_header(struct search_pass *p, uint32_t off, uint32_t bytes)
     return search_blocks(p->s, p->m, off, off + bytes, put_block, p);
 }
 
-static enum err put_part(struct search_pass *p, uint32_t index)
+static enum err put_part(struct search_pass *p, uint32_t index, struct msg_view_hints hints)
 {
     struct msg_part part;
     struct msg_part parent;
@@ -155,8 +211,8 @@ static enum err put_part(struct search_pass *p, uint32_t index)
             TRY(put_header(p, part.header_off, part.header_bytes)); /* text of the outer message's body */
         }
     }
-    if (part.kind == MSG_PART_LEAF && part.is_text) {
-        TRY(put_range(p, part.encoding, part.charset, part.body_off, part.body_bytes));
+    if (part.kind == MSG_PART_LEAF && !p->done) {
+        TRY(put_leaf(p, &part, hints));
     }
     return search_spend(p->s, 1);
 }
@@ -193,12 +249,17 @@ static enum err put_body_zone(struct search_pass *p)
 {
     TRY(search_load_parts(p->s, p->m));
     const struct msg_record *r = p->m->record;
+    struct msg_view_hints hints = msg_view_hints_of(r);
     for (uint32_t i = 0; !p->done && i < r->n_parts; i++) {
-        TRY(put_part(p, i));
+        TRY(put_part(p, i, hints));
     }
     /* Parts that even a new record lacks: the body is searched undecoded. */
     if (!p->done && msg_record_lacks(r, MSG_LACKS_PARTS) && r->header_bytes < r->size_bytes) {
-        TRY(put_range(p, MSG_ENC_8BIT, "utf-8", r->header_bytes, r->size_bytes - r->header_bytes));
+        struct msg_part body = {.body_off = r->header_bytes,
+                                .body_bytes = r->size_bytes - r->header_bytes,
+                                .encoding = MSG_ENC_8BIT,
+                                .charset = "utf-8"};
+        TRY(put_view(p, &body, MSG_VIEW_PLAIN));
     }
     return OK;
 }
@@ -207,6 +268,7 @@ enum err search_pass_run(struct search_pass *p, enum text_zone zone)
 {
     buf_reset(&p->s->mapped);
     p->kept = 0;
+    p->canon.held_n = 0;
     TRY(zone == TEXT_ZONE_HEADER ? put_header_zone(p) : put_body_zone(p));
     return hand_over(p, 1);
 }

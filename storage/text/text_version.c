@@ -4,34 +4,34 @@
 
 #include "proto/base/hash.h"
 #include "proto/base/scope.h"
+#include "proto/message/canon.h"
 #include "proto/message/message.h"
 #include "proto/message/utf8.h"
 #include "storage/text/text_segment.h"
 
 /* Raise this when the format changes, or the text that search_text.c and proto/message take from a mail.
  * tests/unit/storage/text/text_index_test.cc notices both. */
-#define FORMAT 1
+#define FORMAT 2
 /* No character from here on has a case or a decomposition. */
 #define MAPPED_END 0x30000
 #define PAGE_CHARACTERS 256
 
-/* The mapping itself is summed up, so that only a change of it counts, and every change. */
+/* The mappings themselves are summed up, so that only a change of them counts, and every change. */
 static enum err sum_casemap(uint32_t *io_sum)
 {
+    SCOPED_BUF(canonical, SIZE_MAX / 2);
     SCOPED_BUF(mapped, SIZE_MAX / 2);
     for (uint32_t page = 0; page < MAPPED_END; page += PAGE_CHARACTERS) {
         uint8_t text[PAGE_CHARACTERS * 4];
         size_t n = 0;
         for (uint32_t c = page; c < page + PAGE_CHARACTERS; c++) {
-            if (c < 0x10000) {
-                n += utf8_put(text + n, c);
-            } else {
-                put_be32(text + n, 0xf0808080 | (c >> 12) << 16 | (c >> 6 & 0x3f) << 8 | (c & 0x3f));
-                n += 4;
-            }
+            n += utf8_put(text + n, c);
         }
         buf_reset(&mapped);
+        buf_reset(&canonical);
+        TRY(msg_canon_text(slice_make(text, n), &canonical));
         TRY(msg_casemap(slice_make(text, n), &mapped));
+        *io_sum = crc32c(*io_sum, canonical.base, canonical.len);
         *io_sum = crc32c(*io_sum, mapped.base, mapped.len);
     }
     return OK;

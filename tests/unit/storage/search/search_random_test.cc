@@ -7,6 +7,10 @@
 #include <set>
 #include <sstream>
 
+#include "proto/message/field.h"
+#include "proto/message/canon.h"
+#include "proto/message/view.h"
+
 using namespace search_test;
 
 namespace
@@ -46,7 +50,10 @@ std::string fold(const std::string &s)
 {
     struct buf b;
     buf_init(&b, SIZE_MAX / 2);
-    EXPECT_EQ(OK, msg_casemap(view(s), &b));
+    EXPECT_EQ(OK, msg_canon_text(view(s), &b));
+    std::string folded = take(&b);
+    buf_init(&b, SIZE_MAX / 2);
+    EXPECT_EQ(OK, msg_casemap(view(folded.empty() ? s : folded), &b));
     return take(&b);
 }
 
@@ -58,16 +65,23 @@ std::string decode_value(struct slice v)
     return take(&b);
 }
 
-std::string decode_part(const std::string &raw, const struct msg_part &p)
+std::string decode_part(const std::string &raw, const struct msg_part &p, msg_view_kind kind = MSG_VIEW_PLAIN)
 {
-    struct msg_decoder *d = nullptr;
+    struct msg_view v;
     struct buf b;
     buf_init(&b, SIZE_MAX / 2);
-    EXPECT_EQ(OK, msg_decoder_new(p.encoding, p.charset, &d));
-    EXPECT_EQ(OK, msg_decoder_feed(d, slice_sub(view(raw), p.body_off, p.body_off + p.body_bytes), &b));
-    EXPECT_EQ(OK, msg_decoder_finish(d, &b));
-    msg_decoder_free(d);
+    EXPECT_EQ(OK, msg_view_open(&v, kind, p.encoding, p.charset));
+    EXPECT_EQ(OK, msg_view_feed(&v, slice_sub(view(raw), p.body_off, p.body_off + p.body_bytes), &b));
+    EXPECT_EQ(OK, msg_view_finish(&v, &b));
+    msg_view_close(&v);
     return take(&b);
+}
+
+msg_view_kind kind_of(const std::string &raw, const struct msg_part &p)
+{
+    struct msg_fields fields;
+    msg_fields_read(&fields, slice_sub(view(raw), p.header_off, p.body_off));
+    return p.kind == MSG_PART_LEAF ? msg_view_kind_of(p.is_text, fields.value[MSG_FIELD_CONTENT_TYPE]) : MSG_VIEW_NONE;
 }
 
 /* As addresses are compared. */
@@ -149,7 +163,11 @@ void read_texts(Fact *f)
             read_block(slice_sub(all, p.header_off, p.header_off + p.header_bytes),
                        message ? &f->body_texts : &f->header_texts, nullptr);
         }
-        if (p.kind == MSG_PART_LEAF && p.is_text) {
+        msg_view_kind kind = kind_of(f->mail.raw, p);
+        if (kind != MSG_VIEW_NONE) {
+            f->body_texts.push_back(fold(decode_part(f->mail.raw, p, kind)));
+        }
+        if (kind == MSG_VIEW_HTML) {
             f->body_texts.push_back(fold(decode_part(f->mail.raw, p)));
         }
     }

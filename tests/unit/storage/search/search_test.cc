@@ -280,6 +280,50 @@ TEST_F(Search, bodies_are_searched_after_transfer_encoding_and_charset)
     EXPECT_EQ((Uids{1, 2, 3, 4, 5, 6}), hits(text(OP(BODY), "")));
 }
 
+TEST_F(Search, text_is_found_as_it_is_read)
+{
+    const std::string rows[][3] = {
+        {"Content-Type: text/html\r\n", "<a href=\"https://shop.test/x\">&Uuml;ber</a>wei&shy;sung<p>4711",
+         "überweisung 4711"},
+        {"Content-Type: text/html\r\n", "<a href=\"https://bank.test/x\"\r\n class=b>y</a>", "bank.test/x\" class"},
+        {"Content-Type: application/xhtml+xml\r\n", "<p>O&#39;Brien</p>", "o'brien"},
+        {"", "the annual\r\nmeeting", "annual \t meeting"},
+        {"", "Vi\u00ea\u0323t\u00a0Nam", "VIỆT nam"},
+        {"Content-Type: text/plain; format=flowed\r\n", "> garden \r\n> party", "garden party"},
+        {"Content-Type: text/plain; format=flowed; delsp=yes\r\n", "日本 \r\n語", "日本語"},
+        {"Content-Type: message/delivery-status\r\n", "Final-Recipient: rfc822;\r\n lost@far.test", "; lost@far"},
+    };
+    std::string parts;
+    for (const auto &row : rows) {
+        add(letter(row[0], row[1]));
+        parts += "--o\r\n" + row[0] + "\r\n" + row[1] + "\r\n";
+    }
+    std::string many; /* so that the record lacks the types */
+    for (int i = 0; i < 400; i++) {
+        many += "--o\r\nContent-Type: image/png; name=" + std::string(100, 'n') + "\r\n\r\npixels\r\n";
+    }
+    add(letter("Content-Type: multipart/mixed; boundary=o\r\n", parts + "--o--\r\n"));
+    add(letter("Content-Type: multipart/mixed; boundary=o\r\n", many + parts + "--o--\r\n"));
+    for (uint32_t i = 0; i < std::size(rows); i++) {
+        EXPECT_EQ((Uids{i + 1, 9, 10}), hits(text(OP(BODY), rows[i][2]))) << rows[i][2];
+    }
+    for (const char *no : {"pixels", "annualmeeting", "sung4711", "\u200b"}) {
+        EXPECT_EQ((Uids{}), hits(text(OP(BODY), no))) << no;
+    }
+}
+
+TEST_F(Search, blanks_in_a_field_are_one)
+{
+    add(letter("Subject: quarterly\r\n\treport\r\nCc: \"Ann  Lee\" <a@b>\r\n", "x"));
+    add(letter("Subject: quarterly  report\r\nCc: =?utf-8?q?Ann=C2=A0Lee?= <a@b>\r\n", "x"));
+    add(letter("Subject: quarterly report\r\nCc: Ann Lee <a@b>\r\n", "x"));
+    for (const char *key : {"quarterly report", "quarterly\t report"}) {
+        EXPECT_EQ((Uids{1, 2, 3}), hits(named(OP(HEADER), "Subject", key)));
+        EXPECT_EQ((Uids{1, 2, 3}), hits(text(OP(TEXT), key)));
+    }
+    EXPECT_EQ((Uids{1, 2, 3}), hits(named(OP(ADDRESS), "Cc", "ann lee")));
+}
+
 TEST_F(Search, every_text_part_and_the_headers_of_messages_inside_count)
 {
     add("From: a@b.c\r\nContent-Type: multipart/mixed; boundary=o\r\n\r\npreamble-word\r\n"

@@ -463,16 +463,18 @@ TEST_F(TextIndex, the_format_and_the_text_of_mails_change_only_with_the_version)
         signature(rnd, 6) +
         "MIME-Version: 1.0\r\nContent-Type: multipart/mixed; boundary=b\r\n\r\npreamble\r\n"
         "--b\r\nContent-Type: text/html; charset=windows-1252\r\nContent-Transfer-Encoding: quoted-printable\r\n\r\n"
-        "<b>Stra=DFe</b> &amp; so=\r\nft =80uro =XY\r\n"
+        "<b>Stra</b>=DFe &Zcaron; &amp; so=\r\nft =80uro =XY\r\n"
         "--b\r\nContent-Type: text/plain; charset=unknown\r\n\r\nbad\xff 日本語のメール ﬁne\r\n"
+        "--b\r\nContent-Type: text/plain; format=flowed; delsp=yes\r\n\r\n> hy\u00adph \r\n> en\r\n"
+        "--b\r\nContent-Type: message/delivery-status\r\n\r\nStatus: caf\xe9\r\n"
         "--b\r\nContent-Type: image/png; name*0*=utf-8''gr%C3%BC; name*1=n.png\r\n\r\npixels\r\n"
         "--b\r\nContent-Type: message/rfc822\r\n\r\nSubject: inner\r\nContent-Transfer-Encoding: base64\r\n\r\n"
         "bmVl ZGxl\r\n--b--\r\nepilogue\r\n");
     catch_up(s);
     struct text_head head;
     memcpy(&head, rows().begin()->second.data(), sizeof(head));
-    EXPECT_EQ(1u, head.version >> 32);
-    EXPECT_EQ(2970693184u, head.sum);
+    EXPECT_EQ(2u, head.version >> 32);
+    EXPECT_EQ(1150053884u, head.sum);
 }
 
 /* --- faults --- */

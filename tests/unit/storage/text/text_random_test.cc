@@ -44,6 +44,7 @@ const Script kScripts[] = {
     {"iso-2022-jp", "のにはをがぱカタナー日本語xy", ""},
     {"euc-kr", "한국어메일검색가각", " "},
     {"tis-620", "กขคงจนมยรเแำ้", ""},
+    {"utf-8", "abe\u0302\u0301", " \t\n\u00a0"},
     {"utf-16", "ﬁǆ㍿ﷺ𝐀😀𠮷İıſ①ｶﾞａe\u0301", " \u3000"},
     {"utf-8", "مرحباשלוםनमस्तेab", " "},
 };
@@ -110,6 +111,21 @@ class TextRandom : public Indexed
         return s;
     }
 
+    /* Markup and soft line breaks within words: the words that are shown are not those of the source. */
+    std::string written(const std::string &shown, uint64_t type)
+    {
+        static const char *const kMarkup[] = {"<b>", "</b>", "&shy;", "<!-- note -->", "<a href='link'>"};
+        std::string s;
+        for (const std::string &c : characters(shown)) {
+            bool cut = pick(9) == 0;
+            s += c + (cut && type == 1 ? kMarkup[pick(std::size(kMarkup))] : cut && type == 2 ? " \r\n" : "");
+        }
+        if (type == 1) {
+            texts.push_back(s);
+        }
+        return s;
+    }
+
     const Script &script()
     {
         return kScripts[pick(std::size(kScripts))];
@@ -119,7 +135,7 @@ class TextRandom : public Indexed
     {
         const Script &sc = script();
         std::string t = prose(sc, 1 + pick(40));
-        return pick(2) == 0
+        return pick(2) == 0 && t.find('\n') == std::string::npos
                    ? t
                    : std::string("=?") + sc.charset + "?q?" + escaped(converted(t, sc.charset), '=', "") + "?=";
     }
@@ -151,14 +167,17 @@ class TextRandom : public Indexed
             }
             return all + line + "--\r\n";
         }
-        std::string bytes = converted(prose(sc, pick(25) == 0 ? 9000 : pick(300)), sc.charset);
+        static const char *const kTypes[] = {"text/plain", "text/html", "text/plain; format=flowed; delsp=yes",
+                                             "message/delivery-status"};
+        uint64_t type = pick(std::size(kTypes));
+        std::string bytes = converted(written(prose(sc, pick(25) == 0 ? 9000 : pick(300)), type), sc.charset);
         if (kind == 3) {
             return "Content-Type: application/pdf\r\nContent-Disposition: attachment; filename*=utf-8''" +
                    escaped(prose(sc, 12), '%', "") + "\r\n\r\n" + base64(bytes);
         }
         const std::string bodies[] = {"8bit\r\n\r\n" + bytes, "base64\r\n\r\n" + base64(bytes),
                                       "quoted-printable\r\n\r\n" + escaped(bytes, '=', "=\r\n")};
-        return std::string("Content-Type: text/plain; charset=") + (pick(15) == 0 ? "unknown" : sc.charset) +
+        return std::string("Content-Type: ") + kTypes[type] + "; charset=" + (pick(15) == 0 ? "unknown" : sc.charset) +
                "\r\nContent-Transfer-Encoding: " + bodies[kind];
     }
 
