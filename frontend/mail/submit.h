@@ -46,7 +46,7 @@ struct submit {
     bool sender_proven;                   /* the reverse-path is not forged, so it may be sent notices */
     /* The user who has submitted or stored the message, or the one that a script answers. NULL or "": none has. */
     const char *submitter;
-    bool keeps_sender; /* of a redirect: it has the header that the reverse-path's owner has just sent or stored */
+    bool keeps_sender; /* of a redirect: submit_redirect_is_logins */
     bool kept;         /* of a redirect: the script's owner has a copy, or would not miss the message */
 
     /* The parameters of MAIL. All may be left out. */

@@ -170,7 +170,11 @@ enum err submit_content_of_reply(struct submit_content *c, const struct held *ma
 
 bool submit_redirect_is_logins(const struct submit_redirect *r, const struct held *mail)
 {
-    return r->login[0] != '\0' && (strcmp(r->login, r->owner) == 0 || slice_eq(r->header, buf_slice(&mail->header)));
+    if (r->login[0] == '\0') {
+        return false;
+    }
+    return strcmp(r->login, r->owner) == 0 || slice_eq(r->header, buf_slice(&mail->header)) ||
+           slice_ieq_str(slice_str(mail_address_domain(r->reverse_path)), mail_address_domain(r->owner));
 }
 
 static enum err select_from(struct slice header, struct buf *out)

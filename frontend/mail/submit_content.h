@@ -62,14 +62,16 @@ MUST_CHECK enum err submit_content_of_reply(struct submit_content *c, const stru
 /* What has happened to a message before a script redirects it. */
 struct submit_redirect {
     const char *id;
-    const char *owner;   /* of the script */
-    const char *login;   /* of the session that has brought the message; "": none */
-    struct slice header; /* as it came */
+    const char *owner;        /* of the script */
+    const char *login;        /* of the session that has brought the message; "": none */
+    const char *reverse_path; /* this and the header as they came */
+    struct slice header;
 };
 /* `signing_domain`, `verdicts` and `results` are set as they were when the message came. mail: as it leaves. */
 MUST_CHECK enum err submit_content_of_redirect(struct submit_content *c, const struct held *mail,
                                                const struct submit_redirect *r);
-/* Whether the message leaves in the name of the user who has brought it: no other user has changed its header. */
+/* Whether the message leaves in the name of the user who has brought it: no user of another domain has changed
+ * its header. */
 bool submit_redirect_is_logins(const struct submit_redirect *r, const struct held *mail);
 
 /* Appends the ARC set of the tenant's domain, if the message is sealed and the domain has a key. *io_room: how many

@@ -60,8 +60,11 @@ enum err script_queue_redirects(struct script_plan *p, struct script_version *v,
 {
     const struct script_mail *m = p->mail;
     const struct held mail = held_with_header(m->content, v->header);
-    const struct submit_redirect redirect = {
-        .id = m->id, .owner = p->host->account->name, .login = m->login, .header = p->job->message->header};
+    const struct submit_redirect redirect = {.id = m->id,
+                                             .owner = p->host->account->name,
+                                             .login = m->login,
+                                             .reverse_path = m->reverse_path,
+                                             .header = p->job->message->header};
     SCOPED(submit_content_fini) struct submit_content content = {.cfg = NULL};
     submit_content_init(&content, m->cfg->submit);
     content.signing_domain = m->signing_domain;

@@ -58,6 +58,11 @@ class TwoDomains(ScriptCase):
             self.assertEqual(self.signers(self.left_for(address)), {"shop.test"})
             self.assertRegex(self.left_for(address).sender, "^SRS0=")
 
+    def test_a_colleagues_edit_keeps_sender_and_signature_within_the_domain(self) -> None:
+        self.submit("anna@example.test", self.user("colleague", f'{EDIT} redirect "within@far.test";'))
+        left = self.left_for("within@far.test")
+        self.assertEqual((left.sender, self.signers(left)), ("anna@example.test", {"example.test"}))
+
     def test_an_editors_domain_does_not_sign_a_from_that_no_login_has_proven(self) -> None:
         self.submit("anna@example.test", self.user("tagger@shop.test", f'{EDIT} redirect "unproven@far.test";'), author=STRANGER)
         self.assertEqual(self.signers(self.left_for("unproven@far.test")), set())
