@@ -120,6 +120,16 @@ class TwoDomains(ScriptCase):
         self.assert_second_message_holds(user, lambda: self.submit(user, second), "e")
         self.assertNotIn(second, self.held_accounts())
 
+    def test_redirects_count_for_the_total_of_the_domain(self) -> None:
+        self.server.ctl("domain", "add", "small.test")
+        self.server.ctl("limit", "set", "small.test", "--total", "--recipients-hour", "3")
+        user = self.user("only@small.test", 'redirect "g1@far.test"; redirect "g2@far.test";')
+        self.submit(user, user)
+        self.left_for("g2@far.test")
+        self.submit(user, user)
+        self.assertIn("more than 3 recipients", eventually(lambda: self.held_accounts().get(user), "the hold"))
+        self.wait_queued(["g1@far.test", "g2@far.test"], "--from", user)
+
     def test_a_script_of_another_domain_has_nobody_held(self) -> None:
         user, other = self.limited("customer"), self.limited("fan@shop.test", 'redirect "f1@far.test"; redirect "f2@far.test";')
         for _ in range(2):

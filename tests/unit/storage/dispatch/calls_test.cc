@@ -179,15 +179,18 @@ TEST_F(Calls, a_relay_for_local_mail_gets_nothing_else_and_nothing_while_another
     pass(1000, {&other});
     ASSERT_EQ(1u, other.work.size());
     EXPECT_EQ("local", other.work[0].id);
-    EXPECT_EQ(0u, counted().relays);
-    EXPECT_EQ(20u, counted().unserved);
+    struct census now_counted;
+    ASSERT_EQ(OK, census_take(d, &now_counted));
+    EXPECT_EQ(0u, now_counted.relays);
+    EXPECT_EQ(20u, now_counted.unserved);
 
     pass(100, {&relay, &other});
     send(local);
     pass(1000, {&relay, &other});
     EXPECT_EQ(1u, other.work.size());
     EXPECT_EQ(21u, relay.work.size());
-    EXPECT_EQ(0u, counted().unserved);
+    ASSERT_EQ(OK, census_take(d, &now_counted));
+    EXPECT_EQ(0u, now_counted.unserved);
 }
 
 TEST_F(Calls, mail_with_an_unknown_must_waits_without_blocking_other_mail)
