@@ -106,6 +106,15 @@ enum err incoming_open(const struct config *c, struct incoming *in, struct smtp_
     return OK;
 }
 
+struct local_dmarc_config incoming_local_dmarc(const struct config *c, const struct incoming *in)
+{
+    return (struct local_dmarc_config){.dns = c->smtp_verify ? in->dns : NULL,
+                                       .time_ms = c->smtp_verify_ms,
+                                       .authserv_id =
+                                           c->smtp_authserv_id[0] != '\0' ? c->smtp_authserv_id : c->hostname,
+                                       .trusted_sealers = c->smtp_trusted_sealers};
+}
+
 enum err incoming_teacher_open(const struct config *c, enum io_backend io, struct incoming *in,
                                struct imap_server_config *imap, struct buf *why)
 {

@@ -7,6 +7,7 @@
 #include "frontend/filter/teacher.h"
 #include "frontend/imap/imap.h"
 #include "frontend/session/networks.h"
+#include "frontend/mail/local_dmarc.h"
 #include "frontend/smtp/smtp.h"
 
 struct incoming {
@@ -26,6 +27,8 @@ MUST_CHECK enum err incoming_open(const struct config *c, struct incoming *in, s
 /* Lets Rspamd learn from what the users of `imap` move. */
 MUST_CHECK enum err incoming_teacher_open(const struct config *c, enum io_backend io, struct incoming *in,
                                           struct imap_server_config *imap, struct buf *why);
+/* The same checks for mail that scripts redirect to our own users. After incoming_open. */
+struct local_dmarc_config incoming_local_dmarc(const struct config *c, const struct incoming *in);
 void incoming_close(struct incoming *in);
 
 #endif /* DEPLOY_PROGRAM_INCOMING_H */

@@ -213,18 +213,16 @@ static struct submit_config submit_config_of(const struct frontend *f)
 static void scripts_make(struct frontend *f)
 {
     const struct config *c = f->config;
-    f->scripts =
-        (struct script_config){.backend = f->backend,
-                               .spool = &f->incoming.spool,
-                               .submit = &f->smtp.submit,
-                               .hostname = c->hostname,
-                               .authserv_id = c->smtp_authserv_id[0] != '\0' ? c->smtp_authserv_id : c->hostname,
-                               .limits = sieve_limits_default,
-                               .redirects_hour = (uint32_t)c->sieve_redirects_hour,
-                               .letters_hour = (uint32_t)c->sieve_replies_hour,
-                               .letters_from_user = strcmp(c->sieve_reply_sender, "user") == 0,
-                               .detail_folders = c->smtp_detail_folders,
-                               .relay_accept = c->relay_accept};
+    f->scripts = (struct script_config){.backend = f->backend,
+                                        .spool = &f->incoming.spool,
+                                        .submit = &f->smtp.submit,
+                                        .hostname = c->hostname,
+                                        .limits = sieve_limits_default,
+                                        .redirects_hour = (uint32_t)c->sieve_redirects_hour,
+                                        .letters_hour = (uint32_t)c->sieve_replies_hour,
+                                        .letters_from_user = strcmp(c->sieve_reply_sender, "user") == 0,
+                                        .detail_folders = c->smtp_detail_folders,
+                                        .relay_accept = c->relay_accept};
     script_metrics_register();
     f->scripts.limits.redirects = (uint32_t)c->sieve_redirects_max;
 }
@@ -412,6 +410,7 @@ static enum err parts_start(struct frontend *f, const char *rpc_urls, const char
     TRY(dkim_signer_open(f->backend, &f->signer));
     protocols_make(f);
     TRY(incoming_open(f->config, &f->incoming, &f->smtp, why));
+    f->scripts.dmarc = incoming_local_dmarc(f->config, &f->incoming);
     enum io_backend io;
     TRY(loop_backend_decide(io_backend_parse(f->config->io_backend), &io, why));
     TRY(incoming_teacher_open(f->config, io, &f->incoming, &f->imap, why));

@@ -5,6 +5,7 @@
 #include "proto/base/hash.h"
 #include "proto/base/mem.h"
 #include "proto/base/minmax.h"
+#include "proto/message/domain_name.h"
 
 #define CACHE_BYTES_MAX (16 * 1024 * 1024)
 /* While servers keep silent the channel sends 640 questions a second, and all others wait behind them. */
@@ -192,18 +193,12 @@ enum err dns_lookup(struct dns *d, const char *name, enum dns_type type, struct 
     return look_up(d, name, type, true, arena, out);
 }
 
-/* Stands for the domain that somebody has registered: two labels, or three below the likes of "co.uk". */
 static uint64_t registered_domain_hash(struct slice name)
 {
+    struct slice domain = domain_name_registered(name);
     uint64_t hash = 0;
-    unsigned labels = 0;
-    for (size_t n = 1; n <= name.n; n++) {
-        uint8_t c = ascii_lower(name.p[name.n - n]);
-        labels += c == '.';
-        if (c == '.' && labels >= 2 && !(n <= strlen(".com.au") && name.p[name.n - 3] == '.')) {
-            break;
-        }
-        hash = 131 * hash + c;
+    for (size_t i = 0; i < domain.n; i++) {
+        hash = 131 * hash + ascii_lower(domain.p[i]);
     }
     return hash;
 }

@@ -67,7 +67,7 @@ static enum err facts_of_mail(const struct imap_sieve *run, const struct imap_ma
     out->occasion = SIEVE_AT_IMAP_FILTER;
     out->to = out->owner;
     out->hostname = run->s->cfg->scripts->hostname;
-    out->authserv_id = run->s->cfg->scripts->authserv_id;
+    out->authserv_id = run->s->cfg->scripts->dmarc.authserv_id;
     out->mailbox = run->mailbox_name;
     out->unique = arena_strdup(host->arena, unique);
     if (out->unique == NULL) {

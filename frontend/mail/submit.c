@@ -214,7 +214,7 @@ static enum err row_set_leaving(struct submit *s, const struct submit_mail *mail
 
 static void row_set_local(const struct submit *s, const struct submit_mail *mail, struct row *row)
 {
-    row->message.flags |= QUEUE_FLAG_LOCAL;
+    row->message.flags |= QUEUE_FLAG_LOCAL | s->local_flags;
     if (s->kind == SUBMIT_REDIRECT || tenant_is_submitter(s, mail)) {
         row->message.submitter = row_text(s->submitter);
     }

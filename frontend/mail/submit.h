@@ -46,8 +46,9 @@ struct submit {
     bool sender_proven;                   /* the reverse-path is not forged, so it may be sent notices */
     /* The user who has submitted or stored the message, or the one that a script answers. NULL or "": none has. */
     const char *submitter;
-    bool keeps_sender; /* of a redirect: submit_redirect_is_logins */
-    bool kept;         /* of a redirect: the script's owner has a copy, or would not miss the message */
+    bool keeps_sender;    /* of a redirect: submit_redirect_is_logins */
+    bool kept;            /* of a redirect: the script's owner has a copy, or would not miss the message */
+    uint32_t local_flags; /* of a redirect: QUEUE_FLAG_* that tell local_dmarc.h what to check */
 
     /* The parameters of MAIL. All may be left out. */
     uint32_t flags; /* QUEUE_FLAG_* about TLS, UTF-8, RET and DELIVERBY */

@@ -4,6 +4,7 @@
 #include "frontend/session/held.h"
 #include "frontend/session/identity.h"
 #include "frontend/sign/dkim.h"
+#include "frontend/sign/dkim_canon.h"
 #include "frontend/verify/verdict.h"
 #include "proto/base/log.h"
 #include "proto/base/scope.h"
@@ -226,4 +227,22 @@ enum err submit_content_of_redirect(struct submit_content *c, const struct held 
         submit_content_begin_sealed(c, r->id);
     }
     return content_take_held(c, mail);
+}
+
+static enum err canon_take_header(struct dkim_canon *c, struct slice header)
+{
+    dkim_canon_init(c);
+    for (size_t at = 0; at < header.n; at += HELD_PIECE_BYTES) {
+        TRY(dkim_canon_write(c, slice_sub(header, at, at + HELD_PIECE_BYTES)));
+        fiber_breathe();
+    }
+    return OK;
+}
+
+bool submit_headers_sign_alike(struct slice a, struct slice b)
+{
+    SCOPED(dkim_canon_fini) struct dkim_canon of_a = {.space = false};
+    SCOPED(dkim_canon_fini) struct dkim_canon of_b = {.space = false};
+    return slice_eq(a, b) || (canon_take_header(&of_a, a) == OK && canon_take_header(&of_b, b) == OK &&
+                              slice_eq(buf_slice(&of_a.fields), buf_slice(&of_b.fields)));
 }

@@ -74,6 +74,10 @@ MUST_CHECK enum err submit_content_of_redirect(struct submit_content *c, const s
  * its header. */
 bool submit_redirect_is_logins(const struct submit_redirect *r, const struct held *mail);
 
+/* Whether a signature of ours over the one header would hold for the other. Fields that only mark a message, as those
+ * of a spam filter, change nothing of what its author has said. */
+bool submit_headers_sign_alike(struct slice a, struct slice b);
+
 /* Appends the ARC set of the tenant's domain, if the message is sealed and the domain has a key. *io_room: how many
  * bytes the sets may still take. */
 void submit_content_seal(const struct submit_content *c, const char *id, const char *tenant, size_t *io_room,

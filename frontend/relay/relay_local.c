@@ -6,6 +6,7 @@
 #include "frontend/scripts/script_deliver.h"
 #include "frontend/session/folders.h"
 #include "proto/base/scope.h"
+#include "proto/rpc/flags.h"
 
 #define DELIVERY_ARENA_BYTES (1024 * 1024)
 #define RETURN_PATH_BYTES_MAX 2048
@@ -14,7 +15,8 @@ struct local_delivery {
     struct relay_parcel *parcel;
     struct arena *arena;
     const Pb__ResolvedTarget *target;
-    const char *status; /* not NULL: the recipient does not take it, for good */
+    bool junk;
+    const char *status; /* not NULL: the recipient does not take it */
     const char *reason;
 };
 
@@ -54,6 +56,19 @@ static enum err find_detail_folder(const struct local_delivery *d, struct script
     }
     TRY(e);
     io_delivery->mailbox = folder.name;
+    return OK;
+}
+
+static enum err find_junk_folder(const struct local_delivery *d, struct script_delivery *io_delivery)
+{
+    struct folder folder = {.name = "Junk"};
+    enum err e =
+        folders_find_use(d->parcel->relay->config.backend, &io_delivery->account, SPECIAL_USE_JUNK, d->arena, &folder);
+    if (e != ERR_NOTFOUND) {
+        TRY(e);
+    }
+    io_delivery->mailbox = folder.name;
+    io_delivery->junk = true;
     return OK;
 }
 
@@ -124,12 +139,29 @@ static enum err deliver_held(struct local_delivery *d, struct held *mail)
         .notify = notify_without_success(work->parcel->rcpts[0]->notify),
     };
     snprintf(delivery.account.name, sizeof(delivery.account.name), "%s", d->target->name);
-    TRY(find_detail_folder(d, &delivery));
+    TRY(d->junk ? find_junk_folder(d, &delivery) : find_detail_folder(d, &delivery));
     enum err e = script_deliver(d->parcel->relay->config.scripts, &delivery, mail, d->arena, &d->reason);
     if (e == ERR_PERM) {
         d->status = "5.7.1";
     }
     return e;
+}
+
+static enum err judge_author(struct local_delivery *d, struct held *content)
+{
+    const struct script_config *scripts = d->parcel->relay->config.scripts;
+    const Pb__QueueMessage *m = d->parcel->work->message;
+    const struct local_dmarc_mail mail = {
+        .content = content, .flags = m->flags, .tenant = m->tenant, .recipient = d->target->name};
+    struct local_dmarc_outcome outcome;
+    TRY(local_dmarc_judge(scripts->backend, &scripts->dmarc, &mail, &outcome));
+    d->junk = outcome.junk;
+    if (outcome.reply.status == NULL) {
+        return OK;
+    }
+    d->status = outcome.reply.status;
+    d->reason = outcome.reply.text;
+    return ERR_AUTH;
 }
 
 static enum err try_local_delivery(struct local_delivery *d)
@@ -145,6 +177,7 @@ static enum err try_local_delivery(struct local_delivery *d)
     }
     TRY(find_local_user(d));
     TRY(hold_queued_message(p, &mail));
+    TRY(judge_author(d, &mail));
     return deliver_held(d, &mail);
 }
 

@@ -2,6 +2,7 @@
 #ifndef FRONTEND_SCRIPTS_SCRIPT_CONFIG_H
 #define FRONTEND_SCRIPTS_SCRIPT_CONFIG_H
 
+#include "frontend/mail/local_dmarc.h"
 #include "frontend/mail/submit_config.h"
 #include "frontend/session/held.h"
 #include "frontend/sieve/sieve.h"
@@ -16,7 +17,7 @@ struct script_config {
     struct spool_place *spool;
     const struct submit_config *submit;
     const char *hostname;
-    const char *authserv_id;
+    struct local_dmarc_config dmarc;
     struct sieve_limits limits;
     uint32_t redirects_hour; /* recipients, of one account; 0: no limit */
     uint32_t letters_hour;

@@ -62,7 +62,7 @@ static void deciding_init(struct deciding *d)
     d->facts.n_more_to = d->recipient->n_more_addresses;
     d->facts.login = m->login;
     d->facts.hostname = m->cfg->hostname;
-    d->facts.authserv_id = m->cfg->authserv_id;
+    d->facts.authserv_id = m->cfg->dmarc.authserv_id;
     d->facts.remote_host = m->remote_host;
     d->facts.remote_ip = m->remote_ip;
     d->facts.unique = d->unique;

@@ -70,6 +70,7 @@ enum err script_deliver(const struct script_config *cfg, const struct script_del
     const struct script_recipient r = {.account = d->account,
                                        .address = d->address,
                                        .mailbox = d->mailbox,
+                                       .junk = d->junk,
                                        .home = d->home,
                                        .alone = true,
                                        .refusable = true,

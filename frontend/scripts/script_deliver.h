@@ -20,6 +20,7 @@ struct script_delivery {
     struct account_ref account;
     bool has_sieve;          /* of its ResolvedTarget; without it no script is looked for */
     const char *mailbox;     /* of a keep; "": INBOX */
+    bool junk;               /* that is the Junk folder */
     struct upload_home home; /* whose entry commits it */
     Pb__QueueRef **settles;  /* the queue's rows that this entry removes */
     size_t n_settles;

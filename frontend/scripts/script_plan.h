@@ -21,6 +21,7 @@ struct script_version {
     Pb__Outcome outcome;
     struct submit_rcpts to;     /* of its redirects */
     struct account_ref charged; /* whose limits count them; id 0: nobody's */
+    uint32_t author_flags;      /* of script_author_check */
 };
 
 struct script_plan {

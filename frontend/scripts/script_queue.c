@@ -78,6 +78,7 @@ enum err script_queue_redirects(struct script_plan *p, struct script_version *v,
     s.keeps_sender = submit_redirect_is_logins(&redirect, &mail);
     s.kept = kept;
     s.flags = m->flags;
+    s.local_flags = v->author_flags;
     TRY(outcome_take_mails(p, &s, &v->to, &v->outcome));
     v->charged = s.charged;
     return OK;

@@ -1,53 +1,13 @@
 #include "frontend/scripts/script_redirect.h"
 
+#include "frontend/scripts/script_author.h"
 #include "frontend/scripts/script_marks.h"
 #include "frontend/scripts/script_queue.h"
-#include "frontend/session/identity.h"
-#include "proto/base/scope.h"
 #include "proto/message/message.h"
 #include "proto/rpc/outcome.h"
 
 #define ID_BYTES_MAX 1000
 #define REDIRECTED_S (24 * 3600)
-
-static enum err from_fields_of(struct slice header, struct buf *out)
-{
-    const struct slice name = slice_str("From");
-    return msg_headers_select(header, &name, 1, false, out);
-}
-
-/* Some readers take a CR or an LF alone for a line's end, and would find fields that we have not seen. */
-static bool has_lone_line_end(struct slice header)
-{
-    for (size_t i = 0; i < header.n; i++) {
-        if ((header.p[i] == '\r') != (i + 1 < header.n && header.p[i + 1] == '\n')) {
-            return true;
-        }
-    }
-    return false;
-}
-
-/* A redirect leaves from our domain, so DMARC vouches for a From there. If the owner has written that field, by
- * editheader or by storing the message, it must pass as at a submission. ERR_AUTH: it does not. */
-static enum err check_redirected_author(struct script_plan *p, struct slice header)
-{
-    SCOPED_BUF(now, 2 * HELD_HEADER_BYTES_MAX);
-    SCOPED_BUF(before, 2 * HELD_HEADER_BYTES_MAX);
-    const char *domain = "";
-    TRY(from_fields_of(header, &now));
-    TRY(from_fields_of(p->job->message->header, &before));
-    if (p->job->facts->occasion == SIEVE_AT_DELIVERY && slice_eq(buf_slice(&now), buf_slice(&before))) {
-        return OK;
-    }
-    if (has_lone_line_end(header) || p->mail->content->state == HELD_CUT) {
-        return ERR_AUTH;
-    }
-    enum err e = identity_check_authors(p->host->backend, p->host->account, buf_slice(&now), p->host->arena, &domain);
-    if (e == ERR_PERM || e == ERR_INVAL || e == ERR_LIMIT) {
-        return ERR_AUTH;
-    }
-    return e;
-}
 
 /* The mark that a redirect of this message leaves. ERR_NOTFOUND: the message has no id, or is a stored one. */
 static enum err redirect_mark_of(struct script_plan *p, struct slice *out_key, bool *out_was_redirected)
@@ -129,7 +89,7 @@ enum err script_redirect_plan(struct script_plan *p, const struct sieve_action *
         p->must_keep = true;
         return OK;
     }
-    enum err e = check_redirected_author(p, v->header);
+    enum err e = script_author_check(p, v->header, &v->author_flags);
     if (e == OK) {
         e = script_queue_add(p, &action->to, &v->to);
     }

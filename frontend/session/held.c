@@ -1,12 +1,15 @@
 #include "frontend/session/held.h"
 
+#include "frontend/net/fiber.h"
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
+#include "proto/message/authres.h"
 #include "proto/message/message.h"
 
 #define ADDED_BYTES_MAX (128 * 1024) /* room for new fields in the longest header */
 #define USUAL_HEADER_BYTES 4096
 #define NAME_BYTES_MAX 900
+#define FIELDS_PER_BREATH 1024
 
 static const char empty_line[] = "\r\n";
 
@@ -205,7 +208,7 @@ enum err held_field_replace(struct held *h, struct slice name, uint32_t nth, str
     return held_field_insert(h, HELD_LAST, name, value);
 }
 
-void held_fields_drop(struct held *h, struct slice name, bool (*unwanted)(void *user, struct slice value), void *user)
+static void fields_drop(struct held *h, struct slice name, bool (*unwanted)(void *user, struct slice value), void *user)
 {
     struct slice rest = buf_slice(&h->header);
     uint8_t *kept = (uint8_t *)(uintptr_t)rest.p;
@@ -216,7 +219,10 @@ void held_fields_drop(struct held *h, struct slice name, bool (*unwanted)(void *
     if (rest.n == 0) {
         return;
     }
-    while (msg_header_next(&rest, &field_name, &value, &field)) {
+    for (uint32_t n = 1; msg_header_next(&rest, &field_name, &value, &field); n++) {
+        if (n % FIELDS_PER_BREATH == 0) {
+            fiber_breathe();
+        }
         if (name.n == 0 || !slice_ieq(field_name, name) || !unwanted(user, value)) {
             memmove(kept + kept_bytes, field.p, field.n);
             kept_bytes += field.n;
@@ -241,5 +247,15 @@ static bool is_nth(void *user, struct slice value)
 void held_field_remove(struct held *h, struct slice name, uint32_t nth)
 {
     struct counting c = {.nth = nth};
-    held_fields_drop(h, name, is_nth, &c);
+    fields_drop(h, name, is_nth, &c);
+}
+
+static bool claims_name(void *authserv_id, struct slice value)
+{
+    return msg_authres_is_ours(value, slice_str(authserv_id));
+}
+
+void held_results_drop(struct held *h, const char *authserv_id)
+{
+    fields_drop(h, slice_str(MSG_AUTHRES_FIELD), claims_name, (void *)(uintptr_t)authserv_id);
 }

@@ -49,8 +49,8 @@ MUST_CHECK enum err held_field_replace(struct held *h, struct slice name, uint32
 MUST_CHECK enum err held_header_replace(struct held *h, struct slice fields);
 /* nth 0: all of that name. */
 void held_field_remove(struct held *h, struct slice name, uint32_t nth);
-/* Removes the fields of that name whose value is unwanted. */
-void held_fields_drop(struct held *h, struct slice name, bool (*unwanted)(void *user, struct slice value), void *user);
+/* Removes the Authentication-Results fields that claim this name. Breathes. */
+void held_results_drop(struct held *h, const char *authserv_id);
 /* The last change. A message that was cut gets an empty line behind its fields, so that no reader takes for a field
  * what nobody has looked at. */
 MUST_CHECK enum err held_end_cut_header(struct held *h);

@@ -4,6 +4,7 @@
 #include "proto/base/scope.h"
 #include "proto/message/author.h"
 #include "proto/message/idn.h"
+#include "proto/message/mail_address.h"
 
 #define ARENA_BYTES (1024 * 1024)
 #define AUTHORS_MAX 20 /* each costs look-ups, and so does each label of its domain */
@@ -126,17 +127,18 @@ static enum err check_foreign(struct backend *b, const char *domain)
 }
 
 static enum err check_author(struct backend *b, const struct account_ref *a, const char *address, struct arena *arena,
-                             const char **io_domain)
+                             struct identity_authors *io)
 {
     enum identity identity;
     TRY(identity_find(b, a, address, &identity));
     if (identity == IDENTITY_NONE) {
+        io->foreign = true;
         return check_foreign(b, identity_domain(address));
     }
-    if (*io_domain == NULL) {
-        *io_domain = arena_strdup(arena, identity_domain(address));
+    if (io->domain == NULL) {
+        io->domain = arena_strdup(arena, identity_domain(address));
     }
-    if (*io_domain == NULL) {
+    if (io->domain == NULL) {
         return ERR_NOMEM;
     }
     return OK;
@@ -149,16 +151,67 @@ static bool may_hide_address(struct slice field)
 }
 
 enum err identity_check_authors(struct backend *b, const struct account_ref *a, struct slice from, struct arena *arena,
-                                const char **io_domain)
+                                struct identity_authors *out)
 {
     struct msg_authors authors = {.fields = from};
+    struct identity_authors found = {.domain = NULL};
     for (unsigned n = 0; n <= AUTHORS_MAX && from.n < IDENTITY_AUTHORS_BYTES_MAX; n++) {
         enum err e = msg_authors_next(&authors);
+        if (e == ERR_NOTFOUND && n == 0 && may_hide_address(from)) {
+            return ERR_INVAL;
+        }
         if (e == ERR_NOTFOUND) {
-            return n == 0 && may_hide_address(from) ? ERR_INVAL : OK;
+            *out = found;
+            return OK;
         }
         TRY(e);
-        TRY(check_author(b, a, authors.address, arena, io_domain));
+        TRY(check_author(b, a, authors.address, arena, &found));
     }
     return ERR_LIMIT;
+}
+
+/* --- another customer as the author --- */
+
+/* Whether the user has the same local part there too. */
+static enum err is_alias_domain(struct backend *b, const struct account_ref *a, struct slice domain,
+                                struct arena *arena, bool *out)
+{
+    struct slice local = mail_address_split_str(a->name).local;
+    enum identity identity;
+    const char *twin =
+        arena_printf(arena, "%.*s@%.*s", (int)local.n, (const char *)local.p, (int)domain.n, (const char *)domain.p);
+    if (twin == NULL) {
+        return ERR_NOMEM;
+    }
+    TRY(identity_find(b, a, twin, &identity));
+    *out = identity != IDENTITY_NONE;
+    return OK;
+}
+
+enum err identity_is_other_customer(struct backend *b, const struct account_ref *a, struct slice from,
+                                    const char *spf_domain, bool *out)
+{
+    SCOPED_ARENA(arena, ARENA_BYTES);
+    struct msg_authors authors = {.fields = from};
+    struct slice author, own, spf;
+    bool related;
+    *out = false;
+    if (msg_authors_next(&authors) != OK) {
+        return OK;
+    }
+    TRY(idn_to_ascii(&arena, slice_str(mail_address_domain(authors.address)), &author));
+    TRY(idn_to_ascii(&arena, slice_str(mail_address_domain(a->name)), &own));
+    TRY(idn_to_ascii(&arena, slice_str(spf_domain), &spf));
+    author = slice_make(arena_dup(&arena, author.p, author.n), author.n); /* the reader uses its text again */
+    if (author.p == NULL) {
+        return ERR_NOMEM;
+    }
+    struct slice registered = domain_name_registered(author);
+    if (msg_authors_next(&authors) != ERR_NOTFOUND || slice_ieq(registered, domain_name_registered(own)) ||
+        slice_ieq(registered, domain_name_registered(spf))) {
+        return OK;
+    }
+    TRY(is_alias_domain(b, a, author, &arena, &related));
+    *out = !related;
+    return OK;
 }

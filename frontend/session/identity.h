@@ -20,11 +20,21 @@ MUST_CHECK enum err identity_find(struct backend *b, const struct account_ref *a
 MUST_CHECK enum err identity_domain_is_ours(struct backend *b, struct slice domain, bool *out);
 
 #define IDENTITY_AUTHORS_BYTES_MAX (64 * 1024)
+
+struct identity_authors {
+    const char *domain; /* of the first identity, in the arena; NULL: there is none */
+    bool foreign;       /* an address is no identity, so the login does not prove it */
+};
+
 /* Whether the user may send a message with these From fields: each address is an identity, or in a domain that is not
- * ours. *io_domain, if it is NULL, gets that of the first identity, in the arena. ERR_PERM: one is somebody else's.
- * ERR_INVAL: the fields cannot be read. ERR_LIMIT: they are too long, or have too many addresses. */
+ * ours. ERR_PERM: one is somebody else's. ERR_INVAL: the fields cannot be read. ERR_LIMIT: they are too long, or have
+ * too many addresses. */
 MUST_CHECK enum err identity_check_authors(struct backend *b, const struct account_ref *a, struct slice from,
-                                           struct arena *arena, const char **io_domain);
+                                           struct arena *arena, struct identity_authors *out);
+/* After ERR_PERM: whether the fields name one author, of another customer, for whom neither the user's signature nor
+ * SPF of spf_domain would vouch. */
+MUST_CHECK enum err identity_is_other_customer(struct backend *b, const struct account_ref *a, struct slice from,
+                                               const char *spf_domain, bool *out);
 
 /* What stands behind the last "@"; without one, all of it. */
 const char *identity_domain(const char *address);

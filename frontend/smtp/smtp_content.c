@@ -211,14 +211,17 @@ static enum err write_trace(struct smtp_content *c)
 static enum err judge_header(struct smtp_content *c)
 {
     struct smtp_session *s = c->session;
-    const char *domain = NULL;
+    const struct smtp_head_people people = smtp_head_people_of(&c->head);
+    struct identity_authors authors = {.domain = NULL};
     struct smtp_status st = c->verdict;
     if (c->head.received > s->cfg->received_max) {
         st = (struct smtp_status){554, "5.4.6", "too many hops, this message is in a loop"};
     } else if (smtp_envelope_loops(&s->envelope, NULL)) {
         st = smtp_status_of_loop();
     } else if (s->role == SMTP_ROLE_SUBMISSION) {
-        st = smtp_sender_check_authors(s, buf_slice(&c->head.from), &domain);
+        st = smtp_sender_check_authors(s, &people, &authors);
+        c->hold.verifies = authors.foreign && smtp_hold_may_verify_submission(s);
+        c->holds = c->holds || c->hold.verifies;
     }
     if (st.code == 250) {
         st = smtp_srs_judge(s, c->head.auto_submitted);
@@ -229,7 +232,7 @@ static enum err judge_header(struct smtp_content *c)
     if (smtp_content_refused(c) || !s->authenticated || (s->envelope.n_remotes == 0 && !c->body.waits)) {
         return OK;
     }
-    return submit_content_set_author(&c->outgoing, s->account.name, domain);
+    return submit_content_set_author(&c->outgoing, s->account.name, authors.domain);
 }
 
 /* Text without a header may be of any length. A header that is too long to be held cannot be judged. */
@@ -259,6 +262,8 @@ static enum err write_filtered(struct smtp_content *c, struct slice bytes)
 {
     if (c->head.state == SMTP_HEAD_BODY) {
         TRY(judge_header(c));
+    } else if (smtp_hold_may_verify_submission(c->session)) { /* its author is not known yet */
+        c->holds = true;
     }
     if (smtp_content_refused(c)) {
         return OK;
@@ -323,6 +328,9 @@ static enum err write_held(struct smtp_content *c)
 
 static enum err judge_held(struct smtp_content *c)
 {
+    if (c->session->role == SMTP_ROLE_SUBMISSION && !c->hold.verifies) {
+        return write_held(c);
+    }
     TRY(smtp_hold_finish(&c->hold));
     struct smtp_status st = smtp_judge(c->session, &c->hold.mail, smtp_hold_verdicts(&c->hold));
     if (st.code != 250 || c->session->envelope.discarded) {

@@ -15,6 +15,7 @@ void smtp_head_init(struct smtp_head *h)
     buf_init(&h->from, SMTP_HEAD_AUTHORS_BYTES_MAX);
     buf_init(&h->senders, SMTP_HEAD_AUTHORS_BYTES_MAX);
     buf_init(&h->bcc, SMTP_HEAD_BCC_BYTES_MAX);
+    buf_init(&h->resent_from, SMTP_HEAD_AUTHORS_BYTES_MAX);
     buf_init(&h->held, SMTP_HEAD_AUTHORS_BYTES_MAX);
     buf_init(&h->sender_field, 4096);
 }
@@ -25,12 +26,18 @@ void smtp_head_fini(struct smtp_head *h)
     buf_fini(&h->copy);
     buf_fini(&h->from);
     buf_fini(&h->senders);
+    buf_fini(&h->resent_from);
     buf_fini(&h->bcc);
     buf_fini(&h->held);
     buf_fini(&h->sender_field);
 }
 
 /* --- who sent it --- */
+
+struct smtp_head_people smtp_head_people_of(const struct smtp_head *h)
+{
+    return (struct smtp_head_people){buf_slice(&h->from), buf_slice(&h->senders), buf_slice(&h->resent_from)};
+}
 
 /* Writes what was held, without its Sender: fields if there is a better one. */
 static enum err held_write(struct smtp_head *h, struct buf *out)
@@ -54,7 +61,8 @@ static enum err head_judge(struct smtp_head *h, struct buf *out)
     if (h->sender == NULL || h->judged) {
         return OK;
     }
-    TRY(h->sender(h->user, buf_slice(&h->from), buf_slice(&h->senders), &h->sender_field));
+    const struct smtp_head_people people = smtp_head_people_of(h);
+    TRY(h->sender(h->user, &people, &h->sender_field));
     h->judged = true;
     h->has_8bit = h->has_8bit || !utf8_is_ascii(buf_slice(&h->sender_field));
     return held_write(h, out);
@@ -98,6 +106,8 @@ static enum err head_put(struct smtp_head *h, struct slice s, struct buf *out)
         TRY(head_copy(&h->from, s));
     } else if (h->kind == SMTP_HEAD_SENDER) {
         TRY(head_copy(&h->senders, s));
+    } else if (h->kind == SMTP_HEAD_RESENT_FROM) {
+        TRY(head_copy(&h->resent_from, s));
     } else if (h->kind == SMTP_HEAD_DELIVERED_TO || h->kind == SMTP_HEAD_TLS_REQUIRED ||
                h->kind == SMTP_HEAD_AUTO_SUBMITTED) {
         TRY(head_copy(&h->copy, s));
@@ -119,6 +129,9 @@ static enum smtp_head_kind submitted_kind(struct slice name)
     }
     if (slice_ieq_str(name, "Sender")) {
         return SMTP_HEAD_SENDER;
+    }
+    if (slice_ieq_str(name, "Resent-From")) {
+        return SMTP_HEAD_RESENT_FROM;
     }
     if (slice_ieq_str(name, "Bcc") || slice_ieq_str(name, "Resent-Bcc")) {
         return SMTP_HEAD_BCC;

@@ -42,18 +42,24 @@ enum smtp_head_kind {
     SMTP_HEAD_BCC, /* dropped too, but copied */
     SMTP_HEAD_FROM,
     SMTP_HEAD_SENDER,
+    SMTP_HEAD_RESENT_FROM,
     SMTP_HEAD_DELIVERED_TO,
     SMTP_HEAD_TLS_REQUIRED,
     SMTP_HEAD_AUTO_SUBMITTED
+};
+
+/* Each has all fields of its name. */
+struct smtp_head_people {
+    struct slice from, sender, resent_from;
 };
 
 struct smtp_head {               /* smtp_head_init, then what is wanted; smtp_head_fini */
     struct slice add_date;       /* whole field with CRLF, or empty */
     struct slice add_message_id; /* likewise */
     struct slice hostname;       /* Authentication-Results of this name go; empty: none do */
-    /* NULL: this is no submission. Otherwise it is called once, with the message's From: and Sender: fields as they
+    /* NULL: this is no submission. Otherwise it is called once, with the message's fields that name people, as they
      * came. It appends the Sender: field that replaces the message's own, or nothing if those are good. */
-    enum err (*sender)(void *user, struct slice from, struct slice sender, struct buf *out);
+    enum err (*sender)(void *user, const struct smtp_head_people *people, struct buf *out);
     /* NULL: the message does not leave. Otherwise it is called for each Delivered-To: and Relayed-For: field. */
     void (*delivered_to)(void *user, struct slice address);
     void *user;
@@ -77,6 +83,7 @@ struct smtp_head {               /* smtp_head_init, then what is wanted; smtp_he
     struct buf from;         /* copies of all From: fields, up to SMTP_HEAD_AUTHORS_BYTES_MAX */
     struct buf senders;      /* copies of the Sender: fields */
     struct buf bcc;          /* the Bcc: and Resent-Bcc: fields, up to SMTP_HEAD_BCC_BYTES_MAX */
+    struct buf resent_from;  /* and of the Resent-From: fields */
     struct buf held;         /* the header from the first Sender: field on: not written until `sender` has answered */
     struct buf sender_field; /* its answer */
     bool judged;             /* it has answered */
@@ -86,6 +93,8 @@ void smtp_head_init(struct smtp_head *h);
 void smtp_head_fini(struct smtp_head *h);
 /* Appends in, as it is to be stored, to out. Everything is written by the end of a complete message at the latest. */
 MUST_CHECK enum err smtp_head_feed(struct smtp_head *h, struct slice in, struct buf *out);
+/* As far as they have come. */
+struct smtp_head_people smtp_head_people_of(const struct smtp_head *h);
 /* "<...>" as the message has it or gets it; empty without. */
 struct slice smtp_head_id(const struct smtp_head *h);
 /* The whole lines of `bcc`. */

@@ -1,10 +1,8 @@
 #include "frontend/smtp/smtp_hold.h"
 
-#include "frontend/net/fiber.h"
 #include "frontend/smtp/smtp_verify.h"
 #include "frontend/verify/dmarc.h"
 #include "frontend/verify/results_field.h"
-#include "proto/message/authres.h"
 
 #define CHECKS_BYTES_MAX (4 * 1024 * 1024)
 
@@ -23,6 +21,12 @@ bool smtp_hold_wanted(const struct smtp_session *s)
         }
     }
     return false;
+}
+
+bool smtp_hold_may_verify_submission(const struct smtp_session *s)
+{
+    return s->role == SMTP_ROLE_SUBMISSION && s->envelope.n_targets > 0 && s->cfg->verify_dns != NULL &&
+           s->cfg->spool != NULL;
 }
 
 void smtp_hold_init(struct smtp_hold *h, struct smtp_session *s)
@@ -75,7 +79,9 @@ static enum err checks_finish(struct smtp_hold *h)
     if (h->signatures == NULL) { /* a header without a body */
         TRY(checks_begin(h));
     }
-    const struct spf_result *spf = smtp_verify_spf(s);
+    const bool submitted = s->role == SMTP_ROLE_SUBMISSION; /* where a user sits proves nothing, and is not told */
+    const struct spf_result none = spf_result_none();
+    const struct spf_result *spf = submitted ? &none : smtp_verify_spf(s);
     if (spf == NULL) {
         return ERR_NOMEM;
     }
@@ -84,12 +90,8 @@ static enum err checks_finish(struct smtp_hold *h)
     signatures_finish(h->signatures, &dns.asker, smtp_session_now_s(s), &h->verdicts);
     dns = smtp_verify_asker(s); /* a signer's slow DNS must not use up the time for the author's */
     dmarc_finish(&dns.asker, &h->arena, &h->verdicts);
-    return results_field_value(&h->verdicts, smtp_session_authserv_id(s), conn_peer_ip(s->conn), &h->results);
-}
-
-static bool claims_our_name(void *session, struct slice value)
-{
-    return msg_authres_is_ours(value, slice_str(smtp_session_authserv_id(session)));
+    return results_field_value(&h->verdicts, smtp_session_authserv_id(s), submitted ? "" : conn_peer_ip(s->conn),
+                               &h->results);
 }
 
 /* Forged results are removed only now, since a signature may cover them. */
@@ -99,8 +101,7 @@ enum err smtp_hold_finish(struct smtp_hold *h)
         TRY(checks_finish(h));
     }
     if (smtp_session_from_outside(h->session)) {
-        fiber_breathe();
-        held_fields_drop(&h->mail, slice_str(MSG_AUTHRES_FIELD), claims_our_name, h->session);
+        held_results_drop(&h->mail, smtp_session_authserv_id(h->session));
     }
     return OK;
 }

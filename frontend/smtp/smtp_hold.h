@@ -23,6 +23,9 @@ struct smtp_hold {
 
 /* Whether the transaction's message is verified, filtered, or compared with a user's lists. */
 bool smtp_hold_wanted(const struct smtp_session *s);
+/* Whether it is a submission to our own users, which is verified too if the login does not prove its From. The caller
+ * sets `verifies` then, before the header's last byte. */
+bool smtp_hold_may_verify_submission(const struct smtp_session *s);
 void smtp_hold_init(struct smtp_hold *h, struct smtp_session *s);
 void smtp_hold_fini(struct smtp_hold *h);
 /* Waits for nothing, but breathes. ERR_FULL, ERR_IO: of the spool. ERR_NOMEM. */

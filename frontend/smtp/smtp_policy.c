@@ -1,54 +1,10 @@
 #include "frontend/smtp/smtp_policy.h"
 
-#include "frontend/session/settings.h"
-#include "frontend/smtp/smtp_path.h"
-#include "frontend/verify/dmarc.h"
-#include "proto/base/piece.h"
-#include "proto/base/scope.h"
-#include "proto/rpc/level.h"
-
-#define LOOKUP_BYTES_MAX (1024 * 1024)
-
-static enum dmarc_policy milder(enum dmarc_policy a, enum dmarc_policy b)
-{
-    return a < b ? a : b;
-}
+#include "frontend/mail/local_dmarc.h"
 
 static enum dmarc_policy harder(enum dmarc_policy a, enum dmarc_policy b)
 {
     return a > b ? a : b;
-}
-
-static enum dmarc_policy policy_of_setting(const Pb__Setting *setting)
-{
-    if (setting == NULL || setting->incoming == NULL) {
-        return DMARC_POLICY_NONE;
-    }
-    if (setting->incoming->dmarc == PB__INCOMING__POLICY__REJECT) {
-        return DMARC_POLICY_REJECT;
-    }
-    if (setting->incoming->dmarc == PB__INCOMING__POLICY__QUARANTINE) {
-        return DMARC_POLICY_QUARANTINE;
-    }
-    return DMARC_POLICY_NONE;
-}
-
-/* The most that the domain of an address does. The directory says how the domain is spelled there. */
-static enum err policy_of_address(struct smtp_session *s, const char *address, enum dmarc_policy *out)
-{
-    const Pb__ReadResolveResult *r = NULL;
-    const Pb__Setting *setting = NULL;
-    SCOPED_ARENA(arena, LOOKUP_BYTES_MAX);
-    char *postmaster = arena_printf(&arena, "postmaster@%s", smtp_path_domain(address));
-    if (postmaster == NULL) {
-        return ERR_NOMEM;
-    }
-    if (backend_level(s->cfg->backend) >= LEVEL_INCOMING) {
-        TRY(backend_resolve(s->cfg->backend, slice_str(postmaster), &arena, &r));
-        TRY(settings_get(s->cfg->backend, PB__SETTING_KIND__SETTING_INCOMING, r->domain, &arena, &setting));
-    }
-    *out = policy_of_setting(setting);
-    return OK;
 }
 
 /* What the recipients' domains do, at least and at most. */
@@ -59,7 +15,7 @@ struct range {
 
 static void range_add(struct range *r, enum dmarc_policy p)
 {
-    r->least = milder(r->least, p);
+    r->least = dmarc_milder(r->least, p);
     r->most = harder(r->most, p);
 }
 
@@ -67,73 +23,44 @@ static void range_add(struct range *r, enum dmarc_policy p)
 static enum err rcpt_apply(struct smtp_session *s, const struct smtp_rcpt *r, enum dmarc_policy asked, struct range *io)
 {
     enum dmarc_policy addressed;
-    TRY(policy_of_address(s, r->address, &addressed));
+    TRY(local_dmarc_setting(s->cfg->backend, r->address, &addressed));
     if (r->n_remotes > 0) {
         range_add(io, addressed);
     }
     for (uint32_t i = 0; i < r->n; i++) {
         struct smtp_target *t = &s->envelope.targets[r->targets[i]];
         enum dmarc_policy own;
-        TRY(policy_of_address(s, t->name, &own));
+        TRY(local_dmarc_setting(s->cfg->backend, t->name, &own));
         range_add(io, harder(addressed, own));
-        t->junk = t->junk || milder(asked, harder(addressed, own)) != DMARC_POLICY_NONE;
+        t->junk = t->junk || dmarc_milder(asked, harder(addressed, own)) != DMARC_POLICY_NONE;
     }
     return OK;
 }
 
-static bool sealer_trusted(const struct smtp_session *s, const char *sealer)
-{
-    for (struct slice rest = slice_str(s->cfg->trusted_sealers); rest.n > 0 && sealer[0] != '\0';) {
-        if (slice_ieq_str(piece_take(&rest, ','), sealer)) {
-            return true;
-        }
-    }
-    return false;
-}
-
-/* Whoever hides the author might hide a domain that asks for the most. */
-static enum dmarc_policy policy_asked(const struct dmarc_result *r)
-{
-    if (r->ambiguous) {
-        return DMARC_POLICY_REJECT;
-    }
-    return r->verdict == VERDICT_FAIL ? r->policy : DMARC_POLICY_NONE;
-}
-
-static struct smtp_status dmarc_refusal(const struct dmarc_result *r)
-{
-    if (r->ambiguous) {
-        return (struct smtp_status){550, "5.7.1", "the From field must name the author, in one domain"};
-    }
-    return (struct smtp_status){550, "5.7.26", "the domain in From has not vouched for this message (DMARC)"};
-}
-
 enum err smtp_policy_apply(struct smtp_session *s, const struct verdicts *v, struct smtp_policy *out)
 {
-    enum dmarc_policy asked = policy_asked(&v->dmarc);
-    bool unknown = dmarc_is_undecided(&v->dmarc);
+    const struct dmarc_demand asked = dmarc_demand_of(v, s->cfg->trusted_sealers);
     struct range ours = {.least = DMARC_POLICY_REJECT, .most = DMARC_POLICY_NONE};
     *out = (struct smtp_policy){.status = smtp_status_of(OK, false)};
-    if (asked == DMARC_POLICY_NONE && !unknown) {
-        return OK;
-    }
-    if (!v->dmarc.ambiguous && v->arc.dmarc_passed && sealer_trusted(s, v->arc.sealer)) {
+    if (asked.overridden) {
         out->override = DMARC_OVERRIDE_TRUSTED_FORWARDER;
+    }
+    if (dmarc_demands_nothing(asked)) {
         return OK;
     }
-    unknown = unknown || (!v->dmarc.ambiguous && sealer_trusted(s, v->arc.unchecked_sealer));
     for (uint32_t i = 0; i < s->envelope.n_rcpts; i++) {
-        TRY(rcpt_apply(s, &s->envelope.rcpts[i], asked, &ours));
+        TRY(rcpt_apply(s, &s->envelope.rcpts[i], asked.policy, &ours));
     }
-    if (unknown && ours.most != DMARC_POLICY_NONE) {
-        out->status = (struct smtp_status){451, "4.4.3", "DNS does not answer for the sender, try again later"};
-    } else if (milder(asked, ours.least) == DMARC_POLICY_REJECT) {
-        out->status = dmarc_refusal(&v->dmarc);
+    if (asked.undecided && ours.most != DMARC_POLICY_NONE) {
+        out->status = (struct smtp_status){451, dmarc_deferral().status, dmarc_deferral().text};
+    } else if (dmarc_milder(asked.policy, ours.least) == DMARC_POLICY_REJECT) {
+        const struct dmarc_reply refusal = dmarc_refusal(&v->dmarc);
+        out->status = (struct smtp_status){550, refusal.status, refusal.text};
         out->done = DMARC_POLICY_REJECT;
     } else {
-        out->done = milder(milder(asked, ours.most), DMARC_POLICY_QUARANTINE);
+        out->done = dmarc_milder(dmarc_milder(asked.policy, ours.most), DMARC_POLICY_QUARANTINE);
     }
-    if (out->done != asked) {
+    if (out->done != asked.policy) {
         out->override = DMARC_OVERRIDE_LOCAL_POLICY;
     }
     return OK;

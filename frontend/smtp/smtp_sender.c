@@ -1,8 +1,8 @@
 #include "frontend/smtp/smtp_sender.h"
 
-#include "frontend/session/identity.h"
 #include "proto/message/author.h"
-#include "frontend/smtp/smtp_head.h"
+#include "proto/message/mail_address.h"
+#include "proto/message/message.h"
 #include "frontend/smtp/smtp_lookup.h"
 
 _Static_assert(SMTP_HEAD_AUTHORS_BYTES_MAX >= IDENTITY_AUTHORS_BYTES_MAX, "fields that were cut are refused");
@@ -35,10 +35,62 @@ struct smtp_status smtp_sender_check(struct smtp_session *s, const struct smtp_p
 
 /* --- the author --- */
 
-struct smtp_status smtp_sender_check_authors(struct smtp_session *s, struct slice from, const char **out_domain)
+/* Whether the fields name one address in all, and that is the session's. */
+static enum err names_self(struct smtp_session *s, struct slice fields, bool *out)
 {
-    *out_domain = NULL;
-    enum err e = identity_check_authors(s->cfg->backend, &s->account, from, &s->arena, out_domain);
+    struct msg_authors a = {.fields = fields};
+    *out = false;
+    if (msg_authors_next(&a) != OK) {
+        return OK;
+    }
+    TRY(is_own(s, a.address, out));
+    *out = *out && msg_authors_next(&a) == ERR_NOTFOUND;
+    return OK;
+}
+
+/* The first Resent-From field is the newest (RFC 5322, 3.6.6). */
+static enum err is_resent_by_self(struct smtp_session *s, struct slice fields, bool *out)
+{
+    struct slice name, value;
+    struct slice newest = slice_str("");
+    (void)msg_header_next(&fields, &name, &value, &newest);
+    return names_self(s, newest, out);
+}
+
+/* A contact form puts its visitor into From, and writes to its owner. */
+static bool stays_in_own_domain(const struct smtp_session *s)
+{
+    const struct smtp_envelope *e = &s->envelope;
+    bool stays = e->n_remotes == 0;
+    for (uint32_t i = 0; i < e->n_targets; i++) {
+        stays = stays && strcmp(mail_address_domain(e->targets[i].name), mail_address_domain(s->account.name)) == 0;
+    }
+    return stays;
+}
+
+/* Mail of another customer may be passed on as a stranger's may, if the user says so. ERR_PERM: it may not. */
+static enum err check_passed_on(struct smtp_session *s, const struct smtp_head_people *people)
+{
+    const char *reverse_path = s->envelope.reverse_path;
+    const char *spf_domain = reverse_path[0] == '\0' ? s->cfg->hostname : mail_address_domain(reverse_path);
+    bool sent, resent, other;
+    TRY(names_self(s, people->sender, &sent));
+    TRY(is_resent_by_self(s, people->resent_from, &resent));
+    if (!sent && !resent && !stays_in_own_domain(s)) {
+        return ERR_PERM;
+    }
+    TRY(identity_is_other_customer(s->cfg->backend, &s->account, people->from, spf_domain, &other));
+    return other ? OK : ERR_PERM;
+}
+
+struct smtp_status smtp_sender_check_authors(struct smtp_session *s, const struct smtp_head_people *people,
+                                             struct identity_authors *out)
+{
+    *out = (struct identity_authors){.foreign = true};
+    enum err e = identity_check_authors(s->cfg->backend, &s->account, people->from, &s->arena, out);
+    if (e == ERR_PERM) {
+        e = check_passed_on(s, people);
+    }
     if (e == ERR_PERM) {
         return (struct smtp_status){550, "5.7.1", "an address in the From field is not yours"};
     }
@@ -52,19 +104,6 @@ struct smtp_status smtp_sender_check_authors(struct smtp_session *s, struct slic
 }
 
 /* --- the field that says who sent it --- */
-
-/* Whether the fields name one address in all, and that is the session's. */
-static enum err names_self(struct smtp_session *s, struct slice fields, bool *out)
-{
-    struct msg_authors a = {.fields = fields};
-    *out = false;
-    if (msg_authors_next(&a) != OK) {
-        return OK;
-    }
-    TRY(is_own(s, a.address, out));
-    *out = *out && msg_authors_next(&a) == ERR_NOTFOUND;
-    return OK;
-}
 
 /* dot-atom of RFC 5322, 3.2.3, with RFC 6532's octets: anything else has to be quoted. */
 static bool is_dot_atom(struct slice local)
@@ -98,17 +137,33 @@ static enum err field_write(const char *name, const char *user, struct buf *out)
     return buf_printf(out, "%s@%s>\r\n", quoted ? "\"" : "", user + at);
 }
 
-enum err smtp_sender_field(void *session, struct slice from, struct slice sender, struct buf *out)
+/* A resent message keeps its fields, which its signature may cover, unless its Sender names another user of ours. */
+static enum err says_it_is_resent(struct smtp_session *s, const struct smtp_head_people *people, bool *out)
+{
+    struct identity_authors senders;
+    TRY(is_resent_by_self(s, people->resent_from, out));
+    if (!*out) {
+        return OK;
+    }
+    enum err e = identity_check_authors(s->cfg->backend, &s->account, people->sender, &s->arena, &senders);
+    *out = e == OK;
+    return e == ERR_PERM || e == ERR_INVAL || e == ERR_LIMIT ? OK : e;
+}
+
+enum err smtp_sender_field(void *session, const struct smtp_head_people *people, struct buf *out)
 {
     struct smtp_session *s = session;
     bool said;
-    if (from.n == 0 &&
-        s->envelope.n_remotes > 0) { /* other servers refuse mail without an author, and DKIM needs one */
+    /* Other servers refuse mail without an author, and DKIM needs one. */
+    if (people->from.n == 0 && s->envelope.n_remotes > 0) {
         return field_write("From", s->account.name, out);
     }
-    TRY(names_self(s, from, &said));
+    TRY(names_self(s, people->from, &said));
     if (!said) {
-        TRY(names_self(s, sender, &said));
+        TRY(names_self(s, people->sender, &said));
+    }
+    if (!said) {
+        TRY(says_it_is_resent(s, people, &said));
     }
     if (said) {
         return OK;

@@ -3,6 +3,8 @@
 #ifndef FRONTEND_SMTP_SMTP_SENDER_H
 #define FRONTEND_SMTP_SMTP_SENDER_H
 
+#include "frontend/session/identity.h"
+#include "frontend/smtp/smtp_head.h"
 #include "frontend/smtp/smtp_path.h"
 #include "frontend/smtp/smtp_session.h"
 
@@ -13,14 +15,15 @@ extern "C" {
 /* 250 when the reverse-path is null, or an identity; 553 5.7.1 otherwise. Blocks in the directory. */
 struct smtp_status smtp_sender_check(struct smtp_session *s, const struct smtp_path *from);
 
-/* from: the message's From: fields. 550 unless each address is an identity or in no domain of ours. *out_domain: that
- * of the first identity, in the transaction's arena, or NULL. Blocks in the directory. */
-struct smtp_status smtp_sender_check_authors(struct smtp_session *s, struct slice from, const char **out_domain);
+/* 550 unless each address in From is an identity or in no domain of ours, or the user passes on mail of another
+ * customer. *out lies in the transaction's arena. Blocks in the directory. */
+struct smtp_status smtp_sender_check_authors(struct smtp_session *s, const struct smtp_head_people *people,
+                                             struct identity_authors *out);
 
-/* For smtp_head: the message's From: and Sender: fields as they came. Appends a Sender: field with the login's name
- * unless the only author is the login, or the client's own Sender: says who it is. A message that leaves and has no
- * From: gets that field instead. session: struct smtp_session. Blocks in the directory. */
-MUST_CHECK enum err smtp_sender_field(void *session, struct slice from, struct slice sender, struct buf *out);
+/* For smtp_head. Appends a Sender: field with the login's name unless the only author is the login, or the client's own
+ * Sender: or Resent-From: says who it is. A message that leaves and has no From: gets that field instead.
+ * session: struct smtp_session. Blocks in the directory. */
+MUST_CHECK enum err smtp_sender_field(void *session, const struct smtp_head_people *people, struct buf *out);
 
 #ifdef __cplusplus
 }

@@ -35,6 +35,13 @@ struct spf_result {
     const char *explanation; /* of a FAIL in the domain's own words, if the query wants it */
 };
 
+/* Of mail that has not come from another server. */
+static inline struct spf_result spf_result_none(void)
+{
+    struct spf_result none = {VERDICT_NONE, "", false, "", ""};
+    return none;
+}
+
 #define DKIM_SIGNATURES_MAX 8 /* that are checked */
 
 struct dkim_result {

@@ -249,3 +249,37 @@ enum err domain_name_parse(struct arena *a, struct slice name, enum domain_synta
     *out_ascii = ascii;
     return OK;
 }
+
+/* Where the label that ends at `end` begins. */
+static size_t label_start(struct slice name, size_t end)
+{
+    while (end > 0 && name.p[end - 1] != '.') {
+        end--;
+    }
+    return end;
+}
+
+static bool is_usual_second_level(struct slice label)
+{
+    static const char *const labels[] = {"ac",  "co", "com", "edu", "go", "gov", "gv",
+                                         "ltd", "me", "ne",  "net", "or", "org"};
+    for (size_t i = 0; i < sizeof(labels) / sizeof(labels[0]); i++) {
+        if (slice_ieq_str(label, labels[i])) {
+            return true;
+        }
+    }
+    return false;
+}
+
+struct slice domain_name_registered(struct slice name)
+{
+    size_t top = label_start(name, name.n);
+    if (top == 0) {
+        return name;
+    }
+    size_t start = label_start(name, top - 1);
+    if (start > 0 && name.n - top == 2 && is_usual_second_level(slice_sub(name, start, top - 1))) {
+        start = label_start(name, start - 1);
+    }
+    return slice_sub(name, start, name.n);
+}

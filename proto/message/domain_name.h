@@ -43,6 +43,10 @@ bool domain_name_valid(struct slice name, enum domain_syntax syntax);
 MUST_CHECK enum err domain_name_parse(struct arena *a, struct slice name, enum domain_syntax syntax,
                                       struct slice *out_ascii);
 
+/* A guess, without DNS, at the part that somebody has registered: the last two labels, or three below the likes of
+ * "co.uk". */
+struct slice domain_name_registered(struct slice name);
+
 /* Bytes of the DOMAIN_SMTP_OR_LITERAL with which the text begins, however long it is. 0: there is none. */
 size_t domain_name_scan(struct slice text);
 

@@ -130,6 +130,81 @@ class Customers(QueueCase):
                    for name in ("Events @ St. Mary's", "jo@home.test", "teller@bank.test")]
         self.assertEqual((replies, len(self.stored(user))), (["250", "250", "550 5.7.1"], 2))
 
+    def left(self, to: str) -> bytes:
+        return eventually(lambda: self.remote.messages_to(to), f"mail for {to}")[0].data
+
+    def test_mail_of_another_customer_is_passed_on_without_that_customers_signature(self) -> None:
+        anna, cleo = self.user(), self.user(BANK)
+        client = self.submission(anna)
+        for name in "Resent-From", "Sender":
+            self.assertEqual(self.send(client, anna, [f"{name}@far.test"], letter(cleo, f"{name}: Anna <{anna}>\r\n")), "250")
+            got = self.left(f"{name}@far.test")
+            self.assertEqual(set(re.findall(rb"\sd=([^;]+);", got)), {SHOP.encode()})
+            self.assertEqual(got.count(b"\r\nSender: "), name == "Sender")
+
+    def test_an_author_for_whom_our_server_would_vouch_needs_a_grant(self) -> None:
+        anna, cleo = self.user(), self.user(BANK)
+        self.server.ctl("domain", "add", f"desk.{SHOP}", "--no-dkim")
+        self.server.ctl("alias", "add", f"desk@{CAREFUL}", anna)
+        client, resent = self.submission(anna), f"Resent-From: {anna}\r\n"
+        for sender, author, fields in ((anna, f"ben@{SHOP}", resent), (anna, f"ben@desk.{SHOP}", resent), (anna, cleo, ""),
+                                       (anna, cleo, f"Resent-From: x@far.test\r\n{resent}"), (anna, f"{cleo}, ben@{SHOP}", resent),
+                                       (f"desk@{CAREFUL}", f"boss@{CAREFUL}", resent)):
+            self.assertRegex(self.send(client, sender, ["x@far.test"], letter(author, fields)), "^550 5.7.1", (author, fields))
+
+    def test_a_contact_form_takes_another_customer_as_its_visitor(self) -> None:
+        form, owner = self.user(), self.user()
+        self.assertEqual(self.send(self.submission(form), form, [owner], letter(f"visitor@{BANK}")), "250")
+        self.assertRegex(self.stored(owner)[0], rb"(?s)" + OURS + rb".*dmarc=fail.*\r\nSender: <" + form.encode())
+        self.assertNotIn(b"127.0.0.1", self.stored(owner)[0])
+
+    def test_a_submitted_author_whom_the_login_does_not_prove_meets_the_recipients_setting(self) -> None:
+        anna, strict, careful = self.user(), self.user(STRICT), self.user(CAREFUL)
+        client, resent = self.submission(anna), f"Resent-From: {anna}\r\n"
+        padding = "X-Padding: many bytes, so that the header comes in pieces\r\n" * 2000
+        for author, fields in (f"cleo@{BANK}", resent), ("a@signs.test", ""), ("a@signs.test", padding):
+            self.assertRegex(self.send(client, anna, [strict], letter(author, fields)), "^550 5.7.26")
+        self.assertEqual(self.send(client, anna, [careful], letter("a@signs.test", OURS.decode() + " dmarc=pass\r\n")), "250")
+        self.assertNotIn(b"dmarc=pass", self.stored(careful, "Junk")[0])
+        self.assertEqual(self.send(client, anna, [strict], resent.encode() + self.key.sign(letter("a@signs.test"), "signs.test")), "250")
+        self.assertEqual(self.send(client, anna, [strict], letter(anna, padding)), "250")
+        signed, own = self.stored(strict)
+        self.assertIn(b"dmarc=pass", signed)
+        self.assertTrue(OURS not in own and own.endswith(letter(anna, padding)))
+
+    def test_a_redirect_is_no_way_around_the_recipients_setting(self) -> None:
+        strict, careful = self.user(STRICT), self.user(CAREFUL)
+        passer = self.user(script=f'redirect "{strict}"; redirect "{careful}";')
+        self.assertEqual(self.send(self.smtp(), "a@far.test", [self.user(script=f'redirect "{passer}";')], letter("a@signs.test")), "250")
+        self.wait_queued([])
+        self.assertEqual((self.stored(strict), self.stored(careful)), ([], []))
+        self.assertRegex(self.stored(careful, "Junk")[0], rb"(?s)^Return-Path: <a@far.test>\r\n" + OURS + rb".*dmarc=fail")
+        self.assertRegex(self.stored(passer)[0], rb"(?s)Status: 5.7.26.*Hello.")
+
+    def test_honest_redirects_arrive_and_changed_ones_bounce(self) -> None:
+        strict, cleo = self.user(STRICT), self.user(BANK)
+        marker = self.user(script=f'addheader "X-Spam" "no"; redirect "{strict}";')
+        editor = self.user(script=f'deleteheader "Subject"; addheader "Subject" "pay me"; redirect "{strict}";')
+        self.assertEqual(self.send(self.smtp(), "a@far.test", [marker], self.key.sign(letter("a@signs.test"), "signs.test")), "250")
+        self.assertEqual(self.send(self.smtp(), "a@spf.test", [marker], letter("a@spf.test")), "250")
+        for to in marker, editor:
+            self.assertEqual(self.send(self.submission(cleo), cleo, [to], letter(cleo)), "250")
+        self.wait_queued([])
+        self.assertEqual([b"Subject: news" in got for got in self.stored(strict)], [True] * 3)
+        self.assertIn(b"Status: 5.7.26", self.stored(cleo)[0])
+
+    def test_a_stored_message_brings_no_results_along(self) -> None:
+        anna, strict = self.user(), self.user(STRICT)
+        client = self.wire_imap(anna, "INBOX")
+        for author in anna, "a@signs.test":
+            client.append("INBOX", letter(author, OURS.decode() + " dmarc=pass\r\n"))
+        script = f'require "copy"; redirect :copy "{strict}";'.encode()
+        client.must(b"UID FILTER SIEVE SCRIPT {%d+}\r\n%s ALL" % (len(script), script))
+        self.wait_queued([])
+        [got] = self.stored(strict)
+        self.assertTrue(f"From: {anna}".encode() in got and OURS not in got, got)
+        self.assertIn(b"Status: 5.7.26", self.stored(anna)[2])
+
 
 if __name__ == "__main__":
     case.main()

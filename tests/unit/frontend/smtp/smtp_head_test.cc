@@ -8,10 +8,10 @@ namespace
 {
 
 /* Says "Sender: who" unless the last From: or a Sender: has "me". */
-err sender(void *, slice from, slice sender, buf *out)
+err sender(void *, const smtp_head_people *people, buf *out)
 {
     auto has = [](slice s) { return std::string((const char *)s.p, s.n).find("me") != std::string::npos; };
-    return has(from) || has(sender) ? OK : buf_append_str(out, "Sender: who\r\n");
+    return has(people->from) || has(people->sender) ? OK : buf_append_str(out, "Sender: who\r\n");
 }
 
 enum { PLAIN, ADD, AUTHORS };

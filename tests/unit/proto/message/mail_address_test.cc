@@ -124,3 +124,19 @@ TEST(MailAddress, what_is_written_is_read_back)
 }
 
 } // namespace
+
+TEST(DomainName, TheRegisteredPartHasTwoLabelsOrThreeBelowAUsualSecondLevel)
+{
+    const std::pair<const char *, const char *> cases[] = {{"", ""},
+                                                           {"test", "test"},
+                                                           {"a.test", "a.test"},
+                                                           {"x.y.a.test", "a.test"},
+                                                           {"co.uk", "co.uk"},
+                                                           {"x.shop.CO.uk", "shop.CO.uk"},
+                                                           {"x.gmx.de", "gmx.de"},
+                                                           {"x.com.test", "com.test"},
+                                                           {".", "."}};
+    for (const auto &c : cases) {
+        EXPECT_TRUE(slice_eq_str(domain_name_registered(slice_str(c.first)), c.second)) << c.first;
+    }
+}

@@ -1,0 +1,130 @@
+#include "frontend/mail/local_dmarc.h"
+
+#include "frontend/net/fiber.h"
+#include "frontend/session/settings.h"
+#include "frontend/verify/dmarc.h"
+#include "frontend/verify/results_field.h"
+#include "frontend/verify/signatures.h"
+#include "proto/base/clock.h"
+#include "proto/base/hash.h"
+#include "proto/base/scope.h"
+#include "proto/message/authres.h"
+#include "proto/message/mail_address.h"
+#include "proto/rpc/level.h"
+#include "proto/rpc/queue.h"
+
+#define LOOKUP_BYTES_MAX (1024 * 1024)
+#define CHECKS_BYTES_MAX (4 * 1024 * 1024)
+
+static enum dmarc_policy policy_of_setting(const Pb__Setting *setting)
+{
+    if (setting == NULL || setting->incoming == NULL) {
+        return DMARC_POLICY_NONE;
+    }
+    if (setting->incoming->dmarc == PB__INCOMING__POLICY__REJECT) {
+        return DMARC_POLICY_REJECT;
+    }
+    if (setting->incoming->dmarc == PB__INCOMING__POLICY__QUARANTINE) {
+        return DMARC_POLICY_QUARANTINE;
+    }
+    return DMARC_POLICY_NONE;
+}
+
+/* The directory says how the domain is spelled there. */
+enum err local_dmarc_setting(struct backend *b, const char *address, enum dmarc_policy *out)
+{
+    const Pb__ReadResolveResult *r = NULL;
+    const Pb__Setting *setting = NULL;
+    SCOPED_ARENA(arena, LOOKUP_BYTES_MAX);
+    char *postmaster = arena_printf(&arena, "postmaster@%s", mail_address_domain(address));
+    if (postmaster == NULL) {
+        return ERR_NOMEM;
+    }
+    if (backend_level(b) >= LEVEL_INCOMING) {
+        TRY(backend_resolve(b, slice_str(postmaster), &arena, &r));
+        TRY(settings_get(b, PB__SETTING_KIND__SETTING_INCOMING, r->domain, &arena, &setting));
+    }
+    *out = policy_of_setting(setting);
+    return OK;
+}
+
+/* --- a redirected message --- */
+
+static enum err hash_body(const struct held *mail, struct signatures *signatures)
+{
+    SCOPED_BUF(room, HELD_PIECE_BYTES);
+    struct slice piece = slice_make(NULL, 0);
+    for (uint64_t at = 0; mail->state == HELD_BODY && at < spool_bytes(&mail->body); at += piece.n) {
+        TRY(spool_read(&mail->body, at, &room, &piece));
+        signatures_write(signatures, piece);
+        fiber_breathe();
+    }
+    return OK;
+}
+
+/* No server has connected, so SPF says nothing. */
+static enum err verify_held(const struct local_dmarc_config *cfg, const struct local_dmarc_mail *mail,
+                            struct arena *arena, struct verdicts *out)
+{
+    const uint64_t client = hash_table_key(mail->tenant, strlen(mail->tenant));
+    const bool whole = mail->content->state != HELD_CUT;
+    struct slice header = buf_slice(&mail->content->header);
+    struct dns_asker dns = dns_asker_make(cfg->dns, client, cfg->time_ms);
+    struct signatures *signatures;
+    *out = (struct verdicts){.spf = spf_result_none()};
+    dmarc_begin(&dns.asker, header, whole, arena, &out->dmarc);
+    TRY(signatures_begin(&dns.asker, slice_sub(header, 0, whole ? header.n : 0), arena, &signatures));
+    TRY(hash_body(mail->content, signatures));
+    signatures_finish(signatures, &dns.asker, (int64_t)(clock_wall_ms(clock_system()) / 1000), out);
+    dns = dns_asker_make(cfg->dns, client, cfg->time_ms);
+    dmarc_finish(&dns.asker, arena, out);
+    return OK;
+}
+
+/* Below the Return-Path. The value is folded already, which held_field_insert keeps. */
+static enum err put_results(const struct local_dmarc_config *cfg, const struct verdicts *v, struct held *mail)
+{
+    SCOPED_BUF(results, RESULTS_FIELD_BYTES_MAX);
+    TRY(results_field_value(v, cfg->authserv_id, "", &results));
+    return held_field_insert(mail, 1, slice_str(MSG_AUTHRES_FIELD), buf_slice(&results));
+}
+
+static enum err apply_setting(struct backend *b, const struct local_dmarc_config *cfg, const char *recipient,
+                              const struct verdicts *v, struct local_dmarc_outcome *io)
+{
+    const struct dmarc_demand asked = dmarc_demand_of(v, cfg->trusted_sealers);
+    enum dmarc_policy setting = DMARC_POLICY_NONE;
+    if (!dmarc_demands_nothing(asked)) {
+        TRY(local_dmarc_setting(b, recipient, &setting));
+    }
+    if (asked.undecided && setting != DMARC_POLICY_NONE) {
+        io->reply = dmarc_deferral();
+    } else if (dmarc_milder(asked.policy, setting) == DMARC_POLICY_REJECT) {
+        io->reply = dmarc_refusal(&v->dmarc);
+    } else {
+        io->junk = dmarc_milder(asked.policy, setting) == DMARC_POLICY_QUARANTINE;
+    }
+    return OK;
+}
+
+enum err local_dmarc_judge(struct backend *b, const struct local_dmarc_config *cfg, const struct local_dmarc_mail *mail,
+                           struct local_dmarc_outcome *out)
+{
+    const bool verifies = cfg->dns != NULL && (mail->flags & QUEUE_FLAG_UNVERIFIED) != 0;
+    struct local_dmarc_outcome outcome = {.junk = false};
+    struct verdicts v;
+    SCOPED_ARENA(arena, CHECKS_BYTES_MAX);
+    if (verifies) {
+        TRY(verify_held(cfg, mail, &arena, &v));
+        TRY(apply_setting(b, cfg, mail->recipient, &v, &outcome));
+    }
+    if (verifies || (mail->flags & QUEUE_FLAG_STORED) != 0) {
+        held_results_drop(mail->content, cfg->authserv_id);
+        TRY(held_end_cut_header(mail->content));
+    }
+    if (verifies) {
+        TRY(put_results(cfg, &v, mail->content));
+    }
+    *out = outcome;
+    return OK;
+}

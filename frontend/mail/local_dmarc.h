@@ -1,0 +1,47 @@
+/* DMARC for mail to our own users: how far a recipient's domain goes along, and the check of a message that a script
+ * has redirected to one of them. Only on a fiber; calls block, and fail as backend_call does. */
+#ifndef FRONTEND_MAIL_LOCAL_DMARC_H
+#define FRONTEND_MAIL_LOCAL_DMARC_H
+
+#include "frontend/session/backend.h"
+#include "frontend/session/held.h"
+#include "frontend/verify/dmarc_demand.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+struct dns;
+
+struct local_dmarc_config {
+    struct dns *dns; /* NULL: nothing is verified */
+    uint64_t time_ms;
+    const char *authserv_id;
+    const char *trusted_sealers;
+};
+
+/* The most that the address's domain does to mail that fails. */
+MUST_CHECK enum err local_dmarc_setting(struct backend *b, const char *address, enum dmarc_policy *out);
+
+struct local_dmarc_mail {
+    struct held *content; /* it begins with its Return-Path */
+    uint32_t flags;       /* QUEUE_FLAG_* */
+    const char *tenant;   /* who has redirected it */
+    const char *recipient;
+};
+
+struct local_dmarc_outcome {
+    bool junk;
+    struct dmarc_reply reply; /* with a status: it is refused or deferred */
+};
+
+/* With QUEUE_FLAG_UNVERIFIED the message is judged by its signatures, and new results take the place of our old ones.
+ * With QUEUE_FLAG_STORED those are removed in any case. */
+MUST_CHECK enum err local_dmarc_judge(struct backend *b, const struct local_dmarc_config *cfg,
+                                      const struct local_dmarc_mail *mail, struct local_dmarc_outcome *out);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* FRONTEND_MAIL_LOCAL_DMARC_H */
