@@ -10,6 +10,7 @@
 #include "proto/base/scope.h"
 #include "proto/message/mail_address.h"
 #include "proto/message/utf8.h"
+#include "proto/rpc/level.h"
 #include "proto/rpc/queue.h"
 
 #define HOLD_BYTES_MAX 400
@@ -76,16 +77,18 @@ static bool is_automatic(const struct submit *s)
     return s->kind == SUBMIT_REPLY || s->kind == SUBMIT_NOTICE || s->kind == SUBMIT_REPORT;
 }
 
-/* The QUEUE_FLAG_* that say who is told when the mail fails. */
+/* The QUEUE_FLAG_* that say who is told when the mail fails. With NO_DSN storage tells the account that the mail was
+ * for, or holds it. It cannot below LEVEL_NOTICES, so there a sender with a mailbox here is told without a proof. */
 static uint32_t notice_flags(const struct submit *s, const struct submit_mail *mail)
 {
+    bool proven = s->sender_proven || s->kind == SUBMIT_USER;
     if (is_automatic(s)) {
-        return QUEUE_FLAG_NO_DSN;
+        return QUEUE_FLAG_NO_DSN | QUEUE_FLAG_EXPENDABLE;
     }
-    if (s->sender == SUBMIT_SENDER_LOCAL) {
+    if (s->sender == SUBMIT_SENDER_LOCAL && (proven || backend_level(s->cfg->backend) < LEVEL_NOTICES)) {
         return 0;
     }
-    if (s->sender == SUBMIT_SENDER_REMOTE && s->sender_proven) {
+    if (s->sender == SUBMIT_SENDER_REMOTE && proven) {
         return QUEUE_FLAG_DSN_LEAVES;
     }
     if (s->kind == SUBMIT_REDIRECT && !s->kept) { /* the message would be gone without a word */
@@ -97,17 +100,42 @@ static uint32_t notice_flags(const struct submit *s, const struct submit_mail *m
     return QUEUE_FLAG_NO_DSN;
 }
 
+/* Spam, and the bounces of others: those that come to an SRS address, and those of which a mailbox has a copy. */
+static bool is_expendable(const struct submit *s, const struct submit_mail *mail)
+{
+    bool returned = s->kind == SUBMIT_FORWARD && mail->account.v == 0 && !mail->relayed &&
+                    mail_address_is_srs(slice_str(mail->tenant));
+    return s->junk || returned || (s->kept && s->reverse_path[0] == '\0');
+}
+
 static enum err row_set_notices(struct submit *s, const struct submit_mail *mail, struct row *row)
 {
     if (!is_automatic(s)) {
         TRY(submit_find_sender(s));
     }
-    row->message.flags |= notice_flags(s, mail);
+    row->message.flags |= notice_flags(s, mail) | (is_expendable(s, mail) ? QUEUE_FLAG_EXPENDABLE : 0);
     if ((row->message.flags & QUEUE_FLAG_OWNER_TOLD) != 0) {
         row->message.sender = row->message.tenant;
         row->mail.warn_ms = 0;
     }
     return OK;
+}
+
+/* The relay that writes the notice finds out whether a proven sender is ours. */
+void submit_set_origin(const struct submit *s, Pb__Origin *room, Pb__OpDeliver *op)
+{
+    if (backend_level(s->cfg->backend) < LEVEL_NOTICES) {
+        return;
+    }
+    pb__origin__init(room);
+    room->flags = s->flags;
+    room->envid = row_text(s->envid);
+    if (s->kind == SUBMIT_USER) {
+        room->login = row_text(s->submitter);
+    } else {
+        room->flags |= QUEUE_FLAG_FORWARDED | (s->sender_proven ? QUEUE_FLAG_DSN_LEAVES : QUEUE_FLAG_NO_DSN);
+    }
+    op->origin = room;
 }
 
 /* --- the reverse-path --- */

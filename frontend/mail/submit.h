@@ -44,10 +44,11 @@ struct submit {
     const char *id;                       /* in the mail log */
     const char *reverse_path;             /* as it came; "": null */
     bool sender_proven;                   /* the reverse-path is not forged, so it may be sent notices */
+    bool junk;                            /* a filter or a policy takes it for spam */
     /* The user who has submitted or stored the message, or the one that a script answers. NULL or "": none has. */
     const char *submitter;
     bool keeps_sender;    /* of a redirect: submit_redirect_is_logins */
-    bool kept;            /* of a redirect: the script's owner has a copy, or would not miss the message */
+    bool kept;            /* the user who redirects or forwards it has a copy, or would not miss it */
     uint32_t local_flags; /* of a redirect: QUEUE_FLAG_* that tell local_dmarc.h what to check */
 
     /* The parameters of MAIL. All may be left out. */
@@ -85,6 +86,10 @@ MUST_CHECK enum err submit_add_for_notices(struct submit *s, const char *tenant)
 /* The same row for a queued message that is being delivered to a mailbox. mail: as it is stored there. ERR_NOMEM. */
 MUST_CHECK enum err submit_row_for_notices(const Pb__QueueMessage *queued, const struct held *mail, struct arena *arena,
                                            Pb__QueueMail **out);
+
+/* For a message that needs no queue: says in its DELIVER who hears if a copy is given up later. `room` must last as
+ * long as the request. It makes no call, and s needs neither content nor arena. */
+void submit_set_origin(const struct submit *s, Pb__Origin *room, Pb__OpDeliver *op);
 
 /* Commits s->mails in one SEND with what `op` has already, within the limits of the user who is charged. */
 MUST_CHECK enum err submit_commit(struct submit *s, Pb__OpSend *op, struct upload *upload, uint32_t home,

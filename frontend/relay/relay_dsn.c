@@ -32,6 +32,9 @@ static const struct action {
 };
 #define N_ACTIONS (sizeof(actions) / sizeof(actions[0]))
 
+#define OWNER_SUBJECT "A message for you could not be delivered"
+#define OWNER_SENTENCE "A message for you could not be delivered to these addresses.\r\nIts sender has not been told."
+
 struct dsn_writer {
     const struct relay_dsn *dsn;
     const Pb__QueueMessage *message;
@@ -158,7 +161,8 @@ static enum err put_header(const struct dsn_writer *w)
     TRY(buf_printf(w->out, "Return-Path: <>\r\nFrom: Mail Delivery System <MAILER-DAEMON@%s>\r\n", domain));
     TRY(put_field(w, "To: ", slice_str(dsn->to)));
     TRY(put_date(w, "Date: ", dsn->now_ms));
-    TRY(buf_printf(w->out, "Subject: %s\r\nMessage-ID: <%s@%s>\r\n", w->gravest->subject, w->token, dsn->hostname));
+    TRY(buf_printf(w->out, "Subject: %s\r\nMessage-ID: <%s@%s>\r\n",
+                   dsn->for_owner ? OWNER_SUBJECT : w->gravest->subject, w->token, dsn->hostname));
     TRY(put_field(w, "In-Reply-To: ", message_id));
     TRY(put_field(w, "References: ", message_id));
     return buf_printf(w->out,
@@ -204,7 +208,7 @@ static enum err tell_action(const struct dsn_writer *w, const struct action *act
             continue;
         }
         if (w->out->len == before) {
-            TRY(buf_printf(w->out, "%s\r\n\r\n", action->sentence));
+            TRY(buf_printf(w->out, "%s\r\n\r\n", w->dsn->for_owner ? OWNER_SENTENCE : action->sentence));
         }
         TRY(tell_notice(w, w->dsn->notices[i]));
     }
@@ -216,6 +220,9 @@ static enum err put_explanation(const struct dsn_writer *w)
     TRY(begin_part(w, "text", "plain; charset=utf-8", true));
     for (size_t i = 0; i < N_ACTIONS; i++) {
         TRY(tell_action(w, &actions[i]));
+    }
+    if (w->dsn->brief) {
+        TRY(buf_append_str(w->out, "Your mailbox is full, so the message is not attached.\r\n"));
     }
     return put_field(w, "Your postmaster can trace the message by its id: ", slice_str(w->message->id));
 }
@@ -232,6 +239,9 @@ static enum err report_recipient(const struct dsn_writer *w, const Pb__QueueWork
     TRY(put_field(w, utf8_is_ascii(address) ? "Final-Recipient: rfc822; " : "Final-Recipient: utf-8; ", address));
     TRY(put_field(w, "Action: ", slice_str(action->word)));
     TRY(put_field(w, "Status: ", slice_str(reply->status[0] != '\0' ? reply->status : action->status)));
+    if (w->dsn->brief) { /* the reply would be repeated for each recipient */
+        return OK;
+    }
     TRY(put_field(w, "Remote-MTA: dns; ", slice_str(reply->host)));
     TRY(put_field(w, reply->remote ? "Diagnostic-Code: smtp; " : "Diagnostic-Code: X-Pillarbox; ",
                   slice_str(reply->text)));
@@ -274,6 +284,33 @@ static struct slice original_header(const struct relay_dsn *dsn)
     return slice_sub(dsn->original, 0, n);
 }
 
+/* Enough to know the message again. */
+static enum err put_brief_original(const struct dsn_writer *w)
+{
+    static const struct {
+        enum msg_field field;
+        const char *label;
+    } shown[] = {{MSG_FIELD_FROM, "From: "},
+                 {MSG_FIELD_TO, "To: "},
+                 {MSG_FIELD_DATE, "Date: "},
+                 {MSG_FIELD_SUBJECT, "Subject: "},
+                 {MSG_FIELD_MESSAGE_ID, "Message-ID: "}};
+    struct msg_fields original;
+    msg_fields_read(&original, w->dsn->original);
+    TRY(begin_part(w, w->global ? "message" : "text", w->global ? "global-headers" : "rfc822-headers", w->global));
+    for (size_t i = 0; i < sizeof(shown) / sizeof(shown[0]); i++) {
+        uint8_t unfolded[VALUE_BYTES_MAX];
+        struct slice value = original.value[shown[i].field];
+        size_t n = 0;
+        for (size_t k = 0; k < value.n && n < sizeof(unfolded); k++) {
+            unfolded[n] = value.p[k] == '\t' ? ' ' : value.p[k];
+            n += value.p[k] != '\r' && value.p[k] != '\n';
+        }
+        TRY(put_field(w, shown[i].label, slice_make(unfolded, n)));
+    }
+    return OK;
+}
+
 /* Only a failure returns the content (RFC 3461, 4.3), and none under REQUIRETLS (RFC 8689, 5). Nor is a stranger's
  * content returned, which would leave in our name. */
 static enum err put_original(const struct dsn_writer *w)
@@ -282,6 +319,9 @@ static enum err put_original(const struct dsn_writer *w)
     struct slice returned = w->dsn->original;
     if (returned.n == 0) {
         return OK;
+    }
+    if (w->dsn->brief) {
+        return put_brief_original(w);
     }
     if (w->dsn->whole && w->gravest->action == PB__QUEUE_ACTION__ACTION_FAILED &&
         (w->message->flags & header_only) == 0) {
@@ -324,6 +364,16 @@ enum err relay_dsn_write(const struct relay_dsn *dsn, struct buf *out)
     TRY(put_header(&w));
     TRY(put_explanation(&w));
     TRY(put_report(&w));
+    if (dsn->open) {
+        return begin_part(&w, "message", w.global ? "global" : "rfc822", true);
+    }
     TRY(put_original(&w));
-    return buf_printf(out, "\r\n--%s--\r\n", w.token);
+    return relay_dsn_close(dsn, out);
+}
+
+enum err relay_dsn_close(const struct relay_dsn *dsn, struct buf *out)
+{
+    char token[33];
+    u128_hex(&dsn->random, token);
+    return buf_printf(out, "\r\n--%s--\r\n", token);
 }

@@ -25,10 +25,14 @@ struct relay_dsn {
     size_t n_notices;
     struct slice original; /* the beginning of the message; empty: nothing of it is returned */
     bool whole;            /* it is all of it */
+    bool for_owner;        /* it goes to the account that the message was for, and not to its sender */
+    bool brief;            /* for a full mailbox: it has only a few fields of the message's header */
+    bool open;             /* it ends where the message begins: the caller appends that, and relay_dsn_close */
 };
 
 /* Appends the DSN as it is stored in a mailbox: its first line is Return-Path. Errors are those of the buffer. */
 MUST_CHECK enum err relay_dsn_write(const struct relay_dsn *dsn, struct buf *out);
+MUST_CHECK enum err relay_dsn_close(const struct relay_dsn *dsn, struct buf *out);
 
 #ifdef __cplusplus
 }

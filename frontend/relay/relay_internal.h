@@ -223,7 +223,9 @@ static inline uint64_t relay_now_ms(const struct relay *r)
 /* Whether it is mail for one of our users. A notice of such mail is a notice like any other. */
 static inline bool relay_is_local(const Pb__QueueWork *work)
 {
-    return work->parcel->action == PB__QUEUE_ACTION__ACTION_NONE && (work->message->flags & QUEUE_FLAG_LOCAL) != 0;
+    bool released_copy = work->parcel->domain[0] == '\0'; /* it was held as undeliverable */
+    return work->parcel->action == PB__QUEUE_ACTION__ACTION_NONE &&
+           ((work->message->flags & QUEUE_FLAG_LOCAL) != 0 || released_copy);
 }
 
 /* --- relay.c --- */

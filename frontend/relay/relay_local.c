@@ -20,6 +20,12 @@ struct local_delivery {
     const char *reason;
 };
 
+/* The account of a copy that was held as undeliverable. Its address may be an alias. 0: it is not known. */
+static uint64_t released_for(const Pb__QueueParcel *parcel)
+{
+    return parcel->domain[0] == '\0' ? parcel->owner : 0;
+}
+
 /* Aliases and forwards were followed when the parcel was queued. */
 static enum err find_local_user(struct local_delivery *d)
 {
@@ -28,6 +34,10 @@ static enum err find_local_user(struct local_delivery *d)
     TRY(backend_resolve(d->parcel->relay->config.backend, slice_str(address), d->arena, &found));
     for (size_t i = 0; i < found->n_targets; i++) {
         const Pb__ResolvedTarget *t = found->targets[i];
+        if (t->account != 0 && t->account == released_for(d->parcel->work->parcel)) {
+            d->target = t;
+            break;
+        }
         if (t->account != 0 && (d->target == NULL || t->alias[0] == '\0')) {
             d->target = t;
         }

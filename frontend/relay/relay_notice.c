@@ -10,6 +10,7 @@
 #include "proto/base/rng.h"
 #include "proto/base/scope.h"
 #include "proto/message/mail_address.h"
+#include "proto/rpc/level.h"
 #include "proto/rpc/queue.h"
 
 #define DSN_BYTES_MAX (4u * 1024 * 1024) /* above the longest reply for each recipient of RELAY_NOTICES_MAX notices */
@@ -40,8 +41,10 @@ static enum err find_sending_account(struct backend *b, const Pb__QueueWork *not
     TRY(backend_resolve(b, slice_str(notice->message->tenant), arena, &tenant));
     out->account = (struct account_ref){.id = {notice->ref->account}, .shard = {notice->shard}};
     for (size_t i = 0; i < tenant->n_targets; i++) {
-        if (tenant->targets[i]->account == notice->ref->account) {
-            set_reader(tenant->targets[i], out);
+        const Pb__ResolvedTarget *t = tenant->targets[i];
+        bool by_name = notice->ref->account == 0 && strcmp(t->name, notice->message->tenant) == 0; /* after a handoff */
+        if (t->account != 0 && (t->account == notice->ref->account || by_name)) {
+            set_reader(t, out);
         }
     }
     return OK;
@@ -69,31 +72,84 @@ static enum err find_reader(struct backend *b, const Pb__QueueWork *notice, stru
     return OK;
 }
 
+/* The owner's scripts and forwards have had their turn. */
+static void find_owner(const Pb__QueueWork *notice, struct script_delivery *out)
+{
+    out->account = (struct account_ref){.id = {notice->ref->account}, .shard = {notice->shard}};
+    if (notice->parcel->owner != 0 && notice->parcel->owner != notice->ref->account) {
+        out->account = (struct account_ref){.id = {notice->parcel->owner}, .shard = {notice->parcel->owner_shard}};
+    }
+}
+
+/* Also finds the account's name, and its shard if it has moved. ERR_NOTFOUND. */
+static enum err check_reader(struct backend *b, struct account_ref *io_reader, struct arena *arena, bool *out_full)
+{
+    Pb__ReadAccount read = PB__READ_ACCOUNT__INIT;
+    SCOPED_REPLY(reply);
+    read.account = io_reader->id.v;
+    TRY(backend_account_call(b, io_reader, METHOD_ACCOUNT, &read.base, slice_str(""), arena, &reply));
+    const Pb__ReadAccountResult *a = (const Pb__ReadAccountResult *)reply.message;
+    snprintf(io_reader->name, sizeof(io_reader->name), "%s", a->name);
+    *out_full = (a->quota_bytes > 0 && a->used_bytes >= a->quota_bytes) ||
+                (a->quota_messages > 0 && a->used_messages >= a->quota_messages);
+    return OK;
+}
+
 /* --- its text --- */
 
-/* The beginning of the message. It lies in the notice, or in the reply. It is empty if the stored message is damaged:
- * the sender must still hear of its failure. */
-static enum err read_original(struct backend *b, const Pb__QueueWork *notice, struct arena *arena,
-                              struct backend_reply *reply, struct slice *out)
+/* A piece of the message. It lies in the notice, or in the reply. ERR_CORRUPT: the stored message is damaged. */
+static enum err read_piece(struct backend *b, const Pb__QueueWork *notice, uint32_t offset, struct arena *arena,
+                           struct backend_reply *reply, struct slice *out)
 {
     if (notice->body.len == notice->size) {
-        *out = slice_sub(slice_make(notice->body.data, notice->body.len), notice->message->skip, notice->size);
+        *out = slice_sub(slice_make(notice->body.data, notice->body.len), offset, notice->size);
         return OK;
     }
     struct account_ref owner = {.id = {notice->ref->account}, .shard = {notice->shard}};
     Pb__ReadQueueBody read = PB__READ_QUEUE_BODY__INIT;
     read.account = notice->ref->account;
     read.email = notice->ref->email;
-    read.offset = notice->message->skip;
+    read.offset = offset;
     read.length = RELAY_DSN_RETURN_BYTES_MAX;
-    enum err e = backend_account_call(b, &owner, METHOD_QUEUE_BODY, &read.base, slice_str(""), arena, reply);
-    if (e == ERR_CORRUPT) {
-        *out = slice_str("");
-        return OK;
-    }
-    TRY(e);
+    TRY(backend_account_call(b, &owner, METHOD_QUEUE_BODY, &read.base, slice_str(""), arena, reply));
     *out = reply->attach;
     return OK;
+}
+
+static enum err hold_text(struct held *mail, struct slice text)
+{
+    struct slice body;
+    return held_write(mail, text, &body);
+}
+
+static enum err hold_piece(struct backend *b, const Pb__QueueWork *notice, uint32_t *io_offset, struct held *mail)
+{
+    struct slice piece;
+    SCOPED_ARENA(arena, ARENA_BYTES_MAX);
+    SCOPED_REPLY(reply);
+    TRY(read_piece(b, notice, *io_offset, &arena, &reply, &piece));
+    if (piece.n == 0) {
+        return ERR_CORRUPT;
+    }
+    *io_offset += (uint32_t)piece.n;
+    return hold_text(mail, piece);
+}
+
+static enum err hold_dsn(struct backend *b, const struct relay_dsn *dsn, struct held *mail)
+{
+    const Pb__QueueWork *first = dsn->notices[0];
+    SCOPED_BUF(text, dsn->brief ? QUEUE_SHORT_NOTICE_BYTES_MAX : DSN_BYTES_MAX);
+    TRY(relay_dsn_write(dsn, &text));
+    TRY(hold_text(mail, buf_slice(&text)));
+    if (!dsn->open) {
+        return OK;
+    }
+    for (uint32_t offset = first->message->skip; offset < first->size;) {
+        TRY(hold_piece(b, first, &offset, mail));
+    }
+    buf_reset(&text);
+    TRY(relay_dsn_close(dsn, &text));
+    return hold_text(mail, buf_slice(&text));
 }
 
 /* --- one entry stores it and removes the notices --- */
@@ -114,20 +170,52 @@ static struct script_delivery settling_delivery(const struct relay_dsn *dsn, Pb_
                                     .n_settles = dsn->n_notices};
 }
 
-/* The reader's scripts may file the DSN. If they redirect it in vain, the DSN of that is stored without them. */
-static enum err store_dsn(const struct script_config *scripts, const struct relay_dsn *dsn, struct slice text,
-                          struct arena *arena)
+static enum err deliver_dsn(const struct script_config *scripts, const struct relay_dsn *dsn,
+                            const struct script_delivery *d, struct arena *arena)
 {
-    Pb__QueueRef *settles[RELAY_NOTICES_MAX];
-    struct script_delivery d = settling_delivery(dsn, settles);
-    struct slice body;
     const char *reason;
     SCOPED(held_fini) struct held mail;
     held_init(&mail, scripts->spool);
-    TRY(find_reader(scripts->backend, dsn->notices[0], arena, &d));
-    d.has_sieve = d.has_sieve && (dsn->notices[0]->message->flags & QUEUE_FLAG_OWNER_TOLD) == 0;
-    TRY(held_write(&mail, text, &body));
-    return script_deliver(scripts, &d, &mail, arena, &reason);
+    TRY(hold_dsn(scripts->backend, dsn, &mail));
+    return script_deliver(scripts, d, &mail, arena, &reason);
+}
+
+static bool tells_failure(const struct relay_dsn *dsn)
+{
+    for (size_t i = 0; i < dsn->n_notices; i++) {
+        if (dsn->notices[i]->parcel->action == PB__QUEUE_ACTION__ACTION_FAILED) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* A sender's scripts may file the DSN. A failure is told at once to a full mailbox too, in short and without them. */
+static enum err store_dsn(const struct script_config *scripts, struct relay_dsn dsn, struct arena *arena)
+{
+    Pb__QueueRef *settles[RELAY_NOTICES_MAX];
+    struct script_delivery d = settling_delivery(&dsn, settles);
+    bool full;
+    if (dsn.for_owner) {
+        find_owner(dsn.notices[0], &d);
+    } else {
+        TRY(find_reader(scripts->backend, dsn.notices[0], arena, &d));
+    }
+    TRY(check_reader(scripts->backend, &d.account, arena, &full));
+    if (dsn.for_owner) {
+        d.address = dsn.to = d.account.name;
+    }
+    d.notice = tells_failure(&dsn);
+    d.expendable = !d.notice;
+    dsn.brief = full && d.notice && backend_level(scripts->backend) >= LEVEL_NOTICES;
+    dsn.open = dsn.for_owner && !dsn.brief;
+    d.has_sieve = d.has_sieve && !dsn.brief;
+    enum err e = deliver_dsn(scripts, &dsn, &d, arena);
+    if (e != ERR_CORRUPT || !dsn.open) {
+        return e;
+    }
+    dsn.open = false; /* the owner must still hear of the damaged message */
+    return deliver_dsn(scripts, &dsn, &d, arena);
 }
 
 /* --- a sender elsewhere --- */
@@ -181,6 +269,12 @@ static enum err queue_dsn(const struct submit_config *cfg, const struct relay_ds
     return e;
 }
 
+/* Below LEVEL_NOTICES only the message's flag says so. */
+static bool is_for_owner(const Pb__QueueWork *notice)
+{
+    return notice->parcel->for_owner || (notice->message->flags & QUEUE_FLAG_OWNER_TOLD) != 0;
+}
+
 enum err relay_notice_deliver(const struct relay_config *config, const Pb__QueueWork *const *notices, size_t n)
 {
     ASSERT(n > 0 && n <= RELAY_NOTICES_MAX);
@@ -189,15 +283,17 @@ enum err relay_notice_deliver(const struct relay_config *config, const Pb__Queue
                             .random = rng_u128(rng_system()),
                             .now_ms = clock_wall_ms(clock_system()),
                             .notices = notices,
-                            .n_notices = n};
+                            .n_notices = n,
+                            .for_owner = is_for_owner(notices[0])};
     SCOPED_ARENA(arena, ARENA_BYTES_MAX);
-    SCOPED_BUF(text, DSN_BYTES_MAX);
     SCOPED_REPLY(reply);
-    TRY(read_original(config->backend, notices[0], &arena, &reply, &dsn.original));
+    enum err e = read_piece(config->backend, notices[0], notices[0]->message->skip, &arena, &reply, &dsn.original);
+    if (e != ERR_CORRUPT) { /* the failure of a damaged message is told without it */
+        TRY(e);
+    }
     dsn.whole = notices[0]->message->skip + dsn.original.n >= notices[0]->size;
-    if ((notices[0]->message->flags & QUEUE_FLAG_DSN_LEAVES) != 0) {
+    if (!dsn.for_owner && (notices[0]->message->flags & QUEUE_FLAG_DSN_LEAVES) != 0) {
         return queue_dsn(config->submit, &dsn, &arena);
     }
-    TRY(relay_dsn_write(&dsn, &text));
-    return store_dsn(config->scripts, &dsn, buf_slice(&text), &arena);
+    return store_dsn(config->scripts, dsn, &arena);
 }

@@ -1,5 +1,5 @@
-/* Tells senders what became of their mail: writes the DSN for notices, and delivers it or queues it for
- * their server. */
+/* Tells what became of mail: writes the DSN for notices, and delivers it to the sender or to the account that the mail
+ * was for, or queues it for the sender's server. */
 #ifndef FRONTEND_RELAY_RELAY_NOTICE_H
 #define FRONTEND_RELAY_RELAY_NOTICE_H
 
@@ -14,10 +14,11 @@ extern "C" {
 
 #define RELAY_NOTICES_MAX 20 /* of one DSN */
 
-/* notices: leased, and all of one message. Blocks the fiber.
+/* notices: leased, and all of one message and one reader. Blocks the fiber.
  * OK: the DSN is committed and the notices are gone with it; nothing is left to report. The same holds for ERR_STALE
  * and a single notice. ERR_NOTFOUND: there is nobody to tell, for good. ERR_PERM: the
- * sender's script rejects the DSN. Any other error: try again later. */
+ * sender's script rejects the DSN. ERR_LIMIT: they are too many for a short notice. Any other error: try again later.
+ */
 MUST_CHECK enum err relay_notice_deliver(const struct relay_config *config, const Pb__QueueWork *const *notices,
                                          size_t n);
 

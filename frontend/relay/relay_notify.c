@@ -4,9 +4,11 @@
 #include "frontend/relay/relay_warning.h"
 #include "proto/base/log.h"
 
-static bool of_same_message(const Pb__QueueWork *a, const Pb__QueueWork *b)
+static bool share_dsn(const Pb__QueueWork *a, const Pb__QueueWork *b)
 {
-    return a->shard == b->shard && a->ref->account == b->ref->account && a->ref->email == b->ref->email;
+    bool same_reader =
+        a->parcel->for_owner == b->parcel->for_owner && (!a->parcel->for_owner || a->parcel->owner == b->parcel->owner);
+    return a->shard == b->shard && a->ref->account == b->ref->account && a->ref->email == b->ref->email && same_reader;
 }
 
 static enum err deliver_dsn(struct relay_parcel *const *group, size_t n)
@@ -32,7 +34,8 @@ static void end_notice(struct relay_parcel *p, enum err e)
     } else if (e == ERR_SHUTDOWN) {
         relay_parcel_release(p, 0);
     } else if (e == ERR_NOTFOUND || e == ERR_PERM) {
-        relay_fates_note(p, relay_words(&p->arena, "5.1.1", "no mailbox of the sender takes the notice", "", false));
+        const char *status = e == ERR_PERM ? "5.7.1" : "5.1.1"; /* storage looks for another reader after the second */
+        relay_fates_note(p, relay_words(&p->arena, status, "no mailbox takes the notice", "", false));
         relay_parcel_finish(p);
     } else {
         log_info("relay.notice_waits", "a notice cannot be delivered now", LOG_STR("id", p->work->message->id),
@@ -49,14 +52,14 @@ void relay_notify(struct list *job)
     relay_site_leave(group[0]);
     LIST_FOREACH_SAFE (it, &group[0]->relay->notifying.jobs) {
         struct relay_parcel *p = LIST_ENTRY(it, struct relay_parcel, node);
-        if (n < RELAY_NOTICES_MAX && of_same_message(p->work, group[0]->work)) {
+        if (n < RELAY_NOTICES_MAX && share_dsn(p->work, group[0]->work)) {
             relay_site_leave(p);
             group[n++] = p;
         }
     }
     enum err e = deliver_dsn(group, n);
     for (size_t i = 0; i < n; i++) {
-        if (e == ERR_STALE && n > 1) { /* some of them are still ours */
+        if ((e == ERR_STALE || e == ERR_LIMIT) && n > 1) { /* some are still ours, or they are too many for one */
             end_notice(group[i], deliver_dsn(&group[i], 1));
         } else {
             end_notice(group[i], e);

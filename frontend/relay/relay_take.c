@@ -150,7 +150,8 @@ static enum err take_once(struct relay_poller *p, bool leaving)
     take.got = p->got;
     take.leaving = leaving;
     take.local_only = r->config.router == NULL;
-    take.knows = QUEUE_FLAG_REQUIRETLS | QUEUE_FLAG_DSN_LEAVES | QUEUE_FLAG_LOCAL | QUEUE_FLAG_WARNING;
+    take.knows =
+        QUEUE_FLAG_REQUIRETLS | QUEUE_FLAG_DSN_LEAVES | QUEUE_FLAG_LOCAL | QUEUE_FLAG_WARNING | QUEUE_FLAG_FOR_OWNER;
     take.lease_ms = r->config.lease_ms;
     if (!leaving) {
         TRY(offer_room(r, &arena, &take));

@@ -23,7 +23,7 @@ struct script_mail {
     const char *submitter; /* the login, also of a message that has come by local redirects; may be NULL */
     const char *remote_host;
     const char *remote_ip;
-    bool vouched;                    /* the sender has logged in, or passes SPF */
+    bool vouched;                    /* the sender is proven, and may be sent notices */
     uint32_t flags;                  /* QUEUE_FLAG_*; a redirect keeps those about TLS and UTF-8 */
     const char *signing_domain;      /* of a user's own message; NULL: a redirect is not signed */
     const struct verdicts *verdicts; /* NULL: it was not verified, and a redirect is not sealed */

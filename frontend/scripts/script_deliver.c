@@ -35,6 +35,8 @@ static enum err commit_delivery(const struct script_config *cfg, const struct sc
     row.account = d->account.id.v;
     row.address = (char *)(uintptr_t)d->address;
     row.mailbox = (char *)(uintptr_t)d->mailbox;
+    row.notice = d->notice;
+    row.expendable = d->expendable;
     script_decision_fill(decision, &row);
     op.outcomes = decision->ran;
     op.id = (char *)(uintptr_t)d->id;
@@ -66,7 +68,7 @@ enum err script_deliver(const struct script_config *cfg, const struct script_del
     struct script_mail m = mail_of_stranger(cfg, d->id, d->reverse_path, mail);
     m.flags = d->flags;
     m.submitter = d->submitter;
-    m.vouched = (d->flags & QUEUE_FLAG_DSN_LEAVES) != 0;
+    m.vouched = (d->flags & (QUEUE_FLAG_NO_DSN | QUEUE_FLAG_OWNER_TOLD)) == 0;
     const struct script_recipient r = {.account = d->account,
                                        .address = d->address,
                                        .mailbox = d->mailbox,
@@ -95,6 +97,7 @@ enum err script_send(const struct script_config *cfg, struct account_ref *a, con
     /* A user can store any Return-Path, so mail leaves in the user's own name (RFC 6785, 3.4). */
     struct script_mail m = mail_of_stranger(cfg, job->facts->unique, a->name, (struct held *)(uintptr_t)mail);
     m.login = m.submitter = a->name;
+    m.vouched = true;
     const struct script_recipient r = {
         .address = a->name, .mailbox = "", .home = {.shard = a->shard, .account = a->id, .stays = true}};
     struct script_host host;

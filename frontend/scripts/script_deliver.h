@@ -28,6 +28,8 @@ struct script_delivery {
      * of this message, as `notify` (QUEUE_NOTIFY_*) asks. NULL: nobody is told. */
     const Pb__QueueMessage *told;
     uint32_t notify;
+    bool notice; /* these two as in Recipient */
+    bool expendable;
 };
 
 /* Delivers a message that begins with its Return-Path, by one SEND. Also ERR_STALE (settles), and the

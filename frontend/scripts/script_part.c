@@ -1,5 +1,6 @@
 #include "frontend/scripts/script_part.h"
 
+#include "frontend/mail/submit.h"
 #include "frontend/scripts/script_log.h"
 #include "frontend/scripts/script_marks.h"
 #include "frontend/scripts/script_queue.h"
@@ -64,9 +65,11 @@ static enum err commit_at_once(const struct script_plan *p, Pb__OpDeliver op, co
 }
 
 static enum err commit_outcome(const struct script_parts *parts, const struct account_ref *account,
-                               Pb__Outcome *outcome, const struct held *content)
+                               Pb__Outcome *outcome, const struct held *content, enum submit_kind kind)
 {
     struct script_plan *p = parts->plan;
+    const struct submit from = {.cfg = p->mail->cfg->submit, .kind = kind, .sender_proven = p->mail->vouched};
+    Pb__Origin origin;
     Pb__Recipient row = PB__RECIPIENT__INIT;
     Pb__OpDeliver op = PB__OP_DELIVER__INIT;
     SCOPED_ARENA(arena, REQUEST_BYTES_MAX);
@@ -77,6 +80,7 @@ static enum err commit_outcome(const struct script_parts *parts, const struct ac
     outcome->message = parts->run;
     TRY(script_part_pack(outcome, &arena, &row.outcome));
     row.has_outcome = true;
+    row.expendable = kind == SUBMIT_REPLY || p->recipient->junk;
     row.account = account->id.v;
     row.address = (char *)(uintptr_t)p->recipient->address;
     op.recipients = (Pb__Recipient *[]){&row};
@@ -84,6 +88,7 @@ static enum err commit_outcome(const struct script_parts *parts, const struct ac
     op.reverse_path = (char *)(uintptr_t)p->mail->reverse_path;
     op.id = (char *)(uintptr_t)p->mail->id;
     op.outcomes = true;
+    submit_set_origin(&from, &origin, &op);
     if (parts->out == NULL) {
         return commit_at_once(p, op, content, &arena);
     }
@@ -96,7 +101,7 @@ enum err script_part_commit_version(const struct script_parts *parts, struct scr
     if (v->outcome.n_copies + v->outcome.n_mails + v->outcome.n_marks == 0 && v->outcome.count == NULL) {
         return OK;
     }
-    return commit_outcome(parts, parts->plan->host->account, &v->outcome, &content);
+    return commit_outcome(parts, parts->plan->host->account, &v->outcome, &content, SUBMIT_REDIRECT);
 }
 
 enum err script_part_commit_charged(const struct script_parts *parts, struct script_version *v)
@@ -118,7 +123,7 @@ enum err script_part_commit_charged(const struct script_parts *parts, struct scr
         }
     }
     v->outcome.n_mails = n_own;
-    return commit_outcome(parts, &v->charged, &theirs, &content);
+    return commit_outcome(parts, &v->charged, &theirs, &content, SUBMIT_REDIRECT);
 }
 
 /* --- letters --- */
@@ -214,7 +219,7 @@ static enum err commit_letter(const struct script_parts *parts, const struct sie
     TRY(script_plan_marks(p, (struct sieve_mark[]){letter->once, mark}, 2, &outcome));
     TRY(script_plan_unless(p, &outcome));
     outcome.n_unless -= mark.seconds > 0;
-    return commit_outcome(parts, p->host->account, &outcome, &content);
+    return commit_outcome(parts, p->host->account, &outcome, &content, SUBMIT_REPLY);
 }
 
 enum err script_part_commit_letter(const struct script_parts *parts, const struct sieve_letter *letter)

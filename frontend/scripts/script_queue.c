@@ -77,6 +77,7 @@ enum err script_queue_redirects(struct script_plan *p, struct script_version *v,
     s.sender_proven = m->vouched;
     s.keeps_sender = submit_redirect_is_logins(&redirect, &mail);
     s.kept = kept;
+    s.junk = p->recipient->junk;
     s.flags = m->flags;
     s.local_flags = v->author_flags;
     TRY(outcome_take_mails(p, &s, &v->to, &v->outcome));

@@ -6,6 +6,7 @@
 #include "frontend/session/spool.h"
 #include "frontend/smtp/smtp_quota.h"
 #include "frontend/smtp/smtp_sent.h"
+#include "frontend/smtp/smtp_notify.h"
 #include "frontend/smtp/smtp_sieve.h"
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
@@ -144,7 +145,9 @@ bool smtp_body_lost(const struct smtp_body *b)
 static void call_deliver(struct smtp_body *b, uint32_t home, Pb__OpDeliver *op, struct arena *arena)
 {
     const struct upload_request req = UPLOAD_REQUEST(METHOD_DELIVER, *op);
+    Pb__Origin origin;
     SCOPED_REPLY(reply);
+    smtp_send_set_origin(b->session, &origin, op);
     enum err err = upload_commit(b->upload, home, &req, arena, &reply);
     smtp_envelope_settle(&b->session->envelope, home, err, (const Pb__OpDeliverResult *)reply.message);
 }
@@ -157,6 +160,7 @@ static enum err deliver_home(struct smtp_body *b, uint32_t home, const struct su
     TRY(e->homes[home].status); /* its scripts could not be run */
     TRY(upload_status(b->upload, home));
     TRY(smtp_envelope_fill(e, home, arena, &op));
+    TRY(smtp_notify_add_failures(b->session, home, arena, &op));
     if (smtp_send_needed(e, home)) {
         return smtp_send_commit(b->session, b->upload, home, &op, outgoing, arena);
     }
@@ -200,6 +204,7 @@ static enum err body_finish(struct smtp_body *b)
 
 void smtp_body_deliver(struct smtp_body *b, const struct submit_content *outgoing)
 {
+    smtp_notify_prove(b->session, outgoing->verdicts);
     if (smtp_sieve_wanted(b->session) && !smtp_sieve_run(b->session, &b->waiting, outgoing)) {
         return;
     }

@@ -33,6 +33,7 @@ extern "C" {
  * other shard). One DELIVER takes as many whatever the size of its record (storage/apply/op/deliver.c). */
 #define SMTP_HOME_TARGETS_MAX 180
 #define SMTP_MAILS_MAX 100
+#define SMTP_FAILURES_MAX 32 /* of one home, that are told (smtp_notify.h) */
 
 struct script_decision;
 struct spf_result;
@@ -59,6 +60,7 @@ struct smtp_target {
     bool junk;        /* its copy goes to Junk */
     bool waits;       /* after delivery: storage keeps the copy */
     bool full;        /* after delivery: the mailbox takes no more */
+    bool given_up;    /* after delivery: it was refused, and a notice says so */
     bool logged;      /* the mail log has its line */
     enum err status;  /* after delivery */
     struct script_decision *sieve; /* NULL: no script has run */
@@ -120,6 +122,7 @@ struct smtp_envelope {
     struct smtp_mail_options options;
     const struct spf_result *spf; /* NULL until somebody has asked for it (smtp_verify.h) */
     bool discarded;               /* a filter wants the message accepted and dropped */
+    bool junk;                    /* a filter takes it for spam */
     char *user;                   /* the login; NULL: this is no submission */
     struct account_id user_account;
     struct shard_id shard; /* the user's; without a user any shard, for mail that is no account's */
@@ -163,7 +166,7 @@ void smtp_envelope_mark_loop(struct smtp_envelope *e, struct slice delivered_to)
 bool smtp_envelope_loops(const struct smtp_envelope *e, const struct smtp_rcpt *r);
 
 /* Recipients and handoffs of one home, in the order of the targets, into an initialised request (memory of the arena).
- * There is room for one more recipient. */
+ * There is room for the copy in Sent, and for failures. */
 MUST_CHECK enum err smtp_envelope_fill(const struct smtp_envelope *e, uint32_t home, struct arena *arena,
                                        Pb__OpDeliver *out);
 

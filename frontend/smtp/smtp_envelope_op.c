@@ -17,6 +17,7 @@ static Pb__Recipient *recipient_new(const struct smtp_target *t, struct arena *a
         r->address = t->address;
         r->orcpt = t->dsn.orcpt;
         r->notify = t->dsn.notify;
+        r->expendable = t->junk;
     }
     return r;
 }
@@ -79,7 +80,7 @@ static enum err fill_target(const struct smtp_envelope *e, const struct smtp_tar
 
 enum err smtp_envelope_fill(const struct smtp_envelope *e, uint32_t home, struct arena *arena, Pb__OpDeliver *out)
 {
-    out->recipients = arena_calloc(arena, e->n_targets + 1, sizeof(Pb__Recipient *));
+    out->recipients = arena_calloc(arena, e->n_targets + 1 + SMTP_FAILURES_MAX, sizeof(Pb__Recipient *));
     out->handoffs = arena_calloc(arena, e->n_targets, sizeof(Pb__Handoff *));
     out->wait = arena_calloc(arena, e->n_targets, sizeof(*out->wait));
     out->reverse_path = e->reverse_path;
@@ -113,6 +114,7 @@ void smtp_envelope_settle(struct smtp_envelope *e, uint32_t home, enum err statu
                 t->status = err_from_wire(result->recipients[row]->err);
                 t->waits = result->recipients[row]->waits;
                 t->full = result->recipients[row]->full;
+                t->given_up = result->recipients[row]->given_up;
             }
             row++;
         }
@@ -143,7 +145,7 @@ enum err smtp_envelope_rcpt_status(const struct smtp_envelope *e, const struct s
     }
     for (uint32_t i = 0; i < r->n; i++) {
         enum err status = e->targets[r->targets[i]].status;
-        if (status == ERR_QUOTA && reached && e->copies_wait) {
+        if (e->targets[r->targets[i]].given_up || (status == ERR_QUOTA && reached && e->copies_wait)) {
             continue;
         }
         worst = worse(worst, status);

@@ -250,6 +250,7 @@ struct smtp_status smtp_judge(struct smtp_session *s, struct held *mail, const s
     if (decide(&j) != OK) {
         refuse(&j, smtp_status_of(ERR_UNAVAILABLE, false));
     }
+    s->envelope.junk = j.filtered.action == FILTER_JUNK;
     announce_fate(&j);
     return j.status;
 }

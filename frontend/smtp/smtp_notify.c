@@ -3,6 +3,8 @@
 #include "frontend/smtp/smtp_lookup.h"
 #include "frontend/smtp/smtp_verify.h"
 #include "proto/base/log.h"
+#include "proto/message/idn.h"
+#include "proto/message/mail_address.h"
 #include "proto/rpc/level.h"
 #include "proto/rpc/queue.h"
 
@@ -50,16 +52,6 @@ static void withhold_success(const struct smtp_session *s, struct smtp_rcpt_opti
     options->notify = smtp_options_without_success(options->notify);
 }
 
-static bool any_relayed(const Pb__ReadResolveResult *to)
-{
-    for (size_t i = 0; i < to->n_targets; i++) {
-        if (to->targets[i]->relayed) {
-            return true;
-        }
-    }
-    return false;
-}
-
 struct smtp_status smtp_notify_rcpt(struct smtp_session *s, const Pb__ReadResolveResult *to,
                                     struct smtp_rcpt_options *io_options)
 {
@@ -70,10 +62,9 @@ struct smtp_status smtp_notify_rcpt(struct smtp_session *s, const Pb__ReadResolv
     bool leaves = local < to->n_targets && s->cfg->relay_accept;
     bool requiretls = leaves && (s->envelope.options.flags & QUEUE_FLAG_REQUIRETLS) != 0;
     bool success = (io_options->notify & QUEUE_NOTIFY_SUCCESS) != 0;
-    bool asked = success || requiretls || (leaves && (io_options->notify & NOTIFY_ANY) != 0);
-    /* Without NOTIFY a sender expects to hear of a failure. Only SPF counts: a server in front takes forgeries. */
-    bool expected = io_options->notify == 0 && any_relayed(to) && smtp_session_from_outside(s);
-    if ((asked || expected) && !prove_sender(s) && success) {
+    bool asked = requiretls || (io_options->notify & NOTIFY_ANY) != 0;
+    /* SPF is asked now only if the answer changes the recipient. */
+    if (asked && (success || !smtp_session_from_outside(s)) && !prove_sender(s) && success) {
         withhold_success(s, io_options);
     }
     if (!leaves && (io_options->notify & NOTIFY_ANY) == 0) { /* Postfix gives each recipient an ORCPT */
@@ -83,4 +74,100 @@ struct smtp_status smtp_notify_rcpt(struct smtp_session *s, const Pb__ReadResolv
         return check_requiretls_forward(s);
     }
     return good;
+}
+
+/* --- after the data --- */
+
+static bool is_signed_by_sender(struct smtp_session *s, const struct dkim_results *dkim)
+{
+    struct slice domain;
+    if (dkim->n == 0 ||
+        idn_to_ascii(&s->arena, slice_str(mail_address_domain(s->envelope.reverse_path)), &domain) != OK) {
+        return false;
+    }
+    for (uint32_t i = 0; i < dkim->n; i++) {
+        if (dkim->list[i].verdict == VERDICT_PASS && slice_ieq_str(domain, dkim->list[i].domain)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+void smtp_notify_prove(struct smtp_session *s, const struct verdicts *verdicts)
+{
+    struct smtp_envelope *e = &s->envelope;
+    if (verdicts != NULL && !e->sender_proven && e->reverse_path[0] != '\0' && smtp_notify_possible(s)) {
+        e->sender_proven = verdicts->spf.verdict == VERDICT_PASS || is_signed_by_sender(s, &verdicts->dkim);
+    }
+}
+
+struct failures {
+    const struct smtp_envelope *envelope;
+    struct arena *arena;
+    Pb__OpDeliver *op;
+    size_t n;
+};
+
+static Pb__Failure failure_of(const char *status, const char *text)
+{
+    Pb__Failure f = PB__FAILURE__INIT;
+    f.status = (char *)(uintptr_t)status;
+    f.text = (char *)(uintptr_t)text;
+    return f;
+}
+
+/* Those that the request has no room for are only logged. */
+static enum err add_failure(struct failures *all, const struct smtp_rcpt *r, char *address, Pb__Failure why)
+{
+    Pb__OpDeliver *op = all->op;
+    Pb__Recipient row = PB__RECIPIENT__INIT;
+    if (all->n == SMTP_FAILURES_MAX || op->n_recipients + op->n_handoffs >= SMTP_HOME_TARGETS_MAX) {
+        return OK;
+    }
+    row.address = address;
+    row.orcpt = r->dsn.orcpt;
+    row.notify = r->dsn.notify;
+    row.expendable = all->envelope->junk;
+    row.failure = arena_dup(all->arena, &why, sizeof(why));
+    op->recipients[op->n_recipients] = arena_dup(all->arena, &row, sizeof(row));
+    if (row.failure == NULL || op->recipients[op->n_recipients] == NULL) {
+        return ERR_NOMEM;
+    }
+    op->n_recipients++;
+    all->n++;
+    return OK;
+}
+
+static enum err add_failures_of(struct failures *all, const struct smtp_rcpt *r)
+{
+    const struct smtp_envelope *e = all->envelope;
+    if (smtp_envelope_loops(e, r)) {
+        const struct smtp_mail *mail = &e->mails[e->remotes[r->remotes[0]].mail];
+        Pb__Failure loop = failure_of("5.4.6", "this address has forwarded the message before");
+        loop.owner = mail->account.v;
+        loop.owner_shard = mail->shard.v;
+        return e->per_rcpt ? OK : add_failure(all, r, r->address, loop); /* LMTP refuses it by its own reply */
+    }
+    for (uint32_t i = 0; i < r->n_missed; i++) {
+        const struct smtp_missed *m = &r->missed[i];
+        TRY(add_failure(all, r, m->address,
+                        m->elsewhere ? failure_of("5.4.4", "no mail can be sent to this address")
+                                     : failure_of("5.1.1", "there is no such user")));
+    }
+    return OK;
+}
+
+enum err smtp_notify_add_failures(const struct smtp_session *s, uint32_t home, struct arena *arena, Pb__OpDeliver *op)
+{
+    const struct smtp_envelope *e = &s->envelope;
+    struct failures all = {.envelope = e, .arena = arena, .op = op};
+    if (e->n_missed + e->n_remotes == 0 || backend_level(s->cfg->backend) < LEVEL_NOTICES) {
+        return OK;
+    }
+    for (uint32_t i = 0; i < e->n_rcpts; i++) {
+        if (e->rcpts[i].home == home) {
+            TRY(add_failures_of(&all, &e->rcpts[i]));
+        }
+    }
+    return OK;
 }

@@ -42,6 +42,7 @@ static struct submit submit_of_envelope(const struct smtp_session *s, const stru
                        .id = e->id,
                        .reverse_path = e->reverse_path,
                        .sender_proven = e->sender_proven,
+                       .junk = e->junk,
                        .flags = e->options.flags,
                        .envid = e->options.envid,
                        .priority = e->options.priority,
@@ -54,6 +55,19 @@ static struct submit submit_of_envelope(const struct smtp_session *s, const stru
         m.charged = s->account;
     }
     return m;
+}
+
+void smtp_send_set_origin(const struct smtp_session *s, Pb__Origin *room, Pb__OpDeliver *op)
+{
+    struct submit m = submit_of_envelope(s, NULL, NULL);
+    if (s->authenticated) { /* the envelope has its user only if it needs the queue */
+        m.kind = SUBMIT_USER;
+        m.submitter = s->account.name;
+    }
+    submit_set_origin(&m, room, op);
+    if (op->origin != NULL) {
+        op->id = (char *)(uintptr_t)m.id;
+    }
 }
 
 /* rcpts: room for all remotes of the envelope. */
@@ -75,6 +89,10 @@ static enum err add_mail(struct submit *m, const struct smtp_envelope *e, uint32
                 .address = r->address, .domain = r->domain, .orcpt = r->dsn.orcpt, .notify = r->dsn.notify};
         }
     }
+    m->kept = false;
+    for (uint32_t i = 0; i < e->n_targets; i++) {
+        m->kept = m->kept || e->targets[i].account.v == from->account.v;
+    }
     return submit_add(m, &mail);
 }
 
@@ -95,7 +113,7 @@ static enum err add_mails(struct submit *m, const struct smtp_envelope *e, uint3
     return submit_add_for_notices(m, find_confirmed(e, home)->name);
 }
 
-static void take_delivery(const struct submit *m, const Pb__OpDeliver *local, Pb__OpSend *op)
+static void take_delivery(const Pb__OpDeliver *local, Pb__OpSend *op)
 {
     op->reverse_path = local->reverse_path;
     op->recipients = local->recipients;
@@ -105,12 +123,6 @@ static void take_delivery(const struct submit *m, const Pb__OpDeliver *local, Pb
     op->outcomes = local->outcomes;
     op->wait = local->wait;
     op->n_wait = local->n_wait;
-    /* Another server's sender may not hear of a full mailbox, so every copy may wait for room. */
-    if (m->sender != SUBMIT_SENDER_LOCAL || m->sender_proven) {
-        for (op->n_wait = 0; op->n_wait < op->n_recipients; op->n_wait++) {
-            op->wait[op->n_wait] = (uint32_t)op->n_wait;
-        }
-    }
 }
 
 static void send_settle(struct smtp_envelope *e, uint32_t home, const Pb__OpSend *op, const Pb__OpSendResult *result)
@@ -133,7 +145,7 @@ enum err smtp_send_commit(struct smtp_session *s, struct upload *upload, uint32_
     Pb__OpSend op = PB__OP_SEND__INIT;
     SCOPED_REPLY(reply);
     TRY(add_mails(&m, &s->envelope, home));
-    take_delivery(&m, delivery, &op);
+    take_delivery(delivery, &op);
     TRY(smtp_sent_add(s, arena, &op));
     TRY(submit_commit(&m, &op, upload, home, &reply));
     send_settle(&s->envelope, home, &op, (const Pb__OpSendResult *)reply.message);

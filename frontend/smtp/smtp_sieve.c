@@ -3,7 +3,6 @@
 #include <stdio.h>
 
 #include "frontend/scripts/script_decide.h"
-#include "frontend/verify/verdict.h"
 #include "proto/base/log.h"
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
@@ -23,12 +22,6 @@ bool smtp_sieve_wanted(const struct smtp_session *s)
     return false;
 }
 
-/* A server in front of us takes forgeries, so only a login and SPF count. */
-static bool sender_is_vouched_for(const struct smtp_session *s, const struct verdicts *v)
-{
-    return s->authenticated || (v != NULL && v->spf.verdict == VERDICT_PASS);
-}
-
 static struct script_mail mail_of_session(struct smtp_session *s, struct held *content,
                                           const struct submit_content *outgoing)
 {
@@ -39,7 +32,7 @@ static struct script_mail mail_of_session(struct smtp_session *s, struct held *c
                             .login = "",
                             .remote_host = s->told.name,
                             .remote_ip = conn_peer_ip(s->conn),
-                            .vouched = sender_is_vouched_for(s, outgoing->verdicts),
+                            .vouched = s->authenticated || s->envelope.sender_proven,
                             .flags = s->envelope.options.flags | outgoing->flags,
                             .signing_domain = outgoing->signing_domain,
                             .verdicts = outgoing->verdicts,

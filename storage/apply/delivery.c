@@ -4,6 +4,7 @@
 #include "proto/rpc/flags.h"
 #include "storage/apply/handoff.h"
 #include "storage/apply/quota.h"
+#include "storage/apply/short_notice.h"
 
 /* Recipients times bytes of the record: bounds what one entry writes. */
 #define DELIVER_RECORD_BYTES_MAX (6u * 1024 * 1024)
@@ -190,8 +191,8 @@ static enum err deliver_to(struct op_context *ox, struct delivery *d, struct op_
     const Pb__Recipient *r = d->req->recipients[recipient];
     if (is_sent_copy(r)) {
         TRY(quota_check(a, 1, d->mail.body.ref.bytes));
-    } else if (!d->exempt) {
-        TRY(quota_check_delivery(ox, a, 1, d->mail.body.ref.bytes));
+    } else if (!d->exempt && quota_check_delivery(ox, a, 1, d->mail.body.ref.bytes) != OK) {
+        TRY(short_notice_admit(ox, a, r, d->mail.body.ref.bytes));
     }
     return deliver_copy(ox, &d->mail, a, r, d->statuses[recipient]);
 }

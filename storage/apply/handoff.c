@@ -73,6 +73,9 @@ static enum err handoff_put_at(struct op_context *ox, const struct key *k, const
     op.reverse_path = req->reverse_path;
     op.handoff = true;
     op.outcomes = delivery_has_outcomes(ox, req);
+    if (ox->head.level >= LEVEL_NOTICES) {
+        op.origin = req->origin;
+    }
     if (ox->head.level >= LEVEL_COPIES_WAIT) {
         op.id = req->id;
         op.wait = &first; /* having any element says that the copy waits here already */

@@ -107,6 +107,31 @@ enum err housekeeping_handoff_next(struct kv_txn *t, const uint8_t prefix[5], ui
     return OK;
 }
 
+enum err housekeeping_handoff_done(const struct handoff_due *due, enum err status, struct slice result, struct buf *out)
+{
+    Pb__OpHandoffDone done = PB__OP_HANDOFF_DONE__INIT;
+    ProtobufCMessage *m;
+    SCOPED_ARENA(arena, SIZE_MAX / 2);
+    done.index = due->index;
+    done.shard = due->slot;
+    if (due->method == METHOD_SEND) { /* its target has made the notices */
+        return pb_pack(&done.base, out);
+    }
+    TRY(pb_unpack(&pb__op_deliver_result__descriptor, status == OK ? result : slice_str(""), &arena, &m));
+    const Pb__OpDeliverResult *answer = (const Pb__OpDeliverResult *)m;
+    done.statuses = arena_calloc(&arena, due->recipients + 1, sizeof(*done.statuses));
+    if (done.statuses == NULL) {
+        return ERR_NOMEM;
+    }
+    for (size_t i = 0; i < due->recipients; i++) {
+        done.statuses[i] = i < answer->n_recipients ? answer->recipients[i]->err : (uint32_t)status;
+        if (done.statuses[i] != OK) {
+            done.n_statuses = due->recipients;
+        }
+    }
+    return pb_pack(&done.base, out);
+}
+
 /* --- purge --- */
 
 /* Whether OpPurge has work with a removed account. Waiting for its last dedupe records to expire is none. */

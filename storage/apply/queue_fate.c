@@ -1,6 +1,7 @@
 #include "storage/apply/queue_fate.h"
 
 #include "proto/base/minmax.h"
+#include "storage/apply/queue_failure.h"
 #include "storage/queue/hold.h"
 
 #define NOTICE_WAIT_MS 30000
@@ -91,6 +92,10 @@ enum err queue_parcel_notify(struct queue_parcel *p, struct rcpt_set who, Pb__Qu
 {
     Pb__QueueRcpt *rcpts[QUEUE_PARCEL_RCPTS_MAX];
     Pb__QueueParcel notice = PB__QUEUE_PARCEL__INIT;
+    if (action == PB__QUEUE_ACTION__ACTION_FAILED && p->mail.q->ox->head.level >= LEVEL_NOTICES &&
+        !parcel_is_notice(&p->row)) {
+        return queue_failure_of_parcel(p, who, reply);
+    }
     notice.domain = p->content->domain;
     notice.rcpts = rcpts;
     notice.reply = reply;
@@ -177,10 +182,13 @@ static enum err notice_expire(struct queue_parcel *p)
         p->row.expires_ms = p->mail.q->now_ms + NOTICE_LIFETIME_MS;
         return OK;
     }
-    return queue_parcel_drop(p, "the sender could not be told for a day");
+    if (p->content->for_owner) {
+        return queue_failure_of_notice(p, "the account could not be told for a day");
+    }
+    return queue_failure_of_notice(p, "the sender could not be told for a day");
 }
 
-/* A forward that was queued before its account was held outlasts the hold, if nobody would be told of its loss. */
+/* A forward that was queued before its account was held outlasts the hold, if its sender cannot be told. */
 static enum err mail_expire(struct queue_parcel *p)
 {
     const uint32_t untold = QUEUE_FLAG_FORWARDED | QUEUE_FLAG_NO_DSN;
@@ -201,6 +209,9 @@ enum err queue_parcel_age(struct queue_parcel *p)
     }
     if (parcel_is_notice(&p->row)) {
         return notice_expire(p);
+    }
+    if (queue_is_undeliverable(&p->row)) {
+        return queue_parcel_drop(p, "it was held as undeliverable for 30 days");
     }
     if (now_ms >= p->row.expires_ms) {
         return mail_expire(p);

@@ -21,7 +21,8 @@ MUST_CHECK enum err queue_reply_copy(struct op_context *ox, const Pb__QueueReply
 bool queue_notice_wanted(const Pb__QueueMessage *message, uint32_t notify, Pb__QueueAction action);
 /* Adds a notice to the message. It waits a little for more outcomes, so that they share a DSN. */
 MUST_CHECK enum err queue_notice_add(struct queue_mail *m, const Pb__QueueParcel *content);
-/* Makes a notice of those of the recipients for which one is wanted. There is no notice of a notice. */
+/* Makes a notice of those of the recipients for which one is wanted. A failure that the sender does not hear of is
+ * left to queue_failure.h. There is no notice of a notice. */
 MUST_CHECK enum err queue_parcel_notify(struct queue_parcel *p, struct rcpt_set who, Pb__QueueAction action,
                                         Pb__QueueReply *reply);
 

@@ -1,6 +1,7 @@
 #include "storage/apply/queue_transit.h"
 
 #include "proto/base/plant.h"
+#include "storage/apply/queue_failure.h"
 #include "storage/apply/queue_fate.h"
 #include "storage/queue/hold.h"
 #include "storage/queue/schedule.h"
@@ -8,6 +9,8 @@
 
 /* Parcels and messages that one step deletes. */
 #define PURGE_QUEUED_MAX 1000
+/* A parcel whose message is copied counts as so many. */
+#define PURGE_COPY_COST 20
 
 /* --- arriving --- */
 
@@ -73,7 +76,7 @@ enum err queue_arrival_take(struct queue_work *q, struct account_id a, const str
 /* --- leaving --- */
 
 /* ERR_NOTFOUND: there is none. */
-static enum err purge_parcel(struct queue_work *q, const struct op_account *a)
+static enum err purge_parcel(struct queue_work *q, const struct op_account *a, bool *out_copied)
 {
     struct parcel found;
     struct queue_parcel p;
@@ -81,6 +84,9 @@ static enum err purge_parcel(struct queue_work *q, const struct op_account *a)
     if (a->row.state == ACCOUNT_REMOVED || a->row.state == ACCOUNT_RESTORABLE) {
         TRY(queue_parcel_open(q, &found, &p));
         TRY(queue_parcel_drop(&p, "the account was removed"));
+        if (q->ox->head.level >= LEVEL_NOTICES) {
+            TRY(queue_failure_of_removed(&p, out_copied));
+        }
     }
     return queue_row_delete(q, found.id, &found.row);
 }
@@ -108,11 +114,13 @@ static enum err purge_message(struct queue_work *q, const struct op_account *a)
 static enum err purge_queued_rows(struct queue_work *q, const struct op_account *a)
 {
     for (unsigned i = 0; i < PURGE_QUEUED_MAX; i++) {
-        enum err e = purge_parcel(q, a);
+        bool copied = false;
+        enum err e = purge_parcel(q, a, &copied);
         if (e == ERR_NOTFOUND) {
             e = purge_message(q, a);
         }
         TRY(e);
+        i += copied ? PURGE_COPY_COST : 0;
     }
     return OK;
 }

@@ -15,7 +15,8 @@ MUST_CHECK enum err queue_arrival_check(struct op_context *ox, const struct movi
 MUST_CHECK enum err queue_arrival_take(struct queue_work *q, struct account_id a, const struct moving_row *row);
 
 /* One bounded step for an account that was removed, has moved, or whose copy was given up. The parcels of a removed one
- * are traced as dropped. out_done: the account had no more mail in the queue, and its hold and counters are gone too.
+ * are traced as dropped, and its forwards fail (queue_failure.h). out_done: the account had no more mail in the queue,
+ * and its hold and counters are gone too.
  */
 MUST_CHECK enum err queue_purge(struct op_context *ox, const struct op_account *a, bool *out_done);
 

@@ -13,6 +13,7 @@ extern "C" {
 struct send_home {
     uint32_t away;              /* the shard that a handoff takes it to; 0: this one */
     struct op_account *account; /* here. Account 0 stands in for one that is away or gone */
+    uint64_t owner;             /* the account that it stands in for */
     bool counted;               /* against the account's limits */
 };
 
@@ -20,8 +21,9 @@ struct sending {
     const Pb__OpSend *req;
     Pb__OpDeliver local; /* the request's part for mailboxes */
     struct delivery delivery;
-    struct send_home *homes; /* for each mail */
-    uint64_t release_ms;     /* local recipients get the message then; 0: at once */
+    struct send_home *homes;      /* for each mail */
+    uint64_t release_ms;          /* local recipients get the message then; 0: at once */
+    struct shard_id copies_shard; /* that has stored or refused the local copies */
     Pb__OpSendResult answer;
 };
 
@@ -42,6 +44,10 @@ MUST_CHECK enum err sending_forwarder(struct op_context *ox, struct op_account *
 /* Queues the mails of an outcome for the account, for OpDeliver too. No queue_work may be open. */
 MUST_CHECK enum err sending_forward(struct op_context *ox, struct op_mail *mail, struct op_account *a,
                                     Pb__QueueMail **mails, size_t n_mails);
+/* Tells of the copies of an OpDeliver that `shard` has refused, in the shard's own queue. statuses: an `enum err` for
+ * each recipient, OK for those of which nothing is to be told. No queue_work may be open. */
+MUST_CHECK enum err sending_give_up(struct op_context *ox, struct op_mail *mail, const Pb__OpDeliver *req,
+                                    const uint32_t *statuses, struct shard_id shard);
 
 #ifdef __cplusplus
 }

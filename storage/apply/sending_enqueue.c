@@ -1,5 +1,6 @@
 #include "proto/base/minmax.h"
 #include "proto/rpc/outcome.h"
+#include "storage/apply/queue_failure.h"
 #include "storage/apply/queue_fate.h"
 #include "storage/apply/queue_limits.h"
 #include "storage/apply/sending.h"
@@ -138,6 +139,10 @@ static enum err add_parcel(struct intake *in, const Pb__QueueParcel *from)
     content.domain = from->domain;
     content.rcpts = list;
     content.n_rcpts = from->n_rcpts;
+    if (in->mail.account.v == 0 && in->home->owner != 0 && in->mail.q->ox->head.level >= LEVEL_NOTICES) {
+        content.owner = in->home->owner;
+        content.owner_shard = in->mail.q->ox->head.shard.v;
+    }
     if (parcel_hold(in)[0] != '\0') {
         row.state = PARCEL_HELD;
         TRY(queue_reply_new(in->mail.q->ox, QUEUE_STATUS_HELD, parcel_hold(in), &content.reply));
@@ -202,24 +207,60 @@ struct local_fate {
     Pb__QueueAction action;
     const char *status;
     const char *text;
+    uint64_t owner; /* of a failure: the account that can be told of it, and its shard */
+    uint32_t owner_shard;
 };
 
-static struct local_fate fate_of(const Pb__DeliverStatus *status)
+static struct local_fate fate_failed(const char *status, const char *text, uint64_t owner, uint32_t owner_shard)
 {
+    return (struct local_fate){
+        PB__TRACE_EVENT__KIND__FAILED, PB__QUEUE_ACTION__ACTION_FAILED, status, text, owner, owner_shard};
+}
+
+static struct local_fate fate_of(const struct intake *in, const Pb__Recipient *r, const Pb__DeliverStatus *status)
+{
+    bool tells_owners = in->mail.q->ox->head.level >= LEVEL_NOTICES;
     if (status->waits) {
-        return (struct local_fate){PB__TRACE_EVENT__KIND__DEFERRED, PB__QUEUE_ACTION__ACTION_NONE, "4.2.2",
-                                   "the mailbox is full"};
+        return (struct local_fate){
+            PB__TRACE_EVENT__KIND__DEFERRED, PB__QUEUE_ACTION__ACTION_NONE, "4.2.2", "the mailbox is full", 0, 0};
     }
     if (status->err == OK) {
-        return (struct local_fate){PB__TRACE_EVENT__KIND__DELIVERED, PB__QUEUE_ACTION__ACTION_DELIVERED, "2.0.0",
-                                   "stored in the mailbox"};
+        return (struct local_fate){PB__TRACE_EVENT__KIND__DELIVERED,
+                                   PB__QUEUE_ACTION__ACTION_DELIVERED,
+                                   "2.0.0",
+                                   "stored in the mailbox",
+                                   0,
+                                   0};
+    }
+    if (r->failure != NULL && tells_owners) {
+        return fate_failed(r->failure->status, r->failure->text, r->failure->owner, r->failure->owner_shard);
     }
     if (status->err == ERR_QUOTA || status->err == ERR_LIMIT) {
-        return (struct local_fate){PB__TRACE_EVENT__KIND__FAILED, PB__QUEUE_ACTION__ACTION_FAILED, "5.2.2",
-                                   "the mailbox is full"};
+        return fate_failed("5.2.2", "the mailbox is full", r->account, in->s->copies_shard.v);
     }
-    return (struct local_fate){PB__TRACE_EVENT__KIND__FAILED, PB__QUEUE_ACTION__ACTION_FAILED, "5.1.1",
-                               "there is no such user"};
+    if (status->err != ERR_NOTFOUND && tells_owners) {
+        return fate_failed("5.3.0", "the message could not be stored", r->account, in->s->copies_shard.v);
+    }
+    return fate_failed("5.1.1", "there is no such user", 0, 0);
+}
+
+static enum err fail_local(struct intake *in, const Pb__Recipient *r, struct local_fate fate, Pb__QueueReply *reply)
+{
+    Pb__QueueRcpt rcpt = rcpt_numbered(in, r->address, r->orcpt, r->notify);
+    Pb__QueueRcpt *list = &rcpt;
+    struct queue_failure f = {.parcel = PB__QUEUE_PARCEL__INIT,
+                              .first = r->notice ? FAILURE_HOLD : FAILURE_TELL_SENDER,
+                              .expendable = r->expendable};
+    f.parcel.rcpts = &list;
+    f.parcel.n_rcpts = 1;
+    f.parcel.reply = reply;
+    f.parcel.owner = fate.owner;
+    f.parcel.owner_shard = fate.owner_shard;
+    if (!queue_failure_needs_message(&in->mail, &f)) {
+        return OK;
+    }
+    TRY(intake_store_email(in));
+    return queue_failure_add(&in->mail, &f);
 }
 
 static enum err tell_local(struct intake *in, const Pb__Recipient *r, struct local_fate fate)
@@ -229,6 +270,9 @@ static enum err tell_local(struct intake *in, const Pb__Recipient *r, struct loc
     TRY(queue_reply_new(in->mail.q->ox, fate.status, fate.text, &notice.reply));
     struct trace event = {.kind = fate.kind, .recipients = &address, .n_recipients = 1, .reply = notice.reply};
     TRY(queue_mail_trace(&in->mail, event));
+    if (fate.action == PB__QUEUE_ACTION__ACTION_FAILED && in->mail.q->ox->head.level >= LEVEL_NOTICES) {
+        return fail_local(in, r, fate, notice.reply);
+    }
     if (fate.action == PB__QUEUE_ACTION__ACTION_NONE ||
         !queue_notice_wanted(in->mail.message, r->notify, fate.action)) {
         return OK;
@@ -270,7 +314,7 @@ static enum err take_locals(struct intake *in)
     for (size_t i = 0; i < req->n_recipients; i++) {
         bool tried = d->away[i] == 0 || d->statuses[i]->waits;
         if (tried && req->recipients[i]->address[0] != '\0') {
-            TRY(tell_local(in, req->recipients[i], fate_of(d->statuses[i])));
+            TRY(tell_local(in, req->recipients[i], fate_of(in, req->recipients[i], d->statuses[i])));
         }
     }
     return OK;
@@ -340,7 +384,7 @@ enum err sending_forward(struct op_context *ox, struct op_mail *mail, struct op_
     req.mails = mails;
     req.n_mails = n_mails;
     for (size_t i = 0; i < n_mails; i++) {
-        homes[i] = (struct send_home){.account = a};
+        homes[i] = (struct send_home){.account = a, .owner = a->id.v};
         if ((mails[i]->message->flags & QUEUE_FLAG_FORWARDED) != 0) { /* a hold stops the account's own letters */
             TRY(sending_forwarder(ox, a, &homes[i].account));
         }

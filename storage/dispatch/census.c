@@ -99,6 +99,7 @@ enum err census_take(const struct dispatch *d, struct census *out)
             totals_sum(&out->totals, &sh->totals);
             out->unserved += count_unserved(d, &sh->sweep.last);
             out->oldest_ms = u64_min(out->oldest_ms, sh->sweep.last.oldest_wall_ms);
+            out->undeliverable += sh->sweep.last.undeliverable;
             memcpy(&sites[n], sh->sweep.last.sites, sizeof(out->sites));
             n += CENSUS_SITES;
         }

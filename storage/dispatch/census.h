@@ -21,6 +21,7 @@ struct census_site {
 
 struct census {
     struct queue_totals totals;
+    uint64_t undeliverable; /* parcels that are held because nobody could be told of their failure */
     uint32_t stopped_shards;
     uint32_t relays;    /* in the draw, without those that take only local mail */
     uint64_t unserved;  /* parcels that are not held, and that no relay which calls would take */

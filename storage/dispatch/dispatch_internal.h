@@ -90,6 +90,7 @@ struct swept {
     uint64_t oldest_wall_ms;
     uint64_t local_parcels, remote_parcels; /* that are not held */
     struct census_site sites[CENSUS_SITES];
+    uint64_t undeliverable; /* parcels */
 };
 
 struct sweep {

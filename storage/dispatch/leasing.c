@@ -306,7 +306,7 @@ static uint32_t flags_needed(const Pb__QueueWork *work)
     if (work->parcel->action == PB__QUEUE_ACTION__ACTION_NONE) {
         return needed & ~QUEUE_FLAG_DSN_LEAVES;
     }
-    return needed;
+    return work->parcel->for_owner ? needed | QUEUE_FLAG_FOR_OWNER : needed;
 }
 
 static void offers_hand_over(struct dispatch *d, struct leasing *l)

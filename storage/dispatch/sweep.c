@@ -102,6 +102,8 @@ static enum err row_sweep(struct step *st, const struct lane_entry *e)
     count_parcel(&st->sweep->seen, e);
     TRY(report_aged(st, e));
     TRY(count_site(st, e));
+    st->sweep->seen.undeliverable +=
+        e->lane == LANE_HELD && e->site == queue_site_of(slice_str(QUEUE_SITE_UNDELIVERABLE_NAME));
     return count_oldest(st, e->id);
 }
 

@@ -94,6 +94,7 @@ pb_e2e(node node)
 pb_e2e(relay relay)
 pb_e2e(relay_epoll relay ENV PB_IO_BACKEND=epoll ARGS -k tls -k large -k reused -k drain)
 pb_e2e(bounce bounce)
+pb_e2e(notices notices)
 pb_e2e(downgrade downgrade)
 # The pages about other programs, each on a machine of its own.
 foreach(suite postfix spam roundcube fail2ban haproxy prometheus)

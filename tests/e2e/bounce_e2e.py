@@ -61,6 +61,8 @@ class Failures(Case):
         self.send(["gone3@quiet.test"], sender="")
         self.server.ctl("alias", "add", "away@example.test", "gone4@quiet.test")
         self.smtp().sendmail("stranger@far.test", ["away@example.test"], b"From: stranger@far.test\r\n\r\nhello\r\n")
+        self.wait_queued(["gone4@quiet.test"], "--state", "held")
+        self.server.ctl("queue", "drop", "--to", "gone4@quiet.test")
         self.assertEqual(self.told(), [])
         self.assertEqual(self.remote.messages_to("stranger@far.test"), [])
         for i in range(1, 5):
@@ -114,12 +116,12 @@ class Delays(Case):
         self.assertEqual(outcomes([failure])[0][:2], ("full@far.test", "failed"))
         self.assertIn("452 4.2.2 mailbox full", failure.get_payload(0).get_content())
 
-    def test_a_dsn_waits_for_room_in_the_senders_mailbox(self):
+    def test_a_sender_whose_mailbox_is_full_hears_of_a_failure_in_short(self):
         self.fill(self.user)
         self.send(["gone@far.test"])
-        eventually(lambda: [p for p in self.ask("queue", "list", "--state", "notice") if p["attempts"] > 2], "attempts to store the DSN")
-        self.server.ctl("user", "quota", self.user, "0")
-        self.assertEqual(outcomes(self.told()), [("gone@far.test", "failed", "5.1.1")])
+        dsn, = self.told()
+        self.assertEqual(outcomes([dsn]), [("gone@far.test", "failed", "5.1.1")])
+        self.assertEqual((b"Subject: the subject" in bytes(dsn), b"the text" in bytes(dsn)), (True, False))
 
 
 class WithoutRelay(Case):

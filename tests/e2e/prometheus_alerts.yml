@@ -150,6 +150,15 @@ tests:
       - {eval_time: 2m, exp_samples: [{labels: '{alertname="PillarboxAccountHeld", instance="a"}', value: 1}], expr: *firing}
       - {eval_time: 70m, exp_samples: [], expr: *firing}
 
+  - name: undeliverable mail is held
+    interval: 1m
+    input_series:
+      - {series: 'pillarbox_queue_undeliverable{job="pillarbox", instance="a"}', values: 0 0 1 1 0}
+    promql_expr_test:
+      - {eval_time: 1m, exp_samples: [], expr: *firing}
+      - {eval_time: 2m, exp_samples: [{labels: '{alertname="PillarboxMailUndeliverable"}', value: 1}], expr: *firing}
+      - {eval_time: 4m, exp_samples: [], expr: *firing}
+
   - name: mail is given up for the first time, and later again
     interval: 1m
     input_series:

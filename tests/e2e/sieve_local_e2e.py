@@ -32,7 +32,9 @@ class LocalCase(QueueCase):
         return next(user for user in (self.user(f"{name}{i}", script) for i in range(50)) if fits(self.shard_of(user)))
 
     def write(self, to: str, sender: str = STRANGER, subject: str = "hello", body: bytes = b"Hello.\r\n") -> None:
-        self.deliver(to, f"From: {sender}\r\nTo: {to}\r\nSubject: {subject}\r\n\r\n".encode() + body, sender)
+        octets = f"From: {sender}\r\nTo: {to}\r\nSubject: {subject}\r\n\r\n".encode() + body
+        proof = [] if sender in (STRANGER, "") else ["NOTIFY=FAILURE"]
+        self.assertEqual(self.lmtp().sendmail(sender, [to], octets, rcpt_options=proof), {})
 
     def stored(self, user: str, mailbox: str = "INBOX") -> list[bytes]:
         client = self.imap(user)
@@ -171,14 +173,14 @@ class Bounces(LocalCase):
         self.assertEqual(self.wait_mail(user, "Bounces").get_content_type(), "multipart/report")
         self.assertEqual(self.stored(user), [])
 
-    def test_a_redirect_that_fails_comes_back_to_its_owner_if_nobody_else_would_know(self) -> None:
+    def test_a_redirect_that_fails_comes_back_to_its_owner_if_its_sender_is_not_proven(self) -> None:
         user, careful = self.user("forwarder", 'redirect "gone@far.test";'), self.user("careful", 'redirect :copy "gone@far.test";')
         for to in user, careful:
             self.write(to, body=b"The only copy.\r\n")
         report = self.wait_mail(user)
         self.assertEqual(report.get_content_type(), "multipart/report")
         self.assertIn(b"The only copy.", report.as_bytes())
-        self.assertEqual(self.wait_mail(careful)["Subject"], "hello")
+        self.assertEqual([email.message_from_bytes(m).get_content_type() for m in self.stored(careful)], ["text/plain", "multipart/report"])
 
     def test_a_rejected_dsn_is_dropped(self) -> None:
         user, letter = self.bounce("deaf", 'reject "No.";')

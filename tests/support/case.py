@@ -23,6 +23,7 @@ NO_WARNINGS = {"quota.warn_percent": "0", "quota.full_percent": "0"}  # for test
 class ServerCase(unittest.TestCase):
     settings = {}
     wrapper = ()  # as pillarbox.Server has it
+    environment = {}  # likewise
     users = ("alice", "bob", "carol")
     maxDiff = 4000
 
@@ -30,6 +31,7 @@ class ServerCase(unittest.TestCase):
     def setUpClass(cls):
         cls.server = pillarbox.Server(cls.settings)
         cls.server.wrapper = list(cls.wrapper)
+        cls.server.environment = dict(cls.environment)
         cls.server.start()
         try:
             cls.server.add_domain()

@@ -123,6 +123,13 @@ groups:
           summary: An account has exceeded a sending limit, and its mail is held
           description: "Its password may be stolen. The log of {{ $labels.instance }} names it."
 
+      - alert: PillarboxMailUndeliverable
+        expr: sum without (instance) (pillarbox_queue_undeliverable) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: Mail has failed with nobody to tell, and is held for 30 days
+          description: '`pillarbox ctl queue list --site "undeliverable mail"` shows it. Release or drop it.'
+
       # The series begins with the first such mail, which increase() does not see.
       - alert: PillarboxMailGivenUp
         expr: |
@@ -131,4 +138,4 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} has given up mail that it had accepted"
-          description: The log event handoff.refused names the recipient and the reason.
+          description: The log event handoff.refused names the recipient and the reason. `pillarbox ctl trace` shows who is told.

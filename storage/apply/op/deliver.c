@@ -4,6 +4,7 @@
  * ERR_EXPIRED (a part). A dormant one only leaves a part (apply/parts.h). */
 #include "storage/apply/delivery.h"
 #include "storage/apply/handoff.h"
+#include "storage/apply/sending.h"
 
 static enum err deliver_prepare(struct op_context *ox, const void *request, void *plan)
 {
@@ -38,6 +39,37 @@ static enum err deliver_as_part(struct op_context *ox, struct delivery *d, struc
     return pb_pack(&answer.base, result);
 }
 
+/* Whether the client's reply cannot name the recipient. */
+static bool shares_reply(const Pb__OpDeliver *req, size_t recipient)
+{
+    for (size_t i = 0; i < req->n_wait; i++) {
+        if (req->wait[i] == recipient) {
+            return true;
+        }
+    }
+    return req->recipients[recipient]->failure != NULL;
+}
+
+/* Others have taken the message, so the client gets a 250. A handoff's refusals are told by OpHandoffDone. */
+static enum err give_up_refused(struct op_context *ox, struct delivery *d)
+{
+    const Pb__OpDeliver *req = d->req;
+    uint32_t statuses[OP_RECIPIENTS_MAX];
+    bool any = false;
+    if (ox->head.level < LEVEL_NOTICES || req->origin == NULL || req->handoff || !ox->changed) {
+        return OK;
+    }
+    for (size_t i = 0; i < req->n_recipients; i++) {
+        d->statuses[i]->given_up = d->statuses[i]->err != OK && shares_reply(req, i);
+        statuses[i] = d->statuses[i]->given_up ? d->statuses[i]->err : OK;
+        any = any || d->statuses[i]->given_up;
+    }
+    if (!any) {
+        return OK;
+    }
+    return sending_give_up(ox, &d->mail, req, statuses, ox->head.shard);
+}
+
 static enum err deliver_now(struct op_context *ox, struct delivery *d, struct buf *result)
 {
     const Pb__OpDeliver *req = d->req;
@@ -49,6 +81,7 @@ static enum err deliver_now(struct op_context *ox, struct delivery *d, struct bu
         TRY(handoff_put(ox, req, d->handoffs[i], &d->mail));
     }
     TRY(delivery_wake_parts(ox, d, 0));
+    TRY(give_up_refused(ox, d));
     TRY(delivery_end(ox, d));
     answer.recipients = d->statuses;
     answer.n_recipients = req->n_recipients;

@@ -1,6 +1,7 @@
 /* OpQueueChange: an operator holds, releases, retries, drops or bounces parcels. A lease is never ended by it, since
  * the relay may be sending: the order waits in the parcel for the end of the attempt. Parcels that are gone, and those
  * that the command does not apply to, are left out. ERR_INVAL, ERR_LIMIT. */
+#include "storage/apply/queue_failure.h"
 #include "storage/apply/queue_fate.h"
 
 #define CHANGE_PARCELS_MAX 1000
@@ -35,7 +36,7 @@ static bool may_drop(const struct parcel_row *row)
 
 static bool may_bounce(const struct parcel_row *row)
 {
-    return !parcel_is_notice(row) && row->order != PARCEL_ORDER_BOUNCE;
+    return !parcel_is_notice(row) && !queue_is_undeliverable(row) && row->order != PARCEL_ORDER_BOUNCE;
 }
 
 static enum err give_order(struct queue_parcel *p, const struct command *c, const char *reason)
@@ -53,6 +54,9 @@ static enum err release_parcel(struct queue_parcel *p, const struct command *c, 
     (void)c;
     p->row.order = PARCEL_ORDER_NONE;
     p->content->reply = NULL;
+    if (queue_is_undeliverable(&p->row)) {
+        p->row.site = queue_undeliverable_site(p);
+    }
     if (p->row.state == PARCEL_HELD) {
         queue_schedule(&p->mail, 0, &p->row);
     }

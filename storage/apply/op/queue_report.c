@@ -3,6 +3,7 @@
  * delivery counts however late it is reported; all else only while its lease is open. ERR_LIMIT. */
 #include "proto/base/minmax.h"
 #include "proto/base/plant.h"
+#include "storage/apply/queue_failure.h"
 #include "storage/apply/queue_fate.h"
 #include "storage/apply/queue_limits.h"
 #include "storage/queue/hold.h"
@@ -104,10 +105,17 @@ static enum err take_outcomes(const struct report *r, struct queue_parcel *p)
 /* A notice keeps its reply, which is what the sender is to be told. */
 static enum err take_notice_outcome(const struct report *r, struct queue_parcel *p)
 {
-    if (r->result->n_outcomes > 0 && r->result->outcomes[0]->result == PB__QUEUE_OUTCOME__RESULT__FAILED) {
-        return queue_parcel_drop(p, "there is no sender to tell");
+    if (r->result->n_outcomes == 0 || r->result->outcomes[0]->result != PB__QUEUE_OUTCOME__RESULT__FAILED) {
+        return OK;
     }
-    return OK;
+    const Pb__QueueReply *reply = r->result->outcomes[0]->reply;
+    if (r->q->ox->head.level >= LEVEL_NOTICES && reply != NULL && strcmp(reply->status, "5.7.1") == 0) {
+        return queue_parcel_drop(p, "the sender's script has rejected the notice");
+    }
+    if (p->content->for_owner) {
+        return queue_failure_of_notice(p, "there is no account to tell");
+    }
+    return queue_failure_of_notice(p, "there is no sender to tell");
 }
 
 /* --- the end of a lease --- */

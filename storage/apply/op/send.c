@@ -20,6 +20,7 @@
 static enum err find_home(struct op_context *ox, const Pb__OpSend *req, const Pb__QueueMail *mail,
                           struct send_home *home)
 {
+    home->owner = mail->account;
     if (!req->handoff && mail->shard != 0 && mail->shard != ox->head.shard.v) {
         home->away = mail->shard;
         return op_account_any(ox, 0, &home->account);
@@ -121,7 +122,9 @@ static enum err settled_find(struct op_context *ox, const Pb__QueueRef *ref, str
     if (!parcel_is_leased(&out->row, ref)) {
         return ERR_NOTFOUND;
     }
-    if (parcel_is_notice(&out->row)) {
+    bool released_copy =
+        ox->head.level >= LEVEL_NOTICES && out->row.site == queue_site_of(slice_str(QUEUE_SITE_LOCAL_NAME));
+    if (parcel_is_notice(&out->row) || released_copy) {
         return OK;
     }
     TRY(queued_get_row(&ox->store, a->id, ref->email, &mail));
@@ -186,6 +189,7 @@ static enum err send_prepare(struct op_context *ox, const void *request, void *p
     struct sending *s = plan;
     s->req = request;
     s->local = sending_local_part(s->req);
+    s->copies_shard = ox->head.shard;
     pb__op_send_result__init(&s->answer);
     enum err e = send_plan(ox, s);
     if (e != OK) {

@@ -12,6 +12,7 @@
 #include "storage/apply/sending.h"
 #include "storage/mailbox/content.h"
 #include "storage/mailbox/pb.h"
+#include "storage/node/cluster/node_table.h"
 
 #define OP_BYTES_MAX (512 * 1024)
 #define FRAME_HEAD_ROOM 1024
@@ -57,10 +58,12 @@ static bool temporary(enum err e)
            e == ERR_IO || e == ERR_OVERLOAD || e == ERR_SHUTDOWN || e == ERR_CLOSED || e == ERR_UNSUPPORTED;
 }
 
-/* A full mailbox may be emptied: the handoff is tried for a day, as a queue would. */
+/* A full mailbox may be emptied: the handoff is tried for a day, as a queue would. It waits longer while the
+ * cluster could not tell anybody of its failure. */
 static bool room_may_come(const struct handoff_delivery *d)
 {
-    return clock_wall_ms(d->by->node->clock) < d->due.entry_ms + HANDOFF_ROOM_WAIT_MS;
+    return clock_wall_ms(d->by->node->clock) < d->due.entry_ms + HANDOFF_ROOM_WAIT_MS ||
+           (d->due.method == METHOD_DELIVER && node_table_level(d->by->cluster->table) < LEVEL_NOTICES);
 }
 
 bool handoff_delivery_may_retry(const struct handoff_delivery *d, enum err e)

@@ -6,7 +6,6 @@
 #include "proto/base/metrics.h"
 #include "proto/base/minmax.h"
 #include "proto/rpc/flags.h"
-#include "storage/mailbox/pb.h"
 #include "storage/node/chores/handoff_delivery.h"
 #include "storage/node/chores/handoffs_log.h"
 #include "storage/node/chores/propose_wait.h"
@@ -161,11 +160,8 @@ static enum err batch_deliver(struct batch *b)
 
 static enum err row_remove_propose(struct batch *b, struct handoff_delivery *d)
 {
-    Pb__OpHandoffDone done = PB__OP_HANDOFF_DONE__INIT;
-    done.index = d->due.index;
-    done.shard = d->due.slot;
     buf_reset(&d->op);
-    TRY(pb_pack(&done.base, &d->op));
+    TRY(housekeeping_handoff_done(&d->due, d->step.status, buf_slice(&d->result), &d->op));
     struct proposal_spec spec = {.shard = d->from, .method = METHOD_HANDOFF_DONE, .op = buf_slice(&d->op)};
     propose_wait_add(d->by, &spec, &b->wait, &d->step, NULL);
     return OK;

@@ -15,6 +15,8 @@ RECIPIENTS(metric_held, "held");
 METRIC_GAUGE(metric_messages, "pillarbox_queue_messages", "Messages in the queue");
 METRIC_GAUGE(metric_bytes, "pillarbox_queue_bytes", "Size of the messages in the queue");
 METRIC_GAUGE(metric_notices, "pillarbox_queue_notices", "Outcomes that wait for their DSN");
+METRIC_GAUGE(metric_undeliverable, "pillarbox_queue_undeliverable",
+             "Parcels that have failed with nobody to tell, and are held");
 METRIC_GAUGE(metric_oldest, "pillarbox_queue_oldest_seconds", "Age of the oldest message in the queue");
 METRIC_GAUGE(metric_stopped, "pillarbox_queue_stopped_shards", "Shards led by this node whose queue is stopped");
 METRIC_GAUGE(metric_relays, "pillarbox_queue_relays", "Relays that take mail from this node");
@@ -47,6 +49,7 @@ void queue_gauges_set(const struct census *c, uint64_t wall_ms, bool *io_stopped
     totals_set(&c->totals);
     sites_set(c);
     metric_set(&metric_oldest, (int64_t)(u64_minus(wall_ms, c->oldest_ms) / 1000));
+    metric_set(&metric_undeliverable, (int64_t)c->undeliverable);
     metric_set(&metric_stopped, c->stopped_shards);
     metric_set(&metric_relays, c->relays);
     metric_set(&metric_unserved, (int64_t)c->unserved);

@@ -174,33 +174,33 @@ void Post::carry(cluster::Node *n, uint32_t shard, const struct store *s)
         c->id.assign(reinterpret_cast<const char *>(id.b), sizeof(id.b));
         c->body.assign(reinterpret_cast<const char *>(buf_slice(&body).p), body.len);
         buf_fini(&body);
-        send_own(c, [this, n, shard, key](const Answer &a) { carried(n, shard, key, a); });
+        send_own(c, [this, n, shard, due](const Answer &a) { carried(n, shard, due, a); });
     }
     buf_fini(&op);
 }
 
-void Post::carried(cluster::Node *n, uint32_t shard, std::pair<uint64_t, uint32_t> key, const Answer &a)
+void Post::carried(cluster::Node *n, uint32_t shard, const struct handoff_due &due, const Answer &a)
 {
-    if (a.status != OK) {
+    bool refused = post.refusals && (a.status == ERR_NOTFOUND || (a.status == ERR_QUOTA && chance(30)));
+    if (a.status != OK && !refused) {
         bool temporary = a.status == ERR_NOT_LEADER || a.status == ERR_UNAVAILABLE || a.status == ERR_TIMEOUT ||
                          a.status == ERR_FULL || a.status == ERR_OVERLOAD || a.status == ERR_CLOSED ||
                          a.status == ERR_IO || a.status == ERR_NOMEM || a.status == ERR_EXPIRED ||
                          (a.status == ERR_QUOTA && post.full_mailboxes);
         EXPECT_TRUE(temporary) << "accepted mail is refused: " << err_name(a.status);
         if (n->alive()) {
-            machine(n, shard).carries[key] = now() + 100;
+            machine(n, shard).carries[{due.index, due.slot}] = now() + 100;
         }
         return;
     }
     auto r = mail::unpack<Pb__OpDeliverResult>(a.meta);
-    for (size_t i = 0; i < r->n_recipients; i++) {
+    for (size_t i = 0; i < r->n_recipients && !post.refusals; i++) {
         EXPECT_EQ(r->recipients[i]->err, static_cast<uint32_t>(OK));
     }
     happened["handoffs carried"]++;
-    Pb__OpHandoffDone done = PB__OP_HANDOFF_DONE__INIT;
-    done.index = key.first;
-    done.shard = key.second;
-    send_own(own_call(n, shard, METHOD_HANDOFF_DONE, 0, mail::pack(&done.base)), [](const Answer &) {});
+    packed_mail::Buffer done;
+    ASSERT_EQ(housekeeping_handoff_done(&due, a.status, packed_mail::view(a.meta), &done.b), OK);
+    send_own(own_call(n, shard, METHOD_HANDOFF_DONE, 0, done.str()), [](const Answer &) {});
 }
 
 /* --- each tick --- */

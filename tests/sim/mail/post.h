@@ -40,6 +40,7 @@ struct PostOptions : cluster::Options {
     int fence_loss_percent = 0;  /* more loss, of the rows of moves: it keeps fences up for 10 s */
     bool handoffs = false;       /* entries make them even when no account moves */
     bool full_mailboxes = false; /* handoffs may have to wait for room */
+    bool refusals = false;       /* handoffs may be refused for good, and stop waiting for room */
     uint64_t packed_from_ms = 0; /* until then the cluster is one level below LEVEL_PACKED */
 };
 
@@ -185,7 +186,7 @@ class Post : public cluster::World
     void drive_moves(cluster::Node *n, uint32_t shard, const struct store *s);
     void drive(cluster::Node *n, const std::shared_ptr<Drive> &d, const struct store *s);
     void carry(cluster::Node *n, uint32_t shard, const struct store *s);
-    void carried(cluster::Node *n, uint32_t shard, std::pair<uint64_t, uint32_t> key, const Answer &a);
+    void carried(cluster::Node *n, uint32_t shard, const struct handoff_due &due, const Answer &a);
     uint32_t where(const Account &a, unsigned *out_places);
     uint32_t believed(const Device &d, const Account &a) const;
     bool follow(const CallRef &c, const Answer &a);

@@ -303,6 +303,18 @@ TEST(PlantedInQueue, ABodyThatGoesBeforeItsLastParcelIsFound)
     must_be_found_in_queue(PLANT_QUEUE_BODY_GONE, [](sending::Options *o) { o->defer_percent = 10; });
 }
 
+TEST(PlantedInQueue, ARefusedHandoffThatGoesWithoutANoticeIsFound)
+{
+    must_be_found_in_queue(PLANT_HANDOFF_UNTOLD, [](sending::Options *o) { o->delivery_percent = 50; });
+}
+
+TEST(PlantedInQueue, AStrangersMailThatIsGivenUpInSilenceIsFound)
+{
+    must_be_found_in_queue(PLANT_OWNER_UNTOLD, [](sending::Options *o) {
+        o->forward_percent = o->stranger_percent = o->refuse_percent = 50;
+    });
+}
+
 TEST(PlantedInOutcomes, AChoiceWithoutALookAtTheMarksIsFound)
 {
     must_be_found_in_outcomes(PLANT_MARKS_UNSEEN, [](scripted::Options *) {});

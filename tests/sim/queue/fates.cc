@@ -9,6 +9,7 @@ namespace sending
 {
 
 static const std::string DSN_HEADER = "Subject: DSN\r\n\r\n";
+static const std::string OWNER_HEADER = "Subject: for the owner\r\n\r\n";
 
 const char *Window::excuse() const
 {
@@ -38,21 +39,36 @@ void Fates::arrived(const std::string &address, const std::shared_ptr<const Wind
 
 std::string Fates::dsn_text(const Pb__QueueParcel &notice)
 {
-    std::string text = DSN_HEADER;
+    std::string text = notice.for_owner ? OWNER_HEADER : DSN_HEADER;
     for (size_t i = 0; i < notice.n_rcpts; i++) {
         text += std::to_string(notice.action) + " " + notice.rcpts[i]->address + "\r\n";
     }
     return text;
 }
 
-void Fates::found_dsn(uint64_t account, const std::string &text)
+std::string Fates::copy_address(const std::string &id, uint64_t account)
 {
-    ASSERT_EQ(text.substr(0, DSN_HEADER.size()), DSN_HEADER);
-    std::istringstream lines(text.substr(DSN_HEADER.size()));
+    return id + ".u" + std::to_string(account) + "@sim.test";
+}
+
+void Fates::found(uint64_t account, const std::string &text)
+{
+    std::string header = text.substr(0, text.find("\r\n\r\n") + 4);
+    std::istringstream lines(text.substr(header.size()));
+    if (header != DSN_HEADER && header != OWNER_HEADER) {
+        std::string id = header.substr(strlen("Subject: "), header.size() - strlen("Subject: \r\n\r\n"));
+        recipients.at(copy_address(id, account)).stored++;
+        return;
+    }
     int action;
     std::string address;
     while (lines >> action >> address) {
         Fate &f = recipients.at(address);
+        if (header == OWNER_HEADER) {
+            EXPECT_EQ(f.owner, account) << address;
+            f.owner_told++;
+            continue;
+        }
         EXPECT_EQ(f.letter->sender, account) << address;
         EXPECT_EQ(++f.dsns[static_cast<Pb__QueueAction>(action)], 1u)
             << address << " has two DSNs of action " << action;
@@ -77,12 +93,17 @@ static const char *what_is_wrong(const Fate &f)
     bool reported = arrived && f.copies.back()->excuse() == nullptr;
     bool told_failed = f.dsns.count(PB__QUEUE_ACTION__ACTION_FAILED) != 0;
     bool told_relayed = f.dsns.count(PB__QUEUE_ACTION__ACTION_RELAYED) != 0;
+    unsigned ends = f.stored + told_failed + f.owner_told + f.held;
     const std::pair<bool, const char *> rules[] = {
-        {f.letter->answer == Letter::Answer::TAKEN && !arrived && !told_failed && !f.dropped, "is lost"},
-        {f.letter->answer == Letter::Answer::REFUSED && (arrived || !f.dsns.empty()),
+        {f.letter->answer == Letter::Answer::TAKEN && !arrived && ends == 0 && !f.dropped, "is lost"},
+        {ends > 1, "has more than one end"},
+        {!f.letter->proven && !f.dsns.empty(), "has a DSN for a sender who is not proven"},
+        {f.letter->proven && (f.owner_told > 0 || f.held), "has failed, and its proven sender is not told"},
+        {f.held && f.owner != 0, "is held, though its owner could be told"},
+        {f.letter->answer == Letter::Answer::REFUSED && (arrived || ends > 0 || !f.dsns.empty()),
          "was queued, though SEND was refused"},
         {told_failed && (reported || told_relayed), "was delivered, and its sender is told that it failed"},
-        {told_failed && !f.refused && !f.letter->short_lived, "has failed without a cause"},
+        {ends > f.stored && !f.refused && !f.letter->short_lived, "has failed without a cause"},
         {told_relayed && !(arrived && f.wants_success), "has a DSN of success without a cause"},
         {!told_relayed && reported && f.wants_success && !f.dropped, "lacks its DSN of success"},
     };
@@ -101,6 +122,9 @@ void Fates::check_end(Happened *happened)
             FAIL() << address << " " << wrong << "; last copy: " << (f.copies.empty() ? "none" : f.copies.back()->name);
         }
         (*happened)["recipients delivered"] += !f.copies.empty();
+        (*happened)["recipients stored"] += f.stored;
+        (*happened)["recipients whose owner is told"] += f.owner_told;
+        (*happened)["recipients held as undeliverable"] += f.held;
         (*happened)["recipients dropped"] += f.dropped && f.copies.empty() && f.dsns.empty();
         (*happened)["recipients with a DSN of failure"] += f.dsns.count(PB__QUEUE_ACTION__ACTION_FAILED);
         (*happened)["recipients with a DSN of delay"] += f.dsns.count(PB__QUEUE_ACTION__ACTION_DELAYED);

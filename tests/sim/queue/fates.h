@@ -18,6 +18,7 @@ using Happened = std::map<std::string, uint64_t>;
 struct Letter {
     enum class Answer { UNKNOWN, TAKEN, REFUSED };
     uint64_t sender = 0; /* the account that gets its DSNs */
+    bool proven = true;  /* else it must get none */
     Answer answer = Answer::UNKNOWN;
     bool short_lived = false; /* it may expire within the run */
     bool counted = false;     /* against its sender's limit */
@@ -43,6 +44,10 @@ struct Fate {
     bool wants_success = false; /* NOTIFY=SUCCESS */
     bool refused = false;       /* by a remote server, or bounced by the operator */
     bool dropped = false;       /* the operator asked for it */
+    uint64_t owner = 0;         /* the account that it is for, or that forwards it; 0: none */
+    unsigned stored = 0;        /* copies in the owner's INBOX */
+    unsigned owner_told = 0;    /* notices there */
+    bool held = false;          /* as undeliverable, when the faults were over */
     std::vector<std::shared_ptr<const Window>> copies;
     uint64_t first_copy_at = 0;
     std::map<Pb__QueueAction, unsigned> dsns; /* in the sender's INBOX */
@@ -53,9 +58,11 @@ class Fates
   public:
     /* A remote server has taken a copy. */
     void arrived(const std::string &address, const std::shared_ptr<const Window> &window, uint64_t now);
-    /* The text of a notice's DSN, and such a text as it was found in an account's INBOX. */
     static std::string dsn_text(const Pb__QueueParcel &notice);
-    void found_dsn(uint64_t account, const std::string &text);
+    /* The address under which an account gets its copy of a letter. */
+    static std::string copy_address(const std::string &id, uint64_t account);
+    /* An account's INBOX has this: a DSN, a notice for the owner, or a copy. */
+    void found(uint64_t account, const std::string &text);
     size_t counted_letters_delivered(uint64_t sender) const;
     /* Once the queue is empty and all DSNs are found. */
     void check_end(Happened *happened);

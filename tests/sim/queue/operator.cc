@@ -1,6 +1,7 @@
 /* The operator gives random commands while the faults last. Afterwards the operator releases what is held, and the
  * queue must become empty by itself. */
 #include "sending.h"
+#include "storage/apply/queue_failure.h"
 #include "storage/queue/hold.h"
 #include "storage/queue/lane.h"
 #include "storage/queue/queue_totals.h"
@@ -104,6 +105,15 @@ void Sending::command()
     }
 }
 
+void Sending::drop_undeliverable(const Listed &p)
+{
+    mail::Msg<Pb__QueueParcel> parcel(&pb__queue_parcel__descriptor, p.packed);
+    for (size_t i = 0; i < parcel->n_rcpts; i++) {
+        fates.recipients.at(parcel->rcpts[i]->address).held = true;
+    }
+    change(p, PB__OP_QUEUE_CHANGE__HOW__DROP);
+}
+
 /* Only what waits for an operator gets a command: any other would hide a parcel that the dispatcher has forgotten. */
 void Sending::release_all(uint32_t shard)
 {
@@ -114,7 +124,9 @@ void Sending::release_all(uint32_t shard)
         }
     });
     for (const Listed &p : parcels(shard)) {
-        if (p.row.state == PARCEL_HELD) {
+        if (queue_is_undeliverable(&p.row)) {
+            drop_undeliverable(p);
+        } else if (p.row.state == PARCEL_HELD) {
             change(p, PB__OP_QUEUE_CHANGE__HOW__RELEASE);
         } else if (p.row.state == PARCEL_WAITING && p.row.silent >= SUSPECT_SILENT) {
             happened["suspects retried"]++;

@@ -94,6 +94,23 @@ TEST(QueueSim, LeadersThatDieAndClocksThatStepDoubleNothing)
     });
 }
 
+TEST(QueueSim, WhatIsGivenUpIsToldOrHeld)
+{
+    Happened happened = run(STORY_SEEDS, [](uint64_t seed) {
+        Options o = sending::calm(seed);
+        o.ms = 15000;
+        o.accounts = 1;
+        o.delivery_percent = o.forward_percent = o.stranger_percent = o.refuse_percent = 50;
+        o.short_lived_percent = o.defer_percent = 20;
+        o.crash_per_min = o.relay_death_per_min = 4;
+        o.move_per_min = 20;
+        return o;
+    });
+    for (const char *end : {"stored", "with a DSN of failure", "whose owner is told", "held as undeliverable"}) {
+        EXPECT_GT(happened[std::string("recipients ") + end], 0u) << end;
+    }
+}
+
 TEST(QueueSim, ABlockedSiteHoldsUpNoFreshLetter)
 {
     Options o = sending::calm(1);

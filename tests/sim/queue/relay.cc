@@ -133,6 +133,7 @@ std::string Relay::take_request(const Poll &poll) const
     Pb__ReadQueueTake take = PB__READ_QUEUE_TAKE__INIT;
     take.relay = id_;
     take.got = poll.got;
+    take.knows = QUEUE_FLAG_FOR_OWNER;
     take.room = static_cast<uint32_t>(ROOM - std::min(attempts_.size(), ROOM));
     take.lease_ms = w_->queue.lease_ms;
     take.wait_ms = queue_lease_wait_ms(take.lease_ms);
@@ -275,14 +276,21 @@ void Relay::send_dot(Attempt *a)
 
 void Relay::send_dsn(const AttemptRef &a)
 {
-    const post::Account &sender = *w_->accounts_.at(w_->fates.letters.at(a->work->message->id).sender);
+    uint64_t id = w_->fates.letters.at(a->work->message->id).sender;
+    if (a->work->parcel->for_owner) {
+        id = a->work->parcel->owner != 0 ? a->work->parcel->owner : a->work->ref->account;
+    }
     Parts parts;
     Pb__Recipient to = PB__RECIPIENT__INIT;
     Pb__Handoff handoff = PB__HANDOFF__INIT;
     Pb__OpSend op = PB__OP_SEND__INIT;
-    to.account = sender.id;
-    to.address = parts.text(address_of(sender.id));
-    handoff.shard = sender.id == a->work->ref->account ? a->shard : w_->believed(*device, sender);
+    to.account = id;
+    to.address = parts.text(address_of(id));
+    to.notice = true;
+    handoff.shard = a->shard;
+    if (id != a->work->ref->account) {
+        handoff.shard = id == FULL_ACCOUNT ? w_->full_account_.shard : w_->believed(*device, *w_->accounts_.at(id));
+    }
     if (handoff.shard == a->shard) {
         parts.list(&op.recipients, &op.n_recipients, {&to});
     } else {

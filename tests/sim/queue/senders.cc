@@ -1,5 +1,7 @@
-/* Mail comes into the queue: users submit it, and accounts and aliases forward it. */
+/* Mail comes into the queue: users submit it, accounts and aliases forward it, and mailboxes refuse it. */
+#include "proto/rpc/level.h"
 #include "sending.h"
+#include "storage/apply/short_notice.h"
 
 namespace sending
 {
@@ -12,6 +14,12 @@ constexpr int UNKNOWN_SITE_PERCENT = 10;
 constexpr int LARGE_PERCENT = 3;
 constexpr int SENT_COPY_PERCENT = 10;
 
+/* Draws nothing for what a run does not have, or the cluster's level does not. */
+bool Sending::sometimes(int percent)
+{
+    return percent > 0 && level() >= LEVEL_NOTICES && chance(percent);
+}
+
 void Sending::use(post::Device *d)
 {
     if (d->account->shard == 0 || fates.letters.size() >= queue.letters_max) {
@@ -21,7 +29,9 @@ void Sending::use(post::Device *d)
     d->next_at = now() + 1 + below(queue.pause_ms);
     d->busy = true;
     unanswered_++;
-    if (chance(queue.forward_percent)) {
+    if (sometimes(queue.delivery_percent)) {
+        deliver(d);
+    } else if (chance(queue.forward_percent)) {
         forward(d);
     } else {
         submit(d);
@@ -46,17 +56,24 @@ Pb__QueueParcel *Sending::make_parcel(Parts *parts, const std::string &id, const
     return parcel;
 }
 
-Pb__QueueMail *Sending::make_mail(Parts *parts, uint64_t sender)
+std::string Sending::make_letter(uint64_t sender, bool proven)
 {
     std::string id = "L" + std::to_string(fates.letters.size());
     Letter &letter = fates.letters[id];
     letter.sender = sender;
+    letter.proven = proven;
     letter.sent_at = now();
     letter.short_lived = chance(queue.short_lived_percent);
     letter.body = "Subject: " + id + "\r\n\r\n" +
                   std::string(chance(LARGE_PERCENT) ? QUEUE_SMALL_BODY_BYTES : below(200), 'x') + "\r\n";
+    return id;
+}
 
-    bool dsn = chance(queue.dsn_percent);
+Pb__QueueMail *Sending::make_mail(Parts *parts, uint64_t sender, bool proven)
+{
+    std::string id = make_letter(sender, proven);
+    const Letter &letter = fates.letters.at(id);
+    bool dsn = chance(queue.dsn_percent) && proven;
     bool newsletter = chance(queue.newsletter_percent);
     std::vector<Pb__QueueParcel *> list(newsletter ? NEWSLETTER_PARCELS : 1 + below(queue.parcels_max));
     for (Pb__QueueParcel *&parcel : list) {
@@ -108,7 +125,7 @@ void Sending::submit(post::Device *d)
     size_t before = fates.recipients.size();
     Parts parts;
     Pb__OpSend op = PB__OP_SEND__INIT;
-    Pb__QueueMail *m = make_mail(&parts, account);
+    Pb__QueueMail *m = make_mail(&parts, account, true);
     m->account = account;
     parts.list(&op.mails, &op.n_mails, {m});
     if (is_limited(account)) {
@@ -136,16 +153,73 @@ void Sending::forward(post::Device *d)
     uint32_t shard = some_account()->shard;
     Parts parts;
     Pb__OpSend op = PB__OP_SEND__INIT;
-    Pb__QueueMail *m = make_mail(&parts, d->account->id);
-    m->message->flags = QUEUE_FLAG_FORWARDED;
+    Pb__QueueMail *m = make_mail(&parts, d->account->id, !sometimes(queue.stranger_percent));
+    Letter *letter = &fates.letters.at(m->message->id);
+    m->message->flags = QUEUE_FLAG_FORWARDED | (letter->proven ? 0 : QUEUE_FLAG_NO_DSN);
     if (chance(75)) {
         const post::Account &by = *some_account();
         m->account = by.id;
         m->shard = believed(*d, by) == shard ? 0 : believed(*d, by);
     }
+    for (size_t i = 0; i < m->n_parcels; i++) {
+        for (size_t k = 0; k < m->parcels[i]->n_rcpts; k++) {
+            fates.recipients.at(m->parcels[i]->rcpts[k]->address).owner = m->account;
+        }
+    }
     parts.list(&op.mails, &op.n_mails, {m});
-    Letter *letter = &fates.letters.at(m->message->id);
     post::CallRef c = send_call(d, shard, 0, op, letter->body);
+    c->stays = true;
+    c->done = [this, d, letter](const post::Answer &a, post::Span) { sent(d, letter, a); };
+    start(c);
+}
+
+Pb__Recipient *Sending::make_copy(Parts *parts, const std::string &id, uint64_t account)
+{
+    auto *r = parts->keep<Pb__Recipient>(PB__RECIPIENT__INIT);
+    r->account = account;
+    r->address = parts->text(Fates::copy_address(id, account));
+    Fate &f = fates.recipients[r->address];
+    f.letter = &fates.letters.at(id);
+    f.refused = account == FULL_ACCOUNT || account == GONE_ACCOUNT;
+    f.owner = account == GONE_ACCOUNT ? 0 : account;
+    return r;
+}
+
+/* One mailbox takes the letter, so the answer cannot refuse the other. That one is in shard 1. */
+void Sending::deliver(post::Device *d)
+{
+    std::string id = make_letter(d->account->id, !sometimes(queue.stranger_percent));
+    Letter *letter = &fates.letters.at(id);
+    const post::Account &taker = *some_account();
+    uint32_t shard = believed(*d, taker);
+    bool full = full_account_.id != 0 && letters_to_full_ < SHORT_NOTICES_MAX && chance(50);
+    letters_to_full_ += full;
+    Parts parts;
+    Pb__OpDeliver op = PB__OP_DELIVER__INIT;
+    Pb__Handoff handoff = PB__HANDOFF__INIT;
+    Pb__Origin origin = PB__ORIGIN__INIT;
+    Pb__BodySource source = PB__BODY_SOURCE__INIT;
+    Pb__Recipient *taken = make_copy(&parts, id, taker.id);
+    Pb__Recipient *refused = make_copy(&parts, id, full ? FULL_ACCOUNT : GONE_ACCOUNT);
+    if (shard == 1) {
+        parts.list(&op.recipients, &op.n_recipients, {taken, refused});
+        parts.list(&op.wait, &op.n_wait, {0u, 1u});
+    } else {
+        handoff.shard = 1;
+        parts.list(&op.recipients, &op.n_recipients, {taken});
+        parts.list(&handoff.recipients, &handoff.n_recipients, {refused});
+        parts.list(&op.handoffs, &op.n_handoffs, {&handoff});
+    }
+    origin.flags = QUEUE_FLAG_FORWARDED | (letter->proven ? 0 : QUEUE_FLAG_NO_DSN);
+    source.size = static_cast<uint32_t>(letter->body.size());
+    op.origin = &origin;
+    op.body = &source;
+    op.id = id.data();
+    op.reverse_path = parts.text(address_of(letter->sender));
+    const packed_mail::Form form = form_of(letter->body, post::record_of(letter->body));
+    form.fill(&op);
+    post::CallRef c = call_at(d, shard, 0, METHOD_DELIVER, &op.base);
+    c->body = form.attachment;
     c->stays = true;
     c->done = [this, d, letter](const post::Answer &a, post::Span) { sent(d, letter, a); };
     start(c);

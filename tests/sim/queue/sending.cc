@@ -8,7 +8,13 @@ namespace sending
 
 constexpr uint64_t WIND_UP_STEP_MS = 500;
 
-Sending::Sending(uint64_t seed, const Options &o) : Post(seed, o), queue(o), dispatchers_(o.nodes)
+static Options with_refusals(Options o)
+{
+    o.refusals = o.full_mailboxes = o.delivery_percent > 0;
+    return o;
+}
+
+Sending::Sending(uint64_t seed, const Options &o) : Post(seed, with_refusals(o)), queue(o), dispatchers_(o.nodes)
 {
 }
 
@@ -97,10 +103,31 @@ post::Account *Sending::some_account()
 
 /* --- time --- */
 
+void Sending::make_full_account()
+{
+    std::string name = address_of(FULL_ACCOUNT);
+    Pb__OpAccountCreate op = PB__OP_ACCOUNT_CREATE__INIT;
+    op.account = FULL_ACCOUNT;
+    op.name = name.data();
+    op.quota_messages = 1;
+    post::CallRef c = call_at(operator_, 1, FULL_ACCOUNT, METHOD_ACCOUNT_CREATE, &op.base);
+    c->deadline = UINT64_MAX;
+    c->done = [this](const post::Answer &a, post::Span) {
+        EXPECT_EQ(a.status, OK);
+        full_account_.id = FULL_ACCOUNT;
+        full_account_.shard = 1;
+        full_account_.named = accounts_.at(2)->named;
+    };
+    start(c);
+}
+
 void Sending::prepare()
 {
     Post::prepare();
     operator_ = add_caller();
+    if (queue.delivery_percent > 0) {
+        make_full_account();
+    }
     for (unsigned i = 0; i < queue.relays; i++) {
         relays_.push_back(std::make_unique<Relay>(this, add_caller()));
     }
@@ -187,8 +214,8 @@ post::Answer Sending::read_now(const post::Account &a, enum method m, const Prot
     return answer;
 }
 
-/* Nothing else comes into an INBOX, and nothing leaves it. */
-void Sending::find_dsns(const post::Account &a)
+/* Nothing leaves an INBOX. */
+void Sending::read_inbox(const post::Account &a)
 {
     Pb__ReadBody body = PB__READ_BODY__INIT;
     body.account = a.id;
@@ -200,14 +227,17 @@ void Sending::find_dsns(const post::Account &a)
             return;
         }
         ASSERT_EQ(r.status, OK);
-        fates.found_dsn(a.id, r.attach);
+        fates.found(a.id, r.attach);
     }
 }
 
 void Sending::check_end()
 {
     for (const auto &[id, a] : accounts_) {
-        find_dsns(*a);
+        read_inbox(*a);
+    }
+    if (letters_to_full_ > 0) {
+        read_inbox(full_account_);
     }
     fates.check_end(&happened);
     happened["nodes killed"] = counts.crashes;

@@ -22,6 +22,8 @@ struct Options : post::PostOptions {
 
     /* Shares of the letters. */
     int forward_percent = 0;
+    int stranger_percent = 0; /* of forwards and deliveries: the sender is not proven */
+    int delivery_percent = 0; /* for a mailbox, and for one that is full or gone */
     int short_lived_percent = 0;
     int dsn_percent = 0;        /* their senders want to hear of success and delay */
     int newsletter_percent = 0; /* many parcels, for a site that takes nothing until the faults stop */
@@ -41,6 +43,9 @@ struct Options : post::PostOptions {
 };
 
 inline const std::string BLOCKED_DOMAIN = "blocked.test";
+
+constexpr uint64_t FULL_ACCOUNT = 9000; /* takes one message, and never moves */
+constexpr uint64_t GONE_ACCOUNT = 9001;
 
 inline uint64_t site_of(const std::string &domain)
 {
@@ -96,16 +101,21 @@ class Sending : public post::Post
     post::Account *some_account();
     post::CallRef call_at(post::Device *d, uint32_t shard, uint64_t account, enum method m, const ProtobufCMessage *op);
     post::Answer read_now(const post::Account &a, enum method m, const ProtobufCMessage *op);
-    void find_dsns(const post::Account &a);
+    void make_full_account();
+    void read_inbox(const post::Account &a);
     void trace(const std::string &what) const;
 
     /* senders.cc */
     void use(post::Device *d) override;
     Pb__QueueParcel *make_parcel(Parts *parts, const std::string &id, const std::string &domain, bool dsn);
-    Pb__QueueMail *make_mail(Parts *parts, uint64_t sender);
+    bool sometimes(int percent);
+    std::string make_letter(uint64_t sender, bool proven);
+    Pb__QueueMail *make_mail(Parts *parts, uint64_t sender, bool proven);
     post::CallRef send_call(post::Device *d, uint32_t shard, uint64_t account, Pb__OpSend op, const std::string &body);
     void submit(post::Device *d);
     void forward(post::Device *d);
+    Pb__Recipient *make_copy(Parts *parts, const std::string &id, uint64_t account);
+    void deliver(post::Device *d);
     void sent(post::Device *d, Letter *letter, const post::Answer &a);
     bool is_limited(uint64_t account) const;
     void check_limits();
@@ -117,12 +127,15 @@ class Sending : public post::Post
     void change(const Listed &p, Pb__OpQueueChange__How how);
     void set_switch(uint32_t shard, uint64_t account, bool stop);
     void command();
+    void drop_undeliverable(const Listed &p);
     void release_all(uint32_t shard);
     void wind_up();
 
     std::vector<std::shared_ptr<Dispatcher>> dispatchers_; /* by node; empty while it is down */
     std::vector<std::unique_ptr<Relay>> relays_;
     post::Account no_account_;
+    post::Account full_account_;
+    unsigned letters_to_full_ = 0;
     post::Device *operator_ = nullptr;
     std::map<uint64_t, Submitted> submitted_;
     unsigned unanswered_ = 0;     /* letters */

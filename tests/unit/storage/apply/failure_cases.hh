@@ -573,6 +573,12 @@ inline std::vector<Entry> shard_entries()
     done.failed = failed;
     done.n_failed = 1;
     e.push_back({METHOD_HANDOFF_DONE, pack(done), 0, ""});
+    for (uint32_t refusal : {ERR_QUOTA, ERR_NOTFOUND}) { /* its owner is told; it is held */
+        done.statuses = &refusal;
+        done.n_statuses = 1;
+        e.push_back({METHOD_HANDOFF_DONE, pack(done), 0, ""});
+        e.back().level = LEVEL_NOTICES;
+    }
     return e;
 }
 
@@ -866,7 +872,8 @@ inline void each_entry(const Loop &loop)
     Pb__OpPurge purge = PB__OP_PURGE__INIT;
     purge.account = 12;
     loop(1, {METHOD_PURGE, pack(purge), 12, "", 0, 12, false, 0, {}, queued});
-    loop(1, {METHOD_TRACE_DROP, "", 0, "", 0, 0, false, 0, {}, queued}); /* keeps no byte */
+    loop(1, {METHOD_PURGE, pack(purge), 12, "", 0, 12, false, 0, {}, 1, 0, LEVEL_NOTICES}); /* a notice outlives it */
+    loop(1, {METHOD_TRACE_DROP, "", 0, "", 0, 0, false, 0, {}, queued});                    /* keeps no byte */
     for (const Entry &e : move_entries()) {
         loop(1, e);
     }

@@ -55,6 +55,8 @@ struct Local {
     uint32_t notify = 0;
     std::string mailbox = "";
     uint64_t flags = 0;
+    bool notice = false;
+    bool expendable = false;
 };
 
 struct Send {
@@ -70,6 +72,7 @@ struct Outcome {
     std::vector<uint32_t> rcpts;
     std::string text = "said the server";
     bool passed_dsn = false;
+    std::string status = "";
 };
 
 struct Report {
@@ -188,6 +191,8 @@ inline void add_local(Parts &parts, Pb__OpSend *op, const Local &l)
     r->notify = l.notify;
     r->mailbox = chars(l.mailbox);
     r->flags = l.flags;
+    r->notice = l.notice;
+    r->expendable = l.expendable;
 }
 
 inline std::string send_op(const Send &s, const std::string &raw, const std::string &record)
@@ -244,6 +249,7 @@ inline std::string report_op(const Report &r)
         out->passed_dsn = o.passed_dsn;
         out->reply = parts.make(pb__queue_reply__init);
         out->reply->text = out->reply->host = chars(o.text);
+        out->reply->status = chars(o.status);
     }
     return wire(op.base);
 }

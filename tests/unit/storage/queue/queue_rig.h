@@ -49,6 +49,9 @@ inline Stored stored_parcel(const struct store *s, struct parcel_id id)
         found.summary += (content->action < std::size(actions) ? actions[content->action] : " warning ") +
                          std::string(content->reply->status);
     }
+    if (content->for_owner) {
+        found.summary += " to " + std::to_string(content->owner != 0 ? content->owner : id.account.v) + ":";
+    }
     for (size_t i = 0; i < content->n_rcpts; i++) {
         found.summary += std::string(" ") + content->rcpts[i]->address;
     }

@@ -1,0 +1,22 @@
+/* Short notices of our own are stored in a full mailbox too, since its user hears of nothing else. Strangers can cause
+ * them, so an account takes only SHORT_NOTICES_MAX of them in 30 days. A mark counts them. */
+#ifndef STORAGE_APPLY_SHORT_NOTICE_H
+#define STORAGE_APPLY_SHORT_NOTICE_H
+
+#include "storage/apply/op.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+#define SHORT_NOTICES_MAX 100
+
+/* For a copy that the account has no room for: counts it, or gives ERR_QUOTA. For commit. */
+MUST_CHECK enum err short_notice_admit(struct op_context *ox, const struct op_account *a, const Pb__Recipient *r,
+                                       uint32_t bytes);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* STORAGE_APPLY_SHORT_NOTICE_H */

@@ -1,0 +1,200 @@
+#!/usr/bin/env python3
+"""Mail that got a 250 and is given up: its proven sender hears of it, else the account that it was for, else it is held."""
+
+import email
+import email.policy
+import tempfile
+
+import case
+import dkim_sign
+from compression_e2e import metric
+from dns_lab import DnsLab
+from queue_case import eventually
+from remote import Rule
+from reports import outcomes, wait_inbox
+from sending import SendingCase, letter, transact
+from wall_clock import WallClock
+
+DAY_S = 86400
+CONTENT = "what only the recipient may read\r\n"
+STRANGER = "stranger@forged.test"
+RECORDS = """
+proven.test TXT "v=spf1 ip4:127.0.0.1 -all"
+forged.test TXT "v=spf1 -all"
+signed.test TXT "v=spf1 -all"
+"""
+
+
+class Case(SendingCase):
+    records = ""
+
+    @classmethod
+    def setUpClass(cls):
+        lab = cls.enterClassContext(DnsLab(RECORDS + cls.records))
+        cls.settings = {**lab.settings(), **case.NO_WARNINGS, "storage.shards": "2", **cls.settings}
+        super().setUpClass()
+        cls.remote.rules = [Rule("RCPT", "550 5.1.1 no such user", match="<gone")]
+
+    def alias(self, name, *targets):
+        self.server.ctl("alias", "add", "--forward", self.address(name), *targets)
+        return self.address(name)
+
+    def forwarder(self, name):
+        """A user whose forward keeps no copy, and is refused."""
+        return self.alias(self.new_user(name), f"gone-{name}@far.test")
+
+    def scripted(self, name, script):
+        user = self.new_user(name)
+        self.server.ctl("sieve", "put", user, "--activate", "--no-wait", stdin='require "reject";\n' + script)
+        return user
+
+    def receive(self, sender, *recipients, octets=None):
+        self.assertRegex(transact(self.smtp(), sender, recipients, octets or letter(sender or STRANGER, body=CONTENT)), "^250 ")
+
+    def sender_is_told(self, sender, *expected):
+        left = self.left_for(sender)
+        self.assertEqual((left.sender, CONTENT.encode() in left.data, b"Subject: a letter" in left.data), ("", False, True))
+        self.assertEqual(outcomes([email.message_from_bytes(left.data, policy=email.policy.SMTP)]), [(to, "failed", status) for to, status in expected])
+
+    def owner_is_told(self, user, to, status):
+        """Returns the last part of the notice."""
+        notice, = wait_inbox(self.imap(user))
+        self.assertEqual((notice["Subject"], notice["Return-Path"]), ("A message for you could not be delivered", "<>"))
+        self.assertEqual(outcomes([notice]), [(to, "failed", status)])
+        self.assertEqual(self.remote.messages_to(STRANGER), [])
+        return notice.get_payload(2)
+
+    def wait_held(self, address):
+        self.wait_queued([address], "--to", address, "--state", "held", "--site", "undeliverable mail")
+
+
+class AtOnce(Case):
+    @classmethod
+    def setUpClass(cls):
+        cls.key = dkim_sign.Key()
+        cls.records = cls.key.record("signed.test")
+        super().setUpClass()
+
+    def test_a_refused_forward_is_told_to_a_sender_who_passes_spf(self):
+        user = self.forwarder("spf")
+        self.receive("user@proven.test", user)
+        self.receive("alias@proven.test", self.alias("list", "gone-list@far.test"))
+        self.sender_is_told("user@proven.test", ("gone-spf@far.test", "5.1.1"))
+        self.sender_is_told("alias@proven.test", ("gone-list@far.test", "5.1.1"))
+        self.stored(user, 0)
+
+    def test_only_a_signature_of_the_reverse_paths_own_domain_proves_it(self):
+        user = self.forwarder("dkim")
+        signed = self.key.sign(letter("author@signed.test", body=CONTENT), "signed.test")
+        self.receive("own@signed.test", user, octets=signed)
+        self.receive(STRANGER, user, octets=signed)
+        self.sender_is_told("own@signed.test", ("gone-dkim@far.test", "5.1.1"))
+        self.owner_is_told(user, "gone-dkim@far.test", "5.1.1")
+
+    def test_on_lmtp_a_notify_that_asks_proves_the_sender(self):
+        user = self.forwarder("lmtp")
+        self.lmtp().sendmail("asks@forged.test", [user], letter(body=CONTENT), rcpt_options=["NOTIFY=FAILURE"])
+        self.lmtp().sendmail("silent@proven.test", [user], letter(body=CONTENT))
+        self.sender_is_told("asks@forged.test", ("gone-lmtp@far.test", "5.1.1"))
+        self.owner_is_told(user, "gone-lmtp@far.test", "5.1.1")
+
+    def test_a_refused_forward_of_anybody_else_goes_to_its_owner_whole(self):
+        claimed = self.new_user("claimed")
+        for i, (sender, body) in enumerate([(STRANGER, CONTENT * 12000), ("", CONTENT), (claimed, CONTENT)]):
+            user = self.forwarder(f"owner{i}")
+            self.receive(sender, user, octets=letter(STRANGER, body=body))
+            attached = self.owner_is_told(user, f"gone-owner{i}@far.test", "5.1.1")
+            self.assertEqual((attached.get_content_type(), attached.get_payload(0).get_payload()), ("message/rfc822", body))
+        self.stored(claimed, 0)
+
+    def test_a_full_mailbox_gets_a_short_notice(self):
+        user = self.fill(self.forwarder("full"))
+        self.receive(STRANGER, user, octets=letter(STRANGER, "X-Padding: many fields\r\n" * 2000, CONTENT))
+        header = self.owner_is_told(user, "gone-full@far.test", "5.1.1")
+        self.assertEqual(header.get_content().split(), ["From:", STRANGER, "Subject:", "a", "letter"])
+
+    def test_mail_of_an_alias_is_held_until_the_operator_releases_it(self):
+        self.remote.rules.append(Rule("RCPT", "550 5.7.1 not now", match="<mended"))
+        self.receive(STRANGER, self.alias("nobodys", "mended@far.test"))
+        self.wait_held("mended@far.test")
+        eventually(lambda: metric(self.server, "queue_undeliverable") >= 1, "the gauge")
+        self.remote.rules.pop()
+        self.server.ctl("queue", "release", "--to", "mended@far.test")
+        self.assertIn(CONTENT.encode(), self.left_for("mended@far.test").data)
+
+    def test_a_dsn_that_is_refused_causes_nothing(self):
+        user = self.forwarder("twice")
+        self.receive("gone-sender@proven.test", user)
+        eventually(lambda: self.events("gone-sender@proven.test").count("failed") == 2, "the failures of the forward and of its DSN")
+        self.assertEqual(self.queued("--to", "gone-sender@proven.test"), [])
+        self.stored(user, 0)
+
+    def test_a_member_that_nobody_has_is_told_or_held_until_the_user_exists(self):
+        team = self.alias("team", self.new_user("member"), "left@example.test")
+        self.receive("team@proven.test", team)
+        self.sender_is_told("team@proven.test", ("left@example.test", "5.1.1"))
+        self.receive(STRANGER, team)
+        self.wait_held("left@example.test")
+        back = self.new_user("left")
+        self.server.ctl("queue", "release", "--to", back)
+        self.assertEqual(self.stored(back, 1)[0].get_payload(), CONTENT)
+        self.stored("member@example.test", 2)
+
+    def test_a_loop_of_one_of_several_recipients_is_told(self):
+        looping, other = self.forwarder("looping"), self.new_user("beside")
+        self.receive("loop@proven.test", looping, other, octets=letter(STRANGER, f"Delivered-To: {looping}\r\n", CONTENT))
+        self.sender_is_told("loop@proven.test", (looping, "5.4.6"))
+
+    def test_users_who_are_removed_before_the_data_are_told_of(self):
+        users = [self.new_user(f"late{i}") for i in range(3)]  # in both shards
+        client = self.smtp()
+        client.ehlo()
+        client.mail("late@proven.test")
+        self.assertEqual([client.rcpt(user)[0] for user in users], [250] * 3)
+        for user in users[1:]:
+            self.server.ctl("user", "remove", user)
+        self.assertEqual(client.data(letter(body=CONTENT))[0], 250)
+        self.stored(users[0], 1)
+        eventually(lambda: all(any(user.encode() in m.data for m in self.remote.messages_to("late@proven.test")) for user in users[1:]), "the DSNs")
+
+    def test_a_reject_for_one_of_several_is_told_to_a_sender_who_has_signed(self):
+        signed = self.key.sign(letter("rejected@signed.test"), "signed.test")
+        self.receive("rejected@signed.test", self.scripted("picky", 'reject "not today";'), self.new_user("easy"), octets=signed)
+        self.assertIn(b"not today", self.left_for("rejected@signed.test").data)
+
+    def test_a_redirect_that_a_colleague_rejects_comes_back_to_its_owner(self):
+        colleague = self.scripted("colleague", 'reject "no";')
+        user = self.scripted("redirects", f'redirect "{colleague}";')
+        self.receive(STRANGER, user)
+        self.assertEqual(self.owner_is_told(user, colleague, "5.7.1").get_payload(0).get_payload(), CONTENT)
+
+
+class AfterDays(Case):
+    @classmethod
+    def setUpClass(cls):
+        cls.clock = WallClock(cls.enterClassContext(tempfile.TemporaryDirectory()))
+        cls.environment = cls.clock.environment
+        super().setUpClass()
+
+    def test_a_copy_that_waited_in_vain_and_mail_of_a_relayed_domain(self):
+        colleague, others = self.new_user("colleague"), [self.new_user(f"other{i}") for i in range(2)]  # in both shards
+        full = self.fill(self.new_user("full"))
+        teams = [self.alias(f"team{i}", other, full) for i, other in enumerate(others)]
+        self.server.ctl("domain", "add", "relayed.test", "--no-dkim")
+        self.server.ctl("domain", "relay", "relayed.test", "--all")
+        self.receive("waits0@proven.test", teams[0])
+        self.receive("waits1@proven.test", teams[1], octets=letter(body=CONTENT * 6000))
+        self.receive(STRANGER, teams[0])
+        self.receive(STRANGER, "gone@relayed.test")
+        self.assertRegex(transact(self.submission(colleague), colleague, [teams[1]], letter(colleague)), "^250 ")
+        eventually(lambda: "deferred" in self.events("gone@relayed.test"), "the first attempt")
+        self.clock.move(5 * DAY_S + 3600)
+        for i, team in enumerate(teams):
+            self.sender_is_told(f"waits{i}@proven.test", (team, "5.2.2"))
+        self.assertEqual(outcomes(wait_inbox(self.imap(colleague))), [(teams[1], "failed", "5.2.2")])
+        self.assertIn("Subject: a letter", self.owner_is_told(full, teams[0], "5.2.2").get_content())
+        self.wait_held("gone@relayed.test")
+
+
+if __name__ == "__main__":
+    case.main()

@@ -1,0 +1,273 @@
+/* Each place in storage that gives mail up (deploy/docs/NOTICES.md). */
+#include "storage/apply/short_notice.h"
+#include "tests/unit/storage/queue/queue_rig.h"
+
+namespace
+{
+
+using namespace queue_rig;
+
+constexpr uint32_t kProven = QUEUE_FLAG_FORWARDED | QUEUE_FLAG_DSN_LEAVES;
+constexpr uint32_t kUnproven = QUEUE_FLAG_FORWARDED | QUEUE_FLAG_NO_DSN;
+constexpr uint64_t kStuffed = 31; /* in the first shard; its one message fills it */
+
+class GivingUp : public QueueRig
+{
+  protected:
+    GivingUp()
+    {
+        one.level = two.level = LEVEL_NOTICES;
+        EXPECT_EQ(OK, one.create_account(kStuffed, 0, 1));
+        EXPECT_EQ(OK, send({{Letter{kAlice}}, {{kStuffed, "s@here"}}}));
+    }
+
+    static Letter forward(uint64_t account, uint32_t flags, uint32_t notify = 0)
+    {
+        return {account, {{"a@x"}}, notify, flags};
+    }
+
+    void refuse(const std::string &status = "5.1.1")
+    {
+        EXPECT_EQ(kTaken, report({lease(), {{kFailed, {0}, "said the server", false, status}}}));
+    }
+
+    void age(uint64_t ms)
+    {
+        at->now_ms += ms;
+        report({parcel().ref, {}, PB__QUEUE_RESULT__WHAT__AGED});
+    }
+
+    void command(Pb__OpQueueChange__How how)
+    {
+        EXPECT_EQ(OK, apply(METHOD_QUEUE_CHANGE, change_op(how, parcel().ref)).status);
+    }
+
+    /* Returns what the queue had. */
+    std::string clear()
+    {
+        std::string had = queue();
+        while (!parcels().empty()) {
+            command(PB__OP_QUEUE_CHANGE__HOW__DROP);
+        }
+        return had;
+    }
+
+    /* An OpDeliver for Alice and one more. flags 0: it has no origin, as from an older frontend. */
+    void deliver(const Local &other, uint32_t flags, Pb__Failure *failure = nullptr)
+    {
+        Parts parts;
+        Pb__OpSend lists = PB__OP_SEND__INIT;
+        Pb__OpDeliver op = PB__OP_DELIVER__INIT;
+        uint32_t wait[] = {0, 1};
+        const Local alice = {kAlice, "alice@here"};
+        add_local(parts, &lists, alice);
+        add_local(parts, &lists, other);
+        lists.recipients[lists.n_recipients - 1]->failure = failure;
+        op.recipients = lists.recipients;
+        op.n_recipients = op.n_wait = lists.n_recipients;
+        op.wait = wait;
+        op.handoffs = lists.handoffs;
+        op.n_handoffs = lists.n_handoffs;
+        op.reverse_path = const_cast<char *>("stranger@x");
+        op.body = parts.make(pb__body_source__init);
+        op.body->size = static_cast<uint32_t>(mail.raw.size());
+        op.record = bin(mail.record);
+        if (flags != 0) {
+            op.origin = parts.make(pb__origin__init);
+            op.origin->flags = flags;
+        }
+        EXPECT_EQ(OK, apply(METHOD_DELIVER, wire(op.base), 0, mail.raw).status);
+    }
+
+    /* The first handoff's last try, and its end. */
+    void end_handoff()
+    {
+        struct handoff_due due;
+        SCOPED_BUF(op, 1 << 20);
+        SCOPED_BUF(done, 1 << 20);
+        ASSERT_EQ(OK, first_handoff(&due, &op));
+        at = &shard(due.to.v);
+        Result r = apply(due.method, {reinterpret_cast<const char *>(buf_slice(&op).p), op.len}, 0, mail.raw);
+        at = &one;
+        ASSERT_EQ(OK, housekeeping_handoff_done(&due, r.status, slice_make(r.bytes.data(), r.bytes.size()), &done));
+        for (int twice = 0; twice < 2; twice++) {
+            EXPECT_EQ(
+                OK, apply(METHOD_HANDOFF_DONE, {reinterpret_cast<const char *>(buf_slice(&done).p), done.len}).status);
+        }
+    }
+
+    void remove_alice()
+    {
+        Pb__OpAccountRemove op = PB__OP_ACCOUNT_REMOVE__INIT;
+        op.account = kAlice;
+        apply(METHOD_ACCOUNT_REMOVE, wire(op.base), kAlice);
+        one.purge_all();
+        EXPECT_EQ("", one.check());
+    }
+};
+
+TEST_F(GivingUp, a_refusal_goes_to_the_sender_else_to_the_owner_else_it_is_held)
+{
+    Letter null_sender = forward(kAlice, kUnproven);
+    Letter dsn = forward(0, kUnproven, QUEUE_NOTIFY_NEVER);
+    null_sender.from = dsn.from = "";
+    const std::pair<Letter, const char *> cases[] = {
+        {forward(kAlice, kProven), "ready failed 5.1.1 a@x"},
+        {forward(0, kProven), "ready failed 5.1.1 a@x"},
+        {forward(kAlice, kUnproven), "ready failed 5.1.1 to 11: a@x"},
+        {forward(kAlice, kProven, QUEUE_NOTIFY_NEVER), "ready failed 5.1.1 to 11: a@x"},
+        {forward(kAlice, kProven, QUEUE_NOTIFY_DELAY), "ready failed 5.1.1 to 11: a@x"},
+        {forward(kAlice, QUEUE_FLAG_OWNER_TOLD), "ready failed 5.1.1 to 11: a@x"},
+        {null_sender, "ready failed 5.1.1 to 11: a@x"},
+        {forward(0, kUnproven), "held a@x"},
+        {forward(kAlice, kProven | QUEUE_FLAG_EXPENDABLE), ""},
+        {forward(kAlice, kProven | QUEUE_FLAG_EXPENDABLE, QUEUE_NOTIFY_FAILURE), "ready failed 5.1.1 a@x"},
+        {forward(kAlice, 0, QUEUE_NOTIFY_NEVER), ""},
+        {dsn, ""},
+    };
+    for (const auto &[l, end] : cases) {
+        post(l);
+        refuse();
+        EXPECT_EQ(end, clear()) << "flags " << l.flags << ", notify " << l.notify;
+    }
+}
+
+TEST_F(GivingUp, entries_of_lower_levels_tell_no_owner)
+{
+    one.level = LEVEL_NOTICES - 1;
+    post(forward(kAlice, kUnproven));
+    refuse();
+    deliver({kNobody, "n@here", 2}, kProven);
+    end_handoff();
+    EXPECT_EQ("", queue());
+}
+
+TEST_F(GivingUp, an_expiry_and_an_operators_bounce_reach_the_owner)
+{
+    post(forward(kAlice, kUnproven));
+    age(5 * kDayMs);
+    EXPECT_EQ("ready failed 4.4.7 to 11: a@x", clear());
+    post(forward(kAlice, kUnproven));
+    command(PB__OP_QUEUE_CHANGE__HOW__BOUNCE);
+    EXPECT_EQ("ready failed 5.0.0 to 11: a@x", clear());
+}
+
+TEST_F(GivingUp, the_forward_of_a_held_account_keeps_its_owner)
+{
+    hold(kAlice);
+    post(forward(kAlice, kUnproven));
+    EXPECT_EQ(0u, parcel().ref.account);
+    refuse();
+    EXPECT_EQ("ready failed 5.1.1 to 11: a@x", queue());
+}
+
+TEST_F(GivingUp, a_notice_that_finds_no_reader_takes_the_next_step)
+{
+    post(forward(kAlice, kProven));
+    refuse();
+    refuse();
+    EXPECT_EQ("ready failed 5.1.1 to 11: a@x", queue());
+    EXPECT_EQ(kTaken, report({lease(), {{kDeferred, {0}}}}));
+    age(kDayMs);
+    EXPECT_EQ("held a@x", queue());
+    EXPECT_EQ("said the server", parcel().reply);
+}
+
+TEST_F(GivingUp, a_notice_that_the_senders_script_rejects_is_over)
+{
+    post();
+    refuse();
+    refuse("5.7.1");
+    EXPECT_EQ("", queue());
+}
+
+TEST_F(GivingUp, undeliverable_mail_is_held_for_30_days_and_can_be_released)
+{
+    post(forward(0, kUnproven));
+    refuse();
+    command(PB__OP_QUEUE_CHANGE__HOW__RELEASE);
+    EXPECT_EQ("ready a@x", queue());
+    EXPECT_EQ(queue_site_of(slice_str("x")), parcel().row.site);
+    refuse();
+    age(UINT64_C(29) * kDayMs);
+    EXPECT_EQ("held a@x", queue());
+    age(kDayMs);
+    EXPECT_EQ("", queue());
+}
+
+TEST_F(GivingUp, a_copy_that_found_no_room_is_told_once)
+{
+    for (const auto &[flags, end] : {std::pair{kProven, "ready failed 5.2.2 s@here"},
+                                     {kUnproven, "ready failed 5.2.2 to 31: s@here"},
+                                     {0u, "ready failed 5.2.2 to 31: s@here"}}) {
+        deliver({kStuffed, "s@here"}, flags);
+        EXPECT_EQ("", queue());
+        end_handoff();
+        EXPECT_EQ(end, clear());
+    }
+}
+
+TEST_F(GivingUp, a_handoff_for_a_removed_user_is_told_or_held)
+{
+    deliver({kNobody, "n@here", 2}, kProven);
+    end_handoff();
+    EXPECT_EQ("ready failed 5.1.1 n@here", clear());
+    deliver({kNobody, "n@here", 2}, kUnproven);
+    end_handoff();
+    EXPECT_EQ("held n@here", queue());
+    command(PB__OP_QUEUE_CHANGE__HOW__RELEASE);
+    EXPECT_EQ(queue_site_of(slice_str(QUEUE_SITE_LOCAL_NAME)), parcel().row.site);
+    EXPECT_EQ(OK, send({{}, {{kBob, "n@here"}}, {lease()}}));
+    EXPECT_EQ("", queue());
+}
+
+TEST_F(GivingUp, a_refused_copy_beside_one_that_is_stored_is_told_at_once)
+{
+    Pb__Failure loop = PB__FAILURE__INIT;
+    loop.status = const_cast<char *>("5.4.6");
+    loop.owner = kBob;
+    deliver({kNobody, "n@here"}, kProven);
+    EXPECT_EQ("ready failed 5.1.1 n@here", clear());
+    deliver({0, "b@here"}, kUnproven, &loop);
+    EXPECT_EQ("ready failed 5.4.6 to 12: b@here", clear());
+    EXPECT_EQ(OK, send({{forward(kAlice, kUnproven)}, {{kStuffed, "s@here"}}}));
+    EXPECT_EQ("ready a@x, waiting failed 5.2.2 to 31: s@here", clear());
+}
+
+TEST_F(GivingUp, spam_ends_in_the_trace_and_a_notice_causes_no_other)
+{
+    deliver({kStuffed, "s@here", 0, 0, "", 0, false, true}, kProven);
+    end_handoff();
+    EXPECT_EQ("", queue());
+    deliver({kNobody, "n@here", 2, 0, "", 0, true}, kProven);
+    end_handoff();
+    EXPECT_EQ("held n@here", queue());
+}
+
+TEST_F(GivingUp, only_so_many_short_notices_pass_the_quota)
+{
+    const Send notice = {{Letter{kAlice}}, {{kStuffed, "s@here", 0, 0, "", 0, true}}};
+    const std::string op = send_op(notice, mail.raw, mail.record);
+    for (int i = 0; i < SHORT_NOTICES_MAX; i++) {
+        ASSERT_EQ(OK, one.apply_head(one.head_of(METHOD_SEND, kAlice, {}), op, mail.raw).status);
+    }
+    EXPECT_EQ(ERR_QUOTA, send(notice));
+    one.now_ms += UINT64_C(30) * kDayMs;
+    EXPECT_EQ(OK, send(notice));
+    mail = make_mail("Subject: long\r\n\r\n" + std::string(QUEUE_SHORT_NOTICE_BYTES_MAX, 'x') + "\r\n");
+    EXPECT_EQ(ERR_QUOTA, send(notice));
+    EXPECT_EQ(SHORT_NOTICES_MAX + 2u, messages(kStuffed));
+}
+
+TEST_F(GivingUp, the_forwards_of_a_removed_account_are_told_or_held)
+{
+    post(forward(kAlice, kUnproven));
+    refuse();
+    post(forward(kAlice, kProven));
+    post(forward(kAlice, kUnproven));
+    post();
+    remove_alice();
+    EXPECT_EQ("held a@x, ready failed 5.2.1 a@x, held a@x", clear());
+}
+
+} // namespace
