@@ -17,15 +17,18 @@ import mail
 import older
 from crash_load import address
 from nodes_rig import Rig, Watcher
+from queue_case import eventually
 from remote import Remote
 
 STOP_S = 15
 WAIT_S = 60
 SPARE = address("spare")  # nobody works with this account
 OTHER = "other@filtered.test"  # nor with this domain
+FULL = "full@filtered.test"
 PASSWORD = "spare password"
 FRIEND = "friend@remote.test"
-SCRIPT = 'require "fileinto";\nfileinto "Junk";\n'
+SCRIPT = f'require "fileinto";\nfileinto "Junk";\nredirect "{SPARE}";\n'
+NEEDS_LEVEL = ("route", "add", "unsigned", "--to", "unsigned.test", "--dkim", "none")
 
 
 def ended(pid):
@@ -38,7 +41,7 @@ def ended(pid):
 class Upgrade:
     def __init__(self, rig, old, new, remote):
         self.rig, self.old, self.new, self.remote = rig, old, new, remote
-        self.letters = 0
+        self.letters = self.arrived = 0
 
     def restart(self, c, n, program):
         pid = next(x["pid"] for x in c.status()["nodes"] if x["id"] == n)
@@ -58,20 +61,33 @@ class Upgrade:
 
     def common(self, c, zone):
         """What both versions know works whoever is there."""
-        assert "level    7 " in c.ctl("cluster", "status"), c.ctl("cluster", "status")
+        assert "level    8 " in c.ctl("cluster", "status"), c.ctl("cluster", "status")
         c.ctl("cluster", "replicas", "3")
         c.ctl("node", "zone", "3", zone)
         c.ctl("shard", "transfer", "1", "2")
         c.ctl("alias", "add-target", address("friends"), f"{zone}@remote.test")
         self.mail_leaves(c, 0)
+        self.mail_arrives(c, 0)
+
+    def count(self, c, user, folder):
+        with imaplib.IMAP4("127.0.0.1", c.status()["frontends"][0]["imap"], WAIT_S) as imap:
+            imap.login(user, PASSWORD)
+            return int(imap.select(folder)[1][0]), len(imap.search(None, "SUBJECT", "script")[1][0].split())
 
     def mail_arrives(self, c, frontend):
-        """A new frontend runs the user's script, once there is one. An old frontend runs none."""
+        """The user's script files it, and a relay of either version takes its redirect to another user."""
+        self.arrived += 1
         with smtplib.SMTP("127.0.0.1", c.status()["frontends"][frontend]["smtp"], "client.example.test", WAIT_S) as door:
-            door.sendmail("someone@remote.test", [OTHER], "Subject: for the script\r\n\r\nHello.\r\n")
-        with imaplib.IMAP4("127.0.0.1", c.status()["frontends"][frontend]["imap"], WAIT_S) as imap:
-            imap.login(OTHER, PASSWORD)
-            return [int(imap.select(folder)[1][0]) for folder in ("INBOX", "Junk")]
+            door.sendmail("someone@remote.test", [OTHER], "From: someone@remote.test\r\nSubject: for the script\r\n\r\nHello.\r\n")
+        assert self.count(c, OTHER, "Junk")[1] == self.arrived
+        eventually(lambda: self.count(c, SPARE, "INBOX")[1] == self.arrived, "the redirect")
+
+    def warning_arrives(self, c, frontend):
+        """The message that fills a mailbox is taken, also through an old frontend, and a new one writes the warning."""
+        c.ctl("user", "quota", FULL, "100")
+        with smtplib.LMTP("127.0.0.1", c.status()["frontends"][frontend]["lmtp"], "client.example.test", timeout=WAIT_S) as door:
+            door.sendmail("someone@remote.test", [FULL], "Subject: too much\r\n\r\nHello.\r\n")
+        eventually(lambda: self.count(c, FULL, "INBOX")[0] == 2, "the warning")
 
     def mail_leaves(self, c, frontend):
         self.letters += 1
@@ -81,14 +97,13 @@ class Upgrade:
         self.remote.wait_messages(self.letters, to=FRIEND)
 
     def put_script(self, c):
-        """The words of a command that needs the new level."""
         path = os.path.join(c.dir, "junk.sieve")
         with open(path, "w") as f:
             f.write(SCRIPT)
-        return "sieve", "put", OTHER, path, "--activate"
+        c.ctl("sieve", "put", OTHER, path, "--activate")
 
     def not_yet(self, c):
-        assert "not yet" in self.refused(c, *self.put_script(c))
+        assert "not yet" in self.refused(c, *NEEDS_LEVEL)
 
     def one(self, c):
         self.restart(c, 1, self.new)
@@ -122,7 +137,7 @@ class Upgrade:
             while "level    9 " not in c.ctl("cluster", "status"):
                 assert time.monotonic() < deadline, c.ctl("cluster", "status")
                 time.sleep(0.3)
-            c.ctl(*self.put_script(c))
+            c.ctl(*NEEDS_LEVEL)
             imap.send(octets[400000:] + b"\r\n")
             assert imap.readline().startswith(b"up OK")
             imap.select("INBOX")
@@ -174,19 +189,22 @@ def main():
         rig.cluster.ctl("user", "add", SPARE, stdin=PASSWORD + "\n")
         rig.cluster.ctl("domain", "add", "filtered.test")
         rig.cluster.ctl("user", "add", OTHER, stdin=PASSWORD + "\n")
+        rig.cluster.ctl("user", "add", FULL, stdin=PASSWORD + "\n")
+        up.put_script(rig.cluster)
         rig.round("all old", lambda c: None)
         rig.round("one node is new", up.one)
         rig.round("a second is new, the first goes back", up.two_and_one_back)
         rig.round("a leader dies", up.killed)
         up.frontend(rig.cluster, 0)
         up.mail_leaves(rig.cluster, 0)  # a new frontend, old nodes
-        assert up.mail_arrives(rig.cluster, 0) == [1, 0]
+        up.mail_arrives(rig.cluster, 0)
         rig.round("all nodes are new", up.all)
         up.mail_leaves(rig.cluster, 1)  # an old frontend, new nodes
-        assert up.mail_arrives(rig.cluster, 1) == [2, 0]
+        up.mail_arrives(rig.cluster, 1)
+        up.warning_arrives(rig.cluster, 1)
         up.frontend(rig.cluster, 1)
         up.mail_leaves(rig.cluster, 1)
-        assert up.mail_arrives(rig.cluster, 1) == [2, 1]
+        up.mail_arrives(rig.cluster, 1)
         rig.round("all new", lambda c: None)
         rig.round("the old program is refused", up.no_way_back)
         assert len(remote.messages_to(FRIEND)) == up.letters
