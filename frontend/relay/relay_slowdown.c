@@ -17,7 +17,7 @@ void relay_slowdown_init(struct relay *r)
 
 static struct relay_throttle_key key_of(const struct relay_parcel *p, const struct route_hop *hop)
 {
-    return (struct relay_throttle_key){hop->server, p->sender->id, p->sender->customer->id};
+    return (struct relay_throttle_key){hop->server, p->sender->id};
 }
 
 /* --- replies --- */
@@ -67,7 +67,7 @@ bool relay_slowdown_after_refusal(struct relay_courier *c, const struct route_ho
     if (has_other_connection(c, hop)) {
         return true;
     }
-    note_signal(c, hop, RELAY_SIGNAL_STOP_ALL);
+    note_signal(c, hop, RELAY_SIGNAL_STOP);
     return false; /* the pause keeps the attempt from the other hosts */
 }
 

@@ -5,7 +5,7 @@
 #include "proto/base/mem.h"
 #include "proto/base/minmax.h"
 
-enum scope { SCOPE_SENDER, SCOPE_DOMAIN, SCOPE_ALL, SCOPES };
+enum scope { SCOPE_SENDER, SCOPE_ALL, SCOPES };
 
 /* What one server has said to one scope since it last took its mail. */
 struct entry {
@@ -15,16 +15,19 @@ struct entry {
     struct relay_pause pause;
     uint64_t pause_ms; /* the length of the last one */
     uint32_t run;
-    uint32_t n_witnesses;
-    uint64_t witnesses[RELAY_THROTTLE_WITNESSES];
 };
 
 enum relay_signal relay_signal_of(const struct relay_reply *reply)
 {
     static const char *const greylisting[] = {"greylist", "graylist", "grey-list", "gray-list", NULL};
     static const char *const throttling[] = {"throttl", NULL}; /* Amazon SES gives no status */
+    static const char *const errors[] = {"errors",
+                                         NULL}; /* "too many errors": of Postfix, after many unknown recipients */
     if (reply->code / 100 != 4 || strcmp(reply->status, "4.2.2") == 0 || relay_reply_mentions(reply, greylisting)) {
         return RELAY_SIGNAL_NONE;
+    }
+    if (relay_reply_mentions(reply, errors)) {
+        return RELAY_SIGNAL_VAGUE;
     }
     if (reply->code == 421) {
         return RELAY_SIGNAL_STOP;
@@ -42,7 +45,7 @@ enum relay_signal relay_signal_of(const struct relay_reply *reply)
 
 static uint64_t entry_id(struct relay_throttle_key key, enum scope scope)
 {
-    const uint64_t whose[SCOPES] = {[SCOPE_SENDER] = key.sender, [SCOPE_DOMAIN] = key.domain};
+    const uint64_t whose[SCOPES] = {[SCOPE_SENDER] = key.sender};
     return (key.server * 0x9e3779b97f4a7c15u + whose[scope]) * SCOPES + scope;
 }
 
@@ -117,7 +120,7 @@ void relay_throttle_fini(struct relay_throttle *t)
 /* False: it pauses already. Replies to what was under way when the pause began say nothing new. */
 static bool pause_begin(const struct relay_throttle *t, struct entry *e, const char *status, uint64_t now_ms)
 {
-    if (e == NULL || now_ms < e->pause.until_ms) {
+    if (now_ms < e->pause.until_ms) {
         return false;
     }
     e->pause_ms = u64_min(u64_max(2 * e->pause_ms, t->first_ms), t->max_ms);
@@ -127,22 +130,14 @@ static bool pause_begin(const struct relay_throttle *t, struct entry *e, const c
     return true;
 }
 
-static void add_witness(const struct relay_throttle *t, struct entry *e, uint64_t witness, const char *status,
-                        uint64_t now_ms)
+static bool entry_note(const struct relay_throttle *t, struct entry *e, enum relay_signal signal, const char *status,
+                       uint64_t now_ms)
 {
     if (e == NULL) {
-        return;
+        return false;
     }
-    for (uint32_t i = 0; i < e->n_witnesses; i++) {
-        if (e->witnesses[i] == witness) {
-            return;
-        }
-    }
-    e->witnesses[e->n_witnesses++] = witness;
-    if (e->n_witnesses == RELAY_THROTTLE_WITNESSES) {
-        e->n_witnesses = 0;
-        (void)pause_begin(t, e, status, now_ms);
-    }
+    e->run = u32_min(e->run + 1, RELAY_THROTTLE_RUN);
+    return (signal == RELAY_SIGNAL_STOP || e->run == RELAY_THROTTLE_RUN) && pause_begin(t, e, status, now_ms);
 }
 
 bool relay_throttle_note(struct relay_throttle *t, struct relay_throttle_key key, enum relay_signal signal,
@@ -151,23 +146,11 @@ bool relay_throttle_note(struct relay_throttle *t, struct relay_throttle_key key
     if (signal == RELAY_SIGNAL_NONE) {
         return false;
     }
-    if (signal == RELAY_SIGNAL_STOP_ALL) {
-        return pause_begin(t, entry_use(t, key, SCOPE_ALL, now_ms), status, now_ms);
+    bool own = entry_note(t, entry_use(t, key, SCOPE_SENDER, now_ms), signal, status, now_ms);
+    if (signal == RELAY_SIGNAL_VAGUE) {
+        return own;
     }
-    struct entry *own = entry_use(t, key, SCOPE_SENDER, now_ms);
-    if (own == NULL) {
-        return false;
-    }
-    own->run = u32_min(own->run + 1, RELAY_THROTTLE_RUN);
-    if (signal != RELAY_SIGNAL_STOP && own->run < RELAY_THROTTLE_RUN) {
-        return false;
-    }
-    bool began = pause_begin(t, own, status, now_ms);
-    if (signal != RELAY_SIGNAL_VAGUE) {
-        add_witness(t, entry_use(t, key, SCOPE_DOMAIN, now_ms), key.sender, status, now_ms);
-        add_witness(t, entry_use(t, key, SCOPE_ALL, now_ms), key.domain, status, now_ms);
-    }
-    return began;
+    return entry_note(t, entry_use(t, key, SCOPE_ALL, now_ms), signal, status, now_ms);
 }
 
 void relay_throttle_delivered(struct relay_throttle *t, struct relay_throttle_key key, uint64_t now_ms)
@@ -177,7 +160,7 @@ void relay_throttle_delivered(struct relay_throttle *t, struct relay_throttle_ke
         if (e == NULL) {
             continue;
         }
-        e->run = e->n_witnesses = 0;
+        e->run = 0;
         if (now_ms >= e->pause.until_ms) {
             e->pause_ms = 0;
         }

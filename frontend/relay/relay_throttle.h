@@ -1,6 +1,6 @@
-/* Which servers have asked us to slow down, and whose mail pauses there. A sender can provoke such replies, so a pause
- * is first that sender's alone. It spreads to the sender's domain, or to everybody, only when several are told so while
- * the server takes no mail. Pure: times are passed in, as monotonic milliseconds. */
+/* Which servers have asked us to slow down. All customers share our address's reputation, so everybody's mail pauses
+ * there. The sender who was told so also has a pause of its own, which grows until the server takes that sender's mail,
+ * so it can seldom provoke another one. Pure: times are passed in, as monotonic milliseconds. */
 #ifndef FRONTEND_RELAY_RELAY_THROTTLE_H
 #define FRONTEND_RELAY_RELAY_THROTTLE_H
 
@@ -13,25 +13,23 @@
 extern "C" {
 #endif
 
-#define RELAY_THROTTLE_RUN 5       /* deferrals without a delivery between them that count as a 421 */
-#define RELAY_THROTTLE_WITNESSES 3 /* senders that pause their domain, or domains that pause everybody */
+#define RELAY_THROTTLE_RUN 5 /* deferrals without a delivery between them that count as a 421 */
 #define RELAY_THROTTLE_ENTRIES_MAX 16384
 #define RELAY_THROTTLE_FORGET_MS 600000 /* after the last reply and the last pause */
 
 /* What a reply says about our rate, in rising order. */
 enum relay_signal {
     RELAY_SIGNAL_NONE,
-    RELAY_SIGNAL_VAGUE,   /* 4.7.1, which greylisting also uses: a run pauses the sender, and never others */
-    RELAY_SIGNAL_SLOW,    /* another 4.7.x */
-    RELAY_SIGNAL_STOP,    /* 421 */
-    RELAY_SIGNAL_STOP_ALL /* 421 before the server knew the sender; no reply by itself says so */
+    RELAY_SIGNAL_VAGUE, /* 4.7.1, which greylisting also uses, or too many errors: a run pauses only the sender */
+    RELAY_SIGNAL_SLOW,  /* another 4.7.x */
+    RELAY_SIGNAL_STOP   /* 421 */
 };
 
 enum relay_signal relay_signal_of(const struct relay_reply *reply);
 
 /* Hashes of the names. */
 struct relay_throttle_key {
-    uint64_t server, sender, domain;
+    uint64_t server, sender;
 };
 
 struct relay_pause {

@@ -532,14 +532,15 @@ class SlowDown(RelayCase):
         self.assertGreater(recovers.wait_messages(1)[0].begun - recovers.offered[0].ended, 1.4)
         self.assertGreater(backup.wait_messages(1)[0].begun - never.connections[0].opened, 0.2)
 
-    def test_neither_greylisting_nor_full_mailboxes_nor_another_sender_pause_a_server(self) -> None:
+    def test_neither_greylisting_nor_full_mailboxes_nor_too_many_errors_pause_a_server_but_a_rate_does_for_all(self) -> None:
         remote = self.remote(Rule("RCPT", "450 4.7.0 greylisted", match="@grey"), Rule("RCPT", "452 4.2.2 full", match="@full"),
-                             Rule("RCPT", "421 4.7.0 too many errors", match="@provoking"))
+                             Rule("RCPT", "421 4.7.0 too many errors", match="@provoking"), Rule("RCPT", "421 4.7.28 unusual rate", match="@rate"))
         relay = self.relay(remote)
         self.send_each(to := many(8, "grey.test") + many(8, "full.test"))
         relay.outcomes(to)
         for user, address, outcome in (("alice", "a@remote.test", DELIVERED), ("alice", "b@provoking.test", "deferred 4.7.0"),
-                                       ("alice", "c@remote.test", "deferred 4.7.0"), ("bob", "d@remote.test", DELIVERED)):
+                                       ("bob", "c@remote.test", DELIVERED), ("alice", "d@rate.test", "deferred 4.7.28"),
+                                       ("bob", "e@remote.test", "deferred 4.7.28")):
             self.send([address], user=user)
             self.assertEqual(relay.outcomes([address]), [outcome])
 

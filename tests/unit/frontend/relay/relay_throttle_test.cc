@@ -15,6 +15,7 @@ TEST(RelaySignal, OnlyRepliesAboutOurRateCount)
         {"454 Throttling failure", RELAY_SIGNAL_SLOW},
         {"451 4.7.0 <greylist@example.org> later", RELAY_SIGNAL_SLOW},
         {"451 4.7.1 try again later", RELAY_SIGNAL_VAGUE},
+        {"421 4.7.0 Error: too many errors", RELAY_SIGNAL_VAGUE},
         {"450 4.7.0 you are Greylisted", RELAY_SIGNAL_NONE},
         {"421 4.7.1 graylisting in action", RELAY_SIGNAL_NONE},
         {"421 4.2.2 full", RELAY_SIGNAL_NONE},
@@ -42,10 +43,9 @@ struct RelayThrottle : testing::Test {
         relay_throttle_fini(&t);
     }
 
-    /* Senders 10 to 19 are of domain 1, and so on. */
     static relay_throttle_key key(uint64_t sender, uint64_t server = 7)
     {
-        return {server, sender, sender / 10};
+        return {server, sender};
     }
 
     bool tell(uint64_t sender, relay_signal signal = RELAY_SIGNAL_STOP, int times = 1)
@@ -71,7 +71,8 @@ TEST_F(RelayThrottle, PausesDoubleUntilTheServerTakesMail)
         EXPECT_FALSE(tell(10));
         relay_throttle_delivered(&t, key(10), now);
         EXPECT_EQ(pause_ms(10), expected);
-        EXPECT_EQ(pause_ms(10, 8) + pause_ms(11) + pause_ms(20), 0u);
+        EXPECT_EQ(pause_ms(11), expected);
+        EXPECT_EQ(pause_ms(10, 8), 0u);
         now += expected;
     }
     relay_throttle_delivered(&t, key(10), now);
@@ -87,20 +88,23 @@ TEST_F(RelayThrottle, ADeliveryEndsARun)
     EXPECT_TRUE(tell(10, RELAY_SIGNAL_SLOW));
 }
 
-TEST_F(RelayThrottle, ACustomerPausesOnlyItselfAndThreePauseEverybody)
+TEST_F(RelayThrottle, ARunOverSeveralSendersPausesEverybody)
 {
-    for (uint64_t sender = 10; sender < 19; sender++) {
-        tell(sender);
+    for (uint64_t sender = 1; sender <= RELAY_THROTTLE_RUN; sender++) {
+        EXPECT_EQ(tell(sender, RELAY_SIGNAL_SLOW), sender == RELAY_THROTTLE_RUN);
     }
-    tell(20);
-    EXPECT_EQ(pause_ms(19), 100u);
-    EXPECT_EQ(pause_ms(21) + pause_ms(40), 0u);
-    relay_throttle_delivered(&t, key(40), now);
-    tell(30);
-    tell(20);
-    EXPECT_EQ(pause_ms(40), 0u);
-    tell(50);
     EXPECT_EQ(pause_ms(40), 100u);
+}
+
+TEST_F(RelayThrottle, ASenderWhoIsToldAgainPausesLongerThanTheOthers)
+{
+    for (uint64_t expected : {100u, 200u, 350u}) {
+        EXPECT_TRUE(tell(10));
+        EXPECT_EQ(pause_ms(10), expected);
+        EXPECT_EQ(pause_ms(11), 100u);
+        now += expected;
+        relay_throttle_delivered(&t, key(11), now);
+    }
 }
 
 TEST_F(RelayThrottle, WhatMayBeGreylistingNeverPausesOthers)
