@@ -1,5 +1,6 @@
 #include "frontend/imap/imap_mail.h"
 
+#include "frontend/scripts/script_turn.h"
 #include "frontend/session/upload.h"
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
@@ -38,6 +39,7 @@ static enum err mail_read_more(struct imap_mail *m, uint32_t bytes)
 static enum err mail_read_body(void *user, uint64_t offset, struct buf *room, struct slice *out)
 {
     struct imap_mail *m = user;
+    TRY(script_turn_expect(0)); /* a run that has got no large turn ends here */
     while (offset >= spool_bytes(&m->held.body) && m->read_bytes < m->bytes) {
         TRY(mail_read_more(m, READ_BYTES));
     }

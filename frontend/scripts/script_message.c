@@ -1,7 +1,10 @@
 #include "frontend/scripts/script_config.h"
 
+#include "frontend/scripts/script_turn.h"
+
 static enum err read_spool(void *user, uint64_t offset, struct buf *room, struct slice *out)
 {
+    TRY(script_turn_expect(0)); /* a run that has got no large turn ends here, and not after all its tests */
     return spool_read(user, offset, room, out);
 }
 

@@ -138,7 +138,7 @@ enum err script_turn_expect(size_t bytes)
     }
     t->expected_bytes += bytes;
     size_t run_bytes = t->run == NULL ? 0 : t->run->used_bytes;
-    return t->expected_bytes + run_bytes > SMALL_BYTES_MAX ? turn_grow(t) : OK;
+    return t->refused || t->expected_bytes + run_bytes > SMALL_BYTES_MAX ? turn_grow(t) : OK;
 }
 
 static bool run_has_outgrown(const struct script_turn *t)
