@@ -4,9 +4,10 @@
 #include <cstdint>
 #include <cstdlib>
 #include <cstring>
+#include <initializer_list>
 
-#include "proto/message/charset.h"
 #include "proto/message/canon.h"
+#include "proto/message/charset.h"
 #include "proto/message/message.h"
 #include "proto/message/view.h"
 
