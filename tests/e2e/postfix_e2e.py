@@ -82,7 +82,7 @@ class Behind(Case):
     def test_mail_leaves_whole_and_signed_and_its_bounce_comes_back(self):
         self.submit("carol", ["pal@far.test", "gone@far.test"], letter("carol@example.test"), ["BODY=8BITMIME", "ENVID=e+2B1", "RET=HDRS"])
         message, = self.world.wait_messages(to="pal@far.test")
-        self.assertTrue(message.data.endswith(b"\r\n\r\n" + TEXT))
+        self.assertEqual(email.message_from_bytes(message.data).get_payload(decode=True), TEXT)
         self.assertIn(b"(Postfix) with ESMTPS", message.data)
         self.assertIn(b"d=example.test", message.data)
         dsn, = wait_inbox(self.imap("carol"))
@@ -139,7 +139,7 @@ class InFront(Case):
         message, = self.world.wait_messages()
         self.assertEqual((message.connection.helo, message.sender), (HOST, "shop@example.test"))
         self.assertIn(b"d=example.test", message.data)
-        self.assertTrue(message.data.endswith(TEXT))
+        self.assertEqual(email.message_from_bytes(message.data).get_payload(decode=True), TEXT)
 
 
 if __name__ == "__main__":

@@ -244,7 +244,7 @@ class Replies(RelayCase):
         self.assertCountEqual(named, ["insisting@odd5.test", "insisting@odd6.test"])
 
     def test_extensions_are_used_where_needed_and_offered(self) -> None:
-        eight_bit = LETTER + "Grüße\r\n".encode()
+        eight_bit = "To: jörg@remote.test\r\n".encode() + LETTER  # an address has no 7-bit form
         plain, full, *_ = self.run_table("extension", [
             Row(DELIVERED, remote={"extensions": ()}, options=["SMTPUTF8", "BODY=8BITMIME", "ENVID=x"]),
             Row(DELIVERED, remote={"extensions": EXTENSIONS + ("DSN", "MT-PRIORITY")}, message=eight_bit, to="jörg",

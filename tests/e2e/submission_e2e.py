@@ -64,7 +64,7 @@ class Submission(SendingCase):
         self.assertEqual(self.remote.messages_to("forged@far.test"), [])
 
     def test_parameters_reach_the_next_server(self) -> None:
-        self.submission("alice").sendmail(ALICE, ["zoë@far.test"], letter(body="Grüße\r\n"),
+        self.submission("alice").sendmail(ALICE, ["zoë@far.test"], letter(fields="To: zoë@far.test\r\n"),
                                           ["SMTPUTF8", "BODY=8BITMIME", "RET=HDRS", "ENVID=a+2Bb", "MT-PRIORITY=-4", "BY=900;R"],
                                           ["NOTIFY=FAILURE", "ORCPT=rfc822;zoe@old.test"])
         got = self.left_for("zoë@far.test")
