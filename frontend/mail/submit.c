@@ -250,13 +250,24 @@ static void row_set_local(const struct submit *s, const struct submit_mail *mail
 
 /* --- what goes in front of the message --- */
 
+/* With A-labels, so that a domain alone does not make the next server need SMTPUTF8. */
+static enum err prefix_put_delivered_to(const char *address, struct arena *arena, struct buf *out)
+{
+    char *ascii;
+    if (!utf8_is_ascii(mail_address_split_str(address).domain) &&
+        mail_address_to_ascii(arena, slice_str(address), &ascii) == OK) {
+        address = ascii;
+    }
+    return buf_printf(out, "Delivered-To: %s\r\n", address);
+}
+
 static enum err prefix_put_trace(const struct submit *s, const struct submit_mail *mail, struct buf *out)
 {
     if (s->kind == SUBMIT_REDIRECT) {
         return buf_printf(out, SIEVE_REDIRECTED_FIELD ": %s\r\n", mail->tenant);
     }
     if (mail->delivered_to != NULL) {
-        return buf_printf(out, "Delivered-To: %s\r\n", mail->delivered_to);
+        return prefix_put_delivered_to(mail->delivered_to, s->arena, out);
     }
     if (mail->relayed) {
         return buf_printf(out, "Relayed-For: %s\r\n", mail->tenant);
@@ -360,7 +371,7 @@ static enum err add_row(struct submit *s, const struct submit_mail *mail, const 
         TRY(row_set_leaving(s, mail, row));
     }
     TRY(row_set_sender(s, mail, first, row));
-    if (!utf8_is_ascii(slice_str(row->message.reverse_path))) {
+    if (!utf8_is_ascii(mail_address_split_str(row->message.reverse_path).local)) {
         row->message.flags |= QUEUE_FLAG_UTF8;
     }
     TRY(row_set_prefix(s, mail, &row->message));

@@ -2,8 +2,11 @@
 #include "frontend/mail/submit_rcpt.h"
 #include "frontend/smtp/smtp_envelope_internal.h"
 #include "frontend/smtp/smtp_path.h"
+#include "proto/base/scope.h"
+#include "proto/message/mail_address.h"
 #include "proto/rpc/queue.h"
 
+#define IDN_SCRATCH_BYTES 8192
 #define USER_ALIAS_MAILS_MAX 4
 #define RELAY_PASSES_MAX 3 /* a mailing list or a forward may bring a message to the same domain again */
 
@@ -147,11 +150,17 @@ enum err smtp_envelope_add_remote(struct smtp_envelope *e, const struct smtp_rcp
     return OK;
 }
 
+static bool address_same(struct slice x, const char *y)
+{
+    SCOPED_ARENA(scratch, IDN_SCRATCH_BYTES);
+    return mail_address_same(&scratch, x, slice_str(y));
+}
+
 void smtp_envelope_mark_loop(struct smtp_envelope *e, struct slice delivered_to)
 {
     for (uint32_t i = 0; i < e->n_mails; i++) {
         struct smtp_mail *m = &e->mails[i];
-        if (m->delivered_to != NULL && slice_ieq_str(delivered_to, m->delivered_to)) {
+        if (m->delivered_to != NULL && address_same(delivered_to, m->delivered_to)) {
             m->loops = true;
         }
         if (m->relayed && m->delivered_to == NULL && slice_ieq_str(delivered_to, m->tenant)) {

@@ -49,6 +49,17 @@ class ReturnAddresses(SendingCase):
                 self.assertEqual(self.left_for(sender).sender, "")
                 self.assertEqual(self.send("", [address.replace("@", "a@")], LETTER), ([550], ""))
 
+    def test_umlauts_in_domains_need_no_smtputf8(self) -> None:
+        self.server.add_domain("köln.test")
+        got = self.forward("shop@bücher.test", "köln.test")
+        self.assertRegex(got.sender, "^SRS0=.*=xn--bcher-kva.test=shop@xn--kln-sna.test$")
+        self.assertNotIn("SMTPUTF8", got.parameters)
+        self.assertTrue(got.data.isascii(), got.data)
+        self.assertEqual(self.send(got.sender, [f"f{self.forwards}@köln.test"], got.data), ([250], "554 5.4.6"))
+        with self.submission(self.new_user("anna@xn--kln-sna.test")) as client:
+            client.sendmail("anna@köln.test", ["direct@bücher.test"], letter("anna@xn--kln-sna.test"), ["SMTPUTF8"])
+        self.assertNotIn("SMTPUTF8", self.left_for("direct@xn--bcher-kva.test").parameters)
+
     def test_any_sender_passes_rcpt_and_only_automatic_mail_is_passed_back(self) -> None:
         rewritten = self.forward("First+tag@outside.test").sender
         bystander = self.new_user("bystander")
