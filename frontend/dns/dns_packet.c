@@ -3,6 +3,7 @@
 #include "proto/base/assert.h"
 #include "proto/base/bytes.h"
 #include "proto/base/minmax.h"
+#include "proto/message/domain_name.h"
 
 #define OPT_BYTES 11
 #define HEADER_BYTES 12
@@ -54,30 +55,25 @@ static bool is_printable(uint8_t c)
     return c >= ' ' && c < 0x7f && c != '.';
 }
 
-static bool has_labels_of(struct slice name, bool (*allowed)(uint8_t c))
+static bool has_printable_labels(struct slice name)
 {
     size_t label = 0;
     for (size_t i = 0; i < name.n; i++) {
         if (name.p[i] == '.' && label > 0) {
             label = 0;
-        } else if (!allowed(name.p[i]) || ++label > LABEL_BYTES_MAX) {
+        } else if (!is_printable(name.p[i]) || ++label > LABEL_BYTES_MAX) {
             return false;
         }
     }
     return label > 0 && name.n <= DNS_NAME_BYTES_MAX;
 }
 
-bool dns_name_valid(struct slice name)
-{
-    return has_labels_of(name, is_name_byte);
-}
-
 bool dns_name_askable(struct slice name, enum dns_type type)
 {
     if (type == DNS_HOST) {
-        return dns_name_valid(name);
+        return domain_name_valid(name, DOMAIN_DNS);
     }
-    return has_labels_of(name, is_printable);
+    return has_printable_labels(name);
 }
 
 size_t dns_packet_query(uint16_t id, const char *name, enum dns_type type, uint8_t out[DNS_QUERY_BYTES_MAX])

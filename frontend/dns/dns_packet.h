@@ -11,9 +11,8 @@ extern "C" {
 #define DNS_QUERY_BYTES_MAX 288
 #define DNS_UDP_BYTES 1232 /* fits the smallest IPv6 packet; larger answers come by TCP */
 
-/* Labels of 1 to 63 letters, digits, '-' and '_', without a final dot. */
-bool dns_name_valid(struct slice name);
-/* DNS itself also takes labels of any other printable ASCII, and the macros of SPF make them: "a+b=c.example". */
+/* Besides DOMAIN_DNS, DNS takes labels of any other printable ASCII, and the macros of SPF make them: "a+b=c.example".
+ */
 bool dns_name_askable(struct slice name, enum dns_type type);
 /* Writes the question for an askable name, and returns its length. It asks for the AD bit (RFC 6840, 5.7). */
 size_t dns_packet_query(uint16_t id, const char *name, enum dns_type type, uint8_t out[DNS_QUERY_BYTES_MAX]);

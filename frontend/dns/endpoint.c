@@ -2,8 +2,8 @@
 
 #include <arpa/inet.h>
 
-#include "frontend/dns/dns_packet.h"
 #include "proto/base/bytes.h"
+#include "proto/message/domain_name.h"
 
 /* ":587" */
 static enum err parse_port(struct slice text, uint16_t *out)
@@ -36,7 +36,7 @@ enum err endpoint_parse(struct slice text, uint16_t default_port, struct endpoin
     if (e.host.n > 0 && e.host.p[e.host.n - 1] == '.') {
         e.host.n--;
     }
-    if (!dns_name_valid(e.host)) {
+    if (!domain_name_valid(e.host, DOMAIN_DNS)) {
         TRY(ip_parse(e.host, &ip));
     }
     *out = e;

@@ -4,6 +4,7 @@
 #include "proto/base/bytes.h"
 #include "proto/base/explain.h"
 #include "proto/base/piece.h"
+#include "proto/message/domain_name.h"
 
 #define ZONE_BYTES_MAX (DNS_NAME_BYTES_MAX - 64) /* an IPv6 address stands before it */
 #define WEIGHT_MAX 1000
@@ -58,7 +59,7 @@ static enum err list_parse(struct slice text, struct dns_list *l)
     if (weighted) {
         TRY(weight_parse(slice_trim(text), &l->weight));
     }
-    if (l->zone.n > ZONE_BYTES_MAX || !dns_name_valid(l->zone)) {
+    if (l->zone.n > ZONE_BYTES_MAX || !domain_name_valid(l->zone, DOMAIN_DNS)) {
         return ERR_INVAL;
     }
     return OK;

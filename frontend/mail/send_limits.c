@@ -5,6 +5,7 @@
 #include "proto/base/log.h"
 #include "proto/base/metrics.h"
 #include "proto/base/scope.h"
+#include "proto/message/mail_address.h"
 #include "proto/rpc/queue.h"
 #include "proto/schema/queue_admin.pb-c.h"
 
@@ -50,12 +51,11 @@ static enum err apply_setting(struct backend *b, const char *name, struct arena 
 /* p->each comes with the defaults. */
 static enum err policy_load(struct backend *b, const char *user, struct arena *arena, struct policy *p)
 {
-    const char *at = strrchr(user, '@');
-    if (at == NULL) {
+    if (!mail_address_has_at(slice_str(user))) {
         return ERR_INVAL;
     }
     pb__op_send_count__init(&p->count);
-    p->count.domain = arena_strdup(arena, at + 1);
+    p->count.domain = arena_strdup(arena, mail_address_domain(user));
     if (p->count.domain == NULL) {
         return ERR_NOMEM;
     }
@@ -288,7 +288,7 @@ static enum err totals_fail(struct backend *b, const Pb__QueueWork *work, uint32
 void send_limits_count_failed(struct backend *b, const Pb__QueueWork *work, uint32_t recipients)
 {
     const Pb__QueueMessage *m = work->message;
-    bool by_user = (m->flags & QUEUE_FLAG_FORWARDED) == 0 && strchr(m->tenant, '@') != NULL;
+    bool by_user = (m->flags & QUEUE_FLAG_FORWARDED) == 0 && mail_address_has_at(slice_str(m->tenant));
     if (by_user && recipients > 0) {
         log_uncorrected(m, totals_fail(b, work, recipients));
     }

@@ -6,6 +6,7 @@
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
 #include "proto/message/idn.h"
+#include "proto/message/mail_address.h"
 
 #define DOMAIN_ARENA_BYTES 8192
 
@@ -32,11 +33,8 @@ static bool bytes_between(struct slice s, uint8_t low, uint8_t high)
 /* With its "@". */
 static struct slice local_part_of(const char *address)
 {
-    const char *at = strrchr(address, '@');
-    if (at == NULL) {
-        return slice_str(address);
-    }
-    return slice_make(address, (size_t)(at + 1 - address));
+    struct mail_address parts = mail_address_split_str(address);
+    return slice_make(address, parts.local.n + parts.has_at);
 }
 
 static bool message_has(const struct relay_envelope *e, uint32_t flag)

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "proto/base/piece.h"
+#include "proto/message/mail_address.h"
 #include "proto/message/utf8.h"
 
 #define CODE_BYTES 3
@@ -178,7 +179,7 @@ bool relay_reply_mentions(const struct relay_reply *r, const char *const *parts)
     struct slice rest = slice_str(r->text);
     while (rest.n > 0) {
         struct slice word = piece_cut(&rest, ' ');
-        for (size_t i = 0; parts[i] != NULL && slice_find(word, '@') == word.n; i++) {
+        for (size_t i = 0; parts[i] != NULL && !mail_address_has_at(word); i++) {
             if (word_has(word, parts[i])) {
                 return true;
             }

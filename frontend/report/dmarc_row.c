@@ -1,7 +1,7 @@
 #include "frontend/report/dmarc_row.h"
 
-#include "frontend/dns/dns_packet.h"
 #include "frontend/session/tally.h"
+#include "proto/message/domain_name.h"
 #include "proto/message/message.h"
 
 /* Both kinds of reports have this subject. */
@@ -23,7 +23,8 @@ static bool is_report(struct slice header)
 bool dmarc_row_wanted(const struct dmarc_event *event, const char *sender)
 {
     const struct dmarc_result *d = &event->verdicts->dmarc;
-    if (d->record.rua[0] == '\0' || !dns_name_valid(slice_str(d->record.domain)) || d->domain[0] == '\0') {
+    if (d->record.rua[0] == '\0' || !domain_name_valid(slice_str(d->record.domain), DOMAIN_DNS) ||
+        d->domain[0] == '\0') {
         return false;
     }
     return !slice_ieq_str(slice_str(event->recipient), sender) &&

@@ -106,7 +106,8 @@ static enum err find_for_dmarc(struct asker *dns, const char *domain, struct are
 enum err report_to_find(struct asker *dns, const Pb__Report *head, struct arena *arena, struct report_to *out)
 {
     struct report_to to = {.refused = 0};
-    if (!dns_name_valid(slice_str(head->domain))) { /* the mail's subject and file name need a host name */
+    if (!domain_name_valid(slice_str(head->domain),
+                           DOMAIN_DNS)) { /* the mail's subject and file name need a host name */
         *out = to;
         return OK;
     }

@@ -4,6 +4,7 @@
 
 #include "frontend/dns/dns_packet.h"
 #include "proto/base/minmax.h"
+#include "proto/message/domain_name.h"
 
 #define SCRATCH_BYTES_MAX (1024 * 1024)
 #define TTL_MS_MAX (5 * 60 * 1000)
@@ -44,7 +45,7 @@ enum err route_lookup_ask(struct route_lookup *l, const char *prefix, const char
                           struct dns_answer *out)
 {
     struct full_name full = full_name(prefix, name);
-    if (!dns_name_valid(slice_str(full.text))) {
+    if (!domain_name_valid(slice_str(full.text), DOMAIN_DNS)) {
         *out = (struct dns_answer){.name = name, .no_name = true};
         return OK;
     }
@@ -61,7 +62,7 @@ enum err route_lookup_ask(struct route_lookup *l, const char *prefix, const char
 void route_lookup_prefetch(struct route_lookup *l, const char *prefix, const char *name, enum dns_type type)
 {
     struct full_name full = full_name(prefix, name);
-    if (dns_name_valid(slice_str(full.text))) {
+    if (domain_name_valid(slice_str(full.text), DOMAIN_DNS)) {
         dns_prefetch(resolver_for(l, type), full.text, type);
     }
 }

@@ -6,6 +6,7 @@
 #include "frontend/dns/endpoint.h"
 #include "proto/base/buf.h"
 #include "proto/base/scope.h"
+#include "proto/message/domain_name.h"
 
 /* Providers whose customers name different MX hosts, and whose limits count for all of them together. Only mail
  * servers may fit: a domain that names the provider's web server as its MX host would stall the whole site. */
@@ -116,7 +117,7 @@ static enum err add_hosts(struct route_mx *mx, const struct dns_record *sorted, 
 {
     uint32_t own = own_preference(sorted, n, own_host);
     for (size_t i = 0; i < n && sorted[i].preference < own && mx->n_hosts < ROUTE_MX_HOSTS_MAX; i++) {
-        if (dns_name_valid(sorted[i].data) || route_mx_is_address(sorted[i].data)) {
+        if (domain_name_valid(sorted[i].data, DOMAIN_DNS) || route_mx_is_address(sorted[i].data)) {
             TRY(add_host(mx, sorted[i].data, sorted[i].preference, arena));
         }
     }

@@ -10,15 +10,6 @@
 #define AUTHORS_MAX 20 /* each costs look-ups, and so does each label of its domain */
 #define LABELS_MAX 16
 
-const char *identity_domain(const char *address)
-{
-    const char *at = strrchr(address, '@');
-    if (at == NULL) {
-        return address;
-    }
-    return at + 1;
-}
-
 static enum identity identity_by_targets(const Pb__ReadResolveResult *r, struct account_id account)
 {
     bool reached = false;
@@ -39,15 +30,16 @@ static enum identity identity_by_targets(const Pb__ReadResolveResult *r, struct 
 /* A grant is "@domain", or an address, which also stands for its "+detail" forms. domain: the address's, in ASCII. */
 static bool grant_covers(struct arena *arena, const char *grant, const char *address, struct slice domain)
 {
-    struct slice granted = slice_make(grant, (size_t)(identity_domain(grant) - grant));
+    struct slice granted = slice_make(grant, (size_t)(mail_address_domain(grant) - grant));
     struct slice granted_domain;
     if (granted.n == 0) {
         return false;
     }
     granted.n--;
     bool begins = slice_ieq(granted, slice_sub(slice_str(address), 0, granted.n));
-    bool same = begins && (address[granted.n] == '+' || address + granted.n + 1 == identity_domain(address));
-    return (granted.n == 0 || same) && idn_to_ascii(arena, slice_str(identity_domain(grant)), &granted_domain) == OK &&
+    bool same = begins && (address[granted.n] == '+' || address + granted.n + 1 == mail_address_domain(address));
+    return (granted.n == 0 || same) &&
+           idn_to_ascii(arena, slice_str(mail_address_domain(grant)), &granted_domain) == OK &&
            slice_eq(granted_domain, domain);
 }
 
@@ -59,14 +51,14 @@ static enum err identity_look_up(struct backend *b, const struct account_ref *a,
     struct slice domain;
     TRY(backend_resolve(b, slice_str(address), &arena, &r));
     *io = identity_by_targets(r, a->id);
-    if (*io == IDENTITY_OWN || strchr(address, '@') == NULL) {
+    if (*io == IDENTITY_OWN || !mail_address_has_at(slice_str(address))) {
         return OK;
     }
     TRY(settings_get(b, PB__SETTING_KIND__SETTING_IDENTITIES, a->name, &arena, &setting));
     if (setting == NULL || setting->identities == NULL) {
         return OK;
     }
-    TRY(idn_to_ascii(&arena, slice_str(identity_domain(address)), &domain));
+    TRY(idn_to_ascii(&arena, slice_str(mail_address_domain(address)), &domain));
     for (size_t i = 0; i < setting->identities->n_grants; i++) {
         if (grant_covers(&arena, setting->identities->grants[i], address, domain)) {
             *io = IDENTITY_OWN;
@@ -133,10 +125,10 @@ static enum err check_author(struct backend *b, const struct account_ref *a, con
     TRY(identity_find(b, a, address, &identity));
     if (identity == IDENTITY_NONE) {
         io->foreign = true;
-        return check_foreign(b, identity_domain(address));
+        return check_foreign(b, mail_address_domain(address));
     }
     if (io->domain == NULL) {
-        io->domain = arena_strdup(arena, identity_domain(address));
+        io->domain = arena_strdup(arena, mail_address_domain(address));
     }
     if (io->domain == NULL) {
         return ERR_NOMEM;
@@ -147,7 +139,7 @@ static enum err check_author(struct backend *b, const struct account_ref *a, con
 /* Where a field has no address, lenient programs find one in quotes or in an encoded word. */
 static bool may_hide_address(struct slice field)
 {
-    return slice_find(field, '@') < field.n || slice_find(field, '?') < field.n;
+    return mail_address_has_at(field) || slice_find(field, '?') < field.n;
 }
 
 enum err identity_check_authors(struct backend *b, const struct account_ref *a, struct slice from, struct arena *arena,

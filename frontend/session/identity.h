@@ -36,9 +36,6 @@ MUST_CHECK enum err identity_check_authors(struct backend *b, const struct accou
 MUST_CHECK enum err identity_is_other_customer(struct backend *b, const struct account_ref *a, struct slice from,
                                                const char *spf_domain, bool *out);
 
-/* What stands behind the last "@"; without one, all of it. */
-const char *identity_domain(const char *address);
-
 #ifdef __cplusplus
 }
 #endif

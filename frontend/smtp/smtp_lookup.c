@@ -2,12 +2,13 @@
 
 #include "frontend/session/identity.h"
 #include "frontend/sign/srs.h"
+#include "proto/message/mail_address.h"
 
 #define SRS_HOPS_MAX 4
 
 enum err smtp_lookup_domain(struct smtp_session *s, struct slice domain, bool *out_ours)
 {
-    if (s->authenticated && slice_ieq_str(domain, smtp_path_domain(s->account.name))) {
+    if (s->authenticated && slice_ieq_str(domain, mail_address_domain(s->account.name))) {
         *out_ours = true;
         return OK;
     }
@@ -126,7 +127,7 @@ enum err smtp_lookup_rcpt(struct smtp_session *s, const struct smtp_path *to, st
         return find_postmaster(s, arena, out);
     }
     if (s->authenticated) {
-        TRY(smtp_lookup_domain(s, slice_str(smtp_path_domain(to->lookup)), &ours));
+        TRY(smtp_lookup_domain(s, slice_str(mail_address_domain(to->lookup)), &ours));
     }
     if (!ours) {
         return answer_remote(to->mailbox, "", arena, out);

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "proto/base/scope.h"
+#include "proto/message/mail_address.h"
 #include "proto/message/utf8.h"
 
 static bool is_alnum(uint8_t c)
@@ -193,12 +194,6 @@ enum err smtp_path_parse_remote(const char *text, struct smtp_path *out)
         return ERR_INVAL;
     }
     return OK;
-}
-
-const char *smtp_path_domain(const char *address)
-{
-    const char *at = strrchr(address, '@');
-    return at == NULL ? address : at + 1;
 }
 
 /* esmtp-value = 1*(%d33-60 / %d62-126), UTF-8 with SMTPUTF8 */

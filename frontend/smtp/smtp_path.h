@@ -40,9 +40,6 @@ MUST_CHECK enum err smtp_param_next(struct slice *io_rest, struct slice *out_key
 
 bool smtp_keyword_valid(struct slice k);
 
-/* What follows the last "@"; all of the text without one. */
-const char *smtp_path_domain(const char *address);
-
 #ifdef __cplusplus
 }
 #endif

@@ -105,36 +105,12 @@ struct smtp_status smtp_sender_check_authors(struct smtp_session *s, const struc
 
 /* --- the field that says who sent it --- */
 
-/* dot-atom of RFC 5322, 3.2.3, with RFC 6532's octets: anything else has to be quoted. */
-static bool is_dot_atom(struct slice local)
-{
-    for (size_t i = 0; i < local.n; i++) {
-        bool dot = local.p[i] == '.';
-        bool lonely = dot && (i == 0 || i + 1 == local.n || local.p[i + 1] == '.');
-        if (lonely || strchr("()<>[]:;@\\,\"", local.p[i]) != NULL) {
-            return false;
-        }
-    }
-    return true;
-}
-
 static enum err field_write(const char *name, const char *user, struct buf *out)
 {
-    struct slice address = slice_str(user);
-    size_t at = address.n;
-    while (at > 0 && address.p[at - 1] != '@') {
-        at--;
-    }
-    struct slice local = slice_sub(address, 0, at > 0 ? at - 1 : 0);
-    bool quoted = !is_dot_atom(local);
-    TRY(buf_printf(out, "%s: <%s", name, quoted ? "\"" : ""));
-    for (size_t i = 0; i < local.n; i++) {
-        if (local.p[i] == '"' || local.p[i] == '\\') {
-            TRY(buf_append_u8(out, '\\'));
-        }
-        TRY(buf_append_u8(out, local.p[i]));
-    }
-    return buf_printf(out, "%s@%s>\r\n", quoted ? "\"" : "", user + at);
+    struct mail_address parts = mail_address_split_str(user);
+    TRY(buf_printf(out, "%s: <", name));
+    TRY(mail_address_write(parts.local, parts.domain, MAIL_QUOTE_RFC, out));
+    return buf_append_str(out, ">\r\n");
 }
 
 /* A resent message keeps its fields, which its signature may cover, unless its Sender names another user of ours. */

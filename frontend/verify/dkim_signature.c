@@ -1,6 +1,5 @@
 #include "frontend/verify/dkim_signature.h"
 
-#include "frontend/dns/dns_packet.h"
 #include "frontend/verify/spelling.h"
 #include "proto/message/mail_address.h"
 
@@ -55,7 +54,7 @@ static enum err read_names(const struct dkim_tags *tags, struct arena *arena, st
     if (r->begins == NULL || s->key_name == NULL) {
         return ERR_NOMEM;
     }
-    require(s, dns_name_valid(slice_str(s->key_name)), "bad domain or selector");
+    require(s, domain_name_valid(slice_str(s->key_name), DOMAIN_DNS), "bad domain or selector");
     return OK;
 }
 

@@ -1,7 +1,7 @@
 #include "frontend/verify/spelling.h"
 
-#include "frontend/dns/dns_packet.h"
 #include "proto/base/scope.h"
+#include "proto/message/domain_name.h"
 #include "proto/message/idn.h"
 
 struct slice spelling_take_plain(struct slice *io_text, const char *others)
@@ -27,7 +27,7 @@ enum err spelling_of_domain(struct slice text, struct arena *arena, const char *
 {
     SCOPED_ARENA(scratch, 4 * IDN_DOMAIN_BYTES_MAX);
     TRY(idn_to_ascii(&scratch, spelling_without_final_dot(text), &text));
-    if (!dns_name_valid(text)) {
+    if (!domain_name_valid(text, DOMAIN_DNS)) {
         return ERR_INVAL;
     }
     const char *copy = arena_slice_str(arena, text);

@@ -3,6 +3,7 @@
 #include "frontend/verify/spelling.h"
 #include "frontend/verify/spf_match.h"
 #include "proto/base/scope.h"
+#include "proto/message/mail_address.h"
 
 #define CHECK_BYTES_MAX (1024 * 1024) /* eleven records of the largest size that DNS has, and some names */
 #define IDENTITY_BYTES_MAX 1024
@@ -191,18 +192,18 @@ static enum err fetch_explanation(struct spf_client *c, const struct frame *f, s
 /* The null sender is postmaster at the client's name for itself (RFC 7208, 2.4). ERR_INVAL: there is no domain. */
 static enum err read_sender(const struct spf_query *q, struct arena *arena, struct spf_macro_values *v)
 {
-    const char *at = strrchr(q->sender, '@');
+    struct mail_address sender = mail_address_split_str(q->sender);
     *v = (struct spf_macro_values){.ip = q->ip, .helo = q->helo, .local_part = slice_str("postmaster")};
     if (q->sender[0] == '\0') {
         return spelling_of_domain(slice_str(q->helo), arena, &v->sender_domain);
     }
-    if (at == NULL) {
+    if (!sender.has_at) {
         return ERR_INVAL;
     }
-    if (at > q->sender) {
-        v->local_part = slice_make(q->sender, (size_t)(at - q->sender));
+    if (sender.local.n > 0) {
+        v->local_part = sender.local;
     }
-    return spelling_of_domain(slice_str(at + 1), arena, &v->sender_domain);
+    return spelling_of_domain(sender.domain, arena, &v->sender_domain);
 }
 
 void spf_prefetch(struct asker *dns, const struct spf_query *q)

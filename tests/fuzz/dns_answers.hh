@@ -7,6 +7,7 @@
 #include "frontend/verify/asker.h"
 #include "proto/base/assert.h"
 #include "proto/base/piece.h"
+#include "proto/message/domain_name.h"
 
 struct Answers : asker {
     explicit Answers(slice lines) : asker{look_up, send_ahead}, all(slice_sub(lines, 0, 60000))
@@ -19,7 +20,7 @@ struct Answers : asker {
         if (type == DNS_A || type == DNS_AAAA) {
             memcpy(address, data.p, data.n < 16 ? data.n : 16);
             data = slice_make(address, type == DNS_A ? 4 : 16);
-        } else if (type != DNS_TXT && !dns_name_valid(data)) {
+        } else if (type != DNS_TXT && !domain_name_valid(data, DOMAIN_DNS)) {
             data = slice_str("?");
         }
         return dns_record_set(&out->records[out->n_records++], data, memory);
@@ -63,7 +64,7 @@ inline bool is_safe_text(const char *text)
 
 inline bool is_domain_or_empty(const char *text)
 {
-    return *text == '\0' || dns_name_valid(slice_str(text));
+    return *text == '\0' || domain_name_valid(slice_str(text), DOMAIN_DNS);
 }
 
 #endif /* TESTS_FUZZ_DNS_ANSWERS_HH */

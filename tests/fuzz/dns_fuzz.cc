@@ -7,6 +7,7 @@
 #include "frontend/route/route_mx.h"
 #include "frontend/route/sts_policy.h"
 #include "proto/base/scope.h"
+#include "proto/message/domain_name.h"
 
 namespace
 {
@@ -25,7 +26,7 @@ void use_as_mx(dns_answer *answer)
     must(route_mx_from_answer("a.test", answer, "own.test", &memory, &mx) == OK);
     must((mx.n_hosts == 0) == (mx.refusal.status != nullptr));
     for (size_t i = 0; i < mx.n_hosts; i++) {
-        must(dns_name_valid(slice_str(mx.hosts[i].name)) && strcmp(mx.hosts[i].name, "own.test") != 0);
+        must(domain_name_valid(slice_str(mx.hosts[i].name), DOMAIN_DNS) && strcmp(mx.hosts[i].name, "own.test") != 0);
         must(i == 0 || mx.hosts[i - 1].preference <= mx.hosts[i].preference);
     }
 }

@@ -109,6 +109,14 @@ BANNED = [
     (r"clock_gettime|gettimeofday|time", "only proto/base reads clocks: clock.h", [r"proto/base/"]),
 ]
 
+# Code that looks for the "@" of an address, and who may: the owner; apply, whose rule never changes; the check of From, which
+# looks for what other parsers could take for an address; and the parser of URLs.
+AT_SEARCH = re.compile(r"""\b(?:strr?chr|memr?chr|slice_find|piece_cut|piece_take|strcspn)\([^;]*?, *(?:'@'|"@")\s*[,)]|\[[^]\n]+ - 1\] [!=]= '@'""")
+AT_OWNERS = [r"proto/message/", r"storage/directory/dir_name\.c", r"storage/apply/op/alias_set\.c", r"frontend/verify/dmarc_author\.c",
+             r"frontend/http/http_url\.c"]
+# The octets that a local part may have, or that need quotes, as a list of its own.
+LOCAL_PART_LIST = re.compile(r"""strchr\("[^"\n]*(?:<>\[\]:;@|\{\|\}~")""")
+
 # Spelled in two halves, so that this file passes its own rule.
 UNFINISHED = re.compile(r"\b(" + "|".join(["TO" + "DO", "FIX" + "ME", "XX" + "X", "HA" + "CK"]) + r")\b")
 MACHINE = re.compile("|".join([
@@ -192,6 +200,15 @@ def queue_rows(tree):
                 yield f"{path}:{line_of(tree.code(path), m.start())}: makes a row of the queue: use frontend/mail/submit.h"
 
 
+def addresses(tree):
+    """Addresses are split, judged and quoted by proto/message/mail_address.h."""
+    for path in tree.program_code():
+        if not may(path, AT_OWNERS):
+            text = tree.text(path)
+            for m in [*AT_SEARCH.finditer(text), *LOCAL_PART_LIST.finditer(text)]:
+                yield f"{path}:{line_of(text, m.start())}: takes an address apart by hand: proto/message/mail_address.h"
+
+
 def guards(tree):
     """A header's guard is its path."""
     for path in tree.select((".h", ".hh")):
@@ -232,4 +249,4 @@ def tables(tree):
                     yield f"{path}:1: does not define its descriptor {prefix}_{name} (struct {kind})"
 
 
-ALL = [edges, circles, owners, banned, queue_rows, guards, unfinished, machine, tables]
+ALL = [edges, circles, owners, banned, addresses, queue_rows, guards, unfinished, machine, tables]

@@ -133,6 +133,15 @@ class Rules(Case):
         self.put("frontend/mail/a.c", "Pb__QueueMail mail = PB__QUEUE_MAIL__INIT;\n")
         self.assertEqual(self.found(rules.queue_rows), [])
 
+    def test_an_address_that_is_taken_apart_by_hand_is_found(self):
+        for code in ["strrchr(a, '@')", "slice_find(slice_str(a), '@')", 'strcspn(a, "@")', "memrchr(a.p, '@', a.n)", "a.p[at - 1] != '@'",
+                     'strchr("()<>[]:;@", c)']:
+            with self.subTest(code=code):
+                self.fails(rules.addresses, "frontend/smtp/a.c", f"x = {code};\n", "mail_address.h")
+        self.put("frontend/smtp/a.c", "x = strchr(a, '+');\nbuf_append_u8(out, '@');\n")
+        self.put("proto/message/a.c", "x = strrchr(a, '@');\n")
+        self.assertEqual(self.found(rules.addresses), [])
+
     def test_members_and_longer_names_are_not_banned_calls(self):
         self.put("storage/a.c", "void f(void)\n{\n    o->free(1);\n    o.time(1);\n    page_free(2);\n    lead_time(3);\n}\n")
         self.assertEqual(self.found(rules.banned), [])

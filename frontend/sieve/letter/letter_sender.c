@@ -1,6 +1,7 @@
 #include "frontend/sieve/letter/letter_sender.h"
 
 #include "proto/base/piece.h"
+#include "proto/message/mail_address.h"
 
 #define NESTED_TAGS_MAX 4
 
@@ -80,9 +81,9 @@ static bool take_any_tag(struct path *io)
 
 enum err letter_sender_untagged(struct slice sender, struct arena *arena, struct slice *out)
 {
-    struct path path = {.domain = sender};
+    struct mail_address parts = mail_address_split(sender);
+    struct path path = {.local = parts.local, .domain = parts.domain};
     unsigned tags = 0;
-    path.local = piece_cut(&path.domain, '@');
     while (tags < NESTED_TAGS_MAX && take_any_tag(&path)) {
         tags++;
     }

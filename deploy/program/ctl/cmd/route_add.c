@@ -2,7 +2,6 @@
 #include "deploy/program/ctl/ctl_route.h"
 #include "deploy/program/ctl/ctl_setting.h"
 #include "deploy/program/ctl/ctl_text.h"
-#include "frontend/dns/dns_packet.h"
 #include "frontend/route/route_rule.h"
 #include "frontend/route/smarthost.h"
 #include "proto/base/explain.h"
@@ -174,10 +173,10 @@ static enum err read_options(struct addition *a)
 static const char *route_problem(const char *name, const Pb__Route *r)
 {
     bool limits = route_decides(r, ROUTE_TOPIC_SITE_LIMITS) || route_decides(r, ROUTE_TOPIC_DOMAIN_LIMITS);
-    if (strlen(name) > NAME_BYTES_MAX || strchr(name, '.') != NULL || !dns_name_valid(slice_str(name))) {
+    if (strlen(name) > NAME_BYTES_MAX || strchr(name, '.') != NULL || !domain_name_valid(slice_str(name), DOMAIN_DNS)) {
         return "a name has up to 63 letters, digits, '-' and '_'";
     }
-    if (r->helo[0] != '\0' && !dns_name_valid(slice_str(r->helo))) {
+    if (r->helo[0] != '\0' && !domain_name_valid(slice_str(r->helo), DOMAIN_DNS)) {
         return "--helo takes a host name";
     }
     enum route_dkim dkim;
