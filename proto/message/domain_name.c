@@ -176,24 +176,23 @@ static const char *stored_problem(struct slice name)
     return NULL;
 }
 
-/* IDNA maps before it encodes, also to what no name may have: a full-width slash becomes "/". So its result counts. */
+/* IDNA maps before it encodes, also to what no name may have: a full-width slash becomes "/". So its result counts.
+ * Without memory the name is judged as it is written: a good one must not be refused for that. */
 static const char *remote_problem(struct slice name)
 {
-    struct slice ascii;
     SCOPED_ARENA(scratch, SCRATCH_BYTES);
-    if (idn_to_ascii(&scratch, name, &ascii) != OK || ascii.n == 0) {
-        return "DNS has no spelling for the domain (IDNA 2008)";
-    }
-    if (name.p[0] == '[') {
+    if (!idn_is_international(name)) {
         return smtp_or_literal_problem(name);
     }
-    return labels_problem(ascii, LABELS_SMTP, DOMAIN_BYTES_MAX);
+    if (idn_to_ascii(&scratch, name, &name) == ERR_INVAL) {
+        return "DNS has no spelling for the domain (IDNA 2008)";
+    }
+    return labels_problem(name, LABELS_SMTP, DOMAIN_BYTES_MAX);
 }
 
 /* It is stored with A-labels. A name that has none is stored case-folded, and mail reaches it in that spelling. */
 static const char *hosted_problem(struct slice name)
 {
-    struct slice stored;
     SCOPED_ARENA(scratch, SCRATCH_BYTES);
     const char *problem = stored_problem(name);
     if (problem != NULL) {
@@ -202,10 +201,11 @@ static const char *hosted_problem(struct slice name)
     if (name.n > IDN_DOMAIN_BYTES_MAX) {
         return too_long;
     }
-    if (idn_to_ascii(&scratch, name, &stored) != OK && normal_casefold(&scratch, name, &stored) != OK) {
+    if (idn_is_international(name) && idn_to_ascii(&scratch, name, &name) == ERR_INVAL &&
+        normal_casefold(&scratch, name, &name) == ERR_INVAL) {
         return "the domain is not UTF-8";
     }
-    return labels_problem(stored, LABELS_HOSTED, DOMAIN_DNS_BYTES_MAX);
+    return labels_problem(name, LABELS_HOSTED, DOMAIN_DNS_BYTES_MAX);
 }
 
 const char *domain_name_problem(struct slice name, enum domain_syntax syntax)

@@ -2,9 +2,8 @@
 
 #include <idn2.h>
 
-/* Does a label begin with "xn--", or is there anything that is not ASCII? The library would also judge the hyphens of
- * plain names, which exist ("r3---sn.example"). */
-static bool is_international(struct slice domain)
+/* Other names are kept from the library. It would also judge their hyphens, and "r3---sn.example" exists. */
+bool idn_is_international(struct slice domain)
 {
     bool begins = true;
     for (size_t i = 0; i < domain.n; i++) {
@@ -53,7 +52,7 @@ enum err idn_to_ascii(struct arena *a, struct slice domain, struct slice *out)
     if (domain.n == 0 || domain.n > IDN_DOMAIN_BYTES_MAX || slice_find(domain, 0) < domain.n) {
         return ERR_INVAL;
     }
-    if (!is_international(domain)) {
+    if (!idn_is_international(domain)) {
         return to_lower(a, domain, out);
     }
     char *made = NULL;
@@ -70,7 +69,7 @@ enum err idn_to_unicode(struct arena *a, struct slice domain, struct slice *out)
     struct slice ascii;
     char *made = NULL;
     TRY(idn_to_ascii(a, domain, &ascii)); /* maps capitals and other forms of the same letters */
-    if (!is_international(ascii)) {
+    if (!idn_is_international(ascii)) {
         *out = ascii;
         return OK;
     }

@@ -15,6 +15,8 @@ extern "C" {
 /* Longer names are ERR_INVAL: DNS has none, and the text comes from strangers. */
 #define IDN_DOMAIN_BYTES_MAX 1024
 
+/* Whether it has two spellings: a label begins with "xn--", or something is not ASCII. */
+bool idn_is_international(struct slice domain);
 /* The spelling of DNS, in lower case, by which two domains are compared. A name that is ASCII already is only made
  * lower case. ERR_INVAL: IDNA 2008 allows no such domain (an emoji, a broken "xn--" label). */
 MUST_CHECK enum err idn_to_ascii(struct arena *a, struct slice domain, struct slice *out);

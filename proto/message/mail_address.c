@@ -149,12 +149,12 @@ static enum err local_write(struct slice local, enum mail_quoting quoting, struc
 
 static const char *plain_problem(struct mail_address a)
 {
-    struct slice ascii;
+    struct slice ascii = a.domain;
     SCOPED_ARENA(scratch, SCRATCH_BYTES);
     if (!mail_local_is_dot_string(a.local) || !utf8_is_ascii(a.local) || a.local.n > MAIL_LOCAL_RFC_BYTES_MAX) {
         return "the part before the @ must be up to 64 ASCII characters that need no quotes";
     }
-    if (domain_name_parse(&scratch, a.domain, DOMAIN_DNS, &ascii) != OK || slice_find(ascii, '.') == ascii.n) {
+    if (domain_name_parse(&scratch, a.domain, DOMAIN_DNS, &ascii) == ERR_INVAL || slice_find(ascii, '.') == ascii.n) {
         return "what follows the @ is no domain of the internet";
     }
     return domain_name_problem(ascii, DOMAIN_SMTP);
@@ -166,7 +166,7 @@ static const char *remote_address_problem(struct mail_address a)
     if (mail_local_scan(a.local) != a.local.n) {
         return "the part before the @ has a space, a bracket or a separator, and is not in quotes";
     }
-    if (mail_local_unquote(a.local, &unquoted) != OK) {
+    if (a.local.n > MAIL_LOCAL_BYTES_MAX && mail_local_unquote(a.local, &unquoted) == ERR_LIMIT) {
         return "the part before the @ is too long";
     }
     return domain_name_problem(a.domain, DOMAIN_REMOTE);
@@ -186,7 +186,7 @@ static const char *stored_address_problem(struct mail_address a)
 /* The directory folds the local part, and a RCPT is looked up without its quotes. */
 static const char *hosted_address_problem(struct mail_address a)
 {
-    struct slice folded;
+    struct slice folded = a.local;
     SCOPED_ARENA(scratch, SCRATCH_BYTES);
     const char *problem = stored_address_problem(a);
     if (problem != NULL) {
@@ -195,7 +195,8 @@ static const char *hosted_address_problem(struct mail_address a)
     if (a.local.n > MAIL_LOCAL_HOSTED_BYTES_MAX) {
         return "the part before the @ is too long: it may have 128 bytes";
     }
-    if (normal_casefold(&scratch, a.local, &folded) != OK || folded.n == 0 || slice_find(folded, ' ') < folded.n) {
+    bool utf8 = utf8_is_ascii(a.local) || normal_casefold(&scratch, a.local, &folded) != ERR_INVAL;
+    if (!utf8 || folded.n == 0 || slice_find(folded, ' ') < folded.n) {
         return "the part before the @ has a space, is invisible, or is not UTF-8";
     }
     if (quoted_bytes(folded) == folded.n && folded.p[0] == '"') {
