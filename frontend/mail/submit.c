@@ -77,6 +77,16 @@ static bool is_automatic(const struct submit *s)
     return s->kind == SUBMIT_REPLY || s->kind == SUBMIT_NOTICE || s->kind == SUBMIT_REPORT;
 }
 
+static bool declines_notices(const struct submit_mail *mail)
+{
+    for (size_t i = 0; i < mail->n_rcpts; i++) {
+        if (mail->rcpts[i].notify != QUEUE_NOTIFY_NEVER) {
+            return false;
+        }
+    }
+    return true;
+}
+
 /* The QUEUE_FLAG_* that say who is told when the mail fails. With NO_DSN storage tells the account that the mail was
  * for, or holds it. It cannot below LEVEL_NOTICES, so there a sender with a mailbox here is told without a proof. */
 static uint32_t notice_flags(const struct submit *s, const struct submit_mail *mail)
@@ -84,6 +94,9 @@ static uint32_t notice_flags(const struct submit *s, const struct submit_mail *m
     bool proven = s->sender_proven || s->kind == SUBMIT_USER;
     if (is_automatic(s)) {
         return QUEUE_FLAG_NO_DSN | QUEUE_FLAG_EXPENDABLE;
+    }
+    if (mail->relayed && declines_notices(mail)) {
+        return QUEUE_FLAG_NO_DSN | QUEUE_FLAG_KEEP;
     }
     if (s->sender == SUBMIT_SENDER_LOCAL && (proven || backend_level(s->cfg->backend) < LEVEL_NOTICES)) {
         return 0;

@@ -179,12 +179,15 @@ class AfterDays(Case):
     def test_a_copy_that_waited_in_vain_and_mail_of_a_relayed_domain(self):
         colleague, others = self.new_user("colleague"), [self.new_user(f"other{i}") for i in range(2)]  # in both shards
         full = self.fill(self.new_user("full"))
+        also_full = [self.fill(self.new_user(f"full{i}")) for i in range(2)]  # one shares the first one's shard
+        self.server.ctl("sender", "block", full, "blocked@proven.test")
         teams = [self.alias(f"team{i}", other, full) for i, other in enumerate(others)]
         self.server.ctl("domain", "add", "relayed.test", "--no-dkim")
         self.server.ctl("domain", "relay", "relayed.test", "--all")
+        self.receive("blocked@proven.test", teams[0])
         self.receive("waits0@proven.test", teams[0])
         self.receive("waits1@proven.test", teams[1], octets=letter(body=CONTENT * 6000))
-        self.receive(STRANGER, teams[0])
+        self.receive(STRANGER, teams[0], self.alias("more", others[0], *also_full))
         self.receive(STRANGER, "gone@relayed.test")
         self.assertRegex(transact(self.submission(colleague), colleague, [teams[1]], letter(colleague)), "^250 ")
         eventually(lambda: "deferred" in self.events("gone@relayed.test"), "the first attempt")
@@ -193,7 +196,10 @@ class AfterDays(Case):
             self.sender_is_told(f"waits{i}@proven.test", (team, "5.2.2"))
         self.assertEqual(outcomes(wait_inbox(self.imap(colleague))), [(teams[1], "failed", "5.2.2")])
         self.assertIn("Subject: a letter", self.owner_is_told(full, teams[0], "5.2.2").get_content())
+        for user in also_full:
+            self.owner_is_told(user, "more@example.test", "5.2.2")
         self.wait_held("gone@relayed.test")
+        self.assertEqual(self.remote.messages_to("blocked@proven.test"), [])
 
 
 if __name__ == "__main__":

@@ -4,6 +4,7 @@
 
 #include <random>
 #include <string>
+#include <vector>
 
 #include "proto/base/scope.h"
 #include "proto/rpc/queue.h"
@@ -19,20 +20,30 @@ class Dsn : public ::testing::Test
   protected:
     enum err write()
     {
-        Pb__QueueRcpt *rcpts[] = {&rcpt};
+        std::vector<Pb__QueueRcpt *> rcpts(recipients, &rcpt);
         const Pb__QueueWork *notices[] = {&work};
         rcpt.address = address.data();
         rcpt.orcpt = orcpt.data();
         reply.text = said.data();
         reply.host = (char *)"mx.far.test";
         reply.remote = true;
-        parcel.rcpts = rcpts;
-        parcel.n_rcpts = 1;
+        parcel.rcpts = rcpts.data();
+        parcel.n_rcpts = recipients;
         parcel.reply = &reply;
         work.parcel = &parcel;
         work.message = &message;
-        struct relay_dsn dsn = {
-            "mail.near.test", nullptr, "a@near.test", {}, 0, notices, 1, slice_str(original.c_str()), whole};
+        struct relay_dsn dsn = {"mail.near.test",
+                                nullptr,
+                                "a@near.test",
+                                {},
+                                0,
+                                notices,
+                                1,
+                                slice_str(original.c_str()),
+                                whole,
+                                false,
+                                brief,
+                                false};
         SCOPED_BUF(out, 1 << 20);
         TRY(relay_dsn_write(&dsn, &out));
         text.assign((const char *)buf_slice(&out).p, out.len);
@@ -52,7 +63,8 @@ class Dsn : public ::testing::Test
     Pb__QueueWork work = PB__QUEUE_WORK__INIT;
     std::string address = "b@far.test", orcpt = "rfc822;b+2Bx@far.test", said = "550 5.1.1 unknown";
     std::string original = HEADER + "\r\ncontent\r\n", text;
-    bool whole = true;
+    bool whole = true, brief = false;
+    size_t recipients = 1;
 };
 
 TEST_F(Dsn, AFailureHasTheFieldsOfRfc3464AndTheMessage)
@@ -66,6 +78,23 @@ TEST_F(Dsn, AFailureHasTheFieldsOfRfc3464AndTheMessage)
                     BOUNDARY));
     EXPECT_TRUE(has("\r\nIn-Reply-To: <1@near.test>\r\n"));
     EXPECT_TRUE(has("message/rfc822\r\n\r\n" + original + BOUNDARY + "--\r\n"));
+}
+
+TEST_F(Dsn, TheLargestShortNoticeOfOneParcelPassesTheQuota)
+{
+    brief = true;
+    recipients = QUEUE_PARCEL_RCPTS_MAX;
+    orcpt = "x";
+    address = std::string(QUEUE_PARCEL_BYTES_MAX / QUEUE_PARCEL_RCPTS_MAX - 12, 'a');
+    said = std::string(QUEUE_REPLY_BYTES_MAX, 'r');
+    original = "Subject: folded\r\n\tonce\rBcc: x\r\n";
+    for (const char *name : {"From", "To", "Date", "Message-ID", "X-Other"}) {
+        original += std::string(name) + ": " + std::string(15000, 'x') + "\r\n";
+    }
+    original += "\r\ncontent\r\n";
+    EXPECT_TRUE(has("\r\nSubject: folded onceBcc: x\r\n"));
+    EXPECT_FALSE(has("content\r\n"));
+    EXPECT_LE(text.size(), QUEUE_SHORT_NOTICE_BYTES_MAX);
 }
 
 TEST_F(Dsn, OnlyTheHeaderComesBackWhenTheContentMayNot)
