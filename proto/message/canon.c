@@ -177,21 +177,23 @@ static inline lanes lanes_kept(lanes v)
  */
 static inline size_t copy_words(const uint8_t *p, const uint8_t *end, uint8_t *to)
 {
-    for (size_t n = 0;; n += LANES) {
-        if ((size_t)(end - p) - n < LANES) {
-            return n;
-        }
+    size_t n = 0;
+    for (size_t whole = (size_t)(end - p) / LANES * LANES; n < whole; n += LANES) {
         lanes v = lanes_at(p + n);
         lanes stops = (v < ' ') | ((v == ' ') & (lanes_at(p + n - 1) == ' '));
         memcpy(to + n, &v, sizeof(v));
         size_t words = lanes_before(stops);
-        if (words < LANES && p[n + words] >= 0x80) {
+        if (__builtin_expect(words == LANES, 1)) {
+            continue;
+        }
+        if (p[n + words] >= 0x80) {
             words = lanes_before(stops & ~lanes_kept(v));
         }
         if (words < LANES) {
             return n + words;
         }
     }
+    return n;
 }
 
 static uint8_t *canon_run(struct slice utf8, const uint8_t *start, uint8_t *to)

@@ -37,8 +37,8 @@ static uint8_t *flowed_put_held(const struct msg_flowed *f, uint8_t *to)
 
 static uint8_t *flowed_text(struct msg_flowed *f, struct slice text, uint8_t *to)
 {
-    for (size_t i = 0; i < text.n && f->text_bytes + i < 2; i++) {
-        f->dashes += text.p[i] == '-';
+    for (size_t i = 0; i < text.n && f->text_bytes + i < 2 && text.p[i] == '-'; i++) {
+        f->dashes++;
     }
     f->text_bytes += text.n;
     if (text.n == 0) {
@@ -78,7 +78,8 @@ enum err msg_flowed_feed(struct msg_flowed *f, struct slice in, struct buf *out)
     while (in.n > 0) {
         size_t n = 1;
         if (f->in_text) {
-            n += slice_find(in, '\n');
+            const uint8_t *lf = memchr(in.p, '\n', in.n);
+            n += lf == NULL ? in.n : (size_t)(lf - in.p);
             to = flowed_text(f, slice_sub(in, 0, n - 1), to);
             if (n <= in.n) {
                 to = flowed_line_end(f, to);

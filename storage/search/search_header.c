@@ -242,17 +242,24 @@ static bool find_line(struct slice *io_rest, struct slice name)
     return false;
 }
 
+bool search_field_next(struct slice *io_block, struct slice name, struct slice *out_value)
+{
+    struct slice field;
+    struct slice line;
+    while (find_line(io_block, name) && msg_header_next(io_block, &field, out_value, &line)) {
+        if (slice_ieq(field, name)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 enum err search_field(struct search *s, const struct search_key *k, struct slice block, bool *out)
 {
-    struct slice rest = block;
-    struct slice field;
     struct slice value;
-    struct slice line;
     bool found = false;
-    while (!found && find_line(&rest, k->name) && msg_header_next(&rest, &field, &value, &line)) {
-        if (slice_ieq(field, k->name)) {
-            TRY(value_contains(s, k, value, &found));
-        }
+    while (!found && search_field_next(&block, k->name, &value)) {
+        TRY(value_contains(s, k, value, &found));
     }
     *out = found;
     return OK;

@@ -101,6 +101,8 @@ MUST_CHECK enum err search_eval(struct search *s, struct search_message *m, enum
 /* --- search_header.c --- */
 /* Whether the header block has the key's field with its text in the value. An empty text asks for the field only. */
 MUST_CHECK enum err search_field(struct search *s, const struct search_key *k, struct slice block, bool *out);
+/* Takes the next field with this name from a header block. False: there is none. */
+bool search_field_next(struct slice *io_block, struct slice name, struct slice *out_value);
 /* Whether a header value is its own decoded text, but for the line ends of its folds. */
 bool search_value_is_plain(struct slice value);
 /* Appends the next piece of a text to search.mapped, canonical and casemapped. The second one takes the last piece. */

@@ -152,22 +152,17 @@ struct kind_search {
 static enum err kind_in_block(void *ctx, struct slice block, bool *out_done)
 {
     struct kind_search *k = ctx;
-    struct slice field;
     struct slice value;
-    struct slice line;
-    *out_done = false;
-    while (!*out_done && msg_header_next(&block, &field, &value, &line)) {
-        if (slice_ieq_str(field, "Content-Type")) {
-            k->kind = msg_view_kind_of(k->is_text, value);
-            *out_done = true;
-        }
+    *out_done = search_field_next(&block, slice_str("Content-Type"), &value);
+    if (*out_done) {
+        k->kind = msg_view_kind_of(k->is_text, value);
     }
     return OK;
 }
 
 static enum err kind_by_header(struct search_pass *p, const struct msg_part *part, enum msg_view_kind *out)
 {
-    struct kind_search k = {.is_text = part->is_text, .kind = msg_view_kind_of(part->is_text, slice_str(""))};
+    struct kind_search k = {.is_text = part->is_text, .kind = part->is_text ? MSG_VIEW_PLAIN : MSG_VIEW_NONE};
     bool found = false;
     if (part->index == 0) {
         TRY(kind_in_block(&k, p->m->record->headers, &found));
