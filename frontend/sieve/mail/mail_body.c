@@ -62,7 +62,7 @@ static enum err decoding_put(struct sieve_sink *sink, struct slice piece)
 
 bool sieve_part_is_readable(const struct msg_outline_part *part)
 {
-    return part->view != MSG_VIEW_NONE && part->part.encoding != MSG_ENC_OTHER;
+    return part->view != MSG_VIEW_NONE && part->type.n > 0 && part->part.encoding != MSG_ENC_OTHER;
 }
 
 /* A part counts once among the converters of a run, however often it is read. */

@@ -34,7 +34,7 @@ enum sieve_body_form {
 /* The body of a part of the outline. */
 MUST_CHECK enum err sieve_mail_decode(struct sieve_mail *mail, const struct msg_outline_part *part,
                                       enum sieve_body_form form, struct sieve_sink *sink);
-/* Whether people read the part as text: it has a view, and its transfer encoding is known
+/* Whether people read the part as text: it has a view, its type has no second slash, and its transfer encoding is known
  * (RFC 2045, 6.4). */
 bool sieve_part_is_readable(const struct msg_outline_part *part);
 

@@ -88,6 +88,8 @@ TEST(SieveBody, BrokenMimeIsReadAsTheStoreReadsIt)
     expect_true(rig, {R"(body :content "multipart" :is "no delimiter")"});
     rig.message = "Content-Type: multipart/digest; boundary=b\n\n--b\n\nSubject: one\n--b\n\nSubject: two\n\nno end";
     expect_true(rig, {R"(body :content "message/rfc822" :is "Subject: one${hex:0d 0a}")", R"(body :is "no end")"});
+    rig.message = "Content-Type: text/plain/more\n\ncode";
+    expect_false(rig, {R"(body :contains "")"});
     rig.message = "Content-Transfer-Encoding: x-unknown\n\ncode";
     expect_true(rig, {R"(not body :contains "")", R"(body :content "text" :is "code")"});
     rig.message = "Content-Type: text/plain; charset=unknown\n\na\xff";
