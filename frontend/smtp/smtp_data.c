@@ -2,6 +2,7 @@
 
 #include <stdio.h>
 
+#include "frontend/net/fiber.h"
 #include "frontend/smtp/smtp_content.h"
 #include "frontend/smtp/smtp_dot.h"
 #include "frontend/smtp/smtp_log.h"
@@ -244,6 +245,9 @@ static enum err take_input(struct smtp_data *d)
     d->heard_ms = smtp_session_mono_ms(d->s);
     do {
         TRY(take_piece(d, &scratch));
+        if (d->content.head.state != SMTP_HEAD_BODY) { /* a header costs far more than a body */
+            fiber_breathe();
+        }
     } while (!is_read(d) && conn_peek(d->s->conn).n > 0);
     if (smtp_dot_ended(&d->dot)) {
         return OK;
