@@ -66,6 +66,17 @@ static bool has_control(struct slice text)
     return false;
 }
 
+/* U+0080 to U+009F. SMTP carries them, but a terminal obeys them, so no name of ours has one. */
+static bool has_c1_control(struct slice text)
+{
+    for (size_t i = 0; i + 1 < text.n; i++) {
+        if (text.p[i] == 0xc2 && text.p[i + 1] >= 0x80 && text.p[i + 1] < 0xa0) {
+            return true;
+        }
+    }
+    return false;
+}
+
 bool mail_local_octet_is_plain(uint8_t c)
 {
     if ((ascii_lower(c) >= 'a' && ascii_lower(c) <= 'z') || (c >= '0' && c <= '9')) {
@@ -214,7 +225,7 @@ const char *mail_address_problem(struct slice text, enum mail_address_syntax syn
     if (!a.has_at) {
         return "an address is user@domain";
     }
-    if (has_control(text)) {
+    if (has_control(text) || (syntax != MAIL_ADDRESS_REMOTE && has_c1_control(text))) {
         return "an address has no control characters";
     }
     if (a.local.n == 0) {

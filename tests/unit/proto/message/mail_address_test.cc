@@ -87,6 +87,7 @@ TEST(MailAddress, each_degree_takes_its_own_addresses)
         {"a@[192.0.2.1]", "-R-K"},
         {"a@x.org/", "---K"},
         {"a\r\nb@x.org", "----"},
+        {"a\xc2\x9bm@x.org", "-R--"},
         {"@x.org", "----"},
         {"a@", "----"},
         {"a", "----"},
