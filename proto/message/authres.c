@@ -57,7 +57,8 @@ enum msg_authres_verdict msg_authres_feed(struct msg_authres *a, struct slice na
 {
     bool after_equals = a->after_equals;
     a->after_equals = c == '=';
-    if (!a->differs && ((after_equals && c == '?') || (c >= 0x80 && a->depth == 0))) {
+    bool may_be_word = (after_equals && c == '?') || (a->quoted && c == '=');
+    if (!a->differs && (may_be_word || (c >= 0x80 && a->depth == 0))) {
         return MSG_AUTHRES_OURS;
     }
     if (a->depth > 0) {

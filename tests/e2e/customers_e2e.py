@@ -71,10 +71,10 @@ class Customers(QueueCase):
         self.assertNotIn(b"dmarc=pass", got)
 
     def test_a_script_cannot_uncover_results_behind_the_cut_of_a_long_header(self) -> None:
-        user = self.user(script='deleteheader "X-Long";')
+        user = self.user(script='deleteheader "X-Long"; fileinto :create "Ran";')
         padding = "X-Long: " + " x x x x x x x x x x x x x x x x x x x x x x x x x x x x x x x x x x x x\r\n" * 15000
         self.assertEqual(self.send(self.submission(user), user, [user], letter(user).replace(b"\r\n\r\n", f"\r\n{padding}\r\n".encode())), "250")
-        self.assertIn(padding.encode(), self.stored(user)[0])
+        self.assertEqual([padding.encode() in got for got in self.stored(user, "Ran")], [True])
 
     def test_a_rule_sees_each_rcpt_that_has_reached_its_owner(self) -> None:
         user = self.user(script='if envelope :localpart "to" "bills" { fileinto :create "Bills"; }')
@@ -97,18 +97,18 @@ class Customers(QueueCase):
     # --- shares ---
 
     def test_redirects_to_a_costly_script_do_not_hold_up_those_of_others(self) -> None:
-        slow = self.user(script="".join(f'if mailboxexists "F{n}" {{ discard; }}' for n in range(30)))
+        slow = self.user(script="".join(f'if mailboxexists "F{n}" {{ discard; }}' for n in range(100)))
         quick = self.user(BANK)
         first, second = self.user(script=f'redirect "{slow}";'), self.user(BANK, f'redirect "{quick}";')
         self.server.ctl("queue", "stop")
         lmtp = self.lmtp()
-        for to in [first] * 14 + [second]:
+        for to in [first] * 20 + [second]:
             lmtp.sendmail("a@far.test", [to], b"Subject: s\r\n\r\nHello.\r\n")
         waits = self.metric("pillarbox_sieve_waits_total")
         self.server.ctl("queue", "start")
         self.wait_queued([])
         self.assertEqual(self.metric("pillarbox_sieve_waits_total"), waits, "no fiber waits for the turn of one account")
-        self.assertEqual((len(self.imap(slow, "INBOX").search(None, "ALL")[1][0].split()), len(self.stored(quick))), (14, 1))
+        self.assertEqual((len(self.imap(slow, "INBOX").search(None, "ALL")[1][0].split()), len(self.stored(quick))), (20, 1))
 
     def test_large_scripts_wait_for_the_budget_and_all_mail_arrives(self) -> None:
         blocked = ", ".join(f'"sender-with-a-long-name-{n}@spam.test"' for n in range(8000))
