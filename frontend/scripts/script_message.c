@@ -13,7 +13,6 @@ struct sieve_message script_message_of(const struct held *mail)
     return (struct sieve_message){.header = buf_slice(&mail->header),
                                   .body_bytes = spool_bytes(&mail->body),
                                   .has_body = mail->state != HELD_HEADER,
-                                  .cut = mail->state == HELD_CUT,
                                   .read = read_spool,
                                   .user = (void *)(uintptr_t)&mail->body};
 }

@@ -55,7 +55,6 @@ struct sieve_message {
      * SIEVE_PIECE_BYTES, or elsewhere, until the next call. */
     enum err (*read)(void *user, uint64_t offset, struct buf *room, struct slice *out);
     void *user;
-    bool cut; /* the header is too long: the body begins with the rest of it, and it cannot be edited */
 };
 
 enum sieve_occasion {

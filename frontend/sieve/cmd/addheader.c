@@ -48,9 +48,6 @@ static enum err addheader_run(struct sieve_call *call)
         sieve_trace(call, "Return-Path cannot be added");
         return OK;
     }
-    if (!sieve_edit_is_possible(call)) {
-        return OK;
-    }
     TRY(sieve_charge(call, FIELD_STEPS_PER_BYTE * (name.n + value.n)));
     TRY(sieve_edit_field_write(name, value, &field));
     if (sieve_edit_is_our_results(call, name, slice_sub(buf_slice(&field), name.n + 1, field.len))) {

@@ -56,9 +56,6 @@ static enum err deleteheader_run(struct sieve_call *call)
         sieve_trace(call, "%.*s cannot be deleted", SIEVE_SHOWN(*name));
         return OK;
     }
-    if (!sieve_edit_is_possible(call)) {
-        return OK;
-    }
     TRY(sieve_select_begin(call, name, 1, &select));
     TRY(sieve_select_next(&select, &field));
     while (field != NULL) {

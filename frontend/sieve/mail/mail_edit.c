@@ -37,14 +37,6 @@ enum err sieve_edit_name_check(struct sieve_call *call)
     return OK;
 }
 
-bool sieve_edit_is_possible(struct sieve_call *call)
-{
-    if (call->eval->message->cut) {
-        sieve_trace(call, "the header is too long to be edited");
-    }
-    return !call->eval->message->cut;
-}
-
 bool sieve_edit_is_our_results(const struct sieve_call *call, struct slice name, struct slice value)
 {
     return slice_ieq_str(name, MSG_AUTHRES_FIELD) &&

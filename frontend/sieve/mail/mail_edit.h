@@ -14,8 +14,6 @@ extern "C" {
 /* Fails unless the call's first argument is the name of a field. In `check`, one with variables passes. */
 MUST_CHECK enum err sieve_edit_name_check(struct sieve_call *call);
 
-/* False, with a line for the trace: an edit could turn text that nobody has looked at into a field. */
-bool sieve_edit_is_possible(struct sieve_call *call);
 /* Whether it is an Authentication-Results field in our name. value: as it is written. */
 bool sieve_edit_is_our_results(const struct sieve_call *call, struct slice name, struct slice value);
 

@@ -209,7 +209,7 @@ TEST_F(ScriptStore, a_script_that_compiles_no_more_is_a_problem_of_the_run_and_k
     struct sieve_result result;
     ASSERT_EQ(OK, script_store_put(b, &alice, "a", slice_str("gone;"), slice_str("of long ago")));
     ASSERT_EQ(OK, script_store_load(b, &alice, "a", &arena, &script));
-    const struct sieve_message message = {slice_str("Subject: x\r\n"), 0, false, nullptr, nullptr, false};
+    const struct sieve_message message = {slice_str("Subject: x\r\n"), 0, false, nullptr, nullptr};
     const struct sieve_facts facts = {
         SIEVE_AT_DELIVERY, "", "", nullptr, 0, "", "", "", "", "", "", "", 0, 0, false, "", "", "", ""};
     const struct sieve_host host = {};

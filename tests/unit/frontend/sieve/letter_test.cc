@@ -415,13 +415,13 @@ class Notices : public Letters
 
     enum err refuse()
     {
-        sieve_message seen = {bytes_of(header), 0, true, nullptr, nullptr, false};
+        sieve_message seen = {bytes_of(header), 0, true, nullptr, nullptr};
         return sieve_notice_refusal(&facts, &seen, &result.actions[0], &memory, &notice);
     }
 
     enum err tell_problem()
     {
-        sieve_message seen = {bytes_of(header), 0, true, nullptr, nullptr, false};
+        sieve_message seen = {bytes_of(header), 0, true, nullptr, nullptr};
         return sieve_notice_problem(&facts, &seen, result.failed, &result.problem, &memory, &notice);
     }
 };

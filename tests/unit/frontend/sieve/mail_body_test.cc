@@ -273,7 +273,7 @@ struct ViewOf {
     ViewOf(const std::string &fields, const std::string &text, size_t piece, uint64_t n = 1)
         : header(fields), body(text), repeats(n), piece_bytes(piece)
     {
-        message = {slice_make(header.data(), header.size()), body.size() * repeats, true, read, this, false};
+        message = {slice_make(header.data(), header.size()), body.size() * repeats, true, read, this};
         arena_init(&arena, SIEVE_ARENA_BYTES);
         EXPECT_EQ(sieve_mail_new(&message, &arena, &budget, &mail), OK);
     }

@@ -241,7 +241,7 @@ std::string SieveRig::run_programs(const std::vector<std::string> &programs)
     arena_init(&memory, arena_bytes);
     result = {};
 
-    sieve_message read = {view(header), body.size(), has_body, body_read, this, false};
+    sieve_message read = {view(header), body.size(), has_body, body_read, this};
     sieve_host host = {this,      host_script,   host_mailbox, host_metadata,
                        host_mark, host_identity, nullptr,      tracing ? host_trace : nullptr};
     sieve_job job = {scripts_run.data(), static_cast<uint32_t>(scripts_run.size()), &read, &facts, &host, &limits};
