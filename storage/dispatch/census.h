@@ -24,7 +24,7 @@ struct census {
     uint64_t undeliverable; /* parcels that are held because nobody could be told of their failure */
     uint32_t stopped_shards;
     uint32_t relays;    /* in the draw, without those that take only local mail */
-    uint64_t unserved;  /* parcels that are not held, and that no relay which calls would take */
+    uint64_t unserved;  /* parcels that wait, and that no relay which calls would take */
     uint64_t oldest_ms; /* when the oldest message was accepted; DISPATCH_NEVER: there is none */
     /* Largest first. A shard counts only its own largest sites, so small figures can be too low. */
     struct census_site sites[CENSUS_SITES];

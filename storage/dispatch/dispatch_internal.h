@@ -88,7 +88,7 @@ struct watch {
 /* What a sweep has seen. */
 struct swept {
     uint64_t oldest_wall_ms;
-    uint64_t local_parcels, remote_parcels; /* that are not held */
+    uint64_t local_parcels, remote_parcels; /* that are neither held nor leased */
     struct census_site sites[CENSUS_SITES];
     uint64_t undeliverable; /* parcels */
 };

@@ -87,7 +87,7 @@ static enum err report_aged(struct step *st, const struct lane_entry *e)
 
 static void count_parcel(struct swept *seen, const struct lane_entry *e)
 {
-    if (e->lane == LANE_HELD) {
+    if (e->lane == LANE_HELD || e->lane == LANE_LEASED) {
         return;
     }
     if (queue_site_is_local(e->site)) {
