@@ -43,8 +43,13 @@ if(PB_SANITIZE)
     list(APPEND PB_WARNINGS -Wno-maybe-uninitialized) # gcc's analysis is wrong about instrumented code; clang has none
   endif()
   # C++ is tests only, and the checks for undefined behaviour cost it a fifth of its compile time.
-  target_compile_options(pb_flags INTERFACE ${san_compile})
+  # Their reports need only line numbers; the preset dev is the one for a debugger.
+  target_compile_options(pb_flags INTERFACE ${san_compile} -g1)
   target_link_options(pb_flags INTERFACE ${san})
+  find_program(MOLD mold)
+  if(MOLD) # a hundred programs are linked
+    target_link_options(pb_flags INTERFACE -fuse-ld=mold)
+  endif()
   target_compile_definitions(pb_flags INTERFACE PB_SANITIZE_${PB_SANITIZE})
 endif()
 if(PB_FUZZ)
