@@ -18,7 +18,7 @@ static uint8_t paths_after(uint8_t set, unsigned deeds)
 {
     unsigned after = 0;
     for (unsigned path = 0; path <= PATH_BOTH; path++) {
-        after |= (set >> path & 1u) << (path | deeds);
+        after |= ((unsigned)set >> path & 1u) << (path | deeds);
     }
     return (uint8_t)after;
 }
