@@ -18,6 +18,7 @@ cd "$(dirname "$0")/.."
 jobs=$(nproc)
 # Clones share what they have compiled.
 export CCACHE_BASEDIR="$PWD" CCACHE_NOHASHDIR=true CCACHE_MAXSIZE=${CCACHE_MAXSIZE:-10G}
+export CCACHE_DEPEND=true CCACHE_INODECACHE=true # a miss then costs no run of the preprocessor, and no header is hashed twice
 started=$SECONDS
 timing=""
 

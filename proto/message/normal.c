@@ -28,11 +28,6 @@ static enum err normalize(struct arena *a, struct slice in, utf8proc_option_t op
     return OK;
 }
 
-enum err normal_nfc(struct arena *a, struct slice in, struct slice *out)
-{
-    return normalize(a, in, UTF8PROC_STABLE | UTF8PROC_COMPOSE, out);
-}
-
 enum err normal_casefold(struct arena *a, struct slice in, struct slice *out)
 {
     return normalize(a, in, UTF8PROC_STABLE | UTF8PROC_COMPOSE | UTF8PROC_COMPAT | UTF8PROC_CASEFOLD | UTF8PROC_IGNORE,

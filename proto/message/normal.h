@@ -9,8 +9,6 @@
 extern "C" {
 #endif
 
-MUST_CHECK enum err normal_nfc(struct arena *a, struct slice in, struct slice *out);
-
 enum normal_form { NORMAL_NFC, NORMAL_NFD };
 
 /* A form that does not depend on the library's version, so that replicas agree on it: only characters that Unicode 14

@@ -154,7 +154,7 @@ TEST(Canon, AccentsAreThoseOfNfcInAnyPieces)
         }
         SCOPED_ARENA(arena, 1 << 16);
         struct slice nfc;
-        ASSERT_EQ(OK, normal_nfc(&arena, to_slice(text), &nfc));
+        ASSERT_EQ(OK, normal_stable(&arena, to_slice(text), NORMAL_NFC, &nfc));
         ASSERT_EQ(std::string(reinterpret_cast<const char *>(nfc.p), nfc.n), canonical({text})) << text;
         ASSERT_EQ(canonical({text}), canonical(pieces)) << text;
     }
