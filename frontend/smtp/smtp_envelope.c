@@ -184,6 +184,9 @@ static enum err add_missed(struct smtp_envelope *e, struct smtp_rcpt *r, const c
     if (e->n_missed >= e->targets_max) {
         return ERR_LIMIT;
     }
+    if (r->n_missed < SMTP_HOME_TARGETS_MAX) {
+        TRY(smtp_envelope_charge(e, strlen(address) + strlen(r->dsn.orcpt) + 64));
+    }
     m->address = arena_strdup(e->arena, address);
     m->elsewhere = elsewhere;
     if (m->address == NULL) {
@@ -242,6 +245,17 @@ bool smtp_envelope_needs_queue(const struct smtp_envelope *e, const struct smtp_
     return success || (dsn && e->submitted) || e->options.release_ms != 0 || e->sent_copy;
 }
 
+/* Whether the home's request has a row for each target, and for each missed member, who is told of. An alias that needs
+ * more for those alone could never get mail, so the first recipient is taken without. */
+static bool rows_fit(const struct smtp_envelope *e, const struct smtp_rcpt *r)
+{
+    uint32_t missed = e->n_rcpts == 0 ? 0 : r->n_missed;
+    for (uint32_t i = 0; i < e->n_rcpts && e->n_missed > 0; i++) {
+        missed += e->rcpts[i].home == r->home ? e->rcpts[i].n_missed : 0;
+    }
+    return count_rows(e, r->home) + missed <= SMTP_HOME_TARGETS_MAX;
+}
+
 static enum err add_rcpt(struct smtp_envelope *e, const char *address, const struct smtp_rcpt_options *options,
                          const Pb__ReadResolveResult *to)
 {
@@ -259,7 +273,7 @@ static enum err add_rcpt(struct smtp_envelope *e, const char *address, const str
     if (r.n + r.n_remotes == 0) {
         return ERR_NOTFOUND;
     }
-    if (e->n_rcpts >= e->targets_max || count_rows(e, r.home) > SMTP_HOME_TARGETS_MAX) {
+    if (e->n_rcpts >= e->targets_max || !rows_fit(e, &r)) {
         return ERR_LIMIT;
     }
     TRY(smtp_envelope_grow(e, (void **)&e->rcpts, &e->cap_rcpts, e->n_rcpts + 1, sizeof(*e->rcpts)));

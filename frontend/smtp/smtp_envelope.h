@@ -33,7 +33,6 @@ extern "C" {
  * other shard). One DELIVER takes as many whatever the size of its record (storage/apply/op/deliver.c). */
 #define SMTP_HOME_TARGETS_MAX 180
 #define SMTP_MAILS_MAX 100
-#define SMTP_FAILURES_MAX 32 /* of one home, that are told (smtp_notify.h) */
 
 struct script_decision;
 struct spf_result;

@@ -80,7 +80,7 @@ static enum err fill_target(const struct smtp_envelope *e, const struct smtp_tar
 
 enum err smtp_envelope_fill(const struct smtp_envelope *e, uint32_t home, struct arena *arena, Pb__OpDeliver *out)
 {
-    out->recipients = arena_calloc(arena, e->n_targets + 1 + SMTP_FAILURES_MAX, sizeof(Pb__Recipient *));
+    out->recipients = arena_calloc(arena, e->n_targets + 1 + e->n_missed + e->n_rcpts, sizeof(Pb__Recipient *));
     out->handoffs = arena_calloc(arena, e->n_targets, sizeof(Pb__Handoff *));
     out->wait = arena_calloc(arena, e->n_targets, sizeof(*out->wait));
     out->reverse_path = e->reverse_path;

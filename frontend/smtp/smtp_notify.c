@@ -105,7 +105,6 @@ struct failures {
     const struct smtp_envelope *envelope;
     struct arena *arena;
     Pb__OpDeliver *op;
-    size_t n;
 };
 
 static Pb__Failure failure_of(const char *status, const char *text)
@@ -116,12 +115,12 @@ static Pb__Failure failure_of(const char *status, const char *text)
     return f;
 }
 
-/* Those that the request has no room for are only logged. */
+/* RCPT has kept rows for missed members. Only a single alias can have more, and the notice then names the first. */
 static enum err add_failure(struct failures *all, const struct smtp_rcpt *r, char *address, Pb__Failure why)
 {
     Pb__OpDeliver *op = all->op;
     Pb__Recipient row = PB__RECIPIENT__INIT;
-    if (all->n == SMTP_FAILURES_MAX || op->n_recipients + op->n_handoffs >= SMTP_HOME_TARGETS_MAX) {
+    if (op->n_recipients + op->n_handoffs >= SMTP_HOME_TARGETS_MAX) {
         return OK;
     }
     row.address = address;
@@ -134,7 +133,6 @@ static enum err add_failure(struct failures *all, const struct smtp_rcpt *r, cha
         return ERR_NOMEM;
     }
     op->n_recipients++;
-    all->n++;
     return OK;
 }
 

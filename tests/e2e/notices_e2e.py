@@ -140,6 +140,16 @@ class AtOnce(Case):
         self.assertEqual(self.stored(back, 1)[0].get_payload(), CONTENT)
         self.stored("member@example.test", 2)
 
+    def test_all_of_many_missing_members_are_held_and_more_need_another_transaction(self):
+        gone = [f"gone{n:03}@example.test" for n in range(99)]
+        first, second = (self.alias(name, self.new_user(name + "-member"), *gone) for name in ("hundred", "further"))
+        self.receive(STRANGER, first)
+        self.wait_held(gone[0])
+        self.assertEqual(set(gone) - set(self.queued("--state", "held")), set())
+        client = self.smtp()
+        client.ehlo()
+        self.assertEqual([client.mail(STRANGER)[0], client.rcpt(first)[0], client.rcpt(second)[0]], [250, 250, 452])
+
     def test_a_loop_of_one_of_several_recipients_is_told(self):
         looping, other = self.forwarder("looping"), self.new_user("beside")
         self.receive("loop@proven.test", looping, other, octets=letter(STRANGER, f"Delivered-To: {looping}\r\n", CONTENT))
