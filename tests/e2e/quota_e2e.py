@@ -227,7 +227,7 @@ class Stalled(case.ServerCase):
         cls.server.add_user("alice")
 
     def test_a_delivery_whose_answer_is_late_is_not_sent_again(self) -> None:
-        client, storage = self.smtp(), self.server.processes[0].process
+        client, storage = self.lmtp(), self.server.processes[0].process
         client.ehlo()
         self.assertEqual([client.mail(STRANGER)[0], client.rcpt(self.address("alice"))[0], client.docmd("DATA")[0]], [250, 250, 354])
         storage.send_signal(signal.SIGSTOP)

@@ -461,6 +461,8 @@ void World::check_empty()
             bool directory = s == 0 && key.compare(0, 2, "Sd") == 0 && (key[2] == 'c' || key[2] == 'd');
             bool noted = key.compare(0, 2, "Sg") == 0 || /* only later notes and counts drop these */
                          (s == 0 && key.compare(0, 2, "Sd") == 0 && (key[2] == 'w' || key[2] == 'W' || key[2] == 'x'));
+            noted =
+                noted || key == "SQ" || key.compare(0, 2, "St") == 0; /* the queue's totals and traces of warnings */
             EXPECT_FALSE(body) << "a body of shard " << s << " stays";
             EXPECT_TRUE(key[0] != 'S' || shard_account || directory || noted)
                 << "a row of shard " << s << " stays, table " << key[1] << (key.size() > 10 ? key[10] : ' ');

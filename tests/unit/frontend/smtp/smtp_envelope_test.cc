@@ -106,7 +106,7 @@ TEST_F(SmtpEnvelope, TheSameMailboxTwiceIsDeliveredOnce)
     EXPECT_EQ(e.n_rcpts, 3u);
 }
 
-TEST_F(SmtpEnvelope, OnlyCopiesOfAnAliasThatReachesOthersMayWait)
+TEST_F(SmtpEnvelope, OnlyCopiesWithoutAReplyOfTheirOwnMayWait)
 {
     auto waiting = [&] {
         std::string s;
@@ -126,7 +126,10 @@ TEST_F(SmtpEnvelope, OnlyCopiesOfAnAliasThatReachesOthersMayWait)
     e.copies_wait = true;
     snprintf(e.id, sizeof(e.id), "id");
     ASSERT_EQ(add("direct", {{4, 10, ""}}), OK);
+    EXPECT_EQ(waiting(), "");
     ASSERT_EQ(add("mixed", {{5, 10, ""}, {0, 0, ""}}), OK);
+    EXPECT_EQ(waiting(), "4 5 id");
+    e.per_rcpt = true;
     EXPECT_EQ(waiting(), "");
     ASSERT_EQ(add("all", {{1, 10, ""}, {2, 10, ""}, {3, 20, ""}}), OK);
     EXPECT_EQ(waiting(), "1 2 id");

@@ -73,18 +73,19 @@ TEST_F(NodeOutcomeTest, TheCopiesOfPartsAreThereWhenTheWakingEntryIsAnswered)
     EXPECT_TRUE(small == body(alice, 1) && large == body(alice, 2) && large == body(bob, 4));
 }
 
-TEST_F(NodeOutcomeTest, TheTriesStageNothingWhileThereIsRoomForOnlySomeCopies)
+TEST_F(NodeOutcomeTest, TheTriesStageNothingWhileTheMailboxIsFull)
 {
     const std::string msg = message("large", 200000);
+    const Account carol = make_account("carol", 1);
     allow_messages(1);
-    ASSERT_EQ(OK, request({{{alice.id, outcome({{{}, {"Archive"}}})}, {bob.id, "", {}, bob.shard}}}, msg).e());
+    ASSERT_EQ(OK, request({{{alice.id, outcome({{{}}})}, {alice.id, outcome({{{}, {"Archive"}}})}}}, msg).e());
     /* Reservations show the log's index. A try comes each second, and staging would take four entries. */
-    uint64_t before = stage(alice, msg);
+    uint64_t before = stage(carol, msg);
     std::this_thread::sleep_for(std::chrono::milliseconds(2500));
-    EXPECT_LE(stage(alice, msg), before + 3);
-    EXPECT_EQ(0u, inbox(alice).messages);
+    EXPECT_LE(stage(carol, msg), before + 3);
+    EXPECT_EQ(1u, inbox(alice).messages);
     allow_messages(2);
-    EXPECT_TRUE(eventually([&] { return inbox(alice).messages == 1; }));
+    EXPECT_TRUE(eventually([&] { return inbox(alice).messages == 2; }));
 }
 
 } // namespace

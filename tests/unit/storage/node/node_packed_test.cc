@@ -138,7 +138,9 @@ TEST_F(NodePackedTest, ACopyOfSentMailWaitsForRoomAsABlob)
     wait_for_the_level();
     Pb__OpQuotaSet quota = PB__OP_QUOTA_SET__INIT;
     quota.account = bob.id;
-    quota.quota_bytes = 5000; /* the blob would fit */
+    quota.quota_messages = 1;
+    ASSERT_EQ(OK, deliver(message("first"), bob).e());
+    ASSERT_EQ(OK, deliver(message("first"), alice).e());
     ASSERT_EQ(OK, call(bob.shard, bob.id, METHOD_QUOTA_SET, &quota.base).e());
     const std::string msg = message("sent") + std::string(20000, 'x');
     const Form form(msg, record_of(msg), PACKED_ALL);
@@ -149,10 +151,10 @@ TEST_F(NodePackedTest, ACopyOfSentMailWaitsForRoomAsABlob)
         pack(&fields.base);
     struct rpc_call c = call_of(1, 0, METHOD_SEND, meta, form.attachment);
     ASSERT_EQ(OK, run(&c).e());
-    EXPECT_EQ(0u, inbox(bob).messages);
-    quota.quota_bytes = 0;
+    EXPECT_EQ(1u, inbox(bob).messages);
+    quota.quota_messages = 0;
     ASSERT_EQ(OK, call(bob.shard, bob.id, METHOD_QUOTA_SET, &quota.base).e());
-    expect_both_have(msg, 1);
+    expect_both_have(msg, 2);
 }
 
 TEST(Handoff, IsNotDroppedWhenItsTargetHasNotHeardOfTheLevelYet)

@@ -74,6 +74,7 @@ TEST_F(NodeSendTest, TheTriesForAFullMailboxStageNothing)
 {
     std::string msg = message("large", 200000);
     Account carol = make_account("carol", 1);
+    ASSERT_EQ(OK, deliver(message("first"), alice).e());
     set_quota(alice, 1);
     uint64_t first = stage_whole(msg);
     ASSERT_EQ(OK, send({{{alice.id, {{"a@x"}}}}, {{alice.id, alice.name}}, {}, {0}, first}, msg));
@@ -82,7 +83,7 @@ TEST_F(NodeSendTest, TheTriesForAFullMailboxStageNothing)
     std::this_thread::sleep_for(std::chrono::milliseconds(2500));
     EXPECT_LE(stage(carol, msg), before + 4);
     set_quota(alice, 0);
-    ASSERT_TRUE(eventually([&] { return inbox(alice).messages == 1; }));
+    ASSERT_TRUE(eventually([&] { return inbox(alice).messages == 2; }));
     for (uint64_t index = stage(shard_itself, msg) - 1; index > first; index--) {
         EXPECT_EQ(ERR_NOTFOUND, stage_chunk(shard_itself, index, msg, 0).e()) << index;
     }

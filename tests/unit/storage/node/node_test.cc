@@ -137,15 +137,16 @@ TEST_F(NodeTest, AHandoffThatWaitsIsNotForgottenForNewOnes)
     Pb__OpQuotaSet quota = PB__OP_QUOTA_SET__INIT;
     quota.account = full.id;
     quota.quota_bytes = 1;
+    ASSERT_EQ(OK, deliver(message("first"), full).e());
     ASSERT_EQ(OK, call(full.shard, full.id, METHOD_QUOTA_SET, &quota.base).e());
     ASSERT_EQ(OK, deliver(message("later"), a, {full}).e());
     for (int i = 0; i < 20; i++) {
         ASSERT_EQ(OK, deliver(message("at once"), a, {c}).e());
     }
-    EXPECT_EQ(0u, inbox(full).messages);
+    EXPECT_EQ(1u, inbox(full).messages);
     quota.quota_bytes = 0;
     ASSERT_EQ(OK, call(full.shard, full.id, METHOD_QUOTA_SET, &quota.base).e());
-    EXPECT_TRUE(eventually([&] { return inbox(full).messages == 1; }));
+    EXPECT_TRUE(eventually([&] { return inbox(full).messages == 2; }));
 }
 
 TEST_F(NodeTest, AStagedBodyIsDeliveredAndHandedOff)
