@@ -9,6 +9,8 @@
 #include "proto/base/folder_list.h"
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
+#include "proto/message/normal.h"
+#include "proto/message/utf8.h"
 #include "proto/rpc/flags.h"
 #include "proto/rpc/level.h"
 
@@ -30,7 +32,8 @@ struct lister {
     const struct imap_list *l;
     struct entry *entries; /* by name, in memory order: descendants of a name are contiguous */
     size_t n;
-    struct slice patterns[IMAP_LIST_PATTERNS_MAX]; /* with the reference */
+    struct slice patterns[3 * IMAP_LIST_PATTERNS_MAX]; /* with the reference; as given, in NFC and in NFD */
+    size_t n_patterns;
     uint64_t steps_left;
     struct imap_out *out;
 };
@@ -44,7 +47,7 @@ static int by_name(const void *a, const void *b)
 
 static bool matches(struct lister *ls, struct slice name)
 {
-    for (size_t i = 0; i < ls->l->n_patterns; i++) {
+    for (size_t i = 0; i < ls->n_patterns; i++) {
         if (imap_match(ls->patterns[i], name, &ls->steps_left)) {
             return true;
         }
@@ -208,14 +211,27 @@ static void list_lift(struct lister *ls, struct arena *arena)
     }
 }
 
+/* Other commands find a folder by either normal form, so a client that is told that it exists must find it here. */
+static enum err pattern_add(struct lister *ls, struct slice pattern, struct arena *arena)
+{
+    ls->patterns[ls->n_patterns++] = pattern;
+    for (int form = NORMAL_NFC; form <= NORMAL_NFD && !utf8_is_ascii(pattern); form++) {
+        struct slice other;
+        TRY(normal_stable(arena, pattern, (enum normal_form)form, &other));
+        if (!slice_eq(other, pattern)) {
+            ls->patterns[ls->n_patterns++] = other;
+        }
+    }
+    return OK;
+}
+
 static bool patterns_init(struct lister *ls, struct arena *arena)
 {
     for (size_t i = 0; i < ls->l->n_patterns; i++) {
         char *joined = arena_printf(arena, "%s%s", ls->l->reference, ls->l->patterns[i]);
-        if (joined == NULL) {
+        if (joined == NULL || pattern_add(ls, slice_str(joined), arena) == ERR_NOMEM) {
             return false;
         }
-        ls->patterns[i] = slice_str(joined);
     }
     return true;
 }

@@ -13,8 +13,8 @@ USUAL = {"INBOX", "Archive", "Drafts", "Junk", "Sent", "Trash"}
 MESSAGE = b"Subject: note\r\n\r\nHello.\r\n"
 
 
-def listed(client, verb="LIST"):
-    return {line.decode().rpartition(' "/" ')[2].strip('"') for line in client.must(f'{verb} "" *')} - USUAL
+def listed(client, verb="LIST", pattern="*"):
+    return {line.decode().rpartition(' "/" ')[2].strip('"') for line in client.must(f'{verb} "" "{pattern}"')} - USUAL
 
 
 def count(client, name):
@@ -43,6 +43,7 @@ class Names(case.ServerCase):
             self.assertIn("ALREADYEXISTS", c.ask(f'CREATE "{other}"')[1])
             c.must(f'CREATE "{other}/{other}"')
             self.assertEqual(listed(c), {stored, f"{stored}/{other}"})
+            self.assertEqual(listed(c, pattern=other), {stored})
             for name in (stored, other):
                 c.append("INBOX", MESSAGE)
                 c.append(name, MESSAGE)
