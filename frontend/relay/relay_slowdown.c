@@ -56,12 +56,14 @@ static bool has_other_connection(const struct relay_courier *c, const struct rou
     return false;
 }
 
-/* A host that greets with 421 for another reason than its policy is out of service, and the next one stands in for it.
- * One that serves other connections of ours only limits their number, which the window finds. */
+/* A host that greets with 421 for another reason than its policy or our rate is out of service, and the next one stands
+ * in for it. One that serves other connections of ours only limits their number, which the window finds. */
 bool relay_slowdown_after_refusal(struct relay_courier *c, const struct route_hop *hop)
 {
+    static const char *const about_rate[] = {"slow", "throttl", NULL}; /* Orange gives no status */
     const struct relay_client *client = &c->client;
-    if (client->signal != RELAY_SIGNAL_STOP || (!client->greeted && !relay_status_is_policy(client->signal_status))) {
+    if (client->signal != RELAY_SIGNAL_STOP || (!client->greeted && !relay_status_is_policy(client->signal_status) &&
+                                                !relay_reply_mentions(&client->reply, about_rate))) {
         return false;
     }
     if (has_other_connection(c, hop)) {

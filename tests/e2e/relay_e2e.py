@@ -506,7 +506,7 @@ class Sharing(RelayCase):
 class SlowDown(RelayCase):
     def test_a_server_that_says_so_is_left_alone_and_the_next_one_is_not_rushed(self) -> None:
         rules = [Rule("banner", "421 4.7.0 later"), Rule("EHLO", "421 4.7.0 later"), Rule("MAIL", "421 4.7.0 later"),
-                 Rule("dot", "421 4.7.28 unusual rate"), Rule("RCPT", "451 4.7.500 busy")]
+                 Rule("dot", "421 4.7.28 unusual rate"), Rule("RCPT", "451 4.7.500 busy"), Rule("banner", "421 Too many connections, slow down")]
         hosts = [(self.remote(rule), self.remote(dataclasses.replace(rule))) for rule in rules]
         for i, pair in enumerate(hosts):
             self.route(f"slow{i}.test", [host.port for host in pair])
@@ -515,7 +515,7 @@ class SlowDown(RelayCase):
             self.send([f"{n}{address}" for address in to])
         relay = self.relay()
         outcomes = relay.outcomes([f"{n}{address}" for address in to for n in range(40)])
-        self.assertEqual({outcome[:13] for outcome in outcomes}, {"deferred 4.7."})
+        self.assertEqual({outcome[:11] for outcome in outcomes}, {"deferred 4."})
         self.assertGreaterEqual(len(relay.events("relay.slow_down")), len(rules))
         for rule, (first, second) in zip(rules, hosts):
             with self.subTest(rule.stage):
