@@ -207,7 +207,12 @@ void propose_request(struct proposer *p, struct rpc_request *r)
         refuse(r, ERR_EXPIRED);
         return;
     }
+    uint64_t term;
     enum err e = check_bytes(p, r);
+    if (e == ERR_UNSUPPORTED && !volume_leads(p->node->volume, r->head.shard, &term)) {
+        forward_or_refuse(p->cluster, r); /* a node that has just joined does not know the cluster's level yet */
+        return;
+    }
     if (e != OK) {
         refuse(r, e);
         return;
