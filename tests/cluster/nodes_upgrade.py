@@ -141,7 +141,7 @@ class Upgrade:
             imap.send(octets[400000:] + b"\r\n")
             assert imap.readline().startswith(b"up OK")
             imap.select("INBOX")
-            assert imap.fetch("1", "BODY.PEEK[]")[1][0][1] == octets
+            assert imap.fetch("*", "BODY.PEEK[]")[1][0][1] == octets
         assert "east@remote.test west@remote.test" in c.ctl("alias", "list")
 
     def frontend(self, c, i):

@@ -165,8 +165,9 @@ class Trouble(Case):
     settings = {"limits.user_failed_percent": "0"}
 
     def test_the_log_names_the_message_of_a_copy_that_waited(self):
-        full = self.fill(self.new_user("full"))
+        full = self.new_user("full")
         self.server.ctl("alias", "add", "--forward", full, full, "full@far.test")  # so the mail is taken
+        self.fill(full)
         self.smtp().sendmail("sender@outside.test", [full], text(2000, "waiting"))
         self.server.ctl("user", "quota", full, "0")
         line = eventually(lambda: re.search(r'.*"handoff.delivered".*', self.server.logs()), "the copy")[0]
