@@ -41,6 +41,9 @@ foreach(d ${unit_dirs})
   # From the root, so that no path of this clone is compiled in: what another clone compiled serves this one.
   add_test(NAME unit_${name} COMMAND unit_${name} WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
   set_tests_properties(unit_${name} PROPERTIES LABELS quick TIMEOUT 300)
+  if(PB_SANITIZE STREQUAL "thread")
+    set_tests_properties(unit_${name} PROPERTIES LABELS long TIMEOUT 600)
+  endif()
 endforeach()
 
 foreach(sub sim sieve fuzz e2e cluster kubernetes package tidy)

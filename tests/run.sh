@@ -8,9 +8,11 @@
 #
 # tests/README.md says what is tested, and how to run one test or some for hours.
 #
-# Builds, all below build/: asan (gcc, address + undefined), tsan (the unit tests of what has threads), release (what the crash rounds
-# kill and the micro-benchmarks count) and older (what upgrades begin with); for the long run fuzz (clang libFuzzer) and the
-# simulators of release. Then all tests run in one ctest, whose summary comes last. One that fails is run once more; what passes then is named as
+# Builds, all below build/: asan (gcc, address + undefined), release (what the crash rounds kill and the micro-benchmarks count) and
+# older (what upgrades begin with); for the long run tsan (the unit tests of what has threads, again), fuzz (clang libFuzzer) and the
+# simulators of release.
+#
+# Then all tests run in one ctest, whose summary comes last. One that fails is run once more; what passes then is named as
 # unsteady. A test that cannot run exits 77 and counts as skipped; with CI=true it counts as failed.
 set -euo pipefail
 cd "$(dirname "$0")/.."
@@ -89,11 +91,10 @@ prepare_labels() {
   lists=(build/asan)
   if want full cluster long; then phase "build release" build_release pillarbox micro_count; fi
   if want full cluster e2e long; then phase "build older" python3 tests/support/older.py; fi
-  if want quick; then
+  if want long; then
     phase "build tsan" build_tsan
-    lists+=("build/tsan=quick:$threaded")
-  fi
-  if want long; then # without sanitizers and with optimisation a simulator gets six times as far
+    lists+=("build/tsan=long:$threaded")
+    # Without sanitizers and with optimisation a simulator gets six times as far.
     phase "build simulators" build_release sim_mail sim_queue sim_outcome sim_planted
     lists+=('build/release=long:^sim_')
     phase "build fuzz" build_fuzz
@@ -136,7 +137,8 @@ printf '%s%5d s  in all; the tests follow\n\n' "$timing" $((SECONDS - started))
 
 export PB_RELEASE_BIN="$PWD/build/release/program/pillarbox"
 export PB_RELEASE_MICRO="$PWD/build/release/bench/micro/micro_count"
-export ASAN_OPTIONS=${ASAN_OPTIONS:-strict_string_checks=1}
+# With the default quarantine of 256 MiB, tests that allocate much spend a quarter of their time on fresh pages.
+export ASAN_OPTIONS=${ASAN_OPTIONS:-strict_string_checks=1:quarantine_size_mb=32:malloc_context_size=12}
 export UBSAN_OPTIONS=${UBSAN_OPTIONS:-print_stacktrace=1}
 export TSAN_OPTIONS=${TSAN_OPTIONS:-halt_on_error=1}
 # Sanitizers of these compilers cannot map their shadow where newer kernels randomize with 32 bits.

@@ -24,4 +24,5 @@ if(PB_TESTS)
   add_test(NAME bench_growth COMMAND ${Python3_EXECUTABLE} ${CMAKE_SOURCE_DIR}/bench/growth.py)
   set_tests_properties(bench_micro_check bench_growth PROPERTIES LABELS full TIMEOUT 300 SKIP_RETURN_CODE 77
     ENVIRONMENT PYTHONDONTWRITEBYTECODE=1)
+  set_tests_properties(bench_growth PROPERTIES LABELS long)
 endif()

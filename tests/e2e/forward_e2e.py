@@ -67,8 +67,9 @@ class Forwards(SendingCase):
         self.assertRegex(transact(self.submission(leaver), leaver, ["own@far.test"], letter(leaver)), r"queued, id \w+$")
 
     def test_a_full_mailbox_does_not_stop_its_forward(self) -> None:
-        full = self.fill(self.new_user("full"))
-        self.smtp().sendmail(STRANGER, [self.alias(full, full, "full@far.test")], LETTER)
+        full = self.new_user("full")
+        self.fill(self.alias(full, full, "full@far.test"))
+        self.smtp().sendmail(STRANGER, [full], LETTER)
         self.left_for("full@far.test")
         eventually(lambda: "message waits for room" in self.server.logs(), "the copy in the log")
 
@@ -79,10 +80,11 @@ class Forwards(SendingCase):
         return int(re.findall(r"\npillarbox_store_commits (\d+)", self.server.get("/metrics")[1])[0])
 
     def test_a_copy_that_is_large_is_not_written_again_until_there_is_room(self) -> None:
-        full = self.fill(self.new_user("crammed"))
+        full = self.new_user("crammed")
+        self.fill(self.alias(full, full, "crammed@far.test"))
         first, second = self.new_user("first"), self.new_user("second")
         large = letter(STRANGER, body=("x" * 998 + "\r\n") * 5000)  # staged in 39 commits
-        self.smtp().sendmail(STRANGER, [self.alias(full, full, "crammed@far.test")], large)
+        self.smtp().sendmail(STRANGER, [full], large)
         self.left_for("crammed@far.test")
         before = self.commits_after(2, first)
         self.assertLess(self.commits_after(3, second) - before, 39)

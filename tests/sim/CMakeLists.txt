@@ -38,6 +38,17 @@ foreach(l ${sim_links})
   endif()
 endforeach()
 
+# The short run has the first seeds of these, and the long run all that the program has by itself.
+function(pb_sim_short name seeds)
+  set_tests_properties(sim_${name} PROPERTIES ENVIRONMENT PB_SIM_SEEDS=${seeds})
+  add_test(NAME sim_${name}_all COMMAND sim_${name})
+  set_tests_properties(sim_${name}_all PROPERTIES LABELS long TIMEOUT 600)
+endfunction()
+if(PB_SANITIZE STREQUAL "address")
+  pb_sim_short(storage 56)
+  pb_sim_short(replication 108)
+endif()
+
 # Many seeds of a minute each, in a build without sanitizers (preset release): two halves, side by side.
 if(NOT PB_FUZZ AND NOT PB_SANITIZE)
   set(PB_SIM_MANY 150 CACHE STRING "Seeds in each half of the long run of sim_mail")
