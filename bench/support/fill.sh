@@ -12,13 +12,13 @@ fill_users() {
   fi
 }
 
-# u0201..u0300: the script rules.sieve, and one message each. An older Pillarbox has no scripts, and shows what they cost.
+# u0201..u0300: the script rules.sieve, and one message each.
 fill_scripts() {
   local user
   say "$1: users with scripts"
   for user in $(seq -f 'u%04g' 201 300); do
     case "$1" in
-      pillarbox) ctl "$1" sieve put "$user@$domain" "$here/support/rules.sieve" --activate --no-wait >/dev/null ;;
+      pillarbox | before) ctl "$1" sieve put "$user@$domain" "$here/support/rules.sieve" --activate --no-wait >/dev/null ;;
       dovecot*)
         install -d -o 65534 -g 65534 "$data/$1/mail/$user"
         install -o 65534 -g 65534 "$here/support/rules.sieve" "$data/$1/mail/$user/.dovecot.sieve"
