@@ -1,4 +1,5 @@
 #include "deploy/program/ctl/ctl_audit.h"
+#include "deploy/program/ctl/ctl_level.h"
 #include "deploy/program/ctl/ctl_route.h"
 #include "deploy/program/ctl/ctl_setting.h"
 #include "deploy/program/ctl/ctl_text.h"
@@ -8,6 +9,7 @@
 #include "proto/base/piece.h"
 #include "proto/base/scope.h"
 #include "proto/message/mail_address.h"
+#include "proto/rpc/level.h"
 
 #define NAME_BYTES_MAX 63
 
@@ -213,6 +215,9 @@ static enum err add_route(struct ctl *c, const char *name, struct addition *a)
     const char *problem = route_problem(name, &a->route);
     if (problem != NULL) {
         return EXPLAIN(a->why, ERR_INVAL, "%s", problem);
+    }
+    if (route_decides(&a->route, ROUTE_TOPIC_DKIM)) { /* an older leader would take the route, and overlook the field */
+        TRY(ctl_level_await(c, LEVEL_ROUTE_DKIM));
     }
     enum err e = ctl_setting_change(c, PB__SETTING_KIND__SETTING_ROUTE, name, put_route, a);
     if (e == ERR_LIMIT) {
