@@ -82,12 +82,12 @@ class Upgrade:
         assert self.count(c, OTHER, "Junk")[1] == self.arrived
         eventually(lambda: self.count(c, SPARE, "INBOX")[1] == self.arrived, "the redirect")
 
-    def warning_arrives(self, c, frontend):
-        """The message that fills a mailbox is taken, also through an old frontend, and a new one writes the warning."""
+    def mailbox_fills(self, c, frontend):
+        """The message that fills a mailbox is taken, also through an old frontend. Its warning waits while an old relay owns the notices."""
         c.ctl("user", "quota", FULL, "100")
         with smtplib.LMTP("127.0.0.1", c.status()["frontends"][frontend]["lmtp"], "client.example.test", timeout=WAIT_S) as door:
             door.sendmail("someone@remote.test", [FULL], "Subject: too much\r\n\r\nHello.\r\n")
-        eventually(lambda: self.count(c, FULL, "INBOX")[0] == 2, "the warning")
+        assert self.count(c, FULL, "INBOX")[0] >= 1
 
     def mail_leaves(self, c, frontend):
         self.letters += 1
@@ -201,12 +201,13 @@ def main():
         rig.round("all nodes are new", up.all)
         up.mail_leaves(rig.cluster, 1)  # an old frontend, new nodes
         up.mail_arrives(rig.cluster, 1)
-        up.warning_arrives(rig.cluster, 1)
+        up.mailbox_fills(rig.cluster, 1)
         up.frontend(rig.cluster, 1)
         up.mail_leaves(rig.cluster, 1)
         up.mail_arrives(rig.cluster, 1)
         rig.round("all new", lambda c: None)
         rig.round("the old program is refused", up.no_way_back)
+        eventually(lambda: up.count(rig.cluster, FULL, "INBOX")[0] == 2, "the warning")
         assert len(remote.messages_to(FRIEND)) == up.letters
     with remote:
         rig.run(play)
