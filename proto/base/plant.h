@@ -1,5 +1,5 @@
 /* Bugs planted on purpose, so that a test sees the simulator find them (tests/sim/planted). Where PB_PLANT is not
- * defined, and only the test library pb_planted defines it, planted() is false when compiled and its branch is not
+ * defined, and only the simulator's libraries define it, planted() is false when compiled and its branch is not
  * there. */
 #ifndef PROTO_BASE_PLANT_H
 #define PROTO_BASE_PLANT_H
@@ -30,6 +30,14 @@ enum plant {
     PLANT_PART_UNASKED,      /* a part is woken though its recipient was refused */
     PLANT_HANDOFF_UNTOLD,    /* a copy that another shard has refused goes without a notice */
     PLANT_OWNER_UNTOLD,      /* a failure that the sender cannot hear of is told to nobody */
+    PLANT_JOIN_SILENCE,      /* a node that does not answer counts as one without a cluster */
+    PLANT_JOIN_UNNAMED,      /* the answer of another node counts for the one that was asked */
+    PLANT_JOIN_ONE_SURVEY,   /* a cluster is founded after a single survey */
+    PLANT_JOIN_UNTOLD,       /* a node that is joining answers that it has no cluster */
+    PLANT_JOIN_PODS_UNKNOWN, /* the seeds decide alone when the number of pods is not known */
+    PLANT_JOIN_NO_MAJORITY,  /* a lost node is replaced without a look at the shards */
+    PLANT_JOIN_ALIVE,        /* a node is replaced though its address does not lead to the one that replaces it */
+    PLANT_JOIN_SCALED_AWAY,  /* a pod that is scaled away joins anew */
 };
 
 #ifdef PB_PLANT

@@ -41,9 +41,10 @@ struct node_facts {
     struct u128 cluster_id;
     uint64_t uptime_ms;
     uint64_t wall_ms;
-    bool read_only;  /* above the watermark */
-    uint32_t shards; /* account shards; numbers 0..shards exist */
-    uint8_t level;   /* that its program may be asked to understand (proto/rpc/level.h) */
+    bool read_only;    /* above the watermark */
+    uint32_t shards;   /* account shards; numbers 0..shards exist */
+    uint8_t level;     /* that its program may be asked to understand (proto/rpc/level.h) */
+    bool self_started; /* storage/node/node_config.h */
 };
 
 /* The condition of a member of the cluster, as this node sees it. */

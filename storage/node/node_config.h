@@ -44,6 +44,7 @@ struct node_config {
     const char *peer_listen; /* where other nodes dial; NULL or empty: this one stays alone */
     bool operators;          /* rpc_tls knows a CA of operators: frontends may ask for what they need only */
     bool frontend_here;      /* so may this process */
+    bool self_started;       /* no operator made the cluster: while it has no domain, it may stand in for a lost one */
     /* Of tcp connections, outlive the node; NULL: plain. */
     const struct rpc_tls *rpc_tls;  /* RPC and hints */
     const struct rpc_tls *peer_tls; /* between nodes */
