@@ -37,6 +37,7 @@ struct config {
     uint64_t storage_flush_delay_ms;
     uint64_t storage_copy_bytes_per_s;
     uint64_t storage_sole_log_bytes;
+    uint64_t storage_backup_age_max_ms;
     bool storage_text_index;
     const char *storage_listen;
     const char *storage_publish;
@@ -44,6 +45,8 @@ struct config {
     /* cluster */
     const char *cluster_start;
     const char *cluster_seeds;
+    const char *cluster_statefulset;
+    const char *cluster_service_account;
     const char *cluster_peer_listen;
     const char *cluster_peer_address;
     const char *cluster_rpc_address;

@@ -71,6 +71,9 @@ const struct config_key config_keys[] = {
     MS("storage.dedupe_window", storage_dedupe_ms, "15 min", 6 * MINUTE, DAY,
        "How long the result of a write is remembered, so that a retry gets the same answer and is not carried out "
        "again."),
+    MS("storage.backup_age_max", storage_backup_age_max_ms, "0", 0, 365 * DAY,
+       "An alert fires when `ctl backup rotate` has not succeeded for this long, or never has. 0: no backups are "
+       "expected."),
     NUM("storage.flush_delay_ms", storage_flush_delay_ms, "0", 0, 1000,
         "For benchmarks: each flush of the store sleeps this long, so that a fast disk stands for an ordinary one."),
     STR("storage.listen", storage_listen, "",
@@ -88,6 +91,11 @@ const struct config_key config_keys[] = {
          "the one that cluster.seeds names."),
     STR("cluster.seeds", cluster_seeds, "",
         "RPC addresses of cluster nodes, separated by commas. A waiting node asks them to let it in."),
+    STR("cluster.statefulset", cluster_statefulset, "",
+        "In Kubernetes, the name of the storage nodes' StatefulSet. The node asks the API server how many pods that "
+        "has. Its own addresses must have its pod's name in them. Empty: it never asks (role storage)."),
+    STR("cluster.service_account", cluster_service_account, "/var/run/secrets/kubernetes.io/serviceaccount",
+        "The folder with the files token, ca.crt and namespace, by which the node asks about cluster.statefulset."),
     STR("cluster.peer_listen", cluster_peer_listen, "",
         "Where this node listens for replication by other storage nodes, e.g. tcp://127.0.0.1:2102. Empty: it stays "
         "alone."),

@@ -1,0 +1,35 @@
+/* What a storage pod knows of its StatefulSet (cluster.statefulset): how many pods it should have, and their
+ * addresses. */
+#ifndef DEPLOY_PROGRAM_KUBERNETES_H
+#define DEPLOY_PROGRAM_KUBERNETES_H
+
+#include "deploy/program/config.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+#define KUBERNETES_TIMEOUT_MS 3000
+
+/* Asks the API server for the StatefulSet's scale, with one GET. The files of the service account are read each time,
+ * since the kubelet renews them. It blocks the thread for up to KUBERNETES_TIMEOUT_MS; do not call it on a fiber.
+ *
+ * ERR_NOTFOUND: there is no such StatefulSet. ERR_PERM: the service account may not ask. ERR_INVAL: this is no pod, or
+ * the key is no name. ERR_UNAVAILABLE: any other failure, which may pass. The reason is in why. */
+MUST_CHECK enum err kubernetes_replicas(const struct config *c, uint32_t *out, struct buf *why);
+/* The same, but it ends early once another thread sets *stopped (atomic). */
+MUST_CHECK enum err kubernetes_replicas_until(const struct config *c, const bool *stopped, uint32_t *out,
+                                              struct buf *why);
+
+/* The ordinal of the pod that an address names: 3 for "tcp://NAME-3.service:2102". False: it names no pod of the
+ * StatefulSet. */
+bool kubernetes_ordinal(const struct config *c, const char *address, uint32_t *out);
+/* The same address of the pod with another ordinal. ERR_INVAL: it names no pod. ERR_LIMIT: out is too small. */
+MUST_CHECK enum err kubernetes_address(const struct config *c, const char *address, uint32_t ordinal, char *out,
+                                       size_t out_bytes);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* DEPLOY_PROGRAM_KUBERNETES_H */

@@ -1,0 +1,107 @@
+"""A stand-in for the Kubernetes API server on loopback: it knows the scale of one StatefulSet, and one service account."""
+
+import http.server
+import json
+import os
+import secrets
+import socket
+import ssl
+import threading
+
+import certificates
+
+NAMESPACE = "mail"
+
+
+class ApiServer:
+    """Processes that are started with `env` ask it. Tests change `replicas`, and these for faults:
+
+    status   another HTTP status than 200: 404 is a StatefulSet that was deleted
+    body     bytes to answer with instead of the scale
+    silent   requests get no answer
+    """
+
+    def __init__(self, folder, replicas, name="storage", host="127.0.0.1"):
+        self.replicas, self.name = replicas, name
+        self.status, self.body, self.silent = 200, None, False
+        self.requests = 0
+        self.account = os.path.join(folder, "serviceaccount")
+        os.makedirs(self.account)
+        authority = certificates.Authority(self.account)
+        os.link(authority.ca, os.path.join(self.account, "ca.crt"))
+        self._write("namespace", NAMESPACE)
+        self.renew_token()
+        self._closed = threading.Event()
+        self._server = _Server(self, host, authority.issue("api", hosts=(f"IP:{host}",)))
+        threading.Thread(target=self._server.serve_forever, args=(0.05,), daemon=True).start()
+        self.env = {"KUBERNETES_SERVICE_HOST": host, "KUBERNETES_SERVICE_PORT": str(self._server.server_address[1]),
+                    "PILLARBOX_CLUSTER_STATEFULSET": name, "PILLARBOX_CLUSTER_SERVICE_ACCOUNT": self.account}
+
+    def _write(self, name, text):
+        path = os.path.join(self.account, name)
+        with open(path + ".new", "w") as f:
+            f.write(text)
+        os.rename(path + ".new", path)
+
+    def renew_token(self):
+        """The old token is refused from now on."""
+        self.token = secrets.token_urlsafe(900)
+        self._write("token", self.token)
+
+    def answer(self, path, authorization):
+        """(status, body), or None for no answer."""
+        self.requests += 1
+        if self.silent:
+            self._closed.wait(30)
+            return None
+        status = self.status
+        if authorization != f"Bearer {self.token}":
+            status = 401
+        elif path != f"/apis/apps/v1/namespaces/{NAMESPACE}/statefulsets/{self.name}/scale":
+            status = 403
+        if status != 200:
+            return status, json.dumps({"kind": "Status", "apiVersion": "v1", "status": "Failure", "code": status}).encode()
+        scale = {"kind": "Scale", "apiVersion": "autoscaling/v1", "metadata": {"name": self.name, "namespace": NAMESPACE},
+                 "spec": {"replicas": self.replicas} if self.replicas else {}, "status": {"replicas": 99}}
+        return status, self.body or json.dumps(scale).encode()
+
+    def close(self):
+        self._closed.set()
+        self._server.shutdown()
+        self._server.server_close()
+
+
+class _Handler(http.server.BaseHTTPRequestHandler):
+    protocol_version = "HTTP/1.1"
+    timeout = 30
+
+    def do_GET(self):
+        answer = self.server.api.answer(self.path, self.headers["Authorization"])
+        if answer is not None:
+            self.send_response(answer[0])
+            self.send_header("Content-Type", "application/json")
+            self.send_header("Content-Length", str(len(answer[1])))
+            self.end_headers()
+            self.wfile.write(answer[1])
+
+    def log_message(self, *_):
+        pass
+
+
+class _Server(http.server.ThreadingHTTPServer):
+    def __init__(self, api, host, certificate):
+        self.api = api
+        self.address_family = socket.AF_INET6 if ":" in host else socket.AF_INET
+        self.tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+        self.tls.load_cert_chain(*certificate)
+        super().__init__((host, 0), _Handler, bind_and_activate=False)
+        self.socket.bind((host, 0))  # server_bind would ask DNS for the host's name
+        self.server_address = self.socket.getsockname()
+        self.server_activate()
+
+    def finish_request(self, request, client_address):
+        try:
+            with self.tls.wrap_socket(request, server_side=True) as connection:
+                super().finish_request(connection, client_address)
+        except OSError:
+            pass  # the client has refused the certificate, or was stopped
