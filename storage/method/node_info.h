@@ -41,10 +41,12 @@ struct node_facts {
     struct u128 cluster_id;
     uint64_t uptime_ms;
     uint64_t wall_ms;
-    bool read_only;    /* above the watermark */
-    uint32_t shards;   /* account shards; numbers 0..shards exist */
-    uint8_t level;     /* that its program may be asked to understand (proto/rpc/level.h) */
-    bool self_started; /* storage/node/node_config.h */
+    uint64_t reserve_bytes;
+    uint64_t copy_bytes; /* sent of copies */
+    bool read_only;      /* above the watermark */
+    uint32_t shards;     /* account shards; numbers 0..shards exist */
+    uint8_t level;       /* that its program may be asked to understand (proto/rpc/level.h) */
+    bool self_started;   /* storage/node/node_config.h */
 };
 
 /* The condition of a member of the cluster, as this node sees it. */
@@ -76,6 +78,8 @@ struct node_info {
     /* The node's full-text index; both may be NULL. Account 0: all accounts. */
     void (*index)(void *ctx, struct node_index_info *out);
     enum err (*index_build)(void *ctx, struct shard_id shard, struct account_id account);
+    /* What the store can still take, the reserve included. May be NULL. */
+    uint64_t (*free_bytes)(void *ctx, const struct kv_stat *stat);
 };
 
 #ifdef __cplusplus

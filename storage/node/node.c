@@ -453,6 +453,7 @@ static void node_init(struct node *n, const struct node_config *cfg, struct buf 
                                      .warnings = cfg->warnings,
                                      .history_ms = cfg->history_ms,
                                      .history_bytes = cfg->history_bytes,
+                                     .reserve_bytes = cfg->reserve_bytes,
                                      .level_known = level_known(cfg)};
     n->cluster.node = &n->common;
 }

@@ -26,6 +26,7 @@ struct node_common {
     struct entry_warnings warnings;
     uint64_t history_ms; /* bounds of each shard's traces */
     uint64_t history_bytes;
+    uint64_t reserve_bytes;
     uint8_t level_known; /* the highest level of the cluster that this node may be asked to understand */
     bool self_started;   /* node_config.h */
 };

@@ -96,6 +96,11 @@ static enum err status_run(struct read_context *rc, const ProtobufCMessage *requ
     answer.map_bytes = stat.map_bytes;
     answer.used_bytes = stat.used_bytes;
     answer.file_bytes = stat.file_bytes;
+    answer.reserve_bytes = facts.reserve_bytes;
+    answer.copy_bytes = facts.copy_bytes;
+    if (rc->node->free_bytes != NULL) {
+        answer.free_bytes = rc->node->free_bytes(rc->node->ctx, &stat);
+    }
     return pb_pack(&answer.base, meta);
 }
 

@@ -7,6 +7,8 @@
 #include "storage/node/cluster/conditions.h"
 #include "storage/node/cluster/leaders.h"
 #include "storage/node/indexer/indexer.h"
+#include "storage/node/node_dir.h"
+#include "storage/node/writer/store_metrics.h"
 
 static void facts_node(void *ctx, struct node_facts *out)
 {
@@ -18,10 +20,18 @@ static void facts_node(void *ctx, struct node_facts *out)
         .cluster_id = f->node->cluster,
         .uptime_ms = clock_mono_ms(f->node->clock) - f->node->started_ms,
         .wall_ms = clock_wall_ms(f->node->clock),
+        .reserve_bytes = f->node->reserve_bytes,
+        .copy_bytes = stats.copy_bytes,
         .shards = f->node->n_shards - 1,
         .level = f->node->level_known,
         .read_only = stats.above_watermark,
     };
+}
+
+static uint64_t facts_free_bytes(void *ctx, const struct kv_stat *stat)
+{
+    const struct facts *f = ctx;
+    return store_free_bytes(stat, node_dir_free_bytes(f->node->data_dir));
 }
 
 static void facts_shard(void *ctx, struct shard_id shard, struct node_shard_info *out)
@@ -98,6 +108,7 @@ struct node_info facts_info(struct facts *f)
 {
     return (struct node_info){.ctx = f,
                               .facts = facts_node,
+                              .free_bytes = facts_free_bytes,
                               .shard = facts_shard,
                               .leader = facts_leader,
                               .group = facts_group,

@@ -32,13 +32,18 @@ static void turn_count(const struct node_common *n)
     metric_set(&metric_shards, n->n_shards);
 }
 
+uint64_t store_free_bytes(const struct kv_stat *st, uint64_t disk_bytes)
+{
+    uint64_t growth_bytes = u64_min(u64_minus(st->map_bytes, st->file_bytes), disk_bytes);
+    return growth_bytes + u64_minus(st->file_bytes, st->used_bytes);
+}
+
 static void space_look(const struct node_common *n)
 {
     struct kv_stat st;
     kv_stat(n->kv, &st);
     uint64_t disk_bytes = node_dir_free_bytes(n->data_dir);
-    uint64_t growth_bytes = u64_min(u64_minus(st.map_bytes, st.file_bytes), disk_bytes);
-    metric_set(&metric_free, (int64_t)(growth_bytes + u64_minus(st.file_bytes, st.used_bytes)));
+    metric_set(&metric_free, (int64_t)store_free_bytes(&st, disk_bytes));
     metric_set(&metric_map, (int64_t)st.map_bytes);
     metric_set(&metric_file, (int64_t)st.file_bytes);
     metric_set(&metric_used, (int64_t)st.used_bytes);

@@ -31,6 +31,7 @@ struct SettingOp {
         setting.acme_challenges = kind == PB__SETTING_KIND__SETTING_ACME_CHALLENGES ? &challenges : nullptr;
         setting.acme_lease = kind == PB__SETTING_KIND__SETTING_ACME_LEASE ? &lease : nullptr;
         setting.report_lease = kind == PB__SETTING_KIND__SETTING_REPORT_LEASE ? &lease : nullptr;
+        setting.backup = kind == PB__SETTING_KIND__SETTING_BACKUP ? &backup : nullptr;
         setting.sieve_mark = kind == PB__SETTING_KIND__SETTING_SIEVE_MARK ? &mark : nullptr;
         setting.sieve_global = kind == PB__SETTING_KIND__SETTING_SIEVE_GLOBAL ? &globals : nullptr;
         setting.srs_sender = kind == PB__SETTING_KIND__SETTING_SRS_SENDER ? &srs_sender : nullptr;
@@ -52,6 +53,7 @@ struct SettingOp {
     Pb__AcmeAccount account = PB__ACME_ACCOUNT__INIT;
     Pb__AcmeChallenges challenges = PB__ACME_CHALLENGES__INIT;
     Pb__Lease lease = PB__LEASE__INIT;
+    Pb__BackupTime backup = PB__BACKUP_TIME__INIT;
     Pb__SieveMark mark = PB__SIEVE_MARK__INIT;
     Pb__GlobalScripts globals = PB__GLOBAL_SCRIPTS__INIT;
     Pb__SrsSender srs_sender = PB__SRS_SENDER__INIT;
