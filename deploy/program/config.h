@@ -51,6 +51,8 @@ struct config {
     const char *cluster_peer_address;
     const char *cluster_rpc_address;
     const char *cluster_events_address;
+    const char *cluster_zone;
+    const char *cluster_host;
     const char *cluster_certificate;
     const char *cluster_key;
     const char *cluster_node_ca;

@@ -106,6 +106,12 @@ const struct config_key config_keys[] = {
         "The RPC address that frontends and nodes dial, if it differs from the first of storage.listen."),
     STR("cluster.events_address", cluster_events_address, "",
         "The address that frontends dial for change hints, if it differs from storage.publish."),
+    STR("cluster.zone", cluster_zone, "",
+        "The zone (rack, building) that this node runs in. A shard's replicas are spread over the zones. A zone from "
+        "`ctl node zone` goes before it (role storage)."),
+    STR("cluster.host", cluster_host, "",
+        "The machine that this node runs on, where several nodes may share one. A shard's replicas are spread over the "
+        "hosts (role storage)."),
     STR("cluster.certificate", cluster_certificate, "",
         "PEM chain of this process for mutual TLS between storage nodes, frontends and `ctl`. Empty: plain tcp, for "
         "loopback only."),

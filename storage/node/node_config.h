@@ -39,6 +39,8 @@ struct node_config {
     const char *peer_address;
     const char *rpc_address;
     const char *events_address;
+    const char *zone; /* where it runs; likewise */
+    const char *host;
     uint64_t replace_after_ms; /* a node that is not reached for so long is replaced where there is room; 0: never */
     uint8_t level_max; /* of the cluster, as long as this node has a say (proto/rpc/level.h); 0: as the program knows */
     const char *peer_listen; /* where other nodes dial; NULL or empty: this one stays alone */
