@@ -58,6 +58,7 @@ struct config {
     const char *cluster_node_ca;
     const char *cluster_frontend_ca;
     const char *cluster_operator_ca;
+    uint64_t cluster_ca_grace_ms;
     bool cluster_plain;
     uint64_t cluster_replace_after_ms;
     uint64_t cluster_level_max;
@@ -113,6 +114,11 @@ struct config {
     const char *imaps_listen;
     const char *managesieve_listen;
     const char *admin_listen;
+    const char *lmtp_networks;
+    /* what DNS says of us */
+    const char *public_hostname;
+    const char *public_ports;
+    const char *public_spf;
     /* behind balancers */
     const char *proxy_networks;
     uint64_t proxy_timeout_ms;

@@ -123,6 +123,9 @@ const struct config_key config_keys[] = {
     STR("cluster.operator_ca", cluster_operator_ca, "",
         "CA of operators (`ctl --node`). With it frontends may only call what mail needs. Empty: a frontend's "
         "certificate may do all that an operator's may (role storage)."),
+    MS("cluster.ca_grace", cluster_ca_grace_ms, "10 min", 0, 30 * DAY,
+       "When a CA is taken out of its file, open connections that it has vouched for go on for this long. New ones are "
+       "refused at once."),
     BOOL("cluster.plain", cluster_plain, "false",
          "Allow storage ports beyond loopback without cluster.certificate. Anybody who reaches them can then read and "
          "change everything."),
@@ -223,6 +226,9 @@ const struct config_key config_keys[] = {
     STR("submission.listen", submission_listen, "127.0.0.1:2587", "Mail from users (submission, STARTTLS)."),
     STR("submissions.listen", submissions_listen, "127.0.0.1:2465", "Mail from users (submission, implicit TLS)."),
     STR("lmtp.listen", lmtp_listen, "127.0.0.1:2424", "Mail from a trusted MTA (LMTP)."),
+    STR("lmtp.networks", lmtp_networks, "",
+        "Networks that may use LMTP, which checks neither logins nor senders, e.g. 127.0.0.1, ::1, 10.0.7.0/24. Empty: "
+        "everybody who reaches the port."),
     STR("pop3.listen", pop3_listen, "127.0.0.1:2110", "POP3."),
     STR("pop3s.listen", pop3s_listen, "127.0.0.1:2995", "POP3 over TLS."),
     STR("imap.listen", imap_listen, "127.0.0.1:2143", "IMAP."),
@@ -230,6 +236,16 @@ const struct config_key config_keys[] = {
     STR("managesieve.listen", managesieve_listen, "127.0.0.1:2419",
         "ManageSieve, by which users edit their Sieve scripts. If the default is taken, the server starts without it."),
     STR("admin.listen", admin_listen, "127.0.0.1:2080", "HTTP: /metrics, /healthz, /readyz."),
+
+    STR("public.hostname", public_hostname, "",
+        "The name that MX and SRV records point to. A frontend that has any key public.* writes all of them to the "
+        "directory, for `pillarbox ctl domain dns`. Empty: hostname."),
+    STR("public.ports", public_ports, "",
+        "The services that the world reaches, e.g. smtp, imaps, submission=2587. One without a number has its standard "
+        "port, and `standard` stands for all eight. Empty: those of the listeners."),
+    STR("public.spf", public_spf, "",
+        "SPF terms for the addresses from which mail leaves, e.g. ip4:192.0.2.0/28 include:example.net. `unknown`: no "
+        "SPF record is printed. Empty: mail leaves from the addresses of the host name."),
 
     STR("proxy.networks", proxy_networks, "",
         "Networks of the balancers, e.g. 10.0.5.0/24, 2001:db8:5::/64. Only they may connect to the proxy_listen "

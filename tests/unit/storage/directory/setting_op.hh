@@ -35,6 +35,7 @@ struct SettingOp {
         setting.sieve_mark = kind == PB__SETTING_KIND__SETTING_SIEVE_MARK ? &mark : nullptr;
         setting.sieve_global = kind == PB__SETTING_KIND__SETTING_SIEVE_GLOBAL ? &globals : nullptr;
         setting.srs_sender = kind == PB__SETTING_KIND__SETTING_SRS_SENDER ? &srs_sender : nullptr;
+        setting.public_profile = kind == PB__SETTING_KIND__SETTING_PUBLIC ? &profile : nullptr;
         op.setting = &setting;
     }
     SettingOp(const SettingOp &) = delete;
@@ -57,6 +58,7 @@ struct SettingOp {
     Pb__SieveMark mark = PB__SIEVE_MARK__INIT;
     Pb__GlobalScripts globals = PB__GLOBAL_SCRIPTS__INIT;
     Pb__SrsSender srs_sender = PB__SRS_SENDER__INIT;
+    Pb__PublicProfile profile = PB__PUBLIC_PROFILE__INIT;
     Pb__Setting setting = PB__SETTING__INIT;
     Pb__OpSettingSet op = PB__OP_SETTING_SET__INIT;
 };
