@@ -12,7 +12,6 @@
 #include "proto/tls/tls_pem.h"
 
 #define NAMES_MAX 4096
-#define DAY_S 86400
 
 /* The chain is kept in DER, which takes a fraction of the memory of parsed certificates. */
 struct tls_identity {
@@ -73,17 +72,6 @@ static enum err collect_names(struct tls_facts *f, const X509 *leaf)
         }
     }
     return OK;
-}
-
-static bool unix_time(const ASN1_TIME *t, int64_t *out_s)
-{
-    int days = 0;
-    int seconds = 0;
-    ASN1_TIME *epoch = ASN1_TIME_set(NULL, 0);
-    bool valid = epoch != NULL && ASN1_TIME_diff(&days, &seconds, epoch, t) == 1;
-    ASN1_TIME_free(epoch);
-    *out_s = (int64_t)days * DAY_S + seconds;
-    return valid;
 }
 
 /* --- reading --- */
@@ -163,8 +151,8 @@ static enum err identity_read(struct pem chain, struct pem key, struct tls_ident
     ERR_clear_error();
     TRY(tls_pem_parse_certificates(chain.path, chain.text, chain_take, &r, why));
     TRY(tls_pem_parse_key(key.path, key.text, r.leaf, &r.id->key, why));
-    if (!handshakes_take(r.id) || !unix_time(X509_get0_notBefore(r.leaf), &facts->not_before_s) ||
-        !unix_time(X509_get0_notAfter(r.leaf), &facts->not_after_s)) {
+    if (!handshakes_take(r.id) || !tls_unix_time(X509_get0_notBefore(r.leaf), &facts->not_before_s) ||
+        !tls_unix_time(X509_get0_notAfter(r.leaf), &facts->not_after_s)) {
         return EXPLAIN(why, ERR_TLS, "%s: a TLS server cannot use this certificate", chain.path);
     }
     TRY(collect_names(facts, r.leaf));

@@ -2,7 +2,8 @@
  * CA says what the other side is. Names are not checked. Only storage nodes are dialed, so the dialed side must be one.
  * For tcp streams only (stream.h).
  *
- * Threads: one struct rpc_tls serves any number of clients and servers on any threads. It outlives all of them. */
+ * Threads: one struct rpc_tls serves any number of clients and servers on any threads, also while one thread reloads
+ * it. It outlives all of them. */
 #ifndef PROTO_RPC_TLS_H
 #define PROTO_RPC_TLS_H
 
@@ -33,11 +34,25 @@ struct rpc_tls_config {
     const char *const *cas; /* at least one file; each may hold several certificates */
     size_t n_cas;
     const enum rpc_caller *callers; /* which callers each CA stands for; NULL: all stand for storage nodes */
+    bool node;                      /* the certificate is a storage node's, so the nodes' CAs should accept it */
+    uint64_t grace_ms;              /* how long open connections go on once their CA is in no file any more */
+};
+
+/* The period in which several certificates are all valid, in Unix time. */
+struct rpc_tls_period {
+    int64_t from_s, until_s;
 };
 
 /* ERR_IO, ERR_TLS (not PEM, or the key is of another certificate), ERR_NOMEM; the file and the reason go to why. */
 MUST_CHECK enum err rpc_tls_open(const struct rpc_tls_config *cfg, struct rpc_tls **out, struct buf *why);
+/* Reads the files again, for the handshakes that begin afterwards. After an error nothing has changed. Errors as above;
+ * ERR_TLS also when others would refuse the new certificate, but not the old one. */
+MUST_CHECK enum err rpc_tls_reload(struct rpc_tls *tls, const struct rpc_tls_config *cfg, struct buf *why);
 void rpc_tls_close(struct rpc_tls *tls);
+
+/* For the thread that reloads: of our own chain, and of the CAs of one kind of caller. False: there are none. */
+struct rpc_tls_period rpc_tls_own_period(const struct rpc_tls *tls);
+bool rpc_tls_cas_period(const struct rpc_tls *tls, enum rpc_caller caller, struct rpc_tls_period *out);
 
 #ifdef __cplusplus
 }

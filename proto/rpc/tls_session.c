@@ -21,7 +21,7 @@
 struct rpc_tls_session {
     struct tls_io io; /* first */
     SSL *ssl;
-    enum rpc_caller peer; /* written by the handshake (tls_internal.h) */
+    struct rpc_tls_peer peer;
     int fd;
     int send_flags; /* MSG_MORE while a record is written that others follow */
     size_t in_from, in_to;
@@ -78,16 +78,10 @@ enum err rpc_tls_session_new(const struct rpc_tls *tls, int fd, bool accepted, s
     }
     t->fd = fd;
     t->io = (struct tls_io){session_recv, session_send};
-    t->ssl = tls_io_ssl_new(tls->ctx, &t->io);
+    t->ssl = rpc_tls_ssl_new(tls, &t->io, accepted, &t->peer);
     if (t->ssl == NULL) {
         rpc_tls_session_free(t);
         return ERR_NOMEM;
-    }
-    SSL_set_app_data(t->ssl, &t->peer);
-    if (accepted) {
-        SSL_set_accept_state(t->ssl);
-    } else {
-        SSL_set_connect_state(t->ssl);
     }
     *out = t;
     return OK;
@@ -104,7 +98,7 @@ void rpc_tls_session_free(struct rpc_tls_session *t)
 
 enum rpc_caller rpc_tls_session_peer(const struct rpc_tls_session *t)
 {
-    return t->peer;
+    return t->peer.caller;
 }
 
 void rpc_tls_session_subject(const struct rpc_tls_session *t, char *out, size_t n)
@@ -132,22 +126,15 @@ const char *rpc_tls_session_failure(const struct rpc_tls_session *t)
 
 /* --- work --- */
 
-/* The verdict on the peer's certificate says more than BoringSSL's CERTIFICATE_VERIFY_FAILED. */
-static void failure_set(struct rpc_tls_session *t)
+/* Keeps the first failure. Returns as a failed read or write does. */
+static int session_fail(struct rpc_tls_session *t)
 {
-    if (t->failure[0] != '\0') {
-        return;
+    if (t->failure[0] == '\0') {
+        rpc_tls_failure_text(t->ssl, t->failure, sizeof(t->failure));
     }
-    const char *reason = ERR_reason_error_string(ERR_peek_error());
-    if (reason == NULL) {
-        reason = "TLS failed";
-    }
-    long verdict = SSL_get_verify_result(t->ssl);
-    if (verdict == X509_V_OK) {
-        (void)snprintf(t->failure, sizeof(t->failure), "%s", reason);
-        return;
-    }
-    (void)snprintf(t->failure, sizeof(t->failure), "%s: %s", reason, X509_verify_cert_error_string(verdict));
+    ERR_clear_error();
+    errno = EPROTO;
+    return -1;
 }
 
 /* Maps BoringSSL's result to that of read and write. */
@@ -155,7 +142,7 @@ static int tls_session_result(struct rpc_tls_session *t, int r)
 {
     int error = SSL_get_error(t->ssl, r);
     if (error == SSL_ERROR_SSL) {
-        failure_set(t);
+        return session_fail(t);
     }
     ERR_clear_error();
     switch (error) {
@@ -164,9 +151,6 @@ static int tls_session_result(struct rpc_tls_session *t, int r)
     case SSL_ERROR_WANT_READ:
     case SSL_ERROR_WANT_WRITE:
         errno = EAGAIN;
-        return -1;
-    case SSL_ERROR_SSL:
-        errno = EPROTO;
         return -1;
     default:
         return 0; /* the peer's end, or the socket's */
@@ -191,6 +175,9 @@ enum err rpc_tls_session_handshake(struct rpc_tls_session *t)
 
 ssize_t rpc_tls_session_read(struct rpc_tls_session *t, void *p, size_t n)
 {
+    if (!rpc_tls_peer_trusted(&t->peer)) {
+        return session_fail(t);
+    }
     ERR_clear_error();
     return tls_session_result(t, SSL_read(t->ssl, p, (int)size_min(n, INT_MAX)));
 }
@@ -199,6 +186,9 @@ ssize_t rpc_tls_session_read(struct rpc_tls_session *t, void *p, size_t n)
  */
 ssize_t rpc_tls_session_write(struct rpc_tls_session *t, const void *p, size_t n, bool more)
 {
+    if (!rpc_tls_peer_trusted(&t->peer)) {
+        return session_fail(t);
+    }
     ERR_clear_error();
     t->send_flags = more || n > RECORD_BYTES ? MSG_MORE : 0;
     int r = tls_session_result(t, SSL_write(t->ssl, p, (int)size_min(n, RECORD_BYTES)));

@@ -10,6 +10,7 @@
 
 #define CERTIFICATES_MAX 64 /* a file */
 #define ERROR_TEXT_BYTES 256
+#define DAY_S 86400
 
 static enum err pem_refuse(struct buf *why, const char *path, const char *reason)
 {
@@ -158,4 +159,15 @@ enum err tls_pem_identity(SSL_CTX *ctx, const char *chain_path, const char *key_
 {
     TRY(tls_pem_certificates(chain_path, take_own, ctx, why));
     return key_load(ctx, key_path, why);
+}
+
+bool tls_unix_time(const ASN1_TIME *t, int64_t *out_s)
+{
+    int days = 0;
+    int seconds = 0;
+    ASN1_TIME *epoch = ASN1_TIME_set(NULL, 0);
+    bool valid = epoch != NULL && ASN1_TIME_diff(&days, &seconds, epoch, t) == 1;
+    ASN1_TIME_free(epoch);
+    *out_s = (int64_t)days * DAY_S + seconds;
+    return valid;
 }

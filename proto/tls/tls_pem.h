@@ -27,6 +27,8 @@ MUST_CHECK enum err tls_pem_parse_key(const char *path, struct slice pem, const 
                                       struct buf *why);
 /* Our own certificate: its chain, leaf first, and its key. A key with a passphrase is refused. */
 MUST_CHECK enum err tls_pem_identity(SSL_CTX *ctx, const char *chain_path, const char *key_path, struct buf *why);
+/* A certificate's time. False: it is malformed, or memory is out. */
+bool tls_unix_time(const ASN1_TIME *t, int64_t *out_s);
 
 #ifdef __cplusplus
 }

@@ -132,7 +132,7 @@ class CertFolder
     for (const std::string &s : cas) {
         c.push_back(s.c_str());
     }
-    struct rpc_tls_config cfg = {certificate.c_str(), key.c_str(), c.data(), c.size(), nullptr};
+    struct rpc_tls_config cfg = {certificate.c_str(), key.c_str(), c.data(), c.size(), nullptr, false, 0};
     struct buf text;
     buf_init(&text, 4096);
     enum err e = rpc_tls_open(&cfg, out, &text);
