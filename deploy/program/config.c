@@ -213,8 +213,37 @@ static bool value_set(struct config *c, const struct config_key *k, const char *
     return true;
 }
 
+/* The variable that text begins with, as $(NAME), and the length of that. NULL: none, or it is not set. */
+static const char *variable_at(const char *text, size_t *out_n)
+{
+    char name[128];
+    if (strncmp(text, "$(", 2) != 0) {
+        return NULL;
+    }
+    size_t n = strspn(text + 2, "ABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_");
+    if (text[2 + n] != ')' || n >= sizeof(name)) {
+        return NULL;
+    }
+    snprintf(name, sizeof(name), "%.*s", (int)n, text + 2);
+    *out_n = n + 3;
+    return getenv(name);
+}
+
+/* Replaces each $(NAME) as Kubernetes does in a pod's environment: a variable that is not set stays as it is. */
+static enum err variables_expand(const char *text, struct buf *out)
+{
+    while (*text != '\0') {
+        size_t n = 0;
+        const char *value = variable_at(text, &n);
+        TRY(buf_append_slice(out, value != NULL ? slice_str(value) : slice_make(text, 1)));
+        text += value != NULL ? n : 1;
+    }
+    return buf_append_u8(out, 0);
+}
+
 void config_assign(struct config_loader *l, const char *where, const char *key, const char *value)
 {
+    SCOPED_BUF(expanded, FILE_BYTES_MAX);
     char text[600];
     char allowed[200];
     const struct config_key *k = config_key_find(key);
@@ -223,7 +252,7 @@ void config_assign(struct config_loader *l, const char *where, const char *key, 
         config_problem(l, where, text);
         return;
     }
-    if (!value_set(l->c, k, value)) {
+    if (variables_expand(value, &expanded) != OK || !value_set(l->c, k, (const char *)buf_slice(&expanded).p)) {
         allowed_text(k, allowed, sizeof(allowed));
         snprintf(text, sizeof(text), "bad value '%.200s' for %s: allowed is %s", value, key, allowed);
         config_problem(l, where, text);

@@ -253,6 +253,21 @@ TEST(Config, AnEmptyFileIsRefusedAndOneWithoutASettingIsSaidToBe)
     buf_fini(&why);
 }
 
+TEST(Config, AValueMayNameVariables)
+{
+    setenv("STORAGE_NAME", "x-$(STORAGE_NAME)", 1);
+    setenv("PILLARBOX_CLUSTER_PEER_ADDRESS", "$(STORAGE_NAME)", 1);
+    Loaded l = load("cluster.seeds: tcp://$(STORAGE_NAME)-0.$(STORAGE_NAME):2100\n"
+                    "reports.organization: $(NOT_SET) $() $STORAGE_NAME $(STORAGE_NAME\n");
+    unsetenv("STORAGE_NAME");
+    unsetenv("PILLARBOX_CLUSTER_PEER_ADDRESS");
+    ASSERT_EQ(l.e, OK) << l.why;
+    EXPECT_STREQ(l.c.cluster_seeds, "tcp://x-$(STORAGE_NAME)-0.x-$(STORAGE_NAME):2100");
+    EXPECT_STREQ(l.c.cluster_peer_address, "x-$(STORAGE_NAME)");
+    EXPECT_STREQ(l.c.reports_organization, "$(NOT_SET) $() $STORAGE_NAME $(STORAGE_NAME");
+    config_fini(&l.c);
+}
+
 TEST(Config, AMisspeltVariableIsNamed)
 {
     setenv("PILLARBOX_IMAP_LISTN", "x", 1);
