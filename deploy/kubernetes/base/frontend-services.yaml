@@ -1,8 +1,11 @@
+# Rendered from the chart by deploy/kubernetes/render.py.
 # Mail from other servers.
 apiVersion: v1
 kind: Service
 metadata:
   name: pillarbox-mx
+  labels:
+    app.kubernetes.io/name: pillarbox
 spec:
   selector:
     app.kubernetes.io/component: frontend
@@ -17,6 +20,8 @@ apiVersion: v1
 kind: Service
 metadata:
   name: pillarbox-mail
+  labels:
+    app.kubernetes.io/name: pillarbox
 spec:
   selector:
     app.kubernetes.io/component: frontend
@@ -49,6 +54,8 @@ apiVersion: v1
 kind: Service
 metadata:
   name: pillarbox-lmtp
+  labels:
+    app.kubernetes.io/name: pillarbox
 spec:
   selector:
     app.kubernetes.io/component: frontend

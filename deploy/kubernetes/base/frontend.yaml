@@ -1,8 +1,12 @@
+# Rendered from the chart by deploy/kubernetes/render.py.
 apiVersion: apps/v1
 kind: Deployment
 metadata:
   name: pillarbox-frontend
+  labels:
+    app.kubernetes.io/name: pillarbox
 spec:
+  # It stays beside the autoscaler: an apply that drops this field sets it to 1.
   replicas: 2
   strategy:
     rollingUpdate:
@@ -17,16 +21,19 @@ spec:
       labels:
         app.kubernetes.io/component: frontend
         app.kubernetes.io/name: pillarbox
+        pillarbox/storage: pillarbox-storage
     spec:
-      automountServiceAccountToken: false
-      enableServiceLinks: false
       # 5 s below, frontend.drain_timeout (25 s), and some.
       terminationGracePeriodSeconds: 45
+      automountServiceAccountToken: false
+      # The environment is configuration (PILLARBOX_*); addresses of Services do not belong there.
+      enableServiceLinks: false
       securityContext:
         runAsNonRoot: true
         runAsUser: 10001
         runAsGroup: 10001
         fsGroup: 10001
+        fsGroupChangePolicy: OnRootMismatch
         seccompProfile:
           type: RuntimeDefault
       affinity:
@@ -55,6 +62,11 @@ spec:
             # Only the relays send.
             - name: PILLARBOX_RELAY_ENABLED
               value: "false"
+            # The program puts this into the addresses that name it, so that they follow a namePrefix.
+            - name: STORAGE_NAME
+              valueFrom:
+                fieldRef:
+                  fieldPath: metadata.labels['pillarbox/storage']
           ports:
             - name: smtp
               containerPort: 2525
@@ -81,13 +93,19 @@ spec:
               # The listeners close at SIGTERM. By then no Service may lead here any more.
               sleep:
                 seconds: 5
+          resources:
+            limits:
+              memory: 2Gi
+            requests:
+              cpu: "1"
+              memory: 512Mi
           startupProbe:
             httpGet:
               path: /healthz
               port: admin
             periodSeconds: 1
             failureThreshold: 60
-          # A storage node answers and knows the leaders. Fails while the frontend drains.
+          # A storage node answers and knows the leaders. Fails while the process drains.
           readinessProbe:
             httpGet:
               path: /readyz
@@ -103,12 +121,6 @@ spec:
             periodSeconds: 10
             timeoutSeconds: 5
             failureThreshold: 6
-          resources:
-            requests:
-              cpu: "1"
-              memory: 512Mi
-            limits:
-              memory: 2Gi
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
@@ -145,6 +157,8 @@ spec:
         - name: tls
           secret:
             secretName: pillarbox-tls
+            # Frontends that order certificates by ACME start without it.
+            optional: true
             defaultMode: 288 # 0440: the group is fsGroup
         - name: login-key
           secret:

@@ -1,18 +1,22 @@
-# A cluster of three storage nodes, two frontends and two relays in one namespace: kubectl apply -k. What has to be done before and
-# after, and what an overlay usually changes: deploy/docs/KUBERNETES.md.
+# A cluster of three storage nodes, two frontends and two relays in one namespace: kubectl apply -k. The secrets that it needs,
+# and what an overlay usually changes: deploy/docs/KUBERNETES.md. The files in config/ are rendered from the chart, like most here.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources:
   - storage.yaml
+  - storage-account.yaml
   - storage-service.yaml
   - storage-budget.yaml
   - storage-join.yaml
   - frontend.yaml
+  - frontend-autoscaler.yaml
   - frontend-services.yaml
   - frontend-budget.yaml
   - relay.yaml
   - relay-budget.yaml
   - network-policy.yaml
+configurations:
+  - names.yaml
 # Names end in a hash of the content: a changed configuration restarts what uses it, one pod after the other.
 configMapGenerator:
   - name: pillarbox-storage

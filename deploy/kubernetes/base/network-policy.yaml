@@ -1,8 +1,11 @@
-# Storage is for storage nodes, frontends, relays and the Job; admin (probes, metrics) for anybody in the cluster.
+# Rendered from the chart by deploy/kubernetes/render.py.
+# Storage is for storage nodes, frontends, relays and the Jobs; admin (probes, metrics) for anybody in the cluster.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
   name: pillarbox-storage
+  labels:
+    app.kubernetes.io/name: pillarbox
 spec:
   podSelector:
     matchLabels:
@@ -34,6 +37,8 @@ apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
   name: pillarbox-frontend
+  labels:
+    app.kubernetes.io/name: pillarbox
 spec:
   podSelector:
     matchLabels:
@@ -66,6 +71,8 @@ apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
   name: pillarbox-relay
+  labels:
+    app.kubernetes.io/name: pillarbox
 spec:
   podSelector:
     matchLabels:

@@ -1,7 +1,10 @@
+# Rendered from the chart by deploy/kubernetes/render.py.
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
   name: pillarbox-relay
+  labels:
+    app.kubernetes.io/name: pillarbox
 spec:
   maxUnavailable: 1
   selector:

@@ -1,8 +1,11 @@
+# Rendered from the chart by deploy/kubernetes/render.py.
 # Relays send queued mail. They have the frontends' configuration and certificate, and no port for clients.
 apiVersion: apps/v1
 kind: Deployment
 metadata:
   name: pillarbox-relay
+  labels:
+    app.kubernetes.io/name: pillarbox
 spec:
   replicas: 2
   strategy:
@@ -18,16 +21,21 @@ spec:
       labels:
         app.kubernetes.io/component: relay
         app.kubernetes.io/name: pillarbox
+        pillarbox/storage: pillarbox-storage
+      annotations:
+        kubectl.kubernetes.io/default-container: relay
     spec:
-      automountServiceAccountToken: false
-      enableServiceLinks: false
       # frontend.drain_timeout (25 s), and some.
       terminationGracePeriodSeconds: 45
+      automountServiceAccountToken: false
+      # The environment is configuration (PILLARBOX_*); addresses of Services do not belong there.
+      enableServiceLinks: false
       securityContext:
         runAsNonRoot: true
         runAsUser: 10001
         runAsGroup: 10001
         fsGroup: 10001
+        fsGroupChangePolicy: OnRootMismatch
         seccompProfile:
           type: RuntimeDefault
       affinity:
@@ -65,16 +73,27 @@ spec:
             # A smarthost may be a Service, whose name only the cluster's DNS knows.
             - name: PILLARBOX_DNS_SMARTHOSTS_BY_SYSTEM
               value: "true"
+            # The program puts this into the addresses that name it, so that they follow a namePrefix.
+            - name: STORAGE_NAME
+              valueFrom:
+                fieldRef:
+                  fieldPath: metadata.labels['pillarbox/storage']
           ports:
             - name: admin
               containerPort: 2080
+          resources:
+            limits:
+              memory: 1Gi
+            requests:
+              cpu: 250m
+              memory: 256Mi
           startupProbe:
             httpGet:
               path: /healthz
               port: admin
             periodSeconds: 1
             failureThreshold: 60
-          # A storage node answers and knows the leaders. Fails while the relay drains.
+          # A storage node answers and knows the leaders. Fails while the process drains.
           readinessProbe:
             httpGet:
               path: /readyz
@@ -90,12 +109,6 @@ spec:
             periodSeconds: 10
             timeoutSeconds: 5
             failureThreshold: 6
-          resources:
-            requests:
-              cpu: 250m
-              memory: 256Mi
-            limits:
-              memory: 1Gi
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true

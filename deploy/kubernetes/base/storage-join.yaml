@@ -1,13 +1,13 @@
-# Adds the nodes besides the first to the cluster, as soon as there is one; run again it changes nothing. To the nodes it is
-# an operator when that Secret is there (its files take the place of the frontend's), else a frontend.
+# This Job is never applied: nodes join by themselves, and kustomize leaves out what is marked as local.
+# It is here because kustomize fails on an older overlay's patch if the patch's target is gone.
 apiVersion: batch/v1
 kind: Job
 metadata:
   name: pillarbox-storage-join
+  annotations:
+    config.kubernetes.io/local-config: "true"
 spec:
-  # Until the operator has made the cluster on the first node: about a day.
   backoffLimit: 500
-  # A Job cannot be changed. Once it is gone, another version's manifests can be applied.
   ttlSecondsAfterFinished: 300
   template:
     metadata:

@@ -1,8 +1,11 @@
-# Names for the pods. Nodes must reach each other before they are ready: it takes a majority of them to become so.
+# Rendered from the chart by deploy/kubernetes/render.py.
+# Names for the pods. Nodes must reach each other before they are ready, and while they drain.
 apiVersion: v1
 kind: Service
 metadata:
   name: pillarbox-storage
+  labels:
+    app.kubernetes.io/name: pillarbox
 spec:
   clusterIP: None
   publishNotReadyAddresses: true

@@ -1,7 +1,10 @@
+# Rendered from the chart by deploy/kubernetes/render.py.
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
   name: pillarbox-storage
+  labels:
+    app.kubernetes.io/name: pillarbox
 spec:
   replicas: 3
   serviceName: pillarbox-storage
@@ -18,11 +21,14 @@ spec:
       labels:
         app.kubernetes.io/component: storage
         app.kubernetes.io/name: pillarbox
+        pillarbox/storage: pillarbox-storage
     spec:
+      serviceAccountName: pillarbox-storage-scale
+      # A pod that is scaled away drains first. Any other stops within seconds.
+      terminationGracePeriodSeconds: 21600
       automountServiceAccountToken: false
       # The environment is configuration (PILLARBOX_*); addresses of Services do not belong there.
       enableServiceLinks: false
-      terminationGracePeriodSeconds: 60
       securityContext:
         runAsNonRoot: true
         runAsUser: 10001
@@ -60,11 +66,11 @@ spec:
                   fieldPath: metadata.name
             # The peer address is the node's name in the node table: it stays the same wherever the pod runs.
             - name: PILLARBOX_CLUSTER_PEER_ADDRESS
-              value: tcp://$(POD_NAME).pillarbox-storage:2102
+              value: tcp://$(POD_NAME).$(STORAGE_NAME):2102
             - name: PILLARBOX_CLUSTER_RPC_ADDRESS
-              value: tcp://$(POD_NAME).pillarbox-storage:2100
+              value: tcp://$(POD_NAME).$(STORAGE_NAME):2100
             - name: PILLARBOX_CLUSTER_EVENTS_ADDRESS
-              value: tcp://$(POD_NAME).pillarbox-storage:2101
+              value: tcp://$(POD_NAME).$(STORAGE_NAME):2101
             # Operators have a CA of their own when their Secret is there: it says where that is.
             - name: PILLARBOX_CLUSTER_OPERATOR_CA
               valueFrom:
@@ -72,6 +78,24 @@ spec:
                   name: pillarbox-operator
                   key: operator-ca
                   optional: true
+            # The program puts this into the addresses that name it, so that they follow a namePrefix.
+            - name: STORAGE_NAME
+              valueFrom:
+                fieldRef:
+                  fieldPath: metadata.labels['pillarbox/storage']
+            # An overlay may have a copy of the configuration that says `wait`, and nothing here would add its nodes.
+            - name: PILLARBOX_CLUSTER_START
+              value: auto
+            - name: PILLARBOX_CLUSTER_STATEFULSET
+              value: $(STORAGE_NAME)
+            - name: PILLARBOX_CLUSTER_HOST
+              valueFrom:
+                fieldRef:
+                  fieldPath: spec.nodeName
+            - name: PILLARBOX_CLUSTER_ZONE
+              valueFrom:
+                fieldRef:
+                  fieldPath: metadata.labels['topology.kubernetes.io/zone']
           ports:
             - name: rpc
               containerPort: 2100
@@ -81,6 +105,10 @@ spec:
               containerPort: 2102
             - name: admin
               containerPort: 2081
+          lifecycle:
+            preStop:
+              exec:
+                command: [/usr/bin/pillarbox, prestop, --config, /etc/pillarbox/pillarbox.yaml]
           # /healthz answers before the store is opened, so replaying a long log does not count as a slow start.
           startupProbe:
             httpGet:
@@ -88,14 +116,15 @@ spec:
               port: admin
             periodSeconds: 2
             failureThreshold: 300
-          # Ready when the node knows a leader for every shard. A node that is not ready needs no restart.
+            terminationGracePeriodSeconds: 60
+          # Ready means that the next node may stop. A node that is not ready needs no restart.
           readinessProbe:
             httpGet:
               path: /readyz
               port: admin
             periodSeconds: 2
             timeoutSeconds: 2
-            failureThreshold: 3
+            failureThreshold: 2
           # The process answers. This needs no majority, since a partition must not restart the nodes that it cut off.
           livenessProbe:
             httpGet:
@@ -104,12 +133,13 @@ spec:
             periodSeconds: 10
             timeoutSeconds: 5
             failureThreshold: 6
+            terminationGracePeriodSeconds: 60
           resources:
+            limits:
+              memory: 4Gi
             requests:
               cpu: "1"
               memory: 1Gi
-            limits:
-              memory: 4Gi
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
@@ -124,6 +154,9 @@ spec:
               readOnly: true
             - name: cluster
               mountPath: /etc/pillarbox/cluster
+              readOnly: true
+            - name: service-account
+              mountPath: /var/run/secrets/kubernetes.io/serviceaccount
               readOnly: true
       volumes:
         - name: config
@@ -141,6 +174,20 @@ spec:
                   items:
                     - key: operator-ca.crt
                       path: operator-ca.crt
+        # Only the node gets the token, and no container that is added to the pod.
+        - name: service-account
+          projected:
+            defaultMode: 288 # 0440: the group is fsGroup
+            sources:
+              - serviceAccountToken:
+                  path: token
+              - configMap:
+                  name: kube-root-ca.crt
+              - downwardAPI:
+                  items:
+                    - path: namespace
+                      fieldRef:
+                        fieldPath: metadata.namespace
   volumeClaimTemplates:
     - metadata:
         name: data

@@ -1,24 +1,26 @@
 # Configuration of the frontends and the relays.
 hostname: mail.example.test
-frontend:
-  storage: tcp://pillarbox-storage-0.pillarbox-storage:2100,tcp://pillarbox-storage-1.pillarbox-storage:2100,tcp://pillarbox-storage-2.pillarbox-storage:2100
-  # One loop for each CPU of its limit; the program would count those of the host.
-  threads: 2
-cluster:
-  certificate: /etc/pillarbox/cluster/tls.crt
-  key: /etc/pillarbox/cluster/tls.key
-  node_ca: /etc/pillarbox/cluster/node-ca.crt
-tls:
-  certificate: /etc/pillarbox/tls/tls.crt
-  key: /etc/pillarbox/tls/tls.key
+# For `ctl domain dns`: the Services have the standard ports, and mail leaves from addresses that only you know.
+public.ports: standard
+public.spf: "unknown"
+frontend.storage: tcp://$(STORAGE_NAME)-0.$(STORAGE_NAME):2100,tcp://$(STORAGE_NAME)-1.$(STORAGE_NAME):2100,tcp://$(STORAGE_NAME)-2.$(STORAGE_NAME):2100
+# The program would start a loop for each CPU of the host.
+frontend.threads: 2
+cluster.certificate: /etc/pillarbox/cluster/tls.crt
+cluster.key: /etc/pillarbox/cluster/tls.key
+cluster.node_ca: /etc/pillarbox/cluster/node-ca.crt
+tls.certificate: /etc/pillarbox/tls/tls.crt
+tls.key: /etc/pillarbox/tls/tls.key
 auth.key_file: /etc/pillarbox/login/key
 smtp.listen: "*:2525"
 submission.listen: "*:2587"
 submissions.listen: "*:2465"
-lmtp.listen: "*:2424"
-pop3.listen: "*:2110"
-pop3s.listen: "*:2995"
 imap.listen: "*:2143"
 imaps.listen: "*:2993"
+pop3.listen: "*:2110"
+pop3s.listen: "*:2995"
 managesieve.listen: "*:2419"
 admin.listen: "*:2080"
+lmtp.listen: "*:2424"
+# LMTP asks for no password. Name the network of the pods that deliver by it.
+lmtp.networks: "10.0.0.0/8, 100.64.0.0/10, 172.16.0.0/12, 192.168.0.0/16, 240.0.0.0/4, fc00::/7"

@@ -1,15 +1,14 @@
-# Configuration of the storage nodes. Addresses under which a pod is reached are in the environment: they have its name in them.
+# Configuration of the storage nodes. What differs from pod to pod is in the environment, which overrides this file.
 data_dir: /var/lib/pillarbox
-storage:
-  listen: tcp://*:2100
-  publish: tcp://*:2101
-  admin: "*:2081"
-cluster:
-  # Nothing makes a cluster by itself: a node that lost its volume would make a second one.
-  start: wait
-  seeds: tcp://pillarbox-storage-0.pillarbox-storage:2100,tcp://pillarbox-storage-1.pillarbox-storage:2100,tcp://pillarbox-storage-2.pillarbox-storage:2100
-  peer_listen: tcp://*:2102
-  certificate: /etc/pillarbox/cluster/tls.crt
-  key: /etc/pillarbox/cluster/tls.key
-  node_ca: /etc/pillarbox/cluster/node-ca.crt
-  frontend_ca: /etc/pillarbox/cluster/frontend-ca.crt
+storage.listen: tcp://*:2100
+storage.publish: tcp://*:2101
+storage.admin: "*:2081"
+# Expunged messages and removed accounts can be brought back for this long.
+storage.undelete_retention: 7 d
+cluster.start: auto
+cluster.seeds: tcp://$(STORAGE_NAME)-0.$(STORAGE_NAME):2100,tcp://$(STORAGE_NAME)-1.$(STORAGE_NAME):2100,tcp://$(STORAGE_NAME)-2.$(STORAGE_NAME):2100
+cluster.peer_listen: tcp://*:2102
+cluster.certificate: /etc/pillarbox/cluster/tls.crt
+cluster.key: /etc/pillarbox/cluster/tls.key
+cluster.node_ca: /etc/pillarbox/cluster/node-ca.crt
+cluster.frontend_ca: /etc/pillarbox/cluster/frontend-ca.crt

@@ -1,0 +1,8 @@
+# The label pillarbox/storage follows an overlay's namePrefix and nameSuffix. The nodes' addresses are made of it.
+nameReference:
+  - kind: StatefulSet
+    fieldSpecs:
+      - kind: StatefulSet
+        path: spec/template/metadata/labels/pillarbox\/storage
+      - kind: Deployment
+        path: spec/template/metadata/labels/pillarbox\/storage

@@ -1,0 +1,1 @@
+../../../integrations/prometheus/alerts.yml

@@ -1,0 +1,99 @@
+{{/* (list TEXT KEYS): a configuration file, in which the keys of the values replace the chart's. */}}
+{{- define "pillarbox.withKeys" -}}
+{{- if index . 1 -}}
+{{- $keys := fromYaml (index . 0) -}}
+{{- range $key, $value := index . 1 }}{{ $_ := set $keys $key $value }}{{ end -}}
+{{- toYaml $keys -}}
+{{- else -}}
+{{- index . 0 -}}
+{{- end -}}
+{{- end }}
+
+{{- define "pillarbox.storageConfig" -}}
+{{- include "pillarbox.withKeys" (list (include "pillarbox.storageKeys" .) .Values.storage.config) -}}
+{{- end }}
+
+{{- define "pillarbox.frontendConfig" -}}
+{{- include "pillarbox.withKeys" (list (include "pillarbox.frontendKeys" .) .Values.frontend.config) -}}
+{{- end }}
+
+{{- define "pillarbox.start" -}}
+{{- ternary "restore" "auto" .Values.restore.enabled -}}
+{{- end }}
+
+{{- define "pillarbox.storageKeys" -}}
+# Configuration of the storage nodes. What differs from pod to pod is in the environment, which overrides this file.
+data_dir: /var/lib/pillarbox
+storage.listen: tcp://*:2100
+storage.publish: tcp://*:2101
+storage.admin: "*:2081"
+# Expunged messages and removed accounts can be brought back for this long.
+storage.undelete_retention: 7 d
+cluster.start: {{ include "pillarbox.start" . }}
+cluster.seeds: {{ include "pillarbox.seeds" . }}
+cluster.peer_listen: tcp://*:2102
+cluster.certificate: /etc/pillarbox/cluster/tls.crt
+cluster.key: /etc/pillarbox/cluster/tls.key
+cluster.node_ca: /etc/pillarbox/cluster/node-ca.crt
+cluster.frontend_ca: /etc/pillarbox/cluster/frontend-ca.crt
+{{- if or .Values.certManager.enabled .Values.certificates.generate }}
+cluster.operator_ca: /etc/pillarbox/cluster/operator-ca.crt
+{{- end }}
+{{- end }}
+
+{{- define "pillarbox.frontendKeys" -}}
+# Configuration of the frontends and the relays.
+hostname: {{ .Values.hostname }}
+# For `ctl domain dns`: the Services have the standard ports, and mail leaves from addresses that only you know.
+public.ports: standard
+public.spf: {{ .Values.spf | default "unknown" | quote }}
+frontend.storage: {{ include "pillarbox.seeds" . }}
+# The program would start a loop for each CPU of the host.
+frontend.threads: 2
+cluster.certificate: /etc/pillarbox/cluster/tls.crt
+cluster.key: /etc/pillarbox/cluster/tls.key
+cluster.node_ca: /etc/pillarbox/cluster/node-ca.crt
+tls.certificate: /etc/pillarbox/tls/tls.crt
+tls.key: /etc/pillarbox/tls/tls.key
+auth.key_file: /etc/pillarbox/login/key
+{{- range include "pillarbox.publicPorts" . | fromYamlArray }}
+{{ .name }}.listen: "*:{{ .plain }}"
+{{- if $.Values.proxy.enabled }}
+{{ .name }}.proxy_listen: "*:{{ .proxied }}"
+{{- end }}
+{{- end }}
+admin.listen: "*:2080"
+lmtp.listen: "*:2424"
+# LMTP asks for no password. Name the network of the pods that deliver by it.
+lmtp.networks: {{ join ", " .Values.lmtp.networks | quote }}
+{{- if .Values.proxy.enabled }}
+proxy.networks: {{ join ", " .Values.proxy.networks | quote }}
+{{- end }}
+{{- if .Values.acme.enabled }}
+acme.directory: {{ .Values.acme.directory | quote }}
+acme.contact: {{ .Values.acme.contact | quote }}
+{{- end }}
+{{- if .Values.rspamd.enabled }}
+rspamd.url: {{ .Values.rspamd.url | default (printf "http://%s-rspamd:11333" (include "pillarbox.name" .)) | quote }}
+{{- end }}
+{{- end }}
+
+{{/* What the relays' resolver reads in place of the image's file. Empty: that file will do. */}}
+{{- define "pillarbox.resolverConfig" -}}
+{{- with .Values.relay.resolver -}}
+{{- if or .forwarders (not .validate) -}}
+include: /etc/unbound/unbound.conf
+server:
+  module-config: "{{ if .validate }}validator {{ end }}iterator"
+  {{- if .forwarders }}
+  # The forwarders may know names below this one, which the resolver would deny by itself.
+  local-zone: "test." nodefault
+forward-zone:
+  name: "."
+  {{- range .forwarders }}
+  forward-addr: {{ . }}
+  {{- end }}
+  {{- end }}
+{{- end -}}
+{{- end -}}
+{{- end }}

@@ -1,0 +1,103 @@
+apiVersion: apps/v1
+kind: Deployment
+metadata:
+  {{- include "pillarbox.workloadMetadata" (list . "frontend" .Values.frontend.replicas) | nindent 2 }}
+spec:
+  {{- if .Values.kustomize }}
+  # It stays beside the autoscaler: an apply that drops this field sets it to 1.
+  {{- end }}
+  replicas: {{ include "pillarbox.replicas" (list . "Deployment" "frontend" .Values.frontend.replicas) }}
+  strategy:
+    rollingUpdate:
+      maxUnavailable: 0
+      maxSurge: 1
+  selector:
+    matchLabels:
+      {{- include "pillarbox.podLabels" (list . "frontend") | nindent 6 }}
+  template:
+    metadata:
+      {{- include "pillarbox.podMetadata" (list . "frontend" .Values.frontend.podAnnotations (include "pillarbox.frontendConfig" .)) | nindent 6 }}
+    spec:
+      # 5 s below, frontend.drain_timeout (25 s), and some.
+      terminationGracePeriodSeconds: 45
+      {{- include "pillarbox.pod" . | nindent 6 }}
+      {{- with include "pillarbox.nodes" .Values.frontend }}{{ nindent 6 . }}{{ end }}
+      {{- include "pillarbox.spreadByHost" (list . "frontend" "preferred") | nindent 6 }}
+      {{- include "pillarbox.spreadByZone" (list . "frontend" "preferred") | nindent 6 }}
+      containers:
+        - name: frontend
+          {{- include "pillarbox.image" . | nindent 10 }}
+          args: [frontend, --config, /etc/pillarbox/pillarbox.yaml]
+          env:
+            # Only the relays send.
+            - name: PILLARBOX_RELAY_ENABLED
+              value: "false"
+            {{- if .Values.kustomize }}
+            {{- include "pillarbox.storageNameEnv" . | nindent 12 }}
+            {{- end }}
+          ports:
+            - name: smtp
+              containerPort: 2525
+            - name: submission
+              containerPort: 2587
+            - name: submissions
+              containerPort: 2465
+            - name: lmtp
+              containerPort: 2424
+            - name: pop3
+              containerPort: 2110
+            - name: pop3s
+              containerPort: 2995
+            - name: imap
+              containerPort: 2143
+            - name: imaps
+              containerPort: 2993
+            - name: managesieve
+              containerPort: 2419
+            - name: admin
+              containerPort: 2080
+            {{- if .Values.acme.enabled }}
+            - name: acme
+              containerPort: 2880
+            {{- end }}
+            {{- if .Values.proxy.enabled }}
+            {{- range include "pillarbox.publicPorts" . | fromYamlArray }}
+            - name: proxy-{{ .port }}
+              containerPort: {{ .proxied }}
+            {{- end }}
+            {{- end }}
+          lifecycle:
+            preStop:
+              # The listeners close at SIGTERM. By then no Service may lead here any more.
+              sleep:
+                seconds: 5
+          resources:
+            {{- toYaml .Values.frontend.resources | nindent 12 }}
+          {{- include "pillarbox.frontendContainer" . | nindent 10 }}
+            - name: tls
+              mountPath: /etc/pillarbox/tls
+              readOnly: true
+            - name: login-key
+              mountPath: /etc/pillarbox/login
+              readOnly: true
+            - name: spool
+              mountPath: /var/tmp
+      volumes:
+        # Large mail waits here while it is judged: smtp.spool_dir, up to smtp.spool_size (4 GiB).
+        - name: spool
+          emptyDir:
+            sizeLimit: 5Gi
+        {{- include "pillarbox.frontendVolumes" . | nindent 8 }}
+        - name: tls
+          secret:
+            secretName: {{ include "pillarbox.tlsSecret" . }}
+            {{- if or .Values.acme.enabled .Values.kustomize }}
+            # Frontends that order certificates by ACME start without it.
+            optional: true
+            {{- end }}
+            defaultMode: 288 # 0440: the group is fsGroup
+        - name: login-key
+          secret:
+            secretName: {{ include "pillarbox.name" . }}-login-key
+            optional: true
+            defaultMode: 288 # 0440: the group is fsGroup

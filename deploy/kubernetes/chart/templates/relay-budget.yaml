@@ -1,0 +1,1 @@
+{{ include "pillarbox.budget" (list . "relay") }}

@@ -1,0 +1,76 @@
+{{- $resolver := include "pillarbox.resolverConfig" . -}}
+{{- $annotations := merge (dict "kubectl.kubernetes.io/default-container" "relay") .Values.relay.podAnnotations -}}
+# Relays send queued mail. They have the frontends' configuration and certificate, and no port for clients.
+apiVersion: apps/v1
+kind: Deployment
+metadata:
+  {{- include "pillarbox.workloadMetadata" (list . "relay" .Values.relay.replicas) | nindent 2 }}
+spec:
+  replicas: {{ include "pillarbox.replicas" (list . "Deployment" "relay" .Values.relay.replicas) }}
+  strategy:
+    rollingUpdate:
+      maxUnavailable: 0
+      maxSurge: 1
+  selector:
+    matchLabels:
+      {{- include "pillarbox.podLabels" (list . "relay") | nindent 6 }}
+  template:
+    metadata:
+      {{- include "pillarbox.podMetadata" (list . "relay" $annotations (print (include "pillarbox.frontendConfig" .) $resolver)) | nindent 6 }}
+    spec:
+      # frontend.drain_timeout (25 s), and some.
+      terminationGracePeriodSeconds: 45
+      {{- include "pillarbox.pod" . | nindent 6 }}
+      {{- with include "pillarbox.nodes" .Values.relay }}{{ nindent 6 . }}{{ end }}
+      {{- include "pillarbox.spreadByHost" (list . "relay" "preferred") | nindent 6 }}
+      containers:
+        # DANE needs answers that were validated on loopback; the cluster's DNS does not validate.
+        - name: resolver
+          {{- include "pillarbox.image" . | nindent 10 }}
+          command: [/usr/sbin/unbound, -d{{ if $resolver }}, -c, /etc/pillarbox/resolver/unbound.conf{{ end }}]
+          resources:
+            requests:
+              cpu: 50m
+              memory: 64Mi
+            limits:
+              memory: 256Mi
+          {{- include "pillarbox.containerSecurity" . | nindent 10 }}
+          {{- if $resolver }}
+          volumeMounts:
+            - name: resolver
+              mountPath: /etc/pillarbox/resolver
+              readOnly: true
+          {{- end }}
+        - name: relay
+          {{- include "pillarbox.image" . | nindent 10 }}
+          args: [relay, --config, /etc/pillarbox/pillarbox.yaml]
+          env:
+            - name: PILLARBOX_DNS_SERVERS
+              value: 127.0.0.1:5353
+            # A smarthost may be a Service, whose name only the cluster's DNS knows.
+            - name: PILLARBOX_DNS_SMARTHOSTS_BY_SYSTEM
+              value: "true"
+            {{- if .Values.kustomize }}
+            {{- include "pillarbox.storageNameEnv" . | nindent 12 }}
+            {{- end }}
+          ports:
+            - name: admin
+              containerPort: 2080
+          resources:
+            {{- toYaml .Values.relay.resources | nindent 12 }}
+          {{- include "pillarbox.frontendContainer" . | nindent 10 }}
+      volumes:
+        {{- include "pillarbox.frontendVolumes" . | nindent 8 }}
+        {{- if $resolver }}
+        - name: resolver
+          configMap:
+            name: {{ include "pillarbox.name" . }}-resolver
+---
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  {{- include "pillarbox.metadata" (list . "resolver") | nindent 2 }}
+data:
+  unbound.conf: |
+    {{- $resolver | nindent 4 }}
+        {{- end }}

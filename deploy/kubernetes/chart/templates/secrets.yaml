@@ -1,0 +1,51 @@
+{{- $name := include "pillarbox.name" . -}}
+{{- $serial := toString .Values.certificates.serial -}}
+{{- if and .Values.certificates.generate (not .Values.certManager.enabled) }}
+{{- $roles := list "node" "frontend" "operator" }}
+{{- $cas := (lookup "v1" "Secret" .Release.Namespace (print $name "-cas")).data }}
+{{- if not $cas }}
+  {{- if lookup "v1" "Secret" .Release.Namespace (print $name "-node") }}
+    {{- fail (printf "The Secret %s-node is there, but %s-cas is not, and new CAs would cut the processes off from each other. Bring it back, or set certificates.generate=false." $name $name) }}
+  {{- end }}
+  {{- $cas = dict }}
+  {{- range $roles }}
+    {{- $ca := genCAWithKey (printf "Pillarbox %s CA" .) 3650 (genPrivateKey "ecdsa") }}
+    {{- $_ := set $cas (print . "-ca.crt") (b64enc $ca.Cert) }}
+    {{- $_ := set $cas (print . "-ca.key") (b64enc $ca.Key) }}
+  {{- end }}
+{{- end }}
+---
+# The CAs of the certificates between processes. No pod mounts it, and every upgrade keeps it.
+apiVersion: v1
+kind: Secret
+metadata:
+  {{- include "pillarbox.metadata" (list . "cas") | nindent 2 }}
+data:
+  {{- toYaml $cas | nindent 2 }}
+{{- range $role := $roles }}
+{{- $ca := buildCustomCert (get $cas (print $role "-ca.crt")) (get $cas (print $role "-ca.key")) }}
+{{- $leaf := genSignedCertWithKey $role nil nil 730 $ca (genPrivateKey "ecdsa") }}
+{{- $data := merge (dict "tls.crt" (b64enc $leaf.Cert) "tls.key" (b64enc $leaf.Key)) (pick $cas "node-ca.crt") }}
+{{- if eq $role "node" }}{{ $data = merge $data (pick $cas "frontend-ca.crt") }}{{ end }}
+{{- if eq $role "operator" }}{{ $data = merge $data (pick $cas "operator-ca.crt") }}{{ end }}
+---
+{{ include "pillarbox.issuedSecret" (list $ $role $serial (include "pillarbox.keptSecret" (list $ $role $serial) | fromYaml) $data) }}
+{{- end }}
+{{- end }}
+{{- if .Values.certificates.generate }}
+---
+# With this key all frontends know a login that one of them has verified.
+apiVersion: v1
+kind: Secret
+metadata:
+  {{- include "pillarbox.metadata" (list . "login-key") | nindent 2 }}
+data:
+  key: {{ dig "data" "key" (randAlphaNum 64 | b64enc) (lookup "v1" "Secret" .Release.Namespace (print $name "-login-key")) }}
+{{- end }}
+{{- if include "pillarbox.selfSigned" . }}
+{{- $for := print .Values.hostname " " $serial }}
+{{- $own := genSelfSignedCertWithKey .Values.hostname nil (list .Values.hostname) 730 (genPrivateKey "ecdsa") }}
+{{- $data := dict "tls.crt" (b64enc $own.Cert) "tls.key" (b64enc $own.Key) }}
+---
+{{ include "pillarbox.issuedSecret" (list . "self-signed" $for (include "pillarbox.keptSecret" (list . "self-signed" $for) | fromYaml) $data) }}
+{{- end }}

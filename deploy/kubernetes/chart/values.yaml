@@ -1,0 +1,159 @@
+# The values of the chart. deploy/docs/KUBERNETES.md says how to use them.
+
+# The name in SMTP greetings and in the certificate for users. MX records point to it.
+hostname: mail.example.test
+# The SPF terms of the addresses from which the relays' mail leaves, such as "ip4:192.0.2.0/28". `ctl domain dns` prints them.
+spf: ""
+
+image:
+  repository: pillarbox
+  tag: dev
+  pullPolicy: ""
+  pullSecrets: []
+
+# All names begin with this. Empty: the release's name, with "-pillarbox" added unless it has that word.
+fullnameOverride: ""
+
+# The Services for other servers and for users.
+service:
+  type: ClusterIP
+  annotations: {}
+
+storage:
+  # An upgrade keeps what `kubectl scale` has set, unless it changes this value.
+  replicas: 3
+  # The size and class of each pod's volume. Kubernetes does not let them change later.
+  size: 100Gi
+  storageClass: ""
+  # required: no two storage pods share a host. preferred: they do when there is no other.
+  spreadByHost: required
+  # required, preferred, or auto: required unless no node has a zone label. auto needs the right to list nodes.
+  spreadByZone: auto
+  # How long a pod that is scaled away may take to drain.
+  terminationGracePeriodSeconds: 21600
+  resources:
+    requests:
+      cpu: "1"
+      memory: 1Gi
+    limits:
+      memory: 4Gi
+  # Keys of the configuration, with their dots, such as "cluster.level_max: 8".
+  config: {}
+  podAnnotations: {}
+  nodeSelector: {}
+  tolerations: []
+
+frontend:
+  # With autoscaling this is the least number.
+  replicas: 2
+  autoscaling:
+    enabled: true
+    maxReplicas: 16
+    # Of the CPU request.
+    cpuPercent: 80
+  resources:
+    requests:
+      cpu: "1"
+      memory: 512Mi
+    limits:
+      memory: 2Gi
+  # Keys of the configuration of frontends and relays, with their dots.
+  config: {}
+  # Secrets for keys that name files. Frontends and relays find each in /etc/pillarbox/secrets/NAME.
+  secrets: []
+  podAnnotations: {}
+  nodeSelector: {}
+  tolerations: []
+
+relay:
+  replicas: 2
+  resolver:
+    # Addresses of the name servers that the resolver asks. Empty: the root servers.
+    forwarders: []
+    # Turn it off if the forwarders do not pass DNSSEC's records on. There is no DANE then.
+    validate: true
+  resources:
+    requests:
+      cpu: 250m
+      memory: 256Mi
+    limits:
+      memory: 1Gi
+  podAnnotations: {}
+  nodeSelector: {}
+  tolerations: []
+
+lmtp:
+  # The networks that may deliver by LMTP, which asks for no password.
+  networks: [127.0.0.1/32]
+
+# The certificate for users. Without any of tls.secretName, certManager.issuerRef and acme the chart makes a self-signed one.
+tls:
+  # A Secret of type kubernetes.io/tls.
+  secretName: ""
+
+# The certificates between processes, unless certManager is enabled.
+certificates:
+  # false: you make the Secrets NAME-node, NAME-frontend, NAME-operator and NAME-login-key.
+  generate: true
+  # An upgrade that changes this number renews them. So does any upgrade in their last year.
+  serial: 1
+
+certManager:
+  # cert-manager issues and renews the certificates between processes.
+  enabled: false
+  # With an issuer, such as {kind: ClusterIssuer, name: letsencrypt}, also the certificate for users.
+  issuerRef: {}
+  # Its names besides hostname.
+  dnsNames: []
+
+# The frontends order certificates for users. By enabling it you agree to the authority's terms of service.
+acme:
+  enabled: false
+  directory: https://acme-v02.api.letsencrypt.org/directory
+  contact: ""
+
+# A Service for a load balancer that sends PROXY headers.
+proxy:
+  enabled: false
+  # The networks from which it connects. They must hold no pods and no nodes.
+  networks: []
+  annotations: {}
+
+# Rspamd judges mail from other servers.
+rspamd:
+  enabled: false
+  # An Rspamd of your own, such as http://rspamd.filters:11333. Empty: the chart runs one.
+  url: ""
+  image: rspamd/rspamd:3.12
+  replicas: 2
+  # Files for /etc/rspamd/local.d, by name.
+  files: {}
+  resources:
+    requests:
+      cpu: 250m
+      memory: 512Mi
+    limits:
+      memory: 2Gi
+
+# A ServiceMonitor and the alert rules, for the Prometheus Operator.
+serviceMonitor:
+  enabled: false
+  # The labels by which your Prometheus selects them.
+  labels: {}
+  interval: 15s
+
+# Frontends and relays run under a seccomp profile that allows io_uring.
+ioUring:
+  enabled: false
+  # Where deploy/kubernetes/seccomp.json lies on every node, below the kubelet's seccomp folder.
+  seccompProfile: profiles/pillarbox.json
+
+backup:
+  enabled: false
+  alertAfter: 26h
+
+restore:
+  enabled: false
+
+# Only for deploy/kubernetes/render.py: leaves to kustomize what it does by itself.
+kustomize: false
