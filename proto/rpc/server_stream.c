@@ -7,6 +7,7 @@
 #include "proto/base/clock.h"
 #include "proto/base/list.h"
 #include "proto/base/mem.h"
+#include "proto/base/metrics.h"
 #include "proto/rpc/refusal.h"
 #include "proto/rpc/stream.h"
 
@@ -18,6 +19,13 @@
 #define GREETING_MS_DEFAULT 5000
 #define GREETING_TICK_MS 500
 #define STRANGERS_MAX 256
+
+#define METRIC_CONNECTIONS(var, labels)                                                                                \
+    METRIC_GAUGE_L(var, "pillarbox_rpc_connections", "Connections of callers that have greeted", labels)
+METRIC_CONNECTIONS(metric_calls_sp, "port=\"calls\",wire=\"sp\"");
+METRIC_CONNECTIONS(metric_calls_old, "port=\"calls\",wire=\"old\"");
+METRIC_CONNECTIONS(metric_hints_sp, "port=\"hints\",wire=\"sp\"");
+METRIC_CONNECTIONS(metric_hints_old, "port=\"hints\",wire=\"old\"");
 
 /* What the poller's events name. */
 enum source_kind { SOURCE_PORT, SOURCE_PEER };
@@ -43,6 +51,7 @@ struct peer {
     struct rpc_peer who;     /* does not change after its greeting */
     uint64_t greet_until_ms; /* a stranger: no greeting inside TLS yet. 0: none. The I/O thread's. */
     bool pub;
+    bool greeted;
     bool closed;
     bool paused;
     bool held; /* it has frames that wait for rpc_server_release, and is in stream_server.held */
@@ -55,6 +64,8 @@ struct stream_request {
     struct server_request r; /* first */
     struct peer *peer;
     uint64_t tag;
+    size_t backtrace_bytes;
+    uint8_t backtrace[RPC_BACKTRACE_BYTES_MAX];
 };
 
 struct stream_server {
@@ -167,6 +178,13 @@ void server_stream_release(struct stream_server *ss)
 
 /* --- requests --- */
 
+/* The reply may be the request's own message, which has the backtrace still. */
+static bool reply_address(const struct stream_request *q, nng_msg *m)
+{
+    nng_msg_header_clear(m);
+    return nng_msg_header_append(m, q->backtrace, q->backtrace_bytes) == 0;
+}
+
 static void request_send(struct server_request *r, nng_msg *m)
 {
     struct stream_request *q = (struct stream_request *)r;
@@ -176,7 +194,8 @@ static void request_send(struct server_request *r, nng_msg *m)
     p->unsent++;
     bool holds = peer_holds(p);
     (void)pthread_mutex_unlock(&ss->mutex);
-    bool sent = m != NULL && (holds ? rpc_stream_hold : rpc_stream_send)(p->stream, q->tag, m, 0) == OK;
+    bool sent =
+        m != NULL && reply_address(q, m) && (holds ? rpc_stream_hold : rpc_stream_send)(p->stream, q->tag, m, 0) == OK;
     if (!sent && m != NULL) {
         nng_msg_free(m);
     }
@@ -219,6 +238,8 @@ static void peer_frame(void *user, uint64_t tag, nng_msg *m)
     q->r.send = request_send;
     q->peer = p;
     q->tag = tag;
+    q->backtrace_bytes = nng_msg_header_len(m);
+    memcpy(q->backtrace, nng_msg_header(m), q->backtrace_bytes);
     (void)pthread_mutex_lock(&ss->mutex);
     p->handled++;
     ss->inflight++;
@@ -240,16 +261,37 @@ static void peer_known(void *user)
     p->greet_until_ms = 0;
 }
 
+static struct metric *peer_metric(const struct peer *p)
+{
+    if (rpc_stream_protocol(p->stream) == RPC_PROTOCOL_OLD) {
+        return p->pub ? &metric_hints_old : &metric_calls_old;
+    }
+    return p->pub ? &metric_hints_sp : &metric_calls_sp;
+}
+
 static void peer_greeted(void *user)
 {
     struct peer *p = user;
     rpc_stream_subject(p->stream, p->who.subject, sizeof(p->who.subject));
     peer_known(p);
+    metric_add(peer_metric(p), 1);
+    (void)pthread_mutex_lock(&p->ss->mutex);
+    p->greeted = true;
+    (void)pthread_mutex_unlock(&p->ss->mutex);
 }
 
 static const struct rpc_stream_ops peer_ops = {.on_open = peer_greeted, .on_frame = peer_frame, .on_sent = peer_sent};
 
 /* --- the I/O thread --- */
+
+static void peer_free(struct peer *p)
+{
+    if (p->greeted) {
+        metric_add(peer_metric(p), -1);
+    }
+    rpc_stream_free(p->stream);
+    mem_free(p);
+}
 
 /* Takes fd in any case. */
 static void peer_new(struct stream_server *ss, int fd, struct port *port)
@@ -269,10 +311,10 @@ static void peer_new(struct stream_server *ss, int fd, struct port *port)
         mem_free(p);
         return;
     }
+    rpc_stream_offer(p->stream, (struct rpc_wire){port->pub ? RPC_PROTOCOL_PUB : RPC_PROTOCOL_REP, port->local});
     if (port->secure) {
         if (rpc_stream_secure(p->stream, ss->srv->cfg.tls, true) != OK) {
-            rpc_stream_free(p->stream);
-            mem_free(p);
+            peer_free(p);
             return;
         }
         uint32_t ms = ss->srv->cfg.greeting_ms;
@@ -317,8 +359,7 @@ static void peers_reap(struct stream_server *ss)
         if (p->paused) {
             ss->n_paused--;
         }
-        rpc_stream_free(p->stream);
-        mem_free(p);
+        peer_free(p);
     }
     unlock_and_resume(ss);
 }
@@ -330,6 +371,9 @@ static void peer_run(struct peer *p, bool hangup)
         return;
     }
     const char *why = rpc_stream_tls_failure(p->stream);
+    if (why == NULL) {
+        why = rpc_stream_violation(p->stream);
+    }
     if (why != NULL && !p->closed) {
         rpc_refusal_log(&p->port->refusal, "rpc.refused", p->port->url, why);
     }
@@ -428,6 +472,10 @@ static int streams_open(struct rpc_server *srv)
         return error;
     }
     (void)pthread_mutex_init(&ss->mutex, NULL);
+    metric_register(&metric_calls_sp);
+    metric_register(&metric_calls_old);
+    metric_register(&metric_hints_sp);
+    metric_register(&metric_hints_old);
     srv->streams = ss;
     return 0;
 }
@@ -476,7 +524,7 @@ void server_stream_publish(struct rpc_server *srv, const uint8_t *p, size_t n)
     LIST_FOREACH (it, &ss->peers) {
         struct peer *peer = LIST_ENTRY(it, struct peer, node);
         nng_msg *m = NULL;
-        if (!peer->pub || peer->closed || nng_msg_alloc(&m, n) != 0) {
+        if (!peer->pub || !peer->greeted || peer->closed || nng_msg_alloc(&m, n) != 0) {
             continue;
         }
         memcpy(nng_msg_body(m), p, n);
@@ -518,9 +566,7 @@ void server_stream_close(struct rpc_server *srv)
         (void)pthread_join(ss->io, NULL);
     }
     LIST_FOREACH_SAFE (it, &ss->peers) {
-        struct peer *p = LIST_ENTRY(it, struct peer, node);
-        rpc_stream_free(p->stream);
-        mem_free(p);
+        peer_free(LIST_ENTRY(it, struct peer, node));
     }
     for (uint32_t i = 0; i < ss->n_ports; i++) {
         rpc_socket_close(ss->ports[i].fd);

@@ -7,14 +7,10 @@
 #include <sys/uio.h>
 #include <unistd.h>
 
-#include "proto/base/bytes.h"
 #include "proto/base/mem.h"
 #include "proto/base/minmax.h"
 #include "proto/rpc/tls_session.h"
 
-#define GREETING "PBXRPC1\n"
-#define GREETING_BYTES 8
-#define PREFIX_BYTES 16
 #define IN_BYTES (64 * 1024)
 #define OUT_BYTES (64 * 1024)
 #define COPY_BYTES_MAX (8 * 1024) /* frames up to this are gathered by copying: many of them are one write */
@@ -34,11 +30,14 @@ struct rpc_stream {
     void *source;
     struct rpc_stream_ops ops;
     void *user;
+    struct rpc_wire wire; /* does not change after on_open */
 
     /* receiving: the I/O thread only */
     uint8_t *in;
     size_t in_from, in_to;
+    bool offered; /* the peer greets first, and so chooses the wire */
     bool greeted;
+    const char *violation;
     uint64_t tag;
     nng_msg *msg; /* being filled */
     size_t msg_have;
@@ -67,25 +66,33 @@ static bool stream_flag(struct rpc_stream *s, const bool *flag)
     return v;
 }
 
+static void out_resume(struct rpc_stream *s);
+
 /* --- receiving --- */
 
-/* Takes n bytes off the input when they are there. */
-static const uint8_t *in_take(struct rpc_stream *s, size_t n)
+static struct slice in_unread(const struct rpc_stream *s)
 {
-    if (s->in_to - s->in_from < n) {
-        return NULL;
-    }
-    const uint8_t *p = s->in + s->in_from;
-    s->in_from += n;
-    return p;
+    return slice_make(s->in + s->in_from, s->in_to - s->in_from);
 }
 
-static bool prefix_parse(struct rpc_stream *s, const uint8_t *p)
+/* Begins the next message if its prefix is there. False: the connection must end. */
+static bool prefix_parse(struct rpc_stream *s)
 {
-    uint32_t n = get_le32(p);
-    s->tag = get_le64(p + 8);
+    struct rpc_prefix prefix;
+    size_t n;
+    enum err e = rpc_prefix_decode(s->wire, in_unread(s), &prefix, &n);
+    if (e != OK) {
+        s->violation = e == ERR_LIMIT ? "it sent a message of more than 1 MiB" : "it sent a malformed message";
+        return false;
+    }
+    if (n == 0) {
+        return true;
+    }
+    s->in_from += n;
+    s->tag = prefix.tag;
     s->msg_have = 0;
-    return n <= RPC_RECV_BYTES_MAX && nng_msg_alloc(&s->msg, n) == 0;
+    return nng_msg_alloc(&s->msg, prefix.frame_bytes) == 0 &&
+           (prefix.backtrace.n == 0 || nng_msg_header_append(s->msg, prefix.backtrace.p, prefix.backtrace.n) == 0);
 }
 
 static void msg_fill(struct rpc_stream *s)
@@ -100,18 +107,40 @@ static void msg_fill(struct rpc_stream *s)
     s->msg_have += n;
 }
 
-/* False: not ours. */
+/* Our greeting is the first thing to be written. */
+static void greeting_queue(struct rpc_stream *s)
+{
+    (void)pthread_mutex_lock(&s->mutex);
+    memcpy(s->out, rpc_wire_greeting(s->wire).p, RPC_GREETING_BYTES);
+    s->out_to = RPC_GREETING_BYTES;
+    (void)pthread_mutex_unlock(&s->mutex);
+}
+
+/* False: not ours. A peer with a wrong greeting still gets ours, from which it can tell what it has reached. */
 static bool greeting_parse(struct rpc_stream *s)
 {
-    const uint8_t *p = in_take(s, GREETING_BYTES);
-    if (p == NULL) {
+    struct slice in = in_unread(s);
+    if (s->offered && in.n > 0) {
+        s->wire = rpc_wire_choose(s->wire, in.p[0]);
+    }
+    bool fits = rpc_wire_greeting_fits(s->wire, in);
+    if (fits && in.n < RPC_GREETING_BYTES) {
         return true;
     }
-    s->greeted = memcmp(p, GREETING, GREETING_BYTES) == 0;
-    if (s->greeted && s->ops.on_open != NULL) {
+    if (s->offered) {
+        greeting_queue(s);
+    }
+    if (fits) {
+        s->in_from += RPC_GREETING_BYTES;
+        s->greeted = true;
+    } else {
+        s->violation = "its greeting is that of another protocol";
+    }
+    if (fits && s->ops.on_open != NULL) {
         s->ops.on_open(s->user);
     }
-    return s->greeted;
+    out_resume(s); /* after on_open: a subscriber that has our greeting gets every later hint */
+    return fits;
 }
 
 /* Delivers every complete frame. False: the peer does not follow the protocol. */
@@ -121,14 +150,11 @@ static bool in_parse(struct rpc_stream *s)
         return false;
     }
     while (s->greeted && !stream_flag(s, &s->paused)) {
+        if (s->msg == NULL && !prefix_parse(s)) {
+            return false;
+        }
         if (s->msg == NULL) {
-            const uint8_t *p = in_take(s, PREFIX_BYTES);
-            if (p == NULL) {
-                return true;
-            }
-            if (!prefix_parse(s, p)) {
-                return false;
-            }
+            return true;
         }
         msg_fill(s);
         if (s->msg_have < nng_msg_len(s->msg)) {
@@ -222,13 +248,6 @@ void rpc_stream_resume(struct rpc_stream *s)
 
 /* --- sending, with the mutex held --- */
 
-static void prefix_put(uint8_t *p, uint64_t tag, size_t bytes)
-{
-    put_le32(p, (uint32_t)bytes);
-    put_le32(p + 4, 0);
-    put_le64(p + 8, tag);
-}
-
 /* Moves frames from the queue to `out` and `big` until something does not fit. */
 static void out_gather(struct rpc_stream *s)
 {
@@ -236,11 +255,11 @@ static void out_gather(struct rpc_stream *s)
         struct out_frame *f = s->queue_first;
         size_t n = nng_msg_len(f->msg);
         bool copy = n <= COPY_BYTES_MAX;
-        if (OUT_BYTES - s->out_to < PREFIX_BYTES + (copy ? n : 0)) {
+        if (OUT_BYTES - s->out_to < RPC_PREFIX_BYTES_MAX + (copy ? n : 0)) {
             return;
         }
-        prefix_put(s->out + s->out_to, f->tag, n);
-        s->out_to += PREFIX_BYTES;
+        struct rpc_prefix prefix = {n, f->tag, slice_make(nng_msg_header(f->msg), nng_msg_header_len(f->msg))};
+        s->out_to += rpc_prefix_encode(s->wire, &prefix, s->out + s->out_to);
         if (copy) {
             memcpy(s->out + s->out_to, nng_msg_body(f->msg), n);
             s->out_to += n;
@@ -342,6 +361,15 @@ static void told_sent(struct rpc_stream *s, uint32_t n)
     if (n > 0 && s->ops.on_sent != NULL) {
         s->ops.on_sent(s->user, n);
     }
+}
+
+/* Takes the mutex itself. */
+static void out_resume(struct rpc_stream *s)
+{
+    (void)pthread_mutex_lock(&s->mutex);
+    uint32_t sent = out_run(s);
+    (void)pthread_mutex_unlock(&s->mutex);
+    told_sent(s, sent);
 }
 
 /* Writes once `write_at` frames wait. */
@@ -447,6 +475,23 @@ static enum err secure_run(struct rpc_stream *s)
 
 /* --- life --- */
 
+void rpc_stream_offer(struct rpc_stream *s, struct rpc_wire sp)
+{
+    s->wire = sp;
+    s->offered = true;
+    s->out_to = 0;
+}
+
+enum rpc_protocol rpc_stream_protocol(const struct rpc_stream *s)
+{
+    return s->wire.protocol;
+}
+
+const char *rpc_stream_violation(const struct rpc_stream *s)
+{
+    return s->violation;
+}
+
 void rpc_stream_limit(struct rpc_stream *s, size_t queued_bytes_max)
 {
     s->queued_bytes_max = queued_bytes_max;
@@ -464,10 +509,7 @@ bool rpc_stream_run(struct rpc_stream *s, bool hangup)
             return true;
         }
     }
-    (void)pthread_mutex_lock(&s->mutex);
-    uint32_t sent = out_run(s);
-    (void)pthread_mutex_unlock(&s->mutex);
-    told_sent(s, sent);
+    out_resume(s);
     bool alive = !hangup && in_run(s);
     if (hangup && !stream_flag(s, &s->paused)) {
         (void)in_run(s); /* frames that came before the hang-up */
@@ -508,8 +550,7 @@ enum err rpc_stream_open(int fd, struct rpc_poller *poller, void *source, const 
         return ERR_NOMEM;
     }
     s->fd = fd;
-    memcpy(s->out, GREETING, GREETING_BYTES); /* it is sent at the first event, when the socket is writable */
-    s->out_to = GREETING_BYTES;
+    greeting_queue(s); /* it is sent at the first event, when the socket is writable */
     *out = s;
     return OK;
 }

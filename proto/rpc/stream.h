@@ -1,10 +1,7 @@
-/* Frames over one tcp or ipc connection.
+/* Frames over one tcp or ipc connection, on a wire of wire.h: the old one, unless rpc_stream_offer says otherwise.
  *
- * nng's own transports and streams lose operations when a busy connection is cut (deploy/docs/adr/0009).
- *
- * On the wire each side first sends the 8 bytes "PBXRPC1\n", then frames: u32 length of the frame, u32 zero, u64 tag,
- * then the frame (frame.h). The tag is the caller's and comes back with the reply. A length over RPC_RECV_BYTES_MAX
- * ends the connection.
+ * A reply names its request by the tag on the old wire, and by the backtrace with SP. The backtrace is in the header of
+ * the nng_msg, as with nng's raw sockets.
  *
  * With TLS (rpc_stream_secure) all of this travels inside it, after the handshake: a peer that fails in that sees no
  * greeting.
@@ -16,6 +13,7 @@
 #include "proto/rpc/nng_common.h"
 #include "proto/rpc/socket.h"
 #include "proto/rpc/tls.h"
+#include "proto/rpc/wire.h"
 
 #ifdef __cplusplus
 extern "C" {
@@ -40,6 +38,13 @@ MUST_CHECK enum err rpc_stream_open(int fd, struct rpc_poller *poller, void *sou
  * is good until rpc_stream_free; NULL: TLS did not fail. ERR_NOMEM. */
 MUST_CHECK enum err rpc_stream_secure(struct rpc_stream *s, const struct rpc_tls *tls, bool accepted);
 const char *rpc_stream_tls_failure(struct rpc_stream *s);
+/* Before the first run of an accepted stream. It then waits for the peer's greeting, and answers on the peer's wire:
+ * `sp` or the old one. Nothing may be sent before on_open. */
+void rpc_stream_offer(struct rpc_stream *s, struct rpc_wire sp);
+/* What the stream speaks. After on_open, on the I/O thread. */
+enum rpc_protocol rpc_stream_protocol(const struct rpc_stream *s);
+/* Static text on what the peer sent that ended the connection, or NULL. On the I/O thread. */
+const char *rpc_stream_violation(const struct rpc_stream *s);
 /* Who the peer is. After on_open, on the I/O thread. */
 enum rpc_caller rpc_stream_peer(const struct rpc_stream *s);
 /* The subject of the peer's certificate, cut to fit; nothing is written without TLS. From on_open on. */

@@ -7,11 +7,9 @@ import re
 import shlex
 import signal
 import socket
-import struct
 import subprocess
 import tempfile
 import threading
-import time
 import unittest
 import urllib.request
 from typing import NamedTuple
@@ -23,6 +21,7 @@ import older
 import pillarbox
 import ports
 import rpc_proxy
+import rpc_wire
 from cluster_tls_e2e import TlsServer
 from ctl_verbs import audit_lines, verb_of, verbs
 from members_e2e import Node
@@ -249,10 +248,8 @@ class Lines(Audited, case.ServerCase):
 
     def request(self, meta):
         """A write from a client that is not ctl; its status."""
-        head = struct.pack("<4sBBHII16sQQIIIIQ", b"PBX1", 1, 2, DISABLE, 1, 0, os.urandom(16), 1, int(time.time() * 1000), 9000, len(meta), 0, 0, 0)
-        with socket.create_connection(("127.0.0.1", self.port)) as s, s.makefile("rb") as f:
-            s.sendall(rpc_proxy.GREETING + rpc_proxy.PREFIX.pack(len(head + meta), 0, 1) + head + meta)
-            return struct.unpack_from("<I", f.read(8 + 16 + 72), 8 + 16 + 12)[0]
+        with socket.create_connection(("127.0.0.1", self.port)) as s:
+            return rpc_wire.status_of(rpc_wire.Caller(s).call(rpc_wire.request(DISABLE, meta, shard=1, account=1)))
 
     def test_what_is_proved_stands_apart_from_what_is_claimed(self):
         with mock.patch.dict(os.environ, SUDO_USER='eve","peer_user":"x\n' + "e" * 500):
@@ -288,7 +285,7 @@ class Lines(Audited, case.ServerCase):
         started = threading.Event()
 
         def kill_at_the_write(frame):
-            if rpc_proxy.method_of(frame) == DISABLE and started.wait(pillarbox.CTL_S):
+            if rpc_wire.method_of(frame) == DISABLE and started.wait(pillarbox.CTL_S):
                 ctl.kill()
                 return rpc_proxy.CUT_BEHIND
         proxy.fault_for = kill_at_the_write

@@ -11,7 +11,7 @@ import time
 
 import case
 import pillarbox
-import rpc_proxy
+import rpc_wire
 
 MESSAGES = 24
 FETCH = re.compile(rb"\* \d+ FETCH \(UID (\d+)(?: FLAGS \(([^)]*)\))? MODSEQ \((\d+)\)\)")
@@ -148,25 +148,27 @@ class BadHints(threading.Thread):
         while True:
             try:
                 with self.listener.accept()[0] as frontend, socket.create_connection(("127.0.0.1", self.node_port)) as node:
-                    node.sendall(frontend.recv(len(rpc_proxy.GREETING), socket.MSG_WAITALL))
+                    node.sendall(frontend.recv(rpc_wire.GREETING_BYTES, socket.MSG_WAITALL))
                     self.carry(node, frontend)
             except OSError:
                 if self.listener.fileno() < 0:
                     return
 
     def carry(self, node, frontend):
-        rng, frames, held = random.Random(7), rpc_proxy.Frames(), b""
+        rng, messages, held = random.Random(7), rpc_wire.Messages(), b""
         while octets := node.recv(65536):
-            for frame in frames.feed(octets):
-                hint = frame[rpc_proxy.PREFIX.size:]
-                is_change = hint and struct.unpack_from("<Q", hint, 24)[0] != 0
+            greeting, hints = messages.feed(octets)
+            frontend.sendall(greeting)
+            for message in hints:
+                hint = message.frame
+                is_change = struct.unpack_from("<Q", hint, 24)[0] != 0
                 how = (self.fate or rng.random()) if is_change else self.PASS
                 self.spoilt += how < 0.1
                 if how < 0.05:
-                    frame = frame[:rpc_proxy.PREFIX.size] + hint[:36] + bytes(4) + hint[40:48] + bytes(4)
+                    message = message._replace(frame=hint[:36] + bytes(4) + hint[40:48] + bytes(4))
                 elif how < 0.1:
                     continue
-                held += frame
+                held += bytes(message)
                 if how > 0.7:
                     frontend.sendall(held)
                     held = b""

@@ -11,11 +11,11 @@ import case
 import mail
 import pillarbox
 import ports
+import rpc_wire
 import wire
 
 MAKE_CERTS = os.path.join(pillarbox.ROOT, "deploy", "scripts", "make_certs.sh")
 PATIENCE_S = 40
-GREETING = b"PBXRPC1\n"
 
 
 def make_certs(folder, *argv):
@@ -132,16 +132,16 @@ class ClusterTls(case.ServerCase):
         self.assertFalse(self.ready(p))
 
     def test_neither_port_greets_a_stranger(self):
-        for url in (self.server.rpc, self.server.events):
+        for url, greeting in ((self.server.rpc, rpc_wire.REQ), (self.server.events, rpc_wire.SUB), (self.server.rpc, rpc_wire.OLD_GREETING)):
             with socket.create_connection(("127.0.0.1", int(url.rsplit(":", 1)[1])), timeout=20) as s:
-                s.sendall(GREETING + b"\0" * 200)
+                s.sendall(greeting + b"\0" * 200)
                 got = b""
                 try:
                     while piece := s.recv(4096):
                         got += piece
                 except ConnectionResetError:
                     pass
-                self.assertNotIn(b"PBX", got)
+                self.assertNotRegex(got, b"PBX|SP")
 
     def ctl_over_tcp(self, name, *words, stdin=""):
         return self.server.ctl_over_tcp(name, *words, stdin=stdin)

@@ -15,6 +15,7 @@ import older
 import pillarbox
 import ports
 import rpc_proxy
+import rpc_wire
 from ctl_verbs import audit_lines, verb_of, verbs
 from queue_case import QueueCase, eventually, send
 from remote import Rule
@@ -194,10 +195,8 @@ class Forms(Ctl):
         self.addCleanup(proxy.stop)
         passing = rpc_proxy.Link.reply
 
-        def refuse_the_aliases(link, frame):
-            if len(frame) > rpc_proxy.PREFIX.size and rpc_proxy.method_of(frame) == DIRECTORY_LIST:
-                frame = frame[:28] + b"\x01" + frame[29:]  # the reply's status
-            passing(link, frame)
+        def refuse_the_aliases(link, reply):
+            passing(link, reply.with_status(1) if rpc_wire.method_of(reply.frame) == DIRECTORY_LIST else reply)
         self.addCleanup(setattr, rpc_proxy.Link, "reply", passing)
         rpc_proxy.Link.reply = refuse_the_aliases
         for argv in ["identity", "list", A], ["user", "show", A]:

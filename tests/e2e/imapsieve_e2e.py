@@ -8,6 +8,7 @@ import time
 import case
 import pillarbox
 import rpc_proxy
+import rpc_wire
 from queue_case import eventually
 from sending import SendingCase
 
@@ -156,8 +157,8 @@ class Counting(rpc_proxy.Proxy):
         super().__init__(port)
 
     def fault_for(self, frame: bytes) -> None:
-        if rpc_proxy.method_of(frame) in self.NAMES:
-            self.calls.append(self.NAMES[rpc_proxy.method_of(frame)])
+        if rpc_wire.method_of(frame) in self.NAMES:
+            self.calls.append(self.NAMES[rpc_wire.method_of(frame)])
 
 
 class Cost(Scripted):

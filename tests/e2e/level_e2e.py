@@ -3,7 +3,6 @@
 
 import concurrent.futures
 import os
-import struct
 import subprocess
 import tempfile
 import threading
@@ -13,11 +12,11 @@ import mail
 import pillarbox
 import ports
 import rpc_proxy
+import rpc_wire
 from queue_case import eventually
 
 ALICE = "alice@example.test"
 APPEND, BACKUP_LOG = 49, 201  # proto/rpc/method.h
-SHARD_AT = 8  # proto/rpc/frame.h
 
 
 class Gate(rpc_proxy.Proxy):
@@ -28,8 +27,7 @@ class Gate(rpc_proxy.Proxy):
         super().__init__(port)
 
     def fault_for(self, frame: bytes) -> str | None:
-        shard = struct.unpack_from("<I", frame, rpc_proxy.PREFIX.size + SHARD_AT)[0]
-        if self.opened.is_set() or rpc_proxy.method_of(frame) != BACKUP_LOG or shard == 0:
+        if self.opened.is_set() or rpc_wire.method_of(frame) != BACKUP_LOG or rpc_wire.shard_of(frame) == 0:
             return None
         self.reached.set()
         return rpc_proxy.REFUSE

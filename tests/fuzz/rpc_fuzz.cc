@@ -110,27 +110,56 @@ void hello(slice bytes)
     must(rpc_hello_encode(&h, again) == bytes.n && memcmp(again, bytes.p, bytes.n) == 0);
 }
 
+/* The tag, and the backtrace with the frame. */
 using Frames = std::vector<std::pair<uint64_t, std::string>>;
 
-void frame_keep(void *user, uint64_t tag, nng_msg *m)
+struct Peer {
+    rpc_stream *stream = nullptr;
+    Frames got;
+};
+
+/* The frame goes back as its own reply. */
+void frame_echo(void *user, uint64_t tag, nng_msg *m)
 {
-    static_cast<Frames *>(user)->emplace_back(tag,
-                                              std::string(static_cast<const char *>(nng_msg_body(m)), nng_msg_len(m)));
-    nng_msg_free(m);
+    auto *peer = static_cast<Peer *>(user);
+    std::string bytes(static_cast<const char *>(nng_msg_header(m)), nng_msg_header_len(m));
+    peer->got.emplace_back(tag, bytes.append(static_cast<const char *>(nng_msg_body(m)), nng_msg_len(m)));
+    if (rpc_stream_send(peer->stream, tag, m, 0) != OK) {
+        nng_msg_free(m);
+    }
 }
 
+/* A stream, and how a peer of its kind greets. */
+struct Kind {
+    bool offers;
+    rpc_wire sp;
+    const char *greeting;
+    size_t prefix_bytes; /* without the backtrace */
+};
+
+const Kind kKinds[] = {
+    {false, {}, "PBXRPC1\n", 16},
+    {true, {RPC_PROTOCOL_REP, false}, "\0SP\0\0\x30\0\0", 8},
+    {true, {RPC_PROTOCOL_REP, true}, "\0SP\0\0\x30\0\0", 9},
+    {true, {RPC_PROTOCOL_PUB, false}, "\0SP\0\0\x21\0\0", 8},
+    {true, {RPC_PROTOCOL_REP, true}, "PBXRPC1\n", 16},
+};
+
 /* The bytes that a peer sends, `piece` at a time; the frames that come out of them until the stream ends itself. */
-Frames stream_run(const std::string &bytes, size_t piece)
+Frames stream_run(const Kind &kind, const std::string &bytes, size_t piece)
 {
-    Frames got;
+    Peer peer;
     int fd[2];
     rpc_poller poller;
-    rpc_stream *s = nullptr;
     rpc_stream_ops ops;
     memset(&ops, 0, sizeof(ops));
-    ops.on_frame = frame_keep;
+    ops.on_frame = frame_echo;
     must(socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0, fd) == 0 && rpc_poller_open(&poller) == 0);
-    must(rpc_stream_open(fd[0], &poller, &got, &ops, &got, &s) == OK);
+    must(rpc_stream_open(fd[0], &poller, &peer, &ops, &peer, &peer.stream) == OK);
+    rpc_stream *s = peer.stream;
+    if (kind.offers) {
+        rpc_stream_offer(s, kind.sp);
+    }
     bool alive = true;
     for (size_t at = 0; alive && at < bytes.size();) {
         size_t n = bytes.size() - at < piece ? bytes.size() - at : piece;
@@ -143,28 +172,29 @@ Frames stream_run(const std::string &bytes, size_t piece)
     rpc_stream_free(s);
     rpc_poller_close(&poller);
     (void)close(fd[1]);
-    return got;
+    return peer.got;
 }
 
 /* The frames are the same wherever the network cuts the stream. Every other input begins with the greeting. */
-void stream(slice bytes)
+void stream(const Kind &kind, slice bytes)
 {
     if (bytes.n == 0) {
         return;
     }
-    std::string all = bytes.p[0] % 2 == 0 ? "PBXRPC1\n" : "";
+    std::string all(kind.greeting, bytes.p[0] % 2 == 0 ? RPC_GREETING_BYTES : 0);
     all.append(reinterpret_cast<const char *>(bytes.p) + 1, bytes.n - 1);
-    Frames whole = stream_run(all, 4096);
-    must(stream_run(all, 1 + bytes.p[0] / 8) == whole);
+    Frames whole = stream_run(kind, all, 4096);
+    must(stream_run(kind, all, 1 + bytes.p[0] / 8) == whole);
     size_t carried = 0;
     for (const auto &f : whole) {
-        carried += 16 + f.second.size();
+        carried += (bytes.p[0] % 2 == 0 ? kind.prefix_bytes : 8) + f.second.size();
     }
     must(carried <= all.size());
 }
 
 constexpr uint8_t kStream = 254;
 constexpr uint8_t kHello = 253;
+constexpr uint8_t kPort = 248; /* plus 1 to 4: the other streams of kKinds */
 
 } // namespace
 
@@ -179,7 +209,9 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     } else if (data[0] == 255) {
         hint(rest);
     } else if (data[0] == kStream) {
-        stream(rest);
+        stream(kKinds[0], rest);
+    } else if (data[0] > kPort && data[0] < kHello) {
+        stream(kKinds[data[0] - kPort], rest);
     } else if (data[0] == kHello) {
         hello(rest);
     } else {

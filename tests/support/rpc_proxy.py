@@ -1,19 +1,16 @@
 """A proxy on the RPC link between a frontend and a storage node that does what networks do at the worst moment.
 
-It knows the framing (proto/rpc/stream.h, frame.h): requests can be told by their method. plan() says what happens to the next
+It knows both wires (rpc_wire.py), so requests can be told by their method. plan() says what happens to the next
 requests of some methods; what is not planned passes. One thread; a frontend has one connection at a time here.
 """
 
 import selectors
 import socket
-import struct
 import threading
 import time
 
-GREETING = b"PBXRPC1\n"
-PREFIX = struct.Struct("<IIQ")
-METHOD_AT = 6
-STATUS_AT = 12
+from rpc_wire import Messages, method_of
+
 ERR_UNSUPPORTED = 20  # proto/base/err.h
 LATE_S = 0.05
 WAIT_S = 30
@@ -29,43 +26,6 @@ FAULTS = (REFUSE, TEAR, LOSE_REPLY, CUT_BEHIND, TWICE, LATE)
 TOO_EARLY = "too early"    # it is done, but the reply is that of a next leader who has not heard of the cluster's level
 
 
-class Frames:
-    """Cuts a byte stream in frames: the greeting, then prefix and frame together."""
-
-    def __init__(self):
-        self.pending = b""
-        self.greeted = False
-
-    def feed(self, octets):
-        self.pending += octets
-        while True:
-            n = self._whole()
-            if n is None:
-                return
-            frame, self.pending = self.pending[:n], self.pending[n:]
-            yield frame
-
-    def _whole(self):
-        if not self.greeted:
-            if len(self.pending) < len(GREETING):
-                return None
-            assert self.pending.startswith(GREETING), self.pending[:20]
-            self.greeted = True
-            return len(GREETING)
-        if len(self.pending) < PREFIX.size:
-            return None
-        n = PREFIX.size + PREFIX.unpack_from(self.pending)[0]
-        return n if len(self.pending) >= n else None
-
-
-def tag_of(frame):
-    return PREFIX.unpack_from(frame)[2]
-
-
-def method_of(frame):
-    return struct.unpack_from("<H", frame, PREFIX.size + METHOD_AT)[0]
-
-
 class Link:
     """One connection of the frontend, and its own to the storage node."""
 
@@ -73,7 +33,7 @@ class Link:
         self.proxy = proxy
         self.client = client
         self.storage = socket.create_connection(proxy.target, timeout=10)
-        self.frames = {self.client: Frames(), self.storage: Frames()}
+        self.messages = {self.client: Messages(), self.storage: Messages()}
         self.out = {self.client: b"", self.storage: b""}
         self.lose = set()  # tags whose reply is swallowed, with a cut behind it
         self.deny = set()  # tags whose reply gets ERR_UNSUPPORTED
@@ -119,42 +79,38 @@ class Link:
                 self.proxy.forget(s)
                 s.close()
 
-    def request(self, frame):
-        fault = self.proxy.fault_for(frame) if len(frame) > PREFIX.size else None
+    def request(self, message):
+        self.proxy.wires.add(message.wire)
+        fault, octets = self.proxy.fault_for(message.frame), bytes(message)
         if fault == REFUSE:
             self.cut()
-        elif fault == TEAR:
-            self.out[self.storage] += frame[:len(frame) // 2]
-            self.push_out(self.storage)
-            self.cut()
-        elif fault == CUT_BEHIND:
-            self.out[self.storage] += frame
+        elif fault in (TEAR, CUT_BEHIND):
+            self.out[self.storage] += octets[:len(octets) // 2] if fault == TEAR else octets
             self.push_out(self.storage)
             self.cut()
         else:
             if fault == LOSE_REPLY:
-                self.lose.add(tag_of(frame))
+                self.lose.add(message.tag)
             elif fault == TOO_EARLY:
-                self.deny.add(tag_of(frame))
+                self.deny.add(message.tag)
             elif fault == LATE:
-                self.again[tag_of(frame)] = frame
+                self.again[message.tag] = message
             elif fault == TWICE:
-                self.owed += [tag_of(frame)] * 2
-            self.send(self.storage, frame + frame if fault == TWICE else frame)
+                self.owed += [message.tag] * 2
+            self.send(self.storage, octets * 2 if fault == TWICE else octets)
 
-    def reply(self, frame):
-        tag = tag_of(frame) if len(frame) > PREFIX.size else None
+    def reply(self, message):
+        tag = message.tag
         if tag in self.lose:
             self.cut()
             return
         if tag in self.deny:
             self.deny.remove(tag)
-            at = PREFIX.size + STATUS_AT
-            frame = frame[:at] + struct.pack("<I", ERR_UNSUPPORTED) + frame[at + 4:]
+            message = message.with_status(ERR_UNSUPPORTED)
         if tag in self.owed:
             self.owed.remove(tag)
         late = self.again.pop(tag, None)
-        self.send(self.client, frame)
+        self.send(self.client, bytes(message))
         if late is not None:
             self.proxy.later(time.monotonic() + LATE_S, self, late)
 
@@ -168,10 +124,12 @@ class Link:
         if not got:
             self.cut()
             return
-        for frame in self.frames[s].feed(got):
+        greeting, messages = self.messages[s].feed(got)
+        self.send(self.other(s), greeting)
+        for message in messages:
             if not self.open:
                 return
-            (self.request if s is self.client else self.reply)(frame)
+            (self.request if s is self.client else self.reply)(message)
 
 
 class Proxy:
@@ -184,7 +142,8 @@ class Proxy:
         self.planned = []   # [methods, fault] to come, in order
         self.fired = []     # (method, fault) that happened
         self.chance = None  # (random.Random, probability, faults): for load
-        self.waiting = []   # (when, link, frame)
+        self.waiting = []   # (when, link, request)
+        self.wires = set()  # on which requests came
         self.links = []
         self.selector = selectors.DefaultSelector()
         self.selector.register(self.listener, selectors.EVENT_READ)
@@ -237,9 +196,9 @@ class Proxy:
                 self.fired.append((method, fault))
             return fault
 
-    def later(self, when, link, frame):
+    def later(self, when, link, request):
         with self.mutex:
-            self.waiting.append((when, link, frame))
+            self.waiting.append((when, link, request))
 
     def watch(self, s, link):
         events = selectors.EVENT_READ | (selectors.EVENT_WRITE if link.out[s] else 0)
@@ -270,12 +229,12 @@ class Proxy:
         now = time.monotonic()
         with self.mutex:
             due = [w for w in self.waiting if w[0] <= now]
-        for when, link, frame in due:
+        for when, link, request in due:
             if link.open:
-                link.owed.append(tag_of(frame))
-                link.send(link.storage, frame)
+                link.owed.append(request.tag)
+                link.send(link.storage, bytes(request))
             with self.mutex:
-                self.waiting.remove((when, link, frame))
+                self.waiting.remove((when, link, request))
 
     def _run(self):
         while not self.stopping:

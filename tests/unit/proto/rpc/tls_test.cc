@@ -43,9 +43,10 @@ struct Pair {
     }
 };
 
-/* Handshakes as far as it gets, then reads: what came inside TLS, a greeting or nothing before the end, and why it
- * ended. */
-std::string session_read(const std::string &url, const struct rpc_tls *tls, std::string *why)
+/* Handshakes as far as it gets, greets, then reads: what came inside TLS, a greeting or nothing before the end, and why
+ * it ended. */
+std::string session_read(const std::string &url, const struct rpc_tls *tls, std::string *why,
+                         const std::string &greeting = "PBXRPC1\n")
 {
     RawClient raw(url, false);
     fcntl(raw.fd, F_SETFL, O_NONBLOCK);
@@ -60,6 +61,9 @@ std::string session_read(const std::string &url, const struct rpc_tls *tls, std:
             ready = e == OK;
             if (!ready && e != ERR_TIMEOUT) {
                 break;
+            }
+            if (ready) {
+                (void)rpc_tls_session_write(t, greeting.data(), greeting.size(), false);
             }
         }
         ssize_t n = ready ? rpc_tls_session_read(t, b, sizeof(b)) : -1;
@@ -171,6 +175,9 @@ TEST(Tls, ARefusedClientSeesNotEvenTheGreeting)
     Pair p(certs_shared().node_1);
     std::string why;
     EXPECT_EQ("PBXRPC1\n", session_read(p.url, certs_shared().front, &why));
+    const std::string req("\0SP\0\0\x30\0\0", 8), rep("\0SP\0\0\x31\0\0", 8);
+    EXPECT_EQ(rep, session_read(p.url, certs_shared().front, &why, req));
+    EXPECT_EQ("", session_read(p.url, certs_shared().stranger, &why, req));
     EXPECT_EQ("", session_read(p.url, certs_shared().stranger, &why));
     EXPECT_NE("", why);
 }
@@ -263,6 +270,15 @@ TEST(Tls, WhoNeverFinishesTheHandshakeIsCutOff)
     }
     EXPECT_GE(clock_mono_ms(clock_system()) - before, 990u);
     EXPECT_TRUE(p.works(certs_shared().front));
+}
+
+TEST(Tls, WhoNeverFinishesTheGreetingIsCutOff)
+{
+    Pair p(certs_shared().node_1, 100);
+    uint64_t before = clock_mono_ms(clock_system());
+    std::string why;
+    EXPECT_EQ("", session_read(p.url, certs_shared().front, &why, std::string("\0SP", 3)));
+    EXPECT_LT(clock_mono_ms(clock_system()) - before, 30000u) << "session_read gave up, not the server";
 }
 
 TEST(Tls, RefusalsAreLoggedOnceASecond)
