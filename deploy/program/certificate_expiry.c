@@ -4,14 +4,11 @@
 
 #include "frontend/net/tls_identity.h"
 #include "proto/base/clock.h"
-#include "proto/base/cond.h"
 #include "proto/base/hash.h"
 #include "proto/base/log.h"
-#include "proto/base/mem.h"
 #include "proto/base/metrics.h"
 #include "proto/base/metrics_top.h"
 
-#define LOOK_MS 60000
 #define DAY_S 86400
 #define WARN_AHEAD_S_MAX (30 * DAY_S)
 #define NAME_BYTES 256
@@ -19,16 +16,8 @@
 METRIC_TOP(metric_expiry, "pillarbox_tls_certificate_expiry_timestamp_seconds",
            "When the certificates in use that expire first do so, in Unix time", "name");
 METRIC_GAUGE(metric_in_use, "pillarbox_tls_certificates", "Certificates in use for clients");
-
-struct expiry_watch {
-    struct tls_context *tls;
-    pthread_t thread;
-    pthread_mutex_t lock;
-    pthread_cond_t woken;
-    bool changed, stopping; /* under the lock */
-    uint64_t warned_of;     /* a hash of the certificates in the last warnings */
-    uint64_t warned_ms;
-};
+METRIC_TOP(metric_cluster_expiry, "pillarbox_cluster_certificate_expiry_timestamp_seconds",
+           "When the first certificate of each file for TLS between processes expires, in Unix time", "key");
 
 /* The certificates that expire first, in this order. */
 struct soonest {
@@ -66,14 +55,14 @@ static void soonest_offer(struct soonest *s, const char *name, int64_t at_s)
     s->list[place].at_s = at_s;
 }
 
-/* ACME renews with a third of the lifetime left, so with a quarter left renewal has been failing for a while. */
-static void review_one(void *user, const char *name, const struct tls_facts *facts)
+/* ACME and cert-manager renew with a third of the lifetime left, so with a quarter left renewal has been failing for a
+ * while. */
+static void review_add(struct review *r, const char *name, int64_t from_s, int64_t until_s)
 {
-    struct review *r = user;
-    int64_t left_s = facts->not_after_s - r->now_s;
-    soonest_offer(&r->all, name, facts->not_after_s);
-    if (left_s < WARN_AHEAD_S_MAX && left_s < (facts->not_after_s - facts->not_before_s) / 4) {
-        soonest_offer(&r->near, name, facts->not_after_s);
+    int64_t left_s = until_s - r->now_s;
+    soonest_offer(&r->all, name, until_s);
+    if (left_s < WARN_AHEAD_S_MAX && left_s < (until_s - from_s) / 4) {
+        soonest_offer(&r->near, name, until_s);
     }
 }
 
@@ -88,7 +77,7 @@ static bool label_taken(const struct soonest *s, size_t index)
     return false;
 }
 
-static void export_soonest(const struct soonest *s)
+static void export_soonest(struct metric_top *metric, const struct soonest *s)
 {
     struct metric_top_value values[METRIC_TOP_MAX];
     size_t n = 0;
@@ -98,8 +87,7 @@ static void export_soonest(const struct soonest *s)
                 (struct metric_top_value){s->list[i].name, s->list[i].at_s > 0 ? (uint64_t)s->list[i].at_s : 0};
         }
     }
-    metric_top_set(&metric_expiry, values, n);
-    metric_set(&metric_in_use, (int64_t)s->n_offered);
+    metric_top_set(metric, values, n);
 }
 
 static uint64_t soonest_hash(const struct soonest *s, int64_t now_s)
@@ -122,81 +110,51 @@ static void warn_of_ending(const struct ending *e, const struct review *r)
              LOG_I64("days_left", (e->at_s - r->now_s) / DAY_S), LOG_U64("affected", r->near.n_offered));
 }
 
-static void expiry_review(struct expiry_watch *w)
+static void warn_of_near(const struct review *r, struct expiry_warnings *w)
 {
-    struct review r = {.now_s = (int64_t)(clock_wall_ms(clock_system()) / 1000)};
     uint64_t now_ms = clock_mono_ms(clock_system());
-    tls_context_each(w->tls, review_one, &r);
-    export_soonest(&r.all);
-    uint64_t near = soonest_hash(&r.near, r.now_s);
-    if (near == w->warned_of && now_ms - w->warned_ms < DAY_S * 1000ULL) {
+    uint64_t near = soonest_hash(&r->near, r->now_s);
+    if (near == w->hash && now_ms - w->at_ms < DAY_S * 1000ULL) {
         return;
     }
-    w->warned_of = near;
-    w->warned_ms = now_ms;
-    for (size_t i = 0; i < r.near.n; i++) {
-        warn_of_ending(&r.near.list[i], &r);
+    *w = (struct expiry_warnings){near, now_ms};
+    for (size_t i = 0; i < r->near.n; i++) {
+        warn_of_ending(&r->near.list[i], r);
     }
 }
 
-/* False: the watch ends. */
-static bool expiry_wait(struct expiry_watch *w)
+static int64_t wall_s(void)
 {
-    pthread_mutex_lock(&w->lock);
-    if (!w->changed && !w->stopping) {
-        cond_wait_ms(&w->woken, &w->lock, LOOK_MS);
-    }
-    w->changed = false;
-    bool goes_on = !w->stopping;
-    pthread_mutex_unlock(&w->lock);
-    return goes_on;
+    return (int64_t)(clock_wall_ms(clock_system()) / 1000);
 }
 
-static void *expiry_thread(void *arg)
+static void review_identity(void *user, const char *name, const struct tls_facts *facts)
 {
-    struct expiry_watch *w = arg;
-    while (expiry_wait(w)) {
-        expiry_review(w);
-    }
-    return NULL;
+    review_add(user, name, facts->not_before_s, facts->not_after_s);
 }
 
-enum err expiry_watch_start(struct tls_context *tls, struct expiry_watch **out)
+void expiry_review_clients(struct tls_context *tls, struct expiry_warnings *w)
 {
-    struct expiry_watch *w = mem_alloc(sizeof(*w));
-    if (w == NULL) {
-        return ERR_NOMEM;
-    }
-    *w = (struct expiry_watch){.tls = tls, .lock = PTHREAD_MUTEX_INITIALIZER, .woken = PTHREAD_COND_INITIALIZER};
-    expiry_review(w);
-    if (pthread_create(&w->thread, NULL, expiry_thread, w) != 0) {
-        mem_free(w);
-        return ERR_LIMIT;
-    }
-    (void)pthread_setname_np(w->thread, "pb-expiry"); /* for operators' eyes only */
-    *out = w;
-    return OK;
+    struct review r = {.now_s = wall_s()};
+    tls_context_each(tls, review_identity, &r);
+    export_soonest(&metric_expiry, &r.all);
+    metric_set(&metric_in_use, (int64_t)r.all.n_offered);
+    warn_of_near(&r, w);
 }
 
-static void expiry_signal(struct expiry_watch *w, bool *flag)
+void expiry_review_cluster(const struct rpc_tls *tls, struct expiry_warnings *w)
 {
-    pthread_mutex_lock(&w->lock);
-    *flag = true;
-    pthread_cond_signal(&w->woken);
-    pthread_mutex_unlock(&w->lock);
-}
-
-void expiry_watch_wake(struct expiry_watch *w)
-{
-    expiry_signal(w, &w->changed);
-}
-
-void expiry_watch_stop(struct expiry_watch *w)
-{
-    if (w == NULL) {
-        return;
+    static const char *const ca_keys[] = {[RPC_CALLER_NODE] = "cluster.node_ca",
+                                          [RPC_CALLER_FRONTEND] = "cluster.frontend_ca",
+                                          [RPC_CALLER_OPERATOR] = "cluster.operator_ca"};
+    struct review r = {.now_s = wall_s()};
+    struct rpc_tls_period p = rpc_tls_own_period(tls);
+    review_add(&r, "cluster.certificate", p.from_s, p.until_s);
+    for (enum rpc_caller caller = RPC_CALLER_NODE; caller <= RPC_CALLER_OPERATOR; caller++) {
+        if (rpc_tls_cas_period(tls, caller, &p)) {
+            review_add(&r, ca_keys[caller], p.from_s, p.until_s);
+        }
     }
-    expiry_signal(w, &w->stopping);
-    (void)pthread_join(w->thread, NULL);
-    mem_free(w);
+    export_soonest(&metric_cluster_expiry, &r.all);
+    warn_of_near(&r, w);
 }

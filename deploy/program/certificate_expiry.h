@@ -4,14 +4,17 @@
 #define DEPLOY_PROGRAM_CERTIFICATE_EXPIRY_H
 
 #include "frontend/net/tls.h"
+#include "proto/rpc/tls.h"
 
-struct expiry_watch;
+/* What was warned of last. Begins as zeros. */
+struct expiry_warnings {
+    uint64_t hash; /* of the certificates */
+    uint64_t at_ms;
+};
 
-/* Looks at once, and starts a thread that looks each minute. The context outlives it. ERR_NOMEM, ERR_LIMIT. */
-MUST_CHECK enum err expiry_watch_start(struct tls_context *tls, struct expiry_watch **out);
-/* The certificates have changed, so it looks again soon. Any thread. */
-void expiry_watch_wake(struct expiry_watch *w);
-/* NULL is fine. */
-void expiry_watch_stop(struct expiry_watch *w);
+/* Of those that clients get. */
+void expiry_review_clients(struct tls_context *tls, struct expiry_warnings *w);
+/* Of the certificate and the CAs between processes. */
+void expiry_review_cluster(const struct rpc_tls *tls, struct expiry_warnings *w);
 
 #endif /* DEPLOY_PROGRAM_CERTIFICATE_EXPIRY_H */

@@ -103,21 +103,55 @@ static enum err add_folders(struct files *f, const char *path, struct buf *why)
     return OK;
 }
 
+/* The caller calls files_fini in any case. */
+static enum err files_find(struct files *f, const struct config *c, struct buf *why)
+{
+    arena_init(&f->paths, PATHS_BYTES_MAX);
+    buf_init(&f->list, PATHS_BYTES_MAX);
+    if (c->tls_certificate[0] != '\0') {
+        TRY(files_add(f, c->tls_certificate, c->tls_key, NULL));
+    }
+    TRY(add_pairs(f, c->tls_more, why));
+    if (c->tls_directory[0] != '\0') {
+        TRY(add_folders(f, c->tls_directory, why));
+    }
+    return OK;
+}
+
 enum err certificate_files_load(const struct config *c, struct tls_context *tls, struct buf *why)
 {
     struct tls_config cfg = {.first_is_default = c->tls_certificate[0] != '\0', .hostname = c->hostname};
-    SCOPED(files_fini) struct files f;
-    arena_init(&f.paths, PATHS_BYTES_MAX);
-    buf_init(&f.list, PATHS_BYTES_MAX);
-    if (cfg.first_is_default) {
-        TRY(files_add(&f, c->tls_certificate, c->tls_key, NULL));
-    }
-    TRY(add_pairs(&f, c->tls_more, why));
-    if (c->tls_directory[0] != '\0') {
-        TRY(add_folders(&f, c->tls_directory, why));
-    }
+    SCOPED(files_fini) struct files f = {0};
+    TRY(files_find(&f, c, why));
     cfg.authorities = c->relay_authorities[0] != '\0' ? c->relay_authorities : ROUTING_SYSTEM_AUTHORITIES;
     cfg.certificates = files_all(&f);
     cfg.n_certificates = files_count(&f);
     return tls_context_load(tls, &cfg, why);
+}
+
+void certificate_files_stamp(const struct config *c, struct file_stamp *s)
+{
+    SCOPED(files_fini) struct files f = {0};
+    SCOPED_BUF(why, 0); /* reading the files gives the reason again */
+    if (files_find(&f, c, &why) != OK) {
+        file_stamp_add(s, c->tls_directory);
+    }
+    for (size_t i = 0; i < files_count(&f); i++) {
+        file_stamp_add(s, files_all(&f)[i].chain_pem);
+        file_stamp_add(s, files_all(&f)[i].key_pem);
+    }
+}
+
+static bool is_absent(const char *path)
+{
+    struct stat st;
+    if (stat(path, &st) != 0) {
+        return errno == ENOENT && path[0] != '\0';
+    }
+    return S_ISREG(st.st_mode) && st.st_size == 0;
+}
+
+bool certificate_files_absent(const struct config *c)
+{
+    return c->tls_certificate[0] != '\0' && (is_absent(c->tls_certificate) || is_absent(c->tls_key));
 }

@@ -2,11 +2,14 @@
 #ifndef DEPLOY_PROGRAM_CERTIFICATE_FILES_H
 #define DEPLOY_PROGRAM_CERTIFICATE_FILES_H
 
-#include "deploy/program/config.h"
+#include "deploy/program/certificate_watch.h"
 #include "frontend/net/tls.h"
 
 /* Finds the files and loads them, as tls_context_load does. ERR_INVAL: tls.more is not a list of pairs. ERR_IO also
  * means that tls.directory cannot be read. */
 MUST_CHECK enum err certificate_files_load(const struct config *c, struct tls_context *tls, struct buf *why);
+void certificate_files_stamp(const struct config *c, struct file_stamp *s);
+/* Whether tls.certificate or tls.key names a file that is missing or empty. */
+bool certificate_files_absent(const struct config *c);
 
 #endif /* DEPLOY_PROGRAM_CERTIFICATE_FILES_H */

@@ -1,6 +1,5 @@
 #include "deploy/program/certificates.h"
 
-#include "deploy/program/certificate_expiry.h"
 #include "deploy/program/certificate_files.h"
 #include "deploy/program/routing.h"
 #include "proto/base/explain.h"
@@ -13,7 +12,8 @@
 
 struct certificates {
     struct tls_context *tls; /* NULL: there is no TLS */
-    struct expiry_watch *expiry;
+    struct certificate_watch *watch;
+    bool has_default;  /* tls.certificate has been read; the watch's */
     struct acme *acme; /* NULL: it is off */
 };
 
@@ -28,7 +28,7 @@ static bool files_configured(const struct config *c)
 }
 
 /* The log gets every file that is broken, and `why` as many whole lines as it has room for. */
-static enum err files_read(struct certificates *all, const struct config *c, struct buf *why)
+static enum err files_load(struct certificates *all, const struct config *c, struct buf *why)
 {
     SCOPED_BUF(reasons, REASONS_BYTES_MAX);
     enum err e = certificate_files_load(c, all->tls, &reasons);
@@ -45,15 +45,38 @@ static enum err files_read(struct certificates *all, const struct config *c, str
     return OK;
 }
 
+/* With ACME the files of tls.certificate may come later, as those of an optional secret do. Once they have been read,
+ * their loss is a fault. */
+static enum err files_read(void *user, const struct config *c, struct buf *why)
+{
+    struct certificates *all = user;
+    struct config present = *c;
+    if (acme_configured(c) && !all->has_default && certificate_files_absent(c)) {
+        log_info("tls.absent", "tls.certificate or tls.key is not there yet, and is read when it appears",
+                 LOG_STR("path", c->tls_certificate));
+        present.tls_certificate = "";
+    }
+    TRY(files_load(all, &present, why));
+    all->has_default = present.tls_certificate[0] != '\0';
+    return OK;
+}
+
+static void expiry_review(void *user, struct expiry_warnings *warnings)
+{
+    const struct certificates *all = user;
+    expiry_review_clients(all->tls, warnings);
+}
+
 static enum err certificates_init(struct certificates *all, const struct config *c, struct buf *why)
 {
+    static const struct certificate_source source = {"tls.*", certificate_files_stamp, files_read, expiry_review};
     if (!files_configured(c) && !acme_configured(c)) {
         return OK;
     }
     TRY(tls_context_new(&all->tls));
-    TRY(files_read(all, c, why));
+    TRY(certificate_watch_start(&source, all, c, &all->watch, why));
     buf_reset(why);
-    return expiry_watch_start(all->tls, &all->expiry);
+    return OK;
 }
 
 enum err certificates_open(const struct config *c, struct certificates **out, struct buf *why)
@@ -85,7 +108,7 @@ static enum err files_read_again(struct certificates *all, const struct config *
     if (!files_configured(c) && all->acme == NULL) {
         return EXPLAIN(why, ERR_UNSUPPORTED, "no certificate is configured, and turning TLS off needs a restart");
     }
-    return files_read(all, c, why);
+    return certificate_watch_reload(all->watch, c, why);
 }
 
 enum err certificates_reload(struct certificates *all, const struct config *c, struct buf *why)
@@ -102,7 +125,6 @@ enum err certificates_reload(struct certificates *all, const struct config *c, s
         log_error("tls.reload", "the old certificates stay in use", LOG_SLICE("why", buf_slice(why)));
         return e;
     }
-    expiry_watch_wake(all->expiry);
     log_info("tls.reload", "certificates read again");
     return OK;
 }
@@ -113,7 +135,7 @@ void certificates_close(struct certificates *all)
         return;
     }
     acme_close(all->acme);
-    expiry_watch_stop(all->expiry);
+    certificate_watch_stop(all->watch);
     tls_context_free(all->tls);
     mem_free(all);
 }
@@ -149,7 +171,7 @@ enum err certificates_acme_check(const struct config *c, struct buf *why)
 
 static void on_issued_change(void *user)
 {
-    expiry_watch_wake(user);
+    certificate_watch_wake(user);
 }
 
 enum err certificates_acme_open(struct certificates *all, const struct config *c, struct backend *backend,
@@ -169,7 +191,7 @@ enum err certificates_acme_open(struct certificates *all, const struct config *c
     cfg.io = io;
     cfg.tls = all->tls;
     cfg.changed = on_issued_change;
-    cfg.user = all->expiry;
+    cfg.user = all->watch;
     return acme_open(&cfg, &all->acme, why);
 }
 

@@ -36,24 +36,48 @@ static enum err keys_check(const struct config *c, struct buf *why)
     return OK;
 }
 
+struct ca_files {
+    const char *paths[CAS_MAX];
+    enum rpc_caller callers[CAS_MAX];
+};
+
+/* The result points into c and cas. */
+static struct rpc_tls_config side_config(const struct config *c, enum cluster_side side, struct ca_files *cas)
+{
+    size_t n = 1;
+    *cas = (struct ca_files){{c->cluster_node_ca}, {RPC_CALLER_NODE}};
+    if (side == CLUSTER_SIDE_RPC && is_set(c->cluster_frontend_ca)) {
+        cas->callers[n] = RPC_CALLER_FRONTEND;
+        cas->paths[n++] = c->cluster_frontend_ca;
+    }
+    if (side == CLUSTER_SIDE_RPC && is_set(c->cluster_operator_ca)) {
+        cas->callers[n] = RPC_CALLER_OPERATOR;
+        cas->paths[n++] = c->cluster_operator_ca;
+    }
+    return (struct rpc_tls_config){.certificate = c->cluster_certificate,
+                                   .key = c->cluster_key,
+                                   .cas = cas->paths,
+                                   .n_cas = n,
+                                   .callers = cas->callers,
+                                   .node = side != CLUSTER_SIDE_FRONTEND,
+                                   .grace_ms = c->cluster_ca_grace_ms};
+}
+
 enum err cluster_tls_open(const struct config *c, enum cluster_side side, struct rpc_tls **out, struct buf *why)
 {
+    struct ca_files cas;
     enum err e = keys_check(c, why);
     if (e != OK || !is_set(c->cluster_certificate)) {
         *out = NULL;
         return e;
     }
-    const char *cas[CAS_MAX] = {c->cluster_node_ca};
-    enum rpc_caller callers[CAS_MAX] = {RPC_CALLER_NODE};
-    struct rpc_tls_config cfg = {
-        .certificate = c->cluster_certificate, .key = c->cluster_key, .cas = cas, .n_cas = 1, .callers = callers};
-    if (side == CLUSTER_SIDE_RPC && is_set(c->cluster_frontend_ca)) {
-        callers[cfg.n_cas] = RPC_CALLER_FRONTEND;
-        cas[cfg.n_cas++] = c->cluster_frontend_ca;
-    }
-    if (side == CLUSTER_SIDE_RPC && is_set(c->cluster_operator_ca)) {
-        callers[cfg.n_cas] = RPC_CALLER_OPERATOR;
-        cas[cfg.n_cas++] = c->cluster_operator_ca;
-    }
+    const struct rpc_tls_config cfg = side_config(c, side, &cas);
     return rpc_tls_open(&cfg, out, why);
+}
+
+enum err cluster_tls_reload(const struct config *c, enum cluster_side side, struct rpc_tls *tls, struct buf *why)
+{
+    struct ca_files cas;
+    const struct rpc_tls_config cfg = side_config(c, side, &cas);
+    return rpc_tls_reload(tls, &cfg, why);
 }

@@ -21,6 +21,9 @@ enum cluster_side {
  * set, and others that belong to them are not; and the errors of rpc_tls_open. */
 MUST_CHECK enum err cluster_tls_open(const struct config *c, enum cluster_side side, struct rpc_tls **out,
                                      struct buf *why);
+/* As rpc_tls_reload. */
+MUST_CHECK enum err cluster_tls_reload(const struct config *c, enum cluster_side side, struct rpc_tls *tls,
+                                       struct buf *why);
 
 #ifdef __cplusplus
 }

@@ -13,7 +13,6 @@
 #include "frontend/smtp/smtp.h"
 #include "deploy/program/abuse.h"
 #include "deploy/program/certificates.h"
-#include "deploy/program/cluster_tls.h"
 #include "deploy/program/incoming.h"
 #include "deploy/program/open_ports.h"
 #include "deploy/program/reports.h"
@@ -33,7 +32,7 @@
 struct frontend {
     const struct config *config;
     struct certificates *certificates;
-    struct rpc_tls *storage_tls; /* NULL: plain */
+    const struct rpc_tls *storage_tls; /* NULL: plain */
     struct backend *backend;
     struct auth *auth;
     struct guard *guard; /* NULL: nothing needs it */
@@ -308,7 +307,6 @@ static void role_frontend_notes(void *user, struct buf *out)
 static enum err backend_start(struct frontend *f, const char *rpc_urls, const char *pub_url, struct buf *why)
 {
     const struct config *c = f->config;
-    TRY(cluster_tls_open(c, CLUSTER_SIDE_FRONTEND, &f->storage_tls, why));
     struct backend_config bc = {.rpc_urls = rpc_urls,
                                 .pub_url = pub_url,
                                 .inflight_max = (uint32_t)c->rpc_inflight_max,
@@ -396,7 +394,6 @@ static void frontend_free(struct frontend *f)
     if (f->backend != NULL) {
         backend_close(f->backend);
     }
-    rpc_tls_close(f->storage_tls);
     mem_free(f);
 }
 
@@ -422,14 +419,15 @@ static enum err parts_start(struct frontend *f, const char *rpc_urls, const char
     return OK;
 }
 
-enum err frontend_start(const struct config *c, const char *rpc_urls, const char *pub_url, struct frontend **out,
-                        struct buf *why)
+enum err frontend_start(const struct config *c, const char *rpc_urls, const char *pub_url, const struct rpc_tls *tls,
+                        struct frontend **out, struct buf *why)
 {
     struct frontend *f = mem_zalloc(sizeof(*f));
     if (f == NULL) {
         return ERR_NOMEM;
     }
     f->config = c;
+    f->storage_tls = tls;
     open_ports_frontend(c);
     f->admin = (struct admin_config){.ready = frontend_ready, .notes = role_frontend_notes, .user = f};
     enum err e = parts_start(f, rpc_urls, pub_url, why);
@@ -455,11 +453,19 @@ void frontend_stop(struct frontend *f)
     frontend_free(f);
 }
 
+static enum err alone_start(const struct config *c, struct cluster_certificates *certificates, struct frontend **out,
+                            struct buf *why)
+{
+    TRY(cluster_certificates_open(certificates, c, false, why));
+    return frontend_start(c, c->frontend_storage, c->frontend_events, certificates->to_nodes, out, why);
+}
+
 int frontend_serve(const struct config *c, struct service *s)
 {
     struct frontend *f = NULL;
     SCOPED_BUF(why, 4096);
-    enum err e = frontend_start(c, c->frontend_storage, c->frontend_events, &f, &why);
+    SCOPED(cluster_certificates_close) struct cluster_certificates certificates = {0};
+    enum err e = alone_start(c, &certificates, &f, &why);
     if (e != OK) {
         service_failed(c, PORTS_FRONTEND, &why, e);
         log_error("frontend.start", "the frontend could not start", LOG_SLICE("why", buf_slice(&why)), LOG_ERR(e));

@@ -4,7 +4,6 @@
 #include "frontend/admin/admin.h"
 #include "frontend/net/server.h"
 #include "deploy/program/cluster_join.h"
-#include "deploy/program/cluster_tls.h"
 #include "deploy/program/open_ports.h"
 #include "deploy/program/roles.h"
 #include "deploy/program/service/notify.h"
@@ -46,8 +45,10 @@ static enum err room_check(const struct config *c, struct buf *why)
 enum err storage_tls(const struct config *c, struct storage *s, struct buf *why)
 {
     TRY(open_ports_storage(c, cluster_is_new(c), why));
-    TRY(cluster_tls_open(c, CLUSTER_SIDE_RPC, &s->rpc_tls, why));
-    return cluster_tls_open(c, CLUSTER_SIDE_PEER, &s->peer_tls, why);
+    TRY(cluster_certificates_open(&s->certificates, c, true, why));
+    s->rpc_tls = s->certificates.to_callers;
+    s->peer_tls = s->certificates.to_nodes;
+    return OK;
 }
 
 /* After a crash the store's log is replayed, which needs room on the disk. On a full disk the start waits for room.
@@ -132,8 +133,7 @@ void storage_stop(struct storage *s)
     if (s->node != NULL) {
         node_stop(s->node);
     }
-    rpc_tls_close(s->rpc_tls);
-    rpc_tls_close(s->peer_tls);
+    cluster_certificates_close(&s->certificates);
 }
 
 /* --- /metrics and the probes of a node without frontends --- */

@@ -3,13 +3,13 @@
 #ifndef DEPLOY_PROGRAM_ROLES_H
 #define DEPLOY_PROGRAM_ROLES_H
 
+#include "deploy/program/cluster_certificates.h"
 #include "deploy/program/service/service.h"
 #include "frontend/relay/relay.h"
 
 struct networks;
 struct node;
 struct frontend;
-struct rpc_tls;
 
 int role_all(struct service *s);
 int role_storage(struct service *s);
@@ -20,8 +20,9 @@ int ctl_main(const struct config *c, const struct config_options *options, int a
 
 /* --- pieces that role_all shares --- */
 struct storage {
-    struct node *node;                  /* atomic; NULL before it serves */
-    struct rpc_tls *rpc_tls, *peer_tls; /* NULL: plain */
+    struct node *node; /* atomic; NULL before it serves */
+    struct cluster_certificates certificates;
+    const struct rpc_tls *rpc_tls, *peer_tls; /* those of the certificates; NULL: plain */
 };
 /* Opens the cluster's certificates; call this first. The caller has zeroed s, and calls storage_stop in any case. */
 MUST_CHECK enum err storage_tls(const struct config *c, struct storage *s, struct buf *why);
@@ -29,8 +30,9 @@ MUST_CHECK enum err storage_tls(const struct config *c, struct storage *s, struc
  * meanwhile. */
 MUST_CHECK enum err storage_start(const struct config *c, bool in_process, struct storage *s, struct buf *why);
 void storage_stop(struct storage *s);
+/* tls: toward storage nodes; it outlives the frontend. */
 MUST_CHECK enum err frontend_start(const struct config *c, const char *rpc_urls, const char *pub_url,
-                                   struct frontend **out, struct buf *why);
+                                   const struct rpc_tls *tls, struct frontend **out, struct buf *why);
 /* For struct service; the user is the frontend. */
 bool frontend_ready(void *user);
 MUST_CHECK enum err frontend_reload(void *user, const struct config *c, struct buf *why);
