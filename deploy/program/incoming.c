@@ -57,6 +57,7 @@ static enum err networks_and_filters_open(const struct config *c, struct incomin
     TRY(host_names_check(c, why));
     TRY(networks_read("smtp.filter_networks", c->smtp_filter_networks, &in->filter_networks, why));
     TRY(networks_read("smtp.xclient_networks", c->smtp_xclient_networks, &in->xclient_networks, why));
+    TRY(networks_read("lmtp.networks", c->lmtp_networks, &in->lmtp_networks, why));
     return filters_open(&filters, &in->filters, why);
 }
 
@@ -97,6 +98,7 @@ enum err incoming_open(const struct config *c, struct incoming *in, struct smtp_
     in->spool = spool_place_of(c);
     smtp->filter_networks = &in->filter_networks;
     smtp->xclient_networks = &in->xclient_networks;
+    smtp->lmtp_networks = c->lmtp_networks[0] != '\0' ? &in->lmtp_networks : NULL;
     smtp->spool = &in->spool;
     smtp->verify_dns = c->smtp_verify ? in->dns : NULL;
     smtp->verify_ms = c->smtp_verify_ms;

@@ -13,6 +13,7 @@
 struct incoming {
     struct networks filter_networks;
     struct networks xclient_networks;
+    struct networks lmtp_networks;
     struct spool_place spool;
     struct dns *dns;         /* NULL: mail is neither verified nor filtered */
     struct filters *filters; /* NULL: there is none */

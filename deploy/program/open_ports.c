@@ -103,7 +103,7 @@ enum err open_ports_storage(const struct config *c, bool new_directory, struct b
     return ERR_PERM;
 }
 
-void open_ports_frontend(const struct config *c)
+static void passwords_check(const struct config *c)
 {
     const char *const lists[] = {
         c->submission_listen,       c->pop3_listen,       c->imap_listen,       c->managesieve_listen,
@@ -117,4 +117,26 @@ void open_ports_frontend(const struct config *c)
         log_warn("auth.insecure", "passwords are taken without TLS beyond this machine",
                  LOG_SLICE("address", slice_make(open, n)), LOG_STR("remedy", "auth.insecure = false"));
     }
+}
+
+/* A balancer leads others to a port on loopback, too. */
+static void lmtp_check(const struct config *c)
+{
+    size_t n = strlen(c->lmtp_proxy_listen);
+    const char *open = open_ports_find(c->lmtp_listen, &n);
+    if (open == NULL) {
+        open = c->lmtp_proxy_listen;
+    }
+    if (n > 0 && c->lmtp_networks[0] == '\0') {
+        log_warn("lmtp.open",
+                 "LMTP is offered beyond loopback, and whoever reaches it can store mail without any check",
+                 LOG_SLICE("address", slice_make(open, n)),
+                 LOG_STR("remedy", "list your mail servers in lmtp.networks, or turn LMTP off: lmtp.listen = \"\""));
+    }
+}
+
+void open_ports_frontend(const struct config *c)
+{
+    passwords_check(c);
+    lmtp_check(c);
 }

@@ -73,7 +73,8 @@ struct smtp_server_config {
     bool detail_folders;    /* "+detail" goes to the folder of that name when there is one */
     bool quota_permanent;   /* over quota is 552 5.2.2 instead of 452 4.2.2 */
 
-    const struct script_config *scripts; /* NULL: no Sieve script is run */
+    const struct script_config *scripts;  /* NULL: no Sieve script is run */
+    const struct networks *lmtp_networks; /* who may use LMTP; NULL: everybody */
 
     /* Mail from other servers. NULL: there is none of it. */
     const struct networks *xclient_networks;

@@ -1,5 +1,7 @@
 #include <string.h>
 
+#include "frontend/net/net_metrics.h"
+#include "frontend/session/networks.h"
 #include "frontend/smtp/smtp.h"
 #include "frontend/smtp/smtp_data.h"
 #include "frontend/smtp/smtp_greet.h"
@@ -72,6 +74,24 @@ static enum err server_drained(struct smtp_session *s)
     return smtp_reply_close(s, 421, "4.3.2", "shutting down");
 }
 
+static bool lmtp_is_unlisted(const struct smtp_session *s)
+{
+    if (s->role != SMTP_ROLE_LMTP || s->cfg->lmtp_networks == NULL) {
+        return false;
+    }
+    struct network_address client = network_address_of(conn_peer_addr(s->conn));
+    return !smtp_session_has_address(s) || !networks_have(s->cfg->lmtp_networks, &client);
+}
+
+static enum err lmtp_refuse(struct smtp_session *s)
+{
+    static uint64_t logged_ms;
+    if (net_complaint_due(&logged_ms, smtp_session_mono_ms(s))) {
+        log_warn("lmtp.refused", "a client outside of lmtp.networks was refused", LOG_STR("ip", conn_peer_ip(s->conn)));
+    }
+    return smtp_reply_close(s, 554, "5.7.1", "your address is not in lmtp.networks");
+}
+
 static enum err server_open(struct conn *c, void *session)
 {
     struct smtp_session *s = session;
@@ -82,6 +102,10 @@ static enum err server_open(struct conn *c, void *session)
     smtp_session_forget(s);
     if (conn_draining(c)) {
         return server_drained(s);
+    }
+    s->unlisted = lmtp_is_unlisted(s);                /* by who connects, not by whom XCLIENT names later */
+    if (s->unlisted && smtp_session_has_address(s)) { /* a health check has none, and is greeted */
+        return lmtp_refuse(s);
     }
     struct smtp_status st = smtp_guard_client(s);
     if (st.code != 250) {

@@ -69,6 +69,7 @@ struct smtp_session {
     uint32_t queue_waits; /* pauses of smtp_queue_ready */
     int last_code;
     bool greeted;
+    bool unlisted; /* LMTP: a balancer has named no client that lmtp.networks could list */
     struct smtp_guard guard;
     struct smtp_pace pace;
     struct arena arena; /* the transaction's */

@@ -82,7 +82,7 @@ static enum err mail_run(struct smtp_session *s, struct slice args)
     if (s->role == SMTP_ROLE_SUBMISSION && !s->authenticated) {
         return smtp_reply(s, 530, "5.7.0", "authentication required");
     }
-    if (s->role == SMTP_ROLE_MX && !smtp_session_has_address(s)) {
+    if (s->unlisted || (s->role == SMTP_ROLE_MX && !smtp_session_has_address(s))) {
         return smtp_reply(s, 451, "4.3.5", "the client's address is not known");
     }
     struct smtp_status st = mail_begin(s, args);
