@@ -19,6 +19,7 @@ struct dns_config {
     uint64_t timeout_ms; /* of one question, over all servers and tries */
     enum dns_trust trust_ad;
     uint32_t waiting_max; /* look-ups that may wait at a time; then only the cache answers. 0: no limit */
+    bool probes;          /* after a failure it finds out whether the resolver is broken, and logs that (dns_probe.h) */
 };
 
 /* Starts a thread. ERR_INVAL, ERR_IO with the reason in why. */

@@ -10,6 +10,7 @@
 
 #include "frontend/dns/dns_direct.h"
 #include "frontend/dns/dns_packet.h"
+#include "frontend/dns/dns_probe.h"
 #include "frontend/dns/endpoint.h"
 #include "proto/base/explain.h"
 #include "proto/base/mem.h"
@@ -47,6 +48,9 @@ struct dns_channel {
     bool trust_ad;
     struct list waiting; /* questions with an item, the oldest first */
     size_t n_questions;  /* that c-ares or `direct` has, also past their deadline */
+    bool probes;
+    bool failed; /* a look-up has, in this turn */
+    struct dns_probe probe;
 };
 
 /* --- answers --- */
@@ -56,6 +60,7 @@ static void question_end(struct dns_question *q, enum err result)
     if (result != OK) {
         metric_inc(&metric_failures);
     }
+    q->channel->failed |= result == ERR_UNAVAILABLE || result == ERR_TIMEOUT;
     list_remove(&q->node);
     q->item->ttl_ms = u64_max(q->item->ttl_ms, TTL_S_MIN * 1000);
     memo_fill(q->item, result);
@@ -162,6 +167,38 @@ static void on_addresses(void *arg, int status, int timeouts, struct ares_addrin
     question_free(q);
 }
 
+/* --- whether the resolver is broken --- */
+
+static void on_validated_root(void *probe, int status, int timeouts, unsigned char *packet, int length)
+{
+    (void)timeouts, (void)packet, (void)length;
+    dns_probe_ended(probe, true, status == ARES_SUCCESS);
+}
+
+static void on_unvalidated_root(void *probe, int status, int timeouts, unsigned char *packet, int length)
+{
+    (void)timeouts, (void)packet, (void)length;
+    dns_probe_ended(probe, false, status == ARES_SUCCESS);
+}
+
+static void root_ask(struct dns_channel *c, bool validated)
+{
+    uint8_t packet[DNS_QUERY_BYTES_MAX];
+    size_t n = dns_packet_root_query((uint16_t)rng_u64(rng_system()), validated, packet);
+    ares_send(c->ares, packet, (int)n, validated ? on_validated_root : on_unvalidated_root, &c->probe);
+}
+
+static void probe_turn(struct dns_channel *c)
+{
+    uint64_t now_ms = clock_mono_ms(clock_system());
+    if (c->failed && dns_probe_begin(&c->probe, now_ms, c->timeout_ms)) {
+        root_ask(c, true);
+        root_ask(c, false);
+    }
+    c->failed = false;
+    dns_probe_tick(&c->probe, now_ms);
+}
+
 /* --- asking and waiting --- */
 
 bool dns_channel_has_room(const struct dns_channel *c)
@@ -238,7 +275,7 @@ void dns_channel_turn(struct dns_channel *c)
 {
     struct epoll_event event;
     int wait_ms = -1;
-    if (c->n_questions > 0) {
+    if (c->n_questions > 0 || c->probe.n_open > 0 || (c->probes && c->failed)) {
         wait_ms = TICK_MS;
     }
     if (epoll_wait(c->epoll_fd, &event, 1, wait_ms) == 1) {
@@ -247,6 +284,9 @@ void dns_channel_turn(struct dns_channel *c)
     ares_process_fd(c->ares, ARES_SOCKET_BAD, ARES_SOCKET_BAD); /* sends again what is due */
     dns_direct_tick(&c->direct);
     end_overdue(c);
+    if (c->probes) {
+        probe_turn(c);
+    }
 }
 
 void dns_channel_wake(struct dns_channel *c)
@@ -351,6 +391,7 @@ enum err dns_channel_open(const struct dns_config *cfg, struct dns_channel **out
         return ERR_NOMEM;
     }
     c->timeout_ms = cfg->timeout_ms;
+    c->probes = cfg->probes;
     list_init(&c->waiting);
     c->direct = (struct dns_direct){.timeout_ms = cfg->timeout_ms, .done = on_reply};
     list_init(&c->direct.open);

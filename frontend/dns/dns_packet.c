@@ -17,6 +17,7 @@
 #define FLAG_RECURSION_DESIRED 0x0100
 #define FLAG_RECURSION_AVAILABLE 0x0080
 #define FLAG_AUTHENTIC 0x0020
+#define FLAG_CHECKING_DISABLED 0x0010
 #define RCODE_MASK 0x000f
 #define RCODE_NXDOMAIN 3
 
@@ -76,13 +77,12 @@ bool dns_name_askable(struct slice name, enum dns_type type)
     return has_printable_labels(name);
 }
 
-size_t dns_packet_query(uint16_t id, const char *name, enum dns_type type, uint8_t out[DNS_QUERY_BYTES_MAX])
+static size_t query_write(uint16_t id, uint16_t flags, struct slice rest, uint16_t type,
+                          uint8_t out[DNS_QUERY_BYTES_MAX])
 {
-    struct slice rest = slice_str(name);
-    ASSERT(dns_name_askable(rest, type));
     memset(out, 0, DNS_QUERY_BYTES_MAX);
     put_be16(out, id);
-    put_be16(out + 2, FLAG_RECURSION_DESIRED | FLAG_AUTHENTIC);
+    put_be16(out + 2, FLAG_RECURSION_DESIRED | flags);
     put_be16(out + 4, 1);  /* the question */
     put_be16(out + 10, 1); /* the OPT record */
     uint8_t *p = out + HEADER_BYTES;
@@ -93,12 +93,23 @@ size_t dns_packet_query(uint16_t id, const char *name, enum dns_type type, uint8
         p += 1 + n;
         rest = slice_sub(rest, n + 1, rest.n);
     }
-    put_be16(p + 1, (uint16_t)type);
+    put_be16(p + 1, type);
     put_be16(p + 3, CLASS_IN);
     uint8_t *opt = p + 5; /* RFC 6891, 6.1.2: eleven bytes, all others zero */
     put_be16(opt + 1, TYPE_OPT);
     put_be16(opt + 3, DNS_UDP_BYTES);
     return (size_t)(opt + OPT_BYTES - out);
+}
+
+size_t dns_packet_query(uint16_t id, const char *name, enum dns_type type, uint8_t out[DNS_QUERY_BYTES_MAX])
+{
+    ASSERT(dns_name_askable(slice_str(name), type));
+    return query_write(id, FLAG_AUTHENTIC, slice_str(name), (uint16_t)type, out);
+}
+
+size_t dns_packet_root_query(uint16_t id, bool validated, uint8_t out[DNS_QUERY_BYTES_MAX])
+{
+    return query_write(id, validated ? 0 : FLAG_CHECKING_DISABLED, slice_str(""), TYPE_SOA, out);
 }
 
 enum dns_reply dns_packet_reply(struct slice query, struct slice packet)

@@ -16,6 +16,8 @@ extern "C" {
 bool dns_name_askable(struct slice name, enum dns_type type);
 /* Writes the question for an askable name, and returns its length. It asks for the AD bit (RFC 6840, 5.7). */
 size_t dns_packet_query(uint16_t id, const char *name, enum dns_type type, uint8_t out[DNS_QUERY_BYTES_MAX]);
+/* The question for the SOA of the root zone. validated: false sets the CD bit. */
+size_t dns_packet_root_query(uint16_t id, bool validated, uint8_t out[DNS_QUERY_BYTES_MAX]);
 
 enum dns_reply { DNS_REPLY_FOREIGN, DNS_REPLY_TRUNCATED, DNS_REPLY_FAILURE, DNS_REPLY_ANSWER };
 

@@ -25,6 +25,7 @@ static enum err default_way_make(struct router *r, struct buf *why)
 
 static enum err resolvers_open(struct router *r, struct buf *why)
 {
+    r->cfg.dns.probes = true;
     TRY(dns_open(&r->cfg.dns, &r->dns, why));
     if (!r->cfg.smarthosts_by_system) {
         r->smarthost_dns = r->dns;

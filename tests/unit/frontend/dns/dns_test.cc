@@ -217,7 +217,7 @@ class Client : public ::testing::Test
     err open(const std::string &servers, uint64_t timeout_ms = 60000, dns_trust trust = DNS_TRUST_LOOPBACK)
     {
         SCOPED_BUF(why, 1000);
-        dns_config cfg = {servers.c_str(), timeout_ms, trust, 0};
+        dns_config cfg = {servers.c_str(), timeout_ms, trust, 0, false};
         return dns_open(&cfg, &d, &why);
     }
     std::future<std::string> ask(const char *name = "a.test")
@@ -291,7 +291,7 @@ TEST_F(Client, questions_that_nobody_waits_for_do_not_keep_a_look_up_waiting)
 TEST_F(Client, a_slow_domain_and_a_slow_client_leave_places_for_the_others)
 {
     SCOPED_BUF(why, 1000);
-    dns_config cfg = {resolver.address.c_str(), 600000, DNS_TRUST_LOOPBACK, 20};
+    dns_config cfg = {resolver.address.c_str(), 600000, DNS_TRUST_LOOPBACK, 20, false};
     ASSERT_EQ(OK, dns_open(&cfg, &d, &why));
     std::vector<std::future<err>> all;
     auto waits = [&](uint64_t client, const std::string &name) {
