@@ -3,6 +3,7 @@
 #include "deploy/program/abuse.h"
 #include "deploy/program/certificates.h"
 #include "deploy/program/incoming.h"
+#include "deploy/program/public_profile.h"
 #include "deploy/program/reports.h"
 #include "deploy/program/roles.h"
 #include "deploy/program/routing.h"
@@ -27,6 +28,7 @@ enum err role_config_check(const struct config *c, struct buf *why)
     TRY(reports_check(c, why));
     TRY(routing_check(c, why));
     TRY(incoming_check(c, why));
+    TRY(public_profile_check(c, why));
     TRY(abuse_check(c, why));
     return certificates_acme_check(c, why);
 }

@@ -15,6 +15,7 @@
 #include "deploy/program/certificates.h"
 #include "deploy/program/incoming.h"
 #include "deploy/program/open_ports.h"
+#include "deploy/program/public_profile.h"
 #include "deploy/program/reports.h"
 #include "deploy/program/roles.h"
 #include "frontend/guard/srs_rate.h"
@@ -42,6 +43,7 @@ struct frontend {
     struct script_config scripts;
     struct sending sending;
     struct reports reports;
+    struct public_profile public_profile;
     struct server *server;
     struct smtp_server_config smtp;
     struct imap_server_config imap;
@@ -382,6 +384,7 @@ static void frontend_free(struct frontend *f)
         server_stop(f->server);
     }
     certificates_close(f->certificates);
+    public_profile_stop(&f->public_profile);
     reports_close(&f->reports);
     sending_stop(&f->sending);
     incoming_close(&f->incoming);
@@ -400,6 +403,7 @@ static void frontend_free(struct frontend *f)
 static enum err parts_start(struct frontend *f, const char *rpc_urls, const char *pub_url, struct buf *why)
 {
     TRY(listeners_check(f->config, why));
+    TRY(public_profile_check(f->config, why));
     TRY(certificates_open(f->config, &f->certificates, why));
     TRY(backend_start(f, rpc_urls, pub_url, why));
     TRY(abuse_open(f->config, f->backend, &f->guard, why));
@@ -416,7 +420,7 @@ static enum err parts_start(struct frontend *f, const char *rpc_urls, const char
     TRY(certificates_acme_open(f->certificates, f->config, f->backend, io, why));
     TRY(server_up(f, io, why));
     certificates_acme_begin(f->certificates);
-    return OK;
+    return public_profile_start(&f->public_profile, f->config, f->backend);
 }
 
 enum err frontend_start(const struct config *c, const char *rpc_urls, const char *pub_url, const struct rpc_tls *tls,

@@ -82,6 +82,7 @@ int role_relay(struct service *s)
     alone.imap_proxy_listen = alone.imaps_proxy_listen = "";
     alone.managesieve_listen = alone.managesieve_proxy_listen = "";
     alone.tls_certificate = alone.tls_directory = alone.acme_directory = alone.acme_contact = alone.auth_key_file = "";
+    alone.public_hostname = alone.public_ports = alone.public_spf = ""; /* its hostname may be another one */
     alone.frontend_threads = alone.auth_threads = alone.connections_max = 1;
     alone.auth_cache_entries = 0;
     return frontend_serve(&alone, s);

@@ -3,9 +3,9 @@
 #include <stdio.h>
 
 #include "deploy/program/ctl/ctl_setting.h"
+#include "deploy/program/zone/zone_public.h"
 #include "frontend/route/route_rule.h"
 #include "frontend/route/smarthost.h"
-#include "frontend/verify/spf_record.h"
 #include "proto/base/scope.h"
 #include "proto/message/mail_address.h"
 
@@ -20,18 +20,6 @@ struct senders {
     struct buf *sources; /* terms, each with a space behind it */
     char smarthost[DNS_NAME_BYTES_MAX + 1];
 };
-
-bool ctl_spf_term_valid(struct slice text)
-{
-    struct spf_term t;
-    if (spf_term_parse(text, &t) != OK || t.qualifier != VERDICT_PASS) {
-        return false;
-    }
-    if (t.kind == SPF_A || t.kind == SPF_INCLUDE) {
-        return domain_name_valid(t.domain, DOMAIN_DNS);
-    }
-    return t.kind == SPF_IP4 || t.kind == SPF_IP6;
-}
 
 /* Whether the route may take mail of any user of the domain. */
 static bool fits_some(const Pb__Route *route, const char *domain)
@@ -100,10 +88,11 @@ static enum err take_route(struct ctl *c, const Pb__Setting *setting, void *user
     return OK;
 }
 
-static enum err find_senders(struct ctl *c, const struct config *config, struct senders *s, struct buf *why)
+static enum err find_senders(struct ctl *c, const struct config *config, const char *smarthosts, struct senders *s,
+                             struct buf *why)
 {
     const struct smarthost_options options = {
-        .list = config->relay_smarthost, .tls = config->relay_tls, .user = "", .password_file = ""};
+        .list = smarthosts, .tls = config->relay_tls, .user = "", .password_file = ""};
     Pb__Route otherwise = PB__ROUTE__INIT;
     enum err e = ctl_setting_list(c, PB__SETTING_KIND__SETTING_ROUTE, take_route, s);
     if (e != ERR_UNSUPPORTED) { /* an older node has no routes */
@@ -116,24 +105,39 @@ static enum err find_senders(struct ctl *c, const struct config *config, struct 
     return OK;
 }
 
-enum err ctl_spf_gather(struct ctl *c, const struct config *config, struct slice given, struct zone_facts *f,
-                        struct buf *why)
+/* What stands for our own machines, behind the routes' source addresses. */
+static enum err own_terms_add(const char *public_spf, const struct senders *s, struct zone_facts *f, struct buf *why)
+{
+    if (!s->from_here) {
+        buf_reset(s->sources);
+    }
+    if (strcmp(public_spf, ZONE_SPF_UNKNOWN) == 0) {
+        f->spf_sources_unknown = s->from_here && !(s->source_decided && s->sources->len > 0);
+        return OK;
+    }
+    if (public_spf[0] == '\0' && s->from_here) {
+        return buf_printf(s->sources, "a:%s ", f->host);
+    }
+    return zone_spf_terms_parse("public.spf", public_spf, s->sources, why);
+}
+
+enum err ctl_spf_gather(struct ctl *c, const struct config *config, const struct ctl_public *profile,
+                        struct slice given, struct zone_facts *f, struct buf *why)
 {
     SCOPED_BUF(terms, TERMS_BYTES_MAX);
     struct senders s = {.domain = f->domain, .sources = &terms};
-    TRY(find_senders(c, config, &s, why));
-    if (s.from_here) {
-        TRY(buf_printf(&terms, "a:%s ", f->host));
-    } else {
-        buf_reset(&terms);
-    }
+    const char *spf = profile->spf.text;
+    bool named = given.n > 0 || (spf[0] != '\0' && strcmp(spf, ZONE_SPF_UNKNOWN) != 0);
+    TRY(find_senders(c, config, profile->smarthosts.text, &s, why));
+    TRY(own_terms_add(spf, &s, f, why));
     TRY(buf_append_slice(&terms, given));
     const char *smarthost = arena_strdup(&c->arena, s.smarthost);
     f->spf_terms = arena_slice_str(&c->arena, slice_trim(buf_slice(&terms)));
     if (smarthost == NULL || f->spf_terms == NULL) {
         return ERR_NOMEM;
     }
-    if (smarthost[0] != '\0' && given.n == 0) {
+    f->spf_sources_unknown = f->spf_sources_unknown && !named;
+    if (smarthost[0] != '\0' && !named) {
         f->spf_unknown = smarthost;
     }
     return OK;

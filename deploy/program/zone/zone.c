@@ -8,18 +8,14 @@
 #define MX_PREFERENCE 10
 
 /* Implicit TLS goes before STARTTLS, and IMAP before POP3. */
-static const struct {
-    const char *label;
-    uint16_t standard_port;
-    uint16_t priority;
-} services[ZONE_SERVICES] = {
-    [ZONE_SUBMISSIONS] = {"_submissions._tcp", 465, 0},
-    [ZONE_SUBMISSION] = {"_submission._tcp", 587, 10},
-    [ZONE_IMAPS] = {"_imaps._tcp", 993, 0},
-    [ZONE_IMAP] = {"_imap._tcp", 143, 10},
-    [ZONE_POP3S] = {"_pop3s._tcp", 995, 20},
-    [ZONE_POP3] = {"_pop3._tcp", 110, 30},
-    [ZONE_SIEVE] = {"_sieve._tcp", 4190, 0},
+const struct zone_service_info zone_services[ZONE_SERVICES] = {
+    [ZONE_SUBMISSIONS] = {"submissions", "_submissions._tcp", 465, 0},
+    [ZONE_SUBMISSION] = {"submission", "_submission._tcp", 587, 10},
+    [ZONE_IMAPS] = {"imaps", "_imaps._tcp", 993, 0},
+    [ZONE_IMAP] = {"imap", "_imap._tcp", 143, 10},
+    [ZONE_POP3S] = {"pop3s", "_pop3s._tcp", 995, 20},
+    [ZONE_POP3] = {"pop3", "_pop3._tcp", 110, 30},
+    [ZONE_SIEVE] = {"managesieve", "_sieve._tcp", 4190, 0},
 };
 
 const char *zone_purpose_name(enum zone_purpose purpose)
@@ -78,7 +74,9 @@ static enum err add_mx(struct zone *z)
 {
     struct zone_record r = {.purpose = ZONE_MX, .name = z->facts->domain, .type = DNS_MX, .preference = MX_PREFERENCE};
     if (z->facts->n_mx == 0) {
-        r.note = "smtp.listen is off. Name the servers that take the domain's mail with --mx.";
+        r.note = z->facts->public_ports
+                     ? "public.ports lacks smtp. Name the servers that take the domain's mail with --mx."
+                     : "smtp.listen is off. Name the servers that take the domain's mail with --mx.";
         return add(z, r);
     }
     if (z->facts->mx_needs_mapping) {
@@ -100,6 +98,10 @@ static enum err add_spf(struct zone *z, struct arena *a)
                               "mail leaves through %s. Add the term that its operator names, as in --spf include:NAME.",
                               z->facts->spf_unknown),
                  &r.note));
+        return add(z, r);
+    }
+    if (z->facts->spf_sources_unknown) {
+        r.note = "name the addresses from which mail leaves in public.spf, as in ip4:192.0.2.7.";
         return add(z, r);
     }
     TRY(keep(arena_printf(a, "v=spf1 %s ~all", z->facts->spf_terms), &r.value));
@@ -187,17 +189,20 @@ static enum err add_service(struct zone *z, struct arena *a, size_t service)
     struct zone_record r = {.purpose = ZONE_AUTOCONFIG,
                             .type = DNS_SRV,
                             .value = z->facts->host,
-                            .preference = services[service].priority,
+                            .preference = zone_services[service].priority,
                             .port = z->facts->ports[service]};
     if (r.port == 0) {
         r.value = NULL;
-        r.note = "SRV records of listeners that are off or on loopback only. Behind a proxy, add --standard-ports.";
+        r.note =
+            z->facts->public_ports
+                ? "SRV records of services that public.ports does not list."
+                : "SRV records of listeners that are off or on loopback only. Behind a proxy, add --standard-ports.";
     } else if (z->facts->standard_ports) {
-        r.port = services[service].standard_port;
-    } else if (r.port != services[service].standard_port) {
+        r.port = zone_services[service].standard_port;
+    } else if (!z->facts->public_ports && r.port != zone_services[service].standard_port) {
         r.note = "the listeners' own ports. If the standard ones are mapped to them, add --standard-ports.";
     }
-    return add_below(z, a, services[service].label, r);
+    return add_below(z, a, zone_services[service].label, r);
 }
 
 static enum err add_autoconfig(struct zone *z, struct arena *a)

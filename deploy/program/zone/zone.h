@@ -13,6 +13,7 @@ extern "C" {
 
 #define ZONE_MX_MAX 16
 #define ZONE_RECORDS_MAX 64
+#define ZONE_SMTP_PORT 25
 
 enum zone_purpose {
     ZONE_ADDRESS,
@@ -37,20 +38,31 @@ enum zone_service {
     ZONE_SERVICES
 };
 
+struct zone_service_info {
+    const char *name; /* as in its keys: "imaps" */
+    const char *label;
+    uint16_t standard_port;
+    uint16_t priority;
+};
+
+extern const struct zone_service_info zone_services[ZONE_SERVICES];
+
 struct zone_facts {
     const char *domain;
     const char *host;
     const char *mx[ZONE_MX_MAX];
     size_t n_mx;
-    bool mx_needs_mapping;   /* we are the MX host, and do not listen on a public port 25 */
-    const char *spf_terms;   /* "a:host ip4:192.0.2.1" */
-    const char *spf_unknown; /* a smarthost that the terms do not cover, or NULL */
+    bool mx_needs_mapping;    /* we are the MX host, and do not listen on a public port 25 */
+    const char *spf_terms;    /* "a:host ip4:192.0.2.1" */
+    const char *spf_unknown;  /* a smarthost that the terms do not cover, or NULL */
+    bool spf_sources_unknown; /* mail leaves our machines from addresses that nobody has named */
     const Pb__DkimKeys *ring;
     int64_t now_s;
     const char *dmarc_reports; /* addresses that somebody reads, or NULL */
     const char *tls_reports;
     uint16_t ports[ZONE_SERVICES]; /* 0: not offered */
     bool standard_ports;           /* clients reach these under the standard numbers */
+    bool public_ports;             /* they are those of public.ports, not of the listeners */
 };
 
 struct zone_record {

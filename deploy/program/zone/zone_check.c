@@ -165,6 +165,9 @@ static enum err check_spf(struct check *c)
     if (c->facts->spf_unknown != NULL) {
         found(c, ZONE_UNKNOWN, "mail leaves through %s; name its term with --spf", c->facts->spf_unknown);
     }
+    if (c->facts->spf_sources_unknown) {
+        found(c, ZONE_UNKNOWN, "name the addresses from which mail leaves in public.spf");
+    }
     return OK;
 }
 

@@ -4,6 +4,7 @@
 #include "proto/base/metrics.h"
 #include "proto/base/scope.h"
 #include "proto/rpc/method.h"
+#include "proto/rpc/public.h"
 #include "proto/schema/op.pb-c.h"
 #include "proto/schema/read.pb-c.h"
 #include "storage/directory/settings.h"
@@ -44,8 +45,8 @@ static bool is_of_acme(Pb__SettingKind kind)
 }
 
 /* Other domains' MTA-STS policies, an SRS key where there is none yet, the senders of SRS, the lease for reports, the
- * mark of a user with Sieve scripts, and what ACME keeps. Of that they remove only host names, which have no owner to
- * go with. */
+ * mark of a user with Sieve scripts, their own keys public.*, and what ACME keeps. Of that they remove only host names,
+ * which have no owner to go with. */
 static bool may_write_setting(const Pb__OpSettingSet *op)
 {
     if (op->setting == NULL) {
@@ -53,6 +54,9 @@ static bool may_write_setting(const Pb__OpSettingSet *op)
     }
     if (op->setting->kind == PB__SETTING_KIND__SETTING_SRS) {
         return op->compare && op->setting->version == 0;
+    }
+    if (op->setting->kind == PB__SETTING_KIND__SETTING_PUBLIC) {
+        return !op->remove && strcmp(op->setting->name, PUBLIC_BY_FRONTENDS) == 0;
     }
     if (op->setting->kind == PB__SETTING_KIND__SETTING_SIEVE_MARK ||
         op->setting->kind == PB__SETTING_KIND__SETTING_SRS_SENDER) {

@@ -6,35 +6,17 @@
 #include "deploy/program/ctl/ctl_relayed.h"
 #include "deploy/program/ctl/ctl_spf.h"
 #include "deploy/program/open_ports.h"
-#include "frontend/dns/endpoint.h"
+#include "deploy/program/server_config.h"
+#include "deploy/program/zone/zone_public.h"
 #include "proto/base/explain.h"
 #include "proto/base/piece.h"
 #include "proto/base/scope.h"
 
 #define WHAT "domain dns"
-#define SMTP_PORT 25
 #define EXIT_UNKNOWN 3
 #define TEXT_BYTES_MAX 4096
 
 /* --- the facts --- */
-
-/* ERR_INVAL: other servers could not find it. */
-static enum err host_parse(struct ctl *c, const char *text, const char **out)
-{
-    struct ip ip;
-    struct slice name = slice_str(text);
-    if (name.n > 0 && name.p[name.n - 1] == '.') {
-        name.n--;
-    }
-    if (slice_find(name, '.') == name.n || ip_parse(name, &ip) == OK) {
-        return ERR_INVAL;
-    }
-    const char *copy = arena_slice_str(&c->arena, name);
-    if (copy == NULL) {
-        return ERR_NOMEM;
-    }
-    return ctl_dns_name(c, copy, out);
-}
 
 static enum err take_options(struct ctl *c, int *argc, char **argv, struct zone_facts *f, struct buf *spf,
                              struct buf *why)
@@ -42,18 +24,12 @@ static enum err take_options(struct ctl *c, int *argc, char **argv, struct zone_
     const char *value;
     f->standard_ports = ctl_flag(argc, argv, "--standard-ports");
     while ((value = ctl_option(argc, argv, "--mx")) != NULL) {
-        if (f->n_mx == ZONE_MX_MAX || host_parse(c, value, &f->mx[f->n_mx++]) != OK) {
+        if (f->n_mx == ZONE_MX_MAX || zone_host_parse(value, &c->arena, &f->mx[f->n_mx++]) != OK) {
             return EXPLAIN(why, ERR_INVAL, "--mx takes a full host name, up to %d times", ZONE_MX_MAX);
         }
     }
     while ((value = ctl_option(argc, argv, "--spf")) != NULL) {
-        for (struct slice rest = slice_str(value); rest.n > 0; rest = slice_trim(rest)) {
-            struct slice term = piece_take(&rest, ' ');
-            if (!ctl_spf_term_valid(term)) {
-                return EXPLAIN(why, ERR_INVAL, "--spf takes include:DOMAIN, a:HOST, ip4:NETWORK or ip6:NETWORK");
-            }
-            TRY(buf_printf(spf, "%.*s ", (int)term.n, (const char *)term.p));
-        }
+        TRY(zone_spf_terms_parse("--spf", value, spf, why));
     }
     return OK;
 }
@@ -83,26 +59,64 @@ static void gather_listeners(const struct config *config, struct zone_facts *f)
     const struct {
         const char *listen;
         const char *proxy_listen;
-        uint16_t balancer_port;
     } listeners[ZONE_SERVICES] = {
-        [ZONE_SUBMISSIONS] = {config->submissions_listen, config->submissions_proxy_listen, 465},
-        [ZONE_SUBMISSION] = {config->submission_listen, config->submission_proxy_listen, 587},
-        [ZONE_IMAPS] = {config->imaps_listen, config->imaps_proxy_listen, 993},
-        [ZONE_IMAP] = {config->imap_listen, config->imap_proxy_listen, 143},
-        [ZONE_POP3S] = {config->pop3s_listen, config->pop3s_proxy_listen, 995},
-        [ZONE_POP3] = {config->pop3_listen, config->pop3_proxy_listen, 110},
-        [ZONE_SIEVE] = {config->managesieve_listen, config->managesieve_proxy_listen, 4190},
+        [ZONE_SUBMISSIONS] = {config->submissions_listen, config->submissions_proxy_listen},
+        [ZONE_SUBMISSION] = {config->submission_listen, config->submission_proxy_listen},
+        [ZONE_IMAPS] = {config->imaps_listen, config->imaps_proxy_listen},
+        [ZONE_IMAP] = {config->imap_listen, config->imap_proxy_listen},
+        [ZONE_POP3S] = {config->pop3s_listen, config->pop3s_proxy_listen},
+        [ZONE_POP3] = {config->pop3_listen, config->pop3_proxy_listen},
+        [ZONE_SIEVE] = {config->managesieve_listen, config->managesieve_proxy_listen},
     };
     for (size_t i = 0; i < ZONE_SERVICES; i++) {
         bool balanced = listeners[i].proxy_listen[0] != '\0';
-        f->ports[i] = balanced ? listeners[i].balancer_port : listener_port(listeners[i].listen, f);
+        f->ports[i] = balanced ? zone_services[i].standard_port : listener_port(listeners[i].listen, f);
     }
     if (f->n_mx == 0 && config->smtp_proxy_listen[0] != '\0') {
         f->mx[f->n_mx++] = f->host;
     } else if (f->n_mx == 0 && config->smtp_listen[0] != '\0') {
         f->mx[f->n_mx++] = f->host;
-        f->mx_needs_mapping = !f->standard_ports && listener_port(config->smtp_listen, f) != SMTP_PORT;
+        f->mx_needs_mapping = !f->standard_ports && listener_port(config->smtp_listen, f) != ZONE_SMTP_PORT;
     }
+}
+
+static enum err gather_public_ports(const char *list, struct zone_facts *f, struct buf *why)
+{
+    struct zone_ports ports;
+    TRY(zone_ports_parse(list, &ports, why));
+    memcpy(f->ports, ports.services, sizeof(f->ports));
+    f->public_ports = true;
+    if (f->n_mx == 0 && ports.smtp != 0) {
+        f->mx[f->n_mx++] = f->host;
+        f->mx_needs_mapping = !f->standard_ports && ports.smtp != ZONE_SMTP_PORT;
+    }
+    return OK;
+}
+
+static bool hostname_is_typed(const struct config_options *o)
+{
+    bool typed = false;
+    for (size_t i = 0; i < o->n_sets; i++) {
+        struct slice assignment = slice_str(o->sets[i].assignment);
+        typed = typed || slice_eq_str(piece_take(&assignment, '='), "hostname");
+    }
+    return typed;
+}
+
+static enum err gather_host(struct ctl *c, const struct config *config, const struct ctl_public *profile,
+                            struct zone_facts *f, struct buf *why)
+{
+    const char *name = profile->hostname.text;
+    if (name[0] == '\0' || hostname_is_typed(c->options)) {
+        name = config->hostname;
+    }
+    if (zone_host_parse(name, &c->arena, &f->host) != OK) {
+        return EXPLAIN(why, ERR_INVAL,
+                       "hostname is '%s', which DNS cannot point to: give the frontends' --config FILE, or --set "
+                       "hostname=NAME, or store it with `pillarbox ctl public set --hostname NAME`",
+                       name);
+    }
+    return OK;
 }
 
 /* Sets *io_address if somebody gets mail for this name. */
@@ -145,16 +159,17 @@ static enum err relayed_note(struct ctl *c, const char *domain)
 static enum err zone_gather(struct ctl *c, const struct config *config, struct slice spf, struct zone_facts *f,
                             struct zone *out, struct buf *why)
 {
-    if (host_parse(c, config->hostname, &f->host) != OK) {
-        return EXPLAIN(
-            why, ERR_INVAL,
-            "hostname is '%s', which DNS cannot point to: give the frontends' --config FILE, or --set hostname=NAME",
-            config->hostname);
+    struct ctl_public profile;
+    TRY(ctl_public_get(c, config, &profile, why));
+    TRY(gather_host(c, config, &profile, f, why));
+    if (profile.ports.text[0] != '\0') {
+        TRY(gather_public_ports(profile.ports.text, f, why));
+    } else {
+        gather_listeners(config, f);
     }
-    gather_listeners(config, f);
     TRY(gather_readers(c, f));
     TRY(relayed_note(c, f->domain));
-    TRY(ctl_spf_gather(c, config, spf, f, why));
+    TRY(ctl_spf_gather(c, config, &profile, spf, f, why));
     return zone_make(f, &c->arena, out);
 }
 

@@ -1,0 +1,36 @@
+/* How the values of the keys public.* are written, in the configuration and in the directory. Pure. Errors are
+ * ERR_INVAL, with the reason in why. */
+#ifndef DEPLOY_PROGRAM_ZONE_ZONE_PUBLIC_H
+#define DEPLOY_PROGRAM_ZONE_ZONE_PUBLIC_H
+
+#include "deploy/program/zone/zone.h"
+#include "proto/rpc/public.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+/* In place of SPF terms: mail leaves from other addresses than the host name's, and nobody has named them. */
+#define ZONE_SPF_UNKNOWN "unknown"
+
+/* 0: not offered. */
+struct zone_ports {
+    uint16_t smtp;
+    uint16_t services[ZONE_SERVICES];
+};
+
+/* A name that DNS can point to, in the spelling of DNS, in the arena. Gives no reason. Also ERR_NOMEM. */
+MUST_CHECK enum err zone_host_parse(const char *text, struct arena *arena, const char **out);
+/* "smtp, imaps, submission=2587", or "standard" for all. */
+MUST_CHECK enum err zone_ports_parse(const char *text, struct zone_ports *out, struct buf *why);
+/* Terms that --check can verify (ip4, ip6, include, a:HOST), between spaces or commas. Appends each with a space behind
+ * it. key names the text in why. Also ERR_LIMIT. */
+MUST_CHECK enum err zone_spf_terms_parse(const char *key, const char *text, struct buf *out, struct buf *why);
+/* Checks the fields that are not empty, but for smarthosts. */
+MUST_CHECK enum err zone_public_check(const Pb__PublicProfile *p, struct buf *why);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* DEPLOY_PROGRAM_ZONE_ZONE_PUBLIC_H */
