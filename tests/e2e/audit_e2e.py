@@ -77,6 +77,8 @@ STEPS = [
     Step("user restore old@example.test", [("old@example.test", "", "name=old@example.test account=*")]),
     Step("user rename old@example.test young@example.test", [("old@example.test", "name=old@example.test", "name=young@example.test")]),
     Step("domain dmarc other.test reject", [("other.test", "mark", "reject")]),
+    Step("public set --hostname mx.other.test --ports standard", [("operator", "", "hostname=mx.other.test ports=standard spf=")]),
+    Step("public remove operator", [("operator", "hostname=mx.other.test ports=standard spf=", "")]),
     Step("domain default-quota other.test 1KiB", [("other.test", NO_QUOTA, "quota_bytes=1024 quota_messages=0")]),
     Step("domain add from.test --no-dkim", [("from.test", "", "hosted=yes")]),
     Step("domain rename from.test to.test --no-alias", [("from.test", "name=from.test", "name=to.test"), ("from.test", "name=from.test", "")]),
@@ -131,7 +133,7 @@ STEPS = [
 CHANGES_NOTHING = {"account hashes", "alias list", "backup verify", "certificate list", "check", "client show",
                    "cluster status", "dkim list", "domain dns", "domain list", "identity list", "index build", "index status",
                    "limit list", "limit show", "node list", "queue list", "queue show", "queue status", "route list", "sender list", "session list",
-                   "report list", "report print", "sieve get", "sieve list", "sieve test",
+                   "public show", "report list", "report print", "sieve get", "sieve list", "sieve test",
                    "shard status", "status", "tls results", "trace", "user list", "user removed", "user show", "user usage"}
 WITHOUT_A_NODE = {"backup receive", "cluster init", "cluster recover"}  # they work on files, so no node can write a line
 NEEDS_AN_AUTHORITY = {"certificate renew"}  # acme_e2e.py looks for its line

@@ -8,11 +8,13 @@ import shutil
 import signal
 import smtplib
 import ssl
+import subprocess
 import unittest
 import warnings
 
 import case
 import pillarbox
+import ports
 from acme_lab import events, metrics, new_request, served, sign
 from queue_case import eventually
 
@@ -55,12 +57,41 @@ class Files(unittest.TestCase):
         shutil.rmtree(gone)
         self.assertEqual(self.reload(), "info")
         self.assertEqual([bool(self.shown(f"mail.{d}.test")) for d in ("a", "b", "gone")], [True, True, False])
-        first, second = (e["why"] for e in events(self.server, "tls.certificate"))
+        *_, first, second = (e["why"] for e in events(self.server, "tls.certificate"))
         self.assertRegex(first, "/a/privkey.pem.*the old one stays in use")
         self.assertRegex(second, "/empty/fullchain.pem.*left out")
         shutil.rmtree(self.live)
         self.assertEqual(self.reload(), "error")
         self.assertTrue(self.shown("mail.b.test"))
+
+    def test_changed_files_and_new_folders_are_noticed_without_a_signal(self):
+        self.server.start()
+        open_before = smtplib.SMTP_SSL("localhost", self.server.ports["submissions"], context=ssl.create_default_context(cafile=self.server.ca))
+        self.addCleanup(open_before.close)
+        certificate, key = self.server.authority.issue("renewed", serial=77)
+        os.replace(certificate, self.server.certificate)
+        self.assertIn("does not fit", eventually(lambda: events(self.server, "tls.change_refused"), "the refusal")[0]["why"])
+        self.assertEqual(self.shown("localhost")["serialNumber"], "02")
+        self.add("new", "mail.new.test")
+        os.replace(key, self.server.key)
+        eventually(lambda: self.shown("mail.new.test") and self.shown("localhost")["serialNumber"] == "4D", "the new certificates")
+        self.assertEqual(open_before.noop()[0], 250)
+
+    def test_only_with_acme_the_files_may_come_after_the_start(self):
+        secret = self.live.parent / "secret"
+        self.server.settings.update({"tls.certificate": str(secret / "tls.crt"), "tls.key": str(secret / "tls.key")})
+        without = subprocess.run([self.server.program, "all"] + self.server.options(), capture_output=True, text=True, timeout=60)
+        self.assertEqual((without.returncode, "tls.crt: No such file" in without.stderr), (1, True), without.stderr)
+        self.server.settings.update({"acme.directory": f"https://127.0.0.1:{ports.block()[0]}/dir", "acme.contact": "postmaster@example.test"})
+        self.server.start()
+        self.assertIsNone(self.shown("localhost"))
+        secret.mkdir()
+        shutil.copy(self.server.certificate, secret / "tls.crt")
+        shutil.copy(self.server.key, secret / "tls.key")
+        eventually(lambda: self.shown("localhost"), "the files to be read")
+        shutil.rmtree(secret)
+        eventually(lambda: events(self.server, "tls.change_refused"), "their loss to be noticed")
+        self.assertTrue(self.shown("localhost"))
 
     def test_tls_more_takes_hundreds_and_tls_directory_needs_no_default(self):
         a, z = self.add("a", "mail.a.test"), self.add("z", "mail.z.test")

@@ -73,6 +73,8 @@ class Balanced(machine.PageCase):
                           "storage.listen: tcp://127.0.0.1:2100\nstorage.publish: tcp://127.0.0.1:2101\n"
                           "frontend.storage: tcp://127.0.0.1:2100\nfrontend.events: tcp://127.0.0.1:2101\n")
         cls.follow("The frontends")
+        machine.add_lines(machine.CONFIG, "lmtp.networks: 198.51.100.0/24, 2001:db8::/64\n")  # where the clients of these tests are
+        sh("systemctl restart pillarbox")
         with open(machine.CONFIG) as f, open("/run/second.yaml", "w") as second:
             second.write(f.read().replace("127.0.0.1:2080, ", "").replace(FIRST, SECOND))
         cls.second = pillarbox.Process("second", [pillarbox.binary(), "frontend", "--config", "/run/second.yaml"], "/run")

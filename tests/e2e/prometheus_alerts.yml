@@ -105,6 +105,17 @@ tests:
       - {eval_time: 146m, exp_samples: [{labels: '{alertname="PillarboxCertificateExpires"}', value: 1}], expr: *firing}
       - {eval_time: 151m, exp_samples: [], expr: *firing}
 
+  - name: a CA between processes has 15 days left, then 13, then one on the node that has not got the new one
+    interval: 1m
+    input_series:
+      - {series: 'pillarbox_cluster_certificate_expiry_timestamp_seconds{job="pillarbox", instance="a", key="cluster.node_ca"}', values: 1296000x69 1123200x69 86400x9 7776000x9}
+      - {series: 'pillarbox_cluster_certificate_expiry_timestamp_seconds{job="pillarbox", instance="b", key="cluster.node_ca"}', values: 7776000x160}
+    promql_expr_test:
+      - {eval_time: 69m, exp_samples: [], expr: *firing}
+      - {eval_time: 135m, exp_samples: [{labels: '{alertname="PillarboxClusterCertificateExpiresSoon", instance="a"}', value: 1}], expr: *firing}
+      - {eval_time: 146m, exp_samples: [{labels: '{alertname="PillarboxClusterCertificateExpires", instance="a"}', value: 1}], expr: *firing}
+      - {eval_time: 151m, exp_samples: [], expr: *firing}
+
   - name: the queue stays long over all nodes, and not for a newsletter
     interval: 1m
     input_series:

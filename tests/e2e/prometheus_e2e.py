@@ -19,6 +19,7 @@ DASHBOARD = "/usr/share/pillarbox/grafana/pillarbox.json"
 VARIABLES = {"$job": "pillarbox", "$instance": ".*", "$__rate_interval": "1m"}  # what Grafana fills in
 # These series begin with the trouble that they count.
 ONLY_IN_TROUBLE = {"pillarbox_backend_unavailable_total", "pillarbox_handoffs_total", "pillarbox_node_ailing"}
+ONLY_WITH_CLUSTER_TLS = {"pillarbox_cluster_certificate_expiry_timestamp_seconds"}  # renewal_e2e.py looks for it
 METRIC = re.compile(r"\b(?:pillarbox|process)_\w+")
 
 
@@ -78,7 +79,7 @@ class Scraped(machine.PageCase):
         self.assertEqual([values(panels[title][0]) for title in ("Processes down", "Peers down", "Shards without a leader")], [[0]] * 3)
         self.assertAlmostEqual(values(panels["Next certificate expires in"][0])[0], 30 * 86400, delta=600)
 
-        self.assertEqual({name for name in METRIC.findall(read(RULES)) if not values(name)} - ONLY_IN_TROUBLE, set())
+        self.assertEqual({name for name in METRIC.findall(read(RULES)) if not values(name)} - ONLY_IN_TROUBLE - ONLY_WITH_CLUSTER_TLS, set())
         table = read(pillarbox.ROOT, "deploy/docs/operating/metrics.md")  # which tests/tidy holds to the source
         self.assertEqual([name for name in ONLY_IN_TROUBLE if f"| `{name}` |" not in table], [])
         eventually(lambda: all(rule["health"] == "ok" for rule in rules()), "an evaluation of each rule")

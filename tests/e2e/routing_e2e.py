@@ -114,6 +114,8 @@ class MxRecords(RoutingCase):
             with self.subTest(domain):
                 self.ends(domain, status)
         self.assertEqual(remote.connections, [])
+        self.assertIn(". SOA", self.lab.questions())
+        self.assertEqual(self.logged("dns.validation"), [])  # these faults are the domains'
 
     def test_a_host_that_greets_with_our_name_is_a_loop(self):
         better, we, worse = self.site("better.test", BUSY), self.site("we.test", name="Mail.example.test"), self.site("worse.test")
@@ -174,6 +176,19 @@ class PrivateAddresses(RoutingCase):
             self.ends(domain, "5.4.4", "private")
         self.assertEqual(remote.connections, [])
         self.arrives("routed.test", remote)
+
+
+class BrokenResolver(RoutingCase):
+    lab_options = {"root_is_bogus": True}
+
+    def test_the_relay_says_once_that_it_cannot_validate_and_what_to_do(self):
+        self.site("fine.test")
+        self.ends("fine.test", "4.4.3")
+        eventually(lambda: self.logged("dns.validation"), "the relay's own line")
+        self.ends("other.test", "4.4.3")
+        line, = self.logged("dns.validation")
+        self.assertIn("cannot validate DNSSEC: it answers only when told not to validate", line["why"])
+        self.assertRegex(line["remedy"], "forward-zone.*dns.servers")
 
 
 class Smarthosts(RoutingCase):

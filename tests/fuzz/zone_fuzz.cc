@@ -1,8 +1,11 @@
 /* Each line is the TXT record that DNS gives to the next question of `ctl domain dns --check`. The check ends after few
- * questions, and says nothing that a terminal would obey. */
+ * questions, and says nothing that a terminal would obey. The input is also each value of the keys public.*, and
+ * what passes cannot leave its record in a zone file. */
 #include <initializer_list>
+#include <string>
 
 #include "deploy/program/zone/zone_check.h"
+#include "deploy/program/zone/zone_public.h"
 #include "proto/base/assert.h"
 #include "proto/base/piece.h"
 #include "proto/base/scope.h"
@@ -30,11 +33,37 @@ enum err look_up(void *user, const char *, enum dns_type type, struct arena *are
     return OK;
 }
 
+void assert_plain(struct slice text)
+{
+    for (size_t i = 0; i < text.n; i++) {
+        ASSERT(text.p[i] >= ' ' && text.p[i] < 0x7f && text.p[i] != '"' && text.p[i] != '\\');
+    }
+}
+
+void public_values_parse(const std::string &text)
+{
+    const char *host;
+    struct zone_ports ports;
+    SCOPED_ARENA(arena, 1 << 20);
+    SCOPED_BUF(terms, 4096);
+    SCOPED_BUF(why, 4096);
+    if (zone_ports_parse(text.c_str(), &ports, &why) != OK) {
+        ASSERT(why.len > 0);
+    }
+    if (zone_host_parse(text.c_str(), &arena, &host) == OK) {
+        assert_plain(slice_str(host));
+    }
+    if (zone_spf_terms_parse("public.spf", text.c_str(), &terms, &why) == OK) {
+        assert_plain(buf_slice(&terms));
+    }
+}
+
 } // namespace
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     struct zone_facts facts = {};
+    public_values_parse(std::string(data, data + size));
     facts.spf_terms = "a:mail.test include:relay.test ip4:192.0.2.0/24";
     for (enum zone_purpose purpose : {ZONE_SPF, ZONE_DKIM, ZONE_DMARC, ZONE_TLS_RPT}) {
         SCOPED_ARENA(arena, 1 << 20);

@@ -92,15 +92,16 @@ def _lines(records: str) -> list[str]:
 
 
 class DnsLab:
-    """Answers from its creation until close()."""
+    """Answers from its creation until close(). root_is_bogus: unbound expects a signed root, as where a network intercepts DNS."""
 
-    def __init__(self, records: str = "") -> None:
+    def __init__(self, records: str = "", root_is_bogus: bool = False) -> None:
         if missing():
             raise unittest.SkipTest(f"not installed: {', '.join(missing())}")
         self.folder = pathlib.Path(tempfile.mkdtemp(prefix="pb-dns-"))
         self.port, self._knot_port = ports.block()[:2]
         self._records = _lines(records)
         self._serial = 0
+        self._bogus = (BOGUS, ROOT) if root_is_bogus else (BOGUS,)
         self._processes: list[pillarbox.Process] = []
         try:
             self._start_knot()
@@ -173,7 +174,7 @@ class DnsLab:
 
     def _start_unbound(self) -> None:
         anchor = self._run("keymgr", "-c", "knot.conf", SIGNED, "ds")
-        (self.folder / "anchors").write_text(anchor + anchor.replace(SIGNED, BOGUS))  # which has another key
+        (self.folder / "anchors").write_text(anchor + "".join(anchor.replace(SIGNED, zone) for zone in self._bogus))  # which lack that key
         others = ipaddress.IPv4Network("0.0.0.0/0").address_exclude(ipaddress.IPv4Network("127.0.0.1/32"))
         (self.folder / "unbound.conf").write_text(UNBOUND.format(
             folder=self.folder, port=self.port, forbidden="\n".join(f"  do-not-query-address: {network}" for network in others),

@@ -21,10 +21,11 @@ _addresses = (f"127.0.1.{n}" for n in range(1, 255))
 
 class RoutingCase(case.ServerCase):
     users: tuple[str, ...] = ("alice",)
+    lab_options: dict[str, Any] = {}
 
     @classmethod
     def setUpClass(cls) -> None:
-        cls.lab = dns_lab.DnsLab()
+        cls.lab = dns_lab.DnsLab(**cls.lab_options)
         cls.addClassCleanup(cls.lab.close)
         folder = tempfile.TemporaryDirectory(prefix="pb-")
         cls.addClassCleanup(folder.cleanup)

@@ -122,6 +122,18 @@ TEST_F(Callers, AFrontendMarksAUserWithScriptsButNeverWritesGlobalOnes)
     }
 }
 
+TEST_F(Callers, AFrontendWritesItsOwnPublicProfileButNotTheOperators)
+{
+    up();
+    back_as_frontend();
+    auto write = [&](const SettingOp &o) { return call(0, 0, METHOD_SETTING_SET, &o.op.base).e(); };
+    SettingOp own(PB__SETTING_KIND__SETTING_PUBLIC, "frontends");
+    EXPECT_TRUE(eventually([&] { return write(own) == OK; })); /* once the level has risen */
+    own.op.remove = true;
+    EXPECT_EQ(ERR_PERM, write(own));
+    EXPECT_EQ(ERR_PERM, write({PB__SETTING_KIND__SETTING_PUBLIC, "operator"}));
+}
+
 TEST_F(Callers, AFrontendCallsWhatMailNeedsAndNothingElse)
 {
     up();

@@ -1,0 +1,84 @@
+#!/usr/bin/env python3
+"""Who may use LMTP, and the warning where everybody may."""
+
+import socket
+import subprocess
+
+import case
+import pillarbox
+import ports
+import wire
+from queue_case import eventually
+
+LISTED, STRANGER, BALANCER = "127.0.0.5", "127.0.0.6", "127.0.0.7"
+V4, V6, MAPPED, PROXIED = ports.block()[:4]
+PROXY_V2 = b"\r\n\r\n\0\r\nQUIT\n"
+
+
+class Listed(case.ServerCase):
+    users = ("alice",)
+    settings = {"lmtp.listen": f"127.0.0.1:{V4}, [::1]:{V6}, *:{MAPPED}", "lmtp.proxy_listen": f"127.0.0.1:{PROXIED}",
+                "lmtp.networks": f"{LISTED}, {BALANCER}, 192.0.2.0/24, 2001:db8::/32", "proxy.networks": BALANCER, "smtp.xclient_networks": f"{LISTED}, {STRANGER}"}
+
+    def connect(self, source: str, port: int, header: bytes = b"") -> wire.Smtp:
+        c = wire.Smtp(0, sock=socket.create_connection(("::1" if ":" in source else "127.0.0.1", port), 60, (source, 0)))
+        c.send(header)
+        return self.closing(c, c.close)
+
+    def assert_delivers(self, c: wire.Smtp) -> None:
+        commands = ("LHLO mta.test", "MAIL FROM:<>", f"RCPT TO:<{self.address('alice')}>", "DATA", "Subject: s\r\n\r\ntext\r\n.")
+        self.assertEqual([c.reply()[0]] + [c.ask(command)[0] for command in commands], [220, 250, 250, 250, 354, 250])
+
+    def assert_refused(self, c: wire.Smtp) -> None:
+        self.assertEqual(c.reply(), (554, ["554 5.7.1 your address is not in lmtp.networks"]))
+        self.assertTrue(c.closed())
+
+    def test_only_listed_addresses_get_in_and_loopback_is_not_implied(self) -> None:
+        for port in (V4, MAPPED):
+            self.assert_delivers(self.connect(LISTED, port))
+            self.assert_refused(self.connect(STRANGER, port))
+        self.assert_refused(self.connect("::1", V6))
+        eventually(lambda: '"event":"lmtp.refused"' in self.server.logs(), "the log")
+        self.assertEqual(self.connect(STRANGER, self.server.ports["smtp"]).reply()[0], 220)
+        self.assertNotIn("lmtp.open", self.server.logs())
+
+    def test_behind_a_balancer_its_client_counts(self) -> None:
+        for ends in ("TCP4 192.0.2.9 10.0.0.1", "TCP6 2001:db8::9 ::1", "TCP6 ::ffff:192.0.2.9 ::1"):
+            self.assert_delivers(self.connect(BALANCER, PROXIED, f"PROXY {ends} 54321 24\r\n".encode()))
+        for ends in ("TCP4 198.51.100.9 10.0.0.1", "TCP6 2001:db9::9 ::1"):
+            self.assert_refused(self.connect(BALANCER, PROXIED, f"PROXY {ends} 54321 24\r\n".encode()))
+
+    def test_a_health_check_or_a_unix_socket_behind_it_is_greeted_but_delivers_nothing(self) -> None:
+        for header in (b"PROXY UNKNOWN\r\n", PROXY_V2 + b"\x20\0\0\0", PROXY_V2 + b"\x21\x31\0\xd8" + bytes(216)):
+            c = self.connect(BALANCER, PROXIED, header)
+            self.assertEqual([c.reply()[0], c.ask("LHLO check.test")[0], c.ask("MAIL FROM:<>")[0]], [220, 250, 451])
+
+    def test_a_listed_server_may_name_any_client_of_its_own(self) -> None:
+        for address in ("198.51.100.9", "[UNAVAILABLE]"):
+            c = self.connect(LISTED, V4)
+            c.reply()
+            c.send(f"XCLIENT ADDR={address}\r\n")
+            self.assert_delivers(c)
+
+    def test_a_mistake_in_the_list_is_named(self) -> None:
+        r = subprocess.run([self.server.program, "config", "--set", "lmtp.networks=10.0.0.0/33"], capture_output=True, text=True, timeout=60)
+        self.assertEqual(r.returncode, 2)
+        self.assertRegex(r.stderr, "10.0.0.0/33.*lmtp.networks")
+
+
+class Open(case.unittest.TestCase):
+    def test_each_start_warns_beyond_loopback_and_all_clients_get_in(self) -> None:
+        server = pillarbox.Server()
+        self.addCleanup(server.stop)
+        port = server.ports["lmtp"]
+        for listen, warnings in ((f"127.0.0.1:{port}", 0), (f"*:{port}", 1), (f"*:{port}", 2)):
+            server.settings["lmtp.listen"] = listen
+            server.kill9()
+            server.restart()
+            wire.Smtp.greeted(port, "LHLO").close()
+            eventually(lambda: server.logs().rpartition('"event":"lmtp.open"')[2].count('.ready"'), "the log of this start")
+            self.assertEqual(server.logs().count('"event":"lmtp.open"'), warnings)
+
+
+if __name__ == "__main__":
+    case.main()
