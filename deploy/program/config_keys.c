@@ -114,7 +114,7 @@ const struct config_key config_keys[] = {
         "hosts (role storage)."),
     STR("cluster.certificate", cluster_certificate, "",
         "PEM chain of this process for mutual TLS between storage nodes, frontends and `ctl`. Empty: plain tcp, for "
-        "loopback only."),
+        "loopback only. This file, its key and the CAs are read again when they change."),
     STR("cluster.key", cluster_key, "", "Private key of cluster.certificate."),
     STR("cluster.node_ca", cluster_node_ca, "",
         "CA of storage nodes. Only nodes with its certificates may replicate, and only they are taken for storage "

@@ -80,7 +80,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The certificate for {{ $labels.name }} expires in {{ $value | humanizeDuration }}"
-          description: Renew it and run `pillarbox reload` on each frontend.
+          description: Renew it. Frontends notice the new files by themselves.
 
       - alert: PillarboxCertificateExpires
         expr: min without (instance) (pillarbox_tls_certificate_expiry_timestamp_seconds) - time() < 2 * 86400
@@ -88,7 +88,23 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "The certificate for {{ $labels.name }} expires within two days, or has expired"
-          description: Renew it and run `pillarbox reload` on each frontend.
+          description: Renew it. Frontends notice the new files by themselves.
+
+      - alert: PillarboxClusterCertificateExpiresSoon
+        expr: pillarbox_cluster_certificate_expiry_timestamp_seconds - time() < 14 * 86400 >= 2 * 86400
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.key }} of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}"
+          description: Replace the file. If you have, the log line tls.change_refused says why it is not in use.
+
+      - alert: PillarboxClusterCertificateExpires
+        expr: pillarbox_cluster_certificate_expiry_timestamp_seconds - time() < 2 * 86400
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.key }} of {{ $labels.instance }} expires within two days, or has expired"
+          description: Replace the file. Once it has expired, processes cannot connect to each other, and mail stops.
 
   - name: pillarbox-mail
     rules:
