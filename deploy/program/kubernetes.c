@@ -1,11 +1,13 @@
 #include "deploy/program/kubernetes.h"
 
+#include <errno.h>
 #include <inttypes.h>
 #include <limits.h>
 #include <netdb.h>
 #include <netinet/in.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/stat.h>
 
 #include "frontend/http/http_client.h"
 #include "frontend/http/http_json.h"
@@ -16,7 +18,7 @@
 #include "proto/base/scope.h"
 
 #define NAME_BYTES_MAX 253
-#define TOKEN_BYTES_MAX (16 * 1024)
+#define FILE_BYTES_MAX (16 * 1024)
 #define ANSWER_BYTES_MAX (64 * 1024)
 #define TEXT_BYTES_MAX 1024
 #define ORDINAL_DIGITS_MAX 9
@@ -129,9 +131,20 @@ static enum err account_read(const struct config *c, const char *name, struct bu
     return file_read(path, out, why);
 }
 
+/* Some clusters publish no CA. The token is never sent to a server that cannot be verified. */
+static enum err ca_find(const struct config *c, char out[PATH_MAX], struct buf *why)
+{
+    struct stat st;
+    snprintf(out, PATH_MAX, "%s/ca.crt", c->cluster_service_account);
+    if (stat(out, &st) == 0 ? st.st_size == 0 : errno == ENOENT) {
+        return EXPLAIN(why, ERR_UNSUPPORTED, "%s is empty or absent, so the API server cannot be verified", out);
+    }
+    return OK;
+}
+
 static enum err path_make(const struct config *c, struct buf *out, struct buf *why)
 {
-    SCOPED_BUF(file, TEXT_BYTES_MAX);
+    SCOPED_BUF(file, FILE_BYTES_MAX);
     if (!is_name(slice_str(c->cluster_statefulset))) {
         return EXPLAIN(why, ERR_INVAL, "cluster.statefulset is no name of a StatefulSet");
     }
@@ -146,7 +159,7 @@ static enum err path_make(const struct config *c, struct buf *out, struct buf *w
 
 static enum err fields_make(const struct config *c, struct buf *out, struct buf *why)
 {
-    SCOPED_BUF(token, TOKEN_BYTES_MAX);
+    SCOPED_BUF(token, FILE_BYTES_MAX);
     TRY(buf_append_str(&token, "Bearer "));
     TRY(account_read(c, "token", &token, why));
     TRY(http_field_add(out, "Authorization", slice_trim(buf_slice(&token))));
@@ -190,13 +203,13 @@ static enum err scale_fetch(const struct config *c, const bool *stopped, struct 
     struct http_request r = {.timeout_ms = KUBERNETES_TIMEOUT_MS, .stopped = stopped};
     SCOPED_BUF(authority, TEXT_BYTES_MAX);
     SCOPED_BUF(path, TEXT_BYTES_MAX);
-    SCOPED_BUF(fields, TOKEN_BYTES_MAX + TEXT_BYTES_MAX);
+    SCOPED_BUF(fields, FILE_BYTES_MAX + TEXT_BYTES_MAX);
     TRY(server_find(&r, &authority, why));
+    TRY(ca_find(c, ca, why));
     TRY(path_make(c, &path, why));
     TRY(fields_make(c, &fields, why));
     r.path = buf_slice(&path);
     r.fields = buf_slice(&fields);
-    snprintf(ca, sizeof(ca), "%s/ca.crt", c->cluster_service_account);
     TRY(tls_client_new(ca, &r.tls, why));
     enum err e = exchange_run(&(struct exchange){.request = &r, .response = response, .why = why});
     tls_client_free(r.tls);
@@ -239,7 +252,7 @@ enum err kubernetes_replicas_until(const struct config *c, const bool *stopped, 
     SCOPED_BUF(body, ANSWER_BYTES_MAX);
     struct http_response response = {.body = &body};
     enum err e = scale_fetch(c, stopped, &response, why);
-    if (e == ERR_INVAL) {
+    if (e == ERR_INVAL || e == ERR_UNSUPPORTED) {
         return e;
     }
     if (e != OK) {

@@ -15,7 +15,8 @@ extern "C" {
  * since the kubelet renews them. It blocks the thread for up to KUBERNETES_TIMEOUT_MS; do not call it on a fiber.
  *
  * ERR_NOTFOUND: there is no such StatefulSet. ERR_PERM: the service account may not ask. ERR_INVAL: this is no pod, or
- * the key is no name. ERR_UNAVAILABLE: any other failure, which may pass. The reason is in why. */
+ * the key is no name. ERR_UNSUPPORTED: ca.crt is empty or absent, so nothing was sent. ERR_UNAVAILABLE: any other
+ * failure, which may pass. The reason is in why. */
 MUST_CHECK enum err kubernetes_replicas(const struct config *c, uint32_t *out, struct buf *why);
 /* The same, but it ends early once another thread sets *stopped (atomic). */
 MUST_CHECK enum err kubernetes_replicas_until(const struct config *c, const bool *stopped, uint32_t *out,
