@@ -155,6 +155,9 @@ static enum err account_find(struct attempt *t, struct account_ref *out)
 {
     const Pb__ReadResolveResult *r;
     TRY(backend_resolve(t->auth->cfg.backend, t->who.user, &t->arena, &r));
+    if (r->refusals_wait) { /* a device that hears "wrong password" may forget the right one */
+        return ERR_UNAVAILABLE;
+    }
     if (r->kind != PB__READ_RESOLVE_RESULT__KIND__LOCAL || r->n_targets != 1 || r->targets[0]->account == 0 ||
         !mail_address_same(&t->arena, slice_str(r->targets[0]->name), t->who.user) ||
         strlen(r->targets[0]->name) >= sizeof(out->name)) {

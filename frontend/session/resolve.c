@@ -26,7 +26,7 @@ static enum err resolve_ask(struct backend *b, struct slice address, struct aren
     TRY(backend_call(b, &call, arena, &reply));
     const Pb__ReadResolveResult *r = (const Pb__ReadResolveResult *)(const void *)reply.message;
     bool local = r->kind == PB__READ_RESOLVE_RESULT__KIND__LOCAL;
-    if (reply.raw.meta.n <= REPLY_BYTES_MAX) {
+    if (reply.raw.meta.n <= REPLY_BYTES_MAX && !r->refusals_wait) { /* the first domain counts at once */
         /* An answer that was long under way may be as old as its question. */
         uint64_t until_ms = asked_ms + (local ? BACKEND_RESOLVED_MS : NEGATIVE_MS);
         reply_cache_put(b->resolved, address, reply.raw.meta,

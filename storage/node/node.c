@@ -454,6 +454,7 @@ static void node_init(struct node *n, const struct node_config *cfg, struct buf 
                                      .history_ms = cfg->history_ms,
                                      .history_bytes = cfg->history_bytes,
                                      .reserve_bytes = cfg->reserve_bytes,
+                                     .self_started = cfg->self_started,
                                      .level_known = level_known(cfg)};
     n->cluster.node = &n->common;
 }

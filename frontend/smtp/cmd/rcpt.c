@@ -91,6 +91,22 @@ static struct smtp_status rcpt_accept(struct smtp_session *s, const struct smtp_
     return good;
 }
 
+/* For a refusal that the directory had no part in. A cluster that may stand in for a lost one refuses nothing for good.
+ */
+static struct smtp_status refusal_confirm(struct smtp_session *s, struct smtp_status refusal)
+{
+    if (refusal.code < 500) {
+        return refusal;
+    }
+    SCOPED_ARENA(arena, 1024 * 1024);
+    const Pb__ReadResolveResult *r = NULL;
+    enum err err = backend_resolve(s->cfg->backend, slice_str("postmaster"), &arena, &r);
+    if (err != OK) {
+        return smtp_status_of(err, false);
+    }
+    return r->refusals_wait ? no_domains : refusal;
+}
+
 static struct smtp_status rcpt_add(struct smtp_session *s, const struct smtp_path *to,
                                    struct smtp_rcpt_options *options)
 {
@@ -98,7 +114,7 @@ static struct smtp_status rcpt_add(struct smtp_session *s, const struct smtp_pat
         return (struct smtp_status){553, "5.6.7", "this address needs SMTPUTF8"};
     }
     if (to->literal && !s->authenticated) { /* none of our domains is an address */
-        return no_relay;
+        return refusal_confirm(s, no_relay);
     }
     if (s->envelope.n_rcpts >= s->cfg->recipients_max) {
         return too_many;
@@ -137,7 +153,7 @@ static enum err rcpt_run(struct smtp_session *s, struct slice args)
         struct smtp_rcpt_options options;
         st = smtp_options_parse_rcpt(rest, &offer, &options);
         if (st.code == 250) {
-            st = smtp_guard_lists(s, to.mailbox);
+            st = refusal_confirm(s, smtp_guard_lists(s, to.mailbox));
         }
         if (st.code == 250) {
             st = rcpt_add(s, &to, &options);

@@ -1,5 +1,6 @@
 /* ReadResolve: the accounts and remote addresses that an address delivers to. */
 #include "storage/directory/resolve.h"
+#include "storage/method/node_info.h"
 #include "storage/method/read.h"
 
 static Pb__ReadResolveResult__Kind kind_of(enum dir_kind k)
@@ -82,6 +83,15 @@ static enum err fill_answer(struct arena *a, const struct dir_resolved *found, P
     return OK;
 }
 
+static bool is_self_started(const struct read_context *rc)
+{
+    struct node_facts facts = {.self_started = false};
+    if (rc->node != NULL) {
+        rc->node->facts(rc->node->ctx, &facts);
+    }
+    return facts.self_started;
+}
+
 static enum err resolve_run(struct read_context *rc, const ProtobufCMessage *request, struct buf *meta,
                             struct buf *attach)
 {
@@ -96,6 +106,7 @@ static enum err resolve_run(struct read_context *rc, const ProtobufCMessage *req
     }
     TRY(dir_resolve(&s, rc->arena, slice_str(req->address), found));
     TRY(fill_answer(rc->arena, found, &answer));
+    answer.refusals_wait = answer.no_domains && is_self_started(rc);
     if (found->forwards) {
         TRY(dir_resolve_forwarded(&s, rc->arena, slice_str(req->address), found));
         TRY(fill_answer(rc->arena, found, &forwarded));

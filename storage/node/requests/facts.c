@@ -24,6 +24,7 @@ static void facts_node(void *ctx, struct node_facts *out)
         .copy_bytes = stats.copy_bytes,
         .shards = f->node->n_shards - 1,
         .level = f->node->level_known,
+        .self_started = f->node->self_started,
         .read_only = stats.above_watermark,
     };
 }
