@@ -24,6 +24,12 @@ static bool is_frontend(const struct callers *c, const struct rpc_request *r)
     return (r->caller == RPC_CALLER_PROCESS && c->frontend_here) || (r->caller == RPC_CALLER_FRONTEND && c->operators);
 }
 
+/* A frontend's certificate cannot speak Raft, so its claim would give the cluster a member that never answers. */
+static bool is_frontends_claim(const struct rpc_request *r)
+{
+    return r->caller == RPC_CALLER_FRONTEND && r->head.method == METHOD_NODE_CLAIM;
+}
+
 /* Logs one refusal a second at most: a frontend that keeps asking must not fill the disk. */
 static void log_refusal(struct callers *c, const struct rpc_request *r)
 {
@@ -96,7 +102,7 @@ static bool frontend_may(const struct rpc_request *r)
 
 bool callers_allow(struct callers *c, struct rpc_request *r)
 {
-    if (!is_frontend(c, r)) {
+    if (!is_frontend(c, r) && !is_frontends_claim(r)) {
         return true;
     }
     r->head.forward = false; /* the next node would take it for a request of this one */
