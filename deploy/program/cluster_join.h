@@ -1,10 +1,12 @@
 /* How a data directory gets its identity when cluster.start = wait (deploy/docs/CLUSTER.md, Nodes): an operator makes
- * it the first node of a cluster, or it finds its peer address in the node table of a seed and claims the row. */
+ * it the first node of a cluster, or it finds its peer address in the node table of a seed and claims the row.
+ * join/join.h does without the operator. */
 #ifndef DEPLOY_PROGRAM_CLUSTER_JOIN_H
 #define DEPLOY_PROGRAM_CLUSTER_JOIN_H
 
 #include "deploy/program/config.h"
 
+struct node_identity;
 struct rpc_tls;
 
 #define CLUSTER_ADDRESS_BYTES_MAX 256
@@ -23,6 +25,9 @@ MUST_CHECK enum err cluster_addresses(const struct config *c, struct cluster_add
 bool cluster_is_new(const struct config *c);
 /* True when the configuration says wait and the data directory is new. */
 bool cluster_must_wait(const struct config *c);
+
+/* Gives the data directory the identity that its claim has got, and logs that. */
+MUST_CHECK enum err cluster_adopt(const struct config *c, const struct node_identity *id, struct buf *why);
 
 /* Returns when node.id is there. ERR_SHUTDOWN: SIGTERM or SIGINT came. They must be blocked (signals_block), and are
  * seen within a second. Other errors: the configuration or the directory cannot be used; why has the reason. tls: for

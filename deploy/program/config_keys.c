@@ -84,13 +84,15 @@ const struct config_key config_keys[] = {
         "HTTP address of a separate storage node (role storage) for /metrics, /healthz and /readyz, e.g. "
         "127.0.0.1:2081. Empty: off."),
 
-    ENUM("cluster.start", cluster_start, "found", "found|wait",
+    ENUM("cluster.start", cluster_start, "found", "found|wait|auto|restore",
          "What an empty data directory becomes. found: a cluster of its own, which others may join. wait: nothing, "
-         "until "
-         "`pillarbox ctl cluster init` makes it the first node of a cluster, or `pillarbox ctl node add` lets it join "
-         "the one that cluster.seeds names."),
+         "until `pillarbox ctl cluster init` makes it the first node of a cluster, or `pillarbox ctl node add` lets it "
+         "join the one that cluster.seeds names. auto: it joins that cluster by itself, also in place of its lost "
+         "self; the first node founds one if all seeds and pods answer that they have none. restore: as auto, but "
+         "it never founds."),
     STR("cluster.seeds", cluster_seeds, "",
-        "RPC addresses of cluster nodes, separated by commas. A waiting node asks them to let it in."),
+        "RPC addresses of cluster nodes, separated by commas. A waiting node asks them to let it in. With "
+        "cluster.start = auto all nodes have the same list, and spell each address as its node does."),
     STR("cluster.statefulset", cluster_statefulset, "",
         "In Kubernetes, the name of the storage nodes' StatefulSet. The node asks the API server how many pods that "
         "has. Its own addresses must have its pod's name in them. Empty: it never asks (role storage)."),

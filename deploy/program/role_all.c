@@ -1,4 +1,5 @@
 #include "deploy/program/cluster_join.h"
+#include "deploy/program/join/join.h"
 #include "deploy/program/roles.h"
 #include "proto/base/explain.h"
 #include "proto/base/log.h"
@@ -6,9 +7,10 @@
 
 static enum err all_start(const struct config *c, struct storage *storage, struct frontend **out_front, struct buf *why)
 {
-    if (cluster_must_wait(c)) {
+    if (cluster_must_wait(c) || (join_is_automatic(c) && cluster_is_new(c))) {
         return EXPLAIN(why, ERR_INVAL,
-                       "cluster.start = wait is for the role storage, or for a data directory that has an identity");
+                       "cluster.start = %s is for the role storage, or for a data directory that has an identity",
+                       c->cluster_start);
     }
     TRY(storage_tls(c, storage, why));
     TRY(storage_start(c, true, storage, why));

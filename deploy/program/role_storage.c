@@ -4,6 +4,7 @@
 #include "frontend/admin/admin.h"
 #include "frontend/net/server.h"
 #include "deploy/program/cluster_join.h"
+#include "deploy/program/join/join.h"
 #include "deploy/program/open_ports.h"
 #include "deploy/program/roles.h"
 #include "deploy/program/service/notify.h"
@@ -11,20 +12,18 @@
 #include "proto/base/scope.h"
 #include "storage/node/node.h"
 
-#define URLS_MAX 8
 #define FULL_POLL_MS 1000
 #define ADMIN_CONNECTIONS_MAX 64
 #define ADMIN_FIBERS_MAX 64
 #define ADMIN_TIMEOUT_MS 10000
 #define ADMIN_OUT_BYTES_HIGH (1024 * 1024)
 
-/* Splits a comma-separated list in place in the arena; the pieces are NUL-terminated. */
-static size_t role_storage_split(const char *list, char *copy, size_t copy_n, const char **out, size_t max)
+size_t storage_urls_split(const char *list, char *copy, size_t copy_n, const char *out[STORAGE_URLS_MAX])
 {
     size_t n = 0;
     snprintf(copy, copy_n, "%s", list);
     char *save = NULL;
-    for (char *p = strtok_r(copy, ", ", &save); p != NULL && n < max; p = strtok_r(NULL, ", ", &save)) {
+    for (char *p = strtok_r(copy, ", ", &save); p != NULL && n < STORAGE_URLS_MAX; p = strtok_r(NULL, ", ", &save)) {
         out[n++] = p;
     }
     return n;
@@ -77,10 +76,10 @@ enum err storage_start(const struct config *c, bool in_process, struct storage *
 {
     char rpc_copy[1024];
     char pub_copy[1024];
-    const char *rpc[URLS_MAX + 1];
-    const char *pub[URLS_MAX + 1];
-    size_t n_rpc = role_storage_split(c->storage_listen, rpc_copy, sizeof(rpc_copy), rpc, URLS_MAX);
-    size_t n_pub = role_storage_split(c->storage_publish, pub_copy, sizeof(pub_copy), pub, URLS_MAX);
+    const char *rpc[STORAGE_URLS_MAX + 1];
+    const char *pub[STORAGE_URLS_MAX + 1];
+    size_t n_rpc = storage_urls_split(c->storage_listen, rpc_copy, sizeof(rpc_copy), rpc);
+    size_t n_pub = storage_urls_split(c->storage_publish, pub_copy, sizeof(pub_copy), pub);
     if (in_process) {
         rpc[n_rpc++] = INPROC_RPC_URL;
         pub[n_pub++] = INPROC_PUB_URL;
@@ -117,6 +116,7 @@ enum err storage_start(const struct config *c, bool in_process, struct storage *
         .peer_listen = c->cluster_peer_listen,
         .operators = c->cluster_operator_ca[0] != '\0',
         .frontend_here = in_process,
+        .self_started = join_is_automatic(c),
         .rpc_tls = s->rpc_tls,
         .peer_tls = s->peer_tls,
     };
@@ -128,11 +128,17 @@ enum err storage_start(const struct config *c, bool in_process, struct storage *
     return OK;
 }
 
-void storage_stop(struct storage *s)
+static void storage_node_stop(struct storage *s)
 {
     if (s->node != NULL) {
         node_stop(s->node);
+        s->node = NULL;
     }
+}
+
+void storage_stop(struct storage *s)
+{
+    storage_node_stop(s);
     cluster_certificates_close(&s->certificates);
 }
 
@@ -140,6 +146,7 @@ void storage_stop(struct storage *s)
 
 struct storage_role {
     struct storage storage;
+    struct join *join; /* atomic; NULL unless cluster.start is auto or restore */
     struct server *server;
     struct admin_config admin;
 };
@@ -148,13 +155,23 @@ static bool role_storage_ready(void *user)
 {
     const struct storage_role *r = user;
     const struct node *n = __atomic_load_n(&r->storage.node, __ATOMIC_ACQUIRE);
-    return n != NULL && node_ready(n);
+    return n != NULL && node_ready(n) && (r->join == NULL || join_belongs(r->join));
+}
+
+static bool role_storage_must_restart(void *user)
+{
+    const struct storage_role *r = user;
+    return r->join != NULL && join_must_restart(r->join);
 }
 
 static void role_storage_notes(void *user, struct buf *out)
 {
     const struct storage_role *r = user;
     const struct node *n = __atomic_load_n(&r->storage.node, __ATOMIC_ACQUIRE);
+    const struct join *j = __atomic_load_n(&r->join, __ATOMIC_ACQUIRE);
+    if (j != NULL) {
+        join_notes(j, out);
+    }
     if (n != NULL) {
         node_notes(n, out);
     }
@@ -186,7 +203,22 @@ static void role_stop(struct storage_role *r)
         server_drain(r->server, 0);
         server_stop(r->server);
     }
+    if (r->join != NULL) {
+        join_watch_end(r->join);
+    }
+    storage_node_stop(&r->storage);
+    join_close(r->join); /* it needs the store closed, and the certificates open */
     storage_stop(&r->storage);
+}
+
+static enum err role_start_by_itself(const struct config *c, struct storage_role *r, struct buf *why)
+{
+    struct join *j;
+    TRY(join_open(c, r->storage.rpc_tls, &j, why));
+    __atomic_store_n(&r->join, j, __ATOMIC_RELEASE);
+    TRY(join_wait(j, why));
+    TRY(storage_start(c, false, &r->storage, why));
+    return join_watch(j);
 }
 
 /* ERR_SHUTDOWN: a signal came before the role served. */
@@ -194,6 +226,9 @@ static enum err role_start(const struct config *c, struct storage_role *r, struc
 {
     TRY(admin_start(c, r, why));
     TRY(storage_tls(c, &r->storage, why));
+    if (join_is_automatic(c)) {
+        return role_start_by_itself(c, r, why);
+    }
     if (cluster_must_wait(c)) {
         TRY(cluster_wait(c, r->storage.rpc_tls, why));
     }
@@ -218,6 +253,7 @@ static enum err role_run(struct service *s)
         s->data_dir = c->data_dir;
         s->user = &r;
         s->ready = role_storage_ready;
+        s->must_restart = role_storage_must_restart;
         service_run(s);
     }
     log_info("storage.stop", "stopping");

@@ -30,6 +30,9 @@ MUST_CHECK enum err storage_tls(const struct config *c, struct storage *s, struc
  * meanwhile. */
 MUST_CHECK enum err storage_start(const struct config *c, bool in_process, struct storage *s, struct buf *why);
 void storage_stop(struct storage *s);
+/* Splits storage.listen or storage.publish. The addresses lie in copy. Returns how many there are. */
+#define STORAGE_URLS_MAX 8
+size_t storage_urls_split(const char *list, char *copy, size_t copy_n, const char *out[STORAGE_URLS_MAX]);
 /* tls: toward storage nodes; it outlives the frontend. */
 MUST_CHECK enum err frontend_start(const struct config *c, const char *rpc_urls, const char *pub_url,
                                    const struct rpc_tls *tls, struct frontend **out, struct buf *why);

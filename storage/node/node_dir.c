@@ -1,5 +1,6 @@
 #include "storage/node/node_dir.h"
 
+#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
@@ -12,6 +13,7 @@
 
 #define FILE_BYTES_MAX 4096
 #define PATH_BYTES_MAX 4096
+#define ASIDE_UNFINISHED "removed-unfinished"
 
 static enum err explain(struct buf *why, enum err e, const char *path, const char *what)
 {
@@ -343,6 +345,69 @@ enum err node_dir_open(const char *path, uint32_t shards, struct node_identity *
                        "(`pillarbox ctl node add --replace`)");
     }
     return OK;
+}
+
+bool node_dir_is_filled(const char *path)
+{
+    return dir_has_store(path) || dir_has(path, "restore.unfinished");
+}
+
+bool node_dir_is_leaving(const char *path)
+{
+    return dir_has(path, "node.leaving");
+}
+
+/* Operators may keep files of their own in the directory. */
+static bool is_of_node(const char *name)
+{
+    const struct slice s = slice_str(name);
+    return slice_istarts_with(s, "volume.mdb") || slice_istarts_with(s, "text.mdb") || slice_eq_str(s, "node.id") ||
+           slice_eq_str(s, "node.claim") || slice_eq_str(s, "node.started") || slice_eq_str(s, "node.leaving") ||
+           slice_eq_str(s, "node.returned");
+}
+
+static enum err files_move(DIR *d, const char *to)
+{
+    for (const struct dirent *it = readdir(d); it != NULL; it = readdir(d)) {
+        char file[PATH_BYTES_MAX];
+        TRY(path_join(file, to, it->d_name));
+        if (is_of_node(it->d_name) && renameat(dirfd(d), it->d_name, AT_FDCWD, file) != 0) {
+            return ERR_IO;
+        }
+    }
+    return OK;
+}
+
+static enum err aside_fill(const char *path, const char *aside, struct buf *why)
+{
+    DIR *d = opendir(path);
+    if (d == NULL) {
+        return explain_failure(why, ERR_IO, path);
+    }
+    enum err e = explain_failure(why, files_move(d, aside), aside);
+    closedir(d);
+    TRY(e);
+    TRY(explain_failure(why, dir_sync(aside), aside));
+    return explain_failure(why, dir_sync(path), path);
+}
+
+enum err node_dir_set_aside(const char *path, uint64_t wall_ms, char out_folder[NODE_DIR_ASIDE_BYTES_MAX],
+                            struct buf *why)
+{
+    char unfinished[PATH_BYTES_MAX];
+    char finished[PATH_BYTES_MAX];
+    snprintf(out_folder, NODE_DIR_ASIDE_BYTES_MAX, "removed-%llu", (unsigned long long)wall_ms);
+    TRY(path_join(unfinished, path, ASIDE_UNFINISHED));
+    TRY(path_join(finished, path, out_folder));
+    TRY(dir_make(unfinished, why));
+    TRY(aside_fill(path, unfinished, why));
+    TRY(explain_failure(why, file_name(unfinished, finished, true), finished));
+    return explain_failure(why, dir_sync(path), path);
+}
+
+bool node_dir_aside_is_unfinished(const char *path)
+{
+    return dir_has(path, ASIDE_UNFINISHED);
 }
 
 uint64_t node_dir_free_bytes(const char *path)

@@ -60,6 +60,16 @@ MUST_CHECK enum err node_dir_adopt(const char *path, const struct node_identity 
 MUST_CHECK enum err node_dir_made(const char *path, struct node_identity *io_id, struct buf *why);
 /* Notes the cluster's level, also in io_id. */
 MUST_CHECK enum err node_dir_level(const char *path, uint8_t level, struct node_identity *io_id, struct buf *why);
+/* Whether it has a store, or a restore has begun to make one. */
+bool node_dir_is_filled(const char *path);
+/* Whether `pillarbox prestop` has begun to take the node out of its cluster. */
+bool node_dir_is_leaving(const char *path);
+/* Moves the node's files into a new folder `removed-*` within the directory, which then counts as empty. The store is
+ * closed. If it is interrupted, node_dir_aside_is_unfinished says so, and another call ends the work. ERR_IO. */
+#define NODE_DIR_ASIDE_BYTES_MAX 32
+MUST_CHECK enum err node_dir_set_aside(const char *path, uint64_t wall_ms, char out_folder[NODE_DIR_ASIDE_BYTES_MAX],
+                                       struct buf *why);
+bool node_dir_aside_is_unfinished(const char *path);
 /* Notes this start in `node.started`: its time, or more than that of the last start if the clock was set back since.
  * What cannot be noted is only missing after the next such change. */
 uint64_t node_dir_start(const char *path, uint64_t wall_ms);

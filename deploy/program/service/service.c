@@ -129,6 +129,9 @@ static void serving_run(struct serving *v)
     notify_send("READY=1\nSTATUS=%s", said);
     while (!v->stop) {
         serving_wait(v, signals);
+        if (!v->stop && v->service->must_restart != NULL && v->service->must_restart(v->service->user)) {
+            v->service->restart = v->stop = true;
+        }
         const char *status = status_now(v->service);
         if (status != said) {
             said = status;

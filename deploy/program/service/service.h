@@ -14,7 +14,8 @@ struct service {
     /* The role sets these before service_run. */
     const char *data_dir; /* NULL: it has none */
     void *user;
-    bool (*ready)(void *user); /* what /readyz asks */
+    bool (*ready)(void *user);        /* what /readyz asks */
+    bool (*must_restart)(void *user); /* asked every second; may be NULL */
     /* As certificates_reload; ERR_UNSUPPORTED: the change needs a restart. NULL: the role has no clients. */
     enum err (*certificates_reload)(void *user, const struct config *c, struct buf *why);
     /* service_run sets this: after the role has stopped, the process is to start again. */

@@ -2,10 +2,44 @@
 
 #include "deploy/program/ctl/ctl.h"
 #include "deploy/program/ctl/ctl_owner.h"
+#include "deploy/program/join/join.h"
+#include "proto/base/explain.h"
 #include "proto/base/scope.h"
 #include "storage/node/node_dir.h"
 
 #define SHARDS_MAX 4096 /* storage.shards */
+
+static enum err others_check(const struct config *server, struct buf *why)
+{
+    TRY(join_no_cluster_check(server, why));
+    if (join_is_automatic(server)) {
+        return EXPLAIN(why, ERR_PERM,
+                       "cluster.start is %s, so the nodes start by themselves; their logs say what they wait for",
+                       server->cluster_start);
+    }
+    return OK;
+}
+
+/* A directory that has an identity is refused later, and for that reason. */
+static bool may_found(const struct ctl *c)
+{
+    struct node_identity id;
+    struct config server;
+    SCOPED_BUF(why, 4096);
+    if (node_dir_read(c->data_dir, &id, &why) != ERR_NOTFOUND) {
+        return true;
+    }
+    if (!ctl_server_config(c, &server)) {
+        return false;
+    }
+    buf_reset(&why);
+    enum err e = others_check(&server, &why);
+    config_fini(&server);
+    if (e != OK) {
+        (void)ctl_fail_why("cluster init", buf_slice(&why), e);
+    }
+    return e == OK;
+}
 
 static int cluster_init_run(struct ctl *c, int argc, char **argv)
 {
@@ -16,6 +50,9 @@ static int cluster_init_run(struct ctl *c, int argc, char **argv)
     if (argc != 0 || (shards_text != NULL && slice_u64(slice_str(shards_text), &shards) != OK) || shards == 0 ||
         shards > SHARDS_MAX) {
         return CTL_USAGE;
+    }
+    if (!may_found(c)) {
+        return 1;
     }
     SCOPED_BUF(why, 4096);
     enum err e = node_dir_found(c->data_dir, (uint32_t)shards, &id, &why);
@@ -33,6 +70,7 @@ static int cluster_init_run(struct ctl *c, int argc, char **argv)
 CTL_CMD(cluster_init) = {
     .name = "cluster init",
     .args = "[--shards N]",
-    .help = "make the data directory (--data) the first node of a cluster; a node that waits there goes on by itself",
+    .help = "make the data directory (--data) the first node of a cluster; a node that waits there goes on by itself. "
+            "Refused if a seed has a cluster",
     .run = cluster_init_run,
 };

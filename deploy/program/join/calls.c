@@ -1,0 +1,167 @@
+#include "deploy/program/join/calls.h"
+
+#include "proto/base/clock.h"
+#include "proto/base/log.h"
+#include "proto/base/rng.h"
+#include "proto/base/scope.h"
+#include "proto/rpc/level.h"
+#include "proto/rpc/method.h"
+#include "proto/schema/op.pb-c.h"
+#include "storage/directory/nodes.h"
+#include "storage/mailbox/pb.h"
+
+#define MAP_MS 1000
+#define CALL_MS 2000
+#define INFLIGHT_MAX 4
+#define SMALL_BYTES (64 * 1024)
+#define SHARDS_MAX UINT16_MAX
+
+enum err join_client_open(const char *url, const struct rpc_tls *tls, struct rpc_client **out)
+{
+    const struct rpc_client_config cfg = {.url = url, .inflight_max = INFLIGHT_MAX, .tls = tls};
+    SCOPED_BUF(why, 1024);
+    enum err e = rpc_client_open(&cfg, out, &why);
+    if (e != OK) {
+        log_warn("cluster.seed", "an address of the cluster cannot be used", LOG_STR("url", url),
+                 LOG_SLICE("why", buf_slice(&why)), LOG_ERR(e));
+    }
+    return e;
+}
+
+static enum err reply_unpack(const struct rpc_call *call, struct arena *arena, ProtobufCMessage **out)
+{
+    TRY(call->reply.head.status);
+    if (out == NULL) {
+        return OK;
+    }
+    enum err e = pb_unpack(method_info(call->head.method)->reply, call->reply.meta, arena, out);
+    return e == ERR_INVAL ? ERR_CORRUPT : e;
+}
+
+/* out may be NULL. */
+static enum err call_make(struct rpc_client *c, enum method method, uint32_t shard, const ProtobufCMessage *request,
+                          struct arena *arena, ProtobufCMessage **out)
+{
+    const uint32_t ms = method == METHOD_MAP ? MAP_MS : CALL_MS;
+    SCOPED_BUF(meta, SMALL_BYTES);
+    TRY(pb_pack(request, &meta));
+    struct rpc_call call = {.head = {.method = (uint16_t)method,
+                                     .forward = method != METHOD_MAP,
+                                     .shard = {shard},
+                                     .request_id = rng_u128(rng_system()),
+                                     .issue_ms = clock_wall_ms(clock_system()),
+                                     .budget_ms = ms},
+                            .meta = buf_slice(&meta),
+                            .timeout_ms = ms};
+    TRY(rpc_client_call(c, &call));
+    enum err e = reply_unpack(&call, arena, out);
+    rpc_reply_fini(&call.reply);
+    return e;
+}
+
+/* --- maps --- */
+
+enum err join_map(struct rpc_client *c, const Pb__ReadMap *request, struct arena *arena, const Pb__ReadMapResult **out)
+{
+    ProtobufCMessage *reply;
+    TRY(call_make(c, METHOD_MAP, 0, &request->base, arena, &reply));
+    const Pb__ReadMapResult *map = (const Pb__ReadMapResult *)(const void *)reply;
+    bool whole = map->cluster_id.len == sizeof(struct u128) && map->shards != 0 && map->shards <= SHARDS_MAX;
+    if (!whole && !(request->survey && map->waiting != NULL)) {
+        return ERR_CORRUPT;
+    }
+    *out = map;
+    return OK;
+}
+
+enum err join_cluster_of(struct rpc_client *c, struct node_identity *out)
+{
+    const Pb__ReadMap request = PB__READ_MAP__INIT;
+    const Pb__ReadMapResult *map;
+    SCOPED_ARENA(arena, JOIN_MAP_BYTES);
+    TRY(join_map(c, &request, &arena, &map));
+    *out = (struct node_identity){.shards = map->shards, .level = LEVEL_FIRST};
+    memcpy(out->cluster.b, map->cluster_id.data, sizeof(out->cluster.b));
+    return OK;
+}
+
+enum err join_cluster_check(struct rpc_client *c, const struct node_identity *cluster)
+{
+    struct node_identity now;
+    TRY(join_cluster_of(c, &now));
+    return u128_eq(&now.cluster, &cluster->cluster) ? OK : ERR_STALE;
+}
+
+/* --- the node table --- */
+
+enum err join_claim(struct rpc_client *c, const struct cluster_addresses *self, const struct u128 *token,
+                    struct node_identity *io_id)
+{
+    struct cluster_addresses own = *self;
+    Pb__OpNodeClaim op = PB__OP_NODE_CLAIM__INIT;
+    ProtobufCMessage *reply;
+    SCOPED_ARENA(arena, SMALL_BYTES);
+    op.peer = own.peer;
+    op.rpc = own.rpc;
+    op.events = own.events;
+    op.level = LEVEL_NOW;
+    op.token = pb_bytes(slice_make(token->b, sizeof(token->b)));
+    TRY(call_make(c, METHOD_NODE_CLAIM, 0, &op.base, &arena, &reply));
+    const uint64_t node = ((const Pb__OpNodeClaimResult *)(const void *)reply)->node;
+    if (node == 0) {
+        return ERR_CORRUPT;
+    }
+    TRY(join_cluster_check(c, io_id)); /* the connection may have been made anew */
+    io_id->node.v = node;
+    return OK;
+}
+
+enum err join_add(struct rpc_client *c, const struct cluster_addresses *self)
+{
+    struct cluster_addresses own = *self;
+    Pb__OpNodeSet op = PB__OP_NODE_SET__INIT;
+    op.peer = own.peer;
+    return call_make(c, METHOD_NODE_SET, 0, &op.base, NULL, NULL);
+}
+
+enum err join_remove(struct rpc_client *c, struct node_id node)
+{
+    Pb__OpNodeSet op = PB__OP_NODE_SET__INIT;
+    op.node = node.v;
+    op.remove = true;
+    return call_make(c, METHOD_NODE_SET, 0, &op.base, NULL, NULL);
+}
+
+/* --- groups --- */
+
+static enum err group_read(struct rpc_client *c, uint32_t shard, struct join_server out[DIR_NODES_LIVE_MAX],
+                           size_t *out_n)
+{
+    Pb__ReadShard request = PB__READ_SHARD__INIT;
+    ProtobufCMessage *reply;
+    SCOPED_ARENA(arena, SMALL_BYTES);
+    request.shard = shard;
+    TRY(call_make(c, METHOD_SHARD, shard, &request.base, &arena, &reply));
+    const Pb__ReadShardResult *group = (const Pb__ReadShardResult *)(const void *)reply;
+    if (group->n_servers == 0 || group->n_servers > DIR_NODES_LIVE_MAX) {
+        return ERR_CORRUPT;
+    }
+    for (size_t i = 0; i < group->n_servers; i++) {
+        const Pb__ShardServer *s = group->servers[i];
+        out[i] = (struct join_server){.node = {s->node}, .voter = s->voter, .down = s->down};
+    }
+    *out_n = group->n_servers;
+    return OK;
+}
+
+enum err join_groups_check(struct rpc_client *c, uint32_t shards, struct node_id node,
+                           enum err (*check)(const struct join_server *, size_t, struct node_id))
+{
+    for (uint32_t shard = 0; shard <= shards; shard++) {
+        struct join_server servers[DIR_NODES_LIVE_MAX];
+        size_t n;
+        TRY(group_read(c, shard, servers, &n));
+        TRY(check(servers, n, node));
+    }
+    return OK;
+}

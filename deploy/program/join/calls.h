@@ -1,0 +1,35 @@
+/* The calls of a node to a cluster that it is not part of. All of them block. A member passes them on to the shard's
+ * leader. They are operations of the first level, so nodes of every version take them. */
+#ifndef DEPLOY_PROGRAM_JOIN_CALLS_H
+#define DEPLOY_PROGRAM_JOIN_CALLS_H
+
+#include "deploy/program/cluster_join.h"
+#include "deploy/program/join/plan.h"
+#include "proto/base/arena.h"
+#include "proto/rpc/client.h"
+#include "proto/schema/read.pb-c.h"
+#include "storage/node/node_dir.h"
+
+#define JOIN_MAP_BYTES ((size_t)4 << 20) /* of an arena for one map */
+
+/* Logs an address that cannot be used. */
+MUST_CHECK enum err join_client_open(const char *url, const struct rpc_tls *tls, struct rpc_client **out);
+/* Waits for a second at most. ERR_CORRUPT: the answer is neither a map nor that of a waiting node. */
+MUST_CHECK enum err join_map(struct rpc_client *c, const Pb__ReadMap *request, struct arena *arena,
+                             const Pb__ReadMapResult **out);
+/* The cluster and its number of shards; the node is 0. */
+MUST_CHECK enum err join_cluster_of(struct rpc_client *c, struct node_identity *out);
+/* ERR_STALE: the address leads to another cluster by now. */
+MUST_CHECK enum err join_cluster_check(struct rpc_client *c, const struct node_identity *cluster);
+
+/* Sets io_id->node. Errors as of storage/apply/op/node_claim.c; ERR_PERM: this is no node's certificate. */
+MUST_CHECK enum err join_claim(struct rpc_client *c, const struct cluster_addresses *self, const struct u128 *token,
+                               struct node_identity *io_id);
+MUST_CHECK enum err join_add(struct rpc_client *c, const struct cluster_addresses *self);
+/* By id, so that a request that comes late cannot remove the node's successor. */
+MUST_CHECK enum err join_remove(struct rpc_client *c, struct node_id node);
+/* The first error of `check` (plan.h) or of a shard's leader, over the directory and so many shards. */
+MUST_CHECK enum err join_groups_check(struct rpc_client *c, uint32_t shards, struct node_id node,
+                                      enum err (*check)(const struct join_server *, size_t, struct node_id));
+
+#endif /* DEPLOY_PROGRAM_JOIN_CALLS_H */
