@@ -25,7 +25,9 @@ struct rpc_call *client_slot_take(struct client_slot *s)
 
 void client_slot_release(struct client_slot *s)
 {
-    s->generation++;
+    if (s->client->tagged != NULL) {
+        s->client->tagged[s->tag & s->client->tagged_mask] = NULL;
+    }
     s->next_free = s->client->free;
     s->client->free = s;
 }
@@ -62,7 +64,7 @@ void client_call_finish(struct rpc_call *call, enum err status, const struct u12
 
 /* --- deadlines --- */
 
-/* With the mutex held: calls past their deadline, at most EXPIRE_BATCH. Over a stream the slot is free at once. */
+/* With the mutex held: calls past their deadline, at most EXPIRE_BATCH. Over tcp and ipc the slot is free at once. */
 static uint32_t expired_collect(struct rpc_client *c, uint64_t now, struct rpc_call **out)
 {
     uint32_t n = 0;
@@ -172,7 +174,6 @@ static struct client_slot *slot_new(struct rpc_client *c)
         return NULL;
     }
     s->client = c;
-    s->index = c->n_slots;
     return s;
 }
 
@@ -197,6 +198,17 @@ static enum err slot_get(struct rpc_client *c, struct client_slot **out)
     return OK;
 }
 
+/* With the mutex held. Tags count up, whatever inflight_max is: one comes again only after 2^31 others, so that a late
+ * reply finds no call. */
+static uint32_t slot_tag(struct rpc_client *c, struct client_slot *s)
+{
+    do {
+        s->tag = c->next_tag++ & RPC_TAG_MASK;
+    } while (c->tagged[s->tag & c->tagged_mask] != NULL);
+    c->tagged[s->tag & c->tagged_mask] = s;
+    return s->tag;
+}
+
 static enum err slot_assign(struct rpc_client *c, struct rpc_call *call, struct client_slot **out, uint64_t *out_tag)
 {
     enum err e = ERR_CLOSED;
@@ -209,10 +221,11 @@ static enum err slot_assign(struct rpc_client *c, struct rpc_call *call, struct 
         s->request_id = call->head.request_id;
         s->deadline_ms = clock_mono_ms(clock_system()) + call->timeout_ms;
         s->call = call;
-        *out_tag = (uint64_t)s->generation << 32 | s->index;
         c->waiting++;
         if (c->port != NULL) {
             c->unreplied++;
+        } else {
+            *out_tag = slot_tag(c, s);
         }
         if (look_ms(s->deadline_ms) < c->look_at_ms) {
             c->look_at_ms = look_ms(s->deadline_ms);
@@ -226,11 +239,10 @@ static enum err slot_assign(struct rpc_client *c, struct rpc_call *call, struct 
 /* The call of a tag, if it still waits; its slot is then free. */
 static struct rpc_call *slot_find(struct rpc_client *c, uint64_t tag, struct u128 *out_id)
 {
-    uint32_t index = (uint32_t)tag;
     struct rpc_call *call = NULL;
     (void)pthread_mutex_lock(&c->mutex);
-    struct client_slot *s = index < c->n_slots ? c->slots[index] : NULL;
-    if (s != NULL && s->generation == (uint32_t)(tag >> 32) && s->call != NULL) {
+    struct client_slot *s = c->tagged[tag & c->tagged_mask];
+    if (s != NULL && s->tag == tag) {
         call = client_slot_take(s);
         *out_id = s->request_id;
         client_slot_release(s);
@@ -239,7 +251,7 @@ static struct rpc_call *slot_find(struct rpc_client *c, uint64_t tag, struct u12
     return call;
 }
 
-/* --- the stream's side --- */
+/* --- tcp and ipc --- */
 
 static void link_frame(void *user, uint64_t tag, nng_msg *m)
 {
@@ -255,7 +267,7 @@ static void link_down(void *user)
 
 static const struct rpc_redial_ops link_ops = {.on_up = NULL, .on_frame = link_frame, .on_down = link_down};
 
-static enum err stream_send(struct rpc_client *c, uint64_t tag, nng_msg *m)
+static enum err link_send(struct rpc_client *c, uint64_t tag, nng_msg *m)
 {
     struct u128 id;
     enum err e = rpc_redial_send(c->redial, tag, m);
@@ -283,14 +295,14 @@ static enum err call_send(struct rpc_client *c, struct rpc_call *call)
         return ERR_NOMEM;
     }
     struct client_slot *s;
-    uint64_t tag;
+    uint64_t tag = 0;
     enum err e = slot_assign(c, call, &s, &tag);
     if (e != OK) {
         nng_msg_free(m);
         return e;
     }
     if (c->port == NULL) {
-        return stream_send(c, tag, m);
+        return link_send(c, tag, m);
     }
     client_inproc_send(s, m);
     return OK;
@@ -351,7 +363,20 @@ static enum err client_connect(struct rpc_client *c, const struct rpc_client_con
     if (rpc_url_is_inproc(cfg->url)) {
         return inproc_port_get(cfg->url, &c->port);
     }
-    struct rpc_redial_config rc = {.url = cfg->url, .ops = &link_ops, .user = c, .from = cfg->from, .tls = cfg->tls};
+    c->tagged_mask = 1;
+    while (c->tagged_mask / 2 < c->slots_max - 1) {
+        c->tagged_mask = c->tagged_mask * 2 + 1;
+    }
+    c->tagged = mem_calloc((size_t)c->tagged_mask + 1, sizeof(struct client_slot *));
+    if (c->tagged == NULL) {
+        return ERR_NOMEM;
+    }
+    struct rpc_redial_config rc = {.kind = cfg->between_nodes ? RPC_REDIAL_STREAM : RPC_REDIAL_NNG_CALLS,
+                                   .url = cfg->url,
+                                   .ops = &link_ops,
+                                   .user = c,
+                                   .from = cfg->from,
+                                   .tls = cfg->tls};
     return rpc_redial_open(&rc, &c->redial, why);
 }
 
@@ -365,6 +390,7 @@ void client_free(struct rpc_client *c)
     }
     (void)pthread_cond_destroy(&c->wake);
     (void)pthread_mutex_destroy(&c->mutex);
+    mem_free(c->tagged);
     mem_free(c->slots);
     mem_free(c);
 }
@@ -395,6 +421,7 @@ enum err rpc_client_open(const struct rpc_client_config *cfg, struct rpc_client 
     if (c->slots_max == 0) {
         c->slots_max = INFLIGHT_DEFAULT;
     }
+    ASSERT(c->slots_max <= RPC_TAG_MASK / 2);
     (void)pthread_mutex_init(&c->mutex, NULL);
     (void)pthread_cond_init(&c->wake, NULL);
     enum err e = client_start(c, cfg, why);

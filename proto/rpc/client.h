@@ -1,10 +1,10 @@
 /* RPC client: many calls in flight over one link, each completed by a callback. A link is a server of this process
- * (inproc.h) or a connection that is made again whenever it ends (redial.h). A request is sent once per call of
- * rpc_client_send; retrying with the same id is the caller's.
+ * (inproc.h) or a connection through libnng that is made again whenever it ends (redial.h). A request is sent once per
+ * call of rpc_client_send; retrying with the same id is the caller's.
  *
  * Threads: rpc_client_send from any thread, with no lock held that `done` or, over inproc, the server's handler takes.
- * `done` runs on the link's thread, on the thread that closes, or, over inproc, on the thread that replies: it may run
- * before rpc_client_send returns. It must only hand over (push to a queue, loop_post). */
+ * `done` runs on one of the link's threads, on the thread that closes, or, over inproc, on the thread that replies: it
+ * may run before rpc_client_send returns. It must only hand over (push to a queue, loop_post). */
 #ifndef PROTO_RPC_CLIENT_H
 #define PROTO_RPC_CLIENT_H
 
@@ -22,7 +22,9 @@ struct rpc_client_config {
     const char *url;           /* "inproc://pillarbox", "tcp://host:port", "ipc:///path" */
     uint32_t inflight_max;     /* calls; more fail with ERR_OVERLOAD. Default 4096 */
     const struct rpc_tls *tls; /* for tcp://, outlives the client; NULL: plain */
-    const char *from; /* tcp connections leave from the host of this url, which must stay valid. NULL: any address */
+    /* between_nodes: tcp connections leave from the host of this url, which must stay valid. NULL: any address */
+    const char *from;
+    bool between_nodes; /* a storage node is the caller: it uses its own streams, and runs no thread of libnng */
 };
 
 MUST_CHECK enum err rpc_client_open(const struct rpc_client_config *cfg, struct rpc_client **out, struct buf *why);

@@ -13,15 +13,15 @@
 extern "C" {
 #endif
 
-/* Room for one call in flight. Over a stream it is free when the call ends, within the process when the reply came. */
+/* Room for one call in flight. Over tcp and ipc it is free when the call ends, within the process when the reply came.
+ */
 struct client_slot {
     struct rpc_client *client;
     struct client_slot *next_free;
     struct rpc_call *call; /* NULL: the slot is free, or (inproc) the call has failed and its reply is still to come */
     struct u128 request_id;
     uint64_t deadline_ms;
-    uint32_t index;
-    uint32_t generation;       /* streams: tells a late reply from that of the slot's next call */
+    uint32_t tag;              /* tcp and ipc: names the call on the wire */
     struct inproc_call inproc; /* inproc only */
 };
 
@@ -34,6 +34,9 @@ struct rpc_client {
     struct client_slot **slots; /* made when they are needed */
     uint32_t n_slots;
     struct client_slot *free;
+    struct client_slot **tagged; /* tcp and ipc: the slots with a call, at tag & tagged_mask; at most half full */
+    uint32_t tagged_mask;
+    uint32_t next_tag;
     uint32_t waiting;   /* slots with a call */
     uint32_t unreplied; /* inproc: slots whose reply is still to come or being handled. They keep the client alive */
     uint32_t finishing; /* inproc: replies whose done may be running */

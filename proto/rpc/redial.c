@@ -8,6 +8,7 @@
 #include "proto/base/clock.h"
 #include "proto/base/mem.h"
 #include "proto/base/minmax.h"
+#include "proto/base/scope.h"
 #include "proto/rpc/refusal.h"
 
 #define BACKOFF_MS_MIN 20
@@ -17,6 +18,7 @@
 #define GREETING_MS 5000 /* a peer that accepts and sends no greeting counts as down */
 
 struct rpc_redial {
+    enum rpc_redial_kind kind;
     struct rpc_redial_ops ops;
     void *user;
     const char *from;
@@ -27,8 +29,9 @@ struct rpc_redial {
     struct rpc_refusal refusal;
     struct rpc_poller poller;
     pthread_t thread;
-    pthread_rwlock_t lock;     /* guards stream and next_url */
+    pthread_rwlock_t lock;     /* guards stream, conn and next_url */
     struct rpc_stream *stream; /* NULL between connections */
+    struct rpc_nng_conn *conn; /* likewise; never both */
     char *next_url;            /* when turned */
     bool turned;               /* atomic */
     uint32_t up;               /* atomic */
@@ -46,9 +49,14 @@ static bool redial_disturbed(const struct rpc_redial *r)
     return redial_stopping(r) || __atomic_load_n(&r->turned, __ATOMIC_ACQUIRE);
 }
 
-/* --- the stream's callbacks --- */
+static bool lasted(uint64_t since_ms)
+{
+    return clock_mono_ms(clock_system()) - since_ms >= LASTING_MS;
+}
 
-static void stream_open(void *user)
+/* --- a connection by stream --- */
+
+static void redial_up(void *user)
 {
     struct rpc_redial *r = user;
     __atomic_store_n(&r->up, 1, __ATOMIC_RELEASE);
@@ -63,9 +71,7 @@ static void stream_frame(void *user, uint64_t tag, nng_msg *m)
     r->ops.on_frame(r->user, tag, m);
 }
 
-static const struct rpc_stream_ops stream_ops = {.on_open = stream_open, .on_frame = stream_frame};
-
-/* --- the thread --- */
+static const struct rpc_stream_ops stream_ops = {.on_open = redial_up, .on_frame = stream_frame};
 
 static void stream_set(struct rpc_redial *r, struct rpc_stream *s)
 {
@@ -125,7 +131,7 @@ static void redial_complain(struct rpc_redial *r, struct rpc_stream *s)
 }
 
 /* One connection, from dialing to its end. Returns whether it lasted. */
-static bool redial_once(struct rpc_redial *r)
+static bool stream_once(struct rpc_redial *r)
 {
     struct rpc_stream *s = redial_stream(r);
     if (s == NULL) {
@@ -141,8 +147,68 @@ static bool redial_once(struct rpc_redial *r)
     }
     redial_complain(r, s);
     rpc_stream_free(s);
-    return was_up && clock_mono_ms(clock_system()) - since >= LASTING_MS;
+    return was_up && lasted(since);
 }
+
+/* --- a connection by libnng --- */
+
+static void conn_set(struct rpc_redial *r, struct rpc_nng_conn *c)
+{
+    (void)pthread_rwlock_wrlock(&r->lock);
+    r->conn = c;
+    (void)pthread_rwlock_unlock(&r->lock);
+}
+
+/* Returns when the connection has ended, or must end. */
+static void conn_serve(struct rpc_redial *r, struct rpc_nng_conn *c)
+{
+    struct rpc_poll_event ev;
+    conn_set(r, c);
+    redial_up(r);
+    rpc_nng_conn_start(c);
+    while (!rpc_nng_conn_ended(c) && !redial_disturbed(r)) {
+        (void)rpc_poller_wait(&r->poller, &ev, 1, -1);
+    }
+    __atomic_store_n(&r->up, 0, __ATOMIC_RELEASE);
+    conn_set(r, NULL);
+}
+
+static void conn_close(struct rpc_redial *r, struct rpc_nng_conn *c)
+{
+    SCOPED_BUF(failure, 1024);
+    rpc_nng_conn_close(c, &failure);
+    if (failure.len > 0 && buf_append_u8(&failure, 0) == OK) {
+        rpc_refusal_log(&r->refusal, "rpc.tls_failed", r->url, (const char *)buf_slice(&failure).p);
+    }
+}
+
+/* As stream_once. Only a greeting that is not SP's leads to a stream, and the next connection tries SP again: so a node
+ * is called by SP from the moment that it is upgraded. */
+static bool conn_once(struct rpc_redial *r)
+{
+    const struct rpc_nng_conn_config cfg = {.url = r->url,
+                                            .hints = r->kind == RPC_REDIAL_NNG_HINTS,
+                                            .tls = r->tls,
+                                            .poller = &r->poller,
+                                            .on_frame = r->ops.on_frame,
+                                            .user = r->user};
+    struct rpc_nng_conn *c;
+    if (rpc_nng_conn_open(&cfg, &c) != OK) {
+        return false;
+    }
+    enum err e = rpc_nng_conn_dial(c, DIAL_MS);
+    if (e != OK) {
+        conn_close(r, c);
+        return e == ERR_PROTOCOL && stream_once(r);
+    }
+    uint64_t since = clock_mono_ms(clock_system());
+    conn_serve(r, c);
+    conn_close(r, c);
+    r->ops.on_down(r->user);
+    return lasted(since);
+}
+
+/* --- the thread --- */
 
 static void redial_pause(struct rpc_redial *r, uint64_t ms)
 {
@@ -189,7 +255,7 @@ static void *redial_main(void *arg)
             redial_idle(r);
             continue;
         }
-        if (redial_once(r)) {
+        if (r->kind == RPC_REDIAL_STREAM ? stream_once(r) : conn_once(r)) {
             backoff_ms = BACKOFF_MS_MIN;
         }
         redial_pause(r, backoff_ms);
@@ -239,6 +305,7 @@ enum err rpc_redial_open(const struct rpc_redial_config *cfg, struct rpc_redial 
     if (r == NULL) {
         return ERR_NOMEM;
     }
+    r->kind = cfg->kind;
     r->ops = *cfg->ops;
     r->user = cfg->user;
     r->from = cfg->from;
@@ -293,6 +360,8 @@ enum err rpc_redial_send(struct rpc_redial *r, uint64_t tag, nng_msg *m)
     (void)pthread_rwlock_rdlock(&r->lock);
     if (r->stream != NULL) {
         e = rpc_stream_send(r->stream, tag, m, 0);
+    } else if (r->conn != NULL) {
+        e = rpc_nng_conn_send(r->conn, (uint32_t)tag, m);
     }
     (void)pthread_rwlock_unlock(&r->lock);
     return e;

@@ -1,8 +1,10 @@
-/* A connection to one tcp or ipc url that is made again whenever it ends: 20 ms to 1 s between attempts. One thread, on
- * which the callbacks run. Failures of TLS are logged, at most once a second. */
+/* A connection to one tcp or ipc url that is made again whenever it ends: 20 ms to 1 s between attempts. It has one
+ * thread. The callbacks run one at a time, on that thread or on one of libnng's. Failures of TLS are logged, at most
+ * once a second. */
 #ifndef PROTO_RPC_REDIAL_H
 #define PROTO_RPC_REDIAL_H
 
+#include "proto/rpc/nng_conn.h"
 #include "proto/rpc/stream.h"
 
 #ifdef __cplusplus
@@ -18,14 +20,23 @@ struct rpc_redial_ops {
     void (*on_down)(void *user);
 };
 
+/* libnng's sockets (nng_conn.h) give way to a stream for one connection if the node is too old to speak SP. */
+enum rpc_redial_kind {
+    RPC_REDIAL_STREAM,
+    RPC_REDIAL_NNG_CALLS, /* tags are within RPC_TAG_MASK */
+    RPC_REDIAL_NNG_HINTS,
+};
+
 struct rpc_redial_config {
+    enum rpc_redial_kind kind;
     const char *url; /* NULL: nothing is dialed until rpc_redial_turn */
     const struct rpc_redial_ops *ops;
     void *user;
-    const char *from;          /* rpc_socket_connect; stays */
     const struct rpc_tls *tls; /* for tcp; NULL: plain */
-    size_t queued_bytes_max;   /* rpc_stream_limit */
-    uint32_t silence_ms;       /* rpc_socket_hurry; 0: not that */
+    /* for streams only */
+    const char *from;        /* rpc_socket_connect; stays */
+    size_t queued_bytes_max; /* rpc_stream_limit */
+    uint32_t silence_ms;     /* rpc_socket_hurry; 0: not that */
 };
 
 MUST_CHECK enum err rpc_redial_open(const struct rpc_redial_config *cfg, struct rpc_redial **out, struct buf *why);

@@ -138,6 +138,23 @@ int rpc_socket_check(const char *url)
     return address_parse(url, false, &a);
 }
 
+enum err rpc_socket_resolve(const char *url, struct buf *out)
+{
+    struct address a;
+    char host[NI_MAXHOST], port[NI_MAXSERV];
+    if (!rpc_url_is_tcp(url)) {
+        return buf_append_str(out, url);
+    }
+    if (address_parse(url, false, &a) != 0 ||
+        getnameinfo(&a.a.any, a.n, host, sizeof(host), port, sizeof(port), NI_NUMERICHOST | NI_NUMERICSERV) != 0) {
+        return ERR_UNAVAILABLE;
+    }
+    if (a.family == AF_INET6) {
+        return buf_printf(out, "tcp://[%s]:%s", host, port);
+    }
+    return buf_printf(out, "tcp://%s:%s", host, port);
+}
+
 /* --- sockets --- */
 
 void rpc_socket_close(int fd)
@@ -166,8 +183,7 @@ static void options_set(int fd, const struct tcp_option *options, size_t n)
     }
 }
 
-/* A peer host that vanished is noticed after about a minute, an unacknowledged write likewise. */
-static void socket_tcp_options(int fd)
+void rpc_socket_tcp_options(int fd)
 {
     static const struct tcp_option options[] = {
         {IPPROTO_TCP, TCP_NODELAY, 1},    {SOL_SOCKET, SO_KEEPALIVE, 1}, {IPPROTO_TCP, TCP_KEEPIDLE, 20},
@@ -232,7 +248,7 @@ int rpc_socket_accept(int listen_fd, int *out_fd)
     if (fd < 0) {
         return errno;
     }
-    socket_tcp_options(fd); /* an ipc socket refuses these options */
+    rpc_socket_tcp_options(fd); /* an ipc socket refuses these options */
     *out_fd = fd;
     return 0;
 }
@@ -295,7 +311,7 @@ int rpc_socket_connect(const char *url, const char *from, int timeout_ms, int ca
         (void)close(fd);
         return error;
     }
-    socket_tcp_options(fd);
+    rpc_socket_tcp_options(fd);
     *out_fd = fd;
     return 0;
 }

@@ -19,9 +19,15 @@ MUST_CHECK int rpc_socket_listen(const char *url, int *out_fd);
 /* Connects; blocks up to timeout_ms, or until `cancel` (an eventfd, -1: none) is readable: ECANCELED. A tcp connection
  * leaves from the host of the url `from`, if that is one address of this machine (NULL: from any). */
 MUST_CHECK int rpc_socket_connect(const char *url, const char *from, int timeout_ms, int cancel, int *out_fd);
+/* Appends the url with its host as an address: the one that rpc_socket_connect would take. May block.
+ * ERR_UNAVAILABLE: the name has no address now. */
+MUST_CHECK enum err rpc_socket_resolve(const char *url, struct buf *out);
 /* Accepts one: EAGAIN when there is none. */
 MUST_CHECK int rpc_socket_accept(int listen_fd, int *out_fd);
 void rpc_socket_close(int fd);
+/* A peer host that has vanished is noticed after about a minute, an unacknowledged write likewise. Connect and accept
+ * do this themselves. */
+void rpc_socket_tcp_options(int fd);
 /* A tcp peer that has vanished is noticed after about five seconds instead of a minute. A peer that accepts nothing
  * that we send, whether gone or slow, is noticed after silence_ms. */
 void rpc_socket_hurry(int fd, uint32_t silence_ms);

@@ -52,7 +52,8 @@ static enum err subscriber_connect(struct rpc_subscriber *s, struct buf *why)
         inproc_port_subscribe(s->port, &s->inproc);
         return OK;
     }
-    struct rpc_redial_config rc = {.url = s->cfg.url, .ops = &link_ops, .user = s, .tls = s->cfg.tls};
+    struct rpc_redial_config rc = {
+        .kind = RPC_REDIAL_NNG_HINTS, .url = s->cfg.url, .ops = &link_ops, .user = s, .tls = s->cfg.tls};
     return rpc_redial_open(&rc, &s->redial, why);
 }
 

@@ -1,7 +1,9 @@
 #!/usr/bin/env python3
 """Storage and frontends as processes with mutual TLS between them: which certificates are accepted, and which are refused."""
 
+import contextlib
 import os
+import pathlib
 import socket
 import stat
 import subprocess
@@ -20,6 +22,14 @@ PATIENCE_S = 40
 
 def make_certs(folder, *argv):
     return subprocess.run([MAKE_CERTS, folder] + list(argv), stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=60)
+
+
+def nng_threads(process):
+    names = []
+    for file in pathlib.Path(f"/proc/{process.pid}/task").glob("*/comm"):
+        with contextlib.suppress(OSError):  # the thread has ended
+            names.append(file.read_text().strip())
+    return [name for name in names if name.startswith("nng:")]
 
 
 class TlsServer(pillarbox.Server):
@@ -117,6 +127,11 @@ class ClusterTls(case.ServerCase):
         a.append("INBOX", mail.made(1, marker="over TLS"))
         self.assertRegex(b.line(), rb"^\* \d+ EXISTS")  # a hint, so the events port works too
 
+    def test_libnng_runs_in_the_frontend_and_not_in_the_node(self):
+        node, frontend = self.server.processes
+        self.assertEqual(nng_threads(node), [])
+        self.assertEqual(nng_threads(frontend).count("nng:task"), 2)
+
     def test_a_frontend_of_another_ca_gets_nothing(self):
         p = self.frontend("foreign_frontend", self.server.identity("frontend-1", self.foreign()))
         self.until(lambda: "rpc.tls_failed" in p.log())
@@ -211,6 +226,15 @@ class ClusterTls(case.ServerCase):
         self.assertIn("node-2", r.stdout)
         for bad in (["--nodes"], ["--nodes", "x"], ["--what", "1"]):
             self.assertEqual(make_certs(folder, *bad).returncode, 2)
+
+
+class OneProcess(case.unittest.TestCase):
+    def test_all_calls_its_node_without_libnng(self):
+        server = pillarbox.Server(split=False)
+        server.start()
+        self.addCleanup(server.stop)
+        server.add_domain()
+        self.assertEqual(nng_threads(server.processes[0]), [])
 
 
 class WithoutOperators(case.unittest.TestCase):

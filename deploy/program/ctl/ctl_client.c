@@ -22,7 +22,6 @@
 
 #define CALL_MS 20000
 #define RETRY_MS 200
-#define PROBE "PBXRPC1\n" /* proto/rpc/stream.h */
 #define PROBE_MS 2000
 
 static void *arena_proto_alloc(void *ctx, size_t n)
@@ -36,10 +35,11 @@ static void arena_proto_free(void *ctx, void *p)
     (void)p;
 }
 
-/* A plain port greets at once. One that wants TLS answers the greeting with an alert or hangs up, and the calls would
- * be tried again until their time is over. */
+/* A plain port answers REQ's greeting with REP's, or an older node with that of the old wire. One that wants TLS
+ * answers with an alert or hangs up, and the calls would be tried again until their time is over. */
 static bool wants_tls(const char *url)
 {
+    static const uint8_t greeting[] = {0, 'S', 'P', 0, 0, 0x30, 0, 0};
     uint8_t first = 0;
     int fd;
     if (rpc_socket_connect(url, NULL, PROBE_MS, -1, &fd) != 0) {
@@ -47,8 +47,8 @@ static bool wants_tls(const char *url)
     }
     struct pollfd readable = {.fd = fd, .events = POLLIN};
     bool answered =
-        write(fd, PROBE, sizeof(PROBE) - 1) == (ssize_t)sizeof(PROBE) - 1 && poll(&readable, 1, PROBE_MS) == 1;
-    bool plain = !answered || (read(fd, &first, 1) == 1 && first == PROBE[0]);
+        write(fd, greeting, sizeof(greeting)) == (ssize_t)sizeof(greeting) && poll(&readable, 1, PROBE_MS) == 1;
+    bool plain = !answered || (read(fd, &first, 1) == 1 && (first == 0 || first == 'P'));
     rpc_socket_close(fd);
     return !plain;
 }

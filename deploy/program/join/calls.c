@@ -18,7 +18,7 @@
 
 enum err join_client_open(const char *url, const struct rpc_tls *tls, struct rpc_client **out)
 {
-    const struct rpc_client_config cfg = {.url = url, .inflight_max = INFLIGHT_MAX, .tls = tls};
+    const struct rpc_client_config cfg = {.url = url, .inflight_max = INFLIGHT_MAX, .tls = tls, .between_nodes = true};
     SCOPED_BUF(why, 1024);
     enum err e = rpc_client_open(&cfg, out, &why);
     if (e != OK) {

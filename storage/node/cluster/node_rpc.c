@@ -106,8 +106,11 @@ static void node_client_follow(struct node_rpc *o, const struct node_table_row *
     if (!wants_client(o, row, node_client_find(o, row->id))) { /* without the lock: only this thread changes the list */
         return;
     }
-    struct rpc_client_config cc = {
-        .url = row->rpc, .from = o->from[0] == '\0' ? NULL : o->from, .inflight_max = 1024, .tls = o->tls};
+    struct rpc_client_config cc = {.url = row->rpc,
+                                   .from = o->from[0] == '\0' ? NULL : o->from,
+                                   .inflight_max = 1024,
+                                   .tls = o->tls,
+                                   .between_nodes = true};
     SCOPED_BUF(why, 1024);
     enum err e = rpc_client_open(&cc, &client, &why);
     if (e != OK) {
