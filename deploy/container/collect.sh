@@ -25,6 +25,11 @@ resolver() { # a process of its own, since it loads OpenSSL
   install -D -m 0644 "$(dirname "$0")/unbound.conf" "$out/etc/unbound/unbound.conf"
 }
 
+notices() { # of the libraries that are linked into the program
+  copy 0644 /usr/share/doc/libnng-dev/copyright
+  copy 0644 /usr/share/doc/libraft-dev/copyright
+}
+
 accounts() {
   mkdir -p "$out/etc"
   printf 'pillarbox:x:10001:10001::/var/lib/pillarbox:/nonexistent\n' >"$out/etc/passwd"
@@ -40,6 +45,7 @@ strip --strip-debug "$out/usr/bin/pillarbox"
 libraries "$program" | while read -r file; do copy 0755 "$file"; done
 conversions
 resolver
+notices
 accounts
 copy 0644 /etc/ssl/certs/ca-certificates.crt
 # BoringSSL lies outside the loader's own folders; the cache leads there.
