@@ -6,7 +6,9 @@
 #
 #   writes    LMTP, 4 KiB, 16 and 128 connections against `pillarbox all` beside it: at least 0.35 of its rate; medians of --rounds (3).
 #             With --before FILE the same for an older program in turn: less CPU a delivery than that
-#   relay     the same for submitted mail, until a sink has it
+#   rpc       one storage node and one frontend with TLS between them: CPU of both for deliveries and for single small calls; medians of
+#             --rounds (5). With --before FILE against that program: at most 1.25 times its CPU for a delivery, and twice for a call
+#   relay     as `writes`, for submitted mail, until a sink has it
 #   disk      bytes on the disks of three nodes and of one for each kind of mail; --mail adds a folder of .eml files
 #   delay     128 connections while each flush takes 2 ms longer: at least 4,000 deliveries/s
 #   reads     a list of 50 alone, then while 16 LMTP connections write
@@ -63,7 +65,7 @@ while [ $# -gt 0 ]; do
     --net) net=${2:?--net needs three numbers}; shift 2 ;;
     --set) settings+=(--set "${2:?--set needs key=value}"); shift 2 ;;
     --port-base) port_base=${2:?--port-base needs a number}; shift 2 ;;
-    writes | relay | disk | delay | reads | failover | catchup | copy | move | logins | idle) parts+=("$1"); shift ;;
+    writes | rpc | relay | disk | delay | reads | failover | catchup | copy | move | logins | idle) parts+=("$1"); shift ;;
     -h | --help) usage 0 ;;
     *) echo "cluster: unknown argument '$1'" >&2; usage 2 >&2 ;;
   esac
@@ -71,7 +73,7 @@ done
 case "$seconds$rounds$away$copy_rate$logins$port_base" in *[!0-9]*) fail "numbers are expected" ;; esac
 [ "$seconds" -gt 0 ] && [ "${rounds:-1}" -gt 0 ] && [ "$away" -gt 0 ] || fail "numbers above 0 are expected"
 [ $((logins % 1000)) = 0 ] && [ "$logins" -gt 0 ] || fail "--logins takes thousands"
-[ ${#parts[@]} -gt 0 ] || parts=(writes reads failover catchup copy move logins relay disk delay idle)
+[ ${#parts[@]} -gt 0 ] || parts=(writes rpc reads failover catchup copy move logins relay disk delay idle)
 [ -x "$load" ] && [ -x "$bin" ] || fail "build first: cmake --preset release && ninja -C build/release"
 [ -z "$before_bin" ] || [ -x "$before_bin" ] || fail "$before_bin is no program"
 

@@ -37,7 +37,7 @@ cluster_down() {
 
 # as_before COMMAND...: runs it for a second cluster, of the older program.
 as_before() {
-  local running=before_cluster bin=$before_bin port_base=$((port_base + 3000)) lmtp=$((lmtp + 3000))
+  local running=before_cluster bin=$before_bin port_base=$((port_base + 3000)) lmtp=$((lmtp + 3000)) imap=$((imap + 3000))
   "$@"
 }
 

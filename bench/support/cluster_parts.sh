@@ -78,6 +78,51 @@ part_writes() {
   if [ -n "$before_bin" ]; then as_before cluster_down; server_down before; fi
 }
 
+rpc_fill() {
+  deliver --connections 8 --ops $written --seed 7 >/dev/null # so that no measurement makes mailboxes
+  run append --port "$imap" --user-first $((written + 1)) --connections 1 --ops 100 --seed 8 >/dev/null
+}
+
+# rpc_one WORK ARGUMENT...: a load, with the CPU time an operation of the node and the frontend together.
+rpc_one() {
+  local before result port=$imap
+  if [ "$1" = lmtp ]; then port=$lmtp; fi
+  before=$(cpu_us | tr '\n' ' ')
+  result=$(run "$@" --port "$port" --warm 0 --seconds "$seconds") || fail "the load $1 failed"
+  echo "${result%\}}, \"cpu_us\": $(cpu_sum_since "$before" "$(field "$result" ops)")}"
+}
+
+rpc_row() { # rpc_row LABEL BAR WORK ARGUMENT...
+  local round
+  rm -f "$data"/*.rounds
+  for round in $(seq "${rounds:-5}"); do
+    rpc_one "${@:3}" --seed "$round" >>"$data/now.rounds"
+    [ -z "$before_bin" ] || as_before rpc_one "${@:3}" --seed "$round" >>"$data/before.rounds"
+  done
+  report "$1: $(median now ops_per_s)/s, p50 $(median now p50_ms) ms, CPU $(median now cpu_us) us"
+  [ -n "$before_bin" ] || return 0
+  report "$1, before: $(median before ops_per_s)/s, p50 $(median before p50_ms) ms, CPU $(median before cpu_us) us"
+  bar "$1, CPU against before" "$(calc "$(median now cpu_us) / $(median before cpu_us)")" '<=' "$2" ''
+}
+
+part_rpc() {
+  part=rpc
+  local two=(--nodes 1 --users "$users" --set storage.text_index=false) # the index works on after a load has ended
+  local small=(--connections 1 --user-first $((written + 1)) --messages 100)
+  cluster_up rpc "${two[@]}"
+  rpc_fill
+  if [ -n "$before_bin" ]; then
+    as_before cluster_start before_cluster "${two[@]}"
+    as_before rpc_fill
+  fi
+  rpc_row lmtp_4k_1 1.25 lmtp --users $written --connections 1
+  rpc_row lmtp_4k_16 1.25 lmtp --users $written --connections 16
+  rpc_row lmtp_64k_16 1.25 lmtp --users $written --connections 16 --size 65536
+  rpc_row store_1 2 store "${small[@]}"
+  rpc_row fetch_body_4k_1 2 fetch_body "${small[@]}"
+  if [ -n "$before_bin" ]; then as_before cluster_down; fi
+}
+
 # disk_of_three CORPUS: as disk_of_pillarbox, for a new cluster.
 disk_of_three() {
   local empty sent full
