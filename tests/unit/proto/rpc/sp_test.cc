@@ -97,7 +97,7 @@ struct Socket {
 
 /* Passes requests on to `to`, each with one more id in its backtrace. */
 struct Device {
-    std::string url = fresh_url("inproc");
+    std::string url = fresh_url("ipc"); /* inproc of nng 1.5 overflows a buffer with a long backtrace */
     Socket front{nng_rep0_open_raw}, back{nng_req0_open_raw};
     std::thread thread;
 
