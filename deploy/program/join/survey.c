@@ -1,14 +1,18 @@
 #include "deploy/program/join/survey.h"
 
 #include <arpa/inet.h>
+#include <netdb.h>
 #include <pthread.h>
 #include <stdio.h>
+#include <unistd.h>
 
 #include "deploy/program/join/calls.h"
 #include "deploy/program/kubernetes.h"
 #include "deploy/program/open_ports.h"
 #include "proto/base/explain.h"
+#include "proto/base/log.h"
 #include "proto/base/mem.h"
+#include "proto/base/minmax.h"
 #include "proto/base/scope.h"
 
 #define SEEDS_MAX 23
@@ -33,6 +37,7 @@ struct survey {
     size_t first_seed; /* JOIN_NOBODY */
     bool own_is_seed;
     uint32_t pods; /* as Kubernetes last said */
+    bool told_of_no_ca;
     struct buf pods_why;
     size_t n;
     struct target targets[JOIN_ASKED_MAX];
@@ -89,11 +94,56 @@ static enum err seeds_add(struct survey *s, struct buf *why)
     return OK;
 }
 
-static enum err pods_count(struct survey *s, const bool *stopped)
+static bool pod_has_name(const struct survey *s, uint32_t ordinal)
+{
+    char url[CLUSTER_ADDRESS_BYTES_MAX];
+    char host[CLUSTER_ADDRESS_BYTES_MAX];
+    struct addrinfo *found;
+    if (kubernetes_address(s->cfg, s->self.rpc, ordinal, url, sizeof(url)) != OK) {
+        return false;
+    }
+    if (sscanf(url, "ipc://%255s", host) == 1) {
+        return access(host, F_OK) == 0;
+    }
+    if (sscanf(url, "tcp://%255[^:]", host) != 1 || getaddrinfo(host, NULL, NULL, &found) != 0) {
+        return false;
+    }
+    freeaddrinfo(found);
+    return true;
+}
+
+/* Where Kubernetes can never be asked, the pods are this one, the seeds, and for the founder the next ones that have a
+ * name. */
+static uint32_t pods_guess(struct survey *s, const struct join_survey *own)
+{
+    uint32_t pods = 0;
+    uint32_t ordinal;
+    if (!s->told_of_no_ca) {
+        s->told_of_no_ca = true;
+        log_warn("cluster.pods_unknown", "Kubernetes cannot be asked for the number of pods; seeds and names stand in",
+                 LOG_SLICE("why", buf_slice(&s->pods_why)));
+    }
+    for (size_t i = 0; i < s->n_fixed; i++) {
+        if (kubernetes_ordinal(s->cfg, s->targets[i].url, &ordinal)) {
+            pods = (uint32_t)u64_max(pods, u64_min(ordinal, PODS_MAX) + 1);
+        }
+    }
+    while (own->first && own->disk != JOIN_DISK_MEMBER && pods <= PODS_MAX && pod_has_name(s, pods)) {
+        pods++;
+    }
+    return pods;
+}
+
+static enum err pods_count(struct survey *s, const bool *stopped, const struct join_survey *own)
 {
     uint32_t pods;
     buf_reset(&s->pods_why);
-    TRY(kubernetes_replicas_until(s->cfg, stopped, &pods, &s->pods_why));
+    enum err e = kubernetes_replicas_until(s->cfg, stopped, &pods, &s->pods_why);
+    if (e == ERR_UNSUPPORTED && s->first_seed != JOIN_NOBODY) {
+        s->pods = pods_guess(s, own);
+        return OK;
+    }
+    TRY(e);
     s->pods = pods;
     return OK;
 }
@@ -121,7 +171,7 @@ static void pods_take(struct survey *s, const struct survey_request *r, struct j
     io->first = ordinal == 0;
     io->pods = JOIN_PODS_NOT_ASKED;
     if (r->pods || (s->first_seed == JOIN_NOBODY && s->pods == 0)) {
-        io->pods = pods_count(s, r->stopped) == OK ? JOIN_PODS_KNOWN : JOIN_PODS_UNKNOWN;
+        io->pods = pods_count(s, r->stopped, io) == OK ? JOIN_PODS_KNOWN : JOIN_PODS_UNKNOWN;
     }
     io->leaving = io->pods == JOIN_PODS_KNOWN && ordinal >= s->pods;
     if ((r->pods || s->first_seed == JOIN_NOBODY) && pods_add(s) != OK) {
