@@ -103,28 +103,28 @@ enum err cluster_adopt(const struct config *c, const struct node_identity *id, s
     return OK;
 }
 
-/* Asks the seeds until one has the cluster's answer, and tells of the last one only. OK without an identity: the
+/* Asks the seeds until one has the cluster's answer. OK without an identity: the
  * cluster does not take this node yet. */
 static enum err try_seeds(struct claimant *j, struct buf *why)
 {
     char list[1024];
     char *save = NULL;
     snprintf(list, sizeof(list), "%s", j->cfg->cluster_seeds);
-    for (const char *seed = strtok_r(list, ", ", &save); seed != NULL;) {
+    for (const char *seed = strtok_r(list, ", ", &save); seed != NULL; seed = strtok_r(NULL, ", ", &save)) {
         struct node_identity id;
         enum err e = try_seed(j, seed, &id);
         if (e == OK) {
             return cluster_adopt(j->cfg, &id, why);
         }
-        const char *next = is_verdict(e) ? NULL : strtok_r(NULL, ", ", &save);
-        if (next == NULL) {
-            say_refusal(j, seed, is_verdict(e) ? e : ERR_UNAVAILABLE);
-        }
         if (signals_stop_wait(0)) {
             return ERR_SHUTDOWN;
         }
-        seed = next;
+        if (is_verdict(e)) {
+            say_refusal(j, seed, e);
+            return OK;
+        }
     }
+    say_refusal(j, j->cfg->cluster_seeds, ERR_UNAVAILABLE);
     return OK;
 }
 

@@ -35,7 +35,10 @@ static enum err reply_unpack(const struct rpc_call *call, struct arena *arena, P
         return OK;
     }
     enum err e = pb_unpack(method_info(call->head.method)->reply, call->reply.meta, arena, out);
-    return e == ERR_INVAL ? ERR_CORRUPT : e;
+    if (e == ERR_INVAL) {
+        return ERR_CORRUPT;
+    }
+    return e;
 }
 
 /* out may be NULL. */
@@ -89,7 +92,10 @@ enum err join_cluster_check(struct rpc_client *c, const struct node_identity *cl
 {
     struct node_identity now;
     TRY(join_cluster_of(c, &now));
-    return u128_eq(&now.cluster, &cluster->cluster) ? OK : ERR_STALE;
+    if (!u128_eq(&now.cluster, &cluster->cluster)) {
+        return ERR_STALE;
+    }
+    return OK;
 }
 
 /* --- the node table --- */

@@ -130,8 +130,10 @@ static enum err call_run(struct join *j, const struct join_step *step)
     if (step->act == JOIN_REMOVE) {
         return lost_self_remove(client, step->node);
     }
-    return join_groups_check(client, j->claimed.shards, step->node,
-                             step->act == JOIN_CHECK_SPARE ? join_group_spare : join_group_left);
+    if (step->act == JOIN_CHECK_SPARE) {
+        return join_groups_check(client, j->claimed.shards, step->node, join_group_spare);
+    }
+    return join_groups_check(client, j->claimed.shards, step->node, join_group_left);
 }
 
 /* Returns a step that is no call. */

@@ -92,7 +92,10 @@ static size_t largest_find(const struct join_survey *s, const struct u128 *but, 
     *out_nodes = 0;
     for (size_t i = 0; i < s->n; i++) {
         const struct join_answer *a = &s->answers[i];
-        size_t nodes = has_cluster(a) && (but == NULL || !is_of(a, but)) ? nodes_count(s, &a->cluster) : 0;
+        if (!has_cluster(a) || (but != NULL && is_of(a, but))) {
+            continue;
+        }
+        size_t nodes = nodes_count(s, &a->cluster);
         if (nodes > *out_nodes) {
             best = i;
             *out_nodes = nodes;
@@ -123,11 +126,14 @@ static size_t via_find(const struct join_survey *s, const struct u128 *cluster)
 /* Why this answer keeps the node from founding. */
 static enum join_reason objection(const struct join_plan *p, const struct join_answer *a)
 {
+    if (planted(a->state == JOIN_SILENT ? PLANT_JOIN_SILENCE : PLANT_JOIN_UNNAMED) && !a->named) {
+        return JOIN_REASON_NONE;
+    }
     if (a->state == JOIN_SILENT) {
-        return planted(PLANT_JOIN_SILENCE) ? JOIN_REASON_NONE : JOIN_REASON_SILENT;
+        return JOIN_REASON_SILENT;
     }
     if (!a->named) {
-        return planted(PLANT_JOIN_UNNAMED) ? JOIN_REASON_NONE : JOIN_REASON_MISNAMED;
+        return JOIN_REASON_MISNAMED;
     }
     if (is_self(p, a)) {
         return JOIN_REASON_NONE;
@@ -135,7 +141,10 @@ static enum join_reason objection(const struct join_plan *p, const struct join_a
     if (a->state != JOIN_EMPTY) {
         return JOIN_REASON_BUSY;
     }
-    return a->first ? JOIN_REASON_TWO_FIRST : JOIN_REASON_NONE;
+    if (a->first) {
+        return JOIN_REASON_TWO_FIRST;
+    }
+    return JOIN_REASON_NONE;
 }
 
 static bool first_may_exist(const struct join_survey *s)
@@ -159,7 +168,10 @@ static struct join_step found_when_confirmed(struct join_plan *p, const struct j
         p->empty[i] = s->answers[i].run;
     }
     p->n_empty = s->n;
-    return step_of(same || planted(PLANT_JOIN_ONE_SURVEY) ? JOIN_FOUND : JOIN_SURVEY, JOIN_REASON_NONE);
+    if (same || planted(PLANT_JOIN_ONE_SURVEY)) {
+        return step_of(JOIN_FOUND, JOIN_REASON_NONE);
+    }
+    return step_of(JOIN_SURVEY, JOIN_REASON_NONE);
 }
 
 static struct join_step found(struct join_plan *p, const struct join_survey *s, size_t n_before)
@@ -167,8 +179,11 @@ static struct join_step found(struct join_plan *p, const struct join_survey *s, 
     if (p->restores) {
         return step_of(JOIN_WAIT, JOIN_REASON_RESTORE);
     }
+    if (!s->first && !first_may_exist(s)) {
+        return step_of(JOIN_WAIT, JOIN_REASON_NO_FIRST);
+    }
     if (!s->first) {
-        return step_of(JOIN_WAIT, first_may_exist(s) ? JOIN_REASON_NOT_FIRST : JOIN_REASON_NO_FIRST);
+        return step_of(JOIN_WAIT, JOIN_REASON_NOT_FIRST);
     }
     if (s->pods != JOIN_PODS_UNUSED && s->pods != JOIN_PODS_KNOWN && !planted(PLANT_JOIN_PODS_UNKNOWN)) {
         return step_of(JOIN_WAIT, JOIN_REASON_PODS_UNKNOWN);
@@ -200,6 +215,16 @@ static enum join_reason holder_judge(const struct join_plan *p, const struct joi
     return JOIN_REASON_NONE;
 }
 
+static enum join_reason why_unled(const struct join_survey *s, const struct u128 *cluster)
+{
+    for (size_t i = 0; i < s->n; i++) {
+        if (is_of(&s->answers[i], cluster) && s->answers[i].leads) {
+            return JOIN_REASON_NO_TABLE;
+        }
+    }
+    return JOIN_REASON_NO_LEADER;
+}
+
 /* The claim comes first: it is refused if this node may not join at all, before the table has been changed. */
 static struct join_step join(struct join_plan *p, const struct join_survey *s)
 {
@@ -210,7 +235,7 @@ static struct join_step join(struct join_plan *p, const struct join_survey *s)
     }
     size_t via = via_find(s, cluster);
     if (via == JOIN_NOBODY) {
-        return step_of(JOIN_WAIT, JOIN_REASON_NO_LEADER);
+        return step_of(JOIN_WAIT, why_unled(s, cluster));
     }
     p->added = false;
     p->holder_why = holder_judge(p, s, &s->answers[via]);
@@ -244,7 +269,10 @@ static struct join_step claimed(struct join_plan *p, enum err e)
     if (p->holder_why != JOIN_REASON_NONE) {
         return wait_for_holder(p, p->holder_why);
     }
-    return call_next(p, planted(PLANT_JOIN_NO_MAJORITY) ? JOIN_REMOVE : JOIN_CHECK_SPARE);
+    if (planted(PLANT_JOIN_NO_MAJORITY)) {
+        return call_next(p, JOIN_REMOVE);
+    }
+    return call_next(p, JOIN_CHECK_SPARE);
 }
 
 /* --- a node that has data --- */
@@ -303,7 +331,10 @@ static struct join_step stay(struct join_plan *p, const struct join_survey *s)
     if (p->removed) {
         return leave(p, s);
     }
-    return step_of(JOIN_SERVE, p->sees_other ? JOIN_REASON_TWO_CLUSTERS : JOIN_REASON_NONE);
+    if (p->sees_other) {
+        return step_of(JOIN_SERVE, JOIN_REASON_TWO_CLUSTERS);
+    }
+    return step_of(JOIN_SERVE, JOIN_REASON_NONE);
 }
 
 /* --- the steps --- */
@@ -327,7 +358,10 @@ struct join_step join_surveyed(struct join_plan *p, const struct join_survey *s)
     if (s->leaving) {
         return step_of(JOIN_WAIT, JOIN_REASON_LEAVING);
     }
-    return p->sees_cluster ? join(p, s) : found(p, s, n_before);
+    if (p->sees_cluster) {
+        return join(p, s);
+    }
+    return found(p, s, n_before);
 }
 
 struct join_step join_called(struct join_plan *p, enum err result)
@@ -335,14 +369,20 @@ struct join_step join_called(struct join_plan *p, enum err result)
     if (p->call.act == JOIN_CLAIM) {
         return claimed(p, result);
     }
-    if (p->call.act == JOIN_CHECK_LEFT) {
-        return result == OK ? call_next(p, JOIN_SET_ASIDE) : step_of(JOIN_SERVE, JOIN_REASON_REMOVED_NEEDED);
+    if (p->call.act == JOIN_CHECK_LEFT && result != OK) {
+        return step_of(JOIN_SERVE, JOIN_REASON_REMOVED_NEEDED);
+    }
+    if (p->call.act == JOIN_CHECK_SPARE && result == ERR_EXISTS) {
+        return wait_for_holder(p, JOIN_REASON_HOLDER_UP);
     }
     if (p->call.act == JOIN_CHECK_SPARE && result != OK) {
-        return wait_for_holder(p, result == ERR_EXISTS ? JOIN_REASON_HOLDER_UP : JOIN_REASON_HOLDER_NEEDED);
+        return wait_for_holder(p, JOIN_REASON_HOLDER_NEEDED);
     }
     if (result != OK) {
         return refused(result);
+    }
+    if (p->call.act == JOIN_CHECK_LEFT) {
+        return call_next(p, JOIN_SET_ASIDE);
     }
     if (p->call.act == JOIN_CHECK_SPARE) {
         return call_next(p, JOIN_REMOVE);
@@ -357,13 +397,16 @@ struct join_step join_called(struct join_plan *p, enum err result)
 
 enum join_state join_own_state(const struct join_plan *p, enum join_disk disk)
 {
-    if (disk == JOIN_DISK_MEMBER) {
-        return p->foreign ? JOIN_FOREIGN : JOIN_JOINING;
+    if (disk == JOIN_DISK_MEMBER && p->foreign) {
+        return JOIN_FOREIGN;
+    }
+    if (disk == JOIN_DISK_MEMBER || (p->sees_cluster && !planted(PLANT_JOIN_UNTOLD))) {
+        return JOIN_JOINING;
     }
     if (disk == JOIN_DISK_UNFINISHED || p->restores) {
         return JOIN_RESTORING;
     }
-    return p->sees_cluster && !planted(PLANT_JOIN_UNTOLD) ? JOIN_JOINING : JOIN_EMPTY;
+    return JOIN_EMPTY;
 }
 
 /* --- groups --- */
@@ -379,7 +422,10 @@ enum err join_group_spare(const struct join_server *servers, size_t n, struct no
         voters += servers[i].voter;
         up += servers[i].voter && !servers[i].down;
     }
-    return up * 2 > voters ? OK : ERR_UNAVAILABLE;
+    if (up * 2 <= voters) {
+        return ERR_UNAVAILABLE;
+    }
+    return OK;
 }
 
 enum err join_group_left(const struct join_server *servers, size_t n, struct node_id node)

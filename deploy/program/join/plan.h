@@ -44,7 +44,7 @@ struct join_answer {
     struct node_id node;
     /* From a member's map: */
     bool led;              /* it knows the directory's leader, and the node table has that node */
-    bool leads;            /* it is that leader */
+    bool leads;            /* it leads the directory */
     uint32_t up;           /* members that it reaches, itself included */
     bool removed;          /* the asking node's id has left the table */
     struct node_id holder; /* has the asking node's peer address; 0: no node has */
@@ -101,6 +101,7 @@ enum join_reason {
     JOIN_REASON_LISTENS,
     JOIN_REASON_LEAVING,
     JOIN_REASON_TWO_CLUSTERS,
+    JOIN_REASON_NO_TABLE,
     JOIN_REASON_NO_LEADER,
     JOIN_REASON_REFUSED,
     JOIN_REASON_HOLDER_UP,

@@ -22,6 +22,8 @@ static const struct reason {
     [JOIN_REASON_LEAVING] = {true, "this pod is scaled away, and joins no cluster"},
     [JOIN_REASON_TWO_CLUSTERS] = {false, "the nodes have data of different clusters: empty the data directories of "
                                          "the wrong one"},
+    [JOIN_REASON_NO_TABLE] =
+        {true, "waits for the first node to enter itself in the node table; it needs cluster.peer_listen"},
     [JOIN_REASON_NO_LEADER] = {false, "there is a cluster, but no majority of its nodes answers: start them. If their "
                                       "data is lost: pillarbox ctl cluster recover, or a restore"},
     [JOIN_REASON_REFUSED] = {false, "the cluster refuses this node"},
@@ -37,8 +39,9 @@ static const struct reason {
     [JOIN_REASON_REMOVED_NEEDED] = {false, "this node was removed: joins anew once every shard's group has let it go"},
 };
 
-static const char *refusal_text(enum err e)
+static const char *text_of(const struct join_step *step)
 {
+    const enum err e = step->refusal;
     if (e == ERR_PERM) {
         return "the cluster refuses this node: cluster.certificate must be a node's, not a frontend's";
     }
@@ -48,7 +51,7 @@ static const char *refusal_text(enum err e)
     if (e == ERR_LIMIT) {
         return "the cluster refuses this node: it has as many nodes as it can have";
     }
-    return reasons[JOIN_REASON_REFUSED].text;
+    return reasons[step->reason].text;
 }
 
 /* What the reason is about. */
@@ -86,7 +89,7 @@ void reasons_tell(struct reasons *r, const struct join_step *step, const struct 
         step->refusal == told->refusal) {
         return;
     }
-    const char *text = step->reason == JOIN_REASON_REFUSED ? refusal_text(step->refusal) : reasons[step->reason].text;
+    const char *text = text_of(step);
     r->told = *step;
     __atomic_store_n(&r->text, text, __ATOMIC_RELEASE);
     if (text == NULL) {

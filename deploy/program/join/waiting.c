@@ -34,7 +34,10 @@ enum join_disk waiting_disk(const char *data_dir)
     if (node_dir_read(data_dir, &id, &quiet) != ERR_NOTFOUND) {
         return JOIN_DISK_MEMBER;
     }
-    return filled ? JOIN_DISK_UNFINISHED : JOIN_DISK_EMPTY;
+    if (filled) {
+        return JOIN_DISK_UNFINISHED;
+    }
+    return JOIN_DISK_EMPTY;
 }
 
 /* --- answers; with the lock held --- */

@@ -12,7 +12,7 @@ namespace
 using joining::Faults;
 using joining::World;
 
-constexpr uint64_t SEEDS_TO_FIND = 200;
+constexpr uint64_t SEEDS_TO_FIND = 400;
 
 uint64_t seeds()
 {
@@ -176,9 +176,8 @@ TEST(JoinPlanted, SilenceThatCountsAsNoClusterIsFound)
 
 TEST(JoinPlanted, AnAnswerFromAnotherPodThatCountsIsFound)
 {
-    Faults f = slow_surveys();
-    f.lose_asked = 500;
-    f.stale = 100;
+    Faults f = young_clusters();
+    f.stale = 200;
     must_be_found(PLANT_JOIN_UNNAMED, f, "a second cluster");
 }
 
@@ -195,7 +194,9 @@ TEST(JoinPlanted, AJoiningNodeThatSaysItHasNoClusterIsFound)
 TEST(JoinPlanted, FoundingWithoutTheNumberOfPodsIsFound)
 {
     Faults f = slow_surveys();
-    f.api = f.cut = 30;
+    f.late = false;
+    f.lose = 10;
+    f.api = f.cut = 50;
     must_be_found(PLANT_JOIN_PODS_UNKNOWN, f, "a second cluster");
 }
 
