@@ -103,12 +103,14 @@ enum err cluster_adopt(const struct config *c, const struct node_identity *id, s
     return OK;
 }
 
-/* Asks the seeds until one has the cluster's answer. OK without an identity: the
+/* Asks each seed, and tells of one refusal only. OK without an identity: the
  * cluster does not take this node yet. */
 static enum err try_seeds(struct claimant *j, struct buf *why)
 {
     char list[1024];
     char *save = NULL;
+    const char *refuser = j->cfg->cluster_seeds;
+    enum err refusal = ERR_UNAVAILABLE;
     snprintf(list, sizeof(list), "%s", j->cfg->cluster_seeds);
     for (const char *seed = strtok_r(list, ", ", &save); seed != NULL; seed = strtok_r(NULL, ", ", &save)) {
         struct node_identity id;
@@ -119,12 +121,12 @@ static enum err try_seeds(struct claimant *j, struct buf *why)
         if (signals_stop_wait(0)) {
             return ERR_SHUTDOWN;
         }
-        if (is_verdict(e)) {
-            say_refusal(j, seed, e);
-            return OK;
+        if (is_verdict(e) && !is_verdict(refusal)) {
+            refusal = e;
+            refuser = seed;
         }
     }
-    say_refusal(j, j->cfg->cluster_seeds, ERR_UNAVAILABLE);
+    say_refusal(j, refuser, refusal);
     return OK;
 }
 
