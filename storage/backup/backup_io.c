@@ -3,6 +3,7 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <fnmatch.h>
 #include <stdio.h>
 #include <sys/file.h>
 #include <sys/stat.h>
@@ -104,7 +105,7 @@ enum err backup_io_done(int fd)
 
 /* --- the directory --- */
 
-static enum err dir_sync(const char *dir, struct buf *why)
+enum err backup_io_dir_sync(const char *dir, struct buf *why)
 {
     int fd = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (fd < 0) {
@@ -149,25 +150,41 @@ enum err backup_dir_save(const char *dir, const struct backup_set *s, struct buf
     char path[BACKUP_PATH_BYTES_MAX];
     TRY(path_join(dir, MANIFEST_FRESH, fresh, why));
     TRY(path_join(dir, MANIFEST, path, why));
-    TRY(dir_sync(dir, why));
+    TRY(backup_io_dir_sync(dir, why));
     TRY(manifest_write(dir, s, why));
     if (rename(fresh, path) != 0) {
         return explain(why, ERR_IO, path, strerror(errno));
     }
-    return dir_sync(dir, why);
+    return backup_io_dir_sync(dir, why);
 }
 
-enum err backup_dir_empty(const char *dir, bool *out, struct buf *why)
+static bool name_fits(const char *name, const char *const *patterns)
 {
+    for (; patterns != NULL && *patterns != NULL; patterns++) {
+        if (fnmatch(*patterns, name, 0) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* A fresh ext4 volume has lost+found, and a node that waits for its cluster has written node.claim. */
+enum err backup_dir_check_empty(const char *dir, const char *const *ignored, struct buf *why)
+{
+    static const char *const always[] = {".", "..", "lost+found", "node.claim", "node.claim.[0-9]*", NULL};
     DIR *d = opendir(dir);
     if (d == NULL) {
         return explain(why, ERR_IO, dir, strerror(errno));
     }
-    *out = true;
-    for (const struct dirent *it = readdir(d); it != NULL; it = readdir(d)) {
-        *out = *out && (strcmp(it->d_name, ".") == 0 || strcmp(it->d_name, "..") == 0);
+    const struct dirent *it = readdir(d);
+    while (it != NULL && (name_fits(it->d_name, always) || name_fits(it->d_name, ignored))) {
+        it = readdir(d);
     }
+    const bool empty = it == NULL;
     closedir(d);
+    if (!empty) {
+        return explain(why, ERR_NONEMPTY, dir, "is not empty");
+    }
     return OK;
 }
 
@@ -177,14 +194,9 @@ enum err backup_dir_make(const char *dir, struct buf *why)
         return OK;
     }
     if (errno != EEXIST) {
-        return explain(why, ERR_IO, dir, strerror(errno));
+        return explain(why, error_of(errno), dir, strerror(errno));
     }
-    bool empty;
-    TRY(backup_dir_empty(dir, &empty, why));
-    if (!empty) {
-        return explain(why, ERR_NONEMPTY, dir, "is not empty");
-    }
-    return OK;
+    return backup_dir_check_empty(dir, NULL, why);
 }
 
 enum err backup_dir_lock(const char *dir, int *out_fd, struct buf *why)

@@ -17,6 +17,8 @@ MUST_CHECK enum err backup_io_create(const char *dir, const char *name, int *out
 MUST_CHECK enum err backup_io_open(const char *dir, const char *name, int *out_fd, struct buf *why);
 /* Flushes and closes. */
 MUST_CHECK enum err backup_io_done(int fd);
+/* Flushes the names in a directory. ERR_IO. */
+MUST_CHECK enum err backup_io_dir_sync(const char *dir, struct buf *why);
 
 /* --- backup_source.c --- */
 

@@ -57,6 +57,8 @@ MUST_CHECK enum err backup_receive(const char *dir, backup_read_fn read, void *c
 /* Reads a file of the backup, and checks whatever does not need a restore. *out_records: rows or entries. */
 MUST_CHECK enum err backup_verify_file(const char *dir, const struct backup_set *set, const struct backup_entry *file,
                                        uint64_t *out_records, struct buf *why);
+/* The same for set->files[first] and all later ones, up to the first that is damaged. */
+MUST_CHECK enum err backup_verify_from(const char *dir, const struct backup_set *set, size_t first, struct buf *why);
 
 #ifdef __cplusplus
 }

@@ -5,6 +5,7 @@
 #include "proto/base/explain.h"
 #include "proto/base/hash.h"
 #include "proto/base/mem.h"
+#include "proto/base/piece.h"
 
 void backup_set_init(struct backup_set *s)
 {
@@ -48,6 +49,15 @@ void backup_set_name(const struct backup_set *s, enum backup_kind kind, struct s
                      char out[BACKUP_NAME_BYTES_MAX + 1])
 {
     snprintf(out, BACKUP_NAME_BYTES_MAX + 1, "%05u-%08zu.%s", shard.v, s->n + 1, kind == BACKUP_BASE ? "base" : "log");
+}
+
+bool backup_set_name_is_later(const struct backup_set *s, const char *name)
+{
+    struct slice rest = slice_str(name);
+    uint64_t shard;
+    uint64_t number;
+    return slice_u64(piece_cut(&rest, '-'), &shard) == OK && slice_u64(piece_cut(&rest, '.'), &number) == OK &&
+           (slice_eq_str(rest, "base") || slice_eq_str(rest, "log")) && number > s->n;
 }
 
 uint64_t backup_set_index_max(const struct backup_set *s, struct shard_id shard)

@@ -62,6 +62,8 @@ const struct backup_entry *backup_set_tip(const struct backup_set *s, struct sha
 /* A name that the set does not have. */
 void backup_set_name(const struct backup_set *s, enum backup_kind kind, struct shard_id shard,
                      char out[BACKUP_NAME_BYTES_MAX + 1]);
+/* Whether backup_set_name would give this name to a file that is added later. */
+bool backup_set_name_is_later(const struct backup_set *s, const char *name);
 /* Above every index of the shard that the backup knows of. */
 uint64_t backup_set_index_max(const struct backup_set *s, struct shard_id shard);
 
@@ -82,8 +84,10 @@ MUST_CHECK enum err backup_set_plan(const struct backup_set *s, struct shard_id 
 MUST_CHECK enum err backup_dir_load(const char *dir, struct backup_set *s, struct buf *why);
 /* Replaces the manifest atomically and durably. ERR_IO, ERR_FULL. */
 MUST_CHECK enum err backup_dir_save(const char *dir, const struct backup_set *s, struct buf *why);
-MUST_CHECK enum err backup_dir_empty(const char *dir, bool *out, struct buf *why);
-/* Makes the directory (mode 0700) if it is missing. ERR_NONEMPTY: something is in it. ERR_IO. */
+/* ERR_NONEMPTY: something is in it besides lost+found, node.claim and what fits `ignored`, a list of patterns for
+ * fnmatch that ends with NULL. The list may be NULL. ERR_IO. */
+MUST_CHECK enum err backup_dir_check_empty(const char *dir, const char *const *ignored, struct buf *why);
+/* Makes the directory (mode 0700) if it is missing. ERR_NONEMPTY as above, ERR_FULL, ERR_IO. */
 MUST_CHECK enum err backup_dir_make(const char *dir, struct buf *why);
 /* Locks the directory against other processes until the descriptor is closed. ERR_LOCKED, ERR_IO. */
 MUST_CHECK enum err backup_dir_lock(const char *dir, int *out_fd, struct buf *why);

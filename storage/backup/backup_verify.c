@@ -87,3 +87,12 @@ enum err backup_verify_file(const char *dir, const struct backup_set *set, const
     *out_records = v.records;
     return e;
 }
+
+enum err backup_verify_from(const char *dir, const struct backup_set *set, size_t first, struct buf *why)
+{
+    for (size_t i = first; i < set->n; i++) {
+        uint64_t records;
+        TRY(backup_verify_file(dir, set, &set->files[i], &records, why));
+    }
+    return OK;
+}

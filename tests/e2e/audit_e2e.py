@@ -114,6 +114,7 @@ STEPS = [
     Step(f"queue release --from {NEW}", [(NEW, "held=yes reason=stolen", "held=no")]),
     Step("queue start", [(shard, 'stopped=yes reason=a "test"', "stopped=no") for shard in SHARDS]),
     Step("backup {backup}", [("cluster", "", "read=all to={backup}")]),
+    Step("backup rotate {backup}s", [("cluster", "", "read=all to={backup}s/*")]),
     Step(f"mail expunge {B} --before 0d --dry-run", []),
     Step(f"mail expunge {B} --before 0d", [(B, "messages=2 mailbox=INBOX", "messages=0 mailbox=INBOX")]),
     Step(f"account undelete {B} --list", [(B, "", "read=expunged")]),

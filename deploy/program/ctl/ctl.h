@@ -52,6 +52,8 @@ struct ctl_cmd {
 
 extern const struct ctl_cmd *const ctl_table[];
 
+/* Frees the client, the TLS, the audit and the arena. */
+void ctl_close(struct ctl *c);
 /* Sends one request and waits for its reply. Temporary errors are retried with the same request id for 20 s. If the
  * account has moved meanwhile, the request follows it to its new shard. out_reply (may be NULL) gets the unpacked reply
  * in the arena. Prints nothing. */

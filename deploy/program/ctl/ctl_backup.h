@@ -20,6 +20,25 @@ struct backup_run {
     struct buf why;
 };
 
+struct backup_asked {
+    bool incremental;
+    bool verify; /* new files are read again before the manifest names them */
+    bool one_shard;
+    uint32_t shard;
+    uint64_t node; /* only the shards that it leads; 0: any */
+    /* ctl_backup_take's own */
+    uint32_t shards;
+    uint32_t level;    /* the cluster had at least this one before the first shard was saved */
+    uint64_t *leaders; /* by shard */
+};
+
+/* The whole of a backup, up to its manifest. r->set is empty at first. */
+MUST_CHECK enum err ctl_backup_take(struct backup_run *r, struct backup_asked *a);
+/* Prints what was done. */
+void ctl_backup_report(const struct backup_run *r);
+/* Warns on stderr if the directory lies in a container's own file system, as far as that can be told. */
+void ctl_backup_warn_ephemeral(const char *dir);
+
 /* The shard's state. If the copy breaks off (another leader, too many writes meanwhile), it is begun again, a few
  * times. */
 MUST_CHECK enum err ctl_backup_base(struct backup_run *r, struct shard_id shard);

@@ -15,7 +15,8 @@
 static const char usage_text[] =
     "usage: pillarbox ctl [--data DIR | --node URL] COMMAND ...\n\n"
     "  --data DIR   talk to the storage node of this data directory, through its socket (default: data_dir)\n"
-    "  --node URL   talk to a storage node, e.g. tcp://127.0.0.1:2100\n"
+    "  --node URL   talk to a storage node, e.g. tcp://127.0.0.1:2100; of several, with commas, to the first that "
+    "answers\n"
     "  --json       one JSON document, where a command names it\n"
     "  --table      there also: a table as on a terminal, instead of lines for scripts\n\n";
 
@@ -176,6 +177,40 @@ bool ctl_server_config(const struct ctl *c, struct config *out)
     return e == OK;
 }
 
+void ctl_close(struct ctl *c)
+{
+    if (c->client != NULL) {
+        rpc_client_close(c->client);
+    }
+    rpc_tls_close(c->tls);
+    ctl_audit_free(c->audit);
+    arena_fini(&c->arena);
+}
+
+static bool node_answers(const char *url, struct rpc_tls *tls)
+{
+    const Pb__ReadMapResult *map;
+    struct ctl probe = {.url = url, .tls = tls};
+    arena_init(&probe.arena, ARENA_BYTES);
+    bool answers = ctl_audit_new("", &probe.audit) == OK && ctl_map(&probe, &map) == OK;
+    probe.tls = NULL; /* the caller's */
+    ctl_close(&probe);
+    return answers;
+}
+
+/* Of several addresses, leaves the first that answers, or else the last. */
+static void node_choose(char *urls, struct rpc_tls *tls)
+{
+    for (char *comma = strstr(urls, ",tcp://"); comma != NULL; comma = strstr(urls, ",tcp://")) {
+        *comma = '\0';
+        if (node_answers(urls, tls)) {
+            return;
+        }
+        fprintf(stderr, "pillarbox ctl: no answer from %s; the next node is asked\n", urls);
+        memmove(urls, comma + 1, strlen(comma + 1) + 1);
+    }
+}
+
 int ctl_main(const struct config *c, const struct config_options *options, int argc, char **argv)
 {
     char url[1200];
@@ -205,17 +240,13 @@ int ctl_main(const struct config *c, const struct config_options *options, int a
         if (!tls_open(c, &ctl)) {
             return 1;
         }
+        node_choose(url, ctl.tls);
     }
     arena_init(&ctl.arena, ARENA_BYTES);
     int rc = main_run(&ctl, argc, argv);
     if (rc == 1 && ctl.unanswered) {
         fprintf(stderr, "pillarbox ctl: no answer from %s: is the node running?\n", url);
     }
-    if (ctl.client != NULL) {
-        rpc_client_close(ctl.client);
-    }
-    rpc_tls_close(ctl.tls);
-    ctl_audit_free(ctl.audit);
-    arena_fini(&ctl.arena);
+    ctl_close(&ctl);
     return rc;
 }

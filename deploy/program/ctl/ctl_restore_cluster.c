@@ -1,15 +1,22 @@
+#include <errno.h>
 #include <stdio.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "deploy/program/ctl/ctl_owner.h"
 #include "deploy/program/ctl/ctl_restore.h"
 #include "proto/base/clock.h"
+#include "proto/base/file.h"
 #include "proto/base/rng.h"
 #include "proto/base/scope.h"
 #include "replication/volume_owner.h"
+#include "storage/backup/backup_io.h"
 #include "storage/backup/backup_restore.h"
 #include "storage/kv/kv_lmdb.h"
 #include "storage/node/node_dir.h"
+
+/* A file with the new cluster's id. It tells the store of a killed restore from one that has lost its node.id. */
+#define UNFINISHED "restore.unfinished"
 
 static enum err owner_put(struct kv *kv, const struct node_identity *id)
 {
@@ -64,18 +71,69 @@ static enum err restore_cluster_store(struct ctl *c, const struct backup_set *se
     return e;
 }
 
-/* node.id is written last, so that an incomplete directory belongs to no node. */
+/* --- restores that were killed --- */
+
+static const char *unfinished_path(const char *dir, char out[BACKUP_PATH_BYTES_MAX])
+{
+    snprintf(out, BACKUP_PATH_BYTES_MAX, "%s/" UNFINISHED, dir);
+    return out;
+}
+
+static void unfinished_remove(const char *dir)
+{
+    char path[BACKUP_PATH_BYTES_MAX];
+    (void)unlink(unfinished_path(dir, path));
+}
+
+static enum err unfinished_write(const char *dir, const struct node_identity *id, struct buf *why)
+{
+    char hex[33];
+    int fd;
+    u128_hex(&id->cluster, hex);
+    TRY(backup_io_create(dir, UNFINISHED, &fd, why));
+    enum err wrote = backup_fd_write(&fd, slice_str(hex));
+    TRY(backup_io_done(fd));
+    TRY(wrote);
+    return backup_io_dir_sync(dir, why);
+}
+
+/* Deletes what a killed restore has left. True: it had only the file UNFINISHED left to remove. */
+static bool unfinished_settle(const char *dir)
+{
+    char path[BACKUP_PATH_BYTES_MAX];
+    struct node_identity id;
+    struct u128 cluster;
+    SCOPED_BUF(text, 8192);
+    SCOPED_BUF(quiet, 8192);
+    if (file_read(unfinished_path(dir, path), &text, NULL) != OK) {
+        return false;
+    }
+    enum err e = node_dir_read(dir, &id, &quiet);
+    if (e == ERR_NOTFOUND) { /* the file stays, so that a node which waits here goes on waiting */
+        ctl_restore_remove(dir);
+        return false;
+    }
+    unfinished_remove(dir);
+    return e == OK && u128_from_hex(buf_slice(&text), &cluster) == OK && u128_eq(&cluster, &id.cluster);
+}
+
+/* --- the restore --- */
+
+/* node.id is written last, so that an incomplete directory belongs to no node. The node may be waiting in the
+ * directory, and may have set the data of a removed node aside there. */
 static enum err restore_cluster_make(struct ctl *c, const struct backup_set *set, const struct restore_asked *a,
                                      struct node_identity *id, struct backup_restored *totals, struct buf *why)
 {
-    TRY(backup_dir_make(c->data_dir, why));
+    static const char *const ignored[] = {UNFINISHED, "node.id.[0-9]*", "running.yaml", "removed-*", NULL};
+    TRY(backup_dir_check_empty(c->data_dir, ignored, why));
+    TRY(unfinished_write(c->data_dir, id, why));
     enum err e = restore_cluster_store(c, set, a, id, totals, why);
     if (e == OK) {
-        return node_dir_restored(c->data_dir, id, why);
-    }
-    if (e != ERR_LOCKED) { /* then the store is that of another restore */
+        TRY(node_dir_restored(c->data_dir, id, why));
+    } else if (e != ERR_LOCKED) { /* then the store is that of another process */
         ctl_restore_remove(c->data_dir);
     }
+    unfinished_remove(c->data_dir);
     return e;
 }
 
@@ -91,13 +149,17 @@ void ctl_restore_tell_queue(const struct backup_restored *totals)
     }
 }
 
-int ctl_restore_cluster(struct ctl *c, const struct backup_set *set, const struct restore_asked *a)
+static int restore_cluster_locked(struct ctl *c, const struct backup_set *set, const struct restore_asked *a)
 {
     struct node_identity id = {.cluster = rng_u128(rng_system()), .node = {1}, .shards = set->shards, .made = true};
     struct backup_restored totals = {0};
     char hex[33];
     uint64_t began_us = clock_perf_us();
     SCOPED_BUF(why, 8192);
+    if (unfinished_settle(c->data_dir)) {
+        printf("%s: the restore before this one was complete\n", c->data_dir);
+        return 0;
+    }
     enum err e = restore_cluster_make(c, set, a, &id, &totals, &why);
     ctl_owner_keep(c->data_dir);
     if (e != OK) {
@@ -111,4 +173,21 @@ int ctl_restore_cluster(struct ctl *c, const struct backup_set *set, const struc
            s > 0 ? mib / s : 0);
     ctl_restore_tell_queue(&totals);
     return 0;
+}
+
+int ctl_restore_cluster(struct ctl *c, const struct backup_set *set, const struct restore_asked *a)
+{
+    int lock = -1;
+    SCOPED_BUF(why, 8192);
+    if (mkdir(c->data_dir, 0700) != 0 && errno != EEXIST) {
+        fprintf(stderr, "pillarbox ctl: restore: %s: %s\n", c->data_dir, strerror(errno));
+        return 1;
+    }
+    enum err e = backup_dir_lock(c->data_dir, &lock, &why);
+    if (e != OK) {
+        return ctl_fail_why("restore", buf_slice(&why), e);
+    }
+    int rc = restore_cluster_locked(c, set, a);
+    (void)close(lock);
+    return rc;
 }

@@ -4,6 +4,7 @@
 #include "proto/base/log.h"
 #include "proto/base/mem.h"
 #include "proto/base/minmax.h"
+#include "storage/node/chores/backup_time.h"
 #include "storage/node/chores/dead_nodes.h"
 #include "storage/node/chores/handoff_replies.h"
 #include "storage/node/chores/handoffs.h"
@@ -126,6 +127,7 @@ static void once_a_second(struct chores *c)
     own_row_tick(&c->row, &c->worker);
     dead_nodes_tick(c->dead_nodes, &c->worker);
     level_tick(&c->worker);
+    backup_time_tick(c->node);
     identity_note_level(c->node, node_table_level(cluster->table), &c->identity);
     cluster_tick(cluster);
 }

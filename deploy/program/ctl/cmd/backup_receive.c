@@ -1,7 +1,7 @@
 #include <stdio.h>
 #include <unistd.h>
 
-#include "deploy/program/ctl/ctl.h"
+#include "deploy/program/ctl/ctl_backup.h"
 #include "proto/base/scope.h"
 #include "storage/backup/backup_io.h"
 #include "storage/backup/backup_restore.h"
@@ -33,6 +33,7 @@ static int backup_receive_run(struct ctl *c, int argc, char **argv)
         return 1;
     }
     printf("%s: %zu files\n", argv[0], set.n);
+    ctl_backup_warn_ephemeral(argv[0]);
     backup_set_fini(&set);
     return 0;
 }

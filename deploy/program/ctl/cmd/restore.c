@@ -3,7 +3,9 @@
 
 #include "deploy/program/ctl/ctl_restore.h"
 #include "deploy/program/ctl/ctl_time.h"
+#include "proto/base/explain.h"
 #include "proto/base/scope.h"
+#include "storage/backup/backup_chains.h"
 
 #define PREFIX_DEFAULT "Restored"
 #define TMP_DEFAULT "/var/tmp"
@@ -30,11 +32,47 @@ static const char *tmp_default(void)
     return TMP_DEFAULT;
 }
 
-static int restore_start(struct ctl *c, const struct restore_asked *a)
+/* Of a folder of chains, loads the newest that began by the time wanted and is whole. a->from becomes its path. */
+static enum err chain_load(const struct backup_chains *chains, struct restore_asked *a,
+                           char path[BACKUP_PATH_BYTES_MAX], struct backup_set *out, struct buf *why)
 {
+    for (size_t i = 0; i < chains->n; i++) {
+        buf_reset(why);
+        if (chains->began_s[i] > a->until_ms / 1000) {
+            continue;
+        }
+        if (backup_chain_verify(chains->folder, chains->began_s[i], why) == OK) {
+            a->from = backup_chain_path(chains->folder, chains->began_s[i], path);
+            printf("%s: verified\n", a->from);
+            fflush(stdout);
+            return backup_dir_load(a->from, out, why);
+        }
+        fprintf(stderr, "pillarbox ctl: restore: %.*s; this chain is passed over\n", (int)why->len,
+                (const char *)buf_slice(why).p);
+    }
+    buf_reset(why);
+    return EXPLAIN(why, ERR_NOTFOUND, "%s: none of its chains is whole, and old enough", chains->folder);
+}
+
+static enum err backup_load(struct restore_asked *a, char path[BACKUP_PATH_BYTES_MAX], struct backup_set *out,
+                            struct buf *why)
+{
+    struct backup_chains chains;
+    SCOPED_BUF(quiet, 8192);
+    enum err e = backup_dir_load(a->from, out, why);
+    if (e != ERR_NOTFOUND || backup_chains_list(a->from, &chains, &quiet) != OK || chains.n == 0) {
+        return e;
+    }
+    return chain_load(&chains, a, path, out, why);
+}
+
+static int restore_start(struct ctl *c, struct restore_asked asked)
+{
+    char path[BACKUP_PATH_BYTES_MAX];
     struct backup_set set;
+    const struct restore_asked *a = &asked;
     SCOPED_BUF(why, 8192);
-    enum err e = backup_dir_load(a->from, &set, &why);
+    enum err e = backup_load(&asked, path, &set, &why);
     if (e != OK) {
         struct slice w = buf_slice(&why);
         fprintf(stderr, "pillarbox ctl: restore: %.*s\n", (int)w.n, (const char *)w.p);
@@ -70,13 +108,14 @@ static int restore_run(struct ctl *c, int argc, char **argv)
     if (a.tmp == NULL) {
         a.tmp = tmp_default();
     }
-    return restore_start(c, &a);
+    return restore_start(c, a);
 }
 
 CTL_CMD(restore) = {
     .name = "restore",
     .args = "--from DIR [--until TIME] [--account NAME [--mailbox NAME] [--to NAME] [--prefix FOLDER] [--tmp DIR]]",
-    .help = "restore a backup: as a new cluster's first node into an empty --data DIR, or one account's mail into the "
+    .help = "restore a backup, or the newest of `backup rotate`: as a new cluster's first node into an empty --data "
+            "DIR, or one account's mail into the "
             "running cluster, below the folder Restored",
     .run = restore_run,
 };

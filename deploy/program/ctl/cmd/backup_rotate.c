@@ -1,0 +1,307 @@
+/* One run of a schedule, on a folder of chains (storage/backup/backup_chains.h). Only chains of the cluster that is
+ * asked are continued or removed: after a disaster the others are what is left. */
+#include <errno.h>
+#include <stdio.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "deploy/program/config.h"
+#include "deploy/program/ctl/ctl_backup.h"
+#include "deploy/program/ctl/ctl_level.h"
+#include "deploy/program/ctl/ctl_list.h"
+#include "deploy/program/ctl/ctl_setting.h"
+#include "proto/base/clock.h"
+#include "proto/base/explain.h"
+#include "proto/base/minmax.h"
+#include "proto/base/scope.h"
+#include "proto/rpc/level.h"
+#include "storage/backup/backup_chains.h"
+
+#define FULL_EVERY_MS ((uint64_t)7 * 24 * 3600 * 1000)
+#define KEEP 2
+#define KEEP_MAX (BACKUP_CHAINS_MAX / 2)
+#define WHY_BYTES_MAX 8192
+
+struct rotation {
+    struct ctl *ctl;
+    const char *folder;
+    uint64_t full_every_ms;
+    uint64_t keep;
+    uint64_t bytes_per_s;
+    bool quick;
+
+    struct backup_chains own; /* of this cluster */
+    bool has_others;
+    uint64_t now_s;
+    uint64_t next_s;     /* the name for a new chain: later than any in the folder */
+    uint64_t verified_s; /* the newest chain that this run has verified whole; 0: none */
+    uint64_t taken_ms;   /* up to when all shards are saved */
+    struct buf why;
+};
+
+static void rotation_warn(struct rotation *r, const char *consequence)
+{
+    fprintf(stderr, "pillarbox ctl: backup rotate: %.*s; %s\n", (int)r->why.len, (const char *)buf_slice(&r->why).p,
+            consequence);
+    buf_reset(&r->why);
+}
+
+/* --- what the folder has --- */
+
+static void chain_sort(struct rotation *r, uint64_t began_s, struct slice cluster)
+{
+    char path[BACKUP_PATH_BYTES_MAX];
+    SCOPED(backup_set_fini) struct backup_set set = {0};
+    if (backup_dir_load(backup_chain_path(r->folder, began_s, path), &set, &r->why) != OK) {
+        rotation_warn(r, "this chain is left alone");
+    } else if (slice_eq(slice_make(set.cluster.b, sizeof(set.cluster.b)), cluster)) {
+        r->own.began_s[r->own.n++] = began_s;
+    } else {
+        printf("%s: of another cluster; it stays until you delete it\n", path);
+        r->has_others = true;
+    }
+}
+
+static enum err chains_find(struct rotation *r, struct slice cluster)
+{
+    struct backup_chains all;
+    TRY(backup_chains_clean(r->folder, &r->why));
+    TRY(backup_chains_list(r->folder, &all, &r->why));
+    r->next_s = r->now_s = clock_wall_ms(clock_system()) / 1000;
+    for (size_t i = 0; i < all.n; i++) {
+        r->next_s = u64_max(r->next_s, all.began_s[i] + 1);
+        chain_sort(r, all.began_s[i], cluster);
+    }
+    if (r->own.n > 0) {
+        return backup_chain_clean(r->folder, r->own.began_s[0], &r->why);
+    }
+    return OK;
+}
+
+static enum err domain_found(struct ctl *c, const Pb__DirectoryItem *item, void *user)
+{
+    (void)c;
+    (void)item;
+    (void)user;
+    return ERR_EXISTS;
+}
+
+/* When all volumes are lost, an empty cluster may take the old one's place. Its backup must not become the newest. */
+static enum err successor_check(struct rotation *r)
+{
+    if (!r->has_others || r->own.n > 0) {
+        return OK;
+    }
+    enum err e = ctl_list_visit(r->ctl, PB__READ_DIRECTORY_LIST__WHAT__DOMAINS, "", domain_found, NULL);
+    if (e == OK) {
+        return EXPLAIN(&r->why, ERR_INVAL, "this cluster has no domain, and %s has backups of another one: restore it",
+                       r->folder);
+    }
+    if (e != ERR_EXISTS) {
+        return e;
+    }
+    return OK;
+}
+
+static bool chain_verifies(struct rotation *r, uint64_t began_s)
+{
+    if (began_s != r->verified_s && backup_chain_verify(r->folder, began_s, &r->why) != OK) {
+        rotation_warn(r, "this chain is damaged");
+        return false;
+    }
+    r->verified_s = began_s;
+    return true;
+}
+
+/* --- pruning --- */
+
+/* Whether there is a chain older than one that this run has verified. Only those may go. */
+static bool oldest_may_go(const struct rotation *r)
+{
+    return r->own.n > 0 && r->own.began_s[r->own.n - 1] < r->verified_s;
+}
+
+static enum err oldest_remove(struct rotation *r, const char *reason)
+{
+    char path[BACKUP_PATH_BYTES_MAX];
+    const uint64_t began_s = r->own.began_s[--r->own.n];
+    TRY(backup_chain_remove(r->folder, began_s, &r->why));
+    printf("%s: removed, %s\n", backup_chain_path(r->folder, began_s, path), reason);
+    return OK;
+}
+
+/* ERR_FULL: only the last good chain is left, and newer ones. */
+static enum err room_make(struct rotation *r)
+{
+    rotation_warn(r, "older chains have to go");
+    for (size_t i = 0; i < r->own.n && r->verified_s == 0; i++) {
+        (void)chain_verifies(r, r->own.began_s[i]);
+    }
+    if (!oldest_may_go(r)) {
+        return EXPLAIN(&r->why, ERR_FULL, "%s is full, and the last good chain is never removed", r->folder);
+    }
+    return oldest_remove(r, "to make room");
+}
+
+/* --- taking --- */
+
+static enum err dir_take(struct rotation *r, const char *dir, bool incremental)
+{
+    SCOPED(backup_set_fini) struct backup_set set = {0};
+    struct backup_run run = {
+        .ctl = r->ctl, .dir = dir, .set = &set, .bytes_per_s = r->bytes_per_s, .began_us = clock_perf_us()};
+    buf_init(&run.why, WHY_BYTES_MAX);
+    enum err e = ctl_backup_take(&run, &(struct backup_asked){.incremental = incremental, .verify = true});
+    (void)!buf_append_slice(&r->why, buf_slice(&run.why)); /* a courtesy */
+    buf_fini(&run.why);
+    TRY(e);
+    ctl_backup_report(&run);
+    r->taken_ms = UINT64_MAX;
+    for (uint32_t i = 0; i <= set.shards; i++) {
+        r->taken_ms = u64_min(r->taken_ms, backup_set_tip(&set, (struct shard_id){i})->wall_ms);
+    }
+    return OK;
+}
+
+static enum err full_take(struct rotation *r)
+{
+    char path[BACKUP_PATH_BYTES_MAX];
+    enum err e = dir_take(r, backup_chain_path_unfinished(r->folder, r->next_s, path), false);
+    if (e != OK) {
+        TRY(backup_chains_clean(r->folder, &r->why));
+        return e;
+    }
+    TRY(backup_chain_finish(r->folder, r->next_s, &r->why));
+    memmove(&r->own.began_s[1], &r->own.began_s[0], u64_min(r->own.n, BACKUP_CHAINS_MAX - 1) * sizeof(uint64_t));
+    r->own.n = u64_min(r->own.n + 1, BACKUP_CHAINS_MAX);
+    r->own.began_s[0] = r->verified_s = r->next_s;
+    printf("%s: full backup, verified\n", backup_chain_path(r->folder, r->next_s, path));
+    return OK;
+}
+
+static enum err increment_take(struct rotation *r)
+{
+    char path[BACKUP_PATH_BYTES_MAX];
+    enum err e = dir_take(r, backup_chain_path(r->folder, r->own.began_s[0], path), true);
+    if (e != OK) {
+        TRY(backup_chain_clean(r->folder, r->own.began_s[0], &r->why));
+        return e;
+    }
+    printf("%s: increment, verified\n", path);
+    return OK;
+}
+
+static enum err take_making_room(struct rotation *r, enum err (*take)(struct rotation *r))
+{
+    for (;;) {
+        enum err e = take(r);
+        if (e != ERR_FULL) {
+            return e;
+        }
+        TRY(room_make(r));
+    }
+}
+
+/* If a full backup does not fit, an increment still saves the new mail. The run fails all the same. */
+static enum err backup_take(struct rotation *r)
+{
+    if (r->own.n == 0) {
+        return take_making_room(r, full_take);
+    }
+    const uint64_t newest_s = r->own.began_s[0];
+    const bool due = u64_minus(r->now_s, newest_s) >= r->full_every_ms / 1000;
+    if (!due && (r->quick || chain_verifies(r, newest_s))) {
+        return take_making_room(r, increment_take);
+    }
+    enum err e = take_making_room(r, full_take);
+    if (e == ERR_FULL && r->verified_s == newest_s) {
+        rotation_warn(r, "an increment is taken instead");
+        TRY(increment_take(r));
+        return EXPLAIN(&r->why, e, "%s has no room for a second full backup: enlarge it", r->folder);
+    }
+    return e;
+}
+
+/* --- the run --- */
+
+/* Every node exports this time, for the alert on its age. */
+static enum err time_record(struct rotation *r)
+{
+    static char name[] = "*";
+    Pb__BackupTime time = PB__BACKUP_TIME__INIT;
+    Pb__Setting setting = PB__SETTING__INIT;
+    Pb__OpSettingSet op = PB__OP_SETTING_SET__INIT;
+    time.taken_s = (int64_t)(r->taken_ms / 1000);
+    setting.kind = PB__SETTING_KIND__SETTING_BACKUP;
+    setting.name = name;
+    setting.backup = &time;
+    op.setting = &setting;
+    enum err e = ctl_level_write(r->ctl, LEVEL_BACKUP_TIME,
+                                 &(struct ctl_exchange){.method = METHOD_SETTING_SET, .message = &op.base});
+    if (e == ERR_UNSUPPORTED || e == ERR_INVAL) { /* an older leader does not know the kind */
+        fputs("pillarbox ctl: backup rotate: the backup is good, but the cluster's level is too low to keep its time\n",
+              stderr);
+        return OK;
+    }
+    if (e != OK) {
+        return EXPLAIN(&r->why, e, "the backup is good, but its time could not be recorded: %s", err_text(e));
+    }
+    return OK;
+}
+
+static enum err rotate_locked(struct rotation *r, struct slice cluster)
+{
+    TRY(chains_find(r, cluster));
+    TRY(successor_check(r));
+    TRY(backup_take(r));
+    while (r->own.n > r->keep && oldest_may_go(r)) {
+        TRY(oldest_remove(r, "as older than those to keep"));
+    }
+    return time_record(r);
+}
+
+/* The folder is locked only once the cluster answers. */
+static enum err rotate(struct rotation *r)
+{
+    const Pb__ReadMapResult *map;
+    int lock = -1;
+    TRY(ctl_map(r->ctl, &map));
+    if (mkdir(r->folder, 0700) != 0 && errno != EEXIST) {
+        return EXPLAIN(&r->why, ERR_IO, "%s: %s", r->folder, strerror(errno));
+    }
+    ctl_backup_warn_ephemeral(r->folder);
+    TRY(backup_dir_lock(r->folder, &lock, &r->why));
+    enum err e = rotate_locked(r, slice_make(map->cluster_id.data, map->cluster_id.len));
+    (void)close(lock);
+    return e;
+}
+
+static int backup_rotate_run(struct ctl *c, int argc, char **argv)
+{
+    struct rotation r = {
+        .ctl = c, .full_every_ms = FULL_EVERY_MS, .keep = KEEP, .quick = ctl_flag(&argc, argv, "--quick")};
+    const char *every = ctl_option(&argc, argv, "--full-every");
+    const char *keep = ctl_option(&argc, argv, "--keep");
+    const char *rate = ctl_option(&argc, argv, "--rate");
+    if (argc != 1 || strcmp(argv[0], "-") == 0 || (every != NULL && config_ms_parse(every, &r.full_every_ms) != OK) ||
+        (keep != NULL && slice_u64(slice_str(keep), &r.keep) != OK) || r.keep == 0 || r.keep > KEEP_MAX ||
+        (rate != NULL && config_bytes_parse(rate, &r.bytes_per_s) != OK)) {
+        return CTL_USAGE;
+    }
+    r.folder = argv[0];
+    buf_init(&r.why, WHY_BYTES_MAX);
+    enum err e = rotate(&r);
+    int rc = 0;
+    if (e != OK) {
+        rc = ctl_fail_why("backup rotate", buf_slice(&r.why), e);
+    }
+    buf_fini(&r.why);
+    return rc;
+}
+
+CTL_CMD(backup_rotate) = {
+    .name = "backup rotate",
+    .args = "FOLDER [--full-every TIME] [--keep N] [--quick] [--rate BYTES]",
+    .help = "one run of a schedule: a full backup every 7d, else an increment; verifies, and keeps the 2 newest chains",
+    .run = backup_rotate_run,
+};

@@ -1,0 +1,184 @@
+#include "storage/backup/backup_chains.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "proto/base/explain.h"
+#include "proto/base/scope.h"
+#include "storage/backup/backup_io.h"
+#include "storage/backup/backup_restore.h"
+
+#define NAME_FORMAT "%Y%m%dT%H%M%SZ"
+#define NAME_BYTES 32
+#define UNFINISHED ".unfinished"
+
+static enum err explain_errno(struct buf *why, const char *path)
+{
+    return EXPLAIN(why, ERR_IO, "%s: %s", path, strerror(errno));
+}
+
+static void dir_close(DIR **d)
+{
+    if (*d != NULL) {
+        (void)closedir(*d);
+    }
+}
+
+/* --- names --- */
+
+static void name_make(uint64_t began_s, char out[NAME_BYTES])
+{
+    const time_t t = (time_t)began_s;
+    struct tm tm;
+    if (gmtime_r(&t, &tm) == NULL || strftime(out, NAME_BYTES, NAME_FORMAT, &tm) == 0) {
+        out[0] = '\0';
+    }
+}
+
+/* strptime takes more spellings than the one that is written, so the name is made again and compared. */
+static bool name_parse(const char *name, const char *suffix, uint64_t *out_s)
+{
+    char again[NAME_BYTES];
+    struct tm tm = {0};
+    const char *rest = strptime(name, NAME_FORMAT, &tm);
+    if (rest == NULL || strcmp(rest, suffix) != 0 || timegm(&tm) < 0) {
+        return false;
+    }
+    *out_s = (uint64_t)timegm(&tm);
+    name_make(*out_s, again);
+    return slice_eq_str(slice_make(name, (size_t)(rest - name)), again);
+}
+
+static const char *path_make(const char *folder, uint64_t began_s, const char *suffix, char out[BACKUP_PATH_BYTES_MAX])
+{
+    char name[NAME_BYTES];
+    name_make(began_s, name);
+    if (snprintf(out, BACKUP_PATH_BYTES_MAX, "%s/%s%s", folder, name, suffix) >= BACKUP_PATH_BYTES_MAX) {
+        out[0] = '\0'; /* a path that is cut would name something else */
+    }
+    return out;
+}
+
+const char *backup_chain_path(const char *folder, uint64_t began_s, char out[BACKUP_PATH_BYTES_MAX])
+{
+    return path_make(folder, began_s, "", out);
+}
+
+const char *backup_chain_path_unfinished(const char *folder, uint64_t began_s, char out[BACKUP_PATH_BYTES_MAX])
+{
+    return path_make(folder, began_s, UNFINISHED, out);
+}
+
+static int newest_first(const void *a, const void *b)
+{
+    const uint64_t x = *(const uint64_t *)a;
+    const uint64_t y = *(const uint64_t *)b;
+    return (x < y) - (x > y);
+}
+
+static enum err names_list(const char *folder, const char *suffix, struct backup_chains *out, struct buf *why)
+{
+    SCOPED(dir_close) DIR *d = opendir(folder);
+    if (d == NULL) {
+        return explain_errno(why, folder);
+    }
+    out->folder = folder;
+    out->n = 0;
+    for (const struct dirent *it = readdir(d); it != NULL; it = readdir(d)) {
+        uint64_t began_s;
+        if (!name_parse(it->d_name, suffix, &began_s)) {
+            continue;
+        }
+        if (out->n == BACKUP_CHAINS_MAX) {
+            return EXPLAIN(why, ERR_LIMIT, "%s: has more than %d chains", folder, BACKUP_CHAINS_MAX);
+        }
+        out->began_s[out->n++] = began_s;
+    }
+    qsort(out->began_s, out->n, sizeof(out->began_s[0]), newest_first);
+    return OK;
+}
+
+enum err backup_chains_list(const char *folder, struct backup_chains *out, struct buf *why)
+{
+    return names_list(folder, "", out, why);
+}
+
+/* --- deleting --- */
+
+/* Deletes the files that are beyond the set's, or all files without a set. A link to a directory is not followed. */
+static enum err files_delete(const char *dir, const struct backup_set *kept, struct buf *why)
+{
+    int fd = open(dir, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+    if (fd < 0) {
+        return explain_errno(why, dir);
+    }
+    SCOPED(dir_close) DIR *d = fdopendir(fd);
+    if (d == NULL) {
+        (void)close(fd);
+        return ERR_NOMEM;
+    }
+    for (const struct dirent *it = readdir(d); it != NULL; it = readdir(d)) {
+        bool goes = kept == NULL || backup_set_name_is_later(kept, it->d_name);
+        if (goes && unlinkat(fd, it->d_name, 0) != 0 && errno != EISDIR) {
+            return explain_errno(why, dir);
+        }
+    }
+    return OK;
+}
+
+enum err backup_chains_clean(const char *folder, struct buf *why)
+{
+    char path[BACKUP_PATH_BYTES_MAX];
+    struct backup_chains unfinished;
+    TRY(names_list(folder, UNFINISHED, &unfinished, why));
+    for (size_t i = 0; i < unfinished.n; i++) {
+        TRY(files_delete(backup_chain_path_unfinished(folder, unfinished.began_s[i], path), NULL, why));
+        if (rmdir(path) != 0) {
+            return explain_errno(why, path);
+        }
+    }
+    return OK;
+}
+
+static enum err chain_rename(const char *folder, uint64_t began_s, const char *from_suffix, const char *to_suffix,
+                             struct buf *why)
+{
+    char from[BACKUP_PATH_BYTES_MAX];
+    char to[BACKUP_PATH_BYTES_MAX];
+    if (rename(path_make(folder, began_s, from_suffix, from), path_make(folder, began_s, to_suffix, to)) != 0) {
+        return explain_errno(why, from);
+    }
+    return backup_io_dir_sync(folder, why);
+}
+
+enum err backup_chain_finish(const char *folder, uint64_t began_s, struct buf *why)
+{
+    return chain_rename(folder, began_s, UNFINISHED, "", why);
+}
+
+enum err backup_chain_remove(const char *folder, uint64_t began_s, struct buf *why)
+{
+    TRY(chain_rename(folder, began_s, "", UNFINISHED, why));
+    return backup_chains_clean(folder, why);
+}
+
+enum err backup_chain_clean(const char *folder, uint64_t began_s, struct buf *why)
+{
+    char path[BACKUP_PATH_BYTES_MAX];
+    SCOPED(backup_set_fini) struct backup_set set = {0};
+    TRY(backup_dir_load(backup_chain_path(folder, began_s, path), &set, why));
+    return files_delete(path, &set, why);
+}
+
+enum err backup_chain_verify(const char *folder, uint64_t began_s, struct buf *why)
+{
+    char path[BACKUP_PATH_BYTES_MAX];
+    SCOPED(backup_set_fini) struct backup_set set = {0};
+    TRY(backup_dir_load(backup_chain_path(folder, began_s, path), &set, why));
+    return backup_verify_from(path, &set, 0, why);
+}

@@ -1,0 +1,46 @@
+/* A folder of chains, as `ctl backup rotate` keeps it. A chain is a backup's directory (backup_set.h): a full backup
+ * and its increments. It needs no other chain, and is named after the time at which it began:
+ *
+ *     20261130T091502Z
+ *     20261207T091502Z.unfinished     being written or removed
+ *
+ * Entries with other names are left alone. All functions block, and give their reasons in why. */
+#ifndef STORAGE_BACKUP_BACKUP_CHAINS_H
+#define STORAGE_BACKUP_BACKUP_CHAINS_H
+
+#include "storage/backup/backup_set.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+#define BACKUP_CHAINS_MAX 1024
+
+struct backup_chains {
+    const char *folder;
+    size_t n;
+    uint64_t began_s[BACKUP_CHAINS_MAX]; /* the newest first */
+};
+
+/* ERR_IO, ERR_LIMIT. */
+MUST_CHECK enum err backup_chains_list(const char *folder, struct backup_chains *out, struct buf *why);
+/* Deletes the unfinished chains. The caller has locked the folder (backup_dir_lock). */
+MUST_CHECK enum err backup_chains_clean(const char *folder, struct buf *why);
+
+/* Both return out. */
+const char *backup_chain_path(const char *folder, uint64_t began_s, char out[BACKUP_PATH_BYTES_MAX]);
+const char *backup_chain_path_unfinished(const char *folder, uint64_t began_s, char out[BACKUP_PATH_BYTES_MAX]);
+/* Gives an unfinished chain its name, durably. */
+MUST_CHECK enum err backup_chain_finish(const char *folder, uint64_t began_s, struct buf *why);
+/* Makes it unfinished first, so that no part of a chain is ever taken for a whole one. */
+MUST_CHECK enum err backup_chain_remove(const char *folder, uint64_t began_s, struct buf *why);
+/* Deletes the files of an increment that never got into the manifest. */
+MUST_CHECK enum err backup_chain_clean(const char *folder, uint64_t began_s, struct buf *why);
+/* Reads the manifest and all files. */
+MUST_CHECK enum err backup_chain_verify(const char *folder, uint64_t began_s, struct buf *why);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* STORAGE_BACKUP_BACKUP_CHAINS_H */
