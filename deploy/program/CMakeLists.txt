@@ -8,7 +8,8 @@ pb_library(pb_zone DIRS deploy/program/zone LINK pb_dns pb_sign pb_verify)
 pb_library(pb_import DIRS deploy/program/import LINK pb_session pb_storage PkgConfig::JANSSON)
 
 file(GLOB program_sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*.c ${CMAKE_CURRENT_SOURCE_DIR}/ctl/*.c
-     ${CMAKE_CURRENT_SOURCE_DIR}/join/*.c ${CMAKE_CURRENT_SOURCE_DIR}/manual/*.c ${CMAKE_CURRENT_SOURCE_DIR}/service/*.c ${CMAKE_CURRENT_SOURCE_DIR}/setup/*.c)
+     ${CMAKE_CURRENT_SOURCE_DIR}/join/*.c ${CMAKE_CURRENT_SOURCE_DIR}/manual/*.c ${CMAKE_CURRENT_SOURCE_DIR}/scaling/*.c
+     ${CMAKE_CURRENT_SOURCE_DIR}/service/*.c ${CMAKE_CURRENT_SOURCE_DIR}/setup/*.c)
 list(FILTER program_sources EXCLUDE REGEX "/(config|config_edit|config_file|config_keys|ctl_time|cluster_tls)\.c$") # libraries of their own
 add_executable(pillarbox ${program_sources})
 set_target_properties(pillarbox PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/program)

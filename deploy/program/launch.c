@@ -101,19 +101,28 @@ int launch_role(const struct command *self, int argc, char **argv)
     return rc;
 }
 
-int launch_config(const struct command *self, int argc, char **argv)
+int launch_config_load(const struct command *self, int argc, char **argv, struct config *out)
 {
     struct config_options o = {0};
-    struct config c;
     SCOPED_BUF(why, REPORT_BYTES_MAX);
     if (!options_parse(self, argc, argv, &o)) {
         return COMMAND_USAGE;
     }
-    if (!launch_load(o.file, &o, &c, &why)) {
+    if (!launch_load(o.file, &o, out, &why)) {
         return 2;
     }
     lines_print("pillarbox: warning: ", buf_slice(&why));
-    int rc = role_config(&c);
+    return 0;
+}
+
+int launch_config(const struct command *self, int argc, char **argv)
+{
+    struct config c;
+    int rc = launch_config_load(self, argc, argv, &c);
+    if (rc != 0) {
+        return rc;
+    }
+    rc = role_config(&c);
     config_fini(&c);
     return rc;
 }

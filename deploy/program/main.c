@@ -10,6 +10,7 @@
 #include "deploy/program/manual/completion.h"
 #include "deploy/program/manual/manual.h"
 #include "deploy/program/roles.h"
+#include "deploy/program/scaling/prestop.h"
 #include "deploy/program/service/reload_command.h"
 #include "deploy/program/setup/setup.h"
 #include "proto/base/fault.h"
@@ -38,6 +39,8 @@ const struct command commands[] = {
      "the operator's tool; `pillarbox ctl help` lists its commands", NULL, launch_ctl, NULL},
     {"reload", "[--config FILE | --data DIR | --pid PID]", "makes a running server read its configuration again",
      reload_command_more, reload_command_run, NULL},
+    {"prestop", CONFIG_ARGS " [--patience TIME]", "in Kubernetes, drains a storage node whose pod is scaled away",
+     prestop_more, prestop_run, NULL},
     {"config", CONFIG_ARGS, "prints the effective configuration with every key's documentation", NULL, launch_config,
      NULL},
     {"manual", "pillarbox.8|pillarbox-ctl.8|pillarbox.yaml.5", "prints a manual page, as roff", NULL, manual_run, NULL},

@@ -7,8 +7,10 @@
 #include "deploy/program/join/join.h"
 #include "deploy/program/open_ports.h"
 #include "deploy/program/roles.h"
+#include "deploy/program/scaling/scale_watch.h"
 #include "deploy/program/service/notify.h"
 #include "proto/base/log.h"
+#include "proto/base/metrics.h"
 #include "proto/base/scope.h"
 #include "storage/node/node.h"
 
@@ -17,6 +19,9 @@
 #define ADMIN_FIBERS_MAX 64
 #define ADMIN_TIMEOUT_MS 10000
 #define ADMIN_OUT_BYTES_HIGH (1024 * 1024)
+
+METRIC_GAUGE(metric_backup_age_max, "pillarbox_backup_age_max_seconds",
+             "storage.backup_age_max; 0: no backups are expected");
 
 size_t storage_urls_split(const char *list, char *copy, size_t copy_n, const char *out[STORAGE_URLS_MAX])
 {
@@ -124,12 +129,15 @@ enum err storage_start(const struct config *c, bool in_process, struct storage *
     TRY(room_check(c, why));
     TRY(node_start_when_space(&cfg, &n, why));
     server_config_note(c);
+    metric_set(&metric_backup_age_max, (int64_t)(c->storage_backup_age_max_ms / 1000));
     __atomic_store_n(&s->node, n, __ATOMIC_RELEASE);
-    return OK;
+    return scale_watch_start(c, n, &s->scale_watch);
 }
 
 static void storage_node_stop(struct storage *s)
 {
+    scale_watch_stop(s->scale_watch);
+    s->scale_watch = NULL;
     if (s->node != NULL) {
         node_stop(s->node);
         s->node = NULL;

@@ -24,6 +24,11 @@ static const Pb__NodeState *state_of(const Pb__ReadMapResult *map, uint64_t node
     return &unknown;
 }
 
+bool ctl_node_is_down(const Pb__ReadMapResult *map, const Pb__NodeRow *row)
+{
+    return state_of(map, row->node)->down;
+}
+
 size_t ctl_nodes_down(const Pb__ReadMapResult *map)
 {
     size_t n = 0;

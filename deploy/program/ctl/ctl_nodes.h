@@ -4,6 +4,9 @@
 
 #include "deploy/program/ctl/ctl.h"
 
+/* The leaders hear of a drain with a delay, and may give the node replicas until then. */
+#define CTL_DRAIN_HEARD_MS 3000
+
 /* "member", "draining", "away" (not reached for long), "waiting" (nobody has claimed the row yet) or "removed". */
 const char *ctl_node_state(const Pb__ReadMapResult *map, const Pb__NodeRow *row);
 /* What keeps the node from leading, or NULL: "full"; "+600.0s", in the arena. */
@@ -11,6 +14,8 @@ const char *ctl_node_disk(const Pb__ReadMapResult *map, const Pb__NodeRow *row);
 const char *ctl_node_clock(struct ctl *c, const Pb__ReadMapResult *map, const Pb__NodeRow *row);
 /* The cluster's setting. */
 uint32_t ctl_replicas(const Pb__ReadMapResult *map);
+/* Whether the member does not answer the node that was asked. */
+bool ctl_node_is_down(const Pb__ReadMapResult *map, const Pb__NodeRow *row);
 /* How many members do not answer the node that was asked. */
 size_t ctl_nodes_down(const Pb__ReadMapResult *map);
 /* How many members have joined and were not removed. */

@@ -4,9 +4,7 @@
 #include "deploy/program/ctl/ctl_nodes.h"
 
 #define POLL_MS 500
-/* The leaders hear of the mark with a delay, and may give the node replicas until then. So the first looks do not
- * count. */
-#define LOOKS_MIN (3000 / POLL_MS)
+#define LOOKS_MIN (CTL_DRAIN_HEARD_MS / POLL_MS) /* the first looks do not count */
 
 /* Prints what is left whenever that changes. */
 static int wait_drained(struct ctl *c, uint64_t node)

@@ -1,0 +1,103 @@
+#include "deploy/program/scaling/drain_check.h"
+
+#include <inttypes.h>
+
+#include "deploy/program/ctl/ctl_nodes.h"
+#include "deploy/program/kubernetes.h"
+#include "proto/base/explain.h"
+#include "proto/base/minmax.h"
+
+#define MIB_SHIFT 20
+
+static bool is_member(const Pb__NodeRow *row)
+{
+    return !row->removed && row->claim.len > 0;
+}
+
+/* A member that is no pod of the StatefulSet stays too. */
+static bool stays(const struct config *cfg, const Pb__NodeRow *row, uint32_t pods)
+{
+    uint32_t ordinal;
+    return is_member(row) && !row->draining && !(kubernetes_ordinal(cfg, row->peer, &ordinal) && ordinal >= pods);
+}
+
+static enum err status_ask(struct ctl *c, const Pb__NodeRow *row, Pb__ReadStatusResult *out)
+{
+    const Pb__ReadStatus request = PB__READ_STATUS__INIT;
+    ProtobufCMessage *reply = NULL;
+    struct ctl member = {.url = row->rpc, .tls = c->tls, .audit = c->audit};
+    arena_init(&member.arena, c->arena.limit_bytes);
+    enum err e = ctl_call(&member, (struct shard_id){0}, (struct account_id){0}, METHOD_STATUS, &request.base, &reply);
+    if (e == OK) {
+        const Pb__ReadStatusResult *s = (const Pb__ReadStatusResult *)(const void *)reply;
+        *out = (Pb__ReadStatusResult){.used_bytes = s->used_bytes,
+                                      .free_bytes = s->free_bytes,
+                                      .reserve_bytes = s->reserve_bytes,
+                                      .copy_bytes = s->copy_bytes};
+    }
+    if (member.client != NULL) {
+        rpc_client_close(member.client);
+    }
+    arena_fini(&member.arena);
+    return e;
+}
+
+/* Each of n members has min(replicas, n) / n of the shards. This is how much that share grows. */
+static uint64_t growth_percent(const Pb__ReadMapResult *map, uint64_t staying)
+{
+    const uint64_t members = ctl_members(map);
+    const uint64_t replicas = ctl_replicas(map);
+    return u64_minus(100 * u64_min(replicas, staying) * members / (staying * u64_min(replicas, members)), 100);
+}
+
+/* An older program does not tell its room. */
+static enum err room_check(struct ctl *c, const Pb__NodeRow *row, uint64_t percent, struct buf *why)
+{
+    Pb__ReadStatusResult s;
+    if (status_ask(c, row, &s) != OK) {
+        return EXPLAIN(why, ERR_UNAVAILABLE, "node %" PRIu64 " does not answer", row->node);
+    }
+    const uint64_t need_bytes = s.used_bytes / 100 * percent;
+    const uint64_t room_bytes = u64_minus(s.free_bytes, s.reserve_bytes);
+    if (s.free_bytes != 0 && need_bytes > room_bytes) {
+        return EXPLAIN(why, ERR_FULL, "node %" PRIu64 " has room for %" PRIu64 " MiB, and would get about %" PRIu64,
+                       row->node, room_bytes >> MIB_SHIFT, (need_bytes >> MIB_SHIFT) + 1);
+    }
+    return OK;
+}
+
+enum err drain_check(struct ctl *c, const struct config *cfg, const Pb__ReadMapResult *map, uint32_t pods,
+                     struct buf *why)
+{
+    uint64_t staying = 0;
+    for (size_t i = 0; i < map->n_nodes; i++) {
+        const Pb__NodeRow *row = map->nodes[i];
+        if (stays(cfg, row, pods) && ctl_node_is_down(map, row)) {
+            return EXPLAIN(why, ERR_UNAVAILABLE, "node %" PRIu64 " would stay, and is down", row->node);
+        }
+        staying += stays(cfg, row, pods);
+    }
+    if (staying < DRAIN_STAYING_MIN) {
+        return EXPLAIN(why, ERR_UNAVAILABLE, "only %" PRIu64 " members would stay", staying);
+    }
+    const uint64_t percent = growth_percent(map, staying);
+    for (size_t i = 0; percent > 0 && i < map->n_nodes; i++) {
+        if (stays(cfg, map->nodes[i], pods)) {
+            TRY(room_check(c, map->nodes[i], percent, why));
+        }
+    }
+    return OK;
+}
+
+uint64_t drain_copy_bytes(struct ctl *c, const Pb__ReadMapResult *map)
+{
+    uint64_t sum = 0;
+    for (size_t i = 0; i < map->n_nodes; i++) {
+        const Pb__NodeRow *row = map->nodes[i];
+        Pb__ReadStatusResult s;
+        if (is_member(row) && !ctl_node_is_down(map, row) && status_ask(c, row, &s) == OK) {
+            sum += s.copy_bytes;
+        }
+    }
+    return sum;
+}

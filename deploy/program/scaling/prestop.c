@@ -1,0 +1,301 @@
+#include "deploy/program/scaling/prestop.h"
+
+#include <inttypes.h>
+#include <limits.h>
+#include <poll.h>
+#include <signal.h>
+#include <stdio.h>
+
+#include "deploy/program/cluster_tls.h"
+#include "deploy/program/ctl/ctl_audit.h"
+#include "deploy/program/ctl/ctl_nodes.h"
+#include "deploy/program/kubernetes.h"
+#include "deploy/program/launch.h"
+#include "deploy/program/scaling/drain_check.h"
+#include "deploy/program/scaling/leaving.h"
+#include "proto/base/clock.h"
+#include "proto/base/explain.h"
+#include "proto/base/minmax.h"
+#include "proto/base/scope.h"
+#include "storage/node/node_dir.h"
+
+#define PATIENCE_MS (10 * 60 * 1000)
+#define API_PATIENCE_MS 10000 /* short: most pods that end are not scaled away */
+#define POLL_MS 500
+#define ARENA_BYTES (16 * 1024 * 1024)
+#define TEXT_BYTES_MAX 4096
+
+const char prestop_more[] =
+    "It asks the Kubernetes API for the scale of `cluster.statefulset`. If this pod's ordinal is below that, as in an "
+    "eviction or a rollout, it ends at once. Otherwise it drains the node, waits, and removes it from the cluster. It "
+    "deletes no data.\n"
+    "It does not drain if fewer than three nodes would stay. It waits while a node that would stay is down or lacks "
+    "room. After `--patience` (10 min) without progress it undoes the drain, and ends with status 1. The node's log "
+    "has each step, as an audit line with the verb prestop.";
+
+struct prestop {
+    const struct config *cfg;
+    struct ctl ctl;
+    uint64_t patience_ms;
+    uint32_t ordinal;
+    uint32_t pods; /* the API server's last answer */
+    uint64_t node;
+    bool removed;
+    uint32_t held; /* the fewest shards that the node was seen with */
+    uint64_t copy_bytes;
+    uint64_t marked_ms;
+    uint64_t progress_ms;
+    bool waiting; /* the log has the reason */
+};
+
+static uint64_t now_ms(void)
+{
+    return clock_mono_ms(clock_system());
+}
+
+/* Nobody sees the output of a hook, so the node writes the line into its log too. */
+static void tell(struct prestop *p, const char *state, struct slice detail)
+{
+    char subject[32];
+    char text[TEXT_BYTES_MAX];
+    snprintf(subject, sizeof(subject), "node %" PRIu64, p->node);
+    snprintf(text, sizeof(text), "%s: %.*s", state, (int)detail.n, (const char *)detail.p);
+    printf("%s: %s\n", subject, text);
+    fflush(stdout);
+    (void)!ctl_audit_access(&p->ctl, subject, text); /* a node that does not answer has no log to add to */
+}
+
+/* --- the node's row --- */
+
+/* As ctl_node_write, with a reason. */
+static enum err row_change(struct prestop *p, Pb__NodeMark drain, bool remove, struct buf *why)
+{
+    Pb__OpNodeSet op = PB__OP_NODE_SET__INIT;
+    op.node = p->node;
+    op.drain = drain;
+    op.remove = remove;
+    enum err e = ctl_node_write(&p->ctl, &op, NULL);
+    p->removed = e == ERR_NOTFOUND || (e == OK && remove);
+    if (e != OK && !p->removed) {
+        return EXPLAIN(why, e, "the node table cannot be changed: %s", err_text(e));
+    }
+    return OK;
+}
+
+static enum err drain_begin(struct prestop *p, const Pb__ReadMapResult *map, struct buf *why)
+{
+    TRY(drain_check(&p->ctl, p->cfg, map, p->pods, why));
+    p->copy_bytes = drain_copy_bytes(&p->ctl, map);
+    TRY(leaving_mark(p->cfg->data_dir, why));
+    TRY(row_change(p, PB__NODE_MARK__MARK_ON, false, why));
+    p->marked_ms = p->progress_ms = now_ms();
+    return OK;
+}
+
+/* If this fails, the node does it when its pod is back (scale_watch.c). */
+static void drain_undo(struct prestop *p)
+{
+    SCOPED_BUF(why, TEXT_BYTES_MAX);
+    if (leaving_has(p->cfg->data_dir, LEAVING_FILE) && row_change(p, PB__NODE_MARK__MARK_OFF, false, &why) == OK &&
+        !p->removed) {
+        leaving_remove(p->cfg->data_dir, LEAVING_FILE);
+    }
+}
+
+static enum err drain_follow(struct prestop *p, struct buf *why)
+{
+    uint32_t held;
+    enum err e = ctl_node_holds(&p->ctl, p->node, &held);
+    if (e != OK) {
+        return EXPLAIN(why, e, "a shard has no leader: %s", err_text(e));
+    }
+    if (held < p->held) {
+        p->held = held;
+        p->progress_ms = now_ms();
+        tell(p, "shards left", slice_str(arena_printf(&p->ctl.arena, "%" PRIu32, held)));
+    }
+    if (held > 0) {
+        return OK;
+    }
+    if (now_ms() - p->marked_ms < CTL_DRAIN_HEARD_MS) {
+        p->progress_ms = now_ms();
+        return OK;
+    }
+    TRY(leaving_mark(p->cfg->data_dir, why)); /* also after an operator's drain */
+    return row_change(p, PB__NODE_MARK__MARK_KEEP, true, why);
+}
+
+/* Does what is next, going by the node's row. An error is an obstacle that may pass. */
+static enum err drain_step(struct prestop *p, struct buf *why)
+{
+    const Pb__ReadMapResult *map;
+    if (ctl_map(&p->ctl, &map) != OK) {
+        return EXPLAIN(why, ERR_UNAVAILABLE, "the node does not answer");
+    }
+    for (size_t i = 0; i < map->n_nodes; i++) {
+        const Pb__NodeRow *row = map->nodes[i];
+        if (row->node == p->node && row->removed) {
+            p->removed = true;
+            return OK;
+        }
+        if (row->node == p->node && row->draining) {
+            return drain_follow(p, why);
+        }
+    }
+    return drain_begin(p, map, why);
+}
+
+/* --- waiting --- */
+
+/* The copy of one large shard may take longer than the patience. */
+static bool copies_progress(struct prestop *p)
+{
+    const Pb__ReadMapResult *map;
+    const uint64_t before = p->copy_bytes;
+    if (ctl_map(&p->ctl, &map) != OK) {
+        return false;
+    }
+    p->copy_bytes = drain_copy_bytes(&p->ctl, map);
+    return p->copy_bytes > before;
+}
+
+/* One step, and a pause. ERR_TIMEOUT: the patience is over. */
+static enum err drain_round(struct prestop *p, struct buf *why)
+{
+    enum err e = drain_step(p, why);
+    if (p->removed) {
+        return OK;
+    }
+    if (e != OK && !p->waiting) {
+        tell(p, "waiting", buf_slice(why));
+    }
+    p->waiting = e != OK;
+    if (now_ms() - p->progress_ms > p->patience_ms) {
+        if (e != OK) {
+            return ERR_TIMEOUT;
+        }
+        if (!copies_progress(p)) {
+            return EXPLAIN(why, ERR_TIMEOUT, "the drain makes no progress");
+        }
+        p->progress_ms = now_ms();
+    }
+    (void)poll(NULL, 0, POLL_MS);
+    return OK;
+}
+
+/* The scale may change again meanwhile. If the API server falls silent, its last answer holds. */
+static enum err drain_run(struct prestop *p, struct buf *why)
+{
+    p->marked_ms = p->progress_ms = now_ms();
+    while (!p->removed && p->ordinal >= p->pods) {
+        arena_reset(&p->ctl.arena);
+        buf_reset(why);
+        if (p->pods < DRAIN_STAYING_MIN) {
+            return EXPLAIN(why, ERR_PERM, "only %" PRIu32 " pods would stay", p->pods);
+        }
+        TRY(drain_round(p, why));
+        if (!p->removed && kubernetes_replicas(p->cfg, &p->pods, why) == ERR_NOTFOUND) {
+            return ERR_NOTFOUND;
+        }
+    }
+    return OK;
+}
+
+static enum err scale_ask(struct prestop *p, struct buf *why)
+{
+    const uint64_t until_ms = now_ms() + u64_min(p->patience_ms, API_PATIENCE_MS);
+    for (;;) {
+        enum err e = kubernetes_replicas(p->cfg, &p->pods, why);
+        if (e != ERR_UNAVAILABLE || now_ms() + POLL_MS > until_ms) {
+            return e;
+        }
+        buf_reset(why);
+        (void)poll(NULL, 0, POLL_MS);
+    }
+}
+
+/* --- the command --- */
+
+static int prestop_drain(struct prestop *p)
+{
+    SCOPED_BUF(why, TEXT_BYTES_MAX);
+    tell(p, "scaled away", slice_str(arena_printf(&p->ctl.arena, "the StatefulSet has %" PRIu32 " pods", p->pods)));
+    enum err e = cluster_tls_open(p->cfg, CLUSTER_SIDE_FRONTEND, &p->ctl.tls, &why);
+    if (e == OK) {
+        e = drain_run(p, &why);
+    }
+    if (p->removed) {
+        tell(p, "removed", slice_str("its data stays in its volume"));
+        return 0;
+    }
+    drain_undo(p);
+    if (e != OK) {
+        tell(p, "not drained", buf_slice(&why));
+        return 1;
+    }
+    tell(p, "stays", slice_str("the StatefulSet was scaled up again"));
+    return 0;
+}
+
+static int prestop_decide(struct prestop *p)
+{
+    SCOPED_BUF(why, TEXT_BYTES_MAX);
+    if (!kubernetes_ordinal(p->cfg, p->cfg->cluster_peer_address, &p->ordinal)) {
+        tell(p, "not drained", slice_str("cluster.peer_address names no pod of cluster.statefulset"));
+        return 1;
+    }
+    enum err e = scale_ask(p, &why);
+    if (e == ERR_NOTFOUND || (e == OK && p->ordinal < p->pods)) {
+        return 0;
+    }
+    if (e != OK) {
+        tell(p, "not drained, since the scale is not known", buf_slice(&why));
+        return 1;
+    }
+    return prestop_drain(p);
+}
+
+/* A node that has not joined a cluster has nothing to hand over. */
+static int prestop_node(const struct config *c, uint64_t patience_ms)
+{
+    char url[PATH_MAX];
+    struct node_identity id;
+    SCOPED_BUF(why, TEXT_BYTES_MAX);
+    if (c->cluster_statefulset[0] == '\0') {
+        return 0;
+    }
+    enum err e = node_dir_read(c->data_dir, &id, &why);
+    if (e == ERR_NOTFOUND) {
+        return 0;
+    }
+    if (e != OK) {
+        return ctl_fail_why("prestop", buf_slice(&why), e);
+    }
+    snprintf(url, sizeof(url), "ipc://%s/ctl.sock", c->data_dir);
+    struct prestop p = {.cfg = c, .ctl.url = url, .patience_ms = patience_ms, .node = id.node.v, .held = UINT32_MAX};
+    if (ctl_audit_new("prestop", &p.ctl.audit) != OK) {
+        return ctl_fail("prestop", "", ERR_NOMEM);
+    }
+    arena_init(&p.ctl.arena, ARENA_BYTES);
+    int rc = prestop_decide(&p);
+    ctl_close(&p.ctl);
+    return rc;
+}
+
+int prestop_run(const struct command *self, int argc, char **argv)
+{
+    struct config c;
+    uint64_t patience_ms = PATIENCE_MS;
+    const char *patience = ctl_option(&argc, argv, "--patience");
+    if (patience != NULL && config_ms_parse(patience, &patience_ms) != OK) {
+        return COMMAND_USAGE;
+    }
+    int rc = launch_config_load(self, argc, argv, &c);
+    if (rc != 0) {
+        return rc;
+    }
+    signal(SIGPIPE, SIG_IGN); /* the kubelet may stop reading */
+    rc = prestop_node(&c, patience_ms);
+    config_fini(&c);
+    return rc;
+}

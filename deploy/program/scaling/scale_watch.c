@@ -1,0 +1,198 @@
+#include "deploy/program/scaling/scale_watch.h"
+
+#include <limits.h>
+#include <stdio.h>
+
+#include "deploy/program/kubernetes.h"
+#include "deploy/program/scaling/leaving.h"
+#include "proto/base/cond.h"
+#include "proto/base/log.h"
+#include "proto/base/mem.h"
+#include "proto/base/metrics.h"
+#include "proto/base/scope.h"
+#include "proto/rpc/client.h"
+#include "proto/rpc/method.h"
+#include "proto/schema/op.pb-c.h"
+#include "storage/mailbox/pb.h"
+#include "storage/node/cluster/node_table.h"
+#include "storage/node/node.h"
+#include "storage/node/node_dir.h"
+
+#define POLL_MS 5000
+#define UNDO_MS 1000 /* for one try, and until the next */
+#define TEXT_BYTES_MAX 4096
+
+METRIC_GAUGE(metric_api, "pillarbox_kubernetes_api_up",
+             "1 if the Kubernetes API told the StatefulSet's scale last time");
+METRIC_GAUGE(metric_scaled_away, "pillarbox_nodes_scaled_away",
+             "Members whose pods are beyond the StatefulSet's scale");
+
+struct scale_watch {
+    const struct config *cfg;
+    struct node *node;
+    pthread_t thread;
+    pthread_mutex_t lock;
+    pthread_cond_t wake;
+    bool stop; /* atomic */
+    /* The thread's own: */
+    bool silent;
+    int64_t scaled_away;
+};
+
+static bool is_scaled_away(const struct scale_watch *w, const char *peer, uint32_t pods)
+{
+    uint32_t ordinal;
+    return kubernetes_ordinal(w->cfg, peer, &ordinal) && ordinal >= pods;
+}
+
+static void members_count(struct scale_watch *w, uint32_t pods)
+{
+    struct node_table_row rows[DIR_NODES_ROWS_MAX];
+    const size_t n_rows = node_table_list(node_members(w->node), rows, DIR_NODES_ROWS_MAX);
+    int64_t n = 0;
+    for (size_t i = 0; i < n_rows; i++) {
+        n += rows[i].claimed && !rows[i].removed && is_scaled_away(w, rows[i].peer, pods);
+    }
+    if (n != w->scaled_away) {
+        log_info("kubernetes.scaled_away", "so many members are beyond the StatefulSet's scale, and not yet removed",
+                 LOG_I64("members", n), LOG_U64("pods", pods));
+    }
+    w->scaled_away = n;
+    metric_set(&metric_scaled_away, n);
+}
+
+/* --- a pod that has come back --- */
+
+static enum err undo_call(struct rpc_client *client, struct node_id self)
+{
+    Pb__OpNodeSet op = PB__OP_NODE_SET__INIT;
+    op.node = self.v;
+    op.drain = PB__NODE_MARK__MARK_OFF;
+    SCOPED_BUF(meta, TEXT_BYTES_MAX);
+    TRY(pb_pack(&op.base, &meta));
+    struct rpc_call call = {.head = {.method = METHOD_NODE_SET,
+                                     .forward = true,
+                                     .request_id = rng_u128(rng_system()),
+                                     .issue_ms = clock_wall_ms(clock_system()),
+                                     .budget_ms = UNDO_MS},
+                            .meta = buf_slice(&meta),
+                            .timeout_ms = UNDO_MS};
+    TRY(rpc_client_call(client, &call));
+    TRY(call.status);
+    enum err e = call.reply.head.status;
+    rpc_reply_fini(&call.reply);
+    return e;
+}
+
+/* Through the node's own socket, as ctl would. */
+static enum err undo_send(const struct config *c)
+{
+    char url[PATH_MAX];
+    struct node_identity id;
+    struct rpc_client *client;
+    SCOPED_BUF(why, TEXT_BYTES_MAX);
+    snprintf(url, sizeof(url), "ipc://%s/ctl.sock", c->data_dir);
+    TRY(node_dir_read(c->data_dir, &id, &why));
+    TRY(rpc_client_open(&(struct rpc_client_config){.url = url, .inflight_max = 1}, &client, &why));
+    enum err e = undo_call(client, id.node);
+    rpc_client_close(client);
+    return e;
+}
+
+/* False: it is to be tried again. ERR_NOTFOUND means that the drain was complete, and the node removed. */
+static bool drain_undo(const struct config *c)
+{
+    enum err e = undo_send(c);
+    if (e == OK) {
+        log_info("kubernetes.returned", "this pod was scaled away and is back; its node takes replicas again");
+    } else if (e != ERR_NOTFOUND) {
+        return false;
+    }
+    leaving_remove(c->data_dir, RETURNED_FILE);
+    return true;
+}
+
+/* --- the thread --- */
+
+/* Returns how long to wait. */
+static uint64_t scale_look(struct scale_watch *w)
+{
+    const struct config *c = w->cfg;
+    uint32_t pods;
+    SCOPED_BUF(why, TEXT_BYTES_MAX);
+    const bool silent = kubernetes_replicas_until(c, &w->stop, &pods, &why) != OK;
+    if (silent && !w->silent && !__atomic_load_n(&w->stop, __ATOMIC_ACQUIRE)) {
+        log_warn("kubernetes.silent", "the StatefulSet's scale is not known; a pod that is scaled away cannot drain",
+                 LOG_SLICE("why", buf_slice(&why)));
+    }
+    w->silent = silent;
+    metric_set(&metric_api, !silent);
+    if (silent) {
+        return POLL_MS;
+    }
+    members_count(w, pods);
+    if (leaving_has(c->data_dir, RETURNED_FILE) && !is_scaled_away(w, c->cluster_peer_address, pods) &&
+        !drain_undo(c)) {
+        return UNDO_MS;
+    }
+    return POLL_MS;
+}
+
+static void *scale_watch_run(void *arg)
+{
+    struct scale_watch *w = arg;
+    while (!__atomic_load_n(&w->stop, __ATOMIC_ACQUIRE)) {
+        const uint64_t pause_ms = scale_look(w);
+        pthread_mutex_lock(&w->lock);
+        if (!w->stop) {
+            cond_wait_ms(&w->wake, &w->lock, pause_ms);
+        }
+        pthread_mutex_unlock(&w->lock);
+    }
+    return NULL;
+}
+
+static void scale_watch_free(struct scale_watch *w)
+{
+    pthread_cond_destroy(&w->wake);
+    pthread_mutex_destroy(&w->lock);
+    mem_free(w);
+}
+
+enum err scale_watch_start(const struct config *c, struct node *n, struct scale_watch **out)
+{
+    if (c->cluster_statefulset[0] == '\0') {
+        *out = NULL;
+        return OK;
+    }
+    struct scale_watch *w = mem_zalloc(sizeof(*w));
+    if (w == NULL) {
+        return ERR_NOMEM;
+    }
+    w->cfg = c;
+    w->node = n;
+    pthread_mutex_init(&w->lock, NULL);
+    pthread_cond_init(&w->wake, NULL);
+    leaving_return(c->data_dir);
+    metric_register(&metric_scaled_away);
+    if (pthread_create(&w->thread, NULL, scale_watch_run, w) != 0) {
+        scale_watch_free(w);
+        return ERR_NOMEM;
+    }
+    (void)pthread_setname_np(w->thread, "pb-scale-watch"); /* for operators' eyes only */
+    *out = w;
+    return OK;
+}
+
+void scale_watch_stop(struct scale_watch *w)
+{
+    if (w == NULL) {
+        return;
+    }
+    pthread_mutex_lock(&w->lock);
+    __atomic_store_n(&w->stop, true, __ATOMIC_RELEASE);
+    pthread_cond_signal(&w->wake);
+    pthread_mutex_unlock(&w->lock);
+    pthread_join(w->thread, NULL);
+    scale_watch_free(w);
+}

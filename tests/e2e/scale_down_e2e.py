@@ -1,0 +1,323 @@
+#!/usr/bin/env python3
+"""`pillarbox prestop`, with storage nodes as the pods of a StatefulSet and a stand-in for the API server.
+
+The test does the kubelet's part: it runs a pod's hook, and then sends SIGTERM. The pods' names are in a hosts file that only
+this process and its children see."""
+
+import json
+import os
+import re
+import shutil
+import smtplib
+import subprocess
+import tempfile
+import threading
+import time
+import unittest
+import urllib.request
+
+import case
+import mail
+import pillarbox
+import ports
+from kubernetes_api import ApiServer
+from queue_case import eventually
+from small_disk import mount_tmpfs
+from wire import Imap
+
+USER, PASSWORD = "alice@" + pillarbox.DOMAIN, "a password"
+HOOK_S = 120
+WAIT_S_MAX = 5
+NET = "127.0.78"
+SHARED = tempfile.TemporaryDirectory(prefix="pb-scale-")
+
+
+def setUpModule():
+    unittest.addModuleCleanup(SHARED.cleanup)
+    refused = mount_tmpfs(SHARED.name, 1 << 20)
+    if refused:
+        raise unittest.SkipTest(f"no mount namespace here: {refused}")
+    unittest.addModuleCleanup(subprocess.run, ["umount", "-l", SHARED.name])
+    with open(os.path.join(SHARED.name, "hosts"), "w") as f:
+        f.writelines(f"{NET}.{i + 1} storage-{i}.test\n" for i in range(5))
+    subprocess.run(["mount", "--bind", f.name, "/etc/hosts"], check=True)
+    subprocess.run([os.path.join(pillarbox.ROOT, "deploy/scripts/make_certs.sh"), SHARED.name, "--nodes", "1", "--frontends", "1"],
+                   check=True, capture_output=True, timeout=60)
+
+
+def certificate(name):
+    return {"cluster.certificate": f"{SHARED.name}/{name}.pem", "cluster.key": f"{SHARED.name}/{name}.key",
+            "cluster.node_ca": f"{SHARED.name}/node-ca.pem"}
+
+
+class Pod:
+    def __init__(self, folder, ordinal, numbers, env):
+        self.folder, self.name, self.admin = folder, f"storage-{ordinal}", numbers[3 + ordinal]
+        self.data = os.path.join(folder, self.name)
+        self.env = {**os.environ, **env}
+        rpc, events, peer = (f"tcp://{self.name}.test:{port}" for port in numbers[:3])
+        listen = [f"tcp://{NET}.{ordinal + 1}:{port}" for port in numbers[:3]]
+        self.settings = {"data_dir": self.data, "storage.listen": listen[0], "storage.publish": listen[1], "cluster.peer_listen": listen[2],
+                         "cluster.rpc_address": rpc, "cluster.events_address": events, "cluster.peer_address": peer,
+                         "storage.admin": f"127.0.0.1:{self.admin}", "storage.map_size": "1 GiB", "storage.reserve": "1 MiB",
+                         "storage.shards": "3", "cluster.start": "auto",
+                         "cluster.seeds": ",".join(f"tcp://storage-{i}.test:{numbers[0]}" for i in range(3)),
+                         **certificate("node-1"), **{f"cluster.{ca}_ca": f"{SHARED.name}/{ca}-ca.pem" for ca in ("frontend", "operator")}}
+        self.process = None
+
+    def argv(self, command, **more):
+        return [pillarbox.binary(), command] + pillarbox.options_for(pillarbox.binary(), {**self.settings, **more})
+
+    def start(self, **more):
+        self.process = pillarbox.Process(self.name, self.argv("storage", **more), self.folder, self.env)
+
+    def hook(self, *options, **env):
+        return subprocess.Popen(self.argv("prestop") + list(options), env={**self.env, **env}, stdout=subprocess.PIPE,
+                                stderr=subprocess.STDOUT, text=True, preexec_fn=pillarbox.die_with_parent)
+
+    def ctl(self, *argv, stdin=""):
+        return subprocess.run([pillarbox.binary(), "ctl", "--data", self.data, *argv], input=stdin, capture_output=True, text=True,
+                              timeout=pillarbox.CTL_S)
+
+    def metric(self, name):
+        with urllib.request.urlopen(f"http://127.0.0.1:{self.admin}/metrics", timeout=10) as r:
+            found = re.search(rf"^{name} (\d+)$", r.read().decode(), re.M)
+        return found and int(found.group(1))
+
+    def told(self):
+        """What the hook has written into the node's log."""
+        lines = (json.loads(line) for line in self.process.log().splitlines() if '"verb":"prestop"' in line)
+        return "\n".join(line["after"] for line in lines)
+
+
+class Sender(threading.Thread):
+    """Delivers one message after the other, and notes the longest wait."""
+
+    def __init__(self, port):
+        super().__init__(daemon=True)
+        self.port, self.sent, self.slowest_s, self.error = port, 0, 0, None
+        self.ending = threading.Event()
+        self.start()
+
+    def run(self):
+        try:
+            with smtplib.LMTP("127.0.0.1", self.port, local_hostname="test", timeout=60) as c:
+                while not self.ending.wait(0.05):
+                    begun = time.monotonic()
+                    c.sendmail("sender@example.test", [USER], mail.made(self.sent))
+                    self.sent += 1
+                    self.slowest_s = max(self.slowest_s, time.monotonic() - begun)
+        except OSError as e:
+            self.error = e
+
+
+class StatefulSet(unittest.TestCase):
+    def setUp(self):
+        self.folder = tempfile.mkdtemp(prefix="pb-scale-")
+        self.addCleanup(shutil.rmtree, self.folder, True)
+        self.api = ApiServer(self.folder, 5)
+        self.addCleanup(self.api.close)
+        self.ports = ports.block()
+        self.pods = [Pod(self.folder, i, self.ports, self.api.env) for i in range(5)]
+        self.addCleanup(self.stop_all)
+        for pod in self.pods:
+            pod.start()
+        self.wait_members(5)
+
+    def stop_all(self):
+        for pod in self.pods:
+            pod.process.kill()
+            self.assertIsNone(pillarbox.DEFECT.search(pod.process.log()), pod.process.log()[-8000:])
+
+    def states(self):
+        """Of the nodes that were not removed, in the order of their pods."""
+        rows = json.loads(self.pods[0].ctl("node", "list", "--json").stdout or "[]")
+        return [row["state"] for row in sorted(rows, key=lambda row: row["peer"]) if row["state"] != "removed"]
+
+    def wait_members(self, n, voters=None):
+        def settled():
+            r = self.pods[0].ctl("shard", "status", "--json")
+            return r.returncode == 0 and {sum(s["voter"] for s in shard["servers"]) for shard in json.loads(r.stdout)} == {voters or n}
+        eventually(lambda: self.states() == ["member"] * n and settled(), f"{n} members")
+
+    def ended(self, hook, status):
+        out = hook.communicate(timeout=HOOK_S)[0]
+        self.assertEqual(hook.returncode, status, out)
+        return out
+
+    def terminate(self, ordinals, status, *options):
+        """As the kubelets do, all at once. Returns what the hooks said."""
+        hooks = [(self.pods[i], self.pods[i].hook(*options)) for i in ordinals]
+        said = ""
+        for pod, hook in hooks:
+            said += self.ended(hook, status)
+            self.assertEqual(pod.process.terminate(), 0)
+        return said
+
+    def frontend(self):
+        settings = {f"{name}.listen": "" for name in pillarbox.LISTENERS}
+        settings.update({"lmtp.listen": f"127.0.0.1:{self.ports[8]}", "imap.listen": f"127.0.0.1:{self.ports[9]}", "auth.insecure": "true",
+                         "frontend.threads": "1", "frontend.storage": self.pods[0].settings["cluster.seeds"], **certificate("frontend-1")})
+        for command in (["domain", "add", pillarbox.DOMAIN, "--no-dkim"], ["user", "add", USER]):
+            self.assertEqual(self.pods[0].ctl(*command, stdin=PASSWORD + "\n").returncode, 0)
+        p = pillarbox.Process("frontend", [pillarbox.binary(), "frontend"] + pillarbox.options_for(pillarbox.binary(), settings), self.folder)
+        self.addCleanup(p.kill)
+        eventually(lambda: "frontend.ready" in p.log(), "the frontend")
+
+    def must_have(self, sender):
+        sender.ending.set()
+        sender.join(60)
+        self.assertIsNone(sender.error)
+        self.assertLess(sender.slowest_s, WAIT_S_MAX)
+        self.assertGreater(sender.sent, 0)
+        with Imap(self.ports[9]) as c:
+            c.login(USER, PASSWORD)
+            self.assertIn(b"* %d EXISTS" % sender.sent, b"\n".join(c.must("SELECT INBOX")))
+
+
+class Usual(StatefulSet):
+    def test_only_pods_that_are_scaled_away_drain(self):
+        self.frontend()
+        sender = Sender(self.ports[8])
+        self.evictions_and_deletions_drain_nothing()
+        self.an_answer_that_cannot_be_trusted_drains_nothing()
+        for self.api.replicas in (2, 0):
+            self.assertIn(f"not drained: only {self.api.replicas} pods would stay", self.ended(self.pods[4].hook(), 1))
+        self.assertEqual(self.states(), ["member"] * 5)
+
+        self.api.replicas = 3
+        self.terminate([3, 4], 0)
+        self.wait_members(3)
+        self.must_have(sender)
+        for pod in self.pods[3:]:
+            self.assertRegex(pod.told(), r"(?s)scaled away: the StatefulSet has 3 pods.*draining=yes.*shards left: 0.*removed")
+            self.assertLessEqual({"node.id", "volume.mdb"}, set(os.listdir(pod.data)))
+
+    def evictions_and_deletions_drain_nothing(self):
+        self.api.renew_token()
+        self.assertEqual(self.ended(self.pods[4].hook(), 0), "")
+        self.api.status, self.api.replicas = 404, 3
+        self.assertEqual(self.ended(self.pods[4].hook(), 0), "")
+        self.api.status = 403
+        self.assertIn("may not get statefulsets/scale", self.ended(self.pods[4].hook(), 1))
+        self.api.status = 200
+
+    def an_answer_that_cannot_be_trusted_drains_nothing(self):
+        scale = b'{"kind": "Scale", "spec": {"replicas": %s}}'
+        for self.api.body in (b"{}", b"[", scale % b'"3"', scale % b"-1", scale % b"4294967299", scale % (b"3" + b" " * 70000)):
+            self.assertIn("the scale is not known", self.ended(self.pods[4].hook("--patience", "0"), 1))
+        self.api.body = None
+        other = ApiServer(os.path.join(self.folder, "other"), 3, host="::1")
+        self.addCleanup(other.close)
+        there = {name: other.env[name] for name in ("KUBERNETES_SERVICE_HOST", "KUBERNETES_SERVICE_PORT")}
+        self.assertIn("certificate", self.ended(self.pods[4].hook("--patience", "0", **there), 1))
+        self.assertEqual(other.requests, 0)
+        self.assertEqual(self.ended(self.pods[0].hook(**other.env), 0), "")
+        self.assertEqual(other.requests, 1)
+
+
+class Obstacles(StatefulSet):
+    def test_pods_that_come_back_are_members_again(self):
+        self.frontend()
+        sender = Sender(self.ports[8])
+        self.api.replicas = 3
+        hooks = [pod.hook() for pod in self.pods[3:]]
+        eventually(lambda: self.states()[3:] == ["draining"] * 2, "the drain")
+        hooks[1].kill()
+        hooks[1].communicate()
+        self.api.replicas = 4
+        self.assertIn("stays", self.ended(hooks[0], 0))
+        self.pods[4].process.kill()
+        eventually(lambda: self.pods[0].metric("pillarbox_nodes_scaled_away") == self.pods[0].metric("pillarbox_nodes_down") == 1, "the alert")
+        self.api.replicas = 5
+        self.pods[4].start()
+        self.wait_members(5)
+        self.assertIn("kubernetes.returned", self.pods[4].process.log())
+
+        self.api.replicas = 3
+        self.terminate([3, 4], 0)
+        eventually(lambda: self.pods[0].metric("pillarbox_nodes_scaled_away") == 0, "the end of the alert")
+        self.api.replicas = 5
+        for pod in self.pods[3:]:
+            pod.start()
+        self.wait_members(5)
+        self.must_have(sender)
+
+    def test_an_operators_drain_outlasts_a_restart_and_ends_with_the_pod(self):
+        self.pods[0].ctl("node", "drain", str(self.node_of(4)))
+        self.terminate([4], 0)
+        asked = self.api.requests
+        self.pods[4].start()
+        eventually(lambda: self.api.requests > asked + 6 and self.states()[4:] == ["draining"], "its return")
+        self.api.replicas = 4
+        self.terminate([4], 0)
+        self.wait_members(4, voters=3)
+
+    def node_of(self, ordinal):
+        with open(os.path.join(self.pods[ordinal].data, "node.id")) as f:
+            return int(re.search(r"^node (\d+)$", f.read(), re.M).group(1))
+
+    def test_a_silent_api_a_node_that_is_down_and_no_majority_drain_nothing(self):
+        self.api.replicas, self.api.silent = 3, True
+        self.assertIn("took too long", self.ended(self.pods[4].hook("--patience", "1s"), 1))
+        eventually(lambda: self.pods[0].metric("pillarbox_kubernetes_api_up") == 0, "the metric")
+        self.api.silent = False
+        self.pods[2].process.kill()
+        eventually(lambda: all("\tdown" in pod.ctl("node", "list").stdout for pod in self.pods[3:]), "a node that is down")
+        self.assertIn("would stay, and is down", self.ended(self.pods[4].hook("--patience", "1s"), 1))
+        eventually(lambda: "not drained" in self.pods[4].told(), "the log")
+        for pod in self.pods[:2]:
+            pod.process.kill()
+        self.ended(self.pods[4].hook("--patience", "1s"), 1)
+
+        waiting = [pod.hook() for pod in self.pods[3:]]
+        for pod in self.pods[:3]:
+            pod.start()
+        for hook in waiting:
+            self.assertIn("removed", self.ended(hook, 0))
+        self.wait_members(3)
+
+    def test_a_drain_without_progress_is_undone(self):
+        """Shard 1 needs a new replica on a node that dies after the drain has begun."""
+        self.three_replicas()
+        has = {s["node"] for s in json.loads(self.pods[0].ctl("shard", "status", "1", "--json").stdout)[0]["servers"]}
+        wanted = {self.node_of(i) for i in (0, 1, 4)}
+        for old, new in zip(has - wanted, wanted - has):
+            self.assertEqual(self.pods[0].ctl("shard", "move", "1", str(old), str(new)).returncode, 0)
+        self.pods[2].process.kill()
+        eventually(lambda: all("\tdown" in pod.ctl("node", "list").stdout for pod in self.pods[:2] + self.pods[3:]), "a node that is down")
+        for i in (3, 4):
+            with open(os.path.join(self.pods[i].data, "node.leaving"), "w"):
+                self.pods[i].ctl("node", "drain", str(self.node_of(i)), "--no-wait")
+        eventually(lambda: self.pods[4].ctl("node", "list").stdout.count("draining") == 2, "the drain")
+        self.api.replicas = 3
+        self.assertIn("not drained: the drain makes no progress", self.ended(self.pods[4].hook("--patience", "2s"), 1))
+        eventually(lambda: self.states()[4] == "member", "the end of the drain")
+        self.assertNotIn("node.leaving", os.listdir(self.pods[4].data))
+
+    def three_replicas(self):
+        self.assertEqual(self.pods[0].ctl("cluster", "replicas", "3").returncode, 0)
+        self.wait_members(5, voters=3)
+
+    def test_replicas_are_copied_to_the_nodes_that_stay(self):
+        self.three_replicas()
+        self.frontend()
+        sender = Sender(self.ports[8])
+        self.api.replicas = 3
+        self.terminate([3, 4], 0)
+        self.wait_members(3)
+        self.must_have(sender)
+
+    def test_no_room_drains_nothing(self):
+        self.three_replicas()
+        free = shutil.disk_usage(self.folder).free
+        self.assertEqual(self.pods[1].process.terminate(), 0)
+        self.pods[1].start(**{"storage.map_size": str(4 * free), "storage.reserve": str(2 * free)})
+        eventually(lambda: "full" in self.pods[4].ctl("node", "list").stdout and self.states() == ["member"] * 5, "a full node")
+        self.api.replicas = 3
+        self.assertRegex(self.ended(self.pods[4].hook("--patience", "1s"), 1), r"not drained: node \d+ has room for 0 MiB")
+        self.assertEqual(self.states(), ["member"] * 5)
+
+
+if __name__ == "__main__":
+    case.main()
