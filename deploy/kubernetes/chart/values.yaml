@@ -148,12 +148,47 @@ ioUring:
   # Where deploy/kubernetes/seccomp.json lies on every node, below the kubelet's seccomp folder.
   seccompProfile: profiles/pillarbox.json
 
+# A CronJob backs up into a volume of its own. deploy/docs/operating/backup.md has both this and the restore.
 backup:
   enabled: false
-  alertAfter: 26h
+  schedule: "17 * * * *"
+  # A run takes a full backup when the last one is this old, and otherwise an increment.
+  fullEvery: 7d
+  # How many full backups stay, each with its increments. The volume needs room for one more.
+  keep: 2
+  # A run verifies only what it has written, and not the earlier files of its chain.
+  quick: false
+  # At most so many bytes a second, such as 20MiB.
+  rate: ""
+  # An alert fires when the last success is this old.
+  alertAfter: 6h
+  activeDeadlineSeconds: 86400
+  size: 100Gi
+  storageClass: ""
+  # A claim of your own, in place of NAME-backup.
+  existingClaim: ""
+  resources:
+    requests:
+      cpu: 250m
+      memory: 128Mi
+    limits:
+      memory: 1Gi
+  nodeSelector: {}
+  tolerations: []
 
+# No cluster is founded. A Job restores one from the backup's volume into that of pod 0, and the other pods join it.
 restore:
   enabled: false
+  # Such as 20261130T091502Z. Empty: the newest chain that is whole.
+  chain: ""
+  # Such as 2026-11-30T09:15:00Z. Empty: as far as the chain reaches.
+  until: ""
+  resources:
+    requests:
+      cpu: 250m
+      memory: 512Mi
+    limits:
+      memory: 4Gi
 
 # Only for deploy/kubernetes/render.py: leaves to kustomize what it does by itself.
 kustomize: false
