@@ -44,6 +44,58 @@ tests:
       - {eval_time: 5m, exp_samples: [{labels: '{alertname="PillarboxLeaderChanges", instance="a"}', value: 1}], expr: *firing}
       - {eval_time: 45m, exp_samples: [], expr: *firing}
 
+  - name: a pod was scaled away undrained, and not while one drains
+    interval: 1m
+    input_series:
+      - {series: 'pillarbox_nodes_scaled_away{job="pillarbox", instance="a"}', values: 2x20}
+      - {series: 'pillarbox_nodes_down{job="pillarbox", instance="a"}', values: 0x9 2x10}
+    promql_expr_test:
+      - {eval_time: 11m, exp_samples: [], expr: *firing}
+      - eval_time: 12m
+        exp_samples: [{labels: '{alertname="PillarboxNodeScaledAway"}', value: 1}, {labels: '{alertname="PillarboxPeerDown"}', value: 1}]
+        expr: *firing
+
+  - name: all storage pods are gone, and not one of them
+    interval: 1m
+    input_series:
+      - {series: 'pillarbox_kubernetes_api_up{job="pillarbox", instance="a"}', values: 1x9 stale}
+      - {series: 'pillarbox_kubernetes_api_up{job="pillarbox", instance="b"}', values: 1 stale}
+    promql_expr_test:
+      - {eval_time: 14m, exp_samples: [], expr: *firing}
+      - {eval_time: 15m, exp_samples: [{labels: '{alertname="PillarboxNoStoragePod"}', value: 1}], expr: *firing}
+
+  - name: the API server is silent, and not for its restart
+    interval: 1m
+    input_series:
+      - {series: 'pillarbox_kubernetes_api_up{job="pillarbox", instance="a"}', values: 0x12}
+      - {series: 'pillarbox_kubernetes_api_up{job="pillarbox", instance="b"}', values: 0x3 1x8}
+    promql_expr_test:
+      - {eval_time: 9m, exp_samples: [], expr: *firing}
+      - {eval_time: 10m, exp_samples: [{labels: '{alertname="PillarboxKubernetesApiSilent", instance="a"}', value: 1}], expr: *firing}
+
+  - name: the last backup is old, and not at a node that is behind or where none is expected
+    interval: 1m
+    input_series:
+      - {series: 'pillarbox_backup_last_success_timestamp_seconds{job="pillarbox", instance="a"}', values: 600x40}
+      - {series: 'pillarbox_backup_last_success_timestamp_seconds{job="pillarbox", instance="b"}', values: 1x40}
+      - {series: 'pillarbox_backup_age_max_seconds{job="pillarbox", instance="a"}', values: 1200x40}
+      - {series: 'pillarbox_backup_last_success_timestamp_seconds{job="pillarbox-2", instance="c"}', values: 1x40}
+      - {series: 'pillarbox_backup_age_max_seconds{job="pillarbox-2", instance="c"}', values: 0x40}
+    promql_expr_test:
+      - {eval_time: 35m, exp_samples: [], expr: *firing}
+      - {eval_time: 36m, exp_samples: [{labels: '{alertname="PillarboxBackupOld"}', value: 1}], expr: *firing}
+
+  - name: there never was a backup, and not where none is expected
+    interval: 1m
+    input_series:
+      - {series: 'pillarbox_backup_last_success_timestamp_seconds{job="pillarbox", instance="a"}', values: 0x125}
+      - {series: 'pillarbox_backup_age_max_seconds{job="pillarbox", instance="a"}', values: 1200x125}
+      - {series: 'pillarbox_backup_last_success_timestamp_seconds{job="pillarbox-2", instance="c"}', values: 0x125}
+      - {series: 'pillarbox_backup_age_max_seconds{job="pillarbox-2", instance="c"}', values: 0x125}
+    promql_expr_test:
+      - {eval_time: 119m, exp_samples: [], expr: *firing}
+      - {eval_time: 120m, exp_samples: [{labels: '{alertname="PillarboxBackupMissing"}', value: 1}], expr: *firing}
+
   - name: a node ails
     interval: 1m
     input_series:

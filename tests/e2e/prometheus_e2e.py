@@ -20,6 +20,7 @@ VARIABLES = {"$job": "pillarbox", "$instance": ".*", "$__rate_interval": "1m"}  
 # These series begin with the trouble that they count.
 ONLY_IN_TROUBLE = {"pillarbox_backend_unavailable_total", "pillarbox_handoffs_total", "pillarbox_node_ailing"}
 ONLY_WITH_CLUSTER_TLS = {"pillarbox_cluster_certificate_expiry_timestamp_seconds"}  # renewal_e2e.py looks for it
+ONLY_IN_KUBERNETES = {"pillarbox_kubernetes_api_up", "pillarbox_nodes_scaled_away"}
 METRIC = re.compile(r"\b(?:pillarbox|process)_\w+")
 
 
@@ -79,9 +80,9 @@ class Scraped(machine.PageCase):
         self.assertEqual([values(panels[title][0]) for title in ("Processes down", "Peers down", "Shards without a leader")], [[0]] * 3)
         self.assertAlmostEqual(values(panels["Next certificate expires in"][0])[0], 30 * 86400, delta=600)
 
-        self.assertEqual({name for name in METRIC.findall(read(RULES)) if not values(name)} - ONLY_IN_TROUBLE - ONLY_WITH_CLUSTER_TLS, set())
+        self.assertEqual({name for name in METRIC.findall(read(RULES)) if not values(name)} - ONLY_IN_TROUBLE - ONLY_WITH_CLUSTER_TLS - ONLY_IN_KUBERNETES, set())
         table = read(pillarbox.ROOT, "deploy/docs/operating/metrics.md")  # which tests/tidy holds to the source
-        self.assertEqual([name for name in ONLY_IN_TROUBLE if f"| `{name}` |" not in table], [])
+        self.assertEqual([name for name in ONLY_IN_TROUBLE | ONLY_IN_KUBERNETES if f"| `{name}` |" not in table], [])
         eventually(lambda: all(rule["health"] == "ok" for rule in rules()), "an evaluation of each rule")
         self.assertEqual([rule["name"] for rule in rules() if rule["state"] != "inactive"], [])
 

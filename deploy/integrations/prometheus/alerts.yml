@@ -51,6 +51,57 @@ groups:
           summary: "{{ $labels.instance }} gets no answers from storage"
           description: Its clients are told to try again later. Look at its log, and at its way to the storage nodes.
 
+  - name: pillarbox-kubernetes
+    rules:
+      # The pods that stay report this. A pod that drains is scaled away too, but its node is not down.
+      - alert: PillarboxNodeScaledAway
+        expr: max without (instance) (pillarbox_nodes_scaled_away > 0 and pillarbox_nodes_down > 0)
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $value }} storage pods were scaled away and are not drained"
+          description: Their nodes are still members, and nothing was deleted. Scale up again, and look for prestop in their logs.
+
+      - alert: PillarboxNoStoragePod
+        expr: |
+          count without (instance) (max_over_time(pillarbox_kubernetes_api_up[1d]))
+            unless count without (instance) (pillarbox_kubernetes_api_up)
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: No storage pod is left
+          description: If the StatefulSet was scaled to 0, nothing was drained or deleted. Scale it up again.
+
+      - alert: PillarboxKubernetesApiSilent
+        expr: pillarbox_kubernetes_api_up == 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} cannot ask for its StatefulSet's scale"
+          description: It would not drain if it were scaled away. Look for kubernetes.silent in its log.
+
+  - name: pillarbox-backup
+    rules:
+      - alert: PillarboxBackupOld
+        expr: |
+          time() - (max without (instance) (pillarbox_backup_last_success_timestamp_seconds) > 0)
+            > (max without (instance) (pillarbox_backup_age_max_seconds) > 0)
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The last backup is {{ $value | humanizeDuration }} old"
+          description: Look at the output of `pillarbox ctl backup rotate`; in Kubernetes, at the CronJob's last pod.
+
+      - alert: PillarboxBackupMissing
+        expr: |
+          max without (instance) (pillarbox_backup_last_success_timestamp_seconds) == 0
+            and max without (instance) (pillarbox_backup_age_max_seconds) > 0
+        for: 2h
+        labels: {severity: warning}
+        annotations:
+          summary: Backups are expected, and none has ever succeeded
+          description: Look at the output of `pillarbox ctl backup rotate`; in Kubernetes, at the CronJob's last pod.
+
   - name: pillarbox-disk
     rules:
       # Less than a tenth of the store's possible size is left above the reserve, or less than 1 GiB.
