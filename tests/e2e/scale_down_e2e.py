@@ -165,11 +165,11 @@ class StatefulSet(unittest.TestCase):
         eventually(lambda: "frontend.ready" in p.log(), "the frontend")
 
     def must_have(self, sender):
+        eventually(lambda: sender.sent > 0 or sender.error, "a delivery")
         sender.ending.set()
         sender.join(60)
         self.assertIsNone(sender.error)
         self.assertLess(sender.slowest_s, WAIT_S_MAX)
-        self.assertGreater(sender.sent, 0)
         with Imap(self.ports[9]) as c:
             c.login(USER, PASSWORD)
             self.assertIn(b"* %d EXISTS" % sender.sent, b"\n".join(c.must("SELECT INBOX")))
@@ -213,6 +213,8 @@ class Usual(StatefulSet):
         self.assertIn("certificate", self.ended(self.pods[4].hook("--patience", "0", **there), 1))
         self.assertEqual(other.requests, 0)
         self.assertEqual(self.ended(self.pods[0].hook(**other.env), 0), "")
+        os.truncate(os.path.join(other.account, "ca.crt"), 0)
+        self.assertIn("cannot be verified", self.ended(self.pods[4].hook(**other.env), 1))
         self.assertEqual(other.requests, 1)
 
 
@@ -253,6 +255,32 @@ class Obstacles(StatefulSet):
         self.terminate([4], 0)
         self.wait_members(4, voters=3)
 
+    def test_the_restore_job_refuses_beside_a_cluster_and_the_pods_join_what_it_restores(self):
+        self.frontend()
+        self.must_have(Sender(self.ports[8]))
+        backups = os.path.join(self.folder, "backups")
+        operator = pillarbox.options_for(pillarbox.binary(), certificate("operator-1"))
+        subprocess.run([pillarbox.binary(), "ctl", *operator, "--node", self.pods[0].settings["cluster.seeds"], "backup", "rotate", backups],
+                       check=True, capture_output=True, timeout=pillarbox.CTL_S)
+        for pod in self.pods:
+            eventually(lambda: pod.metric("pillarbox_backup_last_success_timestamp_seconds"), "the backup's time at each node")
+
+        def restore():
+            argv = self.pods[0].argv("ctl", **{"cluster.start": "restore"}) + ["restore", "--from", backups]
+            return subprocess.run(argv, capture_output=True, text=True, timeout=pillarbox.CTL_S)
+        self.pods[0].process.kill()
+        shutil.rmtree(self.pods[0].data)
+        self.assertIn("this would make a second cluster", restore().stderr)
+        for pod in self.pods:
+            pod.process.kill()
+        for pod in self.pods:
+            shutil.rmtree(pod.data)
+            pod.start(**{"cluster.start": "restore"})
+        eventually(lambda: os.path.exists(os.path.join(self.pods[0].data, "node.claim")), "a pod that waits")
+        self.assertEqual(restore().stderr, "")
+        self.wait_members(5)
+        self.assertIn(USER, self.pods[4].ctl("user", "list").stdout)
+
     def node_of(self, ordinal):
         with open(os.path.join(self.pods[ordinal].data, "node.id")) as f:
             return int(re.search(r"^node (\d+)$", f.read(), re.M).group(1))
@@ -278,7 +306,7 @@ class Obstacles(StatefulSet):
         self.wait_members(3)
 
     def test_a_drain_without_progress_is_undone(self):
-        """Shard 1 needs a new replica on a node that dies after the drain has begun."""
+        # Shard 1 needs a new replica on a node that dies after the drain has begun.
         self.three_replicas()
         has = {s["node"] for s in json.loads(self.pods[0].ctl("shard", "status", "1", "--json").stdout)[0]["servers"]}
         wanted = {self.node_of(i) for i in (0, 1, 4)}

@@ -5,6 +5,7 @@
 
 #include "deploy/program/ctl/ctl_owner.h"
 #include "deploy/program/ctl/ctl_restore.h"
+#include "deploy/program/join/join.h"
 #include "proto/base/clock.h"
 #include "proto/base/file.h"
 #include "proto/base/rng.h"
@@ -119,6 +120,19 @@ static bool unfinished_settle(const char *dir)
 
 /* --- the restore --- */
 
+/* Nodes that start by themselves would join either cluster. Without them an operator may well restore a copy. */
+static enum err others_check(const struct ctl *c, struct buf *why)
+{
+    SCOPED(config_fini) struct config cfg = {0};
+    if (!ctl_server_config(c, &cfg)) {
+        return ERR_INVAL;
+    }
+    if (!join_is_automatic(&cfg)) {
+        return OK;
+    }
+    return join_no_cluster_check(&cfg, why);
+}
+
 /* node.id is written last, so that an incomplete directory belongs to no node. The node may be waiting in the
  * directory, and may have set the data of a removed node aside there. */
 static enum err restore_cluster_make(struct ctl *c, const struct backup_set *set, const struct restore_asked *a,
@@ -126,6 +140,7 @@ static enum err restore_cluster_make(struct ctl *c, const struct backup_set *set
 {
     static const char *const ignored[] = {UNFINISHED, "node.id.[0-9]*", "running.yaml", "removed-*", NULL};
     TRY(backup_dir_check_empty(c->data_dir, ignored, why));
+    TRY(others_check(c, why));
     TRY(unfinished_write(c->data_dir, id, why));
     enum err e = restore_cluster_store(c, set, a, id, totals, why);
     if (e == OK) {
