@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "frontend/mail/submit_parcel.h"
+#include "frontend/mail/submit_srs.h"
 #include "frontend/session/held.h"
 #include "frontend/sieve/sieve.h"
 #include "frontend/sign/srs.h"
@@ -52,9 +53,21 @@ static enum submit_sender sender_by_targets(const Pb__ReadResolveResult *r)
     return SUBMIT_SENDER_NOBODY;
 }
 
-static enum err submit_find_sender(struct submit *s)
+/* A DSN for an SRS address of ours is queued as one for another server is, and so finds the sender behind it. */
+static enum err resolve_sender(const struct submit *s, enum submit_sender *out)
 {
     const Pb__ReadResolveResult *r = NULL;
+    const char *address = s->reverse_path;
+    TRY(backend_resolve(s->cfg->backend, slice_str(address), s->arena, &r));
+    if (backend_level(s->cfg->backend) >= LEVEL_NOTICES) {
+        TRY(submit_srs_follow(s->cfg->backend, s->arena, &address, &r));
+    }
+    *out = address == s->reverse_path ? sender_by_targets(r) : SUBMIT_SENDER_REMOTE;
+    return OK;
+}
+
+static enum err submit_find_sender(struct submit *s)
+{
     if (s->sender != SUBMIT_SENDER_UNKNOWN) {
         return OK;
     }
@@ -62,14 +75,12 @@ static enum err submit_find_sender(struct submit *s)
         s->sender = s->reverse_path[0] == '\0' ? SUBMIT_SENDER_NOBODY : SUBMIT_SENDER_LOCAL;
         return OK;
     }
-    enum err e = backend_resolve(s->cfg->backend, slice_str(s->reverse_path), s->arena, &r);
-    if (e == ERR_INVAL) {
+    enum err e = resolve_sender(s, &s->sender);
+    if (e == ERR_INVAL || e == ERR_AUTH) {
         s->sender = SUBMIT_SENDER_NOBODY;
         return OK;
     }
-    TRY(e);
-    s->sender = sender_by_targets(r);
-    return OK;
+    return e;
 }
 
 static bool is_automatic(const struct submit *s)

@@ -32,7 +32,7 @@ enum submit_sender {
     SUBMIT_SENDER_UNKNOWN, /* it was not asked yet */
     SUBMIT_SENDER_NOBODY,  /* the null path, or an address of ours without a mailbox */
     SUBMIT_SENDER_LOCAL,
-    SUBMIT_SENDER_REMOTE /* another server takes its mail */
+    SUBMIT_SENDER_REMOTE /* another server takes its mail, or it is an SRS address of ours */
 };
 
 /* One message. Its texts outlive the rows, which point to them. */

@@ -226,7 +226,7 @@ enum err submit_content_of_redirect(struct submit_content *c, const struct held 
     } else if (r->login[0] == '\0') {
         submit_content_begin_sealed(c, r->id);
     }
-    return content_take_held(c, mail);
+    return content_take_held(c, r->leaving);
 }
 
 static enum err canon_take_header(struct dkim_canon *c, struct slice header)

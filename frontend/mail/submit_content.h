@@ -66,8 +66,9 @@ struct submit_redirect {
     const char *login;        /* of the session that has brought the message; "": none */
     const char *reverse_path; /* this and the header as they came */
     struct slice header;
+    const struct held *leaving; /* what is signed: the script's message, or its conversion (submit_downgrade.h) */
 };
-/* `signing_domain`, `verdicts` and `results` are set as they were when the message came. mail: as it leaves. */
+/* `signing_domain`, `verdicts` and `results` are set as they were when the message came. mail: as the script has it. */
 MUST_CHECK enum err submit_content_of_redirect(struct submit_content *c, const struct held *mail,
                                                const struct submit_redirect *r);
 /* Whether the message leaves in the name of the user who has brought it: no user of another domain has changed

@@ -1,5 +1,6 @@
 #include "frontend/mail/submit_rcpt.h"
 
+#include "frontend/mail/submit_srs.h"
 #include "proto/message/idn.h"
 #include "proto/message/mail_address.h"
 
@@ -13,6 +14,16 @@ enum err submit_rcpt_remote(const char *address, struct arena *arena, struct sub
     *out = (struct submit_rcpt){
         .address = spelled, .domain = (char *)(uintptr_t)mail_address_domain(spelled), .orcpt = ""};
     return OK;
+}
+
+bool submit_rcpts_leave(const struct submit_rcpts *list)
+{
+    for (size_t i = 0; i < list->n; i++) {
+        if (!list->all[i].local) {
+            return true;
+        }
+    }
+    return false;
 }
 
 /* The address keeps the spelling of the account's name. */
@@ -73,23 +84,46 @@ static enum err rcpts_add_target(struct submit_rcpts *list, const Pb__ResolvedTa
     return rcpts_append(list, r, to);
 }
 
+static size_t count_local(const Pb__ReadResolveResult *r)
+{
+    size_t n = 0;
+    for (size_t i = 0; i < r->n_targets; i++) {
+        n += r->targets[i]->account != 0;
+    }
+    return n;
+}
+
+/* Where forwards cannot be followed, the accounts keep their mail. */
+static bool follows_forwards(const Pb__ReadResolveResult *forwarded, const struct submit_address *to)
+{
+    return forwarded != NULL && forwarded->n_targets > 0 && !to->stays &&
+           (to->may_leave || count_local(forwarded) == forwarded->n_targets);
+}
+
 static enum err rcpts_expand(struct submit_rcpts *list, struct backend *b, const struct submit_address *to,
                              struct arena *arena)
 {
     const Pb__ReadResolveResult *r = NULL;
-    TRY(backend_resolve(b, slice_str(to->address), arena, &r));
+    const char *address = to->address;
+    TRY(backend_resolve(b, slice_str(address), arena, &r));
+    if (to->automatic) {
+        TRY(submit_srs_follow(b, arena, &address, &r));
+    }
     bool relayed = r->n_targets == 1 && r->targets[0]->relayed && r->n_aliases == 0;
     if (r->kind == PB__READ_RESOLVE_RESULT__KIND__NOT_LOCAL || relayed) {
-        return rcpts_add_remote(list, to->address, to, arena);
+        return rcpts_add_remote(list, address, to, arena);
     }
-    if (r->forwarded != NULL && r->forwarded->n_targets > 0 && to->may_leave) {
+    if (follows_forwards(r->forwarded, to)) {
         r = r->forwarded;
     }
     if (r->n_targets == 0) {
         return ERR_NOTFOUND;
     }
+    bool only_local = to->automatic && !to->may_leave && count_local(r) > 0;
     for (size_t i = 0; i < r->n_targets; i++) {
-        TRY(rcpts_add_target(list, r->targets[i], to, arena));
+        if (!only_local || r->targets[i]->account != 0) {
+            TRY(rcpts_add_target(list, r->targets[i], to, arena));
+        }
     }
     return OK;
 }
@@ -105,7 +139,7 @@ enum err submit_rcpts_add(struct submit_rcpts *list, struct backend *b, const st
     }
     struct submit_rcpts longer = *list;
     enum err e = rcpts_expand(&longer, b, to, arena);
-    if (e == ERR_INVAL) {
+    if (e == ERR_INVAL || e == ERR_AUTH) {
         return ERR_NOTFOUND;
     }
     TRY(e);

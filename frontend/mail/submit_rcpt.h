@@ -29,12 +29,17 @@ struct submit_rcpts {
     size_t n;
 };
 
+/* Whether one of them is at another server. */
+bool submit_rcpts_leave(const struct submit_rcpts *list);
+
 struct submit_address {
     const char *address;
     uint32_t notify; /* this and the next two as in submit_rcpt */
     uint32_t ret;
     bool tenant_is_sender;
-    bool may_leave; /* false: it must lead to our own users only, and their forwards are not followed */
+    bool may_leave; /* false: it must lead to our own users, and a forward to another server is not followed */
+    bool stays;     /* no forward is followed */
+    bool automatic; /* a DSN or a reply, which an SRS address passes back, and an alias to those who can get it */
 };
 
 /* Adds those behind an address, expanded as that of a RCPT is. Nobody is added twice. Blocks the fiber.

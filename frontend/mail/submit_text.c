@@ -1,15 +1,18 @@
 #include "frontend/mail/submit_text.h"
 
+#include "frontend/session/downgrade.h"
 #include "proto/base/scope.h"
 #include "proto/message/utf8.h"
 #include "proto/rpc/level.h"
 #include "proto/rpc/queue.h"
 
+#define DOWNGRADED_BYTES_MAX (16 * 1024 * 1024) /* above the longest DSN in any encoding */
+
 static enum err find_recipients(struct backend *b, const struct submit_text *t, struct arena *arena,
                                 struct submit_rcpts *out)
 {
     for (size_t i = 0; i < t->n_to; i++) {
-        struct submit_address to = {.address = t->to[i], .may_leave = !t->stays};
+        struct submit_address to = {.address = t->to[i], .may_leave = !t->stays, .stays = t->stays, .automatic = true};
         if (t->kind == SUBMIT_NOTICE) {
             to.notify = QUEUE_NOTIFY_NEVER;
         }
@@ -37,7 +40,26 @@ static enum err check_recipients(struct backend *b, const struct submit_rcpts *t
     return OK;
 }
 
-static enum err commit_text(const struct submit *s, const struct submit_text *t)
+static enum err append_text(void *buf, struct slice bytes)
+{
+    return buf_append_slice(buf, bytes);
+}
+
+/* A later conversion would break the signature. */
+static enum err text_to_sign(const struct submit_text *t, const struct submit_rcpts *to, struct buf *room,
+                             struct slice *out)
+{
+    const struct downgrade_config config = {.write = append_text, .user = room, .place = t->spool, .utf8 = true};
+    if (t->spool == NULL || t->author == NULL || !submit_rcpts_leave(to)) {
+        *out = t->text;
+        return OK;
+    }
+    TRY(downgrade_whole(&config, t->text));
+    *out = buf_slice(room);
+    return OK;
+}
+
+static enum err commit_text(const struct submit *s, const struct submit_text *t, struct slice text)
 {
     Pb__OpSend op = PB__OP_SEND__INIT;
     struct upload_request req = UPLOAD_REQUEST(METHOD_SEND, op);
@@ -48,17 +70,20 @@ static enum err commit_text(const struct submit *s, const struct submit_text *t)
     op.n_mails = s->n_mails;
     op.settles = t->settles;
     op.n_settles = t->n_settles;
-    return upload_whole(s->cfg->backend, &t->home, t->text, &req, s->arena);
+    return upload_whole(s->cfg->backend, &t->home, text, &req, s->arena);
 }
 
 enum err submit_text(const struct submit_config *cfg, const struct submit_text *t, struct arena *arena)
 {
     struct submit_rcpts to = {.n = 0};
+    struct slice text;
+    SCOPED_BUF(downgraded, DOWNGRADED_BYTES_MAX);
     SCOPED(submit_content_fini) struct submit_content content = {.cfg = cfg};
     submit_content_init(&content, cfg);
     TRY(find_recipients(cfg->backend, t, arena, &to));
     TRY(check_recipients(cfg->backend, &to, &content));
-    TRY(submit_content_of_text(&content, t->text, t->author));
+    TRY(text_to_sign(t, &to, &downgraded, &text));
+    TRY(submit_content_of_text(&content, text, t->author));
     if (t->author != NULL && content.signatures.len == 0) {
         return ERR_AUTH;
     }
@@ -70,5 +95,5 @@ enum err submit_text(const struct submit_config *cfg, const struct submit_text *
                        .reverse_path = t->reverse_path,
                        .flags = t->flags};
     TRY(submit_add(&s, &(struct submit_mail){.tenant = t->tenant, .rcpts = to.all, .n_rcpts = to.n}));
-    return commit_text(&s, t);
+    return commit_text(&s, t, text);
 }

@@ -9,6 +9,8 @@
 extern "C" {
 #endif
 
+struct spool_place;
+
 struct submit_text {
     enum submit_kind kind; /* SUBMIT_NOTICE or SUBMIT_REPORT */
     const char *id;        /* in the mail log */
@@ -19,7 +21,9 @@ struct submit_text {
     size_t n_to;
     bool stays;        /* it is about the recipients' own accounts, so it does not follow their forwards */
     struct slice text; /* with CRLF. A Return-Path at its beginning does not leave */
-    uint32_t flags;    /* QUEUE_FLAG_* about TLS */
+    struct spool_place
+        *spool;     /* not NULL: the text may have 8-bit text or long lines, and is downgraded if it is signed */
+    uint32_t flags; /* QUEUE_FLAG_* about TLS */
 
     struct upload_home home;       /* whose shard queues it */
     const struct u128 *request_id; /* storage takes it once within its dedupe window; NULL: a fresh one */

@@ -221,7 +221,7 @@ static enum err store_dsn(const struct script_config *scripts, struct relay_dsn 
 /* --- a sender elsewhere --- */
 
 /* author: an address whose domain the DSN comes from, and is signed by. NULL: it comes from the host's name. */
-static enum err queue_dsn_from(const struct submit_config *cfg, struct relay_dsn dsn, const char *author,
+static enum err queue_dsn_from(const struct relay_config *cfg, struct relay_dsn dsn, const char *author,
                                struct arena *arena)
 {
     Pb__QueueRef *settles[RELAY_NOTICES_MAX];
@@ -240,16 +240,17 @@ static enum err queue_dsn_from(const struct submit_config *cfg, struct relay_dsn
                                   .to = &dsn.to,
                                   .n_to = 1,
                                   .text = buf_slice(&text),
+                                  .spool = cfg->scripts->spool,
                                   .flags = original->flags & QUEUE_FLAG_REQUIRETLS, /* RFC 8689, 5 */
                                   .home = d.home,
                                   .settles = d.settles,
                                   .n_settles = d.n_settles};
-    return submit_text(cfg, &t, arena);
+    return submit_text(cfg->submit, &t, arena);
 }
 
 /* It comes from the domain that the message was for, and is signed, so that it passes DMARC however it leaves. Without
  * a key it comes from the host's name, for which SPF can vouch. */
-static enum err queue_dsn(const struct submit_config *cfg, const struct relay_dsn *dsn, struct arena *arena)
+static enum err queue_dsn(const struct relay_config *cfg, const struct relay_dsn *dsn, struct arena *arena)
 {
     struct slice domain;
     const char *tenant_domain = mail_address_domain(dsn->notices[0]->message->tenant);
@@ -293,7 +294,7 @@ enum err relay_notice_deliver(const struct relay_config *config, const Pb__Queue
     }
     dsn.whole = notices[0]->message->skip + dsn.original.n >= notices[0]->size;
     if (!dsn.for_owner && (notices[0]->message->flags & QUEUE_FLAG_DSN_LEAVES) != 0) {
-        return queue_dsn(config->submit, &dsn, &arena);
+        return queue_dsn(config, &dsn, &arena);
     }
     return store_dsn(config->scripts, dsn, &arena);
 }

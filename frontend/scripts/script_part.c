@@ -95,18 +95,26 @@ static enum err commit_outcome(const struct script_parts *parts, const struct ac
     return commit_dormant(parts, account->shard, op, content, &arena);
 }
 
+static enum err commit_with_version(const struct script_parts *parts, const struct account_ref *account,
+                                    Pb__Outcome *outcome, const struct script_version *v)
+{
+    struct held content;
+    SCOPED(held_fini) struct held room;
+    held_init(&room, parts->plan->mail->cfg->spool);
+    TRY(script_plan_content(parts->plan, v, &room, &content));
+    return commit_outcome(parts, account, outcome, &content, SUBMIT_REDIRECT);
+}
+
 enum err script_part_commit_version(const struct script_parts *parts, struct script_version *v)
 {
-    const struct held content = held_with_header(parts->plan->mail->content, v->header);
     if (v->outcome.n_copies + v->outcome.n_mails + v->outcome.n_marks == 0 && v->outcome.count == NULL) {
         return OK;
     }
-    return commit_outcome(parts, parts->plan->host->account, &v->outcome, &content, SUBMIT_REDIRECT);
+    return commit_with_version(parts, parts->plan->host->account, &v->outcome, v);
 }
 
 enum err script_part_commit_charged(const struct script_parts *parts, struct script_version *v)
 {
-    const struct held content = held_with_header(parts->plan->mail->content, v->header);
     Pb__QueueMail *mails[OUTCOME_MAILS_MAX];
     Pb__Outcome theirs = PB__OUTCOME__INIT;
     size_t n_own = 0;
@@ -123,7 +131,7 @@ enum err script_part_commit_charged(const struct script_parts *parts, struct scr
         }
     }
     v->outcome.n_mails = n_own;
-    return commit_outcome(parts, &v->charged, &theirs, &content, SUBMIT_REDIRECT);
+    return commit_with_version(parts, &v->charged, &theirs, v);
 }
 
 /* --- letters --- */
@@ -134,16 +142,6 @@ static enum err letter_write(void *held, struct slice bytes)
     return held_write(held, bytes, &body);
 }
 
-static bool any_leaves(const struct submit_rcpts *to)
-{
-    for (size_t i = 0; i < to->n; i++) {
-        if (!to->all[i].local) {
-            return true;
-        }
-    }
-    return false;
-}
-
 /* A letter that leaves is downgraded before it is signed, as a user's own mail is. */
 static enum err letter_hold(const struct sieve_letter *letter, const struct submit_rcpts *to, struct held *io)
 {
@@ -152,7 +150,7 @@ static enum err letter_hold(const struct sieve_letter *letter, const struct subm
     TRY(letter_write(io, slice_str("Return-Path: <")));
     TRY(letter_write(io, slice_str(letter->reverse_path)));
     TRY(letter_write(io, slice_str(">\r\n")));
-    return any_leaves(to) ? downgrade_whole(&config, letter->text) : letter_write(io, letter->text);
+    return submit_rcpts_leave(to) ? downgrade_whole(&config, letter->text) : letter_write(io, letter->text);
 }
 
 static enum err letter_address(struct script_plan *p, const struct sieve_letter *letter, const char *notify,
@@ -160,7 +158,7 @@ static enum err letter_address(struct script_plan *p, const struct sieve_letter 
 {
     for (uint32_t i = 0; i < letter->n_to; i++) {
         const struct sieve_address to = {.address = letter->to[i], .notify = notify, .ret = ""};
-        enum err e = script_queue_add(p, &to, io_to);
+        enum err e = script_queue_add(p, SUBMIT_REPLY, &to, io_to);
         if (e == ERR_NOTFOUND || e == ERR_PERM || e == ERR_LIMIT) {
             script_log_unsent(p, to.address, e);
         } else {

@@ -2,12 +2,14 @@
 
 #include <stdio.h>
 
+#include "frontend/mail/submit_downgrade.h"
 #include "frontend/scripts/script_marks.h"
 #include "frontend/scripts/script_redirect.h"
 #include "proto/base/piece.h"
 #include "proto/message/utf8.h"
 #include "proto/rpc/flags.h"
 #include "proto/rpc/outcome.h"
+#include "proto/rpc/queue.h"
 
 #define QUOTED_BYTES_MAX 120
 #define HOUR_S 3600
@@ -207,20 +209,34 @@ enum err script_plan_count(struct script_plan *p, const char *name, uint32_t add
 enum err script_plan_version(struct script_plan *p, struct slice header, struct script_version **out)
 {
     uint32_t i = 0;
+    uint32_t headers = 0;
     if (p->mail->content != NULL &&
         p->mail->content->state == HELD_CUT) { /* its end is not known, so it cannot be changed */
         header = p->job->message->header;
     }
     while (i < p->n_versions && !slice_eq(p->versions[i].header, header)) {
-        i++;
+        headers += !p->versions[i++].downgraded;
     }
-    if (i == SCRIPT_VERSIONS_MAX) {
+    if (headers == SCRIPT_HEADERS_MAX && i == p->n_versions) {
         return ERR_LIMIT;
     }
     if (i == p->n_versions) {
         p->versions[p->n_versions++] = (struct script_version){.header = header, .outcome = PB__OUTCOME__INIT};
     }
     *out = &p->versions[i];
+    return OK;
+}
+
+enum err script_plan_content(const struct script_plan *p, const struct script_version *v, struct held *room,
+                             struct held *out)
+{
+    const struct held mail = held_with_header(p->mail->content, v->header);
+    if (!v->downgraded) {
+        *out = mail;
+        return OK;
+    }
+    TRY(submit_downgrade(&mail, (p->mail->flags & QUEUE_FLAG_UTF8) != 0, room));
+    *out = *room;
     return OK;
 }
 

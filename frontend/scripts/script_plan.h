@@ -13,15 +13,17 @@
 extern "C" {
 #endif
 
-#define SCRIPT_VERSIONS_MAX 4
+#define SCRIPT_HEADERS_MAX 4
+#define SCRIPT_VERSIONS_MAX (2 * SCRIPT_HEADERS_MAX)
 
-/* What is done with the message under one header. */
+/* What is done with the message under one header. Redirects that need it downgraded get a second version. */
 struct script_version {
     struct slice header;
     Pb__Outcome outcome;
     struct submit_rcpts to;     /* of its redirects */
     struct account_ref charged; /* whose limits count them; id 0: nobody's */
     uint32_t author_flags;      /* of script_author_check */
+    bool downgraded;
 };
 
 struct script_plan {
@@ -46,6 +48,10 @@ struct script_plan {
 MUST_CHECK enum err script_plan_make(struct script_plan *p, const struct sieve_result *result);
 /* The version with this header; a new one if there is none. ERR_LIMIT: there are too many. */
 MUST_CHECK enum err script_plan_version(struct script_plan *p, struct slice header, struct script_version **out);
+/* The version's message. It is a view that owns nothing (held_with_header), of the plan's message or of `room`, which
+ * the caller has made with held_init. */
+MUST_CHECK enum err script_plan_content(const struct script_plan *p, const struct script_version *v, struct held *room,
+                                        struct held *out);
 /* Adds a copy to an outcome. action NULL: it is a copy of a letter, which a keep puts into INBOX. */
 MUST_CHECK enum err script_plan_copy(struct script_plan *p, const struct sieve_action *action,
                                      const struct sieve_copy *copy, Pb__Outcome *io);

@@ -18,10 +18,12 @@ static uint32_t notify_bits(const char *notify)
     return bits;
 }
 
-enum err script_queue_add(const struct script_plan *p, const struct sieve_address *to, struct submit_rcpts *io)
+enum err script_queue_add(const struct script_plan *p, enum submit_kind kind, const struct sieve_address *to,
+                          struct submit_rcpts *io)
 {
     struct submit_address address = {
         .address = to->address, .notify = notify_bits(to->notify), .may_leave = p->mail->cfg->relay_accept};
+    address.automatic = kind == SUBMIT_REPLY;
     address.tenant_is_sender = to->ret[0] != '\0' || to->notify[0] != '\0';
     if (strcmp(to->ret, "FULL") == 0) {
         address.ret = QUEUE_FLAG_RET_FULL;
@@ -60,11 +62,16 @@ enum err script_queue_redirects(struct script_plan *p, struct script_version *v,
 {
     const struct script_mail *m = p->mail;
     const struct held mail = held_with_header(m->content, v->header);
+    struct held leaving;
+    SCOPED(held_fini) struct held room;
+    held_init(&room, m->cfg->spool);
+    TRY(script_plan_content(p, v, &room, &leaving));
     const struct submit_redirect redirect = {.id = m->id,
                                              .owner = p->host->account->name,
                                              .login = m->login,
                                              .reverse_path = m->reverse_path,
-                                             .header = p->job->message->header};
+                                             .header = p->job->message->header,
+                                             .leaving = &leaving};
     SCOPED(submit_content_fini) struct submit_content content = {.cfg = NULL};
     submit_content_init(&content, m->cfg->submit);
     content.signing_domain = m->signing_domain;

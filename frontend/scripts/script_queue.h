@@ -3,14 +3,15 @@
 #ifndef FRONTEND_SCRIPTS_SCRIPT_QUEUE_H
 #define FRONTEND_SCRIPTS_SCRIPT_QUEUE_H
 
+#include "frontend/mail/submit.h"
 #include "frontend/scripts/script_plan.h"
 
 #ifdef __cplusplus
 extern "C" {
 #endif
 
-/* Fails as submit_rcpts_add does. */
-MUST_CHECK enum err script_queue_add(const struct script_plan *p, const struct sieve_address *to,
+/* kind: SUBMIT_REDIRECT or SUBMIT_REPLY. Fails as submit_rcpts_add does. */
+MUST_CHECK enum err script_queue_add(const struct script_plan *p, enum submit_kind kind, const struct sieve_address *to,
                                      struct submit_rcpts *io);
 /* Makes the mails of a version. kept: the owner has a copy, or would not miss the message. */
 MUST_CHECK enum err script_queue_redirects(struct script_plan *p, struct script_version *v, bool kept);

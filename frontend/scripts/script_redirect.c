@@ -1,5 +1,6 @@
 #include "frontend/scripts/script_redirect.h"
 
+#include "frontend/mail/submit_downgrade.h"
 #include "frontend/scripts/script_author.h"
 #include "frontend/scripts/script_marks.h"
 #include "frontend/scripts/script_queue.h"
@@ -91,7 +92,7 @@ enum err script_redirect_plan(struct script_plan *p, const struct sieve_action *
     }
     enum err e = script_author_check(p, v->header, &v->author_flags);
     if (e == OK) {
-        e = script_queue_add(p, &action->to, &v->to);
+        e = script_queue_add(p, SUBMIT_REDIRECT, &action->to, &v->to);
     }
     if (e == ERR_AUTH) {
         script_plan_problem(p, action, "you may not send mail with this From field, so it is not redirected",
@@ -118,8 +119,32 @@ static const struct sieve_action *first_redirect(const struct sieve_result *resu
     return action;
 }
 
+/* A user's own message is downgraded before it is signed, but the owner's copies keep their octets. */
+static enum err move_to_downgraded(struct script_plan *p, struct script_version *v)
+{
+    const struct held mail = held_with_header(p->mail->content, v->header);
+    bool needed;
+    if (v->downgraded || p->mail->signing_domain == NULL || !submit_rcpts_leave(&v->to)) {
+        return OK;
+    }
+    TRY(submit_downgrade_needed(&mail, &needed));
+    if (needed) {
+        p->versions[p->n_versions++] = (struct script_version){.header = v->header,
+                                                               .outcome = PB__OUTCOME__INIT,
+                                                               .to = v->to,
+                                                               .author_flags = v->author_flags,
+                                                               .downgraded = true};
+        v->to = (struct submit_rcpts){.n = 0};
+    }
+    return OK;
+}
+
 enum err script_redirect_end(struct script_plan *p, const struct sieve_result *result, struct script_version *v)
 {
+    TRY(move_to_downgraded(p, v));
+    if (v->to.n == 0) {
+        return OK;
+    }
     enum err e =
         script_plan_count(p, "redirects of the hour", (uint32_t)v->to.n, p->mail->cfg->redirects_hour, &v->outcome);
     if (e == ERR_THROTTLED) {

@@ -10,7 +10,8 @@ extern "C" {
 
 MUST_CHECK enum err script_redirect_plan(struct script_plan *p, const struct sieve_action *action,
                                          struct script_version *v);
-/* For each version with redirects, after all actions: counts them, and makes their mails. */
+/* For each version with redirects, after all actions: counts them, and makes their mails. It may move
+ * them to a new last version instead. */
 MUST_CHECK enum err script_redirect_end(struct script_plan *p, const struct sieve_result *result,
                                         struct script_version *v);
 /* Lets the account remember that it has redirected the message. It comes after script_plan_unless. */

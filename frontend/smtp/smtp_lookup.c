@@ -1,10 +1,8 @@
 #include "frontend/smtp/smtp_lookup.h"
 
+#include "frontend/mail/submit_srs.h"
 #include "frontend/session/identity.h"
-#include "frontend/sign/srs.h"
 #include "proto/message/mail_address.h"
-
-#define SRS_HOPS_MAX 4
 
 enum err smtp_lookup_domain(struct smtp_session *s, struct slice domain, bool *out_ours)
 {
@@ -77,35 +75,11 @@ static enum err find_postmaster(struct smtp_session *s, struct arena *arena, con
     return backend_resolve(s->cfg->backend, slice_str("postmaster"), arena, out);
 }
 
-/* Replaces an address in one of our domains, and the directory's answer for it, by the sender that it stands for.
- * ERR_NOTFOUND: it is no SRS address of ours. The server of a relayed domain may make such addresses, too. */
-static enum err reverse_srs(struct smtp_session *s, struct arena *arena, const char **io_address,
-                            const Pb__ReadResolveResult **io_r)
-{
-    struct smtp_path sender;
-    enum err err = srs_reverse(s->cfg->backend, *io_address, arena, io_address);
-    if (err == ERR_AUTH && smtp_lookup_is_relayed(*io_r)) {
-        return ERR_NOTFOUND;
-    }
-    if (err == ERR_EXPIRED || (err == OK && smtp_path_parse_remote(*io_address, &sender) != OK)) {
-        return ERR_AUTH;
-    }
-    TRY(err);
-    return backend_resolve(s->cfg->backend, slice_str(sender.lookup), arena, io_r);
-}
-
-/* An SRS address goes before a catch-all. It stands for another one of ours if the mail was forwarded here twice. */
 static enum err follow_srs(struct smtp_session *s, const struct smtp_path *to, struct arena *arena,
                            const Pb__ReadResolveResult **io_r, const char **out_sender)
 {
     const char *address = to->mailbox;
-    for (int i = 0; i < SRS_HOPS_MAX && (*io_r)->kind != PB__READ_RESOLVE_RESULT__KIND__NOT_LOCAL; i++) {
-        enum err err = reverse_srs(s, arena, &address, io_r);
-        if (err == ERR_NOTFOUND) {
-            break;
-        }
-        TRY(err);
-    }
+    TRY(submit_srs_follow(s->cfg->backend, arena, &address, io_r));
     if (address == to->mailbox) {
         return OK;
     }

@@ -11,6 +11,7 @@ from dkim_verify import keys_of, verify
 from pillarbox import DOMAIN
 from queue_case import eventually
 from remote import EXTENSIONS, Message, Rule
+from reports import outcomes
 from sending import SendingCase
 
 NUMBERS = itertools.count()
@@ -97,6 +98,40 @@ class Downgrade(SendingCase):
         self.assertEqual(as_read(got.data)[1], as_read(entity)[1])
         self.assert_signed([got])
 
+    def test_a_users_mail_to_an_alias_that_forwards_is_converted_before_it_is_signed(self) -> None:
+        self.server_is(eight_bit=False)
+        self.server.ctl("alias", "add", "--forward", self.address("outward"), "outward@far.test")
+        self.submission("alice").sendmail(self.address("alice"), [self.address("outward")], FROM + NESTED)
+        self.assert_converted(self.left_for("outward@far.test"), FROM + NESTED)
+        self.assert_signed([self.left_for("outward@far.test")])
+
+    def redirected(self, script: str, octets: bytes, *others: str, own: bool = False) -> tuple[str, Message]:
+        """A new user with the script, and what leaves for %s. own: that user submits the message, and not Alice."""
+        name = f"r{next(NUMBERS)}"
+        user = self.new_user(name)
+        self.server.ctl("sieve", "put", user, "--activate", "--no-wait", stdin='require ["copy", "editheader"];' + script % f"{name}@far.test")
+        sender = user if own else self.address("alice")
+        self.submission(sender).sendmail(sender, [user, *others], f"From: {sender}\r\n".encode() + octets)
+        return user, self.left_for(f"{name}@far.test")
+
+    def test_a_redirect_of_a_users_mail_is_converted_before_it_is_signed_and_the_copies_are_not(self) -> None:
+        self.server_is(eight_bit=False)
+        four_headers = 'addheader "X-A" "1"; redirect "%s"; keep;' + "".join(f'addheader "X-A" "{n}"; redirect "also{n}@far.test";' for n in range(3))
+        beside, got = self.new_user("beside"), []
+        for script, sent, others, own, kept in (('redirect "%s";', NESTED, [], False, 0),
+                                                ('redirect :copy "%s";', LATE, [beside], False, 1),
+                                                ('redirect :copy "%s";', b"\r\n" + LONG, [], True, 1),
+                                                (four_headers, MIME + TEXT + UMLAUTS, [], False, 1)):
+            user, left = self.redirected(script, sent, *others, own=own)
+            self.assert_converted(left, sent)
+            got.append(left)
+            for reader in [user] * kept + others:
+                client = self.imap(reader, "INBOX")
+                eventually(lambda: client.noop() and self.uids(client), "the copy")
+                self.assertTrue(self.body_of(client, self.uids(client)[0]).endswith(sent.rpartition(b"8bit\r\n")[2]))
+            self.stored(user, kept)
+        self.assert_signed(got + [self.left_for(f"also{n}@far.test") for n in range(3)])
+
     # --- forwards ---
 
     def forward(self, octets: bytes) -> str:
@@ -117,6 +152,28 @@ class Downgrade(SendingCase):
             got = self.left_for(self.forward(sent))
             self.assert_converted(got, sent)
             self.assertEqual(got.parameters, {})
+
+    def bounced(self, domain: str, eight_bit: bool) -> Message:
+        """The DSN about a refused forward of the domain, which returns an 8-bit header."""
+        self.server_is(Rule("RCPT", "550 5.1.1 no such user", match="<gone"), eight_bit=eight_bit)
+        name, subject = f"r{next(NUMBERS)}", "Subject: Grüße aus Köln\r\n".encode()
+        self.server.ctl("alias", "add", f"{name}@{domain}", "gone@far.test")
+        self.lmtp().sendmail(f"{name}@far.test", [f"{name}@{domain}"], subject + MIME + TEXT + UMLAUTS, rcpt_options=["NOTIFY=FAILURE"])
+        got = self.left_for(f"{name}@far.test")
+        report = email.message_from_bytes(got.data, policy=email.policy.SMTP)
+        self.assertEqual((got.sender, outcomes([report])), ("", [("gone@far.test", "failed", "5.1.1")]))
+        self.assertIn(subject, report.get_payload(2).get_payload(decode=True))
+        return got
+
+    def test_a_bounce_is_converted_before_it_is_signed(self) -> None:
+        got = self.bounced(DOMAIN, eight_bit=False)
+        self.assertTrue(got.data.isascii())
+        self.assert_signed([got])
+
+    def test_a_bounce_without_a_signature_is_converted_only_for_a_server_without_8bitmime(self) -> None:
+        self.server.ctl("domain", "add", "keyless.test", "--no-dkim")
+        got = [self.bounced("keyless.test", eight_bit) for eight_bit in (True, False)]
+        self.assertEqual([(one.data.isascii(), one.parameters.get("BODY")) for one in got], [(False, "8BITMIME"), (True, None)])
 
     def test_a_server_that_refuses_long_lines_gets_it_converted(self) -> None:
         for stage, sent in (("dot", MIME + TEXT + LONG), ("dot", LATE), ("body", MIME + TEXT + LONG)):

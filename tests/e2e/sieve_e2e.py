@@ -415,13 +415,43 @@ class Sending(SieveCase):
 
 
 class WithoutRelaying(SieveCase):
-    settings = {"relay.accept": "false"}
+    settings = {"relay.accept": "false", "relay.enabled": "false"}
 
     def test_without_relaying_a_redirect_elsewhere_keeps_the_message(self):
         user = self.ruled(f'redirect "{fresh()}";')
         self.deliver(user, note(user))
         self.assertIn("sends no mail to other domains", self.notices(user)[0])
         self.assertEqual((self.where(user), self.queued()), ({"INBOX": 2}, []))
+
+    def test_redirects_and_replies_for_our_own_users_arrive(self):
+        asker, colleague, told = (self.new_user(fresh(DOMAIN)) for _ in range(3))
+        user = self.ruled(f'require ["vacation", "enotify"]; vacation "Back on Monday."; notify "mailto:{told}"; redirect "{colleague}";')
+        self.submission(asker).sendmail(asker, [user], note(user, author=asker))
+        self.assertIn("Back on Monday.", self.stored(asker, 1)[0].get_payload())
+        self.assertEqual(self.stored(colleague, 1)[0]["X-Sieve-Redirected-From"], user)
+        self.assertIn("auto-notified", self.stored(told, 1)[0]["Auto-Submitted"])
+        self.deliver(user, note(user), STRANGER)
+        self.stored(colleague, 2)
+        self.assertEqual((self.left(STRANGER), self.where(user)), ([], {}))
+
+    def test_a_redirect_follows_a_colleagues_forward_only_to_our_own_users(self):
+        keeps, passes, deputy = (self.new_user(fresh(DOMAIN)) for _ in range(3))
+        self.server.ctl("alias", "add", "--forward", keeps, fresh())
+        self.server.ctl("alias", "add", "--forward", passes, deputy)
+        user = self.ruled(f'redirect "{keeps}"; redirect "{passes}";')
+        self.deliver(user, note(user))
+        self.wait_queued([])
+        self.assertEqual([self.where(who) for who in (user, keeps, passes, deputy)], [{}, {"INBOX": 1}, {}, {"INBOX": 1}])
+
+    def test_an_alias_with_a_member_elsewhere_gets_a_reply_here_and_refuses_a_redirect(self):
+        member, team = self.new_user(fresh(DOMAIN)), fresh(DOMAIN)
+        self.server.ctl("alias", "add", team, member, fresh())
+        user = self.ruled(f'require "vacation"; vacation "Back on Monday."; redirect "{team}";')
+        self.deliver(user, note(user, author=team), team)
+        self.wait_queued([])
+        self.assertEqual((self.where(member), self.where(user)), ({"INBOX": 1}, {"INBOX": 2}))
+        self.assertIn(b"Back on Monday.", self.octets(member)[0])
+        self.assertIn("sends no mail to other domains", self.notices(user)[0])
 
 
 if __name__ == "__main__":

@@ -2,7 +2,7 @@
 """The return addresses of forwards (SRS): their form, and the mail that comes to them."""
 
 import case
-from remote import Message
+from remote import Message, Rule
 from sending import SendingCase, letter
 
 STRANGER = "stranger@outside.test"
@@ -85,6 +85,41 @@ class ReturnAddresses(SendingCase):
         twice = self.forward(self.forward("twice@outside.test").sender).sender
         self.assertEqual(self.send("", [twice], LETTER), ([250], "250 2.0.0"))
         self.left_for("twice@outside.test")
+
+    def comes_back(self, sender: str, to: str) -> None:
+        """The forward of a sender's mail comes to an address of ours again, from a server that vouches for it."""
+        self.lmtp().sendmail(self.forward(sender).sender, [to], letter(sender, f"To: {to}\r\n"), rcpt_options=["NOTIFY=FAILURE"])
+
+    def scripted(self, name: str, script: str) -> str:
+        user = self.new_user(name)
+        self.server.ctl("sieve", "put", user, "--activate", "--no-wait", stdin=script)
+        return user
+
+    def test_our_own_dsn_is_passed_back_and_no_catch_all_gets_it(self) -> None:
+        self.remote.rules = [Rule("RCPT", "550 5.1.1 no such user", match="<gone")]
+        self.server.ctl("alias", "add", "refused@example.test", "gone@far.test")
+        self.server.ctl("alias", "add", "@example.test", self.new_user("rest"))
+        self.addCleanup(self.server.ctl, "alias", "remove", "@example.test")
+        for sender in ("told@outside.test", "t" * 50 + "@outside.test", self.new_user("told")):
+            self.comes_back(sender, "refused@example.test")
+        for sender in ("told@outside.test", "t" * 50 + "@outside.test"):
+            dsn = self.left_for(sender)
+            self.assertEqual((dsn.sender, b"Final-Recipient: rfc822; gone@far.test" in dsn.data), ("", True))
+        self.assertEqual(self.stored("told", 1)[0].get_content_type(), "multipart/report")
+        self.stored("rest", 0)
+
+    def test_our_own_vacation_reply_is_passed_back(self) -> None:
+        away = self.scripted("away", 'require "vacation"; vacation "Back on Monday.";')
+        self.comes_back("asks@outside.test", away)
+        self.comes_back(self.new_user("asks"), away)
+        self.assertIn(b"Back on Monday.", self.left_for("asks@outside.test").data)
+        self.assertIn("Back on Monday.", self.stored("asks", 1)[0].get_payload())
+
+    def test_a_redirect_is_not_passed_back(self) -> None:
+        user = self.scripted("passes", f'redirect "{self.forward("spared@outside.test").sender}";')
+        self.deliver(user, LETTER)
+        self.stored(user, 2)  # with the notice of the problem
+        self.assertEqual(self.queued() + self.remote.messages_to("spared@outside.test"), [])
 
 
 if __name__ == "__main__":

@@ -1,0 +1,23 @@
+/* A user's message that was submitted for our own users is stored as it came. When a script redirects it to another
+ * server, it has to be downgraded before it is signed: a later conversion would break the signature. Only on a fiber.
+ */
+#ifndef FRONTEND_MAIL_SUBMIT_DOWNGRADE_H
+#define FRONTEND_MAIL_SUBMIT_DOWNGRADE_H
+
+#include "frontend/session/held.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+/* Whether it has 8-bit text or a long line. Fails as held_read does. */
+MUST_CHECK enum err submit_downgrade_needed(const struct held *mail, bool *out);
+/* Writes the converted message to `io`, which is empty. Both begin with the same Return-Path. utf8: it leaves with
+ * SMTPUTF8. Fails as held_read and held_write do. */
+MUST_CHECK enum err submit_downgrade(const struct held *mail, bool utf8, struct held *io);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* FRONTEND_MAIL_SUBMIT_DOWNGRADE_H */
