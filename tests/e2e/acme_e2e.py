@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """ACME on loopback: with Pebble and real validation, and with an authority that misbehaves."""
 
+import contextlib
 import email.utils
 import http.server
 import imaplib
@@ -8,6 +9,7 @@ import json
 import os
 import smtplib
 import socket
+import socketserver
 import ssl
 import subprocess
 import threading
@@ -45,6 +47,27 @@ class Stranger(http.server.BaseHTTPRequestHandler):
 
     def do_GET(self):
         self.wfile.write(b"HTTP/1.0 200 OK\r\n\r\n" + self.path.rpartition("/")[2].encode())
+
+
+class Balancer(socketserver.ThreadingTCPServer):
+    """Passes one request of each connection on, behind a PROXY header."""
+
+    HEADER = "PROXY TCP4 192.0.2.7 192.0.2.80 54321 80\r\n"
+    allow_reuse_address = True
+
+    def __init__(self, port, target):
+        super().__init__(("127.0.0.1", port), None)
+        self.target = target
+        threading.Thread(target=self.serve_forever, args=(0.05,), daemon=True).start()
+
+    def finish_request(self, request, client_address):
+        with socket.create_connection(("127.0.0.1", self.target), 60) as s:
+            s.sendall(self.HEADER.encode() + request.recv(8192))
+            request.sendall(s.makefile("rb").read())
+
+    def close(self):
+        self.shutdown()
+        self.server_close()
 
 
 class AcmeCase(unittest.TestCase):
@@ -221,6 +244,23 @@ class Guards(AcmeCase):
             self.ask(f"GET {PATH}t{i} HTTP/1.1\r\n\r\n")
         self.assertGreater(before, 0)
         self.assertLess(calls() - before, 10 + 10 * (time.monotonic() - began), "a few a second, and ACME's own rounds")
+
+    def test_behind_a_balancer_only_requests_with_a_proxy_header_get_the_challenge(self):
+        self.authority.faults["challenge", HOST] = Reply(None)
+        server = self.new_server({"acme.lease": "20 s", "acme.listen": "", "acme.proxy_listen": f"127.0.0.1:{self.spare_port}",
+                                  "proxy.networks": "127.0.0.1"})
+        balancer = Balancer(self.port, self.spare_port)
+        self.addCleanup(balancer.close)
+        server.start()
+        eventually(lambda: self.authority.times("challenge", HOST), "the name leads to us through the balancer")
+        token = HOST.encode().hex()
+        request = f"GET {PATH}{token} HTTP/1.1\r\n\r\n"
+        self.assertRegex(self.ask(request), rf"(?s)^HTTP/1.1 200 .*\r\n\r\n{token}\.[\w-]{{43}}$")
+        for first_bytes, source in (("", "127.0.0.1"), (Balancer.HEADER, "127.0.0.2")):
+            with socket.create_connection(("127.0.0.1", self.spare_port), 60, (source, 0)) as s, contextlib.suppress(ConnectionError):
+                s.sendall((first_bytes + request).encode())
+                self.assertEqual(s.recv(100), b"")
+        self.assertNotIn("acme.no_listener", server.logs())
 
     def test_it_waits_for_the_level_of_the_cluster_and_says_so(self):
         server = self.new_server(split=True)

@@ -1,13 +1,16 @@
 #!/usr/bin/env python3
 """Sieve for messages that are in a mailbox: at events (IMAPSIEVE, RFC 6785) and on demand (FILTER=SIEVE)."""
 
+import os
 import re
+import signal
 import threading
 import time
 
 import case
 import pillarbox
 import rpc_proxy
+from compression_e2e import metric
 from queue_case import eventually
 from sending import SendingCase
 
@@ -182,6 +185,39 @@ class Cost(Scripted):
             self.link.calls.clear()
             self.c.must(f"COPY 1 {mailbox}")
             self.assertEqual(self.link.calls, ["copy", "script", "fetch"] + ["body"] * reads)
+
+
+class Turns(Scripted):
+    @classmethod
+    def setUpClass(cls) -> None:
+        cls.server = pillarbox.Server(split=True).start()
+        cls.server.add_domain()
+
+    def test_the_ninth_filter_of_a_user_waits_and_another_users_does_not(self):
+        self.c.append("INBOX", message("one"))
+        sessions = [self.wire_imap(user, "INBOX") for user in [self.user] * 11 + [self.new_user("beside")]]
+        waits = metric(self.server, "sieve_waits_total")
+        storage = self.server.processes[0].pid
+        os.kill(storage, signal.SIGSTOP)  # so each command keeps its turn
+        try:
+            for n, c in enumerate(sessions):
+                c.send(f'f FILTER SIEVE SCRIPT "require \\"imap4flags\\"; addflag \\"k{n}\\";" ALL\r\n')
+            eventually(lambda: metric(self.server, "sieve_waits_total") >= waits + 3, "three commands to wait")
+        finally:
+            os.kill(storage, signal.SIGCONT)
+        self.assertEqual({c.finish(b"f")[0] for c in sessions}, {"OK"})
+        self.assertEqual(metric(self.server, "sieve_waits_total"), waits + 3)
+        self.assertEqual(self.flags("INBOX"), [{f"k{n}" for n in range(11)}])
+
+    def test_the_scripts_of_events_wait_for_their_turn_and_none_is_left_out(self):
+        self.watch("INBOX", "".join(f'if mailboxexists "F{n}" {{ discard; }}' for n in range(100)) + 'addflag "ran";')
+        sessions = [self.wire_imap(self.user) for _ in range(16)]
+        waits = metric(self.server, "sieve_waits_total")
+        for c in sessions:
+            c.send(b"a APPEND INBOX {%d+}\r\n%b\r\n" % (len(message("one")), message("one")))
+        self.assertEqual({c.finish(b"a")[0] for c in sessions}, {"OK"})
+        self.assertEqual(self.flags("INBOX"), [{"ran"}] * 16)
+        self.assertGreater(metric(self.server, "sieve_waits_total"), waits)
 
 
 class Filter(Scripted):
