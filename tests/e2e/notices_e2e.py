@@ -3,11 +3,12 @@
 
 import email
 import email.policy
+import os
 import tempfile
 
 import case
 import dkim_sign
-from compression_e2e import metric
+from compression_e2e import metric, noise
 from dns_lab import DnsLab
 from queue_case import eventually
 from remote import Rule
@@ -129,6 +130,19 @@ class AtOnce(Case):
         self.assertEqual(self.queued("--to", "gone-sender@proven.test"), [])
         self.stored(user, 0)
 
+    def test_refused_automatic_mail_causes_nothing(self):
+        keeps = self.new_user("keeps")
+        self.receive("", self.alias(keeps, keeps, "gone-bounce@far.test"))
+        self.receive("gone-origin@forged.test", self.alias("onward", "onward@far.test"))
+        self.receive("", self.left_for("onward@far.test").sender)
+        away = self.scripted("away", 'require "vacation"; vacation "Back on Monday.";')
+        self.receive("gone-writer@proven.test", away, octets=letter(STRANGER, f"To: {away}\r\n"))
+        for address in ("gone-bounce@far.test", "gone-origin@forged.test", "gone-writer@proven.test"):
+            eventually(lambda: "failed" in self.events(address), f"the refusal of {address}")
+            self.assertEqual(self.queued("--to", address), [])
+        self.stored(keeps, 1)
+        self.stored(away, 1)
+
     def test_a_member_that_nobody_has_is_told_or_held_until_the_user_exists(self):
         team = self.alias("team", self.new_user("member"), "left@example.test")
         self.receive("team@proven.test", team)
@@ -177,6 +191,54 @@ class AtOnce(Case):
         user = self.scripted("redirects", f'redirect "{colleague}";')
         self.receive(STRANGER, user)
         self.assertEqual(self.owner_is_told(user, colleague, "5.7.1").get_payload(0).get_payload(), CONTENT)
+
+
+class Damaged(Case):
+    @classmethod
+    def setUpClass(cls):
+        cls.clock = WallClock(cls.enterClassContext(tempfile.TemporaryDirectory()))
+        cls.environment = cls.clock.environment
+        super().setUpClass()
+
+    def damage(self, lines):
+        self.assertEqual(self.server.processes[0].terminate(), 0)
+        with open(os.path.join(self.server.data, "volume.mdb"), "r+b") as f:
+            stored = f.read()
+            for line in lines:
+                stored = stored.replace(line[:16], bytes(16))
+            f.seek(0)
+            f.write(stored)
+        self.server.restart()
+
+    def test_a_damaged_message_never_leaves_and_its_expiry_is_told_without_it(self):
+        lines = [noise(1000 + i)[-900:].replace(b".", b"x") + b"\r\n" for i in range(40)]  # stored as they are
+        small, large = (letter(STRANGER, body="") + b"".join(lines[:n]) for n in (12, 40))  # only the small one comes with its parcel
+        forwarders = [self.alias(self.new_user(f"owner{i}"), f"owner{i}@far.test") for i in range(2)]
+        colleague = self.new_user("colleague")
+        redirector = self.scripted("redirector", f'redirect "{colleague}";')
+        waiting, beside = self.fill(self.new_user("waiting")), self.new_user("beside")
+        self.server.ctl("queue", "stop")
+        with self.smtp() as client:
+            for sender, to, octets in (("told@proven.test", [forwarders[0]], large), (STRANGER, [forwarders[0]], small), (STRANGER, [forwarders[1]], large),
+                                       (STRANGER, [self.alias("nobodys", "nobodys@far.test")], small), (STRANGER, [redirector], small),
+                                       (STRANGER, [self.alias("both", beside, waiting)], small)):
+                self.assertRegex(transact(client, sender, to, octets), "^250 ")
+        self.damage(lines)
+        self.server.ctl("queue", "start")
+        self.server.ctl("user", "quota", waiting, "0")
+        for address in ("owner1@far.test", "nobodys@far.test", colleague):
+            eventually(lambda: "deferred" in self.events(address), f"the attempt for {address}")
+        eventually(lambda: '"courier.retry"' in self.server.logs(), "the attempt for the copy that waits")
+        self.clock.move(5 * DAY_S + 3600)
+        dsn = email.message_from_bytes(self.left_for("told@proven.test").data, policy=email.policy.SMTP)
+        notices = [dsn] + [wait_inbox(self.imap(user))[0] for user in forwarders + [redirector]]
+        self.assertEqual([outcomes([notice])[0][:2] for notice in notices],
+                         [(to, "failed") for to in ("owner0@far.test", "owner0@far.test", "owner1@far.test", colleague)])
+        self.assertEqual({len(notice.get_payload()) for notice in notices}, {2})
+        self.wait_held("nobodys@far.test")
+        self.assertEqual(len(self.remote.offered), 1)
+        self.stored(colleague, 0)
+        self.stored(waiting, 0)
 
 
 class AfterDays(Case):

@@ -173,6 +173,15 @@ TEST_F(GivingUp, a_notice_that_finds_no_reader_takes_the_next_step)
     EXPECT_EQ("said the server", parcel().reply);
 }
 
+TEST_F(GivingUp, a_notice_of_success_that_finds_no_reader_is_over)
+{
+    post(forward(kAlice, kProven, QUEUE_NOTIFY_SUCCESS));
+    EXPECT_EQ(kTaken, report({lease(), {{kDelivered, {0}}}}));
+    EXPECT_EQ(1u, parcels().size());
+    refuse();
+    EXPECT_EQ("", queue());
+}
+
 TEST_F(GivingUp, a_notice_that_the_senders_script_rejects_is_over)
 {
     post();
