@@ -27,6 +27,12 @@ void Post::use(Device *d)
     }
 }
 
+/* Draws nothing for what a run does not have, or the cluster's level does not. */
+bool Post::sometimes(int percent)
+{
+    return percent > 0 && level() >= LEVEL_NOTICES && chance(percent);
+}
+
 /* --- what to name --- */
 
 /* A mailbox that is not known to be gone. */
@@ -79,6 +85,10 @@ bool Post::write_mail(Device *d)
     Box *b = some_box(d->account, false);
     if (chance(post.staged_percent)) {
         upload(d);
+    } else if (sometimes(post.srs_percent)) {
+        keep_srs_sender(d);
+    } else if (pick < 30 && d->account->shard != 0 && sometimes(post.wide_percent)) { /* the directory has no queue */
+        deliver_widely(d);
     } else if (pick < 30) {
         deliver(d);
     } else if (pick < 50) {
@@ -170,7 +180,7 @@ void Post::deliver(Device *d)
             uint32_t now_in = where(*a, nullptr); /* the directory has told */
             d->shards[id] = now_in != 0 ? now_in : believed(*d, *a);
         }
-        if (believed(*d, *a) == shard && a.get() != d->account && chance(30)) {
+        if (believed(*d, *a) == shard && a.get() != d->account && !a->small && chance(30)) {
             to.push_back(a.get());
         }
     }

@@ -7,7 +7,6 @@
 namespace post
 {
 
-constexpr uint64_t WALL_MS = 1700000000000;
 constexpr uint64_t REFUSED_MS = 30; /* pause after an attempt that was refused */
 constexpr uint64_t LATE_MS = 8000;  /* of a request, at most */
 constexpr uint64_t DRAWS_MAX = 6;

@@ -221,20 +221,16 @@ void Ledger::saw_modseq(Account *a, Span s, uint64_t modseq)
     a->modseq.saw(s.ended, modseq);
 }
 
-/* Whether the account has rows that were gone before anybody read them. */
-static bool unread(const Account &a)
+/* The rows of INBOX that were gone before anybody read them. */
+static size_t unread(const Account &a)
 {
+    size_t n = 0;
     for (const auto &[id, b] : a.boxes) {
         for (const auto &[uid, r] : b.rows) {
-            if (r.marker == 0) {
-                return true;
-            }
-        }
-        if (b.gone != NEVER) {
-            return true;
+            n += r.marker == 0 && b.names.count("INBOX") != 0;
         }
     }
-    return false;
+    return n;
 }
 
 /* --- the end --- */
@@ -256,10 +252,8 @@ void Ledger::count_mail(const Account &a, uint64_t marker, const Fate &f,
     EXPECT_LE(trashed, 1u) << "it was moved twice";
     EXPECT_LE(unexplained[static_cast<int>(Kind::ARCHIVE)], f.copies_unsure) << "it was copied twice";
     EXPECT_LE(unexplained[static_cast<int>(Kind::TRASH)], f.moves_unsure) << "it was moved by nobody";
-    if (f.acked && f.box == 0) {
-        /* No answer told where it is. If it was removed before anybody read it, it cannot be found. */
-        EXPECT_TRUE(!rows.empty() || unread(a)) << "it is lost";
-    } else if (f.acked) {
+    EXPECT_FALSE(f.given_up && (f.impossible || born > 0)) << "it was refused or stored, and has failed too";
+    if (f.acked && f.box != 0) {
         const Row &r = a.boxes.at(f.box).rows.at(f.uid);
         EXPECT_EQ(r.marker, marker);
         EXPECT_TRUE(r.gone == NEVER || !r.removals.empty() || !a.boxes.at(f.box).removals.empty()) << "it is lost";
@@ -281,9 +275,16 @@ void Ledger::count(const Account &a)
         EXPECT_EQ(a.fates.count(marker), 1u)
             << "mail " << marker << " is in account " << a.id << ", where nobody sent it";
     }
+    std::vector<uint64_t> missing;
     for (const auto &[marker, f] : a.fates) {
         count_mail(a, marker, f, rows[marker]);
+        if (f.acked && f.box == 0 && !f.given_up && rows[marker].empty()) {
+            missing.push_back(marker);
+        }
     }
+    /* No answer told where these are. One that was removed before anybody read it cannot be found. */
+    EXPECT_LE(missing.size(), unread(a)) << "account " << a.id << " has lost mail, and nobody is told: among "
+                                         << testing::PrintToString(missing);
 }
 
 } // namespace post

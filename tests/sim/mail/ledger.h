@@ -91,6 +91,7 @@ struct Box : Thing {
 struct Fate {
     bool acked = false;
     bool impossible = false; /* certainly refused, or never accepted by a node */
+    bool given_up = false;   /* somebody is told of its failure, or it is held */
     uint64_t box = 0;        /* where, when acknowledged */
     uint32_t uid = 0;
     unsigned copies_unsure = 0; /* copies of it that may or may not exist */
@@ -108,6 +109,7 @@ std::string record_of(const std::string &body);
 struct Account {
     uint64_t id = 0;
     uint32_t shard = 0;
+    bool small = false; /* its quota is soon used up, and its devices do nothing */
     std::map<uint64_t, Box> boxes;
     std::map<std::string, uint64_t> named; /* names that were once seen: no name is used twice */
     std::map<uint64_t, Fate> fates;        /* by marker */

@@ -11,6 +11,22 @@ constexpr uint64_t SEEDS = 6; /* five times as slow */
 constexpr uint64_t SEEDS = 30;
 #endif
 
+/* Runs with moves search for handoffs anyway, so they give mail up too. None of the first seeds has moves. One of them
+ * has handoffs, and is shorter for it. */
+post::PostOptions options_of(uint64_t seed)
+{
+    post::PostOptions o = post::swarm(seed);
+    if (seed == 5) {
+        o.ms /= 5;
+        o.packed_from_ms = 0;
+    }
+    if (seed == 5 || o.move_per_min > 0) {
+        post::refusals(&o);
+        o.srs_percent = 10;
+    }
+    return o;
+}
+
 TEST(MailSim, KeepsItsPromisesUnderRandomLoadAndFaults)
 {
     uint64_t only = post::env("PB_SIM_SEED", 0);
@@ -19,7 +35,7 @@ TEST(MailSim, KeepsItsPromisesUnderRandomLoadAndFaults)
     std::map<std::string, uint64_t> happened;
     for (uint64_t seed = only != 0 ? only : post::env("PB_SIM_FROM", 1); seed <= seeds && !HasFailure(); seed++) {
         SCOPED_TRACE("PB_SIM_SEED=" + std::to_string(seed));
-        post::PostOptions o = post::swarm(seed);
+        post::PostOptions o = options_of(seed);
         o.confirm_checks = post::env("PB_SIM_CONFIRM_CHECKS", 1) != 0;
         post::Post w(seed, o);
         w.run();
@@ -36,6 +52,10 @@ TEST(MailSim, KeepsItsPromisesUnderRandomLoadAndFaults)
         }
     }
     EXPECT_GT(acks, only != 0 ? 0u : 100u);
+    if (only == 0 && post::env("PB_SIM_SEEDS", 0) == 0) {
+        EXPECT_GT(happened["recipients given up"], 0u);
+        EXPECT_GT(happened["SRS senders kept"], 0u);
+    }
     for (const auto &[what, n] : happened) {
         if (post::env("PB_SIM_COUNTS", 0) != 0) {
             printf("%10llu %s\n", static_cast<unsigned long long>(n), what.c_str());

@@ -181,7 +181,8 @@ void Post::carry(cluster::Node *n, uint32_t shard, const struct store *s)
 
 void Post::carried(cluster::Node *n, uint32_t shard, const struct handoff_due &due, const Answer &a)
 {
-    bool refused = post.refusals && (a.status == ERR_NOTFOUND || (a.status == ERR_QUOTA && chance(30)));
+    bool refusable = post.refusals && due.method == METHOD_DELIVER; /* a SEND's target decides itself */
+    bool refused = refusable && (a.status == ERR_NOTFOUND || (a.status == ERR_QUOTA && chance(30)));
     if (a.status != OK && !refused) {
         bool temporary = a.status == ERR_NOT_LEADER || a.status == ERR_UNAVAILABLE || a.status == ERR_TIMEOUT ||
                          a.status == ERR_FULL || a.status == ERR_OVERLOAD || a.status == ERR_CLOSED ||

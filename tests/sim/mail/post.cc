@@ -10,6 +10,7 @@ namespace post
 {
 
 constexpr uint64_t HOUSEKEEPING_MS = 1000;
+constexpr uint64_t SMALL_QUOTA_MESSAGES = 5;
 
 Post::Post(uint64_t seed, const PostOptions &o) : World(seed, o), post(o), machines_(o.nodes)
 {
@@ -187,14 +188,17 @@ void Post::housekeep()
 
 void Post::prepare()
 {
-    for (uint32_t i = 0; i < options.shards * post.accounts; i++) {
+    const uint32_t usual = options.shards * post.accounts;
+    for (uint32_t i = 0; i < usual + (post.wide_percent > 0); i++) {
         auto a = std::make_unique<Account>();
         a->id = 1 + i;
-        a->shard = i % options.shards;
+        a->small = i == usual;
+        a->shard = a->small ? 1 : i % options.shards;
         for (unsigned k = 0; k < post.devices; k++) {
             auto d = std::make_unique<Device>();
             d->number = devices_.size();
             d->account = a.get();
+            d->next_at = a->small ? NEVER : 0;
             devices_.push_back(std::move(d));
         }
         accounts_[a->id] = std::move(a);
@@ -204,6 +208,7 @@ void Post::prepare()
         std::string name = "u" + std::to_string(id) + "@sim.test";
         op.account = id;
         op.name = mail::text(name);
+        op.quota_messages = a->small ? SMALL_QUOTA_MESSAGES : 0;
         CallRef c = call(devices_[(id - 1) * post.devices].get(), METHOD_ACCOUNT_CREATE, &op.base);
         c->done = [](const Answer &r, Span) { EXPECT_EQ(r.status, OK); };
         start(c);
@@ -319,11 +324,17 @@ void Post::read_everything(Account *a)
     }
 }
 
+/* Each recipient of mail that was acknowledged is stored, told or held. */
 void Post::check_end()
 {
+    const GivenUp failures = given_up();
+    check_given_up(&gone_, failures);
+    ledger.count(gone_);
+    check_srs_senders();
     for (auto &[id, a] : accounts_) {
         SCOPED_TRACE("account " + std::to_string(id));
         read_everything(a.get());
+        check_given_up(a.get(), failures);
         ledger.count(*a);
         for (const auto &[marker, f] : a->fates) {
             happened["mail acknowledged"] += f.acked;

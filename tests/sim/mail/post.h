@@ -6,17 +6,21 @@
 
 #include "../cluster/cluster.h"
 #include "../cluster/node.h"
+#include "given_up.h"
 #include "ledger.h"
 #include "proto/rpc/method.h"
 #include "storage/apply/fsm.h"
 #include "storage/apply/housekeeping.h"
 #include "storage/apply/mover.h"
+#include "storage/queue/parcel.h"
 #include "tests/support/packed_mail.hh"
 
 struct ProtobufCMessage;
 
 namespace post
 {
+
+constexpr uint64_t WALL_MS = 1700000000000; /* of the frontends, when a run begins */
 
 struct PostOptions : cluster::Options {
     unsigned accounts = 2;   /* of each shard */
@@ -41,6 +45,8 @@ struct PostOptions : cluster::Options {
     bool handoffs = false;       /* entries make them even when no account moves */
     bool full_mailboxes = false; /* handoffs may have to wait for room */
     bool refusals = false;       /* handoffs may be refused for good, and stop waiting for room */
+    int wide_percent = 0;        /* of the deliveries: to several shards, a small mailbox and a user who is gone */
+    int srs_percent = 0;         /* of the writes of mail: a sender is kept for SRS */
     uint64_t packed_from_ms = 0; /* until then the cluster is one level below LEVEL_PACKED */
 };
 
@@ -201,7 +207,13 @@ class Post : public cluster::World
     void confirmed(cluster::Node *n, const CallRef &c, const Reply &reply, std::function<void()> then);
     enum err read(cluster::Node *n, const Call &c, Answer *out);
 
+    /* given_up.cc */
+    void each_parcel(uint32_t shard, uint64_t account,
+                     const std::function<void(const struct parcel_row &, const Pb__QueueParcel &)> &see);
+    GivenUp given_up();
+
     /* device.cc: what devices do */
+    bool sometimes(int percent);
     virtual void use(Device *d);
 
   private:
@@ -227,6 +239,17 @@ class Post : public cluster::World
     void fetch(Device *d, Box *b);
     void body(Device *d, Box *b);
     void list(Device *d);
+
+    /* given_up.cc */
+    void deliver_widely(Device *d);
+    void check_given_up(Account *a, const GivenUp &all);
+    Account gone_; /* no shard has it */
+
+    /* srs_senders.cc */
+    enum class SrsSender { UNKNOWN, SHORT, LASTING };
+    void keep_srs_sender(Device *d);
+    void check_srs_senders();
+    std::map<std::string, SrsSender> srs_senders_; /* by token */
 
     /* answers.cc: what their answers tell the ledger */
     void delivered(const std::vector<Account *> &to, uint64_t marker, const Answer &a, Span s);

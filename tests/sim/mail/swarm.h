@@ -84,6 +84,17 @@ inline PostOptions swarm(uint64_t seed)
     return o;
 }
 
+/* Mail that storage has to give up. Handoffs need two shards beside the directory. */
+inline void refusals(PostOptions *o)
+{
+    if (o->shards < 3) {
+        o->accounts = (o->accounts * o->shards + 2) / 3;
+        o->shards = 3;
+    }
+    o->handoffs = o->full_mailboxes = o->refusals = true;
+    o->wide_percent = 40;
+}
+
 /* A high load and many changes of leaders, for bugs that must be found within a few seeds. */
 inline PostOptions fierce(uint64_t seed)
 {

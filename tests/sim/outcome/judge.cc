@@ -1,20 +1,20 @@
 /* What the accounts hold at the end, against what the frontends were told. */
 #include "../storage/wire.h"
 #include "scripted.h"
-#include "storage/queue/parcel.h"
 
 namespace scripted
 {
 
 using Trace = std::multiset<std::string>;
 
-/* What one message may leave in an account, apart from a reply. */
-const Trace FILED = {"Edited", "INBOX", "Lists/all", "redirect"};
-const Trace OVER = {"Edited", "Over"};
-const Trace DUPLICATE = {"Edited", "Duplicates"};
+/* What one message may leave in an account, apart from its parts. */
+const Trace FILED = {"INBOX", "Lists/all", "redirect"};
+const Trace OVER = {"Over"};
+const Trace DUPLICATE = {"Duplicates"};
 
-static Trace without_reply(Trace trace)
+static Trace own_outcome(Trace trace)
 {
+    trace.erase("Edited");
     trace.erase("reply");
     return trace;
 }
@@ -53,41 +53,59 @@ void Scripted::find_copies(uint64_t account, Traces *traces)
 /* A mail's address says what it is, and its domain of which message. */
 void Scripted::find_mails(uint64_t account, Traces *traces)
 {
-    uint32_t shard = where(*accounts_[account], nullptr);
-    cluster::Node *n = leader_of(shard);
-    struct store s = {};
-    struct parcel p;
-    struct arena arena;
-    ASSERT_EQ(volume_state_prefix(n->volume, {shard}, s.prefix), OK);
-    ASSERT_EQ(kv_begin(n->kv, false, &s.t), OK);
-    arena_init(&arena, SIZE_MAX / 2);
-    for (struct parcel_id from = {{account}, 0, 0}; parcel_next(&s, from, &p) == OK; from.number = p.id.number + 1) {
-        Pb__QueueParcel *content = nullptr;
-        EXPECT_EQ(parcel_unpack(&p, &arena, &content), OK);
-        std::string address = content->rcpts[0]->address;
-        (*traces)[std::stoull(content->domain)].insert(address.substr(0, address.find('@')));
-        from.email = p.id.email;
-    }
-    arena_fini(&arena);
-    kv_abort(s.t);
+    each_parcel(where(*accounts_[account], nullptr), account, [&](const struct parcel_row &, const Pb__QueueParcel &p) {
+        std::string address = p.rcpts[0]->address;
+        (*traces)[std::stoull(p.domain)].insert(address.substr(0, address.find('@')));
+    });
 }
 
-/* Every recipient has one whole outcome of the message with its parts, or nobody has anything of it. */
+/* The message and its edited copy each wait for room by themselves. A try that arrives late may still store what has
+ * been given up. */
+void Scripted::judge_recipient(const Message &m, uint64_t account, Trace trace)
+{
+    SCOPED_TRACE("account " + std::to_string(account) + " has " + testing::PrintToString(trace));
+    auto is_told = [&](const char *body) {
+        auto found = given_up_.find(address_of(body, m.number, account));
+        if (found == given_up_.end()) {
+            return false;
+        }
+        EXPECT_TRUE(found->second == post::failure_of(false, account == STRANGER ? 0 : account)) << body;
+        EXPECT_TRUE(account == STRANGER || limited_.count(account) > 0) << body << " has failed without a cause";
+        given_up_.erase(found);
+        return true;
+    };
+    if (m.discarding.count(account) > 0) {
+        EXPECT_EQ(trace, Trace{}) << "its script has discarded the message";
+        happened["recipients who discard"]++;
+        return;
+    }
+    Trace own = own_outcome(trace);
+    bool told = is_told("own");
+    EXPECT_TRUE(own == FILED || own == OVER || own == DUPLICATE || (own.empty() && told)) << "and nobody is told";
+    if (account != STRANGER) {
+        told = is_told("edited");
+        EXPECT_TRUE(trace.count("Edited") == 1 || (trace.count("Edited") == 0 && told)) << "and nobody is told";
+    }
+}
+
+/* Every recipient has an end of the message and of its parts, or nobody has anything of it. */
 void Scripted::judge_message(const Message &m, std::map<uint64_t, Traces> *found)
 {
     SCOPED_TRACE("message " + std::to_string(m.number));
-    bool taken = m.fate == Message::UNKNOWN ? (*found)[m.accounts[0]].count(m.number) > 0 : m.fate == Message::TAKEN;
+    bool seen = (*found)[m.accounts[0]].count(m.number) + given_up_.count(m.entry.to[0].address) > 0;
+    bool taken = m.fate == Message::UNKNOWN ? seen : m.fate == Message::TAKEN;
     happened["messages taken"] += taken;
     happened["messages of unknown fate"] += m.fate == Message::UNKNOWN;
     for (const auto &[account, traces] : *found) {
         Trace trace = traces.count(m.number) > 0 ? traces.at(m.number) : Trace{};
         if (taken && std::count(m.accounts.begin(), m.accounts.end(), account) > 0) {
-            trace = without_reply(trace);
-            EXPECT_TRUE(trace == FILED || trace == OVER || trace == DUPLICATE)
-                << "account " << account << " has " << testing::PrintToString(trace);
+            judge_recipient(m, account, trace);
         } else {
             EXPECT_EQ(trace, Trace{}) << "account " << account << " has what it has not taken";
         }
+    }
+    if (taken && m.entry.to.back().account == STRANGER) {
+        judge_recipient(m, STRANGER, {});
     }
 }
 
@@ -99,7 +117,9 @@ void Scripted::judge_account(uint64_t account, const Traces &traces)
     std::map<unsigned, size_t> replies; /* by sender */
     uint32_t redirects = 0;
     for (const auto &[number, trace] : traces) {
-        firsts[messages_.at(number).topic] += without_reply(trace) != DUPLICATE;
+        if (!own_outcome(trace).empty()) { /* what is given up leaves no mark */
+            firsts[messages_.at(number).topic] += own_outcome(trace) != DUPLICATE;
+        }
         replies[messages_.at(number).sender] += trace.count("reply");
         redirects += static_cast<uint32_t>(trace.count("redirect"));
         happened["duplicates seen"] += trace.count("Duplicates");
@@ -132,9 +152,12 @@ void Scripted::check_end()
         judge_account(id, found[id]);
         happened["accounts that ended elsewhere"] += where(*a, nullptr) != a->shard;
     }
+    given_up_ = given_up();
     for (const Message &m : messages_) {
         judge_message(m, &found);
     }
+    EXPECT_TRUE(given_up_.empty()) << given_up_.begin()->first
+                                   << " has failed, though it was not taken or is discarded";
     happened["nodes killed"] = counts.crashes;
     happened["elections"] = counts.elections;
     happened["backups restored"] = counts.backups;

@@ -59,8 +59,10 @@ TEST(OutcomeSim, EachIsDoneExactlyOnceWhileAccountsMoveAndMailboxesFillUp)
         o.call_loss_percent = 3;
         return o;
     });
-    for (const char *what : {"moves begun", "outcomes that waited for room", "duplicates seen",
-                             "messages beyond the count", "messages abandoned after their parts"}) {
+    for (const char *what :
+         {"moves begun", "outcomes that waited for room", "duplicates seen", "messages beyond the count",
+          "messages abandoned after their parts", "recipients who discard", "recipients whose owner is told",
+          "recipients held as undeliverable"}) {
         EXPECT_GT(happened[what], 0u) << what;
     }
 }

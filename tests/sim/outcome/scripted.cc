@@ -8,7 +8,6 @@ namespace scripted
 
 using namespace outcome_requests;
 
-constexpr uint64_t STRANGER = 9999;
 constexpr uint32_t DAY_S = 24 * 3600;
 constexpr uint64_t LIFT_STEP_MS = 1000;
 
@@ -21,7 +20,7 @@ Options on_cluster(const post::PostOptions &cluster)
     o.pause_ms = 1200;
     o.converge_ms = 240000;
     o.handoffs = true;
-    o.full_mailboxes = true;
+    o.full_mailboxes = o.refusals = true;
     o.packed_from_ms = 0;
     return o;
 }
@@ -49,11 +48,12 @@ void Scripted::clients()
 {
     Post::clients();
     if (!quiet() && per_min(script_.quota_per_min)) {
-        limited_ = true;
-        set_quota(devices_[below(devices_.size())].get(), chance(50) ? 0 : 1 + below(40));
+        post::Device *d = devices_[below(devices_.size())].get();
+        limited_.insert(d->account->id);
+        set_quota(d, chance(50) ? 0 : 1 + below(40));
     }
     /* Again while handoffs are left, since an older request may arrive late. */
-    if (quiet() && limited_ && moving_ && now() % LIFT_STEP_MS == 0) {
+    if (quiet() && !limited_.empty() && moving_ && now() % LIFT_STEP_MS == 0) {
         for (auto &d : devices_) {
             set_quota(d.get(), 0);
         }
@@ -92,12 +92,18 @@ void Scripted::address(Message *m)
         uint32_t shard = chance(50) ? where(*accounts_[id], nullptr) : 0;
         shard = shard == 0 ? accounts_[id]->shard : shard;
         m->shard = id == m->accounts[0] ? shard : m->shard;
+        Verdict verdict = filing(m->number, m->topic, script_.redirects_max);
+        if (id != m->accounts[0] && chance(script_.discard_percent)) {
+            m->discarding.insert(id);
+            verdict = {};
+        }
         m->entry.to.push_back(
-            {id, outcome(filing(m->number, m->topic, script_.redirects_max)), {}, shard == m->shard ? 0 : shard});
+            {id, outcome(verdict), {}, shard == m->shard ? 0 : shard, address_of("own", m->number, id)});
     }
     if (chance(script_.stranger_percent)) {
-        m->entry.to.push_back({STRANGER});
+        m->entry.to.push_back({STRANGER, {}, {}, 0, address_of("own", m->number, STRANGER)});
     }
+    m->entry.origin_flags = QUEUE_FLAG_FORWARDED | QUEUE_FLAG_NO_DSN;
     m->entry.method = chance(30) ? METHOD_SEND : METHOD_DELIVER;
 }
 
@@ -113,6 +119,7 @@ void Scripted::use(post::Device *d)
                          static_cast<unsigned>(below(script_.senders)),
                          d,
                          0,
+                         {},
                          {},
                          {}});
     address(&messages_.back());
@@ -148,16 +155,24 @@ void Scripted::send_part(Message *m, size_t part)
     for (size_t i = 0; i < m->entry.to.size(); i++) {
         To &to = m->entry.to[i];
         uint32_t shard = to.shard == 0 ? m->shard : to.shard;
+        if (m->discarding.count(to.account) > 0) {
+            continue;
+        }
         if (to.account == STRANGER && part == i + 1) {
             d.to.push_back({m->accounts[0], outcome({{{"Never", true}}}), {}, shard});
         } else if (part == i + 1) {
             d.to.push_back({to.account, outcome(vacation(m->number, m->sender)), {}, shard});
         } else if (to.account != STRANGER && part == 0) {
-            d.to.push_back({to.account, outcome({{{"Edited", true}}}), {}, shard});
+            d.to.push_back(
+                {to.account, outcome({{{"Edited", true}}}), {}, shard, address_of("edited", m->number, to.account)});
         } else {
             continue;
         }
         naming.push_back(&to);
+    }
+    if (naming.empty()) {
+        send_part(m, part + 1);
+        return;
     }
     request(m, d, [this, m, part, naming](const post::Answer &a) {
         if (a.status != OK) {

@@ -3,9 +3,11 @@
  *   - A message whose topic the account has seen goes to Duplicates.
  *   - Another one goes to INBOX and Lists/all and is redirected. Beyond a number of redirects it goes to Over instead.
  *   - One part brings an edited copy for Edited. Another brings a vacation reply, once for each sender.
+ *   - Now and then it discards the message, and does nothing else.
  *
  * No relay runs, so all mails stay in the queue. At the end the accounts must hold exactly what that script gives for
- * some order of the messages that were taken. */
+ * some order of the messages that were taken. Only what has found its mailbox full may be missing, and then its owner
+ * must be told. The mail of a recipient who does not exist must be held. */
 #ifndef TESTS_SIM_OUTCOME_SCRIPTED_H
 #define TESTS_SIM_OUTCOME_SCRIPTED_H
 
@@ -23,6 +25,7 @@ struct Options : post::PostOptions {
     uint32_t redirects_max = 8; /* of an account */
     int abandon_percent = 5;    /* the frontend dies between the parts and the delivery */
     int stranger_percent = 20;  /* the message has a recipient too who does not exist, and he has a part */
+    int discard_percent = 10;   /* of the recipients beside the first */
     int quota_per_min = 0;      /* a mailbox becomes full, or gets room */
 };
 
@@ -42,7 +45,8 @@ class Scripted : public post::Post
         post::Device *device;
         uint32_t shard;                   /* of its entries */
         std::vector<uint64_t> accounts;   /* its real recipients; the first is its home */
-        outcome_requests::Delivery entry; /* has these first */
+        std::set<uint64_t> discarding;    /* those of them whose script discards it */
+        outcome_requests::Delivery entry; /* has the real recipients first */
         enum { UNKNOWN, TAKEN, REFUSED } fate = REFUSED;
     };
     /* What an account has of each message: the names of mailboxes, "redirect" and "reply". */
@@ -62,13 +66,23 @@ class Scripted : public post::Post
     post::Answer read_now(uint64_t account, enum method m, const ProtobufCMessage *op);
     void find_copies(uint64_t account, Traces *traces);
     void find_mails(uint64_t account, Traces *traces);
+    void judge_recipient(const Message &m, uint64_t account, std::multiset<std::string> trace);
     void judge_message(const Message &m, std::map<uint64_t, Traces> *found);
     void judge_account(uint64_t account, const Traces &traces);
 
     const Options script_;
     std::deque<Message> messages_; /* by number */
-    bool limited_ = false;         /* some account has had a quota */
+    std::set<uint64_t> limited_;   /* the accounts that have had a quota */
+    post::GivenUp given_up_;       /* at the end */
 };
+
+constexpr uint64_t STRANGER = 9999;
+
+/* body: "own" for the message itself, else the name of a part. */
+inline std::string address_of(const char *body, uint64_t message, uint64_t account)
+{
+    return std::string(body) + "." + std::to_string(message) + ".u" + std::to_string(account) + "@sim.test";
+}
 
 inline std::string topic_key(unsigned topic)
 {

@@ -204,6 +204,16 @@ TEST(Planted, AMoveWhoseFenceLetsWritesPassIsFound)
     });
 }
 
+TEST(Planted, ARefusedHandoffThatGoesWithoutANoticeIsFound)
+{
+    must_be_the_cause(PLANT_HANDOFF_UNTOLD, Faults(post::refusals));
+}
+
+TEST(Planted, AStrangersMailThatIsGivenUpInSilenceIsFound)
+{
+    must_be_the_cause(PLANT_OWNER_UNTOLD, Faults(post::refusals));
+}
+
 TEST(Planted, WithoutABugNothingIsFound)
 {
     for (uint64_t seed = 1; seed <= 3 && !HasFailure(); seed++) {
@@ -323,6 +333,16 @@ TEST(PlantedInOutcomes, AChoiceWithoutALookAtTheMarksIsFound)
 TEST(PlantedInOutcomes, APartOfARefusedRecipientThatIsWokenIsFound)
 {
     must_be_found_in_outcomes(PLANT_PART_UNASKED, [](scripted::Options *) {});
+}
+
+TEST(PlantedInOutcomes, ACopyThatHasWaitedInVainAndGoesWithoutANoticeIsFound)
+{
+    must_be_found_in_outcomes(PLANT_HANDOFF_UNTOLD, [](scripted::Options *o) { o->quota_per_min = 120; });
+}
+
+TEST(PlantedInOutcomes, AMissingRecipientsMailThatIsNotHeldIsFound)
+{
+    must_be_found_in_outcomes(PLANT_OWNER_UNTOLD, [](scripted::Options *) {});
 }
 
 } // namespace

@@ -1,5 +1,4 @@
 /* Mail comes into the queue: users submit it, accounts and aliases forward it, and mailboxes refuse it. */
-#include "proto/rpc/level.h"
 #include "sending.h"
 #include "storage/apply/short_notice.h"
 
@@ -13,12 +12,6 @@ constexpr uint64_t SHORT_MS = 8000; /* of short lives, and of the time to a warn
 constexpr int UNKNOWN_SITE_PERCENT = 10;
 constexpr int LARGE_PERCENT = 3;
 constexpr int SENT_COPY_PERCENT = 10;
-
-/* Draws nothing for what a run does not have, or the cluster's level does not. */
-bool Sending::sometimes(int percent)
-{
-    return percent > 0 && level() >= LEVEL_NOTICES && chance(percent);
-}
 
 void Sending::use(post::Device *d)
 {

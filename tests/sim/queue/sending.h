@@ -108,7 +108,6 @@ class Sending : public post::Post
     /* senders.cc */
     void use(post::Device *d) override;
     Pb__QueueParcel *make_parcel(Parts *parts, const std::string &id, const std::string &domain, bool dsn);
-    bool sometimes(int percent);
     std::string make_letter(uint64_t sender, bool proven);
     Pb__QueueMail *make_mail(Parts *parts, uint64_t sender, bool proven);
     post::CallRef send_call(post::Device *d, uint32_t shard, uint64_t account, Pb__OpSend op, const std::string &body);

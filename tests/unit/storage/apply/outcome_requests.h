@@ -126,6 +126,8 @@ struct To {
     std::optional<std::string> outcome = {};
     std::vector<uint64_t> parts = {};
     uint32_t shard = 0; /* not 0: it is in a handoff to that shard */
+    std::string address = "user@example.test";
+    uint32_t notify = QUEUE_NOTIFY_NEVER;
 };
 
 struct Delivery {
@@ -136,6 +138,7 @@ struct Delivery {
     bool wait = true;        /* copies for full mailboxes may */
     uint64_t release_ms = 0; /* of a SEND */
     uint64_t staged_index = 0;
+    uint32_t origin_flags = 0; /* of a DELIVER; 0: it has neither an origin nor a sender */
 };
 
 template <class Op> Pb__Handoff *handoff_to(Parts &parts, Op *op, uint32_t shard)
@@ -163,8 +166,8 @@ template <class Op> void fill_delivery(Parts &parts, Op *op, const Delivery &d, 
         Pb__Recipient *r = h == nullptr ? parts.add(op->recipients, op->n_recipients, pb__recipient__init)
                                         : parts.add(h->recipients, h->n_recipients, pb__recipient__init);
         r->account = to.account;
-        r->address = const_cast<char *>("user@example.test");
-        r->notify = QUEUE_NOTIFY_NEVER;
+        r->address = chars(to.address);
+        r->notify = to.notify;
         r->has_outcome = to.outcome.has_value();
         r->outcome = to.outcome ? binary(*to.outcome) : r->outcome;
         r->parts = const_cast<uint64_t *>(to.parts.data());
@@ -183,6 +186,11 @@ inline std::string delivery_op(const Delivery &d, size_t size, const std::string
         Pb__OpDeliver op = PB__OP_DELIVER__INIT;
         fill_delivery(parts, &op, d, size, record);
         op.dormant = d.dormant;
+        if (d.origin_flags != 0) {
+            op.origin = parts.make(pb__origin__init);
+            op.origin->flags = d.origin_flags;
+            op.reverse_path = const_cast<char *>("sender@far.test");
+        }
         return wire(op.base);
     }
     Pb__OpSend op = PB__OP_SEND__INIT;
