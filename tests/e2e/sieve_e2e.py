@@ -289,7 +289,7 @@ class Sending(SieveCase):
         user = self.ruled(f'require "editheader"; addheader "X-Note" "seen"; redirect "{target}";')
         self.submission(colleague).sendmail(colleague, [user, colleague], note(user, author=colleague, body="Grüße\r\n"))
         left, = self.left(target)
-        self.assertEqual((left.sender, left.parameters["BODY"], self.where(user)), (colleague, "8BITMIME", {}))
+        self.assertEqual((left.sender, left.data.isascii(), self.where(user)), (colleague, True, {}))
         self.assertIn(b"X-Note: seen\r\n", left.data)
         self.assertTrue(verify([left.data], self.keys)[0])
 
