@@ -43,7 +43,7 @@ struct search_key;
 struct search_budget {
     struct clock *clock;
     uint64_t end_ms;      /* monotonic: the run ends and says where to continue */
-    uint64_t hard_ms;     /* a run that has not finished its first message by then fails: ERR_LIMIT */
+    uint64_t hard_ms;     /* a first message that lasts longer, and than its size allows for, is ERR_LIMIT */
     uint64_t deadline_ms; /* nobody waits any more: ERR_TIMEOUT */
 };
 

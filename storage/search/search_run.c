@@ -5,6 +5,7 @@
 
 #define COST_RECORD 4
 #define COST_HEADER 32
+#define HARD_MS_PER_MIB UINT64_C(50) /* four times what dense HTML takes */
 
 enum err search_spend(struct search *s, unsigned cost)
 {
@@ -42,6 +43,9 @@ static enum err match_deep(struct search *s, struct email_reader *emails, struct
         TRY(search_eval(s, m, SEARCH_HEADER, out));
     }
     if (*out == SEARCH_UNKNOWN) {
+        if (!s->progress) {
+            s->budget.hard_ms += (HARD_MS_PER_MIB * m->row->size) >> 20;
+        }
         TRY(search_scan(s, m));
         TRY(search_eval(s, m, SEARCH_END, out));
     }

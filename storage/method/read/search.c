@@ -9,7 +9,7 @@
 
 #define BUDGET_MS_DEFAULT 300
 #define BUDGET_MS_MAX 800
-/* A read transaction is shorter than a second. */
+/* A read transaction is shorter than a second, unless one large message takes longer. */
 #define HARD_MS 900
 
 static uint64_t at_most(uint64_t a, uint64_t b)

@@ -51,6 +51,20 @@ TEST_F(SearchRun, a_first_message_that_takes_too_long_fails_and_one_nobody_waits
     EXPECT_EQ(OK, run(flags(0, 0), 0, l).status);
 }
 
+TEST_F(SearchRun, a_large_message_gets_time_for_its_size)
+{
+    add(letter(std::string(2 << 20, 'x')));
+    clock.step = 1;
+    ASSERT_EQ(OK, run(text(OP(BODY), "y")).status);
+    uint64_t needed_ms = clock.looks;
+    ASSERT_GT(needed_ms, 110u);
+    Limits l;
+    l.hard_ms = needed_ms - 90;
+    EXPECT_EQ(OK, run(text(OP(BODY), "y"), 0, l).status);
+    l.hard_ms = needed_ms - 110;
+    EXPECT_EQ(ERR_LIMIT, run(text(OP(BODY), "y"), 0, l).status);
+}
+
 /* The deadline of the call was not looked at. */
 TEST_F(SearchRun, the_method_stops_at_the_deadline_of_the_call)
 {
