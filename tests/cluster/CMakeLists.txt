@@ -4,13 +4,17 @@ if(PB_FUZZ OR PB_SANITIZE STREQUAL "thread")
 endif()
 find_package(Python3 REQUIRED COMPONENTS Interpreter)
 
-# pb_cluster(NAME TIMEOUT_S [LONG]): a ctest cluster_NAME that runs NAME.py. LONG: only in `tests/run.sh long`.
+# pb_cluster(NAME TIMEOUT_S [LONG] [RUN script word...]): a ctest cluster_NAME that runs NAME.py, or what RUN says. LONG: only in `tests/run.sh long`.
 function(pb_cluster name timeout_s)
+  cmake_parse_arguments(A "LONG" "" "RUN" ${ARGN})
+  if(NOT A_RUN)
+    set(A_RUN ${name}.py)
+  endif()
   set(labels full cluster)
-  if(LONG IN_LIST ARGN)
+  if(A_LONG)
     set(labels long)
   endif()
-  add_test(NAME cluster_${name} COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/${name}.py)
+  add_test(NAME cluster_${name} COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/${A_RUN})
   set_tests_properties(cluster_${name} PROPERTIES LABELS "${labels}" TIMEOUT ${timeout_s} PROCESSORS 2 SKIP_RETURN_CODE 77
     ENVIRONMENT "PB_BIN=$<TARGET_FILE:pillarbox>;PYTHONDONTWRITEBYTECODE=1;PYTHONPATH=${CMAKE_SOURCE_DIR}/tests/support")
 endfunction()
@@ -23,7 +27,7 @@ pb_cluster(crash_powercut 300)
 pb_cluster(crash_full 300)
 pb_cluster(crash_ioerror 500)
 pb_cluster(queue_large 300 LONG)
-# Three or five storage nodes and two frontends: one cluster at a time, since it has addresses of its own.
+# Three or five storage nodes and two frontends: one cluster at a time on each of two sets of addresses.
 pb_cluster(nodes_faults 900)
 pb_cluster(nodes_five 600 LONG)
 pb_cluster(nodes_drain 600)
@@ -38,8 +42,13 @@ pb_cluster(nodes_logins 600 LONG)
 pb_cluster(nodes_queue 300)
 pb_cluster(nodes_index 300 LONG)
 pb_cluster(queue_kill9 900)
+pb_cluster(queue_kill9_20000 900 LONG RUN queue_kill9.py 20000)
 pb_cluster(queue_shared 400)
 pb_cluster(sieve_kill9 400)
+set(second cluster_accounts_move cluster_backup_restore cluster_nodes_health cluster_nodes_limits cluster_nodes_logins cluster_nodes_queue
+  cluster_queue_kill9 cluster_queue_kill9_20000 cluster_queue_shared cluster_sieve_kill9)
 set_tests_properties(cluster_nodes_faults cluster_nodes_five cluster_nodes_drain cluster_nodes_grow cluster_nodes_limits cluster_nodes_undelete cluster_nodes_upgrade
   cluster_backup_restore cluster_accounts_move cluster_nodes_health cluster_nodes_logins cluster_nodes_queue cluster_queue_kill9 cluster_queue_shared
   cluster_nodes_index cluster_sieve_kill9 PROPERTIES RESOURCE_LOCK cluster_net)
+set_tests_properties(${second} PROPERTIES RESOURCE_LOCK cluster_net_second)
+set_property(TEST ${second} APPEND PROPERTY ENVIRONMENT PB_CLUSTER_NET=127.0.78 PB_CLUSTER_PORTS=16000)

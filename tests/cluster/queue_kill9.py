@@ -12,7 +12,7 @@ from collections import Counter
 from nodes_rig import SHARDS
 from queue_rig import QueueRig, wait_until
 
-LETTERS = 20000
+LETTERS = 6000
 ROUNDS = 5
 CONNECTIONS = 20
 UNREPORTED_MAX = 64  # of a shard

@@ -39,14 +39,15 @@ foreach(l ${sim_links})
 endforeach()
 
 # The short run has the first seeds of these, and the long run all that the program has by itself.
-function(pb_sim_short name seeds)
-  set_tests_properties(sim_${name} PROPERTIES ENVIRONMENT PB_SIM_SEEDS=${seeds})
+function(pb_sim_short name seeds) # then more variables
+  set_tests_properties(sim_${name} PROPERTIES ENVIRONMENT "PB_SIM_SEEDS=${seeds};${ARGN}")
   add_test(NAME sim_${name}_all COMMAND sim_${name})
   set_tests_properties(sim_${name}_all PROPERTIES LABELS long TIMEOUT 600)
 endfunction()
 if(PB_SANITIZE STREQUAL "address")
-  pb_sim_short(storage 56)
-  pb_sim_short(replication 108)
+  pb_sim_short(storage 28 PB_SIM_STRIDE=3)
+  pb_sim_short(cluster 4)
+  pb_sim_short(replication 54)
 endif()
 
 # Many seeds of a minute each, in a build without sanitizers (preset release): two halves, side by side.

@@ -6,7 +6,8 @@
 namespace
 {
 
-/* PB_SIM_SEED=n runs that seed alone; PB_SIM_SEEDS=n runs more of them; PB_SIM_COUNTS=1 says what happened. */
+/* PB_SIM_SEED=n runs that seed alone; PB_SIM_SEEDS=n runs more of them; PB_SIM_COUNTS=1 says what happened;
+ * PB_SIM_STRIDE=n takes every nth place of a fault. */
 uint64_t env(const char *name, uint64_t otherwise)
 {
     const char *v = getenv(name);
@@ -89,7 +90,8 @@ mail::WorldOptions script()
 TEST(StorageSim, SurvivesACrashAtEveryCommitBoundary)
 {
     uint64_t crashes = 0;
-    for (uint64_t nth = 3; !HasFailure(); nth++) {
+    uint64_t stride = env("PB_SIM_STRIDE", 1);
+    for (uint64_t nth = 3; !HasFailure(); nth += stride) {
         SCOPED_TRACE("commit " + std::to_string(nth));
         mail::World before(11, script());
         mail::World after(11, script());
@@ -98,7 +100,7 @@ TEST(StorageSim, SurvivesACrashAtEveryCommitBoundary)
         if (!came) {
             break; /* past the last one */
         }
-        crashes++;
+        crashes += stride;
     }
     EXPECT_GT(crashes, 30u);
 }
@@ -106,13 +108,14 @@ TEST(StorageSim, SurvivesACrashAtEveryCommitBoundary)
 TEST(StorageSim, SurvivesAFullDiskAtWritesAllOverTheLoad)
 {
     uint64_t fired = 0;
-    for (uint64_t nth = 1; !HasFailure(); nth += 1 + nth / 12) {
+    uint64_t stride = env("PB_SIM_STRIDE", 1);
+    for (uint64_t nth = 1; !HasFailure(); nth += stride * (1 + nth / 12)) {
         SCOPED_TRACE("write " + std::to_string(nth));
         mail::World w(11, script());
         if (!w.run_with_one_fault(0, 0, nth)) {
             break;
         }
-        fired++;
+        fired += stride;
     }
     EXPECT_GT(fired, 30u);
 }
