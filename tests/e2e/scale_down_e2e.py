@@ -138,7 +138,12 @@ class StatefulSet(unittest.TestCase):
         def settled():
             r = self.pods[0].ctl("shard", "status", "--json")
             return r.returncode == 0 and {sum(s["voter"] for s in shard["servers"]) for shard in json.loads(r.stdout)} == {voters or n}
-        eventually(lambda: self.states() == ["member"] * n and settled(), f"{n} members")
+        try:
+            eventually(lambda: self.states() == ["member"] * n and settled(), f"{n} members")
+        except AssertionError:
+            print(self.pods[0].ctl("node", "list").stdout, self.pods[0].ctl("shard", "status").stdout)
+            print("\n".join(f"[{pod.name}]\n{pod.process.log()[-3000:]}" for pod in self.pods))
+            raise
 
     def ended(self, hook, status):
         out = hook.communicate(timeout=HOOK_S)[0]

@@ -93,7 +93,8 @@ static enum err undo_send(const struct config *c)
     SCOPED_BUF(why, TEXT_BYTES_MAX);
     snprintf(url, sizeof(url), "ipc://%s/ctl.sock", c->data_dir);
     TRY(node_dir_read(c->data_dir, &id, &why));
-    TRY(rpc_client_open(&(struct rpc_client_config){.url = url, .inflight_max = 1}, &client, &why));
+    const struct rpc_client_config cfg = {.url = url, .inflight_max = 1, .between_nodes = true};
+    TRY(rpc_client_open(&cfg, &client, &why));
     enum err e = undo_call(client, id.node);
     rpc_client_close(client);
     return e;
