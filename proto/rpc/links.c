@@ -52,6 +52,7 @@ static void out_up(void *user)
         nng_msg_free(m);
     }
     o->ready = ready;
+    o->ready_ms = clock_mono_ms(clock_system());
     (void)pthread_mutex_unlock(&o->mutex);
     if (ready) {
         peer_tell(o, to, true);
@@ -112,6 +113,7 @@ enum err links_dial(struct links_node *n, const char *address)
         return OK;
     }
     enum err e = lanes_turn(n, address);
+    links_ip_restart(n);
     n->address[0] = '\0';
     if (e != OK) {
         return e;
@@ -168,6 +170,7 @@ static enum err place_reuse(struct rpc_links *l, struct node_id id, struct links
         TRY(links_dial(n, NULL));
         memset(n->in, 0, sizeof(n->in));
         n->told = false;
+        n->ip = (struct rpc_ip){""};
         __atomic_store_n(&n->id, id.v, __ATOMIC_RELEASE);
         *out = n;
         return OK;

@@ -9,6 +9,8 @@
  * A receiver holds at most 4 MiB of frames of a peer and lane; then it stops reading there until some are released. If
  * the peer accepts nothing that we send for silence_ms, the connection is given up, whether the peer is dead or slow.
  *
+ * While a node's name does not lead to it, it is also dialed at the IP address that its own connections come from.
+ *
  * Threads: every function from any thread; open, stop and close from one. Callbacks run on I/O threads: they must only
  * hand over, and not call stop or close. */
 #ifndef PROTO_RPC_LINKS_H
@@ -19,6 +21,7 @@
 #include "proto/base/buf.h"
 #include "proto/base/id.h"
 #include "proto/base/queue.h"
+#include "proto/rpc/address.h"
 
 #ifdef __cplusplus
 extern "C" {
@@ -85,6 +88,13 @@ MUST_CHECK enum err rpc_links_send(struct rpc_links *l, struct node_id to, enum 
 
 /* Whether the control connection that we dialed is up. */
 bool rpc_links_is_up(struct rpc_links *l, struct node_id node);
+
+/* Where the node's control connection comes from; empty without one. */
+struct rpc_ip rpc_links_heard_ip(struct rpc_links *l, struct node_id node);
+/* Another node hears it from there. That address is tried unless we hear it ourselves. */
+void rpc_links_suggest_ip(struct rpc_links *l, struct node_id node, const struct rpc_ip *ip);
+/* Where the node has accepted our control connection; empty if that is down, or was dialed by name. */
+struct rpc_ip rpc_links_dialed_ip(struct rpc_links *l, struct node_id node);
 
 #ifdef __cplusplus
 }

@@ -11,6 +11,7 @@
 #define EVENTS_MAX 64
 #define ACCEPT_RETRY_MS 100
 #define HELLO_TICK_MS 500
+#define IP_TICK_MS 200
 /* How long an epoch counts after its connection: longer than a dead connection can still deliver. */
 #define EPOCH_KEEP_MS 60000
 #define FRAME_COST 128 /* of a frame, besides its bytes */
@@ -22,6 +23,7 @@ struct links_accepted {
     struct rpc_stream *stream;
     struct links_node *peer; /* NULL: a stranger, no hello yet */
     enum rpc_lane lane;
+    struct rpc_ip ip;
     uint64_t hello_until_ms;
     bool closed;
 };
@@ -109,6 +111,9 @@ static const char *hello_accept(struct links_accepted *a, const struct rpc_hello
     const char *why = dial_back(h, n);
     if (why != NULL) {
         return why;
+    }
+    if (h->lane == RPC_LANE_CONTROL) {
+        links_ip_set(n, &a->ip);
     }
     *out_old = in->conn;
     in->conn = a;
@@ -274,6 +279,7 @@ static void accepted_new(struct rpc_links *l, int fd)
     }
     rpc_socket_hurry(fd, l->cfg.silence_ms);
     a->links = l;
+    a->ip = rpc_ip_of_peer(fd);
     a->hello_until_ms = now_ms() + l->cfg.silence_ms;
     list_push_back(&l->accepted, &a->node);
     l->n_accepted++;
@@ -339,10 +345,13 @@ static void accepted_reap(struct rpc_links *l, bool all)
 }
 
 /* How long the thread may sleep when nothing happens. */
-static int io_wait_ms(const struct rpc_links *l)
+static int io_wait_ms(const struct rpc_links *l, bool ips)
 {
     if (l->starved) {
         return ACCEPT_RETRY_MS;
+    }
+    if (ips) {
+        return IP_TICK_MS;
     }
     if (l->n_strangers > 0) {
         return HELLO_TICK_MS;
@@ -354,8 +363,10 @@ static void *io_main(void *arg)
 {
     struct rpc_links *l = arg;
     struct rpc_poll_event ev[EVENTS_MAX];
+    uint64_t tick_ms = 0;
+    bool ips = false;
     while (!__atomic_load_n(&l->stopping, __ATOMIC_ACQUIRE)) {
-        int n = rpc_poller_wait(&l->poller, ev, EVENTS_MAX, io_wait_ms(l));
+        int n = rpc_poller_wait(&l->poller, ev, EVENTS_MAX, io_wait_ms(l, ips));
         for (int i = 0; i < n; i++) {
             if (ev[i].source != NULL && ev[i].source != l) {
                 accepted_run(ev[i].source, ev[i].hangup);
@@ -365,6 +376,11 @@ static void *io_main(void *arg)
         }
         if (l->starved) {
             port_accept(l);
+        }
+        ips = true; /* whatever came may have changed that */
+        if (now_ms() >= tick_ms) {
+            tick_ms = now_ms() + IP_TICK_MS;
+            ips = links_ip_tick(l);
         }
         strangers_expire(l);
         accepted_reap(l, false);

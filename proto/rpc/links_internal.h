@@ -1,4 +1,5 @@
-/* The links' parts: the table of nodes and what we dial (links.c), what we accept (links_in.c). */
+/* The links' parts: the table of nodes and what we dial (links.c), what we accept (links_in.c), and dialing by IP
+ * address (links_ip.c). */
 #ifndef PROTO_RPC_LINKS_INTERNAL_H
 #define PROTO_RPC_LINKS_INTERNAL_H
 
@@ -25,9 +26,15 @@ struct links_out {
     struct links_node *node;
     enum rpc_lane lane;
     struct rpc_redial *redial; /* NULL until the node is first dialed; then for ever */
-    pthread_mutex_t mutex;     /* all below; held while a frame is queued, so that the hello is always the first */
-    bool ready;                /* the hello is on its way */
-    struct node_id to;         /* whom it greets */
+    /* under the links' mutex */
+    struct rpc_ip dialed_ip; /* in place of the node's name; empty: the name is dialed */
+    uint64_t turn_ms;        /* since when that is dialed in vain */
+    bool ip_is_news;         /* the node was heard of since its IP address was last tried */
+
+    pthread_mutex_t mutex; /* all below; held while a frame is queued, so that the hello is always the first */
+    bool ready;            /* the hello is on its way */
+    uint64_t ready_ms;     /* since when */
+    struct node_id to;     /* whom it greets */
 };
 
 /* A lane that the node dials. All under the links' mutex. */
@@ -47,6 +54,7 @@ struct links_node {
     struct rpc_links_in in[RPC_LANES];
     bool told; /* the address comes from rpc_links_peer, not from a hello */
     char address[RPC_HELLO_ADDRESS_BYTES_MAX + 1];
+    struct rpc_ip ip; /* where it was last heard from, by us or by another node */
 };
 
 struct rpc_links {
@@ -79,6 +87,14 @@ MUST_CHECK enum err links_find_or_add(struct rpc_links *l, struct node_id id, st
 bool links_address_ok(const char *url);
 /* With the mutex held. NULL: no longer. ERR_NOMEM, ERR_IO: as before, or not at all. */
 MUST_CHECK enum err links_dial(struct links_node *n, const char *address);
+
+/* --- links_ip.c --- */
+/* With the mutex held: the node is there, at this address. */
+void links_ip_set(struct links_node *n, const struct rpc_ip *ip);
+/* With the mutex held: its lanes have been turned to n->address. */
+void links_ip_restart(struct links_node *n);
+/* The I/O thread, several times a second. False: there is no node to look after. */
+bool links_ip_tick(struct rpc_links *l);
 
 /* --- links_in.c --- errno */
 MUST_CHECK int links_in_start(struct rpc_links *l);

@@ -412,6 +412,54 @@ TEST_P(Links, ANodeDialsBackWhoeverSaysHello)
     EXPECT_TRUE(b.up(a));
 }
 
+/* The name leads to 127.0.0.1, and the node listens at another address. */
+struct Moved {
+    std::string port = std::to_string(free_port());
+    std::string name = "tcp://localhost:" + port;
+    std::string url = "tcp://127.0.0.2:" + port;
+};
+
+TEST_P(Links, ANodeWhoseNameLeadsElsewhereIsDialedWhereItsHelloCameFrom)
+{
+    Moved moved;
+    Node a(1, tls()), b(2, tls(), kCluster, moved.url, moved.name), c(3, tls());
+    Node stranger(4, tls(), kCluster, "tcp://127.0.0.1:" + moved.port);
+    ASSERT_EQ(OK, rpc_links_peer(a.l, {2}, moved.name.c_str()));
+    ASSERT_EQ(OK, rpc_links_peer(c.l, {2}, moved.name.c_str()));
+    b.dial(a);
+    for (enum rpc_lane lane : {RPC_LANE_CONTROL, RPC_LANE_BULK}) {
+        ASSERT_TRUE(eventually([&] { return a.send(2, lane, "found") == OK && b.count(1, lane) > 0; }));
+    }
+    const rpc_ip ip = rpc_links_heard_ip(a.l, {2});
+    EXPECT_STREQ("127.0.0.2", ip.text);
+    EXPECT_TRUE(eventually([&] { return std::string(ip.text) == rpc_links_dialed_ip(a.l, {2}).text; }));
+    rpc_links_suggest_ip(c.l, {2}, &ip);
+    EXPECT_TRUE(
+        eventually([&] { return c.send(2, RPC_LANE_CONTROL, "told") == OK && b.count(3, RPC_LANE_CONTROL) > 0; }));
+    EXPECT_EQ(0u, stranger.count());
+}
+
+TEST(LinksPlain, ANodeBehindNatIsDialedByItsNameAgain)
+{
+    Moved nat;
+    Node a(1), behind(2, nullptr, kCluster, "tcp://127.0.0.2:" + std::to_string(free_port()), nat.name);
+    Node stranger(4, nullptr, kCluster, nat.url);
+    behind.dial(a);
+    ASSERT_TRUE(eventually([&] { return !a.heard().empty(); })) << "the stranger at the hello's IP address was tried";
+    Node forwarded(2, nullptr, kCluster, "tcp://127.0.0.1:" + nat.port, nat.name);
+    EXPECT_TRUE(eventually([&] { return a.send(2, RPC_LANE_CONTROL, "by name") == OK && forwarded.count() > 0; }));
+    EXPECT_EQ(0u, stranger.count());
+}
+
+TEST(LinksPlain, AHelloThatIsRefusedGivesNoAddress)
+{
+    Node b(2);
+    RawPeer foreign(b);
+    ASSERT_EQ(OK, rpc_links_peer(b.l, {1}, "tcp://localhost:1"));
+    ASSERT_TRUE(foreign.hello(1, 2, 5, "", RPC_LANE_CONTROL, {{9}}) && foreign.ended());
+    EXPECT_STREQ("", rpc_links_heard_ip(b.l, {1}).text);
+}
+
 TEST(LinksPlain, AHelloWithANewAddressIsDialedThereUnlessWeWereTold)
 {
     Node b(2);
