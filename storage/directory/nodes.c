@@ -126,6 +126,16 @@ Pb__NodeRow *dir_nodes_surplus(const struct dir_nodes *t)
     return NULL;
 }
 
+const char *dir_node_zone(const Pb__NodeRow *row)
+{
+    return row->zone[0] != '\0' || row->location == NULL ? row->zone : row->location->zone;
+}
+
+const char *dir_node_host(const Pb__NodeRow *row)
+{
+    return row->location == NULL ? "" : row->location->host;
+}
+
 enum err dir_node_address_check(const char *address)
 {
     size_t n = 0;

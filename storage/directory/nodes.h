@@ -42,6 +42,10 @@ struct node_id dir_nodes_next_id(const struct dir_nodes *t);
 /* The removed row that goes to make room for another row; NULL when there is room. */
 Pb__NodeRow *dir_nodes_surplus(const struct dir_nodes *t);
 
+/* The zone that counts: an operator's, else the one that the node reports. Both are empty where there is none. */
+const char *dir_node_zone(const Pb__NodeRow *row);
+const char *dir_node_host(const Pb__NodeRow *row);
+
 /* An address as requests bring it: printable ASCII without spaces (ERR_INVAL), not too long (ERR_LIMIT). Empty is fine.
  */
 MUST_CHECK enum err dir_node_address_check(const char *address);

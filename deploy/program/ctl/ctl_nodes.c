@@ -124,7 +124,7 @@ static Pb__NodeRow row_after(const Pb__NodeRow *before, const Pb__OpNodeSet *op)
     if (before != NULL && !op->replace) {
         row = *before;
     }
-    if (op->zone[0] != '\0') {
+    if (op->zone[0] != '\0' || op->zone_unset) {
         row.zone = op->zone;
     }
     if (op->drain != PB__NODE_MARK__MARK_KEEP) {

@@ -6,6 +6,10 @@
 #include "storage/directory/nodes.h"
 
 #define FOUNDER 1
+#define FIELD_ZONE 7 /* and the marks */
+#define FIELD_LOCATION 10
+
+static char none[] = "";
 
 struct plan {
     struct dir_nodes table;
@@ -91,6 +95,41 @@ static enum err drain_set(const Pb__OpNodeSet *req, struct plan *p)
     return OK;
 }
 
+static enum err location_set(struct op_context *ox, const Pb__NodeLocation *to, struct plan *p)
+{
+    const Pb__NodeLocation *was = p->row->location;
+    TRY(dir_node_address_check(to->zone));
+    TRY(dir_node_address_check(to->host));
+    if (was != NULL && strcmp(was->zone, to->zone) == 0 && strcmp(was->host, to->host) == 0) {
+        return OK;
+    }
+    Pb__NodeLocation *copy = arena_zalloc(ox->arena, sizeof(*copy)); /* without fields that we do not know */
+    if (copy == NULL) {
+        return ERR_NOMEM;
+    }
+    pb__node_location__init(copy);
+    copy->zone = to->zone;
+    copy->host = to->host;
+    p->row->location = copy;
+    p->changed = true;
+    return OK;
+}
+
+static enum err plan_location(struct op_context *ox, const Pb__OpNodeSet *req, struct plan *p)
+{
+    if (ox->head.level < LEVEL_LOCATION) {
+        return OK;
+    }
+    if (req->zone_unset && p->row->zone[0] != '\0') {
+        p->row->zone = none;
+        p->changed = true;
+    }
+    if (req->location == NULL) {
+        return OK;
+    }
+    return location_set(ox, req->location, p);
+}
+
 static enum err plan_change(const Pb__OpNodeSet *req, struct plan *p)
 {
     const Pb__NodeRow *other = dir_nodes_find_peer(&p->table, req->peer);
@@ -138,18 +177,19 @@ static enum err node_set_plan(struct op_context *ox, const Pb__OpNodeSet *req, s
 static enum err node_set_prepare(struct op_context *ox, const void *request, void *plan)
 {
     struct plan *p = plan;
-    return node_set_plan(ox, request, p);
+    TRY(node_set_plan(ox, request, p));
+    return plan_location(ox, request, p);
 }
 
 /* A removed row keeps its id and its peer address. */
 static enum err remove_row(struct op_context *ox, Pb__NodeRow *row)
 {
-    static char none[] = "";
     row->removed = true;
     row->rpc = none;
     row->events = none;
     row->claim = pb_bytes(slice_make(NULL, 0));
     row->zone = none;
+    row->location = NULL;
     row->draining = false;
     row->away = false;
     return dir_node_put(&ox->store, row);
@@ -182,10 +222,18 @@ static enum err node_set_commit(struct op_context *ox, const void *request, void
     return pb_pack(&answer.base, result);
 }
 
+static uint8_t node_set_level(struct slice request)
+{
+    const uint32_t highest = op_highest_field(request);
+    if (highest >= FIELD_LOCATION) {
+        return LEVEL_LOCATION;
+    }
+    return highest >= FIELD_ZONE ? LEVEL_CLUSTER : LEVEL_FIRST;
+}
+
 STORAGE_OP(node_set) = {
     .method = METHOD_NODE_SET,
-    .level = LEVEL_CLUSTER,
-    .level_field = 7, /* zone, drain, away */
+    .level_of = node_set_level,
     .plan_bytes = sizeof(struct plan),
     .prepare = node_set_prepare,
     .commit = node_set_commit,

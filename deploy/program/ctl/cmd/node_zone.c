@@ -1,3 +1,5 @@
+#include <string.h>
+
 #include "deploy/program/ctl/ctl_nodes.h"
 
 static int node_zone_run(struct ctl *c, int argc, char **argv)
@@ -9,13 +11,18 @@ static int node_zone_run(struct ctl *c, int argc, char **argv)
     if (!ctl_node_id(argv[0], &op.node)) {
         return 1;
     }
-    op.zone = argv[1];
+    if (strcmp(argv[1], "--unset") == 0) {
+        op.zone_unset = true;
+    } else {
+        op.zone = argv[1];
+    }
     return ctl_node_set(c, "node zone", &op);
 }
 
 CTL_CMD(node_zone) = {
     .name = "node zone",
-    .args = "NODE ZONE",
-    .help = "say in which zone (rack, building) a node is; a shard's replicas are spread over the zones",
+    .args = "NODE (ZONE | --unset)",
+    .help = "say in which zone (rack, building) a node is, in place of its cluster.zone; a shard's replicas are spread "
+            "over the zones",
     .run = node_zone_run,
 };

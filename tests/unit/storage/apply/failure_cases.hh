@@ -730,7 +730,12 @@ inline std::vector<Entry> directory_entries()
     node.peer = const_cast<char *>("tcp://n4:1");
     e.push_back({METHOD_NODE_SET, pack(node), 0, ""});
     node.node = 1;
+    Pb__NodeLocation location = PB__NODE_LOCATION__INIT;
+    location.host = const_cast<char *>("h1");
+    node.location = &location;
     e.push_back({METHOD_NODE_SET, pack(node), 0, ""});
+    e.back().level = LEVEL_LOCATION;
+    node.location = nullptr;
     node.node = 0;
     node.replace = true;
     node.peer = const_cast<char *>("tcp://n2:1");

@@ -43,6 +43,8 @@ TEST(Level, NewFieldsAndMethodsNeedIt)
     set.zone = const_cast<char *>("");
     set.away = PB__NODE_MARK__MARK_OFF;
     EXPECT_EQ(2, needed(METHOD_NODE_SET, set));
+    set.zone_unset = true;
+    EXPECT_EQ(LEVEL_LOCATION, needed(METHOD_NODE_SET, set));
     Pb__OpShardSet pin = PB__OP_SHARD_SET__INIT;
     EXPECT_EQ(2, needed(METHOD_SHARD_SET, pin));
     EXPECT_EQ(2, storage_op_level(METHOD_CLUSTER_SET, slice_make(NULL, 0)));
@@ -54,7 +56,7 @@ TEST(Level, WhatCannotBeReadNeedsTheHighest)
     for (const std::string &s :
          {std::string("\x88\x80\x80\x00\x01", 5), std::string("\x0f", 1), std::string("\x12\xff", 2),
           std::string("\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff", 11)}) {
-        EXPECT_EQ(2, storage_op_level(METHOD_NODE_SET, slice_make(s.data(), s.size())));
+        EXPECT_EQ(LEVEL_LOCATION, storage_op_level(METHOD_NODE_SET, slice_make(s.data(), s.size())));
     }
     std::string fixed("\x0d....\x09........\x42\x01z", 17); /* fields 1 (32 bits), 1 (64 bits), 8 */
     EXPECT_EQ(2, storage_op_level(METHOD_NODE_SET, slice_make(fixed.data(), fixed.size())));

@@ -20,6 +20,8 @@ class Nodes : public ::testing::Test
         std::string peer, rpc, events, zone = {};
         bool remove = false, replace = false;
         Pb__NodeMark drain = PB__NODE_MARK__MARK_KEEP, away = PB__NODE_MARK__MARK_KEEP;
+        Pb__NodeLocation *location = nullptr;
+        bool zone_unset = false;
     };
 
     Result set(const Set &in)
@@ -34,6 +36,8 @@ class Nodes : public ::testing::Test
         op.zone = const_cast<char *>(in.zone.c_str());
         op.drain = in.drain;
         op.away = in.away;
+        op.location = in.location;
+        op.zone_unset = in.zone_unset;
         return s.apply(METHOD_NODE_SET, &op.base, 0);
     }
 
@@ -85,7 +89,8 @@ class Nodes : public ::testing::Test
             text += r->removed ? " removed" : r->claim.len > 0 ? " member" : " waiting";
             text += r->draining ? " draining" : "";
             text += r->away ? " away" : "";
-            text += r->zone[0] != '\0' ? std::string(" in ") + r->zone : "";
+            text += *dir_node_zone(r) != '\0' ? std::string(" in ") + dir_node_zone(r) : "";
+            text += *dir_node_host(r) != '\0' ? std::string(" on ") + dir_node_host(r) : "";
             text += r->rpc[0] != '\0' ? std::string(" ") + r->rpc : "";
         }
         kv_abort(st.t);
@@ -299,6 +304,35 @@ TEST_F(Nodes, are_marked_as_away_and_back_also_the_last_one)
     one.away = PB__NODE_MARK__MARK_OFF;
     EXPECT_EQ(OK, set(one).status);
     EXPECT_EQ("1 tcp://a:1 member", table());
+}
+
+TEST_F(Nodes, report_where_they_run_and_an_operators_zone_goes_first)
+{
+    Pb__NodeLocation location = PB__NODE_LOCATION__INIT;
+    location.zone = const_cast<char *>("east");
+    location.host = const_cast<char *>("h1");
+    Set report, by_hand;
+    report.node = by_hand.node = add("tcp://b:1");
+    report.location = &location;
+    s.level = LEVEL_LOCATION - 1;
+    ASSERT_EQ(OK, set(report).status);
+    EXPECT_EQ("2 tcp://b:1 waiting", table()) << "as an older program applies it";
+    s.level = LEVEL_LOCATION;
+    ASSERT_EQ(OK, set(report).status);
+    EXPECT_EQ("2 tcp://b:1 waiting in east on h1", table());
+    by_hand.zone = "hall";
+    ASSERT_EQ(OK, set(by_hand).status);
+    location.host = const_cast<char *>("h 2");
+    EXPECT_EQ(ERR_INVAL, set(report).status);
+    location.host = const_cast<char *>("");
+    ASSERT_EQ(OK, set(report).status);
+    EXPECT_EQ("2 tcp://b:1 waiting in hall", table());
+    by_hand.zone = "";
+    by_hand.zone_unset = true;
+    ASSERT_EQ(OK, set(by_hand).status);
+    EXPECT_EQ("2 tcp://b:1 waiting in east", table());
+    ASSERT_EQ(OK, remove(2));
+    EXPECT_EQ("2 tcp://b:1 removed", table());
 }
 
 TEST_F(Nodes, have_a_zone_that_goes_when_they_go)
