@@ -295,6 +295,15 @@ bool frontend_ready(void *user)
     return backend_ready(f->backend) && certificates_ready(f->certificates);
 }
 
+static bool role_frontend_ready(void *user, struct buf *why)
+{
+    const struct frontend *f = user;
+    if (!backend_ready(f->backend)) {
+        (void)!buf_append_str(why, "no storage node of this cluster answers and knows a leader\n"); /* a courtesy */
+    }
+    return frontend_ready(user);
+}
+
 static void role_frontend_notes(void *user, struct buf *out)
 {
     const struct frontend *f = user;
@@ -433,7 +442,7 @@ enum err frontend_start(const struct config *c, const char *rpc_urls, const char
     f->config = c;
     f->storage_tls = tls;
     open_ports_frontend(c);
-    f->admin = (struct admin_config){.ready = frontend_ready, .notes = role_frontend_notes, .user = f};
+    f->admin = (struct admin_config){.ready = role_frontend_ready, .notes = role_frontend_notes, .user = f};
     enum err e = parts_start(f, rpc_urls, pub_url, why);
     if (e != OK) {
         frontend_free(f);
@@ -464,6 +473,12 @@ static enum err alone_start(const struct config *c, struct cluster_certificates 
     return frontend_start(c, c->frontend_storage, c->frontend_events, certificates->to_nodes, out, why);
 }
 
+static bool storage_is_replaced(void *user)
+{
+    const struct frontend *f = user;
+    return backend_replaced(f->backend);
+}
+
 int frontend_serve(const struct config *c, struct service *s)
 {
     struct frontend *f = NULL;
@@ -478,6 +493,7 @@ int frontend_serve(const struct config *c, struct service *s)
     log_info("frontend.ready", "frontend serves", LOG_STR("storage", c->frontend_storage));
     s->user = f;
     s->ready = frontend_ready;
+    s->must_restart = storage_is_replaced;
     service_run(s);
     log_info("frontend.stop", "draining");
     frontend_stop(f);

@@ -9,9 +9,11 @@
 #include "deploy/program/roles.h"
 #include "deploy/program/scaling/scale_watch.h"
 #include "deploy/program/service/notify.h"
+#include "proto/base/explain.h"
 #include "proto/base/log.h"
 #include "proto/base/metrics.h"
 #include "proto/base/scope.h"
+#include "storage/directory/nodes.h"
 #include "storage/node/node.h"
 
 #define FULL_POLL_MS 1000
@@ -44,6 +46,15 @@ static enum err room_check(const struct config *c, struct buf *why)
         buf_append_str(why, "storage.reserve is more than half of storage.map_size: hardly any mail would fit");
     (void)e; /* the error is enough */
     return ERR_INVAL;
+}
+
+static enum err location_check(const char *key, const char *name, struct buf *why)
+{
+    if (dir_node_address_check(name) != OK) {
+        return EXPLAIN(why, ERR_INVAL, "%s must be at most %d characters of printable ASCII, without spaces", key,
+                       DIR_NODE_ADDRESS_BYTES_MAX);
+    }
+    return OK;
 }
 
 enum err storage_tls(const struct config *c, struct storage *s, struct buf *why)
@@ -116,6 +127,8 @@ enum err storage_start(const struct config *c, bool in_process, struct storage *
         .peer_address = self.peer,
         .rpc_address = self.rpc,
         .events_address = self.events,
+        .zone = c->cluster_zone,
+        .host = c->cluster_host,
         .replace_after_ms = c->cluster_replace_after_ms,
         .level_max = (uint8_t)c->cluster_level_max,
         .peer_listen = c->cluster_peer_listen,
@@ -127,6 +140,8 @@ enum err storage_start(const struct config *c, bool in_process, struct storage *
     };
     struct node *n;
     TRY(room_check(c, why));
+    TRY(location_check("cluster.zone", c->cluster_zone, why));
+    TRY(location_check("cluster.host", c->cluster_host, why));
     TRY(node_start_when_space(&cfg, &n, why));
     server_config_note(c);
     metric_set(&metric_backup_age_max, (int64_t)(c->storage_backup_age_max_ms / 1000));
@@ -159,17 +174,28 @@ struct storage_role {
     struct admin_config admin;
 };
 
-static bool role_storage_ready(void *user)
+static bool role_storage_serves(void *user)
 {
     const struct storage_role *r = user;
     const struct node *n = __atomic_load_n(&r->storage.node, __ATOMIC_ACQUIRE);
-    return n != NULL && node_ready(n) && (r->join == NULL || join_belongs(r->join));
+    return n != NULL && node_serves(n) && (r->join == NULL || join_belongs(r->join));
 }
 
 static bool role_storage_must_restart(void *user)
 {
     const struct storage_role *r = user;
     return r->join != NULL && join_must_restart(r->join);
+}
+
+static bool role_storage_ready(void *user, struct buf *why)
+{
+    const struct storage_role *r = user;
+    const struct node *n = __atomic_load_n(&r->storage.node, __ATOMIC_ACQUIRE);
+    if (n == NULL) {
+        (void)!buf_append_str(why, "this node opens its store, or waits to join a cluster\n"); /* a courtesy */
+        return false;
+    }
+    return node_ready(n, why) && (r->join == NULL || join_belongs(r->join));
 }
 
 static void role_storage_notes(void *user, struct buf *out)
@@ -260,7 +286,7 @@ static enum err role_run(struct service *s)
                  LOG_STR("listen", c->storage_listen));
         s->data_dir = c->data_dir;
         s->user = &r;
-        s->ready = role_storage_ready;
+        s->ready = role_storage_serves;
         s->must_restart = role_storage_must_restart;
         service_run(s);
     }

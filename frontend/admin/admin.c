@@ -41,15 +41,19 @@ static enum err admin_metrics(struct conn *c)
 static enum err admin_readyz(struct conn *c)
 {
     const struct admin_config *cfg = conn_user(c);
-    if (conn_draining(c) || !cfg->ready(cfg->user)) {
+    if (conn_draining(c)) {
         return respond_text(c, "503 Service Unavailable", "not ready\n");
     }
-    SCOPED_BUF(text, NOTES_BYTES_MAX);
-    TRY(buf_append_str(&text, "ready\n"));
+    SCOPED_BUF(why, NOTES_BYTES_MAX);
+    SCOPED_BUF(text, 2 * NOTES_BYTES_MAX);
+    const bool ready = cfg->ready(cfg->user, &why);
+    TRY(buf_append_str(&text, ready ? "ready\n" : "not ready\n"));
+    TRY(buf_append_slice(&text, buf_slice(&why)));
     if (cfg->notes != NULL) {
         cfg->notes(cfg->user, &text);
     }
-    return admin_respond(c, "200 OK", "text/plain; charset=utf-8", buf_slice(&text));
+    return admin_respond(c, ready ? "200 OK" : "503 Service Unavailable", "text/plain; charset=utf-8",
+                         buf_slice(&text));
 }
 
 /* The path of "GET /path HTTP/1.1"; empty when the line is anything else. */

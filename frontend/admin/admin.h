@@ -15,8 +15,8 @@ extern const struct conn_proto admin_proto;
 
 /* The listener's user pointer. */
 struct admin_config {
-    bool (*ready)(void *user);
-    /* Appends lines to what /readyz says when it is ready: what an operator should see to. NULL: nothing. */
+    bool (*ready)(void *user, struct buf *why); /* if it is not, it may append lines that say why */
+    /* Appends lines to what /readyz says: what an operator should see to. NULL: nothing. */
     void (*notes)(void *user, struct buf *out);
     void *user;
 };

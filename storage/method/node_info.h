@@ -5,6 +5,7 @@
 
 #include "proto/base/id.h"
 #include "proto/base/kv.h"
+#include "proto/rpc/address.h"
 #include "proto/schema/read.pb-c.h"
 
 #ifdef __cplusplus
@@ -54,6 +55,7 @@ struct node_condition {
     struct node_id id;
     bool down, full, clock_off;
     int64_t clock_ms; /* ahead of the cluster's time; 0: not known */
+    struct rpc_ip ip; /* where its link comes from */
 };
 
 #define NODE_CONDITIONS_MAX 16

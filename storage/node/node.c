@@ -13,11 +13,11 @@
 #include "storage/node/chores/twins.h"
 #include "storage/node/cluster/cluster.h"
 #include "storage/node/cluster/conditions.h"
-#include "storage/node/cluster/leaders.h"
 #include "storage/node/cluster/node_table.h"
 #include "storage/node/cluster/peers.h"
 #include "storage/node/indexer/indexer.h"
 #include "storage/node/node_store.h"
+#include "storage/node/readiness.h"
 #include "storage/node/requests/requests.h"
 #include "storage/node/writer/writer.h"
 
@@ -38,10 +38,13 @@ struct node {
     struct housekeeper *housekeeper;
     struct account_moves *moves;
     struct dispatcher *dispatcher;
+    struct readiness *readiness;
     char data_dir[1024];
     char peer_address[256];
     char rpc_address[256];
     char events_address[256];
+    char zone[256];
+    char host[256];
 };
 
 /* --- the store --- */
@@ -158,6 +161,11 @@ static void writer_unmake(struct node *n)
 static enum err writer_run(struct node *n)
 {
     return writer_start(n->writer, n->rpc);
+}
+
+static void leadership_end(struct node *n)
+{
+    writer_hand_over(n->writer);
 }
 
 static void writer_end(struct node *n)
@@ -306,7 +314,9 @@ static enum err chores_make(struct node *n)
                                      .replace_after_ms = n->cfg->replace_after_ms,
                                      .peer_address = n->peer_address,
                                      .rpc_address = n->rpc_address,
-                                     .events_address = n->events_address};
+                                     .events_address = n->events_address,
+                                     .zone = n->zone,
+                                     .host = n->host};
     return chores_new(&cc, &n->chores);
 }
 
@@ -368,6 +378,17 @@ static void dispatcher_end(struct node *n)
     dispatcher_stop(n->dispatcher);
 }
 
+static enum err readiness_begin(struct node *n)
+{
+    const struct facts own = {.node = &n->common, .cluster = &n->cluster, .writer = n->writer, .indexer = n->indexer};
+    return readiness_open(&own, &n->readiness);
+}
+
+static void readiness_end(struct node *n)
+{
+    readiness_close(n->readiness);
+}
+
 /* --- start and stop --- */
 
 /* Started from the first to the last, stopped from the last to the first. Where a part must end earlier or later than
@@ -395,7 +416,9 @@ static const struct part {
     {moves_run, moves_end},
     {dispatcher_begin, dispatcher_end},
     {indexer_begin, indexer_end},
-    {NULL, requests_end}, /* first: what the readers propose is answered by the volume's thread */
+    {readiness_begin, readiness_end},
+    {NULL, requests_end},   /* early: what the readers propose is answered by the volume's thread */
+    {NULL, leadership_end}, /* first: meanwhile callers are told who leads now */
 };
 #define N_PARTS (sizeof(parts) / sizeof(parts[0]))
 
@@ -428,7 +451,8 @@ static enum err names_take(struct node *n, const struct node_config *cfg)
     bool fits = copy_text(n->data_dir, sizeof(n->data_dir), cfg->data_dir) &&
                 copy_text(n->peer_address, sizeof(n->peer_address), cfg->peer_address) &&
                 copy_text(n->rpc_address, sizeof(n->rpc_address), cfg->rpc_address) &&
-                copy_text(n->events_address, sizeof(n->events_address), cfg->events_address);
+                copy_text(n->events_address, sizeof(n->events_address), cfg->events_address) &&
+                copy_text(n->zone, sizeof(n->zone), cfg->zone) && copy_text(n->host, sizeof(n->host), cfg->host);
     return fits ? OK : ERR_LIMIT;
 }
 
@@ -491,18 +515,19 @@ void node_stop(struct node *n)
     mem_free(n);
 }
 
-bool node_ready(const struct node *n)
+bool node_serves(const struct node *n)
 {
-    for (uint32_t i = 0; i < n->common.n_shards; i++) {
-        const struct shard_id shard = {i};
-        uint64_t term;
-        uint64_t leader = leaders_get(n->cluster.leaders, shard, NULL).v;
-        bool follows = leader != 0 && leader != n->common.self.v;
-        if (!follows && !volume_leads(n->common.volume, shard, &term)) {
-            return false;
-        }
-    }
-    return true;
+    return readiness_has_leaders(&n->cluster);
+}
+
+bool node_ready(const struct node *n, struct buf *why)
+{
+    return readiness_is_ready(n->readiness, why);
+}
+
+void node_set_scaled_away(struct node *n, bool any)
+{
+    readiness_set_scaled_away(n->readiness, any);
 }
 
 void node_notes(const struct node *n, struct buf *out)

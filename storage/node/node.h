@@ -21,10 +21,14 @@ struct node_table;
  * refused), starts serving. Node 1 makes the groups that are missing, as their only voter, until it has made them all
  * once; any other node opens empty replicas, which wait for the groups' leaders. */
 MUST_CHECK enum err node_start(const struct node_config *cfg, struct node **out, struct buf *why);
-/* Finishes what is in flight, commits, closes. Blocks. */
+/* Lets other nodes lead, finishes what is in flight, commits, closes. Blocks. */
 void node_stop(struct node *n);
 /* True while every shard has a leader: this node, ready to serve, or another one that it follows. */
-bool node_ready(const struct node *n);
+bool node_serves(const struct node *n);
+/* True while the next node may stop (readiness.h). Otherwise a line for each reason is appended to why. */
+bool node_ready(const struct node *n, struct buf *why);
+/* As readiness_set_scaled_away. */
+void node_set_scaled_away(struct node *n, bool any);
 /* Appends a line for each thing that an operator should see to though the node is ready: a full disk, a clock that is
  * off, members that are down. */
 void node_notes(const struct node *n, struct buf *out);

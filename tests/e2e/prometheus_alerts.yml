@@ -105,6 +105,16 @@ tests:
       - {eval_time: 4m, exp_samples: [], expr: *firing}
       - {eval_time: 5m, exp_samples: [{labels: '{alertname="PillarboxNodeAiling", instance="a"}', value: 1}], expr: *firing}
 
+  - name: replicas share a host, whichever node leads their shards
+    interval: 1m
+    input_series:
+      - {series: 'pillarbox_shards_sharing_host{job="pillarbox", instance="a"}', values: 4x8 0x30}
+      - {series: 'pillarbox_shards_sharing_host{job="pillarbox", instance="b"}', values: 0x8 4x10 0x20}
+    promql_expr_test:
+      - {eval_time: 14m, exp_samples: [], expr: *firing}
+      - {eval_time: 15m, exp_samples: [{labels: '{alertname="PillarboxReplicasOnOneHost"}', value: 1}], expr: *firing}
+      - {eval_time: 25m, exp_samples: [], expr: *firing}
+
   - name: calls to storage go on failing, and not after one failover
     interval: 1m
     input_series:

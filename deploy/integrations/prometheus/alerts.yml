@@ -43,6 +43,14 @@ groups:
           summary: "{{ $labels.instance }} leaves its shards to other nodes"
           description: Its disk is full or its clock is off. Look for node.ailing in its log.
 
+      - alert: PillarboxReplicasOnOneHost
+        expr: sum without (instance) (pillarbox_shards_sharing_host) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} shards have two replicas on one host"
+          description: "The loss of that host takes both. `pillarbox ctl node list` shows the hosts; move a node to another one."
+
       - alert: PillarboxStorageUnreachable
         expr: rate(pillarbox_backend_unavailable_total[2m]) > 0
         for: 5m

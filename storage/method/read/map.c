@@ -30,6 +30,7 @@ struct directory_part {
     struct dir_nodes nodes;
     struct dir_pins pins;
     Pb__ClusterRow cluster;
+    bool no_domains;
 };
 
 static enum err read_directory(struct read_context *rc, const struct store *s, struct directory_part *out)
@@ -38,6 +39,7 @@ static enum err read_directory(struct read_context *rc, const struct store *s, s
     TRY(dir_nodes_get(s, rc->arena, &out->nodes));
     TRY(dir_pins_get(s, rc->arena, &out->pins));
     TRY(dir_cluster_get(s, rc->arena, &cluster));
+    TRY(dir_domains_empty(s, &out->no_domains));
     pb__cluster_row__init(&out->cluster);
     out->cluster.level = cluster.level;
     out->cluster.replicas = cluster.replicas;
@@ -59,13 +61,14 @@ static enum err fill_directory(struct read_context *rc, struct directory_part *p
     answer->pins = part->pins.rows;
     answer->n_pins = part->pins.n;
     answer->cluster = &part->cluster;
+    answer->no_domains = part->no_domains;
     return OK;
 }
 
 /* Frontends compute the cluster's time from wall_ms and clock_ms of the directory's leader. */
-static enum err fill_conditions(struct read_context *rc, const struct node_facts *facts, Pb__ReadMapResult *answer)
+static enum err fill_conditions(struct read_context *rc, const struct node_facts *facts,
+                                struct node_condition all[NODE_CONDITIONS_MAX], Pb__ReadMapResult *answer)
 {
-    struct node_condition all[NODE_CONDITIONS_MAX];
     size_t n = rc->node->conditions == NULL ? 0 : rc->node->conditions(rc->node->ctx, all);
     Pb__NodeState *rows = arena_calloc(rc->arena, n + 1, sizeof(*rows));
     answer->states = arena_calloc(rc->arena, n + 1, sizeof(*answer->states));
@@ -79,6 +82,7 @@ static enum err fill_conditions(struct read_context *rc, const struct node_facts
         rows[i].full = all[i].full;
         rows[i].clock_off = all[i].clock_off;
         rows[i].clock_ms = all[i].clock_ms;
+        rows[i].ip = all[i].ip.text;
         answer->states[i] = &rows[i];
         if (all[i].id.v == facts->id.v) {
             answer->clock_ms = all[i].clock_ms;
@@ -93,6 +97,7 @@ static enum err map_run(struct read_context *rc, const ProtobufCMessage *request
 {
     struct node_facts facts;
     struct directory_part directory;
+    struct node_condition conditions[NODE_CONDITIONS_MAX]; /* the answer points into them too */
     Pb__ReadMapResult answer = PB__READ_MAP_RESULT__INIT;
     (void)request;
     (void)attach;
@@ -105,7 +110,7 @@ static enum err map_run(struct read_context *rc, const ProtobufCMessage *request
     answer.level = facts.level;
     answer.cluster_id = pb_bytes(slice_make(facts.cluster_id.b, sizeof(facts.cluster_id.b)));
     TRY(fill_shards(rc, &answer));
-    TRY(fill_conditions(rc, &facts, &answer));
+    TRY(fill_conditions(rc, &facts, conditions, &answer));
     TRY(fill_directory(rc, &directory, &answer));
     return pb_pack(&answer.base, meta);
 }

@@ -177,7 +177,11 @@ enum err chores_new(const struct chores_config *cfg, struct chores **out)
     c->worker = cfg->worker;
     c->node = cfg->worker.node;
     c->identity = cfg->identity;
-    c->row = (struct own_row){.peer = cfg->peer_address, .rpc = cfg->rpc_address, .events = cfg->events_address};
+    c->row = (struct own_row){.peer = cfg->peer_address,
+                              .rpc = cfg->rpc_address,
+                              .events = cfg->events_address,
+                              .zone = cfg->zone,
+                              .host = cfg->host};
     pthread_mutex_init(&c->lock, NULL);
     pthread_cond_init(&c->wake, NULL);
     enum err e = parts_new(c, cfg);

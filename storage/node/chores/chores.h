@@ -25,6 +25,8 @@ struct chores_config {
     char *peer_address;
     char *rpc_address;
     char *events_address;
+    char *zone;
+    char *host;
 };
 
 /* A life in four steps, because deliveries reach it from before the volume's thread starts until after that has ended:

@@ -7,7 +7,7 @@
 
 enum err cluster_open(struct cluster *c, const struct node_config *cfg)
 {
-    TRY(node_rpc_open(c->node, c->table, cfg, &c->rpc));
+    TRY(node_rpc_open(c->node, c->table, c->peers, cfg, &c->rpc));
     TRY(conditions_new(c->node, c->table, c->peers, &c->conditions));
     TRY(leaders_new(c->node, c->table, c->rpc, c->conditions, &c->leaders));
     return left_replicas_new(c->node, c->table, c->rpc, c->leaders, &c->left_replicas);

@@ -110,6 +110,15 @@ static struct member *member_find(struct conditions *c, struct node_id id)
     return NULL;
 }
 
+/* Two nodes that have both moved find each other through a third. */
+static void ips_suggest(const struct conditions *c, const Pb__ReadMapResult *map)
+{
+    for (size_t i = 0; i < map->n_states; i++) {
+        const struct rpc_ip ip = rpc_ip_parse(map->states[i]->ip);
+        peers_suggest_ip(c->peers, (struct node_id){map->states[i]->node}, &ip);
+    }
+}
+
 void conditions_heard(struct conditions *c, const Pb__ReadMapResult *map, uint64_t took_ms)
 {
     const uint64_t now_ms = clock_mono_ms(c->node->clock);
@@ -121,6 +130,8 @@ void conditions_heard(struct conditions *c, const Pb__ReadMapResult *map, uint64
         for (size_t i = 0; i < map->n_states; i++) {
             if (map->states[i]->node == map->node) {
                 m->now.full = map->states[i]->full;
+            } else if (map->states[i]->node == c->node->self.v) {
+                m->now.misses_us = map->states[i]->down;
             }
         }
     }
@@ -131,6 +142,7 @@ void conditions_heard(struct conditions *c, const Pb__ReadMapResult *map, uint64
         m->ahead_ms = (int64_t)map->wall_ms - (int64_t)wall_ms;
     }
     ASSERT(pthread_mutex_unlock(&c->lock) == 0);
+    ips_suggest(c, map);
 }
 
 /* --- judging; all with the lock held --- */

@@ -26,7 +26,8 @@ struct peers;
 
 struct condition {
     struct node_id node;
-    bool down; /* its link is cut, or it has not answered for seconds */
+    bool down;      /* its link is cut, or it has not answered for seconds */
+    bool misses_us; /* it says that this node is down */
     bool full;
     bool clock_off;
     bool ailing;

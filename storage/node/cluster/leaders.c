@@ -44,6 +44,7 @@ struct leaders {
     struct node_table *table;
     struct node_rpc *rpc;
     struct conditions *conditions;
+    bool removed;         /* atomic */
     pthread_mutex_t lock; /* heard, levels, asks[].busy */
     struct level levels[DIR_NODES_LIVE_MAX];
     struct ask asks[DIR_NODES_LIVE_MAX];
@@ -114,6 +115,15 @@ static void take_level(struct leaders *l, const Pb__ReadMapResult *map)
                                                 .until_ms = clock_mono_ms(l->node->clock) + LEVEL_VALID_MS};
 }
 
+static void take_removal(struct leaders *l, const Pb__ReadMapResult *map)
+{
+    for (size_t i = 0; i < map->n_nodes; i++) {
+        if (map->nodes[i]->node == l->node->self.v && map->nodes[i]->removed) {
+            __atomic_store_n(&l->removed, true, __ATOMIC_RELAXED);
+        }
+    }
+}
+
 static void ask_end(struct ask *a)
 {
     ASSERT(pthread_mutex_lock(&a->leaders->lock) == 0);
@@ -124,10 +134,16 @@ static void ask_end(struct ask *a)
 static void take_map(struct ask *a, const Pb__ReadMapResult *map)
 {
     struct leaders *l = a->leaders;
+    const struct slice cluster = slice_make(l->node->cluster.b, sizeof(l->node->cluster.b));
+    if (map->node != a->node.v || !slice_eq(pb_slice(map->cluster_id), cluster)) {
+        node_rpc_dial_again(l->rpc, a->node);
+        return;
+    }
     ASSERT(pthread_mutex_lock(&l->lock) == 0);
     take_leaders(l, map);
     take_level(l, map);
     ASSERT(pthread_mutex_unlock(&l->lock) == 0);
+    take_removal(l, map);
     conditions_heard(l->conditions, map, clock_mono_ms(l->node->clock) - a->sent_ms);
 }
 
@@ -222,6 +238,11 @@ struct node_id leaders_get(struct leaders *l, struct shard_id shard, uint64_t *o
         *out_term = term;
     }
     return leader;
+}
+
+bool leaders_say_removed(const struct leaders *l)
+{
+    return __atomic_load_n(&l->removed, __ATOMIC_RELAXED);
 }
 
 uint8_t leaders_level(struct leaders *l, struct node_id node)

@@ -25,6 +25,8 @@ void leaders_tick(struct leaders *l);
 /* The leader as this node's replica knows it, else as another node said within the last seconds; 0: not known. Any
  * thread. *out_term (may be NULL): of which term that is, at least the latest that this node has seen. */
 struct node_id leaders_get(struct leaders *l, struct shard_id shard, uint64_t *out_term);
+/* Whether some map has said that this node was removed. Its own replica may never hear of that. Any thread. */
+bool leaders_say_removed(const struct leaders *l);
 /* What another node's program knows, as it said within the last seconds; 0: not heard. Any thread. */
 uint8_t leaders_level(struct leaders *l, struct node_id node);
 

@@ -1,36 +1,41 @@
 #include "storage/node/cluster/node_rpc.h"
 
 #include <pthread.h>
+#include <semaphore.h>
 #include <stdio.h>
 
 #include "proto/base/log.h"
 #include "proto/base/mem.h"
 #include "proto/base/scope.h"
 #include "storage/node/cluster/node_table.h"
+#include "storage/node/cluster/peers.h"
 #include "storage/node/node_config.h"
 
-#define RETIRED_MAX 64
+struct endpoint {
+    char url[DIR_NODE_ADDRESS_BYTES_MAX + 1];
+    struct rpc_client *client; /* NULL: there is none */
+};
 
 struct node_client {
     struct node_id id;
-    char rpc[DIR_NODE_ADDRESS_BYTES_MAX + 1];
-    struct rpc_client *client;
+    struct endpoint by_name;
+    struct endpoint by_ip;
+    bool wrong; /* atomic: another node has answered */
 };
 
 struct node_rpc {
     const struct node_common *node;
     struct node_table *table;
+    struct peers *peers;
     const struct rpc_tls *tls;
     char from[DIR_NODE_ADDRESS_BYTES_MAX + 1];
     pthread_rwlock_t lock;
     struct node_client at[DIR_NODES_ROWS_MAX];
     size_t n;
-    struct rpc_client *retired[RETIRED_MAX]; /* of addresses that changed: calls may still be on their way */
-    size_t n_retired;
 };
 
-enum err node_rpc_open(const struct node_common *n, struct node_table *table, const struct node_config *cfg,
-                       struct node_rpc **out)
+enum err node_rpc_open(const struct node_common *n, struct node_table *table, struct peers *peers,
+                       const struct node_config *cfg, struct node_rpc **out)
 {
     struct node_rpc *o = mem_zalloc(sizeof(*o));
     if (o == NULL) {
@@ -38,6 +43,7 @@ enum err node_rpc_open(const struct node_common *n, struct node_table *table, co
     }
     o->node = n;
     o->table = table;
+    o->peers = peers;
     o->tls = cfg->rpc_tls;
     if (cfg->peer_listen != NULL) {
         snprintf(o->from, sizeof(o->from), "%s", cfg->peer_listen);
@@ -47,16 +53,21 @@ enum err node_rpc_open(const struct node_common *n, struct node_table *table, co
     return OK;
 }
 
+static void endpoint_close(const struct endpoint *e)
+{
+    if (e->client != NULL) {
+        rpc_client_close(e->client);
+    }
+}
+
 void node_rpc_close(struct node_rpc *o)
 {
     if (o == NULL) {
         return;
     }
     for (size_t i = 0; i < o->n; i++) {
-        rpc_client_close(o->at[i].client);
-    }
-    for (size_t i = 0; i < o->n_retired; i++) {
-        rpc_client_close(o->retired[i]);
+        endpoint_close(&o->at[i].by_name);
+        endpoint_close(&o->at[i].by_ip);
     }
     pthread_rwlock_destroy(&o->lock);
     mem_free(o);
@@ -74,51 +85,66 @@ static struct node_client *node_client_find(struct node_rpc *o, struct node_id i
 
 /* --- the table --- */
 
-static void node_client_set(struct node_rpc *o, const struct node_table_row *row, struct rpc_client *client)
+/* url NULL: none. Only this thread changes a client, so it reads them without the lock. */
+static void endpoint_set(struct node_rpc *o, struct node_id id, struct endpoint *to, const char *url)
 {
-    pthread_rwlock_wrlock(&o->lock);
-    struct node_client *x = node_client_find(o, row->id);
-    if (x == NULL) {
-        x = &o->at[o->n++];
-    } else {
-        o->retired[o->n_retired++] = x->client;
-    }
-    x->id = row->id;
-    memcpy(x->rpc, row->rpc, sizeof(x->rpc));
-    x->client = client;
-    pthread_rwlock_unlock(&o->lock);
-}
-
-static bool wants_client(const struct node_rpc *o, const struct node_table_row *row, const struct node_client *known)
-{
-    if (row->removed || row->rpc[0] == '\0') {
-        return false;
-    }
-    if (known == NULL) {
-        return o->n < DIR_NODES_ROWS_MAX;
-    }
-    return strcmp(known->rpc, row->rpc) != 0 && o->n_retired < RETIRED_MAX;
-}
-
-static void node_client_follow(struct node_rpc *o, const struct node_table_row *row)
-{
-    struct rpc_client *client;
-    if (!wants_client(o, row, node_client_find(o, row->id))) { /* without the lock: only this thread changes the list */
-        return;
-    }
-    struct rpc_client_config cc = {.url = row->rpc,
+    const struct endpoint old = *to;
+    struct rpc_client *client = NULL;
+    struct rpc_client_config cc = {.url = url,
                                    .from = o->from[0] == '\0' ? NULL : o->from,
                                    .inflight_max = 1024,
                                    .tls = o->tls,
                                    .between_nodes = true};
     SCOPED_BUF(why, 1024);
-    enum err e = rpc_client_open(&cc, &client, &why);
+    enum err e = url == NULL ? OK : rpc_client_open(&cc, &client, &why);
     if (e != OK) {
-        log_warn("others.dial", "a node's RPC address cannot be used", LOG_U64("node", row->id.v),
+        log_warn("others.dial", "a node's RPC address cannot be used", LOG_U64("node", id.v),
                  LOG_SLICE("why", buf_slice(&why)), LOG_ERR(e));
         return;
     }
-    node_client_set(o, row, client);
+    snprintf(to->url, sizeof(to->url), "%s", url == NULL ? "" : url);
+    pthread_rwlock_wrlock(&o->lock);
+    to->client = client;
+    pthread_rwlock_unlock(&o->lock);
+    endpoint_close(&old);
+}
+
+/* NULL: there is no room. */
+static struct node_client *node_client_add(struct node_rpc *o, struct node_id id)
+{
+    struct node_client *x = node_client_find(o, id);
+    if (x == NULL && o->n < DIR_NODES_ROWS_MAX) {
+        pthread_rwlock_wrlock(&o->lock);
+        x = &o->at[o->n++];
+        x->id = id;
+        pthread_rwlock_unlock(&o->lock);
+    }
+    return x;
+}
+
+/* The link's hello has shown that the node is at that IP address. */
+static void ip_follow(struct node_rpc *o, struct node_client *x, const struct node_table_row *row)
+{
+    char url[RPC_IP_URL_BYTES];
+    const struct rpc_ip ip = peers_dialed_ip(o->peers, row->id);
+    const bool wanted = rpc_url_same_host(row->rpc, row->peer) && rpc_url_with_ip(row->rpc, &ip, url);
+    if (strcmp(x->by_ip.url, wanted ? url : "") != 0) {
+        endpoint_set(o, row->id, &x->by_ip, wanted ? url : NULL);
+    }
+}
+
+static void node_client_follow(struct node_rpc *o, const struct node_table_row *row)
+{
+    const bool callable = !row->removed && row->rpc[0] != '\0';
+    struct node_client *x = callable ? node_client_add(o, row->id) : node_client_find(o, row->id);
+    if (x == NULL) {
+        return;
+    }
+    if (callable &&
+        (__atomic_exchange_n(&x->wrong, false, __ATOMIC_RELAXED) || strcmp(x->by_name.url, row->rpc) != 0)) {
+        endpoint_set(o, row->id, &x->by_name, row->rpc);
+    }
+    ip_follow(o, x, row);
 }
 
 void node_rpc_follow_table(struct node_rpc *o)
@@ -132,22 +158,62 @@ void node_rpc_follow_table(struct node_rpc *o)
     }
 }
 
-/* --- calls --- */
-
-static struct rpc_client *client_of(struct node_rpc *o, struct node_id to)
+void node_rpc_dial_again(struct node_rpc *o, struct node_id to)
 {
     pthread_rwlock_rdlock(&o->lock);
     struct node_client *x = node_client_find(o, to);
-    struct rpc_client *client = x == NULL ? NULL : x->client; /* open until node_rpc_close */
+    if (x != NULL) {
+        __atomic_store_n(&x->wrong, true, __ATOMIC_RELAXED);
+    }
     pthread_rwlock_unlock(&o->lock);
-    return client;
+}
+
+/* --- calls --- */
+
+static bool is_connected(const struct endpoint *e)
+{
+    return e->client != NULL && rpc_client_connected(e->client);
+}
+
+bool node_rpc_name_fails(struct node_rpc *o, struct node_id to)
+{
+    pthread_rwlock_rdlock(&o->lock);
+    const struct node_client *x = node_client_find(o, to);
+    const bool fails = x != NULL && x->by_ip.client != NULL && !is_connected(&x->by_name);
+    pthread_rwlock_unlock(&o->lock);
+    return fails;
 }
 
 enum err node_rpc_send_to(struct node_rpc *o, struct node_id to, struct rpc_call *call)
 {
-    struct rpc_client *client = client_of(o, to);
-    if (client == NULL) {
-        return ERR_UNAVAILABLE;
+    enum err e = ERR_UNAVAILABLE;
+    pthread_rwlock_rdlock(&o->lock);
+    const struct node_client *x = node_client_find(o, to);
+    if (x != NULL && is_connected(&x->by_ip)) {
+        e = rpc_client_send(x->by_ip.client, call);
+    } else if (x != NULL && x->by_name.client != NULL) {
+        e = rpc_client_send(x->by_name.client, call);
     }
-    return rpc_client_send(client, call);
+    pthread_rwlock_unlock(&o->lock);
+    return e;
+}
+
+static void call_done(struct rpc_call *call)
+{
+    (void)sem_post(call->user);
+}
+
+enum err node_rpc_call(struct node_rpc *o, struct node_id to, struct rpc_call *call)
+{
+    sem_t done;
+    (void)sem_init(&done, 0, 0);
+    call->done = call_done;
+    call->user = &done;
+    enum err e = node_rpc_send_to(o, to, call);
+    while (e == OK && sem_wait(&done) != 0) {
+        /* a signal came */
+    }
+    (void)sem_destroy(&done);
+    TRY(e);
+    return node_rpc_result(call);
 }

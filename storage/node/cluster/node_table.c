@@ -66,6 +66,11 @@ void node_table_free(struct node_table *t)
     mem_free(t);
 }
 
+uint64_t node_table_name_hash(const char *name)
+{
+    return name[0] == '\0' ? 0 : hash_stable(name, strlen(name));
+}
+
 static bool address_copy(char out[DIR_NODE_ADDRESS_BYTES_MAX + 1], const char *from)
 {
     int n = snprintf(out, DIR_NODE_ADDRESS_BYTES_MAX + 1, "%s", from);
@@ -83,7 +88,9 @@ static enum err rows_take(const struct dir_nodes *from, struct node_table_row *o
         to->claimed = r->claim.len > 0;
         to->draining = r->draining;
         to->away = r->away;
-        to->zone = hash_stable(r->zone, strlen(r->zone));
+        to->zone = node_table_name_hash(dir_node_zone(r));
+        to->reported_zone = r->location == NULL ? 0 : node_table_name_hash(r->location->zone);
+        to->host = node_table_name_hash(dir_node_host(r));
         if (!address_copy(to->peer, r->peer) || !address_copy(to->rpc, r->rpc) ||
             !address_copy(to->events, r->events)) {
             return ERR_CORRUPT;
@@ -182,6 +189,21 @@ size_t node_table_list(struct node_table *t, struct node_table_row *out, size_t 
     memcpy(out, t->now.rows, u64_min(count, max) * sizeof(*out));
     pthread_mutex_unlock(&t->lock);
     return count;
+}
+
+bool node_table_is_alone(struct node_table *t)
+{
+    const struct node_id self = t->node->self;
+    bool others = false;
+    bool listed = self.v == 1; /* any other has no table until its replica of the directory has come */
+    pthread_mutex_lock(&t->lock);
+    for (size_t i = 0; i < t->now.n; i++) {
+        const struct node_table_row *row = &t->now.rows[i];
+        listed = listed || row->id.v == self.v;
+        others = others || (row->id.v != self.v && row->claimed && !row->removed);
+    }
+    pthread_mutex_unlock(&t->lock);
+    return listed && !others;
 }
 
 struct dir_cluster node_table_cluster(struct node_table *t)

@@ -20,7 +20,10 @@ struct node_table_row {
     bool claimed; /* a data directory has it; always so for node 1 */
     bool draining;
     bool away;
-    uint64_t zone; /* equal for equal names */
+    /* As node_table_name_hash gives them. */
+    uint64_t zone; /* the one that counts */
+    uint64_t reported_zone;
+    uint64_t host;
     char peer[DIR_NODE_ADDRESS_BYTES_MAX + 1];
     char rpc[DIR_NODE_ADDRESS_BYTES_MAX + 1];
     char events[DIR_NODE_ADDRESS_BYTES_MAX + 1];
@@ -33,6 +36,9 @@ struct node_table_pin {
     uint64_t leader;
 };
 
+/* Of a zone or host: equal for equal names, and 0 for the empty one. */
+uint64_t node_table_name_hash(const char *name);
+
 MUST_CHECK enum err node_table_new(const struct node_common *n, struct node_table **out);
 void node_table_free(struct node_table *t);
 /* Reads the rows again. What fails is logged, and the table stays as it was. */
@@ -42,6 +48,8 @@ void node_table_refresh(struct node_table *t);
 MUST_CHECK enum err node_table_get(struct node_table *t, struct node_id id, struct node_table_row *out);
 /* Copies up to max rows, ascending by id, removed ones included; returns how many there are. */
 size_t node_table_list(struct node_table *t, struct node_table_row *out, size_t max);
+/* Whether this node is the only member: the founder, before others have joined, or the last one. */
+bool node_table_is_alone(struct node_table *t);
 /* The cluster's settings. */
 struct dir_cluster node_table_cluster(struct node_table *t);
 /* Its level alone, without a mutex: what this node may propose. */

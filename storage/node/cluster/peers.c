@@ -200,6 +200,23 @@ bool peers_is_up(struct peers *p, struct node_id id)
     return links_of(p) != NULL && rpc_links_is_up(p->links, id);
 }
 
+struct rpc_ip peers_heard_ip(struct peers *p, struct node_id id)
+{
+    return links_of(p) != NULL ? rpc_links_heard_ip(p->links, id) : (struct rpc_ip){""};
+}
+
+void peers_suggest_ip(struct peers *p, struct node_id id, const struct rpc_ip *ip)
+{
+    if (links_of(p) != NULL) {
+        rpc_links_suggest_ip(p->links, id, ip);
+    }
+}
+
+struct rpc_ip peers_dialed_ip(struct peers *p, struct node_id id)
+{
+    return links_of(p) != NULL ? rpc_links_dialed_ip(p->links, id) : (struct rpc_ip){""};
+}
+
 static void peer_changed(void *user, struct node_id id, bool up)
 {
     (void)user;

@@ -3,6 +3,7 @@
 #ifndef STORAGE_NODE_CLUSTER_PEERS_H
 #define STORAGE_NODE_CLUSTER_PEERS_H
 
+#include "proto/rpc/address.h"
 #include "storage/node/node_common.h"
 
 #ifdef __cplusplus
@@ -43,6 +44,10 @@ void peers_send_read_frame(struct peers *p, struct node_id to, struct slice fram
 /* Dials what the node table says. */
 void peers_follow_table(struct peers *p);
 bool peers_is_up(struct peers *p, struct node_id id);
+/* As rpc_links_heard_ip, rpc_links_suggest_ip and rpc_links_dialed_ip. */
+struct rpc_ip peers_heard_ip(struct peers *p, struct node_id id);
+void peers_suggest_ip(struct peers *p, struct node_id id, const struct rpc_ip *ip);
+struct rpc_ip peers_dialed_ip(struct peers *p, struct node_id id);
 
 #ifdef __cplusplus
 }

@@ -6,6 +6,7 @@
 #include "storage/directory/nodes.h"
 #include "storage/node/cluster/conditions.h"
 #include "storage/node/cluster/leaders.h"
+#include "storage/node/cluster/peers.h"
 #include "storage/node/indexer/indexer.h"
 #include "storage/node/node_dir.h"
 #include "storage/node/writer/store_metrics.h"
@@ -88,7 +89,8 @@ static size_t facts_conditions(void *ctx, struct node_condition out[NODE_CONDITI
                                          .down = all[i].down,
                                          .full = all[i].full,
                                          .clock_off = all[i].clock_off,
-                                         .clock_ms = all[i].clock_ms};
+                                         .clock_ms = all[i].clock_ms,
+                                         .ip = peers_heard_ip(f->cluster->peers, all[i].node)};
     }
     return count;
 }

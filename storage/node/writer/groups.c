@@ -3,12 +3,12 @@
 #include <pthread.h>
 
 #include "proto/base/assert.h"
-#include "proto/base/hash.h"
 #include "proto/base/log.h"
 #include "proto/base/mem.h"
 #include "proto/base/metrics.h"
 #include "proto/base/minmax.h"
 #include "storage/node/cluster/conditions.h"
+#include "storage/node/cluster/node_rpc.h"
 #include "storage/node/cluster/node_table.h"
 #include "storage/node/cluster/peers.h"
 #include "storage/node/writer/placement.h"
@@ -16,14 +16,20 @@
 #define RUN_MS 500
 #define UP_MS 1000      /* a link that came up just now may go again */
 #define STEADY_MS 10000 /* a node that flaps should not get leaderships each time */
+/* The same while its name does not lead to it. That is longer than DNS caches keep an old address, which is all that
+ * older frontends know. */
+#define STEADY_BY_IP_MS 60000
 #define TRANSFER_MS 10000
-#define TRANSFERS_MAX 8 /* a run */
+#define NEW_LEADER_MS 2000 /* the leader before may be stopping, and must not get the shard back */
+#define TRANSFERS_MAX 8    /* a run */
 
 _Static_assert(DIR_NODES_LIVE_MAX <= RAFT_SERVERS_MAX, "each node is in the directory's group");
 
 METRIC_GAUGE(metric_settled, "pillarbox_shards_settled",
              "Shards led by this node whose group is as it should be, all replicas up and caught up");
 METRIC_GAUGE(metric_voters, "pillarbox_shards_voters", "Voters of the shards led by this node");
+METRIC_GAUGE(metric_one_host, "pillarbox_shards_sharing_host",
+             "Shards led by this node that have two replicas on one host");
 
 /* What the last run found of a shard, for other threads. */
 struct seen {
@@ -47,14 +53,15 @@ struct groups {
     unsigned changes;
     int64_t settled;
     int64_t voters;
-    pthread_mutex_t mutex;     /* seen */
-    struct seen *seen;         /* by shard */
-    uint64_t transferred_ms[]; /* when leadership was last handed over, by shard */
+    int64_t sharing_host;
+    pthread_mutex_t mutex;  /* seen */
+    struct seen *seen;      /* by shard */
+    uint64_t transfer_ms[]; /* from when on leadership may be handed over, by shard */
 };
 
 enum err groups_new(const struct node_common *n, const struct cluster *c, struct groups **out)
 {
-    struct groups *g = mem_zalloc(sizeof(*g) + n->n_shards * sizeof(g->transferred_ms[0]));
+    struct groups *g = mem_zalloc(sizeof(*g) + n->n_shards * sizeof(g->transfer_ms[0]));
     struct seen *seen = mem_zalloc(n->n_shards * sizeof(*seen));
     struct node_table_pin *pins = mem_zalloc(n->n_shards * sizeof(*pins));
     if (g == NULL || seen == NULL || pins == NULL) {
@@ -136,10 +143,14 @@ static uint64_t reached_since(const struct groups *g, struct node_id id, uint64_
     return u64_min(up_since(g, id), now_ms);
 }
 
+static uint64_t steady_ms(const struct groups *g, struct node_id id)
+{
+    return node_rpc_name_fails(g->cluster->rpc, id) ? STEADY_BY_IP_MS : STEADY_MS;
+}
+
 /* The claimed and not removed rows, with what the links say. */
 static void look_at_nodes(struct groups *g, uint64_t now_ms)
 {
-    const uint64_t no_zone = hash_stable("", 0);
     struct node_table_row rows[DIR_NODES_ROWS_MAX];
     struct placement_node nodes[DIR_NODES_ROWS_MAX];
     uint64_t since[DIR_NODES_ROWS_MAX];
@@ -150,14 +161,10 @@ static void look_at_nodes(struct groups *g, uint64_t now_ms)
             continue;
         }
         since[count] = reached_since(g, rows[i].id, now_ms);
-        nodes[count] = (struct placement_node){.id = rows[i].id,
-                                               .up = up_for(since[count], now_ms, UP_MS),
-                                               .steady = up_for(since[count], now_ms, STEADY_MS),
-                                               .draining = rows[i].draining,
-                                               .away = rows[i].away,
-                                               /* nodes without a zone are each one of their own */
-                                               .zone = rows[i].zone == no_zone ? rows[i].id.v : rows[i].zone,
-                                               .ailing = conditions_get(g->cluster->conditions, rows[i].id).ailing};
+        nodes[count] = placement_node_of(&rows[i]);
+        nodes[count].up = up_for(since[count], now_ms, UP_MS);
+        nodes[count].steady = up_for(since[count], now_ms, steady_ms(g, rows[i].id));
+        nodes[count].ailing = conditions_get(g->cluster->conditions, rows[i].id).ailing;
         count++;
     }
     memcpy(g->nodes, nodes, count * sizeof(nodes[0]));
@@ -190,30 +197,37 @@ static void change_group(struct groups *g, struct shard_id shard, const struct p
 
 static void transfer_lead(struct groups *g, struct shard_id shard, struct node_id to, uint64_t now_ms)
 {
-    if (g->transfers >= TRANSFERS_MAX || now_ms - g->transferred_ms[shard.v] < TRANSFER_MS) {
+    if (g->transfers >= TRANSFERS_MAX || now_ms < g->transfer_ms[shard.v]) {
         return;
     }
-    g->transferred_ms[shard.v] = now_ms;
+    g->transfer_ms[shard.v] = now_ms + TRANSFER_MS;
     g->transfers++;
     enum err e = volume_transfer(g->node->volume, shard, to);
     log_debug("placement.transfer", "leadership is handed over", LOG_U64("shard", shard.v), LOG_U64("to", to.v),
               LOG_ERR(e));
 }
 
+static struct placement_table table_of(const struct groups *g)
+{
+    return (struct placement_table){g->nodes, g->n_nodes, g->highest, g->settings.replicas, g->pins};
+}
+
 static void run_group(struct groups *g, struct shard_id shard, uint64_t now_ms)
 {
-    const struct placement_table t = {g->nodes, g->n_nodes, g->highest, g->settings.replicas, g->pins};
+    const struct placement_table t = table_of(g);
     struct placement_step step;
     struct volume_status st;
     uint64_t term;
     if (!volume_leads(g->node->volume, shard, &term) || volume_status(g->node->volume, shard, &st) != OK) {
         seen_set(g, shard, NULL, false);
+        g->transfer_ms[shard.v] = u64_max(g->transfer_ms[shard.v], now_ms + NEW_LEADER_MS);
         return;
     }
     placement_decide(&st, g->node->self, shard, &t, &step);
     seen_set(g, shard, &st, step.settled);
     g->settled += step.settled && all_answer(g, &st);
     g->voters += (int64_t)step.voters;
+    g->sharing_host += placement_shares_host(&st, shard, &t);
     if (step.act == PLACEMENT_CHANGE) {
         change_group(g, shard, &step);
     } else if (step.act == PLACEMENT_TRANSFER) {
@@ -231,6 +245,7 @@ uint64_t groups_run(struct groups *g, uint64_t now_ms)
     g->changes = 0;
     g->settled = 0;
     g->voters = 0;
+    g->sharing_host = 0;
     look_at_nodes(g, now_ms);
     for (uint32_t i = 0; i < g->node->n_shards; i++) {
         run_group(g, (struct shard_id){i}, now_ms);
@@ -241,33 +256,37 @@ uint64_t groups_run(struct groups *g, uint64_t now_ms)
     }
     metric_set(&metric_settled, g->settled);
     metric_set(&metric_voters, g->voters);
+    metric_set(&metric_one_host, g->sharing_host);
     return RUN_MS;
 }
 
-static bool leads_others(const struct groups *g, struct shard_id shard)
+/* True if the shard is led here, and another node can take over. */
+static bool hand_over_group(struct groups *g, struct shard_id shard)
 {
+    const struct placement_table t = table_of(g);
     struct volume_status st;
     uint64_t term;
-    return volume_leads(g->node->volume, shard, &term) && volume_status(g->node->volume, shard, &st) == OK &&
-           st.n_servers > 1;
-}
-
-void groups_hand_over(struct groups *g)
-{
-    for (uint32_t i = 0; i < g->node->n_shards; i++) {
-        if (leads_others(g, (struct shard_id){i})) {
-            enum err e = volume_transfer(g->node->volume, (struct shard_id){i}, (struct node_id){0});
-            (void)e; /* then an election decides */
-        }
+    if (!volume_leads(g->node->volume, shard, &term) || volume_status(g->node->volume, shard, &st) != OK) {
+        return false;
     }
-}
-
-bool groups_handed_over(const struct groups *g)
-{
-    for (uint32_t i = 0; i < g->node->n_shards; i++) {
-        if (leads_others(g, (struct shard_id){i})) {
-            return false;
-        }
+    const struct node_id to = placement_successor(&st, g->node->self, shard, &t);
+    if (to.v == 0) {
+        return false;
     }
+    enum err e = volume_transfer(g->node->volume, shard, to);
+    (void)e; /* it may be under way already */
     return true;
+}
+
+bool groups_hand_over(struct groups *g, uint64_t now_ms)
+{
+    bool leads = false;
+    look_at_nodes(g, now_ms);
+    for (size_t i = 0; i < g->n_nodes; i++) {
+        g->nodes[i].up = g->up_since_ms[i] != UINT64_MAX; /* a young link is better than an election */
+    }
+    for (uint32_t i = 0; i < g->node->n_shards; i++) {
+        leads = hand_over_group(g, (struct shard_id){i}) || leads;
+    }
+    return !leads;
 }

@@ -4,6 +4,7 @@
 #include "proto/base/hash.h"
 
 #define DIRECTORY 0
+#define OVERLAP_ZONE (RAFT_SERVERS_MAX + 1) /* more than all overlaps of hosts together */
 
 /* What a decision is made from. */
 struct view {
@@ -30,6 +31,23 @@ static bool is_up(const struct placement_table *t, struct node_id id)
     return n != NULL && n->up;
 }
 
+struct placement_node placement_node_of(const struct node_table_row *row)
+{
+    return (struct placement_node){
+        .id = row->id, .draining = row->draining, .away = row->away, .zone = row->zone, .host = row->host};
+}
+
+static bool same_host(const struct placement_node *a, const struct placement_node *b)
+{
+    return a->host != 0 && a->host == b->host;
+}
+
+/* How much two nodes are likely to fail together. */
+static size_t overlap(const struct placement_node *a, const struct placement_node *b)
+{
+    return (a->zone != 0 && a->zone == b->zone ? OVERLAP_ZONE : 0u) + (same_host(a, b) ? 1u : 0u);
+}
+
 /* --- where a shard belongs --- */
 
 /* Rendezvous hashing: what a node draws for a shard does not depend on the other nodes. */
@@ -51,11 +69,12 @@ static bool is_wanted(const struct placement_wanted *w, struct node_id id)
     return false;
 }
 
-static size_t in_zone(const struct placement_table *t, const struct placement_wanted *w, uint64_t zone)
+static size_t overlap_with_wanted(const struct placement_table *t, const struct placement_wanted *w,
+                                  const struct placement_node *node)
 {
     size_t n = 0;
     for (size_t i = 0; i < w->n; i++) {
-        n += node_find(t, w->nodes[i])->zone == zone;
+        n += overlap(node_find(t, w->nodes[i]), node);
     }
     return n;
 }
@@ -85,21 +104,21 @@ static const struct placement_node *pin_next(const struct placement_table *t, st
     return NULL;
 }
 
-/* The highest draw in the zone that has the fewest nodes so far. NULL: there is none left. */
+/* The highest draw in the zones, and then on the hosts, that have the fewest nodes so far. NULL: there is none left. */
 static const struct placement_node *draw_next(const struct placement_table *t, struct shard_id shard, bool away,
                                               const struct placement_wanted *w)
 {
     const struct placement_node *best = NULL;
-    size_t best_zone = 0;
+    size_t least = 0;
     for (size_t i = 0; i < t->n; i++) {
         const struct placement_node *n = &t->nodes[i];
         if (!is_free(n, away, w)) {
             continue;
         }
-        size_t zone = in_zone(t, w, n->zone);
-        if (best == NULL || zone < best_zone || (zone == best_zone && draw(shard, n->id) > draw(shard, best->id))) {
+        size_t shared = overlap_with_wanted(t, w, n);
+        if (best == NULL || shared < least || (shared == least && draw(shard, n->id) > draw(shard, best->id))) {
             best = n;
-            best_zone = zone;
+            least = shared;
         }
     }
     return best;
@@ -172,9 +191,10 @@ static size_t wanted_voters_count(const struct view *v)
     return n;
 }
 
+/* A server that lacks entries before the log's first needs a copy, however few they are. */
 static bool caught_up(const struct volume_status *st, size_t server)
 {
-    return st->match[server] + PLACEMENT_BEHIND_MAX >= st->log_last;
+    return st->match[server] + PLACEMENT_BEHIND_MAX >= st->log_last && st->match[server] + 1 >= st->log_first;
 }
 
 static bool all_caught_up(const struct volume_status *st)
@@ -302,13 +322,36 @@ static bool decide_gone(const struct view *v, struct placement_step *out)
     return false;
 }
 
+static bool may_vote(const struct view *v, size_t server)
+{
+    return !is_voter(v, server) && stands(v, server) && is_up(v->t, v->st->servers[server].node) &&
+           caught_up(v->st, server);
+}
+
+/* Of two servers that belong in the group. */
+static size_t servers_overlap(const struct view *v, size_t a, size_t b)
+{
+    return overlap(node_find(v->t, v->st->servers[a].node), node_find(v->t, v->st->servers[b].node));
+}
+
+static size_t overlap_with_voters(const struct view *v, size_t server)
+{
+    size_t n = 0;
+    for (size_t i = 0; i < v->st->n_servers; i++) {
+        if (i != server && is_voter(v, i) && stands(v, i)) {
+            n += servers_overlap(v, i, server);
+        }
+    }
+    return n;
+}
+
 static bool decide_promote(const struct view *v, struct placement_step *out)
 {
     if (wanted_voters_count(v) >= v->wanted.voters) {
         return false;
     }
     for (size_t i = 0; i < v->st->n_servers; i++) {
-        if (!is_voter(v, i) && stands(v, i) && is_up(v->t, v->st->servers[i].node) && caught_up(v->st, i)) {
+        if (may_vote(v, i)) {
             change_role(v, i, RAFT_ROLE_VOTER, out);
             return true;
         }
@@ -359,7 +402,15 @@ static bool decide_leave(const struct view *v, struct placement_step *out)
     return false;
 }
 
-/* Makes a voter too many a standby: one whose node is away first, else the one with the highest id. */
+static bool gives_way_before(const struct view *v, size_t a, size_t b)
+{
+    const size_t of_a = overlap_with_voters(v, a);
+    const size_t of_b = overlap_with_voters(v, b);
+    return of_a > of_b || (of_a == of_b && v->st->servers[a].node.v > v->st->servers[b].node.v);
+}
+
+/* Makes a voter too many a standby: one whose node is away first, else the one that shares most with other voters, else
+ * the one with the highest id. */
 static bool decide_demote(const struct view *v, struct placement_step *out)
 {
     size_t last = v->st->n_servers;
@@ -371,7 +422,7 @@ static bool decide_demote(const struct view *v, struct placement_step *out)
             last = i;
             break;
         }
-        if (other && n > v->wanted.voters && (last == v->st->n_servers || id > v->st->servers[last].node.v)) {
+        if (other && n > v->wanted.voters && (last == v->st->n_servers || gives_way_before(v, i, last))) {
             last = i;
         }
     }
@@ -380,6 +431,41 @@ static bool decide_demote(const struct view *v, struct placement_step *out)
     }
     change_role(v, last, RAFT_ROLE_STANDBY, out);
     return true;
+}
+
+/* Whether the voters would be spread better with this standby in place of one of them. */
+static bool spreads_votes(const struct view *v, size_t standby)
+{
+    for (size_t i = 0; i < v->st->n_servers; i++) {
+        if (is_voter(v, i) && stands(v, i) && v->st->servers[i].node.v != v->self.v &&
+            overlap_with_voters(v, i) + servers_overlap(v, i, standby) > overlap_with_voters(v, standby)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool voters_are_up(const struct view *v)
+{
+    for (size_t i = 0; i < v->st->n_servers; i++) {
+        if (is_voter(v, i) && !is_up(v->t, v->st->servers[i].node)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* Of four nodes three vote, and two of those should not share a zone or host without need. The standby gets a vote, and
+ * decide_demote takes one away. */
+static bool decide_spread(const struct view *v, struct placement_step *out)
+{
+    for (size_t i = 0; i < v->st->n_servers; i++) {
+        if (may_vote(v, i) && voters_are_up(v) && spreads_votes(v, i)) {
+            change_role(v, i, RAFT_ROLE_VOTER, out);
+            return true;
+        }
+    }
+    return false;
 }
 
 static void decide_leader(const struct view *v, struct placement_step *out)
@@ -413,9 +499,59 @@ void placement_decide(const struct volume_status *st, struct node_id self, struc
     if (decide_gone(&v, out) || v.wanted.n == 0) {
         return;
     }
-    if (decide_promote(&v, out) || decide_add(&v, out) || decide_leave(&v, out) || decide_demote(&v, out)) {
+    if (decide_promote(&v, out) || decide_add(&v, out) || decide_leave(&v, out) || decide_demote(&v, out) ||
+        decide_spread(&v, out)) {
         return;
     }
     out->settled = wanted_voters_count(&v) == v.wanted.voters && out->voters == v.wanted.voters && all_caught_up(st);
     decide_leader(&v, out);
+}
+
+/* 0: the server cannot take over. */
+static unsigned successor_rank(const struct volume_status *st, size_t server, const struct placement_node *n)
+{
+    if (st->servers[server].role != RAFT_ROLE_VOTER || n == NULL || !n->up) {
+        return 0;
+    }
+    const bool merits[] = {caught_up(st, server), !n->ailing, n->steady, !n->draining}; /* the weightiest first */
+    unsigned rank = 1;
+    for (size_t i = 0; i < sizeof(merits) / sizeof(merits[0]); i++) {
+        rank = 2 * rank + (merits[i] ? 1u : 0u);
+    }
+    return rank;
+}
+
+struct node_id placement_successor(const struct volume_status *st, struct node_id self, struct shard_id shard,
+                                   const struct placement_table *t)
+{
+    struct node_id best = {0};
+    unsigned best_rank = 0;
+    for (size_t i = 0; i < st->n_servers; i++) {
+        const struct node_id id = st->servers[i].node;
+        const unsigned rank = id.v == self.v ? 0 : successor_rank(st, i, node_find(t, id));
+        if (rank > best_rank || (rank != 0 && rank == best_rank && draw(shard, id) > draw(shard, best))) {
+            best = id;
+            best_rank = rank;
+        }
+    }
+    return best;
+}
+
+bool placement_shares_host(const struct volume_status *st, struct shard_id shard, const struct placement_table *t)
+{
+    const struct placement_node *seen[RAFT_SERVERS_MAX];
+    size_t n = 0;
+    for (size_t i = 0; i < st->n_servers; i++) {
+        const struct placement_node *node = node_find(t, st->servers[i].node);
+        if (node == NULL || (shard.v == DIRECTORY && st->servers[i].role != RAFT_ROLE_VOTER)) {
+            continue;
+        }
+        for (size_t k = 0; k < n; k++) {
+            if (same_host(node, seen[k])) {
+                return true;
+            }
+        }
+        seen[n++] = node;
+    }
+    return false;
 }

@@ -22,7 +22,11 @@ struct placement_node {
     bool away;     /* dead for long: others take its place, if there are any */
     uint64_t zone; /* a group takes as few nodes of one zone as it can */
     bool ailing;   /* its disk is full or its clock is off: others lead, if there are any that are not */
+    uint64_t host; /* and then as few of one host; 0: not known, as for the zone */
 };
+
+/* What the table says of a node. How it does (up, steady, ailing) is left false. */
+struct placement_node placement_node_of(const struct node_table_row *row);
 
 enum placement_act { PLACEMENT_NOTHING, PLACEMENT_CHANGE, PLACEMENT_TRANSFER };
 
@@ -46,8 +50,8 @@ struct placement_table {
 
 /* The nodes that a shard belongs on. They follow from the table alone, so all leaders agree. A pinned shard takes the
  * nodes that it is pinned to, as far as they can hold it. The rest are drawn by the shard's number, from as many zones
- * as there are, until there are `replicas` nodes, or as many as the shard is pinned to. Nodes that are away come last.
- * When a node comes or goes, only the shards that draw it move. */
+ * and then hosts as there are, until there are `replicas` nodes, or as many as the shard is pinned to. Nodes that are
+ * away come last. When a node comes or goes, only the shards that draw it move. */
 struct placement_wanted {
     struct node_id nodes[PLACEMENT_VOTERS_MAX];
     size_t n;
@@ -59,6 +63,11 @@ void placement_wanted(const struct placement_table *t, struct shard_id shard, st
 /* `st` is what the group's leader says of itself. */
 void placement_decide(const struct volume_status *st, struct node_id self, struct shard_id shard,
                       const struct placement_table *t, struct placement_step *out);
+/* The voter that should lead in place of a leader that stops; 0: no other voter is up. */
+struct node_id placement_successor(const struct volume_status *st, struct node_id self, struct shard_id shard,
+                                   const struct placement_table *t);
+/* Whether two of the group's replicas are on one host. The directory's standbys, which all nodes have, do not count. */
+bool placement_shares_host(const struct volume_status *st, struct shard_id shard, const struct placement_table *t);
 
 #ifdef __cplusplus
 }

@@ -37,6 +37,9 @@ struct writer {
     uint64_t read_ms;     /* atomic: when mail was last read */
     pthread_mutex_t lock; /* only for sleeping and waking */
     pthread_cond_t wake;
+    bool leaving;       /* other nodes are to lead */
+    bool led_by_others; /* they do, or the time for that is over */
+    pthread_cond_t handed_over;
     bool stop;
 
     /* this thread */
@@ -44,7 +47,8 @@ struct writer {
     struct hints *hints;
     struct groups *groups; /* but for groups_seen */
     struct rpc_server *server;
-    uint64_t stop_ms;   /* since when it is to stop; 0: it is not */
+    uint64_t leave_ms;  /* since when it hands over; 0: it does not */
+    uint64_t handed_ms; /* when it last looked at that */
     uint64_t commit;    /* the store's last one, */
     uint64_t commit_ms; /* and since when */
     uint64_t hidden_ms; /* since when commits are hidden; 0: none is */
@@ -192,7 +196,7 @@ static bool inbox_wait(struct writer *w, uint64_t ms)
 {
     ms = u64_min(ms, publish_due(w, ms > 0 && inbox_is_empty(w)));
     pthread_mutex_lock(&w->lock);
-    if (w->stop) {
+    if (w->leaving) {
         ms = u64_min(ms, STOP_TURN_MS);
     }
     if (inbox_is_empty(w) && ms > 0 && kv_hidden_state(w->node->kv) != KV_HIDDEN_WANTED) {
@@ -208,16 +212,27 @@ static bool inbox_wait(struct writer *w, uint64_t ms)
 
 /* --- the thread --- */
 
-/* Whether the thread may end: all writes are answered, and other nodes lead what they can. */
-static bool may_end(struct writer *w)
+/* It goes on until the thread ends, since the node may be elected again. */
+static void hand_over(struct writer *w, uint64_t now)
 {
-    uint64_t now = clock_mono_ms(w->node->clock);
-    if (w->stop_ms == 0) {
-        w->stop_ms = now;
-        groups_hand_over(w->groups);
+    if (!__atomic_load_n(&w->leaving, __ATOMIC_RELAXED) || now - w->handed_ms < STOP_TURN_MS) {
+        return;
     }
-    return queue_is_empty(&w->proposals) && __atomic_load_n(&w->writes_open, __ATOMIC_RELAXED) == 0 &&
-           (now - w->stop_ms >= HAND_OVER_MS || groups_handed_over(w->groups));
+    w->handed_ms = now;
+    if (w->leave_ms == 0) {
+        w->leave_ms = now;
+    }
+    const bool done = groups_hand_over(w->groups, now) || now - w->leave_ms >= HAND_OVER_MS;
+    pthread_mutex_lock(&w->lock);
+    w->led_by_others = done;
+    pthread_cond_signal(&w->handed_over);
+    pthread_mutex_unlock(&w->lock);
+}
+
+/* Whether the thread may end: all writes are answered, and other nodes lead what they can. */
+static bool may_end(const struct writer *w)
+{
+    return queue_is_empty(&w->proposals) && __atomic_load_n(&w->writes_open, __ATOMIC_RELAXED) == 0 && w->led_by_others;
 }
 
 static void queue_events_tell(struct writer *w)
@@ -244,6 +259,7 @@ static uint64_t turn_ended(struct writer *w, uint64_t wait)
     queue_events_tell(w);
     uint64_t others = w->on.turned(w->on.ctx, now);
     uint64_t groups = groups_run(w->groups, now);
+    hand_over(w, now);
     left_replicas_run(w->cluster->left_replicas, now);
     rpc_server_hold(w->server);
     hints_publish(w->hints, w->server, now);
@@ -308,6 +324,7 @@ enum err writer_new(const struct node_common *n, const struct cluster *c, uint64
     queue_init(&w->pulls);
     pthread_mutex_init(&w->lock, NULL);
     pthread_cond_init(&w->wake, NULL);
+    pthread_cond_init(&w->handed_over, NULL);
     enum err e = parts_new(w, dedupe_ms);
     if (e != OK) {
         writer_free(w);
@@ -328,11 +345,26 @@ enum err writer_start(struct writer *w, struct rpc_server *server)
     return OK;
 }
 
+void writer_hand_over(struct writer *w)
+{
+    if (w == NULL || !w->started) {
+        return;
+    }
+    pthread_mutex_lock(&w->lock);
+    __atomic_store_n(&w->leaving, true, __ATOMIC_RELAXED);
+    pthread_cond_signal(&w->wake);
+    while (!w->led_by_others) {
+        pthread_cond_wait(&w->handed_over, &w->lock);
+    }
+    pthread_mutex_unlock(&w->lock);
+}
+
 void writer_stop(struct writer *w)
 {
     if (w == NULL || !w->started) {
         return;
     }
+    writer_hand_over(w);
     pthread_mutex_lock(&w->lock);
     w->stop = true;
     pthread_cond_signal(&w->wake);
@@ -350,6 +382,7 @@ void writer_free(struct writer *w)
     groups_free(w->groups);
     hints_free(w->hints);
     shards_close(w->shards);
+    pthread_cond_destroy(&w->handed_over);
     pthread_cond_destroy(&w->wake);
     pthread_mutex_destroy(&w->lock);
     mem_free(w);

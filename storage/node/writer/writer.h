@@ -33,7 +33,9 @@ MUST_CHECK enum err writer_new(const struct node_common *n, const struct cluster
                                const struct writer_events *on, struct writer **out);
 /* Change hints go to the server's subscribers. */
 MUST_CHECK enum err writer_start(struct writer *w, struct rpc_server *hints_to);
-/* Lets other nodes lead, answers every write, and ends the thread. */
+/* Lets other nodes lead from now on, and waits until they do: for 2 s at most. */
+void writer_hand_over(struct writer *w);
+/* The same, then answers every write, and ends the thread. */
 void writer_stop(struct writer *w);
 /* Nothing comes from other nodes any more; what did and was not taken is dropped. Before volume_close. */
 void writer_free(struct writer *w);

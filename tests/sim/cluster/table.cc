@@ -1,7 +1,8 @@
 /* The node table and the leaders that follow it: storage/node/writer/placement.c as it is, on simulated time. Each node
- * has its own copy of the table, up to two seconds old. Nodes are drained and come back, are marked as away, and are
- * removed. Shards are pinned, get a preferred leader, and get more or fewer replicas. When the faults stop, every group
- * must become what the table says, and no node may keep a replica of another group. */
+ * has its own copy of the table, up to two seconds old. Nodes are drained and come back, are marked as away, move to
+ * other hosts and zones, and are removed. Shards are pinned, get a preferred leader, and get more or fewer replicas.
+ * When the faults stop, every group must become what the table says, and no node may keep a replica of another group.
+ */
 #include "table.h"
 
 #include <algorithm>
@@ -23,7 +24,7 @@ constexpr uint64_t BEHIND_MS = 2000;
 Table::Table(unsigned nodes, uint32_t shards) : pins(shards)
 {
     for (uint64_t id = 1; id <= nodes; id++) {
-        rows.push_back({{id}, true, true, false, false, id, false});
+        rows.push_back({{id}, true, true, false, false, 0, false, (id + 1) / 2});
     }
 }
 
@@ -62,7 +63,7 @@ void World::pin_something()
 void World::change_table()
 {
     placement_node *row = table_.any(below(64));
-    const uint64_t what = below(10);
+    const uint64_t what = below(13);
     if (what < 4) {
         row->draining = !row->draining && table_.holders() > 1;
     } else if (what < 5) {
@@ -71,6 +72,9 @@ void World::change_table()
         table_.replicas = 1 + 2 * below(3);
     } else if (what < 7 && table_.rows.size() > 3 && (row->draining || table_.holders() > 1)) {
         table_.rows.erase(table_.rows.begin() + (row - table_.rows.data()));
+    } else if (what >= 10) {
+        row->host = below(4);
+        row->zone = row->host % 3;
     } else {
         pin_something();
     }

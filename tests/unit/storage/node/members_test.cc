@@ -97,7 +97,7 @@ TEST_F(Members, ANodeThatJoinedFollowsNobodyYetAndSaysSo)
     EXPECT_EQ(ERR_NOT_LEADER, call(1, 11, METHOD_MAILBOXES, &read.base).e());
     EXPECT_EQ(0u, last_hint);
     EXPECT_EQ(ERR_NOT_LEADER, add("tcp://c:1"));
-    EXPECT_FALSE(node_ready(node));
+    EXPECT_FALSE(node_serves(node));
 }
 
 TEST_F(Members, ItsReplicasAreThereAfterItsFirstStartAndNeverMadeAnew)
@@ -108,7 +108,7 @@ TEST_F(Members, ItsReplicasAreThereAfterItsFirstStartAndNeverMadeAnew)
     EXPECT_TRUE(is_made()) << "before a peer can reach it";
     down();
     ASSERT_EQ(OK, start()) << why_text;
-    EXPECT_FALSE(node_ready(node));
+    EXPECT_FALSE(node_serves(node));
     down();
     rename((dir + "/volume.mdb").c_str(), (dir + "/volume.away").c_str());
     EXPECT_EQ(ERR_CORRUPT, start());

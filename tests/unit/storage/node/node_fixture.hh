@@ -140,7 +140,7 @@ class NodeTest : public ::testing::Test
     void up(uint32_t shards = 4)
     {
         ASSERT_EQ(OK, start(shards)) << why_text;
-        ASSERT_TRUE(eventually([&] { return node_ready(node); }));
+        ASSERT_TRUE(eventually([&] { return node_serves(node); }));
         connect();
     }
 

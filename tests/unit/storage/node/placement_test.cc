@@ -390,6 +390,70 @@ TEST(Placement, OneZoneNeverHasMoreOfAGroupThanItMust)
     }
 }
 
+TEST(Placement, WithinTheZonesReplicasGoToDifferentHosts)
+{
+    auto n = nodes({1, 2, 3, 4, 5, 6, 7, 8, 9, 10});
+    for (uint64_t zones : {0u, 2u}) {
+        for (placement_node &x : n) {
+            x.host = (x.id.v + 1) / 2;
+            x.zone = zones == 0 ? 0 : 1 + x.host % zones;
+        }
+        for (uint32_t shard = 1; shard <= 100; shard++) {
+            std::set<uint64_t> hosts;
+            for (uint64_t id : wanted(n, shard)) {
+                hosts.insert(n[id - 1].host);
+            }
+            EXPECT_EQ(5u, hosts.size()) << shard;
+        }
+    }
+}
+
+TEST(Placement, OfFourNodesTheStandbyIsOneOfTwoThatShareAHost)
+{
+    auto n = nodes({1, 2, 3, 4});
+    n[0].host = n[1].host = 7;
+    const placement_table t = {n.data(), n.size(), {4}, 5, nullptr};
+    for (uint32_t shard = 0; shard < 12; shard++) {
+        Group g({{{1}, V}, {{2}, V}, {{3}, V}, {{4}, S}});
+        uint64_t leader = 1 + shard / 4;
+        size_t least;
+        EXPECT_TRUE(placement_shares_host(&g.st, {shard}, &t));
+        ASSERT_GT(run(&g, n, shard, &leader, &least), 0);
+        EXPECT_EQ(3u, least);
+        EXPECT_NE(g.st.servers[0].role, g.st.servers[1].role) << shard;
+        EXPECT_EQ(shard != 0, placement_shares_host(&g.st, {shard}, &t));
+    }
+}
+
+TEST(Placement, AStandbyThatNeedsACopyIsNotPromotedHoweverShortTheLog)
+{
+    Group g({{{1}, V}, {{2}, S}, {{3}, S}}, {40, 0, 0});
+    g.st.log_first = 30;
+    g.st.log_last = 40;
+    EXPECT_EQ(PLACEMENT_NOTHING, decide(g, nodes({1, 2, 3})).act);
+}
+
+TEST(Placement, ALeaderThatStopsHandsOverToTheBestVoterThatIsUp)
+{
+    auto n = nodes({1, 2, 3, 4});
+    const placement_table t = {n.data(), n.size(), {4}, 5, nullptr};
+    const Group g({{{1}, V}, {{2}, V}, {{3}, V}, {{4}, S}});
+    auto successors = [&] {
+        std::set<uint64_t> all;
+        for (uint32_t shard = 0; shard < 20; shard++) {
+            all.insert(placement_successor(&g.st, {1}, {shard}, &t).v);
+        }
+        return all;
+    };
+    EXPECT_EQ(std::set<uint64_t>({2, 3}), successors());
+    n[1].steady = false;
+    EXPECT_EQ(std::set<uint64_t>({3}), successors());
+    n[2].up = false;
+    EXPECT_EQ(std::set<uint64_t>({2}), successors());
+    n[1].up = false;
+    EXPECT_EQ(std::set<uint64_t>({0}), successors());
+}
+
 TEST(Placement, AGroupMovesToWhereItBelongsAMemberAtATime)
 {
     auto n = nodes({1, 2, 3, 4, 5, 6, 7});

@@ -1,0 +1,450 @@
+#include "storage/node/readiness.h"
+
+#include <inttypes.h>
+
+#include "proto/base/cond.h"
+#include "proto/base/log.h"
+#include "proto/base/mem.h"
+#include "proto/base/metrics.h"
+#include "proto/base/minmax.h"
+#include "proto/base/scope.h"
+#include "proto/rpc/method.h"
+#include "storage/mailbox/pb.h"
+#include "storage/node/cluster/conditions.h"
+#include "storage/node/cluster/leaders.h"
+#include "storage/node/cluster/node_rpc.h"
+#include "storage/node/cluster/peers.h"
+#include "storage/node/ready_rules.h"
+#include "storage/node/writer/placement.h"
+
+#define ROUND_MS 1000
+#define ASK_MS 1000
+#define QUIET_ROUNDS 16 /* while nothing changes, a shard's leader is asked once in so many */
+#define CHANGE_MS 8000  /* after a change of the members or links: until the leaders have noticed it too */
+#define WELL_MS 2000    /* before the node is ready: meanwhile frontends find it */
+#define LEADERLESS_MS 5000
+#define FAULT_MS 10000
+#define ARENA_BYTES ((size_t)64 * 1024)
+#define WHY_BYTES_MAX 2048
+
+METRIC_GAUGE(metric_ready, "pillarbox_node_ready", "1 while this node is ready: the next node may stop");
+
+static const char *const fault_texts[READY_FAULTS] = {
+    [READY_NO_LEADER] = "no leader is known",
+    [READY_NO_ANSWER] = "the leader does not answer",
+    [READY_NO_REPLICA] = "this node is not among the replicas",
+    [READY_NOT_REACHED] = "the leader does not reach this node",
+    [READY_BEHIND] = "this node's replica is being copied or is behind",
+    [READY_NO_VOTE] = "this node does not vote yet",
+    [READY_NO_LINK] = "there is no link with node",
+};
+
+struct shard_state {
+    bool known; /* `group` is the leader's last answer */
+    struct node_group_info group;
+    struct ready_progress progress;
+    enum ready_fault fault;
+    struct node_id other; /* of READY_NO_LINK */
+    uint64_t fault_ms;    /* since when it has one fault or another */
+};
+
+struct member {
+    bool linked;
+    bool mute;   /* it has no RPC address */
+    bool silent; /* it has not answered in this round */
+};
+
+struct readiness {
+    struct facts own;
+    pthread_t thread;
+    pthread_mutex_t lock; /* stop, ready, why */
+    pthread_cond_t wake;
+    bool stop;        /* atomic */
+    bool scaled_away; /* atomic */
+    bool ready;
+    struct buf why;
+    /* The thread's: */
+    bool was_ready;
+    uint64_t round;
+    uint64_t unwell_ms;  /* when something last was wrong */
+    uint64_t changed_ms; /* when the table or a link last changed */
+    uint64_t generation;
+    struct node_table_row rows[DIR_NODES_ROWS_MAX];
+    struct placement_node nodes[DIR_NODES_LIVE_MAX];
+    struct member members[DIR_NODES_LIVE_MAX]; /* of nodes[i] */
+    struct node_table_pin *pins;
+    struct placement_table table;
+    struct shard_state shards[];
+};
+
+static uint64_t now_ms(const struct readiness *r)
+{
+    return clock_mono_ms(r->own.node->clock);
+}
+
+static bool has_leader(const struct cluster *c, struct shard_id shard)
+{
+    uint64_t term;
+    const uint64_t leader = leaders_get(c->leaders, shard, NULL).v;
+    return (leader != 0 && leader != c->node->self.v) || volume_leads(c->node->volume, shard, &term);
+}
+
+bool readiness_has_leaders(const struct cluster *c)
+{
+    for (uint32_t i = 0; i < c->node->n_shards; i++) {
+        if (!has_leader(c, (struct shard_id){i})) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* --- the members --- */
+
+static bool is_linked(const struct cluster *c, struct node_id id)
+{
+    const struct condition other = conditions_get(c->conditions, id);
+    return peers_is_up(c->peers, id) && !other.down && !other.misses_us;
+}
+
+static void members_look(struct readiness *r)
+{
+    const struct cluster *c = r->own.cluster;
+    const uint64_t generation = node_table_generation(c->table);
+    const size_t n_rows = node_table_list(c->table, r->rows, DIR_NODES_ROWS_MAX);
+    bool changed = generation != r->generation;
+    size_t n = 0;
+    for (size_t i = 0; i < n_rows && n < DIR_NODES_LIVE_MAX; i++) {
+        const struct node_table_row *row = &r->rows[i];
+        if (!row->removed && row->claimed) {
+            const struct member now = {.linked = is_linked(c, row->id), .mute = row->rpc[0] == '\0'};
+            changed = changed || now.linked != r->members[n].linked;
+            r->members[n] = now;
+            r->nodes[n++] = placement_node_of(row);
+        }
+    }
+    node_table_pins(c->table, r->pins);
+    r->table = (struct placement_table){
+        .nodes = r->nodes, .n = n, .replicas = node_table_cluster(c->table).replicas, .pins = r->pins};
+    r->generation = generation;
+    if (changed) {
+        r->changed_ms = now_ms(r);
+    }
+}
+
+/* NULL: the table has no such member. */
+static struct member *member_of(struct readiness *r, struct node_id id)
+{
+    for (size_t i = 0; i < r->table.n; i++) {
+        if (r->nodes[i].id.v == id.v) {
+            return &r->members[i];
+        }
+    }
+    return NULL;
+}
+
+/* --- one shard --- */
+
+static void group_take(const Pb__ReadShardResult *from, struct node_group_info *out)
+{
+    *out = (struct node_group_info){.log_last = from->log_last, .n = size_min(from->n_servers, NODE_GROUP_SERVERS_MAX)};
+    for (size_t i = 0; i < out->n; i++) {
+        out->servers[i].node.v = from->servers[i]->node;
+        out->servers[i].voter = from->servers[i]->voter;
+        out->servers[i].down = from->servers[i]->down;
+        out->servers[i].behind = from->servers[i]->behind;
+    }
+}
+
+static enum err group_ask(const struct cluster *c, struct node_id leader, struct shard_id shard,
+                          struct node_group_info *out)
+{
+    uint8_t meta[16];
+    ProtobufCMessage *answer;
+    Pb__ReadShard req = PB__READ_SHARD__INIT;
+    req.shard = shard.v;
+    SCOPED_ARENA(arena, ARENA_BYTES);
+    struct rpc_call call = {.head = {.method = METHOD_SHARD,
+                                     .shard = shard,
+                                     .request_id = rng_u128(c->node->rng),
+                                     .issue_ms = conditions_wall_ms(c->conditions),
+                                     .budget_ms = ASK_MS},
+                            .meta = slice_make(meta, pb__read_shard__pack(&req, meta)),
+                            .timeout_ms = ASK_MS};
+    enum err e = node_rpc_call(c->rpc, leader, &call);
+    if (e == OK && (e = pb_unpack(&pb__read_shard_result__descriptor, call.reply.meta, &arena, &answer)) == OK) {
+        group_take((const Pb__ReadShardResult *)(const void *)answer, out);
+    }
+    rpc_reply_fini(&call.reply);
+    return e;
+}
+
+/* A leader that does not answer costs one timeout a round, however many shards it has. */
+static bool group_get(struct readiness *r, struct node_id leader, struct shard_id shard, struct node_group_info *out)
+{
+    if (leader.v == r->own.node->self.v) {
+        return facts_info(&r->own).group(&r->own, shard, out);
+    }
+    struct member *m = member_of(r, leader);
+    if (m == NULL || m->silent) {
+        return false;
+    }
+    enum err e = group_ask(r->own.cluster, leader, shard, out);
+    m->silent = e == ERR_TIMEOUT;
+    return e == OK;
+}
+
+static bool is_due(const struct readiness *r, struct shard_id shard)
+{
+    const struct shard_state *s = &r->shards[shard.v];
+    return !r->ready || !s->known || s->fault != READY_FINE || now_ms(r) - r->changed_ms < CHANGE_MS ||
+           (r->round + shard.v) % QUIET_ROUNDS == 0;
+}
+
+static enum ready_fault group_judge(struct readiness *r, struct shard_id shard, struct shard_state *s)
+{
+    const struct node_common *n = r->own.node;
+    struct placement_wanted wanted;
+    placement_wanted(&r->table, shard, &wanted);
+    struct ready_shard in = {.group = &s->group,
+                             .self = n->self,
+                             .directory = shard.v == 0,
+                             .wanted_voters = wanted.voters,
+                             .hears_leader = volume_leader(n->volume, shard).v != 0,
+                             .caught_up = s->progress.caught_up,
+                             .was_ready = r->was_ready};
+    for (size_t i = 0; i < wanted.n; i++) {
+        in.wanted = in.wanted || wanted.nodes[i].v == n->self.v;
+    }
+    for (size_t i = 0; i < s->group.n; i++) {
+        const struct member *m = member_of(r, s->group.servers[i].node);
+        in.linked[i] = m != NULL && m->linked;
+    }
+    return ready_judge(&in, &s->other);
+}
+
+static enum ready_fault shard_look(struct readiness *r, struct shard_id shard, struct shard_state *s)
+{
+    const struct node_id leader = leaders_get(r->own.cluster->leaders, shard, NULL);
+    const struct member *m = member_of(r, leader);
+    if (!has_leader(r->own.cluster, shard)) {
+        return READY_NO_LEADER;
+    }
+    if (m != NULL && m->mute && leader.v != r->own.node->self.v) {
+        s->known = false;
+        return m->linked ? READY_FINE : READY_NO_ANSWER; /* it cannot be asked: the link has to do */
+    }
+    if (is_due(r, shard)) {
+        s->known = group_get(r, leader, shard, &s->group);
+        if (!s->known) {
+            return READY_NO_ANSWER;
+        }
+        ready_progress_update(&s->progress, &s->group, r->own.node->self, now_ms(r));
+    }
+    return group_judge(r, shard, s);
+}
+
+/* --- all shards --- */
+
+/* True if a fault has lasted too long for a ready node. */
+static bool shards_look(struct readiness *r)
+{
+    bool lasts = false;
+    for (uint32_t i = 0; i < r->own.node->n_shards && !__atomic_load_n(&r->stop, __ATOMIC_RELAXED); i++) {
+        struct shard_state *s = &r->shards[i];
+        const enum ready_fault fault = shard_look(r, (struct shard_id){i}, s);
+        if (s->fault == READY_FINE || fault == READY_FINE) {
+            s->fault_ms = now_ms(r);
+        }
+        s->fault = fault;
+        lasts = lasts || now_ms(r) - s->fault_ms >= (fault == READY_NO_LEADER ? LEADERLESS_MS : FAULT_MS);
+    }
+    return lasts;
+}
+
+static enum err fault_explain(const struct readiness *r, enum ready_fault fault, struct buf *why)
+{
+    uint32_t first = 0;
+    uint32_t n = 0;
+    for (uint32_t i = r->own.node->n_shards; i > 0; i--) {
+        if (r->shards[i - 1].fault == fault) {
+            first = i - 1;
+            n++;
+        }
+    }
+    if (n == 0) {
+        return OK;
+    }
+    TRY(buf_printf(why, "shard %u", first));
+    if (n > 1) {
+        TRY(buf_printf(why, " and %u more", n - 1));
+    }
+    TRY(buf_printf(why, ": %s", fault_texts[fault]));
+    if (fault == READY_NO_LINK) {
+        TRY(buf_printf(why, " %" PRIu64, r->shards[first].other.v));
+    }
+    return buf_append_str(why, "\n");
+}
+
+/* Whether some shard has lost as many voters as it can, and a disruption budget may not know: it counts only pods that
+ * exist. The nodes that are left must close it then. But every upgrade and repair has one voter down, and must not be
+ * held up. So it takes two, or a member that is known to have no pod. */
+static bool majority_is_at_stake(const struct readiness *r)
+{
+    uint64_t one_down = 0;
+    bool two_down = false;
+    bool needed = false;
+    for (uint32_t i = 0; i < r->own.node->n_shards; i++) {
+        const struct node_group_info *g = &r->shards[i].group;
+        for (size_t k = 0; k < g->n; k++) {
+            if (g->servers[k].voter && g->servers[k].down) {
+                two_down = two_down || (one_down != 0 && one_down != g->servers[k].node.v);
+                one_down = g->servers[k].node.v;
+            }
+        }
+        needed = needed || ready_is_needed(g, r->own.node->self);
+    }
+    return needed && (two_down || __atomic_load_n(&r->scaled_away, __ATOMIC_RELAXED));
+}
+
+/* Appends the reasons against readiness. True: they count at once. */
+static bool reasons_find(struct readiness *r, struct buf *why)
+{
+    const struct cluster *c = r->own.cluster;
+    struct node_table_row row;
+    if (leaders_say_removed(c->leaders) || (node_table_get(c->table, c->node->self, &row) == OK && row.removed)) {
+        (void)!buf_append_str(why, "this node was removed from the cluster\n"); /* it has the room */
+        return true;
+    }
+    const bool lasts = shards_look(r);
+    const bool at_stake = majority_is_at_stake(r);
+    if (at_stake) {
+        (void)!buf_append_str(why, "too many nodes are gone: without this one, shards would have no majority\n");
+    }
+    for (int fault = READY_FINE + 1; fault < READY_FAULTS; fault++) {
+        (void)!fault_explain(r, (enum ready_fault)fault, why);
+    }
+    return lasts || at_stake;
+}
+
+/* --- the verdict --- */
+
+/* Such a node has nobody to wait for. */
+static bool is_alone(const struct readiness *r)
+{
+    return node_table_is_alone(r->own.cluster->table);
+}
+
+static bool members_judge(struct readiness *r, struct buf *why)
+{
+    members_look(r);
+    const bool grave = reasons_find(r, why);
+    if (grave || why->len > 0) {
+        r->unwell_ms = now_ms(r);
+    }
+    const bool ready = r->ready ? !grave : now_ms(r) - r->unwell_ms >= WELL_MS;
+    if (ready && !r->ready) {
+        log_info("node.ready", "this node does its part in all shards; the next node may stop");
+    } else if (!ready && r->ready) {
+        log_warn("node.unready", "this node is no longer ready; stop no other node", LOG_SLICE("why", buf_slice(why)));
+    }
+    return ready;
+}
+
+static void round_run(struct readiness *r)
+{
+    SCOPED_BUF(why, WHY_BYTES_MAX);
+    const bool ready = is_alone(r) ? readiness_has_leaders(r->own.cluster) : members_judge(r, &why);
+    r->round++;
+    r->was_ready = r->was_ready || ready;
+    metric_set(&metric_ready, ready);
+    pthread_mutex_lock(&r->lock);
+    r->ready = ready;
+    buf_reset(&r->why);
+    (void)!buf_append_slice(&r->why, buf_slice(&why)); /* a courtesy */
+    pthread_mutex_unlock(&r->lock);
+}
+
+void readiness_set_scaled_away(struct readiness *r, bool any)
+{
+    __atomic_store_n(&r->scaled_away, any, __ATOMIC_RELAXED);
+}
+
+bool readiness_is_ready(struct readiness *r, struct buf *why)
+{
+    if (is_alone(r)) {
+        const bool ready = readiness_has_leaders(r->own.cluster);
+        (void)!buf_append_str(why, ready ? "" : "some shard has no leader\n");
+        return ready;
+    }
+    pthread_mutex_lock(&r->lock);
+    const bool ready = r->ready;
+    if (!ready) {
+        (void)!buf_append_slice(why,
+                                r->why.len > 0 ? buf_slice(&r->why) : slice_str("this node has only just come up\n"));
+    }
+    pthread_mutex_unlock(&r->lock);
+    return ready;
+}
+
+/* --- life --- */
+
+static void *readiness_run(void *arg)
+{
+    struct readiness *r = arg;
+    pthread_mutex_lock(&r->lock);
+    while (!r->stop) {
+        pthread_mutex_unlock(&r->lock);
+        round_run(r);
+        pthread_mutex_lock(&r->lock);
+        if (!r->stop) {
+            cond_wait_ms(&r->wake, &r->lock, ROUND_MS);
+        }
+    }
+    pthread_mutex_unlock(&r->lock);
+    return NULL;
+}
+
+static void readiness_free(struct readiness *r)
+{
+    buf_fini(&r->why);
+    mem_free(r->pins);
+    pthread_cond_destroy(&r->wake);
+    pthread_mutex_destroy(&r->lock);
+    mem_free(r);
+}
+
+enum err readiness_open(const struct facts *own, struct readiness **out)
+{
+    const uint32_t n = own->node->n_shards;
+    struct readiness *r = mem_zalloc(sizeof(*r) + n * sizeof(r->shards[0]));
+    if (r == NULL) {
+        return ERR_NOMEM;
+    }
+    r->own = *own;
+    r->unwell_ms = now_ms(r);
+    buf_init(&r->why, WHY_BYTES_MAX);
+    pthread_mutex_init(&r->lock, NULL);
+    pthread_cond_init(&r->wake, NULL);
+    r->pins = mem_calloc(n, sizeof(*r->pins));
+    if (r->pins == NULL || pthread_create(&r->thread, NULL, readiness_run, r) != 0) {
+        readiness_free(r);
+        return ERR_NOMEM;
+    }
+    (void)pthread_setname_np(r->thread, "pb-readiness"); /* for operators' eyes only */
+    *out = r;
+    return OK;
+}
+
+void readiness_close(struct readiness *r)
+{
+    if (r == NULL) {
+        return;
+    }
+    pthread_mutex_lock(&r->lock);
+    __atomic_store_n(&r->stop, true, __ATOMIC_RELAXED);
+    pthread_cond_signal(&r->wake);
+    pthread_mutex_unlock(&r->lock);
+    pthread_join(r->thread, NULL);
+    readiness_free(r);
+}
