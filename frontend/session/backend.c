@@ -131,6 +131,11 @@ bool backend_ready(const struct backend *b)
     return nodes_ready(b->nodes);
 }
 
+bool backend_replaced(const struct backend *b)
+{
+    return nodes_replaced(b->nodes);
+}
+
 int64_t backend_clock_ahead_ms(const struct backend *b)
 {
     if (b->lender.call != NULL) {

@@ -41,6 +41,8 @@ MUST_CHECK enum err backend_open(const struct backend_config *cfg, struct backen
 void backend_close(struct backend *b);
 /* Some node answers and knows who leads the directory: for /readyz. */
 bool backend_ready(const struct backend *b);
+/* The storage nodes are another cluster by now. No call goes there: the process must start again. */
+bool backend_replaced(const struct backend *b);
 /* What all storage nodes understand (proto/rpc/level.h); 0 before the first answer. */
 uint8_t backend_level(const struct backend *b);
 

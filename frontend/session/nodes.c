@@ -1,6 +1,7 @@
 #include <string.h>
 
 #include "frontend/session/nodes_internal.h"
+#include "proto/base/clock.h"
 #include "proto/base/mem.h"
 
 #define URL_BYTES_MAX 512
@@ -22,16 +23,19 @@ bool node_routable(const struct node *n)
     return __atomic_load_n(&n->listed, __ATOMIC_ACQUIRE) || !__atomic_load_n(&n->map->rows_known, __ATOMIC_ACQUIRE);
 }
 
+/* A node may have two: that of its name, and that of its IP address. */
 uint32_t nodes_slot_of(const struct nodes *m, uint64_t id)
 {
     unsigned used = nodes_used(m);
+    uint32_t found = SLOT_NONE;
     for (unsigned i = 0; id != 0 && i < used; i++) {
         const struct node *n = &m->nodes[i];
-        if (__atomic_load_n(&n->id, __ATOMIC_ACQUIRE) == id && node_state(n) == NODE_LIVE && node_routable(n)) {
-            return i;
+        if (__atomic_load_n(&n->id, __ATOMIC_ACQUIRE) == id && node_state(n) == NODE_LIVE && node_routable(n) &&
+            (found == SLOT_NONE || __atomic_load_n(&n->named, __ATOMIC_RELAXED) != NULL)) {
+            found = i;
         }
     }
-    return SLOT_NONE;
+    return found;
 }
 
 bool node_is_inproc(const struct node *n)
@@ -47,6 +51,18 @@ static struct node *slot_free(struct nodes *m)
         }
     }
     return NULL;
+}
+
+static bool is_seed(const struct nodes *m, const char *url)
+{
+    for (const char *p = m->seeds + strspn(m->seeds, ", "); *p != '\0'; p += strspn(p, ", ")) {
+        const struct slice seed = slice_make(p, strcspn(p, ", "));
+        if (slice_eq_str(seed, url)) {
+            return true;
+        }
+        p += seed.n;
+    }
+    return false;
 }
 
 enum err node_open(struct nodes *m, const char *rpc, struct node **out, struct buf *why)
@@ -68,6 +84,9 @@ enum err node_open(struct nodes *m, const char *rpc, struct node **out, struct b
         n->rpc = NULL;
         return e;
     }
+    n->seed = is_seed(m, rpc);
+    n->opened_ms = clock_mono_ms(clock_system());
+    __atomic_store_n(&n->trusted, node_is_inproc(n), __ATOMIC_RELEASE);
     __atomic_store_n(&n->state, NODE_LIVE, __ATOMIC_SEQ_CST);
     if (n->slot >= nodes_used(m)) {
         __atomic_store_n(&m->n_slots, n->slot + 1, __ATOMIC_RELEASE);
@@ -79,7 +98,9 @@ enum err node_open(struct nodes *m, const char *rpc, struct node **out, struct b
 static void sub_hint(void *user, const struct rpc_hint *h)
 {
     struct node *n = user;
-    n->map->cfg.ops->on_hint(n->map->cfg.user, n->slot, h);
+    if (__atomic_load_n(&n->trusted, __ATOMIC_ACQUIRE)) { /* else it is lost, and the gap will be noticed */
+        n->map->cfg.ops->on_hint(n->map->cfg.user, n->slot, h);
+    }
 }
 
 static void sub_link(void *user, bool up)
@@ -141,7 +162,8 @@ void node_close(struct node *n)
     mem_free(n->rpc);
     n->client = NULL;
     n->rpc = NULL;
-    n->probing = n->probed = n->was_up = false;
+    n->probing = n->probed = n->was_up = n->said.known = false;
+    __atomic_store_n(&n->named, NULL, __ATOMIC_RELAXED);
     __atomic_store_n(&n->id, 0, __ATOMIC_RELEASE);
     __atomic_store_n(&n->listed, false, __ATOMIC_RELEASE);
     __atomic_store_n(&n->circuit, false, __ATOMIC_RELEASE);
@@ -185,7 +207,8 @@ static enum err seeds_open(struct nodes *m, struct buf *why)
         TRY(seed_open(m, p, n, why));
         p += n;
     }
-    if (nodes_used(m) == 0) {
+    m->n_seeds = nodes_used(m);
+    if (m->n_seeds == 0) {
         return ERR_INVAL;
     }
     return OK;
@@ -194,7 +217,8 @@ static enum err seeds_open(struct nodes *m, struct buf *why)
 static enum err nodes_init(struct nodes *m, struct buf *why)
 {
     m->events_url = mem_strdup(m->cfg.events_url);
-    if (m->events_url == NULL) {
+    m->seeds = mem_strdup(m->cfg.seeds);
+    if (m->events_url == NULL || m->seeds == NULL) {
         return ERR_NOMEM;
     }
     TRY(seeds_open(m, why));
@@ -233,5 +257,6 @@ void nodes_close(struct nodes *m)
     (void)pthread_mutex_destroy(&m->lock);
     mem_free(m->table);
     mem_free(m->events_url);
+    mem_free(m->seeds);
     mem_free(m);
 }

@@ -6,6 +6,9 @@
  * themselves. A node that leaves the map for 2 s unanswered has its circuit opened: it is asked last, and calls that
  * wait for it are taken back, until it answers.
  *
+ * Calls go only to a node that has answered for our cluster (nodes_choice.c) since its link came up, and by its IP
+ * address where its name fails (nodes_ip.c).
+ *
  * Threads: routing from any, without locks. A node's client is closed only when it has left the table and nobody holds
  * it. nodes_close: when no call is under way any more. */
 #ifndef FRONTEND_SESSION_NODES_H
@@ -45,6 +48,8 @@ MUST_CHECK enum err nodes_open(const struct nodes_config *cfg, struct nodes **ou
 void nodes_close(struct nodes *m);
 /* Some node answers and knows who leads the directory. */
 bool nodes_ready(const struct nodes *m);
+/* The seeds are another cluster by now, as after a restore. Only a new process can follow it. */
+bool nodes_replaced(const struct nodes *m);
 /* The cluster's (proto/rpc/level.h), as the last answer said; 0: not known yet. It never falls. */
 uint8_t nodes_level(const struct nodes *m);
 /* No node that calls go to has said that its program knows less than this level. */

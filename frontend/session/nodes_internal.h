@@ -1,5 +1,5 @@
 /* The map's parts among themselves: slots (nodes.c), routing (nodes_route.c), the refresh thread (nodes_refresh.c),
- * what a map says (nodes_map.c). */
+ * what a map says (nodes_map.c), whose maps count (nodes_choice.c), and IP addresses for names (nodes_ip.c). */
 #ifndef FRONTEND_SESSION_NODES_INTERNAL_H
 #define FRONTEND_SESSION_NODES_INTERNAL_H
 
@@ -7,6 +7,8 @@
 
 #include "frontend/session/nodes.h"
 #include "proto/base/arena.h"
+#include "proto/rpc/address.h"
+#include "proto/schema/read.pb-c.h"
 
 #ifdef __cplusplus
 extern "C" {
@@ -16,6 +18,15 @@ extern "C" {
 #define NODES_SHARDS_MAX 65536
 
 enum node_state { NODE_FREE, NODE_LIVE, NODE_RETIRED };
+
+/* What a node's last map said of its cluster. */
+struct node_said {
+    bool known; /* it has answered since its link came up */
+    struct u128 cluster;
+    bool several; /* members */
+    bool leader;  /* of the directory */
+    bool domains;
+};
 
 /* One url that is or was a node's. Changed by the refresh thread only; atomics are read by calls. A slot is freed when
  * it is retired and has no users: a user counts itself first and looks at the state then. */
@@ -28,11 +39,16 @@ struct node {
     bool listed;       /* atomic; the node table's row id leads here */
     bool circuit;      /* atomic; open */
     bool knows_leader; /* atomic; of the directory, in its last answer */
+    bool trusted;      /* atomic; the expected node of our cluster has answered since the link came up */
     uint8_t level;     /* atomic; that its program knows, in its last answer; 0: none yet */
     struct rpc_client *client;
     struct rpc_subscriber *sub;
     char *rpc;
     char *events; /* NULL: not subscribed */
+    bool seed;
+    struct node *named; /* this is the IP address of that slot's node; NULL: of none */
+    uint64_t opened_ms;
+    struct node_said said;
     struct rpc_call probe;
     bool was_up;      /* the link, when last looked at */
     bool probing;     /* sent, not consumed */
@@ -55,6 +71,8 @@ struct route_table {
 struct nodes {
     struct nodes_config cfg;
     char *events_url;
+    char *seeds;
+    unsigned n_seeds;
     struct node nodes[NODES_MAX];
     unsigned n_slots;          /* atomic; ever used */
     unsigned turn;             /* atomic; where the search for a candidate begins */
@@ -65,6 +83,10 @@ struct nodes {
     struct u128 cluster;
     bool cluster_known;
     bool cluster_told;
+    struct u128 best; /* the cluster that most speaks for, */
+    uint64_t best_ms; /* since then; 0: there is none */
+    bool undecided_told;
+    bool replaced;          /* atomic */
     int64_t clock_ahead_ms; /* atomic; this machine's clock, of the cluster's time */
     bool clock_told;
     uint64_t open_told_ms; /* when a failure to open a node was logged last; 0: never */
@@ -97,6 +119,19 @@ void nodes_poke(struct nodes *m);
 
 /* --- nodes_map.c --- */
 void nodes_absorb(struct nodes *m, struct node *n, struct slice answer, struct arena *arena);
+/* Routes each shard to the slot that its leader has now. */
+void nodes_route_shards(struct nodes *m);
+
+/* --- nodes_choice.c --- */
+/* Chooses m->cluster from what the nodes have said, or finds that it has been replaced. The time never goes back. */
+void nodes_choose(struct nodes *m, uint64_t now_ms);
+
+/* --- nodes_ip.c --- */
+/* Opens a slot at the IP address that the map has for the row, if the row's own slot does not work. */
+void nodes_ip_absorb(struct nodes *m, struct node *named, const Pb__NodeRow *row, const Pb__ReadMapResult *map,
+                     uint64_t now_ms);
+/* For a live slot of an IP address: lists it, or takes it off the list, or retires it. */
+void nodes_ip_turn(struct node *n);
 
 /* --- nodes_refresh.c --- */
 MUST_CHECK enum err nodes_refresh_start(struct nodes *m);

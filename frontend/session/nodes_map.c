@@ -12,6 +12,7 @@
 #include "proto/rpc/level.h"
 
 #define TOLD_MS 10000
+#define REDIAL_MS 5000
 #define WHY_BYTES_MAX 512
 
 METRIC_COUNTER(metric_routes, "pillarbox_route_changes_total", "Shards that another node was seen to lead");
@@ -34,7 +35,7 @@ static struct node *seed_of(struct nodes *m, const Pb__NodeRow *row)
 {
     for (unsigned i = 0; i < m->n_slots; i++) {
         struct node *n = &m->nodes[i];
-        if (node_state(n) != NODE_LIVE || n->listed) {
+        if (node_state(n) != NODE_LIVE || n->listed || n->named != NULL) {
             continue;
         }
         if (strcmp(n->rpc, row->rpc) == 0 || (n->id == row->node && (row->rpc[0] == '\0' || node_is_inproc(n)))) {
@@ -71,7 +72,7 @@ static struct node *listed_of(struct nodes *m, uint64_t id)
 {
     for (unsigned i = 0; i < m->n_slots; i++) {
         struct node *n = &m->nodes[i];
-        if (node_state(n) == NODE_LIVE && n->listed && n->id == id) {
+        if (node_state(n) == NODE_LIVE && n->listed && n->named == NULL && n->id == id) {
             return n;
         }
     }
@@ -116,6 +117,10 @@ static void rows_absorb(struct nodes *m, const Pb__ReadMapResult *map)
         if (map->nodes[i]->node != 0) {
             row_absorb(m, map->nodes[i], authority);
         }
+        struct node *named = listed_of(m, map->nodes[i]->node);
+        if (named != NULL) {
+            nodes_ip_absorb(m, named, map->nodes[i], map, clock_mono_ms(clock_system()));
+        }
     }
     bool usable = false;
     for (unsigned i = 0; i < m->n_slots; i++) {
@@ -123,7 +128,7 @@ static void rows_absorb(struct nodes *m, const Pb__ReadMapResult *map)
     }
     __atomic_store_n(&m->rows_known, usable, __ATOMIC_RELEASE);
     for (unsigned i = 0; usable && i < m->n_slots; i++) {
-        if (node_state(&m->nodes[i]) == NODE_LIVE && !m->nodes[i].listed) {
+        if (node_state(&m->nodes[i]) == NODE_LIVE && !m->nodes[i].listed && m->nodes[i].named == NULL) {
             node_unsubscribe(&m->nodes[i]); /* a seed that only finds the others */
         }
     }
@@ -163,6 +168,24 @@ static uint64_t shard_absorb(struct shard_route *r, uint64_t term, uint64_t lead
     return term;
 }
 
+static void shard_route(struct nodes *m, uint32_t shard)
+{
+    struct shard_route *r = &m->table->shards[shard];
+    uint32_t slot = nodes_slot_of(m, r->leader);
+    if (slot != r->slot) {
+        __atomic_store_n(&r->slot, slot, __ATOMIC_RELEASE);
+        metric_inc(&metric_routes);
+        m->cfg.ops->on_leader(m->cfg.user, (struct shard_id){shard});
+    }
+}
+
+void nodes_route_shards(struct nodes *m)
+{
+    for (uint32_t i = 0; i < nodes_shards(m); i++) {
+        shard_route(m, i);
+    }
+}
+
 static void shards_absorb(struct nodes *m, const Pb__ReadMapResult *map)
 {
     struct route_table *t = m->table;
@@ -172,32 +195,49 @@ static void shards_absorb(struct nodes *m, const Pb__ReadMapResult *map)
         if (i < map->n_leaders) {
             term = shard_absorb(r, i < map->n_terms ? map->terms[i] : 0, map->leaders[i]);
         }
-        uint32_t slot = nodes_slot_of(m, r->leader);
-        if (slot != r->slot) {
-            __atomic_store_n(&r->slot, slot, __ATOMIC_RELEASE);
-            metric_inc(&metric_routes);
-            m->cfg.ops->on_leader(m->cfg.user, (struct shard_id){i});
-        }
+        shard_route(m, i);
         __atomic_store_n(&r->term, term, __ATOMIC_RELEASE);
     }
 }
 
-static bool cluster_is_ours(struct nodes *m, const struct node *n, const Pb__ReadMapResult *map)
+/* --- who answers --- */
+
+static struct node_said said_of(const Pb__ReadMapResult *map)
 {
-    if (map->cluster_id.len != sizeof(m->cluster.b)) {
-        return true;
+    struct node_said said = {.known = true, .leader = map->n_leaders > 0 && map->leaders[0] != 0};
+    if (map->cluster_id.len == sizeof(said.cluster.b)) {
+        memcpy(said.cluster.b, map->cluster_id.data, sizeof(said.cluster.b));
     }
+    for (size_t i = 0; i < map->n_nodes; i++) {
+        const Pb__NodeRow *row = map->nodes[i];
+        said.several = said.several || (row->node != map->node && row->claim.len > 0);
+    }
+    said.domains = !map->no_domains;
+    return said;
+}
+
+static bool cluster_is_ours(struct nodes *m, const struct node *n)
+{
     if (!m->cluster_known) {
-        memcpy(m->cluster.b, map->cluster_id.data, sizeof(m->cluster.b));
-        m->cluster_known = true;
+        nodes_choose(m, clock_mono_ms(clock_system()));
     }
-    bool ours = memcmp(m->cluster.b, map->cluster_id.data, sizeof(m->cluster.b)) == 0;
-    if (!ours && !m->cluster_told) {
+    bool ours = m->cluster_known && u128_eq(&m->cluster, &n->said.cluster);
+    if (!ours && m->cluster_known && !m->cluster_told) {
         m->cluster_told = true;
-        log_error("frontend.cluster", "a node belongs to another cluster; its answers are ignored",
+        log_error("frontend.cluster",
+                  "a node belongs to another cluster; it gets no calls, and its answers are ignored",
                   LOG_STR("rpc", n->rpc));
     }
     return ours;
+}
+
+/* An old IP address may be another node's by now, and a connection to it would last. The next map opens the row's slot
+ * again, which looks the name up anew. */
+static void stranger_leave(struct node *n)
+{
+    if (n->listed && rpc_url_has_name(n->rpc) && clock_mono_ms(clock_system()) - n->opened_ms >= REDIAL_MS) {
+        node_retire(n);
+    }
 }
 
 /* --- time --- */
@@ -236,28 +276,45 @@ static void clock_absorb(struct nodes *m, const struct node *n, const Pb__ReadMa
     }
 }
 
+static void map_absorb(struct nodes *m, struct node *n, const Pb__ReadMapResult *map)
+{
+    if (!n->listed && n->named == NULL) {
+        __atomic_store_n(&n->id, map->node, __ATOMIC_RELEASE);
+    }
+    __atomic_store_n(&n->trusted, n->id == map->node, __ATOMIC_RELEASE);
+    clock_absorb(m, n, map);
+    if (map->n_nodes > 0) {
+        rows_absorb(m, map);
+    }
+    if (map->cluster != NULL && map->cluster->level > m->level && map->cluster->level <= UINT8_MAX) {
+        __atomic_store_n(&m->level, (uint8_t)map->cluster->level, __ATOMIC_RELAXED);
+    }
+    if (table_make(m, map)) {
+        shards_absorb(m, map);
+    }
+    __atomic_store_n(&n->knows_leader, n->said.leader, __ATOMIC_RELEASE);
+}
+
+static void answer_absorb(struct nodes *m, struct node *n, const Pb__ReadMapResult *map)
+{
+    n->said = said_of(map);
+    if (!cluster_is_ours(m, n)) {
+        __atomic_store_n(&n->trusted, false, __ATOMIC_RELEASE);
+        return;
+    }
+    __atomic_store_n(&n->level, (uint8_t)u32_min(u32_max(map->level, LEVEL_FIRST), UINT8_MAX), __ATOMIC_RELAXED);
+    map_absorb(m, n, map);
+    if (n->id != map->node) {
+        stranger_leave(n);
+    }
+}
+
 void nodes_absorb(struct nodes *m, struct node *n, struct slice answer, struct arena *arena)
 {
     ProtobufCAllocator alloc = backend_allocator(arena);
     const Pb__ReadMapResult *map = pb__read_map_result__unpack(&alloc, answer.n, answer.p);
-    if (map != NULL) { /* calls go there also if it is another cluster's by now */
-        __atomic_store_n(&n->level, (uint8_t)u32_min(u32_max(map->level, LEVEL_FIRST), UINT8_MAX), __ATOMIC_RELAXED);
-    }
-    if (map != NULL && cluster_is_ours(m, n, map)) {
-        if (!n->listed) {
-            __atomic_store_n(&n->id, map->node, __ATOMIC_RELEASE);
-        }
-        clock_absorb(m, n, map);
-        if (map->n_nodes > 0) {
-            rows_absorb(m, map);
-        }
-        if (map->cluster != NULL && map->cluster->level > m->level && map->cluster->level <= UINT8_MAX) {
-            __atomic_store_n(&m->level, (uint8_t)map->cluster->level, __ATOMIC_RELAXED);
-        }
-        if (table_make(m, map)) {
-            shards_absorb(m, map);
-        }
-        __atomic_store_n(&n->knows_leader, map->n_leaders > 0 && map->leaders[0] != 0, __ATOMIC_RELEASE);
+    if (map != NULL) {
+        answer_absorb(m, n, map);
     }
     arena_reset(arena);
 }

@@ -99,7 +99,14 @@ static void node_turn(struct nodes *m, struct node *n, uint64_t now, struct aren
     if (up && !n->was_up) {
         probe_send(n, now); /* waiting calls may need this node */
     }
+    if (!up && !node_is_inproc(n)) { /* another node may be there when the link comes back */
+        n->said.known = false;
+        __atomic_store_n(&n->trusted, false, __ATOMIC_RELEASE);
+    }
     n->was_up = up;
+    if (node_state(n) == NODE_LIVE && n->named != NULL) {
+        nodes_ip_turn(n);
+    }
     if (node_state(n) == NODE_RETIRED && __atomic_load_n(&n->users, __ATOMIC_SEQ_CST) == 0) {
         node_close(n);
     }
@@ -147,6 +154,7 @@ static uint64_t refresh_turn(struct nodes *m, struct arena *arena)
     for (unsigned i = 0; i < m->n_slots; i++) {
         node_turn(m, &m->nodes[i], now, arena);
     }
+    nodes_choose(m, clock_mono_ms(clock_system()));
     if (refresh_due(m, now)) {
         m->polled_ms = now;
         for (unsigned i = 0; i < m->n_slots; i++) {

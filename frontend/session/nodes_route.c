@@ -67,6 +67,11 @@ static bool node_hold(struct node *n)
     return false;
 }
 
+static bool node_trusted(const struct node *n)
+{
+    return __atomic_load_n(&n->trusted, __ATOMIC_ACQUIRE) && !nodes_replaced(n->map);
+}
+
 static bool take_slot(struct nodes *m, struct node_route *r, uint32_t slot, bool doubtful)
 {
     if (slot >= NODES_MAX || (r->tried >> slot & 1) != 0) {
@@ -77,7 +82,7 @@ static bool take_slot(struct nodes *m, struct node_route *r, uint32_t slot, bool
         return false;
     }
     bool circuit = __atomic_load_n(&n->circuit, __ATOMIC_ACQUIRE);
-    if (!node_routable(n) || !rpc_client_connected(n->client) || (circuit && !doubtful)) {
+    if (!node_routable(n) || !node_trusted(n) || !rpc_client_connected(n->client) || (circuit && !doubtful)) {
         node_release(n);
         return false;
     }
@@ -253,7 +258,7 @@ bool nodes_ready(const struct nodes *m)
         if (!node_hold(n)) {
             continue;
         }
-        bool good = __atomic_load_n(&n->knows_leader, __ATOMIC_ACQUIRE) &&
+        bool good = node_trusted(n) && __atomic_load_n(&n->knows_leader, __ATOMIC_ACQUIRE) &&
                     !__atomic_load_n(&n->circuit, __ATOMIC_ACQUIRE) && rpc_client_connected(n->client);
         node_release(n);
         if (good) {

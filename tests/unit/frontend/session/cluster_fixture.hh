@@ -22,6 +22,8 @@ class FakeNode
     std::string url, pub;
     std::vector<uint64_t> leaders, terms; /* by shard, the directory first */
     std::vector<Row> rows;
+    char cluster_id = 'a';
+    bool no_domains = false;
     uint32_t program_level = 0, cluster_level = 0;
     Answer answer; /* of everything but the map; default: the leader answers, others name it */
     std::map<uint64_t, uint64_t> modseqs;
@@ -164,6 +166,7 @@ class FakeNode
     {
         Pb__ReadMapResult m = PB__READ_MAP_RESULT__INIT;
         Pb__ClusterRow cluster = PB__CLUSTER_ROW__INIT;
+        const std::string cluster_bytes(16, cluster_id);
         std::vector<Pb__NodeRow> list(rows.size());
         std::vector<Pb__NodeRow *> pointers;
         for (size_t i = 0; i < rows.size(); i++) {
@@ -172,6 +175,7 @@ class FakeNode
             list[i].rpc = (char *)rows[i].rpc.c_str();
             list[i].events = (char *)rows[i].events.c_str();
             list[i].removed = rows[i].removed;
+            list[i].claim = bytes_of(cluster_bytes);
             pointers.push_back(&list[i]);
         }
         m.shards = (uint32_t)leaders.size() - 1;
@@ -182,6 +186,8 @@ class FakeNode
         m.n_nodes = pointers.size();
         m.nodes = pointers.data();
         m.node = id;
+        m.cluster_id = bytes_of(cluster_bytes);
+        m.no_domains = no_domains;
         m.level = program_level;
         cluster.level = cluster_level;
         m.cluster = &cluster;
@@ -313,7 +319,9 @@ class ClusterTest : public ::testing::Test
     void start(const std::string &seeds, bool wait = true)
     {
         for (auto &n : nodes) {
-            n.second->rows = table();
+            if (n.second->rows.empty()) {
+                n.second->rows = table();
+            }
             n.second->up();
         }
         struct backend_config cfg = {};

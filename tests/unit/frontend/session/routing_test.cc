@@ -461,6 +461,85 @@ TEST_F(ClusterTest, ManyCallsSurviveNodesThatComeAndGo)
     EXPECT_EQ(1000, good);
 }
 
+/* --- two clusters --- */
+
+/* Node 1 has made a cluster of its own, and leads all of it. */
+class TwoClusters : public ClusterTest
+{
+  protected:
+    void SetUp() override
+    {
+        ClusterTest::SetUp();
+        everybody({2, 2, 2, 2}, 5);
+        nodes[1]->leads({1, 1, 1, 1}, 9);
+        nodes[1]->cluster_id = 'b';
+        nodes[1]->rows = {table()[0]};
+    }
+
+    void start_with_all()
+    {
+        start(nodes[1]->url + "," + nodes[2]->url + "," + nodes[3]->url, false);
+    }
+};
+
+TEST_F(TwoClusters, TheMajorityCountsAndNotTheFirstAnswer)
+{
+    nodes[2]->pause();
+    nodes[3]->pause();
+    start_with_all();
+    ASSERT_TRUE(eventually([&] { return nodes[1]->calls(METHOD_MAP) > 1; }));
+    EXPECT_FALSE(backend_ready(backend));
+    EXPECT_EQ(0u, call(1, 100));
+    nodes[2]->resume();
+    nodes[3]->resume();
+    EXPECT_EQ(2u, call(1));
+    nodes[2]->down();
+    EXPECT_EQ(0u, call(1, 300)) << "not even when our leader is gone";
+    EXPECT_EQ(0, nodes[1]->calls(METHOD_ACCOUNT));
+    EXPECT_FALSE(backend_replaced(backend));
+}
+
+TEST_F(TwoClusters, WithoutAMajorityTheClusterOfSeveralNodesGoesBeforeTheLoneOne)
+{
+    nodes[1]->no_domains = true;
+    nodes[3]->pause();
+    start_with_all();
+    EXPECT_EQ(2u, call(1));
+    EXPECT_EQ(0, nodes[1]->calls(METHOD_ACCOUNT));
+}
+
+TEST_F(TwoClusters, ALoneNodeAmongSilentOnesIsBelievedLateAndOnlyWithADomain)
+{
+    struct nodes m = {};
+    m.n_seeds = 3;
+    m.n_slots = 1;
+    m.poked = true;
+    m.nodes[0].state = NODE_LIVE;
+    m.nodes[0].rpc = const_cast<char *>("tcp://a:1");
+    m.nodes[0].seed = m.nodes[0].said.known = m.nodes[0].said.leader = true;
+    for (bool domains : {false, true}) {
+        m.nodes[0].said.domains = domains;
+        m.best_ms = 0;
+        nodes_choose(&m, 1000);
+        nodes_choose(&m, 9000);
+        EXPECT_FALSE(m.cluster_known);
+        nodes_choose(&m, 3600000);
+        EXPECT_EQ(domains, m.cluster_known);
+    }
+}
+
+TEST_F(TwoClusters, AClusterThatReplacesOursGetsNoCallOfThisProcess)
+{
+    start_with_all();
+    ASSERT_EQ(2u, call(1));
+    for (uint64_t id : {2, 3}) {
+        nodes[id]->change([&] { nodes[id]->cluster_id = 'b'; });
+    }
+    ASSERT_TRUE(eventually([&] { return backend_replaced(backend); }));
+    EXPECT_FALSE(backend_ready(backend));
+    EXPECT_EQ(0u, call(1, 100)) << "account 101 is somebody else's there";
+}
+
 /* --- hints of several nodes --- */
 
 namespace
