@@ -1,0 +1,197 @@
+#!/usr/bin/env python3
+"""Ready means that the next node may stop, also while DNS is out of date: nodes_ready.py [STORY...]."""
+
+import base64
+import os
+import shutil
+import signal
+import sys
+import time
+
+import older
+import pillarbox
+from crash_disk import skip, wait_for
+from pods_rig import SHARDS, USERS, WAIT_S, Client, Frontend, Pods, enter_namespaces, get
+
+SHARING = "pillarbox_shards_sharing_host"
+
+
+def assert_votes(pod, asked):
+    """The leaders count every voter as up, the pod among them."""
+    node = int(next(line for line in asked.ctl("node", "list").splitlines() if pod.peer in line and "removed" not in line).split()[0])
+    groups = asked.groups()
+    assert len(groups) == SHARDS + 1, groups
+    for group in groups:
+        assert any(s["node"] == node and s["voter"] and not s["down"] for s in group["servers"]), group
+
+
+def stays_ready(pods, seconds):
+    until = time.monotonic() + seconds
+    while time.monotonic() < until:
+        for pod in pods:
+            assert pod.readyz()[0] == 200, f"{pod.name}: {pod.readyz()}"
+        time.sleep(0.1)
+
+
+def a_node_moves():
+    """It comes back on another host, at an address that its name never gives. When it is ready the leader of all shards stops."""
+    with Pods(3, **{"cluster.host": "one"}) as pods:
+        a, b, c = pods.all
+        pods.found()
+        with Client(Frontend(pods).wait_ready()):
+            c.stop()
+            c.start(**{"cluster.host": "two", "cluster.zone": "east"})
+            c.wait_ready()
+            assert_votes(c, b)
+            wait_for("its place is known", lambda: "zone=east\thost=two" in b.ctl("node", "list"), WAIT_S)
+            wait_for("the shared host is told", lambda: sum(p.metric(SHARING) for p in pods.all) == SHARDS + 1, WAIT_S)
+            a.stop()
+            stays_ready([b, c], 1)
+
+
+def all_are_evicted():
+    """One after the other, as fast as a disruption budget allows. The names give an old address, none, and another node's."""
+    with Pods(3) as pods:
+        a, b, c = pods.all
+        pods.found()
+        with Client(Frontend(pods).wait_ready()):
+            stale = {pod: pod.ip for pod in pods.all}
+            for pod, wrong in ((c, lambda: c.ip), (b, lambda: None)):
+                stale[pod] = wrong()
+                pod.stop()
+                pods.resolve(stale)
+                pod.start()
+                pod.wait_ready()
+                assert_votes(pod, a)
+            a.stop()
+            a.start()
+            stays_ready([b, c], 12)
+            assert a.readyz()[0] == 503, "it knows no other node's address, and none knows its own"
+            pods.resolve({a: b.ip, c: stale[c]})
+            a.wait_ready()
+            b.stop()
+            stays_ready([a, c], 3)
+            b.start()
+            pods.resolve()
+            b.wait_ready()
+            for shard in range(SHARDS + 1):
+                b.ctl("shard", "transfer", str(shard), "1")
+
+
+def a_replica_is_copied():
+    """The logs are short, so that a new replica lacks few entries but needs a copy."""
+    with Pods(3) as pods:
+        a, b, c = pods.all
+        a.start(**{"cluster.start": "found", "storage.copy_rate": "256 KiB", "storage.sole_log": "1 MiB"})
+        pods.resolve()
+        a.wait_ready()
+        a.ctl("domain", "add", pillarbox.DOMAIN)
+        a.ctl("user", "add", USERS[0], stdin="password\n")
+        frontend = Frontend(pods).wait_ready()
+        for _ in range(100):
+            frontend.deliver(USERS[0], base64.encodebytes(os.urandom(60000)).decode().replace("\n", "\r\n").strip())
+        for pod in (b, c):
+            pod.start()
+            pods.resolve()
+            a.ctl("node", "add", pod.peer)
+        b.wait_unready("being copied")
+        until = time.monotonic() + 10
+        while time.monotonic() < until:
+            assert (a.readyz()[0], b.readyz()[0], c.readyz()[0]) == (200, 503, 503), (a.readyz(), b.readyz(), c.readyz())
+            time.sleep(0.2)
+        a.stop()
+        a.start(**{"storage.copy_rate": "100 MiB"})
+        pods.resolve()
+        for pod in pods.all:
+            pod.wait_ready()
+            assert_votes(pod, a)
+
+
+def two_of_five_are_gone():
+    """Then a node is drained and removed."""
+    with Pods(5) as pods:
+        a, b, c, d, e = pods.all
+        pods.found()
+        wait_for("five vote", lambda: [sum(s["voter"] for s in g["servers"]) for g in a.groups()] == [5] * (SHARDS + 1), WAIT_S)
+        with Client(Frontend(pods).wait_ready()):
+            e.stop()
+            stays_ready([a, b, c, d], 5)
+            d.stop()
+            for pod in (a, b, c):
+                pod.wait_unready("no majority")
+            d.start()
+            for pod in (a, b, c, d):
+                pod.wait_ready()
+            a.ctl("node", "remove", "5", "--force")
+            a.ctl("node", "drain", "4")
+            stays_ready([a, b, c, d], 3)
+            a.ctl("node", "remove", "4")
+            d.wait_unready("removed")
+            e.start()
+            pods.resolve()
+            e.wait_unready("removed")
+            stays_ready([a, b, c], 3)
+            assert e.readyz()[0] == 503
+
+
+def an_upgrade():
+    """Older leaders reach a node by its name only."""
+    program, why = older.build()
+    if program is None:
+        skip(why)
+    with Pods(3) as pods:
+        a, b, c = pods.all
+        pods.found(program)
+        wait_for("three vote", lambda: [sum(s["voter"] for s in g["servers"]) for g in a.groups()] == [3] * (SHARDS + 1), WAIT_S)
+        a.ctl("node", "zone", "3", "by-hand")
+        with Client(Frontend(pods, program).wait_ready()):
+            for pod in (c, b, a):
+                pod.stop()
+                pod.start(**{"cluster.zone": "reported", "cluster.host": pod.name})
+                if pod is c:
+                    c.wait_unready("does not reach")
+                pods.resolve()
+                pod.wait_ready()
+                assert_votes(pod, pod)
+        wait_for("all report", lambda: a.ctl("node", "list").count("host=storage-") == 3, WAIT_S)
+        assert a.ctl("node", "list").count("zone=reported") == 2 and "zone=by-hand" in a.ctl("node", "list")
+        a.ctl("node", "zone", "3", "--unset")
+        wait_for("the reported zone counts", lambda: a.ctl("node", "list").count("zone=reported") == 3, WAIT_S)
+
+
+def a_second_cluster():
+    """The first node loses its data, and makes a cluster that has the domain but no users. In the end that is the only one."""
+    with Pods(3) as pods:
+        a, b, c = pods.all
+        pods.found()
+        running = Frontend(pods).wait_ready()
+        a.stop()
+        shutil.rmtree(a.data)
+        a.start(**{"cluster.seeds": ""})
+        pods.resolve()
+        a.wait_ready()
+        a.ctl("domain", "add", pillarbox.DOMAIN)
+        for pod in (b, c):
+            os.kill(pod.process.pid, signal.SIGSTOP)
+        new = Frontend(pods)
+        wait_for("it has heard the first node", lambda: "frontend.undecided" in new.process.log(), WAIT_S)
+        assert get("127.0.0.1", new.admin, "/readyz")[0] == 503
+        for pod in (b, c):
+            os.kill(pod.process.pid, signal.SIGCONT)
+        for frontend in (new.wait_ready(), running):
+            for user in USERS * 3:
+                frontend.deliver(user)
+        b.stop()
+        c.stop()
+        a.ctl("user", "add", "only@" + pillarbox.DOMAIN, stdin="password\n")
+        wait_for("it starts again", lambda: running.process.log().count('"frontend.ready"') == 2, WAIT_S)
+        running.wait_ready().deliver("only@" + pillarbox.DOMAIN)
+
+
+if __name__ == "__main__":
+    enter_namespaces()
+    stories = {f.__name__: f for f in (a_node_moves, all_are_evicted, a_replica_is_copied, two_of_five_are_gone, a_second_cluster, an_upgrade)}
+    for name in sys.argv[1:] or stories:
+        begun = time.monotonic()
+        stories[name]()
+        print(f"{name}: {time.monotonic() - begun:.1f} s", flush=True)
