@@ -2,6 +2,7 @@
 """Ready means that the next node may stop, also while DNS is out of date: nodes_ready.py [STORY...]."""
 
 import base64
+import contextlib
 import os
 import shutil
 import signal
@@ -11,6 +12,7 @@ import time
 import older
 import pillarbox
 from crash_disk import skip, wait_for
+from kubernetes_api import ApiServer
 from pods_rig import SHARDS, USERS, WAIT_S, Client, Frontend, Pods, enter_namespaces, get
 
 SHARING = "pillarbox_shards_sharing_host"
@@ -134,6 +136,18 @@ def two_of_five_are_gone():
             assert e.readyz()[0] == 503
 
 
+def one_of_three_is_scaled_away():
+    """A pod that is down closes a disruption budget itself. One that no longer exists does not."""
+    with Pods(3, **{"cluster.statefulset": "storage"}) as pods, contextlib.closing(ApiServer(pods.folder, 3)) as api:
+        a, b, c = pods.all
+        pods.env = api.env
+        pods.found()
+        c.stop()
+        stays_ready([a, b], 12)
+        for api.replicas, status in ((2, 503), (3, 200)):
+            wait_for(f"both answer {status}", lambda: a.readyz()[0] == b.readyz()[0] == status, WAIT_S, a.readyz)
+
+
 def an_upgrade():
     """Older leaders reach a node by its name only."""
     program, why = older.build()
@@ -190,7 +204,8 @@ def a_second_cluster():
 
 if __name__ == "__main__":
     enter_namespaces()
-    stories = {f.__name__: f for f in (a_node_moves, all_are_evicted, a_replica_is_copied, two_of_five_are_gone, a_second_cluster, an_upgrade)}
+    stories = {f.__name__: f for f in (a_node_moves, all_are_evicted, a_replica_is_copied, two_of_five_are_gone, one_of_three_is_scaled_away,
+                                       a_second_cluster, an_upgrade)}
     for name in sys.argv[1:] or stories:
         begun = time.monotonic()
         stories[name]()

@@ -165,6 +165,7 @@ class Pods:
         self.all = [Pod(self, i) for i in range(count)]
         self.processes = []
         self.ips = []
+        self.env = {}  # more of it, for the processes
         self.mounts = {"/etc/hosts": "127.0.0.1 localhost\n", "/etc/nsswitch.conf": "hosts: files\n"}
         for path, text in self.mounts.items():
             own = os.path.join(self.folder, os.path.basename(path))
@@ -179,7 +180,8 @@ class Pods:
 
     def launch(self, name, role, settings, program):
         program = program or pillarbox.binary()
-        self.processes.append(pillarbox.Process(name, [program, role] + pillarbox.options_for(program, settings), self.folder))
+        self.processes.append(pillarbox.Process(name, [program, role] + pillarbox.options_for(program, settings), self.folder,
+                                                dict(os.environ, **self.env)))
         return self.processes[-1]
 
     def resolve(self, ips=None):

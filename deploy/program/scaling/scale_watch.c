@@ -58,6 +58,7 @@ static void members_count(struct scale_watch *w, uint32_t pods)
                  LOG_I64("members", n), LOG_U64("pods", pods));
     }
     w->scaled_away = n;
+    node_set_scaled_away(w->node, n > 0);
     metric_set(&metric_scaled_away, n);
 }
 
