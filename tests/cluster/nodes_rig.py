@@ -15,12 +15,14 @@ import subprocess
 import tempfile
 import threading
 import time
+import urllib.request
 
 import pillarbox
 from crash_disk import need
 from crash_ledger import Ledger
 from crash_load import TREE_USERS, USERS, Load, address, look, password
 from crash_rig import whole_look
+from queue_case import eventually
 from wire import Imap
 
 SCRIPT = os.path.join(pillarbox.ROOT, "deploy", "scripts", "dev_cluster.sh")
@@ -29,6 +31,11 @@ STEP_S = 240
 NOTICE_S = 15
 SHARDS = 4
 DISK_MIB = 3000
+
+
+def metrics(host, port):
+    with urllib.request.urlopen(f"http://{host}:{port}/metrics", timeout=30) as r:
+        return r.read().decode()
 
 
 class Frontend:
@@ -42,10 +49,10 @@ class Cluster:
     def __init__(self, program, nodes=3, settings=(), frontends=2, net=None, base=None):
         self.folder = tempfile.mkdtemp(prefix="pb-cluster-")
         self.dir = os.path.join(self.folder, "cluster")
-        self.nodes = nodes
+        self.nodes, self.n_frontends = nodes, frontends
         self.program = program
-        net = net or os.environ.get("PB_CLUSTER_NET", "127.0.77")
-        base = base or int(os.environ.get("PB_CLUSTER_PORTS", "12000"))
+        self.net = net = net or os.environ.get("PB_CLUSTER_NET", "127.0.77")
+        self.base = base = base or int(os.environ.get("PB_CLUSTER_PORTS", "12000"))
         self.first = ["start", "--nodes", str(nodes), "--frontends", str(frontends), "--insecure-auth", "--net", net, "--port-base",
                       str(base), "--shards", str(SHARDS), "--set", "storage.map_size=8 GiB", "--set", "storage.reserve=1 MiB"]
         for s in settings:
@@ -63,6 +70,26 @@ class Cluster:
         need("mount")
         subprocess.run(["mount", "-t", "tmpfs", "-o", f"size={DISK_MIB}m", "tmpfs", os.path.join(self.dir, "node-2")], check=True)
         self.run(*self.first)
+        self.must_have_callers(self.n_frontends, 0)
+
+    def host(self, node):
+        return f"{self.net}.{10 + node}"
+
+    def pid(self, name):
+        """Of "node-1" or "frontend-2", sooner than by status()."""
+        with open(os.path.join(self.dir, name, "pid")) as f:
+            return int(f.read())
+
+    def connections(self, node):
+        """{(port, wire): how many}. An older program does not count them."""
+        found = re.findall(r'^pillarbox_rpc_connections\{port="(\w+)",wire="(\w+)"\} (\d+)', metrics(self.host(node), self.base + 81), re.M)
+        return {(port, wire): int(n) for port, wire, n in found}
+
+    def must_have_callers(self, with_nng, on_the_old_wire):
+        """So many frontends call each node of this version, and hear its hints. Nodes call each other on the old wire."""
+        wanted = {("calls", "sp"): with_nng, ("hints", "sp"): with_nng, ("hints", "old"): on_the_old_wire}
+        for n in range(1, self.nodes + 1):
+            eventually(lambda: not (found := self.connections(n)) or wanted.items() <= found.items(), f"{wanted} at node {n}")
 
     def tell(self, users, *stories):
         """Starts with so many users and calls one story after the other. When one fails, the logs are shown."""

@@ -9,7 +9,7 @@ import socket
 import threading
 import time
 
-from rpc_wire import Messages, method_of
+from rpc_wire import OLD, Messages, method_of
 
 ERR_UNSUPPORTED = 20  # proto/base/err.h
 LATE_S = 0.05
@@ -170,6 +170,7 @@ class Proxy:
 
     def happened(self):
         """What was done since the plan; everything that arrived twice has been answered twice then."""
+        assert OLD not in self.wires, "a request came on the old wire"
         deadline = time.monotonic() + WAIT_S
         while time.monotonic() < deadline:
             with self.mutex:
