@@ -228,15 +228,13 @@ join() {
 # --- looking ---
 
 metric() { # metric N NAME: of storage node N, 0 when it does not answer
-  local line value=0
+  local value=""
   {
     exec 3<>"/dev/tcp/$(node_host "$1")/$((base + 81))" && printf 'GET /metrics HTTP/1.0\r\n\r\n' >&3
-    while read -r -t 2 -u 3 line; do
-      case $line in "$2 "*) value=${line#"$2 "} ;; esac
-    done
+    value=$(timeout 3 sed -n "s/^$2 //p" <&3) || true # `read` would take a byte at a time
     exec 3>&-
   } 2>/dev/null
-  echo "${value%$'\r'}"
+  echo "${value:-0}"
 }
 running() { pid_in "$(node_dir "$1")" >/dev/null; }
 paused() { grep -q '^State:.*T' "/proc/$(cat "$(node_dir "$1")/pid")/status" 2>/dev/null; }
