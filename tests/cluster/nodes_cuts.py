@@ -144,6 +144,7 @@ def main(cuts: int) -> None:
     cutter.start()
     with open(c.program, "rb") as f:
         sanitized = b"__asan_init" in f.read()  # it holds freed memory back, and reports leaks when the process ends
+    os.environ["MALLOC_MMAP_THRESHOLD_"] = str(1 << 20)  # else malloc may keep the memory of a password's hash
     c.program = behind_proxies(c)
     c.first += ["--set", "frontend.storage=" + ",".join(f"tcp://{host}:{c.base + CALLS + PROXY}" for host in hosts)]
 
