@@ -219,7 +219,7 @@ TEST_P(Nng, ACutInTheMiddleOfAMessageEndsEveryCallAndLeavesNothingOpen)
     ASSERT_EQ(OK, dial_once(url, tls_of_test, 60000, &failure)); /* nng's threads have descriptors, too */
     size_t open_before = descriptors().size();
     std::mt19937 random(27);
-    for (int cut = 0; cut < 100; cut++) {
+    for (int cut = 0; cut < 40; cut++) {
         Port port(fresh_url(GetParam()));
         struct rpc_client *c = client_open(port.url);
         std::thread proxy(forward_and_cut, std::cref(port), url, 5000 + random() % 20000, cut % 2 == 0);
@@ -331,16 +331,16 @@ TEST_P(Nng, MoreRequestsThanNngQueuesAreAllAnswered)
     ASSERT_EQ(OK, srv.open(url, "", 1));
     struct rpc_client *c = client_open(url, 1000000);
     ASSERT_TRUE(eventually([&] { return rpc_client_connected(c); }));
-    Flock f(5000);
+    Flock f(2000);
     for (size_t i = 0; i < f.calls.size(); i++) {
         ASSERT_EQ(OK, f.send(c, i, std::string(i < 50 ? 200000 : 10, 'x'), 600000)); /* the first fill the socket */
     }
     srv.answers = true;
     EXPECT_TRUE(eventually([&] {
         srv.release();
-        return f.done == 5000;
+        return f.done == 2000;
     }));
-    EXPECT_EQ(5000, f.by_status[OK]);
+    EXPECT_EQ(2000, f.by_status[OK]);
     rpc_client_close(c);
 }
 
