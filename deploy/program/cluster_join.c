@@ -54,7 +54,7 @@ static enum err claim_at(const struct claimant *j, struct rpc_client *seed, stru
 static enum err try_seed(const struct claimant *j, const char *seed, struct node_identity *out)
 {
     struct rpc_client *client;
-    TRY(join_client_open(seed, j->tls, &client));
+    TRY(join_client_open(seed, j->tls, false, &client));
     enum err e = claim_at(j, client, out);
     rpc_client_close(client);
     return e;

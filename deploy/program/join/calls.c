@@ -16,9 +16,10 @@
 #define SMALL_BYTES (64 * 1024)
 #define SHARDS_MAX UINT16_MAX
 
-enum err join_client_open(const char *url, const struct rpc_tls *tls, struct rpc_client **out)
+enum err join_client_open(const char *url, const struct rpc_tls *tls, bool by_ctl, struct rpc_client **out)
 {
-    const struct rpc_client_config cfg = {.url = url, .inflight_max = INFLIGHT_MAX, .tls = tls, .between_nodes = true};
+    const struct rpc_client_config cfg = {
+        .url = url, .inflight_max = INFLIGHT_MAX, .tls = tls, .between_nodes = !by_ctl};
     SCOPED_BUF(why, 1024);
     enum err e = rpc_client_open(&cfg, out, &why);
     if (e != OK) {

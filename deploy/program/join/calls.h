@@ -12,8 +12,8 @@
 
 #define JOIN_MAP_BYTES ((size_t)4 << 20) /* of an arena for one map */
 
-/* Logs an address that cannot be used. */
-MUST_CHECK enum err join_client_open(const char *url, const struct rpc_tls *tls, struct rpc_client **out);
+/* Logs an address that cannot be used. by_ctl: the caller is ctl, which uses libnng; else it is a node. */
+MUST_CHECK enum err join_client_open(const char *url, const struct rpc_tls *tls, bool by_ctl, struct rpc_client **out);
 /* Waits for a second at most. ERR_CORRUPT: the answer is neither a map nor that of a waiting node. */
 MUST_CHECK enum err join_map(struct rpc_client *c, const Pb__ReadMap *request, struct arena *arena,
                              const Pb__ReadMapResult **out);

@@ -8,7 +8,8 @@ static enum err answers_check(struct survey *s, const struct config *c, struct b
     static const bool never = false;
     struct join_survey result = {.disk = JOIN_DISK_EMPTY};
     /* The own address may be a seed, and that of a node with another data directory. */
-    const struct survey_request request = {.pods = true, .own = c->storage_listen[0] != '\0', .stopped = &never};
+    const struct survey_request request = {
+        .pods = true, .own = c->storage_listen[0] != '\0', .by_ctl = true, .stopped = &never};
     survey_take(s, &request, &result);
     for (size_t i = 0; i < result.n; i++) {
         const struct join_answer *a = &result.answers[i];

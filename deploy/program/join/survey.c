@@ -265,6 +265,7 @@ static void member_read(const struct cluster_addresses *self, const Pb__ReadMapR
 struct question {
     const struct survey *survey;
     const struct join_survey *asker;
+    bool by_ctl;
     struct target *target;
     struct join_answer *answer;
     pthread_t thread;
@@ -301,7 +302,7 @@ static void *question_run(void *user)
     const struct question *q = user;
     struct target *t = q->target;
     if (t->client == NULL) {
-        t->unusable = t->unusable || join_client_open(t->url, q->survey->tls, &t->client) != OK;
+        t->unusable = t->unusable || join_client_open(t->url, q->survey->tls, q->by_ctl, &t->client) != OK;
     }
     if (t->unusable) {
         return NULL;
@@ -319,7 +320,8 @@ static void questions_ask(struct survey *s, const struct survey_request *r, stru
     struct question all[JOIN_ASKED_MAX];
     const size_t from = r->own ? OWN : OWN + 1;
     for (size_t i = from; i < s->n; i++) {
-        all[i] = (struct question){.survey = s, .asker = io, .target = &s->targets[i], .answer = &io->answers[i]};
+        all[i] = (struct question){
+            .survey = s, .asker = io, .by_ctl = r->by_ctl, .target = &s->targets[i], .answer = &io->answers[i]};
         all[i].threaded = pthread_create(&all[i].thread, NULL, question_run, &all[i]) == 0; /* else it is silent */
     }
     for (size_t i = from; i < s->n; i++) {

@@ -17,8 +17,9 @@ struct survey_callers {
 };
 
 struct survey_request {
-    bool pods; /* ask Kubernetes for their number */
-    bool own;  /* this node listens; otherwise its own answer is silence */
+    bool pods;   /* ask Kubernetes for their number */
+    bool own;    /* this node listens; otherwise its own answer is silence */
+    bool by_ctl; /* ctl asks, not a node */
     struct u128 run;
     const struct survey_callers *callers; /* may be NULL */
     const bool *stopped;                  /* atomic; ends the wait for Kubernetes */
