@@ -225,6 +225,19 @@ def founds_only_when_every_pod_has_answered():
         s.whole(a, b, c)
 
 
+def goes_by_names_where_kubernetes_has_no_ca():
+    with site(nodes=2, seeds=1, pods=2) as s:
+        a, b = s.nodes
+        os.remove(f"{s.api.account}/ca.crt")
+        open(b.socket, "w").close()  # the pod has its name, and does not answer yet
+        a.start()
+        a.says("does not answer", b.rpc)
+        os.remove(b.socket)
+        b.start()
+        until(lambda: b.id() == "2", "it joins")
+        assert a.log().count("cluster.pods_unknown") == 1 and s.api.requests == 0
+
+
 def a_removed_pod_joins_anew_unless_it_is_scaled_away():
     with site(nodes=2, seeds=1, pods=2) as s:
         a, b = s.nodes
@@ -359,7 +372,7 @@ def says_which_key_is_missing():
 
 
 STORIES = [founds_and_replaces_the_first_node, refuses_nothing_for_good_without_a_domain, founds_only_when_every_pod_has_answered,
-           a_removed_pod_joins_anew_unless_it_is_scaled_away, a_minority_waits_and_a_foreign_node_serves_nothing,
+           goes_by_names_where_kubernetes_has_no_ca, a_removed_pod_joins_anew_unless_it_is_scaled_away, a_minority_waits_and_a_foreign_node_serves_nothing,
            a_member_beyond_the_seeds_is_heard_and_a_live_node_stays, restores_instead_of_founding, only_a_nodes_certificate_joins,
            joins_a_cluster_of_the_older_program, says_which_key_is_missing]
 
