@@ -74,7 +74,7 @@ void World::kubelet(int pod)
 {
     Pod &p = pods[pod];
     if (pod < replicas) {
-        if (!p.process.runs || (p.process.old && chance(100))) {
+        if (!p.process.runs || (p.process.old && (calm || chance(100)))) {
             start(pod);
         }
     } else if (p.process.runs && chance(100)) {
