@@ -1,5 +1,4 @@
-/* Frames are held in nng's messages. This is the only folder that includes nng's headers. Works with nng 1.5 (Debian
- * 12) to 1.11. */
+/* Frames are held in nng's messages. This is the only folder that includes nng's headers. */
 #ifndef PROTO_RPC_NNG_COMMON_H
 #define PROTO_RPC_NNG_COMMON_H
 
