@@ -106,6 +106,7 @@ class Test:
 
     def prepare(self):
         self.cluster.run(*self.cluster.first)
+        self.cluster.must_have_callers(self.cluster.n_frontends, 0)
         for user in USERS:
             self.cluster.ctl("user", "add", address(user), stdin=password(user) + "\n")
         self.ports = self.cluster.frontends()[0].ports
