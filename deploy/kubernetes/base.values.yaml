@@ -3,8 +3,11 @@ kustomize: true
 storage:
   spreadByHost: preferred
   spreadByZone: preferred
+  resources: {requests: {cpu: "1"}}
 frontend:
+  resources: {requests: {cpu: "1"}}
   autoscaling:
+    cpuPercent: 100
     # The autoscaler would cut an overlay's `replicas` down to this.
     maxReplicas: 64
 lmtp:

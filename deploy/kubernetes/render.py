@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Renders the kustomize base from the chart. Run it after each change of the chart.
+"""Renders the kustomize base and its components from the chart. Run it after each change of the chart, or of the alert rules.
 
     render.py [--check]         --check writes nothing, and fails if a file differs
 
@@ -15,6 +15,7 @@ from pathlib import Path
 
 HERE = Path(__file__).resolve().parent
 HEADER = "# Rendered from the chart by deploy/kubernetes/render.py.\n"
+COPIED = "# Copied from deploy/integrations/prometheus/alerts.yml by deploy/kubernetes/render.py.\n"
 SOURCE = re.compile(r"^---\n# Source: pillarbox/templates/(\S+)\n", re.M)
 
 
@@ -32,12 +33,17 @@ def templates(*settings: str) -> dict[str, str]:
 
 
 def rendered() -> dict[Path, str]:
-    files = {}
+    # A chart can read only its own folder, and a link would break a copy of that.
+    files = {HERE / "chart/files/alerts.yml": COPIED + (HERE.parent / "integrations/prometheus/alerts.yml").read_text()}
     for name, text in templates().items():
         if name.endswith("-config.yaml"):  # kustomize makes the ConfigMaps, of files that an overlay may copy
             files[HERE / "base/config" / name.replace("-config", "")] = textwrap.dedent(text.partition("pillarbox.yaml: |\n")[2])
         else:
             files[HERE / "base" / name] = HEADER + text
+    switched = templates("backup.enabled=true", "restore.enabled=true")
+    files[HERE / "components/backup/backup.yaml"] = HEADER + switched["backup.yaml"]
+    # The Job alone: the StatefulSet makes the claim, as the overlay wants it.
+    files[HERE / "components/restore/restore.yaml"] = HEADER + switched["restore.yaml"].rpartition("---\n")[2]
     return files
 
 
@@ -50,7 +56,7 @@ def main() -> int:
     changed = [path for path, text in files.items() if not path.exists() or path.read_text() != text]
     for path in stale + changed:
         if check:
-            print(f"{path.relative_to(HERE)} is not what the chart renders: run deploy/kubernetes/render.py")
+            print(f"{path.relative_to(HERE)} is out of date: run deploy/kubernetes/render.py")
         elif path in files:
             path.write_text(files[path])
         else:

@@ -18,7 +18,7 @@ spec:
         name: cpu
         target:
           type: Utilization
-          averageUtilization: 80
+          averageUtilization: 100
   behavior:
     scaleDown:
       # An overlay's `replicas` may be above minReplicas, and has to hold.

@@ -6,3 +6,7 @@ nameReference:
         path: spec/template/metadata/labels/pillarbox\/storage
       - kind: Deployment
         path: spec/template/metadata/labels/pillarbox\/storage
+      - kind: Job
+        path: spec/template/metadata/labels/pillarbox\/storage
+      - kind: CronJob
+        path: spec/jobTemplate/spec/template/metadata/labels/pillarbox\/storage

@@ -7,6 +7,7 @@ spf: ""
 
 image:
   repository: pillarbox
+  # Quote a version: YAML reads 1.0 as 1.
   tag: dev
   pullPolicy: ""
   pullSecrets: []
@@ -33,7 +34,7 @@ storage:
   terminationGracePeriodSeconds: 21600
   resources:
     requests:
-      cpu: "1"
+      cpu: 500m
       memory: 1Gi
     limits:
       memory: 4Gi
@@ -49,11 +50,11 @@ frontend:
   autoscaling:
     enabled: true
     maxReplicas: 16
-    # Of the CPU request.
-    cpuPercent: 80
+    # Of the CPU request. A frontend can use two CPUs.
+    cpuPercent: 200
   resources:
     requests:
-      cpu: "1"
+      cpu: 500m
       memory: 512Mi
     limits:
       memory: 2Gi
@@ -189,6 +190,9 @@ restore:
       memory: 512Mi
     limits:
       memory: 4Gi
+
+# For the `condition` of a chart that depends on this one.
+enabled: true
 
 # Only for deploy/kubernetes/render.py: leaves to kustomize what it does by itself.
 kustomize: false

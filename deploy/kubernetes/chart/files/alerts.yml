@@ -1,1 +1,217 @@
-../../../integrations/prometheus/alerts.yml
+# Copied from deploy/integrations/prometheus/alerts.yml by deploy/kubernetes/render.py.
+# Alerts for Pillarbox. A job is one cluster. Rules about the whole cluster drop the label `instance`, and so fire once.
+# critical: mail is refused, stands still or was lost, or that is about to happen. warning: it can wait for the morning.
+groups:
+  - name: pillarbox-cluster
+    rules:
+      - alert: PillarboxTargetDown
+        expr: up{job=~"pillarbox.*"} == 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} does not answer Prometheus"
+          description: Look at `systemctl status pillarbox` on that machine.
+
+      - alert: PillarboxPeerDown
+        expr: max without (instance) (pillarbox_nodes_down) > 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "A storage node does not reach {{ $value }} of its peers"
+          description: "`pillarbox ctl node list` names them. Stop no other node meanwhile."
+
+      - alert: PillarboxShardsWithoutLeader
+        expr: max without (instance) (pillarbox_shards) - sum without (instance) (pillarbox_shards_led) > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $value }} shards have no leader among the nodes that Prometheus reaches"
+          description: Their users can neither get nor read mail. Bring a majority of the storage nodes back.
+
+      # A node that dies causes many elections at one moment, so this counts the moments. Planned handovers are no elections.
+      - alert: PillarboxLeaderChanges
+        expr: changes(pillarbox_elections[30m]) >= 5
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has missed a leader {{ $value }} times in half an hour"
+          description: Look for a slow disk, an overloaded machine or lost packets between the nodes.
+
+      - alert: PillarboxNodeAiling
+        expr: pillarbox_node_ailing == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} leaves its shards to other nodes"
+          description: Its disk is full or its clock is off. Look for node.ailing in its log.
+
+      - alert: PillarboxReplicasOnOneHost
+        expr: sum without (instance) (pillarbox_shards_sharing_host) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} shards have two replicas on one host"
+          description: "The loss of that host takes both. `pillarbox ctl node list` shows the hosts; move a node to another one."
+
+      - alert: PillarboxStorageUnreachable
+        expr: rate(pillarbox_backend_unavailable_total[2m]) > 0
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} gets no answers from storage"
+          description: Its clients are told to try again later. Look at its log, and at its way to the storage nodes.
+
+  - name: pillarbox-kubernetes
+    rules:
+      # The pods that stay report this. A pod that drains is scaled away too, but its node is not down.
+      - alert: PillarboxNodeScaledAway
+        expr: max without (instance) (pillarbox_nodes_scaled_away > 0 and pillarbox_nodes_down > 0)
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $value }} storage pods were scaled away and are not drained"
+          description: Their nodes are still members, and nothing was deleted. Scale up again, and look for prestop in their logs.
+
+      - alert: PillarboxNoStoragePod
+        expr: |
+          count without (instance) (max_over_time(pillarbox_kubernetes_api_up[1d]))
+            unless count without (instance) (pillarbox_kubernetes_api_up)
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: No storage pod is left
+          description: If the StatefulSet was scaled to 0, nothing was drained or deleted. Scale it up again.
+
+      - alert: PillarboxKubernetesApiSilent
+        expr: pillarbox_kubernetes_api_up == 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} cannot ask for its StatefulSet's scale"
+          description: It would not drain if it were scaled away. Look for kubernetes.silent in its log.
+
+  - name: pillarbox-backup
+    rules:
+      - alert: PillarboxBackupOld
+        expr: |
+          time() - (max without (instance) (pillarbox_backup_last_success_timestamp_seconds) > 0)
+            > (max without (instance) (pillarbox_backup_age_max_seconds) > 0)
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The last backup is {{ $value | humanizeDuration }} old"
+          description: Look at the output of `pillarbox ctl backup rotate`; in Kubernetes, at the CronJob's last pod.
+
+      - alert: PillarboxBackupMissing
+        expr: |
+          max without (instance) (pillarbox_backup_last_success_timestamp_seconds) == 0
+            and max without (instance) (pillarbox_backup_age_max_seconds) > 0
+        for: 2h
+        labels: {severity: warning}
+        annotations:
+          summary: Backups are expected, and none has ever succeeded
+          description: Look at the output of `pillarbox ctl backup rotate`; in Kubernetes, at the CronJob's last pod.
+
+  - name: pillarbox-disk
+    rules:
+      # Less than a tenth of the store's possible size is left above the reserve, or less than 1 GiB.
+      - alert: PillarboxDiskLow
+        expr: |
+          pillarbox_store_free_bytes - pillarbox_store_reserve_bytes
+            < clamp_min((pillarbox_store_free_bytes + pillarbox_store_used_bytes) / 10, 2^30)
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has room for {{ $value | humanize1024 }}B of mail"
+          description: Enlarge the file system, or storage.map_size if that is the smaller one.
+
+      - alert: PillarboxDiskFull
+        expr: pillarbox_store_full == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} has less than storage.reserve left, and refuses mail"
+          description: Enlarge the file system, or storage.map_size if that is the smaller one.
+
+  - name: pillarbox-certificates
+    rules:
+      - alert: PillarboxCertificateExpiresSoon
+        expr: min without (instance) (pillarbox_tls_certificate_expiry_timestamp_seconds) - time() < 14 * 86400 >= 2 * 86400
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "The certificate for {{ $labels.name }} expires in {{ $value | humanizeDuration }}"
+          description: Renew it. Frontends notice the new files by themselves.
+
+      - alert: PillarboxCertificateExpires
+        expr: min without (instance) (pillarbox_tls_certificate_expiry_timestamp_seconds) - time() < 2 * 86400
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "The certificate for {{ $labels.name }} expires within two days, or has expired"
+          description: Renew it. Frontends notice the new files by themselves.
+
+      - alert: PillarboxClusterCertificateExpiresSoon
+        expr: pillarbox_cluster_certificate_expiry_timestamp_seconds - time() < 14 * 86400 >= 2 * 86400
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.key }} of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}"
+          description: Replace the file. If you have, the log line tls.change_refused says why it is not in use.
+
+      - alert: PillarboxClusterCertificateExpires
+        expr: pillarbox_cluster_certificate_expiry_timestamp_seconds - time() < 2 * 86400
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.key }} of {{ $labels.instance }} expires within two days, or has expired"
+          description: Replace the file. Once it has expired, processes cannot connect to each other, and mail stops.
+
+  - name: pillarbox-mail
+    rules:
+      - alert: PillarboxQueueLong
+        expr: sum without (instance) (pillarbox_queue_messages) > 1000
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} messages wait in the queue"
+          description: "`pillarbox ctl queue list` shows for whom, and why."
+
+      - alert: PillarboxQueueWithoutRelay
+        expr: pillarbox_queue_relays == 0 and pillarbox_queue_messages > 0 unless pillarbox_queue_unserved_parcels == 0
+        for: 10m
+        labels: {severity: critical}
+        annotations:
+          summary: "No relay takes the queued mail of {{ $labels.instance }}"
+          description: Start a relay, or look at relay.enabled.
+
+      - alert: PillarboxQueueStopped
+        expr: sum without (instance) (pillarbox_queue_stopped_shards) > 0
+        for: 30m
+        labels: {severity: critical}
+        annotations:
+          summary: "The queue of {{ $value }} shards is stopped"
+          description: An operator, a restore or a recovery has stopped it. `pillarbox ctl queue start` lets mail leave again.
+
+      - alert: PillarboxAccountHeld
+        expr: increase(pillarbox_limit_holds_total[1h]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: An account has exceeded a sending limit, and its mail is held
+          description: "Its password may be stolen. The log of {{ $labels.instance }} names it."
+
+      - alert: PillarboxMailUndeliverable
+        expr: sum without (instance) (pillarbox_queue_undeliverable) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: Mail has failed with nobody to tell, and is held for 30 days
+          description: '`pillarbox ctl queue list --site "undeliverable mail"` shows it. Release or drop it.'
+
+      # The series begins with the first such mail, which increase() does not see.
+      - alert: PillarboxMailGivenUp
+        expr: |
+          increase(pillarbox_handoffs_total{result="refused"}[1h]) > 0
+            or (pillarbox_handoffs_total{result="refused"} unless last_over_time(pillarbox_handoffs_total[1d] offset 1h))
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} has given up mail that it had accepted"
+          description: The log event handoff.refused names the recipient and the reason. `pillarbox ctl trace` shows who is told.

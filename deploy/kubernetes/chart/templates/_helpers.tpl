@@ -1,7 +1,11 @@
 {{/* What the names of all objects begin with. A CronJob's name may have 52 characters. */}}
 {{- define "pillarbox.name" -}}
 {{- $release := ternary .Release.Name (printf "%s-pillarbox" .Release.Name) (contains "pillarbox" .Release.Name) -}}
-{{- .Values.fullnameOverride | default $release | trunc 40 | trimSuffix "-" -}}
+{{- $name := .Values.fullnameOverride | default $release -}}
+{{- if not (regexMatch "^[a-z][-a-z0-9]*$" $name) -}}
+  {{- fail (printf "A Service's name cannot begin with %q: set fullnameOverride." $name) -}}
+{{- end -}}
+{{- if gt (len $name) 40 }}{{ trunc 31 $name }}-{{ sha256sum $name | trunc 8 }}{{ else }}{{ $name }}{{ end -}}
 {{- end }}
 
 {{/* The labels of all objects of a release. They are in selectors, which cannot be changed. */}}
@@ -156,8 +160,9 @@ topologySpreadConstraints:
         {{- include "pillarbox.podLabels" . | nindent 8 }}
 {{- end }}
 
+{{/* toJson prints a tag such as 20261226 without an exponent. */}}
 {{- define "pillarbox.image" -}}
-image: {{ if .Values.kustomize }}pillarbox{{ else }}{{ printf "%s:%v" .Values.image.repository .Values.image.tag | quote }}{{ end }}
+image: {{ if .Values.kustomize }}pillarbox{{ else }}{{ printf "%s:%s" .Values.image.repository (toJson .Values.image.tag | trimAll "\"") | quote }}{{ end }}
 {{- with .Values.image.pullPolicy }}
 imagePullPolicy: {{ . }}
 {{- end }}

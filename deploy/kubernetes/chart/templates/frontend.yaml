@@ -1,3 +1,8 @@
+{{- $replicas := include "pillarbox.replicas" (list . "Deployment" "frontend" .Values.frontend.replicas) -}}
+{{- if .Values.frontend.autoscaling.enabled -}}
+  {{- /* The autoscaler's number stays, also when the least number changes. */ -}}
+  {{- $replicas = dig "spec" "replicas" $replicas (lookup "apps/v1" "Deployment" .Release.Namespace (print (include "pillarbox.name" .) "-frontend")) -}}
+{{- end -}}
 apiVersion: apps/v1
 kind: Deployment
 metadata:
@@ -6,7 +11,7 @@ spec:
   {{- if .Values.kustomize }}
   # It stays beside the autoscaler: an apply that drops this field sets it to 1.
   {{- end }}
-  replicas: {{ include "pillarbox.replicas" (list . "Deployment" "frontend" .Values.frontend.replicas) }}
+  replicas: {{ $replicas }}
   strategy:
     rollingUpdate:
       maxUnavailable: 0

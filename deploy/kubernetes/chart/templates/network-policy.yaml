@@ -58,7 +58,7 @@ spec:
     - from:
         {{- range .Values.proxy.networks }}
         - ipBlock:
-            cidr: {{ . | quote }}
+            cidr: {{ contains "/" . | ternary . (print . (contains ":" . | ternary "/128" "/32")) | quote }}
         {{- end }}
       ports:
         {{- range $ports }}

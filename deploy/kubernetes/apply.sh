@@ -1,0 +1,38 @@
+#!/usr/bin/env bash
+# `kubectl apply -k` that lowers no workload's number of pods: what `kubectl scale` or the autoscaler has added stays.
+#
+#   apply.sh OVERLAY [KUBECTL-OPTION...]        the options go to every call, such as --context; $KUBECTL replaces kubectl
+#
+# Manifests cannot do this by themselves: an apply sets `replicas` to their number, and to 1 when they drop the field.
+set -euo pipefail
+
+if [ ! -d "${1:-}" ]; then
+  sed -n '2,4s/^# \{0,1\}//p' "$0" >&2
+  exit 2
+fi
+overlay=$1
+shift
+options=("$@")
+work=$(mktemp -d)
+trap 'rm -rf "$work"' EXIT
+
+# shellcheck disable=SC2086 # the command is words
+k() { ${KUBECTL:-kubectl} "${options[@]}" "$@"; }
+
+# Prints "KIND NAMESPACE NAME REPLICAS" for each workload of an object or a list.
+workload='{{if or (eq .kind "StatefulSet") (eq .kind "Deployment")}}{{.kind}} {{.metadata.namespace}} {{.metadata.name}} {{or .spec.replicas 0}}{{"\n"}}{{end}}'
+workloads="go-template={{if .items}}{{range .items}}$workload{{end}}{{else}}$workload{{end}}"
+
+k kustomize "$overlay" >"$work/manifests.yaml"
+k create --dry-run=client --validate=false -f "$work/manifests.yaml" -o "$workloads" >"$work/wanted"
+printf 'resources: [manifests.yaml]\npatches:\n' >"$work/kustomization.yaml"
+while read -r kind namespace name wanted; do
+  live=$(k get "$kind" "$name" --namespace "$namespace" --ignore-not-found -o 'jsonpath={.spec.replicas}' </dev/null)
+  if [ "${live:-0}" -gt "$wanted" ]; then
+    echo "apply.sh: $kind/$name keeps its $live pods"
+    # To kustomize an object without a namespace is in "default".
+    printf '  - target: {kind: %s, namespace: "%s|default", name: "%s"}\n    patch: "- {op: add, path: /spec/replicas, value: %s}"\n' \
+      "$kind" "$namespace" "$name" "$live" >>"$work/kustomization.yaml"
+  fi
+done <"$work/wanted"
+k apply -k "$work"

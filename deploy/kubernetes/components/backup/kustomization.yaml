@@ -1,0 +1,10 @@
+# The CronJob that backs up, with its volume. It needs the Secret pillarbox-operator.
+apiVersion: kustomize.config.k8s.io/v1alpha1
+kind: Component
+resources:
+  - backup.yaml
+patches:
+  # An alert fires when the last backup is this old.
+  - target: {kind: StatefulSet, name: pillarbox-storage}
+    patch: |
+      - {op: add, path: /spec/template/spec/containers/0/env/-, value: {name: PILLARBOX_STORAGE_BACKUP_AGE_MAX, value: 6h}}
