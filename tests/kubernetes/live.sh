@@ -1,177 +1,393 @@
 #!/usr/bin/env bash
-# A round of the manifests on a real cluster, by hand: makes certificates and a namespace, applies an overlay, makes the
-# cluster, delivers mail through Services all the while two storage pods are deleted, one after the other, and reads it
-# through Services: everything that was acknowledged has to be there once.
+# Tries the chart and the base on a real cluster, by hand. A client delivers and reads mail during each step. A step fails if a
+# message is lost, doubled or refused for good, or if a command waits longer than 5 s (the restore apart).
 #
-#   live.sh --kubectl COMMAND --overlay DIR [--client COMMAND] [--namespace NAME] [--messages N] [--keep]
+#   live.sh --image REPOSITORY:TAG [OPTION...] [STEP...]
 #
-#   --kubectl COMMAND   a kubectl that reaches the cluster, words and all
-#   --overlay DIR       an overlay over deploy/kubernetes/base with an image that the cluster's nodes have
-#   --client COMMAND    what a command is put behind to reach addresses of Services (e.g. ssh NODE); else this machine must
-#   --keep              leaves the namespace behind
+# Steps, by default all: evict scale volume-0 volume-1 machine renew restore upgrade
 #
-# Needs curl and openssl here, curl where --client leads.
+#   --image REPOSITORY:TAG      this version; the cluster's nodes must have it or be able to pull it
+#   --old-image REPOSITORY:TAG  for `upgrade`: the version that tests/data/upgrade_from names
+#   --lose-machine COMMAND      for `machine`: cuts the node off whose name it is given
+#   --return-machine COMMAND    brings that node back
+#   --machine NODE              which node that is; by default the one with the last storage pod
+#   --kubectl, --helm COMMAND   programs that reach the cluster, words and all
+#   --client COMMAND            what python3 is put behind to reach addresses of Services (e.g. ssh NODE); else this machine must
+#   --resolver ADDRESS          a name server that the relays ask in place of the root servers
+#   --values FILE               more values for the chart
+#   --namespace NAME            pillarbox-live; it is made, and deleted at the end
+#   --keep                      leaves the namespace behind. A later run goes on with the release in it
+#
+# The cluster needs three nodes and a default storage class. Needs git and openssl here.
 set -euo pipefail
 
-root=$(cd "$(dirname "$0")/../.." && pwd)
-kubectl=kubectl overlay='' client='' namespace=pillarbox-live messages=600 keep=false
-user=alice@example.test password=live-test-pw
+here=$(cd "$(dirname "$0")" && pwd)
+root=$(cd "$here/../.." && pwd)
+image='' old_image='' lose_machine='' return_machine='' machine='' kubectl=kubectl helm=helm client='' resolver=''
+values=/dev/null namespace=pillarbox-live keep=false steps=()
+all_steps=(evict scale volume-0 volume-1 machine renew restore upgrade)
+wait_max_s=5
 
-usage() { sed -n '2,14s/^# \{0,1\}//p' "$0"; exit "$1"; }
+usage() { sed -n '2,21s/^# \{0,1\}//p' "$0"; exit "$1"; }
 say() { printf '==> %s %s\n' "$(date +%T)" "$*"; }
 die() { printf 'live: %s\n' "$*" >&2; exit 1; }
+has_step() { [[ " ${steps[*]} " == *" $1 "* ]]; }
 
 while [ $# -gt 0 ]; do
   case $1 in
-    --kubectl) kubectl=$2; shift 2 ;;
-    --overlay) overlay=$2; shift 2 ;;
-    --client) client=$2; shift 2 ;;
-    --namespace) namespace=$2; shift 2 ;;
-    --messages) messages=$2; shift 2 ;;
-    --keep) keep=true; shift ;;
+    --image | --old-image | --lose-machine | --return-machine | --machine | --kubectl | --helm | --client | --resolver | --values | --namespace)
+      [ $# -ge 2 ] || die "$1 needs a value"
+      option=${1#--}
+      printf -v "${option//-/_}" %s "$2"
+      shift ;;
+    --keep) keep=true ;;
     -h | --help) usage 0 ;;
-    *) usage 2 >&2 ;;
+    *) if [[ " ${all_steps[*]} " == *" $1 "* ]]; then steps+=("$1"); else usage 2 >&2; fi ;;
   esac
+  shift
 done
-[ -n "$overlay" ] || usage 2 >&2
+[ ${#steps[@]} -gt 0 ] || steps=("${all_steps[@]}")
+[ -n "$image" ] || usage 2 >&2
+if has_step upgrade && [ -z "$old_image" ]; then die "the step upgrade needs --old-image"; fi
+if has_step machine && [ -z "$lose_machine" ]; then die "the step machine needs --lose-machine"; fi
 
 work=$(mktemp -d)
+sender='' watcher='' lost_node='' ours=false failed=false
 # shellcheck disable=SC2086 # commands are words
 k() { $kubectl -n "$namespace" "$@"; }
 # shellcheck disable=SC2086
-at_client() { $client "$@"; }
-ctl() { k exec -i pillarbox-storage-0 -- /usr/bin/pillarbox ctl --data /var/lib/pillarbox "$@"; }
-service() { k get service "$1" -o 'jsonpath={.spec.clusterIP}'; }
+load() { $client python3 - "$@" <"$here/load.py"; }
+ctl() { k exec -i pillarbox-storage-0 -- /usr/bin/pillarbox ctl "$@"; }
+field() { k get "$1" -o "jsonpath={$2}"; }
+is() { [ "$("${@:2}")" = "$1" ]; } # is TEXT COMMAND...
+is_not() { local now; now=$("${@:2}") && [ "$now" != "$1" ]; }
 
 finish() {
-  [ -z "${sender:-}" ] || kill "$sender" 2>/dev/null || true
-  if [ "$keep" = false ]; then
-    say "cleaning up"
-    $kubectl delete namespace "$namespace" --wait=false >/dev/null || true
-  fi
+  for process in $sender $watcher; do kill "$process" 2>/dev/null || true; done
+  machine_return
+  if [ "$keep" = false ] && [ "$ours" = true ]; then k delete namespace "$namespace" --wait=false >/dev/null || true; fi
+  cat "$work/results" 2>/dev/null || true
   rm -rf "$work"
 }
 trap finish EXIT
 
-until_true() { # until_true SECONDS COMMAND...
-  local end=$((SECONDS + $1))
-  shift
-  until "$@" >/dev/null 2>&1; do
-    [ $SECONDS -lt $end ] || return 1
+await() { # await SECONDS WHAT COMMAND...
+  local end=$((SECONDS + $1)) what=$2
+  shift 2
+  until "$@" >"$work/awaited" 2>&1 </dev/null; do
+    [ $SECONDS -lt $end ] || { cat "$work/awaited"; k get pods -o wide; die "waited in vain until $what"; }
     sleep 1
   done
 }
 
-# --- setting up ---
+# --- the cluster ---
 
-secrets() { # as deploy/docs/KUBERNETES.md says
-  "$root/deploy/scripts/make_certs.sh" "$work/certs" --nodes 1 --frontends 1 >/dev/null
+members() { ctl node list | grep -cv '^id\|removed'; }
+
+is_whole() { # is_whole N: N storage pods are ready, the cluster has them and no other nodes, and no replica is on its way
+  is "$1 $1 $1" field statefulset/pillarbox-storage '.status.replicas} {.status.readyReplicas} {.status.updatedReplicas' &&
+    is "$1" members && ctl cluster status && ctl shard status
+}
+
+await_whole() { # await_whole N
+  await 600 "the cluster is whole with $1 nodes" is_whole "$1"
+  for name in frontend relay; do k rollout status --timeout=300s "deployment/pillarbox-$name" >/dev/null; done
+}
+
+namespace_make() {
+  k create namespace "$namespace"
+  ours=true
+  k label namespace "$namespace" pod-security.kubernetes.io/enforce=restricted >/dev/null
+  : >"$work/accepted"
+}
+
+users_add() {
+  ctl domain add example.test </dev/null
+  echo live-test-pw | ctl user add-many example.test 8
+}
+
+release() { # release HELM-OPTION...: installs or upgrades the chart
+  # shellcheck disable=SC2086
+  $helm upgrade --install pillarbox "$root/deploy/kubernetes/chart" -n "$namespace" --reset-then-reuse-values \
+    -f "$work/values.yaml" -f "$values" "$@" >"$work/helm" 2>&1 || { cat "$work/helm"; die "helm failed"; }
+}
+
+install() {
+  # Five pods have to fit on three small machines.
+  cat >"$work/values.yaml" <<EOF
+image: {repository: "${image%:*}", tag: "${image##*:}"}
+storage: {spreadByHost: preferred, size: 1Gi, resources: {requests: {cpu: 100m}}}
+frontend: {resources: {requests: {cpu: 100m}}, autoscaling: {maxReplicas: 2}}
+backup: {size: 1Gi, resources: {requests: {cpu: 50m}}}
+relay: {resources: {requests: {cpu: 50m}}${resolver:+, resolver: {forwarders: [\"$resolver\"], validate: false\}}}
+EOF
+  : >"$work/accepted"
+  if [ "$keep" = true ] && k get secret pillarbox-cas >/dev/null 2>&1; then
+    ours=true
+    release
+  else
+    say "installing"
+    namespace_make
+    release --wait --timeout 10m
+    users_add
+  fi
+  await_whole 3
+}
+
+# --- the load ---
+
+succeeded() { grep -c "^$1 " "$work/load" || true; }
+has_more() { [ "$(succeeded smtp)" -gt "$1" ] && [ "$(succeeded imap)" -gt "$2" ]; }
+await_mail() { await 300 "mail is delivered and read" has_more $(($(succeeded smtp) + 10)) $(($(succeeded imap) + 2)); }
+
+load_start() {
+  mail=$(field service/pillarbox-mail .spec.clusterIP)
+  : >"$work/load"
+  # shellcheck disable=SC2086
+  $client python3 - send "$(field service/pillarbox-mx .spec.clusterIP)" "$mail" "$(date +%s)" <"$here/load.py" >>"$work/load" &
+  sender=$!
+}
+
+load_stop() { # a command that still waits has to be counted, so it goes on until more have succeeded
+  await_mail
+  kill "$sender"
+  wait "$sender" || true
+  sender=''
+  awk '$1 == "smtp" {print $3}' "$work/load" >>"$work/accepted"
+}
+
+judge() { # judge STEP WAIT-MAX: everything that was ever accepted is there once
+  local lost twice refused longest verdict=ok
+  await 60 "the mailboxes are read" load list "$mail"
+  sort "$work/awaited" >"$work/found"
+  lost=$(sort "$work/accepted" | comm -23 - "$work/found" | wc -l)
+  twice=$(uniq -d "$work/found" | wc -l)
+  refused=$(succeeded refused)
+  longest=$(awk '($1 == "smtp" || $1 == "imap") && $2 > max {max = $2} END {print max + 0}' "$work/load")
+  awk '$1 == "retry" || $1 == "refused" {n = $0; sub(/ [0-9:]+/, "", n); if (!seen[n]++) print; next} $2 > 2' "$work/load" | sed -n 1,20p
+  if [ $((lost + twice + refused)) -gt 0 ] || awk "BEGIN {exit !($longest > $2)}"; then verdict=FAILED failed=true; fi
+  printf '%-9s %-6s accepted %s, lost %s, twice %s, refused %s, tried again %s, longest wait %s s\n' \
+    "$1" "$verdict" "$(succeeded smtp)" "$lost" "$twice" "$refused" "$(succeeded retry)" "$longest" | tee -a "$work/results"
+}
+
+under_load() { # under_load STEP COMMAND...
+  say "$1"
+  load_start
+  await_mail
+  "${@:2}"
+  load_stop
+  judge "$1" "$wait_max_s"
+}
+
+# --- steps ---
+
+evict() {
+  k create --raw "/api/v1/namespaces/$namespace/pods/$1/eviction" -f - <<<"{\"apiVersion\": \"policy/v1\", \"kind\": \"Eviction\", \"metadata\": {\"name\": \"$1\"}}"
+}
+
+evict_all() {
+  local n uid
+  for n in 2 1 0; do
+    uid=$(field "pod/pillarbox-storage-$n" .metadata.uid)
+    await 300 "the budget lets pod $n go" evict "pillarbox-storage-$n"
+    say "evicted pod $n"
+  done
+  await 120 "pod 0 is made anew" is_not "$uid" field pod/pillarbox-storage-0 .metadata.uid
+  await_whole 3
+}
+
+scale() { # scale N...
+  local n
+  for n in "$@"; do
+    k scale statefulset/pillarbox-storage --replicas="$n"
+    await_whole "$n"
+    release
+    is "$n" field statefulset/pillarbox-storage .spec.replicas || die "helm upgrade has undone kubectl scale"
+  done
+  evict_all # this stops mail if the pods that are gone still count as voters
+}
+
+lose_volume() { # lose_volume N
+  local uid
+  uid=$(field "pod/pillarbox-storage-$1" .metadata.uid)
+  k delete pvc "data-pillarbox-storage-$1" --wait=false
+  k delete pod "pillarbox-storage-$1" --ignore-not-found
+  await 120 "pod $1 is made anew" is_not "$uid" field "pod/pillarbox-storage-$1" .metadata.uid
+  k wait --for=condition=ready --timeout=300s "pod/pillarbox-storage-$1"
+  await_whole 3
+}
+
+machine_return() {
+  [ -n "$lost_node" ] || return 0
+  if [ -n "$return_machine" ]; then
+    $return_machine "$lost_node"
+    k taint node "$lost_node" node.kubernetes.io/out-of-service- || true
+  fi
+  lost_node=''
+}
+
+lose_machine() { # as KUBERNETES.md says
+  local pod uid
+  lost_node=${machine:-$(field pod/pillarbox-storage-2 .spec.nodeName)}
+  pod=$(k get pods -l app.kubernetes.io/component=storage --field-selector "spec.nodeName=$lost_node" -o name)
+  is 1 wc -w <<<"$pod" || die "$lost_node does not have exactly one storage pod"
+  uid=$(field "$pod" .metadata.uid)
+  $lose_machine "$lost_node"
+  await 300 "Kubernetes misses $lost_node" is Unknown field "node/$lost_node" '.status.conditions[?(@.type=="Ready")].status'
+  k taint node "$lost_node" node.kubernetes.io/out-of-service=lost:NoExecute
+  await 300 "$pod is made anew" is_not "$uid" field "$pod" .metadata.uid
+  if ! k wait --for=condition=PodScheduled --timeout=10s "$pod" 2>/dev/null; then lose_volume "${pod##*-}"; fi # its volume was local
+  await_whole 3
+  machine_return
+}
+
+processes() { k get pods -o 'jsonpath={.items[*].status.containerStatuses[*].containerID}'; }
+expiry() { # expiry POD: when its own certificate between processes ends
+  local port=2080
+  [[ $1 != *-storage-* ]] || port=2081
+  k get --raw "/api/v1/namespaces/$namespace/pods/$1:$port/proxy/metrics" | grep '^pillarbox_cluster_certificate_expiry'
+}
+
+renew() {
+  local pod cas running shown
+  local -A before
+  cas=$(field secret/pillarbox-cas .data) running=$(processes) shown=$(load certificate "$mail")
+  for pod in $(k get pods --field-selector status.phase=Running -o 'jsonpath={.items[*].metadata.name}'); do before[$pod]=$(expiry "$pod"); done
+  release --set "certificates.serial=$(($(field secret/pillarbox-node '.metadata.annotations.pillarbox/issued-for') + 1))"
+  is "$cas" field secret/pillarbox-cas .data || die "helm upgrade has made new CAs"
+  for pod in "${!before[@]}"; do await 200 "$pod has its new certificate" is_not "${before[$pod]}" expiry "$pod"; done
+  await 200 "users get the new certificate" is_not "$shown" load certificate "$mail"
+  is "$running" processes || die "a process has restarted"
+  evict_all # so that all connections between processes are made with the new ones
+}
+
+back_up() {
+  local job=backup-$SECONDS-$RANDOM
+  k create job --from=cronjob/pillarbox-backup "$job"
+  k wait --for=condition=complete --timeout=300s "job/$job"
+  k logs --all-containers "job/$job"
+  k delete job "$job"
+}
+
+restore() { # as KUBERNETES.md says. Mail that comes after the last backup is lost by its nature, so the load pauses
+  release --set backup.enabled=true
+  await_whole 3
+  under_load backup back_up
+  back_up
+  say restore
+  k scale statefulset/pillarbox-storage --replicas=0
+  k delete pvc -l app.kubernetes.io/component=storage
+  load_start
+  release --set restore.enabled=true
+  k wait --for=condition=complete --timeout=600s job -l app.kubernetes.io/component=restore
+  k scale statefulset/pillarbox-storage --replicas=3
+  await_whole 3
+  ctl queue start </dev/null
+  release --set restore.enabled=false
+  await_whole 3
+  load_stop
+  judge restore 3600
+}
+
+# --- the upgrade ---
+
+old_secrets() {
+  local certs=$work/certs
+  "$work/pillarbox/deploy/scripts/make_certs.sh" "$certs" --nodes 1 --frontends 1 >/dev/null
   openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes -days 30 -keyout "$work/mail.key" -out "$work/mail.crt" \
     -subj "/CN=mail.example.test" -addext "subjectAltName=DNS:mail.example.test" 2>/dev/null
-  k create secret generic pillarbox-node --from-file=tls.crt="$work/certs/node-1.pem" --from-file=tls.key="$work/certs/node-1.key" \
-    --from-file=node-ca.crt="$work/certs/node-ca.pem" --from-file=frontend-ca.crt="$work/certs/frontend-ca.pem"
-  k create secret generic pillarbox-frontend --from-file=tls.crt="$work/certs/frontend-1.pem" --from-file=tls.key="$work/certs/frontend-1.key" \
-    --from-file=node-ca.crt="$work/certs/node-ca.pem"
-  k create secret generic pillarbox-operator --from-file=tls.crt="$work/certs/operator-1.pem" --from-file=tls.key="$work/certs/operator-1.key" \
-    --from-file=node-ca.crt="$work/certs/node-ca.pem" --from-file=operator-ca.crt="$work/certs/operator-ca.pem" \
+  k create secret generic pillarbox-node --from-file=tls.crt="$certs/node-1.pem" --from-file=tls.key="$certs/node-1.key" \
+    --from-file=node-ca.crt="$certs/node-ca.pem" --from-file=frontend-ca.crt="$certs/frontend-ca.pem"
+  k create secret generic pillarbox-frontend --from-file=tls.crt="$certs/frontend-1.pem" --from-file=tls.key="$certs/frontend-1.key" \
+    --from-file=node-ca.crt="$certs/node-ca.pem"
+  k create secret generic pillarbox-operator --from-file=tls.crt="$certs/operator-1.pem" --from-file=tls.key="$certs/operator-1.key" \
+    --from-file=node-ca.crt="$certs/node-ca.pem" --from-file=operator-ca.crt="$certs/operator-ca.pem" \
     --from-literal=operator-ca=/etc/pillarbox/cluster/operator-ca.crt
   k create secret tls pillarbox-tls --cert="$work/mail.crt" --key="$work/mail.key"
 }
 
-start() {
-  say "namespace, secrets, manifests"
-  $kubectl create namespace "$namespace"
-  $kubectl label namespace "$namespace" pod-security.kubernetes.io/enforce=restricted >/dev/null
-  secrets
-  k kustomize "$overlay" >"$work/manifests.yaml"
-  # Fields that an older cluster does not know yet are left out by it, not refused.
-  k apply --validate=false -f "$work/manifests.yaml"
-  say "the cluster"
-  until_true 120 init || die "the first node cannot be made a cluster"
-  until_true 400 k wait --for=condition=complete --timeout=1s job/pillarbox-storage-join || die "the Job did not end"
-  k rollout status --timeout=180s statefulset/pillarbox-storage
-  k rollout status --timeout=180s deployment/pillarbox-frontend
-  k rollout status --timeout=180s deployment/pillarbox-relay
-  ctl cluster status
-  ctl domain add example.test
-  printf '%s\n' "$password" | ctl user add "$user"
-}
-# Once only: a second call would be refused, which is no failure if the first one's answer was lost.
-init() { ctl cluster init --shards 16 || k exec pillarbox-storage-0 -- /usr/bin/pillarbox ctl --data /var/lib/pillarbox cluster status; }
-
-# --- mail ---
-
-deliver() { # deliver NUMBER: whether the 250 came
-  printf 'From: live@example.net\r\nTo: %s\r\nSubject: live-%s\r\n\r\nMessage %s.\r\n' "$user" "$1" "$1" |
-    at_client curl -sS --max-time 40 "smtp://$mx:25" --mail-from live@example.net --mail-rcpt "$user" --upload-file - 2>>"$work/errors"
+overlay_write() { # overlay_write IMAGE: as one was written for the old version, with its own copies of the configuration
+  cat >"$work/overlay/kustomization.yaml" <<EOF
+resources: [../pillarbox/deploy/kubernetes/base]
+namespace: $namespace
+images: [{name: pillarbox, newName: "${1%:*}", newTag: "${1##*:}"}]
+configMapGenerator:
+  - {name: pillarbox-frontend, behavior: merge, files: [pillarbox.yaml=frontend.yaml]}
+  - {name: pillarbox-storage, behavior: merge, files: [pillarbox.yaml=storage.yaml]}
+  - {name: resolver, files: [unbound.conf]}
+replicas: [{name: pillarbox-frontend, count: 3}]
+patches:
+  - target: {kind: StatefulSet|Deployment}
+    patch: "- {op: replace, path: /spec/template/spec/containers/0/resources/requests/cpu, value: 100m}"
+  - target: {kind: StatefulSet}
+    patch: "- {op: replace, path: /spec/volumeClaimTemplates/0/spec/resources/requests/storage, value: 1Gi}"
+  - patch: "{apiVersion: batch/v1, kind: Job, metadata: {name: pillarbox-storage-join}, spec: {backoffLimit: 100}}"
+  - patch: |
+      apiVersion: apps/v1
+      kind: Deployment
+      metadata: {name: pillarbox-relay}
+      spec: {template: {spec: {volumes: [{name: resolver, configMap: {name: resolver}}],
+        containers: [{name: resolver, volumeMounts: [{name: resolver, mountPath: /etc/unbound}]}]}}}
+EOF
 }
 
-send_all() { # a number a line: what was acknowledged, when
-  local i before
-  for ((i = 1; i <= messages; i++)); do
-    before=$(date +%s%N)
-    if deliver "$i"; then echo "$i $(((($(date +%s%N) - before)) / 1000000))" >>"$work/accepted"; else echo "$i $(date +%T)" >>"$work/refused"; fi
-    sleep 0.1
-  done
+old_install() {
+  say "installing the old version"
+  mkdir "$work/pillarbox" "$work/overlay"
+  git -C "$root" archive "$(cat "$root/tests/data/upgrade_from")" deploy | tar -x -C "$work/pillarbox"
+  cp "$work"/pillarbox/deploy/kubernetes/base/config/*.yaml "$work/pillarbox/deploy/container/unbound.conf" "$work/overlay"
+  [ -z "$resolver" ] || printf 'server:\n  module-config: iterator\nforward-zone:\n  name: "."\n  forward-addr: %s\n' "$resolver" >>"$work/overlay/unbound.conf"
+  namespace_make
+  old_secrets
+  overlay_write "$old_image"
+  k apply -k "$work/overlay" >/dev/null
+  await 300 "the old version has its cluster" ctl cluster init # it made none by itself
+  await_whole 3
+  users_add
 }
 
-curl_mail() { # curl_mail PORT ARGUMENT...: with TLS, through the users' Service
-  local port=$1
-  shift
-  at_client curl -sS --insecure --max-time 60 --user "$user:$password" --resolve "mail.example.test:$port:$mail" "$@"
+counts() { k get statefulset,deployment -o 'jsonpath={range .items[*]}{.metadata.name}={.spec.replicas} {end}'; }
+
+upgrade() {
+  local before
+  before=$(counts)
+  # The autoscaler could mend a lowered number before anybody looks, so all changes are recorded.
+  # shellcheck disable=SC2086
+  $kubectl -n "$namespace" get deployment --watch -o 'jsonpath={.metadata.name}={.spec.replicas}{"\n"}' >"$work/counts" &
+  watcher=$!
+  rm -r "$work/pillarbox"
+  ln -s "$root" "$work/pillarbox"
+  overlay_write "$image"
+  k apply -k "$work/overlay"
+  is "$before" counts || die "the first apply has changed $before into $(counts)"
+  k rollout status --timeout=600s statefulset/pillarbox-storage
+  await_whole 3
+  kill "$watcher"
+  watcher=''
+  is 2 eval "sort -u '$work/counts' | wc -l" || die "the number of pods has changed: $(sort -u "$work/counts")"
+  say "scaling by hand, and applying again"
+  k scale statefulset/pillarbox-storage deployment/pillarbox-frontend deployment/pillarbox-relay --replicas=4
+  before=$(counts)
+  KUBECTL=$kubectl "$root/deploy/kubernetes/apply.sh" "$work/overlay" >/dev/null
+  is "$before" counts || die "apply.sh has changed $before into $(counts)"
+  await_whole 4
 }
 
-delete_pod() { # delete_pod POD: as an operator does; returns when it is ready again
-  local uid
-  uid=$(k get pod "$1" -o 'jsonpath={.metadata.uid}')
-  k delete pod "$1"
-  # A node's SIGTERM takes some two seconds (tests/cluster/nodes_faults.py): who needs the whole grace period hangs.
-  until_true 45 replaced "$1" "$uid" || die "$1 did not come back"
-  k wait --for=condition=ready --timeout=60s "pod/$1"
-}
-leads_something() { ctl cluster status | awk '/^node/ && /leads=0/ {bad = 1} END {exit bad}'; }
-replaced() { [ "$(k get pod "$1" -o 'jsonpath={.metadata.uid}')" != "$2" ]; }
-
-check() {
-  local i lost twice
-  for ((i = 1; i <= 2 * messages; i += 10)); do # more of such lines in an answer are too much for curl
-    curl_mail 993 "imaps://mail.example.test:993/INBOX" -X "UID FETCH $i:$((i + 9)) (ENVELOPE)" >>"$work/inbox"
-  done
-  grep -o '"live-[0-9]*"' "$work/inbox" | tr -dc '0-9\n' | sort >"$work/found"
-  cut -d ' ' -f 1 "$work/accepted" | sort >"$work/sent"
-  lost=$(comm -23 "$work/sent" <(sort -u "$work/found") | wc -l)
-  twice=$(comm -12 "$work/sent" <(uniq -d "$work/found") | wc -l)
-  say "accepted $(wc -l <"$work/sent"), refused $(wc -l <"$work/refused"), in INBOX $(wc -l <"$work/found"); lost $lost, twice $twice; slowest $(cut -d ' ' -f 2 "$work/accepted" | sort -n | tail -n 1) ms"
-  [ "$lost" -eq 0 ] && [ "$twice" -eq 0 ] || die "INBOX is not what was acknowledged"
-  [ "$(curl_mail 995 "pop3s://mail.example.test:995/" | grep -c .)" -eq "$(wc -l <"$work/found")" ] || die "POP3 lists another number"
-}
-
-submit() {
-  printf 'From: %s\r\nTo: %s\r\nSubject: submitted\r\n\r\nBy submission.\r\n' "$user" "$user" |
-    curl_mail 587 --ssl-reqd "smtp://mail.example.test:587" --mail-from "$user" --mail-rcpt "$user" --upload-file -
-}
-
-start
-mx=$(service pillarbox-mx)
-mail=$(service pillarbox-mail)
-: >"$work/accepted"; : >"$work/refused"; : >"$work/errors"
-say "delivering to $mx:25, reading at $mail"
-until_true 60 deliver 0 || die "no mail is taken: $(tail -n 1 "$work/errors")"
-echo "0 0" >>"$work/accepted"
-send_all &
-sender=$!
-for pod in pillarbox-storage-1 pillarbox-storage-0; do
-  until_true 60 leads_something || die "not every node leads something"
-  say "deleting $pod, $(wc -l <"$work/accepted") messages so far"
-  delete_pod "$pod"
-  say "it is back, $(wc -l <"$work/accepted") messages so far"
+if [ "${steps[*]}" != upgrade ]; then install; fi
+for step in "${steps[@]}"; do
+  case $step in
+    evict) under_load "$step" evict_all ;;
+    scale) under_load "$step" scale 5 3 ;;
+    volume-*) under_load "$step" lose_volume "${step#*-}" ;;
+    machine) under_load "$step" lose_machine ;;
+    renew) under_load "$step" renew ;;
+    restore) restore ;;
+  esac
 done
-wait "$sender"
-sender=''
-sort "$work/errors" | uniq -c
-ctl cluster status || true
-check
-submit
-[ "$(curl_mail 993 "imaps://mail.example.test:993/INBOX?SUBJECT%20submitted" | grep -c '\* SEARCH [0-9]')" -eq 1 ] || die "the submitted message is not there"
-k get pods -o wide
-say "ok"
+if has_step upgrade; then # last, since it needs the namespace empty
+  if [ "$ours" = true ]; then k delete namespace "$namespace"; fi
+  old_install
+  under_load upgrade upgrade
+fi
+[ "$failed" = false ] || die "a step has failed"
+say ok
