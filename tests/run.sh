@@ -13,7 +13,7 @@
 # simulators of release.
 #
 # Then all tests run in one ctest, whose summary comes last. One that fails is run once more; what passes then is named as
-# unsteady. A test that cannot run exits 77 and counts as skipped; with CI=true it counts as failed.
+# unsteady. A test that cannot run exits 77 and counts as skipped; with CI=true it counts as failed, but for kubernetes_chart.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
@@ -79,14 +79,24 @@ npm_packages() { # npm_packages FROM TO: what FROM's package.json names, into th
   fi
 }
 
-api_types() { # without them one test is skipped
-  npm_packages tests/kubernetes build/npm-kubernetes || echo "no API types: kubernetes_manifests will be skipped"
+api_types() { # without them the tests of tests/kubernetes are skipped
+  npm_packages tests/kubernetes build/npm-kubernetes || echo "no API types: the tests of the manifests will be skipped"
+}
+
+helm_install() { # Debian has no helm; conda-forge has
+  if [ -x build/helm/bin/helm ]; then return; fi
+  if command -v micromamba >/dev/null; then
+    phase "install helm" micromamba create --yes --quiet --prefix "$PWD/build/helm" --override-channels --channel conda-forge kubernetes-helm kustomize
+  elif ! command -v helm >/dev/null; then
+    echo "run.sh: there is neither helm nor micromamba, so kubernetes_chart will be skipped"
+  fi
 }
 
 # What the tests of the labels need, and in `lists` one list of tests for each build (ctest_merge.py).
 prepare_labels() {
   if want full e2e long; then phase "install npm clients" npm_packages tests/e2e build/npm; fi
   if want full; then phase "install API types" api_types; fi
+  if want full; then helm_install; fi
   phase "build asan" build_asan
   lists=(build/asan)
   if want full cluster long; then phase "build release" build_release pillarbox micro_count; fi

@@ -3,11 +3,14 @@ if(PB_FUZZ OR PB_SANITIZE STREQUAL "thread")
   return()
 endif()
 set(PB_NPM_KUBERNETES "" CACHE PATH "Where the npm packages of tests/kubernetes are installed (tests/run.sh does it)")
+set(PB_HELM "${CMAKE_SOURCE_DIR}/build/helm" CACHE PATH "Where helm and kustomize are installed, unless on the PATH (tests/run.sh does it)")
 find_program(NODE node)
 if(NOT NODE)
   set(NODE ${CMAKE_COMMAND} -E env sh -c "echo 'skipped: node is not installed'; exit 77")
 endif()
 
-add_test(NAME kubernetes_manifests COMMAND ${NODE} ${CMAKE_CURRENT_SOURCE_DIR}/manifests_test.mjs ${CMAKE_SOURCE_DIR})
-set_tests_properties(kubernetes_manifests PROPERTIES LABELS full TIMEOUT 120 SKIP_RETURN_CODE 77
-  ENVIRONMENT "PB_BIN=$<TARGET_FILE:pillarbox>;PB_NPM_KUBERNETES=${PB_NPM_KUBERNETES}")
+foreach(test manifests upgrade chart)
+  add_test(NAME kubernetes_${test} COMMAND ${NODE} ${CMAKE_CURRENT_SOURCE_DIR}/${test}_test.mjs)
+  set_tests_properties(kubernetes_${test} PROPERTIES LABELS full TIMEOUT 180 SKIP_RETURN_CODE 77
+    ENVIRONMENT "PB_BIN=$<TARGET_FILE:pillarbox>;PB_NPM_KUBERNETES=${PB_NPM_KUBERNETES};PB_HELM=${PB_HELM}")
+endforeach()

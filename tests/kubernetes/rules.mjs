@@ -1,23 +1,17 @@
-// What the API's types do not say of our manifests. Each rule takes {entries, kustomization, configs, program} and returns lines.
+// What the API's types do not say of our manifests. Each rule takes a set (sets.mjs) and returns lines.
+
+import { component, configOf, containers, kind, lasting, name, ours, pod, ports, selects, servers, setting, workloads } from './documents.mjs';
 
 const NUMBERS = { smtp: 25, submission: 587, submissions: 465, lmtp: 24, imap: 143, imaps: 993, pop3: 110, pop3s: 995,
   managesieve: 4190, rpc: 2100, events: 2101, peer: 2102 };
+const SWITCHED = { acme: 80, rspamd: 11333 };
 // The key of the configuration behind each port of a container.
 const LISTEN = { rpc: 'storage.listen', events: 'storage.publish', peer: 'cluster.peer_listen' };
 const DRAIN_S = 25; // frontend.drain_timeout
 
-const kind = (set, ...kinds) => set.entries.map((e) => e.doc).filter((d) => kinds.includes(d.kind));
-const workloads = (set) => kind(set, 'StatefulSet', 'Deployment', 'Job');
-const servers = (set) => kind(set, 'StatefulSet', 'Deployment');
-const name = (doc) => `${doc.kind}/${doc.metadata.name}`;
-const pod = (doc) => doc.spec.template.spec;
-const ours = (doc) => pod(doc).containers.filter((c) => !c.command); // those that run the image's own program
-const ports = (doc) => pod(doc).containers.flatMap((c) => c.ports ?? []);
-const variable = (doc, key) => ours(doc)[0].env?.find((e) => e.name === key)?.value;
 // The protocol behind a container's port for balancers, such as proxy-25.
-const proxied = (port) => Object.keys(NUMBERS).find((protocol) => port === `proxy-${NUMBERS[protocol]}`);
-const selects = (selector, doc) =>
-  Object.entries(selector).every(([k, v]) => doc.spec.template.metadata.labels?.[k] === v);
+const proxied = (port) => Object.entries({ ...NUMBERS, ...SWITCHED }).find(([, number]) => port === `proxy-${number}`)?.[0];
+const behind = (set, selector) => lasting(set).filter((w) => selects(selector, w));
 
 function want(lines, ok, text) {
   if (!ok) lines.push(text);
@@ -32,13 +26,18 @@ function security(set) {
     want(lines, p.fsGroup > 0, `${name(doc)}: fsGroup, or the keys cannot be read`);
     want(lines, pod(doc).automountServiceAccountToken === false, `${name(doc)}: automountServiceAccountToken false`);
     want(lines, pod(doc).enableServiceLinks === false, `${name(doc)}: enableServiceLinks false`);
-    for (const c of pod(doc).containers) {
+    for (const c of containers(doc)) {
       const s = c.securityContext ?? {};
       want(lines, s.allowPrivilegeEscalation === false, `${name(doc)}: ${c.name}: allowPrivilegeEscalation false`);
       want(lines, s.readOnlyRootFilesystem === true, `${name(doc)}: ${c.name}: readOnlyRootFilesystem`);
       want(lines, s.capabilities?.drop?.includes('ALL') && !s.capabilities.add, `${name(doc)}: ${c.name}: drop ALL`);
       want(lines, c.resources?.requests?.cpu && c.resources?.requests?.memory && c.resources?.limits?.memory,
         `${name(doc)}: ${c.name}: resources`);
+      for (const m of c.volumeMounts ?? []) {
+        const v = pod(doc).volumes.find((volume) => volume.name === m.name);
+        want(lines, v || doc.spec.volumeClaimTemplates?.some((t) => t.metadata.name === m.name), `${name(doc)}: no volume ${m.name}`);
+        want(lines, !(m.subPath && (v?.secret || v?.projected)), `${name(doc)}: ${m.name} has a subPath, so renewals never arrive`);
+      }
     }
     for (const v of pod(doc).volumes ?? []) {
       const keys = v.secret ?? v.projected;
@@ -68,12 +67,13 @@ function probes(set) {
 
 function services(set) {
   const lines = [];
-  for (const doc of kind(set, 'Service')) {
-    const behind = servers(set).filter((w) => selects(doc.spec.selector, w));
-    want(lines, behind.length === 1, `${name(doc)}: selects one workload`);
+  for (const doc of kind(set, 'Service').filter((d) => d.spec.ports[0].name !== 'admin')) {
+    const selected = behind(set, doc.spec.selector);
+    want(lines, selected.length === 1, `${name(doc)}: selects one workload`);
     for (const p of doc.spec.ports) {
-      want(lines, p.port === NUMBERS[p.name], `${name(doc)}: ${p.name} is ${NUMBERS[p.name]}`);
-      want(lines, behind.every((w) => ports(w).some((c) => c.name === p.targetPort)),
+      const number = NUMBERS[p.name] ?? SWITCHED[p.name];
+      want(lines, p.port === number, `${name(doc)}: ${p.name} is ${number}`);
+      want(lines, selected.every((w) => ports(w).some((c) => c.name === p.targetPort)),
         `${name(doc)}: no container has the port ${p.targetPort}`);
     }
   }
@@ -85,13 +85,12 @@ function services(set) {
 function policies(set) {
   const lines = [];
   for (const doc of kind(set, 'NetworkPolicy')) {
-    const behind = servers(set).filter((w) => selects(doc.spec.podSelector.matchLabels, w));
-    want(lines, behind.length === 1, `${name(doc)}: selects one workload`);
-    for (const p of doc.spec.ingress.flatMap((i) => i.ports)) {
-      want(lines, behind.every((w) => ports(w).some((c) => c.name === p.port)), `${name(doc)}: no container has ${p.port}`);
-    }
+    const selected = behind(set, doc.spec.podSelector.matchLabels);
+    const open = doc.spec.ingress.flatMap((i) => i.ports.map((p) => p.port)).sort().join();
+    want(lines, selected.length === 1, `${name(doc)}: selects one workload`);
+    want(lines, selected.every((w) => ports(w).map((c) => c.name).sort().join() === open), `${name(doc)}: has a rule for each port, and no other`);
   }
-  for (const w of servers(set)) {
+  for (const w of lasting(set)) {
     const one = (k, labels) => kind(set, k).filter((d) => selects(labels(d), w)).length === 1;
     want(lines, one('NetworkPolicy', (d) => d.spec.podSelector.matchLabels), `${name(w)}: one NetworkPolicy`);
     want(lines, one('PodDisruptionBudget', (d) => d.spec.selector.matchLabels), `${name(w)}: one PodDisruptionBudget`);
@@ -103,11 +102,10 @@ function policies(set) {
 function listeners(set) {
   const lines = [];
   for (const doc of servers(set)) {
-    const config = set.configs[pod(doc).volumes.find((v) => v.configMap)?.configMap.name];
-    want(lines, config, `${name(doc)}: its configuration is not in the kustomization`);
-    for (const p of config ? ports(doc).filter((c) => !proxied(c.name)) : []) {
+    want(lines, configOf(set, doc), `${name(doc)}: its configuration is not among the manifests`);
+    for (const p of ports(doc).filter((c) => !proxied(c.name))) {
       const key = p.name === 'admin' && doc.kind === 'StatefulSet' ? 'storage.admin' : LISTEN[p.name] ?? `${p.name}.listen`;
-      want(lines, String(config[key]).endsWith(`:${p.containerPort}`), `${name(doc)}: ${key} is not port ${p.containerPort}`);
+      want(lines, setting(set, doc, key)?.endsWith(`:${p.containerPort}`), `${name(doc)}: ${key} is not port ${p.containerPort}`);
     }
   }
   return lines;
@@ -119,10 +117,10 @@ function balancers(set) {
   for (const doc of servers(set)) {
     const rules = kind(set, 'NetworkPolicy').filter((d) => selects(d.spec.podSelector.matchLabels, doc)).flatMap((d) => d.spec.ingress);
     for (const p of ports(doc).filter((c) => proxied(c.name))) {
-      const key = `PILLARBOX_${proxied(p.name).toUpperCase()}_PROXY_LISTEN`;
+      const key = `${proxied(p.name)}.proxy_listen`;
       const from = rules.filter((r) => r.ports.some((a) => a.port === p.name)).flatMap((r) => r.from ?? [{}]);
-      want(lines, variable(doc, key) === `*:${p.containerPort}`, `${name(doc)}: ${key} is not port ${p.containerPort}`);
-      want(lines, from.map((f) => f.ipBlock?.cidr ?? 'others').join() === variable(doc, 'PILLARBOX_PROXY_NETWORKS'),
+      want(lines, setting(set, doc, key) === `*:${p.containerPort}`, `${name(doc)}: ${key} is not port ${p.containerPort}`);
+      want(lines, from.map((f) => f.ipBlock?.cidr ?? 'others').join(', ') === setting(set, doc, 'proxy.networks'),
         `${name(doc)}: ${p.name} is open to proxy.networks and to nobody else`);
     }
   }
@@ -148,7 +146,7 @@ function spool(set) {
 function environment(set) {
   const lines = [];
   for (const doc of workloads(set)) {
-    for (const e of pod(doc).containers.flatMap((c) => c.env ?? [])) {
+    for (const e of containers(doc).flatMap((c) => c.env ?? [])) {
       const key = e.name.startsWith('PILLARBOX_');
       want(lines, !key || set.program.environment.includes(e.name), `${name(doc)}: the program has no key ${e.name}`);
     }
@@ -156,30 +154,60 @@ function environment(set) {
   return lines;
 }
 
-// The nodes that files name are those that the StatefulSet makes.
+// The nodes that files name are those that the StatefulSet makes, and nobody has to add them.
 function nodes(set) {
   const lines = [];
-  const [doc] = kind(set, 'StatefulSet');
+  const doc = component(set, 'storage');
   const host = (i) => `tcp://${doc.metadata.name}-${i}.${doc.spec.serviceName}`;
-  const seeds = Array.from({ length: doc.spec.replicas }, (_, i) => `${host(i)}:2100`).join(',');
+  const seeds = Array.from({ length: Math.min(doc.spec.replicas, 3) }, (_, i) => `${host(i)}:2100`).join(',');
+  const is = (d, key, value) => want(lines, setting(set, d, key) === value, `${name(d)}: ${key} is not ${value}`);
   want(lines, doc.spec.podManagementPolicy === 'Parallel', `${name(doc)}: podManagementPolicy Parallel`);
-  want(lines, set.configs['pillarbox-storage']?.['cluster.seeds'] === seeds, `cluster.seeds is not ${seeds}`);
-  want(lines, set.configs['pillarbox-storage']?.['cluster.start'] === 'wait', 'cluster.start is not wait');
-  want(lines, set.configs['pillarbox-frontend']?.['frontend.storage'] === seeds, `frontend.storage is not ${seeds}`);
-  const added = kind(set, 'Job').flatMap((j) => pod(j).containers.map((c) => c.args.at(-1)));
-  for (let i = 1; i < doc.spec.replicas; i++) want(lines, added.includes(`${host(i)}:2102`), `no Job adds ${host(i)}:2102`);
+  is(doc, 'cluster.start', component(set, 'restore') ? 'restore' : 'auto');
+  is(doc, 'cluster.statefulset', doc.metadata.name);
+  is(doc, 'cluster.seeds', seeds);
+  is(doc, 'cluster.host', 'host-1');
+  for (const port of ['rpc', 'events', 'peer']) is(doc, `cluster.${port}_address`, `${host(0)}:${NUMBERS[port]}`);
+  for (const d of ['frontend', 'relay']) is(component(set, d), 'frontend.storage', seeds);
+  want(lines, kind(set, 'Job').every((j) => j === component(set, 'restore')), 'a Job, which the next apply cannot change');
   const service = kind(set, 'Service').find((s) => s.metadata.name === doc.spec.serviceName);
   want(lines, service?.spec.clusterIP === 'None' && service.spec.publishNotReadyAddresses === true,
     `Service/${doc.spec.serviceName}: headless, with pods that are not ready`);
   return lines;
 }
 
+// A storage pod that is scaled away asks the API, and has hours to drain. Frontends are scaled for their load.
+function scaling(set) {
+  const lines = [];
+  const doc = component(set, 'storage');
+  const [c] = ours(doc);
+  const bound = kind(set, 'RoleBinding').find((b) => b.subjects.some((s) => s.name === pod(doc).serviceAccountName));
+  const [rule, ...more] = kind(set, 'Role').find((r) => r.metadata.name === bound?.roleRef.name)?.rules ?? [];
+  want(lines, `${rule?.verbs} ${rule?.resources}` === 'get statefulsets/scale' && more.length === 0 &&
+    (rule.resourceNames?.includes(doc.metadata.name) ?? true), `${name(doc)}: may read its scale, and nothing else`);
+  want(lines, c.lifecycle?.preStop?.exec?.command[1] === 'prestop', `${name(doc)}: preStop runs pillarbox prestop`);
+  want(lines, pod(doc).terminationGracePeriodSeconds >= 3600, `${name(doc)}: time to drain`);
+  want(lines, [c.startupProbe, c.livenessProbe].every((p) => p.terminationGracePeriodSeconds <= 60), `${name(doc)}: a process that hangs is killed soon`);
+  want(lines, !doc.spec.persistentVolumeClaimRetentionPolicy, `${name(doc)}: claims are never deleted`);
+  for (const scaler of kind(set, 'HorizontalPodAutoscaler')) {
+    want(lines, scaler.spec.scaleTargetRef.name === component(set, 'frontend').metadata.name, `${name(scaler)}: scales the frontends`);
+  }
+  return lines;
+}
+
+// What a set made from our configuration says. An overlay's own copy may be older.
+function defaults(set) {
+  const lines = [];
+  const frontend = component(set, 'frontend');
+  want(lines, setting(set, component(set, 'storage'), 'storage.undelete_retention') === set.program.retention, 'removed mail is kept as in the package');
+  for (const key of ['lmtp.networks', 'public.ports', 'public.spf']) want(lines, setting(set, frontend, key), `${name(frontend)}: ${key} is set`);
+  return lines;
+}
+
 function images(set) {
   const lines = [];
-  const tags = Object.fromEntries((set.kustomization.images ?? []).map((i) => [i.name, i.newTag]));
   for (const doc of workloads(set)) {
-    for (const c of pod(doc).containers) {
-      const tag = c.image.split(':')[1] ?? tags[c.image];
+    for (const c of containers(doc)) {
+      const tag = c.image.split(':')[1] ?? set.tags[c.image];
       want(lines, tag && tag !== 'latest', `${name(doc)}: ${c.name}: an image with a tag that is not latest`);
     }
   }
@@ -189,8 +217,8 @@ function images(set) {
 function draining(set) {
   const lines = [];
   for (const doc of kind(set, 'Deployment')) {
-    const pause = ours(doc)[0].lifecycle?.preStop?.sleep?.seconds ?? 0;
-    const served = kind(set, 'Service').some((s) => selects(s.spec.selector, doc));
+    const pause = pod(doc).containers.at(-1).lifecycle?.preStop?.sleep?.seconds ?? 0;
+    const served = kind(set, 'Service').some((s) => s.spec.clusterIP !== 'None' && selects(s.spec.selector, doc));
     want(lines, pause > 0 || !served, `${name(doc)}: preStop, so that Services leave the pod before its listeners close`);
     want(lines, pod(doc).terminationGracePeriodSeconds > pause + DRAIN_S, `${name(doc)}: time to drain`);
   }
@@ -200,11 +228,13 @@ function draining(set) {
 // Each pod that sends mail asks the resolver beside it, and may reach what that takes.
 function sending(set) {
   const lines = [];
-  const senders = kind(set, 'Deployment').filter((doc) => variable(doc, 'PILLARBOX_RELAY_ENABLED') !== 'false');
+  const senders = servers(set).filter((doc) => doc.kind === 'Deployment' && setting(set, doc, 'relay.enabled') !== 'false');
   want(lines, senders.length > 0, 'nothing sends mail');
   for (const doc of senders) {
     want(lines, pod(doc).containers.some((c) => c.command?.[0] === '/usr/sbin/unbound'), `${name(doc)}: a resolver`);
-    want(lines, variable(doc, 'PILLARBOX_DNS_SERVERS') === set.program.resolver, `${name(doc)}: asks ${set.program.resolver}`);
+    want(lines, doc.spec.template.metadata.annotations?.['kubectl.kubernetes.io/default-container'] === ours(doc)[0].name,
+      `${name(doc)}: kubectl logs shows the relay`);
+    want(lines, setting(set, doc, 'dns.servers') === set.program.resolver, `${name(doc)}: asks ${set.program.resolver}`);
     const policy = kind(set, 'NetworkPolicy').find((d) => selects(d.spec.podSelector.matchLabels, doc));
     const open = (policy?.spec.egress ?? []).filter((e) => !e.to).flatMap((e) => e.ports).map((p) => `${p.port}/${p.protocol ?? 'TCP'}`);
     for (const p of ['25/TCP', '53/TCP', '53/UDP', '443/TCP']) want(lines, open.includes(p), `${name(doc)}: egress to ${p}`);
@@ -216,10 +246,6 @@ function versions(set) { // what is alpha or beta goes again
   return set.entries.filter((e) => /alpha|beta/.test(e.doc.apiVersion)).map((e) => `${name(e.doc)}: ${e.doc.apiVersion} is not stable`);
 }
 
-function secrets(set) {
-  return kind(set, 'Secret').map((doc) => `${name(doc)}: keys do not belong in the repository`);
-}
-
-export const rules = { security, probes, services, policies, listeners, balancers, spool, environment, nodes, images, draining, sending,
-  versions, secrets };
-export const ruleErrors = (set) => Object.values(rules).flatMap((rule) => rule(set));
+export const rules = { security, probes, services, policies, listeners, balancers, spool, environment, nodes, scaling, defaults, images, draining,
+  sending, versions };
+export const ruleErrors = (set, but = []) => Object.values(rules).filter((rule) => !but.includes(rule)).flatMap((rule) => rule(set));

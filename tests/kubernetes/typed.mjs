@@ -10,7 +10,8 @@ export function loadModules(folder) {
   return { yaml: require('yaml'), ts: require('typescript'), require, folder: path.resolve(folder) };
 }
 
-const modelOf = (doc) => `kubernetes-models/${doc.apiVersion}/${doc.kind}`;
+const PACKAGES = { 'cert-manager.io/v1': '@kubernetes-models/cert-manager', 'monitoring.coreos.com/v1': '@kubernetes-models/prometheus-operator' };
+const modelOf = (doc) => `${PACKAGES[doc.apiVersion] ?? 'kubernetes-models'}/${doc.apiVersion}/${doc.kind}`;
 const nameOf = (entry) => `${entry.file}: ${entry.doc.kind}/${entry.doc.metadata?.name}`;
 
 function validate(modules, entry) {

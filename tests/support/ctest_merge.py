@@ -5,7 +5,7 @@
 
 BUILD=LABEL takes only that label's tests of the build (of them those whose names match NAMES), and names them build/test. With --labels only tests with one of
 them are taken. What each asks of the machine is in load.py; PROCESSORS are halves of them here, which `ctest -j` has to know.
-With CI=true nothing may be skipped: exit 77 is a failure then, and so is a test that Google Test skips.
+With CI=true nothing but MAY_SKIP may be skipped: exit 77 is a failure then, and so is a test that Google Test skips.
 """
 
 import argparse
@@ -19,6 +19,7 @@ import load
 
 KEPT = {"LABELS", "TIMEOUT", "RUN_SERIAL", "RESOURCE_LOCK", "ENVIRONMENT", "WORKING_DIRECTORY",
         "SKIP_RETURN_CODE", "SKIP_REGULAR_EXPRESSION", "FAIL_REGULAR_EXPRESSION", "PASS_REGULAR_EXPRESSION", "WILL_FAIL"}
+MAY_SKIP = {"kubernetes_chart"}  # it needs helm, which Debian does not have
 
 
 def quoted(text):
@@ -45,7 +46,7 @@ def value_of(value):
 def render(test, prefix, strict):
     properties = {p["name"]: p["value"] for p in test["properties"] if p["name"] in KEPT}
     properties["PROCESSORS"], properties["COST"] = load.of(test["name"])
-    if strict:
+    if strict and test["name"] not in MAY_SKIP:
         properties.pop("SKIP_RETURN_CODE", None)
         properties.pop("SKIP_REGULAR_EXPRESSION", None)
         properties.setdefault("FAIL_REGULAR_EXPRESSION", [])

@@ -1,0 +1,230 @@
+// What needs helm and kustomize: the base is what the chart renders, each switch works, the schema refuses bad values, an
+// upgrade keeps CAs and numbers of pods, and overlays build. An argument chooses the tests that have it in their name.
+
+import assert from 'node:assert/strict';
+import { execFile, spawnSync } from 'node:child_process';
+import { X509Certificate } from 'node:crypto';
+import fs from 'node:fs';
+import path from 'node:path';
+import { promisify } from 'node:util';
+import { apiServer } from './api_server.mjs';
+import { component, kind, lasting, name, ours, pod, ports, selects, servers, setting, workloads } from './documents.mjs';
+import { ruleErrors, rules } from './rules.mjs';
+import { configurationErrors, finish, modules, printedSet, read, root, scratch, skip, yaml } from './sets.mjs';
+import { typedErrors } from './typed.mjs';
+
+const folder = path.join(root, 'deploy/kubernetes');
+const chart = path.join(folder, 'chart');
+process.env.PATH = `${process.env.PB_HELM}/bin:${process.env.PATH}`;
+process.env.KUBECONFIG = path.join(scratch, 'kubeconfig');
+process.env.KUBECACHEDIR = scratch;
+const has = (program) => !spawnSync(program, ['help']).error;
+if (!has('helm')) skip('helm is not installed; tests/run.sh installs it where micromamba is there');
+
+const cluster = await apiServer(process.env.KUBECONFIG);
+const run = async (program, ...args) => (await promisify(execFile)(program, args, { maxBuffer: 1 << 24 })).stdout;
+const named = (set, wanted) => set.entries.map((e) => e.doc).find((d) => name(d) === wanted);
+const frontend = (set, key) => setting(set, component(set, 'frontend'), key);
+const volume = (doc, wanted) => pod(doc).volumes.find((v) => v.name === wanted);
+const printed = new Map(); // every document that was seen, for one run of the compiler
+let files = 0;
+
+function written(values, file = path.join(scratch, `${files++}.yaml`)) {
+  fs.mkdirSync(path.dirname(file), { recursive: true });
+  fs.writeFileSync(file, JSON.stringify(values));
+  return file;
+}
+
+function checked(set, but) {
+  assert.deepEqual([...ruleErrors(set, but), ...configurationErrors(set)], []);
+  for (const e of set.entries) printed.set(e.doc.kind === 'Secret' ? name(e.doc) : JSON.stringify(e.doc), e);
+  return set;
+}
+
+const rendered = async (values, release = 'pillarbox', ...more) =>
+  printedSet('chart', await run('helm', 'template', release, chart, '-n', 'mail', '-f', written(values), ...more));
+
+const ONLINE = ['--dry-run=server', '--is-upgrade', '--disable-openapi-validation']; // `lookup` then asks the stand-in
+
+const SWITCHES = {
+  acme: [{ acme: { enabled: true, contact: 'postmaster@example.test' } }, (s) => {
+    assert.equal(frontend(s, 'acme.contact'), 'postmaster@example.test');
+    assert.ok(volume(component(s, 'frontend'), 'tls').secret.optional);
+    for (const service of ['mx', 'mail']) assert.equal(named(s, `Service/pillarbox-${service}`).spec.ports.at(-1).port, 80);
+  }],
+  'cert-manager': [{ certManager: { enabled: true, issuerRef: { kind: 'ClusterIssuer', name: 'public' } } }, (s) => {
+    const keys = (doc) => volume(doc, 'cluster').projected.sources.flatMap((v) => v.secret.items.map((i) => `${v.secret.name}/${i.key}>${i.path}`));
+    assert.deepEqual(kind(s, 'Secret').map(name), ['Secret/pillarbox-login-key']);
+    assert.deepEqual(keys(component(s, 'relay')),
+      ['pillarbox-frontend/tls.crt>tls.crt', 'pillarbox-frontend/tls.key>tls.key', 'pillarbox-node/ca.crt>node-ca.crt']);
+    assert.ok(keys(component(s, 'storage')).includes('pillarbox-operator/ca.crt>operator-ca.crt'));
+    assert.equal(new Set(['node', 'frontend', 'operator'].map((role) => named(s, `Certificate/pillarbox-${role}`).spec.issuerRef.name)).size, 3);
+  }],
+  proxy: [{ proxy: { enabled: true, networks: ['10.0.5.0/24', 'fd00:5::/64'] } }, (s) => {
+    assert.ok(named(s, 'Service/pillarbox-balancer').spec.ports.length >= 8);
+  }],
+  rspamd: [{ rspamd: { enabled: true } }, (s) => {
+    assert.equal(frontend(s, 'rspamd.url'), 'http://pillarbox-rspamd:11333');
+    for (const file of fs.readdirSync(path.join(root, 'deploy/integrations/rspamd/local.d'))) {
+      assert.equal(named(s, 'ConfigMap/pillarbox-rspamd').data[file], read(`deploy/integrations/rspamd/local.d/${file}`).replace(/^#.*\n/gm, ''));
+    }
+  }],
+  serviceMonitor: [{ serviceMonitor: { enabled: true, labels: { release: 'prometheus' } } }, (s) => {
+    const service = named(s, 'Service/pillarbox-metrics');
+    assert.deepEqual(kind(s, 'PrometheusRule')[0].spec, yaml.parse(read('deploy/integrations/prometheus/alerts.yml')));
+    assert.deepEqual(kind(s, 'ServiceMonitor')[0].spec.selector.matchLabels, service.metadata.labels);
+    assert.ok(servers(s).every((doc) => selects(service.spec.selector, doc) && ports(doc).some((p) => p.name === service.spec.ports[0].targetPort)));
+  }],
+  ioUring: [{ ioUring: { enabled: true } }, (s) => {
+    assert.equal(ours(component(s, 'frontend'))[0].securityContext.seccompProfile.localhostProfile, 'profiles/pillarbox.json');
+    assert.ok(JSON.parse(read('deploy/kubernetes/seccomp.json')).syscalls.some((calls) => calls.names.includes('io_uring_setup')));
+  }],
+  backup: [{ backup: { enabled: true } }, (s) => {
+    assert.equal(component(s, 'backup').kind, 'CronJob');
+    assert.ok(setting(s, component(s, 'storage'), 'storage.backup_age_max'));
+  }],
+  restore: [{ restore: { enabled: true } }, (s) => { assert.equal(component(s, 'restore').kind, 'Job'); }],
+  'settings of your own': [{
+    enabled: true, lmtp: { networks: ['10.0.7.5', '::1'] }, hostname: 'mx.example.org',
+    spf: 'ip4:192.0.2.0/28', service: { type: 'LoadBalancer' }, image: { tag: 20261226, pullSecrets: ['pull'] },
+    storage: { replicas: 5, storageClass: 'fast', config: { 'cluster.level_max': 8 }, nodeSelector: { disk: 'ssd' } },
+    frontend: { config: { 'frontend.threads': 4, 'smtp.verify': false, 'frontend.connections_max': 1000000 }, secrets: ['smarthost'] },
+    relay: { resolver: { forwarders: ['192.0.2.53'] }, tolerations: [{ key: 'egress', operator: 'Exists' }] },
+  }, (s) => {
+    assert.deepEqual(['hostname', 'public.spf', 'frontend.threads', 'smtp.verify'].map((key) => frontend(s, key)),
+      ['mx.example.org', 'ip4:192.0.2.0/28', '4', 'false']);
+    assert.equal(ours(component(s, 'relay'))[0].image, 'pillarbox:20261226');
+    assert.equal(named(s, 'Service/pillarbox-mx').spec.externalTrafficPolicy, 'Local');
+    assert.match(named(s, 'ConfigMap/pillarbox-resolver').data['unbound.conf'], /forward-addr: 192.0.2.53/);
+  }],
+};
+const everything = Object.assign({}, ...Object.values(SWITCHES).map(([values]) => values));
+
+const REFUSED = [{ hostnme: 'x' }, { hostname: 'two words' }, { storage: { replica: 3 } }, { storage: { replicas: 0 } }, { storage: { replicas: 17 } },
+  { storage: { size: '100' } }, { storage: { config: { cluster: { level_max: 8 } } } }, { acme: { enabled: true } }, { proxy: { enabled: true } },
+  { lmtp: { networks: [] } }, { lmtp: { networks: ['10.0.0.0/33'] } }, { rspamd: { enabled: 'yes' } }, { frontend: { replicas: 20 } },
+  { image: { tag: 1.0 } }];
+
+// Pods start only when the Secrets that they mount are there: the chart or cert-manager makes each.
+function secretsAreMade(set) {
+  const made = [...kind(set, 'Secret').map((d) => d.metadata.name), ...kind(set, 'Certificate').map((d) => d.spec.secretName)];
+  const mounted = workloads(set).flatMap((doc) => pod(doc).volumes.flatMap((v) => v.projected?.sources ?? [v])).map((v) => v.secret);
+  assert.deepEqual(mounted.filter((s) => s && !s.optional).map((s) => s.name ?? s.secretName).filter((n) => !made.includes(n) && n !== 'smarthost'), []);
+}
+
+const certificate = (set, secret, key) => new X509Certificate(Buffer.from(named(set, `Secret/pillarbox-${secret}`).data[key], 'base64'));
+
+function certificatesFit(set) {
+  const cas = { node: certificate(set, 'frontend', 'node-ca.crt'), frontend: certificate(set, 'node', 'frontend-ca.crt'),
+    operator: certificate(set, 'operator', 'operator-ca.crt') };
+  for (const role of Object.keys(cas)) {
+    assert.deepEqual(Object.keys(cas).filter((ca) => certificate(set, role, 'tls.crt').verify(cas[ca].publicKey)), [role]);
+  }
+}
+
+async function overlay(kustomization) {
+  const file = path.join(scratch, `overlay-${files++}`, 'kustomization.yaml');
+  const near = (list) => list?.map((f) => path.relative(path.dirname(file), path.join(folder, f)));
+  written({ ...kustomization, images: [{ name: 'pillarbox', newTag: '1.0' }], resources: near(kustomization.resources), components: near(kustomization.components) }, file);
+  return checked(printedSet('overlay', await run('kustomize', 'build', path.dirname(file))));
+}
+
+const tests = {
+  async 'the base is what the chart renders'() {
+    const copy = path.join(scratch, 'kubernetes');
+    await run('python3', path.join(folder, 'render.py'), '--check');
+    for (const part of ['kubernetes', 'integrations']) fs.cpSync(path.join(root, 'deploy', part), path.join(scratch, part), { recursive: true });
+    fs.appendFileSync(path.join(copy, 'base/config/storage.yaml'), 'log_level: debug\n');
+    await assert.rejects(run('python3', path.join(copy, 'render.py'), '--check'), (e) => e.stdout.includes('base/config/storage.yaml is out of date'));
+  },
+
+  async 'the defaults need nothing else, and keep replicas apart'() {
+    const set = checked(await rendered({}));
+    const storage = pod(component(set, 'storage'));
+    secretsAreMade(set);
+    certificatesFit(set);
+    assert.equal(storage.affinity.podAntiAffinity.requiredDuringSchedulingIgnoredDuringExecution[0].topologyKey, 'kubernetes.io/hostname');
+    assert.equal(storage.topologySpreadConstraints[0].whenUnsatisfiable, 'DoNotSchedule');
+    assert.equal(kind(set, 'HorizontalPodAutoscaler').length, 1);
+  },
+
+  async 'each switch works alone, and with all others'() {
+    const all = checked(await rendered(everything));
+    await run('helm', 'lint', '--strict', chart, '-f', written(everything));
+    for (const [values, expect] of Object.values(SWITCHES)) {
+      for (const set of [checked(await rendered(values)), all]) {
+        expect(set);
+        secretsAreMade(set);
+      }
+    }
+  },
+
+  async 'two releases share a namespace'() {
+    const [a, b] = [await rendered(everything, `${'long-'.repeat(10)}a`), await rendered(everything, `${'long-'.repeat(10)}b`)];
+    const both = { ...a, entries: [...a.entries, ...b.entries] };
+    assert.deepEqual([...ruleErrors(b), ...rules.services(both), ...rules.policies(both)], []);
+    assert.equal(new Set(both.entries.map((e) => name(e.doc))).size, both.entries.length);
+    assert.deepEqual(workloads(b).filter((d) => d.metadata.name.length > (d.kind === 'Job' ? 63 : 52)).map(name), []);
+  },
+
+  async 'bad values are refused by name'() {
+    for (const values of REFUSED) await assert.rejects(rendered(values), (e) => e.stderr.includes(Object.keys(values)[0]), JSON.stringify(values));
+    await assert.rejects(rendered({}, 'mail.prod'), /set fullnameOverride/);
+  },
+
+  async 'an upgrade keeps the CAs and what was scaled, and renews when it is due'() {
+    const upgraded = (values) => rendered(values, 'pillarbox', ...ONLINE);
+    const renewed = (set) => kind(set, 'Secret').filter((d) => JSON.stringify(d.data) !== JSON.stringify(named(live, name(d)).data)).map((d) => d.metadata.name.slice(10)).sort();
+    const counts = (set) => Object.fromEntries(lasting(set).map((d) => [d.metadata.name.slice(10), d.spec.replicas]));
+    const live = await upgraded({});
+    cluster.docs = live.entries.map((e) => e.doc);
+    for (const doc of lasting(live)) doc.spec.replicas = 5;
+    const same = await upgraded({ frontend: { replicas: 3 }, relay: { replicas: 1 } });
+    assert.deepEqual([renewed(same), counts(same)], [[], { storage: 5, frontend: 5, relay: 1 }]);
+    const asked = await upgraded({ certificates: { serial: 2 } });
+    assert.deepEqual(renewed(asked), ['frontend', 'node', 'operator', 'self-signed']);
+    certificatesFit(asked);
+    named(live, 'Secret/pillarbox-node').metadata.annotations['pillarbox/renew-after'] = '2020-01-01';
+    assert.deepEqual(renewed(await upgraded({ hostname: 'other.example.test' })), ['node', 'self-signed']);
+    cluster.docs = cluster.docs.filter((d) => name(d) !== 'Secret/pillarbox-cas');
+    await assert.rejects(upgraded({}), /new CAs would cut/);
+  },
+
+  async 'zones are required where nodes have them'() {
+    for (const [labels, wanted] of [[{}, 'ScheduleAnyway'], [{ 'topology.kubernetes.io/zone': 'a' }, 'DoNotSchedule']]) {
+      cluster.docs = [{ apiVersion: 'v1', kind: 'Node', metadata: { name: 'node', labels } }];
+      assert.equal(pod(component(await rendered({}, 'pillarbox', ...ONLINE), 'storage')).topologySpreadConstraints[0].whenUnsatisfiable, wanted);
+    }
+  },
+
+  async 'overlays build, under other names too'() {
+    if (!has('kustomize')) return console.log('not tried: kustomize is not installed');
+    const older = await overlay({
+      resources: ['overlays/balancer'], namespace: 'mail', namePrefix: 'x-', nameSuffix: '-y', replicas: [{ name: 'pillarbox-storage', count: 5 }],
+      patches: [{ patch: '{apiVersion: batch/v1, kind: Job, metadata: {name: pillarbox-storage-join}, spec: {backoffLimit: 3}}' },
+        { target: { name: 'pillarbox-frontend', kind: 'Deployment' }, patch: JSON.stringify([{ op: 'replace', path: '/spec/replicas', value: 4 },
+          { op: 'test', path: '/spec/template/spec/containers/0/env/1/name', value: 'PILLARBOX_PROXY_NETWORKS' },
+          { op: 'add', path: '/spec/template/metadata/annotations', value: { scrape: 'true' } }]) }],
+    });
+    assert.equal(setting(older, component(older, 'storage'), 'cluster.peer_address'), 'tcp://x-pillarbox-storage-y-0.x-pillarbox-storage-y:2102');
+    const more = await overlay({ resources: ['base'], components: ['components/acme', 'components/backup'], namePrefix: 'x-' });
+    assert.equal(frontend(more, 'acme.listen'), '*:2880');
+    assert.ok(component(more, 'backup') && setting(more, component(more, 'storage'), 'storage.backup_age_max'));
+    return assert.ok(component(await overlay({ resources: ['base'], components: ['components/backup', 'components/restore'] }), 'restore'));
+  },
+
+  'all of that has the types of the API'() {
+    assert.deepEqual(typedErrors(modules, [...printed.values()]), []);
+  },
+};
+
+const failed = [];
+for (const [what, test] of Object.entries(tests).filter(([n]) => n.includes(process.argv[2] ?? ''))) {
+  try {
+    await test();
+    console.log(`ok: ${what}`);
+  } catch (e) {
+    failed.push(`FAILED: ${what}: ${e.stdout ?? ''}${e.stack}`);
+  }
+}
+finish(failed);
