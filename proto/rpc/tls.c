@@ -81,7 +81,7 @@ void rpc_tls_failure_text(const SSL *ssl, char *out, size_t n)
     }
     if (!rpc_tls_peer_trusted(SSL_get_app_data(ssl))) {
         (void)snprintf(out, n, "the CA of the other side was removed");
-    } else if (verdict == X509_V_OK) {
+    } else if (verdict == X509_V_OK || verdict == X509_V_ERR_INVALID_CALL) { /* or no certificate came */
         (void)snprintf(out, n, "%s", reason);
     } else {
         (void)snprintf(out, n, "%s: %s", reason, X509_verify_cert_error_string(verdict));
