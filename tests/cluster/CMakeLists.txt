@@ -38,6 +38,7 @@ set_tests_properties(cluster_nodes_cuts cluster_nodes_cuts_1000 PROPERTIES RESOU
 pb_cluster(nodes_five 600 LONG)
 pb_cluster(nodes_drain 600)
 pb_cluster(nodes_grow 600 LONG)
+pb_cluster(nodes_rotate 300 LONG)
 pb_cluster(nodes_limits 400)
 pb_cluster(nodes_undelete 300 LONG)
 pb_cluster(nodes_upgrade 1200)
@@ -55,6 +56,6 @@ set(second cluster_accounts_move cluster_backup_restore cluster_nodes_health clu
   cluster_queue_kill9 cluster_queue_kill9_20000 cluster_queue_shared cluster_sieve_kill9)
 set_tests_properties(cluster_nodes_faults cluster_nodes_five cluster_nodes_drain cluster_nodes_grow cluster_nodes_limits cluster_nodes_undelete cluster_nodes_upgrade
   cluster_backup_restore cluster_accounts_move cluster_nodes_health cluster_nodes_logins cluster_nodes_queue cluster_queue_kill9 cluster_queue_shared
-  cluster_nodes_index cluster_sieve_kill9 PROPERTIES RESOURCE_LOCK cluster_net)
+  cluster_nodes_index cluster_nodes_rotate cluster_sieve_kill9 PROPERTIES RESOURCE_LOCK cluster_net)
 set_tests_properties(${second} PROPERTIES RESOURCE_LOCK cluster_net_second)
 set_property(TEST ${second} APPEND PROPERTY ENVIRONMENT PB_CLUSTER_NET=127.0.78 PB_CLUSTER_PORTS=16000)
