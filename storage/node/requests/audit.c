@@ -242,11 +242,13 @@ static enum err words_take(struct pending *p, struct rpc_request *r)
     return room_promise(p, packed.n);
 }
 
-/* Only ctl asks for its requests to be passed on. A node that passes one on takes that wish off, and so does
- * callers_allow for a frontend. A node of an older release passes the words on, and leaves the line to this one. */
+/* Only ctl and a node that joins ask for their requests to be passed on. A node that passes one on takes that wish off,
+ * and so does callers_allow for a frontend. A node of an older release passes the words on, and leaves the line to this
+ * one. A waiting node repeats its claim until it is let in, and that is nobody's command. */
 static bool is_audited(const struct rpc_request *r)
 {
-    if (r->peer == NULL || (r->caller == RPC_CALLER_FRONTEND && !r->head.forward)) {
+    if (r->peer == NULL || (r->caller == RPC_CALLER_FRONTEND && !r->head.forward) ||
+        r->head.method == METHOD_NODE_CLAIM) {
         return false;
     }
     bool of_operator = r->head.forward || r->caller == RPC_CALLER_OPERATOR;
