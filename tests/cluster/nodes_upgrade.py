@@ -85,7 +85,8 @@ class Upgrade:
 
     def common(self, c, zone):
         """What both versions know works whoever is there."""
-        assert "level    8 " in c.ctl("cluster", "status"), c.ctl("cluster", "status")
+        status = c.run("ctl", "--", "cluster", "status", check=False).stdout  # it fails while a shard changes its leader
+        assert "level    8 " in status, status
         c.ctl("cluster", "replicas", "3")
         c.ctl("node", "zone", "3", zone)
         c.ctl("shard", "transfer", "1", "2")

@@ -7,6 +7,7 @@ import re
 
 OTHERS = (2, 5)
 LOADS = [(re.compile(name), halves, seconds) for name, halves, seconds in (
+    ("cluster_nodes_(auto|ready)", 1, 90),
     # Two at a time: they share addresses. They begin first.
     ("cluster_(nodes|accounts|backup|queue_kill9|queue_shared|sieve)", 1, 1000),
     ("cluster_", 2, 90),
