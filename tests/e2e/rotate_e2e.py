@@ -29,8 +29,8 @@ def touch(*path):
         pass
 
 
-def damage(chain):
-    path = max((os.path.join(chain, name) for name in os.listdir(chain) if name.endswith(".base")), key=os.path.getsize)
+def damage(chain, kind=".base"):
+    path = max((os.path.join(chain, name) for name in os.listdir(chain) if name.endswith(kind)), key=os.path.getsize)
     with open(path, "r+b") as f:
         f.seek(os.path.getsize(path) // 2)
         f.write(b"damage")
@@ -113,9 +113,25 @@ class Rotate(case.ServerCase):
         self.rotate("--full-every", "0")
         first, second = chains(self.folder)
         damage(os.path.join(self.folder, second))
-        self.assertRegex(self.restore(), rf"(?s){first}: verified.*{second}.*passed over")
+        self.assertRegex(self.restore(status=1), rf"(?s){second}.*or --from the directory of an older chain")
+        self.restore(source=os.path.join(self.folder, first))
         self.assertRegex(self.rotate("--keep", "3"), r"(?s)full backup.*is damaged")
         self.assertEqual(chains(self.folder)[:2], [first, second])
+
+    def test_a_chain_is_restored_up_to_its_damaged_increment(self):
+        self.rotate()
+        self.rotate("--full-every", "0")
+        newest = chains(self.folder)[-1]
+        self.more_mail()
+        until = int(time.time()) + 1
+        eventually(lambda: time.time() > until + 1, "the end of that second")
+        self.more_mail()
+        self.rotate()
+        self.more_mail(MIB // 4)
+        self.rotate()
+        damage(os.path.join(self.folder, newest), ".log")
+        self.assertIn("Give --until", self.restore(status=1))
+        self.assertIn(f"{newest}: restoring", self.restore("--until", time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(until))))
 
     def test_a_full_volume_costs_old_chains_and_never_the_last_good_one(self):
         self.more_mail(MIB)

@@ -180,7 +180,7 @@ backup:
 # No cluster is founded. A Job restores one from the backup's volume into that of pod 0, and the other pods join it.
 restore:
   enabled: false
-  # Such as 20261130T091502Z. Empty: the newest chain that is whole.
+  # Such as 20261130T091502Z. Empty: the newest chain.
   chain: ""
   # Such as 2026-11-30T09:15:00Z. Empty: as far as the chain reaches.
   until: ""

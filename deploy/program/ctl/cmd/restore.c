@@ -32,26 +32,28 @@ static const char *tmp_default(void)
     return TMP_DEFAULT;
 }
 
-/* Of a folder of chains, loads the newest that began by the time wanted and is whole. a->from becomes its path. */
+/* Of a folder of chains, loads the newest that began by the time wanted. a->from becomes its path. An older chain may
+ * lack a week of mail, so only the operator chooses one in place of a damaged one. A restore to a time reads only a
+ * part of the chain, and checks what it reads. */
 static enum err chain_load(const struct backup_chains *chains, struct restore_asked *a,
                            char path[BACKUP_PATH_BYTES_MAX], struct backup_set *out, struct buf *why)
 {
-    for (size_t i = 0; i < chains->n; i++) {
-        buf_reset(why);
-        if (chains->began_s[i] > a->until_ms / 1000) {
-            continue;
-        }
-        if (backup_chain_verify(chains->folder, chains->began_s[i], why) == OK) {
-            a->from = backup_chain_path(chains->folder, chains->began_s[i], path);
-            printf("%s: verified\n", a->from);
-            fflush(stdout);
-            return backup_dir_load(a->from, out, why);
-        }
-        fprintf(stderr, "pillarbox ctl: restore: %.*s; this chain is passed over\n", (int)why->len,
-                (const char *)buf_slice(why).p);
+    size_t i = 0;
+    while (i < chains->n && chains->began_s[i] > a->until_ms / 1000) {
+        i++;
     }
     buf_reset(why);
-    return EXPLAIN(why, ERR_NOTFOUND, "%s: none of its chains is whole, and old enough", chains->folder);
+    if (i == chains->n) {
+        return EXPLAIN(why, ERR_NOTFOUND, "%s: none of its chains is old enough", chains->folder);
+    }
+    enum err e = a->until_ms == BACKUP_NOW ? backup_chain_verify(chains->folder, chains->began_s[i], why) : OK;
+    if (e != OK) {
+        return EXPLAIN(why, e, ". Give --until a time before the damage, or --from the directory of an older chain");
+    }
+    a->from = backup_chain_path(chains->folder, chains->began_s[i], path);
+    printf("%s: restoring this chain\n", a->from);
+    fflush(stdout);
+    return backup_dir_load(a->from, out, why);
 }
 
 static enum err backup_load(struct restore_asked *a, char path[BACKUP_PATH_BYTES_MAX], struct backup_set *out,
