@@ -32,8 +32,8 @@ static const struct reason {
                                              "lead here yet: it may be alive, and is not replaced"},
     [JOIN_REASON_HOLDER_NEEDED] = {false, "a node that is down has this peer address, but a shard has no majority "
                                           "without it: it is not replaced"},
-    [JOIN_REASON_FOREIGN] = {false, "the data directory is of another cluster than most nodes: serves nothing. Empty "
-                                    "it to let the node join"},
+    [JOIN_REASON_FOREIGN] = {false, "the data directory is of another cluster than most nodes: serves nothing. It may "
+                                    "have the only copy of mail, so see first which cluster has your users"},
     [JOIN_REASON_REMOVED_LEAVING] = {true, "this node was removed, and its pod is scaled away: does not join anew"},
     [JOIN_REASON_REMOVED_PODS_UNKNOWN] = {false, "this node was removed: joins anew once the number of pods is known"},
     [JOIN_REASON_REMOVED_NEEDED] = {false, "this node was removed: joins anew once every shard's group has let it go"},
