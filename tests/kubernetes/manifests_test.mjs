@@ -72,7 +72,7 @@ const ruled = { // correct for Kubernetes, wrong for us
   'the Job of old': (s) => { s.entries.push(...s.local); },
   'a version that goes again': (s) => { of(s, 'PodDisruptionBudget').apiVersion = 'policy/v1beta1'; },
   'a pod that is killed while it drains': (s) => { of(s, 'Deployment').spec.template.spec.terminationGracePeriodSeconds = 30; },
-  'frontends that send without a resolver': (s) => { delete container(s, 'Deployment').env; },
+  'frontends that send without a resolver': (s) => { container(s, 'Deployment').env.shift(); },
   'relays without a way out': (s) => { of(s, 'NetworkPolicy', 2).spec.egress[1].ports.shift(); },
   'no place for mail that is judged': (s) => { container(s, 'Deployment').volumeMounts.pop(); },
   'keys for everybody': (s) => { of(s, 'StatefulSet').spec.template.spec.volumes[1].projected.defaultMode = 0o444; },
