@@ -8,6 +8,7 @@ import tempfile
 import unittest
 
 import budgets
+import ctest_merge
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 
@@ -41,6 +42,13 @@ class Summary(unittest.TestCase):
         for minutes, named, failed in ((budget - 1, False, False), (budget + 1, True, False), (2 * budget + 1, True, True)):
             lines, far_over = budgets.compare(f"quick    = {minutes * 60 * 4:.2f} sec*proc (3 tests)\n")
             self.assertEqual((bool(lines), far_over), (named, failed), minutes)
+
+
+class Merge(unittest.TestCase):
+    def test_with_ci_only_the_test_that_needs_helm_may_be_skipped(self):
+        for name, may in (("kubernetes_chart", True), ("kubernetes_manifests", False)):
+            test = {"name": name, "command": ["true"], "properties": [{"name": "SKIP_RETURN_CODE", "value": 77}]}
+            self.assertEqual("SKIP_RETURN_CODE" in ctest_merge.render(test, "", strict=True), may, name)
 
 
 if __name__ == "__main__":
