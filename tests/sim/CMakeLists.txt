@@ -44,7 +44,7 @@ function(pb_sim_short name seeds) # then more variables
   add_test(NAME sim_${name}_all COMMAND sim_${name})
   set_tests_properties(sim_${name}_all PROPERTIES LABELS long TIMEOUT 600)
 endfunction()
-if(PB_SANITIZE STREQUAL "address")
+if(PB_SANITIZE STREQUAL "address" AND NOT PB_FUZZ)
   pb_sim_short(storage 28 PB_SIM_STRIDE=3)
   pb_sim_short(cluster 4)
   pb_sim_short(replication 54)
