@@ -1,9 +1,13 @@
 /* OpHandoffDone: another shard has delivered a handoff, or has refused recipients for good. Tells of those, and removes
  * the row and its reference to the body. A row that is gone is fine. `shard` is the handoff's slot (apply/handoff.h).
  * ERR_INVAL: the statuses are not those of this handoff. */
+#include "proto/base/bytes.h"
 #include "proto/base/plant.h"
 #include "proto/base/scope.h"
+#include "storage/apply/dedupe.h"
+#include "storage/apply/fsm.h"
 #include "storage/apply/handoff.h"
+#include "storage/apply/housekeeping.h"
 #include "storage/apply/sending.h"
 
 struct plan {
@@ -29,13 +33,67 @@ static enum err read_refused(struct op_context *ox, const Pb__OpHandoffDone *req
     return OK;
 }
 
+static struct shard_id target_of(const Pb__OpHandoffDone *req, const struct plan *p)
+{
+    return (struct shard_id){(p->head.flags & HANDOFF_WOKEN) != 0 ? req->shard & HANDOFF_SHARD_MAX : req->shard};
+}
+
+/* Whether it has waited for room, and found none. Such a try leaves no record. */
+static bool waited_in_vain(const struct op_context *ox, const Pb__OpHandoffDone *req, const struct plan *p)
+{
+    for (size_t i = 0; i < req->n_statuses; i++) {
+        if (req->statuses[i] != ERR_QUOTA) {
+            return false;
+        }
+    }
+    return target_of(req, p).v == ox->head.shard.v;
+}
+
+/* Whether a recorded answer says anything else than that all mailboxes are full. */
+static enum err answer_differs(struct op_context *ox, struct slice answer, bool *out)
+{
+    ProtobufCMessage *m;
+    if (answer.n < APPLY_RESULT_HEAD_BYTES) {
+        return ERR_CORRUPT;
+    }
+    if (get_le32(answer.p) != OK) {
+        *out = get_le32(answer.p) != ERR_QUOTA;
+        return OK;
+    }
+    struct slice packed = slice_sub(answer, APPLY_RESULT_HEAD_BYTES, answer.n);
+    TRY(pb_unpack_stored(&pb__op_deliver_result__descriptor, packed, ox->arena, &m));
+    const Pb__OpDeliverResult *result = (const Pb__OpDeliverResult *)m;
+    for (size_t i = 0; i < result->n_recipients; i++) {
+        *out = *out || result->recipients[i]->err != ERR_QUOTA;
+    }
+    return OK;
+}
+
+/* Records the refusal under the handoff's request id, so that a late try cannot deliver what is given up.
+ * Sets *io_overtaken if such a try came first: its recorded answer counts instead. */
+static enum err refusal_record(struct op_context *ox, const Pb__OpHandoffDone *req, bool *io_overtaken)
+{
+    const struct u128 id = housekeeping_handoff_id(ox->head.shard, req->index, req->shard);
+    struct op_account *owner;
+    uint8_t refusal[APPLY_RESULT_HEAD_BYTES];
+    bool found;
+    SCOPED_BUF(answer, SIZE_MAX / 2);
+    TRY(op_account_any(ox, 0, &owner));
+    TRY(dedupe_find(&ox->store, owner->id, &owner->row, ox->head.entry_ms, DEDUPE_MS_DEFAULT, &id, &answer, &found));
+    if (found) {
+        return answer_differs(ox, buf_slice(&answer), io_overtaken);
+    }
+    put_le32(refusal, ERR_QUOTA);
+    owner->dirty = true;
+    return dedupe_put(&ox->store, owner->id, &owner->row, ox->head.entry_ms, &id, slice_make(refusal, sizeof(refusal)));
+}
+
 static enum err tell_refused(struct op_context *ox, const Pb__OpHandoffDone *req, const struct plan *p)
 {
-    struct shard_id to = {(p->head.flags & HANDOFF_WOKEN) != 0 ? req->shard & HANDOFF_SHARD_MAX : req->shard};
     struct op_mail mail = {.body = {.ref = handoff_body(&p->head), .uses = 1}, /* the row's */
                            .packed = (uint16_t)p->refused->packed,
                            .record = pb_slice(p->refused->record)};
-    return sending_give_up(ox, &mail, p->refused, req->statuses, to);
+    return sending_give_up(ox, &mail, p->refused, req->statuses, target_of(req, p));
 }
 
 static enum err handoff_done_prepare(struct op_context *ox, const void *request, void *plan)
@@ -64,6 +122,13 @@ static enum err handoff_done_commit(struct op_context *ox, const void *request, 
     ox->unrecorded = true; /* no record is needed: the row never comes back */
     if (!p->there) {
         return OK;
+    }
+    bool overtaken = false;
+    if (p->refused != NULL && waited_in_vain(ox, req, p)) {
+        TRY(refusal_record(ox, req, &overtaken));
+    }
+    if (overtaken) {
+        return OK; /* the row stays, and its next try gets that answer */
     }
     if (p->refused != NULL) {
         TRY(tell_refused(ox, req, p));

@@ -113,7 +113,8 @@ void Post::check_given_up(Account *a, const GivenUp &all)
             SCOPED_TRACE(found->first);
             EXPECT_TRUE(a->small || a == &gone_) << "it has failed without a cause";
             EXPECT_TRUE(found->second == failure_of(has_proven_sender(marker), a == &gone_ ? 0 : a->id))
-                << "its failure has taken the wrong step, or several";
+                << "its failure has taken " << found->second.size() << " steps, the first of kind "
+                << static_cast<int>(found->second[0].end) << " for account " << found->second[0].owner;
         }
     }
 }

@@ -216,6 +216,56 @@ TEST_F(GivingUp, a_copy_that_found_no_room_is_told_once)
     }
 }
 
+/* A copy that has found no room, and a further try of it that meets another state. */
+class LateTry : public GivingUp
+{
+  protected:
+    LateTry()
+    {
+        SCOPED_BUF(op, 1 << 20);
+        deliver({kStuffed, "s@here"}, kProven);
+        EXPECT_EQ(OK, first_handoff(&due, &op));
+        handoff.assign(reinterpret_cast<const char *>(buf_slice(&op).p), op.len);
+        EXPECT_EQ(ERR_QUOTA, try_handoff());
+        Pb__OpAccountRemove remove = PB__OP_ACCOUNT_REMOVE__INIT;
+        remove.account = kStuffed;
+        EXPECT_EQ(OK, apply(METHOD_ACCOUNT_REMOVE, wire(remove.base), kStuffed).status);
+    }
+
+    enum err try_handoff()
+    {
+        const struct u128 id = housekeeping_handoff_id(one.shard, due.index, due.slot);
+        return apply(due.method, handoff, 0, mail.raw, {reinterpret_cast<const char *>(id.b)}).status;
+    }
+
+    void give_up(enum err status)
+    {
+        SCOPED_BUF(done, 1 << 20);
+        ASSERT_EQ(OK, housekeeping_handoff_done(&due, status, slice_str(""), &done));
+        EXPECT_EQ(OK,
+                  apply(METHOD_HANDOFF_DONE, {reinterpret_cast<const char *>(buf_slice(&done).p), done.len}).status);
+    }
+
+    struct handoff_due due = {};
+    std::string handoff;
+};
+
+TEST_F(LateTry, after_giving_up_it_gets_the_same_refusal)
+{
+    give_up(ERR_QUOTA);
+    EXPECT_EQ(ERR_QUOTA, try_handoff());
+    EXPECT_EQ("ready failed 5.2.2 s@here", queue());
+}
+
+TEST_F(LateTry, before_giving_up_its_answer_counts)
+{
+    EXPECT_EQ(ERR_NOTFOUND, try_handoff());
+    give_up(ERR_QUOTA);
+    EXPECT_EQ("", queue());
+    give_up(try_handoff());
+    EXPECT_EQ("ready failed 5.1.1 s@here", queue());
+}
+
 TEST_F(GivingUp, a_handoff_for_a_removed_user_is_told_or_held)
 {
     deliver({kNobody, "n@here", 2}, kProven);
