@@ -9,6 +9,7 @@ import re
 import subprocess
 import sys
 import time
+import urllib.error
 import urllib.request
 
 import pillarbox
@@ -49,8 +50,14 @@ class Health:
 
     def ready_text(self, node):
         n = next(n for n in self.c.status()["nodes"] if n["id"] == node)
-        with urllib.request.urlopen(f"http://{n['host']}:{n['admin']}/readyz", timeout=5) as r:
-            return r.read().decode()
+        deadline = time.monotonic() + TOLD_S  # a node that has just started is Ready only when it has caught up
+        while True:
+            try:
+                with urllib.request.urlopen(f"http://{n['host']}:{n['admin']}/readyz", timeout=5) as r:
+                    return r.read().decode()
+            except urllib.error.HTTPError as e:
+                assert time.monotonic() < deadline, e.read()
+                time.sleep(0.2)
 
     def start_with_clock(self, kind, number):
         os.environ.update(LD_PRELOAD=FAKETIME, FAKETIME=f"+{AHEAD_S}s", FAKETIME_DONT_FAKE_MONOTONIC="1")
