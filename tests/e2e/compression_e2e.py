@@ -14,6 +14,7 @@ import case
 import mail
 import pillarbox
 from queue_case import QueueCase, eventually
+from wire import Closed
 from remote import Rule
 from reports import outcomes, wait_inbox
 
@@ -353,7 +354,17 @@ class TwoProcesses(Case):
             os.mkdir(s.data, 0o700)
             subprocess.run([s.program, "ctl", "--data", s.data, "restore", "--from", backup], check=True, stdout=subprocess.DEVNULL)
 
+        def new_session():
+            try:
+                return self.wire_imap("alice")
+            except (OSError, Closed, AssertionError):  # the frontend is starting again
+                return None
+
         self.storage_again(PLAIN, restore)
+        with self.assertRaises((Closed, ConnectionError)):  # a restored cluster is another one
+            while c.line():
+                pass
+        c = eventually(new_session, "a session with the restored cluster")
         for size in 20000, 600000:
             self.assertGreater(self.sent_share(lambda: c.append("INBOX", text(size))), 1)
         self.same(self.octets("alice"), [octets, text(20000), octets])
