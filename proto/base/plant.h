@@ -19,6 +19,8 @@ enum plant {
     PLANT_LEASE_DRIFT,       /* a lease lasts as long as if all clocks ran at the same rate */
     PLANT_LEASE_KEPT,        /* a lease goes on after a transfer of the leadership has begun */
     PLANT_NO_FLOOR,          /* a replica that has thrown its log away votes as if it had never had one */
+    PLANT_STALE_ABSENCE,     /* a replica that does not lead the directory says "no such user" */
+    PLANT_STALE_REPLICA,     /* a replica answers though it lacks the index that the caller has heard of */
     PLANT_MOVE_FENCE,        /* an account may be changed while its last rows are copied to another shard */
     PLANT_QUEUE_UNLEASED,    /* parcels are handed out though their leases were not committed */
     PLANT_QUEUE_WALL_CLOCK,  /* a parcel's lease lapses by the leader's wall clock, also after a standstill */

@@ -33,6 +33,8 @@ MUST_CHECK enum err rpc_client_open(const struct rpc_client_config *cfg, struct 
 void rpc_client_close(struct rpc_client *c);
 /* True while the link to the node is up. */
 bool rpc_client_connected(const struct rpc_client *c);
+/* Names the connection that is up, since the next one may lead to another process. 0: none is. */
+uint64_t rpc_client_connection(const struct rpc_client *c);
 
 /* The received reply; owns the nng message. */
 struct rpc_reply {

@@ -6,7 +6,7 @@
  *   8  u32 shard           12 u32 status (reply: enum err)
  *  16  u8[16] request id   32 u64 account         40 u64 issue_ms (wall clock of the frontend, when it first sent the
  * request) 48  u32 budget_ms (time left at sending)       52 u32 meta_bytes  56 u32 attach_bytes  60 u32 reserved (0)
- *  64  u64 hint (reply: node that leads, for ERR_NOT_LEADER)
+ *  64  u64 hint (reply: node that leads, for ERR_NOT_LEADER. Reads of the directory: an index of its log; README.md)
  */
 #ifndef PROTO_RPC_FRAME_H
 #define PROTO_RPC_FRAME_H

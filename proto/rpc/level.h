@@ -39,6 +39,8 @@
 #define LEVEL_METADATA 8         /* annotations of mailboxes and accounts */
 #define LEVEL_SIEVE 8            /* scripts, the outcomes of their runs, and deliveries in parts */
 #define LEVEL_QUOTA 9            /* a delivery, or a copy to Trash, may cross the quota; users are warned */
+#define LEVEL_REPLICA_READS 9    /* any replica of the directory answers RESOLVE and SETTINGS */
+#define LEVEL_SESSION_CHANGES 9  /* nodes know SESSION_CHANGES */
 #define LEVEL_PURGE_IDLE 9       /* one OpPurge drops the old records of many idle accounts */
 #define LEVEL_NAME_FORMS 9       /* a mailbox's name is also looked up in its other normal forms */
 #define LEVEL_BACKUP_TIME 9      /* the directory keeps the time of the last scheduled backup */

@@ -107,6 +107,7 @@
     X(SESSIONS, sessions, 184, ReadSessions, ReadSessionsResult)                                                       \
     X(SESSION_LIST, session_list, 185, ReadSessionList, ReadSessionListResult)                                         \
     X(SESSION_KICK, session_kick, 186, ReadSessionKick, ReadSessionKickResult)                                         \
+    X(SESSION_CHANGES, session_changes, 187, ReadSessionChanges, ReadSessionChangesResult)                             \
     X(STATUS, status, 192, ReadStatus, ReadStatusResult)                                                               \
     X(BACKUP_ROWS, backup_rows, 200, ReadBackupRows, ReadBackupRowsResult)                                             \
     X(BACKUP_LOG, backup_log, 201, ReadBackupLog, ReadBackupLogResult)                                                 \
@@ -152,6 +153,7 @@
     X(WATCH)                                                                                                           \
     X(MARKS)                                                                                                           \
     X(SESSIONS)                                                                                                        \
+    X(SESSION_CHANGES)                                                                                                 \
     X(SETTINGS)                                                                                                        \
     X(SETTING_SET) /* only what storage/node/requests/callers.c allows */                                              \
     X(SEND)                                                                                                            \

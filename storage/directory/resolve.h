@@ -33,6 +33,7 @@ struct dir_target {
 struct dir_resolved {
     enum dir_kind kind;
     bool no_domains;     /* there is no domain at all */
+    bool missed;         /* some name or domain was looked for in vain: adding it would change the result */
     bool forwards;       /* one of the accounts has a forward */
     struct slice domain; /* of the address, as it is stored; empty when it is not ours */
     struct dir_target targets[DIR_WORK_MAX];

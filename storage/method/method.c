@@ -18,6 +18,12 @@ bool storage_method_local(unsigned method)
     return m != NULL && m->local;
 }
 
+bool storage_method_by_replica(unsigned method)
+{
+    const struct storage_method *m = method_find(method);
+    return m != NULL && m->by_replica;
+}
+
 bool storage_method_volume(unsigned method)
 {
     const struct storage_method *m = method_find(method);

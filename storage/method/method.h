@@ -30,7 +30,8 @@ struct read_context {
     uint64_t now_ms; /* monotonic */
     uint64_t deadline_ms;
     uint64_t wall_ms;
-    struct pop3_locks *pop3;        /* the leader's leases; storage/method/pop3_locks.h */
+    bool unconfirmed;        /* the snapshot may lack the latest writes: an answer that cannot bear this is ERR_STALE */
+    struct pop3_locks *pop3; /* the leader's leases; storage/method/pop3_locks.h */
     struct verified_table *logins;  /* logins that frontends have verified; storage/method/read/login.c */
     struct session_table *sessions; /* sessions that frontends have reported; storage/method/session_table.h */
     struct guard_sums *sums;        /* what frontends have counted of clients; storage/method/guard_sums.h */
@@ -41,6 +42,8 @@ struct read_context {
 
 /* Whether the method is about the node, so that any node answers it and not only the shard's leader. */
 bool storage_method_local(unsigned method);
+/* Whether a replica of the directory that does not lead it may answer the method (read_context.unconfirmed). */
+bool storage_method_by_replica(unsigned method);
 /* Whether the volume's thread answers the method, from its own state. */
 bool storage_method_volume(unsigned method);
 /* Decodes the request, runs its method and encodes the reply. ERR_UNSUPPORTED: a number that no method has, or one that

@@ -23,8 +23,9 @@ extern "C" {
 /* All that storage says of a method. Its number, name and messages are in its row of proto/rpc/method.h. */
 struct storage_method {
     enum method method;
-    bool local;  /* storage_method_local */
-    bool volume; /* storage_method_volume: run is NULL */
+    bool local;      /* storage_method_local */
+    bool volume;     /* storage_method_volume: run is NULL */
+    bool by_replica; /* storage_method_by_replica */
     /* May be NULL. Looks at the packed request before it is unpacked (nesting). */
     enum err (*check)(struct slice packed);
     /* req: the unpacked request message. Appends the packed reply message to meta and raw bytes to attach. */
