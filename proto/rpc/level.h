@@ -49,6 +49,7 @@
 #define LEVEL_NOTICES 9      /* mail that is given up is reported to its sender, or to the account that it was for */
 #define LEVEL_PUBLIC 9       /* the directory keeps the public host name, ports and SPF terms */
 #define LEVEL_SRS_SENDERS 9  /* the directory keeps senders that do not fit into an SRS address */
+#define LEVEL_MANY_NODES 9   /* more than 16 nodes, and nodes without a replica of the directory */
 #define LEVEL_LOCAL_RELAYS 9 /* nodes know ReadQueueTake.local_only */
 
 #endif /* PROTO_RPC_LEVEL_H */

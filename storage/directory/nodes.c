@@ -1,6 +1,7 @@
 #include "storage/directory/nodes.h"
 
 #include "proto/base/scope.h"
+#include "proto/rpc/level.h"
 #include "storage/mailbox/pb.h"
 
 static void node_key(struct key *k, const struct store *s, struct node_id id)
@@ -113,9 +114,14 @@ struct node_id dir_nodes_next_id(const struct dir_nodes *t)
     return (struct node_id){last + 1};
 }
 
-Pb__NodeRow *dir_nodes_surplus(const struct dir_nodes *t)
+size_t dir_nodes_live_max(uint32_t level)
 {
-    if (t->n < DIR_NODES_ROWS_MAX) {
+    return level < LEVEL_MANY_NODES ? DIR_NODES_FEW_MAX : DIR_NODES_LIVE_MAX;
+}
+
+Pb__NodeRow *dir_nodes_surplus(const struct dir_nodes *t, uint32_t level)
+{
+    if (t->n < (level < LEVEL_MANY_NODES ? DIR_NODES_FEW_ROWS_MAX : DIR_NODES_ROWS_MAX)) {
         return NULL;
     }
     for (size_t i = 0; i + 1 < t->n; i++) {

@@ -14,8 +14,12 @@
 extern "C" {
 #endif
 
-#define DIR_NODES_LIVE_MAX 16  /* each has a replica of the directory, and a group takes no more servers */
-#define DIR_NODES_ROWS_MAX 256 /* removed ones included */
+#define DIR_NODES_LIVE_MAX 1024
+#define DIR_NODES_ROWS_MAX 2048 /* removed ones included */
+/* The same below LEVEL_MANY_NODES. There each node has a replica of the directory, and a group takes no more servers.
+ */
+#define DIR_NODES_FEW_MAX 16
+#define DIR_NODES_FEW_ROWS_MAX 256
 #define DIR_NODE_ADDRESS_BYTES_MAX 255
 #define DIR_NODE_TOKEN_BYTES 16
 /* The claim of row 1, which nobody claims. */
@@ -39,8 +43,10 @@ size_t dir_nodes_live(const struct dir_nodes *t);
 /* Whether another node could take over this one's shards: it is claimed and not draining. */
 bool dir_nodes_has_other(const struct dir_nodes *t, const Pb__NodeRow *row);
 struct node_id dir_nodes_next_id(const struct dir_nodes *t);
+/* How many live rows the table takes at a level of the cluster. */
+size_t dir_nodes_live_max(uint32_t level);
 /* The removed row that goes to make room for another row; NULL when there is room. */
-Pb__NodeRow *dir_nodes_surplus(const struct dir_nodes *t);
+Pb__NodeRow *dir_nodes_surplus(const struct dir_nodes *t, uint32_t level);
 
 /* The zone that counts: an operator's, else the one that the node reports. Both are empty where there is none. */
 const char *dir_node_zone(const Pb__NodeRow *row);

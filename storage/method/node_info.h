@@ -58,7 +58,7 @@ struct node_condition {
     struct rpc_ip ip; /* where its link comes from */
 };
 
-#define NODE_CONDITIONS_MAX 16
+#define NODE_CONDITIONS_MAX 1024
 
 struct node_index_info {
     Pb__IndexState state;

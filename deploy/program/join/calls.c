@@ -9,6 +9,7 @@
 #include "proto/schema/op.pb-c.h"
 #include "storage/directory/nodes.h"
 #include "storage/mailbox/pb.h"
+#include "storage/method/node_info.h"
 
 #define MAP_MS 1000
 #define CALL_MS 2000
@@ -141,7 +142,7 @@ enum err join_remove(struct rpc_client *c, struct node_id node)
 
 /* --- groups --- */
 
-static enum err group_read(struct rpc_client *c, uint32_t shard, struct join_server out[DIR_NODES_LIVE_MAX],
+static enum err group_read(struct rpc_client *c, uint32_t shard, struct join_server out[NODE_GROUP_SERVERS_MAX],
                            size_t *out_n)
 {
     Pb__ReadShard request = PB__READ_SHARD__INIT;
@@ -150,7 +151,7 @@ static enum err group_read(struct rpc_client *c, uint32_t shard, struct join_ser
     request.shard = shard;
     TRY(call_make(c, METHOD_SHARD, shard, &request.base, &arena, &reply));
     const Pb__ReadShardResult *group = (const Pb__ReadShardResult *)(const void *)reply;
-    if (group->n_servers == 0 || group->n_servers > DIR_NODES_LIVE_MAX) {
+    if (group->n_servers == 0 || group->n_servers > NODE_GROUP_SERVERS_MAX) {
         return ERR_CORRUPT;
     }
     for (size_t i = 0; i < group->n_servers; i++) {
@@ -165,7 +166,7 @@ enum err join_groups_check(struct rpc_client *c, uint32_t shards, struct node_id
                            enum err (*check)(const struct join_server *, size_t, struct node_id))
 {
     for (uint32_t shard = 0; shard <= shards; shard++) {
-        struct join_server servers[DIR_NODES_LIVE_MAX];
+        struct join_server servers[NODE_GROUP_SERVERS_MAX];
         size_t n;
         TRY(group_read(c, shard, servers, &n));
         TRY(check(servers, n, node));

@@ -32,7 +32,7 @@ static enum err node_set_make(struct op_context *ox, const Pb__OpNodeSet *req, u
     if (req->peer[0] == '\0') {
         return ERR_INVAL;
     }
-    if (dir_nodes_live(&p->table) - (p->replaced != NULL) >= DIR_NODES_LIVE_MAX) {
+    if (dir_nodes_live(&p->table) - (p->replaced != NULL) >= dir_nodes_live_max(ox->head.level)) {
         return ERR_LIMIT;
     }
     p->row = arena_zalloc(ox->arena, sizeof(*p->row));
@@ -197,7 +197,7 @@ static enum err remove_row(struct op_context *ox, Pb__NodeRow *row)
 
 static enum err put_new(struct op_context *ox, struct plan *p)
 {
-    const Pb__NodeRow *surplus = dir_nodes_surplus(&p->table);
+    const Pb__NodeRow *surplus = dir_nodes_surplus(&p->table, ox->head.level);
     if (surplus != NULL) {
         TRY(dir_node_del(&ox->store, (struct node_id){surplus->node}));
     }

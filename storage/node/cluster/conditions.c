@@ -319,6 +319,11 @@ struct condition conditions_get(struct conditions *c, struct node_id node)
     return out;
 }
 
+bool conditions_reaches(struct conditions *c, struct node_id node)
+{
+    return peers_is_up(c->peers, node);
+}
+
 uint64_t conditions_wall_ms(struct conditions *c)
 {
     const struct condition self = conditions_get(c, c->node->self);

@@ -51,6 +51,8 @@ size_t conditions_list(struct conditions *c, struct condition *out, size_t max);
 uint64_t conditions_wall_ms(struct conditions *c);
 /* Appends a line for each thing that an operator should see to. Any thread. */
 void conditions_notes(struct conditions *c, struct buf *out);
+/* Whether the node can be reached: by the link with it, or as other nodes say while no link is needed. Any thread. */
+bool conditions_reaches(struct conditions *c, struct node_id node);
 /* Any thread; all false for a node that is not known. */
 struct condition conditions_get(struct conditions *c, struct node_id node);
 

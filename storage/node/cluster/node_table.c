@@ -182,6 +182,20 @@ enum err node_table_get(struct node_table *t, struct node_id id, struct node_tab
     return found ? OK : ERR_NOTFOUND;
 }
 
+bool node_table_next(struct node_table *t, struct node_table_row *io_row)
+{
+    bool found = false;
+    pthread_mutex_lock(&t->lock);
+    for (size_t i = 0; i < t->now.n && !found; i++) {
+        if (t->now.rows[i].id.v > io_row->id.v) {
+            *io_row = t->now.rows[i];
+            found = true;
+        }
+    }
+    pthread_mutex_unlock(&t->lock);
+    return found;
+}
+
 size_t node_table_list(struct node_table *t, struct node_table_row *out, size_t max)
 {
     pthread_mutex_lock(&t->lock);

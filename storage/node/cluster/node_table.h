@@ -46,6 +46,9 @@ void node_table_refresh(struct node_table *t);
 
 /* ERR_NOTFOUND. */
 MUST_CHECK enum err node_table_get(struct node_table *t, struct node_id id, struct node_table_row *out);
+/* Replaces the row by the one with the next higher id, removed or not. False: there is none. A walk begins with id 0.
+ */
+bool node_table_next(struct node_table *t, struct node_table_row *io_row);
 /* Copies up to max rows, ascending by id, removed ones included; returns how many there are. */
 size_t node_table_list(struct node_table *t, struct node_table_row *out, size_t max);
 /* Whether this node is the only member: the founder, before others have joined, or the last one. */

@@ -10,7 +10,6 @@
 #include "storage/node/cluster/conditions.h"
 #include "storage/node/cluster/node_rpc.h"
 #include "storage/node/cluster/node_table.h"
-#include "storage/node/cluster/peers.h"
 #include "storage/node/writer/placement.h"
 
 #define RUN_MS 500
@@ -23,7 +22,7 @@
 #define NEW_LEADER_MS 2000 /* the leader before may be stopping, and must not get the shard back */
 #define TRANSFERS_MAX 8    /* a run */
 
-_Static_assert(DIR_NODES_LIVE_MAX <= RAFT_SERVERS_MAX, "each node is in the directory's group");
+_Static_assert(DIR_NODES_FEW_MAX <= RAFT_SERVERS_MAX, "each of few nodes is in the directory's group");
 
 METRIC_GAUGE(metric_settled, "pillarbox_shards_settled",
              "Shards led by this node whose group is as it should be, all replicas up and caught up");
@@ -137,7 +136,7 @@ static uint64_t reached_since(const struct groups *g, struct node_id id, uint64_
     if (id.v == g->node->self.v) {
         return 0;
     }
-    if (!peers_is_up(g->cluster->peers, id)) {
+    if (!conditions_reaches(g->cluster->conditions, id)) {
         return UINT64_MAX;
     }
     return u64_min(up_since(g, id), now_ms);

@@ -241,9 +241,23 @@ TEST_F(Nodes, strange_addresses_are_refused)
     EXPECT_EQ(ERR_INVAL, claim(std::string(255, 'x'), token, "y y").status);
 }
 
-TEST_F(Nodes, are_at_most_16_and_removed_ones_make_room_at_last)
+TEST_F(Nodes, are_at_most_1024_once_not_all_hold_the_directory)
 {
-    for (int i = 0; i < DIR_NODES_LIVE_MAX; i++) {
+    s.level = LEVEL_MANY_NODES;
+    for (int i = 0; i < 1024; i++) {
+        ASSERT_NE(0u, add("tcp://n" + std::to_string(i) + ":1"));
+    }
+    Set more;
+    more.peer = "tcp://more:1";
+    EXPECT_EQ(ERR_LIMIT, set(more).status);
+    ASSERT_EQ(OK, remove(700));
+    EXPECT_EQ(1026u, added(more));
+}
+
+TEST_F(Nodes, are_at_most_16_before_that_and_removed_ones_make_room_at_last)
+{
+    s.level = LEVEL_MANY_NODES - 1;
+    for (int i = 0; i < DIR_NODES_FEW_MAX; i++) {
         ASSERT_NE(0u, add("tcp://n" + std::to_string(i) + ":1"));
     }
     Set more;
@@ -253,10 +267,10 @@ TEST_F(Nodes, are_at_most_16_and_removed_ones_make_room_at_last)
     one.node = 1;
     one.peer = "tcp://a:1";
     EXPECT_EQ(ERR_LIMIT, set(one).status);
-    uint64_t last = DIR_NODES_LIVE_MAX + 1;
-    for (int i = 0; i < 2 * DIR_NODES_ROWS_MAX; i++) {
+    uint64_t last = DIR_NODES_FEW_MAX + 1;
+    for (int i = 0; i < 2 * DIR_NODES_FEW_ROWS_MAX; i++) {
         Set again;
-        again.peer = "tcp://n" + std::to_string(i % DIR_NODES_LIVE_MAX) + ":1";
+        again.peer = "tcp://n" + std::to_string(i % DIR_NODES_FEW_MAX) + ":1";
         again.replace = true;
         uint64_t id = added(again);
         ASSERT_EQ(last + 1, id);
