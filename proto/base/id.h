@@ -24,7 +24,10 @@ struct email_no {
 }; /* unique within its account, ascending by arrival, never reused */
 struct shard_id {
     uint32_t v;
-}; /* 0 = directory, 1..n = accounts */
+};                       /* 0 = directory, 1..n = accounts */
+#define SHARDS_MAX 16384 /* account shards of a cluster */
+/* Of a new cluster, and of one below level 9, whose directory counts the accounts of all shards in one row. */
+#define SHARDS_FIRST_MAX 1000
 struct node_id {
     uint64_t v;
 }; /* 0 = none */

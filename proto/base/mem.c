@@ -5,6 +5,9 @@
 #include <stdbool.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
+
+#define SPARSE_HEAD_BYTES 64 /* before the array: the size of the mapping */
 
 static _Thread_local uint64_t fail_countdown; /* 0 = off */
 static _Thread_local bool fail_fired;
@@ -78,6 +81,30 @@ void *mem_dup(const void *p, size_t size)
 void mem_free(void *p)
 {
     free(p);
+}
+
+void *mem_sparse(size_t count, size_t size)
+{
+    size_t total;
+    if (__builtin_mul_overflow(count, size, &total) || refused(total)) {
+        return NULL;
+    }
+    total += SPARSE_HEAD_BYTES;
+    size_t *head = mmap(NULL, total, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
+    if (head == MAP_FAILED) {
+        return NULL;
+    }
+    (void)madvise(head, total, MADV_NOHUGEPAGE); /* a kernel without huge pages refuses */
+    *head = total;
+    return (char *)head + SPARSE_HEAD_BYTES;
+}
+
+void mem_sparse_free(void *p)
+{
+    if (p != NULL) {
+        size_t *head = (size_t *)(void *)((char *)p - SPARSE_HEAD_BYTES);
+        (void)munmap(head, *head); /* cannot fail for a whole mapping */
+    }
 }
 
 void mem_fail_nth(uint64_t nth)

@@ -22,6 +22,9 @@ void *mem_realloc(void *p, size_t size);
 char *mem_strdup(const char *s);
 void *mem_dup(const void *p, size_t size);
 void mem_free(void *p);
+/* As mem_calloc, for an array that is mostly unused: only the pages that are written take memory. */
+void *mem_sparse(size_t count, size_t size);
+void mem_sparse_free(void *p);
 
 /* Test hook: the nth allocation from now on fails (1 = the next one), 0 = none. Per thread. Once it has fired it is
  * off; mem_fail_fired() tells whether it has fired since it was set. */

@@ -12,11 +12,11 @@ static const struct dispatch_job *const jobs[] = {&finder_job, &takeover_job, &s
 
 enum err dispatch_new(const struct dispatch_host *host, uint32_t n_shards, struct dispatch **out)
 {
-    struct dispatch *d = mem_zalloc(sizeof(*d) + n_shards * sizeof(d->shards[0]));
-    uint32_t *order = mem_calloc(n_shards, sizeof(*order));
+    struct dispatch *d = mem_sparse(1, sizeof(*d) + (SHARDS_MAX + 1) * sizeof(d->shards[0]));
+    uint32_t *order = mem_sparse(SHARDS_MAX + 1, sizeof(*order));
     if (d == NULL || order == NULL) {
-        mem_free(d);
-        mem_free(order);
+        mem_sparse_free(d);
+        mem_sparse_free(order);
         return ERR_NOMEM;
     }
     d->host = *host;
@@ -24,17 +24,25 @@ enum err dispatch_new(const struct dispatch_host *host, uint32_t n_shards, struc
         d->host.backlogs_max = BACKLOGS_MAX_DEFAULT;
     }
     d->order = order;
-    d->n_shards = n_shards;
     d->lease_ms = LEASE_MS_DEFAULT;
     rng_seeded_init(&d->rng, 1);
     buf_init(&d->packed, RPC_FRAME_BYTES_MAX - RPC_HEAD_BYTES);
-    for (uint32_t i = 0; i < n_shards; i++) {
-        d->shards[i].id.v = i;
-        hmap_init(&d->shards[i].backlogs);
-        list_init(&d->shards[i].leasing.offers);
-    }
+    dispatch_grow(d, n_shards);
     *out = d;
     return OK;
+}
+
+void dispatch_grow(struct dispatch *d, uint32_t n_shards)
+{
+    for (; d->n_shards < n_shards; d->n_shards++) {
+        struct dispatch_shard *sh = &d->shards[d->n_shards];
+        sh->id.v = d->n_shards;
+        hmap_init(&sh->backlogs);
+        list_init(&sh->leasing.offers);
+        for (uint32_t i = 0; i < d->n_takers; i++) {
+            line_init(&d->takers[i]->lines[sh->id.v]);
+        }
+    }
 }
 
 void dispatch_free(struct dispatch *d)
@@ -48,8 +56,8 @@ void dispatch_free(struct dispatch *d)
     }
     takers_free(d);
     buf_fini(&d->packed);
-    mem_free(d->order);
-    mem_free(d);
+    mem_sparse_free(d->order);
+    mem_sparse_free(d);
 }
 
 /* --- what happens --- */

@@ -66,6 +66,8 @@ void dispatch_free(struct dispatch *d);
 
 /* --- what happens --- */
 
+/* Shards were added: there are n_shards, with the directory. */
+void dispatch_grow(struct dispatch *d, uint32_t n_shards);
 /* The term in which the node leads the shard (volume_leads); 0: it does not. Saying the same again costs nothing. */
 void dispatch_lead(struct dispatch *d, struct shard_id shard, uint64_t term);
 /* A committed entry has changed the shard's queue, as apply tells it (storage/apply/fsm.h). */

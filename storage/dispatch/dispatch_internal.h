@@ -182,6 +182,12 @@ uint64_t host_mono_ms(const struct dispatch *d, uint64_t wall_ms);
 
 /* --- takers.c --- */
 
+static inline void line_init(struct line *line)
+{
+    list_init(&line->express);
+    list_init(&line->ordinary);
+}
+
 /* Keeps the call when it succeeds. */
 MUST_CHECK enum err takers_call(struct dispatch *d, void *call, struct slice request);
 /* Answers calls, and draws the owners anew when relays have come or gone. Returns when it is due again. */

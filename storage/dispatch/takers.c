@@ -36,7 +36,7 @@ static enum err taker_new(struct dispatch *d, uint64_t id, struct taker **out)
     if (d->n_takers == RELAYS_MAX) {
         return ERR_LIMIT;
     }
-    struct taker *t = mem_zalloc(sizeof(*t) + d->n_shards * sizeof(t->lines[0]));
+    struct taker *t = mem_sparse(1, sizeof(*t) + (SHARDS_MAX + 1) * sizeof(t->lines[0]));
     if (t == NULL) {
         return ERR_NOMEM;
     }
@@ -46,8 +46,7 @@ static enum err taker_new(struct dispatch *d, uint64_t id, struct taker **out)
     list_init(&t->leased);
     list_init(&t->sent);
     for (uint32_t i = 0; i < d->n_shards; i++) {
-        list_init(&t->lines[i].express);
-        list_init(&t->lines[i].ordinary);
+        line_init(&t->lines[i]);
     }
     d->takers[d->n_takers++] = t;
     *out = t;
@@ -64,7 +63,7 @@ static void taker_free(struct dispatch *d, uint32_t i)
     offer_free_all(&t->leased);
     offer_free_all(&t->sent);
     rooms_free(t);
-    mem_free(t);
+    mem_sparse_free(t);
     d->takers[i] = d->takers[--d->n_takers];
 }
 

@@ -28,6 +28,7 @@ struct node {
     const struct node_config *cfg; /* while it starts */
     struct buf *why;               /* the same: what keeps it from starting */
     struct node_common common;
+    uint32_t shard_count;          /* of `common` */
     struct node_identity identity; /* as it was at the start */
     struct cluster cluster;
     struct indexer *indexer;
@@ -64,7 +65,7 @@ static enum err store_open(struct node *n)
     TRY(node_dir_open(n->data_dir, n->cfg->shards, &n->identity, n->why));
     n->common.cluster = n->identity.cluster;
     n->common.self = n->identity.node;
-    n->common.n_shards = n->identity.shards + 1;
+    n->shard_count = n->identity.shards + 1;
     return node_store_open(&n->common, n->cfg, &n->common.kv, n->why);
 }
 
@@ -471,6 +472,7 @@ static void node_init(struct node *n, const struct node_config *cfg, struct buf 
     n->why = why;
     n->common = (struct node_common){.clock = clock_system(),
                                      .rng = rng_system(),
+                                     .shard_count = &n->shard_count,
                                      .data_dir = n->data_dir,
                                      .started_ms = clock_mono_ms(clock_system()),
                                      .undelete_retention_ms = cfg->undelete_retention_ms,

@@ -15,7 +15,7 @@ extern "C" {
 struct node_common {
     struct u128 cluster; /* its id */
     struct node_id self;
-    uint32_t n_shards; /* account shards + the directory */
+    uint32_t *shard_count; /* see node_n_shards */
     struct clock *clock;
     struct rng *rng;
     struct kv *kv;
@@ -30,6 +30,21 @@ struct node_common {
     uint8_t level_known; /* the highest level of the cluster that this node may be asked to understand */
     bool self_started;   /* node_config.h */
 };
+
+/* Account shards + the directory. It only grows, at any moment. Any thread. So an array by shard has room for
+ * SHARDS_MAX + 1 (mem_sparse). */
+static inline uint32_t node_n_shards(const struct node_common *n)
+{
+    return __atomic_load_n(n->shard_count, __ATOMIC_ACQUIRE);
+}
+
+/* The cluster has at least this many account shards. One thread at a time. */
+static inline void node_shards_grow(const struct node_common *n, uint32_t account_shards)
+{
+    if (account_shards >= node_n_shards(n) && account_shards <= SHARDS_MAX) {
+        __atomic_store_n(n->shard_count, account_shards + 1, __ATOMIC_RELEASE);
+    }
+}
 
 #ifdef __cplusplus
 }

@@ -82,7 +82,7 @@ static enum err identity_parse(const char *path, const char *text, struct node_i
     }
     if (u128_from_hex(line_value(text, "cluster"), &id.cluster) != OK ||
         slice_u64(line_value(text, "node"), &id.node.v) != OK || id.node.v == 0 ||
-        slice_u64(line_value(text, "shards"), &shards) != OK || shards == 0 || shards > UINT16_MAX) {
+        slice_u64(line_value(text, "shards"), &shards) != OK || shards == 0 || shards > SHARDS_MAX) {
         return explain(why, ERR_CORRUPT, path, "damaged: cluster, node and shards are expected");
     }
     id.shards = (uint32_t)shards;

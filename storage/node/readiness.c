@@ -91,7 +91,7 @@ static bool has_leader(const struct cluster *c, struct shard_id shard)
 
 bool readiness_has_leaders(const struct cluster *c)
 {
-    for (uint32_t i = 0; i < c->node->n_shards; i++) {
+    for (uint32_t i = 0; i < node_n_shards(c->node); i++) {
         if (!has_leader(c, (struct shard_id){i})) {
             return false;
         }
@@ -250,7 +250,7 @@ static enum ready_fault shard_look(struct readiness *r, struct shard_id shard, s
 static bool shards_look(struct readiness *r)
 {
     bool lasts = false;
-    for (uint32_t i = 0; i < r->own.node->n_shards && !__atomic_load_n(&r->stop, __ATOMIC_RELAXED); i++) {
+    for (uint32_t i = 0; i < node_n_shards(r->own.node) && !__atomic_load_n(&r->stop, __ATOMIC_RELAXED); i++) {
         struct shard_state *s = &r->shards[i];
         const enum ready_fault fault = shard_look(r, (struct shard_id){i}, s);
         if (s->fault == READY_FINE || fault == READY_FINE) {
@@ -266,7 +266,7 @@ static enum err fault_explain(const struct readiness *r, enum ready_fault fault,
 {
     uint32_t first = 0;
     uint32_t n = 0;
-    for (uint32_t i = r->own.node->n_shards; i > 0; i--) {
+    for (uint32_t i = node_n_shards(r->own.node); i > 0; i--) {
         if (r->shards[i - 1].fault == fault) {
             first = i - 1;
             n++;
@@ -294,7 +294,7 @@ static bool majority_is_at_stake(const struct readiness *r)
     uint64_t one_down = 0;
     bool two_down = false;
     bool needed = false;
-    for (uint32_t i = 0; i < r->own.node->n_shards; i++) {
+    for (uint32_t i = 0; i < node_n_shards(r->own.node); i++) {
         const struct node_group_info *g = &r->shards[i].group;
         for (size_t k = 0; k < g->n; k++) {
             if (g->servers[k].voter && g->servers[k].down) {
@@ -408,16 +408,15 @@ static void *readiness_run(void *arg)
 static void readiness_free(struct readiness *r)
 {
     buf_fini(&r->why);
-    mem_free(r->pins);
+    mem_sparse_free(r->pins);
     pthread_cond_destroy(&r->wake);
     pthread_mutex_destroy(&r->lock);
-    mem_free(r);
+    mem_sparse_free(r);
 }
 
 enum err readiness_open(const struct facts *own, struct readiness **out)
 {
-    const uint32_t n = own->node->n_shards;
-    struct readiness *r = mem_zalloc(sizeof(*r) + n * sizeof(r->shards[0]));
+    struct readiness *r = mem_sparse(1, sizeof(*r) + (SHARDS_MAX + 1) * sizeof(r->shards[0]));
     if (r == NULL) {
         return ERR_NOMEM;
     }
@@ -426,7 +425,7 @@ enum err readiness_open(const struct facts *own, struct readiness **out)
     buf_init(&r->why, WHY_BYTES_MAX);
     pthread_mutex_init(&r->lock, NULL);
     pthread_cond_init(&r->wake, NULL);
-    r->pins = mem_calloc(n, sizeof(*r->pins));
+    r->pins = mem_sparse(SHARDS_MAX + 1, sizeof(*r->pins));
     if (r->pins == NULL || pthread_create(&r->thread, NULL, readiness_run, r) != 0) {
         readiness_free(r);
         return ERR_NOMEM;

@@ -15,7 +15,6 @@
 #define CALL_MS 2000
 #define INFLIGHT_MAX 4
 #define SMALL_BYTES (64 * 1024)
-#define SHARDS_MAX UINT16_MAX
 
 enum err join_client_open(const char *url, const struct rpc_tls *tls, bool by_ctl, struct rpc_client **out)
 {

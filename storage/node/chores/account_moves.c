@@ -232,7 +232,7 @@ static struct turn *turn_new(struct account_moves *m, struct shard_id shard, str
     t->moves = m;
     t->shard = shard;
     t->row.state = MOVE_COPYING;
-    mover_init(&t->mover, shard, a, m->node->n_shards);
+    mover_init(&t->mover, shard, a, node_n_shards(m->node));
     propose_wait_init(&t->wait);
     for (size_t i = 0; i < BATCH; i++) {
         mover_request_init(&t->at[i].request);
@@ -304,7 +304,7 @@ static bool anything_moves(struct account_moves *m)
     if (kv_begin(m->node->kv, false, &s.t) != OK) {
         return false; /* looked at again with the next tick */
     }
-    for (uint32_t i = 1; i < m->node->n_shards; i++) {
+    for (uint32_t i = 1; i < node_n_shards(m->node); i++) {
         m->busy[i] =
             worker_led_prefix(&m->worker, (struct shard_id){i}, s.prefix) == OK && move_next(&s, 0, &a, &row) == OK;
         any = any || m->busy[i];
@@ -315,7 +315,7 @@ static bool anything_moves(struct account_moves *m)
 
 static void moves_pass(struct account_moves *m, bool only_copying)
 {
-    for (uint32_t i = 1; i < m->node->n_shards && !stopping(m); i++) {
+    for (uint32_t i = 1; i < node_n_shards(m->node) && !stopping(m); i++) {
         if (!m->busy[i]) {
             continue;
         }
@@ -344,12 +344,12 @@ static void moves_free(struct account_moves *m)
 {
     pthread_cond_destroy(&m->wake);
     pthread_mutex_destroy(&m->lock);
-    mem_free(m);
+    mem_sparse_free(m);
 }
 
 enum err account_moves_start(const struct worker *w, struct account_moves **out)
 {
-    struct account_moves *m = mem_zalloc(sizeof(*m) + w->node->n_shards * sizeof(m->busy[0]));
+    struct account_moves *m = mem_sparse(1, sizeof(*m) + (SHARDS_MAX + 1) * sizeof(m->busy[0]));
     if (m == NULL) {
         return ERR_NOMEM;
     }

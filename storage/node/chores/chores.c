@@ -96,7 +96,7 @@ static bool take_dirty(struct chores *c, uint32_t number)
 
 static void handoffs_pass(struct chores *c, bool tick)
 {
-    for (uint32_t i = 1; i < c->node->n_shards && !__atomic_load_n(&c->stop, __ATOMIC_RELAXED); i++) {
+    for (uint32_t i = 1; i < node_n_shards(c->node) && !__atomic_load_n(&c->stop, __ATOMIC_RELAXED); i++) {
         if (take_dirty(c, i) || (tick && c->walks[i].release_ms <= clock_wall_ms(c->node->clock))) {
             shard_pass(c, i, tick);
         }
@@ -154,13 +154,12 @@ static void *chores_run(void *arg)
 
 static enum err parts_new(struct chores *c, const struct chores_config *cfg)
 {
-    const uint32_t n = c->node->n_shards;
-    c->dirty = mem_calloc(n, sizeof(*c->dirty));
-    c->walks = mem_calloc(n, sizeof(*c->walks));
+    c->dirty = mem_sparse(SHARDS_MAX + 1, sizeof(*c->dirty));
+    c->walks = mem_sparse(SHARDS_MAX + 1, sizeof(*c->walks));
     if (c->dirty == NULL || c->walks == NULL) {
         return ERR_NOMEM;
     }
-    for (uint32_t i = 0; i < n; i++) {
+    for (uint32_t i = 0; i < node_n_shards(c->node); i++) {
         c->dirty[i] = true; /* what a crash left */
     }
     c->any_dirty = true;
@@ -223,8 +222,8 @@ void chores_free(struct chores *c)
     if (c == NULL) {
         return;
     }
-    mem_free(c->dirty);
-    mem_free(c->walks);
+    mem_sparse_free(c->dirty);
+    mem_sparse_free(c->walks);
     handoff_replies_free(c->replies);
     dead_nodes_free(c->dead_nodes);
     pthread_cond_destroy(&c->wake);

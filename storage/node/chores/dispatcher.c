@@ -191,7 +191,9 @@ static struct dispatch_time dispatcher_now(const struct dispatcher *d)
 static void leadership_tell(struct dispatcher *d)
 {
     bool lost = __atomic_exchange_n(&d->events_lost, false, __ATOMIC_ACQUIRE);
-    for (struct shard_id shard = {1}; shard.v < d->node->n_shards; shard.v++) {
+    const uint32_t n_shards = node_n_shards(d->node);
+    dispatch_grow(d->dispatch, n_shards);
+    for (struct shard_id shard = {1}; shard.v < n_shards; shard.v++) {
         if (lost) {
             dispatch_lead(d->dispatch, shard, 0); /* it then reads the shard as a new leader does */
         }
@@ -279,15 +281,15 @@ static void *dispatcher_run(void *arg)
 
 enum err dispatcher_new(const struct worker *w, struct dispatcher **out)
 {
-    struct dispatcher *d = mem_zalloc(sizeof(*d) + w->node->n_shards * sizeof(d->terms[0]));
+    struct dispatcher *d = mem_sparse(1, sizeof(*d) + (SHARDS_MAX + 1) * sizeof(d->terms[0]));
     const struct dispatch_host host = {.ctx = d,
                                        .snapshot = on_snapshot,
                                        .propose = on_propose,
                                        .answer = on_answer,
                                        .suspect = on_suspect,
                                        .failed = on_failed};
-    if (d == NULL || dispatch_new(&host, w->node->n_shards, &d->dispatch) != OK) {
-        mem_free(d);
+    if (d == NULL || dispatch_new(&host, node_n_shards(w->node), &d->dispatch) != OK) {
+        mem_sparse_free(d);
         return ERR_NOMEM;
     }
     d->node = w->node;
@@ -348,5 +350,5 @@ void dispatcher_free(struct dispatcher *d)
     inbox_drop(&d->outcomes);
     pthread_cond_destroy(&d->wake);
     pthread_mutex_destroy(&d->lock);
-    mem_free(d);
+    mem_sparse_free(d);
 }

@@ -22,7 +22,7 @@ struct housekeeper {
 
 static void purge_all(struct housekeeper *h)
 {
-    for (uint32_t i = 0; i < h->worker.node->n_shards && !__atomic_load_n(&h->stop, __ATOMIC_RELAXED); i++) {
+    for (uint32_t i = 0; i < node_n_shards(h->worker.node) && !__atomic_load_n(&h->stop, __ATOMIC_RELAXED); i++) {
         enum err e = purge_due_run(&h->worker, (struct shard_id){i}, &h->purge[i]);
         if (e != OK && e != ERR_UNAVAILABLE) {
             log_warn("courier.purge", "housekeeping will be tried again", LOG_U64("shard", i), LOG_ERR(e));
@@ -56,8 +56,8 @@ static void *housekeeper_run(void *arg)
 
 static void housekeeper_free(struct housekeeper *h)
 {
-    mem_free(h->purge);
-    mem_free(h->summaries);
+    mem_sparse_free(h->purge);
+    mem_sparse_free(h->summaries);
     pthread_cond_destroy(&h->wake);
     pthread_mutex_destroy(&h->lock);
     mem_free(h);
@@ -72,8 +72,8 @@ enum err housekeeper_open(const struct worker *by, struct housekeeper **out)
     h->worker = *by;
     pthread_mutex_init(&h->lock, NULL);
     pthread_cond_init(&h->wake, NULL);
-    h->purge = mem_calloc(by->node->n_shards, sizeof(*h->purge));
-    h->summaries = mem_calloc(by->node->n_shards, sizeof(*h->summaries));
+    h->purge = mem_sparse(SHARDS_MAX + 1, sizeof(*h->purge));
+    h->summaries = mem_sparse(SHARDS_MAX + 1, sizeof(*h->summaries));
     if (h->purge == NULL || h->summaries == NULL || pthread_create(&h->thread, NULL, housekeeper_run, h) != 0) {
         housekeeper_free(h);
         return ERR_NOMEM;

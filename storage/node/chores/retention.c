@@ -50,13 +50,13 @@ static enum err kept_read(const struct node_common *n, struct kv_txn *t, struct 
 }
 
 /* All shards in one read transaction: each that begins makes the writer publish a turn by itself. */
-static enum err kept_read_all(const struct node_common *n, struct housekeeping_kept *kept)
+static enum err kept_read_all(const struct node_common *n, struct housekeeping_kept *kept, uint32_t n_shards)
 {
     int64_t messages = 0;
     int64_t bytes = 0;
     SCOPED_TXN(t);
     TRY(kv_begin(n->kv, false, &t));
-    for (uint32_t i = 0; i < n->n_shards; i++) {
+    for (uint32_t i = 0; i < n_shards; i++) {
         TRY(kept_read(n, t, (struct shard_id){i}, &kept[i]));
         messages += (int64_t)kept[i].messages;
         bytes += (int64_t)kept[i].bytes;
@@ -92,11 +92,11 @@ static bool is_stopping(const bool *stop)
     return __atomic_load_n(stop, __ATOMIC_RELAXED);
 }
 
-static void drop_due(const struct worker *by, struct housekeeping_kept *kept, const bool *stop)
+static void drop_due(const struct worker *by, struct housekeeping_kept *kept, uint32_t n_shards, const bool *stop)
 {
     Pb__OpKeptDrop drop = PB__OP_KEPT_DROP__INIT;
     drop.before_ms = cut_off(by->node);
-    for (uint32_t i = 0; i < by->node->n_shards; i++) {
+    for (uint32_t i = 0; i < n_shards; i++) {
         for (unsigned steps = 0; steps < STEPS_MAX && kept[i].oldest_ms < drop.before_ms; steps++) {
             if (is_stopping(stop) || !drop_step(by, (struct shard_id){i}, &drop, &kept[i])) {
                 break;
@@ -105,10 +105,10 @@ static void drop_due(const struct worker *by, struct housekeeping_kept *kept, co
     }
 }
 
-static uint32_t oldest_shard(const struct node_common *n, const struct housekeeping_kept *kept)
+static uint32_t oldest_shard(const struct housekeeping_kept *kept, uint32_t n_shards)
 {
     uint32_t oldest = 0;
-    for (uint32_t i = 1; i < n->n_shards; i++) {
+    for (uint32_t i = 1; i < n_shards; i++) {
         if (kept[i].oldest_ms < kept[oldest].oldest_ms) {
             oldest = i;
         }
@@ -117,38 +117,39 @@ static uint32_t oldest_shard(const struct node_common *n, const struct housekeep
 }
 
 /* On a full disk: drops the oldest messages that are kept in the shards that this node leads. */
-static void drop_oldest(const struct worker *by, struct housekeeping_kept *kept, const bool *stop)
+static void drop_oldest(const struct worker *by, struct housekeeping_kept *kept, uint32_t n_shards, const bool *stop)
 {
     Pb__OpKeptDrop drop = PB__OP_KEPT_DROP__INIT;
     drop.before_ms = UINT64_MAX;
     drop.messages = PRESSED_MESSAGES;
     drop.bytes = PRESSED_BYTES;
     for (unsigned steps = 0; steps < PRESSED_STEPS && !is_stopping(stop); steps++) {
-        uint32_t i = oldest_shard(by->node, kept);
+        uint32_t i = oldest_shard(kept, n_shards);
         if (kept[i].oldest_ms == UINT64_MAX || !drop_step(by, (struct shard_id){i}, &drop, &kept[i])) {
             return;
         }
     }
 }
 
-static enum err drop_some(const struct worker *by, struct housekeeping_kept *kept, const bool *stop)
+static enum err drop_some(const struct worker *by, struct housekeeping_kept *kept, uint32_t n_shards, const bool *stop)
 {
     if (kept == NULL) {
         return ERR_NOMEM;
     }
-    TRY(kept_read_all(by->node, kept));
+    TRY(kept_read_all(by->node, kept, n_shards));
     if (pressed(by->node)) {
-        drop_oldest(by, kept, stop);
+        drop_oldest(by, kept, n_shards, stop);
     } else {
-        drop_due(by, kept, stop);
+        drop_due(by, kept, n_shards, stop);
     }
     return OK;
 }
 
 void retention_tick(const struct worker *by, const bool *stop)
 {
-    struct housekeeping_kept *kept = mem_calloc(by->node->n_shards, sizeof(*kept));
-    enum err e = drop_some(by, kept, stop);
+    const uint32_t n_shards = node_n_shards(by->node);
+    struct housekeeping_kept *kept = mem_calloc(n_shards, sizeof(*kept));
+    enum err e = drop_some(by, kept, n_shards, stop);
     if (e != OK) {
         log_warn("keep.look", "whether kept messages are due could not be read; it will be tried again", LOG_ERR(e));
     }

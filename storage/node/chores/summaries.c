@@ -68,7 +68,7 @@ void summaries_tick(const struct worker *by, struct summaries_pass *passes)
     if (node_table_level(by->cluster->table) < LEVEL_SUMMARIES) {
         return;
     }
-    for (struct shard_id shard = {1}; shard.v < by->node->n_shards; shard.v++) {
+    for (struct shard_id shard = {1}; shard.v < node_n_shards(by->node); shard.v++) {
         struct summaries_pass *p = &passes[shard.v];
         uint64_t term;
         if (!volume_leads(by->node->volume, shard, &term)) {

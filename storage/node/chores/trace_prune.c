@@ -15,7 +15,7 @@ static enum err find_overgrown(const struct worker *by, struct shard_id *io_shar
 {
     SCOPED_TXN(t);
     TRY(kv_begin(by->node->kv, false, &t));
-    for (; io_shard->v < by->node->n_shards; io_shard->v++) {
+    for (; io_shard->v < node_n_shards(by->node); io_shard->v++) {
         struct store s = {.t = t};
         bool due;
         if (worker_led_prefix(by, *io_shard, s.prefix) != OK) {
@@ -44,7 +44,7 @@ static bool prune_round(const struct worker *by, const bool *stop)
 {
     bool pruned = false;
     bool failed = false;
-    for (struct shard_id shard = {1}; shard.v < by->node->n_shards && !__atomic_load_n(stop, __ATOMIC_RELAXED);
+    for (struct shard_id shard = {1}; shard.v < node_n_shards(by->node) && !__atomic_load_n(stop, __ATOMIC_RELAXED);
          shard.v++) {
         enum err e = prune_next(by, &shard);
         if (e == OK) {

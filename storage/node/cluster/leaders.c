@@ -54,7 +54,7 @@ struct leaders {
 enum err leaders_new(const struct node_common *n, struct node_table *table, struct node_rpc *rpc,
                      struct conditions *conditions, struct leaders **out)
 {
-    struct leaders *l = mem_zalloc(sizeof(*l) + n->n_shards * sizeof(l->heard[0]));
+    struct leaders *l = mem_sparse(1, sizeof(*l) + (SHARDS_MAX + 1) * sizeof(l->heard[0]));
     if (l == NULL) {
         return ERR_NOMEM;
     }
@@ -76,13 +76,13 @@ void leaders_free(struct leaders *l)
         ASSERT(!l->asks[i].busy);
     }
     ASSERT(pthread_mutex_destroy(&l->lock) == 0);
-    mem_free(l);
+    mem_sparse_free(l);
 }
 
 static void take_leaders(struct leaders *l, const Pb__ReadMapResult *map)
 {
     uint64_t until = clock_mono_ms(l->node->clock) + VALID_MS;
-    size_t n = u64_min(u64_min(map->n_leaders, map->n_terms), l->node->n_shards);
+    size_t n = u64_min(u64_min(map->n_leaders, map->n_terms), node_n_shards(l->node));
     for (size_t i = 0; i < n; i++) {
         struct heard *h = &l->heard[i];
         if (map->leaders[i] != 0 && map->terms[i] >= h->term) {
@@ -225,7 +225,7 @@ struct node_id leaders_get(struct leaders *l, struct shard_id shard, uint64_t *o
     struct node_id leader = volume_leader(n->volume, shard);
     uint64_t term = volume_term(n->volume, shard);
     struct heard h = {.term = 0};
-    if (shard.v < n->n_shards) {
+    if (shard.v < node_n_shards(n)) {
         ASSERT(pthread_mutex_lock(&l->lock) == 0);
         h = l->heard[shard.v];
         ASSERT(pthread_mutex_unlock(&l->lock) == 0);

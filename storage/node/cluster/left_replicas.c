@@ -48,7 +48,7 @@ struct left_replicas {
 enum err left_replicas_new(const struct node_common *n, struct node_table *table, struct node_rpc *rpc,
                            struct leaders *leaders, struct left_replicas **out)
 {
-    struct left_replicas *l = mem_zalloc(sizeof(*l) + n->n_shards * sizeof(l->rows[0]));
+    struct left_replicas *l = mem_sparse(1, sizeof(*l) + (SHARDS_MAX + 1) * sizeof(l->rows[0]));
     if (l == NULL) {
         return ERR_NOMEM;
     }
@@ -68,7 +68,7 @@ void left_replicas_free(struct left_replicas *l)
     }
     ASSERT(!l->asking);
     ASSERT(pthread_mutex_destroy(&l->lock) == 0);
-    mem_free(l);
+    mem_sparse_free(l);
 }
 
 /* --- asking --- */
@@ -113,8 +113,8 @@ static bool ask_begin(struct left_replicas *l, struct node_id *out_leader)
 {
     bool found = false;
     ASSERT(pthread_mutex_lock(&l->lock) == 0);
-    for (uint32_t i = 0; i < l->node->n_shards && !l->asking && !found; i++) {
-        l->turn = (l->turn + 1) % l->node->n_shards;
+    for (uint32_t i = 0; i < node_n_shards(l->node) && !l->asking && !found; i++) {
+        l->turn = (l->turn + 1) % node_n_shards(l->node);
         if (l->rows[l->turn].quiet) {
             *out_leader = leaders_get(l->leaders, (struct shard_id){l->turn}, NULL);
             found = out_leader->v != 0 && out_leader->v != l->node->self.v;
@@ -183,7 +183,7 @@ void left_replicas_run(struct left_replicas *l, uint64_t now_ms)
     if (node_table_level(l->table) < LEVEL_LEFT_REPLICAS) { /* an older program would not keep the floor in mind */
         return;
     }
-    for (uint32_t i = 1; i < n->n_shards; i++) {
+    for (uint32_t i = 1; i < node_n_shards(n); i++) {
         struct left_replica *o = &l->rows[i];
         uint64_t term;
         if (!is_quiet(n, (struct shard_id){i})) {

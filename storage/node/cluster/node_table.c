@@ -24,11 +24,15 @@ struct node_table {
     uint64_t generation;
     uint8_t level; /* now.cluster.level; atomic */
     struct content now;
-    struct content fresh; /* under `refresh` */
-    size_t pins_bytes;
+    struct content fresh;        /* under `refresh` */
     struct node_table_pin *pins; /* by shard */
     struct node_table_pin *fresh_pins;
 };
+
+static size_t pins_bytes(const struct node_table *t)
+{
+    return node_n_shards(t->node) * sizeof(t->pins[0]);
+}
 
 enum err node_table_new(const struct node_common *n, struct node_table **out)
 {
@@ -37,12 +41,11 @@ enum err node_table_new(const struct node_common *n, struct node_table **out)
         return ERR_NOMEM;
     }
     t->node = n;
-    t->pins_bytes = n->n_shards * sizeof(t->pins[0]);
-    t->pins = mem_zalloc(t->pins_bytes);
-    t->fresh_pins = mem_zalloc(t->pins_bytes);
+    t->pins = mem_sparse(SHARDS_MAX + 1, sizeof(t->pins[0]));
+    t->fresh_pins = mem_sparse(SHARDS_MAX + 1, sizeof(t->pins[0]));
     if (t->pins == NULL || t->fresh_pins == NULL) {
-        mem_free(t->fresh_pins);
-        mem_free(t->pins);
+        mem_sparse_free(t->fresh_pins);
+        mem_sparse_free(t->pins);
         mem_free(t);
         return ERR_NOMEM;
     }
@@ -61,8 +64,8 @@ void node_table_free(struct node_table *t)
     }
     pthread_mutex_destroy(&t->refresh);
     pthread_mutex_destroy(&t->lock);
-    mem_free(t->fresh_pins);
-    mem_free(t->pins);
+    mem_sparse_free(t->fresh_pins);
+    mem_sparse_free(t->pins);
     mem_free(t);
 }
 
@@ -101,10 +104,10 @@ static enum err rows_take(const struct dir_nodes *from, struct node_table_row *o
 
 static void pins_take(const struct node_common *n, const struct dir_pins *from, struct node_table_pin *out)
 {
-    memset(out, 0, n->n_shards * sizeof(*out));
+    memset(out, 0, node_n_shards(n) * sizeof(*out));
     for (size_t i = 0; i < from->n; i++) {
         const Pb__ShardRow *r = from->rows[i];
-        if (r->shard >= n->n_shards) {
+        if (r->shard >= node_n_shards(n)) {
             continue; /* pinned in vain */
         }
         struct node_table_pin *to = &out[r->shard];
@@ -147,7 +150,7 @@ static bool is_news(const struct node_table *t)
     const struct content *b = &t->now;
     return a->n != b->n || a->cluster.level != b->cluster.level || a->cluster.replicas != b->cluster.replicas ||
            memcmp(a->rows, b->rows, a->n * sizeof(a->rows[0])) != 0 ||
-           memcmp(t->fresh_pins, t->pins, t->pins_bytes) != 0;
+           memcmp(t->fresh_pins, t->pins, pins_bytes(t)) != 0;
 }
 
 void node_table_refresh(struct node_table *t)
@@ -157,7 +160,7 @@ void node_table_refresh(struct node_table *t)
     if (e == OK && is_news(t)) {
         pthread_mutex_lock(&t->lock);
         memcpy(&t->now, &t->fresh, sizeof(t->now));
-        memcpy(t->pins, t->fresh_pins, t->pins_bytes);
+        memcpy(t->pins, t->fresh_pins, pins_bytes(t));
         __atomic_store_n(&t->level, (uint8_t)t->now.cluster.level, __ATOMIC_RELAXED);
         __atomic_add_fetch(&t->generation, 1, __ATOMIC_RELEASE);
         pthread_mutex_unlock(&t->lock);
@@ -236,7 +239,7 @@ uint8_t node_table_level(struct node_table *t)
 void node_table_pins(struct node_table *t, struct node_table_pin *out)
 {
     pthread_mutex_lock(&t->lock);
-    memcpy(out, t->pins, t->pins_bytes);
+    memcpy(out, t->pins, pins_bytes(t));
     pthread_mutex_unlock(&t->lock);
 }
 

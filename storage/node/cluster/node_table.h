@@ -57,7 +57,7 @@ bool node_table_is_alone(struct node_table *t);
 struct dir_cluster node_table_cluster(struct node_table *t);
 /* Its level alone, without a mutex: what this node may propose. */
 uint8_t node_table_level(struct node_table *t);
-/* Copies what is known of n_shards shards, from the directory on. */
+/* Copies what is known of all shards, from the directory on. `out` has room for SHARDS_MAX + 1. */
 void node_table_pins(struct node_table *t, struct node_table_pin *out);
 /* Another number after each change. */
 uint64_t node_table_generation(struct node_table *t);

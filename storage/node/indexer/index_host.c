@@ -20,7 +20,7 @@ static uint64_t cpu_ms(int who)
 static uint64_t entries_applied(const struct node_common *n)
 {
     uint64_t sum = 0;
-    for (struct shard_id shard = {0}; shard.v < n->n_shards; shard.v++) {
+    for (struct shard_id shard = {0}; shard.v < node_n_shards(n); shard.v++) {
         sum += volume_applied(n->volume, shard);
     }
     return sum;
@@ -48,7 +48,7 @@ struct index_host index_host_of(const struct node_common *n, const struct node_c
     return (struct index_host){.enabled = cfg->text_index,
                                .cluster = n->cluster,
                                .self = n->self,
-                               .n_shards = n->n_shards,
+                               .n_shards = n->shard_count,
                                .data_dir = n->data_dir,
                                .map_bytes = u64_max(cfg->map_bytes / 4, MAP_BYTES_MIN),
                                .reserve_bytes = cfg->reserve_bytes,

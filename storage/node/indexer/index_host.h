@@ -23,7 +23,7 @@ struct index_host {
     bool enabled;
     struct u128 cluster;
     struct node_id self;
-    uint32_t n_shards; /* with the directory */
+    const uint32_t *n_shards; /* see index_host_shards */
     const char *data_dir;
     uint64_t map_bytes;     /* the index's bound */
     uint64_t reserve_bytes; /* the volume's watermark */
@@ -35,6 +35,12 @@ struct index_host {
     /* Of the shard's replica; another one after a copy has replaced it, or after it was emptied. ERR_NOTFOUND. */
     enum err (*prefix)(const void *ctx, struct shard_id shard, uint8_t out[STORE_PREFIX_BYTES]);
 };
+
+/* With the directory. It only grows. Any thread. */
+static inline uint32_t index_host_shards(const struct index_host *h)
+{
+    return __atomic_load_n(h->n_shards, __ATOMIC_ACQUIRE);
+}
 
 /* n outlives what is returned. */
 struct index_host index_host_of(const struct node_common *n, const struct node_config *cfg);

@@ -193,7 +193,7 @@ static enum err walk_step(const struct index_round *r, struct job *walk, bool *o
 
 static bool replica_is_here(const struct index_round *r, const uint8_t prefix[STORE_PREFIX_BYTES])
 {
-    for (uint32_t i = 1; i < r->host->n_shards; i++) {
+    for (uint32_t i = 1; i < index_host_shards(r->host); i++) {
         if (memcmp(r->prefixes[i], prefix, STORE_PREFIX_BYTES) == 0) {
             return true;
         }
@@ -204,7 +204,7 @@ static bool replica_is_here(const struct index_round *r, const uint8_t prefix[ST
 static enum err replicas_step(const struct index_round *r, struct index_write *out, bool *out_more)
 {
     struct text_owner after = {.account = {0}};
-    for (uint32_t i = 0; i < r->host->n_shards; i++) {
+    for (uint32_t i = 0; i < index_host_shards(r->host); i++) {
         enum err e = text_index_next(r->index, &after, &out->owner);
         if (e != OK) {
             return store_optional(e);

@@ -71,7 +71,7 @@ static void job_add(struct indexer *x, const struct job *job)
 static enum err walks_add(struct indexer *x, struct job walk)
 {
     walk.from = 1;
-    for (walk.shard.v = 0; walk.shard.v < x->host.n_shards; walk.shard.v++) {
+    for (walk.shard.v = 0; walk.shard.v < index_host_shards(&x->host); walk.shard.v++) {
         TRY(agenda_add(&x->agenda, &walk, indexer_now_ms(x)));
     }
     return OK;
@@ -154,7 +154,7 @@ static void state_enter(struct indexer *x, bool retried)
 
 static void replicas_look(struct indexer *x)
 {
-    for (struct shard_id shard = {1}; shard.v < x->host.n_shards; shard.v++) {
+    for (struct shard_id shard = {1}; shard.v < index_host_shards(&x->host); shard.v++) {
         uint8_t prefix[STORE_PREFIX_BYTES] = {0};
         (void)x->host.prefix(x->host.ctx, shard, prefix); /* no row has the prefix of zeros */
         if (memcmp(prefix, x->prefixes[shard.v], sizeof(prefix)) != 0) {
@@ -356,7 +356,7 @@ static void *indexer_run(void *arg)
 
 enum err indexer_new(const struct index_host *host, struct indexer **out)
 {
-    struct indexer *x = mem_zalloc(sizeof(*x) + host->n_shards * sizeof(x->prefixes[0]));
+    struct indexer *x = mem_sparse(1, sizeof(*x) + (SHARDS_MAX + 1) * sizeof(x->prefixes[0]));
     if (x == NULL) {
         return ERR_NOMEM;
     }
@@ -404,14 +404,14 @@ void indexer_free(struct indexer *x)
     agenda_fini(&x->agenda);
     pthread_cond_destroy(&x->wake);
     pthread_mutex_destroy(&x->lock);
-    mem_free(x);
+    mem_sparse_free(x);
 }
 
 /* --- other threads --- */
 
 static bool is_account(const struct indexer *x, struct shard_id shard, struct account_id account)
 {
-    return x->host.enabled && shard.v != 0 && shard.v < x->host.n_shards && account.v != 0;
+    return x->host.enabled && shard.v != 0 && shard.v < index_host_shards(&x->host) && account.v != 0;
 }
 
 void indexer_account_changed(struct indexer *x, struct shard_id shard, struct account_id account)

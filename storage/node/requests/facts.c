@@ -23,7 +23,7 @@ static void facts_node(void *ctx, struct node_facts *out)
         .wall_ms = clock_wall_ms(f->node->clock),
         .reserve_bytes = f->node->reserve_bytes,
         .copy_bytes = stats.copy_bytes,
-        .shards = f->node->n_shards - 1,
+        .shards = node_n_shards(f->node) - 1,
         .level = f->node->level_known,
         .self_started = f->node->self_started,
         .read_only = stats.above_watermark,

@@ -149,7 +149,7 @@ static void reader_handle(struct reader_thread *rd, struct rpc_request *r)
     const struct node_common *n = rd->all->node;
     uint64_t term = 0;
     struct kv_txn *t;
-    if (r->head.shard.v >= n->n_shards) {
+    if (r->head.shard.v >= node_n_shards(n)) {
         rpc_request_reply(r, ERR_NOTFOUND, 0, slice_str(""), slice_str(""));
         return;
     }

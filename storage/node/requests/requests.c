@@ -25,7 +25,7 @@ void requests_take(void *requests, struct rpc_request *r)
         rpc_request_reply(r, ERR_UNSUPPORTED, 0, slice_str(""), slice_str(""));
         return;
     }
-    if (r->head.shard.v >= all->node->n_shards) {
+    if (r->head.shard.v >= node_n_shards(all->node)) {
         rpc_request_reply(r, ERR_NOTFOUND, 0, slice_str(""), slice_str(""));
         return;
     }

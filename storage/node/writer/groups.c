@@ -60,13 +60,13 @@ struct groups {
 
 enum err groups_new(const struct node_common *n, const struct cluster *c, struct groups **out)
 {
-    struct groups *g = mem_zalloc(sizeof(*g) + n->n_shards * sizeof(g->transfer_ms[0]));
-    struct seen *seen = mem_zalloc(n->n_shards * sizeof(*seen));
-    struct node_table_pin *pins = mem_zalloc(n->n_shards * sizeof(*pins));
+    struct groups *g = mem_sparse(1, sizeof(*g) + (SHARDS_MAX + 1) * sizeof(g->transfer_ms[0]));
+    struct seen *seen = mem_sparse(SHARDS_MAX + 1, sizeof(*seen));
+    struct node_table_pin *pins = mem_sparse(SHARDS_MAX + 1, sizeof(*pins));
     if (g == NULL || seen == NULL || pins == NULL) {
-        mem_free(g);
-        mem_free(seen);
-        mem_free(pins);
+        mem_sparse_free(g);
+        mem_sparse_free(seen);
+        mem_sparse_free(pins);
         return ERR_NOMEM;
     }
     g->node = n;
@@ -84,9 +84,9 @@ void groups_free(struct groups *g)
         return;
     }
     ASSERT(pthread_mutex_destroy(&g->mutex) == 0);
-    mem_free(g->seen);
-    mem_free(g->pins);
-    mem_free(g);
+    mem_sparse_free(g->seen);
+    mem_sparse_free(g->pins);
+    mem_sparse_free(g);
 }
 
 /* st NULL: the shard is not led here. */
@@ -106,7 +106,7 @@ bool groups_seen(struct groups *g, struct shard_id shard, struct volume_status *
 {
     bool led = false;
     ASSERT(pthread_mutex_lock(&g->mutex) == 0);
-    if (shard.v < g->node->n_shards && g->seen[shard.v].led) {
+    if (shard.v < node_n_shards(g->node) && g->seen[shard.v].led) {
         led = true;
         *out = g->seen[shard.v].st;
         *out_settled = g->seen[shard.v].settled;
@@ -246,7 +246,7 @@ uint64_t groups_run(struct groups *g, uint64_t now_ms)
     g->voters = 0;
     g->sharing_host = 0;
     look_at_nodes(g, now_ms);
-    for (uint32_t i = 0; i < g->node->n_shards; i++) {
+    for (uint32_t i = 0; i < node_n_shards(g->node); i++) {
         run_group(g, (struct shard_id){i}, now_ms);
     }
     if (g->changes > 0) {
@@ -284,7 +284,7 @@ bool groups_hand_over(struct groups *g, uint64_t now_ms)
     for (size_t i = 0; i < g->n_nodes; i++) {
         g->nodes[i].up = g->up_since_ms[i] != UINT64_MAX; /* a young link is better than an election */
     }
-    for (uint32_t i = 0; i < g->node->n_shards; i++) {
+    for (uint32_t i = 0; i < node_n_shards(g->node); i++) {
         leads = hand_over_group(g, (struct shard_id){i}) || leads;
     }
     return !leads;

@@ -35,7 +35,7 @@ struct hints {
 enum err hints_new(const struct node_common *n, struct shards *shards, void (*leads)(void *ctx, struct shard_id shard),
                    void *ctx, struct hints **out)
 {
-    struct hints *h = mem_zalloc(sizeof(*h) + n->n_shards * sizeof(h->at[0]));
+    struct hints *h = mem_sparse(1, sizeof(*h) + (SHARDS_MAX + 1) * sizeof(h->at[0]));
     if (h == NULL) {
         return ERR_NOMEM;
     }
@@ -50,7 +50,7 @@ enum err hints_new(const struct node_common *n, struct shards *shards, void (*le
 
 void hints_free(struct hints *h)
 {
-    mem_free(h);
+    mem_sparse_free(h);
 }
 
 static struct rpc_hint beat(const struct hints *h, struct shard_id shard, uint64_t seq)
@@ -86,7 +86,7 @@ static void leadership_look(struct hints *h)
 {
     int64_t led = 0;
     bool more = false;
-    for (uint32_t i = 0; i < h->node->n_shards; i++) {
+    for (uint32_t i = 0; i < node_n_shards(h->node); i++) {
         uint64_t term;
         bool leads = volume_leads(h->node->volume, (struct shard_id){i}, &term);
         if (leads && !h->at[i].led) {
@@ -98,7 +98,7 @@ static void leadership_look(struct hints *h)
     }
     if (led != h->led) {
         log_info("shards.led", "this node leads another number of shards", LOG_U64("leads", (uint64_t)led),
-                 LOG_U64("before", (uint64_t)h->led), LOG_U64("of", h->node->n_shards));
+                 LOG_U64("before", (uint64_t)h->led), LOG_U64("of", node_n_shards(h->node)));
         h->led = led;
     }
     if (more) {
@@ -111,7 +111,7 @@ static void leadership_look(struct hints *h)
  * it within a second. */
 static void beats_publish(struct hints *h, struct rpc_server *to, uint64_t now_ms)
 {
-    for (uint32_t i = 0; i < h->node->n_shards; i++) {
+    for (uint32_t i = 0; i < node_n_shards(h->node); i++) {
         const struct hinted *s = &h->at[i];
         if (s->seq > 0 && now_ms - s->sent_ms < QUIET_MS) {
             struct rpc_hint hint = beat(h, (struct shard_id){i}, s->seq);

@@ -99,13 +99,13 @@ static enum err replicas_open(const struct node_common *n, const struct storage_
 
 enum err shards_open(const struct node_common *n, const struct storage_fsm_config *each, struct shards **out)
 {
-    struct shards *s = mem_zalloc(sizeof(*s) + n->n_shards * sizeof(s->at[0]));
+    struct shards *s = mem_sparse(1, sizeof(*s) + (SHARDS_MAX + 1) * sizeof(s->at[0]));
     if (s == NULL) {
         return ERR_NOMEM;
     }
     list_init(&s->changed);
     list_init(&s->committed);
-    s->n = n->n_shards;
+    s->n = node_n_shards(n);
     for (uint32_t i = 0; i < s->n; i++) {
         s->at[i].all = s;
         s->at[i].id.v = i;
@@ -126,7 +126,7 @@ void shards_close(struct shards *s)
     for (uint32_t i = 0; s != NULL && i < s->n; i++) {
         storage_fsm_free(s->at[i].fsm);
     }
-    mem_free(s);
+    mem_sparse_free(s);
 }
 
 /* --- what has changed --- */

@@ -29,7 +29,7 @@ static void turn_count(const struct node_common *n)
     metric_set(&metric_entries, (int64_t)v.entries);
     metric_set(&metric_elections, (int64_t)v.elections);
     metric_set(&metric_copied, (int64_t)v.copy_bytes);
-    metric_set(&metric_shards, n->n_shards);
+    metric_set(&metric_shards, node_n_shards(n));
 }
 
 uint64_t store_free_bytes(const struct kv_stat *st, uint64_t disk_bytes)

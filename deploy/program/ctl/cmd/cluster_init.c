@@ -7,8 +7,6 @@
 #include "proto/base/scope.h"
 #include "storage/node/node_dir.h"
 
-#define SHARDS_MAX 4096 /* storage.shards */
-
 static enum err others_check(const struct config *server, struct buf *why)
 {
     TRY(join_no_cluster_check(server, why));
@@ -48,7 +46,7 @@ static int cluster_init_run(struct ctl *c, int argc, char **argv)
     struct node_identity id;
     char hex[33];
     if (argc != 0 || (shards_text != NULL && slice_u64(slice_str(shards_text), &shards) != OK) || shards == 0 ||
-        shards > SHARDS_MAX) {
+        shards > SHARDS_FIRST_MAX) {
         return CTL_USAGE;
     }
     if (!may_found(c)) {

@@ -57,7 +57,8 @@ class Indexer : public testing::Test
         memcpy(prefix, s.prefix, sizeof(prefix));
         host.enabled = true;
         host.self = {1};
-        host.n_shards = 2;
+        static const uint32_t n_shards = 2;
+        host.n_shards = &n_shards;
         host.data_dir = dir.path.c_str();
         host.map_bytes = 64 << 20;
         host.reserve_bytes = kReserve;
