@@ -47,9 +47,9 @@ const struct config_key config_keys[] = {
     NUM("storage.shards", storage_shards, "64", 1, 4096,
         "Account shards. Fixed when the data directory is made; a later change is refused."),
     NUM("storage.readers", storage_readers, "2", 1, 256, "Threads that answer reads."),
-    BYTES("storage.map_size", storage_map_bytes, "1 TiB", 64 * MIB, 64 * TIB,
-          "Upper bound of the store. The store is a sparse map, so a large bound costs address space only. Writes that "
-          "need room are refused when less than storage.reserve is left below it."),
+    BYTES("storage.map_size", storage_map_bytes, "0", 0, 64 * TIB,
+          "Upper bound of the store, at least 64 MiB. 0: the size of its file system, also when that is enlarged. "
+          "Writes that need room are refused when less than storage.reserve is left below it."),
     BYTES("storage.reserve", storage_reserve_bytes, "256 MiB", 0, 64 * TIB,
           "When less room than this is left on the disk or in the map, mail is refused with a temporary error. "
           "Reading, deleting and moving go on. 0: no reserve."),

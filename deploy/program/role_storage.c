@@ -17,6 +17,7 @@
 #include "storage/node/node.h"
 
 #define FULL_POLL_MS 1000
+#define MAP_BYTES_MIN ((uint64_t)64 << 20)
 #define ADMIN_CONNECTIONS_MAX 64
 #define ADMIN_FIBERS_MAX 64
 #define ADMIN_TIMEOUT_MS 10000
@@ -39,7 +40,10 @@ size_t storage_urls_split(const char *list, char *copy, size_t copy_n, const cha
 /* A watermark close to the map's size would refuse mail from the first day on. */
 static enum err room_check(const struct config *c, struct buf *why)
 {
-    if (c->storage_reserve_bytes <= c->storage_map_bytes / 2) {
+    if (c->storage_map_bytes != 0 && c->storage_map_bytes < MAP_BYTES_MIN) {
+        return EXPLAIN(why, ERR_INVAL, "storage.map_size must be 0 or at least 64 MiB");
+    }
+    if (c->storage_map_bytes == 0 || c->storage_reserve_bytes <= c->storage_map_bytes / 2) {
         return OK;
     }
     enum err e =

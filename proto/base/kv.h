@@ -86,6 +86,9 @@ struct kv_ops {
     enum err (*cursor_prev)(struct kv_cursor *c, struct slice *out_key, struct slice *out_value);
     /* Deletes the current pair; cursor_next then gives the one after it. */
     enum err (*cursor_del)(struct kv_cursor *c);
+    /* The values of this many pairs, from the current one on, are about to be read: a store on a disk fetches them
+     * together. The cursor stays where it is. May be NULL. */
+    void (*cursor_prefetch)(struct kv_cursor *c, size_t pairs);
     void (*stat)(struct kv *kv, struct kv_stat *out);
     void (*close)(struct kv *kv);
 };
@@ -183,6 +186,12 @@ static inline MUST_CHECK enum err kv_cursor_prev(struct kv_cursor *c, struct sli
 static inline MUST_CHECK enum err kv_cursor_del(struct kv_cursor *c)
 {
     return c->ops->cursor_del(c);
+}
+static inline void kv_cursor_prefetch(struct kv_cursor *c, size_t pairs)
+{
+    if (c->ops->cursor_prefetch != NULL) {
+        c->ops->cursor_prefetch(c, pairs);
+    }
 }
 static inline void kv_stat(struct kv *kv, struct kv_stat *out)
 {

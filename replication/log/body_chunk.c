@@ -137,6 +137,8 @@ enum err body_range_read(struct kv_cursor *c, uint32_t replica, uint64_t index, 
     TRY(kv_cursor_seek(c, key_slice(&want), &key, &row));
     if (is_chunk(key, replica, index, ordinal, BODY_SHORT_FIRST)) {
         chunk = BODY_SHORT_FIRST;
+    } else if (is_chunk(key, replica, index, ordinal, chunk)) {
+        kv_cursor_prefetch(c, (to - 1) / REPL_BODY_CHUNK_DATA - chunk + 1);
     }
     for (; is_chunk(key, replica, index, ordinal, chunk); chunk++) {
         TRY(read_chunk(key, row, from, to, out));

@@ -12,7 +12,9 @@
 #include "proto/base/mem.h"
 #include "storage/kv/kv_pages.h"
 #include "storage/kv/map_guard.h"
+#include "storage/kv/readahead.h"
 
+#define FETCH_BYTES_MIN ((size_t)4 * KV_CHUNK_BYTES) /* the pages of such a value are read together */
 #define READERS_MAX 512
 #define COPIES_BYTES_MAX ((size_t)256 << 20)
 
@@ -197,6 +199,10 @@ static enum err txn_read(struct cache_txn *t, struct call *x, struct arena *to, 
     if (x->value.mv_data == NULL || x->key.mv_size > KV_KEY_BYTES_MAX || x->value.mv_size > COPIES_BYTES_MAX) {
         return cache_break(cache_of(t->base.kv), "a row is damaged");
     }
+    readahead_note(x->value.mv_data);
+    if (x->value.mv_size >= FETCH_BYTES_MIN) {
+        readahead_fetch(x->value.mv_data, x->value.mv_size);
+    }
     x->verb = COPY;
     x->copy = arena_alloc(to, x->key.mv_size + x->value.mv_size);
     if (x->copy == NULL) {
@@ -259,6 +265,7 @@ static enum err cache_begin(struct kv *kv, bool write, struct kv_txn **out)
     t->base = (struct kv_txn){.ops = kv->ops, .kv = kv};
     t->txn = x.txn;
     t->write = write;
+    readahead_begin();
     arena_init(&t->copies, COPIES_BYTES_MAX);
     arena_init(&t->got, COPIES_BYTES_MAX);
     *out = &t->base;
@@ -453,7 +460,7 @@ static enum err file_verify(const struct kv_cache_config *cfg, struct buf *why)
 static int env_open(struct cache *c, const char *path)
 {
     char lock[PATH_MAX];
-    struct call x = {.verb = OPEN, .path = path, .flags = MDB_NOSUBDIR | MDB_NOTLS | MDB_NOMETASYNC};
+    struct call x = {.verb = OPEN, .path = path, .flags = MDB_NOSUBDIR | MDB_NOTLS | MDB_NOMETASYNC | MDB_NORDAHEAD};
     snprintf(lock, sizeof(lock), "%s-lock", path);
     (void)mdb_env_set_mapsize(c->env, c->map_bytes); /* these three cannot fail before the file is open */
     (void)mdb_env_set_maxreaders(c->env, READERS_MAX);

@@ -7,15 +7,20 @@
 #include "proto/base/assert.h"
 #include "proto/base/log.h"
 #include "proto/base/mem.h"
+#include "proto/base/minmax.h"
+#include "storage/kv/readahead.h"
 
 #define PREFETCH_BYTES 4096
 #define CACHE_LINE_BYTES 64
+#define META_PAGES 2
+#define FETCH_PAIRS_MIN 3
 
 struct lmdb_cursor {
     struct kv_cursor base;
     MDB_cursor *cursor;
     bool past_end;
     uintptr_t page; /* that the last step forward ended in; 0: there was none */
+    size_t fetched; /* pairs ahead whose values were asked for */
 };
 
 static struct lmdb_cursor *cursor_of(struct kv_cursor *c)
@@ -103,6 +108,7 @@ static enum err lmdb_get(struct kv_txn *base, struct slice key, struct slice *ou
     if (rc != MDB_SUCCESS) {
         return txn_error(t, "mdb_get", rc);
     }
+    readahead_note(v.mv_data);
     *out_value = slice_of(&v);
     return OK;
 }
@@ -195,6 +201,11 @@ static enum err cursor_move(struct lmdb_cursor *c, MDB_val *k, MDB_cursor_op op,
     if (rc != MDB_SUCCESS) {
         return txn_error(lmdb_txn_of(c->base.txn), "mdb_cursor_get", rc);
     }
+    if (op == MDB_NEXT && c->fetched > 0) {
+        c->fetched--;
+    } else {
+        readahead_note(v.mv_data);
+    }
     *out_key = slice_of(k);
     *out_value = slice_of(&v);
     return OK;
@@ -206,6 +217,7 @@ static enum err lmdb_cursor_seek(struct kv_cursor *base, struct slice key, struc
     struct lmdb_cursor *c = cursor_of(base);
     MDB_val k = val_of(key);
     check_key(key);
+    c->fetched = 0;
     enum err e = cursor_move(c, &k, MDB_SET_RANGE, out_key, out_value);
     c->past_end = e == ERR_NOTFOUND;
     return e;
@@ -261,27 +273,57 @@ static enum err lmdb_cursor_del(struct kv_cursor *base)
     return txn_error(t, "mdb_cursor_del", mdb_cursor_del(c->cursor, 0));
 }
 
-/* --- figures --- */
-
-/* The free list is LMDB's database 0: each row is an array of page numbers that starts with its length. */
-static uint64_t count_free_pages(MDB_txn *txn)
+/* Asks for the values' pages, neighbours in one call. LMDB finds a value on a page of its own without reading that. If
+ * the second run of pages is in memory, the others most likely are too. */
+static void values_fetch(MDB_cursor *cursor, MDB_val run, size_t pairs)
 {
-    MDB_cursor *c;
     MDB_val k;
     MDB_val v;
-    uint64_t pages = 0;
-    if (mdb_cursor_open(txn, 0, &c) != MDB_SUCCESS) {
-        return 0;
-    }
-    while (mdb_cursor_get(c, &k, &v, MDB_NEXT) == MDB_SUCCESS) {
-        size_t n = 0;
-        if (v.mv_size >= sizeof(n)) {
-            memcpy(&n, v.mv_data, sizeof(n));
-            pages += n;
+    size_t runs = 0;
+    uint64_t read_bytes = 0;
+    for (size_t i = 1; i < pairs && mdb_cursor_get(cursor, &k, &v, MDB_NEXT) == MDB_SUCCESS; i++) {
+        const uintptr_t gap = (uintptr_t)v.mv_data - ((uintptr_t)run.mv_data + run.mv_size);
+        if (gap < PREFETCH_BYTES) {
+            run.mv_size += gap + v.mv_size;
+            continue;
         }
+        if (++runs == 2) {
+            read_bytes = readahead_read_bytes();
+        }
+        readahead_fetch(run.mv_data, run.mv_size);
+        if (runs == 2 && readahead_read_bytes() == read_bytes) {
+            return;
+        }
+        run = v;
     }
-    mdb_cursor_close(c);
-    return pages;
+    readahead_fetch(run.mv_data, run.mv_size);
+}
+
+static void lmdb_cursor_prefetch(struct kv_cursor *base, size_t pairs)
+{
+    struct lmdb_cursor *c = cursor_of(base);
+    MDB_cursor *second;
+    MDB_val k;
+    MDB_val v;
+    if (pairs < FETCH_PAIRS_MIN || mdb_cursor_get(c->cursor, &k, &v, MDB_GET_CURRENT) != MDB_SUCCESS ||
+        mdb_cursor_open(mdb_cursor_txn(c->cursor), mdb_cursor_dbi(c->cursor), &second) != MDB_SUCCESS) {
+        return;
+    }
+    if (mdb_cursor_get(second, &k, &v, MDB_SET_KEY) == MDB_SUCCESS) {
+        values_fetch(second, v, pairs);
+        c->fetched = pairs - 1;
+    }
+    mdb_cursor_close(second);
+}
+
+/* --- figures --- */
+
+/* The pages of one of LMDB's trees, by its own count. Tree 0 is the list of free pages. */
+static uint64_t tree_pages(MDB_txn *txn, MDB_dbi dbi)
+{
+    MDB_stat st;
+    ASSERT(mdb_stat(txn, dbi, &st) == MDB_SUCCESS);
+    return st.ms_branch_pages + st.ms_leaf_pages + st.ms_overflow_pages;
 }
 
 static void lmdb_stat(struct kv *base, struct kv_stat *out)
@@ -290,16 +332,18 @@ static void lmdb_stat(struct kv *base, struct kv_stat *out)
     MDB_envinfo info;
     MDB_stat st;
     struct kv_txn *t;
+    uint64_t used = UINT64_MAX;
     memset(out, 0, sizeof(*out));
     lmdb_room_stat(kv, out);
-    ASSERT(mdb_env_info(kv->env, &info) == MDB_SUCCESS);
-    ASSERT(mdb_env_stat(kv->env, &st) == MDB_SUCCESS);
     if (lmdb_begin(base, false, &t) == OK) {
-        out->free_pages = count_free_pages(lmdb_txn_of(t)->txn);
+        used = META_PAGES + tree_pages(lmdb_txn_of(t)->txn, 0) + tree_pages(lmdb_txn_of(t)->txn, kv->dbi);
         lmdb_abort(t);
     }
-    uint64_t pages = info.me_last_pgno + 1;
-    out->used_bytes = pages > out->free_pages ? (pages - out->free_pages) * st.ms_psize : 0;
+    ASSERT(mdb_env_info(kv->env, &info) == MDB_SUCCESS);
+    ASSERT(mdb_env_stat(kv->env, &st) == MDB_SUCCESS);
+    const uint64_t pages = info.me_last_pgno + 1;
+    out->free_pages = u64_minus(pages, used);
+    out->used_bytes = (pages - out->free_pages) * st.ms_psize;
 }
 
 const struct kv_ops lmdb_ops = {
@@ -323,6 +367,7 @@ const struct kv_ops lmdb_ops = {
     .cursor_next = lmdb_cursor_next,
     .cursor_prev = lmdb_cursor_prev,
     .cursor_del = lmdb_cursor_del,
+    .cursor_prefetch = lmdb_cursor_prefetch,
     .stat = lmdb_stat,
     .close = lmdb_close,
 };

@@ -19,7 +19,7 @@ extern "C" {
 
 struct kv_lmdb_config {
     const char *path;        /* file; the lock file, write-ahead log and checkpoint lie beside it (storage/kv/README) */
-    uint64_t map_bytes;      /* sparse; default 1 TiB */
+    uint64_t map_bytes;      /* the store's bound; 0: the size of the file system, as it is at the time */
     uint32_t readers_max;    /* default 512 */
     uint32_t flush_delay_ms; /* 0 */
     uint64_t checkpoint_bytes; /* bytes of log after which a checkpoint is made; default 64 MiB, less on small disks */

@@ -68,7 +68,8 @@ struct lmdb_kv {
     struct kv base;
     MDB_env *env;
     MDB_dbi dbi;
-    int lock_fd; /* of the volume's file */
+    int lock_fd;       /* of the volume's file */
+    bool follows_disk; /* its bound is the size of the file system */
     uint32_t flush_delay_ms;
     uint64_t room_end; /* atomic: the volume's file has blocks up to here */
     pthread_mutex_t pool_mutex;
@@ -115,8 +116,9 @@ MUST_CHECK enum err lmdb_carry_out(struct lmdb_kv *kv, MDB_txn *txn, struct slic
 
 /* --- lmdb_room.c: any thread --- */
 
-/* The store's bound: `wanted`, or the limit of a file's size (ulimit -f) if that is smaller. */
-uint64_t lmdb_map_bytes(uint64_t wanted);
+/* The size of the file's map: `wanted`, or for 0 enough for a file system that is enlarged. It is less where the file
+ * cannot be that large. */
+uint64_t lmdb_map_bytes(int fd, uint64_t wanted);
 /* Whether the pages for this number of changes, with this number of bytes in them, will find room. */
 MUST_CHECK bool lmdb_room_for(struct lmdb_kv *kv, size_t changes, size_t bytes);
 /* The file's size and bound. When the disk or a quota does not let the file grow, the bound is its size. */

@@ -13,7 +13,6 @@
 
 _Static_assert(sizeof(off_t) == 8 && sizeof(size_t) == 8, "a volume is larger than a 32-bit offset");
 
-#define MAP_BYTES_DEFAULT ((uint64_t)1 << 40)
 #define READERS_MAX_DEFAULT 512
 #define CHECKPOINT_READERS 2 /* the state of the last checkpoint, and that of the one being made */
 
@@ -117,10 +116,10 @@ static int create_env(struct lmdb_kv *kv, const char *path, unsigned flags)
 
 static int open_env(struct lmdb_kv *kv, const struct kv_lmdb_config *cfg)
 {
-    unsigned flags = MDB_NOSUBDIR | MDB_NOTLS | MDB_NOSYNC;
+    unsigned flags = MDB_NOSUBDIR | MDB_NOTLS | MDB_NOSYNC | MDB_NORDAHEAD;
     uint32_t readers = cfg->readers_max == 0 ? READERS_MAX_DEFAULT : cfg->readers_max;
     int dead = 0;
-    int rc = mdb_env_set_mapsize(kv->env, lmdb_map_bytes(cfg->map_bytes == 0 ? MAP_BYTES_DEFAULT : cfg->map_bytes));
+    int rc = mdb_env_set_mapsize(kv->env, lmdb_map_bytes(kv->lock_fd, cfg->map_bytes));
     if (rc != MDB_SUCCESS) {
         return rc;
     }
@@ -207,6 +206,7 @@ static struct lmdb_kv *kv_new(const struct kv_lmdb_config *cfg)
         return NULL;
     }
     kv->base.ops = &lmdb_ops;
+    kv->follows_disk = cfg->map_bytes == 0;
     kv->flush_delay_ms = cfg->flush_delay_ms;
     kv->writer.base.ops = &lmdb_ops;
     kv->writer.base.kv = &kv->base;

@@ -1,13 +1,23 @@
-/* Takes blocks for the volume's file before LMDB writes pages there. Hidden commits (lmdb_txn.c) were answered, so
- * their pages must find room. The file system's free space does not tell, because it leaves out the user's quota.
- * Blocks behind the end of a file change neither its length nor its content. */
+/* Sizes the volume's map, and takes blocks for its file before LMDB writes pages there. Hidden commits (lmdb_txn.c)
+ * were answered, so their pages must find room. The file system's free space does not tell, because it leaves out the
+ * user's quota. Blocks behind the end of a file change neither its length nor its content. */
 #include <errno.h>
 #include <fcntl.h>
+#include <sys/mman.h>
 #include <sys/resource.h>
 #include <sys/statvfs.h>
+#include <unistd.h>
 
 #include "proto/base/assert.h"
+#include "proto/base/minmax.h"
 #include "storage/kv/lmdb_internal.h"
+
+/* A map cannot grow under its readers. It costs only address space, so it is made for a disk of several times the size.
+ */
+#define MAP_DISKS 4
+#define MAP_BYTES_MIN ((uint64_t)1 << 40)
+#define MAP_BYTES_MAX ((uint64_t)64 << 40)
+#define MAP_STEP_BYTES ((uint64_t)1 << 30)
 
 #define STEP_BYTES ((uint64_t)1 << 20)
 /* Two pages for each change of a row: changes share most pages of their paths through the tree. */
@@ -17,19 +27,55 @@
 /* This part of the log's bound is always taken ahead: deletes and flags can use it when the disk is full. */
 #define AHEAD_SHARE 4
 
-static uint64_t least(uint64_t a, uint64_t b)
+/* --- the map --- */
+
+/* 0: not known. */
+static uint64_t disk_bytes(int fd)
 {
-    return a < b ? a : b;
+    struct statvfs v;
+    if (fstatvfs(fd, &v) != 0) {
+        return 0;
+    }
+    return (uint64_t)v.f_blocks * v.f_frsize;
 }
 
-uint64_t lmdb_map_bytes(uint64_t wanted)
+/* A file system refuses to seek past its largest file: 16 TiB on ext4. */
+static uint64_t file_bytes_max(int fd, uint64_t wanted)
 {
     struct rlimit r;
-    if (getrlimit(RLIMIT_FSIZE, &r) != 0 || r.rlim_cur == RLIM_INFINITY) {
-        return wanted;
+    if (getrlimit(RLIMIT_FSIZE, &r) == 0 && r.rlim_cur != RLIM_INFINITY) {
+        wanted = u64_min(wanted, r.rlim_cur);
     }
-    return least(wanted, r.rlim_cur);
+    while (wanted > MAP_STEP_BYTES && lseek(fd, (off_t)wanted, SEEK_SET) < 0 && errno == EINVAL) {
+        wanted -= MAP_STEP_BYTES;
+    }
+    (void)lseek(fd, 0, SEEK_SET);
+    return wanted;
 }
+
+/* Address space is limited too: by `ulimit -v`, and to 512 GiB on some Arm kernels. */
+static uint64_t mappable_bytes(int fd, uint64_t wanted)
+{
+    for (; wanted > MAP_STEP_BYTES; wanted /= 2) {
+        void *p = mmap(NULL, wanted, PROT_NONE, MAP_SHARED, fd, 0);
+        if (p != MAP_FAILED) {
+            (void)munmap(p, wanted);
+            break;
+        }
+    }
+    return wanted;
+}
+
+uint64_t lmdb_map_bytes(int fd, uint64_t wanted)
+{
+    if (wanted == 0) {
+        const uint64_t steps = MAP_DISKS * u64_min(disk_bytes(fd), MAP_BYTES_MAX) / MAP_STEP_BYTES;
+        wanted = mappable_bytes(fd, u64_min(u64_max(steps * MAP_STEP_BYTES, MAP_BYTES_MIN), MAP_BYTES_MAX));
+    }
+    return file_bytes_max(fd, wanted);
+}
+
+/* --- blocks --- */
 
 /* The part of its map that LMDB has used. */
 static uint64_t used_bytes(const struct lmdb_kv *kv, uint64_t *out_map)
@@ -84,8 +130,12 @@ void lmdb_room_stat(struct lmdb_kv *kv, struct kv_stat *out)
     uint64_t map;
     uint64_t used = used_bytes(kv, &map);
     uint64_t rest = map > used ? map - used : 0;
-    bool grows = blocks_take(kv, used, least(rest, kv->checkpointer.bytes_max / AHEAD_SHARE));
+    bool grows = blocks_take(kv, used, u64_min(rest, kv->checkpointer.bytes_max / AHEAD_SHARE));
     uint64_t have = __atomic_load_n(&kv->room_end, __ATOMIC_RELAXED);
     out->file_bytes = have > used ? have : used;
+    const uint64_t disk = kv->follows_disk ? disk_bytes(kv->lock_fd) : 0;
+    if (disk != 0) { /* a file system that compresses can hold a file larger than itself */
+        map = u64_min(map, u64_max(disk, out->file_bytes + disk_free_bytes(kv)));
+    }
     out->map_bytes = grows ? map : out->file_bytes;
 }

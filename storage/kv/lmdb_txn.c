@@ -15,6 +15,7 @@
 #include "proto/base/mem.h"
 #include "proto/base/metrics.h"
 #include "storage/kv/lmdb_internal.h"
+#include "storage/kv/readahead.h"
 
 /* Hidden commits are published when they reach one of these, which bounds the time that a reader waits. */
 #define HIDDEN_BYTES_MAX ((size_t)4 << 20)
@@ -49,6 +50,7 @@ static void pool_push(struct lmdb_kv *kv, struct lmdb_txn *t)
 static enum err begin_read(struct lmdb_kv *kv, struct kv_txn **out)
 {
     struct lmdb_txn *t = pool_pop(kv);
+    readahead_begin();
     if (t != NULL) {
         int rc = mdb_txn_renew(t->txn);
         if (rc != MDB_SUCCESS) {
@@ -154,6 +156,7 @@ static enum err begin_write(struct lmdb_kv *kv, struct kv_txn **out)
 enum err lmdb_begin(struct kv *base, bool write, struct kv_txn **out)
 {
     if (write) {
+        readahead_begin();
         return begin_write(lmdb_kv_of(base), out);
     }
     return lmdb_begin_since(base, lmdb_last_commit(base), out);

@@ -8,6 +8,7 @@
 #include "storage/node/node_dir.h"
 
 #define MAP_BYTES_MIN ((uint64_t)16 << 20)
+#define MAP_BYTES_DISK_MIN ((uint64_t)256 << 30)
 
 static uint64_t cpu_ms(int who)
 {
@@ -43,6 +44,17 @@ static enum err host_prefix(const void *ctx, struct shard_id shard, uint8_t out[
     return volume_state_prefix(n->volume, shard, out);
 }
 
+/* A quarter of the store's bound. A disk may be enlarged while the node runs, so a small one does not lower it. */
+static uint64_t index_bytes_max(const struct node_common *n, const struct node_config *cfg)
+{
+    struct kv_stat st;
+    if (cfg->map_bytes != 0) {
+        return u64_max(cfg->map_bytes / 4, MAP_BYTES_MIN);
+    }
+    kv_stat(n->kv, &st);
+    return u64_max(st.map_bytes / 4, MAP_BYTES_DISK_MIN);
+}
+
 struct index_host index_host_of(const struct node_common *n, const struct node_config *cfg)
 {
     return (struct index_host){.enabled = cfg->text_index,
@@ -50,7 +62,7 @@ struct index_host index_host_of(const struct node_common *n, const struct node_c
                                .self = n->self,
                                .n_shards = n->shard_count,
                                .data_dir = n->data_dir,
-                               .map_bytes = u64_max(cfg->map_bytes / 4, MAP_BYTES_MIN),
+                               .map_bytes = index_bytes_max(n, cfg),
                                .reserve_bytes = cfg->reserve_bytes,
                                .volume = n->kv,
                                .clock = n->clock,

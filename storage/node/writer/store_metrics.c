@@ -6,7 +6,7 @@
 
 #define LOOK_MS 5000
 
-METRIC_GAUGE(metric_map, "pillarbox_store_map_bytes", "Upper bound of the store (storage.map_size)");
+METRIC_GAUGE(metric_map, "pillarbox_store_map_bytes", "Upper bound of the store: its file system, or storage.map_size");
 METRIC_GAUGE(metric_file, "pillarbox_store_file_bytes", "Size of the store's file");
 METRIC_GAUGE(metric_used, "pillarbox_store_used_bytes", "Bytes of the file in use; the rest is used again");
 METRIC_GAUGE(metric_disk, "pillarbox_store_disk_free_bytes", "Free bytes of the file system that holds the store");
