@@ -95,6 +95,7 @@
     X(SCRIPT, script, 152, ReadScript, ReadScriptResult)                                                               \
     X(MARKS, marks, 154, ReadMarks, ReadMarksResult)                                                                   \
     X(METADATA, metadata, 155, ReadMetadata, ReadMetadataResult)                                                       \
+    X(ACCOUNTS, accounts, 156, ReadAccounts, ReadAccountsResult)                                                       \
     X(SELECT, select, 160, ReadSelect, ReadSelectResult)                                                               \
     X(SYNC, sync, 161, ReadSync, ReadSyncResult)                                                                       \
     X(VANISHED, vanished, 162, ReadVanished, ReadVanishedResult)                                                       \

@@ -1,9 +1,74 @@
 #include "deploy/program/ctl/ctl_batch.h"
 
 #include <inttypes.h>
+#include <stdlib.h>
 
 #include "deploy/program/ctl/ctl_audit.h"
 #include "frontend/session/auth.h"
+#include "proto/base/minmax.h"
+#include "proto/base/scope.h"
+
+/* A round is large enough to give each shard a batch that is worth its entry. It is no larger, because a run that is
+ * ended leaves the round's names reserved, and the next run makes those one by one. */
+#define ROUND_SHARD_ACCOUNTS 64
+#define ROUND_ACCOUNTS_MIN ((size_t)2 * CTL_CALLERS * CTL_BATCH_MAX)
+#define ARENA_BYTES ((size_t)1 << 31)
+
+/* --- batches --- */
+
+typedef enum err (*batch_step)(struct ctl *c, const struct ctl_batch_item *items, size_t n, const void *user);
+
+struct batches {
+    const struct ctl_batch_item *items;
+    size_t *starts; /* of each batch, and the end of the last */
+    batch_step step;
+    const void *user;
+};
+
+static int by_shard(const void *a, const void *b)
+{
+    const struct ctl_batch_item *x = a;
+    const struct ctl_batch_item *y = b;
+    if (x->shard.v != y->shard.v) {
+        return (x->shard.v > y->shard.v) - (x->shard.v < y->shard.v);
+    }
+    return (x->account.v > y->account.v) - (x->account.v < y->account.v);
+}
+
+static enum err batch_run(struct ctl *c, size_t i, void *user)
+{
+    const struct batches *b = user;
+    return b->step(c, b->items + b->starts[i], b->starts[i + 1] - b->starts[i], b->user);
+}
+
+static enum err batches_run(struct ctl *c, const char *verb, uint32_t threads, struct ctl_batch_item *items, size_t n,
+                            batch_step step, const void *user)
+{
+    SCOPED_ARENA(arena, ARENA_BYTES);
+    struct batches b = {items, arena_calloc(&arena, n + 1, sizeof(*b.starts)), step, user};
+    size_t count = 0;
+    if (b.starts == NULL) {
+        return ERR_NOMEM;
+    }
+    if (n == 0) {
+        return OK;
+    }
+    qsort(items, n, sizeof(*items), by_shard);
+    for (size_t i = 1; i <= n; i++) {
+        if (i == n || items[i].shard.v != items[i - 1].shard.v || i - b.starts[count] == CTL_BATCH_MAX) {
+            b.starts[++count] = i;
+        }
+    }
+    return ctl_parallel(c, verb, threads, count, batch_run, &b);
+}
+
+/* --- making --- */
+
+struct round {
+    const struct ctl_batch_maker *maker;
+    size_t first, n;
+    struct ctl_batch_item *items;
+};
 
 void ctl_batch_audit(struct ctl *c, const Pb__OpAccountCreate *row)
 {
@@ -13,42 +78,109 @@ void ctl_batch_audit(struct ctl *c, const Pb__OpAccountCreate *row)
                            row->credentials->disabled ? " disabled=yes" : ""));
 }
 
-/* Makes the accounts that were placed in one shard. */
-static enum err shard_make(struct ctl *c, Pb__OpAccountCreate *rows, const Pb__OpDirAccountAddManyResult *placed,
-                           uint32_t shard)
+static enum err names_reserve(struct ctl *c, size_t batch, void *user)
 {
-    Pb__OpAccountCreate *list[CTL_BATCH_MAX];
-    Pb__OpAccountCreateMany op = PB__OP_ACCOUNT_CREATE_MANY__INIT;
-    op.accounts = list;
-    for (size_t i = 0; i < placed->n_accounts; i++) {
-        if (placed->accounts[i]->shard == shard) {
-            rows[i].account = placed->accounts[i]->account;
-            list[op.n_accounts++] = &rows[i];
-            ctl_batch_audit(c, &rows[i]);
-        }
-    }
-    if (op.n_accounts == 0) {
-        return OK;
-    }
-    return ctl_call(c, (struct shard_id){shard}, (struct account_id){0}, METHOD_ACCOUNT_CREATE_MANY, &op.base, NULL);
-}
-
-enum err ctl_batch_make(struct ctl *c, Pb__OpAccountCreate *rows, size_t n)
-{
+    const struct round *r = user;
+    const size_t at = batch * CTL_BATCH_MAX;
     char *names[CTL_BATCH_MAX];
     ProtobufCMessage *reply = NULL;
     Pb__OpDirAccountAddMany op = PB__OP_DIR_ACCOUNT_ADD_MANY__INIT;
-    for (op.names = names; op.n_names < n; op.n_names++) {
-        names[op.n_names] = rows[op.n_names].name;
+    op.names = names;
+    op.n_names = size_min(r->n - at, CTL_BATCH_MAX);
+    for (size_t i = 0; i < op.n_names; i++) {
+        TRY(r->maker->name(c, r->first + at + i, r->maker->user, &names[i]));
     }
     TRY(ctl_shards(c, &op.shards));
     TRY(ctl_call(c, (struct shard_id){0}, (struct account_id){0}, METHOD_DIR_ACCOUNT_ADD_MANY, &op.base, &reply));
     const Pb__OpDirAccountAddManyResult *placed = (const Pb__OpDirAccountAddManyResult *)(const void *)reply;
-    if (placed->n_accounts != n) {
+    if (placed->n_accounts != op.n_names) {
         return ERR_CORRUPT;
     }
-    for (uint32_t shard = 1; shard <= op.shards; shard++) {
-        TRY(shard_make(c, rows, placed, shard));
+    for (size_t i = 0; i < op.n_names; i++) {
+        r->items[at + i] =
+            (struct ctl_batch_item){{placed->accounts[i]->shard}, {placed->accounts[i]->account}, r->first + at + i};
     }
     return OK;
+}
+
+static enum err accounts_make(struct ctl *c, const struct ctl_batch_item *items, size_t n, const void *user)
+{
+    const struct ctl_batch_maker *maker = user;
+    Pb__OpAccountCreate rows[CTL_BATCH_MAX];
+    Pb__OpAccountCreate *list[CTL_BATCH_MAX];
+    Pb__OpAccountCreateMany op = PB__OP_ACCOUNT_CREATE_MANY__INIT;
+    for (size_t i = 0; i < n; i++) {
+        list[i] = &rows[i];
+        pb__op_account_create__init(&rows[i]);
+        rows[i].account = items[i].account.v;
+        TRY(maker->name(c, items[i].index, maker->user, &rows[i].name));
+        TRY(maker->row(c, items[i].index, maker->user, &rows[i]));
+        ctl_batch_audit(c, &rows[i]);
+    }
+    op.accounts = list;
+    op.n_accounts = n;
+    return ctl_call(c, items[0].shard, (struct account_id){0}, METHOD_ACCOUNT_CREATE_MANY, &op.base, NULL);
+}
+
+enum err ctl_batch_make(struct ctl *c, const struct ctl_batch_maker *maker, size_t n)
+{
+    uint32_t shards;
+    SCOPED_ARENA(arena, ARENA_BYTES);
+    TRY(ctl_shards(c, &shards));
+    const size_t most = size_min(n, u64_max((size_t)shards * ROUND_SHARD_ACCOUNTS, ROUND_ACCOUNTS_MIN));
+    struct round r = {.maker = maker, .items = arena_calloc(&arena, most + 1, sizeof(*r.items))};
+    if (r.items == NULL) {
+        return ERR_NOMEM;
+    }
+    for (; r.first < n; r.first += r.n) {
+        r.n = size_min(n - r.first, most);
+        TRY(ctl_parallel(c, maker->verb, maker->threads, (r.n + CTL_BATCH_MAX - 1) / CTL_BATCH_MAX, names_reserve, &r));
+        TRY(batches_run(c, maker->verb, maker->threads, r.items, r.n, accounts_make, maker));
+    }
+    return OK;
+}
+
+/* --- reading --- */
+
+/* This call follows an account that has moved, and nodes of every version answer it. */
+static enum err account_read(struct ctl *c, const struct ctl_batch_item *item, const struct ctl_batch_reader *reader)
+{
+    const Pb__ReadAccountResult *account;
+    enum err e = ctl_account_read(c, item->shard, item->account, &account);
+    if (e == ERR_NOTFOUND) {
+        return OK;
+    }
+    TRY(e);
+    return reader->visit(c, item->index, account, reader->user);
+}
+
+static enum err accounts_read(struct ctl *c, const struct ctl_batch_item *items, size_t n, const void *user)
+{
+    static const Pb__ReadAccountsResult none = PB__READ_ACCOUNTS_RESULT__INIT;
+    const struct ctl_batch_reader *reader = user;
+    uint64_t ids[CTL_BATCH_MAX];
+    ProtobufCMessage *reply = NULL;
+    Pb__ReadAccounts req = PB__READ_ACCOUNTS__INIT;
+    for (req.accounts = ids; req.n_accounts < n; req.n_accounts++) {
+        ids[req.n_accounts] = items[req.n_accounts].account.v;
+    }
+    req.credentials = reader->credentials;
+    enum err e = ctl_call(c, items[0].shard, (struct account_id){0}, METHOD_ACCOUNTS, &req.base, &reply);
+    if (e != OK && e != ERR_UNSUPPORTED) {
+        return e;
+    }
+    const Pb__ReadAccountsResult *got = e == OK ? (const Pb__ReadAccountsResult *)(const void *)reply : &none;
+    for (size_t i = 0; i < n; i++) {
+        if (i < got->n_accounts && got->accounts[i]->name[0] != '\0') {
+            TRY(reader->visit(c, items[i].index, got->accounts[i], reader->user));
+        } else {
+            TRY(account_read(c, &items[i], reader));
+        }
+    }
+    return OK;
+}
+
+enum err ctl_batch_read(struct ctl *c, const struct ctl_batch_reader *reader, struct ctl_batch_item *items, size_t n)
+{
+    return batches_run(c, "", reader->threads, items, n, accounts_read, reader);
 }

@@ -1,15 +1,44 @@
-/* Makes many accounts with few writes: one for their names, and one for each shard. */
+/* Makes and reads many accounts with few calls: each call has up to CTL_BATCH_MAX accounts of one shard. The callbacks
+ * run on the threads of ctl_parallel, and get the account's number among the caller's. */
 #ifndef DEPLOY_PROGRAM_CTL_CTL_BATCH_H
 #define DEPLOY_PROGRAM_CTL_CTL_BATCH_H
 
-#include "deploy/program/ctl/ctl.h"
+#include "deploy/program/ctl/ctl_parallel.h"
 
 #define CTL_BATCH_MAX 200
 
-/* Gives each row its account. Those that exist are left as they are; a name that was only reserved gets its account.
- * ERR_NOTFOUND: a domain is not ours. ERR_EXISTS: a name is an alias. */
-MUST_CHECK enum err ctl_batch_make(struct ctl *c, Pb__OpAccountCreate *rows, size_t n);
+struct ctl_batch_item {
+    struct shard_id shard;
+    struct account_id account;
+    size_t index;
+};
+
+struct ctl_batch_maker {
+    const char *verb;
+    uint32_t threads;
+    void *user;
+    enum err (*name)(struct ctl *c, size_t i, void *user, char **out);
+    /* Fills in the credentials and the quota. */
+    enum err (*row)(struct ctl *c, size_t i, void *user, Pb__OpAccountCreate *io_row);
+};
+
+/* Reserves some thousand names, makes their accounts, and goes on with the next ones. Accounts that exist are left as
+ * they are; a name that was only reserved gets its account. ERR_NOTFOUND: a domain is not ours. ERR_EXISTS: a name is
+ * an alias. */
+MUST_CHECK enum err ctl_batch_make(struct ctl *c, const struct ctl_batch_maker *maker, size_t n);
 /* The audit log's words for a new account. */
 void ctl_batch_audit(struct ctl *c, const Pb__OpAccountCreate *row);
+
+struct ctl_batch_reader {
+    uint32_t threads;
+    bool credentials; /* they are wanted */
+    void *user;
+    /* Not called for a name without an account, which belongs to a user who is being made or removed. */
+    enum err (*visit)(struct ctl *c, size_t i, const Pb__ReadAccountResult *account, void *user);
+};
+
+/* Sorts the items. */
+MUST_CHECK enum err ctl_batch_read(struct ctl *c, const struct ctl_batch_reader *reader, struct ctl_batch_item *items,
+                                   size_t n);
 
 #endif /* DEPLOY_PROGRAM_CTL_CTL_BATCH_H */

@@ -10,22 +10,27 @@
 #include "deploy/program/ctl/ctl_senders.h"
 #include "frontend/session/auth.h"
 #include "frontend/session/credentials_hash.h"
-#include "proto/base/minmax.h"
 #include "proto/base/scope.h"
 #include "proto/message/mail_address.h"
 #include "proto/rpc/level.h"
 
-/* New users are hashed and written a round at a time, so that a run that is ended loses few hashes. */
-#define ROUND_USERS (2 * CTL_CALLERS * CTL_BATCH_MAX)
 #define TARGETS_BYTES_MAX (64 * 1024)
 
 extern CTL_CMD(domain_add);
 
+struct new_user {
+    const struct import_entry *entry;
+    char *hash; /* of a clear password: one of the round's */
+};
+
+/* Clear passwords are hashed and written a round at a time, so that a run that is ended loses few hashes. */
 struct round {
     struct ctl_import *job;
-    size_t n, n_clear;
-    const struct import_entry *users[ROUND_USERS];
-    char hashes[ROUND_USERS][HASH_TEXT_BYTES_MAX]; /* of those with a clear password */
+    size_t n, n_reserved, n_clear;
+    struct new_user *users;    /* whose names are free */
+    struct new_user *reserved; /* the directory has their names already */
+    struct new_user *clear;    /* of both */
+    char (*hashes)[HASH_TEXT_BYTES_MAX];
 };
 
 static size_t changes_count(const struct ctl_import *job, unsigned of)
@@ -91,88 +96,97 @@ static enum err clear_hash(struct ctl *c, size_t i, void *user)
 {
     struct round *r = user;
     Pb__Credentials *made;
-    if (!r->users[i]->clear) {
-        return OK;
-    }
-    TRY(password_import(c, r->users[i]->password, &made));
+    TRY(password_import(c, r->clear[i].entry->password, &made));
     memcpy(r->hashes[i], made->argon2id.data, made->argon2id.len);
     r->hashes[i][made->argon2id.len] = '\0';
     ctl_progress_add(&r->job->progress, 1);
     return OK;
 }
 
-static enum err row_make(struct ctl *c, const struct round *r, size_t i, Pb__OpAccountCreate *out)
+static enum err row_fill(struct ctl *c, struct ctl_import *job, const struct new_user *u, Pb__OpAccountCreate *io_row)
 {
-    const struct import_entry *e = r->users[i];
-    const struct ctl_quota *quota = &r->job->domains[e->domain->index].quota;
-    pb__op_account_create__init(out);
-    TRY(stored_name(c, r->job, e, &out->name));
-    TRY(password_import(c, e->clear ? r->hashes[i] : e->password, &out->credentials));
-    out->credentials->disabled = e->disabled.value != 0;
-    out->quota_bytes = given_or(e->quota_bytes, quota->bytes);
-    out->quota_messages = given_or(e->quota_messages, quota->messages);
+    const struct import_entry *e = u->entry;
+    const struct ctl_quota *quota = &job->domains[e->domain->index].quota;
+    TRY(password_import(c, e->clear ? u->hash : e->password, &io_row->credentials));
+    io_row->credentials->disabled = e->disabled.value != 0;
+    io_row->quota_bytes = given_or(e->quota_bytes, quota->bytes);
+    io_row->quota_messages = given_or(e->quota_messages, quota->messages);
+    ctl_progress_add(&job->progress, !e->clear); /* the others were counted when they were hashed */
     return OK;
 }
 
-/* The name is reserved already. It may be that of an account whose removal was cut short: a batch would pass over it
- * in silence, and this fails with ERR_EXISTS. */
-static enum err reserved_make(struct ctl *c, const struct ctl_import_found *found, Pb__OpAccountCreate *row)
+static enum err user_name(struct ctl *c, size_t i, void *user, char **out)
 {
-    row->account = found->account.v;
-    ctl_batch_audit(c, row);
-    return ctl_call(c, found->shard, found->account, METHOD_ACCOUNT_CREATE, &row->base, NULL);
+    const struct round *r = user;
+    return stored_name(c, r->job, r->users[i].entry, out);
 }
 
-static enum err users_write(struct ctl *c, size_t batch, void *user)
+static enum err user_row(struct ctl *c, size_t i, void *user, Pb__OpAccountCreate *io_row)
 {
-    struct round *r = user;
-    Pb__OpAccountCreate rows[CTL_BATCH_MAX];
-    size_t n = 0;
-    size_t n_hashed = 0; /* clear ones were counted when they were hashed, which is what takes their time */
-    for (size_t i = batch * CTL_BATCH_MAX; i < size_min(r->n, (batch + 1) * CTL_BATCH_MAX); i++) {
-        const struct ctl_import_found *found = &r->job->found[r->users[i]->index];
-        n_hashed += !r->users[i]->clear;
-        TRY(row_make(c, r, i, &rows[n]));
-        if (found->account.v != 0) {
-            TRY(reserved_make(c, found, &rows[n]));
-        } else {
-            n++;
-        }
-    }
-    if (n > 0) {
-        TRY(ctl_batch_make(c, rows, n));
-    }
-    ctl_progress_add(&r->job->progress, n_hashed);
-    return OK;
+    const struct round *r = user;
+    return row_fill(c, r->job, &r->users[i], io_row);
+}
+
+/* The name may be that of an account whose removal was cut short: a batch would pass over it in silence, and this fails
+ * with ERR_EXISTS. */
+static enum err reserved_make(struct ctl *c, size_t i, void *user)
+{
+    const struct round *r = user;
+    const struct ctl_import_found *found = &r->job->found[r->reserved[i].entry->index];
+    Pb__OpAccountCreate row = PB__OP_ACCOUNT_CREATE__INIT;
+    row.account = found->account.v;
+    TRY(stored_name(c, r->job, r->reserved[i].entry, &row.name));
+    TRY(row_fill(c, r->job, &r->reserved[i], &row));
+    ctl_batch_audit(c, &row);
+    return ctl_call(c, found->shard, found->account, METHOD_ACCOUNT_CREATE, &row.base, NULL);
 }
 
 static enum err round_run(struct ctl *c, struct round *r)
 {
-    if (r->n_clear > 0) {
-        TRY(ctl_parallel(c, CTL_IMPORT_VERB, ctl_cores(), r->n, clear_hash, r));
-    }
-    TRY(ctl_parallel(c, CTL_IMPORT_VERB, CTL_CALLERS, (r->n + CTL_BATCH_MAX - 1) / CTL_BATCH_MAX, users_write, r));
-    r->n = r->n_clear = 0;
+    const struct ctl_batch_maker maker = {CTL_IMPORT_VERB, CTL_CALLERS, r, user_name, user_row};
+    TRY(ctl_parallel(c, CTL_IMPORT_VERB, ctl_cores(), r->n_clear, clear_hash, r));
+    TRY(ctl_parallel(c, CTL_IMPORT_VERB, CTL_CALLERS, r->n_reserved, reserved_make, r));
+    TRY(ctl_batch_make(c, &maker, r->n));
+    r->n = r->n_reserved = r->n_clear = 0;
     return OK;
+}
+
+static void round_add(struct round *r, const struct import_entry *e)
+{
+    struct new_user u = {.entry = e};
+    if (e->clear) {
+        u.hash = r->hashes[r->n_clear];
+        r->clear[r->n_clear++] = u;
+    }
+    if (r->job->found[e->index].account.v != 0) {
+        r->reserved[r->n_reserved++] = u;
+    } else {
+        r->users[r->n++] = u;
+    }
 }
 
 static enum err users_make(struct ctl *c, struct ctl_import *job)
 {
-    struct round *r = arena_zalloc(&job->set.arena, sizeof(*r));
-    if (r == NULL) {
+    struct arena *arena = &job->set.arena;
+    const size_t n = changes_count(job, CHANGE_USER_NEW);
+    const size_t clear_max = (size_t)CTL_BATCH_MAX * ctl_cores();
+    struct round r = {.job = job,
+                      .users = arena_calloc(arena, n + 1, sizeof(*r.users)),
+                      .reserved = arena_calloc(arena, n + 1, sizeof(*r.reserved)),
+                      .clear = arena_calloc(arena, clear_max, sizeof(*r.clear)),
+                      .hashes = arena_calloc(arena, clear_max, sizeof(*r.hashes))};
+    if (r.users == NULL || r.reserved == NULL || r.clear == NULL || r.hashes == NULL) {
         return ERR_NOMEM;
     }
-    r->job = job;
     for (size_t i = 0; i < job->set.n_entries; i++) {
         if ((ctl_import_changes(job, i) & CHANGE_USER_NEW) != 0) {
-            r->users[r->n] = import_entry_at(&job->set, i);
-            r->n_clear += r->users[r->n++]->clear;
+            round_add(&r, import_entry_at(&job->set, i));
         }
-        if (r->n == ROUND_USERS || r->n_clear == (size_t)CTL_BATCH_MAX * ctl_cores()) {
-            TRY(round_run(c, r));
+        if (r.n_clear == clear_max) {
+            TRY(round_run(c, &r));
         }
     }
-    return round_run(c, r);
+    return round_run(c, &r);
 }
 
 /* --- users that exist --- */

@@ -1,6 +1,7 @@
 /* Compares the entries of a file with the cluster. */
 #include "deploy/program/ctl/ctl_import.h"
 
+#include "deploy/program/ctl/ctl_batch.h"
 #include "deploy/program/ctl/ctl_list.h"
 #include "deploy/program/ctl/ctl_names.h"
 #include "frontend/session/auth.h"
@@ -149,15 +150,12 @@ static bool number_differs(struct import_number wanted, uint64_t has)
     return wanted.given && wanted.value != has;
 }
 
-static enum err account_compare(struct ctl *c, const struct ctl_import *job, const struct import_entry *e,
-                                struct ctl_import_found *found)
+static enum err account_compare(struct ctl *c, size_t i, const Pb__ReadAccountResult *has, void *user)
 {
-    const Pb__ReadAccountResult *has;
-    enum err read = ctl_account_read(c, found->shard, found->account, &has);
-    if (read == ERR_NOTFOUND) { /* an earlier run was ended after it had reserved the name */
-        return OK;
-    }
-    TRY(read);
+    struct ctl_import *job = user;
+    const struct import_entry *e = import_entry_at(&job->set, i);
+    struct ctl_import_found *found = &job->found[i];
+    ctl_progress_add(&job->progress, 1);
     found->is_user = true;
     if (number_differs(e->quota_bytes, has->quota_bytes) || number_differs(e->quota_messages, has->quota_messages)) {
         found->changes |= CHANGE_QUOTA;
@@ -172,6 +170,24 @@ static enum err account_compare(struct ctl *c, const struct ctl_import *job, con
         return clear_compare(job, e, has->credentials, &found->changes);
     }
     return hash_compare(c, e, has->credentials, &found->changes);
+}
+
+/* A name may have no account: an earlier run was ended after it had reserved the name. */
+static enum err accounts_compare(struct ctl *c, struct ctl_import *job)
+{
+    const struct ctl_batch_reader reader = {
+        .threads = ctl_import_threads(job), .credentials = true, .user = job, .visit = account_compare};
+    struct ctl_batch_item *items = arena_calloc(&job->set.arena, job->set.n_entries + 1, sizeof(*items));
+    size_t n = 0;
+    if (items == NULL) {
+        return ERR_NOMEM;
+    }
+    for (size_t i = 0; i < job->set.n_entries; i++) {
+        if (!import_entry_at(&job->set, i)->bad && job->found[i].account.v != 0) {
+            items[n++] = (struct ctl_batch_item){job->found[i].shard, job->found[i].account, i};
+        }
+    }
+    return ctl_batch_read(c, &reader, items, n);
 }
 
 /* The target of an alias domain is ours, or is made by this run. */
@@ -229,19 +245,22 @@ static enum err target_look_up(struct ctl *c, const struct ctl_import *job, cons
     return OK;
 }
 
-static enum err entry_compare(struct ctl *c, size_t i, void *user)
+static enum err targets_look_up(struct ctl *c, size_t i, void *user)
 {
     struct ctl_import *job = user;
     const struct import_entry *e = import_entry_at(&job->set, i);
     struct ctl_import_found *found = &job->found[i];
-    if (!e->bad && found->account.v != 0) {
-        TRY(account_compare(c, job, e, found));
-    }
     for (size_t k = 0; k < e->n_targets && !e->bad && (!found->is_alias || found->old_targets != NULL); k++) {
         TRY(import_go_on(target_look_up(c, job, e->targets[k], found)));
     }
-    ctl_progress_add(&job->progress, 1);
+    ctl_progress_add(&job->progress, !found->is_user);
     return OK;
+}
+
+static enum err entries_compare(struct ctl *c, struct ctl_import *job)
+{
+    TRY(accounts_compare(c, job));
+    return ctl_parallel(c, CTL_IMPORT_VERB, CTL_CALLERS, job->set.n_entries, targets_look_up, job);
 }
 
 /* --- what follows --- */
@@ -362,7 +381,7 @@ enum err ctl_import_plan(struct ctl *c, struct ctl_import *job)
     TRY(ctl_import_plan_domains(c, job));
     TRY(names_find(c, job));
     job->progress = ctl_progress_begin("addresses compared", job->set.n_entries);
-    enum err e = ctl_parallel(c, CTL_IMPORT_VERB, ctl_import_threads(job), job->set.n_entries, entry_compare, job);
+    enum err e = entries_compare(c, job);
     ctl_progress_end(&job->progress);
     TRY(e);
     return entries_decide(c, job);

@@ -2,16 +2,14 @@
 
 #include <stdio.h>
 
+#include "deploy/program/ctl/ctl_batch.h"
 #include "deploy/program/ctl/ctl_list.h"
-#include "deploy/program/ctl/ctl_parallel.h"
 #include "proto/base/mem.h"
 #include "proto/base/scope.h"
 
-#define PAGE_USERS 2000
+#define PAGE_USERS 16000 /* enough for several accounts of each shard */
 
 struct listed {
-    struct shard_id shard;
-    struct account_id account;
     bool exists;
     struct ctl_user user;
 };
@@ -21,19 +19,15 @@ struct page {
     ctl_users_visit visit;
     void *user;
     size_t n;
+    struct ctl_batch_item accounts[PAGE_USERS];
     struct listed users[PAGE_USERS];
 };
 
-static enum err listed_read(struct ctl *c, size_t i, void *user)
+static enum err listed_note(struct ctl *c, size_t i, const Pb__ReadAccountResult *r, void *user)
 {
     struct listed *l = &((struct page *)user)->users[i];
-    const Pb__ReadAccountResult *r;
     SCOPED_BUF(hash, sizeof(l->user.hash) - 1);
-    enum err e = ctl_account_read(c, l->shard, l->account, &r);
-    if (e == ERR_NOTFOUND) {
-        return OK;
-    }
-    TRY(e);
+    (void)c;
     TRY(credentials_export(r->credentials, &hash));
     if (hash.len > 0) {
         memcpy(l->user.hash, buf_slice(&hash).p, hash.len);
@@ -47,7 +41,9 @@ static enum err listed_read(struct ctl *c, size_t i, void *user)
 
 static enum err page_visit(struct ctl *c, struct page *p)
 {
-    TRY(ctl_parallel(c, "", CTL_CALLERS, p->n, listed_read, p));
+    const struct ctl_batch_reader reader = {
+        .threads = CTL_CALLERS, .credentials = true, .user = p, .visit = listed_note};
+    TRY(ctl_batch_read(c, &reader, p->accounts, p->n));
     for (size_t i = 0; i < p->n; i++) {
         if (p->users[i].exists) {
             TRY(p->visit(c, &p->users[i].user, p->user));
@@ -60,8 +56,9 @@ static enum err page_visit(struct ctl *c, struct page *p)
 static enum err name_gather(struct ctl *c, const Pb__DirectoryItem *item, void *user)
 {
     struct page *p = user;
+    p->accounts[p->n] = (struct ctl_batch_item){{item->shard}, {item->account}, p->n};
     struct listed *l = &p->users[p->n++];
-    *l = (struct listed){.shard = {item->shard}, .account = {item->account}};
+    *l = (struct listed){.exists = false};
     snprintf(l->user.name, sizeof(l->user.name), "%s", item->name);
     if (p->n == PAGE_USERS) {
         return page_visit(c, p);

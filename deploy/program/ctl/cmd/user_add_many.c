@@ -3,45 +3,45 @@
 #include "deploy/program/ctl/ctl_batch.h"
 #include "deploy/program/ctl/ctl_input.h"
 #include "deploy/program/ctl/ctl_names.h"
-#include "deploy/program/ctl/ctl_parallel.h"
 #include "deploy/program/ctl/ctl_quota.h"
-#include "proto/base/minmax.h"
 
 #define COUNT_MAX 1000000
 
 struct numbered {
     const char *domain;
-    size_t count;
     Pb__Credentials *credentials;
     struct ctl_quota quota;
 };
 
-static enum err numbered_make(struct ctl *c, size_t batch, void *user)
+static enum err numbered_name(struct ctl *c, size_t i, void *user, char **out)
 {
     const struct numbered *all = user;
-    Pb__OpAccountCreate rows[CTL_BATCH_MAX];
-    size_t first = batch * CTL_BATCH_MAX;
-    size_t n = size_min(all->count - first, CTL_BATCH_MAX);
-    for (size_t i = 0; i < n; i++) {
-        pb__op_account_create__init(&rows[i]);
-        rows[i].name = arena_printf(&c->arena, "u%04zu@%s", first + i + 1, all->domain);
-        rows[i].credentials = all->credentials;
-        rows[i].quota_bytes = all->quota.bytes;
-        rows[i].quota_messages = all->quota.messages;
-        if (rows[i].name == NULL) {
-            return ERR_NOMEM;
-        }
+    *out = arena_printf(&c->arena, "u%04zu@%s", i + 1, all->domain);
+    if (*out == NULL) {
+        return ERR_NOMEM;
     }
-    return ctl_batch_make(c, rows, n);
+    return OK;
+}
+
+static enum err numbered_row(struct ctl *c, size_t i, void *user, Pb__OpAccountCreate *io_row)
+{
+    const struct numbered *all = user;
+    (void)c;
+    (void)i;
+    io_row->credentials = all->credentials;
+    io_row->quota_bytes = all->quota.bytes;
+    io_row->quota_messages = all->quota.messages;
+    return OK;
 }
 
 /* On one thread, so that the same names get the same accounts and shards in each run of a load test. */
 static enum err all_make(struct ctl *c, const char *domain, uint64_t count, Pb__Credentials *cred)
 {
-    struct numbered all = {.count = count, .credentials = cred};
+    struct numbered all = {.credentials = cred};
+    const struct ctl_batch_maker maker = {"user add-many", 1, &all, numbered_name, numbered_row};
     TRY(ctl_domain_find(c, domain, &all.domain));
     TRY(ctl_quota_default(c, all.domain, &all.quota));
-    return ctl_parallel(c, "user add-many", 1, (count + CTL_BATCH_MAX - 1) / CTL_BATCH_MAX, numbered_make, &all);
+    return ctl_batch_make(c, &maker, count);
 }
 
 static int user_add_many_run(struct ctl *c, int argc, char **argv)

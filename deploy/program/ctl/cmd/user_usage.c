@@ -2,10 +2,10 @@
 #include <stdlib.h>
 
 #include "deploy/program/config.h"
+#include "deploy/program/ctl/ctl_batch.h"
 #include "deploy/program/ctl/ctl_input.h"
 #include "deploy/program/ctl/ctl_list.h"
 #include "deploy/program/ctl/ctl_names.h"
-#include "deploy/program/ctl/ctl_parallel.h"
 #include "deploy/program/ctl/ctl_usage.h"
 #include "proto/base/scope.h"
 #include "proto/message/mail_address.h"
@@ -15,8 +15,6 @@
 
 struct user {
     const char *name;
-    struct shard_id shard;
-    struct account_id account;
     bool exists;
     struct ctl_usage usage;
 };
@@ -26,12 +24,14 @@ struct report {
     bool by_percent;
     uint64_t over; /* percent or bytes */
     struct buf users;
+    struct buf accounts; /* a ctl_batch_item for each user */
     struct arena names;
 };
 
 static void report_fini(struct report *r)
 {
     buf_fini(&r->users);
+    buf_fini(&r->accounts);
     arena_fini(&r->names);
 }
 
@@ -116,10 +116,12 @@ static struct user *users_of(const struct report *r, size_t *out_n)
 
 static enum err user_add(struct report *r, const char *name, uint32_t shard, uint64_t account)
 {
-    struct user user = {.name = arena_strdup(&r->names, name), .shard = {shard}, .account = {account}};
+    struct user user = {.name = arena_strdup(&r->names, name)};
+    const struct ctl_batch_item item = {{shard}, {account}, r->users.len / sizeof(user)};
     if (user.name == NULL) {
         return ERR_NOMEM;
     }
+    TRY(buf_append(&r->accounts, &item, sizeof(item)));
     return buf_append(&r->users, &user, sizeof(user));
 }
 
@@ -143,16 +145,10 @@ static enum err users_find(struct ctl *c, const char *name, struct report *r)
     return ctl_list_visit(c, PB__READ_DIRECTORY_LIST__WHAT__ACCOUNTS, name, item_add, r);
 }
 
-/* A name without an account belongs to a user who is being made or removed. */
-static enum err user_read(struct ctl *c, size_t i, void *users)
+static enum err user_note(struct ctl *c, size_t i, const Pb__ReadAccountResult *account, void *users)
 {
     struct user *user = (struct user *)users + i;
-    const Pb__ReadAccountResult *account;
-    enum err e = ctl_account_read(c, user->shard, user->account, &account);
-    if (e == ERR_NOTFOUND) {
-        return OK;
-    }
-    TRY(e);
+    (void)c;
     user->usage = ctl_usage_of(account);
     user->exists = true;
     return OK;
@@ -164,7 +160,8 @@ static enum err usage_read(struct ctl *c, struct report *r)
     size_t n;
     size_t wanted = 0;
     struct user *all = users_of(r, &n);
-    TRY(ctl_parallel(c, WHAT, CTL_CALLERS, n, user_read, all));
+    const struct ctl_batch_reader reader = {.threads = CTL_CALLERS, .user = all, .visit = user_note};
+    TRY(ctl_batch_read(c, &reader, (struct ctl_batch_item *)(void *)(uintptr_t)buf_slice(&r->accounts).p, n));
     for (size_t i = 0; i < n; i++) {
         if (all[i].exists && is_wanted(r, &all[i].usage)) {
             all[wanted++] = all[i];
@@ -207,6 +204,7 @@ static int user_usage_run(struct ctl *c, int argc, char **argv)
     const char *over = ctl_option(&argc, argv, "--over");
     const char *name = argc == 1 ? argv[0] : "";
     buf_init(&r.users, USERS_BYTES_MAX);
+    buf_init(&r.accounts, USERS_BYTES_MAX);
     arena_init(&r.names, USERS_BYTES_MAX);
     if (argc > 1 || (argc == 1 && name[0] == '\0') || (sort != NULL && !sort_read(sort, &r)) ||
         (over != NULL && !over_read(over, &r))) {

@@ -1,0 +1,19 @@
+/* What ReadAccount and ReadAccounts say of an account. */
+#ifndef STORAGE_METHOD_ACCOUNT_ANSWER_H
+#define STORAGE_METHOD_ACCOUNT_ANSWER_H
+
+#include "storage/method/read.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+/* In the arena, and without the credentials if they have this version. Errors of account_get_live. */
+MUST_CHECK enum err account_answer(struct read_context *rc, struct account_id a, uint64_t have_version,
+                                   Pb__ReadAccountResult *out);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* STORAGE_METHOD_ACCOUNT_ANSWER_H */
