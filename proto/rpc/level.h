@@ -44,6 +44,7 @@
 #define LEVEL_PURGE_IDLE 9       /* one OpPurge drops the old records of many idle accounts */
 #define LEVEL_NAME_FORMS 9       /* a mailbox's name is also looked up in its other normal forms */
 #define LEVEL_BACKUP_TIME 9      /* the directory keeps the time of the last scheduled backup */
+#define LEVEL_PLANS 9            /* shards lie where the planner says, and not by hash */
 #define LEVEL_LOCATION 9         /* nodes report their zone and host */
 #define LEVEL_ROUTE_DKIM 9       /* a route says which of our DKIM signatures leave */
 #define LEVEL_NOTICES 9      /* mail that is given up is reported to its sender, or to the account that it was for */

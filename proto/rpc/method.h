@@ -36,6 +36,7 @@
     X(SCRIPT_RENAME, script_rename, 27, OpScriptRename, NONE)                                                          \
     X(SCRIPT_DELETE, script_delete, 28, OpScriptDelete, NONE)                                                          \
     X(QUOTA_WARN, quota_warn, 29, OpQuotaWarn, NONE)                                                                   \
+    X(PLACEMENT_SET, placement_set, 30, OpPlacementSet, NONE)                                                          \
     X(MAILBOX_CREATE, mailbox_create, 32, OpMailboxCreate, RESULT(mailbox_create))                                     \
     X(MAILBOX_DELETE, mailbox_delete, 33, OpMailboxDelete, NONE)                                                       \
     X(MAILBOX_RENAME, mailbox_rename, 34, OpMailboxRename, NONE)                                                       \
@@ -110,6 +111,8 @@
     X(SESSION_KICK, session_kick, 186, ReadSessionKick, ReadSessionKickResult)                                         \
     X(SESSION_CHANGES, session_changes, 187, ReadSessionChanges, ReadSessionChangesResult)                             \
     X(STATUS, status, 192, ReadStatus, ReadStatusResult)                                                               \
+    X(LOAD_REPORT, load_report, 194, ReadLoadReport, ReadLoadReportResult)                                             \
+    X(BALANCE, balance, 195, ReadBalance, ReadBalanceResult)                                                           \
     X(BACKUP_ROWS, backup_rows, 200, ReadBackupRows, ReadBackupRowsResult)                                             \
     X(BACKUP_LOG, backup_log, 201, ReadBackupLog, ReadBackupLogResult)                                                 \
     X(QUEUE_TAKE, queue_take, 208, ReadQueueTake, ReadQueueTakeResult)                                                 \

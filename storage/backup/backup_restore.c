@@ -145,7 +145,7 @@ static enum err empty_table(const struct store *s, enum directory_table table)
     return store_del_range(s, &k, &budget, &done);
 }
 
-/* A new cluster has none of the saved cluster's nodes, and no shard is pinned to them. */
+/* A new cluster has none of the saved cluster's nodes, and no shard is pinned to them or planned on them. */
 static enum err settle_directory(struct backup_shard *x)
 {
     struct store s;
@@ -156,6 +156,7 @@ static enum err settle_directory(struct backup_shard *x)
         return OK;
     }
     TRY(empty_table(&s, DIRECTORY_NODES));
+    TRY(empty_table(&s, DIRECTORY_PLANS));
     return empty_table(&s, DIRECTORY_PINS);
 }
 

@@ -6,6 +6,7 @@
 #include "storage/directory/cluster.h"
 #include "storage/directory/directory.h"
 #include "storage/directory/nodes.h"
+#include "storage/directory/plans.h"
 #include "storage/mailbox/moving.h"
 
 /* --- handoffs --- */
@@ -198,7 +199,7 @@ static enum err arrival_row_check(void *ctx, const struct key *prefix, struct sl
 
 /* --- the directory --- */
 
-#define NODES_ARENA_BYTES (4 * 1024 * 1024)
+#define NODES_ARENA_BYTES (16 * 1024 * 1024)
 
 struct directory_walk {
     struct check_run *run;
@@ -273,8 +274,10 @@ static enum err read_cluster(struct check_run *r)
 {
     struct dir_cluster cluster;
     struct dir_pins pins;
+    struct dir_plans plans;
     SCOPED_ARENA(arena, NODES_ARENA_BYTES);
     TRY(dir_cluster_get(&r->store, &arena, &cluster));
+    TRY(dir_plans_get(&r->store, &arena, &plans));
     return dir_pins_get(&r->store, &arena, &pins);
 }
 

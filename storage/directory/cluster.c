@@ -18,16 +18,12 @@ static enum err message_put(const struct store *s, const struct key *k, const Pr
 
 /* --- settings --- */
 
-enum err dir_cluster_get(const struct store *s, struct arena *a, struct dir_cluster *out)
+enum err dir_cluster_unpack(struct slice value, struct arena *a, struct dir_cluster *out)
 {
-    struct key k;
-    struct slice value;
     ProtobufCMessage *m;
     *out = (struct dir_cluster){.level = LEVEL_FIRST, .replicas = DIR_REPLICAS_MAX};
-    dir_key(&k, s, DIRECTORY_CLUSTER);
-    enum err e = store_get(s, &k, &value);
-    if (e != OK) {
-        return store_optional(e);
+    if (value.n == 0) {
+        return OK;
     }
     TRY(pb_unpack_stored(&pb__cluster_row__descriptor, value, a, &m));
     const Pb__ClusterRow *row = (const Pb__ClusterRow *)(const void *)m;
@@ -37,10 +33,21 @@ enum err dir_cluster_get(const struct store *s, struct arena *a, struct dir_clus
     if (row->replicas != 0) {
         out->replicas = row->replicas;
     }
-    if (!dir_replicas_valid(out->replicas)) {
+    out->directory_replicas = row->directory_replicas;
+    out->balance_stopped = row->balance_stopped;
+    if (!dir_replicas_valid(out->replicas) || out->directory_replicas > DIR_DIRECTORY_REPLICAS_MAX) {
         return ERR_CORRUPT;
     }
     return OK;
+}
+
+enum err dir_cluster_get(const struct store *s, struct arena *a, struct dir_cluster *out)
+{
+    struct key k;
+    struct slice value = slice_str("");
+    dir_key(&k, s, DIRECTORY_CLUSTER);
+    TRY(store_optional(store_get(s, &k, &value)));
+    return dir_cluster_unpack(value, a, out);
 }
 
 enum err dir_cluster_put(const struct store *s, const struct dir_cluster *c)
@@ -49,6 +56,8 @@ enum err dir_cluster_put(const struct store *s, const struct dir_cluster *c)
     Pb__ClusterRow row = PB__CLUSTER_ROW__INIT;
     row.level = c->level;
     row.replicas = c->replicas;
+    row.directory_replicas = c->directory_replicas;
+    row.balance_stopped = c->balance_stopped;
     dir_key(&k, s, DIRECTORY_CLUSTER);
     return message_put(s, &k, &row.base);
 }

@@ -12,14 +12,19 @@ extern "C" {
 #endif
 
 #define DIR_REPLICAS_MAX 5
+#define DIR_DIRECTORY_REPLICAS_MAX 16 /* voters and standbys */
 
 struct dir_cluster {
-    uint32_t level;    /* LEVEL_FIRST and up */
-    uint32_t replicas; /* of a shard that is not pinned */
+    uint32_t level;              /* LEVEL_FIRST and up */
+    uint32_t replicas;           /* of a shard that is not pinned */
+    uint32_t directory_replicas; /* 0: DIR_DIRECTORY_REPLICAS_MAX */
+    bool balance_stopped;
 };
 
 /* The defaults when nothing was ever set. ERR_CORRUPT. */
 MUST_CHECK enum err dir_cluster_get(const struct store *s, struct arena *a, struct dir_cluster *out);
+/* The same from the row's value, which may be empty. */
+MUST_CHECK enum err dir_cluster_unpack(struct slice value, struct arena *a, struct dir_cluster *out);
 MUST_CHECK enum err dir_cluster_put(const struct store *s, const struct dir_cluster *c);
 /* 1, 3, 5: an even number survives no more failures than one less. */
 bool dir_replicas_valid(size_t n);

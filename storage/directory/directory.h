@@ -25,6 +25,7 @@ enum directory_table {
     DIRECTORY_NAMES = 'n',
     DIRECTORY_NODES = 'o',
     DIRECTORY_PINS = 'p',
+    DIRECTORY_PLANS = 'P',
     DIRECTORY_RENAMED = 'r',
     DIRECTORY_REPORTS = 'w',
     DIRECTORY_REPORT_ROOM = 'W',

@@ -27,7 +27,8 @@ struct node_shard_info {
 struct node_group_info {
     uint64_t term, log_first, log_last;
     struct node_id leader;
-    bool settled; /* as the node table wants it, all caught up */
+    bool settled;  /* as the node table wants it, all caught up */
+    bool planning; /* of the directory: the planner has further moves */
     size_t n;
     struct {
         struct node_id node;

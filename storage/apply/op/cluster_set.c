@@ -19,7 +19,8 @@ static enum err cluster_set_prepare(struct op_context *ox, const void *request, 
         return ERR_INVAL;
     }
     p->changed = level != p->cluster.level || replicas != p->cluster.replicas;
-    p->cluster = (struct dir_cluster){.level = level, .replicas = replicas};
+    p->cluster.level = level;
+    p->cluster.replicas = replicas;
     return OK;
 }
 

@@ -41,6 +41,7 @@ static enum err shard_run(struct read_context *rc, const ProtobufCMessage *reque
     answer.log_first = g.log_first;
     answer.log_last = g.log_last;
     answer.settled = g.settled;
+    answer.planning = g.planning;
     TRY(fill_servers(rc, &g, &answer));
     return pb_pack(&answer.base, meta);
 }

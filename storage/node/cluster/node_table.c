@@ -8,12 +8,15 @@
 #include "proto/base/log.h"
 #include "proto/base/mem.h"
 #include "proto/base/minmax.h"
+#include "storage/directory/plans.h"
 
-#define ARENA_BYTES ((size_t)4 << 20)
+#define ARENA_BYTES ((size_t)16 << 20)
 
 struct content {
     size_t n;
     struct dir_cluster cluster;
+    struct node_table_standbys standbys;
+    struct node_table_plan plans[SHARDS_MAX + 1];
     struct node_table_row rows[DIR_NODES_ROWS_MAX]; /* compared as a whole: what is not used is zero */
 };
 
@@ -119,11 +122,27 @@ static void pins_take(const struct node_common *n, const struct dir_pins *from, 
     }
 }
 
+static void plans_take(const struct dir_plans *from, struct content *out)
+{
+    for (size_t i = 0; i < from->n; i++) {
+        const Pb__ShardPlan *r = from->rows[i];
+        struct node_table_plan *to = &out->plans[r->shard];
+        *to = (struct node_table_plan){
+            .n = (uint32_t)r->n_nodes, .reason = r->reason, .leader = r->leader, .load_moved_ms = r->load_moved_ms};
+        memcpy(to->nodes, r->nodes, r->n_nodes * sizeof(to->nodes[0]));
+        if (r->n_standbys > 0) {
+            out->standbys.n = r->n_standbys;
+            memcpy(out->standbys.nodes, r->standbys, r->n_standbys * sizeof(r->standbys[0]));
+        }
+    }
+}
+
 static enum err rows_read(const struct node_common *n, struct store *s, struct arena *arena, struct content *out,
                           struct node_table_pin *out_pins)
 {
     struct dir_nodes rows;
     struct dir_pins pins;
+    struct dir_plans plans;
     memset(out, 0, sizeof(*out));
     TRY(dir_nodes_get(s, arena, &rows));
     TRY(rows_take(&rows, out->rows));
@@ -131,6 +150,8 @@ static enum err rows_read(const struct node_common *n, struct store *s, struct a
     TRY(dir_cluster_get(s, arena, &out->cluster));
     TRY(dir_pins_get(s, arena, &pins));
     pins_take(n, &pins, out_pins);
+    TRY(dir_plans_get(s, arena, &plans));
+    plans_take(&plans, out);
     return OK;
 }
 
@@ -149,6 +170,10 @@ static bool is_news(const struct node_table *t)
     const struct content *a = &t->fresh;
     const struct content *b = &t->now;
     return a->n != b->n || a->cluster.level != b->cluster.level || a->cluster.replicas != b->cluster.replicas ||
+           a->cluster.balance_stopped != b->cluster.balance_stopped ||
+           a->cluster.directory_replicas != b->cluster.directory_replicas ||
+           memcmp(&a->standbys, &b->standbys, sizeof(a->standbys)) != 0 ||
+           memcmp(a->plans, b->plans, node_n_shards(t->node) * sizeof(a->plans[0])) != 0 ||
            memcmp(a->rows, b->rows, a->n * sizeof(a->rows[0])) != 0 ||
            memcmp(t->fresh_pins, t->pins, pins_bytes(t)) != 0;
 }
@@ -240,6 +265,14 @@ void node_table_pins(struct node_table *t, struct node_table_pin *out)
 {
     pthread_mutex_lock(&t->lock);
     memcpy(out, t->pins, pins_bytes(t));
+    pthread_mutex_unlock(&t->lock);
+}
+
+void node_table_plans(struct node_table *t, struct node_table_plan *out, struct node_table_standbys *out_standbys)
+{
+    pthread_mutex_lock(&t->lock);
+    memcpy(out, t->now.plans, node_n_shards(t->node) * sizeof(*out));
+    *out_standbys = t->now.standbys;
     pthread_mutex_unlock(&t->lock);
 }
 

@@ -36,6 +36,21 @@ struct node_table_pin {
     uint64_t leader;
 };
 
+/* Where the planner wants a shard (ShardPlan); all zero: it has no plan. */
+struct node_table_plan {
+    uint64_t nodes[DIR_REPLICAS_MAX];
+    uint32_t n;
+    uint32_t reason; /* a MoveReason */
+    uint64_t leader;
+    uint64_t load_moved_ms;
+};
+
+/* Of the directory's plan. */
+struct node_table_standbys {
+    uint64_t nodes[DIR_DIRECTORY_REPLICAS_MAX];
+    size_t n;
+};
+
 /* Of a zone or host: equal for equal names, and 0 for the empty one. */
 uint64_t node_table_name_hash(const char *name);
 
@@ -59,6 +74,8 @@ struct dir_cluster node_table_cluster(struct node_table *t);
 uint8_t node_table_level(struct node_table *t);
 /* Copies what is known of all shards, from the directory on. `out` has room for SHARDS_MAX + 1. */
 void node_table_pins(struct node_table *t, struct node_table_pin *out);
+/* The same for their plans. */
+void node_table_plans(struct node_table *t, struct node_table_plan *out, struct node_table_standbys *out_standbys);
 /* Another number after each change. */
 uint64_t node_table_generation(struct node_table *t);
 

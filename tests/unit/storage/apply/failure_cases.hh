@@ -7,6 +7,7 @@
 
 #include "proto/rpc/level.h"
 #include "proto/schema/guard.pb-c.h"
+#include "proto/schema/placement.pb-c.h"
 #include "proto/schema/queue_admin.pb-c.h"
 #include "storage/apply/mover.h"
 #include "storage/apply/op.h"
@@ -765,6 +766,16 @@ inline std::vector<Entry> directory_entries()
     pin.leader = 0;
     pin.unpin = true;
     e.push_back({METHOD_SHARD_SET, pack(pin), 0, ""});
+    Pb__ShardPlan plan = PB__SHARD_PLAN__INIT;
+    Pb__ShardPlan *plans[] = {&plan};
+    Pb__OpPlacementSet placement = PB__OP_PLACEMENT_SET__INIT;
+    plan.shard = 7;
+    plan.nodes = pinned;
+    plan.n_nodes = 1;
+    placement.plans = plans;
+    placement.n_plans = 1;
+    placement.stop = PB__NODE_MARK__MARK_ON;
+    e.push_back({METHOD_PLACEMENT_SET, pack(placement), 0, ""});
     return e;
 }
 
