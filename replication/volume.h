@@ -117,6 +117,13 @@ MUST_CHECK enum err volume_change(struct volume *v, struct shard_id shard, const
  * OK also when the replica is empty already. ERR_NOTFOUND. ERR_LOCKED: a leader was heard lately, the log has an entry
  * of a later term, or something is under way. ERR_FULL, ERR_NOMEM: try later. The rows are deleted in steps. */
 MUST_CHECK enum err volume_replica_empty(struct volume *v, struct shard_id shard, uint64_t term);
+/* One step towards a log that goes on above `index`, with the state as it is. The other voters become standbys, one
+ * with each call. The sole voter then commits the skipped indexes alone, as entries that do nothing and that its log
+ * has dropped. The standbys catch up by a copy, and the caller gives them their votes back.
+ * OK: the log is above `index`. ERR_LOCKED: call again. ERR_NOT_LEADER, ERR_INVAL, ERR_FULL, ERR_NOMEM. */
+MUST_CHECK enum err volume_skip(struct volume *v, struct shard_id shard, uint64_t index);
+/* While it is on, all groups keep as little of their logs as one that is alone. */
+void volume_keep_logs_short(struct volume *v, bool on);
 struct volume_status {
     uint64_t term;
     struct node_id leader; /* 0 = nobody known */

@@ -28,6 +28,8 @@ enum plant {
     PLANT_QUEUE_UNSETTLED,   /* a DSN is taken without a look at its notices */
     PLANT_QUEUE_UNINDEXED,   /* parcels that arrive with their account get no index rows */
     PLANT_QUEUE_BODY_GONE,   /* a message and its body go while some of its parcels still wait */
+    PLANT_RESTORE_SERVES,    /* a shard serves as soon as its own rows are restored */
+    PLANT_RESTORE_UNSETTLED, /* a restore leaves accounts that were moving as each shard has them */
     PLANT_MARKS_UNSEEN,      /* an outcome is chosen without a look at the marks */
     PLANT_PART_UNASKED,      /* a part is woken though its recipient was refused */
     PLANT_HANDOFF_UNTOLD,    /* a copy that another shard has refused goes without a notice */

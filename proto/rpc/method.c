@@ -11,6 +11,7 @@
 #include "proto/schema/queue_admin.pb-c.h"
 #include "proto/schema/read.pb-c.h"
 #include "proto/schema/report.pb-c.h"
+#include "proto/schema/restore.pb-c.h"
 #include "proto/schema/script.pb-c.h"
 #include "proto/schema/session.pb-c.h"
 #include "proto/schema/setting.pb-c.h"

@@ -72,7 +72,8 @@
     X(TRACE_DROP, trace_drop, 117, OpTraceDrop, NONE)                                                                  \
     X(DMARC_COUNT, dmarc_count, 118, OpDmarcCount, NONE)                                                               \
     X(REPORT_DONE, report_done, 119, OpReportDone, NONE)                                                               \
-    X(GUARD_REMEMBER, guard_remember, 120, OpGuardRemember, NONE)
+    X(GUARD_REMEMBER, guard_remember, 120, OpGuardRemember, NONE)                                                      \
+    X(RESTORE, restore, 124, OpRestore, RESULT(restore))
 
 #define METHOD_READ_LIST(X)                                                                                            \
     X(RESOLVE, resolve, 128, ReadResolve, ReadResolveResult)                                                           \

@@ -115,6 +115,7 @@ static bool is_shard_table(uint8_t table)
     case SHARD_ARRIVALS:
     case SHARD_KEPT:
     case SHARD_KEPT_TOTAL:
+    case SHARD_RESTORE:
     case SHARD_MOVES:
     case SHARD_PURGE:
     case SHARD_REMOVED:

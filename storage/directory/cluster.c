@@ -35,6 +35,7 @@ enum err dir_cluster_unpack(struct slice value, struct arena *a, struct dir_clus
     }
     out->directory_replicas = row->directory_replicas;
     out->balance_stopped = row->balance_stopped;
+    out->restoring = row->restoring;
     if (!dir_replicas_valid(out->replicas) || out->directory_replicas > DIR_DIRECTORY_REPLICAS_MAX) {
         return ERR_CORRUPT;
     }
@@ -58,6 +59,7 @@ enum err dir_cluster_put(const struct store *s, const struct dir_cluster *c)
     row.replicas = c->replicas;
     row.directory_replicas = c->directory_replicas;
     row.balance_stopped = c->balance_stopped;
+    row.restoring = c->restoring;
     dir_key(&k, s, DIRECTORY_CLUSTER);
     return message_put(s, &k, &row.base);
 }

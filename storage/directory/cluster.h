@@ -19,6 +19,7 @@ struct dir_cluster {
     uint32_t replicas;           /* of a shard that is not pinned */
     uint32_t directory_replicas; /* 0: DIR_DIRECTORY_REPLICAS_MAX */
     bool balance_stopped;
+    bool restoring; /* a backup is being restored: the cluster serves nobody */
 };
 
 /* The defaults when nothing was ever set. ERR_CORRUPT. */

@@ -35,6 +35,7 @@ enum shard_table {
     SHARD_ARRIVALS = 'i',      /* account(8) */
     SHARD_KEPT = 'k',          /* ms(8) account(8): the account has kept rows of that time */
     SHARD_KEPT_TOTAL = 'K',    /* one row */
+    SHARD_RESTORE = 'L',       /* one row */
     SHARD_MOVES = 'o',         /* account(8) */
     SHARD_PURGE = 'p',         /* account(8) mailbox(4) */
     SHARD_PARTS = 'P',         /* index(8) shard(4) piece(2) */
