@@ -156,6 +156,7 @@ struct group {
     uint64_t term;   /* latest seen */
     uint64_t leader; /* node, 0 = unknown */
     uint64_t applied;
+    uint64_t bytes;       /* volume_replica_bytes */
     uint64_t last_commit; /* the store's number of the last commit that the group was in */
 
     /* --- the volume's lists --- */

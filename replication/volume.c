@@ -369,6 +369,11 @@ uint64_t volume_applied(struct volume *v, struct shard_id shard)
     return read_atomic(v, shard, offsetof(struct group, applied));
 }
 
+uint64_t volume_replica_bytes(struct volume *v, struct shard_id shard)
+{
+    return read_atomic(v, shard, offsetof(struct group, bytes));
+}
+
 uint64_t volume_term(struct volume *v, struct shard_id shard)
 {
     return read_atomic(v, shard, offsetof(struct group, term));

@@ -47,10 +47,12 @@ struct volume_config {
     uint64_t log_bytes_max;     /* default 64 MiB; bodies of retained entries count */
     uint64_t dead_retention_ms; /* undelete window; 0 = delete dead bodies as soon as the log allows */
     uint64_t reserve_bytes;     /* disk watermark; 0 = none */
-    uint64_t log_age_ms;        /* older entries go though there is room; 0 = none. Groups of several servers */
-    /* The same for groups of one server, whose log serves nobody else (0: as above). */
+    uint64_t log_age_ms;        /* older entries go though there is room; 0 = none */
+    /* The same for groups of one server, whose log serves only backups (0: as above). They know no age. */
     uint64_t sole_entries_max;
     uint64_t sole_bytes_max;
+    bool sole_until_backup;    /* these two count only until a backup has copied the replica, and age counts too */
+    bool keeps_shard_0;        /* the node needs its stale replica of shard 0, also when a copy lacks room beside it */
     unsigned election_ms;      /* 0: 1,000; the timeouts lie between it and its double */
     unsigned heartbeat_ms;     /* 0: 200 */
     uint64_t copy_bytes_per_s; /* sent of all copies together (copy.h); 0 = no bound */
@@ -169,6 +171,10 @@ bool volume_leads(struct volume *v, struct shard_id shard, uint64_t *out_term);
 MUST_CHECK enum err volume_snapshot(struct volume *v, struct shard_id shard, struct kv_txn **out);
 /* Key prefix (5 bytes: replica number, 'S') of the shard's state, and of its bodies. ERR_NOTFOUND. */
 MUST_CHECK enum err volume_state_prefix(struct volume *v, struct shard_id shard, uint8_t out_prefix[5]);
+/* About what this node's replica takes in the store, without its log and the dead bodies that the log keeps. 0: there
+ * is none. A replica that an older program, a restore or a copy has written is counted in the background, at some
+ * gigabytes a second: until then the number is too small. */
+uint64_t volume_replica_bytes(struct volume *v, struct shard_id shard);
 struct volume_stats {
     uint64_t turns, commits, entries, body_bytes, full_refusals;
     uint64_t commit_us_total;
@@ -176,6 +182,9 @@ struct volume_stats {
     uint64_t messages, messages_dropped; /* from peers */
     uint64_t copy_bytes;                 /* sent of copies */
     uint64_t elections;                  /* begun here because no leader was heard */
+    uint64_t catch_up_bytes;             /* sent from logs to followers that were behind */
+    uint64_t log_bytes;                  /* that logs and their dead bodies take; given back when room is short */
+    bool logs_cut;                       /* room is short: logs are shorter than their limits allow */
 };
 void volume_stats(const struct volume *v, struct volume_stats *out);
 

@@ -36,6 +36,9 @@ struct config {
     uint64_t storage_dedupe_ms;
     uint64_t storage_flush_delay_ms;
     uint64_t storage_copy_bytes_per_s;
+    uint64_t storage_log_ms;
+    uint64_t storage_log_bytes;
+    uint64_t storage_log_entries;
     uint64_t storage_sole_log_bytes;
     uint64_t storage_backup_age_max_ms;
     bool storage_text_index;

@@ -56,10 +56,17 @@ const struct config_key config_keys[] = {
     BYTES("storage.copy_rate", storage_copy_bytes_per_s, "64 MiB", 256 * KIB, 64 * GIB,
           "Most bytes a second that this node sends of copies of its replicas: to new nodes, to nodes that were away "
           "for too long, and to backups, all together."),
-    BYTES("storage.sole_log", storage_sole_log_bytes, "4 MiB", MIB, 64 * GIB,
-          "How much of each shard's log a node without other nodes keeps: this many bytes, bodies included, and one "
-          "entry for every 16 KiB of them. An incremental backup needs the log since the last backup. Deleted mail "
-          "takes space until its log entry is gone."),
+    MS("storage.log_retention", storage_log_ms, "24 h", SECOND, 365 * DAY,
+       "How long each shard's log is kept while the disk has room. A node that was away for less catches up without a "
+       "copy, and an incremental backup needs the log since the last backup. Deleted mail stays on the disk until its "
+       "log entry is gone."),
+    BYTES("storage.log_size", storage_log_bytes, "0", 0, 64 * TIB,
+          "Most bytes of each shard's log, the bodies of its entries included. 0: no bound."),
+    NUM("storage.log_entries", storage_log_entries, "500000000", 16, 500000000, "Most entries of each shard's log."),
+    BYTES("storage.sole_log", storage_sole_log_bytes, "0", 0, 64 * GIB,
+          "How much of each shard's log a node without other nodes keeps, whatever its age: this many bytes (at least "
+          "1 MiB), bodies included, and one entry for every 16 KiB of them. 0: 4 MiB until the shard's first backup, "
+          "and from then on as much as a cluster keeps."),
     MS("storage.undelete_retention", storage_undelete_ms, "0 s", 0, 3650 * DAY,
        "How long expunged messages are kept for `pillarbox ctl account undelete`, and removed accounts for `pillarbox "
        "ctl user restore`; quotas do not count them. 0: nothing "

@@ -15,6 +15,7 @@ enum plant {
     PLANT_EARLY_ACK,         /* entries are acknowledged to the leader before the commit that makes them durable */
     PLANT_EARLY_APPLY,       /* entries are applied in a commit before the one that writes them to the log */
     PLANT_DEDUPE_LOST,       /* a copy of a replica leaves the dedupe records out */
+    PLANT_RESUME_BLIND,      /* a copy that is resumed misses rows that were overwritten meanwhile */
     PLANT_UID_UNROLLED,      /* UIDs come from a counter in memory that an aborted transaction does not roll back */
     PLANT_LEASE_DRIFT,       /* a lease lasts as long as if all clocks ran at the same rate */
     PLANT_LEASE_KEPT,        /* a lease goes on after a transfer of the leadership has begun */

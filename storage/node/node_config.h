@@ -29,7 +29,10 @@ struct node_config {
     uint64_t history_ms;            /* how long traces of mail that leaves are kept, */
     uint64_t history_bytes;         /* and how much of them in each shard */
     uint64_t copy_bytes_per_s;      /* sent of copies of replicas, all together; 0 = no bound */
-    uint64_t sole_log_bytes;        /* of a shard whose only server this is: how much of the log stays; default 4 MiB */
+    uint64_t log_ms;                /* how long a shard's log is kept, */
+    uint64_t log_bytes;             /* how much of it, */
+    uint64_t log_entries;           /* and how many entries; 0 = no bound */
+    uint64_t sole_log_bytes;        /* of a shard whose only server this is; 0 = 4 MiB until its first backup */
     bool text_index;                /* the node keeps a full-text index, in <data_dir>/text.mdb */
     uint32_t flush_delay_ms;
     uint64_t dedupe_ms;           /* 15 minutes */
