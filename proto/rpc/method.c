@@ -2,6 +2,7 @@
 
 #include <stddef.h>
 
+#include "proto/schema/growth.pb-c.h"
 #include "proto/schema/guard.pb-c.h"
 #include "proto/schema/metadata.pb-c.h"
 #include "proto/schema/op.pb-c.h"

@@ -64,6 +64,10 @@
     X(ARRIVE_KEEP, arrive_keep, 100, OpArriveKeep, RESULT(arrive_keep))                                                \
     X(ARRIVE_ROWS, arrive_rows, 101, OpArriveRows, NONE)                                                               \
     X(ARRIVE_END, arrive_end, 102, OpArriveEnd, NONE)                                                                  \
+    X(SHARD_ADD, shard_add, 104, OpShardAdd, RESULT(shard_add))                                                        \
+    X(SHARD_FOUND, shard_found, 105, OpShardFound, NONE)                                                               \
+    X(SPLIT_START, split_start, 106, OpSplitStart, RESULT(split_start))                                                \
+    X(SPLIT_SET, split_set, 107, OpSplitSet, NONE)                                                                     \
     X(SEND, send, 112, OpSend, RESULT(send))                                                                           \
     X(QUEUE_BEGIN, queue_begin, 113, OpQueueBegin, RESULT(queue_begin))                                                \
     X(QUEUE_REPORT, queue_report, 114, OpQueueReport, RESULT(queue_report))                                            \
@@ -97,6 +101,8 @@
     X(SCRIPT, script, 152, ReadScript, ReadScriptResult)                                                               \
     X(MARKS, marks, 154, ReadMarks, ReadMarksResult)                                                                   \
     X(METADATA, metadata, 155, ReadMetadata, ReadMetadataResult)                                                       \
+    X(GROWTH, growth, 158, ReadGrowth, ReadGrowthResult)                                                               \
+    X(SHARD_SIZE, shard_size, 157, ReadShardSize, ReadShardSizeResult)                                                 \
     X(ACCOUNTS, accounts, 156, ReadAccounts, ReadAccountsResult)                                                       \
     X(SELECT, select, 160, ReadSelect, ReadSelectResult)                                                               \
     X(SYNC, sync, 161, ReadSync, ReadSyncResult)                                                                       \

@@ -1,5 +1,6 @@
 #include "storage/apply/dir_op.h"
 
+#include "proto/base/minmax.h"
 #include "storage/directory/renamed.h"
 #include "storage/directory/settings.h"
 
@@ -14,15 +15,33 @@ enum err dir_op_name(struct op_context *ox, const char *name, struct dir_name *o
     return OK;
 }
 
-enum err dir_op_check_shards(uint32_t shard, uint32_t shards)
+enum err dir_op_assigner_init(struct op_context *ox, uint32_t shard, uint32_t shards, struct dir_op_assigner *out)
 {
-    if (shards > DIR_SHARDS_MAX || shard > DIR_SHARDS_MAX) {
+    if (shards > op_shards_max(ox) || shard > op_shards_max(ox)) {
         return ERR_LIMIT;
     }
     if ((shard == 0 && shards == 0) || (shards != 0 && shard > shards)) {
         return ERR_INVAL;
     }
-    return OK;
+    TRY(dir_cluster_get(&ox->store, ox->arena, &out->cluster));
+    if (out->cluster.shards != 0 && u32_max(shard, shards) > out->cluster.shards) {
+        return ERR_INVAL;
+    }
+    out->shard = shard;
+    out->shards = shards;
+    return dir_counts_get(&ox->store, ox->head.level, &out->counts);
+}
+
+enum err dir_op_assign(struct op_context *ox, struct dir_op_assigner *by, const struct dir_name *n,
+                       struct dir_account *out)
+{
+    *out = (struct dir_account){.account = {by->counts.next_account++}, .shard = {by->shard}};
+    if (by->shard == 0) {
+        TRY(dir_counts_fewest(&ox->store, &by->counts, by->shards, &by->cluster.growth, &out->shard));
+    }
+    ox->changed = true;
+    TRY(dir_counts_inc(&ox->store, &by->counts, out->shard));
+    return dir_account_put(&ox->store, n, out);
 }
 
 enum err dir_op_check_free(struct op_context *ox, const struct dir_name *n)
@@ -40,12 +59,9 @@ enum err dir_op_check_free(struct op_context *ox, const struct dir_name *n)
 }
 
 enum err dir_op_name_del(struct op_context *ox, const struct dir_name *n, const struct dir_account *a,
-                         struct dir_config *io_config)
+                         struct dir_counts *io_counts)
 {
-    if (a->shard.v > io_config->shards || io_config->counts[a->shard.v] == 0) {
-        return ERR_CORRUPT;
-    }
-    io_config->counts[a->shard.v]--;
+    TRY(dir_counts_dec(&ox->store, io_counts, a->shard));
     TRY(dir_alias_del(&ox->store, n)); /* its forward */
     TRY(dir_account_del(&ox->store, n));
     TRY(dir_renamed_del(&ox->store, a->account));

@@ -3,7 +3,8 @@
 #define STORAGE_APPLY_DIR_OP_H
 
 #include "storage/apply/op.h"
-#include "storage/directory/directory.h"
+#include "storage/directory/cluster.h"
+#include "storage/directory/counts.h"
 
 #ifdef __cplusplus
 extern "C" {
@@ -11,13 +12,26 @@ extern "C" {
 
 /* Parses a name and sees that its domain is ours: ERR_INVAL, ERR_NOTFOUND. */
 MUST_CHECK enum err dir_op_name(struct op_context *ox, const char *name, struct dir_name *out);
+
+/* What gives new accounts their ids and shards. */
+struct dir_op_assigner {
+    uint32_t shard; /* the one that is asked for; 0: one of 1..shards */
+    uint32_t shards;
+    struct dir_counts counts;
+    struct dir_cluster cluster;
+};
 /* ERR_INVAL, ERR_LIMIT. */
-MUST_CHECK enum err dir_op_check_shards(uint32_t shard, uint32_t shards);
+MUST_CHECK enum err dir_op_assigner_init(struct op_context *ox, uint32_t shard, uint32_t shards,
+                                         struct dir_op_assigner *out);
+/* Gives the name the next account id. The caller stores the counts. */
+MUST_CHECK enum err dir_op_assign(struct op_context *ox, struct dir_op_assigner *by, const struct dir_name *n,
+                                  struct dir_account *out);
+
 /* Nothing has the name yet: ERR_EXISTS. */
 MUST_CHECK enum err dir_op_check_free(struct op_context *ox, const struct dir_name *n);
-/* Deletes a user's name, forward and settings. The caller stores the config, which then counts one account less. */
+/* Deletes a user's name, forward and settings. The caller stores the counts, which then have one account less. */
 MUST_CHECK enum err dir_op_name_del(struct op_context *ox, const struct dir_name *n, const struct dir_account *a,
-                                    struct dir_config *io_config);
+                                    struct dir_counts *io_counts);
 
 #ifdef __cplusplus
 }

@@ -166,6 +166,11 @@ static inline int64_t op_now_s(const struct op_context *ox)
 {
     return (int64_t)(ox->head.entry_ms / 1000);
 }
+/* The highest number that a shard can have at the entry's level. */
+static inline uint32_t op_shards_max(const struct op_context *ox)
+{
+    return ox->head.level >= LEVEL_GROWTH ? SHARDS_MAX : SHARDS_FIRST_MAX;
+}
 /* Packs a set as the bytes of a result field (arena memory). */
 MUST_CHECK enum err op_pack_uids(struct op_context *ox, const struct uidset *set, ProtobufCBinaryData *out);
 

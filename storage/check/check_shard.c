@@ -4,6 +4,7 @@
 #include "storage/apply/staging.h"
 #include "storage/check/check_internal.h"
 #include "storage/directory/cluster.h"
+#include "storage/directory/counts.h"
 #include "storage/directory/directory.h"
 #include "storage/directory/nodes.h"
 #include "storage/directory/plans.h"
@@ -203,8 +204,8 @@ static enum err arrival_row_check(void *ctx, const struct key *prefix, struct sl
 
 struct directory_walk {
     struct check_run *run;
-    struct dir_config config;
-    uint32_t counts[DIR_SHARDS_MAX + 1];
+    struct dir_counts stored;
+    uint32_t counts[SHARDS_MAX + 1];
 };
 
 static enum err name_row(void *ctx, const struct key *prefix, struct slice rest, struct slice value)
@@ -215,12 +216,12 @@ static enum err name_row(void *ctx, const struct key *prefix, struct slice rest,
     uint8_t seq;
     bool exists = false;
     if (dir_key_split(DIRECTORY_NAMES, rest, &name, &seq) != OK || dir_account_decode(value, &account) != OK ||
-        account.shard.v == 0 || account.shard.v > DIR_SHARDS_MAX) {
+        account.shard.v == 0 || account.shard.v > SHARDS_MAX) {
         check_report_row(d->run, prefix, rest, "a directory name that cannot be read");
         return OK;
     }
     d->counts[account.shard.v]++;
-    if (account.account.v >= d->config.next_account) {
+    if (account.account.v >= d->stored.next_account) {
         check_report_row(d->run, prefix, rest, "an account id above the counter");
     }
     TRY(dir_domain_exists(&d->run->store, name.domain, &exists));
@@ -298,7 +299,7 @@ static enum err check_directory(struct check_run *r)
     struct key k;
     struct directory_walk d = {.run = r};
     bool readable;
-    TRY(check_found(dir_config_get(&r->store, &d.config), &readable));
+    TRY(check_found(dir_counts_get(&r->store, LEVEL_FIRST, &d.stored), &readable));
     if (!readable) {
         dir_key(&k, &r->store, DIRECTORY_CONFIG);
         check_report(r, &k, "the directory's counters cannot be read");
@@ -308,7 +309,9 @@ static enum err check_directory(struct check_run *r)
     TRY(check_walk(r, &k, &d, name_row));
     dir_key(&k, &r->store, DIRECTORY_ALIASES);
     TRY(check_walk(r, &k, &d, alias_row));
-    if (memcmp(d.counts, d.config.counts, sizeof(d.counts)) != 0) {
+    bool agree;
+    TRY(dir_counts_agree(&r->store, &d.stored, d.counts, &agree));
+    if (!agree) {
         dir_key(&k, &r->store, DIRECTORY_CONFIG);
         check_report(r, &k, "the counts of accounts by shard are wrong");
     }

@@ -3,6 +3,8 @@
 #include "proto/base/scope.h"
 #include "storage/mailbox/pb.h"
 
+#define GROWTH_ARENA_BYTES ((size_t)1 << 20)
+
 bool dir_replicas_valid(size_t n)
 {
     return n % 2 == 1 && n <= DIR_REPLICAS_MAX;
@@ -39,7 +41,9 @@ enum err dir_cluster_unpack(struct slice value, struct arena *a, struct dir_clus
     if (!dir_replicas_valid(out->replicas) || out->directory_replicas > DIR_DIRECTORY_REPLICAS_MAX) {
         return ERR_CORRUPT;
     }
-    return OK;
+    out->shards = row->shards;
+    out->first_shards = row->first_shards;
+    return dir_growth_unpack(pb_slice(row->growth), row->shards, a, &out->growth);
 }
 
 enum err dir_cluster_get(const struct store *s, struct arena *a, struct dir_cluster *out)
@@ -60,6 +64,12 @@ enum err dir_cluster_put(const struct store *s, const struct dir_cluster *c)
     row.directory_replicas = c->directory_replicas;
     row.balance_stopped = c->balance_stopped;
     row.restoring = c->restoring;
+    row.shards = c->shards;
+    row.first_shards = c->first_shards;
+    struct slice growth;
+    SCOPED_ARENA(arena, GROWTH_ARENA_BYTES);
+    TRY(dir_growth_pack(&c->growth, c->shards, &arena, &growth));
+    row.growth = pb_bytes(growth);
     dir_key(&k, s, DIRECTORY_CLUSTER);
     return message_put(s, &k, &row.base);
 }
@@ -106,15 +116,33 @@ enum err dir_pin_del(const struct store *s, struct shard_id shard)
     return store_del_any(s, &k);
 }
 
+/* The room doubles whenever the number of rows is a power of two. */
+static enum err pins_make_room(struct arena *a, struct dir_pins *pins)
+{
+    if ((pins->n & (pins->n - 1)) != 0) {
+        return OK;
+    }
+    Pb__ShardRow **rows = arena_calloc(a, 2 * pins->n + 1, sizeof(*rows));
+    if (rows == NULL) {
+        return ERR_NOMEM;
+    }
+    for (size_t i = 0; i < pins->n; i++) {
+        rows[i] = pins->rows[i];
+    }
+    pins->rows = rows;
+    return OK;
+}
+
 static enum err pins_load(struct scan *sc, struct arena *a, struct dir_pins *out)
 {
     struct slice rest;
     struct slice value;
     enum err e;
     while ((e = scan_next(sc, &rest, &value)) == OK) {
-        if (rest.n != 4 || out->n > DIR_SHARDS_MAX) {
+        if (rest.n != 4 || out->n > SHARDS_MAX) {
             return ERR_CORRUPT;
         }
+        TRY(pins_make_room(a, out));
         TRY(pin_unpack((struct shard_id){get_be32(rest.p)}, value, a, &out->rows[out->n]));
         out->n++;
     }
@@ -125,10 +153,7 @@ enum err dir_pins_get(const struct store *s, struct arena *a, struct dir_pins *o
 {
     struct key k;
     out->n = 0;
-    out->rows = arena_calloc(a, DIR_SHARDS_MAX + 1, sizeof(*out->rows));
-    if (out->rows == NULL) {
-        return ERR_NOMEM;
-    }
+    out->rows = NULL;
     SCOPED(scan_close) struct scan sc = {.c = NULL};
     dir_key(&k, s, DIRECTORY_PINS);
     TRY(scan_open(&sc, s, &k));

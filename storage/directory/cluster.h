@@ -6,6 +6,7 @@
 #include "proto/rpc/level.h"
 #include "proto/schema/read.pb-c.h"
 #include "storage/directory/directory.h"
+#include "storage/directory/growth.h"
 
 #ifdef __cplusplus
 extern "C" {
@@ -19,7 +20,10 @@ struct dir_cluster {
     uint32_t replicas;           /* of a shard that is not pinned */
     uint32_t directory_replicas; /* 0: DIR_DIRECTORY_REPLICAS_MAX */
     bool balance_stopped;
-    bool restoring; /* a backup is being restored: the cluster serves nobody */
+    bool restoring;        /* a backup is being restored: the cluster serves nobody */
+    uint32_t shards;       /* account shards that serve; 0: none was ever added, and node.id has the number */
+    uint32_t first_shards; /* how many the cluster began with; 0 likewise */
+    struct dir_growth growth;
 };
 
 /* The defaults when nothing was ever set. ERR_CORRUPT. */

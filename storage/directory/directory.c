@@ -3,7 +3,6 @@
 #include "proto/base/scope.h"
 
 #define DIR_VERSION 1
-#define CONFIG_HEAD_BYTES 16
 #define ACCOUNT_VALUE_BYTES 12
 
 void dir_key(struct key *k, const struct store *s, enum directory_table table)
@@ -201,64 +200,4 @@ enum err dir_name_taken(const struct store *s, const struct dir_name *n, bool *o
     TRY(e);
     *out = true;
     return OK;
-}
-
-/* --- counters --- */
-
-enum err dir_config_get(const struct store *s, struct dir_config *out)
-{
-    struct key k;
-    struct slice v;
-    memset(out, 0, sizeof(*out));
-    out->next_account = 1;
-    dir_key(&k, s, DIRECTORY_CONFIG);
-    enum err e = store_get(s, &k, &v);
-    if (e != OK) {
-        return store_optional(e);
-    }
-    if (v.n < CONFIG_HEAD_BYTES || get_le32(v.p) != DIR_VERSION) {
-        return ERR_CORRUPT;
-    }
-    uint32_t shards = get_le32(v.p + 4);
-    if (shards > DIR_SHARDS_MAX || v.n != CONFIG_HEAD_BYTES + (size_t)shards * 4) {
-        return ERR_CORRUPT;
-    }
-    out->shards = shards;
-    out->next_account = get_le64(v.p + 8);
-    for (uint32_t i = 1; i <= shards; i++) {
-        out->counts[i] = get_le32(v.p + CONFIG_HEAD_BYTES + (size_t)(i - 1) * 4);
-    }
-    return OK;
-}
-
-enum err dir_config_put(const struct store *s, const struct dir_config *c)
-{
-    struct key k;
-    uint8_t *p;
-    dir_key(&k, s, DIRECTORY_CONFIG);
-    TRY(kv_reserve(s->t, key_slice(&k), CONFIG_HEAD_BYTES + (size_t)c->shards * 4, &p));
-    put_le32(p, DIR_VERSION);
-    put_le32(p + 4, c->shards);
-    put_le64(p + 8, c->next_account);
-    for (uint32_t i = 1; i <= c->shards; i++) {
-        put_le32(p + CONFIG_HEAD_BYTES + (size_t)(i - 1) * 4, c->counts[i]);
-    }
-    return OK;
-}
-
-struct dir_account dir_config_assign(struct dir_config *c, uint32_t shard, uint32_t shards)
-{
-    if (shard == 0) {
-        shard = 1;
-        for (uint32_t i = 2; i <= shards; i++) {
-            if (c->counts[i] < c->counts[shard]) {
-                shard = i;
-            }
-        }
-    }
-    ASSERT(shard > 0 && shard <= DIR_SHARDS_MAX);
-    c->shards = shard > c->shards ? shard : c->shards;
-    c->counts[shard]++;
-    struct dir_account a = {.account = {c->next_account++}, .shard = {shard}};
-    return a;
 }

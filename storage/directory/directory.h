@@ -16,10 +16,11 @@ extern "C" {
 #define DIR_LOCAL_BYTES_MAX 128
 #define DIR_ADDRESS_BYTES_MAX 320
 #define DIR_TARGETS_MAX 100
-#define DIR_SHARDS_MAX 1000
 
 enum directory_table {
     DIRECTORY_CONFIG = 'c',
+    DIRECTORY_COUNTS = 'C',
+    DIRECTORY_BY_COUNT = 'O',
     DIRECTORY_DOMAINS = 'd',
     DIRECTORY_ALIASES = 'l',
     DIRECTORY_NAMES = 'n',
@@ -67,12 +68,6 @@ struct dir_account {
     struct shard_id shard;
 };
 
-struct dir_config {
-    uint64_t next_account;
-    uint32_t shards;                     /* counts[1..shards] are in use */
-    uint32_t counts[DIR_SHARDS_MAX + 1]; /* accounts by shard; 0 is unused */
-};
-
 MUST_CHECK enum err dir_domain_exists(const struct store *s, struct slice domain, bool *out);
 /* Is there none at all? */
 MUST_CHECK enum err dir_domains_empty(const struct store *s, bool *out);
@@ -99,13 +94,6 @@ MUST_CHECK enum err dir_alias_get(const struct store *s, const struct dir_name *
 MUST_CHECK enum err dir_alias_put(const struct store *s, const struct dir_name *n, const struct dir_targets *t);
 /* Nothing happens when there is none. */
 MUST_CHECK enum err dir_alias_del(const struct store *s, const struct dir_name *n);
-
-/* An empty one when there is none yet. */
-MUST_CHECK enum err dir_config_get(const struct store *s, struct dir_config *out);
-MUST_CHECK enum err dir_config_put(const struct store *s, const struct dir_config *c);
-/* The next account id, on the shard asked for or (0) the one with the fewest accounts of 1..shards. The caller checked
- * the numbers. */
-struct dir_account dir_config_assign(struct dir_config *c, uint32_t shard, uint32_t shards);
 
 /* Key builders for walks. */
 void dir_key(struct key *k, const struct store *s, enum directory_table table);

@@ -3,28 +3,26 @@
 
 struct plan {
     struct dir_name name;
-    struct dir_config config;
+    struct dir_op_assigner assigner;
 };
 
 static enum err dir_account_add_prepare(struct op_context *ox, const void *request, void *plan)
 {
     const Pb__OpDirAccountAdd *req = request;
     struct plan *p = plan;
-    TRY(dir_op_check_shards(req->shard, req->shards));
+    TRY(dir_op_assigner_init(ox, req->shard, req->shards, &p->assigner));
     TRY(dir_op_name(ox, req->name, &p->name));
-    TRY(dir_op_check_free(ox, &p->name));
-    return dir_config_get(&ox->store, &p->config);
+    return dir_op_check_free(ox, &p->name);
 }
 
 static enum err dir_account_add_commit(struct op_context *ox, const void *request, void *plan, struct buf *result)
 {
-    const Pb__OpDirAccountAdd *req = request;
     struct plan *p = plan;
     Pb__OpDirAccountAddResult answer = PB__OP_DIR_ACCOUNT_ADD_RESULT__INIT;
-    struct dir_account a = dir_config_assign(&p->config, req->shard, req->shards);
-    ox->changed = true;
-    TRY(dir_account_put(&ox->store, &p->name, &a));
-    TRY(dir_config_put(&ox->store, &p->config));
+    struct dir_account a;
+    (void)request;
+    TRY(dir_op_assign(ox, &p->assigner, &p->name, &a));
+    TRY(dir_counts_put(&ox->store, &p->assigner.counts));
     answer.account = a.account.v;
     answer.shard = a.shard.v;
     return pb_pack(&answer.base, result);

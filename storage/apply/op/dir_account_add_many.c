@@ -6,7 +6,7 @@
 
 struct plan {
     struct dir_name *names;
-    struct dir_config config;
+    struct dir_op_assigner assigner;
 };
 
 static enum err check_one(struct op_context *ox, const char *text, struct dir_name *out)
@@ -31,24 +31,21 @@ static enum err dir_account_add_many_prepare(struct op_context *ox, const void *
     if (p->names == NULL) {
         return ERR_NOMEM;
     }
-    TRY(dir_op_check_shards(0, req->shards));
+    TRY(dir_op_assigner_init(ox, 0, req->shards, &p->assigner));
     for (size_t i = 0; i < req->n_names; i++) {
         TRY(check_one(ox, req->names[i], &p->names[i]));
     }
-    return dir_config_get(&ox->store, &p->config);
+    return OK;
 }
 
 /* If a name stands in the list twice, the second one finds the account of the first. */
-static enum err add_one(struct op_context *ox, struct plan *p, uint32_t shards, const struct dir_name *n,
-                        struct dir_account *out)
+static enum err add_one(struct op_context *ox, struct plan *p, const struct dir_name *n, struct dir_account *out)
 {
     enum err e = dir_account_get(&ox->store, n, out);
     if (e != ERR_NOTFOUND) {
         return e;
     }
-    *out = dir_config_assign(&p->config, 0, shards);
-    ox->changed = true;
-    return dir_account_put(&ox->store, n, out);
+    return dir_op_assign(ox, &p->assigner, n, out);
 }
 
 static enum err dir_account_add_many_commit(struct op_context *ox, const void *request, void *plan, struct buf *result)
@@ -63,7 +60,7 @@ static enum err dir_account_add_many_commit(struct op_context *ox, const void *r
     }
     for (size_t i = 0; i < req->n_names; i++) {
         struct dir_account a;
-        TRY(add_one(ox, p, req->shards, &p->names[i], &a));
+        TRY(add_one(ox, p, &p->names[i], &a));
         pb__op_dir_account_add_result__init(&rows[i]);
         rows[i].account = a.account.v;
         rows[i].shard = a.shard.v;
@@ -71,7 +68,7 @@ static enum err dir_account_add_many_commit(struct op_context *ox, const void *r
     }
     answer.n_accounts = req->n_names;
     if (ox->changed) {
-        TRY(dir_config_put(&ox->store, &p->config));
+        TRY(dir_counts_put(&ox->store, &p->assigner.counts));
     }
     return pb_pack(&answer.base, result);
 }

@@ -6,7 +6,7 @@
 struct plan {
     struct dir_name name;
     struct dir_account account;
-    struct dir_config config;
+    struct dir_counts counts;
     bool moves;
 };
 
@@ -14,7 +14,7 @@ static enum err dir_account_move_prepare(struct op_context *ox, const void *requ
 {
     const Pb__OpDirAccountMove *req = request;
     struct plan *p = plan;
-    if (req->to == 0 || req->to > DIR_SHARDS_MAX || req->from == 0) {
+    if (req->to == 0 || req->to > op_shards_max(ox) || req->from == 0) {
         return ERR_INVAL;
     }
     TRY(dir_name_parse(ox->arena, slice_str(req->name), &p->name));
@@ -22,30 +22,24 @@ static enum err dir_account_move_prepare(struct op_context *ox, const void *requ
     enum err e = dir_account_get(&ox->store, &p->name, &p->account);
     TRY(store_optional(e));
     p->moves = e == OK && p->account.account.v == req->account && p->account.shard.v == req->from;
-    return dir_config_get(&ox->store, &p->config);
+    return dir_counts_get(&ox->store, ox->head.level, &p->counts);
 }
 
 static enum err dir_account_move_commit(struct op_context *ox, const void *request, void *plan, struct buf *result)
 {
     const Pb__OpDirAccountMove *req = request;
     struct plan *p = plan;
-    struct dir_config *c = &p->config;
+    struct dir_counts *c = &p->counts;
     (void)result;
     if (!p->moves) {
         return OK;
     }
-    if (req->from > c->shards || c->counts[req->from] == 0) {
-        return ERR_CORRUPT;
-    }
-    c->counts[req->from]--;
-    if (req->to > c->shards) {
-        c->shards = req->to;
-    }
-    c->counts[req->to]++;
+    TRY(dir_counts_dec(&ox->store, c, p->account.shard));
+    TRY(dir_counts_inc(&ox->store, c, (struct shard_id){req->to}));
     p->account.shard.v = req->to;
     ox->changed = true;
     TRY(dir_account_put(&ox->store, &p->name, &p->account));
-    return dir_config_put(&ox->store, c);
+    return dir_counts_put(&ox->store, c);
 }
 
 STORAGE_OP(dir_account_move) = {

@@ -5,7 +5,7 @@
 struct plan {
     struct dir_name name;
     struct dir_account account;
-    struct dir_config config;
+    struct dir_counts counts;
 };
 
 static enum err dir_account_remove_prepare(struct op_context *ox, const void *request, void *plan)
@@ -14,7 +14,7 @@ static enum err dir_account_remove_prepare(struct op_context *ox, const void *re
     struct plan *p = plan;
     TRY(dir_op_name(ox, req->name, &p->name));
     TRY(dir_account_get(&ox->store, &p->name, &p->account));
-    return dir_config_get(&ox->store, &p->config);
+    return dir_counts_get(&ox->store, ox->head.level, &p->counts);
 }
 
 static enum err dir_account_remove_commit(struct op_context *ox, const void *request, void *plan, struct buf *result)
@@ -23,8 +23,8 @@ static enum err dir_account_remove_commit(struct op_context *ox, const void *req
     (void)request;
     (void)result;
     ox->changed = true;
-    TRY(dir_op_name_del(ox, &p->name, &p->account, &p->config));
-    return dir_config_put(&ox->store, &p->config);
+    TRY(dir_op_name_del(ox, &p->name, &p->account, &p->counts));
+    return dir_counts_put(&ox->store, &p->counts);
 }
 
 STORAGE_OP(dir_account_remove) = {

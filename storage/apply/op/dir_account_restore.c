@@ -6,7 +6,7 @@
 
 struct plan {
     struct dir_name name;
-    struct dir_config config;
+    struct dir_counts counts;
     bool named;
 };
 
@@ -16,9 +16,9 @@ static enum err dir_account_restore_prepare(struct op_context *ox, const void *r
     struct plan *p = plan;
     struct dir_account there = {.account = {0}};
     TRY(dir_op_name(ox, req->name, &p->name));
-    TRY(dir_config_get(&ox->store, &p->config));
-    if (req->account == 0 || req->account >= p->config.next_account || req->shard == 0 ||
-        req->shard > p->config.shards) {
+    TRY(dir_counts_get(&ox->store, ox->head.level, &p->counts));
+    if (req->account == 0 || req->account >= p->counts.next_account || req->shard == 0 ||
+        req->shard > p->counts.shards) {
         return ERR_INVAL;
     }
     TRY(store_optional(dir_account_get(&ox->store, &p->name, &there)));
@@ -29,7 +29,7 @@ static enum err dir_account_restore_prepare(struct op_context *ox, const void *r
     return dir_op_check_free(ox, &p->name);
 }
 
-static enum err earlier_name_del(struct op_context *ox, struct account_id account, struct dir_config *config)
+static enum err earlier_name_del(struct op_context *ox, struct account_id account, struct dir_counts *counts)
 {
     struct dir_name name;
     struct dir_account named;
@@ -38,7 +38,7 @@ static enum err earlier_name_del(struct op_context *ox, struct account_id accoun
         return store_optional(e);
     }
     TRY(store_required(dir_account_get(&ox->store, &name, &named)));
-    return dir_op_name_del(ox, &name, &named, config);
+    return dir_op_name_del(ox, &name, &named, counts);
 }
 
 static enum err dir_account_restore_commit(struct op_context *ox, const void *request, void *plan, struct buf *result)
@@ -49,10 +49,10 @@ static enum err dir_account_restore_commit(struct op_context *ox, const void *re
     (void)result;
     ox->changed = true;
     if (!p->named) {
-        TRY(earlier_name_del(ox, a.account, &p->config));
-        p->config.counts[req->shard]++;
+        TRY(earlier_name_del(ox, a.account, &p->counts));
+        TRY(dir_counts_inc(&ox->store, &p->counts, a.shard));
         TRY(dir_account_put(&ox->store, &p->name, &a));
-        TRY(dir_config_put(&ox->store, &p->config));
+        TRY(dir_counts_put(&ox->store, &p->counts));
     }
     return dir_renamed_put(&ox->store, a.account, &p->name);
 }

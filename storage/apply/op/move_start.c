@@ -4,8 +4,6 @@
 #include "storage/apply/op.h"
 #include "storage/mailbox/moving.h"
 
-#define TO_MAX 1000 /* as DIR_SHARDS_MAX */
-
 struct plan {
     struct op_account *account;
     bool moving;
@@ -35,7 +33,7 @@ static enum err move_start_prepare(struct op_context *ox, const void *request, v
 {
     const Pb__OpMoveStart *req = request;
     struct plan *p = plan;
-    if (req->to == 0 || req->to > TO_MAX || req->to == ox->head.shard.v || ox->head.shard.v == 0) {
+    if (req->to == 0 || req->to > op_shards_max(ox) || req->to == ox->head.shard.v || ox->head.shard.v == 0) {
         return ERR_INVAL;
     }
     TRY(op_own_account(ox, req->account, &p->account));

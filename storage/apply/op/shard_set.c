@@ -58,7 +58,7 @@ static enum err shard_set_prepare(struct op_context *ox, const void *request, vo
     const Pb__OpShardSet *req = request;
     struct dir_nodes table;
     struct plan *p = plan;
-    if (req->shard > DIR_SHARDS_MAX) {
+    if (req->shard > op_shards_max(ox)) {
         return ERR_INVAL;
     }
     TRY(dir_nodes_get(&ox->store, ox->arena, &table));

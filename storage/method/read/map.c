@@ -43,6 +43,8 @@ static enum err read_directory(struct read_context *rc, const struct store *s, s
     pb__cluster_row__init(&out->cluster);
     out->cluster.level = cluster.level;
     out->cluster.replicas = cluster.replicas;
+    out->cluster.shards = cluster.shards;
+    out->cluster.first_shards = cluster.first_shards;
     return OK;
 }
 

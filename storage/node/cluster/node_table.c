@@ -148,6 +148,7 @@ static enum err rows_read(const struct node_common *n, struct store *s, struct a
     TRY(rows_take(&rows, out->rows));
     out->n = rows.n;
     TRY(dir_cluster_get(s, arena, &out->cluster));
+    node_shards_grow(n, out->cluster.shards);
     TRY(dir_pins_get(s, arena, &pins));
     pins_take(n, &pins, out_pins);
     TRY(dir_plans_get(s, arena, &plans));
@@ -170,6 +171,8 @@ static bool is_news(const struct node_table *t)
     const struct content *a = &t->fresh;
     const struct content *b = &t->now;
     return a->n != b->n || a->cluster.level != b->cluster.level || a->cluster.replicas != b->cluster.replicas ||
+           a->cluster.shards != b->cluster.shards ||
+           memcmp(&a->cluster.growth, &b->cluster.growth, sizeof(a->cluster.growth)) != 0 ||
            a->cluster.balance_stopped != b->cluster.balance_stopped ||
            a->cluster.directory_replicas != b->cluster.directory_replicas ||
            memcmp(&a->standbys, &b->standbys, sizeof(a->standbys)) != 0 ||

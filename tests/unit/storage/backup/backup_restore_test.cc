@@ -346,7 +346,9 @@ TEST(BackupRestore, WhatALaterVersionWroteIsRefused)
         if (!in_log) {
             struct kv_txn *t = nullptr;
             struct store s;
-            const struct dir_cluster later = {LEVEL_NOW + 1, 3};
+            struct dir_cluster later = {};
+            later.level = LEVEL_NOW + 1;
+            later.replicas = 3;
             ASSERT_EQ(OK, kv_begin(src.s.kv, true, &t));
             s.t = t;
             memcpy(s.prefix, src.s.prefix, 5);

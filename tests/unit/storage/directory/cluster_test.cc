@@ -118,7 +118,7 @@ TEST_F(Cluster, a_shard_is_pinned_to_members_an_odd_number_of_them)
     EXPECT_EQ(ERR_INVAL, pin(7, {2, 3}));
     EXPECT_EQ(ERR_INVAL, pin(7, {2, 3, 3}));
     EXPECT_EQ(ERR_INVAL, pin(7, {2, 3, 4, 2, 3, 4, 2}));
-    EXPECT_EQ(ERR_INVAL, pin(DIR_SHARDS_MAX + 1, {2}));
+    EXPECT_EQ(ERR_INVAL, pin(SHARDS_MAX + 1, {2}));
     EXPECT_EQ(ERR_NOTFOUND, pin(7, {2, 3, 5})) << "nobody has claimed it";
     EXPECT_EQ(ERR_NOTFOUND, pin(7, {2, 3, 9}));
     EXPECT_EQ(ERR_NOTFOUND, pin(7, {}, 9));
