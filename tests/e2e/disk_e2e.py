@@ -5,6 +5,7 @@ The full disk is a small tmpfs in a mount namespace of this process alone. Where
 skipped, and says so.
 """
 
+import json
 import os
 import random
 import resource
@@ -38,6 +39,24 @@ class Disk(case.ServerCase):
                     return code
             c.send(octets + b".\r\n")
             return c.reply()[0]
+
+
+class EnlargedDisk(SmallDisk, Disk):
+    settings = {"storage.map_size": "0"}
+    disk_bytes = 100 << 20
+
+    def bound(self):
+        return json.loads(self.server.ctl("status", "--json").stdout)["map_bytes"]
+
+    def test_the_store_may_be_as_large_as_its_disk_is_at_the_time(self):
+        self.assertEqual(self.bound(), self.disk_bytes)
+        subprocess.run(["mount", "-o", "remount,size=900G", self.server.data], check=True)
+        self.assertEqual(self.bound(), 900 << 30)
+        subprocess.run(["mount", "-o", "remount,size=3072G", self.server.data], check=True)
+        self.server.kill9()
+        self.server.restart()
+        self.assertEqual(self.bound(), 3 << 40)
+        self.assertEqual(self.deliver_code(mail.dense(0, MESSAGE_BYTES)), 250)
 
 
 class FullDisk(SmallDisk, Disk):

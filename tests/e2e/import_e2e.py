@@ -272,18 +272,23 @@ class Panels(Import):
 
 
 class Many(Import):
-    settings = {"storage.shards": "16"}
+    settings = {"storage.shards": "64"}
     count = int(os.environ.get("PB_IMPORT_USERS", "10000"))
 
     def start(self, *argv):
-        return subprocess.Popen([self.server.program, "ctl", "--data", self.server.data, "account", *argv], stdout=subprocess.PIPE, text=True)
+        return subprocess.Popen([self.server.program, "ctl", "--data", self.server.data, *argv], stdout=subprocess.PIPE, text=True)
+
+    def calls(self):
+        return sum(int(n) for n in re.findall(r"^pillarbox_rpc_requests_total\S* (\d+)", self.server.get("/metrics")[1], re.M))
 
     def timed(self, what, *argv):
-        begun = time.monotonic()
+        """The calls are by shard, so there are far fewer than users."""
+        begun, calls = time.monotonic(), self.calls()
         with self.start(*argv) as ctl:
             out = ctl.stdout.read()
             _, status, usage = os.wait4(ctl.pid, 0)
         self.assertEqual(status, 0)
+        self.assertLess(self.calls() - calls, self.count // 10)
         print(f"{self.count} users, {what}: {time.monotonic() - begun:.1f} s, {usage.ru_maxrss >> 10} MiB", file=sys.stderr)
         return out
 
@@ -297,9 +302,12 @@ class Many(Import):
     def test_import_second_run_and_export(self):
         d = self.domain("many.test")
         path = self.file(d, self.count)
-        self.assertEqual(json.loads(self.timed("import", "import", path, "--json"))["users_added"], self.count)
-        self.assertEqual(json.loads(self.timed("second run", "import", path, "--json"))["users_unchanged"], self.count)
-        self.assertEqual(self.timed("export", "export", "--domain", d).count("{SSHA256}"), self.count)
+        self.assertEqual(json.loads(self.timed("import", "account", "import", path, "--json"))["users_added"], self.count)
+        self.assertEqual(json.loads(self.timed("second run", "account", "import", path, "--json"))["users_unchanged"], self.count)
+        self.assertEqual(self.timed("export", "account", "export", "--domain", d).count("{SSHA256}"), self.count)
+        usage = json.loads(self.timed("usage", "user", "usage", d, "--json"))
+        self.assertEqual([u["quota_bytes"] for u in usage["users"]], [usage["users"][0]["quota_bytes"]] * self.count)
+        self.assertGreaterEqual(usage["users"][0]["quota_bytes"], 10**9)
         self.assertEqual(self.server.logs().count(f'@{d}","before":"","after":"scheme=SSHA256'), self.count)
         for i in (0, self.count // 2, self.count - 1):
             self.assertTrue(self.session(f"u{i}@{d}", str(i)))
@@ -308,7 +316,7 @@ class Many(Import):
         for attempt in range(5):  # until the kill falls between the two writes of a batch, as it nearly always does
             d = self.domain(f"killed{attempt}.test")
             path = self.file(d, 1600)
-            with self.start("import", path) as ctl:
+            with self.start("account", "import", path) as ctl:
                 self.until(lambda: f'@{d}"' in self.server.logs(), "no user is made")
                 ctl.kill()
             reserved = len(self.server.ctl("user", "list", d).stdout.splitlines()) - len(self.exported(d)[0])

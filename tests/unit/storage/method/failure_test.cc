@@ -269,6 +269,12 @@ class MethodFailure : public ::testing::Test
         Pb__ReadAccount account = PB__READ_ACCOUNT__INIT;
         account.account = kAlice;
         add(METHOD_ACCOUNT, ask(&s, METHOD_ACCOUNT, account));
+        uint64_t ids[] = {kAlice, 999};
+        Pb__ReadAccounts accounts = PB__READ_ACCOUNTS__INIT;
+        accounts.accounts = ids;
+        accounts.n_accounts = 2;
+        accounts.credentials = true;
+        add(METHOD_ACCOUNTS, ask(&s, METHOD_ACCOUNTS, accounts));
         Pb__ReadMailboxes list = PB__READ_MAILBOXES__INIT;
         list.account = kAlice;
         add(METHOD_MAILBOXES, ask(&s, METHOD_MAILBOXES, list));
