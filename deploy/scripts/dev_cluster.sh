@@ -3,7 +3,7 @@
 # address (127.0.0.11, .12, ...), and frontends on 127.0.0.1, with mutual TLS between them.
 #
 #   dev_cluster.sh start [--nodes 3] [--frontends 2] [--users N] [--insecure-auth] [--dir DIR] [--flush-delay-ms N]
-#                        [--net 127.0.0] [--port-base 2000] [--shards 64] [--set key=value]...
+#                        [--net 127.0.0] [--port-base 2000] [--shards 64] [--replicas 5] [--set key=value]...
 #   dev_cluster.sh stop | status [--json]
 #   dev_cluster.sh add-node                     (one more storage node)
 #   dev_cluster.sh kill N | start-node N | pause N | resume N | cut N [in|out] | heal N     (storage node N)
@@ -23,7 +23,7 @@ set -euo pipefail
 root=$(cd "$(dirname "$0")/../.." && pwd)
 dir=${PILLARBOX_DEV_DIR:-./pillarbox-cluster}
 unset PILLARBOX_DEV_DIR # the program would warn of it
-nodes=3 frontends=2 users=0 insecure=false flush_delay=0 net=127.0.0 base=2000 shards=64 json=false
+nodes=3 frontends=2 users=0 insecure=false flush_delay=0 net=127.0.0 base=2000 shards=64 replicas=5 json=false
 settings=()
 domain=example.test
 
@@ -38,7 +38,7 @@ shift
 arguments=()
 while [ $# -gt 0 ]; do
   case $1 in
-    --nodes | --frontends | --users | --dir | --flush-delay-ms | --net | --port-base | --shards | --set)
+    --nodes | --frontends | --users | --dir | --flush-delay-ms | --net | --port-base | --shards | --replicas | --set)
       [ -n "${2:-}" ] || die "$1 needs a value"
       case $1 in
         --nodes) nodes=$2 ;;
@@ -49,6 +49,7 @@ while [ $# -gt 0 ]; do
         --net) net=$2 ;;
         --port-base) base=$2 ;;
         --shards) shards=$2 ;;
+        --replicas) replicas=$2 ;;
         --set) settings+=("$2") ;;
       esac
       shift 2
@@ -62,6 +63,7 @@ while [ $# -gt 0 ]; do
   esac
 done
 case "$nodes$frontends$users$flush_delay$base$shards" in *[!0-9]*) die "numbers are expected" ;; esac
+case $replicas in 1 | 3 | 5) ;; *) die "--replicas takes 1, 3 or 5" ;; esac
 case $net in 127.*.*) ;; *) die "--net must be three numbers below 127, e.g. 127.0.1" ;; esac
 
 # --- what lies in the folder ---
@@ -69,13 +71,16 @@ case $net in 127.*.*) ;; *) die "--net must be three numbers below 127, e.g. 127
 bin=${PB_BIN:-$root/build/release/program/pillarbox}
 node_dir() { echo "$dir/node-$1"; }
 front_dir() { echo "$dir/frontend-$1"; }
-node_host() { echo "$net.$((10 + $1))"; }
+node_host() { # .11 to .250; further nodes go on with the next second number
+  local b=${net#*.}
+  echo "127.$(((${b%.*} + ($1 - 1) / 240) % 256)).${net##*.}.$((11 + ($1 - 1) % 240))"
+}
 front_port() { echo $((base + ($1 - 1) * 1000 + $2)); }
 
 remember() {
   {
-    printf 'nodes=%s frontends=%s insecure=%s flush_delay=%s net=%s base=%s shards=%s\n' \
-      "$nodes" "$frontends" "$insecure" "$flush_delay" "$net" "$base" "$shards"
+    printf 'nodes=%s frontends=%s insecure=%s flush_delay=%s net=%s base=%s shards=%s replicas=%s\n' \
+      "$nodes" "$frontends" "$insecure" "$flush_delay" "$net" "$base" "$shards" "$replicas"
     printf 'bin=%q\n' "$bin"
     printf 'settings=('
     [ ${#settings[@]} -eq 0 ] || printf '%q ' "${settings[@]}"
@@ -145,9 +150,9 @@ mail_args() { # mail_args N: the name and the ports of frontend N
   # PB_BIN may be a version that has no such key.
   case $("$bin" config) in *managesieve*) echo --set "managesieve.listen=127.0.0.1:$(front_port "$1" 419)" ;; esac
 }
-seeds() {
+seeds() { # the first nodes; they name the others
   local i out=""
-  for ((i = 1; i <= nodes; i++)); do out+="tcp://$(node_host "$i"):$((base + 100)),"; done
+  for ((i = 1; i <= nodes && i <= 7; i++)); do out+="tcp://$(node_host "$i"):$((base + 100)),"; done
   echo "${out%,}"
 }
 
@@ -207,6 +212,7 @@ peer_address() { echo "tcp://$(node_host "$1"):$((base + 102))"; }
 member() { [ -f "$(node_dir "$1")/data/node.id" ]; }
 
 founded() { [ "$(metric "$1" pillarbox_shards_led)" -eq $((shards + 1)) ]; }
+takes_many_nodes() { grep -qE '^level (9|[1-9][0-9])$' "$(node_dir 1)/data/node.id"; } # a new cluster's level rises within seconds
 
 # Makes node N a member: of a cluster of its own if it is the first, else by asking the others.
 join() {
@@ -216,9 +222,11 @@ join() {
     "$bin" ctl cluster init --data "$(node_dir "$n")/data" --shards "$shards" >/dev/null
     : >"$dir/founded"
     until_true 30 founded "$n" || die "node $n does not serve; see $(node_dir "$n")/log"
+    [ "$replicas" = 5 ] || until_true 30 ctl cluster replicas "$replicas" 2>/dev/null || die "the number of replicas cannot be set"
   elif [ -f "$dir/node-$n/joined" ]; then
     ctl node add --replace "$(peer_address "$n")" >/dev/null # its data directory was emptied
   else
+    if [ "$n" -gt 16 ]; then until_true 30 takes_many_nodes || true; fi # else `node add` says why it refuses
     ctl node add "$(peer_address "$n")" >/dev/null
   fi
   until_true 30 member "$n" || die "node $n did not become a member; see $(node_dir "$n")/log"
@@ -227,28 +235,27 @@ join() {
 
 # --- looking ---
 
-metric() { # metric N NAME: of storage node N, 0 when it does not answer
-  local value=""
+metrics() { # metrics N: of storage node N, nothing when it does not answer
   {
     exec 3<>"/dev/tcp/$(node_host "$1")/$((base + 81))" && printf 'GET /metrics HTTP/1.0\r\n\r\n' >&3
-    value=$(timeout 3 sed -n "s/^$2 //p" <&3) || true # `read` would take a byte at a time
+    timeout 3 cat <&3 || true
     exec 3>&-
   } 2>/dev/null
-  echo "${value:-0}"
 }
+metric() { metrics "$1" | awk -v name="$2" '$1 == name { value = $2 } END { print value + 0 }' || true; } # metric N NAME
 running() { pid_in "$(node_dir "$1")" >/dev/null; }
 paused() { grep -q '^State:.*T' "/proc/$(cat "$(node_dir "$1")/pid")/status" 2>/dev/null; }
 # Whether every shard is led and each group is what it should be, on the nodes that run.
 settled() {
-  local i led=0 good=0 voters=0
+  local i voters=$((nodes % 2 == 1 ? nodes : nodes - 1))
+  if [ "$voters" -gt "$replicas" ]; then voters=$replicas; fi
   for ((i = 1; i <= nodes; i++)); do
-    running "$i" && ! paused "$i" || continue
-    led=$((led + $(metric "$i" pillarbox_shards_led)))
-    good=$((good + $(metric "$i" pillarbox_shards_settled)))
-    voters=$((voters + $(metric "$i" pillarbox_shards_voters)))
-  done
-  [ "$led" -eq $((shards + 1)) ] && [ "$good" -eq $((shards + 1)) ] &&
-    [ "$voters" -eq $(((shards + 1) * (nodes % 2 == 1 ? nodes : nodes - 1))) ]
+    if running "$i" && ! paused "$i"; then metrics "$i"; fi
+  done | awk -v voters="$voters" '
+    $1 == "pillarbox_shards" && $2 > shards { shards = $2 }
+    { sum[$1] += $2 }
+    END { exit !(shards > 0 && sum["pillarbox_shards_led"] == shards && sum["pillarbox_shards_settled"] == shards &&
+                 sum["pillarbox_shards_voters"] >= shards * voters) }'
 }
 front_ready() { pid_in "$(front_dir "$1")" >/dev/null && http 127.0.0.1 "$(front_port "$1" 80)" /readyz; }
 
@@ -342,7 +349,7 @@ start() {
     until_true 60 front_ready "$i" || die "frontend $i is not ready; see $(front_dir "$i")/log"
   done
   say "replicas"
-  until_true 120 settled || die "the shards are not replicated yet; see ctl cluster status and $dir/node-*/log"
+  until_true $((120 + 10 * nodes)) settled || die "the shards are not replicated yet; see ctl cluster status and $dir/node-*/log"
   status
 }
 
