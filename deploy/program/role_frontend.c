@@ -92,7 +92,8 @@ static enum err listeners_of_key(struct frontend *f, const char *name, const cha
         return OK;
     }
     if (listeners_add(f, list, kind) != OK) {
-        return EXPLAIN(why, ERR_LIMIT, "%s: too many addresses", key);
+        return EXPLAIN(why, ERR_LIMIT, "%s: too many addresses: a frontend may have %d, of %d bytes together", key,
+                       LISTENERS_MAX, TEXT_BYTES_MAX);
     }
     return OK;
 }

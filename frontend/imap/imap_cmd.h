@@ -48,6 +48,7 @@ struct imap_cmd {
     /* Not NULL: with its literals the command may be IMAP_LARGE_BYTES longer than others. A literal beyond that is
      * answered NO with this response code. */
     const char *too_large;
+    const char *limits; /* the text for ERR_LIMIT, which names the limits that the command can meet; may be NULL */
     /* After the command's name: takes everything up to the end. */
     bool (*parse)(struct imap_cursor *c, struct imap_command *cmd);
     /* OK: the tagged reply is cmd->reply (by default "OK <name> completed"). Otherwise it is made from the error and

@@ -27,6 +27,9 @@ void imap_dispatch_bad(struct imap_session *s, struct slice tag, const char *rea
 static void reply_error(struct imap_session *s, struct imap_command *cmd, enum err e)
 {
     struct imap_error text = imap_error_of(e, cmd->about);
+    if (e == ERR_LIMIT && cmd->descriptor->limits != NULL) {
+        text.text = cmd->descriptor->limits;
+    }
     (void)imap_no(cmd, text.code, text.text);
     if (strcmp(text.code, "SERVERBUG") == 0) {
         log_error("imap.command", "a command failed", LOG_STR("command", cmd->descriptor->name),

@@ -21,6 +21,14 @@ struct imap_error {
     const char *text;
 };
 
+/* For imap_cmd.limits. */
+#define IMAP_LIMITS_FOLDERS "A limit was exceeded: 12000 folders, 24000 subscriptions, 16 levels, 255 octets a level"
+#define IMAP_LIMITS_KEYWORDS "A limit was exceeded: 1024 keywords a mailbox, 255 octets each, 64000 together"
+#define IMAP_LIMITS_LIST "A limit was exceeded: the time for matching patterns; use fewer or simpler ones"
+#define IMAP_LIMITS_SEARCH                                                                                             \
+    "A limit was exceeded: 0.9 seconds for one message, or the size of the search; use fewer keys"
+#define IMAP_LIMITS_SELECT "A limit was exceeded: 4 million separate ranges of UIDs in a mailbox"
+
 /* e is not OK. Static strings. */
 struct imap_error imap_error_of(enum err e, enum imap_error_about about);
 

@@ -8,6 +8,7 @@
 #include <sys/statvfs.h>
 #include <unistd.h>
 
+#include "proto/base/explain.h"
 #include "proto/base/rng.h"
 #include "proto/rpc/level.h"
 
@@ -226,15 +227,23 @@ static enum err first_identity(const char *path, const struct node_identity *id,
     return identity_add(path, id, why);
 }
 
-static struct node_identity fresh_identity(uint32_t shards)
+static enum err fresh_identity(uint32_t shards, struct node_identity *out, struct buf *why)
 {
-    return (struct node_identity){
-        .cluster = rng_u128(rng_system()), .node = {1}, .shards = shards, .level = LEVEL_FIRST};
+    if (shards > SHARDS_FIRST_MAX) {
+        return EXPLAIN(why, ERR_LIMIT,
+                       "a cluster begins with at most %d shards (storage.shards); `pillarbox ctl shard add` adds more, "
+                       "up to %d",
+                       SHARDS_FIRST_MAX, SHARDS_MAX);
+    }
+    *out =
+        (struct node_identity){.cluster = rng_u128(rng_system()), .node = {1}, .shards = shards, .level = LEVEL_FIRST};
+    return OK;
 }
 
 enum err node_dir_found(const char *path, uint32_t shards, struct node_identity *out, struct buf *why)
 {
-    struct node_identity id = fresh_identity(shards);
+    struct node_identity id;
+    TRY(fresh_identity(shards, &id, why));
     TRY(dir_make(path, why));
     if (dir_has(path, "node.id")) {
         return explain(why, ERR_EXISTS, path, "has a node.id already");
@@ -332,7 +341,8 @@ enum err node_dir_open(const char *path, uint32_t shards, struct node_identity *
 {
     TRY(dir_make(path, why));
     if (!dir_has(path, "node.id")) {
-        struct node_identity fresh = fresh_identity(shards);
+        struct node_identity fresh;
+        TRY(fresh_identity(shards, &fresh, why));
         TRY(first_identity(path, &fresh, why));
         *out = fresh;
         return OK;

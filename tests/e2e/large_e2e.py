@@ -62,7 +62,7 @@ class ManyFolders(case.ServerCase):
             self.ok(imap.create("/".join([f"more{n}"] * DEPTH)))
         for n in range((LIMIT - have) % DEPTH):
             self.ok(imap.create(f"last{n}"))
-        self.assertIn(b"[LIMIT]", imap.create("beyond")[1][0])
+        self.assertRegex(imap.create("beyond")[1][0], rb"\[LIMIT\].* 12000 folders")
         self.ok(imap.rename("top", "renamed"))
         moved = chain(CHAINS - 1).replace("top", "renamed")
         self.assertIn(b"MESSAGES 1", self.ok(imap.status(moved, "(MESSAGES)"))[0])

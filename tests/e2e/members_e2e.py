@@ -137,6 +137,18 @@ class Members(unittest.TestCase):
         self.assertEqual(a.identity()["cluster"], status["cluster"])
         self.eventually(lambda: a.identity().get("made") == "yes")
 
+    def test_no_cluster_is_made_with_more_shards_than_can_have_users(self):
+        a = self.node("a")
+        for shards in ("1001", "4096", "99999999999"):
+            refused = a.ctl("cluster", "init", "--shards", shards, check=False)
+            self.assertEqual(refused.returncode, 1)
+            self.assertIn("at most 1000 shards", refused.stderr)
+        a.start(**{"storage.shards": "1024"})
+        self.assertNotEqual(a.process.process.wait(30), 0)
+        self.assertIn("at most 1000 shards", a.process.log())
+        self.assertIsNone(a.identity())
+        a.process = None
+
     def test_the_founder_is_in_its_table_with_its_addresses(self):
         a = self.founder()
         self.assertEqual(a.status()["nodes"], [{"node": 1, "state": "member", "leads": 4, "peer": a.peer, "rpc": a.rpc, "events": a.events}])

@@ -102,7 +102,7 @@ int ctl_dkim_fail(const struct ctl_dkim *d, enum err e)
     } else if (e == ERR_EXISTS) {
         why = "another key has this selector (see `pillarbox ctl dkim list`)";
     } else if (e == ERR_LIMIT) {
-        why = "the domain has too many keys (see `pillarbox ctl dkim remove`)";
+        why = "the domain has too many keys, more than 64 KiB of them (see `pillarbox ctl dkim remove`)";
     }
     if (why == NULL) {
         return ctl_setting_fail(d->what, d->stored, e);

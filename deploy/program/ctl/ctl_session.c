@@ -34,5 +34,6 @@ enum err ctl_session_rows(struct ctl *c, struct shard_id shard, struct account_i
 
 int ctl_session_partial(const char *what)
 {
-    return ctl_fail_why(what, slice_str("there are more sessions than a node keeps in mind"), ERR_LIMIT);
+    return ctl_fail_why(what, slice_str("there are more sessions than a node keeps in mind, which is 64 MiB of them"),
+                        ERR_LIMIT);
 }

@@ -106,7 +106,8 @@ enum err ctl_setting_copy(struct ctl *c, const Pb__Setting *setting, const char 
 int ctl_setting_fail(const char *what, const char *name, enum err e)
 {
     if (e == ERR_LIMIT) {
-        fprintf(stderr, "pillarbox ctl: %s %s: it would be too large, or there would be too many\n", what, name);
+        fprintf(stderr, "pillarbox ctl: %s %s: the setting would have more than %d KiB\n", what, name,
+                DIR_SETTING_BYTES_MAX / 1024);
         return 1;
     }
     return ctl_level_fail(what, name, e);

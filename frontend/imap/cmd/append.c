@@ -234,6 +234,7 @@ IMAP_CMD(append) = {
     .capability = "APPENDLIMIT=", /* RFC 7889; the number is put there */
     .states = IMAP_STATES_LOGGED_IN,
     .flags = IMAP_CMD_STREAM,
+    .limits = IMAP_LIMITS_KEYWORDS,
     .parse = append_parse,
     .run = append_run,
 };

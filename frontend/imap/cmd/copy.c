@@ -99,6 +99,7 @@ IMAP_CMD(copy) = {
     .name = "COPY",
     .states = IMAP_STATE_SELECTED,
     .flags = IMAP_CMD_UID,
+    .limits = IMAP_LIMITS_KEYWORDS,
     .parse = imap_parse_copy,
     .run = copy_run,
 };

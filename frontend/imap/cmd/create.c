@@ -84,6 +84,7 @@ IMAP_CMD(create) = {
     .name = "CREATE",
     .capability = "CREATE-SPECIAL-USE",
     .states = IMAP_STATES_LOGGED_IN,
+    .limits = IMAP_LIMITS_FOLDERS,
     .parse = create_parse,
     .run = create_run,
 };

@@ -9,6 +9,7 @@ IMAP_CMD(examine) = {
     .name = "EXAMINE",
     .states = IMAP_STATES_LOGGED_IN,
     .flags = IMAP_CMD_NO_SYNC,
+    .limits = IMAP_LIMITS_SELECT,
     .parse = imap_parse_select,
     .run = examine_run,
 };

@@ -21,6 +21,7 @@ IMAP_CMD(list) = {
     .name = "LIST",
     .capability = "CHILDREN LIST-EXTENDED LIST-STATUS SPECIAL-USE",
     .states = IMAP_STATES_LOGGED_IN,
+    .limits = IMAP_LIMITS_LIST,
     .parse = list_parse,
     .run = list_run,
 };

@@ -19,6 +19,7 @@ static enum err lsub_run(struct imap_session *s, struct imap_command *cmd)
 IMAP_CMD(lsub) = {
     .name = "LSUB",
     .states = IMAP_STATES_LOGGED_IN,
+    .limits = IMAP_LIMITS_LIST,
     .parse = lsub_parse,
     .run = lsub_run,
 };

@@ -71,6 +71,7 @@ IMAP_CMD(move) = {
     .capability = "MOVE",
     .states = IMAP_STATE_SELECTED,
     .flags = IMAP_CMD_UID | IMAP_CMD_WRITE,
+    .limits = IMAP_LIMITS_KEYWORDS,
     .parse = imap_parse_copy,
     .run = move_run,
 };

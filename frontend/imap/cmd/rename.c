@@ -35,6 +35,7 @@ IMAP_CMD(rename) = {
     .name = "RENAME",
     .states = IMAP_STATES_LOGGED_IN,
     .flags = IMAP_CMD_LEAVES,
+    .limits = IMAP_LIMITS_FOLDERS,
     .parse = rename_parse,
     .run = rename_run,
 };

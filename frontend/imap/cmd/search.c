@@ -94,6 +94,7 @@ IMAP_CMD(search) = {
     .capability = "ESEARCH",
     .states = IMAP_STATE_SELECTED,
     .flags = IMAP_CMD_UID | IMAP_CMD_NO_EXPUNGE,
+    .limits = IMAP_LIMITS_SEARCH,
     .parse = search_parse,
     .run = search_run,
 };

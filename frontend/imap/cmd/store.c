@@ -244,6 +244,7 @@ IMAP_CMD(store) = {
     .capability = "CONDSTORE",
     .states = IMAP_STATE_SELECTED,
     .flags = IMAP_CMD_UID | IMAP_CMD_NO_EXPUNGE | IMAP_CMD_WRITE,
+    .limits = IMAP_LIMITS_KEYWORDS,
     .parse = store_parse,
     .run = store_run,
 };

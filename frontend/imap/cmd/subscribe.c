@@ -15,6 +15,7 @@ static enum err subscribe_run(struct imap_session *s, struct imap_command *cmd)
 IMAP_CMD(subscribe) = {
     .name = "SUBSCRIBE",
     .states = IMAP_STATES_LOGGED_IN,
+    .limits = IMAP_LIMITS_FOLDERS,
     .parse = imap_parse_mailbox_arg,
     .run = subscribe_run,
 };

@@ -203,7 +203,7 @@ static int account_move_start(struct ctl *c, const char *name, const char *to, b
     e = ctl_call(c, from, w.account, METHOD_MOVE_START, &op.base, NULL);
     if (e == ERR_EXISTS || e == ERR_LIMIT) {
         fprintf(stderr, "pillarbox ctl: account move %s: %s\n", name,
-                e == ERR_LIMIT ? "too many accounts leave that shard now; try again when some have"
+                e == ERR_LIMIT ? "too many accounts leave that shard now, 64; try again when some have"
                                : "it is moving already (see `pillarbox ctl account move --status`)");
         return 1;
     }

@@ -4,6 +4,7 @@
 #include "deploy/program/ctl/ctl_owner.h"
 #include "deploy/program/join/join.h"
 #include "proto/base/explain.h"
+#include "proto/base/minmax.h"
 #include "proto/base/scope.h"
 #include "storage/node/node_dir.h"
 
@@ -45,15 +46,14 @@ static int cluster_init_run(struct ctl *c, int argc, char **argv)
     uint64_t shards = c->default_shards;
     struct node_identity id;
     char hex[33];
-    if (argc != 0 || (shards_text != NULL && slice_u64(slice_str(shards_text), &shards) != OK) || shards == 0 ||
-        shards > SHARDS_FIRST_MAX) {
+    if (argc != 0 || (shards_text != NULL && slice_u64(slice_str(shards_text), &shards) != OK) || shards == 0) {
         return CTL_USAGE;
     }
     if (!may_found(c)) {
         return 1;
     }
     SCOPED_BUF(why, 4096);
-    enum err e = node_dir_found(c->data_dir, (uint32_t)shards, &id, &why);
+    enum err e = node_dir_found(c->data_dir, (uint32_t)u64_min(shards, UINT32_MAX), &id, &why);
     ctl_owner_keep(c->data_dir);
     if (e != OK) {
         struct slice w = buf_slice(&why);

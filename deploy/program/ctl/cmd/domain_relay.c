@@ -207,6 +207,9 @@ static int relaying_fail(const char *domain, enum err e)
     if (e == ERR_NOTFOUND) {
         return ctl_missing(VERB, domain, e, CTL_NO_SUCH_DOMAIN);
     }
+    if (e == ERR_LIMIT) {
+        return ctl_fail_why(VERB, slice_str("a domain's list may have about 4 MB of names"), e);
+    }
     if (e == ERR_PERM) { /* the reason was printed */
         return 1;
     }

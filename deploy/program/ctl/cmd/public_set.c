@@ -58,6 +58,9 @@ static int public_set_run(struct ctl *c, int argc, char **argv)
         return CTL_USAGE;
     }
     e = ctl_setting_change(c, PB__SETTING_KIND__SETTING_PUBLIC, PUBLIC_BY_OPERATOR, profile_edit, &ch);
+    if (e == ERR_LIMIT) {
+        return ctl_fail_why(VERB, slice_str("the name, the ports and the SPF terms may have 8 KiB together"), e);
+    }
     if (e != OK) {
         return ctl_setting_fail(VERB, "", e);
     }
