@@ -4,10 +4,11 @@
 
 #include "proto/base/assert.h"
 #include "proto/base/clock.h"
-#include "proto/base/cond.h"
 #include "proto/base/mem.h"
+#include "proto/base/minmax.h"
 
 #define INFLIGHT_DEFAULT 4096
+#define SLOTS_FIRST 8
 #define TICK_MS 10
 #define EXPIRE_BATCH 64
 
@@ -87,16 +88,21 @@ static void calls_fail(struct rpc_call **calls, uint32_t n, enum err status)
     }
 }
 
-static void outstanding_fail(struct rpc_client *c)
+static void calls_end(struct rpc_client *c, uint64_t until_ms, enum err status)
 {
     struct rpc_call *calls[EXPIRE_BATCH];
     uint32_t n;
     do {
         (void)pthread_mutex_lock(&c->mutex);
-        n = expired_collect(c, UINT64_MAX, calls);
+        n = expired_collect(c, until_ms, calls);
         (void)pthread_mutex_unlock(&c->mutex);
-        calls_fail(calls, n, ERR_CLOSED);
+        calls_fail(calls, n, status);
     } while (n > 0);
+}
+
+static void outstanding_fail(struct rpc_client *c)
+{
+    calls_end(c, UINT64_MAX, ERR_CLOSED);
 }
 
 /* The time at which a call with this deadline is checked. It lies on a grid, so that many different deadlines need
@@ -119,50 +125,12 @@ static uint64_t next_look_ms(const struct rpc_client *c)
     return next;
 }
 
-/* Waits until a call may have expired. slot_assign brings that forward for a call with an earlier deadline. */
-static void timer_wait(struct rpc_client *c)
+void client_expire(struct rpc_client *c, uint64_t now_ms)
 {
-    c->look_at_ms = next_look_ms(c);
-    for (uint64_t now = clock_mono_ms(clock_system()); !c->closing && now < c->look_at_ms;
-         now = clock_mono_ms(clock_system())) {
-        if (c->look_at_ms == UINT64_MAX) {
-            (void)pthread_cond_wait(&c->wake, &c->mutex);
-            continue;
-        }
-        cond_wait_ms(&c->wake, &c->mutex, c->look_at_ms - now);
-    }
-}
-
-static void *timer_main(void *arg)
-{
-    struct rpc_client *c = arg;
-    struct rpc_call *expired[EXPIRE_BATCH];
+    calls_end(c, now_ms, ERR_TIMEOUT);
     (void)pthread_mutex_lock(&c->mutex);
-    while (!c->closing) {
-        uint32_t n = 0;
-        if (c->waiting > 0) {
-            n = expired_collect(c, clock_mono_ms(clock_system()), expired);
-        }
-        if (n > 0) {
-            (void)pthread_mutex_unlock(&c->mutex);
-            calls_fail(expired, n, ERR_TIMEOUT);
-            (void)pthread_mutex_lock(&c->mutex);
-        }
-        if (n < EXPIRE_BATCH) {
-            timer_wait(c);
-        }
-    }
+    __atomic_store_n(&c->look_at_ms, next_look_ms(c), __ATOMIC_RELAXED);
     (void)pthread_mutex_unlock(&c->mutex);
-    return NULL;
-}
-
-static void timer_stop(struct rpc_client *c)
-{
-    (void)pthread_mutex_lock(&c->mutex);
-    c->closing = true;
-    (void)pthread_cond_signal(&c->wake);
-    (void)pthread_mutex_unlock(&c->mutex);
-    (void)pthread_join(c->timer, NULL);
 }
 
 /* --- slots --- */
@@ -177,6 +145,40 @@ static struct client_slot *slot_new(struct rpc_client *c)
     return s;
 }
 
+/* With the mutex held. Tags that lie apart in the table do so in a larger one too. */
+static enum err tagged_grow(struct rpc_client *c, uint32_t n)
+{
+    struct client_slot **tagged = mem_calloc(n, sizeof(struct client_slot *));
+    if (tagged == NULL) {
+        return ERR_NOMEM;
+    }
+    for (uint32_t i = 0; c->tagged != NULL && i <= c->tagged_mask; i++) {
+        if (c->tagged[i] != NULL) {
+            tagged[c->tagged[i]->tag & (n - 1)] = c->tagged[i];
+        }
+    }
+    mem_free(c->tagged);
+    c->tagged = tagged;
+    c->tagged_mask = n - 1;
+    return OK;
+}
+
+/* With the mutex held. A frontend has a client for each node, and most of them have few calls in flight. */
+static enum err slots_grow(struct rpc_client *c)
+{
+    uint32_t room = u32_max(SLOTS_FIRST, 2 * c->slots_room);
+    struct client_slot **slots = mem_realloc(c->slots, room * sizeof(struct client_slot *));
+    if (slots == NULL) {
+        return ERR_NOMEM;
+    }
+    c->slots = slots;
+    if (c->port == NULL) {
+        TRY(tagged_grow(c, 2 * room));
+    }
+    c->slots_room = room;
+    return OK;
+}
+
 /* With the mutex held. */
 static enum err slot_get(struct rpc_client *c, struct client_slot **out)
 {
@@ -188,6 +190,9 @@ static enum err slot_get(struct rpc_client *c, struct client_slot **out)
     }
     if (c->n_slots == c->slots_max) {
         return ERR_OVERLOAD;
+    }
+    if (c->n_slots == c->slots_room) {
+        TRY(slots_grow(c));
     }
     s = slot_new(c);
     if (s == NULL) {
@@ -228,8 +233,8 @@ static enum err slot_assign(struct rpc_client *c, struct rpc_call *call, struct 
             *out_tag = slot_tag(c, s);
         }
         if (look_ms(s->deadline_ms) < c->look_at_ms) {
-            c->look_at_ms = look_ms(s->deadline_ms);
-            (void)pthread_cond_signal(&c->wake);
+            __atomic_store_n(&c->look_at_ms, look_ms(s->deadline_ms), __ATOMIC_RELAXED);
+            client_timer_wake_at(c->look_at_ms);
         }
     }
     (void)pthread_mutex_unlock(&c->mutex);
@@ -358,19 +363,20 @@ bool rpc_client_connected(const struct rpc_client *c)
     return rpc_redial_is_up(c->redial);
 }
 
+uint64_t rpc_client_connection(const struct rpc_client *c)
+{
+    if (c->port != NULL) {
+        return inproc_port_bound(c->port);
+    }
+    return rpc_redial_connection(c->redial);
+}
+
 static enum err client_connect(struct rpc_client *c, const struct rpc_client_config *cfg, struct buf *why)
 {
     if (rpc_url_is_inproc(cfg->url)) {
         return inproc_port_get(cfg->url, &c->port);
     }
-    c->tagged_mask = 1;
-    while (c->tagged_mask / 2 < c->slots_max - 1) {
-        c->tagged_mask = c->tagged_mask * 2 + 1;
-    }
-    c->tagged = mem_calloc((size_t)c->tagged_mask + 1, sizeof(struct client_slot *));
-    if (c->tagged == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY(slots_grow(c));
     struct rpc_redial_config rc = {.kind = cfg->between_nodes ? RPC_REDIAL_STREAM : RPC_REDIAL_NNG_CALLS,
                                    .url = cfg->url,
                                    .ops = &link_ops,
@@ -397,18 +403,12 @@ void client_free(struct rpc_client *c)
 
 static enum err client_start(struct rpc_client *c, const struct rpc_client_config *cfg, struct buf *why)
 {
-    c->slots = mem_calloc(c->slots_max, sizeof(struct client_slot *));
-    if (c->slots == NULL) {
-        return ERR_NOMEM;
+    TRY(client_timer_add(c));
+    enum err e = client_connect(c, cfg, why);
+    if (e != OK) {
+        client_timer_remove(c);
     }
-    TRY(client_connect(c, cfg, why));
-    if (pthread_create(&c->timer, NULL, timer_main, c) != 0) {
-        if (c->redial != NULL) {
-            rpc_redial_close(c->redial);
-        }
-        return ERR_NOMEM;
-    }
-    return OK;
+    return e;
 }
 
 enum err rpc_client_open(const struct rpc_client_config *cfg, struct rpc_client **out, struct buf *why)
@@ -422,6 +422,7 @@ enum err rpc_client_open(const struct rpc_client_config *cfg, struct rpc_client 
         c->slots_max = INFLIGHT_DEFAULT;
     }
     ASSERT(c->slots_max <= RPC_TAG_MASK / 2);
+    c->look_at_ms = UINT64_MAX;
     (void)pthread_mutex_init(&c->mutex, NULL);
     (void)pthread_cond_init(&c->wake, NULL);
     enum err e = client_start(c, cfg, why);
@@ -438,7 +439,10 @@ void rpc_client_close(struct rpc_client *c)
     if (c == NULL) {
         return;
     }
-    timer_stop(c);
+    (void)pthread_mutex_lock(&c->mutex);
+    c->closing = true;
+    (void)pthread_mutex_unlock(&c->mutex);
+    client_timer_remove(c);
     if (c->port != NULL) {
         outstanding_fail(c);
         client_inproc_close(c);

@@ -1,5 +1,5 @@
-/* The client's parts: calls and their deadlines (client.c), calls within the process (client_inproc.c); tcp and ipc go
- * through redial.h. */
+/* The client's parts: calls (client.c), the thread for their deadlines (client_timer.c), calls within the process
+ * (client_inproc.c); tcp and ipc go through redial.h. */
 #ifndef PROTO_RPC_CLIENT_INTERNAL_H
 #define PROTO_RPC_CLIENT_INTERNAL_H
 
@@ -33,6 +33,7 @@ struct rpc_client {
     pthread_cond_t wake;
     struct client_slot **slots; /* made when they are needed */
     uint32_t n_slots;
+    uint32_t slots_room;
     struct client_slot *free;
     struct client_slot **tagged; /* tcp and ipc: the slots with a call, at tag & tagged_mask; at most half full */
     uint32_t tagged_mask;
@@ -41,9 +42,9 @@ struct rpc_client {
     uint32_t unreplied; /* inproc: slots whose reply is still to come or being handled. They keep the client alive */
     uint32_t finishing; /* inproc: replies whose done may be running */
     bool closing;
-    bool closed; /* the last reply frees the client */
-    pthread_t timer;
-    uint64_t look_at_ms; /* when the timer thread next checks deadlines; UINT64_MAX: there are none */
+    bool closed;            /* the last reply frees the client */
+    uint64_t look_at_ms;    /* atomic; when the timer thread next checks deadlines; UINT64_MAX: there are none */
+    struct list timer_link; /* client_timer.c's */
 };
 
 /* With the mutex held. */
@@ -52,6 +53,17 @@ void client_slot_release(struct client_slot *s);
 /* Completes a call that was taken off its slot. Takes msg (may be NULL). */
 void client_call_finish(struct rpc_call *call, enum err status, const struct u128 *id, nng_msg *msg);
 void client_free(struct rpc_client *c);
+/* Ends the calls whose deadline has come, and sets look_at_ms. */
+void client_expire(struct rpc_client *c, uint64_t now_ms);
+
+/* --- client_timer.c --- */
+
+/* ERR_NOMEM. */
+MUST_CHECK enum err client_timer_add(struct rpc_client *c);
+/* Waits for the client's callbacks that run on the timer's thread. */
+void client_timer_remove(struct rpc_client *c);
+/* A client's look_at_ms was brought forward. */
+void client_timer_wake_at(uint64_t at_ms);
 
 /* --- client_inproc.c --- */
 

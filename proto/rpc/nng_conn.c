@@ -177,7 +177,9 @@ static void pipe_removed(nng_pipe pipe, nng_pipe_ev event, void *arg)
     (void)pipe, (void)event;
     dialer_close(c);
     __atomic_store_n(&c->ended, true, __ATOMIC_RELEASE);
-    rpc_poller_wake(c->cfg.poller);
+    if (c->cfg.on_end != NULL) {
+        c->cfg.on_end(c->cfg.user);
+    }
 }
 
 bool rpc_nng_conn_ended(const struct rpc_nng_conn *c)
@@ -186,9 +188,9 @@ bool rpc_nng_conn_ended(const struct rpc_nng_conn *c)
 }
 
 /* A dial succeeds at a peer of another SP protocol, too; but its pipe is never added. */
-enum err rpc_nng_conn_dial(struct rpc_nng_conn *c, uint32_t timeout_ms)
+enum err rpc_nng_conn_dial(struct rpc_nng_conn *c, uint32_t timeout_ms, int cancel)
 {
-    int result = rpc_nng_dial(c->dialer, timeout_ms, c->cfg.poller->event, &c->failed_fd);
+    int result = rpc_nng_dial(c->dialer, timeout_ms, cancel, &c->failed_fd);
     if (result == NNG_EPROTO) {
         return ERR_PROTOCOL;
     }

@@ -3,8 +3,8 @@
  * Each connection has an nng socket of its own. So a request that was not sent ends with its connection, where nng
  * would keep it for the next one. The REQ socket is raw, since a cooked one sends requests again by itself.
  *
- * Threads: one thread opens, dials, starts and closes; sending from any. The first open starts nng's threads, which
- * last as long as the process. */
+ * Threads: one thread at a time opens, dials, starts and closes; sending from any. The first open starts nng's threads,
+ * which last as long as the process. */
 #ifndef PROTO_RPC_NNG_CONN_H
 #define PROTO_RPC_NNG_CONN_H
 
@@ -23,8 +23,8 @@ struct rpc_nng_conn;
 struct rpc_nng_conn_config {
     const char *url; /* tcp:// or ipc://; not kept */
     bool hints;
-    const struct rpc_tls *tls; /* for tcp; NULL: plain */
-    struct rpc_poller *poller; /* is woken when the connection ends; a wake-up by somebody else ends the dial */
+    const struct rpc_tls *tls;  /* for tcp; NULL: plain */
+    void (*on_end)(void *user); /* on one of nng's threads, or within close; it must only take note. May be NULL */
     /* On one of nng's two task threads, which serve all connections, or within close; one call at a time. The message
      * is the callee's. A hint's tag is 0. */
     void (*on_frame)(void *user, uint64_t tag, nng_msg *m);
@@ -33,9 +33,9 @@ struct rpc_nng_conn_config {
 
 /* Resolves the url's name, which may block. ERR_UNAVAILABLE: it has no address. ERR_NOMEM. */
 MUST_CHECK enum err rpc_nng_conn_open(const struct rpc_nng_conn_config *cfg, struct rpc_nng_conn **out);
-/* Once. Blocks until the node has greeted, for timeout_ms at most. ERR_PROTOCOL: its greeting is not SP's.
- * ERR_UNAVAILABLE: any other failure. */
-MUST_CHECK enum err rpc_nng_conn_dial(struct rpc_nng_conn *c, uint32_t timeout_ms);
+/* Once. Blocks until the node has greeted, for timeout_ms at most, or until `cancel` (an eventfd) is readable.
+ * ERR_PROTOCOL: its greeting is not SP's. ERR_UNAVAILABLE: any other failure. */
+MUST_CHECK enum err rpc_nng_conn_dial(struct rpc_nng_conn *c, uint32_t timeout_ms, int cancel);
 /* After the dial: on_frame is called from now on. */
 void rpc_nng_conn_start(struct rpc_nng_conn *c);
 bool rpc_nng_conn_ended(const struct rpc_nng_conn *c);

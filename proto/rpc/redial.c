@@ -9,6 +9,7 @@
 #include "proto/base/mem.h"
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
+#include "proto/rpc/dial_pool.h"
 #include "proto/rpc/refusal.h"
 
 #define BACKOFF_MS_MIN 20
@@ -18,6 +19,7 @@
 #define GREETING_MS 5000 /* a peer that accepts and sends no greeting counts as down */
 
 struct rpc_redial {
+    struct dial_job job; /* first */
     enum rpc_redial_kind kind;
     struct rpc_redial_ops ops;
     void *user;
@@ -25,16 +27,20 @@ struct rpc_redial {
     const struct rpc_tls *tls;
     size_t queued_bytes_max;
     uint32_t silence_ms;
-    char *url; /* the thread's */
+    /* The job's. */
+    char *url;
     struct rpc_refusal refusal;
-    struct rpc_poller poller;
-    pthread_t thread;
+    uint64_t connections;
+    uint64_t since_ms; /* when conn came up */
+    uint64_t backoff_ms;
+    uint64_t dial_at_ms;
+
     pthread_rwlock_t lock;     /* guards stream, conn and next_url */
     struct rpc_stream *stream; /* NULL between connections */
     struct rpc_nng_conn *conn; /* likewise; never both */
     char *next_url;            /* when turned */
     bool turned;               /* atomic */
-    uint32_t up;               /* atomic */
+    uint64_t up;               /* atomic; rpc_redial_connection */
     bool stopping;             /* atomic */
 };
 
@@ -59,19 +65,19 @@ static bool lasted(uint64_t since_ms)
 static void redial_up(void *user)
 {
     struct rpc_redial *r = user;
-    __atomic_store_n(&r->up, 1, __ATOMIC_RELEASE);
+    __atomic_store_n(&r->up, ++r->connections, __ATOMIC_RELEASE);
     if (r->ops.on_up != NULL) {
         r->ops.on_up(r->user);
     }
 }
 
-static void stream_frame(void *user, uint64_t tag, nng_msg *m)
+static void redial_frame(void *user, uint64_t tag, nng_msg *m)
 {
     struct rpc_redial *r = user;
     r->ops.on_frame(r->user, tag, m);
 }
 
-static const struct rpc_stream_ops stream_ops = {.on_open = redial_up, .on_frame = stream_frame};
+static const struct rpc_stream_ops stream_ops = {.on_open = redial_up, .on_frame = redial_frame};
 
 static void stream_set(struct rpc_redial *r, struct rpc_stream *s)
 {
@@ -81,14 +87,14 @@ static void stream_set(struct rpc_redial *r, struct rpc_stream *s)
 }
 
 /* Runs the connection until it ends. */
-static void redial_serve(struct rpc_redial *r, struct rpc_stream *s)
+static void redial_serve(struct rpc_redial *r, struct rpc_stream *s, struct rpc_poller *poller)
 {
     uint64_t greet_until = clock_mono_ms(clock_system()) + GREETING_MS;
     bool alive = true;
     while (alive && !redial_disturbed(r)) {
         struct rpc_poll_event ev[2];
         bool up = rpc_redial_is_up(r);
-        int n = rpc_poller_wait(&r->poller, ev, 2, up ? -1 : GREETING_MS);
+        int n = rpc_poller_wait(poller, ev, 2, up ? -1 : GREETING_MS);
         for (int i = 0; i < n; i++) {
             if (ev[i].source != NULL) {
                 alive = rpc_stream_run(s, ev[i].hangup);
@@ -100,17 +106,17 @@ static void redial_serve(struct rpc_redial *r, struct rpc_stream *s)
     }
 }
 
-static struct rpc_stream *redial_stream(struct rpc_redial *r)
+static struct rpc_stream *redial_stream(struct rpc_redial *r, struct rpc_poller *poller)
 {
     int fd;
     struct rpc_stream *s;
-    if (rpc_socket_connect(r->url, r->from, DIAL_MS, r->poller.event, &fd) != 0) {
+    if (rpc_socket_connect(r->url, r->from, DIAL_MS, poller->event, &fd) != 0) {
         return NULL;
     }
     if (r->silence_ms > 0) {
         rpc_socket_hurry(fd, r->silence_ms);
     }
-    if (rpc_stream_open(fd, &r->poller, r, &stream_ops, r, &s) != OK) {
+    if (rpc_stream_open(fd, poller, r, &stream_ops, r, &s) != OK) {
         rpc_socket_close(fd);
         return NULL;
     }
@@ -131,15 +137,16 @@ static void redial_complain(struct rpc_redial *r, struct rpc_stream *s)
 }
 
 /* One connection, from dialing to its end. Returns whether it lasted. */
-static bool stream_once(struct rpc_redial *r)
+static bool stream_once(struct rpc_redial *r, struct rpc_poller *poller)
 {
-    struct rpc_stream *s = redial_stream(r);
+    struct rpc_stream *s = redial_stream(r, poller);
     if (s == NULL) {
         return false;
     }
+    dial_pool_stay(&r->job);
     stream_set(r, s);
     uint64_t since = clock_mono_ms(clock_system());
-    redial_serve(r, s);
+    redial_serve(r, s, poller);
     bool was_up = __atomic_exchange_n(&r->up, 0, __ATOMIC_ACQ_REL) != 0;
     stream_set(r, NULL);
     if (was_up) {
@@ -159,18 +166,10 @@ static void conn_set(struct rpc_redial *r, struct rpc_nng_conn *c)
     (void)pthread_rwlock_unlock(&r->lock);
 }
 
-/* Returns when the connection has ended, or must end. */
-static void conn_serve(struct rpc_redial *r, struct rpc_nng_conn *c)
+static void conn_ended(void *user)
 {
-    struct rpc_poll_event ev;
-    conn_set(r, c);
-    redial_up(r);
-    rpc_nng_conn_start(c);
-    while (!rpc_nng_conn_ended(c) && !redial_disturbed(r)) {
-        (void)rpc_poller_wait(&r->poller, &ev, 1, -1);
-    }
-    __atomic_store_n(&r->up, 0, __ATOMIC_RELEASE);
-    conn_set(r, NULL);
+    struct rpc_redial *r = user;
+    dial_pool_wake(&r->job);
 }
 
 static void conn_close(struct rpc_redial *r, struct rpc_nng_conn *c)
@@ -182,86 +181,100 @@ static void conn_close(struct rpc_redial *r, struct rpc_nng_conn *c)
     }
 }
 
-/* As stream_once. Only a greeting that is not SP's leads to a stream, and the next connection tries SP again: so a node
- * is called by SP from the moment that it is upgraded. */
-static bool conn_once(struct rpc_redial *r)
+/* Leaves r->conn if it succeeds. ERR_PROTOCOL: the node's greeting is not SP's. */
+static enum err conn_begin(struct rpc_redial *r, struct rpc_poller *poller)
 {
     const struct rpc_nng_conn_config cfg = {.url = r->url,
                                             .hints = r->kind == RPC_REDIAL_NNG_HINTS,
                                             .tls = r->tls,
-                                            .poller = &r->poller,
-                                            .on_frame = r->ops.on_frame,
-                                            .user = r->user};
+                                            .on_end = conn_ended,
+                                            .on_frame = redial_frame,
+                                            .user = r};
     struct rpc_nng_conn *c;
-    if (rpc_nng_conn_open(&cfg, &c) != OK) {
-        return false;
-    }
-    enum err e = rpc_nng_conn_dial(c, DIAL_MS);
+    TRY(rpc_nng_conn_open(&cfg, &c));
+    enum err e = rpc_nng_conn_dial(c, DIAL_MS, poller->event);
     if (e != OK) {
         conn_close(r, c);
-        return e == ERR_PROTOCOL && stream_once(r);
+        return e;
     }
-    uint64_t since = clock_mono_ms(clock_system());
-    conn_serve(r, c);
+    r->since_ms = clock_mono_ms(clock_system());
+    conn_set(r, c);
+    redial_up(r);
+    rpc_nng_conn_start(c);
+    return OK;
+}
+
+static void conn_end(struct rpc_redial *r)
+{
+    struct rpc_nng_conn *c = r->conn;
+    __atomic_store_n(&r->up, 0, __ATOMIC_RELEASE);
+    conn_set(r, NULL);
     conn_close(r, c);
     r->ops.on_down(r->user);
-    return lasted(since);
 }
 
-/* --- the thread --- */
+/* --- the job --- */
 
-static void redial_pause(struct rpc_redial *r, uint64_t ms)
+/* After an attempt, or after a connection that has lasted. Returns the time of the next attempt. */
+static uint64_t redial_pause(struct rpc_redial *r, bool has_lasted)
 {
-    struct rpc_poll_event ev;
-    uint64_t until = clock_mono_ms(clock_system()) + ms;
-    for (uint64_t now = until - ms; now < until && !redial_disturbed(r); now = clock_mono_ms(clock_system())) {
-        (void)rpc_poller_wait(&r->poller, &ev, 1, (int)(until - now));
+    if (has_lasted) {
+        r->backoff_ms = BACKOFF_MS_MIN;
     }
+    r->dial_at_ms = clock_mono_ms(clock_system()) + r->backoff_ms;
+    r->backoff_ms = u64_min(r->backoff_ms * 2, BACKOFF_MS_MAX);
+    return r->dial_at_ms;
 }
 
-/* Clears the wake-up that ended the last connection: it would end the next connect as well. */
-static void url_take(struct rpc_redial *r)
+/* Clears the wake-up that announced the url: it would end the connect. */
+static void url_take(struct rpc_redial *r, struct rpc_poller *poller)
 {
     struct rpc_poll_event ev;
-    (void)rpc_poller_wait(&r->poller, &ev, 1, 0);
+    (void)rpc_poller_wait(poller, &ev, 1, 0);
     (void)pthread_rwlock_wrlock(&r->lock);
-    if (__atomic_exchange_n(&r->turned, false, __ATOMIC_ACQ_REL)) {
-        mem_free(r->url);
-        r->url = r->next_url;
-        r->next_url = NULL;
-    }
+    __atomic_store_n(&r->turned, false, __ATOMIC_RELEASE);
+    mem_free(r->url);
+    r->url = r->next_url;
+    r->next_url = NULL;
     (void)pthread_rwlock_unlock(&r->lock);
+    r->backoff_ms = BACKOFF_MS_MIN;
+    r->dial_at_ms = 0;
 }
 
-static void redial_idle(struct rpc_redial *r)
+/* Only a greeting that is not SP's leads from libnng to a stream, and the next connection tries SP again: so a node is
+ * called by SP from the moment that it is upgraded. */
+static uint64_t redial_attempt(struct rpc_redial *r, struct rpc_poller *poller)
 {
-    struct rpc_poll_event ev;
-    while (!redial_disturbed(r)) {
-        (void)rpc_poller_wait(&r->poller, &ev, 1, -1);
+    if (r->kind == RPC_REDIAL_STREAM) {
+        return redial_pause(r, stream_once(r, poller));
     }
+    enum err e = conn_begin(r, poller);
+    if (e == OK) {
+        return DIAL_NEVER;
+    }
+    return redial_pause(r, e == ERR_PROTOCOL && stream_once(r, poller));
 }
 
-static void *redial_main(void *arg)
+static uint64_t redial_run(struct dial_job *job, struct rpc_poller *poller)
 {
-    struct rpc_redial *r = arg;
-    uint64_t backoff_ms = BACKOFF_MS_MIN;
-    while (!redial_stopping(r)) {
-        if (__atomic_load_n(&r->turned, __ATOMIC_ACQUIRE)) {
-            url_take(r);
-            backoff_ms = BACKOFF_MS_MIN;
-            continue; /* the wake-up may mean that the redial is to close */
+    struct rpc_redial *r = (struct rpc_redial *)(void *)job; /* job is the first member */
+    if (r->conn != NULL) {
+        if (!rpc_nng_conn_ended(r->conn) && !redial_disturbed(r)) {
+            return DIAL_NEVER;
         }
-        if (r->url == NULL) {
-            redial_idle(r);
-            continue;
-        }
-        if (r->kind == RPC_REDIAL_STREAM ? stream_once(r) : conn_once(r)) {
-            backoff_ms = BACKOFF_MS_MIN;
-        }
-        redial_pause(r, backoff_ms);
-        backoff_ms = u64_min(backoff_ms * 2, BACKOFF_MS_MAX);
+        conn_end(r);
+        (void)redial_pause(r, lasted(r->since_ms));
     }
-    return NULL;
+    if (__atomic_load_n(&r->turned, __ATOMIC_ACQUIRE)) {
+        url_take(r, poller);
+    }
+    if (r->url == NULL || redial_stopping(r)) {
+        return DIAL_NEVER;
+    }
+    if (clock_mono_ms(clock_system()) < r->dial_at_ms) {
+        return r->dial_at_ms;
+    }
+    return redial_attempt(r, poller);
 }
 
 /* --- life --- */
@@ -282,13 +295,12 @@ static int url_set(struct rpc_redial *r, const char *url)
 static int redial_start(struct rpc_redial *r, const char *url)
 {
     int error = url_set(r, url);
-    if (error != 0 || (error = rpc_poller_open(&r->poller)) != 0) {
+    if (error != 0) {
         return error;
     }
-    if ((error = pthread_create(&r->thread, NULL, redial_main, r)) != 0) {
-        rpc_poller_close(&r->poller);
-    }
-    return error;
+    r->job.run = redial_run;
+    r->backoff_ms = BACKOFF_MS_MIN;
+    return dial_pool_add(&r->job);
 }
 
 static void redial_free(struct rpc_redial *r)
@@ -333,7 +345,7 @@ enum err rpc_redial_turn(struct rpc_redial *r, const char *url)
     r->next_url = copy;
     __atomic_store_n(&r->turned, true, __ATOMIC_RELEASE);
     (void)pthread_rwlock_unlock(&r->lock);
-    rpc_poller_wake(&r->poller);
+    dial_pool_interrupt(&r->job);
     return OK;
 }
 
@@ -343,15 +355,21 @@ void rpc_redial_close(struct rpc_redial *r)
         return;
     }
     __atomic_store_n(&r->stopping, true, __ATOMIC_RELEASE);
-    rpc_poller_wake(&r->poller);
-    (void)pthread_join(r->thread, NULL);
-    rpc_poller_close(&r->poller);
+    dial_pool_remove(&r->job);
+    if (r->conn != NULL) {
+        conn_end(r);
+    }
     redial_free(r);
 }
 
 bool rpc_redial_is_up(const struct rpc_redial *r)
 {
-    return __atomic_load_n(&r->up, __ATOMIC_ACQUIRE) != 0;
+    return rpc_redial_connection(r) != 0;
+}
+
+uint64_t rpc_redial_connection(const struct rpc_redial *r)
+{
+    return __atomic_load_n(&r->up, __ATOMIC_ACQUIRE);
 }
 
 enum err rpc_redial_send(struct rpc_redial *r, uint64_t tag, nng_msg *m)

@@ -1,5 +1,6 @@
-/* A connection to one tcp or ipc url that is made again whenever it ends: 20 ms to 1 s between attempts. It has one
- * thread. The callbacks run one at a time, on that thread or on one of libnng's. Failures of TLS are logged, at most
+/* A connection to one tcp or ipc url that is made again whenever it ends: 20 ms to 1 s between attempts. The threads
+ * of dial_pool.h make it, and a stream keeps its thread while it lasts. The callbacks run one at a time: on these
+ * threads, on libnng's, or within close. Failures of TLS are logged, at most
  * once a second. */
 #ifndef PROTO_RPC_REDIAL_H
 #define PROTO_RPC_REDIAL_H
@@ -43,9 +44,11 @@ MUST_CHECK enum err rpc_redial_open(const struct rpc_redial_config *cfg, struct 
 /* Dials url from now on, and ends a connection to another one. NULL: dials nothing. The caller has checked url
  * (rpc_socket_check). Any thread; does not wait. ERR_NOMEM. */
 MUST_CHECK enum err rpc_redial_turn(struct rpc_redial *r, const char *url);
-/* Ends the connection (on_down is called if it was up) and the thread. */
+/* Ends the connection (on_down is called if it was up). */
 void rpc_redial_close(struct rpc_redial *r);
 bool rpc_redial_is_up(const struct rpc_redial *r);
+/* Counts the connections. 0 while none is up. */
+uint64_t rpc_redial_connection(const struct rpc_redial *r);
 /* Takes m when OK. ERR_CLOSED, ERR_OVERLOAD (queued_bytes_max), ERR_NOMEM. */
 MUST_CHECK enum err rpc_redial_send(struct rpc_redial *r, uint64_t tag, nng_msg *m);
 

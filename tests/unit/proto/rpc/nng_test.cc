@@ -154,11 +154,11 @@ enum err dial_once(const std::string &url, const struct rpc_tls *tls, uint32_t t
 {
     struct rpc_poller poller;
     EXPECT_EQ(0, rpc_poller_open(&poller));
-    struct rpc_nng_conn_config cfg = {url.c_str(), false, tls, &poller, nullptr, nullptr};
+    struct rpc_nng_conn_config cfg = {url.c_str(), false, tls, nullptr, nullptr, nullptr};
     struct rpc_nng_conn *c;
     enum err e = rpc_nng_conn_open(&cfg, &c);
     if (e == OK) {
-        e = rpc_nng_conn_dial(c, timeout_ms);
+        e = rpc_nng_conn_dial(c, timeout_ms, poller.event);
         struct buf failure;
         buf_init(&failure, 1024);
         rpc_nng_conn_close(c, &failure);
