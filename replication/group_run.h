@@ -157,6 +157,8 @@ struct group {
     uint64_t leader; /* node, 0 = unknown */
     uint64_t applied;
     uint64_t bytes;       /* volume_replica_bytes */
+    uint64_t last_index;  /* of raft's log */
+    uint64_t heard_ms;    /* when the leader was last heard; UINT64_MAX at the leader */
     uint64_t last_commit; /* the store's number of the last commit that the group was in */
 
     /* --- the volume's lists --- */

@@ -63,6 +63,7 @@ static void take_voters(struct group *g, struct group_view *out)
 void group_publish_stopped(struct group *g)
 {
     const struct group_view none = {.commit = g->view.commit};
+    view_store(&g->heard_ms, 0);
     view_write(&g->view, &none);
 }
 
@@ -89,5 +90,7 @@ void group_publish(struct group *g)
     view_store(&g->term, raft_driver_term(raft));
     view_store(&g->leader, raft_driver_leader(raft).v);
     view_store(&g->applied, g->meta.applied);
+    view_store(&g->last_index, raft_driver_last_index(raft));
+    view_store(&g->heard_ms, raft_driver_heard_ms(raft));
     view_write(&g->view, &next);
 }

@@ -83,6 +83,11 @@ uint64_t raft_driver_silent_ms(struct raft_driver *d, uint64_t now_ms)
     return d->raft.state == RAFT_LEADER ? 0 : now_ms - d->heard_ms;
 }
 
+uint64_t raft_driver_heard_ms(const struct raft_driver *d)
+{
+    return d->raft.state == RAFT_LEADER ? UINT64_MAX : d->heard_ms;
+}
+
 bool raft_driver_serves(struct raft_driver *d)
 {
     return raft_driver_leads(d) && raft_commit_index(&d->raft) >= d->serves_from;

@@ -154,6 +154,7 @@ static enum err try_domains(struct resolver *r, const struct work *w, const stru
         if (e != ERR_NOTFOUND) {
             return e;
         }
+        r->out->missed = true;
     }
     return ERR_NOTFOUND;
 }
@@ -284,6 +285,7 @@ static enum err resolve_all(struct resolver *r)
         if (e != OK && e != ERR_NOTFOUND) {
             return e;
         }
+        r->out->missed = r->out->missed || domain.n == 0 || e == ERR_NOTFOUND;
         if (i == 0) {
             r->out->domain = domain;
         } else if (domain.n == 0 || e == ERR_NOTFOUND) {
@@ -312,6 +314,7 @@ static enum err resolve_address(const struct store *s, struct arena *a, struct s
     r->follow_forwards = follow_forwards;
     struct work first = {.address = address};
     if (slice_ieq_str(address, "postmaster")) {
+        out->missed = true; /* in the domains before the one that has a postmaster */
         TRY(find_postmaster(r, &first.address));
     }
     enqueue(r, &first);

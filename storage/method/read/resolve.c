@@ -1,4 +1,8 @@
-/* ReadResolve: the accounts and remote addresses that an address delivers to. */
+/* ReadResolve: the accounts and remote addresses that an address delivers to.
+ *
+ * Only the confirmed leader gives an answer that rests on the absence of a name: a refusal is permanent, and a
+ * catch-all, a relayed domain or the user before a "+" would get the mail of somebody who has just been added. */
+#include "proto/base/plant.h"
 #include "storage/directory/resolve.h"
 #include "storage/method/node_info.h"
 #include "storage/method/read.h"
@@ -92,6 +96,14 @@ static bool is_self_started(const struct read_context *rc)
     return facts.self_started;
 }
 
+static enum err absence_check(const struct read_context *rc, const struct dir_resolved *found)
+{
+    if (rc->unconfirmed && (found->missed || found->kind != DIR_LOCAL) && !planted(PLANT_STALE_ABSENCE)) {
+        return ERR_STALE;
+    }
+    return OK;
+}
+
 static enum err resolve_run(struct read_context *rc, const ProtobufCMessage *request, struct buf *meta,
                             struct buf *attach)
 {
@@ -105,10 +117,12 @@ static enum err resolve_run(struct read_context *rc, const ProtobufCMessage *req
         return ERR_NOMEM;
     }
     TRY(dir_resolve(&s, rc->arena, slice_str(req->address), found));
+    TRY(absence_check(rc, found));
     TRY(fill_answer(rc->arena, found, &answer));
     answer.refusals_wait = answer.no_domains && is_self_started(rc);
     if (found->forwards) {
         TRY(dir_resolve_forwarded(&s, rc->arena, slice_str(req->address), found));
+        TRY(absence_check(rc, found));
         TRY(fill_answer(rc->arena, found, &forwarded));
         answer.forwarded = &forwarded;
     }
@@ -117,5 +131,6 @@ static enum err resolve_run(struct read_context *rc, const ProtobufCMessage *req
 
 STORAGE_METHOD(resolve) = {
     .method = METHOD_RESOLVE,
+    .by_replica = true,
     .run = resolve_run,
 };

@@ -114,5 +114,6 @@ static enum err settings_run(struct read_context *rc, const ProtobufCMessage *re
 
 STORAGE_METHOD(settings) = {
     .method = METHOD_SETTINGS,
+    .by_replica = true,
     .run = settings_run,
 };

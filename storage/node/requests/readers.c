@@ -5,6 +5,7 @@
 #include "proto/base/metrics.h"
 #include "proto/base/pool.h"
 #include "proto/base/verified.h"
+#include "storage/method/directory_replica.h"
 #include "storage/method/guard_sums.h"
 #include "storage/method/method.h"
 #include "storage/method/pop3_locks.h"
@@ -26,6 +27,11 @@
 METRIC_HISTOGRAM(metric_read, "pillarbox_storage_read_seconds",
                  "Time to answer a read, waiting in the queue not counted");
 METRIC_GAUGE(metric_queue, "pillarbox_storage_read_queue", "Reads waiting for a reader");
+
+METRIC_COUNTER_L(metric_replica_answered, "pillarbox_directory_replica_reads_total",
+                 "Reads of the directory that asked this replica instead of the leader", "result=\"answered\"");
+METRIC_COUNTER_L(metric_replica_declined, "pillarbox_directory_replica_reads_total",
+                 "Reads of the directory that asked this replica instead of the leader", "result=\"declined\"");
 
 struct readers {
     const struct node_common *node;
@@ -111,9 +117,23 @@ static void reader_answer(struct reader_thread *rd, struct rpc_request *r, struc
     }
     if (e == ERR_MOVED) {
         hint = propose_moved_to(rd->all->node, r, t);
+    } else if (e == OK && r->head.shard.v == 0 && storage_method_by_replica(r->head.method)) {
+        hint = volume_applied(rd->all->node->volume, r->head.shard); /* for the caller's reads at other replicas */
     }
     rpc_request_reply(r, e, hint, buf_slice(&rd->meta), buf_slice(&rd->attach));
     metric_observe_us(&metric_read, clock_perf_us() - start);
+}
+
+static void replica_answer(struct reader_thread *rd, struct rpc_request *r)
+{
+    struct read_context rc = {.arena = &rd->arena};
+    enum err e = directory_replica_begin(rd->all->node->volume, r->head.hint, &rc);
+    if (e == OK) {
+        e = method_run(rd, r, &rc);
+        kv_abort(rc.txn);
+    }
+    metric_inc(e == OK ? &metric_replica_answered : &metric_replica_declined);
+    rpc_request_reply(r, e, 0, e == OK ? buf_slice(&rd->meta) : slice_str(""), slice_str(""));
 }
 
 /* Deliveries read the directory, and frontends ask about clients all the time. */
@@ -143,6 +163,10 @@ static void reader_handle(struct reader_thread *rd, struct rpc_request *r)
         backup_pulls_request(rd->all->cluster, rd->all->writer, r);
         return;
     }
+    if (directory_replica_asked(&r->head)) {
+        replica_answer(rd, r);
+        return;
+    }
     if (index_calls_pass_on(rd->all->cluster, r)) {
         return;
     }
@@ -168,9 +192,6 @@ static void reader_handle(struct reader_thread *rd, struct rpc_request *r)
         reader_answer(rd, r, t, term);
     }
     kv_abort(t);
-    arena_reset(&rd->arena);
-    buf_reset(&rd->meta);
-    buf_reset(&rd->attach);
 }
 
 /* Searches and other requests in turns, so that neither waits for ever. */
@@ -211,11 +232,15 @@ static void search_done(struct readers *p, struct account_id a)
 static void reader_run(void *owner, void *memory, void *work)
 {
     struct readers *p = owner;
+    struct reader_thread *rd = memory;
     struct rpc_request *r = work;
     struct account_id searcher = r->head.account; /* the request goes with its answer */
     bool search = r->head.method == METHOD_SEARCH;
     metric_add(&metric_queue, -1);
-    reader_handle(memory, r);
+    reader_handle(rd, r);
+    arena_reset(&rd->arena);
+    buf_reset(&rd->meta);
+    buf_reset(&rd->attach);
     if (search) {
         search_done(p, searcher);
     }

@@ -1,6 +1,7 @@
 #include "storage/node/requests/requests.h"
 
 #include "proto/base/metrics.h"
+#include "storage/method/directory_replica.h"
 #include "storage/method/method.h"
 
 METRIC_COUNTER_L(metric_reads, "pillarbox_rpc_requests_total", "RPC requests received", "kind=\"read\"");
@@ -38,7 +39,7 @@ void requests_take(void *requests, struct rpc_request *r)
         rpc_request_reply(r, e, 0, slice_str(""), slice_str(""));
     } else if (r->head.method == METHOD_QUEUE_TAKE) {
         all->relays.take(all->relays.ctx, r);
-    } else if (!info->write && storage_method_local(r->head.method)) {
+    } else if (!info->write && (storage_method_local(r->head.method) || directory_replica_asked(&r->head))) {
         readers_submit(all->readers, r);
     } else if (!info->write || propose_needs_check(all->proposer, r)) { /* what is looked at must be the latest */
         linear_submit(all->linear, r);

@@ -7,6 +7,7 @@
 
 #include <functional>
 
+#include "../directory/names.h"
 #include "../outcome/scripted.h"
 #include "../queue/swarm.h"
 #include "proto/base/plant.h"
@@ -48,6 +49,14 @@ void simulate(uint64_t seed, const OutcomeFaults &faults)
     faults(&o);
     o.compare = post::env("PB_SIM_CLIENTS_ONLY", 0) == 0;
     scripted::Scripted(seed, o).run();
+}
+
+struct NameFaults {
+};
+
+void simulate(uint64_t seed, const NameFaults &)
+{
+    names::Names(seed, names::faults(seed)).run();
 }
 
 /* Runs a seed and returns its output. *found: the seed failed. */
@@ -323,6 +332,16 @@ TEST(PlantedInQueue, AStrangersMailThatIsGivenUpInSilenceIsFound)
     must_be_found_in_queue(PLANT_OWNER_UNTOLD, [](sending::Options *o) {
         o->forward_percent = o->stranger_percent = o->refuse_percent = 50;
     });
+}
+
+TEST(PlantedInTheDirectory, AStaleNoSuchUserIsFound)
+{
+    must_be_the_cause(PLANT_STALE_ABSENCE, NameFaults{});
+}
+
+TEST(PlantedInTheDirectory, AReplicaThatAnswersFromBeforeTheLeadersIndexIsFound)
+{
+    must_be_the_cause(PLANT_STALE_REPLICA, NameFaults{});
 }
 
 TEST(PlantedInOutcomes, AChoiceWithoutALookAtTheMarksIsFound)

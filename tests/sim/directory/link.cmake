@@ -1,0 +1,2 @@
+set(LINK pb_sim_cluster pb_storage pb_replication pb_kv pb_message)
+set(LABEL "sim;full")
