@@ -1,18 +1,27 @@
 #include "storage/method/session_table.h"
 
 #include <pthread.h>
+#include <string.h>
 
-#include "proto/base/hash.h"
 #include "proto/base/hmap.h"
 #include "proto/base/list.h"
 #include "proto/base/mem.h"
+#include "proto/base/minmax.h"
+#include "storage/method/session_rows.h"
 
-struct stored_page {
-    struct hmap_node node;
-    struct list age; /* by the time of the report */
-    struct session_page id;
-    size_t bytes;
-    uint8_t text[];
+struct session_list {
+    struct hmap_node node; /* by the shard alone */
+    struct list age;       /* by the time of the report */
+    struct shard_id shard;
+    uint64_t frontend;
+    uint64_t term;
+    uint64_t told_ms;
+    uint64_t report;  /* the number of the last one with changes; 0: the list came in pages */
+    uint64_t next;    /* the number of the next session that begins */
+    uint64_t applied; /* of the last report's check */
+    size_t bytes;     /* as counted in the table's */
+    struct session_rows rows;
+    char name[];
 };
 
 struct kick {
@@ -25,8 +34,8 @@ struct kick {
 
 struct session_table {
     pthread_mutex_t lock; /* guards the fields below */
-    struct hmap pages;
-    struct list pages_by_age; /* oldest first */
+    struct hmap lists;
+    struct list lists_by_age; /* oldest first */
     size_t bytes;
     uint64_t partial_until_ms;
     struct hmap kicks;
@@ -40,20 +49,21 @@ enum err session_table_new(struct session_table **out)
         return ERR_NOMEM;
     }
     (void)pthread_mutex_init(&t->lock, NULL);
-    hmap_init(&t->pages);
+    hmap_init(&t->lists);
     hmap_init(&t->kicks);
-    list_init(&t->pages_by_age);
+    list_init(&t->lists_by_age);
     list_init(&t->kicks_by_age);
     *out = t;
     return OK;
 }
 
-static void page_drop(struct session_table *t, struct stored_page *p)
+static void list_drop(struct session_table *t, struct session_list *l)
 {
-    t->bytes -= p->bytes;
-    hmap_remove(&t->pages, &p->node);
-    list_remove(&p->age);
-    mem_free(p);
+    t->bytes -= l->bytes;
+    hmap_remove(&t->lists, &l->node);
+    list_remove(&l->age);
+    session_rows_fini(&l->rows);
+    mem_free(l);
 }
 
 static void kick_drop(struct session_table *t, struct kick *k)
@@ -68,13 +78,13 @@ void session_table_free(struct session_table *t)
     if (t == NULL) {
         return;
     }
-    LIST_FOREACH_SAFE (it, &t->pages_by_age) {
-        page_drop(t, LIST_ENTRY(it, struct stored_page, age));
+    LIST_FOREACH_SAFE (it, &t->lists_by_age) {
+        list_drop(t, LIST_ENTRY(it, struct session_list, age));
     }
     LIST_FOREACH_SAFE (it, &t->kicks_by_age) {
         kick_drop(t, LIST_ENTRY(it, struct kick, age));
     }
-    hmap_fini(&t->pages);
+    hmap_fini(&t->lists);
     hmap_fini(&t->kicks);
     (void)pthread_mutex_destroy(&t->lock);
     mem_free(t);
@@ -83,12 +93,12 @@ void session_table_free(struct session_table *t)
 /* This function and the static ones below are called with the lock held. */
 static void forget_old(struct session_table *t, uint64_t now_ms)
 {
-    LIST_FOREACH_SAFE (it, &t->pages_by_age) {
-        struct stored_page *p = LIST_ENTRY(it, struct stored_page, age);
-        if (now_ms - p->id.told_ms < SESSION_PAGE_MS) {
+    LIST_FOREACH_SAFE (it, &t->lists_by_age) {
+        struct session_list *l = LIST_ENTRY(it, struct session_list, age);
+        if (now_ms < l->told_ms + SESSION_LIST_MS) {
             break;
         }
-        page_drop(t, p);
+        list_drop(t, l);
     }
     LIST_FOREACH_SAFE (it, &t->kicks_by_age) {
         struct kick *k = LIST_ENTRY(it, struct kick, age);
@@ -97,121 +107,6 @@ static void forget_old(struct session_table *t, uint64_t now_ms)
         }
         kick_drop(t, k);
     }
-}
-
-/* --- pages --- */
-
-static uint64_t page_hash(const struct session_page *p)
-{
-    return p->frontend ^ ((uint64_t)p->shard.v << 32 | p->page) * UINT64_C(0x9E3779B97F4A7C15);
-}
-
-static struct stored_page *page_find(const struct session_table *t, const struct session_page *id)
-{
-    uint64_t hash = page_hash(id);
-    for (struct hmap_node *n = hmap_first(&t->pages, hash); n != NULL; n = hmap_next(n)) {
-        struct stored_page *p = HMAP_ENTRY(n, struct stored_page, node);
-        if (p->id.frontend == id->frontend && p->id.shard.v == id->shard.v && p->id.page == id->page) {
-            return p;
-        }
-    }
-    return NULL;
-}
-
-static bool page_add(struct session_table *t, const struct session_page *id, struct slice text)
-{
-    size_t bytes = sizeof(struct stored_page) + text.n;
-    if (t->bytes + bytes > SESSION_TABLE_BYTES_MAX) {
-        return false;
-    }
-    struct stored_page *p = mem_alloc(bytes);
-    if (p == NULL) {
-        return false;
-    }
-    p->id = *id;
-    p->bytes = bytes;
-    memcpy(p->text, text.p, text.n);
-    list_init(&p->age);
-    if (hmap_insert(&t->pages, &p->node, page_hash(id)) != OK) {
-        mem_free(p);
-        return false;
-    }
-    list_push_back(&t->pages_by_age, &p->age);
-    t->bytes += bytes;
-    return true;
-}
-
-void session_table_put(struct session_table *t, const struct session_page *page, bool last, struct slice text)
-{
-    struct session_page at = *page;
-    (void)pthread_mutex_lock(&t->lock);
-    forget_old(t, page->told_ms);
-    struct stored_page *old = page_find(t, &at);
-    if (old != NULL) {
-        page_drop(t, old);
-    }
-    for (at.page++; last && (old = page_find(t, &at)) != NULL; at.page++) {
-        page_drop(t, old);
-    }
-    if (text.n > 0 && !page_add(t, page, text)) {
-        t->partial_until_ms = page->told_ms + SESSION_PAGE_MS;
-    }
-    (void)pthread_mutex_unlock(&t->lock);
-}
-
-static bool page_before(const struct session_page *a, const struct session_page *b)
-{
-    return a->frontend != b->frontend ? a->frontend < b->frontend : a->page < b->page;
-}
-
-static struct stored_page *page_next(const struct session_table *t, const struct session_page *from)
-{
-    struct stored_page *best = NULL;
-    LIST_FOREACH (it, &t->pages_by_age) {
-        struct stored_page *p = LIST_ENTRY(it, struct stored_page, age);
-        bool ours = p->id.shard.v == from->shard.v && p->id.term == from->term && !page_before(&p->id, from);
-        if (ours && (best == NULL || page_before(&p->id, &best->id))) {
-            best = p;
-        }
-    }
-    return best;
-}
-
-static enum err page_copy(const struct session_table *t, struct session_page *io_page, uint8_t **out_text,
-                          size_t *out_bytes)
-{
-    const struct stored_page *p = page_next(t, io_page);
-    if (p == NULL) {
-        return ERR_NOTFOUND;
-    }
-    size_t bytes = p->bytes - sizeof(*p);
-    uint8_t *copy = mem_alloc(bytes);
-    if (copy == NULL) {
-        return ERR_NOMEM;
-    }
-    memcpy(copy, p->text, bytes);
-    *io_page = p->id;
-    *out_text = copy;
-    *out_bytes = bytes;
-    return OK;
-}
-
-enum err session_table_next(struct session_table *t, struct session_page *io_page, uint64_t now_ms, uint8_t **out_text,
-                            size_t *out_bytes)
-{
-    (void)pthread_mutex_lock(&t->lock);
-    forget_old(t, now_ms);
-    enum err e = page_copy(t, io_page, out_text, out_bytes);
-    (void)pthread_mutex_unlock(&t->lock);
-    return e;
-}
-
-bool session_table_partial(struct session_table *t, uint64_t now_ms)
-{
-    (void)pthread_mutex_lock(&t->lock);
-    bool partial = now_ms < t->partial_until_ms;
-    (void)pthread_mutex_unlock(&t->lock);
-    return partial;
 }
 
 /* --- kicks --- */
@@ -271,11 +166,197 @@ enum err session_table_kick(struct session_table *t, struct account_id a, uint64
     return e;
 }
 
+static bool is_kicked(const struct session_table *t, struct account_id a, uint64_t began_ms, uint64_t now_ms)
+{
+    const struct kick *k = kick_find(t, a.v);
+    return k != NULL && now_ms < k->until_ms && began_ms < k->before_ms;
+}
+
 bool session_table_kicked(struct session_table *t, struct account_id a, uint64_t began_ms, uint64_t now_ms)
 {
     (void)pthread_mutex_lock(&t->lock);
-    const struct kick *k = kick_find(t, a.v);
-    bool kicked = k != NULL && now_ms < k->until_ms && began_ms < k->before_ms;
+    bool kicked = is_kicked(t, a, began_ms, now_ms);
     (void)pthread_mutex_unlock(&t->lock);
     return kicked;
+}
+
+/* --- lists --- */
+
+/* The shard's list of this frontend, or else of the next one. NULL: there is none. */
+static struct session_list *list_from(const struct session_table *t, struct shard_id shard, uint64_t frontend)
+{
+    struct session_list *first = NULL;
+    for (struct hmap_node *n = hmap_first(&t->lists, shard.v); n != NULL; n = hmap_next(n)) {
+        struct session_list *l = HMAP_ENTRY(n, struct session_list, node);
+        if (l->frontend >= frontend && (first == NULL || l->frontend < first->frontend)) {
+            first = l;
+        }
+    }
+    return first;
+}
+
+/* NULL: there is none of this term. */
+static struct session_list *list_find(struct session_table *t, const struct session_report *r)
+{
+    forget_old(t, r->now_ms);
+    struct session_list *l = list_from(t, r->shard, r->frontend);
+    if (l == NULL || l->frontend != r->frontend) {
+        return NULL;
+    }
+    if (l->term != r->term) {
+        list_drop(t, l);
+        return NULL;
+    }
+    return l;
+}
+
+/* An empty list in the place of `old`, which may be NULL. list_keep follows, also for the result NULL. */
+static struct session_list *list_new(struct session_table *t, const struct session_report *r, struct session_list *old)
+{
+    if (old != NULL) {
+        list_drop(t, old);
+    }
+    struct session_list *l = mem_zalloc(sizeof(*l) + strlen(r->name) + 1);
+    if (l == NULL || hmap_insert(&t->lists, &l->node, r->shard.v) != OK) {
+        mem_free(l);
+        return NULL;
+    }
+    l->shard = r->shard;
+    l->frontend = r->frontend;
+    l->term = r->term;
+    memcpy(l->name, r->name, strlen(r->name));
+    list_init(&l->age);
+    return l;
+}
+
+/* Adds sessions and renews the list. False: it does not fit, and is gone. */
+static bool list_keep(struct session_table *t, const struct session_report *r, struct session_list *l,
+                      Pb__SessionRow *const *sessions, size_t n)
+{
+    bool kept = l != NULL && l->next + n <= UINT32_MAX &&
+                session_rows_add(&l->rows, (uint32_t)l->next, sessions, n, r->now_ms) == OK;
+    if (kept) {
+        t->bytes -= l->bytes;
+        l->bytes = sizeof(*l) + strlen(l->name) + l->rows.bytes;
+        t->bytes += l->bytes;
+        l->next += n;
+        l->told_ms = r->now_ms;
+        list_remove(&l->age);
+        list_push_back(&t->lists_by_age, &l->age);
+    }
+    if (kept && t->bytes <= SESSION_TABLE_BYTES_MAX) {
+        return true;
+    }
+    if (l != NULL) {
+        list_drop(t, l);
+    }
+    t->partial_until_ms = r->now_ms + SESSION_LIST_MS;
+    return false;
+}
+
+enum err session_table_put(struct session_table *t, const struct session_report *r, const Pb__ReadSessions *page)
+{
+    uint64_t first = (uint64_t)page->page * SESSION_PAGE_MAX;
+    if (page->n_sessions > SESSION_PAGE_MAX || first + SESSION_PAGE_MAX > UINT32_MAX) {
+        return ERR_LIMIT;
+    }
+    (void)pthread_mutex_lock(&t->lock);
+    struct session_list *l = list_find(t, r);
+    if (l == NULL || l->report != 0) {
+        l = list_new(t, r, l);
+    }
+    if (l != NULL) {
+        session_rows_remove_range(&l->rows, first, page->last ? UINT64_MAX : first + SESSION_PAGE_MAX);
+        l->next = first;
+    }
+    (void)list_keep(t, r, l, page->sessions, page->n_sessions);
+    (void)pthread_mutex_unlock(&t->lock);
+    return OK;
+}
+
+/* The check's snapshot may be older than its index, but is not older than the index of the check before. */
+static bool list_holds(const struct session_table *t, struct session_list *l, const struct session_check *check,
+                       uint64_t now_ms)
+{
+    uint64_t seen = l->applied;
+    l->applied = check->applied;
+    for (size_t i = 0; i < l->rows.n; i++) {
+        struct session_row *row = &l->rows.at[i];
+        if (t->kicks.count > 0 && is_kicked(t, row->account, u64_minus(now_ms, now_ms - row->began_ms), now_ms)) {
+            return false;
+        }
+        if (row->checked == 0 || row->checked != check->applied) {
+            if (!check->holds(check->ctx, row->account, row->version)) {
+                return false;
+            }
+            row->checked = seen;
+        }
+    }
+    return true;
+}
+
+static bool list_change(struct session_table *t, const struct session_report *r, uint64_t number,
+                        const Pb__SessionChanges *changes, const struct session_check *check)
+{
+    struct session_list *l = list_find(t, r);
+    if (number <= (l == NULL ? 0 : l->report)) {
+        return false;
+    }
+    if (changes->anew) {
+        l = list_new(t, r, l);
+    } else if (l == NULL || l->report == 0) {
+        return false;
+    }
+    if (l != NULL) {
+        l->report = number;
+        session_rows_remove(&l->rows, changes->ended, changes->n_ended);
+    }
+    return list_keep(t, r, l, changes->begun, changes->n_begun) && list_holds(t, l, check, r->now_ms);
+}
+
+bool session_table_change(struct session_table *t, const struct session_report *r, uint64_t number,
+                          const Pb__SessionChanges *changes, const struct session_check *check)
+{
+    (void)pthread_mutex_lock(&t->lock);
+    bool holds = list_change(t, r, number, changes, check);
+    (void)pthread_mutex_unlock(&t->lock);
+    return holds;
+}
+
+/* --- listings --- */
+
+static enum err lists_walk(const struct session_table *t, struct session_cursor *at, uint64_t now_ms,
+                           enum err (*visit)(void *ctx, const Pb__SessionRow *row), void *ctx)
+{
+    for (struct session_list *l = list_from(t, at->shard, at->frontend); l != NULL;
+         l = l->frontend == UINT64_MAX ? NULL : list_from(t, at->shard, l->frontend + 1)) {
+        size_t i = l->frontend == at->frontend ? session_rows_find(&l->rows, at->number) : 0;
+        for (; i < l->rows.n && l->term == at->term; i++) {
+            /* Another reader may have added the session since now_ms was read. */
+            Pb__SessionRow row = session_row_show(&l->rows.at[i], u64_max(now_ms, l->told_ms));
+            row.frontend = l->name;
+            at->frontend = l->frontend;
+            at->number = l->rows.at[i].number;
+            TRY(visit(ctx, &row));
+        }
+    }
+    return OK;
+}
+
+enum err session_table_walk(struct session_table *t, struct session_cursor *io_at, uint64_t now_ms,
+                            enum err (*visit)(void *ctx, const Pb__SessionRow *row), void *ctx)
+{
+    (void)pthread_mutex_lock(&t->lock);
+    forget_old(t, now_ms);
+    enum err e = lists_walk(t, io_at, now_ms, visit, ctx);
+    (void)pthread_mutex_unlock(&t->lock);
+    return e;
+}
+
+bool session_table_partial(struct session_table *t, uint64_t now_ms)
+{
+    (void)pthread_mutex_lock(&t->lock);
+    bool partial = now_ms < t->partial_until_ms;
+    (void)pthread_mutex_unlock(&t->lock);
+    return partial;
 }

@@ -1,66 +1,41 @@
 /* ReadSessionList: the sessions that frontends reported to this leader within the last seconds. */
-#include "proto/base/mem.h"
 #include "storage/method/read.h"
 #include "storage/method/session_table.h"
 
-#define ANSWER_BYTES_MAX (64 * 1024) /* before the last page is added; a frame has room for both */
+#define ANSWER_BYTES_MAX (64 * 1024) /* before the last session is added */
+#define ANSWER_SESSIONS_MAX 2000
 
 struct listing {
-    struct read_context *rc;
-    const Pb__ReadSessionList *req;
+    struct arena *arena;
+    uint64_t account; /* 0: all */
     Pb__ReadSessionListResult answer;
-    Pb__SessionRow **rows;
-    size_t room;
     size_t bytes;
 };
 
-static enum err row_add(struct listing *l, Pb__SessionRow *row)
+/* ERR_LIMIT: the answer is full, and says that there is more. */
+static enum err session_add(void *ctx, const Pb__SessionRow *row)
 {
-    if (l->answer.n_sessions == l->room) {
-        size_t room = l->room == 0 ? 256 : l->room * 2;
-        Pb__SessionRow **grown = arena_alloc(l->rc->arena, room * sizeof(*grown));
-        if (grown == NULL) {
+    struct listing *l = ctx;
+    if (l->account != 0 && l->account != row->account) {
+        return OK;
+    }
+    if (l->bytes >= ANSWER_BYTES_MAX || l->answer.n_sessions == ANSWER_SESSIONS_MAX) {
+        l->answer.more = true;
+        return ERR_LIMIT;
+    }
+    Pb__SessionRow *copy = arena_dup(l->arena, row, sizeof(*row));
+    if (copy == NULL) {
+        return ERR_NOMEM;
+    }
+    char **const texts[] = {&copy->user, &copy->protocol, &copy->address, &copy->tls, &copy->frontend};
+    for (size_t i = 0; i < sizeof(texts) / sizeof(texts[0]); i++) {
+        *texts[i] = arena_strdup(l->arena, *texts[i]);
+        if (*texts[i] == NULL) {
             return ERR_NOMEM;
         }
-        if (l->room > 0) {
-            memcpy(grown, l->rows, l->room * sizeof(*grown));
-        }
-        l->rows = grown;
-        l->room = room;
     }
-    l->rows[l->answer.n_sessions++] = row;
-    l->bytes += protobuf_c_message_get_packed_size(&row->base);
-    return OK;
-}
-
-static enum err page_take(struct listing *l, const struct session_page *page, struct slice text)
-{
-    ProtobufCMessage *message;
-    TRY(pb_unpack(&pb__read_sessions__descriptor, text, l->rc->arena, &message));
-    const Pb__ReadSessions *told = (const Pb__ReadSessions *)(const void *)message;
-    for (size_t i = 0; i < told->n_sessions; i++) {
-        Pb__SessionRow *row = told->sessions[i];
-        if (l->req->account == 0 || l->req->account == row->account) {
-            row->frontend = told->name;
-            row->age_ms += l->rc->now_ms - page->told_ms;
-            TRY(row_add(l, row));
-        }
-    }
-    return OK;
-}
-
-/* OK: the answer is full. ERR_NOTFOUND: there are no more pages. */
-static enum err collect_pages(struct listing *l, struct session_page *page)
-{
-    while (l->bytes < ANSWER_BYTES_MAX) {
-        uint8_t *text;
-        size_t n;
-        TRY(session_table_next(l->rc->sessions, page, l->rc->now_ms, &text, &n));
-        enum err e = page_take(l, page, slice_make(text, n));
-        mem_free(text);
-        TRY(e);
-        page->page++;
-    }
+    l->answer.sessions[l->answer.n_sessions++] = copy;
+    l->bytes += protobuf_c_message_get_packed_size(&copy->base);
     return OK;
 }
 
@@ -68,20 +43,22 @@ static enum err session_list_run(struct read_context *rc, const ProtobufCMessage
                                  struct buf *attach)
 {
     const Pb__ReadSessionList *req = (const Pb__ReadSessionList *)request;
-    struct listing l = {.rc = rc, .req = req, .answer = PB__READ_SESSION_LIST_RESULT__INIT};
-    struct session_page page = {.shard = rc->shard, .frontend = req->frontend, .page = req->page, .term = rc->term};
+    struct listing l = {.arena = rc->arena, .account = req->account, .answer = PB__READ_SESSION_LIST_RESULT__INIT};
+    struct session_cursor at = {.shard = rc->shard, .term = rc->term, .frontend = req->frontend, .number = req->page};
     (void)attach;
     if (rc->sessions == NULL) {
         return ERR_UNSUPPORTED;
     }
-    enum err e = collect_pages(&l, &page);
-    if (e != OK && e != ERR_NOTFOUND) {
+    l.answer.sessions = arena_alloc(rc->arena, ANSWER_SESSIONS_MAX * sizeof(*l.answer.sessions));
+    if (l.answer.sessions == NULL) {
+        return ERR_NOMEM;
+    }
+    enum err e = session_table_walk(rc->sessions, &at, rc->now_ms, session_add, &l);
+    if (e != OK && !l.answer.more) {
         return e;
     }
-    l.answer.sessions = l.rows;
-    l.answer.more = e == OK;
-    l.answer.frontend = page.frontend;
-    l.answer.page = page.page;
+    l.answer.frontend = at.frontend;
+    l.answer.page = at.number;
     l.answer.partial = session_table_partial(rc->sessions, rc->now_ms);
     return pb_pack(&l.answer.base, meta);
 }

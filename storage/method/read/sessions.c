@@ -1,11 +1,8 @@
 /* ReadSessions: a frontend reports its sessions, and the answer says which of them are to end: those of removed or
  * disabled accounts, those from before a change of password, and kicked ones. The rest is kept for ReadSessionList. */
-#include "proto/base/scope.h"
 #include "storage/mailbox/secret.h"
 #include "storage/method/read.h"
 #include "storage/method/session_table.h"
-
-#define SESSIONS_MAX 1000
 
 /* The version of an account's credentials, or 0 when the session is to end. logged_in_with: the version at login; 0
  * when the frontend does not say it, which counts as today's version. */
@@ -60,7 +57,7 @@ static enum err session_check(struct read_context *rc, const Pb__SessionRow *ses
 static enum err sessions_keep(struct read_context *rc, const Pb__ReadSessions *req, const uint8_t *versions)
 {
     Pb__ReadSessions kept = *req;
-    struct session_page id = {rc->shard, req->frontend, req->page, rc->term, rc->now_ms};
+    const struct session_report report = {rc->shard, rc->term, req->frontend, req->name, rc->now_ms};
     kept.n_sessions = 0;
     kept.sessions = arena_alloc(rc->arena, (req->n_sessions + 1) * sizeof(*kept.sessions));
     if (kept.sessions == NULL) {
@@ -71,12 +68,7 @@ static enum err sessions_keep(struct read_context *rc, const Pb__ReadSessions *r
             kept.sessions[kept.n_sessions++] = req->sessions[i];
         }
     }
-    SCOPED_BUF(text, RPC_FRAME_BYTES_MAX);
-    if (kept.n_sessions > 0) {
-        TRY(pb_pack(&kept.base, &text));
-    }
-    session_table_put(rc->sessions, &id, req->last, buf_slice(&text));
-    return OK;
+    return session_table_put(rc->sessions, &report, &kept);
 }
 
 static enum err sessions_run(struct read_context *rc, const ProtobufCMessage *request, struct buf *meta,
@@ -91,7 +83,7 @@ static enum err sessions_run(struct read_context *rc, const ProtobufCMessage *re
     if (rc->sessions == NULL) {
         return ERR_UNSUPPORTED;
     }
-    if (req->n_sessions > SESSIONS_MAX) {
+    if (req->n_sessions > SESSION_PAGE_MAX) {
         return ERR_LIMIT;
     }
     if (versions.p == NULL || shards.p == NULL) {

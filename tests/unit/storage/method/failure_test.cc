@@ -47,7 +47,7 @@ struct node_info facts_of(Shard *s)
     };
     info.shard = [](void *ctx, struct shard_id shard, struct node_shard_info *i) {
         memset(i, 0, sizeof(*i));
-        i->here = shard.v == static_cast<Shard *>(ctx)->shard.v;
+        i->leads = i->here = shard.v == static_cast<Shard *>(ctx)->shard.v;
         memcpy(i->prefix, static_cast<Shard *>(ctx)->prefix, 5);
     };
     info.index = [](void *, struct node_index_info *i) { *i = {PB__INDEX_STATE__INDEX_OPENING, true, OK}; };
@@ -103,6 +103,26 @@ class MethodFailure : public ::testing::Test
         q.sessions = rows;
         q.n_sessions = 1;
         return s.read(METHOD_SESSIONS, &q.base);
+    }
+
+    Result tell_changes()
+    {
+        Pb__SessionRow row = PB__SESSION_ROW__INIT;
+        Pb__SessionRow *rows = &row;
+        Pb__SessionChanges changes = PB__SESSION_CHANGES__INIT;
+        Pb__SessionChanges *changed = &changes;
+        Pb__ReadSessionChanges q = PB__READ_SESSION_CHANGES__INIT;
+        static uint64_t report;
+        row.account = kAlice;
+        row.version = 99; /* so the answer is a doubt, as it is after a failure */
+        changes.shard = s.shard.v;
+        changes.anew = true;
+        changes.begun = &rows;
+        changes.n_begun = q.n_changed = 1;
+        q.changed = &changed;
+        q.frontend = 3;
+        q.report = ++report;
+        return s.read(METHOD_SESSION_CHANGES, &q.base);
     }
 
     void remove_account()
@@ -322,6 +342,7 @@ class MethodFailure : public ::testing::Test
     void add_logins(Add add)
     {
         add(METHOD_SESSIONS, [this] { return tell_sessions(2); });
+        add(METHOD_SESSION_CHANGES, [this] { return tell_changes(); });
         add(METHOD_GUARD_COUNT, ask(&s, METHOD_GUARD_COUNT, Pb__ReadGuardCount(PB__READ_GUARD_COUNT__INIT)));
         add(METHOD_GUARD_RECALL, ask(&s, METHOD_GUARD_RECALL, Pb__ReadGuardRecall(PB__READ_GUARD_RECALL__INIT)));
         add(METHOD_SESSION_LIST, ask(&s, METHOD_SESSION_LIST, Pb__ReadSessionList(PB__READ_SESSION_LIST__INIT)));
@@ -456,7 +477,7 @@ class MethodFailure : public ::testing::Test
                 EXPECT_EQ(want.bytes, got.bytes) << c.method;
                 return n - 1;
             }
-            if (memory && got.status == OK && c.method == METHOD_SESSIONS) {
+            if (got.status == OK && ((memory && c.method == METHOD_SESSIONS) || c.method == METHOD_SESSION_CHANGES)) {
                 EXPECT_EQ(want.bytes, got.bytes) << c.method; /* what is kept for later was left out */
             } else {
                 EXPECT_EQ(memory ? ERR_NOMEM : ERR_CORRUPT, got.status) << "method " << c.method << ", failure " << n;

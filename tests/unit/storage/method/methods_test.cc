@@ -602,7 +602,9 @@ TEST(Map, status_and_the_index_are_about_the_node_all_others_about_a_shard)
 {
     for (unsigned n = 0; n <= METHOD_MAX + 1; n++) {
         bool of_index = n == METHOD_INDEX_STATUS || n == METHOD_INDEX_BUILD;
-        EXPECT_EQ(n == METHOD_MAP || n == METHOD_STATUS || of_index, storage_method_local(n)) << n;
+        EXPECT_EQ(n == METHOD_MAP || n == METHOD_STATUS || n == METHOD_SESSION_CHANGES || of_index,
+                  storage_method_local(n))
+            << n;
     }
 }
 

@@ -1,5 +1,7 @@
 #include "tests/unit/storage/apply/shard.h"
 
+#include "storage/method/node_info.h"
+
 namespace
 {
 
@@ -133,7 +135,7 @@ TEST_F(Sessions, are_listed_as_frontends_told_last)
     EXPECT_EQ((std::vector<std::string>{"bob@front-1 1000", "alice@front-2 1030"}), list());
     tell({}, 1);
     EXPECT_EQ((std::vector<std::string>{"alice@front-2 1030"}), list());
-    s.mono_ms += SESSION_PAGE_MS;
+    s.mono_ms += SESSION_LIST_MS;
     EXPECT_TRUE(list().empty()) << "a frontend that says nothing any more has no sessions";
 }
 
@@ -165,6 +167,118 @@ TEST_F(Sessions, that_were_kicked_end_and_later_ones_go_on)
     Pb__ReadSessionKick q = PB__READ_SESSION_KICK__INIT;
     q.account = 999;
     EXPECT_EQ(ERR_NOTFOUND, s.read(METHOD_SESSION_KICK, &q.base).status);
+}
+
+/* --- changes --- */
+
+class SessionChanges : public Sessions
+{
+  protected:
+    SessionChanges()
+    {
+        node.ctx = this;
+        node.shard = [](void *ctx, struct shard_id shard, struct node_shard_info *i) {
+            const SessionChanges *t = static_cast<SessionChanges *>(ctx);
+            i->leads = i->here = t->leads && shard.v == t->s.shard.v;
+            i->term = t->s.term;
+            i->applied = t->applied;
+            memcpy(i->prefix, t->s.prefix, sizeof(i->prefix));
+        };
+        s.node = &node;
+    }
+
+    /* False: the node has a doubt. */
+    bool change(const std::vector<Running> &begun, std::vector<uint32_t> ended = {}, bool anew = false)
+    {
+        std::vector<Pb__SessionRow> rows(begun.size());
+        std::vector<Pb__SessionRow *> pointers;
+        Pb__SessionChanges c = PB__SESSION_CHANGES__INIT;
+        Pb__SessionChanges *changed = &c;
+        Pb__ReadSessionChanges q = PB__READ_SESSION_CHANGES__INIT;
+        for (size_t i = 0; i < begun.size(); i++) {
+            pb__session_row__init(&rows[i]);
+            rows[i].account = begun[i].account;
+            rows[i].version = begun[i].version;
+            rows[i].age_ms = begun[i].age_ms;
+            rows[i].user = const_cast<char *>(begun[i].account == kAlice ? "alice" : "bob");
+            pointers.push_back(&rows[i]);
+        }
+        c.shard = s.shard.v;
+        c.anew = anew;
+        c.begun = pointers.data();
+        c.n_begun = pointers.size();
+        c.ended = ended.data();
+        c.n_ended = ended.size();
+        q.frontend = 1;
+        q.name = const_cast<char *>("front-1");
+        q.report = ++report;
+        q.changed = &changed;
+        q.unchanged = &c.shard;
+        (anew || c.n_begun + c.n_ended > 0 ? q.n_changed : q.n_unchanged) = 1;
+        Result r = s.read(METHOD_SESSION_CHANGES, &q.base);
+        EXPECT_EQ(OK, r.status);
+        return UNPACK(Pb__ReadSessionChangesResult, pb__read_session_changes_result, r)->n_doubtful == 0;
+    }
+
+    struct node_info node = {};
+    bool leads = true;
+    uint64_t applied = 1;
+    uint64_t report = 0;
+};
+
+using Lines = std::vector<std::string>;
+
+TEST_F(SessionChanges, add_up_to_the_list_for_as_long_as_it_is_named)
+{
+    EXPECT_TRUE(change({{kAlice, 1, 10}, {kBob, 1, 20}}, {}, true));
+    EXPECT_TRUE(change({{kAlice, 1, 30}}, {0, 0, 99}));
+    for (int i = 0; i < 3; i++) {
+        s.mono_ms += SESSION_LIST_MS / 2;
+        EXPECT_TRUE(change({}));
+    }
+    EXPECT_EQ((Lines{"bob@front-1 15020", "alice@front-1 15030"}), list());
+    s.mono_ms += SESSION_LIST_MS;
+    EXPECT_FALSE(change({}));
+}
+
+TEST_F(SessionChanges, are_not_applied_to_another_list_than_their_own)
+{
+    EXPECT_FALSE(change({{kAlice, 1, 0}}));
+    tell({{kAlice, 1, 0}});
+    EXPECT_FALSE(change({}, {0})) << "pages have other numbers";
+    EXPECT_TRUE(change({{kBob, 1, 0}}, {}, true));
+    report -= 2;
+    EXPECT_FALSE(change({{kAlice, 1, 0}}, {}, true)) << "a call that comes late";
+    EXPECT_EQ((Lines{"bob@front-1 0"}), list());
+    report += 2;
+    leads = false;
+    EXPECT_FALSE(change({}));
+    leads = true;
+    s.term++;
+    EXPECT_FALSE(change({}));
+}
+
+TEST_F(SessionChanges, raise_a_doubt_after_a_kick_and_after_a_new_password)
+{
+    EXPECT_TRUE(change({{kAlice, 1, 10}, {kBob, 1, 10}}, {}, true));
+    EXPECT_TRUE(change({}));
+    EXPECT_EQ(1u, kick(kBob));
+    EXPECT_FALSE(change({}));
+    EXPECT_TRUE(change({}, {1}));
+    applied++; /* and the snapshot was begun just before that */
+    EXPECT_TRUE(change({}));
+    password(0);
+    EXPECT_FALSE(change({}));
+}
+
+TEST_F(SessionChanges, read_no_account_while_the_shard_stands_still)
+{
+    EXPECT_TRUE(change({{kAlice, 1, 10}}, {}, true));
+    EXPECT_TRUE(change({}));
+    password(0); /* behind the node's back */
+    EXPECT_TRUE(change({}));
+    applied++;
+    EXPECT_FALSE(change({}));
 }
 
 } // namespace
