@@ -13,7 +13,7 @@
 #define NOTIFYING_FIBERS 8
 #define STORING_FIBERS 64
 #define COUNTING_FIBERS 8
-#define FIBERS_BESIDE_COURIERS 8192 /* the crews, and one for each node and shard */
+#define FIBERS_BESIDE_COURIERS (8192 + NODES_MAX + SHARDS_MAX) /* the crews, and one for each node and shard */
 
 struct relays {
     struct router *router;
@@ -74,9 +74,7 @@ static void relay_main(void *arg)
     relay_shards_free(r);
     relay_senders_fini(&r->senders);
     relay_throttle_fini(&r->throttle);
-    for (size_t i = 0; i < NODES_MAX; i++) {
-        buf_fini(&r->pollers[i].draw);
-    }
+    relay_pollers_free(r);
     loop_stop(r->loop);
 }
 
@@ -95,11 +93,7 @@ static void relay_on_drain(struct loop *l, struct loop_task *t)
     r->cut_ms = loop_now_ms(l) + r->config.drain_ms;
     relay_wake_all(&r->sleepers);
     relay_wake_all(&r->idle_couriers);
-    for (size_t i = 0; i < NODES_MAX; i++) {
-        if (r->pollers[i].fiber != NULL) {
-            fiber_wake(r->pollers[i].fiber);
-        }
-    }
+    relay_pollers_wake(r);
 }
 
 static void *relay_thread(void *arg)
@@ -123,6 +117,7 @@ static void relay_init(struct relay *r)
     r->drain_task.fn = relay_on_drain;
     rng_seeded_init(&r->rng, r->id);
     list_init(&r->shares.waiting);
+    hmap_init(&r->pollers);
     hmap_init(&r->shards);
     hmap_init(&r->domains);
     hmap_init(&r->sites);

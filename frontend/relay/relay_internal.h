@@ -33,14 +33,16 @@ struct relay_shard;
 
 /* Asks one storage node for work. */
 struct relay_poller {
+    struct hmap_node by_node;
     struct relay *relay;
     struct fiber *fiber;
     bool running;
     bool answers; /* the last call succeeded */
     uint64_t node;
-    uint64_t got;     /* the last batch */
-    struct buf draw;  /* uint64_t: the relays among which the node draws sites */
-    enum err failure; /* of the last call */
+    uint64_t got;       /* the last batch */
+    uint64_t worked_ms; /* when one last had parcels */
+    struct buf draw;    /* uint64_t: the relays among which the node draws sites */
+    enum err failure;   /* of the last call */
 };
 
 #define RELAY_SHARES 1024 /* names that meet in one share its fibers */
@@ -99,7 +101,9 @@ struct relay {
     bool abandoned;       /* storage has not answered during the drain: nothing more is reported */
     struct list sleepers; /* fibers whose pause a drain ends */
 
-    struct relay_poller pollers[NODES_MAX];
+    struct hmap pollers; /* of all nodes that it has seen: parcels point to them */
+    unsigned n_polling;
+    unsigned n_large_offers; /* open calls that offer more than a few parcels' room */
     struct list parcels;
     size_t n_parcels, parcel_bytes;
     struct relay_crew routing, notifying, storing, counting;
@@ -236,6 +240,8 @@ uint64_t relay_tick_ms(const struct relay *r);
 
 /* --- relay_take.c --- */
 void relay_pollers_start(struct relay *r);
+void relay_pollers_wake(struct relay *r);
+void relay_pollers_free(struct relay *r);
 /* Whether the site is another relay's, by the node that gave the parcel. */
 bool relay_other_owns(const struct relay_parcel *p, uint64_t site);
 /* Whether a parcel that has not begun should go back to the queue. */

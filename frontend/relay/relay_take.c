@@ -1,6 +1,7 @@
 /* Asks the storage nodes for work: a fiber for each, with one call open. */
 #include "frontend/relay/relay_internal.h"
 #include "proto/base/log.h"
+#include "proto/base/mem.h"
 #include "proto/base/scope.h"
 #include "proto/rpc/level.h"
 
@@ -11,6 +12,9 @@
 #define SHORT_WAIT_MS_MIN 5
 #define SHORT_WAIT_MS_MAX 250
 #define FULL_WAIT_MS 20
+#define LARGE_OFFERS_MAX 16
+#define SMALL_OFFER 8
+#define BUSY_MS 2000 /* after a node's last parcel */
 #define NAMED_SITES_MAX 4096
 #define UNREACHED_SITES_MAX 10
 #define ASIDE_MS 60000
@@ -118,6 +122,25 @@ static enum err offer_room(struct relay *r, struct arena *arena, Pb__ReadQueueTa
     return OK;
 }
 
+/* All nodes may answer at once, so only a few open calls offer the whole room: first those to nodes that have had work.
+ * And nodes without work are called about once a millisecond in all. True: the offer is a large one. */
+static bool offer_bound(const struct relay_poller *p, Pb__ReadQueueTake *take)
+{
+    const struct relay *r = p->relay;
+    if (r->n_polling <= LARGE_OFFERS_MAX) {
+        return false;
+    }
+    uint64_t idle_ms = relay_now_ms(r) - p->worked_ms;
+    uint64_t least_ms = u64_min(take->room == 0 ? UINT64_MAX : idle_ms, r->n_polling);
+    take->wait_ms = u32_max(take->wait_ms, (uint32_t)u64_min(least_ms, queue_lease_wait_ms(r->config.lease_ms)));
+    if (idle_ms >= BUSY_MS || r->n_large_offers == LARGE_OFFERS_MAX) {
+        take->room = u32_min(take->room, SMALL_OFFER);
+        return false;
+    }
+    take->wait_ms = u32_min(take->wait_ms, BUSY_MS);
+    return true;
+}
+
 /* --- calls --- */
 
 static enum err accept_batch(struct relay_poller *p, const Pb__ReadQueueTakeResult *answer, uint64_t asked_ms)
@@ -128,6 +151,9 @@ static enum err accept_batch(struct relay_poller *p, const Pb__ReadQueueTakeResu
         return OK;
     }
     p->got = answer->batch;
+    if (answer->n_work > 0) {
+        p->worked_ms = relay_now_ms(p->relay);
+    }
     for (size_t i = 0; i < answer->n_work; i++) {
         enum err e = relay_parcel_take(p, answer->work[i], asked_ms);
         if (e != OK) {
@@ -153,8 +179,10 @@ static enum err take_once(struct relay_poller *p, bool leaving)
     take.knows =
         QUEUE_FLAG_REQUIRETLS | QUEUE_FLAG_DSN_LEAVES | QUEUE_FLAG_LOCAL | QUEUE_FLAG_WARNING | QUEUE_FLAG_FOR_OWNER;
     take.lease_ms = r->config.lease_ms;
+    bool large = false;
     if (!leaving) {
         TRY(offer_room(r, &arena, &take));
+        large = offer_bound(p, &take);
         if (!p->answers) { /* to know at once that it does */
             take.wait_ms = 0;
         }
@@ -162,7 +190,10 @@ static enum err take_once(struct relay_poller *p, bool leaving)
         request.cancel = &r->draining;
     }
     uint64_t asked_ms = relay_now_ms(r);
-    TRY(backend_node_call(r->config.backend, &request, &arena, &reply));
+    r->n_large_offers += large;
+    enum err e = backend_node_call(r->config.backend, &request, &arena, &reply);
+    r->n_large_offers -= large;
+    TRY(e);
     return accept_batch(p, (const Pb__ReadQueueTakeResult *)reply.message, asked_ms);
 }
 
@@ -205,33 +236,55 @@ static void poller_main(void *arg)
     struct relay_poller *p = arg;
     p->fiber = fiber_self();
     p->failure = OK;
+    p->relay->n_polling++;
     while (!p->relay->draining && p->failure != ERR_NOTFOUND) {
         poll_once(p);
     }
     leave_node(p);
     set_answers(p, false);
+    p->relay->n_polling--;
     p->fiber = NULL;
     p->running = false;
 }
 
-/* A node that comes back finds its poller again, which knows the last batch. NULL: all are in use. */
+/* A node that comes back finds its poller again, which knows the last batch. NULL: there is no memory. */
 static struct relay_poller *poller_for(struct relay *r, uint64_t node)
 {
-    struct relay_poller *spare = NULL;
-    for (struct relay_poller *p = r->pollers; p < r->pollers + NODES_MAX; p++) {
-        if (p->node == node) {
-            return p;
-        }
-        if (!p->running && (spare == NULL || spare->node != 0)) {
-            spare = p;
+    struct hmap_node *found = hmap_first(&r->pollers, node);
+    if (found != NULL) {
+        return HMAP_ENTRY(found, struct relay_poller, by_node);
+    }
+    struct relay_poller *p = mem_zalloc(sizeof(*p));
+    if (p == NULL || hmap_insert(&r->pollers, &p->by_node, node) != OK) {
+        mem_free(p);
+        return NULL;
+    }
+    p->relay = r;
+    p->node = node;
+    buf_init(&p->draw, RPC_RECV_BYTES_MAX);
+    return p;
+}
+
+void relay_pollers_wake(struct relay *r)
+{
+    struct hmap_iter it = hmap_iter_make(&r->pollers);
+    for (struct hmap_node *h = hmap_iter_next(&it); h != NULL; h = hmap_iter_next(&it)) {
+        const struct relay_poller *p = HMAP_ENTRY(h, struct relay_poller, by_node);
+        if (p->fiber != NULL) {
+            fiber_wake(p->fiber);
         }
     }
-    if (spare != NULL) {
-        buf_fini(&spare->draw);
-        *spare = (struct relay_poller){.relay = r, .node = node};
-        buf_init(&spare->draw, RPC_RECV_BYTES_MAX);
+}
+
+void relay_pollers_free(struct relay *r)
+{
+    struct hmap_iter it = hmap_iter_make(&r->pollers);
+    for (struct hmap_node *h = hmap_iter_next(&it); h != NULL; h = hmap_iter_next(&it)) {
+        struct relay_poller *p = HMAP_ENTRY(h, struct relay_poller, by_node);
+        buf_fini(&p->draw);
+        mem_free(p);
     }
-    return spare;
+    hmap_fini(&r->pollers);
 }
 
 void relay_pollers_start(struct relay *r)

@@ -6,11 +6,11 @@
 
 struct shard_id any_shard_for(const struct backend *b, uint64_t number)
 {
-    uint32_t with_directory = u32_max(nodes_shards(b->nodes), 2);
-    return (struct shard_id){1 + (uint32_t)(number % (with_directory - 1))};
+    return (struct shard_id){1 + (uint32_t)(number % u32_max(nodes_first_shards(b->nodes), 1))};
 }
 
 struct shard_id any_shard(const struct backend *b)
 {
-    return any_shard_for(b, rng_u64(rng_system()));
+    uint32_t with_directory = u32_max(nodes_shards(b->nodes), 2);
+    return (struct shard_id){1 + (uint32_t)rng_below(rng_system(), with_directory - 1)};
 }

@@ -10,7 +10,7 @@ extern "C" {
 
 /* One of the shards that hold mail, by chance. */
 struct shard_id any_shard(const struct backend *b);
-/* The same, but always the same shard for one number. */
+/* The same, but always the same shard for one number, also after shards were added. */
 struct shard_id any_shard_for(const struct backend *b, uint64_t number);
 
 #ifdef __cplusplus

@@ -20,7 +20,7 @@ struct auth_tell {
     struct {
         uint64_t told; /* the term whose leader has been told */
         uint64_t seen; /* the term in this round */
-    } * terms;         /* of each shard */
+    } * terms;         /* of each shard that there can be */
     uint32_t shards;
     struct arena arena;
     pthread_t thread;
@@ -143,17 +143,6 @@ static void places_send(struct auth_tell *t, const struct places *p)
     }
 }
 
-/* The number of shards is fixed. */
-static bool shards_known(struct auth_tell *t)
-{
-    uint32_t n = nodes_shards(t->backend->nodes);
-    if (t->shards == 0 && n > 0) {
-        t->terms = mem_calloc(n, sizeof(*t->terms));
-        t->shards = t->terms == NULL ? 0 : n;
-    }
-    return t->shards > 0;
-}
-
 static void terms_told(struct auth_tell *t)
 {
     for (uint32_t i = 0; i < t->shards; i++) {
@@ -165,7 +154,8 @@ static void tell_look(struct auth_tell *t)
 {
     struct places p = {.list = NULL};
     bool any = false;
-    for (struct shard_id s = {0}; shards_known(t) && s.v < t->shards; s.v++) {
+    t->shards = nodes_shards(t->backend->nodes);
+    for (struct shard_id s = {0}; s.v < t->shards; s.v++) {
         t->terms[s.v].seen = nodes_term(t->backend->nodes, s);
         any = any || tell_due(t, s);
     }
@@ -201,7 +191,9 @@ enum err auth_tell_open(struct backend *b, struct verified_table *own, struct au
     arena_init(&t->arena, ARENA_BYTES);
     pthread_mutex_init(&t->lock, NULL);
     pthread_cond_init(&t->wake, NULL);
-    if (pthread_create(&t->thread, NULL, tell_main, t) != 0) {
+    t->terms = mem_sparse(SHARDS_MAX + 1, sizeof(*t->terms));
+    if (t->terms == NULL || pthread_create(&t->thread, NULL, tell_main, t) != 0) {
+        mem_sparse_free(t->terms);
         pthread_cond_destroy(&t->wake);
         pthread_mutex_destroy(&t->lock);
         mem_free(t);
@@ -224,6 +216,6 @@ void auth_tell_close(struct auth_tell *t)
     pthread_cond_destroy(&t->wake);
     pthread_mutex_destroy(&t->lock);
     arena_fini(&t->arena);
-    mem_free(t->terms);
+    mem_sparse_free(t->terms);
     mem_free(t);
 }

@@ -51,6 +51,7 @@ static enum err nodes_start(struct backend *b, struct buf *why)
 
 static enum err backend_caches_open(struct backend *b)
 {
+    (void)pthread_mutex_init(&b->directory.lock, NULL);
     TRY(reply_cache_open(CACHE_BYTES_MAX, &b->resolved));
     TRY(reply_cache_open(CACHE_BYTES_MAX, &b->settings));
     return reply_cache_open(PROGRAMS_BYTES_MAX, &b->programs);
@@ -123,6 +124,7 @@ void backend_close(struct backend *b)
     reply_cache_close(b->resolved);
     reply_cache_close(b->settings);
     reply_cache_close(b->programs);
+    (void)pthread_mutex_destroy(&b->directory.lock);
     mem_free(b);
 }
 
@@ -198,7 +200,8 @@ struct attempt {
     struct loop_timer timer;
     struct fiber *fiber;
     struct loop *loop;
-    const bool *cancel; /* NULL: nobody does */
+    struct nodes *nodes; /* is told when the answer is late; NULL: the call may wait for long */
+    const bool *cancel;  /* NULL: nobody does */
     bool done;
     uint64_t insist_until_ms; /* the deadline from the first answer on that fails to come; 0: it stays */
 };
@@ -221,6 +224,9 @@ static void attempt_look(struct loop *l, struct loop_timer *t)
 {
     struct attempt *a = (struct attempt *)(void *)((char *)t - offsetof(struct attempt, timer));
     (void)l;
+    if (a->nodes != NULL) {
+        nodes_suspect(a->nodes, &a->route);
+    }
     fiber_wake(a->fiber);
 }
 
@@ -377,7 +383,7 @@ static enum err backend_unpack(enum method method, struct arena *arena, enum err
 static enum err call_nodes(struct backend *b, const struct backend_request *req, struct arena *arena,
                            struct backend_reply *out)
 {
-    struct attempt a = {.route = {.shard = req->shard}};
+    struct attempt a = {.route = {.shard = req->shard}, .nodes = b->nodes};
     uint64_t start = clock_perf_us();
     metric_inc(&metric_calls);
     TRY(backend_pack(req->message, arena, &a.call.meta));
@@ -440,11 +446,16 @@ enum err backend_node_call(struct backend *b, const struct backend_node_request 
 {
     struct attempt a = {.cancel = req->cancel, .call.timeout_ms = req->timeout_ms};
     memset(out, 0, sizeof(*out));
-    a.call.head = (struct rpc_head){
-        .method = (uint16_t)req->method, .issue_ms = nodes_wall_ms(b->nodes), .budget_ms = req->timeout_ms};
+    a.call.head = (struct rpc_head){.method = (uint16_t)req->method,
+                                    .issue_ms = nodes_wall_ms(b->nodes),
+                                    .budget_ms = req->timeout_ms,
+                                    .hint = req->hint};
     TRY(backend_pack(req->message, arena, &a.call.meta));
     TRY(nodes_take_node(b->nodes, req->node, &a.route));
     enum err e = attempt_send(b->nodes, &a);
+    if (a.call.status == ERR_TIMEOUT) {
+        nodes_suspect(b->nodes, &a.route);
+    }
     nodes_give(b->nodes, &a.route);
     out->raw = a.call.reply;
     out->attach = out->raw.attach;

@@ -9,7 +9,7 @@
 extern "C" {
 #endif
 
-/* backend_resolve gives no answer that it has asked for longer ago than this. */
+/* An answer of backend_resolve has every change that was acknowledged this long before the call, or earlier. */
 #define BACKEND_RESOLVED_MS 5000
 
 /* For the programs of Sieve scripts (frontend/scripts). */

@@ -2,8 +2,11 @@
 #ifndef FRONTEND_SESSION_BACKEND_INTERNAL_H
 #define FRONTEND_SESSION_BACKEND_INTERNAL_H
 
+#include <semaphore.h>
+
 #include "frontend/session/backend.h"
 #include "frontend/session/backend_lent.h"
+#include "frontend/session/directory_read.h"
 #include "frontend/session/nodes.h"
 
 #ifdef __cplusplus
@@ -17,6 +20,7 @@ struct watch_registry;
 struct backend {
     struct backend_config cfg;
     struct nodes *nodes;
+    struct directory_mark directory;
     struct reply_cache *resolved;
     struct reply_cache *settings;
     struct reply_cache *programs;
@@ -48,6 +52,18 @@ void upload_metrics_register(void);
  * method without one. */
 MUST_CHECK enum err backend_ask(struct backend *b, struct shard_id shard, enum method method,
                                 const ProtobufCMessage *request, struct arena *arena, ProtobufCMessage **out);
+
+/* The same for a call to one node, in two steps, so that a thread can call many nodes at once. */
+struct backend_asking {
+    struct rpc_call call;
+    struct node_route route;
+    sem_t done;
+};
+/* After OK, backend_ask_end must follow. The arena may go before. */
+MUST_CHECK enum err backend_ask_begin(struct backend *b, uint64_t node, enum method method,
+                                      const ProtobufCMessage *request, struct arena *arena, struct backend_asking *out);
+MUST_CHECK enum err backend_ask_end(struct backend *b, struct backend_asking *a, struct arena *arena,
+                                    ProtobufCMessage **out);
 
 #ifdef __cplusplus
 }

@@ -17,6 +17,7 @@ struct backend_node_request {
     enum method method;
     const ProtobufCMessage *message;
     uint32_t timeout_ms;
+    uint64_t hint; /* of the request's head */
     const bool
         *cancel; /* when the fiber is woken and this is true, the call fails at once; the node may still run it */
 };

@@ -9,11 +9,7 @@ METRIC_COUNTER(metric_failed, "pillarbox_guard_exchanges_failed_total",
 
 uint32_t guard_calls_shards(const struct backend *b)
 {
-    uint32_t with_directory = nodes_shards(b->nodes);
-    if (with_directory == 0 || backend_level(b) < LEVEL_GUARD) {
-        return 0;
-    }
-    return guard_shards(with_directory - 1);
+    return backend_level(b) < LEVEL_GUARD ? 0 : guard_shards(nodes_first_shards(b->nodes));
 }
 
 enum err guard_calls_ask(struct backend *b, struct shard_id shard, enum method method, const ProtobufCMessage *request,

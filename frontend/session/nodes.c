@@ -23,19 +23,43 @@ bool node_routable(const struct node *n)
     return __atomic_load_n(&n->listed, __ATOMIC_ACQUIRE) || !__atomic_load_n(&n->map->rows_known, __ATOMIC_ACQUIRE);
 }
 
-/* A node may have two: that of its name, and that of its IP address. */
+/* `trusted` is cleared before `connection` changes. */
+bool node_trusted(const struct node *n)
+{
+    uint64_t connection = __atomic_load_n(&n->connection, __ATOMIC_ACQUIRE);
+    return __atomic_load_n(&n->trusted, __ATOMIC_ACQUIRE) && connection != 0 &&
+           connection == rpc_client_connection(n->client);
+}
+
+bool node_works(const struct node *n)
+{
+    return node_trusted(n) && !__atomic_load_n(&n->circuit, __ATOMIC_ACQUIRE);
+}
+
+/* A node may have two slots: that of its name, and that of its IP address. */
+static bool slot_is_of(const struct node *n, uint64_t id)
+{
+    return __atomic_load_n(&n->id, __ATOMIC_ACQUIRE) == id && node_state(n) == NODE_LIVE && node_routable(n) &&
+           !__atomic_load_n(&n->covered, __ATOMIC_ACQUIRE);
+}
+
 uint32_t nodes_slot_of(const struct nodes *m, uint64_t id)
 {
-    unsigned used = nodes_used(m);
-    uint32_t found = SLOT_NONE;
-    for (unsigned i = 0; id != 0 && i < used; i++) {
-        const struct node *n = &m->nodes[i];
-        if (__atomic_load_n(&n->id, __ATOMIC_ACQUIRE) == id && node_state(n) == NODE_LIVE && node_routable(n) &&
-            (found == SLOT_NONE || __atomic_load_n(&n->named, __ATOMIC_RELAXED) != NULL)) {
-            found = i;
+    uint16_t *cached = (uint16_t *)(uintptr_t)&m->slot_by_id[id % NODES_CACHED_IDS];
+    uint16_t slot = __atomic_load_n(cached, __ATOMIC_RELAXED);
+    if (id == 0) {
+        return SLOT_NONE;
+    }
+    if (slot_is_of(&m->nodes[slot], id)) {
+        return slot;
+    }
+    for (unsigned i = 0; i < nodes_used(m); i++) {
+        if (slot_is_of(&m->nodes[i], id)) {
+            __atomic_store_n(cached, (uint16_t)i, __ATOMIC_RELAXED);
+            return i;
         }
     }
-    return found;
+    return SLOT_NONE;
 }
 
 bool node_is_inproc(const struct node *n)
@@ -87,6 +111,7 @@ enum err node_open(struct nodes *m, const char *rpc, struct node **out, struct b
     n->seed = is_seed(m, rpc);
     n->opened_ms = clock_mono_ms(clock_system());
     __atomic_store_n(&n->trusted, node_is_inproc(n), __ATOMIC_RELEASE);
+    __atomic_store_n(&n->connection, node_is_inproc(n), __ATOMIC_RELEASE);
     __atomic_store_n(&n->state, NODE_LIVE, __ATOMIC_SEQ_CST);
     if (n->slot >= nodes_used(m)) {
         __atomic_store_n(&m->n_slots, n->slot + 1, __ATOMIC_RELEASE);
@@ -147,7 +172,11 @@ void node_unsubscribe(struct node *n)
 
 void node_retire(struct node *n)
 {
+    if (n->named != NULL && n->named->id == n->id) {
+        __atomic_store_n(&n->named->covered, false, __ATOMIC_RELEASE);
+    }
     __atomic_store_n(&n->state, NODE_RETIRED, __ATOMIC_SEQ_CST);
+    n->map->slots_changed = true;
 }
 
 void node_close(struct node *n)
@@ -162,7 +191,13 @@ void node_close(struct node *n)
     mem_free(n->rpc);
     n->client = NULL;
     n->rpc = NULL;
-    n->probing = n->probed = n->was_up = n->said.known = false;
+    n->probing = n->older = n->source = n->more = n->said.known = false;
+    n->run = 0;
+    n->ip.text[0] = '\0';
+    if (n->map->fetcher == n) {
+        n->map->fetcher = NULL;
+    }
+    __atomic_store_n(&n->covered, false, __ATOMIC_RELEASE);
     __atomic_store_n(&n->named, NULL, __ATOMIC_RELAXED);
     __atomic_store_n(&n->id, 0, __ATOMIC_RELEASE);
     __atomic_store_n(&n->listed, false, __ATOMIC_RELEASE);
@@ -218,7 +253,8 @@ static enum err nodes_init(struct nodes *m, struct buf *why)
 {
     m->events_url = mem_strdup(m->cfg.events_url);
     m->seeds = mem_strdup(m->cfg.seeds);
-    if (m->events_url == NULL || m->seeds == NULL) {
+    m->routes = mem_sparse(SHARDS_MAX + 1, sizeof(*m->routes));
+    if (m->events_url == NULL || m->seeds == NULL || m->routes == NULL) {
         return ERR_NOMEM;
     }
     TRY(seeds_open(m, why));
@@ -248,14 +284,16 @@ enum err nodes_open(const struct nodes_config *cfg, struct nodes **out, struct b
 void nodes_close(struct nodes *m)
 {
     nodes_refresh_stop(m);
-    for (unsigned i = 0; i < NODES_MAX; i++) {
+    for (unsigned i = 0; i < m->n_slots; i++) {
         if (node_state(&m->nodes[i]) != NODE_FREE) {
             node_close(&m->nodes[i]);
         }
     }
     (void)pthread_cond_destroy(&m->wake);
     (void)pthread_mutex_destroy(&m->lock);
-    mem_free(m->table);
+    tables_fetch_fini(&m->fetch);
+    tables_fini(&m->tables);
+    mem_sparse_free(m->routes);
     mem_free(m->events_url);
     mem_free(m->seeds);
     mem_free(m);

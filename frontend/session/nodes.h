@@ -1,10 +1,11 @@
 /* The map of the cluster, and the way of a call through it: which node leads a shard, which of the others to ask when
  * that one is gone, and when a call that waits should wait no longer (deploy/docs/CLUSTER.md, "Requests").
  *
- * Seeds are asked for the map; it names the nodes. A thread asks all of them every second, and at once when poked (at
- * most every 50 ms). For each shard the highest term wins. Without a node table (one node) calls go to the seeds
- * themselves. A node that leaves the map for 2 s unanswered has its circuit opened: it is asked last, and calls that
- * wait for it are taken back, until it answers.
+ * Seeds are asked for the map; it names the nodes. A thread asks one node a second for the map's changes, and the next
+ * at once when poked (at most every 50 ms). For each shard the highest term wins. Without a node table (one node) calls
+ * go to the seeds themselves. A node whose answer to a call is late is asked whether it is there. If it leaves a
+ * question for 2 s unanswered its circuit is opened: it is asked last, and calls that wait for it are taken back, until
+ * it answers.
  *
  * Calls go only to a node that has answered for our cluster (nodes_choice.c) since its link came up, and by its IP
  * address where its name fails (nodes_ip.c).
@@ -22,7 +23,9 @@
 extern "C" {
 #endif
 
-#define NODES_MAX 64 /* open at once, seeds included; slots are numbered from 0 */
+/* Slots, numbered from 0: one for each seed and each of 1,024 nodes, and one for each node's IP address. */
+#define NODES_MAX 2304
+#define NODES_TRIED_MAX 24
 
 struct nodes;
 
@@ -57,32 +60,43 @@ bool nodes_know(const struct nodes *m, uint8_t level);
 /* The cluster seems to be new, and is about to leave its first level. True until a few seconds after the first answer.
  */
 bool nodes_level_due(const struct nodes *m);
-/* Shards in the map, the directory included; 0: no node has answered yet. */
+/* Shards in the map, the directory included; 0: no node has answered yet. The number only grows. */
 uint32_t nodes_shards(const struct nodes *m);
-/* The cluster's time in milliseconds since the epoch, as the directory's leader told it within the last second: storage
- * refuses requests that were issued at another. This machine's own clock until one has answered. */
+/* Account shards with which the cluster began, for keys that must stay in their shard. 0: no node has answered yet. */
+uint32_t nodes_first_shards(const struct nodes *m);
+/* The cluster's time in milliseconds since the epoch, as a node told it within the last seconds: storage refuses
+ * requests that were issued at another. This machine's own clock until one has answered. */
 uint64_t nodes_wall_ms(const struct nodes *m);
 /* How far this machine's clock is ahead of it; 0 within a second. */
 int64_t nodes_clock_ahead_ms(const struct nodes *m);
 /* Of the leadership that is known; 0: none yet. */
 uint64_t nodes_term(const struct nodes *m, struct shard_id shard);
-/* True also when nobody knows who leads the shard. */
-bool nodes_may_lead(const struct nodes *m, unsigned slot, struct shard_id shard);
+#define SLOT_NONE UINT32_MAX
+/* Of the shard's leader; SLOT_NONE: nobody knows it. */
+uint32_t nodes_leader_slot(const struct nodes *m, struct shard_id shard);
+/* The node that leads the shard, if it answers and its program knows this level; else 0. */
+uint64_t nodes_leader(const struct nodes *m, struct shard_id shard, uint8_t level);
+/* The next of the directory's replicas that do not lead it, and answer its reads; 0: there is none. */
+uint64_t nodes_directory_follower(struct nodes *m);
+/* The slot's node may know of new leaders: it is asked soon. */
+void nodes_ask_soon(struct nodes *m, unsigned slot);
 
 /* The way of one call; begins with only the shard set. */
 struct node_route {
     struct shard_id shard;
-    uint64_t tried; /* bits: slots that have failed in this round */
-    unsigned hint;  /* slot + 1 to try first; 0: none */
-    unsigned hops;  /* hints followed since the last pause */
-    uint64_t term;  /* of the shard, when the node was taken */
-    unsigned slot;  /* the node taken, until nodes_give */
-    bool doubtful;  /* its circuit was open already */
+    uint16_t tried[NODES_TRIED_MAX]; /* slots that have failed in this round */
+    unsigned n_tried;
+    bool strayed;  /* this round has taken a node that is not known to hold the shard */
+    unsigned hint; /* slot + 1 to try first; 0: none */
+    unsigned hops; /* hints followed since the last pause */
+    uint64_t term; /* of the shard, when the node was taken */
+    unsigned slot; /* the node taken, until nodes_give */
+    bool doubtful; /* its circuit was open already */
     struct rpc_client *client;
 };
 
-/* Picks a node: the hinted one, the leader, any other that is up and answers, then those whose circuit is open.
- * ERR_UNAVAILABLE: none is left; the next one begins a new round. */
+/* Picks a node: the hinted one, the leader, the shard's other replicas, any other that is up and answers, then those
+ * whose circuit is open. ERR_UNAVAILABLE: none is left; the next one begins a new round. */
 MUST_CHECK enum err nodes_take(struct nodes *m, struct node_route *r);
 /* The nodes that calls are routed to. Returns their number. */
 size_t nodes_ids(const struct nodes *m, uint64_t out[NODES_MAX]);
@@ -91,6 +105,8 @@ MUST_CHECK enum err nodes_take_node(struct nodes *m, uint64_t id, struct node_ro
 void nodes_give(struct nodes *m, struct node_route *r);
 /* After an attempt failed with e (and the reply's hint): true: try again at once, false: after a pause. */
 bool nodes_failed(struct nodes *m, struct node_route *r, enum err e, uint64_t hint);
+/* The taken node's answer is late: it is asked whether it is there. */
+void nodes_suspect(struct nodes *m, const struct node_route *r);
 /* A whole call for a thread that may block: follows a few hints, and does not wait for a leader. The reply is the
  * caller's to release. */
 MUST_CHECK enum err nodes_call(struct nodes *m, struct node_route *r, struct rpc_call *call);

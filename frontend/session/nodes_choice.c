@@ -51,12 +51,14 @@ static unsigned party_rank(const struct party *p)
 static struct party party_best(const struct nodes *m)
 {
     struct party best = {.first = NULL};
+    const struct u128 *last = NULL; /* as a rule all nodes are one party, which is counted once */
     bool tie = false;
     for (unsigned i = 0; i < m->n_slots; i++) {
-        if (!has_answered(&m->nodes[i])) {
+        if (!has_answered(&m->nodes[i]) || (last != NULL && u128_eq(last, &m->nodes[i].said.cluster))) {
             continue;
         }
-        const struct party p = party_of(m, &m->nodes[i].said.cluster);
+        last = &m->nodes[i].said.cluster;
+        const struct party p = party_of(m, last);
         if (party_rank(&p) > party_rank(&best)) {
             best = p;
             tie = false;

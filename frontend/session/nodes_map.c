@@ -5,7 +5,6 @@
 #include "frontend/session/nodes_internal.h"
 #include "proto/base/clock.h"
 #include "proto/base/log.h"
-#include "proto/base/mem.h"
 #include "proto/base/metrics.h"
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
@@ -54,16 +53,23 @@ static enum err row_open(struct nodes *m, struct node *n, const Pb__NodeRow *row
         TRY(node_open(m, row->rpc, &n, why));
     }
     __atomic_store_n(&n->id, row->node, __ATOMIC_RELEASE);
-    __atomic_store_n(&n->listed, true, __ATOMIC_RELEASE);
+    if (!n->listed) {
+        __atomic_store_n(&n->listed, true, __ATOMIC_RELEASE);
+        m->slots_changed = true;
+        for (unsigned i = 0; i < m->n_slots; i++) {
+            m->nodes[i].run = 0; /* the node's state may have come before its row */
+        }
+    }
     return node_subscribe(n, row->events[0] == '\0' ? m->events_url : row->events, why);
 }
 
-/* Opens what is not open yet; what failed is tried again with the next answer. */
+/* Opens what is not open yet; what failed is tried again a second later. */
 static void row_use(struct nodes *m, struct node *n, const Pb__NodeRow *row)
 {
     SCOPED_BUF(why, WHY_BYTES_MAX);
     enum err e = row_open(m, n, row, &why);
     if (e != OK) {
+        m->rows_again = true;
         open_failed(m, row, e, &why);
     }
 }
@@ -89,8 +95,8 @@ static bool events_moved(const struct node *n, const Pb__NodeRow *row)
     return n->events == NULL || (!node_is_inproc(n) && row->events[0] != '\0' && strcmp(n->events, row->events) != 0);
 }
 
-/* Node ids are never reused, so a removed node stays removed, whichever node says so. A new address is taken from
- * the directory's leader only, since others may be behind. */
+/* Node ids are never reused, so a removed node stays removed, whichever node says so. A new address is taken from a
+ * later version of the tables, or from the whole map of the directory's leader: other maps may be behind. */
 static void row_absorb(struct nodes *m, const Pb__NodeRow *row, bool authority)
 {
     struct node *n = listed_of(m, row->node);
@@ -110,18 +116,33 @@ static void row_absorb(struct nodes *m, const Pb__NodeRow *row, bool authority)
     }
 }
 
-static void rows_absorb(struct nodes *m, const Pb__ReadMapResult *map)
+void nodes_row_absorb(struct nodes *m, const Pb__NodeRow *row, bool authority)
 {
-    bool authority = map->n_leaders > 0 && map->node != 0 && map->leaders[0] == map->node;
-    for (size_t i = 0; i < map->n_nodes; i++) {
-        if (map->nodes[i]->node != 0) {
-            row_absorb(m, map->nodes[i], authority);
-        }
-        struct node *named = listed_of(m, map->nodes[i]->node);
-        if (named != NULL) {
-            nodes_ip_absorb(m, named, map->nodes[i], map, clock_mono_ms(clock_system()));
+    if (row->node == 0) {
+        return;
+    }
+    row_absorb(m, row, authority);
+    struct node *named = listed_of(m, row->node);
+    if (named != NULL) {
+        nodes_ip_absorb(m, named, row, clock_mono_ms(clock_system()));
+    }
+}
+
+/* A node that has no link to another one says nothing about its address. */
+void nodes_states_absorb(struct nodes *m, const Pb__ReadMapResult *map)
+{
+    for (size_t i = 0; i < map->n_states; i++) {
+        const struct rpc_ip ip = rpc_ip_parse(map->states[i]->ip);
+        uint32_t slot = ip.text[0] == '\0' ? SLOT_NONE : nodes_slot_of(m, map->states[i]->node);
+        if (slot != SLOT_NONE) {
+            struct node *n = &m->nodes[slot];
+            (n->named != NULL ? n->named : n)->ip = ip;
         }
     }
+}
+
+void nodes_rows_absorbed(struct nodes *m)
+{
     bool usable = false;
     for (unsigned i = 0; i < m->n_slots; i++) {
         usable = usable || (node_state(&m->nodes[i]) == NODE_LIVE && m->nodes[i].listed);
@@ -136,42 +157,21 @@ static void rows_absorb(struct nodes *m, const Pb__ReadMapResult *map)
 
 /* --- shards --- */
 
-static bool table_make(struct nodes *m, const Pb__ReadMapResult *map)
+void nodes_shards_grow(struct nodes *m, uint64_t n)
 {
-    if (m->table != NULL || map->n_leaders == 0 || map->n_leaders > NODES_SHARDS_MAX) {
-        return m->table != NULL;
+    if (n > m->n_shards && n <= SHARDS_MAX + 1) {
+        if (m->n_shards == 0) {
+            m->first_ms = clock_mono_ms(clock_system());
+        }
+        m->slots_changed = true; /* a leader may have been named before its shard was counted */
+        __atomic_store_n(&m->n_shards, (uint32_t)n, __ATOMIC_RELEASE);
     }
-    uint32_t n = (uint32_t)map->n_leaders;
-    struct route_table *t = mem_zalloc(sizeof(*t) + n * sizeof(t->shards[0]));
-    if (t == NULL) {
-        return false;
-    }
-    t->n = n;
-    for (uint32_t i = 0; i < n; i++) {
-        t->shards[i].slot = SLOT_NONE;
-    }
-    m->table_ms = clock_mono_ms(clock_system());
-    __atomic_store_n(&m->table, t, __ATOMIC_RELEASE);
-    return true;
-}
-
-/* A term has one leader, so an answer that names it is better than one that does not. Until the new leader is
- * known, the old one is asked: it may still lead, or name its successor. */
-static uint64_t shard_absorb(struct shard_route *r, uint64_t term, uint64_t leader)
-{
-    if (term < r->term) {
-        return r->term;
-    }
-    if (leader != 0) {
-        r->leader = leader;
-    }
-    return term;
 }
 
 static void shard_route(struct nodes *m, uint32_t shard)
 {
-    struct shard_route *r = &m->table->shards[shard];
-    uint32_t slot = nodes_slot_of(m, r->leader);
+    struct shard_route *r = &m->routes[shard];
+    uint32_t slot = nodes_slot_of(m, r->leader) + 1; /* SLOT_NONE becomes 0 */
     if (slot != r->slot) {
         __atomic_store_n(&r->slot, slot, __ATOMIC_RELEASE);
         metric_inc(&metric_routes);
@@ -181,23 +181,41 @@ static void shard_route(struct nodes *m, uint32_t shard)
 
 void nodes_route_shards(struct nodes *m)
 {
-    for (uint32_t i = 0; i < nodes_shards(m); i++) {
+    for (uint32_t i = 0; m->slots_changed && i < m->n_shards; i++) {
         shard_route(m, i);
     }
+    m->slots_changed = false;
 }
 
-static void shards_absorb(struct nodes *m, const Pb__ReadMapResult *map)
+/* A term has one leader, so an answer that names it is better than one that does not. Until the new leader is
+ * known, the old one is asked: it may still lead, or name its successor. */
+void nodes_leader_absorb(struct nodes *m, uint32_t shard, uint64_t term, uint64_t leader)
 {
-    struct route_table *t = m->table;
-    for (uint32_t i = 0; i < t->n; i++) {
-        struct shard_route *r = &t->shards[i];
-        uint64_t term = r->term;
-        if (i < map->n_leaders) {
-            term = shard_absorb(r, i < map->n_terms ? map->terms[i] : 0, map->leaders[i]);
-        }
-        shard_route(m, i);
-        __atomic_store_n(&r->term, term, __ATOMIC_RELEASE);
+    if (shard > SHARDS_MAX || term < m->routes[shard].term) {
+        return;
     }
+    if (leader != 0) {
+        m->routes[shard].leader = leader;
+    }
+    shard_route(m, shard);
+    __atomic_store_n(&m->routes[shard].term, term, __ATOMIC_RELEASE);
+}
+
+/* An older node's answer. */
+static void whole_absorb(struct nodes *m, const Pb__ReadMapResult *map)
+{
+    bool authority = map->n_leaders > 0 && map->node != 0 && map->leaders[0] == map->node;
+    nodes_states_absorb(m, map);
+    for (size_t i = 0; i < map->n_nodes; i++) {
+        nodes_row_absorb(m, map->nodes[i], authority);
+    }
+    if (map->n_nodes > 0) {
+        nodes_rows_absorbed(m);
+    }
+    for (uint32_t i = 0; i < map->n_leaders; i++) {
+        nodes_leader_absorb(m, i, i < map->n_terms ? map->terms[i] : 0, map->leaders[i]);
+    }
+    nodes_shards_grow(m, map->n_leaders);
 }
 
 /* --- who answers --- */
@@ -212,6 +230,7 @@ static struct node_said said_of(const Pb__ReadMapResult *map)
         const Pb__NodeRow *row = map->nodes[i];
         said.several = said.several || (row->node != map->node && row->claim.len > 0);
     }
+    said.several = said.several || (map->changes != NULL && map->changes->members > 1);
     said.domains = !map->no_domains;
     return said;
 }
@@ -231,12 +250,13 @@ static bool cluster_is_ours(struct nodes *m, const struct node *n)
     return ours;
 }
 
-/* An old IP address may be another node's by now, and a connection to it would last. The next map opens the row's slot
+/* An old IP address may be another node's by now, and a connection to it would last. The row's slot is then opened
  * again, which looks the name up anew. */
 static void stranger_leave(struct node *n)
 {
     if (n->listed && rpc_url_has_name(n->rpc) && clock_mono_ms(clock_system()) - n->opened_ms >= REDIAL_MS) {
         node_retire(n);
+        n->map->rows_again = true;
     }
 }
 
@@ -259,8 +279,9 @@ int64_t nodes_clock_ahead_ms(const struct nodes *m)
 /* The directory's leader has the clock that most nodes agree with; otherwise it hands over its leadership. */
 static void clock_absorb(struct nodes *m, const struct node *n, const Pb__ReadMapResult *map)
 {
-    if (map->wall_ms == 0 || map->n_leaders == 0 || map->leaders[0] != map->node ||
-        clock_mono_ms(clock_system()) - n->sent_ms > CLOCK_AGE_MS) {
+    bool has_time =
+        (map->changes != NULL && map->changes->has_time) || (map->n_leaders > 0 && map->leaders[0] == map->node);
+    if (map->wall_ms == 0 || !has_time || clock_mono_ms(clock_system()) - n->sent_ms > CLOCK_AGE_MS) {
         return;
     }
     int64_t ahead = (int64_t)(clock_wall_ms(clock_system()) - map->wall_ms + (uint64_t)map->clock_ms);
@@ -278,26 +299,30 @@ static void clock_absorb(struct nodes *m, const struct node *n, const Pb__ReadMa
 
 static void map_absorb(struct nodes *m, struct node *n, const Pb__ReadMapResult *map)
 {
-    if (!n->listed && n->named == NULL) {
+    if (!n->listed && n->named == NULL && n->id != map->node) {
         __atomic_store_n(&n->id, map->node, __ATOMIC_RELEASE);
+        m->slots_changed = true;
     }
     __atomic_store_n(&n->trusted, n->id == map->node, __ATOMIC_RELEASE);
     clock_absorb(m, n, map);
-    if (map->n_nodes > 0) {
-        rows_absorb(m, map);
-    }
     if (map->cluster != NULL && map->cluster->level > m->level && map->cluster->level <= UINT8_MAX) {
         __atomic_store_n(&m->level, (uint8_t)map->cluster->level, __ATOMIC_RELAXED);
     }
-    if (table_make(m, map)) {
-        shards_absorb(m, map);
+    if (map->cluster != NULL && map->cluster->first_shards != 0) {
+        __atomic_store_n(&m->first_shards, map->cluster->first_shards, __ATOMIC_RELAXED);
     }
-    __atomic_store_n(&n->knows_leader, n->said.leader, __ATOMIC_RELEASE);
+    if (n->older) {
+        whole_absorb(m, map);
+    } else {
+        nodes_changes_absorb(m, n, map);
+    }
+    nodes_route_shards(m);
 }
 
 static void answer_absorb(struct nodes *m, struct node *n, const Pb__ReadMapResult *map)
 {
     n->said = said_of(map);
+    n->older = map->changes == NULL;
     if (!cluster_is_ours(m, n)) {
         __atomic_store_n(&n->trusted, false, __ATOMIC_RELEASE);
         return;

@@ -22,13 +22,12 @@ static enum err resolve_ask(struct backend *b, struct slice address, struct aren
     }
     struct backend_request call = {.method = METHOD_RESOLVE, .message = &req.base};
     SCOPED_REPLY(reply);
-    uint64_t asked_ms = clock_mono_ms(clock_system());
-    TRY(backend_call(b, &call, arena, &reply));
+    uint64_t as_of_ms;
+    TRY(directory_read(b, &call, arena, &reply, &as_of_ms));
     const Pb__ReadResolveResult *r = (const Pb__ReadResolveResult *)(const void *)reply.message;
     bool local = r->kind == PB__READ_RESOLVE_RESULT__KIND__LOCAL;
     if (reply.raw.meta.n <= REPLY_BYTES_MAX && !r->refusals_wait) { /* the first domain counts at once */
-        /* An answer that was long under way may be as old as its question. */
-        uint64_t until_ms = asked_ms + (local ? BACKEND_RESOLVED_MS : NEGATIVE_MS);
+        uint64_t until_ms = as_of_ms + (local ? BACKEND_RESOLVED_MS : NEGATIVE_MS);
         reply_cache_put(b->resolved, address, reply.raw.meta,
                         (uint32_t)u64_minus(until_ms, clock_mono_ms(clock_system())));
     }

@@ -1,66 +1,29 @@
-/* The sessions that are logged in on this frontend. Every two seconds their accounts' shards are told of them, so that
- * an operator can list them, and answer which are to end: after a new password, when the user was disabled or removed,
- * or was kicked. Nothing else has to arrive for that, so nothing that is lost keeps a session alive; while a shard has
- * no leader its sessions go on, and can do nothing.
+/* The sessions that are logged in on this frontend. Every two seconds the leaders of their accounts' shards are told of
+ * them, so that an operator can list them, and answer which are to end: after a new password, when the user was
+ * disabled or removed, or was kicked. Nothing else has to arrive for that, so nothing that is lost keeps a session
+ * alive; while a shard has no leader its sessions go on, and can do nothing.
  *
- * A session that is to end is drained: between commands its client hears why. A command that still runs at the next
- * report is cut.
+ * As a rule a node gets only the changes. A shard is told whole when its leader is not known, runs an older program, or
+ * has a doubt about one of the sessions.
  *
  * Threads: loops add to `fresh`; everything else is the reporter's own. A session ends with its connection, which the
  * reporter finds out. */
 #include <stdio.h>
-#include <stdlib.h>
 #include <unistd.h>
 
 #include "frontend/net/conn.h"
-#include "frontend/session/backend_internal.h"
-#include "frontend/session/watch_internal.h"
-#include "proto/base/bytes.h"
+#include "frontend/session/sessions_internal.h"
 #include "proto/base/clock.h"
 #include "proto/base/cond.h"
-#include "proto/base/log.h"
 #include "proto/base/mem.h"
 #include "proto/base/metrics.h"
-#include "proto/base/minmax.h"
 #include "proto/base/rng.h"
-#include "proto/base/scope.h"
 
 #define REPORT_MS 2000
-#define PAGE_SESSIONS 500
-#define ARENA_BYTES (4 * 1024 * 1024)
+#define ENDED_BYTES_MAX (32 * 1024) /* of a shard in a round; with more its list is told anew */
 
 METRIC_GAUGE(metric_sessions, "pillarbox_sessions", "Logged-in sessions, as last told to storage");
-METRIC_COUNTER(metric_ended, "pillarbox_sessions_ended_total",
-               "Sessions ended by a new password, a disabled or removed user, or an operator");
-
-struct session {
-    struct list node;
-    struct conn_handle *conn;
-    struct account_id account;
-    struct shard_id shard;
-    uint64_t version; /* of the credentials */
-    uint64_t began_ms;
-    const char *protocol;
-    const char *address; /* in text, like the others below */
-    const char *tls;
-    bool ending;
-    char text[]; /* the user's name first */
-};
-
-struct session_registry {
-    struct backend *backend;
-    uint64_t id;    /* of this process, for storage */
-    char name[300]; /* for operators */
-    pthread_t reporter;
-    bool reporter_started;
-    pthread_mutex_t lock; /* of the next three */
-    pthread_cond_t wake;
-    bool stop; /* also read without it */
-    struct list fresh;
-    struct list all;
-    size_t count;
-    struct shard_bits told; /* shards that were told of sessions */
-};
+METRIC_COUNTER(metric_reports, "pillarbox_session_reports_total", "Calls that tell storage of sessions");
 
 /* --- life --- */
 
@@ -78,7 +41,7 @@ enum err session_registry_open(struct backend *b, struct session_registry **out)
     (void)pthread_mutex_init(&r->lock, NULL);
     (void)pthread_cond_init(&r->wake, NULL);
     list_init(&r->fresh);
-    list_init(&r->all);
+    hmap_init(&r->shards);
     *out = r;
     return OK;
 }
@@ -90,14 +53,30 @@ static void session_free(struct session *s)
     mem_free(s);
 }
 
+static void sessions_free(struct list *sessions)
+{
+    LIST_FOREACH_SAFE (it, sessions) {
+        session_free(LIST_ENTRY(it, struct session, node));
+    }
+}
+
+static void shard_free(struct session_registry *r, struct shard_sessions *shard)
+{
+    sessions_free(&shard->told);
+    sessions_free(&shard->untold);
+    buf_fini(&shard->ended);
+    hmap_remove(&r->shards, &shard->node);
+    mem_free(shard);
+}
+
 void session_registry_close(struct session_registry *r)
 {
-    LIST_FOREACH_SAFE (it, &r->fresh) {
-        session_free(LIST_ENTRY(it, struct session, node));
+    struct hmap_iter it = hmap_iter_make(&r->shards);
+    for (struct hmap_node *h = hmap_iter_next(&it); h != NULL; h = hmap_iter_next(&it)) {
+        shard_free(r, HMAP_ENTRY(h, struct shard_sessions, node));
     }
-    LIST_FOREACH_SAFE (it, &r->all) {
-        session_free(LIST_ENTRY(it, struct session, node));
-    }
+    hmap_fini(&r->shards);
+    sessions_free(&r->fresh);
     (void)pthread_cond_destroy(&r->wake);
     (void)pthread_mutex_destroy(&r->lock);
     mem_free(r);
@@ -140,20 +119,7 @@ enum err backend_session_begin(struct backend *b, const struct account_ref *a, s
     return OK;
 }
 
-/* --- telling --- */
-
-static void session_end(struct session *s)
-{
-    if (!s->ending) {
-        s->ending = true;
-        metric_inc(&metric_ended);
-        log_info("session.ended", "the login is not good any more", LOG_STR("user", s->text),
-                 LOG_STR("protocol", s->protocol), LOG_STR("ip", s->address));
-    }
-    conn_end(s->conn);
-}
-
-static void row_fill(Pb__SessionRow *row, struct session *s, uint64_t now_ms)
+void session_row_fill(Pb__SessionRow *row, struct session *s, uint64_t now_ms)
 {
     pb__session_row__init(row);
     row->account = s->account.v;
@@ -165,164 +131,130 @@ static void row_fill(Pb__SessionRow *row, struct session *s, uint64_t now_ms)
     row->tls = (char *)(uintptr_t)s->tls;
 }
 
-/* Storage's answer for a session: the version of its credentials, 0 if it is to end; the account's shard, 0 if it is
- * still the same. */
-static void verdict_take(struct session *s, uint64_t version, uint32_t shard)
+void sessions_count_report(void)
 {
-    if (version == 0) {
-        session_end(s);
-    } else {
-        s->version = version;
-    }
-    if (shard != 0) {
-        s->shard.v = shard;
-    }
+    metric_inc(&metric_reports);
 }
 
-/* Some sessions of one shard, and where they stand among all of them. */
-struct page {
-    struct session **list;
-    size_t n;
-    uint32_t number; /* from 0 */
-    bool last;
-};
+/* --- shards --- */
 
-static enum err page_tell(struct session_registry *r, struct shard_id shard, const struct page *p, struct arena *arena)
+struct shard_sessions *sessions_of(const struct session_registry *r, uint32_t shard)
 {
-    Pb__ReadSessions req = PB__READ_SESSIONS__INIT;
-    ProtobufCMessage *reply;
-    Pb__SessionRow *rows = arena_alloc(arena, (p->n + 1) * sizeof(*rows));
-    req.sessions = arena_alloc(arena, (p->n + 1) * sizeof(*req.sessions));
-    if (rows == NULL || req.sessions == NULL) {
-        return ERR_LIMIT;
-    }
-    uint64_t now_ms = clock_mono_ms(clock_system());
-    for (size_t i = 0; i < p->n; i++) {
-        row_fill(&rows[i], p->list[i], now_ms);
-        req.sessions[i] = &rows[i];
-    }
-    req.n_sessions = p->n;
-    req.frontend = r->id;
-    req.name = r->name;
-    req.page = p->number;
-    req.last = p->last;
-    TRY(backend_ask(r->backend, shard, METHOD_SESSIONS, &req.base, arena, &reply));
-    const Pb__ReadSessionsResult *answer = (const Pb__ReadSessionsResult *)(const void *)reply;
-    if (answer->versions.len != p->n * 8) {
-        return ERR_CORRUPT;
-    }
-    bool moved = answer->shards.len == p->n * 4; /* empty when no account has moved */
-    for (size_t i = 0; i < p->n; i++) {
-        uint32_t to = moved ? get_le32(answer->shards.data + i * 4) : 0;
-        verdict_take(p->list[i], get_le64(answer->versions.data + i * 8), to);
-    }
-    return OK;
+    struct hmap_node *h = hmap_first(&r->shards, shard);
+    return h == NULL ? NULL : HMAP_ENTRY(h, struct shard_sessions, node);
 }
 
-/* Tells a shard of its sessions, in pages; one empty page if it has none. After an error it is told again in the next
- * report. */
-static void shard_tell(struct session_registry *r, struct shard_id shard, struct session **list, size_t n,
-                       struct arena *arena)
+static struct shard_sessions *shard_new(struct session_registry *r, struct shard_id id)
 {
-    struct page p = {.list = list};
-    for (size_t left = n; !p.last; left -= p.n, p.list += p.n, p.number++) {
-        p.n = size_min(left, PAGE_SESSIONS);
-        p.last = p.n == left;
-        enum err e = page_tell(r, shard, &p, arena);
-        arena_reset(arena);
-        if (e != OK) {
-            return;
+    struct shard_sessions *shard = mem_zalloc(sizeof(*shard));
+    if (shard == NULL || hmap_insert(&r->shards, &shard->node, id.v) != OK) {
+        mem_free(shard);
+        return NULL;
+    }
+    shard->id = id;
+    list_init(&shard->told);
+    list_init(&shard->untold);
+    buf_init(&shard->ended, ENDED_BYTES_MAX);
+    return shard;
+}
+
+void sessions_untell(struct shard_sessions *shard)
+{
+    while (!list_empty(&shard->told)) {
+        struct list *last = shard->told.prev;
+        list_remove(last);
+        list_push_front(&shard->untold, last);
+    }
+    buf_reset(&shard->ended);
+    shard->next = 0;
+    shard->known = false;
+}
+
+/* Frees the sessions whose connections have ended, and returns how many are left. */
+static size_t shard_sweep(struct shard_sessions *shard)
+{
+    size_t left = 0;
+    bool noted = true;
+    struct list *const lists[] = {&shard->told, &shard->untold};
+    for (size_t i = 0; i < 2; i++) {
+        LIST_FOREACH_SAFE (it, lists[i]) {
+            struct session *s = LIST_ENTRY(it, struct session, node);
+            if (conn_handle_alive(s->conn)) {
+                left++;
+                continue;
+            }
+            if (lists[i] == &shard->told && buf_append(&shard->ended, &s->number, sizeof(s->number)) != OK) {
+                noted = false;
+            }
+            session_free(s);
         }
     }
-}
-
-static int by_shard(const void *a, const void *b)
-{
-    const struct session *const *x = a;
-    const struct session *const *y = b;
-    if ((*x)->shard.v < (*y)->shard.v) {
-        return -1;
+    if (!noted) {
+        sessions_untell(shard);
     }
-    return (*x)->shard.v > (*y)->shard.v;
-}
-
-static bool registry_stopping(const struct session_registry *r)
-{
-    return __atomic_load_n(&r->stop, __ATOMIC_RELAXED);
-}
-
-/* Tells shards whose last session has ended that they have none. */
-static void emptied_tell(struct session_registry *r, const struct shard_bits *now, struct arena *arena)
-{
-    for (struct shard_id shard = {0}; shard.v < SHARD_BITS && !registry_stopping(r); shard.v++) {
-        if (bits_has(&r->told, shard) && !bits_has(now, shard)) {
-            shard_tell(r, shard, NULL, 0, arena);
-        }
-    }
-    r->told = *now;
-}
-
-static void all_tell(struct session_registry *r, struct session **list, size_t n, struct arena *arena)
-{
-    struct shard_bits now = {{0}};
-    qsort(list, n, sizeof(*list), by_shard);
-    for (size_t from = 0, to; from < n && !registry_stopping(r); from = to) {
-        struct shard_id shard = list[from]->shard;
-        for (to = from; to < n && list[to]->shard.v == shard.v; to++) {
-        }
-        bits_set(&now, shard);
-        shard_tell(r, shard, list + from, to - from, arena);
-    }
-    emptied_tell(r, &now, arena);
+    return left;
 }
 
 /* --- the reporter --- */
 
-/* With the lock held: takes what has come. */
+bool sessions_stopping(const struct session_registry *r)
+{
+    return __atomic_load_n(&r->stop, __ATOMIC_RELAXED);
+}
+
+/* With the lock held: takes what has come. Without memory a session waits for the next round. */
 static void fresh_take(struct session_registry *r)
 {
-    for (struct list *it = list_pop_front(&r->fresh); it != NULL; it = list_pop_front(&r->fresh)) {
-        list_push_back(&r->all, it);
-        r->count++;
-    }
-}
-
-static size_t living(struct session_registry *r, struct session **out)
-{
-    size_t n = 0;
-    LIST_FOREACH_SAFE (it, &r->all) {
+    LIST_FOREACH_SAFE (it, &r->fresh) {
         struct session *s = LIST_ENTRY(it, struct session, node);
-        if (conn_handle_alive(s->conn)) {
-            out[n++] = s;
-        } else {
+        struct shard_sessions *shard = sessions_of(r, s->shard.v);
+        if (!conn_handle_alive(s->conn)) {
             session_free(s);
+        } else if (shard != NULL || (shard = shard_new(r, s->shard)) != NULL) {
+            list_remove(it);
+            list_push_back(&shard->untold, it);
         }
     }
-    r->count = n;
-    metric_set(&metric_sessions, (int64_t)n);
-    return n;
 }
 
-static void registry_report(struct session_registry *r, struct arena *arena)
+static void registry_sweep(struct session_registry *r)
 {
-    struct session **list = mem_calloc(r->count + 1, sizeof(*list));
-    if (list != NULL) { /* else the next time */
-        all_tell(r, list, living(r, list), arena);
-        mem_free(list);
+    size_t left = 0;
+    struct hmap_iter it = hmap_iter_make(&r->shards);
+    for (struct hmap_node *h = hmap_iter_next(&it); h != NULL; h = hmap_iter_next(&it)) {
+        left += shard_sweep(HMAP_ENTRY(h, struct shard_sessions, node));
+    }
+    metric_set(&metric_sessions, (int64_t)left);
+}
+
+/* A shard whose last session has ended is told so once. If that fails, its leader forgets the list by itself. */
+static void registry_report(struct session_registry *r)
+{
+    registry_sweep(r);
+    sessions_tell_changes(r);
+    struct hmap_iter it = hmap_iter_make(&r->shards);
+    for (struct hmap_node *h = hmap_iter_next(&it); h != NULL && !sessions_stopping(r); h = hmap_iter_next(&it)) {
+        struct shard_sessions *shard = HMAP_ENTRY(h, struct shard_sessions, node);
+        bool empty = list_empty(&shard->told) && list_empty(&shard->untold);
+        if (shard->doubtful) {
+            sessions_tell_whole(r, shard);
+        }
+        if (empty) {
+            shard_free(r, shard);
+        }
     }
 }
 
 static void *reporter_main(void *arg)
 {
     struct session_registry *r = arg;
-    SCOPED_ARENA(arena, ARENA_BYTES);
     (void)pthread_mutex_lock(&r->lock);
-    while (!registry_stopping(r)) {
+    while (!sessions_stopping(r)) {
         fresh_take(r);
         (void)pthread_mutex_unlock(&r->lock);
-        registry_report(r, &arena);
+        registry_report(r);
         (void)pthread_mutex_lock(&r->lock);
-        if (!registry_stopping(r)) {
+        if (!sessions_stopping(r)) {
             cond_wait_ms(&r->wake, &r->lock, REPORT_MS);
         }
     }

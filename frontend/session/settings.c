@@ -2,6 +2,8 @@
 
 #include "frontend/session/backend_internal.h"
 #include "frontend/session/reply_cache.h"
+#include "proto/base/clock.h"
+#include "proto/base/minmax.h"
 #include "proto/base/scope.h"
 #include "proto/rpc/level.h"
 
@@ -31,6 +33,13 @@ static const Pb__Setting *only_setting(const Pb__ReadSettingsResult *r)
     return r->settings[0];
 }
 
+/* Mail is refused if one of these is missing, so only the leader may say that. */
+static bool absence_refuses(Pb__SettingKind kind)
+{
+    return kind == PB__SETTING_KIND__SETTING_IDENTITIES || kind == PB__SETTING_KIND__SETTING_SRS ||
+           kind == PB__SETTING_KIND__SETTING_SRS_SENDER;
+}
+
 static enum err settings_ask(struct backend *b, Pb__SettingKind kind, const char *name, struct slice key,
                              struct arena *arena, const Pb__Setting **out)
 {
@@ -39,8 +48,14 @@ static enum err settings_ask(struct backend *b, Pb__SettingKind kind, const char
     req.name = (char *)(uintptr_t)name;
     struct backend_request call = {.method = METHOD_SETTINGS, .message = &req.base};
     SCOPED_REPLY(reply);
-    TRY(backend_call(b, &call, arena, &reply));
-    reply_cache_put(b->settings, key, reply.raw.meta, KEEP_MS);
+    uint64_t as_of_ms = clock_mono_ms(clock_system());
+    if (absence_refuses(kind)) {
+        TRY(backend_call(b, &call, arena, &reply));
+    } else {
+        TRY(directory_read(b, &call, arena, &reply, &as_of_ms));
+    }
+    reply_cache_put(b->settings, key, reply.raw.meta,
+                    (uint32_t)u64_minus(as_of_ms + KEEP_MS, clock_mono_ms(clock_system())));
     *out = only_setting((const Pb__ReadSettingsResult *)(const void *)reply.message);
     return OK;
 }
@@ -74,6 +89,7 @@ enum err settings_set(struct backend *b, const Pb__OpSettingSet *op)
     SCOPED_ARENA(arena, WRITE_ARENA_BYTES);
     SCOPED_REPLY(reply);
     enum err e = backend_call(b, &call, &arena, &reply);
+    directory_written(b);
     reply_cache_forget(b->settings, cache_key(op->setting->kind, op->setting->name, room));
     return e;
 }

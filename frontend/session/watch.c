@@ -3,8 +3,8 @@
  *
  * Hints may be lost with a slow subscriber or a broken link. So every second each node says how many it has sent
  * (proto/rpc/frame.h). When this process has counted fewer, or heard nothing for 3 s, it asks for the MODSEQs of the
- * accounts that are watched here and live in shards that the node may lead. When a node's epoch or link has changed it
- * asks in all shards, when a shard's leader has changed, in that shard.
+ * accounts that are watched here and live in shards that the node may lead. So it does when the node's epoch or link
+ * has changed, and in a shard whose leader has changed.
  *
  * Threads: on_hint and on_link on the transport's, on_source and on_leader on the map's, add and remove on loops, the
  * checker on its own. Accounts are spread over stripes, each with a lock that is held for moments. */
@@ -15,6 +15,7 @@
 #include "proto/base/clock.h"
 #include "proto/base/mem.h"
 #include "proto/base/metrics.h"
+#include "proto/base/minmax.h"
 
 /* Changes that are remembered of an account: few, and twice as many each time that a session misses one for that. */
 #define CHANGES_MIN 8
@@ -135,21 +136,13 @@ void watch_missed_shard(struct watch_registry *r, struct shard_id shard)
     pthread_cond_signal(&r->wake);
 }
 
-void watch_missed_all(struct watch_registry *r)
-{
-    memset(&r->missed, 0xff, sizeof(r->missed));
-    r->missed_any = true;
-    pthread_cond_signal(&r->wake);
-}
-
 static void heartbeat(struct watch_registry *r, struct source *s, const struct rpc_hint *h)
 {
     if (h->shard.v != RPC_HINT_SHARD_ALL) {
         return;
     }
-    if (s->epoch != h->epoch) {
-        watch_missed_all(r);
-    } else if (s->counted != h->seq) {
+    if (s->epoch != h->epoch || s->counted != h->seq) {
+        s->leads_more = s->leads_more || (s->epoch != h->epoch && s->epoch != 0);
         s->gap = true;
         pthread_cond_signal(&r->wake);
     }
@@ -178,10 +171,10 @@ static void on_hint(void *user, unsigned slot, const struct rpc_hint *h)
 static void on_link(void *user, unsigned slot, bool up)
 {
     struct watch_registry *r = user;
-    (void)slot;
     (void)up; /* either way hints may have been missed */
     pthread_mutex_lock(&r->lock);
-    watch_missed_all(r);
+    r->sources[slot].gap = true;
+    pthread_cond_signal(&r->wake);
     pthread_mutex_unlock(&r->lock);
 }
 
@@ -190,6 +183,7 @@ static void on_source(void *user, unsigned slot, bool open)
     struct watch_registry *r = user;
     pthread_mutex_lock(&r->lock);
     r->sources[slot] = (struct source){.open = open, .heard_ms = clock_mono_ms(clock_system())};
+    r->n_sources = u32_max(r->n_sources, slot + 1);
     pthread_mutex_unlock(&r->lock);
 }
 

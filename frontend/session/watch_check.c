@@ -53,24 +53,21 @@ struct account_at {
     struct shard_id shard;
 };
 
-/* The accounts of a stripe in these shards, copied so that no lock is held while asking. */
-static struct account_at *stripe_accounts(struct stripe *s, const struct shard_bits *shards, size_t *out_n)
+/* Appends the accounts of a stripe in these shards, so that no lock is held while asking. */
+static enum err stripe_accounts(struct stripe *s, const struct shard_bits *shards, struct buf *out)
 {
-    size_t n = 0;
+    enum err e = OK;
     pthread_mutex_lock(&s->lock);
-    struct account_at *list = mem_calloc(s->map.count + 1, sizeof(*list));
-    if (list != NULL) {
-        struct hmap_iter it = hmap_iter_make(&s->map);
-        for (struct hmap_node *h = hmap_iter_next(&it); h != NULL; h = hmap_iter_next(&it)) {
-            struct watched *w = HMAP_ENTRY(h, struct watched, node);
-            if (bits_has(shards, w->shard)) {
-                list[n++] = (struct account_at){w->account, w->shard};
-            }
+    struct hmap_iter it = hmap_iter_make(&s->map);
+    for (struct hmap_node *h = hmap_iter_next(&it); h != NULL && e == OK; h = hmap_iter_next(&it)) {
+        const struct watched *w = HMAP_ENTRY(h, struct watched, node);
+        const struct account_at at = {w->account, w->shard};
+        if (bits_has(shards, w->shard)) {
+            e = buf_append(out, &at, sizeof(at));
         }
     }
     pthread_mutex_unlock(&s->lock);
-    *out_n = n;
-    return list;
+    return e;
 }
 
 static int by_shard(const void *a, const void *b)
@@ -86,8 +83,8 @@ static void check_failed(struct check *c, struct shard_id shard)
     c->failed_any = true;
 }
 
-static void check_stripe(struct watch_registry *r, struct check *c, struct account_at *list, size_t n,
-                         struct arena *arena)
+static void check_accounts(struct watch_registry *r, struct check *c, struct account_at *list, size_t n,
+                           struct arena *arena)
 {
     qsort(list, n, sizeof(*list), by_shard);
     c->n = 0;
@@ -110,40 +107,53 @@ static void check_all(struct watch_registry *r, struct check *c, struct arena *a
     memset(&c->failed, 0, sizeof(c->failed));
     c->failed_any = false;
     metric_inc(&metric_checks);
+    SCOPED_BUF(list, SIZE_MAX / 2);
     for (size_t i = 0; i < WATCH_STRIPES; i++) {
-        size_t n;
-        struct account_at *list = stripe_accounts(&r->stripes[i], &c->shards, &n);
-        if (list == NULL) {
+        if (stripe_accounts(&r->stripes[i], &c->shards, &list) != OK) {
             c->failed = c->shards;
             c->failed_any = true;
             return;
         }
-        check_stripe(r, c, list, n, arena);
-        mem_free(list);
+    }
+    if (list.len > 0) {
+        check_accounts(r, c, (struct account_at *)(uintptr_t)buf_slice(&list).p, list.len / sizeof(struct account_at),
+                       arena);
     }
 }
 
-/* If hints of a node were lost, or the node is silent, the shards that it may lead have to be checked; every SILENCE_MS
- * while the silence lasts. */
+/* Marks the sources whose hints were lost, and those that are silent, every SILENCE_MS while the silence lasts. False:
+ * there is none. */
+static bool sources_mark(struct watch_registry *r, uint64_t now)
+{
+    bool any = false;
+    for (unsigned i = 0; i < r->n_sources; i++) {
+        struct source *s = &r->sources[i];
+        s->gap = s->open && (s->gap || now - s->heard_ms >= SILENCE_MS);
+        any = any || s->gap;
+        if (s->leads_more) {
+            s->leads_more = false;
+            nodes_ask_soon(r->backend->nodes, i);
+        }
+    }
+    return any;
+}
+
+/* The shards that such a node may lead have to be checked. A leader that the map learns of later is checked then. */
 static void sources_look(struct watch_registry *r, uint64_t now)
 {
     const struct nodes *m = r->backend->nodes;
-    uint32_t shards = nodes_shards(m);
-    for (unsigned i = 0; i < NODES_MAX; i++) {
-        struct source *s = &r->sources[i];
-        if (!s->open || (!s->gap && now - s->heard_ms < SILENCE_MS)) {
-            continue;
+    if (!sources_mark(r, now)) {
+        return;
+    }
+    for (struct shard_id shard = {0}; shard.v < nodes_shards(m); shard.v++) {
+        uint32_t slot = nodes_leader_slot(m, shard);
+        if (slot == SLOT_NONE || r->sources[slot].gap) {
+            watch_missed_shard(r, shard);
         }
+    }
+    for (struct source *s = r->sources; s < r->sources + r->n_sources; s++) {
+        s->heard_ms = s->gap ? now : s->heard_ms;
         s->gap = false;
-        s->heard_ms = now;
-        if (shards == 0) {
-            watch_missed_all(r);
-        }
-        for (struct shard_id shard = {0}; shard.v < shards; shard.v++) {
-            if (nodes_may_lead(m, i, shard)) {
-                watch_missed_shard(r, shard);
-            }
-        }
     }
 }
 

@@ -13,7 +13,7 @@ extern "C" {
 #endif
 
 #define WATCH_STRIPES 64
-#define SHARD_BITS 8192 /* shards beyond share the last */
+#define SHARD_BITS (SHARDS_MAX + 64) /* shards beyond share the last */
 
 struct watched_change {
     uint64_t modseq; /* 0: none */
@@ -48,7 +48,8 @@ struct stripe {
 /* A node's events, by its slot in the map. */
 struct source {
     bool open;
-    bool gap;          /* it counted more than we heard */
+    bool gap;          /* hints of the shards that it leads may have been lost */
+    bool leads_more;   /* its epoch has changed: the map may not know all of these shards yet */
     uint64_t epoch;    /* of the publisher */
     uint64_t counted;  /* its account hints, as far as we heard */
     uint64_t heard_ms; /* last hint or heartbeat */
@@ -68,6 +69,7 @@ struct watch_registry {
     bool stop;
     struct shard_bits missed; /* something was lost there: check */
     bool missed_any;
+    unsigned n_sources; /* ever used */
     struct source sources[NODES_MAX];
 };
 
@@ -89,7 +91,6 @@ void watch_account_answered(struct watch_registry *r, struct account_id a, struc
 void watch_account_moved(struct watch_registry *r, struct account_id a, struct shard_id to);
 /* With the lock held. */
 void watch_missed_shard(struct watch_registry *r, struct shard_id shard);
-void watch_missed_all(struct watch_registry *r);
 
 /* The checker's thread; arg: the registry. Runs until stop. */
 void *watch_check_main(void *arg);

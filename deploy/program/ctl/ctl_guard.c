@@ -17,8 +17,14 @@ bool ctl_guard_address(const char *verb, const char *text, struct network_addres
 
 enum err ctl_guard_shard(struct ctl *c, uint64_t key, struct shard_id *out)
 {
-    uint32_t shards;
-    TRY(ctl_shards(c, &shards));
+    Pb__MapSince no_rows = PB__MAP_SINCE__INIT;
+    Pb__ReadMap req = PB__READ_MAP__INIT;
+    ProtobufCMessage *reply;
+    req.since = &no_rows;
+    TRY(ctl_call(c, (struct shard_id){0}, (struct account_id){0}, METHOD_MAP, &req.base, &reply));
+    const Pb__ReadMapResult *map = (const Pb__ReadMapResult *)(const void *)reply;
+    uint32_t shards =
+        map->cluster != NULL && map->cluster->first_shards != 0 ? map->cluster->first_shards : map->shards;
     *out = guard_shard_of(key, guard_shards(u32_max(shards, 1)));
     return OK;
 }

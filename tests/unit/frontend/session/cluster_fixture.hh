@@ -26,6 +26,8 @@ class FakeNode
     bool no_domains = false;
     uint32_t program_level = 0, cluster_level = 0;
     Answer answer; /* of everything but the map; default: the leader answers, others name it */
+    std::function<enum err(const struct rpc_request *, uint64_t *hint, std::string *meta)>
+        script; /* instead of all that */
     std::map<uint64_t, uint64_t> modseqs;
     std::map<uint64_t, uint32_t> moved; /* accounts that it says live in another shard */
 
@@ -242,7 +244,9 @@ class FakeNode
         std::string meta;
         uint64_t hint = 0;
         enum err e = OK;
-        {
+        if (script) {
+            e = script(r, &hint, &meta);
+        } else {
             std::lock_guard<std::mutex> g(mutex);
             if (r->head.method != METHOD_MAP && answer) {
                 e = answer(r, &hint);

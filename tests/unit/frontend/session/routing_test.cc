@@ -407,7 +407,7 @@ TEST_F(ClusterTest, RowsThatCannotBeUsedHideNoOthers)
     }
     nodes[2]->leads({}, 0);
     ASSERT_TRUE(eventually([&] { return call(1) == 3; }));
-    EXPECT_TRUE(eventually([&] { return nodes_used(backend->nodes) == NODES_MAX; })) << "no more than that";
+    EXPECT_TRUE(eventually([&] { return nodes_slot_of(backend->nodes, 199) != SLOT_NONE; }));
     EXPECT_EQ(3u, call(1));
 }
 
@@ -510,7 +510,8 @@ TEST_F(TwoClusters, WithoutAMajorityTheClusterOfSeveralNodesGoesBeforeTheLoneOne
 
 TEST_F(TwoClusters, ALoneNodeAmongSilentOnesIsBelievedLateAndOnlyWithADomain)
 {
-    struct nodes m = {};
+    const auto memory = std::make_unique<struct nodes>();
+    struct nodes &m = *memory;
     m.n_seeds = 3;
     m.n_slots = 1;
     m.poked = true;
@@ -659,13 +660,15 @@ TEST_F(ClusterHints, ASilentNodesShardsAreLookedAt)
     EXPECT_EQ(before_one, nodes[1]->calls(METHOD_WATCH));
 }
 
-TEST_F(ClusterHints, ANewEpochOfAnyNodeMakesAllBeLookedAt)
+TEST_F(ClusterHints, ANewEpochOfANodeMakesItsShardsBeLookedAt)
 {
     watch_two();
+    int before_two = nodes[2]->calls(METHOD_WATCH);
     nodes[1]->change([&] { nodes[1]->modseqs[101] = 15; });
-    nodes[3]->epoch++;
-    nodes[3]->heartbeat();
+    nodes[1]->epoch++;
+    nodes[1]->heartbeat();
     EXPECT_TRUE(eventually([&] { return backend_watch_modseq(one->w) == 15; }, 2000));
+    EXPECT_EQ(before_two, nodes[2]->calls(METHOD_WATCH));
 }
 
 TEST_F(ClusterHints, AShardWithANewLeaderIsLookedAtThere)
