@@ -20,17 +20,22 @@ static enum err explain(struct buf *why, const struct group_config *cfg, enum er
     return e;
 }
 
-/* The sole voter of a new group; its configuration entry is written by group_start_write. */
-static void make_founder(struct group *g)
+/* A voter of a new group. Its configuration waits in g->change until group_start_write writes the entry. */
+static enum err make_founder(struct group *g, const struct group_config *cfg)
 {
+    struct raft_server_info servers[RAFT_SERVERS_MAX];
+    for (size_t i = 0; i < cfg->n_voters; i++) {
+        servers[i] = (struct raft_server_info){.node = {cfg->voters[i]}, .role = RAFT_ROLE_VOTER};
+    }
     g->fresh = true;
-    g->sole = true;
+    g->sole = cfg->n_voters == 1;
     g->meta.node = g->node.v;
     g->meta.term = 1;
     g->meta.last_term = 1;
     g->meta.log_first = 1;
     g->meta.log_last = 1;
     g->meta.applied = 1;
+    return raft_configuration_put(servers, cfg->n_voters, &g->change);
 }
 
 /* Empty: everything comes from the group's leader. */
@@ -98,8 +103,7 @@ static enum err load_or_make(struct group *g, const struct group_config *cfg, st
 {
     switch (origin) {
     case GROUP_FOUND:
-        make_founder(g);
-        return OK;
+        return make_founder(g, cfg);
     case GROUP_JOIN:
         make_joiner(g);
         return OK;
@@ -191,18 +195,15 @@ enum err group_reload(struct group *g, struct kv_txn *t)
 
 /* --- start --- */
 
-static enum err write_fresh(struct group *g, struct kv_txn *t, struct buf *scratch)
+static enum err write_fresh(struct group *g, struct kv_txn *t)
 {
-    const struct raft_server_info self = {.node = g->node, .role = RAFT_ROLE_VOTER};
     const struct log_range range = {.first = 1, .term = 1};
     struct log_entry entry = {.index = 1, .term = 1, .type = REPL_ENTRY_CHANGE};
     TRY(replicas_shard_put(t, g->shard, g->replica));
     if (g->join) {
         return OK;
     }
-    buf_reset(scratch);
-    TRY(raft_configuration_put(&self, 1, scratch));
-    entry.data = buf_slice(scratch);
+    entry.data = buf_slice(&g->change);
     TRY(log_entry_put(t, g->replica, &entry));
     TRY(log_configuration_put(t, g->replica, 1, entry.data));
     TRY(log_range_put(t, g->replica, range));
@@ -252,7 +253,7 @@ enum err group_start_write(struct group *g, struct kv_txn *t, size_t entries_max
 {
     ASSERT(g->state == GROUP_LOADED);
     if (g->fresh) {
-        TRY(write_fresh(g, t, scratch));
+        TRY(write_fresh(g, t));
     } else {
         TRY(apply_backlog(g, t, entries_max, bytes_max, scratch));
     }

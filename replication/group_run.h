@@ -177,10 +177,12 @@ struct group_config {
     struct node_id node;
     struct group_limits limits;
     struct repl_fsm fsm;
+    const uint64_t *voters; /* of GROUP_FOUND */
+    size_t n_voters;
 };
 
 /* How a replica comes to be. */
-enum group_origin { GROUP_FROM_DISK, GROUP_FOUND /* sole voter of a new group */, GROUP_JOIN /* empty */ };
+enum group_origin { GROUP_FROM_DISK, GROUP_FOUND /* a first voter of a new group */, GROUP_JOIN /* empty */ };
 /* ERR_CORRUPT, ERR_INVAL (the rows belong to another node), ERR_NOMEM: `why` says what and where. */
 MUST_CHECK enum err group_load(const struct group_config *cfg, struct kv_txn *t, enum group_origin origin,
                                struct group **out, struct buf *why);

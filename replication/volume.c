@@ -4,6 +4,7 @@
 #include "proto/base/log.h"
 #include "proto/base/mem.h"
 #include "proto/base/scope.h"
+#include "replication/log/log.h"
 #include "replication/log/replicas.h"
 #include "replication/log/rows.h"
 #include "replication/volume_run.h"
@@ -57,6 +58,13 @@ static enum err add_found(struct volume *v, struct volume_found found)
     return OK;
 }
 
+/* What is wrong with a replica's row is said when it is opened. */
+static bool is_empty(struct kv_txn *t, uint32_t replica)
+{
+    struct repl_meta meta;
+    return log_meta_get(t, replica, &meta) == OK && meta.log_last == 0 && meta.applied == 0;
+}
+
 static enum err find_replicas(struct volume *v, struct kv_txn *t)
 {
     struct repl_key from = key_head(0, 'R');
@@ -70,6 +78,7 @@ static enum err find_replicas(struct volume *v, struct kv_txn *t)
             return volume_corrupt("0 'R' (replica of a shard)");
         }
         found.shard.v = get_be32(w.key.p + KEY_HEAD_BYTES);
+        found.empty = is_empty(t, found.replica);
         TRY(add_found(v, found));
         TRY(row_walk_next(&w));
     }
@@ -264,12 +273,16 @@ static void publish_group(struct volume *v, struct group *g)
 
 static uint32_t found_replica(const struct volume *v, struct shard_id shard)
 {
-    for (size_t i = 0; i < v->n_found; i++) {
-        if (v->found[i].shard.v == shard.v) {
-            return v->found[i].replica;
+    size_t low = 0;
+    for (size_t high = v->n_found; low < high;) {
+        const size_t middle = low + (high - low) / 2;
+        if (v->found[middle].shard.v < shard.v) {
+            low = middle + 1;
+        } else {
+            high = middle;
         }
     }
-    return 0;
+    return low < v->n_found && v->found[low].shard.v == shard.v ? v->found[low].replica : 0;
 }
 
 static enum err read_group(struct volume *v, const struct group_config *cfg, enum group_origin origin,
@@ -292,8 +305,9 @@ static enum err load_group(struct volume *v, const struct group_config *cfg, enu
     return e;
 }
 
+/* A new replica without voters is an empty one. */
 static enum err open_replica(struct volume *v, struct shard_id shard, struct node_id node, const struct repl_fsm *fsm,
-                             enum group_origin when_new)
+                             const uint64_t *voters, size_t n_voters)
 {
     if (shard.v >= VOLUME_TABLE_PAGES * VOLUME_TABLE_PAGE_GROUPS || node.v == 0) {
         return ERR_INVAL;
@@ -306,6 +320,9 @@ static enum err open_replica(struct volume *v, struct shard_id shard, struct nod
     bool fresh = replica == 0;
     struct group_config cfg = {
         .replica = fresh ? v->next_replica : replica, .shard = shard, .node = node, .limits = v->limits, .fsm = *fsm};
+    const enum group_origin when_new = n_voters > 0 ? GROUP_FOUND : GROUP_JOIN;
+    cfg.voters = voters;
+    cfg.n_voters = n_voters;
     struct group *g;
     TRY(load_group(v, &cfg, fresh ? when_new : GROUP_FROM_DISK, &g));
     if (fresh) {
@@ -318,12 +335,32 @@ static enum err open_replica(struct volume *v, struct shard_id shard, struct nod
 
 enum err volume_replica_open(struct volume *v, struct shard_id shard, struct node_id node, const struct repl_fsm *fsm)
 {
-    return open_replica(v, shard, node, fsm, GROUP_FOUND);
+    return open_replica(v, shard, node, fsm, &node.v, 1);
 }
 
 enum err volume_replica_join(struct volume *v, struct shard_id shard, struct node_id node, const struct repl_fsm *fsm)
 {
-    return open_replica(v, shard, node, fsm, GROUP_JOIN);
+    return open_replica(v, shard, node, fsm, NULL, 0);
+}
+
+enum err volume_replica_found(struct volume *v, struct shard_id shard, struct node_id node, const uint64_t *voters,
+                              size_t n_voters, const struct repl_fsm *fsm)
+{
+    if (n_voters == 0 || n_voters > RAFT_SERVERS_MAX) {
+        return ERR_INVAL;
+    }
+    return open_replica(v, shard, node, fsm, voters, n_voters);
+}
+
+bool volume_take_missing(struct volume *v, struct shard_id *out)
+{
+    while (v->n_missing > 0) {
+        *out = v->missing[--v->n_missing];
+        if (volume_group(v, *out) == NULL) {
+            return true;
+        }
+    }
+    return false;
 }
 
 /* --- for readers --- */

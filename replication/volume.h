@@ -78,6 +78,7 @@ void volume_close(struct volume *v);
 struct volume_found {
     struct shard_id shard;
     uint32_t replica;
+    bool empty; /* it has a term and a vote at most, so it can stay closed until a message comes for it */
 };
 const struct volume_found *volume_found(const struct volume *v, size_t *out_n);
 
@@ -91,6 +92,14 @@ MUST_CHECK enum err volume_replica_open(struct volume *v, struct shard_id shard,
  * volume_replica_open, which loads it from the second start on. */
 MUST_CHECK enum err volume_replica_join(struct volume *v, struct shard_id shard, struct node_id node,
                                         const struct repl_fsm *fsm);
+
+/* Makes the replica of a new group with these voters, which include `node`. Each of them makes the same first entry, so
+ * the group needs no particular one. A replica that the store has is loaded, as by volume_replica_open. */
+MUST_CHECK enum err volume_replica_found(struct volume *v, struct shard_id shard, struct node_id node,
+                                         const uint64_t *voters, size_t n_voters, const struct repl_fsm *fsm);
+/* A shard whose replica is not open, though another node's group has sent a message for it. That was dropped, and will
+ * be repeated. False: there is none. On the volume's thread. */
+bool volume_take_missing(struct volume *v, struct shard_id *out);
 
 /* Runs one turn over what came (linked lists, oldest first; may be NULL: timers and maintenance only). Returns ms until
  * it wants to be called again with nothing new. Bounded work: what does not fit this turn's transaction (8 MiB) is kept

@@ -21,6 +21,7 @@
 #define VOLUME_TURN_ENTRIES_MAX 4096
 #define VOLUME_GRID_MS 100   /* timers of all groups fire together, so that their messages travel together */
 #define VOLUME_RETRY_MS 1000 /* after ERR_FULL or ERR_NOMEM in what nobody waits for */
+#define VOLUME_MISSING_MAX 256
 #define VOLUME_TABLE_PAGES 1024
 #define VOLUME_TABLE_PAGE_GROUPS 256
 
@@ -40,6 +41,8 @@ struct volume {
     struct volume_found *found;
     size_t n_found;
     size_t found_capacity;
+    struct shard_id missing[VOLUME_MISSING_MAX]; /* volume_take_missing */
+    size_t n_missing;
 
     struct list submit;   /* groups of several servers that got proposals */
     struct list active;   /* groups with proposals, next to be served first */

@@ -70,6 +70,9 @@ static void take_message(struct volume *v, struct repl_received *r, struct slice
     struct group *g = NULL;
     if (repl_message_get(bytes, &m) == OK && in_own_name(v, r, &m, now_ms)) {
         g = volume_group(v, m.shard);
+        if (g == NULL && v->n_missing < VOLUME_MISSING_MAX) {
+            v->missing[v->n_missing++] = m.shard;
+        }
     }
     if (g == NULL || g->state != GROUP_RUNNING || m.to.v != g->node.v || m.from.v == g->node.v) {
         volume_count(&v->stats.messages_dropped, 1);

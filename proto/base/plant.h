@@ -23,6 +23,7 @@ enum plant {
     PLANT_STALE_ABSENCE,     /* a replica that does not lead the directory says "no such user" */
     PLANT_STALE_REPLICA,     /* a replica answers though it lacks the index that the caller has heard of */
     PLANT_MOVE_FENCE,        /* an account may be changed while its last rows are copied to another shard */
+    PLANT_SECOND_FOUNDER,    /* an added shard gets other first voters, though the earlier ones may have founded it */
     PLANT_QUEUE_UNLEASED,    /* parcels are handed out though their leases were not committed */
     PLANT_QUEUE_WALL_CLOCK,  /* a parcel's lease lapses by the leader's wall clock, also after a standstill */
     PLANT_QUEUE_OLD_FAILURE, /* a failure counts though its attempt is over */

@@ -145,6 +145,25 @@ static enum err empty_table(const struct store *s, enum directory_table table)
     return store_del_range(s, &k, &budget, &done);
 }
 
+/* The new cluster has the shards that are restored, and none is being added or split. */
+static enum err settle_growth(struct backup_shard *x, const struct store *s)
+{
+    const uint32_t shards = x->cfg->set != NULL ? x->cfg->set->shards : x->cfg->shards;
+    struct dir_cluster cluster;
+    SCOPED_ARENA(arena, ARENA_BYTES);
+    TRY(dir_cluster_get(s, &arena, &cluster));
+    if (cluster.shards == 0) {
+        return OK;
+    }
+    if (cluster.shards > shards) {
+        return EXPLAIN(x->why, ERR_NOTFOUND, "the cluster had %u shards, and there is nothing of shard %u",
+                       cluster.shards, shards + 1);
+    }
+    cluster.shards = shards;
+    dir_growth_restart(&cluster.growth);
+    return dir_cluster_put(s, &cluster);
+}
+
 /* A new cluster has none of the saved cluster's nodes, and no shard is pinned to them or planned on them. */
 static enum err settle_directory(struct backup_shard *x)
 {
@@ -155,6 +174,7 @@ static enum err settle_directory(struct backup_shard *x)
     if (!x->cfg->new_cluster) {
         return OK;
     }
+    TRY(settle_growth(x, &s));
     TRY(empty_table(&s, DIRECTORY_NODES));
     TRY(empty_table(&s, DIRECTORY_PLANS));
     return empty_table(&s, DIRECTORY_PINS);

@@ -177,7 +177,9 @@ enum err dir_counts_fewest(const struct store *s, struct dir_counts *c, uint32_t
     if (!c->in_rows && !c->wants_rows) {
         out->v = 1;
         for (uint32_t i = 2; i <= shards; i++) {
-            out->v = c->in_one_row[i] < c->in_one_row[out->v] ? i : out->v;
+            if (c->in_one_row[i] < c->in_one_row[out->v]) {
+                out->v = i;
+            }
         }
         return OK;
     }
@@ -227,12 +229,18 @@ static enum err rows_agree(const struct store *s, const struct dir_counts *c, co
     uint32_t ordered;
     TRY(rows_count(s, DIRECTORY_COUNTS, &n));
     TRY(rows_count(s, DIRECTORY_BY_COUNT, &ordered));
-    return n == with_rows && ordered == with_rows ? OK : ERR_CORRUPT;
+    if (n != with_rows || ordered != with_rows) {
+        return ERR_CORRUPT;
+    }
+    return OK;
 }
 
 enum err dir_counts_agree(const struct store *s, const struct dir_counts *c, const uint32_t *names, bool *out)
 {
     enum err e = rows_agree(s, c, names);
     *out = e == OK;
-    return e == ERR_CORRUPT ? OK : e;
+    if (e == ERR_CORRUPT) {
+        return OK;
+    }
+    return e;
 }

@@ -61,6 +61,14 @@ void dir_split_to(const struct dir_split *s, struct Pb__Split *out);
 /* Whether accounts leave the shard, or come to it, by a split. */
 bool dir_growth_splits(const struct dir_growth *g, struct shard_id shard);
 
+/* A shard above this size is split. */
+static inline uint64_t dir_growth_split_bytes(const struct dir_growth *g)
+{
+    if (g->split_bytes == 0) {
+        return DIR_SPLIT_BYTES_DEFAULT;
+    }
+    return g->split_bytes;
+}
 bool dir_growth_is_large(const struct dir_growth *g, struct shard_id shard);
 /* shard: 1..SHARDS_MAX. */
 void dir_growth_set_large(struct dir_growth *g, struct shard_id shard, bool large);

@@ -2,7 +2,7 @@
 
 #include "storage/mailbox/account_next.h"
 
-#define ACCOUNT_BYTES 1024
+#define ROWS_BYTES 1024 /* of an account, and of a message */
 
 enum err shard_size_next(const struct store *s, uint64_t from, struct account_id *out, uint64_t *out_bytes)
 {
@@ -11,7 +11,7 @@ enum err shard_size_next(const struct store *s, uint64_t from, struct account_id
         TRY(account_next(s, from, &a, &row));
         if (row.state == ACCOUNT_LIVE || row.state == ACCOUNT_FENCED) {
             *out = a;
-            *out_bytes = row.used_bytes + ACCOUNT_BYTES;
+            *out_bytes = row.used_bytes + (row.used_messages + 1) * ROWS_BYTES;
             return OK;
         }
     }

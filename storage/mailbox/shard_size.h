@@ -1,6 +1,6 @@
 /* The size of a shard as splits see it: the mail of the accounts that live in it, as their quotas count it, and 1 KiB
- * for each account, so that empty ones are spread too. It falls as soon as an account has left, unlike the bytes on the
- * disk. Each call seeks once for each account. */
+ * for each message and account, so that empty accounts are spread too. It falls as soon as an account has left, unlike
+ * the bytes on the disk. Each call seeks once for each account. */
 #ifndef STORAGE_MAILBOX_SHARD_SIZE_H
 #define STORAGE_MAILBOX_SHARD_SIZE_H
 

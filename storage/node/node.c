@@ -10,6 +10,7 @@
 #include "storage/node/chores/housekeeper.h"
 #include "storage/node/chores/chores.h"
 #include "storage/node/chores/dispatcher.h"
+#include "storage/node/chores/growth.h"
 #include "storage/node/chores/twins.h"
 #include "storage/node/cluster/cluster.h"
 #include "storage/node/cluster/conditions.h"
@@ -38,6 +39,7 @@ struct node {
     struct chores *chores;
     struct housekeeper *housekeeper;
     struct account_moves *moves;
+    struct growth *growth;
     struct dispatcher *dispatcher;
     struct readiness *readiness;
     char data_dir[1024];
@@ -66,6 +68,7 @@ static enum err store_open(struct node *n)
     n->common.cluster = n->identity.cluster;
     n->common.self = n->identity.node;
     n->shard_count = n->identity.shards + 1;
+    n->common.replicas_always = n->identity.level >= LEVEL_GROWTH ? 1 : n->shard_count;
     return node_store_open(&n->common, n->cfg, &n->common.kv, n->why);
 }
 
@@ -358,6 +361,17 @@ static void moves_end(struct node *n)
     account_moves_stop(n->moves);
 }
 
+static enum err growth_begin(struct node *n)
+{
+    const struct worker w = worker_of(n);
+    return growth_open(&w, NULL, &n->growth);
+}
+
+static void growth_end(struct node *n)
+{
+    growth_close(n->growth);
+}
+
 static enum err dispatcher_make(struct node *n)
 {
     const struct worker w = worker_of(n);
@@ -415,6 +429,7 @@ static const struct part {
     {chores_run, chores_end},
     {housekeeper_begin, housekeeper_end},
     {moves_run, moves_end},
+    {growth_begin, growth_end},
     {dispatcher_begin, dispatcher_end},
     {indexer_begin, indexer_end},
     {readiness_begin, readiness_end},

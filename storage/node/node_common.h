@@ -16,6 +16,9 @@ struct node_common {
     struct u128 cluster; /* its id */
     struct node_id self;
     uint32_t *shard_count; /* see node_n_shards */
+    /* So many replicas, from the directory's on, are open whether the node holds them or not. Below LEVEL_GROWTH that
+     * is all, since an older program expects them in the store. */
+    uint32_t replicas_always;
     struct clock *clock;
     struct rng *rng;
     struct kv *kv;

@@ -258,7 +258,7 @@ enum err node_dir_adopt(const char *path, const struct node_identity *id, struct
     struct node_identity have;
     if (dir_has(path, "node.id")) {
         TRY(node_dir_read(path, &have, why));
-        bool same = u128_eq(&have.cluster, &id->cluster) && have.node.v == id->node.v && have.shards == id->shards;
+        bool same = u128_eq(&have.cluster, &id->cluster) && have.node.v == id->node.v;
         return same ? OK : explain(why, ERR_EXISTS, path, "belongs to another node or cluster");
     }
     return first_identity(path, id, why);

@@ -112,14 +112,14 @@ enum err node_store_whole(const struct node_common *n, struct buf *why)
 {
     size_t found;
     volume_found(n->volume, &found);
-    if (found >= node_n_shards(n)) {
+    if (found >= n->replicas_always) {
         return OK;
     }
     enum err e = buf_printf(why,
                             "%s: the store has %zu of %u replicas, and with the others this node's votes are gone: put "
                             "the store back, or empty the directory and let the node join anew (`pillarbox ctl node "
                             "add --replace`)",
-                            n->data_dir, found, node_n_shards(n));
+                            n->data_dir, found, n->replicas_always);
     (void)e; /* a courtesy */
     return ERR_CORRUPT;
 }

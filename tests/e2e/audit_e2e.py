@@ -129,6 +129,10 @@ STEPS = [
     Step("shard transfer 0 {voter} --no-wait", [("shard 0", "", "leader={voter}")]),
     Step("shard move 0 {voter} {other} --no-wait", [("shard 0", "leader={voter}", "nodes={other} leader={voter}")]),
     Step("shard unpin 0", [("shard 0", "nodes={other} leader={voter}", "")]),
+    Step("shard split --size 1GiB --stop", [("cluster", "split_size=100000000000 stopped=no", "split_size=1073741824 stopped=yes")]),
+    Step("shard add", [("cluster", "shards=4", "shards=5")]),
+    Step(f"account move {A} --to-shard 4", [(A, "shard=*", "shard=4")]),
+    Step("shard spread --no-wait", [("shard 4", "", "split_to=*")]),
     Step("node drain 2 --no-wait", [("node 2", NODE_2 + "west draining=no", NODE_2 + "west draining=yes")]),
 ]
 CHANGES_NOTHING = {"account hashes", "alias list", "backup verify", "certificate list", "check", "client show",

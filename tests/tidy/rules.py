@@ -37,7 +37,7 @@ EDGES = {
                                       "storage/node/indexer/indexer.h", "storage/text/"],
     "storage/node/indexer/": NODE + ["storage/node/indexer/", "storage/kv/kv_cache.h", "storage/text/"],
     "storage/node/chores/": NODE + ["storage/node/cluster/", "storage/node/requests/", "storage/node/chores/",
-                                    "storage/dispatch/"],
+                                    "storage/dispatch/", "storage/queue/hold.h"],
     "frontend/net/": ["proto/", "frontend/net/"],
     "frontend/session/": ["proto/", "frontend/net/", "frontend/session/"],
     "frontend/imap/": ["proto/", "frontend/net/", "frontend/session/", "frontend/sieve/", "frontend/scripts/",

@@ -85,6 +85,9 @@ enum err join_cluster_of(struct rpc_client *c, struct node_identity *out)
     SCOPED_ARENA(arena, JOIN_MAP_BYTES);
     TRY(join_map(c, &request, &arena, &map));
     *out = (struct node_identity){.shards = map->shards, .level = LEVEL_FIRST};
+    if (map->cluster != NULL && map->cluster->level >= LEVEL_GROWTH) {
+        out->level = LEVEL_GROWTH; /* the node opens only the replicas that it gets */
+    }
     memcpy(out->cluster.b, map->cluster_id.data, sizeof(out->cluster.b));
     return OK;
 }

@@ -3,6 +3,7 @@
  *
  * Voters that are named once are only replaced when all of them have been removed from the cluster. Any one that is
  * left may have founded the group. */
+#include "proto/base/plant.h"
 #include "storage/apply/growth_op.h"
 #include "storage/directory/nodes.h"
 
@@ -28,7 +29,8 @@ static void group_take(struct dir_cluster *c, const struct dir_nodes *nodes, uin
     struct dir_founding *row = &g->founding[i];
     if (f->led) {
         row->led = row->led || memcmp(row->voters, f->voters, sizeof(f->voters)) == 0;
-    } else if (members_among(nodes, row) == 0 && members_among(nodes, f) == f->n_voters) {
+    } else if ((members_among(nodes, row) == 0 || planted(PLANT_SECOND_FOUNDER)) &&
+               members_among(nodes, f) == f->n_voters) {
         *row = *f;
         g->n_founding += i == g->n_founding;
     }

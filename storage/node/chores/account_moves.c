@@ -8,11 +8,14 @@
 #include "proto/base/scope.h"
 #include "storage/apply/mover.h"
 #include "storage/node/chores/propose_wait.h"
+#include "storage/node/cluster/node_table.h"
 
 #define TICK_MS 250
 #define PAUSE_MS 50
-#define FENCED_REMOTE_MS 2000 /* clients wait: a leader that died is asked again elsewhere soon */
-#define TURN_MS 5000          /* of an account that is only being copied */
+#define FENCED_REMOTE_MS 2000  /* clients wait: a leader that died is asked again elsewhere soon */
+#define TURN_MS 5000           /* of an account that is only being copied */
+#define AT_A_TIME 4            /* accounts, each on a thread */
+#define UNKNOWN_SHARD_MS 30000 /* until a destination that this node has not heard of is taken not to exist */
 #define BATCH 64
 #define BATCH_BYTES (2u * 1024 * 1024)
 #define RESULT_BYTES_MAX (64 * 1024)
@@ -29,6 +32,12 @@ struct account_moves {
     pthread_mutex_t lock;
     pthread_cond_t wake;
     bool stop;
+    pthread_mutex_t pass_lock;
+    struct pass {
+        bool only_copying;
+        struct shard_id shard; /* it goes on here, */
+        uint64_t from;         /* with this account */
+    } pass;
     bool busy[]; /* by shard: accounts moved out of it at the last look */
 };
 
@@ -223,7 +232,8 @@ static enum err drive_account(struct turn *t)
     return OK;
 }
 
-static struct turn *turn_new(struct account_moves *m, struct shard_id shard, struct account_id a)
+static struct turn *turn_new(struct account_moves *m, struct shard_id shard, struct account_id a,
+                             const struct move_row *row)
 {
     struct turn *t = mem_zalloc(sizeof(*t));
     if (t == NULL) {
@@ -232,7 +242,9 @@ static struct turn *turn_new(struct account_moves *m, struct shard_id shard, str
     t->moves = m;
     t->shard = shard;
     t->row.state = MOVE_COPYING;
-    mover_init(&t->mover, shard, a, node_n_shards(m->node));
+    const bool young = clock_wall_ms(m->node->clock) < row->started_ms + UNKNOWN_SHARD_MS;
+    const bool may_lag = young && !node_table_is_alone(m->worker.cluster->table);
+    mover_init(&t->mover, shard, a, may_lag ? 0 : node_n_shards(m->node));
     propose_wait_init(&t->wait);
     for (size_t i = 0; i < BATCH; i++) {
         mover_request_init(&t->at[i].request);
@@ -261,9 +273,10 @@ static enum err find_next(const struct account_moves *m, struct shard_id shard, 
     return move_next(&s, from, out, row);
 }
 
-static enum err account_pass(struct account_moves *m, struct shard_id shard, struct account_id a)
+static enum err account_pass(struct account_moves *m, struct shard_id shard, struct account_id a,
+                             const struct move_row *row)
 {
-    struct turn *t = turn_new(m, shard, a);
+    struct turn *t = turn_new(m, shard, a, row);
     if (t == NULL) {
         return ERR_NOMEM;
     }
@@ -272,25 +285,42 @@ static enum err account_pass(struct account_moves *m, struct shard_id shard, str
     return e == ERR_NOTFOUND ? OK : e; /* the move has ended meanwhile */
 }
 
-/* The accounts that move out of a shard, one after the other: either those that are only being copied, or the others.
- */
-static enum err shard_pass(struct account_moves *m, struct shard_id shard, bool only_copying)
+static void retry_log(struct shard_id shard, enum err e)
 {
-    struct account_id a = {0};
-    struct move_row row;
-    for (uint64_t from = 0; !stopping(m); from = a.v + 1) {
-        enum err e = find_next(m, shard, from, &a, &row);
-        if (e == ERR_NOTFOUND) {
-            return OK;
-        }
-        if (e != OK) {
-            return e;
-        }
-        if ((row.state == MOVE_COPYING) == only_copying) {
-            TRY(account_pass(m, shard, a));
-        }
+    if (e != OK && e != ERR_UNAVAILABLE && e != ERR_NOTFOUND) {
+        log_warn("move.retry", "moves of accounts wait for the next try", LOG_U64("shard", shard.v), LOG_ERR(e));
     }
-    return OK;
+}
+
+/* The next account of the pass, which no other thread gets. False: there is none. */
+static bool pass_next(struct account_moves *m, struct shard_id *out_shard, struct account_id *out,
+                      struct move_row *out_row)
+{
+    struct pass *p = &m->pass;
+    bool found = false;
+    pthread_mutex_lock(&m->pass_lock);
+    while (!found && p->shard.v < node_n_shards(m->node) && !stopping(m)) {
+        enum err e = m->busy[p->shard.v] ? find_next(m, p->shard, p->from, out, out_row) : ERR_NOTFOUND;
+        retry_log(p->shard, e);
+        *out_shard = p->shard;
+        found = e == OK && (out_row->state == MOVE_COPYING) == p->only_copying;
+        p->from = e == OK ? out->v + 1 : 0;
+        p->shard.v += e != OK;
+    }
+    pthread_mutex_unlock(&m->pass_lock);
+    return found;
+}
+
+static void *pass_run(void *arg)
+{
+    struct account_moves *m = arg;
+    struct shard_id shard;
+    struct account_id a;
+    struct move_row row;
+    while (pass_next(m, &shard, &a, &row)) {
+        retry_log(shard, account_pass(m, shard, a, &row));
+    }
+    return NULL;
 }
 
 /* Whether accounts move out of any shard. One snapshot for all shards: most of the time there is nothing, and an idle
@@ -313,16 +343,19 @@ static bool anything_moves(struct account_moves *m)
     return any;
 }
 
+/* Gives each account a turn: either those that are only being copied, or the others. The further threads last for the
+ * pass. */
 static void moves_pass(struct account_moves *m, bool only_copying)
 {
-    for (uint32_t i = 1; i < node_n_shards(m->node) && !stopping(m); i++) {
-        if (!m->busy[i]) {
-            continue;
-        }
-        enum err e = shard_pass(m, (struct shard_id){i}, only_copying);
-        if (e != OK && e != ERR_UNAVAILABLE) {
-            log_warn("move.retry", "moves of accounts wait for the next try", LOG_U64("shard", i), LOG_ERR(e));
-        }
+    pthread_t further[AT_A_TIME - 1];
+    size_t n = 0;
+    m->pass = (struct pass){.only_copying = only_copying, .shard = {1}};
+    while (n < AT_A_TIME - 1 && pthread_create(&further[n], NULL, pass_run, m) == 0) {
+        n++;
+    }
+    pass_run(m);
+    while (n > 0) {
+        pthread_join(further[--n], NULL);
     }
 }
 
@@ -344,6 +377,7 @@ static void moves_free(struct account_moves *m)
 {
     pthread_cond_destroy(&m->wake);
     pthread_mutex_destroy(&m->lock);
+    pthread_mutex_destroy(&m->pass_lock);
     mem_sparse_free(m);
 }
 
@@ -356,6 +390,7 @@ enum err account_moves_start(const struct worker *w, struct account_moves **out)
     m->worker = *w;
     m->node = w->node;
     pthread_mutex_init(&m->lock, NULL);
+    pthread_mutex_init(&m->pass_lock, NULL);
     pthread_cond_init(&m->wake, NULL);
     if (pthread_create(&m->thread, NULL, moves_run, m) != 0) {
         moves_free(m);
@@ -372,7 +407,7 @@ void account_moves_stop(struct account_moves *m)
     }
     pthread_mutex_lock(&m->lock);
     __atomic_store_n(&m->stop, true, __ATOMIC_RELAXED);
-    pthread_cond_signal(&m->wake);
+    pthread_cond_broadcast(&m->wake);
     pthread_mutex_unlock(&m->lock);
     pthread_join(m->thread, NULL);
     moves_free(m);

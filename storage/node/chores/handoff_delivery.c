@@ -284,13 +284,12 @@ static enum err answered_before(struct handoff_delivery *d, const struct u128 *i
     struct entry_head h = {
         .method = (uint16_t)d->due.method, .shard = d->due.to, .entry_ms = now, .issue_ms = now, .request_id = *id};
     buf_reset(&d->result);
-    enum err e = volume_state_prefix(d->by->node->volume, d->due.to, prefix);
-    if (e != OK) {
-        return e == ERR_NOTFOUND ? ERR_UNAVAILABLE : e;
+    if (volume_state_prefix(d->by->node->volume, d->due.to, prefix) != OK) {
+        return OK; /* this node has no replica of the target, which will know a repetition by its id */
     }
     SCOPED_TXN(t);
     TRY(kv_begin(d->by->node->kv, false, &t));
-    e = storage_precheck(t, prefix, &h, buf_slice(&d->op), 0, out_done, &d->result);
+    enum err e = storage_precheck(t, prefix, &h, buf_slice(&d->op), 0, out_done, &d->result);
     if (temporary(e)) {
         return e;
     }

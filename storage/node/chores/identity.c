@@ -22,7 +22,7 @@ bool identity_note_made(const struct node_common *n, struct node_identity *io_id
     if (io_id->made) {
         return true;
     }
-    if (replicas_stored(n, &stored) != OK || stored < node_n_shards(n)) {
+    if (replicas_stored(n, &stored) != OK || stored < n->replicas_always) {
         return false;
     }
     SCOPED_BUF(why, 1024);

@@ -10,8 +10,8 @@
 extern "C" {
 #endif
 
-/* Notes `made` once all replicas are on disk: a store without them is a lost one from then on. False: they are not
- * there yet. What cannot be written is logged, and the next call tries again. */
+/* Notes `made` once the first replicas are on disk: a store without them is a lost one from then on. False: they are
+ * not there yet. What cannot be written is logged, and the next call tries again. */
 bool identity_note_made(const struct node_common *n, struct node_identity *io_id);
 /* The same while no other node reaches this one, so that the replicas are noted before they can vote. Blocks, a few ms
  * as a rule and 2 s at most. The volume's thread runs. */

@@ -98,7 +98,9 @@ static enum err read_answer(struct reader_thread *rd, struct rpc_request *r, str
         .arena = &rd->arena,
     };
     uint64_t now;
-    TRY(volume_state_prefix(n->volume, r->head.shard, rc.prefix));
+    if (volume_state_prefix(n->volume, r->head.shard, rc.prefix) != OK) {
+        return ERR_NOT_LEADER;
+    }
     if (!storage_method_local(r->head.method) && (!volume_leads(n->volume, r->head.shard, &now) || now != term)) {
         return ERR_NOT_LEADER; /* a copy may have replaced the replica since the snapshot: another prefix */
     }
@@ -173,10 +175,6 @@ static void reader_handle(struct reader_thread *rd, struct rpc_request *r)
     const struct node_common *n = rd->all->node;
     uint64_t term = 0;
     struct kv_txn *t;
-    if (r->head.shard.v >= node_n_shards(n)) {
-        rpc_request_reply(r, ERR_NOTFOUND, 0, slice_str(""), slice_str(""));
-        return;
-    }
     if (!volume_leads(n->volume, r->head.shard, &term) && !storage_method_local(r->head.method)) {
         forward_or_refuse(rd->all->cluster, r);
         return;

@@ -3,6 +3,7 @@
 #include "proto/base/metrics.h"
 #include "storage/method/directory_replica.h"
 #include "storage/method/method.h"
+#include "storage/node/cluster/node_table.h"
 
 METRIC_COUNTER_L(metric_reads, "pillarbox_rpc_requests_total", "RPC requests received", "kind=\"read\"");
 METRIC_COUNTER_L(metric_writes, "pillarbox_rpc_requests_total", "RPC requests received", "kind=\"write\"");
@@ -10,12 +11,23 @@ METRIC_COUNTER_L(metric_writes, "pillarbox_rpc_requests_total", "RPC requests re
 enum err requests_open(struct requests *r, const struct requests_config *cfg)
 {
     r->node = cfg->cluster->node;
+    r->table = cfg->cluster->table;
     r->relays = cfg->relays;
     r->callers = (struct callers){.node = r->node, .operators = cfg->operators, .frontend_here = cfg->frontend_here};
     TRY(audit_new(&r->audit));
     TRY(proposer_new(cfg->cluster, cfg->writer, &r->callers, &cfg->on, &r->proposer));
     TRY(readers_open(cfg->cluster, cfg->writer, cfg->indexer, r->proposer, cfg->readers, &r->readers));
     return linear_new(cfg->cluster, r->readers, &r->linear);
+}
+
+/* The shard may have been added since this node has last heard of the tables, and callers take ERR_NOTFOUND for "no
+ * such account". */
+static enum err unknown_shard(const struct requests *all, struct shard_id shard)
+{
+    if (shard.v > SHARDS_MAX || node_table_is_alone(all->table)) {
+        return ERR_NOTFOUND;
+    }
+    return ERR_NOT_LEADER;
 }
 
 void requests_take(void *requests, struct rpc_request *r)
@@ -27,7 +39,7 @@ void requests_take(void *requests, struct rpc_request *r)
         return;
     }
     if (r->head.shard.v >= node_n_shards(all->node)) {
-        rpc_request_reply(r, ERR_NOTFOUND, 0, slice_str(""), slice_str(""));
+        rpc_request_reply(r, unknown_shard(all, r->head.shard), 0, slice_str(""), slice_str(""));
         return;
     }
     metric_inc(info->write ? &metric_writes : &metric_reads);

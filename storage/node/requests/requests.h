@@ -21,6 +21,7 @@ struct relay_calls {
 
 struct requests {
     const struct node_common *node;
+    struct node_table *table;
     struct callers callers;
     struct audit *audit;
     struct proposer *proposer;

@@ -1,22 +1,28 @@
 #include "storage/node/writer/shards.h"
 
 #include "proto/base/list.h"
+#include "proto/base/log.h"
 #include "proto/base/mem.h"
+#include "proto/base/minmax.h"
+#include "storage/node/cluster/node_table.h"
 
 struct shard {
     struct shards *all;
     struct shard_id id;
-    struct storage_fsm *fsm;
-    struct repl_fsm inner; /* the fsm's own callbacks */
-    struct list changed;   /* in shards.changed while it has events */
-    struct list committed; /* in shards.committed while its queue may have some */
+    struct storage_fsm *fsm; /* NULL: it is not open */
+    struct repl_fsm inner;   /* the fsm's own callbacks */
+    struct list changed;     /* in shards.changed while it has events */
+    struct list committed;   /* in shards.committed while its queue may have some */
 };
 
 struct shards {
     struct list changed;
     struct list committed;
     bool directory_changed;
-    uint32_t n;
+    const struct node_common *node;
+    struct storage_fsm_config each;
+    uint64_t generation; /* of the node table, when its new groups were founded */
+    uint32_t n;          /* none from this one on is open */
     struct shard at[];
 };
 
@@ -61,17 +67,10 @@ static enum err shard_staged(void *ctx, struct kv_txn *txn, uint64_t index, uint
 
 /* --- opening --- */
 
-static enum err replica_open(const struct node_common *n, struct shard_id shard, const struct repl_fsm *fsm)
+/* voters: of the group that a new replica founds. NULL: it is an empty one. */
+static enum err replica_open(struct shard *s, const struct dir_founding *voters)
 {
-    if (n->self.v == 1) {
-        return volume_replica_open(n->volume, shard, n->self, fsm);
-    }
-    return volume_replica_join(n->volume, shard, n->self, fsm);
-}
-
-static enum err shard_open(const struct node_common *n, const struct storage_fsm_config *each, struct shard *s)
-{
-    struct storage_fsm_config cfg = *each;
+    const struct node_common *n = s->all->node;
     struct repl_fsm fsm = {.ctx = s,
                            .apply = shard_apply,
                            .committed = shard_committed,
@@ -79,20 +78,56 @@ static enum err shard_open(const struct node_common *n, const struct storage_fsm
                            .staged = shard_staged,
                            .moved = shard_moved};
     uint8_t prefix[5];
-    cfg.shard = s->id;
-    TRY(storage_fsm_new(&cfg, &s->fsm));
     storage_fsm_bind(s->fsm, &s->inner);
     fsm.reads_short_chunks = s->inner.reads_short_chunks;
-    TRY(replica_open(n, s->id, &fsm));
+    if (voters != NULL) {
+        TRY(volume_replica_found(n->volume, s->id, n->self, voters->voters, voters->n_voters, &fsm));
+    } else {
+        TRY(volume_replica_join(n->volume, s->id, n->self, &fsm));
+    }
     TRY(volume_state_prefix(n->volume, s->id, prefix));
     storage_fsm_set_prefix(s->fsm, prefix);
     return OK;
 }
 
-static enum err replicas_open(const struct node_common *n, const struct storage_fsm_config *each, struct shards *s)
+/* Nothing happens if it is open. */
+static enum err shard_open(struct shards *all, struct shard_id id, const struct dir_founding *voters)
 {
-    for (uint32_t i = 0; i < s->n; i++) {
-        TRY(shard_open(n, each, &s->at[i]));
+    if (id.v > SHARDS_MAX) {
+        return ERR_CORRUPT;
+    }
+    struct shard *s = &all->at[id.v];
+    struct storage_fsm_config cfg = all->each;
+    if (s->fsm != NULL) {
+        return OK;
+    }
+    *s = (struct shard){.all = all, .id = id};
+    list_init(&s->changed);
+    list_init(&s->committed);
+    all->n = u32_max(all->n, id.v + 1);
+    cfg.shard = id;
+    TRY(storage_fsm_new(&cfg, &s->fsm));
+    enum err e = replica_open(s, voters);
+    if (e != OK) {
+        storage_fsm_free(s->fsm);
+        s->fsm = NULL;
+    }
+    return e;
+}
+
+static enum err replicas_open(struct shards *s)
+{
+    const struct node_common *n = s->node;
+    const struct dir_founding first_node = {.voters = {1}, .n_voters = 1};
+    size_t n_found;
+    const struct volume_found *found = volume_found(n->volume, &n_found);
+    for (struct shard_id id = {0}; id.v < n->replicas_always; id.v++) {
+        TRY(shard_open(s, id, n->self.v == 1 ? &first_node : NULL));
+    }
+    for (size_t i = 0; i < n_found; i++) {
+        if (!found[i].empty) {
+            TRY(shard_open(s, found[i].shard, NULL));
+        }
     }
     return OK;
 }
@@ -105,20 +140,55 @@ enum err shards_open(const struct node_common *n, const struct storage_fsm_confi
     }
     list_init(&s->changed);
     list_init(&s->committed);
-    s->n = node_n_shards(n);
-    for (uint32_t i = 0; i < s->n; i++) {
-        s->at[i].all = s;
-        s->at[i].id.v = i;
-        list_init(&s->at[i].changed);
-        list_init(&s->at[i].committed);
-    }
-    enum err e = replicas_open(n, each, s);
+    s->node = n;
+    s->each = *each;
+    enum err e = replicas_open(s);
     if (e != OK) {
         shards_close(s);
         return e;
     }
     *out = s;
     return OK;
+}
+
+static enum err groups_found(struct shards *s, struct node_table *table)
+{
+    const struct dir_cluster c = node_table_cluster(table);
+    for (uint32_t i = 0; i < c.growth.n_founding; i++) {
+        if (dir_founding_has(&c.growth.founding[i], s->node->self)) {
+            TRY(shard_open(s, (struct shard_id){c.shards + 1 + i}, &c.growth.founding[i]));
+        }
+    }
+    return OK;
+}
+
+/* A message opens no replica of a shard that is still being founded. Were all first voters but one to begin empty, the
+ * group would end with that one. */
+static enum err wanted_open(struct shards *s, struct node_table *table, bool *out_opened)
+{
+    const uint64_t generation = node_table_generation(table);
+    if (generation != s->generation) {
+        TRY(groups_found(s, table));
+        s->generation = generation;
+        *out_opened = true;
+    }
+    for (struct shard_id id; volume_take_missing(s->node->volume, &id);) {
+        if (id.v < node_n_shards(s->node)) {
+            TRY(shard_open(s, id, NULL));
+            *out_opened = true;
+        }
+    }
+    return OK;
+}
+
+bool shards_open_wanted(struct shards *s, struct node_table *table)
+{
+    bool opened = false;
+    enum err e = wanted_open(s, table, &opened);
+    if (e != OK) {
+        log_warn("replica.unopened", "a new replica cannot be opened; it will be tried again", LOG_ERR(e));
+    }
+    return opened;
 }
 
 void shards_close(struct shards *s)

@@ -10,12 +10,17 @@
 extern "C" {
 #endif
 
+struct node_table;
 struct shards;
 
-/* Opens a replica of each shard. Node 1 makes the groups that are missing, as their only voter; on other nodes a new
- * replica waits for the group's leader. `each` configures their state machines, but for the shard. */
+/* Opens the replicas that hold something, and those of node_common.replicas_always. Of these, node 1 founds the groups
+ * that are missing, as their only voter; on other nodes a new replica waits for the group's leader. `each` configures
+ * their state machines, but for the shard. */
 MUST_CHECK enum err shards_open(const struct node_common *n, const struct storage_fsm_config *each,
                                 struct shards **out);
+/* Between turns: opens the replicas of added shards that have this node among their first voters, and those that other
+ * nodes have sent messages for. True: they may need a turn. */
+bool shards_open_wanted(struct shards *s, struct node_table *table);
 /* Before volume_close. */
 void shards_close(struct shards *s);
 

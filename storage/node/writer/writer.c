@@ -256,6 +256,9 @@ static uint64_t turn_ended(struct writer *w, uint64_t wait)
         node_table_refresh(w->cluster->table);
         peers_follow_table(w->cluster->peers);
     }
+    if (shards_open_wanted(w->shards, w->cluster->table)) {
+        wait = 0;
+    }
     queue_events_tell(w);
     uint64_t others = w->on.turned(w->on.ctx, now);
     uint64_t groups = groups_run(w->groups, now);

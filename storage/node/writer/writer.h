@@ -28,7 +28,7 @@ struct writer_events {
 };
 
 /* A life in four steps, because others reach it before its thread runs and after that has ended. writer_new opens the
- * replicas of all shards. */
+ * replicas. */
 MUST_CHECK enum err writer_new(const struct node_common *n, const struct cluster *c, uint64_t dedupe_ms,
                                const struct writer_events *on, struct writer **out);
 /* Change hints go to the server's subscribers. */

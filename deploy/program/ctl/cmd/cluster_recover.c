@@ -3,11 +3,14 @@
 #include <stdlib.h>
 
 #include "deploy/program/ctl/ctl_restore.h"
+#include "proto/base/minmax.h"
 #include "proto/base/rng.h"
 #include "proto/base/scope.h"
+#include "replication/offline/added.h"
 #include "replication/offline/restore.h"
 #include "replication/volume_owner.h"
 #include "storage/backup/backup_restore.h"
+#include "storage/directory/cluster.h"
 #include "storage/directory/nodes.h"
 #include "storage/kv/kv_lmdb.h"
 #include "storage/node/node_dir.h"
@@ -17,7 +20,7 @@
 struct recovery {
     struct ctl *ctl;
     struct kv *kv;
-    struct node_identity id; /* as node.id has it */
+    struct node_identity id; /* as node.id has it, but with the shards that were added since */
     struct volume_owner owner;
     uint64_t lost[DIR_NODES_ROWS_MAX];
     size_t n_lost;
@@ -86,11 +89,14 @@ static enum err members_compare(struct recovery *r, const struct dir_nodes *node
 static enum err members_read(struct recovery *r, struct restore *directory)
 {
     struct dir_nodes nodes;
+    struct dir_cluster cluster;
     struct store s;
     SCOPED_ARENA(arena, ARENA_BYTES);
     restore_prefix(directory, s.prefix);
     TRY(restore_txn(directory, &s.t));
     TRY(dir_nodes_get(&s, &arena, &nodes));
+    TRY(dir_cluster_get(&s, &arena, &cluster));
+    r->id.shards = u32_max(r->id.shards, cluster.shards);
     return members_compare(r, &nodes);
 }
 
@@ -137,14 +143,15 @@ static enum err owner_change(struct recovery *r)
 
 static enum err cluster_recover_store(struct recovery *r, struct backup_restored *totals)
 {
+    TRY(members_check(r));
+    TRY(owner_change(r));
+    TRY(added_replicas_settle(r->kv, &r->id.shards));
     const struct backup_restore_config cfg = {.shards = r->id.shards,
                                               .kv = r->kv,
                                               .node = {1},
                                               .until_ms = BACKUP_NOW,
                                               .dedupe_ms = r->ctl->dedupe_ms,
                                               .new_cluster = true};
-    TRY(members_check(r));
-    TRY(owner_change(r));
     return backup_restore_cluster(&cfg, totals, &r->why);
 }
 

@@ -1,0 +1,61 @@
+#include <stdio.h>
+
+#include "deploy/program/ctl/ctl_growth.h"
+#include "deploy/program/ctl/ctl_queue.h"
+#include "proto/rpc/queue.h"
+
+/* A queue that is stopped stays so for the accounts of the new shards. */
+static enum err queue_stop_follows(struct ctl *c, uint32_t before, uint32_t total)
+{
+    const Pb__ReadQueueStatus req = PB__READ_QUEUE_STATUS__INIT;
+    ProtobufCMessage *reply;
+    TRY(ctl_call(c, (struct shard_id){1}, (struct account_id){0}, METHOD_QUEUE_STATUS, &req.base, &reply));
+    char reason[QUEUE_REPLY_BYTES_MAX + 1]; /* each stop resets the arena */
+    snprintf(reason, sizeof(reason), "%s", ((const Pb__ReadQueueStatusResult *)(const void *)reply)->stopped);
+    for (struct shard_id shard = {before + 1}; reason[0] != '\0' && shard.v <= total; shard.v++) {
+        TRY(ctl_queue_stop_shard(c, shard, reason));
+    }
+    return OK;
+}
+
+static int shards_add(struct ctl *c, Pb__OpShardAdd op)
+{
+    uint32_t before;
+    uint32_t total;
+    enum err e = ctl_shards_add(c, op, &before, &total);
+    if (e == OK) {
+        e = queue_stop_follows(c, before, total);
+    }
+    if (e != OK) {
+        return ctl_growth_exit("shard add", e);
+    }
+    if (op.total != 0 && op.total < before) {
+        fprintf(stderr, "pillarbox ctl: shard add: the cluster has %u shards, and their number never falls\n", before);
+        return 1;
+    }
+    printf("%u shards, %u of them new\n", total, total - before);
+    return 0;
+}
+
+static int shard_add_run(struct ctl *c, int argc, char **argv)
+{
+    Pb__OpShardAdd op = PB__OP_SHARD_ADD__INIT;
+    const char *total = ctl_option(&argc, argv, "--total");
+    const char *text = total != NULL ? total : argc == 1 ? argv[0] : "1";
+    uint64_t n;
+    if (argc > (total == NULL) || slice_u64(slice_str(text), &n) != OK || n == 0) {
+        return CTL_USAGE;
+    }
+    if (n > SHARDS_MAX) {
+        return ctl_growth_exit("shard add", ERR_LIMIT);
+    }
+    *(total != NULL ? &op.total : &op.more) = (uint32_t)n;
+    return shards_add(c, op);
+}
+
+CTL_CMD(shard_add) = {
+    .name = "shard add",
+    .args = "[COUNT | --total COUNT]",
+    .help = "add one empty shard or several, and wait until they serve; `shard spread` moves accounts there",
+    .run = shard_add_run,
+};

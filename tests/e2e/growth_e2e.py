@@ -1,0 +1,175 @@
+#!/usr/bin/env python3
+"""Shards that are added and split: by hand and by size, in `pillarbox all` and on several nodes."""
+
+import base64
+import collections
+import json
+import os
+import re
+import signal
+import subprocess
+import time
+
+import case
+import members_e2e
+import pillarbox
+from queue_case import eventually
+
+
+def letter(subject, size=200):
+    """Of about that size, also when it is compressed."""
+    return f"Subject: {subject}\r\n\r\n".encode() + base64.encodebytes(os.urandom(size)).replace(b"\n", b"\r\n")
+
+
+def homes(ctl):
+    """{user: shard}"""
+    return {user: int(shard) for user, shard in re.findall(r"^(\w+)@\S+\taccount=\d+\tshard=(\d+)", ctl("user", "list").stdout, re.M)}
+
+
+def status(ctl):
+    return json.loads(ctl("shard", "split", "--status", "--json").stdout)
+
+
+def import_users(ctl, folder, users):
+    """Their password is "pw"."""
+    path = os.path.join(folder, "users.csv")
+    with open(path, "w") as f:
+        f.write("address,password\n" + "".join(f"{u}@{pillarbox.DOMAIN},{{SHA}}GpHWL3ymc5liWkNopqtdSjuqYHM=\n" for u in users))
+    ctl("account", "import", path)
+
+
+class Grown(case.ServerCase):
+    settings = {"storage.shards": "1"}
+    users = ()
+
+    def add(self, *users):
+        import_users(self.server.ctl, self.server.folder, users)
+        self.server.passwords.update({self.address(u): "pw" for u in users})
+
+    def inbox(self, user):
+        with self.wire_imap(user, "INBOX") as c:
+            return c.must("UID FETCH 1:* (UID BODY.PEEK[])")
+
+    def refused(self, *words):
+        r = self.server.ctl("shard", *words, check=False)
+        self.assertEqual(r.returncode, 1, r.stdout + r.stderr)
+        return r.stderr
+
+
+class ByHand(Grown):
+    def test_one_shard_becomes_five_and_all_mail_stays(self):
+        ctl = self.server.ctl
+        users = [f"u{i}" for i in range(8)]
+        self.add(*users)
+        for user in users:
+            self.deliver(user, letter(user))
+        before = {user: self.inbox(user) for user in users}
+        session = self.wire_imap("u1", "INBOX")
+        ctl("queue", "stop")
+        self.assertEqual(ctl("shard", "add", "3").stdout, "4 shards, 3 of them new\n")
+        self.assertEqual(set(homes(ctl).values()), {1})
+        ctl("shard", "spread")
+        self.assertEqual(collections.Counter(homes(ctl).values()), {1: 2, 2: 2, 3: 2, 4: 2})
+        ctl("shard", "split", "2")
+        self.assertEqual(collections.Counter(homes(ctl).values()), {1: 2, 2: 1, 3: 2, 4: 2, 5: 1})
+        self.assertEqual([s["shard"] for s in json.loads(ctl("queue", "status", "--json").stdout)["stopped_shards"]], [1, 2, 3, 4, 5])
+        session.must("UID STORE 1 +FLAGS ($moved)")
+        self.assertIn("fewer than two accounts", self.refused("split", "5"))
+        self.assertIn("shards 1 to 5", self.refused("split", "6"))
+        self.assertIn("at most 16384 shards", self.refused("add", "16380"))
+        self.assertIn("never falls", self.refused("add", "--total", "4"))
+
+        self.server.kill9()
+        self.assertEqual(self.server.check()[0], 0, self.server.check()[1])
+        self.server.restart()  # storage.shards still says 1
+        self.assertEqual(status(ctl)["shards"], 5)
+        self.assertEqual({user: self.inbox(user) for user in users}, before)
+        self.add("late")
+        self.assertEqual(homes(ctl)["late"], 2)
+
+
+class BySize(Grown):
+    def test_small_accounts_leave_a_huge_one_and_it_comes_to_rest(self):
+        ctl = self.server.ctl
+        self.add("a", "huge", "b")
+        ctl("shard", "split", "--size", "100KiB", "--stop")
+        self.deliver("huge", letter("huge", 300000))
+        self.deliver("a", letter("small"))
+        eventually(lambda: status(ctl)["large"], "the mark")
+        self.assertEqual(status(ctl)["wanted"], 1)
+        ctl("shard", "split", "--resume")
+        eventually(lambda: '"split.one_account"' in self.server.logs() and not status(ctl)["splits"], "the split's end")
+        self.assertEqual(homes(ctl), {"a": 2, "huge": 1, "b": 2})
+        self.add("new")
+        self.assertEqual(homes(ctl)["new"], 2, "the shard with fewer accounts is large")
+        self.assertEqual(len(self.inbox("a")), 1)
+        now = status(ctl)
+        self.assertEqual((now["wanted"], [(s["shard"], s["accounts"]) for s in now["large"]]), (2, [(1, 1)]))
+        self.assertIn("pillarbox_splits_total 1", self.server.get("/metrics")[1])
+
+
+class ToRest(Grown):
+    def test_a_shard_far_above_the_size_is_halved_until_none_is_and_no_further(self):
+        ctl = self.server.ctl
+        users = [f"u{i}" for i in range(16)]
+        self.add(*users)
+        for user in users:
+            self.deliver(user, letter(user, 60000))
+        ctl("shard", "split", "--size", "400KiB")
+        eventually(lambda: sorted(collections.Counter(homes(ctl).values()).values()) == [4] * 4, "four shards")
+        time.sleep(8)
+        self.assertEqual(status(ctl)["wanted"], 4)
+
+
+class Founders(members_e2e.Members):
+    def whole(self, node, shards):
+        return len(node.status().get("leaders", [])) == shards + 1 and node.ctl("shard", "status", check=False).returncode == 0
+
+    def stop(self, node):
+        self.assertEqual(node.process.terminate(), 0)
+
+    def test_a_founder_that_is_lost_is_replaced_once_it_is_removed(self):
+        a = self.founder()
+        eventually(lambda: a.ctl("cluster", "replicas", "1", check=False).returncode == 0, "the level")
+        for shard in "0123":
+            a.ctl("shard", "transfer", shard, "1")
+        b = self.joined(a)
+        self.eventually(lambda: b.probe("readyz") == 200)
+        os.kill(b.process.pid, signal.SIGSTOP)  # it still counts as up
+        adding = subprocess.Popen([pillarbox.binary(), "ctl", "--data", a.data, "shard", "add", "4"], stdout=subprocess.PIPE, text=True)
+        self.addCleanup(adding.kill)
+        self.eventually(lambda: any(s["voters"] == [2] for s in status(a.ctl)["adding"]), "a shard for node 2")
+        self.assertEqual(a.probe("readyz"), 200)
+        a.ctl("node", "remove", "2", "--force")
+        self.assertEqual(adding.communicate(timeout=60)[0], "7 shards, 4 of them new\n")
+        os.kill(b.process.pid, signal.SIGCONT)
+        a.ctl("domain", "add", pillarbox.DOMAIN, "--no-dkim")
+        import_users(a.ctl, self.folder, [f"u{i}" for i in range(7)])
+        self.assertEqual(sorted(homes(a.ctl).values()), list(range(1, 8)))
+
+    def test_the_last_node_of_a_grown_cluster_recovers_and_grows_again(self):
+        a = self.founder()
+        b, c = self.joined(a, "b"), self.joined(a, "c")
+        self.eventually(lambda: all(n.probe("readyz") == 200 for n in (a, b, c)) and self.whole(a, 3))
+        a.ctl("shard", "add", "2")
+        a.ctl("domain", "add", pillarbox.DOMAIN, "--no-dkim")
+        import_users(a.ctl, self.folder, [f"u{i}" for i in range(5)])
+        self.eventually(lambda: self.whole(b, 5))
+        for node in b, a, c:
+            self.stop(node)
+        b.ctl("cluster", "recover", "--lost", "1,3")
+        self.assertEqual(b.identity()["shards"], "5")
+        b.start()
+        self.eventually(lambda: b.probe("readyz") == 200)
+        self.assertEqual(b.ctl("shard", "add").stdout, "6 shards, 1 of them new\n")
+        b.ctl("account", "move", f"u4@{pillarbox.DOMAIN}", "--to-shard", "6")
+        self.assertEqual(sorted(homes(b.ctl).values()), [1, 2, 3, 4, 6])
+        self.stop(b)
+        b.ctl("check")
+
+
+for name in [name for name in vars(members_e2e.Members) if name.startswith("test_")]:
+    setattr(Founders, name, None)  # those run in their own suite
+
+if __name__ == "__main__":
+    case.main()
