@@ -12,21 +12,31 @@
 #include "storage/node/cluster/node_rpc.h"
 #include "storage/node/cluster/node_table.h"
 
-#define QUIET_MS 15000 /* without a leader, before another node is asked */
+#define QUIET_MS 3000 /* without a leader, before another node is asked */
 #define LEVEL_LEFT_REPLICAS 2
 #define LOOK_MS 500
-#define SILENT_MS 1000 /* several heartbeats */
 #define ASK_MS 2000
 #define VALID_MS 4000 /* an answer, from the moment it was asked for */
+#define ASKS_MAX 64
+#define EMPTIED_MAX 32 /* in one look: each is a commit */
 #define ARENA_BYTES ((size_t)1 << 20)
 
 /* Of a shard. */
 struct left_replica {
-    uint64_t quiet_since_ms; /* the volume's thread; 0: a leader was heard, or there is nothing */
-    bool quiet;              /* for QUIET_MS */
-    bool gone;               /* the answer: this node is no member */
+    bool quiet; /* for QUIET_MS */
+    bool gone;  /* the answer: this node is no member */
     uint64_t gone_term;
     uint64_t asked_ms;
+};
+
+/* A call to a shard's leader, or a free place for one. */
+struct ask {
+    struct left_replicas *all;
+    bool busy;
+    uint32_t shard;
+    uint64_t asked_ms;
+    uint8_t meta[16];
+    struct rpc_call call;
 };
 
 struct left_replicas {
@@ -35,13 +45,9 @@ struct left_replicas {
     struct node_rpc *rpc;
     struct leaders *leaders;
     uint64_t next_ms;     /* the volume's thread: of its next look */
-    pthread_mutex_t lock; /* guards the fields below, and rows[] except quiet_since_ms */
-    bool asking;
-    uint64_t asked_ms;
-    uint32_t asked; /* the shard */
-    uint32_t turn;  /* which is looked at next */
-    uint8_t meta[16];
-    struct rpc_call call;
+    uint32_t turn;        /* the chores thread: the shard that was looked at last */
+    pthread_mutex_t lock; /* asks[].busy, rows */
+    struct ask asks[ASKS_MAX];
     struct left_replica rows[];
 };
 
@@ -66,108 +72,131 @@ void left_replicas_free(struct left_replicas *l)
     if (l == NULL) {
         return;
     }
-    ASSERT(!l->asking);
+    for (size_t i = 0; i < ASKS_MAX; i++) {
+        ASSERT(!l->asks[i].busy);
+    }
     ASSERT(pthread_mutex_destroy(&l->lock) == 0);
     mem_sparse_free(l);
 }
 
 /* --- asking --- */
 
-/* Whether the answer is of a settled group without this node. *out_term: the term of the leader that says so. */
-static bool says_gone(const struct left_replicas *l, const Pb__ReadShardResult *s, uint64_t *out_term)
+/* Whether the answer is of a settled group without this node. */
+static bool says_gone(const struct ask *a, const Pb__ReadShardResult *s)
 {
     for (size_t i = 0; i < s->n_servers; i++) {
-        if (s->servers[i]->node == l->node->self.v) {
+        if (s->servers[i]->node == a->all->node->self.v) {
             return false;
         }
     }
-    *out_term = s->term;
-    return s->settled && s->n_servers > 0 && s->shard == l->asked;
+    return s->settled && s->n_servers > 0 && s->shard == a->shard;
+}
+
+/* answer NULL: none has come. */
+static void ask_end(struct ask *a, const Pb__ReadShardResult *answer)
+{
+    struct left_replicas *l = a->all;
+    struct left_replica *o = &l->rows[a->shard];
+    ASSERT(pthread_mutex_lock(&l->lock) == 0);
+    o->gone = answer != NULL && says_gone(a, answer);
+    o->gone_term = answer != NULL ? answer->term : 0;
+    o->asked_ms = a->asked_ms;
+    a->busy = false;
+    ASSERT(pthread_mutex_unlock(&l->lock) == 0);
 }
 
 static void shard_answered(struct rpc_call *call)
 {
-    struct left_replicas *l = call->user;
     ProtobufCMessage *reply;
     SCOPED_ARENA(arena, ARENA_BYTES);
     bool good = node_rpc_result(call) == OK &&
                 pb_unpack(&pb__read_shard_result__descriptor, call->reply.meta, &arena, &reply) == OK;
-    ASSERT(pthread_mutex_lock(&l->lock) == 0);
-    struct left_replica *o = &l->rows[l->asked];
-    o->gone = good && says_gone(l, (const Pb__ReadShardResult *)(const void *)reply, &o->gone_term);
-    o->asked_ms = l->asked_ms;
-    l->asking = false;
-    ASSERT(pthread_mutex_unlock(&l->lock) == 0);
     rpc_reply_fini(&call->reply);
+    ask_end(call->user, good ? (const Pb__ReadShardResult *)(const void *)reply : NULL);
 }
 
-static void ask_end(struct left_replicas *l)
+static void ask_send(struct ask *a, struct node_id leader)
+{
+    const struct node_common *n = a->all->node;
+    Pb__ReadShard req = PB__READ_SHARD__INIT;
+    req.shard = a->shard;
+    a->asked_ms = clock_mono_ms(n->clock);
+    a->call = (struct rpc_call){.head = {.method = METHOD_SHARD,
+                                         .shard = {a->shard},
+                                         .request_id = rng_u128(n->rng),
+                                         .issue_ms = clock_wall_ms(n->clock),
+                                         .budget_ms = ASK_MS},
+                                .meta = slice_make(a->meta, pb__read_shard__pack(&req, a->meta)),
+                                .timeout_ms = ASK_MS,
+                                .done = shard_answered,
+                                .user = a};
+    if (node_rpc_send_to(a->all->rpc, leader, &a->call) != OK) {
+        ask_end(a, NULL);
+    }
+}
+
+static bool is_quiet(struct left_replicas *l, uint32_t shard)
 {
     ASSERT(pthread_mutex_lock(&l->lock) == 0);
-    l->asking = false;
+    const bool quiet = l->rows[shard].quiet && !l->rows[shard].gone;
     ASSERT(pthread_mutex_unlock(&l->lock) == 0);
+    return quiet;
 }
 
-/* The next quiet one whose leader is known; false: none. Sets l->asked. */
-static bool ask_begin(struct left_replicas *l, struct node_id *out_leader)
+/* The first free place from *io_at on; NULL: none. */
+static struct ask *ask_take(struct left_replicas *l, size_t *io_at)
 {
-    bool found = false;
+    struct ask *a = NULL;
     ASSERT(pthread_mutex_lock(&l->lock) == 0);
-    for (uint32_t i = 0; i < node_n_shards(l->node) && !l->asking && !found; i++) {
-        l->turn = (l->turn + 1) % node_n_shards(l->node);
-        if (l->rows[l->turn].quiet) {
-            *out_leader = leaders_get(l->leaders, (struct shard_id){l->turn}, NULL);
-            found = out_leader->v != 0 && out_leader->v != l->node->self.v;
+    for (; *io_at < ASKS_MAX && a == NULL; (*io_at)++) {
+        if (!l->asks[*io_at].busy) {
+            a = &l->asks[*io_at];
+            a->busy = true;
         }
     }
-    if (found) {
-        l->asking = true;
-        l->asked = l->turn;
-        l->asked_ms = clock_mono_ms(l->node->clock);
-    }
     ASSERT(pthread_mutex_unlock(&l->lock) == 0);
-    return found;
+    return a;
 }
 
 void left_replicas_tick(struct left_replicas *l)
 {
-    struct node_id leader;
-    if (!ask_begin(l, &leader)) {
-        return;
-    }
-    Pb__ReadShard req = PB__READ_SHARD__INIT;
-    req.shard = l->asked;
-    l->call = (struct rpc_call){.head = {.method = METHOD_SHARD,
-                                         .shard = {l->asked},
-                                         .request_id = rng_u128(l->node->rng),
-                                         .issue_ms = clock_wall_ms(l->node->clock),
-                                         .budget_ms = ASK_MS},
-                                .meta = slice_make(l->meta, pb__read_shard__pack(&req, l->meta)),
-                                .timeout_ms = ASK_MS,
-                                .done = shard_answered,
-                                .user = l};
-    if (node_rpc_send_to(l->rpc, leader, &l->call) != OK) {
-        ask_end(l);
+    const uint32_t n_shards = node_n_shards(l->node);
+    size_t at = 0;
+    for (uint32_t i = 0; i < n_shards && at < ASKS_MAX; i++) {
+        l->turn = (l->turn + 1) % n_shards;
+        if (!is_quiet(l, l->turn)) {
+            continue;
+        }
+        const struct node_id leader = leaders_get(l->leaders, (struct shard_id){l->turn}, NULL);
+        struct ask *a = leader.v != 0 && leader.v != l->node->self.v ? ask_take(l, &at) : NULL;
+        if (a != NULL) {
+            a->all = l;
+            a->shard = l->turn;
+            ask_send(a, leader);
+        }
     }
 }
 
 /* --- throwing away --- */
 
-static bool is_quiet(const struct node_common *n, struct shard_id shard)
+/* Since when the replica has heard no leader; 0 if it holds nothing. */
+static uint64_t silent_ms(const struct node_common *n, struct shard_id shard)
 {
     struct volume_status st;
-    return volume_status(n->volume, shard, &st) == OK && st.silent_ms >= SILENT_MS &&
-           (st.log_last > 0 || st.applied > 0);
+    return volume_status(n->volume, shard, &st) == OK && (st.log_last > 0 || st.applied > 0) ? st.silent_ms : 0;
 }
 
-/* Uses up the answer about a shard. True: it is recent, and says that this node is no member. */
-static bool take_answer(struct left_replicas *l, struct left_replica *o, bool quiet, uint64_t now_ms,
-                        uint64_t *out_term)
+/* Uses up the answer about a shard. True: it is recent, it says that this node is no member, and no leader was heard
+ * since long before it was asked for. */
+static bool take_answer(struct left_replicas *l, struct shard_id shard, uint64_t *out_term)
 {
+    struct left_replica *o = &l->rows[shard.v];
+    const uint64_t silent = silent_ms(l->node, shard);
     ASSERT(pthread_mutex_lock(&l->lock) == 0);
-    o->quiet = quiet;
-    bool gone = quiet && o->gone && now_ms - o->asked_ms < VALID_MS;
+    const uint64_t age_ms = clock_mono_ms(l->node->clock) - o->asked_ms;
+    const bool gone = o->gone && age_ms < VALID_MS && silent >= QUIET_MS + age_ms;
     *out_term = o->gone_term;
+    o->quiet = silent >= QUIET_MS && !gone;
     o->gone = false;
     ASSERT(pthread_mutex_unlock(&l->lock) == 0);
     return gone;
@@ -175,26 +204,17 @@ static bool take_answer(struct left_replicas *l, struct left_replica *o, bool qu
 
 void left_replicas_run(struct left_replicas *l, uint64_t now_ms)
 {
-    const struct node_common *n = l->node;
-    if (now_ms < l->next_ms) {
+    const uint8_t level = node_table_level(l->table);
+    unsigned emptied = 0;
+    if (now_ms < l->next_ms || level < LEVEL_LEFT_REPLICAS) { /* an older program would not keep the floor in mind */
         return;
     }
     l->next_ms = now_ms + LOOK_MS;
-    if (node_table_level(l->table) < LEVEL_LEFT_REPLICAS) { /* an older program would not keep the floor in mind */
-        return;
-    }
-    for (uint32_t i = 1; i < node_n_shards(n); i++) {
-        struct left_replica *o = &l->rows[i];
+    struct shard_id shard = {level >= LEVEL_MANY_NODES ? 0 : 1};
+    for (; shard.v < node_n_shards(l->node) && emptied < EMPTIED_MAX; shard.v++) {
         uint64_t term;
-        if (!is_quiet(n, (struct shard_id){i})) {
-            o->quiet_since_ms = 0;
-        } else if (o->quiet_since_ms == 0) {
-            o->quiet_since_ms = now_ms;
-        }
-        bool quiet = o->quiet_since_ms != 0 && now_ms - o->quiet_since_ms >= QUIET_MS;
-        if (take_answer(l, o, quiet, now_ms, &term)) {
-            enum err e = volume_replica_empty(n->volume, (struct shard_id){i}, term);
-            (void)e; /* what is locked or full now is asked about again */
+        if (take_answer(l, shard, &term)) {
+            emptied += volume_replica_empty(l->node->volume, shard, term) == OK; /* else it is asked about again */
         }
     }
 }

@@ -1,7 +1,7 @@
 /* Replicas of shards whose group this node has left. A server that is taken out of a group is told nothing more, so it
  * cannot know. A replica that has heard no leader for long asks the shard's leader for the members of the group. If the
  * group is settled without this node, the replica is deleted (volume_replica_empty has the argument why that is safe).
- * The directory is never deleted: every node keeps it. */
+ * Below LEVEL_MANY_NODES every node keeps the directory. */
 #ifndef STORAGE_NODE_CLUSTER_LEFT_REPLICAS_H
 #define STORAGE_NODE_CLUSTER_LEFT_REPLICAS_H
 
@@ -20,7 +20,7 @@ MUST_CHECK enum err left_replicas_new(const struct node_common *n, struct node_t
                                       struct leaders *leaders, struct left_replicas **out);
 /* The calls to other nodes have ended (node_rpc_close). NULL is fine. */
 void left_replicas_free(struct left_replicas *l);
-/* The chores thread, once a second: asks about one such replica. */
+/* The chores thread, once a second: asks about up to 64 such replicas. */
 void left_replicas_tick(struct left_replicas *l);
 /* The volume's thread between turns: looks, twice a second, which replicas hear a leader, and deletes those of groups
  * that this node has left. */
