@@ -17,8 +17,8 @@
  *  - not before that: it would have refused term T;
  *  - not by standing for election itself: it waits for an election timeout since it heard;
  *  - not when asked without permission to disrupt: C raft denies that, pre-vote or not, to a server that knows a leader
- *    (recvRequestVote), and a voter forgets its leader only when it stands itself. A standby, which lends its vote,
- *    forgets its leader after an election timeout (lend_vote in raft_receive.c);
+ *    (recvRequestVote), and a server forgets its leader only after an election timeout: when it stands itself, or by
+ *    raft_forget_silent_leader, which a standby needs to lend its vote;
  *  - not after a start, which makes it forget: it drops every vote request for an election timeout after that
  *    (raft_lease_defers), and the start came after it heard. So does a replica that a copy replaced, or that raft
  *    failed under. Only one that starts with a term of 0 need not: an answer leaves when its term is durable;

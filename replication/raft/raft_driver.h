@@ -133,8 +133,7 @@ static inline bool raft_driver_changing(const struct raft_driver *d)
 uint64_t raft_driver_vote(const struct raft_driver *d);
 /* Who leads as far as this server knows; 0 = nobody. */
 struct node_id raft_driver_leader(struct raft_driver *d);
-/* For how long no leader was heard, since the start at most; 0: it leads. A standby believes in its leader for ever, as
- * it will not stand for election. */
+/* For how long no leader was heard, since the start at most; 0: it leads. */
 uint64_t raft_driver_silent_ms(struct raft_driver *d, uint64_t now_ms);
 /* When a leader was last heard; UINT64_MAX: this server leads. */
 uint64_t raft_driver_heard_ms(const struct raft_driver *d);

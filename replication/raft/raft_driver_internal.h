@@ -62,6 +62,9 @@ MUST_CHECK enum err raft_error(int rc);
 size_t raft_address_put(char out[RAFT_ADDRESS_BYTES_MAX], uint64_t node);
 
 MUST_CHECK enum err raft_driver_step(struct raft_driver *d, struct raft_event *event, struct raft_driver_update *out);
+/* The library forgets a leader only by standing for election, which a standby never does. One that was taken out of the
+ * group would name its last leader for ever. */
+void raft_forget_silent_leader(struct raft_driver *d, uint64_t now_ms);
 
 #endif /* __cplusplus */
 

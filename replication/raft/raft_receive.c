@@ -96,9 +96,7 @@ static struct raft_server *own_server(struct raft_driver *d)
 /* Makes this server a voter for the step that looks at a request for its vote. The library denies the vote of a server
  * that is none in its own configuration, but it may be one in the candidate's: when a group grows from one voter to
  * two, nobody could ever be elected. That also holds for a server that has heard of no configuration at all. It does no
- * harm, since a candidate counts the votes of its own configuration only.
- *
- * The library also never lets a standby forget its leader, so we do that here, after an election timeout. */
+ * harm, since a candidate counts the votes of its own configuration only. */
 static void lend_vote(struct raft_driver *d, const struct repl_message *m, uint64_t now_ms, struct lent_vote *lent)
 {
     struct raft_server *self = own_server(d);
@@ -106,9 +104,7 @@ static void lend_vote(struct raft_driver *d, const struct repl_message *m, uint6
     if (m->type != REPL_MESSAGE_VOTE || (self != NULL && self->role != RAFT_STANDBY)) {
         return;
     }
-    if (now_ms - d->heard_ms >= d->raft.election_timeout && d->raft.state == RAFT_FOLLOWER) {
-        d->raft.follower_state.current_leader.id = 0;
-    }
+    raft_forget_silent_leader(d, now_ms);
     if (self != NULL) {
         lent->standby = self;
         self->role = RAFT_VOTER;

@@ -153,6 +153,13 @@ static void end_permission(struct raft_driver *d)
     }
 }
 
+void raft_forget_silent_leader(struct raft_driver *d, uint64_t now_ms)
+{
+    if (d->raft.state == RAFT_FOLLOWER && now_ms - d->heard_ms >= d->raft.election_timeout) {
+        d->raft.follower_state.current_leader.id = 0;
+    }
+}
+
 enum err raft_driver_timeout(struct raft_driver *d, uint64_t now_ms, struct raft_driver_update *out)
 {
     struct raft_event event = {.type = RAFT_TIMEOUT, .time = now_ms};
@@ -162,6 +169,7 @@ enum err raft_driver_timeout(struct raft_driver *d, uint64_t now_ms, struct raft
     if (led) {
         check_further_back(d, now_ms);
     }
+    raft_forget_silent_leader(d, now_ms);
     return OK;
 }
 

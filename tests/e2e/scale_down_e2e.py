@@ -341,6 +341,20 @@ class Obstacles(StatefulSet):
         self.wait_members(3)
         self.must_have(sender)
 
+    def test_a_standby_that_has_left_a_group_finds_its_next_leader(self):
+        # This also happens when one of two drains is heard first: the other node is a standby for a moment.
+        def servers(voter):
+            group = json.loads(self.pods[0].ctl("shard", "status", "1", "--json").stdout)[0]
+            return [str(s["node"]) for s in group["servers"] if s["voter"] == voter]
+        self.api.replicas = 4
+        self.terminate([4], 0)
+        self.wait_members(4, voters=3)
+        (standby,), (leader, heir, _) = servers(voter=False), servers(voter=True)
+        for command in (["shard", "transfer", "1", leader], ["node", "drain", standby], ["shard", "transfer", "1", heir]):
+            self.assertEqual(self.pods[0].ctl(*command).returncode, 0)
+        r = next(pod for i, pod in enumerate(self.pods) if self.node_of(i) == int(standby)).ctl("shard", "status", "1")
+        self.assertIn(f"leader={heir}", r.stdout, r.stderr)
+
     def test_no_room_drains_nothing(self):
         self.three_replicas()
         free = shutil.disk_usage(self.folder).free

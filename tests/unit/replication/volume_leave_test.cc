@@ -111,8 +111,7 @@ TEST_F(Left, KeepsInMindWhereItsLogEndedWhenItComesBackAndLeavesAgain)
     ASSERT_EQ(one(1, "after"), OK);
 }
 
-/* A standby does not stand for election, so it still believes in its last leader. */
-TEST_F(Left, AStandbyIsThrownAwayThoughItKnowsALeader)
+TEST_F(Left, AStandbyForgetsItsLeaderAndIsThrownAway)
 {
     auto all = two;
     start();
@@ -122,7 +121,7 @@ TEST_F(Left, AStandbyIsThrownAwayThoughItKnowsALeader)
     run(1000);
     change(two);
     run(5000);
-    EXPECT_NE(status(3).leader.v, 0u);
+    EXPECT_EQ(volume_leader(nodes[3]->volume, SHARD).v, 0u);
     EXPECT_GE(status(3).silent_ms, 4000u);
     EXPECT_EQ(empty(3, status(1).term), OK);
     EXPECT_EQ(state(3), "");
