@@ -234,7 +234,7 @@ static enum err status_check(const struct config *c, uint64_t status, struct buf
 }
 
 /* A Scale of 0 leaves spec.replicas out, so its kind has to tell it from any other document. */
-static enum err scale_parse(struct slice text, uint32_t *out, struct buf *why)
+enum err kubernetes_scale_parse(struct slice text, uint32_t *out, struct buf *why)
 {
     SCOPED_JSON(scale) = http_json_parse(text, 0);
     const json_t *replicas = json_object_get(json_object_get(scale, "spec"), "replicas");
@@ -259,7 +259,7 @@ enum err kubernetes_replicas_until(const struct config *c, const bool *stopped, 
         return ERR_UNAVAILABLE;
     }
     TRY(status_check(c, response.status, why));
-    return scale_parse(buf_slice(&body), out, why);
+    return kubernetes_scale_parse(buf_slice(&body), out, why);
 }
 
 enum err kubernetes_replicas(const struct config *c, uint32_t *out, struct buf *why)

@@ -21,6 +21,8 @@ MUST_CHECK enum err kubernetes_replicas(const struct config *c, uint32_t *out, s
 /* The same, but it ends early once another thread sets *stopped (atomic). */
 MUST_CHECK enum err kubernetes_replicas_until(const struct config *c, const bool *stopped, uint32_t *out,
                                               struct buf *why);
+/* The number of pods in the body of that answer. ERR_UNAVAILABLE: it is no Scale. */
+MUST_CHECK enum err kubernetes_scale_parse(struct slice text, uint32_t *out, struct buf *why);
 
 /* The ordinal of the pod that an address names: 3 for "tcp://NAME-3.service:2102". False: it names no pod of the
  * StatefulSet. */

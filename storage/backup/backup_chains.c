@@ -41,7 +41,7 @@ static void name_make(uint64_t began_s, char out[NAME_BYTES])
 }
 
 /* strptime takes more spellings than the one that is written, so the name is made again and compared. */
-static bool name_parse(const char *name, const char *suffix, uint64_t *out_s)
+bool backup_chain_name_parse(const char *name, const char *suffix, uint64_t *out_s)
 {
     char again[NAME_BYTES];
     struct tm tm = {0};
@@ -91,7 +91,7 @@ static enum err names_list(const char *folder, const char *suffix, struct backup
     out->n = 0;
     for (const struct dirent *it = readdir(d); it != NULL; it = readdir(d)) {
         uint64_t began_s;
-        if (!name_parse(it->d_name, suffix, &began_s)) {
+        if (!backup_chain_name_parse(it->d_name, suffix, &began_s)) {
             continue;
         }
         if (out->n == BACKUP_CHAINS_MAX) {

@@ -27,6 +27,8 @@ MUST_CHECK enum err backup_chains_list(const char *folder, struct backup_chains 
 /* Deletes the unfinished chains. The caller has locked the folder (backup_dir_lock). */
 MUST_CHECK enum err backup_chains_clean(const char *folder, struct buf *why);
 
+/* When the chain began that has this name, which ends in suffix. False: no chain has it. */
+bool backup_chain_name_parse(const char *name, const char *suffix, uint64_t *out_s);
 /* Both return out. */
 const char *backup_chain_path(const char *folder, uint64_t began_s, char out[BACKUP_PATH_BYTES_MAX]);
 const char *backup_chain_path_unfinished(const char *folder, uint64_t began_s, char out[BACKUP_PATH_BYTES_MAX]);

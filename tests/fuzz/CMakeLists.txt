@@ -6,7 +6,7 @@
 set(LINK_acme pb_acme)
 set(LINK_arc pb_verify)
 set(LINK_backup pb_backup pb_kv)
-set(LINK_config pb_config)
+set(LINK_config pb_config pb_kubernetes)
 set(LINK_dns pb_route)
 set(LINK_dkim pb_sign)
 set(LINK_dkim_verify pb_verify)

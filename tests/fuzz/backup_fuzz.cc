@@ -1,6 +1,6 @@
 /* Backup files and manifests of any octets. The first byte chooses: a file as it is; a file with corrected checksums,
  * so that the code behind them is reached; the octets as rows or entries in a valid file, restored into an empty store;
- * a manifest, as it is or with a corrected last line. */
+ * a manifest, as it is or with a corrected last line; the name of an entry in a folder of chains. */
 #include <cstdlib>
 #include <cstring>
 #include <string>
@@ -9,6 +9,7 @@
 #include "proto/base/hash.h"
 #include "proto/base/mem.h"
 #include "replication/offline/restore.h"
+#include "storage/backup/backup_chains.h"
 #include "storage/backup/backup_entries.h"
 #include "storage/backup/backup_file.h"
 #include "storage/backup/backup_set.h"
@@ -215,6 +216,17 @@ std::string with_end(const std::string &text)
     return text + "end " + std::to_string(files) + " " + std::to_string(crc32c(0, text.data(), text.size())) + "\n";
 }
 
+/* What is taken for a chain may be deleted, by a path that is made from its time. That must be the entry's own. */
+void chain_name(const char *name)
+{
+    char path[BACKUP_PATH_BYTES_MAX];
+    uint64_t began_s;
+    const std::string own = std::string("folder/") + name;
+    must(!backup_chain_name_parse(name, "", &began_s) || own == backup_chain_path("folder", began_s, path));
+    must(!backup_chain_name_parse(name, ".unfinished", &began_s) ||
+         own == backup_chain_path_unfinished("folder", began_s, path));
+}
+
 } // namespace
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n)
@@ -224,7 +236,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n)
     }
     std::string rest(reinterpret_cast<const char *>(data) + 1, n - 1);
     std::string content;
-    switch (data[0] % 6) {
+    switch (data[0] % 7) {
     case 0:
         read_file(rest, &content);
         break;
@@ -240,8 +252,11 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n)
     case 4:
         manifest(rest);
         break;
-    default:
+    case 5:
         manifest(with_end(rest));
+        break;
+    default:
+        chain_name(rest.c_str());
     }
     return 0;
 }

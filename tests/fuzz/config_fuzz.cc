@@ -1,11 +1,13 @@
 /* The configuration file: any bytes are loaded or refused with a reason, and what was loaded is printed as a file that
- * loads to the same. */
+ * loads to the same. The same bytes are also the API server's Scale, and the address of a pod. */
 #include <cstdlib>
 #include <string>
 #include <sys/mman.h>
 #include <unistd.h>
 
 #include "deploy/program/config.h"
+#include "deploy/program/kubernetes.h"
+#include "proto/base/scope.h"
 
 namespace
 {
@@ -58,6 +60,31 @@ bool load(slice text, buf *out)
     return true;
 }
 
+void use_as_scale(slice text)
+{
+    SCOPED_BUF(why, 1024);
+    uint32_t pods = UINT32_MAX;
+    if (kubernetes_scale_parse(text, &pods, &why) == OK) {
+        must(pods <= INT32_MAX && why.len == 0);
+    } else {
+        must(pods == UINT32_MAX && why.len > 0);
+    }
+}
+
+/* An address that names a pod leads to those of the other pods. */
+void use_as_address(const std::string &address)
+{
+    static char name[] = "storage";
+    config c = {};
+    c.cluster_statefulset = name;
+    uint32_t ordinal;
+    char other[64];
+    const bool names_pod = kubernetes_ordinal(&c, address.c_str(), &ordinal);
+    const err e = kubernetes_address(&c, address.c_str(), 17, other, sizeof(other));
+    must(names_pod == (e != ERR_INVAL));
+    must(e != OK || (kubernetes_ordinal(&c, other, &ordinal) && ordinal == 17));
+}
+
 } // namespace
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
@@ -72,5 +99,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     }
     buf_fini(&first);
     buf_fini(&second);
+    use_as_scale(slice_make(data, size));
+    use_as_address(std::string(data, data + size));
     return 0;
 }
