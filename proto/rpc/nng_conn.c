@@ -9,6 +9,7 @@
 #include "proto/base/mem.h"
 #include "proto/base/scope.h"
 #include "proto/rpc/nng_dial.h"
+#include "proto/rpc/nng_tasks.h"
 #include "proto/rpc/tls_nng.h"
 
 #define SEND_QUEUE_MAX                                                                                                 \
@@ -143,9 +144,11 @@ enum err rpc_nng_conn_send(struct rpc_nng_conn *c, uint32_t tag, nng_msg *m)
     if (nng_msg_insert_u32(m, tag | ~RPC_TAG_MASK) != 0) {
         return ERR_NOMEM;
     }
+    rpc_nng_tasks_hold();
     (void)pthread_mutex_lock(&c->send_mutex);
     enum err e = request_send(c, m);
     (void)pthread_mutex_unlock(&c->send_mutex);
+    rpc_nng_tasks_run();
     return e;
 }
 

@@ -1,5 +1,5 @@
 /* Mends what nng 1.x does when a connection is cut while a message is under way (deploy/docs/adr/0009). The linker
- * routes three of nng's own calls through this file (--wrap in proto/CMakeLists.txt).
+ * routes four of nng's own calls through this file (--wrap in proto/CMakeLists.txt).
  *
  * A transport moves a message in steps. If the pipe is closed between two of them, nni_aio_begin refuses the next step,
  * and no callback follows. The message's operation then never ends. Over tcp and ipc nng's one reaper thread waits for
@@ -13,6 +13,7 @@ void __real_nng_stream_recv(nng_stream *stream, nng_aio *aio);
 void __wrap_nng_stream_recv(nng_stream *stream, nng_aio *aio);
 int __real_nni_aio_begin(nng_aio *aio);
 int __wrap_nni_aio_begin(nng_aio *aio);
+void __wrap_nni_task_abort(void *task);
 
 static _Thread_local const nng_aio *step; /* the one that this thread is about to begin */
 
@@ -40,4 +41,11 @@ int __wrap_nni_aio_begin(nng_aio *aio)
         nng_aio_set_msg(aio, NULL);
     }
     return refusal;
+}
+
+/* nng marks a stopped operation as idle although another thread is about to finish it, and then frees it under that
+ * thread; most often in nng 1.9 to 1.11. Each operation that has begun is finished, so it stays busy until then. */
+void __wrap_nni_task_abort(void *task)
+{
+    (void)task;
 }

@@ -205,6 +205,22 @@ int option_of(int fd, int level, int name)
     return value;
 }
 
+/* A number of /proc's status for each of nng's threads, by the thread's name, which it sets itself. */
+std::multimap<std::string, uint64_t> nng_threads(const std::string &key, int base)
+{
+    std::multimap<std::string, uint64_t> values;
+    for (const auto &task : std::filesystem::directory_iterator("/proc/self/task")) {
+        std::ifstream status(task.path() / "status");
+        std::string word, name;
+        for (status >> word >> name; status >> word && word != key;) {
+        }
+        if (name.rfind("nng:", 0) == 0 && status >> word) {
+            values.emplace(name, std::stoull(word, nullptr, base));
+        }
+    }
+    return values;
+}
+
 } // namespace
 
 INSTANTIATE_TEST_SUITE_P(All, Nng, testing::Values("ipc", "tcp", "tls"));
@@ -481,22 +497,40 @@ TEST(NngSockets, AVanishedNodeIsNoticedWithinAMinute)
     rpc_client_close(c);
 }
 
+/* Fails without nng_tasks.c, where each call wakes them several times. A step of the dial may still be theirs. */
+TEST_P(Nng, CallsOneAfterAnotherDoNotWakeTheTaskThreads)
+{
+    Server srv;
+    srv.handler = Server::echo;
+    std::string url = fresh_url(GetParam());
+    ASSERT_EQ(OK, srv.open(url));
+    struct rpc_client *c = client_open(url);
+    ASSERT_TRUE(eventually([&] { return rpc_client_connected(c); }));
+    auto sleeps = [] {
+        uint64_t sum = 0;
+        for (const auto &[name, count] : nng_threads("voluntary_ctxt_switches:", 10)) {
+            sum += name == "nng:task" ? count : 0;
+        }
+        return sum;
+    };
+    uint64_t before = sleeps();
+    ASSERT_GT(before, 0u);
+    for (int i = 0; i < 200; i++) {
+        struct rpc_call call = call_make("meta", "attachment");
+        ASSERT_EQ(OK, rpc_client_call(c, &call));
+        rpc_reply_fini(&call.reply);
+    }
+    EXPECT_LT(sleeps() - before, 50u);
+    rpc_client_close(c);
+}
+
 TEST(NngThreads, TwoRunTasksAndNoneTakesSignals)
 {
     std::string failure;
     EXPECT_EQ(ERR_UNAVAILABLE, dial_once(fresh_url("tcp"), nullptr, 60000, &failure));
-    std::multimap<std::string, uint64_t> blocked; /* by the thread's name, which it sets itself */
+    std::multimap<std::string, uint64_t> blocked;
     EXPECT_TRUE(eventually([&] {
-        blocked.clear();
-        for (const auto &task : std::filesystem::directory_iterator("/proc/self/task")) {
-            std::ifstream status(task.path() / "status");
-            std::string word, name;
-            for (status >> word >> name; status >> word && word != "SigBlk:";) {
-            }
-            if (name.rfind("nng:", 0) == 0 && status >> word) {
-                blocked.emplace(name, std::stoull(word, nullptr, 16));
-            }
-        }
+        blocked = nng_threads("SigBlk:", 16);
         return blocked.count("nng:task") >= 2;
     }));
     EXPECT_EQ(2u, blocked.count("nng:task"));
