@@ -95,6 +95,7 @@ static enum err load_rows(struct group *g, const struct group_config *cfg, struc
     if (g->meta.node != cfg->node.v) {
         return explain(why, cfg, ERR_INVAL, "belongs to another node");
     }
+    TRY(explain(why, cfg, group_notes_load(g, t), "rows beside the meta row"));
     return check_log(cfg, t, &g->meta, &g->sole, why);
 }
 
@@ -110,6 +111,7 @@ static enum err load_or_make(struct group *g, const struct group_config *cfg, st
     case GROUP_FROM_DISK:
         break;
     }
+    TRY(explain(why, cfg, replicas_resumable_get(t, g->shard, &g->partial), "unfinished copy"));
     return load_rows(g, cfg, t, why);
 }
 
@@ -134,12 +136,16 @@ enum err group_load(const struct group_config *cfg, struct kv_txn *t, enum group
     g->limits = cfg->limits;
     g->purge = purge;
     g->purge_at_ms = UINT64_MAX;
+    g->log_room = UINT64_MAX;
+    g->counted = origin != GROUP_FROM_DISK;
     list_init(&g->active);
     list_init(&g->batch);
     list_init(&g->upkeep);
     list_init(&g->start);
     list_init(&g->submit);
+    list_init(&g->count);
     list_init(&g->copies);
+    list_init(&g->lags);
     buf_init(&g->late, LATE_BYTES_MAX);
     buf_init(&g->change, REPL_ENTRY_BYTES_MAX);
     enum err e = load_or_make(g, cfg, t, origin, why);
@@ -171,6 +177,7 @@ void group_free(struct group *g)
 {
     group_forget(g);
     mem_free(g->pending);
+    mem_free(g->count_at);
     buf_fini(&g->late);
     buf_fini(&g->change);
     mem_free(g);
@@ -181,6 +188,8 @@ enum err group_reload(struct group *g, struct kv_txn *t)
     const struct group_config cfg = {.replica = g->replica, .shard = g->shard, .node = g->node};
     group_forget(g);
     g->next = g->meta;
+    g->aged = 0;
+    g->age_at_ms = 0;
     g->state = GROUP_FAILED;
     group_publish(g);
     if (t == NULL) {
@@ -261,12 +270,14 @@ enum err group_start_write(struct group *g, struct kv_txn *t, size_t entries_max
     if (g->recovered && g->sole) {
         TRY(write_term(g, t));
     }
+    TRY(group_notes_write(g, t));
     return log_meta_put(t, g->replica, &g->next);
 }
 
 void group_start_committed(struct group *g)
 {
     g->meta = g->next;
+    group_notes_committed(g);
     g->fresh = false;
     if (g->recovered) {
         g->state = GROUP_DURABLE;

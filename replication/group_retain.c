@@ -1,21 +1,28 @@
-/* How much of the log is kept: by entries, bytes and age, and longer for followers that can still catch up with it. */
-#include <string.h>
-
+/* How much of the log is kept: by entries, bytes, age and the room in the store, and longer for followers that can
+ * still catch up with it. */
 #include "proto/base/minmax.h"
 #include "replication/group_run.h"
+#include "replication/log/marks.h"
+#include "replication/log/rows.h"
 
-#define HELD_TIMES 4     /* the limits count so many times while a follower or a copy needs the entries */
-#define AGE_STEPS 24     /* age is known in 24 steps: an entry may live a 24th longer */
-#define SILENCE_MS 10000 /* the log is not kept for a follower that has been silent for longer */
+#define HELD_TIMES 4 /* the limits count so many times while a follower or a copy needs the entries */
+#define HELD_BYTES ((uint64_t)32 << 20) /* so much of what they need stays though room is short */
+#define GRACE_MS 300000                 /* after a start nothing is too old: the others may have been down as well */
+#define SILENCE_MS 10000                /* the log is not kept for a follower that has been silent for longer */
+
+static bool has_sole_limits(const struct group *g)
+{
+    return group_is_alone(g) && !(g->limits.sole_until_backup && g->backed_up);
+}
 
 static uint64_t entries_max(const struct group *g)
 {
-    return group_is_alone(g) ? g->limits.sole_entries_max : g->limits.log_entries_max;
+    return has_sole_limits(g) ? g->limits.sole_entries_max : g->limits.log_entries_max;
 }
 
 static uint64_t bytes_max(const struct group *g)
 {
-    return group_is_alone(g) ? g->limits.sole_bytes_max : g->limits.log_bytes_max;
+    return has_sole_limits(g) ? g->limits.sole_bytes_max : g->limits.log_bytes_max;
 }
 
 static uint64_t entries_of(const struct group *g)
@@ -53,61 +60,111 @@ static uint64_t too_much(const struct group *g, uint64_t times)
         return g->next.log_last - times * entries_max(g);
     }
     if (g->next.log_bytes / times > bytes_max(g)) {
-        return g->next.log_first; /* entry by entry: the sizes are in the rows */
+        uint64_t excess = g->next.log_bytes - times * bytes_max(g);
+        return g->next.log_first + excess / REPL_ENTRY_BYTES_MAX; /* at least so many: the sizes are in the rows */
     }
     return 0;
 }
 
-/* The log's end has moved since the last mark, and that is old enough for another one. */
-static bool wants_mark(const struct group *g, uint64_t now_ms)
+/* The last entry that goes to make room; 0: none. Which entries keep dead bodies is not known, so this takes the share
+ * that is too much, and the next share once their dead bodies are deleted. */
+static uint64_t in_the_way(const struct group *g)
 {
-    if (g->n_marks == 0) {
-        return g->meta.log_last > g->aged;
+    uint64_t bytes = usage_log_bytes(&g->notes.usage);
+    if (bytes <= g->log_room || g->trim_unpurged) {
+        return 0;
     }
-    const struct group_mark *last = &g->marks[g->n_marks - 1];
-    return g->meta.log_last > last->index && now_ms >= last->ms + g->limits.log_age_ms / AGE_STEPS;
+    uint64_t entry_bytes = bytes / (g->meta.log_last + 2 - g->meta.log_first) + 1;
+    return g->meta.log_first + (bytes - g->log_room) / entry_bytes;
 }
 
-/* Log rows have no timestamps: marks in memory say how old an entry is at least. After a start every entry counts as
- * new. */
-static void look_at_age(struct group *g, uint64_t now_ms)
+/* --- age --- */
+
+static bool knows_age(const struct group *g)
 {
-    uint64_t age = g->limits.log_age_ms;
-    if (age == 0 || group_is_alone(g)) {
-        g->n_marks = 0;
-        g->aged = 0;
-        return;
-    }
-    while (g->n_marks > 0 && now_ms >= g->marks[0].ms + age) {
-        g->aged = g->marks[0].index;
-        g->n_marks--;
-        memmove(g->marks, g->marks + 1, g->n_marks * sizeof(g->marks[0]));
-    }
-    if (wants_mark(g, now_ms) && g->n_marks < GROUP_MARKS) {
-        g->marks[g->n_marks++] = (struct group_mark){g->meta.log_last, now_ms};
-    }
+    return g->limits.log_age_ms != 0 && (!group_is_alone(g) || g->limits.sole_until_backup);
 }
+
+static uint64_t step_ms(const struct group *g)
+{
+    return g->limits.log_age_ms / GROUP_AGE_STEPS;
+}
+
+/* When the last entry of a mark is too old. */
+static uint64_t expiry_ms(const struct group *g, uint64_t mark_ms)
+{
+    return mark_ms + step_ms(g) + g->limits.log_age_ms;
+}
+
+enum err group_mark_appended(struct group *g, struct kv_txn *t, uint64_t first, uint64_t wall_ms)
+{
+    uint64_t *mark_ms = &g->next_notes.mark_ms;
+    if (!knows_age(g) || (*mark_ms != 0 && wall_ms >= *mark_ms && wall_ms <= *mark_ms + step_ms(g))) {
+        return OK;
+    }
+    *mark_ms = wall_ms;
+    g->age_at_ms = u64_min(g->age_at_ms, expiry_ms(g, wall_ms));
+    return log_mark_put(t, g->replica, (struct log_mark){.index = first, .wall_ms = wall_ms});
+}
+
+bool group_age_is_due(struct group *g, uint64_t wall_ms)
+{
+    if (g->age_at_ms == 0) {
+        g->started_ms = wall_ms;
+        g->age_at_ms = wall_ms + u64_min(step_ms(g), GRACE_MS);
+    }
+    return knows_age(g) && wall_ms >= g->age_at_ms;
+}
+
+/* A time far ahead is from a clock that was wrong, and must not keep the log for ever. */
+static bool is_too_old(const struct group *g, uint64_t mark_ms, uint64_t wall_ms)
+{
+    return mark_ms > expiry_ms(g, wall_ms) || wall_ms >= expiry_ms(g, mark_ms);
+}
+
+/* Entries before the first mark go with it. A log without marks is as old as the start. */
+enum err group_look_at_age(struct group *g, struct kv_txn *t, uint64_t wall_ms)
+{
+    struct log_mark mark = {.wall_ms = g->started_ms};
+    bool found;
+    TRY(row_optional(log_mark_from(t, g->replica, 0, &mark), &found));
+    while (is_too_old(g, mark.wall_ms, wall_ms)) {
+        TRY(row_optional(log_mark_from(t, g->replica, mark.index + 1, &mark), &found));
+        if (!found) {
+            g->aged = g->meta.log_last;
+            g->age_at_ms = UINT64_MAX;
+            return OK;
+        }
+        g->aged = u64_min(mark.index - 1, g->meta.log_last);
+    }
+    g->age_at_ms = expiry_ms(g, mark.wall_ms);
+    return OK;
+}
+
+/* --- the head --- */
 
 /* The last entry that goes. The log's last entry stays, and so does what is not applied. A change of the configuration
  * that this transaction applies stays until raft has heard of it. */
 static uint64_t trim_target(const struct group *g, uint64_t wanted)
 {
     uint64_t applied = g->change_index != 0 ? g->meta.applied : g->next.applied;
-    uint64_t target = u64_max(too_much(g, 1), g->aged);
+    uint64_t target = u64_max(u64_max(too_much(g, 1), g->aged), in_the_way(g));
     if (target >= wanted) {
         target = u64_max(too_much(g, HELD_TIMES), wanted - 1);
+    }
+    if (wanted == g->meta.log_first && g->meta.log_bytes > HELD_BYTES) {
+        target = u64_max(target, in_the_way(g));
     }
     return u64_min(target, u64_min(applied, u64_minus(g->next.log_last, 1)));
 }
 
 void group_check_trim(struct group *g, uint64_t now_ms)
 {
-    look_at_age(g, now_ms);
     uint64_t entries = entries_of(g);
     uint64_t max = entries_max(g);
     bool idle = g->meta.applied <= g->meta.log_first; /* nothing that could go */
     bool due = !idle && (entries > max + max / 4 || (g->meta.log_bytes > bytes_max(g) && entries > 1) ||
-                         (g->trim_due && entries > max) || g->aged >= g->meta.log_first);
+                         (g->trim_due && entries > max) || g->aged >= g->meta.log_first || in_the_way(g) != 0);
     g->trim_due = due && trim_target(g, wanted_from(g, now_ms)) >= g->meta.log_first;
 }
 
@@ -118,11 +175,14 @@ enum err group_trim(struct group *g, struct kv_txn *t, uint64_t now_ms, size_t *
         size_t rows = 0;
         uint64_t target = trim_target(g, wanted);
         if (target < g->next.log_first) {
-            return OK;
+            break;
         }
         TRY(log_trim(t, g->replica, &g->next, target, *rows_left, &rows));
         *rows_left = u64_minus(*rows_left, rows);
         *out_changed = true;
     }
-    return OK;
+    if (g->aged == 0 && g->next_notes.mark_ms == 0) {
+        return OK;
+    }
+    return log_marks_trim(t, g->replica, g->next.log_first);
 }

@@ -16,6 +16,7 @@
 #include "replication/group.h"
 #include "replication/log/body.h"
 #include "replication/log/log.h"
+#include "replication/log/usage.h"
 #include "replication/raft/raft_driver.h"
 
 #ifdef __cplusplus
@@ -36,6 +37,7 @@ struct group_view {
     uint64_t voters[RAFT_SERVERS_MAX];
 };
 
+#define GROUP_AGE_STEPS 24          /* an entry's age is known in so many steps: it may live a 24th longer */
 #define GROUP_TURN_ENTRIES_MAX 1000 /* of one group in a transaction (ARCHITECTURE, section 8) */
 
 enum group_state {
@@ -65,12 +67,12 @@ struct group_slot {
     struct buf result;
 };
 
-/* When the log ended at `index`: entries up to there are at least that old. */
-struct group_mark {
-    uint64_t index;
-    uint64_t ms;
+/* What this node keeps about a replica beside its meta row. */
+struct group_notes {
+    struct usage usage;
+    uint64_t mark_ms; /* wall clock of the newest mark since the start (log/marks.h) */
+    bool due;         /* they have to be written, though nothing else is */
 };
-#define GROUP_MARKS 32
 
 /* A copy of this replica that is sent to somebody else, as far as the log's retention looks at it (the rest is in
  * copy/copy_out.c). */
@@ -85,6 +87,7 @@ struct group_limits {
     uint64_t log_age_ms; /* 0 = any */
     uint64_t sole_entries_max;
     uint64_t sole_bytes_max;
+    bool sole_until_backup;
     unsigned election_ms;
     unsigned heartbeat_ms;
     unsigned lease_drift_percent;
@@ -105,6 +108,11 @@ struct group {
     struct raft_driver *raft;
     struct repl_meta meta; /* as committed */
     struct repl_meta next; /* as the open transaction leaves it */
+    struct group_notes notes;
+    struct group_notes next_notes;
+    bool counted;              /* the usage has all rows */
+    struct key_rest *count_at; /* else the rows before this key; NULL = none */
+    bool backed_up;            /* a backup has copied the replica */
 
     struct proposals waiting;
 
@@ -141,12 +149,17 @@ struct group {
     size_t copied;           /* its batches that wait for the transaction, */
     size_t copied_bytes;     /* and what they add to it */
     struct list copies;      /* of this replica, for others: struct group_copy */
+    uint32_t partial;        /* the replica that has the rows of an unfinished copy, to go on from; 0 = none */
+    uint64_t partial_ms;     /* when a copy last used it */
+    struct list lags;        /* followers that catch up from the log (volume_catch_up.c) */
 
     /* --- upkeep --- */
-    struct group_mark marks[GROUP_MARKS]; /* of entries that are not too old, oldest first */
-    size_t n_marks;
-    uint64_t aged; /* entries up to here are too old */
+    uint64_t aged;       /* entries up to here are too old */
+    uint64_t age_at_ms;  /* wall clock: when more are; 0 = not known yet */
+    uint64_t started_ms; /* wall clock: entries without a mark count from here */
+    uint64_t log_room;   /* what the log and its dead bodies may take of the store */
     bool trim_due;
+    bool trim_unpurged; /* dead bodies of trimmed entries may be left */
     bool purge_due;
     struct body_purge purge;
     uint64_t purge_at_ms; /* wall clock: when the next walk pays; UINT64_MAX = not known to */
@@ -156,7 +169,8 @@ struct group {
     uint64_t term;   /* latest seen */
     uint64_t leader; /* node, 0 = unknown */
     uint64_t applied;
-    uint64_t bytes;       /* volume_replica_bytes */
+    uint64_t bytes;       /* volume_replica_bytes, */
+    uint64_t has_bytes;   /* and whether all rows are in them */
     uint64_t last_index;  /* of raft's log */
     uint64_t heard_ms;    /* when the leader was last heard; UINT64_MAX at the leader */
     uint64_t last_commit; /* the store's number of the last commit that the group was in */
@@ -167,6 +181,7 @@ struct group {
     struct list upkeep; /* trim or purge is due */
     struct list start;  /* does not run yet */
     struct list submit; /* proposals came, for raft */
+    struct list count;  /* its rows have to be counted */
 };
 
 /* --- group.c: from rows to a running replica --- */
@@ -285,8 +300,28 @@ static inline uint64_t group_leads_term(struct group *g)
 /* Any thread. All of out is of one moment. False: it does not serve. */
 bool group_view_read(struct group *g, struct group_view *out);
 
+/* --- group_notes.c: the rows beside the meta row --- */
+
+/* After the meta row is read. */
+MUST_CHECK enum err group_notes_load(struct group *g, struct kv_txn *t);
+/* Of each write in the group's transaction, before it happens. */
+MUST_CHECK enum err group_notes_wrote(struct group *g, const struct kv_write *w);
+/* At the end of the group's part of a transaction that changes it. */
+MUST_CHECK enum err group_notes_write(struct group *g, struct kv_txn *t);
+void group_notes_committed(struct group *g);
+/* Between transactions: counts rows of a group that is not g->counted, within *rows_left. */
+MUST_CHECK enum err group_notes_count(struct group *g, struct kv_txn *t, size_t *rows_left);
+/* Between transactions. */
+void group_notes_backed_up(struct group *g);
+
 /* --- group_retain.c: the log's head --- */
 
+/* The transaction has appended entries from index `first` on. */
+MUST_CHECK enum err group_mark_appended(struct group *g, struct kv_txn *t, uint64_t first, uint64_t wall_ms);
+/* Whether group_look_at_age is due. */
+bool group_age_is_due(struct group *g, uint64_t wall_ms);
+/* Finds the entries that are too old. */
+MUST_CHECK enum err group_look_at_age(struct group *g, struct kv_txn *t, uint64_t wall_ms);
 /* Whether it is to go; sets g->trim_due. */
 void group_check_trim(struct group *g, uint64_t now_ms);
 /* One step of that, within *rows_left. The caller writes the meta row. */
@@ -300,9 +335,14 @@ static inline bool group_may_trim(const struct group *g)
 {
     return g->trim_due && g->copy_in == NULL;
 }
+/* Not while the rows are counted: a dead body is counted in two places. */
+static inline bool group_may_purge(const struct group *g)
+{
+    return g->purge_due && g->count_at == NULL;
+}
 static inline bool group_wants_upkeep(const struct group *g)
 {
-    return g->state == GROUP_RUNNING && (group_may_trim(g) || g->purge_due);
+    return g->state == GROUP_RUNNING && (group_may_trim(g) || group_may_purge(g) || g->notes.due);
 }
 /* One step in the transaction, within *rows_left. Followed by group_committed or group_aborted. */
 MUST_CHECK enum err group_upkeep(struct group *g, struct kv_txn *t, uint64_t now_ms, uint64_t wall_ms,

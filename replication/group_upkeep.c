@@ -17,6 +17,7 @@ static void begin_purge(struct group *g)
 void group_schedule_purge(struct group *g, bool trimmed, uint64_t wall_ms)
 {
     uint64_t retention_ms = g->limits.dead_retention_ms;
+    g->trim_unpurged = (g->trim_unpurged || trimmed) && !g->purge_done;
     if (g->purge_done) {
         g->purge_done = false;
         g->purge_due = false;
@@ -44,12 +45,15 @@ enum err group_upkeep(struct group *g, struct kv_txn *t, uint64_t now_ms, uint64
     if (trimmed) {
         TRY(log_meta_put(t, g->replica, &g->next));
     }
-    if (g->purge_due && *rows_left > 0) {
+    if (group_may_purge(g) && *rows_left > 0) {
         TRY(body_purge_step(t, g->replica, &g->purge, g->next.log_first, wall_ms, g->limits.dead_retention_ms,
                             rows_left, &deleted, &g->purge_done));
     }
-    *out_changed = trimmed || deleted > 0;
-    return OK;
+    *out_changed = trimmed || deleted > 0 || g->next_notes.due;
+    if (!*out_changed) {
+        return OK;
+    }
+    return group_notes_write(g, t);
 }
 
 void group_check_purge(struct group *g, uint64_t wall_ms)

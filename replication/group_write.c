@@ -58,11 +58,12 @@ void group_committed(struct group *g, uint64_t now_ms, uint64_t wall_ms)
     }
     tell_compacted(g, now_ms);
     g->meta = g->next;
+    group_notes_committed(g);
     g->appended = 0;
     g->taken = 0;
     g->applied_now = 0;
-    group_check_trim(g, now_ms);
     group_schedule_purge(g, trimmed, wall_ms);
+    group_check_trim(g, now_ms);
     g->kills = false;
     group_publish(g);
     group_tell_committed(g);
@@ -71,6 +72,7 @@ void group_committed(struct group *g, uint64_t now_ms, uint64_t wall_ms)
 void group_aborted(struct group *g)
 {
     g->next = g->meta;
+    g->next_notes = g->notes;
     g->appended = 0;
     g->taken = 0;
     g->applied_now = 0;

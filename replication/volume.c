@@ -7,6 +7,7 @@
 #include "replication/log/log.h"
 #include "replication/log/replicas.h"
 #include "replication/log/rows.h"
+#include "replication/volume_counted.h"
 #include "replication/volume_run.h"
 
 #define LOG_ENTRIES_MAX_DEFAULT 1000
@@ -58,11 +59,14 @@ static enum err add_found(struct volume *v, struct volume_found found)
     return OK;
 }
 
-/* What is wrong with a replica's row is said when it is opened. */
-static bool is_empty(struct kv_txn *t, uint32_t replica)
+/* What is wrong with a replica's row is said when it is opened. The rows of an unfinished copy stay only while the
+ * replica is open. */
+static bool is_empty(struct kv_txn *t, const struct volume_found *found)
 {
     struct repl_meta meta;
-    return log_meta_get(t, replica, &meta) == OK && meta.log_last == 0 && meta.applied == 0;
+    uint32_t partial;
+    return log_meta_get(t, found->replica, &meta) == OK && meta.log_last == 0 && meta.applied == 0 &&
+           replicas_resumable_get(t, found->shard, &partial) == OK && partial == 0;
 }
 
 static enum err find_replicas(struct volume *v, struct kv_txn *t)
@@ -78,7 +82,7 @@ static enum err find_replicas(struct volume *v, struct kv_txn *t)
             return volume_corrupt("0 'R' (replica of a shard)");
         }
         found.shard.v = get_be32(w.key.p + KEY_HEAD_BYTES);
-        found.empty = is_empty(t, found.replica);
+        found.empty = is_empty(t, &found);
         TRY(add_found(v, found));
         TRY(row_walk_next(&w));
     }
@@ -107,6 +111,7 @@ static struct group_limits limits_of(const struct volume_config *cfg)
                                  .log_age_ms = cfg->log_age_ms,
                                  .sole_entries_max = or_default(cfg->sole_entries_max, entries_max),
                                  .sole_bytes_max = or_default(cfg->sole_bytes_max, bytes_max),
+                                 .sole_until_backup = cfg->sole_until_backup,
                                  .election_ms = (unsigned)or_default(cfg->election_ms, ELECTION_MS_DEFAULT),
                                  .heartbeat_ms = (unsigned)or_default(cfg->heartbeat_ms, HEARTBEAT_MS_DEFAULT),
                                  .lease_drift_percent = cfg->lease_drift_percent,
@@ -127,6 +132,27 @@ void volume_upkeep(struct volume *v, struct group *g)
     if (group_wants_upkeep(g) && list_empty(&g->upkeep)) {
         list_push_back(&v->upkeep, &g->upkeep);
     }
+}
+
+void volume_drop_partial(struct volume *v, struct group *g)
+{
+    v->garbage = v->garbage || g->partial != 0;
+    g->partial = 0;
+}
+
+static enum err group_wrote(void *ctx, const struct kv_write *w)
+{
+    struct group *g = ctx;
+    if (w->key.n < KEY_HEAD_BYTES || get_be32(w->key.p) != g->replica) {
+        return OK;
+    }
+    copy_out_wrote(g, w->key);
+    return group_notes_wrote(g, w);
+}
+
+struct kv_txn *volume_watch(struct group *g, struct kv_spy *spy, struct kv_txn *t)
+{
+    return kv_spy_init(spy, t, group_wrote, g);
 }
 
 enum err volume_reader(struct volume *v, struct kv_txn **out)
@@ -187,6 +213,8 @@ enum err volume_open(const struct volume_config *cfg, struct volume **out)
     list_init(&v->batch);
     list_init(&v->upkeep);
     list_init(&v->starting);
+    list_init(&v->counting);
+    list_init(&v->windows);
     buf_init(&v->scratch, REPL_ENTRY_BYTES_MAX);
     buf_init(&v->message, REPL_MESSAGE_BYTES_MAX + REPL_ENTRY_BYTES_MAX);
     buf_init(&v->body, REPL_ENTRY_BYTES_MAX);
@@ -205,6 +233,7 @@ void volume_close(struct volume *v)
     for (size_t i = 0; i < v->n_groups; i++) {
         copy_in_drop(v->groups[i]);
         copy_out_drop(v->groups[i]);
+        volume_catch_up_forget(v->groups[i], UINT64_MAX);
         group_free(v->groups[i]);
     }
     for (size_t i = 0; i < VOLUME_TABLE_PAGES; i++) {
@@ -411,6 +440,11 @@ uint64_t volume_replica_bytes(struct volume *v, struct shard_id shard)
     return read_atomic(v, shard, offsetof(struct group, bytes));
 }
 
+bool volume_replica_counted(struct volume *v, struct shard_id shard)
+{
+    return read_atomic(v, shard, offsetof(struct group, has_bytes)) != 0;
+}
+
 uint64_t volume_term(struct volume *v, struct shard_id shard)
 {
     return read_atomic(v, shard, offsetof(struct group, term));
@@ -444,6 +478,9 @@ void volume_stats(const struct volume *v, struct volume_stats *out)
     out->body_bytes = __atomic_load_n(&v->stats.body_bytes, __ATOMIC_RELAXED);
     out->full_refusals = __atomic_load_n(&v->stats.full_refusals, __ATOMIC_RELAXED);
     out->copy_bytes = __atomic_load_n(&v->copies.sent_bytes, __ATOMIC_RELAXED);
+    out->catch_up_bytes = __atomic_load_n(&v->stats.catch_up_bytes, __ATOMIC_RELAXED);
+    out->log_bytes = __atomic_load_n(&v->stats.log_bytes, __ATOMIC_RELAXED);
+    out->logs_cut = __atomic_load_n(&v->stats.logs_cut, __ATOMIC_RELAXED);
     out->elections = __atomic_load_n(&v->stats.elections, __ATOMIC_RELAXED);
     out->messages = __atomic_load_n(&v->stats.messages, __ATOMIC_RELAXED);
     out->messages_dropped = __atomic_load_n(&v->stats.messages_dropped, __ATOMIC_RELAXED);

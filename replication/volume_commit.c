@@ -5,10 +5,12 @@
 #include "proto/base/minmax.h"
 #include "replication/volume_run.h"
 
-#define UPKEEP_ROWS_BASE 512    /* rows trimmed or purged a turn, */
-#define UPKEEP_ROWS_PER_ENTRY 3 /* and for each entry of it: upkeep keeps pace with the load */
-#define PEERS_RETRY_MS 100      /* after a failed transaction of a group of several servers */
-#define SLOT_KEEP_BYTES 4096    /* result buffers larger than this are given back */
+#define UPKEEP_ROWS_BASE 512      /* rows trimmed or purged a turn, */
+#define UPKEEP_ROWS_PER_ENTRY 3   /* and for each entry of it: upkeep keeps pace with the load */
+#define UPKEEP_BYTES_PER_ROW 2048 /* and with its bytes, twice over */
+#define UPKEEP_ROWS_HURRIED 4096  /* more when room is short, and of old replicas when nobody waits */
+#define PEERS_RETRY_MS 100        /* after a failed transaction of a group of several servers */
+#define SLOT_KEEP_BYTES 4096      /* result buffers larger than this are given back */
 
 static enum err grow_slots(struct volume *v, size_t n)
 {
@@ -69,16 +71,21 @@ static void collect_batch(struct volume *v, struct turn *turn)
     }
 }
 
-static enum err write_group(struct volume *v, struct kv_txn *t, struct group *g)
+static enum err write_group(struct volume *v, struct kv_txn *t, struct group *g, uint64_t wall_ms)
 {
     struct kv_spy spy;
-    struct kv_txn *watched = copy_out_watch(g, &spy, t);
+    struct kv_txn *watched = volume_watch(g, &spy, t);
     struct group_slot *slots = &v->slots[g->slot];
     if (group_is_alone(g)) {
         TRY(group_write(g, watched, slots));
     } else {
         TRY(group_peers_write(g, watched, slots, &v->spare, &v->scratch));
     }
+    size_t appended = group_is_alone(g) ? g->appended : g->written;
+    if (appended > 0) {
+        TRY(group_mark_appended(g, t, g->next.log_last + 1 - appended, wall_ms));
+    }
+    TRY(group_notes_write(g, t));
     if (g->copied > 0) {
         TRY(copy_in_write(g, t, &v->next_replica));
     }
@@ -89,7 +96,7 @@ static enum err write_batch(struct volume *v, struct kv_txn *t, struct turn *tur
 {
     LIST_FOREACH (it, &v->batch) {
         turn->bad = LIST_ENTRY(it, struct group, batch);
-        TRY(write_group(v, t, turn->bad));
+        TRY(write_group(v, t, turn->bad, turn->wall_ms));
         turn->changed = true;
     }
     turn->bad = NULL;
@@ -109,7 +116,7 @@ static enum err upkeep_groups(struct volume *v, struct kv_txn *t, struct turn *t
             list_push_back(&v->batch, &g->batch);
         }
         turn->bad = g;
-        TRY(group_upkeep(g, copy_out_watch(g, &spy, t), turn->now_ms, turn->wall_ms, rows_left, &changed));
+        TRY(group_upkeep(g, volume_watch(g, &spy, t), turn->now_ms, turn->wall_ms, rows_left, &changed));
         turn->changed = turn->changed || changed;
     }
     turn->bad = NULL;
@@ -118,8 +125,14 @@ static enum err upkeep_groups(struct volume *v, struct kv_txn *t, struct turn *t
 
 static enum err write_upkeep(struct volume *v, struct kv_txn *t, struct turn *turn)
 {
-    size_t rows_left = UPKEEP_ROWS_BASE + UPKEEP_ROWS_PER_ENTRY * turn->entries;
+    size_t rows_left = UPKEEP_ROWS_BASE + UPKEEP_ROWS_PER_ENTRY * turn->entries + turn->bytes / UPKEEP_BYTES_PER_ROW;
+    if (v->stats.logs_cut) {
+        rows_left += UPKEEP_ROWS_HURRIED;
+    }
     TRY(upkeep_groups(v, t, turn, &rows_left));
+    if (turn->entries == 0) {
+        rows_left += UPKEEP_ROWS_HURRIED;
+    }
     if (v->garbage && rows_left > 0) {
         TRY(volume_garbage_step(v, t, &rows_left, &turn->changed, &turn->cleaned));
     }
@@ -256,9 +269,9 @@ static void refuse_first(struct volume *v, enum err e)
 /* Raft has these entries already: they cannot be refused, only tried again. */
 static void retry_later(struct volume *v, const struct turn *turn, struct group *only)
 {
-    for (size_t i = 0; i < v->n_groups; i++) {
-        struct group *g = v->groups[i];
-        if (!group_is_alone(g) && !list_empty(&g->active) && (only == NULL || only == g)) {
+    LIST_FOREACH (it, &v->active) {
+        struct group *g = LIST_ENTRY(it, struct group, active);
+        if (!group_is_alone(g) && (only == NULL || only == g)) {
             g->retry_at_ms = turn->now_ms + PEERS_RETRY_MS;
         }
     }

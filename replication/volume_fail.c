@@ -31,6 +31,7 @@ static enum err reload_group(struct volume *v, struct group *g)
     enum err e = kv_begin(v->cfg.kv, false, &t);
     copy_in_drop(g);
     copy_out_drop(g);
+    volume_catch_up_forget(g, UINT64_MAX);
     TRY(group_reload(g, t)); /* t is NULL when the store is gone: then the group only forgets */
     return e;
 }
@@ -41,6 +42,7 @@ void volume_reload(struct volume *v, struct group *g)
     list_remove(&g->batch);
     list_remove(&g->upkeep);
     list_remove(&g->submit);
+    list_remove(&g->count);
     v->garbage = v->garbage || g->copy_in != NULL; /* the rows that it has written */
     enum err e = reload_group(v, g);
     volume_fail_waiting(g, ERR_UNAVAILABLE);
@@ -64,6 +66,7 @@ void volume_quarantine(struct group *g)
     list_remove(&g->upkeep);
     list_remove(&g->start);
     list_remove(&g->submit);
+    list_remove(&g->count);
     volume_fail_waiting(g, ERR_UNAVAILABLE);
 }
 

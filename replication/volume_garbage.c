@@ -23,26 +23,26 @@ static enum err delete_rows(struct kv_cursor *c, uint32_t replica, size_t *rows_
     return OK;
 }
 
-/* A copy that is under way writes there. */
-static bool in_use(const struct volume *v, uint32_t replica)
+/* A copy that is under way writes there, or the next one goes on from there. */
+static bool in_use(struct volume *v, uint32_t replica, struct slice row)
 {
-    for (size_t i = 0; i < v->n_groups; i++) {
-        if (copy_in_replica(v->groups[i]) == replica) {
-            return true;
-        }
+    struct shard_id shard;
+    if (!replicas_copy_shard(row, &shard)) {
+        return false;
     }
-    return false;
+    const struct group *g = volume_group(v, shard);
+    return g != NULL && (copy_in_replica(g) == replica || g->partial == replica);
 }
 
 /* The first replica at or after *next whose rows may go. ERR_NOTFOUND. */
-static enum err next_garbage(const struct volume *v, struct kv_cursor *c, uint32_t *next)
+static enum err next_garbage(struct volume *v, struct kv_cursor *c, uint32_t *next)
 {
     struct repl_key from = key_garbage(*next);
     struct row_walk w = {.c = c, .letter = 'G'};
     TRY(row_walk_seek(&w, &from));
     while (w.more && w.key.n == KEY_HEAD_BYTES + 4) {
         *next = get_be32(w.key.p + KEY_HEAD_BYTES);
-        if (!in_use(v, *next)) {
+        if (!in_use(v, *next, w.row)) {
             return OK;
         }
         TRY(row_walk_next(&w));
@@ -50,8 +50,7 @@ static enum err next_garbage(const struct volume *v, struct kv_cursor *c, uint32
     return ERR_NOTFOUND;
 }
 
-enum err volume_garbage_step(const struct volume *v, struct kv_txn *t, size_t *rows_left, bool *out_changed,
-                             bool *out_done)
+enum err volume_garbage_step(struct volume *v, struct kv_txn *t, size_t *rows_left, bool *out_changed, bool *out_done)
 {
     uint32_t replica = 0;
     *out_done = false;

@@ -1,4 +1,4 @@
-/* Deletes the replica of a group that this node has left. */
+/* Deletes the replica of a group that this node has left, or one that is in the way of its own copy. */
 #include "proto/base/bytes.h"
 #include "proto/base/kv_scope.h"
 #include "proto/base/log.h"
@@ -50,6 +50,19 @@ static enum err commit_empty(struct volume *v, const struct group *g, uint32_t r
     return e;
 }
 
+static enum err make_empty(struct volume *v, struct group *g)
+{
+    struct repl_meta meta = {.node = g->node.v, .term = g->meta.term, .vote = g->meta.vote, .log_first = 1};
+    leave_floor(&g->meta, &meta);
+    const uint32_t replica = v->next_replica++; /* if this fails, the number is not used again */
+    volume_end_reader(v);
+    TRY(commit_empty(v, g, replica, &meta));
+    __atomic_store_n(&g->replica, replica, __ATOMIC_RELEASE); /* readers look (volume_state_prefix) */
+    g->meta = meta;
+    volume_switched(v, g);
+    return OK;
+}
+
 enum err volume_replica_empty(struct volume *v, struct shard_id shard, uint64_t term)
 {
     struct group *g = volume_group(v, shard);
@@ -62,15 +75,23 @@ enum err volume_replica_empty(struct volume *v, struct shard_id shard, uint64_t 
     if (!is_idle(v, g, term)) {
         return ERR_LOCKED;
     }
-    struct repl_meta meta = {.node = g->node.v, .term = g->meta.term, .vote = g->meta.vote, .log_first = 1};
-    leave_floor(&g->meta, &meta);
-    const uint32_t replica = v->next_replica++; /* if this fails, the number is not used again */
-    volume_end_reader(v);
-    TRY(commit_empty(v, g, replica, &meta));
+    uint64_t applied = g->meta.applied;
+    TRY(make_empty(v, g));
+    volume_drop_partial(v, g);
     log_info("replica.left", "this node is not in the shard's group any more: its replica is deleted",
-             LOG_U64("shard", shard.v), LOG_U64("term", meta.term), LOG_U64("index", g->meta.applied));
-    __atomic_store_n(&g->replica, replica, __ATOMIC_RELEASE); /* readers look (volume_state_prefix) */
-    g->meta = meta;
-    volume_switched(v, g);
+             LOG_U64("shard", shard.v), LOG_U64("term", g->meta.term), LOG_U64("index", applied));
     return OK;
+}
+
+/* No commit rests on such a replica. raft asks for a copy only when the log lacks an entry that a leader has applied.
+ * So a majority without this server has that entry and all before it, and no later entry of this log is committed. */
+void volume_leave_stale(struct volume *v, struct group *g)
+{
+    if (is_empty(g) || !group_is_durable(g) || (g->shard.v == 0 && v->cfg.keeps_shard_0)) {
+        return;
+    }
+    if (make_empty(v, g) == OK) {
+        log_warn("replica.copy", "the disk has no room for the copy beside the stale replica, which is deleted",
+                 LOG_U64("shard", g->shard.v));
+    }
 }

@@ -3,12 +3,15 @@
  *
  *   volume.c          open; the table of groups, the lists that a turn serves, look-ups for readers
  *   volume_send.c     messages that raft wants sent: now, or after the commit
+ *   volume_catch_up.c entries for followers that are behind, as fast as they take them
  *   volume_fail.c     a group that fails starts again from the disk, or stops
  *   volume_step.c     raft goes on, for groups of several servers
  *   volume_start.c    from loaded to running
  *   volume_commit.c   the turn's transaction, and what follows it
- *   volume_turn.c     the turn: what arrives, timers, watermark
- *   volume_control.c, volume_leave.c    calls between turns */
+ *   volume_leave.c    a replica is thrown away
+ *   volume_room.c     the watermark, and what gives way before it
+ *   volume_turn.c     the turn: what arrives, timers
+ *   volume_control.c  calls between turns */
 #ifndef REPLICATION_VOLUME_RUN_H
 #define REPLICATION_VOLUME_RUN_H
 
@@ -49,6 +52,8 @@ struct volume {
     struct list batch;    /* groups of the open transaction */
     struct list upkeep;   /* groups with rows to trim or purge */
     struct list starting; /* groups that do not run yet */
+    struct list counting; /* groups whose rows have to be counted */
+    struct list windows;  /* of the nodes that have followers behind (volume_catch_up.c) */
 
     size_t entries_max; /* of the next transaction: halved by ERR_FULL until the proposal that does not fit is alone */
     struct group_slot *slots; /* results of the transaction's proposals */
@@ -64,7 +69,8 @@ struct volume {
     uint64_t pause_until_ms;  /* monotonic: no upkeep and no start before */
     uint64_t purge_at_ms;     /* wall clock: earliest walk over dead bodies of any group, UINT64_MAX = none */
     bool above_watermark;     /* written by the turn, read by volume_stats */
-    uint64_t watermark_at_ms; /* monotonic: next look */
+    uint64_t count_at_ms;     /* monotonic: next step of counting rows */
+    uint64_t room_at_ms;      /* monotonic: next look at the room */
     uint64_t bytes_since_look;
     struct volume_stats stats; /* written with relaxed atomics */
 };
@@ -76,6 +82,10 @@ struct group *volume_group(struct volume *v, struct shard_id shard);
 void volume_activate(struct volume *v, struct group *g);
 /* Puts it among those whose log or dead bodies are to be cut, if they are. */
 void volume_upkeep(struct volume *v, struct group *g);
+/* No copy is to go on from the rows of the group's unfinished one: they are deleted. */
+void volume_drop_partial(struct volume *v, struct group *g);
+/* t as the group's part of a transaction has to use it: its writes are counted, and noted for its copies. */
+struct kv_txn *volume_watch(struct group *g, struct kv_spy *spy, struct kv_txn *t);
 /* The read transaction of this turn, begun if there is none. */
 MUST_CHECK enum err volume_reader(struct volume *v, struct kv_txn **out);
 void volume_end_reader(struct volume *v);
@@ -100,10 +110,25 @@ struct volume_step {
 };
 /* Sends what raft wants sent, or keeps it until the commit. Raft repeats what could not be sent. */
 void volume_send_wanted(const struct volume_step *s, const struct repl_message *wanted);
+/* Sends the entries of an APPEND until about bytes_max are sent; *io then names those that are left. Returns the bytes,
+ * 0 when its first entry cannot be read. */
+size_t volume_send_entries(const struct volume_step *s, struct repl_message *io, size_t bytes_max);
 /* Sends what was kept. */
 void volume_send_late(struct volume *v, struct group *g);
 /* An entry of the group's log, from memory or from the disk; its bytes last until the next call. */
 MUST_CHECK enum err volume_entry_at(const struct volume_step *s, uint64_t index, struct repl_entry *out);
+
+/* --- volume_catch_up.c --- */
+
+/* As volume_send_wanted, but entries for a follower that is behind wait for their turn. */
+void volume_catch_up_send(const struct volume_step *s, const struct repl_message *wanted);
+/* After raft has got a follower's answer. */
+void volume_catch_up_answered(struct group *g, struct node_id from);
+/* Sends what has waited, and has room now. */
+void volume_catch_up_serve(struct volume *v, uint64_t now_ms);
+bool volume_catch_up_is_due(const struct volume *v);
+/* Forgets the group's followers that raft has sent nothing since before_ms. */
+void volume_catch_up_forget(struct group *g, uint64_t before_ms);
 
 /* --- volume_fail.c --- */
 
@@ -138,7 +163,7 @@ MUST_CHECK enum err volume_step_transfer(struct volume *v, struct group *g, stru
 void volume_start_groups(struct volume *v, uint64_t now_ms);
 
 /* Deletes up to *rows_left rows of replicas that nobody uses; *out_done: none is left. */
-MUST_CHECK enum err volume_garbage_step(const struct volume *v, struct kv_txn *t, size_t *rows_left, bool *out_changed,
+MUST_CHECK enum err volume_garbage_step(struct volume *v, struct kv_txn *t, size_t *rows_left, bool *out_changed,
                                         bool *out_done);
 
 /* One turn on its way. */
@@ -154,5 +179,14 @@ struct turn {
 };
 /* The turn's transaction, if there is something for one, and what follows. */
 void volume_turn_commit(struct volume *v, struct turn *turn);
+
+/* --- volume_leave.c, volume_room.c --- */
+
+/* Throws away the replica that a copy under way is to replace. Nothing happens when that cannot be done now. */
+void volume_leave_stale(struct volume *v, struct group *g);
+/* Before anything else of a turn; does little in most turns. */
+void volume_room_look(struct volume *v, const struct turn *turn);
+/* Until it wants to be called though nothing is written. */
+uint64_t volume_room_wait_ms(const struct volume *v, const struct turn *turn);
 
 #endif /* REPLICATION_VOLUME_RUN_H */

@@ -89,45 +89,69 @@ static enum err begin_message(const struct volume_step *s, const struct repl_mes
     return repl_message_put(m, &s->v->message);
 }
 
-/* Adds up to `left` entries to the message begun in the volume's buffer, and sends it each time that it is full. A
- * configuration change begins a message. *in_message: entries of the message that is not sent yet. */
-static enum err add_entries(const struct volume_step *s, struct repl_message *m, size_t left, size_t *in_message)
+/* An APPEND that is being cut into messages. `m` begins the one in the volume's buffer. */
+struct appends {
+    struct repl_message m;
+    size_t in_message; /* entries of the message that is not sent yet */
+    size_t bytes;      /* of all entries */
+};
+
+static void send_message(const struct volume_step *s, struct appends *a)
+{
+    send_or_keep(s, &a->m, buf_slice(&s->v->message));
+    if (a->in_message > 0) {
+        a->m.index += a->in_message;
+        a->m.index_term = s->v->message_term;
+    }
+    a->in_message = 0;
+}
+
+/* Adds up to `left` entries, and sends the message each time that it is full. A configuration change begins one. */
+static enum err add_entries(const struct volume_step *s, struct appends *a, size_t left, size_t bytes_max)
 {
     struct volume *v = s->v;
-    for (size_t sent = 0; left > 0 && sent < BURST_BYTES_MAX; left--) {
+    TRY(begin_message(s, &a->m));
+    for (; left > 0 && a->bytes < bytes_max; left--) {
         struct repl_entry entry;
-        TRY(volume_entry_at(s, m->index + *in_message + 1, &entry));
+        TRY(volume_entry_at(s, a->m.index + a->in_message + 1, &entry));
         size_t bytes = repl_message_entry_bytes(&entry);
-        bool full = v->message.len + bytes > REPL_MESSAGE_BYTES_MAX || *in_message == REPL_MESSAGE_ENTRIES_MAX ||
+        bool full = v->message.len + bytes > REPL_MESSAGE_BYTES_MAX || a->in_message == REPL_MESSAGE_ENTRIES_MAX ||
                     entry.head.type == REPL_ENTRY_CHANGE;
-        if (*in_message > 0 && full) {
-            send_or_keep(s, m, buf_slice(&v->message));
-            m->index += *in_message;
-            m->index_term = v->message_term;
-            *in_message = 0;
-            TRY(begin_message(s, m));
+        if (a->in_message > 0 && full) {
+            send_message(s, a);
+            TRY(begin_message(s, &a->m));
         }
         TRY(repl_message_put_entry(&v->message, 0, &entry));
         v->message_term = entry.head.term;
-        (*in_message)++;
-        sent += bytes;
+        a->in_message++;
+        a->bytes += bytes;
     }
     return OK;
 }
 
-/* Cuts what the library wants to send into messages of bounded size. */
-static enum err send_append(const struct volume_step *s, const struct repl_message *wanted)
+static void log_if_corrupt(const struct volume_step *s, enum err e)
 {
-    struct repl_message m = *wanted;
-    size_t in_message = 0;
-    m.n_entries = 0;
-    m.sent_ms = s->g->limits.lease_drift_percent != 0 ? s->now_ms : 0; /* or earlier than it is sent */
-    TRY(begin_message(s, &m));
-    enum err e = add_entries(s, &m, wanted->n_entries, &in_message);
-    if (e == OK || in_message > 0) {
-        send_or_keep(s, &m, buf_slice(&s->v->message)); /* after an error: the entries that were there */
+    if (e == ERR_CORRUPT) {
+        log_error("replica.log", "an entry to be sent is corrupt", LOG_U64("shard", s->g->shard.v));
     }
-    return e;
+}
+
+size_t volume_send_entries(const struct volume_step *s, struct repl_message *io, size_t bytes_max)
+{
+    struct appends a = {.m = *io};
+    a.m.shard = s->g->shard;
+    a.m.from = s->g->node;
+    a.m.n_entries = 0;
+    a.m.sent_ms = s->g->limits.lease_drift_percent != 0 ? s->now_ms : 0; /* or earlier than it is sent */
+    enum err e = add_entries(s, &a, io->n_entries, bytes_max);
+    if (e == OK || a.in_message > 0) {
+        send_message(s, &a); /* after an error: the entries that were there */
+    }
+    log_if_corrupt(s, e);
+    io->n_entries -= a.m.index - io->index;
+    io->index = a.m.index;
+    io->index_term = a.m.index_term;
+    return a.bytes;
 }
 
 static enum err send_plain(const struct volume_step *s, const struct repl_message *m)
@@ -151,11 +175,12 @@ static enum err send_snapshot(const struct volume_step *s, const struct repl_mes
     return send_plain(s, &m);
 }
 
-static enum err send_by_type(const struct volume_step *s, const struct repl_message *m)
+static enum err send_by_type(const struct volume_step *s, struct repl_message *m)
 {
     switch (m->type) {
     case REPL_MESSAGE_APPEND:
-        return send_append(s, m);
+        volume_send_entries(s, m, BURST_BYTES_MAX);
+        return OK;
     case REPL_MESSAGE_SNAPSHOT:
         return send_snapshot(s, m);
     case REPL_MESSAGE_COPY_PULL:
@@ -175,7 +200,5 @@ void volume_send_wanted(const struct volume_step *s, const struct repl_message *
     struct repl_message m = *wanted;
     m.shard = s->g->shard;
     m.from = s->g->node;
-    if (send_by_type(s, &m) == ERR_CORRUPT) {
-        log_error("replica.log", "an entry to be sent is corrupt", LOG_U64("shard", s->g->shard.v));
-    }
+    log_if_corrupt(s, send_by_type(s, &m));
 }

@@ -25,7 +25,9 @@ static enum err write_starts(struct volume *v, struct kv_txn *t, struct group **
         if (entries_left == 0 || recovering > RECOVERING_MAX) {
             break;
         }
-        enum err e = group_start_write(g, t, entries_left, VOLUME_TURN_BYTES_MAX / RECOVERING_MAX, &v->scratch);
+        struct kv_spy spy;
+        enum err e = group_start_write(g, volume_watch(g, &spy, t), entries_left,
+                                       VOLUME_TURN_BYTES_MAX / RECOVERING_MAX, &v->scratch);
         if (e != OK) {
             *out_bad = g;
             return e;
@@ -92,6 +94,10 @@ static enum err run_group(struct volume *v, struct group *g, struct kv_txn *t, u
     }
     list_remove(&g->start);
     list_push_back(&v->upkeep, &g->upkeep);
+    if (!g->counted) {
+        list_push_back(&v->counting, &g->count);
+    }
+    g->partial_ms = now_ms;
     v->grid_ms = u64_min(v->grid_ms, now_ms);
     volume_step_started(v, g, &u, now_ms);
     return OK;

@@ -105,7 +105,7 @@ static enum err take_update(const struct volume_step *s, const struct raft_drive
         TRY(take_entries(s, u, from));
     }
     for (size_t i = 0; i < u->n_messages; i++) {
-        volume_send_wanted(s, &u->messages[i]);
+        volume_catch_up_send(s, &u->messages[i]);
     }
     if (planted(PLANT_EARLY_ACK) && u->append_n > 0) {
         return acknowledge_early(s, u);
@@ -195,26 +195,38 @@ static enum err step_received(const struct volume_step *s, const struct repl_mes
     TRY(commit_earlier_change(s, m, entries));
     TRY(raft_driver_receive(s->g->raft, s->now_ms, m, entries, &u));
     TRY(take_update(s, &u, &from));
+    if (m->type == REPL_MESSAGE_APPEND_RESULT) {
+        volume_catch_up_answered(s->g, m->from);
+    }
     *out_wants_copy = u.snapshot;
     return OK;
+}
+
+static void begin_copy(struct volume *v, struct group *g, struct node_id from, uint64_t now_ms)
+{
+    v->garbage = true; /* the rows of an earlier one */
+    v->room_at_ms = 0;
+    if (copy_in_begin(&v->copies.host, g, from, now_ms) != OK) {
+        volume_reload(v, g);
+    }
+}
+
+static void follow_copy(struct volume *v, struct group *g, enum copy_in_outcome outcome, uint64_t now_ms)
+{
+    if (outcome == COPY_IN_LOST) {
+        begin_copy(v, g, copy_in_source(g), now_ms);
+    } else if (outcome == COPY_IN_FAILED) {
+        volume_reload(v, g);
+    }
 }
 
 static void receive_copy(struct volume *v, struct group *g, const struct repl_message *m,
                          struct repl_received *received, uint64_t now_ms)
 {
-    if (copy_in_received(g, m, received, now_ms)) {
-        volume_activate(v, g);
-    } else {
-        volume_reload(v, g);
-    }
-}
-
-static void begin_copy(struct volume *v, struct group *g, struct node_id from, uint64_t now_ms)
-{
-    v->garbage = true; /* the rows, until the copy is complete */
-    if (copy_in_begin(&v->copies.host, g, from, now_ms) != OK) {
-        volume_reload(v, g);
-    }
+    uint32_t partial = g->partial;
+    follow_copy(v, g, copy_in_received(g, m, received, now_ms), now_ms);
+    v->garbage = v->garbage || g->partial != partial;
+    volume_activate(v, g);
 }
 
 void volume_step_received(struct volume *v, struct group *g, const struct repl_message *message,
@@ -277,9 +289,7 @@ void volume_step_timeout(struct volume *v, struct group *g, uint64_t now_ms)
 {
     const struct volume_step s = {.v = v, .g = g, .now_ms = now_ms};
     copy_out_tick(g, now_ms);
-    if (!copy_in_tick(&v->copies.host, g, now_ms)) {
-        volume_reload(v, g);
-    }
+    follow_copy(v, g, copy_in_tick(&v->copies.host, g, now_ms), now_ms);
     if (g->state != GROUP_RUNNING || now_ms < raft_driver_deadline_ms(g->raft)) {
         return;
     }
@@ -408,6 +418,9 @@ void volume_step_committed(struct volume *v, struct group *g, uint64_t now_ms)
     if (copy_in_written(&v->copies.host, g, now_ms)) {
         volume_switched(v, g);
         return;
+    }
+    if (appended && g->copy_in == NULL) {
+        volume_drop_partial(v, g); /* it catches up from the log */
     }
     if (g->wrote_state) {
         group_peers_written(g);

@@ -3,9 +3,9 @@
 #include "proto/base/minmax.h"
 #include "replication/volume_run.h"
 
-#define UPKEEP_IDLE_MS 50 /* upkeep waits this long for a turn that commits anyway */
+#define UPKEEP_IDLE_MS 50   /* upkeep waits this long for a turn that commits anyway */
+#define UPKEEP_HURRIED_MS 5 /* when room is short */
 #define WAIT_MS_MAX 60000
-#define WATERMARK_MS 1000 /* between looks at the free space */
 #define IMPOSTOR_LOG_MS 60000
 
 /* --- inbox --- */
@@ -108,15 +108,6 @@ static void submit_all(struct volume *v, uint64_t now_ms)
     }
 }
 
-/* The log may have been kept for a follower that has caught up since, or that does not answer any more. */
-static void look_at_log(struct volume *v, struct group *g, uint64_t now_ms)
-{
-    if (g->state == GROUP_RUNNING) {
-        group_check_trim(g, now_ms);
-        volume_upkeep(v, g);
-    }
-}
-
 static void look_at_timers(struct volume *v, uint64_t now_ms)
 {
     if (now_ms < v->grid_ms) {
@@ -127,38 +118,9 @@ static void look_at_timers(struct volume *v, uint64_t now_ms)
         struct group *g = v->groups[i];
         if (g->state == GROUP_RUNNING && !group_is_alone(g)) {
             volume_step_timeout(v, g, now_ms);
-            look_at_log(v, g, now_ms);
             v->grid_ms = now_ms - now_ms % VOLUME_GRID_MS + VOLUME_GRID_MS;
         }
     }
-}
-
-/* --- watermark --- */
-
-static uint64_t free_bytes(struct volume *v)
-{
-    struct kv_stat st;
-    kv_stat(v->cfg.kv, &st);
-    uint64_t growable = u64_minus(st.map_bytes, st.file_bytes);
-    if (v->cfg.disk_free != NULL) {
-        growable = u64_min(growable, v->cfg.disk_free(v->cfg.disk_ctx));
-    }
-    return growable + u64_minus(st.file_bytes, st.used_bytes);
-}
-
-static void look_at_watermark(struct volume *v, uint64_t now_ms)
-{
-    if (v->cfg.reserve_bytes == 0 || (now_ms < v->watermark_at_ms && v->bytes_since_look < v->cfg.reserve_bytes / 4)) {
-        return;
-    }
-    bool above = free_bytes(v) < v->cfg.reserve_bytes;
-    if (above != v->above_watermark) {
-        log_warn("volume.watermark", above ? "the disk is nearly full: what grows is refused" : "space is free again",
-                 LOG_U64("reserve_bytes", v->cfg.reserve_bytes));
-    }
-    __atomic_store_n(&v->above_watermark, above, __ATOMIC_RELAXED);
-    v->watermark_at_ms = now_ms + WATERMARK_MS;
-    v->bytes_since_look = 0;
 }
 
 /* --- timers --- */
@@ -196,8 +158,12 @@ static uint64_t wait_ms(const struct volume *v, const struct turn *turn)
     if (!list_empty(&v->starting)) {
         wait = u64_min(wait, pause);
     } else if (!list_empty(&v->upkeep) || v->garbage) {
-        wait = u64_min(wait, u64_max(pause, UPKEEP_IDLE_MS));
+        wait = u64_min(wait, u64_max(pause, v->stats.logs_cut ? UPKEEP_HURRIED_MS : UPKEEP_IDLE_MS));
     }
+    if (volume_catch_up_is_due(v)) {
+        return 0;
+    }
+    wait = u64_min(wait, volume_room_wait_ms(v, turn));
     wait = u64_min(wait, copy_out_wait_ms(&v->copies, turn->now_ms));
     if (v->grid_ms != UINT64_MAX) {
         wait = u64_min(wait, u64_minus(v->grid_ms, turn->now_ms));
@@ -219,11 +185,15 @@ uint64_t volume_turn(struct volume *v, struct proposal *list, struct repl_receiv
         return WAIT_MS_MAX;
     }
     volume_count(&v->stats.turns, 1);
-    look_at_watermark(v, turn.now_ms);
+    volume_room_look(v, &turn);
+    if (v->dead) {
+        return WAIT_MS_MAX;
+    }
     take_received(v, received, turn.now_ms); /* before timeouts: a heartbeat may wait there */
     take_inbox(v, list);
     submit_all(v, turn.now_ms);
     look_at_timers(v, turn.now_ms);
+    volume_catch_up_serve(v, turn.now_ms);
     copy_out_backups_tick(&v->copies, turn.now_ms);
     copy_out_serve(&v->copies, turn.now_ms);
     volume_end_reader(v);

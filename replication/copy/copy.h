@@ -2,10 +2,11 @@
  * catch-up past the log, and backups, which pull by volume_pull instead of messages and are otherwise served alike.
  *
  * The receiver pulls: COPY_PULL says up to which batch it has everything durable, and how many more it takes. The
- * source answers with rows of bodies, pieces and state in key order (short reads between its turns). It notes which
- * keys are written behind its cursor (kv_spy), and sends those again. At last, with nothing under way, it sends the few
- * that remain together with the index at which all of it is the state. What is lost is pulled again. When the source
- * dies, or has to note too many keys, the copy ends, and raft asks for another.
+ * source answers with rows of bodies, pieces and state in key order (short reads between its turns), and then with the
+ * bodies of the entries that it has applied since. It notes which other keys are written behind its cursor (kv_spy),
+ * and sends those again. The batch that takes all that remains is the last, and has the index at which all of it is the
+ * state. What is lost is pulled again. When the source dies, or has to note too many keys, the copy ends. The next one,
+ * from whichever server, goes on from the receiver's rows (copy_ranges.h).
  *
  * A node sends few copies at a time, a batch of each in turn, and of all together no more than copy_bytes_per_s
  * (copy_rate.h). A receiver whose copy has to wait, and that pulls again, gets COPY_ROWS without rows that repeats its
@@ -13,7 +14,7 @@
  *
  * The receiver writes under a new replica number, which is garbage (log/replicas.h) until the last batch: the commit
  * that holds it makes it the shard's replica and the old one garbage. raft then starts again from the disk. Garbage is
- * deleted in bounded steps (volume_garbage.c).
+ * deleted in bounded steps (volume_garbage.c), but not the rows that another copy may go on from (group.partial).
  *
  * Everything here runs on the volume's thread. */
 #ifndef REPLICATION_COPY_COPY_H
@@ -22,7 +23,6 @@
 #include "proto/base/clock.h"
 #include "proto/base/rng.h"
 #include "replication/copy/copy_rate.h"
-#include "replication/copy/kv_spy.h"
 #include "replication/copy/pull.h"
 #include "replication/group_run.h"
 #include "replication/raft/message.h"
@@ -44,14 +44,23 @@ struct copy_host {
 
 /* --- the receiver (copy_in.c) --- */
 
-/* raft wants a snapshot; from: who offered it. An earlier copy is thrown away. ERR_NOMEM: raft waits for a snapshot
- * that will not come, so the group has to start again. */
+/* raft wants a snapshot; from: who offered it. An earlier copy ends. ERR_NOMEM: raft waits for a snapshot that will not
+ * come, so the group has to start again. */
 MUST_CHECK enum err copy_in_begin(const struct copy_host *h, struct group *g, struct node_id from, uint64_t now_ms);
-/* A COPY_ROWS. False: the copy is no use; the group has to start again, which ends it. */
-MUST_CHECK bool copy_in_received(struct group *g, const struct repl_message *m, struct repl_received *received,
-                                 uint64_t now_ms);
-/* Pulls again what is late. False: nothing comes any more; the group has to start again. */
-MUST_CHECK bool copy_in_tick(const struct copy_host *h, struct group *g, uint64_t now_ms);
+enum copy_in_outcome {
+    COPY_IN_GOES_ON,
+    COPY_IN_LOST,   /* its source has lost it, or is gone: begin another one, at copy_in_source */
+    COPY_IN_FAILED, /* the group has to start again, which ends it */
+};
+/* A COPY_ROWS. */
+MUST_CHECK enum copy_in_outcome copy_in_received(struct group *g, const struct repl_message *m,
+                                                 struct repl_received *received, uint64_t now_ms);
+/* Pulls again what is late. */
+MUST_CHECK enum copy_in_outcome copy_in_tick(const struct copy_host *h, struct group *g, uint64_t now_ms);
+/* The leader, or this copy's source if none is known. */
+struct node_id copy_in_source(const struct group *g);
+/* Bytes that this copy has brought. */
+uint64_t copy_in_bytes(const struct group *g);
 /* Writes the batches that wait (group.copied). The first time it takes the number *next_replica for the new replica. */
 MUST_CHECK enum err copy_in_write(struct group *g, struct kv_txn *t, uint32_t *next_replica);
 /* The transaction is durable. True: the group has another replica now and must start again. */
@@ -84,8 +93,8 @@ void copy_out_serve(struct copy_turns *t, uint64_t now_ms);
 /* Until it has something to send by itself; UINT64_MAX: not before a receiver pulls. */
 uint64_t copy_out_wait_ms(const struct copy_turns *t, uint64_t now_ms);
 void copy_out_drop(struct group *g);
-/* The group's transaction: `inner`, watched when a copy is under way. */
-struct kv_txn *copy_out_watch(struct group *g, struct kv_spy *spy, struct kv_txn *inner);
+/* The group's transaction writes one of its keys. */
+void copy_out_wrote(struct group *g, struct slice key);
 
 /* A backup pulls (volume_pull). */
 void copy_out_asked(struct copy_turns *t, struct group *g, struct volume_pull *p, uint64_t now_ms);

@@ -2,12 +2,15 @@
 #include "proto/base/log.h"
 #include "proto/base/mem.h"
 #include "proto/base/minmax.h"
+#include "proto/base/scope.h"
 #include "replication/copy/copy.h"
+#include "replication/copy/copy_ranges.h"
 #include "replication/copy/copy_row.h"
 #include "replication/log/replicas.h"
 
 #define WINDOW 6         /* batches asked for beyond what is durable */
 #define PATIENCE_MS 1500 /* without progress: pull again */
+#define MOVE_ON_MS 5000  /* ask the leader instead, if that is another server */
 #define GIVE_UP_MS 20000
 #define WAITING_MAX (WINDOW + 1)
 
@@ -15,9 +18,12 @@ struct copy_in {
     struct node_id from;
     uint64_t id;
     uint16_t attempt;
-    uint32_t replica; /* where the rows go; 0: not chosen yet */
-    uint64_t done;    /* batches that are durable */
-    uint64_t taken;   /* received in order */
+    uint32_t replica;       /* where the rows go; 0: not chosen yet */
+    bool resumable;         /* the source says that another copy may go on from its rows */
+    struct key_rest cursor; /* the source's, while rows of an earlier copy are compared; empty: they are not */
+    uint64_t bytes;
+    uint64_t done;  /* batches that are durable */
+    uint64_t taken; /* received in order */
     struct waiting {
         struct slice rows;
         struct repl_received *received;
@@ -32,6 +38,20 @@ struct copy_in {
     uint64_t pulled_ms;
 };
 
+/* The first pull has no ranges, as an older source would drop it. */
+static enum err send_pull(const struct copy_host *h, const struct copy_in *c, struct repl_message *m)
+{
+    SCOPED_BUF(ranges, COPY_RANGES_BYTES_MAX);
+    m->resumes = m->sequence == 0 ? c->replica != 0 : c->cursor.n > 0;
+    if (m->resumes && m->sequence > 0) {
+        struct kv_txn *t;
+        TRY(h->reader(h->ctx, &t));
+        TRY(copy_ranges_list(t, c->replica, c->id, key_rest_slice(&c->cursor), &ranges));
+        m->rows = buf_slice(&ranges);
+    }
+    return h->send(h->ctx, m);
+}
+
 /* Asks for the next batches; again: from the first one on that is not here. */
 static void pull_batches(const struct copy_host *h, struct group *g, bool again, uint64_t now_ms)
 {
@@ -40,7 +60,7 @@ static void pull_batches(const struct copy_host *h, struct group *g, bool again,
         c->attempt++;
         c->taken = c->done + g->copied;
     }
-    const struct repl_message m = {
+    struct repl_message m = {
         .type = REPL_MESSAGE_COPY_PULL,
         .shard = g->shard,
         .from = g->node,
@@ -51,7 +71,7 @@ static void pull_batches(const struct copy_host *h, struct group *g, bool again,
         .upto = c->done + WINDOW,
         .again = again,
     };
-    enum err ignored = h->send(h->ctx, &m);
+    enum err ignored = send_pull(h, c, &m);
     (void)ignored; /* it is pulled again */
     c->pulled_ms = now_ms;
 }
@@ -94,9 +114,11 @@ enum err copy_in_begin(const struct copy_host *h, struct group *g, struct node_i
     }
     c->from = from;
     c->id = rng_u64(h->rng);
+    c->replica = g->partial;
     c->progress_ms = now_ms;
     g->copy_in = c;
-    log_info("replica.copy", "catching up by a copy", LOG_U64("shard", g->shard.v), LOG_U64("from", from.v));
+    log_info("replica.copy", "catching up by a copy", LOG_U64("shard", g->shard.v), LOG_U64("from", from.v),
+             LOG_U64("resumed", g->partial != 0));
     pull_batches(h, g, false, now_ms);
     return OK;
 }
@@ -104,6 +126,17 @@ enum err copy_in_begin(const struct copy_host *h, struct group *g, struct node_i
 uint32_t copy_in_replica(const struct group *g)
 {
     return g->copy_in == NULL ? 0 : g->copy_in->replica;
+}
+
+uint64_t copy_in_bytes(const struct group *g)
+{
+    return g->copy_in->bytes;
+}
+
+struct node_id copy_in_source(const struct group *g)
+{
+    struct node_id leader = raft_driver_leader(g->raft);
+    return leader.v != 0 ? leader : g->copy_in->from;
 }
 
 /* --- batches --- */
@@ -134,46 +167,71 @@ static bool take_last(struct group *g, struct copy_in *c, const struct repl_mess
     return true;
 }
 
-bool copy_in_received(struct group *g, const struct repl_message *m, struct repl_received *received, uint64_t now_ms)
+/* An older source sends all rows, also bodies of entries that are not committed, and deletes none of ours. */
+static void take_first(struct group *g, struct copy_in *c, const struct repl_message *m)
+{
+    c->resumable = m->resumes;
+    if (!c->resumable) {
+        c->replica = 0;
+        g->partial = 0;
+    }
+}
+
+enum copy_in_outcome copy_in_received(struct group *g, const struct repl_message *m, struct repl_received *received,
+                                      uint64_t now_ms)
 {
     struct copy_in *c = g->copy_in;
-    if (c == NULL || m->from.v != c->from.v || m->copy != c->id || m->attempt != c->attempt) {
-        return true;
+    if (c == NULL || m->from.v != c->from.v || m->copy != c->id || m->attempt != c->attempt || c->last) {
+        return COPY_IN_GOES_ON;
+    }
+    if (m->again) {
+        return COPY_IN_LOST;
     }
     if (m->sequence == c->taken && m->rows.n == 0) { /* the source sends other copies first */
         c->progress_ms = now_ms;
-        return true;
+        return COPY_IN_GOES_ON;
     }
-    if (m->sequence != c->taken + 1 || g->copied == WAITING_MAX || c->last) {
-        return true;
+    if (m->sequence != c->taken + 1 || g->copied == WAITING_MAX) {
+        return COPY_IN_GOES_ON;
     }
     if (m->last && !take_last(g, c, m)) {
-        return false;
+        g->partial = 0;
+        return COPY_IN_FAILED;
     }
+    if (m->sequence == 1) {
+        take_first(g, c, m);
+    }
+    c->bytes += m->rows.n;
     c->waiting[g->copied].rows = m->rows;
     c->waiting[g->copied++].received = received;
     g->copied_bytes += batch_cost(m->rows);
     received->refs++;
     c->taken = m->sequence;
     c->progress_ms = now_ms;
-    return true;
+    return COPY_IN_GOES_ON;
 }
 
-bool copy_in_tick(const struct copy_host *h, struct group *g, uint64_t now_ms)
+enum copy_in_outcome copy_in_tick(const struct copy_host *h, struct group *g, uint64_t now_ms)
 {
     struct copy_in *c = g->copy_in;
     if (c == NULL) {
-        return true;
+        return COPY_IN_GOES_ON;
     }
-    if (now_ms > c->progress_ms + GIVE_UP_MS) {
+    bool stands_still = now_ms > c->progress_ms + MOVE_ON_MS;
+    /* While the library waits for a snapshot it votes for nobody, and the others may need that vote. */
+    bool no_leader = raft_driver_silent_ms(g->raft, now_ms) > MOVE_ON_MS;
+    if (now_ms > c->progress_ms + GIVE_UP_MS || (stands_still && no_leader)) {
         log_warn("replica.copy", "the copy does not go on: giving up", LOG_U64("shard", g->shard.v),
                  LOG_U64("from", c->from.v));
-        return false;
+        return COPY_IN_FAILED;
+    }
+    if (stands_still && g->copied == 0 && copy_in_source(g).v != c->from.v) {
+        return COPY_IN_LOST;
     }
     if (now_ms > c->progress_ms + PATIENCE_MS && now_ms > c->pulled_ms + PATIENCE_MS && g->copied == 0) {
         pull_batches(h, g, true, now_ms);
     }
-    return true;
+    return COPY_IN_GOES_ON;
 }
 
 /* --- the transaction --- */
@@ -196,23 +254,23 @@ static enum err write_switch(struct group *g, struct kv_txn *t)
 }
 
 /* Chooses where the rows go: a new replica, which is garbage until the last batch is there. */
-static enum err choose_replica(struct copy_in *c, struct kv_txn *t, uint32_t *next_replica)
+static enum err choose_replica(const struct group *g, struct kv_txn *t, uint32_t *next_replica)
 {
+    struct copy_in *c = g->copy_in;
     c->replica = (*next_replica)++;
     c->named = true;
     TRY(replicas_next_put(t, *next_replica));
-    return replicas_garbage_put(t, c->replica);
+    return replicas_copy_put(t, c->replica, g->shard, c->resumable);
 }
 
 enum err copy_in_write(struct group *g, struct kv_txn *t, uint32_t *next_replica)
 {
     struct copy_in *c = g->copy_in;
     if (c->replica == 0) {
-        TRY(choose_replica(c, t, next_replica));
+        TRY(choose_replica(g, t, next_replica));
     }
     for (size_t i = 0; i < g->copied; i++) {
-        uint64_t n;
-        TRY(copy_rows_write(t, c->replica, c->waiting[i].rows, &n));
+        TRY(copy_ranges_write(t, c->replica, c->waiting[i].rows, &c->cursor));
     }
     c->in_transaction = g->copied;
     if (!c->last) {
@@ -244,6 +302,7 @@ bool copy_in_written(const struct copy_host *h, struct group *g, uint64_t now_ms
     release_batches(g, c->in_transaction);
     c->in_transaction = 0;
     c->named = false;
+    g->partial = c->resumable && !c->last ? c->replica : 0;
     if (!c->last) {
         pull_batches(h, g, false, now_ms);
         return false;

@@ -74,6 +74,7 @@ static struct copy_out *server_copy_new(struct copy_turns *t, struct group *g, c
     struct copy_out *c = n < COPIES_MAX ? copy_new(t, g, m->from, m->copy) : NULL;
     if (c != NULL) {
         c->attempt = m->attempt;
+        c->at.compares = m->resumes;
     }
     return c;
 }
@@ -129,6 +130,7 @@ static enum err send_rows(struct copy_out *c, struct repl_message *m)
     m->to = c->to;
     m->copy = c->id;
     m->attempt = c->attempt;
+    m->resumes = true;
     return h->send(h->ctx, m);
 }
 
@@ -210,6 +212,27 @@ static void tell_to_wait(struct copy_out *c)
     (void)e; /* the receiver pulls again */
 }
 
+/* Answers a pull of a copy that has ended here, or began before a restart: the receiver resumes with another one. */
+static void tell_unknown(const struct copy_host *h, const struct repl_message *pull)
+{
+    const struct repl_message m = {.type = REPL_MESSAGE_COPY_ROWS,
+                                   .shard = pull->shard,
+                                   .from = pull->to,
+                                   .to = pull->from,
+                                   .copy = pull->copy,
+                                   .attempt = pull->attempt,
+                                   .again = true};
+    enum err e = h->send(h->ctx, &m);
+    (void)e; /* the receiver pulls again */
+}
+
+static void take_ranges(struct copy_out *c, const struct repl_message *m)
+{
+    buf_reset(&c->ranges);
+    bool taken = m->resumes && m->sequence > 0 && buf_append_slice(&c->ranges, m->rows) == OK;
+    c->ranges_for = taken ? m->sequence + 1 : 0;
+}
+
 static void take_turn(struct copy_out *c)
 {
     if (list_empty(&c->turn)) {
@@ -227,6 +250,9 @@ static void undo_open(struct copy_out *c)
 void copy_out_pulled(struct copy_turns *t, struct group *g, const struct repl_message *m, uint64_t now_ms)
 {
     struct copy_out *c = copy_find(t, g, m);
+    if (c == NULL && m->sequence != 0) {
+        tell_unknown(&t->host, m);
+    }
     if (c == NULL || m->sequence < c->done || m->sequence >= c->next || (m->attempt != c->attempt && !m->again)) {
         return;
     }
@@ -235,6 +261,7 @@ void copy_out_pulled(struct copy_turns *t, struct group *g, const struct repl_me
     }
     c->done = m->sequence;
     c->upto = m->upto;
+    take_ranges(c, m);
     c->heard_ms = now_ms;
     if (m->attempt != c->attempt) {
         c->attempt = m->attempt;
@@ -301,6 +328,7 @@ static enum err backup_find(struct copy_turns *t, struct group *g, const struct 
             return ERR_NOMEM;
         }
         list_push_back(&t->backups, &c->backup);
+        group_notes_backed_up(g);
     }
     *out = c;
     return p->arrived < c->done || p->arrived >= c->next ? ERR_STALE : OK;

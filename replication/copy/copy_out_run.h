@@ -15,15 +15,18 @@ struct dirty {
     uint8_t key[];
 };
 
-struct key_bytes {
-    uint16_t n;
-    uint8_t b[KV_KEY_BYTES_MAX];
+/* How far a copy has come: first the walk, then the bodies of entries that were applied since it began. */
+struct copy_place {
+    struct key_rest cursor; /* everything before it was sent */
+    bool compares;          /* the receiver may have rows from the cursor on (copy_ranges.h) */
+    bool walked;
+    struct key_rest later; /* the later bodies before it were sent */
+    bool ended;            /* the last batch was sent */
 };
 
 /* A batch that may have to be sent again. */
 struct batch {
-    bool walk; /* rows from `from` on; else the keys */
-    struct key_bytes from;
+    struct copy_place from;
     struct list keys;
 };
 
@@ -41,19 +44,22 @@ struct copy_out {
     uint64_t next; /* sequence of the next batch */
     uint64_t upto; /* batches that the receiver takes */
     bool begun;
-    bool sending; /* counted in copy_turns */
-    bool walked;
-    struct key_bytes cursor; /* everything before it was sent */
+    bool sending;         /* counted in copy_turns */
+    uint64_t bodies_upto; /* of the walk: what was applied when it began */
+    struct copy_place at;
+    struct buf ranges;   /* that the receiver has listed */
+    uint64_t ranges_for; /* the batch that answers them */
     struct batch batches[COPY_BATCHES_OPEN];
     struct hmap dirty;
     struct list dirty_list;
     size_t n_dirty;
     bool overflow;
     uint64_t heard_ms;
-    struct buf rows; /* being built */
+    struct buf rows; /* being built, */
+    size_t n_rows;   /* and the rows that were looked at for it */
 };
 
-/* Whether batch c->next, which may be the last, has to wait until everything before it has arrived. */
+/* Whether there is no batch c->next: the last one is sent, or it needs ranges that the receiver has not listed yet. */
 bool copy_rows_wait(const struct copy_out *c);
 /* Builds batch c->next and moves on to the one after it, also when it fails. *m gets sequence and rows, which last
  * until the next call; m->last with what belongs to it. */

@@ -2,21 +2,18 @@
 
 #include "replication/log/rows.h"
 
-#define ROW_HEAD 7
-#define FLAG_GONE 1
-
-enum err copy_row_put(struct buf *out, struct slice key, struct slice value, bool gone)
+enum err copy_row_put(struct buf *out, struct slice key, struct slice value, uint8_t flags)
 {
     uint8_t *p;
-    TRY(buf_reserve(out, ROW_HEAD + key.n + value.n, &p));
+    TRY(buf_reserve(out, COPY_ROW_HEAD_BYTES + key.n + value.n, &p));
     put_le16(p, (uint16_t)key.n);
-    p[2] = gone ? FLAG_GONE : 0;
+    p[2] = flags;
     put_le32(p + 3, (uint32_t)value.n);
-    memcpy(p + ROW_HEAD, key.p, key.n);
+    memcpy(p + COPY_ROW_HEAD_BYTES, key.p, key.n);
     if (value.n > 0) {
-        memcpy(p + ROW_HEAD + key.n, value.p, value.n);
+        memcpy(p + COPY_ROW_HEAD_BYTES + key.n, value.p, value.n);
     }
-    buf_commit(out, ROW_HEAD + key.n + value.n);
+    buf_commit(out, COPY_ROW_HEAD_BYTES + key.n + value.n);
     return OK;
 }
 
@@ -45,7 +42,7 @@ static enum err read_row(struct reader *r, struct slice *out_key, struct slice *
     uint32_t value_n = reader_le32(r);
     *out_key = reader_bytes(r, key_n);
     *out_value = reader_bytes(r, value_n);
-    *out_gone = (flags & FLAG_GONE) != 0;
+    *out_gone = (flags & COPY_ROW_GONE) != 0;
     return r->failed || !is_row(*out_key) ? ERR_CORRUPT : OK;
 }
 

@@ -1,5 +1,5 @@
 /* The rows of a copy, as bytes: key bytes(2) flags(1) value bytes(4) key value. Keys are without the replica's number.
- * Flag 1: the row is gone. Little-endian. */
+ * Flag 1: the row is gone. Little-endian. Other flags are for a receiver that resumes (copy_ranges.h). */
 #ifndef REPLICATION_COPY_COPY_ROW_H
 #define REPLICATION_COPY_COPY_ROW_H
 
@@ -10,6 +10,9 @@
 extern "C" {
 #endif
 
+#define COPY_ROW_HEAD_BYTES 7
+#define COPY_ROW_GONE 1
+
 /* Whether a copy has rows of this letter: bodies, pieces and state. Log, terms, configurations and the meta row are the
  * receiver's own. */
 static inline bool copy_has_letter(uint8_t letter)
@@ -17,7 +20,7 @@ static inline bool copy_has_letter(uint8_t letter)
     return letter == 'B' || letter == 'P' || letter == 'Q' || letter == 'S';
 }
 
-MUST_CHECK enum err copy_row_put(struct buf *out, struct slice key, struct slice value, bool gone);
+MUST_CHECK enum err copy_row_put(struct buf *out, struct slice key, struct slice value, uint8_t flags);
 /* Writes rows under a replica's number. ERR_CORRUPT: they are cut short, or no rows of a copy. *out_n: how many. t
  * NULL: only looks. */
 MUST_CHECK enum err copy_rows_write(struct kv_txn *t, uint32_t replica, struct slice rows, uint64_t *out_n);

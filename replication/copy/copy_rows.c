@@ -1,11 +1,12 @@
-/* What the source of a copy sends: rows in key order, then the keys that were written behind the cursor, then the end.
- */
+/* What the source of a copy sends: rows in key order, then the bodies that have come since and the keys that were
+ * written behind the cursor, then the end. */
 #include "proto/base/assert.h"
 #include "proto/base/hash.h"
 #include "proto/base/mem.h"
 #include "proto/base/minmax.h"
 #include "proto/base/plant.h"
 #include "replication/copy/copy_out_run.h"
+#include "replication/copy/copy_ranges.h"
 #include "replication/copy/copy_row.h"
 #include "replication/log/rows.h"
 
@@ -13,19 +14,9 @@
 #define BATCH_ROWS 4096
 #define DIRTY_KEYS_MAX 65536
 #define PATCH_KEYS (DIRTY_KEYS_MAX / 4) /* when so many keys were written, they are sent before the walk goes on */
-#define LAST_KEYS_MAX 128
-#define KEY_SHIFT 4 /* keys travel without the replica's number */
+#define BATCHES_PER_S_MIN 4             /* under a low rate they are smaller: a receiver pulls again what is late */
 
 /* --- keys written meanwhile --- */
-
-static int compare_key(const struct key_bytes *a, struct slice b)
-{
-    int c = memcmp(a->b, b.p, u64_min(a->n, b.n));
-    if (c != 0) {
-        return c;
-    }
-    return (a->n > b.n) - (a->n < b.n);
-}
 
 static struct dirty *dirty_find(struct copy_out *c, struct slice key, uint64_t hash)
 {
@@ -72,41 +63,27 @@ static void batch_end(struct copy_out *c, struct batch *b, bool again)
     }
 }
 
-static void note_written(void *ctx, struct slice key)
+void copy_out_wrote(struct group *g, struct slice key)
 {
-    struct group *g = ctx;
-    if (key.n <= KEY_SHIFT || get_be32(key.p) != g->replica || !copy_has_letter(key.p[KEY_SHIFT])) {
-        return;
+    struct slice rest = key_without_replica(key);
+    if (!copy_has_letter(rest.p[0]) ||
+        (rest.p[0] == 'B' && key.n >= KEY_INDEX_BYTES && get_be64(rest.p + 1) > g->next.applied)) {
+        return; /* a body that comes with its entry needs no key: bodies are sent in the order of their entries */
     }
-    struct slice rest = slice_sub(key, KEY_SHIFT, key.n);
     LIST_FOREACH (it, &g->copies) {
         struct copy_out *c = LIST_ENTRY(it, struct copy_out, copy.list);
-        if (c->walked || compare_key(&c->cursor, rest) > 0) {
+        if (c->at.walked || slice_cmp(rest, key_rest_slice(&c->at.cursor)) < 0) {
             dirty_add(c, rest);
         }
     }
 }
 
-struct kv_txn *copy_out_watch(struct group *g, struct kv_spy *spy, struct kv_txn *inner)
-{
-    if (list_empty(&g->copies)) {
-        return inner;
-    }
-    return kv_spy_init(spy, inner, note_written, g);
-}
-
 /* --- batches --- */
 
-static void full_key(const struct group *g, struct slice rest, uint8_t out[KV_KEY_BYTES_MAX])
+static bool is_full(const struct copy_out *c)
 {
-    put_be32(out, g->replica);
-    memcpy(out + KEY_SHIFT, rest.p, rest.n);
-}
-
-static void cursor_set(struct key_bytes *k, struct slice key)
-{
-    k->n = (uint16_t)key.n;
-    memcpy(k->b, key.p, key.n);
+    uint64_t paced = c->turns->rate.bytes_per_s / BATCHES_PER_S_MIN;
+    return c->n_rows >= BATCH_ROWS || c->rows.len > BATCH_BYTES || (paced != 0 && c->rows.len > paced);
 }
 
 /* A planted bug: the copy lacks the answers to earlier requests. */
@@ -115,57 +92,68 @@ static bool is_forgotten(struct slice rest)
     return planted(PLANT_DEDUPE_LOST) && rest.n > 10 && rest.p[0] == 'S' && rest.p[1] == 'a' && rest.p[10] == 'D';
 }
 
-/* Adds rows from the cursor on, until the batch is full or c->walked. Log, terms, configurations and the meta row are
- * the receiver's own. */
-static enum err add_rows(const struct group *g, struct copy_out *c, struct kv_txn *t)
+/* Adds the walk's rows before `end` (empty: all), and moves *io_cursor behind them. *out_done: the batch took all. */
+static enum err add_rows(struct copy_out *c, struct copy_walk *w, struct slice end, struct key_rest *io_cursor,
+                         bool *out_done)
 {
-    uint8_t from[KV_KEY_BYTES_MAX + KEY_SHIFT];
-    struct slice key;
-    struct slice row;
-    size_t rows = 0;
-    full_key(g, slice_make(c->cursor.b, c->cursor.n), from);
-    SCOPED_CURSOR(cursor);
-    TRY(kv_cursor_open(t, &cursor));
-    enum err e = kv_cursor_seek(cursor, slice_make(from, KEY_SHIFT + c->cursor.n), &key, &row);
-    while (e == OK && key.n > KEY_SHIFT && get_be32(key.p) == g->replica) {
-        struct slice rest = slice_sub(key, KEY_SHIFT, key.n);
-        if (!copy_has_letter(rest.p[0])) {
-            struct repl_key next_letter = key_head(g->replica, (char)(rest.p[0] + 1));
-            e = kv_cursor_seek(cursor, key_slice(&next_letter), &key, &row);
-            continue;
-        }
-        cursor_set(&c->cursor, rest);
-        if (c->rows.len > BATCH_BYTES || rows == BATCH_ROWS) {
+    *out_done = false;
+    TRY(copy_walk_seek(w, key_rest_slice(io_cursor)));
+    while (w->at.more && (end.n == 0 || slice_cmp(w->at.rest, end) < 0)) {
+        if (is_full(c)) {
+            key_rest_set(io_cursor, w->at.rest);
             return OK;
         }
-        if (!is_forgotten(rest)) {
-            TRY(copy_row_put(&c->rows, rest, row, false));
+        if (!w->dead && !is_forgotten(w->at.rest)) {
+            TRY(copy_row_put(&c->rows, w->at.rest, w->at.row, 0));
         }
-        rows++;
-        e = kv_cursor_next(cursor, &key, &row);
+        c->n_rows++;
+        TRY(copy_walk_next(w));
     }
-    if (e != OK && e != ERR_NOTFOUND) {
-        return e;
+    *out_done = true;
+    return OK;
+}
+
+/* Moves the cursor over one of the receiver's ranges, or as far as the batch takes its rows. */
+static enum err add_range(struct copy_out *c, struct copy_walk *w, const struct copy_range *range)
+{
+    bool done;
+    TRY(copy_walk_seek(w, key_rest_slice(&c->at.cursor)));
+    TRY(copy_range_compare(w, c->id, range, &done));
+    if (!done) {
+        TRY(copy_range_put_clear(&c->rows, key_rest_slice(&c->at.cursor), range->end));
+        TRY(add_rows(c, w, range->end, &c->at.cursor, &done));
     }
-    c->walked = true;
+    if (done) {
+        key_rest_set(&c->at.cursor, range->end);
+    }
+    return OK;
+}
+
+static enum err add_ranges(struct copy_out *c, struct copy_walk *w)
+{
+    struct reader r = reader_make(buf_slice(&c->ranges));
+    while (reader_left(&r) > 0 && !is_full(c)) {
+        struct copy_range range;
+        TRY(copy_range_get(&r, key_rest_slice(&c->at.cursor), &range));
+        TRY(add_range(c, w, &range));
+    }
     return OK;
 }
 
 /* Adds the row of a key as it is now, or that it is gone. */
 static enum err add_current(const struct group *g, struct copy_out *c, struct kv_txn *t, struct slice rest)
 {
-    uint8_t key[KV_KEY_BYTES_MAX];
+    uint8_t room[KV_KEY_BYTES_MAX];
     struct slice row = {NULL, 0};
-    full_key(g, rest, key);
     bool found;
-    TRY(row_optional(kv_get(t, slice_make(key, KEY_SHIFT + rest.n), &row), &found));
-    return copy_row_put(&c->rows, rest, row, !found);
+    TRY(row_optional(kv_get(t, key_with_replica(g->replica, rest, room), &row), &found));
+    return copy_row_put(&c->rows, rest, row, found ? 0 : COPY_ROW_GONE);
 }
 
 /* Adds what was written behind the cursor. The keys move to the batch. */
 static enum err add_dirty(const struct group *g, struct copy_out *c, struct batch *b, struct kv_txn *t)
 {
-    for (size_t rows = 0; rows < BATCH_ROWS && !list_empty(&c->dirty_list) && c->rows.len < BATCH_BYTES; rows++) {
+    for (; !list_empty(&c->dirty_list) && !is_full(c); c->n_rows++) {
         struct dirty *d = LIST_ENTRY(c->dirty_list.next, struct dirty, list);
         TRY(add_current(g, c, t, slice_make(d->key, d->n)));
         list_remove(&d->list);
@@ -198,31 +186,61 @@ static enum err last_fields(const struct group *g, struct kv_txn *t, struct repl
     return OK;
 }
 
-/* The next batch may be the last: everything else has been sent. */
-static bool may_end(const struct copy_out *c)
+/* After the walk: the copy ends with the first batch that takes all that is left. */
+static enum err add_rest(const struct group *g, struct copy_out *c, struct batch *b, struct copy_walk *w)
 {
-    return c->walked && c->n_dirty <= LAST_KEYS_MAX;
+    bool done;
+    w->bodies_upto = g->meta.applied;
+    TRY(add_rows(c, w, slice_make("C", 1), &c->at.later, &done));
+    if (!done) {
+        return OK;
+    }
+    copy_walk_bodies_from(g->meta.applied + 1, &c->at.later);
+    TRY(add_dirty(g, c, b, w->t));
+    c->at.ended = list_empty(&c->dirty_list);
+    return OK;
+}
+
+static enum err add_next(const struct group *g, struct copy_out *c, struct batch *b, struct kv_txn *t)
+{
+    if (c->n_dirty >= PATCH_KEYS) {
+        return add_dirty(g, c, b, t);
+    }
+    SCOPED_CURSOR(cursor);
+    TRY(kv_cursor_open(t, &cursor));
+    struct copy_walk w = {.at = {.c = cursor, .replica = g->replica}, .t = t, .bodies_upto = c->bodies_upto};
+    if (c->at.walked) {
+        return add_rest(g, c, b, &w);
+    }
+    if (c->at.compares) {
+        return add_ranges(c, &w);
+    }
+    return add_rows(c, &w, slice_make("", 0), &c->at.cursor, &c->at.walked);
 }
 
 bool copy_rows_wait(const struct copy_out *c)
 {
-    return may_end(c) && c->done + 1 != c->next;
+    return (c->at.ended && c->done + 1 != c->next) || (c->at.compares && c->next > 1 && c->ranges_for != c->next);
 }
 
 enum err copy_rows_build(const struct group *g, struct copy_out *c, struct kv_txn *t, struct repl_message *m)
 {
     struct batch *b = &c->batches[c->next % COPY_BATCHES_OPEN];
-    bool ends = may_end(c);
     buf_reset(&c->rows);
-    b->walk = !c->walked && c->n_dirty < PATCH_KEYS;
-    b->from = c->cursor;
-    m->sequence = c->next++; /* before anything fails: copy_rows_undo counts back */
-    if (b->walk) {
-        TRY(add_rows(g, c, t));
-    } else {
-        TRY(add_dirty(g, c, b, t));
+    c->n_rows = 0;
+    if (c->next == 1) {
+        c->bodies_upto = g->meta.applied;
+        copy_walk_bodies_from(c->bodies_upto + 1, &c->at.later);
     }
-    if (ends && list_empty(&c->dirty_list)) {
+    b->from = c->at;
+    c->at.ended = false;
+    c->at.compares = c->at.compares && (c->next == 1 || c->ranges.len > 0);
+    m->sequence = c->next++; /* before anything fails: copy_rows_undo counts back */
+    TRY(add_next(g, c, b, t));
+    if (c->at.compares) {
+        TRY(copy_ranges_put_cursor(&c->rows, key_rest_slice(&c->at.cursor)));
+    }
+    if (c->at.ended) {
         TRY(last_fields(g, t, m));
         c->copy.index = m->index;
     }
@@ -233,10 +251,7 @@ enum err copy_rows_build(const struct group *g, struct copy_out *c, struct kv_tx
 void copy_rows_undo(struct copy_out *c)
 {
     struct batch *b = &c->batches[--c->next % COPY_BATCHES_OPEN];
-    if (b->walk) {
-        c->cursor = b->from;
-        c->walked = false;
-    }
+    c->at = b->from;
     batch_end(c, b, true);
 }
 
@@ -250,8 +265,8 @@ void copy_rows_arrived(struct copy_out *c, uint64_t sequence)
 void copy_rows_init(struct copy_out *c)
 {
     c->next = 1;
-    c->cursor.n = 1;
-    c->cursor.b[0] = 'B';
+    key_rest_set(&c->at.cursor, slice_make("B", 1));
+    buf_init(&c->ranges, COPY_RANGES_BYTES_MAX);
     hmap_init(&c->dirty);
     list_init(&c->dirty_list);
     buf_init(&c->rows, REPL_MESSAGE_BYTES_MAX);
@@ -269,5 +284,6 @@ void copy_rows_fini(struct copy_out *c)
         mem_free(LIST_ENTRY(it, struct dirty, list));
     }
     hmap_fini(&c->dirty);
+    buf_fini(&c->ranges);
     buf_fini(&c->rows);
 }

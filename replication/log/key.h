@@ -9,14 +9,20 @@
  *   n 'C' index(8)                            configuration
  *   n 'L' index(8) [chunk(2)]                 log entry, continuation
  *   n 'M'                                     meta row
+ *   n 'M' 'b'                                 what the replica takes in the store (usage.h)
+ *   n 'M' 'k'                                 a backup has copied the replica
+ *   n 'M' 't' index(8)                        when the entries from here on were appended (marks.h)
  *   n 'P' index(8) offset(8)                  piece of a staged body
  *   n 'Q' index(8) ordinal(2)                 dead body
  *   n 'S' ...                                 the state machine's
- *   n 'T' index(8)                            term range */
+ *   n 'T' index(8)                            term range
+ *
+ * The rows behind the meta row share its leaf. Older programs neither mind nor maintain them. */
 #ifndef REPLICATION_LOG_KEY_H
 #define REPLICATION_LOG_KEY_H
 
 #include "proto/base/bytes.h"
+#include "proto/base/kv.h"
 #include "proto/base/slice.h"
 
 #ifdef __cplusplus
@@ -33,6 +39,37 @@ struct repl_key {
     uint8_t b[KEY_BYTES_MAX];
     uint8_t n;
 };
+
+/* Any key of a replica, without the replica's number. */
+#define KEY_REPLICA_BYTES 4
+#define KEY_REST_BYTES_MAX (KV_KEY_BYTES_MAX - KEY_REPLICA_BYTES)
+struct key_rest {
+    uint16_t n;
+    uint8_t b[KEY_REST_BYTES_MAX];
+};
+
+static inline struct slice key_rest_slice(const struct key_rest *k)
+{
+    return slice_make(k->b, k->n);
+}
+
+static inline void key_rest_set(struct key_rest *k, struct slice rest)
+{
+    k->n = (uint16_t)rest.n;
+    memcpy(k->b, rest.p, rest.n);
+}
+
+static inline struct slice key_without_replica(struct slice key)
+{
+    return slice_sub(key, KEY_REPLICA_BYTES, key.n);
+}
+
+static inline struct slice key_with_replica(uint32_t replica, struct slice rest, uint8_t room[KV_KEY_BYTES_MAX])
+{
+    put_be32(room, replica);
+    memcpy(room + KEY_REPLICA_BYTES, rest.p, rest.n);
+    return slice_make(room, KEY_REPLICA_BYTES + rest.n);
+}
 
 static inline struct slice key_slice(const struct repl_key *k)
 {
@@ -53,6 +90,13 @@ static inline struct repl_key key_index(uint32_t replica, char letter, uint64_t 
     struct repl_key k = key_head(replica, letter);
     put_be64(k.b + 5, index);
     k.n = KEY_INDEX_BYTES;
+    return k;
+}
+
+static inline struct repl_key key_beside_meta(uint32_t replica, char kind)
+{
+    struct repl_key k = key_head(replica, 'M');
+    k.b[k.n++] = (uint8_t)kind;
     return k;
 }
 

@@ -1,10 +1,11 @@
 #include "replication/log/replicas.h"
 
 #include "proto/base/hash.h"
-#include "replication/log/key.h"
+#include "replication/log/rows.h"
 
 #define FORMAT_VERSION 1
 #define VOLUME_ROW_BYTES 12
+#define COPY_ROW_BYTES 5 /* shard(4) resumable(1) */
 
 enum err replicas_next_put(struct kv_txn *t, uint32_t next)
 {
@@ -52,6 +53,43 @@ enum err replicas_garbage_put(struct kv_txn *t, uint32_t replica)
 {
     struct repl_key k = key_garbage(replica);
     return kv_put(t, key_slice(&k), slice_make("", 0));
+}
+
+enum err replicas_copy_put(struct kv_txn *t, uint32_t replica, struct shard_id shard, bool resumable)
+{
+    struct repl_key k = key_garbage(replica);
+    uint8_t row[COPY_ROW_BYTES];
+    put_le32(row, shard.v);
+    row[4] = resumable;
+    return kv_put(t, key_slice(&k), slice_make(row, sizeof(row)));
+}
+
+bool replicas_copy_shard(struct slice row, struct shard_id *out)
+{
+    if (row.n != COPY_ROW_BYTES) {
+        return false;
+    }
+    out->v = get_le32(row.p);
+    return true;
+}
+
+enum err replicas_resumable_get(struct kv_txn *t, struct shard_id shard, uint32_t *out_replica)
+{
+    struct repl_key from = key_garbage(0);
+    uint32_t newest = 0;
+    SCOPED_CURSOR(c);
+    TRY(kv_cursor_open(t, &c));
+    struct row_walk w = {.c = c, .letter = 'G'};
+    TRY(row_walk_seek(&w, &from));
+    while (w.more && w.key.n == from.n) {
+        struct shard_id of;
+        if (replicas_copy_shard(w.row, &of) && of.v == shard.v && w.row.p[4] != 0) {
+            newest = get_be32(w.key.p + KEY_HEAD_BYTES);
+        }
+        TRY(row_walk_next(&w));
+    }
+    *out_replica = newest;
+    return OK;
 }
 
 enum err replicas_garbage_del(struct kv_txn *t, uint32_t replica)

@@ -20,6 +20,12 @@ MUST_CHECK enum err replicas_shard_put(struct kv_txn *t, struct shard_id shard, 
 MUST_CHECK enum err replicas_shard_get(struct kv_txn *t, struct shard_id shard, uint32_t *out_replica);
 
 MUST_CHECK enum err replicas_garbage_put(struct kv_txn *t, uint32_t replica);
+/* The same for one that a copy of the shard is written to. resumable: another copy may go on from its rows. */
+MUST_CHECK enum err replicas_copy_put(struct kv_txn *t, uint32_t replica, struct shard_id shard, bool resumable);
+/* The shard that the value of a garbage row names. False: none. */
+bool replicas_copy_shard(struct slice row, struct shard_id *out);
+/* The newest resumable one of the shard; 0: none. */
+MUST_CHECK enum err replicas_resumable_get(struct kv_txn *t, struct shard_id shard, uint32_t *out_replica);
 /* ERR_NOTFOUND. */
 MUST_CHECK enum err replicas_garbage_del(struct kv_txn *t, uint32_t replica);
 

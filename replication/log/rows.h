@@ -43,6 +43,35 @@ static inline MUST_CHECK enum err row_walk_next(struct row_walk *w)
     return row_walk_arrive(w, kv_cursor_next(w->c, &w->key, &w->row));
 }
 
+/* The same over all rows of a replica. Keys are without its number. */
+struct replica_rows {
+    struct kv_cursor *c; /* the caller's */
+    uint32_t replica;
+    bool more;
+    struct slice rest;
+    struct slice row;
+};
+
+static inline MUST_CHECK enum err replica_rows_arrive(struct replica_rows *w, enum err e)
+{
+    w->more = e == OK && w->rest.n > KEY_REPLICA_BYTES && get_be32(w->rest.p) == w->replica;
+    if (w->more) {
+        w->rest = key_without_replica(w->rest);
+    }
+    return e == ERR_NOTFOUND ? OK : e;
+}
+
+static inline MUST_CHECK enum err replica_rows_seek(struct replica_rows *w, struct slice from)
+{
+    uint8_t room[KV_KEY_BYTES_MAX];
+    return replica_rows_arrive(w, kv_cursor_seek(w->c, key_with_replica(w->replica, from, room), &w->rest, &w->row));
+}
+
+static inline MUST_CHECK enum err replica_rows_next(struct replica_rows *w)
+{
+    return replica_rows_arrive(w, kv_cursor_next(w->c, &w->rest, &w->row));
+}
+
 /* The last row before `key`, whosever it is. ERR_NOTFOUND. */
 static inline MUST_CHECK enum err row_before(struct kv_cursor *c, const struct repl_key *key, struct slice *out_key,
                                              struct slice *out_row)

@@ -129,7 +129,7 @@ static enum err check_entry(struct walk *w, struct slice key)
 static void check_meta(struct walk *w, struct slice key)
 {
     const struct replica_walk *r = &w->replica;
-    if (r->has_meta && r->entries_next != r->meta.log_last + 1) {
+    if (key.n == KEY_HEAD_BYTES && r->has_meta && r->entries_next != r->meta.log_last + 1) {
         problem(w, "meta row: the log ends earlier", key);
     }
 }
@@ -150,12 +150,13 @@ static void check_range(struct walk *w, struct slice key, struct slice row)
     }
 }
 
-/* A piece row and the bytes that it names. */
+/* A piece row and the bytes that it names. A copy leaves out those of a dead body. */
 static enum err check_piece(struct walk *w, struct slice key, struct slice row)
 {
     struct repl_piece piece;
     uint8_t prefix[5];
     uint64_t bytes = 0;
+    bool dead;
     w->replica.piece_rows++;
     if (body_piece_row_decode(key, row, &piece) != OK) {
         problem(w, "piece of a staged body: wrong checksum or length", key);
@@ -166,7 +167,9 @@ static enum err check_piece(struct walk *w, struct slice key, struct slice row)
     if (e != OK && e != ERR_CORRUPT) {
         return e;
     }
-    if (e == ERR_CORRUPT || bytes != piece.bytes) {
+    TRY(body_is_dead(w->t, get_be32(key.p), get_be64(key.p + KEY_HEAD_BYTES), 0, &dead));
+    w->replica.piece_rows -= dead && e == OK && bytes == 0;
+    if (e == ERR_CORRUPT || (bytes != piece.bytes && !dead)) {
         problem(w, "piece of a staged body: its bytes are missing", key);
     }
     return OK;

@@ -10,9 +10,11 @@
  *   VOTE_RESULT    -                                          flags: 1 pre-vote, 4 granted
  *   SNAPSHOT       index(8) term(8) configuration index(8) bytes(4) configuration
  *   TIMEOUT_NOW    last index(8) last term(8)
- *   COPY_PULL      copy(8) done(8) upto(8)                    flags: 8 again
+ *   COPY_PULL      copy(8) done(8) upto(8) [ranges]           flags: 8 again, 64 resumes
  *   COPY_ROWS      copy(8) sequence(8) index(8) index term(8) configuration index(8) configuration bytes(4)
- *                  configuration rows                         flags: 16 last */
+ *                  configuration rows                         flags: 8 again, 16 last, 64 resumes
+ *
+ * Older programs ignore the flag 64, and are sent no ranges. */
 #ifndef REPLICATION_RAFT_MESSAGE_H
 #define REPLICATION_RAFT_MESSAGE_H
 
@@ -61,9 +63,10 @@ struct repl_message {
     uint16_t attempt;  /* COPY_*: raised with each COPY_PULL again; batches of another one are not its */
     uint64_t sequence; /* COPY_PULL: what is done */
     uint64_t upto;     /* COPY_PULL */
-    bool again;        /* COPY_PULL */
+    bool again;        /* COPY_PULL; COPY_ROWS: the source does not know the copy */
+    bool resumes;      /* COPY_PULL: the receiver has rows; COPY_ROWS: another copy may go on from these */
     bool last;         /* COPY_ROWS: index and configuration are set */
-    struct slice rows; /* COPY_ROWS */
+    struct slice rows; /* COPY_ROWS; COPY_PULL: the ranges that the receiver has (copy/copy_ranges.h) */
     size_t n_entries;  /* APPEND: how many follow, read with repl_message_entry */
     struct slice entries;
 };

@@ -10,6 +10,7 @@
  * heartbeats; the library ignores that when it has compacted since, until this time (30 s by itself). Offering the
  * snapshot again to one that still installs does no harm. */
 #define INSTALL_ELECTIONS 2
+#define START_APPLIED_MAX 64 /* applied entries that the library is given one by one */
 
 enum err raft_driver_new(const struct raft_driver_config *cfg, struct raft_driver **out)
 {
@@ -152,21 +153,83 @@ static void find_own_term(struct raft_driver *d, const struct raft_start *s)
     }
 }
 
-enum err raft_driver_start(struct raft_driver *d, const struct raft_start *s, struct raft_driver_update *out)
+static enum err start_library(struct raft_driver *d, const struct raft_start *s, struct raft_driver_update *out)
 {
     struct raft_snapshot_metadata metadata = {.index = s->snapshot_index, .term = s->snapshot_term};
-    check_start(s);
     if (s->snapshot_index != 0) {
         struct raft_buffer conf = {.base = (void *)(uintptr_t)s->configuration.p, .len = s->configuration.n};
         /* becomes the library's in raft_step() */
         TRY(raft_error(raft_configuration_decode(&conf, &metadata.configuration)));
         metadata.configuration_index = s->configuration_index;
     }
+    return start_step(d, s, &metadata, out);
+}
+
+/* The start as it would be if the log were trimmed up to `index`. */
+static struct raft_start start_after(const struct raft_start *whole, uint64_t index)
+{
+    struct raft_start s = *whole;
+    for (; s.n_ranges > 1 && s.ranges[1].first <= index; s.n_ranges--) {
+        s.ranges++;
+    }
+    for (; s.n_changes > 0 && s.changes->index <= index; s.n_changes--, s.changes++) {
+        s.configuration_index = s.changes->index;
+        s.configuration = s.changes->configuration;
+    }
+    s.snapshot_index = index;
+    s.snapshot_term = s.ranges->term;
+    s.log_first = index + 1;
+    return s;
+}
+
+/* Puts the log's head, up to the library's snapshot, in front of its trail: a ring with the last index of each term. */
+static enum err prepend_trail(struct raft *r, const struct raft_start *s)
+{
+    struct raft_trail *trail = &r->trail;
+    const struct raft_trail tail = *trail;
+    unsigned size = (unsigned)s->n_ranges + tail.size + 1;
+    void *records = raft_calloc(size, sizeof(*trail->records));
+    if (records == NULL) {
+        return ERR_NOMEM;
+    }
+    *trail = (struct raft_trail){.records = records,
+                                 .size = size,
+                                 .offset = s->log_first - 1,
+                                 .snapshot = {.index = s->snapshot_index, .term = s->snapshot_term}};
+    for (size_t i = 0; i + 1 < s->n_ranges && s->ranges[i].term < tail.records[tail.front].term; i++) {
+        if (s->ranges[i + 1].first > s->log_first) {
+            trail->records[trail->back].index = s->ranges[i + 1].first - 1;
+            trail->records[trail->back++].term = s->ranges[i].term;
+        }
+    }
+    for (unsigned i = tail.front; i != tail.back; i = (i + 1) % tail.size) {
+        trail->records[trail->back++] = tail.records[i];
+    }
+    raft_free(tail.records);
+    r->configuration_last_snapshot_index = s->configuration_index;
+    return OK;
+}
+
+/* The library wants a struct for each entry of the log, though it keeps only their terms. So it starts on the log's
+ * end, and gets the terms of the rest afterwards. */
+static enum err start_on_log(struct raft_driver *d, const struct raft_start *s, struct raft_driver_update *out)
+{
+    if (s->applied <= s->snapshot_index + START_APPLIED_MAX) {
+        return start_library(d, s, out);
+    }
+    const struct raft_start end = start_after(s, s->applied - START_APPLIED_MAX);
+    TRY(start_library(d, &end, out));
+    return prepend_trail(&d->raft, s);
+}
+
+enum err raft_driver_start(struct raft_driver *d, const struct raft_start *s, struct raft_driver_update *out)
+{
+    check_start(s);
     find_own_term(d, s);
     d->floor_index = s->floor_index;
     d->floor_term = s->floor_term;
     raft_lease_started(d, s);
-    TRY(start_step(d, s, &metadata, out));
+    TRY(start_on_log(d, s, out));
     return settle_configuration(d, s);
 }
 

@@ -4,18 +4,19 @@
 
 #include "proto/base/kv_scope.h"
 #include "proto/base/metrics.h"
+#include "proto/base/minmax.h"
 #include "replication/volume_owner.h"
 #include "storage/kv/kv_lmdb.h"
 #include "storage/node/cluster/peers.h"
 #include "storage/node/node_config.h"
 #include "storage/node/node_dir.h"
 
-/* What a node that was away may still catch up with (ARCHITECTURE, section 8). */
-#define LOG_ENTRIES 100000
-#define LOG_BYTES ((uint64_t)512 << 20)
-#define LOG_AGE_MS ((uint64_t)24 * 3600 * 1000)
-/* A sole voter's log serves nobody; it only delays the deletion of dead bodies. */
+#define LOG_ENTRIES_MAX                                                                                                \
+    500000000 /* the library counts a log's entries in 32 bits, and it may hold four times these                       \
+               */
+/* A sole voter's log serves only backups. Without them it only delays the deletion of dead bodies. */
 #define SOLE_LOG_BYTES ((uint64_t)4 << 20)
+#define SOLE_LOG_BYTES_MIN ((uint64_t)1 << 20)
 #define SOLE_LOG_ENTRY_BYTES 16384 /* smaller entries count as this much: each delays a walk, whatever its size */
 
 METRIC_GAUGE(metric_reserve, "pillarbox_store_reserve_bytes", "With less free, mail is refused (storage.reserve)");
@@ -87,15 +88,17 @@ enum err node_store_open(const struct node_common *n, const struct node_config *
 enum err node_store_volume(const struct node_common *n, const struct node_config *cfg, struct peers *peers,
                            struct volume **out)
 {
-    uint64_t sole = cfg->sole_log_bytes == 0 ? SOLE_LOG_BYTES : cfg->sole_log_bytes;
+    uint64_t sole = cfg->sole_log_bytes == 0 ? SOLE_LOG_BYTES : u64_max(cfg->sole_log_bytes, SOLE_LOG_BYTES_MIN);
     struct volume_config vc = {.kv = n->kv,
                                .clock = n->clock,
                                .rng = n->rng,
-                               .log_entries_max = LOG_ENTRIES,
-                               .log_bytes_max = LOG_BYTES,
-                               .log_age_ms = LOG_AGE_MS,
+                               .log_entries_max = cfg->log_entries == 0 ? LOG_ENTRIES_MAX : cfg->log_entries,
+                               .log_bytes_max = cfg->log_bytes == 0 ? UINT64_MAX : cfg->log_bytes,
+                               .log_age_ms = cfg->log_ms,
                                .sole_entries_max = sole / SOLE_LOG_ENTRY_BYTES,
                                .sole_bytes_max = sole,
+                               .sole_until_backup = cfg->sole_log_bytes == 0,
+                               .keeps_shard_0 = true, /* the node finds the others there */
                                .copy_bytes_per_s = cfg->copy_bytes_per_s,
                                .reserve_bytes = cfg->reserve_bytes,
                                .lease_drift_percent = cfg->lease_drift_percent,

@@ -37,6 +37,8 @@ pb_cluster(nodes_auto 600)
 pb_cluster(queue_large 300 LONG)
 pb_cluster(nodes_ready 300 RUN nodes_ready.py a_node_moves)
 pb_cluster(nodes_ready_all 1200 LONG RUN nodes_ready.py)
+pb_cluster(nodes_copy 300 RUN nodes_copy.py a_copy_goes_on)
+pb_cluster(nodes_copy_all 1200 LONG RUN nodes_copy.py)
 # Three or five storage nodes and two frontends.
 pb_cluster(nodes_faults 900 NET 1)
 pb_cluster(nodes_drain 600 NET 1)

@@ -17,6 +17,10 @@ METRIC_GAUGE(metric_commits, "pillarbox_store_commits", "Synced commits since th
 METRIC_GAUGE(metric_entries, "pillarbox_store_entries", "Log entries stored and applied since the start");
 METRIC_GAUGE(metric_elections, "pillarbox_elections", "Elections begun here since the start: no leader was heard");
 METRIC_GAUGE(metric_copied, "pillarbox_copy_sent_bytes", "Bytes sent of copies of replicas since the start");
+METRIC_GAUGE(metric_caught_up, "pillarbox_catch_up_sent_bytes", "Bytes sent from logs to replicas that were behind");
+METRIC_GAUGE(metric_log, "pillarbox_store_log_bytes",
+             "Used bytes that logs and their deleted mail give back if needed");
+METRIC_GAUGE(metric_log_cut, "pillarbox_store_logs_cut", "1: room is short, logs end before storage.log_retention");
 METRIC_GAUGE(metric_shards, "pillarbox_shards", "Shards of the cluster, the directory included");
 
 static void turn_count(const struct node_common *n)
@@ -29,6 +33,9 @@ static void turn_count(const struct node_common *n)
     metric_set(&metric_entries, (int64_t)v.entries);
     metric_set(&metric_elections, (int64_t)v.elections);
     metric_set(&metric_copied, (int64_t)v.copy_bytes);
+    metric_set(&metric_caught_up, (int64_t)v.catch_up_bytes);
+    metric_set(&metric_log, (int64_t)v.log_bytes);
+    metric_set(&metric_log_cut, v.logs_cut);
     metric_set(&metric_shards, node_n_shards(n));
 }
 

@@ -95,7 +95,7 @@ class Target
     uint64_t counted = 0;
 };
 
-/* Rows of a replica that make its state: what a copy has. */
+/* Rows of a replica that make its state: what a copy has. It need not have the chunks of dead bodies. */
 Rows copied(struct kv *kv, const uint8_t prefix[5])
 {
     Rows all;
@@ -113,6 +113,17 @@ Rows copied(struct kv *kv, const uint8_t prefix[5])
     }
     kv_cursor_close(c);
     kv_abort(t);
+    auto drop_chunks = [&](const std::string &index) {
+        all.erase(all.lower_bound("B" + index), all.lower_bound("B" + index + "\xff\xff\xff"));
+    };
+    for (auto it = all.lower_bound("P"); it != all.lower_bound("R"); ++it) {
+        const std::string index = it->first.substr(1, 8);
+        if (it->first[0] == 'Q') {
+            drop_chunks(index);
+        } else if (all.count("Q" + index + std::string(2, '\0')) != 0) {
+            drop_chunks(std::string(it->second.rend() - 8, it->second.rend()));
+        }
+    }
     return all;
 }
 
@@ -660,7 +671,7 @@ TEST_F(Backup, ALaterPullTakesThePlaceOfOneThatWaits)
         write_some();
     }
     uint64_t arrived = 0;
-    for (; arrived < 50; arrived++) { /* until the rate holds it back */
+    for (; arrived < 2000; arrived++) { /* until the rate holds it back */
         Pull p(arrived);
         volume_pull(volume, &p.p);
         turn();
@@ -686,7 +697,7 @@ TEST_F(Backup, AnEndOfTheVolumeAnswersWhatWaits)
     for (int i = 0; i < 100; i++) {
         write_some();
     }
-    for (uint64_t arrived = 0; arrived < 50; arrived++) {
+    for (uint64_t arrived = 0; arrived < 2000; arrived++) {
         Pull p(arrived);
         volume_pull(volume, &p.p);
         turn();

@@ -52,6 +52,12 @@ class Check : public VolumeTest
     struct repl_check_totals totals = {};
 };
 
+/* A row beside the meta row. A replica does without it. */
+template <class R> bool is_note(const R &row)
+{
+    return row.key[4] == 'M' && row.key.size() > 5;
+}
+
 TEST_F(Check, AVolumeInOrderHasNoProblems)
 {
     Found f = run();
@@ -67,7 +73,7 @@ TEST_F(Check, AVolumeInOrderHasNoProblems)
 TEST_F(Check, EveryFlippedByteOfEveryRowButTheStatesIsFound)
 {
     for (const Row &row : rows()) {
-        if (row.key[4] == 'S' || row.key[4] == 'V' || row.key[4] == 'R' || row.key[4] == 'Q') {
+        if (row.key[4] == 'S' || row.key[4] == 'V' || row.key[4] == 'R' || row.key[4] == 'Q' || is_note(row)) {
             continue;
         }
         for (size_t i = 0; i < row.value.size(); i += row.value.size() / 7 + 1) {
@@ -87,7 +93,7 @@ TEST_F(Check, EveryMissingRowIsFound)
         bool last_chunk_of_a_body = row.key[4] == 'B' && static_cast<uint8_t>(row.key.back()) == 2;
         bool whole_body = row.key[4] == 'B' && row.value.size() < 10;
         if (row.key[4] == 'S' || row.key[4] == 'V' || row.key[4] == 'R' || row.key[4] == 'Q' || last_chunk_of_a_body ||
-            whole_body) {
+            whole_body || is_note(row)) {
             continue; /* what the state refers to is the state machine's check */
         }
         del(row.key);

@@ -1,4 +1,4 @@
-#include "replication/copy/kv_spy.h"
+#include "replication/log/kv_spy.h"
 
 #include "proto/base/mem.h"
 #include "store_fixture.h"
@@ -25,12 +25,14 @@ class Spy : public Store
         }
         Store::TearDown();
     }
-    static void wrote(void *ctx, struct slice key)
+    static enum err wrote(void *ctx, const struct kv_write *w)
     {
+        struct slice key = w->key;
         Spy *s = static_cast<Spy *>(ctx);
         struct slice there;
         s->told.push_back(string_of(key));
         s->before.push_back(kv_get(s->inner, key, &there) == OK ? string_of(there) : "");
+        return OK;
     }
     std::string get(const char *key)
     {

@@ -100,6 +100,9 @@ class Peers : public testing::Test
         c.log_age_ms = log_age_ms;
         c.lease_drift_percent = lease_drift_percent;
         c.copy_bytes_per_s = copy_bytes_per_s;
+        c.sole_entries_max = sole_entries_max;
+        c.sole_until_backup = sole_until_backup;
+        c.reserve_bytes = reserve_bytes;
         c.send = Node::send;
         c.send_ctx = n;
         struct repl_fsm fsm = n->machine.fsm();
@@ -327,6 +330,9 @@ class Peers : public testing::Test
     uint64_t log_age_ms = 0;
     unsigned lease_drift_percent = 0;
     uint64_t copy_bytes_per_s = 0;
+    uint64_t sole_entries_max = 0;
+    bool sole_until_backup = false;
+    uint64_t reserve_bytes = 0;
 };
 
 #endif /* TESTS_UNIT_REPLICATION_PEERS_FIXTURE_H */

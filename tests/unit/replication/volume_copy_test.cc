@@ -285,6 +285,7 @@ TEST_F(CopyTurns, AReceiverThatIsToldToWaitDoesNotGiveUp)
                 EXPECT_TRUE(copy == 0 || m.copy == copy) << "it gave up after " << clock.ms;
                 copy = m.copy;
                 m.type = REPL_MESSAGE_COPY_ROWS;
+                m.again = false;
                 std::swap(m.from, m.to);
                 receive(3, encode(m));
             } else if (!l.bulk) {

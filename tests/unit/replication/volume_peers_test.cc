@@ -376,7 +376,7 @@ TEST_F(Copies, ARowWrittenBehindTheCursorIsSentAgain)
     EXPECT_NE(state(3).find("over " + std::to_string(written - 1)), std::string::npos);
 }
 
-TEST_F(Copies, ACopyThatWasBrokenOffLeavesGarbageThatIsDeleted)
+TEST_F(Copies, ACopyThatWasBrokenOffLeavesItsRowsToTheNextOne)
 {
     start_behind(100);
     for (int i = 0; i < 400 && garbage(3) == 0; i++) {
@@ -391,10 +391,11 @@ TEST_F(Copies, ACopyThatWasBrokenOffLeavesGarbageThatIsDeleted)
     no_bulk = true; /* no other copy yet */
     open(3);
     run(2000);
-    EXPECT_EQ(garbage(3), 0u);
-    EXPECT_EQ(count(3, std::string("\0\0\0\2", 4)), 0u);
+    EXPECT_GT(count(3, std::string("\0\0\0\2", 4)), 0u);
     no_bulk = false;
     run(30000);
+    EXPECT_EQ(get_be32(nodes[3]->machine.prefix), 2u);
+    EXPECT_EQ(garbage(3), 0u);
     expect_same();
 }
 

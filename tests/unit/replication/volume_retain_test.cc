@@ -258,18 +258,16 @@ TEST_F(Age, WritesThatGoOnLeaveTheLogAsLongAsTheAge)
     EXPECT_GE(least, 47u);
 }
 
-/* Marks are in memory only. */
-TEST_F(Age, EntriesCountFromTheStart)
+TEST_F(Age, ARestartDoesNotMakeEntriesYounger)
 {
     start();
     write_some(30);
     run(20 * MINUTE);
     stop(3);
     open(3);
-    run(15 * MINUTE);
-    EXPECT_EQ(length(1), 1u);
+    run(3 * MINUTE);
     EXPECT_GE(length(3), 30u);
-    run(12 * MINUTE);
+    run(3 * MINUTE);
     EXPECT_EQ(length(3), 1u);
 }
 

@@ -577,6 +577,7 @@ TEST_F(Volume, RefusesReplicasOfDamagedRowsAndOpensTheOthers)
     close();
     for (char letter : {'M', 'T', 'C'}) {
         std::vector<Row> all = rows(under(1, letter));
+        all.resize(letter == 'M' ? 1 : all.size()); /* it does without the rows beside the meta row */
         for (const Row &row : all) {
             std::string bad = row.value;
             bad[2] = static_cast<char>(bad[2] ^ 0x40);

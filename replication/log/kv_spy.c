@@ -1,4 +1,4 @@
-#include "replication/copy/kv_spy.h"
+#include "replication/log/kv_spy.h"
 
 #include <string.h>
 
@@ -11,6 +11,7 @@ struct spy_cursor {
     struct kv_spy *spy;
     uint8_t at[KV_KEY_BYTES_MAX];
     size_t at_n;
+    size_t value_n;
 };
 
 static struct kv_spy *spy_of(struct kv_txn *t)
@@ -23,6 +24,12 @@ static struct spy_cursor *cursor_of(struct kv_cursor *c)
     return (struct spy_cursor *)(void *)c;
 }
 
+static enum err tell_write(struct kv_spy *s, struct slice key, size_t old_bytes, size_t new_bytes)
+{
+    const struct kv_write w = {.txn = s->inner, .key = key, .old_bytes = old_bytes, .new_bytes = new_bytes};
+    return s->wrote(s->ctx, &w);
+}
+
 static enum err spy_get(struct kv_txn *t, struct slice key, struct slice *out)
 {
     return kv_get(spy_of(t)->inner, key, out);
@@ -30,19 +37,19 @@ static enum err spy_get(struct kv_txn *t, struct slice key, struct slice *out)
 
 static enum err spy_put(struct kv_txn *t, struct slice key, struct slice value)
 {
-    spy_of(t)->wrote(spy_of(t)->ctx, key);
+    TRY(tell_write(spy_of(t), key, KV_WRITE_UNKNOWN, value.n));
     return kv_put(spy_of(t)->inner, key, value);
 }
 
 static enum err spy_reserve(struct kv_txn *t, struct slice key, size_t n, uint8_t **out)
 {
-    spy_of(t)->wrote(spy_of(t)->ctx, key);
+    TRY(tell_write(spy_of(t), key, KV_WRITE_UNKNOWN, n));
     return kv_reserve(spy_of(t)->inner, key, n, out);
 }
 
 static enum err spy_del(struct kv_txn *t, struct slice key)
 {
-    spy_of(t)->wrote(spy_of(t)->ctx, key);
+    TRY(tell_write(spy_of(t), key, KV_WRITE_UNKNOWN, KV_WRITE_NO_ROW));
     return kv_del(spy_of(t)->inner, key);
 }
 
@@ -70,8 +77,8 @@ static void spy_cursor_close(struct kv_cursor *cursor)
     mem_free(cursor_of(cursor));
 }
 
-/* Remembers the cursor's key, which a deletion does not name. */
-static enum err remember_key(struct spy_cursor *c, enum err e, const struct slice *key)
+/* Remembers the cursor's row, which a deletion does not name. */
+static enum err remember_row(struct spy_cursor *c, enum err e, const struct slice *key, const struct slice *value)
 {
     c->at_n = 0;
     if (e != OK) {
@@ -80,32 +87,33 @@ static enum err remember_key(struct spy_cursor *c, enum err e, const struct slic
     ASSERT(key->n <= sizeof(c->at));
     memcpy(c->at, key->p, key->n);
     c->at_n = key->n;
+    c->value_n = value->n;
     return OK;
 }
 
 static enum err spy_seek(struct kv_cursor *cursor, struct slice key, struct slice *out_key, struct slice *out_value)
 {
     struct spy_cursor *c = cursor_of(cursor);
-    return remember_key(c, kv_cursor_seek(c->inner, key, out_key, out_value), out_key);
+    return remember_row(c, kv_cursor_seek(c->inner, key, out_key, out_value), out_key, out_value);
 }
 
 static enum err spy_next(struct kv_cursor *cursor, struct slice *out_key, struct slice *out_value)
 {
     struct spy_cursor *c = cursor_of(cursor);
-    return remember_key(c, kv_cursor_next(c->inner, out_key, out_value), out_key);
+    return remember_row(c, kv_cursor_next(c->inner, out_key, out_value), out_key, out_value);
 }
 
 static enum err spy_prev(struct kv_cursor *cursor, struct slice *out_key, struct slice *out_value)
 {
     struct spy_cursor *c = cursor_of(cursor);
-    return remember_key(c, kv_cursor_prev(c->inner, out_key, out_value), out_key);
+    return remember_row(c, kv_cursor_prev(c->inner, out_key, out_value), out_key, out_value);
 }
 
 static enum err spy_cursor_del(struct kv_cursor *cursor)
 {
     struct spy_cursor *c = cursor_of(cursor);
     if (c->at_n > 0) {
-        c->spy->wrote(c->spy->ctx, slice_make(c->at, c->at_n));
+        TRY(tell_write(c->spy, slice_make(c->at, c->at_n), c->value_n, KV_WRITE_NO_ROW));
     }
     return kv_cursor_del(c->inner);
 }
@@ -123,8 +131,7 @@ static const struct kv_ops spy_ops = {
     .cursor_del = spy_cursor_del,
 };
 
-struct kv_txn *kv_spy_init(struct kv_spy *s, struct kv_txn *inner, void (*wrote)(void *ctx, struct slice key),
-                           void *ctx)
+struct kv_txn *kv_spy_init(struct kv_spy *s, struct kv_txn *inner, kv_spy_wrote *wrote, void *ctx)
 {
     s->txn.ops = &spy_ops;
     s->txn.kv = inner->kv;

@@ -1,0 +1,43 @@
+/* What a replica takes in the store, by kind of row. It is kept up with each write, and stored with the log's position.
+ * When somebody has moved the log without keeping it up (an older program, a restore), the rows are counted again.
+ * Pure functions of a transaction. */
+#ifndef REPLICATION_LOG_USAGE_H
+#define REPLICATION_LOG_USAGE_H
+
+#include "replication/log/key.h"
+#include "replication/log/kv_spy.h"
+#include "replication/log/log.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+/* Estimated bytes of pages. */
+struct usage {
+    int64_t state;
+    int64_t bodies;
+    int64_t dead; /* of the bodies */
+    int64_t log;  /* without bodies */
+};
+
+/* What stays when the log goes, and what goes with it. */
+uint64_t usage_live_bytes(const struct usage *u);
+uint64_t usage_log_bytes(const struct usage *u);
+
+/* Takes a write of one of the replica's rows into account. Bodies above `applied` come and go with their entries. */
+MUST_CHECK enum err usage_wrote(struct usage *u, const struct kv_write *w, uint64_t applied);
+
+/* Adds up to *io_rows_left rows from *io_from on, which moves past them. *out_done: there are no more. After an error
+ * nothing has changed. */
+MUST_CHECK enum err usage_count(struct usage *u, struct kv_txn *t, uint32_t replica, struct key_rest *io_from,
+                                size_t *io_rows_left, bool *out_done);
+
+MUST_CHECK enum err usage_put(struct kv_txn *t, uint32_t replica, const struct repl_meta *m, const struct usage *u);
+/* ERR_NOTFOUND: there is none of this position of the log. */
+MUST_CHECK enum err usage_get(struct kv_txn *t, uint32_t replica, const struct repl_meta *m, struct usage *out);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* REPLICATION_LOG_USAGE_H */

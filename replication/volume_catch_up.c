@@ -1,0 +1,205 @@
+/* Followers that are behind. The library sends each of them a window of entries at once, for every group, and again
+ * with every heartbeat while the follower is down. That would fill the link and push heartbeats out. So entries that
+ * are committed already wait here, and the library's messages become heartbeats at the entry that was really sent. The
+ * entries follow when the follower has confirmed that one and its node's window has room: one burst a group at a time,
+ * groups in turn. Any AppendEntries made of the leader's log is safe, and the library takes whatever is acknowledged.
+ */
+#include "proto/base/mem.h"
+#include "proto/base/minmax.h"
+#include "replication/volume_run.h"
+
+#define WINDOW_BYTES ((size_t)2 << 20) /* on their way to one node: half of what its link takes */
+#define BURST_BYTES ((size_t)1 << 20)
+#define TURN_BYTES ((size_t)2 << 20)
+
+/* A node that has followers behind. */
+struct window {
+    struct list list; /* in volume.windows */
+    struct node_id node;
+    size_t n_lags;
+    size_t bytes;
+    struct list waiting;
+};
+
+/* One of them. */
+struct lag {
+    struct list list;    /* in group.lags */
+    struct list waiting; /* in its window's, or alone */
+    struct window *window;
+    struct group *group;
+    struct repl_message owed; /* the APPEND that the library believes sent */
+    size_t bytes;             /* of the burst before it, while that is on its way */
+    uint64_t wanted_ms;       /* when the library last sent something */
+};
+
+/* --- life --- */
+
+static struct window *window_of(struct volume *v, struct node_id node)
+{
+    LIST_FOREACH (it, &v->windows) {
+        struct window *w = LIST_ENTRY(it, struct window, list);
+        if (w->node.v == node.v) {
+            return w;
+        }
+    }
+    struct window *w = mem_zalloc(sizeof(*w));
+    if (w != NULL) {
+        w->node = node;
+        list_init(&w->waiting);
+        list_push_back(&v->windows, &w->list);
+    }
+    return w;
+}
+
+static struct lag *lag_new(struct volume *v, struct group *g, struct node_id node)
+{
+    struct lag *l = mem_zalloc(sizeof(*l));
+    if (l == NULL || (l->window = window_of(v, node)) == NULL) {
+        mem_free(l);
+        return NULL;
+    }
+    l->window->n_lags++;
+    l->group = g;
+    list_init(&l->waiting);
+    list_push_back(&g->lags, &l->list);
+    return l;
+}
+
+static void end_burst(struct lag *l)
+{
+    l->window->bytes -= l->bytes;
+    l->bytes = 0;
+}
+
+static void lag_free(struct lag *l)
+{
+    end_burst(l);
+    list_remove(&l->list);
+    list_remove(&l->waiting);
+    if (--l->window->n_lags == 0) {
+        list_remove(&l->window->list);
+        mem_free(l->window);
+    }
+    mem_free(l);
+}
+
+static struct lag *lag_find(const struct group *g, struct node_id node)
+{
+    LIST_FOREACH (it, &g->lags) {
+        struct lag *l = LIST_ENTRY(it, struct lag, list);
+        if (l->window->node.v == node.v) {
+            return l;
+        }
+    }
+    return NULL;
+}
+
+void volume_catch_up_forget(struct group *g, uint64_t before_ms)
+{
+    LIST_FOREACH_SAFE (it, &g->lags) {
+        struct lag *l = LIST_ENTRY(it, struct lag, list);
+        if (l->wanted_ms < before_ms) {
+            lag_free(l);
+        }
+    }
+}
+
+/* --- the library's side --- */
+
+static bool continues(const struct lag *l, const struct repl_message *m)
+{
+    return l->owed.term == m->term && l->owed.index + l->owed.n_entries == m->index;
+}
+
+void volume_catch_up_send(const struct volume_step *s, const struct repl_message *wanted)
+{
+    if (wanted->type != REPL_MESSAGE_APPEND) {
+        volume_send_wanted(s, wanted);
+        return;
+    }
+    struct lag *l = lag_find(s->g, wanted->to);
+    struct repl_message now = *wanted;
+    bool behind = wanted->n_entries > 0 && wanted->index < wanted->commit;
+    if (l != NULL && continues(l, wanted) && l->owed.n_entries > 0) {
+        l->owed.n_entries += wanted->n_entries;
+    } else if (behind && (l != NULL || (l = lag_new(s->v, s->g, wanted->to)) != NULL)) {
+        if (!continues(l, wanted)) {
+            end_burst(l); /* the library takes it for lost */
+        }
+        l->owed = *wanted;
+    } else {
+        if (l != NULL && wanted->index >= l->owed.index && l->bytes > 0) {
+            l->owed.n_entries = 0; /* its last burst still counts, until it is answered or forgotten */
+        } else if (l != NULL) {
+            lag_free(l);
+        }
+        volume_send_wanted(s, wanted);
+        return;
+    }
+    l->wanted_ms = s->now_ms;
+    now.index = l->owed.index;
+    now.index_term = l->owed.index_term;
+    now.n_entries = 0;
+    volume_send_wanted(s, &now);
+}
+
+void volume_catch_up_answered(struct group *g, struct node_id from)
+{
+    struct lag *l = lag_find(g, from);
+    if (l == NULL || raft_driver_match(g->raft, from) < l->owed.index) {
+        return;
+    }
+    end_burst(l);
+    if (l->owed.n_entries == 0) {
+        lag_free(l);
+    } else if (list_empty(&l->waiting)) {
+        list_push_back(&l->window->waiting, &l->waiting);
+    }
+}
+
+/* --- sending --- */
+
+/* Returns its bytes. What cannot be sent is forgotten: the follower then refuses the library's next heartbeat. */
+static size_t send_burst(struct volume *v, struct lag *l, uint64_t now_ms)
+{
+    struct group *g = l->group;
+    const struct volume_step s = {.v = v, .g = g, .now_ms = now_ms};
+    list_remove(&l->waiting);
+    if (g->state == GROUP_RUNNING && raft_driver_leads(g->raft) && raft_driver_term(g->raft) == l->owed.term) {
+        l->owed.commit = raft_driver_commit_index(g->raft);
+        l->bytes = volume_send_entries(&s, &l->owed, u64_min(BURST_BYTES, WINDOW_BYTES - l->window->bytes));
+    }
+    size_t bytes = l->bytes;
+    l->window->bytes += bytes;
+    if (bytes == 0) {
+        lag_free(l);
+    }
+    return bytes;
+}
+
+static struct window *next_window(const struct volume *v)
+{
+    LIST_FOREACH (it, &v->windows) {
+        struct window *w = LIST_ENTRY(it, struct window, list);
+        if (w->bytes < WINDOW_BYTES && !list_empty(&w->waiting)) {
+            return w;
+        }
+    }
+    return NULL;
+}
+
+bool volume_catch_up_is_due(const struct volume *v)
+{
+    return next_window(v) != NULL;
+}
+
+void volume_catch_up_serve(struct volume *v, uint64_t now_ms)
+{
+    size_t bytes = 0;
+    for (struct window *w = next_window(v); w != NULL && bytes < TURN_BYTES; w = next_window(v)) {
+        list_remove(&w->list);
+        list_push_back(&v->windows, &w->list);
+        bytes += send_burst(v, LIST_ENTRY(w->waiting.next, struct lag, waiting), now_ms);
+    }
+    volume_count(&v->stats.catch_up_bytes, bytes);
+}

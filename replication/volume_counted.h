@@ -1,0 +1,18 @@
+/* Whether volume_replica_bytes can be relied on. */
+#ifndef REPLICATION_VOLUME_COUNTED_H
+#define REPLICATION_VOLUME_COUNTED_H
+
+#include "replication/volume.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+/* Any thread. False while the replica's rows are counted, and when there is none. */
+bool volume_replica_counted(struct volume *v, struct shard_id shard);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* REPLICATION_VOLUME_COUNTED_H */
