@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "node.h"
+#include "replication/raft/message.h"
 
 namespace cluster
 {
@@ -12,10 +13,12 @@ namespace
 
 constexpr uint64_t TICKS_PER_MIN = 60000;
 constexpr uint64_t JUMP_MS = 60000;
+constexpr uint64_t LOOK_MS = 500; /* over all replicas of a node, where they are many */
+constexpr size_t STANDINGS_MAX = 8;
 
 } // namespace
 
-World::World(uint64_t seed, const Options &o) : options(o), seen(o.shards), table_(o.nodes, o.shards)
+World::World(uint64_t seed, const Options &o) : options(o), seen(o.shards), holders(o.shards), table_(o.nodes, o.shards)
 {
     rng_seeded_init(&rng_, seed);
     links_.resize(o.nodes);
@@ -23,7 +26,7 @@ World::World(uint64_t seed, const Options &o) : options(o), seen(o.shards), tabl
         row.resize(o.nodes);
     }
     for (unsigned i = 0; i < o.nodes; i++) {
-        nodes.push_back(std::make_unique<Node>(this, i + 1, seed * 31 + i, i == 0));
+        nodes.push_back(std::make_unique<Node>(this, i + 1, seed * 31 + i));
         uint64_t ends = static_cast<uint64_t>(20 * o.drift_percent);
         uint64_t rate = o.drift_most ? below(2) * ends : below(ends + 1);
         nodes[i]->drift_permille = static_cast<int>(rate) - 10 * o.drift_percent;
@@ -68,37 +71,53 @@ bool World::per_min(int n)
     return below(TICKS_PER_MIN) < static_cast<uint64_t>(n);
 }
 
+/* The same for what happens more often than once a millisecond. */
+uint64_t World::times_per_min(uint64_t n)
+{
+    return (n + below(TICKS_PER_MIN)) / TICKS_PER_MIN;
+}
+
+Node *World::any_holder(uint32_t shard)
+{
+    return holders[shard][below(holders[shard].size())];
+}
+
 /* --- network --- */
 
+static bool resumes_a_copy(const std::string &message)
+{
+    struct repl_message m;
+    return message[0] == REPL_MESSAGE_COPY_PULL &&
+           repl_message_get(slice_make(message.data(), message.size()), &m) == OK && m.resumes && m.sequence == 1 &&
+           !m.again;
+}
+
 /* Messages arrive in order, but some are lost, as with TCP and a bounded queue. */
-void World::send(Node *from, uint64_t to, const std::string &message)
+void World::send(Node *from, uint64_t to, std::string message)
 {
     ASSERT_GE(to, 1u);
     ASSERT_LE(to, nodes.size());
     Link &l = links_[from->id - 1][to - 1];
     counts.messages++;
     counts.bytes += message.size();
+    counts.resumed += resumes_a_copy(message);
     if (l.blocked_until > now_ || (!quiet_ && chance(options.loss_percent))) {
         return;
     }
-    uint64_t at = now_ + 1 + below(options.delay_ms + 1);
-    if (!l.way.empty() && at < l.way.back().first) {
-        at = l.way.back().first;
-    }
-    l.way.emplace_back(at, message);
+    l.last_at = std::max(l.last_at, now_ + 1 + below(options.delay_ms + 1));
+    messages_[l.last_at].push_back({from->id, to, l.cuts, std::move(message)});
 }
 
 void World::deliver()
 {
-    for (size_t i = 0; i < nodes.size(); i++) {
-        for (size_t j = 0; j < nodes.size(); j++) {
-            Link &l = links_[i][j];
-            while (!l.way.empty() && l.way.front().first <= now_) {
-                if (nodes[j]->alive() && l.blocked_until <= now_) {
-                    nodes[j]->receive(nodes[i]->id, l.way.front().second);
-                }
-                l.way.pop_front();
-            }
+    auto due = messages_.extract(now_);
+    if (due.empty()) {
+        return;
+    }
+    for (const Message &m : due.mapped()) {
+        const Link &l = links_[m.from - 1][m.to - 1];
+        if (nodes[m.to - 1]->alive() && l.cuts == m.cuts && l.blocked_until <= now_) {
+            nodes[m.to - 1]->receive(m.from, m.bytes);
         }
     }
 }
@@ -155,6 +174,9 @@ void World::node_faults(Node *n)
     if (per_min(options.full_per_min)) {
         (chance(50) ? f->put_full_nth : f->commit_full_nth) = 1 + below(5);
     }
+    if (options.squeeze_per_min > 0 && per_min(options.squeeze_per_min)) {
+        n->squeezed_until = now_ + 1000 + below(8000);
+    }
     if (options.stall_per_min > 0 && per_min(options.stall_per_min)) {
         n->busy_until = now_ + 200 + below(options.stall_ms);
     }
@@ -166,17 +188,18 @@ void World::node_faults(Node *n)
 
 void World::network_faults()
 {
-    for (auto &row : links_) {
-        for (Link &l : row) {
-            if (per_min(options.cut_per_min)) {
-                l.way.clear();
-            }
-            if (per_min(options.partition_per_min)) {
-                l.blocked_until = now_ + 100 + below(8000);
-            }
-        }
+    const uint64_t count = nodes.size();
+    const uint64_t partitions = static_cast<uint64_t>(options.partition_per_min);
+    for (uint64_t n = times_per_min(count * count * static_cast<uint64_t>(options.cut_per_min)); n > 0; n--) {
+        auto &row = links_[below(count)];
+        row[below(count)].cuts++;
     }
-    if (per_min(options.partition_per_min)) { /* one node alone, often a leader */
+    for (uint64_t n = times_per_min(count * count * partitions); n > 0; n--) {
+        auto &row = links_[below(count)];
+        Link &l = row[below(count)];
+        l.blocked_until = now_ + 100 + below(8000);
+    }
+    if (times_per_min((count + 7) / 8 * partitions) > 0) { /* one node alone, often a leader */
         Node *leader = leader_of(static_cast<uint32_t>(below(options.shards)));
         size_t i = leader != nullptr && chance(60) ? leader->id - 1 : below(nodes.size());
         isolate(i, now_ + 100 + below(10000));
@@ -231,11 +254,11 @@ Node *World::leader_of(uint32_t shard)
 {
     Node *best = nullptr;
     uint64_t best_term = 0;
-    for (auto &n : nodes) {
-        struct volume_status st;
-        if (n->status(shard, &st) && st.serves && st.term > best_term) {
-            best = n.get();
-            best_term = st.term;
+    for (Node *n : holders[shard]) {
+        uint64_t term;
+        if (n->alive() && volume_leads(n->volume, shard_id{shard}, &term) && term > best_term) {
+            best = n;
+            best_term = term;
         }
     }
     return best;
@@ -303,7 +326,11 @@ void World::step_ms(uint64_t ms)
                 n->power_on();
             } else if (n->alive() && now_ >= n->busy_until && now_ >= n->wake_at) {
                 n->turn();
-                left_replicas(n.get());
+                if (now_ >= n->look_at) {
+                    n->look_at = options.spread ? now_ + LOOK_MS : 0;
+                    n->look_at_leads();
+                    left_replicas(n.get());
+                }
                 if (options.table_per_min > 0 && started_) {
                     follow_table(n.get());
                 }
@@ -351,6 +378,14 @@ bool World::agrees(uint32_t s, std::string *why)
                    std::to_string(other.term) + ", follows " + std::to_string(other.leader.v);
             return false;
         }
+        /* Some have counted their rows, others have kept up with each write. */
+        uint64_t bytes = volume_replica_bytes(n->volume, shard_id{s});
+        if (options.compare && bytes != volume_replica_bytes(leader->volume, shard_id{s})) {
+            *why = "shard " + std::to_string(s) + " has " + std::to_string(bytes) + " bytes on node " +
+                   std::to_string(n->id) + ", " + std::to_string(volume_replica_bytes(leader->volume, shard_id{s})) +
+                   " on its leader";
+            return false;
+        }
     }
     return true;
 }
@@ -372,28 +407,67 @@ bool World::agree(std::string *why)
     return idle();
 }
 
-/* The state of all nodes, to be read when a seed has failed. */
+std::string World::standing(uint32_t s)
+{
+    std::string all;
+    for (Node *n : holders[s]) {
+        struct volume_status st;
+        all += "\n  node " + std::to_string(n->id) + " shard " + std::to_string(s) + ": ";
+        if (!n->status(s, &st)) {
+            all += "does not run";
+            continue;
+        }
+        all += "term " + std::to_string(st.term) + ", follows " + std::to_string(st.leader.v) + ", log " +
+               std::to_string(st.log_first) + ".." + std::to_string(st.log_last) + ", committed " +
+               std::to_string(st.commit) + ", applied " + std::to_string(st.applied) + ", servers";
+        for (size_t i = 0; i < st.n_servers; i++) {
+            all += " " + std::to_string(st.servers[i].node.v) + "svp"[st.servers[i].role];
+        }
+        all += st.changing ? " (changing)" : "";
+    }
+    return all;
+}
+
+/* The state of all replicas, to be read when a seed has failed. Of many shards, some that are not done. */
 std::string World::standing()
 {
     std::string all;
-    for (auto &n : nodes) {
-        for (uint32_t s = 0; s < options.shards; s++) {
-            struct volume_status st;
-            all += "\n  node " + std::to_string(n->id) + " shard " + std::to_string(s) + ": ";
-            if (!n->status(s, &st)) {
-                all += "does not run";
-                continue;
-            }
-            all += "term " + std::to_string(st.term) + ", follows " + std::to_string(st.leader.v) + ", log " +
-                   std::to_string(st.log_first) + ".." + std::to_string(st.log_last) + ", committed " +
-                   std::to_string(st.commit) + ", applied " + std::to_string(st.applied) + ", servers";
-            for (size_t i = 0; i < st.n_servers; i++) {
-                all += " " + std::to_string(st.servers[i].node.v) + "svp"[st.servers[i].role];
-            }
-            all += st.changing ? " (changing)" : "";
+    std::string why;
+    for (uint32_t s = 0, shown = 0; s < options.shards && shown < STANDINGS_MAX; s++) {
+        if (options.shards <= STANDINGS_MAX || !agrees(s, &why) ||
+            (options.table_per_min > 0 && !obeys_table(s, &why))) {
+            all += standing(s);
+            shown++;
         }
     }
     return all;
+}
+
+/* The chunks of the bodies that are not dead. When dead ones go is each node's own matter. */
+std::map<std::string, std::string> World::bodies_of(Node *n, uint32_t s)
+{
+    uint8_t prefix[5];
+    EXPECT_EQ(volume_state_prefix(n->volume, shard_id{s}, prefix), OK);
+    auto rows = [&](char letter) {
+        prefix[4] = static_cast<uint8_t>(letter);
+        return state_of(n->kv, prefix);
+    };
+    std::set<std::string> dead; /* indexes */
+    for (const auto &[key, row] : rows('Q')) {
+        dead.insert(key.substr(0, 8));
+    }
+    for (const auto &[key, row] : rows('P')) {
+        if (dead.count(key.substr(0, 8)) != 0) {
+            dead.emplace(row.rend() - 8, row.rend());
+        }
+    }
+    std::map<std::string, std::string> live;
+    for (auto &[key, row] : rows('B')) {
+        if (dead.count(key.substr(0, 8)) == 0) {
+            live["body " + key] = std::move(row);
+        }
+    }
+    return live;
 }
 
 std::map<std::string, std::string> World::rows_of(Node *n, uint32_t s)
@@ -433,7 +507,7 @@ static std::string text_of(const std::string &key)
     return out;
 }
 
-/* State rows of all members are equal, byte for byte. */
+/* State rows and bodies of all members are equal, byte for byte. */
 void World::compare_states()
 {
     for (uint32_t s = 0; s < options.shards; s++) {
@@ -445,6 +519,7 @@ void World::compare_states()
         for (size_t i = 0; i < st.n_servers; i++) {
             Node *n = nodes[st.servers[i].node.v - 1].get();
             std::map<std::string, std::string> rows = rows_of(n, s);
+            rows.merge(bodies_of(n, s));
             if (i == 0) {
                 first = rows;
                 continue;
@@ -467,6 +542,7 @@ void World::end()
         *kv_mem_faults(n->kv) = none;
         n->dead_until = 0;
         n->busy_until = 0;
+        n->squeezed_until = 0;
     }
     for (auto &row : links_) {
         for (Link &l : row) {
@@ -520,6 +596,48 @@ bool World::add_server(uint32_t s, unsigned id, std::vector<struct raft_server_i
 }
 
 /* The founder adds the other nodes one by one. */
+void World::add_servers_in_turn()
+{
+    for (uint32_t s = 0; s < options.shards; s++) {
+        std::vector<struct raft_server_info> all = {{node_id{1}, RAFT_ROLE_VOTER}};
+        for (unsigned i = 2; i <= options.voters; i++) {
+            ASSERT_TRUE(add_server(s, i, &all));
+        }
+    }
+}
+
+/* Each leader takes its next step towards options.voters, with nodes by chance. True: none is left. */
+bool World::add_servers_at_once()
+{
+    bool done = true;
+    for (uint32_t s = 0; s < options.shards; s++) {
+        Node *n = leader_of(s);
+        struct volume_status st;
+        if (n == nullptr || !n->status(s, &st) || st.changing) {
+            done = false;
+            continue;
+        }
+        struct raft_server_info *last = &st.servers[st.n_servers - 1];
+        const uint64_t id = 1 + below(nodes.size());
+        if (last->role == RAFT_ROLE_VOTER && st.n_servers == options.voters) {
+            continue;
+        }
+        done = false;
+        if (last->role == RAFT_ROLE_STANDBY && st.match[st.n_servers - 1] > 0) {
+            last->role = RAFT_ROLE_VOTER;
+        } else if (last->role == RAFT_ROLE_VOTER &&
+                   std::none_of(st.servers, last + 1, [&](const auto &x) { return x.node.v == id; })) {
+            st.servers[st.n_servers++] = {node_id{id}, RAFT_ROLE_STANDBY};
+        } else {
+            continue;
+        }
+        if (volume_change(n->volume, shard_id{s}, st.servers, st.n_servers) == OK) {
+            n->wake_at = 0;
+        }
+    }
+    return done;
+}
+
 void World::begin()
 {
     quiet_ = true;
@@ -527,11 +645,12 @@ void World::begin()
         n->start();
     }
     ASSERT_TRUE(wait_for_leaders(10000));
-    for (uint32_t s = 0; s < options.shards; s++) {
-        std::vector<struct raft_server_info> all = {{node_id{1}, RAFT_ROLE_VOTER}};
-        for (unsigned i = 2; i <= options.voters; i++) {
-            ASSERT_TRUE(add_server(s, i, &all));
+    if (options.spread) {
+        for (const uint64_t end = now_ + options.converge_ms; !add_servers_at_once(); step_ms(100)) {
+            ASSERT_TRUE(now_ < end && !testing::Test::HasFailure());
         }
+    } else {
+        ASSERT_NO_FATAL_FAILURE(add_servers_in_turn());
     }
     prepare();
     started_ = true;

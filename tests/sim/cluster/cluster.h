@@ -39,6 +39,9 @@ struct Options {
     unsigned nodes = 3;
     unsigned voters = 3; /* to begin with; the others wait to be added */
     uint32_t shards = 2;
+    /* Each shard begins on `voters` nodes of its own, and a node opens a replica when the first message for it comes.
+     * Otherwise node 1 founds all shards, and all nodes have all replicas open. */
+    bool spread = false;
     uint64_t ms = 60000;          /* with faults; then they stop */
     uint64_t converge_ms = 60000; /* the time that the cluster has after that */
     uint64_t log_entries_max = 1000;
@@ -55,6 +58,7 @@ struct Options {
     int partition_per_min = 3; /* a node cannot send to another one, for a while */
     int blackout_per_min = 0;  /* all nodes die at their next commits */
     int full_per_min = 4;      /* a write fails */
+    int squeeze_per_min = 0;   /* a disk says for a while that it has no room: logs and stale replicas give way */
     int stall_per_min = 0;     /* a disk stands still for a while: no turns run, but reads and pings go on */
     /* A leader's clock runs slow while nobody hears it, so that it believes in its lead for long. */
     int lag_per_min = 0;
@@ -85,6 +89,7 @@ struct Options {
 struct Counts {
     uint64_t acks, refused, unknown, elections, crashes, messages, changes, emptied, backups, commits, bytes;
     uint64_t reads, reads_refused, reads_late, reads_stale, reads_leased;
+    uint64_t resumed; /* copies that went on from the rows of another one */
 };
 
 class Node;
@@ -135,6 +140,7 @@ class World
     Counts counts = {};
     std::vector<std::map<uint64_t, Applied>> seen; /* by shard */
     std::vector<std::unique_ptr<Node>> nodes;
+    std::vector<std::vector<Node *>> holders; /* by shard: the nodes that have ever opened a replica */
 
   protected:
     friend class Node;
@@ -182,12 +188,14 @@ class World
     bool chance(int percent);
     bool per_min(int n);
     uint64_t below(uint64_t n);
+    Node *any_holder(uint32_t shard);
     bool quiet() const
     {
         return quiet_;
     }
     Node *leader_of(uint32_t shard);
     std::string standing();
+    std::string standing(uint32_t shard);
     /* For destructors of workloads: answers everything that is under way. */
     void close();
     struct rng *rng()
@@ -197,20 +205,27 @@ class World
 
   private:
     struct Link {
-        std::deque<std::pair<uint64_t, std::string>> way; /* arrives at, bytes */
+        uint64_t last_at = 0; /* when its last message arrives */
+        uint64_t cuts = 0;
         uint64_t blocked_until = 0;
+    };
+    struct Message {
+        uint64_t from, to;
+        uint64_t cuts; /* of its link, when it was sent */
+        std::string bytes;
     };
     struct Frame {
         uint64_t from, to;
         std::string bytes;
     };
-    void send(Node *from, uint64_t to, const std::string &message);
+    void send(Node *from, uint64_t to, std::string message);
     void send_frame(Node *from, uint64_t to, const std::string &frame);
     void deliver();
     void deliver_frames();
     void isolate(size_t i, uint64_t until);
     void faults();
     void node_faults(Node *n);
+    uint64_t times_per_min(uint64_t n);
     void network_faults();
     void change_something();
     void left_replicas(Node *n);
@@ -228,11 +243,14 @@ class World
     void follow_table(Node *n);
     bool obeys_table(uint32_t shard, std::string *why);
     bool add_server(uint32_t shard, unsigned id, std::vector<struct raft_server_info> *all);
+    void add_servers_in_turn();
+    bool add_servers_at_once();
     bool wait_for_leaders(uint64_t ms);
     bool agree(std::string *why);
     bool agrees(uint32_t shard, std::string *why);
     void compare_states();
     std::map<std::string, std::string> rows_of(Node *n, uint32_t shard);
+    std::map<std::string, std::string> bodies_of(Node *n, uint32_t shard);
     std::map<std::string, std::string> state_of(struct kv *kv, const uint8_t prefix[5]);
     Backup backup_{this};
 
@@ -241,6 +259,7 @@ class World
     bool started_ = false; /* the first members are there */
     struct rng rng_;
     std::vector<std::vector<Link>> links_;                               /* [from][to] */
+    std::map<uint64_t, std::vector<Message>> messages_;                  /* by arrival */
     std::multimap<uint64_t, Frame> frames_;                              /* by arrival: pings and their answers */
     std::map<std::pair<uint64_t, uint32_t>, LeftReplica> left_replicas_; /* by node and shard */
     Table table_;

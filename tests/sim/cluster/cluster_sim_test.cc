@@ -1,5 +1,7 @@
 #include <stdlib.h>
 
+#include <iostream>
+
 #include "toy.h"
 
 namespace
@@ -43,6 +45,7 @@ cluster::Options options_of(uint64_t seed)
     o.cut_per_min = static_cast<int>(seed % 4) * 10;
     o.partition_per_min = static_cast<int>(seed % 6);
     o.full_per_min = seed % 4 == 1 ? 10 : 0;
+    o.squeeze_per_min = seed % 5 == 4 ? 4 : 0;
     o.stall_per_min = seed % 5 == 3 ? 4 : 0;
     o.change_per_min = seed % 2 == 0 ? 40 : 0;
     o.table_per_min = seed % 4 == 2 ? 20 : 0;
@@ -105,6 +108,48 @@ TEST(ClusterSim, KeepsItsPromisesUnderRandomLoadAndFaults)
                static_cast<unsigned long long>(all.changes), static_cast<unsigned long long>(all.emptied),
                static_cast<unsigned long long>(all.messages), static_cast<unsigned long long>(all.commits));
     }
+}
+
+TEST(ClusterSim, CopiesThatAreBrokenOffGoOnAndEndEqual)
+{
+    uint64_t resumed = 0;
+    for (uint64_t seed = env("PB_SIM_FROM", 1); seed <= env("PB_SIM_SEEDS", SEEDS) && !HasFailure(); seed++) {
+        SCOPED_TRACE("PB_SIM_FROM=" + std::to_string(seed));
+        cluster::Toy w(seed, cluster::broken_copies(seed));
+        w.run();
+        resumed += w.counts.resumed;
+    }
+    printf("%llu copies were resumed\n", static_cast<unsigned long long>(resumed));
+    EXPECT_GT(resumed, 0u);
+}
+
+/* Three replicas of each shard. PB_SIM_NODES=300 PB_SIM_SHARDS=7000 is the size of ten million mailboxes. */
+TEST(ClusterSim, ManyNodesKeepThePromises)
+{
+    cluster::Options o;
+    o.spread = true;
+    o.nodes = static_cast<unsigned>(env("PB_SIM_NODES", 24));
+    o.shards = static_cast<uint32_t>(env("PB_SIM_SHARDS", 48));
+    o.ms = env("PB_SIM_MS", 20000);
+    o.converge_ms = 300000;
+    o.log_entries_max = 8;
+    o.crash_per_min = o.cut_per_min = o.partition_per_min = o.full_per_min = 1;
+    o.long_dead_percent = 10;
+    o.table_per_min = 30;
+    o.transfer_per_min = static_cast<int>(o.nodes);
+    o.ops_per_s = o.reads_per_s = static_cast<int>(o.shards);
+    o.body_max = 300;
+    o.staged_percent = 2;
+    cluster::Toy w(env("PB_SIM_SEED", 1), o);
+    w.run();
+    const cluster::Counts &c = w.counts;
+    std::cout << o.nodes << " nodes, " << o.shards << " shards, " << w.now() / 1000 << " s: " << c.acks << " writes, "
+              << c.reads << " reads, " << c.crashes << " crashes, " << c.elections << " leaderships, " << c.changes
+              << " changes of the table, " << c.emptied << " replicas left, " << c.messages << " messages\n";
+    EXPECT_GT(c.acks, o.ms * o.shards / 2000);
+    EXPECT_GT(c.crashes, 0u);
+    EXPECT_GT(c.changes, 0u);
+    EXPECT_GT(c.elections, o.shards);
 }
 
 /* Leaders are cut off and replaced, and do not hear of it. */

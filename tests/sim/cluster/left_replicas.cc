@@ -28,7 +28,7 @@ bool has(const struct volume_status &st, uint64_t id)
 /* Asks any node that believes it leads. Its present answer is used up to LOOKED_MS later. */
 void World::ask_members(Node *n, uint32_t shard, LeftReplica *o)
 {
-    Node *other = nodes[below(nodes.size())].get();
+    Node *other = any_holder(shard);
     struct volume_status st;
     if (other == n || !other->status(shard, &st) || !st.serves) {
         return;
@@ -40,7 +40,7 @@ void World::ask_members(Node *n, uint32_t shard, LeftReplica *o)
 
 void World::left_replicas(Node *n)
 {
-    for (uint32_t s = 0; s < options.shards; s++) {
+    for (uint32_t s : n->shards) {
         LeftReplica *o = &left_replicas_[{n->id, s}];
         struct volume_status st;
         if (!n->status(s, &st) || st.silent_ms < 1000 || (st.log_last == 0 && st.applied == 0)) {

@@ -35,6 +35,17 @@ enum err put_pair(struct kv_txn *t, const Key &k, uint64_t a, uint64_t b)
     return kv_put(t, k.s(), slice_make(row, sizeof(row)));
 }
 
+enum err count_entry(struct kv_txn *t, const uint8_t prefix[5], uint64_t id)
+{
+    const Key k = row_key(prefix, 'c', id % 256);
+    struct slice row;
+    enum err e = kv_get(t, k.s(), &row);
+    if (e != OK && e != ERR_NOTFOUND) {
+        return e;
+    }
+    return put_pair(t, k, e == OK ? get_be64(row.p) + 1 : 1, id);
+}
+
 enum err del_if_there(struct kv_txn *t, const Key &k, bool *there)
 {
     enum err e = kv_del(t, k.s());
@@ -120,6 +131,9 @@ enum err Machine::apply(void *ctx, struct kv_txn *t, struct repl_position pos, s
     }
     if (e == OK) {
         e = put_pair(t, row_key(prefix, 'e', pos.index), id, pos.term);
+    }
+    if (e == OK) {
+        e = count_entry(t, prefix, id);
     }
     if (e == OK && body_bytes > 0) {
         e = put_pair(t, row_key(prefix, 'b', pos.index), id, body_bytes);

@@ -1,5 +1,7 @@
 #include "node.h"
 
+#include <algorithm>
+
 #include "proto/base/bytes.h"
 #include "replication/offline/check.h"
 #include "replication/reads/reads_frame.h"
@@ -40,7 +42,7 @@ uint64_t wall_ms(struct clock *c)
 
 } // namespace
 
-Node::Node(World *w, uint64_t n, uint64_t seed, bool founder) : id(n), world_(w), founder_(founder)
+Node::Node(World *w, uint64_t n, uint64_t seed) : id(n), world_(w)
 {
     rng_seeded_init(&rng, seed);
     clock.base.mono_ms = mono_ms;
@@ -63,6 +65,29 @@ void Node::send(void *ctx, struct node_id to, bool, struct slice message)
     n->world_->send(n, to.v, std::string(reinterpret_cast<const char *>(message.p), message.n));
 }
 
+uint64_t Node::disk_free(void *ctx)
+{
+    const Node *n = static_cast<Node *>(ctx);
+    return n->world_->now_ < n->squeezed_until ? 0 : UINT64_MAX;
+}
+
+void Node::open_replica(uint32_t s)
+{
+    const Options &o = world_->options;
+    std::vector<Node *> &holders = world_->holders[s];
+    struct repl_fsm fsm = world_->open(this, s);
+    uint8_t prefix[5];
+    bool founder = id == (o.spread ? 1 + s % o.nodes : 1);
+    enum err e = (founder ? volume_replica_open : volume_replica_join)(volume, shard_id{s}, nid(), &fsm);
+    ASSERT_EQ(e, OK) << "node " << id << " cannot open its replica of shard " << s << " again";
+    ASSERT_EQ(volume_state_prefix(volume, shard_id{s}, prefix), OK);
+    shards.insert(s);
+    if (std::find(holders.begin(), holders.end(), this) == holders.end()) {
+        holders.push_back(this);
+    }
+    world_->opened(this, s, prefix);
+}
+
 void Node::start()
 {
     struct volume_config vc = {};
@@ -79,17 +104,21 @@ void Node::start()
     vc.lease_drift_percent = world_->options.lease_percent;
     vc.send = send;
     vc.send_ctx = this;
+    vc.disk_free = disk_free;
+    vc.disk_ctx = this;
     ASSERT_EQ(volume_open(&vc, &volume), OK);
     starts++;
-    for (uint32_t s = 0; s < world_->options.shards; s++) {
-        struct repl_fsm fsm = world_->open(this, s);
-        struct shard_id shard = {s};
-        uint8_t prefix[5];
-        enum err e = founder_ ? volume_replica_open(volume, shard, nid(), &fsm)
-                              : volume_replica_join(volume, shard, nid(), &fsm);
-        ASSERT_EQ(e, OK) << "node " << id << " cannot open its replica of shard " << s << " again";
-        ASSERT_EQ(volume_state_prefix(volume, shard, prefix), OK);
-        world_->opened(this, s, prefix);
+    shards.clear();
+    const bool spread = world_->options.spread;
+    for (uint64_t s = spread ? id - 1 : 0; s < world_->options.shards; s += spread ? world_->options.nodes : 1) {
+        open_replica(static_cast<uint32_t>(s));
+    }
+    size_t n_found;
+    const struct volume_found *found = volume_found(volume, &n_found);
+    for (size_t i = 0; i < n_found; i++) {
+        if (shards.count(found[i].shard.v) == 0) {
+            open_replica(found[i].shard.v);
+        }
     }
     const struct repl_reads_config rc = {volume, nid(), rng_u64(&rng), this, send_frame};
     ASSERT_EQ(repl_reads_new(&rc, &reads_), OK);
@@ -178,6 +207,10 @@ void Node::release(struct repl_received *r)
 
 void Node::receive(uint64_t from, const std::string &message)
 {
+    const uint32_t shard = get_le32(reinterpret_cast<const uint8_t *>(message.data()) + 4);
+    if (volume_term(volume, shard_id{shard}) == 0 && shards.count(shard) == 0 && !kv_mem_crashed(kv)) {
+        open_replica(shard);
+    }
     Mail *m = new Mail();
     uint8_t n[4];
     put_le32(n, static_cast<uint32_t>(message.size()));
@@ -215,7 +248,11 @@ void Node::turn()
         world_->counts.commits++;
     }
     world_->turned(this);
-    for (uint32_t s = 0; s < world_->options.shards; s++) {
+}
+
+void Node::look_at_leads()
+{
+    for (uint32_t s : shards) {
         uint64_t term;
         bool leads = volume_leads(volume, shard_id{s}, &term);
         world_->counts.elections += leads && !led_[s];

@@ -26,7 +26,7 @@ struct NodeClock {
 class Node
 {
   public:
-    Node(World *w, uint64_t id, uint64_t seed, bool founder);
+    Node(World *w, uint64_t id, uint64_t seed);
     ~Node();
     Node(const Node &) = delete;
     Node &operator=(const Node &) = delete;
@@ -35,6 +35,7 @@ class Node
     void stop(); /* the process ends, and requests to it are lost */
     void power_on();
     void turn();
+    void look_at_leads();
     void submit(const Proposal &p);
     void receive(uint64_t from, const std::string &message);
     void receive_frame(uint64_t from, const std::string &frame);
@@ -57,10 +58,13 @@ class Node
     const uint64_t id;
     struct kv *kv = nullptr;
     struct volume *volume = nullptr;
+    std::set<uint32_t> shards; /* whose replicas are open */
     NodeClock clock;
     struct rng rng;
     uint64_t busy_until = 0; /* a commit takes time */
     uint64_t wake_at = 0;
+    uint64_t look_at = 0;
+    uint64_t squeezed_until = 0;
     uint64_t dead_until = 0;
     bool stays_away = false; /* for longer, when it dies */
     uint64_t reads_at = 0;   /* when repl_reads_tick wants to be called */
@@ -77,12 +81,13 @@ class Node
     static void release(struct repl_received *r);
     static void send_frame(void *ctx, struct node_id to, struct slice frame);
     static void read_done(struct repl_read *r, enum err status);
+    static uint64_t disk_free(void *ctx);
+    void open_replica(uint32_t shard);
     void trace(uint32_t shard);
     World *world_;
     struct repl_reads *reads_ = nullptr;
     std::string last_ping_;
     std::map<uint32_t, std::string> traced_;
-    bool founder_;
     std::list<Flight *> flights_;
     std::vector<Flight *> queued_;
     std::vector<Mail *> mail_;

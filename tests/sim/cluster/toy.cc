@@ -12,9 +12,6 @@ constexpr int TRIES_MAX = 40;
 Toy::Toy(uint64_t seed, const Options &o)
     : World(seed, o), machines_(o.nodes), acked_(o.shards), floors_(o.shards), uploads_(o.shards)
 {
-    for (auto &m : machines_) {
-        m.resize(o.shards);
-    }
 }
 
 Toy::~Toy()
@@ -35,6 +32,11 @@ struct repl_fsm Toy::open(Node *n, uint32_t shard)
 void Toy::opened(Node *n, uint32_t shard, const uint8_t *prefix)
 {
     memcpy(machines_[n->id - 1][shard].prefix, prefix, 5);
+}
+
+void Toy::stopped(Node *n)
+{
+    machines_[n->id - 1].clear();
 }
 
 void Toy::propose()
@@ -78,14 +80,8 @@ void Toy::clients()
     }
     propose();
     readers();
-    for (size_t i = 0; i < retries_.size();) {
-        if (retries_[i].first <= now()) {
-            OpRef op = retries_[i].second;
-            retries_.erase(retries_.begin() + static_cast<long>(i));
-            attempt(op);
-        } else {
-            i++;
-        }
+    while (!retries_.empty() && retries_.begin()->first <= now()) {
+        attempt(retries_.extract(retries_.begin()).mapped());
     }
 }
 
@@ -95,9 +91,10 @@ void Toy::readers()
     read_credit_ += static_cast<uint64_t>(options.reads_per_s);
     for (; read_credit_ >= 1000; read_credit_ -= 1000) {
         uint32_t shard = static_cast<uint32_t>(below(options.shards));
-        size_t from = below(nodes.size());
-        for (size_t i = 0; i < nodes.size(); i++) {
-            Node *n = nodes[(from + i) % nodes.size()].get();
+        const std::vector<Node *> &some = holders[shard];
+        size_t from = below(some.size());
+        for (size_t i = 0; i < some.size(); i++) {
+            Node *n = some[(from + i) % some.size()];
             uint64_t term;
             if (n->alive() && volume_leads(n->volume, shard_id{shard}, &term)) {
                 uint64_t floor = floors_[shard];
@@ -133,7 +130,7 @@ void Toy::attempt(const OpRef &op)
 {
     Node *n = chance(90) ? leader_of(op->p.shard) : nullptr;
     if (n == nullptr) {
-        n = nodes[below(nodes.size())].get();
+        n = any_holder(op->p.shard);
     }
     op->tries++;
     if (n->alive()) {
@@ -168,7 +165,7 @@ void Toy::answered(const OpRef &op, enum err status, const std::string &result)
     bool final = status == OK || status == ERR_INVAL || status == ERR_STALE || status == ERR_NOTFOUND;
     if (!final && !quiet() && op->tries < TRIES_MAX) {
         counts.unknown++;
-        retries_.emplace_back(now() + 50 + below(1000), op);
+        retries_.emplace(now() + 50 + below(1000), op);
         return;
     }
     if (upload != upload_of_.end()) {
@@ -191,7 +188,7 @@ void Toy::answered(const OpRef &op, enum err status, const std::string &result)
 
 void Toy::check_rows(Node *n, struct kv_txn *t, bool)
 {
-    for (Machine &m : machines_[n->id - 1]) {
+    for (auto &[shard, m] : machines_[n->id - 1]) {
         m.check_entries(t);
         m.check_bodies(t);
     }
@@ -210,6 +207,28 @@ void Toy::check_end()
             EXPECT_EQ(found->second, index);
         }
     }
+}
+
+Options broken_copies(uint64_t seed)
+{
+    Options o;
+    o.ms = 60000;
+    o.converge_ms = 180000;
+    o.shards = 1;
+    o.nodes = o.voters = seed % 2 == 0 ? 3 : 5;
+    o.log_entries_max = 30;
+    o.crash_per_min = 4;
+    o.dead_ms = 3000;
+    o.partition_per_min = 1;
+    o.transfer_per_min = 6;
+    o.squeeze_per_min = seed % 3 == 0 ? 3 : 0;
+    o.delay_ms = 120;
+    o.ops_per_s = 20;
+    o.reads_per_s = 5;
+    o.body_max = seed % 4 == 1 ? 6000 : 100;
+    o.staged_percent = seed % 4 == 1 ? 20 : 0;
+    o.copy_bytes_per_s = seed % 4 == 1 ? 200000 : 12000;
+    return o;
 }
 
 } // namespace cluster

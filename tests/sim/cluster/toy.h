@@ -13,6 +13,7 @@ namespace cluster
 class Toy;
 
 /* State of the machine, under the shard's prefix:
+ *   'c' id % 256    how many entries had such an id, and the last one: rows that are overwritten
  *   'd' id(8)       index(8) of the entry that did it: a retry finds it
  *   'e' index(8)    id(8) term(8)
  *   'b' index(8)    id(8) bytes(8) of a body that lives
@@ -64,6 +65,7 @@ class Toy : public World
   protected:
     struct repl_fsm open(Node *n, uint32_t shard) override;
     void opened(Node *n, uint32_t shard, const uint8_t *prefix) override;
+    void stopped(Node *n) override;
     void clients() override;
     void check_rows(Node *n, struct kv_txn *t, bool at_end) override;
     void check_end() override;
@@ -82,16 +84,19 @@ class Toy : public World
     void answered(const OpRef &op, enum err status, const std::string &result);
     void upload_answered(const OpRef &op, Upload *u, enum err status, const std::string &result);
 
-    std::vector<std::vector<Machine>> machines_;      /* [node][shard] */
-    std::vector<std::map<uint64_t, uint64_t>> acked_; /* by shard: id -> index */
-    std::vector<uint64_t> floors_;                    /* by shard: highest index that was acknowledged or read */
-    std::vector<std::pair<uint64_t, OpRef>> retries_;
+    std::vector<std::map<uint32_t, Machine>> machines_; /* [node][shard] */
+    std::vector<std::map<uint64_t, uint64_t>> acked_;   /* by shard: id -> index */
+    std::vector<uint64_t> floors_;                      /* by shard: highest index that was acknowledged or read */
+    std::multimap<uint64_t, OpRef> retries_;            /* by time */
     std::vector<Upload> uploads_;
     std::map<uint64_t, size_t> upload_of_; /* op id -> shard */
     uint64_t next_id_ = 1;
     uint64_t load_credit_ = 0;
     uint64_t read_credit_ = 0;
 };
+
+/* Copies that take seconds and are broken off all the time, by crashes on both sides and by new leaders. */
+Options broken_copies(uint64_t seed);
 
 } // namespace cluster
 

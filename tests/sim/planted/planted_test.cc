@@ -7,6 +7,7 @@
 
 #include <functional>
 
+#include "../cluster/toy.h"
 #include "../directory/names.h"
 #include "../outcome/scripted.h"
 #include "../queue/swarm.h"
@@ -57,6 +58,11 @@ struct NameFaults {
 void simulate(uint64_t seed, const NameFaults &)
 {
     names::Names(seed, names::faults(seed)).run();
+}
+
+void simulate(uint64_t seed, cluster::Options (*options)(uint64_t))
+{
+    cluster::Toy(seed, options(seed)).run();
 }
 
 /* Runs a seed and returns its output. *found: the seed failed. */
@@ -171,6 +177,11 @@ TEST(Planted, DedupeRecordsThatACopyLeavesOutAreFound)
         o->crash_per_min = 10;
         o->log_entries_max = 20;
     });
+}
+
+TEST(Planted, AResumedCopyThatMissesAWriteIsFound)
+{
+    must_be_the_cause(PLANT_RESUME_BLIND, &cluster::broken_copies);
 }
 
 TEST(Planted, AUidCounterThatIsNotRolledBackIsFound)
