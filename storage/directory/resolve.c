@@ -208,6 +208,7 @@ static enum err look_up(struct resolver *r, const struct work *w, const struct d
     struct slice own = slice_sub(local, plus + 1, local.n);
     struct slice detail = own.n > 0 ? own : w->detail;
     enum err e = try_local(r, w, ours, local, w->detail);
+    r->out->missed = r->out->missed || e == ERR_NOTFOUND;
     if (e == ERR_NOTFOUND && plus < local.n) {
         e = try_local(r, w, ours, slice_sub(local, 0, plus), detail);
     }
@@ -285,7 +286,7 @@ static enum err resolve_all(struct resolver *r)
         if (e != OK && e != ERR_NOTFOUND) {
             return e;
         }
-        r->out->missed = r->out->missed || domain.n == 0 || e == ERR_NOTFOUND;
+        r->out->missed = r->out->missed || domain.n == 0;
         if (i == 0) {
             r->out->domain = domain;
         } else if (domain.n == 0 || e == ERR_NOTFOUND) {

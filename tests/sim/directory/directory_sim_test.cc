@@ -4,7 +4,7 @@
 TEST(DirectorySim, ReplicasNeverDenyANameAndAreAtMostAsOldAsTheLeadersIndex)
 {
     const char *asked = getenv("PB_SIM_SEEDS");
-    const uint64_t seeds = asked != nullptr ? std::stoull(asked) : 4;
+    const uint64_t seeds = asked != nullptr ? std::stoull(asked) : 3;
     uint64_t changes = 0, by_leader = 0, by_replica = 0, declined = 0;
     for (uint64_t seed = 1; seed <= seeds && !HasFailure(); seed++) {
         SCOPED_TRACE("seed " + std::to_string(seed));

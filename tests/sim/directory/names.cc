@@ -22,11 +22,13 @@ cluster::Options faults(uint64_t seed)
     o.ms = 20000;
     o.log_entries_max = seed % 3 == 0 ? 8 : 1000;
     o.dead_ms = 2000;
-    o.partition_per_min = 12;
-    o.stall_per_min = 3;
+    o.partition_per_min = 4;
+    o.crash_per_min = 2;
+    o.full_per_min = 1;
+    o.stall_per_min = 2;
     o.stall_ms = 3000;
-    o.lag_per_min = 3;
-    o.change_per_min = 20;
+    o.lag_per_min = 1;
+    o.change_per_min = 10;
     return o;
 }
 

@@ -367,6 +367,7 @@ class Shard
         rc.shard = shard;
         rc.term = term;
         rc.now_ms = mono_ms;
+        rc.unconfirmed = unconfirmed;
         rc.wall_ms = now_ms;
         rc.deadline_ms = mono_ms + 1000;
         rc.pop3 = pop3;
@@ -840,6 +841,7 @@ class Shard
     std::function<void(uint64_t, const struct entry_head &, const std::string &, const std::string &)> on_entry;
     uint64_t now_ms = UINT64_C(1700000000000);
     uint64_t mono_ms = 1000;
+    bool unconfirmed = false;
     uint64_t fail_alloc_nth = 0; /* of the next reads */
 };
 

@@ -103,6 +103,37 @@ class Directory : public ::testing::Test
     Shard s{0};
 };
 
+TEST_F(Directory, an_unconfirmed_replica_gives_no_answer_that_rests_on_a_missing_name)
+{
+    s.level = LEVEL_NOW;
+    for (const char *name : {"all.test", "relayed.test", "other.test"}) {
+        ASSERT_EQ(OK, domain(name));
+    }
+    for (const char *name : {"ann", "ann+own", "bob", "cat", "postmaster"}) {
+        ASSERT_EQ(OK, add(std::string(name) + "@example.test").status);
+    }
+    ASSERT_EQ(OK, alias("team@example.test", {"ann@example.test", "bob@example.test"}));
+    ASSERT_EQ(OK, alias("half@example.test", {"ann@example.test", "gone@example.test"}));
+    ASSERT_EQ(OK, alias("out@example.test", {"far@outside.test"}));
+    ASSERT_EQ(OK, alias("bob@example.test", {"ann@example.test"}));
+    ASSERT_EQ(OK, alias("cat@example.test", {"far@outside.test"}));
+    ASSERT_EQ(OK, alias("@all.test", {"ann@example.test"}));
+    ASSERT_EQ(OK, alias("@other.test", {"@example.test"}));
+    ASSERT_EQ(OK, relay("relayed.test", false));
+    s.unconfirmed = true;
+    Pb__ReadResolve q = PB__READ_RESOLVE__INIT;
+    for (const char *address : {"Ann@example.test", "ann+own@example.test", "team@example.test", "bob@example.test"}) {
+        q.address = const_cast<char *>(address);
+        EXPECT_EQ(OK, s.read(METHOD_RESOLVE, &q.base).status) << address;
+    }
+    for (const char *address :
+         {"nobody@example.test", "ann@outside.test", "ann+x@example.test", "x@all.test", "x@relayed.test",
+          "ann@other.test", "half@example.test", "out@example.test", "cat@example.test", "postmaster"}) {
+        q.address = const_cast<char *>(address);
+        EXPECT_EQ(ERR_STALE, s.read(METHOD_RESOLVE, &q.base).status) << address;
+    }
+}
+
 TEST_F(Directory, names_are_known_without_regard_to_case)
 {
     ASSERT_EQ(OK, add("Alice@example.test").status);
