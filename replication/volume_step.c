@@ -295,6 +295,9 @@ void volume_step_timeout(struct volume *v, struct group *g, uint64_t now_ms)
     }
     bound_inflight(g);
     step_end(&s, step_timeout(&s));
+    if (g->state == GROUP_RUNNING && !group_is_alone(g) && g->waiting.first != NULL) {
+        volume_step_submit(v, g, now_ms); /* a transfer that held them back may have failed */
+    }
 }
 
 /* How many of the waiting proposals raft may get now. */

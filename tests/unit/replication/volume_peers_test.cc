@@ -198,6 +198,20 @@ TEST_F(Peers, LeadershipIsHandedOver)
     EXPECT_EQ(volume_transfer(nodes[2]->volume, SHARD, {9}), ERR_NOTFOUND);
 }
 
+TEST_F(Peers, AWriteThatWaitedForATransferGoesOnWhenTheTransferFails)
+{
+    start();
+    isolate(2);
+    ASSERT_EQ(volume_transfer(nodes[1]->volume, SHARD, {2}), OK);
+    Write w(SHARD.v, "waits");
+    propose(1, &w);
+    run(100);
+    EXPECT_EQ(w.answers, 0);
+    run(3000);
+    EXPECT_EQ(w.answers, 1);
+    EXPECT_EQ(w.status, OK);
+}
+
 TEST_F(Peers, AVoterThatHasHeardOfNoConfigurationVotes)
 {
     open(1);
