@@ -86,12 +86,13 @@ struct node_route {
     struct shard_id shard;
     uint16_t tried[NODES_TRIED_MAX]; /* slots that have failed in this round */
     unsigned n_tried;
-    bool strayed;  /* this round has taken a node that is not known to hold the shard */
-    unsigned hint; /* slot + 1 to try first; 0: none */
-    unsigned hops; /* hints followed since the last pause */
-    uint64_t term; /* of the shard, when the node was taken */
-    unsigned slot; /* the node taken, until nodes_give */
-    bool doubtful; /* its circuit was open already */
+    bool strayed;    /* this round has taken a node that is not known to hold the shard */
+    unsigned hint;   /* slot + 1 to try first; 0: none */
+    unsigned hops;   /* hints followed since the last pause */
+    uint64_t term;   /* of the shard, when the node was taken */
+    uint32_t leader; /* its leader's slot at that time */
+    unsigned slot;   /* the node taken, until nodes_give */
+    bool doubtful;   /* its circuit was open already */
     struct rpc_client *client;
 };
 

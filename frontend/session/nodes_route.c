@@ -176,6 +176,7 @@ enum err nodes_take(struct nodes *m, struct node_route *r)
         round_begin(r); /* those nodes were asked under another leader, or long ago */
         r->term = term;
     }
+    r->leader = leader;
     if (r->shard.v >= nodes_shards(m)) {
         nodes_poke(m);
     }
@@ -311,7 +312,9 @@ bool nodes_lost(const struct nodes *m, const struct node_route *r)
     }
     uint64_t term = nodes_term(m, r->shard); /* read before the slot, so that the slot is at least as new */
     uint32_t leader = nodes_leader_slot(m, r->shard);
-    return term > r->term && leader != SLOT_NONE && leader != r->slot;
+    /* A node with an open circuit may have been taken when the new term was known, and its leader was not. */
+    bool news = term > r->term || (r->doubtful && leader != r->leader);
+    return news && leader != SLOT_NONE && leader != r->slot;
 }
 
 uint8_t nodes_level(const struct nodes *m)

@@ -299,7 +299,7 @@ static bool list_change(struct session_table *t, const struct session_report *r,
                         const Pb__SessionChanges *changes, const struct session_check *check)
 {
     struct session_list *l = list_find(t, r);
-    if (number <= (l == NULL ? 0 : l->report)) {
+    if (number == 0 || (l != NULL && number <= l->report)) {
         return false;
     }
     if (changes->anew) {

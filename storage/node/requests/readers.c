@@ -134,8 +134,13 @@ static void replica_answer(struct reader_thread *rd, struct rpc_request *r)
         e = method_run(rd, r, &rc);
         kv_abort(rc.txn);
     }
-    metric_inc(e == OK ? &metric_replica_answered : &metric_replica_declined);
-    rpc_request_reply(r, e, 0, e == OK ? buf_slice(&rd->meta) : slice_str(""), slice_str(""));
+    if (e != OK) {
+        metric_inc(&metric_replica_declined);
+        rpc_request_reply(r, e, 0, slice_str(""), slice_str(""));
+        return;
+    }
+    metric_inc(&metric_replica_answered);
+    rpc_request_reply(r, OK, 0, buf_slice(&rd->meta), slice_str(""));
 }
 
 /* Deliveries read the directory, and frontends ask about clients all the time. */

@@ -306,6 +306,22 @@ TEST_F(ClusterTest, ALeaderThatIsTooBusyForTheMapStillServes)
     EXPECT_EQ(2u, call(2));
 }
 
+TEST_F(ClusterTest, ACallToAHungNodeIsTakenBackWhenTheWinnerOfAKnownTermIsNamed)
+{
+    everybody({2, 2, 2, 2}, 5);
+    start(nodes[1]->url);
+    ASSERT_TRUE(eventually([&] { return call(1) == 2; }));
+    long circuits = metric("pillarbox_circuit_opens_total");
+    int before = nodes[2]->calls(METHOD_ACCOUNT);
+    nodes[2]->pause();
+    everybody({0, 0, 0, 0}, 6);
+    ASSERT_TRUE(eventually([&] { return metric("pillarbox_circuit_opens_total") > circuits; }));
+    PENDING(p, 1, 10000);
+    ASSERT_TRUE(eventually([&] { return nodes[2]->calls(METHOD_ACCOUNT) > before; }));
+    everybody({3, 3, 3, 3}, 6);
+    EXPECT_EQ(3u, p.finish());
+}
+
 TEST_F(ClusterTest, WithoutALeaderACallEndsAtItsDeadlineAndTheNextOneWorks)
 {
     everybody({0, 0, 0, 0}, 5);
