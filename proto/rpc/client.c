@@ -272,10 +272,17 @@ static void link_down(void *user)
 
 static const struct rpc_redial_ops link_ops = {.on_up = NULL, .on_frame = link_frame, .on_down = link_down};
 
+static void dial_down(void *user, bool was_up)
+{
+    calls_end(user, UINT64_MAX, was_up ? ERR_CLOSED : ERR_UNAVAILABLE);
+}
+
+static const struct rpc_dial_ops dial_ops = {.on_frame = link_frame, .on_down = dial_down};
+
 static enum err link_send(struct rpc_client *c, uint64_t tag, nng_msg *m)
 {
     struct u128 id;
-    enum err e = rpc_redial_send(c->redial, tag, m);
+    enum err e = c->dial != NULL ? rpc_dial_send(c->dial, tag, m) : rpc_redial_send(c->redial, tag, m);
     if (e == OK) {
         return OK;
     }
@@ -338,7 +345,9 @@ enum err rpc_client_send(struct rpc_client *c, struct rpc_call *call)
         return ERR_LIMIT;
     }
     if (c->port == NULL) {
-        if (!rpc_redial_is_up(c->redial)) {
+        if (c->dial != NULL) {
+            rpc_dial_use(c->dial, call->timeout_ms);
+        } else if (!rpc_redial_is_up(c->redial)) {
             return ERR_UNAVAILABLE;
         }
         return call_send(c, call);
@@ -360,15 +369,40 @@ bool rpc_client_connected(const struct rpc_client *c)
     if (c->port != NULL) {
         return inproc_port_bound(c->port);
     }
-    return rpc_redial_is_up(c->redial);
+    return c->dial != NULL ? rpc_dial_state(c->dial, NULL) == RPC_DIAL_UP : rpc_redial_is_up(c->redial);
 }
 
 uint64_t rpc_client_connection(const struct rpc_client *c)
 {
+    uint64_t since_ms;
     if (c->port != NULL) {
         return inproc_port_bound(c->port);
     }
+    if (c->dial != NULL) {
+        return rpc_dial_state(c->dial, &since_ms) == RPC_DIAL_UP ? since_ms : 0;
+    }
     return rpc_redial_connection(c->redial);
+}
+
+void rpc_client_use(struct rpc_client *c)
+{
+    if (c->dial != NULL) {
+        rpc_dial_use(c->dial, 0);
+    }
+}
+
+static enum err dial_connect(struct rpc_client *c, const struct rpc_client_config *cfg, struct buf *why)
+{
+    const int error = rpc_socket_check(cfg->url);
+    if (error != 0) {
+        return rpc_socket_error(error, "dial", cfg->url, why);
+    }
+    TRY(rpc_dial_open(cfg->dialer, &dial_ops, c, &c->dial));
+    enum err e = rpc_dial_turn(c->dial, cfg->url);
+    if (e != OK) {
+        rpc_dial_close(c->dial);
+    }
+    return e;
 }
 
 static enum err client_connect(struct rpc_client *c, const struct rpc_client_config *cfg, struct buf *why)
@@ -377,11 +411,13 @@ static enum err client_connect(struct rpc_client *c, const struct rpc_client_con
         return inproc_port_get(cfg->url, &c->port);
     }
     TRY(slots_grow(c));
+    if (cfg->dialer != NULL) {
+        return dial_connect(c, cfg, why);
+    }
     struct rpc_redial_config rc = {.kind = cfg->between_nodes ? RPC_REDIAL_STREAM : RPC_REDIAL_NNG_CALLS,
                                    .url = cfg->url,
                                    .ops = &link_ops,
                                    .user = c,
-                                   .from = cfg->from,
                                    .tls = cfg->tls};
     return rpc_redial_open(&rc, &c->redial, why);
 }
@@ -448,7 +484,8 @@ void rpc_client_close(struct rpc_client *c)
         client_inproc_close(c);
         return;
     }
-    rpc_redial_close(c->redial); /* replies find their calls until it returns */
+    rpc_redial_close(c->redial); /* replies find their calls until these return */
+    rpc_dial_close(c->dial);
     outstanding_fail(c);
     client_free(c);
 }

@@ -16,15 +16,17 @@ extern "C" {
 #endif
 
 struct rpc_client;
-struct rpc_tls; /* tls.h */
+struct rpc_dialer; /* dialer.h */
+struct rpc_tls;    /* tls.h */
 
 struct rpc_client_config {
     const char *url;           /* "inproc://pillarbox", "tcp://host:port", "ipc:///path" */
     uint32_t inflight_max;     /* calls; more fail with ERR_OVERLOAD. Default 4096 */
     const struct rpc_tls *tls; /* for tcp://, outlives the client; NULL: plain */
-    /* between_nodes: tcp connections leave from the host of this url, which must stay valid. NULL: any address */
-    const char *from;
-    bool between_nodes; /* a storage node is the caller: it uses its own streams, and runs no thread of libnng */
+    bool between_nodes;        /* a storage node is the caller: it uses its own streams, and runs no thread of libnng */
+    /* Such a client may use a dialer's thread and TLS, so that its connection needs no thread of its own. It connects
+     * when it is used, and its calls wait for that. */
+    struct rpc_dialer *dialer;
 };
 
 MUST_CHECK enum err rpc_client_open(const struct rpc_client_config *cfg, struct rpc_client **out, struct buf *why);
@@ -35,6 +37,8 @@ void rpc_client_close(struct rpc_client *c);
 bool rpc_client_connected(const struct rpc_client *c);
 /* Names the connection that is up, since the next one may lead to another process. 0: none is. */
 uint64_t rpc_client_connection(const struct rpc_client *c);
+/* Of a client with a dialer: connects, or stays connected, as if it made a call. */
+void rpc_client_use(struct rpc_client *c);
 
 /* The received reply; owns the nng message. */
 struct rpc_reply {
@@ -54,8 +58,8 @@ struct rpc_call {
     void (*done)(struct rpc_call *c); /* exactly once after rpc_client_send returned OK */
     void *user;
     /* set before done */
-    enum err status; /* transport: OK, ERR_TIMEOUT, ERR_CLOSED (link cut: fate unknown), ERR_CORRUPT; then
-                        reply.head.status is the method's */
+    enum err status; /* transport: OK, ERR_TIMEOUT, ERR_CLOSED (link cut: fate unknown), ERR_CORRUPT, ERR_UNAVAILABLE (a
+                        dialer could not connect); then reply.head.status is the method's */
     struct rpc_reply reply;
 };
 

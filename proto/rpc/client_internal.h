@@ -1,11 +1,12 @@
 /* The client's parts: calls (client.c), the thread for their deadlines (client_timer.c), calls within the process
- * (client_inproc.c); tcp and ipc go through redial.h. */
+ * (client_inproc.c); tcp and ipc go through redial.h or dialer.h. */
 #ifndef PROTO_RPC_CLIENT_INTERNAL_H
 #define PROTO_RPC_CLIENT_INTERNAL_H
 
 #include <pthread.h>
 
 #include "proto/rpc/client.h"
+#include "proto/rpc/dialer.h"
 #include "proto/rpc/inproc.h"
 #include "proto/rpc/redial.h"
 
@@ -26,8 +27,10 @@ struct client_slot {
 };
 
 struct rpc_client {
-    struct rpc_redial *redial; /* tcp and ipc; else NULL */
-    struct inproc_port *port;  /* inproc; else NULL */
+    /* One of these three: */
+    struct rpc_redial *redial;
+    struct rpc_dial *dial;
+    struct inproc_port *port;
     uint32_t slots_max;
     pthread_mutex_t mutex; /* all below, and the slots' calls */
     pthread_cond_t wake;

@@ -10,10 +10,12 @@
 #define EPOCH_SHIFT 16
 #define SILENCE_MS_DEFAULT 5000
 
-/* --- what we dial: on the redial's thread --- */
+/* --- what we dial: on the dialer's thread --- */
 
-static nng_msg *hello_make(struct links_out *o)
+static nng_msg *hello_make(void *user)
 {
+    struct links_out *o = user;
+    o->to.v = __atomic_load_n(&o->node->id, __ATOMIC_ACQUIRE);
     struct rpc_links *l = o->node->links;
     uint8_t bytes[RPC_HELLO_BYTES_MAX];
     struct rpc_hello h = {.lane = (uint8_t)o->lane,
@@ -31,44 +33,23 @@ static nng_msg *hello_make(struct links_out *o)
     return m;
 }
 
-static void peer_tell(const struct links_out *o, struct node_id peer, bool up)
+static void peer_tell(const struct links_out *o, bool up)
 {
     const struct rpc_links_config *c = &o->node->links->cfg;
     if (o->lane == RPC_LANE_CONTROL && c->on_peer != NULL) {
-        c->on_peer(c->user, peer, up);
+        c->on_peer(c->user, o->to, up);
     }
 }
 
-/* Without memory for the hello nothing is sent. The peer then ends the connection, and the next one tries again. */
 static void out_up(void *user)
 {
-    struct links_out *o = user;
-    (void)pthread_mutex_lock(&o->mutex);
-    o->to.v = __atomic_load_n(&o->node->id, __ATOMIC_ACQUIRE);
-    struct node_id to = o->to;
-    nng_msg *m = hello_make(o);
-    bool ready = m != NULL && rpc_redial_send(o->redial, 0, m) == OK;
-    if (m != NULL && !ready) {
-        nng_msg_free(m);
-    }
-    o->ready = ready;
-    o->ready_ms = clock_mono_ms(clock_system());
-    (void)pthread_mutex_unlock(&o->mutex);
-    if (ready) {
-        peer_tell(o, to, true);
-    }
+    peer_tell(user, true);
 }
 
-static void out_down(void *user)
+static void out_down(void *user, bool was_up)
 {
-    struct links_out *o = user;
-    (void)pthread_mutex_lock(&o->mutex);
-    bool was_ready = o->ready;
-    struct node_id to = o->to;
-    o->ready = false;
-    (void)pthread_mutex_unlock(&o->mutex);
-    if (was_ready) {
-        peer_tell(o, to, false);
+    if (was_up) {
+        peer_tell(user, false);
     }
 }
 
@@ -79,30 +60,13 @@ static void out_frame(void *user, uint64_t tag, nng_msg *m)
     nng_msg_free(m); /* the accepting side sends no frames */
 }
 
-static const struct rpc_redial_ops out_ops = {.on_up = out_up, .on_frame = out_frame, .on_down = out_down};
-
-static enum err out_open(struct links_out *o)
-{
-    const struct rpc_links_config *c = &o->node->links->cfg;
-    struct rpc_redial_config rc = {.ops = &out_ops,
-                                   .user = o,
-                                   .from = c->listen_url,
-                                   .tls = c->tls,
-                                   .queued_bytes_max = LINKS_WINDOW_BYTES,
-                                   .silence_ms = c->silence_ms};
-    if (o->redial != NULL) {
-        return OK;
-    }
-    return rpc_redial_open(&rc, &o->redial, NULL);
-}
+static const struct rpc_dial_ops out_ops = {
+    .first = hello_make, .on_up = out_up, .on_frame = out_frame, .on_down = out_down};
 
 static enum err lanes_turn(struct links_node *n, const char *address)
 {
     for (int i = 0; i < RPC_LANES; i++) {
-        TRY(out_open(&n->out[i]));
-    }
-    for (int i = 0; i < RPC_LANES; i++) {
-        TRY(rpc_redial_turn(n->out[i].redial, address));
+        TRY(rpc_dial_turn(n->out[i].dial, address));
     }
     return OK;
 }
@@ -133,21 +97,20 @@ bool links_address_ok(const char *url)
 
 struct links_node *links_find(struct rpc_links *l, struct node_id id)
 {
-    uint32_t n = __atomic_load_n(&l->n_nodes, __ATOMIC_ACQUIRE);
+    uint16_t *hint = &l->place_hints[id.v % LINKS_PLACE_HINTS];
+    const uint32_t first = __atomic_load_n(hint, __ATOMIC_ACQUIRE);
+    const uint32_t n = __atomic_load_n(&l->n_nodes, __ATOMIC_ACQUIRE);
     for (uint32_t i = 0; i < n; i++) {
-        if (__atomic_load_n(&l->nodes[i]->id, __ATOMIC_ACQUIRE) == id.v) {
-            return l->nodes[i];
+        const uint32_t at = (first + i) % n;
+        if (__atomic_load_n(&l->nodes[at]->id, __ATOMIC_ACQUIRE) != id.v) {
+            continue;
         }
+        if (at != first) {
+            __atomic_store_n(hint, (uint16_t)at, __ATOMIC_RELEASE);
+        }
+        return l->nodes[at];
     }
     return NULL;
-}
-
-static bool out_idle(struct links_out *o)
-{
-    (void)pthread_mutex_lock(&o->mutex);
-    bool idle = !o->ready;
-    (void)pthread_mutex_unlock(&o->mutex);
-    return idle;
 }
 
 /* Whether the place can be reused: nobody wants the node any more, and no connection or frame of it is left. */
@@ -155,14 +118,15 @@ static bool place_is_free(struct links_node *n)
 {
     bool is_free = !n->told || n->address[0] == '\0';
     for (int i = 0; i < RPC_LANES; i++) {
-        is_free = is_free && n->in[i].conn == NULL && n->in[i].unreleased == 0 && out_idle(&n->out[i]);
+        is_free = is_free && n->in[i].conn == NULL && n->in[i].unreleased == 0 &&
+                  rpc_dial_state(n->out[i].dial, NULL) != RPC_DIAL_UP;
     }
     return is_free;
 }
 
 static enum err place_reuse(struct rpc_links *l, struct node_id id, struct links_node **out)
 {
-    for (uint32_t i = 0; i < LINKS_NODES_MAX; i++) {
+    for (uint32_t i = 0; i < RPC_LINKS_NODES_MAX; i++) {
         struct links_node *n = l->nodes[i];
         if (!place_is_free(n)) {
             continue;
@@ -171,11 +135,36 @@ static enum err place_reuse(struct rpc_links *l, struct node_id id, struct links
         memset(n->in, 0, sizeof(n->in));
         n->told = false;
         n->ip = (struct rpc_ip){""};
+        (void)pthread_mutex_lock(&n->out[RPC_LANE_CONTROL].mutex);
+        (void)pthread_mutex_lock(&n->out[RPC_LANE_BULK].mutex);
         __atomic_store_n(&n->id, id.v, __ATOMIC_RELEASE);
+        (void)pthread_mutex_unlock(&n->out[RPC_LANE_BULK].mutex);
+        (void)pthread_mutex_unlock(&n->out[RPC_LANE_CONTROL].mutex);
         *out = n;
         return OK;
     }
     return ERR_LIMIT;
+}
+
+static void place_stop(struct links_node *n)
+{
+    for (int i = 0; i < RPC_LANES; i++) {
+        struct rpc_dial *dial = n->out[i].dial;
+        (void)pthread_mutex_lock(&n->out[i].mutex);
+        n->out[i].dial = NULL;
+        (void)pthread_mutex_unlock(&n->out[i].mutex);
+        rpc_dial_close(dial);
+    }
+}
+
+static void place_free(struct links_node *n)
+{
+    place_stop(n);
+    for (int i = 0; i < RPC_LANES; i++) {
+        ASSERT(n->in[i].unreleased == 0);
+        (void)pthread_mutex_destroy(&n->out[i].mutex);
+    }
+    mem_free(n);
 }
 
 enum err links_find_or_add(struct rpc_links *l, struct node_id id, struct links_node **out)
@@ -184,7 +173,7 @@ enum err links_find_or_add(struct rpc_links *l, struct node_id id, struct links_
         return OK;
     }
     uint32_t at = l->n_nodes;
-    if (at == LINKS_NODES_MAX) {
+    if (at == RPC_LINKS_NODES_MAX) {
         return place_reuse(l, id, out);
     }
     struct links_node *n = mem_zalloc(sizeof(*n));
@@ -193,10 +182,16 @@ enum err links_find_or_add(struct rpc_links *l, struct node_id id, struct links_
     }
     n->links = l;
     n->id = id.v;
+    bool whole = true;
     for (int i = 0; i < RPC_LANES; i++) {
         n->out[i].node = n;
         n->out[i].lane = (enum rpc_lane)i;
         (void)pthread_mutex_init(&n->out[i].mutex, NULL);
+        whole = whole && rpc_dial_open(l->dialer, &out_ops, &n->out[i], &n->out[i].dial) == OK;
+    }
+    if (!whole) {
+        place_free(n);
+        return ERR_NOMEM;
     }
     l->nodes[at] = n;
     __atomic_store_n(&l->n_nodes, at + 1, __ATOMIC_RELEASE);
@@ -226,6 +221,12 @@ enum err rpc_links_peer(struct rpc_links *l, struct node_id id, const char *addr
 
 /* --- sending --- */
 
+/* With the lane's mutex held: whether it still belongs to that node. */
+static bool is_open(const struct links_out *o, struct node_id to)
+{
+    return o->dial != NULL && __atomic_load_n(&o->node->id, __ATOMIC_ACQUIRE) == to.v;
+}
+
 enum err rpc_links_send(struct rpc_links *l, struct node_id to, enum rpc_lane lane, struct slice bytes)
 {
     struct links_node *n = links_find(l, to);
@@ -244,7 +245,7 @@ enum err rpc_links_send(struct rpc_links *l, struct node_id to, enum rpc_lane la
     }
     struct links_out *o = &n->out[lane];
     (void)pthread_mutex_lock(&o->mutex);
-    enum err e = o->ready && o->to.v == to.v ? rpc_redial_send(o->redial, 0, m) : ERR_CLOSED;
+    enum err e = is_open(o, to) ? rpc_dial_send(o->dial, 0, m) : ERR_CLOSED;
     (void)pthread_mutex_unlock(&o->mutex);
     if (e != OK) {
         nng_msg_free(m);
@@ -252,17 +253,35 @@ enum err rpc_links_send(struct rpc_links *l, struct node_id to, enum rpc_lane la
     return e;
 }
 
-bool rpc_links_is_up(struct rpc_links *l, struct node_id id)
+/* Calls `before` (may be NULL) first. */
+static enum rpc_dial_state control_state(struct rpc_links *l, struct node_id id,
+                                         void (*before)(struct rpc_dial *, uint32_t))
 {
+    enum rpc_dial_state state = RPC_DIAL_ASLEEP;
     struct links_node *n = links_find(l, id);
     if (n == NULL) {
-        return false;
+        return state;
     }
     struct links_out *o = &n->out[RPC_LANE_CONTROL];
     (void)pthread_mutex_lock(&o->mutex);
-    bool up = o->ready && o->to.v == id.v;
+    if (is_open(o, id)) {
+        if (before != NULL) {
+            before(o->dial, 0);
+        }
+        state = rpc_dial_state(o->dial, NULL);
+    }
     (void)pthread_mutex_unlock(&o->mutex);
-    return up;
+    return state;
+}
+
+bool rpc_links_is_up(struct rpc_links *l, struct node_id id)
+{
+    return control_state(l, id, rpc_dial_use) == RPC_DIAL_UP;
+}
+
+bool rpc_links_is_down(struct rpc_links *l, struct node_id id)
+{
+    return control_state(l, id, NULL) == RPC_DIAL_DOWN;
 }
 
 /* --- life --- */
@@ -294,6 +313,12 @@ static enum err links_start(struct rpc_links *l, const struct rpc_links_config *
     if (e != OK) {
         return e;
     }
+    const struct rpc_dialer_config dc = {.tls = cfg->tls,
+                                         .from = l->cfg.listen_url,
+                                         .queued_bytes_max = LINKS_WINDOW_BYTES,
+                                         .silence_ms = l->cfg.silence_ms,
+                                         .idle_ms = cfg->idle_ms};
+    TRY(rpc_dialer_open(&dc, &l->dialer));
     int error = links_in_start(l);
     if (error != 0) {
         return rpc_socket_error(error, "listen", cfg->listen_url, why);
@@ -332,12 +357,9 @@ void rpc_links_stop(struct rpc_links *l)
     (void)pthread_mutex_unlock(&l->mutex);
     links_in_stop(l); /* adds no node any more */
     for (uint32_t i = 0; i < l->n_nodes; i++) {
-        for (int k = 0; k < RPC_LANES; k++) {
-            struct links_out *o = &l->nodes[i]->out[k];
-            rpc_redial_close(o->redial);
-            o->redial = NULL;
-        }
+        place_stop(l->nodes[i]);
     }
+    rpc_dialer_close(l->dialer);
     l->stopped = true;
 }
 
@@ -348,12 +370,7 @@ void rpc_links_close(struct rpc_links *l)
     }
     rpc_links_stop(l);
     for (uint32_t i = 0; i < l->n_nodes; i++) {
-        struct links_node *n = l->nodes[i];
-        for (int k = 0; k < RPC_LANES; k++) {
-            ASSERT(n->in[k].unreleased == 0);
-            (void)pthread_mutex_destroy(&n->out[k].mutex);
-        }
-        mem_free(n);
+        place_free(l->nodes[i]);
     }
     (void)pthread_mutex_destroy(&l->mutex);
     mem_free((void *)(uintptr_t)l->cfg.listen_url); /* our copies */

@@ -1,6 +1,7 @@
 /* Links between the storage nodes of a cluster (deploy/docs/CLUSTER.md, "Links"): frames, in two lanes. A frame travels
  * on the connection that its sender dialed; the side that accepted sends nothing but the greeting. So two nodes have
- * two connections each way, and each begins with a hello (hello.h).
+ * up to two connections each way, and each begins with a hello (hello.h). A lane is dialed when it is used, and closed
+ * when it has long been unused (dialer.h).
  *
  * A frame is lost if its connection ends before the frame has arrived, and the sender is not told. Frames that arrive
  * do so once, and those of one connection in order. When a node dials again, its newer connection ends the older one,
@@ -33,6 +34,7 @@ struct rpc_tls; /* tls.h */
 
 enum rpc_lane { RPC_LANE_CONTROL, RPC_LANE_BULK, RPC_LANES };
 
+#define RPC_LINKS_NODES_MAX 2048
 #define RPC_LINKS_FRAME_BYTES_MAX (512 * 1024)
 
 struct rpc_links_frame {
@@ -55,14 +57,15 @@ struct rpc_links_config {
     /* Time limit for TLS, greeting and hello of a new connection, and for a peer that accepts nothing that we send. 0:
      * 5,000. */
     uint32_t silence_ms;
+    uint32_t idle_ms; /* rpc_dialer_config */
     /* The time of this start in milliseconds. It must be later than that of the last start, also when this machine's
      * clock was set back, since peers accept only newer connections. 0: the wall clock. */
     uint64_t started_ms;
     void *user;
     /* f is the callee's until rpc_links_release. */
     void (*on_frame)(void *user, struct rpc_links_frame *f);
-    /* The control connection that we dialed came up or went down. A peer that turns us away is up for a moment. May be
-     * NULL. */
+    /* The control connection that we dialed came up or went down. A peer that turns us away is up for a moment. One
+     * that is closed as unused does not count as down. May be NULL. */
     void (*on_peer)(void *user, struct node_id peer, bool up);
 };
 
@@ -77,17 +80,19 @@ void rpc_links_close(struct rpc_links *l);
 /* Frees the frame and its share of the sender's window. */
 void rpc_links_release(struct rpc_links_frame *f);
 
-/* Dials the node at this address from now on; NULL: no longer. A node that is not named here is dialed too, at the
- * address in its hello, once it has dialed us. ERR_INVAL (ourselves, not an address), ERR_LIMIT (64 nodes), ERR_CLOSED
- * (stopped), ERR_NOMEM. Does not wait. */
+/* The node is at this address from now on; NULL: it is no longer dialed. A node that is not named here is dialed at the
+ * address in its hello, once it has dialed us. ERR_INVAL (ourselves, not an address), ERR_LIMIT (RPC_LINKS_NODES_MAX),
+ * ERR_CLOSED (stopped), ERR_NOMEM. Does not wait. */
 MUST_CHECK enum err rpc_links_peer(struct rpc_links *l, struct node_id node, const char *address);
 
-/* Copies; never blocks. FIFO of one thread in one lane. ERR_NOTFOUND: an unknown node; ERR_CLOSED: no connection;
+/* Copies; never blocks. FIFO of one thread in one lane. ERR_NOTFOUND: an unknown node; ERR_CLOSED: the lane is down;
  * ERR_OVERLOAD: 4 MiB wait already; ERR_LIMIT: more than RPC_LINKS_FRAME_BYTES_MAX; ERR_NOMEM. */
 MUST_CHECK enum err rpc_links_send(struct rpc_links *l, struct node_id to, enum rpc_lane lane, struct slice bytes);
 
-/* Whether the control connection that we dialed is up. */
+/* Whether the control connection that we dialed is up. Asking counts as a use of it. */
 bool rpc_links_is_up(struct rpc_links *l, struct node_id node);
+/* Whether that connection is in use, and has failed. Asking does not count. */
+bool rpc_links_is_down(struct rpc_links *l, struct node_id node);
 
 /* Where the node's control connection comes from; empty without one. */
 struct rpc_ip rpc_links_heard_ip(struct rpc_links *l, struct node_id node);

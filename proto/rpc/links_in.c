@@ -7,7 +7,7 @@
 #include "proto/base/mem.h"
 #include "proto/rpc/links_internal.h"
 
-#define ACCEPTED_MAX 128
+#define STRANGERS_MAX 128 /* each node that has said hello has room for its two connections besides */
 #define EVENTS_MAX 64
 #define ACCEPT_RETRY_MS 100
 #define HELLO_TICK_MS 500
@@ -41,6 +41,7 @@ static void accepted_close(struct links_accepted *a)
         return;
     }
     a->closed = true;
+    l->n_closed++;
     rpc_stream_shut(a->stream);
     if (a->peer == NULL) {
         l->n_strangers--;
@@ -114,6 +115,7 @@ static const char *hello_accept(struct links_accepted *a, const struct rpc_hello
     }
     if (h->lane == RPC_LANE_CONTROL) {
         links_ip_set(n, &a->ip);
+        rpc_dial_use(n->out[RPC_LANE_CONTROL].dial, 0); /* what comes will need answers */
     }
     *out_old = in->conn;
     in->conn = a;
@@ -260,7 +262,7 @@ static void place_make(struct rpc_links *l)
 /* Takes fd in any case. */
 static void accepted_new(struct rpc_links *l, int fd)
 {
-    if (l->n_accepted >= ACCEPTED_MAX) {
+    if (l->n_strangers + l->n_closed >= STRANGERS_MAX) {
         place_make(l);
         rpc_socket_close(fd); /* the place is free after this round */
         return;
@@ -282,7 +284,6 @@ static void accepted_new(struct rpc_links *l, int fd)
     a->ip = rpc_ip_of_peer(fd);
     a->hello_until_ms = now_ms() + l->cfg.silence_ms;
     list_push_back(&l->accepted, &a->node);
-    l->n_accepted++;
     l->n_strangers++;
 }
 
@@ -330,6 +331,9 @@ static void strangers_expire(struct rpc_links *l)
 
 static void accepted_reap(struct rpc_links *l, bool all)
 {
+    if (!all && l->n_closed == 0) {
+        return;
+    }
     LIST_FOREACH_SAFE (it, &l->accepted) {
         struct links_accepted *a = LIST_ENTRY(it, struct links_accepted, node);
         if (all) {
@@ -339,7 +343,7 @@ static void accepted_reap(struct rpc_links *l, bool all)
             list_remove(&a->node);
             rpc_stream_free(a->stream);
             mem_free(a);
-            l->n_accepted--;
+            l->n_closed--;
         }
     }
 }

@@ -6,16 +6,16 @@
 #include <pthread.h>
 
 #include "proto/base/list.h"
+#include "proto/rpc/dialer.h"
 #include "proto/rpc/hello.h"
 #include "proto/rpc/links.h"
-#include "proto/rpc/redial.h"
 #include "proto/rpc/refusal.h"
 
 #ifdef __cplusplus
 extern "C" {
 #endif
 
-#define LINKS_NODES_MAX 64
+#define LINKS_PLACE_HINTS 4096
 #define LINKS_WINDOW_BYTES ((size_t)4 * 1024 * 1024)
 
 struct links_accepted;
@@ -25,16 +25,15 @@ struct links_node;
 struct links_out {
     struct links_node *node;
     enum rpc_lane lane;
-    struct rpc_redial *redial; /* NULL until the node is first dialed; then for ever */
+    struct rpc_dial *dial; /* NULL once the links have stopped */
     /* under the links' mutex */
     struct rpc_ip dialed_ip; /* in place of the node's name; empty: the name is dialed */
     uint64_t turn_ms;        /* since when that is dialed in vain */
     bool ip_is_news;         /* the node was heard of since its IP address was last tried */
 
-    pthread_mutex_t mutex; /* all below; held while a frame is queued, so that the hello is always the first */
-    bool ready;            /* the hello is on its way */
-    uint64_t ready_ms;     /* since when */
-    struct node_id to;     /* whom it greets */
+    struct node_id to; /* the dialer's thread: whom the connection has greeted */
+    pthread_mutex_t
+        mutex; /* held while `dial` is used without the links' mutex, and while it or the node's id changes */
 };
 
 /* A lane that the node dials. All under the links' mutex. */
@@ -63,9 +62,11 @@ struct rpc_links {
     bool stopping;               /* atomic; set under the mutex */
     bool stopped;
 
-    struct links_node *nodes[LINKS_NODES_MAX]; /* kept until the links close */
-    uint32_t n_nodes;                          /* atomic */
-    pthread_mutex_t mutex;                     /* guards adding nodes, and the fields above that say so */
+    struct rpc_dialer *dialer;
+    struct links_node *nodes[RPC_LINKS_NODES_MAX]; /* kept until the links close */
+    uint16_t place_hints[LINKS_PLACE_HINTS];       /* atomic; by the id's low bits: where it was last found */
+    uint32_t n_nodes;                              /* atomic */
+    pthread_mutex_t mutex;                         /* guards adding nodes, and the fields above that say so */
 
     /* accepting: the I/O thread's (links_in.c) */
     struct rpc_poller poller;
@@ -74,7 +75,7 @@ struct rpc_links {
     int listen_fd;
     bool starved;
     struct list accepted;
-    uint32_t n_accepted;
+    uint32_t n_closed;    /* and not freed yet */
     uint32_t n_strangers; /* no hello yet */
     struct rpc_refusal refusal;
 };

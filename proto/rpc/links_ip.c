@@ -11,18 +11,16 @@
 #define NAME_SHORT_MS 500 /* the same, once the node is known to be there */
 #define IP_MS 1500
 
-enum lane_state { LANE_DOWN, LANE_NEW, LANE_LASTS };
+enum lane_state { LANE_ASLEEP, LANE_DOWN, LANE_NEW, LANE_LASTS };
 
 static enum lane_state lane_state(struct links_out *o)
 {
-    (void)pthread_mutex_lock(&o->mutex);
-    const bool ready = o->ready;
-    const uint64_t ready_ms = o->ready_ms;
-    (void)pthread_mutex_unlock(&o->mutex);
-    if (!ready) {
-        return LANE_DOWN;
+    uint64_t since_ms;
+    const enum rpc_dial_state state = rpc_dial_state(o->dial, &since_ms);
+    if (state != RPC_DIAL_UP) {
+        return state == RPC_DIAL_ASLEEP ? LANE_ASLEEP : LANE_DOWN;
     }
-    return clock_mono_ms(clock_system()) - ready_ms < LASTING_MS ? LANE_NEW : LANE_LASTS;
+    return clock_mono_ms(clock_system()) - since_ms < LASTING_MS ? LANE_NEW : LANE_LASTS;
 }
 
 static uint64_t turn_length_ms(const struct links_out *o)
@@ -40,15 +38,22 @@ static void lane_tick(struct links_out *o, const char *ip_url, uint64_t now_ms)
         o->turn_ms = now_ms;
         o->ip_is_news = false;
     }
+    if (state == LANE_ASLEEP) { /* it wakes with a short turn of the name */
+        o->turn_ms = now_ms;
+        o->ip_is_news = true;
+        if (o->dialed_ip.text[0] != '\0' && rpc_dial_turn(o->dial, o->node->address) == OK) {
+            o->dialed_ip = (struct rpc_ip){""};
+        }
+    }
     if (state != LANE_DOWN || now_ms - o->turn_ms < turn_length_ms(o)) {
         return;
     }
     /* Without memory for the turn, the next tick tries again. */
-    if (o->dialed_ip.text[0] == '\0' && rpc_redial_turn(o->redial, ip_url) == OK) {
+    if (o->dialed_ip.text[0] == '\0' && rpc_dial_turn(o->dial, ip_url) == OK) {
         o->dialed_ip = o->node->ip;
         o->ip_is_news = false;
         o->turn_ms = now_ms;
-    } else if (rpc_redial_turn(o->redial, o->node->address) == OK) {
+    } else if (rpc_dial_turn(o->dial, o->node->address) == OK) {
         o->dialed_ip = (struct rpc_ip){""};
         o->turn_ms = now_ms;
     }
@@ -120,7 +125,7 @@ struct rpc_ip rpc_links_dialed_ip(struct rpc_links *l, struct node_id id)
     struct rpc_ip ip = {""};
     (void)pthread_mutex_lock(&l->mutex);
     struct links_node *n = links_find(l, id);
-    if (n != NULL && lane_state(&n->out[RPC_LANE_CONTROL]) == LANE_LASTS) {
+    if (n != NULL && !l->stopping && lane_state(&n->out[RPC_LANE_CONTROL]) == LANE_LASTS) {
         ip = n->out[RPC_LANE_CONTROL].dialed_ip;
     }
     (void)pthread_mutex_unlock(&l->mutex);

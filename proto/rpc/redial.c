@@ -23,10 +23,7 @@ struct rpc_redial {
     enum rpc_redial_kind kind;
     struct rpc_redial_ops ops;
     void *user;
-    const char *from;
     const struct rpc_tls *tls;
-    size_t queued_bytes_max;
-    uint32_t silence_ms;
     /* The job's. */
     char *url;
     struct rpc_refusal refusal;
@@ -35,11 +32,9 @@ struct rpc_redial {
     uint64_t backoff_ms;
     uint64_t dial_at_ms;
 
-    pthread_rwlock_t lock;     /* guards stream, conn and next_url */
+    pthread_rwlock_t lock;     /* guards stream and conn */
     struct rpc_stream *stream; /* NULL between connections */
     struct rpc_nng_conn *conn; /* likewise; never both */
-    char *next_url;            /* when turned */
-    bool turned;               /* atomic */
     uint64_t up;               /* atomic; rpc_redial_connection */
     bool stopping;             /* atomic */
 };
@@ -47,12 +42,6 @@ struct rpc_redial {
 static bool redial_stopping(const struct rpc_redial *r)
 {
     return __atomic_load_n(&r->stopping, __ATOMIC_ACQUIRE);
-}
-
-/* Whether the connection, or the wait for the next one, must end. */
-static bool redial_disturbed(const struct rpc_redial *r)
-{
-    return redial_stopping(r) || __atomic_load_n(&r->turned, __ATOMIC_ACQUIRE);
 }
 
 static bool lasted(uint64_t since_ms)
@@ -91,7 +80,7 @@ static void redial_serve(struct rpc_redial *r, struct rpc_stream *s, struct rpc_
 {
     uint64_t greet_until = clock_mono_ms(clock_system()) + GREETING_MS;
     bool alive = true;
-    while (alive && !redial_disturbed(r)) {
+    while (alive && !redial_stopping(r)) {
         struct rpc_poll_event ev[2];
         bool up = rpc_redial_is_up(r);
         int n = rpc_poller_wait(poller, ev, 2, up ? -1 : GREETING_MS);
@@ -110,17 +99,13 @@ static struct rpc_stream *redial_stream(struct rpc_redial *r, struct rpc_poller 
 {
     int fd;
     struct rpc_stream *s;
-    if (rpc_socket_connect(r->url, r->from, DIAL_MS, poller->event, &fd) != 0) {
+    if (rpc_socket_connect(r->url, NULL, DIAL_MS, poller->event, &fd) != 0) {
         return NULL;
-    }
-    if (r->silence_ms > 0) {
-        rpc_socket_hurry(fd, r->silence_ms);
     }
     if (rpc_stream_open(fd, poller, r, &stream_ops, r, &s) != OK) {
         rpc_socket_close(fd);
         return NULL;
     }
-    rpc_stream_limit(s, r->queued_bytes_max);
     if (r->tls != NULL && rpc_url_is_tcp(r->url) && rpc_stream_secure(s, r->tls, false) != OK) {
         rpc_stream_free(s);
         return NULL;
@@ -226,21 +211,6 @@ static uint64_t redial_pause(struct rpc_redial *r, bool has_lasted)
     return r->dial_at_ms;
 }
 
-/* Clears the wake-up that announced the url: it would end the connect. */
-static void url_take(struct rpc_redial *r, struct rpc_poller *poller)
-{
-    struct rpc_poll_event ev;
-    (void)rpc_poller_wait(poller, &ev, 1, 0);
-    (void)pthread_rwlock_wrlock(&r->lock);
-    __atomic_store_n(&r->turned, false, __ATOMIC_RELEASE);
-    mem_free(r->url);
-    r->url = r->next_url;
-    r->next_url = NULL;
-    (void)pthread_rwlock_unlock(&r->lock);
-    r->backoff_ms = BACKOFF_MS_MIN;
-    r->dial_at_ms = 0;
-}
-
 /* Only a greeting that is not SP's leads from libnng to a stream, and the next connection tries SP again: so a node is
  * called by SP from the moment that it is upgraded. */
 static uint64_t redial_attempt(struct rpc_redial *r, struct rpc_poller *poller)
@@ -259,16 +229,13 @@ static uint64_t redial_run(struct dial_job *job, struct rpc_poller *poller)
 {
     struct rpc_redial *r = (struct rpc_redial *)(void *)job; /* job is the first member */
     if (r->conn != NULL) {
-        if (!rpc_nng_conn_ended(r->conn) && !redial_disturbed(r)) {
+        if (!rpc_nng_conn_ended(r->conn) && !redial_stopping(r)) {
             return DIAL_NEVER;
         }
         conn_end(r);
         (void)redial_pause(r, lasted(r->since_ms));
     }
-    if (__atomic_load_n(&r->turned, __ATOMIC_ACQUIRE)) {
-        url_take(r, poller);
-    }
-    if (r->url == NULL || redial_stopping(r)) {
+    if (redial_stopping(r)) {
         return DIAL_NEVER;
     }
     if (clock_mono_ms(clock_system()) < r->dial_at_ms) {
@@ -279,12 +246,8 @@ static uint64_t redial_run(struct dial_job *job, struct rpc_poller *poller)
 
 /* --- life --- */
 
-/* No url: nobody is dialled until rpc_redial_turn. */
 static int url_set(struct rpc_redial *r, const char *url)
 {
-    if (url == NULL) {
-        return 0;
-    }
     r->url = mem_strdup(url);
     if (r->url == NULL) {
         return ENOMEM;
@@ -307,7 +270,6 @@ static void redial_free(struct rpc_redial *r)
 {
     (void)pthread_rwlock_destroy(&r->lock);
     mem_free(r->url);
-    mem_free(r->next_url);
     mem_free(r);
 }
 
@@ -320,32 +282,14 @@ enum err rpc_redial_open(const struct rpc_redial_config *cfg, struct rpc_redial 
     r->kind = cfg->kind;
     r->ops = *cfg->ops;
     r->user = cfg->user;
-    r->from = cfg->from;
     r->tls = cfg->tls;
-    r->queued_bytes_max = cfg->queued_bytes_max;
-    r->silence_ms = cfg->silence_ms;
     (void)pthread_rwlock_init(&r->lock, NULL);
     int error = redial_start(r, cfg->url);
     if (error != 0) {
         redial_free(r);
-        return rpc_socket_error(error, "dial", cfg->url == NULL ? "" : cfg->url, why);
+        return rpc_socket_error(error, "dial", cfg->url, why);
     }
     *out = r;
-    return OK;
-}
-
-enum err rpc_redial_turn(struct rpc_redial *r, const char *url)
-{
-    char *copy = NULL;
-    if (url != NULL && (copy = mem_strdup(url)) == NULL) {
-        return ERR_NOMEM;
-    }
-    (void)pthread_rwlock_wrlock(&r->lock);
-    mem_free(r->next_url);
-    r->next_url = copy;
-    __atomic_store_n(&r->turned, true, __ATOMIC_RELEASE);
-    (void)pthread_rwlock_unlock(&r->lock);
-    dial_pool_interrupt(&r->job);
     return OK;
 }
 

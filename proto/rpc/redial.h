@@ -30,26 +30,19 @@ enum rpc_redial_kind {
 
 struct rpc_redial_config {
     enum rpc_redial_kind kind;
-    const char *url; /* NULL: nothing is dialed until rpc_redial_turn */
+    const char *url;
     const struct rpc_redial_ops *ops;
     void *user;
     const struct rpc_tls *tls; /* for tcp; NULL: plain */
-    /* for streams only */
-    const char *from;        /* rpc_socket_connect; stays */
-    size_t queued_bytes_max; /* rpc_stream_limit */
-    uint32_t silence_ms;     /* rpc_socket_hurry; 0: not that */
 };
 
 MUST_CHECK enum err rpc_redial_open(const struct rpc_redial_config *cfg, struct rpc_redial **out, struct buf *why);
-/* Dials url from now on, and ends a connection to another one. NULL: dials nothing. The caller has checked url
- * (rpc_socket_check). Any thread; does not wait. ERR_NOMEM. */
-MUST_CHECK enum err rpc_redial_turn(struct rpc_redial *r, const char *url);
 /* Ends the connection (on_down is called if it was up). */
 void rpc_redial_close(struct rpc_redial *r);
 bool rpc_redial_is_up(const struct rpc_redial *r);
 /* Counts the connections. 0 while none is up. */
 uint64_t rpc_redial_connection(const struct rpc_redial *r);
-/* Takes m when OK. ERR_CLOSED, ERR_OVERLOAD (queued_bytes_max), ERR_NOMEM. */
+/* Takes m when OK. ERR_CLOSED, ERR_NOMEM. */
 MUST_CHECK enum err rpc_redial_send(struct rpc_redial *r, uint64_t tag, nng_msg *m);
 
 #ifdef __cplusplus

@@ -293,7 +293,7 @@ static void leave_from(int fd, const struct address *to, const char *from)
     (void)bind(fd, &a.a.any, a.n);
 }
 
-int rpc_socket_connect(const char *url, const char *from, int timeout_ms, int cancel, int *out_fd)
+int rpc_socket_connect_begin(const char *url, const char *from, int *out_fd)
 {
     struct address a;
     int fd, error = address_parse(url, false, &a);
@@ -301,13 +301,21 @@ int rpc_socket_connect(const char *url, const char *from, int timeout_ms, int ca
         return error;
     }
     leave_from(fd, &a, from);
-    if (connect(fd, &a.a.any, a.n) != 0) {
-        error = errno;
+    if (connect(fd, &a.a.any, a.n) != 0 && (error = errno) != EINPROGRESS) {
+        (void)close(fd);
+        return error;
     }
-    if (error == EINPROGRESS) {
-        error = connect_finish(fd, timeout_ms, cancel);
-    }
+    *out_fd = fd;
+    return 0;
+}
+
+int rpc_socket_connect(const char *url, const char *from, int timeout_ms, int cancel, int *out_fd)
+{
+    int fd, error = rpc_socket_connect_begin(url, from, &fd);
     if (error != 0) {
+        return error;
+    }
+    if ((error = connect_finish(fd, timeout_ms, cancel)) != 0) {
         (void)close(fd);
         return error;
     }

@@ -19,6 +19,8 @@ MUST_CHECK int rpc_socket_listen(const char *url, int *out_fd);
 /* Connects; blocks up to timeout_ms, or until `cancel` (an eventfd, -1: none) is readable: ECANCELED. A tcp connection
  * leaves from the host of the url `from`, if that is one address of this machine (NULL: from any). */
 MUST_CHECK int rpc_socket_connect(const char *url, const char *from, int timeout_ms, int cancel, int *out_fd);
+/* Only begins that: the socket becomes writable when it is connected. The look-up of a name may block. */
+MUST_CHECK int rpc_socket_connect_begin(const char *url, const char *from, int *out_fd);
 /* Appends the url with its host as an address: the one that rpc_socket_connect would take. May block.
  * ERR_UNAVAILABLE: the name has no address now. */
 MUST_CHECK enum err rpc_socket_resolve(const char *url, struct buf *out);
