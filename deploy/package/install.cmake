@@ -46,12 +46,22 @@ else()
   list(POP_BACK CMAKE_INSTALL_MANIFEST_FILES) # whoever removes the files of the manifest keeps the configuration
 endif()
 
+set(state pillarbox)
 set(role all)
+set(title all)
 filled(text pillarbox.service.in)
 put("${prefix}/lib/systemd/system/pillarbox.service" "${text}")
 set(role %i)
+set(title %i)
 filled(text pillarbox.service.in)
 put("${prefix}/lib/systemd/system/pillarbox@.service" "${text}")
+# A storage node for each disk: each has a configuration and a state directory of its own.
+string(REGEX REPLACE "pillarbox\\.yaml$" "disk-%i.yaml" config "${config}")
+set(state pillarbox-%i)
+set(role storage)
+set(title "storage on disk %i")
+filled(text pillarbox.service.in)
+put("${prefix}/lib/systemd/system/pillarbox-disk@.service" "${text}")
 
 foreach(page pillarbox.8 pillarbox-ctl.8 pillarbox.yaml.5)
   string(REGEX MATCH "[0-9]$" section ${page})

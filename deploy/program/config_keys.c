@@ -120,7 +120,7 @@ const struct config_key config_keys[] = {
         "`ctl node zone` goes before it (role storage)."),
     STR("cluster.host", cluster_host, "",
         "The machine that this node runs on, where several nodes may share one. A shard's replicas are spread over the "
-        "hosts (role storage)."),
+        "hosts. Empty: the machine's host name, unless cluster.peer_listen is on loopback (role storage)."),
     STR("cluster.certificate", cluster_certificate, "",
         "PEM chain of this process for mutual TLS between storage nodes, frontends and `ctl`. Empty: plain tcp, for "
         "loopback only. This file, its key and the CAs are read again when they change."),

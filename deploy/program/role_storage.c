@@ -1,5 +1,6 @@
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "frontend/admin/admin.h"
 #include "frontend/net/server.h"
@@ -13,6 +14,7 @@
 #include "proto/base/log.h"
 #include "proto/base/metrics.h"
 #include "proto/base/scope.h"
+#include "proto/rpc/socket.h"
 #include "storage/directory/nodes.h"
 #include "storage/node/node.h"
 
@@ -61,6 +63,18 @@ static enum err location_check(const char *key, const char *name, struct buf *wh
     return OK;
 }
 
+/* cluster.host, or else this machine's name. Nodes that listen on loopback all share one machine, and need no name. */
+static const char *host_find(const struct config *c, char room[DIR_NODE_ADDRESS_BYTES_MAX + 1])
+{
+    if (c->cluster_host[0] != '\0' || !rpc_url_is_tcp(c->cluster_peer_listen) ||
+        open_ports_loopback(c->cluster_peer_listen)) {
+        return c->cluster_host;
+    }
+    const bool usable = gethostname(room, DIR_NODE_ADDRESS_BYTES_MAX + 1) == 0 && dir_node_address_check(room) == OK &&
+                        strcmp(room, "localhost") != 0;
+    return usable ? room : "";
+}
+
 enum err storage_tls(const struct config *c, struct storage *s, struct buf *why)
 {
     TRY(open_ports_storage(c, cluster_is_new(c), why));
@@ -106,6 +120,7 @@ enum err storage_start(const struct config *c, bool in_process, struct storage *
     }
     struct cluster_addresses self;
     TRY(cluster_addresses(c, &self));
+    char host[DIR_NODE_ADDRESS_BYTES_MAX + 1];
     struct node_config cfg = {
         .data_dir = c->data_dir,
         .shards = (uint32_t)c->storage_shards,
@@ -135,7 +150,7 @@ enum err storage_start(const struct config *c, bool in_process, struct storage *
         .rpc_address = self.rpc,
         .events_address = self.events,
         .zone = c->cluster_zone,
-        .host = c->cluster_host,
+        .host = host_find(c, host),
         .replace_after_ms = c->cluster_replace_after_ms,
         .level_max = (uint8_t)c->cluster_level_max,
         .peer_listen = c->cluster_peer_listen,
@@ -149,6 +164,7 @@ enum err storage_start(const struct config *c, bool in_process, struct storage *
     TRY(room_check(c, why));
     TRY(location_check("cluster.zone", c->cluster_zone, why));
     TRY(location_check("cluster.host", c->cluster_host, why));
+    (void)files_limit_raise(); /* a node of a large cluster has some connections with each of hundreds */
     TRY(node_start_when_space(&cfg, &n, why));
     server_config_note(c);
     metric_set(&metric_backup_age_max, (int64_t)(c->storage_backup_age_max_ms / 1000));

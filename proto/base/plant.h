@@ -44,6 +44,8 @@ enum plant {
     PLANT_JOIN_NO_MAJORITY,  /* a lost node is replaced without a look at the shards */
     PLANT_JOIN_ALIVE,        /* a node is replaced though its address does not lead to the one that replaces it */
     PLANT_JOIN_SCALED_AWAY,  /* a pod that is scaled away joins anew */
+    PLANT_TABLES_UNCHECKED,  /* changes of the tables are taken without a look at the digest */
+    PLANT_REPORTS_OF_DEAD,   /* the last report of a node that is not reached still counts */
 };
 
 #ifdef PB_PLANT

@@ -369,7 +369,10 @@ bool rpc_client_connected(const struct rpc_client *c)
     if (c->port != NULL) {
         return inproc_port_bound(c->port);
     }
-    return c->dial != NULL ? rpc_dial_state(c->dial, NULL) == RPC_DIAL_UP : rpc_redial_is_up(c->redial);
+    if (c->dial != NULL) {
+        return rpc_dial_state(c->dial, NULL) == RPC_DIAL_UP;
+    }
+    return rpc_redial_is_up(c->redial);
 }
 
 uint64_t rpc_client_connection(const struct rpc_client *c)

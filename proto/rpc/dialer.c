@@ -138,10 +138,14 @@ static void attempt_end(struct rpc_dial *d)
     (void)pthread_mutex_lock(&d->mutex);
     const bool lasted = was_up && now_ms() - d->since_ms >= LASTING_MS;
     const bool dropped = !d->turned && !held_release(d, NULL);
-    d->state = d->turned ? d->state : RPC_DIAL_DOWN;
+    if (!d->turned) {
+        d->state = RPC_DIAL_DOWN;
+    }
     (void)pthread_mutex_unlock(&d->mutex);
     attempt_free(d);
-    d->backoff_ms = lasted ? BACKOFF_MS_MIN : d->backoff_ms;
+    if (lasted) {
+        d->backoff_ms = BACKOFF_MS_MIN;
+    }
     d->until_ms = now_ms() + d->backoff_ms;
     d->backoff_ms = u64_min(d->backoff_ms * 2, BACKOFF_MS_MAX);
     if (was_up || dropped) {
@@ -231,9 +235,10 @@ static void connect_await(struct rpc_dial *d, int fd)
 static void attempt_begin(struct rpc_dial *d)
 {
     const char *from = d->all->cfg.from;
-    int fd;
+    int fd = -1;
     if (!rpc_url_has_name(d->url) && (from == NULL || !rpc_url_has_name(from))) {
-        connect_await(d, rpc_socket_connect_begin(d->url, from, &fd) == 0 ? fd : -1);
+        (void)!rpc_socket_connect_begin(d->url, from, &fd); /* a failure leaves no socket */
+        connect_await(d, fd);
     } else if (rpc_lookup_begin(d->all->lookups, d->url, &d->lookup) != OK) {
         attempt_end(d);
     }
@@ -244,14 +249,20 @@ static uint64_t attempt_step(struct rpc_dial *d, uint64_t now)
 {
     int fd;
     const bool connects = d->fd >= 0 || d->stream != NULL;
-    if (d->lookup == NULL && !d->greeted && now >= d->until_ms) {
-        (connects ? attempt_end : attempt_begin)(d);
+    const bool due = d->lookup == NULL && !d->greeted && now >= d->until_ms;
+    if (due && connects) {
+        attempt_end(d);
+    } else if (due) {
+        attempt_begin(d);
     }
     if (d->lookup != NULL && rpc_lookup_take(d->all->lookups, d->lookup, &fd)) {
         d->lookup = NULL;
         connect_await(d, fd);
     }
-    return d->lookup != NULL || d->greeted ? UINT64_MAX : d->until_ms;
+    if (d->lookup != NULL || d->greeted) {
+        return UINT64_MAX;
+    }
+    return d->until_ms;
 }
 
 /* --- all connections; on the I/O thread --- */
@@ -263,7 +274,7 @@ struct orders {
     bool dropped;
     bool asleep;
     bool closing;
-    uint64_t next_ms;
+    uint64_t next_ms; /* when it may have become idle */
 };
 
 static struct orders orders_take(struct rpc_dial *d, uint64_t now)
@@ -283,7 +294,7 @@ static struct orders orders_take(struct rpc_dial *d, uint64_t now)
         o.ends = true;
     }
     o.asleep = d->state == RPC_DIAL_ASLEEP;
-    o.next_ms = o.asleep ? UINT64_MAX : u64_max(idle_ms, now + BACKOFF_MS_MAX);
+    o.next_ms = u64_max(idle_ms, now + BACKOFF_MS_MAX);
     (void)pthread_mutex_unlock(&d->mutex);
     return o;
 }
@@ -315,7 +326,10 @@ static uint64_t dial_look(struct rpc_dial *d, uint64_t now)
         dial_release(d);
         return UINT64_MAX;
     }
-    return o.asleep ? o.next_ms : u64_min(o.next_ms, attempt_step(d, now));
+    if (o.asleep) {
+        return UINT64_MAX;
+    }
+    return u64_min(o.next_ms, attempt_step(d, now));
 }
 
 /* False: the dialer closes. */
@@ -342,7 +356,7 @@ static void *dialer_main(void *arg)
     struct rpc_poll_event ev[EVENTS_MAX];
     uint64_t next_ms = 0;
     while (now_ms() < next_ms || dials_look(all, &next_ms)) {
-        const int wait_ms = next_ms == UINT64_MAX ? -1 : (int)u64_min(u64_minus(next_ms, now_ms()), INT32_MAX);
+        const int wait_ms = (int)u64_min(u64_minus(next_ms, now_ms()), INT32_MAX);
         const int n = rpc_poller_wait(&all->poller, ev, EVENTS_MAX, wait_ms);
         for (int i = 0; i < n; i++) {
             if (ev[i].source == NULL || !attempt_event(ev[i].source, ev[i].hangup)) {
@@ -482,7 +496,9 @@ enum err rpc_dialer_open(const struct rpc_dialer_config *cfg, struct rpc_dialer 
         return ERR_NOMEM;
     }
     all->cfg = *cfg;
-    all->cfg.idle_ms = cfg->idle_ms != 0 ? cfg->idle_ms : IDLE_MS_DEFAULT;
+    if (cfg->idle_ms == 0) {
+        all->cfg.idle_ms = IDLE_MS_DEFAULT;
+    }
     list_init(&all->dials);
     list_init(&all->added);
     (void)pthread_mutex_init(&all->mutex, NULL);

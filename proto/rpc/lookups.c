@@ -40,12 +40,12 @@ static void lookup_free(struct rpc_lookup *l)
 /* With the mutex held, which it releases meanwhile. */
 static void lookup_run(struct rpc_lookups *all, struct rpc_lookup *l)
 {
-    int fd;
+    int fd = -1;
     l->state = LOOKUP_RUNS;
     (void)pthread_mutex_unlock(&all->mutex);
-    const int error = rpc_socket_connect_begin(l->url, all->from, &fd);
+    (void)!rpc_socket_connect_begin(l->url, all->from, &fd); /* a failure leaves no socket */
     (void)pthread_mutex_lock(&all->mutex);
-    l->fd = error == 0 ? fd : -1;
+    l->fd = fd;
     all->n_open--;
     if (l->state == LOOKUP_CANCELLED) {
         lookup_free(l);

@@ -311,7 +311,7 @@ int rpc_socket_connect_begin(const char *url, const char *from, int *out_fd)
 
 int rpc_socket_connect(const char *url, const char *from, int timeout_ms, int cancel, int *out_fd)
 {
-    int fd, error = rpc_socket_connect_begin(url, from, &fd);
+    int fd = -1, error = rpc_socket_connect_begin(url, from, &fd);
     if (error != 0) {
         return error;
     }

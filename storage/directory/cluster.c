@@ -82,7 +82,7 @@ static void pin_key(struct key *k, const struct store *s, struct shard_id shard)
     key_u32(k, shard.v);
 }
 
-static enum err pin_unpack(struct shard_id shard, struct slice value, struct arena *a, Pb__ShardRow **out)
+enum err dir_pin_unpack(struct shard_id shard, struct slice value, struct arena *a, Pb__ShardRow **out)
 {
     ProtobufCMessage *m;
     TRY(pb_unpack_stored(&pb__shard_row__descriptor, value, a, &m));
@@ -99,7 +99,7 @@ enum err dir_pin_get(const struct store *s, struct arena *a, struct shard_id sha
     struct slice value;
     pin_key(&k, s, shard);
     TRY(store_get(s, &k, &value));
-    return pin_unpack(shard, value, a, out);
+    return dir_pin_unpack(shard, value, a, out);
 }
 
 enum err dir_pin_put(const struct store *s, const Pb__ShardRow *row)
@@ -143,7 +143,7 @@ static enum err pins_load(struct scan *sc, struct arena *a, struct dir_pins *out
             return ERR_CORRUPT;
         }
         TRY(pins_make_room(a, out));
-        TRY(pin_unpack((struct shard_id){get_be32(rest.p)}, value, a, &out->rows[out->n]));
+        TRY(dir_pin_unpack((struct shard_id){get_be32(rest.p)}, value, a, &out->rows[out->n]));
         out->n++;
     }
     return store_optional(e);

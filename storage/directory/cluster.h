@@ -36,6 +36,8 @@ bool dir_replicas_valid(size_t n);
 
 /* ERR_NOTFOUND, ERR_CORRUPT. In the arena. */
 MUST_CHECK enum err dir_pin_get(const struct store *s, struct arena *a, struct shard_id shard, Pb__ShardRow **out);
+/* The same from the row's value. */
+MUST_CHECK enum err dir_pin_unpack(struct shard_id shard, struct slice value, struct arena *a, Pb__ShardRow **out);
 MUST_CHECK enum err dir_pin_put(const struct store *s, const Pb__ShardRow *row);
 MUST_CHECK enum err dir_pin_del(const struct store *s, struct shard_id shard);
 

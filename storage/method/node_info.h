@@ -3,9 +3,9 @@
 #ifndef STORAGE_METHOD_NODE_INFO_H
 #define STORAGE_METHOD_NODE_INFO_H
 
+#include "proto/base/arena.h"
 #include "proto/base/id.h"
 #include "proto/base/kv.h"
-#include "proto/rpc/address.h"
 #include "proto/schema/read.pb-c.h"
 
 #ifdef __cplusplus
@@ -51,16 +51,6 @@ struct node_facts {
     bool self_started;   /* storage/node/node_config.h */
 };
 
-/* The condition of a member of the cluster, as this node sees it. */
-struct node_condition {
-    struct node_id id;
-    bool down, full, clock_off;
-    int64_t clock_ms; /* ahead of the cluster's time; 0: not known */
-    struct rpc_ip ip; /* where its link comes from */
-};
-
-#define NODE_CONDITIONS_MAX 1024
-
 struct node_index_info {
     Pb__IndexState state;
     bool building; /* work is left that index_build has asked for */
@@ -76,8 +66,12 @@ struct node_info {
     struct node_id (*leader)(void *ctx, struct shard_id shard);
     /* false: it does not lead the shard, or has not looked at it yet. */
     bool (*group)(void *ctx, struct shard_id shard, struct node_group_info *out);
-    /* The members, this node included; returns how many. NULL: there is no cluster. */
-    size_t (*conditions)(void *ctx, struct node_condition out[NODE_CONDITIONS_MAX]);
+    /* Parts of a map, in the arena; NULL: there is no cluster. `states`: those of all members, and clock_ms. `changes`:
+     * the answer to ReadMap.since. `tables`: as dir_tables_map, from the node's own tables; ERR_STALE if they are no
+     * later than the index `after`. */
+    enum err (*states)(void *ctx, struct arena *arena, Pb__ReadMapResult *out);
+    enum err (*changes)(void *ctx, const Pb__MapSince *since, struct arena *arena, Pb__ReadMapResult *out);
+    enum err (*tables)(void *ctx, uint64_t after, Pb__TableKind last, struct arena *arena, Pb__ReadMapResult *out);
     /* The node's full-text index; both may be NULL. Account 0: all accounts. */
     void (*index)(void *ctx, struct node_index_info *out);
     enum err (*index_build)(void *ctx, struct shard_id shard, struct account_id account);

@@ -193,8 +193,7 @@ static enum err level_check(const struct node *n)
 
 static enum err table_make(struct node *n)
 {
-    TRY(node_table_new(&n->common, &n->cluster.table));
-    node_table_refresh(n->cluster.table);
+    TRY(node_table_new(&n->common, n->identity.level, &n->cluster.table));
     twins_log(&n->common);
     return level_check(n);
 }
@@ -212,6 +211,16 @@ static enum err members_open(struct node *n)
 static void members_close(struct node *n)
 {
     cluster_close(&n->cluster);
+}
+
+static enum err members_run(struct node *n)
+{
+    return cluster_start(&n->cluster);
+}
+
+static void members_end(struct node *n)
+{
+    cluster_stop(&n->cluster);
 }
 
 static void message_arrived(void *ctx, struct repl_received *r)
@@ -426,6 +435,7 @@ static const struct part {
     {links_open, links_stop},
     {server_open, NULL}, /* from here on requests come: all that they reach has been made */
     {writer_run, writer_end},
+    {members_run, members_end},
     {chores_run, chores_end},
     {housekeeper_begin, housekeeper_end},
     {moves_run, moves_end},

@@ -9,11 +9,13 @@
 #include <unistd.h>
 
 #include "proto/base/explain.h"
+#include "proto/base/file.h"
 #include "proto/base/rng.h"
 #include "proto/rpc/level.h"
 
 #define FILE_BYTES_MAX 4096
 #define PATH_BYTES_MAX 4096
+#define TABLES "node.tables"
 #define ASIDE_UNFINISHED "removed-unfinished"
 
 static enum err explain(struct buf *why, enum err e, const char *path, const char *what)
@@ -35,7 +37,7 @@ static enum err path_join(char *out, const char *dir, const char *name)
     return n > 0 && n < PATH_BYTES_MAX ? OK : ERR_LIMIT;
 }
 
-static enum err file_read(const char *path, char text[FILE_BYTES_MAX])
+static enum err text_file_read(const char *path, char text[FILE_BYTES_MAX])
 {
     int fd = open(path, O_RDONLY | O_CLOEXEC);
     if (fd < 0) {
@@ -97,7 +99,7 @@ static enum err text_read(const char *path, const char *name, char text[FILE_BYT
 {
     char file[PATH_BYTES_MAX];
     TRY(path_join(file, path, name));
-    return file_read(file, text);
+    return text_file_read(file, text);
 }
 
 enum err node_dir_read(const char *path, struct node_identity *out, struct buf *why)
@@ -297,7 +299,7 @@ uint64_t node_dir_start(const char *path, uint64_t wall_ms)
     char file[PATH_BYTES_MAX];
     char text[FILE_BYTES_MAX];
     uint64_t last = 0;
-    if (path_join(file, path, "node.started") == OK && file_read(file, text) == OK &&
+    if (path_join(file, path, "node.started") == OK && text_file_read(file, text) == OK &&
         slice_u64(line_value(text, "pillarbox-started"), &last) == OK && last >= wall_ms) {
         wall_ms = last + 1;
     }
@@ -362,6 +364,28 @@ bool node_dir_is_filled(const char *path)
     return dir_has_store(path) || dir_has(path, "restore.unfinished");
 }
 
+enum err node_dir_tables_get(const char *path, struct buf *out)
+{
+    char file[PATH_BYTES_MAX];
+    TRY(path_join(file, path, TABLES));
+    if (!dir_has(path, TABLES)) {
+        return ERR_NOTFOUND;
+    }
+    return file_read(file, out, NULL);
+}
+
+/* Only the running node writes it, and often, so a crash must leave no more than one unfinished file. */
+enum err node_dir_tables_put(const char *path, struct slice bytes)
+{
+    char file[PATH_BYTES_MAX];
+    char fresh[PATH_BYTES_MAX];
+    TRY(path_join(file, path, TABLES));
+    TRY(path_join(fresh, path, TABLES ".new"));
+    TRY(synced_write(fresh, (const char *)bytes.p, bytes.n));
+    TRY(file_name(fresh, file, true));
+    return dir_sync(path);
+}
+
 bool node_dir_is_leaving(const char *path)
 {
     return dir_has(path, "node.leaving");
@@ -373,7 +397,7 @@ static bool is_of_node(const char *name)
     const struct slice s = slice_str(name);
     return slice_istarts_with(s, "volume.mdb") || slice_istarts_with(s, "text.mdb") || slice_eq_str(s, "node.id") ||
            slice_eq_str(s, "node.claim") || slice_eq_str(s, "node.started") || slice_eq_str(s, "node.leaving") ||
-           slice_eq_str(s, "node.returned");
+           slice_eq_str(s, "node.returned") || slice_istarts_with(s, TABLES);
 }
 
 static enum err files_move(DIR *d, const char *to)

@@ -1,6 +1,7 @@
 #include "storage/node/readiness.h"
 
 #include <inttypes.h>
+#include <stdlib.h>
 
 #include "proto/base/cond.h"
 #include "proto/base/log.h"
@@ -12,6 +13,7 @@
 #include "storage/mailbox/pb.h"
 #include "storage/node/cluster/conditions.h"
 #include "storage/node/cluster/leaders.h"
+#include "storage/node/cluster/maps.h"
 #include "storage/node/cluster/node_rpc.h"
 #include "storage/node/cluster/peers.h"
 #include "storage/node/ready_rules.h"
@@ -40,6 +42,8 @@ static const char *const fault_texts[READY_FAULTS] = {
 };
 
 struct shard_state {
+    bool wanted; /* on this node, by placement */
+    size_t wanted_voters;
     bool known; /* `group` is the leader's last answer */
     struct node_group_info group;
     struct ready_progress progress;
@@ -49,7 +53,7 @@ struct shard_state {
 };
 
 struct member {
-    bool linked;
+    bool reached;
     bool mute;   /* it has no RPC address */
     bool silent; /* it has not answered in this round */
 };
@@ -69,10 +73,15 @@ struct readiness {
     uint64_t unwell_ms;  /* when something last was wrong */
     uint64_t changed_ms; /* when the table or a link last changed */
     uint64_t generation;
-    struct node_table_row rows[DIR_NODES_ROWS_MAX];
+    uint32_t n_placed;  /* shards whose `wanted` is of that generation */
+    bool has_directory; /* this node is to hold a replica of it */
+    bool all_asked;     /* each shard concerns this node */
+    size_t n_down;      /* members that are down, and have not been replaced yet */
     struct placement_node nodes[DIR_NODES_LIVE_MAX];
     struct member members[DIR_NODES_LIVE_MAX]; /* of nodes[i] */
     struct node_table_pin *pins;
+    struct node_table_plan *plans;
+    struct node_table_standbys standbys;
     struct placement_table table;
     struct shard_state shards[];
 };
@@ -101,46 +110,68 @@ bool readiness_has_leaders(const struct cluster *c)
 
 /* --- the members --- */
 
+/* Asking keeps the link open. So the voters of a group have their links when they need an election. */
 static bool is_linked(const struct cluster *c, struct node_id id)
 {
     const struct condition other = conditions_get(c->conditions, id);
     return peers_is_up(c->peers, id) && !other.down && !other.misses_us;
 }
 
+static void table_look(struct readiness *r)
+{
+    const struct cluster *c = r->own.cluster;
+    size_t n = 0;
+    for (struct node_table_row row = {.id = {0}}; n < DIR_NODES_LIVE_MAX && node_table_next(c->table, &row);) {
+        if (!row.removed && row.claimed) {
+            r->members[n] = (struct member){.mute = row.rpc[0] == '\0'};
+            r->nodes[n++] = placement_node_of(&row);
+        }
+    }
+    node_table_pins(c->table, r->pins);
+    node_table_plans(c->table, r->plans, &r->standbys);
+    r->table = (struct placement_table){
+        .nodes = r->nodes, .n = n, .replicas = node_table_cluster(c->table).replicas, .pins = r->pins};
+    r->has_directory = true;
+    r->n_placed = 0;
+    r->changed_ms = now_ms(r);
+}
+
 static void members_look(struct readiness *r)
 {
     const struct cluster *c = r->own.cluster;
     const uint64_t generation = node_table_generation(c->table);
-    const size_t n_rows = node_table_list(c->table, r->rows, DIR_NODES_ROWS_MAX);
-    bool changed = generation != r->generation;
-    size_t n = 0;
-    for (size_t i = 0; i < n_rows && n < DIR_NODES_LIVE_MAX; i++) {
-        const struct node_table_row *row = &r->rows[i];
-        if (!row->removed && row->claimed) {
-            const struct member now = {.linked = is_linked(c, row->id), .mute = row->rpc[0] == '\0'};
-            changed = changed || now.linked != r->members[n].linked;
-            r->members[n] = now;
-            r->nodes[n++] = placement_node_of(row);
+    if (generation != r->generation || r->table.nodes == NULL) {
+        r->generation = generation;
+        table_look(r);
+    }
+    r->n_down = 0;
+    for (size_t i = 0; i < r->table.n; i++) {
+        const struct condition other = conditions_get(c->conditions, r->nodes[i].id);
+        const bool reached = conditions_reaches(c->conditions, r->nodes[i].id) && !other.down && !other.misses_us;
+        if (reached != r->members[i].reached) {
+            r->changed_ms = now_ms(r);
         }
+        r->members[i].reached = reached;
+        r->members[i].silent = false;
+        r->n_down += other.down && !r->nodes[i].away;
     }
-    node_table_pins(c->table, r->pins);
-    r->table = (struct placement_table){
-        .nodes = r->nodes, .n = n, .replicas = node_table_cluster(c->table).replicas, .pins = r->pins};
-    r->generation = generation;
-    if (changed) {
-        r->changed_ms = now_ms(r);
-    }
+}
+
+static int node_compare(const void *id, const void *node)
+{
+    const uint64_t a = ((const struct node_id *)id)->v;
+    const uint64_t b = ((const struct placement_node *)node)->id.v;
+    return (a > b) - (a < b);
 }
 
 /* NULL: the table has no such member. */
 static struct member *member_of(struct readiness *r, struct node_id id)
 {
-    for (size_t i = 0; i < r->table.n; i++) {
-        if (r->nodes[i].id.v == id.v) {
-            return &r->members[i];
-        }
+    const struct placement_node *node = bsearch(&id, r->nodes, r->table.n, sizeof(r->nodes[0]), node_compare);
+    if (node == NULL) {
+        return NULL;
     }
-    return NULL;
+    return &r->members[node - r->nodes];
 }
 
 /* --- one shard --- */
@@ -204,35 +235,57 @@ static bool is_due(const struct readiness *r, struct shard_id shard)
 static enum ready_fault group_judge(struct readiness *r, struct shard_id shard, struct shard_state *s)
 {
     const struct node_common *n = r->own.node;
-    struct placement_wanted wanted;
-    placement_wanted(&r->table, shard, &wanted);
     struct ready_shard in = {.group = &s->group,
                              .self = n->self,
-                             .directory = shard.v == 0,
-                             .wanted_voters = wanted.voters,
+                             .directory = shard.v == 0 && r->has_directory,
+                             .wanted = s->wanted,
+                             .wanted_voters = s->wanted_voters,
                              .hears_leader = volume_leader(n->volume, shard).v != 0,
                              .caught_up = s->progress.caught_up,
                              .was_ready = r->was_ready};
-    for (size_t i = 0; i < wanted.n; i++) {
-        in.wanted = in.wanted || wanted.nodes[i].v == n->self.v;
-    }
     for (size_t i = 0; i < s->group.n; i++) {
-        const struct member *m = member_of(r, s->group.servers[i].node);
-        in.linked[i] = m != NULL && m->linked;
+        const struct node_id id = s->group.servers[i].node;
+        in.linked[i] = s->group.servers[i].voter && member_of(r, id) != NULL && is_linked(r->own.cluster, id);
     }
     return ready_judge(&in, &s->other);
+}
+
+/* Whether this node has a replica of the shard, or is to take one. Only then is its leader asked. */
+static bool is_concerned(struct readiness *r, struct shard_id shard, struct shard_state *s)
+{
+    const struct node_common *n = r->own.node;
+    if (shard.v == r->n_placed) {
+        struct placement_wanted wanted;
+        placement_wanted(&r->table, shard, &wanted);
+        s->wanted_voters = wanted.voters;
+        s->wanted = false;
+        for (size_t i = 0; i < wanted.n; i++) {
+            s->wanted = s->wanted || wanted.nodes[i].v == n->self.v;
+        }
+        r->n_placed++;
+    }
+    return s->wanted || (shard.v == 0 && r->has_directory) || volume_applied(n->volume, shard) != 0 ||
+           volume_leader(n->volume, shard).v != 0;
 }
 
 static enum ready_fault shard_look(struct readiness *r, struct shard_id shard, struct shard_state *s)
 {
     const struct node_id leader = leaders_get(r->own.cluster->leaders, shard, NULL);
     const struct member *m = member_of(r, leader);
+    const bool concerned = is_concerned(r, shard, s);
+    r->all_asked = r->all_asked && concerned;
     if (!has_leader(r->own.cluster, shard)) {
         return READY_NO_LEADER;
     }
+    if (!concerned) {
+        s->known = false;
+        s->group.n = 0;
+        return READY_FINE;
+    }
     if (m != NULL && m->mute && leader.v != r->own.node->self.v) {
         s->known = false;
-        return m->linked ? READY_FINE : READY_NO_ANSWER; /* it cannot be asked: the link has to do */
+        return is_linked(r->own.cluster, leader) ? READY_FINE
+                                                 : READY_NO_ANSWER; /* it cannot be asked: the link has to do */
     }
     if (is_due(r, shard)) {
         s->known = group_get(r, leader, shard, &s->group);
@@ -250,6 +303,7 @@ static enum ready_fault shard_look(struct readiness *r, struct shard_id shard, s
 static bool shards_look(struct readiness *r)
 {
     bool lasts = false;
+    r->all_asked = true;
     for (uint32_t i = 0; i < node_n_shards(r->own.node) && !__atomic_load_n(&r->stop, __ATOMIC_RELAXED); i++) {
         struct shard_state *s = &r->shards[i];
         const enum ready_fault fault = shard_look(r, (struct shard_id){i}, s);
@@ -292,7 +346,7 @@ static enum err fault_explain(const struct readiness *r, enum ready_fault fault,
 static bool majority_is_at_stake(const struct readiness *r)
 {
     uint64_t one_down = 0;
-    bool two_down = false;
+    bool two_down = !r->all_asked && r->n_down >= 2; /* they probably vote in other shards */
     bool needed = false;
     for (uint32_t i = 0; i < node_n_shards(r->own.node); i++) {
         const struct node_group_info *g = &r->shards[i].group;
@@ -312,7 +366,10 @@ static bool reasons_find(struct readiness *r, struct buf *why)
 {
     const struct cluster *c = r->own.cluster;
     struct node_table_row row;
-    if (leaders_say_removed(c->leaders) || (node_table_get(c->table, c->node->self, &row) == OK && row.removed)) {
+    if (r->table.n == 0) {
+        (void)!buf_append_str(why, "this node has no node table yet\n");
+    }
+    if (maps_say_removed(c->maps) || (node_table_get(c->table, c->node->self, &row) == OK && row.removed)) {
         (void)!buf_append_str(why, "this node was removed from the cluster\n"); /* it has the room */
         return true;
     }
@@ -409,6 +466,7 @@ static void readiness_free(struct readiness *r)
 {
     buf_fini(&r->why);
     mem_sparse_free(r->pins);
+    mem_sparse_free(r->plans);
     pthread_cond_destroy(&r->wake);
     pthread_mutex_destroy(&r->lock);
     mem_sparse_free(r);
@@ -426,7 +484,8 @@ enum err readiness_open(const struct facts *own, struct readiness **out)
     pthread_mutex_init(&r->lock, NULL);
     pthread_cond_init(&r->wake, NULL);
     r->pins = mem_sparse(SHARDS_MAX + 1, sizeof(*r->pins));
-    if (r->pins == NULL || pthread_create(&r->thread, NULL, readiness_run, r) != 0) {
+    r->plans = mem_sparse(SHARDS_MAX + 1, sizeof(*r->plans));
+    if (r->pins == NULL || r->plans == NULL || pthread_create(&r->thread, NULL, readiness_run, r) != 0) {
         readiness_free(r);
         return ERR_NOMEM;
     }

@@ -34,13 +34,13 @@ void ready_progress_update(struct ready_progress *p, const struct node_group_inf
 struct ready_shard {
     const struct node_group_info *group; /* as its leader reports it */
     struct node_id self;
-    bool directory;
+    bool directory;       /* and this node is to hold it, with a vote or without */
     bool wanted;          /* placement puts the shard on this node */
     size_t wanted_voters; /* and gives it so many voters */
     bool hears_leader;    /* this node's replica does */
     bool caught_up;
     bool was_ready;                      /* since the node's start */
-    bool linked[NODE_GROUP_SERVERS_MAX]; /* by server: it and this node reach each other */
+    bool linked[NODE_GROUP_SERVERS_MAX]; /* by voter: it and this node reach each other */
 };
 
 /* With READY_NO_LINK, *out_other is the other voter. */

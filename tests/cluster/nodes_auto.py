@@ -104,11 +104,11 @@ class Site:
         self.processes.append(pillarbox.Process(name, argv + options, self.folder, {**os.environ, **(self.api.env if self.api else {})}))
         return self.processes[-1]
 
-    def frontend(self):
+    def frontend(self, patience="2 s"):
         numbers = dict(zip(pillarbox.LISTENERS, ports.block()))
         settings = {f"{k}.listen": f"127.0.0.1:{p}" if k in ("smtp", "lmtp", "imap") else "" for k, p in numbers.items()}
         process = self.launch("frontend", [pillarbox.binary(), "frontend"], {
-            **settings, "hostname": "mail.example.test", "auth.insecure": "true", "frontend.threads": 1, "frontend.rpc_timeout": "2 s",
+            **settings, "hostname": "mail.example.test", "auth.insecure": "true", "frontend.threads": 1, "frontend.rpc_timeout": patience,
             "frontend.storage": self.settings["cluster.seeds"], "frontend.events": self.nodes[0].events})
         until(lambda: "frontend.ready" in process.log(), "the frontend listens")
         return numbers

@@ -42,6 +42,9 @@ class Install(Case):
         output("cmake", "--install", BUILD, "--prefix", "/usr/local", DESTDIR=self.folder)
         self.assertIn('ExecStart="/usr/local/bin/pillarbox" %i --config "/etc/pillarbox/pillarbox.yaml"',
                       text(self.folder + "/usr/local/lib/systemd/system/pillarbox@.service"))
+        disk = text(self.folder + "/usr/local/lib/systemd/system/pillarbox-disk@.service")
+        self.assertIn('ExecStart="/usr/local/bin/pillarbox" storage --config "/etc/pillarbox/disk-%i.yaml"', disk)
+        self.assertIn("StateDirectory=pillarbox-%i\n", disk)
         with open(config, "a") as f:
             f.write("hostname: mine.example\n")
         output("cmake", "--install", BUILD, "--prefix", "/usr/local", DESTDIR=self.folder)

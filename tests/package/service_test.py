@@ -110,7 +110,7 @@ class FirstDay(Case):
         self.assertRegex(self.sh(f"cat /proc/{self.unit('MainPID')}/status"), r"(?s)Uid:\t[1-9].*CapEff:\t0*400\n.*Seccomp:\t2")
         loaded = re.findall(r"(\w+)/lib(?:ssl|crypto)\.so", self.sh(f"cat /proc/{self.unit('MainPID')}/maps"))
         self.assertEqual(set(loaded), {"android"})  # BoringSSL, and no OpenSSL
-        self.assertEqual(self.sh("systemd-analyze verify pillarbox.service pillarbox@storage.service"), "")
+        self.assertEqual(self.sh("systemd-analyze verify pillarbox.service pillarbox@storage.service pillarbox-disk@a.service"), "")
         print(self.sh("systemd-analyze security --threshold 20 pillarbox").splitlines()[-1])
 
 

@@ -191,15 +191,6 @@ enum err ctl_exchange(struct ctl *c, const struct ctl_exchange *x)
     return e;
 }
 
-enum err ctl_map(struct ctl *c, const Pb__ReadMapResult **out)
-{
-    Pb__ReadMap req = PB__READ_MAP__INIT;
-    ProtobufCMessage *reply = NULL;
-    TRY(ctl_call(c, (struct shard_id){0}, (struct account_id){0}, METHOD_MAP, &req.base, &reply));
-    *out = (const Pb__ReadMapResult *)(const void *)reply;
-    return OK;
-}
-
 enum err ctl_shards(struct ctl *c, uint32_t *out_shards)
 {
     if (c->shards == 0) {

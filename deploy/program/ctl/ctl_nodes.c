@@ -11,17 +11,22 @@
 #include "proto/base/minmax.h"
 
 #define POLL_MS 500
-#define SERVERS_MAX 64 /* of a cluster */
+#define SERVERS_MAX 64 /* of a group */
 
+static int state_compare(const void *node, const void *state)
+{
+    const uint64_t a = *(const uint64_t *)node;
+    const uint64_t b = (*(const Pb__NodeState *const *)state)->node;
+    return (a > b) - (a < b);
+}
+
+/* A map has them in the order of their nodes. */
 static const Pb__NodeState *state_of(const Pb__ReadMapResult *map, uint64_t node)
 {
     static const Pb__NodeState unknown = PB__NODE_STATE__INIT;
-    for (size_t i = 0; i < map->n_states; i++) {
-        if (map->states[i]->node == node) {
-            return map->states[i];
-        }
-    }
-    return &unknown;
+    Pb__NodeState *const *found =
+        map->n_states == 0 ? NULL : bsearch(&node, map->states, map->n_states, sizeof(Pb__NodeState *), state_compare);
+    return found != NULL ? *found : &unknown;
 }
 
 bool ctl_node_is_down(const Pb__ReadMapResult *map, const Pb__NodeRow *row)

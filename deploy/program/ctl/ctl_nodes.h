@@ -43,8 +43,8 @@ int ctl_shard_wait(struct ctl *c, const char *what, uint32_t shard,
                    bool (*done)(const Pb__ReadShardResult *s, uint64_t arg), uint64_t arg);
 /* A row of `shard status` (ctl_out.h). */
 void ctl_shard_print(struct ctl *c, const Pb__ReadShardResult *s);
-/* The number of shards that the node has a replica of. The directory's standby does not count, as every node has
- * one. */
+/* The number of shards that the node has a replica of. The directory's standby does not count, as it holds no mail and
+ * no vote. */
 MUST_CHECK enum err ctl_node_holds(struct ctl *c, uint64_t node, uint32_t *out_shards);
 
 #endif /* DEPLOY_PROGRAM_CTL_CTL_NODES_H */

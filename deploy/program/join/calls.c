@@ -80,9 +80,11 @@ enum err join_map(struct rpc_client *c, const Pb__ReadMap *request, struct arena
 
 enum err join_cluster_of(struct rpc_client *c, struct node_identity *out)
 {
-    const Pb__ReadMap request = PB__READ_MAP__INIT;
+    Pb__ReadMap request = PB__READ_MAP__INIT;
+    Pb__MapAbout nothing = PB__MAP_ABOUT__INIT;
     const Pb__ReadMapResult *map;
     SCOPED_ARENA(arena, JOIN_MAP_BYTES);
+    request.about = &nothing;
     TRY(join_map(c, &request, &arena, &map));
     *out = (struct node_identity){.shards = map->shards, .level = LEVEL_FIRST};
     if (map->cluster != NULL && map->cluster->level >= LEVEL_GROWTH) {

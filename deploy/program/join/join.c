@@ -11,11 +11,14 @@
 #include "proto/base/explain.h"
 #include "proto/base/log.h"
 #include "proto/base/mem.h"
+#include "proto/base/minmax.h"
 #include "proto/base/rng.h"
 #include "proto/base/scope.h"
+#include "storage/directory/nodes.h"
 
 #define WAIT_PAUSE_MS 500
 #define WATCH_PAUSE_MS 1000 /* JOIN_LISTEN_MS counts on it */
+#define WATCHERS_A_PAUSE 4  /* the more members are up, the more seldom each asks the seeds */
 
 struct join {
     const struct config *cfg;
@@ -257,12 +260,23 @@ static bool watch_pause(struct join *j, uint64_t ms)
     return !__atomic_load_n(&j->stopped, __ATOMIC_ACQUIRE);
 }
 
+/* Drawn, so that the members' calls are spread evenly. A node that has something to see to does not wait longer. */
+static uint64_t watch_pause_ms(const struct join *j)
+{
+    uint64_t up = 0;
+    for (size_t i = 0; i < j->last.n && !join_wants_pods(&j->plan, JOIN_DISK_MEMBER); i++) {
+        up = u64_max(up, u64_min(j->last.answers[i].up, DIR_NODES_LIVE_MAX));
+    }
+    const uint64_t mean_ms = WATCH_PAUSE_MS * up / WATCHERS_A_PAUSE;
+    return WATCH_PAUSE_MS + rng_u64(rng_system()) % (2 * u64_minus(mean_ms, 3 * WATCH_PAUSE_MS / 2) + 1);
+}
+
 static void *watch_run(void *user)
 {
     struct join *j = user;
     const struct join_survey own = {.disk = JOIN_DISK_MEMBER, .cluster = j->last.cluster, .node = j->last.node};
     enum join_act act = JOIN_SERVE;
-    while (watch_pause(j, act == JOIN_SERVE ? WATCH_PAUSE_MS : 0)) {
+    while (watch_pause(j, act == JOIN_SERVE ? watch_pause_ms(j) : 0)) {
         j->last = own;
         act = round_run(j).act;
         if (act == JOIN_WAIT || act == JOIN_SET_ASIDE) {

@@ -16,7 +16,7 @@
 #include "proto/base/scope.h"
 
 #define SEEDS_MAX 23
-#define PODS_MAX 24
+#define PODS_MAX 24 /* that are asked: the first ones */
 #define OWN 0
 
 _Static_assert(1 + SEEDS_MAX + PODS_MAX + SURVEY_CALLERS_MAX <= JOIN_ASKED_MAX, "all addresses fit into a survey");
@@ -125,10 +125,10 @@ static uint32_t pods_guess(struct survey *s, const struct join_survey *own)
     }
     for (size_t i = 0; i < s->n_fixed; i++) {
         if (kubernetes_ordinal(s->cfg, s->targets[i].url, &ordinal)) {
-            pods = (uint32_t)u64_max(pods, u64_min(ordinal, PODS_MAX) + 1);
+            pods = (uint32_t)u64_max(pods, u64_min(ordinal, UINT32_MAX - 1) + 1);
         }
     }
-    while (own->first && own->disk != JOIN_DISK_MEMBER && pods <= PODS_MAX && pod_has_name(s, pods)) {
+    while (own->first && own->disk != JOIN_DISK_MEMBER && pods < PODS_MAX && pod_has_name(s, pods)) {
         pods++;
     }
     return pods;
@@ -151,9 +151,9 @@ static enum err pods_count(struct survey *s, const bool *stopped, const struct j
 /* While Kubernetes is silent the pods of its last answer are asked: they may have a cluster to join. */
 static enum err pods_add(struct survey *s)
 {
-    for (uint32_t i = 0; i < s->pods; i++) {
+    for (uint32_t i = 0; i < s->pods && i < PODS_MAX; i++) {
         char url[CLUSTER_ADDRESS_BYTES_MAX];
-        if (i == PODS_MAX || kubernetes_address(s->cfg, s->self.rpc, i, url, sizeof(url)) != OK) {
+        if (kubernetes_address(s->cfg, s->self.rpc, i, url, sizeof(url)) != OK) {
             return EXPLAIN(&s->pods_why, ERR_LIMIT, "pod %u cannot be asked", i);
         }
         s->targets[target_add(s, url)].listed = true;
@@ -254,8 +254,9 @@ static void member_read(const struct cluster_addresses *self, const Pb__ReadMapR
             out->holder_here = row->rpc[0] == '\0' || strcmp(row->rpc, self->rpc) == 0;
         }
     }
+    out->up = map->members_up;
     for (size_t i = 0; i < map->n_states; i++) {
-        out->up += !map->states[i]->down;
+        out->up += map->members_up == 0 && !map->states[i]->down; /* an older node gives all states instead */
         out->holder_down = out->holder_down || (map->states[i]->node == out->holder.v && map->states[i]->down);
     }
 }
@@ -278,6 +279,10 @@ static enum err question_ask(const struct question *q)
     Pb__ReadMap request = PB__READ_MAP__INIT;
     const Pb__ReadMapResult *map;
     SCOPED_ARENA(arena, JOIN_MAP_BYTES);
+    Pb__MapAbout about = PB__MAP_ABOUT__INIT;
+    about.node = q->asker->node.v;
+    about.peer = self.peer;
+    request.about = &about;
     request.survey = true;
     if (q->asker->disk == JOIN_DISK_MEMBER) {
         request.member_rpc = self.rpc;

@@ -47,11 +47,9 @@ static bool is_scaled_away(const struct scale_watch *w, const char *peer, uint32
 
 static void members_count(struct scale_watch *w, uint32_t pods)
 {
-    struct node_table_row rows[DIR_NODES_ROWS_MAX];
-    const size_t n_rows = node_table_list(node_members(w->node), rows, DIR_NODES_ROWS_MAX);
     int64_t n = 0;
-    for (size_t i = 0; i < n_rows; i++) {
-        n += rows[i].claimed && !rows[i].removed && is_scaled_away(w, rows[i].peer, pods);
+    for (struct node_table_row r = {.id = {0}}; node_table_next(node_members(w->node), &r);) {
+        n += r.claimed && !r.removed && is_scaled_away(w, r.peer, pods);
     }
     if (n != w->scaled_away) {
         log_info("kubernetes.scaled_away", "so many members are beyond the StatefulSet's scale, and not yet removed",

@@ -1,13 +1,14 @@
-/* ReadMap: the cluster as this node sees it: the leader and the term of each shard, and the nodes, settings and pinned
- * shards from the node's own replica of the directory. */
-#include "storage/directory/cluster.h"
-#include "storage/directory/nodes.h"
-#include "storage/method/read.h"
+/* ReadMap: the cluster as this node sees it: the leader and the term of each shard, how the members do, and the nodes,
+ * settings and pinned shards. Those rows come from the node's replica of the directory, or from the tables that other
+ * nodes have given it, whichever is later. */
+#include "proto/base/scope.h"
+#include "storage/directory/tables.h"
 #include "storage/method/node_info.h"
+#include "storage/method/read.h"
 
-static enum err fill_shards(struct read_context *rc, Pb__ReadMapResult *answer)
+/* Of the first n shards. */
+static enum err fill_shards(struct read_context *rc, size_t n, Pb__ReadMapResult *answer)
 {
-    size_t n = (size_t)answer->shards + 1;
     answer->leaders = arena_calloc(rc->arena, n, sizeof(*answer->leaders));
     answer->terms = arena_calloc(rc->arena, n, sizeof(*answer->terms));
     if (answer->leaders == NULL || answer->terms == NULL) {
@@ -25,83 +26,94 @@ static enum err fill_shards(struct read_context *rc, Pb__ReadMapResult *answer)
     return OK;
 }
 
-/* The answer points into this. */
-struct directory_part {
-    struct dir_nodes nodes;
-    struct dir_pins pins;
-    Pb__ClusterRow cluster;
-    bool no_domains;
-};
-
-static enum err read_directory(struct read_context *rc, const struct store *s, struct directory_part *out)
+static enum err fill_rows(struct read_context *rc, Pb__TableKind last, Pb__ReadMapResult *answer)
 {
-    struct dir_cluster cluster;
-    TRY(dir_nodes_get(s, rc->arena, &out->nodes));
-    TRY(dir_pins_get(s, rc->arena, &out->pins));
-    TRY(dir_cluster_get(s, rc->arena, &cluster));
-    TRY(dir_domains_empty(s, &out->no_domains));
-    pb__cluster_row__init(&out->cluster);
-    out->cluster.level = cluster.level;
-    out->cluster.replicas = cluster.replicas;
-    out->cluster.shards = cluster.shards;
-    out->cluster.first_shards = cluster.first_shards;
-    return OK;
-}
-
-static enum err fill_directory(struct read_context *rc, struct directory_part *part, Pb__ReadMapResult *answer)
-{
+    const struct node_info *node = rc->node;
     struct node_shard_info info = {0};
     struct store s = method_store(rc);
-    rc->node->shard(rc->node->ctx, (struct shard_id){0}, &info);
+    SCOPED(tables_fini) struct tables stored = {.n = 0};
+    node->shard(node->ctx, (struct shard_id){0}, &info);
+    enum err e = node->tables != NULL ? node->tables(node->ctx, info.applied, last, rc->arena, answer) : ERR_STALE;
+    if (e != ERR_STALE) {
+        return e;
+    }
     if (!info.here) {
         return OK;
     }
     memcpy(s.prefix, info.prefix, sizeof(s.prefix));
-    TRY(read_directory(rc, &s, part));
-    answer->nodes = part->nodes.rows;
-    answer->n_nodes = part->nodes.n;
-    answer->pins = part->pins.rows;
-    answer->n_pins = part->pins.n;
-    answer->cluster = &part->cluster;
-    answer->no_domains = part->no_domains;
+    TRY(dir_tables_read(&s, last, &stored));
+    return dir_tables_map(&stored, last, rc->arena, answer);
+}
+
+static enum err fill_states(struct read_context *rc, Pb__ReadMapResult *answer)
+{
+    if (rc->node->states == NULL) {
+        return OK;
+    }
+    return rc->node->states(rc->node->ctx, rc->arena, answer);
+}
+
+/* Another node needs nothing but the changes. */
+static enum err fill_since(struct read_context *rc, const Pb__MapSince *since, Pb__ReadMapResult *answer)
+{
+    if (since->asker == 0) {
+        TRY(fill_shards(rc, 1, answer));
+        TRY(fill_rows(rc, PB__TABLE_KIND__TABLE_FACTS, answer));
+    }
+    return rc->node->changes(rc->node->ctx, since, rc->arena, answer);
+}
+
+static bool has_row(const Pb__ReadMapResult *answer, uint64_t node)
+{
+    for (size_t i = 0; i < answer->n_nodes; i++) {
+        if (answer->nodes[i]->node == node) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static enum err fill_about(struct read_context *rc, const Pb__MapAbout *about, Pb__ReadMapResult *answer)
+{
+    TRY(fill_shards(rc, 1, answer));
+    TRY(fill_rows(rc, PB__TABLE_KIND__TABLE_NODE, answer));
+    TRY(fill_states(rc, answer));
+    const size_t n_nodes = answer->n_nodes;
+    const size_t n_states = answer->n_states;
+    answer->n_nodes = answer->n_states = 0;
+    for (size_t i = 0; i < n_nodes; i++) {
+        Pb__NodeRow *row = answer->nodes[i];
+        if (row->node == about->node || row->node == answer->leaders[0] || i + 1 == n_nodes ||
+            (!row->removed && strcmp(row->peer, about->peer) == 0)) {
+            answer->nodes[answer->n_nodes++] = row;
+        }
+    }
+    for (size_t i = 0; i < n_states; i++) {
+        answer->members_up += !answer->states[i]->down;
+        if (has_row(answer, answer->states[i]->node)) {
+            answer->states[answer->n_states++] = answer->states[i];
+        }
+    }
     return OK;
 }
 
-/* Frontends compute the cluster's time from wall_ms and clock_ms of the directory's leader. */
-static enum err fill_conditions(struct read_context *rc, const struct node_facts *facts,
-                                struct node_condition all[NODE_CONDITIONS_MAX], Pb__ReadMapResult *answer)
+static enum err fill_asked(struct read_context *rc, const Pb__ReadMap *req, Pb__ReadMapResult *answer)
 {
-    size_t n = rc->node->conditions == NULL ? 0 : rc->node->conditions(rc->node->ctx, all);
-    Pb__NodeState *rows = arena_calloc(rc->arena, n + 1, sizeof(*rows));
-    answer->states = arena_calloc(rc->arena, n + 1, sizeof(*answer->states));
-    if (rows == NULL || answer->states == NULL) {
-        return ERR_NOMEM;
+    if (req->since != NULL && rc->node->changes != NULL) {
+        return fill_since(rc, req->since, answer);
     }
-    for (size_t i = 0; i < n; i++) {
-        pb__node_state__init(&rows[i]);
-        rows[i].node = all[i].id.v;
-        rows[i].down = all[i].down;
-        rows[i].full = all[i].full;
-        rows[i].clock_off = all[i].clock_off;
-        rows[i].clock_ms = all[i].clock_ms;
-        rows[i].ip = all[i].ip.text;
-        answer->states[i] = &rows[i];
-        if (all[i].id.v == facts->id.v) {
-            answer->clock_ms = all[i].clock_ms;
-        }
+    if (req->about != NULL) {
+        return fill_about(rc, req->about, answer);
     }
-    answer->n_states = n;
-    answer->wall_ms = facts->wall_ms;
-    return OK;
+    TRY(fill_shards(rc, (size_t)answer->shards + 1, answer));
+    TRY(fill_states(rc, answer));
+    return fill_rows(rc, req->no_tables ? PB__TABLE_KIND__TABLE_FACTS : PB__TABLE_KIND__TABLE_PIN, answer);
 }
 
 static enum err map_run(struct read_context *rc, const ProtobufCMessage *request, struct buf *meta, struct buf *attach)
 {
     struct node_facts facts;
-    struct directory_part directory;
-    struct node_condition conditions[NODE_CONDITIONS_MAX]; /* the answer points into them too */
     Pb__ReadMapResult answer = PB__READ_MAP_RESULT__INIT;
-    (void)request;
     (void)attach;
     if (rc->node == NULL) {
         return ERR_UNSUPPORTED;
@@ -110,10 +122,9 @@ static enum err map_run(struct read_context *rc, const ProtobufCMessage *request
     answer.shards = facts.shards;
     answer.node = facts.id.v;
     answer.level = facts.level;
+    answer.wall_ms = facts.wall_ms; /* frontends compute the cluster's time from it and clock_ms */
     answer.cluster_id = pb_bytes(slice_make(facts.cluster_id.b, sizeof(facts.cluster_id.b)));
-    TRY(fill_shards(rc, &answer));
-    TRY(fill_conditions(rc, &facts, conditions, &answer));
-    TRY(fill_directory(rc, &directory, &answer));
+    TRY(fill_asked(rc, (const Pb__ReadMap *)(const void *)request, &answer));
     return pb_pack(&answer.base, meta);
 }
 

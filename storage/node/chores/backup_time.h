@@ -2,14 +2,13 @@
 #ifndef STORAGE_NODE_CHORES_BACKUP_TIME_H
 #define STORAGE_NODE_CHORES_BACKUP_TIME_H
 
-#include "storage/node/node_common.h"
+#include "storage/node/cluster/node_table.h"
 
 #ifdef __cplusplus
 extern "C" {
 #endif
 
-/* Reads this node's replica. If that fails, the metric keeps its value. */
-void backup_time_tick(const struct node_common *n);
+void backup_time_tick(struct node_table *table);
 
 #ifdef __cplusplus
 }

@@ -118,18 +118,16 @@ static bool wait_for_work(struct chores *c, uint64_t tick_ms, uint64_t *out_last
     return clock_mono_ms(c->node->clock) >= tick_ms;
 }
 
-/* What a node sees to once a second: itself and the other nodes. */
+/* What a node sees to once a second. */
 static void once_a_second(struct chores *c)
 {
     const struct cluster *cluster = c->worker.cluster;
-    node_table_refresh(cluster->table);
     (void)identity_note_made(c->node, &c->identity);
     own_row_tick(&c->row, &c->worker);
     dead_nodes_tick(c->dead_nodes, &c->worker);
     level_tick(&c->worker);
-    backup_time_tick(c->node);
+    backup_time_tick(cluster->table);
     identity_note_level(c->node, node_table_level(cluster->table), &c->identity);
-    cluster_tick(cluster);
 }
 
 static void *chores_run(void *arg)

@@ -4,8 +4,8 @@
 #include "proto/base/mem.h"
 #include "proto/schema/op.pb-c.h"
 #include "storage/node/chores/propose_wait.h"
+#include "storage/node/cluster/conditions.h"
 #include "storage/node/cluster/node_table.h"
-#include "storage/node/cluster/peers.h"
 
 #define BACK_MS 10000 /* a node that is reached for less than this is still away */
 
@@ -20,12 +20,13 @@ struct seen {
 struct dead_nodes {
     uint64_t after_ms;
     size_t n;
-    struct seen seen[DIR_NODES_ROWS_MAX];
+    struct seen seen[DIR_NODES_LIVE_MAX]; /* the members at the last tick, ascending by id */
+    struct seen next[DIR_NODES_LIVE_MAX];
 };
 
 enum err dead_nodes_new(uint64_t replace_after_ms, struct dead_nodes **out)
 {
-    *out = mem_zalloc(sizeof(**out));
+    *out = mem_sparse(1, sizeof(**out));
     if (*out == NULL) {
         return ERR_NOMEM;
     }
@@ -35,25 +36,19 @@ enum err dead_nodes_new(uint64_t replace_after_ms, struct dead_nodes **out)
 
 void dead_nodes_free(struct dead_nodes *d)
 {
-    mem_free(d);
+    mem_sparse_free(d);
 }
 
-/* Brings what is known of a node up to date. */
-static const struct seen *seen_update(struct dead_nodes *d, struct node_id id, bool up, uint64_t now_ms)
+/* Since when the node has been as it is. *io_at walks through the last tick's members. */
+static uint64_t since_find(const struct dead_nodes *d, size_t *io_at, struct node_id id, bool up, uint64_t now_ms)
 {
-    size_t i = 0;
-    while (i < d->n && d->seen[i].id.v != id.v) {
-        i++;
+    while (*io_at < d->n && d->seen[*io_at].id.v < id.v) {
+        ++*io_at;
     }
-    if (i == DIR_NODES_ROWS_MAX) { /* full of nodes that were removed: all times start again */
-        i = d->n = 0;
+    if (*io_at < d->n && d->seen[*io_at].id.v == id.v && d->seen[*io_at].up == up) {
+        return d->seen[*io_at].since_ms;
     }
-    struct seen *s = &d->seen[i];
-    if (i == d->n || s->up != up) {
-        d->n += i == d->n;
-        *s = (struct seen){id, up, now_ms};
-    }
-    return s;
+    return now_ms;
 }
 
 static void mark_node(const struct worker *by, struct node_id id, bool away)
@@ -76,22 +71,26 @@ static void mark_node(const struct worker *by, struct node_id id, bool away)
 void dead_nodes_tick(struct dead_nodes *d, const struct worker *by)
 {
     const struct node_common *n = by->node;
-    struct node_table_row rows[DIR_NODES_ROWS_MAX];
     uint64_t now = clock_mono_ms(n->clock);
     uint64_t term;
     if (d->after_ms == 0 || !volume_leads(n->volume, directory, &term)) {
         d->n = 0;
         return;
     }
-    size_t n_rows = node_table_list(by->cluster->table, rows, DIR_NODES_ROWS_MAX);
-    for (size_t i = 0; i < n_rows; i++) {
-        bool self = rows[i].id.v == n->self.v;
-        if (rows[i].removed || !rows[i].claimed) {
+    size_t count = 0;
+    size_t at = 0;
+    for (struct node_table_row r = {.id = {0}};
+         count < DIR_NODES_LIVE_MAX && node_table_next(by->cluster->table, &r);) {
+        if (r.removed || !r.claimed) {
             continue;
         }
-        const struct seen *s = seen_update(d, rows[i].id, self || peers_is_up(by->cluster->peers, rows[i].id), now);
-        if (s->up == rows[i].away && now - s->since_ms >= (s->up ? BACK_MS : d->after_ms)) {
-            mark_node(by, rows[i].id, !s->up);
+        const bool up = r.id.v == n->self.v || conditions_reaches(by->cluster->conditions, r.id);
+        const uint64_t since_ms = since_find(d, &at, r.id, up, now);
+        d->next[count++] = (struct seen){r.id, up, since_ms};
+        if (up == r.away && now - since_ms >= (up ? BACK_MS : d->after_ms)) {
+            mark_node(by, r.id, !up);
         }
     }
+    memcpy(d->seen, d->next, count * sizeof(d->seen[0]));
+    d->n = count;
 }

@@ -13,20 +13,18 @@ static const struct shard_id directory = {0};
 static bool is_due(const struct worker *by)
 {
     uint64_t term;
-    return node_table_level(by->cluster->table) < by->node->level_known &&
-           volume_leads(by->node->volume, directory, &term);
+    return volume_leads(by->node->volume, directory, &term) &&
+           node_table_cluster(by->cluster->table).level < by->node->level_known;
 }
 
 /* The highest level that all members know. A row that no node has claimed does not count: the claim will say what the
  * node's program knows. */
 static uint8_t common_level(const struct worker *by)
 {
-    struct node_table_row rows[DIR_NODES_ROWS_MAX];
-    size_t n_rows = node_table_list(by->cluster->table, rows, DIR_NODES_ROWS_MAX);
     uint8_t level = by->node->level_known;
-    for (size_t i = 0; i < n_rows; i++) {
-        if (!rows[i].removed && rows[i].claimed && rows[i].id.v != by->node->self.v) {
-            level = (uint8_t)u64_min(level, leaders_level(by->cluster->leaders, rows[i].id));
+    for (struct node_table_row r = {.id = {0}}; node_table_next(by->cluster->table, &r);) {
+        if (!r.removed && r.claimed && r.id.v != by->node->self.v) {
+            level = (uint8_t)u64_min(level, leaders_level(by->cluster->leaders, r.id));
         }
     }
     return level;
@@ -50,7 +48,7 @@ void level_tick(const struct worker *by)
         return;
     }
     uint8_t level = common_level(by);
-    if (level > node_table_level(by->cluster->table)) {
+    if (level > node_table_cluster(by->cluster->table).level) {
         level_raise(by, level);
     }
 }

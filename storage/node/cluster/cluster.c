@@ -1,15 +1,21 @@
 #include "storage/node/cluster/cluster.h"
 
+#include "proto/base/minmax.h"
 #include "storage/node/cluster/conditions.h"
 #include "storage/node/cluster/leaders.h"
 #include "storage/node/cluster/left_replicas.h"
+#include "storage/node/cluster/maps.h"
 #include "storage/node/cluster/node_rpc.h"
+#include "storage/node/cluster/node_table.h"
+
+#define TICK_MS 1000
 
 enum err cluster_open(struct cluster *c, const struct node_config *cfg)
 {
     TRY(node_rpc_open(c->node, c->table, c->peers, cfg, &c->rpc));
-    TRY(conditions_new(c->node, c->table, c->peers, &c->conditions));
-    TRY(leaders_new(c->node, c->table, c->rpc, c->conditions, &c->leaders));
+    TRY(maps_new(c->node, c->table, c->peers, c->rpc, &c->maps));
+    TRY(conditions_new(c->node, c->maps, c->peers, &c->conditions));
+    TRY(leaders_new(c->node, c->maps, &c->leaders));
     return left_replicas_new(c->node, c->table, c->rpc, c->leaders, &c->left_replicas);
 }
 
@@ -20,12 +26,50 @@ void cluster_close(struct cluster *c)
     left_replicas_free(c->left_replicas);
     leaders_free(c->leaders);
     conditions_free(c->conditions);
+    maps_free(c->maps);
 }
 
-void cluster_tick(const struct cluster *c)
+static void cluster_tick(const struct cluster *c)
 {
-    node_rpc_follow_table(c->rpc);
-    leaders_tick(c->leaders);
+    maps_tick(c->maps);
+    maps_run(c->maps);
     conditions_tick(c->conditions);
+    node_table_save(c->table); /* long before a replica of the directory is deleted */
     left_replicas_tick(c->left_replicas);
+}
+
+static void *cluster_run(void *arg)
+{
+    const struct cluster *c = arg;
+    uint64_t tick_ms = 0;
+    while (!__atomic_load_n(&c->stop, __ATOMIC_ACQUIRE)) {
+        maps_run(c->maps);
+        if (clock_mono_ms(c->node->clock) >= tick_ms) {
+            tick_ms = clock_mono_ms(c->node->clock) + TICK_MS;
+            cluster_tick(c);
+        }
+        maps_wait(c->maps, u64_minus(tick_ms, clock_mono_ms(c->node->clock)));
+    }
+    return NULL;
+}
+
+enum err cluster_start(struct cluster *c)
+{
+    if (pthread_create(&c->thread, NULL, cluster_run, c) != 0) {
+        return ERR_NOMEM;
+    }
+    c->started = true;
+    (void)pthread_setname_np(c->thread, "pb-cluster"); /* for operators' eyes only */
+    return OK;
+}
+
+void cluster_stop(struct cluster *c)
+{
+    if (!c->started) {
+        return;
+    }
+    __atomic_store_n(&c->stop, true, __ATOMIC_RELEASE);
+    maps_wake(c->maps);
+    pthread_join(c->thread, NULL);
+    c->started = false;
 }

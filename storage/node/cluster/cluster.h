@@ -3,6 +3,8 @@
 #ifndef STORAGE_NODE_CLUSTER_CLUSTER_H
 #define STORAGE_NODE_CLUSTER_CLUSTER_H
 
+#include <pthread.h>
+
 #include "storage/node/node_common.h"
 
 #ifdef __cplusplus
@@ -16,17 +18,23 @@ struct cluster {
     struct peers *peers;                 /* the links of replication */
     struct node_table *table;            /* the members */
     struct node_rpc *rpc;                /* requests to them */
+    struct maps *maps;                   /* what is heard of them */
     struct conditions *conditions;       /* how they do */
     struct leaders *leaders;             /* who leads which shards */
     struct left_replicas *left_replicas; /* of groups that go on without this node */
+    pthread_t thread;
+    bool started;
+    bool stop; /* atomic */
 };
 
-/* Makes what asks other nodes: rpc, conditions, leaders, left_replicas. The others are there. */
+/* Makes what asks other nodes: rpc, maps, conditions, leaders, left_replicas. The others are there. */
 MUST_CHECK enum err cluster_open(struct cluster *c, const struct node_config *cfg);
 /* Fails the calls that are on their way. */
 void cluster_close(struct cluster *c);
-/* Once a second, on the chores thread: asks the members and judges what they said. */
-void cluster_tick(const struct cluster *c);
+/* The cluster's thread asks the neighbours once a second, and judges what they say. */
+MUST_CHECK enum err cluster_start(struct cluster *c);
+/* Also when it was not started. */
+void cluster_stop(struct cluster *c);
 
 #ifdef __cplusplus
 }

@@ -1,12 +1,16 @@
 #include "storage/node/cluster/forward.h"
 
 #include "proto/base/mem.h"
+#include "proto/rpc/method.h"
 #include "storage/node/cluster/leaders.h"
+#include "storage/node/cluster/maps.h"
 #include "storage/node/cluster/node_rpc.h"
 
 struct forwarded {
     struct rpc_call call;
     struct rpc_request *request;
+    struct maps *maps; /* NULL: this node need not fetch what the request changes */
+    struct node_id to;
 };
 
 enum err forward_call(const struct cluster *c, struct shard_id shard, struct rpc_call *call)
@@ -21,6 +25,9 @@ enum err forward_call(const struct cluster *c, struct shard_id shard, struct rpc
 static void forward_done(struct rpc_call *call)
 {
     struct forwarded *f = call->user;
+    if (f->maps != NULL && node_rpc_result(call) == OK) { /* so that the next ctl here shows the change */
+        maps_expect_tables(f->maps, f->to);
+    }
     rpc_request_reply(f->request, node_rpc_result(call), call->reply.head.hint, call->reply.meta, call->reply.attach);
     rpc_reply_fini(&call->reply);
     mem_free(f);
@@ -37,6 +44,11 @@ bool forward_request(const struct cluster *c, struct rpc_request *r, struct node
         return false;
     }
     f->request = r;
+    f->to = to;
+    if (r->head.shard.v == 0 && r->head.method <= METHOD_WRITE_MAX &&
+        volume_leader(c->node->volume, r->head.shard).v == 0) {
+        f->maps = c->maps;
+    }
     f->call.head = r->head;
     f->call.head.forward = false;
     f->call.head.budget_ms = (uint32_t)(r->deadline_ms - now);

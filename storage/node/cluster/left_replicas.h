@@ -20,7 +20,7 @@ MUST_CHECK enum err left_replicas_new(const struct node_common *n, struct node_t
                                       struct leaders *leaders, struct left_replicas **out);
 /* The calls to other nodes have ended (node_rpc_close). NULL is fine. */
 void left_replicas_free(struct left_replicas *l);
-/* The chores thread, once a second: asks about up to 64 such replicas. */
+/* The cluster's thread, once a second: asks about up to 64 such replicas. */
 void left_replicas_tick(struct left_replicas *l);
 /* The volume's thread between turns: looks, twice a second, which replicas hear a leader, and deletes those of groups
  * that this node has left. */

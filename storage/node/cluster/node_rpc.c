@@ -6,31 +6,37 @@
 
 #include "proto/base/log.h"
 #include "proto/base/mem.h"
-#include "proto/base/scope.h"
+#include "proto/rpc/dialer.h"
 #include "storage/node/cluster/node_table.h"
 #include "storage/node/cluster/peers.h"
 #include "storage/node/node_config.h"
 
+#define INFLIGHT_MAX 1024
+#define CLIENTS_MAX (DIR_NODES_ROWS_MAX + 1) /* the table's, and one that was learnt */
+
 struct endpoint {
-    char url[DIR_NODE_ADDRESS_BYTES_MAX + 1];
-    struct rpc_client *client; /* NULL: there is none */
+    char url[DIR_NODE_ADDRESS_BYTES_MAX + 1]; /* empty: there is none */
+    struct rpc_client *client;                /* NULL: not used yet */
 };
 
 struct node_client {
     struct node_id id;
     struct endpoint by_name;
     struct endpoint by_ip;
-    bool wrong; /* atomic: another node has answered */
+    bool same_host; /* its peer address has the name of its RPC address */
+    bool wrong;     /* another node has answered */
 };
 
+/* Only the cluster's thread changes the list and the urls, so it reads them without the lock. */
 struct node_rpc {
     const struct node_common *node;
     struct node_table *table;
     struct peers *peers;
-    const struct rpc_tls *tls;
+    struct rpc_dialer *dialer;
     char from[DIR_NODE_ADDRESS_BYTES_MAX + 1];
+    uint64_t generation; /* of the table */
     pthread_rwlock_t lock;
-    struct node_client at[DIR_NODES_ROWS_MAX];
+    struct node_client *at[CLIENTS_MAX]; /* ascending by id */
     size_t n;
 };
 
@@ -44,20 +50,24 @@ enum err node_rpc_open(const struct node_common *n, struct node_table *table, st
     o->node = n;
     o->table = table;
     o->peers = peers;
-    o->tls = cfg->rpc_tls;
     if (cfg->peer_listen != NULL) {
         snprintf(o->from, sizeof(o->from), "%s", cfg->peer_listen);
+    }
+    const struct rpc_dialer_config dc = {.tls = cfg->rpc_tls, .from = o->from[0] == '\0' ? NULL : o->from};
+    if (rpc_dialer_open(&dc, &o->dialer) != OK) {
+        mem_free(o);
+        return ERR_NOMEM;
     }
     pthread_rwlock_init(&o->lock, NULL);
     *out = o;
     return OK;
 }
 
-static void endpoint_close(const struct endpoint *e)
+static void node_client_free(struct node_client *x)
 {
-    if (e->client != NULL) {
-        rpc_client_close(e->client);
-    }
+    rpc_client_close(x->by_name.client);
+    rpc_client_close(x->by_ip.client);
+    mem_free(x);
 }
 
 void node_rpc_close(struct node_rpc *o)
@@ -66,106 +76,176 @@ void node_rpc_close(struct node_rpc *o)
         return;
     }
     for (size_t i = 0; i < o->n; i++) {
-        endpoint_close(&o->at[i].by_name);
-        endpoint_close(&o->at[i].by_ip);
+        node_client_free(o->at[i]);
     }
+    rpc_dialer_close(o->dialer);
     pthread_rwlock_destroy(&o->lock);
     mem_free(o);
 }
 
-static struct node_client *node_client_find(struct node_rpc *o, struct node_id id)
+static size_t node_client_seek(const struct node_rpc *o, struct node_id id)
 {
-    for (size_t i = 0; i < o->n; i++) {
-        if (o->at[i].id.v == id.v) {
-            return &o->at[i];
+    size_t low = 0;
+    size_t high = o->n;
+    while (low < high) {
+        const size_t middle = low + (high - low) / 2;
+        if (o->at[middle]->id.v < id.v) {
+            low = middle + 1;
+        } else {
+            high = middle;
         }
+    }
+    return low;
+}
+
+static struct node_client *node_client_find(const struct node_rpc *o, struct node_id id)
+{
+    const size_t i = node_client_seek(o, id);
+    if (i < o->n && o->at[i]->id.v == id.v) {
+        return o->at[i];
     }
     return NULL;
 }
 
+/* With the lock held for writing. */
+static enum err endpoint_open(const struct node_rpc *o, struct endpoint *e)
+{
+    const struct rpc_client_config cc = {
+        .url = e->url, .inflight_max = INFLIGHT_MAX, .between_nodes = true, .dialer = o->dialer};
+    if (e->client != NULL) {
+        return OK;
+    }
+    return rpc_client_open(&cc, &e->client, NULL);
+}
+
 /* --- the table --- */
 
-/* url NULL: none. Only this thread changes a client, so it reads them without the lock. */
-static void endpoint_set(struct node_rpc *o, struct node_id id, struct endpoint *to, const char *url)
+/* Ends the connection, and fails its calls. */
+static void endpoint_set(struct node_rpc *o, struct endpoint *e, const char *url)
 {
-    const struct endpoint old = *to;
-    struct rpc_client *client = NULL;
-    struct rpc_client_config cc = {.url = url,
-                                   .from = o->from[0] == '\0' ? NULL : o->from,
-                                   .inflight_max = 1024,
-                                   .tls = o->tls,
-                                   .between_nodes = true};
-    SCOPED_BUF(why, 1024);
-    enum err e = url == NULL ? OK : rpc_client_open(&cc, &client, &why);
-    if (e != OK) {
-        log_warn("others.dial", "a node's RPC address cannot be used", LOG_U64("node", id.v),
-                 LOG_SLICE("why", buf_slice(&why)), LOG_ERR(e));
-        return;
-    }
-    snprintf(to->url, sizeof(to->url), "%s", url == NULL ? "" : url);
     pthread_rwlock_wrlock(&o->lock);
-    to->client = client;
+    struct rpc_client *old = e->client;
+    e->client = NULL;
+    if (url != e->url) {
+        snprintf(e->url, sizeof(e->url), "%s", url);
+    }
     pthread_rwlock_unlock(&o->lock);
-    endpoint_close(&old);
+    rpc_client_close(old);
+}
+
+static void node_client_remove(struct node_rpc *o, size_t i)
+{
+    struct node_client *x = o->at[i];
+    pthread_rwlock_wrlock(&o->lock);
+    o->n--;
+    memmove(&o->at[i], &o->at[i + 1], (o->n - i) * sizeof(struct node_client *));
+    pthread_rwlock_unlock(&o->lock);
+    node_client_free(x);
 }
 
 /* NULL: there is no room. */
-static struct node_client *node_client_add(struct node_rpc *o, struct node_id id)
+static struct node_client *node_client_set(struct node_rpc *o, struct node_id id, const char *url)
 {
     struct node_client *x = node_client_find(o, id);
-    if (x == NULL && o->n < DIR_NODES_ROWS_MAX) {
-        pthread_rwlock_wrlock(&o->lock);
-        x = &o->at[o->n++];
+    if (x == NULL && o->n < CLIENTS_MAX && (x = mem_zalloc(sizeof(*x))) != NULL) {
+        const size_t i = node_client_seek(o, id);
         x->id = id;
+        pthread_rwlock_wrlock(&o->lock);
+        memmove(&o->at[i + 1], &o->at[i], (o->n - i) * sizeof(struct node_client *));
+        o->at[i] = x;
+        o->n++;
         pthread_rwlock_unlock(&o->lock);
     }
+    if (x == NULL || strcmp(x->by_name.url, url) == 0) {
+        return x;
+    }
+    if (!rpc_url_is_inproc(url) && rpc_socket_check(url) != 0) {
+        log_warn("others.dial", "a node's RPC address cannot be used", LOG_U64("node", id.v), LOG_STR("why", url),
+                 LOG_ERR(ERR_INVAL));
+    }
+    endpoint_set(o, &x->by_name, url);
     return x;
 }
 
-/* The link's hello has shown that the node is at that IP address. */
-static void ip_follow(struct node_rpc *o, struct node_client *x, const struct node_table_row *row)
+static bool is_callable(const struct node_rpc *o, const struct node_table_row *row)
 {
-    char url[RPC_IP_URL_BYTES];
-    const struct rpc_ip ip = peers_dialed_ip(o->peers, row->id);
-    const bool wanted = rpc_url_same_host(row->rpc, row->peer) && rpc_url_with_ip(row->rpc, &ip, url);
-    if (strcmp(x->by_ip.url, wanted ? url : "") != 0) {
-        endpoint_set(o, row->id, &x->by_ip, wanted ? url : NULL);
-    }
+    return !row->removed && row->rpc[0] != '\0' && row->id.v != o->node->self.v;
 }
 
-static void node_client_follow(struct node_rpc *o, const struct node_table_row *row)
+/* False: there was no memory for some node. */
+static bool rows_follow(struct node_rpc *o)
 {
-    const bool callable = !row->removed && row->rpc[0] != '\0';
-    struct node_client *x = callable ? node_client_add(o, row->id) : node_client_find(o, row->id);
-    if (x == NULL) {
+    struct node_table_row row;
+    bool whole = true;
+    for (size_t i = o->n; i > 0; i--) {
+        if (node_table_get(o->table, o->at[i - 1]->id, &row) != OK || !is_callable(o, &row)) {
+            node_client_remove(o, i - 1);
+        }
+    }
+    for (row.id.v = 0; node_table_next(o->table, &row);) {
+        if (!is_callable(o, &row)) {
+            continue;
+        }
+        struct node_client *x = node_client_set(o, row.id, row.rpc);
+        if (x != NULL) {
+            x->same_host = rpc_url_same_host(row.rpc, row.peer) && rpc_url_has_name(row.rpc);
+        }
+        whole = whole && x != NULL;
+    }
+    return whole;
+}
+
+/* The link's hello has shown that the node is at that IP address. Both are dialed, to see when the name works. */
+static void ip_follow(struct node_rpc *o, struct node_client *x)
+{
+    char url[RPC_IP_URL_BYTES] = "";
+    if (x->same_host) {
+        const struct rpc_ip ip = peers_dialed_ip(o->peers, x->id);
+        if (!rpc_url_with_ip(x->by_name.url, &ip, url)) {
+            url[0] = '\0';
+        }
+    }
+    if (strcmp(x->by_ip.url, url) != 0) {
+        endpoint_set(o, &x->by_ip, url);
+    }
+    if (url[0] == '\0') {
         return;
     }
-    if (callable &&
-        (__atomic_exchange_n(&x->wrong, false, __ATOMIC_RELAXED) || strcmp(x->by_name.url, row->rpc) != 0)) {
-        endpoint_set(o, row->id, &x->by_name, row->rpc);
+    pthread_rwlock_wrlock(&o->lock);
+    if (endpoint_open(o, &x->by_ip) == OK && endpoint_open(o, &x->by_name) == OK) {
+        rpc_client_use(x->by_ip.client);
+        rpc_client_use(x->by_name.client);
     }
-    ip_follow(o, x, row);
+    pthread_rwlock_unlock(&o->lock);
 }
 
 void node_rpc_follow_table(struct node_rpc *o)
 {
-    struct node_table_row rows[DIR_NODES_ROWS_MAX];
-    size_t n = node_table_list(o->table, rows, DIR_NODES_ROWS_MAX);
-    for (size_t i = 0; i < n; i++) {
-        if (rows[i].id.v != o->node->self.v) {
-            node_client_follow(o, &rows[i]);
-        }
+    const uint64_t generation = node_table_generation(o->table);
+    if (generation != o->generation && rows_follow(o)) {
+        o->generation = generation;
     }
+    for (size_t i = 0; i < o->n; i++) {
+        struct node_client *x = o->at[i];
+        if (x->wrong) {
+            x->wrong = false;
+            endpoint_set(o, &x->by_name, x->by_name.url);
+        }
+        ip_follow(o, x);
+    }
+}
+
+void node_rpc_learn(struct node_rpc *o, struct node_id id, const char *url)
+{
+    (void)node_client_set(o, id, url); /* without it the call fails */
 }
 
 void node_rpc_dial_again(struct node_rpc *o, struct node_id to)
 {
-    pthread_rwlock_rdlock(&o->lock);
     struct node_client *x = node_client_find(o, to);
     if (x != NULL) {
-        __atomic_store_n(&x->wrong, true, __ATOMIC_RELAXED);
+        x->wrong = true;
     }
-    pthread_rwlock_unlock(&o->lock);
 }
 
 /* --- calls --- */
@@ -184,18 +264,42 @@ bool node_rpc_name_fails(struct node_rpc *o, struct node_id to)
     return fails;
 }
 
-enum err node_rpc_send_to(struct node_rpc *o, struct node_id to, struct rpc_call *call)
+/* ERR_NOTFOUND: the node's client is not open yet. */
+static enum err open_client_send(struct node_rpc *o, struct node_id to, struct rpc_call *call)
 {
     enum err e = ERR_UNAVAILABLE;
     pthread_rwlock_rdlock(&o->lock);
     const struct node_client *x = node_client_find(o, to);
-    if (x != NULL && is_connected(&x->by_ip)) {
-        e = rpc_client_send(x->by_ip.client, call);
-    } else if (x != NULL && x->by_name.client != NULL) {
-        e = rpc_client_send(x->by_name.client, call);
+    if (x != NULL) {
+        struct rpc_client *client = is_connected(&x->by_ip) ? x->by_ip.client : x->by_name.client;
+        e = client != NULL ? rpc_client_send(client, call) : ERR_NOTFOUND;
     }
     pthread_rwlock_unlock(&o->lock);
     return e;
+}
+
+static void client_open(struct node_rpc *o, struct node_id to)
+{
+    pthread_rwlock_wrlock(&o->lock);
+    struct node_client *x = node_client_find(o, to);
+    if (x != NULL) {
+        (void)!endpoint_open(o, &x->by_name); /* without it the call fails */
+    }
+    pthread_rwlock_unlock(&o->lock);
+}
+
+enum err node_rpc_send_to(struct node_rpc *o, struct node_id to, struct rpc_call *call)
+{
+    enum err e = open_client_send(o, to, call);
+    if (e == ERR_NOTFOUND) {
+        client_open(o, to);
+        e = open_client_send(o, to, call);
+    }
+    if (e != ERR_NOTFOUND && e != ERR_UNAVAILABLE) {
+        return e;
+    }
+    (void)peers_is_up(o->peers, to); /* opens the link, which finds the node if its name is out of date */
+    return ERR_UNAVAILABLE;
 }
 
 static void call_done(struct rpc_call *call)

@@ -1,7 +1,7 @@
 /* RPC from this node to other nodes: for requests that ask to be forwarded (ctl), for proposals to shards that another
- * node leads, and for what the chores thread asks. One client a node of the table, opened when the table names it.
- * While the link to a node goes to its IP address instead of its name (proto/rpc/address.h), a second client goes there
- * too. Any thread. */
+ * node leads, and for maps. A node's client connects when it is used, and all share a dialer's threads
+ * (proto/rpc/dialer.h). While the link to a node goes to its IP address instead of its name (proto/rpc/address.h), a
+ * second client goes there too. */
 #ifndef STORAGE_NODE_CLUSTER_NODE_RPC_H
 #define STORAGE_NODE_CLUSTER_NODE_RPC_H
 
@@ -21,10 +21,18 @@ MUST_CHECK enum err node_rpc_open(const struct node_common *n, struct node_table
                                   const struct node_config *cfg, struct node_rpc **out);
 /* Fails what is outstanding with ERR_CLOSED. */
 void node_rpc_close(struct node_rpc *o);
-/* Connects to what the node table says, and fails the calls to what it no longer says. The chores thread. */
+
+/* --- the cluster's thread --- */
+
+/* Takes the addresses of the node table, and fails the calls to those that it no longer has. */
 void node_rpc_follow_table(struct node_rpc *o);
+/* The node has said itself that it is there. That holds until the table changes. */
+void node_rpc_learn(struct node_rpc *o, struct node_id id, const char *url);
 /* Another node has answered in this one's place: it has the IP address that the name had. */
 void node_rpc_dial_again(struct node_rpc *o, struct node_id to);
+
+/* --- any thread --- */
+
 /* Whether only its IP address leads to the node, and its name does not. */
 bool node_rpc_name_fails(struct node_rpc *o, struct node_id to);
 

@@ -1,61 +1,247 @@
 #include "storage/node/cluster/node_table.h"
 
 #include <pthread.h>
-#include <stdio.h>
 
-#include "proto/base/hash.h"
 #include "proto/base/kv_scope.h"
 #include "proto/base/log.h"
 #include "proto/base/mem.h"
+#include "proto/base/metrics.h"
 #include "proto/base/minmax.h"
-#include "storage/directory/plans.h"
+#include "proto/base/scope.h"
+#include "storage/directory/tables.h"
+#include "storage/node/exchange/tables_file.h"
+#include "storage/node/node_dir.h"
 
-#define ARENA_BYTES ((size_t)16 << 20)
+#define RETRY_MS 1000
 
-struct content {
-    size_t n;
-    struct dir_cluster cluster;
-    struct node_table_standbys standbys;
-    struct node_table_plan plans[SHARDS_MAX + 1];
-    struct node_table_row rows[DIR_NODES_ROWS_MAX]; /* compared as a whole: what is not used is zero */
-};
+METRIC_GAUGE(metric_version, "pillarbox_tables_version",
+             "The index of the directory's log at which this node's tables of nodes and shards were read");
+
+static const struct shard_id directory = {0};
 
 struct node_table {
     const struct node_common *node;
-    pthread_mutex_t refresh; /* one reads at a time, so that an older snapshot never wins; held before `lock` */
-    pthread_mutex_t lock;
-    uint64_t generation;
-    uint8_t level; /* now.cluster.level; atomic */
-    struct content now;
-    struct content fresh;        /* under `refresh` */
-    struct node_table_pin *pins; /* by shard */
-    struct node_table_pin *fresh_pins;
+    /* The volume's thread: */
+    bool rows_due;      /* the replica's rows of nodes and shards may differ from ours */
+    uint64_t failed_ms; /* when they could not be read; 0: they could */
+    /* The thread that saves: */
+    uint64_t saved; /* the file's version */
+    bool unsaved;   /* which has been logged */
+
+    pthread_mutex_t rows_lock; /* `rows`; held before `lock` */
+    struct tables rows;
+    pthread_mutex_t lock; /* `now` */
+    struct table_content *now;
+    uint64_t generation; /* atomic */
+    uint8_t level;       /* atomic */
 };
 
-static size_t pins_bytes(const struct node_table *t)
+/* --- the next version --- */
+
+/* The facts concern nobody who watches the generation. */
+static bool is_news(const struct tables *t)
 {
-    return node_n_shards(t->node) * sizeof(t->pins[0]);
+    for (size_t i = 0; i < t->n; i++) {
+        if (t->rows[i].stamp == t->version && t->rows[i].kind != PB__TABLE_KIND__TABLE_FACTS) {
+            return true;
+        }
+    }
+    return false;
 }
 
-enum err node_table_new(const struct node_common *n, struct node_table **out)
+/* With rows_lock held. */
+static enum err rows_advance(struct node_table *t, struct tables *fresh, uint64_t version)
+{
+    struct table_content *content;
+    TRY(table_content_new(fresh, &content));
+    enum err e = tables_advance(&t->rows, fresh, version);
+    if (e == OK) {
+        const bool news = is_news(&t->rows);
+        node_shards_grow(t->node, content->cluster.shards);
+        pthread_mutex_lock(&t->lock);
+        struct table_content *old = t->now;
+        t->now = content;
+        __atomic_store_n(&t->level, (uint8_t)u32_max(t->level, content->cluster.level), __ATOMIC_RELAXED);
+        __atomic_add_fetch(&t->generation, news, __ATOMIC_RELEASE);
+        pthread_mutex_unlock(&t->lock);
+        content = old;
+    }
+    table_content_free(content);
+    return e;
+}
+
+struct tables *node_table_lock(struct node_table *t)
+{
+    pthread_mutex_lock(&t->rows_lock);
+    return &t->rows;
+}
+
+void node_table_unlock(struct node_table *t)
+{
+    pthread_mutex_unlock(&t->rows_lock);
+}
+
+/* --- from the replica --- */
+
+/* Whether the cluster's row and the facts, of which `few` consists, are ours. */
+static bool few_are_same(const struct tables *ours, const struct tables *few)
+{
+    for (size_t i = 0; i < few->n; i++) {
+        const struct tables_row *row = tables_find(ours, few->rows[i].kind, few->rows[i].id);
+        if (row == NULL || !slice_eq(row->value, few->rows[i].value)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* With rows_lock held. */
+static enum err store_take(struct node_table *t, const struct store *s, uint64_t applied)
+{
+    SCOPED(tables_fini) struct tables fresh = {.n = 0};
+    if (applied <= t->rows.version) { /* the replica is behind what other nodes have told, or empty */
+        return OK;
+    }
+    TRY(dir_tables_read(s, PB__TABLE_KIND__TABLE_FACTS, &fresh));
+    if (t->rows_due || !few_are_same(&t->rows, &fresh)) {
+        tables_fini(&fresh);
+        TRY(dir_tables_read(s, PB__TABLE_KIND__TABLE_PLAN, &fresh));
+        if (fresh.digest != t->rows.digest) {
+            TRY(rows_advance(t, &fresh, applied));
+        }
+    }
+    t->rows.checked = applied;
+    t->rows_due = false;
+    return OK;
+}
+
+static enum err replica_take(struct node_table *t)
+{
+    const struct node_common *n = t->node;
+    const uint64_t applied = volume_applied(n->volume, directory);
+    SCOPED_TXN(txn);
+    if (applied == 0) {
+        return OK;
+    }
+    TRY(kv_begin(n->kv, false, &txn));
+    struct store s = {.t = txn};
+    TRY(volume_state_prefix(n->volume, directory, s.prefix));
+    pthread_mutex_lock(&t->rows_lock);
+    enum err e = store_take(t, &s, applied);
+    pthread_mutex_unlock(&t->rows_lock);
+    return e;
+}
+
+void node_table_refresh(struct node_table *t, bool rows_too)
+{
+    t->rows_due = t->rows_due || rows_too;
+    enum err e = replica_take(t);
+    t->failed_ms = 0;
+    if (e != OK) {
+        t->failed_ms = clock_mono_ms(t->node->clock);
+        log_warn("node.table", "the node table could not be read; it will be tried again", LOG_ERR(e));
+    }
+}
+
+bool node_table_retry_is_due(const struct node_table *t, uint64_t now_ms)
+{
+    return t->failed_ms != 0 && u64_minus(now_ms, t->failed_ms) >= RETRY_MS;
+}
+
+/* --- from other nodes, and the file --- */
+
+static void file_write(struct node_table *t, enum err e, const struct buf *bytes, uint64_t version)
+{
+    if (e == OK) {
+        e = node_dir_tables_put(t->node->data_dir, buf_slice(bytes));
+    }
+    if (e == OK) {
+        t->saved = version;
+    } else if (!t->unsaved) {
+        log_warn("node.tables_file", "node.tables could not be written; it will be tried again", LOG_ERR(e));
+    }
+    t->unsaved = e != OK;
+}
+
+/* Below that level each node has the directory, and an older program may still come back. */
+static bool needs_file(const struct table_content *c)
+{
+    return c->cluster.level >= LEVEL_MANY_NODES && c->n_rows > 1;
+}
+
+void node_table_save(struct node_table *t)
+{
+    SCOPED_BUF(bytes, TABLES_FILE_BYTES_MAX);
+    pthread_mutex_lock(&t->rows_lock);
+    const uint64_t version = t->rows.version;
+    const bool due = version > t->saved && needs_file(t->now);
+    enum err e = due ? tables_file_encode(&t->rows, version, &t->node->cluster, &bytes) : OK;
+    pthread_mutex_unlock(&t->rows_lock);
+    metric_set(&metric_version, (int64_t)version);
+    if (due) {
+        file_write(t, e, &bytes, version);
+    }
+}
+
+/* A node whose disk is full goes on without the file: it needs the tables to get rid of replicas. */
+static enum err fetched_take(struct node_table *t, struct tables *fresh, uint64_t version)
+{
+    struct table_content *content;
+    SCOPED_BUF(bytes, TABLES_FILE_BYTES_MAX);
+    TRY(table_content_new(fresh, &content));
+    const bool due = version > t->saved && needs_file(content);
+    table_content_free(content);
+    if (due) {
+        file_write(t, tables_file_encode(fresh, version, &t->node->cluster, &bytes), &bytes, version);
+    }
+    pthread_mutex_lock(&t->rows_lock);
+    enum err e = OK;
+    if (tables_compare(&t->rows, version, fresh->digest)) {
+        e = rows_advance(t, fresh, version);
+    }
+    pthread_mutex_unlock(&t->rows_lock);
+    return e;
+}
+
+void node_table_take(struct node_table *t, struct tables *fresh, uint64_t version)
+{
+    enum err e = fetched_take(t, fresh, version);
+    tables_fini(fresh);
+    if (e != OK) {
+        log_warn("node.table", "the node table could not be read; it will be tried again", LOG_ERR(e));
+    }
+}
+
+static enum err file_take(struct node_table *t)
+{
+    uint64_t version;
+    SCOPED_BUF(bytes, TABLES_FILE_BYTES_MAX);
+    SCOPED(tables_fini) struct tables fresh = {.n = 0};
+    TRY(node_dir_tables_get(t->node->data_dir, &bytes));
+    TRY(tables_file_decode(buf_slice(&bytes), &t->node->cluster, &fresh, &version));
+    TRY(rows_advance(t, &fresh, version));
+    t->saved = version;
+    return OK;
+}
+
+/* --- life --- */
+
+enum err node_table_new(const struct node_common *n, uint8_t level, struct node_table **out)
 {
     struct node_table *t = mem_zalloc(sizeof(*t));
-    if (t == NULL) {
-        return ERR_NOMEM;
-    }
-    t->node = n;
-    t->pins = mem_sparse(SHARDS_MAX + 1, sizeof(t->pins[0]));
-    t->fresh_pins = mem_sparse(SHARDS_MAX + 1, sizeof(t->pins[0]));
-    if (t->pins == NULL || t->fresh_pins == NULL) {
-        mem_sparse_free(t->fresh_pins);
-        mem_sparse_free(t->pins);
+    if (t == NULL || table_content_new(&t->rows, &t->now) != OK) {
         mem_free(t);
         return ERR_NOMEM;
     }
-    t->now.cluster = (struct dir_cluster){.level = LEVEL_FIRST, .replicas = DIR_REPLICAS_MAX};
-    t->level = LEVEL_FIRST;
-    pthread_mutex_init(&t->refresh, NULL);
+    t->node = n;
+    t->level = (uint8_t)u32_max(level, LEVEL_FIRST);
+    pthread_mutex_init(&t->rows_lock, NULL);
     pthread_mutex_init(&t->lock, NULL);
+    enum err e = file_take(t);
+    if (e != OK && e != ERR_NOTFOUND && e != ERR_STALE) { /* `cluster recover` leaves the old cluster's file */
+        log_warn("node.tables_file", "node.tables cannot be used; the tables are fetched again", LOG_ERR(e));
+    }
+    node_table_refresh(t, true);
     *out = t;
     return OK;
 }
@@ -65,149 +251,38 @@ void node_table_free(struct node_table *t)
     if (t == NULL) {
         return;
     }
-    pthread_mutex_destroy(&t->refresh);
+    pthread_mutex_destroy(&t->rows_lock);
     pthread_mutex_destroy(&t->lock);
-    mem_sparse_free(t->fresh_pins);
-    mem_sparse_free(t->pins);
+    tables_fini(&t->rows);
+    table_content_free(t->now);
     mem_free(t);
 }
 
-uint64_t node_table_name_hash(const char *name)
-{
-    return name[0] == '\0' ? 0 : hash_stable(name, strlen(name));
-}
+/* --- asking --- */
 
-static bool address_copy(char out[DIR_NODE_ADDRESS_BYTES_MAX + 1], const char *from)
+/* The first row whose id is at least this one; n_rows if there is none. */
+static size_t row_seek(const struct table_content *c, uint64_t id)
 {
-    int n = snprintf(out, DIR_NODE_ADDRESS_BYTES_MAX + 1, "%s", from);
-    return n >= 0 && n <= DIR_NODE_ADDRESS_BYTES_MAX;
-}
-
-static enum err rows_take(const struct dir_nodes *from, struct node_table_row *out)
-{
-    for (size_t i = 0; i < from->n; i++) {
-        const Pb__NodeRow *r = from->rows[i];
-        struct node_table_row *to = &out[i];
-        memset(to, 0, sizeof(*to)); /* compared as a whole */
-        to->id.v = r->node;
-        to->removed = r->removed;
-        to->claimed = r->claim.len > 0;
-        to->draining = r->draining;
-        to->away = r->away;
-        to->zone = node_table_name_hash(dir_node_zone(r));
-        to->reported_zone = r->location == NULL ? 0 : node_table_name_hash(r->location->zone);
-        to->host = node_table_name_hash(dir_node_host(r));
-        if (!address_copy(to->peer, r->peer) || !address_copy(to->rpc, r->rpc) ||
-            !address_copy(to->events, r->events)) {
-            return ERR_CORRUPT;
+    size_t low = 0;
+    size_t high = c->n_rows;
+    while (low < high) {
+        const size_t middle = low + (high - low) / 2;
+        if (c->rows[middle].id.v < id) {
+            low = middle + 1;
+        } else {
+            high = middle;
         }
     }
-    return OK;
-}
-
-static void pins_take(const struct node_common *n, const struct dir_pins *from, struct node_table_pin *out)
-{
-    memset(out, 0, node_n_shards(n) * sizeof(*out));
-    for (size_t i = 0; i < from->n; i++) {
-        const Pb__ShardRow *r = from->rows[i];
-        if (r->shard >= node_n_shards(n)) {
-            continue; /* pinned in vain */
-        }
-        struct node_table_pin *to = &out[r->shard];
-        to->n = r->n_nodes;
-        if (r->n_nodes > 0) { /* a pin may name only a leader */
-            memcpy(to->nodes, r->nodes, r->n_nodes * sizeof(to->nodes[0]));
-        }
-        to->leader = r->leader;
-    }
-}
-
-static void plans_take(const struct dir_plans *from, struct content *out)
-{
-    for (size_t i = 0; i < from->n; i++) {
-        const Pb__ShardPlan *r = from->rows[i];
-        struct node_table_plan *to = &out->plans[r->shard];
-        *to = (struct node_table_plan){
-            .n = (uint32_t)r->n_nodes, .reason = r->reason, .leader = r->leader, .load_moved_ms = r->load_moved_ms};
-        memcpy(to->nodes, r->nodes, r->n_nodes * sizeof(to->nodes[0]));
-        if (r->n_standbys > 0) {
-            out->standbys.n = r->n_standbys;
-            memcpy(out->standbys.nodes, r->standbys, r->n_standbys * sizeof(r->standbys[0]));
-        }
-    }
-}
-
-static enum err rows_read(const struct node_common *n, struct store *s, struct arena *arena, struct content *out,
-                          struct node_table_pin *out_pins)
-{
-    struct dir_nodes rows;
-    struct dir_pins pins;
-    struct dir_plans plans;
-    memset(out, 0, sizeof(*out));
-    TRY(dir_nodes_get(s, arena, &rows));
-    TRY(rows_take(&rows, out->rows));
-    out->n = rows.n;
-    TRY(dir_cluster_get(s, arena, &out->cluster));
-    node_shards_grow(n, out->cluster.shards);
-    TRY(dir_pins_get(s, arena, &pins));
-    pins_take(n, &pins, out_pins);
-    TRY(dir_plans_get(s, arena, &plans));
-    plans_take(&plans, out);
-    return OK;
-}
-
-static enum err directory_read(const struct node_common *n, struct content *out, struct node_table_pin *out_pins)
-{
-    SCOPED_ARENA(arena, ARENA_BYTES);
-    SCOPED_TXN(t);
-    TRY(kv_begin(n->kv, false, &t));
-    struct store s = {.t = t};
-    TRY(volume_state_prefix(n->volume, (struct shard_id){0}, s.prefix));
-    return rows_read(n, &s, &arena, out, out_pins);
-}
-
-static bool is_news(const struct node_table *t)
-{
-    const struct content *a = &t->fresh;
-    const struct content *b = &t->now;
-    return a->n != b->n || a->cluster.level != b->cluster.level || a->cluster.replicas != b->cluster.replicas ||
-           a->cluster.shards != b->cluster.shards ||
-           memcmp(&a->cluster.growth, &b->cluster.growth, sizeof(a->cluster.growth)) != 0 ||
-           a->cluster.balance_stopped != b->cluster.balance_stopped ||
-           a->cluster.directory_replicas != b->cluster.directory_replicas ||
-           memcmp(&a->standbys, &b->standbys, sizeof(a->standbys)) != 0 ||
-           memcmp(a->plans, b->plans, node_n_shards(t->node) * sizeof(a->plans[0])) != 0 ||
-           memcmp(a->rows, b->rows, a->n * sizeof(a->rows[0])) != 0 ||
-           memcmp(t->fresh_pins, t->pins, pins_bytes(t)) != 0;
-}
-
-void node_table_refresh(struct node_table *t)
-{
-    pthread_mutex_lock(&t->refresh);
-    enum err e = directory_read(t->node, &t->fresh, t->fresh_pins);
-    if (e == OK && is_news(t)) {
-        pthread_mutex_lock(&t->lock);
-        memcpy(&t->now, &t->fresh, sizeof(t->now));
-        memcpy(t->pins, t->fresh_pins, pins_bytes(t));
-        __atomic_store_n(&t->level, (uint8_t)t->now.cluster.level, __ATOMIC_RELAXED);
-        __atomic_add_fetch(&t->generation, 1, __ATOMIC_RELEASE);
-        pthread_mutex_unlock(&t->lock);
-    }
-    pthread_mutex_unlock(&t->refresh);
-    if (e != OK) {
-        log_warn("node.table", "the node table could not be read; it will be tried again", LOG_ERR(e));
-    }
+    return low;
 }
 
 enum err node_table_get(struct node_table *t, struct node_id id, struct node_table_row *out)
 {
-    bool found = false;
     pthread_mutex_lock(&t->lock);
-    for (size_t i = 0; i < t->now.n && !found; i++) {
-        if (t->now.rows[i].id.v == id.v) {
-            *out = t->now.rows[i];
-            found = true;
-        }
+    const size_t at = row_seek(t->now, id.v);
+    const bool found = at < t->now->n_rows && t->now->rows[at].id.v == id.v;
+    if (found) {
+        *out = t->now->rows[at];
     }
     pthread_mutex_unlock(&t->lock);
     return found ? OK : ERR_NOTFOUND;
@@ -215,13 +290,11 @@ enum err node_table_get(struct node_table *t, struct node_id id, struct node_tab
 
 bool node_table_next(struct node_table *t, struct node_table_row *io_row)
 {
-    bool found = false;
     pthread_mutex_lock(&t->lock);
-    for (size_t i = 0; i < t->now.n && !found; i++) {
-        if (t->now.rows[i].id.v > io_row->id.v) {
-            *io_row = t->now.rows[i];
-            found = true;
-        }
+    const size_t at = row_seek(t->now, io_row->id.v + 1);
+    const bool found = at < t->now->n_rows && io_row->id.v != UINT64_MAX;
+    if (found) {
+        *io_row = t->now->rows[at];
     }
     pthread_mutex_unlock(&t->lock);
     return found;
@@ -230,8 +303,8 @@ bool node_table_next(struct node_table *t, struct node_table_row *io_row)
 size_t node_table_list(struct node_table *t, struct node_table_row *out, size_t max)
 {
     pthread_mutex_lock(&t->lock);
-    size_t count = t->now.n;
-    memcpy(out, t->now.rows, u64_min(count, max) * sizeof(*out));
+    size_t count = t->now->n_rows;
+    memcpy(out, t->now->rows, u64_min(count, max) * sizeof(*out));
     pthread_mutex_unlock(&t->lock);
     return count;
 }
@@ -240,12 +313,14 @@ bool node_table_is_alone(struct node_table *t)
 {
     const struct node_id self = t->node->self;
     bool others = false;
-    bool listed = self.v == 1; /* any other has no table until its replica of the directory has come */
     pthread_mutex_lock(&t->lock);
-    for (size_t i = 0; i < t->now.n; i++) {
-        const struct node_table_row *row = &t->now.rows[i];
+    /* The founder may not have entered itself yet. Any other node has no table until that has come. */
+    bool listed = self.v == 1 && (t->now->n_rows > 0 || volume_applied(t->node->volume, directory) > 0 ||
+                                  node_table_level(t) < LEVEL_MANY_NODES);
+    for (size_t i = 0; i < t->now->n_rows && !others; i++) {
+        const struct node_table_row *row = &t->now->rows[i];
         listed = listed || row->id.v == self.v;
-        others = others || (row->id.v != self.v && row->claimed && !row->removed);
+        others = row->id.v != self.v && row->claimed && !row->removed;
     }
     pthread_mutex_unlock(&t->lock);
     return listed && !others;
@@ -254,9 +329,17 @@ bool node_table_is_alone(struct node_table *t)
 struct dir_cluster node_table_cluster(struct node_table *t)
 {
     pthread_mutex_lock(&t->lock);
-    struct dir_cluster c = t->now.cluster;
+    struct dir_cluster c = t->now->cluster;
     pthread_mutex_unlock(&t->lock);
     return c;
+}
+
+int64_t node_table_backup_s(struct node_table *t)
+{
+    pthread_mutex_lock(&t->lock);
+    const int64_t backup_s = t->now->backup_s;
+    pthread_mutex_unlock(&t->lock);
+    return backup_s;
 }
 
 uint8_t node_table_level(struct node_table *t)
@@ -267,15 +350,15 @@ uint8_t node_table_level(struct node_table *t)
 void node_table_pins(struct node_table *t, struct node_table_pin *out)
 {
     pthread_mutex_lock(&t->lock);
-    memcpy(out, t->pins, pins_bytes(t));
+    memcpy(out, t->now->pins, node_n_shards(t->node) * sizeof(*out));
     pthread_mutex_unlock(&t->lock);
 }
 
 void node_table_plans(struct node_table *t, struct node_table_plan *out, struct node_table_standbys *out_standbys)
 {
     pthread_mutex_lock(&t->lock);
-    memcpy(out, t->now.plans, node_n_shards(t->node) * sizeof(*out));
-    *out_standbys = t->now.standbys;
+    memcpy(out, t->now->plans, node_n_shards(t->node) * sizeof(*out));
+    *out_standbys = t->now->standbys;
     pthread_mutex_unlock(&t->lock);
 }
 

@@ -1,11 +1,10 @@
-/* The node table as this node's replica of the directory has it, in memory: read again after each turn in which the
- * directory changed, and once a second. Any thread; a look-up holds a mutex for the time of a copy, a refresh reads at
- * most DIR_NODES_ROWS_MAX rows. */
+/* The cluster's tables of nodes and shards, in memory. They come from this node's replica of the directory or from
+ * other nodes (maps.h), whichever has the later version, and at the start from the file node.tables. They never go back
+ * to an earlier version. A look-up holds a mutex for the time of a copy. */
 #ifndef STORAGE_NODE_CLUSTER_NODE_TABLE_H
 #define STORAGE_NODE_CLUSTER_NODE_TABLE_H
 
-#include "storage/directory/cluster.h"
-#include "storage/directory/nodes.h"
+#include "storage/node/cluster/table_content.h"
 #include "storage/node/node_common.h"
 
 #ifdef __cplusplus
@@ -14,50 +13,29 @@ extern "C" {
 
 struct node_table;
 
-struct node_table_row {
-    struct node_id id;
-    bool removed;
-    bool claimed; /* a data directory has it; always so for node 1 */
-    bool draining;
-    bool away;
-    /* As node_table_name_hash gives them. */
-    uint64_t zone; /* the one that counts */
-    uint64_t reported_zone;
-    uint64_t host;
-    char peer[DIR_NODE_ADDRESS_BYTES_MAX + 1];
-    char rpc[DIR_NODE_ADDRESS_BYTES_MAX + 1];
-    char events[DIR_NODE_ADDRESS_BYTES_MAX + 1];
-};
-
-/* Where a shard is pinned; all zero: nowhere. */
-struct node_table_pin {
-    uint64_t nodes[DIR_REPLICAS_MAX];
-    size_t n;
-    uint64_t leader;
-};
-
-/* Where the planner wants a shard (ShardPlan); all zero: it has no plan. */
-struct node_table_plan {
-    uint64_t nodes[DIR_REPLICAS_MAX];
-    uint32_t n;
-    uint32_t reason; /* a MoveReason */
-    uint64_t leader;
-    uint64_t load_moved_ms;
-};
-
-/* Of the directory's plan. */
-struct node_table_standbys {
-    uint64_t nodes[DIR_DIRECTORY_REPLICAS_MAX];
-    size_t n;
-};
-
-/* Of a zone or host: equal for equal names, and 0 for the empty one. */
-uint64_t node_table_name_hash(const char *name);
-
-MUST_CHECK enum err node_table_new(const struct node_common *n, struct node_table **out);
+/* Reads the file and the replica. level: node.id's, below which node_table_level does not go. */
+MUST_CHECK enum err node_table_new(const struct node_common *n, uint8_t level, struct node_table **out);
 void node_table_free(struct node_table *t);
-/* Reads the rows again. What fails is logged, and the table stays as it was. */
-void node_table_refresh(struct node_table *t);
+
+/* --- the volume's thread, between turns, with all commits published --- */
+
+/* After the replica has changed. Without rows_too (dir_tables_may_change) only a few rows are read. What fails is
+ * logged, and the tables stay as they were. */
+void node_table_refresh(struct node_table *t, bool rows_too);
+bool node_table_retry_is_due(const struct node_table *t, uint64_t now_ms);
+
+/* --- the cluster's thread --- */
+
+/* Takes tables that were fetched, if they are newer, after it has flushed them to the file. Frees them. */
+void node_table_take(struct node_table *t, struct tables *fresh, uint64_t version);
+/* Writes the file if it is behind. */
+void node_table_save(struct node_table *t);
+
+/* --- any thread --- */
+
+/* The rows as they travel. The holder must not wait for the volume's thread. */
+struct tables *node_table_lock(struct node_table *t);
+void node_table_unlock(struct node_table *t);
 
 /* ERR_NOTFOUND. */
 MUST_CHECK enum err node_table_get(struct node_table *t, struct node_id id, struct node_table_row *out);
@@ -70,7 +48,9 @@ size_t node_table_list(struct node_table *t, struct node_table_row *out, size_t 
 bool node_table_is_alone(struct node_table *t);
 /* The cluster's settings. */
 struct dir_cluster node_table_cluster(struct node_table *t);
-/* Its level alone, without a mutex: what this node may propose. */
+/* Up to when the last scheduled backup reaches; 0: there was none. */
+int64_t node_table_backup_s(struct node_table *t);
+/* The cluster's level alone, without a mutex: what this node may propose. */
 uint8_t node_table_level(struct node_table *t);
 /* Copies what is known of all shards, from the directory on. `out` has room for SHARDS_MAX + 1. */
 void node_table_pins(struct node_table *t, struct node_table_pin *out);

@@ -1,5 +1,7 @@
 #include "storage/node/cluster/peers.h"
 
+#include <pthread.h>
+
 #include "proto/base/bytes.h"
 #include "proto/base/log.h"
 #include "proto/base/mem.h"
@@ -13,6 +15,7 @@
 #define FRAME_BUNDLE 1                    /* the first byte; READS_FRAME_* are the others */
 #define BUNDLE_BYTES ((size_t)256 * 1024) /* cut when it has this much */
 #define BUNDLE_BYTES_MAX (BUNDLE_BYTES + REPL_ENTRY_BYTES_MAX / 2)
+#define OUTGOING_MAX 128 /* nodes with bundles that wait; then all leave early */
 #define BUNDLE_KEEP_BYTES ((size_t)64 * 1024)
 
 METRIC_COUNTER_L(metric_sent, "pillarbox_peer_frames_total", "Frames between storage nodes", "way=\"sent\"");
@@ -31,8 +34,10 @@ struct peers {
     struct node_table *table;
     struct peers_receiver to;
     struct rpc_links *links; /* atomic; NULL: the node is alone */
-    struct outgoing out[DIR_NODES_ROWS_MAX];
-    size_t n_out;
+    pthread_mutex_t follow;  /* `generation`; held while the links are told of the table */
+    uint64_t generation;
+    struct outgoing out[OUTGOING_MAX];
+    size_t n_out; /* since the last flush */
 };
 
 /* A frame on its way through the volume. */
@@ -91,14 +96,11 @@ static struct outgoing *outgoing_of(struct peers *p, struct node_id to)
             return &p->out[i];
         }
     }
-    if (p->n_out == DIR_NODES_ROWS_MAX) {
-        return NULL;
+    if (p->n_out == OUTGOING_MAX) {
+        peers_flush(p);
     }
     struct outgoing *o = &p->out[p->n_out++];
     o->to = to;
-    for (size_t i = 0; i < RPC_LANES; i++) {
-        buf_init(&o->lanes[i], BUNDLE_BYTES_MAX);
-    }
     return o;
 }
 
@@ -165,6 +167,7 @@ void peers_flush(void *peers)
         bundle_leave(p, o, RPC_LANE_CONTROL, &o->lanes[RPC_LANE_CONTROL]);
         bundle_leave(p, o, RPC_LANE_BULK, &o->lanes[RPC_LANE_BULK]);
     }
+    p->n_out = 0;
 }
 
 void peers_send_read_frame(struct peers *p, struct node_id to, struct slice frame)
@@ -176,23 +179,37 @@ void peers_send_read_frame(struct peers *p, struct node_id to, struct slice fram
 
 /* --- who is there --- */
 
+static void rows_follow(struct peers *p)
+{
+    for (struct node_table_row r = {.id = {0}}; node_table_next(p->table, &r);) {
+        if (r.id.v == p->node->self.v) {
+            continue;
+        }
+        enum err e = rpc_links_peer(p->links, r.id, r.removed ? NULL : r.peer);
+        if (e != OK && e != ERR_CLOSED) {
+            log_warn("peers.dial", "a node cannot be dialed", LOG_U64("node", r.id.v), LOG_STR("address", r.peer),
+                     LOG_ERR(e));
+        }
+    }
+}
+
 void peers_follow_table(struct peers *p)
 {
-    struct node_table_row rows[DIR_NODES_ROWS_MAX];
     if (links_of(p) == NULL) {
         return;
     }
-    size_t n = node_table_list(p->table, rows, DIR_NODES_ROWS_MAX);
-    for (size_t i = 0; i < n; i++) {
-        if (rows[i].id.v == p->node->self.v) {
-            continue;
-        }
-        enum err e = rpc_links_peer(p->links, rows[i].id, rows[i].removed ? NULL : rows[i].peer);
-        if (e != OK) {
-            log_warn("peers.dial", "a node cannot be dialed", LOG_U64("node", rows[i].id.v),
-                     LOG_STR("address", rows[i].peer), LOG_ERR(e));
-        }
+    pthread_mutex_lock(&p->follow);
+    const uint64_t generation = node_table_generation(p->table);
+    if (generation != p->generation) {
+        p->generation = generation;
+        rows_follow(p);
     }
+    pthread_mutex_unlock(&p->follow);
+}
+
+bool peers_is_down(struct peers *p, struct node_id id)
+{
+    return links_of(p) == NULL || rpc_links_is_down(p->links, id);
 }
 
 bool peers_is_up(struct peers *p, struct node_id id)
@@ -236,6 +253,11 @@ enum err peers_new(const struct node_common *n, struct peers **out)
         return ERR_NOMEM;
     }
     p->node = n;
+    pthread_mutex_init(&p->follow, NULL);
+    for (size_t i = 0; i < OUTGOING_MAX; i++) {
+        buf_init(&p->out[i].lanes[RPC_LANE_CONTROL], BUNDLE_BYTES_MAX);
+        buf_init(&p->out[i].lanes[RPC_LANE_BULK], BUNDLE_BYTES_MAX);
+    }
     *out = p;
     return OK;
 }
@@ -280,7 +302,8 @@ void peers_free(struct peers *p)
     if (p->links != NULL) {
         rpc_links_close(p->links);
     }
-    for (size_t i = 0; i < p->n_out; i++) {
+    pthread_mutex_destroy(&p->follow);
+    for (size_t i = 0; i < OUTGOING_MAX; i++) {
         for (size_t k = 0; k < RPC_LANES; k++) {
             buf_fini(&p->out[i].lanes[k]);
         }

@@ -41,9 +41,11 @@ void peers_flush(void *peers);
 
 /* Sends a ping or its answer at once: copied or dropped, never waited for. */
 void peers_send_read_frame(struct peers *p, struct node_id to, struct slice frame);
-/* Dials what the node table says. */
+/* Takes the addresses of the node table, if that has changed. */
 void peers_follow_table(struct peers *p);
+/* As rpc_links_is_up, which opens the link, and rpc_links_is_down. */
 bool peers_is_up(struct peers *p, struct node_id id);
+bool peers_is_down(struct peers *p, struct node_id id);
 /* As rpc_links_heard_ip, rpc_links_suggest_ip and rpc_links_dialed_ip. */
 struct rpc_ip peers_heard_ip(struct peers *p, struct node_id id);
 void peers_suggest_ip(struct peers *p, struct node_id id, const struct rpc_ip *ip);

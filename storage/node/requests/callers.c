@@ -24,10 +24,25 @@ static bool is_frontend(const struct callers *c, const struct rpc_request *r)
     return (r->caller == RPC_CALLER_PROCESS && c->frontend_here) || (r->caller == RPC_CALLER_FRONTEND && c->operators);
 }
 
-/* A frontend's certificate cannot speak Raft, so its claim would give the cluster a member that never answers. */
-static bool is_frontends_claim(const struct rpc_request *r)
+/* Whether a MAP request names an address from which this node is to fetch tables. */
+static bool is_nodes_map(const struct rpc_request *r)
 {
-    return r->caller == RPC_CALLER_FRONTEND && r->head.method == METHOD_NODE_CLAIM;
+    ProtobufCMessage *m;
+    SCOPED_ARENA(arena, ARENA_BYTES);
+    enum err e = pb_unpack(&pb__read_map__descriptor, r->meta, &arena, &m);
+    if (e != OK) {
+        return e != ERR_INVAL; /* what is malformed is refused as that */
+    }
+    const Pb__MapSince *since = ((const Pb__ReadMap *)(const void *)m)->since;
+    return since != NULL && since->asker_rpc[0] != '\0';
+}
+
+/* A frontend's certificate cannot speak Raft, so its claim would give the cluster a member that never answers. Nor is a
+ * frontend a source of tables. */
+static bool is_frontend_as_node(const struct rpc_request *r)
+{
+    return r->caller == RPC_CALLER_FRONTEND &&
+           (r->head.method == METHOD_NODE_CLAIM || (r->head.method == METHOD_MAP && is_nodes_map(r)));
 }
 
 /* Logs one refusal a second at most: a frontend that keeps asking must not fill the disk. */
@@ -93,6 +108,9 @@ static bool frontend_may(const struct rpc_request *r)
         return pb_unpack(&pb__read_settings__descriptor, r->meta, &arena, &m) == OK &&
                may_read_settings((const Pb__ReadSettings *)(const void *)m);
     }
+    if (r->head.method == METHOD_MAP) {
+        return !is_nodes_map(r);
+    }
     if (r->head.method == METHOD_DIRECTORY_LIST) { /* ACME needs the domains; users and aliases stay hidden */
         return pb_unpack(&pb__read_directory_list__descriptor, r->meta, &arena, &m) == OK &&
                ((const Pb__ReadDirectoryList *)(const void *)m)->what == PB__READ_DIRECTORY_LIST__WHAT__DOMAINS;
@@ -102,7 +120,7 @@ static bool frontend_may(const struct rpc_request *r)
 
 bool callers_allow(struct callers *c, struct rpc_request *r)
 {
-    if (!is_frontend(c, r) && !is_frontends_claim(r)) {
+    if (!is_frontend(c, r) && !is_frontend_as_node(r)) {
         return true;
     }
     r->head.forward = false; /* the next node would take it for a request of this one */

@@ -3,10 +3,11 @@
 #include <string.h>
 
 #include "proto/base/minmax.h"
-#include "storage/directory/nodes.h"
+#include "storage/directory/tables.h"
 #include "storage/node/cluster/conditions.h"
 #include "storage/node/cluster/leaders.h"
-#include "storage/node/cluster/peers.h"
+#include "storage/node/cluster/maps.h"
+#include "storage/node/cluster/node_table.h"
 #include "storage/node/indexer/indexer.h"
 #include "storage/node/node_dir.h"
 #include "storage/node/writer/store_metrics.h"
@@ -77,22 +78,27 @@ static bool facts_group(void *ctx, struct shard_id shard, struct node_group_info
     return true;
 }
 
-_Static_assert(DIR_NODES_LIVE_MAX <= NODE_CONDITIONS_MAX, "all members fit into what is told of them");
-
-static size_t facts_conditions(void *ctx, struct node_condition out[NODE_CONDITIONS_MAX])
+static enum err facts_states(void *ctx, struct arena *arena, Pb__ReadMapResult *out)
 {
     const struct facts *f = ctx;
-    struct condition all[DIR_NODES_LIVE_MAX];
-    size_t count = conditions_list(f->cluster->conditions, all, DIR_NODES_LIVE_MAX);
-    for (size_t i = 0; i < count; i++) {
-        out[i] = (struct node_condition){.id = all[i].node,
-                                         .down = all[i].down,
-                                         .full = all[i].full,
-                                         .clock_off = all[i].clock_off,
-                                         .clock_ms = all[i].clock_ms,
-                                         .ip = peers_heard_ip(f->cluster->peers, all[i].node)};
-    }
-    return count;
+    enum err e = exchange_states(maps_lock(f->cluster->maps), arena, out);
+    maps_unlock(f->cluster->maps);
+    return e;
+}
+
+static enum err facts_changes(void *ctx, const Pb__MapSince *since, struct arena *arena, Pb__ReadMapResult *out)
+{
+    const struct facts *f = ctx;
+    return maps_answer(f->cluster->maps, since, arena, out);
+}
+
+static enum err facts_tables(void *ctx, uint64_t after, Pb__TableKind last, struct arena *arena, Pb__ReadMapResult *out)
+{
+    const struct facts *f = ctx;
+    const struct tables *t = node_table_lock(f->cluster->table);
+    enum err e = t->version > after ? dir_tables_map(t, last, arena, out) : ERR_STALE;
+    node_table_unlock(f->cluster->table);
+    return e;
 }
 
 static void facts_index(void *ctx, struct node_index_info *out)
@@ -115,7 +121,9 @@ struct node_info facts_info(struct facts *f)
                               .shard = facts_shard,
                               .leader = facts_leader,
                               .group = facts_group,
-                              .conditions = facts_conditions,
+                              .states = facts_states,
+                              .changes = facts_changes,
+                              .tables = facts_tables,
                               .index = facts_index,
                               .index_build = facts_index_build};
 }

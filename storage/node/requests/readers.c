@@ -11,6 +11,7 @@
 #include "storage/method/pop3_locks.h"
 #include "storage/method/session_table.h"
 #include "storage/node/cluster/forward.h"
+#include "storage/node/cluster/maps.h"
 #include "storage/node/indexer/indexer.h"
 #include "storage/node/requests/backup_pulls.h"
 #include "storage/node/requests/facts.h"
@@ -121,6 +122,9 @@ static void reader_answer(struct reader_thread *rd, struct rpc_request *r, struc
         hint = propose_moved_to(rd->all->node, r, t);
     } else if (e == OK && r->head.shard.v == 0 && storage_method_by_replica(r->head.method)) {
         hint = volume_applied(rd->all->node->volume, r->head.shard); /* for the caller's reads at other replicas */
+    }
+    if (r->head.method == METHOD_MAP) {
+        maps_count_answered(r->meta.n, rd->meta.len);
     }
     rpc_request_reply(r, e, hint, buf_slice(&rd->meta), buf_slice(&rd->attach));
     metric_observe_us(&metric_read, clock_perf_us() - start);

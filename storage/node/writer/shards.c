@@ -4,6 +4,7 @@
 #include "proto/base/log.h"
 #include "proto/base/mem.h"
 #include "proto/base/minmax.h"
+#include "storage/directory/tables.h"
 #include "storage/node/cluster/node_table.h"
 
 struct shard {
@@ -19,6 +20,7 @@ struct shards {
     struct list changed;
     struct list committed;
     bool directory_changed;
+    bool tables_changed; /* they may have */
     const struct node_common *node;
     struct storage_fsm_config each;
     uint64_t generation; /* of the node table, when its new groups were founded */
@@ -32,6 +34,11 @@ static enum err shard_apply(void *ctx, struct kv_txn *txn, struct repl_position 
                             uint32_t body_bytes, struct buf *result)
 {
     struct shard *s = ctx;
+    struct entry_head head;
+    struct slice op;
+    if (s->id.v == 0 && entry_decode(data, &head, &op) == OK && dir_tables_may_change(head.method)) {
+        s->all->tables_changed = true;
+    }
     return s->inner.apply(s->inner.ctx, txn, pos, data, body_bytes, result);
 }
 
@@ -50,6 +57,7 @@ static void shard_moved(void *ctx, const uint8_t prefix[5])
 {
     struct shard *s = ctx;
     storage_fsm_set_prefix(s->fsm, prefix);
+    s->all->tables_changed = s->all->tables_changed || s->id.v == 0;
     s->all->directory_changed = s->all->directory_changed || s->id.v == 0;
 }
 
@@ -232,9 +240,11 @@ bool shards_take_queue_events(struct shards *s, struct shard_id *out, const stru
     return false;
 }
 
-bool shards_take_directory_change(struct shards *s)
+bool shards_take_directory_change(struct shards *s, bool *out_tables)
 {
     bool changed = s->directory_changed;
+    *out_tables = changed && s->tables_changed;
+    s->tables_changed = s->tables_changed && !changed;
     s->directory_changed = false;
     return changed;
 }

@@ -32,7 +32,8 @@ bool shards_take_events(struct shards *s, struct shard_id *out, const struct sto
 bool shards_take_queue_events(struct shards *s, struct shard_id *out, const struct queue_event **out_events,
                               size_t *out_n);
 /* True once after entries of the directory were committed, or its replica was replaced. */
-bool shards_take_directory_change(struct shards *s);
+/* *out_tables: rows of nodes or shards may be among the changes. */
+bool shards_take_directory_change(struct shards *s, bool *out_tables);
 
 #ifdef __cplusplus
 }

@@ -249,11 +249,10 @@ static void queue_events_tell(struct writer *w)
 static uint64_t turn_ended(struct writer *w, uint64_t wait)
 {
     uint64_t now = clock_mono_ms(w->node->clock);
-    if (shards_take_directory_change(w->shards)) {
-        /* Publish first. The chores thread may hold the table's mutex while it waits for this, and we take that mutex
-         * next. */
+    bool tables;
+    if (shards_take_directory_change(w->shards, &tables) || node_table_retry_is_due(w->cluster->table, now)) {
         kv_publish(w->node->kv);
-        node_table_refresh(w->cluster->table);
+        node_table_refresh(w->cluster->table, tables);
         peers_follow_table(w->cluster->peers);
     }
     if (shards_open_wanted(w->shards, w->cluster->table)) {

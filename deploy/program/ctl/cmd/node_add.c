@@ -1,7 +1,12 @@
 #include <stdio.h>
+#include <string.h>
 
 #include "deploy/program/ctl/ctl_input.h"
+#include "deploy/program/ctl/ctl_level.h"
 #include "deploy/program/ctl/ctl_nodes.h"
+#include "proto/base/minmax.h"
+#include "proto/rpc/level.h"
+#include "storage/directory/nodes.h"
 
 static char *node_add_text(const char *option)
 {
@@ -10,6 +15,27 @@ static char *node_add_text(const char *option)
         return none;
     }
     return (char *)(uintptr_t)option;
+}
+
+static int limit_explain(struct ctl *c, const Pb__OpNodeSet *op)
+{
+    const Pb__ReadMapResult *map;
+    if (size_max(size_max(strlen(op->peer), strlen(op->zone)), size_max(strlen(op->rpc), strlen(op->events))) >
+        DIR_NODE_ADDRESS_BYTES_MAX) {
+        fprintf(stderr, "pillarbox ctl: node add: the limit for an address or a zone is %d bytes\n",
+                DIR_NODE_ADDRESS_BYTES_MAX);
+    } else if (ctl_map(c, &map) == OK && ctl_level_of(map) < LEVEL_MANY_NODES) {
+        fprintf(stderr,
+                "pillarbox ctl: node add: a cluster has at most %d nodes below level %d, and this one is at level %u; "
+                "the limit is %d once all nodes run this version (see `pillarbox ctl cluster status`)\n",
+                DIR_NODES_FEW_MAX, LEVEL_MANY_NODES, ctl_level_of(map), DIR_NODES_LIVE_MAX);
+    } else {
+        fprintf(stderr,
+                "pillarbox ctl: node add: a cluster has at most %d nodes; those that have not joined yet count towards "
+                "this limit (see `pillarbox ctl node list`)\n",
+                DIR_NODES_LIVE_MAX);
+    }
+    return 1;
 }
 
 static int node_add_explain(const char *peer, bool replace, enum err e)
@@ -46,6 +72,9 @@ static int node_add_run(struct ctl *c, int argc, char **argv)
     enum err e = ctl_node_write(c, &op, &reply);
     if (e == ERR_EXISTS && once) {
         return 0;
+    }
+    if (e == ERR_LIMIT) {
+        return limit_explain(c, &op);
     }
     if (e != OK) {
         return node_add_explain(argv[0], op.replace, e);

@@ -4,6 +4,7 @@
 #include <poll.h>
 
 #include <algorithm>
+#include <filesystem>
 
 #include "proto/rpc/hello.h"
 #include "proto/rpc/links.h"
@@ -33,7 +34,8 @@ struct Node {
     size_t held_bytes = 0;
 
     explicit Node(uint64_t number, const struct rpc_tls *tls = nullptr, struct u128 cluster = kCluster,
-                  std::string at = fresh_url("tcp"), std::string announced = "", uint32_t silence_ms = 60000)
+                  std::string at = fresh_url("tcp"), std::string announced = "", uint32_t silence_ms = 60000,
+                  uint32_t idle_ms = 0)
         : id(number), url(std::move(at))
     {
         announced = announced.empty() ? url : announced;
@@ -44,6 +46,7 @@ struct Node {
         cfg.self.v = id;
         cfg.tls = tls;
         cfg.silence_ms = silence_ms;
+        cfg.idle_ms = idle_ms;
         cfg.user = this;
         cfg.on_frame = on_frame;
         cfg.on_peer = on_peer;
@@ -104,6 +107,7 @@ struct Node {
     void dial(const Node &other)
     {
         EXPECT_EQ(OK, rpc_links_peer(l, {other.id}, other.url.c_str()));
+        (void)rpc_links_is_up(l, {other.id}); /* opens the control lane */
     }
 
     bool up(const Node &other)
@@ -353,7 +357,9 @@ TEST(LinksPlain, WhatCannotBeSentIsSaid)
     Node a(1);
     EXPECT_EQ(ERR_NOTFOUND, a.send(2, RPC_LANE_CONTROL, "x"));
     ASSERT_EQ(OK, rpc_links_peer(a.l, {2}, "tcp://127.0.0.1:1"));
-    EXPECT_EQ(ERR_CLOSED, a.send(2, RPC_LANE_CONTROL, "x"));
+    EXPECT_FALSE(rpc_links_is_down(a.l, {2})) << "it was not tried";
+    EXPECT_TRUE(eventually([&] { return a.send(2, RPC_LANE_CONTROL, "x") == ERR_CLOSED; }));
+    EXPECT_TRUE(rpc_links_is_down(a.l, {2}));
     EXPECT_EQ(ERR_LIMIT, a.send(2, RPC_LANE_CONTROL, std::string(RPC_LINKS_FRAME_BYTES_MAX + 1, 'x')));
     EXPECT_FALSE(rpc_links_is_up(a.l, {2}));
     EXPECT_FALSE(rpc_links_is_up(a.l, {3}));
@@ -364,18 +370,18 @@ TEST(LinksPlain, WhatCannotBeSentIsSaid)
     EXPECT_EQ(OK, rpc_links_peer(a.l, {77}, nullptr));
 }
 
-TEST(LinksPlain, NoMoreThanSixtyFourNodesAndAForgottenOneMakesRoom)
+TEST(LinksPlain, NodesAreBoundedAndAForgottenOneMakesRoom)
 {
     Node a(1);
-    for (uint64_t i = 0; i < 64; i++) {
+    for (uint64_t i = 0; i < RPC_LINKS_NODES_MAX; i++) {
         ASSERT_EQ(OK, rpc_links_peer(a.l, {100 + i}, "ipc:///nowhere/at-all"));
     }
-    EXPECT_EQ(ERR_LIMIT, rpc_links_peer(a.l, {200}, "ipc:///nowhere/at-all"));
+    EXPECT_EQ(ERR_LIMIT, rpc_links_peer(a.l, {9000}, "ipc:///nowhere/at-all"));
     ASSERT_EQ(OK, rpc_links_peer(a.l, {130}, nullptr));
-    Node b(200);
+    Node b(9000);
     a.dial(b);
     EXPECT_EQ(ERR_NOTFOUND, a.send(130, RPC_LANE_CONTROL, "x"));
-    ASSERT_TRUE(a.sends(200, RPC_LANE_CONTROL, "y"));
+    ASSERT_TRUE(a.sends(9000, RPC_LANE_CONTROL, "y"));
     ASSERT_TRUE(eventually([&] { return b.count() == 1; }));
 }
 
@@ -401,6 +407,41 @@ TEST(LinksPlain, APortThatIsTakenOrAnAddressThatIsNoneIsSaid)
 }
 
 /* --- who dials whom --- */
+
+TEST_P(Links, ALaneOpensForItsFirstFrameAndClosesWhenUnused)
+{
+    Node a(1, tls(), kCluster, fresh_url("tcp"), "", 60000, 200), b(2, tls());
+    auto is_open = [&] { return rpc_links_heard_ip(b.l, {1}).text[0] != '\0'; };
+    ASSERT_EQ(OK, rpc_links_peer(a.l, {2}, b.url.c_str()));
+    std::this_thread::sleep_for(50ms);
+    EXPECT_FALSE(is_open());
+    for (size_t sent : {2u, 4u}) {
+        ASSERT_EQ(OK, a.send(2, RPC_LANE_CONTROL, "first"));
+        ASSERT_EQ(OK, a.send(2, RPC_LANE_CONTROL, "second"));
+        ASSERT_TRUE(eventually([&] { return b.count() == sent; }));
+        ASSERT_TRUE(eventually([&] { return !is_open(); }));
+    }
+    EXPECT_EQ((std::vector<std::string>{"first", "second", "first", "second"}), b.from(1, RPC_LANE_CONTROL));
+    EXPECT_FALSE(rpc_links_is_down(a.l, {2}));
+    for (const auto &[node, up] : a.heard()) {
+        EXPECT_TRUE(up) << "node " << node << " was never lost";
+    }
+}
+
+TEST(LinksPlain, ManyLinksNeedNoFurtherThreads)
+{
+    auto threads = [] { return std::distance(std::filesystem::directory_iterator("/proc/self/task"), {}); };
+    Node a(1);
+    Port port;
+    const auto before = threads();
+    for (uint64_t id = 100; id < 200; id++) {
+        ASSERT_EQ(OK, rpc_links_peer(a.l, {id}, port.url.c_str()));
+        ASSERT_EQ(OK, a.send(id, RPC_LANE_CONTROL, ""));
+        port.take();
+        ASSERT_TRUE(eventually([&] { return rpc_links_is_up(a.l, {id}); }));
+    }
+    EXPECT_LE(threads(), before);
+}
 
 TEST_P(Links, ANodeDialsBackWhoeverSaysHello)
 {
@@ -676,7 +717,8 @@ TEST(LinksPlain, TheFirstConnectionToAnAddressIsTheOneThatStays)
     Port port;
     for (uint64_t id = 100; id < 130; id++) {
         ASSERT_EQ(OK, rpc_links_peer(a.l, {id}, port.url.c_str()));
-        for (int lane = 0; lane < RPC_LANES; lane++) {
+        for (enum rpc_lane lane : {RPC_LANE_CONTROL, RPC_LANE_BULK}) {
+            ASSERT_EQ(OK, a.send(id, lane, ""));
             char got[8 + 16 + 48]; /* greeting, prefix, hello */
             ASSERT_EQ((ssize_t)sizeof(got), recv(port.take(), got, sizeof(got), MSG_WAITALL)) << id;
         }
@@ -689,9 +731,8 @@ TEST(LinksPlain, APeerThatTakesNothingForSilenceMsIsGivenUp)
     Node a(1, nullptr, kCluster, fresh_url("tcp"), "", 1500);
     Port port;
     ASSERT_EQ(OK, rpc_links_peer(a.l, {2}, port.url.c_str()));
-    for (int lane = 0; lane < RPC_LANES; lane++) {
-        port.take();
-    }
+    ASSERT_EQ(OK, a.send(2, RPC_LANE_CONTROL, ""));
+    port.take();
     port.stop_listening();
     ASSERT_TRUE(eventually([&] { return rpc_links_is_up(a.l, {2}); }));
     auto start = std::chrono::steady_clock::now();
@@ -716,7 +757,7 @@ TEST(LinksPlain, FiveSecondsOfSilenceAreTheDefaultOnBothSides)
         }
         return count;
     };
-    EXPECT_TRUE(eventually([&] { return connections() == 8; })); /* two lanes each way, both ends */
+    EXPECT_TRUE(eventually([&] { return connections() == 4; })); /* the control lane each way, both ends */
 }
 
 TEST(LinksPlain, EmptyFramesTakeRoomToo)

@@ -42,6 +42,19 @@ class Callers : public NodeTest
     const std::string hash = "a hash";
 };
 
+TEST_F(Callers, AFrontendGetsTheMapsChangesButIsNoSourceOfTables)
+{
+    Pb__ReadMap req = PB__READ_MAP__INIT;
+    Pb__MapSince since = PB__MAP_SINCE__INIT;
+    req.since = &since;
+    since.leaders = true;
+    up();
+    back_as_frontend();
+    EXPECT_EQ(OK, call(0, 0, METHOD_MAP, &req.base).e());
+    since.asker_rpc = const_cast<char *>("tcp://127.0.0.1:1");
+    EXPECT_EQ(ERR_PERM, call(0, 0, METHOD_MAP, &req.base).e());
+}
+
 TEST_F(Callers, AFrontendReplacesAnImportedHashOnceAndNoOther)
 {
     up();

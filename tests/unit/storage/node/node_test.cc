@@ -428,8 +428,7 @@ TEST_F(NodeTest, TheDirectoryIsForItsOwnerOnlyAndTheSocketToo)
     EXPECT_EQ(0, system(("test $(stat -c %a " + dir + "/ctl.sock) = 600").c_str()));
 }
 
-/* The chores thread reads the table under the mutex that the writer takes when the directory has changed; what it reads
- * may be hidden until the writer publishes (proto/base/kv.h). */
+/* Other threads read the table under the mutexes that the writer takes when the directory has changed. */
 TEST_F(NodeTest, TheTableIsReadFromAnotherThreadWhileTheDirectoryChanges)
 {
     std::atomic<bool> stop{false};
@@ -437,7 +436,9 @@ TEST_F(NodeTest, TheTableIsReadFromAnotherThreadWhileTheDirectoryChanges)
     unsigned turns = 0;
     std::thread chores([&] {
         while (!stop.load()) {
-            node_table_refresh(node_members(node));
+            (void)node_table_cluster(node_members(node));
+            (void)node_table_lock(node_members(node));
+            node_table_unlock(node_members(node));
             std::this_thread::sleep_for(std::chrono::microseconds(100 + (turns++ * 977) % 3000));
         }
     });
