@@ -41,8 +41,9 @@ struct report {
 /* What this node has seen of a neighbour itself. */
 struct watch {
     bool on;
-    bool stays;        /* while the neighbours are chosen */
-    uint64_t since_ms; /* when it became a neighbour */
+    bool stays;         /* while the neighbours are chosen */
+    uint64_t since_ms;  /* when it became a neighbour */
+    uint64_t chosen_ms; /* when it last had to be one */
     bool linked;
     struct rpc_ip ip;
     bool heard;

@@ -64,7 +64,10 @@ struct node_id exchange_leader(const struct exchange *x, struct shard_id shard, 
     const struct leader *l = &x->leaders[shard.v];
     const struct member *m = member_find(x, l->node);
     *out_term = l->term;
-    if (m != NULL && (m->lost || (m->now.down && !m->now.reached))) {
+    if (m == NULL && l->node.v <= x->highest.v) { /* removed long ago */
+        return nobody;
+    }
+    if (m != NULL && (m->row.removed || m->lost || (m->now.down && !m->now.reached))) {
         return nobody;
     }
     return l->node;

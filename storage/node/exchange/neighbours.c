@@ -9,6 +9,9 @@
 #include "proto/base/minmax.h"
 #include "storage/node/exchange/exchange_internal.h"
 
+/* A neighbour is kept so long after others have taken its place. Those may be new, and hear nobody else yet. */
+#define KEEP_MS 8000
+
 static uint64_t ring_place(size_t ring, struct node_id id)
 {
     uint8_t bytes[16];
@@ -85,9 +88,14 @@ void neighbours_choose(struct exchange *x, uint64_t now_ms)
     for (size_t i = 0; i < x->n_members; i++) {
         struct member *m = x->members[i];
         /* A node without an RPC address cannot be asked, and each other node watches its link. */
-        const bool on = is_other(x, m) && (m->watch.stays || x->asks_all || !m->row.callable);
+        const bool chosen = m->watch.stays || x->asks_all || !m->row.callable;
+        const bool kept = neighbour_answers(m, now_ms) && now_ms - m->watch.chosen_ms < KEEP_MS;
+        const bool on = is_other(x, m) && (chosen || kept);
         if (on != m->watch.on) {
             m->watch = (struct watch){.on = on, .since_ms = now_ms};
+        }
+        if (chosen) {
+            m->watch.chosen_ms = now_ms;
         }
         m->watch.stays = false;
     }

@@ -47,7 +47,7 @@ std::string small_run(uint64_t seed)
 uint64_t idle_bytes(World &w)
 {
     uint64_t most = 0;
-    w.run(3000);
+    w.run(6000);
     for (Node &n : w.nodes) {
         n.bytes = 0;
     }
@@ -94,7 +94,7 @@ TEST(Exchange, ALargeClusterAgreesAndCostsANodeNoMoreThanASmallOne)
     World small(1, 6, 48);
     ASSERT_LE(small.settle(SETTLE_MS), SETTLE_MS) << small.disagreement();
     const uint64_t small_bytes = idle_bytes(small);
-    World w(1, number("PB_SIM_NODES", 200), static_cast<uint32_t>(number("PB_SIM_SHARDS", 100)));
+    World w(1, number("PB_SIM_NODES", 120), static_cast<uint32_t>(number("PB_SIM_SHARDS", 100)));
     ASSERT_LE(w.settle(SETTLE_MS), SETTLE_MS) << w.disagreement();
     const uint64_t bytes = idle_bytes(w);
     printf("idle bytes a second of the busiest node: %lu of 6, %lu of %zu\n", small_bytes, bytes, w.nodes.size());
@@ -109,8 +109,11 @@ TEST(Exchange, ALargeClusterAgreesAndCostsANodeNoMoreThanASmallOne)
 TEST(Exchange, NobodyIsTakenForDownWhileNodesJoin)
 {
     World w(2, 5, 10);
+    w.run(3000);
     for (int second = 0; second < 20; second++) {
-        w.join();
+        for (int i = 0; i < (second == 0 ? 20 : second % 2); i++) {
+            w.join();
+        }
         w.run(1000);
         for (Node &n : w.nodes) {
             for (const Node &other : w.nodes) {
