@@ -417,7 +417,7 @@ TEST_F(NodeTest, TheDirectoryIsForItsOwnerOnlyAndTheSocketToo)
     up();
     struct rpc_client *ctl = nullptr;
     std::string url = "ipc://" + dir + "/ctl.sock";
-    struct rpc_client_config cc = {url.c_str(), 4, nullptr, nullptr};
+    struct rpc_client_config cc = {url.c_str(), 4, nullptr};
     ASSERT_EQ(OK, rpc_client_open(&cc, &ctl, nullptr));
     struct rpc_call c = call_of(0, 0, METHOD_STATUS, "", "");
     ASSERT_EQ(OK, rpc_client_call(ctl, &c));

@@ -10,6 +10,7 @@
 #include "proto/base/mem.h"
 #include "replication/reads/reads_frame.h"
 #include "storage/node/requests/readers.h"
+#include "storage/node/cluster/maps.h"
 #include "storage/node/cluster/node_rpc.h"
 #include "storage/node/cluster/peers.h"
 
@@ -54,9 +55,18 @@ uint64_t volume_term(struct volume *, struct shard_id)
     return fake.at.term;
 }
 
+struct node_id volume_leader(struct volume *, struct shard_id)
+{
+    return {fake.leader};
+}
+
 struct node_id leaders_get(struct leaders *, struct shard_id, uint64_t *)
 {
     return {fake.leader};
+}
+
+void maps_expect_tables(struct maps *, struct node_id)
+{
 }
 
 enum err node_rpc_send_to(struct node_rpc *, struct node_id, struct rpc_call *)
