@@ -155,6 +155,7 @@ enum err group_load(const struct group_config *cfg, struct kv_txn *t, enum group
     }
     g->state = first_state(g);
     g->next = g->meta;
+    g->applied = g->meta.applied; /* the rows can be read before the replica runs */
     *out = g;
     return OK;
 }
@@ -199,6 +200,7 @@ enum err group_reload(struct group *g, struct kv_txn *t)
     TRY(load_rows(g, &cfg, t, &why));
     g->next = g->meta;
     g->state = first_state(g);
+    __atomic_store_n(&g->applied, g->meta.applied, __ATOMIC_RELEASE);
     return OK;
 }
 
