@@ -22,6 +22,7 @@ enum plant {
     PLANT_NO_FLOOR,          /* a replica that has thrown its log away votes as if it had never had one */
     PLANT_STALE_ABSENCE,     /* a replica that does not lead the directory says "no such user" */
     PLANT_STALE_REPLICA,     /* a replica answers though it lacks the index that the caller has heard of */
+    PLANT_BALANCE_SWINGS,    /* a replica moves to an emptier node though that becomes the fuller one */
     PLANT_MOVE_FENCE,        /* an account may be changed while its last rows are copied to another shard */
     PLANT_SECOND_FOUNDER,    /* an added shard gets other first voters, though the earlier ones may have founded it */
     PLANT_QUEUE_UNLEASED,    /* parcels are handed out though their leases were not committed */

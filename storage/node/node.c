@@ -7,6 +7,7 @@
 #include "proto/rpc/level.h"
 #include "proto/rpc/server.h"
 #include "storage/node/chores/account_moves.h"
+#include "storage/node/chores/balancer.h"
 #include "storage/node/chores/housekeeper.h"
 #include "storage/node/chores/chores.h"
 #include "storage/node/chores/dispatcher.h"
@@ -37,6 +38,7 @@ struct node {
     struct requests requests;
     struct rpc_server *rpc;
     struct chores *chores;
+    struct balancer *balancer;
     struct housekeeper *housekeeper;
     struct account_moves *moves;
     struct growth *growth;
@@ -260,6 +262,12 @@ static void relay_called(void *ctx, struct rpc_request *r)
     dispatcher_take(n->dispatcher, r);
 }
 
+static void balancer_called(void *ctx, struct rpc_request *r)
+{
+    const struct node *n = ctx;
+    balancer_take(n->balancer, r);
+}
+
 static enum err requests_make(struct node *n)
 {
     const struct requests_config rc = {
@@ -268,6 +276,7 @@ static enum err requests_make(struct node *n)
         .indexer = n->indexer,
         .on = {.ctx = n, .handoffs_made = look_for_handoffs, .reply_after_handoffs = reply_after_handoffs},
         .relays = {.ctx = n, .take = relay_called},
+        .balancer = {.ctx = n, .take = balancer_called},
         .readers = n->cfg->readers == 0 ? READERS : n->cfg->readers,
         .operators = n->cfg->operators,
         .frontend_here = n->cfg->frontend_here};
@@ -346,6 +355,27 @@ static enum err chores_run(struct node *n)
 static void chores_end(struct node *n)
 {
     chores_stop(n->chores);
+}
+
+static enum err balancer_make(struct node *n)
+{
+    const struct worker w = worker_of(n);
+    return balancer_new(&w, n->writer, n->requests.counts, &n->balancer);
+}
+
+static void balancer_unmake(struct node *n)
+{
+    balancer_free(n->balancer);
+}
+
+static enum err balancer_begin(struct node *n)
+{
+    return balancer_start(n->balancer);
+}
+
+static void balancer_end(struct node *n)
+{
+    balancer_stop(n->balancer);
 }
 
 static enum err housekeeper_begin(struct node *n)
@@ -431,12 +461,14 @@ static const struct part {
     {members_open, members_close},
     {requests_make, requests_unmake},
     {chores_make, chores_unmake},
+    {balancer_make, balancer_unmake},
     {dispatcher_make, dispatcher_unmake},
     {links_open, links_stop},
     {server_open, NULL}, /* from here on requests come: all that they reach has been made */
     {writer_run, writer_end},
     {members_run, members_end},
     {chores_run, chores_end},
+    {balancer_begin, balancer_end},
     {housekeeper_begin, housekeeper_end},
     {moves_run, moves_end},
     {growth_begin, growth_end},

@@ -1,7 +1,6 @@
 #include "storage/node/readiness.h"
 
 #include <inttypes.h>
-#include <stdlib.h>
 
 #include "proto/base/cond.h"
 #include "proto/base/log.h"
@@ -131,7 +130,9 @@ static void table_look(struct readiness *r)
     node_table_plans(c->table, r->plans, &r->standbys);
     r->table = (struct placement_table){
         .nodes = r->nodes, .n = n, .replicas = node_table_cluster(c->table).replicas, .pins = r->pins};
-    r->has_directory = true;
+    r->table.plans = node_table_cluster(c->table).level >= LEVEL_PLANS ? r->plans : NULL;
+    r->table.standbys = &r->standbys;
+    r->has_directory = placement_has_directory(&r->table, c->node->self);
     r->n_placed = 0;
     r->changed_ms = now_ms(r);
 }
@@ -157,17 +158,10 @@ static void members_look(struct readiness *r)
     }
 }
 
-static int node_compare(const void *id, const void *node)
-{
-    const uint64_t a = ((const struct node_id *)id)->v;
-    const uint64_t b = ((const struct placement_node *)node)->id.v;
-    return (a > b) - (a < b);
-}
-
 /* NULL: the table has no such member. */
 static struct member *member_of(struct readiness *r, struct node_id id)
 {
-    const struct placement_node *node = bsearch(&id, r->nodes, r->table.n, sizeof(r->nodes[0]), node_compare);
+    const struct placement_node *node = placement_node_find(&r->table, id);
     if (node == NULL) {
         return NULL;
     }
@@ -255,13 +249,7 @@ static bool is_concerned(struct readiness *r, struct shard_id shard, struct shar
 {
     const struct node_common *n = r->own.node;
     if (shard.v == r->n_placed) {
-        struct placement_wanted wanted;
-        placement_wanted(&r->table, shard, &wanted);
-        s->wanted_voters = wanted.voters;
-        s->wanted = false;
-        for (size_t i = 0; i < wanted.n; i++) {
-            s->wanted = s->wanted || wanted.nodes[i].v == n->self.v;
-        }
+        s->wanted = placement_expects(&r->table, shard, n->self, &s->wanted_voters);
         r->n_placed++;
     }
     return s->wanted || (shard.v == 0 && r->has_directory) || volume_applied(n->volume, shard) != 0 ||

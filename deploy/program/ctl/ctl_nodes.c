@@ -273,12 +273,12 @@ bool ctl_shard_whole(const Pb__ReadShardResult *s)
     for (size_t i = 0; i < s->n_servers; i++) {
         down = down || s->servers[i]->down;
     }
-    return s->settled && !down;
+    return s->settled && !s->planning && !down;
 }
 
 static const char *shard_state(const Pb__ReadShardResult *s)
 {
-    if (!s->settled) {
+    if (!s->settled || s->planning) {
         return "changing";
     }
     if (ctl_shard_whole(s)) {
@@ -322,7 +322,8 @@ void ctl_shard_print(struct ctl *c, const Pb__ReadShardResult *s)
             {CTL_TEXT("log", log), .before = "\tlog=", .only = CTL_LINES | CTL_TABLE},
             {CTL_TEXT("state", shard_state(s)), .only = CTL_LINES | CTL_TABLE},
             {CTL_TEXTS("replicas", servers, n), .between = "\t", .optional = true, .only = CTL_LINES | CTL_TABLE},
-            {CTL_BOOL("settled", s->settled), .only = CTL_JSON}, {CTL_ROWS("servers", servers_print, s)});
+            {CTL_BOOL("settled", s->settled && !s->planning), .only = CTL_JSON},
+            {CTL_ROWS("servers", servers_print, s)});
 }
 
 int ctl_shard_wait(struct ctl *c, const char *what, uint32_t shard,

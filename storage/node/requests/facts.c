@@ -64,6 +64,7 @@ static bool facts_group(void *ctx, struct shard_id shard, struct node_group_info
     if (!writer_group(f->writer, shard, &st, &out->settled)) {
         return false;
     }
+    out->planning = shard.v == 0 && writer_planning(f->writer);
     out->term = st.term;
     out->log_first = st.log_first;
     out->log_last = st.log_last;

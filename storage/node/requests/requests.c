@@ -1,5 +1,6 @@
 #include "storage/node/requests/requests.h"
 
+#include "proto/base/mem.h"
 #include "proto/base/metrics.h"
 #include "storage/method/directory_replica.h"
 #include "storage/method/method.h"
@@ -14,6 +15,11 @@ enum err requests_open(struct requests *r, const struct requests_config *cfg)
     r->table = cfg->cluster->table;
     r->relays = cfg->relays;
     r->callers = (struct callers){.node = r->node, .operators = cfg->operators, .frontend_here = cfg->frontend_here};
+    r->balancer = cfg->balancer;
+    r->counts = mem_sparse(SHARDS_MAX + 1, sizeof(*r->counts));
+    if (r->counts == NULL) {
+        return ERR_NOMEM;
+    }
     TRY(audit_new(&r->audit));
     TRY(proposer_new(cfg->cluster, cfg->writer, &r->callers, &cfg->on, &r->proposer));
     TRY(readers_open(cfg->cluster, cfg->writer, cfg->indexer, r->proposer, cfg->readers, &r->readers));
@@ -46,11 +52,16 @@ void requests_take(void *requests, struct rpc_request *r)
     if (!callers_allow(&all->callers, r)) {
         return;
     }
+    if (info->write || r->head.account.v != 0) {
+        __atomic_add_fetch(&all->counts[r->head.shard.v], 1, __ATOMIC_RELAXED);
+    }
     enum err e = audit_take(all->audit, r);
     if (e != OK) {
         rpc_request_reply(r, e, 0, slice_str(""), slice_str(""));
     } else if (r->head.method == METHOD_QUEUE_TAKE) {
         all->relays.take(all->relays.ctx, r);
+    } else if (r->head.method == METHOD_LOAD_REPORT || r->head.method == METHOD_BALANCE) {
+        all->balancer.take(all->balancer.ctx, r);
     } else if (!info->write && (storage_method_local(r->head.method) || directory_replica_asked(&r->head))) {
         readers_submit(all->readers, r);
     } else if (!info->write || propose_needs_check(all->proposer, r)) { /* what is looked at must be the latest */
@@ -71,4 +82,5 @@ void requests_close(struct requests *r)
     linear_free(r->linear);
     proposer_free(r->proposer);
     audit_free(r->audit);
+    mem_sparse_free(r->counts);
 }

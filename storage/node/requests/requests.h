@@ -13,8 +13,8 @@
 extern "C" {
 #endif
 
-/* Takes over the calls of QUEUE_TAKE, which may wait for long. It must not block. */
-struct relay_calls {
+/* Takes over calls that a thread of chores/ answers. It must not block. */
+struct chore_calls {
     void *ctx;
     void (*take)(void *ctx, struct rpc_request *r);
 };
@@ -27,7 +27,9 @@ struct requests {
     struct proposer *proposer;
     struct readers *readers;
     struct linear *linear;
-    struct relay_calls relays;
+    struct chore_calls relays;
+    struct chore_calls balancer;
+    uint32_t *counts; /* atomic, by shard: writes, and reads about an account */
 };
 
 struct requests_config {
@@ -35,9 +37,10 @@ struct requests_config {
     struct writer *writer;
     struct indexer *indexer;
     struct propose_events on;
-    struct relay_calls relays;
-    uint32_t readers; /* threads */
-    bool operators;   /* struct callers has the meaning of both */
+    struct chore_calls relays;   /* QUEUE_TAKE, which may wait for long */
+    struct chore_calls balancer; /* LOAD_REPORT and BALANCE */
+    uint32_t readers;            /* threads */
+    bool operators;              /* struct callers has the meaning of both */
     bool frontend_here;
 };
 

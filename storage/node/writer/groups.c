@@ -10,7 +10,7 @@
 #include "storage/node/cluster/conditions.h"
 #include "storage/node/cluster/node_rpc.h"
 #include "storage/node/cluster/node_table.h"
-#include "storage/node/writer/placement.h"
+#include "storage/node/writer/placement_source.h"
 
 #define RUN_MS 500
 #define UP_MS 1000      /* a link that came up just now may go again */
@@ -22,7 +22,8 @@
 #define NEW_LEADER_MS 2000 /* the leader before may be stopping, and must not get the shard back */
 #define TRANSFERS_MAX 8    /* a run */
 
-_Static_assert(DIR_NODES_FEW_MAX <= RAFT_SERVERS_MAX, "each of few nodes is in the directory's group");
+_Static_assert(DIR_NODES_FEW_MAX <= RAFT_SERVERS_MAX && DIR_DIRECTORY_REPLICAS_MAX <= RAFT_SERVERS_MAX,
+               "the directory's replicas fit into a group");
 
 METRIC_GAUGE(metric_settled, "pillarbox_shards_settled",
              "Shards led by this node whose group is as it should be, all replicas up and caught up");
@@ -32,47 +33,46 @@ METRIC_GAUGE(metric_one_host, "pillarbox_shards_sharing_host",
 
 /* What the last run found of a shard, for other threads. */
 struct seen {
-    bool led;
     bool settled;
     struct volume_status st;
+};
+
+struct reached {
+    struct node_id id;
+    uint64_t since_ms; /* UINT64_MAX: it is not */
 };
 
 struct groups {
     const struct node_common *node;
     const struct cluster *cluster;
     uint64_t next_ms;
-    size_t n_nodes;
-    struct node_id highest;
-    struct placement_node nodes[DIR_NODES_ROWS_MAX];
-    uint64_t up_since_ms[DIR_NODES_ROWS_MAX]; /* of nodes[i]; UINT64_MAX: not up */
-    struct dir_cluster settings;
-    struct node_table_pin *pins; /* by shard */
+    uint64_t planner_rests; /* atomic: see groups_planner_rests */
+    size_t n_reached;
+    struct reached reached[DIR_NODES_ROWS_MAX]; /* of source.nodes[i] */
+    struct reached before[DIR_NODES_ROWS_MAX];  /* while the table changes */
+    struct placement_source source;
     /* In this run: */
     unsigned transfers;
     unsigned changes;
     int64_t settled;
     int64_t voters;
     int64_t sharing_host;
-    pthread_mutex_t mutex;  /* seen */
-    struct seen *seen;      /* by shard */
-    uint64_t transfer_ms[]; /* from when on leadership may be handed over, by shard */
+    /* By shard: */
+    uint64_t transfer_ms[SHARDS_MAX + 1]; /* from when on leadership may be handed over */
+    bool led[SHARDS_MAX + 1];             /* atomic: in the last run; `seen` was set before */
+    pthread_mutex_t mutex;                /* seen */
+    struct seen seen[SHARDS_MAX + 1];
 };
 
 enum err groups_new(const struct node_common *n, const struct cluster *c, struct groups **out)
 {
-    struct groups *g = mem_sparse(1, sizeof(*g) + (SHARDS_MAX + 1) * sizeof(g->transfer_ms[0]));
-    struct seen *seen = mem_sparse(SHARDS_MAX + 1, sizeof(*seen));
-    struct node_table_pin *pins = mem_sparse(SHARDS_MAX + 1, sizeof(*pins));
-    if (g == NULL || seen == NULL || pins == NULL) {
-        mem_sparse_free(g);
-        mem_sparse_free(seen);
-        mem_sparse_free(pins);
+    struct groups *g = mem_sparse(1, sizeof(*g));
+    if (g == NULL) {
         return ERR_NOMEM;
     }
     g->node = n;
     g->cluster = c;
-    g->seen = seen;
-    g->pins = pins;
+    g->planner_rests = UINT64_MAX;
     ASSERT(pthread_mutex_init(&g->mutex, NULL) == 0);
     *out = g;
     return OK;
@@ -84,45 +84,39 @@ void groups_free(struct groups *g)
         return;
     }
     ASSERT(pthread_mutex_destroy(&g->mutex) == 0);
-    mem_sparse_free(g->seen);
-    mem_sparse_free(g->pins);
     mem_sparse_free(g);
 }
 
-/* st NULL: the shard is not led here. */
 static void seen_set(struct groups *g, struct shard_id shard, const struct volume_status *st, bool settled)
 {
     ASSERT(pthread_mutex_lock(&g->mutex) == 0);
-    struct seen *s = &g->seen[shard.v];
-    s->led = st != NULL;
-    s->settled = settled;
-    if (st != NULL) {
-        s->st = *st;
-    }
+    g->seen[shard.v] = (struct seen){settled, *st};
     ASSERT(pthread_mutex_unlock(&g->mutex) == 0);
+    __atomic_store_n(&g->led[shard.v], true, __ATOMIC_RELEASE);
 }
 
 bool groups_seen(struct groups *g, struct shard_id shard, struct volume_status *out, bool *out_settled)
 {
-    bool led = false;
-    ASSERT(pthread_mutex_lock(&g->mutex) == 0);
-    if (shard.v < node_n_shards(g->node) && g->seen[shard.v].led) {
-        led = true;
-        *out = g->seen[shard.v].st;
-        *out_settled = g->seen[shard.v].settled;
+    if (shard.v > SHARDS_MAX || !__atomic_load_n(&g->led[shard.v], __ATOMIC_ACQUIRE)) {
+        return false;
     }
+    ASSERT(pthread_mutex_lock(&g->mutex) == 0);
+    *out = g->seen[shard.v].st;
+    *out_settled = g->seen[shard.v].settled;
     ASSERT(pthread_mutex_unlock(&g->mutex) == 0);
-    return led;
+    return true;
 }
 
-static uint64_t up_since(const struct groups *g, struct node_id id)
+void groups_planner_rests(struct groups *g, uint64_t generation)
 {
-    for (size_t i = 0; i < g->n_nodes; i++) {
-        if (g->nodes[i].id.v == id.v) {
-            return g->up_since_ms[i];
-        }
-    }
-    return UINT64_MAX;
+    __atomic_store_n(&g->planner_rests, generation, __ATOMIC_RELAXED);
+}
+
+bool groups_planning(struct groups *g)
+{
+    struct node_table *t = g->cluster->table;
+    return node_table_level(t) >= LEVEL_PLANS &&
+           __atomic_load_n(&g->planner_rests, __ATOMIC_RELAXED) != node_table_generation(t) && !node_table_is_alone(t);
 }
 
 static bool up_for(uint64_t since_ms, uint64_t now_ms, uint64_t ms)
@@ -130,16 +124,16 @@ static bool up_for(uint64_t since_ms, uint64_t now_ms, uint64_t ms)
     return since_ms != UINT64_MAX && now_ms - since_ms >= ms;
 }
 
-/* Since when the links have reached a node; UINT64_MAX: they do not. A node always reaches itself. */
-static uint64_t reached_since(const struct groups *g, struct node_id id, uint64_t now_ms)
+/* Since when a node has been reached; UINT64_MAX: it is not. A node always reaches itself. */
+static uint64_t reached_since(const struct groups *g, const struct reached *r, uint64_t now_ms)
 {
-    if (id.v == g->node->self.v) {
+    if (r->id.v == g->node->self.v) {
         return 0;
     }
-    if (!conditions_reaches(g->cluster->conditions, id)) {
+    if (!conditions_reaches(g->cluster->conditions, r->id)) {
         return UINT64_MAX;
     }
-    return u64_min(up_since(g, id), now_ms);
+    return u64_min(r->since_ms, now_ms);
 }
 
 static uint64_t steady_ms(const struct groups *g, struct node_id id)
@@ -147,31 +141,34 @@ static uint64_t steady_ms(const struct groups *g, struct node_id id)
     return node_rpc_name_fails(g->cluster->rpc, id) ? STEADY_BY_IP_MS : STEADY_MS;
 }
 
-/* The claimed and not removed rows, with what the links say. */
+/* Both lists ascend by id. */
+static void reached_follow_table(struct groups *g)
+{
+    const size_t n_before = g->n_reached;
+    size_t at = 0;
+    memcpy(g->before, g->reached, n_before * sizeof(g->reached[0]));
+    g->n_reached = g->source.table.n;
+    for (size_t i = 0; i < g->n_reached; i++) {
+        const struct node_id id = g->source.nodes[i].id;
+        while (at < n_before && g->before[at].id.v < id.v) {
+            at++;
+        }
+        g->reached[i] = at < n_before && g->before[at].id.v == id.v ? g->before[at] : (struct reached){id, UINT64_MAX};
+    }
+}
+
 static void look_at_nodes(struct groups *g, uint64_t now_ms)
 {
-    struct node_table_row rows[DIR_NODES_ROWS_MAX];
-    struct placement_node nodes[DIR_NODES_ROWS_MAX];
-    uint64_t since[DIR_NODES_ROWS_MAX];
-    size_t n_rows = node_table_list(g->cluster->table, rows, DIR_NODES_ROWS_MAX);
-    size_t count = 0;
-    for (size_t i = 0; i < n_rows; i++) {
-        if (rows[i].removed || !rows[i].claimed) {
-            continue;
-        }
-        since[count] = reached_since(g, rows[i].id, now_ms);
-        nodes[count] = placement_node_of(&rows[i]);
-        nodes[count].up = up_for(since[count], now_ms, UP_MS);
-        nodes[count].steady = up_for(since[count], now_ms, steady_ms(g, rows[i].id));
-        nodes[count].ailing = conditions_get(g->cluster->conditions, rows[i].id).ailing;
-        count++;
+    if (placement_source_refresh(&g->source, g->cluster->table)) {
+        reached_follow_table(g);
     }
-    memcpy(g->nodes, nodes, count * sizeof(nodes[0]));
-    memcpy(g->up_since_ms, since, count * sizeof(since[0]));
-    g->n_nodes = count;
-    g->highest = n_rows > 0 ? rows[n_rows - 1].id : (struct node_id){0};
-    g->settings = node_table_cluster(g->cluster->table);
-    node_table_pins(g->cluster->table, g->pins);
+    for (size_t i = 0; i < g->n_reached; i++) {
+        struct placement_node *n = &g->source.nodes[i];
+        const uint64_t since_ms = g->reached[i].since_ms = reached_since(g, &g->reached[i], now_ms);
+        n->up = up_for(since_ms, now_ms, UP_MS);
+        n->steady = up_for(since_ms, now_ms, STEADY_BY_IP_MS) || up_for(since_ms, now_ms, steady_ms(g, n->id));
+        n->ailing = conditions_get(g->cluster->conditions, n->id).ailing;
+    }
 }
 
 static bool all_answer(const struct groups *g, const struct volume_status *st)
@@ -206,27 +203,24 @@ static void transfer_lead(struct groups *g, struct shard_id shard, struct node_i
               LOG_ERR(e));
 }
 
-static struct placement_table table_of(const struct groups *g)
-{
-    return (struct placement_table){g->nodes, g->n_nodes, g->highest, g->settings.replicas, g->pins};
-}
-
 static void run_group(struct groups *g, struct shard_id shard, uint64_t now_ms)
 {
-    const struct placement_table t = table_of(g);
+    const struct placement_table *t = &g->source.table;
     struct placement_step step;
     struct volume_status st;
     uint64_t term;
     if (!volume_leads(g->node->volume, shard, &term) || volume_status(g->node->volume, shard, &st) != OK) {
-        seen_set(g, shard, NULL, false);
-        g->transfer_ms[shard.v] = u64_max(g->transfer_ms[shard.v], now_ms + NEW_LEADER_MS);
+        __atomic_store_n(&g->led[shard.v], false, __ATOMIC_RELAXED);
         return;
     }
-    placement_decide(&st, g->node->self, shard, &t, &step);
+    if (!g->led[shard.v]) {
+        g->transfer_ms[shard.v] = u64_max(g->transfer_ms[shard.v], now_ms + NEW_LEADER_MS);
+    }
+    placement_decide(&st, g->node->self, shard, t, &step);
     seen_set(g, shard, &st, step.settled);
-    g->settled += step.settled && all_answer(g, &st);
+    g->settled += step.settled && all_answer(g, &st) && (shard.v != 0 || !groups_planning(g));
     g->voters += (int64_t)step.voters;
-    g->sharing_host += placement_shares_host(&st, shard, &t);
+    g->sharing_host += placement_shares_host(&st, shard, t);
     if (step.act == PLACEMENT_CHANGE) {
         change_group(g, shard, &step);
     } else if (step.act == PLACEMENT_TRANSFER) {
@@ -262,13 +256,13 @@ uint64_t groups_run(struct groups *g, uint64_t now_ms)
 /* True if the shard is led here, and another node can take over. */
 static bool hand_over_group(struct groups *g, struct shard_id shard)
 {
-    const struct placement_table t = table_of(g);
+    const struct placement_table *t = &g->source.table;
     struct volume_status st;
     uint64_t term;
     if (!volume_leads(g->node->volume, shard, &term) || volume_status(g->node->volume, shard, &st) != OK) {
         return false;
     }
-    const struct node_id to = placement_successor(&st, g->node->self, shard, &t);
+    const struct node_id to = placement_successor(&st, g->node->self, shard, t);
     if (to.v == 0) {
         return false;
     }
@@ -281,8 +275,8 @@ bool groups_hand_over(struct groups *g, uint64_t now_ms)
 {
     bool leads = false;
     look_at_nodes(g, now_ms);
-    for (size_t i = 0; i < g->n_nodes; i++) {
-        g->nodes[i].up = g->up_since_ms[i] != UINT64_MAX; /* a young link is better than an election */
+    for (size_t i = 0; i < g->n_reached; i++) {
+        g->source.nodes[i].up = g->reached[i].since_ms != UINT64_MAX; /* a young link is better than an election */
     }
     for (uint32_t i = 0; i < node_n_shards(g->node); i++) {
         leads = hand_over_group(g, (struct shard_id){i}) || leads;

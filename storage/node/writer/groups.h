@@ -1,5 +1,5 @@
 /* The groups of the shards that this node leads. Twice a second each takes its next step to what the node table wants
- * (placement.h). The volume's thread, but for groups_seen. */
+ * (placement.h). The volume's thread, unless a function says otherwise. */
 #ifndef STORAGE_NODE_WRITER_GROUPS_H
 #define STORAGE_NODE_WRITER_GROUPS_H
 
@@ -20,6 +20,9 @@ uint64_t groups_run(struct groups *g, uint64_t now_ms);
 bool groups_hand_over(struct groups *g, uint64_t now_ms);
 /* Any thread: what the last run found of a shard. False: it was not led here. */
 bool groups_seen(struct groups *g, struct shard_id shard, struct volume_status *out, bool *out_settled);
+/* Any thread: as writer_planner_rests and writer_planning. */
+void groups_planner_rests(struct groups *g, uint64_t generation);
+bool groups_planning(struct groups *g);
 
 #ifdef __cplusplus
 }

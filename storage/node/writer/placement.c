@@ -13,21 +13,27 @@ struct view {
     struct node_id self;
     struct shard_id shard;
     struct placement_wanted wanted;
+    size_t target; /* the planner has yet to see to the shard if `wanted` has another number */
 };
 
-static const struct placement_node *node_find(const struct placement_table *t, struct node_id id)
+const struct placement_node *placement_node_find(const struct placement_table *t, struct node_id id)
 {
-    for (size_t i = 0; i < t->n; i++) {
-        if (t->nodes[i].id.v == id.v) {
-            return &t->nodes[i];
+    size_t low = 0;
+    size_t high = t->n;
+    while (low < high) {
+        const size_t middle = (low + high) / 2;
+        if (t->nodes[middle].id.v < id.v) {
+            low = middle + 1;
+        } else {
+            high = middle;
         }
     }
-    return NULL;
+    return low < t->n && t->nodes[low].id.v == id.v ? &t->nodes[low] : NULL;
 }
 
 static bool is_up(const struct placement_table *t, struct node_id id)
 {
-    const struct placement_node *n = node_find(t, id);
+    const struct placement_node *n = placement_node_find(t, id);
     return n != NULL && n->up;
 }
 
@@ -42,8 +48,7 @@ static bool same_host(const struct placement_node *a, const struct placement_nod
     return a->host != 0 && a->host == b->host;
 }
 
-/* How much two nodes are likely to fail together. */
-static size_t overlap(const struct placement_node *a, const struct placement_node *b)
+size_t placement_overlap(const struct placement_node *a, const struct placement_node *b)
 {
     return (a->zone != 0 && a->zone == b->zone ? OVERLAP_ZONE : 0u) + (same_host(a, b) ? 1u : 0u);
 }
@@ -74,7 +79,7 @@ static size_t overlap_with_wanted(const struct placement_table *t, const struct 
 {
     size_t n = 0;
     for (size_t i = 0; i < w->n; i++) {
-        n += overlap(node_find(t, w->nodes[i]), node);
+        n += placement_overlap(placement_node_find(t, w->nodes[i]), node);
     }
     return n;
 }
@@ -85,7 +90,7 @@ static bool is_free(const struct placement_node *n, bool away, const struct plac
     return !n->draining && n->away == away && !is_wanted(w, n->id);
 }
 
-static const struct node_table_pin *pin_of(const struct placement_table *t, struct shard_id shard)
+const struct node_table_pin *placement_pin_of(const struct placement_table *t, struct shard_id shard)
 {
     static const struct node_table_pin none;
     return t->pins != NULL ? &t->pins[shard.v] : &none;
@@ -94,9 +99,9 @@ static const struct node_table_pin *pin_of(const struct placement_table *t, stru
 static const struct placement_node *pin_next(const struct placement_table *t, struct shard_id shard, bool away,
                                              const struct placement_wanted *w)
 {
-    const struct node_table_pin *pin = pin_of(t, shard);
+    const struct node_table_pin *pin = placement_pin_of(t, shard);
     for (size_t i = 0; i < pin->n; i++) {
-        const struct placement_node *n = node_find(t, (struct node_id){pin->nodes[i]});
+        const struct placement_node *n = placement_node_find(t, (struct node_id){pin->nodes[i]});
         if (n != NULL && is_free(n, away, w)) {
             return n;
         }
@@ -124,24 +129,96 @@ static const struct placement_node *draw_next(const struct placement_table *t, s
     return best;
 }
 
+/* A draining node stays until the planner has found another, so that the shard is copied only once. */
+static const struct placement_node *plan_next(const struct placement_table *t, struct shard_id shard, bool away,
+                                              const struct placement_wanted *w)
+{
+    const struct node_table_plan *plan = &t->plans[shard.v];
+    for (size_t i = 0; i < plan->n; i++) {
+        const struct placement_node *n = placement_node_find(t, (struct node_id){plan->nodes[i]});
+        if (n != NULL && n->away == away && !is_wanted(w, n->id)) {
+            return n;
+        }
+    }
+    return NULL;
+}
+
+static const struct placement_node *wanted_next(const struct placement_table *t, struct shard_id shard, bool away,
+                                                const struct placement_wanted *w)
+{
+    const struct placement_node *pinned = pin_next(t, shard, away, w);
+    if (pinned != NULL) {
+        return pinned;
+    }
+    return t->plans != NULL ? plan_next(t, shard, away, w) : draw_next(t, shard, away, w);
+}
+
+size_t placement_target(const struct placement_table *t, const struct node_table_pin *pin)
+{
+    const size_t most = pin->n != 0 ? pin->n : t->replicas;
+    size_t n = 0;
+    for (size_t i = 0; i < t->n && n < most; i++) {
+        n += !t->nodes[i].draining;
+    }
+    return n;
+}
+
+/* An even number of voters survives no more failures than one less: two nodes are one voter and its standby. */
+static size_t voters_among(size_t nodes)
+{
+    return nodes > 0 && nodes % 2 == 0 ? nodes - 1 : nodes;
+}
+
 void placement_wanted(const struct placement_table *t, struct shard_id shard, struct placement_wanted *out)
 {
-    const size_t pinned = pin_of(t, shard)->n;
-    const size_t max = pinned != 0 ? pinned : t->replicas;
+    const size_t pinned = placement_pin_of(t, shard)->n;
+    const size_t unpinned = t->plans != NULL ? PLACEMENT_VOTERS_MAX : t->replicas;
+    const size_t max = pinned != 0 ? pinned : unpinned;
     memset(out, 0, sizeof(*out));
     for (int away = 0; away <= 1; away++) {
         const struct placement_node *n;
-        while (out->n < max && ((n = pin_next(t, shard, away != 0, out)) != NULL ||
-                                (n = draw_next(t, shard, away != 0, out)) != NULL)) {
+        while (out->n < max && (n = wanted_next(t, shard, away != 0, out)) != NULL) {
             out->nodes[out->n++] = n->id;
             out->here += away == 0;
         }
     }
-    /* An even number of voters survives no more failures than one less: two nodes are one voter and its standby. */
-    out->voters = out->n;
-    if (out->n > 0 && out->n % 2 == 0) {
-        out->voters--;
+    out->voters = voters_among(out->n);
+}
+
+bool placement_expects(const struct placement_table *t, struct shard_id shard, struct node_id id, size_t *out_voters)
+{
+    static const struct node_table_pin most = {.n = PLACEMENT_VOTERS_MAX + 1};
+    const struct placement_node *n = placement_node_find(t, id);
+    const size_t target = placement_target(t, placement_pin_of(t, shard));
+    struct placement_wanted wanted;
+    placement_wanted(t, shard, &wanted);
+    *out_voters = voters_among(target);
+    return n != NULL && !n->draining && (is_wanted(&wanted, id) || placement_target(t, &most) == target);
+}
+
+static bool is_among(const uint64_t *ids, size_t n, struct node_id id)
+{
+    for (size_t i = 0; i < n; i++) {
+        if (ids[i] == id.v) {
+            return true;
+        }
     }
+    return false;
+}
+
+/* Whether the node is to keep a replica of the directory even without a vote. */
+static bool keeps_directory(const struct placement_table *t, struct node_id id)
+{
+    return t->plans == NULL || t->plans[DIRECTORY].n == 0 ||
+           is_among(t->plans[DIRECTORY].nodes, t->plans[DIRECTORY].n, id) ||
+           is_among(t->standbys->nodes, t->standbys->n, id);
+}
+
+bool placement_has_directory(const struct placement_table *t, struct node_id id)
+{
+    struct placement_wanted wanted;
+    placement_wanted(t, (struct shard_id){DIRECTORY}, &wanted);
+    return is_wanted(&wanted, id) || keeps_directory(t, id);
 }
 
 /* --- the group as it is --- */
@@ -169,7 +246,7 @@ static bool belongs(const struct view *v, size_t server)
  * others. */
 static bool stands(const struct view *v, size_t server)
 {
-    const struct placement_node *n = node_find(v->t, v->st->servers[server].node);
+    const struct placement_node *n = placement_node_find(v->t, v->st->servers[server].node);
     return belongs(v, server) && !(n->away && v->wanted.here >= v->wanted.voters);
 }
 
@@ -192,7 +269,7 @@ static size_t wanted_voters_count(const struct view *v)
 }
 
 /* A server that lacks entries before the log's first needs a copy, however few they are. */
-static bool caught_up(const struct volume_status *st, size_t server)
+bool placement_caught_up(const struct volume_status *st, size_t server)
 {
     return st->match[server] + PLACEMENT_BEHIND_MAX >= st->log_last && st->match[server] + 1 >= st->log_first;
 }
@@ -200,7 +277,7 @@ static bool caught_up(const struct volume_status *st, size_t server)
 static bool all_caught_up(const struct volume_status *st)
 {
     for (size_t i = 0; i < st->n_servers; i++) {
-        if (!caught_up(st, i)) {
+        if (!placement_caught_up(st, i)) {
             return false;
         }
     }
@@ -236,7 +313,7 @@ static void hand_over(struct node_id to, struct placement_step *out)
 
 static bool is_ailing(const struct view *v, struct node_id id)
 {
-    const struct placement_node *n = node_find(v->t, id);
+    const struct placement_node *n = placement_node_find(v->t, id);
     return n != NULL && n->ailing;
 }
 
@@ -252,11 +329,23 @@ static bool leads_well(const struct view *v, size_t server)
     return may_lead(v, server) && is_up(v->t, id) && !is_ailing(v, id);
 }
 
-/* Whether a server is skipped when a leader is chosen. An ailing leader looks for a server that is up and well now;
- * other leaders only skip ailing ones. */
+/* The node that the shard's pin or else its plan wants to lead; 0: neither names one of the shard's nodes. */
+static struct node_id named_leader(const struct view *v)
+{
+    const struct node_id pinned = {placement_pin_of(v->t, v->shard)->leader};
+    if (v->t->plans == NULL) {
+        return (struct node_id){0};
+    }
+    const struct node_id named =
+        is_wanted(&v->wanted, pinned) ? pinned : (struct node_id){v->t->plans[v->shard.v].leader};
+    return is_wanted(&v->wanted, named) ? named : (struct node_id){0};
+}
+
+/* Whether a server is skipped when a leader is chosen. An ailing leader looks for a server that is up and well now, and
+ * so does one that stands in for a named leader; other leaders only skip ailing ones. */
 static bool is_passed_by(const struct view *v, size_t server)
 {
-    if (is_ailing(v, v->self)) {
+    if (is_ailing(v, v->self) || named_leader(v).v != 0) {
         return !leads_well(v, server);
     }
     return is_ailing(v, v->st->servers[server].node);
@@ -274,16 +363,21 @@ static size_t first_well(const struct view *v, const size_t *order, size_t n, si
     return order[first];
 }
 
-/* The server that should lead: the one that the shard's leadership is pinned to, else one of the wanted voters, chosen
- * by the shard's number. So leaders are spread, and all nodes agree on them. Returns n_servers when there is none. */
+/* The server that should lead: the one that the shard's pin or plan names. While that one cannot, this one goes on.
+ * Otherwise it is one of the wanted voters, chosen by the shard's number, so that leaders are spread and all nodes
+ * agree on them. Returns n_servers when there is none. */
 static size_t preferred(const struct view *v)
 {
     const struct volume_status *st = v->st;
+    const struct node_id named = named_leader(v);
+    const struct node_id first[] = {{placement_pin_of(v->t, v->shard)->leader}, named, named.v != 0 ? v->self : named};
     size_t order[RAFT_SERVERS_MAX];
     size_t n = 0;
-    size_t pinned = server_find(st, (struct node_id){pin_of(v->t, v->shard)->leader});
-    if (pinned < st->n_servers && leads_well(v, pinned)) {
-        return pinned;
+    for (size_t i = 0; i < sizeof(first) / sizeof(first[0]); i++) {
+        const size_t server = server_find(st, first[i]);
+        if (server < st->n_servers && leads_well(v, server)) {
+            return server;
+        }
     }
     for (size_t i = 0; i < st->n_servers; i++) {
         size_t at = n;
@@ -307,7 +401,7 @@ static bool decide_gone(const struct view *v, struct placement_step *out)
 {
     for (size_t i = 0; i < v->st->n_servers; i++) {
         struct node_id id = v->st->servers[i].node;
-        if (node_find(v->t, id) != NULL || id.v > v->t->highest.v) {
+        if (placement_node_find(v->t, id) != NULL || id.v > v->t->highest.v) {
             continue;
         }
         if (id.v != v->self.v) {
@@ -325,13 +419,14 @@ static bool decide_gone(const struct view *v, struct placement_step *out)
 static bool may_vote(const struct view *v, size_t server)
 {
     return !is_voter(v, server) && stands(v, server) && is_up(v->t, v->st->servers[server].node) &&
-           caught_up(v->st, server);
+           placement_caught_up(v->st, server);
 }
 
 /* Of two servers that belong in the group. */
 static size_t servers_overlap(const struct view *v, size_t a, size_t b)
 {
-    return overlap(node_find(v->t, v->st->servers[a].node), node_find(v->t, v->st->servers[b].node));
+    return placement_overlap(placement_node_find(v->t, v->st->servers[a].node),
+                             placement_node_find(v->t, v->st->servers[b].node));
 }
 
 static size_t overlap_with_voters(const struct view *v, size_t server)
@@ -359,47 +454,100 @@ static bool decide_promote(const struct view *v, struct placement_step *out)
     return false;
 }
 
-/* The directory is on every node, which needs the table to find the others. */
+static bool is_missing(const struct view *v, const struct placement_node *n)
+{
+    return n->up && server_find(v->st, n->id) == v->st->n_servers;
+}
+
+static void change_add(const struct view *v, struct node_id id, struct placement_step *out)
+{
+    change_begin(v, out);
+    out->servers[out->n_servers++] = (struct raft_server_info){id, RAFT_ROLE_STANDBY};
+}
+
+/* A full group makes room: one of the directory's standbys goes, if possible one that is to go anyway. */
+static bool decide_room(const struct view *v, struct placement_step *out)
+{
+    size_t last = v->st->n_servers;
+    for (size_t i = 0; i < v->st->n_servers; i++) {
+        if (!is_voter(v, i) && !belongs(v, i) &&
+            (last == v->st->n_servers || !keeps_directory(v->t, v->st->servers[i].node))) {
+            last = i;
+        }
+    }
+    if (last == v->st->n_servers) {
+        return false;
+    }
+    change_remove(v, last, out);
+    return true;
+}
+
+/* Of the missing nodes the one with the lowest id comes first. */
 static bool decide_add(const struct view *v, struct placement_step *out)
 {
-    for (size_t i = 0; i < v->t->n && v->st->n_servers < RAFT_SERVERS_MAX; i++) {
+    const struct placement_node *first = NULL;
+    for (size_t i = 0; i < v->wanted.n; i++) {
+        const struct placement_node *n = placement_node_find(v->t, v->wanted.nodes[i]);
+        if (is_missing(v, n) && (first == NULL || n < first)) {
+            first = n;
+        }
+    }
+    if (first == NULL) {
+        return false;
+    }
+    if (v->st->n_servers == RAFT_SERVERS_MAX) {
+        return decide_room(v, out);
+    }
+    change_add(v, first->id, out);
+    return true;
+}
+
+static bool decide_add_standby(const struct view *v, struct placement_step *out)
+{
+    for (size_t i = 0; v->shard.v == DIRECTORY && i < v->t->n && v->st->n_servers < RAFT_SERVERS_MAX; i++) {
         const struct placement_node *n = &v->t->nodes[i];
-        bool wants = is_wanted(&v->wanted, n->id) || (v->shard.v == DIRECTORY && !n->draining);
-        if (wants && n->up && server_find(v->st, n->id) == v->st->n_servers) {
-            change_begin(v, out);
-            out->servers[out->n_servers++] = (struct raft_server_info){n->id, RAFT_ROLE_STANDBY};
+        if (!n->draining && keeps_directory(v->t, n->id) && is_missing(v, n)) {
+            change_add(v, n->id, out);
             return true;
         }
     }
     return false;
 }
 
-/* Removes a server that does not belong in the group (of the directory: a voter becomes a standby). A standby goes at
- * once, a voter once all wanted voters are there. A leader hands over first. */
+/* Removes a server that does not belong in the group (a voter that keeps the directory becomes a standby). A standby
+ * goes at once, a voter once all wanted voters are there. A leader hands over first. */
 static bool decide_leave(const struct view *v, struct placement_step *out)
 {
     bool complete = wanted_voters_count(v) >= v->wanted.voters;
     for (size_t i = 0; i < v->st->n_servers; i++) {
         struct node_id id = v->st->servers[i].node;
-        bool keep = belongs(v, i) || node_find(v->t, id) == NULL || (v->shard.v == DIRECTORY && !is_voter(v, i));
+        bool stays = v->shard.v == DIRECTORY && keeps_directory(v->t, id);
+        bool keep = belongs(v, i) || placement_node_find(v->t, id) == NULL || (stays && !is_voter(v, i));
         if (keep || (is_voter(v, i) && !complete)) {
             continue;
         }
         size_t heir = preferred(v);
         if (id.v != v->self.v) {
-            if (v->shard.v == DIRECTORY) {
+            if (stays) {
                 change_role(v, i, RAFT_ROLE_STANDBY, out);
             } else {
                 change_remove(v, i, out);
             }
             return true;
         }
-        if (heir < v->st->n_servers && caught_up(v->st, heir) && is_up(v->t, v->st->servers[heir].node)) {
+        if (heir < v->st->n_servers && placement_caught_up(v->st, heir) && is_up(v->t, v->st->servers[heir].node)) {
             hand_over(v->st->servers[heir].node, out);
             return true;
         }
     }
     return false;
+}
+
+/* Whether the server keeps its vote when there is one too many. */
+static bool is_or_will_be_leader(const struct view *v, size_t server)
+{
+    const uint64_t id = v->st->servers[server].node.v;
+    return id == v->self.v || (id == named_leader(v).v && stands(v, server));
 }
 
 static bool gives_way_before(const struct view *v, size_t a, size_t b)
@@ -416,8 +564,7 @@ static bool decide_demote(const struct view *v, struct placement_step *out)
     size_t last = v->st->n_servers;
     size_t n = wanted_voters_count(v);
     for (size_t i = 0; i < v->st->n_servers; i++) {
-        uint64_t id = v->st->servers[i].node.v;
-        bool other = is_voter(v, i) && belongs(v, i) && id != v->self.v;
+        bool other = is_voter(v, i) && belongs(v, i) && !is_or_will_be_leader(v, i);
         if (other && !stands(v, i) && n >= v->wanted.voters) {
             last = i;
             break;
@@ -437,7 +584,7 @@ static bool decide_demote(const struct view *v, struct placement_step *out)
 static bool spreads_votes(const struct view *v, size_t standby)
 {
     for (size_t i = 0; i < v->st->n_servers; i++) {
-        if (is_voter(v, i) && stands(v, i) && v->st->servers[i].node.v != v->self.v &&
+        if (is_voter(v, i) && stands(v, i) && !is_or_will_be_leader(v, i) &&
             overlap_with_voters(v, i) + servers_overlap(v, i, standby) > overlap_with_voters(v, standby)) {
             return true;
         }
@@ -455,12 +602,18 @@ static bool voters_are_up(const struct view *v)
     return true;
 }
 
-/* Of four nodes three vote, and two of those should not share a zone or host without need. The standby gets a vote, and
- * decide_demote takes one away. */
+static bool needs_vote_to_lead(const struct view *v, size_t standby)
+{
+    const struct placement_node *n = placement_node_find(v->t, v->st->servers[standby].node);
+    return n->id.v == named_leader(v).v && n->steady && !n->ailing && v->wanted.voters > 1;
+}
+
+/* Of four nodes three vote, and two of those should not share a zone or host without need. The node that is to lead
+ * must be one of the three. The standby gets a vote, and decide_demote takes one away. */
 static bool decide_spread(const struct view *v, struct placement_step *out)
 {
     for (size_t i = 0; i < v->st->n_servers; i++) {
-        if (may_vote(v, i) && voters_are_up(v) && spreads_votes(v, i)) {
+        if (may_vote(v, i) && voters_are_up(v) && (spreads_votes(v, i) || needs_vote_to_lead(v, i))) {
             change_role(v, i, RAFT_ROLE_VOTER, out);
             return true;
         }
@@ -475,11 +628,31 @@ static void decide_leader(const struct view *v, struct placement_step *out)
         return;
     }
     struct node_id to = v->st->servers[i].node;
-    const struct placement_node *n = node_find(v->t, to);
+    const struct placement_node *n = placement_node_find(v->t, to);
     bool wanted = n != NULL && (is_ailing(v, v->self) ? !n->ailing : n->steady);
-    if (to.v != v->self.v && wanted && n->up && caught_up(v->st, i)) {
+    if (to.v != v->self.v && wanted && n->up && placement_caught_up(v->st, i)) {
         hand_over(to, out);
     }
+}
+
+/* Nothing is taken from a group whose plan lacks a node: the planner may want to keep one of those that it has. */
+static bool decide_members(const struct view *v, struct placement_step *out)
+{
+    if (decide_promote(v, out) || decide_add(v, out) || decide_add_standby(v, out)) {
+        return true;
+    }
+    return v->wanted.n >= v->target && (decide_leave(v, out) || decide_demote(v, out) || decide_spread(v, out));
+}
+
+static bool is_settled(const struct view *v, size_t voters)
+{
+    for (size_t i = 0; i < v->wanted.n; i++) {
+        if (placement_node_find(v->t, v->wanted.nodes[i])->draining) {
+            return false;
+        }
+    }
+    return v->wanted.n == v->target && wanted_voters_count(v) == v->wanted.voters && voters == v->wanted.voters &&
+           all_caught_up(v->st);
 }
 
 void placement_decide(const struct volume_status *st, struct node_id self, struct shard_id shard,
@@ -496,14 +669,18 @@ void placement_decide(const struct volume_status *st, struct node_id self, struc
         return;
     }
     placement_wanted(t, shard, &v.wanted);
-    if (decide_gone(&v, out) || v.wanted.n == 0) {
+    v.target = placement_target(t, placement_pin_of(t, shard));
+    if (decide_gone(&v, out)) {
         return;
     }
-    if (decide_promote(&v, out) || decide_add(&v, out) || decide_leave(&v, out) || decide_demote(&v, out) ||
-        decide_spread(&v, out)) {
+    if (t->plans != NULL && t->plans[shard.v].n == 0) { /* the group stays as it is until it has a plan */
+        out->settled = out->voters == voters_among(v.target) && all_caught_up(st);
         return;
     }
-    out->settled = wanted_voters_count(&v) == v.wanted.voters && out->voters == v.wanted.voters && all_caught_up(st);
+    if (v.wanted.n == 0 || decide_members(&v, out)) {
+        return;
+    }
+    out->settled = is_settled(&v, out->voters);
     decide_leader(&v, out);
 }
 
@@ -513,7 +690,8 @@ static unsigned successor_rank(const struct volume_status *st, size_t server, co
     if (st->servers[server].role != RAFT_ROLE_VOTER || n == NULL || !n->up) {
         return 0;
     }
-    const bool merits[] = {caught_up(st, server), !n->ailing, n->steady, !n->draining}; /* the weightiest first */
+    const bool merits[] = {placement_caught_up(st, server), !n->ailing, n->steady,
+                           !n->draining}; /* the weightiest first */
     unsigned rank = 1;
     for (size_t i = 0; i < sizeof(merits) / sizeof(merits[0]); i++) {
         rank = 2 * rank + (merits[i] ? 1u : 0u);
@@ -528,7 +706,7 @@ struct node_id placement_successor(const struct volume_status *st, struct node_i
     unsigned best_rank = 0;
     for (size_t i = 0; i < st->n_servers; i++) {
         const struct node_id id = st->servers[i].node;
-        const unsigned rank = id.v == self.v ? 0 : successor_rank(st, i, node_find(t, id));
+        const unsigned rank = id.v == self.v ? 0 : successor_rank(st, i, placement_node_find(t, id));
         if (rank > best_rank || (rank != 0 && rank == best_rank && draw(shard, id) > draw(shard, best))) {
             best = id;
             best_rank = rank;
@@ -542,7 +720,7 @@ bool placement_shares_host(const struct volume_status *st, struct shard_id shard
     const struct placement_node *seen[RAFT_SERVERS_MAX];
     size_t n = 0;
     for (size_t i = 0; i < st->n_servers; i++) {
-        const struct placement_node *node = node_find(t, st->servers[i].node);
+        const struct placement_node *node = placement_node_find(t, st->servers[i].node);
         if (node == NULL || (shard.v == DIRECTORY && st->servers[i].role != RAFT_ROLE_VOTER)) {
             continue;
         }

@@ -109,6 +109,16 @@ bool writer_group(struct writer *w, struct shard_id shard, struct volume_status 
     return groups_seen(w->groups, shard, out, out_settled);
 }
 
+void writer_planner_rests(struct writer *w, uint64_t generation)
+{
+    groups_planner_rests(w->groups, generation);
+}
+
+bool writer_planning(struct writer *w)
+{
+    return groups_planning(w->groups);
+}
+
 /* --- taking it; of each struct the queue's node is the first member --- */
 
 static struct proposal *proposals_take(struct writer *w)

@@ -54,6 +54,11 @@ MUST_CHECK enum err writer_pull(struct writer *w, struct volume_pull *p);
 /* The group of a shard as it was within the last second. *out_settled: it is as the node table wants it. False: the
  * shard is not led here. */
 bool writer_group(struct writer *w, struct shard_id shard, struct volume_status *out, bool *out_settled);
+/* This node's planner has no moves for the node table of this generation. */
+#define WRITER_PLANNER_BUSY UINT64_MAX
+void writer_planner_rests(struct writer *w, uint64_t generation);
+/* Whether that has not been said of the table as it is now. The directory does not count as settled until then. */
+bool writer_planning(struct writer *w);
 
 #ifdef __cplusplus
 }

@@ -1,0 +1,22 @@
+/* What the log and ctl call the planner's reasons and obstacles (proto/schema/placement.proto). */
+#ifndef PROTO_RPC_BALANCE_WORDS_H
+#define PROTO_RPC_BALANCE_WORDS_H
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+struct balance_words {
+    const char *name; /* one word, for scripts */
+    const char *text;
+};
+
+/* Of a MoveReason, and of an Obstacle. Any number may be given. */
+struct balance_words balance_reason_words(unsigned reason);
+struct balance_words balance_obstacle_words(unsigned obstacle);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* PROTO_RPC_BALANCE_WORDS_H */

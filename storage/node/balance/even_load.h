@@ -1,0 +1,20 @@
+/* Relieves nodes that get far more requests than the mean. Such a node hands a busy shard over, and gets a quiet one
+ * back, directly or along a chain of nodes. So all nodes lead as many shards as before, and nothing has to move back
+ * when the load is gone. */
+#ifndef STORAGE_NODE_BALANCE_EVEN_LOAD_H
+#define STORAGE_NODE_BALANCE_EVEN_LOAD_H
+
+#include "storage/node/balance/model.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+/* The model is complete, and has its leaders. ERR_NOMEM. */
+MUST_CHECK enum err even_load(struct model *m);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* STORAGE_NODE_BALANCE_EVEN_LOAD_H */

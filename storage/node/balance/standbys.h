@@ -1,0 +1,19 @@
+/* The further replicas of the directory: as many as the setting says, spread over zones and hosts. A standby stays
+ * where it is unless its node goes, or another node is in a zone or on a host that has fewer. */
+#ifndef STORAGE_NODE_BALANCE_STANDBYS_H
+#define STORAGE_NODE_BALANCE_STANDBYS_H
+
+#include "storage/node/balance/model.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+/* When the directory's row has its nodes. */
+void standbys_choose(struct model *m);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* STORAGE_NODE_BALANCE_STANDBYS_H */
