@@ -21,6 +21,7 @@ constexpr size_t STANDINGS_MAX = 8;
 World::World(uint64_t seed, const Options &o) : options(o), seen(o.shards), holders(o.shards), table_(o.nodes, o.shards)
 {
     rng_seeded_init(&rng_, seed);
+    table_.replicas = o.spread ? o.voters : table_.replicas;
     links_.resize(o.nodes);
     for (auto &row : links_) {
         row.resize(o.nodes);
@@ -537,6 +538,7 @@ void World::compare_states()
 void World::end()
 {
     quiet_ = true;
+    table_calm();
     for (auto &n : nodes) {
         struct kv_mem_faults none = {};
         *kv_mem_faults(n->kv) = none;

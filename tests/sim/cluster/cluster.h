@@ -62,9 +62,10 @@ struct Options {
     int stall_per_min = 0;     /* a disk stands still for a while: no turns run, but reads and pings go on */
     /* A leader's clock runs slow while nobody hears it, so that it believes in its lead for long. */
     int lag_per_min = 0;
-    int change_per_min = 0;    /* of the configuration */
-    int table_per_min = 0;     /* changes of the node table, which the leaders follow (instead of change_per_min) */
-    int backup_per_min = 0;    /* backups begun, one at a time, of workloads that can be restored */
+    int change_per_min = 0; /* of the configuration */
+    int table_per_min = 0;  /* changes of the node table, which the leaders follow (instead of change_per_min) */
+    uint64_t planner_from_ms = UINT64_MAX; /* with table_per_min: from then on shards lie where the planner says */
+    int backup_per_min = 0;                /* backups begun, one at a time, of workloads that can be restored */
     uint64_t quiet_ms = 15000; /* a replica that has heard no leader for this long asks whether it is still a member */
     int transfer_per_min = 2;
     int loss_percent = 1; /* of the messages */
@@ -89,6 +90,7 @@ struct Options {
 struct Counts {
     uint64_t acks, refused, unknown, elections, crashes, messages, changes, emptied, backups, commits, bytes;
     uint64_t reads, reads_refused, reads_late, reads_stale, reads_leased;
+    uint64_t plans;   /* rows that the planner has written */
     uint64_t resumed; /* copies that went on from the rows of another one */
 };
 
@@ -239,7 +241,14 @@ class World
     void change_table();
     void pin_something();
     bool link_is_up(const Node *a, uint64_t b);
-    struct placement_step place(Node *n, uint32_t shard, const struct volume_status &st);
+    void table_calm();
+    std::vector<placement_node> rows_seen_by(const Node *n, const Table &t);
+    void planning_begin();
+    void report_load(Node *n, Node *to);
+    void commit_plans();
+    void run_planner(Node *n);
+    void plan(Node *n);
+    bool planner_rests(std::string *why);
     void follow_table(Node *n);
     bool obeys_table(uint32_t shard, std::string *why);
     bool add_server(uint32_t shard, unsigned id, std::vector<struct raft_server_info> *all);
@@ -263,6 +272,8 @@ class World
     std::multimap<uint64_t, Frame> frames_;                              /* by arrival: pings and their answers */
     std::map<std::pair<uint64_t, uint32_t>, LeftReplica> left_replicas_; /* by node and shard */
     Table table_;
+    std::shared_ptr<const Table> snapshot_; /* of it */
+    Planning planning_;
     std::map<uint64_t, Follows> tables_; /* by node */
 };
 

@@ -123,6 +123,16 @@ TEST(ClusterSim, CopiesThatAreBrokenOffGoOnAndEndEqual)
     EXPECT_GT(resumed, 0u);
 }
 
+TEST(ClusterSim, ThePlannerComesToRestWithTheNodesEquallyFull)
+{
+    for (uint64_t seed = env("PB_SIM_FROM", 1); seed <= env("PB_SIM_SEEDS", SEEDS) && !HasFailure(); seed++) {
+        SCOPED_TRACE("PB_SIM_FROM=" + std::to_string(seed));
+        cluster::Toy w(seed, cluster::uneven(seed));
+        w.run();
+        EXPECT_GT(w.counts.plans, w.options.shards);
+    }
+}
+
 /* Three replicas of each shard. PB_SIM_NODES=300 PB_SIM_SHARDS=7000 is the size of ten million mailboxes. */
 TEST(ClusterSim, ManyNodesKeepThePromises)
 {
@@ -136,6 +146,7 @@ TEST(ClusterSim, ManyNodesKeepThePromises)
     o.crash_per_min = o.cut_per_min = o.partition_per_min = o.full_per_min = 1;
     o.long_dead_percent = 10;
     o.table_per_min = 30;
+    o.planner_from_ms = 0;
     o.transfer_per_min = static_cast<int>(o.nodes);
     o.ops_per_s = o.reads_per_s = static_cast<int>(o.shards);
     o.body_max = 300;
@@ -145,7 +156,8 @@ TEST(ClusterSim, ManyNodesKeepThePromises)
     const cluster::Counts &c = w.counts;
     std::cout << o.nodes << " nodes, " << o.shards << " shards, " << w.now() / 1000 << " s: " << c.acks << " writes, "
               << c.reads << " reads, " << c.crashes << " crashes, " << c.elections << " leaderships, " << c.changes
-              << " changes of the table, " << c.emptied << " replicas left, " << c.messages << " messages\n";
+              << " changes of the table, " << c.plans << " plans, " << c.emptied << " replicas left, " << c.messages
+              << " messages\n";
     EXPECT_GT(c.acks, o.ms * o.shards / 2000);
     EXPECT_GT(c.crashes, 0u);
     EXPECT_GT(c.changes, 0u);

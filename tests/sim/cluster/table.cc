@@ -1,6 +1,7 @@
 /* The node table and the leaders that follow it: storage/node/writer/placement.c as it is, on simulated time. Each node
  * has its own copy of the table, up to two seconds old. Nodes are drained and come back, are marked as away, move to
  * other hosts and zones, and are removed. Shards are pinned, get a preferred leader, and get more or fewer replicas.
+ * Shards lie where the hash says, until the planner takes over (planning.cc).
  * When the faults stop, every group must become what the table says, and no node may keep a replica of another group.
  */
 #include "table.h"
@@ -21,7 +22,7 @@ constexpr uint64_t BEHIND_MS = 2000;
 
 } // namespace
 
-Table::Table(unsigned nodes, uint32_t shards) : pins(shards)
+Table::Table(unsigned nodes, uint32_t shards) : pins(shards), plans(shards), highest(nodes)
 {
     for (uint64_t id = 1; id <= nodes; id++) {
         rows.push_back({{id}, true, true, false, false, 0, false, (id + 1) / 2});
@@ -36,6 +37,11 @@ size_t Table::holders() const
 placement_node *Table::any(uint64_t draw)
 {
     return &rows[draw % rows.size()];
+}
+
+placement_table Table::view(const std::vector<placement_node> &seen) const
+{
+    return {seen.data(), seen.size(), {highest}, replicas, pins.data(), planned ? plans.data() : nullptr, &standbys};
 }
 
 /* --- what the operator does --- */
@@ -63,7 +69,7 @@ void World::pin_something()
 void World::change_table()
 {
     placement_node *row = table_.any(below(64));
-    const uint64_t what = below(13);
+    const uint64_t what = below(table_.planned ? 16 : 13);
     if (what < 4) {
         row->draining = !row->draining && table_.holders() > 1;
     } else if (what < 5) {
@@ -72,6 +78,12 @@ void World::change_table()
         table_.replicas = 1 + 2 * below(3);
     } else if (what < 7 && table_.rows.size() > 3 && (row->draining || table_.holders() > 1)) {
         table_.rows.erase(table_.rows.begin() + (row - table_.rows.data()));
+    } else if (what == 15) {
+        table_.stopped = !table_.stopped;
+    } else if (what == 14) {
+        table_.directory_replicas = static_cast<uint32_t>(below(5));
+    } else if (what == 13) {
+        planning_.sizes[below(options.shards)] /= 2;
     } else if (what >= 10) {
         row->host = below(4);
         row->zone = row->host % 3;
@@ -79,6 +91,18 @@ void World::change_table()
         pin_something();
     }
     counts.changes++;
+    table_.version++;
+}
+
+/* All nodes run, so the directory's leader takes them back. */
+void World::table_calm()
+{
+    for (placement_node &row : table_.rows) {
+        row.away = row.away && !table_.planned;
+    }
+    table_.stopped = false;
+    table_.version++;
+    planning_.busy_at = now_;
 }
 
 /* --- what each node does twice a second --- */
@@ -104,37 +128,46 @@ static void obey(Node *n, uint32_t shard, const placement_step &step, uint64_t n
     }
 }
 
-placement_step World::place(Node *n, uint32_t shard, const struct volume_status &st)
+std::vector<placement_node> World::rows_seen_by(const Node *n, const Table &t)
 {
-    const Table &own = quiet_ ? table_ : tables_[n->id].table;
-    std::vector<placement_node> rows = own.rows;
+    std::vector<placement_node> rows = t.rows;
     for (placement_node &row : rows) {
         row.up = row.id.v == n->id || link_is_up(n, row.id.v);
         row.steady = row.up;
     }
-    const placement_table t = {rows.data(), rows.size(), {options.nodes}, own.replicas, own.pins.data()};
-    placement_step step;
-    placement_decide(&st, n->nid(), shard_id{shard}, &t, &step);
-    return step;
+    return rows;
 }
 
 void World::follow_table(Node *n)
 {
     Follows *f = &tables_[n->id];
-    if (now_ >= f->heard_at) {
-        f->table = table_;
-        f->heard_at = now_ + below(BEHIND_MS);
-    }
     if (now_ < f->looked_at + LOOK_MS) {
         return;
     }
     f->looked_at = now_;
-    for (uint32_t s = 0; s < options.shards; s++) {
+    if (!table_.planned && !quiet_ && now_ >= options.planner_from_ms) {
+        planning_begin();
+    }
+    if (now_ >= f->heard_at) {
+        if (snapshot_ == nullptr || snapshot_->version != table_.version) {
+            snapshot_ = std::make_shared<const Table>(table_);
+        }
+        f->table = snapshot_;
+        f->heard_at = now_ + below(BEHIND_MS);
+    }
+    const std::vector<placement_node> rows = rows_seen_by(n, *f->table);
+    const placement_table t = f->table->view(rows);
+    for (uint32_t s : n->shards) {
         struct volume_status st;
+        placement_step step;
         uint64_t term;
         if (volume_leads(n->volume, shard_id{s}, &term) && n->status(s, &st)) {
-            obey(n, s, place(n, s, st), now_, &f->handed);
+            placement_decide(&st, n->nid(), shard_id{s}, &t, &step);
+            obey(n, s, step, now_, &f->handed);
         }
+    }
+    if (table_.planned) {
+        plan(n);
     }
 }
 
@@ -144,11 +177,17 @@ bool World::obeys_table(uint32_t s, std::string *why)
 {
     Node *leader = leader_of(s);
     struct volume_status st;
+    placement_step step;
     *why = "shard " + std::to_string(s) + " is not as the table says";
-    if (leader == nullptr || !leader->status(s, &st) || !place(leader, s, st).settled) {
+    if (leader == nullptr || !leader->status(s, &st)) {
         return false;
     }
-    for (auto &n : nodes) {
+    const placement_table t = table_.view(table_.rows);
+    placement_decide(&st, leader->nid(), shard_id{s}, &t, &step);
+    if (!step.settled || (s == 0 && table_.planned && !planner_rests(why))) {
+        return false;
+    }
+    for (Node *n : holders[s]) {
         struct volume_status own;
         const auto last = st.servers + st.n_servers;
         bool member = std::any_of(st.servers, last, [&](const auto &server) { return server.node.v == n->id; });

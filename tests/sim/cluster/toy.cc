@@ -209,6 +209,25 @@ void Toy::check_end()
     }
 }
 
+Options uneven(uint64_t seed)
+{
+    Options o;
+    o.nodes = 4 + static_cast<unsigned>(seed % 4);
+    o.shards = 10;
+    o.ms = 25000;
+    o.converge_ms = 150000;
+    o.planner_from_ms = seed % 3 == 0 ? 15000 : 0;
+    o.table_per_min = seed % 2 == 0 ? 40 : 5;
+    o.quiet_ms = 3000;
+    o.log_entries_max = 20;
+    o.crash_per_min = 2;
+    o.cut_per_min = o.partition_per_min = o.full_per_min = 1;
+    o.transfer_per_min = 12;
+    o.ops_per_s = o.reads_per_s = 10;
+    o.body_max = 300;
+    return o;
+}
+
 Options broken_copies(uint64_t seed)
 {
     Options o;

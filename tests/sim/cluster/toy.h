@@ -97,6 +97,8 @@ class Toy : public World
 
 /* Copies that take seconds and are broken off all the time, by crashes on both sides and by new leaders. */
 Options broken_copies(uint64_t seed);
+/* All shards begin on three of several nodes, and the planner has to even that out, in some runs after an upgrade. */
+Options uneven(uint64_t seed);
 
 } // namespace cluster
 

@@ -184,6 +184,11 @@ TEST(Planted, AResumedCopyThatMissesAWriteIsFound)
     must_be_the_cause(PLANT_RESUME_BLIND, &cluster::broken_copies);
 }
 
+TEST(Planted, APlannerThatSwingsIsFound)
+{
+    must_be_the_cause(PLANT_BALANCE_SWINGS, &cluster::uneven);
+}
+
 TEST(Planted, AUidCounterThatIsNotRolledBackIsFound)
 {
     must_be_found(PLANT_UID_UNROLLED, [](post::PostOptions *o) { o->full_per_min = 10; });
