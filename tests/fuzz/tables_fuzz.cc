@@ -57,7 +57,8 @@ std::string as_rows_of_a_file(const std::string &rows)
 
 void answer_try(const Pb__ReadMapResult *map)
 {
-    const struct exchange_config cfg = {.self = {1}, .run = 1, .sequence = 1, .level = 9, .shards_max = 8};
+    const struct exchange_config cfg = {
+        .self = {1}, .run = 1, .sequence = 1, .level = 9, .shards_max = 8, .page_bytes = 0};
     const struct exchange_row rows[] = {{{1}, false, true, true}, {{2}, false, true, true}, {{3}, false, true, true}};
     const struct exchange_table table = {rows, 3, false, "tcp://a:1"};
     const struct exchange_sight sight = {false, [](void *, struct node_id, struct rpc_ip *) { return true; }, nullptr};
