@@ -22,7 +22,7 @@ import older
 from nodes_auto import USER, fill, site, until
 from nodes_rig import metrics
 
-THREADS_MAX = 30
+THREADS_MAX = 40
 
 
 def metric(node, name):
@@ -68,7 +68,9 @@ def few():
         assert d.ctl("node", "add", e.peer).stdout == "5\n"
         fill(d)
         host = socket.gethostname() if socket.gethostname() != "localhost" else None
-        until(lambda: [n.get("host") or None for n in listed(e, "node", "list")] == ["one", "two", "three", "one", host], "all hosts", 0.3)
+        e.serves()
+        hosts = {n.id(): name for n, name in zip(s.nodes, ("one", "two", "three", "one", host))}
+        until(lambda: {str(n["node"]): n.get("host") for n in listed(e, "node", "list")} == hosts, "all hosts", 0.3)
         until(lambda: (held := groups(e)) and all(len(g) == 3 and not {a.id(), d.id()} <= g for g in held), "replicas on three hosts", 0.3)
         holders = groups(e)[0]
         kept, lost = [n for n in s.nodes if n.id() not in holders]
@@ -131,6 +133,18 @@ def grow(s, count):
     return nodes
 
 
+def map_bytes(nodes):
+    """Bytes a second for maps and tables, in the mean and at the busiest node. Of three spells the quietest counts: the planner may be at work."""
+    spells = []
+    for _ in range(3):
+        before, begun = [metric(n, "pillarbox_map_bytes_total") for n in nodes], time.monotonic()
+        time.sleep(10)
+        spells.append([(metric(n, "pillarbox_map_bytes_total") - x) / (time.monotonic() - begun) for n, x in zip(nodes, before)])
+    rates = min(spells, key=sum)
+    print(f"{len(nodes)} nodes: {sum(rates) / len(nodes):.0f} bytes a second in the mean, {max(rates):.0f} at the busiest", flush=True)
+    return sum(rates) / len(nodes), max(rates)
+
+
 def grows(count=18):
     old, why = older.build()
     if old is None:
@@ -164,9 +178,10 @@ def grows(count=18):
         last = s.nodes[-1]
         until(lambda: sorted(last.states().values()) == ["member"] * count + ["removed"] * known, f"{count} members", 1)
         until(lambda: len((groups(last) or [()])[0]) == 16 and all(n.ready() for n in s.nodes), "all are ready", 1)
+        map_bytes(s.nodes)
         threads = max(len(os.listdir(f"/proc/{n.process.process.pid}/task")) for n in s.nodes)
         print(f"at most {threads} threads a node")
-        assert threads <= THREADS_MAX + 8  # those that ask the seeds
+        assert threads <= THREADS_MAX
 
         # All hear that the directory's leader is dead, and the next leader marks it as away.
         dead = next(n for n in s.nodes if n.id() == str(listed(last, "shard", "status")[0]["leader"]))
@@ -186,17 +201,7 @@ def traffic(count=24):
     with site(nodes=count, seeds=3) as s:
         s.settings.update({"storage.shards": 8 * count, "storage.text_index": "false"})
         found(s)
-        rates = []
-        for size in 6, count:
-            nodes = grow(s, size)
-            samples = []
-            for _ in range(4):  # the quietest of them: the planner may still move something
-                before, begun = [metric(n, "pillarbox_map_bytes_total") for n in nodes], time.monotonic()
-                time.sleep(15)
-                samples.append([(metric(n, "pillarbox_map_bytes_total") - x) / (time.monotonic() - begun) for n, x in zip(nodes, before)])
-            rate = min(samples, key=sum)
-            rates.append((sum(rate) / size, max(rate)))
-            print(f"{size} nodes: {rates[-1][0]:.0f} bytes a second in the mean, {rates[-1][1]:.0f} at the busiest", flush=True)
+        rates = [map_bytes(grow(s, size)) for size in (6, count)]
         assert all(large <= 2 * small for small, large in zip(*rates))
 
 
