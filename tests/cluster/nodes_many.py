@@ -72,6 +72,10 @@ def few():
         hosts = {n.id(): name for n, name in zip(s.nodes, ("one", "two", "three", "one", host))}
         until(lambda: {str(n["node"]): n.get("host") for n in listed(e, "node", "list")} == hosts, "all hosts", 0.3)
         until(lambda: (held := groups(e)) and all(len(g) == 3 and not {a.id(), d.id()} <= g for g in held), "replicas on three hosts", 0.3)
+        if a.id() in groups(e)[1]:
+            e.ctl("shard", "move", "1", a.id(), d.id())
+        a.says("replica.left", '"shard":1')
+        until(lambda: groups(e), "the groups settle", 0.3)
         holders = groups(e)[0]
         kept, lost = [n for n in s.nodes if n.id() not in holders]
         assert USER in kept.ctl("user", "list").stdout and "level    9 " in kept.ctl("cluster", "status", check=False).stdout
@@ -82,8 +86,9 @@ def few():
         for n in s.nodes:
             n.process.kill()
         assert kept.ctl("check").returncode == 0
-        refusal = kept.ctl("cluster", "recover", "--lost", ",".join(n.id() for n in s.nodes if n is not kept), check=False)
-        assert refusal.returncode == 1 and "backup" in refusal.stderr, refusal
+        for node, lacks in (kept, "no directory"), (a, "nothing of shard 1"):
+            refusal = node.ctl("cluster", "recover", "--lost", ",".join(n.id() for n in s.nodes if n is not node), check=False)
+            assert refusal.returncode == 1 and lacks in refusal.stderr, refusal
         with open(lost.data + "/node.tables", "r+b") as f:
             f.seek(60)
             f.write(b"damage")
@@ -94,6 +99,8 @@ def few():
         kept.start(start="wait")
         wanted = {n.id(): "down" if n.id() in holders else "member" for n in s.nodes}
         until(lambda: lost.states() == wanted == kept.states(), "both know all nodes", 0.3)
+        a.start(start="wait")  # the refusal has left it a member
+        until(lambda: kept.states()[a.id()] == "member", "it is back", 0.3)
 
 
 class Sender(threading.Thread):

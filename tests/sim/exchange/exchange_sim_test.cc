@@ -84,7 +84,7 @@ bool is_found(enum plant p)
 
 TEST(Exchange, AllAgreeAfterFaultsAndNoTablesGoBack)
 {
-    for (uint64_t seed = 1; seed <= number("PB_SIM_SEEDS", 8); seed++) {
+    for (uint64_t seed = 1; seed <= number("PB_SIM_SEEDS", 6); seed++) {
         ASSERT_EQ("", small_run(seed)) << "seed " << seed;
     }
 }

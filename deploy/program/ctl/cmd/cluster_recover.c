@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "deploy/program/ctl/ctl_restore.h"
+#include "proto/base/explain.h"
 #include "proto/base/minmax.h"
 #include "proto/base/rng.h"
 #include "proto/base/scope.h"
@@ -100,21 +101,33 @@ static enum err members_read(struct recovery *r, struct restore *directory)
     return members_compare(r, &nodes);
 }
 
-static enum err members_check(struct recovery *r)
+static enum err replica_adopt(struct recovery *r, struct shard_id shard, struct restore **out)
 {
-    const struct restore_config cfg = {.kv = r->kv, .shard = {0}, .node = r->id.node};
+    const struct restore_config cfg = {.kv = r->kv, .shard = shard, .node = r->id.node};
     const struct repl_fsm none = {0};
-    struct restore *directory;
-    enum err e = restore_adopt(&cfg, &none, &directory);
-    if (e == ERR_NOTFOUND) {
+    enum err e = restore_adopt(&cfg, &none, out);
+    if (e == ERR_NOTFOUND && shard.v == 0) {
         return cluster_recover_say(r, e, "this node has no directory: only a backup can bring the cluster back");
     }
-    if (e != OK) {
-        return e;
+    if (e == ERR_NOTFOUND) {
+        return EXPLAIN(&r->why, e, "this node has nothing of shard %u: only a backup can bring it back", shard.v);
     }
-    e = members_read(r, directory);
-    restore_free(directory); /* nothing was changed */
     return e;
+}
+
+/* Changes nothing, so that a node that is refused can go on in its cluster. */
+static enum err replicas_check(struct recovery *r)
+{
+    struct restore *replica;
+    TRY(replica_adopt(r, (struct shard_id){0}, &replica));
+    enum err e = members_read(r, replica);
+    restore_free(replica);
+    TRY(e);
+    for (struct shard_id shard = {1}; shard.v <= r->id.shards; shard.v++) {
+        TRY(replica_adopt(r, shard, &replica));
+        restore_free(replica);
+    }
+    return OK;
 }
 
 static enum err owner_write(struct recovery *r, struct kv_txn *t)
@@ -143,7 +156,7 @@ static enum err owner_change(struct recovery *r)
 
 static enum err cluster_recover_store(struct recovery *r, struct backup_restored *totals)
 {
-    TRY(members_check(r));
+    TRY(replicas_check(r));
     TRY(owner_change(r));
     TRY(added_replicas_settle(r->kv, &r->id.shards));
     const struct backup_restore_config cfg = {.shards = r->id.shards,
