@@ -18,7 +18,9 @@ constexpr size_t STANDINGS_MAX = 8;
 
 } // namespace
 
-World::World(uint64_t seed, const Options &o) : options(o), seen(o.shards), holders(o.shards), table_(o.nodes, o.shards)
+World::World(uint64_t seed, const Options &o)
+    : options(o), first_shards(o.shards), seen(o.shards + o.added_max), holders(o.shards + o.added_max),
+      table_(o.nodes, o.shards)
 {
     rng_seeded_init(&rng_, seed);
     table_.replicas = o.spread ? o.voters : table_.replicas;

@@ -39,6 +39,7 @@ struct Options {
     unsigned nodes = 3;
     unsigned voters = 3; /* to begin with; the others wait to be added */
     uint32_t shards = 2;
+    uint32_t added_max = 0; /* shards that the workload may add: it raises `shards` when they serve */
     /* Each shard begins on `voters` nodes of its own, and a node opens a replica when the first message for it comes.
      * Otherwise node 1 founds all shards, and all nodes have all replicas open. */
     bool spread = false;
@@ -139,6 +140,7 @@ class World
     }
 
     Options options;
+    const uint32_t first_shards;
     Counts counts = {};
     std::vector<std::map<uint64_t, Applied>> seen; /* by shard */
     std::vector<std::unique_ptr<Node>> nodes;

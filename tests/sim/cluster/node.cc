@@ -71,14 +71,16 @@ uint64_t Node::disk_free(void *ctx)
     return n->world_->now_ < n->squeezed_until ? 0 : UINT64_MAX;
 }
 
-void Node::open_replica(uint32_t s)
+void Node::open_replica(uint32_t s, const std::vector<uint64_t> &voters)
 {
     const Options &o = world_->options;
     std::vector<Node *> &holders = world_->holders[s];
     struct repl_fsm fsm = world_->open(this, s);
     uint8_t prefix[5];
-    bool founder = id == (o.spread ? 1 + s % o.nodes : 1);
-    enum err e = (founder ? volume_replica_open : volume_replica_join)(volume, shard_id{s}, nid(), &fsm);
+    bool founder = s < world_->first_shards && id == (o.spread ? 1 + s % o.nodes : 1);
+    enum err e = !voters.empty()
+                     ? volume_replica_found(volume, shard_id{s}, nid(), voters.data(), voters.size(), &fsm)
+                     : (founder ? volume_replica_open : volume_replica_join)(volume, shard_id{s}, nid(), &fsm);
     ASSERT_EQ(e, OK) << "node " << id << " cannot open its replica of shard " << s << " again";
     ASSERT_EQ(volume_state_prefix(volume, shard_id{s}, prefix), OK);
     shards.insert(s);
@@ -110,7 +112,7 @@ void Node::start()
     starts++;
     shards.clear();
     const bool spread = world_->options.spread;
-    for (uint64_t s = spread ? id - 1 : 0; s < world_->options.shards; s += spread ? world_->options.nodes : 1) {
+    for (uint64_t s = spread ? id - 1 : 0; s < world_->first_shards; s += spread ? world_->options.nodes : 1) {
         open_replica(static_cast<uint32_t>(s));
     }
     size_t n_found;
@@ -208,7 +210,8 @@ void Node::release(struct repl_received *r)
 void Node::receive(uint64_t from, const std::string &message)
 {
     const uint32_t shard = get_le32(reinterpret_cast<const uint8_t *>(message.data()) + 4);
-    if (volume_term(volume, shard_id{shard}) == 0 && shards.count(shard) == 0 && !kv_mem_crashed(kv)) {
+    if (shard < world_->options.shards && volume_term(volume, shard_id{shard}) == 0 && shards.count(shard) == 0 &&
+        !kv_mem_crashed(kv)) {
         open_replica(shard);
     }
     Mail *m = new Mail();

@@ -36,6 +36,8 @@ class Node
     void power_on();
     void turn();
     void look_at_leads();
+    /* voters: of an added shard that this node founds. */
+    void open_replica(uint32_t shard, const std::vector<uint64_t> &voters = {});
     void submit(const Proposal &p);
     void receive(uint64_t from, const std::string &message);
     void receive_frame(uint64_t from, const std::string &frame);
@@ -82,7 +84,6 @@ class Node
     static void send_frame(void *ctx, struct node_id to, struct slice frame);
     static void read_done(struct repl_read *r, enum err status);
     static uint64_t disk_free(void *ctx);
-    void open_replica(uint32_t shard);
     void trace(uint32_t shard);
     World *world_;
     struct repl_reads *reads_ = nullptr;

@@ -4,7 +4,8 @@ namespace
 {
 
 /* PB_SIM_SEED=n runs that seed alone; PB_SIM_SEEDS=n runs up to that one, from PB_SIM_FROM; PB_SIM_MS: with faults;
- * PB_SIM_COUNTS=1 says what happened, PB_SIM_TRACE=1 when. */
+ * PB_SIM_COUNTS=1 says what happened, PB_SIM_TRACE=1 when. PB_SIM_GROWTH=1: every seed adds shards, not each seventh.
+ */
 #ifdef PB_SANITIZE_address
 constexpr uint64_t SEEDS = 6; /* five times as slow */
 #else
@@ -20,7 +21,10 @@ post::PostOptions options_of(uint64_t seed)
         o.ms /= 5;
         o.packed_from_ms = 0;
     }
-    if (seed == 5 || o.move_per_min > 0) {
+    if (seed % 7 == 6 || post::env("PB_SIM_GROWTH", 0) != 0) {
+        post::growth(&o);
+        o.ms = post::env("PB_SIM_MS", 10000);
+    } else if (seed == 5 || o.move_per_min > 0) {
         post::refusals(&o);
         o.srs_percent = 10;
     }
@@ -55,6 +59,7 @@ TEST(MailSim, KeepsItsPromisesUnderRandomLoadAndFaults)
     if (only == 0 && post::env("PB_SIM_SEEDS", 0) == 0) {
         EXPECT_GT(happened["recipients given up"], 0u);
         EXPECT_GT(happened["SRS senders kept"], 0u);
+        EXPECT_GT(happened["shards added"], 0u);
     }
     for (const auto &[what, n] : happened) {
         if (post::env("PB_SIM_COUNTS", 0) != 0) {

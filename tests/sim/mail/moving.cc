@@ -81,8 +81,10 @@ void Post::start_move()
     Pb__OpMoveStart op = PB__OP_MOVE_START__INIT;
     op.account = it->first;
     op.to = to;
-    send_own(own_call(n, from, METHOD_MOVE_START, it->first, mail::pack(&op.base)),
-             [this](const Answer &a) { happened["moves begun"] += a.status == OK; });
+    send_own(own_call(n, from, METHOD_MOVE_START, it->first, mail::pack(&op.base)), [this, to](const Answer &a) {
+        happened["moves begun"] += a.status == OK;
+        happened["moves begun to added shards"] += a.status == OK && to >= first_shards;
+    });
 }
 
 void Post::drive(cluster::Node *n, const std::shared_ptr<Drive> &d, const struct store *s)
@@ -209,7 +211,7 @@ void Post::carried(cluster::Node *n, uint32_t shard, const struct handoff_due &d
 /* What leaders do by themselves about accounts that move. */
 void Post::moves()
 {
-    if (post.move_per_min == 0 && !post.handoffs) {
+    if (post.move_per_min == 0 && post.grow_per_min == 0 && !post.handoffs) {
         return;
     }
     if (!quiet() && per_min(post.move_per_min)) {
@@ -223,7 +225,11 @@ void Post::moves()
         for (uint32_t s = 1; s < options.shards && n->alive() && !kv_mem_crashed(n->kv); s++) {
             uint64_t term;
             struct store st = {};
+            if (n->shards.count(s) == 0) {
+                continue;
+            }
             if (!volume_leads(n->volume, shard_id{s}, &term)) {
+                machine(n.get(), s).splitters.clear();
                 machine(n.get(), s).drives.clear();
                 machine(n.get(), s).carries.clear();
                 continue;

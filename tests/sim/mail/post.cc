@@ -15,7 +15,7 @@ constexpr uint64_t SMALL_QUOTA_MESSAGES = 5;
 Post::Post(uint64_t seed, const PostOptions &o) : World(seed, o), post(o), machines_(o.nodes)
 {
     for (auto &m : machines_) {
-        m.resize(o.shards);
+        m.resize(o.shards + o.added_max);
     }
 }
 
@@ -112,18 +112,18 @@ void Post::opened(cluster::Node *n, uint32_t shard, const uint8_t *prefix)
 
 void Post::stopped(cluster::Node *n)
 {
-    for (auto &m : machines_[n->id - 1]) {
-        storage_fsm_free(m->fsm);
-        m->fsm = nullptr;
+    for (uint32_t s : n->shards) {
+        storage_fsm_free(machine(n, s).fsm);
+        machine(n, s).fsm = nullptr;
     }
 }
 
 /* Takes the hints, as storage/node does. */
 void Post::turned(cluster::Node *n)
 {
-    for (auto &m : machines_[n->id - 1]) {
+    for (uint32_t s : n->shards) {
         size_t events;
-        (void)storage_fsm_events(m->fsm, &events);
+        (void)storage_fsm_events(machine(n, s).fsm, &events);
     }
 }
 
@@ -131,7 +131,7 @@ void Post::turned(cluster::Node *n)
 
 bool Post::idle()
 {
-    return calls_.empty() && later_.empty() && !moving_;
+    return calls_.empty() && later_.empty() && !moving_ && !growing_;
 }
 
 void Post::clients()
@@ -143,6 +143,7 @@ void Post::clients()
     }
     watch_calls();
     moves();
+    growth();
     if (quiet()) {
         return;
     }
@@ -232,6 +233,11 @@ void Post::prepare()
         }
         ASSERT_EQ(a->boxes.size(), 6u);
     }
+    if (post.grow_per_min > 0) {
+        list_nodes();
+        ask_for_growth();
+        step_ms(500); /* these requests are not lost */
+    }
 }
 
 /* --- checks --- */
@@ -247,7 +253,7 @@ void Post::check_rows(cluster::Node *n, struct kv_txn *t, bool at_end)
     if (!at_end && !chance(post.check_percent)) {
         return;
     }
-    for (uint32_t s = 0; s < options.shards; s++) {
+    for (uint32_t s : n->shards) {
         uint8_t prefix[5];
         struct repl_meta meta;
         struct check_totals totals = {};
@@ -271,6 +277,7 @@ void Post::read_everything(Account *a)
     cluster::Node *n = leader_of(shard);
     EXPECT_EQ(places, 1u) << "an account lives in one shard";
     happened["accounts that ended elsewhere"] += shard != a->shard;
+    happened["accounts that ended in added shards"] += shard >= first_shards;
     auto now_read = [&](enum method m, const ProtobufCMessage *op,
                         const std::function<void(const Answer &, Span)> &then) {
         Answer r;

@@ -12,6 +12,8 @@
 #include "storage/apply/fsm.h"
 #include "storage/apply/housekeeping.h"
 #include "storage/apply/mover.h"
+#include "storage/apply/splitter.h"
+#include "storage/directory/cluster.h"
 #include "storage/queue/parcel.h"
 #include "tests/support/packed_mail.hh"
 
@@ -41,6 +43,7 @@ struct PostOptions : cluster::Options {
     bool confirm_checks = true;  /* false: a leader may refuse a request without confirming that it still leads */
     int check_percent = 10;      /* of the starts: the whole store is verified */
     int move_per_min = 0;        /* moves of accounts to another shard, if there are three or more shards */
+    int grow_per_min = 0;        /* shards added or split, up to added_max; not with table_per_min */
     int fence_loss_percent = 0;  /* more loss, of the rows of moves: it keeps fences up for 10 s */
     bool handoffs = false;       /* entries make them even when no account moves */
     bool full_mailboxes = false; /* handoffs may have to wait for room */
@@ -149,6 +152,7 @@ class Post : public cluster::World
         std::vector<std::pair<uint64_t, cluster::Applied>> open;
         struct housekeeping housekeeping = {};
         std::map<uint64_t, std::shared_ptr<Drive>> drives;         /* moves, by account */
+        std::map<uint32_t, struct splitter> splitters;             /* by destination */
         std::map<std::pair<uint64_t, uint32_t>, uint64_t> carries; /* handoffs: not to be sent before */
     };
     using Reply = std::function<void(const Answer &)>;
@@ -196,6 +200,16 @@ class Post : public cluster::World
     uint32_t where(const Account &a, unsigned *out_places);
     uint32_t believed(const Device &d, const Account &a) const;
     bool follow(const CallRef &c, const Answer &a);
+
+    /* growing.cc */
+    void list_nodes();
+    void growth();
+    void ask_for_growth();
+    bool settings_at(cluster::Node *n, struct dir_cluster *out);
+    void tell_directory(cluster::Node *n, enum method m, const std::string &op);
+    void name_voters(cluster::Node *n, const struct dir_cluster &c);
+    void found_groups(cluster::Node *n, const struct dir_cluster &c);
+    void drive_split(cluster::Node *n, const struct dir_split &split);
 
     /* server.cc */
     uint8_t level();
@@ -283,6 +297,8 @@ class Post : public cluster::World
     uint64_t next_name_ = 1;
     uint64_t next_call_ = 1;
     bool moving_ = false; /* as of the last look */
+    bool growing_ = false;
+    uint32_t asked_shards_ = 0;
 };
 
 } // namespace post

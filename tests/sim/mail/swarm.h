@@ -95,6 +95,20 @@ inline void refusals(PostOptions *o)
     o->wide_percent = 40;
 }
 
+/* Shards are added and split, and accounts move to them. */
+inline void growth(PostOptions *o)
+{
+    o->shards = 2;
+    o->accounts = 3;
+    o->added_max = 4;
+    o->grow_per_min = 40;
+    o->move_per_min = 60;
+    o->change_per_min += o->table_per_min;
+    o->table_per_min = 0;
+    o->packed_from_ms = 0;
+    o->converge_ms = 180000;
+}
+
 /* A high load and many changes of leaders, for bugs that must be found within a few seeds. */
 inline PostOptions fierce(uint64_t seed)
 {

@@ -218,6 +218,17 @@ TEST(Planted, ALeaseThatOutlivesATransferIsFound)
     });
 }
 
+TEST(Planted, ASecondFounderOfAnAddedShardIsFound)
+{
+    must_be_found(PLANT_SECOND_FOUNDER, [](post::PostOptions *o) {
+        post::growth(o);
+        o->ms = 8000;
+        o->devices = 1;
+        o->grow_per_min = 200;
+        o->crash_per_min = 20;
+    });
+}
+
 TEST(Planted, AMoveWhoseFenceLetsWritesPassIsFound)
 {
     must_be_found(PLANT_MOVE_FENCE, [](post::PostOptions *o) {
