@@ -293,7 +293,7 @@ status() {
   local i state
   for ((i = 1; i <= nodes; i++)); do
     state=down
-    if running "$i"; then state="up, leads $(metric "$i" pillarbox_shards_led) of $((shards + 1)) shards"; fi
+    if running "$i"; then state="up, leads $(metric "$i" pillarbox_shards_led) of $(metric "$i" pillarbox_shards) shards"; fi
     if running "$i" && paused "$i"; then state=paused; fi
     printf 'node %s      %-12s %s\n' "$i" "$(node_host "$i")" "$state"
   done
