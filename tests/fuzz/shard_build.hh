@@ -13,6 +13,7 @@
 #include "proto/message/message.h"
 #include "proto/rpc/flags.h"
 #include "proto/rpc/method.h"
+#include "proto/schema/growth.pb-c.h"
 #include "proto/schema/op.pb-c.h"
 #include "replication/log/body.h"
 #include "replication/volume.h"
@@ -509,6 +510,14 @@ class Shard
         pin.nodes = nodes;
         pin.n_nodes = 1;
         make(METHOD_SHARD_SET, 0, &pin.base);
+        Pb__OpSplitStart start = PB__OP_SPLIT_START__INIT;
+        Pb__Split split = PB__SPLIT__INIT;
+        Pb__Split *splits[] = {&split};
+        split.first = split.last = split.from = 1;
+        start.shards = 4;
+        start.splits = splits;
+        start.n_splits = 1;
+        make(METHOD_SPLIT_START, 0, &start.base);
     }
 };
 

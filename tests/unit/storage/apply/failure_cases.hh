@@ -6,6 +6,7 @@
 #include <set>
 
 #include "proto/rpc/level.h"
+#include "proto/schema/growth.pb-c.h"
 #include "proto/schema/guard.pb-c.h"
 #include "proto/schema/placement.pb-c.h"
 #include "proto/schema/queue_admin.pb-c.h"
@@ -45,6 +46,7 @@ struct Entry {
     bool summaries = false; /* the mailboxes get their summaries first */
     bool marked = false;    /* Alice has marks, and there is a part */
     bool full = false;      /* Alice's mailbox is, and she has not been warned */
+    bool growing = false;   /* a further shard is wanted */
 };
 
 inline const std::vector<queue_requests::Step> &queue_steps()
@@ -281,6 +283,15 @@ inline void set_up_marks(Shard &s)
     }
 }
 
+inline void set_up_growth(Shard &s)
+{
+    Pb__OpShardAdd add = PB__OP_SHARD_ADD__INIT;
+    add.shards = 4;
+    add.more = 1;
+    s.level = LEVEL_GROWTH;
+    ASSERT_EQ(OK, s.apply(METHOD_SHARD_ADD, &add.base, 0).status);
+}
+
 /* The state in which the entry is to be applied. */
 inline void prepare(Shard &s, const Entry &entry)
 {
@@ -327,6 +338,9 @@ inline void prepare(Shard &s, const Entry &entry)
     std::string id = entry.steps.empty() ? "" : move_id(s);
     for (uint32_t state : entry.steps) {
         ASSERT_EQ(OK, s.apply_head(s.head_of(METHOD_MOVE_STEP, kMover, {}), move_step(id, state)).status) << state;
+    }
+    if (entry.growing) {
+        set_up_growth(s);
     }
     if (entry.marked) {
         set_up_marks(s);
@@ -780,6 +794,43 @@ inline std::vector<Entry> directory_entries()
     return e;
 }
 
+inline std::vector<Entry> growth_entries()
+{
+    Pb__OpShardAdd add = PB__OP_SHARD_ADD__INIT;
+    add.shards = 4;
+    add.more = 2;
+    Pb__OpShardFound found = PB__OP_SHARD_FOUND__INIT;
+    Pb__Founding group = PB__FOUNDING__INIT;
+    Pb__Founding *groups[] = {&group};
+    uint64_t voters[] = {1};
+    group.shard = 5;
+    group.voters = voters;
+    group.n_voters = found.n_groups = 1;
+    found.groups = groups;
+    Pb__OpSplitStart start = PB__OP_SPLIT_START__INIT;
+    Pb__Split split = PB__SPLIT__INIT;
+    Pb__Split *splits[] = {&split};
+    split.first = split.last = split.from = 1;
+    start.shards = 4;
+    start.splits = splits;
+    start.n_splits = 1;
+    Pb__OpSplitSet set = PB__OP_SPLIT_SET__INIT;
+    set.large = 2;
+    std::vector<Entry> all = {{METHOD_SHARD_ADD, pack(add), 0, ""},
+                              {METHOD_SHARD_FOUND, pack(found), 0, ""},
+                              {METHOD_SPLIT_START, pack(start), 0, ""},
+                              {METHOD_SPLIT_SET, pack(set), 0, ""}};
+    for (const Entry &e : directory_entries()) {
+        if (e.method == METHOD_DIR_ACCOUNT_ADD_MANY || e.method == METHOD_DIR_ACCOUNT_REMOVE) {
+            all.push_back(e);
+        }
+    }
+    for (Entry &e : all) {
+        e.growing = true;
+    }
+    return all;
+}
+
 inline std::vector<Entry> restore_entries()
 {
     std::vector<Entry> e;
@@ -907,6 +958,9 @@ inline void each_entry(const Loop &loop)
         loop(1, e);
     }
     for (const Entry &e : directory_entries()) {
+        loop(0, e);
+    }
+    for (const Entry &e : growth_entries()) {
         loop(0, e);
     }
 }

@@ -8,6 +8,7 @@
 #include "proto/schema/outcome.pb-c.h"
 #include "proto/schema/queue_admin.pb-c.h"
 #include "storage/method/read.h"
+#include "proto/schema/growth.pb-c.h"
 #include "proto/schema/guard.pb-c.h"
 #include "storage/method/node_info.h"
 #include "tests/unit/storage/apply/metadata_op.hh"
@@ -329,6 +330,16 @@ class MethodFailure : public ::testing::Test
         add(METHOD_METADATA, ask(&s, METHOD_METADATA, metadata));
         Pb__ReadMoves moves = PB__READ_MOVES__INIT;
         add(METHOD_MOVES, ask(&s, METHOD_MOVES, moves));
+        static uint64_t parts[] = {2000, 100000};
+        static Pb__Split split = PB__SPLIT__INIT;
+        Pb__ReadShardSize size = PB__READ_SHARD_SIZE__INIT;
+        split.first = 1;
+        split.last = 100;
+        size.parts = parts;
+        size.n_parts = 2;
+        size.split = &split;
+        add(METHOD_SHARD_SIZE, ask(&s, METHOD_SHARD_SIZE, size));
+        add(METHOD_GROWTH, ask(&directory, METHOD_GROWTH, Pb__ReadGrowth(PB__READ_GROWTH__INIT)));
         Pb__ReadRemoved removed = PB__READ_REMOVED__INIT;
         removed.name = const_cast<char *>("user77@example.test");
         add(METHOD_REMOVED, ask(&s, METHOD_REMOVED, removed));
