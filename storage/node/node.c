@@ -403,7 +403,7 @@ static void moves_end(struct node *n)
 static enum err growth_begin(struct node *n)
 {
     const struct worker w = worker_of(n);
-    return growth_open(&w, NULL, &n->growth);
+    return growth_open(&w, n->balancer, &n->growth);
 }
 
 static void growth_end(struct node *n)

@@ -125,14 +125,17 @@ class Founders(members_e2e.Members):
     def whole(self, node, shards):
         return len(node.status().get("leaders", [])) == shards + 1 and node.ctl("shard", "status", check=False).returncode == 0
 
+    def voters(self, node, shard):
+        groups = json.loads(node.ctl("shard", "status", str(shard), "--json", check=False).stdout or "[]")
+        return sorted(s["node"] for group in groups for s in group["servers"] if s["voter"])
+
     def stop(self, node):
         self.assertEqual(node.process.terminate(), 0)
 
     def test_a_founder_that_is_lost_is_replaced_once_it_is_removed(self):
         a = self.founder()
         eventually(lambda: a.ctl("cluster", "replicas", "1", check=False).returncode == 0, "the level")
-        for shard in "0123":
-            a.ctl("shard", "transfer", shard, "1")
+        a.ctl("balance", "stop")
         b = self.joined(a)
         self.eventually(lambda: b.probe("readyz") == 200)
         os.kill(b.process.pid, signal.SIGSTOP)  # it still counts as up
@@ -147,11 +150,28 @@ class Founders(members_e2e.Members):
         import_users(a.ctl, self.folder, [f"u{i}" for i in range(7)])
         self.assertEqual(sorted(homes(a.ctl).values()), list(range(1, 8)))
 
+    def test_nodes_without_the_directory_found_and_split_shards(self):
+        a = self.founder()
+        eventually(lambda: a.ctl("cluster", "directory", "1", check=False).returncode == 0, "the level")
+        a.ctl("cluster", "replicas", "1")
+        b, c = self.joined(a, "b"), self.joined(a, "c")
+        self.eventually(lambda: all(n.probe("readyz") == 200 for n in (a, b, c)) and self.whole(a, 3))
+        a.ctl("domain", "add", pillarbox.DOMAIN, "--no-dkim")
+        import_users(a.ctl, self.folder, [f"u{i}" for i in range(120)])
+        c.ctl("shard", "add", "--total", "40")
+        c.ctl("shard", "spread")
+        self.assertEqual(collections.Counter(homes(b.ctl).values()), {shard: 3 for shard in range(1, 41)})
+        self.assertEqual(len({self.voters(a, shard)[0] for shard in range(4, 12)}), 3)
+
     def test_the_last_node_of_a_grown_cluster_recovers_and_grows_again(self):
         a = self.founder()
         b, c = self.joined(a, "b"), self.joined(a, "c")
         self.eventually(lambda: all(n.probe("readyz") == 200 for n in (a, b, c)) and self.whole(a, 3))
+        self.stop(c)
+        self.eventually(lambda: '"node.down"' in a.process.log())
         a.ctl("shard", "add", "2")
+        self.eventually(lambda: self.voters(a, 5) == [1, 2, 3], "the node that is down is a voter too")
+        c.start()
         a.ctl("domain", "add", pillarbox.DOMAIN, "--no-dkim")
         import_users(a.ctl, self.folder, [f"u{i}" for i in range(5)])
         self.eventually(lambda: self.whole(b, 5))

@@ -4,7 +4,7 @@
 #include "proto/base/metrics.h"
 #include "proto/base/minmax.h"
 #include "proto/schema/growth.pb-c.h"
-#include "storage/node/cluster/conditions.h"
+#include "storage/node/chores/balancer.h"
 #include "storage/node/chores/propose_wait.h"
 #include "storage/node/cluster/node_table.h"
 
@@ -72,36 +72,41 @@ static bool needs_voters(const struct worker *by, const struct dir_founding *f)
     return true;
 }
 
-/* An odd number of the plan's nodes, ascending. */
-static struct dir_founding voters_of(const struct node_table_plan *plan)
+static bool plan_has(const struct node_table_plan *plan, struct node_id node)
 {
-    struct dir_founding f = {.n_voters = 0};
-    for (; f.n_voters < plan->n - (plan->n + 1) % 2; f.n_voters++) {
-        uint32_t at = f.n_voters;
-        for (; at > 0 && f.voters[at - 1] > plan->nodes[f.n_voters]; at--) {
-            f.voters[at] = f.voters[at - 1];
+    for (uint32_t i = 0; i < plan->n; i++) {
+        if (plan->nodes[i] == node.v) {
+            return true;
         }
-        f.voters[at] = plan->nodes[f.n_voters];
     }
-    return f;
+    return false;
 }
 
-/* Nodes that are up, in turn. */
-static enum err voters_choose(const struct worker *by, const struct dir_cluster *c, uint32_t shard,
-                              struct node_table_plan *out)
+/* The planner names only nodes that are up and have room. A group must not take mail with fewer voters than the others
+ * have, so other members fill it up. */
+static void plan_fill(const struct worker *by, uint32_t replicas, struct node_table_plan *io_plan)
 {
-    uint64_t up[DIR_NODES_LIVE_MAX] = {by->node->self.v};
-    size_t n = 0;
-    for (struct node_table_row r = {.id = {0}}; node_table_next(by->cluster->table, &r) && n < DIR_NODES_LIVE_MAX;) {
-        if (r.claimed && !r.removed && !r.draining && !conditions_get(by->cluster->conditions, r.id).down) {
-            up[n++] = r.id.v;
+    for (struct node_table_row r = {.id = {0}}; io_plan->n < replicas && node_table_next(by->cluster->table, &r);) {
+        if (r.claimed && !r.removed && !r.draining && !plan_has(io_plan, r.id)) {
+            io_plan->nodes[io_plan->n++] = r.id.v;
         }
     }
-    n = size_max(n, 1);
-    for (out->n = 0; out->n < u64_min(n, c->replicas); out->n++) {
-        out->nodes[out->n] = up[((size_t)shard * c->replicas + out->n) % n];
+}
+
+/* An odd number of nodes, ascending. False: those of the plan are no majority of them. */
+static bool voters_of(const struct worker *by, uint32_t replicas, struct node_table_plan plan, struct dir_founding *out)
+{
+    const uint32_t planned = plan.n;
+    plan_fill(by, replicas, &plan);
+    *out = (struct dir_founding){.n_voters = 0};
+    for (; planned > 0 && out->n_voters < plan.n - (plan.n + 1) % 2; out->n_voters++) {
+        uint32_t at = out->n_voters;
+        for (; at > 0 && out->voters[at - 1] > plan.nodes[out->n_voters]; at--) {
+            out->voters[at] = out->voters[at - 1];
+        }
+        out->voters[at] = plan.nodes[out->n_voters];
     }
-    return OK;
+    return planned > out->n_voters / 2;
 }
 
 static void voters_name(const struct worker *by, struct balancer *balancer, const struct dir_cluster *c,
@@ -121,12 +126,12 @@ static void voters_name(const struct worker *by, struct balancer *balancer, cons
             plans[n_named++].n = f->n_voters;
         }
     }
-    (void)balancer;
-    for (size_t i = 0; i < n_new; i++) {
-        (void)voters_choose(by, c, shards[i], &plans[n_named + i]);
+    if (n_new == 0 || balancer_place_new(balancer, n_new, plans, n_named) != OK) {
+        return;
     }
-    for (size_t i = 0; i < n_new && plans[n_named + i].n > 0; i++) {
-        op_add(&op, shards[i], voters_of(&plans[n_named + i]));
+    struct dir_founding f;
+    for (size_t i = 0; i < n_new && voters_of(by, c->replicas, plans[n_named + i], &f); i++) {
+        op_add(&op, shards[i], f);
     }
     if (op_propose(by, &op)) {
         log_info("shard.add", "added shards have their first voters", LOG_U64("first", shards[0]),
