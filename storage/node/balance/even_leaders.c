@@ -1,5 +1,7 @@
 #include "storage/node/balance/even_leaders.h"
 
+#include "proto/base/minmax.h"
+
 #define OFF_MAX 0.25 /* of the mean; more is told as an obstacle */
 
 /* --- shards without a leader --- */
@@ -81,7 +83,9 @@ static struct model_node *lightest_reach(struct search *x, struct model_node *so
     for (size_t next = 0, seen = 0; next < x->n_queued; next++) {
         neighbours_queue(x, x->queue[next]);
         for (; seen < x->n_queued; seen++) {
-            best = x->queue[seen]->weight < best->weight ? x->queue[seen] : best;
+            if (x->queue[seen]->weight < best->weight) {
+                best = x->queue[seen];
+            }
         }
         if (best->weight + MODEL_LEADER_WEIGHT <= x->mean && best->weight + MODEL_LEADER_WEIGHT < source->weight) {
             break;
@@ -93,7 +97,10 @@ static struct model_node *lightest_reach(struct search *x, struct model_node *so
 /* Lower: the better one to hand over. It costs nothing if `to` leads it already, and a quiet one moves least load. */
 static double burden(const struct model_shard *s, const struct model_node *to)
 {
-    return s->load->leader.v == to->at->id.v ? -1 : s->load->average + (s->changed ? 0 : 1e-3);
+    if (s->load->leader.v == model_id(to)) {
+        return -1;
+    }
+    return s->load->average + 1e-3 * !s->changed;
 }
 
 static void hand_over(struct model *m, const struct model_node *from, struct model_node *to)
@@ -117,13 +124,20 @@ static struct model_node *heaviest_find(const struct search *x)
 {
     struct model_node *heaviest = NULL;
     uint32_t least = UINT32_MAX;
-    for (struct model_node *n = x->m->nodes; n < x->m->nodes + x->m->n_nodes; n++) {
-        if (n->takes && !visit_of(x, n)->done) {
-            heaviest = heaviest == NULL || n->weight > heaviest->weight ? n : heaviest;
-            least = n->weight < least ? n->weight : least;
+    for (size_t i = 0; i < x->m->n_takers; i++) {
+        struct model_node *n = x->m->takers[i];
+        if (visit_of(x, n)->done) {
+            continue;
+        }
+        least = u32_min(least, n->weight);
+        if (heaviest == NULL || n->weight > heaviest->weight) {
+            heaviest = n;
         }
     }
-    return heaviest != NULL && heaviest->weight > least + MODEL_LEADER_WEIGHT ? heaviest : NULL;
+    if (heaviest == NULL || heaviest->weight <= least + MODEL_LEADER_WEIGHT) {
+        return NULL;
+    }
+    return heaviest;
 }
 
 static void surplus_pass_on(struct search *x, struct model_node *source)
@@ -143,7 +157,7 @@ static void surplus_pass_on(struct search *x, struct model_node *source)
 static void obstacle_tell(struct model *m, double mean)
 {
     for (const struct model_node *n = m->nodes; n < m->nodes + m->n_nodes; n++) {
-        const double off = n->weight > mean ? n->weight - mean : mean - n->weight;
+        const double off = model_max(n->weight - mean, mean - n->weight);
         if (n->takes && off > OFF_MAX * mean && off > MODEL_LEADER_WEIGHT) {
             model_obstacle(m, PB__OBSTACLE__OBSTACLE_LEADERS, n->at->id.v, 0);
             return;
@@ -160,8 +174,8 @@ enum err even_leaders(struct model *m)
     if (x.visits == NULL || x.queue == NULL) {
         return ERR_NOMEM;
     }
-    for (size_t i = 0; i < m->n_nodes; i++) {
-        x.mean += m->nodes[i].takes ? (double)m->nodes[i].weight / (double)m->n_takers : 0;
+    for (size_t i = 0; i < m->n_takers; i++) {
+        x.mean += (double)m->takers[i]->weight / (double)m->n_takers;
     }
     while (m->n_changed < MODEL_ROWS_MAX && (source = heaviest_find(&x)) != NULL) {
         surplus_pass_on(&x, source);

@@ -63,20 +63,31 @@ static void hops_find(struct search *x)
     }
 }
 
-/* The highest load in the circle if `to` got the shard. */
-static double peak_after(const struct search *x, const struct model_shard *s, const struct model_node *to)
+/* Of the loads in a circle of nodes. */
+struct effect {
+    double peak;
+    double gain; /* by how much the sum of their squares falls */
+};
+
+static void effect_add(struct effect *e, const struct model_node *n, double gets, double gives)
 {
-    double peak = 0;
+    const double load = n->average + gets - gives;
+    e->peak = model_max(e->peak, load);
+    e->gain += n->average * n->average - load * load;
+}
+
+/* If `to` got the shard. */
+static struct effect effect_of(const struct search *x, const struct model_shard *s, const struct model_node *to)
+{
+    struct effect e = {0, 0};
     double gets = s->load->average;
-    for (const struct model_node *n = to;; n = hop_of(x, n)->to) {
-        const double gives = (n == x->source ? s : hop_of(x, n)->shard)->load->average;
-        const double load = n->average + gets - gives;
-        peak = load > peak ? load : peak;
+    for (const struct model_node *n = to; n != x->source; n = hop_of(x, n)->to) {
+        const double gives = hop_of(x, n)->shard->load->average;
+        effect_add(&e, n, gets, gives);
         gets = gives;
-        if (n == x->source) {
-            return peak;
-        }
     }
+    effect_add(&e, x->source, gets, s->load->average);
+    return e;
 }
 
 static void hand_over(struct model *m, struct model_shard *s, struct model_node *to)
@@ -93,13 +104,17 @@ static bool exchange(struct search *x)
 {
     struct model_shard *best = NULL;
     struct model_node *best_to = NULL;
-    double least = (1 - GAIN_MIN) * x->source->average;
+    double most = 0;
     hops_find(x);
     for (struct model_shard *s = x->source->led; s != NULL; s = s->next_led) {
         for (size_t i = 0; i < s->n_electable; i++) {
             struct model_node *to = s->electable[i];
-            if (may_move(x->m, s, to) && hop_of(x, to)->shard != NULL && peak_after(x, s, to) < least) {
-                least = peak_after(x, s, to);
+            if (!may_move(x->m, s, to) || hop_of(x, to)->shard == NULL) {
+                continue;
+            }
+            const struct effect e = effect_of(x, s, to);
+            if (e.peak < (1 - GAIN_MIN) * x->source->average && e.gain > most) {
+                most = e.gain;
                 best = s;
                 best_to = to;
             }
@@ -146,14 +161,14 @@ enum err even_load(struct model *m)
     if (x.hops == NULL) {
         return ERR_NOMEM;
     }
-    for (const struct model_node *n = m->nodes; n < m->nodes + m->n_nodes; n++) {
-        mean.recent += n->takes ? n->recent / (double)m->n_takers : 0;
-        mean.average += n->takes ? n->average / (double)m->n_takers : 0;
+    for (size_t i = 0; i < m->n_takers; i++) {
+        mean.recent += m->takers[i]->recent / (double)m->n_takers;
+        mean.average += m->takers[i]->average / (double)m->n_takers;
     }
     /* Another node begins each time, so that hopeless ones do not use up the searches for good. */
-    for (size_t i = 0; i < m->n_nodes; i++) {
-        x.source = &m->nodes[(i + m->in->now_ms) % m->n_nodes];
-        bool due = x.source->takes && overload_watch(m, x.source, &mean);
+    for (size_t i = 0; i < m->n_takers; i++) {
+        x.source = m->takers[(i + m->in->now_ms) % m->n_takers];
+        bool due = overload_watch(m, x.source, &mean);
         while (due && searches++ < SEARCHES_MAX) {
             if (!exchange(&x)) {
                 model_obstacle(m, PB__OBSTACLE__OBSTACLE_LOAD, x.source->at->id.v, 0);

@@ -75,7 +75,7 @@ static bool fill_prepare(const struct search *x, struct pair *p)
 {
     const double lacking_bytes = x->m->mean_fill * p->to->capacity - p->to->bytes;
     const double lacking = x->replicas_a_share * p->to->share - p->to->count;
-    const double each = lacking > 1 ? lacking_bytes / lacking : lacking_bytes;
+    const double each = lacking_bytes / model_max(lacking, 1);
     p->bytes = levelling_bytes(p);
     if (each > 0 && each < p->bytes) {
         p->bytes = each;
@@ -93,7 +93,7 @@ static double fill_misfit(const struct search *x, const struct pair *p, const st
         cost_change(x, p, s->bytes, x->limits->fill_part) >= 0) {
         return 0;
     }
-    return s->bytes > p->bytes ? s->bytes / p->bytes : p->bytes / s->bytes;
+    return model_max(s->bytes / p->bytes, p->bytes / s->bytes);
 }
 
 static const struct measure by_fill = {PB__MOVE_REASON__MOVE_FILL, fill_of, fill_apart, fill_prepare, fill_misfit};
@@ -142,11 +142,11 @@ static struct model_replica *replica_find(const struct search *x, const struct m
     double least = 0;
     for (struct model_replica *r = p->from->replicas; r != NULL; r = r->next) {
         const struct model_shard *s = r->shard;
-        const double handicap = (s->moving || s->waits ? 4 : 1) * (1 + 0.2 * model_draw(s, p->to));
+        const double handicap = (1 + 3 * (s->moving || s->waits)) * (1 + 0.2 * model_draw(s, p->to));
         if ((best != NULL && handicap >= least) || !may_move(r, p->to)) {
             continue;
         }
-        const double misfit = by->misfit(x, p, s) * handicap * (model_has_turn(x->m, s, p->to) ? 1 : 1.5);
+        const double misfit = by->misfit(x, p, s) * handicap * (1 + 0.5 * !model_has_turn(x->m, s, p->to));
         if (misfit > 0 && (best == NULL || misfit < least)) {
             best = r;
             least = misfit;
@@ -169,7 +169,7 @@ static void order_sort(struct search *x, const struct measure *by)
 }
 
 /* From the fullest node that has one to give. */
-static struct model_replica *gift_find(const struct search *x, const struct measure *by, size_t to)
+static struct model_replica *source_find(const struct search *x, const struct measure *by, size_t to)
 {
     struct model_replica *r = NULL;
     for (size_t from = x->n - 1; from > to && r == NULL; from--) {
@@ -187,7 +187,10 @@ static struct model_replica *move_find(struct search *x, const struct measure *b
     order_sort(x, by);
     for (size_t to = 0; to < x->n; to++) {
         bool *given_up = &x->given_up[x->order[to] - x->m->nodes];
-        struct model_replica *r = *given_up ? NULL : gift_find(x, by, to);
+        if (*given_up) {
+            continue;
+        }
+        struct model_replica *r = source_find(x, by, to);
         if (r != NULL) {
             *out_to = x->order[to];
             return r;
@@ -230,12 +233,10 @@ static enum err search_init(struct search *x, struct model *m)
     if (x->order == NULL || x->given_up == NULL) {
         return ERR_NOMEM;
     }
-    for (struct model_node *n = m->nodes; n < m->nodes + m->n_nodes; n++) {
-        if (n->takes) {
-            x->order[x->n++] = n;
-            shares += n->share;
-            replicas += n->count;
-        }
+    for (; x->n < m->n_takers; x->n++) {
+        x->order[x->n] = m->takers[x->n];
+        shares += m->takers[x->n]->share;
+        replicas += m->takers[x->n]->count;
     }
     x->replicas_a_share = replicas / shares;
     return OK;

@@ -24,7 +24,10 @@ static size_t node_position(const struct loads *l, struct node_id id)
 struct node_load *loads_node(struct loads *l, struct node_id id)
 {
     const size_t at = node_position(l, id);
-    return at < l->n_nodes && l->nodes[at].id.v == id.v ? &l->nodes[at] : NULL;
+    if (at == l->n_nodes || l->nodes[at].id.v != id.v) {
+        return NULL;
+    }
+    return &l->nodes[at];
 }
 
 static bool shard_is_valid(const Pb__ShardLoad *s)
@@ -33,14 +36,14 @@ static bool shard_is_valid(const Pb__ShardLoad *s)
         (uint64_t)s->voters + s->copying > s->n_members) {
         return false;
     }
+    bool valid = true;
     for (size_t i = 0; i < s->n_members; i++) {
-        for (size_t k = 0; k <= i; k++) {
-            if (s->members[i] == (k < i ? s->members[k] : 0)) {
-                return false;
-            }
+        valid = valid && s->members[i] != 0;
+        for (size_t k = 0; k < i; k++) {
+            valid = valid && s->members[i] != s->members[k];
         }
     }
-    return true;
+    return valid;
 }
 
 static bool report_is_valid(const Pb__ReadLoadReport *r)
@@ -61,7 +64,9 @@ static void shard_take(struct shard_load *to, struct node_id leader, const Pb__S
     }
     to->leader = leader;
     to->term = from->term;
-    to->bytes = from->counting ? u64_max(to->bytes, from->bytes) : from->bytes;
+    if (!from->counting || from->bytes > to->bytes) {
+        to->bytes = from->bytes;
+    }
     to->sized = to->sized || !from->counting;
     to->n_members = (uint32_t)from->n_members;
     to->voters = from->voters;

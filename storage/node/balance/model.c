@@ -14,22 +14,15 @@
 #define TOLERANCE_MIN 0.015
 #define TOLERANCE_MIN_BYTES (32.0 * (1 << 20)) /* if that is less */
 
-static double lesser(double a, double b)
-{
-    return a < b ? a : b;
-}
-
-static double greater(double a, double b)
-{
-    return a > b ? a : b;
-}
-
 /* --- questions --- */
 
 struct model_node *model_node(const struct model *m, uint64_t id)
 {
     const struct placement_node *n = placement_node_find(&m->in->table, (struct node_id){id});
-    return n == NULL ? NULL : &m->nodes[n - m->in->table.nodes];
+    if (n == NULL) {
+        return NULL;
+    }
+    return &m->nodes[n - m->in->table.nodes];
 }
 
 struct model_replica *model_place(struct model_shard *s, uint64_t id)
@@ -60,7 +53,7 @@ bool model_holds(const struct model_shard *s, uint64_t id)
 bool model_is_pinned(const struct model_replica *r)
 {
     const struct node_table_pin *pin = r->shard->pin;
-    return pin->n > 0 ? is_among(pin->nodes, pin->n, r->id) : pin->leader == r->id;
+    return is_among(pin->nodes, pin->n, r->id) || (pin->n == 0 && pin->leader == r->id);
 }
 
 size_t model_overlap(const struct model_shard *s, const struct model_replica *leaving, const struct model_node *n)
@@ -77,7 +70,7 @@ size_t model_overlap(const struct model_shard *s, const struct model_replica *le
 /* The second bound holds when copies have ended since the node's last report. */
 bool model_has_room(const struct model_node *n, const struct model_shard *s)
 {
-    const double room = lesser(n->room, n->capacity - (double)n->load->reserve_bytes - n->bytes);
+    const double room = model_min(n->room, n->capacity - (double)n->load->reserve_bytes - n->bytes);
     return COPY_GROWTH * s->bytes + ROOM_SLACK * n->capacity <= room || model_holds(s, n->at->id.v);
 }
 
@@ -92,14 +85,14 @@ bool model_has_turn(const struct model *m, const struct model_shard *s, const st
 
 double model_tolerance(const struct model *m, const struct model_node *n)
 {
-    return greater(lesser(TOLERANCE_OF_MEAN * m->mean_fill, TOLERANCE_MAX),
-                   lesser(TOLERANCE_MIN_BYTES / n->capacity, TOLERANCE_MIN));
+    return model_max(model_min(TOLERANCE_OF_MEAN * m->mean_fill, TOLERANCE_MAX),
+                     model_min(TOLERANCE_MIN_BYTES / n->capacity, TOLERANCE_MIN));
 }
 
 double model_cost(const struct model *m, const struct model_node *n, double more, double part)
 {
     const double off = (n->bytes + more) / n->capacity - m->mean_fill;
-    const double excess = greater(greater(off, -off) - part * model_tolerance(m, n), 0);
+    const double excess = model_max(model_max(off, -off) - part * model_tolerance(m, n), 0);
     return n->capacity * excess * excess;
 }
 
@@ -117,7 +110,7 @@ static void replica_count(struct model_replica *r, int by)
     r->node->bytes += by * r->shard->bytes;
     if (r->shard->id != 0) {
         r->node->count += (uint32_t)by;
-        r->node->small += r->shard->bytes <= MODEL_SMALL_BYTES ? (uint32_t)by : 0;
+        r->node->small += (uint32_t)(by * (r->shard->bytes <= MODEL_SMALL_BYTES));
     }
 }
 
@@ -152,7 +145,7 @@ void model_put(struct model_replica *r, struct model_node *to)
     }
     r->shard->n -= r->id != 0;
     r->shard->n += to != NULL;
-    r->id = to == NULL ? 0 : to->at->id.v;
+    r->id = model_id(to);
     r->node = to;
     if (to != NULL) {
         replica_enter(r);
@@ -269,7 +262,7 @@ void model_lead(struct model_shard *s, struct model_node *to)
         leader_count(s, -1);
     }
     s->leader = to;
-    s->row.leader = to == NULL ? 0 : to->at->id.v;
+    s->row.leader = model_id(to);
     if (to != NULL) {
         s->next_led = to->led;
         to->led = s;
@@ -292,24 +285,26 @@ static void electable_find(const struct model *m, struct model_shard *s)
     }
 }
 
-/* Of a shard's electable nodes; NULL: it is none of them. */
-static struct model_node *electable_by_id(const struct model_shard *s, uint64_t id)
+/* The node that the shard's leadership is pinned to if that is electable, or else the other one if that is. */
+static struct model_node *electable_named(const struct model_shard *s, uint64_t other)
 {
+    struct model_node *named = NULL;
     for (size_t i = 0; i < s->n_electable; i++) {
-        if (s->electable[i]->at->id.v == id) {
-            return s->electable[i];
+        const uint64_t id = model_id(s->electable[i]);
+        if (id == s->pin->leader || (id == other && named == NULL)) {
+            named = s->electable[i];
         }
     }
-    return NULL;
+    return named;
 }
 
 /* The directory's row names no leader, so its first voter leads. The planner would lose what it knows by moving it. */
 static void directory_count(const struct model *m, struct model_shard *s)
 {
     electable_find(m, s);
-    struct model_node *pinned = electable_by_id(s, s->pin->leader);
-    if (s->n_electable > 0) {
-        (pinned != NULL ? pinned : s->electable[0])->weight++;
+    struct model_node *leader = electable_named(s, model_id(s->electable[0]));
+    if (leader != NULL) {
+        leader->weight++;
     }
     s->n_electable = 0;
 }
@@ -318,12 +313,11 @@ static void directory_count(const struct model *m, struct model_shard *s)
 static void shard_count(struct model *m, struct model_shard *s)
 {
     electable_find(m, s);
-    struct model_node *pinned = electable_by_id(s, s->pin->leader);
-    if (pinned != NULL || s->row.n == 2) {
+    struct model_node *leader = electable_named(s, s->row.n == 2 ? 0 : s->row.leader);
+    if (s->row.n == 2 || (leader != NULL && model_id(leader) == s->pin->leader)) {
         s->n_electable = 0;
     }
-    struct model_node *leader = pinned != NULL ? pinned : electable_by_id(s, s->row.leader);
-    if (s->row.leader == (leader == NULL ? 0 : leader->at->id.v) || model_change(m, s)) {
+    if (s->row.leader == model_id(leader) || model_change(m, s)) {
         model_lead(s, leader);
     }
 }
@@ -349,9 +343,12 @@ static int capacity_compare(const void *a, const void *b)
  * From there the share reaches the true ratio without a jump, so that such changes never matter much. */
 static double share_of(double ratio)
 {
-    const double off = greater(ratio - 1, 1 - ratio);
-    const double counted = lesser(off, greater(2 * (off - 0.1), 0));
-    return ratio > 1 ? 1 + counted : greater(1 - counted, 1e-9);
+    const double off = model_max(ratio - 1, 1 - ratio);
+    const double counted = model_min(off, model_max(2 * (off - 0.1), 0));
+    if (ratio > 1) {
+        return 1 + counted;
+    }
+    return model_max(1 - counted, 1e-9);
 }
 
 static enum err shares_set(struct model *m)
@@ -368,7 +365,7 @@ static enum err shares_set(struct model *m)
     }
     qsort(capacities, n, sizeof(*capacities), capacity_compare);
     for (size_t i = 0; i < m->n_nodes; i++) {
-        m->nodes[i].share = n == 0 ? 1 : share_of(m->nodes[i].capacity / capacities[n / 2]);
+        m->nodes[i].share = share_of(m->nodes[i].capacity / model_max(capacities[n / 2], 1));
     }
     return OK;
 }
@@ -381,10 +378,12 @@ static void node_build(struct model *m, struct model_node *n, const struct place
     n->ready = at->up && n->load != NULL;
     n->capacity = 1;
     if (n->load != NULL) {
-        n->capacity = greater((double)(n->load->used_bytes + n->load->free_bytes), 1);
+        n->capacity = model_max((double)(n->load->used_bytes + n->load->free_bytes), 1);
         n->room = (double)(n->load->free_bytes + n->load->log_bytes) - (double)n->load->reserve_bytes;
     }
-    m->n_takers += n->takes;
+    if (n->takes) {
+        m->takers[m->n_takers++] = n;
+    }
     if (n->takes && !n->ready) {
         m->complete = false;
         model_obstacle(m, PB__OBSTACLE__OBSTACLE_NODE_SILENT, at->id.v, 0);
@@ -451,8 +450,8 @@ static double mean_fill(const struct model *m)
     for (uint32_t i = 0; i < m->in->n_shards; i++) {
         bytes += m->shards[i].bytes * m->shards[i].target;
     }
-    for (size_t i = 0; i < m->n_nodes; i++) {
-        capacity += m->nodes[i].takes ? m->nodes[i].capacity : 0;
+    for (size_t i = 0; i < m->n_takers; i++) {
+        capacity += m->takers[i]->capacity;
     }
     return bytes / capacity;
 }
@@ -477,16 +476,18 @@ enum err model_build(struct model *m, const struct model_input *in, struct loads
     m->nodes = arena_calloc(a, m->n_nodes + 1, sizeof(*m->nodes));
     m->shards = arena_calloc(a, (size_t)in->n_shards + extra, sizeof(*m->shards));
     m->moves = arena_alloc(a, MODEL_MOVES_MAX * sizeof(*m->moves));
-    if (m->nodes == NULL || m->shards == NULL || m->moves == NULL) {
+    m->takers = arena_calloc(a, m->n_nodes + 1, sizeof(*m->takers));
+    if (m->nodes == NULL || m->takers == NULL || m->shards == NULL || m->moves == NULL) {
         return ERR_NOMEM;
     }
     for (size_t i = 0; i < m->n_nodes; i++) {
         node_build(m, &m->nodes[i], &in->table.nodes[i], loads);
     }
-    for (uint32_t i = 0; i < in->n_shards + extra; i++) {
-        shard_init(&m->shards[i], i, i < in->n_shards ? &loads->shards[i] : &no_load);
+    for (uint32_t i = in->n_shards; i < in->n_shards + extra; i++) {
+        shard_init(&m->shards[i], i, &no_load);
     }
     for (uint32_t i = 0; i < in->n_shards; i++) {
+        shard_init(&m->shards[i], i, &loads->shards[i]);
         shard_build(m, &m->shards[i]);
     }
     for (size_t i = 0; i < m->standbys.n; i++) {

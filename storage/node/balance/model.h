@@ -92,6 +92,7 @@ struct model {
     struct model_shard *shards;
     struct node_table_standbys standbys;
     size_t n_takers;
+    struct model_node **takers; /* the nodes that take replicas */
     double mean_fill;
     bool complete; /* all nodes that take replicas are ready, and all shards were reported */
     bool copying;  /* some move is under way among nodes that are ready */
@@ -104,6 +105,22 @@ struct model {
     size_t n_obstacles;
     Pb__BalanceObstacle obstacles[MODEL_OBSTACLES_MAX];
 };
+
+static inline double model_min(double a, double b)
+{
+    return a < b ? a : b;
+}
+
+static inline double model_max(double a, double b)
+{
+    return a > b ? a : b;
+}
+
+/* 0 for NULL. */
+static inline uint64_t model_id(const struct model_node *n)
+{
+    return n == NULL ? 0 : n->at->id.v;
+}
 
 /* A shard without a plan gets one that names the members of its group. `extra` empty shards follow the cluster's.
  * ERR_NOMEM. */

@@ -150,7 +150,9 @@ static void places_give(struct model_shard *s, struct node_table_plan *out)
 {
     size_t first = 0;
     for (size_t i = 0; i < s->n; i++) {
-        first = s->places[i].node->weight < s->places[first].node->weight ? i : first;
+        if (s->places[i].node->weight < s->places[first].node->weight) {
+            first = i;
+        }
     }
     model_lead(s, s->places[first].node);
     *out = (struct node_table_plan){.n = s->n, .leader = s->row.leader};

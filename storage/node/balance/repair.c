@@ -1,5 +1,7 @@
 #include "storage/node/balance/repair.h"
 
+#include "proto/base/minmax.h"
+
 /* Criteria, the weightiest first. Less is better. */
 #define RANK_N 6
 struct rank {
@@ -30,7 +32,10 @@ static double fullness(const struct model_shard *s, const struct model_node *n, 
 
 static double cost_change(const struct model *m, const struct model_shard *s, const struct model_node *n, int by)
 {
-    return s->id == 0 ? 0 : model_cost(m, n, by * s->bytes, 0.5) - model_cost(m, n, 0, 0.5);
+    if (s->id == 0) {
+        return 0;
+    }
+    return model_cost(m, n, by * s->bytes, 0.5) - model_cost(m, n, 0, 0.5);
 }
 
 /* --- where a replica goes --- */
@@ -60,7 +65,7 @@ static struct choice choose(const struct model *m, const struct model_replica *r
         }
         const size_t overlap = model_overlap(r->shard, r, n);
         if (n->load != NULL && !model_has_room(n, r->shard)) {
-            best.cramped_overlap = overlap < best.cramped_overlap ? overlap : best.cramped_overlap;
+            best.cramped_overlap = size_min(overlap, best.cramped_overlap);
         } else if (overlap <= best.overlap) {
             const struct rank rank = rank_arrival(m, r->shard, n, overlap);
             if (best.node == NULL || rank_less(&rank, &best_rank)) {
@@ -100,8 +105,11 @@ static Pb__MoveReason fault_of(const struct model_replica *r)
     if (n == NULL) {
         return PB__MOVE_REASON__MOVE_REMOVED;
     }
-    if (!n->takes) {
-        return n->at->draining ? PB__MOVE_REASON__MOVE_DRAINING : PB__MOVE_REASON__MOVE_AWAY;
+    if (n->at->draining) {
+        return PB__MOVE_REASON__MOVE_DRAINING;
+    }
+    if (n->at->away) {
+        return PB__MOVE_REASON__MOVE_AWAY;
     }
     const bool full = n->load != NULL && n->load->free_bytes < n->load->reserve_bytes;
     if (full && !model_holds(r->shard, r->id) && !model_is_pinned(r)) {
@@ -114,8 +122,11 @@ static struct rank rank_departure(const struct model *m, const struct model_repl
 {
     const struct model_shard *s = r->shard;
     const struct model_node *n = r->node;
-    if (n == NULL || !n->takes) {
-        return (struct rank){{n == NULL ? -3 : -1 - n->at->draining}};
+    if (n == NULL) {
+        return (struct rank){{-3}};
+    }
+    if (!n->takes) {
+        return (struct rank){{-1 - n->at->draining}};
     }
     return (struct rank){{model_is_pinned(r), -(double)model_overlap(s, r, n), n->at->up && model_holds(s, r->id),
                           cost_change(m, s, n, -1), -fullness(s, n, -1), model_draw(s, n)}};
@@ -192,7 +203,9 @@ static size_t overlap_sum(const struct model_shard *s)
 {
     size_t twice = 0;
     for (const struct model_replica *r = s->places; r < s->places + DIR_REPLICAS_MAX; r++) {
-        twice += r->node == NULL ? 0 : model_overlap(s, r, r->node);
+        if (r->node != NULL) {
+            twice += model_overlap(s, r, r->node);
+        }
     }
     return twice / 2;
 }

@@ -17,7 +17,10 @@ static enum standing standing_of(const struct volume_status *st, size_t server)
     if (st->servers[server].role == RAFT_ROLE_VOTER) {
         return STANDING_VOTES;
     }
-    return placement_caught_up(st, server) ? STANDING_CAUGHT_UP : STANDING_COPYING;
+    if (placement_caught_up(st, server)) {
+        return STANDING_CAUGHT_UP;
+    }
+    return STANDING_COPYING;
 }
 
 static uint32_t members_add(Pb__ShardLoad *out, const struct volume_status *st, enum standing standing)
@@ -67,7 +70,10 @@ static enum news shard_news(const Pb__ShardLoad *a, const Pb__ShardLoad *b)
     if (distance(a->bytes, b->bytes) > u64_max(a->bytes / 8, SIZE_STEP_BYTES)) {
         return NEWS_MUCH;
     }
-    return a->bytes != b->bytes || a->requests != b->requests ? NEWS_LITTLE : NEWS_NONE;
+    if (a->bytes != b->bytes || a->requests != b->requests) {
+        return NEWS_LITTLE;
+    }
+    return NEWS_NONE;
 }
 
 /* Free bytes also change by what others write to the disk, so a little of that is no news. */
@@ -78,7 +84,10 @@ static enum news store_news(const Pb__ReadLoadReport *a, const Pb__ReadLoadRepor
         (a->free_bytes < a->reserve_bytes) != (b->free_bytes < b->reserve_bytes)) {
         return NEWS_MUCH;
     }
-    return a->used_bytes != b->used_bytes ? NEWS_LITTLE : NEWS_NONE;
+    if (a->used_bytes != b->used_bytes) {
+        return NEWS_LITTLE;
+    }
+    return NEWS_NONE;
 }
 
 bool report_is_due(const Pb__ReadLoadReport *sent, const Pb__ReadLoadReport *fresh, uint64_t elapsed_ms)

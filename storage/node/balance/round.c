@@ -107,8 +107,10 @@ static Pb__MoveReason leader_reason(const struct model *m, const struct model_sh
     if (s->pin->leader == s->row.leader) {
         return PB__MOVE_REASON__MOVE_PINNED;
     }
-    const bool lately = s->row.load_moved_ms != 0 && s->row.load_moved_ms + LOAD_LATELY_MS > m->in->wall_ms;
-    return lately ? PB__MOVE_REASON__MOVE_LOAD : PB__MOVE_REASON__MOVE_LEADERS;
+    if (s->row.load_moved_ms != 0 && s->row.load_moved_ms + LOAD_LATELY_MS > m->in->wall_ms) {
+        return PB__MOVE_REASON__MOVE_LOAD;
+    }
+    return PB__MOVE_REASON__MOVE_LEADERS;
 }
 
 static enum err leader_show(const struct model *m, const struct model_shard *s, struct round *out)
@@ -183,9 +185,11 @@ static enum err nodes_show(const struct model *m, Pb__ReadBalanceResult *out)
         const struct node_load *l = m->nodes[i].load;
         pb__balance_node__init(&nodes[i]);
         nodes[i].node = m->nodes[i].at->id.v;
-        nodes[i].reported = l != NULL;
-        nodes[i].used_bytes = l == NULL ? 0 : l->used_bytes;
-        nodes[i].capacity_bytes = l == NULL ? 0 : l->used_bytes + l->free_bytes;
+        if (l != NULL) {
+            nodes[i].reported = true;
+            nodes[i].used_bytes = l->used_bytes;
+            nodes[i].capacity_bytes = l->used_bytes + l->free_bytes;
+        }
         out->nodes[out->n_nodes++] = &nodes[i];
     }
     for (uint32_t i = 1; i < m->in->n_shards; i++) {

@@ -1,5 +1,7 @@
 #include "storage/node/balance/standbys.h"
 
+#include "proto/base/minmax.h"
+
 /* The directory's nodes, then its standbys. */
 struct holders {
     struct model_node *at[DIR_DIRECTORY_REPLICAS_MAX + 2 * DIR_REPLICAS_MAX];
@@ -32,7 +34,9 @@ static size_t drawback(const struct holders *h, const struct model_node *n)
 {
     size_t sum = n->takes ? 0 : SIZE_MAX / 2;
     for (size_t i = 0; i < h->n; i++) {
-        sum += h->at[i] == n ? 0 : placement_overlap(h->at[i]->at, n->at);
+        if (h->at[i] != n) {
+            sum += placement_overlap(h->at[i]->at, n->at);
+        }
     }
     return sum;
 }
@@ -112,7 +116,7 @@ void standbys_choose(struct model *m)
     h.first_standby = h.n;
     holders_add(m, &h, m->standbys.nodes, m->standbys.n);
     holders_add(m, &h, before->nodes, before->n); /* a former voter has the data */
-    holders_adjust(m, &h, most > s->row.n ? most - s->row.n : 0);
+    holders_adjust(m, &h, u64_minus(most, s->row.n));
     for (size_t i = h.first_standby; i < h.n; i++) {
         next.nodes[next.n++] = h.at[i]->at->id.v;
     }

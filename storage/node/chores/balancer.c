@@ -96,6 +96,9 @@ static void input_make(struct balancer *b, uint64_t now_ms)
                                     .stopped = s->settings.balance_stopped,
                                     .now_ms = now_ms,
                                     .wall_ms = conditions_wall_ms(conditions)};
+    if (s->table.plans == NULL) { /* the node knows the level before its tables have it */
+        b->input.table.plans = s->plans;
+    }
     if (s->table.n == 0) { /* a node without a peer address has no row */
         b->input.alone = true;
         s->nodes[b->input.table.n++] = (struct placement_node){.id = n->self};
@@ -157,6 +160,9 @@ static void round_run(struct balancer *b, uint64_t now_ms)
 /* Returns the time until the next tick. */
 static uint64_t balancer_tick(struct balancer *b)
 {
+    if (node_table_level(b->by.cluster->table) < LEVEL_PLANS) {
+        return TICK_MS;
+    }
     const Pb__ReadLoadReport *own = load_reports_tick(b->reports);
     planner_follow_lead(b); /* the report is for the term that is found now, or for one that has ended */
     if (b->planner == NULL) {
@@ -169,7 +175,10 @@ static uint64_t balancer_tick(struct balancer *b)
     if (round_is_due(b, now_ms)) {
         round_run(b, now_ms);
     }
-    return b->round != NULL && b->round->overview.busy ? BUSY_TICK_MS : TICK_MS;
+    if (b->round != NULL && b->round->overview.busy) {
+        return BUSY_TICK_MS;
+    }
+    return TICK_MS;
 }
 
 /* --- requests --- */
@@ -204,7 +213,9 @@ static enum err shards_show(struct balancer *b, uint32_t from, struct arena *a, 
     for (; from < b->input.n_shards && page.n_shards < PAGE_SHARDS; from++) {
         TRY(shard_show(b, (struct shard_id){from}, a, &page.shards[page.n_shards++]));
     }
-    page.next = from < b->input.n_shards ? from : 0;
+    if (from < b->input.n_shards) {
+        page.next = from;
+    }
     return pb_pack(&page.base, out);
 }
 
@@ -234,7 +245,10 @@ static void request_answer(struct balancer *b, struct rpc_request *r)
         return;
     }
     enum err e = request_run(b, r, &meta);
-    rpc_request_reply(r, e, 0, e == OK ? buf_slice(&meta) : slice_str(""), slice_str(""));
+    if (e != OK) {
+        buf_reset(&meta);
+    }
+    rpc_request_reply(r, e, 0, buf_slice(&meta), slice_str(""));
 }
 
 /* An operator who has just changed something must not be told of the time before: the answer waits for a round. */
@@ -322,7 +336,7 @@ static void *balancer_run(void *arg)
     while (work_wait(b, tick_ms)) {
         requests_answer(b);
         if (clock_mono_ms(b->by.node->clock) >= tick_ms) {
-            const uint64_t pause_ms = node_table_level(b->by.cluster->table) < LEVEL_PLANS ? TICK_MS : balancer_tick(b);
+            const uint64_t pause_ms = balancer_tick(b);
             tick_ms = clock_mono_ms(b->by.node->clock) + pause_ms;
         }
     }

@@ -169,7 +169,10 @@ const Pb__ReadLoadReport *load_reports_tick(struct load_reports *l)
         window_turn(l, now_ms);
     }
     const bool here = volume_leads(n->volume, directory, &term);
-    const struct node_id to = here ? n->self : leaders_get(l->by.cluster->leaders, directory, &term);
+    struct node_id to = n->self;
+    if (!here) {
+        to = leaders_get(l->by.cluster->leaders, directory, &term);
+    }
     if (to.v == 0 || (to.v == n->self.v && !here) || draft_make(l, fresh) != OK) {
         return NULL;
     }
@@ -178,6 +181,12 @@ const Pb__ReadLoadReport *load_reports_tick(struct load_reports *l)
     }
     l->sent = fresh;
     l->sent_ms = now_ms;
-    l->sent_term = here || report_send(l, to, &fresh->report) == OK ? term : 0;
-    return here ? &fresh->report : NULL;
+    l->sent_term = term;
+    if (here) {
+        return &fresh->report;
+    }
+    if (report_send(l, to, &fresh->report) != OK) {
+        l->sent_term = 0;
+    }
+    return NULL;
 }

@@ -153,7 +153,10 @@ static void reached_follow_table(struct groups *g)
         while (at < n_before && g->before[at].id.v < id.v) {
             at++;
         }
-        g->reached[i] = at < n_before && g->before[at].id.v == id.v ? g->before[at] : (struct reached){id, UINT64_MAX};
+        g->reached[i] = (struct reached){id, UINT64_MAX};
+        if (at < n_before && g->before[at].id.v == id.v) {
+            g->reached[i] = g->before[at];
+        }
     }
 }
 

@@ -28,7 +28,10 @@ const struct placement_node *placement_node_find(const struct placement_table *t
             high = middle;
         }
     }
-    return low < t->n && t->nodes[low].id.v == id.v ? &t->nodes[low] : NULL;
+    if (low == t->n || t->nodes[low].id.v != id.v) {
+        return NULL;
+    }
+    return &t->nodes[low];
 }
 
 static bool is_up(const struct placement_table *t, struct node_id id)
@@ -150,7 +153,10 @@ static const struct placement_node *wanted_next(const struct placement_table *t,
     if (pinned != NULL) {
         return pinned;
     }
-    return t->plans != NULL ? plan_next(t, shard, away, w) : draw_next(t, shard, away, w);
+    if (t->plans != NULL) {
+        return plan_next(t, shard, away, w);
+    }
+    return draw_next(t, shard, away, w);
 }
 
 size_t placement_target(const struct placement_table *t, const struct node_table_pin *pin)
@@ -166,7 +172,7 @@ size_t placement_target(const struct placement_table *t, const struct node_table
 /* An even number of voters survives no more failures than one less: two nodes are one voter and its standby. */
 static size_t voters_among(size_t nodes)
 {
-    return nodes > 0 && nodes % 2 == 0 ? nodes - 1 : nodes;
+    return nodes - (nodes > 0 && nodes % 2 == 0);
 }
 
 void placement_wanted(const struct placement_table *t, struct shard_id shard, struct placement_wanted *out)
@@ -336,9 +342,11 @@ static struct node_id named_leader(const struct view *v)
     if (v->t->plans == NULL) {
         return (struct node_id){0};
     }
-    const struct node_id named =
-        is_wanted(&v->wanted, pinned) ? pinned : (struct node_id){v->t->plans[v->shard.v].leader};
-    return is_wanted(&v->wanted, named) ? named : (struct node_id){0};
+    if (is_wanted(&v->wanted, pinned)) {
+        return pinned;
+    }
+    const struct node_id planned = {v->t->plans[v->shard.v].leader};
+    return is_wanted(&v->wanted, planned) ? planned : (struct node_id){0};
 }
 
 /* Whether a server is skipped when a leader is chosen. An ailing leader looks for a server that is up and well now, and

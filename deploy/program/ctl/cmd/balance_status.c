@@ -1,6 +1,7 @@
 #include "deploy/program/ctl/ctl_balance.h"
 #include "deploy/program/ctl/ctl_nodes.h"
 #include "deploy/program/ctl/ctl_out.h"
+#include "proto/base/minmax.h"
 #include "proto/rpc/balance_words.h"
 
 static const char *state_of(const Pb__ReadBalanceResult *b)
@@ -11,12 +12,15 @@ static const char *state_of(const Pb__ReadBalanceResult *b)
     if (b->stopped) {
         return "stopped";
     }
-    return b->n_obstacles > 0 ? "blocked" : "even";
+    if (b->n_obstacles > 0) {
+        return "blocked";
+    }
+    return "even";
 }
 
 static void node_print(struct ctl *c, const Pb__BalanceNode *n)
 {
-    const double fill = n->capacity_bytes == 0 ? 0 : 100 * (double)n->used_bytes / (double)n->capacity_bytes;
+    const double fill = 100 * (double)n->used_bytes / (double)u64_max(n->capacity_bytes, 1);
     CTL_ROW(c, {CTL_NUMBER("node", n->node)},
             {CTL_NUMBER("fill_percent", (uint64_t)(fill + 0.5)), .before = "\tfill=", .title = "fill %",
              .none = !n->reported},

@@ -13,9 +13,12 @@ static enum err replicas_set(struct ctl *c, uint32_t replicas)
     const Pb__ReadMapResult *map;
     TRY(ctl_level_await(c, LEVEL_PLANS));
     TRY(ctl_map(c, &map));
-    const uint32_t before = map->cluster == NULL ? 0 : map->cluster->directory_replicas;
+    uint32_t before = DIR_DIRECTORY_REPLICAS_MAX;
+    if (map->cluster != NULL && map->cluster->directory_replicas != 0) {
+        before = map->cluster->directory_replicas;
+    }
     op.directory_replicas = replicas;
-    ctl_audit(c, "cluster", arena_printf(&c->arena, "directory=%u", before != 0 ? before : DIR_DIRECTORY_REPLICAS_MAX),
+    ctl_audit(c, "cluster", arena_printf(&c->arena, "directory=%u", before),
               arena_printf(&c->arena, "directory=%u", replicas));
     return ctl_call(c, (struct shard_id){0}, (struct account_id){0}, METHOD_PLACEMENT_SET, &op.base, NULL);
 }

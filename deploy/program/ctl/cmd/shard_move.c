@@ -1,6 +1,10 @@
 #include <stdio.h>
+#include <time.h>
 
 #include "deploy/program/ctl/ctl_nodes.h"
+
+#define POLL_MS 250
+#define LOOKS_MAX 80
 
 static bool shard_move_has(const Pb__ReadShardResult *s, uint64_t node)
 {
@@ -10,6 +14,22 @@ static bool shard_move_has(const Pb__ReadShardResult *s, uint64_t node)
         }
     }
     return false;
+}
+
+/* While a replica takes the place of another, both vote for a moment. That is no group to pin. */
+static enum err shard_move_look(struct ctl *c, uint32_t shard, const Pb__ReadShardResult **out)
+{
+    for (int looks = 1;; looks++) {
+        size_t voters = 0;
+        TRY(ctl_shard(c, shard, out));
+        for (size_t i = 0; i < (*out)->n_servers; i++) {
+            voters += (*out)->servers[i]->voter != 0;
+        }
+        if (voters % 2 == 1 || looks == LOOKS_MAX) {
+            return OK;
+        }
+        nanosleep(&(struct timespec){.tv_nsec = POLL_MS * 1000000L}, NULL);
+    }
 }
 
 /* The group's voters, with `to` in the place of `from`. */
@@ -47,7 +67,7 @@ static int shard_move_run(struct ctl *c, int argc, char **argv)
     if (!ctl_shard_number(c, argv[0], &shard) || !ctl_node_id(argv[1], &from) || !ctl_node_id(argv[2], &to)) {
         return 1;
     }
-    enum err e = ctl_shard(c, shard, &s);
+    enum err e = shard_move_look(c, shard, &s);
     if (e != OK) {
         return ctl_fail("shard move", argv[0], e);
     }
