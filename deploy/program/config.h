@@ -47,6 +47,7 @@ struct config {
     const char *storage_admin;
     /* cluster */
     const char *cluster_start;
+    const char *cluster_first_replicas;
     const char *cluster_seeds;
     const char *cluster_statefulset;
     const char *cluster_service_account;

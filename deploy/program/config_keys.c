@@ -97,6 +97,9 @@ const struct config_key config_keys[] = {
          "join the one that cluster.seeds names. auto: it joins that cluster by itself, also in place of its lost "
          "self; the first node founds one if all seeds and pods answer that they have none. restore: as auto, but "
          "it never founds."),
+    ENUM("cluster.first_replicas", cluster_first_replicas, "5", "1|3|5",
+         "Replicas of each shard in a cluster that this node founds. It changes no cluster that exists: `ctl cluster "
+         "replicas` does."),
     STR("cluster.seeds", cluster_seeds, "",
         "RPC addresses of cluster nodes, separated by commas. A waiting node asks them to let it in. With "
         "cluster.start = auto all nodes have the same list, and spell each address as its node does."),

@@ -334,6 +334,7 @@ static enum err chores_make(struct node *n)
     const struct chores_config cc = {.worker = worker_of(n),
                                      .identity = n->identity,
                                      .replace_after_ms = n->cfg->replace_after_ms,
+                                     .first_replicas = n->cfg->first_replicas,
                                      .peer_address = n->peer_address,
                                      .rpc_address = n->rpc_address,
                                      .events_address = n->events_address,

@@ -20,7 +20,7 @@ from wire import Imap
 
 NODES = range(1, 7)
 LARGE = (5, 6)
-LETTER_BYTES = 300000
+LETTER_BYTES = 150000
 PINNED, PINNED_TO = 3, 2
 WAIT_S = 300
 
@@ -34,9 +34,9 @@ def letter(number: int) -> bytes:
 
 
 class Story:
-    def __init__(self, shards: int, mib: int) -> None:
-        self.shards, self.mib = shards, mib
-        self.c = Cluster(pillarbox.binary(), frontends=1, settings=[f"storage.map_size={mib} MiB"])
+    def __init__(self, shards: int, mib: int, percent: int = 50) -> None:
+        self.shards, self.mib, self.mail_bytes = shards, mib, mib * 2**20 * percent // 100
+        self.c = Cluster(pillarbox.binary(), frontends=1, settings=[f"storage.map_size={mib} MiB", "cluster.first_replicas=3"])
         self.c.first += ["--shards", str(shards), "--replicas", "3"]
         self.letters: dict[int, list[int]] = {u: [] for u in range(1, shards + 1)}
         self.ports: dict[str, int] = {}
@@ -81,7 +81,7 @@ class Story:
         self.ports = self.c.frontends()[0].ports
         turns = [u for extra in range(3) for u in self.letters if u % 3 >= extra]
         with self.lmtp() as client:
-            for number in range(self.mib * 2**19 // LETTER_BYTES):
+            for number in range(self.mail_bytes // LETTER_BYTES):
                 u = turns[number % len(turns)]
                 client.sendmail("stranger@outside.test", [user(u)], letter(number))
                 self.letters[u].append(number)
@@ -110,7 +110,7 @@ class Story:
         shards, members = self.ask("shard", "list")[1:], self.members()
         assert all(set(s["planned"]) == members[s["shard"]] and s["pinned"] == (s["shard"] == PINNED) for s in shards), shards
         fills = [sum(s["bytes"] for s in shards if n in s["planned"]) / self.size(n) / 2**20 for n in NODES]
-        assert max(fills) - min(fills) < 0.1, fills
+        assert max(fills) - min(fills) < self.mail_bytes / self.mib / 2**20 / 5, fills
         leaders = [s["leader"] for s in self.ask("shard", "status")[1:]]
         assert leaders[PINNED - 1] == PINNED_TO and all(abs(leaders.count(n) - self.shards / 6) < 1 for n in NODES), leaders
         assert {"fill", "leaders"} <= {e["reason"] for e in self.events("balance.move") + self.events("balance.moves")}
@@ -123,7 +123,9 @@ class Story:
         print("fill, %:", [round(100 * f, 1) for f in fills()], "leaders:", [self.metric(n, "pillarbox_shards_led") for n in NODES])
 
     def a_rolling_restart_moves_no_replica(self) -> None:
+        """Nor does another cluster.first_replicas."""
         before = self.members()
+        self.c.run("start", "--set", "cluster.first_replicas=1")
         for n in NODES:
             self.c.kill([n])
             self.start_with_size(n)
@@ -169,7 +171,7 @@ class Story:
 
 
 def main() -> None:
-    s = Story(*map(int, sys.argv[1:] or (12, 64)))
+    s = Story(*map(int, sys.argv[1:] or (12, 64, 15)))
     long = [s.the_space_comes_back, s.a_rolling_restart_moves_no_replica, s.leaders_move_for_load, s.a_drain_copies_each_shard_once]
     s.c.tell(s.shards, s.mail_arrives, s.a_stopped_cluster_gives_new_nodes_nothing, s.it_evens_itself_out, *(long if sys.argv[1:] else []),
              s.all_mail_is_there)

@@ -115,6 +115,27 @@ tests:
       - {eval_time: 15m, exp_samples: [{labels: '{alertname="PillarboxReplicasOnOneHost"}', value: 1}], expr: *firing}
       - {eval_time: 25m, exp_samples: [], expr: *firing}
 
+  - name: the cluster stays uneven, whichever node plans
+    interval: 1m
+    input_series:
+      - {series: 'pillarbox_balance_blocked{job="pillarbox", instance="a"}', values: 1x30 0x50}
+      - {series: 'pillarbox_balance_blocked{job="pillarbox", instance="b"}', values: 0x30 1x35 0x14}
+    promql_expr_test:
+      - {eval_time: 59m, exp_samples: [], expr: *firing}
+      - {eval_time: 60m, exp_samples: [{labels: '{alertname="PillarboxClusterUneven"}', value: 1}], expr: *firing}
+      - {eval_time: 75m, exp_samples: [], expr: *firing}
+
+  - name: the cluster fills up
+    interval: 1m
+    input_series:
+      - {series: 'pillarbox_cluster_used_bytes{job="pillarbox", instance="a"}', values: 79x9 81x70}
+      - {series: 'pillarbox_cluster_capacity_bytes{job="pillarbox", instance="a"}', values: 100x80}
+      - {series: 'pillarbox_cluster_used_bytes{job="pillarbox", instance="b"}', values: 0x80}
+      - {series: 'pillarbox_cluster_capacity_bytes{job="pillarbox", instance="b"}', values: 0x80}
+    promql_expr_test:
+      - {eval_time: 69m, exp_samples: [], expr: *firing}
+      - {eval_time: 70m, exp_samples: [{labels: '{alertname="PillarboxClusterFilling"}', value: 1}], expr: *firing}
+
   - name: calls to storage go on failing, and not after one failover
     interval: 1m
     input_series:

@@ -346,6 +346,7 @@ class Obstacles(StatefulSet):
         def servers(voter):
             group = json.loads(self.pods[0].ctl("shard", "status", "1", "--json").stdout)[0]
             return [str(s["node"]) for s in group["servers"] if s["voter"] == voter]
+        self.assertEqual(self.pods[0].ctl("balance", "stop").returncode, 0)  # or the votes would follow the leaders
         self.api.replicas = 4
         self.terminate([4], 0)
         self.wait_members(4, voters=3)

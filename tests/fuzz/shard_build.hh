@@ -15,6 +15,7 @@
 #include "proto/rpc/method.h"
 #include "proto/schema/growth.pb-c.h"
 #include "proto/schema/op.pb-c.h"
+#include "proto/schema/placement.pb-c.h"
 #include "replication/log/body.h"
 #include "replication/volume.h"
 #include "storage/apply/fsm.h"
@@ -518,6 +519,14 @@ class Shard
         start.splits = splits;
         start.n_splits = 1;
         make(METHOD_SPLIT_START, 0, &start.base);
+        Pb__ShardPlan plan = PB__SHARD_PLAN__INIT;
+        Pb__ShardPlan *plans[] = {&plan};
+        Pb__OpPlacementSet placement = PB__OP_PLACEMENT_SET__INIT;
+        plan.nodes = nodes;
+        plan.n_nodes = 1;
+        placement.plans = plans;
+        placement.n_plans = 1;
+        make(METHOD_PLACEMENT_SET, 0, &placement.base);
     }
 };
 

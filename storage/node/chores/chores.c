@@ -31,6 +31,7 @@ struct chores {
     struct handoffs_walk *walks; /* by shard */
     struct node_identity identity;
     struct own_row row;
+    uint32_t first_replicas;
     struct dead_nodes *dead_nodes;
 };
 
@@ -125,7 +126,7 @@ static void once_a_second(struct chores *c)
     (void)identity_note_made(c->node, &c->identity);
     own_row_tick(&c->row, &c->worker);
     dead_nodes_tick(c->dead_nodes, &c->worker);
-    level_tick(&c->worker);
+    level_tick(&c->worker, c->first_replicas);
     backup_time_tick(cluster->table);
     identity_note_level(c->node, node_table_level(cluster->table), &c->identity);
 }
@@ -174,6 +175,7 @@ enum err chores_new(const struct chores_config *cfg, struct chores **out)
     c->worker = cfg->worker;
     c->node = cfg->worker.node;
     c->identity = cfg->identity;
+    c->first_replicas = cfg->first_replicas;
     c->row = (struct own_row){.peer = cfg->peer_address,
                               .rpc = cfg->rpc_address,
                               .events = cfg->events_address,

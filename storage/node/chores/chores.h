@@ -21,6 +21,7 @@ struct chores_config {
     struct worker worker;
     struct node_identity identity; /* as it is in node.id */
     uint64_t replace_after_ms;     /* struct node_config has the meaning */
+    uint32_t first_replicas;       /* likewise */
     /* Of the configuration, outlive the thread. */
     char *peer_address;
     char *rpc_address;

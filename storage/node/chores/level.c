@@ -30,10 +30,13 @@ static uint8_t common_level(const struct worker *by)
     return level;
 }
 
-static void level_raise(const struct worker *by, uint8_t level)
+static void level_raise(const struct worker *by, uint8_t level, uint32_t first_replicas)
 {
     Pb__OpClusterSet set = PB__OP_CLUSTER_SET__INIT;
     set.level = level;
+    if (node_table_cluster(by->cluster->table).level == LEVEL_FIRST && first_replicas != DIR_REPLICAS_MAX) {
+        set.replicas = first_replicas;
+    }
     struct proposal_spec spec = {.shard = directory, .method = METHOD_CLUSTER_SET, .raises_level = true};
     if (propose_op_and_wait(by, &spec, &set.base) != OK) {
         return; /* the next second tries again */
@@ -42,13 +45,13 @@ static void level_raise(const struct worker *by, uint8_t level)
              LOG_U64("cluster_level", level));
 }
 
-void level_tick(const struct worker *by)
+void level_tick(const struct worker *by, uint32_t first_replicas)
 {
     if (!is_due(by)) {
         return;
     }
     uint8_t level = common_level(by);
     if (level > node_table_cluster(by->cluster->table).level) {
-        level_raise(by, level);
+        level_raise(by, level, first_replicas);
     }
 }

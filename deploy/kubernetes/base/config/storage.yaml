@@ -6,6 +6,8 @@ storage.admin: "*:2081"
 # Expunged messages and removed accounts can be brought back for this long.
 storage.undelete_retention: 7 d
 cluster.start: auto
+# Of each shard, in a new cluster. `ctl cluster replicas` changes the number later.
+cluster.first_replicas: 3
 cluster.seeds: tcp://$(STORAGE_NAME)-0.$(STORAGE_NAME):2100,tcp://$(STORAGE_NAME)-1.$(STORAGE_NAME):2100,tcp://$(STORAGE_NAME)-2.$(STORAGE_NAME):2100
 cluster.peer_listen: tcp://*:2102
 cluster.certificate: /etc/pillarbox/cluster/tls.crt

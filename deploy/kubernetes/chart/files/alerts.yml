@@ -52,6 +52,22 @@ groups:
           summary: "{{ $value }} shards have two replicas on one host"
           description: "The loss of that host takes both. `pillarbox ctl node list` shows the hosts; move a node to another one."
 
+      - alert: PillarboxClusterUneven
+        expr: max without (instance) (pillarbox_balance_blocked) == 1
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: The cluster cannot be evened out
+          description: "`pillarbox ctl balance status` says why. Add a node or shards, or unpin shards."
+
+      - alert: PillarboxClusterFilling
+        expr: max without (instance) (pillarbox_cluster_used_bytes) / max without (instance) (pillarbox_cluster_capacity_bytes) > 0.8
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "The stores of all nodes together are {{ $value | humanizePercentage }} full"
+          description: Add nodes while there is room to take over the replicas of one that fails.
+
       - alert: PillarboxStorageUnreachable
         expr: rate(pillarbox_backend_unavailable_total[2m]) > 0
         for: 5m

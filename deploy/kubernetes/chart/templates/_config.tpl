@@ -30,6 +30,8 @@ storage.admin: "*:2081"
 # Expunged messages and removed accounts can be brought back for this long.
 storage.undelete_retention: 7 d
 cluster.start: {{ include "pillarbox.start" . }}
+# Of each shard, in a new cluster. `ctl cluster replicas` changes the number later.
+cluster.first_replicas: 3
 cluster.seeds: {{ include "pillarbox.seeds" . }}
 cluster.peer_listen: tcp://*:2102
 cluster.certificate: /etc/pillarbox/cluster/tls.crt

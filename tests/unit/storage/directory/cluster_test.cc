@@ -1,4 +1,5 @@
 #include "storage/directory/cluster.h"
+#include "storage/directory/plans.h"
 
 #include "tests/unit/storage/apply/shard.h"
 
@@ -97,6 +98,41 @@ TEST_F(Cluster, settings_are_the_defaults_until_they_are_set)
     EXPECT_EQ(ERR_INVAL, set(1, 0)) << "never down";
     EXPECT_EQ(ERR_INVAL, set(1000, 0));
     EXPECT_EQ("level 2, replicas 3", text());
+}
+
+TEST_F(Cluster, plans_are_checked_and_a_stop_refuses_only_those_that_even_out)
+{
+    auto plan = [&](uint32_t shard, std::vector<uint64_t> nodes, uint64_t leader, std::vector<uint64_t> standbys,
+                    bool evens) {
+        Pb__ShardPlan row = PB__SHARD_PLAN__INIT;
+        Pb__ShardPlan *rows[] = {&row};
+        Pb__OpPlacementSet op = PB__OP_PLACEMENT_SET__INIT;
+        row.shard = shard;
+        row.nodes = nodes.data();
+        row.n_nodes = nodes.size();
+        row.leader = leader;
+        row.standbys = standbys.data();
+        row.n_standbys = standbys.size();
+        op.plans = rows;
+        op.n_plans = 1;
+        op.evens = evens;
+        return s.apply(METHOD_PLACEMENT_SET, &op.base, 0).status;
+    };
+    EXPECT_EQ(OK, plan(7, {2, 3, 4}, 3, {}, true));
+    EXPECT_EQ(OK, plan(0, {2}, 0, {3, 4}, false));
+    EXPECT_EQ(ERR_INVAL, plan(7, {2}, 0, {3}, false));
+    EXPECT_EQ(ERR_INVAL, plan(0, {2}, 0, {2}, false));
+    EXPECT_EQ(ERR_INVAL, plan(7, {}, 0, {}, false));
+    EXPECT_EQ(ERR_INVAL, plan(7, {2, 2}, 0, {}, false));
+    EXPECT_EQ(ERR_INVAL, plan(7, {1, 2, 3, 4, 5, 6}, 0, {}, false));
+    EXPECT_EQ(ERR_INVAL, plan(7, {2}, 3, {}, false));
+    EXPECT_EQ(ERR_INVAL, plan(SHARDS_MAX + 1, {2}, 0, {}, false));
+    Pb__OpPlacementSet stop = PB__OP_PLACEMENT_SET__INIT;
+    stop.stop = PB__NODE_MARK__MARK_ON;
+    ASSERT_EQ(OK, s.apply(METHOD_PLACEMENT_SET, &stop.base, 0).status);
+    ASSERT_EQ(OK, set(0, 3)) << "and the stop stays";
+    EXPECT_EQ(ERR_STALE, plan(7, {2, 3, 4}, 2, {}, true));
+    EXPECT_EQ(OK, plan(7, {2, 3, 4}, 2, {}, false));
 }
 
 TEST_F(Cluster, of_a_higher_level_takes_no_node_of_an_older_program)

@@ -79,6 +79,61 @@ TEST(Placement, AFoundersGroupGrowsToThreeVotersOneStepAtATime)
     EXPECT_EQ(decide(Group({{{1}, V}, {{2}, V}, {{3}, V}}), three).act, PLACEMENT_NOTHING);
 }
 
+placement_step follow(const Group &g, const std::vector<placement_node> &n, const node_table_plan &plan,
+                      size_t replicas = 3, uint32_t shard = SHARD, const node_table_standbys &standbys = {})
+{
+    std::vector<node_table_plan> plans(SHARD + 1);
+    placement_step s;
+    plans[shard] = plan;
+    const placement_table t = {n.data(), n.size(), {99}, replicas, nullptr, plans.data(), &standbys};
+    placement_decide(&g.st, {1}, {shard}, &t, &s);
+    return s;
+}
+
+TEST(Placement, AGroupWaitsForItsPlanAndChoosesNoNodeByItself)
+{
+    auto n = nodes({1, 2, 3, 4, 5});
+    const Group g({{{1}, V}, {{2}, V}, {{3}, V}});
+    placement_step s = follow(g, n, {});
+    EXPECT_TRUE(s.act == PLACEMENT_NOTHING && s.settled) << "it has none";
+    s = follow(g, n, {{1, 2, 9}, 3, 0, 1, 0});
+    EXPECT_TRUE(s.act == PLACEMENT_NOTHING && !s.settled) << "the node that was to come was removed";
+    n[2].draining = true;
+    s = follow(g, n, {{1, 2, 3}, 3, 0, 1, 0});
+    EXPECT_TRUE(s.act == PLACEMENT_NOTHING && !s.settled);
+    EXPECT_TRUE(has(follow(g, n, {{1, 2, 5}, 3, 0, 1, 0}), 5, S));
+}
+
+TEST(Placement, ThePlannedLeaderLeadsAndNobodyStandsInButTheOneThatLeads)
+{
+    auto n = nodes({1, 2, 3, 4});
+    const Group g({{{1}, V}, {{2}, V}, {{3}, V}});
+    placement_step s = follow(g, n, {{1, 2, 3}, 3, 0, 3, 0}, 3, SHARD - 2);
+    EXPECT_TRUE(s.act == PLACEMENT_TRANSFER && s.to.v == 3);
+    const node_table_plan four = {{1, 2, 3, 4}, 4, 0, 4, 0};
+    EXPECT_TRUE(has(follow(Group({{{1}, V}, {{2}, V}, {{3}, V}, {{4}, S}}), n, four, 5), 4, V));
+    EXPECT_TRUE(has(follow(Group({{{1}, V}, {{2}, V}, {{3}, V}, {{4}, V}}), n, four, 5), 3, S));
+    n[2].up = false;
+    EXPECT_EQ(PLACEMENT_NOTHING, follow(g, n, {{1, 2, 3}, 3, 0, 3, 0}, 3, SHARD - 2).act);
+}
+
+TEST(Placement, AFullDirectoryMakesRoomForANewVoter)
+{
+    std::vector<uint64_t> ids = {1, 2, 3};
+    std::vector<raft_server_info> servers = {{{1}, V}, {{2}, V}, {{3}, V}};
+    node_table_standbys standbys = {};
+    for (uint64_t id = 4; id <= 16; id++) {
+        ids.push_back(standbys.nodes[standbys.n++] = id);
+        servers.push_back({{id}, S});
+    }
+    ids.push_back(17);
+    EXPECT_TRUE(follow(Group(servers), nodes(ids), {{1, 2, 3}, 3, 0, 0, 0}, 3, 0, standbys).settled);
+    const node_table_plan plan = {{1, 2, 17}, 3, 0, 0, 0};
+    placement_step s = follow(Group(servers), nodes(ids), plan, 3, 0, standbys);
+    ASSERT_TRUE(s.act == PLACEMENT_CHANGE && s.n_servers == 15 && has(s, 3, V));
+    EXPECT_TRUE(has(follow(Group({s.servers, s.servers + 15}), nodes(ids), plan, 3, 0, standbys), 17, S));
+}
+
 TEST(Placement, AStandbyThatLagsIsNotPromoted)
 {
     auto three = nodes({1, 2, 3});
