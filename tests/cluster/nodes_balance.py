@@ -36,7 +36,7 @@ def letter(number: int) -> bytes:
 class Story:
     def __init__(self, shards: int, mib: int, percent: int = 50) -> None:
         self.shards, self.mib, self.mail_bytes = shards, mib, mib * 2**20 * percent // 100
-        self.c = Cluster(pillarbox.binary(), frontends=1, settings=[f"storage.map_size={mib} MiB", "cluster.first_replicas=3"])
+        self.c = Cluster(pillarbox.binary(), frontends=1, settings=[f"storage.map_size={mib} MiB"])
         self.c.first += ["--shards", str(shards), "--replicas", "3"]
         self.letters: dict[int, list[int]] = {u: [] for u in range(1, shards + 1)}
         self.ports: dict[str, int] = {}
@@ -123,9 +123,7 @@ class Story:
         print("fill, %:", [round(100 * f, 1) for f in fills()], "leaders:", [self.metric(n, "pillarbox_shards_led") for n in NODES])
 
     def a_rolling_restart_moves_no_replica(self) -> None:
-        """Nor does another cluster.first_replicas."""
         before = self.members()
-        self.c.run("start", "--set", "cluster.first_replicas=1")
         for n in NODES:
             self.c.kill([n])
             self.start_with_size(n)
@@ -170,7 +168,21 @@ class Story:
                 assert letter(numbers[-1]) in b"".join(client.must(f"FETCH {len(numbers)} BODY.PEEK[]"))
 
 
+def first_replicas_count_only_in_a_new_cluster() -> None:
+    server = pillarbox.Server({"cluster.first_replicas": "3"}).start()
+    try:
+        for _ in range(2):
+            assert json.loads(server.ctl("balance", "status", "--json").stdout)["nodes"]  # it waits for the level
+            assert json.loads(server.ctl("cluster", "status", "--json").stdout)["replicas"] == 3
+            server.kill9()
+            server.settings["cluster.first_replicas"] = "1"
+            server.start()
+    finally:
+        server.abandon()
+
+
 def main() -> None:
+    first_replicas_count_only_in_a_new_cluster()
     s = Story(*map(int, sys.argv[1:] or (12, 64, 15)))
     long = [s.the_space_comes_back, s.a_rolling_restart_moves_no_replica, s.leaders_move_for_load, s.a_drain_copies_each_shard_once]
     s.c.tell(s.shards, s.mail_arrives, s.a_stopped_cluster_gives_new_nodes_nothing, s.it_evens_itself_out, *(long if sys.argv[1:] else []),
