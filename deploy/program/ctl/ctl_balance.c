@@ -20,7 +20,10 @@ enum err ctl_balance_read(struct ctl *c, const Pb__ReadBalance *req, const Pb__R
 
 static const char *state_words(bool stopped)
 {
-    return stopped ? "balancing=stopped" : "balancing=on";
+    if (stopped) {
+        return "balancing=stopped";
+    }
+    return "balancing=on";
 }
 
 static enum err switch_write(struct ctl *c, Pb__NodeMark stop)
