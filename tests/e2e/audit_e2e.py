@@ -135,7 +135,7 @@ STEPS = [
     Step("shard split --size 1GiB --stop", [("cluster", "split_size=100000000000 stopped=no", "split_size=1073741824 stopped=yes")]),
     Step("shard add", [("cluster", "shards=4", "shards=5")]),
     Step(f"account move {A} --to-shard 4", [(A, "shard=*", "shard=4")]),
-    Step("shard spread --no-wait", [("shard 4", "", "split_to=*")]),
+    Step("shard spread --no-wait", [("shard 4", "", "split_to=*")] * 2),
     Step("node drain 2 --no-wait", [("node 2", NODE_2 + "west draining=no", NODE_2 + "west draining=yes")]),
 ]
 CHANGES_NOTHING = {"account hashes", "alias list", "backup verify", "certificate list", "check", "client show",
