@@ -26,7 +26,10 @@ enum err dir_counts_get(const struct store *s, uint32_t level, struct dir_counts
     out->shards = get_le32(v.p + 4);
     out->next_account = get_le64(v.p + 8);
     if (out->in_rows) {
-        return v.n == HEAD_BYTES && out->shards <= SHARDS_MAX ? OK : ERR_CORRUPT;
+        if (v.n != HEAD_BYTES || out->shards > SHARDS_MAX) {
+            return ERR_CORRUPT;
+        }
+        return OK;
     }
     if (get_le32(v.p) != VERSION_ONE_ROW || out->shards > SHARDS_FIRST_MAX ||
         v.n != HEAD_BYTES + (size_t)out->shards * 4) {
@@ -89,7 +92,7 @@ static enum err count_up_to(const struct store *s, struct dir_counts *c, uint32_
         }
         c->in_rows = true;
     }
-    ASSERT(shards <= (c->in_rows ? SHARDS_MAX : SHARDS_FIRST_MAX));
+    ASSERT(shards <= SHARDS_FIRST_MAX || (c->in_rows && shards <= SHARDS_MAX));
     for (; c->shards < shards; c->shards++) {
         if (c->in_rows) {
             TRY(rows_put(s, c->shards + 1, 0));

@@ -10,7 +10,7 @@ bool dir_founding_from(const Pb__Founding *m, struct dir_founding *out)
     }
     *out = (struct dir_founding){.n_voters = (uint32_t)m->n_voters, .led = m->led != 0};
     for (size_t i = 0; i < m->n_voters; i++) {
-        if (m->voters[i] <= (i == 0 ? 0 : m->voters[i - 1])) {
+        if (m->voters[i] == 0 || (i > 0 && m->voters[i] <= m->voters[i - 1])) {
             return false;
         }
         out->voters[i] = m->voters[i];

@@ -68,7 +68,10 @@ static enum err adding_look(struct ctl *c, void *user, bool *out_done)
     a->polls = map->shards == a->serving ? a->polls + 1 : 0;
     a->serving = c->shards = map->shards;
     *out_done = map->shards >= a->total;
-    return *out_done || a->polls < POLLS_STUCK ? OK : ERR_TIMEOUT;
+    if (!*out_done && a->polls >= POLLS_STUCK) {
+        return ERR_TIMEOUT;
+    }
+    return OK;
 }
 
 enum err ctl_shards_add(struct ctl *c, Pb__OpShardAdd op, uint32_t *out_before, uint32_t *out_total)
@@ -171,10 +174,10 @@ static enum err splits_look(struct ctl *c, void *user, bool *out_done)
         return OK;
     }
     TRY(accounts_left(c, w, &left));
-    if (*out_done) {
-        return left == 0 ? OK : ERR_STALE;
+    if (*out_done && left > 0) {
+        return ERR_STALE;
     }
-    if (left != w->left) {
+    if (!*out_done && left != w->left) {
         printf("accounts left to move: %" PRIu64 "\n", left);
         fflush(stdout);
         w->left = left;

@@ -13,7 +13,7 @@ static uint32_t members_among(const struct dir_nodes *nodes, const struct dir_fo
     for (uint32_t i = 0; i < f->n_voters; i++) {
         const Pb__NodeRow *row = dir_nodes_find(nodes, (struct node_id){f->voters[i]});
         /* A sole node without a peer address has no row. */
-        n += row != NULL ? !row->removed : f->voters[i] == 1;
+        n += (row != NULL && !row->removed) || (row == NULL && f->voters[i] == 1);
     }
     return n;
 }

@@ -22,7 +22,10 @@ static enum err split_set_prepare(struct op_context *ox, const void *request, vo
         return ERR_INVAL;
     }
     TRY(dir_cluster_get(&ox->store, ox->arena, c));
-    const struct dir_split ended = req->ended != NULL ? dir_split_from(req->ended) : (struct dir_split){.first = 0};
+    struct dir_split ended = {.first = 0};
+    if (req->ended != NULL) {
+        ended = dir_split_from(req->ended);
+    }
     splits_keep(g, &ended, !req->stop);
     g->stopped = req->stop || (g->stopped && !req->resume);
     if (req->split_bytes != 0) {

@@ -282,7 +282,7 @@ static enum err account_pass(struct account_moves *m, struct shard_id shard, str
     }
     enum err e = drive_account(t);
     turn_free(t);
-    return e == ERR_NOTFOUND ? OK : e; /* the move has ended meanwhile */
+    return store_optional(e); /* the move has ended meanwhile */
 }
 
 static void retry_log(struct shard_id shard, enum err e)
@@ -304,8 +304,12 @@ static bool pass_next(struct account_moves *m, struct shard_id *out_shard, struc
         retry_log(p->shard, e);
         *out_shard = p->shard;
         found = e == OK && (out_row->state == MOVE_COPYING) == p->only_copying;
-        p->from = e == OK ? out->v + 1 : 0;
-        p->shard.v += e != OK;
+        if (e == OK) {
+            p->from = out->v + 1;
+        } else {
+            p->from = 0;
+            p->shard.v++;
+        }
     }
     pthread_mutex_unlock(&m->pass_lock);
     return found;

@@ -65,7 +65,7 @@ static bool needs_voters(const struct worker *by, const struct dir_founding *f)
     for (uint32_t i = 0; i < f->n_voters; i++) {
         struct node_table_row row;
         const bool listed = node_table_get(by->cluster->table, (struct node_id){f->voters[i]}, &row) == OK;
-        if (listed ? !row.removed : f->voters[i] == by->node->self.v) {
+        if ((listed && !row.removed) || (!listed && f->voters[i] == by->node->self.v)) {
             return false;
         }
     }

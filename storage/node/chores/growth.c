@@ -38,7 +38,10 @@ static uint64_t growth_tick(struct growth *g)
         g->sizes_ms = now_ms + REST_MS - BUSY_MS;
         large_shards_tick(g->sizes, &g->worker, &c);
     }
-    return c.growth.wanted > c.shards || g->splits.n > 0 ? BUSY_MS : REST_MS;
+    if (c.growth.wanted > c.shards || g->splits.n > 0) {
+        return BUSY_MS;
+    }
+    return REST_MS;
 }
 
 /* False: the thread is to end. */

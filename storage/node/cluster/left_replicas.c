@@ -99,7 +99,9 @@ static void ask_end(struct ask *a, const Pb__ReadShardResult *answer)
     struct left_replica *o = &l->rows[a->shard];
     ASSERT(pthread_mutex_lock(&l->lock) == 0);
     o->gone = answer != NULL && says_gone(a, answer);
-    o->gone_term = answer != NULL ? answer->term : 0;
+    if (o->gone) {
+        o->gone_term = answer->term;
+    }
     o->asked_ms = a->asked_ms;
     a->busy = false;
     ASSERT(pthread_mutex_unlock(&l->lock) == 0);
@@ -168,7 +170,10 @@ void left_replicas_tick(struct left_replicas *l)
             continue;
         }
         const struct node_id leader = leaders_get(l->leaders, (struct shard_id){l->turn}, NULL);
-        struct ask *a = leader.v != 0 && leader.v != l->node->self.v ? ask_take(l, &at) : NULL;
+        if (leader.v == 0 || leader.v == l->node->self.v) {
+            continue;
+        }
+        struct ask *a = ask_take(l, &at);
         if (a != NULL) {
             a->all = l;
             a->shard = l->turn;
@@ -183,7 +188,10 @@ void left_replicas_tick(struct left_replicas *l)
 static uint64_t silent_ms(const struct node_common *n, struct shard_id shard)
 {
     struct volume_status st;
-    return volume_status(n->volume, shard, &st) == OK && (st.log_last > 0 || st.applied > 0) ? st.silent_ms : 0;
+    if (volume_status(n->volume, shard, &st) != OK || (st.log_last == 0 && st.applied == 0)) {
+        return 0;
+    }
+    return st.silent_ms;
 }
 
 /* Uses up the answer about a shard. True: it is recent, it says that this node is no member, and no leader was heard

@@ -41,15 +41,20 @@ static int shard_add_run(struct ctl *c, int argc, char **argv)
 {
     Pb__OpShardAdd op = PB__OP_SHARD_ADD__INIT;
     const char *total = ctl_option(&argc, argv, "--total");
-    const char *text = total != NULL ? total : argc == 1 ? argv[0] : "1";
-    uint64_t n;
+    const char *text = total;
+    uint32_t *field = &op.total;
+    uint64_t n = 1;
+    if (total == NULL) {
+        text = argc == 1 ? argv[0] : "1";
+        field = &op.more;
+    }
     if (argc > (total == NULL) || slice_u64(slice_str(text), &n) != OK || n == 0) {
         return CTL_USAGE;
     }
     if (n > SHARDS_MAX) {
         return ctl_growth_exit("shard add", ERR_LIMIT);
     }
-    *(total != NULL ? &op.total : &op.more) = (uint32_t)n;
+    *field = (uint32_t)n;
     return shards_add(c, op);
 }
 

@@ -46,11 +46,16 @@ static void goal_find(struct spread *s)
         uint64_t bytes = 0;
         uint32_t shards = 0;
         for (uint32_t i = 1; i <= s->shards; i++) {
-            const bool huge = s->largest[i] > s->goal;
-            bytes += s->bytes[i] - (huge ? s->largest[i] : 0);
-            shards += !huge;
+            bytes += s->bytes[i];
+            if (s->largest[i] > s->goal) {
+                bytes -= s->largest[i];
+            } else {
+                shards++;
+            }
         }
-        s->goal = shards == 0 ? s->goal : (bytes + shards - 1) / shards;
+        if (shards > 0) {
+            s->goal = (bytes + shards - 1) / shards;
+        }
     }
 }
 
