@@ -184,7 +184,7 @@ void volume_turn_commit(struct volume *v, struct turn *turn);
 
 /* Throws away the replica that a copy under way is to replace. Nothing happens when that cannot be done now. */
 void volume_leave_stale(struct volume *v, struct group *g);
-/* Before anything else of a turn; does little in most turns. */
+/* Before a turn takes proposals; does little in most turns. */
 void volume_room_look(struct volume *v, const struct turn *turn);
 /* Until it wants to be called though nothing is written. */
 uint64_t volume_room_wait_ms(const struct volume *v, const struct turn *turn);

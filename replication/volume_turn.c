@@ -185,11 +185,11 @@ uint64_t volume_turn(struct volume *v, struct proposal *list, struct repl_receiv
         return WAIT_MS_MAX;
     }
     volume_count(&v->stats.turns, 1);
+    take_received(v, received, turn.now_ms); /* before timeouts: a heartbeat may wait there */
     volume_room_look(v, &turn);
     if (v->dead) {
         return WAIT_MS_MAX;
     }
-    take_received(v, received, turn.now_ms); /* before timeouts: a heartbeat may wait there */
     take_inbox(v, list);
     submit_all(v, turn.now_ms);
     look_at_timers(v, turn.now_ms);
