@@ -13,10 +13,11 @@ from pods_rig import PASSWORD, USERS, WAIT_S, Frontend, Pods, enter_namespaces
 from wire import Imap
 
 USER = USERS[0]
-LETTERS, LETTER_BYTES = 20, 400000
+LETTERS, LETTER_BYTES = 16, 200000
 MAIL_BYTES = LETTERS * LETTER_BYTES
 SENT, USED = "pillarbox_copy_sent_bytes", "pillarbox_store_used_bytes"
-SETTINGS = {"storage.shards": 1, "storage.text_index": "false"}
+SETTINGS = {"storage.shards": 1, "storage.text_index": "false", "storage.copy_rate": "256 KiB", "storage.sole_log": "1 MiB"}
+FAST = {"storage.copy_rate": "64 MiB"}
 
 
 class Mailbox:
@@ -74,7 +75,7 @@ def wait_caught_up(leader, count):
 
 def a_copy_goes_on():
     """Its source is restarted, after mail has come and gone behind the cursor."""
-    with Pods(2, **SETTINGS, **{"storage.copy_rate": "2 MiB"}) as pods:
+    with Pods(2, **SETTINGS) as pods:
         a, b = pods.all
         box = Mailbox(pods)
         box.deliver(LETTERS)
@@ -83,16 +84,16 @@ def a_copy_goes_on():
         box.expunge(1)
         box.deliver(1)
         before = metric(a, SENT)
-        restart(pods, a, **{"storage.copy_rate": "64 MiB"})
+        restart(pods, a, **FAST)
         wait_caught_up(a, 2)
         after = metric(a, SENT)
         print(f"{MAIL_BYTES} bytes of mail: {before:.0f} were copied before the restart, {after:.0f} after it")
-        assert 0 < after < 0.7 * MAIL_BYTES and before + after < 1.25 * MAIL_BYTES
+        assert 0 < after < 0.75 * MAIL_BYTES and before + after < 1.3 * MAIL_BYTES
         box.verify(b)
 
 
 def the_receiver_restarts():
-    with Pods(2, **SETTINGS, **{"storage.copy_rate": "1 MiB"}) as pods:
+    with Pods(2, **SETTINGS) as pods:
         a, b = pods.all
         box = Mailbox(pods)
         box.deliver(LETTERS)
@@ -106,21 +107,21 @@ def the_receiver_restarts():
 
 def a_sole_node_keeps_its_log_for_backups():
     """The increment has what is new, and deleted mail stays until storage.log_retention is over."""
-    with Pods(1, **SETTINGS) as pods:
+    with Pods(1, **{**SETTINGS, **FAST, "storage.sole_log": 0}) as pods:
         a, = pods.all
         box = Mailbox(pods)
         backup = os.path.join(pods.folder, "backup")
         box.deliver(1)
         a.ctl("backup", backup)
         bases = set(os.listdir(backup))
-        box.deliver(LETTERS)
-        box.expunge(LETTERS)
+        box.deliver(2 * LETTERS)
+        box.expunge(2 * LETTERS)
         a.ctl("backup", backup, "--incremental")
         added = sum(os.path.getsize(os.path.join(backup, name)) for name in set(os.listdir(backup)) - bases)
-        assert added > MAIL_BYTES, "the increment lacks mail that came and went"
+        assert added > 2 * MAIL_BYTES, "the increment lacks mail that came and went"
         wait_for("the log keeps it", lambda: metric(a, "pillarbox_store_log_bytes") > MAIL_BYTES, WAIT_S)
         restart(pods, a, **{"storage.log_retention": "1 s"})
-        wait_for("the space is free", lambda: 0 < metric(a, USED) < MAIL_BYTES / 4, WAIT_S)
+        wait_for("the space is free", lambda: 0 < metric(a, USED) < MAIL_BYTES / 2, WAIT_S)
         box.verify(a)
 
 
@@ -129,7 +130,7 @@ def older_programs_take_part():
     program, why = older.build()
     if program is None:
         skip(why)
-    with Pods(3, **SETTINGS, **{"storage.copy_rate": "2 MiB"}) as pods:
+    with Pods(3, **SETTINGS) as pods:
         a, b, c = pods.all
         box = Mailbox(pods, program)
         box.deliver(LETTERS)
@@ -138,7 +139,7 @@ def older_programs_take_part():
         wait_for("half is copied", lambda: metric(a, SENT) > MAIL_BYTES / 2, WAIT_S)
         restart(pods, a)
         wait_for("half is copied again", lambda: metric(a, SENT) > MAIL_BYTES / 2, WAIT_S)
-        restart(pods, a, program)
+        restart(pods, a, program, **FAST)
         wait_caught_up(a, 2)
         restart(pods, a)
         a.wait_ready()

@@ -435,6 +435,7 @@ std::string sound(Node *node, Bytes *in)
     m.granted = (flags & 4) != 0;
     m.again = (flags & 8) != 0;
     m.last = (flags & 16) != 0;
+    m.resumes = (type & 8) != 0;
     if (m.type == REPL_MESSAGE_APPEND) {
         m.commit = number(in, st.commit);
     } else if (m.type == REPL_MESSAGE_APPEND_RESULT) {
@@ -449,6 +450,7 @@ std::string sound(Node *node, Bytes *in)
         m.sequence = in->byte();
         m.attempt = in->byte();
         m.upto = m.sequence + in->byte();
+        m.rows = in->some(m.resumes ? in->byte() : 0); /* its ranges */
     } else if (m.type == REPL_MESSAGE_COPY_ROWS) {
         node->copied = true;
         m.from = node->pull.to;

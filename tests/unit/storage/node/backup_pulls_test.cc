@@ -110,7 +110,7 @@ TEST_F(Copies, AnotherBackupIsToldToWait)
 
 TEST_F(Copies, ANodeThatIsAloneKeepsAsMuchLogAsItIsTold)
 {
-    for (uint64_t bytes : {UINT64_C(0), UINT64_C(64) << 20}) {
+    for (uint64_t bytes : {UINT64_C(0), UINT64_C(4) << 20, UINT64_C(64) << 20}) {
         sole_log_bytes = bytes;
         up();
         Batch b;
@@ -126,7 +126,7 @@ TEST_F(Copies, ANodeThatIsAloneKeepsAsMuchLogAsItIsTold)
         Pb__ReadBackupLog q = PB__READ_BACKUP_LOG__INIT;
         q.index = b.index + 1;
         q.term_before = b.term;
-        enum err want = bytes == 0 ? ERR_NOTFOUND : OK;
+        enum err want = bytes == UINT64_C(4) << 20 ? ERR_NOTFOUND : OK; /* 0: all, since the backup */
         EXPECT_TRUE(eventually([&] { return call(1, 0, METHOD_BACKUP_LOG, &q.base).e() == want; })) << bytes;
         down();
         std::filesystem::remove_all(dir);
@@ -149,7 +149,7 @@ TEST_F(Copies, ANodeStopsWhileABackupWaitsForTheRate)
         } while (b.status == OK && !b.last);
         last.set_value(b.status);
     });
-    EXPECT_TRUE(eventually([&] { return arrived >= 5; }));
+    EXPECT_TRUE(eventually([&] { return arrived >= 14; }));
     std::this_thread::sleep_for(std::chrono::milliseconds(100)); /* the next one waits */
     auto before = std::chrono::steady_clock::now();
     node_stop(node);
