@@ -3,13 +3,17 @@
  * are committed already wait here, and the library's messages become heartbeats at the entry that was really sent. The
  * entries follow when the follower has confirmed that one and its node's window has room: one burst a group at a time,
  * groups in turn. Any AppendEntries made of the leader's log is safe, and the library takes whatever is acknowledged.
- */
+
+ *
+ * A server that does not vote is new, and no commit waits for it. The entries that it lacked at first share the rate of
+ * the copies. Later ones do not, so that it catches up however fast the group writes. */
 #include "proto/base/mem.h"
 #include "proto/base/minmax.h"
 #include "replication/volume_run.h"
 
 #define WINDOW_BYTES ((size_t)2 << 20) /* on their way to one node: half of what its link takes */
 #define BURST_BYTES ((size_t)1 << 20)
+#define PACED_BURSTS_PER_S 4
 #define TURN_BYTES ((size_t)2 << 20)
 
 /* A node that has followers behind. */
@@ -19,16 +23,18 @@ struct window {
     size_t n_lags;
     size_t bytes;
     struct list waiting;
+    struct list paced; /* these wait for the rate too */
 };
 
 /* One of them. */
 struct lag {
     struct list list;    /* in group.lags */
-    struct list waiting; /* in its window's, or alone */
+    struct list waiting; /* in one of its window's, or alone */
     struct window *window;
     struct group *group;
     struct repl_message owed; /* the APPEND that the library believes sent */
     size_t bytes;             /* of the burst before it, while that is on its way */
+    uint64_t paced_upto;      /* entries up to here count against the rate */
     uint64_t wanted_ms;       /* when the library last sent something */
 };
 
@@ -46,9 +52,27 @@ static struct window *window_of(struct volume *v, struct node_id node)
     if (w != NULL) {
         w->node = node;
         list_init(&w->waiting);
+        list_init(&w->paced);
         list_push_back(&v->windows, &w->list);
     }
     return w;
+}
+
+static bool is_voter(const struct group *g, struct node_id node)
+{
+    struct raft_server_info servers[RAFT_SERVERS_MAX];
+    size_t n = raft_driver_servers(g->raft, servers);
+    for (size_t i = 0; i < n; i++) {
+        if (servers[i].node.v == node.v) {
+            return servers[i].role == RAFT_ROLE_VOTER;
+        }
+    }
+    return false;
+}
+
+static bool is_paced(const struct lag *l)
+{
+    return l->owed.index < l->paced_upto && !is_voter(l->group, l->window->node);
 }
 
 static struct lag *lag_new(struct volume *v, struct group *g, struct node_id node)
@@ -60,6 +84,7 @@ static struct lag *lag_new(struct volume *v, struct group *g, struct node_id nod
     }
     l->window->n_lags++;
     l->group = g;
+    l->paced_upto = g->meta.log_last;
     list_init(&l->waiting);
     list_push_back(&g->lags, &l->list);
     return l;
@@ -153,7 +178,7 @@ void volume_catch_up_answered(struct group *g, struct node_id from)
     if (l->owed.n_entries == 0) {
         lag_free(l);
     } else if (list_empty(&l->waiting)) {
-        list_push_back(&l->window->waiting, &l->waiting);
+        list_push_back(is_paced(l) ? &l->window->paced : &l->window->waiting, &l->waiting);
     }
 }
 
@@ -166,8 +191,17 @@ static size_t send_burst(struct volume *v, struct lag *l, uint64_t now_ms)
     const struct volume_step s = {.v = v, .g = g, .now_ms = now_ms};
     list_remove(&l->waiting);
     if (g->state == GROUP_RUNNING && raft_driver_leads(g->raft) && raft_driver_term(g->raft) == l->owed.term) {
+        struct copy_rate *rate = &v->copies.rate;
+        bool paced = rate->bytes_per_s != 0 && is_paced(l);
+        size_t bytes_max = u64_min(BURST_BYTES, WINDOW_BYTES - l->window->bytes);
+        if (paced) {
+            bytes_max = u64_min(bytes_max, rate->bytes_per_s / PACED_BURSTS_PER_S + 1);
+        }
         l->owed.commit = raft_driver_commit_index(g->raft);
-        l->bytes = volume_send_entries(&s, &l->owed, u64_min(BURST_BYTES, WINDOW_BYTES - l->window->bytes));
+        l->bytes = volume_send_entries(&s, &l->owed, bytes_max);
+        if (paced) {
+            copy_rate_take(rate, l->bytes);
+        }
     }
     size_t bytes = l->bytes;
     l->window->bytes += bytes;
@@ -177,29 +211,41 @@ static size_t send_burst(struct volume *v, struct lag *l, uint64_t now_ms)
     return bytes;
 }
 
-static struct window *next_window(const struct volume *v)
+static struct lag *next_lag(const struct volume *v, bool also_paced)
 {
     LIST_FOREACH (it, &v->windows) {
         struct window *w = LIST_ENTRY(it, struct window, list);
-        if (w->bytes < WINDOW_BYTES && !list_empty(&w->waiting)) {
-            return w;
+        struct list *queue = also_paced && list_empty(&w->waiting) ? &w->paced : &w->waiting;
+        if (w->bytes < WINDOW_BYTES && !list_empty(queue)) {
+            return LIST_ENTRY(queue->next, struct lag, waiting);
         }
     }
     return NULL;
 }
 
-bool volume_catch_up_is_due(const struct volume *v)
+uint64_t volume_catch_up_wait_ms(const struct volume *v, uint64_t now_ms)
 {
-    return next_window(v) != NULL;
+    if (next_lag(v, false) != NULL) {
+        return 0;
+    }
+    if (next_lag(v, true) != NULL) {
+        return copy_rate_wait_ms(&v->copies.rate, now_ms);
+    }
+    return UINT64_MAX;
 }
 
 void volume_catch_up_serve(struct volume *v, uint64_t now_ms)
 {
     size_t bytes = 0;
-    for (struct window *w = next_window(v); w != NULL && bytes < TURN_BYTES; w = next_window(v)) {
-        list_remove(&w->list);
-        list_push_back(&v->windows, &w->list);
-        bytes += send_burst(v, LIST_ENTRY(w->waiting.next, struct lag, waiting), now_ms);
+    while (bytes < TURN_BYTES) {
+        struct lag *l = next_lag(v, copy_rate_wait_ms(&v->copies.rate, now_ms) == 0);
+        if (l == NULL) {
+            break;
+        }
+        (void)copy_rate_open(&v->copies.rate, now_ms); /* fills the bucket up to now */
+        list_remove(&l->window->list);
+        list_push_back(&v->windows, &l->window->list);
+        bytes += send_burst(v, l, now_ms);
     }
     volume_count(&v->stats.catch_up_bytes, bytes);
 }

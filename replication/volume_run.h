@@ -126,7 +126,8 @@ void volume_catch_up_send(const struct volume_step *s, const struct repl_message
 void volume_catch_up_answered(struct group *g, struct node_id from);
 /* Sends what has waited, and has room now. */
 void volume_catch_up_serve(struct volume *v, uint64_t now_ms);
-bool volume_catch_up_is_due(const struct volume *v);
+/* Until it has something to send; UINT64_MAX: not before a follower answers. */
+uint64_t volume_catch_up_wait_ms(const struct volume *v, uint64_t now_ms);
 /* Forgets the group's followers that raft has sent nothing since before_ms. */
 void volume_catch_up_forget(struct group *g, uint64_t before_ms);
 

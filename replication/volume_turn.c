@@ -160,15 +160,25 @@ static uint64_t wait_ms(const struct volume *v, const struct turn *turn)
     } else if (!list_empty(&v->upkeep) || v->garbage) {
         wait = u64_min(wait, u64_max(pause, v->stats.logs_cut ? UPKEEP_HURRIED_MS : UPKEEP_IDLE_MS));
     }
-    if (volume_catch_up_is_due(v)) {
-        return 0;
-    }
+    wait = u64_min(wait, volume_catch_up_wait_ms(v, turn->now_ms));
     wait = u64_min(wait, volume_room_wait_ms(v, turn));
     wait = u64_min(wait, copy_out_wait_ms(&v->copies, turn->now_ms));
     if (v->grid_ms != UINT64_MAX) {
         wait = u64_min(wait, u64_minus(v->grid_ms, turn->now_ms));
     }
     return u64_min(wait, u64_minus(v->purge_at_ms, turn->wall_ms));
+}
+
+/* Copies and new replicas that catch up share a rate. Whichever is served first takes what it allows. */
+static void serve_replicas(struct volume *v, uint64_t now_ms)
+{
+    if (!list_empty(&v->windows) && rng_below(v->cfg.rng, 2) == 0) {
+        volume_catch_up_serve(v, now_ms);
+        copy_out_serve(&v->copies, now_ms);
+    } else {
+        copy_out_serve(&v->copies, now_ms);
+        volume_catch_up_serve(v, now_ms);
+    }
 }
 
 static void flush_sent(struct volume *v)
@@ -193,9 +203,8 @@ uint64_t volume_turn(struct volume *v, struct proposal *list, struct repl_receiv
     take_inbox(v, list);
     submit_all(v, turn.now_ms);
     look_at_timers(v, turn.now_ms);
-    volume_catch_up_serve(v, turn.now_ms);
     copy_out_backups_tick(&v->copies, turn.now_ms);
-    copy_out_serve(&v->copies, turn.now_ms);
+    serve_replicas(v, turn.now_ms);
     volume_end_reader(v);
     if (!list_empty(&v->starting)) {
         volume_start_groups(v, turn.now_ms);

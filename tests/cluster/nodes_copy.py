@@ -70,7 +70,7 @@ def wait_caught_up(leader, count):
     def all_have_it():
         groups = leader.groups()
         return len(groups) == 2 and all(len(g["servers"]) == count and g["settled"] for g in groups)
-    wait_for("the replicas have caught up", all_have_it, WAIT_S, leader.groups)
+    wait_for("the replicas have caught up", all_have_it, WAIT_S, lambda: leader.ctl("shard", "status"))
 
 
 def a_copy_goes_on():

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "node.h"
+#include "proto/base/bytes.h"
 #include "replication/raft/message.h"
 
 namespace cluster
@@ -381,9 +382,11 @@ bool World::agrees(uint32_t s, std::string *why)
                    std::to_string(other.term) + ", follows " + std::to_string(other.leader.v);
             return false;
         }
-        /* Some have counted their rows, others have kept up with each write. */
+        /* Some have counted their rows, others have kept up with each write. A log may still end with a deposed
+         * leader's entries, whose bodies count. */
         uint64_t bytes = volume_replica_bytes(n->volume, shard_id{s});
-        if (options.compare && bytes != volume_replica_bytes(leader->volume, shard_id{s})) {
+        if (options.compare && other.log_last == st.log_last &&
+            bytes != volume_replica_bytes(leader->volume, shard_id{s})) {
             *why = "shard " + std::to_string(s) + " has " + std::to_string(bytes) + " bytes on node " +
                    std::to_string(n->id) + ", " + std::to_string(volume_replica_bytes(leader->volume, shard_id{s})) +
                    " on its leader";
@@ -446,7 +449,7 @@ std::string World::standing()
     return all;
 }
 
-/* The chunks of the bodies that are not dead. When dead ones go is each node's own matter. */
+/* The chunks of the applied bodies that are not dead. When dead ones go is each node's own matter. */
 std::map<std::string, std::string> World::bodies_of(Node *n, uint32_t s)
 {
     uint8_t prefix[5];
@@ -466,7 +469,8 @@ std::map<std::string, std::string> World::bodies_of(Node *n, uint32_t s)
     }
     std::map<std::string, std::string> live;
     for (auto &[key, row] : rows('B')) {
-        if (dead.count(key.substr(0, 8)) == 0) {
+        const uint64_t index = get_be64(reinterpret_cast<const uint8_t *>(key.data()));
+        if (dead.count(key.substr(0, 8)) == 0 && index <= volume_applied(n->volume, shard_id{s})) {
             live["body " + key] = std::move(row);
         }
     }

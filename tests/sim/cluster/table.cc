@@ -52,12 +52,12 @@ void World::pin_something()
     if (chance(30)) {
         *pin = {};
     } else if (chance(40)) {
-        pin->leader = table_.any(below(64))->id.v;
+        pin->leader = table_.any(below(UINT32_MAX))->id.v;
     } else {
         std::set<uint64_t> nodes;
         const size_t want = std::min<size_t>(1 + 2 * below(3), table_.rows.size());
         while (nodes.size() < (want % 2 == 1 ? want : want - 1)) {
-            nodes.insert(table_.any(below(64))->id.v);
+            nodes.insert(table_.any(below(UINT32_MAX))->id.v);
         }
         pin->n = 0;
         for (uint64_t id : nodes) {
@@ -68,14 +68,14 @@ void World::pin_something()
 
 void World::change_table()
 {
-    placement_node *row = table_.any(below(64));
+    placement_node *row = table_.any(below(UINT32_MAX));
     const uint64_t what = below(table_.planned ? 16 : 13);
     if (what < 4) {
         row->draining = !row->draining && table_.holders() > 1;
     } else if (what < 5) {
         row->away = !row->away;
     } else if (what < 6) {
-        table_.replicas = 1 + 2 * below(3);
+        table_.replicas = options.spread ? options.voters : 1 + 2 * below(3);
     } else if (what < 7 && table_.rows.size() > 3 && (row->draining || table_.holders() > 1)) {
         table_.rows.erase(table_.rows.begin() + (row - table_.rows.data()));
     } else if (what == 15) {

@@ -247,6 +247,24 @@ TEST_F(Room, AFollowerIsSentNothingWhileItIsDownAndAWindowAtATimeAfterwards)
     EXPECT_LT(all, 101 * BODY) << "something was sent twice";
 }
 
+TEST_F(Room, ANewReplicaGetsTheLogAtTheRateOfCopiesAndOvertakesFasterWrites)
+{
+    copy_bytes_per_s = MB / 4;
+    open(1);
+    write(20);
+    open(3);
+    const struct raft_server_info servers[] = {{{1}, RAFT_ROLE_VOTER}, {{3}, RAFT_ROLE_STANDBY}};
+    const uint64_t began = clock.ms;
+    ASSERT_EQ(volume_change(nodes[1]->volume, SHARD, servers, 2), OK);
+    while (status(3).applied + 2 < status(1).applied) {
+        ASSERT_LT(clock.ms - began, 6000u);
+        write(1, "live", BODY / 2);
+        run(50);
+    }
+    EXPECT_GT(clock.ms - began, 3000u);
+    EXPECT_EQ(copied(), 0u);
+}
+
 /* --- copies that go on --- */
 
 TEST_F(Room, ACopyGoesOnAfterItsSourceHasRestarted)
