@@ -3,7 +3,7 @@
 #include "proto/base/minmax.h"
 #include "storage/node/writer/placement.h"
 
-#define SIZE_STEP_BYTES (256 * 1024)
+#define SIZE_STEP_BYTES (1024 * 1024)
 
 enum news { NEWS_NONE, NEWS_LITTLE, NEWS_MUCH, NEWS_GROUP };
 
