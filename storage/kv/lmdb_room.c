@@ -101,7 +101,7 @@ static uint64_t disk_free_bytes(const struct lmdb_kv *kv)
 static bool blocks_take(struct lmdb_kv *kv, uint64_t used, uint64_t bytes)
 {
     uint64_t have = __atomic_load_n(&kv->room_end, __ATOMIC_RELAXED);
-    uint64_t from = have > used ? have : used;
+    uint64_t from = u64_max(have, used);
     if (used + bytes <= have) {
         return true;
     }
@@ -129,12 +129,12 @@ void lmdb_room_stat(struct lmdb_kv *kv, struct kv_stat *out)
 {
     uint64_t map;
     uint64_t used = used_bytes(kv, &map);
-    uint64_t rest = map > used ? map - used : 0;
+    uint64_t rest = u64_minus(map, used);
     bool grows = blocks_take(kv, used, u64_min(rest, kv->checkpointer.bytes_max / AHEAD_SHARE));
     uint64_t have = __atomic_load_n(&kv->room_end, __ATOMIC_RELAXED);
-    out->file_bytes = have > used ? have : used;
-    const uint64_t disk = kv->follows_disk ? disk_bytes(kv->lock_fd) : 0;
-    if (disk != 0) { /* a file system that compresses can hold a file larger than itself */
+    out->file_bytes = u64_max(have, used);
+    const uint64_t disk = disk_bytes(kv->lock_fd);
+    if (kv->follows_disk && disk != 0) { /* a file system that compresses can hold a file larger than itself */
         map = u64_min(map, u64_max(disk, out->file_bytes + disk_free_bytes(kv)));
     }
     out->map_bytes = grows ? map : out->file_bytes;

@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "proto/base/clock.h"
+#include "proto/base/minmax.h"
 
 #define PAGE_BYTES ((uintptr_t)4096) /* what is counted; the system's pages may be larger */
 #define WINDOW_PAGES 128
@@ -34,7 +35,7 @@ static _Thread_local struct {
     uint64_t pages;      /* noted in this transaction */
     uint64_t read_bytes; /* at the last look */
     uint64_t read_ms;    /* when a scan last read from the disk; 0: the thread does not scan */
-    int credit;
+    uint32_t credit;
     struct window windows[WINDOWS];
 } self;
 
@@ -77,7 +78,7 @@ static void window_fetch(struct window *w)
 static void window_paid(const struct window *w)
 {
     const struct window *before = &self.windows[(w->number - 1) % WINDOWS];
-    self.credit += self.credit < CREDIT_MAX ? 2 : 0;
+    self.credit = u32_min(self.credit + 2, CREDIT_MAX);
     if (before->number == w->number - 1 && before->pays_at != 0) { /* the scan goes through the file in order */
         struct window *next = window_of(w->number + 1);
         if (!next->fetched) {

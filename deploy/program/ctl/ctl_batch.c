@@ -156,7 +156,6 @@ static enum err account_read(struct ctl *c, const struct ctl_batch_item *item, c
 
 static enum err accounts_read(struct ctl *c, const struct ctl_batch_item *items, size_t n, const void *user)
 {
-    static const Pb__ReadAccountsResult none = PB__READ_ACCOUNTS_RESULT__INIT;
     const struct ctl_batch_reader *reader = user;
     uint64_t ids[CTL_BATCH_MAX];
     ProtobufCMessage *reply = NULL;
@@ -169,9 +168,9 @@ static enum err accounts_read(struct ctl *c, const struct ctl_batch_item *items,
     if (e != OK && e != ERR_UNSUPPORTED) {
         return e;
     }
-    const Pb__ReadAccountsResult *got = e == OK ? (const Pb__ReadAccountsResult *)(const void *)reply : &none;
+    const Pb__ReadAccountsResult *got = (const Pb__ReadAccountsResult *)(const void *)reply;
     for (size_t i = 0; i < n; i++) {
-        if (i < got->n_accounts && got->accounts[i]->name[0] != '\0') {
+        if (e == OK && i < got->n_accounts && got->accounts[i]->name[0] != '\0') {
             TRY(reader->visit(c, items[i].index, got->accounts[i], reader->user));
         } else {
             TRY(account_read(c, &items[i], reader));

@@ -285,7 +285,10 @@ enum err node_table_get(struct node_table *t, struct node_id id, struct node_tab
         *out = t->now->rows[at];
     }
     pthread_mutex_unlock(&t->lock);
-    return found ? OK : ERR_NOTFOUND;
+    if (!found) {
+        return ERR_NOTFOUND;
+    }
+    return OK;
 }
 
 bool node_table_next(struct node_table *t, struct node_table_row *io_row)

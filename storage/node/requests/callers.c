@@ -156,7 +156,10 @@ static enum err upgrade_check(const struct store *s, struct slice request, struc
     TRY(secret_get(s, a, &secret));
     TRY(pb_unpack(&pb__credentials__descriptor, secret.credentials, arena, &message));
     const Pb__Credentials *stored = (const Pb__Credentials *)(const void *)message;
-    return stored->crypt.len > 0 && stored->argon2id.len == 0 ? OK : ERR_PERM;
+    if (stored->crypt.len == 0 || stored->argon2id.len > 0) {
+        return ERR_PERM;
+    }
+    return OK;
 }
 
 enum err callers_check(struct callers *c, const struct rpc_request *r, struct kv_txn *t)

@@ -3,6 +3,7 @@
 #include "proto/base/arena.h"
 #include "proto/base/mem.h"
 #include "proto/base/metrics.h"
+#include "proto/base/minmax.h"
 #include "proto/base/pool.h"
 #include "proto/base/verified.h"
 #include "storage/method/directory_replica.h"
@@ -106,7 +107,10 @@ static enum err read_answer(struct reader_thread *rd, struct rpc_request *r, str
         return ERR_NOT_LEADER; /* a copy may have replaced the replica since the snapshot: another prefix */
     }
     TRY(method_run(rd, r, &rc));
-    return rd->meta.len + rd->attach.len > META_BYTES_MAX ? ERR_LIMIT : OK;
+    if (rd->meta.len + rd->attach.len > META_BYTES_MAX) {
+        return ERR_LIMIT;
+    }
+    return OK;
 }
 
 static void reader_answer(struct reader_thread *rd, struct rpc_request *r, struct kv_txn *t, uint64_t term)
@@ -306,7 +310,7 @@ enum err readers_open(const struct cluster *c, struct writer *w, struct indexer 
     p->proposer = proposer;
     p->facts = (struct facts){.node = c->node, .cluster = c, .writer = w, .indexer = indexer};
     p->info = facts_info(&p->facts);
-    p->searching_max = threads > 1 ? threads - 1 : 1;
+    p->searching_max = u32_max(threads, 2) - 1;
     searches_init(&p->searches);
     enum err e = readers_start(p, threads);
     if (e != OK) {
