@@ -88,6 +88,7 @@ struct group_limits {
     uint64_t sole_entries_max;
     uint64_t sole_bytes_max;
     bool sole_until_backup;
+    bool restoring; /* volume_restoring */
     unsigned election_ms;
     unsigned heartbeat_ms;
     unsigned lease_drift_percent;

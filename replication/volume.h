@@ -133,8 +133,8 @@ MUST_CHECK enum err volume_replica_empty(struct volume *v, struct shard_id shard
  * has dropped. The standbys catch up by a copy, and the caller gives them their votes back.
  * OK: the log is above `index`. ERR_LOCKED: call again. ERR_NOT_LEADER, ERR_INVAL, ERR_FULL, ERR_NOMEM. */
 MUST_CHECK enum err volume_skip(struct volume *v, struct shard_id shard, uint64_t index);
-/* While it is on, all groups keep as little of their logs as one that is alone. */
-void volume_keep_logs_short(struct volume *v, bool on);
+/* While it is on, all groups keep as little of their logs as one that is alone, and copies from them do not resume. */
+void volume_restoring(struct volume *v, bool on);
 struct volume_status {
     uint64_t term;
     struct node_id leader; /* 0 = nobody known */

@@ -74,7 +74,8 @@ static struct copy_out *server_copy_new(struct copy_turns *t, struct group *g, c
     struct copy_out *c = n < COPIES_MAX ? copy_new(t, g, m->from, m->copy) : NULL;
     if (c != NULL) {
         c->attempt = m->attempt;
-        c->at.compares = m->resumes;
+        c->resumable = !g->limits.restoring;
+        c->at.compares = m->resumes && c->resumable;
     }
     return c;
 }
@@ -130,7 +131,7 @@ static enum err send_rows(struct copy_out *c, struct repl_message *m)
     m->to = c->to;
     m->copy = c->id;
     m->attempt = c->attempt;
-    m->resumes = true;
+    m->resumes = c->resumable;
     return h->send(h->ctx, m);
 }
 

@@ -39,6 +39,7 @@ struct copy_out {
     struct list backup;       /* in copy_turns.backups; else alone */
     struct volume_pull *pull; /* a backup's that waits for its batch; NULL = none */
     uint64_t id;
+    bool resumable; /* not during a restore, which may begin afresh with other bodies under the same keys */
     uint16_t attempt;
     uint64_t done;
     uint64_t next; /* sequence of the next batch */

@@ -34,8 +34,7 @@ static enum err write_row(struct kv_txn *t, uint32_t replica, struct slice rest,
     return e == ERR_NOTFOUND ? OK : e;
 }
 
-/* The next row. ERR_CORRUPT: it is cut short, or no row of a copy. */
-static enum err read_row(struct reader *r, struct slice *out_key, struct slice *out_value, bool *out_gone)
+enum err copy_row_get(struct reader *r, struct slice *out_key, struct slice *out_value, bool *out_gone)
 {
     uint16_t key_n = reader_le16(r);
     uint8_t flags = reader_u8(r);
@@ -54,7 +53,7 @@ enum err copy_rows_write(struct kv_txn *t, uint32_t replica, struct slice rows, 
         struct slice key;
         struct slice value;
         bool gone;
-        TRY(read_row(&r, &key, &value, &gone));
+        TRY(copy_row_get(&r, &key, &value, &gone));
         if (t != NULL) {
             TRY(write_row(t, replica, key, value, gone));
         }
