@@ -6,6 +6,7 @@
 #include "storage/apply/dedupe.h"
 #include "storage/apply/event_log.h"
 #include "storage/apply/op_internal.h"
+#include "storage/apply/restoring.h"
 #include "storage/apply/staging.h"
 #include "storage/apply/warning.h"
 
@@ -190,6 +191,14 @@ static enum err fsm_run(struct storage_fsm *f, struct op_context *ox, struct sli
     return op->finish(ox, req, &f->value);
 }
 
+static enum err fsm_restoring_gate(const struct storage_fsm *f, const struct op_context *ox)
+{
+    if (!f->cfg.replays) {
+        return restoring_gate(&ox->store, ox->head.method);
+    }
+    return ox->head.method == METHOD_RESTORE ? ERR_UNAVAILABLE : OK;
+}
+
 /* decoded: what entry_decode said of the entry whose head is in ox. */
 static enum err fsm_answer(struct storage_fsm *f, struct op_context *ox, enum err decoded, struct slice op_bytes)
 {
@@ -202,6 +211,11 @@ static enum err fsm_answer(struct storage_fsm *f, struct op_context *ox, enum er
     if (ox->head.shard.v != f->cfg.shard.v) {
         return put_status(&f->value, ERR_INVAL);
     }
+    enum err e = fsm_restoring_gate(f, ox);
+    if (e == ERR_UNAVAILABLE) {
+        return put_status(&f->value, e);
+    }
+    TRY(e);
     return fsm_run(f, ox, op_bytes);
 }
 

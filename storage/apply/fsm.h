@@ -33,6 +33,8 @@ struct storage_fsm_config {
     /* May be NULL. Told of each account that an entry has worked on, before the entry is committed. */
     void (*touched)(void *ctx, struct shard_id shard, struct account_id account);
     void *touched_ctx;
+    /* Its entries are those of a backup: they pass though the shard is closed (restoring.h), and OpRestore does not. */
+    bool replays;
 };
 
 MUST_CHECK enum err storage_fsm_new(const struct storage_fsm_config *cfg, struct storage_fsm **out);

@@ -6,6 +6,7 @@
 #include "storage/apply/dedupe.h"
 #include "storage/apply/fsm.h"
 #include "storage/apply/op_internal.h"
+#include "storage/apply/restoring.h"
 
 #define ISSUE_MS_OFF_MAX 300000u
 
@@ -38,6 +39,7 @@ static enum err precheck_run(struct op_context *ox, const struct storage_op *op,
 {
     ProtobufCMessage *req;
     void *plan;
+    TRY(restoring_gate(&ox->store, op->method));
     TRY(pb_unpack(method_info(op->method)->request, op_bytes, ox->arena, &req));
     TRY(answer_retry(ox, op, req, out_done, result));
     if (*out_done) {

@@ -2,6 +2,7 @@
 
 #include "proto/base/hash.h"
 #include "proto/base/scope.h"
+#include "storage/apply/restoring.h"
 #include "storage/check/check_internal.h"
 
 /* --- counted names --- */
@@ -240,10 +241,16 @@ enum err storage_check(struct kv_txn *t, const uint8_t prefix[5], const struct c
                        struct check_totals *out)
 {
     SCOPED(run_fini) struct check_run r = {.store = {.t = t}, .cfg = cfg};
+    struct restoring_row restoring;
     memcpy(r.store.prefix, prefix, STORE_PREFIX_BYTES);
     counts_init(&r.bodies);
     counts_init(&r.staged);
     counts_init(&r.uploads);
+    TRY(restoring_get(&r.store, &restoring));
+    if (restoring.phase == RESTORING_WIPING || restoring.phase == RESTORING_LOADING) {
+        *out = (struct check_totals){.half_restored = true};
+        return OK;
+    }
     TRY(check_tables(&r));
     TRY(check_shard_rows(&r));
     TRY(check_names(&r));

@@ -16,6 +16,7 @@ struct check_finding {
 
 struct check_totals {
     uint64_t accounts, mailboxes, messages, emails, bodies, body_bytes, findings;
+    bool half_restored; /* a backup is being loaded into the shard: nothing was checked */
 };
 
 struct check_config {

@@ -1,5 +1,6 @@
 #include "storage/method/method.h"
 
+#include "storage/apply/restoring.h"
 #include "storage/method/read.h"
 
 static const struct storage_method *method_find(unsigned method)
@@ -37,6 +38,10 @@ enum err storage_method_run(struct read_context *rc, unsigned method, struct sli
     const struct storage_method *m = method_find(method);
     if (m == NULL || m->volume) {
         return ERR_UNSUPPORTED;
+    }
+    if (!m->local) {
+        const struct store s = method_store(rc);
+        TRY(restoring_gate(&s, method));
     }
     if (m->check != NULL) {
         TRY(m->check(req_meta));

@@ -159,7 +159,8 @@ void write(Shard *s, Input *in, method m, uint8_t how, const std::string &op, co
     }
     std::string first = s->apply(h, op, body);
     if ((how & AGAIN) != 0 && !s->stopped) {
-        bool by_state = m == METHOD_QUEUE_BEGIN || m == METHOD_QUEUE_REPORT; /* these say that nothing was left to do */
+        /* These say that nothing was left to do, or where the shard stands now. */
+        bool by_state = m == METHOD_QUEUE_BEGIN || m == METHOD_QUEUE_REPORT || m == METHOD_RESTORE;
         must(s->apply(h, op, body) == first || by_state || !s->sound);
     }
     bool taken = first.compare(0, APPLY_RESULT_HEAD_BYTES, std::string(APPLY_RESULT_HEAD_BYTES, '\0')) == 0;

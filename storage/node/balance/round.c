@@ -189,6 +189,7 @@ static enum err nodes_show(const struct model *m, Pb__ReadBalanceResult *out)
             nodes[i].reported = true;
             nodes[i].used_bytes = l->used_bytes;
             nodes[i].capacity_bytes = l->used_bytes + l->free_bytes;
+            nodes[i].reserve_bytes = l->reserve_bytes;
         }
         out->nodes[out->n_nodes++] = &nodes[i];
     }

@@ -32,6 +32,7 @@ struct outcome {
 struct dispatcher {
     const struct node_common *node;
     struct proposer *proposer;
+    struct worker worker;
     pthread_t thread;
     bool started;
 
@@ -76,8 +77,7 @@ void dispatcher_take(struct dispatcher *d, struct rpc_request *r)
 
 void dispatcher_events(struct dispatcher *d, struct shard_id shard, const struct queue_event *events, size_t n)
 {
-    uint64_t term;
-    if (!volume_leads(d->node->volume, shard, &term)) {
+    if (worker_term(&d->worker, shard) == 0) {
         return;
     }
     struct turn_events *copy = mem_alloc(sizeof(*copy) + n * sizeof(*events));
@@ -117,11 +117,7 @@ void dispatcher_turned(struct dispatcher *d)
 
 static uint64_t term_led(const struct dispatcher *d, struct shard_id shard)
 {
-    uint64_t term;
-    if (!volume_leads(d->node->volume, shard, &term)) {
-        return 0;
-    }
-    return term;
+    return worker_term(&d->worker, shard);
 }
 
 static enum err on_snapshot(void *ctx, struct shard_id shard, struct store *out)
@@ -294,6 +290,7 @@ enum err dispatcher_new(const struct worker *w, struct dispatcher **out)
     }
     d->node = w->node;
     d->proposer = w->proposer;
+    d->worker = *w;
     queue_init(&d->calls);
     queue_init(&d->events);
     queue_init(&d->outcomes);

@@ -8,6 +8,7 @@
 #include "proto/schema/op.pb-c.h"
 #include "storage/apply/housekeeping.h"
 #include "storage/node/chores/propose_wait.h"
+#include "storage/node/cluster/node_table.h"
 
 #define STEPS_MAX 100 /* a shard and tick, of 1,000 messages each */
 /* Limits of a tick on a full disk. Space is free only a moment after a deletion, so little is deleted at a time. */
@@ -135,6 +136,9 @@ static enum err drop_some(const struct worker *by, struct housekeeping_kept *kep
 {
     if (kept == NULL) {
         return ERR_NOMEM;
+    }
+    if (node_table_restoring(by->cluster->table)) {
+        return OK;
     }
     TRY(kept_read_all(by->node, kept, n_shards));
     if (pressed(by->node)) {

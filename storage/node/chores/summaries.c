@@ -70,8 +70,8 @@ void summaries_tick(const struct worker *by, struct summaries_pass *passes)
     }
     for (struct shard_id shard = {1}; shard.v < node_n_shards(by->node); shard.v++) {
         struct summaries_pass *p = &passes[shard.v];
-        uint64_t term;
-        if (!volume_leads(by->node->volume, shard, &term)) {
+        const uint64_t term = worker_term(by, shard);
+        if (term == 0) {
             continue;
         }
         if (term != p->term) {

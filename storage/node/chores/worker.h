@@ -15,7 +15,10 @@ struct worker {
     struct proposer *proposer;
 };
 
-/* Key prefix of the state of a shard that this node leads. ERR_UNAVAILABLE: it does not. */
+/* The term in which this node does a shard's chores: it leads the shard, and no restore is under way. 0: it does not.
+ */
+uint64_t worker_term(const struct worker *w, struct shard_id shard);
+/* Key prefix of the state of a shard whose chores this node does. ERR_UNAVAILABLE: it does not. */
 MUST_CHECK enum err worker_led_prefix(const struct worker *w, struct shard_id shard, uint8_t out_prefix[5]);
 
 #ifdef __cplusplus

@@ -34,6 +34,7 @@ struct node_table {
     struct table_content *now;
     uint64_t generation; /* atomic */
     uint8_t level;       /* atomic */
+    bool restoring;      /* atomic */
 };
 
 /* --- the next version --- */
@@ -62,6 +63,7 @@ static enum err rows_advance(struct node_table *t, struct tables *fresh, uint64_
         struct table_content *old = t->now;
         t->now = content;
         __atomic_store_n(&t->level, (uint8_t)u32_max(t->level, content->cluster.level), __ATOMIC_RELAXED);
+        __atomic_store_n(&t->restoring, content->cluster.restoring, __ATOMIC_RELAXED);
         __atomic_add_fetch(&t->generation, news, __ATOMIC_RELEASE);
         pthread_mutex_unlock(&t->lock);
         content = old;
@@ -343,6 +345,11 @@ int64_t node_table_backup_s(struct node_table *t)
     const int64_t backup_s = t->now->backup_s;
     pthread_mutex_unlock(&t->lock);
     return backup_s;
+}
+
+bool node_table_restoring(struct node_table *t)
+{
+    return __atomic_load_n(&t->restoring, __ATOMIC_RELAXED);
 }
 
 uint8_t node_table_level(struct node_table *t)

@@ -52,6 +52,8 @@ struct dir_cluster node_table_cluster(struct node_table *t);
 int64_t node_table_backup_s(struct node_table *t);
 /* The cluster's level alone, without a mutex: what this node may propose. */
 uint8_t node_table_level(struct node_table *t);
+/* Likewise whether a backup is being restored into it. */
+bool node_table_restoring(struct node_table *t);
 /* Copies what is known of all shards, from the directory on. `out` has room for SHARDS_MAX + 1. */
 void node_table_pins(struct node_table *t, struct node_table_pin *out);
 /* The same for their plans. */

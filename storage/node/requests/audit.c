@@ -140,7 +140,8 @@ static void changes_write(struct line common, const Pb__Audit *words, enum err s
 static bool is_minor_step(unsigned method)
 {
     static const enum method minor[] = {METHOD_DIR_ACCOUNT_ADD, METHOD_DIR_ACCOUNT_ADD_MANY, METHOD_MAILBOX_SUBSCRIBE,
-                                        METHOD_STAGE_BEGIN,     METHOD_STAGE_CHUNK,          METHOD_APPEND};
+                                        METHOD_STAGE_BEGIN,     METHOD_STAGE_CHUNK,          METHOD_APPEND,
+                                        METHOD_RESTORE};
     for (size_t i = 0; i < sizeof(minor) / sizeof(minor[0]); i++) {
         if (minor[i] == method) {
             return true;

@@ -124,6 +124,7 @@ static bool has_field(struct slice message, uint64_t field)
 #define DELIVER_FIELD_HANDOFFS 5 /* proto/schema/op.proto */
 #define SEND_FIELD_SETTLES 12
 #define CLUSTER_FIELD_LEVEL 1
+#define RESTORE_FIELD_DATA 5
 #define RESULT_FIELD_HANDED_OFF 2
 #define RESULT_FIELD_PART 5
 
@@ -150,6 +151,9 @@ static void write_done(struct proposal *proposal, enum err status, struct slice 
     result = slice_sub(result, APPLY_RESULT_HEAD_BYTES, result.n);
     if (status == OK && makes_handoffs(get_le16(w->data + 2)) && has_field(result, RESULT_FIELD_HANDED_OFF)) {
         p->on.handoffs_made(p->on.ctx, (struct shard_id){w->p.shard}); /* made by apply: for accounts that moved */
+    }
+    if (status == OK && get_le16(w->data + 2) == METHOD_RESTORE) {
+        p->on.handoffs_made(p->on.ctx, (struct shard_id){w->p.shard}); /* they may be among its rows */
     }
     w->done(w, status, result);
 }
@@ -232,6 +236,9 @@ void propose_request(struct proposer *p, struct rpc_request *r)
     w->request = r;
     if (r->head.method == METHOD_SEND && has_field(r->meta, SEND_FIELD_SETTLES)) {
         w->p.grows = false; /* failed mail leaves a full disk only when its DSN is taken */
+    }
+    if (r->head.method == METHOD_RESTORE && !has_field(r->meta, RESTORE_FIELD_DATA)) {
+        w->p.grows = false; /* a restore that has filled the disk can be thrown away */
     }
     w->done = makes_handoffs(r->head.method) ? reply_after_handoffs : reply;
     writer_submit(p->writer, &w->p);

@@ -11,6 +11,7 @@
 #include "storage/node/cluster/node_rpc.h"
 #include "storage/node/cluster/node_table.h"
 #include "storage/node/writer/placement_source.h"
+#include "storage/node/writer/restores.h"
 
 #define RUN_MS 500
 #define UP_MS 1000      /* a link that came up just now may go again */
@@ -219,6 +220,10 @@ static void run_group(struct groups *g, struct shard_id shard, uint64_t now_ms)
     if (!g->led[shard.v]) {
         g->transfer_ms[shard.v] = u64_max(g->transfer_ms[shard.v], now_ms + NEW_LEADER_MS);
     }
+    if (node_table_restoring(g->cluster->table) && restores_skip(g->node, shard)) {
+        seen_set(g, shard, &st, false);
+        return;
+    }
     placement_decide(&st, g->node->self, shard, t, &step);
     seen_set(g, shard, &st, step.settled);
     g->settled += step.settled && all_answer(g, &st) && (shard.v != 0 || !groups_planning(g));
@@ -243,6 +248,7 @@ uint64_t groups_run(struct groups *g, uint64_t now_ms)
     g->voters = 0;
     g->sharing_host = 0;
     look_at_nodes(g, now_ms);
+    restores_note(g->node, node_table_restoring(g->cluster->table));
     for (uint32_t i = 0; i < node_n_shards(g->node); i++) {
         run_group(g, (struct shard_id){i}, now_ms);
     }

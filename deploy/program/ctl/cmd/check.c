@@ -64,6 +64,9 @@ static void on_replica(void *ctx, struct shard_id shard, const uint8_t prefix[5]
     c->totals.messages += totals.messages;
     c->totals.emails += totals.emails;
     c->totals.findings += totals.findings;
+    if (totals.half_restored) {
+        printf("shard %u: it is being restored, and its state is not checked\n", shard.v);
+    }
     if (e != OK) {
         printf("shard %u: the check could not go on: %s\n", shard.v, err_text(e));
         c->err = e;

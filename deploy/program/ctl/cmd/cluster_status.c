@@ -33,6 +33,11 @@ static void cluster_hex(const Pb__ReadMapResult *map, char out[33])
     u128_hex(&id, out);
 }
 
+static bool is_restoring(const Pb__ReadMapResult *map)
+{
+    return map->cluster != NULL && map->cluster->restoring;
+}
+
 static void head_print(struct ctl *c, const Pb__ReadMapResult *map)
 {
     char hex[33];
@@ -44,12 +49,15 @@ static void head_print(struct ctl *c, const Pb__ReadMapResult *map)
                cluster_status_leads(map, map->node), map->n_leaders, led);
         printf("level    %u (node %" PRIu64 "'s program knows %u)\nreplicas %u\n", ctl_level_of(map), map->node, known,
                ctl_replicas(map));
+        if (is_restoring(map)) {
+            printf("restore  not complete: the cluster serves nobody until `restore` has ended\n");
+        }
         return;
     }
     CTL_FIELDS(c, {CTL_TEXT("cluster", hex)}, {CTL_NUMBER("node", map->node), .title = "node that answers"},
                {CTL_NUMBER("shards", map->n_leaders)}, {CTL_NUMBER("led", led)},
                {CTL_NUMBER("level", ctl_level_of(map))}, {CTL_NUMBER("program_level", known)},
-               {CTL_NUMBER("replicas", ctl_replicas(map))});
+               {CTL_NUMBER("replicas", ctl_replicas(map))}, {CTL_BOOL("restoring", is_restoring(map))});
 }
 
 static void nodes_print(struct ctl *c, const Pb__ReadMapResult *map)
@@ -109,7 +117,7 @@ static int cluster_status_run(struct ctl *c, int argc, char **argv)
         leaders_print(c, map);
     }
     ctl_out_end(c);
-    if (cluster_status_leads(map, 0) == 0 && ctl_nodes_down(map) == 0) {
+    if (cluster_status_leads(map, 0) == 0 && ctl_nodes_down(map) == 0 && !is_restoring(map)) {
         return 0;
     }
     return 1;

@@ -15,6 +15,7 @@
 #include "storage/apply/parts.h"
 #include "tests/unit/storage/apply/metadata_op.hh"
 #include "tests/unit/storage/apply/outcome_requests.h"
+#include "tests/unit/storage/apply/restoring_requests.h"
 #include "tests/unit/storage/apply/script_requests.h"
 #include "tests/unit/storage/apply/shard.h"
 #include "tests/unit/storage/directory/report_requests.h"
@@ -43,10 +44,11 @@ struct Entry {
     size_t queued = 0;                /* so many steps of the queue's story are applied first */
     int kept = 0;                     /* 1: the removed account is kept; 2: and its uploads are gone */
     uint8_t level = 0;
-    bool summaries = false; /* the mailboxes get their summaries first */
-    bool marked = false;    /* Alice has marks, and there is a part */
-    bool full = false;      /* Alice's mailbox is, and she has not been warned */
-    bool growing = false;   /* a further shard is wanted */
+    bool summaries = false;              /* the mailboxes get their summaries first */
+    bool marked = false;                 /* Alice has marks, and there is a part */
+    bool full = false;                   /* Alice's mailbox is, and she has not been warned */
+    bool growing = false;                /* a further shard is wanted */
+    struct restoring_row restoring = {}; /* with a phase: a backup is being restored into the shard */
 };
 
 inline const std::vector<queue_requests::Step> &queue_steps()
@@ -344,6 +346,9 @@ inline void prepare(Shard &s, const Entry &entry)
     }
     if (entry.marked) {
         set_up_marks(s);
+    }
+    if (entry.restoring.phase != RESTORING_NONE) {
+        restoring_requests::row_put(s, entry.restoring);
     }
     s.now_ms += entry.later_ms;
 }
@@ -910,6 +915,14 @@ inline std::vector<Entry> outcome_entries()
     return all;
 }
 
+inline Entry loading_entry(const restoring_requests::Step &step)
+{
+    Entry e = {METHOD_RESTORE, step.op, 0, ""};
+    e.level = LEVEL_RESTORE;
+    e.restoring = step.row;
+    return e;
+}
+
 /* This request is never an entry. The leader checks it and stores the chunk beside the log. */
 inline Entry chunk_request()
 {
@@ -957,6 +970,10 @@ inline void each_entry(const Loop &loop)
     for (const Entry &e : restore_entries()) {
         loop(1, e);
     }
+    for (const auto &step : restoring_requests::shard_steps(kAlice)) {
+        loop(1, loading_entry(step));
+    }
+    loop(0, loading_entry(restoring_requests::step_of(PB__OP_RESTORE__STEP__OPEN, RESTORING_READY, 0)));
     for (const Entry &e : directory_entries()) {
         loop(0, e);
     }

@@ -1,0 +1,81 @@
+#include "storage/apply/restoring.h"
+
+#include "proto/base/plant.h"
+#include "proto/rpc/method.h"
+#include "storage/directory/directory.h"
+#include "storage/mailbox/row.h"
+
+enum err restoring_get(const struct store *s, struct restoring_row *out)
+{
+    struct key k;
+    struct restoring_row row = {.version = ROW_VERSION};
+    key_shard(&k, s, SHARD_RESTORE);
+    TRY(store_optional(store_get_row(s, &k, &row, sizeof(row))));
+    if (row.version != ROW_VERSION || row.phase > RESTORING_OPEN) {
+        return ERR_CORRUPT;
+    }
+    *out = row;
+    return OK;
+}
+
+enum err restoring_put(const struct store *s, const struct restoring_row *row)
+{
+    struct key k;
+    key_shard(&k, s, SHARD_RESTORE);
+    return store_put_row(s, &k, row, sizeof(*row));
+}
+
+void restoring_carry_key(struct key *k, const struct store *s)
+{
+    key_shard(k, s, SHARD_RESTORE);
+    key_u8(k, 'e');
+}
+
+static bool is_about_the_cluster(unsigned method)
+{
+    static const enum method methods[] = {METHOD_RESTORE,     METHOD_NODE_SET,    METHOD_NODE_CLAIM,
+                                          METHOD_CLUSTER_SET, METHOD_SHARD_SET,   METHOD_PLACEMENT_SET,
+                                          METHOD_SHARD,       METHOD_BALANCE,     METHOD_LOAD_REPORT,
+                                          METHOD_SHARD_ADD,   METHOD_SHARD_FOUND, METHOD_GROWTH};
+    for (size_t i = 0; i < sizeof(methods) / sizeof(methods[0]); i++) {
+        if (methods[i] == method) {
+            return true;
+        }
+    }
+    return false;
+}
+
+enum err restoring_gate(const struct store *s, unsigned method)
+{
+    struct restoring_row row;
+    TRY(restoring_get(s, &row));
+    if (planted(PLANT_RESTORE_SERVES) && row.phase >= RESTORING_LOADED) {
+        return OK;
+    }
+    if (restoring_is_closed(&row) && !is_about_the_cluster(method)) {
+        return ERR_UNAVAILABLE;
+    }
+    return OK;
+}
+
+static bool is_cluster_table(uint8_t table)
+{
+    return table == DIRECTORY_NODES || table == DIRECTORY_PINS || table == DIRECTORY_PLANS ||
+           table == DIRECTORY_CLUSTER;
+}
+
+/* The directory's account 0 has the records of requests about nodes and shards, which go on during a restore. */
+bool restoring_keeps(struct shard_id shard, struct slice key)
+{
+    static const uint8_t account_0[9] = {SHARD_ACCOUNTS};
+    if (key.n > 0 && key.p[0] == SHARD_RESTORE) {
+        return true;
+    }
+    if (shard.v != 0 || key.n < 2) {
+        return false;
+    }
+    if (key.p[0] == SHARD_DIRECTORY) {
+        return is_cluster_table(key.p[1]);
+    }
+    return key.n >= sizeof(account_0) && memcmp(key.p, account_0, sizeof(account_0)) == 0;
+}

@@ -1,0 +1,242 @@
+#include "storage/apply/restoring_settle.h"
+
+#include "proto/base/scope.h"
+#include "storage/apply/dedupe.h"
+#include "storage/apply/handoff.h"
+#include "storage/apply/housekeeping.h"
+#include "storage/apply/purge_queue.h"
+#include "storage/mailbox/account_next.h"
+#include "storage/mailbox/email.h"
+#include "storage/mailbox/moving.h"
+#include "storage/mailbox/restorable.h"
+
+/* --- accounts --- */
+
+/* The source of a move purges the account only after the move's row has gone. */
+static enum err account_describe(const struct store *s, struct shard_id shard, struct account_id a,
+                                 const struct account_row *row, struct restoring_account *out)
+{
+    struct move_row move;
+    enum err e = move_get(s, a, &move);
+    TRY(store_optional(e));
+    bool leaves = e == OK;
+    bool sealed = leaves && move.state == MOVE_SEALED && row->state == ACCOUNT_MOVED;
+    *out =
+        (struct restoring_account){.account = a.v,
+                                   .modseq = row->modseq,
+                                   .shard = shard.v,
+                                   .elsewhere = account_is_away(row->state) ? row->inbox : 0,
+                                   .state = (uint16_t)row->state,
+                                   .whole = sealed || !account_is_away(row->state),
+                                   .moving = leaves || row->state == ACCOUNT_ARRIVING || row->state == ACCOUNT_ARRIVED};
+    return OK;
+}
+
+enum err restoring_account_get(const struct store *s, struct shard_id shard, struct account_id a,
+                               struct restoring_account *out)
+{
+    struct account_row row;
+    TRY(account_get(s, a, &row));
+    return account_describe(s, shard, a, &row, out);
+}
+
+static enum err accounts_list(const struct store *s, struct shard_id shard, uint64_t from, struct buf *out)
+{
+    for (size_t i = 0; i < RESTORING_PAGE_ITEMS && from != 0; i++) {
+        struct restoring_account item;
+        struct account_row row;
+        struct account_id a;
+        enum err e = account_next(s, from, &a, &row);
+        if (e != OK) {
+            return store_optional(e);
+        }
+        TRY(account_describe(s, shard, a, &row, &item));
+        TRY(buf_append(out, &item, sizeof(item)));
+        from = a.v + 1;
+    }
+    return OK;
+}
+
+/* The seal has put the destination in the place of INBOX's id. */
+static enum err account_keep(const struct store *s, struct account_id a, struct account_row *row)
+{
+    struct tree_entry inbox;
+    if (row->state == ACCOUNT_MOVED) {
+        TRY(store_required(tree_child(s, a, 0, slice_str("INBOX"), &inbox)));
+        row->inbox = inbox.mailbox;
+    }
+    if (row->state == ACCOUNT_MOVED || row->state == ACCOUNT_FENCED || row->state == ACCOUNT_ARRIVED) {
+        row->state = ACCOUNT_LIVE;
+    }
+    return OK;
+}
+
+static enum err account_give_up(const struct store *s, const struct restoring_account *found, uint32_t home,
+                                uint64_t now_ms, struct account_row *row)
+{
+    const struct account_id a = {found->account};
+    const struct purge_queued q = {.entry_ms = now_ms};
+    if (row->state == ACCOUNT_REMOVED) {
+        return OK;
+    }
+    row->inbox = home;
+    if (row->state == ACCOUNT_RESTORABLE) {
+        TRY(restorable_del(s, a));
+    }
+    if (row->state == ACCOUNT_ARRIVING || row->state == ACCOUNT_ARRIVED) {
+        row->state = ACCOUNT_CANCELLED;
+    } else if (found->whole) {
+        row->state = ACCOUNT_MOVED;
+    } else {
+        return OK; /* it is being purged already, or was */
+    }
+    return purge_queue_put(s, a, 0, &q);
+}
+
+enum err restoring_account_settle(const struct store *s, struct shard_id shard, const struct restoring_home *home,
+                                  uint64_t now_ms)
+{
+    const struct account_id a = {home->account};
+    struct restoring_account found;
+    struct account_row row;
+    struct move_row move;
+    enum err e = account_get(s, a, &row);
+    if (e != OK || a.v == 0 || home->shard == 0 || home->shard > SHARDS_MAX) {
+        return store_optional(e);
+    }
+    TRY(account_describe(s, shard, a, &row, &found));
+    if (home->shard != shard.v) {
+        TRY(account_give_up(s, &found, (uint32_t)home->shard, now_ms, &row));
+    } else if (found.whole) {
+        TRY(account_keep(s, a, &row));
+    } else {
+        return OK;
+    }
+    if (move_get(s, a, &move) != ERR_NOTFOUND) {
+        TRY(move_del(s, a));
+    }
+    TRY(arrival_del(s, a));
+    return account_put(s, a, &row);
+}
+
+static enum err accounts_settle(const struct store *s, struct shard_id shard, struct slice homes, uint64_t now_ms)
+{
+    struct restoring_home home;
+    for (size_t at = 0; at < homes.n; at += sizeof(home)) {
+        memcpy(&home, homes.p + at, sizeof(home));
+        TRY(restoring_account_settle(s, shard, &home, now_ms));
+    }
+    return OK;
+}
+
+/* --- handoffs --- */
+
+static enum err handoffs_list(const struct store *s, struct shard_id shard, struct slice after, struct buf *out)
+{
+    struct restoring_handoff item = {.from = shard.v};
+    SCOPED_BUF(op, SIZE_MAX / 2);
+    if (after.n > 0) {
+        memcpy(&item, after.p, sizeof(item));
+    }
+    for (size_t i = 0; i < RESTORING_PAGE_ITEMS; i++) {
+        struct handoff_due due;
+        buf_reset(&op);
+        enum err e = housekeeping_handoff_next(s->t, s->prefix, item.index, item.slot, &due, &op);
+        if (e != OK) {
+            return store_optional(e);
+        }
+        item = (struct restoring_handoff){
+            .index = due.index, .entry_ms = due.entry_ms, .slot = due.slot, .from = shard.v, .to = due.to.v};
+        TRY(buf_append(out, &item, sizeof(item)));
+    }
+    return OK;
+}
+
+/* Whether the shard has a record of the handoff's request: from the time of the handoff, or among its latest. */
+static enum err is_delivered(const struct store *s, const struct account_row *shard, const struct restoring_handoff *h,
+                             bool *out)
+{
+    const struct u128 id = housekeeping_handoff_id((struct shard_id){h->from}, h->index, h->slot);
+    const uint64_t times[] = {h->entry_ms, (uint64_t)shard->dedupe_to * DEDUPE_BUCKET_MS};
+    SCOPED_BUF(answer, SIZE_MAX / 2);
+    *out = false;
+    for (size_t i = 0; !*out && i < sizeof(times) / sizeof(times[0]); i++) {
+        TRY(dedupe_find(s, (struct account_id){0}, shard, times[i], DEDUPE_MS_DEFAULT, &id, &answer, out));
+    }
+    return OK;
+}
+
+static enum err delivered_list(const struct store *s, struct slice handoffs, struct buf *out)
+{
+    struct restoring_handoff h;
+    struct account_row shard;
+    enum err e = account_get(s, (struct account_id){0}, &shard);
+    if (e != OK) {
+        return store_optional(e);
+    }
+    for (size_t at = 0; at < handoffs.n; at += sizeof(h)) {
+        bool delivered;
+        memcpy(&h, handoffs.p + at, sizeof(h));
+        TRY(is_delivered(s, &shard, &h, &delivered));
+        if (delivered) {
+            TRY(buf_append(out, &h, sizeof(h)));
+        }
+    }
+    return OK;
+}
+
+static enum err handoff_drop(const struct store *s, const struct restoring_handoff *h)
+{
+    struct handoff_head head;
+    struct slice op;
+    struct key k;
+    SCOPED_BUF(value, SIZE_MAX / 2);
+    handoff_key(&k, s, h->index, h->slot);
+    enum err e = store_get_long(s, &k, &value);
+    if (e != OK) {
+        return store_optional(e);
+    }
+    TRY(handoff_decode(buf_slice(&value), &head, &op));
+    TRY(store_del_long(s, &k));
+    return body_ref_drop(s, head.body_index, (uint16_t)head.body_ordinal, head.entry_ms);
+}
+
+static enum err handoffs_drop(const struct store *s, struct slice handoffs)
+{
+    struct restoring_handoff h;
+    for (size_t at = 0; at < handoffs.n; at += sizeof(h)) {
+        memcpy(&h, handoffs.p + at, sizeof(h));
+        TRY(handoff_drop(s, &h));
+    }
+    return OK;
+}
+
+/* --- the steps --- */
+
+bool restoring_settle_is_valid(const Pb__OpRestore *step)
+{
+    size_t item = sizeof(struct restoring_handoff);
+    if (step->step == PB__OP_RESTORE__STEP__SETTLE) {
+        item = sizeof(struct restoring_home);
+    }
+    return step->step >= PB__OP_RESTORE__STEP__ACCOUNTS && step->step <= PB__OP_RESTORE__STEP__HANDOFFS_DONE &&
+           step->data.len % item == 0 && step->data.len / item <= RESTORING_PAGE_ITEMS;
+}
+
+enum err restoring_settle(const struct store *s, struct shard_id shard, const Pb__OpRestore *step, uint64_t now_ms,
+                          struct buf *out)
+{
+    const struct slice data = pb_slice(step->data);
+    switch ((int)step->step) {
+    case PB__OP_RESTORE__STEP__ACCOUNTS:
+        return accounts_list(s, shard, step->index, out);
+    case PB__OP_RESTORE__STEP__SETTLE:
+        return accounts_settle(s, shard, data, now_ms);
+    case PB__OP_RESTORE__STEP__HANDOFFS:
+        return handoffs_list(s, shard, data, out);
+    case PB__OP_RESTORE__STEP__DELIVERED:
+        return delivered_list(s, data, out);
+    default:
+        return handoffs_drop(s, data);
+    }
+}

@@ -1,0 +1,85 @@
+/* The steps of OpRestore, each with the row that a shard has before it. */
+#ifndef TESTS_UNIT_STORAGE_APPLY_RESTORING_REQUESTS_H
+#define TESTS_UNIT_STORAGE_APPLY_RESTORING_REQUESTS_H
+
+#include "replication/copy/copy_row.h"
+#include "replication/log/saved.h"
+#include "storage/apply/restoring.h"
+#include "storage/apply/restoring_settle.h"
+#include "tests/unit/storage/apply/shard.h"
+
+namespace restoring_requests
+{
+
+using namespace shard_test;
+
+struct Step {
+    std::string op;
+    struct restoring_row row;
+};
+
+inline void row_put(Shard &s, struct restoring_row row)
+{
+    struct store st = {};
+    row.version = ROW_VERSION;
+    row.attempt = 1;
+    row.floor = s.index - 1;
+    memcpy(st.prefix, s.prefix, 5);
+    ASSERT_EQ(OK, kv_begin(s.kv, true, &st.t));
+    ASSERT_EQ(OK, restoring_put(&st, &row));
+    ASSERT_EQ(OK, kv_commit(st.t));
+}
+
+inline Step step_of(Pb__OpRestore__Step step, enum restoring_phase phase, uint64_t index, std::string data = "")
+{
+    Pb__OpRestore op = PB__OP_RESTORE__INIT;
+    op.step = step;
+    op.attempt = step == PB__OP_RESTORE__STEP__BEGIN ? 2 : 1;
+    op.index = index;
+    op.data = {data.size(), reinterpret_cast<uint8_t *>(data.data())};
+    op.shards = op.first_shards = 2;
+    Step s = {packed(&op.base), {}};
+    s.row.phase = phase;
+    s.row.index = step == PB__OP_RESTORE__STEP__ENTRIES ? 1 : 0;
+    return s;
+}
+
+/* The steps of a restore into a running shard. The saved entries end within the second. */
+inline std::vector<Step> shard_steps(uint64_t account)
+{
+    const struct restoring_home home = {account, 2};
+    const struct restoring_handoff handoff = {50, 0, 0, 2, 1, 0};
+    const std::string handoffs(reinterpret_cast<const char *>(&handoff), sizeof(handoff));
+    Pb__OpMailboxCreate create = PB__OP_MAILBOX_CREATE__INIT;
+    create.account = account;
+    create.name = const_cast<char *>("Saved");
+    const struct entry_head head = Shard().head_of(METHOD_MAILBOX_CREATE, account, {});
+    std::string data = std::string(ENTRY_HEAD_BYTES, '\0') + packed(&create.base);
+    entry_head_encode(&head, reinterpret_cast<uint8_t *>(data.data()));
+    struct repl_entry saved = {};
+    saved.head.index = 2;
+    saved.head.term = 1;
+    saved.head.type = REPL_ENTRY_COMMAND;
+    saved.head.data = packed_mail::view(data);
+    packed_mail::Buffer rows, entries;
+    EXPECT_EQ(OK, copy_row_put(&rows.b, slice_str("Szz"), slice_str("value"), 0));
+    EXPECT_EQ(OK, saved_entry_put(&entries.b, &saved));
+    return {
+        step_of(PB__OP_RESTORE__STEP__BEGIN, RESTORING_LOADED, 5),
+        step_of(PB__OP_RESTORE__STEP__WIPE, RESTORING_WIPING, UINT64_MAX),
+        step_of(PB__OP_RESTORE__STEP__ROWS, RESTORING_LOADING, 0, rows.str()),
+        step_of(PB__OP_RESTORE__STEP__BASE_END, RESTORING_LOADING, 5),
+        step_of(PB__OP_RESTORE__STEP__ENTRIES, RESTORING_LOADING, 0, entries.str() + "\3"),
+        step_of(PB__OP_RESTORE__STEP__ACCOUNTS, RESTORING_LOADED, 1),
+        step_of(PB__OP_RESTORE__STEP__SETTLE, RESTORING_LOADED, 0,
+                std::string(reinterpret_cast<const char *>(&home), sizeof(home))),
+        step_of(PB__OP_RESTORE__STEP__HANDOFFS, RESTORING_LOADED, 0),
+        step_of(PB__OP_RESTORE__STEP__DELIVERED, RESTORING_LOADED, 0, handoffs),
+        step_of(PB__OP_RESTORE__STEP__HANDOFFS_DONE, RESTORING_LOADED, 0, handoffs),
+        step_of(PB__OP_RESTORE__STEP__AHEAD, RESTORING_LOADED, 0),
+    };
+}
+
+} // namespace restoring_requests
+
+#endif /* TESTS_UNIT_STORAGE_APPLY_RESTORING_REQUESTS_H */
