@@ -333,7 +333,8 @@ static enum err call_until(struct backend *b, struct attempt *a, bool pinned, ui
             }
             e = ERR_UNAVAILABLE; /* what the caller hears if there is no time for the other shard */
         }
-        if (!retryable(e) && !insists) {
+        bool closed = e == ERR_UNAVAILABLE && nodes_restoring(b->nodes);
+        if ((!retryable(e) || closed) && !insists) {
             return e;
         }
         rpc_reply_fini(&a->call.reply);

@@ -64,6 +64,8 @@ bool nodes_level_due(const struct nodes *m);
 uint32_t nodes_shards(const struct nodes *m);
 /* Account shards with which the cluster began, for keys that must stay in their shard. 0: no node has answered yet. */
 uint32_t nodes_first_shards(const struct nodes *m);
+/* Whether a backup is being restored into the cluster. That takes longer than any call can wait. */
+bool nodes_restoring(const struct nodes *m);
 /* The cluster's time in milliseconds since the epoch, as a node told it within the last seconds: storage refuses
  * requests that were issued at another. This machine's own clock until one has answered. */
 uint64_t nodes_wall_ms(const struct nodes *m);

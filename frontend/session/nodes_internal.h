@@ -91,6 +91,7 @@ struct nodes {
     struct shard_route *routes;            /* of all shards that there can be */
     uint32_t n_shards;                     /* atomic; 0 before the first answer */
     uint32_t first_shards;                 /* atomic; written before n_shards; 0: none was added */
+    bool restoring;                        /* atomic; the cluster, by the last map */
     uint8_t level;                         /* atomic; of the cluster */
     uint8_t level_known;                   /* atomic; the lowest that a node's program knows; 0: none has said */
     uint64_t first_ms;                     /* of the first answer; written before n_shards */

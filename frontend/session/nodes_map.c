@@ -311,6 +311,9 @@ static void map_absorb(struct nodes *m, struct node *n, const Pb__ReadMapResult 
     if (map->cluster != NULL && map->cluster->first_shards != 0) {
         __atomic_store_n(&m->first_shards, map->cluster->first_shards, __ATOMIC_RELAXED);
     }
+    if (map->cluster != NULL) {
+        __atomic_store_n(&m->restoring, map->cluster->restoring, __ATOMIC_RELAXED);
+    }
     if (n->older) {
         whole_absorb(m, map);
     } else {

@@ -30,6 +30,11 @@ uint32_t nodes_first_shards(const struct nodes *m)
     return first == 0 ? all : u32_min(first, all);
 }
 
+bool nodes_restoring(const struct nodes *m)
+{
+    return __atomic_load_n(&m->restoring, __ATOMIC_RELAXED);
+}
+
 uint64_t nodes_term(const struct nodes *m, struct shard_id shard)
 {
     return __atomic_load_n(&route_of(m, shard)->term, __ATOMIC_ACQUIRE);
