@@ -1,8 +1,9 @@
-/* The entries of a log file's block. */
+/* The entries of a log file's block, and what they say. */
 #ifndef STORAGE_BACKUP_BACKUP_ENTRIES_H
 #define STORAGE_BACKUP_BACKUP_ENTRIES_H
 
 #include "replication/log/saved.h"
+#include "storage/apply/entry.h"
 
 #ifdef __cplusplus
 extern "C" {
@@ -11,6 +12,22 @@ extern "C" {
 /* Calls take with each entry, and returns its first error. ERR_PROTOCOL: the block is not whole entries. */
 MUST_CHECK enum err backup_entries_each(struct slice block, enum err (*take)(void *ctx, const struct repl_entry *e),
                                         void *ctx);
+
+/* False: it is no command that apply could decode. */
+bool backup_entry_command(const struct repl_entry *entry, struct entry_head *out, struct slice *out_op);
+
+/* The two steps of an account's move that a backup must have in their order (deploy/docs/adr/0008). */
+struct backup_move_step {
+    enum backup_move_kind {
+        BACKUP_MOVE_NONE,
+        BACKUP_MOVE_ARRIVES, /* the destination makes its copy live */
+        BACKUP_MOVE_LEAVES,  /* the source ends the move, and may purge the account from then on */
+    } kind;
+    uint64_t account;
+    uint64_t move; /* half of its id */
+};
+/* ERR_NOMEM. */
+MUST_CHECK enum err backup_entry_move_step(const struct repl_entry *entry, struct backup_move_step *out);
 
 #ifdef __cplusplus
 }

@@ -34,6 +34,10 @@ MUST_CHECK enum err backup_source_open(const char *dir, const struct backup_set 
 /* As backup_reader_next; at the end also compares with the manifest. */
 MUST_CHECK enum err backup_source_next(struct backup_source *s, struct slice *out, struct buf *why);
 void backup_source_close(struct backup_source *s);
+/* The bytes of the file's rows or entries, as its end record says. Nothing else of the file is read. ERR_IO,
+ * ERR_CORRUPT. */
+MUST_CHECK enum err backup_source_raw_bytes(const char *dir, const struct backup_entry *entry, uint64_t *out,
+                                            struct buf *why);
 
 #ifdef __cplusplus
 }

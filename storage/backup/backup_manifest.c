@@ -146,7 +146,7 @@ static enum err parse_head(struct parsing *p, struct backup_set *s)
     if (!next_line(p, &line) || !slice_eq_str(word(&line), "cluster") || u128_from_hex(line, &s->cluster) != OK) {
         return damaged(p, "the cluster's id is expected");
     }
-    if (!next_line(p, &line) || !slice_eq_str(word(&line), "shards") || !number(&line, UINT16_MAX, &shards) ||
+    if (!next_line(p, &line) || !slice_eq_str(word(&line), "shards") || !number(&line, SHARDS_MAX, &shards) ||
         shards == 0 || line.n != 0) {
         return damaged(p, "the number of shards is expected");
     }

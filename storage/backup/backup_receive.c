@@ -68,6 +68,8 @@ static enum err take_file(struct receiving *x, struct backup_reader *r)
     struct slice block;
     if (x->set->n == 0) {
         x->set->cluster = h->cluster;
+    }
+    if (h->shards > x->set->shards) {
         x->set->shards = h->shards;
     }
     TRY(file_begin(x, h, &f));

@@ -1,122 +1,70 @@
 #include "storage/backup/backup_restore.h"
 
+#include "proto/base/clock.h"
 #include "proto/base/explain.h"
-#include "proto/base/mem.h"
+#include "proto/base/rng.h"
 #include "proto/base/scope.h"
-#include "storage/backup/backup_entries.h"
+#include "storage/backup/backup_input.h"
 #include "storage/backup/backup_shard.h"
 #include "storage/directory/cluster.h"
 #include "storage/mailbox/ahead.h"
+#include "storage/mailbox/pb.h"
 
 #define ARENA_BYTES (1024 * 1024)
 #define AHEAD_ACCOUNTS 50 /* accounts of one commit */
 
-static enum err damaged(const struct backup_shard *x, enum err e, const char *what)
-{
-    return EXPLAIN(x->why, e, "%s: in the block at byte %llu: %s: %s", x->source.path,
-                   (unsigned long long)backup_reader_block_at(x->source.reader), what, err_text(e));
-}
+/* --- the files --- */
 
-/* --- the base --- */
-
-static enum err take_base_end(struct backup_shard *x)
+static enum err take_rows(void *ctx, struct slice rows)
 {
-    const struct backup_end *end = backup_reader_end(x->source.reader);
-    enum err e = restore_base(x->r, end->index, end->term);
-    if (e != OK) {
-        return damaged(x, e, "its end cannot be");
-    }
+    struct backup_shard *x = ctx;
+    uint64_t n = 0;
+    TRY(restore_rows(x->r, rows, &n));
+    x->out->rows += n;
+    x->out->bytes += rows.n;
     return OK;
 }
 
-static enum err take_base(struct backup_shard *x)
+static enum err take_base_end(void *ctx, uint64_t index, uint64_t term)
 {
-    for (;;) {
-        struct slice block;
-        uint64_t n = 0;
-        enum err e = backup_source_next(&x->source, &block, x->why);
-        if (e == ERR_NOTFOUND) {
-            return take_base_end(x);
-        }
-        TRY(e);
-        e = restore_rows(x->r, block, &n);
-        if (e != OK) {
-            return damaged(x, e, "rows that cannot be restored");
-        }
-        x->out->rows += n;
-        x->out->bytes += block.n;
-    }
-}
-
-static enum err restore_file(struct backup_shard *x, const struct backup_entry *file,
-                             enum err (*take)(struct backup_shard *x))
-{
-    TRY(backup_source_open(x->cfg->dir, x->cfg->set, file, &x->source, x->why));
-    enum err e = take(x);
-    backup_source_close(&x->source);
-    return e;
-}
-
-/* --- the log --- */
-
-/* ERR_EXPIRED: this entry and all that follow are from after until_ms. Only entries of commands have a time and a
- * level; other entries belong to the next command. */
-static enum err check_head(const struct backup_shard *x, const struct repl_entry *entry)
-{
-    struct entry_head head;
-    struct slice op;
-    if (entry->head.type != REPL_ENTRY_COMMAND || entry_decode(entry->head.data, &head, &op) != OK) {
-        return OK; /* apply refuses what it cannot decode */
-    }
-    if (x->cfg->until_ms != BACKUP_NOW && head.entry_ms > x->cfg->until_ms) {
-        return ERR_EXPIRED;
-    }
-    if (head.level > LEVEL_NOW) {
-        return damaged(x, ERR_UNSUPPORTED, "an entry of a later version of Pillarbox");
-    }
-    return OK;
+    struct backup_shard *x = ctx;
+    return restore_base(x->r, index, term);
 }
 
 static enum err take_entry(void *ctx, const struct repl_entry *entry)
 {
     struct backup_shard *x = ctx;
-    TRY(check_head(x, entry));
-    enum err e = restore_entry(x->r, entry);
-    if (e != OK) {
-        return damaged(x, e, "an entry that cannot be applied");
-    }
     x->out->entries++;
     x->out->bytes += entry->head.data.n + entry->body.n;
-    return OK;
+    return restore_entry(x->r, entry);
 }
 
-static enum err take_log(struct backup_shard *x)
+/* --- changes that no file has --- */
+
+enum err backup_shard_store(struct backup_shard *x, struct store *out)
 {
-    for (;;) {
-        struct slice block;
-        enum err e = backup_source_next(&x->source, &block, x->why);
-        if (e == ERR_NOTFOUND) {
-            return OK;
-        }
-        TRY(e);
-        e = backup_entries_each(block, take_entry, x);
-        if (e == ERR_PROTOCOL) {
-            return damaged(x, ERR_CORRUPT, "not whole entries");
-        }
-        TRY(e);
-    }
+    restore_prefix(x->r, out->prefix);
+    return restore_txn(x->r, &out->t);
 }
 
-static enum err take_logs(struct backup_shard *x, const struct backup_plan *plan)
+enum err backup_shard_apply(struct backup_shard *x, enum method method, uint8_t level, const ProtobufCMessage *op)
 {
-    for (size_t i = 0; i < plan->n_logs; i++) {
-        enum err e = restore_file(x, plan->logs[i], take_log);
-        if (e == ERR_EXPIRED) {
-            return OK;
-        }
-        TRY(e);
-    }
-    return OK;
+    const uint64_t now_ms = clock_wall_ms(clock_system());
+    const struct entry_head head = {.level = level,
+                                    .method = (uint16_t)method,
+                                    .shard = x->shard,
+                                    .entry_ms = now_ms,
+                                    .issue_ms = now_ms,
+                                    .request_id = rng_u128(rng_system())};
+    struct repl_entry entry = {
+        .head = {.index = restore_index(x->r) + 1, .term = restore_term(x->r), .type = REPL_ENTRY_COMMAND}};
+    uint8_t bytes[ENTRY_HEAD_BYTES];
+    entry_head_encode(&head, bytes);
+    SCOPED_BUF(data, REPL_ENTRY_BYTES_MAX);
+    TRY(buf_append(&data, bytes, sizeof(bytes)));
+    TRY(pb_pack(op, &data));
+    entry.head.data = buf_slice(&data);
+    return restore_entry(x->r, &entry);
 }
 
 /* --- the shard --- */
@@ -145,14 +93,19 @@ static enum err empty_table(const struct store *s, enum directory_table table)
     return store_del_range(s, &k, &budget, &done);
 }
 
-/* The new cluster has the shards that are restored, and none is being added or split. */
+/* The new cluster has the shards that are restored, also those added after the time wanted, and none is being added or
+ * split. */
 static enum err settle_growth(struct backup_shard *x, const struct store *s)
 {
     const uint32_t shards = x->cfg->set != NULL ? x->cfg->set->shards : x->cfg->shards;
     struct dir_cluster cluster;
     SCOPED_ARENA(arena, ARENA_BYTES);
     TRY(dir_cluster_get(s, &arena, &cluster));
-    if (cluster.shards == 0) {
+    if (cluster.first_shards == 0) {
+        cluster.first_shards = x->cfg->set != NULL ? backup_set_first_shards(x->cfg->set) : shards;
+    }
+    x->out->first_shards = cluster.first_shards;
+    if (!x->cfg->new_cluster || (cluster.shards == 0 && cluster.first_shards == shards)) {
         return OK;
     }
     if (cluster.shards > shards) {
@@ -168,27 +121,24 @@ static enum err settle_growth(struct backup_shard *x, const struct store *s)
 static enum err settle_directory(struct backup_shard *x)
 {
     struct store s;
-    restore_prefix(x->r, s.prefix);
-    TRY(restore_txn(x->r, &s.t));
+    TRY(backup_shard_store(x, &s));
     TRY(check_level(x, &s));
+    TRY(settle_growth(x, &s));
     if (!x->cfg->new_cluster) {
         return OK;
     }
-    TRY(settle_growth(x, &s));
     TRY(empty_table(&s, DIRECTORY_NODES));
     TRY(empty_table(&s, DIRECTORY_PLANS));
     return empty_table(&s, DIRECTORY_PINS);
 }
 
-/* Moves accounts ahead of what clients may have seen (storage/mailbox/ahead.h). */
-static enum err move_ahead(struct backup_shard *x)
+enum err backup_shard_ahead(struct backup_shard *x)
 {
     struct account_id last = {0};
     struct store s;
-    bool more = true;
-    restore_prefix(x->r, s.prefix);
+    bool more = x->cfg->new_cluster;
     while (more) {
-        TRY(restore_txn(x->r, &s.t));
+        TRY(backup_shard_store(x, &s));
         enum err e = ahead_accounts(&s, AHEAD_ACCOUNTS, &last);
         if (e != OK && e != ERR_NOTFOUND) {
             return e;
@@ -205,22 +155,13 @@ static enum err settle_state(struct backup_shard *x)
     if (x->shard.v == 0) {
         TRY(settle_directory(x));
     }
-    TRY(restore_commit(x->r));
-    if (!x->cfg->new_cluster) {
-        return OK;
-    }
-    return move_ahead(x);
-}
-
-static enum err take_files(struct backup_shard *x, const struct backup_plan *plan)
-{
-    TRY(restore_file(x, plan->base, take_base));
-    return take_logs(x, plan);
+    return restore_commit(x->r);
 }
 
 static enum err machine_new(struct backup_shard *x, struct repl_fsm *out)
 {
-    const struct storage_fsm_config cfg = {.shard = x->shard, .dedupe_ms = x->cfg->dedupe_ms};
+    const struct storage_fsm_config cfg = {
+        .shard = x->shard, .dedupe_ms = x->cfg->dedupe_ms, .replays = x->cfg->set != NULL};
     TRY(storage_fsm_new(&cfg, &x->fsm));
     storage_fsm_bind(x->fsm, out);
     return OK;
@@ -254,21 +195,16 @@ static enum err fill_from_store(struct backup_shard *x)
     return settle_state(x);
 }
 
-static void plan_fini(struct backup_plan *p)
-{
-    mem_free(p->logs);
-}
-
 static enum err fill_from_backup(struct backup_shard *x)
 {
     const struct restore_config cfg = {.kv = x->cfg->kv, .shard = x->shard, .node = x->cfg->node};
-    SCOPED(plan_fini) struct backup_plan plan = {.logs = NULL};
-    struct repl_fsm fsm;
-    TRY(backup_set_plan(x->cfg->set, x->shard, x->cfg->until_ms, &plan, x->why));
+    const struct backup_input in = {x->cfg->set, x->cfg->dir, x->cfg->until_ms, x->cfg->cuts};
+    const struct backup_visitor v = {.ctx = x, .rows = take_rows, .base_end = take_base_end, .entry = take_entry};
+    struct repl_fsm fsm = {.ctx = NULL};
     TRY(machine_new(x, &fsm));
     TRY(restore_begin(&cfg, &fsm, &x->r));
     set_prefix(x);
-    TRY(take_files(x, &plan));
+    TRY(backup_input_read(&in, x->shard, &v, x->why));
     return settle_state(x);
 }
 
@@ -284,7 +220,7 @@ enum err backup_shard_fill(struct backup_shard *x)
 enum err backup_shard_end(struct backup_shard *x)
 {
     uint64_t known = x->cfg->set != NULL ? backup_set_index_max(x->cfg->set, x->shard) : restore_index(x->r);
-    return restore_end(x->r, known + BACKUP_INDEX_GAP);
+    return restore_end(x->r, known + RESTORING_INDEX_GAP);
 }
 
 void backup_shard_fini(struct backup_shard *x)
@@ -298,5 +234,6 @@ enum err backup_restore_shard(const struct backup_restore_config *cfg, struct sh
 {
     SCOPED(backup_shard_fini) struct backup_shard x = {.cfg = cfg, .shard = shard, .out = out, .why = why};
     TRY(backup_shard_fill(&x));
+    TRY(backup_shard_ahead(&x));
     return backup_shard_end(&x);
 }

@@ -5,15 +5,13 @@
 #define STORAGE_BACKUP_BACKUP_RESTORE_H
 
 #include "proto/base/kv.h"
+#include "storage/apply/restoring.h"
 #include "storage/backup/backup_set.h"
+#include "storage/directory/directory.h"
 
 #ifdef __cplusplus
 extern "C" {
 #endif
-
-/* A restored group's log begins this far above every index in the backup. The saved group went on after the backup, and
- * other shards, saved later, may know its handoffs of that time by their index. */
-#define BACKUP_INDEX_GAP ((uint64_t)1 << 20)
 
 struct backup_restore_config {
     const struct backup_set *set; /* NULL: restore from the replicas in the store and their logs */
@@ -25,17 +23,23 @@ struct backup_restore_config {
     /* The nodes in the backup belong to another cluster: the node table is emptied, and no shard is pinned. Accounts
      * are moved ahead of what clients may have seen (storage/mailbox/ahead.h). */
     bool new_cluster;
-    uint32_t shards; /* account shards; only used without a backup */
+    uint32_t shards;      /* account shards; only used without a backup */
+    const uint64_t *cuts; /* as in backup_input.h; backup_restore_cluster finds them itself */
 };
 
 struct backup_restored {
     uint8_t prefix[5]; /* of the shard's state */
     uint64_t index;    /* the last entry in the state */
     uint64_t rows, entries, bytes;
-    uint8_t level;    /* of the cluster (proto/rpc/level.h); of shard 0 */
-    uint64_t settled; /* of a cluster: handoffs that were delivered before the other shard was saved */
-    uint64_t queued;  /* of a cluster: messages in its queue */
+    uint8_t level;         /* of the cluster (proto/rpc/level.h); of shard 0 */
+    uint32_t first_shards; /* that the cluster began with; of shard 0 */
+    uint64_t settled;      /* of a cluster: handoffs that were delivered before the other shard was saved */
+    uint64_t queued;       /* of a cluster: messages in its queue */
     bool queue_stopped;
+    /* Of a cluster: names whose account has left one shard's files and is in no other's, and one of them. Only a
+     * backup of an older program has such. */
+    uint64_t lost;
+    char lost_name[DIR_ADDRESS_BYTES_MAX + 1];
 };
 
 /* The store may have other shards, but not this one. ERR_INVAL, ERR_NOTFOUND (the backup does not reach to that time,
@@ -44,8 +48,8 @@ MUST_CHECK enum err backup_restore_shard(const struct backup_restore_config *cfg
                                          struct backup_restored *out, struct buf *why);
 
 /* Restores all shards, 0 to set->shards, into an empty store (without a backup: in the store that has them),
- * settles the handoffs between them and stops their queues (backup_cluster.c). out_totals has sums only. Errors as
- * above. */
+ * settles moves and handoffs between them and stops their queues (backup_cluster.c). out_totals has sums only. Errors
+ * as above. */
 MUST_CHECK enum err backup_restore_cluster(const struct backup_restore_config *cfg, struct backup_restored *out_totals,
                                            struct buf *why);
 

@@ -5,6 +5,7 @@
 #include "proto/base/explain.h"
 #include "proto/base/hash.h"
 #include "proto/base/mem.h"
+#include "proto/base/minmax.h"
 #include "proto/base/piece.h"
 
 void backup_set_init(struct backup_set *s)
@@ -15,34 +16,67 @@ void backup_set_init(struct backup_set *s)
 void backup_set_fini(struct backup_set *s)
 {
     mem_free(s->files);
+    mem_free(s->tips);
+    mem_free(s->before);
     backup_set_init(s);
+}
+
+static enum err set_grow(struct backup_set *s)
+{
+    size_t capacity = s->capacity == 0 ? 64 : 2 * s->capacity;
+    if (s->tips == NULL) {
+        s->tips = mem_calloc(SHARDS_MAX + 1, sizeof(*s->tips));
+    }
+    struct backup_entry *files = mem_realloc(s->files, capacity * sizeof(*files));
+    if (files != NULL) {
+        s->files = files;
+    }
+    uint32_t *before = mem_realloc(s->before, capacity * sizeof(*before));
+    if (before != NULL) {
+        s->before = before;
+    }
+    if (s->tips == NULL || files == NULL || before == NULL) {
+        return ERR_NOMEM;
+    }
+    s->capacity = capacity;
+    return OK;
 }
 
 enum err backup_set_add(struct backup_set *s, const struct backup_entry *f)
 {
-    if (s->n == s->capacity) {
-        size_t capacity = s->capacity == 0 ? 64 : 2 * s->capacity;
-        struct backup_entry *bigger = mem_realloc(s->files, capacity * sizeof(*bigger));
-        if (bigger == NULL) {
-            return ERR_NOMEM;
-        }
-        s->files = bigger;
-        s->capacity = capacity;
+    if (f->shard.v > SHARDS_MAX) {
+        return ERR_INVAL;
     }
+    if (s->n == s->capacity) {
+        TRY(set_grow(s));
+    }
+    s->before[s->n] = s->tips[f->shard.v];
     s->files[s->n++] = *f;
+    s->tips[f->shard.v] = (uint32_t)s->n;
     return OK;
 }
 
 /* --- files of a shard --- */
 
+static const struct backup_entry *file_at(const struct backup_set *s, uint32_t place)
+{
+    if (place == 0) {
+        return NULL;
+    }
+    return &s->files[place - 1];
+}
+
 const struct backup_entry *backup_set_tip(const struct backup_set *s, struct shard_id shard)
 {
-    for (size_t i = s->n; i > 0; i--) {
-        if (s->files[i - 1].shard.v == shard.v) {
-            return &s->files[i - 1];
-        }
+    if (s->n == 0 || shard.v > SHARDS_MAX) {
+        return NULL;
     }
-    return NULL;
+    return file_at(s, s->tips[shard.v]);
+}
+
+static const struct backup_entry *file_before(const struct backup_set *s, const struct backup_entry *f)
+{
+    return file_at(s, s->before[f - s->files]);
 }
 
 void backup_set_name(const struct backup_set *s, enum backup_kind kind, struct shard_id shard,
@@ -60,13 +94,23 @@ bool backup_set_name_is_later(const struct backup_set *s, const char *name)
            (slice_eq_str(rest, "base") || slice_eq_str(rest, "log")) && number > s->n;
 }
 
+uint32_t backup_set_first_shards(const struct backup_set *s)
+{
+    uint32_t shards = s->shards;
+    for (size_t i = 0; i < s->n; i++) {
+        const struct backup_entry *f = &s->files[i];
+        if (f->wall_ms == 0 && f->index == 1 && f->shard.v > 1 && f->shard.v <= shards) {
+            shards = f->shard.v - 1;
+        }
+    }
+    return shards;
+}
+
 uint64_t backup_set_index_max(const struct backup_set *s, struct shard_id shard)
 {
     uint64_t max = 0;
-    for (size_t i = 0; i < s->n; i++) {
-        if (s->files[i].shard.v == shard.v && s->files[i].index > max) {
-            max = s->files[i].index;
-        }
+    for (const struct backup_entry *f = backup_set_tip(s, shard); f != NULL; f = file_before(s, f)) {
+        max = u64_max(max, f->index);
     }
     return max;
 }
@@ -78,54 +122,58 @@ static enum err explain_time(struct buf *why, struct shard_id shard, const char 
     return EXPLAIN(why, ERR_INVAL, "shard %u: %s %s", shard.v, what, text);
 }
 
-/* The latest base that is not after until_ms; *out_first: the earliest of all. */
-static const struct backup_entry *find_base(const struct backup_set *s, struct shard_id shard, uint64_t until_ms,
-                                            const struct backup_entry **out_first)
+void backup_plan_fini(struct backup_plan *p)
 {
-    const struct backup_entry *base = NULL;
-    *out_first = NULL;
-    for (size_t i = 0; i < s->n; i++) {
-        const struct backup_entry *f = &s->files[i];
-        if (f->shard.v != shard.v || f->kind != BACKUP_BASE) {
+    mem_free(p->logs);
+    p->logs = NULL;
+}
+
+/* Finds the latest base that is not after until_ms, else the earliest, and counts its logs. *out_last: the last of
+ * them. */
+static void find_base(const struct backup_set *s, const struct backup_entry *tip, uint64_t until_ms,
+                      struct backup_plan *p, const struct backup_entry **out_last)
+{
+    size_t logs = 0;
+    for (const struct backup_entry *f = tip; f != NULL; f = file_before(s, f)) {
+        if (f->kind != BACKUP_BASE) {
+            logs++;
             continue;
         }
-        if (*out_first == NULL) {
-            *out_first = f;
-        }
+        *p = (struct backup_plan){.base = f, .n_all = logs};
+        *out_last = tip;
         if (f->wall_ms <= until_ms) {
-            base = f;
+            return;
         }
+        logs = 0;
+        tip = file_before(s, f);
     }
-    return base;
 }
 
 enum err backup_set_plan(const struct backup_set *s, struct shard_id shard, uint64_t until_ms, struct backup_plan *out,
                          struct buf *why)
 {
-    const struct backup_entry *first;
-    const struct backup_entry *base = find_base(s, shard, until_ms, &first);
-    if (first == NULL) {
+    struct backup_plan p = {.base = NULL};
+    const struct backup_entry *f = NULL;
+    find_base(s, backup_set_tip(s, shard), until_ms, &p, &f);
+    if (p.base == NULL) {
         return EXPLAIN(why, ERR_NOTFOUND, "shard %u: the backup has nothing of it", shard.v);
     }
-    if (base == NULL) {
-        return explain_time(why, shard, "the earliest time that the backup reaches back to is", first->wall_ms);
+    if (p.base->wall_ms > until_ms) {
+        return explain_time(why, shard, "the earliest time that the backup reaches back to is", p.base->wall_ms);
     }
-    const struct backup_entry *tip = base;
-    struct backup_plan p = {.base = base, .logs = mem_calloc(s->n, sizeof(const struct backup_entry *))};
+    p.logs = mem_calloc(p.n_all + 1, sizeof(const struct backup_entry *));
     if (p.logs == NULL) {
         return ERR_NOMEM;
     }
-    for (const struct backup_entry *f = base + 1; f < s->files + s->n; f++) {
-        if (f->shard.v == shard.v && f->kind == BACKUP_BASE) {
-            break;
-        }
-        if (f->shard.v == shard.v && (tip == base || tip->wall_ms < until_ms)) {
-            p.logs[p.n_logs++] = f;
-            tip = f;
-        }
+    for (size_t i = p.n_all; i > 0; i--, f = file_before(s, f)) {
+        p.logs[i - 1] = f;
+    }
+    const struct backup_entry *tip = p.base;
+    while (p.n_logs < p.n_all && (tip == p.base || tip->wall_ms < until_ms)) {
+        tip = p.logs[p.n_logs++];
     }
     if (until_ms != BACKUP_NOW && tip->wall_ms < until_ms) {
-        mem_free(p.logs);
+        backup_plan_fini(&p);
         return explain_time(why, shard, "the backup reaches up to", tip->wall_ms);
     }
     *out = p;

@@ -11,7 +11,8 @@
  *
  * A file line: name, kind, shard, first entry (0: a base), last index, its term, until when (wall clock ms of the
  * source), bytes, crc32c. The last line: how many file lines, crc32c of all before it. Lines of a shard are in the
- * order in which they were taken: each log continues the shard's line before it.
+ * order in which they were taken: each log continues the shard's line before it. A shard that was added later begins
+ * with an empty base and an empty log, which reach from time 0 to when the cluster was last seen without it.
  *
  * Only one process may use a directory at a time (backup_dir_lock). */
 #ifndef STORAGE_BACKUP_BACKUP_SET_H
@@ -25,6 +26,7 @@ extern "C" {
 
 #define BACKUP_MANIFEST_VERSION 1
 #define BACKUP_MANIFEST_BYTES_MAX ((size_t)256 << 20)
+#define BACKUP_FILES_MAX 2000000 /* that a run adds to; their lines fit into a manifest */
 #define BACKUP_NAME_BYTES_MAX 47
 #define BACKUP_PATH_BYTES_MAX 4096
 #define BACKUP_NOW UINT64_MAX /* as late as the backup reaches */
@@ -43,14 +45,18 @@ struct backup_entry {
 
 struct backup_set {
     struct u128 cluster;
-    uint32_t shards; /* account shards; 0 is the directory */
+    uint32_t shards; /* account shards at the last run; 0 is the directory */
     struct backup_entry *files;
     size_t n;
     size_t capacity;
+    /* Places in `files`, counted from 1; 0: none. */
+    uint32_t *tips;   /* by shard: its last file */
+    uint32_t *before; /* by file: the one before it of the same shard */
 };
 
 void backup_set_init(struct backup_set *s);
 void backup_set_fini(struct backup_set *s);
+/* ERR_NOMEM; ERR_INVAL: no cluster has such a shard. */
 MUST_CHECK enum err backup_set_add(struct backup_set *s, const struct backup_entry *f);
 
 /* Text and back. ERR_CORRUPT, ERR_UNSUPPORTED (another version), ERR_NOMEM; `name` stands before the reason. */
@@ -64,6 +70,8 @@ void backup_set_name(const struct backup_set *s, enum backup_kind kind, struct s
                      char out[BACKUP_NAME_BYTES_MAX + 1]);
 /* Whether backup_set_name would give this name to a file that is added later. */
 bool backup_set_name_is_later(const struct backup_set *s, const char *name);
+/* The account shards that the cluster had when the first file was taken. */
+uint32_t backup_set_first_shards(const struct backup_set *s);
 /* Above every index of the shard that the backup knows of. */
 uint64_t backup_set_index_max(const struct backup_set *s, struct shard_id shard);
 
@@ -71,8 +79,10 @@ uint64_t backup_set_index_max(const struct backup_set *s, struct shard_id shard)
 struct backup_plan {
     const struct backup_entry *base;
     size_t n_logs;
-    const struct backup_entry **logs; /* the caller frees it (mem_free) */
+    size_t n_all; /* with those that continue them beyond the time */
+    const struct backup_entry **logs;
 };
+void backup_plan_fini(struct backup_plan *p);
 /* ERR_NOTFOUND: the backup has nothing of the shard. ERR_INVAL: until_ms is before or after the time that the backup
  * covers; why says which time that is. */
 MUST_CHECK enum err backup_set_plan(const struct backup_set *s, struct shard_id shard, uint64_t until_ms,

@@ -2,7 +2,10 @@
 #include <stdio.h>
 #include <unistd.h>
 
+#include "proto/base/bytes.h"
 #include "proto/base/explain.h"
+#include "proto/base/hash.h"
+#include "storage/backup/backup_format.h"
 #include "storage/backup/backup_io.h"
 
 static enum err explain(struct buf *why, enum err e, const char *path, const char *what)
@@ -12,7 +15,7 @@ static enum err explain(struct buf *why, enum err e, const char *path, const cha
 
 static bool head_agrees(const struct backup_head *h, const struct backup_set *set, const struct backup_entry *f)
 {
-    return h->kind == f->kind && u128_eq(&h->cluster, &set->cluster) && h->shards == set->shards &&
+    return h->kind == f->kind && u128_eq(&h->cluster, &set->cluster) && h->shards <= set->shards &&
            h->shard.v == f->shard.v && h->first == f->first;
 }
 
@@ -64,4 +67,18 @@ void backup_source_close(struct backup_source *s)
 {
     backup_reader_free(s->reader);
     (void)close(s->fd); /* only read from */
+}
+
+enum err backup_source_raw_bytes(const char *dir, const struct backup_entry *entry, uint64_t *out, struct buf *why)
+{
+    uint8_t end[BACKUP_END_BYTES];
+    int fd;
+    TRY(backup_io_open(dir, entry->name, &fd, why));
+    ssize_t n = pread(fd, end, sizeof(end), (off_t)(entry->bytes - sizeof(end)));
+    (void)close(fd); /* only read from */
+    if (n != (ssize_t)sizeof(end) || end[0] != BACKUP_MARK_END || get_le32(end + 52) != crc32c(0, end, 52)) {
+        return EXPLAIN(why, ERR_CORRUPT, "%s/%s: the end record is damaged or missing", dir, entry->name);
+    }
+    *out = get_le64(end + 40);
+    return OK;
 }

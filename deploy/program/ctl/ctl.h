@@ -26,7 +26,8 @@ struct ctl {
     const char *url;
     struct rpc_tls *tls; /* for tcp; NULL: plain */
     const char *data_dir;
-    bool by_url; /* --node: the data directory may be another cluster's */
+    bool by_data; /* --data was given */
+    bool by_url;  /* --node: the data directory may be another cluster's */
     const struct config_options *options;
     uint64_t default_shards; /* storage.shards */
     uint32_t shards;         /* of the cluster; read with the first ctl_shards() */

@@ -226,6 +226,7 @@ int ctl_main(const struct config *c, const struct config_options *options, int a
     }
     struct ctl ctl = {.data_dir = c->data_dir,
                       .url = url,
+                      .by_data = data != NULL,
                       .by_url = node != NULL,
                       .options = options,
                       .default_shards = c->storage_shards,

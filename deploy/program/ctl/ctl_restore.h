@@ -1,5 +1,5 @@
-/* Restoring from a backup (storage/backup): a cluster into an empty directory, or one account's mail into a running
- * one. */
+/* Restoring from a backup (storage/backup): a cluster into an empty directory or into a running empty cluster, or one
+ * account's mail into a running one. */
 #ifndef DEPLOY_PROGRAM_CTL_CTL_RESTORE_H
 #define DEPLOY_PROGRAM_CTL_CTL_RESTORE_H
 
@@ -15,13 +15,21 @@ struct restore_asked {
     const char *mailbox; /* NULL: all of them */
     const char *to;      /* the account that gets it; NULL: the same name */
     const char *prefix;  /* the folder below which the mail is restored; empty: none */
-    const char *tmp;     /* where the shard is put together */
+    const char *tmp;     /* where the account is put together */
+    /* Into a running cluster: */
+    bool afresh;    /* an unfinished restore of another backup or time is thrown away */
+    bool force;     /* although the backup seems too large */
+    uint32_t nodes; /* members to wait for */
 };
 
 /* Deletes the store in the directory, which no process has open, and leaves the directory. */
 void ctl_restore_remove(const char *dir);
 /* Makes the data directory c->data_dir; leaves it empty when that fails. Exit status. */
 int ctl_restore_cluster(struct ctl *c, const struct backup_set *set, const struct restore_asked *a);
+/* Exit status. */
+int ctl_restore_running(struct ctl *c, const struct backup_set *set, const struct restore_asked *a);
+/* Ends the line of a restored cluster with its figures, and prints what the operator has to see to. */
+void ctl_restore_tell(const struct backup_restored *totals, uint64_t began_us);
 /* Prints what became of the queue of a restored or recovered cluster. */
 void ctl_restore_tell_queue(const struct backup_restored *totals);
 /* Exit status. */

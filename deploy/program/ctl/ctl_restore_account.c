@@ -12,8 +12,7 @@
 #include "proto/base/mem.h"
 #include "proto/base/scope.h"
 #include "proto/rpc/level.h"
-#include "storage/backup/backup_restore.h"
-#include "storage/directory/directory.h"
+#include "storage/backup/backup_account.h"
 #include "storage/kv/kv_lmdb.h"
 #include "storage/mailbox/pb.h"
 #include "storage/method/method.h"
@@ -114,57 +113,26 @@ static void store_remove(struct account_run *r)
     }
 }
 
-static enum err shard_restore(struct account_run *r, struct shard_id shard, uint8_t out_prefix[5])
-{
-    const struct backup_restore_config cfg = {.set = r->set,
-                                              .dir = r->asked->from,
-                                              .kv = r->kv,
-                                              .node = {1},
-                                              .until_ms = r->asked->until_ms,
-                                              .dedupe_ms = r->ctl->dedupe_ms};
-    struct backup_restored done;
-    enum err e = backup_restore_shard(&cfg, shard, &done, &r->why);
-    memcpy(out_prefix, done.prefix, sizeof(done.prefix));
-    return e;
-}
-
-static enum err account_get(struct account_run *r, const struct store *s, struct dir_account *out)
-{
-    struct dir_name name;
-    TRY(dir_name_parse(&r->names, slice_str(r->asked->account), &name));
-    return dir_account_get(s, &name, out);
-}
-
-/* Finds the account that had the name at that time. */
-static enum err account_find(struct account_run *r, const uint8_t prefix[5])
-{
-    struct dir_account account;
-    struct store s;
-    memcpy(s.prefix, prefix, sizeof(s.prefix));
-    TRY(kv_begin(r->kv, false, &s.t));
-    enum err e = account_get(r, &s, &account);
-    kv_abort(s.t);
-    if (e != OK) {
-        return e;
-    }
-    r->from.account = account.account;
-    r->from.shard = account.shard;
-    return OK;
-}
-
 static enum err from_open(struct account_run *r)
 {
-    uint8_t prefix[5];
-    TRY(store_open(r));
-    TRY(shard_restore(r, (struct shard_id){0}, prefix));
-    enum err e = account_find(r, prefix);
+    struct backup_account_config cfg = {
+        .set = r->set, .dir = r->asked->from, .until_ms = r->asked->until_ms, .dedupe_ms = r->ctl->dedupe_ms};
+    struct backup_account found;
+    enum err e = backup_account_find(&cfg, slice_str(r->asked->account), &found, &r->why);
     if (e == ERR_NOTFOUND || e == ERR_INVAL) {
         return restore_account_explain(r, e, "no such account in the backup at that time:", r->asked->account);
     }
-    if (e != OK) {
-        return e;
+    TRY(e);
+    TRY(store_open(r));
+    cfg.kv = r->kv;
+    e = backup_account_fill(&cfg, &found, &r->why);
+    if (e == ERR_NOTFOUND) {
+        return restore_account_explain(r, e, "the account was being made or removed then:", r->asked->account);
     }
-    TRY(shard_restore(r, r->from.shard, r->from.prefix));
+    TRY(e);
+    r->from.account = found.account;
+    r->from.shard = found.shard;
+    memcpy(r->from.prefix, found.prefix, sizeof(found.prefix));
     return kv_begin(r->kv, false, &r->from.saved);
 }
 

@@ -5,6 +5,7 @@
 
 #include "deploy/program/ctl/ctl_owner.h"
 #include "deploy/program/ctl/ctl_restore.h"
+#include "deploy/program/ctl/ctl_text.h"
 #include "deploy/program/join/join.h"
 #include "proto/base/clock.h"
 #include "proto/base/file.h"
@@ -164,6 +165,22 @@ void ctl_restore_tell_queue(const struct backup_restored *totals)
     }
 }
 
+void ctl_restore_tell(const struct backup_restored *totals, uint64_t began_us)
+{
+    double s = (double)(clock_perf_us() - began_us) / 1e6;
+    double mib = (double)totals->bytes / 1048576.0;
+    printf("%llu rows, %llu log entries, %.1f MiB in %.1f s (%.1f MiB/s)\n", (unsigned long long)totals->rows,
+           (unsigned long long)totals->entries, mib, s, s > 0 ? mib / s : 0);
+    ctl_restore_tell_queue(totals);
+    if (totals->lost > 0) {
+        fprintf(stderr,
+                "pillarbox ctl: restore: accounts that were moving, and that no shard has at this time: %llu, such as ",
+                (unsigned long long)totals->lost);
+        ctl_text_lines(stderr, slice_str(totals->lost_name));
+        fputs(". Make them anew, and restore each with --account and another --until\n", stderr);
+    }
+}
+
 static int restore_cluster_locked(struct ctl *c, const struct backup_set *set, const struct restore_asked *a)
 {
     struct node_identity id = {.cluster = rng_u128(rng_system()), .node = {1}, .shards = set->shards, .made = true};
@@ -180,13 +197,9 @@ static int restore_cluster_locked(struct ctl *c, const struct backup_set *set, c
     if (e != OK) {
         return ctl_fail_why("restore", buf_slice(&why), e);
     }
-    double s = (double)(clock_perf_us() - began_us) / 1e6;
-    double mib = (double)totals.bytes / 1048576.0;
     u128_hex(&id.cluster, hex);
-    printf("%s: cluster %s, node 1, %u shards: %llu rows, %llu log entries, %.1f MiB in %.1f s (%.1f MiB/s)\n",
-           c->data_dir, hex, id.shards, (unsigned long long)totals.rows, (unsigned long long)totals.entries, mib, s,
-           s > 0 ? mib / s : 0);
-    ctl_restore_tell_queue(&totals);
+    printf("%s: cluster %s, node 1, %u shards: ", c->data_dir, hex, id.shards);
+    ctl_restore_tell(&totals, began_us);
     return 0;
 }
 

@@ -5,11 +5,10 @@
 #include "deploy/program/config.h"
 #include "deploy/program/ctl/ctl_backup.h"
 #include "deploy/program/ctl/ctl_nodes.h"
-#include "proto/base/clock.h"
+#include "proto/base/scope.h"
 
-static int backup_complain(struct backup_run *r, enum err e)
+static int backup_complain(const struct ctl_backup *r, struct slice why, enum err e)
 {
-    struct slice why = buf_slice(&r->why);
     if (why.n == 0) {
         return ctl_fail("backup", r->dir, e);
     }
@@ -17,7 +16,7 @@ static int backup_complain(struct backup_run *r, enum err e)
     return 1;
 }
 
-static bool parse_shard(const char *text, struct backup_asked *a)
+static bool parse_shard(const char *text, struct ctl_backup *a)
 {
     uint64_t n;
     if (text == NULL) {
@@ -32,41 +31,35 @@ static bool parse_shard(const char *text, struct backup_asked *a)
 
 static int backup_run(struct ctl *c, int argc, char **argv)
 {
-    struct backup_set set;
-    struct backup_run r = {.ctl = c, .set = &set, .began_us = clock_perf_us()};
-    struct backup_asked a = {.incremental = ctl_flag(&argc, argv, "--incremental")};
+    SCOPED(backup_set_fini) struct backup_set set = {0};
+    SCOPED_BUF(why, 8192);
+    struct ctl_backup r = {.ctl = c, .set = &set, .incremental = ctl_flag(&argc, argv, "--incremental")};
     const char *rate = ctl_option(&argc, argv, "--rate");
     const char *shard = ctl_option(&argc, argv, "--shard");
     const char *node = ctl_option(&argc, argv, "--node-id");
-    if (argc != 1 || !parse_shard(shard, &a) || (rate != NULL && config_bytes_parse(rate, &r.bytes_per_s) != OK)) {
+    if (argc != 1 || !parse_shard(shard, &r) || (rate != NULL && config_bytes_parse(rate, &r.bytes_per_s) != OK)) {
         return CTL_USAGE;
     }
-    if (node != NULL && !ctl_node_id(node, &a.node)) {
+    if (node != NULL && !ctl_node_id(node, &r.node)) {
         return 1;
     }
     r.dir = argv[0];
     r.stream = strcmp(argv[0], "-") == 0;
-    if (r.stream && (a.incremental || isatty(STDOUT_FILENO))) {
+    if (r.stream && (r.incremental || isatty(STDOUT_FILENO))) {
         fputs("pillarbox ctl: backup: a stream is a full backup, for a file or a pipe (`... | pillarbox ctl backup "
               "receive DIR`)\n",
               stderr);
         return 1;
     }
-    backup_set_init(&set);
-    buf_init(&r.why, 8192);
-    enum err e = ctl_backup_take(&r, &a);
-    int rc = 0;
+    enum err e = ctl_backup_take(&r, &why);
     if (e != OK) {
-        rc = backup_complain(&r, e);
-    } else {
-        ctl_backup_report(&r);
+        return backup_complain(&r, buf_slice(&why), e);
     }
-    if (e == OK && !r.stream) {
+    ctl_backup_report(&r);
+    if (!r.stream) {
         ctl_backup_warn_ephemeral(r.dir);
     }
-    buf_fini(&r.why);
-    backup_set_fini(&set);
-    return rc;
+    return 0;
 }
 
 CTL_CMD(backup) = {

@@ -32,6 +32,7 @@ struct rotation {
 
     struct backup_chains own; /* of this cluster */
     bool has_others;
+    bool newest_is_long; /* it will soon have too many files */
     uint64_t now_s;
     uint64_t next_s;     /* the name for a new chain: later than any in the folder */
     uint64_t verified_s; /* the newest chain that this run has verified whole; 0: none */
@@ -55,6 +56,7 @@ static void chain_sort(struct rotation *r, uint64_t began_s, struct slice cluste
     if (backup_dir_load(backup_chain_path(r->folder, began_s, path), &set, &r->why) != OK) {
         rotation_warn(r, "this chain is left alone");
     } else if (slice_eq(slice_make(set.cluster.b, sizeof(set.cluster.b)), cluster)) {
+        r->newest_is_long = r->newest_is_long || (r->own.n == 0 && set.n > BACKUP_FILES_MAX / 4 * 3);
         r->own.began_s[r->own.n++] = began_s;
     } else {
         printf("%s: of another cluster; it stays until you delete it\n", path);
@@ -148,13 +150,13 @@ static enum err room_make(struct rotation *r)
 static enum err dir_take(struct rotation *r, const char *dir, bool incremental)
 {
     SCOPED(backup_set_fini) struct backup_set set = {0};
-    struct backup_run run = {
-        .ctl = r->ctl, .dir = dir, .set = &set, .bytes_per_s = r->bytes_per_s, .began_us = clock_perf_us()};
-    buf_init(&run.why, WHY_BYTES_MAX);
-    enum err e = ctl_backup_take(&run, &(struct backup_asked){.incremental = incremental, .verify = true});
-    (void)!buf_append_slice(&r->why, buf_slice(&run.why)); /* a courtesy */
-    buf_fini(&run.why);
-    TRY(e);
+    struct ctl_backup run = {.ctl = r->ctl,
+                             .dir = dir,
+                             .set = &set,
+                             .bytes_per_s = r->bytes_per_s,
+                             .incremental = incremental,
+                             .verify = true};
+    TRY(ctl_backup_take(&run, &r->why));
     ctl_backup_report(&run);
     r->taken_ms = UINT64_MAX;
     for (uint32_t i = 0; i <= set.shards; i++) {
@@ -203,13 +205,13 @@ static enum err take_making_room(struct rotation *r, enum err (*take)(struct rot
 }
 
 /* If a full backup does not fit, an increment still saves the new mail. The run fails all the same. */
-static enum err backup_take(struct rotation *r)
+static enum err rotation_take(struct rotation *r)
 {
     if (r->own.n == 0) {
         return take_making_room(r, full_take);
     }
     const uint64_t newest_s = r->own.began_s[0];
-    const bool due = u64_minus(r->now_s, newest_s) >= r->full_every_ms / 1000;
+    const bool due = r->newest_is_long || u64_minus(r->now_s, newest_s) >= r->full_every_ms / 1000;
     if (!due && (r->quick || chain_verifies(r, newest_s))) {
         return take_making_room(r, increment_take);
     }
@@ -253,7 +255,7 @@ static enum err rotate_locked(struct rotation *r, struct slice cluster)
 {
     TRY(chains_find(r, cluster));
     TRY(successor_check(r));
-    TRY(backup_take(r));
+    TRY(rotation_take(r));
     while (r->own.n > r->keep && oldest_may_go(r)) {
         TRY(oldest_remove(r, "as older than those to keep"));
     }

@@ -5,10 +5,14 @@
 #include "deploy/program/ctl/ctl_time.h"
 #include "proto/base/explain.h"
 #include "proto/base/scope.h"
+#include "proto/rpc/socket.h"
 #include "storage/backup/backup_chains.h"
+#include "storage/directory/nodes.h"
+#include "storage/node/node_dir.h"
 
 #define PREFIX_DEFAULT "Restored"
 #define TMP_DEFAULT "/var/tmp"
+#define PROBE_MS 2000
 
 static bool parse_until(const char *text, uint64_t *out)
 {
@@ -20,6 +24,16 @@ static bool parse_until(const char *text, uint64_t *out)
         return false;
     }
     *out += *out % 1000 == 0 ? 999 : 0; /* a time without milliseconds means the end of its second */
+    return true;
+}
+
+static bool parse_nodes(const char *text, uint32_t *out)
+{
+    uint64_t n = 0;
+    if (text != NULL && (slice_u64(slice_str(text), &n) != OK || n == 0 || n > DIR_NODES_LIVE_MAX)) {
+        return false;
+    }
+    *out = (uint32_t)n;
     return true;
 }
 
@@ -56,8 +70,8 @@ static enum err chain_load(const struct backup_chains *chains, struct restore_as
     return backup_dir_load(a->from, out, why);
 }
 
-static enum err backup_load(struct restore_asked *a, char path[BACKUP_PATH_BYTES_MAX], struct backup_set *out,
-                            struct buf *why)
+static enum err set_load(struct restore_asked *a, char path[BACKUP_PATH_BYTES_MAX], struct backup_set *out,
+                         struct buf *why)
 {
     struct backup_chains chains;
     SCOPED_BUF(quiet, 8192);
@@ -68,19 +82,58 @@ static enum err backup_load(struct restore_asked *a, char path[BACKUP_PATH_BYTES
     return chain_load(&chains, a, path, out, why);
 }
 
+static bool node_runs_in(const char *data_dir)
+{
+    char url[BACKUP_PATH_BYTES_MAX];
+    struct node_identity id;
+    int fd;
+    SCOPED_BUF(quiet, 8192);
+    snprintf(url, sizeof(url), "ipc://%s/ctl.sock", data_dir);
+    if (node_dir_read(data_dir, &id, &quiet) != OK || rpc_socket_connect(url, NULL, PROBE_MS, -1, &fd) != 0) {
+        return false;
+    }
+    rpc_socket_close(fd);
+    return true;
+}
+
+static bool has_running_options(const struct restore_asked *a)
+{
+    return a->afresh || a->force || a->nodes != 0;
+}
+
+/* A directory that is named beside --node is the one to be filled. */
+static bool is_into_running(const struct ctl *c, const struct restore_asked *a)
+{
+    if (has_running_options(a) || (c->by_url && !c->by_data)) {
+        return true;
+    }
+    return node_runs_in(c->data_dir);
+}
+
+static int restore_from(struct ctl *c, const struct backup_set *set, const struct restore_asked *a)
+{
+    if (a->account != NULL) {
+        return ctl_restore_account(c, set, a);
+    }
+    if (is_into_running(c, a)) {
+        return ctl_restore_running(c, set, a);
+    }
+    return ctl_restore_cluster(c, set, a);
+}
+
 static int restore_start(struct ctl *c, struct restore_asked asked)
 {
     char path[BACKUP_PATH_BYTES_MAX];
     struct backup_set set;
     const struct restore_asked *a = &asked;
     SCOPED_BUF(why, 8192);
-    enum err e = backup_load(&asked, path, &set, &why);
+    enum err e = set_load(&asked, path, &set, &why);
     if (e != OK) {
         struct slice w = buf_slice(&why);
         fprintf(stderr, "pillarbox ctl: restore: %.*s\n", (int)w.n, (const char *)w.p);
         return 1;
     }
-    int rc = a->account == NULL ? ctl_restore_cluster(c, &set, a) : ctl_restore_account(c, &set, a);
+    int rc = restore_from(c, &set, a);
     backup_set_fini(&set);
     return rc;
 }
@@ -92,10 +145,14 @@ static int restore_run(struct ctl *c, int argc, char **argv)
                               .mailbox = ctl_option(&argc, argv, "--mailbox"),
                               .to = ctl_option(&argc, argv, "--to"),
                               .prefix = ctl_option(&argc, argv, "--prefix"),
-                              .tmp = ctl_option(&argc, argv, "--tmp")};
+                              .tmp = ctl_option(&argc, argv, "--tmp"),
+                              .afresh = ctl_flag(&argc, argv, "--afresh"),
+                              .force = ctl_flag(&argc, argv, "--force")};
+    const char *nodes = ctl_option(&argc, argv, "--nodes");
     const char *until = ctl_option(&argc, argv, "--until");
     bool of_account = a.mailbox != NULL || a.to != NULL || a.prefix != NULL || a.tmp != NULL;
-    if (argc != 0 || a.from == NULL || (a.account == NULL && of_account)) {
+    if (argc != 0 || a.from == NULL || !parse_nodes(nodes, &a.nodes) ||
+        (a.account == NULL ? of_account : has_running_options(&a))) {
         return CTL_USAGE;
     }
     if (!parse_until(until, &a.until_ms)) {
@@ -115,9 +172,10 @@ static int restore_run(struct ctl *c, int argc, char **argv)
 
 CTL_CMD(restore) = {
     .name = "restore",
-    .args = "--from DIR [--until TIME] [--account NAME [--mailbox NAME] [--to NAME] [--prefix FOLDER] [--tmp DIR]]",
-    .help = "restore a backup, or the newest of `backup rotate`: as a new cluster's first node into an empty --data "
-            "DIR, or one account's mail into the "
-            "running cluster, below the folder Restored",
+    .args = "--from DIR [--until TIME] [--nodes N] [--afresh] [--force] "
+            "[--account NAME [--mailbox NAME] [--to NAME] [--prefix FOLDER] [--tmp DIR]]",
+    .help = "restore a backup, or the newest of `backup rotate`: into a running empty cluster, as a new cluster's "
+            "first node into an empty --data DIR, or one account's mail into the running cluster, below the folder "
+            "Restored",
     .run = restore_run,
 };

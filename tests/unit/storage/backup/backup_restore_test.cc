@@ -254,7 +254,7 @@ TEST(BackupRestore, AShardGoesOnFarAboveWhatWasSaved)
     ASSERT_EQ(OK, saved_span_get(t, prefix, &span));
     kv_abort(t);
     EXPECT_LT(early.done.index, saved);
-    EXPECT_EQ(saved + BACKUP_INDEX_GAP, span.last) << "above what the backup knows, not above what was restored";
+    EXPECT_EQ(saved + RESTORING_INDEX_GAP, span.last) << "above what the backup knows, not above what was restored";
 }
 
 TEST(BackupRestore, ANewClusterHasNoneOfTheOldNodes)

@@ -1,0 +1,225 @@
+#include "deploy/program/ctl/ctl_link.h"
+
+#include <stdlib.h>
+#include <time.h>
+
+#include "deploy/program/ctl/ctl_parallel.h"
+#include "proto/base/clock.h"
+#include "proto/base/mem.h"
+#include "proto/base/minmax.h"
+#include "proto/base/scope.h"
+
+#define PATIENCE_MS 300000      /* for a node, and for the turn of a copy */
+#define SHORT_PATIENCE_MS 20000 /* for a full node to trim its logs, and for a leader to hear of the level */
+#define RETRY_MS 200
+#define PAUSE_MS 250
+#define THREADS_A_LEADER 3
+/* A leader forgets a copy after 10 s, so under a rate each thread must get its batch well before. */
+#define THREAD_BYTES_PER_S_MIN (128 * 1024)
+#define WHY_BYTES_MAX 8192
+
+static void pause_us(uint64_t us)
+{
+    struct timespec ts = {.tv_sec = (time_t)(us / 1000000), .tv_nsec = (long)(us % 1000000) * 1000};
+    nanosleep(&ts, NULL);
+}
+
+static void link_pause(const struct backup_link *link)
+{
+    (void)link;
+    pause_us(PAUSE_MS * 1000);
+}
+
+/* --- calls --- */
+
+static uint64_t patience_ms(enum method method, enum err e)
+{
+    if (e == ERR_UNAVAILABLE || e == ERR_NOT_LEADER || e == ERR_CLOSED || e == ERR_TIMEOUT || e == ERR_OVERLOAD ||
+        e == ERR_LOCKED || e == ERR_SHUTDOWN || e == ERR_NOMEM) {
+        return PATIENCE_MS;
+    }
+    if (method == METHOD_RESTORE && (e == ERR_FULL || e == ERR_UNSUPPORTED)) {
+        return SHORT_PATIENCE_MS;
+    }
+    return 0;
+}
+
+/* Pauses, if the call is to be repeated. */
+static bool asks_again(const struct ctl_link *l, enum method method, enum err e, uint64_t began_ms)
+{
+    if (clock_mono_ms(clock_system()) >= began_ms + patience_ms(method, e) ||
+        __atomic_load_n(&l->shared->failed, __ATOMIC_RELAXED) != OK) {
+        return false;
+    }
+    pause_us(RETRY_MS * 1000);
+    return true;
+}
+
+static void rate_keep(struct ctl_link_shared *s, size_t bytes)
+{
+    uint64_t all = __atomic_add_fetch(&s->bytes, bytes, __ATOMIC_RELAXED);
+    if (s->bytes_per_s > 0) {
+        uint64_t due_us = (uint64_t)((double)all * 1e6 / (double)s->bytes_per_s);
+        pause_us(u64_minus(due_us, clock_perf_us() - s->began_us));
+    }
+}
+
+static enum err link_call(const struct backup_link *link, struct shard_id shard, enum method method,
+                          const ProtobufCMessage *request, ProtobufCMessage **out_reply, struct buf *attach)
+{
+    struct ctl_link *l = link->ctx;
+    const uint64_t began_ms = clock_mono_ms(clock_system());
+    const struct ctl_exchange x = {
+        .shard = shard, .method = method, .message = request, .out_reply = out_reply, .out_attach = attach};
+    enum err e;
+    if (__atomic_load_n(&l->shared->failed, __ATOMIC_RELAXED) != OK) {
+        return ERR_SHUTDOWN;
+    }
+    do {
+        arena_reset(&l->ctl.arena);
+        if (attach != NULL) {
+            buf_reset(attach);
+        }
+        e = ctl_leaders_call(l->shared->leaders, &l->ctl, &x);
+    } while (asks_again(l, method, e, began_ms));
+    if (attach != NULL) {
+        rate_keep(l->shared, attach->len);
+    }
+    return e;
+}
+
+enum err ctl_link_map(struct ctl_link *l, const Pb__ReadMapResult **out)
+{
+    const uint64_t began_ms = clock_mono_ms(clock_system());
+    enum err e;
+    do {
+        arena_reset(&l->ctl.arena);
+        e = ctl_leaders_map(l->shared->leaders, &l->ctl, out);
+    } while (asks_again(l, METHOD_MAP, e, began_ms));
+    return e;
+}
+
+static enum err link_shards(const struct backup_link *link, uint32_t *out)
+{
+    const Pb__ReadMapResult *map;
+    TRY(ctl_link_map(link->ctx, &map));
+    if (map->shards > SHARDS_MAX) {
+        return ERR_PROTOCOL;
+    }
+    *out = map->shards;
+    return OK;
+}
+
+/* --- several shards at a time --- */
+
+struct turn {
+    uint64_t key; /* its leader; then its rank among that leader's shards */
+    uint32_t shard;
+};
+
+struct round {
+    const struct ctl_link *parent;
+    struct turn *turns;
+    backup_step step;
+    void *user;
+    struct buf *why; /* only the first step that fails writes to it */
+};
+
+static void round_fini(struct round *r)
+{
+    mem_free(r->turns);
+}
+
+static int turn_compare(const void *a, const void *b)
+{
+    const struct turn *x = a;
+    const struct turn *y = b;
+    if (x->key != y->key) {
+        return (x->key > y->key) - (x->key < y->key);
+    }
+    return (x->shard > y->shard) - (x->shard < y->shard);
+}
+
+/* Every leader's first shard, then every leader's second, and so on. Returns the number of leaders. */
+static uint32_t turns_order(struct ctl_leaders *leaders, uint32_t first, struct turn *turns, size_t n)
+{
+    uint32_t count = 0;
+    uint64_t leader = 0;
+    uint64_t rank = 0;
+    for (uint32_t i = 0; i < n; i++) {
+        turns[i] = (struct turn){ctl_leaders_get(leaders, (struct shard_id){first + i}), first + i};
+    }
+    qsort(turns, n, sizeof(*turns), turn_compare);
+    for (size_t i = 0; i < n; i++) {
+        if (i == 0 || turns[i].key != leader) {
+            leader = turns[i].key;
+            rank = 0;
+            count++;
+        }
+        turns[i].key = rank++;
+    }
+    qsort(turns, n, sizeof(*turns), turn_compare);
+    return count;
+}
+
+static enum err turn_run(struct ctl *c, size_t i, void *user)
+{
+    struct round *r = user;
+    struct ctl_link l = {.link = r->parent->link, .ctl = *c, .shared = r->parent->shared};
+    enum err none = OK;
+    SCOPED_BUF(why, WHY_BYTES_MAX);
+    l.link.ctx = &l;
+    arena_init(&l.ctl.arena, c->arena.limit_bytes);
+    enum err e = r->step(&l.link, (struct shard_id){r->turns[i].shard}, r->user, &why);
+    arena_fini(&l.ctl.arena);
+    if (e != OK &&
+        __atomic_compare_exchange_n(&l.shared->failed, &none, e, false, __ATOMIC_RELAXED, __ATOMIC_RELAXED)) {
+        (void)!buf_append_slice(r->why, buf_slice(&why)); /* a courtesy */
+    }
+    return e;
+}
+
+static enum err link_each(const struct backup_link *link, uint32_t first, uint32_t last, backup_step step, void *user,
+                          struct buf *why)
+{
+    struct ctl_link *l = link->ctx;
+    struct ctl_link_shared *s = l->shared;
+    const size_t n = (size_t)last + 1 - first;
+    SCOPED(round_fini)
+    struct round r = {
+        .parent = l, .turns = mem_calloc(n + 1, sizeof(struct turn)), .step = step, .user = user, .why = why};
+    if (r.turns == NULL) {
+        return ERR_NOMEM;
+    }
+    uint64_t threads = u64_min(THREADS_A_LEADER * turns_order(s->leaders, first, r.turns, n), CTL_LEADERS_CALLERS_MAX);
+    if (s->bytes_per_s > 0) {
+        threads = u64_min(threads, s->bytes_per_s / THREAD_BYTES_PER_S_MIN + 1);
+    }
+    enum err e = ctl_parallel(&l->ctl, s->verb, (uint32_t)threads, n, turn_run, &r);
+    enum err failed = __atomic_exchange_n(&s->failed, OK, __ATOMIC_RELAXED);
+    TRY(failed);
+    return e;
+}
+
+/* --- life --- */
+
+enum err ctl_link_open(struct ctl_link *l, struct ctl *c, const char *verb, uint64_t bytes_per_s)
+{
+    uint32_t shards;
+    TRY(ctl_shards(c, &shards)); /* the copies of c then need not ask for them */
+    *l = (struct ctl_link){
+        .link = {.ctx = l, .call = link_call, .each = link_each, .shards = link_shards, .pause = link_pause},
+        .ctl = *c,
+        .shared = &l->own,
+        .own = {.verb = verb, .bytes_per_s = bytes_per_s, .began_us = clock_perf_us()}};
+    arena_init(&l->ctl.arena, c->arena.limit_bytes);
+    return ctl_leaders_open(c, &l->own.leaders);
+}
+
+void ctl_link_close(struct ctl_link *l)
+{
+    if (l->shared != NULL) {
+        ctl_leaders_close(l->own.leaders);
+        arena_fini(&l->ctl.arena);
+    }
+}

@@ -1,0 +1,32 @@
+/* ctl's link to the cluster for backups and restores (storage/backup/backup_link.h). It works on shards of different
+ * leaders at the same time. */
+#ifndef DEPLOY_PROGRAM_CTL_CTL_LINK_H
+#define DEPLOY_PROGRAM_CTL_CTL_LINK_H
+
+#include "deploy/program/ctl/ctl_leaders.h"
+#include "storage/backup/backup_link.h"
+
+/* What all threads of a command share. */
+struct ctl_link_shared {
+    struct ctl_leaders *leaders;
+    const char *verb;
+    uint64_t bytes_per_s; /* of attachments; 0: as fast as they come */
+    uint64_t began_us;
+    uint64_t bytes;  /* atomic */
+    enum err failed; /* atomic: a step has, so the others end too */
+};
+
+struct ctl_link {
+    struct backup_link link;
+    struct ctl ctl; /* a copy, with an arena of its own */
+    struct ctl_link_shared *shared;
+    struct ctl_link_shared own;
+};
+
+/* It must stay where it is. All zero, it may be closed. */
+MUST_CHECK enum err ctl_link_open(struct ctl_link *l, struct ctl *c, const char *verb, uint64_t bytes_per_s);
+void ctl_link_close(struct ctl_link *l);
+/* As ctl_map, from any node that is up; valid until the link's next call. */
+MUST_CHECK enum err ctl_link_map(struct ctl_link *l, const Pb__ReadMapResult **out);
+
+#endif /* DEPLOY_PROGRAM_CTL_CTL_LINK_H */

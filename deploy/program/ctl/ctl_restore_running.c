@@ -1,0 +1,142 @@
+/* Restores a backup into a running, empty cluster (storage/backup/backup_load.h). */
+#include <stdio.h>
+#include <time.h>
+
+#include "deploy/program/ctl/ctl_audit.h"
+#include "deploy/program/ctl/ctl_growth.h"
+#include "deploy/program/ctl/ctl_level.h"
+#include "deploy/program/ctl/ctl_nodes.h"
+#include "deploy/program/ctl/ctl_parallel.h"
+#include "deploy/program/ctl/ctl_restore.h"
+#include "deploy/program/ctl/ctl_restore_fit.h"
+#include "proto/base/clock.h"
+#include "proto/base/explain.h"
+#include "proto/base/scope.h"
+#include "proto/rpc/level.h"
+#include "storage/backup/backup_load.h"
+
+#define MIB_SHIFT 20
+#define MEMBERS_MS 900000 /* to wait for --nodes */
+
+struct running {
+    struct ctl *ctl;
+    const struct backup_set *set;
+    const struct restore_asked *asked;
+    struct ctl_link link;
+    struct ctl_progress progress;
+    uint64_t bytes; /* atomic */
+};
+
+static struct restore_sizes sizes_of(const struct running *r, const uint64_t *bytes)
+{
+    return (struct restore_sizes){.bytes = bytes, .shards = r->set->shards, .force = r->asked->force};
+}
+
+static enum err on_admit(void *ctx, const uint64_t *bytes, struct buf *why)
+{
+    struct running *r = ctx;
+    const struct restore_sizes sizes = sizes_of(r, bytes);
+    return ctl_restore_fit_check(&r->link, &sizes, why);
+}
+
+static enum err on_prepare(void *ctx, const uint64_t *bytes, struct buf *why)
+{
+    struct running *r = ctx;
+    const struct restore_sizes sizes = sizes_of(r, bytes);
+    uint64_t all = 0;
+    uint32_t shards;
+    TRY(r->link.link.shards(&r->link.link, &shards));
+    enum err e = OK;
+    if (shards < sizes.shards) {
+        e = ctl_shards_grow(r->ctl, sizes.shards);
+    }
+    if (e != OK) {
+        return EXPLAIN(why, e, "the cluster has %u shards, and cannot get the backup's %u: %s", shards, sizes.shards,
+                       err_text(e));
+    }
+    for (uint32_t i = 0; i <= sizes.shards; i++) {
+        all += bytes[i];
+    }
+    r->bytes = 0;
+    r->progress = ctl_progress_begin("MiB restored", (size_t)(all >> MIB_SHIFT));
+    return ctl_restore_fit_place(&r->link, &sizes, why);
+}
+
+static void on_progress(void *ctx, uint64_t bytes)
+{
+    struct running *r = ctx;
+    uint64_t before = __atomic_fetch_add(&r->bytes, bytes, __ATOMIC_RELAXED);
+    ctl_progress_add(&r->progress, (size_t)(((before + bytes) >> MIB_SHIFT) - (before >> MIB_SHIFT)));
+}
+
+static void on_waits(void *ctx, struct shard_id shard, struct node_id node)
+{
+    (void)ctx;
+    fprintf(stderr, "pillarbox ctl: restore: shard %u waits for node %llu to catch up\n", shard.v,
+            (unsigned long long)node.v);
+}
+
+/* Nodes that start by themselves may have no cluster yet, or not have joined it. */
+static enum err members_await(struct running *r, struct buf *why)
+{
+    const uint64_t until_ms = clock_mono_ms(clock_system()) + MEMBERS_MS;
+    size_t members = 0;
+    while (members < r->asked->nodes) {
+        const Pb__ReadMapResult *map;
+        if (clock_mono_ms(clock_system()) > until_ms) {
+            return EXPLAIN(why, ERR_TIMEOUT, "the cluster has %zu of %u nodes", members, r->asked->nodes);
+        }
+        arena_reset(&r->ctl->arena);
+        if (ctl_map(r->ctl, &map) == OK) {
+            members = ctl_members(map);
+        }
+        if (members < r->asked->nodes) {
+            nanosleep(&(struct timespec){.tv_sec = 1}, NULL);
+        }
+    }
+    return OK;
+}
+
+static enum err running_restore(struct running *r, struct backup_loaded *out, struct buf *why)
+{
+    const struct backup_load_config cfg = {.set = r->set,
+                                           .dir = r->asked->from,
+                                           .until_ms = r->asked->until_ms,
+                                           .dedupe_ms = r->ctl->dedupe_ms,
+                                           .afresh = r->asked->afresh,
+                                           .ctx = r,
+                                           .admit = on_admit,
+                                           .prepare = on_prepare,
+                                           .progress = on_progress,
+                                           .waits = on_waits};
+    TRY(members_await(r, why));
+    enum err e = ctl_level_await(r->ctl, LEVEL_RESTORE);
+    if (e == ERR_UNSUPPORTED) {
+        return EXPLAIN(why, e, "a running cluster must be at level %d for this: upgrade all its nodes", LEVEL_RESTORE);
+    }
+    TRY(e);
+    TRY(ctl_audit_access(r->ctl, "cluster", arena_printf(&r->ctl->arena, "restore=all from=%s", r->asked->from)));
+    TRY(ctl_link_open(&r->link, r->ctl, "restore", 0));
+    return backup_load(&r->link.link, &cfg, out, why);
+}
+
+int ctl_restore_running(struct ctl *c, const struct backup_set *set, const struct restore_asked *a)
+{
+    struct running r = {.ctl = c, .set = set, .asked = a, .progress = ctl_progress_begin("MiB restored", 0)};
+    struct backup_loaded loaded = {.before = false};
+    const uint64_t began_us = clock_perf_us();
+    SCOPED_BUF(why, 8192);
+    enum err e = running_restore(&r, &loaded, &why);
+    ctl_progress_end(&r.progress);
+    ctl_link_close(&r.link);
+    if (e != OK) {
+        return ctl_fail_why("restore", buf_slice(&why), e);
+    }
+    if (loaded.before) {
+        printf("the restore before this one was complete\n");
+        return 0;
+    }
+    printf("the cluster is restored and serves, %u shards: ", loaded.shards);
+    ctl_restore_tell(&loaded.totals, began_us);
+    return 0;
+}

@@ -1,0 +1,20 @@
+/* Where each shard's log ends in a restore to a time. The clocks of leaders differ, so by its time alone an account
+ * could have left one shard before it has arrived in the other. The source then ends before the account leaves. */
+#ifndef STORAGE_BACKUP_BACKUP_CUTS_H
+#define STORAGE_BACKUP_BACKUP_CUTS_H
+
+#include "storage/backup/backup_input.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+/* *out: for backup_input.cuts; the caller frees it (mem_free). It reads the logs around that time. It also finds out
+ * whether the backup reaches the time in every shard. Errors as backup_input_read. */
+MUST_CHECK enum err backup_cuts_find(const struct backup_input *in, uint64_t **out, struct buf *why);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* STORAGE_BACKUP_BACKUP_CUTS_H */

@@ -1,0 +1,47 @@
+/* What a shard is restored from: the rows of a base, then the entries up to the time that is wanted. It blocks. Threads
+ * may share an input. `why` names the file, the offset and the reason. */
+#ifndef STORAGE_BACKUP_BACKUP_INPUT_H
+#define STORAGE_BACKUP_BACKUP_INPUT_H
+
+#include "replication/log/saved.h"
+#include "storage/backup/backup_set.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+struct backup_input {
+    const struct backup_set *set;
+    const char *dir;
+    uint64_t until_ms;    /* later entries are left out; BACKUP_NOW: no entry is */
+    const uint64_t *cuts; /* by shard: no entry behind this index is read (backup_cuts.h). May be NULL */
+};
+
+/* An error of these ends the reading. If they have not said why, their place in the file is named. */
+struct backup_visitor {
+    void *ctx;
+    /* Whole rows of a copy. NULL: the base is not read. */
+    enum err (*rows)(void *ctx, struct slice rows);
+    /* They are the state at this entry. May be NULL. */
+    enum err (*base_end)(void *ctx, uint64_t index, uint64_t term);
+    /* Each has the index after the one before. */
+    enum err (*entry)(void *ctx, const struct repl_entry *entry);
+};
+
+/* ERR_INVAL, ERR_NOTFOUND (as backup_set_plan), ERR_CORRUPT, ERR_UNSUPPORTED, ERR_IO, ERR_NOMEM. */
+MUST_CHECK enum err backup_input_read(const struct backup_input *in, struct shard_id shard,
+                                      const struct backup_visitor *v, struct buf *why);
+/* Gives all entries of one log to v->entry, whatever their time. */
+MUST_CHECK enum err backup_input_read_log(const struct backup_input *in, const struct backup_entry *log,
+                                          const struct backup_visitor *v, struct buf *why);
+/* The bytes of rows and entries in the files that would be read. It reads only their ends. */
+MUST_CHECK enum err backup_input_bytes(const struct backup_input *in, struct shard_id shard, uint64_t *out,
+                                       struct buf *why);
+/* Only entries of commands have a time; other entries belong to the next command. */
+bool backup_entry_is_later(const struct repl_entry *entry, uint64_t until_ms);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* STORAGE_BACKUP_BACKUP_INPUT_H */

@@ -1,0 +1,51 @@
+/* The way to a running cluster, for what takes a backup of it or restores one into it. ctl implements it by RPC, and
+ * the simulator by stepping its nodes. All functions block. A link belongs to one thread. */
+#ifndef STORAGE_BACKUP_BACKUP_LINK_H
+#define STORAGE_BACKUP_BACKUP_LINK_H
+
+#include <protobuf-c/protobuf-c.h>
+
+#include "proto/base/buf.h"
+#include "proto/base/id.h"
+#include "proto/rpc/method.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+struct backup_link;
+
+/* The work on one shard, with a link and a `why` of its own. */
+typedef enum err (*backup_step)(const struct backup_link *l, struct shard_id shard, void *user, struct buf *why);
+
+struct backup_link {
+    void *ctx;
+    /* Asks the shard's leader, and asks again for some minutes after a temporary error or ERR_LOCKED. The reply is
+     * valid until the next call. attach (may be NULL) is emptied, and gets the reply's attachment. */
+    enum err (*call)(const struct backup_link *l, struct shard_id shard, enum method method,
+                     const ProtobufCMessage *request, ProtobufCMessage **out_reply, struct buf *attach);
+    /* Runs the step for the shards from `first` to `last`, maybe in several threads. It gives the first error and its
+     * reason, and no step begins after that. */
+    enum err (*each)(const struct backup_link *l, uint32_t first, uint32_t last, backup_step step, void *user,
+                     struct buf *why);
+    /* The number of account shards now. */
+    enum err (*shards)(const struct backup_link *l, uint32_t *out);
+    /* Lets a quarter of a second pass. */
+    void (*pause)(const struct backup_link *l);
+};
+
+/* As backup_link.each, one shard after the other. */
+static inline MUST_CHECK enum err backup_each_in_turn(const struct backup_link *l, uint32_t first, uint32_t last,
+                                                      backup_step step, void *user, struct buf *why)
+{
+    for (struct shard_id shard = {first}; shard.v <= last; shard.v++) {
+        TRY(step(l, shard, user, why));
+    }
+    return OK;
+}
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* STORAGE_BACKUP_BACKUP_LINK_H */

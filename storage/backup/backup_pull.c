@@ -1,0 +1,295 @@
+#include "storage/backup/backup_pull.h"
+
+#include "proto/base/hash.h"
+#include "proto/base/rng.h"
+#include "proto/base/scope.h"
+#include "proto/schema/read.pb-c.h"
+#include "replication/offline/load.h"
+#include "storage/backup/backup_entries.h"
+#include "storage/backup/backup_output.h"
+#include "storage/mailbox/row.h"
+
+#define ATTEMPTS 5
+#define REPLY_BYTES_MAX ((size_t)1 << 20)
+#define ACCOUNT_KEY_BYTES 10 /* table, account, table */
+#define PURGE_KEY_BYTES 13   /* table, account, mailbox */
+
+bool backup_pull_tip(const struct backup_pull *p, struct backup_entry *out)
+{
+    pthread_mutex_lock(&p->run->lock);
+    const struct backup_entry *tip = backup_set_tip(p->run->cfg->set, p->shard);
+    if (tip != NULL) {
+        *out = *tip;
+    }
+    pthread_mutex_unlock(&p->run->lock);
+    return tip != NULL;
+}
+
+static enum err note_locked(struct backup_run *r, struct backup_numbers *set, uint64_t number)
+{
+    pthread_mutex_lock(&r->lock);
+    enum err e = backup_numbers_add(set, number);
+    pthread_mutex_unlock(&r->lock);
+    return e;
+}
+
+/* --- a base --- */
+
+/* A base shows a departure by the row that an account leaves behind. That has the time at which the account's purge
+ * ended; until then the account is in the queue of purges. */
+struct base_pull {
+    struct backup_output out;
+    struct backup_numbers moved;
+    struct backup_numbers purging; /* accounts, each followed by the time */
+};
+
+static void base_pull_fini(struct base_pull *b)
+{
+    backup_output_drop(&b->out);
+    backup_numbers_fini(&b->moved);
+    backup_numbers_fini(&b->purging);
+}
+
+/* A shard that is copied again shows the same departure again, which must not count twice. */
+static enum err departure_note(const struct backup_pull *p, uint64_t account, uint64_t when_ms)
+{
+    struct backup_run *r = p->run;
+    const uint64_t what[] = {p->shard.v, account, when_ms};
+    const uint64_t number = hash_stable(what, sizeof(what));
+    if (backup_numbers_has(&r->known, number)) {
+        return OK;
+    }
+    TRY(note_locked(r, &r->shown, number));
+    return note_locked(r, &r->left, account);
+}
+
+static enum err row_look(struct base_pull *b, const struct load_row *row)
+{
+    struct account_row account;
+    const uint8_t *key = row->key.p;
+    if (row->letter != 'S') {
+        return OK;
+    }
+    if (key[0] == SHARD_PURGE && row->key.n == PURGE_KEY_BYTES && get_be32(key + 9) == 0 && row->value.n >= 8) {
+        TRY(backup_numbers_add(&b->purging, get_be64(key + 1)));
+        return backup_numbers_add(&b->purging, get_le64(row->value.p));
+    }
+    if (key[0] != SHARD_ACCOUNTS || row->key.n != ACCOUNT_KEY_BYTES || key[9] != ACCOUNT_ROW ||
+        row->value.n != sizeof(account)) {
+        return OK;
+    }
+    memcpy(&account, row->value.p, sizeof(account));
+    if (account.state != ACCOUNT_MOVED) {
+        return OK;
+    }
+    if (account.created_ms >= b->out.pull->run->recent_ms) {
+        TRY(departure_note(b->out.pull, get_be64(key + 1), account.created_ms));
+    }
+    return backup_numbers_add(&b->moved, get_be64(key + 1));
+}
+
+static enum err purges_look(struct base_pull *b)
+{
+    backup_numbers_sort(&b->moved);
+    for (size_t i = 0; i < b->purging.n; i += 2) {
+        if (backup_numbers_has(&b->moved, b->purging.at[i])) {
+            TRY(departure_note(b->out.pull, b->purging.at[i], b->purging.at[i + 1]));
+        }
+    }
+    return OK;
+}
+
+static enum err batch_take(struct base_pull *b, struct slice rows)
+{
+    uint64_t n = 0;
+    for (struct slice rest = rows; rest.n > 0; n++) {
+        struct load_row row;
+        TRY(backup_pull_explain(b->out.pull, "the node sent no rows of a copy", load_row_take(&rest, &row)));
+        TRY(row_look(b, &row));
+    }
+    return backup_output_add(&b->out, rows, n);
+}
+
+static enum err base_once(const struct backup_pull *p)
+{
+    Pb__ReadBackupRows pull = PB__READ_BACKUP_ROWS__INIT;
+    SCOPED(base_pull_fini) struct base_pull b = {.out = {.writer = NULL}};
+    SCOPED_BUF(rows, REPLY_BYTES_MAX);
+    TRY(backup_output_open(p, NULL, &b.out));
+    pull.copy = rng_u64(rng_system()) | 1;
+    for (;;) {
+        ProtobufCMessage *reply = NULL;
+        enum err e = p->link->call(p->link, p->shard, METHOD_BACKUP_ROWS, &pull.base, &reply, &rows);
+        if (e == ERR_STALE) {
+            return e;
+        }
+        TRY(backup_pull_explain(p, "copying it", e));
+        const Pb__ReadBackupRowsResult *batch = (const Pb__ReadBackupRowsResult *)(const void *)reply;
+        if (batch->sequence != ++pull.arrived) {
+            return backup_pull_explain(p, "the node sent another batch", ERR_PROTOCOL);
+        }
+        TRY(batch_take(&b, buf_slice(&rows)));
+        if (batch->last) {
+            TRY(purges_look(&b));
+            return backup_output_end(&b.out, batch->index, batch->term, batch->wall_ms);
+        }
+    }
+}
+
+enum err backup_pull_base(const struct backup_pull *p)
+{
+    enum err e = base_once(p);
+    if (p->run->cfg->dir == NULL) {
+        return backup_pull_explain(p, "its copy ended before its time", e);
+    }
+    for (int i = 1; e == ERR_STALE && i < ATTEMPTS; i++) {
+        e = base_once(p);
+    }
+    return backup_pull_explain(p, "its copy ended before its time, again and again", e);
+}
+
+/* --- a log --- */
+
+struct log_pull {
+    const struct backup_pull *pull;
+    struct backup_entry tip;
+    uint64_t upto;    /* UINT64_MAX: what the leader has applied when it is first asked */
+    uint64_t wall_ms; /* of that */
+    uint64_t index;   /* of the last whole entry */
+    uint64_t term;
+    /* Either the entries are saved, or the last arrival of one of the accounts is looked for. */
+    struct backup_output out;
+    const struct backup_numbers *accounts;
+    uint64_t arrival;
+};
+
+static void log_pull_fini(struct log_pull *l)
+{
+    backup_output_drop(&l->out);
+}
+
+static enum err entry_pulled(struct log_pull *l, const struct repl_entry *entry, struct slice bytes)
+{
+    struct backup_move_step step;
+    TRY(backup_entry_move_step(entry, &step));
+    if (l->accounts != NULL) {
+        if (step.kind == BACKUP_MOVE_ARRIVES && backup_numbers_has(l->accounts, step.account)) {
+            l->arrival = entry->head.index;
+        }
+        return OK;
+    }
+    if (l->out.writer == NULL) {
+        TRY(backup_output_open(l->pull, &l->tip, &l->out));
+    }
+    if (step.kind == BACKUP_MOVE_LEAVES) {
+        TRY(note_locked(l->pull->run, &l->pull->run->left, step.account));
+    }
+    return backup_output_add(&l->out, bytes, 1);
+}
+
+/* Takes the whole entries off the front of `carry`. */
+static enum err entries_take(struct log_pull *l, struct buf *carry)
+{
+    while (l->index < l->upto) {
+        struct slice rest = buf_slice(carry);
+        struct repl_entry entry;
+        enum err e = saved_entry_get(&rest, &entry);
+        if (e == ERR_NOTFOUND) {
+            return OK;
+        }
+        if (e != OK || entry.head.index != l->index + 1 || entry.head.term < l->term) {
+            return backup_pull_explain(l->pull, "the node sent no entries of its log", ERR_PROTOCOL);
+        }
+        TRY(entry_pulled(l, &entry, slice_sub(buf_slice(carry), 0, carry->len - rest.n)));
+        l->index = entry.head.index;
+        l->term = entry.head.term;
+        buf_consume(carry, carry->len - rest.n);
+    }
+    return OK;
+}
+
+static enum err log_read(struct log_pull *l)
+{
+    const struct backup_pull *p = l->pull;
+    Pb__ReadBackupLog pull = PB__READ_BACKUP_LOG__INIT;
+    SCOPED_BUF(attach, REPLY_BYTES_MAX);
+    SCOPED_BUF(carry, 2 * REPLY_BYTES_MAX);
+    l->index = l->tip.index;
+    l->term = l->tip.term;
+    pull.index = l->index + 1;
+    while (l->index < l->upto) {
+        ProtobufCMessage *reply = NULL;
+        pull.term_before = l->term;
+        TRY(p->link->call(p->link, p->shard, METHOD_BACKUP_LOG, &pull.base, &reply, &attach));
+        const Pb__ReadBackupLogResult *got = (const Pb__ReadBackupLogResult *)(const void *)reply;
+        if (l->upto == UINT64_MAX) { /* a busy shard always has more */
+            l->upto = got->last;
+            l->wall_ms = got->wall_ms;
+        }
+        pull.index = got->next_index;
+        pull.offset = got->next_offset;
+        TRY(buf_append_slice(&carry, buf_slice(&attach)));
+        TRY(entries_take(l, &carry));
+        if (attach.len == 0 && l->index < l->upto) {
+            return backup_pull_explain(p, "the node sent nothing of its log", ERR_PROTOCOL);
+        }
+    }
+    return OK;
+}
+
+static enum err log_explain(const struct log_pull *l, enum err e)
+{
+    bool in_stream = l->pull->run->cfg->dir == NULL && l->out.writer != NULL;
+    if (e != ERR_NOTFOUND && e != ERR_STALE) {
+        return backup_pull_explain(l->pull, "its log", e);
+    }
+    if (in_stream) {
+        return backup_pull_explain(l->pull, "its log was cut while it was read", ERR_CLOSED);
+    }
+    return e;
+}
+
+static enum err log_save(struct log_pull *l)
+{
+    TRY(log_explain(l, log_read(l)));
+    if (l->out.writer == NULL) {
+        TRY(backup_output_open(l->pull, &l->tip, &l->out));
+    }
+    return backup_output_end(&l->out, l->index, l->term, l->wall_ms);
+}
+
+enum err backup_pull_log(const struct backup_pull *p)
+{
+    SCOPED(log_pull_fini) struct log_pull l = {.pull = p, .upto = UINT64_MAX};
+    if (!backup_pull_tip(p, &l.tip)) {
+        return ERR_NOTFOUND;
+    }
+    return log_save(&l);
+}
+
+enum err backup_pull_arrivals(const struct backup_pull *p, const struct backup_numbers *accounts)
+{
+    SCOPED(log_pull_fini) struct log_pull l = {.pull = p, .upto = UINT64_MAX, .accounts = accounts};
+    if (!backup_pull_tip(p, &l.tip)) {
+        return ERR_NOTFOUND;
+    }
+    TRY(log_explain(&l, log_read(&l)));
+    if (l.arrival == 0) {
+        return OK;
+    }
+    l.accounts = NULL;
+    l.upto = l.arrival;
+    l.wall_ms = l.tip.wall_ms; /* the file does not have all of any later time */
+    return log_save(&l);
+}
+
+/* Every group begins with its first configuration as entry 1 of term 1. */
+enum err backup_pull_absence(const struct backup_pull *p, uint64_t until_ms)
+{
+    SCOPED(backup_output_drop) struct backup_output out = {.writer = NULL};
+    TRY(backup_output_open(p, NULL, &out));
+    TRY(backup_output_end(&out, 1, 1, 0));
+    const struct backup_entry base = out.entry;
+    TRY(backup_output_open(p, &base, &out));
+    return backup_output_end(&out, 1, 1, until_ms);
+}

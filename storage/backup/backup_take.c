@@ -1,0 +1,216 @@
+#include "storage/backup/backup_take.h"
+
+#include "proto/base/explain.h"
+#include "proto/base/minmax.h"
+#include "proto/base/scope.h"
+#include "storage/backup/backup_pull.h"
+
+#define ROUNDS_MAX 20
+#define CLOCKS_MS 600000 /* the most by which the clocks of two leaders differ that take the same requests */
+
+struct taking {
+    struct backup_run run;
+    const struct backup_link *link;
+    struct buf *why;
+    uint64_t absent_ms;         /* until then the cluster had no more shards than the backup knew */
+    struct backup_numbers left; /* the accounts whose arrivals this round looks for */
+};
+
+static const struct shard_id directory = {0};
+
+static void taking_fini(struct taking *t)
+{
+    backup_numbers_fini(&t->left);
+    backup_numbers_fini(&t->run.left);
+    backup_numbers_fini(&t->run.known);
+    backup_numbers_fini(&t->run.shown);
+    pthread_mutex_destroy(&t->run.lock);
+}
+
+/* --- one shard --- */
+
+static bool is_asked_for(const struct taking *t, struct shard_id shard)
+{
+    return t->run.cfg->wanted == NULL || t->run.cfg->wanted(t->run.cfg->ctx, shard);
+}
+
+static bool is_gap(enum err e)
+{
+    return e == ERR_NOTFOUND || e == ERR_STALE;
+}
+
+/* e: what became of the log. */
+static enum err base_after_gap(const struct backup_pull *p, enum err e)
+{
+    const struct backup_take_config *cfg = p->run->cfg;
+    struct backup_entry tip;
+    if (!is_gap(e)) {
+        return e;
+    }
+    if (cfg->new_base != NULL && backup_pull_tip(p, &tip)) {
+        cfg->new_base(cfg->ctx, p->shard,
+                      e == ERR_STALE ? "its history is another one than the backup's"
+                                     : "its log does not reach back to the last backup");
+    }
+    return backup_pull_base(p);
+}
+
+static enum err step_first(const struct backup_link *l, struct shard_id shard, void *user, struct buf *why)
+{
+    struct taking *t = user;
+    const struct backup_pull p = {.run = &t->run, .link = l, .shard = shard, .why = why};
+    if (!is_asked_for(t, shard)) {
+        return OK;
+    }
+    return base_after_gap(&p, backup_pull_log(&p));
+}
+
+/* A shard whose log is too short has its base only. */
+static enum err step_behind_base(const struct backup_link *l, struct shard_id shard, void *user, struct buf *why)
+{
+    struct taking *t = user;
+    const struct backup_pull p = {.run = &t->run, .link = l, .shard = shard, .why = why};
+    enum err e = backup_pull_log(&p);
+    if (is_gap(e)) {
+        return OK;
+    }
+    return e;
+}
+
+static enum err step_added(const struct backup_link *l, struct shard_id shard, void *user, struct buf *why)
+{
+    struct taking *t = user;
+    const struct backup_pull p = {.run = &t->run, .link = l, .shard = shard, .why = why};
+    TRY(backup_pull_absence(&p, t->absent_ms));
+    return base_after_gap(&p, backup_pull_log(&p));
+}
+
+static enum err step_arrivals(const struct backup_link *l, struct shard_id shard, void *user, struct buf *why)
+{
+    struct taking *t = user;
+    const struct backup_pull p = {.run = &t->run, .link = l, .shard = shard, .why = why};
+    struct backup_entry tip;
+    if (!backup_pull_tip(&p, &tip)) {
+        return OK;
+    }
+    return base_after_gap(&p, backup_pull_arrivals(&p, &t->left));
+}
+
+/* --- rounds --- */
+
+/* A stream has one file after the other. */
+static enum err shards_step(struct taking *t, uint32_t first, backup_step step)
+{
+    const struct backup_take_config *cfg = t->run.cfg;
+    if (cfg->dir == NULL) {
+        return backup_each_in_turn(t->link, first, cfg->set->shards, step, t, t->why);
+    }
+    return t->link->each(t->link, first, cfg->set->shards, step, t, t->why);
+}
+
+/* A backup of some shards without the directory is no cluster's, and gets only what was asked for. */
+static bool has_directory(const struct taking *t)
+{
+    return is_asked_for(t, directory) || backup_set_tip(t->run.cfg->set, directory) != NULL;
+}
+
+static enum err added_take(struct taking *t, bool *out_any)
+{
+    struct backup_set *set = t->run.cfg->set;
+    const uint32_t known = set->shards;
+    uint32_t shards;
+    TRY(t->link->shards(t->link, &shards));
+    *out_any = shards > known;
+    if (!*out_any) {
+        return OK;
+    }
+    set->shards = shards;
+    return shards_step(t, known + 1, has_directory(t) ? step_added : step_first);
+}
+
+/* What the files so far show is what the next round looks for. */
+static enum err departures_take(struct taking *t)
+{
+    struct backup_run *r = &t->run;
+    backup_numbers_fini(&t->left);
+    t->left = r->left;
+    r->left = (struct backup_numbers){.at = NULL};
+    backup_numbers_sort(&t->left);
+    while (r->shown.n > 0) {
+        TRY(backup_numbers_add(&r->known, r->shown.at[--r->shown.n]));
+    }
+    backup_numbers_sort(&r->known);
+    return OK;
+}
+
+static enum err arrivals_take(struct taking *t)
+{
+    if (t->left.n == 0) {
+        return OK;
+    }
+    return shards_step(t, 1, step_arrivals);
+}
+
+/* Goes on until every account that has left a saved shard has arrived in one. The directory comes last: it then knows
+ * every account, and a level that is at least that of all rows and entries. */
+static enum err rounds_close(struct taking *t)
+{
+    const struct backup_pull p = {.run = &t->run, .link = t->link, .shard = directory, .why = t->why};
+    bool directory_due = has_directory(t);
+    for (int round = 0; round < ROUNDS_MAX; round++) {
+        bool added;
+        TRY(departures_take(t));
+        TRY(added_take(t, &added));
+        if (added || t->left.n > 0) {
+            directory_due = has_directory(t);
+            TRY(arrivals_take(t));
+        } else if (directory_due) {
+            directory_due = false;
+            TRY(base_after_gap(&p, backup_pull_log(&p)));
+        } else {
+            return OK;
+        }
+    }
+    return EXPLAIN(t->why, ERR_STALE,
+                   "accounts move faster than the shards are saved, %d times in a row: raise storage.sole_log on a "
+                   "single node, or try again when fewer move",
+                   ROUNDS_MAX);
+}
+
+static void times_find(struct taking *t)
+{
+    const struct backup_set *set = t->run.cfg->set;
+    uint64_t oldest_ms = t->run.cfg->wall_ms;
+    for (struct shard_id shard = {0}; shard.v <= set->shards; shard.v++) {
+        const struct backup_entry *tip = backup_set_tip(set, shard);
+        if (tip != NULL) {
+            oldest_ms = u64_min(oldest_ms, tip->wall_ms);
+        }
+        if (tip != NULL && shard.v == directory.v) {
+            t->absent_ms = tip->wall_ms;
+        }
+    }
+    t->run.recent_ms = u64_minus(oldest_ms, CLOCKS_MS);
+}
+
+/* The logs behind the bases let all shards end at nearly the same time. */
+enum err backup_take(const struct backup_link *l, const struct backup_take_config *cfg, struct backup_taken *out,
+                     struct buf *why)
+{
+    SCOPED(taking_fini) struct taking t = {.run = {.cfg = cfg}, .link = l, .why = why};
+    pthread_mutex_init(&t.run.lock, NULL);
+    if (cfg->set->n + cfg->set->shards >= BACKUP_FILES_MAX) {
+        return EXPLAIN(why, ERR_LIMIT, "%s: a backup has at most %d files: begin a new one", cfg->dir,
+                       BACKUP_FILES_MAX);
+    }
+    times_find(&t);
+    if (cfg->incremental) {
+        TRY(shards_step(&t, 1, step_first));
+    } else {
+        TRY(shards_step(&t, 0, step_first));
+        TRY(shards_step(&t, 1, step_behind_base));
+    }
+    TRY(rounds_close(&t));
+    *out = t.run.taken;
+    return OK;
+}

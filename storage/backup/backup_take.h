@@ -1,0 +1,42 @@
+/* Takes a backup of a running cluster, or of some of its shards, into a directory or a stream (README.md has the
+ * order). The caller writes the manifest. */
+#ifndef STORAGE_BACKUP_BACKUP_TAKE_H
+#define STORAGE_BACKUP_BACKUP_TAKE_H
+
+#include "storage/backup/backup_link.h"
+#include "storage/backup/backup_set.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+struct backup_take_config {
+    struct backup_set *set; /* with the cluster's id, and the files that the directory has. Files are added */
+    const char *dir;        /* NULL: the files go to stream_fd, one after the other */
+    int stream_fd;
+    bool incremental;
+    uint64_t wall_ms; /* now */
+    void *ctx;
+    /* NULL: all shards are. Others are added to where the backup would not be whole without that. Any thread. */
+    bool (*wanted)(void *ctx, struct shard_id shard);
+    /* Tells why a shard's log is not enough. May be NULL. Any thread. */
+    void (*new_base)(void *ctx, struct shard_id shard, const char *reason);
+};
+
+struct backup_taken {
+    uint64_t bases, logs;
+    uint64_t raw_bytes, stored_bytes;
+};
+
+/* With an error the set may have some new files, and must not be saved. ERR_FULL, ERR_IO, ERR_LIMIT (files), ERR_STALE
+ * (the cluster changes faster than it is saved), and errors of the link. */
+MUST_CHECK enum err backup_take(const struct backup_link *l, const struct backup_take_config *cfg,
+                                struct backup_taken *out, struct buf *why);
+/* Writes the manifest as a stream's last file. */
+MUST_CHECK enum err backup_take_stream_end(const struct backup_take_config *cfg);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* STORAGE_BACKUP_BACKUP_TAKE_H */
