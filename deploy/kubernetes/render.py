@@ -42,8 +42,7 @@ def rendered() -> dict[Path, str]:
             files[HERE / "base" / name] = HEADER + text
     switched = templates("backup.enabled=true", "restore.enabled=true")
     files[HERE / "components/backup/backup.yaml"] = HEADER + switched["backup.yaml"]
-    # The Job alone: the StatefulSet makes the claim, as the overlay wants it.
-    files[HERE / "components/restore/restore.yaml"] = HEADER + switched["restore.yaml"].rpartition("---\n")[2]
+    files[HERE / "components/restore/restore.yaml"] = HEADER + switched["restore.yaml"]
     return files
 
 

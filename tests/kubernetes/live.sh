@@ -279,8 +279,8 @@ restore() { # as KUBERNETES.md says. Mail that comes after the last backup is lo
   k delete pvc -l app.kubernetes.io/component=storage
   load_start
   release --set restore.enabled=true
-  k wait --for=condition=complete --timeout=600s job -l app.kubernetes.io/component=restore
   k scale statefulset/pillarbox-storage --replicas=3
+  k wait --for=condition=complete --timeout=600s job -l app.kubernetes.io/component=restore
   await_whole 3
   ctl queue start </dev/null
   release --set restore.enabled=false

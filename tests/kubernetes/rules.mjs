@@ -162,7 +162,7 @@ function nodes(set) {
   const seeds = Array.from({ length: Math.min(doc.spec.replicas, 3) }, (_, i) => `${host(i)}:2100`).join(',');
   const is = (d, key, value) => want(lines, setting(set, d, key) === value, `${name(d)}: ${key} is not ${value}`);
   want(lines, doc.spec.podManagementPolicy === 'Parallel', `${name(doc)}: podManagementPolicy Parallel`);
-  is(doc, 'cluster.start', component(set, 'restore') ? 'restore' : 'auto');
+  is(doc, 'cluster.start', 'auto');
   is(doc, 'cluster.statefulset', doc.metadata.name);
   is(doc, 'cluster.seeds', seeds);
   is(doc, 'cluster.host', 'host-1');

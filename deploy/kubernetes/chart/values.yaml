@@ -177,7 +177,7 @@ backup:
   nodeSelector: {}
   tolerations: []
 
-# No cluster is founded. A Job restores one from the backup's volume into that of pod 0, and the other pods join it.
+# A Job restores the backup's volume into the cluster, which must be empty. It runs where `backup` says.
 restore:
   enabled: false
   # Such as 20261130T091502Z. Empty: the newest chain.

@@ -29,38 +29,43 @@ spec:
       storage: {{ (index . 3).size }}
 {{- end }}
 
+{{/* The environment with which ctl calls the nodes as an operator. */}}
+{{- define "pillarbox.operatorEnv" -}}
+{{- if .Values.kustomize -}}
+{{ include "pillarbox.storageNameEnv" . }}
+{{ end -}}
+- name: PILLARBOX_CLUSTER_CERTIFICATE
+  value: /etc/pillarbox/cluster/tls.crt
+- name: PILLARBOX_CLUSTER_KEY
+  value: /etc/pillarbox/cluster/tls.key
+- name: PILLARBOX_CLUSTER_NODE_CA
+  value: /etc/pillarbox/cluster/node-ca.crt
+{{- end }}
+
 {{/* The pod of the restore Job. */}}
 {{- define "pillarbox.restorePod" -}}
-{{- $name := include "pillarbox.name" . -}}
 metadata:
   labels:
     {{- include "pillarbox.podLabels" (list . "restore") | nindent 4 }}
     {{- if .Values.kustomize }}
-    pillarbox/storage: {{ $name }}-storage
+    pillarbox/storage: {{ include "pillarbox.name" . }}-storage
     {{- end }}
-    # With this label the pod meets its own affinity while there is no pod 0.
-    apps.kubernetes.io/pod-index: "0"
 spec:
   restartPolicy: Never
   {{- include "pillarbox.pod" . | nindent 2 }}
-  {{- with include "pillarbox.nodes" .Values.storage }}{{ nindent 2 . }}{{ end }}
-  # Only one host can mount the volume of pod 0, so the Job runs where that pod waits.
-  affinity:
-    podAffinity:
-      requiredDuringSchedulingIgnoredDuringExecution:
-        - topologyKey: kubernetes.io/hostname
-          labelSelector:
-            matchLabels:
-              {{- include "pillarbox.labels" . | nindent 14 }}
-              apps.kubernetes.io/pod-index: "0"
+  {{- with include "pillarbox.nodes" .Values.backup }}{{ nindent 2 . }}{{ end }}
   containers:
     - name: restore
       {{- include "pillarbox.image" . | nindent 6 }}
       args:
         - ctl
-        - --config
-        - /etc/pillarbox/pillarbox.yaml
+        - --node
+        - {{ include "pillarbox.seeds" . }}
         - restore
+        # A Job with another chain or time takes the place of one that has not ended.
+        - --afresh
+        - --nodes
+        - {{ .Values.storage.replicas | int | quote }}
         - --from
         - /backup{{ with .Values.restore.chain }}/{{ . }}{{ end }}
         {{- with .Values.restore.until }}
@@ -68,37 +73,20 @@ spec:
         - {{ . | quote }}
         {{- end }}
       env:
-        {{- if .Values.kustomize }}
-        {{- include "pillarbox.storageNameEnv" . | nindent 8 }}
-        {{- end }}
-        # The command then refuses if a seed has a cluster.
-        - name: PILLARBOX_CLUSTER_START
-          value: restore
+        {{- include "pillarbox.operatorEnv" . | nindent 8 }}
       resources:
         {{- toYaml .Values.restore.resources | nindent 8 }}
       {{- include "pillarbox.containerSecurity" . | nindent 6 }}
       volumeMounts:
-        - name: data
-          mountPath: /var/lib/pillarbox
         - name: backup
           mountPath: /backup
-          readOnly: true
-        - name: config
-          mountPath: /etc/pillarbox/pillarbox.yaml
-          subPath: pillarbox.yaml
           readOnly: true
         - name: cluster
           mountPath: /etc/pillarbox/cluster
           readOnly: true
   volumes:
-    - name: data
-      persistentVolumeClaim:
-        claimName: data-{{ $name }}-storage-0
     - name: backup
       persistentVolumeClaim:
         claimName: {{ include "pillarbox.backupClaim" . }}
-    - name: config
-      configMap:
-        name: {{ $name }}-storage
-    {{- include "pillarbox.clusterVolume" (list . "node") | nindent 4 }}
+    {{- include "pillarbox.clusterVolume" (list . "operator") | nindent 4 }}
 {{- end }}

@@ -17,10 +17,6 @@
 {{- include "pillarbox.withKeys" (list (include "pillarbox.frontendKeys" .) .Values.frontend.config) -}}
 {{- end }}
 
-{{- define "pillarbox.start" -}}
-{{- ternary "restore" "auto" .Values.restore.enabled -}}
-{{- end }}
-
 {{- define "pillarbox.storageKeys" -}}
 # Configuration of the storage nodes. What differs from pod to pod is in the environment, which overrides this file.
 data_dir: /var/lib/pillarbox
@@ -29,7 +25,7 @@ storage.publish: tcp://*:2101
 storage.admin: "*:2081"
 # Expunged messages and removed accounts can be brought back for this long.
 storage.undelete_retention: 7 d
-cluster.start: {{ include "pillarbox.start" . }}
+cluster.start: auto
 # Of each shard, in a new cluster. `ctl cluster replicas` changes the number later.
 cluster.first_replicas: 3
 cluster.seeds: {{ include "pillarbox.seeds" . }}

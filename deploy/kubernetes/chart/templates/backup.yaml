@@ -49,15 +49,7 @@ spec:
                 - {{ . | quote }}
                 {{- end }}
               env:
-                {{- if .Values.kustomize }}
-                {{- include "pillarbox.storageNameEnv" . | nindent 16 }}
-                {{- end }}
-                - name: PILLARBOX_CLUSTER_CERTIFICATE
-                  value: /etc/pillarbox/cluster/tls.crt
-                - name: PILLARBOX_CLUSTER_KEY
-                  value: /etc/pillarbox/cluster/tls.key
-                - name: PILLARBOX_CLUSTER_NODE_CA
-                  value: /etc/pillarbox/cluster/node-ca.crt
+                {{- include "pillarbox.operatorEnv" . | nindent 16 }}
               resources:
                 {{- toYaml $backup.resources | nindent 16 }}
               {{- include "pillarbox.containerSecurity" . | nindent 14 }}

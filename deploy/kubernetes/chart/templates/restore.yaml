@@ -1,11 +1,5 @@
 {{- if .Values.restore.enabled -}}
-{{- $claim := printf "data-%s-storage-0" (include "pillarbox.name" .) -}}
 {{- $pod := include "pillarbox.restorePod" . -}}
-{{- if not (lookup "v1" "PersistentVolumeClaim" .Release.Namespace $claim) -}}
-# The StatefulSet takes this claim for its pod 0. While that has no pods, the Job decides where the volume lies.
-{{ include "pillarbox.keptClaim" (list . $claim "storage" .Values.storage) }}
----
-{{ end -}}
 apiVersion: batch/v1
 kind: Job
 metadata:

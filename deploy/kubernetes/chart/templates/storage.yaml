@@ -52,7 +52,7 @@ spec:
             {{- include "pillarbox.storageNameEnv" . | nindent 12 }}
             # An overlay may have a copy of the configuration that says `wait`, and nothing here would add its nodes.
             - name: PILLARBOX_CLUSTER_START
-              value: {{ include "pillarbox.start" . }}
+              value: auto
             {{- end }}
             - name: PILLARBOX_CLUSTER_STATEFULSET
               value: {{ $service }}

@@ -2,7 +2,7 @@
 apiVersion: batch/v1
 kind: Job
 metadata:
-  name: pillarbox-restore-7872c0
+  name: pillarbox-restore-5b21bc
   labels:
     app.kubernetes.io/name: pillarbox
     app.kubernetes.io/component: restore
@@ -14,8 +14,6 @@ spec:
         app.kubernetes.io/component: restore
         app.kubernetes.io/name: pillarbox
         pillarbox/storage: pillarbox-storage
-        # With this label the pod meets its own affinity while there is no pod 0.
-        apps.kubernetes.io/pod-index: "0"
     spec:
       restartPolicy: Never
       automountServiceAccountToken: false
@@ -29,23 +27,18 @@ spec:
         fsGroupChangePolicy: OnRootMismatch
         seccompProfile:
           type: RuntimeDefault
-      # Only one host can mount the volume of pod 0, so the Job runs where that pod waits.
-      affinity:
-        podAffinity:
-          requiredDuringSchedulingIgnoredDuringExecution:
-            - topologyKey: kubernetes.io/hostname
-              labelSelector:
-                matchLabels:
-                  app.kubernetes.io/name: pillarbox
-                  apps.kubernetes.io/pod-index: "0"
       containers:
         - name: restore
           image: pillarbox
           args:
             - ctl
-            - --config
-            - /etc/pillarbox/pillarbox.yaml
+            - --node
+            - tcp://$(STORAGE_NAME)-0.$(STORAGE_NAME):2100,tcp://$(STORAGE_NAME)-1.$(STORAGE_NAME):2100,tcp://$(STORAGE_NAME)-2.$(STORAGE_NAME):2100
             - restore
+            # A Job with another chain or time takes the place of one that has not ended.
+            - --afresh
+            - --nodes
+            - "3"
             - --from
             - /backup
           env:
@@ -54,9 +47,12 @@ spec:
               valueFrom:
                 fieldRef:
                   fieldPath: metadata.labels['pillarbox/storage']
-            # The command then refuses if a seed has a cluster.
-            - name: PILLARBOX_CLUSTER_START
-              value: restore
+            - name: PILLARBOX_CLUSTER_CERTIFICATE
+              value: /etc/pillarbox/cluster/tls.crt
+            - name: PILLARBOX_CLUSTER_KEY
+              value: /etc/pillarbox/cluster/tls.key
+            - name: PILLARBOX_CLUSTER_NODE_CA
+              value: /etc/pillarbox/cluster/node-ca.crt
           resources:
             limits:
               memory: 4Gi
@@ -69,37 +65,17 @@ spec:
             capabilities:
               drop: [ALL]
           volumeMounts:
-            - name: data
-              mountPath: /var/lib/pillarbox
             - name: backup
               mountPath: /backup
-              readOnly: true
-            - name: config
-              mountPath: /etc/pillarbox/pillarbox.yaml
-              subPath: pillarbox.yaml
               readOnly: true
             - name: cluster
               mountPath: /etc/pillarbox/cluster
               readOnly: true
       volumes:
-        - name: data
-          persistentVolumeClaim:
-            claimName: data-pillarbox-storage-0
         - name: backup
           persistentVolumeClaim:
             claimName: pillarbox-backup
-        - name: config
-          configMap:
-            name: pillarbox-storage
         - name: cluster
-          projected:
+          secret:
+            secretName: pillarbox-operator
             defaultMode: 288 # 0440: the group is fsGroup
-            sources:
-              - secret:
-                  name: pillarbox-node
-              - secret:
-                  name: pillarbox-operator
-                  optional: true
-                  items:
-                    - key: operator-ca.crt
-                      path: operator-ca.crt
