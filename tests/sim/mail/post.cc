@@ -194,7 +194,7 @@ void Post::prepare()
         auto a = std::make_unique<Account>();
         a->id = 1 + i;
         a->small = i == usual;
-        a->shard = a->small ? 1 : i % options.shards;
+        a->shard = a->small ? 1 : post.first_shard + i % (options.shards - post.first_shard - post.empty_shards);
         for (unsigned k = 0; k < post.devices; k++) {
             auto d = std::make_unique<Device>();
             d->number = devices_.size();

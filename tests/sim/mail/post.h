@@ -50,6 +50,8 @@ struct PostOptions : cluster::Options {
     bool refusals = false;       /* handoffs may be refused for good, and stop waiting for room */
     int wide_percent = 0;        /* of the deliveries: to several shards, a small mailbox and a user who is gone */
     int srs_percent = 0;         /* of the writes of mail: a sender is kept for SRS */
+    uint32_t first_shard = 0;    /* that gets accounts */
+    uint32_t empty_shards = 0;   /* so many of the last get none */
     uint64_t packed_from_ms = 0; /* until then the cluster is one level below LEVEL_PACKED */
 };
 

@@ -11,6 +11,7 @@
 #include "../directory/names.h"
 #include "../outcome/scripted.h"
 #include "../queue/swarm.h"
+#include "../restore/restoring.h"
 #include "proto/base/plant.h"
 
 enum plant plant_sown = PLANT_NONE;
@@ -63,6 +64,15 @@ void simulate(uint64_t seed, const NameFaults &)
 void simulate(uint64_t seed, cluster::Options (*options)(uint64_t))
 {
     cluster::Toy(seed, options(seed)).run();
+}
+
+struct RestoreFaults {
+};
+
+void simulate(uint64_t seed, const RestoreFaults &)
+{
+    restoring::Happened happened;
+    restoring::run(seed, &happened);
 }
 
 /* Runs a seed and returns its output. *found: the seed failed. */
@@ -369,6 +379,16 @@ TEST(PlantedInTheDirectory, AStaleNoSuchUserIsFound)
 TEST(PlantedInTheDirectory, AReplicaThatAnswersFromBeforeTheLeadersIndexIsFound)
 {
     must_be_the_cause(PLANT_STALE_REPLICA, NameFaults{});
+}
+
+TEST(PlantedInRestores, AHalfRestoredClusterThatServesIsFound)
+{
+    must_be_the_cause(PLANT_RESTORE_SERVES, RestoreFaults{});
+}
+
+TEST(PlantedInRestores, AMoveThatIsNotSettledIsFound)
+{
+    must_be_the_cause(PLANT_RESTORE_UNSETTLED, RestoreFaults{});
 }
 
 TEST(PlantedInOutcomes, AChoiceWithoutALookAtTheMarksIsFound)

@@ -1,0 +1,187 @@
+#include "linked.h"
+
+#include <optional>
+
+#include "../storage/wire.h"
+#include "proto/schema/restore.pb-c.h"
+
+namespace restoring
+{
+
+namespace
+{
+
+constexpr uint64_t ATTEMPT_MS = 2000;
+constexpr uint64_t PATIENCE_MS = 600000;
+constexpr uint64_t AGAIN_MS = 50;
+constexpr uint64_t PAUSE_MS = 250;
+
+struct Pull {
+    struct volume_pull p = {}; /* first */
+    uint64_t sequence = 0;
+    cluster::Node *node = nullptr;
+    std::function<void(const post::Answer &)> reply;
+
+    static void done(struct volume_pull *p, enum err status, const struct volume_batch *b)
+    {
+        std::unique_ptr<Pull> me(reinterpret_cast<Pull *>(p));
+        Pb__ReadBackupRowsResult result = PB__READ_BACKUP_ROWS_RESULT__INIT;
+        post::Answer a;
+        a.status = status;
+        if (b != nullptr) {
+            result.sequence = me->sequence;
+            result.last = b->last;
+            result.index = b->index;
+            result.term = b->term;
+            result.wall_ms = me->node->clock.wall_ms;
+            a.meta = mail::pack(&result.base);
+            a.attach.assign(reinterpret_cast<const char *>(b->rows.p), b->rows.n);
+        }
+        me->reply(a);
+    }
+};
+
+bool is_temporary(enum err e)
+{
+    return e == ERR_TIMEOUT || e == ERR_NOT_LEADER || e == ERR_UNAVAILABLE || e == ERR_LOCKED || e == ERR_CLOSED ||
+           e == ERR_FULL || e == ERR_OVERLOAD || e == ERR_IO || e == ERR_EXPIRED;
+}
+
+const ProtobufCMessageDescriptor *result_of(enum method m)
+{
+    const std::map<enum method, const ProtobufCMessageDescriptor *> all = {
+        {METHOD_RESTORE, &pb__op_restore_result__descriptor},
+        {METHOD_SHARD, &pb__read_shard_result__descriptor},
+        {METHOD_BACKUP_ROWS, &pb__read_backup_rows_result__descriptor},
+        {METHOD_BACKUP_LOG, &pb__read_backup_log_result__descriptor}};
+    return all.at(m);
+}
+
+} // namespace
+
+Linked::Ctl::Ctl(Linked *w, uint64_t calls) : link(), world(w), calls_left(calls)
+{
+    link.ctx = this;
+    link.call = link_call;
+    link.each = backup_each_in_turn;
+    link.shards = [](const struct backup_link *l, uint32_t *out) {
+        *out = static_cast<Ctl *>(l->ctx)->world->shards_told_;
+        return OK;
+    };
+    link.pause = [](const struct backup_link *l) { static_cast<Ctl *>(l->ctx)->world->step_ms(PAUSE_MS); };
+}
+
+bool Linked::look(cluster::Node *n, uint32_t shard, const std::function<void(const struct store *)> &at)
+{
+    struct store s = {};
+    if (n == nullptr || !n->alive() || kv_mem_crashed(n->kv) ||
+        volume_state_prefix(n->volume, {shard}, s.prefix) != OK || kv_begin(n->kv, false, &s.t) != OK) {
+        return false;
+    }
+    at(&s);
+    kv_abort(s.t);
+    return true;
+}
+
+post::Answer Linked::group_of(cluster::Node *n, uint32_t shard)
+{
+    Pb__ReadShardResult result = PB__READ_SHARD_RESULT__INIT;
+    Pb__ShardServer servers[RAFT_SERVERS_MAX];
+    Pb__ShardServer *all[RAFT_SERVERS_MAX];
+    struct volume_status st = {};
+    post::Answer a;
+    a.status = n->status(shard, &st) ? OK : ERR_NOT_LEADER;
+    result.leader = n->id;
+    result.log_last = st.log_last;
+    result.settled = true;
+    for (size_t i = 0; i < st.n_servers; i++) {
+        pb__shard_server__init(&servers[i]);
+        servers[i].node = st.servers[i].node.v;
+        servers[i].behind = st.log_last - st.match[i];
+        servers[i].down = !nodes[servers[i].node - 1]->alive();
+        result.settled = result.settled && st.servers[i].role == RAFT_ROLE_VOTER;
+        all[i] = &servers[i];
+    }
+    result.servers = all;
+    result.n_servers = st.n_servers;
+    a.meta = mail::pack(&result.base);
+    return a;
+}
+
+void Linked::serve_ctl(cluster::Node *n, const post::CallRef &c, const Reply &reply)
+{
+    if (c->method == METHOD_SHARD) {
+        return reply(group_of(n, c->shard));
+    }
+    if (c->method == METHOD_BACKUP_LOG) {
+        return serve(n, c, [n, reply](post::Answer a) { /* the simulated node has no facts */
+                                                        Pb__ReadBackupLogResult time = PB__READ_BACKUP_LOG_RESULT__INIT;
+                                                        time.wall_ms = n->clock.wall_ms;
+                                                        a.meta += mail::pack(&time.base);
+                                                        reply(a);
+        });
+    }
+    mail::Msg<Pb__ReadBackupRows> request(&pb__read_backup_rows__descriptor, c->op);
+    Pull *pull = new Pull;
+    pull->sequence = request->arrived + 1;
+    pull->node = n;
+    pull->reply = reply;
+    pull->p.shard = {c->shard};
+    pull->p.copy = request->copy;
+    pull->p.arrived = request->arrived;
+    pull->p.done = Pull::done;
+    volume_pull(n->volume, &pull->p);
+    n->wake_at = 0;
+}
+
+/* Some writes arrive once more, much later. */
+post::Answer Linked::ask(uint32_t shard, enum method m, const ProtobufCMessage *request, uint64_t account)
+{
+    const post::CallRef c = own_call(nodes[0].get(), shard, m, account, mail::pack(request));
+    for (const uint64_t until = now() + PATIENCE_MS; now() < until && !testing::Test::HasFailure(); step_ms(AGAIN_MS)) {
+        auto answer = std::make_shared<std::optional<post::Answer>>();
+        const Reply reply = [answer](const post::Answer &a) { *answer = a; };
+        cluster::Node *n = leader_of(shard);
+        if (n == nullptr || kv_mem_crashed(n->kv)) {
+            continue;
+        }
+        if (m <= METHOD_WRITE_MAX) {
+            send_own(c, reply);
+        } else {
+            serve_ctl(n, c, reply);
+        }
+        for (uint64_t ms = 0; ms < ATTEMPT_MS && !answer->has_value(); ms++) {
+            step_ms(1);
+        }
+        if (answer->has_value() && !is_temporary((*answer)->status)) {
+            return **answer;
+        }
+    }
+    ADD_FAILURE() << "shard " << shard << " does not answer method " << m << standing();
+    return {};
+}
+
+enum err Linked::link_call(const struct backup_link *l, struct shard_id shard, enum method m,
+                           const ProtobufCMessage *request, ProtobufCMessage **out_reply, struct buf *attach)
+{
+    Ctl *ctl = static_cast<Ctl *>(l->ctx);
+    if (ctl->calls_left == 0) {
+        return ERR_CLOSED;
+    }
+    ctl->calls_left--;
+    ctl->world->calling();
+    const post::Answer a = ctl->world->ask(shard.v, m, request);
+    TRY(a.status);
+    ctl->reply.reset(protobuf_c_message_unpack(result_of(m), nullptr, a.meta.size(),
+                                               reinterpret_cast<const uint8_t *>(a.meta.data())),
+                     [](ProtobufCMessage *p) { protobuf_c_message_free_unpacked(p, nullptr); });
+    *out_reply = ctl->reply.get();
+    ctl->world->replied(ctl, shard.v, m, *out_reply);
+    if (attach == nullptr) {
+        return OK;
+    }
+    buf_reset(attach);
+    return buf_append(attach, a.attach.data(), a.attach.size());
+}
+
+} // namespace restoring

@@ -1,0 +1,51 @@
+/* A simulated cluster that `ctl` calls (storage/backup/backup_link.h). Time passes, with its faults, while a call
+ * waits. */
+#ifndef TESTS_SIM_RESTORE_LINKED_H
+#define TESTS_SIM_RESTORE_LINKED_H
+
+#include "../mail/post.h"
+#include "storage/backup/backup_link.h"
+
+namespace restoring
+{
+
+class Linked : public post::Post
+{
+  public:
+    Linked(uint64_t seed, const post::PostOptions &o) : Post(seed, o), shards_told_(o.shards - 1)
+    {
+    }
+
+  protected:
+    /* One process of ctl. Once it has made its last call, every call is ERR_CLOSED. */
+    struct Ctl {
+        explicit Ctl(Linked *w, uint64_t calls = UINT64_MAX);
+        struct backup_link link;
+        Linked *world;
+        uint64_t calls_left;
+        std::shared_ptr<ProtobufCMessage> reply;
+    };
+
+    post::Answer ask(uint32_t shard, enum method m, const ProtobufCMessage *request, uint64_t account = 0);
+    /* Around each call of a Ctl. */
+    virtual void calling()
+    {
+    }
+    virtual void replied(Ctl *, uint32_t, enum method, const ProtobufCMessage *)
+    {
+    }
+    /* False: the node is dead, or has no such replica. */
+    static bool look(cluster::Node *n, uint32_t shard, const std::function<void(const struct store *)> &at);
+
+    uint32_t shards_told_; /* the account shards that the cluster has, as far as ctl can know */
+
+  private:
+    static enum err link_call(const struct backup_link *l, struct shard_id shard, enum method m,
+                              const ProtobufCMessage *request, ProtobufCMessage **out_reply, struct buf *attach);
+    void serve_ctl(cluster::Node *n, const post::CallRef &c, const Reply &reply);
+    post::Answer group_of(cluster::Node *n, uint32_t shard);
+};
+
+} // namespace restoring
+
+#endif /* TESTS_SIM_RESTORE_LINKED_H */

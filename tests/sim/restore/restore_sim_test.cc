@@ -1,0 +1,33 @@
+#include "../mail/swarm.h"
+#include "restoring.h"
+
+namespace
+{
+
+#ifdef PB_SANITIZE_address
+constexpr uint64_t SEEDS = 2;
+#else
+constexpr uint64_t SEEDS = 20;
+#endif
+
+/* The variables are those of sim_mail. */
+TEST(RestoreSim, BringsEveryAccountBackOnceUnderFaults)
+{
+    const uint64_t only = post::env("PB_SIM_SEED", 0);
+    const uint64_t seeds = only != 0 ? only : post::env("PB_SIM_SEEDS", SEEDS);
+    restoring::Happened happened;
+    for (uint64_t seed = only != 0 ? only : post::env("PB_SIM_FROM", 1); seed <= seeds && !HasFailure(); seed++) {
+        SCOPED_TRACE("PB_SIM_SEED=" + std::to_string(seed));
+        restoring::run(seed, &happened);
+    }
+    EXPECT_GT(happened["moves begun"], 0u);
+    EXPECT_TRUE(only != 0 || happened["restores to a time"] > 0);
+    EXPECT_GT(happened["requests turned away"], 0u);
+    for (const auto &[what, n] : happened) {
+        if (post::env("PB_SIM_COUNTS", 0) != 0) {
+            printf("%10llu %s\n", static_cast<unsigned long long>(n), what.c_str());
+        }
+    }
+}
+
+} // namespace

@@ -1,0 +1,98 @@
+/* Backups of a cluster under load and faults, and their restores. Accounts move all the time, and a shard is added. A
+ * full backup and increments are taken into real files, and restored to some time: offline, account by account, and
+ * into a second cluster under faults, by processes of ctl that are killed and that overlap. What is checked:
+ *
+ *     - each account lives in one shard, which its name leads to, with all changes that it had by that time
+ *     - the second cluster has the rows and bodies of the offline restore
+ *     - none of its shards serves while another is not ready */
+#ifndef TESTS_SIM_RESTORE_RESTORING_H
+#define TESTS_SIM_RESTORE_RESTORING_H
+
+#include "linked.h"
+#include "storage/backup/backup_load.h"
+
+namespace restoring
+{
+
+using Happened = std::map<std::string, uint64_t>;
+
+/* One seed, from the first mail to the last comparison. */
+void run(uint64_t seed, Happened *happened);
+
+/* A backup in a directory of its own. */
+struct Saved {
+    Saved();
+    ~Saved();
+    Saved(const Saved &) = delete;
+    Saved &operator=(const Saved &) = delete;
+
+    std::string dir;
+    struct backup_set set;
+    uint64_t from_ms = 0, to_ms = 0; /* the times that it is meant to cover */
+    /* By time and account: a MODSEQ that the account had when no clock showed that time yet. */
+    std::map<uint64_t, std::map<uint64_t, uint64_t>> modseqs;
+};
+
+std::string address_of(uint64_t account);
+
+class Source : public Linked
+{
+  public:
+    Source(uint64_t seed, const post::PostOptions &o) : Linked(seed, o)
+    {
+        shards_told_ -= o.empty_shards;
+    }
+    ~Source() override
+    {
+        close();
+    }
+    void save(Saved *out);
+
+  private:
+    void prepare() override;
+    void clients() override;
+    void calling() override;
+    void move_somebody();
+    void note_modseqs();
+    void take(bool incremental);
+    uint64_t wall_ms(bool latest) const;
+
+    Saved *saved_ = nullptr;
+    uint64_t grows_at_ = UINT64_MAX;
+};
+
+class Target : public Linked
+{
+  public:
+    Target(uint64_t seed, const post::PostOptions &o) : Linked(seed, o), phases_(o.shards)
+    {
+    }
+    ~Target() override
+    {
+        close();
+    }
+    /* other_ms: a restore to that time is begun first, and thrown away; 0: none is. */
+    void restore(const Saved &saved, uint64_t until_ms, uint64_t other_ms);
+    /* When all replicas agree. */
+    void each_shard(const std::function<void(uint32_t, const struct store *)> &look_at);
+
+  private:
+    void clients() override;
+    void calling() override;
+    void replied(Ctl *ctl, uint32_t shard, enum method m, const ProtobufCMessage *reply) override;
+    void check_end() override
+    {
+    }
+    void regroup(cluster::Node *n, uint32_t shard);
+    void probe(cluster::Node *n, uint32_t shard);
+    enum err load(uint64_t calls);
+
+    struct backup_load_config cfg_ = {};
+    std::vector<uint32_t> phases_; /* the furthest that any ctl has heard of */
+    bool to_be_dropped_ = false;   /* the restore that runs */
+    bool may_overlap_ = false;
+};
+
+} // namespace restoring
+
+#endif /* TESTS_SIM_RESTORE_RESTORING_H */

@@ -1,0 +1,146 @@
+/* The cluster that is saved. */
+#include <filesystem>
+
+#include "../storage/wire.h"
+#include "proto/rpc/level.h"
+#include "restoring.h"
+#include "storage/backup/backup_take.h"
+
+namespace restoring
+{
+
+constexpr int MOVES_PER_MIN = 300;
+constexpr uint64_t NOTE_MS = 100;
+
+Saved::Saved() : dir(testing::TempDir() + "pb-sim-backup-XXXXXX")
+{
+    EXPECT_NE(mkdtemp(dir.data()), nullptr);
+    backup_set_init(&set);
+}
+
+Saved::~Saved()
+{
+    backup_set_fini(&set);
+    std::filesystem::remove_all(dir);
+}
+
+std::string address_of(uint64_t account)
+{
+    return "u" + std::to_string(account) + "@sim.test";
+}
+
+void Source::prepare()
+{
+    Pb__OpDomainSet domain = PB__OP_DOMAIN_SET__INIT;
+    Pb__OpClusterSet cluster = PB__OP_CLUSTER_SET__INIT;
+    char name[] = "sim.test";
+    Post::prepare();
+    cluster.level = LEVEL_NOW;
+    ASSERT_EQ(ask(0, METHOD_CLUSTER_SET, &cluster.base).status, OK);
+    domain.name = name;
+    ASSERT_EQ(ask(0, METHOD_DOMAIN_SET, &domain.base).status, OK);
+    for (const auto &[id, a] : accounts_) {
+        Pb__OpDirAccountAdd add = PB__OP_DIR_ACCOUNT_ADD__INIT;
+        const std::string address = address_of(id);
+        add.name = mail::text(address);
+        add.shard = a->shard;
+        add.shards = shards_told_;
+        ASSERT_EQ(mail::unpack<Pb__OpDirAccountAddResult>(ask(0, METHOD_DIR_ACCOUNT_ADD, &add.base).meta)->account, id);
+    }
+}
+
+uint64_t Source::wall_ms(bool latest) const
+{
+    uint64_t ms = nodes[0]->clock.wall_ms;
+    for (const auto &n : nodes) {
+        ms = latest ? std::max(ms, n->clock.wall_ms) : std::min(ms, n->clock.wall_ms);
+    }
+    return ms;
+}
+
+void Source::move_somebody()
+{
+    Pb__OpMoveStart op = PB__OP_MOVE_START__INIT;
+    op.account = 1 + below(accounts_.size());
+    op.to = 1 + static_cast<uint32_t>(below(shards_told_));
+    const uint32_t from = where(*accounts_[op.account], nullptr);
+    if (from != 0 && from != op.to) {
+        send_own(own_call(nodes[0].get(), from, METHOD_MOVE_START, op.account, mail::pack(&op.base)),
+                 [this](const post::Answer &a) { happened["moves begun"] += a.status == OK; });
+    }
+}
+
+void Source::note_modseqs()
+{
+    for (uint32_t shard = 1; shard < options.shards; shard++) {
+        look(leader_of(shard), shard, [&](const struct store *s) {
+            for (const auto &[id, a] : accounts_) {
+                struct account_row row;
+                if (account_get(s, {id}, &row) == OK && account_readable(row.state) == OK) {
+                    saved_->modseqs[wall_ms(true) + 1][id] = row.modseq;
+                }
+            }
+        });
+    }
+}
+
+void Source::clients()
+{
+    Post::clients();
+    if (saved_ == nullptr) {
+        return;
+    }
+    if (now() >= grows_at_) {
+        shards_told_ = options.shards - 1;
+    }
+    if (per_min(MOVES_PER_MIN)) {
+        move_somebody();
+    }
+    if (now() % NOTE_MS == 0) {
+        note_modseqs();
+    }
+}
+
+/* A large shard takes long enough for whole moves. */
+void Source::calling()
+{
+    if (chance(10)) {
+        step_ms(below(1500));
+    }
+}
+
+void Source::take(bool incremental)
+{
+    Ctl ctl(this);
+    struct backup_take_config cfg = {};
+    struct backup_taken taken;
+    packed_mail::Buffer why;
+    cfg.set = &saved_->set;
+    cfg.dir = saved_->dir.c_str();
+    cfg.incremental = incremental;
+    cfg.wall_ms = wall_ms(false);
+    ASSERT_EQ(backup_take(&ctl.link, &cfg, &taken, &why.b), OK) << why.str();
+    happened["bases in increments"] += incremental ? taken.bases : 0;
+}
+
+void Source::save(Saved *out)
+{
+    begin();
+    saved_ = out;
+    out->set.shards = shards_told_;
+    step_ms(options.ms);
+    grows_at_ = now() + below(3 * options.ms);
+    out->to_ms = wall_ms(false);
+    take(false);
+    out->from_ms = wall_ms(true);
+    for (uint64_t n = 1 + below(2); n > 0; n--) {
+        step_ms(options.skew_ms + below(2 * options.ms));
+        out->to_ms = wall_ms(false);
+        take(true);
+    }
+    happened["backups with an added shard"] += post.empty_shards > 0 && out->set.shards == options.shards - 1;
+    saved_ = nullptr;
+    end();
+}
+
+} // namespace restoring
