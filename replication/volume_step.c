@@ -377,9 +377,24 @@ static enum err submit_transfer(const struct volume_step *s, struct node_id to)
     return take_update(s, &u, &none);
 }
 
+/* The library's follower takes over only if its log ends where the leader's does. It may end later, with entries of a
+ * deposed leader, until an entry of this term replaces them. */
+static enum err end_log_in_own_term(const struct volume_step *s)
+{
+    if (!raft_driver_wants_barrier(s->g->raft)) {
+        return OK;
+    }
+    enum err e = submit_change(s, slice_make("", 0), true);
+    if (e != ERR_NOT_LEADER) {
+        step_end(s, e);
+    }
+    return e;
+}
+
 enum err volume_step_transfer(struct volume *v, struct group *g, struct node_id to, uint64_t now_ms)
 {
     const struct volume_step s = {.v = v, .g = g, .now_ms = now_ms};
+    TRY(end_log_in_own_term(&s));
     enum err e = submit_transfer(&s, to);
     if (e == ERR_NOT_LEADER || e == ERR_NOTFOUND) {
         return e; /* nothing has changed */

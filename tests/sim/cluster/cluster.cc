@@ -1,6 +1,7 @@
 #include "cluster.h"
 
 #include <algorithm>
+#include <iostream>
 
 #include "node.h"
 #include "proto/base/bytes.h"
@@ -15,6 +16,7 @@ namespace
 constexpr uint64_t TICKS_PER_MIN = 60000;
 constexpr uint64_t JUMP_MS = 60000;
 constexpr uint64_t LOOK_MS = 500; /* over all replicas of a node, where they are many */
+constexpr uint64_t PROGRESS_MS = 10000;
 constexpr size_t STANDINGS_MAX = 8;
 
 } // namespace
@@ -560,6 +562,10 @@ void World::end()
     std::string why;
     uint64_t from = now_;
     while (now_ < from + options.converge_ms && !testing::Test::HasFailure() && !agree(&why)) {
+        if (options.spread && (now_ - from) % PROGRESS_MS == 0) {
+            std::cout << (now_ - from) / 1000 << " s after the faults, " << counts.plans << " plans: " << why
+                      << std::endl;
+        }
         step_ms(100);
     }
     ASSERT_FALSE(testing::Test::HasFailure());

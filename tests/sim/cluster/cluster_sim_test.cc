@@ -141,7 +141,7 @@ TEST(ClusterSim, ManyNodesKeepThePromises)
     o.nodes = static_cast<unsigned>(env("PB_SIM_NODES", 24));
     o.shards = static_cast<uint32_t>(env("PB_SIM_SHARDS", 48));
     o.ms = env("PB_SIM_MS", 20000);
-    o.converge_ms = 300000;
+    o.converge_ms = env("PB_SIM_CONVERGE_MS", 300000);
     o.log_entries_max = 8;
     o.crash_per_min = o.cut_per_min = o.partition_per_min = o.full_per_min = 1;
     o.long_dead_percent = 10;

@@ -265,6 +265,22 @@ TEST_F(Room, ANewReplicaGetsTheLogAtTheRateOfCopiesAndOvertakesFasterWrites)
     EXPECT_EQ(copied(), 0u);
 }
 
+TEST_F(Room, ADeposedLeaderWithALongerLogTakesOverAgainThoughNobodyWrites)
+{
+    start();
+    isolate(1);
+    Write lost(SHARD.v, "never committed");
+    propose(1, &lost);
+    run(6000);
+    const uint64_t other = leader();
+    cut.clear();
+    run(2000);
+    ASSERT_GT(status(1).log_last, status(other).log_last);
+    ASSERT_EQ(volume_transfer(nodes[other]->volume, SHARD, {1}), OK);
+    run(500);
+    EXPECT_TRUE(leads(1));
+}
+
 /* --- copies that go on --- */
 
 TEST_F(Room, ACopyGoesOnAfterItsSourceHasRestarted)
