@@ -26,7 +26,7 @@ DIRECTORY_LIST = 129  # proto/rpc/method.h
 # Each verb that names --json, with arguments that give it something to print. A new one needs an entry here.
 SHOWING = ["account hashes", "account move --status", f"account undelete {A} --list", "alias list", "cluster status --shards", "dkim list", "domain dns example.test",
            "domain list", f"identity list {A}", "limit list", f"limit show {A}", "node list", "queue list", f"queue show --from {A}", "queue status",
-           "public show", "report list", "balance status", "shard list",
+           "public show", "report list", "balance status", "shard list", "shard split --status",
            "route list", "session list", "shard status", "status", "tls results", f"trace {A}", "user list", f"user quota {A}", f"user show {A}",
            "user usage", "user removed", "certificate list", "domain default-quota example.test", "domain dmarc example.test",
            f"mail expunge {A} --before 0d --dry-run",
