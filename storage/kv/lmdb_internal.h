@@ -143,8 +143,8 @@ MUST_CHECK enum err lmdb_checkpoint_start(struct lmdb_kv *kv, const struct kv_lm
 bool lmdb_checkpoint_due(struct lmdb_kv *kv);
 /* After each publish: begins a checkpoint that is due. Waits only when the log has grown to several times its bound. */
 void lmdb_checkpoint_tick(struct lmdb_kv *kv);
-/* After a commit that found no room, a checkpoint makes some: the log continues at the start of its other file, which
- * has blocks, and LMDB can reuse the pages that were freed since the last checkpoint. */
+/* After a transaction that found no room, a checkpoint makes some: the log continues at the start of its other file,
+ * which has blocks, and LMDB can reuse the pages that were freed since the last checkpoint. */
 void lmdb_checkpoint_hasten(struct lmdb_kv *kv);
 /* Makes the last checkpoint, so that the next start has nothing to carry out, and ends the thread. */
 void lmdb_checkpoint_stop(struct lmdb_kv *kv);

@@ -212,6 +212,9 @@ static void abort_write(struct lmdb_kv *kv)
     } else {
         kv->hidden.changes_n = 0;
     }
+    if (t->failed == ERR_FULL) {
+        lmdb_checkpoint_hasten(kv); /* else none begins before a commit, which may need the pages that it frees */
+    }
 }
 
 void lmdb_abort(struct kv_txn *base)
@@ -411,9 +414,6 @@ static enum err commit_write(struct lmdb_kv *kv, bool visible)
         enum err e = t->failed;
         buf_truncate(&h->changes, kept_n);
         lmdb_abort(&t->base);
-        if (e == ERR_FULL) {
-            lmdb_checkpoint_hasten(kv);
-        }
         return e;
     }
     t->busy = false;

@@ -100,6 +100,32 @@ TEST(KvLmdb, AFullMapChangesNothingAndLeavesTheStoreUsable)
     kv_close(kv);
 }
 
+TEST(KvLmdb, AWriteThatFindsNoRoomFreesThePagesThatTheCheckpointKeeps)
+{
+    TempDir dir;
+    struct kv *kv = nullptr;
+    ASSERT_EQ(open_lmdb(dir.file(), &kv, 1 << 20, 64 << 20), OK);
+    auto overwrite = [&] {
+        struct kv_txn *t;
+        enum err e = OK;
+        EXPECT_EQ(kv_begin(kv, true, &t), OK);
+        for (int i = 0; i < 50 && e == OK; i++) {
+            e = kv_put(t, str("k" + std::to_string(i)), str(std::string(4080, 'x')));
+        }
+        if (e != OK) {
+            kv_abort(t);
+            return e;
+        }
+        return kv_commit(t);
+    };
+    int fitted = 0;
+    while (overwrite() == OK) {
+        ASSERT_LT(++fitted, 10);
+    }
+    EXPECT_EQ(overwrite(), OK) << "a fifth of the map is in use";
+    kv_close(kv);
+}
+
 TEST(KvLmdb, StatCountsFreePagesApart)
 {
     TempDir dir;
