@@ -10,6 +10,7 @@
 #define UPKEEP_BYTES_PER_ROW 2048 /* and with its bytes, twice over */
 #define UPKEEP_ROWS_HURRIED 4096  /* more when room is short, and of old replicas when nobody waits */
 #define PEERS_RETRY_MS 100        /* after a failed transaction of a group of several servers */
+#define LARGE_BYTES 4096          /* a group with more for the disk waits twice as long */
 #define SLOT_KEEP_BYTES 4096      /* result buffers larger than this are given back */
 
 static enum err grow_slots(struct volume *v, size_t n)
@@ -266,13 +267,15 @@ static void refuse_first(struct volume *v, enum err e)
     volume_answer(p, e == ERR_FULL ? ERR_FULL : ERR_OVERLOAD);
 }
 
-/* Raft has these entries already: they cannot be refused, only tried again. */
+/* Raft has these entries already: they cannot be refused, only tried again. Groups with little to write come first,
+ * or their votes would fail each time together with what does not fit. */
 static void retry_later(struct volume *v, const struct turn *turn, struct group *only)
 {
     LIST_FOREACH (it, &v->active) {
         struct group *g = LIST_ENTRY(it, struct group, active);
         if (!group_is_alone(g) && (only == NULL || only == g)) {
-            g->retry_at_ms = turn->now_ms + PEERS_RETRY_MS;
+            bool large = g->pending_bytes + g->copied_bytes > LARGE_BYTES;
+            g->retry_at_ms = turn->now_ms + ((uint64_t)PEERS_RETRY_MS << large);
         }
     }
 }

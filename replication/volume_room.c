@@ -133,6 +133,7 @@ static void look_at_room(struct volume *v, const struct turn *turn)
 {
     struct room r = measure_room(v);
     set_watermark(v, &r);
+    v->free_bytes = r.free_bytes;
     uint64_t logs_bytes = logs_beyond(v, 0);
     uint64_t each = room_of_each(v, &r, logs_bytes);
     __atomic_store_n(&v->stats.log_bytes, logs_bytes, __ATOMIC_RELAXED);
@@ -140,6 +141,7 @@ static void look_at_room(struct volume *v, const struct turn *turn)
     for (size_t i = 0; i < v->n_groups && !v->dead; i++) {
         struct group *g = v->groups[i];
         g->log_room = each;
+        v->free_bytes = u64_minus(v->free_bytes, g->pending_bytes + g->copied_bytes);
         if (g->state == GROUP_RUNNING) {
             look_at_log(v, g, turn);
             look_at_copy(v, g, &r, turn->now_ms);

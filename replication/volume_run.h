@@ -2,6 +2,7 @@
  * this list:
  *
  *   volume.c          open; the table of groups, the lists that a turn serves, look-ups for readers
+ *   volume_floor.c    the room that other nodes cannot fill
  *   volume_send.c     messages that raft wants sent: now, or after the commit
  *   volume_catch_up.c entries for followers that are behind, as fast as they take them
  *   volume_fail.c     a group that fails starts again from the disk, or stops
@@ -72,6 +73,7 @@ struct volume {
     uint64_t count_at_ms;     /* monotonic: next step of counting rows */
     uint64_t room_at_ms;      /* monotonic: next look at the room */
     uint64_t bytes_since_look;
+    uint64_t free_bytes;       /* at the last look, less what peers have sent and the store did not have then */
     struct volume_stats stats; /* written with relaxed atomics */
 };
 
@@ -99,6 +101,15 @@ static inline void volume_count(uint64_t *counter, uint64_t n)
 {
     __atomic_store_n(counter, *counter + n, __ATOMIC_RELAXED);
 }
+
+/* --- volume_floor.c --- */
+
+/* Whether leaders are to hear that this node has little room. */
+bool volume_floor_is_near(const struct volume *v);
+/* Whether the group's proposals with `grows` are refused: for this node's room, or for that of its followers. */
+bool volume_refuses_growth(const struct volume *v, const struct group *g, uint64_t now_ms);
+/* False: a peer's message is to be dropped. Otherwise its bytes count as taken, or it has lost its entries. */
+MUST_CHECK bool volume_floor_admits(struct volume *v, const struct group *g, struct repl_message *m, uint64_t now_ms);
 
 /* --- volume_send.c --- */
 

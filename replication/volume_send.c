@@ -142,6 +142,7 @@ size_t volume_send_entries(const struct volume_step *s, struct repl_message *io,
     a.m.shard = s->g->shard;
     a.m.from = s->g->node;
     a.m.n_entries = 0;
+    a.m.full = volume_refuses_growth(s->v, s->g, s->now_ms);
     a.m.sent_ms = s->g->limits.lease_drift_percent != 0 ? s->now_ms : 0; /* or earlier than it is sent */
     enum err e = add_entries(s, &a, io->n_entries, bytes_max);
     if (e == OK || a.in_message > 0) {
@@ -187,6 +188,8 @@ static enum err send_by_type(const struct volume_step *s, struct repl_message *m
     case REPL_MESSAGE_COPY_ROWS:
         return OK; /* not raft's */
     case REPL_MESSAGE_APPEND_RESULT:
+        m->full = volume_floor_is_near(s->v);
+        break;
     case REPL_MESSAGE_VOTE:
     case REPL_MESSAGE_VOTE_RESULT:
     case REPL_MESSAGE_TIMEOUT_NOW:

@@ -10,7 +10,7 @@
 
 /* --- inbox --- */
 
-static enum err admit_proposal(const struct volume *v, const struct proposal *p, const struct group *g)
+static enum err admit_proposal(const struct volume *v, const struct proposal *p, const struct group *g, uint64_t now_ms)
 {
     if (g == NULL) {
         return ERR_NOT_LEADER;
@@ -21,20 +21,20 @@ static enum err admit_proposal(const struct volume *v, const struct proposal *p,
     if (p->data.n > REPL_ENTRY_BYTES_MAX || p->body.n > REPL_ENTRY_BYTES_MAX - p->data.n) {
         return ERR_LIMIT;
     }
-    if (p->grows && v->above_watermark) {
+    if (p->grows && volume_refuses_growth(v, g, now_ms)) {
         return ERR_FULL;
     }
     return OK;
 }
 
-static void take_inbox(struct volume *v, struct proposal *list)
+static void take_inbox(struct volume *v, struct proposal *list, uint64_t now_ms)
 {
     while (list != NULL) {
         struct proposal *p = list;
         struct shard_id shard = {.v = p->shard};
         list = (struct proposal *)(void *)p->node.next;
         struct group *g = volume_group(v, shard);
-        enum err e = admit_proposal(v, p, g);
+        enum err e = admit_proposal(v, p, g, now_ms);
         if (e != OK) {
             volume_count(&v->stats.full_refusals, e == ERR_FULL);
             volume_answer(p, e);
@@ -74,7 +74,8 @@ static void take_message(struct volume *v, struct repl_received *r, struct slice
             v->missing[v->n_missing++] = m.shard;
         }
     }
-    if (g == NULL || g->state != GROUP_RUNNING || m.to.v != g->node.v || m.from.v == g->node.v) {
+    if (g == NULL || g->state != GROUP_RUNNING || m.to.v != g->node.v || m.from.v == g->node.v ||
+        !volume_floor_admits(v, g, &m, now_ms)) {
         volume_count(&v->stats.messages_dropped, 1);
         return;
     }
@@ -200,7 +201,7 @@ uint64_t volume_turn(struct volume *v, struct proposal *list, struct repl_receiv
     if (v->dead) {
         return WAIT_MS_MAX;
     }
-    take_inbox(v, list);
+    take_inbox(v, list, turn.now_ms);
     submit_all(v, turn.now_ms);
     look_at_timers(v, turn.now_ms);
     copy_out_backups_tick(&v->copies, turn.now_ms);

@@ -11,6 +11,7 @@
 #define FLAG_LAST 16
 #define FLAG_SENT 32
 #define FLAG_RESUMES 64
+#define FLAG_FULL 128
 #define FIELDS_BYTES_MAX 44
 #define APPEND_COUNT_AT (REPL_MESSAGE_HEAD_BYTES + 24)
 #define WIRE_ENTRY_BYTES 20
@@ -84,7 +85,8 @@ enum err repl_message_put(const struct repl_message *m, struct buf *out)
     p[0] = (uint8_t)m->type;
     p[1] = (uint8_t)(flag_if(m->pre_vote, FLAG_PRE_VOTE) | flag_if(m->disrupt, FLAG_DISRUPT) |
                      flag_if(m->granted, FLAG_GRANTED) | flag_if(m->again, FLAG_AGAIN) | flag_if(m->last, FLAG_LAST) |
-                     flag_if(m->sent_ms != 0, FLAG_SENT) | flag_if(m->resumes, FLAG_RESUMES));
+                     flag_if(m->sent_ms != 0, FLAG_SENT) | flag_if(m->resumes, FLAG_RESUMES) |
+                     flag_if(m->full, FLAG_FULL));
     put_le16(p + 2, m->attempt);
     put_le32(p + 4, m->shard.v);
     put_le64(p + 8, m->from.v);
@@ -264,6 +266,7 @@ enum err repl_message_get(struct slice bytes, struct repl_message *out)
     m.again = (flags & FLAG_AGAIN) != 0;
     m.last = (flags & FLAG_LAST) != 0;
     m.resumes = (flags & FLAG_RESUMES) != 0;
+    m.full = (flags & FLAG_FULL) != 0;
     enum err e = get_fields(&r, &m, (flags & FLAG_SENT) != 0);
     bool empty = (flags & FLAG_SENT) != 0 && m.sent_ms == 0;
     if (e != OK || r.failed || reader_left(&r) > 0 || m.index > REPL_NUMBER_MAX || empty) {

@@ -4,8 +4,8 @@
  * Bytes, little-endian: type(1) flags(1) attempt(2) shard(4) from(8) to(8) term(8), then by type
  *
  *   APPEND         prev index(8) prev term(8) commit(8) entries(4) [sent(8)], for each entry: term(8) type(1) 0(3)
- *                  data bytes(4) body bytes(4) data body      flags: 32 sent is there
- *   APPEND_RESULT  rejected(8) last index(8) [sent(8)]        flags: 32 sent is there
+ *                  data bytes(4) body bytes(4) data body      flags: 32 sent is there, 128 full
+ *   APPEND_RESULT  rejected(8) last index(8) [sent(8)]        flags: 32 sent is there, 128 full
  *   VOTE           last index(8) last term(8)                 flags: 1 pre-vote, 2 disrupt leader
  *   VOTE_RESULT    -                                          flags: 1 pre-vote, 4 granted
  *   SNAPSHOT       index(8) term(8) configuration index(8) bytes(4) configuration
@@ -14,7 +14,7 @@
  *   COPY_ROWS      copy(8) sequence(8) index(8) index term(8) configuration index(8) configuration bytes(4)
  *                  configuration rows                         flags: 8 again, 16 last, 64 resumes
  *
- * Older programs ignore the flag 64, and are sent no ranges. */
+ * Older programs ignore the flags 64 and 128, and are sent no ranges. */
 #ifndef REPLICATION_RAFT_MESSAGE_H
 #define REPLICATION_RAFT_MESSAGE_H
 
@@ -54,6 +54,7 @@ struct repl_message {
     uint64_t commit;   /* APPEND */
     uint64_t rejected; /* APPEND_RESULT */
     uint64_t sent_ms;  /* APPEND: on the leader's clock, 0 = no lease is wanted; APPEND_RESULT: of the last one heard */
+    bool full;         /* APPEND: the leader refuses what grows; APPEND_RESULT: the follower has little room */
     bool pre_vote;
     bool disrupt;
     bool granted;

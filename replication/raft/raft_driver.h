@@ -118,6 +118,9 @@ uint64_t raft_driver_match(const struct raft_driver *d, struct node_id server);
 /* The first entry that a server which has answered since since_ms is not known to hold, of those that need none
  * before `first`. UINT64_MAX: no such server, or this one does not lead. */
 uint64_t raft_driver_wanted(const struct raft_driver *d, uint64_t since_ms, uint64_t first);
+/* Whether this leader needs a server whose last answer, since since_ms, says that it has little room: for a majority of
+ * the voters that answer, or in any case if it needs `all`. */
+bool raft_driver_needs_full(const struct raft_driver *d, uint64_t since_ms, bool all);
 
 /* Servers of the configuration in force (committed or not), at most RAFT_SERVERS_MAX. */
 size_t raft_driver_servers(const struct raft_driver *d, struct raft_server_info out[RAFT_SERVERS_MAX]);

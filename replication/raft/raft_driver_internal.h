@@ -24,6 +24,7 @@ struct raft_driver {
         uint64_t from;
         uint64_t at_ms;
         uint64_t sent_ms;        /* by this leader, what it had heard; 0 = not of this leadership */
+        bool full;               /* it has little room */
     } answers[RAFT_SERVERS_MAX]; /* last ones to this leader, in no order */
     uint64_t heard_ms;           /* from a leader */
     uint64_t heard_from;         /* the leader, */

@@ -18,14 +18,14 @@ uint64_t raft_driver_match(const struct raft_driver *d, struct node_id server)
     return raft_match_index(&d->raft, server.v, &index) == 0 ? index : 0;
 }
 
-static uint64_t answered_ms(const struct raft_driver *d, uint64_t server)
+static struct raft_answer last_answer(const struct raft_driver *d, uint64_t server)
 {
     for (size_t i = 0; i < RAFT_SERVERS_MAX; i++) {
         if (d->answers[i].from == server) {
-            return d->answers[i].at_ms;
+            return d->answers[i];
         }
     }
-    return 0;
+    return (struct raft_answer){.at_ms = 0};
 }
 
 uint64_t raft_driver_wanted(const struct raft_driver *d, uint64_t since_ms, uint64_t first)
@@ -34,11 +34,29 @@ uint64_t raft_driver_wanted(const struct raft_driver *d, uint64_t since_ms, uint
     for (unsigned i = 0; d->raft.state == RAFT_LEADER && i < d->raft.configuration.n; i++) {
         struct node_id server = {d->raft.configuration.servers[i].id};
         uint64_t next = raft_driver_match(d, server) + 1;
-        if (server.v != d->node && answered_ms(d, server.v) > since_ms && next >= first && next < wanted) {
+        if (server.v != d->node && last_answer(d, server.v).at_ms > since_ms && next >= first && next < wanted) {
             wanted = next;
         }
     }
     return wanted;
+}
+
+bool raft_driver_needs_full(const struct raft_driver *d, uint64_t since_ms, bool all)
+{
+    unsigned voters = 0;
+    unsigned with_room = 0;
+    bool any_full = false;
+    for (unsigned i = 0; d->raft.state == RAFT_LEADER && i < d->raft.configuration.n; i++) {
+        const struct raft_server *server = &d->raft.configuration.servers[i];
+        const struct raft_answer a = last_answer(d, server->id);
+        const bool answers = a.at_ms > since_ms;
+        if (server->role == RAFT_VOTER) {
+            voters++;
+            with_room += server->id == d->node || (answers && !a.full);
+        }
+        any_full = any_full || (answers && a.full && (all || server->role == RAFT_VOTER));
+    }
+    return any_full && (all || with_room <= voters / 2);
 }
 
 size_t raft_driver_servers(const struct raft_driver *d, struct raft_server_info out[RAFT_SERVERS_MAX])

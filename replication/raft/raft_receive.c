@@ -200,7 +200,7 @@ static void note_answer(struct raft_driver *d, const struct repl_message *m, uin
     if (a->from == m->from.v) {
         sent_ms = u64_max(sent_ms, a->sent_ms);
     }
-    *a = (struct raft_answer){m->from.v, now_ms, sent_ms};
+    *a = (struct raft_answer){m->from.v, now_ms, sent_ms, m->full};
 }
 
 /* Messages that the library must not see, and requests for a vote that this server may not give. */

@@ -38,7 +38,7 @@ enum err backup_step_send(const struct backup_link *l, struct shard_id shard, co
     enum err e = l->call(l, shard, METHOD_RESTORE, &step->base, &reply, NULL);
     if (e == ERR_FULL) {
         return EXPLAIN(why, e,
-                       "shard %u: the node that leads it is full after %llu bytes of it: add nodes or room, and run "
+                       "shard %u: a node that holds it is full after %llu bytes of it: add nodes or room, and run "
                        "the command again",
                        shard.v, (unsigned long long)step->offset);
     }

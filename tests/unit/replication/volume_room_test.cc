@@ -194,6 +194,106 @@ TEST_F(Room, ASoleLogIsLongOnceABackupHasCopiedIt)
     EXPECT_EQ(status(1).log_first, first);
 }
 
+/* --- followers with less room than their leader --- */
+
+class Floor : public Room
+{
+  protected:
+    void start_with_small(const std::vector<uint64_t> &small)
+    {
+        reserve_bytes = 2 * MB;
+        for (uint64_t id : small) {
+            kv_mem_limit(nodes[id]->kv, 4 * MB);
+        }
+        start();
+    }
+    /* Until one is not taken. */
+    enum err fill()
+    {
+        for (int i = 0; i < 50; i++) {
+            Write &w = writes.emplace_back(SHARD.v, "live", std::string(BODY, 'b'));
+            w.p.grows = true;
+            propose(1, &w);
+            run(100);
+            if (w.answers == 0 || w.status != OK) {
+                return w.answers == 0 ? ERR_TIMEOUT : w.status;
+            }
+        }
+        return OK;
+    }
+    std::list<Write> writes;
+};
+
+TEST_F(Floor, AFullFollowerKeepsRoomAndVotes)
+{
+    start_with_small({3});
+    ASSERT_EQ(fill(), OK);
+    run(3000);
+    EXPECT_LT(used(3), 3 * MB + 2 * BODY);
+    EXPECT_EQ(elections(3), 0u);
+    const uint64_t term = status(1).term;
+    stop(1);
+    run(5000);
+    EXPECT_GT(status(2).term, term);
+    EXPECT_EQ(status(2).leader.v, 2u);
+    kv_mem_limit(nodes[3]->kv, UINT64_MAX);
+    run(5000);
+    EXPECT_EQ(one(leader(), "entry"), OK);
+    run(500);
+    EXPECT_EQ(state(3), state(2));
+}
+
+TEST_F(Floor, ALeaderThatNeedsFullFollowersRefusesMailAndTakesTheRest)
+{
+    start_with_small({2, 3});
+    EXPECT_EQ(fill(), ERR_FULL);
+    EXPECT_GT(used(2), 2 * MB - 2 * BODY);
+    EXPECT_EQ(one(1, "entry"), OK);
+    change({{{1}, RAFT_ROLE_VOTER}, {{2}, RAFT_ROLE_VOTER}});
+    kv_mem_limit(nodes[2]->kv, UINT64_MAX);
+    run(2000);
+    EXPECT_EQ(fill(), OK);
+}
+
+TEST_F(Floor, FollowersAtTheirFloorTakeWhatALeaderHasBeforeItHeardOfThat)
+{
+    start_with_small({2, 3});
+    for (int i = 0; i < 33; i++) {
+        Write &w = writes.emplace_back(SHARD.v, "live", std::string(BODY, 'b'));
+        w.p.grows = true;
+        nodes[1]->queued.push_back(&w);
+    }
+    run(3000);
+    EXPECT_EQ(writes.back().answers, 1);
+    EXPECT_EQ(writes.back().status, OK);
+    EXPECT_EQ(fill(), ERR_FULL);
+    EXPECT_EQ(one(1, "entry"), OK);
+}
+
+TEST_F(Floor, ARestoreStopsBeforeItFillsOneFollower)
+{
+    start_with_small({3});
+    volume_restoring(nodes[1]->volume, true);
+    EXPECT_EQ(fill(), ERR_FULL);
+    run(500);
+    EXPECT_EQ(state(3), state(1));
+}
+
+TEST_F(Floor, ACopyStopsAtTheFloor)
+{
+    log_entries_max = 8;
+    start_with_small({3});
+    stop(3);
+    write(50);
+    run(11000);
+    open(3);
+    run(4000);
+    EXPECT_GT(used(3), 2 * MB);
+    EXPECT_LT(used(3), 3 * MB + 3 * BODY);
+    kv_mem_limit(nodes[3]->kv, UINT64_MAX);
+    expect_caught_up(1);
+}
+
 /* --- a long log --- */
 
 TEST_F(Room, AFollowerCatchesUpFromALongLogOfSeveralTermsAfterARestart)
