@@ -31,7 +31,7 @@ void restoring_carry_key(struct key *k, const struct store *s)
     key_u8(k, 'e');
 }
 
-static bool is_about_the_cluster(unsigned method)
+bool restoring_allows(unsigned method)
 {
     static const enum method methods[] = {METHOD_RESTORE,     METHOD_NODE_SET,    METHOD_NODE_CLAIM,
                                           METHOD_CLUSTER_SET, METHOD_SHARD_SET,   METHOD_PLACEMENT_SET,
@@ -52,7 +52,7 @@ enum err restoring_gate(const struct store *s, unsigned method)
     if (planted(PLANT_RESTORE_SERVES) && row.phase >= RESTORING_LOADED) {
         return OK;
     }
-    if (restoring_is_closed(&row) && !is_about_the_cluster(method)) {
+    if (restoring_is_closed(&row) && !restoring_allows(method)) {
         return ERR_UNAVAILABLE;
     }
     return OK;

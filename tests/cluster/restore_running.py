@@ -133,6 +133,8 @@ class Test:
         r = self.cluster.run("ctl", "--", "cluster", "status", check=False)
         assert r.returncode == 1 and "restore  not complete" in r.stdout, r.stdout
         assert self.gauge(1, "cluster_restoring") == 1
+        r = self.cluster.run("ctl", "--", "domain", "add", "other.test", check=False)
+        assert r.returncode == 1 and "is being restored" in r.stderr and "is the node running" not in r.stderr, r.stderr
 
     def ctl_is_killed(self):
         self.restore()

@@ -18,11 +18,13 @@
 #include "proto/base/scope.h"
 #include "proto/message/mail_address.h"
 #include "proto/rpc/socket.h"
+#include "storage/apply/restoring.h"
 #include "storage/mailbox/pb.h"
 
 #define CALL_MS 20000
 #define RETRY_MS 200
 #define PROBE_MS 2000
+#define RESTORED_MS 1000 /* for the map to say that a restore has ended */
 
 static void *arena_proto_alloc(void *ctx, size_t n)
 {
@@ -141,9 +143,21 @@ static enum err exchange_once(struct ctl *c, const struct ctl_exchange *x, struc
     return e;
 }
 
+/* A restore takes longer than a call can wait. Says so on stderr. */
+static bool is_closed_by_restore(struct ctl *c, enum method method)
+{
+    const Pb__ReadMapResult *map;
+    if (method == METHOD_MAP || restoring_allows(method) || ctl_map(c, &map) != OK || map->cluster == NULL ||
+        !map->cluster->restoring) {
+        return false;
+    }
+    fprintf(stderr, "pillarbox ctl: the cluster is being restored, and serves nobody until that has ended\n");
+    return true;
+}
+
 static enum err exchange_retry(struct ctl *c, const struct ctl_exchange *x, struct slice meta)
 {
-    uint64_t deadline = clock_mono_ms(clock_system()) + CALL_MS;
+    const uint64_t began_ms = clock_mono_ms(clock_system());
     struct shard_id shard = x->shard;
     struct u128 id = x->request_id != NULL ? *x->request_id : rng_u128(rng_system());
     uint64_t issue = clock_wall_ms(clock_system());
@@ -162,8 +176,12 @@ static enum err exchange_retry(struct ctl *c, const struct ctl_exchange *x, stru
         if (client_temporary(e) && x->method != METHOD_MAP && ctl_no_majority(c, shard)) {
             return ERR_UNAVAILABLE;
         }
+        if (e == ERR_UNAVAILABLE && clock_mono_ms(clock_system()) >= began_ms + RESTORED_MS &&
+            is_closed_by_restore(c, x->method)) {
+            return e;
+        }
         c->unanswered = client_temporary(e);
-        if (!client_temporary(e) || clock_mono_ms(clock_system()) + RETRY_MS > deadline) {
+        if (!client_temporary(e) || clock_mono_ms(clock_system()) + RETRY_MS > began_ms + CALL_MS) {
             return e;
         }
         pause_ms(RETRY_MS);

@@ -1,5 +1,6 @@
 #include <errno.h>
 #include <stdio.h>
+#include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -131,7 +132,14 @@ static enum err others_check(const struct ctl *c, struct buf *why)
     if (!join_is_automatic(&cfg)) {
         return OK;
     }
-    return join_no_cluster_check(&cfg, why);
+    TRY(join_no_cluster_check(&cfg, why));
+    if (strcmp(cfg.cluster_start, "auto") == 0) {
+        fprintf(stderr,
+                "pillarbox ctl: restore: the nodes have no cluster yet, so all shards go into %s. With --nodes N the "
+                "command waits for their cluster, and gives each node its share\n",
+                c->data_dir);
+    }
+    return OK;
 }
 
 /* node.id is written last, so that an incomplete directory belongs to no node. The node may be waiting in the

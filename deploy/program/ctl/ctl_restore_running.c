@@ -1,6 +1,8 @@
 /* Restores a backup into a running, empty cluster (storage/backup/backup_load.h). */
+#include <errno.h>
 #include <stdio.h>
 #include <time.h>
+#include <unistd.h>
 
 #include "deploy/program/ctl/ctl_audit.h"
 #include "deploy/program/ctl/ctl_growth.h"
@@ -76,18 +78,30 @@ static void on_waits(void *ctx, struct shard_id shard, struct node_id node)
             (unsigned long long)node.v);
 }
 
+/* A node opens its socket when it has a cluster. */
+static bool socket_is_missing(const struct ctl *c)
+{
+    char path[BACKUP_PATH_BYTES_MAX];
+    snprintf(path, sizeof(path), "%s/ctl.sock", c->data_dir);
+    return !c->by_url && access(path, F_OK) != 0 && errno == ENOENT;
+}
+
 /* Nodes that start by themselves may have no cluster yet, or not have joined it. */
 static enum err members_await(struct running *r, struct buf *why)
 {
     const uint64_t until_ms = clock_mono_ms(clock_system()) + MEMBERS_MS;
     size_t members = 0;
+    if (r->asked->nodes > 0 && socket_is_missing(r->ctl)) {
+        fprintf(stderr, "pillarbox ctl: restore: waits for a node in %s to start and have a cluster\n",
+                r->ctl->data_dir);
+    }
     while (members < r->asked->nodes) {
         const Pb__ReadMapResult *map;
         if (clock_mono_ms(clock_system()) > until_ms) {
             return EXPLAIN(why, ERR_TIMEOUT, "the cluster has %zu of %u nodes", members, r->asked->nodes);
         }
         arena_reset(&r->ctl->arena);
-        if (ctl_map(r->ctl, &map) == OK) {
+        if (!socket_is_missing(r->ctl) && ctl_map(r->ctl, &map) == OK) {
             members = ctl_members(map);
         }
         if (members < r->asked->nodes) {
