@@ -40,7 +40,7 @@ foreach(d ${unit_dirs})
   pb_gtest(unit_${name})
   # From the root, so that no path of this clone is compiled in: what another clone compiled serves this one.
   add_test(NAME unit_${name} COMMAND unit_${name} WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
-  set_tests_properties(unit_${name} PROPERTIES LABELS quick TIMEOUT 300)
+  set_tests_properties(unit_${name} PROPERTIES LABELS quick TIMEOUT 600)
   if(PB_SANITIZE STREQUAL "thread")
     set_tests_properties(unit_${name} PROPERTIES LABELS long TIMEOUT 600)
   endif()

@@ -163,7 +163,12 @@ TEST_F(ClusterTest, AHintIsFollowedAtOnceByTheSameRequest)
     };
     nodes[3]->answer = [](const struct rpc_request *, uint64_t *) { return OK; };
     start(nodes[2]->url);
-    ASSERT_TRUE(eventually([&] { return nodes_slot_of(backend->nodes, 3) != SLOT_NONE; }));
+    for (uint64_t id : {1u, 3u}) { /* until a node has said who it is, calls go elsewhere */
+        ASSERT_TRUE(eventually([&] {
+            const uint32_t slot = nodes_slot_of(backend->nodes, id);
+            return slot != SLOT_NONE && node_works(&backend->nodes->nodes[slot]);
+        }));
+    }
     ASSERT_EQ(3u, call(1));
     long before = metric("pillarbox_route_not_leader_total");
     uint64_t began = now_ms();
