@@ -18,7 +18,7 @@ enum err load_row_take(struct slice *io_rows, struct load_row *out)
     TRY(copy_row_get(&r, &key, &row.value, &row.gone));
     row.letter = key.p[0];
     row.key = slice_sub(key, 1, key.n);
-    if (row.value.n > KV_CHUNK_BYTES || row.key.n < (row.letter == 'S' ? 1 : sizeof(row.index))) {
+    if (row.key.n < (row.letter == 'S' ? 1 : sizeof(row.index))) {
         return ERR_CORRUPT;
     }
     if (row.letter != 'S') {
