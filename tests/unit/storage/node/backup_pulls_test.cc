@@ -155,7 +155,8 @@ TEST_F(Copies, ANodeStopsWhileABackupWaitsForTheRate)
     node_stop(node);
     node = nullptr;
     EXPECT_LT(std::chrono::steady_clock::now() - before, std::chrono::seconds(8));
-    EXPECT_EQ(ERR_SHUTDOWN, last.get_future().get());
+    const enum err e = last.get_future().get();
+    EXPECT_TRUE(e == ERR_SHUTDOWN || e == ERR_UNAVAILABLE) << err_name(e); /* the latter: it was between two pulls */
     receiver.join();
 }
 

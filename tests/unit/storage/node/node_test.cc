@@ -108,7 +108,10 @@ TEST_F(NodeTest, OnANearlyFullDiskOnlyWhatGrowsIsRefused)
             continue;
         }
         bool mail = m == METHOD_DELIVER || m == METHOD_APPEND || m == METHOD_SEND; /* nonsense is refused sooner */
-        const std::string request = mail ? "" : "\xff\xff\xff\xff\xff";
+        std::string request = mail ? "" : "\xff\xff\xff\xff\xff";
+        if (m == METHOD_RESTORE) {
+            request = "\x2a\x01x"; /* only a step with data grows */
+        }
         struct rpc_call c = call_of(1, alice.id, m, request, "");
         enum err e = run(&c).e();
         EXPECT_EQ(storage_op_grows(m) ? ERR_FULL : ERR_INVAL, e) << method_info(m)->name << " " << err_name(e);
