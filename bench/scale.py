@@ -144,10 +144,10 @@ def part_accounts(count: int = 1000000, shards: int = 256) -> None:
             f.write("address,password\n")
             f.writelines(f"{user(i)},{password}\n" for i in range(count))
         print("| command | CPU s of ctl | of the node |")
-        for name, words in (("account import", [path]), ("account import", [path]), ("user usage", [])):
+        for words in ["account", "import", path], ["account", "import", path], ["user", "usage"]:
             before = c.cpu()[0]
-            own = c.ctl(*name.split(), *words)
-            print(f"| `{name}` | {own:.1f} | {c.cpu()[0] - before:.1f} |", flush=True)
+            own = c.ctl(*words)
+            print(f"| `{' '.join(words[:2])}` | {own:.1f} | {c.cpu()[0] - before:.1f} |", flush=True)
         print(f"store: {c.metric('pillarbox_store_used_bytes')[0] / 1e6:.0f} MB")
 
 
