@@ -55,7 +55,7 @@ static enum err spy_del(struct kv_txn *t, struct slice key)
 
 static enum err spy_cursor_open(struct kv_txn *t, struct kv_cursor **out)
 {
-    struct spy_cursor *c = mem_zalloc(sizeof(*c));
+    struct spy_cursor *c = mem_alloc(sizeof(*c));
     if (c == NULL) {
         return ERR_NOMEM;
     }
@@ -67,6 +67,7 @@ static enum err spy_cursor_open(struct kv_txn *t, struct kv_cursor **out)
     c->cursor.ops = t->ops;
     c->cursor.txn = t;
     c->spy = spy_of(t);
+    c->at_n = 0;
     *out = &c->cursor;
     return OK;
 }

@@ -18,6 +18,7 @@ struct storage_fsm {
     struct event_log events;
     struct arena arena;
     struct buf value; /* status and result message: the reply and the dedupe record */
+    bool is_open;     /* no restore has closed the shard; false: its row has to be read */
 };
 
 enum err storage_fsm_new(const struct storage_fsm_config *cfg, struct storage_fsm **out)
@@ -52,6 +53,7 @@ void storage_fsm_free(struct storage_fsm *f)
 void storage_fsm_set_prefix(struct storage_fsm *f, const uint8_t prefix[5])
 {
     memcpy(f->cfg.prefix, prefix, STORE_PREFIX_BYTES);
+    f->is_open = false;
 }
 
 const struct storage_event *storage_fsm_events(struct storage_fsm *f, size_t *out_n)
@@ -191,12 +193,22 @@ static enum err fsm_run(struct storage_fsm *f, struct op_context *ox, struct sli
     return op->finish(ox, req, &f->value);
 }
 
-static enum err fsm_restoring_gate(const struct storage_fsm *f, const struct op_context *ox)
+static enum err fsm_restoring_gate(struct storage_fsm *f, const struct op_context *ox)
 {
-    if (!f->cfg.replays) {
-        return restoring_gate(&ox->store, ox->head.method);
+    struct restoring_row row;
+    if (f->cfg.replays) {
+        return ox->head.method == METHOD_RESTORE ? ERR_UNAVAILABLE : OK;
     }
-    return ox->head.method == METHOD_RESTORE ? ERR_UNAVAILABLE : OK;
+    if (ox->head.method == METHOD_RESTORE) { /* nothing else changes the row */
+        f->is_open = false;
+    } else if (!f->is_open) {
+        TRY(restoring_get(&ox->store, &row));
+        f->is_open = !restoring_is_closed(&row);
+    }
+    if (f->is_open) {
+        return OK;
+    }
+    return restoring_gate(&ox->store, ox->head.method);
 }
 
 /* decoded: what entry_decode said of the entry whose head is in ox. */
@@ -269,6 +281,7 @@ static void fsm_aborted(void *ctx)
 {
     struct storage_fsm *f = ctx;
     event_log_abort(&f->events);
+    f->is_open = false;
 }
 
 static enum err fsm_charge(struct op_context *ox, uint64_t index, uint32_t bytes)
