@@ -16,7 +16,7 @@ struct housekeeper {
     pthread_mutex_t lock;
     pthread_cond_t wake;
     bool stop;                        /* atomic */
-    struct housekeeping *purge;       /* by shard */
+    struct purge_walk *purge;         /* by shard */
     struct summaries_pass *summaries; /* by shard */
 };
 

@@ -1,11 +1,14 @@
 #include "storage/node/chores/purge_due.h"
 
 #include "proto/base/kv_scope.h"
+#include "proto/base/minmax.h"
 #include "proto/schema/op.pb-c.h"
 #include "storage/node/chores/propose_wait.h"
 #include "storage/node/cluster/node_table.h"
 
 #define STEPS_MAX 100
+#define REST_WALKS 8 /* a rest is so many times as long as the walk before it */
+#define REST_TICKS_MAX 300
 
 static enum err purge_due_next(const struct worker *by, struct shard_id shard, struct housekeeping *h,
                                struct housekeeping_purge *out)
@@ -18,11 +21,26 @@ static enum err purge_due_next(const struct worker *by, struct shard_id shard, s
     return housekeeping_purge_due(t, prefix, clock_wall_ms(by->node->clock), level, h, out);
 }
 
-enum err purge_due_run(const struct worker *by, struct shard_id shard, struct housekeeping *io_seen)
+/* A walk reads pages of every account, so a shard with more accounts than one tick looks at rests between two. */
+static void walk_pace(struct purge_walk *h)
 {
+    if (h->rest_ticks > 0) {
+        h->rest_ticks--;
+    } else if (h->at.next_account != 0) {
+        h->walk_ticks++;
+    } else {
+        h->rest_ticks = u32_min(h->walk_ticks * REST_WALKS, REST_TICKS_MAX);
+        h->walk_ticks = 0;
+    }
+}
+
+enum err purge_due_run(const struct worker *by, struct shard_id shard, struct purge_walk *io_walk)
+{
+    walk_pace(io_walk);
     for (unsigned i = 0; i < STEPS_MAX; i++) {
         struct housekeeping_purge step;
-        TRY(purge_due_next(by, shard, io_seen, &step));
+        struct housekeeping behind_all = {.next_account = UINT64_MAX};
+        TRY(purge_due_next(by, shard, io_walk->rest_ticks > 0 ? &behind_all : &io_walk->at, &step));
         if (!step.due) {
             return OK;
         }

@@ -10,9 +10,16 @@
 extern "C" {
 #endif
 
-/* Does the steps that are due in a shard, at most 100. ERR_UNAVAILABLE: this node does not lead it. *io_seen: what
+/* A shard's walk over its accounts. It begins as all zero. */
+struct purge_walk {
+    struct housekeeping at;
+    uint32_t walk_ticks;
+    uint32_t rest_ticks;
+};
+
+/* Does the steps that are due in a shard, at most 100. ERR_UNAVAILABLE: this node does not lead it. *io_walk: what
  * earlier calls have learned of the shard; zero at first. */
-MUST_CHECK enum err purge_due_run(const struct worker *by, struct shard_id shard, struct housekeeping *io_seen);
+MUST_CHECK enum err purge_due_run(const struct worker *by, struct shard_id shard, struct purge_walk *io_walk);
 
 #ifdef __cplusplus
 }
