@@ -73,6 +73,7 @@ class Scraped(machine.PageCase):
     def test_every_panel_has_data_and_every_rule_its_metrics(self):
         self.use_it()
         eventually(lambda: "=> 1 @" in self.follow("Try it"), "a scrape")
+        eventually(lambda: values('pillarbox_imap_command_seconds_count{command="select"} > 0'), "a scrape after the first use")
         self.use_it()  # between two scrapes, so that rates are above 0
         panels = {p["title"]: [t["expr"] for t in p["targets"]] for p in json.loads(read(DASHBOARD))["panels"] if p["type"] != "row"}
         for title, queries in panels.items():
