@@ -80,7 +80,7 @@ void rpc_links_close(struct rpc_links *l);
 /* Frees the frame and its share of the sender's window. */
 void rpc_links_release(struct rpc_links_frame *f);
 
-/* The node is at this address from now on; NULL: it is no longer dialed. A node that is not named here is dialed at the
+/* The node is at this address from now on; NULL: it is not dialed. A node that is not named here is dialed at the
  * address in its hello, once it has dialed us. ERR_INVAL (ourselves, not an address), ERR_LIMIT (RPC_LINKS_NODES_MAX),
  * ERR_CLOSED (stopped), ERR_NOMEM. Does not wait. */
 MUST_CHECK enum err rpc_links_peer(struct rpc_links *l, struct node_id node, const char *address);

@@ -24,7 +24,7 @@ void node_rpc_close(struct node_rpc *o);
 
 /* --- the cluster's thread --- */
 
-/* Takes the addresses of the node table, and fails the calls to those that it no longer has. */
+/* Takes the addresses of the node table, and fails the calls to those that it lacks. */
 void node_rpc_follow_table(struct node_rpc *o);
 /* The node has said itself that it is there. That holds until the table changes. */
 void node_rpc_learn(struct node_rpc *o, struct node_id id, const char *url);
