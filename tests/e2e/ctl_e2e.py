@@ -47,7 +47,7 @@ def columns(text):
 
 def steady(text):
     """Without what changes from one call to the next."""
-    return re.sub(r"(uptime +|log=\d+\.\.|\"since\": ?|since=[-\d]+ )[\d:]+", r"\1", text)
+    return re.sub(r"(uptime +|log=\d+\.\.|\"since\": ?|since=|before\t)(?:[-\d]+ (?=\d\d:))?[\d:]+", r"\1", text)
 
 
 def within(old, new):
