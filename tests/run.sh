@@ -63,7 +63,7 @@ build_release() { configure release -DPB_TESTS=ON && build release "$@"; }
 build_fuzz() { configure fuzz -DPB_WERROR=OFF && build fuzz fuzzers; }
 
 # The folders of code with threads. Only their tests are built and run again under TSan.
-threaded='^unit_(frontend_(dns|guard|net|session|sign)|proto_(base|rpc)|replication_reads|storage_(kv|mailbox|node))'
+threaded='^unit_(frontend_(abuse|auth|backend|dns|net|sign)|proto_(base|rpc)|replication_reads|storage_(kv|mailbox|node))'
 build_tsan() {
   local units
   configure tsan || return

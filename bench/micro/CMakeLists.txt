@@ -1,5 +1,5 @@
 # Micro-benchmarks (bench/MICRO.md): `micro` for the clock, `micro_count` for callgrind. A benchmark is one file: run/<name>.c.
-pb_library(pb_micro DIRS bench/micro LINK pb_imap pb_verify pb_session pb_message pb_storage pb_replication pb_kv pb_rpc pb_base)
+pb_library(pb_micro DIRS bench/micro LINK pb_imap pb_verify pb_auth pb_backend pb_message pb_storage pb_replication pb_kv pb_rpc pb_base)
 pb_table(pb_micro bench/micro/run micro_bench micro_bench)
 
 add_executable(micro main/micro.c)

@@ -2,8 +2,8 @@
 
 #include "bench/micro/micro.h"
 #include "bench/micro/read.h"
+#include "frontend/backend/backend_internal.h"
 #include "frontend/imap/imap_fetch.h"
-#include "frontend/session/backend_internal.h"
 #include "proto/base/mem.h"
 
 struct fetch {

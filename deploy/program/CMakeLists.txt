@@ -7,7 +7,7 @@ pb_library(pb_kubernetes SOURCES ${CMAKE_CURRENT_SOURCE_DIR}/kubernetes.c LINK p
 
 pb_library(pb_zone DIRS deploy/program/zone LINK pb_dns pb_sign pb_verify)
 
-pb_library(pb_import DIRS deploy/program/import LINK pb_session pb_storage PkgConfig::JANSSON)
+pb_library(pb_import DIRS deploy/program/import LINK pb_auth pb_storage PkgConfig::JANSSON)
 
 file(GLOB program_sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*.c ${CMAKE_CURRENT_SOURCE_DIR}/ctl/*.c
      ${CMAKE_CURRENT_SOURCE_DIR}/join/*.c ${CMAKE_CURRENT_SOURCE_DIR}/manual/*.c ${CMAKE_CURRENT_SOURCE_DIR}/scaling/*.c
@@ -17,4 +17,4 @@ add_executable(pillarbox ${program_sources})
 set_target_properties(pillarbox PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/program)
 pb_table(pillarbox deploy/program/ctl/cmd ctl_cmd ctl)
 target_compile_options(pillarbox PRIVATE ${PB_WARNINGS} -Wmissing-prototypes)
-target_link_libraries(pillarbox PRIVATE pb_cluster_tls pb_kubernetes pb_zone pb_import pb_config pb_acme pb_report pb_admin pb_imap pb_smtp pb_pop3 pb_managesieve pb_relay pb_route pb_scripts pb_dns pb_sign pb_session pb_net pb_node pb_storage_check pb_backup pb_storage)
+target_link_libraries(pillarbox PRIVATE pb_cluster_tls pb_kubernetes pb_zone pb_import pb_config pb_acme pb_report pb_admin pb_imap pb_smtp pb_pop3 pb_managesieve pb_relay pb_route pb_sieve_host pb_dns pb_sign pb_mail pb_auth pb_limits pb_backend pb_net pb_node pb_storage_check pb_backup pb_storage)

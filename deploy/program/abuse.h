@@ -3,7 +3,7 @@
 #define DEPLOY_PROGRAM_ABUSE_H
 
 #include "deploy/program/config.h"
-#include "frontend/guard/guard.h"
+#include "frontend/abuse/guard.h"
 
 /* ERR_INVAL, ERR_LIMIT with the reason in why. */
 MUST_CHECK enum err abuse_check(const struct config *c, struct buf *why);

@@ -6,7 +6,7 @@
 #include "frontend/filter/filter.h"
 #include "frontend/filter/teacher.h"
 #include "frontend/imap/imap.h"
-#include "frontend/session/networks.h"
+#include "frontend/limits/networks.h"
 #include "frontend/mail/local_dmarc.h"
 #include "frontend/smtp/smtp.h"
 

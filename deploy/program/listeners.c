@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "frontend/net/server.h"
-#include "frontend/session/networks.h"
+#include "frontend/limits/networks.h"
 #include "deploy/program/config_keys.h"
 #include "deploy/program/roles.h"
 #include "proto/base/explain.h"

@@ -1,7 +1,7 @@
 #include "deploy/program/public_profile.h"
 
 #include "deploy/program/zone/zone_public.h"
-#include "frontend/session/settings.h"
+#include "frontend/backend/settings.h"
 #include "proto/base/log.h"
 #include "proto/base/scope.h"
 #include "proto/rpc/level.h"

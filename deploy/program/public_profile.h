@@ -3,8 +3,8 @@
 #define DEPLOY_PROGRAM_PUBLIC_PROFILE_H
 
 #include "deploy/program/config.h"
-#include "frontend/session/backend.h"
-#include "frontend/session/chore.h"
+#include "frontend/backend/backend.h"
+#include "frontend/net/chore.h"
 #include "proto/schema/setting.pb-c.h"
 
 struct public_profile {

@@ -2,7 +2,7 @@
 #include "deploy/program/roles.h"
 #include "deploy/program/routing.h"
 #include "frontend/relay/relay.h"
-#include "frontend/scripts/script_deliver.h"
+#include "frontend/sieve_host/script_deliver.h"
 #include "proto/base/explain.h"
 #include "proto/base/file.h"
 #include "proto/base/minmax.h"

@@ -4,8 +4,8 @@
 #include <stdio.h>
 
 #include "frontend/acme/acme_internal.h"
+#include "frontend/backend/backend.h"
 #include "frontend/net/fiber.h"
-#include "frontend/session/backend.h"
 #include "proto/base/explain.h"
 #include "proto/base/log.h"
 #include "proto/base/mem.h"

@@ -9,7 +9,7 @@
 #include "frontend/dns/memo.h"
 #include "frontend/http/http_client.h"
 #include "frontend/http/http_url.h"
-#include "frontend/session/lease.h"
+#include "frontend/backend/lease.h"
 
 #ifdef __cplusplus
 extern "C" {

@@ -3,7 +3,7 @@
 #ifndef FRONTEND_ACME_ACME_STORE_H
 #define FRONTEND_ACME_ACME_STORE_H
 
-#include "frontend/session/backend.h"
+#include "frontend/backend/backend.h"
 #include "proto/schema/setting.pb-c.h"
 
 #ifdef __cplusplus

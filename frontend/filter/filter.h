@@ -4,7 +4,7 @@
 #define FRONTEND_FILTER_FILTER_H
 
 #include "frontend/dns/dns.h"
-#include "frontend/session/held.h"
+#include "frontend/mail/held.h"
 #include "frontend/verify/verdict.h"
 
 #ifdef __cplusplus

@@ -3,7 +3,7 @@
 #ifndef FRONTEND_FILTER_LESSONS_H
 #define FRONTEND_FILTER_LESSONS_H
 
-#include "frontend/session/backend.h"
+#include "frontend/backend/backend.h"
 #include "proto/base/list.h"
 #include "proto/base/uidset.h"
 

@@ -2,13 +2,13 @@
 
 #include <pthread.h>
 
+#include "frontend/backend/body_step.h"
 #include "frontend/filter/filter_server.h"
 #include "frontend/filter/lessons.h"
 #include "frontend/filter/rspamd.h"
 #include "frontend/http/http_client.h"
 #include "frontend/http/http_url.h"
 #include "frontend/net/fiber.h"
-#include "frontend/session/body_step.h"
 #include "proto/base/clock.h"
 #include "proto/base/explain.h"
 #include "proto/base/file.h"

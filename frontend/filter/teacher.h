@@ -3,8 +3,8 @@
 #ifndef FRONTEND_FILTER_TEACHER_H
 #define FRONTEND_FILTER_TEACHER_H
 
+#include "frontend/backend/backend.h"
 #include "frontend/net/loop.h"
-#include "frontend/session/backend.h"
 #include "proto/base/uidset.h"
 
 #ifdef __cplusplus

@@ -1,6 +1,6 @@
 #include "frontend/imap/imap_actions.h"
 
-#include "frontend/scripts/script_deliver.h"
+#include "frontend/sieve_host/script_deliver.h"
 #include "proto/base/scope.h"
 
 /* What is to become of the message itself. */

@@ -5,7 +5,7 @@
 #define FRONTEND_IMAP_IMAP_ACTIONS_H
 
 #include "frontend/imap/imap_mail.h"
-#include "frontend/scripts/script_host.h"
+#include "frontend/sieve_host/script_host.h"
 
 #ifdef __cplusplus
 extern "C" {

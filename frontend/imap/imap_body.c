@@ -1,11 +1,11 @@
 /* The bytes of a section: from the record's cached header fields when they have them, otherwise by ranges from storage,
  * one chunk in memory at a time; the client's socket gives the back-pressure. */
+#include "frontend/backend/body_step.h"
 #include "frontend/imap/imap_fetch.h"
 #include "frontend/imap/imap_section.h"
 #include "frontend/imap/imap_session.h"
 #include "frontend/imap/imap_whole.h"
 #include "frontend/net/fiber.h"
-#include "frontend/session/body_step.h"
 #include "proto/base/log.h"
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"

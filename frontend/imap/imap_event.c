@@ -2,8 +2,8 @@
 
 #include "frontend/imap/imap_flag.h"
 #include "frontend/imap/imap_sieve.h"
-#include "frontend/scripts/script_store.h"
-#include "frontend/scripts/script_turn.h"
+#include "frontend/sieve_host/script_store.h"
+#include "frontend/sieve_host/script_turn.h"
 #include "proto/base/log.h"
 #include "proto/base/scope.h"
 

@@ -1,6 +1,6 @@
 #include "frontend/imap/imap_list.h"
 
-#include "frontend/session/folders.h"
+#include "frontend/backend/folders.h"
 #include <stdlib.h>
 
 #include "frontend/imap/imap_match.h"

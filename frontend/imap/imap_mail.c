@@ -1,7 +1,7 @@
 #include "frontend/imap/imap_mail.h"
 
-#include "frontend/scripts/script_turn.h"
-#include "frontend/session/upload.h"
+#include "frontend/backend/upload.h"
+#include "frontend/sieve_host/script_turn.h"
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
 #include "proto/message/message.h"

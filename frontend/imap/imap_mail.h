@@ -4,7 +4,7 @@
 #define FRONTEND_IMAP_IMAP_MAIL_H
 
 #include "frontend/imap/imap_session.h"
-#include "frontend/session/held.h"
+#include "frontend/mail/held.h"
 #include "frontend/sieve/sieve.h"
 
 #ifdef __cplusplus

@@ -2,7 +2,7 @@
 #include "frontend/imap/imap_session.h"
 #include "frontend/imap/imap_sieve.h"
 #include "frontend/imap/imap_status.h"
-#include "frontend/scripts/script_deliver.h"
+#include "frontend/sieve_host/script_deliver.h"
 #include "proto/base/assert.h"
 #include "proto/base/mem.h"
 #include "proto/base/scope.h"

@@ -12,10 +12,10 @@
 #include "frontend/imap/imap_frame.h"
 #include "frontend/imap/imap_out.h"
 #include "frontend/imap/imap_view.h"
-#include "frontend/session/auth.h"
-#include "frontend/session/client_limits.h"
-#include "frontend/session/backend.h"
-#include "frontend/session/sasl.h"
+#include "frontend/auth/auth.h"
+#include "frontend/limits/client_limits.h"
+#include "frontend/backend/backend.h"
+#include "frontend/auth/sasl.h"
 
 #ifdef __cplusplus
 extern "C" {

@@ -1,8 +1,8 @@
 #include "frontend/imap/imap_sieve.h"
 
 #include "frontend/imap/imap_fetch.h"
-#include "frontend/scripts/script_deliver.h"
-#include "frontend/scripts/script_turn.h"
+#include "frontend/sieve_host/script_deliver.h"
+#include "frontend/sieve_host/script_turn.h"
 #include "proto/base/rng.h"
 #include "proto/base/scope.h"
 #include "proto/message/message.h"

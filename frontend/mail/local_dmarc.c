@@ -1,7 +1,7 @@
 #include "frontend/mail/local_dmarc.h"
 
+#include "frontend/backend/settings.h"
 #include "frontend/net/fiber.h"
-#include "frontend/session/settings.h"
 #include "frontend/verify/dmarc.h"
 #include "frontend/verify/results_field.h"
 #include "frontend/verify/signatures.h"

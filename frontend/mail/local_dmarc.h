@@ -3,8 +3,8 @@
 #ifndef FRONTEND_MAIL_LOCAL_DMARC_H
 #define FRONTEND_MAIL_LOCAL_DMARC_H
 
-#include "frontend/session/backend.h"
-#include "frontend/session/held.h"
+#include "frontend/backend/backend.h"
+#include "frontend/mail/held.h"
 #include "frontend/verify/dmarc_demand.h"
 
 #ifdef __cplusplus

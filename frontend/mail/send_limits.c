@@ -1,7 +1,7 @@
 #include "frontend/mail/send_limits.h"
 
-#include "frontend/session/limit_values.h"
-#include "frontend/session/settings.h"
+#include "frontend/backend/settings.h"
+#include "frontend/mail/limit_values.h"
 #include "proto/base/log.h"
 #include "proto/base/metrics.h"
 #include "proto/base/scope.h"

@@ -4,7 +4,7 @@
 #ifndef FRONTEND_MAIL_SEND_LIMITS_H
 #define FRONTEND_MAIL_SEND_LIMITS_H
 
-#include "frontend/session/backend.h"
+#include "frontend/backend/backend.h"
 #include "proto/schema/queue.pb-c.h"
 
 #ifdef __cplusplus

@@ -2,9 +2,9 @@
 
 #include <stdio.h>
 
+#include "frontend/mail/held.h"
 #include "frontend/mail/submit_parcel.h"
 #include "frontend/mail/submit_srs.h"
-#include "frontend/session/held.h"
 #include "frontend/sieve/sieve.h"
 #include "frontend/sign/srs.h"
 #include "proto/base/minmax.h"

@@ -10,9 +10,9 @@
 #ifndef FRONTEND_MAIL_SUBMIT_H
 #define FRONTEND_MAIL_SUBMIT_H
 
+#include "frontend/backend/upload.h"
 #include "frontend/mail/submit_content.h"
 #include "frontend/mail/submit_rcpt.h"
-#include "frontend/session/upload.h"
 
 #ifdef __cplusplus
 extern "C" {

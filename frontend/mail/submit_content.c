@@ -1,8 +1,8 @@
 #include "frontend/mail/submit_content.h"
 
+#include "frontend/mail/held.h"
+#include "frontend/mail/identity.h"
 #include "frontend/net/fiber.h"
-#include "frontend/session/held.h"
-#include "frontend/session/identity.h"
 #include "frontend/sign/dkim.h"
 #include "frontend/sign/dkim_canon.h"
 #include "frontend/verify/verdict.h"

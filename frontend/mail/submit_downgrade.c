@@ -1,7 +1,7 @@
 #include "frontend/mail/submit_downgrade.h"
 
+#include "frontend/mail/downgrade.h"
 #include "frontend/net/fiber.h"
-#include "frontend/session/downgrade.h"
 #include "proto/base/scope.h"
 #include "proto/message/fold.h"
 #include "proto/message/utf8.h"

@@ -4,7 +4,7 @@
 #ifndef FRONTEND_MAIL_SUBMIT_DOWNGRADE_H
 #define FRONTEND_MAIL_SUBMIT_DOWNGRADE_H
 
-#include "frontend/session/held.h"
+#include "frontend/mail/held.h"
 
 #ifdef __cplusplus
 extern "C" {

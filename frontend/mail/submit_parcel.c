@@ -1,6 +1,6 @@
 #include "frontend/mail/submit_parcel.h"
 
-#include "frontend/session/site_hint.h"
+#include "frontend/mail/site_hint.h"
 #include "proto/rpc/queue.h"
 
 #define RCPT_EXTRA_BYTES 12 /* as QUEUE_PARCEL_BYTES_MAX counts */

@@ -1,6 +1,7 @@
 #include "frontend/mail/submit_text.h"
 
-#include "frontend/session/downgrade.h"
+#include "frontend/mail/downgrade.h"
+#include "frontend/mail/upload_whole.h"
 #include "proto/base/scope.h"
 #include "proto/message/utf8.h"
 #include "proto/rpc/level.h"

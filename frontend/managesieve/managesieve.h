@@ -3,10 +3,10 @@
 #ifndef FRONTEND_MANAGESIEVE_MANAGESIEVE_H
 #define FRONTEND_MANAGESIEVE_MANAGESIEVE_H
 
+#include "frontend/auth/auth.h"
+#include "frontend/backend/backend.h"
+#include "frontend/limits/client_limits.h"
 #include "frontend/net/conn.h"
-#include "frontend/session/auth.h"
-#include "frontend/session/backend.h"
-#include "frontend/session/client_limits.h"
 
 #ifdef __cplusplus
 extern "C" {

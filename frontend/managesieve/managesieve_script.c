@@ -2,7 +2,7 @@
 #include <stdio.h>
 
 #include "frontend/managesieve/managesieve_session.h"
-#include "frontend/scripts/script_compile.h"
+#include "frontend/sieve_host/script_compile.h"
 #include "proto/base/log.h"
 #include "proto/base/metrics.h"
 

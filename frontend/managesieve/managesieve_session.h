@@ -3,12 +3,12 @@
 #ifndef FRONTEND_MANAGESIEVE_MANAGESIEVE_SESSION_H
 #define FRONTEND_MANAGESIEVE_MANAGESIEVE_SESSION_H
 
+#include "frontend/auth/sasl.h"
 #include "frontend/managesieve/managesieve.h"
 #include "frontend/managesieve/managesieve_frame.h"
 #include "frontend/managesieve/managesieve_parse.h"
 #include "frontend/managesieve/managesieve_reply.h"
-#include "frontend/scripts/script_store.h"
-#include "frontend/session/sasl.h"
+#include "frontend/sieve_host/script_store.h"
 
 #ifdef __cplusplus
 extern "C" {

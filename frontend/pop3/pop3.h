@@ -9,9 +9,9 @@
 #include <stdint.h>
 
 #include "frontend/net/conn.h"
-#include "frontend/session/auth.h"
-#include "frontend/session/client_limits.h"
-#include "frontend/session/backend.h"
+#include "frontend/auth/auth.h"
+#include "frontend/limits/client_limits.h"
+#include "frontend/backend/backend.h"
 #include "proto/base/clock.h"
 
 #ifdef __cplusplus

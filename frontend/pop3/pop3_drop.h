@@ -5,8 +5,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "frontend/backend/backend.h"
 #include "frontend/pop3/pop3_lock.h"
-#include "frontend/session/backend.h"
 #include "proto/base/clock.h"
 
 #ifdef __cplusplus

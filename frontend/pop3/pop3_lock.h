@@ -7,7 +7,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "frontend/session/backend.h"
+#include "frontend/backend/backend.h"
 
 #ifdef __cplusplus
 extern "C" {

@@ -1,11 +1,11 @@
 /* A message's way from storage to the server, one chunk at a time. Whatever fails, the final dot is not sent: the
  * connection ends instead, and the server drops what it has. */
+#include "frontend/backend/body_step.h"
+#include "frontend/mail/downgrade.h"
 #include "frontend/relay/relay_envelope.h"
 #include "frontend/relay/relay_internal.h"
 #include "frontend/relay/relay_stuff.h"
-#include "frontend/scripts/script_deliver.h"
-#include "frontend/session/body_step.h"
-#include "frontend/session/downgrade.h"
+#include "frontend/sieve_host/script_deliver.h"
 #include "proto/base/scope.h"
 #include "proto/message/fold.h"
 

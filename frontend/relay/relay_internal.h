@@ -4,12 +4,12 @@
 
 #include <pthread.h>
 
+#include "frontend/backend/backend_node.h"
 #include "frontend/net/fiber.h"
 #include "frontend/relay/relay_client.h"
 #include "frontend/relay/relay_pace.h"
 #include "frontend/relay/relay_throttle.h"
 #include "frontend/relay/relay_wait.h"
-#include "frontend/session/backend_node.h"
 #include "proto/base/hmap.h"
 #include "proto/base/minmax.h"
 #include "proto/base/rng.h"

@@ -2,9 +2,9 @@
  * also removes its parcel. So it arrives once, whatever becomes of the lease. */
 #include <stdio.h>
 
+#include "frontend/backend/folders.h"
 #include "frontend/relay/relay_internal.h"
-#include "frontend/scripts/script_deliver.h"
-#include "frontend/session/folders.h"
+#include "frontend/sieve_host/script_deliver.h"
 #include "proto/base/scope.h"
 #include "proto/rpc/flags.h"
 

@@ -4,7 +4,7 @@
 
 #include "frontend/mail/submit_text.h"
 #include "frontend/relay/relay_dsn.h"
-#include "frontend/scripts/script_deliver.h"
+#include "frontend/sieve_host/script_deliver.h"
 #include "proto/base/assert.h"
 #include "proto/base/clock.h"
 #include "proto/base/rng.h"

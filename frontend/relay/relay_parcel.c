@@ -1,7 +1,7 @@
 /* The parcels that a relay holds: their memory, their way to a site, and how long they may stay. */
+#include "frontend/mail/site_hint.h"
 #include "frontend/relay/relay_dkim.h"
 #include "frontend/relay/relay_internal.h"
-#include "frontend/session/site_hint.h"
 #include "proto/base/mem.h"
 
 #define PARCEL_ARENA_BYTES (512u << 10)

@@ -2,7 +2,8 @@
 
 #include <inttypes.h>
 
-#include "frontend/session/upload.h"
+#include "frontend/backend/upload.h"
+#include "frontend/mail/upload_whole.h"
 #include "proto/base/clock.h"
 #include "proto/base/minmax.h"
 #include "proto/base/piece.h"

@@ -1,6 +1,6 @@
 #include "frontend/report/dmarc_row.h"
 
-#include "frontend/session/tally.h"
+#include "frontend/backend/tally.h"
 #include "proto/message/domain_name.h"
 #include "proto/message/message.h"
 

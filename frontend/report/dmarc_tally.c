@@ -1,7 +1,7 @@
 #include "frontend/report/dmarc_tally.h"
 
+#include "frontend/backend/tally.h"
 #include "frontend/report/dmarc_row.h"
-#include "frontend/session/tally.h"
 #include "proto/base/mem.h"
 #include "proto/rpc/level.h"
 

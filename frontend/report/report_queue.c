@@ -3,8 +3,8 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "frontend/backend/any_shard.h"
 #include "frontend/mail/submit_text.h"
-#include "frontend/session/any_shard.h"
 #include "proto/base/bytes.h"
 #include "proto/rpc/queue.h"
 

@@ -1,9 +1,9 @@
 #include "frontend/report/reporter.h"
 
+#include "frontend/backend/lease.h"
+#include "frontend/net/chore.h"
 #include "frontend/net/fiber.h"
 #include "frontend/report/report_send.h"
-#include "frontend/session/chore.h"
-#include "frontend/session/lease.h"
 #include "proto/base/clock.h"
 #include "proto/base/log.h"
 #include "proto/base/mem.h"

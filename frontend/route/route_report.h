@@ -2,8 +2,8 @@
 #ifndef FRONTEND_ROUTE_ROUTE_REPORT_H
 #define FRONTEND_ROUTE_ROUTE_REPORT_H
 
+#include "frontend/backend/tally.h"
 #include "frontend/route/route_hops.h"
-#include "frontend/session/tally.h"
 
 #ifdef __cplusplus
 extern "C" {

@@ -3,8 +3,8 @@
 #include <netinet/in.h>
 #include <unistd.h>
 
+#include "frontend/backend/backend.h"
 #include "frontend/net/fiber.h"
-#include "frontend/session/backend.h"
 #include "proto/base/log.h"
 
 #define TABLE_TTL_MS 2000

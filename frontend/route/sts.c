@@ -1,7 +1,7 @@
 #include "frontend/route/sts.h"
 
+#include "frontend/backend/settings.h"
 #include "frontend/route/sts_fetch.h"
-#include "frontend/session/settings.h"
 #include "proto/base/explain.h"
 #include "proto/base/log.h"
 #include "proto/base/minmax.h"

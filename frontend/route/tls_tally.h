@@ -3,8 +3,8 @@
 #ifndef FRONTEND_ROUTE_TLS_TALLY_H
 #define FRONTEND_ROUTE_TLS_TALLY_H
 
+#include "frontend/backend/tally.h"
 #include "frontend/route/route.h"
-#include "frontend/session/tally.h"
 
 #ifdef __cplusplus
 extern "C" {

@@ -2,7 +2,7 @@
 
 #include <sys/sysinfo.h>
 
-#include "frontend/session/settings.h"
+#include "frontend/backend/settings.h"
 #include "frontend/sign/dkim_pool.h"
 #include "frontend/sign/dkim_ring.h"
 #include "proto/base/clock.h"

@@ -1,6 +1,6 @@
 #include "frontend/sign/srs.h"
 
-#include "frontend/session/settings.h"
+#include "frontend/backend/settings.h"
 #include "frontend/sign/srs_senders.h"
 #include "proto/base/clock.h"
 #include "proto/base/rng.h"

@@ -2,7 +2,7 @@
 
 #include <pthread.h>
 
-#include "frontend/session/settings.h"
+#include "frontend/backend/settings.h"
 #include "proto/base/hash.h"
 #include "proto/base/log.h"
 #include "proto/base/scope.h"

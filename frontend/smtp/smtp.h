@@ -14,8 +14,8 @@
 #include <stdint.h>
 
 #include "frontend/net/conn.h"
-#include "frontend/session/auth.h"
-#include "frontend/session/backend.h"
+#include "frontend/auth/auth.h"
+#include "frontend/backend/backend.h"
 #include "frontend/mail/submit_config.h"
 #include "frontend/sign/dkim.h"
 #include "proto/base/clock.h"

@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "frontend/net/fiber.h"
-#include "frontend/session/spool.h"
+#include "frontend/mail/spool.h"
 #include "frontend/smtp/smtp_quota.h"
 #include "frontend/smtp/smtp_sent.h"
 #include "frontend/smtp/smtp_notify.h"

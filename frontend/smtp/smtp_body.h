@@ -7,7 +7,7 @@
 #ifndef FRONTEND_SMTP_SMTP_BODY_H
 #define FRONTEND_SMTP_SMTP_BODY_H
 
-#include "frontend/session/held.h"
+#include "frontend/mail/held.h"
 #include "frontend/smtp/smtp_send.h"
 #include "proto/message/message.h"
 

@@ -5,7 +5,7 @@
 #ifndef FRONTEND_SMTP_SMTP_CONTENT_H
 #define FRONTEND_SMTP_SMTP_CONTENT_H
 
-#include "frontend/session/downgrade.h"
+#include "frontend/mail/downgrade.h"
 #include "frontend/smtp/smtp_binary.h"
 #include "frontend/smtp/smtp_body.h"
 #include "frontend/smtp/smtp_head.h"

@@ -1,5 +1,5 @@
 /* From an envelope to the local part of a request, and from its result back. */
-#include "frontend/scripts/script_decide.h"
+#include "frontend/sieve_host/script_decide.h"
 #include "frontend/smtp/smtp_envelope_internal.h"
 
 static bool is_direct(const struct smtp_envelope *e, const struct smtp_target *t)

@@ -1,6 +1,6 @@
 #include "frontend/smtp/smtp_folder.h"
 
-#include "frontend/session/folders.h"
+#include "frontend/backend/folders.h"
 #include "frontend/smtp/smtp_envelope_internal.h"
 #include "proto/rpc/flags.h"
 

@@ -2,7 +2,7 @@
 #ifndef FRONTEND_SMTP_SMTP_FOLDER_H
 #define FRONTEND_SMTP_SMTP_FOLDER_H
 
-#include "frontend/session/backend.h"
+#include "frontend/backend/backend.h"
 #include "frontend/smtp/smtp_envelope.h"
 
 #ifdef __cplusplus

@@ -1,6 +1,6 @@
 #include "frontend/smtp/smtp_guard.h"
 
-#include "frontend/guard/guard.h"
+#include "frontend/abuse/guard.h"
 #include "frontend/smtp/smtp_verify.h"
 #include "proto/base/metrics.h"
 #include "proto/message/mail_address.h"

@@ -2,7 +2,7 @@
 #ifndef FRONTEND_SMTP_SMTP_GUARD_H
 #define FRONTEND_SMTP_SMTP_GUARD_H
 
-#include "frontend/session/client_limits.h"
+#include "frontend/limits/client_limits.h"
 #include "frontend/smtp/smtp_reply.h"
 
 #ifdef __cplusplus

@@ -1,6 +1,6 @@
 #include "frontend/smtp/smtp_head.h"
 
-#include "frontend/sieve/letter/letter_call.h"
+#include "frontend/sieve/compose/generated_call.h"
 #include "proto/base/minmax.h"
 #include "proto/message/message.h"
 #include "proto/message/utf8.h"

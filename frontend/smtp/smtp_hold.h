@@ -3,7 +3,7 @@
 #ifndef FRONTEND_SMTP_SMTP_HOLD_H
 #define FRONTEND_SMTP_SMTP_HOLD_H
 
-#include "frontend/session/held.h"
+#include "frontend/mail/held.h"
 #include "frontend/smtp/smtp_session.h"
 #include "frontend/verify/signatures.h"
 

@@ -2,7 +2,7 @@
 #ifndef FRONTEND_SMTP_SMTP_JUDGE_H
 #define FRONTEND_SMTP_SMTP_JUDGE_H
 
-#include "frontend/session/held.h"
+#include "frontend/mail/held.h"
 #include "frontend/smtp/smtp_session.h"
 #include "frontend/verify/verdict.h"
 

@@ -1,6 +1,6 @@
 #include "frontend/smtp/smtp_lists.h"
 
-#include "frontend/session/settings.h"
+#include "frontend/backend/settings.h"
 #include "frontend/smtp/smtp_path.h"
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"

@@ -1,6 +1,6 @@
 #include "frontend/smtp/smtp_log.h"
 
-#include "frontend/scripts/script_decide.h"
+#include "frontend/sieve_host/script_decide.h"
 #include "proto/base/log.h"
 
 /* What differs from line to line. */

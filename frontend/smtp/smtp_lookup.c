@@ -1,7 +1,7 @@
 #include "frontend/smtp/smtp_lookup.h"
 
+#include "frontend/mail/identity.h"
 #include "frontend/mail/submit_srs.h"
-#include "frontend/session/identity.h"
 #include "proto/message/mail_address.h"
 
 enum err smtp_lookup_domain(struct smtp_session *s, struct slice domain, bool *out_ours)

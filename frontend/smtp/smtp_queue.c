@@ -1,7 +1,7 @@
 #include "frontend/smtp/smtp_queue.h"
 
+#include "frontend/backend/any_shard.h"
 #include "frontend/mail/submit.h"
-#include "frontend/session/any_shard.h"
 #include "frontend/smtp/smtp_notify.h"
 #include "proto/rpc/level.h"
 

@@ -2,7 +2,7 @@
 
 #include <stdio.h>
 
-#include "frontend/scripts/script_store.h"
+#include "frontend/sieve_host/script_store.h"
 #include "frontend/smtp/smtp_lookup.h"
 #include "proto/base/scope.h"
 #include "proto/rpc/flags.h"

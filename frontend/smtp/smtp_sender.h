@@ -3,7 +3,7 @@
 #ifndef FRONTEND_SMTP_SMTP_SENDER_H
 #define FRONTEND_SMTP_SMTP_SENDER_H
 
-#include "frontend/session/identity.h"
+#include "frontend/mail/identity.h"
 #include "frontend/smtp/smtp_head.h"
 #include "frontend/smtp/smtp_path.h"
 #include "frontend/smtp/smtp_session.h"

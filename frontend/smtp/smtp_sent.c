@@ -1,6 +1,7 @@
 #include "frontend/smtp/smtp_sent.h"
 
-#include "frontend/session/upload.h"
+#include "frontend/backend/upload.h"
+#include "frontend/mail/upload_whole.h"
 #include "frontend/smtp/smtp_folder.h"
 #include "proto/base/log.h"
 #include "proto/base/scope.h"

@@ -1,7 +1,7 @@
 #include <string.h>
 
+#include "frontend/limits/networks.h"
 #include "frontend/net/net_metrics.h"
-#include "frontend/session/networks.h"
 #include "frontend/smtp/smtp.h"
 #include "frontend/smtp/smtp_data.h"
 #include "frontend/smtp/smtp_greet.h"

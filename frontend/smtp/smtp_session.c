@@ -2,7 +2,7 @@
 
 #include <string.h>
 
-#include "frontend/session/networks.h"
+#include "frontend/limits/networks.h"
 #include "frontend/smtp/smtp_data.h"
 #include "proto/base/assert.h"
 #include "proto/base/log.h"

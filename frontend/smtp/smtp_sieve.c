@@ -2,7 +2,7 @@
 
 #include <stdio.h>
 
-#include "frontend/scripts/script_decide.h"
+#include "frontend/sieve_host/script_decide.h"
 #include "proto/base/log.h"
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"

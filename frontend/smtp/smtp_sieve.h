@@ -3,7 +3,7 @@
 #define FRONTEND_SMTP_SMTP_SIEVE_H
 
 #include "frontend/smtp/smtp_send.h"
-#include "frontend/session/held.h"
+#include "frontend/mail/held.h"
 
 #ifdef __cplusplus
 extern "C" {

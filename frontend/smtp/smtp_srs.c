@@ -1,6 +1,6 @@
 #include "frontend/smtp/smtp_srs.h"
 
-#include "frontend/guard/srs_rate.h"
+#include "frontend/abuse/srs_rate.h"
 #include "frontend/smtp/smtp_session.h"
 #include "proto/message/mail_address.h"
 

@@ -1,6 +1,6 @@
 #include "frontend/smtp/smtp_verify.h"
 
-#include "frontend/session/networks.h"
+#include "frontend/limits/networks.h"
 #include "frontend/verify/spf.h"
 
 bool smtp_verify_wanted(const struct smtp_session *s)

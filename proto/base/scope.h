@@ -21,7 +21,7 @@
 #define SCOPED_UIDSET(s)                                                                                               \
     SCOPED(uidset_fini) struct uidset s;                                                                               \
     uidset_init(&s)
-/* A reply of frontend/session/backend.h. */
+/* A reply of frontend/backend/backend.h. */
 #define SCOPED_REPLY(r) SCOPED(backend_reply_fini) struct backend_reply r = {.message = NULL}
 
 #endif /* PROTO_BASE_SCOPE_H */

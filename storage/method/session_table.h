@@ -1,6 +1,6 @@
 /* The sessions that run on all frontends, and the accounts whose sessions were kicked. There is a list for each
  * frontend and shard. Every few seconds a frontend tells the shard's leader what has changed in it, or all of it in
- * pages (frontend/session/sessions.c). In memory only. Thread-safe. */
+ * pages (frontend/backend/sessions.c). In memory only. Thread-safe. */
 #ifndef STORAGE_METHOD_SESSION_TABLE_H
 #define STORAGE_METHOD_SESSION_TABLE_H
 

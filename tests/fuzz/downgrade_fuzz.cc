@@ -2,7 +2,7 @@
  * stays as it is. */
 #include <cstdlib>
 
-#include "tests/unit/frontend/session/downgraded.hh"
+#include "tests/unit/frontend/mail/downgraded.hh"
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {

@@ -1,6 +1,6 @@
 /* A password hash of another server. One that is taken fits into Credentials, and its spelling for an export is the
  * same hash. */
-#include "frontend/session/credentials_hash.h"
+#include "frontend/auth/credentials_hash.h"
 #include "proto/base/assert.h"
 #include "proto/base/scope.h"
 

@@ -4,7 +4,7 @@
 
 #include <cstdlib>
 
-#include "frontend/session/networks.h"
+#include "frontend/limits/networks.h"
 #include "frontend/smtp/smtp.h"
 #include "proto/message/author.h"
 #include "frontend/smtp/smtp_binary.h"

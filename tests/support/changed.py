@@ -19,7 +19,8 @@ ALWAYS = ("tidy_text", "tidy_measures", "tidy_layout", "support_selftest")
 AREAS = (("frontend/imap/", "e2e_(imap|two_sessions|corpus)"), ("frontend/pop3/", "e2e_(pop3|two_sessions|corpus)"),
          ("frontend/managesieve/", "e2e_(managesieve|roundcube)"),
          ("frontend/smtp/", "e2e_(smtp|corpus|swaks)"), ("frontend/net/", "e2e_(tls|corpus|hostile_(slow|connections))"),
-         ("frontend/session/", "e2e_(logins|roles|smtp|hostile_logins)"), ("frontend/admin/", "e2e_operate"),
+         ("frontend/auth/", "e2e_(logins|hostile_logins)"), ("frontend/limits/", "e2e_(logins|hostile_logins)"),
+         ("frontend/backend/", "e2e_(roles|smtp)"), ("frontend/admin/", "e2e_operate"),
          ("storage/backup/", "cluster_backup"), ("storage/", "e2e_(disk|undelete|imap_io)|cluster_crash_kill9"),
          ("replication/", "e2e_members|cluster_nodes_undelete"), ("deploy/program/import/", "e2e_import"),
          ("deploy/program/", "e2e_(operate|members|node|tls)"), ("proto/", "e2e_(imap_io|smtp|roles)"))

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 
 #include "deploy/program/ctl/ctl_audit.h"
-#include "frontend/session/auth.h"
+#include "frontend/auth/auth.h"
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
 

@@ -1,8 +1,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "frontend/session/auth.h"
-#include "frontend/session/credentials_hash.h"
+#include "frontend/auth/auth.h"
+#include "frontend/auth/credentials_hash.h"
 #include "deploy/program/ctl/ctl.h"
 #include "proto/base/rng.h"
 

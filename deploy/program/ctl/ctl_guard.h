@@ -3,7 +3,7 @@
 #define DEPLOY_PROGRAM_CTL_CTL_GUARD_H
 
 #include "deploy/program/ctl/ctl.h"
-#include "frontend/session/networks.h"
+#include "frontend/limits/networks.h"
 #include "proto/rpc/guard.h"
 #include "proto/schema/guard.pb-c.h"
 

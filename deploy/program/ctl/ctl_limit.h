@@ -3,7 +3,7 @@
 #define DEPLOY_PROGRAM_CTL_CTL_LIMIT_H
 
 #include "deploy/program/ctl/ctl_setting.h"
-#include "frontend/session/limit_values.h"
+#include "frontend/mail/limit_values.h"
 
 struct ctl_limit_name {
     const char *option;

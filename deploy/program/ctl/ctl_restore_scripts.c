@@ -5,7 +5,7 @@
 #include "deploy/program/ctl/ctl_restore.h"
 #include "deploy/program/ctl/ctl_sieve.h"
 #include "deploy/program/ctl/ctl_text.h"
-#include "frontend/session/backend_lent.h"
+#include "frontend/backend/backend_lent.h"
 #include "proto/base/scope.h"
 #include "proto/rpc/level.h"
 #include "storage/mailbox/pb.h"

@@ -8,7 +8,7 @@
 #include "deploy/program/ctl/ctl_names.h"
 #include "deploy/program/ctl/ctl_nodes.h"
 #include "deploy/program/ctl/ctl_text.h"
-#include "frontend/session/backend_lent.h"
+#include "frontend/backend/backend_lent.h"
 #include "proto/base/clock.h"
 #include "proto/base/scope.h"
 #include "proto/message/mail_address.h"

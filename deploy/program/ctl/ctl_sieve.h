@@ -4,7 +4,7 @@
 #define DEPLOY_PROGRAM_CTL_CTL_SIEVE_H
 
 #include "deploy/program/ctl/ctl.h"
-#include "frontend/scripts/script_store.h"
+#include "frontend/sieve_host/script_store.h"
 
 #define CTL_SIEVE_SUBJECT "(ADDRESS | DOMAIN | '*')"
 

@@ -3,8 +3,8 @@
 #define DEPLOY_PROGRAM_CTL_CTL_SIEVE_TEST_H
 
 #include "deploy/program/ctl/ctl.h"
-#include "frontend/scripts/script_host.h"
-#include "frontend/session/held.h"
+#include "frontend/mail/held.h"
+#include "frontend/sieve_host/script_host.h"
 
 /* --- ctl_sieve_message.c --- */
 

@@ -3,8 +3,8 @@
 #define DEPLOY_PROGRAM_CTL_CTL_USERS_H
 
 #include "deploy/program/ctl/ctl_quota.h"
-#include "frontend/session/auth.h"
-#include "frontend/session/credentials_hash.h"
+#include "frontend/auth/auth.h"
+#include "frontend/auth/credentials_hash.h"
 #include "storage/directory/directory.h"
 
 struct ctl_user {

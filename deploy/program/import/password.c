@@ -1,6 +1,6 @@
 /* A row's password. No message shows it. */
 #include "deploy/program/import/reader.h"
-#include "frontend/session/credentials_hash.h"
+#include "frontend/auth/credentials_hash.h"
 #include "proto/base/piece.h"
 #include "proto/base/scope.h"
 #include "proto/message/utf8.h"

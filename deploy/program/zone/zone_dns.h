@@ -3,7 +3,7 @@
 #define DEPLOY_PROGRAM_ZONE_ZONE_DNS_H
 
 #include "frontend/dns/dns_answer.h"
-#include "frontend/session/networks.h"
+#include "frontend/limits/networks.h"
 
 #ifdef __cplusplus
 extern "C" {

@@ -1,7 +1,7 @@
 #include "frontend/imap/imap_objectid.h"
 #include "frontend/imap/imap_session.h"
 #include "proto/base/scope.h"
-#include "frontend/session/folders.h"
+#include "frontend/backend/folders.h"
 #include "proto/rpc/flags.h"
 
 struct create_args {

@@ -1,10 +1,10 @@
 /* FILTER=SIEVE (draft-bosch-imap-filter-sieve-00): runs scripts over the messages that a search finds. */
 #include "frontend/imap/imap_search.h"
 #include "frontend/imap/imap_sieve.h"
-#include "frontend/scripts/script_compile.h"
+#include "frontend/sieve_host/script_compile.h"
 #include "frontend/imap/imap_sync.h"
-#include "frontend/scripts/script_store.h"
-#include "frontend/scripts/script_turn.h"
+#include "frontend/sieve_host/script_store.h"
+#include "frontend/sieve_host/script_turn.h"
 #include "proto/base/scope.h"
 
 enum filter_source { FILTER_DELIVERY, FILTER_PERSONAL, FILTER_GLOBAL, FILTER_SCRIPT };

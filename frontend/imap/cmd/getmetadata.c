@@ -1,5 +1,5 @@
+#include "frontend/backend/folders.h"
 #include "frontend/imap/imap_metadata.h"
-#include "frontend/session/folders.h"
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
 

@@ -2,9 +2,9 @@
  *          [":mime"] [":handle" string] [":fcc" string ...] <reason: string> (RFC 5230, 6131, 8580) */
 #include <inttypes.h>
 
-#include "frontend/sieve/letter/letter_mime.h"
-#include "frontend/sieve/letter/letter_personal.h"
-#include "frontend/sieve/letter/letter_sender.h"
+#include "frontend/sieve/compose/generated_mime.h"
+#include "frontend/sieve/compose/generated_personal.h"
+#include "frontend/sieve/compose/generated_sender.h"
 #include "proto/base/hash.h"
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"

@@ -1,6 +1,6 @@
 #include <stdio.h>
 
-#include "frontend/session/networks.h"
+#include "frontend/limits/networks.h"
 #include "frontend/smtp/smtp_greet.h"
 #include "frontend/smtp/smtp_session.h"
 #include "proto/base/log.h"

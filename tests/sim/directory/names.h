@@ -1,5 +1,5 @@
 /* Look-ups of addresses at any replica of the directory, while an operator gives names to accounts, takes them away and
- * gives them to others. The frontend follows frontend/session/directory_read.c. What is checked:
+ * gives them to others. The frontend follows frontend/backend/directory_read.c. What is checked:
  *
  *     - an answer that a name is nobody's (also by a catch-all, or the user before a "+") was true during the call
  *     - an answer that names an account was true at some time since the leader's read that gave the index began */

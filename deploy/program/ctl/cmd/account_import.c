@@ -4,7 +4,7 @@
 #include "deploy/program/ctl/ctl_import.h"
 #include "deploy/program/ctl/ctl_input.h"
 #include "deploy/program/ctl/ctl_out.h"
-#include "frontend/session/credentials_hash.h"
+#include "frontend/auth/credentials_hash.h"
 #include "proto/base/scope.h"
 
 #define LINE_BYTES_MAX 8192

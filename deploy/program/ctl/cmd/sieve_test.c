@@ -5,7 +5,7 @@
 #include "deploy/program/ctl/ctl_out.h"
 #include "deploy/program/ctl/ctl_sieve.h"
 #include "deploy/program/ctl/ctl_sieve_test.h"
-#include "frontend/scripts/script_deliver.h"
+#include "frontend/sieve_host/script_deliver.h"
 #include "proto/base/scope.h"
 
 #define VERB "sieve test"

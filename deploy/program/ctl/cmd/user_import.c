@@ -1,7 +1,7 @@
 #include <stdio.h>
 
-#include "frontend/session/auth.h"
-#include "frontend/session/credentials_hash.h"
+#include "frontend/auth/auth.h"
+#include "frontend/auth/credentials_hash.h"
 #include "deploy/program/ctl/ctl.h"
 #include "deploy/program/ctl/ctl_input.h"
 

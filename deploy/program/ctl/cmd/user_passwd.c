@@ -1,6 +1,6 @@
 #include "deploy/program/ctl/ctl_audit.h"
 #include "deploy/program/ctl/ctl_input.h"
-#include "frontend/session/auth.h"
+#include "frontend/auth/auth.h"
 
 static enum err password_set(struct ctl *c, struct shard_id shard, struct account_id account, Pb__Credentials *cred)
 {

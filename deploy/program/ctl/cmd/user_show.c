@@ -10,7 +10,7 @@
 #include "deploy/program/ctl/ctl_session.h"
 #include "deploy/program/ctl/ctl_sieve.h"
 #include "deploy/program/ctl/ctl_usage.h"
-#include "frontend/session/auth.h"
+#include "frontend/auth/auth.h"
 #include "proto/message/mail_address.h"
 #include "storage/directory/directory.h"
 

@@ -1,9 +1,9 @@
 /* Every command runs in every state, over a connection to a frontend with a storage node behind it. */
-#include "tests/unit/frontend/session/session_fixture.hh"
+#include "tests/unit/frontend/backend/backend_fixture.hh"
 
+#include "frontend/auth/credentials.h"
 #include "frontend/imap/imap.h"
 #include "frontend/imap/imap_session.h"
-#include "frontend/session/credentials.h"
 #include "imap_samples.h"
 #include "tests/unit/frontend/net/net_fixture.h"
 

@@ -1,9 +1,9 @@
 /* A session over a real connection, as far as it goes without storage: nothing answers at the backend's address. */
 #include "tests/unit/frontend/net/net_fixture.h"
 
+#include "frontend/auth/auth.h"
+#include "frontend/backend/backend.h"
 #include "frontend/imap/imap.h"
-#include "frontend/session/auth.h"
-#include "frontend/session/backend.h"
 
 namespace
 {

@@ -1,9 +1,9 @@
 #include <gtest/gtest.h>
 
+#include "frontend/backend/tally.h"
 #include "frontend/report/dmarc_row.h"
 #include "frontend/report/report_mail.h"
 #include "frontend/report/report_to.h"
-#include "frontend/session/tally.h"
 #include "proto/base/scope.h"
 #include "tests/unit/frontend/verify/published.hh"
 

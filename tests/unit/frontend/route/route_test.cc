@@ -1,11 +1,11 @@
 #include <gtest/gtest.h>
 #include <set>
 
+#include "frontend/backend/backend.h"
 #include "frontend/net/fiber.h"
 #include "frontend/net/loop.h"
 #include "frontend/route/route_hops.h"
 #include "frontend/route/router.h"
-#include "frontend/session/backend.h"
 #include "proto/base/scope.h"
 #include "proto/rpc/queue.h"
 

@@ -1,6 +1,6 @@
 /* The signer, SRS and the settings that they read, over a real storage node. */
-#include "frontend/session/reply_cache.h"
-#include "frontend/session/settings.h"
+#include "frontend/backend/reply_cache.h"
+#include "frontend/backend/settings.h"
 #include "frontend/sign/dkim.h"
 #include "frontend/sign/dkim_pool.h"
 #include "frontend/sign/srs.h"
@@ -8,7 +8,7 @@
 #include "proto/base/mem.h"
 #include "proto/base/scope.h"
 #include "proto/rpc/level.h"
-#include "tests/unit/frontend/session/session_fixture.hh"
+#include "tests/unit/frontend/backend/backend_fixture.hh"
 
 namespace
 {

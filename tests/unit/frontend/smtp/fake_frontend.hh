@@ -1,16 +1,16 @@
 /* A connection and a backend of one thread for tests of protocol sessions: the test is linked with these definitions
- * instead of those of frontend/net and frontend/session, so that every byte boundary and every storage error can be
+ * instead of those of frontend/net and frontend/backend, so that every byte boundary and every storage error can be
  * made to happen. The same sessions run against the real ones in tests/e2e. Include it in exactly one source of a
  * program. */
 #ifndef TESTS_UNIT_FRONTEND_SMTP_FAKE_FRONTEND_HH
 #define TESTS_UNIT_FRONTEND_SMTP_FAKE_FRONTEND_HH
 
+#include "frontend/abuse/srs_rate.h"
+#include "frontend/backend/upload.h"
 #include "frontend/filter/filter.h"
-#include "frontend/guard/srs_rate.h"
 #include "frontend/report/dmarc_tally.h"
-#include "frontend/scripts/script_decide.h"
-#include "frontend/scripts/script_store.h"
-#include "frontend/session/upload.h"
+#include "frontend/sieve_host/script_decide.h"
+#include "frontend/sieve_host/script_store.h"
 #include "tests/unit/frontend/smtp/fake_session.hh"
 
 extern "C" {

@@ -12,14 +12,14 @@
 #include <string>
 #include <vector>
 
+#include "frontend/auth/auth.h"
+#include "frontend/backend/any_shard.h"
+#include "frontend/backend/backend.h"
+#include "frontend/backend/settings.h"
 #include "frontend/net/conn.h"
 #include "frontend/net/fiber.h"
 #include "frontend/net/loop.h"
 #include "frontend/net/peer.h"
-#include "frontend/session/any_shard.h"
-#include "frontend/session/auth.h"
-#include "frontend/session/backend.h"
-#include "frontend/session/settings.h"
 #include "frontend/sign/dkim.h"
 #include "proto/base/assert.h"
 #include "proto/base/mem.h"

@@ -1,0 +1,151 @@
+/* What DNS says of an address: the lists, and whether it has a name that leads back to it. */
+#include "frontend/abuse/guard_internal.h"
+#include "frontend/dns/reverse.h"
+#include "proto/base/log.h"
+#include "proto/base/metrics.h"
+#include "proto/base/scope.h"
+
+#define ARENA_BYTES (2 * DNS_ANSWER_BYTES_MAX + 64 * 1024)
+#define RECHECK_MS (10 * COUNT_MINUTE_MS)
+#define ZONES_BYTES_MAX 1024
+
+#define LIST_METRIC(var, result)                                                                                       \
+    METRIC_COUNTER_L(var, "pillarbox_guard_dns_list_answers_total", "Answers of DNS lists", "result=\"" result "\"")
+
+LIST_METRIC(metric_listed, "listed");
+LIST_METRIC(metric_unlisted, "not_listed");
+LIST_METRIC(metric_failed, "failed");
+
+static struct ip ip_of(const struct network_address *a)
+{
+    return ip_make(slice_make(a->b, sizeof(a->b)));
+}
+
+/* --- lists --- */
+
+/* One line a minute for each list. */
+static void list_failed(struct guard *g, const struct dns_list *l, const char *why)
+{
+    metric_inc(&metric_failed);
+    if (guard_tick(g, GUARD_TOPIC_LOGGED, l->zone, COUNT_MINUTE_MS) == 1) {
+        log_warn("guard.list_failed", "a DNS list gives no usable answer, so clients count as not listed",
+                 LOG_SLICE("list", l->zone), LOG_STR("why", why));
+    }
+}
+
+static bool list_has(struct guard *g, const struct dns_list *l, const struct network_address *a)
+{
+    char name[DNS_NAME_BYTES_MAX + 1];
+    struct dns_answer answer;
+    SCOPED_ARENA(arena, ARENA_BYTES);
+    const struct ip ip = ip_of(a);
+    enum err e = dns_lookup(g->dns, dns_reverse_name(&ip, l->zone, name), DNS_A, &arena, &answer);
+    if (e != OK) {
+        list_failed(g, l, err_text(e));
+        return false;
+    }
+    enum dns_listing listing = dns_list_read(l, &answer);
+    if (listing == DNS_LISTING_ERROR) {
+        list_failed(g, l, "it answers with an error code; it may not serve this resolver");
+        return false;
+    }
+    metric_inc(listing == DNS_LISTING_YES ? &metric_listed : &metric_unlisted);
+    return listing == DNS_LISTING_YES;
+}
+
+static void lists_prefetch(struct guard *g, const struct network_address *a)
+{
+    char name[DNS_NAME_BYTES_MAX + 1];
+    const struct ip ip = ip_of(a);
+    for (size_t i = 0; i < g->cfg.lists.n; i++) {
+        dns_prefetch(g->dns, dns_reverse_name(&ip, g->cfg.lists.list[i].zone, name), DNS_A);
+    }
+}
+
+static int32_t lists_weigh(struct guard *g, const struct network_address *a)
+{
+    char ip[INET6_ADDRSTRLEN];
+    int32_t weight = 0;
+    SCOPED_BUF(zones, ZONES_BYTES_MAX);
+    for (const struct dns_list *l = g->cfg.lists.list; l < g->cfg.lists.list + g->cfg.lists.n; l++) {
+        if (list_has(g, l, a)) {
+            weight += l->weight;
+            (void)!buf_printf(&zones, "%s%.*s", zones.len > 0 ? " " : "", (int)l->zone.n, (const char *)l->zone.p);
+        }
+    }
+    if (weight > 0) {
+        log_info("guard.listed", "a client is on DNS lists", LOG_STR("ip", network_address_text(a, ip)),
+                 LOG_SLICE("lists", buf_slice(&zones)), LOG_I64("weight", weight));
+    }
+    return weight;
+}
+
+/* --- the reverse name --- */
+
+/* False also when DNS fails. */
+static bool is_nameless(struct guard *g, const struct network_address *a)
+{
+    char name[DNS_NAME_BYTES_MAX + 1];
+    const struct ip ip = ip_of(a);
+    return dns_confirmed_name(g->dns, &ip, name) == ERR_NOTFOUND;
+}
+
+/* --- both --- */
+
+void guard_reputation_prefetch(struct guard *g, const struct network_address *a)
+{
+    const struct ip ip = ip_of(a);
+    lists_prefetch(g, a);
+    if (g->cfg.greylist_suspects) {
+        dns_confirmed_name_prefetch(g->dns, &ip);
+    }
+}
+
+enum guard_reputation guard_reputation(struct guard *g, const struct network_address *a)
+{
+    guard_reputation_prefetch(g, a); /* answers may have expired since the client came */
+    int32_t weight = lists_weigh(g, a);
+    if (weight < 0) {
+        return GUARD_REPUTATION_VOUCHED;
+    }
+    if (weight > 0) {
+        return weight >= g->cfg.refuse_weight ? GUARD_REPUTATION_REFUSED : GUARD_REPUTATION_LISTED;
+    }
+    if (g->cfg.greylist_suspects && is_nameless(g, a)) {
+        return GUARD_REPUTATION_NAMELESS;
+    }
+    return GUARD_REPUTATION_CLEAN;
+}
+
+/* --- known good clients --- */
+
+void guard_recheck(struct guard *g, const struct network_address *a)
+{
+    if (g->cfg.lists.n == 0 || guard_tick(g, GUARD_TOPIC_RECHECKED, network_address_client(a), RECHECK_MS) > 1) {
+        return;
+    }
+    pthread_mutex_lock(&g->lock);
+    if (g->n_rechecks < GUARD_RECHECKS_MAX) {
+        g->rechecks[g->n_rechecks++] = *a;
+    }
+    pthread_mutex_unlock(&g->lock);
+}
+
+void guard_recheck_round(void *user)
+{
+    struct guard *g = user;
+    struct network_address due[GUARD_RECHECKS_MAX];
+    pthread_mutex_lock(&g->lock);
+    size_t n = g->n_rechecks;
+    memcpy(due, g->rechecks, n * sizeof(due[0]));
+    g->n_rechecks = 0;
+    pthread_mutex_unlock(&g->lock);
+    for (size_t i = 0; i < n; i++) {
+        lists_prefetch(g, &due[i]);
+    }
+    for (size_t i = 0; i < n && !rounds_stopping(&g->rechecker); i++) {
+        if (lists_weigh(g, &due[i]) >= g->cfg.refuse_weight) {
+            guard_withdraw(g, &due[i], "DNS lists");
+        }
+    }
+}

@@ -1,0 +1,28 @@
+/* Whoever knows an SRS address can make us send mail to the sender behind it, so such mail has a rate. It holds over
+ * all frontends, also where the limits of guard.h are off. Nothing here blocks. Thread-safe. */
+#ifndef FRONTEND_ABUSE_SRS_RATE_H
+#define FRONTEND_ABUSE_SRS_RATE_H
+
+#include "frontend/backend/backend.h"
+#include "frontend/limits/networks.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+struct srs_rate;
+
+/* The backend outlives it. */
+MUST_CHECK enum err srs_rate_open(struct backend *b, struct srs_rate **out);
+/* NULL is fine. */
+void srs_rate_close(struct srs_rate *r);
+
+/* Counts a message that is to be passed back to the `sender` of a forward. False: within an hour too many have gone to
+ * that sender, or have come from the client's network. client is NULL for a server of ours. */
+bool srs_rate_take(struct srs_rate *r, const struct network_address *client, const char *sender);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* FRONTEND_ABUSE_SRS_RATE_H */

@@ -1,0 +1,24 @@
+/* What is remembered of a password that was verified: HMAC-SHA-256 over account and password, under the key of this
+ * process or of all frontends (auth_share.h). */
+#ifndef FRONTEND_AUTH_CREDENTIALS_H
+#define FRONTEND_AUTH_CREDENTIALS_H
+
+#include "proto/base/id.h"
+#include "proto/base/slice.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+#define CREDENTIALS_KEY_BYTES 32
+
+void credentials_fingerprint(const uint8_t key[CREDENTIALS_KEY_BYTES], struct account_id account, struct slice password,
+                             uint8_t out[32]);
+/* A key from the text of a secret. */
+void credentials_key(struct slice secret, uint8_t out[CREDENTIALS_KEY_BYTES]);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* FRONTEND_AUTH_CREDENTIALS_H */

@@ -1,0 +1,36 @@
+/* Calls that are about one storage node, not about a shard (backend.c). */
+#ifndef FRONTEND_BACKEND_BACKEND_NODE_H
+#define FRONTEND_BACKEND_BACKEND_NODE_H
+
+#include "frontend/backend/backend.h"
+#include "frontend/backend/nodes.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+/* The ids of the nodes that have answered and belong to the cluster. Returns their number. */
+size_t backend_node_ids(const struct backend *b, uint64_t out[NODES_MAX]);
+
+struct backend_node_request {
+    uint64_t node;
+    enum method method;
+    const ProtobufCMessage *message;
+    uint32_t timeout_ms;
+    uint64_t hint; /* of the request's head */
+    const bool
+        *cancel; /* when the fiber is woken and this is true, the call fails at once; the node may still run it */
+};
+
+/* As backend_call, but tried only once. ERR_NOTFOUND: the cluster has no such node. */
+MUST_CHECK enum err backend_node_call(struct backend *b, const struct backend_node_request *req, struct arena *arena,
+                                      struct backend_reply *out);
+
+/* Copies a part of a reply into another arena, so that it can outlive the rest. */
+MUST_CHECK enum err backend_message_copy(const ProtobufCMessage *message, struct arena *arena, ProtobufCMessage **out);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* FRONTEND_BACKEND_BACKEND_NODE_H */

@@ -1,0 +1,169 @@
+#include "frontend/backend/folders.h"
+
+#include "proto/base/scope.h"
+#include "proto/message/message.h"
+#include "proto/rpc/flags.h"
+
+#define PAGE_BYTES_MAX (4 * 1024 * 1024)
+#define MAPPED_BYTES_MAX (64 * 1024)
+
+static const char *const use_names[] = {
+    [SPECIAL_USE_NONE] = "",           [SPECIAL_USE_ALL] = "\\All",         [SPECIAL_USE_ARCHIVE] = "\\Archive",
+    [SPECIAL_USE_DRAFTS] = "\\Drafts", [SPECIAL_USE_FLAGGED] = "\\Flagged", [SPECIAL_USE_JUNK] = "\\Junk",
+    [SPECIAL_USE_SENT] = "\\Sent",     [SPECIAL_USE_TRASH] = "\\Trash",
+};
+#define USES (sizeof(use_names) / sizeof(use_names[0]))
+
+const char *folders_use_name(uint32_t use)
+{
+    if (use >= USES) {
+        return "";
+    }
+    return use_names[use];
+}
+
+uint32_t folders_use_of(struct slice name)
+{
+    for (uint32_t use = SPECIAL_USE_NONE + 1; use < USES; use++) {
+        if (slice_ieq_str(name, use_names[use] + 1)) {
+            return use;
+        }
+    }
+    return SPECIAL_USE_NONE;
+}
+
+struct folder_search {
+    struct backend *backend;
+    const struct account_ref *account;
+    struct arena *arena;
+    const char *only; /* not NULL: storage is asked for this name alone */
+    /* OK or ERR_NOTFOUND says whether the folder is wanted. NULL: any is. */
+    enum err (*fits)(const struct folder_search *s, const Pb__MailboxInfo *m);
+    struct slice wanted;
+    uint32_t use;
+    struct folder first;
+    unsigned n;
+};
+
+static enum err look_at_folder(struct folder_search *s, const Pb__MailboxInfo *m)
+{
+    if (m->noselect || m->nonexistent) {
+        return ERR_NOTFOUND;
+    }
+    if (s->fits != NULL) {
+        TRY(s->fits(s, m));
+    }
+    if (s->n++ == 0) {
+        s->first = (struct folder){.name = arena_strdup(s->arena, m->name), .use = m->special_use};
+    }
+    if (s->first.name == NULL) {
+        return ERR_NOMEM;
+    }
+    return OK;
+}
+
+static enum err look_at_page(struct folder_search *s, uint32_t *io_from)
+{
+    Pb__ReadMailboxes req = PB__READ_MAILBOXES__INIT;
+    const struct backend_request call = {
+        .shard = s->account->shard, .account = s->account->id, .method = METHOD_MAILBOXES, .message = &req.base};
+    SCOPED_REPLY(reply);
+    SCOPED_ARENA(arena, PAGE_BYTES_MAX);
+    req.account = s->account->id.v;
+    req.from = *io_from;
+    if (s->only != NULL) {
+        req.name = (char *)(uintptr_t)s->only;
+    }
+    TRY(backend_call(s->backend, &call, &arena, &reply));
+    const Pb__ReadMailboxesResult *r = (const Pb__ReadMailboxesResult *)reply.message;
+    for (size_t i = 0; i < r->n_mailboxes; i++) {
+        enum err e = look_at_folder(s, r->mailboxes[i]);
+        if (e != ERR_NOTFOUND) {
+            TRY(e);
+        }
+    }
+    *io_from = r->next > *io_from ? r->next : 0;
+    return OK;
+}
+
+static enum err find_first_folder(struct folder_search *s, struct folder *out)
+{
+    uint32_t from = 0;
+    do {
+        TRY(look_at_page(s, &from));
+    } while (from != 0);
+    if (s->n == 0) {
+        return ERR_NOTFOUND;
+    }
+    *out = s->first;
+    return OK;
+}
+
+static enum err found_if(bool fits)
+{
+    if (!fits) {
+        return ERR_NOTFOUND;
+    }
+    return OK;
+}
+
+enum err folders_find_named(struct backend *b, const struct account_ref *a, const char *name, struct arena *arena,
+                            struct folder *out)
+{
+    struct folder_search s = {.backend = b, .account = a, .arena = arena, .only = name};
+    TRY(found_if(name[0] != '\0' && strlen(name) < MAPPED_BYTES_MAX));
+    enum err e = find_first_folder(&s, out);
+    if (e == ERR_INVAL || e == ERR_LIMIT) { /* no folder can have such a name */
+        return ERR_NOTFOUND;
+    }
+    return e;
+}
+
+static enum err fits_mapped_name(const struct folder_search *s, const Pb__MailboxInfo *m)
+{
+    SCOPED_BUF(mapped, MAPPED_BYTES_MAX);
+    TRY(msg_casemap(slice_str(m->name), &mapped));
+    return found_if(slice_eq(buf_slice(&mapped), s->wanted));
+}
+
+enum err folders_find_similar(struct backend *b, const struct account_ref *a, const char *name, struct arena *arena,
+                              struct folder *out)
+{
+    struct folder_search s = {.backend = b, .account = a, .arena = arena, .fits = fits_mapped_name};
+    struct folder found;
+    SCOPED_BUF(mapped, MAPPED_BYTES_MAX);
+    enum err e = folders_find_named(b, a, name, arena, out);
+    if (e != ERR_NOTFOUND) {
+        return e;
+    }
+    TRY(msg_casemap(slice_str(name), &mapped));
+    s.wanted = buf_slice(&mapped);
+    TRY(find_first_folder(&s, &found));
+    TRY(found_if(s.n == 1));
+    *out = found;
+    return OK;
+}
+
+static enum err fits_use(const struct folder_search *s, const Pb__MailboxInfo *m)
+{
+    return found_if(m->special_use == s->use && s->use != SPECIAL_USE_NONE);
+}
+
+enum err folders_find_use(struct backend *b, const struct account_ref *a, uint32_t use, struct arena *arena,
+                          struct folder *out)
+{
+    struct folder_search s = {.backend = b, .account = a, .arena = arena, .fits = fits_use, .use = use};
+    return find_first_folder(&s, out);
+}
+
+static enum err fits_id(const struct folder_search *s, const Pb__MailboxInfo *m)
+{
+    return found_if(slice_eq(slice_make(m->objectid.data, m->objectid.len), s->wanted));
+}
+
+enum err folders_find_id(struct backend *b, const struct account_ref *a, struct slice objectid, struct arena *arena,
+                         struct folder *out)
+{
+    struct folder_search s = {.backend = b, .account = a, .arena = arena, .fits = fits_id, .wanted = objectid};
+    return find_first_folder(&s, out);
+}

@@ -1,0 +1,38 @@
+/* Finds a folder of an account that can take mail. Calls block the fiber, and fail as backend_call does. ERR_NOTFOUND:
+ * there is no such folder, or no such account. The name lies in the arena. */
+#ifndef FRONTEND_BACKEND_FOLDERS_H
+#define FRONTEND_BACKEND_FOLDERS_H
+
+#include "frontend/backend/backend.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+struct folder {
+    char *name;
+    uint32_t use; /* SPECIAL_USE_* */
+};
+
+MUST_CHECK enum err folders_find_named(struct backend *b, const struct account_ref *a, const char *name,
+                                       struct arena *arena, struct folder *out);
+/* The one of exactly this name, else the only one that differs in capitals and small letters. */
+MUST_CHECK enum err folders_find_similar(struct backend *b, const struct account_ref *a, const char *name,
+                                         struct arena *arena, struct folder *out);
+/* The first one that is marked for the use. */
+MUST_CHECK enum err folders_find_use(struct backend *b, const struct account_ref *a, uint32_t use, struct arena *arena,
+                                     struct folder *out);
+/* objectid: the 16 bytes of its MAILBOXID. */
+MUST_CHECK enum err folders_find_id(struct backend *b, const struct account_ref *a, struct slice objectid,
+                                    struct arena *arena, struct folder *out);
+
+/* "\\Junk" (RFC 6154); "" for none. */
+const char *folders_use_name(uint32_t use);
+/* name: without its backslash, in any case. SPECIAL_USE_NONE if it is unknown. */
+uint32_t folders_use_of(struct slice name);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* FRONTEND_BACKEND_FOLDERS_H */

@@ -1,0 +1,21 @@
+/* The entries of an account's mailboxes and of its "server" (RFC 5464). Only on a fiber. Calls fail as backend_call
+ * does. */
+#ifndef FRONTEND_BACKEND_METADATA_H
+#define FRONTEND_BACKEND_METADATA_H
+
+#include "frontend/backend/backend.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+/* An empty mailbox is the server. The value lies in the arena. ERR_NOTFOUND: there is no such mailbox or entry, as
+ * there is none below LEVEL_METADATA. */
+MUST_CHECK enum err metadata_get(struct backend *b, struct account_ref *a, struct slice mailbox, struct slice entry,
+                                 struct arena *arena, struct slice *out_value);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* FRONTEND_BACKEND_METADATA_H */

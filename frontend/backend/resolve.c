@@ -1,0 +1,69 @@
+/* Directory look-ups with a small cache of bounded age: an address that mail pours in for costs one RPC in five
+ * seconds. */
+#include "frontend/backend/backend_caches.h"
+#include "frontend/backend/backend_internal.h"
+#include "frontend/backend/reply_cache.h"
+#include "proto/base/clock.h"
+#include "proto/base/minmax.h"
+#include "proto/base/scope.h"
+#include "proto/message/mail_address.h"
+
+#define NEGATIVE_MS 2000
+#define ADDRESS_BYTES_MAX 512
+#define REPLY_BYTES_MAX 4096 /* larger answers (long alias lists) are not kept */
+
+static enum err resolve_ask(struct backend *b, struct slice address, struct arena *arena,
+                            const Pb__ReadResolveResult **out)
+{
+    Pb__ReadResolve req = PB__READ_RESOLVE__INIT;
+    req.address = arena_slice_str(arena, address);
+    if (req.address == NULL) {
+        return ERR_LIMIT;
+    }
+    struct backend_request call = {.method = METHOD_RESOLVE, .message = &req.base};
+    SCOPED_REPLY(reply);
+    uint64_t as_of_ms;
+    TRY(directory_read(b, &call, arena, &reply, &as_of_ms));
+    const Pb__ReadResolveResult *r = (const Pb__ReadResolveResult *)(const void *)reply.message;
+    bool local = r->kind == PB__READ_RESOLVE_RESULT__KIND__LOCAL;
+    if (reply.raw.meta.n <= REPLY_BYTES_MAX && !r->refusals_wait) { /* the first domain counts at once */
+        uint64_t until_ms = as_of_ms + (local ? BACKEND_RESOLVED_MS : NEGATIVE_MS);
+        reply_cache_put(b->resolved, address, reply.raw.meta,
+                        (uint32_t)u64_minus(until_ms, clock_mono_ms(clock_system())));
+    }
+    *out = r;
+    return OK;
+}
+
+/* Addresses are compared without case, so one look-up serves all spellings. The part behind a "+" names a folder
+ * and keeps its case. */
+static void lower(struct slice address, uint8_t *out)
+{
+    size_t plus = slice_find(address, '+');
+    struct mail_address parts = mail_address_split(address);
+    for (size_t i = 0; i < address.n; i++) {
+        bool detail = parts.has_at && i > plus && i < parts.local.n;
+        out[i] = detail ? address.p[i] : ascii_lower(address.p[i]);
+    }
+}
+
+enum err backend_resolve(struct backend *b, struct slice address, struct arena *arena,
+                         const Pb__ReadResolveResult **out)
+{
+    uint8_t text[ADDRESS_BYTES_MAX];
+    ProtobufCAllocator alloc = backend_allocator(arena);
+    if (address.n == 0 || address.n > sizeof(text)) {
+        return ERR_INVAL;
+    }
+    lower(address, text);
+    struct slice key = slice_make(text, address.n);
+    struct slice hit;
+    if (reply_cache_get(b->resolved, key, arena, &hit)) {
+        *out = pb__read_resolve_result__unpack(&alloc, hit.n, hit.p);
+        if (*out == NULL) {
+            return ERR_LIMIT;
+        }
+        return OK;
+    }
+    return resolve_ask(b, key, arena, out);
+}

@@ -1,0 +1,283 @@
+/* The sessions that are logged in on this frontend. Every two seconds the leaders of their accounts' shards are told of
+ * them, so that an operator can list them, and answer which are to end: after a new password, when the user was
+ * disabled or removed, or was kicked. Nothing else has to arrive for that, so nothing that is lost keeps a session
+ * alive; while a shard has no leader its sessions go on, and can do nothing.
+ *
+ * As a rule a node gets only the changes. A shard is told whole when its leader is not known, runs an older program, or
+ * has a doubt about one of the sessions.
+ *
+ * Threads: loops add to `fresh`; everything else is the reporter's own. A session ends with its connection, which the
+ * reporter finds out. */
+#include <stdio.h>
+#include <unistd.h>
+
+#include "frontend/backend/sessions_internal.h"
+#include "frontend/net/conn.h"
+#include "proto/base/clock.h"
+#include "proto/base/cond.h"
+#include "proto/base/mem.h"
+#include "proto/base/metrics.h"
+#include "proto/base/rng.h"
+
+#define REPORT_MS 2000
+#define ENDED_BYTES_MAX (32 * 1024) /* of a shard in a round; with more its list is told anew */
+
+METRIC_GAUGE(metric_sessions, "pillarbox_sessions", "Logged-in sessions, as last told to storage");
+METRIC_COUNTER(metric_reports, "pillarbox_session_reports_total", "Calls that tell storage of sessions");
+
+/* --- life --- */
+
+enum err session_registry_open(struct backend *b, struct session_registry **out)
+{
+    char host[256] = "";
+    struct session_registry *r = mem_zalloc(sizeof(*r));
+    if (r == NULL) {
+        return ERR_NOMEM;
+    }
+    (void)gethostname(host, sizeof(host) - 1); /* without a host name the number alone identifies this process */
+    (void)snprintf(r->name, sizeof(r->name), "%s/%d", host, (int)getpid());
+    r->backend = b;
+    r->id = rng_u64(rng_system());
+    (void)pthread_mutex_init(&r->lock, NULL);
+    (void)pthread_cond_init(&r->wake, NULL);
+    list_init(&r->fresh);
+    hmap_init(&r->shards);
+    *out = r;
+    return OK;
+}
+
+static void session_free(struct session *s)
+{
+    list_remove(&s->node);
+    conn_handle_unref(s->conn);
+    mem_free(s);
+}
+
+static void sessions_free(struct list *sessions)
+{
+    LIST_FOREACH_SAFE (it, sessions) {
+        session_free(LIST_ENTRY(it, struct session, node));
+    }
+}
+
+static void shard_free(struct session_registry *r, struct shard_sessions *shard)
+{
+    sessions_free(&shard->told);
+    sessions_free(&shard->untold);
+    buf_fini(&shard->ended);
+    hmap_remove(&r->shards, &shard->node);
+    mem_free(shard);
+}
+
+void session_registry_close(struct session_registry *r)
+{
+    struct hmap_iter it = hmap_iter_make(&r->shards);
+    for (struct hmap_node *h = hmap_iter_next(&it); h != NULL; h = hmap_iter_next(&it)) {
+        shard_free(r, HMAP_ENTRY(h, struct shard_sessions, node));
+    }
+    hmap_fini(&r->shards);
+    sessions_free(&r->fresh);
+    (void)pthread_cond_destroy(&r->wake);
+    (void)pthread_mutex_destroy(&r->lock);
+    mem_free(r);
+}
+
+static char *text_put(char *at, const char *z)
+{
+    size_t n = strlen(z) + 1;
+    memcpy(at, z, n);
+    return at + n;
+}
+
+enum err backend_session_begin(struct backend *b, const struct account_ref *a, struct conn *c)
+{
+    struct session_registry *r = b->sessions;
+    const char *tls = conn_tls_description(c);
+    size_t bytes = strlen(a->name) + strlen(conn_peer_ip(c)) + strlen(tls) + 3;
+    struct session *s = mem_zalloc(sizeof(*s) + bytes);
+    if (s == NULL) {
+        return ERR_NOMEM;
+    }
+    s->conn = conn_handle_ref(c);
+    if (s->conn == NULL) {
+        mem_free(s);
+        return ERR_NOMEM;
+    }
+    s->account = a->id;
+    s->shard = a->shard;
+    s->version = a->version;
+    s->began_ms = clock_mono_ms(clock_system());
+    s->protocol = conn_proto(c)->name;
+    char *at = text_put(s->text, a->name);
+    s->address = at;
+    at = text_put(at, conn_peer_ip(c));
+    s->tls = at;
+    (void)text_put(at, tls);
+    (void)pthread_mutex_lock(&r->lock);
+    list_push_back(&r->fresh, &s->node);
+    (void)pthread_mutex_unlock(&r->lock);
+    return OK;
+}
+
+void session_row_fill(Pb__SessionRow *row, struct session *s, uint64_t now_ms)
+{
+    pb__session_row__init(row);
+    row->account = s->account.v;
+    row->version = s->version;
+    row->age_ms = now_ms - s->began_ms;
+    row->user = s->text;
+    row->protocol = (char *)(uintptr_t)s->protocol;
+    row->address = (char *)(uintptr_t)s->address;
+    row->tls = (char *)(uintptr_t)s->tls;
+}
+
+void sessions_count_report(void)
+{
+    metric_inc(&metric_reports);
+}
+
+/* --- shards --- */
+
+struct shard_sessions *sessions_of(const struct session_registry *r, uint32_t shard)
+{
+    struct hmap_node *h = hmap_first(&r->shards, shard);
+    return h == NULL ? NULL : HMAP_ENTRY(h, struct shard_sessions, node);
+}
+
+static struct shard_sessions *shard_new(struct session_registry *r, struct shard_id id)
+{
+    struct shard_sessions *shard = mem_zalloc(sizeof(*shard));
+    if (shard == NULL || hmap_insert(&r->shards, &shard->node, id.v) != OK) {
+        mem_free(shard);
+        return NULL;
+    }
+    shard->id = id;
+    list_init(&shard->told);
+    list_init(&shard->untold);
+    buf_init(&shard->ended, ENDED_BYTES_MAX);
+    return shard;
+}
+
+void sessions_untell(struct shard_sessions *shard)
+{
+    while (!list_empty(&shard->told)) {
+        struct list *last = shard->told.prev;
+        list_remove(last);
+        list_push_front(&shard->untold, last);
+    }
+    buf_reset(&shard->ended);
+    shard->next = 0;
+    shard->known = false;
+}
+
+/* Frees the sessions whose connections have ended, and returns how many are left. */
+static size_t shard_sweep(struct shard_sessions *shard)
+{
+    size_t left = 0;
+    bool noted = true;
+    struct list *const lists[] = {&shard->told, &shard->untold};
+    for (size_t i = 0; i < 2; i++) {
+        LIST_FOREACH_SAFE (it, lists[i]) {
+            struct session *s = LIST_ENTRY(it, struct session, node);
+            if (conn_handle_alive(s->conn)) {
+                left++;
+                continue;
+            }
+            if (lists[i] == &shard->told && buf_append(&shard->ended, &s->number, sizeof(s->number)) != OK) {
+                noted = false;
+            }
+            session_free(s);
+        }
+    }
+    if (!noted) {
+        sessions_untell(shard);
+    }
+    return left;
+}
+
+/* --- the reporter --- */
+
+bool sessions_stopping(const struct session_registry *r)
+{
+    return __atomic_load_n(&r->stop, __ATOMIC_RELAXED);
+}
+
+/* With the lock held: takes what has come. Without memory a session waits for the next round. */
+static void fresh_take(struct session_registry *r)
+{
+    LIST_FOREACH_SAFE (it, &r->fresh) {
+        struct session *s = LIST_ENTRY(it, struct session, node);
+        struct shard_sessions *shard = sessions_of(r, s->shard.v);
+        if (!conn_handle_alive(s->conn)) {
+            session_free(s);
+        } else if (shard != NULL || (shard = shard_new(r, s->shard)) != NULL) {
+            list_remove(it);
+            list_push_back(&shard->untold, it);
+        }
+    }
+}
+
+static void registry_sweep(struct session_registry *r)
+{
+    size_t left = 0;
+    struct hmap_iter it = hmap_iter_make(&r->shards);
+    for (struct hmap_node *h = hmap_iter_next(&it); h != NULL; h = hmap_iter_next(&it)) {
+        left += shard_sweep(HMAP_ENTRY(h, struct shard_sessions, node));
+    }
+    metric_set(&metric_sessions, (int64_t)left);
+}
+
+/* A shard whose last session has ended is told so once. If that fails, its leader forgets the list by itself. */
+static void registry_report(struct session_registry *r)
+{
+    registry_sweep(r);
+    sessions_tell_changes(r);
+    struct hmap_iter it = hmap_iter_make(&r->shards);
+    for (struct hmap_node *h = hmap_iter_next(&it); h != NULL && !sessions_stopping(r); h = hmap_iter_next(&it)) {
+        struct shard_sessions *shard = HMAP_ENTRY(h, struct shard_sessions, node);
+        bool empty = list_empty(&shard->told) && list_empty(&shard->untold);
+        if (shard->doubtful) {
+            sessions_tell_whole(r, shard);
+        }
+        if (empty) {
+            shard_free(r, shard);
+        }
+    }
+}
+
+static void *reporter_main(void *arg)
+{
+    struct session_registry *r = arg;
+    (void)pthread_mutex_lock(&r->lock);
+    while (!sessions_stopping(r)) {
+        fresh_take(r);
+        (void)pthread_mutex_unlock(&r->lock);
+        registry_report(r);
+        (void)pthread_mutex_lock(&r->lock);
+        if (!sessions_stopping(r)) {
+            cond_wait_ms(&r->wake, &r->lock, REPORT_MS);
+        }
+    }
+    (void)pthread_mutex_unlock(&r->lock);
+    return NULL;
+}
+
+enum err session_registry_start(struct session_registry *r)
+{
+    r->reporter_started = pthread_create(&r->reporter, NULL, reporter_main, r) == 0;
+    if (!r->reporter_started) {
+        return ERR_NOMEM;
+    }
+    return OK;
+}
+
+void session_registry_stop(struct session_registry *r)
+{
+    (void)pthread_mutex_lock(&r->lock);
+    __atomic_store_n(&r->stop, true, __ATOMIC_RELAXED);
+    (void)pthread_cond_signal(&r->wake);
+    (void)pthread_mutex_unlock(&r->lock);
+    if (r->reporter_started) {
+        (void)pthread_join(r->reporter, NULL);
+    }
+}

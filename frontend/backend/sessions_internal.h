@@ -1,0 +1,82 @@
+/* Running sessions: who is logged in here (sessions.c), and how storage is told of them: by the changes of all shards
+ * that a node leads (sessions_changes.c), or by the whole list of a shard (sessions_whole.c). Reporter's thread. */
+#ifndef FRONTEND_BACKEND_SESSIONS_INTERNAL_H
+#define FRONTEND_BACKEND_SESSIONS_INTERNAL_H
+
+#include <pthread.h>
+
+#include "frontend/backend/backend_internal.h"
+#include "proto/base/hmap.h"
+#include "proto/base/list.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+#define SESSIONS_ARENA_BYTES (4 * 1024 * 1024)
+
+struct session {
+    struct list node;
+    struct conn_handle *conn;
+    struct account_id account;
+    struct shard_id shard;
+    uint32_t number;  /* in its shard's list, once it is told */
+    uint64_t version; /* of the credentials */
+    uint64_t began_ms;
+    const char *protocol;
+    const char *address; /* in text, like the others below */
+    const char *tls;
+    bool ending;
+    char text[]; /* the user's name first */
+};
+
+/* The sessions of one shard, and what its leader has of them. */
+struct shard_sessions {
+    struct hmap_node node;
+    struct shard_id id;
+    struct list told;
+    struct list untold;
+    struct buf ended; /* uint32_t: numbers of told ones */
+    uint32_t next;    /* the number of the next one that is told */
+    uint64_t leader;  /* the node that has the list, or is to get it */
+    uint64_t term;
+    bool known;    /* the leader has the list */
+    bool doubtful; /* this round tells it whole */
+};
+
+struct session_registry {
+    struct backend *backend;
+    uint64_t id;    /* of this process, for storage */
+    char name[300]; /* for operators */
+    pthread_t reporter;
+    bool reporter_started;
+    struct hmap shards;
+    uint64_t reports;     /* calls with changes so far */
+    pthread_mutex_t lock; /* of the next three */
+    pthread_cond_t wake;
+    bool stop;         /* also read without it */
+    struct list fresh; /* sessions that are in no shard's lists yet */
+};
+
+/* --- sessions.c --- */
+bool sessions_stopping(const struct session_registry *r);
+/* NULL: it has no sessions. */
+struct shard_sessions *sessions_of(const struct session_registry *r, uint32_t shard);
+/* The leader's list does not count any more: all sessions are untold. */
+void sessions_untell(struct shard_sessions *shard);
+/* Points into the session. */
+void session_row_fill(Pb__SessionRow *row, struct session *s, uint64_t now_ms);
+
+/* Counts a call that tells storage of sessions. */
+void sessions_count_report(void);
+
+/* Tells each node of its shards. Those that cannot be told so are left `doubtful`. */
+void sessions_tell_changes(struct session_registry *r);
+/* Tells the shard's leader of all sessions, and ends those that it names. */
+void sessions_tell_whole(struct session_registry *r, struct shard_sessions *shard);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* FRONTEND_BACKEND_SESSIONS_INTERNAL_H */

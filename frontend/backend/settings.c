@@ -1,0 +1,95 @@
+#include "frontend/backend/settings.h"
+
+#include "frontend/backend/backend_internal.h"
+#include "frontend/backend/reply_cache.h"
+#include "proto/base/clock.h"
+#include "proto/base/minmax.h"
+#include "proto/base/scope.h"
+#include "proto/rpc/level.h"
+
+#define KEEP_MS 2000
+#define KEY_BYTES_MAX 512
+#define WRITE_ARENA_BYTES (1024 * 1024)
+
+/* The kind and the name in lower case. Empty: no setting has such a name. */
+static struct slice cache_key(Pb__SettingKind kind, const char *name, uint8_t room[KEY_BYTES_MAX])
+{
+    size_t n = strlen(name);
+    if (n == 0 || n >= KEY_BYTES_MAX) {
+        return slice_make(room, 0);
+    }
+    room[0] = (uint8_t)kind;
+    for (size_t i = 0; i < n; i++) {
+        room[1 + i] = ascii_lower((uint8_t)name[i]);
+    }
+    return slice_make(room, 1 + n);
+}
+
+static const Pb__Setting *only_setting(const Pb__ReadSettingsResult *r)
+{
+    if (r->n_settings == 0) {
+        return NULL;
+    }
+    return r->settings[0];
+}
+
+/* Mail is refused if one of these is missing, so only the leader may say that. */
+static bool absence_refuses(Pb__SettingKind kind)
+{
+    return kind == PB__SETTING_KIND__SETTING_IDENTITIES || kind == PB__SETTING_KIND__SETTING_SRS ||
+           kind == PB__SETTING_KIND__SETTING_SRS_SENDER;
+}
+
+static enum err settings_ask(struct backend *b, Pb__SettingKind kind, const char *name, struct slice key,
+                             struct arena *arena, const Pb__Setting **out)
+{
+    Pb__ReadSettings req = PB__READ_SETTINGS__INIT;
+    req.kind = kind;
+    req.name = (char *)(uintptr_t)name;
+    struct backend_request call = {.method = METHOD_SETTINGS, .message = &req.base};
+    SCOPED_REPLY(reply);
+    uint64_t as_of_ms = clock_mono_ms(clock_system());
+    if (absence_refuses(kind)) {
+        TRY(backend_call(b, &call, arena, &reply));
+    } else {
+        TRY(directory_read(b, &call, arena, &reply, &as_of_ms));
+    }
+    reply_cache_put(b->settings, key, reply.raw.meta,
+                    (uint32_t)u64_minus(as_of_ms + KEEP_MS, clock_mono_ms(clock_system())));
+    *out = only_setting((const Pb__ReadSettingsResult *)(const void *)reply.message);
+    return OK;
+}
+
+enum err settings_get(struct backend *b, Pb__SettingKind kind, const char *name, struct arena *arena,
+                      const Pb__Setting **out)
+{
+    uint8_t room[KEY_BYTES_MAX];
+    struct slice key = cache_key(kind, name, room);
+    struct slice hit;
+    if (key.n == 0 || backend_level(b) < LEVEL_QUEUE) {
+        *out = NULL;
+        return OK;
+    }
+    if (!reply_cache_get(b->settings, key, arena, &hit)) {
+        return settings_ask(b, kind, name, key, arena, out);
+    }
+    ProtobufCAllocator alloc = backend_allocator(arena);
+    const Pb__ReadSettingsResult *r = pb__read_settings_result__unpack(&alloc, hit.n, hit.p);
+    if (r == NULL) {
+        return ERR_LIMIT;
+    }
+    *out = only_setting(r);
+    return OK;
+}
+
+enum err settings_set(struct backend *b, const Pb__OpSettingSet *op)
+{
+    uint8_t room[KEY_BYTES_MAX];
+    struct backend_request call = {.method = METHOD_SETTING_SET, .message = &op->base};
+    SCOPED_ARENA(arena, WRITE_ARENA_BYTES);
+    SCOPED_REPLY(reply);
+    enum err e = backend_call(b, &call, &arena, &reply);
+    directory_written(b);
+    reply_cache_forget(b->settings, cache_key(op->setting->kind, op->setting->name, room));
+    return e;
+}

@@ -1,0 +1,23 @@
+/* The directory's settings (proto/schema/setting.proto), cached for a few seconds. Calls block the fiber, and fail as
+ * backend_call does. Results lie in the arena. Below LEVEL_QUEUE there are no settings. */
+#ifndef FRONTEND_BACKEND_SETTINGS_H
+#define FRONTEND_BACKEND_SETTINGS_H
+
+#include "frontend/backend/backend.h"
+#include "proto/schema/setting.pb-c.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+/* *out is NULL when there is none. */
+MUST_CHECK enum err settings_get(struct backend *b, Pb__SettingKind kind, const char *name, struct arena *arena,
+                                 const Pb__Setting **out);
+/* Writes one, and forgets what the cache has of it, also when that fails. */
+MUST_CHECK enum err settings_set(struct backend *b, const Pb__OpSettingSet *op);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* FRONTEND_BACKEND_SETTINGS_H */

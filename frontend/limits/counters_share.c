@@ -1,0 +1,105 @@
+#include "frontend/limits/counters_share.h"
+
+#include "frontend/limits/guard_calls.h"
+#include "frontend/net/rounds.h"
+#include "proto/base/clock.h"
+#include "proto/base/mem.h"
+#include "proto/base/rng.h"
+#include "proto/base/scope.h"
+
+#define PAUSE_MS 500
+#define BATCHES_MAX 16 /* of one round */
+#define ARENA_BYTES (1024 * 1024)
+
+struct counters_share {
+    struct backend *backend;
+    struct counters *counters;
+    uint64_t id; /* of these counts, for storage. A restarted frontend has another, so its earlier counts hold on */
+    struct rounds rounds;
+    struct count_report due[GUARD_COUNTS_MAX];
+    size_t n_due;
+    /* The columns of one request. */
+    uint64_t keys[GUARD_COUNTS_MAX];
+    uint32_t values[GUARD_COUNTS_MAX];
+    uint32_t keep_ms[GUARD_COUNTS_MAX];
+};
+
+static void request_fill(struct counters_share *s, struct shard_id shard, uint32_t shards, Pb__ReadGuardCount *req)
+{
+    req->frontend = s->id;
+    req->keys = s->keys;
+    req->values = s->values;
+    req->keep_ms = s->keep_ms;
+    for (const struct count_report *r = s->due; r < s->due + s->n_due; r++) {
+        if (guard_shard_of(r->key, shards).v == shard.v) {
+            req->keys[req->n_keys++] = r->key;
+            req->values[req->n_values++] = r->value;
+            req->keep_ms[req->n_keep_ms++] = r->keep_ms;
+        }
+    }
+}
+
+static enum err shard_tell(struct counters_share *s, struct shard_id shard, uint32_t shards)
+{
+    Pb__ReadGuardCount req = PB__READ_GUARD_COUNT__INIT;
+    ProtobufCMessage *reply;
+    SCOPED_ARENA(arena, ARENA_BYTES);
+    request_fill(s, shard, shards, &req);
+    if (req.n_keys == 0) {
+        return OK;
+    }
+    TRY(guard_calls_ask(s->backend, shard, METHOD_GUARD_COUNT, &req.base, &arena, &reply));
+    const Pb__ReadGuardCountResult *answer = (const Pb__ReadGuardCountResult *)(const void *)reply;
+    uint64_t now_ms = clock_mono_ms(clock_system());
+    for (size_t i = 0; i < size_min(req.n_keys, answer->n_others); i++) {
+        counters_heard(s->counters, req.keys[i], answer->others[i], now_ms);
+    }
+    return OK;
+}
+
+/* False: a shard has not answered. The counts that it has missed are due again in a few seconds. */
+static bool batch_tell(struct counters_share *s, uint32_t shards)
+{
+    bool all = true;
+    s->n_due = counters_take_due(s->counters, clock_mono_ms(clock_system()), s->due, GUARD_COUNTS_MAX);
+    for (struct shard_id shard = {1}; shard.v <= shards && (all || !rounds_stopping(&s->rounds)); shard.v++) {
+        all = shard_tell(s, shard, shards) == OK && all;
+    }
+    return all;
+}
+
+static void share_round(void *user)
+{
+    struct counters_share *s = user;
+    uint32_t shards = guard_calls_shards(s->backend);
+    bool more = shards > 0;
+    for (size_t i = 0; i < BATCHES_MAX && more; i++) {
+        more = batch_tell(s, shards) && s->n_due > GUARD_COUNTS_MAX / 2;
+    }
+}
+
+enum err counters_share_open(struct backend *b, struct counters *counters, struct counters_share **out)
+{
+    struct counters_share *s = mem_zalloc(sizeof(*s));
+    if (s == NULL) {
+        return ERR_NOMEM;
+    }
+    s->backend = b;
+    s->counters = counters;
+    s->id = rng_u64(rng_system());
+    if (rounds_start(&s->rounds, share_round, s, PAUSE_MS) != OK) {
+        mem_free(s);
+        return ERR_NOMEM;
+    }
+    *out = s;
+    return OK;
+}
+
+void counters_share_close(struct counters_share *s)
+{
+    if (s != NULL) {
+        rounds_stop(&s->rounds);
+        share_round(s);
+        mem_free(s);
+    }
+}

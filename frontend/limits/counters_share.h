@@ -1,0 +1,24 @@
+/* Makes counts hold for the whole cluster: twice a second a thread tells the counts that are due to their shards'
+ * leaders, which answer with the sums of the other frontends. Without an answer the counts are this frontend's own. */
+#ifndef FRONTEND_LIMITS_COUNTERS_SHARE_H
+#define FRONTEND_LIMITS_COUNTERS_SHARE_H
+
+#include "frontend/backend/backend.h"
+#include "frontend/limits/counters.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+struct counters_share;
+
+/* The backend and the counts outlive it. */
+MUST_CHECK enum err counters_share_open(struct backend *b, struct counters *counters, struct counters_share **out);
+/* Tells what is due once more. NULL is fine. */
+void counters_share_close(struct counters_share *s);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* FRONTEND_LIMITS_COUNTERS_SHARE_H */

@@ -1,0 +1,122 @@
+#include "frontend/limits/networks.h"
+
+#include <arpa/inet.h>
+
+static const uint8_t v4_prefix[12] = {0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0xff, 0xff};
+
+static bool is_v4(const struct network_address *a)
+{
+    return memcmp(a->b, v4_prefix, sizeof(v4_prefix)) == 0;
+}
+
+struct network_address network_address_of(const struct sockaddr_storage *sa)
+{
+    struct network_address a = {{0}};
+    if (sa->ss_family == AF_INET6) {
+        memcpy(a.b, &((const struct sockaddr_in6 *)(const void *)sa)->sin6_addr, sizeof(a.b));
+    } else if (sa->ss_family == AF_INET) {
+        memcpy(a.b, v4_prefix, sizeof(v4_prefix));
+        memcpy(a.b + sizeof(v4_prefix), &((const struct sockaddr_in *)(const void *)sa)->sin_addr, 4);
+    }
+    return a;
+}
+
+enum err network_address_parse(struct slice text, struct network_address *out)
+{
+    char z[INET6_ADDRSTRLEN];
+    struct network_address a;
+    if (text.n == 0 || text.n >= sizeof(z) || slice_find(text, '\0') < text.n) {
+        return ERR_INVAL;
+    }
+    memcpy(z, text.p, text.n);
+    z[text.n] = '\0';
+    memcpy(a.b, v4_prefix, sizeof(v4_prefix));
+    if (inet_pton(AF_INET, z, a.b + sizeof(v4_prefix)) != 1 && inet_pton(AF_INET6, z, a.b) != 1) {
+        return ERR_INVAL;
+    }
+    *out = a;
+    return OK;
+}
+
+const char *network_address_text(const struct network_address *a, char out[INET6_ADDRSTRLEN])
+{
+    if (is_v4(a)) {
+        return inet_ntop(AF_INET, a->b + sizeof(v4_prefix), out, INET6_ADDRSTRLEN);
+    }
+    return inet_ntop(AF_INET6, a->b, out, INET6_ADDRSTRLEN);
+}
+
+struct slice network_address_client(const struct network_address *a)
+{
+    if (is_v4(a)) {
+        return slice_make(a->b + sizeof(v4_prefix), 4);
+    }
+    return slice_make(a->b, 8);
+}
+
+struct slice network_address_network(const struct network_address *a)
+{
+    return slice_sub(network_address_client(a), 0, is_v4(a) ? 3 : 6);
+}
+
+/* address ["/" bits] */
+static enum err network_parse(struct slice text, struct network_address *out_address, unsigned *out_bits)
+{
+    struct slice address = slice_sub(text, 0, slice_find(text, '/'));
+    unsigned width = slice_find(address, ':') < address.n ? 128 : 32;
+    uint64_t bits = width;
+    struct network_address a;
+    TRY(network_address_parse(address, &a));
+    if (address.n < text.n) {
+        TRY(slice_u64(slice_sub(text, address.n + 1, text.n), &bits));
+    }
+    if (bits > width) {
+        return ERR_INVAL;
+    }
+    *out_address = a;
+    *out_bits = 128 - width + (unsigned)bits;
+    return OK;
+}
+
+enum err networks_parse(const char *text, struct networks *out, struct buf *why)
+{
+    struct slice rest = slice_str(text);
+    out->n = 0;
+    while (rest.n > 0) {
+        size_t end = slice_find(rest, ',');
+        struct slice piece = slice_trim(slice_sub(rest, 0, end));
+        rest = slice_sub(rest, end + 1, rest.n);
+        if (piece.n == 0) {
+            continue;
+        }
+        if (out->n == NETWORKS_MAX) {
+            (void)!buf_printf(why, "more than %d networks", NETWORKS_MAX);
+            return ERR_LIMIT;
+        }
+        enum err e = network_parse(piece, &out->list[out->n].address, &out->list[out->n].bits);
+        if (e != OK) {
+            (void)!buf_printf(why, "'%.*s' is no network (10.0.0.0/8, 2001:db8::/32)", (int)piece.n,
+                              (const char *)piece.p);
+            return e;
+        }
+        out->n++;
+    }
+    return OK;
+}
+
+static bool same_bits(const uint8_t *a, const uint8_t *b, unsigned bits)
+{
+    unsigned whole = bits / 8;
+    unsigned rest = bits % 8;
+    return memcmp(a, b, whole) == 0 && (rest == 0 || ((a[whole] ^ b[whole]) >> (8 - rest)) == 0);
+}
+
+bool networks_have(const struct networks *n, const struct network_address *a)
+{
+    for (size_t i = 0; i < n->n; i++) {
+        if (same_bits(n->list[i].address.b, a->b, n->list[i].bits)) {
+            return true;
+        }
+    }
+    return false;
+}

@@ -1,0 +1,209 @@
+#include "frontend/mail/identity.h"
+
+#include "frontend/backend/settings.h"
+#include "proto/base/scope.h"
+#include "proto/message/author.h"
+#include "proto/message/idn.h"
+#include "proto/message/mail_address.h"
+
+#define ARENA_BYTES (1024 * 1024)
+#define AUTHORS_MAX 20 /* each costs look-ups, and so does each label of its domain */
+#define LABELS_MAX 16
+
+static enum identity identity_by_targets(const Pb__ReadResolveResult *r, struct account_id account)
+{
+    bool reached = false;
+    bool others = false;
+    for (size_t i = 0; i < r->n_targets; i++) {
+        reached = reached || r->targets[i]->account == account.v;
+        others = others || (r->targets[i]->account != account.v && r->targets[i]->account != 0);
+    }
+    if (!reached) {
+        return IDENTITY_NONE;
+    }
+    if (others) {
+        return IDENTITY_SHARED;
+    }
+    return IDENTITY_OWN;
+}
+
+/* A grant is "@domain", or an address, which also stands for its "+detail" forms. domain: the address's, in ASCII. */
+static bool grant_covers(struct arena *arena, const char *grant, const char *address, struct slice domain)
+{
+    struct slice granted = slice_make(grant, (size_t)(mail_address_domain(grant) - grant));
+    struct slice granted_domain;
+    if (granted.n == 0) {
+        return false;
+    }
+    granted.n--;
+    bool begins = slice_ieq(granted, slice_sub(slice_str(address), 0, granted.n));
+    bool same = begins && (address[granted.n] == '+' || address + granted.n + 1 == mail_address_domain(address));
+    return (granted.n == 0 || same) &&
+           idn_to_ascii(arena, slice_str(mail_address_domain(grant)), &granted_domain) == OK &&
+           slice_eq(granted_domain, domain);
+}
+
+static enum err identity_look_up(struct backend *b, const struct account_ref *a, const char *address, enum identity *io)
+{
+    SCOPED_ARENA(arena, ARENA_BYTES);
+    const Pb__ReadResolveResult *r = NULL;
+    const Pb__Setting *setting = NULL;
+    struct slice domain;
+    TRY(backend_resolve(b, slice_str(address), &arena, &r));
+    *io = identity_by_targets(r, a->id);
+    if (*io == IDENTITY_OWN || !mail_address_has_at(slice_str(address))) {
+        return OK;
+    }
+    TRY(settings_get(b, PB__SETTING_KIND__SETTING_IDENTITIES, a->name, &arena, &setting));
+    if (setting == NULL || setting->identities == NULL) {
+        return OK;
+    }
+    TRY(idn_to_ascii(&arena, slice_str(mail_address_domain(address)), &domain));
+    for (size_t i = 0; i < setting->identities->n_grants; i++) {
+        if (grant_covers(&arena, setting->identities->grants[i], address, domain)) {
+            *io = IDENTITY_OWN;
+            break;
+        }
+    }
+    return OK;
+}
+
+enum err identity_find(struct backend *b, const struct account_ref *a, const char *address, enum identity *out)
+{
+    enum identity found = IDENTITY_NONE;
+    enum err e = identity_look_up(b, a, address, &found);
+    if (e != ERR_NOTFOUND && e != ERR_INVAL) {
+        TRY(e);
+    }
+    *out = found;
+    return OK;
+}
+
+/* --- the author --- */
+
+/* The question is the same for all addresses of a domain, so one cached answer serves them. */
+enum err identity_domain_is_ours(struct backend *b, struct slice domain, bool *out)
+{
+    const Pb__ReadResolveResult *r = NULL;
+    SCOPED_ARENA(arena, ARENA_BYTES);
+    const char *address = arena_printf(&arena, "postmaster@%.*s", (int)domain.n, (const char *)domain.p);
+    if (address == NULL) {
+        return ERR_NOMEM;
+    }
+    TRY(backend_resolve(b, slice_str(address), &arena, &r));
+    *out = r->kind != PB__READ_RESOLVE_RESULT__KIND__NOT_LOCAL;
+    return OK;
+}
+
+/* ERR_PERM: the domain is ours, or below one of ours, for which DMARC takes our signature just as well. */
+static enum err check_foreign(struct backend *b, const char *domain)
+{
+    SCOPED_ARENA(arena, ARENA_BYTES);
+    struct slice rest;
+    TRY(idn_to_ascii(&arena, slice_str(domain), &rest));
+    if (!domain_name_valid(rest, DOMAIN_SMTP_OR_LITERAL)) { /* IDNA has more dots than one, also for the end */
+        return ERR_INVAL;
+    }
+    for (unsigned labels = 0; rest.n > 0; labels++) {
+        bool ours = false;
+        if (labels == LABELS_MAX) {
+            return ERR_INVAL;
+        }
+        TRY(identity_domain_is_ours(b, rest, &ours));
+        if (ours) {
+            return ERR_PERM;
+        }
+        rest = slice_sub(rest, slice_find(rest, '.') + 1, rest.n);
+    }
+    return OK;
+}
+
+static enum err check_author(struct backend *b, const struct account_ref *a, const char *address, struct arena *arena,
+                             struct identity_authors *io)
+{
+    enum identity identity;
+    TRY(identity_find(b, a, address, &identity));
+    if (identity == IDENTITY_NONE) {
+        io->foreign = true;
+        return check_foreign(b, mail_address_domain(address));
+    }
+    if (io->domain == NULL) {
+        io->domain = arena_strdup(arena, mail_address_domain(address));
+    }
+    if (io->domain == NULL) {
+        return ERR_NOMEM;
+    }
+    return OK;
+}
+
+/* Where a field has no address, lenient programs find one in quotes or in an encoded word. */
+static bool may_hide_address(struct slice field)
+{
+    return mail_address_has_at(field) || slice_find(field, '?') < field.n;
+}
+
+enum err identity_check_authors(struct backend *b, const struct account_ref *a, struct slice from, struct arena *arena,
+                                struct identity_authors *out)
+{
+    struct msg_authors authors = {.fields = from};
+    struct identity_authors found = {.domain = NULL};
+    for (unsigned n = 0; n <= AUTHORS_MAX && from.n < IDENTITY_AUTHORS_BYTES_MAX; n++) {
+        enum err e = msg_authors_next(&authors);
+        if (e == ERR_NOTFOUND && n == 0 && may_hide_address(from)) {
+            return ERR_INVAL;
+        }
+        if (e == ERR_NOTFOUND) {
+            *out = found;
+            return OK;
+        }
+        TRY(e);
+        TRY(check_author(b, a, authors.address, arena, &found));
+    }
+    return ERR_LIMIT;
+}
+
+/* --- another customer as the author --- */
+
+/* Whether the user has the same local part there too. */
+static enum err is_alias_domain(struct backend *b, const struct account_ref *a, struct slice domain,
+                                struct arena *arena, bool *out)
+{
+    struct slice local = mail_address_split_str(a->name).local;
+    enum identity identity;
+    const char *twin =
+        arena_printf(arena, "%.*s@%.*s", (int)local.n, (const char *)local.p, (int)domain.n, (const char *)domain.p);
+    if (twin == NULL) {
+        return ERR_NOMEM;
+    }
+    TRY(identity_find(b, a, twin, &identity));
+    *out = identity != IDENTITY_NONE;
+    return OK;
+}
+
+enum err identity_is_other_customer(struct backend *b, const struct account_ref *a, struct slice from,
+                                    const char *spf_domain, bool *out)
+{
+    SCOPED_ARENA(arena, ARENA_BYTES);
+    struct msg_authors authors = {.fields = from};
+    struct slice author, own, spf;
+    bool related;
+    *out = false;
+    if (msg_authors_next(&authors) != OK) {
+        return OK;
+    }
+    TRY(idn_to_ascii(&arena, slice_str(mail_address_domain(authors.address)), &author));
+    TRY(idn_to_ascii(&arena, slice_str(mail_address_domain(a->name)), &own));
+    TRY(idn_to_ascii(&arena, slice_str(spf_domain), &spf));
+    author = slice_make(arena_dup(&arena, author.p, author.n), author.n); /* the reader uses its text again */
+    if (author.p == NULL) {
+        return ERR_NOMEM;
+    }
+    struct slice registered = domain_name_registered(author);
+    if (msg_authors_next(&authors) != ERR_NOTFOUND || slice_ieq(registered, domain_name_registered(own)) ||
+        slice_ieq(registered, domain_name_registered(spf))) {
+        return OK;
+    }
+    TRY(is_alias_domain(b, a, author, &arena, &related));
+    *out = !related;
+    return OK;
+}

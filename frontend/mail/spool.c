@@ -1,0 +1,141 @@
+#include "frontend/mail/spool.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/mman.h>
+#include <unistd.h>
+
+#include "proto/base/explain.h"
+#include "proto/base/minmax.h"
+
+/* Not every file system has O_TMPFILE. */
+static int file_open(const char *folder)
+{
+    char path[PATH_MAX];
+    if (folder == NULL) {
+        return memfd_create("spool", MFD_CLOEXEC);
+    }
+    int fd = open(folder, O_TMPFILE | O_RDWR | O_CLOEXEC, 0600);
+    if (fd >= 0 || errno != EOPNOTSUPP) {
+        return fd;
+    }
+    (void)snprintf(path, sizeof(path), "%s/pillarbox-XXXXXX", folder);
+    fd = mkostemp(path, O_CLOEXEC);
+    if (fd >= 0) {
+        (void)unlink(path);
+    }
+    return fd;
+}
+
+enum err spool_folder_check(const char *folder, struct buf *why)
+{
+    int fd = file_open(folder);
+    if (fd < 0) {
+        return EXPLAIN(why, ERR_IO, "%s: %s", folder, strerror(errno));
+    }
+    close(fd);
+    return OK;
+}
+
+bool spool_place_low(const struct spool_place *place)
+{
+    return __atomic_load_n(&place->bytes, __ATOMIC_RELAXED) > place->bytes_max / 2;
+}
+
+void spool_init(struct spool *s, struct spool_place *place)
+{
+    *s = (struct spool){.place = place, .fd = -1};
+    buf_init(&s->memory, SPOOL_MEMORY_BYTES);
+}
+
+void spool_fini(struct spool *s)
+{
+    if (s->fd >= 0) {
+        close(s->fd);
+        (void)__atomic_sub_fetch(&s->place->bytes, s->file_bytes, __ATOMIC_RELAXED);
+    }
+    buf_fini(&s->memory);
+    spool_init(s, s->place);
+}
+
+static enum err error_of(int number)
+{
+    if (number == ENOSPC || number == EDQUOT || number == EFBIG || number == EMFILE || number == ENFILE) {
+        return ERR_FULL;
+    }
+    return ERR_IO;
+}
+
+static enum err file_append(struct spool *s, struct slice bytes)
+{
+    if (s->fd < 0) {
+        s->fd = file_open(s->place->folder);
+    }
+    if (s->fd < 0) {
+        return error_of(errno);
+    }
+    for (size_t done = 0; done < bytes.n;) {
+        ssize_t n = pwrite(s->fd, bytes.p + done, bytes.n - done, (off_t)(s->file_bytes + done));
+        if (n < 0) {
+            return error_of(errno);
+        }
+        done += (size_t)n;
+    }
+    return OK;
+}
+
+static enum err memory_to_file(struct spool *s)
+{
+    enum err e = ERR_FULL;
+    if (__atomic_add_fetch(&s->place->bytes, s->memory.len, __ATOMIC_RELAXED) <= s->place->bytes_max) {
+        e = file_append(s, buf_slice(&s->memory));
+    }
+    if (e != OK) {
+        (void)__atomic_sub_fetch(&s->place->bytes, s->memory.len, __ATOMIC_RELAXED);
+        return e;
+    }
+    s->file_bytes += s->memory.len;
+    buf_reset(&s->memory);
+    return OK;
+}
+
+enum err spool_write(struct spool *s, struct slice bytes)
+{
+    while (bytes.n > 0) {
+        if (s->memory.len == SPOOL_MEMORY_BYTES) {
+            TRY(memory_to_file(s));
+        }
+        size_t n = size_min(bytes.n, SPOOL_MEMORY_BYTES - s->memory.len);
+        TRY(buf_append(&s->memory, bytes.p, n));
+        bytes = slice_sub(bytes, n, bytes.n);
+    }
+    return OK;
+}
+
+uint64_t spool_bytes(const struct spool *s)
+{
+    return s->file_bytes + s->memory.len;
+}
+
+enum err spool_read(const struct spool *s, uint64_t offset, struct buf *room, struct slice *out)
+{
+    uint8_t *p;
+    if (offset >= s->file_bytes) {
+        size_t from = (size_t)(offset - s->file_bytes);
+        *out = slice_sub(buf_slice(&s->memory), from, from + room->limit_bytes);
+        return OK;
+    }
+    size_t wanted = (size_t)u64_min(room->limit_bytes, s->file_bytes - offset);
+    buf_reset(room);
+    TRY(buf_reserve(room, wanted, &p));
+    ssize_t n = pread(s->fd, p, wanted, (off_t)offset);
+    if (n <= 0) {
+        return ERR_IO;
+    }
+    buf_commit(room, (size_t)n);
+    *out = buf_slice(room);
+    return OK;
+}

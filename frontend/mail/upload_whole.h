@@ -1,0 +1,23 @@
+/* Parses, uploads and commits a message that is complete, in one call. Only on a fiber. */
+#ifndef FRONTEND_MAIL_UPLOAD_WHOLE_H
+#define FRONTEND_MAIL_UPLOAD_WHOLE_H
+
+#include "frontend/backend/upload.h"
+#include "frontend/mail/held.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+/* All steps of upload.h for a mail that is in memory, and one home. The request's reply is dropped. */
+MUST_CHECK enum err upload_whole(struct backend *b, const struct upload_home *home, struct slice text,
+                                 const struct upload_request *req, struct arena *arena);
+/* The same for a mail that is held, with the reply. */
+MUST_CHECK enum err upload_held(struct backend *b, const struct upload_home *home, const struct held *mail,
+                                const struct upload_request *req, struct arena *arena, struct backend_reply *out);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* FRONTEND_MAIL_UPLOAD_WHOLE_H */

@@ -1,0 +1,67 @@
+/* Writes the messages that scripts send. Texts may be any bytes, from a script or from a stranger: none can begin a
+ * field. A letter is 7-bit unless an address has UTF-8 before its "@". Functions append to a buffer, and fail as it
+ * does. */
+#ifndef FRONTEND_SIEVE_COMPOSE_GENERATED_H
+#define FRONTEND_SIEVE_COMPOSE_GENERATED_H
+
+#include "frontend/sieve/mail/mail_address.h"
+#include "frontend/sieve/sieve.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+#define LETTER_BYTES_MAX (4 * SIEVE_SCRIPT_BYTES_MAX)
+#define LETTER_LINE_CHARACTERS_MAX 256 /* of a subject or a name */
+
+/* --- the message that a letter is about --- */
+
+/* The raw value of the first field with this name; empty if there is none. */
+struct slice letter_field_find(struct slice header, const char *name);
+/* With its brackets; empty if there is none that can be written as it is. */
+struct slice letter_message_id(struct slice header);
+/* A field's value as one line for people, decoded and cut to LETTER_LINE_CHARACTERS_MAX. */
+MUST_CHECK enum err letter_put_decoded(struct buf *out, struct slice value);
+/* Lines by which a reader knows the message: its author, subject and date. */
+MUST_CHECK enum err letter_put_summary(struct buf *out, struct slice header);
+
+/* --- the header --- */
+
+struct letter_head {
+    const struct sieve_facts *facts;
+    const char *kind; /* a word, which with `number` sets the Message-ID apart from those of the run's other letters */
+    uint32_t number;
+    struct sieve_given_address from;
+    struct slice subject;
+    const char *submitted; /* the value of Auto-Submitted */
+};
+
+/* From, Subject, Date, Message-ID, and the fields that keep other programs from answering. */
+MUST_CHECK enum err letter_put_head(struct buf *out, const struct letter_head *head);
+/* A field such as To. Without addresses it is left out. */
+MUST_CHECK enum err letter_put_addresses(struct buf *out, const char *name, const struct sieve_given_address *list,
+                                         size_t n);
+/* A field of unstructured text, as one line of at most LETTER_LINE_CHARACTERS_MAX. */
+MUST_CHECK enum err letter_put_field(struct buf *out, const char *name, struct slice text);
+/* In-Reply-To and References of an answer to the message with this header. */
+MUST_CHECK enum err letter_put_thread(struct buf *out, struct slice header);
+
+/* --- the body --- */
+
+/* The fields of a text in UTF-8 with this subtype, the empty line, and the text. */
+MUST_CHECK enum err letter_put_body(struct buf *out, const char *subtype, struct slice text);
+
+/* Copies what is written into the arena, as the letter's text. ERR_NOMEM. */
+MUST_CHECK enum err letter_keep(const struct buf *written, struct arena *arena, struct sieve_letter *io_letter);
+/* Gives the letter one recipient, whose address lies in the arena already. ERR_NOMEM. */
+MUST_CHECK enum err letter_send_to(const char *address, struct arena *arena, struct sieve_letter *io_letter);
+
+/* The address with its domain as DNS spells it, where it has such a spelling. It is the argument, or lies in the arena.
+ * ERR_NOMEM. */
+MUST_CHECK enum err letter_address_ascii(struct slice address, struct arena *arena, struct slice *out);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* FRONTEND_SIEVE_COMPOSE_GENERATED_H */

@@ -1,0 +1,20 @@
+/* The body of a letter that a script gives as a MIME entity (RFC 5230, 4.4). */
+#ifndef FRONTEND_SIEVE_COMPOSE_GENERATED_MIME_H
+#define FRONTEND_SIEVE_COMPOSE_GENERATED_MIME_H
+
+#include "proto/base/buf.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+/* Appends the entity's Content- fields, the empty line and its body. Its other fields are left out. A single part that
+ * is not 7-bit gets encoded; a multipart stays as it is, and may make the letter 8-bit. ERR_INVAL: *out_why is a static
+ * text for the script's author. Other errors are those of the buffer. */
+MUST_CHECK enum err letter_put_entity(struct buf *out, struct slice entity, const char **out_why);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* FRONTEND_SIEVE_COMPOSE_GENERATED_MIME_H */

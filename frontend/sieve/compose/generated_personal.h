@@ -1,0 +1,28 @@
+/* Whether a message is one that a person has written to the owner, so that vacation may answer it (RFC 5230, 4.5 and
+ * 4.6; RFC 3834, 2). */
+#ifndef FRONTEND_SIEVE_COMPOSE_GENERATED_PERSONAL_H
+#define FRONTEND_SIEVE_COMPOSE_GENERATED_PERSONAL_H
+
+#include "frontend/sieve/compose/generated_call.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+/* The host is asked about so many of a message's recipients, if none is known to be the owner without it. */
+#define LETTER_RECIPIENTS_ASKED_MAX 8
+
+/* Why the message comes from a list or a program, in words for the trace; NULL if nothing says so. The sender has no
+ * tags (letter_sender.h). */
+const char *letter_why_impersonal(struct slice sender, struct slice header);
+
+/* The owner's addresses are facts.owner, those of the tag :addresses, and those that the host allows. */
+MUST_CHECK enum err letter_is_from_owner(struct sieve_call *call, struct slice sender, bool *out_is);
+/* One that is in To, Cc, Bcc or their Resent- fields; empty if there is none. It lives as long as the call. */
+MUST_CHECK enum err letter_find_addressee(struct sieve_call *call, struct slice *out);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* FRONTEND_SIEVE_COMPOSE_GENERATED_PERSONAL_H */

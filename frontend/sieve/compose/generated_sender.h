@@ -1,0 +1,19 @@
+/* Forwarders and gateways put a tag into the reverse-path that changes with each message or each day. */
+#ifndef FRONTEND_SIEVE_COMPOSE_GENERATED_SENDER_H
+#define FRONTEND_SIEVE_COMPOSE_GENERATED_SENDER_H
+
+#include "proto/base/arena.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+/* The address of the person behind the tags of SRS, BATV and their like; the sender itself if it has none. It lies in
+ * the arena or in `sender`. ERR_NOMEM. */
+MUST_CHECK enum err letter_sender_untagged(struct slice sender, struct arena *arena, struct slice *out);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* FRONTEND_SIEVE_COMPOSE_GENERATED_SENDER_H */

@@ -1,0 +1,85 @@
+#include "frontend/sieve_host/script_author.h"
+
+#include "frontend/mail/identity.h"
+#include "frontend/mail/submit_content.h"
+#include "proto/base/scope.h"
+#include "proto/message/author.h"
+#include "proto/message/mail_address.h"
+#include "proto/message/message.h"
+#include "proto/rpc/queue.h"
+
+static enum err from_fields_of(struct slice header, struct buf *out)
+{
+    const struct slice name = slice_str("From");
+    return msg_headers_select(header, &name, 1, false, out);
+}
+
+/* Some readers take a CR or an LF alone for a line's end, and would find fields that we have not seen. */
+static bool has_lone_line_end(struct slice header)
+{
+    for (size_t i = 0; i < header.n; i++) {
+        if ((header.p[i] == '\r') != (i + 1 < header.n && header.p[i + 1] == '\n')) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* A redirect leaves from our domain, so DMARC vouches for a From there. If the owner has written that field, by
+ * editheader or by storing the message, it must pass as at a submission. */
+static enum err check_written_author(const struct script_plan *p, struct slice header, struct slice from,
+                                     bool *out_proven)
+{
+    struct identity_authors authors;
+    if (has_lone_line_end(header) || p->mail->content->state == HELD_CUT) {
+        return ERR_AUTH;
+    }
+    enum err e = identity_check_authors(p->host->backend, p->host->account, from, p->host->arena, &authors);
+    if (e == ERR_PERM || e == ERR_INVAL || e == ERR_LIMIT) {
+        return ERR_AUTH;
+    }
+    TRY(e);
+    *out_proven = !authors.foreign;
+    return OK;
+}
+
+/* Whether a recipient with any setting would have taken the message as it came. */
+static bool came_proven(const struct script_mail *m)
+{
+    if (m->verdicts != NULL) {
+        return dmarc_demands_nothing(dmarc_demand_of(m->verdicts, m->cfg->dmarc.trusted_sealers));
+    }
+    return (m->flags & QUEUE_FLAG_UNVERIFIED) == 0;
+}
+
+/* Whether a message with this proven From stays proven when the owner changes it: it is the owner's or a colleague's.
+ */
+static bool may_edit(const struct script_plan *p, struct slice from)
+{
+    const char *owner = p->host->account->name;
+    struct msg_authors a = {.fields = from};
+    if (p->mail->verdicts == NULL && strcmp(p->mail->login, owner) == 0) {
+        return true;
+    }
+    return msg_authors_next(&a) == OK &&
+           slice_ieq_str(slice_str(mail_address_domain(a.address)), mail_address_domain(owner)) &&
+           msg_authors_next(&a) == ERR_NOTFOUND;
+}
+
+enum err script_author_check(const struct script_plan *p, struct slice header, uint32_t *out_flags)
+{
+    const struct slice original = p->job->message->header;
+    const bool stored = p->job->facts->occasion != SIEVE_AT_DELIVERY;
+    bool proven;
+    SCOPED_BUF(now, 2 * HELD_HEADER_BYTES_MAX);
+    SCOPED_BUF(before, 2 * HELD_HEADER_BYTES_MAX);
+    TRY(from_fields_of(header, &now));
+    TRY(from_fields_of(original, &before));
+    if (stored || !slice_eq(buf_slice(&now), buf_slice(&before))) {
+        TRY(check_written_author(p, header, buf_slice(&now), &proven));
+    } else {
+        proven = came_proven(p->mail) && (submit_headers_sign_alike(original, header) || may_edit(p, buf_slice(&now)));
+    }
+    *out_flags = (proven ? 0 : QUEUE_FLAG_UNVERIFIED) | (stored ? QUEUE_FLAG_STORED : 0);
+    return OK;
+}

@@ -1,0 +1,20 @@
+/* The From of a redirect: whether the script's owner may send it, and whether it is proven to our own users. Only on a
+ * fiber; calls block, and fail as backend_call does. */
+#ifndef FRONTEND_SIEVE_HOST_SCRIPT_AUTHOR_H
+#define FRONTEND_SIEVE_HOST_SCRIPT_AUTHOR_H
+
+#include "frontend/sieve_host/script_plan.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+/* header: as the redirect has it. *out_flags: QUEUE_FLAG_UNVERIFIED and QUEUE_FLAG_STORED, as they apply.
+ * ERR_AUTH: the owner may not send it. */
+MUST_CHECK enum err script_author_check(const struct script_plan *p, struct slice header, uint32_t *out_flags);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* FRONTEND_SIEVE_HOST_SCRIPT_AUTHOR_H */

@@ -1,0 +1,18 @@
+/* Compiles what a client has sent. A large script takes long, so the other connections of the loop go on meanwhile. */
+#ifndef FRONTEND_SIEVE_HOST_SCRIPT_COMPILE_H
+#define FRONTEND_SIEVE_HOST_SCRIPT_COMPILE_H
+
+#include "frontend/sieve/sieve.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+/* As sieve_compile. ERR_OVERLOAD: the script is large, and the process is busy with other large ones. */
+MUST_CHECK enum err script_compile(struct slice text, struct buf *out_program, struct sieve_problem *out_problem);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* FRONTEND_SIEVE_HOST_SCRIPT_COMPILE_H */

@@ -1,0 +1,361 @@
+#include "frontend/sieve_host/script_decide.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "frontend/mail/identity.h"
+#include "frontend/sieve/sieve_notice.h"
+#include "frontend/sieve_host/script_log.h"
+#include "frontend/sieve_host/script_part.h"
+#include "frontend/sieve_host/script_redirect.h"
+#include "frontend/sieve_host/script_store.h"
+#include "frontend/sieve_host/script_turn.h"
+#include "proto/base/minmax.h"
+#include "proto/base/rng.h"
+#include "proto/base/scope.h"
+#include "proto/rpc/outcome.h"
+
+#define REFUSAL_BYTES_MAX 400 /* fits into a reply */
+/* A run may use its arena up. The programs and the plan must still find room. */
+#define SCRATCH_BYTES_MAX (SIEVE_ARENA_BYTES + SCRIPT_CHAIN_MAX * SIEVE_PROGRAM_BYTES_MAX)
+
+struct deciding {
+    const struct script_mail *mail;
+    const struct script_recipient *recipient;
+    struct arena *lasting; /* the caller's */
+    struct arena scratch;  /* of the scripts and the plan */
+    struct arena runs[2];
+    struct account_ref account;
+    struct script_host host;
+    struct sieve_script scripts[SCRIPT_CHAIN_MAX];
+    struct sieve_message message;
+    struct sieve_facts facts;
+    struct sieve_job job;
+    struct sieve_result result;
+    struct script_plan plan;
+    struct script_parts parts;
+    char unique[17];
+    struct script_decision decision;
+};
+
+static void deciding_fini(struct deciding *d)
+{
+    arena_fini(&d->scratch);
+    arena_fini(&d->runs[0]);
+    arena_fini(&d->runs[1]);
+}
+
+static void deciding_init(struct deciding *d)
+{
+    const struct script_mail *m = d->mail;
+    arena_init(&d->scratch, SCRATCH_BYTES_MAX);
+    arena_init(&d->runs[0], SIEVE_ARENA_BYTES);
+    arena_init(&d->runs[1], SIEVE_ARENA_BYTES);
+    script_host_init(&d->host, m->cfg->backend, &d->account, &d->scratch);
+    d->parts = (struct script_parts){.plan = &d->plan, .run = rng_u64(rng_system()), .out = &d->decision};
+    (void)snprintf(d->unique, sizeof(d->unique), "%016" PRIx64, d->parts.run);
+    d->message = script_message_of(m->content);
+    d->facts = script_host_facts(&d->host);
+    d->facts.from = m->reverse_path;
+    d->facts.to = d->recipient->address;
+    d->facts.more_to = d->recipient->more_addresses;
+    d->facts.n_more_to = d->recipient->n_more_addresses;
+    d->facts.login = m->login;
+    d->facts.hostname = m->cfg->hostname;
+    d->facts.authserv_id = m->cfg->dmarc.authserv_id;
+    d->facts.remote_host = m->remote_host;
+    d->facts.remote_ip = m->remote_ip;
+    d->facts.unique = d->unique;
+    d->facts.junk = d->recipient->junk;
+    d->job = (struct sieve_job){.scripts = d->scripts,
+                                .message = &d->message,
+                                .facts = &d->facts,
+                                .host = &d->host.host,
+                                .limits = &m->cfg->limits};
+}
+
+static struct script_plan plan_begin(struct deciding *d)
+{
+    d->host.calls = 0;
+    return (struct script_plan){
+        .mail = d->mail, .recipient = d->recipient, .host = &d->host, .job = &d->job, .lasting = d->lasting};
+}
+
+/* --- duplicates that arrive together --- */
+
+static bool only_stores_as(const struct sieve_result *result, struct slice header)
+{
+    for (uint32_t i = 0; i < result->n_actions; i++) {
+        if (result->actions[i].kind != SIEVE_ACTION_STORE || !slice_eq(result->actions[i].header, header)) {
+            return false;
+        }
+    }
+    return result->failed == NULL;
+}
+
+/* Another delivery may leave the marks that the run has missed before ours is committed. So the scripts run once more,
+ * as if it had, and storage chooses. RFC 7352 allows to miss such a duplicate, which happens where the second run does
+ * more than to store or to discard. */
+static enum err plan_otherwise(struct deciding *d, struct script_version *own)
+{
+    struct sieve_result second;
+    struct script_plan plan = plan_begin(d);
+    struct script_version *v;
+    d->host.marks_known = true;
+    TRY(script_turn_run(&d->job, &d->runs[1], &second));
+    if (!only_stores_as(&second, own->header)) {
+        return OK;
+    }
+    TRY(script_plan_make(&plan, &second));
+    TRY(script_plan_version(&plan, own->header, &v));
+    own->outcome.otherwise = arena_dup(&d->scratch, &v->outcome, sizeof(v->outcome));
+    if (own->outcome.otherwise == NULL) {
+        return ERR_NOMEM;
+    }
+    d->parts.guard = &own->outcome;
+    return script_plan_unless(&d->plan, &own->outcome);
+}
+
+static enum err plan_duplicates(struct deciding *d, struct script_version *own)
+{
+    Pb__Outcome *o = &own->outcome;
+    TRY(script_plan_marks(&d->plan, d->result.marks, d->result.n_marks, o));
+    if (o->beyond != NULL) {
+        o->beyond->marks = o->marks;
+        o->beyond->n_marks = o->n_marks;
+        o->beyond->message = d->parts.run;
+    }
+    if (o->n_marks == 0 || !d->host.mark_missed) {
+        return OK;
+    }
+    return plan_otherwise(d, own);
+}
+
+/* --- reject --- */
+
+static const struct sieve_action *find_reject(const struct sieve_result *result)
+{
+    for (uint32_t i = 0; i < result->n_actions; i++) {
+        if (result->actions[i].kind == SIEVE_ACTION_REJECT) {
+            return &result->actions[i];
+        }
+    }
+    return NULL;
+}
+
+/* Lines are joined, and each character that a reply cannot have becomes a question mark. */
+static enum err refusal_text(struct slice reason, struct arena *arena, const char **out)
+{
+    char text[REFUSAL_BYTES_MAX + 1];
+    size_t n = 0;
+    reason = slice_trim(reason);
+    for (size_t i = 0; i < reason.n && n < REFUSAL_BYTES_MAX; i++) {
+        uint8_t c = reason.p[i];
+        if (c > ' ' && c <= '~') {
+            text[n++] = (char)c;
+        } else if (c >= 0xc0) {
+            text[n++] = '?';
+        } else if (c <= ' ' && n > 0 && text[n - 1] != ' ') {
+            text[n++] = ' ';
+        }
+    }
+    text[n] = '\0';
+    *out = "the recipient refuses this message";
+    if (n > 0) {
+        *out = arena_strdup(arena, text);
+    }
+    if (*out == NULL) {
+        return ERR_NOMEM;
+    }
+    return OK;
+}
+
+/* The letter comes from the address that the message was for. If that has only forwarded it to the owner, the owner's
+ * words must not leave in its name. */
+static enum err write_refusal(struct deciding *d, const struct sieve_action *reject, struct sieve_letter *out)
+{
+    struct sieve_facts facts = d->facts;
+    enum identity identity;
+    TRY(identity_find(d->mail->cfg->backend, &d->account, facts.to, &identity));
+    if (identity == IDENTITY_NONE) {
+        facts.to = facts.owner;
+    }
+    return sieve_notice_refusal(&facts, &d->message, reject, &d->scratch, out);
+}
+
+static enum err decide_refusal(struct deciding *d)
+{
+    const struct sieve_action *reject = find_reject(&d->result);
+    struct sieve_letter letter;
+    size_t parts_before = d->decision.n_parts;
+    if (reject == NULL) {
+        return OK;
+    }
+    TRY(refusal_text(reject->reason, d->lasting, &d->decision.refusal));
+    if (d->recipient->refusable || !d->mail->vouched || d->recipient->junk) {
+        return OK;
+    }
+    enum err e = write_refusal(d, reject, &letter);
+    if (e == ERR_NOTFOUND) {
+        return OK;
+    }
+    TRY(e);
+    TRY(script_part_commit_letter(&d->parts, &letter));
+    d->decision.refusal_sent = d->decision.n_parts > parts_before;
+    return OK;
+}
+
+/* --- the decision --- */
+
+/* The version that the caller's request carries: the message as it came, unless nobody needs that. */
+static enum err find_own_version(struct deciding *d, struct script_version **out)
+{
+    if (d->recipient->alone && d->plan.n_versions > 0) {
+        *out = &d->plan.versions[0];
+        return OK;
+    }
+    return script_plan_version(&d->plan, d->message.header, out);
+}
+
+/* Nobody hears of it if a part finds the mailbox full. So the caller's request asks for the room of all copies. */
+static enum err give_outcome(struct deciding *d, Pb__Outcome *o)
+{
+    for (uint32_t i = 0; i < d->plan.n_versions; i++) {
+        if (&d->plan.versions[i].outcome != o) {
+            o->part_copies += (uint32_t)d->plan.versions[i].outcome.n_copies;
+        }
+    }
+    if (o->part_copies > 0) { /* storage knows by it that they are one delivery, which may cross the quota */
+        o->message = d->parts.run;
+    }
+    if (o->beyond != NULL) {
+        o->beyond->part_copies = o->part_copies;
+        o->beyond->message = o->message;
+    }
+    return script_part_pack(o, d->lasting, &d->decision.outcome);
+}
+
+static enum err commit_other_versions(struct deciding *d, const struct script_version *own)
+{
+    for (uint32_t i = 0; i < d->plan.n_versions; i++) {
+        struct script_version *v = &d->plan.versions[i];
+        d->decision.stores = d->decision.stores || v->outcome.n_copies > 0;
+        if (v != own) {
+            TRY(script_part_commit_version(&d->parts, v));
+        }
+    }
+    return OK;
+}
+
+static bool is_plain_keep(const struct deciding *d, const Pb__Outcome *o)
+{
+    if (d->plan.n_versions != 1 || o->n_copies != 1 || o->n_mails + o->n_marks > 0 || o->count != NULL) {
+        return false;
+    }
+    const Pb__OutcomeCopy *copy = o->copies[0];
+    return !copy->create && copy->flags == 0 && copy->n_keywords == 0 &&
+           strcmp(copy->mailbox, d->recipient->mailbox) == 0;
+}
+
+/* A plain keep takes no room, so it never costs a body of its own. */
+static enum err give_own_version(struct deciding *d, struct script_version *own)
+{
+    if (is_plain_keep(d, &own->outcome)) {
+        d->decision.plain = true;
+        return OK;
+    }
+    if (own->outcome.n_marks > 0) {
+        own->outcome.message = d->parts.run;
+    }
+    size_t bytes =
+        size_max(pb__outcome__get_packed_size(&own->outcome), outcome_load(&own->outcome) * SCRIPT_LOAD_BYTES);
+    if (bytes > d->recipient->room_bytes) {
+        TRY(script_part_commit_version(&d->parts, own));
+        return give_outcome(d, &(Pb__Outcome)PB__OUTCOME__INIT);
+    }
+    d->decision.room_bytes = bytes;
+    return give_outcome(d, &own->outcome);
+}
+
+/* The header is changed last, since the result points into it. */
+static enum err carry_out(struct deciding *d)
+{
+    struct script_version *own;
+    d->plan = plan_begin(d);
+    TRY(script_plan_make(&d->plan, &d->result));
+    TRY(find_own_version(d, &own));
+    TRY(plan_duplicates(d, own));
+    TRY(script_redirect_mark(&d->plan));
+    for (uint32_t i = 0; i < d->plan.n_versions; i++) {
+        TRY(script_part_commit_charged(&d->parts, &d->plan.versions[i]));
+    }
+    TRY(give_own_version(d, own));
+    TRY(commit_other_versions(d, own));
+    TRY(script_part_commit_letters(&d->parts, &d->result));
+    TRY(decide_refusal(d));
+    d->decision.tickets = d->plan.tickets;
+    script_log_run(&d->plan, &d->result);
+    if (own->header.p == d->message.header.p) {
+        return OK;
+    }
+    return held_header_replace(d->mail->content, own->header);
+}
+
+static enum err run_and_carry_out(struct deciding *d)
+{
+    TRY(script_turn_run(&d->job, &d->runs[0], &d->result));
+    return carry_out(d);
+}
+
+/* Another try would fail in the same way, and the mail would bounce in the end. Parts that were committed expire. */
+static enum err keep_instead(struct deciding *d, enum err why)
+{
+    struct sieve_action keep = {.kind = SIEVE_ACTION_STORE, .header = d->message.header, .copy.special_use = ""};
+    const struct sieve_script *blamed = &d->scripts[0];
+    for (uint32_t i = 0; i < d->job.n_scripts; i++) {
+        if (d->scripts[i].location == SIEVE_PERSONAL) {
+            blamed = &d->scripts[i];
+        }
+    }
+    d->result =
+        (struct sieve_result){.actions = &keep, .n_actions = 1, .failed = blamed, .problem = {.line = 1, .column = 1}};
+    (void)snprintf(d->result.problem.text, sizeof(d->result.problem.text), "the actions cannot be carried out: %s",
+                   err_text(why));
+    d->decision = (struct script_decision){.ran = true};
+    d->parts.guard = NULL;
+    d->scratch.limit_bytes += SIEVE_ARENA_BYTES;
+    return carry_out(d);
+}
+
+static bool would_fail_again(enum err e)
+{
+    return e == ERR_LIMIT || e == ERR_INVAL || e == ERR_NOMEM || e == ERR_CORRUPT;
+}
+
+static enum err decide_with_scripts(struct deciding *d)
+{
+    enum err e =
+        script_store_load_chain(d->mail->cfg->backend, &d->account, &d->scratch, d->scripts, &d->job.n_scripts);
+    if (e == ERR_NOTFOUND || (e == OK && d->job.n_scripts == 0)) { /* the delivery will find that the account is gone */
+        return OK;
+    }
+    TRY(e);
+    d->decision.ran = true;
+    e = run_and_carry_out(d);
+    if (would_fail_again(e)) {
+        return keep_instead(d, e);
+    }
+    return e;
+}
+
+enum err script_decide(const struct script_mail *m, const struct script_recipient *r, struct arena *arena,
+                       struct script_decision *out)
+{
+    SCOPED(script_turn_end) struct script_turn turn = {.fiber = NULL};
+    TRY(script_turn_begin(&turn, SCRIPT_POOL_DELIVERY, r->account.id));
+    SCOPED(deciding_fini) struct deciding d = {.mail = m, .recipient = r, .lasting = arena, .account = r->account};
+    deciding_init(&d);
+    TRY(decide_with_scripts(&d));
+    *out = d.decision;
+    return OK;
+}

@@ -1,0 +1,80 @@
+/* Runs the scripts of one recipient of a message, and turns their actions into what a DELIVER or SEND takes for that
+ * recipient (deploy/docs/adr/0015). What needs a body of its own is committed here as a dormant part, which has no
+ * effect unless the caller's request names it. Only on a fiber. */
+#ifndef FRONTEND_SIEVE_HOST_SCRIPT_DECIDE_H
+#define FRONTEND_SIEVE_HOST_SCRIPT_DECIDE_H
+
+#include "frontend/backend/upload.h"
+#include "frontend/sieve_host/script_config.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+struct verdicts;
+
+/* A message and where it comes from. Texts that are not known are "". */
+struct script_mail {
+    const struct script_config *cfg;
+    struct held *content; /* as it is stored: it begins with its Return-Path */
+    const char *id;       /* in the mail log */
+    const char *reverse_path;
+    const char *login;
+    const char *submitter; /* the login, also of a message that has come by local redirects; may be NULL */
+    const char *remote_host;
+    const char *remote_ip;
+    bool vouched;                    /* the sender is proven, and may be sent notices */
+    uint32_t flags;                  /* QUEUE_FLAG_*; a redirect keeps those about TLS and UTF-8 */
+    const char *signing_domain;      /* of a user's own message; NULL: a redirect is not signed */
+    const struct verdicts *verdicts; /* NULL: it was not verified, and a redirect is not sealed */
+    struct slice results;            /* with them: the value of our Authentication-Results field */
+};
+
+struct script_recipient {
+    struct account_ref account;
+    const char *address;               /* as it was named */
+    const char *const *more_addresses; /* by which the same transaction has named it too */
+    uint32_t n_more_addresses;
+    const char *mailbox; /* of a keep; "": INBOX */
+    bool junk;
+    struct upload_home home; /* of the caller's request */
+    bool alone;              /* nobody else gets the message, so its header may be changed in place */
+    bool refusable;          /* the caller can tell the sender of a reject itself */
+    size_t room_bytes;       /* for the outcome in the caller's request; a larger one becomes a part */
+    size_t parts_max;        /* that the request has left; a script that needs more has a problem */
+};
+
+#define SCRIPT_PARTS_MAX 12
+#define SCRIPT_LOAD_BYTES 16 /* each unit of outcome_load takes at least this much room */
+
+struct script_decision {
+    bool ran;   /* false: there is no script, and the recipient gets a plain copy */
+    bool plain; /* the scripts ask for no more than that copy, so only the parts are needed */
+    ProtobufCBinaryData outcome;
+    uint64_t parts[SCRIPT_PARTS_MAX];
+    size_t n_parts;
+    size_t room_bytes;           /* that it takes */
+    bool stores;                 /* some mailbox gets a copy */
+    const char *refusal;         /* not NULL: it is rejected, for this reason, which is one line of ASCII */
+    bool refusal_sent;           /* the last part tells the sender of it */
+    struct send_ticket *tickets; /* for send_limits_end_outcomes, after the caller's request */
+};
+
+/* The decision lies in the arena. A script that goes wrong is no error: the message is kept, and the owner is told.
+ * Fails when storage or the spool does, and then another try may succeed. */
+MUST_CHECK enum err script_decide(const struct script_mail *m, const struct script_recipient *r, struct arena *arena,
+                                  struct script_decision *out);
+/* Puts the decision on the recipient's row of a request, whose `outcomes` the caller sets. */
+static inline void script_decision_fill(const struct script_decision *d, Pb__Recipient *row)
+{
+    row->has_outcome = d->ran && !d->plain;
+    row->outcome = d->outcome;
+    row->parts = (uint64_t *)(uintptr_t)d->parts;
+    row->n_parts = d->n_parts;
+}
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* FRONTEND_SIEVE_HOST_SCRIPT_DECIDE_H */

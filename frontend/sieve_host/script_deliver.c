@@ -1,0 +1,119 @@
+#include "frontend/sieve_host/script_deliver.h"
+
+#include "frontend/mail/submit.h"
+#include "frontend/mail/upload_whole.h"
+#include "frontend/sieve_host/script_log.h"
+#include "frontend/sieve_host/script_part.h"
+#include "proto/base/rng.h"
+#include "proto/base/scope.h"
+#include "proto/rpc/queue.h"
+
+#define ROOM_BYTES (48 * 1024)
+
+static struct script_mail mail_of_stranger(const struct script_config *cfg, const char *id, const char *reverse_path,
+                                           struct held *content)
+{
+    return (struct script_mail){.cfg = cfg,
+                                .content = content,
+                                .id = id,
+                                .reverse_path = reverse_path,
+                                .login = "",
+                                .remote_host = "",
+                                .remote_ip = ""};
+}
+
+static enum err commit_delivery(const struct script_config *cfg, const struct script_delivery *d,
+                                const struct script_decision *decision, const struct held *mail, struct arena *arena)
+{
+    Pb__Recipient row = PB__RECIPIENT__INIT;
+    Pb__Recipient *rows[] = {&row};
+    Pb__Handoff handoff = PB__HANDOFF__INIT;
+    Pb__Handoff *handoffs[] = {&handoff};
+    Pb__QueueMail *mails[1];
+    Pb__OpSend op = PB__OP_SEND__INIT;
+    const struct upload_request req = UPLOAD_REQUEST(METHOD_SEND, op);
+    SCOPED_REPLY(reply);
+    row.account = d->account.id.v;
+    row.address = (char *)(uintptr_t)d->address;
+    row.mailbox = (char *)(uintptr_t)d->mailbox;
+    row.notice = d->notice;
+    row.expendable = d->expendable;
+    script_decision_fill(decision, &row);
+    op.outcomes = decision->ran;
+    op.id = (char *)(uintptr_t)d->id;
+    op.reverse_path = (char *)(uintptr_t)d->reverse_path;
+    op.settles = d->settles;
+    op.n_settles = d->n_settles;
+    if (d->account.shard.v == d->home.shard.v || d->account.id.v == d->home.account.v) {
+        op.recipients = rows;
+        op.n_recipients = 1;
+    } else {
+        handoff.shard = d->account.shard.v;
+        handoff.recipients = rows;
+        handoff.n_recipients = 1;
+        op.handoffs = handoffs;
+        op.n_handoffs = 1;
+        row.notify = d->notify;
+    }
+    if (op.n_handoffs > 0 && d->told != NULL) {
+        TRY(submit_row_for_notices(d->told, mail, arena, &mails[0]));
+        op.mails = mails;
+        op.n_mails = 1;
+    }
+    return upload_held(cfg->backend, &d->home, mail, &req, arena, &reply);
+}
+
+enum err script_deliver(const struct script_config *cfg, const struct script_delivery *d, struct held *mail,
+                        struct arena *arena, const char **out_reason)
+{
+    struct script_mail m = mail_of_stranger(cfg, d->id, d->reverse_path, mail);
+    m.flags = d->flags;
+    m.submitter = d->submitter;
+    m.vouched = (d->flags & (QUEUE_FLAG_NO_DSN | QUEUE_FLAG_OWNER_TOLD)) == 0;
+    const struct script_recipient r = {.account = d->account,
+                                       .address = d->address,
+                                       .mailbox = d->mailbox,
+                                       .junk = d->junk,
+                                       .home = d->home,
+                                       .alone = true,
+                                       .refusable = true,
+                                       .room_bytes = ROOM_BYTES,
+                                       .parts_max = SCRIPT_PARTS_MAX};
+    struct script_decision decision = {.ran = false};
+    if (d->has_sieve) {
+        TRY(script_decide(&m, &r, arena, &decision));
+    }
+    if (decision.refusal != NULL) {
+        *out_reason = decision.refusal;
+        return ERR_PERM;
+    }
+    enum err e = commit_delivery(cfg, d, &decision, mail, arena);
+    send_limits_end_outcomes(cfg->backend, decision.tickets, e);
+    return e;
+}
+
+enum err script_send(const struct script_config *cfg, struct account_ref *a, const struct sieve_job *job,
+                     const struct sieve_result *result, const struct held *mail, bool *out_keep)
+{
+    /* A user can store any Return-Path, so mail leaves in the user's own name (RFC 6785, 3.4). */
+    struct script_mail m = mail_of_stranger(cfg, job->facts->unique, a->name, (struct held *)(uintptr_t)mail);
+    m.login = m.submitter = a->name;
+    m.vouched = true;
+    const struct script_recipient r = {
+        .address = a->name, .mailbox = "", .home = {.shard = a->shard, .account = a->id, .stays = true}};
+    struct script_host host;
+    struct script_plan plan = {.mail = &m, .recipient = &r, .host = &host, .job = job, .skips_copies = true};
+    const struct script_parts parts = {.plan = &plan, .run = rng_u64(rng_system())};
+    SCOPED_ARENA(arena, SIEVE_ARENA_BYTES);
+    plan.lasting = &arena;
+    script_host_init(&host, cfg->backend, a, &arena);
+    TRY(script_plan_make(&plan, result));
+    for (uint32_t i = 0; i < plan.n_versions; i++) {
+        TRY(script_part_commit_version(&parts, &plan.versions[i]));
+    }
+    TRY(script_part_commit_letters(&parts, result));
+    send_limits_end_outcomes(cfg->backend, plan.tickets, OK);
+    script_log_run(&plan, result);
+    *out_keep = plan.must_keep;
+    return OK;
+}

@@ -1,0 +1,174 @@
+#include "frontend/sieve_host/script_host.h"
+
+#include "frontend/backend/metadata.h"
+#include "frontend/mail/identity.h"
+#include "frontend/sieve_host/script_marks.h"
+#include "frontend/sieve_host/script_store.h"
+#include "frontend/sieve_host/script_turn.h"
+#include "proto/base/clock.h"
+
+/* A loop over the parts of a message could ask without end. */
+#define CALLS_MAX 1000
+
+/* Counts a call, and gives its text as a string. A text with a NUL names nothing. */
+static enum err question_begin(struct script_host *h, struct slice text, char **out)
+{
+    if (++h->calls > CALLS_MAX) {
+        return ERR_LIMIT;
+    }
+    TRY(script_turn_expect(0)); /* the run's memory is kept while storage answers */
+    if (slice_find(text, '\0') < text.n) {
+        return ERR_NOTFOUND;
+    }
+    *out = arena_slice_str(h->arena, text);
+    if (*out == NULL) {
+        return ERR_NOMEM;
+    }
+    return OK;
+}
+
+static enum err answer_script(void *user, enum sieve_location location, struct slice name, struct slice *out_program)
+{
+    struct script_host *h = user;
+    struct sieve_script script;
+    char *text;
+    TRY(question_begin(h, name, &text));
+    if (!script_name_is_valid(name)) {
+        return ERR_NOTFOUND;
+    }
+    if (location == SIEVE_GLOBAL) {
+        TRY(script_store_load_global(h->backend, h->account, text, h->arena, &script));
+    } else {
+        TRY(script_store_load(h->backend, h->account, text, h->arena, &script));
+    }
+    *out_program = script.program;
+    return OK;
+}
+
+/* --- folders --- */
+
+static enum err find_with_slashes(struct script_host *h, char *name, struct folder *out)
+{
+    const size_t prefix = strlen("INBOX/");
+    for (char *dot = strchr(name, '.'); dot != NULL; dot = strchr(dot, '.')) {
+        *dot = '/';
+    }
+    enum err e = folders_find_named(h->backend, h->account, name, h->arena, out);
+    if (e != ERR_NOTFOUND || !slice_istarts_with(slice_str(name), "INBOX/")) {
+        return e;
+    }
+    return folders_find_named(h->backend, h->account, name + prefix, h->arena, out);
+}
+
+enum err script_host_find_folder(struct script_host *h, struct slice name, struct folder *out)
+{
+    char *text;
+    TRY(question_begin(h, name, &text));
+    enum err e = folders_find_named(h->backend, h->account, text, h->arena, out);
+    bool foreign = strchr(text, '.') != NULL || slice_istarts_with(name, "INBOX/");
+    if (e != ERR_NOTFOUND || !foreign) {
+        return e;
+    }
+    return find_with_slashes(h, text, out);
+}
+
+static enum err find_folder_by(struct script_host *h, enum sieve_mailbox_by by, struct slice text, struct folder *out)
+{
+    struct slice rest = slice_sub(text, 1, text.n); /* behind the backslash of a use, or the letter of an id */
+    struct u128 id;
+    char *checked;
+    if (by == SIEVE_BY_NAME) {
+        return script_host_find_folder(h, text, out);
+    }
+    TRY(question_begin(h, text, &checked));
+    if (by == SIEVE_BY_SPECIAL_USE) {
+        return folders_find_use(h->backend, h->account, folders_use_of(rest), h->arena, out);
+    }
+    if (checked[0] != 'F' || u128_from_hex(rest, &id) != OK) {
+        return ERR_NOTFOUND;
+    }
+    return folders_find_id(h->backend, h->account, slice_make(id.b, sizeof(id.b)), h->arena, out);
+}
+
+static enum err answer_mailbox(void *user, enum sieve_mailbox_by by, struct slice text, struct sieve_mailbox *out)
+{
+    struct folder found;
+    TRY(find_folder_by(user, by, text, &found));
+    *out = (struct sieve_mailbox){.name = found.name, .special_use = folders_use_name(found.use)};
+    return OK;
+}
+
+/* --- the rest --- */
+
+static enum err answer_metadata(void *user, struct slice mailbox, struct slice entry, struct slice *out_value)
+{
+    struct script_host *h = user;
+    char *text;
+    TRY(question_begin(h, entry, &text));
+    enum err e = metadata_get(h->backend, h->account, mailbox, entry, h->arena, out_value);
+    if (e == ERR_INVAL) { /* nothing can have such a name */
+        return ERR_NOTFOUND;
+    }
+    return e;
+}
+
+static enum err answer_mark(void *user, struct slice key)
+{
+    struct script_host *h = user;
+    uint32_t count = 1;
+    char *none;
+    TRY(question_begin(h, slice_str(""), &none));
+    if (!h->marks_known) {
+        TRY(script_marks_read(h->backend, h->account, key, &count));
+    }
+    if (count == 0) {
+        h->mark_missed = true;
+        return ERR_NOTFOUND;
+    }
+    return OK;
+}
+
+/* An alias for a whole team is nobody's own: mail to it must not get a vacation reply from each member. */
+static enum err answer_identity(void *user, struct slice address)
+{
+    struct script_host *h = user;
+    enum identity identity;
+    char *text;
+    TRY(question_begin(h, address, &text));
+    TRY(identity_find(h->backend, h->account, text, &identity));
+    if (identity != IDENTITY_OWN) {
+        return ERR_NOTFOUND;
+    }
+    return OK;
+}
+
+void script_host_init(struct script_host *h, struct backend *b, struct account_ref *a, struct arena *arena)
+{
+    *h = (struct script_host){.backend = b, .account = a, .arena = arena};
+    h->host = (struct sieve_host){.user = h,
+                                  .script = answer_script,
+                                  .mailbox = answer_mailbox,
+                                  .metadata = answer_metadata,
+                                  .mark = answer_mark,
+                                  .identity = answer_identity,
+                                  .pause = script_turn_pause};
+}
+
+struct sieve_facts script_host_facts(const struct script_host *h)
+{
+    return (struct sieve_facts){.occasion = SIEVE_AT_DELIVERY,
+                                .from = "",
+                                .to = "",
+                                .owner = h->account->name,
+                                .login = "",
+                                .hostname = "",
+                                .authserv_id = "",
+                                .remote_host = "",
+                                .remote_ip = "",
+                                .unique = "",
+                                .now_s = (int64_t)(clock_wall_ms(clock_system()) / 1000),
+                                .flags = "",
+                                .cause = "",
+                                .mailbox = "",
+                                .changed_flags = ""};
+}

@@ -1,0 +1,34 @@
+/* Answers what a run of Sieve asks about an account, from storage. It changes nothing. Only on a fiber. */
+#ifndef FRONTEND_SIEVE_HOST_SCRIPT_HOST_H
+#define FRONTEND_SIEVE_HOST_SCRIPT_HOST_H
+
+#include "frontend/backend/folders.h"
+#include "frontend/sieve/sieve.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+struct script_host {
+    struct sieve_host host; /* for the job; the caller may set its trace */
+    struct backend *backend;
+    struct account_ref *account;
+    struct arena *arena; /* the run's */
+    void *user;          /* the caller's: a trace gets this struct */
+    bool marks_known;    /* every mark is said to be there */
+    bool mark_missed;    /* one was asked for that is not there */
+    uint32_t calls;      /* to storage so far */
+};
+
+void script_host_init(struct script_host *h, struct backend *b, struct account_ref *a, struct arena *arena);
+/* The folder that a script means by a name. Scripts that come from other servers say "INBOX.Lists.News" for
+ * "Lists/News". Fails as folders_find_named does. */
+MUST_CHECK enum err script_host_find_folder(struct script_host *h, struct slice name, struct folder *out);
+/* Facts of a delivery to the account now, with "" for all texts but the owner. */
+struct sieve_facts script_host_facts(const struct script_host *h);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* FRONTEND_SIEVE_HOST_SCRIPT_HOST_H */

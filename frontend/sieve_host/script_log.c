@@ -1,0 +1,127 @@
+#include "frontend/sieve_host/script_log.h"
+
+#include "proto/base/log.h"
+#include "proto/base/metrics.h"
+#include "proto/base/scope.h"
+
+#define ACTIONS_BYTES_MAX 1024
+
+enum deed {
+    DEED_KEEP,
+    DEED_FILEINTO,
+    DEED_REDIRECT,
+    DEED_VACATION,
+    DEED_NOTIFY,
+    DEED_REJECT,
+    DEED_DISCARD,
+    DEED_COUNT
+};
+
+#define DEED(NAME)                                                                                                     \
+    {                                                                                                                  \
+        NAME,                                                                                                          \
+        {                                                                                                              \
+            .type = METRIC_TYPE_COUNTER, .name = "pillarbox_sieve_actions_total",                                      \
+            .help = "Actions that Sieve scripts have asked for", .labels = "action=\"" NAME "\""                       \
+        }                                                                                                              \
+    }
+
+static struct {
+    const char *name;
+    struct metric metric;
+} deeds[DEED_COUNT] = {DEED("keep"),   DEED("fileinto"), DEED("redirect"), DEED("vacation"),
+                       DEED("notify"), DEED("reject"),   DEED("discard")};
+
+METRIC_COUNTER(metric_runs, "pillarbox_sieve_runs_total", "Messages that the Sieve scripts of a user were run on");
+METRIC_COUNTER(metric_problems, "pillarbox_sieve_problems_total",
+               "Runs in which a script went wrong, so that the message was kept");
+METRIC_COUNTER(metric_unsent, "pillarbox_sieve_unsent_total",
+               "Replies and notifications of scripts that were left out");
+METRIC_COUNTER(metric_waits, "pillarbox_sieve_waits_total", "Runs that had to wait for their turn");
+
+void script_metrics_register(void)
+{
+    metric_register(&metric_waits);
+    metric_register(&metric_runs);
+    metric_register(&metric_problems);
+    metric_register(&metric_unsent);
+    for (size_t i = 0; i < DEED_COUNT; i++) {
+        metric_register(&deeds[i].metric);
+    }
+}
+
+/* A line that is too long is cut. */
+static void note_deed(struct buf *line, enum deed deed, const char *object)
+{
+    metric_inc(&deeds[deed].metric);
+    if (line->len > 0) {
+        (void)!buf_append_str(line, ", ");
+    }
+    (void)!buf_append_str(line, deeds[deed].name);
+    if (object != NULL) {
+        (void)!buf_printf(line, " %.200s", object);
+    }
+}
+
+static void note_action(const struct script_plan *p, const struct sieve_action *a, struct buf *line)
+{
+    if (a->kind == SIEVE_ACTION_STORE) {
+        note_deed(line, a->copy.mailbox == NULL ? DEED_KEEP : DEED_FILEINTO, a->copy.mailbox);
+    } else if (a->kind == SIEVE_ACTION_REDIRECT) {
+        note_deed(line, DEED_REDIRECT, a->to.address);
+    } else if (a->kind == SIEVE_ACTION_REJECT) {
+        note_deed(line, DEED_REJECT, NULL);
+    } else if (a->letter.n_to > 0 && a->letter.kind != SIEVE_LETTER_VACATION) {
+        note_deed(line, DEED_NOTIFY, a->letter.to[0]);
+    } else if (a->letter.n_to > 0 && !p->files_junk) {
+        note_deed(line, DEED_VACATION, a->letter.to[0]);
+    }
+}
+
+static void log_script_problem(const struct script_plan *p)
+{
+    static const char *const locations[] = {[SIEVE_PERSONAL] = "personal", [SIEVE_GLOBAL] = "global"};
+    metric_inc(&metric_problems);
+    log_warn("sieve.problem", "a script went wrong, and the message is kept", LOG_STR("id", p->mail->id),
+             LOG_STR("account", p->host->account->name), LOG_STR("location", locations[p->failed->location]),
+             LOG_STR("script", p->failed->name), LOG_U64("line", p->problem.line), LOG_STR("problem", p->problem.text));
+}
+
+void script_log_run(const struct script_plan *p, const struct sieve_result *result)
+{
+    SCOPED_BUF(line, ACTIONS_BYTES_MAX);
+    bool discards = true;
+    for (uint32_t i = 0; i < result->n_actions; i++) {
+        note_action(p, &result->actions[i], &line);
+        discards = discards && result->actions[i].kind == SIEVE_ACTION_LETTER;
+    }
+    if (discards) {
+        note_deed(&line, DEED_DISCARD, NULL);
+    }
+    metric_inc(&metric_runs);
+    log_info("sieve.run", "scripts have run", LOG_STR("id", p->mail->id), LOG_STR("account", p->host->account->name),
+             LOG_SLICE("actions", buf_slice(&line)));
+    if (p->failed != NULL) {
+        log_script_problem(p);
+    }
+}
+
+void script_log_unsent(const struct script_plan *p, const char *to, enum err why)
+{
+    const char *reason = "no mail can be sent to this address";
+    if (why == ERR_THROTTLED) {
+        reason = "sieve.replies_hour is reached";
+    } else if (why == ERR_PERM) {
+        reason = "relay.accept is off";
+    } else if (why == ERR_LIMIT) {
+        reason = "it has too many recipients";
+    }
+    metric_inc(&metric_unsent);
+    log_info("sieve.unsent", "a reply or notification is left out", LOG_STR("id", p->mail->id),
+             LOG_STR("account", p->host->account->name), LOG_STR("to", to), LOG_STR("why", reason));
+}
+
+void script_log_waiting(void)
+{
+    metric_inc(&metric_waits);
+}

@@ -1,0 +1,21 @@
+/* What the mail log and the metrics say of scripts. */
+#ifndef FRONTEND_SIEVE_HOST_SCRIPT_LOG_H
+#define FRONTEND_SIEVE_HOST_SCRIPT_LOG_H
+
+#include "frontend/sieve_host/script_plan.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+/* The actions of a run, and the plan's problem. */
+void script_log_run(const struct script_plan *p, const struct sieve_result *result);
+/* A letter is left out. why: as of script_queue_add, or ERR_THROTTLED. */
+void script_log_unsent(const struct script_plan *p, const char *to, enum err why);
+void script_log_waiting(void);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* FRONTEND_SIEVE_HOST_SCRIPT_LOG_H */

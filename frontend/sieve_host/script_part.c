@@ -1,0 +1,260 @@
+#include "frontend/sieve_host/script_part.h"
+
+#include "frontend/mail/downgrade.h"
+#include "frontend/mail/submit.h"
+#include "frontend/mail/upload_whole.h"
+#include "frontend/sieve/compose/generated_call.h"
+#include "frontend/sieve/sieve_notice.h"
+#include "frontend/sieve_host/script_log.h"
+#include "frontend/sieve_host/script_marks.h"
+#include "frontend/sieve_host/script_queue.h"
+#include "proto/base/minmax.h"
+#include "proto/base/scope.h"
+#include "proto/rpc/outcome.h"
+
+#define OUTCOME_BYTES_MAX (48 * 1024) /* beside a body and a record in one frame */
+#define REQUEST_BYTES_MAX (1024 * 1024)
+#define ANSWERED_AUTOMATIC_S (7 * 24 * 3600) /* longer than servers try a message before they bounce it */
+
+enum err script_part_pack(const Pb__Outcome *outcome, struct arena *arena, ProtobufCBinaryData *out)
+{
+    size_t bytes = pb__outcome__get_packed_size(outcome);
+    if (bytes > OUTCOME_BYTES_MAX) {
+        return ERR_LIMIT;
+    }
+    uint8_t *packed = arena_alloc(arena, bytes + 1);
+    if (packed == NULL) {
+        return ERR_NOMEM;
+    }
+    *out = (ProtobufCBinaryData){.len = pb__outcome__pack(outcome, packed), .data = packed};
+    return OK;
+}
+
+static bool parts_are_used_up(const struct script_parts *parts)
+{
+    return parts->out != NULL && parts->out->n_parts >= size_min(SCRIPT_PARTS_MAX, parts->plan->recipient->parts_max);
+}
+
+static enum err commit_dormant(const struct script_parts *parts, struct shard_id shard, Pb__OpDeliver op,
+                               const struct held *content, struct arena *arena)
+{
+    const struct script_plan *p = parts->plan;
+    const struct upload_request req = UPLOAD_REQUEST(METHOD_DELIVER, op);
+    Pb__Handoff handoff = PB__HANDOFF__INIT;
+    SCOPED_REPLY(reply);
+    if (parts_are_used_up(parts)) {
+        return ERR_LIMIT;
+    }
+    handoff.shard = shard.v;
+    handoff.recipients = op.recipients;
+    handoff.n_recipients = op.n_recipients;
+    op.n_recipients = 0;
+    op.handoffs = (Pb__Handoff *[]){&handoff};
+    op.n_handoffs = 1;
+    op.dormant = true;
+    TRY(upload_held(p->host->backend, &p->recipient->home, content, &req, arena, &reply));
+    parts->out->parts[parts->out->n_parts++] = ((const Pb__OpDeliverResult *)reply.message)->part;
+    return OK;
+}
+
+static enum err commit_at_once(const struct script_plan *p, Pb__OpDeliver op, const struct held *content,
+                               struct arena *arena)
+{
+    const struct upload_request req = UPLOAD_REQUEST(METHOD_DELIVER, op);
+    SCOPED_REPLY(reply);
+    return upload_held(p->host->backend, &p->recipient->home, content, &req, arena, &reply);
+}
+
+static enum err commit_outcome(const struct script_parts *parts, const struct account_ref *account,
+                               Pb__Outcome *outcome, const struct held *content, enum submit_kind kind)
+{
+    struct script_plan *p = parts->plan;
+    const struct submit from = {.cfg = p->mail->cfg->submit, .kind = kind, .sender_proven = p->mail->vouched};
+    Pb__Origin origin;
+    Pb__Recipient row = PB__RECIPIENT__INIT;
+    Pb__OpDeliver op = PB__OP_DELIVER__INIT;
+    SCOPED_ARENA(arena, REQUEST_BYTES_MAX);
+    if (outcome->n_unless == 0 && parts->guard != NULL && account == p->host->account) {
+        outcome->unless = parts->guard->unless;
+        outcome->n_unless = parts->guard->n_unless;
+    }
+    outcome->message = parts->run;
+    TRY(script_part_pack(outcome, &arena, &row.outcome));
+    row.has_outcome = true;
+    row.expendable = kind == SUBMIT_REPLY || p->recipient->junk;
+    row.account = account->id.v;
+    row.address = (char *)(uintptr_t)p->recipient->address;
+    op.recipients = (Pb__Recipient *[]){&row};
+    op.n_recipients = 1;
+    op.reverse_path = (char *)(uintptr_t)p->mail->reverse_path;
+    op.id = (char *)(uintptr_t)p->mail->id;
+    op.outcomes = true;
+    submit_set_origin(&from, &origin, &op);
+    if (parts->out == NULL) {
+        return commit_at_once(p, op, content, &arena);
+    }
+    return commit_dormant(parts, account->shard, op, content, &arena);
+}
+
+static enum err commit_with_version(const struct script_parts *parts, const struct account_ref *account,
+                                    Pb__Outcome *outcome, const struct script_version *v)
+{
+    struct held content;
+    SCOPED(held_fini) struct held room;
+    held_init(&room, parts->plan->mail->cfg->spool);
+    TRY(script_plan_content(parts->plan, v, &room, &content));
+    return commit_outcome(parts, account, outcome, &content, SUBMIT_REDIRECT);
+}
+
+enum err script_part_commit_version(const struct script_parts *parts, struct script_version *v)
+{
+    if (v->outcome.n_copies + v->outcome.n_mails + v->outcome.n_marks == 0 && v->outcome.count == NULL) {
+        return OK;
+    }
+    return commit_with_version(parts, parts->plan->host->account, &v->outcome, v);
+}
+
+enum err script_part_commit_charged(const struct script_parts *parts, struct script_version *v)
+{
+    Pb__QueueMail *mails[OUTCOME_MAILS_MAX];
+    Pb__Outcome theirs = PB__OUTCOME__INIT;
+    size_t n_own = 0;
+    if (v->charged.id.v == 0 || v->charged.id.v == parts->plan->host->account->id.v) {
+        return OK;
+    }
+    theirs.mails = mails;
+    for (size_t i = 0; i < v->outcome.n_mails; i++) {
+        Pb__QueueMail *mail = v->outcome.mails[i];
+        if (mail->account == v->charged.id.v && theirs.n_mails < OUTCOME_MAILS_MAX) {
+            mails[theirs.n_mails++] = mail;
+        } else {
+            v->outcome.mails[n_own++] = mail;
+        }
+    }
+    v->outcome.n_mails = n_own;
+    return commit_with_version(parts, &v->charged, &theirs, v);
+}
+
+/* --- letters --- */
+
+static enum err letter_write(void *held, struct slice bytes)
+{
+    struct slice body;
+    return held_write(held, bytes, &body);
+}
+
+/* A letter that leaves is downgraded before it is signed, as a user's own mail is. */
+static enum err letter_hold(const struct sieve_letter *letter, const struct submit_rcpts *to, struct held *io)
+{
+    const struct downgrade_config config = {
+        .write = letter_write, .user = io, .place = io->body.place, .utf8 = true, .keep_signed = true};
+    TRY(letter_write(io, slice_str("Return-Path: <")));
+    TRY(letter_write(io, slice_str(letter->reverse_path)));
+    TRY(letter_write(io, slice_str(">\r\n")));
+    return submit_rcpts_leave(to) ? downgrade_whole(&config, letter->text) : letter_write(io, letter->text);
+}
+
+static enum err letter_address(struct script_plan *p, const struct sieve_letter *letter, const char *notify,
+                               struct submit_rcpts *io_to, Pb__Outcome *io)
+{
+    for (uint32_t i = 0; i < letter->n_to; i++) {
+        const struct sieve_address to = {.address = letter->to[i], .notify = notify, .ret = ""};
+        enum err e = script_queue_add(p, SUBMIT_REPLY, &to, io_to);
+        if (e == ERR_NOTFOUND || e == ERR_PERM || e == ERR_LIMIT) {
+            script_log_unsent(p, to.address, e);
+        } else {
+            TRY(e);
+        }
+    }
+    enum err e = script_plan_count(p, "letters of the hour", (uint32_t)io_to->n, p->mail->cfg->letters_hour, io);
+    if (e == ERR_THROTTLED) {
+        script_log_unsent(p, letter->to[0], e);
+        io_to->n = 0;
+        return OK;
+    }
+    return e;
+}
+
+/* sieve.reply_sender=user. A letter with a sender can be bounced or refused, and so can the answer to that. So only one
+ * letter a week that answers automatic mail gets a sender; *out_mark remembers it. */
+static enum err letter_give_sender(const struct script_plan *p, struct sieve_letter *io, struct sieve_mark *out_mark)
+{
+    const struct sieve_facts *facts = p->job->facts;
+    uint32_t answered = 0;
+    if (!p->mail->cfg->letters_from_user || io->reverse_path[0] != '\0' || io->n_to == 0) {
+        return OK;
+    }
+    if (facts->occasion == SIEVE_AT_DELIVERY &&
+        (facts->from[0] == '\0' || letter_is_auto_submitted(p->job->message->header))) {
+        *out_mark = (struct sieve_mark){.key = slice_str("answered automatic mail"), .seconds = ANSWERED_AUTOMATIC_S};
+        TRY(script_marks_read(p->host->backend, p->host->account, out_mark->key, &answered));
+    }
+    if (answered == 0) {
+        io->reverse_path = io->author;
+    }
+    return OK;
+}
+
+/* notify: as NOTIFY has it. mark: one more to leave, unless its time is 0. */
+static enum err commit_letter(const struct script_parts *parts, const struct sieve_letter *letter, const char *notify,
+                              struct sieve_mark mark)
+{
+    struct script_plan *p = parts->plan;
+    Pb__Outcome outcome = PB__OUTCOME__INIT;
+    struct submit_rcpts to = {.n = 0};
+    TRY(letter_address(p, letter, notify, &to, &outcome));
+    if (to.n == 0 && letter->n_to > 0) {
+        return OK;
+    }
+    SCOPED(held_fini) struct held content = {.body.fd = -1};
+    held_init(&content, p->mail->cfg->spool);
+    TRY(letter_hold(letter, &to, &content));
+    if (to.n > 0) {
+        TRY(script_queue_letter(p, letter, &to, &content, &outcome));
+    }
+    if (letter->fcc != NULL) {
+        TRY(script_plan_copy(p, NULL, letter->fcc, &outcome));
+    }
+    TRY(script_plan_marks(p, (struct sieve_mark[]){letter->once, mark}, 2, &outcome));
+    TRY(script_plan_unless(p, &outcome));
+    outcome.n_unless -= mark.seconds > 0;
+    return commit_outcome(parts, p->host->account, &outcome, &content, SUBMIT_REPLY);
+}
+
+enum err script_part_commit_letter(const struct script_parts *parts, const struct sieve_letter *letter)
+{
+    struct sieve_letter sent = *letter;
+    struct sieve_mark mark = {.seconds = 0};
+    TRY(letter_give_sender(parts->plan, &sent, &mark));
+    bool given = sent.reverse_path != letter->reverse_path;
+    return commit_letter(parts, &sent, given ? "NEVER" : "", mark); /* RFC 3834, 3.3 */
+}
+
+/* The operator reads of a global script's problem in the log; the owner could do nothing about it. */
+static enum err tell_owner(const struct script_parts *parts)
+{
+    struct script_plan *p = parts->plan;
+    struct sieve_letter notice;
+    uint32_t told;
+    if (p->failed == NULL || p->failed->location != SIEVE_PERSONAL || parts_are_used_up(parts)) {
+        return OK;
+    }
+    TRY(sieve_notice_problem(p->job->facts, p->job->message, p->failed, &p->problem, p->host->arena, &notice));
+    TRY(script_marks_read(p->host->backend, p->host->account, notice.once.key, &told));
+    if (told > 0) {
+        return OK;
+    }
+    return script_part_commit_letter(parts, &notice);
+}
+
+enum err script_part_commit_letters(const struct script_parts *parts, const struct sieve_result *result)
+{
+    for (uint32_t i = 0; i < result->n_actions; i++) {
+        const struct sieve_action *action = &result->actions[i];
+        if (action->kind == SIEVE_ACTION_LETTER &&
+            !(action->letter.kind == SIEVE_LETTER_VACATION && parts->plan->files_junk)) {
+            TRY(script_part_commit_letter(parts, &action->letter));
+        }
+    }
+    return tell_owner(parts);
+}

@@ -1,0 +1,294 @@
+#include "frontend/sieve_host/script_plan.h"
+
+#include <stdio.h>
+
+#include "frontend/mail/submit_downgrade.h"
+#include "frontend/sieve_host/script_marks.h"
+#include "frontend/sieve_host/script_redirect.h"
+#include "proto/base/piece.h"
+#include "proto/message/utf8.h"
+#include "proto/rpc/flags.h"
+#include "proto/rpc/outcome.h"
+#include "proto/rpc/queue.h"
+
+#define QUOTED_BYTES_MAX 120
+#define HOUR_S 3600
+
+void script_plan_problem(struct script_plan *p, const struct sieve_action *action, const char *text, const char *what)
+{
+    struct slice quoted = slice_sub(slice_str(what), 0, QUOTED_BYTES_MAX);
+    enum utf8_stop stop;
+    if (p->failed != NULL || action == NULL || action->script == NULL) {
+        return;
+    }
+    p->failed = action->script;
+    p->problem = (struct sieve_problem){.line = action->line, .column = 1};
+    (void)snprintf(p->problem.text, sizeof(p->problem.text), "%s: \"%.*s\"", text, (int)utf8_valid_bytes(quoted, &stop),
+                   what);
+    for (char *c = p->problem.text; *c != '\0'; c++) {
+        if ((uint8_t)*c < ' ') {
+            *c = '?';
+        }
+    }
+}
+
+/* --- copies --- */
+
+static enum err copy_set_flags(struct arena *arena, const char *flags, Pb__OutcomeCopy *io)
+{
+    static const char *const names[] = {"\\Answered", "\\Flagged", "\\Deleted", "\\Seen", "\\Draft"}; /* by FLAG_* */
+    io->keywords = arena_calloc(arena, OUTCOME_KEYWORDS_MAX, sizeof(char *));
+    if (io->keywords == NULL) {
+        return ERR_NOMEM;
+    }
+    for (struct slice rest = slice_str(flags); rest.n > 0;) {
+        struct slice flag = piece_take(&rest, ' ');
+        for (unsigned bit = 0; bit < sizeof(names) / sizeof(names[0]); bit++) {
+            io->flags |= (uint64_t)slice_ieq_str(flag, names[bit]) << bit;
+        }
+        if (flag.n == 0 || flag.p[0] == '\\' || io->n_keywords == OUTCOME_KEYWORDS_MAX) {
+            continue;
+        }
+        io->keywords[io->n_keywords] = arena_slice_str(arena, flag);
+        if (io->keywords[io->n_keywords++] == NULL) {
+            return ERR_NOMEM;
+        }
+    }
+    return OK;
+}
+
+static enum err copy_to_new_folder(struct script_plan *p, const struct sieve_copy *copy, Pb__OutcomeCopy *io)
+{
+    struct slice use = slice_str(copy->special_use);
+    io->mailbox = arena_strdup(p->host->arena, copy->mailbox);
+    io->create = true;
+    io->special_use = folders_use_of(slice_sub(use, 1, use.n));
+    if (io->mailbox == NULL) {
+        return ERR_NOMEM;
+    }
+    return OK;
+}
+
+/* Leaves the folder of a keep in its place if there is none. */
+static enum err copy_set_folder(struct script_plan *p, const struct sieve_action *action, const struct sieve_copy *copy,
+                                Pb__OutcomeCopy *io)
+{
+    struct folder found;
+    enum err e = script_host_find_folder(p->host, slice_str(copy->mailbox), &found);
+    if (e == OK) {
+        io->mailbox = found.name;
+        p->files_junk = p->files_junk || found.use == SPECIAL_USE_JUNK;
+        return OK;
+    }
+    if (e == ERR_NOTFOUND && copy->create) {
+        e = copy_to_new_folder(p, copy, io);
+    }
+    if (e == ERR_NOTFOUND || e == ERR_INVAL) {
+        script_plan_problem(p, action, "there is no such folder", copy->mailbox);
+        return OK;
+    }
+    return e;
+}
+
+enum err script_plan_copy(struct script_plan *p, const struct sieve_action *action, const struct sieve_copy *copy,
+                          Pb__Outcome *io)
+{
+    struct arena *arena = p->host->arena;
+    if (io->copies == NULL) {
+        io->copies = arena_calloc(arena, OUTCOME_COPIES_MAX, sizeof(Pb__OutcomeCopy *));
+    }
+    Pb__OutcomeCopy *row = arena_alloc(arena, sizeof(*row));
+    if (io->copies == NULL || row == NULL) {
+        return ERR_NOMEM;
+    }
+    if (io->n_copies == OUTCOME_COPIES_MAX) {
+        return ERR_LIMIT;
+    }
+    pb__outcome_copy__init(row);
+    if (action != NULL) {
+        row->mailbox = (char *)(uintptr_t)p->recipient->mailbox;
+    }
+    if (copy->mailbox != NULL) {
+        TRY(copy_set_folder(p, action, copy, row));
+    }
+    if (copy->flags != NULL) {
+        TRY(copy_set_flags(arena, copy->flags, row));
+    }
+    io->copies[io->n_copies++] = row;
+    return OK;
+}
+
+static enum err add_keep(struct script_plan *p, Pb__Outcome *io)
+{
+    const struct sieve_action keep = {.kind = SIEVE_ACTION_STORE, .copy.special_use = ""};
+    return script_plan_copy(p, &keep, &keep.copy, io);
+}
+
+bool script_plan_has_copies(const struct script_plan *p)
+{
+    for (uint32_t i = 0; i < p->n_versions; i++) {
+        if (p->versions[i].outcome.n_copies > 0) {
+            return true;
+        }
+    }
+    return p->skips_copies;
+}
+
+/* --- marks --- */
+
+static enum err key_of_mark(struct arena *arena, struct slice text, ProtobufCBinaryData *out)
+{
+    struct u128 key = script_marks_key(text);
+    uint8_t *bytes = arena_dup(arena, key.b, sizeof(key.b));
+    if (bytes == NULL) {
+        return ERR_NOMEM;
+    }
+    *out = (ProtobufCBinaryData){.len = sizeof(key.b), .data = bytes};
+    return OK;
+}
+
+enum err script_plan_marks(struct script_plan *p, const struct sieve_mark *marks, uint32_t n, Pb__Outcome *io)
+{
+    if (n > OUTCOME_MARKS_MAX) {
+        return ERR_LIMIT;
+    }
+    Pb__OutcomeMark *rows = arena_calloc(p->host->arena, n + 1, sizeof(*rows));
+    io->marks = arena_calloc(p->host->arena, n + 1, sizeof(Pb__OutcomeMark *));
+    if (rows == NULL || io->marks == NULL) {
+        return ERR_NOMEM;
+    }
+    for (uint32_t i = 0; i < n; i++) {
+        if (marks[i].seconds == 0) {
+            continue;
+        }
+        pb__outcome_mark__init(&rows[i]);
+        TRY(key_of_mark(p->host->arena, marks[i].key, &rows[i].key));
+        rows[i].seconds = marks[i].seconds;
+        rows[i].renew = marks[i].renew;
+        io->marks[io->n_marks++] = &rows[i];
+    }
+    return OK;
+}
+
+enum err script_plan_unless(struct script_plan *p, Pb__Outcome *io)
+{
+    io->unless = arena_calloc(p->host->arena, io->n_marks + 1, sizeof(*io->unless));
+    if (io->unless == NULL) {
+        return ERR_NOMEM;
+    }
+    for (io->n_unless = 0; io->n_unless < io->n_marks; io->n_unless++) {
+        io->unless[io->n_unless] = io->marks[io->n_unless]->key;
+    }
+    return OK;
+}
+
+/* Storage counts, so the limit holds however many deliveries are under way. It is read here to say why. */
+enum err script_plan_count(struct script_plan *p, const char *name, uint32_t add, uint32_t max, Pb__Outcome *io)
+{
+    uint32_t count;
+    if (max == 0 || add == 0) {
+        return OK;
+    }
+    TRY(script_marks_read(p->host->backend, p->host->account, slice_str(name), &count));
+    if (count > max || add > max - count) {
+        return ERR_THROTTLED;
+    }
+    io->count = arena_alloc(p->host->arena, sizeof(*io->count));
+    if (io->count == NULL) {
+        return ERR_NOMEM;
+    }
+    pb__outcome_count__init(io->count);
+    io->count->seconds = HOUR_S;
+    io->count->add = add;
+    io->count->max = max;
+    return key_of_mark(p->host->arena, slice_str(name), &io->count->key);
+}
+
+/* --- a result --- */
+
+enum err script_plan_version(struct script_plan *p, struct slice header, struct script_version **out)
+{
+    uint32_t i = 0;
+    uint32_t headers = 0;
+    if (p->mail->content != NULL &&
+        p->mail->content->state == HELD_CUT) { /* its end is not known, so it cannot be changed */
+        header = p->job->message->header;
+    }
+    while (i < p->n_versions && !slice_eq(p->versions[i].header, header)) {
+        headers += !p->versions[i++].downgraded;
+    }
+    if (headers == SCRIPT_HEADERS_MAX && i == p->n_versions) {
+        return ERR_LIMIT;
+    }
+    if (i == p->n_versions) {
+        p->versions[p->n_versions++] = (struct script_version){.header = header, .outcome = PB__OUTCOME__INIT};
+    }
+    *out = &p->versions[i];
+    return OK;
+}
+
+enum err script_plan_content(const struct script_plan *p, const struct script_version *v, struct held *room,
+                             struct held *out)
+{
+    const struct held mail = held_with_header(p->mail->content, v->header);
+    if (!v->downgraded) {
+        *out = mail;
+        return OK;
+    }
+    TRY(submit_downgrade(&mail, (p->mail->flags & QUEUE_FLAG_UTF8) != 0, room));
+    *out = *room;
+    return OK;
+}
+
+static enum err plan_action(struct script_plan *p, const struct sieve_action *action)
+{
+    struct script_version *v;
+    if (action->kind == SIEVE_ACTION_REDIRECT) {
+        TRY(script_plan_version(p, action->header, &v));
+        return script_redirect_plan(p, action, v);
+    }
+    if (action->kind == SIEVE_ACTION_STORE && !p->skips_copies) {
+        TRY(script_plan_version(p, action->header, &v));
+        return script_plan_copy(p, action, &action->copy, &v->outcome);
+    }
+    return OK;
+}
+
+/* What storage does if other deliveries have used up the hour's redirects meanwhile. */
+static enum err plan_beyond(struct script_plan *p, Pb__Outcome *io)
+{
+    io->beyond = arena_dup(p->host->arena, io, sizeof(*io));
+    if (io->beyond == NULL) {
+        return ERR_NOMEM;
+    }
+    io->beyond->beyond = NULL;
+    io->beyond->count = NULL;
+    io->beyond->n_mails = 0;
+    if (script_plan_has_copies(p)) {
+        return OK;
+    }
+    return add_keep(p, io->beyond);
+}
+
+enum err script_plan_make(struct script_plan *p, const struct sieve_result *result)
+{
+    p->failed = result->failed;
+    p->problem = result->problem;
+    for (uint32_t i = 0; i < result->n_actions; i++) {
+        TRY(plan_action(p, &result->actions[i]));
+    }
+    for (uint32_t i = 0; i < p->n_versions; i++) {
+        if (p->versions[i].to.n > 0) {
+            TRY(script_redirect_end(p, result, &p->versions[i]));
+        }
+    }
+    if (p->must_keep && !script_plan_has_copies(p)) {
+        TRY(add_keep(p, &p->versions[0].outcome));
+    }
+    for (uint32_t i = 0; i < p->n_versions; i++) {
+        if (p->versions[i].outcome.count != NULL) {
+            TRY(plan_beyond(p, &p->versions[i].outcome));
+        }
+    }
+    return OK;
+}

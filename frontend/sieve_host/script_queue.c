@@ -1,0 +1,104 @@
+#include "frontend/sieve_host/script_queue.h"
+
+#include "frontend/mail/submit.h"
+#include "proto/base/piece.h"
+#include "proto/base/scope.h"
+#include "proto/rpc/queue.h"
+
+static uint32_t notify_bits(const char *notify)
+{
+    static const char *const words[] = {"NEVER", "SUCCESS", "FAILURE", "DELAY"}; /* in the order of QUEUE_NOTIFY_* */
+    uint32_t bits = 0;
+    for (struct slice rest = slice_str(notify); rest.n > 0;) {
+        struct slice word = piece_take(&rest, ',');
+        for (uint32_t i = 0; i < sizeof(words) / sizeof(words[0]); i++) {
+            bits |= (uint32_t)slice_ieq_str(word, words[i]) << i;
+        }
+    }
+    return bits;
+}
+
+enum err script_queue_add(const struct script_plan *p, enum submit_kind kind, const struct sieve_address *to,
+                          struct submit_rcpts *io)
+{
+    struct submit_address address = {
+        .address = to->address, .notify = notify_bits(to->notify), .may_leave = p->mail->cfg->relay_accept};
+    address.automatic = kind == SUBMIT_REPLY;
+    address.tenant_is_sender = to->ret[0] != '\0' || to->notify[0] != '\0';
+    if (strcmp(to->ret, "FULL") == 0) {
+        address.ret = QUEUE_FLAG_RET_FULL;
+    } else if (strcmp(to->ret, "HDRS") == 0) {
+        address.ret = QUEUE_FLAG_RET_HEADERS;
+    }
+    return submit_rcpts_add(io, p->host->backend, &address, p->host->arena);
+}
+
+static struct submit submit_of_plan(const struct script_plan *p, enum submit_kind kind,
+                                    const struct submit_content *content)
+{
+    return (struct submit){.cfg = p->mail->cfg->submit,
+                           .arena = p->host->arena,
+                           .kind = kind,
+                           .content = content,
+                           .id = p->mail->id,
+                           .submitter = p->mail->submitter,
+                           .seal_bytes_max = SIZE_MAX};
+}
+
+static enum err outcome_take_mails(struct script_plan *p, struct submit *s, const struct submit_rcpts *to,
+                                   Pb__Outcome *io)
+{
+    const struct account_ref *owner = p->host->account;
+    const struct submit_mail mail = {
+        .tenant = owner->name, .account = owner->id, .shard = owner->shard, .rcpts = to->all, .n_rcpts = to->n};
+    TRY(submit_add(s, &mail));
+    TRY(submit_count(s, p->lasting, &p->tickets));
+    io->mails = s->mails;
+    io->n_mails = s->n_mails;
+    return OK;
+}
+
+enum err script_queue_redirects(struct script_plan *p, struct script_version *v, bool kept)
+{
+    const struct script_mail *m = p->mail;
+    const struct held mail = held_with_header(m->content, v->header);
+    struct held leaving;
+    SCOPED(held_fini) struct held room;
+    held_init(&room, m->cfg->spool);
+    TRY(script_plan_content(p, v, &room, &leaving));
+    const struct submit_redirect redirect = {.id = m->id,
+                                             .owner = p->host->account->name,
+                                             .login = m->login,
+                                             .reverse_path = m->reverse_path,
+                                             .header = p->job->message->header,
+                                             .leaving = &leaving};
+    SCOPED(submit_content_fini) struct submit_content content = {.cfg = NULL};
+    submit_content_init(&content, m->cfg->submit);
+    content.signing_domain = m->signing_domain;
+    content.verdicts = m->verdicts;
+    content.results = m->results;
+    content.client_ip = m->remote_ip;
+    TRY(submit_content_of_redirect(&content, &mail, &redirect));
+    struct submit s = submit_of_plan(p, SUBMIT_REDIRECT, &content);
+    s.reverse_path = m->reverse_path;
+    s.sender_proven = m->vouched;
+    s.keeps_sender = submit_redirect_is_logins(&redirect, &mail);
+    s.kept = kept;
+    s.junk = p->recipient->junk;
+    s.flags = m->flags;
+    s.local_flags = v->author_flags;
+    TRY(outcome_take_mails(p, &s, &v->to, &v->outcome));
+    v->charged = s.charged;
+    return OK;
+}
+
+enum err script_queue_letter(struct script_plan *p, const struct sieve_letter *letter, const struct submit_rcpts *to,
+                             const struct held *content, Pb__Outcome *io)
+{
+    SCOPED(submit_content_fini) struct submit_content signed_content = {.cfg = NULL};
+    submit_content_init(&signed_content, p->mail->cfg->submit);
+    TRY(submit_content_of_reply(&signed_content, content, p->host->account, letter->author));
+    struct submit s = submit_of_plan(p, SUBMIT_REPLY, &signed_content);
+    s.reverse_path = letter->reverse_path;
+    return outcome_take_mails(p, &s, to, io);
+}

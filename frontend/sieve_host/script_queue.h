@@ -1,0 +1,26 @@
+/* Gives what scripts send to frontend/mail, and puts its rows into outcomes. All lies in the host's arena. Calls block,
+ * and fail as backend_call does. */
+#ifndef FRONTEND_SIEVE_HOST_SCRIPT_QUEUE_H
+#define FRONTEND_SIEVE_HOST_SCRIPT_QUEUE_H
+
+#include "frontend/mail/submit.h"
+#include "frontend/sieve_host/script_plan.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+/* kind: SUBMIT_REDIRECT or SUBMIT_REPLY. Fails as submit_rcpts_add does. */
+MUST_CHECK enum err script_queue_add(const struct script_plan *p, enum submit_kind kind, const struct sieve_address *to,
+                                     struct submit_rcpts *io);
+/* Makes the mails of a version. kept: the owner has a copy, or would not miss the message. */
+MUST_CHECK enum err script_queue_redirects(struct script_plan *p, struct script_version *v, bool kept);
+/* content begins with its Return-Path. */
+MUST_CHECK enum err script_queue_letter(struct script_plan *p, const struct sieve_letter *letter,
+                                        const struct submit_rcpts *to, const struct held *content, Pb__Outcome *io);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* FRONTEND_SIEVE_HOST_SCRIPT_QUEUE_H */

@@ -1,0 +1,158 @@
+#include "frontend/sieve_host/script_redirect.h"
+
+#include "frontend/mail/submit_downgrade.h"
+#include "frontend/sieve_host/script_author.h"
+#include "frontend/sieve_host/script_marks.h"
+#include "frontend/sieve_host/script_queue.h"
+#include "proto/message/message.h"
+#include "proto/rpc/outcome.h"
+
+#define ID_BYTES_MAX 1000
+#define REDIRECTED_S (24 * 3600)
+
+/* The mark that a redirect of this message leaves. ERR_NOTFOUND: the message has no id, or is a stored one. */
+static enum err redirect_mark_of(struct script_plan *p, struct slice *out_key, bool *out_was_redirected)
+{
+    struct slice rest = p->job->message->header;
+    struct slice id = slice_str("");
+    struct slice name, value, line;
+    bool was_redirected = false;
+    while (msg_header_next(&rest, &name, &value, &line)) {
+        was_redirected = was_redirected || slice_ieq_str(name, SIEVE_REDIRECTED_FIELD);
+        if (id.n == 0 && slice_ieq_str(name, "Message-ID")) {
+            id = slice_sub(slice_trim(value), 0, ID_BYTES_MAX);
+        }
+    }
+    if (id.n == 0 || p->skips_copies) {
+        return ERR_NOTFOUND;
+    }
+    const char *key = arena_printf(p->host->arena, "redirected %.*s", (int)id.n, (const char *)id.p);
+    if (key == NULL) {
+        return ERR_NOMEM;
+    }
+    *out_key = slice_str(key);
+    *out_was_redirected = was_redirected;
+    return OK;
+}
+
+/* Users who all redirect to their team's alias would pass a message along every path through the team. So a message
+ * that comes by a redirect is not redirected a second time. */
+static enum err look_for_earlier_redirect(struct script_plan *p)
+{
+    bool was_redirected = false;
+    uint32_t count = 0;
+    if (p->redirect_mark.n > 0) {
+        return OK;
+    }
+    enum err e = redirect_mark_of(p, &p->redirect_mark, &was_redirected);
+    if (e != ERR_NOTFOUND) {
+        TRY(e);
+    }
+    if (was_redirected) {
+        TRY(script_marks_read(p->host->backend, p->host->account, p->redirect_mark, &count));
+    }
+    p->redirected_before = count > 0;
+    return OK;
+}
+
+static enum err add_redirect_mark(struct script_plan *p, Pb__Outcome *io)
+{
+    const struct sieve_mark mark = {.key = p->redirect_mark, .seconds = REDIRECTED_S};
+    Pb__Outcome one = PB__OUTCOME__INIT;
+    TRY(script_plan_marks(p, &mark, 1, &one));
+    Pb__OutcomeMark **all = arena_calloc(p->host->arena, io->n_marks + 1, sizeof(Pb__OutcomeMark *));
+    if (all == NULL) {
+        return ERR_NOMEM;
+    }
+    for (size_t i = 0; i < io->n_marks; i++) {
+        all[i] = io->marks[i];
+    }
+    all[io->n_marks++] = one.marks[0];
+    io->marks = all;
+    return OK;
+}
+
+enum err script_redirect_mark(struct script_plan *p)
+{
+    for (uint32_t i = 0; i < p->n_versions && p->redirect_mark.n > 0; i++) {
+        Pb__Outcome *o = &p->versions[i].outcome;
+        if (o->n_mails > 0 && o->n_marks < OUTCOME_MARKS_MAX) {
+            return add_redirect_mark(p, o);
+        }
+    }
+    return OK;
+}
+
+enum err script_redirect_plan(struct script_plan *p, const struct sieve_action *action, struct script_version *v)
+{
+    TRY(look_for_earlier_redirect(p));
+    if (p->redirected_before) {
+        p->must_keep = true;
+        return OK;
+    }
+    enum err e = script_author_check(p, v->header, &v->author_flags);
+    if (e == OK) {
+        e = script_queue_add(p, SUBMIT_REDIRECT, &action->to, &v->to);
+    }
+    if (e == ERR_AUTH) {
+        script_plan_problem(p, action, "you may not send mail with this From field, so it is not redirected",
+                            action->to.address);
+    } else if (e == ERR_NOTFOUND) {
+        script_plan_problem(p, action, "no mail can be sent to this address", action->to.address);
+    } else if (e == ERR_PERM) {
+        script_plan_problem(p, action, "this server sends no mail to other domains", action->to.address);
+    } else if (e == ERR_LIMIT) {
+        script_plan_problem(p, action, "the redirects have too many recipients", action->to.address);
+    } else {
+        return e;
+    }
+    p->must_keep = true;
+    return OK;
+}
+
+static const struct sieve_action *first_redirect(const struct sieve_result *result)
+{
+    const struct sieve_action *action = result->actions;
+    while (action->kind != SIEVE_ACTION_REDIRECT) {
+        action++;
+    }
+    return action;
+}
+
+/* A user's own message is downgraded before it is signed, but the owner's copies keep their octets. */
+static enum err move_to_downgraded(struct script_plan *p, struct script_version *v)
+{
+    const struct held mail = held_with_header(p->mail->content, v->header);
+    bool needed;
+    if (v->downgraded || p->mail->signing_domain == NULL || !submit_rcpts_leave(&v->to)) {
+        return OK;
+    }
+    TRY(submit_downgrade_needed(&mail, &needed));
+    if (needed) {
+        p->versions[p->n_versions++] = (struct script_version){.header = v->header,
+                                                               .outcome = PB__OUTCOME__INIT,
+                                                               .to = v->to,
+                                                               .author_flags = v->author_flags,
+                                                               .downgraded = true};
+        v->to = (struct submit_rcpts){.n = 0};
+    }
+    return OK;
+}
+
+enum err script_redirect_end(struct script_plan *p, const struct sieve_result *result, struct script_version *v)
+{
+    TRY(move_to_downgraded(p, v));
+    if (v->to.n == 0) {
+        return OK;
+    }
+    enum err e =
+        script_plan_count(p, "redirects of the hour", (uint32_t)v->to.n, p->mail->cfg->redirects_hour, &v->outcome);
+    if (e == ERR_THROTTLED) {
+        const struct sieve_action *action = first_redirect(result);
+        script_plan_problem(p, action, "too much mail was redirected within an hour", action->to.address);
+        p->must_keep = true;
+        return OK;
+    }
+    TRY(e);
+    return script_queue_redirects(p, v, p->must_keep || script_plan_has_copies(p) || p->recipient->junk);
+}

@@ -1,0 +1,24 @@
+/* The redirects of a plan: which ones are refused or left out, so that the message must be kept. */
+#ifndef FRONTEND_SIEVE_HOST_SCRIPT_REDIRECT_H
+#define FRONTEND_SIEVE_HOST_SCRIPT_REDIRECT_H
+
+#include "frontend/sieve_host/script_plan.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+MUST_CHECK enum err script_redirect_plan(struct script_plan *p, const struct sieve_action *action,
+                                         struct script_version *v);
+/* For each version with redirects, after all actions: counts them, and makes their mails. It may move
+ * them to a new last version instead. */
+MUST_CHECK enum err script_redirect_end(struct script_plan *p, const struct sieve_result *result,
+                                        struct script_version *v);
+/* Lets the account remember that it has redirected the message. It comes after script_plan_unless. */
+MUST_CHECK enum err script_redirect_mark(struct script_plan *p);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* FRONTEND_SIEVE_HOST_SCRIPT_REDIRECT_H */

@@ -1,0 +1,1 @@
+set(LINK pb_auth pb_node)

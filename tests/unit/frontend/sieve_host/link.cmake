@@ -1,0 +1,1 @@
+set(LINK pb_sieve_host pb_node)
