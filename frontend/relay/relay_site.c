@@ -107,7 +107,7 @@ void relay_sites_free(struct relay *r)
  * RELAY_PACE_MS, or one parcel for each connection. */
 uint32_t relay_site_appetite(const struct relay_site *s)
 {
-    uint32_t least = QUEUE_SITE_ROOM;
+    uint32_t least = QUEUE_SITE_CREDIT;
     if (!list_empty(&s->waiting)) {
         least = u32_max(s->connections, 1);
     }

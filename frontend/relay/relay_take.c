@@ -108,7 +108,7 @@ static enum err offer_room(struct relay *r, struct arena *arena, Pb__ReadQueueTa
     LIST_FOREACH (it, &r->active_sites) {
         const struct relay_site *s = LIST_ENTRY(it, struct relay_site, node);
         uint32_t room = site_room(s);
-        if (room == QUEUE_SITE_ROOM || take->n_sites == most) {
+        if (room == QUEUE_SITE_CREDIT || take->n_sites == most) {
             continue;
         }
         if (room == 0) {

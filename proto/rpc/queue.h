@@ -48,7 +48,7 @@ extern "C" {
 #define QUEUE_REPLY_BYTES_MAX 500    /* of QueueReply.text, and of a reason */
 #define QUEUE_BATCH_MAX 256          /* parcels of one OpQueueBegin, OpQueueReport or answer to ReadQueueTake */
 #define QUEUE_SMALL_BODY_BYTES 16384 /* bodies up to this size come with their parcel */
-#define QUEUE_SITE_ROOM 8            /* parcels that a relay takes of a site that it does not name */
+#define QUEUE_SITE_CREDIT 8          /* parcels that a relay takes of a site that it does not name */
 
 /* The status of a reply that gives the reason of a hold. */
 #define QUEUE_STATUS_HELD "4.7.0"

@@ -194,7 +194,7 @@ static enum err copy_email(const struct queue_mail *from, struct queue_mail *to)
 /* The user's own mail goes with the account, as its mailboxes do. */
 static bool outlives_account(const struct queue_parcel *p)
 {
-    bool undecided = p->content->action == PB__QUEUE_ACTION__ACTION_NONE && p->row.order != PARCEL_ORDER_DROP;
+    bool undecided = p->content->action == PB__QUEUE_ACTION__ACTION_NONE && p->row.command != PARCEL_COMMAND_DROP;
     return (undecided || p->content->action == PB__QUEUE_ACTION__ACTION_FAILED) &&
            ((p->mail.row.flags & QUEUE_FLAG_FORWARDED) != 0 || is_copy(p->content));
 }

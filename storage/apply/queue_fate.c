@@ -231,15 +231,15 @@ enum err queue_parcel_drop(struct queue_parcel *p, const char *reason)
 enum err queue_parcel_obey(struct queue_parcel *p)
 {
     Pb__QueueReply *reply = p->content->reply;
-    uint8_t order = p->row.order;
-    p->row.order = PARCEL_ORDER_NONE;
-    if (order == PARCEL_ORDER_NONE || p->left.bits == 0) {
+    uint8_t command = p->row.command;
+    p->row.command = PARCEL_COMMAND_NONE;
+    if (command == PARCEL_COMMAND_NONE || p->left.bits == 0) {
         return OK;
     }
-    if (order == PARCEL_ORDER_DROP) {
+    if (command == PARCEL_COMMAND_DROP) {
         return queue_parcel_drop(p, reply->text);
     }
-    if (order == PARCEL_ORDER_BOUNCE) {
+    if (command == PARCEL_COMMAND_BOUNCE) {
         return parcel_fail(p, reply, (struct trace){.kind = PB__TRACE_EVENT__KIND__BOUNCED, .reason = reply->text});
     }
     p->row.state = PARCEL_HELD;

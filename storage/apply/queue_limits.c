@@ -3,7 +3,7 @@
 #include "storage/apply/queue_fate.h"
 #include "storage/apply/warning.h"
 #include "storage/queue/hold.h"
-#include "storage/queue/schedule.h"
+#include "storage/queue/future_release.h"
 #include "storage/queue/send_counter.h"
 
 enum err queue_limits_hold(const struct queue_mail *m, const char *reason, char **out_held)
@@ -61,6 +61,6 @@ enum err queue_limits_reset(struct op_context *ox, struct account_id a)
     key_account(&k, &ox->store, a, ACCOUNT_SEND_COUNTS);
     TRY(send_counter_get(&ox->store, &k, ox->head.entry_ms, &counter));
     send_counter_reset(&counter);
-    TRY(schedule_del(&ox->store, a));
+    TRY(future_release_del(&ox->store, a));
     return send_counter_put(&ox->store, &k, &counter);
 }

@@ -4,7 +4,7 @@
 #include "storage/apply/queue_failure.h"
 #include "storage/apply/queue_fate.h"
 #include "storage/queue/hold.h"
-#include "storage/queue/schedule.h"
+#include "storage/queue/future_release.h"
 #include "storage/queue/send_counter.h"
 
 /* Parcels and messages that one step deletes. */
@@ -36,7 +36,7 @@ static enum err arrival_read(struct op_context *ox, const struct moving_row *row
     if (begins_message(row)) {
         return queued_decode(row->value, &message);
     }
-    if (row->key.p[0] == ACCOUNT_SCHEDULED && row->value.n != sizeof(struct schedule)) {
+    if (row->key.p[0] == ACCOUNT_SCHEDULED && row->value.n != sizeof(struct future_release)) {
         return ERR_CORRUPT;
     }
     if (row->key.p[0] == ACCOUNT_SEND_COUNTS && row->value.n != sizeof(struct send_counter)) {
@@ -138,6 +138,6 @@ enum err queue_purge(struct op_context *ox, const struct op_account *a, bool *ou
     key_account(&counts, q.store, a->id, ACCOUNT_SEND_COUNTS);
     TRY(store_del_any(q.store, &counts));
     TRY(queued_bytes_put(q.store, a->id, 0));
-    TRY(schedule_del(q.store, a->id));
+    TRY(future_release_del(q.store, a->id));
     return hold_del(q.store, a->id);
 }

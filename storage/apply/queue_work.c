@@ -3,7 +3,7 @@
 #include "proto/base/minmax.h"
 #include "proto/base/plant.h"
 #include "storage/apply/event_log.h"
-#include "storage/queue/lane.h"
+#include "storage/queue/queue_index.h"
 
 /* Parcels of a message that queue_mail_close looks at. The notices of a larger message wait until they are due. */
 #define SURVEY_PARCELS_MAX 64
@@ -23,7 +23,7 @@ enum err queue_work_end(struct queue_work *q)
     }
     q->ox->changed = true;
     if (!q->announced) {
-        struct queue_event removal = {.site = LANE_SITE_LEASES, .due_ms = UINT64_MAX};
+        struct queue_event removal = {.site = QUEUE_INDEX_SITE_LEASES, .due_ms = UINT64_MAX};
         TRY(queue_events_push(&q->ox->events->queue, removal));
     }
     return queue_totals_put(q->store, &q->totals);
@@ -44,7 +44,7 @@ enum err queue_announce_account(struct op_context *ox, struct account_id a)
 
 enum err queue_index_add(struct queue_work *q, struct parcel_id id, const struct parcel_row *row)
 {
-    struct lane_entry entry = lane_entry_of(id, row);
+    struct queue_index_entry entry = queue_index_entry_of(id, row);
     struct queue_event ev = {.site = entry.site, .due_ms = entry.due_ms, .account = id.account};
     if (row->state == PARCEL_HELD) {
         ev.due_ms = UINT64_MAX;
@@ -53,14 +53,14 @@ enum err queue_index_add(struct queue_work *q, struct parcel_id id, const struct
     q->dirty = true;
     q->announced = true;
     TRY(queue_events_push(&q->ox->events->queue, ev));
-    return lane_put(q->store, id, row);
+    return queue_index_put(q->store, id, row);
 }
 
 static enum err index_remove(struct queue_work *q, struct parcel_id id, const struct parcel_row *row)
 {
     queue_totals_remove(&q->totals, row);
     q->dirty = true;
-    return lane_del(q->store, id, row);
+    return queue_index_del(q->store, id, row);
 }
 
 enum err queue_row_update(struct queue_work *q, const struct parcel *p, const struct parcel_row *row)
@@ -203,7 +203,7 @@ static enum err parcel_store(struct queue_parcel *p)
         }
     }
     if (n < c->n_rcpts && p->stored.state != PARCEL_LEASED) {
-        p->row.attempt++; /* a dispatcher that has read the recipients before must not get the lease */
+        p->row.attempt++; /* a scheduler that has read the recipients before must not get the lease */
     }
     c->n_rcpts = n;
     TRY(index_remove(p->mail.q, p->id, &p->stored));

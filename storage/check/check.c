@@ -123,7 +123,7 @@ static bool is_shard_table(uint8_t table)
     case SHARD_REMOVED_TIMES:
     case SHARD_STAGED:
     case SHARD_HOLDS:
-    case SHARD_LANES:
+    case SHARD_QUEUE_INDEX:
     case SHARD_QUEUE_TOTAL:
     case SHARD_TRACES:
         return true;

@@ -1,9 +1,9 @@
 #include "proto/base/scope.h"
 #include "storage/check/check_internal.h"
 #include "storage/queue/hold.h"
-#include "storage/queue/lane.h"
+#include "storage/queue/queue_index.h"
 #include "storage/queue/queued.h"
-#include "storage/queue/schedule.h"
+#include "storage/queue/future_release.h"
 #include "storage/queue/send_counter.h"
 
 /* --- of an account --- */
@@ -69,11 +69,11 @@ static enum err queued_piece(void *ctx, const struct key *prefix, struct slice r
 
 static enum err check_indexed(struct check_run *r, const struct parcel *p)
 {
-    struct lane_entry entry = lane_entry_of(p->id, &p->row);
+    struct queue_index_entry entry = queue_index_entry_of(p->id, &p->row);
     struct key k;
     struct slice value;
     bool found;
-    lane_key(&k, &r->store, &entry);
+    queue_index_key(&k, &r->store, &entry);
     TRY(check_get(r, &k, &value, &found));
     if (!found) {
         check_report(r, &k, "a parcel is missing in the queue's index");
@@ -124,7 +124,7 @@ static enum err send_counts_row(void *ctx, const struct key *prefix, struct slic
 static enum err scheduled_row(void *ctx, const struct key *prefix, struct slice rest, struct slice value)
 {
     struct check_account *a = ctx;
-    if (rest.n != 0 || value.n != sizeof(struct schedule)) {
+    if (rest.n != 0 || value.n != sizeof(struct future_release)) {
         check_report_row(a->run, prefix, rest, "counters of scheduled mail that cannot be read");
     }
     return OK;
@@ -161,15 +161,16 @@ enum err check_queue(struct check_account *a)
 
 /* --- of the shard --- */
 
-static enum err lane_row(void *ctx, const struct key *prefix, struct slice rest, struct slice value)
+static enum err index_row(void *ctx, const struct key *prefix, struct slice rest, struct slice value)
 {
     struct check_run *r = ctx;
-    struct lane_entry is;
+    struct queue_index_entry is;
     struct parcel p;
-    TRY(lane_decode(rest, value, &is));
+    TRY(queue_index_decode(rest, value, &is));
     TRY(store_required(parcel_get(&r->store, is.id, &p)));
-    struct lane_entry want = lane_entry_of(p.id, &p.row);
-    if (is.site != want.site || is.lane != want.lane || is.due_ms != want.due_ms || is.aged_ms != want.aged_ms) {
+    struct queue_index_entry want = queue_index_entry_of(p.id, &p.row);
+    if (is.site != want.site || is.subqueue != want.subqueue || is.due_ms != want.due_ms ||
+        is.aged_ms != want.aged_ms) {
         check_report_row(r, prefix, rest, "a row of the queue's index that does not fit its parcel");
     }
     return OK;
@@ -193,8 +194,8 @@ enum err check_queue_shard(struct check_run *r)
     struct key k;
     struct queue_totals totals;
     bool found;
-    key_shard(&k, &r->store, SHARD_LANES);
-    TRY(check_walk(r, &k, r, lane_row));
+    key_shard(&k, &r->store, SHARD_QUEUE_INDEX);
+    TRY(check_walk(r, &k, r, index_row));
     key_shard(&k, &r->store, SHARD_HOLDS);
     TRY(check_walk(r, &k, r, listed_hold_row));
     TRY(check_found(queue_totals_get(&r->store, &totals), &found));

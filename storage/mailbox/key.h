@@ -39,7 +39,7 @@ enum shard_table {
     SHARD_MOVES = 'o',         /* account(8) */
     SHARD_PURGE = 'p',         /* account(8) mailbox(4) */
     SHARD_PARTS = 'P',         /* index(8) shard(4) piece(2) */
-    SHARD_LANES = 'q',         /* site(8) lane(1) due(8) account(8) email(8) parcel(4) */
+    SHARD_QUEUE_INDEX = 'q',   /* site(8) subqueue(1) due(8) account(8) email(8) parcel(4) */
     SHARD_QUEUE_TOTAL = 'Q',   /* one row */
     SHARD_REMOVED = 'r',       /* account(8) piece(2) */
     SHARD_REMOVED_TIMES = 'R', /* ms(8) account(8) */

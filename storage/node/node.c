@@ -10,7 +10,7 @@
 #include "storage/node/chores/balancer.h"
 #include "storage/node/chores/housekeeper.h"
 #include "storage/node/chores/chores.h"
-#include "storage/node/chores/dispatcher.h"
+#include "storage/node/chores/scheduler_thread.h"
 #include "storage/node/chores/growth.h"
 #include "storage/node/chores/twins.h"
 #include "storage/node/cluster/cluster.h"
@@ -42,7 +42,7 @@ struct node {
     struct housekeeper *housekeeper;
     struct account_moves *moves;
     struct growth *growth;
-    struct dispatcher *dispatcher;
+    struct scheduler_thread *scheduler;
     struct readiness *readiness;
     char data_dir[1024];
     char peer_address[256];
@@ -126,7 +126,7 @@ static void indexer_end(struct node *n)
 static uint64_t turn_ended(void *ctx, uint64_t now_ms)
 {
     const struct node *n = ctx;
-    dispatcher_turned(n->dispatcher);
+    scheduler_thread_turned(n->scheduler);
     return linear_tick(n->requests.linear, now_ms);
 }
 
@@ -140,7 +140,7 @@ static void look_for_handoffs(void *ctx, struct shard_id shard)
 static void queue_changed(void *ctx, struct shard_id shard, const struct queue_event *events, size_t count)
 {
     const struct node *n = ctx;
-    dispatcher_events(n->dispatcher, shard, events, count);
+    scheduler_thread_events(n->scheduler, shard, events, count);
 }
 
 static void account_touched(void *ctx, struct shard_id shard, struct account_id account)
@@ -259,7 +259,7 @@ static void reply_after_handoffs(void *ctx, struct rpc_request *r, struct slice 
 static void relay_called(void *ctx, struct rpc_request *r)
 {
     const struct node *n = ctx;
-    dispatcher_take(n->dispatcher, r);
+    scheduler_thread_take(n->scheduler, r);
 }
 
 static void balancer_called(void *ctx, struct rpc_request *r)
@@ -412,25 +412,25 @@ static void growth_end(struct node *n)
     growth_close(n->growth);
 }
 
-static enum err dispatcher_make(struct node *n)
+static enum err scheduler_thread_make(struct node *n)
 {
     const struct worker w = worker_of(n);
-    return dispatcher_new(&w, &n->dispatcher);
+    return scheduler_thread_new(&w, &n->scheduler);
 }
 
-static void dispatcher_unmake(struct node *n)
+static void scheduler_thread_unmake(struct node *n)
 {
-    dispatcher_free(n->dispatcher);
+    scheduler_thread_free(n->scheduler);
 }
 
-static enum err dispatcher_begin(struct node *n)
+static enum err scheduler_thread_begin(struct node *n)
 {
-    return dispatcher_start(n->dispatcher);
+    return scheduler_thread_start(n->scheduler);
 }
 
-static void dispatcher_end(struct node *n)
+static void scheduler_thread_end(struct node *n)
 {
-    dispatcher_stop(n->dispatcher);
+    scheduler_thread_stop(n->scheduler);
 }
 
 static enum err readiness_begin(struct node *n)
@@ -463,7 +463,7 @@ static const struct part {
     {requests_make, requests_unmake},
     {chores_make, chores_unmake},
     {balancer_make, balancer_unmake},
-    {dispatcher_make, dispatcher_unmake},
+    {scheduler_thread_make, scheduler_thread_unmake},
     {links_open, links_stop},
     {server_open, NULL}, /* from here on requests come: all that they reach has been made */
     {writer_run, writer_end},
@@ -473,7 +473,7 @@ static const struct part {
     {housekeeper_begin, housekeeper_end},
     {moves_run, moves_end},
     {growth_begin, growth_end},
-    {dispatcher_begin, dispatcher_end},
+    {scheduler_thread_begin, scheduler_thread_end},
     {indexer_begin, indexer_end},
     {readiness_begin, readiness_end},
     {NULL, requests_end},   /* early: what the readers propose is answered by the volume's thread */

@@ -28,7 +28,7 @@ static enum err decode_value(struct parcel_id id, struct slice value, struct par
     }
     memcpy(&row, value.p, sizeof(row));
     if (row.version != ROW_VERSION || row.state >= PARCEL_STATES || row.priority >= PARCEL_PRIORITIES ||
-        row.order > PARCEL_ORDER_BOUNCE || row.recipients == 0 || row.recipients > QUEUE_PARCEL_RCPTS_MAX) {
+        row.command > PARCEL_COMMAND_BOUNCE || row.recipients == 0 || row.recipients > QUEUE_PARCEL_RCPTS_MAX) {
         return ERR_CORRUPT;
     }
     *out = (struct parcel){.id = id, .row = row, .packed = slice_sub(value, sizeof(row), value.n)};
@@ -70,7 +70,8 @@ enum err parcel_unpack(const struct parcel *p, struct arena *arena, Pb__QueuePar
     ProtobufCMessage *m;
     TRY(pb_unpack_stored(&pb__queue_parcel__descriptor, p->packed, arena, &m));
     Pb__QueueParcel *content = (Pb__QueueParcel *)m;
-    bool needs_reply = p->row.state == PARCEL_HELD || p->row.order != PARCEL_ORDER_NONE || parcel_is_notice(&p->row);
+    bool needs_reply =
+        p->row.state == PARCEL_HELD || p->row.command != PARCEL_COMMAND_NONE || parcel_is_notice(&p->row);
     if (content->n_rcpts != p->row.recipients || (needs_reply && content->reply == NULL)) {
         return ERR_CORRUPT;
     }

@@ -27,11 +27,11 @@ enum parcel_state {
 #define PARCEL_STATES 4
 
 /* An operator's command that met a lease. It is carried out when the attempt ends; the reply has its reason. */
-enum parcel_order {
-    PARCEL_ORDER_NONE = 0,
-    PARCEL_ORDER_HOLD = 1,
-    PARCEL_ORDER_DROP = 2,
-    PARCEL_ORDER_BOUNCE = 3,
+enum parcel_command {
+    PARCEL_COMMAND_NONE = 0,
+    PARCEL_COMMAND_HOLD = 1,
+    PARCEL_COMMAND_DROP = 2,
+    PARCEL_COMMAND_BOUNCE = 3,
 };
 
 /* MT-PRIORITY in classes: 0 goes first. */
@@ -42,7 +42,7 @@ struct parcel_row {
     uint8_t version;
     uint8_t state;
     uint8_t priority;
-    uint8_t order;
+    uint8_t command;
     uint8_t passed; /* 1: a relay has moved it to this site since its last attempt */
     uint8_t silent; /* leases in a row, with the open one, whose end nobody has reported */
     uint16_t recipients;

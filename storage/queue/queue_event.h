@@ -18,7 +18,7 @@ extern "C" {
 #define QUEUE_EVENT_ANY_SITE UINT64_MAX
 #define QUEUE_EVENTS_MAX 4096
 
-/* A row was put into the index. An entry that only removes parcels gives an event for LANE_SITE_LEASES. */
+/* A row was put into the index. An entry that only removes parcels gives an event for QUEUE_INDEX_SITE_LEASES. */
 struct queue_event {
     uint64_t site;
     uint64_t due_ms; /* a parcel of the site is due, or its lease ends. 0: it is ready. UINT64_MAX: it is held */

@@ -1,4 +1,4 @@
-/* Calls of relays (QUEUE_TAKE) to a dispatcher over a small shard, between commits, lost proposals, elections and time.
+/* Calls of relays (QUEUE_TAKE) to a scheduler over a small shard, between commits, lost proposals, elections and time.
  * With any input no assertion fails, each call is answered once within a frame, no lease goes to two relays, and the
  * state is sound at the end. */
 #include <array>
@@ -6,7 +6,7 @@
 #include <map>
 
 #include "proto/rpc/frame.h"
-#include "storage/dispatch/dispatch.h"
+#include "storage/scheduler/scheduler.h"
 #include "tests/fuzz/shard_build.hh"
 
 namespace
@@ -32,13 +32,13 @@ struct Proposal {
 
 struct Host {
     Shard *shard;
-    struct dispatch *d = nullptr;
+    struct scheduler *d = nullptr;
     std::deque<Call> calls = {};
     std::deque<Proposal> proposals = {};
     std::map<std::array<uint64_t, 4>, uint64_t> holders = {}; /* by lease */
     std::map<uint64_t, uint64_t> got = {};                    /* by relay */
 
-    dispatch_time now() const
+    scheduler_time now() const
     {
         return {shard->now_ms - kFilledMs + 1, shard->now_ms};
     }
@@ -52,7 +52,7 @@ enum err on_snapshot(void *ctx, shard_id, struct store *out)
     return OK;
 }
 
-enum err on_propose(void *ctx, const dispatch_proposal *p)
+enum err on_propose(void *ctx, const scheduler_proposal *p)
 {
     static_cast<Host *>(ctx)->proposals.push_back({p->method, std::string(p->op.p, p->op.p + p->op.n), p->ticket});
     return OK;
@@ -83,7 +83,7 @@ void take(Host *h, const std::string &request)
     Pb__ReadQueueTake *r = pb__read_queue_take__unpack(nullptr, bytes.n, bytes.p);
     h->calls.push_back({r == nullptr ? 0 : r->relay, 0});
     pb__read_queue_take__free_unpacked(r, nullptr);
-    dispatch_take(h->d, &h->calls.back(), bytes, h->now());
+    scheduler_take(h->d, &h->calls.back(), bytes, h->now());
 }
 
 /* What an input would seldom find: a relay that has called before, its last batch, and a site with mail. The input's
@@ -111,7 +111,7 @@ std::string commit(Host *h, enum method m, const std::string &op)
     must(get_le32(reinterpret_cast<const uint8_t *>(result.data())) == OK);
     const queue_event *events = storage_fsm_queue_events(h->shard->fsm, &n);
     for (size_t i = 0; i < n; i++) {
-        dispatch_event(h->d, {1}, &events[i], h->now());
+        scheduler_event(h->d, {1}, &events[i], h->now());
     }
     return result.substr(APPLY_RESULT_HEAD_BYTES);
 }
@@ -124,7 +124,7 @@ void end_proposal(Host *h, enum err status)
     Proposal p = h->proposals.front();
     h->proposals.pop_front();
     std::string result = status == OK ? commit(h, p.method, p.op) : "";
-    dispatch_done(h->d, p.ticket, status, slice_make(result.data(), result.size()), h->now());
+    scheduler_done(h->d, p.ticket, status, slice_make(result.data(), result.size()), h->now());
 }
 
 void step_take(Host *h, Input *in)
@@ -144,7 +144,7 @@ void step_take(Host *h, Input *in)
         h->shard->now_ms += UINT64_C(1) << detail;
         return;
     case ELECT:
-        return dispatch_lead(h->d, {1}, detail);
+        return scheduler_lead(h->d, {1}, detail);
     default:
         commit(h, METHOD_QUEUE_SWITCH, queue_requests::switch_op(detail % 2 == 0 ? kBob : 0, detail % 4 >= 2));
     }
@@ -157,16 +157,16 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     static Shard *shard = new Shard(1);
     Input in = {data, size};
     Host h = {shard};
-    const dispatch_host host = {&h, on_snapshot, on_propose, on_answer, nullptr, nullptr, in.u8() % 4u};
+    const scheduler_host host = {&h, on_snapshot, on_propose, on_answer, nullptr, nullptr, in.u8() % 4u};
     shard->begin();
-    must(dispatch_new(&host, 2, &h.d) == OK);
+    must(scheduler_new(&host, 2, &h.d) == OK);
     commit(&h, METHOD_QUEUE_SWITCH, queue_requests::switch_op(kBob, false));
-    dispatch_lead(h.d, {1}, 1);
+    scheduler_lead(h.d, {1}, 1);
     for (unsigned i = 0; i < kStepsMax && !in.done(); i++) {
         step_take(&h, &in);
-        dispatch_run(h.d, h.now());
+        scheduler_run(h.d, h.now());
     }
-    dispatch_free(h.d);
+    scheduler_free(h.d);
     for (const Call &call : h.calls) {
         must(call.answers == 1);
     }

@@ -41,7 +41,7 @@ EDGES = {
     "storage/node/chores/": NODE + ["storage/node/cluster/", "storage/node/requests/", "storage/node/chores/",
                                     "storage/node/balance/", "storage/node/writer/placement_source.h",
                                     "storage/node/writer/store_metrics.h",
-                                    "storage/dispatch/", "storage/queue/hold.h"],
+                                    "storage/scheduler/", "storage/queue/hold.h"],
     "frontend/net/": ["proto/", "frontend/net/"],
     "frontend/backend/": ["proto/", "frontend/net/", "frontend/backend/"],
     "frontend/limits/": ["proto/", "frontend/net/", "frontend/backend/", "frontend/limits/"],

@@ -26,7 +26,7 @@ static bool may_begin(const struct parcel_row *row, uint64_t now_ms)
     return row->state == PARCEL_READY;
 }
 
-/* The retry of a held account joins its ready parcels, which the dispatcher passes with one seek. */
+/* The retry of a held account joins its ready parcels, which the scheduler passes with one seek. */
 static enum err set_aside(struct queue_work *q, const struct parcel *p)
 {
     struct parcel_row row = p->row;

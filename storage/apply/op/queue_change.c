@@ -10,18 +10,18 @@ struct command {
     bool (*applies)(const struct parcel_row *row);
     enum err (*run)(struct queue_parcel *p, const struct command *c, const char *reason);
     const char *reason; /* when the request gives none */
-    enum parcel_order order;
+    enum parcel_command command;
     const char *status; /* of the order's reply */
 };
 
 static bool may_hold(const struct parcel_row *row)
 {
-    return !parcel_is_notice(row) && row->state != PARCEL_HELD && row->order == PARCEL_ORDER_NONE;
+    return !parcel_is_notice(row) && row->state != PARCEL_HELD && row->command == PARCEL_COMMAND_NONE;
 }
 
 static bool may_release(const struct parcel_row *row)
 {
-    return row->state == PARCEL_HELD || row->order == PARCEL_ORDER_HOLD;
+    return row->state == PARCEL_HELD || row->command == PARCEL_COMMAND_HOLD;
 }
 
 static bool may_retry(const struct parcel_row *row)
@@ -31,17 +31,17 @@ static bool may_retry(const struct parcel_row *row)
 
 static bool may_drop(const struct parcel_row *row)
 {
-    return row->order != PARCEL_ORDER_DROP;
+    return row->command != PARCEL_COMMAND_DROP;
 }
 
 static bool may_bounce(const struct parcel_row *row)
 {
-    return !parcel_is_notice(row) && !queue_is_undeliverable(row) && row->order != PARCEL_ORDER_BOUNCE;
+    return !parcel_is_notice(row) && !queue_is_undeliverable(row) && row->command != PARCEL_COMMAND_BOUNCE;
 }
 
-static enum err give_order(struct queue_parcel *p, const struct command *c, const char *reason)
+static enum err give_command(struct queue_parcel *p, const struct command *c, const char *reason)
 {
-    p->row.order = (uint8_t)c->order;
+    p->row.command = (uint8_t)c->command;
     TRY(queue_reply_new(p->mail.q->ox, c->status, reason, &p->content->reply));
     if (p->row.state == PARCEL_LEASED) {
         return OK;
@@ -52,7 +52,7 @@ static enum err give_order(struct queue_parcel *p, const struct command *c, cons
 static enum err release_parcel(struct queue_parcel *p, const struct command *c, const char *reason)
 {
     (void)c;
-    p->row.order = PARCEL_ORDER_NONE;
+    p->row.command = PARCEL_COMMAND_NONE;
     p->content->reply = NULL;
     if (queue_is_undeliverable(&p->row)) {
         p->row.site = queue_undeliverable_site(p);
@@ -74,12 +74,13 @@ static enum err retry_parcel(struct queue_parcel *p, const struct command *c, co
 }
 
 static const struct command commands[] = {
-    [PB__OP_QUEUE_CHANGE__HOW__HOLD] = {may_hold, give_order, "held by the operator", PARCEL_ORDER_HOLD,
+    [PB__OP_QUEUE_CHANGE__HOW__HOLD] = {may_hold, give_command, "held by the operator", PARCEL_COMMAND_HOLD,
                                         QUEUE_STATUS_HELD},
-    [PB__OP_QUEUE_CHANGE__HOW__RELEASE] = {may_release, release_parcel, "", PARCEL_ORDER_NONE, ""},
-    [PB__OP_QUEUE_CHANGE__HOW__RETRY] = {may_retry, retry_parcel, "", PARCEL_ORDER_NONE, ""},
-    [PB__OP_QUEUE_CHANGE__HOW__DROP] = {may_drop, give_order, "dropped by the operator", PARCEL_ORDER_DROP, "5.0.0"},
-    [PB__OP_QUEUE_CHANGE__HOW__BOUNCE] = {may_bounce, give_order, "returned by the operator", PARCEL_ORDER_BOUNCE,
+    [PB__OP_QUEUE_CHANGE__HOW__RELEASE] = {may_release, release_parcel, "", PARCEL_COMMAND_NONE, ""},
+    [PB__OP_QUEUE_CHANGE__HOW__RETRY] = {may_retry, retry_parcel, "", PARCEL_COMMAND_NONE, ""},
+    [PB__OP_QUEUE_CHANGE__HOW__DROP] = {may_drop, give_command, "dropped by the operator", PARCEL_COMMAND_DROP,
+                                        "5.0.0"},
+    [PB__OP_QUEUE_CHANGE__HOW__BOUNCE] = {may_bounce, give_command, "returned by the operator", PARCEL_COMMAND_BOUNCE,
                                           "5.0.0"},
 };
 
@@ -155,7 +156,7 @@ static enum err change_one(struct queue_work *q, const struct plan *plan, const 
         TRY(single_out(&p, plan->recipient));
     }
     TRY(plan->command->run(&p, plan->command, plan->reason));
-    if (p.row.order != PARCEL_ORDER_NONE) {
+    if (p.row.command != PARCEL_COMMAND_NONE) {
         answer->pending++;
     } else {
         answer->parcels++;

@@ -11,7 +11,7 @@
 #include "proto/base/plant.h"
 #include "storage/apply/queue_fate.h"
 #include "storage/apply/sending.h"
-#include "storage/queue/schedule.h"
+#include "storage/queue/future_release.h"
 
 /* A handoff is a little longer than the request that it is cut from, and has to fit into a frame. */
 #define HANDED_BYTES_MAX (RPC_FRAME_BYTES_MAX - 16 * 1024)
@@ -93,9 +93,9 @@ static void postpone_locals(const struct op_context *ox, struct sending *s)
 static enum err count_scheduled(struct op_context *ox, const struct sending *s)
 {
     const Pb__OpSend *req = s->req;
-    struct schedule schedule;
-    struct schedule_use use = {.messages = s->delivery.queued};
-    if (req->handoff || u64_minus(s->release_ms, ox->head.entry_ms) <= SCHEDULE_DELAY_MS_MIN) {
+    struct future_release scheduled;
+    struct future_release_use use = {.messages = s->delivery.queued};
+    if (req->handoff || u64_minus(s->release_ms, ox->head.entry_ms) <= FUTURE_RELEASE_DELAY_MS_MIN) {
         return OK;
     }
     for (size_t i = 0; i < req->n_mails; i++) {
@@ -106,10 +106,10 @@ static enum err count_scheduled(struct op_context *ox, const struct sending *s)
         use.local_bytes = req->body->size;
     }
     struct op_account *sender = s->homes[0].account;
-    TRY(schedule_get(&ox->store, sender->id, ox->head.entry_ms, &schedule));
-    TRY(schedule_take(&schedule, s->release_ms, use, req->mails[0]->limits));
+    TRY(future_release_get(&ox->store, sender->id, ox->head.entry_ms, &scheduled));
+    TRY(future_release_take(&scheduled, s->release_ms, use, req->mails[0]->limits));
     sender->dirty = true; /* account 0 may have no row yet */
-    return schedule_put(&ox->store, sender->id, &schedule);
+    return future_release_put(&ox->store, sender->id, &scheduled);
 }
 
 /* A leased parcel that a delivery can settle: a notice, or mail for one of our users. */

@@ -34,17 +34,17 @@ static void totals_set(const struct queue_totals *totals)
     metric_set(&metric_notices, (int64_t)totals->notices);
 }
 
-static void sites_set(const struct census *c)
+static void sites_set(const struct queue_stats *c)
 {
-    struct metric_top_value values[CENSUS_SITES] = {{0}};
+    struct metric_top_value values[QUEUE_STATS_SITES] = {{0}};
     size_t n = 0;
-    for (; n < CENSUS_SITES && c->sites[n].parcels > 0; n++) {
+    for (; n < QUEUE_STATS_SITES && c->sites[n].parcels > 0; n++) {
         values[n] = (struct metric_top_value){c->sites[n].name, c->sites[n].parcels};
     }
     metric_top_set(&metric_sites, values, n);
 }
 
-void queue_gauges_set(const struct census *c, uint64_t wall_ms, bool *io_stopped)
+void queue_gauges_set(const struct queue_stats *c, uint64_t wall_ms, bool *io_stopped)
 {
     totals_set(&c->totals);
     sites_set(c);

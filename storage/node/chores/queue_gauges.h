@@ -1,15 +1,15 @@
-/* Shows the dispatcher's census as metrics, and logs when shards' queues are stopped. */
+/* Shows the scheduler's census as metrics, and logs when shards' queues are stopped. */
 #ifndef STORAGE_NODE_CHORES_QUEUE_GAUGES_H
 #define STORAGE_NODE_CHORES_QUEUE_GAUGES_H
 
-#include "storage/dispatch/census.h"
+#include "storage/scheduler/queue_stats.h"
 
 #ifdef __cplusplus
 extern "C" {
 #endif
 
 /* *io_stopped: whether a shard was stopped at the last call. */
-void queue_gauges_set(const struct census *c, uint64_t wall_ms, bool *io_stopped);
+void queue_gauges_set(const struct queue_stats *c, uint64_t wall_ms, bool *io_stopped);
 
 #ifdef __cplusplus
 }

@@ -3,7 +3,7 @@
 #include "sending.h"
 #include "storage/apply/queue_failure.h"
 #include "storage/queue/hold.h"
-#include "storage/queue/lane.h"
+#include "storage/queue/queue_index.h"
 #include "storage/queue/queue_totals.h"
 
 namespace sending
@@ -31,9 +31,9 @@ std::vector<Sending::Listed> Sending::parcels(uint32_t shard)
     std::vector<Listed> all;
     look(shard, [&](const struct store *s) {
         struct scan scan;
-        struct lane_entry entry;
-        ASSERT_EQ(lane_open(&scan, s), OK);
-        while (lane_next(&scan, &entry) == OK) {
+        struct queue_index_entry entry;
+        ASSERT_EQ(queue_index_open(&scan, s), OK);
+        while (queue_index_next(&scan, &entry) == OK) {
             struct parcel p = {};
             EXPECT_EQ(parcel_get(s, entry.id, &p), OK);
             all.push_back({shard, p.id, p.row, std::string(p.packed.p, p.packed.p + p.packed.n)});
@@ -59,7 +59,7 @@ void Sending::change(const Listed &p, Pb__OpQueueChange__How how)
 {
     mail::Msg<Pb__QueueParcel> parcel(&pb__queue_parcel__descriptor, p.packed);
     for (size_t i = 0; i < parcel->n_rcpts; i++) {
-        Fate &f = fates.recipients.at(parcel->rcpts[i]->address);
+        RecipientStatus &f = checker.recipients.at(parcel->rcpts[i]->address);
         f.dropped |= how == PB__OP_QUEUE_CHANGE__HOW__DROP;
         f.refused |= how == PB__OP_QUEUE_CHANGE__HOW__BOUNCE;
         trace(std::string(parcel->rcpts[i]->address) + " " + pb__op_queue_change__how__descriptor.values[how].name);
@@ -109,12 +109,12 @@ void Sending::drop_undeliverable(const Listed &p)
 {
     mail::Msg<Pb__QueueParcel> parcel(&pb__queue_parcel__descriptor, p.packed);
     for (size_t i = 0; i < parcel->n_rcpts; i++) {
-        fates.recipients.at(parcel->rcpts[i]->address).held = true;
+        checker.recipients.at(parcel->rcpts[i]->address).held = true;
     }
     change(p, PB__OP_QUEUE_CHANGE__HOW__DROP);
 }
 
-/* Only what waits for an operator gets a command: any other would hide a parcel that the dispatcher has forgotten. */
+/* Only what waits for an operator gets a command: any other would hide a parcel that the scheduler has forgotten. */
 void Sending::release_all(uint32_t shard)
 {
     look(shard, [&](const struct store *s) {

@@ -120,7 +120,7 @@ TEST(QueueSim, ABlockedSiteHoldsUpNoFreshLetter)
     Sending w(1, o);
     w.run();
     size_t blocked = 0;
-    for (const auto &[address, f] : w.fates.recipients) {
+    for (const auto &[address, f] : w.checker.recipients) {
         if (address.find(sending::BLOCKED_DOMAIN) != address.npos) {
             blocked++;
         } else {
@@ -141,7 +141,7 @@ TEST(QueueSim, ManyLettersLeaveWhileRelaysAndNodesAreKilled)
     o.relay_death_per_min = o.crash_per_min = 3;
     Sending w(seed, o);
     w.begin();
-    for (int second = 0; second < 600 && w.fates.letters.size() < MANY_LETTERS; second++) {
+    for (int second = 0; second < 600 && w.checker.letters.size() < MANY_LETTERS; second++) {
         w.step_ms(1000);
     }
     w.end();

@@ -5,8 +5,8 @@
 namespace sending
 {
 
-constexpr size_t ROOM = 200;
-constexpr uint32_t SITE_ROOM = 40;
+constexpr size_t CREDIT = 200;
+constexpr uint32_t SITE_CREDIT = 40;
 constexpr uint64_t CALL_MS = 2000;
 constexpr uint64_t PAUSE_MS = 100; /* after a call that did not get through */
 constexpr uint64_t REMOTE_MS = 40;
@@ -121,20 +121,20 @@ std::string Relay::take_request(const Poll &poll) const
         used[a->work->parcel->site]++;
     }
     if (!w_->quiet()) {
-        used[site_of(BLOCKED_DOMAIN)] = SITE_ROOM;
+        used[site_of(BLOCKED_DOMAIN)] = SITE_CREDIT;
     }
     Parts parts;
     std::vector<Pb__QueueRoom *> rooms;
     for (const auto &[site, n] : used) {
         rooms.push_back(parts.keep<Pb__QueueRoom>(PB__QUEUE_ROOM__INIT));
         rooms.back()->site = site;
-        rooms.back()->room = SITE_ROOM - std::min(n, SITE_ROOM);
+        rooms.back()->room = SITE_CREDIT - std::min(n, SITE_CREDIT);
     }
     Pb__ReadQueueTake take = PB__READ_QUEUE_TAKE__INIT;
     take.relay = id_;
     take.got = poll.got;
     take.knows = QUEUE_FLAG_FOR_OWNER;
-    take.room = static_cast<uint32_t>(ROOM - std::min(attempts_.size(), ROOM));
+    take.room = static_cast<uint32_t>(CREDIT - std::min(attempts_.size(), CREDIT));
     take.lease_ms = w_->queue.lease_ms;
     take.wait_ms = queue_lease_wait_ms(take.lease_ms);
     parts.list(&take.sites, &take.n_sites, rooms);
@@ -196,7 +196,7 @@ void Relay::begin(const AttemptRef &a)
     } else if (work.body.len == 0) {
         read_body(a);
     } else {
-        EXPECT_TRUE(mail::string_of(work.body) == w_->fates.letters.at(work.message->id).body) << a->window->name;
+        EXPECT_TRUE(mail::string_of(work.body) == w_->checker.letters.at(work.message->id).body) << a->window->name;
     }
 }
 
@@ -211,7 +211,7 @@ void Relay::read_body(const AttemptRef &a)
         if (r.status != OK) {
             return finish(a.get());
         }
-        EXPECT_TRUE(r.attach == w_->fates.letters.at(a->work->message->id).body) << a->window->name;
+        EXPECT_TRUE(r.attach == w_->checker.letters.at(a->work->message->id).body) << a->window->name;
         a->stage = Stage::TALKING;
     });
 }
@@ -262,10 +262,10 @@ void Relay::send_dot(Attempt *a)
         const char *address = a->work->parcel->rcpts[i]->address;
         Pb__QueueOutcome__Result verdict = PB__QUEUE_OUTCOME__RESULT__DEFERRED;
         if (w_->chance(w_->queue.refuse_percent)) {
-            w_->fates.recipients.at(address).refused = true;
+            w_->checker.recipients.at(address).refused = true;
             verdict = PB__QUEUE_OUTCOME__RESULT__FAILED;
         } else if (w_->quiet() || !w_->chance(w_->queue.defer_percent)) {
-            w_->fates.arrived(address, a->window, w_->now());
+            w_->checker.arrived(address, a->window, w_->now());
             verdict = a->window->reply_lost ? verdict : PB__QUEUE_OUTCOME__RESULT__DELIVERED;
         }
         a->verdicts.push_back(verdict);
@@ -276,7 +276,7 @@ void Relay::send_dot(Attempt *a)
 
 void Relay::send_dsn(const AttemptRef &a)
 {
-    uint64_t id = w_->fates.letters.at(a->work->message->id).sender;
+    uint64_t id = w_->checker.letters.at(a->work->message->id).sender;
     if (a->work->parcel->for_owner) {
         id = a->work->parcel->owner != 0 ? a->work->parcel->owner : a->work->ref->account;
     }
@@ -298,7 +298,7 @@ void Relay::send_dsn(const AttemptRef &a)
         parts.list(&op.handoffs, &op.n_handoffs, {&handoff});
     }
     parts.list(&op.settles, &op.n_settles, {a->work->ref});
-    post::CallRef c = w_->send_call(device, a->shard, a->work->ref->account, op, Fates::dsn_text(*a->work->parcel));
+    post::CallRef c = w_->send_call(device, a->shard, a->work->ref->account, op, Checker::dsn_text(*a->work->parcel));
     c->stays = true;
     a->stage = Stage::CALLING;
     start(c, [this, a](const post::Answer &r) {

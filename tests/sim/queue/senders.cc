@@ -15,7 +15,7 @@ constexpr int SENT_COPY_PERCENT = 10;
 
 void Sending::use(post::Device *d)
 {
-    if (d->account->shard == 0 || fates.letters.size() >= queue.letters_max) {
+    if (d->account->shard == 0 || checker.letters.size() >= queue.letters_max) {
         d->next_at = UINT64_MAX;
         return;
     }
@@ -36,10 +36,10 @@ Pb__QueueParcel *Sending::make_parcel(Parts *parts, const std::string &id, const
     std::vector<Pb__QueueRcpt *> rcpts(1 + below(queue.recipients_max));
     for (Pb__QueueRcpt *&rcpt : rcpts) {
         rcpt = parts->keep<Pb__QueueRcpt>(PB__QUEUE_RCPT__INIT);
-        rcpt->address = parts->text(id + "." + std::to_string(fates.recipients.size()) + "@" + domain);
+        rcpt->address = parts->text(id + "." + std::to_string(checker.recipients.size()) + "@" + domain);
         rcpt->notify = dsn ? QUEUE_NOTIFY_SUCCESS | QUEUE_NOTIFY_FAILURE | QUEUE_NOTIFY_DELAY : 0;
-        Fate &f = fates.recipients[rcpt->address];
-        f.letter = &fates.letters.at(id);
+        RecipientStatus &f = checker.recipients[rcpt->address];
+        f.letter = &checker.letters.at(id);
         f.wants_success = dsn;
     }
     auto *parcel = parts->keep<Pb__QueueParcel>(PB__QUEUE_PARCEL__INIT);
@@ -51,8 +51,8 @@ Pb__QueueParcel *Sending::make_parcel(Parts *parts, const std::string &id, const
 
 std::string Sending::make_letter(uint64_t sender, bool proven)
 {
-    std::string id = "L" + std::to_string(fates.letters.size());
-    Letter &letter = fates.letters[id];
+    std::string id = "L" + std::to_string(checker.letters.size());
+    Letter &letter = checker.letters[id];
     letter.sender = sender;
     letter.proven = proven;
     letter.sent_at = now();
@@ -65,7 +65,7 @@ std::string Sending::make_letter(uint64_t sender, bool proven)
 Pb__QueueMail *Sending::make_mail(Parts *parts, uint64_t sender, bool proven)
 {
     std::string id = make_letter(sender, proven);
-    const Letter &letter = fates.letters.at(id);
+    const Letter &letter = checker.letters.at(id);
     bool dsn = chance(queue.dsn_percent) && proven;
     bool newsletter = chance(queue.newsletter_percent);
     std::vector<Pb__QueueParcel *> list(newsletter ? NEWSLETTER_PARCELS : 1 + below(queue.parcels_max));
@@ -115,7 +115,7 @@ void Sending::sent(post::Device *d, Letter *letter, const post::Answer &a)
 void Sending::submit(post::Device *d)
 {
     uint64_t account = d->account->id;
-    size_t before = fates.recipients.size();
+    size_t before = checker.recipients.size();
     Parts parts;
     Pb__OpSend op = PB__OP_SEND__INIT;
     Pb__QueueMail *m = make_mail(&parts, account, true);
@@ -125,14 +125,14 @@ void Sending::submit(post::Device *d)
         m->limits = parts.keep<Pb__QueueLimits>(PB__QUEUE_LIMITS__INIT);
         m->limits->messages_hour = queue.messages_hour;
         submitted_[account].messages++;
-        submitted_[account].recipients += static_cast<uint32_t>(fates.recipients.size() - before);
+        submitted_[account].recipients += static_cast<uint32_t>(checker.recipients.size() - before);
     }
     if (chance(SENT_COPY_PERCENT)) {
         parts.list(&op.recipients, &op.n_recipients, {parts.keep<Pb__Recipient>(PB__RECIPIENT__INIT)});
         op.recipients[0]->account = account;
         op.recipients[0]->mailbox = parts.text("Sent");
     }
-    Letter *letter = &fates.letters.at(m->message->id);
+    Letter *letter = &checker.letters.at(m->message->id);
     post::CallRef c = send_call(d, believed(*d, *d->account), account, op, letter->body);
     c->deadline = UINT64_MAX;
     letter->counted = is_limited(account);
@@ -147,7 +147,7 @@ void Sending::forward(post::Device *d)
     Parts parts;
     Pb__OpSend op = PB__OP_SEND__INIT;
     Pb__QueueMail *m = make_mail(&parts, d->account->id, !sometimes(queue.stranger_percent));
-    Letter *letter = &fates.letters.at(m->message->id);
+    Letter *letter = &checker.letters.at(m->message->id);
     m->message->flags = QUEUE_FLAG_FORWARDED | (letter->proven ? 0 : QUEUE_FLAG_NO_DSN);
     if (chance(75)) {
         const post::Account &by = *some_account();
@@ -156,7 +156,7 @@ void Sending::forward(post::Device *d)
     }
     for (size_t i = 0; i < m->n_parcels; i++) {
         for (size_t k = 0; k < m->parcels[i]->n_rcpts; k++) {
-            fates.recipients.at(m->parcels[i]->rcpts[k]->address).owner = m->account;
+            checker.recipients.at(m->parcels[i]->rcpts[k]->address).owner = m->account;
         }
     }
     parts.list(&op.mails, &op.n_mails, {m});
@@ -170,9 +170,9 @@ Pb__Recipient *Sending::make_copy(Parts *parts, const std::string &id, uint64_t 
 {
     auto *r = parts->keep<Pb__Recipient>(PB__RECIPIENT__INIT);
     r->account = account;
-    r->address = parts->text(Fates::copy_address(id, account));
-    Fate &f = fates.recipients[r->address];
-    f.letter = &fates.letters.at(id);
+    r->address = parts->text(Checker::copy_address(id, account));
+    RecipientStatus &f = checker.recipients[r->address];
+    f.letter = &checker.letters.at(id);
     f.refused = account == FULL_ACCOUNT || account == GONE_ACCOUNT;
     f.owner = account == GONE_ACCOUNT ? 0 : account;
     return r;
@@ -182,9 +182,9 @@ Pb__Recipient *Sending::make_copy(Parts *parts, const std::string &id, uint64_t 
 void Sending::deliver(post::Device *d)
 {
     std::string id = make_letter(d->account->id, !sometimes(queue.stranger_percent));
-    Letter *letter = &fates.letters.at(id);
-    const post::Account &taker = *some_account();
-    uint32_t shard = believed(*d, taker);
+    Letter *letter = &checker.letters.at(id);
+    const post::Account &receiver = *some_account();
+    uint32_t shard = believed(*d, receiver);
     bool full = full_account_.id != 0 && letters_to_full_ < SHORT_NOTICES_MAX && chance(50);
     letters_to_full_ += full;
     Parts parts;
@@ -192,7 +192,7 @@ void Sending::deliver(post::Device *d)
     Pb__Handoff handoff = PB__HANDOFF__INIT;
     Pb__Origin origin = PB__ORIGIN__INIT;
     Pb__BodySource source = PB__BODY_SOURCE__INIT;
-    Pb__Recipient *taken = make_copy(&parts, id, taker.id);
+    Pb__Recipient *taken = make_copy(&parts, id, receiver.id);
     Pb__Recipient *refused = make_copy(&parts, id, full ? FULL_ACCOUNT : GONE_ACCOUNT);
     if (shard == 1) {
         parts.list(&op.recipients, &op.n_recipients, {taken, refused});
@@ -228,7 +228,7 @@ void Sending::check_limits()
     for (const auto &[account, all] : submitted_) {
         SCOPED_TRACE("the limit of account " + std::to_string(account));
         uint32_t allowed = std::min(all.messages, queue.messages_hour);
-        EXPECT_LE(fates.counted_letters_delivered(account), allowed);
+        EXPECT_LE(checker.counted_letters_delivered(account), allowed);
         Pb__ReadSendCounts op = PB__READ_SEND_COUNTS__INIT;
         op.account = account;
         post::Answer a = read_now(*accounts_.at(account), METHOD_SEND_COUNTS, &op.base);

@@ -1,6 +1,6 @@
 #include "sending.h"
 
-#include "dispatcher.h"
+#include "scheduler.h"
 #include "relay.h"
 
 namespace sending
@@ -14,7 +14,7 @@ static Options with_refusals(Options o)
     return o;
 }
 
-Sending::Sending(uint64_t seed, const Options &o) : Post(seed, with_refusals(o)), queue(o), dispatchers_(o.nodes)
+Sending::Sending(uint64_t seed, const Options &o) : Post(seed, with_refusals(o)), queue(o), schedulers_(o.nodes)
 {
 }
 
@@ -36,20 +36,20 @@ void Sending::opened(cluster::Node *n, uint32_t shard, const uint8_t *prefix)
 {
     Post::opened(n, shard, prefix);
     if (shard == 0) {
-        dispatchers_[n->id - 1] = std::make_shared<Dispatcher>(this, n);
+        schedulers_[n->id - 1] = std::make_shared<Scheduler>(this, n);
     }
 }
 
 void Sending::stopped(cluster::Node *n)
 {
-    dispatchers_[n->id - 1] = nullptr;
+    schedulers_[n->id - 1] = nullptr;
     Post::stopped(n);
 }
 
 void Sending::turned(cluster::Node *n)
 {
     Post::turned(n);
-    dispatchers_[n->id - 1]->turned();
+    schedulers_[n->id - 1]->turned();
 }
 
 /* --- calls --- */
@@ -87,9 +87,9 @@ void Sending::travel(size_t caller, uint64_t node, std::function<void()> arrive)
 void Sending::take(size_t caller, uint64_t node, const std::string &request, const Reply &reply)
 {
     travel(caller, node, [=] {
-        if (dispatchers_[node - 1] != nullptr) {
-            dispatchers_[node - 1]->take(request,
-                                         [=](const post::Answer &a) { travel(caller, node, [=] { reply(a); }); });
+        if (schedulers_[node - 1] != nullptr) {
+            schedulers_[node - 1]->take(request,
+                                        [=](const post::Answer &a) { travel(caller, node, [=] { reply(a); }); });
         }
     });
 }
@@ -144,7 +144,7 @@ void Sending::storage_faults()
         }
     }
     if (per_min(queue.drain_per_min)) {
-        if (const auto &d = dispatchers_[below(nodes.size())]) {
+        if (const auto &d = schedulers_[below(nodes.size())]) {
             d->drain();
         }
     }
@@ -176,7 +176,7 @@ void Sending::relay_faults(std::unique_ptr<Relay> *relay)
 void Sending::clients()
 {
     Post::clients();
-    for (auto &d : dispatchers_) {
+    for (auto &d : schedulers_) {
         if (d != nullptr) {
             d->tick();
         }
@@ -227,7 +227,7 @@ void Sending::read_inbox(const post::Account &a)
             return;
         }
         ASSERT_EQ(r.status, OK);
-        fates.found(a.id, r.attach);
+        checker.found(a.id, r.attach);
     }
 }
 
@@ -239,7 +239,7 @@ void Sending::check_end()
     if (letters_to_full_ > 0) {
         read_inbox(full_account_);
     }
-    fates.check_end(&happened);
+    checker.check_end(&happened);
     happened["nodes killed"] = counts.crashes;
     happened["elections"] = counts.elections;
     happened["backups restored"] = counts.backups;

@@ -1,10 +1,10 @@
-/* The queue's workload, on the cluster of tests/sim/mail. Raft, apply, moves, the dispatcher and the lease rules are
- * the real code. Senders, relays, remote servers and the operator are simulated, and fates.h judges what they see. */
+/* The queue's workload, on the cluster of tests/sim/mail. Raft, apply, moves, the scheduler and the lease rules are
+ * the real code. Senders, relays, remote servers and the operator are simulated, and checker.h judges what they see. */
 #ifndef TESTS_SIM_QUEUE_SENDING_H
 #define TESTS_SIM_QUEUE_SENDING_H
 
 #include "../mail/post.h"
-#include "fates.h"
+#include "checker.h"
 #include "messages.h"
 #include "storage/queue/parcel.h"
 
@@ -13,7 +13,7 @@ namespace sending
 
 struct Options : post::PostOptions {
     unsigned relays = 2;
-    uint32_t backlogs_max = 0; /* of dispatch_host */
+    uint32_t backlogs_max = 0; /* of scheduler_host */
     uint32_t lease_ms = 10000;
     uint64_t letters_max = UINT64_MAX;
     unsigned parcels_max = 3;    /* of a letter */
@@ -57,7 +57,7 @@ inline std::string address_of(uint64_t account)
     return "u" + std::to_string(account) + "@sim.test";
 }
 
-class Dispatcher;
+class Scheduler;
 class Relay;
 
 class Sending : public post::Post
@@ -67,10 +67,10 @@ class Sending : public post::Post
     ~Sending() override;
 
     const Options queue;
-    Fates fates;
+    Checker checker;
 
   private:
-    friend class Dispatcher;
+    friend class Scheduler;
     friend class Relay;
 
     /* A parcel as the operator finds it. */
@@ -130,7 +130,7 @@ class Sending : public post::Post
     void release_all(uint32_t shard);
     void wind_up();
 
-    std::vector<std::shared_ptr<Dispatcher>> dispatchers_; /* by node; empty while it is down */
+    std::vector<std::shared_ptr<Scheduler>> schedulers_; /* by node; empty while it is down */
     std::vector<std::unique_ptr<Relay>> relays_;
     post::Account no_account_;
     post::Account full_account_;

@@ -124,7 +124,7 @@ TEST_F(Attempt, a_release_passes_the_parcel_to_its_site)
 {
     post();
     report({lease(), {}, PB__QUEUE_RESULT__WHAT__RELEASE, 0, 0, 55});
-    EXPECT_EQ((std::vector<uint64_t>{queue_site_of(slice_str("x")), LANE_SITE_LEASES, 55}), announced());
+    EXPECT_EQ((std::vector<uint64_t>{queue_site_of(slice_str("x")), QUEUE_INDEX_SITE_LEASES, 55}), announced());
     EXPECT_EQ(1, parcel().row.passed);
     report({lease(), {}, PB__QUEUE_RESULT__WHAT__TRIED, 0, 0, QUEUE_SITE_NOTICES});
     EXPECT_EQ(55u, parcel().row.site);

@@ -6,7 +6,7 @@
 
 #include "proto/base/scope.h"
 #include "proto/rpc/level.h"
-#include "storage/queue/lane.h"
+#include "storage/queue/queue_index.h"
 #include "storage/queue/trace.h"
 #include "tests/unit/storage/apply/move_rig.h"
 #include "tests/unit/storage/queue/queue_requests.h"
@@ -150,10 +150,10 @@ class QueueRig : public testing::Test, public Rig
     {
         auto all = with(at->shard.v, [](const struct store *s) {
             std::vector<Stored> found;
-            struct lane_entry e;
+            struct queue_index_entry e;
             SCOPED(scan_close) struct scan sc = {};
-            EXPECT_EQ(OK, lane_open(&sc, s));
-            while (lane_next(&sc, &e) == OK) {
+            EXPECT_EQ(OK, queue_index_open(&sc, s));
+            while (queue_index_next(&sc, &e) == OK) {
                 found.push_back(stored_parcel(s, e.id));
             }
             return found;

@@ -71,13 +71,13 @@ TEST_F(Sending, unknown_fields_cannot_use_up_the_memory_of_a_later_entry)
     EXPECT_EQ(0u, parcels().size());
 }
 
-TEST_F(Sending, priorities_have_their_lanes)
+TEST_F(Sending, priorities_have_their_subqueues)
 {
-    for (const auto &[priority, lane] : {std::pair{9, 0}, {5, 0}, {1, 1}, {0, 2}, {-1, 3}}) {
+    for (const auto &[priority, subqueue] : {std::pair{9, 0}, {5, 0}, {1, 1}, {0, 2}, {-1, 3}}) {
         Letter l = letter();
         l.priority = priority;
         post(l);
-        EXPECT_EQ(lane, parcels().back().row.priority);
+        EXPECT_EQ(subqueue, parcels().back().row.priority);
     }
 }
 

@@ -1,0 +1,172 @@
+/* Walks a shard's index when it has changed or a parcel has aged. It reports parcels as AGED, so that senders are
+ * warned and mail expires even where no relay takes it, and it counts for the census. */
+#include <stdio.h>
+
+#include "proto/base/minmax.h"
+#include "proto/base/scope.h"
+#include "storage/scheduler/scheduler_internal.h"
+#include "storage/scheduler/rows.h"
+#include "storage/queue/queued.h"
+
+#define STEP_ROWS 500
+#define ROWS_PER_MS 50 /* of all shards together */
+/* A walk is followed by a rest that grows with it, up to a lease. */
+#define PAUSE_MS_MIN 500
+#define PAUSE_MS_PER_ROW 4
+#define ARENA_BYTES ((size_t)128 * 1024)
+
+struct step {
+    struct expiry_scan *expiry_scan;
+    const struct store *store;
+    uint64_t wall_ms;
+    bool stopped;
+    uint32_t rows;
+    struct result_list results;
+};
+
+static enum err count_oldest(const struct step *st, struct parcel_id id)
+{
+    struct expiry_scan *w = st->expiry_scan;
+    struct parcel_id *known = &w->oldest[id.account.v % EXPIRY_SCAN_ACCOUNTS];
+    struct queued_row message;
+    if (known->number != 0 && known->account.v == id.account.v && known->email <= id.email) {
+        return OK;
+    }
+    TRY(queued_get_row(st->store, id.account, id.email, &message));
+    w->seen.oldest_wall_ms = u64_min(w->seen.oldest_wall_ms, message.accepted_ms);
+    *known = id;
+    return OK;
+}
+
+static enum err name_site(const struct step *st, struct parcel_id id)
+{
+    struct parcel p;
+    Pb__QueueParcel *content;
+    SCOPED_ARENA(arena, ARENA_BYTES);
+    TRY(parcel_get(st->store, id, &p));
+    TRY(parcel_unpack(&p, &arena, &content));
+    snprintf(st->expiry_scan->site.name, sizeof(st->expiry_scan->site.name), "%s", content->domain);
+    return OK;
+}
+
+static enum err count_site(const struct step *st, const struct queue_index_entry *e)
+{
+    struct expiry_scan *w = st->expiry_scan;
+    if (e->site <= QUEUE_SITE_NOTICES || e->subqueue == SUBQUEUE_HELD) {
+        return OK;
+    }
+    if (e->site != w->site.site) {
+        queue_stats_rank(w->seen.sites, &w->site);
+        w->site = (struct queue_stats_site){.site = e->site};
+    }
+    if (w->site.parcels++ == w->seen.sites[QUEUE_STATS_SITES - 1].parcels) { /* it has become one of the largest */
+        return name_site(st, e->id);
+    }
+    return OK;
+}
+
+/* Whatever keeps a parcel from ageing ends with an event, and so with another walk. */
+static enum err add_if_aged(struct step *st, const struct queue_index_entry *e)
+{
+    struct parcel p;
+    bool live;
+    if (st->stopped || e->subqueue == SUBQUEUE_LEASED) {
+        return OK;
+    }
+    if (e->aged_ms <= st->wall_ms) {
+        TRY(rows_account_live(st->store, e->id.account, &live));
+        if (!live) {
+            return OK;
+        }
+        TRY(parcel_get(st->store, e->id, &p));
+        result_list_add(&st->results, PB__QUEUE_RESULT__WHAT__AGED, rows_ref(&p));
+    }
+    st->expiry_scan->due_wall_ms =
+        u64_min(st->expiry_scan->due_wall_ms, e->aged_ms); /* also if reported: that may fail */
+    return OK;
+}
+
+static void count_parcel(struct expiry_scan_stats *seen, const struct queue_index_entry *e)
+{
+    if (e->subqueue == SUBQUEUE_HELD || e->subqueue == SUBQUEUE_LEASED) {
+        return;
+    }
+    if (queue_site_is_local(e->site)) {
+        seen->local_parcels++;
+    } else {
+        seen->remote_parcels++;
+    }
+}
+
+static enum err row_scan(struct step *st, const struct queue_index_entry *e)
+{
+    count_parcel(&st->expiry_scan->seen, e);
+    TRY(add_if_aged(st, e));
+    TRY(count_site(st, e));
+    st->expiry_scan->seen.undeliverable +=
+        e->subqueue == SUBQUEUE_HELD && e->site == queue_site_of(slice_str(QUEUE_SITE_UNDELIVERABLE_NAME));
+    return count_oldest(st, e->id);
+}
+
+/* ERR_NOTFOUND: the walk is over. */
+static enum err rows_scan(struct step *st)
+{
+    SCOPED(scan_close) struct scan index = {.c = NULL};
+    struct queue_index_entry e;
+    TRY(rows_stopped(st->store, &st->stopped));
+    TRY(queue_index_open(&index, st->store));
+    TRY(queue_index_seek(&index, &st->expiry_scan->next, &e));
+    while (st->rows < STEP_ROWS && st->results.op.n_results < QUEUE_BATCH_MAX) {
+        st->rows++;
+        st->expiry_scan->next = e; /* a damaged row does not stop the walk for good */
+        st->expiry_scan->next.id.number++;
+        TRY(store_optional(row_scan(st, &e))); /* an account that arrives or is purged lacks rows */
+        TRY(queue_index_next(&index, &e));
+    }
+    return OK;
+}
+
+static void expiry_scan_end(const struct scheduler *sched, struct expiry_scan *w)
+{
+    queue_stats_rank(w->seen.sites, &w->site);
+    w->last = w->seen;
+    w->scanning = false;
+    w->not_before_ms = sched->now.mono_ms + u64_min(PAUSE_MS_MIN + w->rows * PAUSE_MS_PER_ROW, sched->lease_ms);
+}
+
+static enum err expiry_scan_step(struct scheduler *sched, struct scheduler_shard *sh, const struct store *s)
+{
+    struct expiry_scan *w = &sh->expiry_scan;
+    struct step st = {.expiry_scan = w, .store = s, .wall_ms = sched->now.wall_ms};
+    result_list_init(&st.results);
+    if (!w->scanning) {
+        *w = (struct expiry_scan){
+            .scanning = true, .due_wall_ms = SCHEDULER_NEVER, .last = w->last, .seen.oldest_wall_ms = SCHEDULER_NEVER};
+    }
+    enum err e = rows_scan(&st);
+    w->rows += st.rows;
+    sched->expiry_scan_not_before_ms = sched->now.mono_ms + st.rows / ROWS_PER_MS;
+    if (e == ERR_NOTFOUND) {
+        expiry_scan_end(sched, w);
+    } else if (e != OK) {
+        w->due_wall_ms = 0;
+    }
+    if (st.results.op.n_results > 0) {
+        TRY(host_propose(sched, sh, PROPOSAL_EXPIRY, &st.results.op.base));
+    }
+    return store_optional(e);
+}
+
+static uint64_t expiry_scan_due_ms(const struct scheduler *sched, const struct scheduler_shard *sh)
+{
+    const struct expiry_scan *w = &sh->expiry_scan;
+    if (sh->proposing[PROPOSAL_EXPIRY]) {
+        return SCHEDULER_NEVER;
+    }
+    if (w->scanning) {
+        return sched->expiry_scan_not_before_ms;
+    }
+    return u64_max(u64_max(sched->expiry_scan_not_before_ms, w->not_before_ms), host_mono_ms(sched, w->due_wall_ms));
+}
+
+const struct scheduler_job expiry_scan_job = {.due_ms = expiry_scan_due_ms, .step = expiry_scan_step};

@@ -1,0 +1,201 @@
+/* The relays that call this node, and the draw that gives each site to one of them. */
+#include "proto/base/mem.h"
+#include "proto/base/minmax.h"
+#include "proto/base/scope.h"
+#include "proto/rpc/queue_lease.h"
+#include "storage/scheduler/scheduler_internal.h"
+#include "storage/mailbox/pb.h"
+
+#define REQUEST_ARENA_BYTES ((size_t)4 << 20)
+/* A relay is left out of the draw after these parts of its lease, but not within PATIENCE_MS_MIN. */
+#define SILENT_LEASE_DIVISOR 30 /* without a call */
+#define FULL_LEASE_DIVISOR 10   /* without room */
+#define TIMEOUT_MS_MIN 1000
+
+static struct relay_state *relay_find(const struct scheduler *sched, uint64_t id)
+{
+    for (uint32_t i = 0; i < sched->n_relays; i++) {
+        if (sched->relays[i]->id == id) {
+            return sched->relays[i];
+        }
+    }
+    return NULL;
+}
+
+/* Local mail is left to relays that send, as long as there are any. */
+struct relay_state *relay_table_owner(const struct scheduler *sched, uint64_t site)
+{
+    if (sched->n_owners == 0 && queue_site_is_local(site)) {
+        return relay_find(sched, queue_site_owner(site, sched->owners_local, sched->n_owners_local));
+    }
+    return relay_find(sched, queue_site_owner(site, sched->owners, sched->n_owners));
+}
+
+static enum err relay_new(struct scheduler *sched, uint64_t id, struct relay_state **out)
+{
+    if (sched->n_relays == RELAYS_MAX) {
+        return ERR_LIMIT;
+    }
+    struct relay_state *relay = mem_sparse(1, sizeof(*relay) + (SHARDS_MAX + 1) * sizeof(relay->run_queues[0]));
+    if (relay == NULL) {
+        return ERR_NOMEM;
+    }
+    relay->id = id;
+    relay->full_since_ms = SCHEDULER_NEVER;
+    hmap_init(&relay->credit_by_site);
+    list_init(&relay->leased);
+    list_init(&relay->sent);
+    for (uint32_t i = 0; i < sched->n_shards; i++) {
+        run_queue_init(&relay->run_queues[i]);
+    }
+    sched->relays[sched->n_relays++] = relay;
+    *out = relay;
+    return OK;
+}
+
+/* It owns no backlog. The last one takes its place. */
+static void relay_free(struct scheduler *sched, uint32_t i)
+{
+    struct relay_state *relay = sched->relays[i];
+    if (relay->call != NULL) {
+        sched->host.answer(sched->host.ctx, relay->call, ERR_UNAVAILABLE, slice_str(""));
+    }
+    work_item_free_all(&relay->leased);
+    work_item_free_all(&relay->sent);
+    credit_free(relay);
+    mem_sparse_free(relay);
+    sched->relays[i] = sched->relays[--sched->n_relays];
+}
+
+void relay_table_free(struct scheduler *sched)
+{
+    while (sched->n_relays > 0) {
+        relay_free(sched, 0);
+    }
+}
+
+/* --- calls --- */
+
+static void relay_called(struct scheduler *sched, struct relay_state *relay, const Pb__ReadQueueTake *take)
+{
+    sched->lease_ms = take->lease_ms;
+    relay->lease_ms = take->lease_ms;
+    relay->known_flags = take->knows;
+    relay->leaving = take->leaving;
+    relay->local_only = take->local_only;
+    relay->last_batch = take->got;
+    relay->called_ms = sched->now.mono_ms;
+    relay->answer_ms = relay->called_ms + u32_min(take->wait_ms, queue_lease_wait_ms(relay->lease_ms));
+    relay->full_since_ms = take->room > 0 ? SCHEDULER_NEVER : u64_min(relay->full_since_ms, relay->called_ms);
+    if (relay->last_batch == relay->batch) {
+        work_item_free_all(&relay->sent);
+    }
+}
+
+enum err relay_table_call(struct scheduler *sched, void *call, struct slice request)
+{
+    ProtobufCMessage *message;
+    SCOPED_ARENA(arena, REQUEST_ARENA_BYTES);
+    TRY(pb_unpack(&pb__read_queue_take__descriptor, request, &arena, &message));
+    const Pb__ReadQueueTake *take = (const Pb__ReadQueueTake *)message;
+    if (take->relay == 0 || take->lease_ms < SCHEDULER_LEASE_MS_MIN) {
+        return ERR_INVAL;
+    }
+    struct relay_state *relay = relay_find(sched, take->relay);
+    if (relay == NULL && take->local_only &&
+        sched->n_relays >= RELAYS_MAX / 2) { /* relays that send must find a place */
+        return ERR_LIMIT;
+    }
+    if (relay == NULL) {
+        TRY(relay_new(sched, take->relay, &relay));
+    }
+    if (relay->call != NULL) {
+        batch_answer_empty(sched, relay);
+    }
+    TRY(credit_grant(relay, take));
+    relay_called(sched, relay, take);
+    relay->call = call;
+    return OK;
+}
+
+/* --- the draw --- */
+
+static uint64_t may_own_until_ms(const struct scheduler *sched, const struct relay_state *relay)
+{
+    uint64_t until_ms = SCHEDULER_NEVER;
+    if (relay->leaving || sched->draining) {
+        return 0;
+    }
+    if (relay->call == NULL) {
+        until_ms = relay->answer_ms + u32_max(TIMEOUT_MS_MIN, relay->lease_ms / SILENT_LEASE_DIVISOR);
+    }
+    if (relay->full_since_ms != SCHEDULER_NEVER) {
+        until_ms =
+            u64_min(until_ms, relay->full_since_ms + u32_max(TIMEOUT_MS_MIN, relay->lease_ms / FULL_LEASE_DIVISOR));
+    }
+    return until_ms;
+}
+
+static void owners_update(struct scheduler *sched)
+{
+    bool changed = false;
+    sched->n_owners = sched->n_owners_local = 0;
+    for (uint32_t i = 0; i < sched->n_relays; i++) {
+        struct relay_state *relay = sched->relays[i];
+        bool may_own_sites = sched->now.mono_ms < may_own_until_ms(sched, relay);
+        changed = changed || may_own_sites != relay->may_own_sites;
+        relay->may_own_sites = may_own_sites;
+        if (may_own_sites && relay->local_only) {
+            sched->owners_local[sched->n_owners_local++] = relay->id;
+        } else if (may_own_sites) {
+            sched->owners[sched->n_owners++] = relay->id;
+        }
+    }
+    if (changed) {
+        backlog_requeue_all(sched);
+    }
+}
+
+/* --- answers --- */
+
+/* A relay that is gone is remembered while its last batch is of any use. */
+static uint64_t kept_until_ms(const struct relay_state *relay)
+{
+    if (relay->may_own_sites || relay->call != NULL || relay->proposals > 0) {
+        return SCHEDULER_NEVER;
+    }
+    if (list_empty(&relay->sent)) {
+        return relay->answer_ms + u32_max(TIMEOUT_MS_MIN, relay->lease_ms / SILENT_LEASE_DIVISOR);
+    }
+    return relay->answer_ms + relay->lease_ms;
+}
+
+/* Returns when it is due again. */
+static uint64_t relay_serve(struct scheduler *sched, struct relay_state *relay)
+{
+    if (!relay->may_own_sites) {
+        batch_release(sched, relay, &relay->leased, 0);
+    }
+    bool has_work = !list_empty(&relay->sent) || !list_empty(&relay->leased);
+    if (relay->call != NULL && (has_work || relay->answer_ms <= sched->now.mono_ms)) {
+        batch_answer(sched, relay);
+    }
+    uint64_t next_ms = relay->may_own_sites ? may_own_until_ms(sched, relay) : kept_until_ms(relay);
+    if (relay->call != NULL) {
+        return u64_min(next_ms, relay->answer_ms);
+    }
+    return next_ms;
+}
+
+uint64_t relay_table_run(struct scheduler *sched)
+{
+    uint64_t next_ms = SCHEDULER_NEVER;
+    owners_update(sched);
+    for (uint32_t i = sched->n_relays; i-- > 0;) {
+        next_ms = u64_min(next_ms, relay_serve(sched, sched->relays[i]));
+        if (kept_until_ms(sched->relays[i]) <= sched->now.mono_ms) {
+            relay_free(sched, i);
+        }
+    }
+    return next_ms;
+}

@@ -1,0 +1,139 @@
+#include "checker.h"
+
+#include <gtest/gtest.h>
+
+#include <set>
+#include <sstream>
+
+namespace sending
+{
+
+static const std::string DSN_HEADER = "Subject: DSN\r\n\r\n";
+static const std::string OWNER_HEADER = "Subject: for the owner\r\n\r\n";
+
+const char *Window::excuse() const
+{
+    if (reply_lost) {
+        return "the reply to the dot was lost";
+    }
+    if (relay_died) {
+        return "the relay died before its report";
+    }
+    if (relay_away && old_shard_down) {
+        return "the account had moved and its old shard was down";
+    }
+    return relay_away ? "the relay was stalled or cut off" : nullptr;
+}
+
+void Checker::arrived(const std::string &address, const std::shared_ptr<const Window> &window, uint64_t now)
+{
+    RecipientStatus &f = recipients.at(address);
+    if (f.copies.empty()) {
+        f.first_copy_at = now;
+    } else if (f.copies.back()->excuse() == nullptr) {
+        ADD_FAILURE() << address << " is doubled outside the window at " << now << ": by " << f.copies.back()->name
+                      << ", and by " << window->name;
+    }
+    f.copies.push_back(window);
+}
+
+std::string Checker::dsn_text(const Pb__QueueParcel &notice)
+{
+    std::string text = notice.for_owner ? OWNER_HEADER : DSN_HEADER;
+    for (size_t i = 0; i < notice.n_rcpts; i++) {
+        text += std::to_string(notice.action) + " " + notice.rcpts[i]->address + "\r\n";
+    }
+    return text;
+}
+
+std::string Checker::copy_address(const std::string &id, uint64_t account)
+{
+    return id + ".u" + std::to_string(account) + "@sim.test";
+}
+
+void Checker::found(uint64_t account, const std::string &text)
+{
+    std::string header = text.substr(0, text.find("\r\n\r\n") + 4);
+    std::istringstream lines(text.substr(header.size()));
+    if (header != DSN_HEADER && header != OWNER_HEADER) {
+        std::string id = header.substr(strlen("Subject: "), header.size() - strlen("Subject: \r\n\r\n"));
+        recipients.at(copy_address(id, account)).stored++;
+        return;
+    }
+    int action;
+    std::string address;
+    while (lines >> action >> address) {
+        RecipientStatus &f = recipients.at(address);
+        if (header == OWNER_HEADER) {
+            EXPECT_EQ(f.owner, account) << address;
+            f.owner_told++;
+            continue;
+        }
+        EXPECT_EQ(f.letter->sender, account) << address;
+        EXPECT_EQ(++f.dsns[static_cast<Pb__QueueAction>(action)], 1u)
+            << address << " has two DSNs of action " << action;
+    }
+}
+
+size_t Checker::counted_letters_delivered(uint64_t sender) const
+{
+    std::set<const Letter *> delivered;
+    for (const auto &[address, f] : recipients) {
+        if (f.letter->counted && f.letter->sender == sender && !f.copies.empty()) {
+            delivered.insert(f.letter);
+        }
+    }
+    return delivered.size();
+}
+
+/* NULL: nothing. */
+static const char *what_is_wrong(const RecipientStatus &f)
+{
+    bool arrived = !f.copies.empty();
+    bool reported = arrived && f.copies.back()->excuse() == nullptr;
+    bool told_failed = f.dsns.count(PB__QUEUE_ACTION__ACTION_FAILED) != 0;
+    bool told_relayed = f.dsns.count(PB__QUEUE_ACTION__ACTION_RELAYED) != 0;
+    unsigned ends = f.stored + told_failed + f.owner_told + f.held;
+    const std::pair<bool, const char *> rules[] = {
+        {f.letter->answer == Letter::Answer::TAKEN && !arrived && ends == 0 && !f.dropped, "is lost"},
+        {ends > 1, "has more than one end"},
+        {!f.letter->proven && !f.dsns.empty(), "has a DSN for a sender who is not proven"},
+        {f.letter->proven && (f.owner_told > 0 || f.held), "has failed, and its proven sender is not told"},
+        {f.held && f.owner != 0, "is held, though its owner could be told"},
+        {f.letter->answer == Letter::Answer::REFUSED && (arrived || ends > 0 || !f.dsns.empty()),
+         "was queued, though SEND was refused"},
+        {told_failed && (reported || told_relayed), "was delivered, and its sender is told that it failed"},
+        {ends > f.stored && !f.refused && !f.letter->short_lived, "has failed without a cause"},
+        {told_relayed && !(arrived && f.wants_success), "has a DSN of success without a cause"},
+        {!told_relayed && reported && f.wants_success && !f.dropped, "lacks its DSN of success"},
+    };
+    for (const auto &[broken, what] : rules) {
+        if (broken) {
+            return what;
+        }
+    }
+    return nullptr;
+}
+
+void Checker::check_end(Happened *happened)
+{
+    for (const auto &[address, f] : recipients) {
+        if (const char *wrong = what_is_wrong(f)) {
+            FAIL() << address << " " << wrong << "; last copy: " << (f.copies.empty() ? "none" : f.copies.back()->name);
+        }
+        (*happened)["recipients delivered"] += !f.copies.empty();
+        (*happened)["recipients stored"] += f.stored;
+        (*happened)["recipients whose owner is told"] += f.owner_told;
+        (*happened)["recipients held as undeliverable"] += f.held;
+        (*happened)["recipients dropped"] += f.dropped && f.copies.empty() && f.dsns.empty();
+        (*happened)["recipients with a DSN of failure"] += f.dsns.count(PB__QUEUE_ACTION__ACTION_FAILED);
+        (*happened)["recipients with a DSN of delay"] += f.dsns.count(PB__QUEUE_ACTION__ACTION_DELAYED);
+        (*happened)["recipients with a DSN of success"] += f.dsns.count(PB__QUEUE_ACTION__ACTION_RELAYED);
+        for (size_t i = 1; i < f.copies.size(); i++) {
+            (*happened)["duplicates"]++;
+            (*happened)[std::string("duplicates: ") + f.copies[i - 1]->excuse()]++;
+        }
+    }
+}
+
+} // namespace sending

@@ -1,0 +1,76 @@
+/* The judge of the queue's promise. It hears what senders, remote servers and the operator saw, and which faults hit a
+ * relay; it never looks into the store. */
+#ifndef TESTS_SIM_QUEUE_CHECKER_H
+#define TESTS_SIM_QUEUE_CHECKER_H
+
+#include <map>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "proto/schema/queue.pb-c.h"
+
+namespace sending
+{
+
+using Happened = std::map<std::string, uint64_t>;
+
+struct Letter {
+    enum class Answer { UNKNOWN, TAKEN, REFUSED };
+    uint64_t sender = 0; /* the account that gets its DSNs */
+    bool proven = true;  /* else it must get none */
+    Answer answer = Answer::UNKNOWN;
+    bool short_lived = false; /* it may expire within the run */
+    bool counted = false;     /* against its sender's limit */
+    uint64_t sent_at = 0;
+    std::string body;
+};
+
+/* What befell one attempt at one parcel, up to the receipt for its result. */
+struct Window {
+    std::string name;
+    bool reply_lost = false;
+    bool relay_died = false;
+    bool relay_away = false;     /* stalled, or cut off from the shard's leader, for two fifths of a lease */
+    bool old_shard_down = false; /* for some of that time: the account had moved, and its old shard could not say so */
+
+    /* Why storage may not know of a copy that this attempt delivered. NULL: it must know. */
+    const char *excuse() const;
+};
+
+/* Of one recipient of one letter. */
+struct RecipientStatus {
+    const Letter *letter = nullptr;
+    bool wants_success = false; /* NOTIFY=SUCCESS */
+    bool refused = false;       /* by a remote server, or bounced by the operator */
+    bool dropped = false;       /* the operator asked for it */
+    uint64_t owner = 0;         /* the account that it is for, or that forwards it; 0: none */
+    unsigned stored = 0;        /* copies in the owner's INBOX */
+    unsigned owner_told = 0;    /* notices there */
+    bool held = false;          /* as undeliverable, when the faults were over */
+    std::vector<std::shared_ptr<const Window>> copies;
+    uint64_t first_copy_at = 0;
+    std::map<Pb__QueueAction, unsigned> dsns; /* in the sender's INBOX */
+};
+
+class Checker
+{
+  public:
+    /* A remote server has taken a copy. */
+    void arrived(const std::string &address, const std::shared_ptr<const Window> &window, uint64_t now);
+    static std::string dsn_text(const Pb__QueueParcel &notice);
+    /* The address under which an account gets its copy of a letter. */
+    static std::string copy_address(const std::string &id, uint64_t account);
+    /* An account's INBOX has this: a DSN, a notice for the owner, or a copy. */
+    void found(uint64_t account, const std::string &text);
+    size_t counted_letters_delivered(uint64_t sender) const;
+    /* Once the queue is empty and all DSNs are found. */
+    void check_end(Happened *happened);
+
+    std::map<std::string, Letter> letters;             /* by id */
+    std::map<std::string, RecipientStatus> recipients; /* by address: none is used twice */
+};
+
+} // namespace sending
+
+#endif /* TESTS_SIM_QUEUE_CHECKER_H */
