@@ -1,5 +1,5 @@
 pb_library(pb_config SOURCES ${CMAKE_CURRENT_SOURCE_DIR}/config.c ${CMAKE_CURRENT_SOURCE_DIR}/config_file.c ${CMAKE_CURRENT_SOURCE_DIR}/config_keys.c
-           ${CMAKE_CURRENT_SOURCE_DIR}/config_edit.c ${CMAKE_CURRENT_SOURCE_DIR}/ctl/ctl_time.c LINK pb_base PkgConfig::YAML)
+           ${CMAKE_CURRENT_SOURCE_DIR}/config_edit.c ${CMAKE_CURRENT_SOURCE_DIR}/local_time.c LINK pb_base PkgConfig::YAML)
 
 pb_library(pb_cluster_tls SOURCES ${CMAKE_CURRENT_SOURCE_DIR}/cluster_tls.c ${CMAKE_CURRENT_SOURCE_DIR}/open_ports.c LINK pb_config pb_rpc)
 
@@ -12,9 +12,12 @@ pb_library(pb_import DIRS deploy/program/import LINK pb_auth pb_storage PkgConfi
 file(GLOB program_sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*.c ${CMAKE_CURRENT_SOURCE_DIR}/ctl/*.c
      ${CMAKE_CURRENT_SOURCE_DIR}/join/*.c ${CMAKE_CURRENT_SOURCE_DIR}/manual/*.c ${CMAKE_CURRENT_SOURCE_DIR}/scaling/*.c
      ${CMAKE_CURRENT_SOURCE_DIR}/service/*.c ${CMAKE_CURRENT_SOURCE_DIR}/setup/*.c)
-list(FILTER program_sources EXCLUDE REGEX "/(config|config_edit|config_file|config_keys|ctl_time|cluster_tls|kubernetes)\.c$") # libraries of their own
-add_executable(pillarbox ${program_sources})
+list(FILTER program_sources EXCLUDE REGEX "/(config|config_edit|config_file|config_keys|local_time|cluster_tls|kubernetes)\.c$") # libraries of their own
+file(GLOB_RECURSE verb_sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/verbs/*.c)
+list(FILTER verb_sources EXCLUDE REGEX "/verbs/cmd/")
+add_executable(pillarbox ${program_sources} ${verb_sources})
 set_target_properties(pillarbox PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/program)
-pb_table(pillarbox deploy/program/ctl/cmd ctl_cmd ctl)
+pb_table(pillarbox deploy/program/verbs/cmd verb_def verbs)
+pb_table(pillarbox deploy/program/ctl/cmd verb_def ctl)
 target_compile_options(pillarbox PRIVATE ${PB_WARNINGS} -Wmissing-prototypes)
 target_link_libraries(pillarbox PRIVATE pb_cluster_tls pb_kubernetes pb_zone pb_import pb_config pb_acme pb_report pb_admin pb_imap pb_smtp pb_pop3 pb_managesieve pb_relay pb_route pb_sieve_host pb_dns pb_sign pb_mail pb_auth pb_limits pb_backend pb_net pb_node pb_storage_check pb_backup pb_storage)

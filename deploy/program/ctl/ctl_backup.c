@@ -3,7 +3,7 @@
 #include <stdio.h>
 #include <unistd.h>
 
-#include "deploy/program/ctl/ctl_audit.h"
+#include "deploy/program/verbs/audit.h"
 #include "deploy/program/ctl/ctl_link.h"
 #include "proto/base/clock.h"
 #include "proto/base/explain.h"
@@ -18,9 +18,9 @@ struct choice {
 
 static bool shard_is_wanted(void *ctx, struct shard_id shard)
 {
-    const struct choice *c = ctx;
-    bool led = shard.v < c->map->n_leaders && c->map->leaders[shard.v] == c->asked->node;
-    return (!c->asked->one_shard || c->asked->shard == shard.v) && (c->asked->node == 0 || led);
+    const struct choice *v = ctx;
+    bool led = shard.v < v->map->n_leaders && v->map->leaders[shard.v] == v->asked->node;
+    return (!v->asked->one_shard || v->asked->shard == shard.v) && (v->asked->node == 0 || led);
 }
 
 static void new_base_tell(void *ctx, struct shard_id shard, const char *reason)
@@ -41,15 +41,15 @@ void ctl_backup_report(const struct ctl_backup *b)
 /* A backup holds all mail, hashes and keys. */
 static enum err backup_audit(const struct ctl_backup *b)
 {
-    struct arena *arena = &b->ctl->arena;
+    struct arena *arena = &b->verb->arena;
     const char *subject = "cluster";
     if (b->one_shard) {
         subject = arena_printf(arena, "shard %u", b->shard);
     } else if (b->node != 0) {
         subject = arena_printf(arena, "node %llu", (unsigned long long)b->node);
     }
-    return ctl_audit_access(b->ctl, subject,
-                            arena_printf(arena, "read=%s to=%s", b->incremental ? "changes" : "all", b->dir));
+    return verb_audit_access(b->verb, subject,
+                             arena_printf(arena, "read=%s to=%s", b->incremental ? "changes" : "all", b->dir));
 }
 
 static enum err set_open(struct ctl_backup *b, const Pb__ReadMapResult *map, struct buf *why)
@@ -83,7 +83,7 @@ static enum err files_write(struct ctl_backup *b, const Pb__ReadMapResult *map, 
     TRY(set_open(b, map, why));
     const size_t n_before = b->set->n;
     TRY(backup_audit(b));
-    TRY(ctl_link_open(&link, b->ctl, "backup", b->bytes_per_s));
+    TRY(ctl_link_open(&link, b->verb, "backup", b->bytes_per_s));
     TRY(backup_take(&link.link, &cfg, &b->taken, why));
     if (b->set->n == 0) {
         return EXPLAIN(why, ERR_NOTFOUND, "node %llu leads no shard", (unsigned long long)b->node);
@@ -102,7 +102,7 @@ enum err ctl_backup_take(struct ctl_backup *b, struct buf *why)
     const Pb__ReadMapResult *map;
     int lock = -1;
     b->began_us = clock_perf_us();
-    TRY(ctl_map(b->ctl, &map));
+    TRY(verb_map(b->verb, &map));
     if (map->cluster_id.len != sizeof(b->set->cluster.b) || map->shards > SHARDS_MAX) {
         return ERR_PROTOCOL;
     }

@@ -2,11 +2,11 @@
 #ifndef DEPLOY_PROGRAM_CTL_CTL_BACKUP_H
 #define DEPLOY_PROGRAM_CTL_CTL_BACKUP_H
 
-#include "deploy/program/ctl/ctl.h"
+#include "deploy/program/verbs/verb.h"
 #include "storage/backup/backup_take.h"
 
 struct ctl_backup {
-    struct ctl *ctl;
+    struct verb *verb;
     const char *dir;
     bool stream;            /* files go to stdout, one after the other, instead of the directory */
     struct backup_set *set; /* empty at first; gets what the directory has, and the new files */

@@ -4,7 +4,7 @@
 #include <stdio.h>
 
 #include "deploy/program/cluster_tls.h"
-#include "deploy/program/ctl/ctl_audit.h"
+#include "deploy/program/verbs/audit.h"
 #include "deploy/program/server_config.h"
 #include "proto/base/clock.h"
 #include "proto/base/fault.h"
@@ -14,7 +14,7 @@
 #include "storage/directory/nodes.h"
 #include "storage/mailbox/pb.h"
 
-#define PEERS (2 * CTL_LEADERS_CALLERS_MAX)
+#define PEERS (2 * VERB_LEADERS_CALLERS_MAX)
 #define CALL_MS 20000
 #define GREET_MS 2000
 #define UNREACHED_MS 30000 /* until a node that did not answer is dialed again */
@@ -83,11 +83,11 @@ uint64_t ctl_leaders_get(struct ctl_leaders *l, struct shard_id shard)
 
 /* --- one call --- */
 
-static enum err reply_take(struct ctl *c, const struct ctl_exchange *x, const struct rpc_reply *reply)
+static enum err reply_take(struct verb *v, const struct verb_exchange *x, const struct rpc_reply *reply)
 {
     TRY(reply->head.status);
     if (x->out_reply != NULL) {
-        TRY(pb_unpack_stored(method_info(x->method)->reply, reply->meta, &c->arena, x->out_reply));
+        TRY(pb_unpack_stored(method_info(x->method)->reply, reply->meta, &v->arena, x->out_reply));
     }
     if (x->out_attach != NULL) {
         return buf_append_slice(x->out_attach, reply->attach);
@@ -95,10 +95,10 @@ static enum err reply_take(struct ctl *c, const struct ctl_exchange *x, const st
     return OK;
 }
 
-static enum err call_once(struct ctl *c, struct rpc_client *client, const struct ctl_exchange *x, uint32_t timeout_ms)
+static enum err call_once(struct verb *v, struct rpc_client *client, const struct verb_exchange *x, uint32_t timeout_ms)
 {
     SCOPED_BUF(meta, RPC_FRAME_BYTES_MAX);
-    TRY(ctl_audit_pack(c->audit, x->method, &meta));
+    TRY(verb_audit_pack(v->audit, x->method, &meta));
     TRY(pb_pack(x->message, &meta));
     struct rpc_call call = {.head = {.method = (uint16_t)x->method,
                                      .forward = true,
@@ -109,7 +109,7 @@ static enum err call_once(struct ctl *c, struct rpc_client *client, const struct
                             .meta = buf_slice(&meta),
                             .timeout_ms = timeout_ms};
     TRY(rpc_client_call(client, &call));
-    enum err e = reply_take(c, x, &call.reply);
+    enum err e = reply_take(v, x, &call.reply);
     rpc_reply_fini(&call.reply);
     return e;
 }
@@ -124,18 +124,18 @@ static enum err peer_client_open(const struct ctl_leaders *l, const char *url, s
 }
 
 /* Seen from this machine, a node's address may lead to another cluster. */
-static bool peer_greet(const struct ctl_leaders *l, struct ctl *c, struct peer *p, const char *url)
+static bool peer_greet(const struct ctl_leaders *l, struct verb *v, struct peer *p, const char *url)
 {
     Pb__MapSince nothing = PB__MAP_SINCE__INIT;
     Pb__ReadMap req = PB__READ_MAP__INIT;
     ProtobufCMessage *reply = NULL;
-    const struct ctl_exchange x = {.method = METHOD_MAP, .message = &req.base, .out_reply = &reply};
+    const struct verb_exchange x = {.method = METHOD_MAP, .message = &req.base, .out_reply = &reply};
     req.since = &nothing;
     if (p->client != NULL) {
         rpc_client_close(p->client);
         p->client = NULL;
     }
-    if (peer_client_open(l, url, &p->client) != OK || call_once(c, p->client, &x, GREET_MS) != OK) {
+    if (peer_client_open(l, url, &p->client) != OK || call_once(v, p->client, &x, GREET_MS) != OK) {
         return false;
     }
     const Pb__ReadMapResult *map = (const Pb__ReadMapResult *)(const void *)reply;
@@ -174,7 +174,7 @@ static bool peer_is_up(const struct peer *p)
 
 /* With the lock held, which it gives up while it greets or waits for another thread's greeting. NULL: the node is not
  * reached. */
-static struct peer *peer_reach(struct ctl_leaders *l, struct ctl *c, uint64_t node)
+static struct peer *peer_reach(struct ctl_leaders *l, struct verb *v, uint64_t node)
 {
     const struct address *found = address_find(l, node);
     if (found == NULL) {
@@ -190,7 +190,7 @@ static struct peer *peer_reach(struct ctl_leaders *l, struct ctl *c, uint64_t no
     if (due) {
         *p = (struct peer){.node = node, .client = p->client, .greeting = true, .users = p->users};
         pthread_mutex_unlock(&l->lock);
-        bool greeted = peer_greet(l, c, p, address.rpc);
+        bool greeted = peer_greet(l, v, p, address.rpc);
         pthread_mutex_lock(&l->lock);
         *p = (struct peer){
             .node = node, .client = p->client, .greeted = greeted, .used_ms = now_ms(), .users = p->users};
@@ -207,7 +207,7 @@ static struct peer *peer_reach(struct ctl_leaders *l, struct ctl *c, uint64_t no
 }
 
 /* Any node passes a request on. */
-static struct peer *peer_any(struct ctl_leaders *l, struct ctl *c)
+static struct peer *peer_any(struct ctl_leaders *l, struct verb *v)
 {
     if (peer_is_up(&l->entry) || l->n_addresses <= 1) {
         return &l->entry;
@@ -217,20 +217,20 @@ static struct peer *peer_any(struct ctl_leaders *l, struct ctl *c)
             return p;
         }
     }
-    struct peer *p = peer_reach(l, c, l->addresses[rng_below(rng_system(), l->n_addresses)].node);
+    struct peer *p = peer_reach(l, v, l->addresses[rng_below(rng_system(), l->n_addresses)].node);
     if (p == NULL) {
         return &l->entry;
     }
     return p;
 }
 
-static struct peer *peer_take(struct ctl_leaders *l, struct ctl *c, struct shard_id shard)
+static struct peer *peer_take(struct ctl_leaders *l, struct verb *v, struct shard_id shard)
 {
     const uint64_t leader = ctl_leaders_get(l, shard);
     pthread_mutex_lock(&l->lock);
-    struct peer *p = leader == l->entry.node ? NULL : peer_reach(l, c, leader);
+    struct peer *p = leader == l->entry.node ? NULL : peer_reach(l, v, leader);
     if (p == NULL) {
-        p = peer_any(l, c);
+        p = peer_any(l, v);
     }
     p->users++;
     p->used_ms = now_ms();
@@ -248,13 +248,13 @@ static void peer_give_back(struct ctl_leaders *l, struct peer *p, enum err e)
 
 /* --- calls --- */
 
-enum err ctl_leaders_map(struct ctl_leaders *l, struct ctl *c, const Pb__ReadMapResult **out)
+enum err ctl_leaders_map(struct ctl_leaders *l, struct verb *v, const Pb__ReadMapResult **out)
 {
-    struct rpc_client *own = c->client;
-    struct peer *p = peer_take(l, c, (struct shard_id){0});
-    c->client = p->client;
-    enum err e = ctl_map(c, out);
-    c->client = own;
+    struct rpc_client *own = v->client;
+    struct peer *p = peer_take(l, v, (struct shard_id){0});
+    v->client = p->client;
+    enum err e = verb_map(v, out);
+    v->client = own;
     peer_give_back(l, p, e);
     TRY(e);
     map_keep(l, *out);
@@ -273,17 +273,17 @@ static bool map_is_due(struct ctl_leaders *l)
     return due;
 }
 
-enum err ctl_leaders_call(struct ctl_leaders *l, struct ctl *c, const struct ctl_exchange *x)
+enum err ctl_leaders_call(struct ctl_leaders *l, struct verb *v, const struct verb_exchange *x)
 {
     const Pb__ReadMapResult *map;
     if (map_is_due(l)) {
-        (void)!ctl_leaders_map(l, c, &map); /* the last one may do */
+        (void)!ctl_leaders_map(l, v, &map); /* the last one may do */
     }
     if (x->method <= METHOD_WRITE_MAX) {
         fault_pass(FAULT_CTL_WRITE);
     }
-    struct peer *p = peer_take(l, c, x->shard);
-    enum err e = call_once(c, p->client, x, rpc_client_connected(p->client) ? CALL_MS : GREET_MS);
+    struct peer *p = peer_take(l, v, x->shard);
+    enum err e = call_once(v, p->client, x, rpc_client_connected(p->client) ? CALL_MS : GREET_MS);
     peer_give_back(l, p, e);
     return e;
 }
@@ -292,23 +292,23 @@ enum err ctl_leaders_call(struct ctl_leaders *l, struct ctl *c, const struct ctl
 
 /* A command that was given a data directory calls other nodes with the certificate of the node that runs there, if it
  * may read that. */
-static void tls_find(struct ctl_leaders *l, const struct ctl *c)
+static void tls_find(struct ctl_leaders *l, const struct verb *v)
 {
     SCOPED(config_fini) struct config cfg = {0};
     SCOPED_BUF(quiet, WHY_BYTES_MAX);
-    l->tls = c->tls;
-    if (!c->by_url && server_config_load(c->options, c->data_dir, &cfg, &quiet) == OK &&
+    l->tls = v->tls;
+    if (!v->by_url && server_config_load(v->options, v->data_dir, &cfg, &quiet) == OK &&
         cluster_tls_open(&cfg, CLUSTER_SIDE_FRONTEND, &l->own_tls, &quiet) == OK) {
         l->tls = l->own_tls;
     }
 }
 
-static enum err leaders_begin(struct ctl_leaders *l, struct ctl *c)
+static enum err leaders_begin(struct ctl_leaders *l, struct verb *v)
 {
     const Pb__ReadMapResult *map;
-    const struct rpc_client_config entry = {.url = c->url, .inflight_max = 2 * PEERS, .tls = c->tls};
+    const struct rpc_client_config entry = {.url = v->url, .inflight_max = 2 * PEERS, .tls = v->tls};
     SCOPED_BUF(quiet, WHY_BYTES_MAX);
-    TRY(ctl_map(c, &map));
+    TRY(verb_map(v, &map));
     if (map->cluster_id.len != sizeof(l->cluster.b)) {
         return ERR_PROTOCOL;
     }
@@ -317,12 +317,12 @@ static enum err leaders_begin(struct ctl_leaders *l, struct ctl *c)
     l->map_ms = now_ms();
     l->entry = (struct peer){.node = map->node, .greeted = true};
     if (l->n_addresses > 1) {
-        tls_find(l, c);
+        tls_find(l, v);
     }
     return rpc_client_open(&entry, &l->entry.client, &quiet);
 }
 
-enum err ctl_leaders_open(struct ctl *c, struct ctl_leaders **out)
+enum err ctl_leaders_open(struct verb *v, struct ctl_leaders **out)
 {
     struct ctl_leaders *l = mem_zalloc(sizeof(*l));
     if (l == NULL) {
@@ -330,7 +330,7 @@ enum err ctl_leaders_open(struct ctl *c, struct ctl_leaders **out)
     }
     pthread_mutex_init(&l->lock, NULL);
     pthread_cond_init(&l->greeted, NULL);
-    enum err e = leaders_begin(l, c);
+    enum err e = leaders_begin(l, v);
     if (e != OK) {
         ctl_leaders_close(l);
         return e;

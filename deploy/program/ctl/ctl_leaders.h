@@ -3,23 +3,23 @@
 #ifndef DEPLOY_PROGRAM_CTL_CTL_LEADERS_H
 #define DEPLOY_PROGRAM_CTL_CTL_LEADERS_H
 
-#include "deploy/program/ctl/ctl.h"
+#include "deploy/program/verbs/verb.h"
 
 /* Threads that may call at a time. Twice as many connections are kept open. */
-#define CTL_LEADERS_CALLERS_MAX 64
+#define VERB_LEADERS_CALLERS_MAX 64
 
 struct ctl_leaders;
 
-/* c outlives it. */
-MUST_CHECK enum err ctl_leaders_open(struct ctl *c, struct ctl_leaders **out);
+/* v outlives it. */
+MUST_CHECK enum err ctl_leaders_open(struct verb *v, struct ctl_leaders **out);
 void ctl_leaders_close(struct ctl_leaders *l);
 
-/* In these two, c is the calling thread's: its audit words are sent, and its arena gets the reply. */
+/* In these two, v is the calling thread's: its audit words are sent, and its arena gets the reply. */
 
 /* Asks once. If the node has died or does not lead, the next call may go elsewhere. */
-MUST_CHECK enum err ctl_leaders_call(struct ctl_leaders *l, struct ctl *c, const struct ctl_exchange *x);
+MUST_CHECK enum err ctl_leaders_call(struct ctl_leaders *l, struct verb *v, const struct verb_exchange *x);
 /* The map, from the directory's leader if that can be reached. */
-MUST_CHECK enum err ctl_leaders_map(struct ctl_leaders *l, struct ctl *c, const Pb__ReadMapResult **out);
+MUST_CHECK enum err ctl_leaders_map(struct ctl_leaders *l, struct verb *v, const Pb__ReadMapResult **out);
 
 /* By the last map; 0: not known. */
 uint64_t ctl_leaders_get(struct ctl_leaders *l, struct shard_id shard);

@@ -3,7 +3,7 @@
 #include <stdlib.h>
 #include <time.h>
 
-#include "deploy/program/ctl/ctl_parallel.h"
+#include "deploy/program/verbs/parallel.h"
 #include "proto/base/clock.h"
 #include "proto/base/mem.h"
 #include "proto/base/minmax.h"
@@ -69,18 +69,18 @@ static enum err link_call(const struct backup_link *link, struct shard_id shard,
 {
     struct ctl_link *l = link->ctx;
     const uint64_t began_ms = clock_mono_ms(clock_system());
-    const struct ctl_exchange x = {
+    const struct verb_exchange x = {
         .shard = shard, .method = method, .message = request, .out_reply = out_reply, .out_attach = attach};
     enum err e;
     if (__atomic_load_n(&l->shared->failed, __ATOMIC_RELAXED) != OK) {
         return ERR_SHUTDOWN;
     }
     do {
-        arena_reset(&l->ctl.arena);
+        arena_reset(&l->verb.arena);
         if (attach != NULL) {
             buf_reset(attach);
         }
-        e = ctl_leaders_call(l->shared->leaders, &l->ctl, &x);
+        e = ctl_leaders_call(l->shared->leaders, &l->verb, &x);
     } while (asks_again(l, method, e, began_ms));
     if (attach != NULL) {
         rate_keep(l->shared, attach->len);
@@ -93,8 +93,8 @@ enum err ctl_link_map(struct ctl_link *l, const Pb__ReadMapResult **out)
     const uint64_t began_ms = clock_mono_ms(clock_system());
     enum err e;
     do {
-        arena_reset(&l->ctl.arena);
-        e = ctl_leaders_map(l->shared->leaders, &l->ctl, out);
+        arena_reset(&l->verb.arena);
+        e = ctl_leaders_map(l->shared->leaders, &l->verb, out);
     } while (asks_again(l, METHOD_MAP, e, began_ms));
     return e;
 }
@@ -162,16 +162,16 @@ static uint32_t turns_order(struct ctl_leaders *leaders, uint32_t first, struct 
     return count;
 }
 
-static enum err turn_run(struct ctl *c, size_t i, void *user)
+static enum err turn_run(struct verb *v, size_t i, void *user)
 {
     struct round *r = user;
-    struct ctl_link l = {.link = r->parent->link, .ctl = *c, .shared = r->parent->shared};
+    struct ctl_link l = {.link = r->parent->link, .verb = *v, .shared = r->parent->shared};
     enum err none = OK;
     SCOPED_BUF(why, WHY_BYTES_MAX);
     l.link.ctx = &l;
-    arena_init(&l.ctl.arena, c->arena.limit_bytes);
+    arena_init(&l.verb.arena, v->arena.limit_bytes);
     enum err e = r->step(&l.link, (struct shard_id){r->turns[i].shard}, r->user, &why);
-    arena_fini(&l.ctl.arena);
+    arena_fini(&l.verb.arena);
     if (e != OK &&
         __atomic_compare_exchange_n(&l.shared->failed, &none, e, false, __ATOMIC_RELAXED, __ATOMIC_RELAXED)) {
         (void)!buf_append_slice(r->why, buf_slice(&why)); /* a courtesy */
@@ -191,11 +191,11 @@ static enum err link_each(const struct backup_link *link, uint32_t first, uint32
     if (r.turns == NULL) {
         return ERR_NOMEM;
     }
-    uint64_t threads = u64_min(THREADS_A_LEADER * turns_order(s->leaders, first, r.turns, n), CTL_LEADERS_CALLERS_MAX);
+    uint64_t threads = u64_min(THREADS_A_LEADER * turns_order(s->leaders, first, r.turns, n), VERB_LEADERS_CALLERS_MAX);
     if (s->bytes_per_s > 0) {
         threads = u64_min(threads, s->bytes_per_s / THREAD_BYTES_PER_S_MIN + 1);
     }
-    enum err e = ctl_parallel(&l->ctl, s->verb, (uint32_t)threads, n, turn_run, &r);
+    enum err e = verb_parallel(&l->verb, s->command, (uint32_t)threads, n, turn_run, &r);
     enum err failed = __atomic_exchange_n(&s->failed, OK, __ATOMIC_RELAXED);
     TRY(failed);
     return e;
@@ -203,23 +203,23 @@ static enum err link_each(const struct backup_link *link, uint32_t first, uint32
 
 /* --- life --- */
 
-enum err ctl_link_open(struct ctl_link *l, struct ctl *c, const char *verb, uint64_t bytes_per_s)
+enum err ctl_link_open(struct ctl_link *l, struct verb *v, const char *command, uint64_t bytes_per_s)
 {
     uint32_t shards;
-    TRY(ctl_shards(c, &shards)); /* the copies of c then need not ask for them */
+    TRY(verb_shards(v, &shards)); /* the copies of c then need not ask for them */
     *l = (struct ctl_link){
         .link = {.ctx = l, .call = link_call, .each = link_each, .shards = link_shards, .pause = link_pause},
-        .ctl = *c,
+        .verb = *v,
         .shared = &l->own,
-        .own = {.verb = verb, .bytes_per_s = bytes_per_s, .began_us = clock_perf_us()}};
-    arena_init(&l->ctl.arena, c->arena.limit_bytes);
-    return ctl_leaders_open(c, &l->own.leaders);
+        .own = {.command = command, .bytes_per_s = bytes_per_s, .began_us = clock_perf_us()}};
+    arena_init(&l->verb.arena, v->arena.limit_bytes);
+    return ctl_leaders_open(v, &l->own.leaders);
 }
 
 void ctl_link_close(struct ctl_link *l)
 {
     if (l->shared != NULL) {
         ctl_leaders_close(l->own.leaders);
-        arena_fini(&l->ctl.arena);
+        arena_fini(&l->verb.arena);
     }
 }

@@ -9,7 +9,7 @@
 /* What all threads of a command share. */
 struct ctl_link_shared {
     struct ctl_leaders *leaders;
-    const char *verb;
+    const char *command;
     uint64_t bytes_per_s; /* of attachments; 0: as fast as they come */
     uint64_t began_us;
     uint64_t bytes;  /* atomic */
@@ -18,15 +18,15 @@ struct ctl_link_shared {
 
 struct ctl_link {
     struct backup_link link;
-    struct ctl ctl; /* a copy, with an arena of its own */
+    struct verb verb; /* a copy, with an arena of its own */
     struct ctl_link_shared *shared;
     struct ctl_link_shared own;
 };
 
 /* It must stay where it is. All zero, it may be closed. */
-MUST_CHECK enum err ctl_link_open(struct ctl_link *l, struct ctl *c, const char *verb, uint64_t bytes_per_s);
+MUST_CHECK enum err ctl_link_open(struct ctl_link *l, struct verb *v, const char *command, uint64_t bytes_per_s);
 void ctl_link_close(struct ctl_link *l);
-/* As ctl_map, from any node that is up; valid until the link's next call. */
+/* As verb_map, from any node that is up; valid until the link's next call. */
 MUST_CHECK enum err ctl_link_map(struct ctl_link *l, const Pb__ReadMapResult **out);
 
 #endif /* DEPLOY_PROGRAM_CTL_CTL_LINK_H */

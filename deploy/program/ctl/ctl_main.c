@@ -4,8 +4,8 @@
 #include <string.h>
 
 #include "deploy/program/cluster_tls.h"
-#include "deploy/program/ctl/ctl.h"
-#include "deploy/program/ctl/ctl_audit.h"
+#include "deploy/program/verbs/verb.h"
+#include "deploy/program/verbs/audit.h"
 #include "deploy/program/ctl/ctl_options.h"
 #include "deploy/program/roles.h"
 #include "proto/base/scope.h"
@@ -19,6 +19,21 @@ static const char usage_text[] =
     "answers\n"
     "  --json       one JSON document, where a command names it\n"
     "  --table      there also: a table as on a terminal, instead of lines for scripts\n\n";
+
+const struct verb_def *ctl_command_next(const struct verb_def *after)
+{
+    const struct verb_def *const *tables[] = {verbs_table, ctl_table};
+    const struct verb_def *next = NULL;
+    for (size_t i = 0; i < sizeof(tables) / sizeof(tables[0]); i++) {
+        for (const struct verb_def *const *p = tables[i]; *p != NULL; p++) {
+            if ((after == NULL || strcmp((*p)->name, after->name) > 0) &&
+                (next == NULL || strcmp((*p)->name, next->name) < 0)) {
+                next = *p;
+            }
+        }
+    }
+    return next;
+}
 
 /* Whether the words begin like the command's name: "user", "user add" and "user add ALICE" for "user add". */
 static bool in_group(const char *name, int argc, char **argv)
@@ -37,16 +52,16 @@ static bool in_group(const char *name, int argc, char **argv)
 static bool main_list(FILE *out, const char *head, int argc, char **argv)
 {
     bool any = false;
-    for (const struct ctl_cmd *const *p = ctl_table; *p != NULL; p++) {
-        if (in_group((*p)->name, argc, argv)) {
+    for (const struct verb_def *p = ctl_command_next(NULL); p != NULL; p = ctl_command_next(p)) {
+        if (in_group(p->name, argc, argv)) {
             if (!any) {
                 fputs(head, out);
             }
-            fprintf(out, "  %s", (*p)->name);
-            if ((*p)->args[0] != '\0') {
-                fprintf(out, " %s", (*p)->args);
+            fprintf(out, "  %s", p->name);
+            if (p->args[0] != '\0') {
+                fprintf(out, " %s", p->args);
             }
-            fprintf(out, "\n      %s\n", (*p)->help);
+            fprintf(out, "\n      %s\n", p->help);
             any = true;
         }
     }
@@ -90,7 +105,7 @@ static int words_match(const char *name, int argc, char **argv)
     return words;
 }
 
-static void usage(const struct ctl_cmd *cmd)
+static void usage(const struct verb_def *cmd)
 {
     fprintf(stderr, "usage: pillarbox ctl [--data DIR | --node URL] %s %s\n%s\n", cmd->name, cmd->args, cmd->help);
 }
@@ -121,33 +136,34 @@ static int output_close(struct ctl_out *out, int rc)
     return rc;
 }
 
-static int command_run(struct ctl *ctl, const struct ctl_cmd *cmd, int argc, char **argv)
+static int command_run(struct verb *verb, const struct verb_def *cmd, int argc, char **argv)
 {
     enum ctl_form form;
     if (!ctl_options_check(cmd, &argc, argv, &form)) {
         return CTL_USAGE;
     }
-    if (ctl_audit_new(cmd->name, &ctl->audit) != OK || ctl_out_new(form, &ctl->out) != OK) {
-        return ctl_fail(cmd->name, "", ERR_NOMEM);
+    if (verb_audit_new(cmd->name, &verb->audit) != OK || ctl_out_new(form, &verb->out) != OK) {
+        return old_fail(cmd->name, "", ERR_NOMEM);
     }
-    return output_close(ctl->out, cmd->run(ctl, argc, argv));
+    return output_close(verb->out, cmd->run(verb, argc, argv));
 }
 
-static int main_run(struct ctl *ctl, int argc, char **argv)
+static int main_run(struct verb *verb, int argc, char **argv)
 {
-    const struct ctl_cmd *cmd = NULL;
+    const struct verb_def *cmd = NULL;
     int words = 0;
-    for (const struct ctl_cmd *const *p = ctl_table; *p != NULL; p++) { /* "backup verify" is not "backup" */
-        int n = words_match((*p)->name, argc, argv);
+    for (const struct verb_def *p = ctl_command_next(NULL); p != NULL;
+         p = ctl_command_next(p)) { /* "backup verify" is not "backup" */
+        int n = words_match(p->name, argc, argv);
         if (n > words) {
-            cmd = *p;
+            cmd = p;
             words = n;
         }
     }
     if (cmd == NULL) {
         return unknown(argv);
     }
-    int rc = command_run(ctl, cmd, argc - words, argv + words);
+    int rc = command_run(verb, cmd, argc - words, argv + words);
     if (rc == CTL_USAGE) {
         usage(cmd);
     }
@@ -155,10 +171,10 @@ static int main_run(struct ctl *ctl, int argc, char **argv)
 }
 
 /* TLS for a node on another machine, as a frontend uses it. */
-static bool tls_open(const struct config *c, struct ctl *ctl)
+static bool tls_open(const struct config *config, struct verb *verb)
 {
     SCOPED_BUF(why, 4096);
-    if (cluster_tls_open(c, CLUSTER_SIDE_FRONTEND, &ctl->tls, &why) != OK) {
+    if (cluster_tls_open(config, CLUSTER_SIDE_FRONTEND, &verb->tls, &why) != OK) {
         struct slice w = buf_slice(&why);
         fprintf(stderr, "pillarbox ctl: %.*s\n", (int)w.n, (const char *)w.p);
         return false;
@@ -166,35 +182,35 @@ static bool tls_open(const struct config *c, struct ctl *ctl)
     return true;
 }
 
-bool ctl_server_config(const struct ctl *c, struct config *out)
+bool old_server_config(const struct verb *v, struct config *out)
 {
     SCOPED_BUF(why, 64 * 1024);
-    enum err e = server_config_load(c->options, c->by_url ? NULL : c->data_dir, out, &why);
+    enum err e = server_config_load(v->options, v->by_url ? NULL : v->data_dir, out, &why);
     if (e != OK) {
-        ctl_fail_why("the server's configuration cannot be read; name it with --config", slice_trim(buf_slice(&why)),
+        old_fail_why("the server's configuration cannot be read; name it with --config", slice_trim(buf_slice(&why)),
                      e);
     }
     return e == OK;
 }
 
-void ctl_close(struct ctl *c)
+void verb_close(struct verb *v)
 {
-    if (c->client != NULL) {
-        rpc_client_close(c->client);
+    if (v->client != NULL) {
+        rpc_client_close(v->client);
     }
-    rpc_tls_close(c->tls);
-    ctl_audit_free(c->audit);
-    arena_fini(&c->arena);
+    rpc_tls_close(v->tls);
+    verb_audit_free(v->audit);
+    arena_fini(&v->arena);
 }
 
 static bool node_answers(const char *url, struct rpc_tls *tls)
 {
     const Pb__ReadMapResult *map;
-    struct ctl probe = {.url = url, .tls = tls};
+    struct verb probe = {.url = url, .tls = tls};
     arena_init(&probe.arena, ARENA_BYTES);
-    bool answers = ctl_audit_new("", &probe.audit) == OK && ctl_map(&probe, &map) == OK;
+    bool answers = verb_audit_new("", &probe.audit) == OK && verb_map(&probe, &map) == OK;
     probe.tls = NULL; /* the caller's */
-    ctl_close(&probe);
+    verb_close(&probe);
     return answers;
 }
 
@@ -211,7 +227,7 @@ static void node_choose(char *urls, struct rpc_tls *tls)
     }
 }
 
-int ctl_main(const struct config *c, const struct config_options *options, int argc, char **argv)
+int ctl_main(const struct config *config, const struct config_options *options, int argc, char **argv)
 {
     char url[1200];
     signal(SIGPIPE, SIG_IGN); /* a closed pipe must not end a command between two of its writes */
@@ -224,30 +240,30 @@ int ctl_main(const struct config *c, const struct config_options *options, int a
     if (argc == 0 || asked) {
         return main_help(argc, argv);
     }
-    struct ctl ctl = {.data_dir = c->data_dir,
-                      .url = url,
-                      .by_data = data != NULL,
-                      .by_url = node != NULL,
-                      .options = options,
-                      .default_shards = c->storage_shards,
-                      .dedupe_ms = c->storage_dedupe_ms,
-                      .map_bytes = c->storage_map_bytes};
+    struct verb verb = {.data_dir = config->data_dir,
+                        .url = url,
+                        .by_data = data != NULL,
+                        .by_url = node != NULL,
+                        .options = options,
+                        .default_shards = config->storage_shards,
+                        .dedupe_ms = config->storage_dedupe_ms,
+                        .map_bytes = config->storage_map_bytes};
     if (data != NULL) {
-        ctl.data_dir = data;
+        verb.data_dir = data;
     }
-    snprintf(url, sizeof(url), "ipc://%s/ctl.sock", ctl.data_dir);
+    snprintf(url, sizeof(url), "ipc://%s/ctl.sock", verb.data_dir);
     if (node != NULL) {
         snprintf(url, sizeof(url), "%s", node);
-        if (!tls_open(c, &ctl)) {
+        if (!tls_open(config, &verb)) {
             return 1;
         }
-        node_choose(url, ctl.tls);
+        node_choose(url, verb.tls);
     }
-    arena_init(&ctl.arena, ARENA_BYTES);
-    int rc = main_run(&ctl, argc, argv);
-    if (rc == 1 && ctl.unanswered) {
+    arena_init(&verb.arena, ARENA_BYTES);
+    int rc = main_run(&verb, argc, argv);
+    if (rc == 1 && verb.unanswered) {
         fprintf(stderr, "pillarbox ctl: no answer from %s: is the node running?\n", url);
     }
-    ctl_close(&ctl);
+    verb_close(&verb);
     return rc;
 }

@@ -4,7 +4,7 @@
 #include <stdio.h>
 #include <unistd.h>
 
-#include "deploy/program/ctl/ctl_queue.h"
+#include "deploy/program/verbs/sending/queue.h"
 #include "proto/message/mail_address.h"
 
 /* An address may begin with one dash, and a dash alone is stdin or stdout. */
@@ -25,14 +25,14 @@ static const char *usage_find(const char *args, const char *option)
     return NULL;
 }
 
-static const char *option_find(const struct ctl_cmd *cmd, const char *option)
+static const char *option_find(const struct verb_def *cmd, const char *option)
 {
     if (strcmp(option, "--table") == 0) {
         option = "--json";
     }
     const char *rest = usage_find(cmd->args, option);
     if (rest == NULL && strstr(cmd->args, "FILTER...") != NULL) {
-        return usage_find(CTL_QUEUE_FILTERS, option);
+        return usage_find(VERB_QUEUE_FILTERS, option);
     }
     return rest;
 }
@@ -59,7 +59,7 @@ static bool is_among(const char *word, int argc, char **argv)
 }
 
 /* What is wrong with the option argv[0]; NULL: nothing. */
-static const char *option_problem(const struct ctl_cmd *cmd, const char *rest, int argc, char **argv)
+static const char *option_problem(const struct verb_def *cmd, const char *rest, int argc, char **argv)
 {
     if (rest == NULL) {
         return "unknown option";
@@ -73,7 +73,7 @@ static const char *option_problem(const struct ctl_cmd *cmd, const char *rest, i
     return NULL;
 }
 
-static bool options_known(const struct ctl_cmd *cmd, int argc, char **argv)
+static bool options_known(const struct verb_def *cmd, int argc, char **argv)
 {
     for (int i = 0; i < argc; i++) {
         if (!is_option(argv[i])) {
@@ -90,7 +90,7 @@ static bool options_known(const struct ctl_cmd *cmd, int argc, char **argv)
     return true;
 }
 
-bool ctl_options_check(const struct ctl_cmd *cmd, int *argc, char **argv, enum ctl_form *out_form)
+bool ctl_options_check(const struct verb_def *cmd, int *argc, char **argv, enum ctl_form *out_form)
 {
     if (!options_known(cmd, *argc, argv)) {
         return false;

@@ -6,6 +6,6 @@
 
 /* Takes --json and --table from the arguments. False, with the reason printed: an option is unknown to the command,
  * lacks its value, or is given twice although `args` has no "..." behind it. */
-MUST_CHECK bool ctl_options_check(const struct ctl_cmd *cmd, int *argc, char **argv, enum ctl_form *out_form);
+MUST_CHECK bool ctl_options_check(const struct verb_def *cmd, int *argc, char **argv, enum ctl_form *out_form);
 
 #endif /* DEPLOY_PROGRAM_CTL_CTL_OPTIONS_H */

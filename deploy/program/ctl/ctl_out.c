@@ -6,7 +6,7 @@
 
 #include "deploy/program/ctl/ctl_columns.h"
 #include "deploy/program/ctl/ctl_text.h"
-#include "deploy/program/ctl/ctl_time.h"
+#include "deploy/program/local_time.h"
 #include "proto/base/assert.h"
 #include "proto/base/mem.h"
 
@@ -59,9 +59,9 @@ int ctl_out_close(struct ctl_out *o)
     return error;
 }
 
-enum ctl_form ctl_out_form(const struct ctl *c)
+enum ctl_form ctl_out_form(const struct verb *v)
 {
-    return c->out->form;
+    return v->out->form;
 }
 
 /* --- cells --- */
@@ -109,7 +109,7 @@ static enum err time_append(struct buf *out, uint64_t seconds)
 {
     char text[32] = "-";
     if (seconds != 0) {
-        ctl_time_format((int64_t)seconds, text);
+        local_time_format((int64_t)seconds, text);
     }
     return buf_append_str(out, text);
 }
@@ -326,7 +326,7 @@ static void json_array(const struct ctl_cell *cell)
     putchar(']');
 }
 
-static void json_value(struct ctl *c, const struct ctl_cell *cell)
+static void json_value(struct verb *v, const struct ctl_cell *cell)
 {
     switch (cell->type) {
     case CTL_CELL_TEXT:
@@ -350,36 +350,36 @@ static void json_value(struct ctl *c, const struct ctl_cell *cell)
         printf("%" PRIu64 ".%03" PRIu64, cell->number / 1000, cell->number % 1000);
         break;
     case CTL_CELL_ROWS:
-        part_begin(c->out, false, NULL);
-        cell->rows(c, cell->of);
-        ctl_out_end(c);
+        part_begin(v->out, false, NULL);
+        cell->rows(v, cell->of);
+        ctl_out_end(v);
         break;
     }
 }
 
-static void json_field(struct ctl *c, const struct ctl_cell *cell)
+static void json_field(struct verb *v, const struct ctl_cell *cell)
 {
-    json_key(c->out, cell->name);
+    json_key(v->out, cell->name);
     if (is_none(cell)) {
         fputs("null", stdout);
     } else {
-        json_value(c, cell);
+        json_value(v, cell);
     }
 }
 
 /* The rows of a document that is a list have a line each. */
-static void json_row(struct ctl *c, const struct part *list, const struct ctl_cell *cells, size_t n)
+static void json_row(struct verb *v, const struct part *list, const struct ctl_cell *cells, size_t n)
 {
     if (list->n == 0) {
         putchar('[');
-    } else if (c->out->depth == 1) {
+    } else if (v->out->depth == 1) {
         puts(",");
     } else {
         putchar(',');
     }
-    ctl_out_object(c);
-    ctl_out_fields(c, cells, n);
-    ctl_out_end(c);
+    ctl_out_object(v);
+    ctl_out_fields(v, cells, n);
+    ctl_out_end(v);
 }
 
 static void json_end(const struct part *part, size_t depth)
@@ -403,20 +403,20 @@ static void note(struct ctl_out *o, enum err e)
     }
 }
 
-void ctl_out_list(struct ctl *c, const char *name)
+void ctl_out_list(struct verb *v, const char *name)
 {
-    if (name != NULL && c->out->form == CTL_JSON) {
-        json_key(c->out, name);
+    if (name != NULL && v->out->form == CTL_JSON) {
+        json_key(v->out, name);
     }
-    part_begin(c->out, false, name);
+    part_begin(v->out, false, name);
 }
 
-void ctl_out_row(struct ctl *c, const struct ctl_cell *cells, size_t n)
+void ctl_out_row(struct verb *v, const struct ctl_cell *cells, size_t n)
 {
-    struct ctl_out *o = c->out;
+    struct ctl_out *o = v->out;
     struct part *list = part_last(o, false);
     if (o->form == CTL_JSON) {
-        json_row(c, list, cells, n);
+        json_row(v, list, cells, n);
     } else if (o->form == CTL_TABLE) {
         note(o, table_row(o, list, cells, n));
     } else {
@@ -425,20 +425,20 @@ void ctl_out_row(struct ctl *c, const struct ctl_cell *cells, size_t n)
     list->n++;
 }
 
-void ctl_out_object(struct ctl *c)
+void ctl_out_object(struct verb *v)
 {
-    part_begin(c->out, true, NULL);
+    part_begin(v->out, true, NULL);
 }
 
-void ctl_out_fields(struct ctl *c, const struct ctl_cell *cells, size_t n)
+void ctl_out_fields(struct verb *v, const struct ctl_cell *cells, size_t n)
 {
-    struct ctl_out *o = c->out;
+    struct ctl_out *o = v->out;
     for (size_t i = 0; i < n; i++) {
         if (!is_printed(o, &cells[i])) {
             continue;
         }
         if (o->form == CTL_JSON) {
-            json_field(c, &cells[i]);
+            json_field(v, &cells[i]);
         } else if (o->form == CTL_TABLE) {
             note(o, table_field(o, &cells[i]));
         } else {
@@ -447,9 +447,9 @@ void ctl_out_fields(struct ctl *c, const struct ctl_cell *cells, size_t n)
     }
 }
 
-void ctl_out_end(struct ctl *c)
+void ctl_out_end(struct verb *v)
 {
-    struct ctl_out *o = c->out;
+    struct ctl_out *o = v->out;
     ASSERT(o->depth > 0);
     const struct part *part = &o->parts[--o->depth];
     if (o->form == CTL_JSON) {

@@ -11,7 +11,7 @@
 #ifndef DEPLOY_PROGRAM_CTL_CTL_OUT_H
 #define DEPLOY_PROGRAM_CTL_CTL_OUT_H
 
-#include "deploy/program/ctl/ctl.h"
+#include "deploy/program/verbs/verb.h"
 
 enum ctl_form { CTL_LINES = 1, CTL_TABLE = 2, CTL_JSON = 4 };
 
@@ -35,7 +35,7 @@ struct ctl_cell {
     char *const *texts;
     const uint64_t *numbers;
     uint64_t number; /* or the length of an array */
-    void (*rows)(struct ctl *c, const void *of);
+    void (*rows)(struct verb *v, const void *of);
     const void *of;
 
     unsigned only;       /* the forms that have it, or'ed; 0: all */
@@ -65,22 +65,22 @@ struct ctl_cell {
 /* A list within a row, in JSON only: print(c, argument) calls CTL_ROW. */
 #define CTL_ROWS(key, print, argument) .name = (key), .type = CTL_CELL_ROWS, .rows = (print), .of = (argument)
 
-enum ctl_form ctl_out_form(const struct ctl *c);
+enum ctl_form ctl_out_form(const struct verb *v);
 
 /* Begins a list of rows: the whole document (name NULL), or a member of the object. The lines of a member begin with
  * its name, unless their first cell has `before`. All rows of a list have the same cells. */
-void ctl_out_list(struct ctl *c, const char *name);
-void ctl_out_row(struct ctl *c, const struct ctl_cell *cells, size_t n);
+void ctl_out_list(struct verb *v, const char *name);
+void ctl_out_row(struct verb *v, const struct ctl_cell *cells, size_t n);
 /* Begins a document that is an object: fields and lists, in any order. A field's line is its name, a tab, its value. */
-void ctl_out_object(struct ctl *c);
-void ctl_out_fields(struct ctl *c, const struct ctl_cell *cells, size_t n);
+void ctl_out_object(struct verb *v);
+void ctl_out_fields(struct verb *v, const struct ctl_cell *cells, size_t n);
 /* Ends the list or object that was begun last. */
-void ctl_out_end(struct ctl *c);
+void ctl_out_end(struct verb *v);
 
 #define CTL_CELLS(...)                                                                                                 \
     (const struct ctl_cell[]){__VA_ARGS__}, sizeof((const struct ctl_cell[]){__VA_ARGS__}) / sizeof(struct ctl_cell)
-#define CTL_ROW(c, ...) ctl_out_row((c), CTL_CELLS(__VA_ARGS__))
-#define CTL_FIELDS(c, ...) ctl_out_fields((c), CTL_CELLS(__VA_ARGS__))
+#define CTL_ROW(v, ...) ctl_out_row((v), CTL_CELLS(__VA_ARGS__))
+#define CTL_FIELDS(v, ...) ctl_out_fields((v), CTL_CELLS(__VA_ARGS__))
 
 /* For `shown`: "none" for a limit of 0, else NULL. */
 const char *ctl_out_limit(uint64_t limit);

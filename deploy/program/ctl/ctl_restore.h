@@ -3,7 +3,7 @@
 #ifndef DEPLOY_PROGRAM_CTL_CTL_RESTORE_H
 #define DEPLOY_PROGRAM_CTL_CTL_RESTORE_H
 
-#include "deploy/program/ctl/ctl.h"
+#include "deploy/program/verbs/verb.h"
 #include "proto/base/kv.h"
 #include "proto/pack/encoder.h"
 #include "storage/backup/backup_restore.h"
@@ -24,21 +24,21 @@ struct restore_asked {
 
 /* Deletes the store in the directory, which no process has open, and leaves the directory. */
 void ctl_restore_remove(const char *dir);
-/* Makes the data directory c->data_dir; leaves it empty when that fails. Exit status. */
-int ctl_restore_cluster(struct ctl *c, const struct backup_set *set, const struct restore_asked *a);
+/* Makes the data directory v->data_dir; leaves it empty when that fails. Exit status. */
+int ctl_restore_cluster(struct verb *v, const struct backup_set *set, const struct restore_asked *a);
 /* Exit status. */
-int ctl_restore_running(struct ctl *c, const struct backup_set *set, const struct restore_asked *a);
+int ctl_restore_running(struct verb *v, const struct backup_set *set, const struct restore_asked *a);
 /* Ends the line of a restored cluster with its figures, and prints what the operator has to see to. */
 void ctl_restore_tell(const struct backup_restored *totals, uint64_t began_us);
 /* Prints what became of the queue of a restored or recovered cluster. */
 void ctl_restore_tell_queue(const struct backup_restored *totals);
 /* Exit status. */
-int ctl_restore_account(struct ctl *c, const struct backup_set *set, const struct restore_asked *a);
+int ctl_restore_account(struct verb *v, const struct backup_set *set, const struct restore_asked *a);
 
 /* --- one account's mail, in the backup or in the cluster --- */
 
 struct mail_side {
-    struct ctl *ctl;
+    struct verb *verb;
     const char *user;
     struct kv_txn *saved; /* NULL: it is in the cluster */
     struct arena *arena;  /* for replies from a backup. Replies of the cluster lie in ctl's arena until the next call */

@@ -5,8 +5,8 @@
 #include <strings.h>
 #include <unistd.h>
 
-#include "deploy/program/ctl/ctl_audit.h"
-#include "deploy/program/ctl/ctl_level.h"
+#include "deploy/program/verbs/audit.h"
+#include "deploy/program/verbs/level.h"
 #include "deploy/program/ctl/ctl_restore.h"
 #include "deploy/program/ctl/ctl_text.h"
 #include "proto/base/mem.h"
@@ -21,7 +21,7 @@
 #define REPLY_BYTES_MAX ((size_t)1 << 20)
 
 struct account_run {
-    struct ctl *ctl;
+    struct verb *verb;
     const struct backup_set *set;
     const struct restore_asked *asked;
     char dir[1024]; /* of the temporary store */
@@ -62,18 +62,18 @@ enum err mail_ask(const struct mail_side *s, enum method method, const ProtobufC
         buf_reset(attach);
     }
     if (s->saved == NULL) {
-        const struct ctl_exchange x = {.shard = s->shard,
-                                       .account = s->account,
-                                       .method = method,
-                                       .message = message,
-                                       .attach = body,
-                                       .out_reply = out_reply,
-                                       .out_attach = attach};
-        arena_reset(&s->ctl->arena);
+        const struct verb_exchange x = {.shard = s->shard,
+                                        .account = s->account,
+                                        .method = method,
+                                        .message = message,
+                                        .attach = body,
+                                        .out_reply = out_reply,
+                                        .out_attach = attach};
+        arena_reset(&s->verb->arena);
         if (s->encoder != NULL) { /* the shard's leader may hear of the level a moment after the node that was asked */
-            return ctl_level_write(s->ctl, LEVEL_PACKED, &x);
+            return verb_level_write(s->verb, LEVEL_PACKED, &x);
         }
-        return ctl_exchange(s->ctl, &x);
+        return verb_exchange(s->verb, &x);
     }
     size_t n = protobuf_c_message_get_packed_size(message);
     uint8_t *packed = arena_alloc(s->arena, n + 1);
@@ -95,7 +95,7 @@ static enum err store_open(struct account_run *r)
         return restore_account_explain(r, ERR_IO, r->asked->tmp, strerror(errno));
     }
     snprintf(path, sizeof(path), "%s/volume.mdb", r->dir);
-    const struct kv_lmdb_config kc = {.path = path, .map_bytes = r->ctl->map_bytes};
+    const struct kv_lmdb_config kc = {.path = path, .map_bytes = r->verb->map_bytes};
     return kv_lmdb_open(&kc, &r->kv, &r->why);
 }
 
@@ -116,7 +116,7 @@ static void store_remove(struct account_run *r)
 static enum err from_open(struct account_run *r)
 {
     struct backup_account_config cfg = {
-        .set = r->set, .dir = r->asked->from, .until_ms = r->asked->until_ms, .dedupe_ms = r->ctl->dedupe_ms};
+        .set = r->set, .dir = r->asked->from, .until_ms = r->asked->until_ms, .dedupe_ms = r->verb->dedupe_ms};
     struct backup_account found;
     enum err e = backup_account_find(&cfg, slice_str(r->asked->account), &found, &r->why);
     if (e == ERR_NOTFOUND || e == ERR_INVAL) {
@@ -211,7 +211,7 @@ static enum err folder_make(struct account_run *r, const struct folder *f, const
     Pb__OpMailboxSubscribe subscribe = PB__OP_MAILBOX_SUBSCRIBE__INIT;
     create.account = r->to.account.v;
     create.name = (char *)(uintptr_t)name;
-    ctl_audit(r->ctl, r->to.user, "", arena_printf(&r->names, "mailbox=%s", name));
+    verb_audit(r->verb, r->to.user, "", arena_printf(&r->names, "mailbox=%s", name));
     enum err e = mail_ask(&r->to, METHOD_MAILBOX_CREATE, &create.base, slice_str(""), NULL, NULL);
     if (e == ERR_EXISTS) {
         e = OK;
@@ -290,7 +290,7 @@ static enum err folders_restore(struct account_run *r)
 
 static enum err encoder_open(struct mail_side *to)
 {
-    enum err e = ctl_level_await(to->ctl, LEVEL_PACKED);
+    enum err e = verb_level_await(to->verb, LEVEL_PACKED);
     if (e == ERR_UNSUPPORTED) {
         return OK;
     }
@@ -300,7 +300,7 @@ static enum err encoder_open(struct mail_side *to)
 
 static enum err restore_account_run(struct account_run *r)
 {
-    enum err e = ctl_account(r->ctl, r->asked->to, &r->to.shard, &r->to.account);
+    enum err e = verb_account(r->verb, r->asked->to, &r->to.shard, &r->to.account);
     if (e != OK) {
         return restore_account_explain(r, e,
                                        e == ERR_NOTFOUND
@@ -321,10 +321,10 @@ static enum err restore_account_run(struct account_run *r)
     return OK;
 }
 
-int ctl_restore_account(struct ctl *c, const struct backup_set *set, const struct restore_asked *a)
+int ctl_restore_account(struct verb *v, const struct backup_set *set, const struct restore_asked *a)
 {
-    struct account_run r = {.ctl = c, .set = set, .asked = a};
-    r.from.ctl = r.to.ctl = c;
+    struct account_run r = {.verb = v, .set = set, .asked = a};
+    r.from.verb = r.to.verb = v;
     r.from.user = a->account;
     r.to.user = a->to;
     r.from.arena = &r.arena;

@@ -34,7 +34,7 @@ static enum err owner_put(struct kv *kv, const struct node_identity *id)
     return kv_commit(t);
 }
 
-static enum err restore_cluster_fill(struct ctl *c, struct kv *kv, const struct node_identity *id,
+static enum err restore_cluster_fill(struct verb *v, struct kv *kv, const struct node_identity *id,
                                      const struct backup_set *set, const struct restore_asked *a,
                                      struct backup_restored *totals, struct buf *why)
 {
@@ -43,7 +43,7 @@ static enum err restore_cluster_fill(struct ctl *c, struct kv *kv, const struct 
                                               .kv = kv,
                                               .node = id->node,
                                               .until_ms = a->until_ms,
-                                              .dedupe_ms = c->dedupe_ms,
+                                              .dedupe_ms = v->dedupe_ms,
                                               .new_cluster = true};
     TRY(owner_put(kv, id));
     return backup_restore_cluster(&cfg, totals, why);
@@ -60,15 +60,15 @@ void ctl_restore_remove(const char *dir)
     }
 }
 
-static enum err restore_cluster_store(struct ctl *c, const struct backup_set *set, const struct restore_asked *a,
+static enum err restore_cluster_store(struct verb *v, const struct backup_set *set, const struct restore_asked *a,
                                       struct node_identity *id, struct backup_restored *totals, struct buf *why)
 {
     char path[1200];
     struct kv *kv;
-    snprintf(path, sizeof(path), "%s/volume.mdb", c->data_dir);
-    const struct kv_lmdb_config kc = {.path = path, .map_bytes = c->map_bytes};
+    snprintf(path, sizeof(path), "%s/volume.mdb", v->data_dir);
+    const struct kv_lmdb_config kc = {.path = path, .map_bytes = v->map_bytes};
     TRY(kv_lmdb_open(&kc, &kv, why));
-    enum err e = restore_cluster_fill(c, kv, id, set, a, totals, why);
+    enum err e = restore_cluster_fill(v, kv, id, set, a, totals, why);
     kv_close(kv);
     id->level = totals->level;
     return e;
@@ -123,10 +123,10 @@ static bool unfinished_settle(const char *dir)
 /* --- the restore --- */
 
 /* Nodes that start by themselves would join either cluster. Without them an operator may well restore a copy. */
-static enum err others_check(const struct ctl *c, struct buf *why)
+static enum err others_check(const struct verb *v, struct buf *why)
 {
     SCOPED(config_fini) struct config cfg = {0};
-    if (!ctl_server_config(c, &cfg)) {
+    if (!old_server_config(v, &cfg)) {
         return ERR_INVAL;
     }
     if (!join_is_automatic(&cfg)) {
@@ -137,27 +137,27 @@ static enum err others_check(const struct ctl *c, struct buf *why)
         fprintf(stderr,
                 "pillarbox ctl: restore: the nodes have no cluster yet, so all shards go into %s. With --nodes N the "
                 "command waits for their cluster, and gives each node its share\n",
-                c->data_dir);
+                v->data_dir);
     }
     return OK;
 }
 
 /* node.id is written last, so that an incomplete directory belongs to no node. The node may be waiting in the
  * directory, and may have set the data of a removed node aside there. */
-static enum err restore_cluster_make(struct ctl *c, const struct backup_set *set, const struct restore_asked *a,
+static enum err restore_cluster_make(struct verb *v, const struct backup_set *set, const struct restore_asked *a,
                                      struct node_identity *id, struct backup_restored *totals, struct buf *why)
 {
     static const char *const ignored[] = {UNFINISHED, "node.id.[0-9]*", "running.yaml", "removed-*", NULL};
-    TRY(backup_dir_check_empty(c->data_dir, ignored, why));
-    TRY(others_check(c, why));
-    TRY(unfinished_write(c->data_dir, id, why));
-    enum err e = restore_cluster_store(c, set, a, id, totals, why);
+    TRY(backup_dir_check_empty(v->data_dir, ignored, why));
+    TRY(others_check(v, why));
+    TRY(unfinished_write(v->data_dir, id, why));
+    enum err e = restore_cluster_store(v, set, a, id, totals, why);
     if (e == OK) {
-        TRY(node_dir_restored(c->data_dir, id, why));
+        TRY(node_dir_restored(v->data_dir, id, why));
     } else if (e != ERR_LOCKED) { /* then the store is that of another process */
-        ctl_restore_remove(c->data_dir);
+        ctl_restore_remove(v->data_dir);
     }
-    unfinished_remove(c->data_dir);
+    unfinished_remove(v->data_dir);
     return e;
 }
 
@@ -189,41 +189,41 @@ void ctl_restore_tell(const struct backup_restored *totals, uint64_t began_us)
     }
 }
 
-static int restore_cluster_locked(struct ctl *c, const struct backup_set *set, const struct restore_asked *a)
+static int restore_cluster_locked(struct verb *v, const struct backup_set *set, const struct restore_asked *a)
 {
     struct node_identity id = {.cluster = rng_u128(rng_system()), .node = {1}, .shards = set->shards, .made = true};
     struct backup_restored totals = {0};
     char hex[33];
     uint64_t began_us = clock_perf_us();
     SCOPED_BUF(why, 8192);
-    if (unfinished_settle(c->data_dir)) {
-        printf("%s: the restore before this one was complete\n", c->data_dir);
+    if (unfinished_settle(v->data_dir)) {
+        printf("%s: the restore before this one was complete\n", v->data_dir);
         return 0;
     }
-    enum err e = restore_cluster_make(c, set, a, &id, &totals, &why);
-    ctl_owner_keep(c->data_dir);
+    enum err e = restore_cluster_make(v, set, a, &id, &totals, &why);
+    ctl_owner_keep(v->data_dir);
     if (e != OK) {
-        return ctl_fail_why("restore", buf_slice(&why), e);
+        return old_fail_why("restore", buf_slice(&why), e);
     }
     u128_hex(&id.cluster, hex);
-    printf("%s: cluster %s, node 1, %u shards: ", c->data_dir, hex, id.shards);
+    printf("%s: cluster %s, node 1, %u shards: ", v->data_dir, hex, id.shards);
     ctl_restore_tell(&totals, began_us);
     return 0;
 }
 
-int ctl_restore_cluster(struct ctl *c, const struct backup_set *set, const struct restore_asked *a)
+int ctl_restore_cluster(struct verb *v, const struct backup_set *set, const struct restore_asked *a)
 {
     int lock = -1;
     SCOPED_BUF(why, 8192);
-    if (mkdir(c->data_dir, 0700) != 0 && errno != EEXIST) {
-        fprintf(stderr, "pillarbox ctl: restore: %s: %s\n", c->data_dir, strerror(errno));
+    if (mkdir(v->data_dir, 0700) != 0 && errno != EEXIST) {
+        fprintf(stderr, "pillarbox ctl: restore: %s: %s\n", v->data_dir, strerror(errno));
         return 1;
     }
-    enum err e = backup_dir_lock(c->data_dir, &lock, &why);
+    enum err e = backup_dir_lock(v->data_dir, &lock, &why);
     if (e != OK) {
-        return ctl_fail_why("restore", buf_slice(&why), e);
+        return old_fail_why("restore", buf_slice(&why), e);
     }
-    int rc = restore_cluster_locked(c, set, a);
+    int rc = restore_cluster_locked(v, set, a);
     (void)close(lock);
     return rc;
 }

@@ -1,6 +1,6 @@
 #include "deploy/program/ctl/ctl_restore_fit.h"
 
-#include "deploy/program/ctl/ctl_nodes.h"
+#include "deploy/program/verbs/cluster/nodes.h"
 #include "proto/base/explain.h"
 #include "proto/base/hash.h"
 #include "proto/base/minmax.h"
@@ -72,7 +72,7 @@ static enum err fit_nodes_read(struct fit *f)
 {
     const Pb__ReadMapResult *map;
     TRY(ctl_link_map(f->link, &map));
-    f->replicas = ctl_replicas(map);
+    f->replicas = verb_replicas(map);
     f->n_nodes = 0;
     f->nodes = arena_calloc(&f->arena, map->n_nodes + 1, sizeof(*f->nodes));
     if (f->nodes == NULL) {
@@ -87,7 +87,7 @@ static enum err fit_nodes_read(struct fit *f)
         if (row->location != NULL && n.zone == 0) {
             n.zone = name_hash(row->location->zone);
         }
-        n.takes = n.takes && !ctl_node_is_down(map, row);
+        n.takes = n.takes && !verb_node_is_down(map, row);
         if (!row->removed && row->claim.len > 0) {
             f->nodes[f->n_nodes++] = n;
         }

@@ -4,7 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "deploy/program/ctl/ctl_audit.h"
+#include "deploy/program/verbs/audit.h"
 #include "deploy/program/ctl/ctl_restore.h"
 #include "deploy/program/ctl/ctl_restore_upload.h"
 #include "proto/base/bytes.h"
@@ -256,8 +256,8 @@ static enum err restore_mail_append(struct mail_run *r, const Pb__ReadFetchResul
     TRY(restore_upload_begin(&upload, r->to, m->size));
     TRY(restore_mail_write(r, m, &upload));
     if (r->counts->messages == 0) { /* one line a mailbox, with its first message */
-        struct ctl *c = r->to->ctl;
-        ctl_audit(c, r->to->user, "", arena_printf(&c->arena, "mail_of=%s mailbox=%s", r->from->user, r->to_name));
+        struct verb *v = r->to->verb;
+        verb_audit(v, r->to->user, "", arena_printf(&v->arena, "mail_of=%s mailbox=%s", r->from->user, r->to_name));
     }
     return restore_upload_append(&upload, op);
 }

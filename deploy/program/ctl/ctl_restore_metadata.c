@@ -1,5 +1,5 @@
 /* Brings the entries of METADATA back from a backup. Entries that the account has now stay as they are. */
-#include "deploy/program/ctl/ctl_names.h"
+#include "deploy/program/verbs/directory/names.h"
 #include "deploy/program/ctl/ctl_restore.h"
 #include "proto/rpc/metadata.h"
 #include "proto/schema/metadata.pb-c.h"
@@ -11,7 +11,7 @@ static enum err entry_is_due(const struct mail_side *from, const struct mail_sid
     Pb__ReadScriptList req = PB__READ_SCRIPT_LIST__INIT;
     ProtobufCMessage *reply = NULL;
     *out = strcmp(name, METADATA_SCRIPT_ENTRY) != 0;
-    if (*out || !ctl_name_same(to->ctl, from->user, to->user)) {
+    if (*out || !verb_name_same(to->verb, from->user, to->user)) {
         return OK;
     }
     req.account = to->account.v;

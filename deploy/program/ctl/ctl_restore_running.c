@@ -4,11 +4,11 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "deploy/program/ctl/ctl_audit.h"
-#include "deploy/program/ctl/ctl_growth.h"
-#include "deploy/program/ctl/ctl_level.h"
-#include "deploy/program/ctl/ctl_nodes.h"
-#include "deploy/program/ctl/ctl_parallel.h"
+#include "deploy/program/verbs/audit.h"
+#include "deploy/program/verbs/cluster/growth.h"
+#include "deploy/program/verbs/level.h"
+#include "deploy/program/verbs/cluster/nodes.h"
+#include "deploy/program/verbs/parallel.h"
 #include "deploy/program/ctl/ctl_restore.h"
 #include "deploy/program/ctl/ctl_restore_fit.h"
 #include "proto/base/clock.h"
@@ -21,11 +21,11 @@
 #define MEMBERS_MS 900000 /* to wait for --nodes */
 
 struct running {
-    struct ctl *ctl;
+    struct verb *verb;
     const struct backup_set *set;
     const struct restore_asked *asked;
     struct ctl_link link;
-    struct ctl_progress progress;
+    struct verb_progress progress;
     uint64_t bytes; /* atomic */
 };
 
@@ -50,7 +50,7 @@ static enum err on_prepare(void *ctx, const uint64_t *bytes, struct buf *why)
     TRY(r->link.link.shards(&r->link.link, &shards));
     enum err e = OK;
     if (shards < sizes.shards) {
-        e = ctl_shards_grow(r->ctl, sizes.shards);
+        e = verb_shards_grow(r->verb, sizes.shards);
     }
     if (e != OK) {
         return EXPLAIN(why, e, "the cluster has %u shards, and cannot get the backup's %u: %s", shards, sizes.shards,
@@ -60,7 +60,7 @@ static enum err on_prepare(void *ctx, const uint64_t *bytes, struct buf *why)
         all += bytes[i];
     }
     r->bytes = 0;
-    r->progress = ctl_progress_begin("MiB restored", (size_t)(all >> MIB_SHIFT));
+    r->progress = verb_progress_begin("MiB restored", (size_t)(all >> MIB_SHIFT));
     return ctl_restore_fit_place(&r->link, &sizes, why);
 }
 
@@ -68,7 +68,7 @@ static void on_progress(void *ctx, uint64_t bytes)
 {
     struct running *r = ctx;
     uint64_t before = __atomic_fetch_add(&r->bytes, bytes, __ATOMIC_RELAXED);
-    ctl_progress_add(&r->progress, (size_t)(((before + bytes) >> MIB_SHIFT) - (before >> MIB_SHIFT)));
+    verb_progress_add(&r->progress, (size_t)(((before + bytes) >> MIB_SHIFT) - (before >> MIB_SHIFT)));
 }
 
 static void on_waits(void *ctx, struct shard_id shard, struct node_id node)
@@ -79,11 +79,11 @@ static void on_waits(void *ctx, struct shard_id shard, struct node_id node)
 }
 
 /* A node opens its socket when it has a cluster. */
-static bool socket_is_missing(const struct ctl *c)
+static bool socket_is_missing(const struct verb *v)
 {
     char path[BACKUP_PATH_BYTES_MAX];
-    snprintf(path, sizeof(path), "%s/ctl.sock", c->data_dir);
-    return !c->by_url && access(path, F_OK) != 0 && errno == ENOENT;
+    snprintf(path, sizeof(path), "%s/ctl.sock", v->data_dir);
+    return !v->by_url && access(path, F_OK) != 0 && errno == ENOENT;
 }
 
 /* Nodes that start by themselves may have no cluster yet, or not have joined it. */
@@ -91,18 +91,18 @@ static enum err members_await(struct running *r, struct buf *why)
 {
     const uint64_t until_ms = clock_mono_ms(clock_system()) + MEMBERS_MS;
     size_t members = 0;
-    if (r->asked->nodes > 0 && socket_is_missing(r->ctl)) {
+    if (r->asked->nodes > 0 && socket_is_missing(r->verb)) {
         fprintf(stderr, "pillarbox ctl: restore: waits for a node in %s to start and have a cluster\n",
-                r->ctl->data_dir);
+                r->verb->data_dir);
     }
     while (members < r->asked->nodes) {
         const Pb__ReadMapResult *map;
         if (clock_mono_ms(clock_system()) > until_ms) {
             return EXPLAIN(why, ERR_TIMEOUT, "the cluster has %zu of %u nodes", members, r->asked->nodes);
         }
-        arena_reset(&r->ctl->arena);
-        if (!socket_is_missing(r->ctl) && ctl_map(r->ctl, &map) == OK) {
-            members = ctl_members(map);
+        arena_reset(&r->verb->arena);
+        if (!socket_is_missing(r->verb) && verb_map(r->verb, &map) == OK) {
+            members = verb_members(map);
         }
         if (members < r->asked->nodes) {
             nanosleep(&(struct timespec){.tv_sec = 1}, NULL);
@@ -116,7 +116,7 @@ static enum err running_restore(struct running *r, struct backup_loaded *out, st
     const struct backup_load_config cfg = {.set = r->set,
                                            .dir = r->asked->from,
                                            .until_ms = r->asked->until_ms,
-                                           .dedupe_ms = r->ctl->dedupe_ms,
+                                           .dedupe_ms = r->verb->dedupe_ms,
                                            .afresh = r->asked->afresh,
                                            .ctx = r,
                                            .admit = on_admit,
@@ -124,27 +124,27 @@ static enum err running_restore(struct running *r, struct backup_loaded *out, st
                                            .progress = on_progress,
                                            .waits = on_waits};
     TRY(members_await(r, why));
-    enum err e = ctl_level_await(r->ctl, LEVEL_RESTORE);
+    enum err e = verb_level_await(r->verb, LEVEL_RESTORE);
     if (e == ERR_UNSUPPORTED) {
         return EXPLAIN(why, e, "a running cluster must be at level %d for this: upgrade all its nodes", LEVEL_RESTORE);
     }
     TRY(e);
-    TRY(ctl_audit_access(r->ctl, "cluster", arena_printf(&r->ctl->arena, "restore=all from=%s", r->asked->from)));
-    TRY(ctl_link_open(&r->link, r->ctl, "restore", 0));
+    TRY(verb_audit_access(r->verb, "cluster", arena_printf(&r->verb->arena, "restore=all from=%s", r->asked->from)));
+    TRY(ctl_link_open(&r->link, r->verb, "restore", 0));
     return backup_load(&r->link.link, &cfg, out, why);
 }
 
-int ctl_restore_running(struct ctl *c, const struct backup_set *set, const struct restore_asked *a)
+int ctl_restore_running(struct verb *v, const struct backup_set *set, const struct restore_asked *a)
 {
-    struct running r = {.ctl = c, .set = set, .asked = a, .progress = ctl_progress_begin("MiB restored", 0)};
+    struct running r = {.verb = v, .set = set, .asked = a, .progress = verb_progress_begin("MiB restored", 0)};
     struct backup_loaded loaded = {.before = false};
     const uint64_t began_us = clock_perf_us();
     SCOPED_BUF(why, 8192);
     enum err e = running_restore(&r, &loaded, &why);
-    ctl_progress_end(&r.progress);
+    verb_progress_end(&r.progress);
     ctl_link_close(&r.link);
     if (e != OK) {
-        return ctl_fail_why("restore", buf_slice(&why), e);
+        return old_fail_why("restore", buf_slice(&why), e);
     }
     if (loaded.before) {
         printf("the restore before this one was complete\n");

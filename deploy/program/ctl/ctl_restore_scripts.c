@@ -1,9 +1,9 @@
 /* Brings an account's Sieve scripts back from a backup. Scripts that the account has now stay as they are. */
 #include <stdio.h>
 
-#include "deploy/program/ctl/ctl_names.h"
+#include "deploy/program/verbs/directory/names.h"
 #include "deploy/program/ctl/ctl_restore.h"
-#include "deploy/program/ctl/ctl_sieve.h"
+#include "deploy/program/verbs/sieve/sieve.h"
 #include "deploy/program/ctl/ctl_text.h"
 #include "frontend/backend/backend_lent.h"
 #include "proto/base/scope.h"
@@ -16,7 +16,7 @@ struct saved_scripts {
     const struct mail_side *side;
     struct account_ref account;
     struct backend *backend;
-    struct ctl_scripts all;
+    struct verb_scripts all;
     struct arena arena;
 };
 
@@ -37,7 +37,7 @@ static void saved_scripts_fini(struct saved_scripts *saved)
 }
 
 /* A script that does not compile any more comes back without a program, so that its owner can mend it. */
-static enum err script_restore(struct saved_scripts *saved, struct ctl_sieve *to, const struct script_info *script)
+static enum err script_restore(struct saved_scripts *saved, struct verb_sieve *to, const struct script_info *script)
 {
     struct slice text;
     struct sieve_problem problem;
@@ -47,7 +47,7 @@ static enum err script_restore(struct saved_scripts *saved, struct ctl_sieve *to
         buf_reset(&program);
     }
     to->before = "";
-    to->after = ctl_sieve_words(to, script);
+    to->after = verb_sieve_words(to, script);
     return script_store_put(to->backend, &to->account, script->name, text, buf_slice(&program));
 }
 
@@ -59,19 +59,19 @@ static void script_fate_print(const char *name, const char *fate)
 }
 
 /* Only a user who has lost all scripts gets one activated: nobody else expects its forwards and replies. */
-static enum err scripts_restore(struct saved_scripts *saved, struct ctl_sieve *to)
+static enum err scripts_restore(struct saved_scripts *saved, struct verb_sieve *to)
 {
-    struct ctl_scripts now;
-    TRY(ctl_scripts_list(to, &now));
+    struct verb_scripts now;
+    TRY(verb_scripts_list(to, &now));
     for (size_t i = 0; i < saved->all.n; i++) {
         const struct script_info *script = &saved->all.list[i];
-        if (ctl_scripts_named(&now, script->name) != NULL) {
+        if (verb_scripts_named(&now, script->name) != NULL) {
             script_fate_print(script->name, "already there");
             continue;
         }
         TRY(script_restore(saved, to, script));
-        if (script->active && now.n == 0 && ctl_name_same(to->ctl, saved->side->user, to->owner)) {
-            TRY(ctl_scripts_activate(to, &now, script->name, script_store_activate_soon));
+        if (script->active && now.n == 0 && verb_name_same(to->verb, saved->side->user, to->owner)) {
+            TRY(verb_scripts_activate(to, &now, script->name, script_store_activate_soon));
             script_fate_print(script->name, "restored and active");
         } else {
             script_fate_print(script->name, "restored");
@@ -83,7 +83,7 @@ static enum err scripts_restore(struct saved_scripts *saved, struct ctl_sieve *t
 enum err ctl_restore_scripts(const struct mail_side *from, const struct mail_side *to)
 {
     SCOPED(saved_scripts_fini) struct saved_scripts saved = {.side = from, .account = {.id = from->account}};
-    SCOPED(ctl_sieve_close) struct ctl_sieve target = {.backend = NULL};
+    SCOPED(verb_sieve_close) struct verb_sieve target = {.backend = NULL};
     const struct backend_lender lender = {.call = saved_call, .user = &saved, .level = LEVEL_NOW};
     arena_init(&saved.arena, SAVED_ARENA_BYTES);
     TRY(backend_open_lent(&lender, &saved.backend));
@@ -91,7 +91,7 @@ enum err ctl_restore_scripts(const struct mail_side *from, const struct mail_sid
     if (saved.all.n == 0) {
         return OK;
     }
-    if (!ctl_sieve_open(to->ctl, "restore", to->user, &target)) {
+    if (!verb_sieve_open(to->verb, "restore", to->user, &target)) {
         return ERR_UNAVAILABLE;
     }
     return scripts_restore(&saved, &target);

@@ -115,7 +115,7 @@ void ctl_text_json(const char *text)
     putchar('"');
 }
 
-const char *ctl_text_of(struct arena *arena, enum err (*describe)(const void *of, struct buf *out), const void *of)
+const char *verb_text_of(struct arena *arena, enum err (*describe)(const void *of, struct buf *out), const void *of)
 {
     SCOPED_BUF(text, arena->limit_bytes);
     if (describe(of, &text) != OK) {

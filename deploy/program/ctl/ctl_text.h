@@ -27,6 +27,6 @@ MUST_CHECK enum err ctl_text_append(struct buf *out, const char *text);
 /* Prints it as a JSON string, with U+FFFD for each byte that is not UTF-8. */
 void ctl_text_json(const char *text);
 /* What `describe` appends, without spaces at its ends. NULL if that fails, or the arena is full. */
-const char *ctl_text_of(struct arena *arena, enum err (*describe)(const void *of, struct buf *out), const void *of);
+const char *verb_text_of(struct arena *arena, enum err (*describe)(const void *of, struct buf *out), const void *of);
 
 #endif /* DEPLOY_PROGRAM_CTL_CTL_TEXT_H */

@@ -3,7 +3,7 @@
 #include <stdio.h>
 
 #include "deploy/program/config_load.h"
-#include "deploy/program/ctl/ctl.h"
+#include "deploy/program/verbs/verb.h"
 #include "proto/base/piece.h"
 #include "proto/base/scope.h"
 
@@ -151,22 +151,22 @@ static enum err verbs_gather(const struct typed *t, const char *args, struct buf
 
 static void ctl_offer(const struct typed *t, const char *args)
 {
-    const struct ctl_cmd *chosen = NULL;
+    const struct verb_def *chosen = NULL;
     struct slice offered = slice_str("");
     SCOPED_BUF(gathered, TYPED_BYTES_MAX);
     if (verbs_gather(t, args, &gathered) != OK) {
         return;
     }
     struct slice verbs = buf_slice(&gathered);
-    for (const struct ctl_cmd *const *p = ctl_table; *p != NULL; p++) {
-        struct slice name = slice_str((*p)->name);
+    for (const struct verb_def *p = ctl_command_next(NULL); p != NULL; p = ctl_command_next(p)) {
+        struct slice name = slice_str(p->name);
         struct slice rest = slice_sub(name, verbs.n, name.n);
         struct slice next = piece_cut(&rest, ' ');
         if (begins_with(name, verbs) && !slice_eq(next, offered)) { /* the table is sorted */
             word_offer(t, next);
             offered = next;
         } else if (verbs.n > name.n && begins_with(verbs, name) && verbs.p[name.n] == ' ') {
-            chosen = *p;
+            chosen = p;
         }
     }
     if (chosen != NULL) {

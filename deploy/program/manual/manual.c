@@ -3,7 +3,7 @@
 #include <stdio.h>
 
 #include "deploy/program/config_keys.h"
-#include "deploy/program/ctl/ctl.h"
+#include "deploy/program/verbs/verb.h"
 #include "deploy/program/installed.h"
 #include "deploy/program/manual/roff.h"
 #include "proto/base/piece.h"
@@ -92,9 +92,9 @@ static void ctl_page(void)
               "standard error. Only root and the server's user may use the socket in a data directory.");
     search_section();
     roff_section("COMMANDS");
-    for (const struct ctl_cmd *const *p = ctl_table; *p != NULL; p++) {
-        roff_item((*p)->name, (*p)->args);
-        roff_text((*p)->help);
+    for (const struct verb_def *p = ctl_command_next(NULL); p != NULL; p = ctl_command_next(p)) {
+        roff_item(p->name, p->args);
+        roff_text(p->help);
     }
     roff_section("EXIT STATUS");
     roff_text("0: done. 1: refused or failed. 2: the command line or the configuration was refused.");

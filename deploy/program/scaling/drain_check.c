@@ -2,7 +2,7 @@
 
 #include <inttypes.h>
 
-#include "deploy/program/ctl/ctl_nodes.h"
+#include "deploy/program/verbs/cluster/nodes.h"
 #include "deploy/program/kubernetes.h"
 #include "proto/base/explain.h"
 #include "proto/base/minmax.h"
@@ -21,13 +21,13 @@ static bool stays(const struct config *cfg, const Pb__NodeRow *row, uint32_t pod
     return is_member(row) && !row->draining && !(kubernetes_ordinal(cfg, row->peer, &ordinal) && ordinal >= pods);
 }
 
-static enum err status_ask(struct ctl *c, const Pb__NodeRow *row, Pb__ReadStatusResult *out)
+static enum err status_ask(struct verb *v, const Pb__NodeRow *row, Pb__ReadStatusResult *out)
 {
     const Pb__ReadStatus request = PB__READ_STATUS__INIT;
     ProtobufCMessage *reply = NULL;
-    struct ctl member = {.url = row->rpc, .tls = c->tls, .audit = c->audit};
-    arena_init(&member.arena, c->arena.limit_bytes);
-    enum err e = ctl_call(&member, (struct shard_id){0}, (struct account_id){0}, METHOD_STATUS, &request.base, &reply);
+    struct verb member = {.url = row->rpc, .tls = v->tls, .audit = v->audit};
+    arena_init(&member.arena, v->arena.limit_bytes);
+    enum err e = verb_call(&member, (struct shard_id){0}, (struct account_id){0}, METHOD_STATUS, &request.base, &reply);
     if (e == OK) {
         const Pb__ReadStatusResult *s = (const Pb__ReadStatusResult *)(const void *)reply;
         *out = (Pb__ReadStatusResult){.used_bytes = s->used_bytes,
@@ -45,16 +45,16 @@ static enum err status_ask(struct ctl *c, const Pb__NodeRow *row, Pb__ReadStatus
 /* Each of n members has min(replicas, n) / n of the shards. This is how much that share grows. */
 static uint64_t growth_percent(const Pb__ReadMapResult *map, uint64_t staying)
 {
-    const uint64_t members = ctl_members(map);
-    const uint64_t replicas = ctl_replicas(map);
+    const uint64_t members = verb_members(map);
+    const uint64_t replicas = verb_replicas(map);
     return u64_minus(100 * u64_min(replicas, staying) * members / (staying * u64_min(replicas, members)), 100);
 }
 
 /* An older program does not tell its room. */
-static enum err room_check(struct ctl *c, const Pb__NodeRow *row, uint64_t percent, struct buf *why)
+static enum err room_check(struct verb *v, const Pb__NodeRow *row, uint64_t percent, struct buf *why)
 {
     Pb__ReadStatusResult s;
-    if (status_ask(c, row, &s) != OK) {
+    if (status_ask(v, row, &s) != OK) {
         return EXPLAIN(why, ERR_UNAVAILABLE, "node %" PRIu64 " does not answer", row->node);
     }
     const uint64_t need_bytes = s.used_bytes / 100 * percent;
@@ -66,13 +66,13 @@ static enum err room_check(struct ctl *c, const Pb__NodeRow *row, uint64_t perce
     return OK;
 }
 
-enum err drain_check(struct ctl *c, const struct config *cfg, const Pb__ReadMapResult *map, uint32_t pods,
+enum err drain_check(struct verb *v, const struct config *cfg, const Pb__ReadMapResult *map, uint32_t pods,
                      struct buf *why)
 {
     uint64_t staying = 0;
     for (size_t i = 0; i < map->n_nodes; i++) {
         const Pb__NodeRow *row = map->nodes[i];
-        if (stays(cfg, row, pods) && ctl_node_is_down(map, row)) {
+        if (stays(cfg, row, pods) && verb_node_is_down(map, row)) {
             return EXPLAIN(why, ERR_UNAVAILABLE, "node %" PRIu64 " would stay, and is down", row->node);
         }
         staying += stays(cfg, row, pods);
@@ -83,19 +83,19 @@ enum err drain_check(struct ctl *c, const struct config *cfg, const Pb__ReadMapR
     const uint64_t percent = growth_percent(map, staying);
     for (size_t i = 0; percent > 0 && i < map->n_nodes; i++) {
         if (stays(cfg, map->nodes[i], pods)) {
-            TRY(room_check(c, map->nodes[i], percent, why));
+            TRY(room_check(v, map->nodes[i], percent, why));
         }
     }
     return OK;
 }
 
-uint64_t drain_copy_bytes(struct ctl *c, const Pb__ReadMapResult *map)
+uint64_t drain_copy_bytes(struct verb *v, const Pb__ReadMapResult *map)
 {
     uint64_t sum = 0;
     for (size_t i = 0; i < map->n_nodes; i++) {
         const Pb__NodeRow *row = map->nodes[i];
         Pb__ReadStatusResult s;
-        if (is_member(row) && !ctl_node_is_down(map, row) && status_ask(c, row, &s) == OK) {
+        if (is_member(row) && !verb_node_is_down(map, row) && status_ask(v, row, &s) == OK) {
             sum += s.copy_bytes;
         }
     }

@@ -7,8 +7,8 @@
 #include <stdio.h>
 
 #include "deploy/program/cluster_tls.h"
-#include "deploy/program/ctl/ctl_audit.h"
-#include "deploy/program/ctl/ctl_nodes.h"
+#include "deploy/program/verbs/audit.h"
+#include "deploy/program/verbs/cluster/nodes.h"
 #include "deploy/program/kubernetes.h"
 #include "deploy/program/launch.h"
 #include "deploy/program/scaling/drain_check.h"
@@ -35,7 +35,7 @@ const char prestop_more[] =
 
 struct prestop {
     const struct config *cfg;
-    struct ctl ctl;
+    struct verb verb;
     uint64_t patience_ms;
     uint32_t ordinal;
     uint32_t pods; /* the API server's last answer */
@@ -62,19 +62,19 @@ static void tell(struct prestop *p, const char *state, struct slice detail)
     snprintf(text, sizeof(text), "%s: %.*s", state, (int)detail.n, (const char *)detail.p);
     printf("%s: %s\n", subject, text);
     fflush(stdout);
-    (void)!ctl_audit_access(&p->ctl, subject, text); /* a node that does not answer has no log to add to */
+    (void)!verb_audit_access(&p->verb, subject, text); /* a node that does not answer has no log to add to */
 }
 
 /* --- the node's row --- */
 
-/* As ctl_node_write, with a reason. */
+/* As verb_node_write, with a reason. */
 static enum err row_change(struct prestop *p, Pb__NodeMark drain, bool remove, struct buf *why)
 {
     Pb__OpNodeSet op = PB__OP_NODE_SET__INIT;
     op.node = p->node;
     op.drain = drain;
     op.remove = remove;
-    enum err e = ctl_node_write(&p->ctl, &op, NULL);
+    enum err e = verb_node_write(&p->verb, &op, NULL);
     p->removed = e == ERR_NOTFOUND || (e == OK && remove);
     if (e != OK && !p->removed) {
         return EXPLAIN(why, e, "the node table cannot be changed: %s", err_text(e));
@@ -84,8 +84,8 @@ static enum err row_change(struct prestop *p, Pb__NodeMark drain, bool remove, s
 
 static enum err drain_begin(struct prestop *p, const Pb__ReadMapResult *map, struct buf *why)
 {
-    TRY(drain_check(&p->ctl, p->cfg, map, p->pods, why));
-    p->copy_bytes = drain_copy_bytes(&p->ctl, map);
+    TRY(drain_check(&p->verb, p->cfg, map, p->pods, why));
+    p->copy_bytes = drain_copy_bytes(&p->verb, map);
     TRY(leaving_mark(p->cfg->data_dir, why));
     TRY(row_change(p, PB__NODE_MARK__MARK_ON, false, why));
     p->marked_ms = p->progress_ms = now_ms();
@@ -105,19 +105,19 @@ static void drain_undo(struct prestop *p)
 static enum err drain_follow(struct prestop *p, struct buf *why)
 {
     uint32_t held;
-    enum err e = ctl_node_holds(&p->ctl, p->node, &held);
+    enum err e = verb_node_holds(&p->verb, p->node, &held);
     if (e != OK) {
         return EXPLAIN(why, e, "a shard has no leader: %s", err_text(e));
     }
     if (held < p->held) {
         p->held = held;
         p->progress_ms = now_ms();
-        tell(p, "shards left", slice_str(arena_printf(&p->ctl.arena, "%" PRIu32, held)));
+        tell(p, "shards left", slice_str(arena_printf(&p->verb.arena, "%" PRIu32, held)));
     }
     if (held > 0) {
         return OK;
     }
-    if (now_ms() - p->marked_ms < CTL_DRAIN_HEARD_MS) {
+    if (now_ms() - p->marked_ms < VERB_DRAIN_HEARD_MS) {
         p->progress_ms = now_ms();
         return OK;
     }
@@ -129,7 +129,7 @@ static enum err drain_follow(struct prestop *p, struct buf *why)
 static enum err drain_step(struct prestop *p, struct buf *why)
 {
     const Pb__ReadMapResult *map;
-    if (ctl_map(&p->ctl, &map) != OK) {
+    if (verb_map(&p->verb, &map) != OK) {
         return EXPLAIN(why, ERR_UNAVAILABLE, "the node does not answer");
     }
     for (size_t i = 0; i < map->n_nodes; i++) {
@@ -152,10 +152,10 @@ static bool copies_progress(struct prestop *p)
 {
     const Pb__ReadMapResult *map;
     const uint64_t before = p->copy_bytes;
-    if (ctl_map(&p->ctl, &map) != OK) {
+    if (verb_map(&p->verb, &map) != OK) {
         return false;
     }
-    p->copy_bytes = drain_copy_bytes(&p->ctl, map);
+    p->copy_bytes = drain_copy_bytes(&p->verb, map);
     return p->copy_bytes > before;
 }
 
@@ -188,7 +188,7 @@ static enum err drain_run(struct prestop *p, struct buf *why)
 {
     p->marked_ms = p->progress_ms = now_ms();
     while (!p->removed && p->ordinal >= p->pods) {
-        arena_reset(&p->ctl.arena);
+        arena_reset(&p->verb.arena);
         buf_reset(why);
         if (p->pods < DRAIN_STAYING_MIN) {
             return EXPLAIN(why, ERR_PERM, "only %" PRIu32 " pods would stay", p->pods);
@@ -219,8 +219,8 @@ static enum err scale_ask(struct prestop *p, struct buf *why)
 static int prestop_drain(struct prestop *p)
 {
     SCOPED_BUF(why, TEXT_BYTES_MAX);
-    tell(p, "scaled away", slice_str(arena_printf(&p->ctl.arena, "the StatefulSet has %" PRIu32 " pods", p->pods)));
-    enum err e = cluster_tls_open(p->cfg, CLUSTER_SIDE_FRONTEND, &p->ctl.tls, &why);
+    tell(p, "scaled away", slice_str(arena_printf(&p->verb.arena, "the StatefulSet has %" PRIu32 " pods", p->pods)));
+    enum err e = cluster_tls_open(p->cfg, CLUSTER_SIDE_FRONTEND, &p->verb.tls, &why);
     if (e == OK) {
         e = drain_run(p, &why);
     }
@@ -269,16 +269,16 @@ static int prestop_node(const struct config *c, uint64_t patience_ms)
         return 0;
     }
     if (e != OK) {
-        return ctl_fail_why("prestop", buf_slice(&why), e);
+        return old_fail_why("prestop", buf_slice(&why), e);
     }
     snprintf(url, sizeof(url), "ipc://%s/ctl.sock", c->data_dir);
-    struct prestop p = {.cfg = c, .ctl.url = url, .patience_ms = patience_ms, .node = id.node.v, .held = UINT32_MAX};
-    if (ctl_audit_new("prestop", &p.ctl.audit) != OK) {
-        return ctl_fail("prestop", "", ERR_NOMEM);
+    struct prestop p = {.cfg = c, .verb.url = url, .patience_ms = patience_ms, .node = id.node.v, .held = UINT32_MAX};
+    if (verb_audit_new("prestop", &p.verb.audit) != OK) {
+        return old_fail("prestop", "", ERR_NOMEM);
     }
-    arena_init(&p.ctl.arena, ARENA_BYTES);
+    arena_init(&p.verb.arena, ARENA_BYTES);
     int rc = prestop_decide(&p);
-    ctl_close(&p.ctl);
+    verb_close(&p.verb);
     return rc;
 }
 

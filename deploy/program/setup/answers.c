@@ -3,8 +3,8 @@
 #include <stdio.h>
 #include <unistd.h>
 
-#include "deploy/program/ctl/ctl.h"
-#include "deploy/program/ctl/ctl_input.h"
+#include "deploy/program/verbs/verb.h"
+#include "deploy/program/verbs/input.h"
 #include "deploy/program/installed.h"
 #include "deploy/program/setup/steps.h"
 #include "frontend/dns/endpoint.h"
@@ -98,7 +98,7 @@ static enum err user_complete(struct setup *s, const char *domain, struct setup_
     if (u->address == NULL) {
         return ERR_NOMEM;
     }
-    if (u->address[0] == '-' || strcmp(theirs, domain) != 0 || !ctl_new_address_check("user add", u->address, false)) {
+    if (u->address[0] == '-' || strcmp(theirs, domain) != 0 || !old_new_address_check("user add", u->address, false)) {
         return EXPLAIN(&s->why, ERR_INVAL, "'%s' cannot be a user of %s", u->address, s->answers.domain);
     }
     return OK;

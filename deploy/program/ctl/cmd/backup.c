@@ -4,13 +4,13 @@
 
 #include "deploy/program/config.h"
 #include "deploy/program/ctl/ctl_backup.h"
-#include "deploy/program/ctl/ctl_nodes.h"
+#include "deploy/program/verbs/cluster/nodes.h"
 #include "proto/base/scope.h"
 
 static int backup_complain(const struct ctl_backup *r, struct slice why, enum err e)
 {
     if (why.n == 0) {
-        return ctl_fail("backup", r->dir, e);
+        return old_fail("backup", r->dir, e);
     }
     fprintf(stderr, "pillarbox ctl: backup: %.*s\n", (int)why.n, (const char *)why.p);
     return 1;
@@ -29,18 +29,18 @@ static bool parse_shard(const char *text, struct ctl_backup *a)
     return a->one_shard;
 }
 
-static int backup_run(struct ctl *c, int argc, char **argv)
+static int backup_run(struct verb *v, int argc, char **argv)
 {
     SCOPED(backup_set_fini) struct backup_set set = {0};
     SCOPED_BUF(why, 8192);
-    struct ctl_backup r = {.ctl = c, .set = &set, .incremental = ctl_flag(&argc, argv, "--incremental")};
+    struct ctl_backup r = {.verb = v, .set = &set, .incremental = ctl_flag(&argc, argv, "--incremental")};
     const char *rate = ctl_option(&argc, argv, "--rate");
     const char *shard = ctl_option(&argc, argv, "--shard");
     const char *node = ctl_option(&argc, argv, "--node-id");
     if (argc != 1 || !parse_shard(shard, &r) || (rate != NULL && config_bytes_parse(rate, &r.bytes_per_s) != OK)) {
         return CTL_USAGE;
     }
-    if (node != NULL && !ctl_node_id(node, &r.node)) {
+    if (node != NULL && !verb_node_id(node, &r.node)) {
         return 1;
     }
     r.dir = argv[0];

@@ -17,10 +17,10 @@ static enum err backup_receive_locked(const char *dir, struct backup_set *set, s
     return e;
 }
 
-static int backup_receive_run(struct ctl *c, int argc, char **argv)
+static int backup_receive_run(struct verb *v, int argc, char **argv)
 {
     struct backup_set set;
-    (void)c;
+    (void)v;
     if (argc != 1) {
         return CTL_USAGE;
     }

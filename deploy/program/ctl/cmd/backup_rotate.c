@@ -7,9 +7,9 @@
 
 #include "deploy/program/config.h"
 #include "deploy/program/ctl/ctl_backup.h"
-#include "deploy/program/ctl/ctl_level.h"
-#include "deploy/program/ctl/ctl_list.h"
-#include "deploy/program/ctl/ctl_setting.h"
+#include "deploy/program/verbs/level.h"
+#include "deploy/program/verbs/directory/list.h"
+#include "deploy/program/verbs/directory/setting.h"
 #include "proto/base/clock.h"
 #include "proto/base/explain.h"
 #include "proto/base/minmax.h"
@@ -23,7 +23,7 @@
 #define WHY_BYTES_MAX 8192
 
 struct rotation {
-    struct ctl *ctl;
+    struct verb *verb;
     const char *folder;
     uint64_t full_every_ms;
     uint64_t keep;
@@ -80,9 +80,9 @@ static enum err chains_find(struct rotation *r, struct slice cluster)
     return OK;
 }
 
-static enum err domain_found(struct ctl *c, const Pb__DirectoryItem *item, void *user)
+static enum err domain_found(struct verb *v, const Pb__DirectoryItem *item, void *user)
 {
-    (void)c;
+    (void)v;
     (void)item;
     (void)user;
     return ERR_EXISTS;
@@ -94,7 +94,7 @@ static enum err successor_check(struct rotation *r)
     if (!r->has_others || r->own.n > 0) {
         return OK;
     }
-    enum err e = ctl_list_visit(r->ctl, PB__READ_DIRECTORY_LIST__WHAT__DOMAINS, "", domain_found, NULL);
+    enum err e = verb_list_visit(r->verb, PB__READ_DIRECTORY_LIST__WHAT__DOMAINS, "", domain_found, NULL);
     if (e == OK) {
         return EXPLAIN(&r->why, ERR_INVAL, "this cluster has no domain, and %s has backups of another one: restore it",
                        r->folder);
@@ -150,7 +150,7 @@ static enum err room_make(struct rotation *r)
 static enum err dir_take(struct rotation *r, const char *dir, bool incremental)
 {
     SCOPED(backup_set_fini) struct backup_set set = {0};
-    struct ctl_backup run = {.ctl = r->ctl,
+    struct ctl_backup run = {.verb = r->verb,
                              .dir = dir,
                              .set = &set,
                              .bytes_per_s = r->bytes_per_s,
@@ -238,8 +238,8 @@ static enum err time_record(struct rotation *r)
     setting.name = name;
     setting.backup = &time;
     op.setting = &setting;
-    enum err e = ctl_level_write(r->ctl, LEVEL_BACKUP_TIME,
-                                 &(struct ctl_exchange){.method = METHOD_SETTING_SET, .message = &op.base});
+    enum err e = verb_level_write(r->verb, LEVEL_BACKUP_TIME,
+                                  &(struct verb_exchange){.method = METHOD_SETTING_SET, .message = &op.base});
     if (e == ERR_UNSUPPORTED || e == ERR_INVAL) { /* an older leader does not know the kind */
         fputs("pillarbox ctl: backup rotate: the backup is good, but the cluster's level is too low to keep its time\n",
               stderr);
@@ -267,7 +267,7 @@ static enum err rotate(struct rotation *r)
 {
     const Pb__ReadMapResult *map;
     int lock = -1;
-    TRY(ctl_map(r->ctl, &map));
+    TRY(verb_map(r->verb, &map));
     if (mkdir(r->folder, 0700) != 0 && errno != EEXIST) {
         return EXPLAIN(&r->why, ERR_IO, "%s: %s", r->folder, strerror(errno));
     }
@@ -278,10 +278,10 @@ static enum err rotate(struct rotation *r)
     return e;
 }
 
-static int backup_rotate_run(struct ctl *c, int argc, char **argv)
+static int backup_rotate_run(struct verb *v, int argc, char **argv)
 {
     struct rotation r = {
-        .ctl = c, .full_every_ms = FULL_EVERY_MS, .keep = KEEP, .quick = ctl_flag(&argc, argv, "--quick")};
+        .verb = v, .full_every_ms = FULL_EVERY_MS, .keep = KEEP, .quick = ctl_flag(&argc, argv, "--quick")};
     const char *every = ctl_option(&argc, argv, "--full-every");
     const char *keep = ctl_option(&argc, argv, "--keep");
     const char *rate = ctl_option(&argc, argv, "--rate");
@@ -295,7 +295,7 @@ static int backup_rotate_run(struct ctl *c, int argc, char **argv)
     enum err e = rotate(&r);
     int rc = 0;
     if (e != OK) {
-        rc = ctl_fail_why("backup rotate", buf_slice(&r.why), e);
+        rc = old_fail_why("backup rotate", buf_slice(&r.why), e);
     }
     buf_fini(&r.why);
     return rc;

@@ -1,6 +1,6 @@
 #include <stdio.h>
 
-#include "deploy/program/ctl/ctl.h"
+#include "deploy/program/verbs/verb.h"
 #include "proto/base/scope.h"
 #include "storage/backup/backup_restore.h"
 
@@ -30,10 +30,10 @@ static int backup_verify_files(const char *dir, const struct backup_set *set, st
     return 1;
 }
 
-static int backup_verify_run(struct ctl *c, int argc, char **argv)
+static int backup_verify_run(struct verb *v, int argc, char **argv)
 {
     struct backup_set set;
-    (void)c;
+    (void)v;
     if (argc != 1) {
         return CTL_USAGE;
     }

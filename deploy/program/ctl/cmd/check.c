@@ -2,7 +2,7 @@
 
 #include <stdio.h>
 
-#include "deploy/program/ctl/ctl.h"
+#include "deploy/program/verbs/verb.h"
 #include "deploy/program/ctl/ctl_owner.h"
 #include "proto/base/scope.h"
 #include "replication/log/saved.h"
@@ -127,7 +127,7 @@ static int check_store(struct kv *kv, const char *dir, const struct node_identit
     struct repl_check_totals log = {0};
     enum err e = store_read(kv, id, &c, &log);
     if (e != OK) {
-        return ctl_fail("check", dir, e);
+        return old_fail("check", dir, e);
     }
     return check_print(&c, &log);
 }
@@ -151,25 +151,25 @@ static enum err pages_check(const char *path, uint64_t *out_damaged, struct buf 
     return e;
 }
 
-static enum err rows_check(struct ctl *ctl, const char *path, const struct node_identity *id, struct buf *why,
+static enum err rows_check(struct verb *verb, const char *path, const struct node_identity *id, struct buf *why,
                            int *out_rc)
 {
     struct kv *kv = NULL;
     struct kv_lmdb_config cfg = {.path = path};
     TRY(kv_lmdb_open(&cfg, &kv, why));
-    *out_rc = check_store(kv, ctl->data_dir, id);
+    *out_rc = check_store(kv, verb->data_dir, id);
     kv_close(kv);
     return OK;
 }
 
 /* *out_rc: the exit status. */
-static enum err dir_check(struct ctl *ctl, struct buf *why, int *out_rc)
+static enum err dir_check(struct verb *verb, struct buf *why, int *out_rc)
 {
     char path[1200];
     struct node_identity id;
     uint64_t damaged = 0;
-    TRY(node_dir_read(ctl->data_dir, &id, why));
-    snprintf(path, sizeof(path), "%s/volume.mdb", ctl->data_dir);
+    TRY(node_dir_read(verb->data_dir, &id, why));
+    snprintf(path, sizeof(path), "%s/volume.mdb", verb->data_dir);
     TRY(kv_lmdb_settle(path, why));
     TRY(pages_check(path, &damaged, why));
     if (damaged > 0) {
@@ -178,10 +178,10 @@ static enum err dir_check(struct ctl *ctl, struct buf *why, int *out_rc)
         *out_rc = 1;
         return OK;
     }
-    return rows_check(ctl, path, &id, why, out_rc);
+    return rows_check(verb, path, &id, why, out_rc);
 }
 
-static int ctl_check_run(struct ctl *ctl, int argc, char **argv)
+static int ctl_check_run(struct verb *verb, int argc, char **argv)
 {
     int rc = 1;
     (void)argv;
@@ -189,8 +189,8 @@ static int ctl_check_run(struct ctl *ctl, int argc, char **argv)
         return CTL_USAGE;
     }
     SCOPED_BUF(why, 4096);
-    enum err e = dir_check(ctl, &why, &rc);
-    ctl_owner_keep(ctl->data_dir);
+    enum err e = dir_check(verb, &why, &rc);
+    ctl_owner_keep(verb->data_dir);
     if (e != OK) {
         struct slice w = buf_slice(&why);
         fprintf(stderr, "pillarbox ctl: check: %.*s\n", (int)w.n, (const char *)w.p);

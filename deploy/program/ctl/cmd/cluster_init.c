@@ -1,6 +1,6 @@
 #include <stdio.h>
 
-#include "deploy/program/ctl/ctl.h"
+#include "deploy/program/verbs/verb.h"
 #include "deploy/program/ctl/ctl_owner.h"
 #include "deploy/program/join/join.h"
 #include "proto/base/explain.h"
@@ -20,41 +20,41 @@ static enum err others_check(const struct config *server, struct buf *why)
 }
 
 /* A directory that has an identity is refused later, and for that reason. */
-static bool may_found(const struct ctl *c)
+static bool may_found(const struct verb *v)
 {
     struct node_identity id;
     struct config server;
     SCOPED_BUF(why, 4096);
-    if (node_dir_read(c->data_dir, &id, &why) != ERR_NOTFOUND) {
+    if (node_dir_read(v->data_dir, &id, &why) != ERR_NOTFOUND) {
         return true;
     }
-    if (!ctl_server_config(c, &server)) {
+    if (!old_server_config(v, &server)) {
         return false;
     }
     buf_reset(&why);
     enum err e = others_check(&server, &why);
     config_fini(&server);
     if (e != OK) {
-        (void)ctl_fail_why("cluster init", buf_slice(&why), e);
+        (void)old_fail_why("cluster init", buf_slice(&why), e);
     }
     return e == OK;
 }
 
-static int cluster_init_run(struct ctl *c, int argc, char **argv)
+static int cluster_init_run(struct verb *v, int argc, char **argv)
 {
     const char *shards_text = ctl_option(&argc, argv, "--shards");
-    uint64_t shards = c->default_shards;
+    uint64_t shards = v->default_shards;
     struct node_identity id;
     char hex[33];
     if (argc != 0 || (shards_text != NULL && slice_u64(slice_str(shards_text), &shards) != OK) || shards == 0) {
         return CTL_USAGE;
     }
-    if (!may_found(c)) {
+    if (!may_found(v)) {
         return 1;
     }
     SCOPED_BUF(why, 4096);
-    enum err e = node_dir_found(c->data_dir, (uint32_t)u64_min(shards, UINT32_MAX), &id, &why);
-    ctl_owner_keep(c->data_dir);
+    enum err e = node_dir_found(v->data_dir, (uint32_t)u64_min(shards, UINT32_MAX), &id, &why);
+    ctl_owner_keep(v->data_dir);
     if (e != OK) {
         struct slice w = buf_slice(&why);
         fprintf(stderr, "pillarbox ctl: cluster init: %.*s\n", (int)w.n, (const char *)w.p);

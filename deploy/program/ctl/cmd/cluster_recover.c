@@ -19,7 +19,7 @@
 #define ARENA_BYTES ((size_t)4 << 20)
 
 struct recovery {
-    struct ctl *ctl;
+    struct verb *verb;
     struct kv *kv;
     struct node_identity id; /* as node.id has it, but with the shards that were added since */
     struct volume_owner owner;
@@ -163,7 +163,7 @@ static enum err cluster_recover_store(struct recovery *r, struct backup_restored
                                               .kv = r->kv,
                                               .node = {1},
                                               .until_ms = BACKUP_NOW,
-                                              .dedupe_ms = r->ctl->dedupe_ms,
+                                              .dedupe_ms = r->verb->dedupe_ms,
                                               .new_cluster = true};
     return backup_restore_cluster(&cfg, totals, &r->why);
 }
@@ -171,9 +171,9 @@ static enum err cluster_recover_store(struct recovery *r, struct backup_restored
 static enum err open_and_recover(struct recovery *r, struct backup_restored *totals)
 {
     char path[1200];
-    const struct kv_lmdb_config kc = {.path = path, .map_bytes = r->ctl->map_bytes};
-    snprintf(path, sizeof(path), "%s/volume.mdb", r->ctl->data_dir);
-    TRY(node_dir_read(r->ctl->data_dir, &r->id, &r->why));
+    const struct kv_lmdb_config kc = {.path = path, .map_bytes = r->verb->map_bytes};
+    snprintf(path, sizeof(path), "%s/volume.mdb", r->verb->data_dir);
+    TRY(node_dir_read(r->verb->data_dir, &r->id, &r->why));
     TRY(kv_lmdb_open(&kc, &r->kv, &r->why));
     enum err e = cluster_recover_store(r, totals);
     kv_close(r->kv);
@@ -183,13 +183,13 @@ static enum err open_and_recover(struct recovery *r, struct backup_restored *tot
     struct node_identity id = r->id;
     id.cluster = r->owner.cluster;
     id.node = r->owner.node;
-    return node_dir_recovered(r->ctl->data_dir, &id, &r->why);
+    return node_dir_recovered(r->verb->data_dir, &id, &r->why);
 }
 
-static int cluster_recover_run(struct ctl *c, int argc, char **argv)
+static int cluster_recover_run(struct verb *v, int argc, char **argv)
 {
     const char *lost = ctl_option(&argc, argv, "--lost");
-    struct recovery r = {.ctl = c};
+    struct recovery r = {.verb = v};
     struct backup_restored totals = {0};
     char hex[33];
     if (argc != 0 || lost == NULL || !lost_parse(&r, lost)) {
@@ -198,7 +198,7 @@ static int cluster_recover_run(struct ctl *c, int argc, char **argv)
     buf_init(&r.why, 4096);
     enum err e = open_and_recover(&r, &totals);
     if (e != OK) {
-        (void)ctl_fail_why("cluster recover", buf_slice(&r.why), e);
+        (void)old_fail_why("cluster recover", buf_slice(&r.why), e);
         buf_fini(&r.why);
         return 1;
     }
@@ -206,7 +206,7 @@ static int cluster_recover_run(struct ctl *c, int argc, char **argv)
     printf("%s: node 1 of the new cluster %s; %llu log entries were not applied yet, and are now.\n"
            "Start it, then add nodes with empty data directories (`pillarbox ctl node add`). The lost nodes cannot "
            "come back into this cluster.\n",
-           c->data_dir, hex, (unsigned long long)totals.entries);
+           v->data_dir, hex, (unsigned long long)totals.entries);
     ctl_restore_tell_queue(&totals);
     buf_fini(&r.why);
     return 0;

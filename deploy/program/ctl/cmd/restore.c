@@ -2,7 +2,7 @@
 #include <stdlib.h>
 
 #include "deploy/program/ctl/ctl_restore.h"
-#include "deploy/program/ctl/ctl_time.h"
+#include "deploy/program/local_time.h"
 #include "proto/base/explain.h"
 #include "proto/base/scope.h"
 #include "proto/rpc/socket.h"
@@ -20,7 +20,7 @@ static bool parse_until(const char *text, uint64_t *out)
     if (text == NULL) {
         return true;
     }
-    if (!ctl_time_option("restore: --until", text, out)) {
+    if (!old_time_option("restore: --until", text, out)) {
         return false;
     }
     *out += *out % 1000 == 0 ? 999 : 0; /* a time without milliseconds means the end of its second */
@@ -102,26 +102,26 @@ static bool has_running_options(const struct restore_asked *a)
 }
 
 /* A directory that is named beside --node is the one to be filled. */
-static bool is_into_running(const struct ctl *c, const struct restore_asked *a)
+static bool is_into_running(const struct verb *v, const struct restore_asked *a)
 {
-    if (has_running_options(a) || (c->by_url && !c->by_data)) {
+    if (has_running_options(a) || (v->by_url && !v->by_data)) {
         return true;
     }
-    return node_runs_in(c->data_dir);
+    return node_runs_in(v->data_dir);
 }
 
-static int restore_from(struct ctl *c, const struct backup_set *set, const struct restore_asked *a)
+static int restore_from(struct verb *v, const struct backup_set *set, const struct restore_asked *a)
 {
     if (a->account != NULL) {
-        return ctl_restore_account(c, set, a);
+        return ctl_restore_account(v, set, a);
     }
-    if (is_into_running(c, a)) {
-        return ctl_restore_running(c, set, a);
+    if (is_into_running(v, a)) {
+        return ctl_restore_running(v, set, a);
     }
-    return ctl_restore_cluster(c, set, a);
+    return ctl_restore_cluster(v, set, a);
 }
 
-static int restore_start(struct ctl *c, struct restore_asked asked)
+static int restore_start(struct verb *v, struct restore_asked asked)
 {
     char path[BACKUP_PATH_BYTES_MAX];
     struct backup_set set;
@@ -133,12 +133,12 @@ static int restore_start(struct ctl *c, struct restore_asked asked)
         fprintf(stderr, "pillarbox ctl: restore: %.*s\n", (int)w.n, (const char *)w.p);
         return 1;
     }
-    int rc = restore_from(c, &set, a);
+    int rc = restore_from(v, &set, a);
     backup_set_fini(&set);
     return rc;
 }
 
-static int restore_run(struct ctl *c, int argc, char **argv)
+static int restore_run(struct verb *v, int argc, char **argv)
 {
     struct restore_asked a = {.from = ctl_option(&argc, argv, "--from"),
                               .account = ctl_option(&argc, argv, "--account"),
@@ -167,7 +167,7 @@ static int restore_run(struct ctl *c, int argc, char **argv)
     if (a.tmp == NULL) {
         a.tmp = tmp_default();
     }
-    return restore_start(c, a);
+    return restore_start(v, a);
 }
 
 CTL_CMD(restore) = {

@@ -1,0 +1,158 @@
+#include "deploy/program/verbs/audit.h"
+
+#include <pwd.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+#include "proto/base/mem.h"
+#include "proto/schema/audit.pb-c.h"
+#include "storage/mailbox/pb.h"
+
+#define CHANGES_MAX 1000
+#define TEXT_BYTES 1024 /* the log cuts a value there, and marks the cut */
+#define ARENA_BYTES (4 * 1024 * 1024)
+
+struct verb_audit {
+    Pb__Audit words;
+    Pb__AuditChange *changes[CHANGES_MAX];
+    struct arena arena; /* of the changes; the command's own is reset between pages */
+    enum err failed;    /* a change could not be noted */
+    unsigned retry;     /* the method that was refused and may be tried again with these changes; 0: none */
+    bool with_read;     /* verb_audit_access is under way */
+    char login[256];
+    char host[256];
+};
+
+/* The person behind sudo or su, as far as the process can tell. */
+static void login_find(char *out, size_t n)
+{
+    const char *name = getenv("SUDO_USER");
+    if (name == NULL) {
+        name = getlogin();
+    }
+    if (name != NULL) {
+        snprintf(out, n, "%s", name);
+        return;
+    }
+    const struct passwd *entry = getpwuid(getuid());
+    if (entry != NULL) {
+        snprintf(out, n, "%s", entry->pw_name);
+    }
+}
+
+enum err verb_audit_new(const char *command, struct verb_audit **out)
+{
+    struct verb_audit *a = mem_zalloc(sizeof(*a));
+    if (a == NULL) {
+        return ERR_NOMEM;
+    }
+    arena_init(&a->arena, ARENA_BYTES);
+    login_find(a->login, sizeof(a->login));
+    (void)gethostname(a->host, sizeof(a->host) - 1); /* stays empty */
+    pb__audit__init(&a->words);
+    a->words.verb = (char *)(uintptr_t)command;
+    a->words.login = a->login;
+    a->words.host = a->host;
+    a->words.changes = a->changes;
+    *out = a;
+    return OK;
+}
+
+void verb_audit_free(struct verb_audit *a)
+{
+    if (a != NULL) {
+        arena_fini(&a->arena);
+        mem_free(a);
+    }
+}
+
+static void changes_forget(struct verb_audit *a)
+{
+    a->words.n_changes = 0;
+    a->failed = OK;
+    a->retry = 0;
+    a->with_read = false;
+    arena_reset(&a->arena);
+}
+
+static enum err text_copy(struct verb_audit *a, const char *text, char **out)
+{
+    if (text == NULL) {
+        return ERR_NOMEM;
+    }
+    char *copy = arena_slice_str(&a->arena, slice_sub(slice_str(text), 0, TEXT_BYTES));
+    if (copy == NULL) {
+        return ERR_NOMEM;
+    }
+    *out = copy;
+    return OK;
+}
+
+static enum err change_add(struct verb_audit *a, const char *subject, const char *before, const char *after)
+{
+    if (a->words.n_changes == CHANGES_MAX) {
+        return ERR_LIMIT;
+    }
+    Pb__AuditChange *change = arena_alloc(&a->arena, sizeof(*change));
+    if (change == NULL) {
+        return ERR_NOMEM;
+    }
+    pb__audit_change__init(change);
+    TRY(text_copy(a, subject, &change->subject));
+    TRY(text_copy(a, before, &change->before));
+    TRY(text_copy(a, after, &change->after));
+    a->changes[a->words.n_changes++] = change;
+    return OK;
+}
+
+void verb_audit(struct verb *v, const char *subject, const char *before, const char *after)
+{
+    struct verb_audit *a = v->audit;
+    if (a->retry != 0) {
+        changes_forget(a);
+    }
+    if (a->failed == OK) {
+        a->failed = change_add(a, subject, before, after);
+    }
+}
+
+enum err verb_audit_access(struct verb *v, const char *subject, const char *what)
+{
+    const Pb__ReadMapResult *map;
+    verb_audit(v, subject, "", what);
+    v->audit->with_read = true;
+    return verb_map(v, &map);
+}
+
+/* A kick changes only what a leader has in memory, so it travels as a read. */
+static bool carries_words(const struct verb_audit *a, enum method method)
+{
+    return method_info(method)->write || method == METHOD_SESSION_KICK || a->with_read;
+}
+
+enum err verb_audit_pack(struct verb_audit *a, enum method method, struct buf *out)
+{
+    Pb__Audited front = PB__AUDITED__INIT;
+    if (!carries_words(a, method)) {
+        return OK;
+    }
+    if (a->retry != 0 && a->retry != (unsigned)method) {
+        changes_forget(a);
+    }
+    TRY(a->failed);
+    front.audit = &a->words;
+    return pb_pack(&front.base, out);
+}
+
+void verb_audit_answered(struct verb_audit *a, enum method method, enum err status)
+{
+    if (!carries_words(a, method)) {
+        return;
+    }
+    if (status == ERR_STALE || status == ERR_UNSUPPORTED) {
+        a->retry = (unsigned)method;
+    } else {
+        changes_forget(a);
+    }
+}

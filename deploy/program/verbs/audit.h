@@ -1,0 +1,34 @@
+/* Words for the audit log (deploy/docs/operating/ctl.md). They travel with the write that makes the change, and the
+ * node writes the line when that write has succeeded.
+ *
+ *     verb_audit(c, "alice@example.com", "disabled=no", "disabled=yes");
+ *     TRY(verb_call(c, shard, account, METHOD_ACCOUNT_DISABLE, &op.base, NULL));
+ *
+ * A state is "name=value name=value", a list of addresses, or "" where there is nothing. It never holds a password, a
+ * hash or a key. Of a change that takes several writes, the one that makes it count gets the words; the others are
+ * logged by their method alone (audit.step). */
+#ifndef DEPLOY_PROGRAM_VERBS_AUDIT_H
+#define DEPLOY_PROGRAM_VERBS_AUDIT_H
+
+#include "deploy/program/verbs/verb.h"
+
+/* Describes a change that the next write makes; once for each, if it makes several. The texts are copied, and cut at
+ * 1 KiB. That write fails instead of going without its line: with ERR_NOMEM if a text is NULL (so the result of
+ * arena_printf needs no check), with ERR_LIMIT beyond 1,000 changes or when words and write exceed a frame.
+ *
+ * The write uses the words up, also when it is refused. After ERR_STALE and ERR_UNSUPPORTED they serve another try of
+ * the same method, unless verb_audit is called anew: so it may be called before verb_setting_change or in its `edit`.
+ */
+void verb_audit(struct verb *v, const char *subject, const char *before, const char *after);
+/* Has the line written now, for a command that gives data away: call it before the first byte leaves. */
+MUST_CHECK enum err verb_audit_access(struct verb *v, const char *subject, const char *what);
+
+/* --- for ctl_main.c and call.c --- */
+
+MUST_CHECK enum err verb_audit_new(const char *command, struct verb_audit **out);
+void verb_audit_free(struct verb_audit *a);
+/* Appends what stands in front of a request's message. */
+MUST_CHECK enum err verb_audit_pack(struct verb_audit *a, enum method method, struct buf *out);
+void verb_audit_answered(struct verb_audit *a, enum method method, enum err status);
+
+#endif /* DEPLOY_PROGRAM_VERBS_AUDIT_H */

@@ -1,0 +1,47 @@
+#include "deploy/program/verbs/cluster/balance.h"
+
+#include "deploy/program/verbs/audit.h"
+#include "deploy/program/verbs/level.h"
+#include "deploy/program/verbs/cluster/nodes.h"
+#include "proto/rpc/level.h"
+
+static const struct shard_id directory = {0};
+
+enum err verb_balance_read(struct verb *v, const Pb__ReadBalance *req, const Pb__ReadBalanceResult **out)
+{
+    ProtobufCMessage *reply = NULL;
+    enum err e = verb_call(v, directory, (struct account_id){0}, METHOD_BALANCE, &req->base, &reply);
+    if (e == ERR_UNSUPPORTED && verb_level_await(v, LEVEL_PLANS) == OK) {
+        e = verb_call(v, directory, (struct account_id){0}, METHOD_BALANCE, &req->base, &reply);
+    }
+    *out = (const Pb__ReadBalanceResult *)(const void *)reply;
+    return e;
+}
+
+static const char *state_words(bool stopped)
+{
+    if (stopped) {
+        return "balancing=stopped";
+    }
+    return "balancing=on";
+}
+
+static enum err switch_write(struct verb *v, Pb__NodeMark stop)
+{
+    const Pb__ReadBalance req = PB__READ_BALANCE__INIT;
+    const Pb__ReadBalanceResult *before;
+    Pb__OpPlacementSet op = PB__OP_PLACEMENT_SET__INIT;
+    TRY(verb_balance_read(v, &req, &before));
+    op.stop = stop;
+    verb_audit(v, "cluster", state_words(before->stopped), state_words(stop == PB__NODE_MARK__MARK_ON));
+    return verb_call(v, directory, (struct account_id){0}, METHOD_PLACEMENT_SET, &op.base, NULL);
+}
+
+int verb_balance_switch(struct verb *v, const char *what, Pb__NodeMark stop)
+{
+    enum err e = switch_write(v, stop);
+    if (e != OK) {
+        return old_level_fail(what, "", e);
+    }
+    return 0;
+}

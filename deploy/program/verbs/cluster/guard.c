@@ -1,0 +1,47 @@
+#include "deploy/program/verbs/cluster/guard.h"
+
+#include <stdio.h>
+
+#include "deploy/program/verbs/level.h"
+#include "proto/base/clock.h"
+#include "proto/rpc/level.h"
+
+bool verb_guard_address(const char *command, const char *text, struct network_address *out)
+{
+    if (network_address_parse(slice_str(text), out) != OK) {
+        fprintf(stderr, "pillarbox ctl: %s: give an IP address, such as 192.0.2.7 or 2001:db8::7\n", command);
+        return false;
+    }
+    return true;
+}
+
+enum err verb_guard_shard(struct verb *v, uint64_t key, struct shard_id *out)
+{
+    Pb__MapSince no_rows = PB__MAP_SINCE__INIT;
+    Pb__ReadMap req = PB__READ_MAP__INIT;
+    ProtobufCMessage *reply;
+    req.since = &no_rows;
+    TRY(verb_call(v, (struct shard_id){0}, (struct account_id){0}, METHOD_MAP, &req.base, &reply));
+    const Pb__ReadMapResult *map = (const Pb__ReadMapResult *)(const void *)reply;
+    uint32_t shards =
+        map->cluster != NULL && map->cluster->first_shards != 0 ? map->cluster->first_shards : map->shards;
+    *out = guard_shard_of(key, guard_shards(u32_max(shards, 1)));
+    return OK;
+}
+
+enum err verb_guard_good_until(struct verb *v, const struct network_address *a, uint64_t *out_ms)
+{
+    Pb__ReadGuardRecall req = PB__READ_GUARD_RECALL__INIT;
+    ProtobufCMessage *reply;
+    struct shard_id shard;
+    req.kind = GUARD_NOTE_GOOD;
+    req.key = guard_key(GUARD_TOPIC_GOOD, GUARD_ADDRESS, network_address_client(a));
+    TRY(verb_level_await(v, LEVEL_GUARD));
+    TRY(verb_guard_shard(v, req.key, &shard));
+    TRY(verb_call(v, shard, (struct account_id){0}, METHOD_GUARD_RECALL, &req.base, &reply));
+    const Pb__ReadGuardRecallResult *note = (const Pb__ReadGuardRecallResult *)(const void *)reply;
+    bool good = note->n_at_ms == 1 && note->n_withdrawn == 1 && !note->withdrawn[0];
+    uint64_t until_ms = good ? note->at_ms[0] + guard_note_lifetime_ms(GUARD_NOTE_GOOD) : 0;
+    *out_ms = until_ms > clock_wall_ms(clock_system()) ? until_ms : 0;
+    return OK;
+}

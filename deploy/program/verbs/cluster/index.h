@@ -1,0 +1,29 @@
+/* What `index status` and `index build` share: each node has a full-text index of its own, so they ask every node. */
+#ifndef DEPLOY_PROGRAM_VERBS_CLUSTER_INDEX_H
+#define DEPLOY_PROGRAM_VERBS_CLUSTER_INDEX_H
+
+#include "deploy/program/verbs/verb.h"
+#include "storage/directory/nodes.h"
+
+/* Outside of the arena, which may be reset. */
+struct verb_index {
+    struct shard_id shard;
+    struct account_id account; /* 0: all users */
+    size_t n_nodes;
+    struct verb_index_node {
+        uint64_t id;
+        bool down;
+    } nodes[DIR_NODES_LIVE_MAX];
+};
+
+/* Finds the cluster's nodes, and the user unless that is NULL. False: the reason was printed. */
+MUST_CHECK bool verb_index_begin(struct verb *v, const char *what, const char *user, struct verb_index *out);
+/* Sends a request that names the node. ERR_UNAVAILABLE: the node is down; ERR_UNSUPPORTED: its program is older. */
+MUST_CHECK enum err verb_index_call(struct verb *v, const struct verb_index_node *node, enum method method,
+                                    const ProtobufCMessage *request, ProtobufCMessage **out_reply);
+/* Says why a node has not done its part, and returns the exit status. */
+int verb_index_fail(const char *what, const struct verb_index_node *node, const char *why);
+/* The reason for that, if verb_index_call has failed. */
+const char *verb_index_why(enum err e);
+
+#endif /* DEPLOY_PROGRAM_VERBS_CLUSTER_INDEX_H */

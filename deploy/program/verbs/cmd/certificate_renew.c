@@ -1,0 +1,92 @@
+#include "deploy/program/verbs/audit.h"
+#include "deploy/program/verbs/input.h"
+#include "deploy/program/verbs/directory/names.h"
+#include "deploy/program/verbs/directory/setting.h"
+#include "frontend/acme/acme_plan.h"
+#include "proto/rpc/level.h"
+
+/* user: the one name that is meant, or NULL for all that the setting has. */
+static enum err make_due(struct verb *v, Pb__OpSettingSet *op, void *user)
+{
+    const char *only = user;
+    const Pb__AcmeNames *names = acme_names_of(op->setting);
+    enum err e = ERR_NOTFOUND;
+    for (size_t i = 0; names != NULL && i < names->n_names; i++) {
+        Pb__AcmeName *n = names->names[i];
+        if (only == NULL || strcmp(n->name, only) == 0) {
+            verb_audit(v, n->name, arena_printf(&v->arena, "failures=%u", n->failures), "failures=0 next_try=now");
+            n->next_try_s = 0;
+            n->failures = 0;
+            e = OK;
+        }
+    }
+    return e;
+}
+
+/* ERR_NOTFOUND: orders do not pause. */
+static enum err end_pause(struct verb *v, Pb__OpSettingSet *op, void *user)
+{
+    Pb__AcmeAccount *account = op->setting->acme_account;
+    (void)user;
+    if (account == NULL || account->failures == 0) {
+        return ERR_NOTFOUND;
+    }
+    verb_audit(v, "ACME account", arena_printf(&v->arena, "failures=%u", account->failures), "failures=0");
+    account->paused_until_s = 0;
+    account->failures = 0;
+    return OK;
+}
+
+/* A host name, else a domain with all its names, else a name in a domain. */
+static enum err name_renew(struct verb *v, const char *ascii)
+{
+    const char *dot = strchr(ascii, '.');
+    enum err e = verb_setting_change(v, PB__SETTING_KIND__SETTING_ACME_HOST, ascii, make_due, NULL);
+    if (e == ERR_NOTFOUND) {
+        e = verb_setting_change(v, PB__SETTING_KIND__SETTING_ACME_DOMAIN, ascii, make_due, NULL);
+    }
+    if (e == ERR_NOTFOUND && dot != NULL && dot[1] != '\0') {
+        e = verb_setting_change(v, PB__SETTING_KIND__SETTING_ACME_DOMAIN, dot + 1, make_due, (void *)(uintptr_t)ascii);
+    }
+    return e;
+}
+
+static enum err renew(struct verb *v, const char *name)
+{
+    const Pb__ReadMapResult *map;
+    const char *ascii;
+    TRY(verb_map(v, &map));
+    if (map->level < LEVEL_ACME) {
+        return ERR_UNSUPPORTED;
+    }
+    TRY(verb_domain_new(v, name, &ascii));
+    TRY(name_renew(v, ascii));
+    enum err e = verb_setting_change(v, PB__SETTING_KIND__SETTING_ACME_ACCOUNT, "*", end_pause, NULL);
+    if (e == ERR_NOTFOUND) {
+        return OK;
+    }
+    return e;
+}
+
+static int certificate_renew_run(struct verb *v, int argc, char **argv)
+{
+    if (argc != 1 || argv[0][0] == '\0') {
+        return CTL_USAGE;
+    }
+    enum err e = renew(v, argv[0]);
+    if (e == ERR_NOTFOUND) {
+        return old_missing("certificate renew", argv[0], e,
+                           "ACME looks after no such name (see `pillarbox ctl certificate list`)");
+    }
+    if (e != OK) {
+        return old_setting_fail("certificate renew", argv[0], e);
+    }
+    return 0;
+}
+
+VERB(certificate_renew) = {
+    .name = "certificate renew",
+    .args = "NAME",
+    .help = "have ACME try a name, or all names of a domain, now; ends the pause after failures",
+    .run = certificate_renew_run,
+};

@@ -1,0 +1,266 @@
+#include <stdio.h>
+
+#include "deploy/program/verbs/domains/dkim.h"
+#include "deploy/program/verbs/directory/names.h"
+#include "deploy/program/ctl/ctl_out.h"
+#include "deploy/program/verbs/directory/relayed.h"
+#include "deploy/program/verbs/domains/spf.h"
+#include "deploy/program/open_ports.h"
+#include "deploy/program/server_config.h"
+#include "deploy/program/zone/zone_public.h"
+#include "proto/base/explain.h"
+#include "proto/base/piece.h"
+#include "proto/base/scope.h"
+
+#define WHAT "domain dns"
+#define EXIT_UNKNOWN 3
+#define TEXT_BYTES_MAX 4096
+
+/* --- the facts --- */
+
+static enum err take_options(struct verb *v, int *argc, char **argv, struct zone_facts *f, struct buf *spf,
+                             struct buf *why)
+{
+    const char *value;
+    f->standard_ports = ctl_flag(argc, argv, "--standard-ports");
+    while ((value = ctl_option(argc, argv, "--mx")) != NULL) {
+        if (f->n_mx == ZONE_MX_MAX || zone_host_parse(value, &v->arena, &f->mx[f->n_mx++]) != OK) {
+            return EXPLAIN(why, ERR_INVAL, "--mx takes a full host name, up to %d times", ZONE_MX_MAX);
+        }
+    }
+    while ((value = ctl_option(argc, argv, "--spf")) != NULL) {
+        TRY(zone_spf_terms_parse("--spf", value, spf, why));
+    }
+    return OK;
+}
+
+/* Of the first listener that clients can reach; 0 without one. A proxy also reaches those on loopback. */
+static uint16_t listener_port(const char *listen, const struct zone_facts *f)
+{
+    size_t n;
+    uint64_t port = 0;
+    struct slice list = slice_str(listen);
+    if (!f->standard_ports) {
+        list = slice_str(open_ports_find(listen, &n));
+    }
+    struct slice address = piece_take(&list, ',');
+    while (slice_find(address, ':') < address.n) {
+        (void)piece_take(&address, ':');
+    }
+    if (slice_u64(address, &port) != OK) {
+        return 0;
+    }
+    return (uint16_t)port;
+}
+
+/* A balancer is taken to offer the standard ports. */
+static void gather_listeners(const struct config *config, struct zone_facts *f)
+{
+    const struct {
+        const char *listen;
+        const char *proxy_listen;
+    } listeners[ZONE_SERVICES] = {
+        [ZONE_SUBMISSIONS] = {config->submissions_listen, config->submissions_proxy_listen},
+        [ZONE_SUBMISSION] = {config->submission_listen, config->submission_proxy_listen},
+        [ZONE_IMAPS] = {config->imaps_listen, config->imaps_proxy_listen},
+        [ZONE_IMAP] = {config->imap_listen, config->imap_proxy_listen},
+        [ZONE_POP3S] = {config->pop3s_listen, config->pop3s_proxy_listen},
+        [ZONE_POP3] = {config->pop3_listen, config->pop3_proxy_listen},
+        [ZONE_SIEVE] = {config->managesieve_listen, config->managesieve_proxy_listen},
+    };
+    for (size_t i = 0; i < ZONE_SERVICES; i++) {
+        bool balanced = listeners[i].proxy_listen[0] != '\0';
+        f->ports[i] = balanced ? zone_services[i].standard_port : listener_port(listeners[i].listen, f);
+    }
+    if (f->n_mx == 0 && config->smtp_proxy_listen[0] != '\0') {
+        f->mx[f->n_mx++] = f->host;
+    } else if (f->n_mx == 0 && config->smtp_listen[0] != '\0') {
+        f->mx[f->n_mx++] = f->host;
+        f->mx_needs_mapping = !f->standard_ports && listener_port(config->smtp_listen, f) != ZONE_SMTP_PORT;
+    }
+}
+
+static enum err gather_public_ports(const char *list, struct zone_facts *f, struct buf *why)
+{
+    struct zone_ports ports;
+    TRY(zone_ports_parse(list, &ports, why));
+    memcpy(f->ports, ports.services, sizeof(f->ports));
+    f->public_ports = true;
+    if (f->n_mx == 0 && ports.smtp != 0) {
+        f->mx[f->n_mx++] = f->host;
+        f->mx_needs_mapping = !f->standard_ports && ports.smtp != ZONE_SMTP_PORT;
+    }
+    return OK;
+}
+
+static bool hostname_is_typed(const struct config_options *o)
+{
+    bool typed = false;
+    for (size_t i = 0; i < o->n_sets; i++) {
+        struct slice assignment = slice_str(o->sets[i].assignment);
+        typed = typed || slice_eq_str(piece_take(&assignment, '='), "hostname");
+    }
+    return typed;
+}
+
+static enum err gather_host(struct verb *v, const struct config *config, const struct verb_public *profile,
+                            struct zone_facts *f, struct buf *why)
+{
+    const char *name = profile->hostname.text;
+    if (name[0] == '\0' || hostname_is_typed(v->options)) {
+        name = config->hostname;
+    }
+    if (zone_host_parse(name, &v->arena, &f->host) != OK) {
+        return EXPLAIN(why, ERR_INVAL,
+                       "hostname is '%s', which DNS cannot point to: give the frontends' --config FILE, or --set "
+                       "hostname=NAME, or store it with `pillarbox ctl public set --hostname NAME`",
+                       name);
+    }
+    return OK;
+}
+
+/* Sets *io_address if somebody gets mail for this name. */
+static enum err try_reader(struct verb *v, const char *local, const char *domain, const char **io_address)
+{
+    const Pb__ReadResolveResult *r;
+    const char *address = arena_printf(&v->arena, "%s@%s", local, domain);
+    if (address == NULL) {
+        return ERR_NOMEM;
+    }
+    TRY(verb_resolve(v, address, &r));
+    /* Of a relayed domain's addresses only postmaster is sure to exist. */
+    if (r->n_targets > 0 && (!r->targets[0]->relayed || r->n_aliases > 0 || strcmp(local, "postmaster") == 0)) {
+        *io_address = address;
+    }
+    return OK;
+}
+
+static enum err gather_readers(struct verb *v, struct zone_facts *f)
+{
+    TRY(try_reader(v, "postmaster", f->domain, &f->dmarc_reports));
+    f->tls_reports = f->dmarc_reports;
+    TRY(try_reader(v, "dmarc-reports", f->domain, &f->dmarc_reports));
+    return try_reader(v, "tls-reports", f->domain, &f->tls_reports);
+}
+
+static enum err relayed_note(struct verb *v, const char *domain)
+{
+    enum verb_relayed how;
+    TRY(verb_relayed_get(v, domain, &how));
+    if (how != VERB_RELAYED_NO) {
+        fprintf(stderr,
+                "%s is relayed. If the other server sends its mail too, give its addresses with --spf. If that "
+                "is the first MX host, keep its record, with a lower number than ours.\n",
+                domain);
+    }
+    return OK;
+}
+
+static enum err zone_gather(struct verb *v, const struct config *config, struct slice spf, struct zone_facts *f,
+                            struct zone *out, struct buf *why)
+{
+    struct verb_public profile;
+    TRY(verb_public_get(v, config, &profile, why));
+    TRY(gather_host(v, config, &profile, f, why));
+    if (profile.ports.text[0] != '\0') {
+        TRY(gather_public_ports(profile.ports.text, f, why));
+    } else {
+        gather_listeners(config, f);
+    }
+    TRY(gather_readers(v, f));
+    TRY(relayed_note(v, f->domain));
+    TRY(verb_spf_gather(v, config, &profile, spf, f, why));
+    return zone_make(f, &v->arena, out);
+}
+
+/* --- the check --- */
+
+static void print_verdict(const struct zone_record *r, const struct zone_verdict *verdict)
+{
+    if (verdict->status == ZONE_SKIPPED && r->purpose == ZONE_AUTOCONFIG) {
+        return;
+    }
+    printf("%s\t%s\t%s", zone_status_name(verdict->status), zone_purpose_name(r->purpose), r->name);
+    if (verdict->why[0] != '\0') {
+        printf("\t%s", verdict->why);
+    }
+    putchar('\n');
+}
+
+static int exit_status(const struct zone_verdict *verdicts, size_t n)
+{
+    int status = 0;
+    for (size_t i = 0; i < n; i++) {
+        if (verdicts[i].status >= ZONE_MISSING) {
+            return 1;
+        }
+        if (verdicts[i].status == ZONE_UNKNOWN) {
+            status = EXIT_UNKNOWN;
+        }
+    }
+    return status;
+}
+
+static int check_all(struct verb *v, const struct config *config, const struct zone *z, bool json)
+{
+    struct zone_verdict verdicts[ZONE_RECORDS_MAX] = {0};
+    SCOPED(verb_zone_dns_close) struct zone_dns dns = {0};
+    if (!verb_zone_dns_open(v, config, &dns)) {
+        return EXIT_UNKNOWN;
+    }
+    for (size_t i = 0; i < z->n; i++) {
+        verdicts[i] = zone_check(&dns, z->facts, &z->records[i]);
+        if (!json) {
+            print_verdict(&z->records[i], &verdicts[i]);
+        }
+    }
+    if (json) {
+        verb_zone_print_json(v, z, verdicts);
+    }
+    return exit_status(verdicts, z->n);
+}
+
+static int domain_dns_run(struct verb *v, int argc, char **argv)
+{
+    bool json = ctl_out_form(v) == CTL_JSON;
+    bool check = ctl_flag(&argc, argv, "--check");
+    struct verb_dkim d;
+    struct zone_facts facts = {.ring = &d.ring};
+    struct zone zone = {0};
+    SCOPED(config_fini) struct config config = {0};
+    SCOPED_BUF(spf, TEXT_BYTES_MAX);
+    SCOPED_BUF(why, TEXT_BYTES_MAX);
+    enum err e = take_options(v, &argc, argv, &facts, &spf, &why);
+    if (e != OK) {
+        old_fail_why(WHAT, buf_slice(&why), e);
+        return CTL_USAGE;
+    }
+    if (argc != 1) {
+        return CTL_USAGE;
+    }
+    if (!verb_dkim_open(v, WHAT, argv[0], &d) || !old_server_config(v, &config)) {
+        return 1;
+    }
+    facts.domain = d.domain;
+    facts.now_s = d.now_s;
+    e = zone_gather(v, &config, buf_slice(&spf), &facts, &zone, &why);
+    if (e != OK) {
+        return old_fail_why(WHAT, buf_slice(&why), e);
+    }
+    if (check) {
+        return check_all(v, &config, &zone, json);
+    }
+    if (json) {
+        verb_zone_print_json(v, &zone, NULL);
+    } else {
+        verb_zone_print(&zone);
+    }
+    return 0;
+}
+
+VERB(domain_dns) = {
+    .name = WHAT,
+    .args = "DOMAIN [--check] [--json] [--mx HOST]... [--spf TERM]... [--standard-ports]",
+    .help = "print the DNS records that a domain needs; --check compares them with DNS (exit 1: wrong, 3: cannot tell)",
+    .run = domain_dns_run,
+};

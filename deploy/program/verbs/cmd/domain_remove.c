@@ -1,0 +1,59 @@
+#include <stdio.h>
+
+#include "deploy/program/verbs/directory/alias.h"
+#include "deploy/program/verbs/audit.h"
+#include "deploy/program/verbs/input.h"
+#include "deploy/program/verbs/directory/list.h"
+#include "deploy/program/verbs/directory/names.h"
+#include "storage/directory/directory.h"
+
+/* ERR_PERM: it is an alias domain that leads to "@domain". */
+static enum err alias_check(struct verb *v, const Pb__DirectoryItem *item, void *domain)
+{
+    const struct verb_targets targets = {item->targets, item->n_targets};
+    if (verb_targets_domain(&targets) == NULL || verb_targets_find(v, &targets, domain) != 0) {
+        return OK;
+    }
+    fprintf(stderr, "pillarbox ctl: domain remove: the alias domain %s leads to it (see `domain alias --off`)\n",
+            item->name + 1);
+    return ERR_PERM;
+}
+
+static enum err domain_remove(struct verb *v, const char *domain)
+{
+    Pb__OpDomainSet op = PB__OP_DOMAIN_SET__INIT;
+    char whole[DIR_ADDRESS_BYTES_MAX]; /* the walk resets the arena */
+    TRY(verb_domain_find(v, domain, &domain));
+    snprintf(whole, sizeof(whole), "@%s", domain);
+    TRY(verb_list_visit(v, PB__READ_DIRECTORY_LIST__WHAT__ALIASES, "", alias_check, whole));
+    op.name = whole + 1;
+    op.remove = 1;
+    verb_audit(v, op.name, "hosted=yes", "");
+    return verb_call(v, (struct shard_id){0}, (struct account_id){0}, METHOD_DOMAIN_SET, &op.base, NULL);
+}
+
+static int domain_remove_run(struct verb *v, int argc, char **argv)
+{
+    if (argc != 1) {
+        return CTL_USAGE;
+    }
+    enum err e = domain_remove(v, argv[0]);
+    if (e == ERR_NONEMPTY) {
+        fprintf(stderr, "pillarbox ctl: domain remove %s: it still has users or aliases\n", argv[0]);
+        return 1;
+    }
+    if (e == ERR_PERM) {
+        return 1;
+    }
+    if (e != OK) {
+        return old_missing("domain remove", argv[0], e, VERB_NO_SUCH_DOMAIN);
+    }
+    return 0;
+}
+
+VERB(domain_remove) = {
+    .name = "domain remove",
+    .args = "DOMAIN",
+    .help = "stop accepting mail for a domain, and delete its DKIM keys (refused while it has users or aliases)",
+    .run = domain_remove_run,
+};

@@ -1,0 +1,390 @@
+/* The new domain is added, users and aliases each move there and leave aliases behind, and what refers to them
+ * follows. */
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "deploy/program/verbs/audit.h"
+#include "deploy/program/verbs/input.h"
+#include "deploy/program/verbs/level.h"
+#include "deploy/program/verbs/directory/list.h"
+#include "deploy/program/verbs/directory/names.h"
+#include "deploy/program/verbs/cluster/nodes.h"
+#include "deploy/program/verbs/parallel.h"
+#include "deploy/program/verbs/directory/relayed.h"
+#include "deploy/program/verbs/directory/rename.h"
+#include "deploy/program/verbs/directory/setting.h"
+#include "proto/message/mail_address.h"
+#include "proto/rpc/level.h"
+#include "storage/directory/settings.h"
+
+#define WHAT "domain rename"
+#define USERS PB__READ_DIRECTORY_LIST__WHAT__ACCOUNTS
+#define ALIASES PB__READ_DIRECTORY_LIST__WHAT__ALIASES
+
+#define BATCH_MAX 200
+
+struct member {
+    char name[DIR_ADDRESS_BYTES_MAX + 1];
+    struct shard_id shard;
+    struct account_id account;
+};
+
+/* Users or aliases that get their step at the same time, so that their writes share commits. */
+struct batch {
+    verb_step step;
+    struct member members[BATCH_MAX];
+    size_t n;
+    struct verb_progress progress;
+};
+
+struct renaming {
+    struct verb_rename names;
+    const char *old_domain; /* in `names` */
+    const char *new_domain;
+    bool merges; /* the new domain was there before */
+    bool begun;
+    uint64_t conflicts;
+    uint64_t users;
+    uint64_t aliases;
+    struct batch batch;
+};
+
+/* What the new domain has under the name of a user or alias of the old one. */
+struct twin {
+    const char *name;
+    const Pb__ResolvedTarget *user; /* NULL: none */
+    struct verb_targets alias;
+};
+
+static enum err user_or_null(struct verb *v, const char *name, const Pb__ResolvedTarget **out)
+{
+    *out = NULL;
+    enum err e = verb_account_find(v, name, out);
+    if (e == ERR_NOTFOUND) {
+        return OK;
+    }
+    return e;
+}
+
+static enum err twin_find(struct verb *v, const struct renaming *r, const char *old_name, struct twin *out)
+{
+    TRY(verb_rename_address(v, &r->names, old_name, &out->name));
+    TRY(user_or_null(v, out->name, &out->user));
+    return verb_alias_get(v, out->name, &out->alias);
+}
+
+/* --- names that both domains have --- */
+
+/* An alias that only leads to the old name gives way. */
+static bool twin_is_free(struct verb *v, const struct twin *t, const char *old_name)
+{
+    return t->user == NULL && (t->alias.n == 0 || verb_rename_leads_to(v, &t->alias, old_name));
+}
+
+static void conflict_say(struct renaming *r, const char *name)
+{
+    r->conflicts++;
+    fprintf(stderr, "pillarbox ctl: " WHAT ": %s is taken\n", name);
+}
+
+static enum err user_check(struct verb *v, const Pb__DirectoryItem *item, void *user)
+{
+    struct twin t;
+    TRY(twin_find(v, user, item->name, &t));
+    if (!twin_is_free(v, &t, item->name)) {
+        conflict_say(user, t.name);
+    }
+    return OK;
+}
+
+/* Whether both lead to the same people: one is an earlier run's copy of the other. */
+static enum err is_copy(struct verb *v, const struct renaming *r, const Pb__DirectoryItem *item, const struct twin *t,
+                        bool *out)
+{
+    *out = t->user == NULL && t->alias.n == item->n_targets;
+    for (size_t i = 0; *out && i < item->n_targets; i++) {
+        const char *here;
+        const char *there;
+        TRY(verb_rename_address(v, &r->names, item->targets[i], &here));
+        TRY(verb_rename_address(v, &r->names, t->alias.list[i], &there));
+        *out = strcmp(here, there) == 0;
+    }
+    return OK;
+}
+
+static bool has_moved(struct verb *v, const Pb__DirectoryItem *alias, const char *new_name)
+{
+    return verb_rename_leads_to(v, &(struct verb_targets){alias->targets, alias->n_targets}, new_name);
+}
+
+static enum err alias_check(struct verb *v, const Pb__DirectoryItem *item, void *user)
+{
+    struct twin t;
+    const Pb__ResolvedTarget *forwarder;
+    bool copy;
+    TRY(user_or_null(v, item->name, &forwarder));
+    TRY(twin_find(v, user, item->name, &t));
+    TRY(is_copy(v, user, item, &t, &copy));
+    if (forwarder == NULL && !copy && !has_moved(v, item, t.name) && !twin_is_free(v, &t, item->name)) {
+        conflict_say(user, t.name);
+    }
+    return OK;
+}
+
+/* --- batches --- */
+
+static enum err batch_run(struct verb *v, struct renaming *r)
+{
+    size_t n = r->batch.n;
+    r->batch.n = 0;
+    TRY(verb_parallel(v, WHAT, VERB_CALLERS, n, r->batch.step, r));
+    verb_progress_add(&r->batch.progress, n);
+    return OK;
+}
+
+static enum err batch_add(struct verb *v, struct renaming *r, const Pb__DirectoryItem *item)
+{
+    struct member *m = &r->batch.members[r->batch.n++];
+    *m = (struct member){.shard = {item->shard}, .account = {item->account}};
+    snprintf(m->name, sizeof(m->name), "%s", item->name);
+    if (r->batch.n == BATCH_MAX) {
+        return batch_run(v, r);
+    }
+    return OK;
+}
+
+/* `choose` calls batch_add for those of the old domain that are to get the step. */
+static enum err batches_run(struct verb *v, struct renaming *r, Pb__ReadDirectoryList__What what,
+                            enum err (*choose)(struct verb *v, const Pb__DirectoryItem *item, void *user),
+                            verb_step step)
+{
+    r->batch.step = step;
+    r->batch.progress = verb_progress_begin(what == USERS ? "users moved" : "old addresses removed", 0);
+    enum err e = verb_list_visit(v, what, r->old_domain, choose, r);
+    if (e == OK) {
+        e = batch_run(v, r);
+    }
+    verb_progress_end(&r->batch.progress);
+    return e;
+}
+
+/* --- the steps --- */
+
+static enum err domain_set(struct verb *v, const char *domain, bool remove)
+{
+    Pb__OpDomainSet op = PB__OP_DOMAIN_SET__INIT;
+    op.name = (char *)(uintptr_t)domain;
+    op.remove = remove;
+    return verb_call(v, (struct shard_id){0}, (struct account_id){0}, METHOD_DOMAIN_SET, &op.base, NULL);
+}
+
+/* The list comes first, so that it is whole when it counts. It joins the one that the new domain may have. */
+static enum err relayed_copy(struct verb *v, const struct renaming *r)
+{
+    enum verb_relayed how;
+    struct verb_set names;
+    TRY(verb_relayed_get(v, r->old_domain, &how));
+    if (how != VERB_RELAYED_LISTED) {
+        return OK;
+    }
+    TRY(verb_relayed_list(v, r->old_domain, &names));
+    return verb_relayed_list_change(v, r->new_domain, verb_set_add, &names);
+}
+
+/* All but the certificates, which are for the old domain's names. */
+static enum err settings_copy(struct verb *v, const struct renaming *r)
+{
+    TRY(relayed_copy(v, r));
+    for (const struct dir_setting_kind *k = dir_setting_kinds; k->id != PB__SETTING_KIND__SETTING_NONE; k++) {
+        Pb__Setting *setting = NULL;
+        if ((k->forms & DIR_SETTING_DOMAIN) != 0 && k->id != PB__SETTING_KIND__SETTING_ACME_DOMAIN) {
+            TRY(verb_setting_get(v, k->id, r->old_domain, &setting));
+        }
+        if (setting != NULL) {
+            TRY(verb_setting_copy(v, setting, r->new_domain));
+        }
+    }
+    return OK;
+}
+
+static enum err user_choose(struct verb *v, const Pb__DirectoryItem *item, void *user)
+{
+    struct renaming *r = user;
+    r->users++;
+    return batch_add(v, r, item);
+}
+
+static enum err user_move(struct verb *v, size_t i, void *user)
+{
+    const struct renaming *r = user;
+    const struct member *m = &r->batch.members[i];
+    const char *name;
+    TRY(verb_rename_address(v, &r->names, m->name, &name));
+    TRY(verb_rename_in_directory(v, m->name, name, m->account.v));
+    return verb_rename_in_shard(v, name, m->shard, m->account);
+}
+
+/* The copy keeps the old targets, as the new ones may not be there yet. The old catch-all or alias domain keeps its
+ * targets, too. */
+static enum err alias_move(struct verb *v, const Pb__DirectoryItem *item, void *user)
+{
+    struct renaming *r = user;
+    struct twin t;
+    const Pb__ResolvedTarget *forwarder;
+    TRY(twin_find(v, r, item->name, &t));
+    if (has_moved(v, item, t.name) && t.user != NULL) { /* an earlier run may have ended between a user's two steps */
+        return verb_rename_in_shard(v, t.name, (struct shard_id){t.user->shard}, (struct account_id){t.user->account});
+    }
+    TRY(user_or_null(v, item->name, &forwarder));
+    if (has_moved(v, item, t.name) || forwarder != NULL) {
+        return OK;
+    }
+    if (t.user != NULL) {
+        return ERR_EXISTS;
+    }
+    TRY(verb_alias_replace(v, t.name, &(struct verb_targets){item->targets, item->n_targets}, NULL));
+    r->aliases++;
+    if (mail_address_is_whole_domain(item->name)) {
+        return OK;
+    }
+    char *pointer = (char *)(uintptr_t)t.name;
+    return verb_alias_replace(v, item->name, &(struct verb_targets){&pointer, 1}, NULL);
+}
+
+/* Only what the rename has left: an alias that somebody has made meanwhile keeps the domain from being removed. */
+static enum err leftover_choose(struct verb *v, const Pb__DirectoryItem *item, void *user)
+{
+    struct renaming *r = user;
+    const char *name;
+    TRY(verb_rename_address(v, &r->names, item->name, &name));
+    if (!mail_address_is_whole_domain(item->name) && !has_moved(v, item, name)) {
+        return OK;
+    }
+    return batch_add(v, r, item);
+}
+
+static enum err leftover_drop(struct verb *v, size_t i, void *user)
+{
+    const struct renaming *r = user;
+    return verb_alias_replace(v, r->batch.members[i].name, &(struct verb_targets){.n = 0}, NULL);
+}
+
+static enum err domain_rename(struct verb *v, struct renaming *r)
+{
+    TRY(verb_level_await(v, LEVEL_ACCOUNTS));
+    if (r->merges) {
+        TRY(verb_list_visit(v, USERS, r->old_domain, user_check, r));
+        TRY(verb_list_visit(v, ALIASES, r->old_domain, alias_check, r));
+    }
+    if (r->conflicts > 0) {
+        return ERR_EXISTS;
+    }
+    verb_audit(v, r->old_domain, arena_printf(&v->arena, "name=%s", r->old_domain),
+               arena_printf(&v->arena, "name=%s", r->new_domain));
+    TRY(domain_set(v, r->new_domain, false));
+    r->begun = true;
+    TRY(settings_copy(v, r));
+    TRY(verb_list_visit(v, ALIASES, r->old_domain, alias_move, r));
+    TRY(batches_run(v, r, USERS, user_choose, user_move));
+    TRY(verb_rename_references(v, &r->names));
+    if (r->names.keep_old) {
+        return OK;
+    }
+    TRY(batches_run(v, r, ALIASES, leftover_choose, leftover_drop));
+    verb_audit(v, r->old_domain, arena_printf(&v->arena, "name=%s", r->old_domain), "");
+    return domain_set(v, r->old_domain, true);
+}
+
+/* --- the command --- */
+
+/* A store of an older version may have both spellings of an internationalised domain, each with users of its own. An
+ * address does not say which of them it means. */
+static enum err spelled_once(struct verb *v, const char *stored)
+{
+    struct dir_spellings all;
+    TRY(dir_domain_spellings(&v->arena, slice_str(stored), &all));
+    for (size_t i = 0; i < all.n; i++) {
+        const char *found = arena_slice_str(&v->arena, all.list[i]);
+        if (found == NULL) {
+            return ERR_NOMEM;
+        }
+        TRY(verb_domain_find(v, found, &found));
+        if (strcmp(found, stored) != 0) {
+            return ERR_EXISTS;
+        }
+    }
+    return OK;
+}
+
+static enum err domains_find(struct verb *v, const char *from, const char *to, struct renaming *r)
+{
+    TRY(verb_domain_find(v, from, &from));
+    TRY(spelled_once(v, from));
+    enum err e = verb_domain_find(v, to, &to);
+    r->merges = e != ERR_NOTFOUND;
+    if (!r->merges) {
+        e = verb_domain_new(v, to, &to);
+    }
+    TRY(e);
+    from = arena_printf(&v->arena, "@%s", from);
+    to = arena_printf(&v->arena, "@%s", to);
+    if (from == NULL || to == NULL) {
+        return ERR_NOMEM;
+    }
+    r->old_domain = r->names.from + 1;
+    r->new_domain = r->names.to + 1;
+    return verb_rename_init(v, from, to, &r->names);
+}
+
+static int domain_rename_fail(const struct renaming *r, enum err e)
+{
+    if (r->conflicts > 0) {
+        fprintf(stderr, "pillarbox ctl: " WHAT ": nothing was changed; rename or remove those addresses first\n");
+        return 1;
+    }
+    old_level_fail(WHAT, r->old_domain, e);
+    if (r->begun) {
+        fprintf(stderr, "pillarbox ctl: no mail is lost meanwhile; the same command finishes the rename\n");
+    }
+    return 1;
+}
+
+static int domain_rename_run(struct verb *v, int argc, char **argv)
+{
+    struct renaming r = {.names.keep_old = !ctl_flag(&argc, argv, "--no-alias")};
+    if (argc != 2) {
+        return CTL_USAGE;
+    }
+    if (!old_domain_check(WHAT, argv[0]) || !old_new_domain_check(WHAT, argv[1])) {
+        return 1;
+    }
+    enum err e = domains_find(v, argv[0], argv[1], &r);
+    if (e == ERR_EXISTS) {
+        fprintf(stderr, "pillarbox ctl: " WHAT ": %s is stored in two spellings; merge them first\n", argv[0]);
+        return 1;
+    }
+    if (e != OK) {
+        return old_missing(WHAT, argv[0], e, VERB_NO_SUCH_DOMAIN);
+    }
+    if (strcmp(r.old_domain, r.new_domain) == 0) {
+        fprintf(stderr, "pillarbox ctl: " WHAT ": %s and %s are the same domain\n", argv[0], argv[1]);
+        return 1;
+    }
+    e = domain_rename(v, &r);
+    if (e != OK) {
+        return domain_rename_fail(&r, e);
+    }
+    printf("users moved: %" PRIu64 "\naliases moved: %" PRIu64 "\n", r.users, r.aliases);
+    printf("Users log in with their new addresses. %s %s.\nPublish what `pillarbox ctl domain dns %s` prints.\n",
+           r.old_domain, r.names.keep_old ? "still gets mail, by aliases" : "was removed", r.new_domain);
+    return 0;
+}
+
+VERB(domain_rename) = {
+    .name = WHAT,
+    .args = "DOMAIN NEW-DOMAIN [--no-alias]",
+    .help = "move all users, aliases and settings to another domain; the old addresses stay as aliases, unless "
+            "--no-alias",
+    .run = domain_rename_run,
+};

@@ -1,0 +1,175 @@
+/* The name, the settings and the forward come first, and the account last. So an account that lives has all of them,
+ * and until then the command can be repeated. */
+#include <inttypes.h>
+#include <stdio.h>
+#include <time.h>
+
+#include "deploy/program/verbs/audit.h"
+#include "deploy/program/verbs/input.h"
+#include "deploy/program/verbs/directory/names.h"
+#include "deploy/program/verbs/users/removed.h"
+#include "storage/directory/directory.h"
+
+#define WHAT "user restore"
+#define LOCKED_TRIES 600
+#define LOCKED_PAUSE_MS 100
+
+struct restoring {
+    uint64_t wanted; /* --account; 0: the one that was removed last */
+    const Pb__RemovedAccount *found;
+    struct shard_id shard;
+    char *name;
+    bool named; /* the directory has taken the name */
+};
+
+static enum err candidate_take(struct verb *v, struct shard_id shard, const Pb__RemovedAccount *a, void *user)
+{
+    struct restoring *r = user;
+    (void)v;
+    bool later = r->found == NULL || a->removed_ms > r->found->removed_ms;
+    if (r->wanted == a->account || (r->wanted == 0 && later)) {
+        r->found = a;
+        r->shard = shard;
+    }
+    return OK;
+}
+
+static enum err name_is_own(struct verb *v, const struct restoring *r, const char *name, bool *out)
+{
+    const Pb__ResolvedTarget *owner;
+    enum err e = verb_account_find(v, name, &owner);
+    *out = e == OK && owner->account == r->found->account;
+    if (e == ERR_NOTFOUND) {
+        return OK;
+    }
+    return e;
+}
+
+/* Takes the name away if it is this account's. */
+static enum err name_drop(struct verb *v, const struct restoring *r)
+{
+    bool own;
+    Pb__OpDirAccountRemove op = PB__OP_DIR_ACCOUNT_REMOVE__INIT;
+    TRY(name_is_own(v, r, r->name, &own));
+    if (!own) {
+        return OK;
+    }
+    op.name = r->name;
+    return verb_call(v, (struct shard_id){0}, (struct account_id){0}, METHOD_DIR_ACCOUNT_REMOVE, &op.base, NULL);
+}
+
+/* It replaces a name that was put before. */
+static enum err name_put(struct verb *v, const struct restoring *r, char *name)
+{
+    Pb__OpDirAccountRestore op = PB__OP_DIR_ACCOUNT_RESTORE__INIT;
+    op.name = name;
+    op.account = r->found->account;
+    op.shard = r->shard.v;
+    return verb_call(v, (struct shard_id){0}, (struct account_id){0}, METHOD_DIR_ACCOUNT_RESTORE, &op.base, NULL);
+}
+
+/* A removal that was cut short has left the old name. It is replaced and not removed: another restore may be under way,
+ * and the account must not come to life without any name. */
+static enum err name_give(struct verb *v, struct restoring *r)
+{
+    bool left;
+    TRY(name_is_own(v, r, r->found->name, &left));
+    if (left) {
+        TRY(name_put(v, r, r->found->name));
+    }
+    TRY(name_put(v, r, r->name));
+    r->named = true;
+    return verb_removed_directory_restore(v, r->name, r->found->name, r->found->directory);
+}
+
+/* For some seconds after the removal the shard is still dropping the account's queued mail. */
+static enum err account_revive(struct verb *v, const struct restoring *r)
+{
+    Pb__OpAccountRestore op = PB__OP_ACCOUNT_RESTORE__INIT;
+    op.account = r->found->account;
+    op.name = r->name;
+    for (int i = 0; i < LOCKED_TRIES; i++) {
+        verb_audit(v, r->found->name, "", arena_printf(&v->arena, "name=%s account=%" PRIu64, r->name, op.account));
+        enum err e = verb_call(v, r->shard, (struct account_id){op.account}, METHOD_ACCOUNT_RESTORE, &op.base, NULL);
+        if (e != ERR_LOCKED) {
+            return e;
+        }
+        nanosleep(&(struct timespec){.tv_nsec = LOCKED_PAUSE_MS * 1000000L}, NULL);
+    }
+    return ERR_LOCKED;
+}
+
+/* The account was erased meanwhile, or somebody else has brought it back. Then it gets the name that it has from
+ * them, which ours may have replaced. */
+static enum err revival_missed(struct verb *v, struct restoring *r)
+{
+    const Pb__ReadAccountResult *row;
+    enum err e = verb_account_read(v, r->shard, (struct account_id){r->found->account}, &row);
+    if (e == ERR_NOTFOUND) {
+        TRY(name_drop(v, r));
+    }
+    TRY(e);
+    bool same = verb_name_same(v, row->name, r->name);
+    r->name = row->name;
+    TRY(name_give(v, r));
+    return same ? OK : ERR_NOTFOUND;
+}
+
+static enum err user_restore(struct verb *v, const char *address, const char *as, struct restoring *r)
+{
+    char *old_name;
+    TRY(verb_name(v, address, &old_name));
+    TRY(verb_name(v, as, &r->name));
+    TRY(verb_removed_list(v, old_name, candidate_take, r));
+    if (r->found == NULL) {
+        return ERR_NOTFOUND;
+    }
+    TRY(name_give(v, r));
+    enum err e = account_revive(v, r);
+    if (e == ERR_NOTFOUND) {
+        return revival_missed(v, r);
+    }
+    return e;
+}
+
+static int user_restore_fail(const struct restoring *r, const char *address, const char *as, enum err e)
+{
+    if (e == ERR_EXISTS) {
+        fprintf(stderr, "pillarbox ctl: " WHAT ": %s is a user or an alias now; name another address with --as\n", as);
+        return 1;
+    }
+    if (r->found != NULL && !r->named) {
+        return old_missing(WHAT, as, e, VERB_NO_DOMAIN);
+    }
+    return old_missing(WHAT, address, e,
+                       "no such account is kept (see `pillarbox ctl user removed`, and storage.undelete_retention)");
+}
+
+static int user_restore_run(struct verb *v, int argc, char **argv)
+{
+    struct restoring r = {.wanted = 0};
+    const char *as = ctl_option(&argc, argv, "--as");
+    const char *id = ctl_option(&argc, argv, "--account");
+    if (argc != 1 || (id != NULL && (slice_u64(slice_str(id), &r.wanted) != OK || r.wanted == 0))) {
+        return CTL_USAGE;
+    }
+    if (!old_address_check(WHAT, argv[0], false) || (as != NULL && !old_new_address_check(WHAT, as, false))) {
+        return 1;
+    }
+    if (as == NULL) {
+        as = argv[0];
+    }
+    enum err e = user_restore(v, argv[0], as, &r);
+    if (e != OK) {
+        return user_restore_fail(&r, argv[0], as, e);
+    }
+    printf("%s is back, with its password, its quota and %" PRIu64 " messages\n", as, r.found->used_messages);
+    return 0;
+}
+
+VERB(user_restore) = {
+    .name = WHAT,
+    .args = "ADDRESS [--as NEW-ADDRESS] [--account ID]",
+    .help = "bring back the account of this address that was removed last, within storage.undelete_retention",
+    .run = user_restore_run,
+};

@@ -1,0 +1,13 @@
+/* The aliases that lead to an account, by however many steps. */
+#ifndef DEPLOY_PROGRAM_VERBS_DIRECTORY_ALIASES_OF_H
+#define DEPLOY_PROGRAM_VERBS_DIRECTORY_ALIASES_OF_H
+
+#include "deploy/program/verbs/verb.h"
+
+/* kind: "alias" or "catch-all". */
+typedef void (*verb_alias_found)(struct verb *v, const char *user, const char *alias, const char *kind);
+/* user: the account's name as it is stored. Resets the arena, so the name must lie elsewhere. */
+MUST_CHECK enum err verb_aliases_of(struct verb *v, const char *user, struct account_id account,
+                                    verb_alias_found found);
+
+#endif /* DEPLOY_PROGRAM_VERBS_DIRECTORY_ALIASES_OF_H */

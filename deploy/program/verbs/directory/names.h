@@ -1,0 +1,25 @@
+/* Names of the directory as operators type them. An internationalised domain has two spellings; each is understood,
+ * whichever is stored. */
+#ifndef DEPLOY_PROGRAM_VERBS_DIRECTORY_NAMES_H
+#define DEPLOY_PROGRAM_VERBS_DIRECTORY_NAMES_H
+
+#include "deploy/program/verbs/verb.h"
+
+/* The spelling in which the directory has the domain, or ERR_NOTFOUND. In the arena, as all that comes from here. */
+MUST_CHECK enum err verb_domain_find(struct verb *v, const char *domain, const char **out);
+/* An address (or "@domain") for a request: with the domain as it is stored, else in the spelling for new ones. */
+MUST_CHECK enum err verb_name(struct verb *v, const char *address, char **out);
+/* What the directory knows of an address. */
+MUST_CHECK enum err verb_resolve(struct verb *v, const char *address, const Pb__ReadResolveResult **out);
+/* The account of exactly this name: no alias, no detail. ERR_NOTFOUND. */
+MUST_CHECK enum err verb_account_find(struct verb *v, const char *address, const Pb__ResolvedTarget **out);
+/* Prints its error, and returns the exit status. People often name an alias, so that is said. */
+int old_user_missing(struct verb *v, const char *command, const char *address, enum err e);
+/* The domain in the spelling for new ones (that of DNS); as it was typed if IDNA does not know it. */
+MUST_CHECK enum err verb_domain_new(struct verb *v, const char *domain, const char **out);
+/* Whether the directory takes the two addresses for the same name. */
+bool verb_name_same(struct verb *v, const char *x, const char *y);
+/* The name as people write it, when it is stored otherwise; NULL: it is the same. */
+const char *verb_name_for_people(struct verb *v, const char *name);
+
+#endif /* DEPLOY_PROGRAM_VERBS_DIRECTORY_NAMES_H */

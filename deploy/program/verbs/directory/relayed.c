@@ -1,0 +1,168 @@
+#include "deploy/program/verbs/directory/relayed.h"
+
+#include "deploy/program/verbs/directory/setting.h"
+#include "storage/directory/relayed.h"
+#include "storage/directory/settings.h"
+
+#define KIND PB__SETTING_KIND__SETTING_RECIPIENTS
+#define PART_NAMES_BYTES_MAX (DIR_SETTING_BYTES_MAX - 512) /* the rest is for the setting's own name */
+
+/* --- the domain --- */
+
+const char *verb_relayed_name(enum verb_relayed how)
+{
+    static const char *const names[] = {
+        [VERB_RELAYED_NO] = "no", [VERB_RELAYED_ALL] = "all", [VERB_RELAYED_LISTED] = "listed"};
+    return names[how];
+}
+
+enum err verb_relayed_get(struct verb *v, const char *domain, enum verb_relayed *out)
+{
+    Pb__Setting *setting = NULL;
+    enum err e = verb_setting_get(v, KIND, domain, &setting);
+    if (e != ERR_UNSUPPORTED) { /* an older node has no settings */
+        TRY(e);
+    }
+    *out = VERB_RELAYED_NO;
+    if (setting != NULL) {
+        *out = VERB_RELAYED_ALL;
+    }
+    if (setting != NULL && setting->recipients->listed_only) {
+        *out = VERB_RELAYED_LISTED;
+    }
+    return OK;
+}
+
+static enum err domain_edit(struct verb *v, Pb__OpSettingSet *op, void *value)
+{
+    (void)v;
+    op->setting->recipients = value;
+    op->remove = value == NULL;
+    return OK;
+}
+
+enum err verb_relayed_set(struct verb *v, const char *domain, enum verb_relayed how)
+{
+    Pb__Recipients value = PB__RECIPIENTS__INIT;
+    value.listed_only = how == VERB_RELAYED_LISTED;
+    return verb_setting_change(v, KIND, domain, domain_edit, how == VERB_RELAYED_NO ? NULL : &value);
+}
+
+/* --- its list --- */
+
+struct part {
+    verb_relayed_edit edit;
+    struct verb_set given;
+    size_t bytes; /* that those take */
+    Pb__Recipients value;
+};
+
+static struct verb_set names_of(const Pb__Setting *setting)
+{
+    if (setting == NULL || setting->recipients == NULL) {
+        return (struct verb_set){.n = 0};
+    }
+    return verb_set_of(setting->recipients->names, setting->recipients->n_names);
+}
+
+static enum err part_name(struct verb *v, const char *domain, uint32_t part, const char **out)
+{
+    *out = dir_setting_part_name(&v->arena, slice_str(domain), part);
+    if (*out == NULL) {
+        return ERR_NOMEM;
+    }
+    return OK;
+}
+
+enum err verb_relayed_list(struct verb *v, const char *domain, struct verb_set *out)
+{
+    struct verb_set parts[DIR_SETTING_PARTS];
+    size_t n = 0;
+    for (uint32_t i = 0; i < DIR_SETTING_PARTS; i++) {
+        const char *name;
+        Pb__Setting *setting;
+        TRY(part_name(v, domain, i, &name));
+        TRY(verb_setting_get(v, KIND, name, &setting));
+        parts[i] = names_of(setting);
+        n += parts[i].n;
+    }
+    char **all = arena_calloc(&v->arena, n + 1, sizeof(*all));
+    if (all == NULL) {
+        return ERR_NOMEM;
+    }
+    for (size_t i = 0, filled = 0; i < DIR_SETTING_PARTS; i++) {
+        for (size_t k = 0; k < parts[i].n; k++) {
+            all[filled++] = parts[i].list[k];
+        }
+    }
+    *out = verb_set_of(all, n);
+    return OK;
+}
+
+enum err verb_relayed_replace(struct verb *v, struct verb_set *io, const struct verb_set *given)
+{
+    (void)v;
+    *io = *given;
+    return OK;
+}
+
+/* ERR_LIMIT, so that a list that is too long changes nothing. */
+static enum err parts_size(struct verb *v, const struct verb_set *names, struct part *io)
+{
+    size_t counts[DIR_SETTING_PARTS] = {0};
+    for (size_t i = 0; i < names->n; i++) {
+        struct slice name = slice_str(names->list[i]);
+        uint32_t part = dir_relayed_part(name);
+        counts[part]++;
+        io[part].bytes += name.n + 2 + (name.n >= 128); /* with its tag and length */
+    }
+    for (size_t i = 0; i < DIR_SETTING_PARTS; i++) {
+        if (io[i].bytes > PART_NAMES_BYTES_MAX) {
+            return ERR_LIMIT;
+        }
+        io[i].given.list = arena_calloc(&v->arena, counts[i] + 1, sizeof(char *));
+        if (io[i].given.list == NULL) {
+            return ERR_NOMEM;
+        }
+    }
+    return OK;
+}
+
+/* ERR_EXISTS: nothing changes. */
+static enum err part_edit(struct verb *v, Pb__OpSettingSet *op, void *user)
+{
+    struct part *p = user;
+    const struct verb_set old = names_of(op->setting);
+    struct verb_set made = old;
+    TRY(p->edit(v, &made, &p->given));
+    if (verb_set_same(&old, &made)) {
+        return ERR_EXISTS;
+    }
+    pb__recipients__init(&p->value);
+    p->value.names = made.list;
+    p->value.n_names = made.n;
+    op->setting->recipients = &p->value;
+    op->remove = made.n == 0;
+    return OK;
+}
+
+enum err verb_relayed_list_change(struct verb *v, const char *domain, verb_relayed_edit edit,
+                                  const struct verb_set *names)
+{
+    struct part parts[DIR_SETTING_PARTS] = {0};
+    TRY(parts_size(v, names, parts));
+    for (size_t i = 0; i < names->n; i++) {
+        struct verb_set *given = &parts[dir_relayed_part(slice_str(names->list[i]))].given;
+        given->list[given->n++] = names->list[i];
+    }
+    for (uint32_t i = 0; i < DIR_SETTING_PARTS; i++) {
+        const char *name;
+        parts[i].edit = edit;
+        TRY(part_name(v, domain, i, &name));
+        enum err e = verb_setting_change(v, KIND, name, part_edit, &parts[i]);
+        if (e != ERR_EXISTS) {
+            TRY(e);
+        }
+    }
+    return OK;
+}

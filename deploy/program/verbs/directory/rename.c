@@ -1,0 +1,261 @@
+#include "deploy/program/verbs/directory/rename.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "deploy/program/verbs/audit.h"
+#include "deploy/program/verbs/level.h"
+#include "deploy/program/verbs/directory/list.h"
+#include "deploy/program/verbs/directory/names.h"
+#include "deploy/program/verbs/directory/setting.h"
+#include "proto/message/mail_address.h"
+#include "proto/rpc/level.h"
+
+/* --- names --- */
+
+static enum err name_fold(struct verb *v, const char *address, char out[DIR_ADDRESS_BYTES_MAX + 1])
+{
+    struct dir_name n;
+    TRY(dir_name_parse_alias(&v->arena, slice_str(address), &n));
+    int bytes = snprintf(out, DIR_ADDRESS_BYTES_MAX + 1, "%.*s@%.*s", (int)n.local.n, (const char *)n.local.p,
+                         (int)n.domain.n, (const char *)n.domain.p);
+    if (bytes > DIR_ADDRESS_BYTES_MAX) {
+        return ERR_INVAL;
+    }
+    return OK;
+}
+
+enum err verb_rename_init(struct verb *v, const char *from, const char *to, struct verb_rename *io)
+{
+    TRY(name_fold(v, from, io->from));
+    return name_fold(v, to, io->to);
+}
+
+/* Whether the first `local` bytes of the address, at its domain, are the old name. */
+static bool is_old_name(struct verb *v, const struct verb_rename *r, const char *address, size_t local)
+{
+    char folded[DIR_ADDRESS_BYTES_MAX + 1];
+    const char *name = arena_printf(&v->arena, "%.*s@%s", (int)local, address, mail_address_domain(address));
+    return name != NULL && name_fold(v, name, folded) == OK &&
+           mail_address_same(&v->arena, slice_str(folded), slice_str(r->from));
+}
+
+/* The user or alias that takes an address's mail first; "" if there is none. */
+static enum err owner_find(struct verb *v, const char *address, const char **out)
+{
+    const Pb__ReadResolveResult *found;
+    TRY(verb_resolve(v, address, &found));
+    *out = "";
+    if (found->n_aliases > 0) {
+        *out = found->aliases[0];
+    } else if (found->n_targets > 0) {
+        *out = found->targets[0]->name;
+    }
+    return OK;
+}
+
+/* The new name, with what the address has behind the first `replaced` bytes of its local part. */
+static enum err address_make(struct verb *v, const struct verb_rename *r, const char *address, size_t replaced,
+                             const char **out)
+{
+    const char *rest = address + replaced;
+    *out = arena_printf(&v->arena, "%.*s%.*s@%s", (int)mail_address_split_str(r->to).local.n, r->to,
+                        (int)mail_address_split_str(rest).local.n, rest, mail_address_domain(r->to));
+    if (*out == NULL) {
+        return ERR_NOMEM;
+    }
+    return OK;
+}
+
+/* "user+folder@" is the user's, unless somebody has that whole name. The folder is left out if the new address would
+ * not be the user's with it. */
+static enum err detail_follow(struct verb *v, const struct verb_rename *r, const char *address, size_t plus,
+                              const char **out)
+{
+    const char *owner;
+    TRY(owner_find(v, address, &owner));
+    if (strchr(owner, '+') != NULL) {
+        return OK;
+    }
+    TRY(address_make(v, r, address, plus, out));
+    TRY(owner_find(v, *out, &owner));
+    if (strcmp(owner, r->to) != 0) {
+        *out = r->to;
+    }
+    return OK;
+}
+
+enum err verb_rename_address(struct verb *v, const struct verb_rename *r, const char *address, const char **out)
+{
+    struct mail_address parts = mail_address_split_str(address);
+    size_t plus = strcspn(address, "+");
+    /* Bytes of the local part. */
+    size_t replaced = !parts.has_at || mail_address_is_whole_domain(r->from) ? 0 : parts.local.n;
+    *out = address;
+    if (parts.has_at && is_old_name(v, r, address, replaced)) {
+        return address_make(v, r, address, replaced, out);
+    }
+    if (plus < replaced && is_old_name(v, r, address, plus)) {
+        return detail_follow(v, r, address, plus, out);
+    }
+    return OK;
+}
+
+bool verb_rename_leads_to(struct verb *v, const struct verb_targets *alias, const char *address)
+{
+    return alias->n == 1 && verb_targets_find(v, alias, address) == 0;
+}
+
+/* --- the user --- */
+
+enum err verb_rename_in_directory(struct verb *v, const char *from, const char *to, uint64_t account)
+{
+    Pb__OpDirAccountRename op = PB__OP_DIR_ACCOUNT_RENAME__INIT;
+    op.from = (char *)(uintptr_t)from;
+    op.to = (char *)(uintptr_t)to;
+    op.account = account;
+    verb_audit(v, from, arena_printf(&v->arena, "name=%s", from), arena_printf(&v->arena, "name=%s", to));
+    return verb_level_write(v, LEVEL_ACCOUNTS,
+                            &(struct verb_exchange){.method = METHOD_DIR_ACCOUNT_RENAME, .message = &op.base});
+}
+
+enum err verb_rename_in_shard(struct verb *v, const char *name, struct shard_id shard, struct account_id account)
+{
+    const Pb__ReadAccountResult *row;
+    Pb__OpAccountRename op = PB__OP_ACCOUNT_RENAME__INIT;
+    struct verb_exchange x = {.shard = shard, .account = account, .method = METHOD_ACCOUNT_RENAME, .message = &op.base};
+    enum err e = verb_account_read(v, shard, account, &row);
+    if (e == ERR_NOTFOUND) { /* only its name is there: `user add` or `user remove` was cut short */
+        return OK;
+    }
+    TRY(e);
+    if (verb_name_same(v, row->name, name)) {
+        return OK;
+    }
+    op.account = account.v;
+    op.name = (char *)(uintptr_t)name;
+    return verb_level_write(v, LEVEL_ACCOUNTS, &x);
+}
+
+/* --- what refers to it --- */
+
+static enum err targets_edit(struct verb *v, const struct verb_targets *old, struct verb_targets *made, void *user)
+{
+    for (size_t i = 0; i < old->n; i++) {
+        const char *target;
+        TRY(verb_rename_address(v, user, old->list[i], &target));
+        TRY(verb_targets_add(v, made, target));
+    }
+    return OK;
+}
+
+static enum err alias_follow(struct verb *v, const Pb__DirectoryItem *item, void *user)
+{
+    for (size_t i = 0; i < item->n_targets; i++) {
+        const char *target;
+        TRY(verb_rename_address(v, user, item->targets[i], &target));
+        /* The domain has moved into its alias domain. */
+        if (mail_address_is_whole_domain(target) && verb_name_same(v, target, item->name)) {
+            return verb_alias_replace(v, item->name, &(struct verb_targets){.n = 0}, NULL);
+        }
+        if (target != item->targets[i]) {
+            return verb_alias_change(v, item->name, targets_edit, user);
+        }
+    }
+    return OK;
+}
+
+/* A route names a domain without the "@". */
+static enum err sender_renamed(struct verb *v, const struct verb_rename *r, const char *sender, const char **out)
+{
+    if (mail_address_has_at(slice_str(sender))) {
+        return verb_rename_address(v, r, sender, out);
+    }
+    const char *domain = arena_printf(&v->arena, "@%s", sender);
+    if (domain == NULL) {
+        return ERR_NOMEM;
+    }
+    TRY(verb_rename_address(v, r, domain, out));
+    *out = *out == domain ? sender : *out + 1;
+    return OK;
+}
+
+/* A user's grants, or the senders of a route. */
+static struct verb_targets senders_of(const Pb__Setting *s)
+{
+    if (s->identities != NULL) {
+        return (struct verb_targets){s->identities->grants, s->identities->n_grants};
+    }
+    if (s->route != NULL) {
+        return (struct verb_targets){s->route->from, s->route->n_from};
+    }
+    return (struct verb_targets){.n = 0};
+}
+
+/* While the old address is an alias people go on sending with it, so it stays in the list beside the new one.
+ * ERR_NOTFOUND: nothing changes. */
+static enum err senders_renamed(struct verb *v, const struct verb_rename *r, const struct verb_targets *old,
+                                struct verb_targets *out)
+{
+    struct verb_targets made = {.list = arena_calloc(&v->arena, 2 * old->n + 1, sizeof(char *))};
+    bool changed = false;
+    if (made.list == NULL) {
+        return ERR_NOMEM;
+    }
+    for (size_t i = 0; i < old->n; i++) {
+        const char *sender;
+        TRY(sender_renamed(v, r, old->list[i], &sender));
+        bool stays = sender == old->list[i] || r->keep_old;
+        bool comes = sender != old->list[i] && verb_targets_find(v, old, sender) == old->n;
+        if (stays) {
+            made.list[made.n++] = old->list[i];
+        }
+        if (comes) {
+            made.list[made.n++] = (char *)(uintptr_t)sender;
+        }
+        changed = changed || comes || !stays;
+    }
+    if (!changed) {
+        return ERR_NOTFOUND;
+    }
+    *out = made;
+    return OK;
+}
+
+static enum err senders_edit(struct verb *v, Pb__OpSettingSet *op, void *user)
+{
+    Pb__Setting *s = op->setting;
+    struct verb_targets old = senders_of(s);
+    struct verb_targets made;
+    TRY(senders_renamed(v, user, &old, &made));
+    verb_audit(v, s->name, verb_targets_text(v, &old), verb_targets_text(v, &made));
+    if (s->identities != NULL) {
+        s->identities->grants = made.list;
+        s->identities->n_grants = made.n;
+    } else {
+        s->route->from = made.list;
+        s->route->n_from = made.n;
+    }
+    return OK;
+}
+
+static enum err setting_follow(struct verb *v, const Pb__Setting *setting, void *user)
+{
+    struct verb_targets listed = senders_of(setting);
+    enum err e = senders_renamed(v, user, &listed, &listed);
+    if (e == OK) {
+        e = verb_setting_change(v, setting->kind, setting->name, senders_edit, user);
+    }
+    if (e == ERR_NOTFOUND) {
+        return OK;
+    }
+    return e;
+}
+
+enum err verb_rename_references(struct verb *v, const struct verb_rename *r)
+{
+    void *user = (void *)(uintptr_t)r;
+    TRY(verb_list_visit(v, PB__READ_DIRECTORY_LIST__WHAT__ALIASES, "", alias_follow, user));
+    TRY(verb_setting_list(v, PB__SETTING_KIND__SETTING_IDENTITIES, setting_follow, user));
+    return verb_setting_list(v, PB__SETTING_KIND__SETTING_ROUTE, setting_follow, user);
+}

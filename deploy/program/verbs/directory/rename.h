@@ -1,0 +1,32 @@
+/* Renames of a user or a domain. They take many steps, after each of which mail for the old and the new name arrives.
+ * A rename that was cut short is finished by running it again. Nothing here prints. */
+#ifndef DEPLOY_PROGRAM_VERBS_DIRECTORY_RENAME_H
+#define DEPLOY_PROGRAM_VERBS_DIRECTORY_RENAME_H
+
+#include "deploy/program/verbs/directory/alias.h"
+#include "storage/directory/directory.h"
+
+/* Holds its names itself, since walks over the directory reset the arena. */
+struct verb_rename {
+    char from[DIR_ADDRESS_BYTES_MAX + 1]; /* as stored: "user@domain", or "@domain" */
+    char to[DIR_ADDRESS_BYTES_MAX + 1];
+    bool keep_old; /* the old addresses stay, as aliases */
+};
+
+/* Folds the names as the directory does. ERR_INVAL. */
+MUST_CHECK enum err verb_rename_init(struct verb *v, const char *from, const char *to, struct verb_rename *io);
+/* What an address or "@domain" is called after the rename, in the arena; itself if that does not change. */
+MUST_CHECK enum err verb_rename_address(struct verb *v, const struct verb_rename *r, const char *address,
+                                        const char **out);
+/* Whether an alias with these targets leads to that address alone. */
+bool verb_rename_leads_to(struct verb *v, const struct verb_targets *alias, const char *address);
+
+/* Renames a user in the directory, and leaves an alias. ERR_EXISTS: the name is taken. ERR_NOTFOUND. */
+MUST_CHECK enum err verb_rename_in_directory(struct verb *v, const char *from, const char *to, uint64_t account);
+/* Tells the account, if it does not know the name yet. Its sessions end. */
+MUST_CHECK enum err verb_rename_in_shard(struct verb *v, const char *name, struct shard_id shard,
+                                         struct account_id account);
+/* The targets of aliases, the grants of users and the senders of routes follow. Resets the arena. */
+MUST_CHECK enum err verb_rename_references(struct verb *v, const struct verb_rename *r);
+
+#endif /* DEPLOY_PROGRAM_VERBS_DIRECTORY_RENAME_H */

@@ -1,0 +1,155 @@
+#include "deploy/program/verbs/directory/senders.h"
+
+#include <stdio.h>
+
+#include "deploy/program/verbs/audit.h"
+#include "deploy/program/verbs/directory/items.h"
+#include "deploy/program/verbs/directory/identity.h"
+#include "deploy/program/verbs/input.h"
+#include "deploy/program/verbs/level.h"
+#include "deploy/program/verbs/directory/names.h"
+#include "deploy/program/verbs/directory/setting.h"
+#include "proto/base/scope.h"
+#include "proto/rpc/level.h"
+#include "storage/directory/settings.h"
+
+struct change {
+    verb_senders_edit edit;
+    const struct verb_senders *given;
+    Pb__Senders value;
+};
+
+static struct verb_senders senders_of(const Pb__Setting *setting)
+{
+    if (setting == NULL || setting->senders == NULL) {
+        return (struct verb_senders){.blocked.n = 0};
+    }
+    const Pb__Senders *s = setting->senders;
+    return (struct verb_senders){verb_set_of(s->blocked, s->n_blocked), verb_set_of(s->allowed, s->n_allowed)};
+}
+
+enum err verb_senders_get(struct verb *v, const char *user, struct verb_senders *out)
+{
+    Pb__Setting *setting = NULL;
+    enum err e = verb_setting_get(v, PB__SETTING_KIND__SETTING_SENDERS, user, &setting);
+    if (e != ERR_UNSUPPORTED) { /* an older node has no settings */
+        TRY(e);
+    }
+    *out = senders_of(setting);
+    return OK;
+}
+
+enum err verb_senders_put(struct verb *v, const struct verb_senders *given, struct verb_senders *io)
+{
+    TRY(verb_set_remove(v, &io->blocked, &given->allowed));
+    TRY(verb_set_add(v, &io->allowed, &given->allowed));
+    TRY(verb_set_remove(v, &io->allowed, &given->blocked));
+    return verb_set_add(v, &io->blocked, &given->blocked);
+}
+
+enum err verb_senders_add_new(struct verb *v, const struct verb_senders *given, struct verb_senders *io)
+{
+    struct verb_senders missing = *given;
+    TRY(verb_set_remove(v, &missing.blocked, &io->allowed));
+    TRY(verb_set_remove(v, &missing.allowed, &io->blocked));
+    return verb_senders_put(v, &missing, io);
+}
+
+static enum err difference_append(const char *name, const struct verb_set *list, const struct verb_set *other,
+                                  struct buf *out)
+{
+    for (size_t i = 0; i < list->n; i++) {
+        if (!verb_set_has(other, list->list[i])) {
+            TRY(buf_printf(out, " %s%s", name, list->list[i]));
+            name = "";
+        }
+    }
+    return OK;
+}
+
+/* The entries that only `lists` has, for the audit log. NULL without memory. */
+static const char *difference_words(struct verb *v, const struct verb_senders *lists, const struct verb_senders *other)
+{
+    SCOPED_BUF(words, SIZE_MAX / 2);
+    if (difference_append("blocked=", &lists->blocked, &other->blocked, &words) != OK ||
+        difference_append("allowed=", &lists->allowed, &other->allowed, &words) != OK) {
+        return NULL;
+    }
+    return arena_slice_str(&v->arena, slice_trim(buf_slice(&words)));
+}
+
+/* ERR_EXISTS: nothing changes. */
+static enum err setting_edit(struct verb *v, Pb__OpSettingSet *op, void *user)
+{
+    struct change *ch = user;
+    const struct verb_senders old = senders_of(op->setting);
+    struct verb_senders made = old;
+    TRY(ch->edit(v, ch->given, &made));
+    if (verb_set_same(&old.blocked, &made.blocked) && verb_set_same(&old.allowed, &made.allowed)) {
+        return ERR_EXISTS;
+    }
+    pb__senders__init(&ch->value);
+    ch->value.blocked = made.blocked.list;
+    ch->value.n_blocked = made.blocked.n;
+    ch->value.allowed = made.allowed.list;
+    ch->value.n_allowed = made.allowed.n;
+    if (pb__senders__get_packed_size(&ch->value) > DIR_SETTING_BYTES_MAX) {
+        return ERR_LIMIT;
+    }
+    op->setting->senders = &ch->value;
+    op->remove = made.blocked.n + made.allowed.n == 0;
+    verb_audit(v, op->setting->name, difference_words(v, &old, &made), difference_words(v, &made, &old));
+    return OK;
+}
+
+enum err verb_senders_change(struct verb *v, const char *user, verb_senders_edit edit, const struct verb_senders *given)
+{
+    struct change ch = {.edit = edit, .given = given};
+    TRY(verb_level_await(v, LEVEL_RECIPIENTS));
+    enum err e = verb_setting_change(v, PB__SETTING_KIND__SETTING_SENDERS, user, setting_edit, &ch);
+    if (e == ERR_EXISTS) {
+        return OK;
+    }
+    return e;
+}
+
+/* --- the commands --- */
+
+static enum err verb_change(struct verb *v, const struct verb_senders_kind *command, const char *address,
+                            const struct verb_senders *given)
+{
+    const Pb__ResolvedTarget *account;
+    TRY(verb_account_find(v, address, &account));
+    return verb_senders_change(v, account->name, command->edit, given);
+}
+
+static int verb_fail(const char *what, const char *user, enum err e)
+{
+    if (e == ERR_LIMIT) {
+        fprintf(stderr, "pillarbox ctl: %s %s: a user's lists have 64 KiB at most; nothing was changed\n", what, user);
+    } else if (e != ERR_PERM) {
+        return old_identity_fail(what, user, e);
+    }
+    return 1;
+}
+
+int verb_senders_run(struct verb *v, const struct verb_senders_kind *command, int argc, char **argv)
+{
+    const char *path = ctl_option(&argc, argv, "--file");
+    if (argc == 0 || (argc == 1 && path == NULL)) {
+        return CTL_USAGE;
+    }
+    const struct old_items items = {command->what, import_item_sender, argv + 1, (size_t)argc - 1, path};
+    struct verb_senders given = {.blocked.n = 0};
+    SCOPED(import_set_fini) struct import_set set = {.n_bad = 0};
+    import_set_init(&set, &(struct import_options){.stored = command->removes});
+    if (!old_address_check(command->what, argv[0], false) ||
+        !old_items_read(&items, &set, command->allows ? &given.allowed : &given.blocked)) {
+        return 1;
+    }
+    enum err e = verb_change(v, command, argv[0], &given);
+    if (e != OK) {
+        return verb_fail(command->what, argv[0], e);
+    }
+    return 0;
+}

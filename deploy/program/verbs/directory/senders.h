@@ -1,0 +1,34 @@
+/* A user's lists of senders. An entry stands in one of them at most. */
+#ifndef DEPLOY_PROGRAM_VERBS_DIRECTORY_SENDERS_H
+#define DEPLOY_PROGRAM_VERBS_DIRECTORY_SENDERS_H
+
+#include "deploy/program/verbs/directory/set.h"
+
+#define VERB_SENDERS_ARGS "USER [ADDRESS|@DOMAIN...] [--file FILE]"
+
+struct verb_senders {
+    struct verb_set blocked, allowed;
+};
+
+/* user: as it is stored. Both lists are empty if there are none. */
+MUST_CHECK enum err verb_senders_get(struct verb *v, const char *user, struct verb_senders *out);
+
+/* Changes the lists by what a command was given. ERR_PERM: it has printed why not. */
+typedef enum err (*verb_senders_edit)(struct verb *v, const struct verb_senders *given, struct verb_senders *io);
+/* Puts the given entries on their lists, and takes them off the other ones. */
+MUST_CHECK enum err verb_senders_put(struct verb *v, const struct verb_senders *given, struct verb_senders *io);
+/* Adds only those that neither list has. */
+MUST_CHECK enum err verb_senders_add_new(struct verb *v, const struct verb_senders *given, struct verb_senders *io);
+/* Nothing is written if nothing changes. Fails as verb_setting_change does. */
+MUST_CHECK enum err verb_senders_change(struct verb *v, const char *user, verb_senders_edit edit,
+                                        const struct verb_senders *given);
+
+struct verb_senders_kind {
+    const char *what;
+    verb_senders_edit edit;
+    bool allows; /* the entries are given as allowed ones, not as blocked ones */
+    bool removes;
+};
+int verb_senders_run(struct verb *v, const struct verb_senders_kind *command, int argc, char **argv);
+
+#endif /* DEPLOY_PROGRAM_VERBS_DIRECTORY_SENDERS_H */

@@ -1,0 +1,114 @@
+#include "deploy/program/verbs/directory/setting.h"
+
+#include <stdio.h>
+
+#include "deploy/program/verbs/level.h"
+#include "deploy/program/verbs/cluster/nodes.h"
+#include "storage/directory/settings.h"
+
+#define CHANGE_TRIES 50
+
+static enum err settings_read(struct verb *v, const Pb__ReadSettings *req, Pb__ReadSettingsResult **out)
+{
+    static Pb__ReadSettingsResult none = PB__READ_SETTINGS_RESULT__INIT;
+    ProtobufCMessage *reply = &none.base;
+    enum err e = verb_call(v, (struct shard_id){0}, (struct account_id){0}, METHOD_SETTINGS, &req->base, &reply);
+    if (e != ERR_INVAL) { /* an older node does not know the kind, and so has none of it */
+        TRY(e);
+    }
+    *out = (Pb__ReadSettingsResult *)(void *)reply;
+    return OK;
+}
+
+enum err verb_setting_get(struct verb *v, Pb__SettingKind kind, const char *name, Pb__Setting **out)
+{
+    Pb__ReadSettings req = PB__READ_SETTINGS__INIT;
+    Pb__ReadSettingsResult *r;
+    if (name[0] == '\0') { /* would ask for a list */
+        return ERR_INVAL;
+    }
+    req.kind = kind;
+    req.name = (char *)(uintptr_t)name;
+    TRY(settings_read(v, &req, &r));
+    *out = NULL;
+    if (r->n_settings > 0) {
+        *out = r->settings[0];
+    }
+    return OK;
+}
+
+static enum err visit_pages(struct verb *v, Pb__SettingKind kind, verb_setting_visit visit, void *user)
+{
+    char after[512] = "";
+    Pb__ReadSettings req = PB__READ_SETTINGS__INIT;
+    req.kind = kind;
+    req.after = after;
+    for (;;) {
+        Pb__ReadSettingsResult *r;
+        TRY(settings_read(v, &req, &r));
+        for (size_t i = 0; i < r->n_settings; i++) {
+            TRY(visit(v, r->settings[i], user));
+        }
+        if (!r->more || r->n_settings == 0) {
+            return OK;
+        }
+        snprintf(after, sizeof(after), "%s", r->settings[r->n_settings - 1]->name);
+        arena_reset(&v->arena);
+    }
+}
+
+/* The pages get an arena of their own, so that a long list needs the memory of one page. */
+enum err verb_setting_list(struct verb *v, Pb__SettingKind kind, verb_setting_visit visit, void *user)
+{
+    struct arena callers = v->arena;
+    arena_init(&v->arena, callers.limit_bytes);
+    enum err e = visit_pages(v, kind, visit, user);
+    arena_fini(&v->arena);
+    v->arena = callers;
+    return e;
+}
+
+enum err verb_setting_change(struct verb *v, Pb__SettingKind kind, const char *name, verb_setting_edit edit, void *user)
+{
+    enum err e = ERR_STALE;
+    for (int i = 0; i < CHANGE_TRIES && e == ERR_STALE; i++) {
+        Pb__OpSettingSet op = PB__OP_SETTING_SET__INIT;
+        Pb__Setting fresh = PB__SETTING__INIT;
+        fresh.kind = kind;
+        fresh.name = (char *)(uintptr_t)name;
+        op.compare = true;
+        TRY(verb_setting_get(v, kind, name, &op.setting));
+        if (op.setting == NULL) {
+            op.setting = &fresh;
+        }
+        TRY(edit(v, &op, user));
+        e = verb_level_write(v, dir_setting_level(op.setting),
+                             &(struct verb_exchange){.method = METHOD_SETTING_SET, .message = &op.base});
+    }
+    return e;
+}
+
+enum err verb_setting_copy(struct verb *v, const Pb__Setting *setting, const char *name)
+{
+    Pb__OpSettingSet op = PB__OP_SETTING_SET__INIT;
+    Pb__Setting copy = *setting;
+    copy.name = (char *)(uintptr_t)name;
+    copy.version = 0;
+    op.setting = &copy;
+    op.compare = true;
+    enum err e = verb_call(v, (struct shard_id){0}, (struct account_id){0}, METHOD_SETTING_SET, &op.base, NULL);
+    if (e == ERR_STALE) {
+        return OK;
+    }
+    return e;
+}
+
+int old_setting_fail(const char *what, const char *name, enum err e)
+{
+    if (e == ERR_LIMIT) {
+        fprintf(stderr, "pillarbox ctl: %s %s: the setting would have more than %d KiB\n", what, name,
+                DIR_SETTING_BYTES_MAX / 1024);
+        return 1;
+    }
+    return old_level_fail(what, name, e);
+}

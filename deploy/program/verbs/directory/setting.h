@@ -1,0 +1,29 @@
+/* The directory's settings (proto/schema/setting.proto) for commands. Names of users and domains are as they are stored
+ * (verb_name, verb_domain_find). Results lie in the arena. Only old_setting_fail prints. */
+#ifndef DEPLOY_PROGRAM_VERBS_DIRECTORY_SETTING_H
+#define DEPLOY_PROGRAM_VERBS_DIRECTORY_SETTING_H
+
+#include "deploy/program/verbs/verb.h"
+#include "proto/schema/setting.pb-c.h"
+
+/* *out is NULL when there is none. */
+MUST_CHECK enum err verb_setting_get(struct verb *v, Pb__SettingKind kind, const char *name, Pb__Setting **out);
+
+/* Visits all of a kind, in the order of their names. A setting, and what the visit allocates, lasts for that visit. */
+typedef enum err (*verb_setting_visit)(struct verb *v, const Pb__Setting *setting, void *user);
+MUST_CHECK enum err verb_setting_list(struct verb *v, Pb__SettingKind kind, verb_setting_visit visit, void *user);
+
+/* Reads a setting, lets `edit` change op->setting or set op->remove, and writes it; begins again if somebody else has
+ * changed it meanwhile. A setting that does not exist yet has version 0 and no value. An error of `edit` is returned,
+ * and nothing is written. ERR_UNSUPPORTED: the cluster's level is too low. ERR_NOTFOUND: no such user or domain, or
+ * nothing to remove. ERR_LIMIT: too large, or too many of the kind. */
+typedef enum err (*verb_setting_edit)(struct verb *v, Pb__OpSettingSet *op, void *user);
+MUST_CHECK enum err verb_setting_change(struct verb *v, Pb__SettingKind kind, const char *name, verb_setting_edit edit,
+                                        void *user);
+/* Stores the value under another name too, unless that name has one. */
+MUST_CHECK enum err verb_setting_copy(struct verb *v, const Pb__Setting *setting, const char *name);
+
+/* As old_fail, and explains ERR_UNSUPPORTED and ERR_LIMIT. */
+int old_setting_fail(const char *what, const char *name, enum err e);
+
+#endif /* DEPLOY_PROGRAM_VERBS_DIRECTORY_SETTING_H */

@@ -1,0 +1,213 @@
+#include "deploy/program/verbs/domains/dkim.h"
+
+#include <stdio.h>
+
+#include "deploy/program/verbs/audit.h"
+#include "deploy/program/verbs/input.h"
+#include "deploy/program/verbs/directory/names.h"
+#include "deploy/program/ctl/ctl_out.h"
+#include "deploy/program/ctl/ctl_text.h"
+#include "deploy/program/local_time.h"
+#include "deploy/program/verbs/domains/zone.h"
+#include "proto/base/clock.h"
+#include "proto/base/rng.h"
+#include "proto/message/domain_name.h"
+
+enum err verb_dns_name(struct verb *v, const char *name, const char **out)
+{
+    const char *ascii;
+    TRY(verb_domain_new(v, name, &ascii));
+    if (!domain_name_valid(slice_str(ascii), DOMAIN_DNS)) {
+        return ERR_INVAL;
+    }
+    *out = ascii;
+    return OK;
+}
+
+static void ring_take(struct verb_dkim *d, const Pb__Setting *setting)
+{
+    pb__dkim_keys__init(&d->ring);
+    if (setting != NULL && setting->dkim != NULL) {
+        d->ring = *setting->dkim;
+    }
+}
+
+static enum err domain_read(struct verb *v, const char *domain, struct verb_dkim *d)
+{
+    Pb__Setting *setting = NULL;
+    TRY(verb_domain_find(v, domain, &d->stored));
+    if (verb_dns_name(v, d->stored, &d->domain) != OK) {
+        return verb_dkim_refuse(d, "DNS can have no such name");
+    }
+    enum err e = verb_setting_get(v, PB__SETTING_KIND__SETTING_DKIM, d->stored, &setting);
+    if (e != ERR_UNSUPPORTED) { /* an older node has no keys */
+        TRY(e);
+    }
+    ring_take(d, setting);
+    return OK;
+}
+
+bool verb_dkim_open(struct verb *v, const char *what, const char *domain, struct verb_dkim *out)
+{
+    *out = (struct verb_dkim){.what = what, .stored = domain, .now_s = (int64_t)(clock_wall_ms(clock_system()) / 1000)};
+    if (!old_domain_check(what, domain)) {
+        return false;
+    }
+    enum err e = domain_read(v, domain, out);
+    if (e != OK) {
+        verb_dkim_fail(out, e);
+    }
+    return e == OK;
+}
+
+struct ring_change {
+    struct verb_dkim *d;
+    verb_dkim_edit edit;
+    void *user;
+};
+
+static enum err ring_describe(const void *of, struct buf *out)
+{
+    const struct verb_dkim *d = of;
+    for (size_t i = 0; i < d->ring.n_keys; i++) {
+        const Pb__DkimKey *key = d->ring.keys[i];
+        TRY(buf_printf(out, " %s=%s", key->selector, dkim_state_name(dkim_state_of(key, d->now_s))));
+    }
+    return OK;
+}
+
+static enum err ring_edit(struct verb *v, Pb__OpSettingSet *op, void *user)
+{
+    struct ring_change *change = user;
+    ring_take(change->d, op->setting);
+    const char *before = verb_text_of(&v->arena, ring_describe, change->d);
+    TRY(change->edit(v, change->d, change->user));
+    verb_audit(v, change->d->stored, before, verb_text_of(&v->arena, ring_describe, change->d));
+    op->setting->dkim = &change->d->ring;
+    op->remove = change->d->ring.n_keys == 0;
+    return OK;
+}
+
+enum err verb_dkim_change(struct verb *v, struct verb_dkim *d, verb_dkim_edit edit, void *user)
+{
+    struct ring_change change = {.d = d, .edit = edit, .user = user};
+    return verb_setting_change(v, PB__SETTING_KIND__SETTING_DKIM, d->stored, ring_edit, &change);
+}
+
+int verb_dkim_fail(const struct verb_dkim *d, enum err e)
+{
+    const char *why = d->refusal;
+    if (e == ERR_NOTFOUND) {
+        why = VERB_NO_SUCH_DOMAIN;
+    } else if (e == ERR_EXISTS) {
+        why = "another key has this selector (see `pillarbox ctl dkim list`)";
+    } else if (e == ERR_LIMIT) {
+        why = "the domain has too many keys, more than 64 KiB of them (see `pillarbox ctl dkim remove`)";
+    }
+    if (why == NULL) {
+        return old_setting_fail(d->what, d->stored, e);
+    }
+    fprintf(stderr, "pillarbox ctl: %s %s: %s\n", d->what, d->stored, why);
+    return 1;
+}
+
+enum err verb_dkim_refuse(struct verb_dkim *d, const char *why)
+{
+    d->refusal = why;
+    return ERR_PERM;
+}
+
+enum err verb_dkim_find(struct verb_dkim *d, const char *selector, Pb__DkimKey **out)
+{
+    *out = dkim_ring_find(&d->ring, selector);
+    if (*out == NULL) {
+        return verb_dkim_refuse(d, "no key has this selector (see `pillarbox ctl dkim list`)");
+    }
+    return OK;
+}
+
+/* The random part keeps a key from taking the selector of a removed one, which resolvers may still know. */
+static char *selector_new(struct verb *v, const Pb__DkimKey *key, int64_t now_s)
+{
+    struct civil_time t = civil_time_from_ms((uint64_t)now_s * 1000);
+    return arena_printf(&v->arena, "%s-%04u%02u-%06x", dkim_key_type(key), t.year, t.month,
+                        (unsigned)rng_below(rng_system(), 1U << 24));
+}
+
+static enum err generate_one(struct verb *v, struct verb_dkim *d, Pb__DkimKey__Algorithm algorithm)
+{
+    for (size_t i = 0; i < d->ring.n_keys; i++) {
+        if (d->ring.keys[i]->algorithm == algorithm && dkim_state_of(d->ring.keys[i], d->now_s) == DKIM_PENDING) {
+            return OK;
+        }
+    }
+    Pb__DkimKey *key = arena_alloc(&v->arena, sizeof(*key));
+    if (key == NULL) {
+        return ERR_NOMEM;
+    }
+    pb__dkim_key__init(key);
+    key->algorithm = algorithm;
+    key->selector = selector_new(v, key, d->now_s);
+    if (key->selector == NULL) {
+        return ERR_NOMEM;
+    }
+    TRY(dkim_key_generate(&v->arena, key));
+    return dkim_ring_add(&d->ring, key, d->now_s, &v->arena);
+}
+
+enum err verb_dkim_generate(struct verb *v, struct verb_dkim *d)
+{
+    TRY(generate_one(v, d, PB__DKIM_KEY__ALGORITHM__RSA));
+    return generate_one(v, d, PB__DKIM_KEY__ALGORITHM__ED25519);
+}
+
+int verb_dkim_print_pending(struct verb *v, const struct verb_dkim *d)
+{
+    if (dkim_ring_count(&d->ring, DKIM_PENDING, d->now_s) > 0) {
+        printf("; When DNS has these records, `pillarbox ctl dkim activate %s` lets the keys sign.\n", d->domain);
+    }
+    for (size_t i = 0; i < d->ring.n_keys; i++) {
+        struct zone_record r;
+        if (dkim_state_of(d->ring.keys[i], d->now_s) != DKIM_PENDING) {
+            continue;
+        }
+        enum err e = zone_dkim_record(d->domain, d->ring.keys[i], &v->arena, &r);
+        if (e != OK) {
+            return verb_dkim_fail(d, e);
+        }
+        verb_zone_print_record(&r);
+    }
+    return 0;
+}
+
+static const char *key_note(struct verb *v, const Pb__DkimKey *key, enum dkim_state state)
+{
+    char when[32];
+    switch (state) {
+    case DKIM_PENDING:
+        return "publish it, then `dkim activate`";
+    case DKIM_SIGNING:
+        local_time_format(key->sign_from_s, when);
+        return arena_printf(&v->arena, "since %s", when);
+    case DKIM_RETIRED:
+        local_time_format(key->publish_until_s, when);
+        return arena_printf(&v->arena, "keep it in DNS until %s", when);
+    case DKIM_EXPIRED:
+        break;
+    }
+    return "delete its record, then `dkim remove`";
+}
+
+void verb_dkim_print_keys(struct verb *v, const char *domain, const Pb__DkimKeys *ring, int64_t now_s)
+{
+    for (size_t i = 0; i < ring->n_keys; i++) {
+        const Pb__DkimKey *key = ring->keys[i];
+        enum dkim_state state = dkim_state_of(key, now_s);
+        CTL_ROW(v, {CTL_TEXT("domain", domain)}, {CTL_TEXT("selector", key->selector)},
+                {CTL_TEXT("algorithm", dkim_key_type(key))}, {CTL_TEXT("state", dkim_state_name(state))},
+                {CTL_TEXT("note", key_note(v, key, state)), .only = CTL_LINES | CTL_TABLE},
+                {CTL_TIME("sign_from", key->sign_from_s), .only = CTL_JSON},
+                {CTL_TIME("sign_until", key->sign_until_s), .only = CTL_JSON},
+                {CTL_TIME("publish_until", key->publish_until_s), .only = CTL_JSON});
+    }
+}

@@ -1,0 +1,180 @@
+#include "deploy/program/verbs/sending/queue.h"
+
+#include <stdio.h>
+
+#include "deploy/program/verbs/audit.h"
+#include "deploy/program/verbs/cluster/nodes.h"
+#include "proto/base/scope.h"
+#include "storage/mailbox/pb.h"
+
+#define CURSOR_BYTES_MAX 512
+
+/* A call also stays unanswered when only its shard has no leader. The node gives its map without one. */
+static bool node_is_gone(struct verb *v)
+{
+    const Pb__ReadMapResult *map;
+    return v->unanswered && verb_map(v, &map) != OK;
+}
+
+int verb_queue_shards(struct verb *v, const char *what, verb_shard_visit visit, void *user)
+{
+    uint32_t shards;
+    enum err e = verb_shards(v, &shards);
+    if (e != OK) {
+        return old_fail(what, "", e);
+    }
+    int status = 0;
+    for (struct shard_id shard = {1}; shard.v <= shards; shard.v++) {
+        e = visit(v, shard, user);
+        if (e == OK) {
+            continue;
+        }
+        char where[32];
+        snprintf(where, sizeof(where), "in shard %u", shard.v);
+        status = old_level_fail(what, where, e);
+        if (e == ERR_UNSUPPORTED || node_is_gone(v) || ferror(stdout)) { /* the other shards would fare no better */
+            break;
+        }
+    }
+    return status;
+}
+
+/* --- pages --- */
+
+struct pager {
+    struct verb_exchange call;
+    ProtobufCBinaryData *after; /* of the request */
+    verb_page_visit visit;
+    void *user;
+};
+
+static struct slice page_next(enum method method, const void *page)
+{
+    if (method == METHOD_QUEUE_LIST) {
+        return pb_slice(((const Pb__ReadQueueListResult *)page)->next);
+    }
+    return pb_slice(((const Pb__ReadQueueStatusResult *)page)->next);
+}
+
+static enum err pager_visit_all(struct verb *v, const struct pager *p)
+{
+    SCOPED_BUF(cursor, CURSOR_BYTES_MAX);
+    do {
+        ProtobufCMessage *page = NULL;
+        *p->after = pb_bytes(buf_slice(&cursor));
+        TRY(verb_call(v, p->call.shard, p->call.account, p->call.method, p->call.message, &page));
+        TRY(p->visit(v, p->call.shard, page, p->user));
+        buf_reset(&cursor);
+        TRY(buf_append_slice(&cursor, page_next(p->call.method, page)));
+        arena_reset(&v->arena);
+    } while (cursor.len > 0);
+    return OK;
+}
+
+/* The pages get an arena of their own, so what the caller has allocated stays, and a visitor may begin another walk. */
+static enum err pager_run(struct verb *v, const struct pager *p)
+{
+    struct arena callers = v->arena;
+    arena_init(&v->arena, callers.limit_bytes);
+    enum err e = pager_visit_all(v, p);
+    arena_fini(&v->arena);
+    v->arena = callers;
+    return e;
+}
+
+static enum err list_pages(struct verb *v, struct shard_id shard, Pb__ReadQueueList *req, verb_page_visit visit,
+                           void *user)
+{
+    struct verb_exchange call = {
+        .shard = shard, .account = {req->filter->account}, .method = METHOD_QUEUE_LIST, .message = &req->base};
+    return pager_run(v, &(struct pager){call, &req->after, visit, user});
+}
+
+enum err verb_queue_parcels(struct verb *v, struct shard_id shard, Pb__QueueFilter *filter, verb_page_visit visit,
+                            void *user)
+{
+    Pb__ReadQueueList req = PB__READ_QUEUE_LIST__INIT;
+    req.filter = filter;
+    return list_pages(v, shard, &req, visit, user);
+}
+
+enum err verb_queue_holds(struct verb *v, struct shard_id shard, verb_page_visit visit, void *user)
+{
+    Pb__ReadQueueStatus req = PB__READ_QUEUE_STATUS__INIT;
+    struct verb_exchange call = {.shard = shard, .method = METHOD_QUEUE_STATUS, .message = &req.base};
+    return pager_run(v, &(struct pager){call, &req.after, visit, user});
+}
+
+/* --- counts and switches --- */
+
+static enum err count_page(struct verb *v, struct shard_id shard, const void *page, void *user)
+{
+    const Pb__ReadQueueListResult *r = page;
+    struct verb_queue_counts *counts = user;
+    (void)v;
+    (void)shard;
+    for (size_t state = 1; state < r->n_recipients && state < VERB_QUEUE_STATES; state++) {
+        counts->recipients[state] += r->recipients[state];
+        if (state != PB__QUEUE_ITEM__STATE__NOTICE) {
+            counts->recipients[PB__QUEUE_ITEM__STATE__ANY] += r->recipients[state];
+        }
+    }
+    if (r->oldest_ms != UINT64_MAX && (counts->oldest_ms == 0 || r->oldest_ms < counts->oldest_ms)) {
+        counts->oldest_ms = r->oldest_ms;
+    }
+    return OK;
+}
+
+enum err verb_queue_count(struct verb *v, struct shard_id shard, struct account_id account,
+                          struct verb_queue_counts *io)
+{
+    Pb__QueueFilter filter = PB__QUEUE_FILTER__INIT;
+    Pb__ReadQueueList req = PB__READ_QUEUE_LIST__INIT;
+    filter.account = account.v;
+    req.filter = &filter;
+    req.count_only = true;
+    return list_pages(v, shard, &req, count_page, io);
+}
+
+static enum err switch_write(struct verb *v, struct shard_id shard, struct account_id account, const char *reason)
+{
+    Pb__OpQueueSwitch op = PB__OP_QUEUE_SWITCH__INIT;
+    op.account = account.v;
+    op.stop = reason != NULL;
+    op.reason = (char *)(uintptr_t)reason;
+    return verb_call(v, shard, account, METHOD_QUEUE_SWITCH, &op.base, NULL);
+}
+
+/* "held=no", "held=yes reason=..." */
+static const char *switch_state(struct verb *v, const char *name, const char *reason)
+{
+    if (reason == NULL || reason[0] == '\0') {
+        return arena_printf(&v->arena, "%s=no", name);
+    }
+    return arena_printf(&v->arena, "%s=yes reason=%s", name, reason);
+}
+
+enum err verb_queue_hold_account(struct verb *v, struct shard_id shard, struct account_id account, const char *user,
+                                 const char *reason)
+{
+    Pb__ReadSendCounts req = PB__READ_SEND_COUNTS__INIT;
+    ProtobufCMessage *reply = NULL;
+    req.account = account.v;
+    TRY(verb_call(v, shard, account, METHOD_SEND_COUNTS, &req.base, &reply));
+    const char *before = ((const Pb__ReadSendCountsResult *)(const void *)reply)->held;
+    verb_audit(v, user, switch_state(v, "held", before), switch_state(v, "held", reason));
+    return switch_write(v, shard, account, reason);
+}
+
+enum err verb_queue_stop_shard(struct verb *v, struct shard_id shard, const char *reason)
+{
+    Pb__ReadQueueStatus req = PB__READ_QUEUE_STATUS__INIT;
+    ProtobufCMessage *reply = NULL;
+    char subject[24];
+    TRY(verb_call(v, shard, (struct account_id){0}, METHOD_QUEUE_STATUS, &req.base, &reply));
+    const char *before = ((const Pb__ReadQueueStatusResult *)(const void *)reply)->stopped;
+    snprintf(subject, sizeof(subject), "shard %u", shard.v);
+    verb_audit(v, subject, switch_state(v, "stopped", before), switch_state(v, "stopped", reason));
+    arena_reset(&v->arena);
+    return switch_write(v, shard, (struct account_id){0}, reason);
+}

@@ -1,0 +1,78 @@
+/* What the `sieve` commands share. Their subject is a user, or for global scripts a domain or "*". Users' scripts go
+ * through the frontends' store of scripts, over ctl's client. Results lie in ctl's arena. */
+#ifndef DEPLOY_PROGRAM_VERBS_SIEVE_SIEVE_H
+#define DEPLOY_PROGRAM_VERBS_SIEVE_SIEVE_H
+
+#include "deploy/program/verbs/verb.h"
+#include "frontend/sieve_host/script_store.h"
+
+#define VERB_SIEVE_SUBJECT "(ADDRESS | DOMAIN | '*')"
+
+struct verb_sieve {
+    struct verb *verb;
+    const char *command;
+    const char *owner; /* the subject, as it is stored */
+    bool global;
+    struct account_ref account; /* for global scripts a postmaster without an account */
+    struct backend *backend;
+    /* Words for the audit log. They go with the write that changes a script, not with those that prepare it. */
+    const char *before;
+    const char *after;
+};
+
+/* False: the reason was printed. Close it in either case. */
+MUST_CHECK bool verb_sieve_open(struct verb *v, const char *command, const char *subject, struct verb_sieve *out);
+void verb_sieve_close(struct verb_sieve *s);
+/* Prints what an error of the store means for the script of this name, and returns the exit status. */
+int verb_sieve_fail(const struct verb_sieve *s, const char *name, enum err e);
+/* Prints a reason of the command's own, and returns the exit status. */
+int verb_sieve_refuse(const struct verb_sieve *s, const char *why);
+
+struct verb_scripts {
+    struct script_info *list; /* of global scripts, "before" and "after" count as active */
+    size_t n;
+};
+
+MUST_CHECK enum err verb_scripts_list(struct verb_sieve *s, struct verb_scripts *out);
+/* NULL: there is none. */
+const struct script_info *verb_scripts_named(const struct verb_scripts *all, const char *name);
+const struct script_info *verb_scripts_active(const struct verb_scripts *all);
+/* Of an account, for a command that has no struct verb_sieve. NULL: none is active. */
+MUST_CHECK enum err verb_sieve_active_name(struct verb *v, struct shard_id shard, struct account_id account,
+                                           const char **out);
+/* The script that an operator means by a name, or by the file that it was put from. With NULL it is the active script,
+ * or else the only one. False: the reason was printed. */
+MUST_CHECK bool verb_sieve_choose(struct verb_sieve *s, const char *word, struct verb_scripts *out_all,
+                                  const char **out);
+/* For the audit log: "bytes=12 script=main". A NULL script is "". */
+const char *verb_sieve_words(const struct verb_sieve *s, const struct script_info *script);
+/* "": none is active. */
+MUST_CHECK enum err verb_scripts_activate(struct verb_sieve *s, const struct verb_scripts *all, const char *name,
+                                          enum err (*activate)(struct backend *, struct account_ref *, const char *));
+
+/* --- sieve_global.c --- */
+
+bool verb_sieve_global_runs(const char *name);
+MUST_CHECK enum err verb_sieve_global_list(struct verb_sieve *s, struct verb_scripts *out);
+/* ERR_NOTFOUND. */
+MUST_CHECK enum err verb_sieve_global_get(struct verb_sieve *s, const char *name, struct slice *out_text);
+/* A NULL text deletes the script. ERR_NOTFOUND, ERR_LIMIT (too many bytes). */
+MUST_CHECK enum err verb_sieve_global_set(struct verb_sieve *s, const char *name, const struct slice *text);
+/* Waits until no frontend has the global scripts of before in its caches. */
+void verb_sieve_global_await(const struct verb_sieve *s);
+
+/* --- sieve_file.c --- */
+
+struct verb_script_file {
+    struct buf text;
+    struct buf program;
+};
+
+struct verb_script_file verb_script_file_make(void);
+void verb_script_file_fini(struct verb_script_file *f);
+/* Reads and compiles it; the path "-" is stdin. False: the reason was printed, a script's problem as compilers do. */
+MUST_CHECK bool verb_script_file_read(const char *command, const char *path, struct verb_script_file *out);
+/* "main" for "old/main.sieve"; "" where the path says nothing, as that of stdin does. NULL without memory. */
+const char *verb_script_file_name(struct arena *arena, const char *path);
+
+#endif /* DEPLOY_PROGRAM_VERBS_SIEVE_SIEVE_H */

@@ -1,0 +1,30 @@
+/* The message that `sieve test` reads, and what it prints of a run. */
+#ifndef DEPLOY_PROGRAM_VERBS_SIEVE_SIEVE_TEST_H
+#define DEPLOY_PROGRAM_VERBS_SIEVE_SIEVE_TEST_H
+
+#include "deploy/program/verbs/verb.h"
+#include "frontend/mail/held.h"
+#include "frontend/sieve_host/script_host.h"
+
+/* --- sieve_message.c --- */
+
+/* Reads a message as people keep it: with LF or CRLF, and with or without the "From " line of an mbox. The path "-" is
+ * stdin. *io_from is the envelope's sender. If it is NULL, it is taken from Return-Path, the mbox's line, or From. As
+ * at a delivery the message then has it as its Return-Path. */
+MUST_CHECK enum err verb_sieve_message_read(const char *path, struct arena *arena, const char **io_from,
+                                            struct held *out, struct buf *why);
+
+/* --- sieve_print.c --- */
+
+/* The `user` of a host whose trace is verb_sieve_trace_print. */
+struct verb_sieve_trace {
+    struct verb *verb;
+    uint64_t rows;
+};
+
+void verb_sieve_trace_print(void *user, const struct sieve_script *script, uint32_t line, struct slice text);
+/* Prints the actions and the problem as members of an object. Fails as the host does. */
+MUST_CHECK enum err verb_sieve_result_print(struct verb *v, const struct sieve_job *job,
+                                            const struct sieve_result *result);
+
+#endif /* DEPLOY_PROGRAM_VERBS_SIEVE_SIEVE_TEST_H */

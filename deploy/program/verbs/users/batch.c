@@ -1,0 +1,187 @@
+#include "deploy/program/verbs/users/batch.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+
+#include "deploy/program/verbs/audit.h"
+#include "frontend/auth/auth.h"
+#include "proto/base/minmax.h"
+#include "proto/base/scope.h"
+
+/* A round is large enough to give each shard a batch that is worth its entry. It is no larger, because a run that is
+ * ended leaves the round's names reserved, and the next run makes those one by one. */
+#define ROUND_SHARD_ACCOUNTS 64
+#define ROUND_ACCOUNTS_MIN ((size_t)2 * VERB_CALLERS * VERB_BATCH_MAX)
+#define ARENA_BYTES ((size_t)1 << 31)
+
+/* --- batches --- */
+
+typedef enum err (*batch_step)(struct verb *v, const struct verb_batch_item *items, size_t n, const void *user);
+
+struct batches {
+    const struct verb_batch_item *items;
+    size_t *starts; /* of each batch, and the end of the last */
+    batch_step step;
+    const void *user;
+};
+
+static int by_shard(const void *a, const void *b)
+{
+    const struct verb_batch_item *x = a;
+    const struct verb_batch_item *y = b;
+    if (x->shard.v != y->shard.v) {
+        return (x->shard.v > y->shard.v) - (x->shard.v < y->shard.v);
+    }
+    return (x->account.v > y->account.v) - (x->account.v < y->account.v);
+}
+
+static enum err batch_run(struct verb *v, size_t i, void *user)
+{
+    const struct batches *b = user;
+    return b->step(v, b->items + b->starts[i], b->starts[i + 1] - b->starts[i], b->user);
+}
+
+static enum err batches_run(struct verb *v, const char *command, uint32_t threads, struct verb_batch_item *items,
+                            size_t n, batch_step step, const void *user)
+{
+    SCOPED_ARENA(arena, ARENA_BYTES);
+    struct batches b = {items, arena_calloc(&arena, n + 1, sizeof(*b.starts)), step, user};
+    size_t count = 0;
+    if (b.starts == NULL) {
+        return ERR_NOMEM;
+    }
+    if (n == 0) {
+        return OK;
+    }
+    qsort(items, n, sizeof(*items), by_shard);
+    for (size_t i = 1; i <= n; i++) {
+        if (i == n || items[i].shard.v != items[i - 1].shard.v || i - b.starts[count] == VERB_BATCH_MAX) {
+            b.starts[++count] = i;
+        }
+    }
+    return verb_parallel(v, command, threads, count, batch_run, &b);
+}
+
+/* --- making --- */
+
+struct round {
+    const struct verb_batch_maker *maker;
+    size_t first, n;
+    struct verb_batch_item *items;
+};
+
+void verb_batch_audit(struct verb *v, const Pb__OpAccountCreate *row)
+{
+    verb_audit(v, row->name, "",
+               arena_printf(&v->arena, "scheme=%s quota_bytes=%" PRIu64 " quota_messages=%" PRIu64 "%s",
+                            credentials_scheme_of(row->credentials).name, row->quota_bytes, row->quota_messages,
+                            row->credentials->disabled ? " disabled=yes" : ""));
+}
+
+static enum err names_reserve(struct verb *v, size_t batch, void *user)
+{
+    const struct round *r = user;
+    const size_t at = batch * VERB_BATCH_MAX;
+    char *names[VERB_BATCH_MAX];
+    ProtobufCMessage *reply = NULL;
+    Pb__OpDirAccountAddMany op = PB__OP_DIR_ACCOUNT_ADD_MANY__INIT;
+    op.names = names;
+    op.n_names = size_min(r->n - at, VERB_BATCH_MAX);
+    for (size_t i = 0; i < op.n_names; i++) {
+        TRY(r->maker->name(v, r->first + at + i, r->maker->user, &names[i]));
+    }
+    TRY(verb_shards(v, &op.shards));
+    TRY(verb_call(v, (struct shard_id){0}, (struct account_id){0}, METHOD_DIR_ACCOUNT_ADD_MANY, &op.base, &reply));
+    const Pb__OpDirAccountAddManyResult *placed = (const Pb__OpDirAccountAddManyResult *)(const void *)reply;
+    if (placed->n_accounts != op.n_names) {
+        return ERR_CORRUPT;
+    }
+    for (size_t i = 0; i < op.n_names; i++) {
+        r->items[at + i] =
+            (struct verb_batch_item){{placed->accounts[i]->shard}, {placed->accounts[i]->account}, r->first + at + i};
+    }
+    return OK;
+}
+
+static enum err accounts_make(struct verb *v, const struct verb_batch_item *items, size_t n, const void *user)
+{
+    const struct verb_batch_maker *maker = user;
+    Pb__OpAccountCreate rows[VERB_BATCH_MAX];
+    Pb__OpAccountCreate *list[VERB_BATCH_MAX];
+    Pb__OpAccountCreateMany op = PB__OP_ACCOUNT_CREATE_MANY__INIT;
+    for (size_t i = 0; i < n; i++) {
+        list[i] = &rows[i];
+        pb__op_account_create__init(&rows[i]);
+        rows[i].account = items[i].account.v;
+        TRY(maker->name(v, items[i].index, maker->user, &rows[i].name));
+        TRY(maker->row(v, items[i].index, maker->user, &rows[i]));
+        verb_batch_audit(v, &rows[i]);
+    }
+    op.accounts = list;
+    op.n_accounts = n;
+    return verb_call(v, items[0].shard, (struct account_id){0}, METHOD_ACCOUNT_CREATE_MANY, &op.base, NULL);
+}
+
+enum err verb_batch_make(struct verb *v, const struct verb_batch_maker *maker, size_t n)
+{
+    uint32_t shards;
+    SCOPED_ARENA(arena, ARENA_BYTES);
+    TRY(verb_shards(v, &shards));
+    const size_t most = size_min(n, u64_max((size_t)shards * ROUND_SHARD_ACCOUNTS, ROUND_ACCOUNTS_MIN));
+    struct round r = {.maker = maker, .items = arena_calloc(&arena, most + 1, sizeof(*r.items))};
+    if (r.items == NULL) {
+        return ERR_NOMEM;
+    }
+    for (; r.first < n; r.first += r.n) {
+        r.n = size_min(n - r.first, most);
+        TRY(verb_parallel(v, maker->command, maker->threads, (r.n + VERB_BATCH_MAX - 1) / VERB_BATCH_MAX, names_reserve,
+                          &r));
+        TRY(batches_run(v, maker->command, maker->threads, r.items, r.n, accounts_make, maker));
+    }
+    return OK;
+}
+
+/* --- reading --- */
+
+/* This call follows an account that has moved, and nodes of every version answer it. */
+static enum err account_read(struct verb *v, const struct verb_batch_item *item, const struct verb_batch_reader *reader)
+{
+    const Pb__ReadAccountResult *account;
+    enum err e = verb_account_read(v, item->shard, item->account, &account);
+    if (e == ERR_NOTFOUND) {
+        return OK;
+    }
+    TRY(e);
+    return reader->visit(v, item->index, account, reader->user);
+}
+
+static enum err accounts_read(struct verb *v, const struct verb_batch_item *items, size_t n, const void *user)
+{
+    const struct verb_batch_reader *reader = user;
+    uint64_t ids[VERB_BATCH_MAX];
+    ProtobufCMessage *reply = NULL;
+    Pb__ReadAccounts req = PB__READ_ACCOUNTS__INIT;
+    for (req.accounts = ids; req.n_accounts < n; req.n_accounts++) {
+        ids[req.n_accounts] = items[req.n_accounts].account.v;
+    }
+    req.credentials = reader->credentials;
+    enum err e = verb_call(v, items[0].shard, (struct account_id){0}, METHOD_ACCOUNTS, &req.base, &reply);
+    if (e != OK && e != ERR_UNSUPPORTED) {
+        return e;
+    }
+    const Pb__ReadAccountsResult *got = (const Pb__ReadAccountsResult *)(const void *)reply;
+    for (size_t i = 0; i < n; i++) {
+        if (e == OK && i < got->n_accounts && got->accounts[i]->name[0] != '\0') {
+            TRY(reader->visit(v, items[i].index, got->accounts[i], reader->user));
+        } else {
+            TRY(account_read(v, &items[i], reader));
+        }
+    }
+    return OK;
+}
+
+enum err verb_batch_read(struct verb *v, const struct verb_batch_reader *reader, struct verb_batch_item *items,
+                         size_t n)
+{
+    return batches_run(v, "", reader->threads, items, n, accounts_read, reader);
+}

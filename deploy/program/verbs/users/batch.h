@@ -1,0 +1,44 @@
+/* Makes and reads many accounts with few calls: each call has up to VERB_BATCH_MAX accounts of one shard. The callbacks
+ * run on the threads of verb_parallel, and get the account's number among the caller's. */
+#ifndef DEPLOY_PROGRAM_VERBS_USERS_BATCH_H
+#define DEPLOY_PROGRAM_VERBS_USERS_BATCH_H
+
+#include "deploy/program/verbs/parallel.h"
+
+#define VERB_BATCH_MAX 200
+
+struct verb_batch_item {
+    struct shard_id shard;
+    struct account_id account;
+    size_t index;
+};
+
+struct verb_batch_maker {
+    const char *command;
+    uint32_t threads;
+    void *user;
+    enum err (*name)(struct verb *v, size_t i, void *user, char **out);
+    /* Fills in the credentials and the quota. */
+    enum err (*row)(struct verb *v, size_t i, void *user, Pb__OpAccountCreate *io_row);
+};
+
+/* Reserves some thousand names, makes their accounts, and goes on with the next ones. Accounts that exist are left as
+ * they are; a name that was only reserved gets its account. ERR_NOTFOUND: a domain is not ours. ERR_EXISTS: a name is
+ * an alias. */
+MUST_CHECK enum err verb_batch_make(struct verb *v, const struct verb_batch_maker *maker, size_t n);
+/* The audit log's words for a new account. */
+void verb_batch_audit(struct verb *v, const Pb__OpAccountCreate *row);
+
+struct verb_batch_reader {
+    uint32_t threads;
+    bool credentials; /* they are wanted */
+    void *user;
+    /* Not called for a name without an account, which belongs to a user who is being made or removed. */
+    enum err (*visit)(struct verb *v, size_t i, const Pb__ReadAccountResult *account, void *user);
+};
+
+/* Sorts the items. */
+MUST_CHECK enum err verb_batch_read(struct verb *v, const struct verb_batch_reader *reader,
+                                    struct verb_batch_item *items, size_t n);
+
+#endif /* DEPLOY_PROGRAM_VERBS_USERS_BATCH_H */

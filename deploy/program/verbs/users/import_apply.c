@@ -1,0 +1,333 @@
+/* Makes the changes of an import's plan. */
+#include "deploy/program/verbs/users/import.h"
+
+#include <inttypes.h>
+
+#include "deploy/program/verbs/audit.h"
+#include "deploy/program/verbs/users/batch.h"
+#include "deploy/program/verbs/level.h"
+#include "deploy/program/verbs/users/quota.h"
+#include "deploy/program/verbs/directory/senders.h"
+#include "frontend/auth/auth.h"
+#include "frontend/auth/credentials_hash.h"
+#include "proto/base/scope.h"
+#include "proto/message/mail_address.h"
+#include "proto/rpc/level.h"
+
+#define TARGETS_BYTES_MAX (64 * 1024)
+
+extern VERB(domain_add);
+
+struct new_user {
+    const struct import_entry *entry;
+    char *hash; /* of a clear password: one of the round's */
+};
+
+/* Clear passwords are hashed and written a round at a time, so that a run that is ended loses few hashes. */
+struct round {
+    struct verb_import *job;
+    size_t n, n_reserved, n_clear;
+    struct new_user *users;    /* whose names are free */
+    struct new_user *reserved; /* the directory has their names already */
+    struct new_user *clear;    /* of both */
+    char (*hashes)[HASH_TEXT_BYTES_MAX];
+};
+
+static size_t changes_count(const struct verb_import *job, unsigned of)
+{
+    size_t n = 0;
+    for (size_t i = 0; i < job->set.n_entries; i++) {
+        n += (verb_import_changes(job, i) & of) != 0;
+    }
+    return n;
+}
+
+/* With the domain as the directory spells it. */
+static enum err stored_name(struct verb *v, const struct verb_import *job, const struct import_entry *e, char **out)
+{
+    int local = (int)mail_address_split_str(e->address).local.n;
+    *out = arena_printf(&v->arena, "%.*s@%s", local, e->address, job->domains[e->domain->index].stored);
+    if (*out == NULL) {
+        return ERR_NOMEM;
+    }
+    return OK;
+}
+
+static enum err password_import(struct verb *v, const char *password, Pb__Credentials **out)
+{
+    *out = arena_alloc(&v->arena, sizeof(**out));
+    if (*out == NULL) {
+        return ERR_NOMEM;
+    }
+    pb__credentials__init(*out);
+    if (strcmp(password, IMPORT_NO_PASSWORD) == 0) {
+        return OK;
+    }
+    return credentials_import(slice_str(password), NULL, &v->arena, *out);
+}
+
+static uint64_t given_or(struct import_number n, uint64_t otherwise)
+{
+    return n.given ? n.value : otherwise;
+}
+
+/* --- domains --- */
+
+static enum err domains_make(struct verb *v, struct verb_import *job)
+{
+    for (size_t i = 0; i < job->set.n_domains; i++) {
+        char *name = (char *)(uintptr_t)import_domain_at(&job->set, i)->name;
+        if (!job->domains[i].create) {
+            continue;
+        }
+        arena_reset(&v->arena);
+        job->domains[i].stored = name;
+        if (verbs_domain_add.run(v, 1, &name) != 0) {
+            return ERR_UNAVAILABLE; /* it has said why */
+        }
+        verb_progress_add(&job->progress, 1);
+    }
+    return OK;
+}
+
+/* --- new users --- */
+
+static enum err clear_hash(struct verb *v, size_t i, void *user)
+{
+    struct round *r = user;
+    Pb__Credentials *made;
+    TRY(password_import(v, r->clear[i].entry->password, &made));
+    memcpy(r->hashes[i], made->argon2id.data, made->argon2id.len);
+    r->hashes[i][made->argon2id.len] = '\0';
+    verb_progress_add(&r->job->progress, 1);
+    return OK;
+}
+
+static enum err row_fill(struct verb *v, struct verb_import *job, const struct new_user *u, Pb__OpAccountCreate *io_row)
+{
+    const struct import_entry *e = u->entry;
+    const struct verb_quota *quota = &job->domains[e->domain->index].quota;
+    TRY(password_import(v, e->clear ? u->hash : e->password, &io_row->credentials));
+    io_row->credentials->disabled = e->disabled.value != 0;
+    io_row->quota_bytes = given_or(e->quota_bytes, quota->bytes);
+    io_row->quota_messages = given_or(e->quota_messages, quota->messages);
+    verb_progress_add(&job->progress, !e->clear); /* the others were counted when they were hashed */
+    return OK;
+}
+
+static enum err user_name(struct verb *v, size_t i, void *user, char **out)
+{
+    const struct round *r = user;
+    return stored_name(v, r->job, r->users[i].entry, out);
+}
+
+static enum err user_row(struct verb *v, size_t i, void *user, Pb__OpAccountCreate *io_row)
+{
+    const struct round *r = user;
+    return row_fill(v, r->job, &r->users[i], io_row);
+}
+
+/* The name may be that of an account whose removal was cut short: a batch would pass over it in silence, and this fails
+ * with ERR_EXISTS. */
+static enum err reserved_make(struct verb *v, size_t i, void *user)
+{
+    const struct round *r = user;
+    const struct verb_import_found *found = &r->job->found[r->reserved[i].entry->index];
+    Pb__OpAccountCreate row = PB__OP_ACCOUNT_CREATE__INIT;
+    row.account = found->account.v;
+    TRY(stored_name(v, r->job, r->reserved[i].entry, &row.name));
+    TRY(row_fill(v, r->job, &r->reserved[i], &row));
+    verb_batch_audit(v, &row);
+    return verb_call(v, found->shard, found->account, METHOD_ACCOUNT_CREATE, &row.base, NULL);
+}
+
+static enum err round_run(struct verb *v, struct round *r)
+{
+    const struct verb_batch_maker maker = {VERB_IMPORT_VERB, VERB_CALLERS, r, user_name, user_row};
+    TRY(verb_parallel(v, VERB_IMPORT_VERB, verb_cores(), r->n_clear, clear_hash, r));
+    TRY(verb_parallel(v, VERB_IMPORT_VERB, VERB_CALLERS, r->n_reserved, reserved_make, r));
+    TRY(verb_batch_make(v, &maker, r->n));
+    r->n = r->n_reserved = r->n_clear = 0;
+    return OK;
+}
+
+static void round_add(struct round *r, const struct import_entry *e)
+{
+    struct new_user u = {.entry = e};
+    if (e->clear) {
+        u.hash = r->hashes[r->n_clear];
+        r->clear[r->n_clear++] = u;
+    }
+    if (r->job->found[e->index].account.v != 0) {
+        r->reserved[r->n_reserved++] = u;
+    } else {
+        r->users[r->n++] = u;
+    }
+}
+
+static enum err users_make(struct verb *v, struct verb_import *job)
+{
+    struct arena *arena = &job->set.arena;
+    const size_t n = changes_count(job, CHANGE_USER_NEW);
+    const size_t clear_max = (size_t)VERB_BATCH_MAX * verb_cores();
+    struct round r = {.job = job,
+                      .users = arena_calloc(arena, n + 1, sizeof(*r.users)),
+                      .reserved = arena_calloc(arena, n + 1, sizeof(*r.reserved)),
+                      .clear = arena_calloc(arena, clear_max, sizeof(*r.clear)),
+                      .hashes = arena_calloc(arena, clear_max, sizeof(*r.hashes))};
+    if (r.users == NULL || r.reserved == NULL || r.clear == NULL || r.hashes == NULL) {
+        return ERR_NOMEM;
+    }
+    for (size_t i = 0; i < job->set.n_entries; i++) {
+        if ((verb_import_changes(job, i) & CHANGE_USER_NEW) != 0) {
+            round_add(&r, import_entry_at(&job->set, i));
+        }
+        if (r.n_clear == clear_max) {
+            TRY(round_run(v, &r));
+        }
+    }
+    return round_run(v, &r);
+}
+
+/* --- users that exist --- */
+
+static enum err password_update(struct verb *v, const struct import_entry *e, const struct verb_import_found *found,
+                                const Pb__ReadAccountResult *has)
+{
+    Pb__OpCredentialsSet op = PB__OP_CREDENTIALS_SET__INIT;
+    const char *password = "new";
+    TRY(password_import(v, e->password, &op.credentials));
+    op.account = found->account.v;
+    if ((found->changes & CHANGE_HASH) != 0) { /* as the same password in another form, which ends no session */
+        op.if_version = has->version;
+        password = "imported";
+    }
+    verb_audit(v, has->name, arena_printf(&v->arena, "scheme=%s", credentials_scheme_of(has->credentials).name),
+               arena_printf(&v->arena, "scheme=%s password=%s", credentials_scheme_of(op.credentials).name, password));
+    return verb_call(v, found->shard, found->account, METHOD_CREDENTIALS_SET, &op.base, NULL);
+}
+
+static enum err quota_update(struct verb *v, const struct import_entry *e, const struct verb_import_found *found,
+                             const Pb__ReadAccountResult *has)
+{
+    Pb__OpQuotaSet op = PB__OP_QUOTA_SET__INIT;
+    op.account = found->account.v;
+    op.quota_bytes = given_or(e->quota_bytes, has->quota_bytes);
+    op.quota_messages = given_or(e->quota_messages, has->quota_messages);
+    verb_audit(v, has->name, verb_quota_words(v, has->quota_bytes, has->quota_messages),
+               verb_quota_words(v, op.quota_bytes, op.quota_messages));
+    return verb_call(v, found->shard, found->account, METHOD_QUOTA_SET, &op.base, NULL);
+}
+
+static enum err disabled_update(struct verb *v, const struct import_entry *e, const struct verb_import_found *found,
+                                const Pb__ReadAccountResult *has)
+{
+    static const char *const words[] = {"disabled=no", "disabled=yes"};
+    Pb__OpAccountDisable op = PB__OP_ACCOUNT_DISABLE__INIT;
+    op.account = found->account.v;
+    op.disabled = e->disabled.value != 0;
+    verb_audit(v, has->name, words[has->disabled != 0], words[op.disabled]);
+    return verb_call(v, found->shard, found->account, METHOD_ACCOUNT_DISABLE, &op.base, NULL);
+}
+
+static enum err user_update(struct verb *v, size_t i, void *user)
+{
+    struct verb_import *job = user;
+    const struct import_entry *e = import_entry_at(&job->set, i);
+    const struct verb_import_found *found = &job->found[i];
+    const Pb__ReadAccountResult *has;
+    unsigned changes = verb_import_changes(job, i);
+    if ((changes & CHANGES_OF_USER) == 0) {
+        return OK;
+    }
+    TRY(verb_account_read(v, found->shard, found->account, &has));
+    if ((changes & (CHANGE_PASSWORD | CHANGE_HASH)) != 0) { /* first, while the version is the one that was read */
+        TRY(password_update(v, e, found, has));
+    }
+    if ((changes & CHANGE_QUOTA) != 0) {
+        TRY(quota_update(v, e, found, has));
+    }
+    if ((changes & CHANGE_DISABLED) != 0) {
+        TRY(disabled_update(v, e, found, has));
+    }
+    verb_progress_add(&job->progress, 1);
+    return OK;
+}
+
+static enum err users_update(struct verb *v, struct verb_import *job)
+{
+    return verb_parallel(v, VERB_IMPORT_VERB, verb_import_threads(job), job->set.n_entries, user_update, job);
+}
+
+/* --- aliases --- */
+
+static enum err alias_write(struct verb *v, size_t i, void *user)
+{
+    struct verb_import *job = user;
+    const struct import_entry *e = import_entry_at(&job->set, i);
+    Pb__OpAliasSet op = PB__OP_ALIAS_SET__INIT;
+    SCOPED_BUF(words, TARGETS_BYTES_MAX);
+    if ((verb_import_changes(job, i) & (CHANGE_ALIAS_NEW | CHANGE_TARGETS)) == 0) {
+        return OK;
+    }
+    if (mail_address_is_whole_domain(e->targets[0])) {
+        TRY(verb_level_await(v, LEVEL_RECIPIENTS));
+    }
+    TRY(stored_name(v, job, e, &op.address));
+    for (op.targets = e->targets; op.n_targets < e->n_targets; op.n_targets++) {
+        TRY(buf_printf(&words, "%s ", e->targets[op.n_targets]));
+    }
+    verb_audit(v, op.address, arena_slice_str(&v->arena, slice_str(job->found[i].old_targets)),
+               arena_slice_str(&v->arena, slice_trim(buf_slice(&words))));
+    TRY(verb_call(v, (struct shard_id){0}, (struct account_id){0}, METHOD_ALIAS_SET, &op.base, NULL));
+    verb_progress_add(&job->progress, 1);
+    return OK;
+}
+
+static enum err aliases_write(struct verb *v, struct verb_import *job)
+{
+    return verb_parallel(v, VERB_IMPORT_VERB, VERB_CALLERS, job->set.n_entries, alias_write, job);
+}
+
+/* --- lists of senders --- */
+
+static enum err lists_write(struct verb *v, size_t i, void *user)
+{
+    struct verb_import *job = user;
+    const struct import_entry *e = import_entry_at(&job->set, i);
+    char *name;
+    if ((verb_import_changes(job, i) & CHANGE_SENDERS) == 0) {
+        return OK;
+    }
+    const struct verb_senders given = {verb_set_of(e->blocked.items, e->blocked.n),
+                                       verb_set_of(e->allowed.items, e->allowed.n)};
+    TRY(stored_name(v, job, e, &name));
+    TRY(verb_senders_change(v, name, job->update ? verb_senders_put : verb_senders_add_new, &given));
+    verb_progress_add(&job->progress, 1);
+    return OK;
+}
+
+static enum err senders_write(struct verb *v, struct verb_import *job)
+{
+    return verb_parallel(v, VERB_IMPORT_VERB, VERB_CALLERS, job->set.n_entries, lists_write, job);
+}
+
+enum err verb_import_apply(struct verb *v, struct verb_import *job)
+{
+    static const struct {
+        const char *what;
+        unsigned changes;
+        enum err (*run)(struct verb *v, struct verb_import *job);
+    } stages[] = {{"domains added", 0, domains_make},
+                  {"users added", CHANGE_USER_NEW, users_make},
+                  {"users updated", CHANGES_OF_USER, users_update},
+                  {"aliases set", CHANGE_ALIAS_NEW | CHANGE_TARGETS, aliases_write},
+                  {"lists of senders set", CHANGE_SENDERS, senders_write}};
+    for (size_t i = 0; i < sizeof(stages) / sizeof(stages[0]); i++) {
+        job->progress = verb_progress_begin(stages[i].what, changes_count(job, stages[i].changes));
+        enum err e = stages[i].run(v, job);
+        verb_progress_end(&job->progress);
+        TRY(e);
+    }
+    return OK;
+}

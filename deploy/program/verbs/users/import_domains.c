@@ -1,0 +1,126 @@
+/* Which domains of a file are ours, and which may be made. */
+#include "deploy/program/verbs/users/import.h"
+
+#include "deploy/program/verbs/directory/list.h"
+#include "deploy/program/verbs/directory/names.h"
+#include "deploy/program/verbs/directory/setting.h"
+#include "deploy/program/import/typo.h"
+
+#define MODELS_MAX 2000
+#define FEW_ENTRIES 2
+
+/* The domains of which another one may be a misspelling: ours, and those that the file has often. */
+struct models {
+    struct arena *arena;
+    const char *names[MODELS_MAX];
+    size_t n;
+};
+
+static enum err model_add(struct verb *v, const Pb__DirectoryItem *item, void *user)
+{
+    struct models *m = user;
+    (void)v;
+    if (m->n == MODELS_MAX) {
+        return OK;
+    }
+    m->names[m->n] = arena_strdup(m->arena, item->name);
+    if (m->names[m->n++] == NULL) {
+        return ERR_NOMEM;
+    }
+    return OK;
+}
+
+static enum err models_find(struct verb *v, struct verb_import *job, struct models *m)
+{
+    for (size_t i = 0; i < job->set.n_domains && m->n < MODELS_MAX; i++) {
+        if (job->domains[i].n_wanted > FEW_ENTRIES) {
+            m->names[m->n++] = import_domain_at(&job->set, i)->name;
+        }
+    }
+    return verb_list_visit(v, PB__READ_DIRECTORY_LIST__WHAT__DOMAINS, "", model_add, m);
+}
+
+/* NULL: it is like none of them. */
+static const char *model_for(const struct models *m, const char *domain)
+{
+    for (size_t i = 0; i < m->n; i++) {
+        if (import_is_typo(domain, m->names[i])) {
+            return m->names[i];
+        }
+    }
+    return NULL;
+}
+
+static enum err missing_decide(struct verb_import *job, const struct models *m, const struct import_domain *d)
+{
+    struct verb_import_domain *ours = &job->domains[d->index];
+    const char *model = NULL;
+    if (ours->n_wanted <= FEW_ENTRIES) {
+        model = model_for(m, d->name);
+    }
+    if (model != NULL) {
+        return import_bad(&job->set, d->line,
+                          "the domain '%s' is not ours, and looks like a misspelling of '%s'; if it is right, make it "
+                          "with `pillarbox ctl domain add`",
+                          d->name, model);
+    }
+    if (!job->create_domains) {
+        return import_bad(&job->set, d->line,
+                          "the domain '%s' is not ours (addresses in the file: %zu); --create-domains makes it",
+                          d->name, ours->n_wanted);
+    }
+    ours->create = true;
+    return import_note(&job->set, d->line, "the domain '%s' is new (addresses in the file: %zu)", d->name,
+                       ours->n_wanted);
+}
+
+/* A run that was ended between a domain and its keys leaves what `domain add --no-dkim` makes on purpose. */
+static enum err keys_check(struct verb *v, struct verb_import *job, const struct import_domain *d)
+{
+    Pb__Setting *keys = NULL;
+    enum err e = verb_setting_get(v, PB__SETTING_KIND__SETTING_DKIM, job->domains[d->index].stored, &keys);
+    if (e == ERR_UNSUPPORTED || keys != NULL) {
+        return OK;
+    }
+    TRY(e);
+    return import_note(&job->set, d->line, "the domain '%s' has no DKIM keys; `pillarbox ctl dkim rotate` makes them",
+                       d->name);
+}
+
+static enum err domain_look_up(struct verb *v, struct verb_import *job, const struct import_domain *d)
+{
+    struct verb_import_domain *ours = &job->domains[d->index];
+    const char *stored;
+    arena_reset(&v->arena);
+    enum err e = verb_domain_find(v, d->name, &stored);
+    if (e == ERR_NOTFOUND) {
+        return OK;
+    }
+    TRY(e);
+    ours->stored = arena_strdup(&job->set.arena, stored);
+    if (ours->stored == NULL) {
+        return ERR_NOMEM;
+    }
+    if (job->create_domains) {
+        TRY(keys_check(v, job, d));
+    }
+    return verb_quota_default(v, ours->stored, &ours->quota);
+}
+
+enum err verb_import_plan_domains(struct verb *v, struct verb_import *job)
+{
+    struct models models = {.arena = &job->set.arena};
+    for (size_t i = 0; i < job->set.n_entries; i++) {
+        const struct import_entry *e = import_entry_at(&job->set, i);
+        job->domains[e->domain->index].n_wanted += !e->bad && (e->named || e->password != NULL || e->n_targets > 0);
+    }
+    TRY(models_find(v, job, &models));
+    for (size_t i = 0; i < job->set.n_domains; i++) {
+        const struct import_domain *d = import_domain_at(&job->set, i);
+        TRY(domain_look_up(v, job, d));
+        if (job->domains[i].stored == NULL && job->domains[i].n_wanted > 0) {
+            TRY(import_go_on(missing_decide(job, &models, d)));
+        }
+    }
+    return OK;
+}

@@ -1,0 +1,388 @@
+/* Compares the entries of a file with the cluster. */
+#include "deploy/program/verbs/users/import.h"
+
+#include "deploy/program/verbs/users/batch.h"
+#include "deploy/program/verbs/directory/list.h"
+#include "deploy/program/verbs/directory/names.h"
+#include "frontend/auth/auth.h"
+#include "frontend/auth/credentials_hash.h"
+#include "proto/base/minmax.h"
+#include "proto/base/scope.h"
+#include "proto/message/mail_address.h"
+
+#define TARGETS_BYTES_MAX (64 * 1024)
+
+unsigned verb_import_changes(const struct verb_import *job, size_t i)
+{
+    if (import_entry_at(&job->set, i)->bad) {
+        return 0;
+    }
+    if (job->update) {
+        return job->found[i].changes;
+    }
+    return job->found[i].changes & (CHANGE_USER_NEW | CHANGE_ALIAS_NEW | CHANGE_SENDERS);
+}
+
+uint32_t verb_import_threads(const struct verb_import *job)
+{
+    for (size_t i = 0; job->update && i < job->set.n_entries; i++) {
+        if (import_entry_at(&job->set, i)->clear) {
+            return (uint32_t)u64_max(verb_cores(), 2);
+        }
+    }
+    return VERB_CALLERS;
+}
+
+/* --- the directory --- */
+
+static bool targets_have(char *const *targets, size_t n, const char *address)
+{
+    for (size_t i = 0; i < n; i++) {
+        if (slice_ieq_str(slice_str(targets[i]), address)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* In any order. */
+static bool targets_same(const struct import_entry *e, const Pb__DirectoryItem *item)
+{
+    bool same = true;
+    for (size_t i = 0; i < item->n_targets && same; i++) {
+        same = targets_have(e->targets, e->n_targets, item->targets[i]);
+    }
+    for (size_t i = 0; i < e->n_targets && same; i++) {
+        same = targets_have(item->targets, item->n_targets, e->targets[i]);
+    }
+    return same;
+}
+
+static enum err targets_differ(struct verb_import *job, const Pb__DirectoryItem *item, struct verb_import_found *found)
+{
+    SCOPED_BUF(text, TARGETS_BYTES_MAX);
+    for (size_t i = 0; i < item->n_targets; i++) {
+        TRY(buf_printf(&text, "%s ", item->targets[i]));
+    }
+    found->changes |= CHANGE_TARGETS;
+    found->old_targets = arena_slice_str(&job->set.arena, slice_trim(buf_slice(&text)));
+    if (found->old_targets == NULL) {
+        return ERR_NOMEM;
+    }
+    return OK;
+}
+
+static enum err name_visit(struct verb *v, const Pb__DirectoryItem *item, void *user)
+{
+    struct verb_import *job = user;
+    const char *address;
+    TRY(import_address_fold(&v->arena, slice_str(item->name), &address));
+    const struct import_entry *e = import_entry_find(&job->set, address);
+    if (e == NULL) {
+        return OK;
+    }
+    struct verb_import_found *found = &job->found[e->index];
+    if (item->n_targets == 0) {
+        found->shard.v = item->shard;
+        found->account.v = item->account;
+        return OK;
+    }
+    found->is_alias = true;
+    if (e->n_targets > 0 && !targets_same(e, item)) {
+        return targets_differ(job, item, found);
+    }
+    return OK;
+}
+
+static enum err names_find(struct verb *v, struct verb_import *job)
+{
+    for (size_t i = 0; i < job->set.n_domains; i++) {
+        const char *domain = job->domains[i].stored;
+        arena_reset(&v->arena);
+        if (domain != NULL) {
+            TRY(verb_list_visit(v, PB__READ_DIRECTORY_LIST__WHAT__ACCOUNTS, domain, name_visit, job));
+            TRY(verb_list_visit(v, PB__READ_DIRECTORY_LIST__WHAT__ALIASES, domain, name_visit, job));
+        }
+    }
+    return OK;
+}
+
+/* --- accounts and targets, on several threads: a step writes only its own `found` --- */
+
+/* Each costs a hash, so only an update looks at a clear password. */
+static enum err clear_compare(const struct verb_import *job, const struct import_entry *e, const Pb__Credentials *has,
+                              unsigned *io_changes)
+{
+    if (!job->update) {
+        return OK;
+    }
+    enum err verdict = credentials_verify(has, slice_str(strchr(e->password, '}') + 1));
+    if (verdict == ERR_AUTH) {
+        *io_changes |= CHANGE_PASSWORD;
+        return OK;
+    }
+    return verdict;
+}
+
+static enum err hash_compare(struct verb *v, const struct import_entry *e, const Pb__Credentials *has,
+                             unsigned *io_changes)
+{
+    Pb__Credentials wanted = PB__CREDENTIALS__INIT;
+    SCOPED_BUF(text, HASH_TEXT_BYTES_MAX);
+    bool none = strcmp(e->password, IMPORT_NO_PASSWORD) == 0;
+    TRY(credentials_export(has, &text));
+    if (slice_eq_str(buf_slice(&text), e->password) || (none && text.len == 0)) {
+        return OK;
+    }
+    if (!none) {
+        TRY(credentials_import(slice_str(e->password), NULL, &v->arena, &wanted));
+    }
+    if (has->argon2id.len > 0 && wanted.crypt.len > 0) {
+        *io_changes |= CHANGE_HASH;
+    } else {
+        *io_changes |= CHANGE_PASSWORD;
+    }
+    return OK;
+}
+
+static bool number_differs(struct import_number wanted, uint64_t has)
+{
+    return wanted.given && wanted.value != has;
+}
+
+static enum err account_compare(struct verb *v, size_t i, const Pb__ReadAccountResult *has, void *user)
+{
+    struct verb_import *job = user;
+    const struct import_entry *e = import_entry_at(&job->set, i);
+    struct verb_import_found *found = &job->found[i];
+    verb_progress_add(&job->progress, 1);
+    found->is_user = true;
+    if (number_differs(e->quota_bytes, has->quota_bytes) || number_differs(e->quota_messages, has->quota_messages)) {
+        found->changes |= CHANGE_QUOTA;
+    }
+    if (number_differs(e->disabled, has->disabled != 0)) {
+        found->changes |= CHANGE_DISABLED;
+    }
+    if (e->password == NULL) {
+        return OK;
+    }
+    if (e->clear) {
+        return clear_compare(job, e, has->credentials, &found->changes);
+    }
+    return hash_compare(v, e, has->credentials, &found->changes);
+}
+
+/* A name may have no account: an earlier run was ended after it had reserved the name. */
+static enum err accounts_compare(struct verb *v, struct verb_import *job)
+{
+    const struct verb_batch_reader reader = {
+        .threads = verb_import_threads(job), .credentials = true, .user = job, .visit = account_compare};
+    struct verb_batch_item *items = arena_calloc(&job->set.arena, job->set.n_entries + 1, sizeof(*items));
+    size_t n = 0;
+    if (items == NULL) {
+        return ERR_NOMEM;
+    }
+    for (size_t i = 0; i < job->set.n_entries; i++) {
+        if (!import_entry_at(&job->set, i)->bad && job->found[i].account.v != 0) {
+            items[n++] = (struct verb_batch_item){job->found[i].shard, job->found[i].account, i};
+        }
+    }
+    return verb_batch_read(v, &reader, items, n);
+}
+
+/* The target of an alias domain is ours, or is made by this run. */
+static enum err target_domain_look_up(struct verb *v, const struct verb_import *job, const struct import_domain *d,
+                                      const char *target, struct verb_import_found *found)
+{
+    const char *stored;
+    enum err e = verb_domain_find(v, target + 1, &stored);
+    if (e != ERR_NOTFOUND) {
+        return e;
+    }
+    if (d == NULL || !job->domains[d->index].create) {
+        found->nobody = target;
+    }
+    return OK;
+}
+
+/* A name of ours may have what SMTP cannot carry, such as a comma without quotes. A target elsewhere may not. */
+static enum err target_elsewhere_look_up(struct verb *v, const char *target, struct verb_import_found *found)
+{
+    const Pb__ReadResolveResult *r;
+    if (mail_address_valid(slice_str(target), MAIL_ADDRESS_REMOTE)) {
+        return OK;
+    }
+    TRY(verb_resolve(v, target, &r));
+    if (r->kind == PB__READ_RESOLVE_RESULT__KIND__NOT_LOCAL) {
+        found->unreachable = true;
+    }
+    return OK;
+}
+
+/* Whether somebody has the target is asked only in the file's domains, and not with a +detail, whose user may be in the
+ * file. */
+static enum err target_look_up(struct verb *v, const struct verb_import *job, const char *target,
+                               struct verb_import_found *found)
+{
+    const char *address;
+    const Pb__ReadResolveResult *r;
+    TRY(import_address_fold(&v->arena, slice_str(target), &address));
+    const struct import_entry *e = import_entry_find(&job->set, address);
+    const struct import_domain *d = import_domain_find(&job->set, mail_address_domain(address));
+    if (mail_address_is_whole_domain(target)) {
+        return target_domain_look_up(v, job, d, target, found);
+    }
+    if (d == NULL) {
+        return target_elsewhere_look_up(v, target, found);
+    }
+    if (strchr(address, '+') != NULL || (e != NULL && !e->bad && (e->password != NULL || e->n_targets > 0))) {
+        return OK;
+    }
+    TRY(verb_resolve(v, target, &r));
+    if (r->kind == PB__READ_RESOLVE_RESULT__KIND__NO_SUCH_USER || job->domains[d->index].create) {
+        found->nobody = target;
+    }
+    return OK;
+}
+
+static enum err targets_look_up(struct verb *v, size_t i, void *user)
+{
+    struct verb_import *job = user;
+    const struct import_entry *e = import_entry_at(&job->set, i);
+    struct verb_import_found *found = &job->found[i];
+    for (size_t k = 0; k < e->n_targets && !e->bad && (!found->is_alias || found->old_targets != NULL); k++) {
+        TRY(import_go_on(target_look_up(v, job, e->targets[k], found)));
+    }
+    verb_progress_add(&job->progress, !found->is_user);
+    return OK;
+}
+
+static enum err entries_compare(struct verb *v, struct verb_import *job)
+{
+    TRY(accounts_compare(v, job));
+    return verb_parallel(v, VERB_IMPORT_VERB, VERB_CALLERS, job->set.n_entries, targets_look_up, job);
+}
+
+/* --- what follows --- */
+
+static bool names_itself(struct verb *v, const struct import_entry *e)
+{
+    for (size_t i = 0; i < e->n_targets; i++) {
+        const char *address;
+        if (import_address_fold(&v->arena, slice_str(e->targets[i]), &address) == OK &&
+            strcmp(address, e->address) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* NULL: it can be done. */
+static const char *entry_problem(const struct import_entry *e, const struct verb_import_found *found, bool to_itself)
+{
+    bool user = e->password != NULL || found->is_user;
+    bool of_user = e->quota_bytes.value != 0 || e->quota_messages.value != 0 || e->disabled.value != 0 ||
+                   e->blocked.n + e->allowed.n > 0;
+    if (found->nobody != NULL && mail_address_is_whole_domain(found->nobody)) {
+        return "is an alias of a domain that is not ours; mail for a whole domain leaves only by `domain relay`";
+    }
+    if (found->unreachable) {
+        return "has a target to which no mail can be sent";
+    }
+    if (e->password != NULL && found->is_alias && found->account.v == 0) {
+        return "is an alias here, and cannot become a user before `pillarbox ctl alias remove`";
+    }
+    if (user && e->only_alias) {
+        return "is a user, and stands among the aliases of another address";
+    }
+    if (!user && to_itself) {
+        return "is its own target, but no user: import the users first";
+    }
+    if (!user && (of_user || (e->named && e->n_targets == 0 && !found->is_alias))) {
+        return "has no password, and is no user yet; the password * makes a user who cannot log in";
+    }
+    return NULL;
+}
+
+static enum err differences_note(struct verb_import *job, const struct import_entry *e, unsigned changes)
+{
+    static const struct {
+        unsigned change;
+        const char *what;
+    } kinds[] = {{CHANGE_PASSWORD, "another password"},
+                 {CHANGE_QUOTA, "another quota"},
+                 {CHANGE_DISABLED, "another state (disabled or active)"},
+                 {CHANGE_TARGETS, "other targets"}};
+    for (size_t i = 0; i < sizeof(kinds) / sizeof(kinds[0]); i++) {
+        if ((changes & kinds[i].change) != 0) {
+            TRY(import_note(&job->set, e->line, "%s has %s here; %s", e->address, kinds[i].what,
+                            job->update ? "the file's counts" : "only --update changes that"));
+        }
+    }
+    if (job->update && (changes & CHANGE_HASH) != 0) {
+        return import_note(
+            &job->set, e->line,
+            "%s has Argon2id here, and gets the file's hash until the next login; since the password may "
+            "be the same, sessions go on",
+            e->address);
+    }
+    return OK;
+}
+
+static enum err entry_decide(struct verb *v, struct verb_import *job, struct import_entry *e)
+{
+    struct verb_import_found *found = &job->found[e->index];
+    bool to_itself = names_itself(v, e);
+    const char *problem = entry_problem(e, found, to_itself);
+    if (problem != NULL) {
+        e->bad = true;
+        return import_bad(&job->set, e->line, "%s %s", e->address, problem);
+    }
+    if (e->password != NULL && !found->is_user) {
+        found->changes |= CHANGE_USER_NEW;
+    }
+    if (e->n_targets > (size_t)to_itself && !found->is_alias) { /* panels give each user an alias to itself */
+        found->changes |= CHANGE_ALIAS_NEW;
+    }
+    if (e->blocked.n + e->allowed.n > 0) {
+        found->changes |= CHANGE_SENDERS;
+    }
+    bool sets_targets = (verb_import_changes(job, e->index) & (CHANGE_ALIAS_NEW | CHANGE_TARGETS)) != 0;
+    if (sets_targets && !to_itself && (found->is_user || e->password != NULL)) {
+        TRY(import_note(&job->set, e->line, "the mail of the user %s is forwarded, and no copy is kept", e->address));
+    }
+    if (sets_targets && found->nobody != NULL) {
+        TRY(import_note(&job->set, e->line, "the target %s is nobody's address yet", found->nobody));
+    }
+    return differences_note(job, e, found->changes);
+}
+
+static enum err entries_decide(struct verb *v, struct verb_import *job)
+{
+    for (size_t i = 0; i < job->set.n_entries; i++) {
+        struct import_entry *e = import_entry_at(&job->set, i);
+        const struct verb_import_domain *d = &job->domains[e->domain->index];
+        arena_reset(&v->arena);
+        if (!e->bad) {
+            TRY(import_go_on(entry_decide(v, job, e)));
+        }
+        e->bad = e->bad || (d->stored == NULL && !d->create && d->n_wanted > 0);
+    }
+    return OK;
+}
+
+enum err verb_import_plan(struct verb *v, struct verb_import *job)
+{
+    job->found = arena_calloc(&job->set.arena, job->set.n_entries + 1, sizeof(*job->found));
+    job->domains = arena_calloc(&job->set.arena, job->set.n_domains + 1, sizeof(*job->domains));
+    if (job->found == NULL || job->domains == NULL) {
+        return ERR_NOMEM;
+    }
+    TRY(verb_import_plan_domains(v, job));
+    TRY(names_find(v, job));
+    job->progress = verb_progress_begin("addresses compared", job->set.n_entries);
+    enum err e = entries_compare(v, job);
+    verb_progress_end(&job->progress);
+    TRY(e);
+    return entries_decide(v, job);
+}
