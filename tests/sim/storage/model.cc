@@ -79,6 +79,33 @@ static bool tried_again(const Entry &e, const Outcome &o)
     return e.method == METHOD_DELIVER && o.status == ERR_QUOTA && unpack<Pb__OpDeliver>(e.op)->handoff;
 }
 
+static uint32_t percent_used(const Account &a)
+{
+    auto of = [](uint64_t used, uint64_t limit) {
+        return limit == 0 ? 0 : std::min<uint64_t>(used * 100 / limit, 100);
+    };
+    if (a.quota_bytes == 0 && a.quota_messages == 0) {
+        return 0;
+    }
+    return static_cast<uint32_t>(std::max(of(a.used_bytes(), a.quota_bytes), of(a.used_messages(), a.quota_messages)));
+}
+
+/* A delivery warns at 90 % and at 100 % of the quota, and again only after the use has been below that. */
+void Model::warn(const Entry &e, const std::map<uint64_t, uint32_t> &percent_before)
+{
+    for (const auto &[id, before] : percent_before) {
+        Account &a = *shards[e.shard].accounts.at(id);
+        uint32_t percent = percent_used(a);
+        bool reached = addressed_.count(id) != 0 && percent >= 90;
+        if (!a.live || (!reached && percent >= before)) {
+            continue;
+        }
+        bool warns = reached && (a.warned_percent < 90 || (a.warned_percent < 100 && percent == 100));
+        a.warning_queued = a.warning_queued || warns;
+        a.warned_percent = warns ? percent : std::min(a.warned_percent, percent);
+    }
+}
+
 Outcome Model::apply(const Entry &e)
 {
     ShardFacts &s = shards[e.shard];
@@ -87,7 +114,15 @@ Outcome Model::apply(const Entry &e)
         return known->second;
     }
     ticked_.clear();
+    addressed_.clear();
+    std::map<uint64_t, uint32_t> percent_before;
+    for (const auto &[id, a] : s.accounts) {
+        percent_before[id] = percent_used(*a);
+    }
     Outcome o = run(e);
+    if (e.level >= 9 && !e.dry) {
+        warn(e, percent_before);
+    }
     o.entry_ms = e.entry_ms;
     o.recorded = e.method != METHOD_PURGE && e.method != METHOD_KEPT_DROP && e.method != METHOD_HANDOFF_DONE &&
                  e.method != METHOD_SUMMARIZE && e.method != METHOD_REPORT_DONE && !tried_again(e, o);
@@ -197,10 +232,14 @@ enum err Model::quota(const Account &a, uint64_t messages, uint64_t bytes) const
     return many || much || full ? ERR_QUOTA : OK;
 }
 
+bool is_sent_copy(const Pb__Recipient &r)
+{
+    return r.address[0] == '\0' && r.flags == FLAG_SEEN;
+}
+
 enum err Model::delivery_quota(const Entry &e, const Account &a, const Pb__Recipient &r) const
 {
-    bool sent_copy = r.address[0] == '\0' && r.flags == FLAG_SEEN;
-    return quota(a, 1, e.level >= 9 && !sent_copy ? 0 : e.content->body.size());
+    return quota(a, 1, e.level >= 9 && !is_sent_copy(r) ? 0 : e.content->body.size());
 }
 
 /* Of the usual names of Trash clients have only that one. */
@@ -359,7 +398,7 @@ Outcome Model::purge(const Entry &e)
     }
     AccountRef kept = find_kept(e, req->account);
     if (kept != nullptr && req->mailbox == 0 && drop.empty()) {
-        kept->purging = false;
+        kept->purging = std::exchange(kept->warning_queued, false); /* dropping it is a step of its own */
     }
     if (req->account != 0) {
         return Outcome();

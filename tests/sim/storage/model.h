@@ -13,6 +13,7 @@
 #include <set>
 #include <string>
 #include <tuple>
+#include <utility>
 #include <vector>
 
 #include "wire.h"
@@ -92,7 +93,9 @@ struct Account {
     std::string name;
     bool live = true;
     uint64_t removed_ms = 0; /* if it can be brought back */
-    bool purging = false;    /* it was removed, and still may have uploads */
+    bool purging = false;    /* it was removed, and still may have uploads or queued mail */
+    uint32_t warned_percent = 0;
+    bool warning_queued = false; /* no relay runs, so it stays until the account is removed */
     uint64_t modseq = 0;
     uint64_t quota_bytes = 0;
     uint64_t quota_messages = 0;
@@ -149,6 +152,8 @@ struct Entry {
     bool keep = false; /* what it expunges */
     bool dry = false;  /* only the status is wanted: nothing changes */
 };
+
+bool is_sent_copy(const Pb__Recipient &r);
 
 struct Delivered {
     enum err status = OK;
@@ -221,6 +226,7 @@ class Model
     enum err named(const Account &a, const std::string &name, MailboxRef *out) const;
     MailboxRef by_id(const Account &a, uint64_t mailbox) const;
     uint64_t tick(Account &a);
+    void warn(const Entry &e, const std::map<uint64_t, uint32_t> &percent_before);
     enum err quota(const Account &a, uint64_t messages, uint64_t bytes) const;
     enum err delivery_quota(const Entry &e, const Account &a, const Pb__Recipient &r) const;
     enum err copy_quota(const Entry &e, const Account &a, const Mailbox &to, uint64_t messages, uint64_t bytes) const;
@@ -282,7 +288,8 @@ class Model
     Outcome summarize(const Entry &e);
     void stage_drop(uint32_t shard, uint64_t index);
 
-    std::set<uint64_t> ticked_; /* accounts of this entry */
+    std::set<uint64_t> ticked_;    /* accounts of this entry */
+    std::set<uint64_t> addressed_; /* accounts for which the entry has a delivery */
 };
 
 } // namespace mail

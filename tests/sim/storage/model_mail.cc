@@ -83,6 +83,9 @@ Outcome Model::deliver(const Entry &e)
         Delivered d;
         AccountRef a = find(e, r.account);
         d.status = a == nullptr ? ERR_NOTFOUND : delivery_quota(e, *a, r);
+        if (!is_sent_copy(r)) {
+            addressed_.insert(r.account);
+        }
         if (d.status == OK) {
             if (r.mailbox[0] == '\0' || named(*a, r.mailbox, &d.mailbox) != OK) {
                 d.mailbox = a->tree.at("INBOX");
