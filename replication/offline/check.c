@@ -178,7 +178,12 @@ static enum err check_piece(struct walk *w, struct slice key, struct slice row)
 static void end_replica(struct walk *w)
 {
     struct repl_key meta = key_head(w->replica.number, 'M');
-    if (w->replica.number != 0 && w->replica.pieces != w->replica.piece_rows) {
+    uint8_t prefix[5];
+    if (w->replica.number == 0 || w->replica.pieces == w->replica.piece_rows) {
+        return;
+    }
+    key_state_prefix(w->replica.number, prefix);
+    if (w->check->is_loading == NULL || !w->check->is_loading(w->t, prefix)) {
         problem(w, "pieces of staged bodies that nothing names", key_slice(&meta));
     }
 }

@@ -19,6 +19,9 @@ struct repl_check {
     void (*replica)(void *ctx, struct shard_id shard, const uint8_t prefix[5]);
     /* Every body whose chunks are whole, in (prefix, index, ordinal) order; dead: waiting for the purge. */
     void (*body)(void *ctx, const uint8_t prefix[5], uint64_t index, uint16_t ordinal, uint64_t bytes, bool dead);
+    /* Whether a backup is being loaded into the replica. Its bodies come before the rows that name them. May be NULL.
+     */
+    bool (*is_loading)(struct kv_txn *t, const uint8_t prefix[5]);
 };
 
 struct repl_check_totals {

@@ -237,6 +237,19 @@ static void run_fini(struct check_run *r)
     counts_fini(&r->uploads);
 }
 
+static bool is_loading(const struct restoring_row *row)
+{
+    return row->phase == RESTORING_WIPING || row->phase == RESTORING_LOADING;
+}
+
+bool storage_check_is_loading(struct kv_txn *t, const uint8_t prefix[5])
+{
+    struct store store = {.t = t};
+    struct restoring_row row;
+    memcpy(store.prefix, prefix, STORE_PREFIX_BYTES);
+    return restoring_get(&store, &row) == OK && is_loading(&row);
+}
+
 enum err storage_check(struct kv_txn *t, const uint8_t prefix[5], const struct check_config *cfg,
                        struct check_totals *out)
 {
@@ -247,7 +260,7 @@ enum err storage_check(struct kv_txn *t, const uint8_t prefix[5], const struct c
     counts_init(&r.staged);
     counts_init(&r.uploads);
     TRY(restoring_get(&r.store, &restoring));
-    if (restoring.phase == RESTORING_WIPING || restoring.phase == RESTORING_LOADING) {
+    if (is_loading(&restoring)) {
         *out = (struct check_totals){.half_restored = true};
         return OK;
     }

@@ -30,6 +30,8 @@ struct check_config {
  * ERR_IO and the store's own ERR_CORRUPT end the check. */
 MUST_CHECK enum err storage_check(struct kv_txn *t, const uint8_t prefix[5], const struct check_config *cfg,
                                   struct check_totals *out);
+/* For repl_check.is_loading. */
+bool storage_check_is_loading(struct kv_txn *t, const uint8_t prefix[5]);
 
 #ifdef __cplusplus
 }

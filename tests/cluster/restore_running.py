@@ -219,9 +219,6 @@ class Full(Test):
         self.restore()
         self.ended(0)
 
-    def check_stores(self):
-        """Not checked: a node may still have a half restored replica that was moved away, whose pieces nothing names."""
-
     def stories(self):
         return self.the_nodes_get_full, self.added_nodes_relieve_them, self.all_is_there
 

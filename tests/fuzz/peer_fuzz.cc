@@ -320,7 +320,7 @@ class Node
     }
     void check()
     {
-        const repl_check c = {this, problem, replica, body};
+        const repl_check c = {this, problem, replica, body, nullptr};
         repl_check_totals totals;
         kv_txn *t;
         must(kv_begin(kv_, false, &t) == OK);

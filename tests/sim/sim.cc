@@ -204,7 +204,7 @@ void Node::check()
     struct kv_txn *t;
     struct repl_check_totals totals;
     uint32_t replicas = 0;
-    const struct repl_check rows = {&replicas, on_problem, on_replica, on_body};
+    const struct repl_check rows = {&replicas, on_problem, on_replica, on_body, nullptr};
     ASSERT_EQ(kv_begin(kv, false, &t), OK);
     EXPECT_EQ(repl_check_run(t, &rows, &totals), OK);
     EXPECT_EQ(replicas, options.shards);

@@ -135,7 +135,7 @@ struct Offline : Memory {
                                              me->shards[shard.v].t = me->t;
                                              memcpy(me->shards[shard.v].prefix, prefix, 5);
                                          },
-                                         [](void *, const uint8_t *, uint64_t, uint16_t, uint64_t, bool) {}};
+                                         [](void *, const uint8_t *, uint64_t, uint16_t, uint64_t, bool) {}, nullptr};
         EXPECT_EQ(repl_check_run(t, &check, &checked), OK);
     }
     std::map<uint32_t, struct store> shards;

@@ -239,7 +239,7 @@ class Backup : public VolumeTest
     }
     static void expect_clean(struct kv *of)
     {
-        const struct repl_check c = {nullptr, problem, replica, body};
+        const struct repl_check c = {nullptr, problem, replica, body, nullptr};
         struct repl_check_totals totals;
         struct kv_txn *t;
         ASSERT_EQ(kv_begin(of, false, &t), OK);

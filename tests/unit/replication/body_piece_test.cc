@@ -100,10 +100,10 @@ class Pieces : public Store
     {
     }
     /* The replica's other rows are those of an empty log behind a snapshot. */
-    std::vector<std::string> check()
+    std::vector<std::string> check(bool (*is_loading)(struct kv_txn *, const uint8_t *) = nullptr)
     {
         std::vector<std::string> problems;
-        const struct repl_check c = {&problems, problem, replica, body};
+        const struct repl_check c = {&problems, problem, replica, body, is_loading};
         const struct raft_server_info self = {{7}, RAFT_ROLE_VOTER};
         struct repl_check_totals totals;
         struct repl_meta m = {};
@@ -337,6 +337,8 @@ TEST_F(Pieces, ACheckFindsWhatIsWrongWithThem)
     EXPECT_TRUE(check().empty());
     del(piece.key);
     EXPECT_FALSE(check().empty()); /* bytes that nothing names */
+    EXPECT_FALSE(check([](struct kv_txn *, const uint8_t *) { return false; }).empty());
+    EXPECT_TRUE(check([](struct kv_txn *, const uint8_t *) { return true; }).empty()); /* its row is still to come */
     put(piece.key, piece.value);
     Row chunk = rows(under(R, 'B')).back();
     del(chunk.key);

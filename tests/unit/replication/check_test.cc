@@ -44,7 +44,7 @@ class Check : public VolumeTest
     Found run()
     {
         Found f;
-        struct repl_check c = {&f, problem, replica, body};
+        struct repl_check c = {&f, problem, replica, body, nullptr};
         EXPECT_EQ(read([&](struct kv_txn *t) { return repl_check_run(t, &c, &totals); }), OK);
         EXPECT_EQ(totals.problems, f.problems.size());
         return f;

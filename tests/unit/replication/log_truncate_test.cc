@@ -140,7 +140,7 @@ class LogTruncate : public Store
     }
     void expect_clean()
     {
-        const struct repl_check c = {this, problem, replica, body};
+        const struct repl_check c = {this, problem, replica, body, nullptr};
         struct repl_check_totals totals;
         EXPECT_EQ(read([&](struct kv_txn *t) { return repl_check_run(t, &c, &totals); }), OK);
     }

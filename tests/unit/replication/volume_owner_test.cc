@@ -34,7 +34,7 @@ class VolumeOwner : public Store
         problems = 0;
         struct repl_check c = {&problems, [](void *p, const char *, struct slice) { ++*static_cast<int *>(p); },
                                [](void *, struct shard_id, const uint8_t *) {},
-                               [](void *, const uint8_t *, uint64_t, uint16_t, uint64_t, bool) {}};
+                               [](void *, const uint8_t *, uint64_t, uint16_t, uint64_t, bool) {}, nullptr};
         EXPECT_EQ(read([&](struct kv_txn *t) { return repl_check_run(t, &c, &totals); }), OK);
         return problems;
     }

@@ -113,7 +113,11 @@ static void owner_check(struct checking *c, const struct node_identity *id)
 static enum err store_read(struct kv *kv, const struct node_identity *id, struct checking *c,
                            struct repl_check_totals *log)
 {
-    struct repl_check cfg = {.ctx = c, .problem = on_problem, .replica = on_replica, .body = on_body};
+    struct repl_check cfg = {.ctx = c,
+                             .problem = on_problem,
+                             .replica = on_replica,
+                             .body = on_body,
+                             .is_loading = storage_check_is_loading};
     TRY(kv_begin(kv, false, &c->t));
     owner_check(c, id);
     enum err e = repl_check_run(c->t, &cfg, log);
