@@ -45,16 +45,6 @@ static const size_t digest_bytes[] = {
 
 /* --- names --- */
 
-static bool scheme_is(const struct scheme *s, struct slice name)
-{
-    for (struct slice rest = slice_str(s->others); rest.n > 0;) {
-        if (slice_ieq(piece_cut(&rest, ' '), name)) {
-            return true;
-        }
-    }
-    return slice_ieq_str(name, s->name);
-}
-
 /* NAME [".HEX" / ".B64" / ".BASE64"] */
 static enum err scheme_find(struct slice text, const struct scheme **out, enum encoding *out_encoding)
 {
@@ -68,7 +58,7 @@ static enum err scheme_find(struct slice text, const struct scheme **out, enum e
         return ERR_UNSUPPORTED;
     }
     for (size_t i = 0; i < sizeof(schemes) / sizeof(schemes[0]); i++) {
-        if (scheme_is(&schemes[i], name)) {
+        if (slice_ieq_str(name, schemes[i].name) || slice_iamong(name, schemes[i].others)) {
             *out = &schemes[i];
             return OK;
         }

@@ -235,6 +235,16 @@ static size_t escape_unit(struct slice s, char out[UNIT_BYTES_MAX], size_t *out_
     return n;
 }
 
+/* How many of the first bytes need no escape. Most values consist of them. */
+static size_t plain_bytes(struct slice s)
+{
+    size_t n = 0;
+    while (n < s.n && s.p[n] >= ' ' && s.p[n] < 0x7f && s.p[n] != '"' && s.p[n] != '\\') {
+        n++;
+    }
+    return n;
+}
+
 static void put_quoted(struct line *l, struct slice s)
 {
     size_t room = size_min(LINE_ROOM - l->n, VALUE_BYTES_MAX);
@@ -244,8 +254,12 @@ static void put_quoted(struct line *l, struct slice s)
     }
     size_t end = l->n + room - 1; /* the closing quote stands here at the latest */
     put_str(l, "\"");
+    size_t plain = plain_bytes(slice_sub(s, 0, end - CUT_MARK_BYTES - l->n));
+    if (plain > 0) {
+        log_put(l, (const char *)s.p, plain);
+    }
     size_t cut = l->n;
-    for (size_t i = 0; i < s.n;) {
+    for (size_t i = plain; i < s.n;) {
         char unit[UNIT_BYTES_MAX];
         size_t taken;
         size_t n = escape_unit(slice_sub(s, i, s.n), unit, &taken);

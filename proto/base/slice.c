@@ -30,6 +30,21 @@ bool slice_ieq_str(struct slice a, const char *z)
     return z[a.n] == '\0';
 }
 
+bool slice_iamong(struct slice word, const char *list)
+{
+    const char *begin = list;
+    for (const char *p = list; *p != '\0'; p++) {
+        if (*p != ' ') {
+            continue;
+        }
+        if ((size_t)(p - begin) == word.n && slice_ieq(slice_make(begin, word.n), word)) {
+            return true;
+        }
+        begin = p + 1;
+    }
+    return false;
+}
+
 bool slice_istarts_with(struct slice s, const char *prefix)
 {
     struct slice want = slice_str(prefix);

@@ -56,6 +56,8 @@ static inline struct slice slice_sub(struct slice s, size_t from, size_t to)
 /* ASCII case-insensitive comparison, locale-free. */
 bool slice_ieq(struct slice a, struct slice b);
 bool slice_ieq_str(struct slice a, const char *z);
+/* Whether the word is one of those in the list, each of which is followed by a space. */
+bool slice_iamong(struct slice word, const char *list);
 bool slice_istarts_with(struct slice s, const char *prefix);
 /* Memory order, as memcmp with length as the tie-breaker. */
 int slice_cmp(struct slice a, struct slice b);

@@ -148,11 +148,12 @@ enum err op_mailbox_add(struct op_context *ox, struct op_account *a, uint32_t id
     m->id = id;
     m->row = *row;
     summary_edit_init(&m->summary, &ox->store, a->id, id);
-    struct op_mailbox **end = &ox->mailboxes;
-    while (*end != NULL) {
-        end = &(*end)->next;
+    if (ox->last_mailbox == NULL) {
+        ox->mailboxes = m;
+    } else {
+        ox->last_mailbox->next = m;
     }
-    *end = m;
+    ox->last_mailbox = m;
     *out = m;
     return OK;
 }
@@ -357,19 +358,10 @@ static enum err flush_mailboxes(struct op_context *ox)
         TRY(mailbox_put(&ox->store, m->account->id, m->id, &m->row));
         if (m->account->modseq != 0) {
             TRY(op_announce(ox, m->account, m));
+            m->account->announced = true;
         }
     }
     return OK;
-}
-
-static bool has_dirty_mailbox(const struct op_context *ox, const struct op_account *a)
-{
-    for (const struct op_mailbox *m = ox->mailboxes; m != NULL; m = m->next) {
-        if (m->account == a && m->dirty) {
-            return true;
-        }
-    }
-    return false;
 }
 
 enum err op_context_flush(struct op_context *ox)
@@ -380,7 +372,7 @@ enum err op_context_flush(struct op_context *ox)
             continue;
         }
         TRY(account_put(&ox->store, a->id, &a->row));
-        if (a->modseq != 0 && !has_dirty_mailbox(ox, a)) {
+        if (a->modseq != 0 && !a->announced) {
             TRY(op_announce(ox, a, NULL));
         }
     }

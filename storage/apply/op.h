@@ -37,6 +37,7 @@ struct op_account {
     struct account_row row;
     uint64_t modseq; /* that this entry gives its changes; 0: it has changed nothing visible yet (op_modseq) */
     bool dirty;
+    bool announced;          /* an event of one of its mailboxes tells of this entry */
     bool addressed;          /* this entry has a delivery for it, taken or not */
     uint32_t percent_before; /* of its quota, when the entry began */
     struct op_account *next;
@@ -70,6 +71,7 @@ struct op_context {
     uint64_t ids; /* given by op_new_id so far */
     struct op_account *accounts;
     struct op_mailbox *mailboxes;
+    struct op_mailbox *last_mailbox;
     struct uidset sets[OP_SETS_MAX]; /* freed when the entry is done */
     size_t n_sets;
     struct event_log *events; /* NULL in a precheck */

@@ -63,7 +63,7 @@ static bool declares_domain(struct import_set *s, const struct map_line *l)
         mail_address_has_at(l->value)) {
         return false;
     }
-    return import_is_among(l->value, "anything domain virtual ok x - ") ||
+    return slice_iamong(l->value, "anything domain virtual ok x - ") ||
            (name != NULL && import_address_fold(&s->scratch, slice_str(name), &name) == OK &&
             import_domain_find(s, name + 1) != NULL);
 }

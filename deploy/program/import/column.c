@@ -32,7 +32,7 @@ static uint64_t quota_name_unit(struct slice name)
         if (slice_istarts_with(unit, "in")) {
             unit = slice_sub(unit, 2, unit.n);
         }
-        if (import_unit(unit) != 0 && import_is_among(slice_sub(name, 0, n), names[FIELD_QUOTA])) {
+        if (import_unit(unit) != 0 && slice_iamong(slice_sub(name, 0, n), names[FIELD_QUOTA])) {
             return import_unit(unit);
         }
     }
@@ -51,7 +51,7 @@ struct import_column import_column_find(struct slice name)
         }
     }
     for (enum import_field field = FIELD_ADDRESS; field < FIELD_N; field++) {
-        if (import_is_among(slice_make(letters, n), names[field])) {
+        if (slice_iamong(slice_make(letters, n), names[field])) {
             return (struct import_column){.field = field};
         }
     }

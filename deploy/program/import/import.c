@@ -24,7 +24,7 @@ static const struct {
 enum err import_format_find(const char *name, enum import_format *out)
 {
     for (enum import_format f = IMPORT_CSV; f < N_FORMATS; f++) {
-        if (slice_ieq_str(slice_str(name), formats[f].name) || import_is_among(slice_str(name), formats[f].others)) {
+        if (slice_ieq_str(slice_str(name), formats[f].name) || slice_iamong(slice_str(name), formats[f].others)) {
             *out = f;
             return OK;
         }

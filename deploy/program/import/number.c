@@ -17,7 +17,7 @@ uint64_t import_unit(struct slice name)
     static const char *const units[] = {"b byte bytes ", "k kb kib kilobytes ", "m mb mib mo megabytes ",
                                         "g gb gib go gigabytes ", "t tb tib terabytes "};
     for (size_t i = 0; i < sizeof(units) / sizeof(units[0]); i++) {
-        if (import_is_among(name, units[i])) {
+        if (slice_iamong(name, units[i])) {
             return (uint64_t)1 << 10 * i;
         }
     }
@@ -109,7 +109,7 @@ static bool scaled_value(struct digits d, uint64_t unit, uint64_t *out)
 static const char *quota_parse(struct slice text, uint64_t unit, uint64_t *out)
 {
     *out = 0;
-    if (import_is_among(text, "unlimited none ")) {
+    if (slice_iamong(text, "unlimited none ")) {
         return NULL;
     }
     struct digits d = digits_split(text);

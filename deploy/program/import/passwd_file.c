@@ -15,7 +15,7 @@ static enum err quota_rule_take(struct import_set *s, struct slice rule, struct 
     while (rule.n > 0) {
         struct slice value = piece_cut(&rule, ':');
         struct slice name = piece_cut(&value, '=');
-        if (import_is_among(name, "storage bytes ")) {
+        if (slice_iamong(name, "storage bytes ")) {
             row->cells[FIELD_QUOTA] = value;
             row->quota_unit = slice_ieq_str(name, "bytes") ? 1 : 1024;
         } else if (slice_ieq_str(name, "messages")) {
@@ -39,13 +39,13 @@ static enum err extra_take(struct import_set *s, struct slice value, struct impo
         row->quota_unit = 1;
     } else if (slice_ieq_str(name, "userdb_quota_message_count")) {
         row->cells[FIELD_MESSAGES] = value;
-    } else if (import_is_among(name, "nologin fail ")) { /* Dovecot 2.3 obeys these whatever their value is */
+    } else if (slice_iamong(name, "nologin fail ")) { /* Dovecot 2.3 obeys these whatever their value is */
         row->cells[FIELD_DISABLED] = import_or(value, slice_str("yes"));
-        if (import_is_among(value, "no n 0 false ")) {
+        if (slice_iamong(value, "no n 0 false ")) {
             return import_bad(s, row->line, "Dovecot's versions differ on %s with a no: remove the field, or its value",
                               import_shown(s, name));
         }
-    } else if (import_is_among(name, "allow_nets allow_real_nets ")) {
+    } else if (slice_iamong(name, "allow_nets allow_real_nets ")) {
         row->cells[FIELD_NETWORKS] = import_or(value, name);
     } else if (slice_ieq_str(name, "nopassword")) {
         return import_bad(s, row->line, "nopassword lets in any password: give the user one, or * for none");

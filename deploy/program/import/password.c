@@ -20,7 +20,7 @@ static bool is_scientific(struct slice text)
 static bool is_spreadsheet_damage(struct slice text)
 {
     return is_scientific(text) || slice_istarts_with(text, "=\"") ||
-           import_is_among(text, "#NAME? #VALUE! #REF! #DIV/0! #N/A #NUM! #ERROR! #WERT! #BEZUG! #NOM? Err:509 ");
+           slice_iamong(text, "#NAME? #VALUE! #REF! #DIV/0! #N/A #NUM! #ERROR! #WERT! #BEZUG! #NOM? Err:509 ");
 }
 
 static enum err clear_check(struct import_set *s, const struct import_row *r, struct slice cell,
@@ -56,7 +56,7 @@ static size_t prefix_bytes(struct slice text)
 
 static bool is_clear_scheme(struct slice name)
 {
-    return import_is_among(piece_cut(&name, '.'), "PLAIN CLEAR CLEARTEXT ");
+    return slice_iamong(piece_cut(&name, '.'), "PLAIN CLEAR CLEARTEXT ");
 }
 
 static enum err password_refuse(struct import_set *s, const struct import_row *r, struct slice text, enum err e)
@@ -142,7 +142,7 @@ static enum err lock_take(struct import_set *s, const struct import_row *r, stru
     bool marked = lock_marks_take(&rest);
     *out_locked = false;
     if (marked && rest.n == 0) {
-        *out_locked = import_is_among(slice_sub(text, prefix.n, text.n), "*LOCKED* *LK* *AL* *LOCKED** ");
+        *out_locked = slice_iamong(slice_sub(text, prefix.n, text.n), "*LOCKED* *LK* *AL* *LOCKED** ");
         *io_text = rest;
     } else if (marked && (prefix.n > 0 || is_locked_hash(s, r, rest))) {
         const char *unlocked = arena_printf(&s->scratch, "%.*s%.*s", (int)prefix.n, (const char *)prefix.p, (int)rest.n,

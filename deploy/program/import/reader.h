@@ -65,8 +65,6 @@ struct slice import_or(struct slice text, struct slice other);
 bool import_is_comment(struct slice line);
 /* The position of the first of these characters, or text.n. */
 size_t import_find_any(struct slice text, const char *characters);
-/* Whether the word is one of those in the list, each of which is followed by a space. Case does not matter. */
-bool import_is_among(struct slice word, const char *list);
 /* A value for a message: in quotes, cut, and hidden if it looks like a password. Lasts for the row. */
 const char *import_shown(struct import_set *s, struct slice value);
 

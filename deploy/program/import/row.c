@@ -34,13 +34,13 @@ static enum err state_take(struct import_set *s, uint32_t line, struct slice tex
     if (text.n == 0) {
         return OK;
     }
-    if (import_is_among(text, "1 true t yes y on ja wahr oui vrai ")) {
+    if (slice_iamong(text, "1 true t yes y on ja wahr oui vrai ")) {
         disabled = yes;
-    } else if (import_is_among(text, "0 false f no n off nein falsch non faux ")) {
+    } else if (slice_iamong(text, "0 false f no n off nein falsch non faux ")) {
         disabled = !yes;
-    } else if (import_is_among(text, "active enabled aktiv ")) {
+    } else if (slice_iamong(text, "active enabled aktiv ")) {
         disabled = false;
-    } else if (import_is_among(text, "inactive disabled locked suspended gesperrt ")) {
+    } else if (slice_iamong(text, "inactive disabled locked suspended gesperrt ")) {
         disabled = true;
     } else {
         return import_bad(s, line, "%s is neither yes nor no", import_shown(s, text));

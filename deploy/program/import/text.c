@@ -202,16 +202,6 @@ size_t import_find_any(struct slice text, const char *characters)
     return i;
 }
 
-bool import_is_among(struct slice word, const char *list)
-{
-    for (struct slice rest = slice_str(list); rest.n > 0;) {
-        if (slice_ieq(piece_cut(&rest, ' '), word)) {
-            return true;
-        }
-    }
-    return false;
-}
-
 const char *import_shown(struct import_set *s, struct slice value)
 {
     enum utf8_stop stop;

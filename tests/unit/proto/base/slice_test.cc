@@ -42,6 +42,17 @@ TEST(Slice, IgnoresCaseInAsciiOnly)
     EXPECT_TRUE(slice_istarts_with(slice_make(nullptr, 0), ""));
 }
 
+TEST(Slice, IsAmongTheWholeWordsOfAList)
+{
+    for (const char *word : {"yes", "ON", "1"}) {
+        EXPECT_TRUE(slice_iamong(slice_str(word), "yes on 1 ")) << word;
+    }
+    for (const char *word : {"", "ye", "es", "yes ", "yes on", "10"}) {
+        EXPECT_FALSE(slice_iamong(slice_str(word), "yes on 1 ")) << word;
+    }
+    EXPECT_FALSE(slice_iamong(slice_str(""), ""));
+}
+
 TEST(Slice, OrdersAsMemoryWithLengthAsTheTieBreaker)
 {
     std::vector<std::string> words = {"", "a", "ab", "b", "\x7f", "\x80", "\xff", std::string("a\0", 2)};
