@@ -15,6 +15,7 @@ import sys
 
 import documented
 import rules
+import schema
 import sizes
 import tools
 from tree import Tree
@@ -24,7 +25,7 @@ HERE = os.path.dirname(os.path.abspath(__file__))
 
 def problems_of(tree, what, argument):
     if what == "text":
-        for rule in rules.ALL + documented.ALL + [sizes.sizes]:
+        for rule in rules.ALL + documented.ALL + schema.ALL + [sizes.sizes]:
             yield from rule(tree)
     elif what == "layout":
         yield from tools.layout(tree)

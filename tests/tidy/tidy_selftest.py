@@ -12,6 +12,7 @@ import unittest.mock
 import documented
 import measures
 import rules
+import schema
 import sizes
 import tools
 from tree import Tree
@@ -73,7 +74,7 @@ class Case(unittest.TestCase):
 
 class Rules(Case):
     def test_a_sound_tree_has_no_problems(self):
-        for rule in rules.ALL + documented.ALL + [sizes.sizes]:
+        for rule in rules.ALL + documented.ALL + schema.ALL + [sizes.sizes]:
             self.assertEqual(self.found(rule), [], rule.__name__)
 
     def test_every_edge_of_the_architecture_is_enforced(self):
@@ -214,6 +215,24 @@ class Rules(Case):
         self.fails(sizes.sizes, "storage/long.c", function_of(81), "grew")
         self.fails(sizes.sizes, "storage/long.c", function_of(79), "lower its entry")
         self.fails(sizes.sizes, "storage/long.c", function_of(10), "remove its entry")
+
+
+class Schema(Case):
+    PATH = "proto/schema/a.proto"
+    HEAD = 'syntax = "proto3";\npackage pb;\n'
+
+    def test_a_comment_may_stand_above_or_behind(self):
+        self.put(self.PATH, self.HEAD + "// A request.\nmessage A {\n  bool a = 1; // One; two {.\n  // Three.\n  bool b = 2;\n}\n// Empty.\nmessage B {}\n")
+        self.assertEqual(self.found(schema.explained), [])
+
+    def test_declarations_share_no_line(self):
+        for text in ["// A.\nmessage A { bool a = 1; }\n", "// A.\nenum A {\n  B = 0; C = 1; // Both.\n}\n"]:
+            self.fails(schema.explained, self.PATH, self.HEAD + text, "2 declarations on one line")
+
+    def test_every_declaration_needs_its_own_comment(self):
+        for text in ["message A {}\n", "// ---- Part ----\nenum A {\n  B = 0; // B.\n}\n", "// A.\n\nmessage A {}\n",
+                     "// A.\nmessage A {\n  bool a = 1; // A.\n  bool b = 2;\n}\n", "// A.\nenum A {\n  B = 0; //\n}\n"]:
+            self.fails(schema.explained, self.PATH, self.HEAD + text, "without a comment")
 
 
 class Measures(Case):
