@@ -134,7 +134,7 @@ static enum err find_route(struct relay_parcel *p, struct relay_site **out_site)
  * many domains would fill the memory, and get ahead of the mail that waits in its lane. */
 static bool must_be_passed_on(const struct relay_parcel *p, const struct relay_site *site)
 {
-    if (site->id == p->work->parcel->site || p->work->passed) {
+    if (site->id == p->work->parcel->site || p->work->rerouted) {
         return false;
     }
     return relay_other_owns(p, site->id) || site->backlog >= 2 * relay_site_appetite(site);

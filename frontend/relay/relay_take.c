@@ -93,15 +93,15 @@ static uint32_t site_patience_ms(const struct relay_site *s)
 
 static enum err offer_room(struct relay *r, struct arena *arena, Pb__ReadQueueTake *take)
 {
-    take->room = relay_parcels_room(r);
+    take->credit = relay_parcels_room(r);
     take->wait_ms = queue_lease_wait_ms(r->config.lease_ms);
-    if (take->room == 0) {
+    if (take->credit == 0) {
         take->wait_ms = FULL_WAIT_MS;
         return OK;
     }
     size_t most = size_min(r->sites.count - r->n_idle_sites, NAMED_SITES_MAX);
-    Pb__QueueRoom *rooms = arena_alloc(arena, most * sizeof(*rooms));
-    take->sites = arena_alloc(arena, most * sizeof(Pb__QueueRoom *));
+    Pb__QueueCredit *rooms = arena_alloc(arena, most * sizeof(*rooms));
+    take->sites = arena_alloc(arena, most * sizeof(Pb__QueueCredit *));
     if (rooms == NULL || take->sites == NULL) {
         return ERR_NOMEM;
     }
@@ -114,9 +114,9 @@ static enum err offer_room(struct relay *r, struct arena *arena, Pb__ReadQueueTa
         if (room == 0) {
             take->wait_ms = u32_min(take->wait_ms, site_patience_ms(s));
         }
-        pb__queue_room__init(rooms);
+        pb__queue_credit__init(rooms);
         rooms->site = s->id;
-        rooms->room = room;
+        rooms->credit = room;
         take->sites[take->n_sites++] = rooms++;
     }
     return OK;
@@ -131,10 +131,10 @@ static bool offer_bound(const struct relay_poller *p, Pb__ReadQueueTake *take)
         return false;
     }
     uint64_t idle_ms = relay_now_ms(r) - p->worked_ms;
-    uint64_t least_ms = u64_min(take->room == 0 ? UINT64_MAX : idle_ms, r->n_polling);
+    uint64_t least_ms = u64_min(take->credit == 0 ? UINT64_MAX : idle_ms, r->n_polling);
     take->wait_ms = u32_max(take->wait_ms, (uint32_t)u64_min(least_ms, queue_lease_wait_ms(r->config.lease_ms)));
     if (idle_ms >= BUSY_MS || r->n_large_offers == LARGE_OFFERS_MAX) {
-        take->room = u32_min(take->room, SMALL_OFFER);
+        take->credit = u32_min(take->credit, SMALL_OFFER);
         return false;
     }
     take->wait_ms = u32_min(take->wait_ms, BUSY_MS);
@@ -146,7 +146,7 @@ static bool offer_bound(const struct relay_poller *p, Pb__ReadQueueTake *take)
 static enum err accept_batch(struct relay_poller *p, const Pb__ReadQueueTakeResult *answer, uint64_t asked_ms)
 {
     buf_reset(&p->draw);
-    TRY(buf_append(&p->draw, answer->relays, answer->n_relays * sizeof(uint64_t)));
+    TRY(buf_append(&p->draw, answer->site_owners, answer->n_site_owners * sizeof(uint64_t)));
     if (answer->batch == p->got) {
         return OK;
     }
@@ -173,10 +173,10 @@ static enum err take_once(struct relay_poller *p, bool leaving)
     struct backend_node_request request = {
         .node = p->node, .method = METHOD_QUEUE_TAKE, .message = &take.base, .timeout_ms = LEAVE_MS};
     take.relay = r->id;
-    take.got = p->got;
+    take.last_batch = p->got;
     take.leaving = leaving;
     take.local_only = r->config.router == NULL;
-    take.knows =
+    take.known_flags =
         QUEUE_FLAG_REQUIRETLS | QUEUE_FLAG_DSN_LEAVES | QUEUE_FLAG_LOCAL | QUEUE_FLAG_WARNING | QUEUE_FLAG_FOR_OWNER;
     take.lease_ms = r->config.lease_ms;
     bool large = false;

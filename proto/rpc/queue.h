@@ -36,7 +36,7 @@ extern "C" {
 #define QUEUE_FLAG_REQUIRETLS (1u << 16)
 #define QUEUE_FLAG_DSN_LEAVES (1u << 17) /* the sender is proven and not ours: DSNs are sent to its server */
 #define QUEUE_FLAG_LOCAL (1u << 18)      /* each parcel has one recipient, a user of ours: a relay stores it there */
-#define QUEUE_FLAG_FOR_OWNER (1u << 19)  /* only in ReadQueueTake.knows: the relay obeys QueueParcel.for_owner */
+#define QUEUE_FLAG_FOR_OWNER (1u << 19)  /* only in ReadQueueTake.known_flags: the relay obeys QueueParcel.for_owner */
 #define QUEUE_FLAG_WARNING (1u << 24)    /* it has no content: its notice asks for a warning to its account */
 /* A relay that does not know one of these bits gets no mail that has it. */
 #define QUEUE_FLAGS_MUST 0xffff0000u

@@ -62,8 +62,8 @@ static void batch_make(struct scheduler *sched, struct relay_state *relay)
 
 static void answer_send(struct scheduler *sched, struct relay_state *relay, Pb__ReadQueueTakeResult *result)
 {
-    result->relays = sched->owners;
-    result->n_relays = sched->n_owners;
+    result->site_owners = sched->owners;
+    result->n_site_owners = sched->n_owners;
     buf_reset(&sched->packed);
     enum err e = pb_pack(&result->base, &sched->packed);
     sched->host.answer(sched->host.ctx, relay->call, e, buf_slice(&sched->packed));

@@ -58,12 +58,12 @@ static void credit_reset(struct relay_state *relay)
 enum err credit_grant(struct relay_state *relay, const Pb__ReadQueueTake *request)
 {
     credit_reset(relay);
-    relay->granted = u32_min(request->room, CREDIT_MAX);
+    relay->granted = u32_min(request->credit, CREDIT_MAX);
     relay->used_is_current = false;
     for (size_t i = 0; i < request->n_sites; i++) {
         struct site_credit *r;
         TRY(credit_of_site(relay, request->sites[i]->site, &r));
-        r->granted = request->sites[i]->room;
+        r->granted = request->sites[i]->credit;
     }
     return OK;
 }

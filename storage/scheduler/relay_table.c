@@ -80,13 +80,13 @@ static void relay_called(struct scheduler *sched, struct relay_state *relay, con
 {
     sched->lease_ms = take->lease_ms;
     relay->lease_ms = take->lease_ms;
-    relay->known_flags = take->knows;
+    relay->known_flags = take->known_flags;
     relay->leaving = take->leaving;
     relay->local_only = take->local_only;
-    relay->last_batch = take->got;
+    relay->last_batch = take->last_batch;
     relay->called_ms = sched->now.mono_ms;
     relay->answer_ms = relay->called_ms + u32_min(take->wait_ms, queue_lease_wait_ms(relay->lease_ms));
-    relay->full_since_ms = take->room > 0 ? SCHEDULER_NEVER : u64_min(relay->full_since_ms, relay->called_ms);
+    relay->full_since_ms = take->credit > 0 ? SCHEDULER_NEVER : u64_min(relay->full_since_ms, relay->called_ms);
     if (relay->last_batch == relay->batch) {
         work_item_free_all(&relay->sent);
     }

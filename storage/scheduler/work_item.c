@@ -31,7 +31,7 @@ static enum err work_item_read(struct work_item *item, const struct list *items,
     item->work.accepted_ms = message.accepted_ms;
     item->work.first_due_ms = message.first_due_ms;
     item->work.size = message.size;
-    item->work.passed = p->row.passed;
+    item->work.rerouted = p->row.passed;
     if (message.size == 0 || message.size > QUEUE_SMALL_BODY_BYTES || work_item_follows_notice(items, item)) {
         return OK;
     }

@@ -91,16 +91,16 @@ void take(Host *h, const std::string &request)
 std::string likely_call(Host *h, Input *in)
 {
     Pb__ReadQueueTake call = PB__READ_QUEUE_TAKE__INIT;
-    Pb__QueueRoom room = PB__QUEUE_ROOM__INIT;
-    Pb__QueueRoom *rooms = &room;
+    Pb__QueueCredit room = PB__QUEUE_CREDIT__INIT;
+    Pb__QueueCredit *rooms = &room;
     call.relay = 1 + in->u8() % 3u;
-    call.got = h->got[call.relay];
-    call.room = 4;
+    call.last_batch = h->got[call.relay];
+    call.credit = 4;
     call.lease_ms = call.wait_ms = 10000;
     call.sites = &rooms;
     call.n_sites = 1;
     room.site = queue_site_of(slice_str("x"));
-    room.room = in->u8() % 3u;
+    room.credit = in->u8() % 3u;
     return packed(&call.base) + build(&pb__read_queue_take__descriptor, in, words(), 2);
 }
 

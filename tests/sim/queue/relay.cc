@@ -124,17 +124,17 @@ std::string Relay::take_request(const Poll &poll) const
         used[site_of(BLOCKED_DOMAIN)] = SITE_CREDIT;
     }
     Parts parts;
-    std::vector<Pb__QueueRoom *> rooms;
+    std::vector<Pb__QueueCredit *> rooms;
     for (const auto &[site, n] : used) {
-        rooms.push_back(parts.keep<Pb__QueueRoom>(PB__QUEUE_ROOM__INIT));
+        rooms.push_back(parts.keep<Pb__QueueCredit>(PB__QUEUE_CREDIT__INIT));
         rooms.back()->site = site;
-        rooms.back()->room = SITE_CREDIT - std::min(n, SITE_CREDIT);
+        rooms.back()->credit = SITE_CREDIT - std::min(n, SITE_CREDIT);
     }
     Pb__ReadQueueTake take = PB__READ_QUEUE_TAKE__INIT;
     take.relay = id_;
-    take.got = poll.got;
-    take.knows = QUEUE_FLAG_FOR_OWNER;
-    take.room = static_cast<uint32_t>(CREDIT - std::min(attempts_.size(), CREDIT));
+    take.last_batch = poll.got;
+    take.known_flags = QUEUE_FLAG_FOR_OWNER;
+    take.credit = static_cast<uint32_t>(CREDIT - std::min(attempts_.size(), CREDIT));
     take.lease_ms = w_->queue.lease_ms;
     take.wait_ms = queue_lease_wait_ms(take.lease_ms);
     parts.list(&take.sites, &take.n_sites, rooms);
@@ -191,7 +191,7 @@ void Relay::begin(const AttemptRef &a)
                           .GetString();
     w_->trace(a->window->name + " taken");
     a->stage_at = w_->now() + remote_pause();
-    if (!is_notice(work) && work.parcel->site != site_of(work.parcel->domain) && !work.passed) {
+    if (!is_notice(work) && work.parcel->site != site_of(work.parcel->domain) && !work.rerouted) {
         finish(a.get()); /* the report names the right site */
     } else if (work.body.len == 0) {
         read_body(a);

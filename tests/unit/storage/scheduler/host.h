@@ -204,20 +204,20 @@ class Host : public ::testing::Test
     static std::string request_of(const Relay &r)
     {
         Pb__ReadQueueTake q = PB__READ_QUEUE_TAKE__INIT;
-        std::vector<Pb__QueueRoom> rooms(r.rooms.size(), PB__QUEUE_ROOM__INIT);
-        std::vector<Pb__QueueRoom *> pointers;
+        std::vector<Pb__QueueCredit> rooms(r.rooms.size(), PB__QUEUE_CREDIT__INIT);
+        std::vector<Pb__QueueCredit *> pointers;
         for (auto [site, room] : r.rooms) {
             pointers.push_back(&rooms[pointers.size()]);
             pointers.back()->site = site;
-            pointers.back()->room = room;
+            pointers.back()->credit = room;
         }
         q.relay = r.id;
-        q.got = r.got;
-        q.room = r.room;
+        q.last_batch = r.got;
+        q.credit = r.room;
         q.sites = pointers.data();
         q.n_sites = pointers.size();
         q.leaving = r.leaving;
-        q.knows = r.knows;
+        q.known_flags = r.knows;
         q.local_only = r.local_only;
         q.lease_ms = kLease;
         q.wait_ms = 20000;
