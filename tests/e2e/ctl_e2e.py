@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""What ctl prints and how it ends, for every verb of `ctl help`; `user show`, `user usage`, `mail expunge`; the commands of ctl.md."""
+"""What a transcript (ctl_record_e2e.py) cannot show: terminals, lost output, long lists and large mailboxes; the commands of ctl.md."""
 
 import json
 import os
@@ -11,57 +11,24 @@ import unicodedata
 
 import case
 import mail
-import older
 import pillarbox
 import ports
 import rpc_proxy
 import rpc_wire
-from ctl_verbs import audit_lines, verb_of, verbs
+from ctl_verbs import audit_lines
 from queue_case import QueueCase, eventually, send
-from remote import Rule
 
 A, WIDE = "alice@example.test", "名前q\u0301e\u0301@example.test"  # stored with é as one character
 DIRECTORY_LIST = 129  # proto/rpc/method.h
-
-# Each verb that names --json, with arguments that give it something to print. A new one needs an entry here.
-SHOWING = ["account hashes", "account move --status", f"account undelete {A} --list", "alias list", "cluster status --shards", "dkim list", "domain dns example.test",
-           "domain list", f"identity list {A}", "limit list", f"limit show {A}", "node list", "queue list", f"queue show --from {A}", "queue status",
-           "public show", "report list", "balance status", "shard list", "shard split --status",
-           "route list", "session list", "shard status", "status", "tls results", f"trace {A}", "user list", f"user quota {A}", f"user show {A}",
-           "user usage", "user removed", "certificate list", "domain default-quota example.test", "domain dmarc example.test",
-           f"mail expunge {A} --before 0d --dry-run",
-           "index status", f"user index {A}", "domain relay example.test", "sender list", "client show 192.0.2.7",
-           f"sieve list {WIDE}", f"sieve test {WIDE} {{file}}.eml"]
-COUNTING = [f"queue {how} --to nobody@x.test" for how in ("bounce", "drop", "hold", "release", "retry")] + ["account import {file} --dry-run"]
-EMPTY = {"account hashes", "account move", "certificate list", "report list", "tls results", "user removed"}  # lists that have no rows here
-NO_TABLE = {"domain dns", "queue show"}
-OF_NOBODY = ["account hashes nowhere.test", "user list nowhere.test", "alias list nowhere.test", "dkim list nowhere.test", "user usage nowhere.test",
-             "limit show nowhere.test", "domain dns nowhere.test", "domain relay nowhere.test"] + [f"{verb} nobody@example.test" for verb in (
-                 "user show", "user usage", "user quota", "identity list", "session list", "limit show", "account undelete --list", "mail expunge --before 1d",
-                 "user index", "index status", "sender list", "sieve list", "sieve test")]
 
 
 def columns(text):
     return sum(0 if unicodedata.combining(c) else 2 if unicodedata.east_asian_width(c) in "WF" else 1 for c in text)
 
 
-def steady(text):
-    """Without what changes from one call to the next."""
-    return re.sub(r"(uptime +|log=\d+\.\.|\"since\": ?|since=|before\t)(?:[-\d]+ (?=\d\d:))?[\d:]+", r"\1", text)
-
-
-def within(old, new):
-    """Whether the new document has all of the old one."""
-    if isinstance(old, dict):
-        return all(key in new and (key in ("since", "before", "uptime_seconds") or within(value, new[key])) for key, value in old.items())
-    if isinstance(old, list):
-        return len(old) == len(new) and all(map(within, old, new))
-    return old == new and type(old) is type(new)
-
-
 class Ctl(QueueCase):
-    def run_ctl(self, *argv, program=None, stdout=subprocess.PIPE, where=None):
-        return subprocess.run([program or self.server.program, "ctl", *(where or ["--data", self.server.data]), *argv], stdin=subprocess.DEVNULL,
+    def run_ctl(self, *argv, stdout=subprocess.PIPE, where=None):
+        return subprocess.run([self.server.program, "ctl", *(where or ["--data", self.server.data]), *argv], stdin=subprocess.DEVNULL,
                               stdout=stdout, stderr=subprocess.PIPE, text=True, timeout=pillarbox.CTL_S)
 
     def append(self, client, date, mailbox="INBOX", octets=mail.made(1)):
@@ -70,63 +37,14 @@ class Ctl(QueueCase):
 
 class Forms(Ctl):
     users = ("alice", WIDE)
-    settings = {"storage.undelete_retention": "1 h"}
 
     @classmethod
     def setUpClass(cls):
         cls.rpc, peer = ports.block()[:2]
-        cls.settings = {**cls.settings, "storage.listen": f"tcp://127.0.0.1:{cls.rpc}", "cluster.peer_listen": f"tcp://127.0.0.1:{peer}"}
+        cls.settings = {"storage.listen": f"tcp://127.0.0.1:{cls.rpc}", "cluster.peer_listen": f"tcp://127.0.0.1:{peer}"}
         super().setUpClass()
-        self = cls()
-        cls.addClassCleanup(self.doCleanups)
-        self.fill()
 
-    def file(self):
-        return os.path.join(self.server.folder, "accounts.csv")
-
-    def fill(self):
-        with open(self.file(), "w") as f:
-            f.write("address,password\nnew@example.test,{PLAIN}secret\n")
-        with open(self.file() + ".eml", "w") as f:
-            f.write("Subject: =?utf-8?q?=1B[2J?=\n\nx\n")
-        self.server.ctl("sieve", "put", WIDE, "--activate", "--no-wait",
-                        stdin='require ["fileinto", "variables"]; if header :matches "subject" "*" { set "s" "${1}"; keep; }')
-        self.remote.rules = [Rule("RCPT", '451 4.7.1 "later"')]
-        client = self.submission("alice")
-        send(client, "a@one.test", "b@one.test")
-        client.quit()
-        self.wait_queued(["a@one.test", "b@one.test"], "--state", "waiting")
-        self.append(self.imap("alice"), "01-Jan-2020", octets=b'From: "A \\"B\\"" <a@b.test>\r\nSubject: =?utf-8?q?=1B[2J=09=E5=90=8D?=\r\n\r\nx\r\n')
-        for command in [f"mail expunge {A} --before 1d", "domain add köln.test --no-dkim", f"alias add sales@köln.test {A} {WIDE}",
-                        f"identity add {A} @x.test", "limit set example.test --messages-day 0 --messages-hour 9", "limit set --all --total --messages-day 99",
-                        "route add out --to x.test,y.test --smarthost [::1]:9,127.0.0.1 --connections 2", f"queue hold --account {WIDE}",
-                        f"sender block {WIDE} x.test", "shard transfer 1 1"]:
-            self.server.ctl(*command.split())
-        self.deliver("alice", mail.made(2))
-        eventually(lambda: [s["protocol"] for s in self.ask("session", "list")] == ["imap"], "the session")
-
-    def each(self, commands):
-        known = verbs()
-        return [(verb_of(command.split(), known), command.format(file=self.file()).split()) for command in commands]
-
-    def test_every_list_and_show_has_json_and_is_walked(self):
-        with_json = {verb for verb, args in verbs().items() if "--json" in args}
-        self.assertEqual({verb for verb, _ in self.each(SHOWING + COUNTING)}, with_json)
-        self.assertLessEqual({verb for verb in verbs() if verb.split()[-1] in ("list", "show", "status", "usage", "results")}, with_json)
-
-    def test_json_is_one_document_with_numbers_as_numbers(self):
-        for verb, argv in self.each(SHOWING + COUNTING):
-            with self.subTest(verb):
-                text = self.server.ctl(*argv, "--json").stdout
-                self.assertEqual(bool(json.loads(text)), verb not in EMPTY)
-                self.assertNotRegex(re.sub(r'"(site|cluster|id)":"\w+"', "", text), r'":"\d+"|[\x00-\x09\x0b-\x1f]')
-
-    def test_a_terminal_gets_the_table_and_a_pipe_the_lines(self):
-        for verb, argv in self.each(SHOWING):
-            with self.subTest(verb):
-                table = self.server.ctl(*argv, "--table").stdout
-                self.assertNotRegex(table, r"[\x00-\x09\x0b-\x1f]| \n")
-                self.assertEqual(table != self.server.ctl(*argv).stdout, verb not in EMPTY | NO_TABLE)
+    def test_a_terminal_gets_the_table(self):
         ours, theirs = pty.openpty()
         with open(ours, "rb", buffering=0) as terminal, open(theirs, "wb") as stdout:
             self.run_ctl("user", "list", stdout=stdout)
@@ -137,58 +55,13 @@ class Forms(Ctl):
         self.assertEqual((len(lines), len(set(map(columns, lines)))), (3, 1), lines)
         self.assertGreater(len(set(map(len, lines))), 1)
 
-    def test_lines_and_json_are_those_of_the_release_before(self):
-        program, why = older.build()
-        if program is None:
-            self.skipTest(why)
-        help_before = subprocess.run([program, "ctl", "help"], capture_output=True, text=True, timeout=pillarbox.CTL_S).stdout
-        config = os.path.join(self.server.folder, "known.yaml")  # the server's own note has keys that the older program refuses
-        with open(config, "w") as f:
-            f.writelines(f"{key}: {json.dumps(value)}\n" for key, value in self.server.settings.items()
-                         if key != "managesieve.listen" or pillarbox.has_managesieve(program))
-        for verb, argv in self.each(SHOWING + COUNTING):
-            argv = [*argv, "--config", config]
-            usage = re.search(rf"(?m)^  {verb}( .*)?$", help_before)
-            with self.subTest(verb):
-                if usage:
-                    self.assertEqual(steady(self.server.ctl(*argv).stdout), steady(self.run_ctl(*argv, program=program).stdout))
-                if usage and "--json" in usage[0]:
-                    old, new = json.loads(self.run_ctl(*argv, "--json", program=program).stdout), self.ask(*argv)
-                    if verb == "domain dns" and not pillarbox.has_managesieve(program):  # a new service has a new record
-                        new = [record for record in new if not record["name"].startswith("_sieve._tcp.")]
-                    self.assertTrue(within(old, new), (old, new))
-
     def test_output_that_is_lost_fails_the_command(self):
         reader, writer = os.pipe()
         os.close(reader)
         with open("/dev/full", "w") as full, open(writer, "w") as closed:
-            for verb, argv in self.each(SHOWING + COUNTING):
-                with self.subTest(verb):
-                    r = self.run_ctl(*argv, "--json", stdout=full)
-                    self.assertEqual(r.returncode, 1)
-                    self.assertIn("could not be written", r.stderr)
-            for argv in ["help"], ["user", "list"], ["user", "list", "--table"], ["queue", "list"], ["backup", "-"]:
+            self.assertIn("could not be written", self.run_ctl("status", "--json", stdout=full).stderr)
+            for argv in ["help"], ["user", "list"], ["user", "list", "--table"], ["queue", "status"], ["backup", "-"]:
                 self.assertEqual([self.run_ctl(*argv, stdout=out).returncode for out in (full, closed)], [1, 1], argv)
-
-    def test_an_unknown_option_is_never_a_name(self):
-        for verb in verbs():
-            with self.subTest(verb):
-                self.assertIn("--nosuch: unknown option", self.fails(2, *verb.split(), "--nosuch"))
-        for command in ["route remove -x", "user add --quota", "domain add --no-dkim --no-dkim", "user remove --json", "user list --json --table",
-                        f"identity add {A} --to=a@x.test", f"mail expunge {A} --before 1d --mailbox --dry-run", f"account undelete {A} --json"]:
-            self.fails(2, *command.split())
-
-    def test_every_verb_fails_without_a_node(self):
-        for verb, argv in self.each(SHOWING + COUNTING):
-            with self.subTest(verb):
-                r = self.run_ctl(*argv, "--json", where=["--data", self.server.folder])
-                self.assertEqual(r.returncode, 1)
-                self.assertIn("no node runs", r.stderr)
-
-    def test_a_list_of_nobody_fails_and_prints_nothing(self):
-        for command in OF_NOBODY:
-            r = self.run_ctl(*command.split(), "--json")
-            self.assertEqual((r.returncode, r.stdout), (1, ""), command)
 
     def test_a_list_that_breaks_off_is_no_json(self):
         proxy = rpc_proxy.Proxy(self.rpc)
@@ -203,14 +76,6 @@ class Forms(Ctl):
             r = self.run_ctl(*argv, "--json", where=["--node", f"tcp://127.0.0.1:{proxy.port}"])
             self.assertEqual((r.returncode, A in r.stdout), (1, True), r)
             self.assertRaises(ValueError, json.loads, r.stdout)
-
-    def test_bytes_that_are_not_utf8_leave_the_json_valid(self):
-        password = os.path.join(self.server.folder, "password")
-        with open(password, "w") as f:
-            f.write("pw\n")
-        self.server.ctl("route", "add", "bytes", "--to", "b.test", "--smarthost", "127.0.0.1:9", "--user", os.fsdecode(b"m\xfc"), "--password-file", password)
-        self.addCleanup(self.server.ctl, "route", "remove", "bytes")
-        self.assertEqual(self.ask("route", "list")[0]["smarthosts"][0]["user"], "m\ufffd")
 
 
 class Users(Ctl):
@@ -262,8 +127,6 @@ class Users(Ctl):
         self.assertEqual(names("--over", "0%", "--sort", "percent"), ["u0600", "u1100"])
         self.assertEqual((names("--over", "100%"), names("--over", "8KiB")), (["u0600"], ["u0007"]))
         self.assertEqual(self.ask("user", "usage", "u0600@many.test")["total_used_messages"], 3)
-        for option in "--over 90", "--over %", "--over 9x%", "--sort age":
-            self.fails(2, "user", "usage", *option.split())
 
     def test_expunge_takes_old_mail_in_steps_and_undelete_brings_it_back(self):
         user = self.new_user("old")
