@@ -95,7 +95,7 @@ static enum err load_rows(struct group *g, const struct group_config *cfg, struc
     if (g->meta.node != cfg->node.v) {
         return explain(why, cfg, ERR_INVAL, "belongs to another node");
     }
-    TRY(explain(why, cfg, group_notes_load(g, t), "rows beside the meta row"));
+    TRY(explain(why, cfg, group_stats_load(g, t), "rows beside the meta row"));
     return check_log(cfg, t, &g->meta, &g->sole, why);
 }
 
@@ -136,11 +136,11 @@ enum err group_load(const struct group_config *cfg, struct kv_txn *t, enum group
     g->limits = cfg->limits;
     g->purge = purge;
     g->purge_at_ms = UINT64_MAX;
-    g->log_room = UINT64_MAX;
+    g->log_space = UINT64_MAX;
     g->counted = origin != GROUP_FROM_DISK;
     list_init(&g->active);
     list_init(&g->batch);
-    list_init(&g->upkeep);
+    list_init(&g->cleanup);
     list_init(&g->start);
     list_init(&g->submit);
     list_init(&g->count);
@@ -272,19 +272,19 @@ enum err group_start_write(struct group *g, struct kv_txn *t, size_t entries_max
     if (g->recovered && g->sole) {
         TRY(write_term(g, t));
     }
-    TRY(group_notes_write(g, t));
+    TRY(group_stats_write(g, t));
     return log_meta_put(t, g->replica, &g->next);
 }
 
 void group_start_committed(struct group *g)
 {
     g->meta = g->next;
-    group_notes_committed(g);
+    group_stats_committed(g);
     g->fresh = false;
     if (g->recovered) {
         g->state = GROUP_DURABLE;
     }
-    group_tell_committed(g);
+    group_notify_committed(g);
 }
 
 static enum err start_driver(struct raft_driver *raft, struct group *g, struct kv_txn *t, uint64_t now_ms,

@@ -38,7 +38,7 @@ enum err group_append(struct group *g, struct kv_txn *t, const struct repl_entry
 }
 
 /* Whether a piece is to be kept, and what its proposer hears. The state machine counts only what adds to the body. */
-static enum err judge_chunk(struct group *g, struct kv_txn *t, const struct body_piece *piece, uint32_t bytes,
+static enum err check_chunk(struct group *g, struct kv_txn *t, const struct body_piece *piece, uint32_t bytes,
                             bool *out_keep, enum err *out_status)
 {
     bool adds;
@@ -70,7 +70,7 @@ static enum err apply_chunk(struct group *g, struct kv_txn *t, const struct log_
         return OK;
     }
     if (piece.staged != 0 && piece.staged < entry->index) {
-        TRY(judge_chunk(g, t, &piece, entry->body_bytes, &keep, out_status));
+        TRY(check_chunk(g, t, &piece, entry->body_bytes, &keep, out_status));
     }
     if (keep) {
         return body_piece_store(t, g->replica, entry->index, &piece, entry->body_bytes);
@@ -98,7 +98,7 @@ enum err group_apply(struct group *g, struct kv_txn *t, const struct log_entry *
     return OK;
 }
 
-void group_tell_committed(struct group *g)
+void group_notify_committed(struct group *g)
 {
     if (g->applied_any && g->fsm.committed != NULL) {
         g->fsm.committed(g->fsm.ctx);

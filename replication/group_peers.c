@@ -197,7 +197,7 @@ static enum err next_entry(struct group *g, struct kv_txn *t, const struct propo
 }
 
 /* What the library must hear after the commit. */
-static enum err note_change(struct group *g, const struct log_entry *entry)
+static enum err record_change(struct group *g, const struct log_entry *entry)
 {
     if (entry->type != REPL_ENTRY_CHANGE) {
         return OK;
@@ -217,7 +217,7 @@ static enum err apply_committed(struct group *g, struct kv_txn *t, struct group_
         struct log_entry entry;
         TRY(next_entry(g, t, flight, &entry, scratch));
         TRY(group_apply(g, t, &entry, mine ? &slots[g->answers] : spare));
-        TRY(note_change(g, &entry));
+        TRY(record_change(g, &entry));
         g->applied_now++;
         if (mine) {
             g->answers++;

@@ -2,13 +2,13 @@
  * still catch up with it. */
 #include "proto/base/minmax.h"
 #include "replication/group_run.h"
-#include "replication/log/marks.h"
 #include "replication/log/rows.h"
+#include "replication/log/time_index.h"
 
-#define HELD_TIMES 4 /* the limits count so many times while a follower or a copy needs the entries */
-#define HELD_BYTES ((uint64_t)32 << 20) /* so much of what they need stays though room is short */
-#define GRACE_MS 300000                 /* after a start nothing is too old: the others may have been down as well */
-#define SILENCE_MS 10000                /* the log is not kept for a follower that has been silent for longer */
+#define RETAIN_FACTOR 4 /* the limits count so many times while a follower or a copy needs the entries */
+#define RETAIN_BYTES ((uint64_t)32 << 20) /* so much of what they need stays though room is short */
+#define GRACE_MS 300000                   /* after a start nothing is too old: the others may have been down as well */
+#define SILENCE_MS 10000                  /* the log is not kept for a follower that has been silent for longer */
 
 static bool has_sole_limits(const struct group *g)
 {
@@ -70,12 +70,12 @@ static uint64_t too_much(const struct group *g, uint64_t times)
  * that is too much, and the next share once their dead bodies are deleted. */
 static uint64_t in_the_way(const struct group *g)
 {
-    uint64_t bytes = usage_log_bytes(&g->notes.usage);
-    if (bytes <= g->log_room || g->trim_unpurged) {
+    uint64_t bytes = usage_log_bytes(&g->stats.usage);
+    if (bytes <= g->log_space || g->trim_unpurged) {
         return 0;
     }
     uint64_t entry_bytes = bytes / (g->meta.log_last + 2 - g->meta.log_first) + 1;
-    return g->meta.log_first + (bytes - g->log_room) / entry_bytes;
+    return g->meta.log_first + (bytes - g->log_space) / entry_bytes;
 }
 
 /* --- age --- */
@@ -91,20 +91,20 @@ static uint64_t step_ms(const struct group *g)
 }
 
 /* When the last entry of a mark is too old. */
-static uint64_t expiry_ms(const struct group *g, uint64_t mark_ms)
+static uint64_t expiry_ms(const struct group *g, uint64_t stamped_ms)
 {
-    return mark_ms + step_ms(g) + g->limits.log_age_ms;
+    return stamped_ms + step_ms(g) + g->limits.log_age_ms;
 }
 
-enum err group_mark_appended(struct group *g, struct kv_txn *t, uint64_t first, uint64_t wall_ms)
+enum err group_stamp_appended(struct group *g, struct kv_txn *t, uint64_t first, uint64_t wall_ms)
 {
-    uint64_t *mark_ms = &g->next_notes.mark_ms;
-    if (!knows_age(g) || (*mark_ms != 0 && wall_ms >= *mark_ms && wall_ms <= *mark_ms + step_ms(g))) {
+    uint64_t *stamped_ms = &g->next_stats.stamped_ms;
+    if (!knows_age(g) || (*stamped_ms != 0 && wall_ms >= *stamped_ms && wall_ms <= *stamped_ms + step_ms(g))) {
         return OK;
     }
-    *mark_ms = wall_ms;
+    *stamped_ms = wall_ms;
     g->age_at_ms = u64_min(g->age_at_ms, expiry_ms(g, wall_ms));
-    return log_mark_put(t, g->replica, (struct log_mark){.index = first, .wall_ms = wall_ms});
+    return log_time_put(t, g->replica, (struct log_time){.index = first, .wall_ms = wall_ms});
 }
 
 bool group_age_is_due(struct group *g, uint64_t wall_ms)
@@ -117,27 +117,27 @@ bool group_age_is_due(struct group *g, uint64_t wall_ms)
 }
 
 /* A time far ahead is from a clock that was wrong, and must not keep the log for ever. */
-static bool is_too_old(const struct group *g, uint64_t mark_ms, uint64_t wall_ms)
+static bool is_too_old(const struct group *g, uint64_t stamped_ms, uint64_t wall_ms)
 {
-    return mark_ms > expiry_ms(g, wall_ms) || wall_ms >= expiry_ms(g, mark_ms);
+    return stamped_ms > expiry_ms(g, wall_ms) || wall_ms >= expiry_ms(g, stamped_ms);
 }
 
 /* Entries before the first mark go with it. A log without marks is as old as the start. */
-enum err group_look_at_age(struct group *g, struct kv_txn *t, uint64_t wall_ms)
+enum err group_check_age(struct group *g, struct kv_txn *t, uint64_t wall_ms)
 {
-    struct log_mark mark = {.wall_ms = g->started_ms};
+    struct log_time stamp = {.wall_ms = g->started_ms};
     bool found;
-    TRY(row_optional(log_mark_from(t, g->replica, 0, &mark), &found));
-    while (is_too_old(g, mark.wall_ms, wall_ms)) {
-        TRY(row_optional(log_mark_from(t, g->replica, mark.index + 1, &mark), &found));
+    TRY(row_optional(log_time_from(t, g->replica, 0, &stamp), &found));
+    while (is_too_old(g, stamp.wall_ms, wall_ms)) {
+        TRY(row_optional(log_time_from(t, g->replica, stamp.index + 1, &stamp), &found));
         if (!found) {
             g->aged = g->meta.log_last;
             g->age_at_ms = UINT64_MAX;
             return OK;
         }
-        g->aged = u64_min(mark.index - 1, g->meta.log_last);
+        g->aged = u64_min(stamp.index - 1, g->meta.log_last);
     }
-    g->age_at_ms = expiry_ms(g, mark.wall_ms);
+    g->age_at_ms = expiry_ms(g, stamp.wall_ms);
     return OK;
 }
 
@@ -150,9 +150,9 @@ static uint64_t trim_target(const struct group *g, uint64_t wanted)
     uint64_t applied = g->change_index != 0 ? g->meta.applied : g->next.applied;
     uint64_t target = u64_max(u64_max(too_much(g, 1), g->aged), in_the_way(g));
     if (target >= wanted) {
-        target = u64_max(too_much(g, HELD_TIMES), wanted - 1);
+        target = u64_max(too_much(g, RETAIN_FACTOR), wanted - 1);
     }
-    if (wanted == g->meta.log_first && g->meta.log_bytes > HELD_BYTES) {
+    if (wanted == g->meta.log_first && g->meta.log_bytes > RETAIN_BYTES) {
         target = u64_max(target, in_the_way(g));
     }
     return u64_min(target, u64_min(applied, u64_minus(g->next.log_last, 1)));
@@ -181,8 +181,8 @@ enum err group_trim(struct group *g, struct kv_txn *t, uint64_t now_ms, size_t *
         *rows_left = u64_minus(*rows_left, rows);
         *out_changed = true;
     }
-    if (g->aged == 0 && g->next_notes.mark_ms == 0) {
+    if (g->aged == 0 && g->next_stats.stamped_ms == 0) {
         return OK;
     }
-    return log_marks_trim(t, g->replica, g->next.log_first);
+    return log_times_trim(t, g->replica, g->next.log_first);
 }

@@ -7,7 +7,7 @@
  *
  * Turn:   group_collect, group_write                one server: proposals are written and applied at once
  *         group_peers_collect, group_peers_write    several: what raft decided is written, what is committed applied
- *         group_upkeep                              the log is trimmed, dead bodies are deleted
+ *         group_cleanup                              the log is trimmed, dead bodies are deleted
  *         group_committed or group_aborted          what became of that transaction */
 #ifndef REPLICATION_GROUP_RUN_H
 #define REPLICATION_GROUP_RUN_H
@@ -68,10 +68,10 @@ struct group_slot {
 };
 
 /* What this node keeps about a replica beside its meta row. */
-struct group_notes {
+struct group_stats {
     struct usage usage;
-    uint64_t mark_ms; /* wall clock of the newest mark since the start (log/marks.h) */
-    bool due;         /* they have to be written, though nothing else is */
+    uint64_t stamped_ms; /* wall clock of the newest mark since the start (log/time_index.h) */
+    bool due;            /* they have to be written, though nothing else is */
 };
 
 /* A copy of this replica that is sent to somebody else, as far as the log's retention looks at it (the rest is in
@@ -109,8 +109,8 @@ struct group {
     struct raft_driver *raft;
     struct repl_meta meta; /* as committed */
     struct repl_meta next; /* as the open transaction leaves it */
-    struct group_notes notes;
-    struct group_notes next_notes;
+    struct group_stats stats;
+    struct group_stats next_stats;
     bool counted;              /* the usage has all rows */
     struct key_rest *count_at; /* else the rows before this key; NULL = none */
     bool backed_up;            /* a backup has copied the replica */
@@ -158,7 +158,7 @@ struct group {
     uint64_t aged;       /* entries up to here are too old */
     uint64_t age_at_ms;  /* wall clock: when more are; 0 = not known yet */
     uint64_t started_ms; /* wall clock: entries without a mark count from here */
-    uint64_t log_room;   /* what the log and its dead bodies may take of the store */
+    uint64_t log_space;   /* what the log and its dead bodies may take of the store */
     bool trim_due;
     bool trim_unpurged; /* dead bodies of trimmed entries may be left */
     bool purge_due;
@@ -177,12 +177,12 @@ struct group {
     uint64_t last_commit; /* the store's number of the last commit that the group was in */
 
     /* --- the volume's lists --- */
-    struct list active; /* has work for a transaction */
-    struct list batch;  /* in the turn's batch */
-    struct list upkeep; /* trim or purge is due */
-    struct list start;  /* does not run yet */
-    struct list submit; /* proposals came, for raft */
-    struct list count;  /* its rows have to be counted */
+    struct list active;  /* has work for a transaction */
+    struct list batch;   /* in the turn's batch */
+    struct list cleanup; /* trim or purge is due */
+    struct list start;   /* does not run yet */
+    struct list submit;  /* proposals came, for raft */
+    struct list count;   /* its rows have to be counted */
 };
 
 /* --- group.c: from rows to a running replica --- */
@@ -245,7 +245,7 @@ MUST_CHECK enum err group_append(struct group *g, struct kv_txn *t, const struct
 MUST_CHECK enum err group_apply(struct group *g, struct kv_txn *t, const struct log_entry *entry,
                                 struct group_slot *slot);
 /* To the state machine: what it applied since the last call is durable. */
-void group_tell_committed(struct group *g);
+void group_notify_committed(struct group *g);
 
 /* --- group_write.c: one server, whose proposals are written and applied in one transaction --- */
 
@@ -301,35 +301,35 @@ static inline uint64_t group_leads_term(struct group *g)
 /* Any thread. All of out is of one moment. False: it does not serve. */
 bool group_view_read(struct group *g, struct group_view *out);
 
-/* --- group_notes.c: the rows beside the meta row --- */
+/* --- group_stats.c: the rows beside the meta row --- */
 
 /* After the meta row is read. */
-MUST_CHECK enum err group_notes_load(struct group *g, struct kv_txn *t);
+MUST_CHECK enum err group_stats_load(struct group *g, struct kv_txn *t);
 /* Of each write in the group's transaction, before it happens. */
-MUST_CHECK enum err group_notes_wrote(struct group *g, const struct kv_write *w);
+MUST_CHECK enum err group_stats_wrote(struct group *g, const struct kv_write *w);
 /* At the end of the group's part of a transaction that changes it. */
-MUST_CHECK enum err group_notes_write(struct group *g, struct kv_txn *t);
-void group_notes_committed(struct group *g);
+MUST_CHECK enum err group_stats_write(struct group *g, struct kv_txn *t);
+void group_stats_committed(struct group *g);
 /* Between transactions: counts rows of a group that is not g->counted, within *rows_left. */
-MUST_CHECK enum err group_notes_count(struct group *g, struct kv_txn *t, size_t *rows_left);
+MUST_CHECK enum err group_stats_count(struct group *g, struct kv_txn *t, size_t *rows_left);
 /* Between transactions. */
-void group_notes_backed_up(struct group *g);
+void group_stats_backed_up(struct group *g);
 
 /* --- group_retain.c: the log's head --- */
 
 /* The transaction has appended entries from index `first` on. */
-MUST_CHECK enum err group_mark_appended(struct group *g, struct kv_txn *t, uint64_t first, uint64_t wall_ms);
-/* Whether group_look_at_age is due. */
+MUST_CHECK enum err group_stamp_appended(struct group *g, struct kv_txn *t, uint64_t first, uint64_t wall_ms);
+/* Whether group_check_age is due. */
 bool group_age_is_due(struct group *g, uint64_t wall_ms);
 /* Finds the entries that are too old. */
-MUST_CHECK enum err group_look_at_age(struct group *g, struct kv_txn *t, uint64_t wall_ms);
+MUST_CHECK enum err group_check_age(struct group *g, struct kv_txn *t, uint64_t wall_ms);
 /* Whether it is to go; sets g->trim_due. */
 void group_check_trim(struct group *g, uint64_t now_ms);
 /* One step of that, within *rows_left. The caller writes the meta row. */
 MUST_CHECK enum err group_trim(struct group *g, struct kv_txn *t, uint64_t now_ms, size_t *rows_left,
                                bool *out_changed);
 
-/* --- group_upkeep.c: the log's head and dead bodies are deleted, in bounded steps --- */
+/* --- group_cleanup.c: the log's head and dead bodies are deleted, in bounded steps --- */
 
 /* Not while a copy is under way, which replaces the log: raft has forgotten it already. */
 static inline bool group_may_trim(const struct group *g)
@@ -341,13 +341,13 @@ static inline bool group_may_purge(const struct group *g)
 {
     return g->purge_due && g->count_at == NULL;
 }
-static inline bool group_wants_upkeep(const struct group *g)
+static inline bool group_wants_cleanup(const struct group *g)
 {
-    return g->state == GROUP_RUNNING && (group_may_trim(g) || group_may_purge(g) || g->notes.due);
+    return g->state == GROUP_RUNNING && (group_may_trim(g) || group_may_purge(g) || g->stats.due);
 }
 /* One step in the transaction, within *rows_left. Followed by group_committed or group_aborted. */
-MUST_CHECK enum err group_upkeep(struct group *g, struct kv_txn *t, uint64_t now_ms, uint64_t wall_ms,
-                                 size_t *rows_left, bool *out_changed);
+MUST_CHECK enum err group_cleanup(struct group *g, struct kv_txn *t, uint64_t now_ms, uint64_t wall_ms,
+                                  size_t *rows_left, bool *out_changed);
 /* After a transaction: when the next walk over dead bodies pays. trimmed: the log's head has moved. */
 void group_schedule_purge(struct group *g, bool trimmed, uint64_t wall_ms);
 /* Starts a walk whose time has come. */

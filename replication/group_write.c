@@ -40,7 +40,7 @@ enum err group_write(struct group *g, struct kv_txn *t, struct group_slot *slots
     return log_meta_put(t, g->replica, &g->next);
 }
 
-static void tell_compacted(struct group *g, uint64_t now_ms)
+static void notify_compacted(struct group *g, uint64_t now_ms)
 {
     if (g->next.snapshot_index > g->meta.snapshot_index) {
         enum err e = raft_driver_compact(g->raft, now_ms, g->next.snapshot_index, g->next.snapshot_term,
@@ -56,9 +56,9 @@ void group_committed(struct group *g, uint64_t now_ms, uint64_t wall_ms)
         enum err e = raft_driver_append(g->raft, now_ms, g->meta.log_last + 1, g->appended);
         ASSERT(e == OK); /* nothing to allocate: the term's range exists since the barrier */
     }
-    tell_compacted(g, now_ms);
+    notify_compacted(g, now_ms);
     g->meta = g->next;
-    group_notes_committed(g);
+    group_stats_committed(g);
     g->appended = 0;
     g->taken = 0;
     g->applied_now = 0;
@@ -66,13 +66,13 @@ void group_committed(struct group *g, uint64_t now_ms, uint64_t wall_ms)
     group_check_trim(g, now_ms);
     g->kills = false;
     group_publish(g);
-    group_tell_committed(g);
+    group_notify_committed(g);
 }
 
 void group_aborted(struct group *g)
 {
     g->next = g->meta;
-    g->next_notes = g->notes;
+    g->next_stats = g->stats;
     g->appended = 0;
     g->taken = 0;
     g->applied_now = 0;

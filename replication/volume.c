@@ -127,10 +127,10 @@ void volume_activate(struct volume *v, struct group *g)
     }
 }
 
-void volume_upkeep(struct volume *v, struct group *g)
+void volume_cleanup(struct volume *v, struct group *g)
 {
-    if (group_wants_upkeep(g) && list_empty(&g->upkeep)) {
-        list_push_back(&v->upkeep, &g->upkeep);
+    if (group_wants_cleanup(g) && list_empty(&g->cleanup)) {
+        list_push_back(&v->cleanup, &g->cleanup);
     }
 }
 
@@ -147,12 +147,12 @@ static enum err group_wrote(void *ctx, const struct kv_write *w)
         return OK;
     }
     copy_out_wrote(g, w->key);
-    return group_notes_wrote(g, w);
+    return group_stats_wrote(g, w);
 }
 
-struct kv_txn *volume_watch(struct group *g, struct kv_spy *spy, struct kv_txn *t)
+struct kv_txn *volume_watch(struct group *g, struct kv_tracker *tracker, struct kv_txn *t)
 {
-    return kv_spy_init(spy, t, group_wrote, g);
+    return kv_tracker_init(tracker, t, group_wrote, g);
 }
 
 enum err volume_reader(struct volume *v, struct kv_txn **out)
@@ -203,7 +203,7 @@ enum err volume_open(const struct volume_config *cfg, struct volume **out)
         .ctx = v, .send = send_for_copy, .reader = reader_for_copy, .clock = cfg->clock, .rng = cfg->rng};
     v->cfg = *cfg;
     v->limits = limits_of(cfg);
-    copy_turns_init(&v->copies, &copies, cfg->copy_bytes_per_s);
+    copy_scheduler_init(&v->copies, &copies, cfg->copy_bytes_per_s);
     v->entries_max = VOLUME_TURN_ENTRIES_MAX;
     v->purge_at_ms = UINT64_MAX;
     v->grid_ms = UINT64_MAX;
@@ -211,7 +211,7 @@ enum err volume_open(const struct volume_config *cfg, struct volume **out)
     list_init(&v->submit);
     list_init(&v->active);
     list_init(&v->batch);
-    list_init(&v->upkeep);
+    list_init(&v->cleanup);
     list_init(&v->starting);
     list_init(&v->counting);
     list_init(&v->windows);

@@ -5,13 +5,13 @@
 #include "proto/base/minmax.h"
 #include "replication/volume_run.h"
 
-#define UPKEEP_ROWS_BASE 512      /* rows trimmed or purged a turn, */
-#define UPKEEP_ROWS_PER_ENTRY 3   /* and for each entry of it: upkeep keeps pace with the load */
-#define UPKEEP_BYTES_PER_ROW 2048 /* and with its bytes, twice over */
-#define UPKEEP_ROWS_HURRIED 4096  /* more when room is short, and of old replicas when nobody waits */
-#define PEERS_RETRY_MS 100        /* after a failed transaction of a group of several servers */
-#define LARGE_BYTES 4096          /* a group with more for the disk waits twice as long */
-#define SLOT_KEEP_BYTES 4096      /* result buffers larger than this are given back */
+#define CLEANUP_ROWS_BASE 512      /* rows trimmed or purged a turn, */
+#define CLEANUP_ROWS_PER_ENTRY 3   /* and for each entry of it: upkeep keeps pace with the load */
+#define CLEANUP_BYTES_PER_ROW 2048 /* and with its bytes, twice over */
+#define CLEANUP_ROWS_HURRIED 4096  /* more when room is short, and of old replicas when nobody waits */
+#define PEERS_RETRY_MS 100         /* after a failed transaction of a group of several servers */
+#define LARGE_BYTES 4096           /* a group with more for the disk waits twice as long */
+#define SLOT_KEEP_BYTES 4096       /* result buffers larger than this are given back */
 
 static enum err grow_slots(struct volume *v, size_t n)
 {
@@ -74,8 +74,8 @@ static void collect_batch(struct volume *v, struct turn *turn)
 
 static enum err write_group(struct volume *v, struct kv_txn *t, struct group *g, uint64_t wall_ms)
 {
-    struct kv_spy spy;
-    struct kv_txn *watched = volume_watch(g, &spy, t);
+    struct kv_tracker tracker;
+    struct kv_txn *watched = volume_watch(g, &tracker, t);
     struct group_slot *slots = &v->slots[g->slot];
     if (group_is_alone(g)) {
         TRY(group_write(g, watched, slots));
@@ -84,9 +84,9 @@ static enum err write_group(struct volume *v, struct kv_txn *t, struct group *g,
     }
     size_t appended = group_is_alone(g) ? g->appended : g->written;
     if (appended > 0) {
-        TRY(group_mark_appended(g, t, g->next.log_last + 1 - appended, wall_ms));
+        TRY(group_stamp_appended(g, t, g->next.log_last + 1 - appended, wall_ms));
     }
-    TRY(group_notes_write(g, t));
+    TRY(group_stats_write(g, t));
     if (g->copied > 0) {
         TRY(copy_in_write(g, t, &v->next_replica));
     }
@@ -104,11 +104,11 @@ static enum err write_batch(struct volume *v, struct kv_txn *t, struct turn *tur
     return OK;
 }
 
-static enum err upkeep_groups(struct volume *v, struct kv_txn *t, struct turn *turn, size_t *rows_left)
+static enum err cleanup_groups(struct volume *v, struct kv_txn *t, struct turn *turn, size_t *rows_left)
 {
-    LIST_FOREACH (it, &v->upkeep) {
-        struct group *g = LIST_ENTRY(it, struct group, upkeep);
-        struct kv_spy spy;
+    LIST_FOREACH (it, &v->cleanup) {
+        struct group *g = LIST_ENTRY(it, struct group, cleanup);
+        struct kv_tracker tracker;
         bool changed = false;
         if (*rows_left == 0) {
             break;
@@ -117,34 +117,34 @@ static enum err upkeep_groups(struct volume *v, struct kv_txn *t, struct turn *t
             list_push_back(&v->batch, &g->batch);
         }
         turn->bad = g;
-        TRY(group_upkeep(g, volume_watch(g, &spy, t), turn->now_ms, turn->wall_ms, rows_left, &changed));
+        TRY(group_cleanup(g, volume_watch(g, &tracker, t), turn->now_ms, turn->wall_ms, rows_left, &changed));
         turn->changed = turn->changed || changed;
     }
     turn->bad = NULL;
     return OK;
 }
 
-static enum err write_upkeep(struct volume *v, struct kv_txn *t, struct turn *turn)
+static enum err write_cleanup(struct volume *v, struct kv_txn *t, struct turn *turn)
 {
-    size_t rows_left = UPKEEP_ROWS_BASE + UPKEEP_ROWS_PER_ENTRY * turn->entries + turn->bytes / UPKEEP_BYTES_PER_ROW;
+    size_t rows_left = CLEANUP_ROWS_BASE + CLEANUP_ROWS_PER_ENTRY * turn->entries + turn->bytes / CLEANUP_BYTES_PER_ROW;
     if (v->stats.logs_cut) {
-        rows_left += UPKEEP_ROWS_HURRIED;
+        rows_left += CLEANUP_ROWS_HURRIED;
     }
-    TRY(upkeep_groups(v, t, turn, &rows_left));
+    TRY(cleanup_groups(v, t, turn, &rows_left));
     if (turn->entries == 0) {
-        rows_left += UPKEEP_ROWS_HURRIED;
+        rows_left += CLEANUP_ROWS_HURRIED;
     }
     if (v->garbage && rows_left > 0) {
         TRY(volume_garbage_step(v, t, &rows_left, &turn->changed, &turn->cleaned));
     }
-    return fault_hit(FAULT_UPKEEP_AFTER);
+    return fault_hit(FAULT_CLEANUP_AFTER);
 }
 
 static enum err write_all(struct volume *v, struct kv_txn *t, struct turn *turn)
 {
     TRY(write_batch(v, t, turn));
-    if (turn->upkeep) {
-        TRY(write_upkeep(v, t, turn));
+    if (turn->cleanup) {
+        TRY(write_cleanup(v, t, turn));
     }
     if (!turn->changed) {
         return OK;
@@ -220,9 +220,9 @@ static void turn_committed(struct volume *v, const struct turn *turn)
         group_committed(g, turn->now_ms, turn->wall_ms);
         g->answers = answers; /* still to be given */
         v->purge_at_ms = u64_min(v->purge_at_ms, g->purge_at_ms);
-        list_remove(&g->upkeep);
-        if (group_wants_upkeep(g)) {
-            list_push_back(&v->upkeep, &g->upkeep);
+        list_remove(&g->cleanup);
+        if (group_wants_cleanup(g)) {
+            list_push_back(&v->cleanup, &g->cleanup);
         }
     }
     for (struct list *it = list_pop_front(&v->batch); it != NULL; it = list_pop_front(&v->batch)) {
@@ -240,7 +240,7 @@ static void turn_committed(struct volume *v, const struct turn *turn)
         volume_activate(v, g);
     }
     v->garbage = v->garbage && !turn->cleaned;
-    v->bytes_since_look += turn->bytes;
+    v->bytes_since_check += turn->bytes;
     if (turn->entries > 0) {
         v->entries_max = u64_min(2 * v->entries_max, VOLUME_TURN_ENTRIES_MAX);
     }
@@ -304,7 +304,7 @@ static void turn_aborted(struct volume *v, const struct turn *turn, enum err e)
         volume_quarantine(turn->bad);
         return;
     }
-    if (turn->upkeep) {
+    if (turn->cleanup) {
         v->pause_until_ms = turn->now_ms + VOLUME_RETRY_MS;
     } else if (turn->bad != NULL && !group_is_alone(turn->bad)) {
         retry_later(v, turn, turn->bad);
@@ -325,9 +325,9 @@ static enum err turn_write(struct volume *v, struct turn *turn)
 
 void volume_turn_commit(struct volume *v, struct turn *turn)
 {
-    turn->upkeep = (!list_empty(&v->upkeep) || v->garbage) && turn->now_ms >= v->pause_until_ms;
+    turn->cleanup = (!list_empty(&v->cleanup) || v->garbage) && turn->now_ms >= v->pause_until_ms;
     collect_batch(v, turn);
-    if (list_empty(&v->batch) && !turn->upkeep) {
+    if (list_empty(&v->batch) && !turn->cleanup) {
         return;
     }
     enum err e = turn_write(v, turn);

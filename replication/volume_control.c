@@ -71,7 +71,7 @@ void volume_pull(struct volume *v, struct volume_pull *p)
         p->done(p, ERR_NOT_LEADER, NULL);
     } else {
         copy_out_asked(&v->copies, g, p, clock_mono_ms(v->cfg.clock));
-        volume_upkeep(v, g);
+        volume_cleanup(v, g);
     }
 }
 

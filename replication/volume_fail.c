@@ -40,7 +40,7 @@ void volume_reload(struct volume *v, struct group *g)
 {
     list_remove(&g->active);
     list_remove(&g->batch);
-    list_remove(&g->upkeep);
+    list_remove(&g->cleanup);
     list_remove(&g->submit);
     list_remove(&g->count);
     v->garbage = v->garbage || g->copy_in != NULL; /* the rows that it has written */
@@ -63,7 +63,7 @@ void volume_quarantine(struct group *g)
     g->state = GROUP_FAILED;
     group_publish_stopped(g);
     list_remove(&g->active);
-    list_remove(&g->upkeep);
+    list_remove(&g->cleanup);
     list_remove(&g->start);
     list_remove(&g->submit);
     list_remove(&g->count);

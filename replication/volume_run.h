@@ -10,7 +10,7 @@
  *   volume_start.c    from loaded to running
  *   volume_commit.c   the turn's transaction, and what follows it
  *   volume_leave.c    a replica is thrown away
- *   volume_room.c     the watermark, and what gives way before it
+ *   volume_space.c     the watermark, and what gives way before it
  *   volume_turn.c     the turn: what arrives, timers
  *   volume_control.c  calls between turns */
 #ifndef REPLICATION_VOLUME_RUN_H
@@ -36,7 +36,7 @@ struct volume {
     bool row_dirty; /* next_replica is not on disk yet */
     bool garbage;   /* there may be replicas to delete */
     bool dead;      /* the store is gone (a simulated crash): nothing is answered any more */
-    struct copy_turns copies;
+    struct copy_scheduler copies;
 
     struct group **groups; /* all, owned */
     size_t n_groups;
@@ -51,7 +51,7 @@ struct volume {
     struct list submit;   /* groups of several servers that got proposals */
     struct list active;   /* groups with proposals, next to be served first */
     struct list batch;    /* groups of the open transaction */
-    struct list upkeep;   /* groups with rows to trim or purge */
+    struct list cleanup;  /* groups with rows to trim or purge */
     struct list starting; /* groups that do not run yet */
     struct list counting; /* groups whose rows have to be counted */
     struct list windows;  /* of the nodes that have followers behind (volume_catch_up.c) */
@@ -71,8 +71,8 @@ struct volume {
     uint64_t purge_at_ms;     /* wall clock: earliest walk over dead bodies of any group, UINT64_MAX = none */
     bool above_watermark;     /* written by the turn, read by volume_stats */
     uint64_t count_at_ms;     /* monotonic: next step of counting rows */
-    uint64_t room_at_ms;      /* monotonic: next look at the room */
-    uint64_t bytes_since_look;
+    uint64_t space_at_ms;     /* monotonic: next look at the room */
+    uint64_t bytes_since_check;
     uint64_t free_bytes;       /* at the last look, less what peers have sent and the store did not have then */
     struct volume_stats stats; /* written with relaxed atomics */
 };
@@ -83,11 +83,11 @@ struct group *volume_group(struct volume *v, struct shard_id shard);
 /* Puts a running group with something for a transaction among those that a turn serves. */
 void volume_activate(struct volume *v, struct group *g);
 /* Puts it among those whose log or dead bodies are to be cut, if they are. */
-void volume_upkeep(struct volume *v, struct group *g);
+void volume_cleanup(struct volume *v, struct group *g);
 /* No copy is to go on from the rows of the group's unfinished one: they are deleted. */
 void volume_drop_partial(struct volume *v, struct group *g);
 /* t as the group's part of a transaction has to use it: its writes are counted, and noted for its copies. */
-struct kv_txn *volume_watch(struct group *g, struct kv_spy *spy, struct kv_txn *t);
+struct kv_txn *volume_watch(struct group *g, struct kv_tracker *tracker, struct kv_txn *t);
 /* The read transaction of this turn, begun if there is none. */
 MUST_CHECK enum err volume_reader(struct volume *v, struct kv_txn **out);
 void volume_end_reader(struct volume *v);
@@ -184,7 +184,7 @@ struct turn {
     uint64_t wall_ms;
     size_t entries; /* proposals in the transaction */
     size_t bytes;
-    bool upkeep;       /* wanted */
+    bool cleanup;      /* wanted */
     bool changed;      /* there is something to commit */
     bool cleaned;      /* no replica to delete is left */
     struct group *bad; /* the group whose rows failed */
@@ -192,13 +192,13 @@ struct turn {
 /* The turn's transaction, if there is something for one, and what follows. */
 void volume_turn_commit(struct volume *v, struct turn *turn);
 
-/* --- volume_leave.c, volume_room.c --- */
+/* --- volume_leave.c, volume_space.c --- */
 
 /* Throws away the replica that a copy under way is to replace. Nothing happens when that cannot be done now. */
 void volume_leave_stale(struct volume *v, struct group *g);
 /* Before a turn takes proposals; does little in most turns. */
-void volume_room_look(struct volume *v, const struct turn *turn);
+void volume_space_check(struct volume *v, const struct turn *turn);
 /* Until it wants to be called though nothing is written. */
-uint64_t volume_room_wait_ms(const struct volume *v, const struct turn *turn);
+uint64_t volume_space_wait_ms(const struct volume *v, const struct turn *turn);
 
 #endif /* REPLICATION_VOLUME_RUN_H */

@@ -25,8 +25,8 @@ static enum err write_starts(struct volume *v, struct kv_txn *t, struct group **
         if (entries_left == 0 || recovering > RECOVERING_MAX) {
             break;
         }
-        struct kv_spy spy;
-        enum err e = group_start_write(g, volume_watch(g, &spy, t), entries_left,
+        struct kv_tracker tracker;
+        enum err e = group_start_write(g, volume_watch(g, &tracker, t), entries_left,
                                        VOLUME_TURN_BYTES_MAX / RECOVERING_MAX, &v->scratch);
         if (e != OK) {
             *out_bad = g;
@@ -93,7 +93,7 @@ static enum err run_group(struct volume *v, struct group *g, struct kv_txn *t, u
         return e;
     }
     list_remove(&g->start);
-    list_push_back(&v->upkeep, &g->upkeep);
+    list_push_back(&v->cleanup, &g->cleanup);
     if (!g->counted) {
         list_push_back(&v->counting, &g->count);
     }

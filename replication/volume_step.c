@@ -205,7 +205,7 @@ static enum err step_received(const struct volume_step *s, const struct repl_mes
 static void begin_copy(struct volume *v, struct group *g, struct node_id from, uint64_t now_ms)
 {
     v->garbage = true; /* the rows of an earlier one */
-    v->room_at_ms = 0;
+    v->space_at_ms = 0;
     if (copy_in_begin(&v->copies.host, g, from, now_ms) != OK) {
         volume_reload(v, g);
     }
@@ -411,7 +411,7 @@ void volume_step_started(struct volume *v, struct group *g, const struct raft_dr
 }
 
 /* Tells raft what the transaction made durable, and which configuration it applied. */
-static enum err report_committed(const struct volume_step *s, bool appended)
+static enum err notify_committed(const struct volume_step *s, bool appended)
 {
     struct group *g = s->g;
     if (appended && g->copy_in == NULL) { /* during a copy raft has forgotten this log already */
@@ -443,7 +443,7 @@ void volume_step_committed(struct volume *v, struct group *g, uint64_t now_ms)
     if (g->wrote_state) {
         group_peers_written(g);
     }
-    enum err e = report_committed(&s, appended);
+    enum err e = notify_committed(&s, appended);
     group_publish(g);
     step_end(&s, e);
 }

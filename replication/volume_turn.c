@@ -3,8 +3,8 @@
 #include "proto/base/minmax.h"
 #include "replication/volume_run.h"
 
-#define UPKEEP_IDLE_MS 50   /* upkeep waits this long for a turn that commits anyway */
-#define UPKEEP_HURRIED_MS 5 /* when room is short */
+#define CLEANUP_IDLE_MS 50   /* upkeep waits this long for a turn that commits anyway */
+#define CLEANUP_HURRIED_MS 5 /* when room is short */
 #define WAIT_MS_MAX 60000
 #define IMPOSTOR_LOG_MS 60000
 
@@ -109,7 +109,7 @@ static void submit_all(struct volume *v, uint64_t now_ms)
     }
 }
 
-static void look_at_timers(struct volume *v, uint64_t now_ms)
+static void check_timers(struct volume *v, uint64_t now_ms)
 {
     if (now_ms < v->grid_ms) {
         return;
@@ -137,7 +137,7 @@ static void scan_due(struct volume *v, const struct turn *turn)
         struct group *g = v->groups[i];
         group_check_purge(g, turn->wall_ms);
         v->purge_at_ms = u64_min(v->purge_at_ms, g->purge_at_ms);
-        volume_upkeep(v, g);
+        volume_cleanup(v, g);
     }
 }
 
@@ -158,11 +158,11 @@ static uint64_t wait_ms(const struct volume *v, const struct turn *turn)
     uint64_t pause = u64_minus(v->pause_until_ms, turn->now_ms);
     if (!list_empty(&v->starting)) {
         wait = u64_min(wait, pause);
-    } else if (!list_empty(&v->upkeep) || v->garbage) {
-        wait = u64_min(wait, u64_max(pause, v->stats.logs_cut ? UPKEEP_HURRIED_MS : UPKEEP_IDLE_MS));
+    } else if (!list_empty(&v->cleanup) || v->garbage) {
+        wait = u64_min(wait, u64_max(pause, v->stats.logs_cut ? CLEANUP_HURRIED_MS : CLEANUP_IDLE_MS));
     }
     wait = u64_min(wait, volume_catch_up_wait_ms(v, turn->now_ms));
-    wait = u64_min(wait, volume_room_wait_ms(v, turn));
+    wait = u64_min(wait, volume_space_wait_ms(v, turn));
     wait = u64_min(wait, copy_out_wait_ms(&v->copies, turn->now_ms));
     if (v->grid_ms != UINT64_MAX) {
         wait = u64_min(wait, u64_minus(v->grid_ms, turn->now_ms));
@@ -197,13 +197,13 @@ uint64_t volume_turn(struct volume *v, struct proposal *list, struct repl_receiv
     }
     volume_count(&v->stats.turns, 1);
     take_received(v, received, turn.now_ms); /* before timeouts: a heartbeat may wait there */
-    volume_room_look(v, &turn);
+    volume_space_check(v, &turn);
     if (v->dead) {
         return WAIT_MS_MAX;
     }
     take_inbox(v, list, turn.now_ms);
     submit_all(v, turn.now_ms);
-    look_at_timers(v, turn.now_ms);
+    check_timers(v, turn.now_ms);
     copy_out_backups_tick(&v->copies, turn.now_ms);
     serve_replicas(v, turn.now_ms);
     volume_end_reader(v);

@@ -23,7 +23,7 @@
 #define NAMES "from:to:cc:subject:date:message-id:reply-to:mime-version:content-type:from:to:subject"
 
 struct verify {
-    struct asker dns; /* first */
+    struct resolver dns; /* first */
     struct verify_mail kind;
     struct buf header, body, record;
 };
@@ -149,7 +149,7 @@ static struct slice record_of(const struct verify *v, const char *name)
     return slice_str("");
 }
 
-static enum err table_lookup(struct asker *a, const char *name, enum dns_type type, struct arena *arena,
+static enum err table_lookup(struct resolver *a, const char *name, enum dns_type type, struct arena *arena,
                              struct dns_answer *out)
 {
     struct dns_record record = {.data = record_of((const struct verify *)a, name)};
@@ -158,7 +158,7 @@ static enum err table_lookup(struct asker *a, const char *name, enum dns_type ty
     return dns_answer_copy(&answer, arena, out);
 }
 
-static void table_prefetch(struct asker *a, const char *name, enum dns_type type)
+static void table_prefetch(struct resolver *a, const char *name, enum dns_type type)
 {
     (void)a;
     (void)name;
@@ -172,7 +172,7 @@ void *verify_open(struct verify_mail kind)
     struct verify *v = mem_zalloc(sizeof(*v));
     RSA *rsa = make_key();
     MICRO_MUST(v != NULL);
-    v->dns = (struct asker){.lookup = table_lookup, .prefetch = table_prefetch};
+    v->dns = (struct resolver){.lookup = table_lookup, .prefetch = table_prefetch};
     v->kind = kind;
     buf_init(&v->header, BYTES_MAX);
     buf_init(&v->body, BYTES_MAX);

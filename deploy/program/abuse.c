@@ -3,7 +3,7 @@
 #include "deploy/program/routing.h"
 #include "proto/base/explain.h"
 
-static enum err lists_read(const struct config *c, struct guard_config *cfg, struct buf *why)
+static enum err lists_read(const struct config *c, struct abuse_config *cfg, struct buf *why)
 {
     const struct {
         const char *key;
@@ -18,7 +18,7 @@ static enum err lists_read(const struct config *c, struct guard_config *cfg, str
             return EXPLAIN(why, e, " (%s)", exempt[i].key);
         }
     }
-    enum err e = dns_lists_parse(c->abuse_dns_lists, &cfg->lists, why);
+    enum err e = dnsbl_set_parse(c->abuse_dns_lists, &cfg->lists, why);
     if (e != OK) {
         return EXPLAIN(why, e, " (abuse.dns_lists)");
     }
@@ -27,7 +27,7 @@ static enum err lists_read(const struct config *c, struct guard_config *cfg, str
 
 enum err abuse_check(const struct config *c, struct buf *why)
 {
-    struct guard_config cfg;
+    struct abuse_config cfg;
     return lists_read(c, &cfg, why);
 }
 
@@ -40,9 +40,9 @@ static bool is_needed(const struct config *c)
            c->rspamd_url[0] != '\0';
 }
 
-enum err abuse_open(const struct config *c, struct backend *backend, struct guard **out, struct buf *why)
+enum err abuse_open(const struct config *c, struct backend *backend, struct abuse **out, struct buf *why)
 {
-    struct guard_config cfg = {
+    struct abuse_config cfg = {
         .backend = backend,
         .limits = {.by_address = {[CLIENT_OPEN] = (uint32_t)c->abuse_connections_max,
                                   [CLIENT_CONNECTS] = (uint32_t)c->abuse_connections_minute,
@@ -60,5 +60,5 @@ enum err abuse_open(const struct config *c, struct backend *backend, struct guar
     if (!is_needed(c)) {
         return OK;
     }
-    return guard_open(&cfg, out, why);
+    return abuse_new(&cfg, out, why);
 }

@@ -3,11 +3,11 @@
 #define DEPLOY_PROGRAM_ABUSE_H
 
 #include "deploy/program/config.h"
-#include "frontend/abuse/guard.h"
+#include "frontend/abuse/abuse.h"
 
 /* ERR_INVAL, ERR_LIMIT with the reason in why. */
 MUST_CHECK enum err abuse_check(const struct config *c, struct buf *why);
 /* *out stays as it is when nothing in the configuration needs a guard. */
-MUST_CHECK enum err abuse_open(const struct config *c, struct backend *backend, struct guard **out, struct buf *why);
+MUST_CHECK enum err abuse_open(const struct config *c, struct backend *backend, struct abuse **out, struct buf *why);
 
 #endif /* DEPLOY_PROGRAM_ABUSE_H */

@@ -134,13 +134,13 @@ static bool watch_wait(struct certificate_watch *w, uint64_t ms, bool *out_revie
 static void *watch_thread(void *arg)
 {
     struct certificate_watch *w = arg;
-    uint64_t look_at_ms = clock_mono_ms(clock_system()) + LOOK_MS;
+    uint64_t check_at_ms = clock_mono_ms(clock_system()) + LOOK_MS;
     bool review_asked;
-    while (watch_wait(w, u64_minus(look_at_ms, clock_mono_ms(clock_system())), &review_asked)) {
+    while (watch_wait(w, u64_minus(check_at_ms, clock_mono_ms(clock_system())), &review_asked)) {
         pthread_mutex_lock(&w->files_lock);
-        if (clock_mono_ms(clock_system()) >= look_at_ms) {
+        if (clock_mono_ms(clock_system()) >= check_at_ms) {
             uint64_t pause_ms = watch_look(w);
-            look_at_ms = clock_mono_ms(clock_system()) + pause_ms;
+            check_at_ms = clock_mono_ms(clock_system()) + pause_ms;
         }
         if (review_asked || clock_mono_ms(clock_system()) - w->reviewed_ms >= REVIEW_MS) {
             watch_review(w);

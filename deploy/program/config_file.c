@@ -129,7 +129,7 @@ static bool walk_event(struct config_loader *l, struct yaml_walk *w, const char 
 }
 
 /* libyaml's messages do not name the two most common mistakes. */
-static void parser_complain(struct config_loader *l, const char *file, const yaml_parser_t *parser)
+static void parser_explain(struct config_loader *l, const char *file, const yaml_parser_t *parser)
 {
     char where[512];
     char text[300];
@@ -153,7 +153,7 @@ static void file_walk(struct config_loader *l, const char *file, yaml_parser_t *
     while (more) {
         yaml_event_t ev;
         if (!yaml_parser_parse(parser, &ev)) {
-            parser_complain(l, file, parser);
+            parser_explain(l, file, parser);
             return;
         }
         walk_where(where, sizeof(where), file, &ev);

@@ -53,7 +53,7 @@ static enum err networks_and_filters_open(const struct config *c, struct incomin
         .milter = filter_config_of(c->milter_servers, c->milter_timeout_ms, c->milter_on_failure),
         .rspamd = filter_config_of(c->rspamd_url, c->rspamd_timeout_ms, c->rspamd_on_failure)};
     filters.rspamd.marks_only = !c->rspamd_junk;
-    TRY(teacher_url_check(c->rspamd_controller_url, why));
+    TRY(rspamd_learn_url_check(c->rspamd_controller_url, why));
     TRY(host_names_check(c, why));
     TRY(networks_read("smtp.filter_networks", c->smtp_filter_networks, &in->filter_networks, why));
     TRY(networks_read("smtp.xclient_networks", c->smtp_xclient_networks, &in->xclient_networks, why));
@@ -117,23 +117,23 @@ struct local_dmarc_config incoming_local_dmarc(const struct config *c, const str
                                        .trusted_sealers = c->smtp_trusted_sealers};
 }
 
-enum err incoming_teacher_open(const struct config *c, enum io_backend io, struct incoming *in,
-                               struct imap_server_config *imap, struct buf *why)
+enum err incoming_rspamd_learn_open(const struct config *c, enum io_backend io, struct incoming *in,
+                                    struct imap_server_config *imap, struct buf *why)
 {
-    const struct teacher_config cfg = {.url = c->rspamd_controller_url,
-                                       .password_file = c->rspamd_password_file,
-                                       .timeout_ms = c->rspamd_timeout_ms,
-                                       .backend = imap->backend,
-                                       .io = io};
-    TRY(teacher_open(&cfg, &in->teacher, why));
-    imap->on_junk = in->teacher != NULL ? teacher_add : NULL;
-    imap->on_junk_user = in->teacher;
+    const struct rspamd_learn_config cfg = {.url = c->rspamd_controller_url,
+                                            .password_file = c->rspamd_password_file,
+                                            .timeout_ms = c->rspamd_timeout_ms,
+                                            .backend = imap->backend,
+                                            .io = io};
+    TRY(rspamd_learn_open(&cfg, &in->rspamd_learn, why));
+    imap->on_junk = in->rspamd_learn != NULL ? rspamd_learn_add : NULL;
+    imap->on_junk_user = in->rspamd_learn;
     return OK;
 }
 
 void incoming_close(struct incoming *in)
 {
-    teacher_close(in->teacher);
+    rspamd_learn_close(in->rspamd_learn);
     filters_close(in->filters);
     dns_close(in->dns);
 }

@@ -4,7 +4,7 @@
 
 #include "deploy/program/config.h"
 #include "frontend/filter/filter.h"
-#include "frontend/filter/teacher.h"
+#include "frontend/filter/rspamd_learn.h"
 #include "frontend/imap/imap.h"
 #include "frontend/limits/networks.h"
 #include "frontend/mail/local_dmarc.h"
@@ -15,9 +15,9 @@ struct incoming {
     struct networks xclient_networks;
     struct networks lmtp_networks;
     struct spool_place spool;
-    struct dns *dns;         /* NULL: mail is neither verified nor filtered */
-    struct filters *filters; /* NULL: there is none */
-    struct teacher *teacher; /* NULL: Rspamd is not taught */
+    struct dns *dns;                   /* NULL: mail is neither verified nor filtered */
+    struct filters *filters;           /* NULL: there is none */
+    struct rspamd_learn *rspamd_learn; /* NULL: Rspamd is not taught */
 };
 
 /* ERR_INVAL with the reason in why. */
@@ -26,8 +26,8 @@ MUST_CHECK enum err incoming_check(const struct config *c, struct buf *why);
 MUST_CHECK enum err incoming_open(const struct config *c, struct incoming *in, struct smtp_server_config *smtp,
                                   struct buf *why);
 /* Lets Rspamd learn from what the users of `imap` move. */
-MUST_CHECK enum err incoming_teacher_open(const struct config *c, enum io_backend io, struct incoming *in,
-                                          struct imap_server_config *imap, struct buf *why);
+MUST_CHECK enum err incoming_rspamd_learn_open(const struct config *c, enum io_backend io, struct incoming *in,
+                                               struct imap_server_config *imap, struct buf *why);
 /* The same checks for mail that scripts redirect to our own users. After incoming_open. */
 struct local_dmarc_config incoming_local_dmarc(const struct config *c, const struct incoming *in);
 void incoming_close(struct incoming *in);

@@ -46,15 +46,15 @@ enum err reports_open(const struct config *c, struct reports *r, struct smtp_ser
     arena_init(&r->arena, ARENA_BYTES);
     TRY(reports_author(c, &r->arena, &r->author, why));
     if (c->reports_dmarc) {
-        TRY(dmarc_tally_open(smtp->backend, r->author.address, c->reports_lease_ms / STORES_PER_LEASE, &r->tally));
-        smtp->dmarc_tally = r->tally;
+        TRY(dmarc_counter_open(smtp->backend, r->author.address, c->reports_lease_ms / STORES_PER_LEASE, &r->counter));
+        smtp->dmarc_counter = r->counter;
     }
     return reporter_start(c, r, smtp, why);
 }
 
 void reports_close(struct reports *r)
 {
-    dmarc_tally_close(r->tally);
+    dmarc_counter_close(r->counter);
     reporter_close(r->reporter);
     arena_fini(&r->arena);
 }

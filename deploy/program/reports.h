@@ -4,13 +4,13 @@
 
 #include "deploy/program/config.h"
 #include "frontend/smtp/smtp.h"
-#include "frontend/report/dmarc_tally.h"
+#include "frontend/report/dmarc_counter.h"
 #include "frontend/report/reporter.h"
 
 struct reports {
     struct arena arena;
     struct report_author author;
-    struct dmarc_tally *tally;
+    struct dmarc_counter *counter;
     struct reporter *reporter;
 };
 

@@ -36,7 +36,7 @@ struct frontend {
     const struct rpc_tls *storage_tls; /* NULL: plain */
     struct backend *backend;
     struct auth *auth;
-    struct guard *guard; /* NULL: nothing needs it */
+    struct abuse *abuse; /* NULL: nothing needs it */
     struct srs_rate *srs_rate;
     struct dkim_signer *signer;
     struct incoming incoming;
@@ -221,8 +221,8 @@ static void scripts_make(struct frontend *f)
                                         .hostname = c->hostname,
                                         .limits = sieve_limits_default,
                                         .redirects_hour = (uint32_t)c->sieve_redirects_hour,
-                                        .letters_hour = (uint32_t)c->sieve_replies_hour,
-                                        .letters_from_user = strcmp(c->sieve_reply_sender, "user") == 0,
+                                        .generated_hour = (uint32_t)c->sieve_replies_hour,
+                                        .generated_from_user = strcmp(c->sieve_reply_sender, "user") == 0,
                                         .detail_folders = c->smtp_detail_folders,
                                         .relay_accept = c->relay_accept};
     script_metrics_register();
@@ -235,7 +235,7 @@ static void smtp_make(struct frontend *f)
     smtp_server_config_init(&f->smtp);
     f->smtp.backend = f->backend;
     f->smtp.auth = f->auth;
-    f->smtp.guard = f->guard;
+    f->smtp.abuse = f->abuse;
     f->smtp.srs_rate = f->srs_rate;
     f->smtp.scripts = &f->scripts;
     f->smtp.hostname = c->hostname;
@@ -269,7 +269,7 @@ static void protocols_make(struct frontend *f)
         .backend = f->backend, .auth = f->auth, .login_ms = c->imap_login_ms, .idle_ms = c->imap_idle_ms};
     f->imap.scripts = &f->scripts;
     f->imap.managesieve = c->managesieve_listen[0] != '\0' || c->managesieve_proxy_listen[0] != '\0';
-    f->imap.clients = guard_limits(f->guard);
+    f->imap.clients = abuse_limits(f->abuse);
     f->imap.limits.line_bytes_max = c->imap_line_bytes_max;
     f->imap.limits.message_bytes_max = c->message_bytes_max;
     f->imap.limits.errors_max = (uint32_t)c->imap_errors_max;
@@ -277,14 +277,14 @@ static void protocols_make(struct frontend *f)
     pop3_server_config_init(&f->pop3);
     f->pop3.backend = f->backend;
     f->pop3.auth = f->auth;
-    f->pop3.clients = guard_limits(f->guard);
+    f->pop3.clients = abuse_limits(f->abuse);
     f->pop3.hostname = c->hostname;
     f->pop3.login_ms = c->pop3_login_ms;
     f->pop3.idle_ms = c->pop3_idle_ms;
     managesieve_config_init(&f->managesieve);
     f->managesieve.backend = f->backend;
     f->managesieve.auth = f->auth;
-    f->managesieve.clients = guard_limits(f->guard);
+    f->managesieve.clients = abuse_limits(f->abuse);
     f->managesieve.redirects_max = f->scripts.limits.redirects;
     f->managesieve.login_ms = c->managesieve_login_ms;
     f->managesieve.idle_ms = c->managesieve_idle_ms;
@@ -400,7 +400,7 @@ static void frontend_free(struct frontend *f)
     incoming_close(&f->incoming);
     dkim_signer_close(f->signer);
     srs_rate_close(f->srs_rate);
-    guard_close(f->guard);
+    abuse_free(f->abuse);
     if (f->auth != NULL) {
         auth_close(f->auth);
     }
@@ -410,13 +410,13 @@ static void frontend_free(struct frontend *f)
     mem_free(f);
 }
 
-static enum err parts_start(struct frontend *f, const char *rpc_urls, const char *pub_url, struct buf *why)
+static enum err components_start(struct frontend *f, const char *rpc_urls, const char *pub_url, struct buf *why)
 {
     TRY(listeners_check(f->config, why));
     TRY(public_profile_check(f->config, why));
     TRY(certificates_open(f->config, &f->certificates, why));
     TRY(backend_start(f, rpc_urls, pub_url, why));
-    TRY(abuse_open(f->config, f->backend, &f->guard, why));
+    TRY(abuse_open(f->config, f->backend, &f->abuse, why));
     TRY(srs_rate_open(f->backend, &f->srs_rate));
     TRY(dkim_signer_open(f->backend, &f->signer));
     protocols_make(f);
@@ -424,7 +424,7 @@ static enum err parts_start(struct frontend *f, const char *rpc_urls, const char
     f->scripts.dmarc = incoming_local_dmarc(f->config, &f->incoming);
     enum io_backend io;
     TRY(loop_backend_decide(io_backend_parse(f->config->io_backend), &io, why));
-    TRY(incoming_teacher_open(f->config, io, &f->incoming, &f->imap, why));
+    TRY(incoming_rspamd_learn_open(f->config, io, &f->incoming, &f->imap, why));
     TRY(sending_start(f->config, &f->scripts, io, &f->sending, why));
     TRY(reports_open(f->config, &f->reports, &f->smtp, why));
     TRY(certificates_acme_open(f->certificates, f->config, f->backend, io, why));
@@ -444,7 +444,7 @@ enum err frontend_start(const struct config *c, const char *rpc_urls, const char
     f->storage_tls = tls;
     open_ports_frontend(c);
     f->admin = (struct admin_config){.ready = role_frontend_ready, .notes = role_frontend_notes, .user = f};
-    enum err e = parts_start(f, rpc_urls, pub_url, why);
+    enum err e = components_start(f, rpc_urls, pub_url, why);
     if (e != OK) {
         frontend_free(f);
         return e;
@@ -462,7 +462,7 @@ enum err frontend_reload(void *user, const struct config *c, struct buf *why)
 void frontend_stop(struct frontend *f)
 {
     relays_drain(f->sending.relays);
-    guard_stop(f->guard);
+    abuse_stop(f->abuse);
     server_drain(f->server, f->config->drain_ms);
     frontend_free(f);
 }

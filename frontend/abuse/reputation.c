@@ -1,5 +1,5 @@
 /* What DNS says of an address: the lists, and whether it has a name that leads back to it. */
-#include "frontend/abuse/guard_internal.h"
+#include "frontend/abuse/abuse_internal.h"
 #include "frontend/dns/reverse.h"
 #include "proto/base/log.h"
 #include "proto/base/metrics.h"
@@ -24,16 +24,16 @@ static struct ip ip_of(const struct network_address *a)
 /* --- lists --- */
 
 /* One line a minute for each list. */
-static void list_failed(struct guard *g, const struct dns_list *l, const char *why)
+static void list_failed(struct abuse *g, const struct dnsbl *l, const char *why)
 {
     metric_inc(&metric_failed);
-    if (guard_tick(g, GUARD_TOPIC_LOGGED, l->zone, COUNT_MINUTE_MS) == 1) {
+    if (abuse_count_event(g, ABUSE_TOPIC_LOGGED, l->zone, COUNT_MINUTE_MS) == 1) {
         log_warn("guard.list_failed", "a DNS list gives no usable answer, so clients count as not listed",
                  LOG_SLICE("list", l->zone), LOG_STR("why", why));
     }
 }
 
-static bool list_has(struct guard *g, const struct dns_list *l, const struct network_address *a)
+static bool list_has(struct abuse *g, const struct dnsbl *l, const struct network_address *a)
 {
     char name[DNS_NAME_BYTES_MAX + 1];
     struct dns_answer answer;
@@ -44,16 +44,16 @@ static bool list_has(struct guard *g, const struct dns_list *l, const struct net
         list_failed(g, l, err_text(e));
         return false;
     }
-    enum dns_listing listing = dns_list_read(l, &answer);
-    if (listing == DNS_LISTING_ERROR) {
+    enum dnsbl_listing listing = dnsbl_read(l, &answer);
+    if (listing == DNSBL_LISTING_ERROR) {
         list_failed(g, l, "it answers with an error code; it may not serve this resolver");
         return false;
     }
-    metric_inc(listing == DNS_LISTING_YES ? &metric_listed : &metric_unlisted);
-    return listing == DNS_LISTING_YES;
+    metric_inc(listing == DNSBL_LISTING_YES ? &metric_listed : &metric_unlisted);
+    return listing == DNSBL_LISTING_YES;
 }
 
-static void lists_prefetch(struct guard *g, const struct network_address *a)
+static void lists_prefetch(struct abuse *g, const struct network_address *a)
 {
     char name[DNS_NAME_BYTES_MAX + 1];
     const struct ip ip = ip_of(a);
@@ -62,12 +62,12 @@ static void lists_prefetch(struct guard *g, const struct network_address *a)
     }
 }
 
-static int32_t lists_weigh(struct guard *g, const struct network_address *a)
+static int32_t lists_weigh(struct abuse *g, const struct network_address *a)
 {
     char ip[INET6_ADDRSTRLEN];
     int32_t weight = 0;
     SCOPED_BUF(zones, ZONES_BYTES_MAX);
-    for (const struct dns_list *l = g->cfg.lists.list; l < g->cfg.lists.list + g->cfg.lists.n; l++) {
+    for (const struct dnsbl *l = g->cfg.lists.list; l < g->cfg.lists.list + g->cfg.lists.n; l++) {
         if (list_has(g, l, a)) {
             weight += l->weight;
             (void)!buf_printf(&zones, "%s%.*s", zones.len > 0 ? " " : "", (int)l->zone.n, (const char *)l->zone.p);
@@ -83,58 +83,58 @@ static int32_t lists_weigh(struct guard *g, const struct network_address *a)
 /* --- the reverse name --- */
 
 /* False also when DNS fails. */
-static bool is_nameless(struct guard *g, const struct network_address *a)
+static bool lacks_fcrdns(struct abuse *g, const struct network_address *a)
 {
     char name[DNS_NAME_BYTES_MAX + 1];
     const struct ip ip = ip_of(a);
-    return dns_confirmed_name(g->dns, &ip, name) == ERR_NOTFOUND;
+    return dns_fcrdns_name(g->dns, &ip, name) == ERR_NOTFOUND;
 }
 
 /* --- both --- */
 
-void guard_reputation_prefetch(struct guard *g, const struct network_address *a)
+void abuse_reputation_prefetch(struct abuse *g, const struct network_address *a)
 {
     const struct ip ip = ip_of(a);
     lists_prefetch(g, a);
     if (g->cfg.greylist_suspects) {
-        dns_confirmed_name_prefetch(g->dns, &ip);
+        dns_fcrdns_name_prefetch(g->dns, &ip);
     }
 }
 
-enum guard_reputation guard_reputation(struct guard *g, const struct network_address *a)
+enum abuse_reputation abuse_reputation(struct abuse *g, const struct network_address *a)
 {
-    guard_reputation_prefetch(g, a); /* answers may have expired since the client came */
+    abuse_reputation_prefetch(g, a); /* answers may have expired since the client came */
     int32_t weight = lists_weigh(g, a);
     if (weight < 0) {
-        return GUARD_REPUTATION_VOUCHED;
+        return ABUSE_REPUTATION_DNSWL;
     }
     if (weight > 0) {
-        return weight >= g->cfg.refuse_weight ? GUARD_REPUTATION_REFUSED : GUARD_REPUTATION_LISTED;
+        return weight >= g->cfg.refuse_weight ? ABUSE_REPUTATION_REFUSED : ABUSE_REPUTATION_LISTED;
     }
-    if (g->cfg.greylist_suspects && is_nameless(g, a)) {
-        return GUARD_REPUTATION_NAMELESS;
+    if (g->cfg.greylist_suspects && lacks_fcrdns(g, a)) {
+        return ABUSE_REPUTATION_NO_FCRDNS;
     }
-    return GUARD_REPUTATION_CLEAN;
+    return ABUSE_REPUTATION_CLEAN;
 }
 
 /* --- known good clients --- */
 
-void guard_recheck(struct guard *g, const struct network_address *a)
+void abuse_recheck(struct abuse *g, const struct network_address *a)
 {
-    if (g->cfg.lists.n == 0 || guard_tick(g, GUARD_TOPIC_RECHECKED, network_address_client(a), RECHECK_MS) > 1) {
+    if (g->cfg.lists.n == 0 || abuse_count_event(g, ABUSE_TOPIC_RECHECKED, network_address_client(a), RECHECK_MS) > 1) {
         return;
     }
     pthread_mutex_lock(&g->lock);
-    if (g->n_rechecks < GUARD_RECHECKS_MAX) {
+    if (g->n_rechecks < ABUSE_RECHECKS_MAX) {
         g->rechecks[g->n_rechecks++] = *a;
     }
     pthread_mutex_unlock(&g->lock);
 }
 
-void guard_recheck_round(void *user)
+void abuse_recheck_round(void *user)
 {
-    struct guard *g = user;
-    struct network_address due[GUARD_RECHECKS_MAX];
+    struct abuse *g = user;
+    struct network_address due[ABUSE_RECHECKS_MAX];
     pthread_mutex_lock(&g->lock);
     size_t n = g->n_rechecks;
     memcpy(due, g->rechecks, n * sizeof(due[0]));
@@ -145,7 +145,7 @@ void guard_recheck_round(void *user)
     }
     for (size_t i = 0; i < n && !rounds_stopping(&g->rechecker); i++) {
         if (lists_weigh(g, &due[i]) >= g->cfg.refuse_weight) {
-            guard_withdraw(g, &due[i], "DNS lists");
+            abuse_allowlist_remove(g, &due[i], "DNS lists");
         }
     }
 }

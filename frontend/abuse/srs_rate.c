@@ -4,7 +4,7 @@
 #include "proto/base/clock.h"
 #include "proto/base/mem.h"
 #include "proto/message/mail_address.h"
-#include "proto/rpc/guard.h"
+#include "proto/rpc/abuse.h"
 
 #define SENDER_HOUR_MAX 50
 #define NETWORK_HOUR_MAX 1000
@@ -52,7 +52,7 @@ static struct count sender_count(const char *sender)
     for (size_t i = 0; i < n; i++) {
         lower[i] = ascii_lower((uint8_t)sender[i]);
     }
-    uint64_t key = guard_key(GUARD_TOPIC_SRS_RETURNS, GUARD_OTHER, slice_make(lower, n));
+    uint64_t key = abuse_key(ABUSE_TOPIC_SRS_RETURNS, ABUSE_OTHER, slice_make(lower, n));
     return (struct count){key, SENDER_HOUR_MAX, COUNT_HOUR_MS};
 }
 
@@ -62,7 +62,7 @@ bool srs_rate_take(struct srs_rate *r, const struct network_address *client, con
     size_t n = 1;
     uint64_t now_ms = clock_mono_ms(clock_system());
     if (client != NULL) {
-        uint64_t key = guard_key(GUARD_TOPIC_SRS_RETURNS, GUARD_NETWORK, network_address_network(client));
+        uint64_t key = abuse_key(ABUSE_TOPIC_SRS_RETURNS, ABUSE_NETWORK, network_address_network(client));
         counts[n++] = (struct count){key, NETWORK_HOUR_MAX, COUNT_HOUR_MS};
     }
     for (size_t i = 0; i < n; i++) {

@@ -231,7 +231,7 @@ enum err acme_open(const struct acme_config *cfg, struct acme **out, struct buf 
         return ERR_NOMEM;
     }
     a->cfg = *cfg;
-    memo_init(&a->challenges, clock_system(), CHALLENGES_BYTES_MAX);
+    lookup_cache_init(&a->challenges, clock_system(), CHALLENGES_BYTES_MAX);
     enum err e = acme_init(a, why);
     if (e != OK) {
         acme_close(a);
@@ -272,6 +272,6 @@ void acme_close(struct acme *a)
     tls_client_free(a->tls_client);
     acme_mirror_fini(&a->hosts);
     acme_mirror_fini(&a->domains);
-    memo_fini(&a->challenges);
+    lookup_cache_fini(&a->challenges);
     mem_free(a);
 }

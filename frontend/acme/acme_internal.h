@@ -6,7 +6,7 @@
 #include "frontend/acme/acme.h"
 #include "frontend/acme/acme_plan.h"
 #include "frontend/acme/acme_parse.h"
-#include "frontend/dns/memo.h"
+#include "frontend/dns/lookup_cache.h"
 #include "frontend/http/http_client.h"
 #include "frontend/http/http_url.h"
 #include "frontend/backend/lease.h"
@@ -60,10 +60,10 @@ struct acme {
     struct loop *loop;
     pthread_t thread;
     struct loop_task begin_task;
-    bool running;           /* the thread; of the thread that opens and closes */
-    bool stopped;           /* atomic */
-    uint64_t ready_ms;      /* atomic: from when on acme_ready says yes */
-    struct memo challenges; /* for the listener's threads */
+    bool running;                   /* the thread; of the thread that opens and closes */
+    bool stopped;                   /* atomic */
+    uint64_t ready_ms;              /* atomic: from when on acme_ready says yes */
+    struct lookup_cache challenges; /* for the listener's threads */
 
     struct acme_mirror hosts, domains;
     char hostname[ACME_NAME_BYTES]; /* in ASCII; empty when no authority would certify it */

@@ -14,12 +14,12 @@ void acme_lease_run(struct acme *a)
 {
     bool led = false;
     do {
-        acme_complain(a, "keep the lease", lease_turn(&a->lease));
+        acme_complain(a, "keep the lease", lease_renew(&a->lease));
         if (acme_leads(a) && !led) {
             log_info("acme.leader", "this frontend orders the certificates");
         }
         led = acme_leads(a);
         metric_set(&metric_leader, led);
-    } while (acme_sleep(a, lease_turn_ms(&a->lease)) == OK);
+    } while (acme_sleep(a, lease_renew_ms(&a->lease)) == OK);
     lease_give_up(&a->lease);
 }

@@ -20,7 +20,7 @@ static enum err respond(struct conn *c, const char *status, const char *body)
                        status, strlen(body), body);
 }
 
-static enum err challenges_read(const void *arg, struct memo_item *item)
+static enum err challenges_read(const void *arg, struct lookup_cache_item *item)
 {
     const struct acme *a = arg;
     Pb__Setting *setting;
@@ -33,8 +33,8 @@ static enum err challenges_read(const void *arg, struct memo_item *item)
 static enum err respond_to_token(struct conn *c, const char *token)
 {
     struct acme *a = conn_user(c);
-    SCOPED_MEMO_ITEM(item);
-    if (memo_get(&a->challenges, slice_str("*"), challenges_read, a, &item) != OK) {
+    SCOPED_LOOKUP_CACHE_ITEM(item);
+    if (lookup_cache_get(&a->challenges, slice_str("*"), challenges_read, a, &item) != OK) {
         return respond(c, "503 Service Unavailable", "try again later\n");
     }
     const Pb__AcmeChallenges *all = item->value;

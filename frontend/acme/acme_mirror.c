@@ -128,7 +128,7 @@ static enum err visit_changes(struct acme *a, struct acme_mirror *m, Pb__Setting
         for (size_t i = 0; i < page->n_settings; i++) {
             TRY(visit(a, m, page->settings[i]));
             which->after_version = page->settings[i]->version;
-            fiber_breathe();
+            fiber_yield();
         }
         if (!page->more) {
             *out_count = page->count;

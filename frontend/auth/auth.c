@@ -33,7 +33,7 @@ struct auth {
     struct auth_limits *limits;
     struct counters_share *failures_share;
     struct verified_table *verified;
-    struct auth_tell *tell; /* NULL: the key is this process's own, and nobody else knows its digests */
+    struct auth_resend *tell; /* NULL: the key is this process's own, and nobody else knows its digests */
     struct auth_pool *pool;
     uint8_t key[CREDENTIALS_KEY_BYTES];
     uint64_t key_id;
@@ -82,7 +82,7 @@ static enum err memory_open(struct auth *a, struct buf *why)
     uint32_t entries_each = shared ? 2 : 1; /* of a login: the password, and the client's address (address_make) */
     TRY(verified_open(a->cfg.cache_entries * entries_each, a->cfg.cache_ms, &a->verified));
     if (shared && kept) {
-        return auth_tell_open(a->cfg.backend, a->verified, &a->tell);
+        return auth_resend_open(a->cfg.backend, a->verified, &a->tell);
     }
     return OK;
 }
@@ -119,7 +119,7 @@ enum err auth_open(const struct auth_config *cfg, struct auth **out, struct buf 
 void auth_close(struct auth *a)
 {
     auth_pool_close(a->pool);
-    auth_tell_close(a->tell);
+    auth_resend_close(a->tell);
     verified_close(a->verified);
     counters_share_close(a->failures_share);
     auth_limits_close(a->limits);
@@ -172,7 +172,7 @@ static enum err account_find(struct attempt *t, struct account_ref *out)
 /* Runs on a hashing thread when the job's turn comes. Guesses that were sent together passed the limits before the
  * first one failed, so the limits are checked again. If a client opens several connections at once, only the first
  * login needs a hash. */
-static bool turn_answered(void *user, enum err *out_result)
+static bool shortcut_answered(void *user, enum err *out_result)
 {
     const struct attempt *t = user;
     if (throttled(t)) {
@@ -187,8 +187,8 @@ static bool turn_answered(void *user, enum err *out_result)
 static enum err password_hash(struct attempt *t, const Pb__Credentials *c)
 {
     static const Pb__Credentials nobody = PB__CREDENTIALS__INIT;
-    const struct auth_pool_turn turn = {turn_answered, t};
-    return auth_pool_verify(t->auth->pool, c == NULL ? &nobody : c, t->password, &turn);
+    const struct auth_pool_shortcut shortcut = {shortcut_answered, t};
+    return auth_pool_verify(t->auth->pool, c == NULL ? &nobody : c, t->password, &shortcut);
 }
 
 /* The password is right, and no hash was needed. If wrong passwords have reached the limit meanwhile, this login is
@@ -241,7 +241,8 @@ static void login_remember(struct attempt *t, struct account_ref *account)
     t->login.since_ms = now_ms();
     verified_put(t->auth->verified, &t->login);
     if (t->auth->tell != NULL) {
-        (void)auth_share_tell(t->auth->cfg.backend, account, &t->login, &t->arena); /* the next login tells it again */
+        (void)auth_share_publish(t->auth->cfg.backend, account, &t->login,
+                                 &t->arena); /* the next login tells it again */
     }
 }
 
@@ -278,12 +279,12 @@ static enum err password_compare(struct attempt *t, struct account_ref *account,
 
 /* Asks the account's leader whether another frontend has verified this password, or tells it that this one has.
  * *out_known: the password is right, and no hash is needed. */
-static enum err login_ask(struct attempt *t, struct account_ref *account, enum verified_match match,
-                          const struct verified *own, bool *out_known)
+static enum err login_query(struct attempt *t, struct account_ref *account, enum verified_match match,
+                            const struct verified *own, bool *out_known)
 {
     struct auth_shared known;
     const struct verified *v = match == VERIFIED_SAME ? own : &t->login;
-    enum err e = auth_share_ask(t->auth->cfg.backend, account, v, &t->arena, &known);
+    enum err e = auth_share_lookup(t->auth->cfg.backend, account, v, &t->arena, &known);
     if (e != OK) {
         return e == ERR_UNSUPPORTED ? OK : e; /* an older program: each frontend knows its own */
     }
@@ -313,9 +314,9 @@ static enum err password_check(struct attempt *t, struct account_ref *account)
     t->login.shard = account->shard;
     t->login.key = a->key_id;
     credentials_fingerprint(a->key, account->id, t->password, t->login.digest);
-    enum verified_match match = verified_ask(a->verified, &t->login, now_ms(), &own);
+    enum verified_match match = verified_lookup(a->verified, &t->login, now_ms(), &own);
     if (a->tell != NULL) {
-        TRY(login_ask(t, account, match, &own, &known));
+        TRY(login_query(t, account, match, &own, &known));
     }
     if (known) {
         return login_recalled(t);
@@ -341,7 +342,7 @@ static void address_remember(struct attempt *t, const struct account_ref *accoun
 {
     struct verified v = address_make(t, account, t->login.version);
     if (t->auth->tell != NULL && !verified_has(t->auth->verified, &v, now_ms()) &&
-        auth_share_tell(t->auth->cfg.backend, account, &v, &t->arena)) {
+        auth_share_publish(t->auth->cfg.backend, account, &v, &t->arena)) {
         verified_put(t->auth->verified, &v);
     }
 }
@@ -355,8 +356,8 @@ static bool address_recalled(struct attempt *t)
         return false;
     }
     struct verified v = address_make(t, &account, 0);
-    if (auth_share_ask(t->auth->cfg.backend, &account, &v, &t->arena, &known) != OK || known.match != VERIFIED_SAME ||
-        now_ms() >= known.since_ms + t->auth->cfg.cache_ms) {
+    if (auth_share_lookup(t->auth->cfg.backend, &account, &v, &t->arena, &known) != OK ||
+        known.match != VERIFIED_SAME || now_ms() >= known.since_ms + t->auth->cfg.cache_ms) {
         return false;
     }
     auth_limits_passed(t->auth->limits, &t->who, now_ms());

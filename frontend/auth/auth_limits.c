@@ -2,7 +2,7 @@
 
 #include "frontend/auth/auth_known.h"
 #include "proto/base/mem.h"
-#include "proto/rpc/guard.h"
+#include "proto/rpc/abuse.h"
 
 #define PAIR_BYTES_MAX (256 + 8)
 #define COUNTS_MAX 3 /* of one attempt */
@@ -71,9 +71,9 @@ static struct slice pair_key(const struct auth_who *w, struct slice client, uint
     return slice_make(out, user.n + 1 + client.n);
 }
 
-static struct count failures_of(enum guard_subject subject, struct slice name, uint64_t limit)
+static struct count failures_of(enum abuse_subject subject, struct slice name, uint64_t limit)
 {
-    return (struct count){.key = guard_key(GUARD_TOPIC_BAD_LOGINS, subject, name),
+    return (struct count){.key = abuse_key(ABUSE_TOPIC_BAD_LOGINS, subject, name),
                           .limit = (uint32_t)u64_min(limit, UINT32_MAX),
                           .window_ms = COUNT_MINUTE_MS};
 }
@@ -84,15 +84,15 @@ static size_t counts_of(struct auth_limits *l, const struct auth_who *w, uint64_
     uint8_t pair[PAIR_BYTES_MAX];
     struct slice client = network_address_client(&w->address);
     if (auth_known_has(l->known, w->user, client, now_ms)) {
-        out[0] = failures_of(GUARD_OTHER, pair_key(w, client, pair), l->cfg.per_minute_user);
+        out[0] = failures_of(ABUSE_OTHER, pair_key(w, client, pair), l->cfg.per_minute_user);
         return 1;
     }
-    out[0] = failures_of(GUARD_USER, w->user, l->cfg.per_minute_user);
+    out[0] = failures_of(ABUSE_USER, w->user, l->cfg.per_minute_user);
     if (auth_limits_trust(l, &w->address)) {
         return 1;
     }
-    out[1] = failures_of(GUARD_ADDRESS, client, l->cfg.per_minute_ip);
-    out[2] = failures_of(GUARD_NETWORK, network_address_network(&w->address),
+    out[1] = failures_of(ABUSE_ADDRESS, client, l->cfg.per_minute_ip);
+    out[2] = failures_of(ABUSE_NETWORK, network_address_network(&w->address),
                          (uint64_t)l->cfg.per_minute_ip * l->cfg.network_factor);
     if (l->cfg.network_factor == 0) {
         return 2;

@@ -31,7 +31,7 @@ struct auth_job {
     struct loop_task task; /* first: posted to the fiber's loop when done */
     struct list node;
     const Pb__Credentials *verify; /* NULL: make */
-    const struct auth_pool_turn *turn;
+    const struct auth_pool_shortcut *shortcut;
     struct slice password;
     struct arena *arena;
     Pb__Credentials *made;
@@ -60,7 +60,7 @@ static void job_run(void *owner, void *memory, void *work)
     (void)owner;
     (void)memory;
     metric_add(&metric_waiting, -1);
-    if (j->turn == NULL || !j->turn->answered(j->turn->user, &j->result)) {
+    if (j->shortcut == NULL || !j->shortcut->answered(j->shortcut->user, &j->result)) {
         j->result = j->verify != NULL ? credentials_verify(j->verify, j->password)
                                       : credentials_make(j->password, rng_system(), j->arena, j->made);
         metric_inc(&metric_hashes);
@@ -151,9 +151,9 @@ static enum err auth_pool_submit(struct auth_pool *p, struct auth_job *j)
 }
 
 enum err auth_pool_verify(struct auth_pool *p, const Pb__Credentials *c, struct slice password,
-                          const struct auth_pool_turn *turn)
+                          const struct auth_pool_shortcut *shortcut)
 {
-    struct auth_job j = {.verify = c, .password = password, .turn = turn};
+    struct auth_job j = {.verify = c, .password = password, .shortcut = shortcut};
     return auth_pool_submit(p, &j);
 }
 

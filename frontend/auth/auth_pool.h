@@ -23,7 +23,7 @@ MUST_CHECK enum err auth_pool_open(const struct auth_pool_config *cfg, struct au
 void auth_pool_close(struct auth_pool *p);
 /* A job may wait long for its thread. When its turn comes, the thread first asks `answered` whether a hash is still
  * needed: true means no, and *out_result is the job's result. */
-struct auth_pool_turn {
+struct auth_pool_shortcut {
     bool (*answered)(void *user, enum err *out_result);
     void *user;
 };
@@ -31,7 +31,7 @@ struct auth_pool_turn {
 /* Parks the running fiber until a thread has verified the password: OK, ERR_AUTH, ERR_NOMEM; ERR_OVERLOAD at once when
  * the queue is full. */
 MUST_CHECK enum err auth_pool_verify(struct auth_pool *p, const Pb__Credentials *c, struct slice password,
-                                     const struct auth_pool_turn *turn);
+                                     const struct auth_pool_shortcut *shortcut);
 /* The same for making verifiers (hash upgrade); out's bytes lie in the arena. */
 MUST_CHECK enum err auth_pool_make(struct auth_pool *p, struct slice password, struct arena *arena,
                                    Pb__Credentials *out);

@@ -69,8 +69,8 @@ Pb__Login auth_share_login(const struct verified *v, uint64_t now_ms)
     return login;
 }
 
-enum err auth_share_ask(struct backend *b, struct account_ref *account, const struct verified *v, struct arena *arena,
-                        struct auth_shared *out)
+enum err auth_share_lookup(struct backend *b, struct account_ref *account, const struct verified *v,
+                           struct arena *arena, struct auth_shared *out)
 {
     uint64_t now = clock_mono_ms(clock_system());
     Pb__Login login = auth_share_login(v, now);
@@ -84,8 +84,8 @@ enum err auth_share_ask(struct backend *b, struct account_ref *account, const st
     return OK;
 }
 
-bool auth_share_tell(struct backend *b, const struct account_ref *account, const struct verified *v,
-                     struct arena *arena)
+bool auth_share_publish(struct backend *b, const struct account_ref *account, const struct verified *v,
+                        struct arena *arena)
 {
     Pb__Login login = auth_share_login(v, clock_mono_ms(clock_system()));
     Pb__ReadLogin req = PB__READ_LOGIN__INIT;

@@ -46,19 +46,19 @@ struct auth_shared {
 
 /* On a fiber. If v->version is 0, asks the leader whether it knows v's digest. Otherwise tells the leader that v was
  * verified, and learns the credentials' version. ERR_UNSUPPORTED: the node's program is older. */
-MUST_CHECK enum err auth_share_ask(struct backend *b, struct account_ref *account, const struct verified *v,
-                                   struct arena *arena, struct auth_shared *out);
+MUST_CHECK enum err auth_share_lookup(struct backend *b, struct account_ref *account, const struct verified *v,
+                                      struct arena *arena, struct auth_shared *out);
 /* Only tells the leader of v. False: it did not answer within a second, and has to be told another time. */
-bool auth_share_tell(struct backend *b, const struct account_ref *account, const struct verified *v,
-                     struct arena *arena);
+bool auth_share_publish(struct backend *b, const struct account_ref *account, const struct verified *v,
+                        struct arena *arena);
 
 /* v as it is sent; the digest stays in v. */
 Pb__Login auth_share_login(const struct verified *v, uint64_t now_ms);
 
 /* A thread that tells each new leader what this frontend has verified: leaders keep that in memory only. */
-struct auth_tell;
-MUST_CHECK enum err auth_tell_open(struct backend *b, struct verified_table *own, struct auth_tell **out);
-void auth_tell_close(struct auth_tell *t);
+struct auth_resend;
+MUST_CHECK enum err auth_resend_open(struct backend *b, struct verified_table *own, struct auth_resend **out);
+void auth_resend_close(struct auth_resend *t);
 
 #ifdef __cplusplus
 }

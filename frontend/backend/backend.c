@@ -220,7 +220,7 @@ static void attempt_done(struct rpc_call *c)
     loop_post(a->loop, &a->task);
 }
 
-static void attempt_look(struct loop *l, struct loop_timer *t)
+static void attempt_check(struct loop *l, struct loop_timer *t)
 {
     struct attempt *a = (struct attempt *)(void *)((char *)t - offsetof(struct attempt, timer));
     (void)l;
@@ -261,7 +261,7 @@ static enum err attempt_send(struct nodes *m, struct attempt *a)
     a->call.done = attempt_done;
     a->call.user = a;
     a->done = false;
-    loop_timer_init(&a->timer, attempt_look);
+    loop_timer_init(&a->timer, attempt_check);
     ASSERT(a->fiber != NULL);
     TRY(rpc_client_send(a->route.client, &a->call));
     return attempt_wait(m, a);

@@ -20,7 +20,7 @@ struct watch_registry;
 struct backend {
     struct backend_config cfg;
     struct nodes *nodes;
-    struct directory_mark directory;
+    struct directory_read_index directory;
     struct reply_cache *resolved;
     struct reply_cache *settings;
     struct reply_cache *programs;
@@ -50,20 +50,21 @@ void upload_metrics_register(void);
 
 /* One try of a call from a thread that may block: two seconds at most. The reply lies in the arena; out is NULL for a
  * method without one. */
-MUST_CHECK enum err backend_ask(struct backend *b, struct shard_id shard, enum method method,
-                                const ProtobufCMessage *request, struct arena *arena, ProtobufCMessage **out);
+MUST_CHECK enum err backend_query(struct backend *b, struct shard_id shard, enum method method,
+                                  const ProtobufCMessage *request, struct arena *arena, ProtobufCMessage **out);
 
 /* The same for a call to one node, in two steps, so that a thread can call many nodes at once. */
-struct backend_asking {
+struct backend_pending_query {
     struct rpc_call call;
     struct node_route route;
     sem_t done;
 };
-/* After OK, backend_ask_end must follow. The arena may go before. */
-MUST_CHECK enum err backend_ask_begin(struct backend *b, uint64_t node, enum method method,
-                                      const ProtobufCMessage *request, struct arena *arena, struct backend_asking *out);
-MUST_CHECK enum err backend_ask_end(struct backend *b, struct backend_asking *a, struct arena *arena,
-                                    ProtobufCMessage **out);
+/* After OK, backend_query_end must follow. The arena may go before. */
+MUST_CHECK enum err backend_query_begin(struct backend *b, uint64_t node, enum method method,
+                                        const ProtobufCMessage *request, struct arena *arena,
+                                        struct backend_pending_query *out);
+MUST_CHECK enum err backend_query_end(struct backend *b, struct backend_pending_query *a, struct arena *arena,
+                                      ProtobufCMessage **out);
 
 #ifdef __cplusplus
 }

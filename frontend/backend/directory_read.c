@@ -5,32 +5,32 @@
 #include "proto/base/clock.h"
 #include "proto/base/minmax.h"
 
-#define MARK_MS 1000
+#define READ_INDEX_MS 1000
 #define RENEW_MS 800
 #define REPLICA_CALL_MS 500
 
 /* The index that a replica must have applied. 0: this call goes to the leader. */
-static uint64_t mark_take(struct directory_mark *mark, uint64_t now_ms, uint64_t *out_asked_ms)
+static uint64_t read_index_take(struct directory_read_index *read_index, uint64_t now_ms, uint64_t *out_asked_ms)
 {
-    (void)pthread_mutex_lock(&mark->lock);
-    uint64_t age_ms = u64_minus(now_ms, mark->asked_ms);
-    bool renews = age_ms >= RENEW_MS && !mark->renewing;
-    uint64_t index = age_ms >= MARK_MS || renews ? 0 : mark->index;
-    mark->renewing = mark->renewing || renews;
-    *out_asked_ms = mark->asked_ms;
-    (void)pthread_mutex_unlock(&mark->lock);
+    (void)pthread_mutex_lock(&read_index->lock);
+    uint64_t age_ms = u64_minus(now_ms, read_index->asked_ms);
+    bool renews = age_ms >= RENEW_MS && !read_index->renewing;
+    uint64_t index = age_ms >= READ_INDEX_MS || renews ? 0 : read_index->index;
+    read_index->renewing = read_index->renewing || renews;
+    *out_asked_ms = read_index->asked_ms;
+    (void)pthread_mutex_unlock(&read_index->lock);
     return index;
 }
 
-static void mark_set(struct directory_mark *mark, uint64_t index, uint64_t asked_ms)
+static void read_index_set(struct directory_read_index *read_index, uint64_t index, uint64_t asked_ms)
 {
-    (void)pthread_mutex_lock(&mark->lock);
-    if (asked_ms > mark->asked_ms || index == 0) {
-        mark->index = index;
-        mark->asked_ms = u64_max(mark->asked_ms, asked_ms);
-        mark->renewing = false;
+    (void)pthread_mutex_lock(&read_index->lock);
+    if (asked_ms > read_index->asked_ms || index == 0) {
+        read_index->index = index;
+        read_index->asked_ms = u64_max(read_index->asked_ms, asked_ms);
+        read_index->renewing = false;
     }
-    (void)pthread_mutex_unlock(&mark->lock);
+    (void)pthread_mutex_unlock(&read_index->lock);
 }
 
 /* False: the leader has to be asked. */
@@ -39,7 +39,7 @@ static bool replica_read(struct backend *b, const struct backend_request *req, s
 {
     uint64_t asked_ms;
     struct backend_node_request call = {.method = req->method, .message = req->message, .timeout_ms = REPLICA_CALL_MS};
-    call.hint = mark_take(&b->directory, *io_as_of_ms, &asked_ms);
+    call.hint = read_index_take(&b->directory, *io_as_of_ms, &asked_ms);
     call.node = call.hint == 0 ? 0 : nodes_directory_follower(b->nodes);
     if (call.node == 0) {
         return false;
@@ -60,7 +60,7 @@ enum err directory_read(struct backend *b, const struct backend_request *req, st
     if (!spread || !replica_read(b, req, arena, out, &as_of_ms)) {
         TRY(backend_call(b, req, arena, out));
         if (spread) {
-            mark_set(&b->directory, out->raw.head.hint, as_of_ms); /* an older leader says 0 */
+            read_index_set(&b->directory, out->raw.head.hint, as_of_ms); /* an older leader says 0 */
         }
     }
     *out_as_of_ms = as_of_ms;
@@ -69,5 +69,5 @@ enum err directory_read(struct backend *b, const struct backend_request *req, st
 
 void directory_written(struct backend *b)
 {
-    mark_set(&b->directory, 0, clock_mono_ms(clock_system()));
+    read_index_set(&b->directory, 0, clock_mono_ms(clock_system()));
 }

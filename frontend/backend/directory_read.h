@@ -15,7 +15,7 @@ extern "C" {
 #endif
 
 /* The last read that the leader has answered. */
-struct directory_mark {
+struct directory_read_index {
     pthread_mutex_t lock;
     uint64_t index; /* 0: none counts */
     uint64_t asked_ms;

@@ -45,7 +45,7 @@ struct folder_search {
     unsigned n;
 };
 
-static enum err look_at_folder(struct folder_search *s, const Pb__MailboxInfo *m)
+static enum err check_folder(struct folder_search *s, const Pb__MailboxInfo *m)
 {
     if (m->noselect || m->nonexistent) {
         return ERR_NOTFOUND;
@@ -62,7 +62,7 @@ static enum err look_at_folder(struct folder_search *s, const Pb__MailboxInfo *m
     return OK;
 }
 
-static enum err look_at_page(struct folder_search *s, uint32_t *io_from)
+static enum err check_page(struct folder_search *s, uint32_t *io_from)
 {
     Pb__ReadMailboxes req = PB__READ_MAILBOXES__INIT;
     const struct backend_request call = {
@@ -77,7 +77,7 @@ static enum err look_at_page(struct folder_search *s, uint32_t *io_from)
     TRY(backend_call(s->backend, &call, &arena, &reply));
     const Pb__ReadMailboxesResult *r = (const Pb__ReadMailboxesResult *)reply.message;
     for (size_t i = 0; i < r->n_mailboxes; i++) {
-        enum err e = look_at_folder(s, r->mailboxes[i]);
+        enum err e = check_folder(s, r->mailboxes[i]);
         if (e != ERR_NOTFOUND) {
             TRY(e);
         }
@@ -90,7 +90,7 @@ static enum err find_first_folder(struct folder_search *s, struct folder *out)
 {
     uint32_t from = 0;
     do {
-        TRY(look_at_page(s, &from));
+        TRY(check_page(s, &from));
     } while (from != 0);
     if (s->n == 0) {
         return ERR_NOTFOUND;

@@ -4,7 +4,7 @@
 #include "proto/base/rng.h"
 #include "proto/base/scope.h"
 
-#define TURNS_PER_LEASE 6
+#define RENEWALS_PER_LEASE 6
 #define CALL_MS 5000
 #define ARENA_BYTES (64 * 1024)
 
@@ -77,9 +77,9 @@ bool lease_held(const struct lease *l)
     return now_ms() < l->held_until_ms;
 }
 
-uint64_t lease_turn_ms(const struct lease *l)
+uint64_t lease_renew_ms(const struct lease *l)
 {
-    return l->duration_ms / TURNS_PER_LEASE;
+    return l->duration_ms / RENEWALS_PER_LEASE;
 }
 
 static bool lease_is_free(struct lease *l, const struct stored_lease *stored)
@@ -91,7 +91,7 @@ static bool lease_is_free(struct lease *l, const struct stored_lease *stored)
     return now_ms() - l->seen_since_ms >= stored->duration_ms;
 }
 
-enum err lease_turn(struct lease *l)
+enum err lease_renew(struct lease *l)
 {
     struct stored_lease stored;
     uint64_t began_ms = now_ms();

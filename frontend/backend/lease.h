@@ -21,12 +21,12 @@ struct lease {
 };
 
 struct lease lease_make(struct backend *b, Pb__SettingKind kind, uint64_t duration_ms);
-/* Renews the lease, or takes it if it is free. Call it every lease_turn_ms. Blocks the fiber for a few seconds at most,
- * and fails as backend_call does. ERR_STALE: another frontend was quicker. */
-MUST_CHECK enum err lease_turn(struct lease *l);
-uint64_t lease_turn_ms(const struct lease *l);
+/* Renews the lease, or takes it if it is free. Call it every lease_renew_ms. Blocks the fiber for a few seconds at
+ * most, and fails as backend_call does. ERR_STALE: another frontend was quicker. */
+MUST_CHECK enum err lease_renew(struct lease *l);
+uint64_t lease_renew_ms(const struct lease *l);
 bool lease_held(const struct lease *l);
-/* Lets another frontend take it at once. Blocks as lease_turn does. */
+/* Lets another frontend take it at once. Blocks as lease_renew does. */
 void lease_give_up(struct lease *l);
 
 #ifdef __cplusplus

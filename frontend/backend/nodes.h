@@ -81,7 +81,7 @@ uint64_t nodes_leader(const struct nodes *m, struct shard_id shard, uint8_t leve
 /* The next of the directory's replicas that do not lead it, and answer its reads; 0: there is none. */
 uint64_t nodes_directory_follower(struct nodes *m);
 /* The slot's node may know of new leaders: it is asked soon. */
-void nodes_ask_soon(struct nodes *m, unsigned slot);
+void nodes_refresh_soon(struct nodes *m, unsigned slot);
 
 /* The way of one call; begins with only the shard set. */
 struct node_route {

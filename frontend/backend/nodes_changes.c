@@ -8,10 +8,10 @@
 #include "proto/base/scope.h"
 #include "proto/schema/placement.pb-c.h"
 
-#define FETCH_PATIENCE_MS 900 /* then another node is asked for the tables */
+#define FETCH_TIMEOUT_MS 900 /* then another node is asked for the tables */
 #define ROW_ARENA_BYTES (256 * 1024)
 
-struct slice nodes_changes_ask(struct nodes *m, struct node *n, uint64_t now_ms, uint8_t out[NODES_ASK_BYTES])
+struct slice nodes_changes_request(struct nodes *m, struct node *n, uint64_t now_ms, uint8_t out[NODES_REQUEST_BYTES])
 {
     Pb__TablesAsk tables = tables_fetch_ask(&m->fetch, &m->tables);
     Pb__MapSince since = PB__MAP_SINCE__INIT;
@@ -22,7 +22,7 @@ struct slice nodes_changes_ask(struct nodes *m, struct node *n, uint64_t now_ms,
         since.stamp = n->stamp;
         since.leaders = since.states = true;
     }
-    if (n->asked_changes && (m->fetcher == NULL || now_ms - m->fetcher->sent_ms >= FETCH_PATIENCE_MS)) {
+    if (n->asked_changes && (m->fetcher == NULL || now_ms - m->fetcher->sent_ms >= FETCH_TIMEOUT_MS)) {
         m->fetcher = n;
         since.tables = &tables;
     }

@@ -18,7 +18,7 @@ extern "C" {
 
 #define NODES_REPLICAS_MAX 16
 #define NODES_CACHED_IDS 4096
-#define NODES_ASK_BYTES 128 /* a ReadMap with `since`, at most */
+#define NODES_REQUEST_BYTES 128 /* a ReadMap with `since`, at most */
 
 enum node_state { NODE_FREE, NODE_LIVE, NODE_RETIRED };
 
@@ -84,10 +84,10 @@ struct nodes {
     unsigned n_seeds;
     struct node nodes[NODES_MAX];
     unsigned n_slots;                      /* atomic; ever used */
-    unsigned turn;                         /* atomic; where the search for a candidate begins */
+    unsigned next_candidate;               /* atomic; where the search for a candidate begins */
     bool rows_known;                       /* atomic; the node table is known: only listed nodes are routed to */
     uint16_t slot_by_id[NODES_CACHED_IDS]; /* atomic; where nodes_slot_of looks first */
-    unsigned follower_turn;                /* atomic */
+    unsigned next_follower;                /* atomic */
     struct shard_route *routes;            /* of all shards that there can be */
     uint32_t n_shards;                     /* atomic; 0 before the first answer */
     uint32_t first_shards;                 /* atomic; written before n_shards; 0: none was added */
@@ -97,12 +97,12 @@ struct nodes {
     uint64_t first_ms;                     /* of the first answer; written before n_shards */
     struct tables tables;
     struct tables_fetch fetch;
-    struct node *fetcher; /* whose probe asks for the tables; NULL: none does */
-    bool rows_again;      /* some row of `tables` could not be used */
-    bool slots_changed;   /* since the shards were routed */
-    unsigned source_turn; /* the slot that was asked for changes last */
-    uint64_t sources_ms;  /* when a source was last given up for another */
-    unsigned ask_soon;    /* atomic; slot + 1; 0: none */
+    struct node *fetcher;  /* whose probe asks for the tables; NULL: none does */
+    bool rows_again;       /* some row of `tables` could not be used */
+    bool slots_changed;    /* since the shards were routed */
+    unsigned last_source;  /* the slot that was asked for changes last */
+    uint64_t sources_ms;   /* when a source was last given up for another */
+    unsigned refresh_soon; /* atomic; slot + 1; 0: none */
     struct u128 cluster;
     bool cluster_known;
     bool cluster_told;
@@ -158,7 +158,7 @@ void nodes_route_shards(struct nodes *m);
 
 /* --- nodes_changes.c --- */
 /* Packs the request of the node's next probe. */
-struct slice nodes_changes_ask(struct nodes *m, struct node *n, uint64_t now_ms, uint8_t out[NODES_ASK_BYTES]);
+struct slice nodes_changes_request(struct nodes *m, struct node *n, uint64_t now_ms, uint8_t out[NODES_REQUEST_BYTES]);
 void nodes_changes_absorb(struct nodes *m, struct node *n, const Pb__ReadMapResult *map);
 /* Takes those rows again that could not be used, or whose names do not lead to their nodes. */
 void nodes_changes_retry(struct nodes *m);
@@ -171,7 +171,7 @@ void nodes_choose(struct nodes *m, uint64_t now_ms);
 /* Opens a slot at the IP address of the row's node, if the row's own slot does not work. */
 void nodes_ip_absorb(struct nodes *m, struct node *named, const Pb__NodeRow *row, uint64_t now_ms);
 /* For a live slot of an IP address: lists it, or takes it off the list, or retires it. */
-void nodes_ip_turn(struct node *n);
+void nodes_ip_rotate(struct node *n);
 
 /* --- nodes_refresh.c --- */
 MUST_CHECK enum err nodes_refresh_start(struct nodes *m);

@@ -54,7 +54,7 @@ void nodes_ip_absorb(struct nodes *m, struct node *named, const Pb__NodeRow *row
     }
 }
 
-void nodes_ip_turn(struct node *n)
+void nodes_ip_rotate(struct node *n)
 {
     struct node *named = n->named;
     const bool needed = node_state(named) == NODE_LIVE && named->listed && named->id == n->id && !node_works(named);

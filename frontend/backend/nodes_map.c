@@ -252,7 +252,7 @@ static bool cluster_is_ours(struct nodes *m, const struct node *n)
 
 /* An old IP address may be another node's by now, and a connection to it would last. The row's slot is then opened
  * again, which looks the name up anew. */
-static void stranger_leave(struct node *n)
+static void foreign_node_leave(struct node *n)
 {
     if (n->listed && rpc_url_has_name(n->rpc) && clock_mono_ms(clock_system()) - n->opened_ms >= REDIAL_MS) {
         node_retire(n);
@@ -333,7 +333,7 @@ static void answer_absorb(struct nodes *m, struct node *n, const Pb__ReadMapResu
     __atomic_store_n(&n->level, (uint8_t)u32_min(u32_max(map->level, LEVEL_FIRST), UINT8_MAX), __ATOMIC_RELAXED);
     map_absorb(m, n, map);
     if (n->id != map->node) {
-        stranger_leave(n);
+        foreign_node_leave(n);
     }
 }
 

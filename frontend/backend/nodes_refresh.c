@@ -51,7 +51,7 @@ static bool may_probe(const struct node *n)
 /* Asks for changes, or only who is there. Until the first map has come, everybody is asked for it. */
 static void probe_send(struct node *n, bool changes, uint64_t now)
 {
-    uint8_t meta[NODES_ASK_BYTES];
+    uint8_t meta[NODES_REQUEST_BYTES];
     if (!may_probe(n)) {
         return;
     }
@@ -60,7 +60,7 @@ static void probe_send(struct node *n, bool changes, uint64_t now)
                                           .request_id = rng_u128(rng_system()),
                                           .issue_ms = clock_wall_ms(clock_system()),
                                           .budget_ms = PROBE_MS},
-                                 .meta = nodes_changes_ask(n->map, n, now, meta),
+                                 .meta = nodes_changes_request(n->map, n, now, meta),
                                  .timeout_ms = PROBE_MS,
                                  .done = probe_done,
                                  .user = n};
@@ -138,7 +138,7 @@ static struct node *source_next(struct nodes *m, uint64_t now)
     struct node *next = NULL;
     unsigned sources = 0;
     for (unsigned i = 1; i <= m->n_slots; i++) {
-        struct node *n = &m->nodes[(m->source_turn + i) % m->n_slots];
+        struct node *n = &m->nodes[(m->last_source + i) % m->n_slots];
         sources += n->source;
         next = next == NULL && n->source && !n->probing ? n : next;
     }
@@ -148,7 +148,7 @@ static struct node *source_next(struct nodes *m, uint64_t now)
         m->sources_ms = now;
     }
     if (drawn == NULL) {
-        m->source_turn = next == NULL ? m->source_turn : next->slot;
+        m->last_source = next == NULL ? m->last_source : next->slot;
         return next;
     }
     if (sources >= SOURCES) {
@@ -185,7 +185,7 @@ static bool probe_answered(const struct node *n)
 }
 
 /* Another node may be there when the link comes back. */
-static void link_look(struct node *n, uint64_t now)
+static void link_check(struct node *n, uint64_t now)
 {
     uint64_t connection = rpc_client_connection(n->client);
     if (connection == n->connection) {
@@ -208,13 +208,13 @@ static void node_turn(struct nodes *m, struct node *n, uint64_t now, struct aren
         probe_finish(m, n, arena, now);
     }
     circuit_check(n, now);
-    link_look(n, now);
+    link_check(n, now);
     if (n->source && !may_be_source(n)) {
         source_drop(n);
         nodes_poke(m);
     }
     if (node_state(n) == NODE_LIVE && n->named != NULL) {
-        nodes_ip_turn(n);
+        nodes_ip_rotate(n);
     }
     if (node_state(n) == NODE_RETIRED && __atomic_load_n(&n->users, __ATOMIC_SEQ_CST) == 0) {
         node_close(n);
@@ -267,7 +267,7 @@ static bool probe_wanted(const struct nodes *m, const struct node *n, uint64_t n
 
 static void probes_send(struct nodes *m, uint64_t now)
 {
-    unsigned soon = __atomic_exchange_n(&m->ask_soon, 0, __ATOMIC_RELAXED);
+    unsigned soon = __atomic_exchange_n(&m->refresh_soon, 0, __ATOMIC_RELAXED);
     bool wanted = soon != 0 && may_probe(&m->nodes[soon - 1]) && may_be_source(&m->nodes[soon - 1]);
     struct node *source = wanted ? &m->nodes[soon - 1] : source_next(m, now);
     if (source != NULL) {
@@ -280,7 +280,7 @@ static void probes_send(struct nodes *m, uint64_t now)
     }
 }
 
-static void levels_look(struct nodes *m)
+static void levels_check(struct nodes *m)
 {
     uint8_t lowest = 0;
     for (const struct node *n = m->nodes; n < m->nodes + m->n_slots; n++) {
@@ -303,7 +303,7 @@ static uint64_t refresh_turn(struct nodes *m, struct arena *arena)
         nodes_changes_retry(m);
     }
     nodes_route_shards(m);
-    levels_look(m);
+    levels_check(m);
     nodes_choose(m, clock_mono_ms(clock_system()));
     if (refresh_due(m, now)) {
         m->polled_ms = now;

@@ -60,7 +60,7 @@ static void node_release(struct node *n)
     (void)__atomic_sub_fetch(&n->users, 1, __ATOMIC_SEQ_CST);
 }
 
-static bool node_hold(struct node *n)
+static bool node_ref(struct node *n)
 {
     (void)__atomic_add_fetch(&n->users, 1, __ATOMIC_SEQ_CST);
     if (node_state(n) == NODE_LIVE) {
@@ -74,7 +74,7 @@ static bool node_hold(struct node *n)
 static uint64_t working_id(const struct nodes *m, uint32_t slot, uint8_t level)
 {
     struct node *n = (struct node *)(uintptr_t)&m->nodes[slot % NODES_MAX]; /* only the user count changes */
-    if (slot == SLOT_NONE || !node_hold(n)) {
+    if (slot == SLOT_NONE || !node_ref(n)) {
         return 0;
     }
     bool good = node_routable(n) && node_works(n) && __atomic_load_n(&n->level, __ATOMIC_RELAXED) >= level;
@@ -96,7 +96,7 @@ uint64_t nodes_directory_follower(struct nodes *m)
     uint32_t n = planned > 0 ? planned : nodes_used(m);
     uint32_t leader = nodes_leader_slot(m, directory);
     for (unsigned tries = 0; tries < u32_min(n, 2 * NODES_REPLICAS_MAX); tries++) {
-        unsigned i = __atomic_fetch_add(&m->follower_turn, 1, __ATOMIC_RELAXED) % n;
+        unsigned i = __atomic_fetch_add(&m->next_follower, 1, __ATOMIC_RELAXED) % n;
         uint32_t slot = planned > 0 ? replica_slot(m, directory, i) : i;
         uint64_t id = slot == leader ? 0 : working_id(m, slot, LEVEL_REPLICA_READS);
         if (id != 0) {
@@ -130,7 +130,7 @@ static bool take_slot(struct nodes *m, struct node_route *r, uint32_t slot, bool
         return false;
     }
     struct node *n = &m->nodes[slot];
-    if (!node_hold(n)) {
+    if (!node_ref(n)) {
         return false;
     }
     bool circuit = __atomic_load_n(&n->circuit, __ATOMIC_ACQUIRE);
@@ -163,7 +163,7 @@ static bool take_any(struct nodes *m, struct node_route *r, bool doubtful)
         return false;
     }
     unsigned used = nodes_used(m);
-    unsigned first = __atomic_fetch_add(&m->turn, 1, __ATOMIC_RELAXED);
+    unsigned first = __atomic_fetch_add(&m->next_candidate, 1, __ATOMIC_RELAXED);
     for (unsigned i = 0; i < used; i++) {
         if (take_slot(m, r, (first + i) % used, doubtful)) {
             r->strayed = true;
@@ -243,7 +243,7 @@ static bool hint_follow(struct nodes *m, struct node_route *r, uint64_t hint)
         return false;
     }
     if (slot != nodes_leader_slot(m, r->shard)) {
-        nodes_ask_soon(m, slot);
+        nodes_refresh_soon(m, slot);
     }
     r->hint = slot + 1;
     r->hops++;
@@ -277,9 +277,9 @@ void nodes_suspect(struct nodes *m, const struct node_route *r)
     }
 }
 
-void nodes_ask_soon(struct nodes *m, unsigned slot)
+void nodes_refresh_soon(struct nodes *m, unsigned slot)
 {
-    __atomic_store_n(&m->ask_soon, slot + 1, __ATOMIC_RELAXED);
+    __atomic_store_n(&m->refresh_soon, slot + 1, __ATOMIC_RELAXED);
     nodes_poke(m);
 }
 
@@ -348,7 +348,7 @@ bool nodes_ready(const struct nodes *m)
     struct nodes *held = (struct nodes *)m; /* only the user count changes */
     for (unsigned i = 0; i < used; i++) {
         struct node *n = &held->nodes[i];
-        if (!__atomic_load_n(&n->knows_leader, __ATOMIC_ACQUIRE) || !node_hold(n)) {
+        if (!__atomic_load_n(&n->knows_leader, __ATOMIC_ACQUIRE) || !node_ref(n)) {
             continue;
         }
         bool good = node_works(n) && !nodes_replaced(m);

@@ -12,8 +12,8 @@
 #define ADDRESS_BYTES_MAX 512
 #define REPLY_BYTES_MAX 4096 /* larger answers (long alias lists) are not kept */
 
-static enum err resolve_ask(struct backend *b, struct slice address, struct arena *arena,
-                            const Pb__ReadResolveResult **out)
+static enum err resolve_query(struct backend *b, struct slice address, struct arena *arena,
+                              const Pb__ReadResolveResult **out)
 {
     Pb__ReadResolve req = PB__READ_RESOLVE__INIT;
     req.address = arena_slice_str(arena, address);
@@ -65,5 +65,5 @@ enum err backend_resolve(struct backend *b, struct slice address, struct arena *
         }
         return OK;
     }
-    return resolve_ask(b, key, arena, out);
+    return resolve_query(b, key, arena, out);
 }

@@ -19,11 +19,11 @@
 #include "proto/base/metrics.h"
 #include "proto/base/rng.h"
 
-#define REPORT_MS 2000
+#define UPDATE_MS 2000
 #define ENDED_BYTES_MAX (32 * 1024) /* of a shard in a round; with more its list is told anew */
 
 METRIC_GAUGE(metric_sessions, "pillarbox_sessions", "Logged-in sessions, as last told to storage");
-METRIC_COUNTER(metric_reports, "pillarbox_session_reports_total", "Calls that tell storage of sessions");
+METRIC_COUNTER(metric_updates, "pillarbox_session_reports_total", "Calls that tell storage of sessions");
 
 /* --- life --- */
 
@@ -63,7 +63,7 @@ static void sessions_free(struct list *sessions)
 static void shard_free(struct session_registry *r, struct shard_sessions *shard)
 {
     sessions_free(&shard->told);
-    sessions_free(&shard->untold);
+    sessions_free(&shard->unsent);
     buf_fini(&shard->ended);
     hmap_remove(&r->shards, &shard->node);
     mem_free(shard);
@@ -131,9 +131,9 @@ void session_row_fill(Pb__SessionRow *row, struct session *s, uint64_t now_ms)
     row->tls = (char *)(uintptr_t)s->tls;
 }
 
-void sessions_count_report(void)
+void sessions_count_update(void)
 {
-    metric_inc(&metric_reports);
+    metric_inc(&metric_updates);
 }
 
 /* --- shards --- */
@@ -153,17 +153,17 @@ static struct shard_sessions *shard_new(struct session_registry *r, struct shard
     }
     shard->id = id;
     list_init(&shard->told);
-    list_init(&shard->untold);
+    list_init(&shard->unsent);
     buf_init(&shard->ended, ENDED_BYTES_MAX);
     return shard;
 }
 
-void sessions_untell(struct shard_sessions *shard)
+void sessions_mark_unsent(struct shard_sessions *shard)
 {
     while (!list_empty(&shard->told)) {
         struct list *last = shard->told.prev;
         list_remove(last);
-        list_push_front(&shard->untold, last);
+        list_push_front(&shard->unsent, last);
     }
     buf_reset(&shard->ended);
     shard->next = 0;
@@ -175,7 +175,7 @@ static size_t shard_sweep(struct shard_sessions *shard)
 {
     size_t left = 0;
     bool noted = true;
-    struct list *const lists[] = {&shard->told, &shard->untold};
+    struct list *const lists[] = {&shard->told, &shard->unsent};
     for (size_t i = 0; i < 2; i++) {
         LIST_FOREACH_SAFE (it, lists[i]) {
             struct session *s = LIST_ENTRY(it, struct session, node);
@@ -190,7 +190,7 @@ static size_t shard_sweep(struct shard_sessions *shard)
         }
     }
     if (!noted) {
-        sessions_untell(shard);
+        sessions_mark_unsent(shard);
     }
     return left;
 }
@@ -212,7 +212,7 @@ static void fresh_take(struct session_registry *r)
             session_free(s);
         } else if (shard != NULL || (shard = shard_new(r, s->shard)) != NULL) {
             list_remove(it);
-            list_push_back(&shard->untold, it);
+            list_push_back(&shard->unsent, it);
         }
     }
 }
@@ -228,16 +228,16 @@ static void registry_sweep(struct session_registry *r)
 }
 
 /* A shard whose last session has ended is told so once. If that fails, its leader forgets the list by itself. */
-static void registry_report(struct session_registry *r)
+static void registry_update(struct session_registry *r)
 {
     registry_sweep(r);
-    sessions_tell_changes(r);
+    sessions_send_changes(r);
     struct hmap_iter it = hmap_iter_make(&r->shards);
     for (struct hmap_node *h = hmap_iter_next(&it); h != NULL && !sessions_stopping(r); h = hmap_iter_next(&it)) {
         struct shard_sessions *shard = HMAP_ENTRY(h, struct shard_sessions, node);
-        bool empty = list_empty(&shard->told) && list_empty(&shard->untold);
+        bool empty = list_empty(&shard->told) && list_empty(&shard->unsent);
         if (shard->doubtful) {
-            sessions_tell_whole(r, shard);
+            sessions_send_all(r, shard);
         }
         if (empty) {
             shard_free(r, shard);
@@ -252,10 +252,10 @@ static void *reporter_main(void *arg)
     while (!sessions_stopping(r)) {
         fresh_take(r);
         (void)pthread_mutex_unlock(&r->lock);
-        registry_report(r);
+        registry_update(r);
         (void)pthread_mutex_lock(&r->lock);
         if (!sessions_stopping(r)) {
-            cond_wait_ms(&r->wake, &r->lock, REPORT_MS);
+            cond_wait_ms(&r->wake, &r->lock, UPDATE_MS);
         }
     }
     (void)pthread_mutex_unlock(&r->lock);

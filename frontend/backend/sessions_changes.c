@@ -15,12 +15,12 @@
 #define NUMBER_MAX (UINT32_MAX / 2)
 
 /* One node's shards, and the call about them. */
-struct report {
+struct update {
     struct shard_sessions **shards;
     size_t n;
     bool due;
     enum err status;
-    struct backend_asking asking;
+    struct backend_pending_query asking;
 };
 
 struct request {
@@ -31,7 +31,7 @@ struct request {
 
 static bool has_changes(const struct shard_sessions *shard)
 {
-    return !shard->known || shard->ended.len > 0 || !list_empty(&shard->untold);
+    return !shard->known || shard->ended.len > 0 || !list_empty(&shard->unsent);
 }
 
 /* --- a request --- */
@@ -40,7 +40,7 @@ static enum err begun_add(struct request *q, struct shard_sessions *shard, Pb__S
 {
     uint64_t now_ms = clock_mono_ms(clock_system());
     size_t most = 0;
-    for (struct list *it = shard->untold.next; it != &shard->untold && most < CHANGES_BYTES / ROW_BYTES_MIN;
+    for (struct list *it = shard->unsent.next; it != &shard->unsent && most < CHANGES_BYTES / ROW_BYTES_MIN;
          it = it->next) {
         most++;
     }
@@ -50,7 +50,7 @@ static enum err begun_add(struct request *q, struct shard_sessions *shard, Pb__S
         return ERR_NOMEM;
     }
     for (Pb__SessionRow *row = rows; c->n_begun < most && q->bytes < CHANGES_BYTES; row++) {
-        struct session *s = LIST_ENTRY(list_pop_front(&shard->untold), struct session, node);
+        struct session *s = LIST_ENTRY(list_pop_front(&shard->unsent), struct session, node);
         list_push_back(&shard->told, &s->node);
         s->number = shard->next++;
         session_row_fill(row, s, now_ms);
@@ -81,20 +81,20 @@ static enum err changes_add(struct request *q, struct shard_sessions *shard)
     return begun_add(q, shard, c);
 }
 
-static enum err report_send(struct session_registry *r, struct report *report)
+static enum err update_send(struct session_registry *r, struct update *update)
 {
     SCOPED_ARENA(arena, SESSIONS_ARENA_BYTES);
     struct request q = {.message = PB__READ_SESSION_CHANGES__INIT, .arena = &arena};
     q.message.frontend = r->id;
     q.message.name = r->name;
-    q.message.report = ++r->reports;
-    q.message.changed = arena_alloc(&arena, report->n * sizeof(*q.message.changed));
-    q.message.unchanged = arena_alloc(&arena, report->n * sizeof(*q.message.unchanged));
+    q.message.update = ++r->updates;
+    q.message.changed = arena_alloc(&arena, update->n * sizeof(*q.message.changed));
+    q.message.unchanged = arena_alloc(&arena, update->n * sizeof(*q.message.unchanged));
     if (q.message.changed == NULL || q.message.unchanged == NULL) {
         return ERR_NOMEM;
     }
-    for (size_t i = 0; i < report->n; i++) {
-        struct shard_sessions *shard = report->shards[i];
+    for (size_t i = 0; i < update->n; i++) {
+        struct shard_sessions *shard = update->shards[i];
         if (shard->doubtful) {
             continue;
         }
@@ -104,18 +104,18 @@ static enum err report_send(struct session_registry *r, struct report *report)
             TRY(changes_add(&q, shard));
         }
     }
-    sessions_count_report();
-    return backend_ask_begin(r->backend, report->shards[0]->leader, METHOD_SESSION_CHANGES, &q.message.base, &arena,
-                             &report->asking);
+    sessions_count_update();
+    return backend_query_begin(r->backend, update->shards[0]->leader, METHOD_SESSION_CHANGES, &q.message.base, &arena,
+                               &update->asking);
 }
 
 /* --- its answer --- */
 
-static enum err report_receive(struct session_registry *r, struct report *report)
+static enum err update_receive(struct session_registry *r, struct update *update)
 {
     SCOPED_ARENA(arena, SESSIONS_ARENA_BYTES);
     ProtobufCMessage *reply;
-    TRY(backend_ask_end(r->backend, &report->asking, &arena, &reply));
+    TRY(backend_query_end(r->backend, &update->asking, &arena, &reply));
     const Pb__ReadSessionChangesResult *answer = (const Pb__ReadSessionChangesResult *)(const void *)reply;
     for (size_t i = 0; i < answer->n_doubtful; i++) {
         struct shard_sessions *shard = sessions_of(r, answer->doubtful[i]);
@@ -127,20 +127,20 @@ static enum err report_receive(struct session_registry *r, struct report *report
 }
 
 /* A node that hangs is not asked for each of its shards again in this round. */
-static void report_end(struct session_registry *r, struct report *report)
+static void update_end(struct session_registry *r, struct update *update)
 {
-    enum err e = report->status;
+    enum err e = update->status;
     if (e == OK) {
-        e = report_receive(r, report);
+        e = update_receive(r, update);
     }
-    report->due = false;
-    for (size_t i = 0; i < report->n; i++) {
-        struct shard_sessions *shard = report->shards[i];
+    update->due = false;
+    for (size_t i = 0; i < update->n; i++) {
+        struct shard_sessions *shard = update->shards[i];
         if (e != OK) {
-            sessions_untell(shard);
+            sessions_mark_unsent(shard);
             shard->doubtful = e != ERR_TIMEOUT;
         } else if (!shard->doubtful && has_changes(shard)) {
-            report->due = true;
+            update->due = true;
         }
     }
 }
@@ -148,18 +148,18 @@ static void report_end(struct session_registry *r, struct report *report)
 /* --- a round --- */
 
 /* True: some node has further changes to get. */
-static bool reports_run(struct session_registry *r, struct report *reports, size_t n)
+static bool updates_run(struct session_registry *r, struct update *updates, size_t n)
 {
     bool more = false;
     for (size_t i = 0; i < n; i++) {
-        if (reports[i].due) {
-            reports[i].status = report_send(r, &reports[i]);
+        if (updates[i].due) {
+            updates[i].status = update_send(r, &updates[i]);
         }
     }
     for (size_t i = 0; i < n; i++) {
-        if (reports[i].due) {
-            report_end(r, &reports[i]);
-            more = more || reports[i].due;
+        if (updates[i].due) {
+            update_end(r, &updates[i]);
+            more = more || updates[i].due;
         }
     }
     return more;
@@ -171,7 +171,7 @@ static bool leader_follow(const struct nodes *m, struct shard_sessions *shard)
     uint64_t term = nodes_term(m, shard->id);
     uint64_t leader = nodes_leader(m, shard->id, LEVEL_SESSION_CHANGES);
     if (leader != shard->leader || term != shard->term || shard->next > NUMBER_MAX) {
-        sessions_untell(shard);
+        sessions_mark_unsent(shard);
     }
     shard->leader = leader;
     shard->term = term;
@@ -194,24 +194,24 @@ static size_t nodes_count(struct shard_sessions *const *shards, size_t n)
     return nodes;
 }
 
-static void shards_tell(struct session_registry *r, struct shard_sessions **shards, size_t n)
+static void shards_send(struct session_registry *r, struct shard_sessions **shards, size_t n)
 {
-    size_t n_reports = 0;
+    size_t n_updates = 0;
     qsort(shards, n, sizeof(*shards), by_leader);
-    struct report *reports = mem_calloc(nodes_count(shards, n) + 1, sizeof(*reports));
-    for (size_t i = 0; i < n && reports != NULL; i++) {
+    struct update *updates = mem_calloc(nodes_count(shards, n) + 1, sizeof(*updates));
+    for (size_t i = 0; i < n && updates != NULL; i++) {
         if (i == 0 || shards[i]->leader != shards[i - 1]->leader) {
-            reports[n_reports++] = (struct report){.shards = shards + i, .due = true};
+            updates[n_updates++] = (struct update){.shards = shards + i, .due = true};
         }
-        reports[n_reports - 1].n++;
+        updates[n_updates - 1].n++;
         shards[i]->doubtful = false;
     }
-    while (reports_run(r, reports, n_reports) && !sessions_stopping(r)) {
+    while (updates_run(r, updates, n_updates) && !sessions_stopping(r)) {
     }
-    mem_free(reports);
+    mem_free(updates);
 }
 
-void sessions_tell_changes(struct session_registry *r)
+void sessions_send_changes(struct session_registry *r)
 {
     struct shard_sessions **shards = mem_calloc(r->shards.count + 1, sizeof(*shards));
     size_t n = 0;
@@ -224,7 +224,7 @@ void sessions_tell_changes(struct session_registry *r)
         }
     }
     if (n > 0) {
-        shards_tell(r, shards, n);
+        shards_send(r, shards, n);
     }
     mem_free(shards);
 }

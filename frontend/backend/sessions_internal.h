@@ -1,5 +1,5 @@
 /* Running sessions: who is logged in here (sessions.c), and how storage is told of them: by the changes of all shards
- * that a node leads (sessions_changes.c), or by the whole list of a shard (sessions_whole.c). Reporter's thread. */
+ * that a node leads (sessions_changes.c), or by the whole list of a shard (sessions_all.c). Reporter's thread. */
 #ifndef FRONTEND_BACKEND_SESSIONS_INTERNAL_H
 #define FRONTEND_BACKEND_SESSIONS_INTERNAL_H
 
@@ -35,7 +35,7 @@ struct shard_sessions {
     struct hmap_node node;
     struct shard_id id;
     struct list told;
-    struct list untold;
+    struct list unsent;
     struct buf ended; /* uint32_t: numbers of told ones */
     uint32_t next;    /* the number of the next one that is told */
     uint64_t leader;  /* the node that has the list, or is to get it */
@@ -51,7 +51,7 @@ struct session_registry {
     pthread_t reporter;
     bool reporter_started;
     struct hmap shards;
-    uint64_t reports;     /* calls with changes so far */
+    uint64_t updates;     /* calls with changes so far */
     pthread_mutex_t lock; /* of the next three */
     pthread_cond_t wake;
     bool stop;         /* also read without it */
@@ -63,17 +63,17 @@ bool sessions_stopping(const struct session_registry *r);
 /* NULL: it has no sessions. */
 struct shard_sessions *sessions_of(const struct session_registry *r, uint32_t shard);
 /* The leader's list does not count any more: all sessions are untold. */
-void sessions_untell(struct shard_sessions *shard);
+void sessions_mark_unsent(struct shard_sessions *shard);
 /* Points into the session. */
 void session_row_fill(Pb__SessionRow *row, struct session *s, uint64_t now_ms);
 
 /* Counts a call that tells storage of sessions. */
-void sessions_count_report(void);
+void sessions_count_update(void);
 
 /* Tells each node of its shards. Those that cannot be told so are left `doubtful`. */
-void sessions_tell_changes(struct session_registry *r);
+void sessions_send_changes(struct session_registry *r);
 /* Tells the shard's leader of all sessions, and ends those that it names. */
-void sessions_tell_whole(struct session_registry *r, struct shard_sessions *shard);
+void sessions_send_all(struct session_registry *r, struct shard_sessions *shard);
 
 #ifdef __cplusplus
 }

@@ -40,8 +40,8 @@ static bool absence_refuses(Pb__SettingKind kind)
            kind == PB__SETTING_KIND__SETTING_SRS_SENDER;
 }
 
-static enum err settings_ask(struct backend *b, Pb__SettingKind kind, const char *name, struct slice key,
-                             struct arena *arena, const Pb__Setting **out)
+static enum err settings_query(struct backend *b, Pb__SettingKind kind, const char *name, struct slice key,
+                               struct arena *arena, const Pb__Setting **out)
 {
     Pb__ReadSettings req = PB__READ_SETTINGS__INIT;
     req.kind = kind;
@@ -71,7 +71,7 @@ enum err settings_get(struct backend *b, Pb__SettingKind kind, const char *name,
         return OK;
     }
     if (!reply_cache_get(b->settings, key, arena, &hit)) {
-        return settings_ask(b, kind, name, key, arena, out);
+        return settings_query(b, kind, name, key, arena, out);
     }
     ProtobufCAllocator alloc = backend_allocator(arena);
     const Pb__ReadSettingsResult *r = pb__read_settings_result__unpack(&alloc, hit.n, hit.p);

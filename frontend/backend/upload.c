@@ -21,8 +21,8 @@ METRIC_COUNTER(metric_bytes, "pillarbox_upload_sent_bytes_total",
 
 enum form { FORM_OPEN, FORM_PLAIN, FORM_PACKED };
 
-struct home {
-    struct upload_home at;
+struct commit_shard {
+    struct upload_commit_shard at;
     uint64_t staged_index; /* 0: nothing is staged, or a request has used it */
     enum err failed;
 };
@@ -42,8 +42,8 @@ struct upload {
     struct buf packed_record;
     struct buf threading;
     Pb__BodySource source;
-    uint32_t n_homes;
-    struct home homes[];
+    uint32_t n_commit_shards;
+    struct commit_shard commit_shards[];
 };
 
 void upload_metrics_register(void)
@@ -52,10 +52,10 @@ void upload_metrics_register(void)
     metric_register(&metric_bytes);
 }
 
-enum err upload_begin(struct backend *b, const struct upload_home *homes, uint32_t n_homes, uint64_t size_hint,
-                      struct upload **out)
+enum err upload_begin(struct backend *b, const struct upload_commit_shard *commit_shards, uint32_t n_commit_shards,
+                      uint64_t size_hint, struct upload **out)
 {
-    struct upload *u = mem_zalloc(sizeof(*u) + n_homes * sizeof(u->homes[0]));
+    struct upload *u = mem_zalloc(sizeof(*u) + n_commit_shards * sizeof(u->commit_shards[0]));
     if (u == NULL) {
         return ERR_NOMEM;
     }
@@ -67,8 +67,8 @@ enum err upload_begin(struct backend *b, const struct upload_home *homes, uint32
     buf_init(&u->pending, 2 * BODY_INLINE_MAX);
     buf_init(&u->packed_record, PACK_RECORD_RAW_MAX);
     buf_init(&u->threading, PACK_THREADING_BYTES_MAX);
-    for (; u->n_homes < n_homes; u->n_homes++) {
-        u->homes[u->n_homes].at = homes[u->n_homes];
+    for (; u->n_commit_shards < n_commit_shards; u->n_commit_shards++) {
+        u->commit_shards[u->n_commit_shards].at = commit_shards[u->n_commit_shards];
     }
     *out = u;
     return OK;
@@ -143,7 +143,8 @@ static void piece_count(const struct upload *u, size_t record_bytes)
 
 /* --- staging at one home --- */
 
-static struct backend_request home_request(const struct home *h, enum method m, const ProtobufCMessage *message)
+static struct backend_request commit_shard_request(const struct commit_shard *h, enum method m,
+                                                   const ProtobufCMessage *message)
 {
     return (struct backend_request){.shard = h->at.shard,
                                     .account = h->at.account,
@@ -161,10 +162,10 @@ static enum err limit_is_full(enum err e)
     return e;
 }
 
-static enum err stage_begin(const struct upload *u, struct home *h)
+static enum err stage_begin(const struct upload *u, struct commit_shard *h)
 {
     Pb__OpStageBegin op = PB__OP_STAGE_BEGIN__INIT;
-    struct backend_request req = home_request(h, METHOD_STAGE_BEGIN, &op.base);
+    struct backend_request req = commit_shard_request(h, METHOD_STAGE_BEGIN, &op.base);
     SCOPED_ARENA(arena, ARENA_BYTES);
     SCOPED_REPLY(reply);
     op.account = h->at.account.v;
@@ -177,10 +178,10 @@ static enum err stage_begin(const struct upload *u, struct home *h)
     return OK;
 }
 
-static enum err chunk_call(const struct upload *u, const struct home *h)
+static enum err chunk_call(const struct upload *u, const struct commit_shard *h)
 {
     Pb__OpStageChunk op = PB__OP_STAGE_CHUNK__INIT;
-    struct backend_request req = home_request(h, METHOD_STAGE_CHUNK, &op.base);
+    struct backend_request req = commit_shard_request(h, METHOD_STAGE_CHUNK, &op.base);
     SCOPED_ARENA(arena, ARENA_BYTES);
     SCOPED_REPLY(reply);
     op.account = h->at.account.v;
@@ -192,7 +193,7 @@ static enum err chunk_call(const struct upload *u, const struct home *h)
 }
 
 /* The first chunk begins the staging. */
-static enum err stage_chunk(struct upload *u, struct home *h)
+static enum err stage_chunk(struct upload *u, struct commit_shard *h)
 {
     if (h->staged_index == 0) {
         TRY(stage_begin(u, h));
@@ -210,13 +211,13 @@ static enum err stage_chunk(struct upload *u, struct home *h)
     return OK;
 }
 
-static void stage_abort(const struct upload *u, struct home *h)
+static void stage_abort(const struct upload *u, struct commit_shard *h)
 {
     if (h->staged_index == 0) {
         return;
     }
     Pb__OpStageAbort op = PB__OP_STAGE_ABORT__INIT;
-    struct backend_request req = home_request(h, METHOD_STAGE_ABORT, &op.base);
+    struct backend_request req = commit_shard_request(h, METHOD_STAGE_ABORT, &op.base);
     SCOPED_ARENA(arena, ARENA_BYTES);
     SCOPED_REPLY(reply);
     op.account = h->at.account.v;
@@ -229,7 +230,7 @@ static void stage_abort(const struct upload *u, struct home *h)
 /* --- all homes --- */
 
 /* Takes OK, which changes nothing. */
-static void home_fail(const struct upload *u, struct home *h, enum err e)
+static void commit_shard_fail(const struct upload *u, struct commit_shard *h, enum err e)
 {
     if (e != OK && h->failed == OK) {
         h->failed = e;
@@ -238,13 +239,13 @@ static void home_fail(const struct upload *u, struct home *h, enum err e)
 }
 
 /* Fails all homes with e. Takes OK, too. Returns OK if a home is left. */
-static enum err homes_fail(struct upload *u, enum err e)
+static enum err commit_shards_fail(struct upload *u, enum err e)
 {
     enum err left = ERR_INVAL;
-    for (uint32_t i = 0; i < u->n_homes; i++) {
-        home_fail(u, &u->homes[i], e);
+    for (uint32_t i = 0; i < u->n_commit_shards; i++) {
+        commit_shard_fail(u, &u->commit_shards[i], e);
         if (left != OK) {
-            left = u->homes[i].failed;
+            left = u->commit_shards[i].failed;
         }
     }
     return left;
@@ -253,15 +254,15 @@ static enum err homes_fail(struct upload *u, enum err e)
 static enum err chunk_send(struct upload *u)
 {
     TRY(piece_make(u, size_min(u->pending.len, STAGE_CHUNK_BYTES)));
-    for (uint32_t i = 0; i < u->n_homes; i++) {
-        if (u->homes[i].failed == OK) {
-            home_fail(u, &u->homes[i], stage_chunk(u, &u->homes[i]));
+    for (uint32_t i = 0; i < u->n_commit_shards; i++) {
+        if (u->commit_shards[i].failed == OK) {
+            commit_shard_fail(u, &u->commit_shards[i], stage_chunk(u, &u->commit_shards[i]));
         }
     }
     u->sent += u->piece_octets;
     buf_consume(&u->pending, u->piece_bytes);
     u->piece_octets = u->piece_bytes = 0;
-    return homes_fail(u, OK);
+    return commit_shards_fail(u, OK);
 }
 
 static enum err octets_take(struct upload *u, struct slice octets)
@@ -282,8 +283,8 @@ static enum err octets_take(struct upload *u, struct slice octets)
 
 enum err upload_write(struct upload *u, struct slice octets)
 {
-    TRY(homes_fail(u, OK));
-    return homes_fail(u, octets_take(u, octets));
+    TRY(commit_shards_fail(u, OK));
+    return commit_shards_fail(u, octets_take(u, octets));
 }
 
 static enum err mail_end(struct upload *u)
@@ -304,14 +305,14 @@ static enum err mail_end(struct upload *u)
 
 enum err upload_finish(struct upload *u, struct slice record)
 {
-    TRY(homes_fail(u, OK));
+    TRY(commit_shards_fail(u, OK));
     u->record = record;
-    return homes_fail(u, mail_end(u));
+    return commit_shards_fail(u, mail_end(u));
 }
 
-enum err upload_status(const struct upload *u, uint32_t home)
+enum err upload_status(const struct upload *u, uint32_t commit_shard)
 {
-    return u->homes[home].failed;
+    return u->commit_shards[commit_shard].failed;
 }
 
 /* --- the request --- */
@@ -321,7 +322,7 @@ static ProtobufCBinaryData field_of(struct slice s)
     return (ProtobufCBinaryData){.len = s.n, .data = (uint8_t *)(uintptr_t)s.p};
 }
 
-static void request_fill(struct upload *u, const struct home *h, const struct upload_request *req)
+static void request_fill(struct upload *u, const struct commit_shard *h, const struct upload_request *req)
 {
     pb__body_source__init(&u->source);
     u->source.staged_index = h->staged_index;
@@ -338,10 +339,10 @@ static void request_fill(struct upload *u, const struct home *h, const struct up
     *req->packed = PB__PACKED__PACKED_RECORD | (u->piece_bytes > 0 ? PB__PACKED__PACKED_BODY : 0);
 }
 
-static enum err request_call(struct upload *u, const struct home *h, const struct upload_request *req,
+static enum err request_call(struct upload *u, const struct commit_shard *h, const struct upload_request *req,
                              const struct u128 *id, struct arena *arena, struct backend_reply *out)
 {
-    struct backend_request call = home_request(h, req->method, req->message);
+    struct backend_request call = commit_shard_request(h, req->method, req->message);
     call.pinned = call.pinned || h->at.stays;
     call.attach = piece_of(u);
     call.request_id = id;
@@ -351,10 +352,10 @@ static enum err request_call(struct upload *u, const struct home *h, const struc
 }
 
 /* Both forms go with one request id: an earlier leader may have stored the packed one, and its answer was lost. */
-enum err upload_commit(struct upload *u, uint32_t home, const struct upload_request *req, struct arena *arena,
+enum err upload_commit(struct upload *u, uint32_t commit_shard, const struct upload_request *req, struct arena *arena,
                        struct backend_reply *out)
 {
-    struct home *h = &u->homes[home];
+    struct commit_shard *h = &u->commit_shards[commit_shard];
     struct u128 id = req->id != NULL ? *req->id : rng_u128(rng_system());
     memset(out, 0, sizeof(*out));
     TRY(h->failed);
@@ -375,8 +376,8 @@ void upload_free(struct upload *u)
     if (u == NULL) {
         return;
     }
-    for (uint32_t i = 0; i < u->n_homes; i++) {
-        stage_abort(u, &u->homes[i]);
+    for (uint32_t i = 0; i < u->n_commit_shards; i++) {
+        stage_abort(u, &u->commit_shards[i]);
     }
     buf_fini(&u->pending);
     buf_fini(&u->packed_record);

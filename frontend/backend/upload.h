@@ -17,7 +17,7 @@ extern "C" {
 
 struct upload;
 
-struct upload_home {
+struct upload_commit_shard {
     struct shard_id shard;
     struct account_id account;
     /* The mail stays in this shard also if the account moves: storage hands it on. Otherwise it follows the account
@@ -27,15 +27,15 @@ struct upload_home {
 };
 
 /* size_hint: 0 if the size is not known. ERR_NOMEM. */
-MUST_CHECK enum err upload_begin(struct backend *b, const struct upload_home *homes, uint32_t n_homes,
-                                 uint64_t size_hint, struct upload **out);
+MUST_CHECK enum err upload_begin(struct backend *b, const struct upload_commit_shard *commit_shards,
+                                 uint32_t n_commit_shards, uint64_t size_hint, struct upload **out);
 /* A home fails alone, and the others go on. These two return an error when none is left. */
 MUST_CHECK enum err upload_write(struct upload *u, struct slice octets);
 /* record: the parser's, which must stay as it is until the last upload_commit. */
 MUST_CHECK enum err upload_finish(struct upload *u, struct slice record);
 /* Why a home has failed: as any call does, with ERR_LIMIT when the mail is larger than what size_hint reserved, or with
  * ERR_FULL when storage has too many uploads under way. */
-MUST_CHECK enum err upload_status(const struct upload *u, uint32_t home);
+MUST_CHECK enum err upload_status(const struct upload *u, uint32_t commit_shard);
 
 /* A request that takes a mail. upload_commit fills in the message's fields that are named here. */
 struct upload_request {
@@ -54,7 +54,7 @@ struct upload_request {
     }
 
 /* After upload_finish: sends the request with the mail to a home. Returns as backend_call does. */
-MUST_CHECK enum err upload_commit(struct upload *u, uint32_t home, const struct upload_request *req,
+MUST_CHECK enum err upload_commit(struct upload *u, uint32_t commit_shard, const struct upload_request *req,
                                   struct arena *arena, struct backend_reply *out);
 /* Also aborts what was staged and not committed. Takes NULL. */
 void upload_free(struct upload *u);

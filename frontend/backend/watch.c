@@ -75,7 +75,7 @@ static void changes_resize(struct watched *w, uint32_t n)
     w->n_changes = n;
 }
 
-static void change_note(struct watched *w, const struct rpc_hint *h)
+static void change_append(struct watched *w, const struct rpc_hint *h)
 {
     if (h->change.kind == RPC_CHANGE_UNKNOWN) {
         return;
@@ -95,7 +95,7 @@ static void account_hinted(struct watch_registry *r, const struct rpc_hint *h)
     pthread_mutex_lock(&s->lock);
     struct watched *w = watched_find(s, h->account);
     if (w != NULL && watched_advance(w, h->shard, h->modseq)) {
-        change_note(w, h);
+        change_append(w, h);
         watched_wake(w);
     }
     pthread_mutex_unlock(&s->lock);

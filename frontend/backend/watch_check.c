@@ -32,7 +32,7 @@ static bool check_send(struct watch_registry *r, struct check *c, struct arena *
     ProtobufCMessage *reply = NULL;
     req.accounts = c->accounts;
     req.n_accounts = c->n;
-    bool good = backend_ask(r->backend, c->shard, METHOD_WATCH, &req.base, arena, &reply) == OK;
+    bool good = backend_query(r->backend, c->shard, METHOD_WATCH, &req.base, arena, &reply) == OK;
     const Pb__ReadWatchResult *res = (const Pb__ReadWatchResult *)(const void *)reply;
     good = good && res->modseqs.len == c->n * 8;
     for (size_t i = 0; good && i < c->n; i++) {
@@ -132,14 +132,14 @@ static bool sources_mark(struct watch_registry *r, uint64_t now)
         any = any || s->gap;
         if (s->leads_more) {
             s->leads_more = false;
-            nodes_ask_soon(r->backend->nodes, i);
+            nodes_refresh_soon(r->backend->nodes, i);
         }
     }
     return any;
 }
 
 /* The shards that such a node may lead have to be checked. A leader that the map learns of later is checked then. */
-static void sources_look(struct watch_registry *r, uint64_t now)
+static void sources_check(struct watch_registry *r, uint64_t now)
 {
     const struct nodes *m = r->backend->nodes;
     if (!sources_mark(r, now)) {
@@ -164,7 +164,7 @@ void *watch_check_main(void *arg)
     SCOPED_ARENA(arena, ARENA_BYTES);
     pthread_mutex_lock(&r->lock);
     while (!r->stop && c != NULL) {
-        sources_look(r, clock_mono_ms(clock_system()));
+        sources_check(r, clock_mono_ms(clock_system()));
         if (!r->missed_any) {
             cond_wait_ms(&r->wake, &r->lock, TICK_MS);
             continue;

@@ -18,7 +18,7 @@ struct dns {
     uint32_t waiting;                                              /* atomic */
     uint32_t of_client[SHARE_COUNTERS], of_domain[SHARE_COUNTERS]; /* atomic: look-ups of dns_lookup_for */
     uint32_t queued;                                               /* atomic: the length of `questions` */
-    struct memo answers;                                           /* by type and name */
+    struct lookup_cache answers;                                   /* by type and name */
     pthread_t thread;
     struct dns_channel *channel; /* the thread closes it when it has seen `stopped` */
     pthread_mutex_t lock;        /* of what follows */
@@ -26,9 +26,9 @@ struct dns {
     bool stopped;
 };
 
-static void turn_away(struct dns_question *q)
+static void question_refuse(struct dns_question *q)
 {
-    memo_fill(q->item, ERR_SHUTDOWN);
+    lookup_cache_fill(q->item, ERR_SHUTDOWN);
     mem_free(q);
 }
 
@@ -44,14 +44,14 @@ static void *dns_thread(void *arg)
         pthread_mutex_unlock(&d->lock);
         if (next != NULL) {
             (void)__atomic_sub_fetch(&d->queued, 1, __ATOMIC_RELAXED);
-            dns_channel_ask(d->channel, LIST_ENTRY(next, struct dns_question, node));
+            dns_channel_query(d->channel, LIST_ENTRY(next, struct dns_question, node));
         } else {
             dns_channel_turn(d->channel);
         }
         pthread_mutex_lock(&d->lock);
     }
     while (!list_empty(&d->questions)) {
-        turn_away(LIST_ENTRY(list_pop_front(&d->questions), struct dns_question, node));
+        question_refuse(LIST_ENTRY(list_pop_front(&d->questions), struct dns_question, node));
     }
     pthread_mutex_unlock(&d->lock);
     dns_channel_close(d->channel);
@@ -70,7 +70,7 @@ static enum err thread_start(struct dns *d, const struct dns_config *cfg, struct
 
 static void dns_free(struct dns *d)
 {
-    memo_fini(&d->answers);
+    lookup_cache_fini(&d->answers);
     pthread_mutex_destroy(&d->lock);
     mem_free(d);
 }
@@ -82,7 +82,7 @@ enum err dns_open(const struct dns_config *cfg, struct dns **out, struct buf *wh
         return ERR_NOMEM;
     }
     d->waiting_max = cfg->waiting_max;
-    memo_init(&d->answers, clock_system(), CACHE_BYTES_MAX);
+    lookup_cache_init(&d->answers, clock_system(), CACHE_BYTES_MAX);
     pthread_mutex_init(&d->lock, NULL);
     list_init(&d->questions);
     enum err e = thread_start(d, cfg, why);
@@ -118,22 +118,22 @@ static uint32_t queued(const struct dns *d)
     return __atomic_load_n(&d->queued, __ATOMIC_RELAXED);
 }
 
-static void hand_to_thread(struct dns *d, struct slice name, enum dns_type type, struct memo_item *item)
+static void hand_to_thread(struct dns *d, struct slice name, enum dns_type type, struct lookup_cache_item *item)
 {
     if (d->waiting_max > 0 && queued(d) >= QUEUED_AHEAD_MAX + d->waiting_max) { /* of look-ups that could not wait */
-        memo_fill(item, ERR_OVERLOAD);
+        lookup_cache_fill(item, ERR_OVERLOAD);
         return;
     }
     struct dns_question *q = mem_alloc(sizeof(*q));
     if (q == NULL) {
-        memo_fill(item, ERR_NOMEM);
+        lookup_cache_fill(item, ERR_NOMEM);
         return;
     }
     *q = (struct dns_question){.type = type, .item = item};
     memcpy(q->name, name.p, name.n);
     pthread_mutex_lock(&d->lock);
     if (d->stopped) {
-        turn_away(q);
+        question_refuse(q);
     } else {
         list_push_back(&d->questions, &q->node);
         (void)__atomic_add_fetch(&d->queued, 1, __ATOMIC_RELAXED);
@@ -143,7 +143,8 @@ static void hand_to_thread(struct dns *d, struct slice name, enum dns_type type,
 }
 
 /* may_ask: false leaves a name that the cache does not have with ERR_OVERLOAD. */
-static enum err hold_answer(struct dns *d, struct slice name, enum dns_type type, bool may_ask, struct memo_item **out)
+static enum err acquire_answer(struct dns *d, struct slice name, enum dns_type type, bool may_ask,
+                               struct lookup_cache_item **out)
 {
     if (!dns_name_askable(name, type)) {
         return ERR_INVAL;
@@ -153,22 +154,22 @@ static enum err hold_answer(struct dns *d, struct slice name, enum dns_type type
         key[1 + i] = ascii_lower(name.p[i]);
     }
     bool is_new = false;
-    TRY(memo_hold(&d->answers, slice_make(key, 1 + name.n), out, &is_new));
+    TRY(lookup_cache_acquire(&d->answers, slice_make(key, 1 + name.n), out, &is_new));
     if (is_new && may_ask) {
         hand_to_thread(d, name, type, *out);
     } else if (is_new) {
-        memo_fill(*out, ERR_OVERLOAD);
+        lookup_cache_fill(*out, ERR_OVERLOAD);
     }
     return OK;
 }
 
 /* Each look-up that waits holds a fiber, and a stranger's servers decide for how long. */
-static enum err answer_wait(struct dns *d, struct memo_item *item)
+static enum err answer_wait(struct dns *d, struct lookup_cache_item *item)
 {
     enum err e = ERR_OVERLOAD;
     if (__atomic_add_fetch(&d->waiting, 1, __ATOMIC_RELAXED) <= d->waiting_max || d->waiting_max == 0 ||
-        memo_filled(item)) {
-        e = memo_wait(item);
+        lookup_cache_filled(item)) {
+        e = lookup_cache_wait(item);
     }
     (void)__atomic_sub_fetch(&d->waiting, 1, __ATOMIC_RELAXED);
     return e;
@@ -177,14 +178,14 @@ static enum err answer_wait(struct dns *d, struct memo_item *item)
 static enum err look_up(struct dns *d, const char *name, enum dns_type type, bool may_wait, struct arena *arena,
                         struct dns_answer *out)
 {
-    SCOPED_MEMO_ITEM(item);
-    TRY(hold_answer(d, slice_str(name), type, may_wait, &item));
-    if (!may_wait && !memo_filled(item)) {
+    SCOPED_LOOKUP_CACHE_ITEM(item);
+    TRY(acquire_answer(d, slice_str(name), type, may_wait, &item));
+    if (!may_wait && !lookup_cache_filled(item)) {
         return ERR_OVERLOAD;
     }
     TRY(answer_wait(d, item));
     TRY(dns_answer_copy(item->value, arena, out));
-    out->ttl_s = (uint32_t)((memo_left_ms(item) + 999) / 1000);
+    out->ttl_s = (uint32_t)((lookup_cache_left_ms(item) + 999) / 1000);
     return OK;
 }
 
@@ -224,8 +225,8 @@ enum err dns_lookup_for(struct dns *d, uint64_t client, const char *name, enum d
 
 void dns_prefetch(struct dns *d, const char *name, enum dns_type type)
 {
-    struct memo_item *item = NULL;
-    if (queued(d) < QUEUED_AHEAD_MAX && hold_answer(d, slice_str(name), type, true, &item) == OK) {
-        memo_release(&item);
+    struct lookup_cache_item *item = NULL;
+    if (queued(d) < QUEUED_AHEAD_MAX && acquire_answer(d, slice_str(name), type, true, &item) == OK) {
+        lookup_cache_release(&item);
     }
 }

@@ -63,7 +63,7 @@ static void question_end(struct dns_question *q, enum err result)
     q->channel->failed |= result == ERR_UNAVAILABLE || result == ERR_TIMEOUT;
     list_remove(&q->node);
     q->item->ttl_ms = u64_max(q->item->ttl_ms, TTL_S_MIN * 1000);
-    memo_fill(q->item, result);
+    lookup_cache_fill(q->item, result);
     q->item = NULL;
 }
 
@@ -87,7 +87,7 @@ static enum err status_error(int status)
     }
 }
 
-static enum err keep_answer(struct memo_item *item, const struct dns_answer *a)
+static enum err keep_answer(struct lookup_cache_item *item, const struct dns_answer *a)
 {
     item->value = arena_dup(&item->arena, a, sizeof(*a));
     if (item->value == NULL) {
@@ -181,7 +181,7 @@ static void on_unvalidated_root(void *probe, int status, int timeouts, unsigned 
     dns_probe_ended(probe, false, status == ARES_SUCCESS);
 }
 
-static void root_ask(struct dns_channel *c, bool validated)
+static void root_query(struct dns_channel *c, bool validated)
 {
     uint8_t packet[DNS_QUERY_BYTES_MAX];
     size_t n = dns_packet_root_query((uint16_t)rng_u64(rng_system()), validated, packet);
@@ -192,8 +192,8 @@ static void probe_turn(struct dns_channel *c)
 {
     uint64_t now_ms = clock_mono_ms(clock_system());
     if (c->failed && dns_probe_begin(&c->probe, now_ms, c->timeout_ms)) {
-        root_ask(c, true);
-        root_ask(c, false);
+        root_query(c, true);
+        root_query(c, false);
     }
     c->failed = false;
     dns_probe_tick(&c->probe, now_ms);
@@ -211,7 +211,7 @@ bool dns_channel_has_room(const struct dns_channel *c)
            LIST_ENTRY(node, struct dns_question, node)->sent_ms + RECENT_MS <= clock_mono_ms(clock_system());
 }
 
-void dns_channel_ask(struct dns_channel *c, struct dns_question *q)
+void dns_channel_query(struct dns_channel *c, struct dns_question *q)
 {
     metric_inc(&metric_questions);
     q->channel = c;
@@ -224,7 +224,7 @@ void dns_channel_ask(struct dns_channel *c, struct dns_question *q)
         const struct ares_addrinfo_hints hints = {.ai_flags = ARES_AI_NOSORT, .ai_family = AF_UNSPEC};
         ares_getaddrinfo(c->ares, q->name, NULL, &hints, on_addresses, q);
     } else if (!dns_name_askable(slice_str(q->name), DNS_HOST)) {
-        dns_direct_ask(&c->direct, q->name, q->type, q);
+        dns_direct_query(&c->direct, q->name, q->type, q);
     } else {
         uint8_t packet[DNS_QUERY_BYTES_MAX];
         size_t n = dns_packet_query((uint16_t)rng_u64(rng_system()), q->name, q->type, packet);

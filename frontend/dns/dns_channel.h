@@ -4,7 +4,7 @@
 #define FRONTEND_DNS_DNS_CHANNEL_H
 
 #include "frontend/dns/dns.h"
-#include "frontend/dns/memo.h"
+#include "frontend/dns/lookup_cache.h"
 
 #ifdef __cplusplus
 extern "C" {
@@ -16,7 +16,7 @@ struct dns_question {
     struct list node;
     enum dns_type type;
     char name[DNS_NAME_BYTES_MAX + 1];
-    struct memo_item *item; /* is filled with a struct dns_answer; NULL afterwards */
+    struct lookup_cache_item *item; /* is filled with a struct dns_answer; NULL afterwards */
     struct dns_channel *channel;
     uint64_t sent_ms;
 };
@@ -27,7 +27,7 @@ void dns_channel_close(struct dns_channel *c);
 /* False: the next question should wait for a later turn. */
 bool dns_channel_has_room(const struct dns_channel *c);
 /* Takes over the question, which is from mem_alloc. */
-void dns_channel_ask(struct dns_channel *c, struct dns_question *q);
+void dns_channel_query(struct dns_channel *c, struct dns_question *q);
 /* Waits for an answer, a timeout or dns_channel_wake, and handles it. */
 void dns_channel_turn(struct dns_channel *c);
 void dns_channel_wake(struct dns_channel *c);

@@ -182,7 +182,7 @@ static void udp_ready(struct exchange *x, int fd)
 
 /* --- all questions --- */
 
-void dns_direct_ask(struct dns_direct *d, const char *name, enum dns_type type, void *question)
+void dns_direct_query(struct dns_direct *d, const char *name, enum dns_type type, void *question)
 {
     struct exchange *x = d->n_open < OPEN_MAX && d->n_servers > 0 ? mem_alloc(sizeof(*x)) : NULL;
     if (x == NULL) {

@@ -21,13 +21,13 @@ struct dns_direct {
     size_t n_servers;
     int epoll_fd; /* gets the sockets, with data.fd */
     uint64_t timeout_ms;
-    /* Called once for each question, perhaps before dns_direct_ask returns. */
+    /* Called once for each question, perhaps before dns_direct_query returns. */
     void (*done)(void *question, enum err result, struct slice packet);
     struct list open;
     size_t n_open;
 };
 
-void dns_direct_ask(struct dns_direct *d, const char *name, enum dns_type type, void *question);
+void dns_direct_query(struct dns_direct *d, const char *name, enum dns_type type, void *question);
 /* False: the socket that epoll has reported is none of its own. */
 bool dns_direct_ready(struct dns_direct *d, int fd);
 /* Sends again what is due, and ends what is overdue. */

@@ -49,7 +49,7 @@ static enum err confirm(struct dns *d, const char *name, const struct ip *ip)
     return ERR_NOTFOUND;
 }
 
-enum err dns_confirmed_name(struct dns *d, const struct ip *ip, char out[DNS_NAME_BYTES_MAX + 1])
+enum err dns_fcrdns_name(struct dns *d, const struct ip *ip, char out[DNS_NAME_BYTES_MAX + 1])
 {
     char pointer[DNS_NAME_BYTES_MAX + 1];
     struct dns_answer names;
@@ -71,7 +71,7 @@ enum err dns_confirmed_name(struct dns *d, const struct ip *ip, char out[DNS_NAM
     return result;
 }
 
-void dns_confirmed_name_prefetch(struct dns *d, const struct ip *ip)
+void dns_fcrdns_name_prefetch(struct dns *d, const struct ip *ip)
 {
     char pointer[DNS_NAME_BYTES_MAX + 1];
     dns_prefetch(d, pointer_name(ip, pointer), DNS_PTR);

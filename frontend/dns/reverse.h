@@ -14,9 +14,9 @@ const char *dns_reverse_name(const struct ip *ip, struct slice zone, char out[DN
 
 /* A name of the address that leads back to it (RFC 8601, 3). Blocks for four look-ups at most. Without one `out` is "",
  * and the result is ERR_NOTFOUND, or a look-up's failure if another try may find one. */
-MUST_CHECK enum err dns_confirmed_name(struct dns *d, const struct ip *ip, char out[DNS_NAME_BYTES_MAX + 1]);
+MUST_CHECK enum err dns_fcrdns_name(struct dns *d, const struct ip *ip, char out[DNS_NAME_BYTES_MAX + 1]);
 /* Sends its first question. */
-void dns_confirmed_name_prefetch(struct dns *d, const struct ip *ip);
+void dns_fcrdns_name_prefetch(struct dns *d, const struct ip *ip);
 
 #ifdef __cplusplus
 }

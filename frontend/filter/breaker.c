@@ -10,7 +10,7 @@ bool breaker_admits(struct breaker *b, uint64_t now_ms)
                                                             __ATOMIC_RELAXED, __ATOMIC_RELAXED);
 }
 
-enum breaker_change breaker_note(struct breaker *b, bool succeeded, uint64_t now_ms)
+enum breaker_change breaker_record(struct breaker *b, bool succeeded, uint64_t now_ms)
 {
     if (succeeded) {
         bool was_open = __atomic_exchange_n(&b->failures, 0, __ATOMIC_RELAXED) >= BREAKER_FAILURES;

@@ -22,7 +22,7 @@ enum breaker_change { BREAKER_SAME, BREAKER_OPENED, BREAKER_CLOSED };
 
 bool breaker_admits(struct breaker *b, uint64_t now_ms);
 /* How an admitted call has ended. */
-enum breaker_change breaker_note(struct breaker *b, bool succeeded, uint64_t now_ms);
+enum breaker_change breaker_record(struct breaker *b, bool succeeded, uint64_t now_ms);
 
 #ifdef __cplusplus
 }

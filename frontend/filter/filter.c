@@ -19,7 +19,7 @@
 
 struct kind {
     const char *name;
-    enum err (*judge)(const struct filter_call *call, struct filter_outcome *out, struct buf *why);
+    enum err (*scan)(const struct filter_call *call, struct filter_outcome *out, struct buf *why);
     struct metric seconds;
     struct metric failures;
 };
@@ -30,7 +30,7 @@ struct kind {
     }
 #define KIND(KIND)                                                                                                     \
     {                                                                                                                  \
-#KIND, KIND##_judge,                                                                                           \
+#KIND, KIND##_scan,                                                                                            \
             KIND_METRIC(METRIC_TYPE_HISTOGRAM, "pillarbox_filter_seconds", "Time that a filter took for a message",    \
                         KIND),                                                                                         \
             KIND_METRIC(METRIC_TYPE_COUNTER, "pillarbox_filter_failures_total",                                        \
@@ -154,9 +154,9 @@ void filter_text_set(char out[FILTER_TEXT_BYTES], struct slice text)
     out[n] = '\0';
 }
 
-static void breaker_tell(struct filter *one, bool succeeded)
+static void breaker_log(struct filter *one, bool succeeded)
 {
-    enum breaker_change change = breaker_note(&one->breaker, succeeded, now_ms());
+    enum breaker_change change = breaker_record(&one->breaker, succeeded, now_ms());
     if (change == BREAKER_OPENED) {
         log_error("filter.down", "a filter fails, and is asked only now and then until it answers",
                   LOG_STR("filter", one->kind->name), LOG_STR("server", one->server.name),
@@ -174,12 +174,12 @@ static enum err call_run(struct filters *f, struct filter *one, struct filter_ca
 {
     enum err e = filter_server_connect(&one->server, f->servers_dns, call->until_ms, &call->dial, why);
     if (e != OK) {
-        breaker_tell(one, false);
+        breaker_log(one, false);
         return e;
     }
-    e = one->kind->judge(call, out, why);
+    e = one->kind->scan(call, out, why);
     if (e == OK || e == ERR_TIMEOUT) {
-        breaker_tell(one, e == OK);
+        breaker_log(one, e == OK);
     }
     return e;
 }
@@ -206,8 +206,8 @@ static enum err call_make(struct filters *f, struct filter *one, const struct fi
     return e;
 }
 
-static enum err filter_ask(struct filters *f, struct filter *one, const struct filter_mail *mail,
-                           const char *client_name, struct filter_outcome *out)
+static enum err filter_query(struct filters *f, struct filter *one, const struct filter_mail *mail,
+                             const char *client_name, struct filter_outcome *out)
 {
     enum err e = ERR_OVERLOAD;
     if (__atomic_add_fetch(&one->calls, 1, __ATOMIC_RELAXED) <= CALLS_MAX && breaker_admits(&one->breaker, now_ms())) {
@@ -221,7 +221,7 @@ static struct filter_outcome outcome_of_failure(const struct filter *one, const 
 {
     metric_inc(&one->kind->failures);
     if (one->kind == &rspamd_kind) {
-        rspamd_marks_remove(mail->content); /* they would pass for Rspamd's */
+        rspamd_fields_remove(mail->content); /* they would pass for Rspamd's */
     }
     return (struct filter_outcome){.action = one->cfg.fail_open ? FILTER_ACCEPT : FILTER_DEFER,
                                    .by = one->kind->name,
@@ -231,17 +231,17 @@ static struct filter_outcome outcome_of_failure(const struct filter *one, const 
                                    .note = "no answer"};
 }
 
-void filters_judge(struct filters *f, const struct filter_mail *mail, struct filter_outcome *out)
+void filters_scan(struct filters *f, const struct filter_mail *mail, struct filter_outcome *out)
 {
     char client_name[DNS_NAME_BYTES_MAX + 1] = ""; /* Rspamd gives mail without one 3.5 points */
     struct ip ip;
     if (ip_parse(slice_str(mail->ip), &ip) == OK) {
-        (void)!dns_confirmed_name(f->clients_dns, &ip, client_name);
+        (void)!dns_fcrdns_name(f->clients_dns, &ip, client_name);
     }
     *out = (struct filter_outcome){.action = FILTER_ACCEPT, .by = ""};
     for (size_t i = 0; i < f->n && out->action < FILTER_DEFER; i++) {
         struct filter_outcome one = {.action = FILTER_ACCEPT, .by = f->list[i].kind->name};
-        if (filter_ask(f, &f->list[i], mail, client_name, &one) != OK) {
+        if (filter_query(f, &f->list[i], mail, client_name, &one) != OK) {
             one = outcome_of_failure(&f->list[i], mail);
         }
         if (one.action >= out->action) {

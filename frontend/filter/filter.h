@@ -4,7 +4,7 @@
 #define FRONTEND_FILTER_FILTER_H
 
 #include "frontend/dns/dns.h"
-#include "frontend/mail/held.h"
+#include "frontend/mail/spooled_message.h"
 #include "frontend/verify/verdict.h"
 
 #ifdef __cplusplus
@@ -44,7 +44,7 @@ struct filter_mail {
     const char *account; /* the name of the one account that gets a copy; NULL: there are none, or several */
     bool leaves;         /* a copy goes on to another server */
     const struct verdicts *verdicts; /* NULL: it is not verified */
-    struct held *content;            /* filters may change it */
+    struct spooled_message *content; /* filters may change it */
 };
 
 /* From the mildest to the hardest. */
@@ -64,7 +64,7 @@ struct filter_outcome {
 
 /* Blocks the fiber. The hardest action counts, and no filter is asked after one from DEFER on. A filter that fails
  * gives DEFER, unless it fails open. */
-void filters_judge(struct filters *f, const struct filter_mail *mail, struct filter_outcome *out);
+void filters_scan(struct filters *f, const struct filter_mail *mail, struct filter_outcome *out);
 
 #ifdef __cplusplus
 }

@@ -27,8 +27,8 @@ void filter_text_set(char out[FILTER_TEXT_BYTES], struct slice text);
 
 /* Both block the fiber. `out` comes as ACCEPT with empty texts. An error has its reason in why, and leaves the message
  * as it was. */
-MUST_CHECK enum err milter_judge(const struct filter_call *call, struct filter_outcome *out, struct buf *why);
-MUST_CHECK enum err rspamd_judge(const struct filter_call *call, struct filter_outcome *out, struct buf *why);
+MUST_CHECK enum err milter_scan(const struct filter_call *call, struct filter_outcome *out, struct buf *why);
+MUST_CHECK enum err rspamd_scan(const struct filter_call *call, struct filter_outcome *out, struct buf *why);
 
 #ifdef __cplusplus
 }

@@ -57,7 +57,7 @@ static enum err define(struct dialogue *d, enum milter_step step)
 /* Sends the data that has been put. */
 static enum err ask(struct dialogue *d, enum milter_step step, struct milter_packet *out)
 {
-    TRY(milter_link_ask(&d->link, step, buf_slice(&d->data), out));
+    TRY(milter_link_request(&d->link, step, buf_slice(&d->data), out));
     buf_reset(&d->data);
     return OK;
 }
@@ -78,7 +78,7 @@ static enum err follow(struct dialogue *d, const struct milter_packet *answer)
     return OK;
 }
 
-static enum err tell(struct dialogue *d, enum milter_step step)
+static enum err send_step(struct dialogue *d, enum milter_step step)
 {
     struct milter_packet answer;
     TRY(ask(d, step, &answer));
@@ -88,7 +88,7 @@ static enum err tell(struct dialogue *d, enum milter_step step)
 /* --- the envelope --- */
 
 /* A client without a name is called by its address in brackets. */
-static enum err tell_connection(struct dialogue *d)
+static enum err send_connection(struct dialogue *d)
 {
     const struct filter_mail *m = d->mail;
     struct slice name = slice_str(d->link.call->client_name);
@@ -109,17 +109,17 @@ static enum err tell_connection(struct dialogue *d)
     TRY(put_string(d, name.n > 0 ? name : slice_str(literal)));
     TRY(buf_append(&d->data, family_and_port, sizeof(family_and_port)));
     TRY(put_string(d, slice_str(m->ip)));
-    return tell(d, MILTER_STEP_CONNECT);
+    return send_step(d, MILTER_STEP_CONNECT);
 }
 
-static enum err tell_helo(struct dialogue *d)
+static enum err send_helo(struct dialogue *d)
 {
     struct slice tls = slice_str(d->mail->tls);
     TRY(put_macro(d, "{tls_version}", piece_cut(&tls, ' ')));
     TRY(put_macro(d, "{cipher}", tls));
     TRY(define(d, MILTER_STEP_HELO));
     TRY(put_string(d, slice_str(d->mail->helo)));
-    return tell(d, MILTER_STEP_HELO);
+    return send_step(d, MILTER_STEP_HELO);
 }
 
 static enum err put_path(struct dialogue *d, const char *address)
@@ -128,15 +128,15 @@ static enum err put_path(struct dialogue *d, const char *address)
     return buf_append_u8(&d->data, '\0');
 }
 
-static enum err tell_sender(struct dialogue *d)
+static enum err send_sender(struct dialogue *d)
 {
     TRY(put_macro(d, "{mail_addr}", slice_str(d->mail->sender)));
     TRY(define(d, MILTER_STEP_MAIL));
     TRY(put_path(d, d->mail->sender));
-    return tell(d, MILTER_STEP_MAIL);
+    return send_step(d, MILTER_STEP_MAIL);
 }
 
-static enum err ask_recipient(struct dialogue *d, const char *address, struct milter_packet *out)
+static enum err query_recipient(struct dialogue *d, const char *address, struct milter_packet *out)
 {
     TRY(put_macro(d, "{rcpt_addr}", slice_str(address)));
     TRY(define(d, MILTER_STEP_RCPT));
@@ -146,13 +146,13 @@ static enum err ask_recipient(struct dialogue *d, const char *address, struct mi
 
 /* The client has heard 250 for each recipient, and gets one reply for all. If one is deferred, all are. If only some
  * are refused, all get the message: to leave them out would lose it without a word. */
-static enum err tell_recipients(struct dialogue *d)
+static enum err send_recipients(struct dialogue *d)
 {
     struct filter_outcome refusal = *d->out;
     uint32_t refused = 0;
     for (uint32_t i = 0; i < d->mail->n_recipients && !d->over; i++) {
         struct milter_packet answer;
-        TRY(ask_recipient(d, d->mail->recipients[i], &answer));
+        TRY(query_recipient(d, d->mail->recipients[i], &answer));
         if (answer.reply != MILTER_REFUSE) {
             TRY(follow(d, &answer));
             continue;
@@ -170,9 +170,9 @@ static enum err tell_recipients(struct dialogue *d)
     return OK;
 }
 
-static enum err tell_data(struct dialogue *d)
+static enum err send_data(struct dialogue *d)
 {
-    return tell(d, MILTER_STEP_DATA);
+    return send_step(d, MILTER_STEP_DATA);
 }
 
 /* --- the content --- */
@@ -192,7 +192,7 @@ static enum err put_value(struct dialogue *d, struct slice value)
     return buf_append_u8(&d->data, '\0');
 }
 
-static enum err tell_fields(struct dialogue *d)
+static enum err send_fields(struct dialogue *d)
 {
     struct slice rest = buf_slice(&d->mail->content->header);
     struct slice name;
@@ -202,18 +202,18 @@ static enum err tell_fields(struct dialogue *d)
            msg_header_next(&rest, &name, &value, &field)) {
         TRY(put_string(d, name.n > 0 ? slice_sub(name, 0, NAME_BYTES_MAX) : slice_str(NO_FIELD)));
         TRY(put_value(d, value));
-        TRY(tell(d, MILTER_STEP_FIELD));
-        fiber_breathe(); /* a milter need not answer */
+        TRY(send_step(d, MILTER_STEP_FIELD));
+        fiber_yield(); /* a milter need not answer */
     }
     return OK;
 }
 
-static enum err tell_header_end(struct dialogue *d)
+static enum err send_header_end(struct dialogue *d)
 {
-    return tell(d, MILTER_STEP_HEADER_END);
+    return send_step(d, MILTER_STEP_HEADER_END);
 }
 
-static enum err tell_body(struct dialogue *d)
+static enum err send_body(struct dialogue *d)
 {
     const struct spool *body = &d->mail->content->body;
     struct milter_packet answer = {.reply = MILTER_CONTINUE};
@@ -224,8 +224,8 @@ static enum err tell_body(struct dialogue *d)
     }
     for (uint64_t at = 0; at < spool_bytes(body) && answer.reply == MILTER_CONTINUE; at += piece.n) {
         TRY(spool_read(body, at, &room, &piece));
-        TRY(milter_link_ask(&d->link, MILTER_STEP_BODY, piece, &answer));
-        fiber_breathe();
+        TRY(milter_link_request(&d->link, MILTER_STEP_BODY, piece, &answer));
+        fiber_yield();
     }
     return follow(d, &answer);
 }
@@ -239,14 +239,14 @@ static enum err take_changes(struct dialogue *d, struct milter_draft *draft, str
             filter_text_set(d->out->note, io_packet->text);
         } else {
             milter_draft_change(draft, io_packet);
-            fiber_breathe(); /* a change may walk the whole header */
+            fiber_yield(); /* a change may walk the whole header */
         }
         TRY(milter_link_read(&d->link, io_packet));
     }
     return OK;
 }
 
-static enum err tell_end(struct dialogue *d)
+static enum err send_end(struct dialogue *d)
 {
     struct milter_packet answer;
     SCOPED(milter_draft_fini) struct milter_draft draft = {0};
@@ -262,17 +262,17 @@ static enum err tell_end(struct dialogue *d)
     return milter_draft_commit(&draft, d->link.why);
 }
 
-enum err milter_judge(const struct filter_call *call, struct filter_outcome *out, struct buf *why)
+enum err milter_scan(const struct filter_call *call, struct filter_outcome *out, struct buf *why)
 {
-    static enum err (*const parts[])(struct dialogue *) = {
-        tell_connection, tell_helo,       tell_sender, tell_recipients, tell_data,
-        tell_fields,     tell_header_end, tell_body,   tell_end,
+    static enum err (*const stages[])(struct dialogue *) = {
+        send_connection, send_helo,       send_sender, send_recipients, send_data,
+        send_fields,     send_header_end, send_body,   send_end,
     };
     SCOPED(dialogue_fini) struct dialogue d = {.link = {.call = call, .why = why}, .mail = call->mail, .out = out};
     buf_init(&d.data, MILTER_DATA_BYTES_MAX);
     TRY(milter_link_negotiate(&d.link));
-    for (size_t i = 0; i < sizeof(parts) / sizeof(parts[0]) && !d.over; i++) {
-        TRY(parts[i](&d));
+    for (size_t i = 0; i < sizeof(stages) / sizeof(stages[0]) && !d.over; i++) {
+        TRY(stages[i](&d));
     }
     milter_link_quit(&d.link);
     return OK;

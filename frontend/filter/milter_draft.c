@@ -3,16 +3,16 @@
 #include "proto/base/explain.h"
 #include "proto/base/minmax.h"
 
-void milter_draft_init(struct milter_draft *d, struct held *original)
+void milter_draft_init(struct milter_draft *d, struct spooled_message *original)
 {
     *d = (struct milter_draft){.original = original};
-    held_init(&d->copy, original->body.place);
+    spooled_init(&d->copy, original->body.place);
     d->copy.state = original->state;
 }
 
 void milter_draft_fini(struct milter_draft *d)
 {
-    held_fini(&d->copy);
+    spooled_fini(&d->copy);
 }
 
 static enum err change_field(struct milter_draft *d, const struct milter_packet *p)
@@ -25,12 +25,12 @@ static enum err change_field(struct milter_draft *d, const struct milter_packet 
         TRY(buf_append_slice(&d->copy.header, buf_slice(&d->original->header)));
     }
     if (p->reply == MILTER_FIELD_INSERT) {
-        return held_field_insert(&d->copy, p->index, p->name, p->text);
+        return spooled_field_insert(&d->copy, p->index, p->name, p->text);
     }
     if (p->text.n > 0) {
-        return held_field_replace(&d->copy, p->name, nth, p->text);
+        return spooled_field_replace(&d->copy, p->name, nth, p->text);
     }
-    held_field_remove(&d->copy, p->name, nth);
+    spooled_field_remove(&d->copy, p->name, nth);
     return OK;
 }
 
@@ -56,7 +56,7 @@ static enum err append_lines(struct milter_draft *d, struct slice bytes)
 static enum err change_body(struct milter_draft *d, struct slice bytes)
 {
     d->replaces_body = true;
-    if (d->original->state == HELD_CUT ||
+    if (d->original->state == SPOOLED_CUT ||
         spool_bytes(&d->copy.body) > spool_bytes(&d->original->body) + MILTER_BODY_GROWTH_BYTES_MAX) {
         return ERR_LIMIT;
     }
@@ -82,7 +82,7 @@ void milter_draft_change(struct milter_draft *d, const struct milter_packet *p)
 
 enum err milter_draft_commit(struct milter_draft *d, struct buf *why)
 {
-    const struct held before = *d->original;
+    const struct spooled_message before = *d->original;
     if (d->failure != OK) {
         return EXPLAIN(why, d->failure, "its change of %s cannot be made", d->wrong);
     }
@@ -91,7 +91,7 @@ enum err milter_draft_commit(struct milter_draft *d, struct buf *why)
         d->copy.header = before.header;
     }
     if (d->replaces_body) {
-        d->original->state = HELD_BODY;
+        d->original->state = SPOOLED_BODY;
         d->original->body = d->copy.body;
         d->copy.body = before.body;
     }

@@ -13,8 +13,8 @@ extern "C" {
 #define MILTER_BODY_GROWTH_BYTES_MAX (UINT64_C(64) * 1024 * 1024)
 
 struct milter_draft {
-    struct held *original;
-    struct held copy; /* its header once a field has changed, its body once that is replaced */
+    struct spooled_message *original;
+    struct spooled_message copy; /* its header once a field has changed, its body once that is replaced */
     uint32_t field_changes;
     bool replaces_body;
     bool after_cr;     /* the new body ends in a CR so far */
@@ -22,7 +22,7 @@ struct milter_draft {
     const char *wrong; /* what that was; static */
 };
 
-void milter_draft_init(struct milter_draft *d, struct held *original);
+void milter_draft_init(struct milter_draft *d, struct spooled_message *original);
 void milter_draft_fini(struct milter_draft *d);
 /* Takes a packet of FIELD_INSERT, FIELD_CHANGE, BODY or ENVELOPE. A failure is kept for the commit, since it does not
  * matter if the milter refuses the message. */

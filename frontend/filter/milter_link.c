@@ -156,7 +156,7 @@ enum err milter_link_define(struct milter_link *l, enum milter_step step, struct
     return link_write(l, slice_make(letters, sizeof(letters)), macros);
 }
 
-enum err milter_link_ask(struct milter_link *l, enum milter_step step, struct slice data, struct milter_packet *out)
+enum err milter_link_request(struct milter_link *l, enum milter_step step, struct slice data, struct milter_packet *out)
 {
     *out = (struct milter_packet){.reply = MILTER_CONTINUE};
     if (!milter_link_wants(l, step)) {

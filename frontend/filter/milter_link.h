@@ -37,8 +37,8 @@ bool milter_link_wants_space(const struct milter_link *l);
 /* macros: names and values in turn, each with its NUL. They go before their step, also if that is left out. */
 MUST_CHECK enum err milter_link_define(struct milter_link *l, enum milter_step step, struct slice macros);
 /* Gives CONTINUE for a step that the milter does not want, or does not answer. */
-MUST_CHECK enum err milter_link_ask(struct milter_link *l, enum milter_step step, struct slice data,
-                                    struct milter_packet *out);
+MUST_CHECK enum err milter_link_request(struct milter_link *l, enum milter_step step, struct slice data,
+                                        struct milter_packet *out);
 /* The next packet that is not PROGRESS. It is valid until the next call. */
 MUST_CHECK enum err milter_link_read(struct milter_link *l, struct milter_packet *out);
 void milter_link_quit(struct milter_link *l);

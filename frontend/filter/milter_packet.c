@@ -56,7 +56,7 @@ static bool read_reply_code(struct slice data, struct milter_packet *p)
 
 static bool read_last_field(struct slice data, struct milter_packet *p)
 {
-    p->index = HELD_LAST;
+    p->index = SPOOLED_LAST;
     return take_string(&data, &p->name) && take_string(&data, &p->text);
 }
 

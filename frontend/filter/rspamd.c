@@ -5,25 +5,25 @@
 #include "proto/base/scope.h"
 
 struct reading {
-    const struct held *message;
+    const struct spooled_message *message;
     struct buf *room;
 };
 
-static enum err read_held(void *user, uint64_t offset, struct slice *out)
+static enum err read_spooled(void *user, uint64_t offset, struct slice *out)
 {
     const struct reading *r = user;
-    return held_read(r->message, offset, r->room, out);
+    return spooled_read(r->message, offset, r->room, out);
 }
 
 static enum err post_message(const struct filter_call *call, struct http_response *response, struct buf *why)
 {
     SCOPED_BUF(path, HTTP_URL_BYTES + sizeof("/checkv2"));
     SCOPED_BUF(fields, RSPAMD_FIELDS_BYTES_MAX);
-    SCOPED_BUF(room, HELD_PIECE_BYTES);
+    SCOPED_BUF(room, SPOOLED_PIECE_BYTES);
     TRY(buf_printf(&path, "%s/checkv2", call->path));
     TRY(rspamd_request_fields(call, &fields));
     struct reading reading = {call->mail->content, &room};
-    const struct http_source source = {.bytes = held_bytes(reading.message), .read = read_held, .user = &reading};
+    const struct http_source source = {.bytes = spooled_bytes(reading.message), .read = read_spooled, .user = &reading};
     const struct http_request request = {.host_field = slice_str(call->server),
                                          .path = buf_slice(&path),
                                          .fields = buf_slice(&fields),
@@ -33,7 +33,7 @@ static enum err post_message(const struct filter_call *call, struct http_respons
     return http_exchange(call->dial, &request, response, why);
 }
 
-enum err rspamd_judge(const struct filter_call *call, struct filter_outcome *out, struct buf *why)
+enum err rspamd_scan(const struct filter_call *call, struct filter_outcome *out, struct buf *why)
 {
     SCOPED_BUF(body, RSPAMD_ANSWER_BYTES_MAX);
     struct http_response response = {.body = &body};

@@ -25,7 +25,7 @@ MUST_CHECK enum err rspamd_answer_apply(const struct filter_call *call, uint64_t
  * why. */
 MUST_CHECK enum err rspamd_answer_learned(uint64_t status, struct slice body, struct buf *why);
 /* Removes the fields that only we may write. */
-void rspamd_marks_remove(struct held *message);
+void rspamd_fields_remove(struct spooled_message *message);
 
 #ifdef __cplusplus
 }

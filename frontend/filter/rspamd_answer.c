@@ -93,12 +93,12 @@ static void outcome_fill(const json_t *answer, enum filter_action action, struct
 /* --- the changes that the block "milter" asks for --- */
 
 struct edit {
-    struct held *message;
+    struct spooled_message *message;
     uint32_t changes;
 };
 
 /* name NULL: all fields. */
-static int64_t fields_count(const struct held *message, const char *name)
+static int64_t fields_count(const struct spooled_message *message, const char *name)
 {
     int64_t n = 0;
     struct slice rest = buf_slice(&message->header);
@@ -122,7 +122,7 @@ static void field_remove(struct edit *edit, const char *name, const json_t *whic
         }
     }
     if (json_is_number(which) && nth < UINT32_MAX) {
-        held_field_remove(edit->message, slice_str(name), (uint32_t)nth);
+        spooled_field_remove(edit->message, slice_str(name), (uint32_t)nth);
     }
 }
 
@@ -136,7 +136,8 @@ static void field_add(struct edit *edit, const char *name, const json_t *field)
         position += (double)fields_count(edit->message, NULL) + 1;
     }
     if (json_is_string(value) && position < UINT32_MAX) {
-        (void)!held_field_insert(edit->message, position > 0 ? (uint32_t)position : 0, slice_str(name), text_of(value));
+        (void)!spooled_field_insert(edit->message, position > 0 ? (uint32_t)position : 0, slice_str(name),
+                                    text_of(value));
     }
 }
 
@@ -151,18 +152,18 @@ static void changes_make(struct edit *edit, json_t *changes,
         size_t n = json_is_array(how) ? json_array_size(how) : 1;
         for (size_t i = 0; i < n && edit->changes < CHANGES_MAX; i++, edit->changes++) {
             change(edit, name, json_is_array(how) ? json_array_get(how, i) : how);
-            fiber_breathe();
+            fiber_yield();
         }
     }
 }
 
 /* --- our own fields --- */
 
-void rspamd_marks_remove(struct held *message)
+void rspamd_fields_remove(struct spooled_message *message)
 {
-    held_field_remove(message, slice_str("X-Spam"), 0);
-    held_field_remove(message, slice_str("X-Spam-Level"), 0);
-    held_field_remove(message, slice_str("X-Spam-Status"), 0);
+    spooled_field_remove(message, slice_str("X-Spam"), 0);
+    spooled_field_remove(message, slice_str("X-Spam-Level"), 0);
+    spooled_field_remove(message, slice_str("X-Spam-Status"), 0);
 }
 
 /* "Yes, score=7.10 symbols=BAYES_SPAM(5.10), R_SPF_FAIL(2.00)", folded, with as many symbols as fit. */
@@ -190,22 +191,22 @@ static enum err status_format(const json_t *answer, bool spam, struct buf *out)
     return OK;
 }
 
-static void mark(struct held *message, const char *name, struct slice value)
+static void spam_field_add(struct spooled_message *message, const char *name, struct slice value)
 {
     if (value.n > 0) {
-        (void)!held_field_insert(message, 0, slice_str(name), value);
+        (void)!spooled_field_insert(message, 0, slice_str(name), value);
     }
 }
 
-static void marks_add(struct held *message, const json_t *answer, bool spam)
+static void spam_fields_add(struct spooled_message *message, const json_t *answer, bool spam)
 {
     double score = score_of(answer);
     SCOPED_BUF(status, STATUS_BYTES_MAX);
     (void)!status_format(answer, spam, &status);
-    rspamd_marks_remove(message);
-    mark(message, "X-Spam-Status", buf_slice(&status));
-    mark(message, "X-Spam-Level", slice_sub(slice_str(STARS), 0, score > 0 ? (size_t)score : 0));
-    mark(message, "X-Spam", slice_str(spam ? "Yes" : ""));
+    rspamd_fields_remove(message);
+    spam_field_add(message, "X-Spam-Status", buf_slice(&status));
+    spam_field_add(message, "X-Spam-Level", slice_sub(slice_str(STARS), 0, score > 0 ? (size_t)score : 0));
+    spam_field_add(message, "X-Spam", slice_str(spam ? "Yes" : ""));
 }
 
 /* --- the answer --- */
@@ -213,16 +214,16 @@ static void marks_add(struct held *message, const json_t *answer, bool spam)
 /* A new subject breaks the author's signature, for which the next server may refuse a copy that leaves. */
 static void header_change(const struct filter_mail *mail, const json_t *answer, bool spam)
 {
-    struct held *message = mail->content;
+    struct spooled_message *message = mail->content;
     const json_t *milter = json_object_get(answer, "milter");
     struct slice subject = member_text(answer, "subject");
     struct edit edit = {.message = message};
     changes_make(&edit, json_object_get(milter, "remove_headers"), field_remove);
     changes_make(&edit, json_object_get(milter, "add_headers"), field_add);
     if (slice_eq_str(member_text(answer, "action"), "rewrite subject") && subject.n > 0 && !mail->leaves) {
-        (void)!held_field_replace(message, slice_str("Subject"), 1, subject);
+        (void)!spooled_field_replace(message, slice_str("Subject"), 1, subject);
     }
-    marks_add(message, answer, spam);
+    spam_fields_add(message, answer, spam);
 }
 
 /* An answer quotes the message, and Jansson takes nothing but UTF-8. */

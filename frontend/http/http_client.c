@@ -70,7 +70,7 @@ static enum err connect_any(struct fetch *f)
     return dialed(f, e);
 }
 
-static enum err shake_hands(const struct fetch *f)
+static enum err tls_handshake(const struct fetch *f)
 {
     const struct tls_peer peer = {.check = TLS_CHECK_PKIX, .name = f->request->host};
     enum tls_verdict verdict = TLS_VERDICT_NO_HANDSHAKE;
@@ -214,7 +214,7 @@ static enum err fetch_run(struct fetch *f)
 {
     TRY(connect_any(f));
     if (f->request->tls != NULL) {
-        TRY(shake_hands(f));
+        TRY(tls_handshake(f));
     }
     return exchange(f);
 }

@@ -4,7 +4,7 @@
 #include "proto/base/scope.h"
 
 /* What is to become of the message itself. */
-struct fate {
+struct disposal {
     bool kept;
     struct imap_flags flags;
 };
@@ -129,7 +129,7 @@ static enum err copy_as_it_is(const struct imap_actions *a, const char *to, cons
 
 /* A message cannot change. At an event it is kept without the edits of its header (RFC 6785, 3.1), and FILTER replaces
  * it by a new one. */
-static enum err store_action(const struct imap_actions *a, const struct sieve_action *action, struct fate *fate)
+static enum err store_action(const struct imap_actions *a, const struct sieve_action *action, struct disposal *disposal)
 {
     struct imap_flags flags;
     const char *to;
@@ -137,7 +137,7 @@ static enum err store_action(const struct imap_actions *a, const struct sieve_ac
     TRY(action_flags(a, &action->copy, &flags));
     TRY(target_name(a, &action->copy, &to));
     if (strcmp(to, a->job->facts->mailbox) == 0 && (!edited || a->job->facts->occasion == SIEVE_AT_IMAP_EVENT)) {
-        *fate = (struct fate){.kept = true, .flags = flags};
+        *disposal = (struct disposal){.kept = true, .flags = flags};
         return OK;
     }
     if (!edited) {
@@ -148,14 +148,14 @@ static enum err store_action(const struct imap_actions *a, const struct sieve_ac
     return OK;
 }
 
-static enum err store_actions(const struct imap_actions *a, struct fate *fate)
+static enum err store_actions(const struct imap_actions *a, struct disposal *disposal)
 {
     for (uint32_t i = 0; i < a->result->n_actions; i++) {
         const struct sieve_action *action = &a->result->actions[i];
         if (action->kind != SIEVE_ACTION_STORE) {
             continue;
         }
-        enum err e = store_action(a, action, fate);
+        enum err e = store_action(a, action, disposal);
         if (e != OK) {
             a->outcome->problem = arena_printf(a->host->arena, "line %u: the message cannot be stored: %s",
                                                action->line, imap_error_of(e, IMAP_ABOUT_MAILBOX).text);
@@ -177,15 +177,15 @@ static bool result_has(const struct sieve_result *r, enum sieve_action_kind kind
     return false;
 }
 
-static enum err send_actions(const struct imap_actions *a, struct fate *fate)
+static enum err send_actions(const struct imap_actions *a, struct disposal *disposal)
 {
     struct imap_session *s = a->mail->s;
-    const struct held *whole = NULL;
-    bool sends = result_has(a->result, SIEVE_ACTION_LETTER);
+    const struct spooled_message *whole = NULL;
+    bool sends = result_has(a->result, SIEVE_ACTION_GENERATED);
     bool refused = false;
     if (result_has(a->result, SIEVE_ACTION_REDIRECT)) {
         TRY(imap_mail_read_all(a->mail));
-        whole = &a->mail->held;
+        whole = &a->mail->spooled;
         sends = true;
     }
     if (!sends && a->result->failed == NULL) {
@@ -194,7 +194,7 @@ static enum err send_actions(const struct imap_actions *a, struct fate *fate)
     TRY(script_send(s->cfg->scripts, &s->account, a->job, a->result, whole, &refused));
     a->outcome->acted = a->outcome->acted || sends;
     if (refused) {
-        fate->kept = true;
+        disposal->kept = true;
         a->outcome->problem = "a redirect was refused, so the message is kept";
     }
     return OK;
@@ -203,13 +203,13 @@ static enum err send_actions(const struct imap_actions *a, struct fate *fate)
 enum err imap_actions_do(const struct imap_actions *a)
 {
     /* A message that is here already cannot be rejected. */
-    struct fate fate = {.kept = result_has(a->result, SIEVE_ACTION_REJECT), .flags = a->mail->flags};
+    struct disposal disposal = {.kept = result_has(a->result, SIEVE_ACTION_REJECT), .flags = a->mail->flags};
     ProtobufCBinaryData uid;
-    TRY(store_actions(a, &fate));
-    TRY(send_actions(a, &fate));
-    if (!fate.kept) {
-        fate.flags.system |= FLAG_DELETED;
+    TRY(store_actions(a, &disposal));
+    TRY(send_actions(a, &disposal));
+    if (!disposal.kept) {
+        disposal.flags.system |= FLAG_DELETED;
     }
     TRY(own_uid(a, &uid));
-    return flags_change(a, a->mail->mailbox.v, uid, &fate.flags);
+    return flags_change(a, a->mail->mailbox.v, uid, &disposal.flags);
 }

@@ -2,9 +2,9 @@
  * one chunk in memory at a time; the client's socket gives the back-pressure. */
 #include "frontend/backend/body_step.h"
 #include "frontend/imap/imap_fetch.h"
+#include "frontend/imap/imap_full_record.h"
 #include "frontend/imap/imap_section.h"
 #include "frontend/imap/imap_session.h"
-#include "frontend/imap/imap_whole.h"
 #include "frontend/net/fiber.h"
 #include "proto/base/log.h"
 #include "proto/base/minmax.h"
@@ -101,7 +101,7 @@ static void end_early(struct imap_fetch_run *run, const struct imap_row *row, en
     }
 }
 
-static void note_failure(struct imap_fetch_run *run, enum err e)
+static void record_failure(struct imap_fetch_run *run, enum err e)
 {
     if (run->failed == OK) {
         run->failed = e;
@@ -129,7 +129,7 @@ static void stream_range(struct imap_fetch_run *run, const struct imap_fetch_arg
     if (e == ERR_EXPUNGED || e == ERR_NOTFOUND) {
         run->expunged = true;
     } else if (!run->expunged) {
-        note_failure(run, e);
+        record_failure(run, e);
     }
 }
 
@@ -154,7 +154,7 @@ static enum err pick_chunk(void *user, struct slice bytes)
     struct picking *p = user;
     for (size_t at = 0; at < bytes.n; at += PICK_STEP_BYTES) {
         TRY(msg_pick_feed(&p->pick, slice_sub(bytes, at, at + PICK_STEP_BYTES), p->put, p));
-        fiber_breathe();
+        fiber_yield();
     }
     return OK;
 }
@@ -239,7 +239,7 @@ static enum err find_in_record(void *ctx, const struct msg_record *record)
 static enum err find_section(struct imap_fetch_run *run, uint32_t uid, const struct msg_record *record, struct found *f)
 {
     if (f->section->n_part > 0 && msg_record_lacks(record, MSG_LACKS_PARTS)) {
-        return imap_whole_use(run, uid, IMAP_WHOLE_ALL, find_in_record, f);
+        return imap_full_record_use(run, uid, IMAP_FULL_RECORD_ALL, find_in_record, f);
     }
     return find_in_record(f, record);
 }
@@ -318,6 +318,6 @@ void imap_section_format(struct imap_fetch_run *run, const struct imap_fetch_arg
     if (e == ERR_EXPUNGED) {
         run->expunged = true;
     } else if (e != ERR_NOTFOUND) {
-        note_failure(run, e);
+        record_failure(run, e);
     }
 }

@@ -2,8 +2,8 @@
 
 #include "frontend/imap/imap_flag.h"
 #include "frontend/imap/imap_sieve.h"
+#include "frontend/sieve_host/script_slot.h"
 #include "frontend/sieve_host/script_store.h"
-#include "frontend/sieve_host/script_turn.h"
 #include "proto/base/log.h"
 #include "proto/base/scope.h"
 
@@ -45,12 +45,12 @@ static enum err event_run(struct event *ev)
 {
     struct imap_sieve run = ev->run;
     struct sieve_script script;
-    SCOPED(script_turn_end) struct script_turn turn = {.fiber = NULL};
+    SCOPED(script_slot_end) struct script_slot slot = {.fiber = NULL};
     SCOPED_ARENA(arena, SIEVE_ARENA_BYTES);
     if (run.s->cfg->scripts == NULL || !script_name_is_valid(slice_str(ev->script))) {
         return OK;
     }
-    TRY(script_turn_begin(&turn, SCRIPT_POOL_IMAP, run.s->account.id));
+    TRY(script_slot_begin(&slot, SCRIPT_POOL_IMAP, run.s->account.id));
     enum err e = script_store_load(run.s->cfg->backend, &run.s->account, ev->script, &arena, &script);
     if (e == ERR_NOTFOUND) {
         return OK;

@@ -9,7 +9,7 @@ extern "C" {
 #endif
 
 /* Expunges the messages with \Deleted, of `within` or of the whole mailbox when it is NULL, at most 1,000 an operation.
- * What was removed waits in view->gone for imap_report_expunges, also on an error. */
+ * What was removed waits in view->gone for imap_announce_expunges, also on an error. */
 MUST_CHECK enum err imap_expunge(struct imap_session *s, const struct uidset *within);
 
 #ifdef __cplusplus

@@ -1,8 +1,8 @@
 #include "frontend/imap/imap_fetch.h"
 
+#include "frontend/imap/imap_full_record.h"
 #include "frontend/imap/imap_store.h"
 #include "frontend/imap/imap_sync.h"
-#include "frontend/imap/imap_whole.h"
 #include "proto/base/scope.h"
 #include "proto/rpc/flags.h"
 
@@ -102,7 +102,7 @@ static enum err set_seen(struct imap_fetch_run *run, const Pb__ReadFetchResult *
  * reply gives the reason. */
 static bool is_whole(struct imap_fetch_run *run, const struct imap_row *row, uint32_t columns)
 {
-    enum err e = imap_whole_prepare(run, row, columns);
+    enum err e = imap_full_record_prepare(run, row, columns);
     if (e == OK) {
         return true;
     }
@@ -143,7 +143,7 @@ static enum err on_page(struct imap_fetch_run *run, const struct imap_fetch *f, 
     SCOPED(imap_stored_fini) struct imap_stored stored = {0};
     TRY(imap_page_init(&page, r, attach, columns));
     if ((columns & FETCH_COL_FLAGS) != 0) {
-        TRY(imap_report_keywords(run->s, r->keywords, r->n_keywords));
+        TRY(imap_announce_keywords(run->s, r->keywords, r->n_keywords));
     }
     if (f->sets_seen && !run->view->read_only) {
         /* A refusal (full disk, no quorum) leaves the messages unseen; reading goes on. */

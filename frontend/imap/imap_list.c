@@ -59,7 +59,7 @@ static bool matches(struct lister *ls, struct slice name)
 static void list_spend(struct lister *ls, uint64_t steps)
 {
     ls->steps_left -= size_min(steps, ls->steps_left);
-    fiber_breathe();
+    fiber_yield();
 }
 
 static bool selects_subscribed(const struct imap_list *l)

@@ -1,7 +1,7 @@
 #include "frontend/imap/imap_mail.h"
 
 #include "frontend/backend/upload.h"
-#include "frontend/sieve_host/script_turn.h"
+#include "frontend/sieve_host/script_slot.h"
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
 #include "proto/message/message.h"
@@ -13,7 +13,7 @@
 
 void imap_mail_fini(struct imap_mail *m)
 {
-    held_fini(&m->held);
+    spooled_fini(&m->spooled);
 }
 
 static enum err mail_read_more(struct imap_mail *m, uint32_t bytes)
@@ -31,7 +31,7 @@ static enum err mail_read_more(struct imap_mail *m, uint32_t bytes)
     if (reply.attach.n == 0 || reply.attach.n > req.length) {
         return ERR_CORRUPT;
     }
-    TRY(held_write(&m->held, reply.attach, &body));
+    TRY(spooled_write(&m->spooled, reply.attach, &body));
     m->read_bytes += (uint32_t)reply.attach.n;
     return OK;
 }
@@ -39,33 +39,33 @@ static enum err mail_read_more(struct imap_mail *m, uint32_t bytes)
 static enum err mail_read_body(void *user, uint64_t offset, struct buf *room, struct slice *out)
 {
     struct imap_mail *m = user;
-    TRY(script_turn_expect(0)); /* a run that has got no large turn ends here */
-    while (offset >= spool_bytes(&m->held.body) && m->read_bytes < m->bytes) {
+    TRY(script_slot_expect(0)); /* a run that has got no large turn ends here */
+    while (offset >= spool_bytes(&m->spooled.body) && m->read_bytes < m->bytes) {
         TRY(mail_read_more(m, READ_BYTES));
     }
-    return spool_read(&m->held.body, offset, room, out);
+    return spool_read(&m->spooled.body, offset, room, out);
 }
 
 /* APPEND takes a message that ends in the middle of a field. */
-static enum err mail_end_header(struct held *held)
+static enum err mail_end_header(struct spooled_message *spooled)
 {
-    struct slice header = buf_slice(&held->header);
+    struct slice header = buf_slice(&spooled->header);
     struct slice body;
-    if (held->state != HELD_HEADER || header.n == 0) {
+    if (spooled->state != SPOOLED_HEADER || header.n == 0) {
         return OK;
     }
-    return held_write(held, slice_sub(slice_str("\r\n"), 2 - line_end_missing(header.p[header.n - 1]), 2), &body);
+    return spooled_write(spooled, slice_sub(slice_str("\r\n"), 2 - line_end_missing(header.p[header.n - 1]), 2), &body);
 }
 
 enum err imap_mail_view(struct imap_mail *m, struct sieve_message *out)
 {
-    while (m->held.state == HELD_HEADER && m->read_bytes < m->bytes) {
+    while (m->spooled.state == SPOOLED_HEADER && m->read_bytes < m->bytes) {
         TRY(mail_read_more(m, FIRST_READ_BYTES));
     }
-    TRY(mail_end_header(&m->held));
-    *out = (struct sieve_message){.header = buf_slice(&m->held.header),
-                                  .body_bytes = spool_bytes(&m->held.body) + (m->bytes - m->read_bytes),
-                                  .has_body = m->held.state != HELD_HEADER,
+    TRY(mail_end_header(&m->spooled));
+    *out = (struct sieve_message){.header = buf_slice(&m->spooled.header),
+                                  .body_bytes = spool_bytes(&m->spooled.body) + (m->bytes - m->read_bytes),
+                                  .has_body = m->spooled.state != SPOOLED_HEADER,
                                   .read = mail_read_body,
                                   .user = m};
     return OK;
@@ -107,14 +107,15 @@ static enum err rewrite_add(struct rewrite *w, struct slice bytes)
 
 static enum err rewrite_upload(struct rewrite *w, const struct imap_mail *m, struct slice header)
 {
-    const struct upload_home home = {.shard = m->s->account.shard, .account = m->s->account.id};
+    const struct upload_commit_shard commit_shard = {.shard = m->s->account.shard, .account = m->s->account.id};
     struct slice piece;
-    SCOPED_BUF(room, HELD_PIECE_BYTES);
+    SCOPED_BUF(room, SPOOLED_PIECE_BYTES);
     TRY(msg_parser_new(&msg_limits_default, &w->parser));
-    TRY(upload_begin(m->s->cfg->backend, &home, 1, header.n + held_bytes(&m->held) - m->held.header.len, &w->upload));
+    TRY(upload_begin(m->s->cfg->backend, &commit_shard, 1,
+                     header.n + spooled_bytes(&m->spooled) - m->spooled.header.len, &w->upload));
     TRY(rewrite_add(w, header));
-    for (uint64_t at = m->held.header.len; at < held_bytes(&m->held); at += piece.n) {
-        TRY(held_read(&m->held, at, &room, &piece));
+    for (uint64_t at = m->spooled.header.len; at < spooled_bytes(&m->spooled); at += piece.n) {
+        TRY(spooled_read(&m->spooled, at, &room, &piece));
         TRY(rewrite_add(w, piece));
     }
     return OK;

@@ -1,10 +1,10 @@
 /* A stored message as a script sees it. It is read from storage only as far as somebody asks, and what has been read is
- * held, in a file if it is large. Calls fail as imap_call and held_write do, and with ERR_EXPUNGED. */
+ * held, in a file if it is large. Calls fail as imap_call and spooled_write do, and with ERR_EXPUNGED. */
 #ifndef FRONTEND_IMAP_IMAP_MAIL_H
 #define FRONTEND_IMAP_IMAP_MAIL_H
 
 #include "frontend/imap/imap_session.h"
-#include "frontend/mail/held.h"
+#include "frontend/mail/spooled_message.h"
 #include "frontend/sieve/sieve.h"
 
 #ifdef __cplusplus
@@ -19,7 +19,7 @@ struct imap_mail {
     uint32_t bytes;
     int64_t internal_s;
     struct imap_flags flags;
-    struct held held; /* the first read_bytes of the message */
+    struct spooled_message spooled; /* the first read_bytes of the message */
     uint32_t read_bytes;
 };
 

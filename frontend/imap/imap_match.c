@@ -3,7 +3,7 @@
 #include "frontend/net/fiber.h"
 
 #define NONE SIZE_MAX
-#define STEPS_A_BREATH 4096 /* some microseconds */
+#define STEPS_PER_YIELD 4096 /* some microseconds */
 
 /* Text between wildcards is matched as early as it fits, which leaves the most room for the rest. So only the last
  * wildcard of each kind may have to match more: first the "%", up to the end of its component, then the "*". */
@@ -84,8 +84,8 @@ bool imap_match(struct slice pattern, struct slice name, uint64_t *io_left)
     struct matcher m = {.pattern = pattern, .name = name, .star = NONE, .percent = NONE, .inbox = is_inbox(name)};
     bool possible = pattern.n <= IMAP_PATTERN_BYTES_MAX;
     while (possible && *io_left > 0) {
-        if (--*io_left % STEPS_A_BREATH == 0) {
-            fiber_breathe();
+        if (--*io_left % STEPS_PER_YIELD == 0) {
+            fiber_yield();
         }
         if (take_wildcard(&m)) {
             continue;

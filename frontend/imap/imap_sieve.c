@@ -2,7 +2,7 @@
 
 #include "frontend/imap/imap_fetch.h"
 #include "frontend/sieve_host/script_deliver.h"
-#include "frontend/sieve_host/script_turn.h"
+#include "frontend/sieve_host/script_slot.h"
 #include "proto/base/rng.h"
 #include "proto/base/scope.h"
 #include "proto/message/message.h"
@@ -73,8 +73,8 @@ static enum err facts_of_mail(const struct imap_sieve *run, const struct imap_ma
     if (out->unique == NULL) {
         return ERR_NOMEM;
     }
-    address_of_field(buf_slice(&mail->held.header), "Return-Path", host->arena, &out->from);
-    address_of_field(buf_slice(&mail->held.header), "Delivered-To", host->arena, &out->to);
+    address_of_field(buf_slice(&mail->spooled.header), "Return-Path", host->arena, &out->from);
+    address_of_field(buf_slice(&mail->spooled.header), "Delivered-To", host->arena, &out->to);
     if (run->cause != NULL) {
         TRY(facts_of_event(run, mail->uid, host->arena, out));
     }
@@ -100,7 +100,7 @@ static enum err mail_filter(const struct imap_sieve *run, struct imap_mail *mail
     script_host_init(&host, s->cfg->backend, &s->account, arena);
     TRY(imap_mail_view(mail, &message));
     TRY(facts_of_mail(run, mail, &host, &facts));
-    TRY(script_turn_run(&job, arena, &result));
+    TRY(script_slot_run(&job, arena, &result));
     arena->limit_bytes += IMAP_ARENA_BYTES_MAX; /* the run may have used it up, and the actions need room */
     if (result.failed != NULL) {
         outcome->problem = imap_sieve_problem(&result.problem, arena);
@@ -132,7 +132,7 @@ static enum err row_filter(const struct imap_sieve *run, const Pb__ReadFetchResu
     SCOPED_ARENA(arena, SIEVE_ARENA_BYTES);
     SCOPED(imap_mail_fini)
     struct imap_mail mail = {.s = run->s, .mailbox = run->mailbox, .uid = row->uid, .bytes = row->size};
-    held_init(&mail.held, run->s->cfg->scripts->spool);
+    spooled_init(&mail.spooled, run->s->cfg->scripts->spool);
     mail.internal_s = (int64_t)get_le64(row->values[FETCH_INTERNAL]);
     TRY(imap_flags_of(row->flags, row->overflow, (struct imap_flags){0, r->keywords, r->n_keywords}, &arena,
                       &mail.flags));

@@ -75,7 +75,7 @@ static enum err take_rows(struct imap_stored *st, const Pb__OpStoreResult *r, co
 }
 
 /* Remembers what the client is about to be told, so that it is not told again. */
-static enum err note_own(struct imap_view *v, const Pb__OpStoreResult *r, const struct uidset *uids)
+static enum err record_own(struct imap_view *v, const Pb__OpStoreResult *r, const struct uidset *uids)
 {
     uint64_t latest = 0;
     if (r->modseq > 0) {
@@ -94,9 +94,9 @@ static enum err take_result(struct imap_session *s, const Pb__OpStoreResult *r, 
     TRY(uidset_union(&st->failed, &set));
     TRY(imap_get_uids(&r->changed_uids, &set));
     TRY(take_rows(st, r, &set));
-    TRY(note_own(s->view, r, &set));
+    TRY(record_own(s->view, r, &set));
     st->modseq = r->modseq;
-    return imap_report_keywords(s, r->keywords, r->n_keywords);
+    return imap_announce_keywords(s, r->keywords, r->n_keywords);
 }
 
 enum err imap_store_chunk(struct imap_session *s, Pb__OpStore *req, const struct uidset *chunk, struct imap_stored *st)

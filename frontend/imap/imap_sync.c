@@ -9,7 +9,7 @@
 #define ROUNDS_MAX 1000
 
 /* "* 3 EXPUNGE" for each message. Every one lowers the numbers of the messages after it. */
-enum err imap_report_expunges(struct imap_session *s)
+enum err imap_announce_expunges(struct imap_session *s)
 {
     struct imap_view *v = s->view;
     uint32_t told = 0;
@@ -39,7 +39,7 @@ enum err imap_report_expunges(struct imap_session *s)
     return e;
 }
 
-void imap_report_exists(struct imap_session *s)
+void imap_announce_exists(struct imap_session *s)
 {
     struct imap_view *v = s->view;
     uint32_t exists = imap_view_exists(v);
@@ -58,7 +58,7 @@ void imap_report_exists(struct imap_session *s)
     }
 }
 
-enum err imap_report_keywords(struct imap_session *s, char *const *names, size_t n)
+enum err imap_announce_keywords(struct imap_session *s, char *const *names, size_t n)
 {
     bool changed = false;
     TRY(imap_view_set_keywords(s->view, names, n, &changed));
@@ -98,7 +98,7 @@ static enum err apply_steps(struct imap_view *v, const Pb__ReadSyncResult *r)
 }
 
 /* "* 5 FETCH (UID 7 FLAGS (\Seen) MODSEQ (12))", unless the message is expunged or the client knows that. */
-static void report_change(struct imap_session *s, uint32_t seq, const struct imap_row *row)
+static void announce_change(struct imap_session *s, uint32_t seq, const struct imap_row *row)
 {
     struct imap_out *o = &s->out;
     struct imap_uid uid = {row->uid};
@@ -120,7 +120,7 @@ static void report_change(struct imap_session *s, uint32_t seq, const struct ima
 }
 
 /* Flags that other sessions changed, in UID order. */
-static enum err report_changes(struct imap_session *s, const Pb__ReadSyncResult *r)
+static enum err announce_changes(struct imap_session *s, const Pb__ReadSyncResult *r)
 {
     SCOPED_UIDSET(set);
     TRY(imap_get_uids(&r->changed_uids, &set));
@@ -137,7 +137,7 @@ static enum err report_changes(struct imap_session *s, const Pb__ReadSyncResult 
         row.flags = get_le64(r->changed_flags.data + 8 * i);
         row.modseq = get_le64(r->changed_modseqs.data + 8 * i);
         TRY(imap_overflow_next(&overflow, row.flags, &row.overflow));
-        report_change(s, imap_view_walk(s->view, &walk, (struct imap_uid){row.uid}).v, &row);
+        announce_change(s, imap_view_walk(s->view, &walk, (struct imap_uid){row.uid}).v, &row);
     }
     return OK;
 }
@@ -149,7 +149,7 @@ static enum err sync_apply(struct imap_session *s, const Pb__ReadSyncResult *r, 
     if (r->info == NULL) {
         return ERR_CORRUPT;
     }
-    TRY(imap_report_keywords(s, r->keywords, r->n_keywords));
+    TRY(imap_announce_keywords(s, r->keywords, r->n_keywords));
     TRY(imap_claim_recent(s, v, r->info));
     if (r->full) {
         TRY(apply_full(s, r));
@@ -157,10 +157,10 @@ static enum err sync_apply(struct imap_session *s, const Pb__ReadSyncResult *r, 
         TRY(apply_steps(v, r));
     }
     if (expunge) {
-        TRY(imap_report_expunges(s));
+        TRY(imap_announce_expunges(s));
     }
-    imap_report_exists(s);
-    TRY(report_changes(s, r));
+    imap_announce_exists(s);
+    TRY(announce_changes(s, r));
     v->modseq = u64_max(r->modseq, v->modseq);
     return OK;
 }
@@ -269,7 +269,7 @@ static bool follow_change(struct imap_session *s, uint64_t modseq)
         return false;
     }
     const struct imap_row row = {.uid = change.uid, .flags = change.flags, .modseq = modseq};
-    report_change(s, imap_view_seq(v, (struct imap_uid){row.uid}).v, &row);
+    announce_change(s, imap_view_seq(v, (struct imap_uid){row.uid}).v, &row);
     v->modseq = modseq;
     return true;
 }
@@ -300,7 +300,7 @@ static enum err enter_new_inbox(struct imap_session *s)
 {
     bool read_only = s->view->read_only;
     TRY(uidset_copy(&s->view->gone, &s->view->uids));
-    TRY(imap_report_expunges(s));
+    TRY(imap_announce_expunges(s));
     imap_unselect(s);
     return imap_open_mailbox(s, "INBOX", read_only);
 }
@@ -327,7 +327,7 @@ void imap_sync_after(struct imap_session *s, struct imap_command *cmd)
     if (s->dirty || (cmd->descriptor->flags & IMAP_CMD_SYNC) != 0 || !imap_sync_follow(s)) {
         e = imap_sync(s, expunge);
     } else if (expunge) {
-        e = imap_report_expunges(s);
+        e = imap_announce_expunges(s);
     }
     if (s->lost && s->leaving) {
         leave_lost(s);

@@ -23,11 +23,11 @@ bool imap_sync_follow(struct imap_session *s);
 void imap_sync_after(struct imap_session *s, struct imap_command *cmd);
 
 /* Tells the client what waits in view->gone, in order, each number as it is after those before it. */
-MUST_CHECK enum err imap_report_expunges(struct imap_session *s);
+MUST_CHECK enum err imap_announce_expunges(struct imap_session *s);
 /* Takes the mailbox's keyword table; FLAGS and PERMANENTFLAGS if it is another than the client knows. */
-MUST_CHECK enum err imap_report_keywords(struct imap_session *s, char *const *names, size_t n);
+MUST_CHECK enum err imap_announce_keywords(struct imap_session *s, char *const *names, size_t n);
 /* EXISTS and RECENT if they differ from what was told. */
-void imap_report_exists(struct imap_session *s);
+void imap_announce_exists(struct imap_session *s);
 
 #ifdef __cplusplus
 }

@@ -4,11 +4,11 @@
 #include "proto/base/log.h"
 #include "proto/base/mem.h"
 #include "proto/base/metrics.h"
-#include "proto/rpc/guard.h"
+#include "proto/rpc/abuse.h"
 
-#define MEASURE(guard_topic, window, word)                                                                             \
+#define MEASURE(abuse_topic, window, word)                                                                             \
     {                                                                                                                  \
-        .topic = (guard_topic), .window_ms = (window), .name = (word), .refusals = {                                   \
+        .topic = (abuse_topic), .window_ms = (window), .name = (word), .refusals = {                                   \
             .type = METRIC_TYPE_COUNTER,                                                                               \
             .name = "pillarbox_guard_limited_total",                                                                   \
             .help = "Refusals of clients that are over a limit",                                                       \
@@ -17,19 +17,19 @@
     }
 
 static struct {
-    enum guard_topic topic;
+    enum abuse_topic topic;
     uint32_t window_ms;
     const char *name;
     struct metric refusals;
 } measures[] = {
-    [CLIENT_OPEN] = MEASURE(GUARD_TOPIC_OPEN, 0, "connections"),
-    [CLIENT_CONNECTS] = MEASURE(GUARD_TOPIC_CONNECTS, COUNT_MINUTE_MS, "connections_per_minute"),
-    [CLIENT_MESSAGES] = MEASURE(GUARD_TOPIC_MESSAGES, COUNT_MINUTE_MS, "messages_per_minute"),
-    [CLIENT_BAD_RECIPIENTS] = MEASURE(GUARD_TOPIC_BAD_RECIPIENTS, COUNT_MINUTE_MS, "bad_recipients_per_minute"),
+    [CLIENT_OPEN] = MEASURE(ABUSE_TOPIC_OPEN, 0, "connections"),
+    [CLIENT_CONNECTS] = MEASURE(ABUSE_TOPIC_CONNECTS, COUNT_MINUTE_MS, "connections_per_minute"),
+    [CLIENT_MESSAGES] = MEASURE(ABUSE_TOPIC_MESSAGES, COUNT_MINUTE_MS, "messages_per_minute"),
+    [CLIENT_BAD_RECIPIENTS] = MEASURE(ABUSE_TOPIC_BAD_RECIPIENTS, COUNT_MINUTE_MS, "bad_recipients_per_minute"),
 };
 
 static const char *const subject_names[] = {
-    [GUARD_ADDRESS] = "address", [GUARD_NETWORK] = "network", [GUARD_USER] = "user"};
+    [ABUSE_ADDRESS] = "address", [ABUSE_NETWORK] = "network", [ABUSE_USER] = "user"};
 
 struct client_limits {
     const struct client_limits_config *cfg;
@@ -41,7 +41,7 @@ struct meters {
     enum client_measure measure;
     size_t n;
     struct count counts[2];
-    enum guard_subject subjects[2];
+    enum abuse_subject subjects[2];
 };
 
 enum err client_limits_new(const struct client_limits_config *cfg, struct counters *counters,
@@ -71,11 +71,11 @@ static uint64_t now_ms(void)
 
 /* --- which counts hold --- */
 
-static void meters_add(struct meters *m, enum guard_subject subject, struct slice name, uint64_t limit)
+static void meters_add(struct meters *m, enum abuse_subject subject, struct slice name, uint64_t limit)
 {
     if (limit > 0) {
         m->subjects[m->n] = subject;
-        m->counts[m->n++] = (struct count){.key = guard_key(measures[m->measure].topic, subject, name),
+        m->counts[m->n++] = (struct count){.key = abuse_key(measures[m->measure].topic, subject, name),
                                            .limit = (uint32_t)u64_min(limit, UINT32_MAX),
                                            .window_ms = measures[m->measure].window_ms};
     }
@@ -84,16 +84,16 @@ static void meters_add(struct meters *m, enum guard_subject subject, struct slic
 static struct meters meters_of_address(const struct client_limits *l, const struct client *c, enum client_measure what)
 {
     struct meters m = {.measure = what};
-    if (l == NULL || c->standing == CLIENT_EXEMPT) {
+    if (l == NULL || c->trust == CLIENT_EXEMPT) {
         return m;
     }
     uint64_t limit = l->cfg->by_address[what];
-    if (c->standing == CLIENT_GOOD) {
-        meters_add(&m, GUARD_ADDRESS, network_address_client(&c->address), limit * CLIENT_GOOD_FACTOR);
+    if (c->trust == CLIENT_ALLOWLISTED) {
+        meters_add(&m, ABUSE_ADDRESS, network_address_client(&c->address), limit * CLIENT_ALLOWLISTED_FACTOR);
         return m;
     }
-    meters_add(&m, GUARD_ADDRESS, network_address_client(&c->address), limit);
-    meters_add(&m, GUARD_NETWORK, network_address_network(&c->address), limit * l->cfg->network_factor);
+    meters_add(&m, ABUSE_ADDRESS, network_address_client(&c->address), limit);
+    meters_add(&m, ABUSE_NETWORK, network_address_network(&c->address), limit * l->cfg->network_factor);
     return m;
 }
 
@@ -102,7 +102,7 @@ static struct meters meters_of_user(const struct client_limits *l, struct accoun
 {
     struct meters m = {.measure = what};
     if (l != NULL && user.v != 0 && what != CLIENT_MESSAGES) {
-        meters_add(&m, GUARD_USER, slice_make(&user.v, sizeof(user.v)),
+        meters_add(&m, ABUSE_USER, slice_make(&user.v, sizeof(user.v)),
                    what == CLIENT_OPEN ? l->cfg->user_sessions : l->cfg->by_address[what]);
     }
     return m;
@@ -137,7 +137,7 @@ static void refusal_log(struct client_limits *l, const struct client *c, const s
 {
     char ip[INET6_ADDRSTRLEN];
     const struct count lines = {
-        .key = guard_key(GUARD_TOPIC_LOGGED, GUARD_OTHER, slice_make(&m->counts[i].key, sizeof(m->counts[i].key))),
+        .key = abuse_key(ABUSE_TOPIC_LOGGED, ABUSE_OTHER, slice_make(&m->counts[i].key, sizeof(m->counts[i].key))),
         .window_ms = COUNT_MINUTE_MS};
     metric_inc(&measures[m->measure].refusals);
     if (counters_add(l->counters, &lines, now_ms()) == 1) {
@@ -169,10 +169,10 @@ static bool is_exempt(const struct client_limits *l, const struct network_addres
 }
 
 bool client_enter(struct client_limits *l, struct client *c, const struct sockaddr_storage *peer,
-                  enum client_standing standing)
+                  enum client_trust trust)
 {
     *c = (struct client){.address = network_address_of(peer)};
-    c->standing = peer->ss_family == AF_UNSPEC || is_exempt(l, &c->address) ? CLIENT_EXEMPT : standing;
+    c->trust = peer->ss_family == AF_UNSPEC || is_exempt(l, &c->address) ? CLIENT_EXEMPT : trust;
     const struct meters open = meters_of_address(l, c, CLIENT_OPEN);
     const struct meters connects = meters_of_address(l, c, CLIENT_CONNECTS);
     if (meters_refuse(l, c, open) || meters_refuse(l, c, connects)) {

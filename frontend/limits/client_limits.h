@@ -14,7 +14,7 @@ extern "C" {
 #endif
 
 #define CLIENT_EXEMPT_LISTS 4
-#define CLIENT_GOOD_FACTOR 10
+#define CLIENT_ALLOWLISTED_FACTOR 10
 
 struct client_limits;
 
@@ -28,17 +28,17 @@ struct client_limits_config {
     struct networks exempt[CLIENT_EXEMPT_LISTS];
 };
 
-enum client_standing {
+enum client_trust {
     CLIENT_UNKNOWN,
-    CLIENT_GOOD,  /* may do CLIENT_GOOD_FACTOR times as much, whatever its network does */
-    CLIENT_EXEMPT /* only its users have limits */
+    CLIENT_ALLOWLISTED, /* may do CLIENT_ALLOWLISTED_FACTOR times as much, whatever its network does */
+    CLIENT_EXEMPT       /* only its users have limits */
 };
 
 /* One connection, in its session's memory; zeroed at first. */
 struct client {
     struct network_address address;
     struct account_id user; /* 0: nobody is logged in */
-    enum client_standing standing;
+    enum client_trust trust;
     bool entered;
 };
 
@@ -48,10 +48,10 @@ MUST_CHECK enum err client_limits_new(const struct client_limits_config *cfg, st
 void client_limits_free(struct client_limits *l);
 
 /* A connection from this peer begins. False, and logged: it is over a limit. The standing is CLIENT_UNKNOWN or
- * CLIENT_GOOD; an exempt network overrides it. A peer without an address, such as a balancer's health check, is
+ * CLIENT_ALLOWLISTED; an exempt network overrides it. A peer without an address, such as a balancer's health check, is
  * exempt too. */
 MUST_CHECK bool client_enter(struct client_limits *l, struct client *c, const struct sockaddr_storage *peer,
-                             enum client_standing standing);
+                             enum client_trust trust);
 /* Also for a client that has not entered. */
 void client_leave(struct client_limits *l, struct client *c);
 /* ERR_LIMIT, and logged: the user has too many sessions. */

@@ -142,9 +142,9 @@ void counters_lower(struct counters *c, uint64_t key)
     pthread_mutex_unlock(&c->lock);
 }
 
-static struct count_report slot_take(struct slot *s, uint64_t now_ms)
+static struct count_update slot_take(struct slot *s, uint64_t now_ms)
 {
-    struct count_report r = {.key = s->key, .value = slot_own(s, now_ms), .keep_ms = BELIEVED_MS};
+    struct count_update r = {.key = s->key, .value = slot_own(s, now_ms), .keep_ms = BELIEVED_MS};
     if (s->own_until_ms != NO_END) {
         r.keep_ms = (uint32_t)u64_minus(s->own_until_ms, now_ms);
     }
@@ -155,7 +155,7 @@ static struct count_report slot_take(struct slot *s, uint64_t now_ms)
 }
 
 /* out has room for a whole row. */
-static size_t row_take(struct counters *c, size_t row, uint64_t now_ms, struct count_report *out)
+static size_t row_take(struct counters *c, size_t row, uint64_t now_ms, struct count_update *out)
 {
     size_t n = 0;
     c->has_shared[row] = false;
@@ -168,7 +168,7 @@ static size_t row_take(struct counters *c, size_t row, uint64_t now_ms, struct c
     return n;
 }
 
-size_t counters_take_due(struct counters *c, uint64_t now_ms, struct count_report *out, size_t n_max)
+size_t counters_take_due(struct counters *c, uint64_t now_ms, struct count_update *out, size_t n_max)
 {
     size_t n = 0;
     for (size_t left = ROWS; left > 0 && n + ROW_SLOTS <= n_max;) {

@@ -1,4 +1,4 @@
-/* Counts by key (proto/rpc/guard.h): this frontend's own, and what it has heard of the others' (counters_share.h).
+/* Counts by key (proto/rpc/abuse.h): this frontend's own, and what it has heard of the others' (counters_share.h).
  * Nothing here waits for storage.
  *
  * A count is shared once it has reached a 32nd of its limit. So ordinary clients, and storms that use each address only
@@ -41,7 +41,7 @@ void counters_lower(struct counters *c, uint64_t key);
 
 /* --- for counters_share.c --- */
 
-struct count_report {
+struct count_update {
     uint64_t key;
     uint32_t value;
     uint32_t keep_ms;
@@ -49,7 +49,7 @@ struct count_report {
 
 /* Takes the shared counts that are due: those that were used since they were last taken, and all others every few
  * seconds. Returns their number. What does not fit comes first at the next call. */
-size_t counters_take_due(struct counters *c, uint64_t now_ms, struct count_report *out, size_t n_max);
+size_t counters_take_due(struct counters *c, uint64_t now_ms, struct count_update *out, size_t n_max);
 /* The sum of the other frontends. It is believed for some seconds. */
 void counters_heard(struct counters *c, uint64_t key, uint32_t others, uint64_t now_ms);
 

@@ -1,6 +1,6 @@
 #include "frontend/limits/counters_share.h"
 
-#include "frontend/limits/guard_calls.h"
+#include "frontend/limits/abuse_calls.h"
 #include "frontend/net/rounds.h"
 #include "proto/base/clock.h"
 #include "proto/base/mem.h"
@@ -16,12 +16,12 @@ struct counters_share {
     struct counters *counters;
     uint64_t id; /* of these counts, for storage. A restarted frontend has another, so its earlier counts hold on */
     struct rounds rounds;
-    struct count_report due[GUARD_COUNTS_MAX];
+    struct count_update due[ABUSE_COUNTS_MAX];
     size_t n_due;
     /* The columns of one request. */
-    uint64_t keys[GUARD_COUNTS_MAX];
-    uint32_t values[GUARD_COUNTS_MAX];
-    uint32_t keep_ms[GUARD_COUNTS_MAX];
+    uint64_t keys[ABUSE_COUNTS_MAX];
+    uint32_t values[ABUSE_COUNTS_MAX];
+    uint32_t keep_ms[ABUSE_COUNTS_MAX];
 };
 
 static void request_fill(struct counters_share *s, struct shard_id shard, uint32_t shards, Pb__ReadGuardCount *req)
@@ -30,8 +30,8 @@ static void request_fill(struct counters_share *s, struct shard_id shard, uint32
     req->keys = s->keys;
     req->values = s->values;
     req->keep_ms = s->keep_ms;
-    for (const struct count_report *r = s->due; r < s->due + s->n_due; r++) {
-        if (guard_shard_of(r->key, shards).v == shard.v) {
+    for (const struct count_update *r = s->due; r < s->due + s->n_due; r++) {
+        if (abuse_shard_of(r->key, shards).v == shard.v) {
             req->keys[req->n_keys++] = r->key;
             req->values[req->n_values++] = r->value;
             req->keep_ms[req->n_keep_ms++] = r->keep_ms;
@@ -39,7 +39,7 @@ static void request_fill(struct counters_share *s, struct shard_id shard, uint32
     }
 }
 
-static enum err shard_tell(struct counters_share *s, struct shard_id shard, uint32_t shards)
+static enum err shard_send(struct counters_share *s, struct shard_id shard, uint32_t shards)
 {
     Pb__ReadGuardCount req = PB__READ_GUARD_COUNT__INIT;
     ProtobufCMessage *reply;
@@ -48,7 +48,7 @@ static enum err shard_tell(struct counters_share *s, struct shard_id shard, uint
     if (req.n_keys == 0) {
         return OK;
     }
-    TRY(guard_calls_ask(s->backend, shard, METHOD_GUARD_COUNT, &req.base, &arena, &reply));
+    TRY(abuse_calls_send(s->backend, shard, METHOD_GUARD_COUNT, &req.base, &arena, &reply));
     const Pb__ReadGuardCountResult *answer = (const Pb__ReadGuardCountResult *)(const void *)reply;
     uint64_t now_ms = clock_mono_ms(clock_system());
     for (size_t i = 0; i < size_min(req.n_keys, answer->n_others); i++) {
@@ -58,12 +58,12 @@ static enum err shard_tell(struct counters_share *s, struct shard_id shard, uint
 }
 
 /* False: a shard has not answered. The counts that it has missed are due again in a few seconds. */
-static bool batch_tell(struct counters_share *s, uint32_t shards)
+static bool batch_send(struct counters_share *s, uint32_t shards)
 {
     bool all = true;
-    s->n_due = counters_take_due(s->counters, clock_mono_ms(clock_system()), s->due, GUARD_COUNTS_MAX);
+    s->n_due = counters_take_due(s->counters, clock_mono_ms(clock_system()), s->due, ABUSE_COUNTS_MAX);
     for (struct shard_id shard = {1}; shard.v <= shards && (all || !rounds_stopping(&s->rounds)); shard.v++) {
-        all = shard_tell(s, shard, shards) == OK && all;
+        all = shard_send(s, shard, shards) == OK && all;
     }
     return all;
 }
@@ -71,10 +71,10 @@ static bool batch_tell(struct counters_share *s, uint32_t shards)
 static void share_round(void *user)
 {
     struct counters_share *s = user;
-    uint32_t shards = guard_calls_shards(s->backend);
+    uint32_t shards = abuse_calls_shards(s->backend);
     bool more = shards > 0;
     for (size_t i = 0; i < BATCHES_MAX && more; i++) {
-        more = batch_tell(s, shards) && s->n_due > GUARD_COUNTS_MAX / 2;
+        more = batch_send(s, shards) && s->n_due > ABUSE_COUNTS_MAX / 2;
     }
 }
 

@@ -16,7 +16,7 @@
 
 enum treatment {
     TEXT_PASSES,
-    TEXT_IS_MENDED,
+    TEXT_IS_REPAIRED,
     TEXT_WAITS /* and so does its header */
 };
 
@@ -32,7 +32,7 @@ struct downgrade {
     size_t column;
     bool has_8bit, has_long_line;
 
-    /* TEXT_IS_MENDED: a line waits here until it is known to be good. */
+    /* TEXT_IS_REPAIRED: a line waits here until it is known to be good. */
     bool in_bad_line;
     size_t line_bytes;
     uint8_t line[MSG_LINE_BYTES_MAX + 2];
@@ -148,7 +148,7 @@ static enum err body_survey(const struct spool *body, struct survey *out)
         enum utf8_stop stop = UTF8_END;
         (void)utf8_valid_bytes(slice_sub(piece, first, piece.n), &stop);
         s.is_utf8 = s.is_utf8 && stop != UTF8_INVALID;
-        fiber_breathe();
+        fiber_yield();
     }
     *out = s;
     return OK;
@@ -173,7 +173,7 @@ static enum err waiting_end(struct downgrade *d, bool at_delimiter)
     for (uint64_t at = 0; at < spool_bytes(&d->body); at += piece.n) {
         TRY(spool_read(&d->body, at, &room, &piece));
         TRY(encodes ? emit_encoded(d, piece) : emit(d, piece));
-        fiber_breathe();
+        fiber_yield();
     }
     spool_fini(&d->body);
     return encodes ? emit_encoded_end(d, at_delimiter) : OK;
@@ -213,7 +213,7 @@ static enum err line_take(struct downgrade *d, struct slice *io_bytes)
 }
 
 /* Usually all whole lines are good, and pass in one piece. */
-static enum err mended_write(struct downgrade *d, struct slice bytes)
+static enum err repaired_write(struct downgrade *d, struct slice bytes)
 {
     if (d->in_bad_line || d->line_bytes > 0) {
         TRY(line_take(d, &bytes));
@@ -231,11 +231,12 @@ static enum err mended_write(struct downgrade *d, struct slice bytes)
 }
 
 /* What is no body of a leaf is mended as if it were quoted-printable: nobody reads it. */
-static void mending_begin(struct downgrade *d, enum msg_encoding encoding)
+static void repair_begin(struct downgrade *d, enum msg_encoding encoding)
 {
-    d->treatment = TEXT_IS_MENDED;
+    d->treatment = TEXT_IS_REPAIRED;
     d->in_bad_line = false;
-    d->encoder = (struct msg_encoder){.kind = encoding == MSG_ENC_BASE64 ? MSG_MEND_BASE64 : MSG_MEND_QUOTED_PRINTABLE};
+    d->encoder =
+        (struct msg_encoder){.kind = encoding == MSG_ENC_BASE64 ? MSG_REPAIR_BASE64 : MSG_REPAIR_QUOTED_PRINTABLE};
 }
 
 /* --- the walk --- */
@@ -245,7 +246,7 @@ static enum err text_end(struct downgrade *d, bool at_delimiter)
     if (d->treatment == TEXT_WAITS) {
         return waiting_end(d, at_delimiter);
     }
-    if (d->treatment == TEXT_IS_MENDED && !at_delimiter) { /* the last line may lack its end */
+    if (d->treatment == TEXT_IS_REPAIRED && !at_delimiter) { /* the last line may lack its end */
         TRY(line_end(d));
         return emit_encoded_end(d, false);
     }
@@ -267,7 +268,7 @@ static enum err on_header(void *user, struct msg_entity *e)
         c->kind = MSG_PART_LEAF; /* its addresses have no 7-bit form, and it may be encoded (RFC 6532, 3.7) */
     }
     if (c->kind != MSG_PART_LEAF || c->encoding == MSG_ENC_BASE64 || c->encoding == MSG_ENC_QP) {
-        mending_begin(d, c->encoding);
+        repair_begin(d, c->encoding);
         return emit_header(d, e, e->header);
     }
     d->treatment = TEXT_WAITS;
@@ -290,14 +291,14 @@ static enum err on_text(void *user, struct slice bytes)
     if (d->treatment == TEXT_PASSES) {
         return emit(d, bytes);
     }
-    return d->treatment == TEXT_WAITS ? waiting_write(d, bytes) : mended_write(d, bytes);
+    return d->treatment == TEXT_WAITS ? waiting_write(d, bytes) : repaired_write(d, bytes);
 }
 
 static enum err on_delimiter(void *user, struct slice line)
 {
     struct downgrade *d = user;
     TRY(text_end(d, true));
-    mending_begin(d, MSG_ENC_QP);
+    repair_begin(d, MSG_ENC_QP);
     return emit(d, line);
 }
 

@@ -170,12 +170,12 @@ static enum err is_alias_domain(struct backend *b, const struct account_ref *a, 
 {
     struct slice local = mail_address_split_str(a->name).local;
     enum identity identity;
-    const char *twin =
+    const char *other_spelling =
         arena_printf(arena, "%.*s@%.*s", (int)local.n, (const char *)local.p, (int)domain.n, (const char *)domain.p);
-    if (twin == NULL) {
+    if (other_spelling == NULL) {
         return ERR_NOMEM;
     }
-    TRY(identity_find(b, a, twin, &identity));
+    TRY(identity_find(b, a, other_spelling, &identity));
     *out = identity != IDENTITY_NONE;
     return OK;
 }

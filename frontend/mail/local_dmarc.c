@@ -50,51 +50,52 @@ enum err local_dmarc_setting(struct backend *b, const char *address, enum dmarc_
 
 /* --- a redirected message --- */
 
-static enum err hash_body(const struct held *mail, struct signatures *signatures)
+static enum err hash_body(const struct spooled_message *mail, struct signatures *signatures)
 {
-    SCOPED_BUF(room, HELD_PIECE_BYTES);
+    SCOPED_BUF(room, SPOOLED_PIECE_BYTES);
     struct slice piece = slice_make(NULL, 0);
-    for (uint64_t at = 0; mail->state == HELD_BODY && at < spool_bytes(&mail->body); at += piece.n) {
+    for (uint64_t at = 0; mail->state == SPOOLED_BODY && at < spool_bytes(&mail->body); at += piece.n) {
         TRY(spool_read(&mail->body, at, &room, &piece));
         signatures_write(signatures, piece);
-        fiber_breathe();
+        fiber_yield();
     }
     return OK;
 }
 
 /* No server has connected, so SPF says nothing. */
-static enum err verify_held(const struct local_dmarc_config *cfg, const struct local_dmarc_mail *mail,
-                            struct arena *arena, struct verdicts *out)
+static enum err verify_spooled(const struct local_dmarc_config *cfg, const struct local_dmarc_mail *mail,
+                               struct arena *arena, struct verdicts *out)
 {
     const uint64_t client = hash_table_key(mail->tenant, strlen(mail->tenant));
-    const bool whole = mail->content->state != HELD_CUT;
+    const bool whole = mail->content->state != SPOOLED_CUT;
     struct slice header = buf_slice(&mail->content->header);
-    struct dns_asker dns = dns_asker_make(cfg->dns, client, cfg->time_ms);
+    struct dns_resolver dns = dns_resolver_make(cfg->dns, client, cfg->time_ms);
     struct signatures *signatures;
     *out = (struct verdicts){.spf = spf_result_none()};
-    dmarc_begin(&dns.asker, header, whole, arena, &out->dmarc);
-    TRY(signatures_begin(&dns.asker, slice_sub(header, 0, whole ? header.n : 0), arena, &signatures));
+    dmarc_begin(&dns.resolver, header, whole, arena, &out->dmarc);
+    TRY(signatures_begin(&dns.resolver, slice_sub(header, 0, whole ? header.n : 0), arena, &signatures));
     TRY(hash_body(mail->content, signatures));
-    signatures_finish(signatures, &dns.asker, (int64_t)(clock_wall_ms(clock_system()) / 1000), out);
-    dns = dns_asker_make(cfg->dns, client, cfg->time_ms);
-    dmarc_finish(&dns.asker, arena, out);
+    signatures_finish(signatures, &dns.resolver, (int64_t)(clock_wall_ms(clock_system()) / 1000), out);
+    dns = dns_resolver_make(cfg->dns, client, cfg->time_ms);
+    dmarc_finish(&dns.resolver, arena, out);
     return OK;
 }
 
-/* Below the Return-Path. The value is folded already, which held_field_insert keeps. */
-static enum err put_results(const struct local_dmarc_config *cfg, const struct verdicts *v, struct held *mail)
+/* Below the Return-Path. The value is folded already, which spooled_field_insert keeps. */
+static enum err put_results(const struct local_dmarc_config *cfg, const struct verdicts *v,
+                            struct spooled_message *mail)
 {
     SCOPED_BUF(results, RESULTS_FIELD_BYTES_MAX);
     TRY(results_field_value(v, cfg->authserv_id, "", &results));
-    return held_field_insert(mail, 1, slice_str(MSG_AUTHRES_FIELD), buf_slice(&results));
+    return spooled_field_insert(mail, 1, slice_str(MSG_AUTHRES_FIELD), buf_slice(&results));
 }
 
 static enum err apply_setting(struct backend *b, const struct local_dmarc_config *cfg, const char *recipient,
                               const struct verdicts *v, struct local_dmarc_outcome *io)
 {
-    const struct dmarc_demand asked = dmarc_demand_of(v, cfg->trusted_sealers);
+    const struct dmarc_disposition asked = dmarc_disposition_of(v, cfg->trusted_sealers);
     enum dmarc_policy setting = DMARC_POLICY_NONE;
-    if (!dmarc_demands_nothing(asked)) {
+    if (!dmarc_disposition_is_none(asked)) {
         TRY(local_dmarc_setting(b, recipient, &setting));
     }
     if (asked.undecided && setting != DMARC_POLICY_NONE) {
@@ -107,7 +108,7 @@ static enum err apply_setting(struct backend *b, const struct local_dmarc_config
     return OK;
 }
 
-enum err local_dmarc_judge(struct backend *b, const struct local_dmarc_config *cfg, const struct local_dmarc_mail *mail,
+enum err local_dmarc_check(struct backend *b, const struct local_dmarc_config *cfg, const struct local_dmarc_mail *mail,
                            struct local_dmarc_outcome *out)
 {
     const bool verifies = cfg->dns != NULL && (mail->flags & QUEUE_FLAG_UNVERIFIED) != 0;
@@ -115,12 +116,12 @@ enum err local_dmarc_judge(struct backend *b, const struct local_dmarc_config *c
     struct verdicts v;
     SCOPED_ARENA(arena, CHECKS_BYTES_MAX);
     if (verifies) {
-        TRY(verify_held(cfg, mail, &arena, &v));
+        TRY(verify_spooled(cfg, mail, &arena, &v));
         TRY(apply_setting(b, cfg, mail->recipient, &v, &outcome));
     }
     if (verifies || (mail->flags & QUEUE_FLAG_STORED) != 0) {
-        held_results_drop(mail->content, cfg->authserv_id);
-        TRY(held_end_cut_header(mail->content));
+        spooled_results_drop(mail->content, cfg->authserv_id);
+        TRY(spooled_end_cut_header(mail->content));
     }
     if (verifies) {
         TRY(put_results(cfg, &v, mail->content));

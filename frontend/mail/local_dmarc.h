@@ -4,8 +4,8 @@
 #define FRONTEND_MAIL_LOCAL_DMARC_H
 
 #include "frontend/backend/backend.h"
-#include "frontend/mail/held.h"
-#include "frontend/verify/dmarc_demand.h"
+#include "frontend/mail/spooled_message.h"
+#include "frontend/verify/dmarc_disposition.h"
 
 #ifdef __cplusplus
 extern "C" {
@@ -24,9 +24,9 @@ struct local_dmarc_config {
 MUST_CHECK enum err local_dmarc_setting(struct backend *b, const char *address, enum dmarc_policy *out);
 
 struct local_dmarc_mail {
-    struct held *content; /* it begins with its Return-Path */
-    uint32_t flags;       /* QUEUE_FLAG_* */
-    const char *tenant;   /* who has redirected it */
+    struct spooled_message *content; /* it begins with its Return-Path */
+    uint32_t flags;                  /* QUEUE_FLAG_* */
+    const char *tenant;              /* who has redirected it */
     const char *recipient;
 };
 
@@ -37,7 +37,7 @@ struct local_dmarc_outcome {
 
 /* With QUEUE_FLAG_UNVERIFIED the message is judged by its signatures, and new results take the place of our old ones.
  * With QUEUE_FLAG_STORED those are removed in any case. */
-MUST_CHECK enum err local_dmarc_judge(struct backend *b, const struct local_dmarc_config *cfg,
+MUST_CHECK enum err local_dmarc_check(struct backend *b, const struct local_dmarc_config *cfg,
                                       const struct local_dmarc_mail *mail, struct local_dmarc_outcome *out);
 
 #ifdef __cplusplus

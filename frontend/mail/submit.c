@@ -2,7 +2,7 @@
 
 #include <stdio.h>
 
-#include "frontend/mail/held.h"
+#include "frontend/mail/spooled_message.h"
 #include "frontend/mail/submit_parcel.h"
 #include "frontend/mail/submit_srs.h"
 #include "frontend/sieve/sieve.h"
@@ -207,7 +207,7 @@ static bool tenant_is_submitter(const struct submit *s, const struct submit_mail
 
 /* A script of the same domain passes a user's message on as an alias would, so it is counted as that user's. Otherwise
  * a second account would lift the limits. A script of another domain must not be able to have the user held. */
-static enum err find_colleague(struct submit *s, const struct submit_mail *mail)
+static enum err find_same_domain_user(struct submit *s, const struct submit_mail *mail)
 {
     const Pb__ReadResolveResult *r = NULL;
     const char *submitter = row_text(s->submitter);
@@ -237,7 +237,7 @@ static enum err find_charged(struct submit *s, const struct submit_mail *mail)
         return OK;
     }
     if (s->kind == SUBMIT_REDIRECT) {
-        return find_colleague(s, mail);
+        return find_same_domain_user(s, mail);
     }
     return OK;
 }
@@ -428,7 +428,7 @@ enum err submit_add_for_notices(struct submit *s, const char *tenant)
     return row_set_notices(s, &mail, row);
 }
 
-enum err submit_row_for_notices(const Pb__QueueMessage *queued, const struct held *mail, struct arena *arena,
+enum err submit_row_for_notices(const Pb__QueueMessage *queued, const struct spooled_message *mail, struct arena *arena,
                                 Pb__QueueMail **out)
 {
     struct row *row = row_new(arena);
@@ -452,7 +452,7 @@ static enum err limits_begin(const struct submit *s, struct arena *arena, struct
     return send_limits_begin(s->cfg->backend, &s->cfg->limits, &s->charged, s->mails, s->n_mails, arena, out);
 }
 
-enum err submit_commit(struct submit *s, Pb__OpSend *op, struct upload *upload, uint32_t home,
+enum err submit_commit(struct submit *s, Pb__OpSend *op, struct upload *upload, uint32_t commit_shard,
                        struct backend_reply *out)
 {
     const struct upload_request req = UPLOAD_REQUEST(METHOD_SEND, *op);
@@ -461,7 +461,7 @@ enum err submit_commit(struct submit *s, Pb__OpSend *op, struct upload *upload, 
     op->mails = s->mails;
     op->n_mails = s->n_mails;
     TRY(limits_begin(s, s->arena, &ticket));
-    enum err e = upload_commit(upload, home, &req, s->arena, out);
+    enum err e = upload_commit(upload, commit_shard, &req, s->arena, out);
     send_limits_end(s->cfg->backend, ticket, e, (const Pb__OpSendResult *)out->message);
     return e;
 }

@@ -1,7 +1,7 @@
 #include "frontend/mail/submit_content.h"
 
-#include "frontend/mail/held.h"
 #include "frontend/mail/identity.h"
+#include "frontend/mail/spooled_message.h"
 #include "frontend/net/fiber.h"
 #include "frontend/sign/dkim.h"
 #include "frontend/sign/dkim_canon.h"
@@ -130,15 +130,15 @@ static uint32_t return_path_bytes(struct slice header)
     return (uint32_t)slice_sub(header, 0, slice_find(header, '\n') + 1).n;
 }
 
-static enum err content_take_held(struct submit_content *c, const struct held *mail)
+static enum err content_take_spooled(struct submit_content *c, const struct spooled_message *mail)
 {
-    SCOPED_BUF(room, HELD_PIECE_BYTES);
+    SCOPED_BUF(room, SPOOLED_PIECE_BYTES);
     struct slice piece = slice_make(NULL, 0);
     c->skip = return_path_bytes(buf_slice(&mail->header));
-    for (uint64_t at = c->skip; at < held_bytes(mail); at += piece.n) {
-        TRY(held_read(mail, at, &room, &piece));
+    for (uint64_t at = c->skip; at < spooled_bytes(mail); at += piece.n) {
+        TRY(spooled_read(mail, at, &room, &piece));
         TRY(submit_content_write(c, piece));
-        fiber_breathe();
+        fiber_yield();
     }
     return submit_content_end(c);
 }
@@ -154,8 +154,8 @@ enum err submit_content_of_text(struct submit_content *c, struct slice text, con
     return submit_content_end(c);
 }
 
-enum err submit_content_of_reply(struct submit_content *c, const struct held *mail, const struct account_ref *owner,
-                                 const char *author)
+enum err submit_content_of_reply(struct submit_content *c, const struct spooled_message *mail,
+                                 const struct account_ref *owner, const char *author)
 {
     enum identity identity;
     if (!utf8_is_ascii(buf_slice(&mail->header))) {
@@ -164,12 +164,12 @@ enum err submit_content_of_reply(struct submit_content *c, const struct held *ma
     TRY(identity_find(c->cfg->backend, owner, author, &identity));
     TRY(submit_content_begin_signed(c));
     TRY(submit_content_set_author(c, owner->name, identity == IDENTITY_NONE ? NULL : mail_address_domain(author)));
-    return content_take_held(c, mail);
+    return content_take_spooled(c, mail);
 }
 
 /* --- redirects --- */
 
-bool submit_redirect_is_logins(const struct submit_redirect *r, const struct held *mail)
+bool submit_redirect_is_logins(const struct submit_redirect *r, const struct spooled_message *mail)
 {
     if (r->login[0] == '\0') {
         return false;
@@ -197,11 +197,11 @@ static bool all_authors_are_of(struct slice from, const char *domain)
 /* The domain that signs a user's message whose header a script has changed; NULL: none does. The script's owner answers
  * for the change. But a From that the login has not proven may name the owner's domain, whose signature would then
  * vouch for a forgery. A From that the script has written was checked as a submission's is. */
-static enum err find_editors_domain(const struct submit_content *c, const struct held *mail,
+static enum err find_editors_domain(const struct submit_content *c, const struct spooled_message *mail,
                                     const struct submit_redirect *r, const char **out)
 {
-    SCOPED_BUF(now, 2 * HELD_HEADER_BYTES_MAX);
-    SCOPED_BUF(before, 2 * HELD_HEADER_BYTES_MAX);
+    SCOPED_BUF(now, 2 * SPOOLED_HEADER_BYTES_MAX);
+    SCOPED_BUF(before, 2 * SPOOLED_HEADER_BYTES_MAX);
     TRY(select_from(buf_slice(&mail->header), &now));
     TRY(select_from(r->header, &before));
     bool same_from = slice_eq(buf_slice(&now), buf_slice(&before));
@@ -214,7 +214,8 @@ static enum err find_editors_domain(const struct submit_content *c, const struct
     return OK;
 }
 
-enum err submit_content_of_redirect(struct submit_content *c, const struct held *mail, const struct submit_redirect *r)
+enum err submit_content_of_redirect(struct submit_content *c, const struct spooled_message *mail,
+                                    const struct submit_redirect *r)
 {
     const char *domain = c->signing_domain;
     if (domain != NULL && !slice_eq(r->header, buf_slice(&mail->header))) {
@@ -226,15 +227,15 @@ enum err submit_content_of_redirect(struct submit_content *c, const struct held 
     } else if (r->login[0] == '\0') {
         submit_content_begin_sealed(c, r->id);
     }
-    return content_take_held(c, r->leaving);
+    return content_take_spooled(c, r->leaving);
 }
 
 static enum err canon_take_header(struct dkim_canon *c, struct slice header)
 {
     dkim_canon_init(c);
-    for (size_t at = 0; at < header.n; at += HELD_PIECE_BYTES) {
-        TRY(dkim_canon_write(c, slice_sub(header, at, at + HELD_PIECE_BYTES)));
-        fiber_breathe();
+    for (size_t at = 0; at < header.n; at += SPOOLED_PIECE_BYTES) {
+        TRY(dkim_canon_write(c, slice_sub(header, at, at + SPOOLED_PIECE_BYTES)));
+        fiber_yield();
     }
     return OK;
 }

@@ -13,7 +13,7 @@ extern "C" {
 #endif
 
 struct dkim_message;
-struct held;
+struct spooled_message;
 struct verdicts;
 
 struct submit_content {
@@ -56,7 +56,7 @@ MUST_CHECK enum err submit_content_end(struct submit_content *c);
 MUST_CHECK enum err submit_content_of_text(struct submit_content *c, struct slice text, const char *author);
 /* One that the script of `owner` has written. The author's domain signs only if the owner may send with that address.
  */
-MUST_CHECK enum err submit_content_of_reply(struct submit_content *c, const struct held *mail,
+MUST_CHECK enum err submit_content_of_reply(struct submit_content *c, const struct spooled_message *mail,
                                             const struct account_ref *owner, const char *author);
 
 /* What has happened to a message before a script redirects it. */
@@ -66,14 +66,15 @@ struct submit_redirect {
     const char *login;        /* of the session that has brought the message; "": none */
     const char *reverse_path; /* this and the header as they came */
     struct slice header;
-    const struct held *leaving; /* what is signed: the script's message, or its conversion (submit_downgrade.h) */
+    const struct spooled_message
+        *leaving; /* what is signed: the script's message, or its conversion (submit_downgrade.h) */
 };
 /* `signing_domain`, `verdicts` and `results` are set as they were when the message came. mail: as the script has it. */
-MUST_CHECK enum err submit_content_of_redirect(struct submit_content *c, const struct held *mail,
+MUST_CHECK enum err submit_content_of_redirect(struct submit_content *c, const struct spooled_message *mail,
                                                const struct submit_redirect *r);
 /* Whether the message leaves in the name of the user who has brought it: no user of another domain has changed
  * its header. */
-bool submit_redirect_is_logins(const struct submit_redirect *r, const struct held *mail);
+bool submit_redirect_is_logins(const struct submit_redirect *r, const struct spooled_message *mail);
 
 /* Whether a signature of ours over the one header would hold for the other. Fields that only mark a message, as those
  * of a spam filter, change nothing of what its author has said. */

@@ -6,53 +6,53 @@
 #include "proto/message/fold.h"
 #include "proto/message/utf8.h"
 
-static struct slice return_path_of(const struct held *mail)
+static struct slice return_path_of(const struct spooled_message *mail)
 {
     struct slice header = buf_slice(&mail->header);
     return slice_sub(header, 0, slice_istarts_with(header, "Return-Path:") ? slice_find(header, '\n') + 1 : 0);
 }
 
-enum err submit_downgrade_needed(const struct held *mail, bool *out)
+enum err submit_downgrade_needed(const struct spooled_message *mail, bool *out)
 {
-    SCOPED_BUF(room, HELD_PIECE_BYTES);
+    SCOPED_BUF(room, SPOOLED_PIECE_BYTES);
     struct slice piece = slice_make(NULL, 0);
     size_t column = 0;
     bool needed = false;
-    for (uint64_t at = return_path_of(mail).n; !needed && at < held_bytes(mail); at += piece.n) {
-        TRY(held_read(mail, at, &room, &piece));
+    for (uint64_t at = return_path_of(mail).n; !needed && at < spooled_bytes(mail); at += piece.n) {
+        TRY(spooled_read(mail, at, &room, &piece));
         needed = !utf8_is_ascii(piece) || msg_has_long_line(piece, &column);
-        fiber_breathe();
+        fiber_yield();
     }
     *out = needed;
     return OK;
 }
 
-static enum err write_held(void *held, struct slice bytes)
+static enum err write_spooled(void *spooled, struct slice bytes)
 {
     struct slice body;
-    return held_write(held, bytes, &body);
+    return spooled_write(spooled, bytes, &body);
 }
 
-static enum err feed_held(struct downgrade *d, const struct held *mail)
+static enum err feed_spooled(struct downgrade *d, const struct spooled_message *mail)
 {
-    SCOPED_BUF(room, HELD_PIECE_BYTES);
+    SCOPED_BUF(room, SPOOLED_PIECE_BYTES);
     struct slice piece = slice_make(NULL, 0);
-    for (uint64_t at = return_path_of(mail).n; at < held_bytes(mail); at += piece.n) {
-        TRY(held_read(mail, at, &room, &piece));
+    for (uint64_t at = return_path_of(mail).n; at < spooled_bytes(mail); at += piece.n) {
+        TRY(spooled_read(mail, at, &room, &piece));
         TRY(downgrade_feed(d, piece));
-        fiber_breathe();
+        fiber_yield();
     }
     return downgrade_finish(d);
 }
 
-enum err submit_downgrade(const struct held *mail, bool utf8, struct held *io)
+enum err submit_downgrade(const struct spooled_message *mail, bool utf8, struct spooled_message *io)
 {
     const struct downgrade_config config = {
-        .write = write_held, .user = io, .place = io->body.place, .utf8 = utf8, .keep_signed = true};
+        .write = write_spooled, .user = io, .place = io->body.place, .utf8 = utf8, .keep_signed = true};
     struct downgrade *d;
-    TRY(write_held(io, return_path_of(mail)));
+    TRY(write_spooled(io, return_path_of(mail)));
     TRY(downgrade_new(&config, &d));
-    enum err e = feed_held(d, mail);
+    enum err e = feed_spooled(d, mail);
     downgrade_free(d);
     return e;
 }

@@ -4,17 +4,17 @@
 #ifndef FRONTEND_MAIL_SUBMIT_DOWNGRADE_H
 #define FRONTEND_MAIL_SUBMIT_DOWNGRADE_H
 
-#include "frontend/mail/held.h"
+#include "frontend/mail/spooled_message.h"
 
 #ifdef __cplusplus
 extern "C" {
 #endif
 
-/* Whether it has 8-bit text or a long line. Fails as held_read does. */
-MUST_CHECK enum err submit_downgrade_needed(const struct held *mail, bool *out);
+/* Whether it has 8-bit text or a long line. Fails as spooled_read does. */
+MUST_CHECK enum err submit_downgrade_needed(const struct spooled_message *mail, bool *out);
 /* Writes the converted message to `io`, which is empty. Both begin with the same Return-Path. utf8: it leaves with
- * SMTPUTF8. Fails as held_read and held_write do. */
-MUST_CHECK enum err submit_downgrade(const struct held *mail, bool utf8, struct held *io);
+ * SMTPUTF8. Fails as spooled_read and spooled_write do. */
+MUST_CHECK enum err submit_downgrade(const struct spooled_message *mail, bool utf8, struct spooled_message *io);
 
 #ifdef __cplusplus
 }

@@ -71,7 +71,7 @@ static enum err commit_text(const struct submit *s, const struct submit_text *t,
     op.n_mails = s->n_mails;
     op.settles = t->settles;
     op.n_settles = t->n_settles;
-    return upload_whole(s->cfg->backend, &t->home, text, &req, s->arena);
+    return upload_whole(s->cfg->backend, &t->commit_shard, text, &req, s->arena);
 }
 
 enum err submit_text(const struct submit_config *cfg, const struct submit_text *t, struct arena *arena)

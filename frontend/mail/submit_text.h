@@ -25,9 +25,9 @@ struct submit_text {
         *spool;     /* not NULL: the text may have 8-bit text or long lines, and is downgraded if it is signed */
     uint32_t flags; /* QUEUE_FLAG_* about TLS */
 
-    struct upload_home home;       /* whose shard queues it */
-    const struct u128 *request_id; /* storage takes it once within its dedupe window; NULL: a fresh one */
-    Pb__QueueRef **settles;        /* notices that the same entry removes */
+    struct upload_commit_shard commit_shard; /* whose shard queues it */
+    const struct u128 *request_id;           /* storage takes it once within its dedupe window; NULL: a fresh one */
+    Pb__QueueRef **settles;                  /* notices that the same entry removes */
     size_t n_settles;
 };
 

@@ -16,10 +16,11 @@ static void whole_fini(struct whole *w)
     upload_free(w->upload);
 }
 
-static enum err whole_begin(struct whole *w, struct backend *b, const struct upload_home *home, uint64_t bytes)
+static enum err whole_begin(struct whole *w, struct backend *b, const struct upload_commit_shard *commit_shard,
+                            uint64_t bytes)
 {
     TRY(msg_parser_new(&msg_limits_default, &w->parser));
-    return upload_begin(b, home, 1, bytes, &w->upload);
+    return upload_begin(b, commit_shard, 1, bytes, &w->upload);
 }
 
 static enum err whole_write(struct whole *w, struct slice text)
@@ -37,25 +38,26 @@ static enum err whole_commit(struct whole *w, const struct upload_request *req, 
     return upload_commit(w->upload, 0, req, arena, out);
 }
 
-enum err upload_whole(struct backend *b, const struct upload_home *home, struct slice text,
+enum err upload_whole(struct backend *b, const struct upload_commit_shard *commit_shard, struct slice text,
                       const struct upload_request *req, struct arena *arena)
 {
     SCOPED(whole_fini) struct whole w = {NULL, NULL};
     SCOPED_REPLY(reply);
-    TRY(whole_begin(&w, b, home, text.n));
+    TRY(whole_begin(&w, b, commit_shard, text.n));
     TRY(whole_write(&w, text));
     return whole_commit(&w, req, arena, &reply);
 }
 
-enum err upload_held(struct backend *b, const struct upload_home *home, const struct held *mail,
-                     const struct upload_request *req, struct arena *arena, struct backend_reply *out)
+enum err upload_spooled(struct backend *b, const struct upload_commit_shard *commit_shard,
+                        const struct spooled_message *mail, const struct upload_request *req, struct arena *arena,
+                        struct backend_reply *out)
 {
     SCOPED(whole_fini) struct whole w = {NULL, NULL};
-    SCOPED_BUF(room, HELD_PIECE_BYTES);
+    SCOPED_BUF(room, SPOOLED_PIECE_BYTES);
     struct slice piece = slice_make(NULL, 0);
-    TRY(whole_begin(&w, b, home, held_bytes(mail)));
-    for (uint64_t at = 0; at < held_bytes(mail); at += piece.n) {
-        TRY(held_read(mail, at, &room, &piece));
+    TRY(whole_begin(&w, b, commit_shard, spooled_bytes(mail)));
+    for (uint64_t at = 0; at < spooled_bytes(mail); at += piece.n) {
+        TRY(spooled_read(mail, at, &room, &piece));
         TRY(whole_write(&w, piece));
     }
     return whole_commit(&w, req, arena, out);

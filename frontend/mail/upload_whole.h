@@ -3,18 +3,19 @@
 #define FRONTEND_MAIL_UPLOAD_WHOLE_H
 
 #include "frontend/backend/upload.h"
-#include "frontend/mail/held.h"
+#include "frontend/mail/spooled_message.h"
 
 #ifdef __cplusplus
 extern "C" {
 #endif
 
 /* All steps of upload.h for a mail that is in memory, and one home. The request's reply is dropped. */
-MUST_CHECK enum err upload_whole(struct backend *b, const struct upload_home *home, struct slice text,
+MUST_CHECK enum err upload_whole(struct backend *b, const struct upload_commit_shard *commit_shard, struct slice text,
                                  const struct upload_request *req, struct arena *arena);
 /* The same for a mail that is held, with the reply. */
-MUST_CHECK enum err upload_held(struct backend *b, const struct upload_home *home, const struct held *mail,
-                                const struct upload_request *req, struct arena *arena, struct backend_reply *out);
+MUST_CHECK enum err upload_spooled(struct backend *b, const struct upload_commit_shard *commit_shard,
+                                   const struct spooled_message *mail, const struct upload_request *req,
+                                   struct arena *arena, struct backend_reply *out);
 
 #ifdef __cplusplus
 }

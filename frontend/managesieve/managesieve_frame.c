@@ -4,7 +4,7 @@
 
 void managesieve_frame_init(struct managesieve_frame *f)
 {
-    *f = (struct managesieve_frame){.mark = MANAGESIEVE_MARK_NONE};
+    *f = (struct managesieve_frame){.state = MANAGESIEVE_LITERAL_STATE_NONE};
     buf_init(&f->text, MANAGESIEVE_LINE_BYTES_MAX);
 }
 
@@ -21,7 +21,7 @@ void managesieve_frame_refuse(struct managesieve_frame *f)
 }
 
 /* A number that is too large stays too large, and does not wrap. */
-static void mark_digit(struct managesieve_frame *f, uint8_t digit)
+static void literal_state_digit(struct managesieve_frame *f, uint8_t digit)
 {
     if (f->number <= UINT32_MAX) {
         f->number = f->number * 10 + (uint64_t)(digit - '0');
@@ -29,35 +29,35 @@ static void mark_digit(struct managesieve_frame *f, uint8_t digit)
 }
 
 /* "{" number ["+"] "}" [CR] */
-static enum managesieve_mark mark_follow(struct managesieve_frame *f, uint8_t c)
+static enum managesieve_literal_state literal_state_follow(struct managesieve_frame *f, uint8_t c)
 {
-    enum managesieve_mark m = f->mark;
+    enum managesieve_literal_state m = f->state;
     if (c == '{') {
         f->number = 0;
-        return MANAGESIEVE_MARK_OPEN;
+        return MANAGESIEVE_LITERAL_STATE_OPEN;
     }
-    if (c >= '0' && c <= '9' && (m == MANAGESIEVE_MARK_OPEN || m == MANAGESIEVE_MARK_NUMBER)) {
-        mark_digit(f, c);
-        return MANAGESIEVE_MARK_NUMBER;
+    if (c >= '0' && c <= '9' && (m == MANAGESIEVE_LITERAL_STATE_OPEN || m == MANAGESIEVE_LITERAL_STATE_NUMBER)) {
+        literal_state_digit(f, c);
+        return MANAGESIEVE_LITERAL_STATE_NUMBER;
     }
-    if (c == '+' && m == MANAGESIEVE_MARK_NUMBER) {
-        return MANAGESIEVE_MARK_PLUS;
+    if (c == '+' && m == MANAGESIEVE_LITERAL_STATE_NUMBER) {
+        return MANAGESIEVE_LITERAL_STATE_PLUS;
     }
-    if (c == '}' && (m == MANAGESIEVE_MARK_NUMBER || m == MANAGESIEVE_MARK_PLUS)) {
-        return MANAGESIEVE_MARK_CLOSED;
+    if (c == '}' && (m == MANAGESIEVE_LITERAL_STATE_NUMBER || m == MANAGESIEVE_LITERAL_STATE_PLUS)) {
+        return MANAGESIEVE_LITERAL_STATE_CLOSED;
     }
-    if (c == '\r' && m == MANAGESIEVE_MARK_CLOSED) {
-        return MANAGESIEVE_MARK_CR;
+    if (c == '\r' && m == MANAGESIEVE_LITERAL_STATE_CLOSED) {
+        return MANAGESIEVE_LITERAL_STATE_CR;
     }
-    return MANAGESIEVE_MARK_NONE;
+    return MANAGESIEVE_LITERAL_STATE_NONE;
 }
 
 static enum managesieve_frame_status frame_line_ends(struct managesieve_frame *f)
 {
-    if (f->mark != MANAGESIEVE_MARK_CLOSED && f->mark != MANAGESIEVE_MARK_CR) {
+    if (f->state != MANAGESIEVE_LITERAL_STATE_CLOSED && f->state != MANAGESIEVE_LITERAL_STATE_CR) {
         return MANAGESIEVE_FRAME_DONE;
     }
-    f->mark = MANAGESIEVE_MARK_NONE;
+    f->state = MANAGESIEVE_LITERAL_STATE_NONE;
     f->literal_left = f->number;
     f->literal_bytes += f->number;
     f->text.limit_bytes = MANAGESIEVE_LINE_BYTES_MAX + f->literal_bytes;
@@ -86,7 +86,7 @@ static enum err frame_take_line(struct managesieve_frame *f, struct slice in, si
     TRY(frame_collect(f, piece));
     f->line_bytes += piece.n;
     for (size_t i = 0; i < end; i++) {
-        f->mark = mark_follow(f, in.p[i]);
+        f->state = literal_state_follow(f, in.p[i]);
     }
     *out_consumed = piece.n;
     *out_status = MANAGESIEVE_FRAME_MORE;

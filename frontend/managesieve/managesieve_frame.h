@@ -22,13 +22,13 @@ enum managesieve_frame_status {
 };
 
 /* How much of a literal's announcement the last bytes are. */
-enum managesieve_mark {
-    MANAGESIEVE_MARK_NONE,
-    MANAGESIEVE_MARK_OPEN,
-    MANAGESIEVE_MARK_NUMBER,
-    MANAGESIEVE_MARK_PLUS,
-    MANAGESIEVE_MARK_CLOSED,
-    MANAGESIEVE_MARK_CR
+enum managesieve_literal_state {
+    MANAGESIEVE_LITERAL_STATE_NONE,
+    MANAGESIEVE_LITERAL_STATE_OPEN,
+    MANAGESIEVE_LITERAL_STATE_NUMBER,
+    MANAGESIEVE_LITERAL_STATE_PLUS,
+    MANAGESIEVE_LITERAL_STATE_CLOSED,
+    MANAGESIEVE_LITERAL_STATE_CR
 };
 
 struct managesieve_frame {
@@ -37,7 +37,7 @@ struct managesieve_frame {
     uint64_t line_bytes;
     uint64_t literal_bytes; /* announced by this command so far */
     uint64_t literal_left;
-    enum managesieve_mark mark;
+    enum managesieve_literal_state state;
     uint64_t number; /* in the mark */
 };
 

@@ -16,7 +16,7 @@ METRIC_COUNTER(metric_invalid, "pillarbox_managesieve_invalid_scripts_total",
 
 static uint64_t charged_bytes; /* of all sessions; atomic */
 
-bool managesieve_script_hold(struct managesieve_session *s, uint64_t bytes)
+bool managesieve_script_reserve(struct managesieve_session *s, uint64_t bytes)
 {
     (void)__atomic_sub_fetch(&charged_bytes, s->charged_bytes, __ATOMIC_RELAXED);
     s->charged_bytes = 0;

@@ -70,10 +70,10 @@ static enum err deadline_keep(struct managesieve_session *s)
 static void command_drop(struct managesieve_session *s)
 {
     managesieve_frame_refuse(&s->frame);
-    (void)managesieve_script_hold(s, 0);
+    (void)managesieve_script_reserve(s, 0);
 }
 
-static enum err literal_of_stranger(struct managesieve_session *s)
+static enum err literal_before_login(struct managesieve_session *s)
 {
     if (s->frame.literal_bytes > ANONYMOUS_SKIP_BYTES_MAX) {
         return managesieve_reply_bye(s, NULL, "The literal is too large before the login");
@@ -97,7 +97,7 @@ static enum err literal_of_user(struct managesieve_session *s)
         command_drop(s);
         return managesieve_reply_no(s, managesieve_too_large.code, managesieve_too_large.text);
     }
-    if (!managesieve_script_hold(s, s->frame.literal_bytes)) {
+    if (!managesieve_script_reserve(s, s->frame.literal_bytes)) {
         command_drop(s);
         return managesieve_reply_result(s, ERR_OVERLOAD);
     }
@@ -110,7 +110,7 @@ static enum err command_conclude(struct managesieve_session *s)
         TRY(managesieve_dispatch(s));
     }
     managesieve_frame_reset(&s->frame);
-    (void)managesieve_script_hold(s, 0);
+    (void)managesieve_script_reserve(s, 0);
     if (s->state == MANAGESIEVE_LOGGED_IN) {
         s->deadline_ms = 0;
     }
@@ -128,7 +128,7 @@ static enum err input_advance(struct managesieve_session *s)
         return OK;
     case MANAGESIEVE_FRAME_LITERAL:
         if (s->state == MANAGESIEVE_ANONYMOUS) {
-            return literal_of_stranger(s);
+            return literal_before_login(s);
         }
         return literal_of_user(s);
     case MANAGESIEVE_FRAME_LONG:

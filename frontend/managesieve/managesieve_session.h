@@ -91,7 +91,7 @@ MUST_CHECK enum err managesieve_script_compile(struct managesieve_session *s, st
 MUST_CHECK enum err managesieve_script_changed(struct managesieve_session *s, const char *command, const char *name,
                                                enum err result);
 /* From now on the session holds so many bytes of scripts; 0 gives all back. False: the process has no room for them. */
-bool managesieve_script_hold(struct managesieve_session *s, uint64_t bytes);
+bool managesieve_script_reserve(struct managesieve_session *s, uint64_t bytes);
 
 #ifdef __cplusplus
 }

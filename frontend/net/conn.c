@@ -235,10 +235,10 @@ static enum err run_input(struct conn *c)
     return e;
 }
 
-static void say_farewell(struct conn *c)
+static void call_gone(struct conn *c)
 {
-    if (c->farewell) {
-        c->farewell = false;
+    if (c->wants_gone) {
+        c->wants_gone = false;
         c->close_wanted = true;
         c->env->proto->gone(c, c->session);
     }
@@ -278,10 +278,10 @@ static void conn_fiber(void *arg)
         if (e != OK) {
             c->close_wanted = true;
         }
-        fiber_breathe();
+        fiber_yield();
     }
     if (c->close_wanted || c->dead || c->eof) {
-        say_farewell(c);
+        call_gone(c);
     }
     c->fiber = NULL;
     conn_turn_soon(c);
@@ -380,7 +380,7 @@ static bool turn_open(struct conn *c)
             return true;
         }
     }
-    if (c->farewell) {
+    if (c->wants_gone) {
         start_fiber(c);
         return true;
     }
@@ -486,9 +486,9 @@ void conn_close(struct conn *c)
     conn_turn_soon(c);
 }
 
-void conn_set_farewell(struct conn *c, bool wanted)
+void conn_want_gone(struct conn *c, bool wanted)
 {
-    c->farewell = wanted;
+    c->wants_gone = wanted;
 }
 
 bool conn_draining(const struct conn *c)

@@ -49,7 +49,7 @@ struct conn_proto {
     /* Frees what the session owns. Not on a fiber: must not block. Called exactly once, after the last fiber has
      * returned. */
     void (*close)(struct conn *c, void *session);
-    /* Comes before close, on a fiber, when conn_set_farewell is on: the client has gone or was cut off, and the session
+    /* Comes before close, on a fiber, when conn_want_gone is on: the client has gone or was cut off, and the session
      * gives back what it must block for. */
     void (*gone)(struct conn *c, void *session);
 };
@@ -104,7 +104,7 @@ void conn_set_idle_ms(struct conn *c, uint64_t idle_ms);
 /* Slows the client down: blocks the fiber for so long, or less when others need it. */
 void conn_pause(struct conn *c, uint64_t ms);
 /* Whether proto->gone is called when the client has gone. */
-void conn_set_farewell(struct conn *c, bool wanted);
+void conn_want_gone(struct conn *c, bool wanted);
 
 /* For other threads: a handle may outlive its connection, and the functions on it are thread-safe. */
 struct conn_handle;

@@ -198,7 +198,7 @@ static enum err read_obstacle(const struct conn *c, const struct read_wait *w)
 enum err conn_read(struct conn *c, uint64_t timeout_ms)
 {
     ASSERT(c->fiber == fiber_self());
-    fiber_breathe();
+    fiber_yield();
     size_t had = c->in.len;
     if (had >= c->in.limit_bytes) {
         return ERR_LIMIT;

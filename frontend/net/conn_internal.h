@@ -82,7 +82,7 @@ struct conn {
     bool reading : 1;      /* receive is armed */
     bool starved : 1;      /* its turn waits for a free fiber */
     bool crowded : 1;      /* other commands need its fiber: the wait ends now */
-    bool farewell : 1;     /* proto->gone is wanted */
+    bool wants_gone : 1;   /* proto->gone is wanted */
 
     struct fiber *fiber;
     struct conn_handle *handle;

@@ -170,7 +170,7 @@ enum err conn_write(struct conn *c, const void *p, size_t n)
 {
     const uint8_t *from = p;
     size_t high = c->env->out_bytes_high;
-    fiber_breathe();
+    fiber_yield();
     while (n > 0) {
         if (c->dead || c->tls_failed) {
             return ERR_CLOSED;

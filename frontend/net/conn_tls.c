@@ -55,7 +55,7 @@ static enum err leave_plaintext(struct conn *c)
     }
 }
 
-static enum err shake_hands(struct conn *c)
+static enum err tls_handshake(struct conn *c)
 {
     TRY(tls_session_new(c->env->tls, c->env->proto->alpn, &c->raw, &c->tls));
     if (c->env->legacy_tls) {
@@ -75,7 +75,7 @@ static enum err shake_hands(struct conn *c)
 static enum err conn_tls_secure(struct conn *c)
 {
     TRY(leave_plaintext(c));
-    return shake_hands(c);
+    return tls_handshake(c);
 }
 
 enum err conn_starttls(struct conn *c)

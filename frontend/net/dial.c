@@ -335,7 +335,7 @@ bool dial_quiet(struct dial *d)
 
 /* --- TLS --- */
 
-static enum err shake_hands(struct dial *d, uint64_t until_ms)
+static enum err tls_handshake(struct dial *d, uint64_t until_ms)
 {
     for (;;) {
         enum tls_progress progress = tls_session_handshake(d->tls);
@@ -361,7 +361,7 @@ enum err dial_start_tls(struct dial *d, struct tls_client *client, const struct 
     buf_reset(&d->in);
     buf_reset(&d->raw);
     TRY(tls_session_new_client(client, peer, out_verdict, &d->raw, &d->tls));
-    enum err err = shake_hands(d, loop_now_ms(d->loop) + timeout_ms);
+    enum err err = tls_handshake(d, loop_now_ms(d->loop) + timeout_ms);
     if (err == OK) {
         return OK;
     }

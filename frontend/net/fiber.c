@@ -48,13 +48,13 @@ void __tsan_switch_to_fiber(void *fiber, unsigned flags);
 #define FIBERS_MAX_DEFAULT 4096
 
 #define ROUND_MS 5 /* a breathing fiber gives way when the round has lasted this long */
-#define TURN_MS 2  /* but it may always run for this long */
+#define SLICE_MS 2 /* but it may always run for this long */
 
 #ifndef MADV_GUARD_INSTALL
 #define MADV_GUARD_INSTALL 102 /* Linux 6.13 */
 #endif
 
-enum fiber_state { FIBER_IDLE, FIBER_READY, FIBER_RUNNING, FIBER_BREATHING, FIBER_PARKED };
+enum fiber_state { FIBER_IDLE, FIBER_READY, FIBER_RUNNING, FIBER_YIELDING, FIBER_PARKED };
 
 struct fiber {
     struct list node; /* ready or idle list */
@@ -351,7 +351,7 @@ void fiber_park(void)
     leave_to_loop(f, FIBER_PARKED);
 }
 
-void fiber_breathe(void)
+void fiber_yield(void)
 {
     struct fiber *f = fiber_self();
     if (f == NULL) {
@@ -361,11 +361,11 @@ void fiber_breathe(void)
     uint64_t now_ms = clock_mono_ms(clock_system());
     if (pool->until_ms == 0) {
         uint64_t round_ms = f->loop->now_ms + ROUND_MS;
-        pool->until_ms = u64_max(round_ms, now_ms + TURN_MS);
+        pool->until_ms = u64_max(round_ms, now_ms + SLICE_MS);
     }
     if (now_ms >= pool->until_ms) {
-        list_push_back(&pool->breathing, &f->node);
-        leave_to_loop(f, FIBER_BREATHING);
+        list_push_back(&pool->yielding, &f->node);
+        leave_to_loop(f, FIBER_YIELDING);
     }
 }
 
@@ -377,7 +377,7 @@ void fiber_wake(struct fiber *f)
         list_push_back(&f->loop->fibers.ready, &f->node);
         return;
     case FIBER_RUNNING:
-    case FIBER_BREATHING:
+    case FIBER_YIELDING:
         f->woken = true;
         return;
     case FIBER_READY: /* the fiber has not checked its condition yet */
@@ -424,7 +424,7 @@ void fiber_pool_init(struct loop *l, unsigned fibers_max)
 {
     struct fiber_pool *pool = &l->fibers;
     list_init(&pool->ready);
-    list_init(&pool->breathing);
+    list_init(&pool->yielding);
     list_init(&pool->idle);
     list_init(&pool->waiting);
     list_init(&pool->clients);
@@ -446,7 +446,7 @@ void fiber_pool_fini(struct loop *l)
     struct fiber_pool *pool = &l->fibers;
     free_all(&pool->idle);
     free_all(&pool->ready);
-    free_all(&pool->breathing);
+    free_all(&pool->yielding);
     if (pool->reserve != NULL) {
         fiber_free(pool->reserve);
     }
@@ -455,21 +455,21 @@ void fiber_pool_fini(struct loop *l)
 void fiber_pool_run(struct loop *l)
 {
     struct fiber_pool *pool = &l->fibers;
-    struct list *breathing = list_pop_front(&pool->breathing);
+    struct list *yielding = list_pop_front(&pool->yielding);
     struct list *last = pool->ready.prev; /* those woken from now on run in the next round */
     for (bool more = !list_empty(&pool->ready); more;) {
         struct list *n = list_pop_front(&pool->ready);
         more = n != last;
         fiber_resume(l, LIST_ENTRY(n, struct fiber, node));
     }
-    if (breathing != NULL) {
-        fiber_resume(l, LIST_ENTRY(breathing, struct fiber, node));
+    if (yielding != NULL) {
+        fiber_resume(l, LIST_ENTRY(yielding, struct fiber, node));
     }
 }
 
 bool fiber_pool_can_run(const struct loop *l)
 {
-    return !list_empty(&l->fibers.ready) || !list_empty(&l->fibers.breathing);
+    return !list_empty(&l->fibers.ready) || !list_empty(&l->fibers.yielding);
 }
 
 bool fiber_pool_can_feed(const struct loop *l)

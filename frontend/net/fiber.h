@@ -2,7 +2,7 @@
  * (thread) for life and runs only there. Only a running command has one; idle connections have none.
  *
  * Blocking points are few and named: conn_read, conn_write (back-pressure, breath), conn_pause, backend_call,
- * fiber_sleep, fiber_breathe and fiber_park itself. Everything else runs to completion. Switches are annotated for ASan
+ * fiber_sleep, fiber_yield and fiber_park itself. Everything else runs to completion. Switches are annotated for ASan
  * and TSan. */
 #ifndef FRONTEND_NET_FIBER_H
 #define FRONTEND_NET_FIBER_H
@@ -43,7 +43,7 @@ void fiber_sleep(uint64_t ms);
 /* For loops over what a client sizes: lets the others on this event loop go on when the running fiber has had its few
  * milliseconds, else returns at once. Costs a look at the clock, so call it for each microsecond of work, not for each
  * byte. Does nothing on the loop's own stack. */
-void fiber_breathe(void);
+void fiber_yield(void);
 
 #ifdef __cplusplus
 }

@@ -83,9 +83,9 @@ void io_wait(struct io *io, uint64_t timeout_ms)
     io->ops->wait(io, timeout_ms);
 }
 
-void io_report(struct io *io)
+void io_dispatch(struct io *io)
 {
-    io->ops->report(io);
+    io->ops->dispatch(io);
 }
 
 void io_wake(struct io *io)

@@ -1,4 +1,4 @@
-/* Sockets by completions: what is asked for is done by the kernel and reported later, from io_report, on the loop's
+/* Sockets by completions: what is asked for is done by the kernel and reported later, from io_dispatch, on the loop's
  * thread. Two implementations: io_ring.c (io_uring) and io_epoll.c. One struct io a loop, one thread, but io_wake.
  *
  * A socket is a slot with a generation: a completion that comes after io_close finds another generation and is dropped,
@@ -25,8 +25,8 @@ struct io_sock {
     uint32_t generation; /* 0 = none */
 };
 
-/* Who is told. Called from io_report only; inside it every io_* call is allowed but io_wait, io_report, io_finish and
- * io_free. A user sets only the functions for what it asks for. */
+/* Who is told. Called from io_dispatch only; inside it every io_* call is allowed but io_wait, io_dispatch, io_finish
+ * and io_free. A user sets only the functions for what it asks for. */
 struct io_sink {
     /* A connection (the receiver's from now on), or -errno: accepting goes on unless io_accept_stop is called. Some may
      * still arrive after that. */
@@ -62,7 +62,7 @@ void io_await_connect(struct io *io, struct io_sock sock);
 /* Submits what was asked for and waits up to timeout_ms for something to report. */
 void io_wait(struct io *io, uint64_t timeout_ms);
 /* Calls the sinks. */
-void io_report(struct io *io);
+void io_dispatch(struct io *io);
 /* Makes the current or the next io_wait return soon. Any thread. */
 void io_wake(struct io *io);
 

@@ -161,7 +161,7 @@ static void on_event(struct io *io, const struct epoll_event *ev)
     }
 }
 
-/* Requests of this round are tried in io_report, so that sinks are called only there. */
+/* Requests of this round are tried in io_dispatch, so that sinks are called only there. */
 static void epoll_wait_events(struct io *io, uint64_t timeout_ms)
 {
     struct epoll *ep = epoll_of(io);
@@ -172,7 +172,7 @@ static void epoll_wait_events(struct io *io, uint64_t timeout_ms)
     ep->n_events = epoll_wait(ep->fd, ep->events, EVENTS_MAX, ms);
 }
 
-static void epoll_report(struct io *io)
+static void epoll_dispatch(struct io *io)
 {
     struct epoll *ep = epoll_of(io);
     for (int i = 0; i < ep->n_events; i++) {
@@ -211,7 +211,7 @@ static const struct io_ops epoll_ops = {
     .start = epoll_start,
     .finish = epoll_finish,
     .wait = epoll_wait_events,
-    .report = epoll_report,
+    .dispatch = epoll_dispatch,
     .free = epoll_free,
 };
 

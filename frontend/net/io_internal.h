@@ -37,7 +37,7 @@ struct io_ops {
     void (*start)(struct io *io);
     void (*finish)(struct io *io);
     void (*wait)(struct io *io, uint64_t timeout_ms);
-    void (*report)(struct io *io);
+    void (*dispatch)(struct io *io);
     void (*free)(struct io *io);
 };
 

@@ -249,7 +249,7 @@ static void on_completion(struct ring *r, uint64_t data, int res, uint32_t flags
     }
 }
 
-static void ring_report(struct io *io)
+static void ring_dispatch(struct io *io)
 {
     struct ring *r = ring_of(io);
     struct io_uring_cqe *cqe;
@@ -291,7 +291,7 @@ static void ring_finish(struct io *io)
 {
     for (unsigned i = 0; i < FINISH_ROUNDS && io->slots_used > 0; i++) {
         ring_wait(io, FINISH_ROUND_MS);
-        ring_report(io);
+        ring_dispatch(io);
     }
 }
 
@@ -313,7 +313,7 @@ static const struct io_ops ring_ops = {
     .start = ring_start,
     .finish = ring_finish,
     .wait = ring_wait,
-    .report = ring_report,
+    .dispatch = ring_dispatch,
     .free = ring_free,
 };
 

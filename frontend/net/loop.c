@@ -5,9 +5,9 @@
 #include "frontend/net/loop_internal.h"
 #include "proto/base/assert.h"
 #include "proto/base/clock.h"
+#include "proto/base/liveness.h"
 #include "proto/base/mem.h"
 #include "proto/base/minmax.h"
-#include "proto/base/pulse.h"
 
 static _Thread_local struct loop *current;
 
@@ -98,7 +98,7 @@ static uint64_t wait_ms(struct loop *l)
         return 0;
     }
     uint64_t ms = wheel_wait_ms(&l->wheel, l->now_ms);
-    return u64_min(ms, PULSE_MS_MAX);
+    return u64_min(ms, LIVENESS_MS_MAX);
 }
 
 /* Deferred work comes last, as it deals with what tasks, timers and fibers have done to a connection (conn_turn). */
@@ -113,22 +113,22 @@ static void round_run(struct loop *l)
 
 void loop_run(struct loop *l)
 {
-    struct pulse pulse;
+    struct liveness liveness;
     ASSERT(current == NULL);
     current = l;
-    pulse_begin(&pulse, "event loop");
+    liveness_begin(&liveness, "event loop");
     io_start(l->io);
     l->now_ms = clock_mono_ms(clock_system());
     while (!loop_stopping(l)) {
         round_run(l);
         io_wait(l->io, wait_ms(l));
         l->now_ms = clock_mono_ms(clock_system());
-        io_report(l->io);
-        pulse_beat(&pulse);
+        io_dispatch(l->io);
+        liveness_beat(&liveness);
     }
     round_run(l); /* what was posted before the stop still runs */
     io_finish(l->io);
-    pulse_end(&pulse);
+    liveness_end(&liveness);
     current = NULL;
 }
 

@@ -49,7 +49,7 @@ static int probe_echo(struct io *io)
     ssize_t n = write(pair[1], "x", 1);
     for (unsigned i = 0; n == 1 && probe.got == 0 && i < PROBE_ROUNDS; i++) {
         io_wait(io, PROBE_ROUND_MS);
-        io_report(io);
+        io_dispatch(io);
     }
     (void)close(pair[1]);
     if (probe.got == 'x') {

@@ -25,11 +25,11 @@ void loop_defer_cancel(struct loop_defer *d);
 
 /* The fibers of one loop. */
 struct fiber_pool {
-    struct list ready;     /* runnable, in the order of their wakes */
-    struct list breathing; /* runnable, but their time slice is over: one of them goes on in each round */
-    struct list idle;      /* no work; the most recently used first */
-    struct list waiting;   /* loop_defer that want a fiber when the limit was reached */
-    struct list clients;   /* connections whose fiber waits for the client; the one that was silent longest first */
+    struct list ready;    /* runnable, in the order of their wakes */
+    struct list yielding; /* runnable, but their time slice is over: one of them goes on in each round */
+    struct list idle;     /* no work; the most recently used first */
+    struct list waiting;  /* loop_defer that want a fiber when the limit was reached */
+    struct list clients;  /* connections whose fiber waits for the client; the one that was silent longest first */
     unsigned n_clients;
     struct fiber *running;
     uint64_t until_ms;     /* when the running fiber has had its time; 0: it has not asked yet */

@@ -2,7 +2,7 @@
 
 #include <stddef.h>
 
-#define COMPLAIN_EVERY_MS 60000
+#define LOG_EVERY_MS 60000
 
 #define DEFINE(var, kind, metric_name, metric_help, metric_labels)                                                     \
     struct metric var = {kind, metric_name, metric_help, metric_labels, 0, 0, 0, {0}, NULL, 0}
@@ -20,7 +20,7 @@ DEFINE(net_metric_proxy_local, METRIC_TYPE_COUNTER, "pillarbox_proxy_connections
        "Connections to the ports for balancers", "result=\"local\"");
 DEFINE(net_metric_proxy_bad, METRIC_TYPE_COUNTER, "pillarbox_proxy_connections_total",
        "Connections to the ports for balancers", "result=\"bad\"");
-DEFINE(net_metric_proxy_stranger, METRIC_TYPE_COUNTER, "pillarbox_proxy_connections_total",
+DEFINE(net_metric_proxy_untrusted, METRIC_TYPE_COUNTER, "pillarbox_proxy_connections_total",
        "Connections to the ports for balancers", "result=\"stranger\"");
 DEFINE(net_metric_tls_handshakes, METRIC_TYPE_COUNTER, "pillarbox_tls_handshakes_total", "TLS handshakes completed",
        NULL);
@@ -37,20 +37,20 @@ DEFINE(net_metric_backend_epoll, METRIC_TYPE_GAUGE, "pillarbox_io_backend", "The
 void net_metrics_register(void)
 {
     struct metric *const all[] = {
-        &net_metric_connections,    &net_metric_accepted,         &net_metric_refused,        &net_metric_evicted,
-        &net_metric_tls_handshakes, &net_metric_tls_failures,     &net_metric_bytes_in,       &net_metric_bytes_out,
-        &net_metric_fibers,         &net_metric_backend_io_uring, &net_metric_backend_epoll,  &net_metric_proxy_client,
-        &net_metric_proxy_local,    &net_metric_proxy_bad,        &net_metric_proxy_stranger,
+        &net_metric_connections,    &net_metric_accepted,         &net_metric_refused,         &net_metric_evicted,
+        &net_metric_tls_handshakes, &net_metric_tls_failures,     &net_metric_bytes_in,        &net_metric_bytes_out,
+        &net_metric_fibers,         &net_metric_backend_io_uring, &net_metric_backend_epoll,   &net_metric_proxy_client,
+        &net_metric_proxy_local,    &net_metric_proxy_bad,        &net_metric_proxy_untrusted,
     };
     for (size_t i = 0; i < sizeof(all) / sizeof(all[0]); i++) {
         metric_register(all[i]);
     }
 }
 
-bool net_complaint_due(uint64_t *io_last_ms, uint64_t now_ms)
+bool net_log_due(uint64_t *io_last_ms, uint64_t now_ms)
 {
     uint64_t last = __atomic_load_n(io_last_ms, __ATOMIC_RELAXED);
-    if (last != 0 && now_ms < last + COMPLAIN_EVERY_MS) {
+    if (last != 0 && now_ms < last + LOG_EVERY_MS) {
         return false;
     }
     __atomic_store_n(io_last_ms, now_ms, __ATOMIC_RELAXED);

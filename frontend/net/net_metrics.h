@@ -17,7 +17,7 @@ extern struct metric net_metric_evicted;
 extern struct metric net_metric_proxy_client;
 extern struct metric net_metric_proxy_local;
 extern struct metric net_metric_proxy_bad;
-extern struct metric net_metric_proxy_stranger;
+extern struct metric net_metric_proxy_untrusted;
 extern struct metric net_metric_tls_handshakes;
 extern struct metric net_metric_tls_failures;
 extern struct metric net_metric_bytes_in;
@@ -30,7 +30,7 @@ extern struct metric net_metric_backend_epoll;
 void net_metrics_register(void);
 
 /* Lets one caller a minute log what may happen at every connection. *io_last_ms starts as 0; any thread. */
-bool net_complaint_due(uint64_t *io_last_ms, uint64_t now_ms);
+bool net_log_due(uint64_t *io_last_ms, uint64_t now_ms);
 
 #ifdef __cplusplus
 }

@@ -23,7 +23,7 @@
 
 /* --- making --- */
 
-static enum err server_complain(struct buf *why, const char *text, enum err e)
+static enum err server_explain(struct buf *why, const char *text, enum err e)
 {
     (void)!buf_printf(why, "%s: %s", text, err_text(e)); /* the text is an extra */
     return e;
@@ -86,7 +86,7 @@ static enum err listener_init(struct server *s, struct server_listener *l, const
     if (cfg->refusal != NULL && !cfg->implicit_tls) {
         l->env.refusal = l->refusal = mem_strdup(cfg->refusal);
         if (l->refusal == NULL) {
-            return server_complain(why, cfg->address, ERR_NOMEM);
+            return server_explain(why, cfg->address, ERR_NOMEM);
         }
     }
     TRY(server_address_parse(cfg->address, l, why));
@@ -123,11 +123,11 @@ static enum err loop_init(struct server *s, unsigned index, struct buf *why)
     const struct loop_config cfg = {.backend = s->backend, .fibers_max = s->cfg.fibers_max, .index = index};
     enum err e = loop_new(&cfg, &sl->loop);
     if (e != OK) {
-        return server_complain(why, "an event loop could not be made", e);
+        return server_explain(why, "an event loop could not be made", e);
     }
     sl->sockets = mem_calloc(count_addresses(s), sizeof(*sl->sockets));
     if (sl->sockets == NULL) {
-        return server_complain(why, "listeners", ERR_NOMEM);
+        return server_explain(why, "listeners", ERR_NOMEM);
     }
     for (unsigned i = 0; i < s->n_listeners; i++) {
         struct server_listener *l = &s->listeners[i];
@@ -155,7 +155,7 @@ static enum err loop_thread_start(struct server *s, unsigned i, struct buf *why)
     struct server_loop *sl = &s->loops[i];
     char name[16];
     if (pthread_create(&sl->thread, NULL, thread_main, sl) != 0) {
-        return server_complain(why, "a thread could not be made", ERR_LIMIT);
+        return server_explain(why, "a thread could not be made", ERR_LIMIT);
     }
     sl->started = true;
     (void)__atomic_add_fetch(&s->accepting, 1, __ATOMIC_RELAXED);
@@ -188,7 +188,7 @@ static enum err server_init(struct server *s, const struct listener_config *list
     s->listeners = mem_calloc(n, sizeof(*s->listeners));
     s->loops = mem_calloc(s->cfg.threads, sizeof(*s->loops));
     if (s->listeners == NULL || s->loops == NULL) {
-        return server_complain(why, "server", ERR_NOMEM);
+        return server_explain(why, "server", ERR_NOMEM);
     }
     for (size_t i = 0; i < n; i++) {
         s->n_listeners++;

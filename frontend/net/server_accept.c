@@ -102,9 +102,9 @@ static bool out_of_resources(int error)
     return error == EMFILE || error == ENFILE || error == ENOBUFS || error == ENOMEM;
 }
 
-static void complain_rarely(struct server *s, uint64_t now_ms, int error)
+static void log_rarely(struct server *s, uint64_t now_ms, int error)
 {
-    if (!net_complaint_due(&s->complained_ms, now_ms)) {
+    if (!net_log_due(&s->accept_logged_ms, now_ms)) {
         return;
     }
     log_error("net.accept", "connections cannot be accepted", LOG_I64("errno", error), LOG_STR("text", strerror(error)),
@@ -117,7 +117,7 @@ static void accept_failed(struct server_loop *sl, int error)
     if (error == ECONNABORTED || error == EINTR || error == EPROTO) {
         return; /* the client's fault */
     }
-    complain_rarely(sl->server, sl->loop->now_ms, error);
+    log_rarely(sl->server, sl->loop->now_ms, error);
     for (unsigned i = 0; i < sl->n_sockets; i++) {
         if (sl->sockets[i].attached) {
             io_accept_stop(sl->loop->io, sl->sockets[i].sock);
@@ -152,12 +152,12 @@ static void accept_admit(struct server_socket *ss, int fd, const struct sockaddr
 }
 
 /* Whoever may send a PROXY header can claim any address, so not a byte of a stranger is read. */
-static void stranger_refuse(const struct server_socket *ss, int fd, const struct sockaddr_storage *peer)
+static void untrusted_refuse(const struct server_socket *ss, int fd, const struct sockaddr_storage *peer)
 {
     static uint64_t logged_ms;
     char ip[INET6_ADDRSTRLEN];
-    metric_inc(&net_metric_proxy_stranger);
-    if (net_complaint_due(&logged_ms, ss->owner->loop->now_ms)) {
+    metric_inc(&net_metric_proxy_untrusted);
+    if (net_log_due(&logged_ms, ss->owner->loop->now_ms)) {
         peer_text(peer, ip);
         log_warn("net.proxy_stranger", "a port for balancers was reached from outside of proxy.networks",
                  LOG_STR("protocol", ss->listener->env.proto->name), LOG_STR("ip", ip));
@@ -174,7 +174,7 @@ static void accept_take(struct server_socket *ss, int fd)
     if (getpeername(fd, (struct sockaddr *)&peer, &len) != 0) {
         (void)close(fd); /* reset before we looked */
     } else if (ss->listener->env.proxy_ms != 0 && !cfg->is_balancer(cfg->balancers, &peer)) {
-        stranger_refuse(ss, fd, &peer);
+        untrusted_refuse(ss, fd, &peer);
     } else {
         accept_admit(ss, fd, &peer);
     }

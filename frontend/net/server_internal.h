@@ -61,13 +61,13 @@ struct server {
     struct server_loop *loops;
     unsigned n_loops;
     struct ip_limit *ip_limit;
-    unsigned connections;   /* atomic: all that live */
-    unsigned limited;       /* atomic: those that connections_max counts */
-    unsigned operators;     /* atomic: those that it does not */
-    unsigned pending;       /* atomic: those of the limited that wait for a PROXY header */
-    unsigned accepting;     /* atomic: loops that have not closed their listeners */
-    bool drained;           /* the caller's thread */
-    uint64_t complained_ms; /* atomic: when a failing accept was logged last */
+    unsigned connections;      /* atomic: all that live */
+    unsigned limited;          /* atomic: those that connections_max counts */
+    unsigned operators;        /* atomic: those that it does not */
+    unsigned pending;          /* atomic: those of the limited that wait for a PROXY header */
+    unsigned accepting;        /* atomic: loops that have not closed their listeners */
+    bool drained;              /* the caller's thread */
+    uint64_t accept_logged_ms; /* atomic: when a failing accept was logged last */
 };
 
 /* server_listen.c: addresses and sockets. Errors are in why. */

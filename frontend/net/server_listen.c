@@ -16,7 +16,7 @@
 #define TAKEN_TRIES_OPTIONAL 15
 #define TAKEN_POLL_MS 20
 
-static enum err listen_complain(struct buf *why, const char *what, const char *text, int error)
+static enum err listen_explain(struct buf *why, const char *what, const char *text, int error)
 {
     if (error == 0) {
         (void)!buf_printf(why, "%s: %s", text, what); /* the text is an extra */
@@ -63,12 +63,12 @@ enum err server_address_parse(const char *text, struct server_listener *out_list
     char host[HOST_BYTES_MAX];
     uint64_t port;
     if (colon == NULL || slice_u64(slice_str(colon + 1), &port) != OK || port > UINT16_MAX) {
-        return listen_complain(why, "expected address:port", text, 0);
+        return listen_explain(why, "expected address:port", text, 0);
     }
     size_t n = (size_t)(colon - text);
     bool brackets = n >= 2 && text[0] == '[' && text[n - 1] == ']';
     if (n >= sizeof(host)) {
-        return listen_complain(why, "the address is too long", text, 0);
+        return listen_explain(why, "the address is too long", text, 0);
     }
     memcpy(host, brackets ? text + 1 : text, brackets ? n - 2 : n);
     host[brackets ? n - 2 : n] = '\0';
@@ -85,7 +85,7 @@ enum err server_address_parse(const char *text, struct server_listener *out_list
     } else if (brackets && inet_pton(AF_INET6, host, &v6) == 1) {
         add_v6(out_listener, &v6, (uint16_t)port);
     } else {
-        return listen_complain(why, "not an IPv4 address, an IPv6 address in brackets or *", text, 0);
+        return listen_explain(why, "not an IPv4 address, an IPv6 address in brackets or *", text, 0);
     }
     return OK;
 }
@@ -252,7 +252,7 @@ enum err server_address_listen(struct server_address *a, bool shared, int *out_f
         int error = errno;
         char text[INET6_ADDRSTRLEN + 16];
         address_text(a, text, sizeof(text));
-        return listen_complain(why, what, text, error);
+        return listen_explain(why, what, text, error);
     }
     *out_fd = fd;
     return OK;

@@ -49,8 +49,8 @@ void tls_context_free(struct tls_context *ctx)
     if (ctx == NULL) {
         return;
     }
-    tls_shelf_fini(&ctx->files);
-    tls_shelf_fini(&ctx->issued);
+    tls_cert_store_fini(&ctx->files);
+    tls_cert_store_fini(&ctx->issued);
     tls_identity_unref(ctx->rsa);
     SSL_CTX_free(ctx->ssl_ctx);
     tls_tickets_free(ctx->tickets);
@@ -95,13 +95,13 @@ static void change_end(struct tls_context *ctx)
 
 struct loading {
     const struct tls_config *cfg;
-    struct tls_shelf shelf;
+    struct tls_cert_store cert_store;
     X509_STORE *authorities; /* read when the first file needs them */
 };
 
 static void loading_fini(struct loading *l)
 {
-    tls_shelf_fini(&l->shelf);
+    tls_cert_store_fini(&l->cert_store);
     X509_STORE_free(l->authorities);
 }
 
@@ -117,7 +117,7 @@ static bool chain_verifies(struct loading *l, const struct tls_identity *id)
     return l->authorities != NULL && tls_identity_verifies(id, l->authorities);
 }
 
-static enum err file_shelve(struct loading *l, const struct tls_certificate *file, struct tls_identity *id)
+static enum err file_store(struct loading *l, const struct tls_certificate *file, struct tls_identity *id)
 {
     const struct tls_facts *facts = tls_identity_facts(id);
     bool has_foreign_name = false;
@@ -126,33 +126,33 @@ static enum err file_shelve(struct loading *l, const struct tls_certificate *fil
     }
     const struct tls_origin origin = {
         .source = file->chain_pem, .folder = file->folder, .verified = has_foreign_name && chain_verifies(l, id)};
-    return tls_shelf_add(&l->shelf, &origin, id);
+    return tls_cert_store_add(&l->cert_store, &origin, id);
 }
 
 static enum err file_add(struct loading *l, const struct tls_certificate *file, struct buf *why)
 {
     struct tls_identity *id;
     TRY(tls_identity_load(file->chain_pem, file->key_pem, &id, why));
-    enum err e = file_shelve(l, file, id);
+    enum err e = file_store(l, file, id);
     tls_identity_unref(id);
     return e;
 }
 
 /* One broken certificate, perhaps a customer's, must not affect the others. */
-static enum err file_add_or_keep(struct loading *l, const struct tls_certificate *file, const struct tls_shelf *old,
-                                 struct buf *why)
+static enum err file_add_or_keep(struct loading *l, const struct tls_certificate *file,
+                                 const struct tls_cert_store *old, struct buf *why)
 {
     enum err e = file_add(l, file, why);
     if (e == OK || e == ERR_NOMEM) {
         return e;
     }
-    struct tls_identity *before = tls_shelf_from(old, file->chain_pem);
+    struct tls_identity *before = tls_cert_store_from(old, file->chain_pem);
     if (before == NULL) {
         (void)!buf_append_str(why, " (left out)\n"); /* the text is an extra */
         return OK;
     }
     (void)!buf_append_str(why, " (the old one stays in use)\n");
-    return file_shelve(l, file, before);
+    return file_store(l, file, before);
 }
 
 static void warn_of_shared_name(const char *name, const char *served, const char *other)
@@ -167,27 +167,28 @@ enum err tls_context_load(struct tls_context *ctx, const struct tls_config *cfg,
     const struct tls_identity *default_file = NULL;
     if (cfg->first_is_default) {
         TRY(file_add(&l, &cfg->certificates[0], why));
-        default_file = tls_shelf_any(&l.shelf);
+        default_file = tls_cert_store_any(&l.cert_store);
     }
-    for (size_t i = l.shelf.n_added; i < cfg->n_certificates; i++) {
+    for (size_t i = l.cert_store.n_added; i < cfg->n_certificates; i++) {
         TRY(file_add_or_keep(&l, &cfg->certificates[i], &ctx->files, why)); /* only this thread changes files */
     }
-    tls_shelf_each_shared(&l.shelf, wall_s(), warn_of_shared_name);
+    tls_cert_store_each_shared(&l.cert_store, wall_s(), warn_of_shared_name);
     change_begin(ctx);
-    struct tls_shelf old = ctx->files;
-    ctx->files = l.shelf;
-    l.shelf = old;
+    struct tls_cert_store old = ctx->files;
+    ctx->files = l.cert_store;
+    l.cert_store = old;
     ctx->default_file = default_file;
     name_lower(cfg->hostname, ctx->hostname);
     change_end(ctx);
     return OK;
 }
 
-static enum err issued_replace(struct tls_shelf *shelf, const char *source, struct tls_identity *const *list, size_t n)
+static enum err issued_replace(struct tls_cert_store *cert_store, const char *source, struct tls_identity *const *list,
+                               size_t n)
 {
-    tls_shelf_remove(shelf, source);
+    tls_cert_store_remove(cert_store, source);
     for (size_t i = 0; i < n; i++) {
-        TRY(tls_shelf_add(shelf, &(struct tls_origin){.source = source}, list[i]));
+        TRY(tls_cert_store_add(cert_store, &(struct tls_origin){.source = source}, list[i]));
     }
     return OK;
 }
@@ -215,8 +216,8 @@ static const struct tls_identity *file_or_issued(const struct tls_identity *file
 /* A file that only claims the name yields to an issued certificate. NULL: there is no other. */
 static const struct tls_identity *file_by_name(const struct tls_context *ctx, const char *name, int64_t now_s)
 {
-    struct tls_match file = tls_shelf_find(&ctx->files, name, now_s);
-    if (file.unproven && tls_identity_valid(tls_shelf_find(&ctx->issued, name, now_s).id, now_s)) {
+    struct tls_match file = tls_cert_store_find(&ctx->files, name, now_s);
+    if (file.unproven && tls_identity_valid(tls_cert_store_find(&ctx->issued, name, now_s).id, now_s)) {
         return NULL;
     }
     return file.id;
@@ -224,7 +225,7 @@ static const struct tls_identity *file_by_name(const struct tls_context *ctx, co
 
 static const struct tls_identity *choose_by_name(const struct tls_context *ctx, const char *name, int64_t now_s)
 {
-    return file_or_issued(file_by_name(ctx, name, now_s), tls_shelf_find(&ctx->issued, name, now_s).id, now_s);
+    return file_or_issued(file_by_name(ctx, name, now_s), tls_cert_store_find(&ctx->issued, name, now_s).id, now_s);
 }
 
 /* As a last resort any certificate is better than none: servers that send us mail seldom check its name. */
@@ -236,15 +237,16 @@ static const struct tls_identity *choose_default(const struct tls_context *ctx, 
         (!tls_identity_trusted(file, now_s) && tls_identity_trusted(hosts, now_s))) {
         file = hosts;
     }
-    const struct tls_identity *id = file_or_issued(file, tls_shelf_find(&ctx->issued, ctx->hostname, now_s).id, now_s);
+    const struct tls_identity *id =
+        file_or_issued(file, tls_cert_store_find(&ctx->issued, ctx->hostname, now_s).id, now_s);
     if (id != NULL) {
         return id;
     }
-    return file_or_issued(tls_shelf_any(&ctx->files), tls_shelf_any(&ctx->issued), now_s);
+    return file_or_issued(tls_cert_store_any(&ctx->files), tls_cert_store_any(&ctx->issued), now_s);
 }
 
 /* Returns the time by which certificates are judged. */
-static int64_t look_begin(struct tls_context *ctx)
+static int64_t check_begin(struct tls_context *ctx)
 {
     int rc = pthread_rwlock_rdlock(&ctx->lock);
     ASSERT(rc == 0);
@@ -264,7 +266,7 @@ static const struct tls_identity *choose(const struct tls_context *ctx, const ch
 
 bool tls_context_serve(struct tls_context *ctx, const char *server_name, SSL *ssl)
 {
-    const struct tls_identity *id = choose(ctx, server_name, look_begin(ctx));
+    const struct tls_identity *id = choose(ctx, server_name, check_begin(ctx));
     bool served = id != NULL && tls_identity_use(id, ssl);
     (void)pthread_rwlock_unlock(&ctx->lock);
     return served;
@@ -272,7 +274,7 @@ bool tls_context_serve(struct tls_context *ctx, const char *server_name, SSL *ss
 
 bool tls_context_serve_rsa(struct tls_context *ctx, const char *server_name, SSL *ssl)
 {
-    const struct tls_identity *id = choose(ctx, server_name, look_begin(ctx));
+    const struct tls_identity *id = choose(ctx, server_name, check_begin(ctx));
     if (id == NULL || !tls_identity_is_rsa(id)) {
         id = ctx->default_file;
     }
@@ -309,9 +311,9 @@ static void survey_one(void *user, const struct tls_identity *id)
 
 void tls_context_each(struct tls_context *ctx, tls_context_visit visit, void *user)
 {
-    struct survey s = {.ctx = ctx, .now_s = look_begin(ctx), .visit = visit, .user = user};
+    struct survey s = {.ctx = ctx, .now_s = check_begin(ctx), .visit = visit, .user = user};
     s.by_default = choose_default(ctx, s.now_s);
-    tls_shelf_each(&ctx->files, survey_one, &s);
-    tls_shelf_each(&ctx->issued, survey_one, &s);
+    tls_cert_store_each(&ctx->files, survey_one, &s);
+    tls_cert_store_each(&ctx->issued, survey_one, &s);
     (void)pthread_rwlock_unlock(&ctx->lock);
 }

@@ -112,7 +112,7 @@ static void store_ctx_drop(X509_STORE_CTX **ctx)
     X509_STORE_CTX_free(*ctx);
 }
 
-static enum tls_verdict judge_chain(X509_STORE *trusted, STACK_OF(X509) * chain, const char *name, const char *other)
+static enum tls_verdict verify_chain(X509_STORE *trusted, STACK_OF(X509) * chain, const char *name, const char *other)
 {
     X509 *leaf = sk_X509_value(chain, 0);
     SCOPED(store_ctx_drop) X509_STORE_CTX *ctx = X509_STORE_CTX_new();
@@ -203,7 +203,7 @@ static int collect_anchors(const struct tls_peer *peer, STACK_OF(X509) * chain, 
     return n;
 }
 
-static enum tls_verdict judge_by_dane(STACK_OF(X509) * chain, const struct tls_peer *peer)
+static enum tls_verdict verify_by_dane(STACK_OF(X509) * chain, const struct tls_peer *peer)
 {
     if (tlsa_names(peer, USAGE_DANE_EE, sk_X509_value(chain, 0))) {
         return TLS_VERDICT_GOOD; /* whatever its names and dates (RFC 7672, 3.1.1) */
@@ -214,22 +214,22 @@ static enum tls_verdict judge_by_dane(STACK_OF(X509) * chain, const struct tls_p
     }
     enum tls_verdict verdict = TLS_VERDICT_NO_TLSA_MATCH;
     if (collect_anchors(peer, chain, anchors) > 0) {
-        verdict = judge_chain(anchors, chain, peer->name, peer->other_name);
+        verdict = verify_chain(anchors, chain, peer->name, peer->other_name);
     }
     X509_STORE_free(anchors);
     return verdict;
 }
 
-enum tls_verdict tls_client_judge(const SSL *ssl, const struct tls_peer *peer)
+enum tls_verdict tls_client_verify(const SSL *ssl, const struct tls_peer *peer)
 {
     STACK_OF(X509) *chain = SSL_get_peer_full_cert_chain(ssl);
     enum tls_verdict verdict = TLS_VERDICT_GOOD;
     if (sk_X509_num(chain) == 0) {
         verdict = TLS_VERDICT_UNTRUSTED;
     } else if (peer->check == TLS_CHECK_DANE) {
-        verdict = judge_by_dane(chain, peer);
+        verdict = verify_by_dane(chain, peer);
     } else if (peer->check == TLS_CHECK_PKIX) {
-        verdict = judge_chain(SSL_CTX_get_cert_store(SSL_get_SSL_CTX(ssl)), chain, peer->name, NULL);
+        verdict = verify_chain(SSL_CTX_get_cert_store(SSL_get_SSL_CTX(ssl)), chain, peer->name, NULL);
     }
     ERR_clear_error(); /* else a handshake that goes on would take these errors for its own */
     return verdict;

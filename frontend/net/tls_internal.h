@@ -6,8 +6,8 @@
 #include <pthread.h>
 
 #include "frontend/net/tls.h"
+#include "frontend/net/tls_cert_store.h"
 #include "frontend/net/tls_client.h"
-#include "frontend/net/tls_shelf.h"
 #include "frontend/net/tls_ticket.h"
 
 #ifdef __cplusplus
@@ -29,7 +29,7 @@ struct tls_context {
 
     pthread_rwlock_t lock;         /* of all below */
     char hostname[TLS_NAME_BYTES]; /* in lower case */
-    struct tls_shelf files, issued;
+    struct tls_cert_store files, issued;
     const struct tls_identity *default_file; /* one of the files; may be NULL */
 
     pthread_mutex_t rsa_lock; /* of the next two */
@@ -43,7 +43,7 @@ struct tls_client {
 };
 
 /* tls_client.c: whether the certificates that the server has sent prove what `peer` asks for. */
-enum tls_verdict tls_client_judge(const SSL *ssl, const struct tls_peer *peer);
+enum tls_verdict tls_client_verify(const SSL *ssl, const struct tls_peer *peer);
 /* Whether a peer's name is an IP address. */
 bool tls_name_is_address(const char *name);
 

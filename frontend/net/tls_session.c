@@ -108,7 +108,7 @@ static int on_ticket_key(SSL *ssl, uint8_t *name, uint8_t *iv, EVP_CIPHER_CTX *c
 static enum ssl_verify_result_t on_server_certificate(SSL *ssl, uint8_t *out_alert)
 {
     struct tls_session *tls = session_of(ssl);
-    *tls->verdict = tls_client_judge(ssl, tls->peer);
+    *tls->verdict = tls_client_verify(ssl, tls->peer);
     if (*tls->verdict == TLS_VERDICT_GOOD || tls->peer->testing) {
         return ssl_verify_ok;
     }

@@ -101,7 +101,7 @@ static enum err send_found(struct sender *t, uint32_t index)
 {
     bool found = false;
     struct slice message;
-    TRY(pop3_ahead_get(t->s, index, &found, &message));
+    TRY(pop3_readahead_get(t->s, index, &found, &message));
     if (!found) {
         return send_all(t, READ_BYTES);
     }
@@ -111,7 +111,7 @@ static enum err send_found(struct sender *t, uint32_t index)
 static enum err send_retr(struct sender *t, uint32_t index)
 {
     enum err err = send_found(t, index);
-    pop3_ahead_pause(t->s);
+    pop3_readahead_pause(t->s);
     return err;
 }
 

@@ -80,7 +80,7 @@ static enum err one_line(struct pop3_session *s, bool *out_more)
 }
 
 /* The idle timer restarts with each byte. This limits how long a client may take for a command or the login. */
-static bool pop3_server_dawdles(const struct pop3_session *s)
+static bool pop3_server_is_stalled(const struct pop3_session *s)
 {
     uint64_t limit_ms = s->state == POP3_STATE_AUTHORIZATION ? s->cfg->login_ms : s->cfg->idle_ms;
     return pop3_session_now_ms(s) - s->active_ms > limit_ms;
@@ -90,7 +90,7 @@ static enum err server_input(struct conn *c, void *session)
 {
     struct pop3_session *s = session;
     bool more = true;
-    if (pop3_server_dawdles(s)) {
+    if (pop3_server_is_stalled(s)) {
         return ERR_TIMEOUT;
     }
     while (more && conn_peek(c).n > 0) {
@@ -150,7 +150,7 @@ static void server_close(struct conn *c, void *session)
         pop3_lock_release_later(&s->lock, s->cfg->backend, &s->account, conn_loop(c));
         client_leave(s->cfg->clients, &s->client);
     }
-    pop3_ahead_drop(s);
+    pop3_readahead_drop(s);
     pop3_drop_fini(&s->drop);
 }
 

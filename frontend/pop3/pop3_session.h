@@ -4,9 +4,9 @@
 
 #include "frontend/net/line.h"
 #include "frontend/pop3/pop3.h"
-#include "frontend/pop3/pop3_ahead.h"
 #include "frontend/pop3/pop3_drop.h"
 #include "frontend/pop3/pop3_lock.h"
+#include "frontend/pop3/pop3_readahead.h"
 #include "frontend/pop3/pop3_reply.h"
 
 #ifdef __cplusplus
@@ -38,7 +38,7 @@ struct pop3_session {
     struct account_ref account;
     struct pop3_lock lock;
     struct pop3_drop drop;
-    struct pop3_ahead ahead;
+    struct pop3_readahead ahead;
 };
 
 /* A command: one file in cmd/, found by the build. Dispatch, CAPA and the every-command-in-every-state test are made

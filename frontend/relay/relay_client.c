@@ -285,7 +285,7 @@ static enum err tls_lacking(struct relay_client *c, const struct opening *o, enu
     return relay_client_fail(c, status, "TLS is required with %s: %s", o->hop->host, tls_verdict_text(verdict));
 }
 
-static enum err shake_hands(struct relay_client *c, struct opening *o)
+static enum err tls_handshake(struct relay_client *c, struct opening *o)
 {
     struct router *router = c->config->router;
     enum tls_verdict verdict;
@@ -319,7 +319,7 @@ static enum err negotiate_tls(struct relay_client *c, struct opening *o)
         TRY(relay_client_command(c, "STARTTLS", ""));
     }
     if (offered && c->reply.code == 220) {
-        TRY(shake_hands(c, o));
+        TRY(tls_handshake(c, o));
         return say_hello_again(c, o);
     }
     router_count_tls(c->config->router, o->query, o->hop, TLS_VERDICT_NOT_OFFERED);
@@ -338,7 +338,7 @@ static enum err open_once(struct relay_client *c, struct opening *o)
     c->greeted = false;
     TRY(connect_to_hop(c, hop));
     if (o->tls == ROUTE_TLS_IMPLICIT) {
-        TRY(shake_hands(c, o));
+        TRY(tls_handshake(c, o));
     }
     TRY(await_greeting(c, hop));
     TRY(say_hello(c, hop));

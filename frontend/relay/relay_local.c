@@ -84,13 +84,13 @@ static enum err find_junk_folder(const struct local_delivery *d, struct script_d
 
 /* --- the message --- */
 
-static enum err hold_bytes(struct held *mail, struct slice bytes)
+static enum err hold_bytes(struct spooled_message *mail, struct slice bytes)
 {
     struct slice body;
-    return held_write(mail, bytes, &body);
+    return spooled_write(mail, bytes, &body);
 }
 
-static enum err hold_chunk(const struct relay_parcel *p, struct held *mail, uint32_t *io_offset)
+static enum err hold_chunk(const struct relay_parcel *p, struct spooled_message *mail, uint32_t *io_offset)
 {
     SCOPED_ARENA(arena, RELAY_CHUNK_ARENA_BYTES);
     SCOPED_REPLY(reply);
@@ -102,7 +102,7 @@ static enum err hold_chunk(const struct relay_parcel *p, struct held *mail, uint
     return hold_bytes(mail, reply.attach);
 }
 
-static enum err hold_queued_message(const struct relay_parcel *p, struct held *mail)
+static enum err hold_queued_message(const struct relay_parcel *p, struct spooled_message *mail)
 {
     const Pb__QueueWork *work = p->work;
     uint32_t offset = work->message->skip;
@@ -130,7 +130,7 @@ static uint32_t notify_without_success(uint32_t notify)
     return notify & ~QUEUE_NOTIFY_SUCCESS;
 }
 
-static enum err deliver_held(struct local_delivery *d, struct held *mail)
+static enum err deliver_held(struct local_delivery *d, struct spooled_message *mail)
 {
     Pb__QueueWork *work = d->parcel->work;
     struct script_delivery delivery = {
@@ -142,7 +142,7 @@ static enum err deliver_held(struct local_delivery *d, struct held *mail)
         .account = {.id = {d->target->account}, .shard = {d->target->shard}},
         .has_sieve = d->target->has_sieve,
         .mailbox = "",
-        .home = {.shard = {work->shard}, .account = {work->ref->account}, .stays = true},
+        .commit_shard = {.shard = {work->shard}, .account = {work->ref->account}, .stays = true},
         .settles = &work->ref,
         .n_settles = 1,
         .told = work->message,
@@ -157,14 +157,14 @@ static enum err deliver_held(struct local_delivery *d, struct held *mail)
     return e;
 }
 
-static enum err judge_author(struct local_delivery *d, struct held *content)
+static enum err judge_author(struct local_delivery *d, struct spooled_message *content)
 {
     const struct script_config *scripts = d->parcel->relay->config.scripts;
     const Pb__QueueMessage *m = d->parcel->work->message;
     const struct local_dmarc_mail mail = {
         .content = content, .flags = m->flags, .tenant = m->tenant, .recipient = d->target->name};
     struct local_dmarc_outcome outcome;
-    TRY(local_dmarc_judge(scripts->backend, &scripts->dmarc, &mail, &outcome));
+    TRY(local_dmarc_check(scripts->backend, &scripts->dmarc, &mail, &outcome));
     d->junk = outcome.junk;
     if (outcome.reply.status == NULL) {
         return OK;
@@ -177,8 +177,8 @@ static enum err judge_author(struct local_delivery *d, struct held *content)
 static enum err try_local_delivery(struct local_delivery *d)
 {
     const struct relay_parcel *p = d->parcel;
-    SCOPED(held_fini) struct held mail;
-    held_init(&mail, p->relay->config.scripts->spool);
+    SCOPED(spooled_fini) struct spooled_message mail;
+    spooled_init(&mail, p->relay->config.scripts->spool);
     if (relay_gives_up(p)) {
         return ERR_SHUTDOWN;
     }

@@ -116,13 +116,14 @@ static enum err read_piece(struct backend *b, const Pb__QueueWork *notice, uint3
     return OK;
 }
 
-static enum err hold_text(struct held *mail, struct slice text)
+static enum err hold_text(struct spooled_message *mail, struct slice text)
 {
     struct slice body;
-    return held_write(mail, text, &body);
+    return spooled_write(mail, text, &body);
 }
 
-static enum err hold_piece(struct backend *b, const Pb__QueueWork *notice, uint32_t *io_offset, struct held *mail)
+static enum err hold_piece(struct backend *b, const Pb__QueueWork *notice, uint32_t *io_offset,
+                           struct spooled_message *mail)
 {
     struct slice piece;
     SCOPED_ARENA(arena, ARENA_BYTES_MAX);
@@ -135,7 +136,7 @@ static enum err hold_piece(struct backend *b, const Pb__QueueWork *notice, uint3
     return hold_text(mail, piece);
 }
 
-static enum err hold_dsn(struct backend *b, const struct relay_dsn *dsn, struct held *mail)
+static enum err hold_dsn(struct backend *b, const struct relay_dsn *dsn, struct spooled_message *mail)
 {
     const Pb__QueueWork *first = dsn->notices[0];
     SCOPED_BUF(text, dsn->brief ? QUEUE_SHORT_NOTICE_BYTES_MAX : DSN_BYTES_MAX);
@@ -161,21 +162,22 @@ static struct script_delivery settling_delivery(const struct relay_dsn *dsn, Pb_
     for (size_t i = 0; i < dsn->n_notices; i++) {
         settles[i] = dsn->notices[i]->ref;
     }
-    return (struct script_delivery){.id = first->message->id,
-                                    .reverse_path = "",
-                                    .address = dsn->to,
-                                    .mailbox = "",
-                                    .home = {.shard = {first->shard}, .account = {first->ref->account}, .stays = true},
-                                    .settles = settles,
-                                    .n_settles = dsn->n_notices};
+    return (struct script_delivery){
+        .id = first->message->id,
+        .reverse_path = "",
+        .address = dsn->to,
+        .mailbox = "",
+        .commit_shard = {.shard = {first->shard}, .account = {first->ref->account}, .stays = true},
+        .settles = settles,
+        .n_settles = dsn->n_notices};
 }
 
 static enum err deliver_dsn(const struct script_config *scripts, const struct relay_dsn *dsn,
                             const struct script_delivery *d, struct arena *arena)
 {
     const char *reason;
-    SCOPED(held_fini) struct held mail;
-    held_init(&mail, scripts->spool);
+    SCOPED(spooled_fini) struct spooled_message mail;
+    spooled_init(&mail, scripts->spool);
     TRY(hold_dsn(scripts->backend, dsn, &mail));
     return script_deliver(scripts, d, &mail, arena, &reason);
 }
@@ -242,7 +244,7 @@ static enum err queue_dsn_from(const struct relay_config *cfg, struct relay_dsn 
                                   .text = buf_slice(&text),
                                   .spool = cfg->scripts->spool,
                                   .flags = original->flags & QUEUE_FLAG_REQUIRETLS, /* RFC 8689, 5 */
-                                  .home = d.home,
+                                  .commit_shard = d.commit_shard,
                                   .settles = d.settles,
                                   .n_settles = d.n_settles};
     return submit_text(cfg->submit, &t, arena);

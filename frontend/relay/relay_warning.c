@@ -151,18 +151,19 @@ static enum err write_letter(const struct warning *w, struct buf *out)
 
 static enum err store_letter(const struct warning *w, struct slice letter, struct arena *arena)
 {
-    const struct upload_home home = {.shard = {w->notice->shard}, .account = {w->notice->ref->account}, .stays = true};
+    const struct upload_commit_shard commit_shard = {
+        .shard = {w->notice->shard}, .account = {w->notice->ref->account}, .stays = true};
     Pb__Recipient user = PB__RECIPIENT__INIT;
     Pb__OpSend op = PB__OP_SEND__INIT;
     const struct upload_request req = UPLOAD_REQUEST(METHOD_SEND, op);
-    user.account = home.account.v;
+    user.account = commit_shard.account.v;
     user.address = w->account->name;
     op.id = w->notice->message->id;
     op.recipients = (Pb__Recipient *[]){&user};
     op.n_recipients = 1;
     op.settles = (Pb__QueueRef *[]){w->notice->ref};
     op.n_settles = 1;
-    return upload_whole(w->config->backend, &home, letter, &req, arena);
+    return upload_whole(w->config->backend, &commit_shard, letter, &req, arena);
 }
 
 enum err relay_warning_deliver(const struct relay_config *config, const Pb__QueueWork *notice)

@@ -1,6 +1,6 @@
 #include "frontend/report/dmarc_row.h"
 
-#include "frontend/backend/tally.h"
+#include "frontend/backend/report_counter.h"
 #include "proto/message/domain_name.h"
 #include "proto/message/message.h"
 
@@ -98,7 +98,7 @@ static void add_signatures(struct dmarc_row *r, const struct verdicts *v)
             }
         }
     }
-    while (r->row.n_signatures > 0 && pb__dmarc_count__get_packed_size(&r->count) > TALLY_COUNT_BYTES_MAX) {
+    while (r->row.n_signatures > 0 && pb__dmarc_count__get_packed_size(&r->count) > REPORT_COUNTER_COUNT_BYTES_MAX) {
         r->row.n_signatures--;
     }
 }

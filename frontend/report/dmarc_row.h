@@ -2,7 +2,7 @@
 #ifndef FRONTEND_REPORT_DMARC_ROW_H
 #define FRONTEND_REPORT_DMARC_ROW_H
 
-#include "frontend/report/dmarc_tally.h"
+#include "frontend/report/dmarc_counter.h"
 #include "proto/schema/report.pb-c.h"
 
 #ifdef __cplusplus
@@ -18,7 +18,7 @@ struct dmarc_row {
     Pb__DmarcSignature *signature_list[DKIM_SIGNATURES_MAX];
 };
 
-/* Whether the message belongs in a report. sender: as for dmarc_tally_open. */
+/* Whether the message belongs in a report. sender: as for dmarc_counter_open. */
 bool dmarc_row_wanted(const struct dmarc_event *event, const char *sender);
 /* The number of messages is left 0. Signatures are left out where the count would be too large for a tally. */
 void dmarc_row_make(const struct dmarc_event *event, uint32_t day, struct dmarc_row *out);

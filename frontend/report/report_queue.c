@@ -29,7 +29,7 @@ enum err report_queue_put(const struct report_queue *q, const Pb__Report *head, 
                                   .n_to = to->n,
                                   .text = mail,
                                   .flags = head->kind == PB__REPORT__KIND__TLS ? QUEUE_FLAG_TLS_OPTIONAL : 0,
-                                  .home = {.shard = any_shard_for(q->backend, get_be64(key.b)), .stays = true},
+                                  .commit_shard = {.shard = any_shard_for(q->backend, get_be64(key.b)), .stays = true},
                                   .request_id = &key};
     return submit_text(q->submit, &t, arena);
 }

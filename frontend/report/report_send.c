@@ -12,7 +12,7 @@
 #define CALL_MS 10000
 #define DNS_MS 30000 /* for all questions of one report */
 /* So long a report waits for an address that DNS says nothing of, while it has others. */
-#define PATIENCE_MS (6u * 3600 * 1000)
+#define TIMEOUT_MS (6u * 3600 * 1000)
 /* So long it waits for DNS at all. Domains that never answer must not pile up in front of the next day's reports. */
 #define GIVE_UP_MS (24u * 3600 * 1000)
 
@@ -70,10 +70,10 @@ struct report_source report_source_of(struct backend *b)
 /* ERR_NOTFOUND: nobody gets it. */
 static enum err find_addresses(struct attempt *a)
 {
-    struct dns_asker dns = dns_asker_make(a->dns, 0, DNS_MS);
+    struct dns_resolver dns = dns_resolver_make(a->dns, 0, DNS_MS);
     uint64_t waited_ms = u64_minus(report_now_ms(a->queue->backend), report_due_ms(a->which->day));
-    enum err e = report_to_find(&dns.asker, a->which, a->arena, &a->to);
-    if (e == OK && a->to.unknown > 0 && (waited_ms < PATIENCE_MS || a->to.addresses.n == 0)) {
+    enum err e = report_to_find(&dns.resolver, a->which, a->arena, &a->to);
+    if (e == OK && a->to.unknown > 0 && (waited_ms < TIMEOUT_MS || a->to.addresses.n == 0)) {
         e = ERR_UNAVAILABLE;
     }
     a->why = "DNS does not say who gets it";
@@ -140,7 +140,7 @@ static enum err attempt_run(struct attempt *a)
     return e;
 }
 
-static void tell_outcome(const struct attempt *a, enum err e)
+static void log_outcome(const struct attempt *a, enum err e)
 {
     const char *kind = report_kind_name(a->which);
     char day[REPORT_DAY_BYTES];
@@ -170,7 +170,7 @@ enum err report_send(const struct report_queue *q, struct dns *dns, const Pb__Re
     struct attempt a = {.queue = q, .dns = dns, .which = which, .arena = &arena};
     enum err e = attempt_run(&a);
     if (e != ERR_SHUTDOWN) {
-        tell_outcome(&a, e);
+        log_outcome(&a, e);
     }
     return e;
 }

@@ -6,7 +6,7 @@
 #include "proto/message/mail_address.h"
 
 /* A name that DNS cannot have has no records. */
-static enum err ask_txt(struct asker *dns, const char *name, struct arena *arena, struct dns_answer *out)
+static enum err query_txt(struct resolver *dns, const char *name, struct arena *arena, struct dns_answer *out)
 {
     if (name == NULL) {
         return ERR_NOMEM;
@@ -19,16 +19,16 @@ static enum err ask_txt(struct asker *dns, const char *name, struct arena *arena
     return e;
 }
 
-static enum err find_for_tls(struct asker *dns, const char *domain, struct arena *arena, struct report_to *to)
+static enum err find_for_tls(struct resolver *dns, const char *domain, struct arena *arena, struct report_to *to)
 {
     struct dns_answer txt;
-    TRY(ask_txt(dns, arena_printf(arena, STS_REPORTS_TXT_PREFIX "%s", domain), arena, &txt));
+    TRY(query_txt(dns, arena_printf(arena, STS_REPORTS_TXT_PREFIX "%s", domain), arena, &txt));
     return report_addresses_parse(sts_report_addresses(&txt), arena, &to->addresses);
 }
 
 /* --- DMARC: RFC 9990, "Verifying External Destinations" --- */
 
-static enum err same_organisation(struct asker *dns, const char *x, const char *y, bool *out)
+static enum err same_organisation(struct resolver *dns, const char *x, const char *y, bool *out)
 {
     if (strcmp(x, y) != 0) {
         TRY(dmarc_organisation(dns, x, &x));
@@ -62,7 +62,7 @@ static enum err add_consented(struct slice consent, const char *address, struct 
 }
 
 /* ERR_PERM: the address is another organisation's, which has not agreed. */
-static enum err add_verified(struct asker *dns, const char *domain, const char *address, struct arena *arena,
+static enum err add_verified(struct resolver *dns, const char *domain, const char *address, struct arena *arena,
                              struct report_to *to)
 {
     const char *host = mail_address_domain(address);
@@ -73,7 +73,7 @@ static enum err add_verified(struct asker *dns, const char *domain, const char *
         report_addresses_add(&to->addresses, address);
         return OK;
     }
-    TRY(ask_txt(dns, arena_printf(arena, "%s._report._dmarc.%s", domain, host), arena, &txt));
+    TRY(query_txt(dns, arena_printf(arena, "%s._report._dmarc.%s", domain, host), arena, &txt));
     for (size_t i = 0; i < txt.n_records; i++) {
         if (dmarc_is_record(txt.records[i].data)) {
             return add_consented(txt.records[i].data, address, arena, to);
@@ -82,7 +82,7 @@ static enum err add_verified(struct asker *dns, const char *domain, const char *
     return ERR_PERM;
 }
 
-static enum err find_for_dmarc(struct asker *dns, const char *domain, struct arena *arena, struct report_to *to)
+static enum err find_for_dmarc(struct resolver *dns, const char *domain, struct arena *arena, struct report_to *to)
 {
     struct dmarc_record record;
     struct report_addresses named = {.n = 0};
@@ -103,7 +103,7 @@ static enum err find_for_dmarc(struct asker *dns, const char *domain, struct are
     return OK;
 }
 
-enum err report_to_find(struct asker *dns, const Pb__Report *head, struct arena *arena, struct report_to *out)
+enum err report_to_find(struct resolver *dns, const Pb__Report *head, struct arena *arena, struct report_to *out)
 {
     struct report_to to = {.refused = 0};
     if (!domain_name_valid(slice_str(head->domain),

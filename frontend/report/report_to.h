@@ -3,7 +3,7 @@
 #define FRONTEND_REPORT_REPORT_TO_H
 
 #include "frontend/report/report_address.h"
-#include "frontend/verify/asker.h"
+#include "frontend/verify/resolver.h"
 #include "proto/schema/report.pb-c.h"
 
 #ifdef __cplusplus
@@ -17,7 +17,7 @@ struct report_to {
 };
 
 /* Blocks the fiber. Fails as dns_lookup does when the domain's own record cannot be had. */
-MUST_CHECK enum err report_to_find(struct asker *dns, const Pb__Report *head, struct arena *arena,
+MUST_CHECK enum err report_to_find(struct resolver *dns, const Pb__Report *head, struct arena *arena,
                                    struct report_to *out);
 
 #ifdef __cplusplus

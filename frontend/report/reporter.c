@@ -77,7 +77,7 @@ static enum err worker_start(struct reporter *r, const Pb__Report *report)
 }
 
 /* ERR_STALE: the round ends, since the lease is lost or all other reports would fail too. */
-static enum err await_turn(struct reporter *r)
+static enum err await_pace(struct reporter *r)
 {
     do {
         TRY(chore_sleep(&r->chore, PACE_MS));
@@ -104,7 +104,7 @@ static enum err start_if_due(const Pb__Report *report, void *user)
     if (!is_sent_here(r, report)) {
         return OK;
     }
-    TRY(await_turn(r));
+    TRY(await_pace(r));
     return worker_start(r, report);
 }
 
@@ -128,7 +128,7 @@ static void run_round(struct reporter *r)
 }
 
 /* A round runs when a day has become due, when the lease is new, and at growing intervals while reports are left. */
-static void look_for_work(struct reporter *r)
+static void find_work(struct reporter *r)
 {
     uint32_t due_day = report_day(report_now_ms(r->cfg.queue.backend) - REPORT_DUE_MS) - 1;
     if (due_day != r->round_day || r->new_lease) {
@@ -146,7 +146,7 @@ static void look_for_work(struct reporter *r)
 static void keep_lease(struct reporter *r)
 {
     bool held = lease_held(&r->lease);
-    enum err e = lease_turn(&r->lease);
+    enum err e = lease_renew(&r->lease);
     if (e != OK && e != ERR_STALE) {
         log_warn("report.storage", "the lease for reports cannot be kept now", LOG_ERR(e));
     }
@@ -160,9 +160,9 @@ static void keep_lease(struct reporter *r)
 static void work_fiber(void *arg)
 {
     struct reporter *r = arg;
-    while (chore_sleep(&r->chore, u64_min(lease_turn_ms(&r->lease), LOOK_MS_MAX)) == OK) {
+    while (chore_sleep(&r->chore, u64_min(lease_renew_ms(&r->lease), LOOK_MS_MAX)) == OK) {
         if (lease_held(&r->lease)) {
-            look_for_work(r);
+            find_work(r);
         }
     }
 }
@@ -170,7 +170,7 @@ static void work_fiber(void *arg)
 static enum err await_level(struct reporter *r)
 {
     while (backend_level(r->cfg.queue.backend) < LEVEL_REPORTS) {
-        TRY(chore_sleep(&r->chore, u64_min(lease_turn_ms(&r->lease), LOOK_MS_MAX)));
+        TRY(chore_sleep(&r->chore, u64_min(lease_renew_ms(&r->lease), LOOK_MS_MAX)));
     }
     return OK;
 }
@@ -188,7 +188,7 @@ static void reporter_run(void *arg)
     }
     do {
         keep_lease(r);
-    } while (chore_sleep(&r->chore, lease_turn_ms(&r->lease)) == OK);
+    } while (chore_sleep(&r->chore, lease_renew_ms(&r->lease)) == OK);
     lease_give_up(&r->lease);
 }
 

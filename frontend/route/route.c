@@ -13,16 +13,16 @@ struct search {
     const struct route_query *query;
     struct arena *arena;
     struct route_mail mail;
-    struct memo_item *table, *mx, *servers;
+    struct lookup_cache_item *table, *mx, *servers;
     const struct route_rule *rules[ROUTE_TOPICS]; /* NULL: no rule decides it */
     struct route route;
 };
 
 static void search_fini(struct search *s)
 {
-    memo_release(&s->table);
-    memo_release(&s->mx);
-    memo_release(&s->servers);
+    lookup_cache_release(&s->table);
+    lookup_cache_release(&s->mx);
+    lookup_cache_release(&s->servers);
 }
 
 /* Ends the search with a route that has no hops. */
@@ -139,7 +139,7 @@ static enum err find_mx_hosts(struct search *s)
     }
     bool optional = (s->query->flags & QUEUE_FLAG_TLS_OPTIONAL) != 0; /* else each TLS report would cause the next */
     if (!optional && !s->query->bounce) {
-        route_report_count_failures((struct route_servers *)s->servers->value, s->mail.to_domain, s->router->tally);
+        route_report_count_failures((struct route_servers *)s->servers->value, s->mail.to_domain, s->router->counter);
     }
     return OK;
 }

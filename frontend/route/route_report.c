@@ -1,6 +1,6 @@
 #include "frontend/route/route_report.h"
 
-#include "frontend/route/tls_tally.h"
+#include "frontend/route/tls_counter.h"
 #include "proto/base/scope.h"
 
 /* Keeps as many whole lines as a count has room for. */
@@ -50,7 +50,7 @@ enum err route_report_describe(struct route_servers *servers, struct slice sts_p
 }
 
 static void count_server(const struct route_servers *servers, const struct route_server *server, struct tls_event event,
-                         struct tally *tally)
+                         struct report_counter *counter)
 {
     if (server->facts.dane == ROUTE_DANE_FAILED) {
         event.policy = ROUTE_POLICY_DANE;
@@ -62,10 +62,10 @@ static void count_server(const struct route_servers *servers, const struct route
     }
     event.host = server->host;
     event.policy_text = route_policy_text(servers, server, event.policy);
-    tls_tally_add(tally, &event);
+    tls_counter_add(counter, &event);
 }
 
-void route_report_count_failures(struct route_servers *servers, const char *domain, struct tally *tally)
+void route_report_count_failures(struct route_servers *servers, const char *domain, struct report_counter *counter)
 {
     if (__atomic_exchange_n(&servers->counted, true, __ATOMIC_RELAXED)) {
         return;
@@ -77,9 +77,9 @@ void route_report_count_failures(struct route_servers *servers, const char *doma
                                     .reported = servers->reported,
                                     .policy_text = route_policy_text(servers, NULL, ROUTE_POLICY_STS)};
     if (event.failure != NULL) {
-        tls_tally_add(tally, &event);
+        tls_counter_add(counter, &event);
     }
     for (size_t i = 0; i < servers->n; i++) {
-        count_server(servers, &servers->list[i], event, tally);
+        count_server(servers, &servers->list[i], event, counter);
     }
 }

@@ -13,13 +13,13 @@ _Static_assert(SMARTHOSTS_MAX <= ROUTE_MX_HOSTS_MAX, "smarthosts are a struct ro
 struct resolution {
     struct router *router;
     const char *domain;
-    const struct memo_item *mx;
+    const struct lookup_cache_item *mx;
     const Pb__Route *route;
 };
 
 /* --- MX records --- */
 
-static enum err mx_make(const void *arg, struct memo_item *item)
+static enum err mx_make(const void *arg, struct lookup_cache_item *item)
 {
     const struct resolution *of = arg;
     SCOPED_LOOKUP(l, of->router);
@@ -39,15 +39,15 @@ static enum err mx_make(const void *arg, struct memo_item *item)
     return OK;
 }
 
-enum err route_resolve_mx(struct router *r, const char *domain, struct memo_item **held)
+enum err route_resolve_mx(struct router *r, const char *domain, struct lookup_cache_item **held)
 {
     const struct resolution of = {.router = r, .domain = domain};
-    return memo_get(&r->mx_sets, slice_str(domain), mx_make, &of, held);
+    return lookup_cache_get(&r->mx_sets, slice_str(domain), mx_make, &of, held);
 }
 
 /* --- lists of servers --- */
 
-static enum err servers_new(const struct route_mx_host *hosts, size_t n, struct memo_item *item,
+static enum err servers_new(const struct route_mx_host *hosts, size_t n, struct lookup_cache_item *item,
                             struct route_servers **out)
 {
     struct route_servers *servers = arena_alloc(&item->arena, sizeof(*servers));
@@ -80,7 +80,7 @@ static uint64_t servers_ttl_ms(const struct route_lookup *l, const struct route_
     return l->ttl_ms;
 }
 
-static enum err smarthosts_make(const void *arg, struct memo_item *item)
+static enum err smarthosts_make(const void *arg, struct lookup_cache_item *item)
 {
     const struct resolution *of = arg;
     uint64_t began_ms = clock_mono_ms(clock_system());
@@ -99,11 +99,11 @@ static enum err smarthosts_make(const void *arg, struct memo_item *item)
     return OK;
 }
 
-enum err route_resolve_smarthosts(struct router *r, const struct route_rule *way, struct memo_item **held)
+enum err route_resolve_smarthosts(struct router *r, const struct route_rule *way, struct lookup_cache_item **held)
 {
     const struct resolution of = {.router = r, .route = way->route};
     struct slice key = slice_make(&way->smarthosts_id, sizeof(way->smarthosts_id));
-    return memo_get(&r->smarthosts, key, smarthosts_make, &of, held);
+    return lookup_cache_get(&r->smarthosts, key, smarthosts_make, &of, held);
 }
 
 /* --- MX hosts and their policies --- */
@@ -165,7 +165,7 @@ static enum err apply_policy(struct route_lookup *l, const char *domain, struct 
     return route_report_describe(servers, sts.policy.text, arena);
 }
 
-static enum err mx_servers_make(const void *arg, struct memo_item *item)
+static enum err mx_servers_make(const void *arg, struct lookup_cache_item *item)
 {
     const struct resolution *of = arg;
     const struct route_mx *mx = of->mx->value;
@@ -173,7 +173,7 @@ static enum err mx_servers_make(const void *arg, struct memo_item *item)
     struct route_servers *servers = NULL;
     TRY(servers_new(mx->hosts, mx->n_hosts, item, &servers));
     SCOPED_LOOKUP(l, of->router);
-    l.ttl_ms = memo_left_ms(of->mx);
+    l.ttl_ms = lookup_cache_left_ms(of->mx);
     if (mx->literal) {
         route_lookup_literal(&l, &servers->list[0]);
     } else {
@@ -185,9 +185,9 @@ static enum err mx_servers_make(const void *arg, struct memo_item *item)
     return OK;
 }
 
-enum err route_resolve_servers(struct router *r, const char *domain, const struct memo_item *mx,
-                               struct memo_item **held)
+enum err route_resolve_servers(struct router *r, const char *domain, const struct lookup_cache_item *mx,
+                               struct lookup_cache_item **held)
 {
     const struct resolution of = {.router = r, .domain = domain, .mx = mx};
-    return memo_get(&r->mx_servers, slice_str(domain), mx_servers_make, &of, held);
+    return lookup_cache_get(&r->mx_servers, slice_str(domain), mx_servers_make, &of, held);
 }

@@ -1,4 +1,4 @@
-/* What DNS and policies say of a domain or of smarthosts, cached as a whole. Each call is a memo_get. */
+/* What DNS and policies say of a domain or of smarthosts, cached as a whole. Each call is a lookup_cache_get. */
 #ifndef FRONTEND_ROUTE_ROUTE_RESOLVE_H
 #define FRONTEND_ROUTE_ROUTE_RESOLVE_H
 
@@ -10,12 +10,13 @@ extern "C" {
 #endif
 
 /* A struct route_mx. Fails as dns_lookup does. */
-MUST_CHECK enum err route_resolve_mx(struct router *r, const char *domain, struct memo_item **held);
+MUST_CHECK enum err route_resolve_mx(struct router *r, const char *domain, struct lookup_cache_item **held);
 /* A struct route_servers, for an item of route_resolve_mx that has hosts. Fails when the directory cannot be read. */
-MUST_CHECK enum err route_resolve_servers(struct router *r, const char *domain, const struct memo_item *mx,
-                                          struct memo_item **held);
+MUST_CHECK enum err route_resolve_servers(struct router *r, const char *domain, const struct lookup_cache_item *mx,
+                                          struct lookup_cache_item **held);
 /* A struct route_servers. ERR_NOMEM. */
-MUST_CHECK enum err route_resolve_smarthosts(struct router *r, const struct route_rule *way, struct memo_item **held);
+MUST_CHECK enum err route_resolve_smarthosts(struct router *r, const struct route_rule *way,
+                                             struct lookup_cache_item **held);
 
 #ifdef __cplusplus
 }

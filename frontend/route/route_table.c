@@ -71,14 +71,14 @@ static enum err table_read(struct backend *backend, struct arena *arena, struct 
         for (size_t i = 0; i < page->n_settings; i++) {
             TRY(table_add(table, page->settings[i], arena));
             read.after = page->settings[i]->name;
-            fiber_breathe();
+            fiber_yield();
         }
         more = page->more;
     }
     return OK;
 }
 
-static enum err table_make(const void *arg, struct memo_item *item)
+static enum err table_make(const void *arg, struct lookup_cache_item *item)
 {
     const struct router *r = arg;
     struct route_table *table = arena_alloc(&item->arena, sizeof(*table));
@@ -98,7 +98,7 @@ static enum err table_make(const void *arg, struct memo_item *item)
     return e;
 }
 
-enum err route_table_get(struct router *r, struct memo_item **held)
+enum err route_table_get(struct router *r, struct lookup_cache_item **held)
 {
-    return memo_get(&r->table, slice_str("routes"), table_make, r, held);
+    return lookup_cache_get(&r->table, slice_str("routes"), table_make, r, held);
 }

@@ -17,9 +17,10 @@ struct route_table {
     struct list by_topic[ROUTE_TOPICS]; /* the rules that decide it, in the order of their names */
 };
 
-/* As memo_get, of a struct route_table. It fails when the directory does: an old table could send mail the wrong way.
+/* As lookup_cache_get, of a struct route_table. It fails when the directory does: an old table could send mail the
+ * wrong way.
  */
-MUST_CHECK enum err route_table_get(struct router *r, struct memo_item **held);
+MUST_CHECK enum err route_table_get(struct router *r, struct lookup_cache_item **held);
 
 #ifdef __cplusplus
 }

@@ -1,7 +1,7 @@
 #include "frontend/route/router.h"
 
 #include "frontend/route/router_internal.h"
-#include "frontend/route/tls_tally.h"
+#include "frontend/route/tls_counter.h"
 #include "proto/base/explain.h"
 #include "proto/base/mem.h"
 #include "proto/base/rng.h"
@@ -43,7 +43,7 @@ static enum err router_start(struct router *r, struct buf *why)
         return EXPLAIN(why, e, " (relay.authorities)");
     }
     TRY(resolvers_open(r, why));
-    return tls_tally_open(r->cfg.backend, &r->tally);
+    return tls_counter_open(r->cfg.backend, &r->counter);
 }
 
 enum err router_new(const struct router_config *cfg, struct router **out, struct buf *why)
@@ -55,11 +55,11 @@ enum err router_new(const struct router_config *cfg, struct router **out, struct
     r->cfg = *cfg;
     r->shuffle_seed = rng_u64(rng_system());
     arena_init(&r->arena, MIB);
-    memo_init(&r->table, clock_system(), 256 * MIB);
-    memo_init(&r->mx_sets, clock_system(), 16 * MIB);
-    memo_init(&r->mx_servers, clock_system(), 16 * MIB);
-    memo_init(&r->smarthosts, clock_system(), 4 * MIB);
-    memo_init(&r->policies, clock_system(), 8 * MIB);
+    lookup_cache_init(&r->table, clock_system(), 256 * MIB);
+    lookup_cache_init(&r->mx_sets, clock_system(), 16 * MIB);
+    lookup_cache_init(&r->mx_servers, clock_system(), 16 * MIB);
+    lookup_cache_init(&r->smarthosts, clock_system(), 4 * MIB);
+    lookup_cache_init(&r->policies, clock_system(), 8 * MIB);
     enum err e = router_start(r, why);
     if (e != OK) {
         router_free(r);
@@ -81,17 +81,17 @@ void router_free(struct router *r)
     if (r == NULL) {
         return;
     }
-    tally_close(r->tally);
+    report_counter_close(r->counter);
     if (r->smarthost_dns != r->dns) {
         dns_close(r->smarthost_dns);
     }
     dns_close(r->dns);
     tls_client_free(r->tls);
-    memo_fini(&r->table);
-    memo_fini(&r->mx_sets);
-    memo_fini(&r->mx_servers);
-    memo_fini(&r->smarthosts);
-    memo_fini(&r->policies);
+    lookup_cache_fini(&r->table);
+    lookup_cache_fini(&r->mx_sets);
+    lookup_cache_fini(&r->mx_servers);
+    lookup_cache_fini(&r->smarthosts);
+    lookup_cache_fini(&r->policies);
     arena_fini(&r->arena);
     mem_free(r);
 }
@@ -110,10 +110,10 @@ void router_count_tls(struct router *r, const struct route_query *q, const struc
     const struct tls_event event = {.domain = hop->peer.other_name,
                                     .host = hop->host,
                                     .policy = hop->policy,
-                                    .failure = tls_tally_failure(verdict),
+                                    .failure = tls_counter_failure(verdict),
                                     .reported = hop->reported && !q->bounce,
                                     .policy_text = hop->policy_text,
                                     .source = &hop->source,
                                     .address = &hop->address};
-    tls_tally_add(r->tally, &event);
+    tls_counter_add(r->counter, &event);
 }

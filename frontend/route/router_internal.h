@@ -2,7 +2,7 @@
 #ifndef FRONTEND_ROUTE_ROUTER_INTERNAL_H
 #define FRONTEND_ROUTE_ROUTER_INTERNAL_H
 
-#include "frontend/dns/memo.h"
+#include "frontend/dns/lookup_cache.h"
 #include "frontend/route/route_rule.h"
 #include "frontend/route/router.h"
 
@@ -20,13 +20,13 @@ struct router {
     struct dns *dns;
     struct dns *smarthost_dns; /* may be the same */
     struct tls_client *tls;
-    struct tally *tally;
+    struct report_counter *counter;
 
-    struct memo table;      /* the one struct route_table */
-    struct memo mx_sets;    /* struct route_mx by domain */
-    struct memo mx_servers; /* struct route_servers by domain */
-    struct memo smarthosts; /* struct route_servers by a rule's smarthosts_id */
-    struct memo policies;   /* fetched MTA-STS policies by domain and id */
+    struct lookup_cache table;      /* the one struct route_table */
+    struct lookup_cache mx_sets;    /* struct route_mx by domain */
+    struct lookup_cache mx_servers; /* struct route_servers by domain */
+    struct lookup_cache smarthosts; /* struct route_servers by a rule's smarthosts_id */
+    struct lookup_cache policies;   /* fetched MTA-STS policies by domain and id */
 
     uint64_t shuffle_seed; /* atomic */
     bool stopped;          /* atomic */

@@ -71,7 +71,7 @@ static enum err download(const struct policy_search *s, struct arena *arena, str
     return e;
 }
 
-static enum err policy_make(const void *arg, struct memo_item *item)
+static enum err policy_make(const void *arg, struct lookup_cache_item *item)
 {
     const struct policy_search *s = arg;
     struct sts_policy *policy = arena_alloc(&item->arena, sizeof(*policy));
@@ -110,12 +110,12 @@ static enum err use_fetched(struct route_lookup *l, const struct policy_search *
     if (key == NULL) {
         return ERR_NOMEM;
     }
-    SCOPED_MEMO_ITEM(item);
-    enum err e = memo_get(&s->router->policies, slice_str(key), policy_make, s, &item);
+    SCOPED_LOOKUP_CACHE_ITEM(item);
+    enum err e = lookup_cache_get(&s->router->policies, slice_str(key), policy_make, s, &item);
     if (e == ERR_NOMEM) {
         return e;
     }
-    l->ttl_ms = u64_min(l->ttl_ms, memo_left_ms(item));
+    l->ttl_ms = u64_min(l->ttl_ms, lookup_cache_left_ms(item));
     if (e != OK) {
         result->unknown = true;
         result->failure = failure_word(e);

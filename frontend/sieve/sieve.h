@@ -113,7 +113,7 @@ struct sieve_host {
     /* An entry of RFC 5464. An empty mailbox is the server. */
     enum err (*metadata)(void *user, struct slice mailbox, struct slice entry, struct slice *out_value);
     /* OK: the owner's account remembers this mark, and its time is not over. */
-    enum err (*mark)(void *user, struct slice key);
+    enum err (*dup_record)(void *user, struct slice key);
     /* OK: the owner may send mail from this address. */
     enum err (*identity)(void *user, struct slice address);
     /* Called now and then in long work. May be NULL. */
@@ -123,17 +123,17 @@ struct sieve_host {
 };
 
 struct sieve_limits {
-    uint64_t steps;     /* a step is about the work of comparing one octet; a large message gets more */
-    uint32_t actions;   /* of a run */
-    uint32_t redirects; /* of a run */
-    uint32_t letters;   /* notifications of a run */
+    uint64_t steps;         /* a step is about the work of comparing one octet; a large message gets more */
+    uint32_t actions;       /* of a run */
+    uint32_t redirects;     /* of a run */
+    uint32_t notifications; /* notifications of a run */
 };
 extern const struct sieve_limits sieve_limits_default;
 
 /* --- what a run gives --- */
 
 /* Something for the account to remember. Keys are texts of any length, and different kinds have different keys. */
-struct sieve_mark {
+struct sieve_dup_record {
     struct slice key;
     uint32_t seconds; /* 0: there is no mark */
     bool renew;       /* if it is there already, its time begins again */
@@ -154,21 +154,26 @@ struct sieve_address {
     const char *ret;
 };
 
-enum sieve_letter_kind { SIEVE_LETTER_VACATION, SIEVE_LETTER_NOTIFY, SIEVE_LETTER_REFUSAL, SIEVE_LETTER_PROBLEM };
+enum sieve_generated_kind {
+    SIEVE_GENERATED_VACATION,
+    SIEVE_GENERATED_NOTIFY,
+    SIEVE_GENERATED_REFUSAL,
+    SIEVE_GENERATED_PROBLEM
+};
 
 /* A new message that a script sends. */
-struct sieve_letter {
-    enum sieve_letter_kind kind;
+struct sieve_generated {
+    enum sieve_generated_kind kind;
     struct slice text;        /* header and body, with CRLF */
     const char *reverse_path; /* "", or an address that the owner may send from */
     const char *author;       /* the address in From, whose domain signs */
     const char *const *to;
     uint32_t n_to;
-    struct sieve_mark once; /* it is sent only if the mark is not there, and leaves it */
-    struct sieve_copy *fcc; /* NULL: none */
+    struct sieve_dup_record once; /* it is sent only if the mark is not there, and leaves it */
+    struct sieve_copy *fcc;       /* NULL: none */
 };
 
-enum sieve_action_kind { SIEVE_ACTION_STORE, SIEVE_ACTION_REDIRECT, SIEVE_ACTION_LETTER, SIEVE_ACTION_REJECT };
+enum sieve_action_kind { SIEVE_ACTION_STORE, SIEVE_ACTION_REDIRECT, SIEVE_ACTION_GENERATED, SIEVE_ACTION_REJECT };
 
 struct sieve_action {
     enum sieve_action_kind kind;
@@ -177,10 +182,10 @@ struct sieve_action {
     /* Of STORE and REDIRECT: the fields as editheader has left them. Actions that have the same fields have the same
      * pointer, and without a change it is the message's. */
     struct slice header;
-    struct sieve_copy copy;     /* STORE */
-    struct sieve_address to;    /* REDIRECT */
-    struct sieve_letter letter; /* LETTER */
-    struct slice reason;        /* REJECT */
+    struct sieve_copy copy;           /* STORE */
+    struct sieve_address to;          /* REDIRECT */
+    struct sieve_generated generated; /* LETTER */
+    struct slice reason;              /* REJECT */
     bool ereject;
 };
 
@@ -188,8 +193,8 @@ struct sieve_action {
 struct sieve_result {
     struct sieve_action *actions;
     uint32_t n_actions;
-    struct sieve_mark *marks; /* of duplicate tests, to be left if the actions are carried out */
-    uint32_t n_marks;
+    struct sieve_dup_record *dup_records; /* of duplicate tests, to be left if the actions are carried out */
+    uint32_t n_dup_records;
     /* Not NULL: this script, which may be an included one, has had the problem. The actions and marks of its script of
      * the chain are left out, later scripts have not run, and the message is kept. */
     const struct sieve_script *failed;

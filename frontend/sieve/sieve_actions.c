@@ -4,7 +4,7 @@
 #include "proto/base/minmax.h"
 
 #define ACTIONS_ROOM_MIN 2
-#define MARKS_ROOM_MIN 4
+#define DUP_RECORDS_ROOM_MIN 4
 #define STEPS_OF_A_COMPARISON 50
 
 /* A new array with room for `room` items, and the first n of the old one in it. */
@@ -28,14 +28,15 @@ static enum err actions_move(struct sieve_decision *decision, struct arena *aren
     return OK;
 }
 
-static enum err marks_move(struct sieve_decision *decision, struct arena *arena, uint32_t room)
+static enum err dup_records_move(struct sieve_decision *decision, struct arena *arena, uint32_t room)
 {
-    struct sieve_mark *marks = array_moved(arena, decision->marks, decision->n_marks, room, sizeof(*marks));
-    if (marks == NULL) {
+    struct sieve_dup_record *dup_records =
+        array_moved(arena, decision->dup_records, decision->n_dup_records, room, sizeof(*dup_records));
+    if (dup_records == NULL) {
         return ERR_NOMEM;
     }
-    decision->marks = marks;
-    decision->marks_room = room;
+    decision->dup_records = dup_records;
+    decision->dup_records_room = room;
     return OK;
 }
 
@@ -47,8 +48,8 @@ enum err sieve_decision_init(struct sieve_decision *decision, struct arena *aren
 
 enum err sieve_decision_fork(struct sieve_decision *decision, struct arena *arena)
 {
-    if (decision->marks != NULL) {
-        TRY(marks_move(decision, arena, decision->marks_room));
+    if (decision->dup_records != NULL) {
+        TRY(dup_records_move(decision, arena, decision->dup_records_room));
     }
     return actions_move(decision, arena, u32_max(decision->actions_room, ACTIONS_ROOM_MIN));
 }
@@ -59,7 +60,7 @@ static bool effects_conflict(enum sieve_effect a, enum sieve_effect b)
     return a == SIEVE_REFUSES || b == SIEVE_REFUSES || (a == SIEVE_ANSWERS && b == SIEVE_ANSWERS);
 }
 
-enum err sieve_effect_note(struct sieve_call *call)
+enum err sieve_effect_record(struct sieve_call *call)
 {
     const struct sieve_command *command = call->command;
     const struct sieve_command **earlier = sieve_machine_of(call)->effects;
@@ -105,7 +106,7 @@ static void copy_merge(struct sieve_copy *copy, const struct sieve_copy *again)
 
 static bool is_notification(const struct sieve_action *action)
 {
-    return action->kind == SIEVE_ACTION_LETTER && action->letter.kind == SIEVE_LETTER_NOTIFY;
+    return action->kind == SIEVE_ACTION_GENERATED && action->generated.kind == SIEVE_GENERATED_NOTIFY;
 }
 
 static enum err action_limits_check(const struct sieve_call *call, const struct sieve_action *action)
@@ -121,8 +122,8 @@ static enum err action_limits_check(const struct sieve_call *call, const struct 
     if (action->kind == SIEVE_ACTION_REDIRECT && redirects >= limits->redirects) {
         return sieve_fail(call, "too many redirects for one message: the limit is %u", limits->redirects);
     }
-    if (is_notification(action) && notifications >= limits->letters) {
-        return sieve_fail(call, "too many notifications for one message: the limit is %u", limits->letters);
+    if (is_notification(action) && notifications >= limits->notifications) {
+        return sieve_fail(call, "too many notifications for one message: the limit is %u", limits->notifications);
     }
     if (decision->n_actions >= limits->actions) {
         return sieve_fail(call, "too many actions for one message: the limit is %u", limits->actions);
@@ -180,27 +181,28 @@ enum err sieve_refusal_add(struct sieve_call *call, struct sieve_action action)
     return sieve_action_add(call, &action);
 }
 
-enum err sieve_mark_add(struct sieve_call *call, struct sieve_mark mark)
+enum err sieve_dup_record_add(struct sieve_call *call, struct sieve_dup_record dup_record)
 {
     struct sieve_decision *decision = &sieve_machine_of(call)->decision;
-    TRY(sieve_charge(call, decision->n_marks * (STEPS_OF_A_COMPARISON + mark.key.n / 8)));
-    for (uint32_t i = 0; i < decision->n_marks; i++) {
-        if (slice_eq(decision->marks[i].key, mark.key)) {
-            decision->marks[i].seconds = mark.seconds;
-            decision->marks[i].renew |= mark.renew;
+    TRY(sieve_charge(call, decision->n_dup_records * (STEPS_OF_A_COMPARISON + dup_record.key.n / 8)));
+    for (uint32_t i = 0; i < decision->n_dup_records; i++) {
+        if (slice_eq(decision->dup_records[i].key, dup_record.key)) {
+            decision->dup_records[i].seconds = dup_record.seconds;
+            decision->dup_records[i].renew |= dup_record.renew;
             return OK;
         }
     }
-    if (decision->n_marks >= call->eval->limits->actions) {
+    if (decision->n_dup_records >= call->eval->limits->actions) {
         return sieve_fail(call, "too many things to remember of one message: the limit is %u",
                           call->eval->limits->actions);
     }
-    if (decision->n_marks == decision->marks_room) {
-        TRY(marks_move(decision, call->eval->arena, u32_max(2 * decision->marks_room, MARKS_ROOM_MIN)));
+    if (decision->n_dup_records == decision->dup_records_room) {
+        TRY(dup_records_move(decision, call->eval->arena,
+                             u32_max(2 * decision->dup_records_room, DUP_RECORDS_ROOM_MIN)));
     }
     const char *key;
-    TRY(sieve_text_keep(call, mark.key, &key));
-    mark.key.p = (const uint8_t *)key;
-    decision->marks[decision->n_marks++] = mark;
+    TRY(sieve_text_keep(call, dup_record.key, &key));
+    dup_record.key.p = (const uint8_t *)key;
+    decision->dup_records[decision->n_dup_records++] = dup_record;
     return OK;
 }

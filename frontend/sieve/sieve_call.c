@@ -5,8 +5,8 @@
 #include "frontend/sieve/sieve_problem.h"
 #include "proto/base/minmax.h"
 
-struct sieve_held_state {
-    struct sieve_held_state *next;
+struct sieve_command_state {
+    struct sieve_command_state *next;
     const struct sieve_state_kind *kind;
     void *state;
 };
@@ -136,18 +136,18 @@ enum err sieve_text_keep(struct sieve_call *call, struct slice text, const char 
 void *sieve_state(struct sieve_call *call, const struct sieve_state_kind *kind)
 {
     struct sieve_machine *machine = sieve_machine_of(call);
-    for (const struct sieve_held_state *held = machine->states; held != NULL; held = held->next) {
-        if (held->kind == kind) {
-            return held->state;
+    for (const struct sieve_command_state *entry = machine->states; entry != NULL; entry = entry->next) {
+        if (entry->kind == kind) {
+            return entry->state;
         }
     }
-    struct sieve_held_state *held = arena_alloc(call->eval->arena, sizeof(*held));
+    struct sieve_command_state *entry = arena_alloc(call->eval->arena, sizeof(*entry));
     void *state = arena_zalloc(call->eval->arena, kind->bytes);
-    if (held == NULL || state == NULL) {
+    if (entry == NULL || state == NULL) {
         return NULL;
     }
-    *held = (struct sieve_held_state){.next = machine->states, .kind = kind, .state = state};
-    machine->states = held;
+    *entry = (struct sieve_command_state){.next = machine->states, .kind = kind, .state = state};
+    machine->states = entry;
     return state;
 }
 
@@ -162,9 +162,9 @@ enum err sieve_header_settle(struct sieve_eval *eval)
 
 void sieve_states_fini(struct sieve_machine *machine)
 {
-    for (const struct sieve_held_state *held = machine->states; held != NULL; held = held->next) {
-        if (held->kind->fini != NULL) {
-            held->kind->fini(held->state);
+    for (const struct sieve_command_state *entry = machine->states; entry != NULL; entry = entry->next) {
+        if (entry->kind->fini != NULL) {
+            entry->kind->fini(entry->state);
         }
     }
     machine->states = NULL;

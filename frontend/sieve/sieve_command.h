@@ -251,7 +251,7 @@ MUST_CHECK enum err sieve_action_add(struct sieve_call *call, const struct sieve
 /* The actions so far, of all scripts of the run. Valid until the next one is added. */
 const struct sieve_action *sieve_actions(const struct sieve_call *call, uint32_t *out_n);
 /* Copies the key. Of marks with the same key the result has one, with the later call's time. */
-MUST_CHECK enum err sieve_mark_add(struct sieve_call *call, struct sieve_mark mark);
+MUST_CHECK enum err sieve_dup_record_add(struct sieve_call *call, struct sieve_dup_record dup_record);
 
 #ifdef __cplusplus
 }

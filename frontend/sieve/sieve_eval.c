@@ -28,7 +28,7 @@ static const char *error_in_words(const struct sieve_machine *machine, enum err 
     return err_text(err);
 }
 
-void sieve_eval_blame(struct sieve_machine *machine, uint32_t line, uint32_t column, enum err err)
+void sieve_eval_locate_error(struct sieve_machine *machine, uint32_t line, uint32_t column, enum err err)
 {
     if (machine->failed != NULL) {
         return;
@@ -120,7 +120,7 @@ static enum err call_perform(struct sieve_call *call, bool *io_truth)
         sieve_trace(call, "this is passed over, since %s", reason);
         return OK;
     }
-    TRY(sieve_effect_note(call));
+    TRY(sieve_effect_record(call));
     if (call->command->effect != SIEVE_NO_EFFECT || call->command->reads_header) {
         TRY(sieve_header_settle(call->eval));
     }
@@ -140,7 +140,7 @@ static enum err eval_call(struct sieve_machine *machine, struct reader *code, ui
     }
     sieve_matcher_free(&compare.matcher);
     if (err != OK) {
-        sieve_eval_blame(machine, read.call.line, read.call.column, err);
+        sieve_eval_locate_error(machine, read.call.line, read.call.column, err);
         return err;
     }
     return machine->host_error;
@@ -248,7 +248,7 @@ enum err sieve_eval_script(struct sieve_machine *machine, const struct sieve_scr
     machine->eval.script = script;
     enum err err = eval_frame(machine, &frame, include);
     if (err != OK) {
-        sieve_eval_blame(machine, 1, 1, err);
+        sieve_eval_locate_error(machine, 1, 1, err);
     }
     arena_fini(&frame.variables.arena);
     machine->frame = includer;

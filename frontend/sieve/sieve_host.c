@@ -15,7 +15,7 @@ static enum err host_answered(struct sieve_machine *machine, enum err err)
 /* A question may take a round trip to storage, so a loop cannot ask without end. */
 #define STEPS_OF_A_QUESTION 100000
 
-static enum err ask_script(void *user, enum sieve_location location, struct slice name, struct slice *out_program)
+static enum err host_script(void *user, enum sieve_location location, struct slice name, struct slice *out_program)
 {
     struct sieve_machine *machine = user;
     const struct sieve_host *host = machine->job->host;
@@ -23,7 +23,7 @@ static enum err ask_script(void *user, enum sieve_location location, struct slic
     return host_answered(machine, host->script(host->user, location, name, out_program));
 }
 
-static enum err ask_mailbox(void *user, enum sieve_mailbox_by by, struct slice text, struct sieve_mailbox *out)
+static enum err host_mailbox(void *user, enum sieve_mailbox_by by, struct slice text, struct sieve_mailbox *out)
 {
     struct sieve_machine *machine = user;
     const struct sieve_host *host = machine->job->host;
@@ -31,7 +31,7 @@ static enum err ask_mailbox(void *user, enum sieve_mailbox_by by, struct slice t
     return host_answered(machine, host->mailbox(host->user, by, text, out));
 }
 
-static enum err ask_metadata(void *user, struct slice mailbox, struct slice entry, struct slice *out_value)
+static enum err host_metadata(void *user, struct slice mailbox, struct slice entry, struct slice *out_value)
 {
     struct sieve_machine *machine = user;
     const struct sieve_host *host = machine->job->host;
@@ -39,15 +39,15 @@ static enum err ask_metadata(void *user, struct slice mailbox, struct slice entr
     return host_answered(machine, host->metadata(host->user, mailbox, entry, out_value));
 }
 
-static enum err ask_mark(void *user, struct slice key)
+static enum err host_dup_record(void *user, struct slice key)
 {
     struct sieve_machine *machine = user;
     const struct sieve_host *host = machine->job->host;
     TRY(sieve_budget_spend(&machine->eval.budget, STEPS_OF_A_QUESTION));
-    return host_answered(machine, host->mark(host->user, key));
+    return host_answered(machine, host->dup_record(host->user, key));
 }
 
-static enum err ask_identity(void *user, struct slice address)
+static enum err host_identity(void *user, struct slice address)
 {
     struct sieve_machine *machine = user;
     const struct sieve_host *host = machine->job->host;
@@ -55,13 +55,13 @@ static enum err ask_identity(void *user, struct slice address)
     return host_answered(machine, host->identity(host->user, address));
 }
 
-static void tell_trace(void *user, const struct sieve_script *script, uint32_t line, struct slice text)
+static void host_trace(void *user, const struct sieve_script *script, uint32_t line, struct slice text)
 {
     const struct sieve_machine *machine = user;
     machine->job->host->trace(machine->job->host->user, script, line, text);
 }
 
-static enum err ask_body(void *user, uint64_t offset, struct buf *room, struct slice *out)
+static enum err host_body(void *user, uint64_t offset, struct buf *room, struct slice *out)
 {
     struct sieve_machine *machine = user;
     const struct sieve_message *message = machine->job->message;
@@ -75,17 +75,17 @@ static enum err ask_body(void *user, uint64_t offset, struct buf *room, struct s
 void sieve_host_wrap(struct sieve_machine *machine)
 {
     machine->host = (struct sieve_host){.user = machine,
-                                        .script = ask_script,
-                                        .mailbox = ask_mailbox,
-                                        .metadata = ask_metadata,
-                                        .mark = ask_mark,
-                                        .identity = ask_identity,
+                                        .script = host_script,
+                                        .mailbox = host_mailbox,
+                                        .metadata = host_metadata,
+                                        .dup_record = host_dup_record,
+                                        .identity = host_identity,
                                         .pause = machine->job->host->pause};
     if (machine->job->host->trace != NULL) {
-        machine->host.trace = tell_trace;
+        machine->host.trace = host_trace;
     }
     machine->message = *machine->job->message;
-    machine->message.read = ask_body;
+    machine->message.read = host_body;
     machine->message.user = machine;
     machine->eval.host = &machine->host;
     machine->eval.message = &machine->message;

@@ -1,4 +1,4 @@
 #include "frontend/sieve/sieve.h"
 
 const struct sieve_limits sieve_limits_default = {
-    .steps = 1000u * 1000 * 1000, .actions = 64, .redirects = 10, .letters = 4};
+    .steps = 1000u * 1000 * 1000, .actions = 64, .redirects = 10, .notifications = 4};

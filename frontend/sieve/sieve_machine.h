@@ -38,9 +38,9 @@ struct sieve_decision {
     struct sieve_action *actions;
     uint32_t n_actions;
     uint32_t actions_room; /* always more than n_actions, so that the implicit keep needs no memory */
-    struct sieve_mark *marks;
-    uint32_t n_marks;
-    uint32_t marks_room;
+    struct sieve_dup_record *dup_records;
+    uint32_t n_dup_records;
+    uint32_t dup_records_room;
     bool keeps;             /* the implicit keep holds */
     const char *kept_flags; /* its flags, after the last script that has ended */
 };
@@ -56,7 +56,7 @@ struct sieve_compare {
     char shown[SIEVE_SHOWN_BYTES_MAX];
 };
 
-struct sieve_held_state;
+struct sieve_command_state;
 
 struct sieve_machine {
     struct sieve_eval eval; /* the first member, for sieve_machine_of */
@@ -74,7 +74,7 @@ struct sieve_machine {
     const struct sieve_call *leaving;
     const struct sieve_command *known[SIEVE_KNOWN_COMMANDS]; /* a cache, by a hash of the name */
     struct buf expanded;
-    struct sieve_held_state *states;
+    struct sieve_command_state *states;
 
     /* Of the present script of the chain. */
     struct sieve_scope globals;
@@ -98,7 +98,7 @@ static inline struct sieve_machine *sieve_machine_of(const struct sieve_call *ca
 MUST_CHECK enum err sieve_eval_script(struct sieve_machine *machine, const struct sieve_script *script,
                                       const struct sieve_call *include);
 /* Makes an error the problem of the running script, unless there is one already. */
-void sieve_eval_blame(struct sieve_machine *machine, uint32_t line, uint32_t column, enum err err);
+void sieve_eval_locate_error(struct sieve_machine *machine, uint32_t line, uint32_t column, enum err err);
 
 /* sieve_call.c */
 void sieve_states_fini(struct sieve_machine *machine);
@@ -117,7 +117,7 @@ MUST_CHECK enum err sieve_decision_init(struct sieve_decision *decision, struct 
 /* Gives the decision arrays of its own, so that an earlier copy of it stays as it is. */
 MUST_CHECK enum err sieve_decision_fork(struct sieve_decision *decision, struct arena *arena);
 /* Fails if the call's effect does not go with an earlier one. */
-MUST_CHECK enum err sieve_effect_note(struct sieve_call *call);
+MUST_CHECK enum err sieve_effect_record(struct sieve_call *call);
 void sieve_implicit_keep_cancel(struct sieve_call *call);
 /* Adds a STORE. A copy without flags gets those of the internal variable. */
 MUST_CHECK enum err sieve_copy_store(struct sieve_call *call, struct sieve_copy copy);

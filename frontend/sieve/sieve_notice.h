@@ -11,12 +11,12 @@ extern "C" {
 /* Tells the sender of a REJECT action (RFC 5429, 2.2.1). ERR_NOTFOUND: the sender is null, or no address. */
 MUST_CHECK enum err sieve_notice_refusal(const struct sieve_facts *facts, const struct sieve_message *message,
                                          const struct sieve_action *reject, struct arena *arena,
-                                         struct sieve_letter *out);
+                                         struct sieve_generated *out);
 /* Tells the owner that a script has failed on a message, which was kept. It goes to nobody: its fcc is a keep. Its mark
  * is the same for the same problem of the same program. */
 MUST_CHECK enum err sieve_notice_problem(const struct sieve_facts *facts, const struct sieve_message *message,
                                          const struct sieve_script *script, const struct sieve_problem *problem,
-                                         struct arena *arena, struct sieve_letter *out);
+                                         struct arena *arena, struct sieve_generated *out);
 
 #ifdef __cplusplus
 }

@@ -14,11 +14,11 @@ struct paths {
     uint8_t ended;
 };
 
-static uint8_t paths_after(uint8_t set, unsigned deeds)
+static uint8_t paths_after(uint8_t set, unsigned effects)
 {
     unsigned after = 0;
     for (unsigned path = 0; path <= PATH_BOTH; path++) {
-        after |= ((unsigned)set >> path & 1u) << (path | deeds);
+        after |= ((unsigned)set >> path & 1u) << (path | effects);
     }
     return (uint8_t)after;
 }

@@ -35,7 +35,7 @@ static void effects_carry_over(struct sieve_machine *machine)
     const struct sieve_decision *decision = &machine->decision;
     bool delivers = false;
     for (uint32_t i = 0; i < decision->n_actions; i++) {
-        delivers |= decision->actions[i].kind != SIEVE_ACTION_LETTER;
+        delivers |= decision->actions[i].kind != SIEVE_ACTION_GENERATED;
     }
     if (!delivers) {
         machine->effects[SIEVE_DELIVERS] = NULL;
@@ -66,7 +66,7 @@ static void chain_run(struct sieve_machine *machine)
         struct slice header = machine->eval.header;
         enum err err = chain_link_run(machine, &job->scripts[i]);
         if (err != OK) {
-            sieve_eval_blame(machine, 1, 1, err);
+            sieve_eval_locate_error(machine, 1, 1, err);
             machine->decision = before;
             machine->eval.header = header;
             return;
@@ -82,8 +82,8 @@ static void result_of_decision(const struct sieve_machine *machine, const struct
 {
     *out = (struct sieve_result){.actions = decision->actions,
                                  .n_actions = decision->n_actions,
-                                 .marks = decision->marks,
-                                 .n_marks = decision->n_marks};
+                                 .dup_records = decision->dup_records,
+                                 .n_dup_records = decision->n_dup_records};
     if (!decision->keeps) {
         return;
     }
@@ -154,6 +154,6 @@ void sieve_dialect_restart(struct sieve_call *call)
     sieve_host_wrap(machine);
     memset(machine->effects, 0, sizeof(machine->effects));
     machine->decision.n_actions = 0;
-    machine->decision.n_marks = 0;
+    machine->decision.n_dup_records = 0;
     machine->decision.keeps = true;
 }

@@ -31,7 +31,7 @@ static enum err check_written_author(const struct script_plan *p, struct slice h
                                      bool *out_proven)
 {
     struct identity_authors authors;
-    if (has_lone_line_end(header) || p->mail->content->state == HELD_CUT) {
+    if (has_lone_line_end(header) || p->mail->content->state == SPOOLED_CUT) {
         return ERR_AUTH;
     }
     enum err e = identity_check_authors(p->host->backend, p->host->account, from, p->host->arena, &authors);
@@ -47,7 +47,7 @@ static enum err check_written_author(const struct script_plan *p, struct slice h
 static bool came_proven(const struct script_mail *m)
 {
     if (m->verdicts != NULL) {
-        return dmarc_demands_nothing(dmarc_demand_of(m->verdicts, m->cfg->dmarc.trusted_sealers));
+        return dmarc_disposition_is_none(dmarc_disposition_of(m->verdicts, m->cfg->dmarc.trusted_sealers));
     }
     return (m->flags & QUEUE_FLAG_UNVERIFIED) == 0;
 }
@@ -71,8 +71,8 @@ enum err script_author_check(const struct script_plan *p, struct slice header, u
     const struct slice original = p->job->message->header;
     const bool stored = p->job->facts->occasion != SIEVE_AT_DELIVERY;
     bool proven;
-    SCOPED_BUF(now, 2 * HELD_HEADER_BYTES_MAX);
-    SCOPED_BUF(before, 2 * HELD_HEADER_BYTES_MAX);
+    SCOPED_BUF(now, 2 * SPOOLED_HEADER_BYTES_MAX);
+    SCOPED_BUF(before, 2 * SPOOLED_HEADER_BYTES_MAX);
     TRY(from_fields_of(header, &now));
     TRY(from_fields_of(original, &before));
     if (stored || !slice_eq(buf_slice(&now), buf_slice(&before))) {

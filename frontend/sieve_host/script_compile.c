@@ -12,12 +12,12 @@ static size_t compiling_bytes; /* of all loops; atomic */
 enum err script_compile(struct slice text, struct buf *out_program, struct sieve_problem *out_problem)
 {
     if (text.n <= SMALL_BYTES_MAX) {
-        fiber_breathe();
+        fiber_yield();
         return sieve_compile(text, out_program, out_problem);
     }
     enum err e = ERR_OVERLOAD;
     if (__atomic_add_fetch(&compiling_bytes, text.n, __ATOMIC_RELAXED) <= COMPILING_BYTES_MAX) {
-        e = sieve_compile_pausing(text, fiber_breathe, out_program, out_problem);
+        e = sieve_compile_pausing(text, fiber_yield, out_program, out_problem);
     }
     (void)__atomic_sub_fetch(&compiling_bytes, text.n, __ATOMIC_RELAXED);
     return e;

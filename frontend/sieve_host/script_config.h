@@ -2,8 +2,8 @@
 #ifndef FRONTEND_SIEVE_HOST_SCRIPT_CONFIG_H
 #define FRONTEND_SIEVE_HOST_SCRIPT_CONFIG_H
 
-#include "frontend/mail/held.h"
 #include "frontend/mail/local_dmarc.h"
+#include "frontend/mail/spooled_message.h"
 #include "frontend/mail/submit_config.h"
 #include "frontend/sieve/sieve.h"
 
@@ -20,14 +20,14 @@ struct script_config {
     struct local_dmarc_config dmarc;
     struct sieve_limits limits;
     uint32_t redirects_hour; /* recipients, of one account; 0: no limit */
-    uint32_t letters_hour;
-    bool letters_from_user; /* letters have their author as reverse-path, in place of the null path */
-    bool detail_folders;    /* as in smtp_server_config, and so is the next */
+    uint32_t generated_hour;
+    bool generated_from_user; /* letters have their author as reverse-path, in place of the null path */
+    bool detail_folders;      /* as in smtp_server_config, and so is the next */
     bool relay_accept;
 };
 
 /* A view for a run. It lives as long as the message stays as it is. */
-struct sieve_message script_message_of(const struct held *mail);
+struct sieve_message script_message_of(const struct spooled_message *mail);
 
 /* Exports zeros before the first use. */
 void script_metrics_register(void);

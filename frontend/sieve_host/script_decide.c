@@ -6,10 +6,10 @@
 #include "frontend/mail/identity.h"
 #include "frontend/sieve/sieve_notice.h"
 #include "frontend/sieve_host/script_log.h"
-#include "frontend/sieve_host/script_part.h"
+#include "frontend/sieve_host/script_pending.h"
 #include "frontend/sieve_host/script_redirect.h"
+#include "frontend/sieve_host/script_slot.h"
 #include "frontend/sieve_host/script_store.h"
-#include "frontend/sieve_host/script_turn.h"
 #include "proto/base/minmax.h"
 #include "proto/base/rng.h"
 #include "proto/base/scope.h"
@@ -33,7 +33,7 @@ struct deciding {
     struct sieve_job job;
     struct sieve_result result;
     struct script_plan plan;
-    struct script_parts parts;
+    struct script_pending pending_ids;
     char unique[17];
     struct script_decision decision;
 };
@@ -52,8 +52,8 @@ static void deciding_init(struct deciding *d)
     arena_init(&d->runs[0], SIEVE_ARENA_BYTES);
     arena_init(&d->runs[1], SIEVE_ARENA_BYTES);
     script_host_init(&d->host, m->cfg->backend, &d->account, &d->scratch);
-    d->parts = (struct script_parts){.plan = &d->plan, .run = rng_u64(rng_system()), .out = &d->decision};
-    (void)snprintf(d->unique, sizeof(d->unique), "%016" PRIx64, d->parts.run);
+    d->pending_ids = (struct script_pending){.plan = &d->plan, .run = rng_u64(rng_system()), .out = &d->decision};
+    (void)snprintf(d->unique, sizeof(d->unique), "%016" PRIx64, d->pending_ids.run);
     d->message = script_message_of(m->content);
     d->facts = script_host_facts(&d->host);
     d->facts.from = m->reverse_path;
@@ -101,8 +101,8 @@ static enum err plan_otherwise(struct deciding *d, struct script_version *own)
     struct sieve_result second;
     struct script_plan plan = plan_begin(d);
     struct script_version *v;
-    d->host.marks_known = true;
-    TRY(script_turn_run(&d->job, &d->runs[1], &second));
+    d->host.dup_records_known = true;
+    TRY(script_slot_run(&d->job, &d->runs[1], &second));
     if (!only_stores_as(&second, own->header)) {
         return OK;
     }
@@ -112,20 +112,20 @@ static enum err plan_otherwise(struct deciding *d, struct script_version *own)
     if (own->outcome.otherwise == NULL) {
         return ERR_NOMEM;
     }
-    d->parts.guard = &own->outcome;
+    d->pending_ids.condition = &own->outcome;
     return script_plan_unless(&d->plan, &own->outcome);
 }
 
 static enum err plan_duplicates(struct deciding *d, struct script_version *own)
 {
     Pb__Outcome *o = &own->outcome;
-    TRY(script_plan_marks(&d->plan, d->result.marks, d->result.n_marks, o));
+    TRY(script_plan_dup_records(&d->plan, d->result.dup_records, d->result.n_dup_records, o));
     if (o->beyond != NULL) {
-        o->beyond->marks = o->marks;
-        o->beyond->n_marks = o->n_marks;
-        o->beyond->message = d->parts.run;
+        o->beyond->dup_records = o->dup_records;
+        o->beyond->n_dup_records = o->n_dup_records;
+        o->beyond->message = d->pending_ids.run;
     }
-    if (o->n_marks == 0 || !d->host.mark_missed) {
+    if (o->n_dup_records == 0 || !d->host.dup_record_missed) {
         return OK;
     }
     return plan_otherwise(d, own);
@@ -172,7 +172,7 @@ static enum err refusal_text(struct slice reason, struct arena *arena, const cha
 
 /* The letter comes from the address that the message was for. If that has only forwarded it to the owner, the owner's
  * words must not leave in its name. */
-static enum err write_refusal(struct deciding *d, const struct sieve_action *reject, struct sieve_letter *out)
+static enum err write_refusal(struct deciding *d, const struct sieve_action *reject, struct sieve_generated *out)
 {
     struct sieve_facts facts = d->facts;
     enum identity identity;
@@ -186,8 +186,8 @@ static enum err write_refusal(struct deciding *d, const struct sieve_action *rej
 static enum err decide_refusal(struct deciding *d)
 {
     const struct sieve_action *reject = find_reject(&d->result);
-    struct sieve_letter letter;
-    size_t parts_before = d->decision.n_parts;
+    struct sieve_generated generated;
+    size_t pending_before = d->decision.n_pending_ids;
     if (reject == NULL) {
         return OK;
     }
@@ -195,13 +195,13 @@ static enum err decide_refusal(struct deciding *d)
     if (d->recipient->refusable || !d->mail->vouched || d->recipient->junk) {
         return OK;
     }
-    enum err e = write_refusal(d, reject, &letter);
+    enum err e = write_refusal(d, reject, &generated);
     if (e == ERR_NOTFOUND) {
         return OK;
     }
     TRY(e);
-    TRY(script_part_commit_letter(&d->parts, &letter));
-    d->decision.refusal_sent = d->decision.n_parts > parts_before;
+    TRY(script_pending_commit_generated(&d->pending_ids, &generated));
+    d->decision.refusal_sent = d->decision.n_pending_ids > pending_before;
     return OK;
 }
 
@@ -222,17 +222,17 @@ static enum err give_outcome(struct deciding *d, Pb__Outcome *o)
 {
     for (uint32_t i = 0; i < d->plan.n_versions; i++) {
         if (&d->plan.versions[i].outcome != o) {
-            o->part_copies += (uint32_t)d->plan.versions[i].outcome.n_copies;
+            o->pending_copies += (uint32_t)d->plan.versions[i].outcome.n_copies;
         }
     }
-    if (o->part_copies > 0) { /* storage knows by it that they are one delivery, which may cross the quota */
-        o->message = d->parts.run;
+    if (o->pending_copies > 0) { /* storage knows by it that they are one delivery, which may cross the quota */
+        o->message = d->pending_ids.run;
     }
     if (o->beyond != NULL) {
-        o->beyond->part_copies = o->part_copies;
+        o->beyond->pending_copies = o->pending_copies;
         o->beyond->message = o->message;
     }
-    return script_part_pack(o, d->lasting, &d->decision.outcome);
+    return script_pending_pack(o, d->lasting, &d->decision.outcome);
 }
 
 static enum err commit_other_versions(struct deciding *d, const struct script_version *own)
@@ -241,7 +241,7 @@ static enum err commit_other_versions(struct deciding *d, const struct script_ve
         struct script_version *v = &d->plan.versions[i];
         d->decision.stores = d->decision.stores || v->outcome.n_copies > 0;
         if (v != own) {
-            TRY(script_part_commit_version(&d->parts, v));
+            TRY(script_pending_commit_version(&d->pending_ids, v));
         }
     }
     return OK;
@@ -249,7 +249,7 @@ static enum err commit_other_versions(struct deciding *d, const struct script_ve
 
 static bool is_plain_keep(const struct deciding *d, const Pb__Outcome *o)
 {
-    if (d->plan.n_versions != 1 || o->n_copies != 1 || o->n_mails + o->n_marks > 0 || o->count != NULL) {
+    if (d->plan.n_versions != 1 || o->n_copies != 1 || o->n_mails + o->n_dup_records > 0 || o->count != NULL) {
         return false;
     }
     const Pb__OutcomeCopy *copy = o->copies[0];
@@ -264,13 +264,13 @@ static enum err give_own_version(struct deciding *d, struct script_version *own)
         d->decision.plain = true;
         return OK;
     }
-    if (own->outcome.n_marks > 0) {
-        own->outcome.message = d->parts.run;
+    if (own->outcome.n_dup_records > 0) {
+        own->outcome.message = d->pending_ids.run;
     }
     size_t bytes =
         size_max(pb__outcome__get_packed_size(&own->outcome), outcome_load(&own->outcome) * SCRIPT_LOAD_BYTES);
     if (bytes > d->recipient->room_bytes) {
-        TRY(script_part_commit_version(&d->parts, own));
+        TRY(script_pending_commit_version(&d->pending_ids, own));
         return give_outcome(d, &(Pb__Outcome)PB__OUTCOME__INIT);
     }
     d->decision.room_bytes = bytes;
@@ -285,25 +285,25 @@ static enum err carry_out(struct deciding *d)
     TRY(script_plan_make(&d->plan, &d->result));
     TRY(find_own_version(d, &own));
     TRY(plan_duplicates(d, own));
-    TRY(script_redirect_mark(&d->plan));
+    TRY(script_redirect_dup_record(&d->plan));
     for (uint32_t i = 0; i < d->plan.n_versions; i++) {
-        TRY(script_part_commit_charged(&d->parts, &d->plan.versions[i]));
+        TRY(script_pending_commit_charged(&d->pending_ids, &d->plan.versions[i]));
     }
     TRY(give_own_version(d, own));
     TRY(commit_other_versions(d, own));
-    TRY(script_part_commit_letters(&d->parts, &d->result));
+    TRY(script_pending_commit_all_generated(&d->pending_ids, &d->result));
     TRY(decide_refusal(d));
     d->decision.tickets = d->plan.tickets;
     script_log_run(&d->plan, &d->result);
     if (own->header.p == d->message.header.p) {
         return OK;
     }
-    return held_header_replace(d->mail->content, own->header);
+    return spooled_header_replace(d->mail->content, own->header);
 }
 
 static enum err run_and_carry_out(struct deciding *d)
 {
-    TRY(script_turn_run(&d->job, &d->runs[0], &d->result));
+    TRY(script_slot_run(&d->job, &d->runs[0], &d->result));
     return carry_out(d);
 }
 
@@ -322,7 +322,7 @@ static enum err keep_instead(struct deciding *d, enum err why)
     (void)snprintf(d->result.problem.text, sizeof(d->result.problem.text), "the actions cannot be carried out: %s",
                    err_text(why));
     d->decision = (struct script_decision){.ran = true};
-    d->parts.guard = NULL;
+    d->pending_ids.condition = NULL;
     d->scratch.limit_bytes += SIEVE_ARENA_BYTES;
     return carry_out(d);
 }
@@ -351,8 +351,8 @@ static enum err decide_with_scripts(struct deciding *d)
 enum err script_decide(const struct script_mail *m, const struct script_recipient *r, struct arena *arena,
                        struct script_decision *out)
 {
-    SCOPED(script_turn_end) struct script_turn turn = {.fiber = NULL};
-    TRY(script_turn_begin(&turn, SCRIPT_POOL_DELIVERY, r->account.id));
+    SCOPED(script_slot_end) struct script_slot slot = {.fiber = NULL};
+    TRY(script_slot_begin(&slot, SCRIPT_POOL_DELIVERY, r->account.id));
     SCOPED(deciding_fini) struct deciding d = {.mail = m, .recipient = r, .lasting = arena, .account = r->account};
     deciding_init(&d);
     TRY(decide_with_scripts(&d));

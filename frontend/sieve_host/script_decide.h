@@ -16,8 +16,8 @@ struct verdicts;
 /* A message and where it comes from. Texts that are not known are "". */
 struct script_mail {
     const struct script_config *cfg;
-    struct held *content; /* as it is stored: it begins with its Return-Path */
-    const char *id;       /* in the mail log */
+    struct spooled_message *content; /* as it is stored: it begins with its Return-Path */
+    const char *id;                  /* in the mail log */
     const char *reverse_path;
     const char *login;
     const char *submitter; /* the login, also of a message that has come by local redirects; may be NULL */
@@ -37,22 +37,22 @@ struct script_recipient {
     uint32_t n_more_addresses;
     const char *mailbox; /* of a keep; "": INBOX */
     bool junk;
-    struct upload_home home; /* of the caller's request */
-    bool alone;              /* nobody else gets the message, so its header may be changed in place */
-    bool refusable;          /* the caller can tell the sender of a reject itself */
-    size_t room_bytes;       /* for the outcome in the caller's request; a larger one becomes a part */
-    size_t parts_max;        /* that the request has left; a script that needs more has a problem */
+    struct upload_commit_shard commit_shard; /* of the caller's request */
+    bool alone;                              /* nobody else gets the message, so its header may be changed in place */
+    bool refusable;                          /* the caller can tell the sender of a reject itself */
+    size_t room_bytes;                       /* for the outcome in the caller's request; a larger one becomes a part */
+    size_t pending_max;                      /* that the request has left; a script that needs more has a problem */
 };
 
-#define SCRIPT_PARTS_MAX 12
+#define SCRIPT_PENDING_MAX 12
 #define SCRIPT_LOAD_BYTES 16 /* each unit of outcome_load takes at least this much room */
 
 struct script_decision {
     bool ran;   /* false: there is no script, and the recipient gets a plain copy */
     bool plain; /* the scripts ask for no more than that copy, so only the parts are needed */
     ProtobufCBinaryData outcome;
-    uint64_t parts[SCRIPT_PARTS_MAX];
-    size_t n_parts;
+    uint64_t pending_ids[SCRIPT_PENDING_MAX];
+    size_t n_pending_ids;
     size_t room_bytes;           /* that it takes */
     bool stores;                 /* some mailbox gets a copy */
     const char *refusal;         /* not NULL: it is rejected, for this reason, which is one line of ASCII */
@@ -69,8 +69,8 @@ static inline void script_decision_fill(const struct script_decision *d, Pb__Rec
 {
     row->has_outcome = d->ran && !d->plain;
     row->outcome = d->outcome;
-    row->parts = (uint64_t *)(uintptr_t)d->parts;
-    row->n_parts = d->n_parts;
+    row->pending_ids = (uint64_t *)(uintptr_t)d->pending_ids;
+    row->n_pending_ids = d->n_pending_ids;
 }
 
 #ifdef __cplusplus

@@ -3,15 +3,15 @@
 #include "frontend/mail/submit.h"
 #include "frontend/mail/upload_whole.h"
 #include "frontend/sieve_host/script_log.h"
-#include "frontend/sieve_host/script_part.h"
+#include "frontend/sieve_host/script_pending.h"
 #include "proto/base/rng.h"
 #include "proto/base/scope.h"
 #include "proto/rpc/queue.h"
 
 #define ROOM_BYTES (48 * 1024)
 
-static struct script_mail mail_of_stranger(const struct script_config *cfg, const char *id, const char *reverse_path,
-                                           struct held *content)
+static struct script_mail mail_unauthenticated(const struct script_config *cfg, const char *id,
+                                               const char *reverse_path, struct spooled_message *content)
 {
     return (struct script_mail){.cfg = cfg,
                                 .content = content,
@@ -23,7 +23,8 @@ static struct script_mail mail_of_stranger(const struct script_config *cfg, cons
 }
 
 static enum err commit_delivery(const struct script_config *cfg, const struct script_delivery *d,
-                                const struct script_decision *decision, const struct held *mail, struct arena *arena)
+                                const struct script_decision *decision, const struct spooled_message *mail,
+                                struct arena *arena)
 {
     Pb__Recipient row = PB__RECIPIENT__INIT;
     Pb__Recipient *rows[] = {&row};
@@ -44,7 +45,7 @@ static enum err commit_delivery(const struct script_config *cfg, const struct sc
     op.reverse_path = (char *)(uintptr_t)d->reverse_path;
     op.settles = d->settles;
     op.n_settles = d->n_settles;
-    if (d->account.shard.v == d->home.shard.v || d->account.id.v == d->home.account.v) {
+    if (d->account.shard.v == d->commit_shard.shard.v || d->account.id.v == d->commit_shard.account.v) {
         op.recipients = rows;
         op.n_recipients = 1;
     } else {
@@ -60,13 +61,13 @@ static enum err commit_delivery(const struct script_config *cfg, const struct sc
         op.mails = mails;
         op.n_mails = 1;
     }
-    return upload_held(cfg->backend, &d->home, mail, &req, arena, &reply);
+    return upload_spooled(cfg->backend, &d->commit_shard, mail, &req, arena, &reply);
 }
 
-enum err script_deliver(const struct script_config *cfg, const struct script_delivery *d, struct held *mail,
+enum err script_deliver(const struct script_config *cfg, const struct script_delivery *d, struct spooled_message *mail,
                         struct arena *arena, const char **out_reason)
 {
-    struct script_mail m = mail_of_stranger(cfg, d->id, d->reverse_path, mail);
+    struct script_mail m = mail_unauthenticated(cfg, d->id, d->reverse_path, mail);
     m.flags = d->flags;
     m.submitter = d->submitter;
     m.vouched = (d->flags & (QUEUE_FLAG_NO_DSN | QUEUE_FLAG_OWNER_TOLD)) == 0;
@@ -74,11 +75,11 @@ enum err script_deliver(const struct script_config *cfg, const struct script_del
                                        .address = d->address,
                                        .mailbox = d->mailbox,
                                        .junk = d->junk,
-                                       .home = d->home,
+                                       .commit_shard = d->commit_shard,
                                        .alone = true,
                                        .refusable = true,
                                        .room_bytes = ROOM_BYTES,
-                                       .parts_max = SCRIPT_PARTS_MAX};
+                                       .pending_max = SCRIPT_PENDING_MAX};
     struct script_decision decision = {.ran = false};
     if (d->has_sieve) {
         TRY(script_decide(&m, &r, arena, &decision));
@@ -93,25 +94,26 @@ enum err script_deliver(const struct script_config *cfg, const struct script_del
 }
 
 enum err script_send(const struct script_config *cfg, struct account_ref *a, const struct sieve_job *job,
-                     const struct sieve_result *result, const struct held *mail, bool *out_keep)
+                     const struct sieve_result *result, const struct spooled_message *mail, bool *out_keep)
 {
     /* A user can store any Return-Path, so mail leaves in the user's own name (RFC 6785, 3.4). */
-    struct script_mail m = mail_of_stranger(cfg, job->facts->unique, a->name, (struct held *)(uintptr_t)mail);
+    struct script_mail m =
+        mail_unauthenticated(cfg, job->facts->unique, a->name, (struct spooled_message *)(uintptr_t)mail);
     m.login = m.submitter = a->name;
     m.vouched = true;
     const struct script_recipient r = {
-        .address = a->name, .mailbox = "", .home = {.shard = a->shard, .account = a->id, .stays = true}};
+        .address = a->name, .mailbox = "", .commit_shard = {.shard = a->shard, .account = a->id, .stays = true}};
     struct script_host host;
     struct script_plan plan = {.mail = &m, .recipient = &r, .host = &host, .job = job, .skips_copies = true};
-    const struct script_parts parts = {.plan = &plan, .run = rng_u64(rng_system())};
+    const struct script_pending pending_ids = {.plan = &plan, .run = rng_u64(rng_system())};
     SCOPED_ARENA(arena, SIEVE_ARENA_BYTES);
     plan.lasting = &arena;
     script_host_init(&host, cfg->backend, a, &arena);
     TRY(script_plan_make(&plan, result));
     for (uint32_t i = 0; i < plan.n_versions; i++) {
-        TRY(script_part_commit_version(&parts, &plan.versions[i]));
+        TRY(script_pending_commit_version(&pending_ids, &plan.versions[i]));
     }
-    TRY(script_part_commit_letters(&parts, result));
+    TRY(script_pending_commit_all_generated(&pending_ids, result));
     send_limits_end_outcomes(cfg->backend, plan.tickets, OK);
     script_log_run(&plan, result);
     *out_keep = plan.must_keep;

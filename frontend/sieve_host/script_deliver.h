@@ -18,11 +18,11 @@ struct script_delivery {
     uint32_t flags;           /* QUEUE_FLAG_* with which it was queued */
     const char *submitter;    /* likewise; may be NULL */
     struct account_ref account;
-    bool has_sieve;          /* of its ResolvedTarget; without it no script is looked for */
-    const char *mailbox;     /* of a keep; "": INBOX */
-    bool junk;               /* that is the Junk folder */
-    struct upload_home home; /* whose entry commits it */
-    Pb__QueueRef **settles;  /* the queue's rows that this entry removes */
+    bool has_sieve;                          /* of its ResolvedTarget; without it no script is looked for */
+    const char *mailbox;                     /* of a keep; "": INBOX */
+    bool junk;                               /* that is the Junk folder */
+    struct upload_commit_shard commit_shard; /* whose entry commits it */
+    Pb__QueueRef **settles;                  /* the queue's rows that this entry removes */
     size_t n_settles;
     /* An account in another shard than the home gets the message later, and may refuse it then. That becomes a notice
      * of this message, as `notify` (QUEUE_NOTIFY_*) asks. NULL: nobody is told. */
@@ -35,14 +35,14 @@ struct script_delivery {
 /* Delivers a message that begins with its Return-Path, by one SEND. Also ERR_STALE (settles), and the
  * recipient's own refusal, such as ERR_QUOTA. ERR_PERM: the script rejects the message, nothing is committed,
  * and *out_reason is one line of ASCII in the arena. */
-MUST_CHECK enum err script_deliver(const struct script_config *cfg, const struct script_delivery *d, struct held *mail,
-                                   struct arena *arena, const char **out_reason);
+MUST_CHECK enum err script_deliver(const struct script_config *cfg, const struct script_delivery *d,
+                                   struct spooled_message *mail, struct arena *arena, const char **out_reason);
 
 /* For a message that is in a mailbox already: queues the redirects and letters of a result, within the account's
  * limits, and tells the owner of its problem. The caller does the STORE actions. mail may be NULL if there is no
  * redirect. *out_keep: a redirect was refused, so the message must stay. */
 MUST_CHECK enum err script_send(const struct script_config *cfg, struct account_ref *a, const struct sieve_job *job,
-                                const struct sieve_result *result, const struct held *mail, bool *out_keep);
+                                const struct sieve_result *result, const struct spooled_message *mail, bool *out_keep);
 
 #ifdef __cplusplus
 }

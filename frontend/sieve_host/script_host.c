@@ -2,9 +2,9 @@
 
 #include "frontend/backend/metadata.h"
 #include "frontend/mail/identity.h"
-#include "frontend/sieve_host/script_marks.h"
+#include "frontend/sieve_host/script_dup_records.h"
+#include "frontend/sieve_host/script_slot.h"
 #include "frontend/sieve_host/script_store.h"
-#include "frontend/sieve_host/script_turn.h"
 #include "proto/base/clock.h"
 
 /* A loop over the parts of a message could ask without end. */
@@ -16,7 +16,7 @@ static enum err question_begin(struct script_host *h, struct slice text, char **
     if (++h->calls > CALLS_MAX) {
         return ERR_LIMIT;
     }
-    TRY(script_turn_expect(0)); /* the run's memory is kept while storage answers */
+    TRY(script_slot_expect(0)); /* the run's memory is kept while storage answers */
     if (slice_find(text, '\0') < text.n) {
         return ERR_NOTFOUND;
     }
@@ -112,17 +112,17 @@ static enum err answer_metadata(void *user, struct slice mailbox, struct slice e
     return e;
 }
 
-static enum err answer_mark(void *user, struct slice key)
+static enum err answer_dup_record(void *user, struct slice key)
 {
     struct script_host *h = user;
     uint32_t count = 1;
     char *none;
     TRY(question_begin(h, slice_str(""), &none));
-    if (!h->marks_known) {
-        TRY(script_marks_read(h->backend, h->account, key, &count));
+    if (!h->dup_records_known) {
+        TRY(script_dup_records_read(h->backend, h->account, key, &count));
     }
     if (count == 0) {
-        h->mark_missed = true;
+        h->dup_record_missed = true;
         return ERR_NOTFOUND;
     }
     return OK;
@@ -149,9 +149,9 @@ void script_host_init(struct script_host *h, struct backend *b, struct account_r
                                   .script = answer_script,
                                   .mailbox = answer_mailbox,
                                   .metadata = answer_metadata,
-                                  .mark = answer_mark,
+                                  .dup_record = answer_dup_record,
                                   .identity = answer_identity,
-                                  .pause = script_turn_pause};
+                                  .pause = script_slot_pause};
 }
 
 struct sieve_facts script_host_facts(const struct script_host *h)

@@ -13,11 +13,11 @@ struct script_host {
     struct sieve_host host; /* for the job; the caller may set its trace */
     struct backend *backend;
     struct account_ref *account;
-    struct arena *arena; /* the run's */
-    void *user;          /* the caller's: a trace gets this struct */
-    bool marks_known;    /* every mark is said to be there */
-    bool mark_missed;    /* one was asked for that is not there */
-    uint32_t calls;      /* to storage so far */
+    struct arena *arena;    /* the run's */
+    void *user;             /* the caller's: a trace gets this struct */
+    bool dup_records_known; /* every mark is said to be there */
+    bool dup_record_missed; /* one was asked for that is not there */
+    uint32_t calls;         /* to storage so far */
 };
 
 void script_host_init(struct script_host *h, struct backend *b, struct account_ref *a, struct arena *arena);

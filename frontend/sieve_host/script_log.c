@@ -6,18 +6,18 @@
 
 #define ACTIONS_BYTES_MAX 1024
 
-enum deed {
-    DEED_KEEP,
-    DEED_FILEINTO,
-    DEED_REDIRECT,
-    DEED_VACATION,
-    DEED_NOTIFY,
-    DEED_REJECT,
-    DEED_DISCARD,
-    DEED_COUNT
+enum action_kind {
+    ACTION_KIND_KEEP,
+    ACTION_KIND_FILEINTO,
+    ACTION_KIND_REDIRECT,
+    ACTION_KIND_VACATION,
+    ACTION_KIND_NOTIFY,
+    ACTION_KIND_REJECT,
+    ACTION_KIND_DISCARD,
+    ACTION_KIND_COUNT
 };
 
-#define DEED(NAME)                                                                                                     \
+#define ACTION_KIND(NAME)                                                                                              \
     {                                                                                                                  \
         NAME,                                                                                                          \
         {                                                                                                              \
@@ -29,8 +29,9 @@ enum deed {
 static struct {
     const char *name;
     struct metric metric;
-} deeds[DEED_COUNT] = {DEED("keep"),   DEED("fileinto"), DEED("redirect"), DEED("vacation"),
-                       DEED("notify"), DEED("reject"),   DEED("discard")};
+} counted_actions[ACTION_KIND_COUNT] = {ACTION_KIND("keep"),     ACTION_KIND("fileinto"), ACTION_KIND("redirect"),
+                                        ACTION_KIND("vacation"), ACTION_KIND("notify"),   ACTION_KIND("reject"),
+                                        ACTION_KIND("discard")};
 
 METRIC_COUNTER(metric_runs, "pillarbox_sieve_runs_total", "Messages that the Sieve scripts of a user were run on");
 METRIC_COUNTER(metric_problems, "pillarbox_sieve_problems_total",
@@ -45,19 +46,19 @@ void script_metrics_register(void)
     metric_register(&metric_runs);
     metric_register(&metric_problems);
     metric_register(&metric_unsent);
-    for (size_t i = 0; i < DEED_COUNT; i++) {
-        metric_register(&deeds[i].metric);
+    for (size_t i = 0; i < ACTION_KIND_COUNT; i++) {
+        metric_register(&counted_actions[i].metric);
     }
 }
 
 /* A line that is too long is cut. */
-static void note_deed(struct buf *line, enum deed deed, const char *object)
+static void count_action(struct buf *line, enum action_kind counted, const char *object)
 {
-    metric_inc(&deeds[deed].metric);
+    metric_inc(&counted_actions[counted].metric);
     if (line->len > 0) {
         (void)!buf_append_str(line, ", ");
     }
-    (void)!buf_append_str(line, deeds[deed].name);
+    (void)!buf_append_str(line, counted_actions[counted].name);
     if (object != NULL) {
         (void)!buf_printf(line, " %.200s", object);
     }
@@ -66,15 +67,15 @@ static void note_deed(struct buf *line, enum deed deed, const char *object)
 static void note_action(const struct script_plan *p, const struct sieve_action *a, struct buf *line)
 {
     if (a->kind == SIEVE_ACTION_STORE) {
-        note_deed(line, a->copy.mailbox == NULL ? DEED_KEEP : DEED_FILEINTO, a->copy.mailbox);
+        count_action(line, a->copy.mailbox == NULL ? ACTION_KIND_KEEP : ACTION_KIND_FILEINTO, a->copy.mailbox);
     } else if (a->kind == SIEVE_ACTION_REDIRECT) {
-        note_deed(line, DEED_REDIRECT, a->to.address);
+        count_action(line, ACTION_KIND_REDIRECT, a->to.address);
     } else if (a->kind == SIEVE_ACTION_REJECT) {
-        note_deed(line, DEED_REJECT, NULL);
-    } else if (a->letter.n_to > 0 && a->letter.kind != SIEVE_LETTER_VACATION) {
-        note_deed(line, DEED_NOTIFY, a->letter.to[0]);
-    } else if (a->letter.n_to > 0 && !p->files_junk) {
-        note_deed(line, DEED_VACATION, a->letter.to[0]);
+        count_action(line, ACTION_KIND_REJECT, NULL);
+    } else if (a->generated.n_to > 0 && a->generated.kind != SIEVE_GENERATED_VACATION) {
+        count_action(line, ACTION_KIND_NOTIFY, a->generated.to[0]);
+    } else if (a->generated.n_to > 0 && !p->files_junk) {
+        count_action(line, ACTION_KIND_VACATION, a->generated.to[0]);
     }
 }
 
@@ -93,10 +94,10 @@ void script_log_run(const struct script_plan *p, const struct sieve_result *resu
     bool discards = true;
     for (uint32_t i = 0; i < result->n_actions; i++) {
         note_action(p, &result->actions[i], &line);
-        discards = discards && result->actions[i].kind == SIEVE_ACTION_LETTER;
+        discards = discards && result->actions[i].kind == SIEVE_ACTION_GENERATED;
     }
     if (discards) {
-        note_deed(&line, DEED_DISCARD, NULL);
+        count_action(&line, ACTION_KIND_DISCARD, NULL);
     }
     metric_inc(&metric_runs);
     log_info("sieve.run", "scripts have run", LOG_STR("id", p->mail->id), LOG_STR("account", p->host->account->name),

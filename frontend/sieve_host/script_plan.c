@@ -3,7 +3,7 @@
 #include <stdio.h>
 
 #include "frontend/mail/submit_downgrade.h"
-#include "frontend/sieve_host/script_marks.h"
+#include "frontend/sieve_host/script_dup_records.h"
 #include "frontend/sieve_host/script_redirect.h"
 #include "proto/base/piece.h"
 #include "proto/message/utf8.h"
@@ -136,9 +136,9 @@ bool script_plan_has_copies(const struct script_plan *p)
 
 /* --- marks --- */
 
-static enum err key_of_mark(struct arena *arena, struct slice text, ProtobufCBinaryData *out)
+static enum err key_of_dup_record(struct arena *arena, struct slice text, ProtobufCBinaryData *out)
 {
-    struct u128 key = script_marks_key(text);
+    struct u128 key = script_dup_records_key(text);
     uint8_t *bytes = arena_dup(arena, key.b, sizeof(key.b));
     if (bytes == NULL) {
         return ERR_NOMEM;
@@ -147,37 +147,38 @@ static enum err key_of_mark(struct arena *arena, struct slice text, ProtobufCBin
     return OK;
 }
 
-enum err script_plan_marks(struct script_plan *p, const struct sieve_mark *marks, uint32_t n, Pb__Outcome *io)
+enum err script_plan_dup_records(struct script_plan *p, const struct sieve_dup_record *dup_records, uint32_t n,
+                                 Pb__Outcome *io)
 {
-    if (n > OUTCOME_MARKS_MAX) {
+    if (n > OUTCOME_DUP_RECORDS_MAX) {
         return ERR_LIMIT;
     }
-    Pb__OutcomeMark *rows = arena_calloc(p->host->arena, n + 1, sizeof(*rows));
-    io->marks = arena_calloc(p->host->arena, n + 1, sizeof(Pb__OutcomeMark *));
-    if (rows == NULL || io->marks == NULL) {
+    Pb__OutcomeDupRecord *rows = arena_calloc(p->host->arena, n + 1, sizeof(*rows));
+    io->dup_records = arena_calloc(p->host->arena, n + 1, sizeof(Pb__OutcomeDupRecord *));
+    if (rows == NULL || io->dup_records == NULL) {
         return ERR_NOMEM;
     }
     for (uint32_t i = 0; i < n; i++) {
-        if (marks[i].seconds == 0) {
+        if (dup_records[i].seconds == 0) {
             continue;
         }
-        pb__outcome_mark__init(&rows[i]);
-        TRY(key_of_mark(p->host->arena, marks[i].key, &rows[i].key));
-        rows[i].seconds = marks[i].seconds;
-        rows[i].renew = marks[i].renew;
-        io->marks[io->n_marks++] = &rows[i];
+        pb__outcome_dup_record__init(&rows[i]);
+        TRY(key_of_dup_record(p->host->arena, dup_records[i].key, &rows[i].key));
+        rows[i].seconds = dup_records[i].seconds;
+        rows[i].renew = dup_records[i].renew;
+        io->dup_records[io->n_dup_records++] = &rows[i];
     }
     return OK;
 }
 
 enum err script_plan_unless(struct script_plan *p, Pb__Outcome *io)
 {
-    io->unless = arena_calloc(p->host->arena, io->n_marks + 1, sizeof(*io->unless));
+    io->unless = arena_calloc(p->host->arena, io->n_dup_records + 1, sizeof(*io->unless));
     if (io->unless == NULL) {
         return ERR_NOMEM;
     }
-    for (io->n_unless = 0; io->n_unless < io->n_marks; io->n_unless++) {
-        io->unless[io->n_unless] = io->marks[io->n_unless]->key;
+    for (io->n_unless = 0; io->n_unless < io->n_dup_records; io->n_unless++) {
+        io->unless[io->n_unless] = io->dup_records[io->n_unless]->key;
     }
     return OK;
 }
@@ -189,7 +190,7 @@ enum err script_plan_count(struct script_plan *p, const char *name, uint32_t add
     if (max == 0 || add == 0) {
         return OK;
     }
-    TRY(script_marks_read(p->host->backend, p->host->account, slice_str(name), &count));
+    TRY(script_dup_records_read(p->host->backend, p->host->account, slice_str(name), &count));
     if (count > max || add > max - count) {
         return ERR_THROTTLED;
     }
@@ -201,7 +202,7 @@ enum err script_plan_count(struct script_plan *p, const char *name, uint32_t add
     io->count->seconds = HOUR_S;
     io->count->add = add;
     io->count->max = max;
-    return key_of_mark(p->host->arena, slice_str(name), &io->count->key);
+    return key_of_dup_record(p->host->arena, slice_str(name), &io->count->key);
 }
 
 /* --- a result --- */
@@ -211,7 +212,7 @@ enum err script_plan_version(struct script_plan *p, struct slice header, struct 
     uint32_t i = 0;
     uint32_t headers = 0;
     if (p->mail->content != NULL &&
-        p->mail->content->state == HELD_CUT) { /* its end is not known, so it cannot be changed */
+        p->mail->content->state == SPOOLED_CUT) { /* its end is not known, so it cannot be changed */
         header = p->job->message->header;
     }
     while (i < p->n_versions && !slice_eq(p->versions[i].header, header)) {
@@ -227,10 +228,10 @@ enum err script_plan_version(struct script_plan *p, struct slice header, struct 
     return OK;
 }
 
-enum err script_plan_content(const struct script_plan *p, const struct script_version *v, struct held *room,
-                             struct held *out)
+enum err script_plan_content(const struct script_plan *p, const struct script_version *v, struct spooled_message *room,
+                             struct spooled_message *out)
 {
-    const struct held mail = held_with_header(p->mail->content, v->header);
+    const struct spooled_message mail = spooled_with_header(p->mail->content, v->header);
     if (!v->downgraded) {
         *out = mail;
         return OK;

@@ -34,9 +34,9 @@ struct script_plan {
     struct arena *lasting; /* of the tickets */
     struct script_version versions[SCRIPT_VERSIONS_MAX];
     uint32_t n_versions;
-    bool skips_copies;          /* the caller does the STORE actions */
-    bool must_keep;             /* an action was refused */
-    struct slice redirect_mark; /* its key; empty: redirects leave none */
+    bool skips_copies;                /* the caller does the STORE actions */
+    bool must_keep;                   /* an action was refused */
+    struct slice redirect_dup_record; /* its key; empty: redirects leave none */
     bool redirected_before;
     bool files_junk;                   /* a copy goes to the folder for spam */
     const struct sieve_script *failed; /* the first problem; NULL: none */
@@ -48,15 +48,15 @@ struct script_plan {
 MUST_CHECK enum err script_plan_make(struct script_plan *p, const struct sieve_result *result);
 /* The version with this header; a new one if there is none. ERR_LIMIT: there are too many. */
 MUST_CHECK enum err script_plan_version(struct script_plan *p, struct slice header, struct script_version **out);
-/* The version's message. It is a view that owns nothing (held_with_header), of the plan's message or of `room`, which
- * the caller has made with held_init. */
-MUST_CHECK enum err script_plan_content(const struct script_plan *p, const struct script_version *v, struct held *room,
-                                        struct held *out);
+/* The version's message. It is a view that owns nothing (spooled_with_header), of the plan's message or of `room`,
+ * which the caller has made with spooled_init. */
+MUST_CHECK enum err script_plan_content(const struct script_plan *p, const struct script_version *v,
+                                        struct spooled_message *room, struct spooled_message *out);
 /* Adds a copy to an outcome. action NULL: it is a copy of a letter, which a keep puts into INBOX. */
 MUST_CHECK enum err script_plan_copy(struct script_plan *p, const struct sieve_action *action,
                                      const struct sieve_copy *copy, Pb__Outcome *io);
-MUST_CHECK enum err script_plan_marks(struct script_plan *p, const struct sieve_mark *marks, uint32_t n,
-                                      Pb__Outcome *io);
+MUST_CHECK enum err script_plan_dup_records(struct script_plan *p, const struct sieve_dup_record *dup_records,
+                                            uint32_t n, Pb__Outcome *io);
 /* Makes the outcome depend on the marks that it has so far. */
 MUST_CHECK enum err script_plan_unless(struct script_plan *p, Pb__Outcome *io);
 /* Only the first problem is told. what: a name or an address that the script has given. */

@@ -61,10 +61,10 @@ static enum err outcome_take_mails(struct script_plan *p, struct submit *s, cons
 enum err script_queue_redirects(struct script_plan *p, struct script_version *v, bool kept)
 {
     const struct script_mail *m = p->mail;
-    const struct held mail = held_with_header(m->content, v->header);
-    struct held leaving;
-    SCOPED(held_fini) struct held room;
-    held_init(&room, m->cfg->spool);
+    const struct spooled_message mail = spooled_with_header(m->content, v->header);
+    struct spooled_message leaving;
+    SCOPED(spooled_fini) struct spooled_message room;
+    spooled_init(&room, m->cfg->spool);
     TRY(script_plan_content(p, v, &room, &leaving));
     const struct submit_redirect redirect = {.id = m->id,
                                              .owner = p->host->account->name,
@@ -92,13 +92,13 @@ enum err script_queue_redirects(struct script_plan *p, struct script_version *v,
     return OK;
 }
 
-enum err script_queue_letter(struct script_plan *p, const struct sieve_letter *letter, const struct submit_rcpts *to,
-                             const struct held *content, Pb__Outcome *io)
+enum err script_queue_generated(struct script_plan *p, const struct sieve_generated *generated,
+                                const struct submit_rcpts *to, const struct spooled_message *content, Pb__Outcome *io)
 {
     SCOPED(submit_content_fini) struct submit_content signed_content = {.cfg = NULL};
     submit_content_init(&signed_content, p->mail->cfg->submit);
-    TRY(submit_content_of_reply(&signed_content, content, p->host->account, letter->author));
+    TRY(submit_content_of_reply(&signed_content, content, p->host->account, generated->author));
     struct submit s = submit_of_plan(p, SUBMIT_REPLY, &signed_content);
-    s.reverse_path = letter->reverse_path;
+    s.reverse_path = generated->reverse_path;
     return outcome_take_mails(p, &s, to, io);
 }

@@ -16,8 +16,9 @@ MUST_CHECK enum err script_queue_add(const struct script_plan *p, enum submit_ki
 /* Makes the mails of a version. kept: the owner has a copy, or would not miss the message. */
 MUST_CHECK enum err script_queue_redirects(struct script_plan *p, struct script_version *v, bool kept);
 /* content begins with its Return-Path. */
-MUST_CHECK enum err script_queue_letter(struct script_plan *p, const struct sieve_letter *letter,
-                                        const struct submit_rcpts *to, const struct held *content, Pb__Outcome *io);
+MUST_CHECK enum err script_queue_generated(struct script_plan *p, const struct sieve_generated *generated,
+                                           const struct submit_rcpts *to, const struct spooled_message *content,
+                                           Pb__Outcome *io);
 
 #ifdef __cplusplus
 }

@@ -2,7 +2,7 @@
 
 #include "frontend/mail/submit_downgrade.h"
 #include "frontend/sieve_host/script_author.h"
-#include "frontend/sieve_host/script_marks.h"
+#include "frontend/sieve_host/script_dup_records.h"
 #include "frontend/sieve_host/script_queue.h"
 #include "proto/message/message.h"
 #include "proto/rpc/outcome.h"
@@ -11,7 +11,7 @@
 #define REDIRECTED_S (24 * 3600)
 
 /* The mark that a redirect of this message leaves. ERR_NOTFOUND: the message has no id, or is a stored one. */
-static enum err redirect_mark_of(struct script_plan *p, struct slice *out_key, bool *out_was_redirected)
+static enum err redirect_dup_record_of(struct script_plan *p, struct slice *out_key, bool *out_was_redirected)
 {
     struct slice rest = p->job->message->header;
     struct slice id = slice_str("");
@@ -37,47 +37,47 @@ static enum err redirect_mark_of(struct script_plan *p, struct slice *out_key, b
 
 /* Users who all redirect to their team's alias would pass a message along every path through the team. So a message
  * that comes by a redirect is not redirected a second time. */
-static enum err look_for_earlier_redirect(struct script_plan *p)
+static enum err find_earlier_redirect(struct script_plan *p)
 {
     bool was_redirected = false;
     uint32_t count = 0;
-    if (p->redirect_mark.n > 0) {
+    if (p->redirect_dup_record.n > 0) {
         return OK;
     }
-    enum err e = redirect_mark_of(p, &p->redirect_mark, &was_redirected);
+    enum err e = redirect_dup_record_of(p, &p->redirect_dup_record, &was_redirected);
     if (e != ERR_NOTFOUND) {
         TRY(e);
     }
     if (was_redirected) {
-        TRY(script_marks_read(p->host->backend, p->host->account, p->redirect_mark, &count));
+        TRY(script_dup_records_read(p->host->backend, p->host->account, p->redirect_dup_record, &count));
     }
     p->redirected_before = count > 0;
     return OK;
 }
 
-static enum err add_redirect_mark(struct script_plan *p, Pb__Outcome *io)
+static enum err add_redirect_dup_record(struct script_plan *p, Pb__Outcome *io)
 {
-    const struct sieve_mark mark = {.key = p->redirect_mark, .seconds = REDIRECTED_S};
+    const struct sieve_dup_record dup_record = {.key = p->redirect_dup_record, .seconds = REDIRECTED_S};
     Pb__Outcome one = PB__OUTCOME__INIT;
-    TRY(script_plan_marks(p, &mark, 1, &one));
-    Pb__OutcomeMark **all = arena_calloc(p->host->arena, io->n_marks + 1, sizeof(Pb__OutcomeMark *));
+    TRY(script_plan_dup_records(p, &dup_record, 1, &one));
+    Pb__OutcomeDupRecord **all = arena_calloc(p->host->arena, io->n_dup_records + 1, sizeof(Pb__OutcomeDupRecord *));
     if (all == NULL) {
         return ERR_NOMEM;
     }
-    for (size_t i = 0; i < io->n_marks; i++) {
-        all[i] = io->marks[i];
+    for (size_t i = 0; i < io->n_dup_records; i++) {
+        all[i] = io->dup_records[i];
     }
-    all[io->n_marks++] = one.marks[0];
-    io->marks = all;
+    all[io->n_dup_records++] = one.dup_records[0];
+    io->dup_records = all;
     return OK;
 }
 
-enum err script_redirect_mark(struct script_plan *p)
+enum err script_redirect_dup_record(struct script_plan *p)
 {
-    for (uint32_t i = 0; i < p->n_versions && p->redirect_mark.n > 0; i++) {
+    for (uint32_t i = 0; i < p->n_versions && p->redirect_dup_record.n > 0; i++) {
         Pb__Outcome *o = &p->versions[i].outcome;
-        if (o->n_mails > 0 && o->n_marks < OUTCOME_MARKS_MAX) {
-            return add_redirect_mark(p, o);
+        if (o->n_mails > 0 && o->n_dup_records < OUTCOME_DUP_RECORDS_MAX) {
+            return add_redirect_dup_record(p, o);
         }
     }
     return OK;
@@ -85,7 +85,7 @@ enum err script_redirect_mark(struct script_plan *p)
 
 enum err script_redirect_plan(struct script_plan *p, const struct sieve_action *action, struct script_version *v)
 {
-    TRY(look_for_earlier_redirect(p));
+    TRY(find_earlier_redirect(p));
     if (p->redirected_before) {
         p->must_keep = true;
         return OK;
@@ -122,7 +122,7 @@ static const struct sieve_action *first_redirect(const struct sieve_result *resu
 /* A user's own message is downgraded before it is signed, but the owner's copies keep their octets. */
 static enum err move_to_downgraded(struct script_plan *p, struct script_version *v)
 {
-    const struct held mail = held_with_header(p->mail->content, v->header);
+    const struct spooled_message mail = spooled_with_header(p->mail->content, v->header);
     bool needed;
     if (v->downgraded || p->mail->signing_domain == NULL || !submit_rcpts_leave(&v->to)) {
         return OK;

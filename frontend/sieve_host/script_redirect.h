@@ -15,7 +15,7 @@ MUST_CHECK enum err script_redirect_plan(struct script_plan *p, const struct sie
 MUST_CHECK enum err script_redirect_end(struct script_plan *p, const struct sieve_result *result,
                                         struct script_version *v);
 /* Lets the account remember that it has redirected the message. It comes after script_plan_unless. */
-MUST_CHECK enum err script_redirect_mark(struct script_plan *p);
+MUST_CHECK enum err script_redirect_dup_record(struct script_plan *p);
 
 #ifdef __cplusplus
 }

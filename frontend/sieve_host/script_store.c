@@ -2,8 +2,8 @@
 
 #include <stdio.h>
 
+#include "frontend/sieve_host/script_slot.h"
 #include "frontend/sieve_host/script_store_internal.h"
-#include "frontend/sieve_host/script_turn.h"
 #include "proto/base/scope.h"
 #include "proto/message/utf8.h"
 
@@ -14,7 +14,7 @@ _Static_assert(SCRIPT_STORE_SCRIPTS_MAX == SCRIPTS_MAX && SCRIPT_STORE_BYTES_MAX
                "the quotas are those of storage");
 
 /* U+0000 to U+001F, U+007F to U+009F, U+2028 and U+2029. */
-static bool is_barred_from_names(struct slice character)
+static bool is_forbidden_in_names(struct slice character)
 {
     uint8_t first = character.p[0];
     return first < 0x20 || first == 0x7f || (first == 0xc2 && character.p[1] < 0xa0) ||
@@ -28,7 +28,7 @@ bool script_name_is_valid(struct slice name)
     }
     while (name.n > 0) {
         size_t n = utf8_character_bytes(name);
-        if (n == 0 || is_barred_from_names(slice_sub(name, 0, n))) {
+        if (n == 0 || is_forbidden_in_names(slice_sub(name, 0, n))) {
             return false;
         }
         name = slice_sub(name, n, name.n);
@@ -108,7 +108,7 @@ static enum err reading_fill(struct backend *b, struct account_ref *a, Pb__ReadS
     buf_reset(&r->bytes);
     for (bool whole = false; !whole;) {
         if (r->bytes.len > 0) { /* another piece comes, and the program will be copied */
-            TRY(script_turn_expect(2 * SCRIPT_PIECE_BYTES));
+            TRY(script_slot_expect(2 * SCRIPT_PIECE_BYTES));
         }
         SCOPED_ARENA(arena, SCRIPT_CALL_ARENA_BYTES);
         SCOPED_REPLY(reply);
@@ -209,7 +209,7 @@ enum err script_store_put(struct backend *b, struct account_ref *a, const char *
     op.program_bytes = (uint32_t)program.n;
     TRY(buf_append_slice(&content, program));
     TRY(buf_append_slice(&content, text));
-    TRY(script_store_mark(b, a));
+    TRY(script_store_flag(b, a));
     for (int i = 0; i < SCRIPT_TRIES_MAX; i++) {
         enum err e = pieces_put(b, a, op, buf_slice(&content));
         if (e != ERR_STALE) {
@@ -250,7 +250,7 @@ enum err script_store_activate_soon(struct backend *b, struct account_ref *a, co
     if (name[0] != '\0') {
         op.name = (char *)(uintptr_t)name;
         TRY(script_must_exist(b, a, name)); /* a wrong name must not mark a user without scripts */
-        TRY(script_store_mark(b, a));
+        TRY(script_store_flag(b, a));
     }
     return scripts_change(b, a, METHOD_SCRIPT_ACTIVATE, &op.base);
 }
@@ -259,7 +259,7 @@ enum err script_store_activate(struct backend *b, struct account_ref *a, const c
 {
     TRY(script_store_activate_soon(b, a, name));
     if (name[0] != '\0') {
-        script_store_mark_await(b, a);
+        script_store_flag_await(b, a);
     }
     return OK;
 }

@@ -42,7 +42,7 @@ MUST_CHECK enum err script_store_activate(struct backend *b, struct account_ref 
 /* The same without the wait. */
 MUST_CHECK enum err script_store_activate_soon(struct backend *b, struct account_ref *a, const char *name);
 /* Tells the directory that the user has scripts. Puts and activations do so themselves. */
-MUST_CHECK enum err script_store_mark(struct backend *b, const struct account_ref *a);
+MUST_CHECK enum err script_store_flag(struct backend *b, const struct account_ref *a);
 /* ERR_NOTFOUND, ERR_EXISTS. */
 MUST_CHECK enum err script_store_rename(struct backend *b, struct account_ref *a, const char *from, const char *to);
 /* ERR_NOTFOUND. ERR_LOCKED: it is active. */

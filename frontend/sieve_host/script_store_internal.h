@@ -25,6 +25,6 @@ MUST_CHECK enum err script_store_read(struct backend *b, struct account_ref *a, 
                                       struct script_reading *out);
 
 /* Waits until no frontend can have an answer from before the mark, which the user has. */
-void script_store_mark_await(struct backend *b, const struct account_ref *a);
+void script_store_flag_await(struct backend *b, const struct account_ref *a);
 
 #endif /* FRONTEND_SIEVE_HOST_SCRIPT_STORE_INTERNAL_H */

@@ -5,8 +5,8 @@
  * owner and name for a second, and so is the fact that there is none. */
 #include "frontend/backend/backend_caches.h"
 #include "frontend/backend/settings.h"
+#include "frontend/sieve_host/script_slot.h"
 #include "frontend/sieve_host/script_store_internal.h"
-#include "frontend/sieve_host/script_turn.h"
 #include "proto/base/bytes.h"
 #include "proto/base/scope.h"
 #include "proto/message/mail_address.h"
@@ -25,8 +25,8 @@ static enum err program_append(struct slice text, struct buf *out)
 {
     struct sieve_problem problem;
     SCOPED_BUF(program, SIEVE_PROGRAM_BYTES_MAX);
-    TRY(script_turn_expect(2 * text.n));
-    enum err e = sieve_compile_pausing(text, fiber_breathe, &program, &problem);
+    TRY(script_slot_expect(2 * text.n));
+    enum err e = sieve_compile_pausing(text, fiber_yield, &program, &problem);
     if (e == ERR_INVAL || e == ERR_LIMIT) {
         return buf_append_str(out, NO_PROGRAM);
     }
@@ -83,7 +83,7 @@ static enum err own_load(struct backend *b, struct account_ref *a, Pb__ReadScrip
 {
     struct slice entry = slice_str("");
     SCOPED(script_reading_fini) struct script_reading r = script_reading_make();
-    TRY(script_turn_expect(reply_cache_bytes(backend_programs(b), key)));
+    TRY(script_slot_expect(reply_cache_bytes(backend_programs(b), key)));
     if (reply_cache_get(backend_programs(b), key, arena, &entry)) {
         req.have_version = get_le64(entry.p);
     }

@@ -25,10 +25,10 @@
 extern "C" {
 #endif
 
-struct dmarc_tally;
+struct dmarc_counter;
 struct dns;
 struct filters;
-struct guard;
+struct abuse;
 struct srs_rate;
 struct networks;
 struct script_config;
@@ -79,14 +79,14 @@ struct smtp_server_config {
     /* Mail from other servers. NULL: there is none of it. */
     const struct networks *xclient_networks;
     const struct networks *filter_networks; /* whose mail is neither verified nor filtered nor limited */
-    struct guard *guard;
+    struct abuse *abuse;
     struct srs_rate *srs_rate;
     struct spool_place *spool;   /* needed to verify and to filter */
     struct dns *verify_dns;      /* NULL: mail is not verified */
     uint64_t verify_ms;          /* each check may ask DNS for so long */
     const char *authserv_id;     /* NULL or "": hostname */
     const char *trusted_sealers; /* "domain, domain" */
-    struct dmarc_tally *dmarc_tally;
+    struct dmarc_counter *dmarc_counter;
     struct filters *filters;
 
     /* Mail that leaves. */

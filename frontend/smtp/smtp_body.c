@@ -79,12 +79,12 @@ bool smtp_body_memory_low(const struct smtp_body *b)
 static enum err begin_upload(struct smtp_body *b)
 {
     const struct smtp_envelope *e = &b->session->envelope;
-    struct upload_home homes[SMTP_HOMES_MAX];
-    for (uint32_t i = 0; i < e->n_homes; i++) {
-        homes[i] = (struct upload_home){
-            .shard = e->homes[i].shard, .account = e->homes[i].account, .stays = true, .insists = true};
+    struct upload_commit_shard commit_shards[SMTP_COMMIT_SHARDS_MAX];
+    for (uint32_t i = 0; i < e->n_commit_shards; i++) {
+        commit_shards[i] = (struct upload_commit_shard){
+            .shard = e->commit_shards[i].shard, .account = e->commit_shards[i].account, .stays = true, .insists = true};
     }
-    return upload_begin(b->session->cfg->backend, homes, e->n_homes, e->options.size, &b->upload);
+    return upload_begin(b->session->cfg->backend, commit_shards, e->n_commit_shards, e->options.size, &b->upload);
 }
 
 enum err smtp_body_begin(struct smtp_body *b, struct smtp_session *s)
@@ -93,7 +93,7 @@ enum err smtp_body_begin(struct smtp_body *b, struct smtp_session *s)
     b->session = s;
     buf_init(&b->record, 2 * MESSAGE_RECORD_MAX);
     b->waits = smtp_sieve_wanted(s) || s->envelope.sent_copy;
-    held_init(&b->waiting, s->cfg->spool);
+    spooled_init(&b->waiting, s->cfg->spool);
     TRY(body_charge(b, IDLE_BYTES));
     return begin_upload(b);
 }
@@ -126,12 +126,12 @@ enum err smtp_body_write(struct smtp_body *b, struct slice bytes)
     TRY(body_charge(b, body_memory(b)));
     if (b->waits) {
         struct slice body;
-        return held_write(&b->waiting, bytes, &body);
+        return spooled_write(&b->waiting, bytes, &body);
     }
     return parse_and_upload(b, bytes);
 }
 
-enum err smtp_body_charge_held(struct smtp_body *b, uint64_t bytes)
+enum err smtp_body_charge_memory(struct smtp_body *b, uint64_t bytes)
 {
     return body_charge(b, body_memory(b) + bytes);
 }
@@ -142,42 +142,42 @@ bool smtp_body_lost(const struct smtp_body *b)
 }
 
 /* The outcome is settled for each target. */
-static void call_deliver(struct smtp_body *b, uint32_t home, Pb__OpDeliver *op, struct arena *arena)
+static void call_deliver(struct smtp_body *b, uint32_t commit_shard, Pb__OpDeliver *op, struct arena *arena)
 {
     const struct upload_request req = UPLOAD_REQUEST(METHOD_DELIVER, *op);
     Pb__Origin origin;
     SCOPED_REPLY(reply);
     smtp_send_set_origin(b->session, &origin, op);
-    enum err err = upload_commit(b->upload, home, &req, arena, &reply);
-    smtp_envelope_settle(&b->session->envelope, home, err, (const Pb__OpDeliverResult *)reply.message);
+    enum err err = upload_commit(b->upload, commit_shard, &req, arena, &reply);
+    smtp_envelope_settle(&b->session->envelope, commit_shard, err, (const Pb__OpDeliverResult *)reply.message);
 }
 
-static enum err deliver_home(struct smtp_body *b, uint32_t home, const struct submit_content *outgoing,
-                             struct arena *arena)
+static enum err deliver_commit_shard(struct smtp_body *b, uint32_t commit_shard, const struct submit_content *outgoing,
+                                     struct arena *arena)
 {
     const struct smtp_envelope *e = &b->session->envelope;
     Pb__OpDeliver op = PB__OP_DELIVER__INIT;
-    TRY(e->homes[home].status); /* its scripts could not be run */
-    TRY(upload_status(b->upload, home));
-    TRY(smtp_envelope_fill(e, home, arena, &op));
-    TRY(smtp_notify_add_failures(b->session, home, arena, &op));
-    if (smtp_send_needed(e, home)) {
-        return smtp_send_commit(b->session, b->upload, home, &op, outgoing, arena);
+    TRY(e->commit_shards[commit_shard].status); /* its scripts could not be run */
+    TRY(upload_status(b->upload, commit_shard));
+    TRY(smtp_envelope_fill(e, commit_shard, arena, &op));
+    TRY(smtp_notify_add_failures(b->session, commit_shard, arena, &op));
+    if (smtp_send_needed(e, commit_shard)) {
+        return smtp_send_commit(b->session, b->upload, commit_shard, &op, outgoing, arena);
     }
     if (op.n_recipients + op.n_handoffs > 0) { /* a loop may have left nothing */
-        call_deliver(b, home, &op, arena);
+        call_deliver(b, commit_shard, &op, arena);
     }
     return OK;
 }
 
 static enum err upload_waiting(struct smtp_body *b)
 {
-    SCOPED_BUF(room, HELD_PIECE_BYTES);
+    SCOPED_BUF(room, SPOOLED_PIECE_BYTES);
     struct slice piece = slice_make(NULL, 0);
-    for (uint64_t at = 0; !b->lost && at < held_bytes(&b->waiting); at += piece.n) {
-        TRY(held_read(&b->waiting, at, &room, &piece));
+    for (uint64_t at = 0; !b->lost && at < spooled_bytes(&b->waiting); at += piece.n) {
+        TRY(spooled_read(&b->waiting, at, &room, &piece));
         TRY(parse_and_upload(b, piece));
-        fiber_breathe();
+        fiber_yield();
     }
     return OK;
 }
@@ -188,8 +188,8 @@ enum err smtp_body_end_header(struct smtp_body *b)
         return OK;
     }
     TRY(upload_waiting(b));
-    held_fini(&b->waiting);
-    held_init(&b->waiting, b->session->cfg->spool);
+    spooled_fini(&b->waiting);
+    spooled_init(&b->waiting, b->session->cfg->spool);
     b->waits = false;
     return OK;
 }
@@ -209,14 +209,14 @@ void smtp_body_deliver(struct smtp_body *b, const struct submit_content *outgoin
         return;
     }
     enum err err = body_finish(b);
-    for (uint32_t i = 0; i < b->session->envelope.n_homes; i++) {
+    for (uint32_t i = 0; i < b->session->envelope.n_commit_shards; i++) {
         SCOPED_ARENA(arena, REQUEST_BYTES_MAX);
-        enum err home = err;
-        if (home == OK) {
-            home = deliver_home(b, i, outgoing, &arena);
+        enum err commit_shard = err;
+        if (commit_shard == OK) {
+            commit_shard = deliver_commit_shard(b, i, outgoing, &arena);
         }
-        if (home != OK) {
-            smtp_envelope_settle(&b->session->envelope, i, home, NULL);
+        if (commit_shard != OK) {
+            smtp_envelope_settle(&b->session->envelope, i, commit_shard, NULL);
         }
     }
     smtp_sieve_end(b->session);
@@ -232,7 +232,7 @@ void smtp_body_fini(struct smtp_body *b)
     b->parser = NULL;
     buf_fini(&b->record);
     if (b->waits) {
-        held_fini(&b->waiting);
+        spooled_fini(&b->waiting);
     }
     body_discharge(b);
 }

@@ -7,7 +7,7 @@
 #ifndef FRONTEND_SMTP_SMTP_BODY_H
 #define FRONTEND_SMTP_SMTP_BODY_H
 
-#include "frontend/mail/held.h"
+#include "frontend/mail/spooled_message.h"
 #include "frontend/smtp/smtp_send.h"
 #include "proto/message/message.h"
 
@@ -20,7 +20,7 @@ struct smtp_body {
     struct msg_parser *parser; /* from the first byte on */
     struct upload *upload;     /* its homes are the envelope's */
     bool waits;                /* in `waiting`, for the scripts or for a copy with Bcc */
-    struct held waiting;
+    struct spooled_message waiting;
     bool lost;             /* all of them have failed */
     uint64_t bytes;        /* of content */
     uint64_t signer_bytes; /* memory that the signer holds for the message; the next write charges it */
@@ -36,7 +36,7 @@ MUST_CHECK enum err smtp_body_write(struct smtp_body *b, struct slice bytes);
 /* The envelope knows the message's Bcc fields now. Fails as smtp_body_write does. */
 MUST_CHECK enum err smtp_body_end_header(struct smtp_body *b);
 /* Charges the memory in which content waits before it is written. ERR_OVERLOAD. */
-MUST_CHECK enum err smtp_body_charge_held(struct smtp_body *b, uint64_t bytes);
+MUST_CHECK enum err smtp_body_charge_memory(struct smtp_body *b, uint64_t bytes);
 /* All homes have failed: the rest of the message need not be parsed. */
 bool smtp_body_lost(const struct smtp_body *b);
 /* More than half of what the role may take is in use: a message that stands still must make room. */

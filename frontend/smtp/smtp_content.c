@@ -1,10 +1,10 @@
 #include "frontend/smtp/smtp_content.h"
 
 #include "frontend/net/fiber.h"
-#include "frontend/smtp/smtp_judge.h"
 #include "frontend/smtp/smtp_sender.h"
 #include "frontend/smtp/smtp_srs.h"
 #include "frontend/smtp/smtp_trace.h"
+#include "frontend/smtp/smtp_verdict.h"
 #include "proto/base/scope.h"
 #include "proto/message/utf8.h"
 #include "proto/rpc/queue.h"
@@ -17,7 +17,7 @@ void smtp_content_init(struct smtp_content *c, struct smtp_session *s)
     c->session = s;
     c->verdict = smtp_status_of(OK, false);
     smtp_head_init(&c->head);
-    smtp_hold_init(&c->hold, s);
+    smtp_inspect_init(&c->inspect, s);
     submit_content_init(&c->outgoing, &s->cfg->submit);
     c->outgoing.client_ip = conn_peer_ip(s->conn);
     buf_init(&c->date, FIELDS_BYTES_MAX / 4);
@@ -26,7 +26,7 @@ void smtp_content_init(struct smtp_content *c, struct smtp_session *s)
 
 static void content_release(struct smtp_content *c)
 {
-    smtp_hold_fini(&c->hold);
+    smtp_inspect_fini(&c->inspect);
     smtp_binary_fini(&c->binary);
     downgrade_free(c->downgrade);
     c->downgrade = NULL;
@@ -72,7 +72,7 @@ static enum err write_bytes(struct smtp_content *c, struct slice bytes)
 
 /* --- the beginning --- */
 
-static void note_delivered_to(void *session, struct slice address)
+static void record_delivered_to(void *session, struct slice address)
 {
     struct smtp_session *s = session;
     smtp_envelope_mark_loop(&s->envelope, address);
@@ -123,13 +123,13 @@ void smtp_content_begin(struct smtp_content *c)
 {
     struct smtp_session *s = c->session;
     c->head.user = s;
-    c->holds = smtp_hold_wanted(s);
+    c->holds = smtp_inspect_wanted(s);
     /* A trusted server's Authentication-Results are its own to make, and the hold looks after those of held mail. */
     if (s->role == SMTP_ROLE_SUBMISSION || (!c->holds && smtp_session_from_outside(s))) {
         c->head.hostname = slice_str(smtp_session_authserv_id(s));
     }
     if (s->envelope.n_remotes > 0) {
-        c->head.delivered_to = note_delivered_to;
+        c->head.delivered_to = record_delivered_to;
     }
     refuse_on_error(c, smtp_body_begin(&c->body, s));
     if (s->role == SMTP_ROLE_SUBMISSION && !smtp_content_refused(c)) {
@@ -149,7 +149,7 @@ static enum err write_converted(struct smtp_content *c, struct smtp_status st, c
         return OK;
     }
     TRY(write_bytes(c, buf_slice(lines)));
-    return smtp_body_charge_held(&c->body, msg_binary_memory(c->binary.parts));
+    return smtp_body_charge_memory(&c->body, msg_binary_memory(c->binary.parts));
 }
 
 /* The client's bytes, which follow our fields. They may get the message refused. */
@@ -157,7 +157,7 @@ static enum err write_incoming(struct smtp_content *c, struct slice bytes)
 {
     if (c->downgrade != NULL) { /* submission does not offer BINARYMIME */
         TRY(downgrade_feed(c->downgrade, bytes));
-        return smtp_body_charge_held(&c->body, downgrade_memory(c->downgrade));
+        return smtp_body_charge_memory(&c->body, downgrade_memory(c->downgrade));
     }
     if (!c->session->envelope.options.binary) {
         return write_bytes(c, bytes);
@@ -208,7 +208,7 @@ static enum err write_trace(struct smtp_content *c)
     return write_bytes(c, slice_sub(fields, c->outgoing.skip, fields.n));
 }
 
-static enum err judge_header(struct smtp_content *c)
+static enum err check_header(struct smtp_content *c)
 {
     struct smtp_session *s = c->session;
     const struct smtp_head_people people = smtp_head_people_of(&c->head);
@@ -220,11 +220,11 @@ static enum err judge_header(struct smtp_content *c)
         st = smtp_status_of_loop();
     } else if (s->role == SMTP_ROLE_SUBMISSION) {
         st = smtp_sender_check_authors(s, &people, &authors);
-        c->hold.verifies = authors.foreign && smtp_hold_may_verify_submission(s);
-        c->holds = c->holds || c->hold.verifies;
+        c->inspect.verifies = authors.foreign && smtp_inspect_may_verify_submission(s);
+        c->holds = c->holds || c->inspect.verifies;
     }
     if (st.code == 250) {
-        st = smtp_srs_judge(s, c->head.auto_submitted);
+        st = smtp_srs_check(s, c->head.auto_submitted);
     }
     if (st.code != 250) {
         smtp_content_refuse(c, st);
@@ -238,12 +238,13 @@ static enum err judge_header(struct smtp_content *c)
 /* Text without a header may be of any length. A header that is too long to be held cannot be judged. */
 static enum err hold_bytes(struct smtp_content *c, struct slice bytes)
 {
-    TRY(smtp_hold_write(&c->hold, bytes));
-    if (c->hold.mail.state == HELD_CUT && c->head.state != SMTP_HEAD_BODY && smtp_session_from_outside(c->session)) {
+    TRY(smtp_inspect_write(&c->inspect, bytes));
+    if (c->inspect.mail.state == SPOOLED_CUT && c->head.state != SMTP_HEAD_BODY &&
+        smtp_session_from_outside(c->session)) {
         smtp_content_refuse(c, (struct smtp_status){552, "5.3.4", "the header is too large"});
         return OK;
     }
-    return smtp_body_charge_held(&c->body, smtp_hold_memory(&c->hold));
+    return smtp_body_charge_memory(&c->body, smtp_inspect_memory(&c->inspect));
 }
 
 static enum err pass_on(struct smtp_content *c, struct slice bytes)
@@ -261,8 +262,8 @@ static enum err pass_on(struct smtp_content *c, struct slice bytes)
 static enum err write_filtered(struct smtp_content *c, struct slice bytes)
 {
     if (c->head.state == SMTP_HEAD_BODY) {
-        TRY(judge_header(c));
-    } else if (smtp_hold_may_verify_submission(c->session)) { /* its author is not known yet */
+        TRY(check_header(c));
+    } else if (smtp_inspect_may_verify_submission(c->session)) { /* its author is not known yet */
         c->holds = true;
     }
     if (smtp_content_refused(c)) {
@@ -307,32 +308,32 @@ static enum err finish_header(struct smtp_content *c)
     return write_filtered(c, buf_slice(&filtered));
 }
 
-static enum err write_held(struct smtp_content *c)
+static enum err write_spooled(struct smtp_content *c)
 {
-    SCOPED_BUF(room, HELD_PIECE_BYTES);
+    SCOPED_BUF(room, SPOOLED_PIECE_BYTES);
     struct slice piece = slice_make(NULL, 0);
-    c->outgoing.verdicts = smtp_hold_verdicts(&c->hold);
-    c->outgoing.results = buf_slice(&c->hold.results);
+    c->outgoing.verdicts = smtp_inspect_verdicts(&c->inspect);
+    c->outgoing.results = buf_slice(&c->inspect.results);
     if (c->session->envelope.n_mails > 0 && !c->session->authenticated) {
         submit_content_begin_sealed(&c->outgoing, c->session->envelope.id);
     }
     TRY(write_trace(c));
-    for (uint64_t at = 0; takes_more(c) && at < held_bytes(&c->hold.mail); at += piece.n) {
-        TRY(held_read(&c->hold.mail, at, &room, &piece));
+    for (uint64_t at = 0; takes_more(c) && at < spooled_bytes(&c->inspect.mail); at += piece.n) {
+        TRY(spooled_read(&c->inspect.mail, at, &room, &piece));
         TRY(write_incoming(c, piece));
-        fiber_breathe();
+        fiber_yield();
     }
-    held_fini(&c->hold.mail);
+    spooled_fini(&c->inspect.mail);
     return OK;
 }
 
-static enum err judge_held(struct smtp_content *c)
+static enum err check_spooled(struct smtp_content *c)
 {
-    if (c->session->role == SMTP_ROLE_SUBMISSION && !c->hold.verifies) {
-        return write_held(c);
+    if (c->session->role == SMTP_ROLE_SUBMISSION && !c->inspect.verifies) {
+        return write_spooled(c);
     }
-    TRY(smtp_hold_finish(&c->hold));
-    struct smtp_status st = smtp_judge(c->session, &c->hold.mail, smtp_hold_verdicts(&c->hold));
+    TRY(smtp_inspect_finish(&c->inspect));
+    struct smtp_status st = smtp_verdict(c->session, &c->inspect.mail, smtp_inspect_verdicts(&c->inspect));
     if (st.code != 250 || c->session->envelope.discarded) {
         smtp_content_refuse(c, st);
         return OK;
@@ -341,9 +342,9 @@ static enum err judge_held(struct smtp_content *c)
         return ERR_CLOSED;
     }
     if (smtp_session_from_outside(c->session)) {
-        TRY(held_end_cut_header(&c->hold.mail));
+        TRY(spooled_end_cut_header(&c->inspect.mail));
     }
-    return write_held(c);
+    return write_spooled(c);
 }
 
 static enum err finish_binary(struct smtp_content *c)
@@ -374,7 +375,7 @@ void smtp_content_commit(struct smtp_content *c)
         refuse_on_error(c, finish_header(c));
     }
     if (!smtp_content_refused(c) && c->holds) {
-        refuse_on_error(c, judge_held(c));
+        refuse_on_error(c, check_spooled(c));
     }
     if (takes_more(c) && c->downgrade != NULL) {
         refuse_on_error(c, downgrade_finish(c->downgrade));

@@ -9,7 +9,7 @@
 #include "frontend/smtp/smtp_binary.h"
 #include "frontend/smtp/smtp_body.h"
 #include "frontend/smtp/smtp_head.h"
-#include "frontend/smtp/smtp_hold.h"
+#include "frontend/smtp/smtp_inspect.h"
 
 #ifdef __cplusplus
 extern "C" {
@@ -21,7 +21,7 @@ struct smtp_content {
     uint64_t bytes;             /* of the client's */
     struct smtp_head head;
     bool holds; /* it goes through `hold` on its way to `body` */
-    struct smtp_hold hold;
+    struct smtp_inspect inspect;
     struct smtp_binary binary;   /* under BINARYMIME */
     struct downgrade *downgrade; /* of a user's message that leaves; else NULL */
     struct smtp_body body;

@@ -37,7 +37,7 @@ static enum err data_begin(struct smtp_session *s)
     smtp_content_init(&d->content, s);
     smtp_content_begin(&d->content);
     s->data = d;
-    conn_set_farewell(s->conn, true);
+    conn_want_gone(s->conn, true);
     return OK;
 }
 
@@ -49,7 +49,7 @@ void smtp_data_drop(struct smtp_session *s)
     smtp_content_fini(&s->data->content);
     s->data = NULL;
     s->take_input = NULL;
-    conn_set_farewell(s->conn, false);
+    conn_want_gone(s->conn, false);
     conn_set_idle_ms(s->conn, s->cfg->command_ms);
 }
 
@@ -136,7 +136,7 @@ static enum smtp_metric metric_of(const struct smtp_status *st)
 }
 
 /* r: whose reply it is; NULL: everybody's. */
-static void note_outcome(struct smtp_data *d, const struct smtp_rcpt *r, const struct smtp_status *st)
+static void record_outcome(struct smtp_data *d, const struct smtp_rcpt *r, const struct smtp_status *st)
 {
     struct smtp_log_message m = {
         .message_id = smtp_head_id(&d->content.head), .size = d->content.bytes, .begin_ms = d->begin_ms};
@@ -164,7 +164,7 @@ static void accepted_text(const struct smtp_envelope *e, char out[REPLY_TEXT_BYT
 static enum err reply_one(struct smtp_data *d, const struct smtp_rcpt *r, struct smtp_status st)
 {
     char text[REPLY_TEXT_BYTES];
-    note_outcome(d, r, &st);
+    record_outcome(d, r, &st);
     if (st.code == 250) {
         accepted_text(&d->s->envelope, text);
         st.text = text;
@@ -231,7 +231,7 @@ static enum err data_abandon(struct smtp_data *d, enum err why)
     } else if (why != ERR_TIMEOUT) {
         st = smtp_status_of(why, false);
     }
-    note_outcome(d, NULL, &st);
+    record_outcome(d, NULL, &st);
     if (why == ERR_CLOSED) {
         return why;
     }
@@ -246,7 +246,7 @@ static enum err take_input(struct smtp_data *d)
     do {
         TRY(take_piece(d, &scratch));
         if (d->content.head.state != SMTP_HEAD_BODY) { /* a header costs far more than a body */
-            fiber_breathe();
+            fiber_yield();
         }
     } while (!is_read(d) && conn_peek(d->s->conn).n > 0);
     if (smtp_dot_ended(&d->dot)) {

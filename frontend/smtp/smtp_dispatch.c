@@ -35,7 +35,7 @@ static enum err bad_arguments(struct smtp_session *s, const struct smtp_command 
  * is a spammer, or an attacker speaks through it. */
 static bool sent_ahead(struct smtp_session *s, const struct smtp_command *c)
 {
-    if (smtp_guard_known_good(s) && strcmp(c->name, "EHLO") == 0) {
+    if (smtp_abuse_is_allowlisted(s) && strcmp(c->name, "EHLO") == 0) {
         return false;
     }
     return s->cfg->pipelining_strict && (c->last || !s->extended) && conn_peek(s->conn).n > 0;
@@ -43,7 +43,7 @@ static bool sent_ahead(struct smtp_session *s, const struct smtp_command *c)
 
 static enum err dispatch_run(struct smtp_session *s, const struct smtp_command *c, struct slice args)
 {
-    struct smtp_status st = smtp_guard_command(s);
+    struct smtp_status st = smtp_abuse_command(s);
     if (st.code != 250) {
         return smtp_reply_status(s, st);
     }

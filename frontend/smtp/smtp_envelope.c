@@ -52,12 +52,12 @@ enum err smtp_envelope_merge_dsn(struct smtp_envelope *e, struct smtp_dsn *dsn, 
 
 /* The same mailbox twice is one target, within a home. LMTP recipients at different homes are committed separately,
  * so each keeps its own target. */
-static bool find_target(const struct smtp_envelope *e, uint32_t home, struct account_id account, const char *mailbox,
-                        uint32_t *out)
+static bool find_target(const struct smtp_envelope *e, uint32_t commit_shard, struct account_id account,
+                        const char *mailbox, uint32_t *out)
 {
     for (uint32_t i = 0; i < e->n_targets; i++) {
         const struct smtp_target *t = &e->targets[i];
-        if (t->home == home && t->account.v == account.v && strcmp(t->mailbox, mailbox) == 0) {
+        if (t->commit_shard == commit_shard && t->account.v == account.v && strcmp(t->mailbox, mailbox) == 0) {
             *out = i;
             return true;
         }
@@ -66,52 +66,55 @@ static bool find_target(const struct smtp_envelope *e, uint32_t home, struct acc
 }
 
 /* An LMTP recipient that needs no queue never shares a SEND, whose answer could not refuse it alone. */
-static enum err find_home(struct smtp_envelope *e, const struct smtp_home *wanted, uint32_t *out)
+static enum err find_commit_shard(struct smtp_envelope *e, const struct smtp_commit_shard *wanted, uint32_t *out)
 {
-    for (uint32_t i = 0; i < e->n_homes; i++) {
-        if (!e->per_rcpt || (e->homes[i].shard.v == wanted->shard.v && e->homes[i].queues == wanted->queues)) {
+    for (uint32_t i = 0; i < e->n_commit_shards; i++) {
+        if (!e->per_rcpt ||
+            (e->commit_shards[i].shard.v == wanted->shard.v && e->commit_shards[i].queues == wanted->queues)) {
             *out = i;
             return OK;
         }
     }
-    if (e->n_homes == SMTP_HOMES_MAX) {
+    if (e->n_commit_shards == SMTP_COMMIT_SHARDS_MAX) {
         return ERR_LIMIT;
     }
-    TRY(smtp_envelope_grow(e, (void **)&e->homes, &e->cap_homes, e->n_homes + 1, sizeof(*e->homes)));
-    e->homes[e->n_homes] = *wanted;
-    *out = e->n_homes++;
+    TRY(smtp_envelope_grow(e, (void **)&e->commit_shards, &e->cap_commit_shards, e->n_commit_shards + 1,
+                           sizeof(*e->commit_shards)));
+    e->commit_shards[e->n_commit_shards] = *wanted;
+    *out = e->n_commit_shards++;
     return OK;
 }
 
 /* queues: the RCPT needs the queue, whatever its targets. */
-static enum err choose_home(struct smtp_envelope *e, const Pb__ReadResolveResult *to, bool queues, uint32_t *out)
+static enum err choose_commit_shard(struct smtp_envelope *e, const Pb__ReadResolveResult *to, bool queues,
+                                    uint32_t *out)
 {
-    struct smtp_home home = {.shard = e->shard, .queues = queues};
+    struct smtp_commit_shard commit_shard = {.shard = e->shard, .queues = queues};
     for (size_t i = 0; i < to->n_targets; i++) {
         const Pb__ResolvedTarget *t = to->targets[i];
         uint64_t account = t->account;
         if (account == 0 && e->relays) {
-            home.queues = true;
+            commit_shard.queues = true;
             account = t->forwarder;
         }
-        if (home.account.v == 0 && account != 0) {
-            home.account.v = account;
-            home.shard.v = t->shard;
+        if (commit_shard.account.v == 0 && account != 0) {
+            commit_shard.account.v = account;
+            commit_shard.shard.v = t->shard;
         }
     }
-    TRY(find_home(e, &home, out));
-    if (!home.queues || e->user == NULL || e->n_mails > 0) {
+    TRY(find_commit_shard(e, &commit_shard, out));
+    if (!commit_shard.queues || e->user == NULL || e->n_mails > 0) {
         return OK;
     }
-    e->homes[*out] = (struct smtp_home){.shard = e->shard, .account = e->user_account, .queues = true};
+    e->commit_shards[*out] = (struct smtp_commit_shard){.shard = e->shard, .account = e->user_account, .queues = true};
     return smtp_envelope_add_user_mail(e);
 }
 
-uint32_t smtp_envelope_count_shard(const struct smtp_envelope *e, uint32_t home, struct shard_id shard)
+uint32_t smtp_envelope_count_shard(const struct smtp_envelope *e, uint32_t commit_shard, struct shard_id shard)
 {
     uint32_t n = 0;
     for (uint32_t i = 0; i < e->n_targets; i++) {
-        if (e->targets[i].home == home && e->targets[i].shard.v == shard.v) {
+        if (e->targets[i].commit_shard == commit_shard && e->targets[i].shard.v == shard.v) {
             n++;
         }
     }
@@ -119,18 +122,18 @@ uint32_t smtp_envelope_count_shard(const struct smtp_envelope *e, uint32_t home,
 }
 
 /* The rows of a home's entry: recipients of its own shard, and handoffs. */
-static uint32_t count_rows(const struct smtp_envelope *e, uint32_t home)
+static uint32_t count_rows(const struct smtp_envelope *e, uint32_t commit_shard)
 {
-    uint32_t shard = e->homes[home].shard.v;
+    uint32_t shard = e->commit_shards[commit_shard].shard.v;
     uint32_t rows = 0;
     for (uint32_t i = 0; i < e->n_targets; i++) {
         const struct smtp_target *t = &e->targets[i];
-        if (t->home == home && (t->first || t->shard.v == shard)) {
+        if (t->commit_shard == commit_shard && (t->first || t->shard.v == shard)) {
             rows++;
         }
     }
     for (uint32_t i = 0; i < e->n_mails; i++) {
-        if (e->mails[i].home == home && e->mails[i].shard.v != shard) {
+        if (e->mails[i].commit_shard == commit_shard && e->mails[i].shard.v != shard) {
             rows++;
         }
     }
@@ -155,18 +158,18 @@ static enum err add_target(struct smtp_envelope *e, const Pb__ResolvedTarget *t,
     struct smtp_target n = {.dsn = r->dsn,
                             .account = {t->account},
                             .shard = {t->shard},
-                            .home = r->home,
+                            .commit_shard = r->commit_shard,
                             .address = r->address,
                             .may_wait = may_wait,
                             .has_senders = t->has_senders,
                             .has_sieve = t->has_sieve};
     const char *mailbox = e->detail_folders && t->detail != NULL ? t->detail : "";
-    if (find_target(e, n.home, n.account, mailbox, out)) {
+    if (find_target(e, n.commit_shard, n.account, mailbox, out)) {
         e->targets[*out].may_wait = e->targets[*out].may_wait && may_wait;
         return smtp_envelope_merge_dsn(e, &e->targets[*out].dsn, r);
     }
-    uint32_t in_shard = smtp_envelope_count_shard(e, n.home, n.shard);
-    if (e->n_targets + e->n_remotes >= e->targets_max || in_shard == SMTP_HOME_TARGETS_MAX) {
+    uint32_t in_shard = smtp_envelope_count_shard(e, n.commit_shard, n.shard);
+    if (e->n_targets + e->n_remotes >= e->targets_max || in_shard == SMTP_COMMIT_SHARD_TARGETS_MAX) {
         return ERR_LIMIT;
     }
     n.first = in_shard == 0;
@@ -184,7 +187,7 @@ static enum err add_missed(struct smtp_envelope *e, struct smtp_rcpt *r, const c
     if (e->n_missed >= e->targets_max) {
         return ERR_LIMIT;
     }
-    if (r->n_missed < SMTP_HOME_TARGETS_MAX) {
+    if (r->n_missed < SMTP_COMMIT_SHARD_TARGETS_MAX) {
         TRY(smtp_envelope_charge(e, strlen(address) + strlen(r->dsn.orcpt) + 64));
     }
     m->address = arena_strdup(e->arena, address);
@@ -251,9 +254,9 @@ static bool rows_fit(const struct smtp_envelope *e, const struct smtp_rcpt *r)
 {
     uint32_t missed = e->n_rcpts == 0 ? 0 : r->n_missed;
     for (uint32_t i = 0; i < e->n_rcpts && e->n_missed > 0; i++) {
-        missed += e->rcpts[i].home == r->home ? e->rcpts[i].n_missed : 0;
+        missed += e->rcpts[i].commit_shard == r->commit_shard ? e->rcpts[i].n_missed : 0;
     }
-    return count_rows(e, r->home) + missed <= SMTP_HOME_TARGETS_MAX;
+    return count_rows(e, r->commit_shard) + missed <= SMTP_COMMIT_SHARD_TARGETS_MAX;
 }
 
 static enum err add_rcpt(struct smtp_envelope *e, const char *address, const struct smtp_rcpt_options *options,
@@ -268,7 +271,7 @@ static enum err add_rcpt(struct smtp_envelope *e, const char *address, const str
         return ERR_NOMEM;
     }
     r.remotes = r.targets + to->n_targets;
-    TRY(choose_home(e, to, smtp_envelope_needs_queue(e, options), &r.home));
+    TRY(choose_commit_shard(e, to, smtp_envelope_needs_queue(e, options), &r.commit_shard));
     TRY(add_all(e, &r, to));
     if (r.n + r.n_remotes == 0) {
         return ERR_NOTFOUND;
@@ -285,15 +288,15 @@ enum err smtp_envelope_add(struct smtp_envelope *e, const char *address, const s
                            const Pb__ReadResolveResult *to)
 {
     const struct smtp_envelope before = *e;
-    struct smtp_home first = {0}; /* a submission's may move */
-    if (e->n_homes > 0) {
-        first = e->homes[0];
+    struct smtp_commit_shard first = {0}; /* a submission's may move */
+    if (e->n_commit_shards > 0) {
+        first = e->commit_shards[0];
     }
     enum err err = add_rcpt(e, address, options, to);
     if (err != OK) {
         *e = before;
-        if (e->n_homes > 0) {
-            e->homes[0] = first;
+        if (e->n_commit_shards > 0) {
+            e->commit_shards[0] = first;
         }
     }
     return err;

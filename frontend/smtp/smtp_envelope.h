@@ -26,12 +26,12 @@ extern "C" {
 #endif
 
 #define SMTP_ID_BYTES 17 /* 16 hex digits and a NUL */
-#define SMTP_HOMES_MAX 128
+#define SMTP_COMMIT_SHARDS_MAX 128
 /* Recipient rows travel in one log entry beside an inline body and the record (<= 256 KiB in all). */
 #define SMTP_TARGET_BYTES_MAX (64 * 1024)
 /* Of one home: its targets in one shard, and its recipient rows (one for each target in the home's shard, one for each
  * other shard). One DELIVER takes as many whatever the size of its record (storage/apply/op/deliver.c). */
-#define SMTP_HOME_TARGETS_MAX 180
+#define SMTP_COMMIT_SHARD_TARGETS_MAX 180
 #define SMTP_MAILS_MAX 100
 
 struct script_decision;
@@ -47,27 +47,27 @@ struct smtp_target {
     struct smtp_dsn dsn;
     struct account_id account;
     struct shard_id shard;
-    uint32_t home;    /* index into homes */
-    char *mailbox;    /* folder of +detail; "" = INBOX */
-    char *address;    /* RCPT's */
-    char *name;       /* of the account */
-    char *alias;      /* that names the account, "" without */
-    bool first;       /* of its shard at its home: targets elsewhere share one handoff row a shard */
-    bool may_wait;    /* if its mailbox is full, storage may keep the copy, as others of its alias get the mail */
-    bool has_senders; /* the account has lists of senders */
-    bool has_sieve;   /* it may have scripts */
-    bool junk;        /* its copy goes to Junk */
-    bool waits;       /* after delivery: storage keeps the copy */
-    bool full;        /* after delivery: the mailbox takes no more */
-    bool given_up;    /* after delivery: it was refused, and a notice says so */
-    bool logged;      /* the mail log has its line */
-    enum err status;  /* after delivery */
+    uint32_t commit_shard; /* index into homes */
+    char *mailbox;         /* folder of +detail; "" = INBOX */
+    char *address;         /* RCPT's */
+    char *name;            /* of the account */
+    char *alias;           /* that names the account, "" without */
+    bool first;            /* of its shard at its home: targets elsewhere share one handoff row a shard */
+    bool may_wait;         /* if its mailbox is full, storage may keep the copy, as others of its alias get the mail */
+    bool has_senders;      /* the account has lists of senders */
+    bool has_sieve;        /* it may have scripts */
+    bool junk;             /* its copy goes to Junk */
+    bool waits;            /* after delivery: storage keeps the copy */
+    bool full;             /* after delivery: the mailbox takes no more */
+    bool given_up;         /* after delivery: it was refused, and a notice says so */
+    bool logged;           /* the mail log has its line */
+    enum err status;       /* after delivery */
     struct script_decision *sieve; /* NULL: no script has run */
 };
 
 /* A message for the queue of one account: a user's own, or what one RCPT has forwarded. */
 struct smtp_mail {
-    uint32_t home;
+    uint32_t commit_shard;
     struct account_id account; /* 0: an alias that is no account's */
     struct shard_id shard;
     char *tenant;       /* the login, the alias that forwards, or "@domain" of a relayed domain */
@@ -96,7 +96,7 @@ struct smtp_rcpt {
     char *address;
     const char *srs_sender; /* whom the address stands for if it is one of our SRS addresses, else NULL */
     struct smtp_dsn dsn;
-    uint32_t home;
+    uint32_t commit_shard;
     uint32_t *targets; /* indexes */
     uint32_t n;
     uint32_t *remotes; /* indexes */
@@ -105,7 +105,7 @@ struct smtp_rcpt {
     uint32_t n_missed;
 };
 
-struct smtp_home {
+struct smtp_commit_shard {
     struct shard_id shard;
     struct account_id account; /* the upload's and the dedupe record's; may be 0 when it queues */
     bool queues;               /* it needs the queue */
@@ -140,8 +140,8 @@ struct smtp_envelope {
     uint32_t n_targets, cap_targets;
     struct smtp_rcpt *rcpts;
     uint32_t n_rcpts, cap_rcpts;
-    struct smtp_home *homes;
-    uint32_t n_homes, cap_homes;
+    struct smtp_commit_shard *commit_shards;
+    uint32_t n_commit_shards, cap_commit_shards;
     struct smtp_mail *mails;
     uint32_t n_mails, cap_mails;
     struct smtp_remote *remotes;
@@ -166,11 +166,12 @@ bool smtp_envelope_loops(const struct smtp_envelope *e, const struct smtp_rcpt *
 
 /* Recipients and handoffs of one home, in the order of the targets, into an initialised request (memory of the arena).
  * There is room for the copy in Sent, and for failures. */
-MUST_CHECK enum err smtp_envelope_fill(const struct smtp_envelope *e, uint32_t home, struct arena *arena,
+MUST_CHECK enum err smtp_envelope_fill(const struct smtp_envelope *e, uint32_t commit_shard, struct arena *arena,
                                        Pb__OpDeliver *out);
 
 /* Spreads a DELIVER's outcome over the home's targets. result may be NULL: all have `status`. */
-void smtp_envelope_settle(struct smtp_envelope *e, uint32_t home, enum err status, const Pb__OpDeliverResult *result);
+void smtp_envelope_settle(struct smtp_envelope *e, uint32_t commit_shard, enum err status,
+                          const Pb__OpDeliverResult *result);
 
 /* The worst outcome of a RCPT's targets: a refusal that asks for another try wins over a final one, any refusal over
  * OK. Of an alias that has reached somebody a full mailbox is none: another try would double the mail of the others. */

@@ -16,7 +16,7 @@ MUST_CHECK enum err smtp_envelope_charge(struct smtp_envelope *e, size_t bytes);
 /* A RCPT leads to a target that an earlier one has reached: its wish for a notice of success still counts. */
 MUST_CHECK enum err smtp_envelope_merge_dsn(struct smtp_envelope *e, struct smtp_dsn *dsn, const struct smtp_rcpt *r);
 /* A home's targets in a shard. */
-uint32_t smtp_envelope_count_shard(const struct smtp_envelope *e, uint32_t home, struct shard_id shard);
+uint32_t smtp_envelope_count_shard(const struct smtp_envelope *e, uint32_t commit_shard, struct shard_id shard);
 /* The first mail of a submission. */
 MUST_CHECK enum err smtp_envelope_add_user_mail(struct smtp_envelope *e);
 /* *out: its index. ERR_INVAL: no mail can be sent to such an address. */

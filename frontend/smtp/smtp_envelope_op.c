@@ -4,7 +4,7 @@
 
 static bool is_direct(const struct smtp_envelope *e, const struct smtp_target *t)
 {
-    return t->shard.v == e->homes[t->home].shard.v;
+    return t->shard.v == e->commit_shards[t->commit_shard].shard.v;
 }
 
 static Pb__Recipient *recipient_new(const struct smtp_target *t, struct arena *arena)
@@ -48,8 +48,8 @@ static Pb__Handoff *handoff_of(Pb__OpDeliver *op, struct shard_id shard, uint32_
  * Storage still refuses if nobody takes the message. */
 static bool may_wait(const struct smtp_envelope *e, const struct smtp_target *t)
 {
-    return t->may_wait ||
-           (e->copies_wait && (e->homes[t->home].queues || (!e->per_rcpt && e->n_targets + e->n_remotes > 1)));
+    return t->may_wait || (e->copies_wait && (e->commit_shards[t->commit_shard].queues ||
+                                              (!e->per_rcpt && e->n_targets + e->n_remotes > 1)));
 }
 
 static enum err fill_target(const struct smtp_envelope *e, const struct smtp_target *t, struct arena *arena,
@@ -70,7 +70,7 @@ static enum err fill_target(const struct smtp_envelope *e, const struct smtp_tar
         op->recipients[op->n_recipients++] = r;
         return OK;
     }
-    Pb__Handoff *h = handoff_of(op, t->shard, smtp_envelope_count_shard(e, t->home, t->shard), arena);
+    Pb__Handoff *h = handoff_of(op, t->shard, smtp_envelope_count_shard(e, t->commit_shard, t->shard), arena);
     if (h == NULL) {
         return ERR_NOMEM;
     }
@@ -78,7 +78,8 @@ static enum err fill_target(const struct smtp_envelope *e, const struct smtp_tar
     return OK;
 }
 
-enum err smtp_envelope_fill(const struct smtp_envelope *e, uint32_t home, struct arena *arena, Pb__OpDeliver *out)
+enum err smtp_envelope_fill(const struct smtp_envelope *e, uint32_t commit_shard, struct arena *arena,
+                            Pb__OpDeliver *out)
 {
     out->recipients = arena_calloc(arena, e->n_targets + 1 + e->n_missed + e->n_rcpts, sizeof(Pb__Recipient *));
     out->handoffs = arena_calloc(arena, e->n_targets, sizeof(Pb__Handoff *));
@@ -88,7 +89,7 @@ enum err smtp_envelope_fill(const struct smtp_envelope *e, uint32_t home, struct
         return ERR_NOMEM;
     }
     for (uint32_t i = 0; i < e->n_targets; i++) {
-        if (e->targets[i].home == home) {
+        if (e->targets[i].commit_shard == commit_shard) {
             TRY(fill_target(e, &e->targets[i], arena, out));
         }
     }
@@ -99,13 +100,14 @@ enum err smtp_envelope_fill(const struct smtp_envelope *e, uint32_t home, struct
     return OK;
 }
 
-void smtp_envelope_settle(struct smtp_envelope *e, uint32_t home, enum err status, const Pb__OpDeliverResult *result)
+void smtp_envelope_settle(struct smtp_envelope *e, uint32_t commit_shard, enum err status,
+                          const Pb__OpDeliverResult *result)
 {
     size_t row = 0;
-    e->homes[home].status = status;
+    e->commit_shards[commit_shard].status = status;
     for (uint32_t i = 0; i < e->n_targets; i++) {
         struct smtp_target *t = &e->targets[i];
-        if (t->home != home) {
+        if (t->commit_shard != commit_shard) {
             continue;
         }
         t->status = status;
@@ -137,8 +139,8 @@ enum err smtp_envelope_rcpt_status(const struct smtp_envelope *e, const struct s
 {
     enum err worst = OK;
     bool reached = false;
-    if (e->homes[r->home].queued || r->n == 0) {
-        return e->homes[r->home].status;
+    if (e->commit_shards[r->commit_shard].queued || r->n == 0) {
+        return e->commit_shards[r->commit_shard].status;
     }
     for (uint32_t i = 0; i < r->n; i++) {
         reached = reached || e->targets[r->targets[i]].status == OK;

@@ -54,12 +54,13 @@ static struct smtp_mail users_mail(const struct smtp_envelope *e, const struct s
 
 /* The recipients that a stranger names in a relayed domain share a mail. It has no Delivered-To, which their own server
  * would take for a loop. The tenant is NULL without memory. */
-static struct smtp_mail strangers_mail(const struct smtp_envelope *e, const struct smtp_rcpt *r,
-                                       const Pb__ResolvedTarget *t, const char *domain)
+static struct smtp_mail unauthenticated_mail(const struct smtp_envelope *e, const struct smtp_rcpt *r,
+                                             const Pb__ResolvedTarget *t, const char *domain)
 {
-    struct smtp_mail m = {.home = r->home, .account = {t->forwarder}, .shard = {t->shard}, .relayed = t->relayed};
+    struct smtp_mail m = {
+        .commit_shard = r->commit_shard, .account = {t->forwarder}, .shard = {t->shard}, .relayed = t->relayed};
     if (m.account.v == 0) {
-        m.shard = e->homes[r->home].shard;
+        m.shard = e->commit_shards[r->commit_shard].shard;
     }
     if (t->relayed && t->alias[0] == '\0') {
         m.tenant = arena_printf(e->arena, "@%s", domain);
@@ -72,7 +73,7 @@ static struct smtp_mail strangers_mail(const struct smtp_envelope *e, const stru
 
 static bool mail_same(const struct smtp_mail *a, const struct smtp_mail *b)
 {
-    return a->delivered_to == b->delivered_to && a->account.v == b->account.v && a->home == b->home &&
+    return a->delivered_to == b->delivered_to && a->account.v == b->account.v && a->commit_shard == b->commit_shard &&
            a->relayed == b->relayed && (a->delivered_to != NULL || strcmp(a->tenant, b->tenant) == 0);
 }
 
@@ -80,7 +81,7 @@ static bool mail_same(const struct smtp_mail *a, const struct smtp_mail *b)
 static enum err mail_find(struct smtp_envelope *e, const struct smtp_rcpt *r, const Pb__ResolvedTarget *t,
                           struct smtp_remote *io)
 {
-    struct smtp_mail m = e->user != NULL ? users_mail(e, r, t) : strangers_mail(e, r, t, io->domain);
+    struct smtp_mail m = e->user != NULL ? users_mail(e, r, t) : unauthenticated_mail(e, r, t, io->domain);
     if (m.tenant == NULL) {
         return ERR_NOMEM;
     }
@@ -105,11 +106,11 @@ static enum err remote_parse(struct arena *arena, const char *text, struct smtp_
 }
 
 /* Both return n_remotes when there is none. */
-static uint32_t find_address(const struct smtp_envelope *e, uint32_t home, struct slice address)
+static uint32_t find_address(const struct smtp_envelope *e, uint32_t commit_shard, struct slice address)
 {
     uint32_t i = 0;
-    while (i < e->n_remotes &&
-           (e->mails[e->remotes[i].mail].home != home || !slice_ieq_str(address, e->remotes[i].address))) {
+    while (i < e->n_remotes && (e->mails[e->remotes[i].mail].commit_shard != commit_shard ||
+                                !slice_ieq_str(address, e->remotes[i].address))) {
         i++;
     }
     return i;
@@ -129,7 +130,7 @@ enum err smtp_envelope_add_remote(struct smtp_envelope *e, const struct smtp_rcp
 {
     struct smtp_remote remote = {.dsn = r->dsn};
     TRY(remote_parse(e->arena, t->remote_address, &remote));
-    *out = find_address(e, r->home, slice_str(remote.address));
+    *out = find_address(e, r->commit_shard, slice_str(remote.address));
     if (*out < e->n_remotes) {
         return smtp_envelope_merge_dsn(e, &e->remotes[*out].dsn, r);
     }

@@ -29,12 +29,12 @@ static enum err offer_commands(struct smtp_session *s)
 
 static enum err offer_schedule(struct smtp_session *s, uint64_t now_ms)
 {
-    time_t latest_s = (time_t)(now_ms / 1000) + SMTP_HOLD_S_MAX;
+    time_t latest_s = (time_t)(now_ms / 1000) + SMTP_RELEASE_DELAY_S_MAX;
     struct tm tm;
     char latest[32];
     (void)strftime(latest, sizeof(latest), "%Y-%m-%dT%H:%M:%SZ", gmtime_r(&latest_s, &tm));
-    return conn_printf(s->conn, "250-DELIVERBY\r\n250-MT-PRIORITY\r\n250-FUTURERELEASE %d %s\r\n", SMTP_HOLD_S_MAX,
-                       latest);
+    return conn_printf(s->conn, "250-DELIVERBY\r\n250-MT-PRIORITY\r\n250-FUTURERELEASE %d %s\r\n",
+                       SMTP_RELEASE_DELAY_S_MAX, latest);
 }
 
 static enum err offer_parameters(struct smtp_session *s)
@@ -62,9 +62,9 @@ static enum err offer_parameters(struct smtp_session *s)
 /* RFC 9422. So many mailboxes fit into one transaction, whichever shards they are in. */
 static enum err offer_limits(struct smtp_session *s)
 {
-    uint32_t recipients = u32_min(s->cfg->recipients_max, SMTP_HOME_TARGETS_MAX);
+    uint32_t recipients = u32_min(s->cfg->recipients_max, SMTP_COMMIT_SHARD_TARGETS_MAX);
     if (s->role == SMTP_ROLE_LMTP) {
-        recipients = u32_min(recipients, SMTP_HOMES_MAX);
+        recipients = u32_min(recipients, SMTP_COMMIT_SHARDS_MAX);
     }
     return conn_printf(s->conn, "250-LIMITS RCPTMAX=%" PRIu32 "\r\n", recipients);
 }

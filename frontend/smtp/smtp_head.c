@@ -16,7 +16,7 @@ void smtp_head_init(struct smtp_head *h)
     buf_init(&h->senders, SMTP_HEAD_AUTHORS_BYTES_MAX);
     buf_init(&h->bcc, SMTP_HEAD_BCC_BYTES_MAX);
     buf_init(&h->resent_from, SMTP_HEAD_AUTHORS_BYTES_MAX);
-    buf_init(&h->held, SMTP_HEAD_AUTHORS_BYTES_MAX);
+    buf_init(&h->pending, SMTP_HEAD_AUTHORS_BYTES_MAX);
     buf_init(&h->sender_field, 4096);
 }
 
@@ -28,7 +28,7 @@ void smtp_head_fini(struct smtp_head *h)
     buf_fini(&h->senders);
     buf_fini(&h->resent_from);
     buf_fini(&h->bcc);
-    buf_fini(&h->held);
+    buf_fini(&h->pending);
     buf_fini(&h->sender_field);
 }
 
@@ -40,9 +40,9 @@ struct smtp_head_people smtp_head_people_of(const struct smtp_head *h)
 }
 
 /* Writes what was held, without its Sender: fields if there is a better one. */
-static enum err held_write(struct smtp_head *h, struct buf *out)
+static enum err spooled_write(struct smtp_head *h, struct buf *out)
 {
-    struct slice rest = buf_slice(&h->held);
+    struct slice rest = buf_slice(&h->pending);
     struct slice name;
     struct slice value;
     struct slice line;
@@ -52,20 +52,20 @@ static enum err held_write(struct smtp_head *h, struct buf *out)
         }
     }
     TRY(buf_append_slice(out, rest));
-    buf_fini(&h->held);
+    buf_fini(&h->pending);
     return OK;
 }
 
-static enum err head_judge(struct smtp_head *h, struct buf *out)
+static enum err head_check(struct smtp_head *h, struct buf *out)
 {
-    if (h->sender == NULL || h->judged) {
+    if (h->sender == NULL || h->sender_checked) {
         return OK;
     }
     const struct smtp_head_people people = smtp_head_people_of(h);
     TRY(h->sender(h->user, &people, &h->sender_field));
-    h->judged = true;
+    h->sender_checked = true;
     h->has_8bit = h->has_8bit || !utf8_is_ascii(buf_slice(&h->sender_field));
-    return held_write(h, out);
+    return spooled_write(h, out);
 }
 
 /* Keeps as much as there is room for. */
@@ -80,18 +80,18 @@ static enum err head_copy(struct buf *to, struct slice s)
 /* Bytes of a field that stays, or may stay. */
 static enum err head_write(struct smtp_head *h, struct slice s, struct buf *out)
 {
-    if (h->kind == SMTP_HEAD_DROPPED || (h->kind == SMTP_HEAD_SENDER && h->judged && h->sender_field.len > 0)) {
+    if (h->kind == SMTP_HEAD_DROPPED || (h->kind == SMTP_HEAD_SENDER && h->sender_checked && h->sender_field.len > 0)) {
         return OK;
     }
-    if (h->judged) {
+    if (h->sender_checked) {
         return buf_append_slice(out, s);
     }
-    bool held = h->held.len > 0 || h->kind == SMTP_HEAD_SENDER;
-    if (held && h->held.len + s.n > h->held.limit_bytes) { /* decided by the beginning */
-        TRY(head_judge(h, out));
+    bool pending = h->pending.len > 0 || h->kind == SMTP_HEAD_SENDER;
+    if (pending && h->pending.len + s.n > h->pending.limit_bytes) { /* decided by the beginning */
+        TRY(head_check(h, out));
         return head_write(h, s, out);
     }
-    return buf_append_slice(held ? &h->held : out, s);
+    return buf_append_slice(pending ? &h->pending : out, s);
 }
 
 static enum err head_put(struct smtp_head *h, struct slice s, struct buf *out)
@@ -197,7 +197,7 @@ static enum err authres_feed(struct smtp_head *h, struct slice s, size_t *out_n,
 /* blank: the header did not end in its empty line, so that what follows needs one before it. */
 static enum err end_header(struct smtp_head *h, bool blank, struct buf *out)
 {
-    TRY(head_judge(h, out));
+    TRY(head_check(h, out));
     h->state = SMTP_HEAD_BODY;
     if (!h->has_date) {
         TRY(buf_append_slice(out, h->add_date));
@@ -219,7 +219,7 @@ static void copy_evaluate(struct smtp_head *h)
     if (h->kind == SMTP_HEAD_DELIVERED_TO) {
         h->delivered_to(h->user, value);
     } else if (h->kind == SMTP_HEAD_AUTO_SUBMITTED) {
-        h->auto_submitted = h->auto_submitted || letter_is_auto_submitted(field);
+        h->auto_submitted = h->auto_submitted || generated_is_auto_submitted(field);
     } else if (slice_ieq_str(value, "No")) {
         h->tls_optional = true;
     }

@@ -84,9 +84,9 @@ struct smtp_head {               /* smtp_head_init, then what is wanted; smtp_he
     struct buf senders;      /* copies of the Sender: fields */
     struct buf bcc;          /* the Bcc: and Resent-Bcc: fields, up to SMTP_HEAD_BCC_BYTES_MAX */
     struct buf resent_from;  /* and of the Resent-From: fields */
-    struct buf held;         /* the header from the first Sender: field on: not written until `sender` has answered */
+    struct buf pending;      /* the header from the first Sender: field on: not written until `sender` has answered */
     struct buf sender_field; /* its answer */
-    bool judged;             /* it has answered */
+    bool sender_checked;     /* it has answered */
 };
 
 void smtp_head_init(struct smtp_head *h);

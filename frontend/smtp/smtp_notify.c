@@ -120,7 +120,7 @@ static enum err add_failure(struct failures *all, const struct smtp_rcpt *r, cha
 {
     Pb__OpDeliver *op = all->op;
     Pb__Recipient row = PB__RECIPIENT__INIT;
-    if (op->n_recipients + op->n_handoffs >= SMTP_HOME_TARGETS_MAX) {
+    if (op->n_recipients + op->n_handoffs >= SMTP_COMMIT_SHARD_TARGETS_MAX) {
         return OK;
     }
     row.address = address;
@@ -155,7 +155,8 @@ static enum err add_failures_of(struct failures *all, const struct smtp_rcpt *r)
     return OK;
 }
 
-enum err smtp_notify_add_failures(const struct smtp_session *s, uint32_t home, struct arena *arena, Pb__OpDeliver *op)
+enum err smtp_notify_add_failures(const struct smtp_session *s, uint32_t commit_shard, struct arena *arena,
+                                  Pb__OpDeliver *op)
 {
     const struct smtp_envelope *e = &s->envelope;
     struct failures all = {.envelope = e, .arena = arena, .op = op};
@@ -163,7 +164,7 @@ enum err smtp_notify_add_failures(const struct smtp_session *s, uint32_t home, s
         return OK;
     }
     for (uint32_t i = 0; i < e->n_rcpts; i++) {
-        if (e->rcpts[i].home == home) {
+        if (e->rcpts[i].commit_shard == commit_shard) {
             TRY(add_failures_of(&all, &e->rcpts[i]));
         }
     }

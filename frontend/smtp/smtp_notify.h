@@ -23,7 +23,7 @@ struct smtp_status smtp_notify_rcpt(struct smtp_session *s, const Pb__ReadResolv
 void smtp_notify_prove(struct smtp_session *s, const struct verdicts *verdicts);
 /* Adds to a home's request the addresses that get no copy though the reply is 250: those that an alias names in vain,
  * and recipients whose forwards are all in a loop. ERR_NOMEM. */
-MUST_CHECK enum err smtp_notify_add_failures(const struct smtp_session *s, uint32_t home, struct arena *arena,
+MUST_CHECK enum err smtp_notify_add_failures(const struct smtp_session *s, uint32_t commit_shard, struct arena *arena,
                                              Pb__OpDeliver *op);
 
 #ifdef __cplusplus

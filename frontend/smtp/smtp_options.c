@@ -114,28 +114,28 @@ static bool take_envid(struct parsing *p, struct slice value)
 }
 
 /* RFC 4865. A time in the past means now. */
-static bool take_hold(struct parsing *p, int64_t hold_ms)
+static bool take_release_delay(struct parsing *p, int64_t delay_ms)
 {
-    if (p->mail->release_ms != 0 || hold_ms > SMTP_HOLD_S_MAX * INT64_C(1000)) {
+    if (p->mail->release_ms != 0 || delay_ms > SMTP_RELEASE_DELAY_S_MAX * INT64_C(1000)) {
         return false;
     }
     p->mail->release_ms = p->offer->now_ms;
-    if (hold_ms > 0) {
-        p->mail->release_ms += (uint64_t)hold_ms;
+    if (delay_ms > 0) {
+        p->mail->release_ms += (uint64_t)delay_ms;
     }
     return true;
 }
 
-static bool take_hold_for(struct parsing *p, struct slice value)
+static bool take_holdfor(struct parsing *p, struct slice value)
 {
     int64_t s = 0;
-    return parse_number(value, &s) && s >= 0 && take_hold(p, 1000 * s);
+    return parse_number(value, &s) && s >= 0 && take_release_delay(p, 1000 * s);
 }
 
-static bool take_hold_until(struct parsing *p, struct slice value)
+static bool take_holduntil(struct parsing *p, struct slice value)
 {
     int64_t s = 0;
-    return msg_timestamp_parse(value, &s) && take_hold(p, 1000 * s - (int64_t)p->offer->now_ms);
+    return msg_timestamp_parse(value, &s) && take_release_delay(p, 1000 * s - (int64_t)p->offer->now_ms);
 }
 
 /* by-value = by-time ";" ("N" / "R") ["T"] (RFC 2852, 4) */
@@ -227,8 +227,8 @@ static const struct parameter mail_parameters[] = {
     {"AUTH", SMTP_OFFER_AUTH, take_auth, "syntax: AUTH=address"},
     {"RET", SMTP_OFFER_DSN, take_ret, "syntax: RET=FULL or RET=HDRS"},
     {"ENVID", SMTP_OFFER_DSN, take_envid, "syntax: ENVID=xtext, up to 100 printable characters"},
-    {"HOLDFOR", SMTP_OFFER_SCHEDULE, take_hold_for, "syntax: HOLDFOR=seconds, up to 30 days, without HOLDUNTIL"},
-    {"HOLDUNTIL", SMTP_OFFER_SCHEDULE, take_hold_until,
+    {"HOLDFOR", SMTP_OFFER_SCHEDULE, take_holdfor, "syntax: HOLDFOR=seconds, up to 30 days, without HOLDUNTIL"},
+    {"HOLDUNTIL", SMTP_OFFER_SCHEDULE, take_holduntil,
      "syntax: HOLDUNTIL=YYYY-MM-DDThh:mm:ssZ, within 30 days, without HOLDFOR"},
     {"BY", SMTP_OFFER_SCHEDULE, take_by, "syntax: BY=seconds;N or, with more than 0 seconds, BY=seconds;R"},
     {"MT-PRIORITY", SMTP_OFFER_SCHEDULE, take_priority, "syntax: MT-PRIORITY=number from -9 to 9"},

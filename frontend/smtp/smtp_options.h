@@ -11,7 +11,7 @@ extern "C" {
 
 #define SMTP_ENVID_BYTES_MAX 100 /* RFC 3461, 4.4 */
 #define SMTP_ORCPT_BYTES_MAX 500 /* RFC 3461, 4.2 */
-#define SMTP_HOLD_S_MAX (30 * 24 * 3600)
+#define SMTP_RELEASE_DELAY_S_MAX (30 * 24 * 3600)
 
 enum {
     SMTP_OFFER_ESMTP = 1, /* SIZE, BODY, SMTPUTF8 */

@@ -39,13 +39,13 @@ static enum err rcpt_apply(struct smtp_session *s, const struct smtp_rcpt *r, en
 
 enum err smtp_policy_apply(struct smtp_session *s, const struct verdicts *v, struct smtp_policy *out)
 {
-    const struct dmarc_demand asked = dmarc_demand_of(v, s->cfg->trusted_sealers);
+    const struct dmarc_disposition asked = dmarc_disposition_of(v, s->cfg->trusted_sealers);
     struct range ours = {.least = DMARC_POLICY_REJECT, .most = DMARC_POLICY_NONE};
     *out = (struct smtp_policy){.status = smtp_status_of(OK, false)};
     if (asked.overridden) {
         out->override = DMARC_OVERRIDE_TRUSTED_FORWARDER;
     }
-    if (dmarc_demands_nothing(asked)) {
+    if (dmarc_disposition_is_none(asked)) {
         return OK;
     }
     for (uint32_t i = 0; i < s->envelope.n_rcpts; i++) {

@@ -3,7 +3,7 @@
 #ifndef FRONTEND_SMTP_SMTP_POLICY_H
 #define FRONTEND_SMTP_SMTP_POLICY_H
 
-#include "frontend/report/dmarc_tally.h"
+#include "frontend/report/dmarc_counter.h"
 #include "frontend/smtp/smtp_session.h"
 
 #ifdef __cplusplus

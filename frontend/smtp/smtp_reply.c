@@ -100,14 +100,14 @@ static enum err write_reply(struct smtp_session *s, int code, const char *enhanc
 }
 
 /* Counts the client's errors. Beyond the soft limit its next command waits; at the hard limit the session ends. */
-static enum err punish(struct smtp_session *s)
+static enum err penalize(struct smtp_session *s)
 {
     s->errors++;
     if (s->errors >= s->cfg->errors_hard) {
         return smtp_reply_close(s, 421, "4.7.0", "too many errors");
     }
-    if (s->errors > s->cfg->errors_soft && !smtp_guard_known_good(s)) {
-        smtp_pace_slow(s, s->cfg->error_delay_ms);
+    if (s->errors > s->cfg->errors_soft && !smtp_abuse_is_allowlisted(s)) {
+        smtp_tarpit_delay(s, s->cfg->error_delay_ms);
     }
     return OK;
 }
@@ -122,7 +122,7 @@ static bool is_error(const struct smtp_session *s, int code)
 enum err smtp_reply(struct smtp_session *s, int code, const char *enhanced, const char *text)
 {
     if (is_error(s, code)) {
-        TRY(punish(s));
+        TRY(penalize(s));
     }
     return write_reply(s, code, enhanced, text);
 }

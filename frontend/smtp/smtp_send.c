@@ -5,30 +5,30 @@
 #include "proto/base/scope.h"
 #include "proto/rpc/queue.h"
 
-static bool mail_leaves_from(const struct smtp_mail *m, uint32_t home)
+static bool mail_leaves_from(const struct smtp_mail *m, uint32_t commit_shard)
 {
-    return m->home == home && !m->loops;
+    return m->commit_shard == commit_shard && !m->loops;
 }
 
 /* The first of a home's targets whose delivery the sender is told of; NULL: there is none. */
-static const struct smtp_target *find_confirmed(const struct smtp_envelope *e, uint32_t home)
+static const struct smtp_target *find_confirmed(const struct smtp_envelope *e, uint32_t commit_shard)
 {
     for (uint32_t i = 0; i < e->n_targets; i++) {
-        if (e->targets[i].home == home && (e->targets[i].dsn.notify & QUEUE_NOTIFY_SUCCESS) != 0) {
+        if (e->targets[i].commit_shard == commit_shard && (e->targets[i].dsn.notify & QUEUE_NOTIFY_SUCCESS) != 0) {
             return &e->targets[i];
         }
     }
     return NULL;
 }
 
-bool smtp_send_needed(const struct smtp_envelope *e, uint32_t home)
+bool smtp_send_needed(const struct smtp_envelope *e, uint32_t commit_shard)
 {
     for (uint32_t i = 0; i < e->n_mails; i++) {
-        if (mail_leaves_from(&e->mails[i], home)) {
+        if (mail_leaves_from(&e->mails[i], commit_shard)) {
             return true;
         }
     }
-    return e->sender_proven && find_confirmed(e, home) != NULL;
+    return e->sender_proven && find_confirmed(e, commit_shard) != NULL;
 }
 
 static struct submit submit_of_envelope(const struct smtp_session *s, const struct submit_content *content,
@@ -79,7 +79,7 @@ static enum err add_mail(struct submit *m, const struct smtp_envelope *e, uint32
                                .delivered_to = from->delivered_to,
                                .relayed = from->relayed,
                                .rcpts = rcpts};
-    if (from->shard.v != e->homes[from->home].shard.v) {
+    if (from->shard.v != e->commit_shards[from->commit_shard].shard.v) {
         mail.shard = from->shard;
     }
     for (uint32_t i = 0; i < e->n_remotes; i++) {
@@ -96,21 +96,21 @@ static enum err add_mail(struct submit *m, const struct smtp_envelope *e, uint32
     return submit_add(m, &mail);
 }
 
-static enum err add_mails(struct submit *m, const struct smtp_envelope *e, uint32_t home)
+static enum err add_mails(struct submit *m, const struct smtp_envelope *e, uint32_t commit_shard)
 {
     struct submit_rcpt *rcpts = arena_calloc(m->arena, e->n_remotes + 1, sizeof(*rcpts));
     if (rcpts == NULL) {
         return ERR_NOMEM;
     }
     for (uint32_t i = 0; i < e->n_mails; i++) {
-        if (mail_leaves_from(&e->mails[i], home)) {
+        if (mail_leaves_from(&e->mails[i], commit_shard)) {
             TRY(add_mail(m, e, i, rcpts));
         }
     }
     if (m->n_mails > 0) {
         return OK;
     }
-    return submit_add_for_notices(m, find_confirmed(e, home)->name);
+    return submit_add_for_notices(m, find_confirmed(e, commit_shard)->name);
 }
 
 static void take_delivery(const Pb__OpDeliver *local, Pb__OpSend *op)
@@ -125,29 +125,30 @@ static void take_delivery(const Pb__OpDeliver *local, Pb__OpSend *op)
     op->n_wait = local->n_wait;
 }
 
-static void send_settle(struct smtp_envelope *e, uint32_t home, const Pb__OpSend *op, const Pb__OpSendResult *result)
+static void send_settle(struct smtp_envelope *e, uint32_t commit_shard, const Pb__OpSend *op,
+                        const Pb__OpSendResult *result)
 {
     Pb__OpDeliverResult local = PB__OP_DELIVER_RESULT__INIT;
     local.recipients = result->recipients;
     local.n_recipients = result->n_recipients;
-    smtp_envelope_settle(e, home, OK, &local);
-    e->homes[home].queued = true;
+    smtp_envelope_settle(e, commit_shard, OK, &local);
+    e->commit_shards[commit_shard].queued = true;
     const char *held = result->held[0] != '\0' ? result->held : op->mails[0]->hold;
     if (held[0] != '\0' && e->n_remotes > 0) {
         e->held = arena_strdup(e->arena, held);
     }
 }
 
-enum err smtp_send_commit(struct smtp_session *s, struct upload *upload, uint32_t home, const Pb__OpDeliver *delivery,
-                          const struct submit_content *content, struct arena *arena)
+enum err smtp_send_commit(struct smtp_session *s, struct upload *upload, uint32_t commit_shard,
+                          const Pb__OpDeliver *delivery, const struct submit_content *content, struct arena *arena)
 {
     struct submit m = submit_of_envelope(s, content, arena);
     Pb__OpSend op = PB__OP_SEND__INIT;
     SCOPED_REPLY(reply);
-    TRY(add_mails(&m, &s->envelope, home));
+    TRY(add_mails(&m, &s->envelope, commit_shard));
     take_delivery(delivery, &op);
     TRY(smtp_sent_add(s, arena, &op));
-    TRY(submit_commit(&m, &op, upload, home, &reply));
-    send_settle(&s->envelope, home, &op, (const Pb__OpSendResult *)reply.message);
+    TRY(submit_commit(&m, &op, upload, commit_shard, &reply));
+    send_settle(&s->envelope, commit_shard, &op, (const Pb__OpSendResult *)reply.message);
     return OK;
 }

@@ -35,18 +35,18 @@ enum err smtp_sent_add(struct smtp_session *s, struct arena *arena, Pb__OpSend *
 }
 
 /* The fields go to the end of the header, or behind its first line if the end is not held. */
-static enum err header_with_bcc(const struct held *mail, struct slice bcc, struct buf *out)
+static enum err header_with_bcc(const struct spooled_message *mail, struct slice bcc, struct buf *out)
 {
     struct slice header = buf_slice(&mail->header);
-    size_t at = mail->state == HELD_CUT ? slice_find(header, '\n') + 1 : header.n;
+    size_t at = mail->state == SPOOLED_CUT ? slice_find(header, '\n') + 1 : header.n;
     TRY(buf_append_slice(out, slice_sub(header, 0, at)));
     TRY(buf_append_slice(out, bcc));
     return buf_append_slice(out, slice_sub(header, at, header.n));
 }
 
-static enum err deliver_with_bcc(struct smtp_session *s, const struct held *mail)
+static enum err deliver_with_bcc(struct smtp_session *s, const struct spooled_message *mail)
 {
-    const struct upload_home home = {.shard = s->account.shard, .account = s->account.id};
+    const struct upload_commit_shard commit_shard = {.shard = s->account.shard, .account = s->account.id};
     Pb__Recipient *recipients[1];
     Pb__OpDeliver op = PB__OP_DELIVER__INIT;
     const struct upload_request req = UPLOAD_REQUEST(METHOD_DELIVER, op);
@@ -55,16 +55,16 @@ static enum err deliver_with_bcc(struct smtp_session *s, const struct held *mail
     SCOPED_REPLY(reply);
     TRY(sent_recipient_new(s, &arena, &recipients[0]));
     TRY(header_with_bcc(mail, s->envelope.sent_bcc, &header));
-    const struct held copy = held_with_header(mail, buf_slice(&header));
+    const struct spooled_message copy = spooled_with_header(mail, buf_slice(&header));
     op.recipients = recipients;
     op.n_recipients = 1;
     op.reverse_path = s->envelope.reverse_path;
-    return upload_held(s->cfg->backend, &home, &copy, &req, &arena, &reply);
+    return upload_spooled(s->cfg->backend, &commit_shard, &copy, &req, &arena, &reply);
 }
 
-void smtp_sent_store_with_bcc(struct smtp_session *s, const struct held *mail)
+void smtp_sent_store_with_bcc(struct smtp_session *s, const struct spooled_message *mail)
 {
-    if (s->envelope.sent_bcc.n == 0 || !s->envelope.homes[0].queued) {
+    if (s->envelope.sent_bcc.n == 0 || !s->envelope.commit_shards[0].queued) {
         return;
     }
     enum err e = deliver_with_bcc(s, mail);

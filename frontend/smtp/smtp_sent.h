@@ -3,7 +3,7 @@
 #ifndef FRONTEND_SMTP_SMTP_SENT_H
 #define FRONTEND_SMTP_SMTP_SENT_H
 
-#include "frontend/mail/held.h"
+#include "frontend/mail/spooled_message.h"
 #include "frontend/smtp/smtp_session.h"
 
 #ifdef __cplusplus
@@ -14,7 +14,7 @@ extern "C" {
 MUST_CHECK enum err smtp_sent_add(struct smtp_session *s, struct arena *arena, Pb__OpSend *io_op);
 /* After the commit. A copy with Bcc has a body of its own, which no recipient can reach. The message is accepted by
  * then, so a failure is only logged. */
-void smtp_sent_store_with_bcc(struct smtp_session *s, const struct held *mail);
+void smtp_sent_store_with_bcc(struct smtp_session *s, const struct spooled_message *mail);
 
 #ifdef __cplusplus
 }

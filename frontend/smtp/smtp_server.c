@@ -56,7 +56,7 @@ static enum smtp_role role_of(struct conn *c)
 /* RFC 5321, 3.1: the client waits for the banner. Who does not is no mail server. */
 static enum err server_greet(struct smtp_session *s)
 {
-    if (conn_peek(s->conn).n > 0 && !smtp_guard_known_good(s)) {
+    if (conn_peek(s->conn).n > 0 && !smtp_abuse_is_allowlisted(s)) {
         log_info("smtp.pregreet", "input before the banner", LOG_STR("role", smtp_role_name(s->role)),
                  LOG_STR("ip", conn_peer_ip(s->conn)));
         return smtp_reply_close(s, 554, "5.5.0", "protocol synchronization error");
@@ -86,7 +86,7 @@ static bool lmtp_is_unlisted(const struct smtp_session *s)
 static enum err lmtp_refuse(struct smtp_session *s)
 {
     static uint64_t logged_ms;
-    if (net_complaint_due(&logged_ms, smtp_session_mono_ms(s))) {
+    if (net_log_due(&logged_ms, smtp_session_mono_ms(s))) {
         log_warn("lmtp.refused", "a client outside of lmtp.networks was refused", LOG_STR("ip", conn_peer_ip(s->conn)));
     }
     return smtp_reply_close(s, 554, "5.7.1", "your address is not in lmtp.networks");
@@ -107,11 +107,11 @@ static enum err server_open(struct conn *c, void *session)
     if (s->unlisted && smtp_session_has_address(s)) { /* a health check has none, and is greeted */
         return lmtp_refuse(s);
     }
-    struct smtp_status st = smtp_guard_client(s);
+    struct smtp_status st = smtp_abuse_client(s);
     if (st.code != 250) {
         return smtp_reply_status(s, st);
     }
-    uint32_t delay_ms = smtp_guard_greet_delay_ms(s);
+    uint32_t delay_ms = smtp_abuse_greet_delay_ms(s);
     if (delay_ms == 0) {
         return server_greet(s);
     }
@@ -166,7 +166,7 @@ static enum err one_line(struct smtp_session *s, bool *out_more)
 }
 
 /* The idle timer starts again with every byte; a client that sends one a minute meets this. */
-static bool server_dawdles(struct smtp_session *s, bool unfinished)
+static bool server_is_stalled(struct smtp_session *s, bool unfinished)
 {
     uint64_t now = smtp_session_mono_ms(s);
     if (!unfinished) {
@@ -193,7 +193,7 @@ static enum err server_input(struct conn *c, void *session)
         TRY(server_greet(s));
     }
     while (more && conn_peek(c).n > 0) {
-        if (s->take_input == NULL && smtp_pace_holds(s)) {
+        if (s->take_input == NULL && smtp_tarpit_waits(s)) {
             s->line_ms = 0;
             return OK;
         }
@@ -205,7 +205,7 @@ static enum err server_input(struct conn *c, void *session)
     if (s->state == SMTP_STATE_CHUNKS) { /* other commands between two chunks do not give a message more time */
         return smtp_data_tick(s);
     }
-    if (server_dawdles(s, s->line.skipping || s->discard_bytes > 0 || conn_peek(c).n > 0)) {
+    if (server_is_stalled(s, s->line.skipping || s->discard_bytes > 0 || conn_peek(c).n > 0)) {
         return smtp_reply_close(s, 421, "4.4.2", "timeout, closing");
     }
     return OK;
@@ -216,7 +216,7 @@ static enum err server_event(struct conn *c, void *session, enum conn_event ev)
     struct smtp_session *s = session;
     switch (ev) {
     case CONN_EVENT_TIMEOUT:
-        if (!s->greeted || s->pace.until_ms != 0) {
+        if (!s->greeted || s->tarpit.until_ms != 0) {
             return server_input(c, s);
         }
         if (s->data != NULL) {
@@ -246,7 +246,7 @@ static void server_gone(struct conn *c, void *session)
 static void server_close(struct conn *c, void *session)
 {
     (void)c;
-    smtp_guard_close(session);
+    smtp_abuse_close(session);
     smtp_session_fini(session);
 }
 

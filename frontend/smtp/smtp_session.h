@@ -4,10 +4,10 @@
 
 #include "frontend/net/line.h"
 #include "frontend/smtp/smtp.h"
+#include "frontend/smtp/smtp_abuse.h"
 #include "frontend/smtp/smtp_envelope.h"
-#include "frontend/smtp/smtp_guard.h"
-#include "frontend/smtp/smtp_pace.h"
 #include "frontend/smtp/smtp_reply.h"
+#include "frontend/smtp/smtp_tarpit.h"
 #include "frontend/smtp/smtp_xclient.h"
 
 #ifdef __cplusplus
@@ -37,7 +37,7 @@ enum smtp_args { SMTP_ARGS_NONE, SMTP_ARGS_OPTIONAL, SMTP_ARGS_REQUIRED };
 enum smtp_sasl { SMTP_SASL_PLAIN, SMTP_SASL_LOGIN_USER, SMTP_SASL_LOGIN_PASSWORD };
 
 /* What XCLIENT has said besides the address. It holds until the session ends. */
-struct smtp_told {
+struct smtp_xclient_values {
     char name[SMTP_XCLIENT_VALUE_BYTES_MAX + 1]; /* the client's host name; "": not known */
     bool helo;                                   /* the session's helo was told, and later greetings leave it */
     enum smtp_xclient_proto proto;
@@ -62,7 +62,7 @@ struct smtp_session {
     bool extended;          /* EHLO or LHLO: pipelining and parameters are in force */
     bool authenticated;
     char helo[SMTP_HELO_BYTES_MAX + 1];
-    struct smtp_told told;
+    struct smtp_xclient_values told;
     struct account_ref account; /* when authenticated */
     uint32_t errors;
     uint32_t auth_failures;
@@ -70,8 +70,8 @@ struct smtp_session {
     int last_code;
     bool greeted;
     bool unlisted; /* LMTP: a balancer has named no client that lmtp.networks could list */
-    struct smtp_guard guard;
-    struct smtp_pace pace;
+    struct smtp_abuse abuse;
+    struct smtp_tarpit tarpit;
     struct arena arena; /* the transaction's */
     struct smtp_envelope envelope;
 };

@@ -8,7 +8,7 @@
 #include "proto/base/scope.h"
 #include "proto/rpc/outcome.h"
 
-#define PART_BYTES 10 /* of a part's number in a request */
+#define PENDING_ID_BYTES 10 /* of a part's number in a request */
 
 _Static_assert(SMTP_TARGET_BYTES_MAX / SCRIPT_LOAD_BYTES <= OUTCOME_REQUEST_LOAD_MAX, "the room bounds the load");
 
@@ -22,7 +22,7 @@ bool smtp_sieve_wanted(const struct smtp_session *s)
     return false;
 }
 
-static struct script_mail mail_of_session(struct smtp_session *s, struct held *content,
+static struct script_mail mail_of_session(struct smtp_session *s, struct spooled_message *content,
                                           const struct submit_content *outgoing)
 {
     struct script_mail m = {.cfg = s->cfg->scripts,
@@ -67,19 +67,20 @@ static enum err find_more_addresses(const struct smtp_envelope *e, const struct 
 }
 
 static enum err decide_target(struct smtp_envelope *e, const struct script_mail *m, struct smtp_target *t,
-                              size_t *io_parts_left)
+                              size_t *io_pending_left)
 {
-    const struct smtp_home *home = &e->homes[t->home];
+    const struct smtp_commit_shard *commit_shard = &e->commit_shards[t->commit_shard];
     bool alone = e->n_targets == 1 && e->n_remotes == 0;
-    struct script_recipient r = {.account = {.id = t->account, .shard = t->shard},
-                                 .address = t->address,
-                                 .mailbox = t->mailbox,
-                                 .junk = t->junk,
-                                 .home = {.shard = home->shard, .account = home->account, .stays = true},
-                                 .alone = alone && !home->queues, /* else Sent or a DSN has it too */
-                                 .refusable = alone,
-                                 .room_bytes = (size_t)u64_minus(SMTP_TARGET_BYTES_MAX, e->bytes),
-                                 .parts_max = *io_parts_left};
+    struct script_recipient r = {
+        .account = {.id = t->account, .shard = t->shard},
+        .address = t->address,
+        .mailbox = t->mailbox,
+        .junk = t->junk,
+        .commit_shard = {.shard = commit_shard->shard, .account = commit_shard->account, .stays = true},
+        .alone = alone && !commit_shard->queues, /* else Sent or a DSN has it too */
+        .refusable = alone,
+        .room_bytes = (size_t)u64_minus(SMTP_TARGET_BYTES_MAX, e->bytes),
+        .pending_max = *io_pending_left};
     struct script_decision *d = arena_alloc(e->arena, sizeof(*d));
     if (d == NULL) {
         return ERR_NOMEM;
@@ -94,8 +95,8 @@ static enum err decide_target(struct smtp_envelope *e, const struct script_mail 
         return OK;
     }
     t->sieve = d;
-    *io_parts_left -= d->n_parts;
-    e->bytes += d->room_bytes + d->n_parts * PART_BYTES;
+    *io_pending_left -= d->n_pending_ids;
+    e->bytes += d->room_bytes + d->n_pending_ids * PENDING_ID_BYTES;
     if (d->refusal != NULL) {
         t->dsn.notify = smtp_options_without_success(t->dsn.notify);
     }
@@ -103,11 +104,11 @@ static enum err decide_target(struct smtp_envelope *e, const struct script_mail 
 }
 
 /* Whatever the error is, the client must try again: it is not the message's fault. */
-static void defer_home(struct smtp_session *s, const struct smtp_target *t, enum err why)
+static void defer_commit_shard(struct smtp_session *s, const struct smtp_target *t, enum err why)
 {
     log_warn("sieve.deferred", "a recipient's scripts cannot be run now", LOG_STR("id", s->envelope.id),
              LOG_STR("account", t->name), LOG_STR("ip", conn_peer_ip(s->conn)), LOG_ERR(why));
-    smtp_envelope_settle(&s->envelope, t->home, ERR_UNAVAILABLE, NULL);
+    smtp_envelope_settle(&s->envelope, t->commit_shard, ERR_UNAVAILABLE, NULL);
 }
 
 static bool is_rejected(const struct smtp_target *t)
@@ -142,11 +143,11 @@ const char *smtp_sieve_refusal(const struct smtp_envelope *e, const struct smtp_
 }
 
 /* A sender who hears of a refusal in the reply gets no letter about it. */
-static void withdraw_letters(struct smtp_envelope *e, const struct smtp_rcpt *r)
+static void withdraw_generated(struct smtp_envelope *e, const struct smtp_rcpt *r)
 {
     for (uint32_t i = 0; i < r->n; i++) {
         struct script_decision *d = e->targets[r->targets[i]].sieve;
-        d->n_parts -= d->refusal_sent;
+        d->n_pending_ids -= d->refusal_sent;
         d->refusal_sent = false;
     }
 }
@@ -157,7 +158,8 @@ static bool has_work(const struct smtp_envelope *e, bool refused)
     for (uint32_t i = 0; i < e->n_targets; i++) {
         const struct smtp_target *t = &e->targets[i];
         const struct script_decision *d = t->sieve;
-        work = work || d == NULL || d->stores || d->outcome.len + d->n_parts > 0 || e->homes[t->home].queues;
+        work = work || d == NULL || d->stores || d->outcome.len + d->n_pending_ids > 0 ||
+               e->commit_shards[t->commit_shard].queues;
     }
     return work && !(refused && e->sent_copy);
 }
@@ -172,25 +174,25 @@ void smtp_sieve_end(const struct smtp_session *s)
     }
 }
 
-bool smtp_sieve_run(struct smtp_session *s, struct held *content, const struct submit_content *outgoing)
+bool smtp_sieve_run(struct smtp_session *s, struct spooled_message *content, const struct submit_content *outgoing)
 {
     struct smtp_envelope *e = &s->envelope;
     const struct script_mail m = mail_of_session(s, content, outgoing);
-    size_t parts_left = OUTCOME_REQUEST_PARTS_MAX;
+    size_t pending_left = OUTCOME_REQUEST_PENDING_MAX;
     for (uint32_t i = 0; i < e->n_targets; i++) {
         struct smtp_target *t = &e->targets[i];
-        if (!t->has_sieve || e->homes[t->home].status != OK) {
+        if (!t->has_sieve || e->commit_shards[t->commit_shard].status != OK) {
             continue;
         }
-        enum err err = decide_target(e, &m, t, &parts_left);
+        enum err err = decide_target(e, &m, t, &pending_left);
         if (err != OK) {
-            defer_home(s, t, err);
+            defer_commit_shard(s, t, err);
         }
     }
     bool refused = smtp_sieve_refusal(e, NULL) != NULL;
     for (uint32_t i = 0; i < e->n_rcpts; i++) {
         if (refused || (e->per_rcpt && refusal_of_rcpt(e, &e->rcpts[i]) != NULL)) {
-            withdraw_letters(e, &e->rcpts[i]);
+            withdraw_generated(e, &e->rcpts[i]);
         }
     }
     return has_work(e, refused);

@@ -3,7 +3,7 @@
 #define FRONTEND_SMTP_SMTP_SIEVE_H
 
 #include "frontend/smtp/smtp_send.h"
-#include "frontend/mail/held.h"
+#include "frontend/mail/spooled_message.h"
 
 #ifdef __cplusplus
 extern "C" {
@@ -13,7 +13,7 @@ extern "C" {
 bool smtp_sieve_wanted(const struct smtp_session *s);
 /* Leaves each target's decision in the envelope, and settles a home whose scripts cannot be run now. content: as it is
  * to be stored; its header may be changed. False: nothing is left to commit. Blocks. */
-bool smtp_sieve_run(struct smtp_session *s, struct held *content, const struct submit_content *outgoing);
+bool smtp_sieve_run(struct smtp_session *s, struct spooled_message *content, const struct submit_content *outgoing);
 /* After the commit: settles the limits that count what the scripts send. Blocks. */
 void smtp_sieve_end(const struct smtp_session *s);
 /* The reason, if scripts reject the message for all who stand behind a RCPT or, with NULL, behind any. Else NULL. */

@@ -17,11 +17,11 @@ static bool is_bounce_sender(const char *reverse_path)
 
 static bool rate_allows(struct smtp_session *s, const char *sender)
 {
-    const struct network_address *client = s->role == SMTP_ROLE_LMTP ? NULL : &s->guard.client.address;
+    const struct network_address *client = s->role == SMTP_ROLE_LMTP ? NULL : &s->abuse.client.address;
     return s->cfg->srs_rate == NULL || srs_rate_take(s->cfg->srs_rate, client, sender);
 }
 
-struct smtp_status smtp_srs_judge(struct smtp_session *s, bool auto_submitted)
+struct smtp_status smtp_srs_check(struct smtp_session *s, bool auto_submitted)
 {
     const struct smtp_envelope *e = &s->envelope;
     for (uint32_t i = 0; i < e->n_rcpts; i++) {

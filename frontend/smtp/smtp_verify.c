@@ -14,10 +14,10 @@ static struct ip client_ip(const struct smtp_session *s)
     return ip_make(slice_make(client.b, sizeof(client.b)));
 }
 
-struct dns_asker smtp_verify_asker(const struct smtp_session *s)
+struct dns_resolver smtp_verify_resolver(const struct smtp_session *s)
 {
     const struct ip ip = client_ip(s);
-    return dns_asker_make(s->cfg->verify_dns, ip_client(&ip), s->cfg->verify_ms);
+    return dns_resolver_make(s->cfg->verify_dns, ip_client(&ip), s->cfg->verify_ms);
 }
 
 static struct spf_query spf_query_of(const struct smtp_session *s)
@@ -28,9 +28,9 @@ static struct spf_query spf_query_of(const struct smtp_session *s)
 void smtp_verify_mail(struct smtp_session *s)
 {
     if (smtp_verify_wanted(s)) {
-        struct dns_asker dns = smtp_verify_asker(s);
+        struct dns_resolver dns = smtp_verify_resolver(s);
         struct spf_query query = spf_query_of(s);
-        spf_prefetch(&dns.asker, &query);
+        spf_prefetch(&dns.resolver, &query);
     }
 }
 
@@ -41,9 +41,9 @@ const struct spf_result *smtp_verify_spf(struct smtp_session *s)
     }
     struct spf_result *result = arena_alloc(&s->arena, sizeof(*result));
     if (result != NULL) {
-        struct dns_asker dns = smtp_verify_asker(s);
+        struct dns_resolver dns = smtp_verify_resolver(s);
         struct spf_query query = spf_query_of(s);
-        spf_check(&dns.asker, &query, &s->arena, result);
+        spf_check(&dns.resolver, &query, &s->arena, result);
     }
     s->envelope.spf = result;
     return result;

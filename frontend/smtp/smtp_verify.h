@@ -3,7 +3,7 @@
 #define FRONTEND_SMTP_SMTP_VERIFY_H
 
 #include "frontend/smtp/smtp_session.h"
-#include "frontend/verify/asker.h"
+#include "frontend/verify/resolver.h"
 #include "frontend/verify/verdict.h"
 
 #ifdef __cplusplus
@@ -12,7 +12,7 @@ extern "C" {
 
 bool smtp_verify_wanted(const struct smtp_session *s);
 /* Its time begins now. */
-struct dns_asker smtp_verify_asker(const struct smtp_session *s);
+struct dns_resolver smtp_verify_resolver(const struct smtp_session *s);
 /* The envelope has its sender. Does not block. */
 void smtp_verify_mail(struct smtp_session *s);
 /* Blocks at the first call of a transaction. NULL: the mail is not verified, or memory is out. */

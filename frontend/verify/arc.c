@@ -2,7 +2,7 @@
 
 #include "frontend/verify/arc_sets.h"
 #include "frontend/verify/dmarc_author.h"
-#include "frontend/verify/spelling.h"
+#include "frontend/verify/lexical.h"
 #include "proto/base/scope.h"
 
 /* The keys of older seals are asked for one by one, so a forged chain makes few questions (RFC 8617, 9.2). */
@@ -45,11 +45,11 @@ static enum err check_author(struct arc *a, struct slice named, struct slice hea
     if (!a->result.dmarc_passed || named.n == 0) {
         return OK;
     }
-    enum err e = spelling_of_domain(named, arena, &vouched);
+    enum err e = lexical_domain(named, arena, &vouched);
     if (e == OK) {
         e = dmarc_author(header, arena, &author, &(struct dmarc_others){.n = 0}, &why);
     }
-    a->result.dmarc_passed = e == OK && spelling_is_within(author, vouched);
+    a->result.dmarc_passed = e == OK && lexical_is_within(author, vouched);
     return e == ERR_NOMEM ? e : OK;
 }
 
@@ -68,7 +68,7 @@ static enum err read_newest(struct arc *a, const struct dkim_header_field *set, 
     return check_author(a, named, header->text, arena);
 }
 
-static enum err read_chain(struct arc *a, const struct arc_sets *sets, struct dkim_header *header, struct asker *dns,
+static enum err read_chain(struct arc *a, const struct arc_sets *sets, struct dkim_header *header, struct resolver *dns,
                            struct arena *arena)
 {
     a->result.verdict = VERDICT_PASS;
@@ -81,7 +81,7 @@ static enum err read_chain(struct arc *a, const struct arc_sets *sets, struct dk
     return OK;
 }
 
-enum err arc_begin(struct arc *a, struct dkim_header *header, struct asker *dns, struct arena *arena)
+enum err arc_begin(struct arc *a, struct dkim_header *header, struct resolver *dns, struct arena *arena)
 {
     *a = (struct arc){.result = {.sealer = "", .why = "", .sealable = true, .unchecked_sealer = ""}};
     if (!arc_sets_present(header->text)) {
@@ -104,7 +104,7 @@ enum err arc_begin(struct arc *a, struct dkim_header *header, struct asker *dns,
 
 /* The first signature that does not pass, or NULL. */
 static const struct dkim_signature *first_broken(struct arc *a, const struct dkim_body bodies[DKIM_FORMS],
-                                                 struct asker *dns, int64_t now_s)
+                                                 struct resolver *dns, int64_t now_s)
 {
     const struct dkim_signature *broken = &a->readings[0];
     for (uint32_t i = 0; i < a->n_readings && broken != NULL; i++) {
@@ -127,7 +127,7 @@ static const struct dkim_signature *first_broken(struct arc *a, const struct dki
     return NULL;
 }
 
-void arc_finish(struct arc *a, const struct dkim_body bodies[DKIM_FORMS], struct asker *dns, int64_t now_s)
+void arc_finish(struct arc *a, const struct dkim_body bodies[DKIM_FORMS], struct resolver *dns, int64_t now_s)
 {
     if (a->result.verdict != VERDICT_PASS) {
         return;

@@ -17,9 +17,9 @@ struct arc {
 };
 
 /* Does all that the header allows, and asks for keys without waiting. ERR_NOMEM. */
-MUST_CHECK enum err arc_begin(struct arc *a, struct dkim_header *header, struct asker *dns, struct arena *arena);
+MUST_CHECK enum err arc_begin(struct arc *a, struct dkim_header *header, struct resolver *dns, struct arena *arena);
 /* bodies: those that the readings need are finished. Completes a->result. Blocks in DNS. */
-void arc_finish(struct arc *a, const struct dkim_body bodies[DKIM_FORMS], struct asker *dns, int64_t now_s);
+void arc_finish(struct arc *a, const struct dkim_body bodies[DKIM_FORMS], struct resolver *dns, int64_t now_s);
 
 #ifdef __cplusplus
 }

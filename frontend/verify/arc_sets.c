@@ -142,7 +142,7 @@ static void place_field(const struct dkim_header_field *f, size_t kind, struct a
     }
 }
 
-static void judge_set(uint32_t i, struct arc_sets *sets)
+static void check_set(uint32_t i, struct arc_sets *sets)
 {
     const struct dkim_header_field *set = sets->fields[i - 1];
     struct slice cv = tag_of(&set[ARC_SEAL], "cv");
@@ -167,6 +167,6 @@ void arc_sets_collect(struct slice header, struct arc_sets *sets)
         }
     }
     for (uint32_t i = 1; i <= sets->highest && i <= ARC_SETS_MAX; i++) {
-        judge_set(i, sets);
+        check_set(i, sets);
     }
 }

@@ -34,7 +34,7 @@ static void hash_text(struct dkim_body *b, struct slice text)
     hash_bytes(b, text.p, text.n);
 }
 
-static void hold_line_end(struct dkim_body *b)
+static void defer_line_end(struct dkim_body *b)
 {
     b->space = false;
     b->line_ends++;
@@ -44,7 +44,7 @@ static void hold_line_end(struct dkim_body *b)
 static void take_lone(struct dkim_body *b, uint8_t c)
 {
     if (b->lines == DKIM_LINES_ANY) {
-        hold_line_end(b);
+        defer_line_end(b);
     } else {
         hash_text(b, slice_make(&c, 1));
     }
@@ -105,7 +105,7 @@ static size_t take_next(struct dkim_body *b, struct slice s)
     bool after_cr = b->after_cr;
     b->after_cr = c == '\r';
     if (after_cr && c == '\n') {
-        hold_line_end(b);
+        defer_line_end(b);
         return 1;
     }
     if (after_cr) {

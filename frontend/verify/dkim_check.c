@@ -165,14 +165,14 @@ static void check_with_answer(struct dkim_signature *s, const struct dns_answer 
     check_with_key(s, dkim_tags_get(&record, "p", ""));
 }
 
-void dkim_check_prefetch(const struct dkim_signature *s, struct asker *dns)
+void dkim_check_prefetch(const struct dkim_signature *s, struct resolver *dns)
 {
     if (dkim_signature_undecided(s)) {
         dns->prefetch(dns, s->key_name, DNS_TXT);
     }
 }
 
-void dkim_check_header(struct dkim_signature *s, struct asker *dns)
+void dkim_check_header(struct dkim_signature *s, struct resolver *dns)
 {
     if (!dkim_signature_undecided(s)) {
         return;
@@ -182,7 +182,7 @@ void dkim_check_header(struct dkim_signature *s, struct asker *dns)
     enum err e = dns->lookup(dns, s->key_name, DNS_TXT, &arena, &answer);
     if (e == OK) {
         check_with_answer(s, &answer);
-        fiber_breathe(); /* a message may need 60 of these, and the answers may be cached */
+        fiber_yield(); /* a message may need 60 of these, and the answers may be cached */
     } else if (e == ERR_INVAL) {
         dkim_signature_decide(s, VERDICT_PERMERROR, "bad domain or selector");
     } else {
@@ -209,7 +209,7 @@ static void check_body(struct dkim_signature *s, const struct dkim_body *body)
 }
 
 /* The key comes last, so a signature that cannot pass waits for no answer. */
-void dkim_check_message(struct dkim_signature *s, const struct dkim_body bodies[DKIM_FORMS], struct asker *dns,
+void dkim_check_message(struct dkim_signature *s, const struct dkim_body bodies[DKIM_FORMS], struct resolver *dns,
                         int64_t now_s)
 {
     if (now_s > CLOCK_SLACK_S && (uint64_t)(now_s - CLOCK_SLACK_S) > s->expires_s) {

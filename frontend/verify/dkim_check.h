@@ -3,20 +3,20 @@
 #ifndef FRONTEND_VERIFY_DKIM_CHECK_H
 #define FRONTEND_VERIFY_DKIM_CHECK_H
 
-#include "frontend/verify/asker.h"
 #include "frontend/verify/dkim_signature.h"
+#include "frontend/verify/resolver.h"
 
 #ifdef __cplusplus
 extern "C" {
 #endif
 
 /* Asks for the key, and does not wait. */
-void dkim_check_prefetch(const struct dkim_signature *s, struct asker *dns);
+void dkim_check_prefetch(const struct dkim_signature *s, struct resolver *dns);
 /* bodies: by form; that of the signature is finished. Blocks in DNS. */
-void dkim_check_message(struct dkim_signature *s, const struct dkim_body bodies[DKIM_FORMS], struct asker *dns,
+void dkim_check_message(struct dkim_signature *s, const struct dkim_body bodies[DKIM_FORMS], struct resolver *dns,
                         int64_t now_s);
 /* For a seal, which covers no body. Blocks in DNS. */
-void dkim_check_header(struct dkim_signature *s, struct asker *dns);
+void dkim_check_header(struct dkim_signature *s, struct resolver *dns);
 
 #ifdef __cplusplus
 }

@@ -33,7 +33,7 @@ static enum err find_author(struct slice header, struct arena *arena, struct aut
 }
 
 /* How many labels two domains have in common at their ends; more than that if they are the same. */
-static size_t nearness(struct slice a, struct slice b)
+static size_t common_suffix(struct slice a, struct slice b)
 {
     size_t labels = 0;
     if (a.n > 0 && slice_ieq(a, b)) {
@@ -54,7 +54,7 @@ static size_t rank_of(const struct dkim_header_field *f, const struct author *au
         return 0;
     }
     struct slice domain = dkim_tags_get(&tags, "d", "");
-    return size_max(nearness(domain, author->ascii), nearness(domain, author->unicode));
+    return size_max(common_suffix(domain, author->ascii), common_suffix(domain, author->unicode));
 }
 
 /* The field takes the last place, and the first of the lowest rank leaves. */

@@ -48,7 +48,7 @@ static void hash_words(struct slice text, SHA256_CTX *sha)
     bool space = false;
     for (size_t i = 0; i < text.n; i++) {
         uint8_t c = text.p[i];
-        breathe_in_text(i, 1);
+        yield_in_text(i, 1);
         if (c == '\r' && i + 1 < text.n && text.p[i + 1] == '\n') {
             i++;
         } else if (c == ' ' || c == '\t') {
@@ -182,7 +182,7 @@ enum err dkim_header_hash_named(struct dkim_header *h, struct slice names, const
     }
     for (struct slice name; dkim_list_take(&names, &name);) {
         struct dkim_header_field f;
-        breathe_in_text(names.n, name.n + 1);
+        yield_in_text(names.n, name.n + 1);
         if (take_field(h, name, own, &f)) {
             dkim_header_hash_field(&f, form, sha);
         }

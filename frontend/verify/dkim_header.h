@@ -3,8 +3,8 @@
 #ifndef FRONTEND_VERIFY_DKIM_HEADER_H
 #define FRONTEND_VERIFY_DKIM_HEADER_H
 
-#include "frontend/verify/breath.h"
 #include "frontend/verify/dkim_body.h"
+#include "frontend/verify/yield.h"
 #include "proto/message/message.h"
 
 #ifdef __cplusplus
@@ -21,7 +21,7 @@ static inline bool dkim_header_next(struct slice *io_rest, struct dkim_header_fi
     if (!msg_header_next(io_rest, &out->name, &out->value, &out->whole)) {
         return false;
     }
-    breathe_in_text(io_rest->n, out->whole.n);
+    yield_in_text(io_rest->n, out->whole.n);
     return true;
 }
 

@@ -1,6 +1,6 @@
 #include "frontend/verify/dkim_signature.h"
 
-#include "frontend/verify/spelling.h"
+#include "frontend/verify/lexical.h"
 #include "proto/message/mail_address.h"
 
 #define BEGINS_BYTES 8
@@ -26,7 +26,7 @@ static void require(struct dkim_signature *s, bool holds, const char *otherwise)
 static enum err read_name(struct slice text, struct arena *arena, const char **out)
 {
     *out = "";
-    if (spelling_of_domain(text, arena, out) == ERR_NOMEM) {
+    if (lexical_domain(text, arena, out) == ERR_NOMEM) {
         return ERR_NOMEM;
     }
     return OK;
@@ -37,7 +37,7 @@ static const char *begins_of(struct slice b, struct arena *arena)
     uint8_t digits[BEGINS_BYTES];
     size_t n = 0;
     for (size_t i = 0; i < b.n && n < sizeof(digits); i++) {
-        if (spelling_is_plain(b.p[i], "+/")) {
+        if (lexical_is_plain(b.p[i], "+/")) {
             digits[n++] = b.p[i];
         }
     }
@@ -70,7 +70,7 @@ static enum err read_identity(const struct dkim_tags *tags, struct arena *arena,
         TRY(read_name(identity.domain, arena, &name));
     }
     s->for_subdomain = strcmp(name, s->result.domain) != 0;
-    require(s, spelling_is_within(name, s->result.domain), "identity is outside the domain");
+    require(s, lexical_is_within(name, s->result.domain), "identity is outside the domain");
     return OK;
 }
 

@@ -1,13 +1,13 @@
 #include "frontend/verify/dkim_tags.h"
 
-#include "frontend/verify/spelling.h"
+#include "frontend/verify/lexical.h"
 #include "proto/base/b64.h"
 
 /* tag-name = ALPHA *ALNUMPUNC */
 static bool is_tag_name(struct slice name)
 {
     struct slice rest = name;
-    return spelling_take_plain(&rest, "_").n > 0 && rest.n == 0 && spelling_is_letter(name.p[0]);
+    return lexical_take_plain(&rest, "_").n > 0 && rest.n == 0 && lexical_is_letter(name.p[0]);
 }
 
 static const struct dkim_tag *find_tag(const struct dkim_tags *tags, struct slice name)

@@ -1,7 +1,7 @@
 #include "frontend/verify/dmarc.h"
 
 #include "frontend/verify/dmarc_author.h"
-#include "frontend/verify/spelling.h"
+#include "frontend/verify/lexical.h"
 #include "proto/base/scope.h"
 
 static void conclude(struct dmarc_result *r, enum verdict verdict, const char *why)
@@ -15,7 +15,7 @@ static struct dmarc_result result_of_domain(const char *domain)
     return (struct dmarc_result){.domain = domain, .why = "", .record = {.domain = "", .rua = ""}};
 }
 
-void dmarc_begin(struct asker *dns, struct slice header, bool whole, struct arena *arena, struct dmarc_result *out)
+void dmarc_begin(struct resolver *dns, struct slice header, bool whole, struct arena *arena, struct dmarc_result *out)
 {
     const char *why = "the header is too long";
     enum err e = ERR_PROTOCOL;
@@ -38,7 +38,7 @@ void dmarc_begin(struct asker *dns, struct slice header, bool whole, struct aren
 /* --- alignment (RFC 9989, 4.10.2) --- */
 
 struct alignment {
-    struct asker *dns;
+    struct resolver *dns;
     const char *author;
     const char *organisation; /* the author's; NULL until it is needed */
     bool unsure;              /* another try could find an aligned pass */
@@ -58,7 +58,7 @@ static enum err same_organisation(struct alignment *a, const char *domain, bool 
     if (a->organisation == NULL) {
         TRY(dmarc_organisation(a->dns, a->author, &a->organisation));
     }
-    if (spelling_is_within(domain, a->organisation)) {
+    if (lexical_is_within(domain, a->organisation)) {
         TRY(dmarc_organisation(a->dns, domain, &organisation));
         *io_same = strcmp(organisation, a->organisation) == 0;
     }
@@ -95,7 +95,7 @@ static enum dmarc_policy policy_in_force(const struct dmarc_record *record, enum
 }
 
 /* After an alias, NXDOMAIN speaks of the alias's target, and the domain itself exists. */
-static enum err apply_np(struct asker *dns, struct dmarc_result *r)
+static enum err apply_np(struct resolver *dns, struct dmarc_result *r)
 {
     SCOPED_ARENA(memory, DNS_ANSWER_BYTES_MAX);
     struct dns_answer answer;
@@ -110,7 +110,8 @@ static enum err apply_np(struct asker *dns, struct dmarc_result *r)
     return e;
 }
 
-static enum err judge_message(struct asker *dns, struct arena *arena, const struct verdicts *v, struct dmarc_result *r)
+static enum err evaluate_message(struct resolver *dns, struct arena *arena, const struct verdicts *v,
+                                 struct dmarc_result *r)
 {
     struct alignment a = {.dns = dns, .author = r->domain};
     TRY(dmarc_discover(dns, r->domain, arena, &r->record));
@@ -134,9 +135,9 @@ static enum err judge_message(struct asker *dns, struct arena *arena, const stru
     return OK;
 }
 
-static void judge_domain(struct asker *dns, struct arena *arena, const struct verdicts *v, struct dmarc_result *r)
+static void evaluate_domain(struct resolver *dns, struct arena *arena, const struct verdicts *v, struct dmarc_result *r)
 {
-    enum err e = judge_message(dns, arena, v, r);
+    enum err e = evaluate_message(dns, arena, v, r);
     if (e == ERR_NOTFOUND) {
         conclude(r, VERDICT_NONE, "no record");
     } else if (e == ERR_INVAL) {
@@ -157,10 +158,10 @@ bool dmarc_is_undecided(const struct dmarc_result *r)
 }
 
 /* Another domain in a sloppy name does harm only if it protects itself, and has not vouched for the message. */
-static void judge_other(struct asker *dns, struct arena *arena, const char *domain, struct verdicts *v)
+static void evaluate_other(struct resolver *dns, struct arena *arena, const char *domain, struct verdicts *v)
 {
     struct dmarc_result other = result_of_domain(domain);
-    judge_domain(dns, arena, v, &other);
+    evaluate_domain(dns, arena, v, &other);
     if (is_protected_failure(&other)) {
         v->dmarc = result_of_domain("");
         v->dmarc.ambiguous = true;
@@ -171,14 +172,14 @@ static void judge_other(struct asker *dns, struct arena *arena, const char *doma
     }
 }
 
-void dmarc_finish(struct asker *dns, struct arena *arena, struct verdicts *v)
+void dmarc_finish(struct resolver *dns, struct arena *arena, struct verdicts *v)
 {
     const struct dmarc_others others = v->dmarc.others;
     if (v->dmarc.domain[0] == '\0') {
         return;
     }
-    judge_domain(dns, arena, v, &v->dmarc);
+    evaluate_domain(dns, arena, v, &v->dmarc);
     for (uint32_t i = 0; i < others.n && !v->dmarc.ambiguous; i++) {
-        judge_other(dns, arena, others.list[i], v);
+        evaluate_other(dns, arena, others.list[i], v);
     }
 }

@@ -6,8 +6,8 @@
 #include "frontend/verify/dmarc_author.h"
 
 #include "frontend/dns/endpoint.h"
-#include "frontend/verify/breath.h"
-#include "frontend/verify/spelling.h"
+#include "frontend/verify/lexical.h"
+#include "frontend/verify/yield.h"
 #include "proto/base/scope.h"
 #include "proto/message/address.h"
 #include "proto/message/message.h"
@@ -48,7 +48,7 @@ static size_t find_word(struct slice text)
 static struct slice take_up_to(struct slice *io_text, const char *stops)
 {
     size_t n = 0;
-    while (n < io_text->n && !spelling_is_in(io_text->p[n], stops)) {
+    while (n < io_text->n && !lexical_is_in(io_text->p[n], stops)) {
         n++;
     }
     struct slice front = slice_sub(*io_text, 0, n);
@@ -82,7 +82,7 @@ static bool has_plain_lines(struct slice header)
             return false;
         }
         header = slice_sub(header, lf + 1, header.n);
-        breathe_in_text(header.n, lf + 1);
+        yield_in_text(header.n, lf + 1);
     }
     return true;
 }
@@ -90,7 +90,7 @@ static bool has_plain_lines(struct slice header)
 /* A lenient program may take a line that is no field for From: the name is folded, or has odd bytes around it. */
 static bool resembles_from(struct slice line)
 {
-    while (line.n > 0 && !spelling_is_letter(line.p[0])) {
+    while (line.n > 0 && !lexical_is_letter(line.p[0])) {
         line = slice_sub(line, 1, line.n);
     }
     return slice_istarts_with(line, "from");
@@ -106,7 +106,7 @@ static enum err find_from(struct slice header, struct slice *out, const char **o
     struct slice from = {0};
     bool passed = false;
     while (msg_header_next(&header, &name, &value, &line)) {
-        breathe_in_text(header.n, line.n);
+        yield_in_text(header.n, line.n);
         if ((name.n == 0 || !utf8_is_ascii(name)) && (!passed || resembles_from(line))) {
             return ambiguous(out_why, "a line of the header is no field");
         }
@@ -161,18 +161,18 @@ static bool begins_with_host(struct slice text, struct slice host)
         return false;
     }
     text = slice_sub(text, host.n, text.n);
-    if (text.n > 0 && spelling_is_in(text.p[0], "\"')]")) {
+    if (text.n > 0 && lexical_is_in(text.p[0], "\"')]")) {
         text = slice_sub(text, 1, text.n);
     }
     text = after_comments(text);
-    return text.n == 0 || spelling_is_in(text.p[0], "<>,;");
+    return text.n == 0 || lexical_is_in(text.p[0], "<>,;");
 }
 
 /* "Team @ Example <" has no dot, and so no domain. */
 static bool begins_with_end_of_name(struct slice text)
 {
-    (void)spelling_take_plain(&text, SPACES "-_&!'");
-    return spelling_take(&text, '<');
+    (void)lexical_take_plain(&text, SPACES "-_&!'");
+    return lexical_take(&text, '<');
 }
 
 static bool has_no_other_domain(struct slice text, struct slice host)
@@ -209,7 +209,7 @@ static struct slice after_name(struct slice text)
 /* dot-atom "@" dot-atom */
 static bool take_plain_address(struct slice *io_text)
 {
-    return take_up_to(io_text, SPECIALS SPACES).n > 0 && spelling_take(io_text, '@') &&
+    return take_up_to(io_text, SPECIALS SPACES).n > 0 && lexical_take(io_text, '@') &&
            take_up_to(io_text, SPECIALS SPACES).n > 0;
 }
 
@@ -217,8 +217,8 @@ static bool take_plain_address(struct slice *io_text)
 static bool is_one_mailbox(struct slice value)
 {
     struct slice rest = after_name(value);
-    if (spelling_take(&rest, '<')) {
-        return take_plain_address(&rest) && spelling_take(&rest, '>') && after_comments(rest).n == 0;
+    if (lexical_take(&rest, '<')) {
+        return take_plain_address(&rest) && lexical_take(&rest, '>') && after_comments(rest).n == 0;
     }
     rest = slice_trim(value);
     return take_plain_address(&rest) && after_comments(rest).n == 0;
@@ -284,12 +284,12 @@ static bool split_last_address(struct slice value, struct slice *out_name, struc
     *out_name = slice_sub(value, 0, (size_t)(open - value.p));
     struct slice rest = slice_trim(slice_sub(value, out_name->n + 1, value.n));
     struct slice local = take_up_to(&rest, SPECIALS SPACES);
-    if (local.n == 0 || find_word(local) < local.n || !spelling_take(&rest, '@')) {
+    if (local.n == 0 || find_word(local) < local.n || !lexical_take(&rest, '@')) {
         return false;
     }
     *out_host = take_up_to(&rest, SPECIALS SPACES);
     rest = slice_trim(rest);
-    return spelling_take(&rest, '>') && slice_find(rest, '@') == rest.n && find_word(rest) == rest.n &&
+    return lexical_take(&rest, '>') && slice_find(rest, '@') == rest.n && find_word(rest) == rest.n &&
            after_comments(rest).n == 0;
 }
 
@@ -298,10 +298,10 @@ static enum err add_reading(struct readings *r, struct slice text)
 {
     SCOPED_ARENA(scratch, 2 * PART_BYTES_MAX);
     const char *domain;
-    if (utf8_is_ascii(text) && slice_find(spelling_without_final_dot(text), '.') + 1 >= text.n) {
+    if (utf8_is_ascii(text) && slice_find(lexical_without_final_dot(text), '.') + 1 >= text.n) {
         return OK;
     }
-    TRY(spelling_of_domain(text, &scratch, &domain));
+    TRY(lexical_domain(text, &scratch, &domain));
     bool known = strchr(domain, '.') == NULL || strcmp(domain, r->author) == 0;
     for (uint32_t i = 0; i < r->others.n; i++) {
         known = known || strcmp(domain, r->others.list[i]) == 0;
@@ -321,16 +321,16 @@ static enum err add_reading(struct readings *r, struct slice text)
 static void join_words(struct slice text, const char *stops, struct msg_text *out)
 {
     bool first = true;
-    for (text = after_comments(text); text.n > 0 && !spelling_is_in(text.p[0], stops) && out->n < out->cap;) {
+    for (text = after_comments(text); text.n > 0 && !lexical_is_in(text.p[0], stops) && out->n < out->cap;) {
         uint8_t c = text.p[0];
-        bool joins = spelling_is_plain(c, "-._") || (first && c >= 0x80);
+        bool joins = lexical_is_plain(c, "-._") || (first && c >= 0x80);
         if (joins) {
             out->b[out->n++] = c;
         }
         first = first && joins;
         text = c == '(' ? after_comments(text) : slice_sub(text, 1, text.n);
     }
-    while (out->n > 0 && spelling_is_in(out->b[out->n - 1], "-._")) {
+    while (out->n > 0 && lexical_is_in(out->b[out->n - 1], "-._")) {
         out->n--;
     }
 }
@@ -380,14 +380,14 @@ static enum err add_all_readings(struct readings *r, struct slice value, struct 
 }
 
 /* ERR_PROTOCOL: the field has readings that cannot be listed. */
-static enum err read_sloppy(struct slice value, struct arena *arena, const char **out_domain, struct dmarc_others *out)
+static enum err read_lenient(struct slice value, struct arena *arena, const char **out_domain, struct dmarc_others *out)
 {
     struct readings r = {.arena = arena};
     struct slice name, host;
     if (!split_last_address(value, &name, &host)) {
         return ERR_PROTOCOL;
     }
-    enum err e = spelling_of_domain(host, arena, &r.author);
+    enum err e = lexical_domain(host, arena, &r.author);
     if (e == OK) {
         e = add_all_readings(&r, value, name);
     }
@@ -405,7 +405,7 @@ static enum err read_sloppy(struct slice value, struct arena *arena, const char 
 static bool is_address_literal(struct slice host)
 {
     struct ip ip;
-    if (!spelling_take(&host, '[') || slice_find(host, ']') + 1 != host.n) {
+    if (!lexical_take(&host, '[') || slice_find(host, ']') + 1 != host.n) {
         return false;
     }
     size_t tag_bytes = slice_istarts_with(host, "IPv6:") ? strlen("IPv6:") : 0;
@@ -421,7 +421,7 @@ static enum err read_certain(struct slice value, struct arena *arena, const char
     if (host.n == 0 || is_address_literal(msg_text_slice(&host))) {
         return ERR_NOTFOUND;
     }
-    enum err e = spelling_of_domain(msg_text_slice(&host), arena, out_domain);
+    enum err e = lexical_domain(msg_text_slice(&host), arena, out_domain);
     if (e == ERR_INVAL) {
         return ambiguous(out_why, "malformed domain in From");
     }
@@ -438,7 +438,7 @@ enum err dmarc_author(struct slice header, struct arena *arena, const char **out
     TRY(find_from(header, &value, out_why));
     enum err e = read_certain(value, arena, out_domain, out_why);
     if (e == ERR_PROTOCOL) {
-        return read_sloppy(value, arena, out_domain, out_others);
+        return read_lenient(value, arena, out_domain, out_others);
     }
     return e;
 }

@@ -1,6 +1,6 @@
 #include "frontend/verify/dmarc_record.h"
 
-#include "frontend/verify/spelling.h"
+#include "frontend/verify/lexical.h"
 #include "proto/base/minmax.h"
 #include "proto/base/piece.h"
 
@@ -88,9 +88,9 @@ static bool is_testing(const struct tags *tags)
 /* scheme ":" and the characters of RFC 3986. */
 static bool is_uri(struct slice text)
 {
-    struct slice scheme = spelling_take_plain(&text, "+-.");
-    return scheme.n > 0 && spelling_is_letter(scheme.p[0]) && spelling_take(&text, ':') &&
-           spelling_take_plain(&text, "-._~:/?#[]@!$&'()*+=%").n > 0 && text.n == 0;
+    struct slice scheme = lexical_take_plain(&text, "+-.");
+    return scheme.n > 0 && lexical_is_letter(scheme.p[0]) && lexical_take(&text, ':') &&
+           lexical_take_plain(&text, "-._~:/?#[]@!$&'()*+=%").n > 0 && text.n == 0;
 }
 
 /* Those of the list that are URIs, as far as they fit. NULL without memory. */

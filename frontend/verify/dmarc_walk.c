@@ -24,14 +24,14 @@ static struct record_name record_name_of(const char *domain)
     return name;
 }
 
-void dmarc_walk_prefetch(struct asker *dns, const char *domain)
+void dmarc_walk_prefetch(struct resolver *dns, const char *domain)
 {
     struct record_name name = record_name_of(domain);
     dns->prefetch(dns, name.text, DNS_TXT);
 }
 
 /* The text lies in the arena. It is empty if the domain has no record, or several. */
-static enum err fetch_text(struct asker *dns, const char *domain, struct arena *arena, struct slice *out)
+static enum err fetch_text(struct resolver *dns, const char *domain, struct arena *arena, struct slice *out)
 {
     struct record_name name = record_name_of(domain);
     struct dns_answer answer = {0};
@@ -77,7 +77,7 @@ static const char *one_below(const char *parent, const char *domain)
 }
 
 /* RFC 9989, 4.10.2. */
-static enum err walk_up(struct asker *dns, const char *domain, struct ancestry *out)
+static enum err walk_up(struct resolver *dns, const char *domain, struct ancestry *out)
 {
     struct ancestry found = {.organisation = domain};
     enum dmarc_suffix suffix = DMARC_SUFFIX_UNKNOWN;
@@ -99,7 +99,7 @@ static enum err walk_up(struct asker *dns, const char *domain, struct ancestry *
     return OK;
 }
 
-enum err dmarc_organisation(struct asker *dns, const char *domain, const char **out)
+enum err dmarc_organisation(struct resolver *dns, const char *domain, const char **out)
 {
     struct ancestry found;
     TRY(walk_up(dns, domain, &found));
@@ -107,7 +107,7 @@ enum err dmarc_organisation(struct asker *dns, const char *domain, const char **
     return OK;
 }
 
-static enum err fetch_policy(struct asker *dns, const char *domain, struct arena *arena, struct dmarc_record *out)
+static enum err fetch_policy(struct resolver *dns, const char *domain, struct arena *arena, struct dmarc_record *out)
 {
     SCOPED_ARENA(memory, DNS_ANSWER_BYTES_MAX);
     struct slice text;
@@ -121,7 +121,7 @@ static enum err fetch_policy(struct asker *dns, const char *domain, struct arena
 }
 
 /* What the walk has seen is asked for again, which the resolver's cache answers. */
-enum err dmarc_discover(struct asker *dns, const char *domain, struct arena *arena, struct dmarc_record *out)
+enum err dmarc_discover(struct resolver *dns, const char *domain, struct arena *arena, struct dmarc_record *out)
 {
     struct ancestry found;
     enum err e = fetch_policy(dns, domain, arena, out);

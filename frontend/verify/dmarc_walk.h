@@ -3,7 +3,7 @@
 #ifndef FRONTEND_VERIFY_DMARC_WALK_H
 #define FRONTEND_VERIFY_DMARC_WALK_H
 
-#include "frontend/verify/asker.h"
+#include "frontend/verify/resolver.h"
 #include "frontend/verify/verdict.h"
 
 #ifdef __cplusplus
@@ -11,12 +11,12 @@ extern "C" {
 #endif
 
 /* Sends the question for the domain's own record, and does not wait. */
-void dmarc_walk_prefetch(struct asker *dns, const char *domain);
+void dmarc_walk_prefetch(struct resolver *dns, const char *domain);
 /* The organisational domain. Blocks in DNS, for eight questions at most, which go out together. */
-MUST_CHECK enum err dmarc_organisation(struct asker *dns, const char *domain, const char **out);
+MUST_CHECK enum err dmarc_organisation(struct resolver *dns, const char *domain, const char **out);
 /* The record that applies: the domain's own, else its organisation's, else its public suffix's. Blocks in DNS.
  * ERR_NOTFOUND: there is none. ERR_INVAL: it has no valid policy. */
-MUST_CHECK enum err dmarc_discover(struct asker *dns, const char *domain, struct arena *arena,
+MUST_CHECK enum err dmarc_discover(struct resolver *dns, const char *domain, struct arena *arena,
                                    struct dmarc_record *out);
 
 #ifdef __cplusplus

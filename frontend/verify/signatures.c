@@ -23,7 +23,7 @@ static void want_bodies(struct signatures *s, const struct dkim_signature *list,
     }
 }
 
-static enum err begin_dkim(struct signatures *s, struct dkim_header *header, struct asker *dns, struct arena *arena)
+static enum err begin_dkim(struct signatures *s, struct dkim_header *header, struct resolver *dns, struct arena *arena)
 {
     struct dkim_choice choice;
     TRY(dkim_choice_make(header->text, &choice));
@@ -34,13 +34,13 @@ static enum err begin_dkim(struct signatures *s, struct dkim_header *header, str
     for (; s->n_dkim < choice.n; s->n_dkim++) {
         TRY(dkim_signature_read(&choice.fields[s->n_dkim], header, arena, &s->dkim[s->n_dkim]));
         dkim_check_prefetch(&s->dkim[s->n_dkim], dns);
-        fiber_breathe();
+        fiber_yield();
     }
     return OK;
 }
 
 /* The header is hashed here, so that its table is not held while the client or DNS is waited for. */
-enum err signatures_begin(struct asker *dns, struct slice header, struct arena *arena, struct signatures **out)
+enum err signatures_begin(struct resolver *dns, struct slice header, struct arena *arena, struct signatures **out)
 {
     SCOPED(dkim_header_fini) struct dkim_header fields = {.text = header};
     struct signatures *s = arena_zalloc(arena, sizeof(*s));
@@ -64,7 +64,7 @@ void signatures_write(struct signatures *s, struct slice body)
     }
 }
 
-void signatures_finish(struct signatures *s, struct asker *dns, int64_t now_s, struct verdicts *v)
+void signatures_finish(struct signatures *s, struct resolver *dns, int64_t now_s, struct verdicts *v)
 {
     for (size_t form = 0; form < DKIM_FORMS; form++) {
         if (s->wanted[form]) {

@@ -2,7 +2,7 @@
 #ifndef FRONTEND_VERIFY_SIGNATURES_H
 #define FRONTEND_VERIFY_SIGNATURES_H
 
-#include "frontend/verify/asker.h"
+#include "frontend/verify/resolver.h"
 #include "frontend/verify/verdict.h"
 
 #ifdef __cplusplus
@@ -13,12 +13,12 @@ struct signatures;
 
 /* header: the fields, each with its CRLF; it stays as it is until signatures_finish. Asks for the keys, and does not
  * wait for them. Breathes. All memory is the arena's. ERR_NOMEM. */
-MUST_CHECK enum err signatures_begin(struct asker *dns, struct slice header, struct arena *arena,
+MUST_CHECK enum err signatures_begin(struct resolver *dns, struct slice header, struct arena *arena,
                                      struct signatures **out);
 /* What follows the empty line, in pieces of any size. Never blocks. */
 void signatures_write(struct signatures *s, struct slice body);
 /* Sets v->dkim and v->arc. Blocks in DNS. */
-void signatures_finish(struct signatures *s, struct asker *dns, int64_t now_s, struct verdicts *v);
+void signatures_finish(struct signatures *s, struct resolver *dns, int64_t now_s, struct verdicts *v);
 
 #ifdef __cplusplus
 }

@@ -1,6 +1,6 @@
 #include "frontend/verify/spf.h"
 
-#include "frontend/verify/spelling.h"
+#include "frontend/verify/lexical.h"
 #include "frontend/verify/spf_match.h"
 #include "proto/base/scope.h"
 #include "proto/message/mail_address.h"
@@ -35,7 +35,7 @@ static enum err fetch_record(struct spf_client *c, const char *domain, struct sl
     if (strchr(domain, '.') == NULL) {
         return ERR_NOTFOUND;
     }
-    TRY(spf_ask(c, domain, DNS_TXT, &memory, &answer));
+    TRY(spf_lookup(c, domain, DNS_TXT, &memory, &answer));
     for (size_t i = 0; i < answer.n_records; i++) {
         if (!spf_is_record(answer.records[i].data)) {
             continue;
@@ -179,7 +179,7 @@ static enum err fetch_explanation(struct spf_client *c, const struct frame *f, s
     const char *name;
     TRY(spf_prepare_values(c, f->domain, f->exp));
     TRY(spf_macro_name(f->exp, &c->values, c->arena, &name));
-    TRY(spf_ask(c, name, DNS_TXT, &memory, &answer));
+    TRY(spf_lookup(c, name, DNS_TXT, &memory, &answer));
     if (answer.n_records != 1) {
         return ERR_NOTFOUND;
     }
@@ -195,7 +195,7 @@ static enum err read_sender(const struct spf_query *q, struct arena *arena, stru
     struct mail_address sender = mail_address_split_str(q->sender);
     *v = (struct spf_macro_values){.ip = q->ip, .helo = q->helo, .local_part = slice_str("postmaster")};
     if (q->sender[0] == '\0') {
-        return spelling_of_domain(slice_str(q->helo), arena, &v->sender_domain);
+        return lexical_domain(slice_str(q->helo), arena, &v->sender_domain);
     }
     if (!sender.has_at) {
         return ERR_INVAL;
@@ -203,10 +203,10 @@ static enum err read_sender(const struct spf_query *q, struct arena *arena, stru
     if (sender.local.n > 0) {
         v->local_part = sender.local;
     }
-    return spelling_of_domain(sender.domain, arena, &v->sender_domain);
+    return lexical_domain(sender.domain, arena, &v->sender_domain);
 }
 
-void spf_prefetch(struct asker *dns, const struct spf_query *q)
+void spf_prefetch(struct resolver *dns, const struct spf_query *q)
 {
     SCOPED_ARENA(memory, IDENTITY_BYTES_MAX);
     struct spf_macro_values v;
@@ -226,7 +226,7 @@ static const char *verdict_reason(enum verdict v)
     return "the domain does not permit this host";
 }
 
-static enum err judge_sender(struct evaluation *ev, const struct spf_query *q, struct arena *arena,
+static enum err check_sender(struct evaluation *ev, const struct spf_query *q, struct arena *arena,
                              struct spf_result *out)
 {
     TRY(read_sender(q, arena, &ev->client.values));
@@ -241,13 +241,13 @@ static enum err judge_sender(struct evaluation *ev, const struct spf_query *q, s
     return OK;
 }
 
-void spf_check(struct asker *dns, const struct spf_query *q, struct arena *arena, struct spf_result *out)
+void spf_check(struct resolver *dns, const struct spf_query *q, struct arena *arena, struct spf_result *out)
 {
     SCOPED_ARENA(memory, CHECK_BYTES_MAX);
     struct evaluation ev = {.client = {.dns = dns, .arena = &memory}};
     *out =
         (struct spf_result){.verdict = VERDICT_NONE, .domain = "", .of_helo = q->sender[0] == '\0', .explanation = ""};
-    enum err e = judge_sender(&ev, q, arena, out);
+    enum err e = check_sender(&ev, q, arena, out);
     if (e == ERR_INVAL) {
         out->why = "the sender has no domain";
     } else if (e == ERR_NOTFOUND) {

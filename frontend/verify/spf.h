@@ -3,7 +3,7 @@
 #define FRONTEND_VERIFY_SPF_H
 
 #include "frontend/dns/endpoint.h"
-#include "frontend/verify/asker.h"
+#include "frontend/verify/resolver.h"
 #include "frontend/verify/verdict.h"
 
 #ifdef __cplusplus
@@ -18,9 +18,9 @@ struct spf_query {
 };
 
 /* Sends the first question, and does not wait. */
-void spf_prefetch(struct asker *dns, const struct spf_query *q);
+void spf_prefetch(struct resolver *dns, const struct spf_query *q);
 /* Blocks in DNS. Only the result is left in the arena. Without memory the verdict is TEMPERROR. */
-void spf_check(struct asker *dns, const struct spf_query *q, struct arena *arena, struct spf_result *out);
+void spf_check(struct resolver *dns, const struct spf_query *q, struct arena *arena, struct spf_result *out);
 
 #ifdef __cplusplus
 }

@@ -5,7 +5,7 @@
 #include <stdio.h>
 
 #include "frontend/dns/dns_answer.h"
-#include "frontend/verify/spelling.h"
+#include "frontend/verify/lexical.h"
 #include "proto/base/clock.h"
 #include "proto/base/minmax.h"
 #include "proto/base/piece.h"
@@ -35,22 +35,22 @@ struct token {
 /* macro-letter *DIGIT [ "r" ] *delimiter */
 static bool read_macro(struct slice inner, const char *letters, struct token *t)
 {
-    if (inner.n == 0 || !spelling_is_in(ascii_lower(inner.p[0]), letters)) {
+    if (inner.n == 0 || !lexical_is_in(ascii_lower(inner.p[0]), letters)) {
         return false;
     }
     t->letter = ascii_lower(inner.p[0]);
     t->escaped = t->letter != inner.p[0];
     size_t at = 1;
-    for (; at < inner.n && spelling_is_digit(inner.p[at]); at++) {
+    for (; at < inner.n && lexical_is_digit(inner.p[at]); at++) {
         t->parts = u64_min(t->parts * 10 + inner.p[at] - '0', VALUE_BYTES_MAX);
     }
     if (at == 1) {
         t->parts = VALUE_BYTES_MAX;
     }
     t->delimiters = slice_sub(inner, at, inner.n);
-    t->reversed = spelling_take(&t->delimiters, 'r') || spelling_take(&t->delimiters, 'R');
+    t->reversed = lexical_take(&t->delimiters, 'r') || lexical_take(&t->delimiters, 'R');
     for (size_t i = 0; i < t->delimiters.n; i++) {
-        if (!spelling_is_in(t->delimiters.p[i], ".-+,/_=")) {
+        if (!lexical_is_in(t->delimiters.p[i], ".-+,/_=")) {
             return false;
         }
     }
@@ -73,17 +73,17 @@ static bool read_literal(struct slice *io_text, struct token *t)
 static bool token_take(struct slice *io_text, const char *letters, struct token *t)
 {
     static const char *const escapes[][2] = {{"%", "%"}, {"_", " "}, {"-", "%20"}};
-    *t = (struct token){.expands = spelling_take(io_text, '%')};
+    *t = (struct token){.expands = lexical_take(io_text, '%')};
     if (!t->expands) {
         return read_literal(io_text, t);
     }
     for (size_t i = 0; i < sizeof(escapes) / sizeof(escapes[0]); i++) {
-        if (spelling_take(io_text, (uint8_t)escapes[i][0][0])) {
+        if (lexical_take(io_text, (uint8_t)escapes[i][0][0])) {
             t->literal = slice_str(escapes[i][1]);
             return true;
         }
     }
-    return spelling_take(io_text, '{') && slice_find(*io_text, '}') < io_text->n &&
+    return lexical_take(io_text, '{') && slice_find(*io_text, '}') < io_text->n &&
            read_macro(piece_cut(io_text, '}'), letters, t);
 }
 
@@ -109,8 +109,8 @@ static bool ends_in_top_label(struct slice text)
 {
     size_t at = text.n;
     bool numeric = true;
-    for (; at > 0 && spelling_is_plain(text.p[at - 1], "-"); at--) {
-        numeric = numeric && spelling_is_digit(text.p[at - 1]);
+    for (; at > 0 && lexical_is_plain(text.p[at - 1], "-"); at--) {
+        numeric = numeric && lexical_is_digit(text.p[at - 1]);
     }
     return !numeric && at > 0 && text.p[at - 1] == '.' && text.p[at] != '-' && text.p[text.n - 1] != '-';
 }
@@ -262,7 +262,7 @@ static void put_parts(struct msg_text *to, struct slice parts, const struct toke
         uint8_t c = parts.p[i];
         if (is_delimiter(t, c)) {
             msg_text_add(to, '.');
-        } else if (t->escaped && !spelling_is_plain(c, "-._~")) {
+        } else if (t->escaped && !lexical_is_plain(c, "-._~")) {
             const char code[] = {'%', HEX_DIGITS[c >> 4], HEX_DIGITS[c & 15]};
             put_slice(to, slice_make(code, sizeof(code)));
         } else {
@@ -316,7 +316,7 @@ enum err spf_macro_name(struct slice text, const struct spf_macro_values *v, str
     if (expanded.cut) {
         return ERR_INVAL;
     }
-    struct slice name = spelling_without_final_dot(msg_text_slice(&expanded));
+    struct slice name = lexical_without_final_dot(msg_text_slice(&expanded));
     while (name.n > DNS_NAME_BYTES_MAX) {
         (void)piece_cut(&name, '.');
     }
@@ -330,7 +330,7 @@ enum err spf_macro_explanation(struct slice text, const struct spf_macro_values 
     struct msg_text line = {.b = memory, .cap = sizeof(memory)};
     TRY(expand_into(&line, text, v));
     for (size_t i = 0; i < line.n; i++) {
-        if (memory[i] < ' ' || spelling_is_in(memory[i], "\"\\()\x7f")) {
+        if (memory[i] < ' ' || lexical_is_in(memory[i], "\"\\()\x7f")) {
             memory[i] = '?';
         }
     }

@@ -1,6 +1,6 @@
 #include "frontend/verify/spf_match.h"
 
-#include "frontend/verify/spelling.h"
+#include "frontend/verify/lexical.h"
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
 
@@ -10,8 +10,8 @@ enum err spf_permerror(struct spf_client *c, const char *why)
     return ERR_PROTOCOL;
 }
 
-enum err spf_ask(const struct spf_client *c, const char *name, enum dns_type type, struct arena *arena,
-                 struct dns_answer *out)
+enum err spf_lookup(const struct spf_client *c, const char *name, enum dns_type type, struct arena *arena,
+                    struct dns_answer *out)
 {
     enum err e = c->dns->lookup(c->dns, name, type, arena, out);
     if (e == ERR_INVAL) { /* no zone can have such a name, as one with an empty label */
@@ -59,7 +59,7 @@ static enum err host_covers(const struct spf_client *c, const struct spf_term *t
 {
     SCOPED_ARENA(memory, DNS_ANSWER_BYTES_MAX);
     struct dns_answer addresses;
-    TRY(spf_ask(c, host, address_type(c), &memory, &addresses));
+    TRY(spf_lookup(c, host, address_type(c), &memory, &addresses));
     *out = addresses_cover(c, t, &addresses);
     return OK;
 }
@@ -113,11 +113,11 @@ static enum err find_client_names(struct spf_client *c)
     const char *reverse;
     c->names_asked = true;
     TRY(spf_macro_name(slice_str("%{ir}.%{v}.arpa"), &c->values, c->arena, &reverse));
-    enum err e = spf_ask(c, reverse, DNS_PTR, &memory, &names);
+    enum err e = spf_lookup(c, reverse, DNS_PTR, &memory, &names);
     if (e != OK) {
         return own_failure(e);
     }
-    c->nameless = names.n_records == 0;
+    c->has_no_ptr = names.n_records == 0;
     names.n_records = size_min(names.n_records, SPF_HOSTS_MAX);
     prefetch_hosts(c, &names);
     for (size_t i = 0; i < names.n_records; i++) {
@@ -134,7 +134,7 @@ static const char *best_client_name(const struct spf_client *c, const char *doma
         if (slice_ieq_str(slice_str(c->names[i]), domain)) {
             return c->names[i];
         }
-        if (i == 0 || spelling_is_within(c->names[i], domain)) {
+        if (i == 0 || lexical_is_within(c->names[i], domain)) {
             best = c->names[i];
         }
     }
@@ -185,9 +185,9 @@ static enum err match_ptr(struct spf_client *c, const char *target, bool *io_mat
 {
     TRY(find_client_names(c));
     for (size_t i = 0; i < c->n_names; i++) {
-        *io_match |= spelling_is_within(c->names[i], target);
+        *io_match |= lexical_is_within(c->names[i], target);
     }
-    return count_if_void(c, c->nameless);
+    return count_if_void(c, c->has_no_ptr);
 }
 
 /* Hosts without an address of the client's family are no void look-ups: else three MX hosts without IPv6 would spoil a
@@ -212,7 +212,7 @@ enum err spf_match(struct spf_client *c, const struct spf_term *t, const char *t
     }
     SCOPED_ARENA(memory, DNS_ANSWER_BYTES_MAX);
     struct dns_answer answer;
-    TRY(spf_ask(c, target, first_question(c, t), &memory, &answer));
+    TRY(spf_lookup(c, target, first_question(c, t), &memory, &answer));
     TRY(count_if_void(c, answer.n_records == 0));
     if (t->kind == SPF_MX) {
         return match_mx_hosts(c, t, &answer, io_match);

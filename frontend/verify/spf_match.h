@@ -3,7 +3,7 @@
 #ifndef FRONTEND_VERIFY_SPF_MATCH_H
 #define FRONTEND_VERIFY_SPF_MATCH_H
 
-#include "frontend/verify/asker.h"
+#include "frontend/verify/resolver.h"
 #include "frontend/verify/spf_macro.h"
 #include "frontend/verify/spf_record.h"
 
@@ -12,7 +12,7 @@ extern "C" {
 #endif
 
 struct spf_client {
-    struct asker *dns;
+    struct resolver *dns;
     struct arena *arena; /* lives as long as the check */
     struct spf_macro_values values;
     unsigned lookups, void_lookups;
@@ -20,7 +20,7 @@ struct spf_client {
 
     /* The names that the client's address has, and that lead back to it. They are asked for once. */
     bool names_asked;
-    bool nameless; /* there is no PTR record */
+    bool has_no_ptr; /* there is no PTR record */
     const char *names[SPF_HOSTS_MAX];
     size_t n_names;
 };
@@ -30,8 +30,8 @@ struct spf_client {
 /* Notes the reason, and returns ERR_PROTOCOL. */
 MUST_CHECK enum err spf_permerror(struct spf_client *c, const char *why);
 /* A name that DNS cannot have has no records. */
-MUST_CHECK enum err spf_ask(const struct spf_client *c, const char *name, enum dns_type type, struct arena *arena,
-                            struct dns_answer *out);
+MUST_CHECK enum err spf_lookup(const struct spf_client *c, const char *name, enum dns_type type, struct arena *arena,
+                               struct dns_answer *out);
 /* Makes c->values fit for expanding the text. */
 MUST_CHECK enum err spf_prepare_values(struct spf_client *c, const char *domain, struct slice text);
 /* Counts the term against the limit, and gives the name that it is about. ERR_INVAL: it is about no name. */

@@ -2,7 +2,7 @@
 
 #include <arpa/inet.h>
 
-#include "frontend/verify/spelling.h"
+#include "frontend/verify/lexical.h"
 #include "frontend/verify/spf_macro.h"
 #include "proto/base/piece.h"
 
@@ -28,7 +28,7 @@ static enum err take_length(struct slice *io_text, const char *slashes, unsigned
     size_t at = io_text->n;
     size_t n = strlen(slashes);
     uint64_t bits;
-    while (at > 0 && spelling_is_digit(io_text->p[at - 1])) {
+    while (at > 0 && lexical_is_digit(io_text->p[at - 1])) {
         at--;
     }
     struct slice digits = slice_sub(*io_text, at, io_text->n);
@@ -44,14 +44,14 @@ static enum err take_length(struct slice *io_text, const char *slashes, unsigned
 
 static enum err parse_domain_spec(struct slice text, struct spf_term *t)
 {
-    t->domain = spelling_without_final_dot(text);
+    t->domain = lexical_without_final_dot(text);
     return valid_if(spf_macro_domain_valid(t->domain));
 }
 
 /* ":" domain-spec */
 static enum err parse_target(struct slice rest, struct spf_term *t)
 {
-    TRY(valid_if(spelling_take(&rest, ':')));
+    TRY(valid_if(lexical_take(&rest, ':')));
     return parse_domain_spec(rest, t);
 }
 
@@ -67,7 +67,7 @@ static enum err parse_optional_target(struct slice rest, struct spf_term *t)
 static enum err parse_network(struct slice rest, int family, struct spf_term *t)
 {
     char text[INET6_ADDRSTRLEN] = "";
-    TRY(valid_if(spelling_take(&rest, ':') && rest.n < sizeof(text) && slice_find(rest, '\0') == rest.n));
+    TRY(valid_if(lexical_take(&rest, ':') && rest.n < sizeof(text) && slice_find(rest, '\0') == rest.n));
     memcpy(text, rest.p, rest.n);
     t->address.v6 = family == AF_INET6;
     return valid_if(inet_pton(family, text, t->address.bytes) == 1);
@@ -116,7 +116,7 @@ static enum err parse_modifier(struct slice name, struct slice value, struct spf
         return parse_domain_spec(value, t);
     }
     t->kind = SPF_OTHER_MODIFIER;
-    return valid_if(name.n > 0 && spelling_is_letter(name.p[0]) && spf_macro_string_valid(value));
+    return valid_if(name.n > 0 && lexical_is_letter(name.p[0]) && spf_macro_string_valid(value));
 }
 
 static bool take_qualifier(struct slice *io_text, enum verdict *io_qualifier)
@@ -126,7 +126,7 @@ static bool take_qualifier(struct slice *io_text, enum verdict *io_qualifier)
         enum verdict verdict;
     } qualifiers[] = {{'+', VERDICT_PASS}, {'-', VERDICT_FAIL}, {'~', VERDICT_SOFTFAIL}, {'?', VERDICT_NEUTRAL}};
     for (size_t i = 0; i < sizeof(qualifiers) / sizeof(qualifiers[0]); i++) {
-        if (spelling_take(io_text, qualifiers[i].sign)) {
+        if (lexical_take(io_text, qualifiers[i].sign)) {
             *io_qualifier = qualifiers[i].verdict;
             return true;
         }
@@ -139,8 +139,8 @@ enum err spf_term_parse(struct slice text, struct spf_term *out)
 {
     struct spf_term t = {.kind = SPF_ALL, .qualifier = VERDICT_PASS, .bits4 = IP4_BITS, .bits6 = IP6_BITS};
     bool qualified = take_qualifier(&text, &t.qualifier);
-    struct slice name = spelling_take_plain(&text, "-_.");
-    if (!qualified && spelling_take(&text, '=')) {
+    struct slice name = lexical_take_plain(&text, "-_.");
+    if (!qualified && lexical_take(&text, '=')) {
         TRY(parse_modifier(name, text, &t));
     } else {
         TRY(parse_mechanism(name, text, &t));
@@ -188,7 +188,7 @@ static void keep_modifier(struct spf_reader *r, struct slice *kept, struct slice
 bool spf_reader_next(struct spf_reader *r, struct spf_term *out)
 {
     while (r->rest.n > 0 && !r->failed) {
-        if (spelling_take(&r->rest, ' ')) {
+        if (lexical_take(&r->rest, ' ')) {
             continue;
         }
         if (spf_term_parse(piece_cut(&r->rest, ' '), out) != OK) {

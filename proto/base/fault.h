@@ -25,7 +25,7 @@ extern "C" {
     X(LOG_AFTER, "log.after", true)                                                                                    \
     X(APPLY_AFTER, "apply.after", true)     /* the entry's changes are in the transaction too */                       \
     X(STAGE_AFTER, "stage.after", true)     /* a chunk of a large body */                                              \
-    X(UPKEEP_AFTER, "upkeep.after", true)   /* the log trimmed, dead bodies deleted, in the transaction */             \
+    X(CLEANUP_AFTER, "upkeep.after", true)  /* the log trimmed, dead bodies deleted, in the transaction */             \
     X(COMMIT_BEFORE, "commit.before", true) /* the synced commit of a turn */                                          \
     X(WAL_AFTER, "wal.after", false)        /* the turn is flushed in the write-ahead log, its pages not committed */  \
     X(PUBLISH_BEFORE, "publish.before", false) /* durable turns that LMDB is about to commit, for readers */           \

@@ -5,7 +5,7 @@
 #include <string.h>
 #include <unistd.h>
 
-static enum err file_complain(struct buf *why, const char *path, const char *what, enum err e)
+static enum err file_explain(struct buf *why, const char *path, const char *what, enum err e)
 {
     if (why != NULL && buf_printf(why, "%s: %s", path, what) != OK) {
         buf_reset(why); /* the error is enough */
@@ -35,12 +35,12 @@ enum err file_read(const char *path, struct buf *out, struct buf *why)
 {
     int fd = open(path, O_RDONLY | O_CLOEXEC);
     if (fd < 0) {
-        return file_complain(why, path, strerror(errno), ERR_IO);
+        return file_explain(why, path, strerror(errno), ERR_IO);
     }
     enum err e = read_all(fd, out);
     (void)close(fd); /* only read from */
     if (e != OK) {
-        return file_complain(why, path, e == ERR_IO ? "cannot be read" : err_text(e), e);
+        return file_explain(why, path, e == ERR_IO ? "cannot be read" : err_text(e), e);
     }
     return OK;
 }

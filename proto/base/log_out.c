@@ -68,7 +68,7 @@ static void ring_put(const char *line, size_t n)
 }
 
 /* Puts a line log.dropped where lines are missing. */
-static void tell_dropped(uint64_t room)
+static void log_dropped(uint64_t room)
 {
     char line[LOG_LINE_BYTES_MAX];
     const struct log_field lines = LOG_U64("lines", out.dropped);
@@ -121,7 +121,7 @@ static void *write_lines(void *ctx)
     (void)pthread_mutex_lock(&out.lock);
     for (;;) {
         if (bytes_in_ring() == 0 && taken) {
-            tell_dropped(RING_BYTES);
+            log_dropped(RING_BYTES);
         }
         if (bytes_in_ring() == 0 && out.closing) {
             break;
@@ -158,7 +158,7 @@ void log_out(enum log_level level, const char *line, size_t n)
     uint64_t room = RING_BYTES - bytes_in_ring();
     uint64_t kept = level == LOG_LEVEL_ERROR ? 0 : ERRORS_BYTES;
     if (room >= n + LOG_LINE_BYTES_MAX + kept) {
-        tell_dropped(LOG_LINE_BYTES_MAX);
+        log_dropped(LOG_LINE_BYTES_MAX);
         ring_put(line, n);
     } else {
         count_dropped(1);

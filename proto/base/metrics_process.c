@@ -12,7 +12,7 @@
 
 static uint64_t started_ms;
 
-__attribute__((constructor)) static void start_note(void)
+__attribute__((constructor)) static void start_record(void)
 {
     started_ms = clock_wall_ms(clock_system());
 }

@@ -12,48 +12,48 @@ extern "C" {
 
 enum plant {
     PLANT_NONE,
-    PLANT_EARLY_ACK,         /* entries are acknowledged to the leader before the commit that makes them durable */
-    PLANT_EARLY_APPLY,       /* entries are applied in a commit before the one that writes them to the log */
-    PLANT_DEDUPE_LOST,       /* a copy of a replica leaves the dedupe records out */
-    PLANT_RESUME_BLIND,      /* a copy that is resumed misses rows that were overwritten meanwhile */
-    PLANT_UID_UNROLLED,      /* UIDs come from a counter in memory that an aborted transaction does not roll back */
-    PLANT_LEASE_DRIFT,       /* a lease lasts as long as if all clocks ran at the same rate */
-    PLANT_LEASE_KEPT,        /* a lease goes on after a transfer of the leadership has begun */
-    PLANT_NO_FLOOR,          /* a replica that has thrown its log away votes as if it had never had one */
-    PLANT_STALE_ABSENCE,     /* a replica that does not lead the directory says "no such user" */
-    PLANT_STALE_REPLICA,     /* a replica answers though it lacks the index that the caller has heard of */
-    PLANT_BALANCE_SWINGS,    /* a replica moves to an emptier node though that becomes the fuller one */
-    PLANT_MOVE_FENCE,        /* an account may be changed while its last rows are copied to another shard */
-    PLANT_SECOND_FOUNDER,    /* an added shard gets other first voters, though the earlier ones may have founded it */
-    PLANT_QUEUE_UNLEASED,    /* parcels are handed out though their leases were not committed */
-    PLANT_QUEUE_WALL_CLOCK,  /* a parcel's lease lapses by the leader's wall clock, also after a standstill */
-    PLANT_QUEUE_OLD_FAILURE, /* a failure counts though its attempt is over */
-    PLANT_QUEUE_UNSETTLED,   /* a DSN is taken without a look at its notices */
-    PLANT_QUEUE_UNINDEXED,   /* parcels that arrive with their account get no index rows */
-    PLANT_QUEUE_BODY_GONE,   /* a message and its body go while some of its parcels still wait */
-    PLANT_RESTORE_SERVES,    /* a shard serves as soon as its own rows are restored */
-    PLANT_RESTORE_UNSETTLED, /* a restore leaves accounts that were moving as each shard has them */
-    PLANT_MARKS_UNSEEN,      /* an outcome is chosen without a look at the marks */
-    PLANT_PART_UNASKED,      /* a part is woken though its recipient was refused */
-    PLANT_HANDOFF_UNTOLD,    /* a copy that another shard has refused goes without a notice */
-    PLANT_OWNER_UNTOLD,      /* a failure that the sender cannot hear of is told to nobody */
-    PLANT_JOIN_SILENCE,      /* a node that does not answer counts as one without a cluster */
-    PLANT_JOIN_UNNAMED,      /* the answer of another node counts for the one that was asked */
-    PLANT_JOIN_ONE_SURVEY,   /* a cluster is founded after a single survey */
-    PLANT_JOIN_UNTOLD,       /* a node that is joining answers that it has no cluster */
-    PLANT_JOIN_PODS_UNKNOWN, /* the seeds decide alone when the number of pods is not known */
-    PLANT_JOIN_NO_MAJORITY,  /* a lost node is replaced without a look at the shards */
-    PLANT_JOIN_ALIVE,        /* a node is replaced though its address does not lead to the one that replaces it */
-    PLANT_JOIN_SCALED_AWAY,  /* a pod that is scaled away joins anew */
-    PLANT_TABLES_UNCHECKED,  /* changes of the tables are taken without a look at the digest */
-    PLANT_REPORTS_OF_DEAD,   /* the last report of a node that is not reached still counts */
+    PLANT_EARLY_ACK,          /* entries are acknowledged to the leader before the commit that makes them durable */
+    PLANT_EARLY_APPLY,        /* entries are applied in a commit before the one that writes them to the log */
+    PLANT_DEDUPE_LOST,        /* a copy of a replica leaves the dedupe records out */
+    PLANT_RESUME_BLIND,       /* a copy that is resumed misses rows that were overwritten meanwhile */
+    PLANT_UID_UNROLLED,       /* UIDs come from a counter in memory that an aborted transaction does not roll back */
+    PLANT_LEASE_DRIFT,        /* a lease lasts as long as if all clocks ran at the same rate */
+    PLANT_LEASE_KEPT,         /* a lease goes on after a transfer of the leadership has begun */
+    PLANT_NO_FLOOR,           /* a replica that has thrown its log away votes as if it had never had one */
+    PLANT_STALE_ABSENCE,      /* a replica that does not lead the directory says "no such user" */
+    PLANT_STALE_REPLICA,      /* a replica answers though it lacks the index that the caller has heard of */
+    PLANT_BALANCE_SWINGS,     /* a replica moves to an emptier node though that becomes the fuller one */
+    PLANT_MOVE_FENCE,         /* an account may be changed while its last rows are copied to another shard */
+    PLANT_SECOND_FOUNDER,     /* an added shard gets other first voters, though the earlier ones may have founded it */
+    PLANT_QUEUE_UNLEASED,     /* parcels are handed out though their leases were not committed */
+    PLANT_QUEUE_WALL_CLOCK,   /* a parcel's lease lapses by the leader's wall clock, also after a standstill */
+    PLANT_QUEUE_OLD_FAILURE,  /* a failure counts though its attempt is over */
+    PLANT_QUEUE_UNSETTLED,    /* a DSN is taken without a look at its notices */
+    PLANT_QUEUE_UNINDEXED,    /* parcels that arrive with their account get no index rows */
+    PLANT_QUEUE_BODY_GONE,    /* a message and its body go while some of its parcels still wait */
+    PLANT_RESTORE_SERVES,     /* a shard serves as soon as its own rows are restored */
+    PLANT_RESTORE_UNSETTLED,  /* a restore leaves accounts that were moving as each shard has them */
+    PLANT_DUP_RECORDS_UNSEEN, /* an outcome is chosen without a look at the marks */
+    PLANT_PENDING_UNASKED,    /* a part is woken though its recipient was refused */
+    PLANT_HANDOFF_UNTOLD,     /* a copy that another shard has refused goes without a notice */
+    PLANT_OWNER_UNTOLD,       /* a failure that the sender cannot hear of is told to nobody */
+    PLANT_JOIN_SILENCE,       /* a node that does not answer counts as one without a cluster */
+    PLANT_JOIN_UNNAMED,       /* the answer of another node counts for the one that was asked */
+    PLANT_JOIN_ONE_SURVEY,    /* a cluster is founded after a single survey */
+    PLANT_JOIN_UNTOLD,        /* a node that is joining answers that it has no cluster */
+    PLANT_JOIN_PODS_UNKNOWN,  /* the seeds decide alone when the number of pods is not known */
+    PLANT_JOIN_NO_MAJORITY,   /* a lost node is replaced without a look at the shards */
+    PLANT_JOIN_ALIVE,         /* a node is replaced though its address does not lead to the one that replaces it */
+    PLANT_JOIN_SCALED_AWAY,   /* a pod that is scaled away joins anew */
+    PLANT_TABLES_UNCHECKED,   /* changes of the tables are taken without a look at the digest */
+    PLANT_HEALTH_OF_DEAD,     /* the last report of a node that is not reached still counts */
 };
 
 #ifdef PB_PLANT
-extern enum plant plant_sown;
+extern enum plant plant_active;
 static inline bool planted(enum plant p)
 {
-    return plant_sown == p;
+    return plant_active == p;
 }
 #else
 static inline bool planted(enum plant p)

@@ -90,7 +90,7 @@ static bool digest_equal(const uint8_t *a, const uint8_t *b)
     return diff == 0;
 }
 
-static enum verified_match entry_ask(struct verified_table *t, struct entry *e, const struct verified *asked)
+static enum verified_match entry_match(struct verified_table *t, struct entry *e, const struct verified *asked)
 {
     if (digest_equal(e->v.digest, asked->digest)) {
         e->wrong = 0;
@@ -104,15 +104,15 @@ static enum verified_match entry_ask(struct verified_table *t, struct entry *e, 
     return VERIFIED_OTHER;
 }
 
-enum verified_match verified_ask(struct verified_table *t, const struct verified *asked, uint64_t now_ms,
-                                 struct verified *out)
+enum verified_match verified_lookup(struct verified_table *t, const struct verified *asked, uint64_t now_ms,
+                                    struct verified *out)
 {
     enum verified_match match = VERIFIED_UNKNOWN;
     pthread_mutex_lock(&t->lock);
     struct entry *e = entry_live(t, asked->account, asked->key, now_ms);
     if (e != NULL) {
         *out = e->v;
-        match = entry_ask(t, e, asked);
+        match = entry_match(t, e, asked);
     }
     pthread_mutex_unlock(&t->lock);
     return match;

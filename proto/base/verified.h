@@ -39,8 +39,8 @@ struct verified_table;
 MUST_CHECK enum err verified_open(uint32_t entries_max, uint64_t lifetime_ms, struct verified_table **out);
 void verified_close(struct verified_table *t);
 /* Compares account, key and digest of `asked` with the account's entry, and copies the entry out. */
-enum verified_match verified_ask(struct verified_table *t, const struct verified *asked, uint64_t now_ms,
-                                 struct verified *out);
+enum verified_match verified_lookup(struct verified_table *t, const struct verified *asked, uint64_t now_ms,
+                                    struct verified *out);
 /* The same password for the same version. Does not count as asking. */
 bool verified_has(struct verified_table *t, const struct verified *v, uint64_t now_ms);
 /* An entry of a later version is kept. */

@@ -11,7 +11,7 @@
 #define GROWTH_MAX 3
 #define DECOMPOSED_MAX 4 /* code points of a canonical decomposition */
 /* A character with its marks. A longer one stays as it is, since each mark costs as much as the whole cluster. */
-#define CLUSTER_BYTES_MAX (MSG_CANON_HELD_BYTES - 4)
+#define CLUSTER_BYTES_MAX (MSG_CANON_PENDING_BYTES - 4)
 #define CLUSTER_POINTS_MAX (DECOMPOSED_MAX * CLUSTER_BYTES_MAX)
 #define NFC (UTF8PROC_STABLE | UTF8PROC_COMPOSE)
 
@@ -228,14 +228,14 @@ enum err msg_canon_finish(struct msg_canon *f, struct slice utf8, struct buf *ou
 {
     uint8_t *start;
     (void)pthread_once(&kinds_once, kinds_fill);
-    TRY(buf_reserve(out, sizeof(f->held) + GROWTH_MAX * utf8.n, &start));
-    memcpy(start, f->held, sizeof(f->held));
-    uint8_t *end = start + f->held_n;
+    TRY(buf_reserve(out, sizeof(f->pending) + GROWTH_MAX * utf8.n, &start));
+    memcpy(start, f->pending, sizeof(f->pending));
+    uint8_t *end = start + f->pending_n;
     if (utf8.n > 0) {
         end = canon_run(utf8, start, end);
     }
     buf_commit(out, (size_t)(end - start));
-    f->held_n = 0;
+    f->pending_n = 0;
     return OK;
 }
 
@@ -245,9 +245,9 @@ enum err msg_canon_feed(struct msg_canon *f, struct slice utf8, struct buf *out)
     TRY(msg_canon_finish(f, utf8, out));
     struct slice added = slice_sub(buf_slice(out), before, out->len);
     if (added.n > 0) {
-        f->held_n = cluster_bytes(added.p, added.p + added.n);
-        memcpy(f->held, added.p + added.n - f->held_n, f->held_n);
-        buf_truncate(out, out->len - f->held_n);
+        f->pending_n = cluster_bytes(added.p, added.p + added.n);
+        memcpy(f->pending, added.p + added.n - f->pending_n, f->pending_n);
+        buf_truncate(out, out->len - f->pending_n);
     }
     return OK;
 }

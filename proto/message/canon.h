@@ -14,12 +14,13 @@
 extern "C" {
 #endif
 
-#define MSG_CANON_HELD_BYTES 16
+#define MSG_CANON_PENDING_BYTES 16
 
 /* It begins as all zeros. */
 struct msg_canon {
-    size_t held_n;
-    uint8_t held[MSG_CANON_HELD_BYTES]; /* the last character and its accents: the next piece may have more of them */
+    size_t pending_n;
+    uint8_t
+        pending[MSG_CANON_PENDING_BYTES]; /* the last character and its accents: the next piece may have more of them */
 };
 
 /* A piece must not end within a character. */

@@ -153,7 +153,7 @@ static enum disposition disposition_of(const struct msg_fields *f, struct slice 
 }
 
 /* Parts that belong to the message around them, and were not attached by a user. */
-static bool is_machinery(const struct msg_content *c)
+static bool is_protocol_part(const struct msg_content *c)
 {
     static const char *const subtypes[] = {"pgp-signature", "pgp-encrypted", "pkcs7-signature", "x-pkcs7-signature"};
     for (size_t i = 0; i < sizeof(subtypes) / sizeof(subtypes[0]); i++) {
@@ -172,7 +172,7 @@ static bool is_attachment(const struct msg_content *c, const struct msg_fields *
     struct slice params;
     enum disposition d = disposition_of(f, &params);
     if (c->kind == MSG_PART_MULTIPART || parent == MSG_FAMILY_REPORT || parent == MSG_FAMILY_DIGEST ||
-        is_machinery(c)) {
+        is_protocol_part(c)) {
         return false;
     }
     if (d != DISPOSITION_NONE) {

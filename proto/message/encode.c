@@ -42,7 +42,7 @@ static enum err base64_finish(struct msg_encoder *e, struct buf *out)
 }
 
 /* Decoders pass over what is left out here. */
-static enum err base64_mend(struct msg_encoder *e, uint8_t c, struct buf *out)
+static enum err base64_repair(struct msg_encoder *e, uint8_t c, struct buf *out)
 {
     if (c == '\n') {
         e->column = 0;
@@ -127,7 +127,7 @@ static enum err printable_encode(struct msg_encoder *e, uint8_t c, struct buf *o
 }
 
 /* An "=" waits with what follows it, until that is an escape, a soft line break, or plain text. */
-static enum err printable_mend_escape(struct msg_encoder *e, uint8_t c, struct buf *out, bool *out_taken)
+static enum err printable_repair_escape(struct msg_encoder *e, uint8_t c, struct buf *out, bool *out_taken)
 {
     bool has_digit = msg_hex_value(e->octets[e->n_octets - 1]) >= 0;
     bool is_digit = msg_hex_value(c) >= 0;
@@ -150,11 +150,11 @@ static enum err printable_mend_escape(struct msg_encoder *e, uint8_t c, struct b
     return printable_flush(e, false, out);
 }
 
-static enum err printable_mend(struct msg_encoder *e, uint8_t c, struct buf *out)
+static enum err printable_repair(struct msg_encoder *e, uint8_t c, struct buf *out)
 {
     bool taken = c == '\r';
     if (!taken && e->n_octets > 0) {
-        TRY(printable_mend_escape(e, c, out, &taken));
+        TRY(printable_repair_escape(e, c, out, &taken));
     }
     if (taken) {
         return OK;
@@ -172,8 +172,8 @@ enum err msg_encoder_feed(struct msg_encoder *e, struct slice in, struct buf *ou
 {
     static enum err (*const put[])(struct msg_encoder *, uint8_t, struct buf *) = {
         [MSG_ENCODE_QUOTED_PRINTABLE] = printable_encode,
-        [MSG_MEND_BASE64] = base64_mend,
-        [MSG_MEND_QUOTED_PRINTABLE] = printable_mend,
+        [MSG_REPAIR_BASE64] = base64_repair,
+        [MSG_REPAIR_QUOTED_PRINTABLE] = printable_repair,
     };
     if (e->kind == MSG_ENCODE_BASE64) {
         return base64_feed(e, in, out);

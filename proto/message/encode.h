@@ -17,8 +17,8 @@ enum msg_encoder_kind {
     MSG_ENCODE_BASE64,
     MSG_ENCODE_QUOTED_PRINTABLE,
     /* The input has that encoding already, but with 8-bit octets or long lines. It decodes as before. */
-    MSG_MEND_BASE64,
-    MSG_MEND_QUOTED_PRINTABLE
+    MSG_REPAIR_BASE64,
+    MSG_REPAIR_QUOTED_PRINTABLE
 };
 
 /* Begins with its kind set, and the rest zeroed. */

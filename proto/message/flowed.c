@@ -5,7 +5,7 @@
 /* Mail may have megabytes of them in a row, and they are written at once. */
 #define QUOTE_MARKS_MAX 1000
 /* What earlier pieces have left to write: those marks, and the ends of two lines. */
-#define HELD_BYTES_MAX (QUOTE_MARKS_MAX + 8)
+#define PENDING_BYTES_MAX (QUOTE_MARKS_MAX + 8)
 
 /* The functions that take `to` write there, and return the new end. */
 
@@ -27,12 +27,12 @@ static uint8_t *flowed_line_begin(struct msg_flowed *f, bool stuffed, uint8_t *t
     return to;
 }
 
-static uint8_t *flowed_put_held(const struct msg_flowed *f, uint8_t *to)
+static uint8_t *flowed_put_pending(const struct msg_flowed *f, uint8_t *to)
 {
     *to = ' ';
-    to += f->held_space;
+    to += f->pending_space;
     *to = '\r';
-    return to + f->held_cr;
+    return to + f->pending_cr;
 }
 
 static uint8_t *flowed_text(struct msg_flowed *f, struct slice text, uint8_t *to)
@@ -46,12 +46,12 @@ static uint8_t *flowed_text(struct msg_flowed *f, struct slice text, uint8_t *to
     }
     bool cr = text.p[text.n - 1] == '\r';
     text.n -= cr;
-    if (text.n > 0 || f->held_cr) {
-        to = flowed_put_held(f, to);
-        f->held_space = text.n > 0 && text.p[text.n - 1] == ' ';
-        text.n -= f->held_space;
+    if (text.n > 0 || f->pending_cr) {
+        to = flowed_put_pending(f, to);
+        f->pending_space = text.n > 0 && text.p[text.n - 1] == ' ';
+        text.n -= f->pending_space;
     }
-    f->held_cr = cr;
+    f->pending_cr = cr;
     memcpy(to, text.p, text.n);
     return to + text.n;
 }
@@ -60,12 +60,12 @@ static uint8_t *flowed_text(struct msg_flowed *f, struct slice text, uint8_t *to
 static uint8_t *flowed_line_end(struct msg_flowed *f, uint8_t *to)
 {
     f->in_text = false;
-    f->soft = f->held_space && !(f->dashes == 2 && f->text_bytes - f->held_cr == strlen("-- "));
+    f->soft = f->pending_space && !(f->dashes == 2 && f->text_bytes - f->pending_cr == strlen("-- "));
     if (f->soft) {
         *to = ' ';
         return to + !f->delsp;
     }
-    to = flowed_put_held(f, to);
+    to = flowed_put_pending(f, to);
     *to = '\n';
     return to + 1;
 }
@@ -73,7 +73,7 @@ static uint8_t *flowed_line_end(struct msg_flowed *f, uint8_t *to)
 enum err msg_flowed_feed(struct msg_flowed *f, struct slice in, struct buf *out)
 {
     uint8_t *start;
-    TRY(buf_reserve(out, HELD_BYTES_MAX + 2 * in.n, &start));
+    TRY(buf_reserve(out, PENDING_BYTES_MAX + 2 * in.n, &start));
     uint8_t *to = start;
     while (in.n > 0) {
         size_t n = 1;
@@ -99,11 +99,11 @@ enum err msg_flowed_feed(struct msg_flowed *f, struct slice in, struct buf *out)
 enum err msg_flowed_finish(struct msg_flowed *f, struct buf *out)
 {
     uint8_t *start;
-    TRY(buf_reserve(out, HELD_BYTES_MAX, &start));
+    TRY(buf_reserve(out, PENDING_BYTES_MAX, &start));
     uint8_t *to = start;
     if (!f->in_text) {
         to = flowed_line_begin(f, false, to);
     }
-    buf_commit(out, (size_t)(flowed_put_held(f, to) - start));
+    buf_commit(out, (size_t)(flowed_put_pending(f, to) - start));
     return OK;
 }

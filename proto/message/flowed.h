@@ -18,9 +18,9 @@ struct msg_flowed {
     uint64_t depth;     /* quote marks of this line, */
     uint64_t paragraph; /* and of the one before */
     uint64_t text_bytes;
-    size_t dashes;   /* among the first two octets of the text */
-    bool held_space; /* the text so far ends in these, */
-    bool held_cr;    /* in this order */
+    size_t dashes;      /* among the first two octets of the text */
+    bool pending_space; /* the text so far ends in these, */
+    bool pending_cr;    /* in this order */
 };
 
 MUST_CHECK enum err msg_flowed_feed(struct msg_flowed *f, struct slice in, struct buf *out);

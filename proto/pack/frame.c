@@ -11,8 +11,8 @@
 /* The text is all that lies before and behind the run. */
 struct split {
     struct base64_run run;
-    struct pack_part text;
-    struct pack_part data;
+    struct pack_block text;
+    struct pack_block data;
 };
 
 static bool split_parse(struct slice payload, size_t raw_bytes, struct split *out)
@@ -46,8 +46,8 @@ static bool split_decode(struct pack_decoder *d, struct slice payload, uint8_t *
     }
     size_t run_octets = base64_run_octets(&s.run);
     size_t text_bytes = raw_bytes - run_octets;
-    if (!pack_part_decode(d, s.text, out, text_bytes) ||
-        !pack_part_decode(d, s.data, d->data, base64_run_data_bytes(&s.run))) {
+    if (!pack_block_decode(d, s.text, out, text_bytes) ||
+        !pack_block_decode(d, s.data, d->data, base64_run_data_bytes(&s.run))) {
         return false;
     }
     memmove(out + s.run.off + run_octets, out + s.run.off, text_bytes - s.run.off);
@@ -55,12 +55,12 @@ static bool split_decode(struct pack_decoder *d, struct slice payload, uint8_t *
     return true;
 }
 
-static bool payload_decode(struct pack_decoder *d, struct pack_part payload, uint8_t *out, size_t raw_bytes)
+static bool payload_decode(struct pack_decoder *d, struct pack_block payload, uint8_t *out, size_t raw_bytes)
 {
     if (payload.coding == CODING_SPLIT) {
         return split_decode(d, payload.stored, out, raw_bytes);
     }
-    return pack_part_decode(d, payload, out, raw_bytes);
+    return pack_block_decode(d, payload, out, raw_bytes);
 }
 
 enum err pack_frame_decode(struct pack_decoder *d, const struct pack_frame *frame, struct slice stored, uint8_t *out)
@@ -68,7 +68,7 @@ enum err pack_frame_decode(struct pack_decoder *d, const struct pack_frame *fram
     if (stored.n != frame->stored_bytes) {
         return ERR_CORRUPT;
     }
-    struct pack_part payload = {frame->coding, {stored.p, stored.n - CHECKSUM_BYTES}};
+    struct pack_block payload = {frame->coding, {stored.p, stored.n - CHECKSUM_BYTES}};
     if (!payload_decode(d, payload, out, frame->raw_bytes) ||
         crc32c(0, out, frame->raw_bytes) != get_le32(stored.p + payload.stored.n)) {
         return ERR_CORRUPT;
@@ -78,7 +78,7 @@ enum err pack_frame_decode(struct pack_decoder *d, const struct pack_frame *fram
 
 /* e->octets has the data of the run. The result is shorter than the octets, as a run has over 200 bytes more than its
  * data. */
-static struct pack_part split_encode(struct pack_encoder *e, struct slice octets, const struct base64_run *run)
+static struct pack_block split_encode(struct pack_encoder *e, struct slice octets, const struct base64_run *run)
 {
     struct split s = {.run = *run};
     struct slice data = slice_make(e->octets, base64_run_data_bytes(run));
@@ -86,23 +86,23 @@ static struct pack_part split_encode(struct pack_encoder *e, struct slice octets
     uint8_t *text = e->octets + data.n;
     memcpy(text, octets.p, run->off);
     memcpy(text + run->off, behind.p, behind.n);
-    s.text = pack_part_encode(e, slice_make(text, run->off + behind.n), e->stored + SPLIT_HEAD_BYTES);
-    s.data = pack_part_encode(e, data, e->stored + SPLIT_HEAD_BYTES + s.text.stored.n);
+    s.text = pack_block_encode(e, slice_make(text, run->off + behind.n), e->stored + SPLIT_HEAD_BYTES);
+    s.data = pack_block_encode(e, data, e->stored + SPLIT_HEAD_BYTES + s.text.stored.n);
     split_head_put(&s, e->stored);
-    return (struct pack_part){CODING_SPLIT, {e->stored, SPLIT_HEAD_BYTES + s.text.stored.n + s.data.stored.n}};
+    return (struct pack_block){CODING_SPLIT, {e->stored, SPLIT_HEAD_BYTES + s.text.stored.n + s.data.stored.n}};
 }
 
-static struct pack_part payload_encode(struct pack_encoder *e, struct slice octets)
+static struct pack_block payload_encode(struct pack_encoder *e, struct slice octets)
 {
     struct base64_run run;
     if (base64_run_take(&e->decoder->base64, octets, &run, e->octets)) {
         return split_encode(e, octets, &run);
     }
-    return pack_part_encode(e, octets, e->stored);
+    return pack_block_encode(e, octets, e->stored);
 }
 
 /* A fault in an encoder must not become lost mail. */
-static bool gives_octets(struct pack_encoder *e, struct pack_part payload, struct slice octets)
+static bool gives_octets(struct pack_encoder *e, struct pack_block payload, struct slice octets)
 {
     return payload_decode(e->decoder, payload, e->octets, octets.n) && memcmp(e->octets, octets.p, octets.n) == 0;
 }
@@ -110,9 +110,9 @@ static bool gives_octets(struct pack_encoder *e, struct pack_part payload, struc
 enum err pack_frame_encode(struct pack_encoder *e, struct slice octets, struct pack_frame *out_frame, struct buf *out)
 {
     ASSERT(octets.n >= 1 && octets.n <= PACK_FRAME_RAW_MAX);
-    struct pack_part payload = payload_encode(e, octets);
+    struct pack_block payload = payload_encode(e, octets);
     if (!pack_pays(octets.n, payload.stored.n) || !gives_octets(e, payload, octets)) {
-        payload = (struct pack_part){CODING_PLAIN, octets};
+        payload = (struct pack_block){CODING_PLAIN, octets};
     }
     uint32_t n = (uint32_t)payload.stored.n + CHECKSUM_BYTES;
     uint8_t *p;

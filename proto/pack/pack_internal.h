@@ -35,7 +35,7 @@ struct pack_encoder {
 };
 
 /* Bytes that are plain, or zstd's blocks. */
-struct pack_part {
+struct pack_block {
     uint8_t coding; /* below CODINGS */
     struct slice stored;
 };
@@ -47,8 +47,8 @@ static inline bool pack_pays(size_t raw_bytes, size_t stored_bytes)
 }
 
 /* Writes at most raw.n bytes to out. */
-struct pack_part pack_part_encode(struct pack_encoder *e, struct slice raw, uint8_t *out);
+struct pack_block pack_block_encode(struct pack_encoder *e, struct slice raw, uint8_t *out);
 /* False unless the part gives exactly raw_bytes. It has at most PACK_FRAME_RAW_MAX bytes. */
-bool pack_part_decode(struct pack_decoder *d, struct pack_part part, uint8_t *out, size_t raw_bytes);
+bool pack_block_decode(struct pack_decoder *d, struct pack_block block, uint8_t *out, size_t raw_bytes);
 
 #endif /* PROTO_PACK_PACK_INTERNAL_H */

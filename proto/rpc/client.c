@@ -107,7 +107,7 @@ static void outstanding_fail(struct rpc_client *c)
 
 /* The time at which a call with this deadline is checked. It lies on a grid, so that many different deadlines need
  * few checks. */
-static uint64_t look_ms(uint64_t deadline_ms)
+static uint64_t check_ms(uint64_t deadline_ms)
 {
     return deadline_ms - deadline_ms % TICK_MS + TICK_MS;
 }
@@ -118,8 +118,8 @@ static uint64_t next_look_ms(const struct rpc_client *c)
     uint64_t next = UINT64_MAX;
     for (uint32_t i = 0; i < c->n_slots && c->waiting > 0; i++) {
         const struct client_slot *s = c->slots[i];
-        if (s->call != NULL && look_ms(s->deadline_ms) < next) {
-            next = look_ms(s->deadline_ms);
+        if (s->call != NULL && check_ms(s->deadline_ms) < next) {
+            next = check_ms(s->deadline_ms);
         }
     }
     return next;
@@ -129,7 +129,7 @@ void client_expire(struct rpc_client *c, uint64_t now_ms)
 {
     calls_end(c, now_ms, ERR_TIMEOUT);
     (void)pthread_mutex_lock(&c->mutex);
-    __atomic_store_n(&c->look_at_ms, next_look_ms(c), __ATOMIC_RELAXED);
+    __atomic_store_n(&c->check_at_ms, next_look_ms(c), __ATOMIC_RELAXED);
     (void)pthread_mutex_unlock(&c->mutex);
 }
 
@@ -232,9 +232,9 @@ static enum err slot_assign(struct rpc_client *c, struct rpc_call *call, struct 
         } else {
             *out_tag = slot_tag(c, s);
         }
-        if (look_ms(s->deadline_ms) < c->look_at_ms) {
-            __atomic_store_n(&c->look_at_ms, look_ms(s->deadline_ms), __ATOMIC_RELAXED);
-            client_timer_wake_at(c->look_at_ms);
+        if (check_ms(s->deadline_ms) < c->check_at_ms) {
+            __atomic_store_n(&c->check_at_ms, check_ms(s->deadline_ms), __ATOMIC_RELAXED);
+            client_timer_wake_at(c->check_at_ms);
         }
     }
     (void)pthread_mutex_unlock(&c->mutex);
@@ -401,7 +401,7 @@ static enum err dial_connect(struct rpc_client *c, const struct rpc_client_confi
         return rpc_socket_error(error, "dial", cfg->url, why);
     }
     TRY(rpc_dial_open(cfg->dialer, &dial_ops, c, &c->dial));
-    enum err e = rpc_dial_turn(c->dial, cfg->url);
+    enum err e = rpc_dial_switch(c->dial, cfg->url);
     if (e != OK) {
         rpc_dial_close(c->dial);
     }
@@ -461,7 +461,7 @@ enum err rpc_client_open(const struct rpc_client_config *cfg, struct rpc_client 
         c->slots_max = INFLIGHT_DEFAULT;
     }
     ASSERT(c->slots_max <= RPC_TAG_MASK / 2);
-    c->look_at_ms = UINT64_MAX;
+    c->check_at_ms = UINT64_MAX;
     (void)pthread_mutex_init(&c->mutex, NULL);
     (void)pthread_cond_init(&c->wake, NULL);
     enum err e = client_start(c, cfg, why);

@@ -46,7 +46,7 @@ struct rpc_client {
     uint32_t finishing; /* inproc: replies whose done may be running */
     bool closing;
     bool closed;            /* the last reply frees the client */
-    uint64_t look_at_ms;    /* atomic; when the timer thread next checks deadlines; UINT64_MAX: there are none */
+    uint64_t check_at_ms;   /* atomic; when the timer thread next checks deadlines; UINT64_MAX: there are none */
     struct list timer_link; /* client_timer.c's */
 };
 
@@ -56,7 +56,7 @@ void client_slot_release(struct client_slot *s);
 /* Completes a call that was taken off its slot. Takes msg (may be NULL). */
 void client_call_finish(struct rpc_call *call, enum err status, const struct u128 *id, nng_msg *msg);
 void client_free(struct rpc_client *c);
-/* Ends the calls whose deadline has come, and sets look_at_ms. */
+/* Ends the calls whose deadline has come, and sets check_at_ms. */
 void client_expire(struct rpc_client *c, uint64_t now_ms);
 
 /* --- client_timer.c --- */
@@ -65,7 +65,7 @@ void client_expire(struct rpc_client *c, uint64_t now_ms);
 MUST_CHECK enum err client_timer_add(struct rpc_client *c);
 /* Waits for the client's callbacks that run on the timer's thread. */
 void client_timer_remove(struct rpc_client *c);
-/* A client's look_at_ms was brought forward. */
+/* A client's check_at_ms was brought forward. */
 void client_timer_wake_at(uint64_t at_ms);
 
 /* --- client_inproc.c --- */

@@ -13,24 +13,24 @@ static struct {
     pthread_cond_t left;
     struct list clients;             /* the thread runs while there are some */
     const struct rpc_client *inside; /* whose calls it is ending */
-    uint64_t look_at_ms;
+    uint64_t check_at_ms;
     pthread_t thread;
 } timer = {.mutex = PTHREAD_MUTEX_INITIALIZER,
            .wake = PTHREAD_COND_INITIALIZER,
            .left = PTHREAD_COND_INITIALIZER,
            .clients = {&timer.clients, &timer.clients}};
 
-static uint64_t look_at_ms(const struct rpc_client *c)
+static uint64_t check_at_ms(const struct rpc_client *c)
 {
-    return __atomic_load_n(&c->look_at_ms, __ATOMIC_RELAXED);
+    return __atomic_load_n(&c->check_at_ms, __ATOMIC_RELAXED);
 }
 
-static void clients_look(uint64_t now_ms)
+static void clients_check(uint64_t now_ms)
 {
-    timer.look_at_ms = UINT64_MAX;
+    timer.check_at_ms = UINT64_MAX;
     LIST_FOREACH (it, &timer.clients) {
         struct rpc_client *c = LIST_ENTRY(it, struct rpc_client, timer_link);
-        if (look_at_ms(c) <= now_ms) {
+        if (check_at_ms(c) <= now_ms) {
             timer.inside = c;
             (void)pthread_mutex_unlock(&timer.mutex);
             client_expire(c, now_ms);
@@ -38,7 +38,7 @@ static void clients_look(uint64_t now_ms)
             timer.inside = NULL;
             (void)pthread_cond_broadcast(&timer.left);
         }
-        timer.look_at_ms = u64_min(timer.look_at_ms, look_at_ms(c));
+        timer.check_at_ms = u64_min(timer.check_at_ms, check_at_ms(c));
     }
 }
 
@@ -47,12 +47,12 @@ static void *timer_main(void *arg)
     (void)pthread_mutex_lock(&timer.mutex);
     while (!list_empty(&timer.clients)) {
         uint64_t now_ms = clock_mono_ms(clock_system());
-        if (timer.look_at_ms <= now_ms) {
-            clients_look(now_ms);
-        } else if (timer.look_at_ms == UINT64_MAX) {
+        if (timer.check_at_ms <= now_ms) {
+            clients_check(now_ms);
+        } else if (timer.check_at_ms == UINT64_MAX) {
             (void)pthread_cond_wait(&timer.wake, &timer.mutex);
         } else {
-            cond_wait_ms(&timer.wake, &timer.mutex, timer.look_at_ms - now_ms);
+            cond_wait_ms(&timer.wake, &timer.mutex, timer.check_at_ms - now_ms);
         }
     }
     (void)pthread_mutex_unlock(&timer.mutex);
@@ -95,8 +95,8 @@ void client_timer_remove(struct rpc_client *c)
 void client_timer_wake_at(uint64_t at_ms)
 {
     (void)pthread_mutex_lock(&timer.mutex);
-    if (at_ms < timer.look_at_ms) {
-        timer.look_at_ms = at_ms;
+    if (at_ms < timer.check_at_ms) {
+        timer.check_at_ms = at_ms;
         (void)pthread_cond_signal(&timer.wake);
     }
     (void)pthread_mutex_unlock(&timer.mutex);

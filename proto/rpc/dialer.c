@@ -16,12 +16,12 @@
 #define DIAL_MS 5000   /* for the connect, and as long again for TLS and the greeting */
 #define LASTING_MS 200 /* a connection that ends sooner counts as a failed attempt, since the peer turns us away */
 #define IDLE_MS_DEFAULT 60000
-#define HELD_BYTES_MAX ((size_t)3 << 20)
-#define HELD_COST 128 /* of a frame, besides its bytes */
+#define PENDING_BYTES_MAX ((size_t)3 << 20)
+#define PENDING_COST 128 /* of a frame, besides its bytes */
 #define EVENTS_MAX 64
 
 /* A frame that waits for the first attempt. */
-struct held {
+struct pending {
     struct list node;
     uint64_t tag;
     nng_msg *msg;
@@ -48,8 +48,8 @@ struct rpc_dial {
     enum rpc_dial_state state;
     uint64_t since_ms;
     uint64_t used_ms;
-    struct list held;
-    size_t held_bytes;
+    struct list pending;
+    size_t spooled_bytes;
     bool dropped; /* frames that waited, and on_down has not said so yet */
     bool has_url;
     bool turned;
@@ -76,35 +76,35 @@ static uint64_t now_ms(void)
 
 /* --- frames that wait; with the mutex held --- */
 
-static enum err held_add(struct rpc_dial *d, uint64_t tag, nng_msg *m)
+static enum err pending_add(struct rpc_dial *d, uint64_t tag, nng_msg *m)
 {
-    if (d->held_bytes + nng_msg_len(m) + HELD_COST > HELD_BYTES_MAX) {
+    if (d->spooled_bytes + nng_msg_len(m) + PENDING_COST > PENDING_BYTES_MAX) {
         return ERR_OVERLOAD;
     }
-    struct held *h = mem_zalloc(sizeof(*h));
+    struct pending *h = mem_zalloc(sizeof(*h));
     if (h == NULL) {
         return ERR_NOMEM;
     }
     h->tag = tag;
     h->msg = m;
-    list_push_back(&d->held, &h->node);
-    d->held_bytes += nng_msg_len(m) + HELD_COST;
+    list_push_back(&d->pending, &h->node);
+    d->spooled_bytes += nng_msg_len(m) + PENDING_COST;
     return OK;
 }
 
 /* Sends them on the stream, or drops them without one. False: some were dropped. */
-static bool held_release(struct rpc_dial *d, struct rpc_stream *stream)
+static bool pending_release(struct rpc_dial *d, struct rpc_stream *stream)
 {
     bool whole = true;
-    for (struct list *it; (it = list_pop_front(&d->held)) != NULL;) {
-        struct held *h = LIST_ENTRY(it, struct held, node);
+    for (struct list *it; (it = list_pop_front(&d->pending)) != NULL;) {
+        struct pending *h = LIST_ENTRY(it, struct pending, node);
         whole = whole && stream != NULL && rpc_stream_send(stream, h->tag, h->msg, 0) == OK;
         if (!whole) {
             nng_msg_free(h->msg);
         }
         mem_free(h);
     }
-    d->held_bytes = 0;
+    d->spooled_bytes = 0;
     return whole;
 }
 
@@ -137,7 +137,7 @@ static void attempt_end(struct rpc_dial *d)
     }
     (void)pthread_mutex_lock(&d->mutex);
     const bool lasted = was_up && now_ms() - d->since_ms >= LASTING_MS;
-    const bool dropped = !d->turned && !held_release(d, NULL);
+    const bool dropped = !d->turned && !pending_release(d, NULL);
     if (!d->turned) {
         d->state = RPC_DIAL_DOWN;
     }
@@ -172,7 +172,7 @@ static void stream_opened(void *user)
     bool up = first_send(d);
     (void)pthread_mutex_lock(&d->mutex);
     up = up && !d->turned;
-    const bool whole = up && held_release(d, d->stream);
+    const bool whole = up && pending_release(d, d->stream);
     if (up) {
         d->state = RPC_DIAL_UP;
         d->since_ms = now_ms();
@@ -200,7 +200,7 @@ static enum err stream_open(struct rpc_dial *d)
     rpc_poller_remove(&d->all->poller, d->fd);
     rpc_socket_tcp_options(d->fd);
     if (cfg->silence_ms > 0) {
-        rpc_socket_hurry(d->fd, cfg->silence_ms);
+        rpc_socket_set_user_timeout(d->fd, cfg->silence_ms);
     }
     TRY(rpc_stream_open(d->fd, &d->all->poller, d, &ops, d, &d->stream));
     d->fd = -1;
@@ -310,7 +310,7 @@ static void dial_release(struct rpc_dial *d)
 }
 
 /* Returns when it wants to be looked at again. */
-static uint64_t dial_look(struct rpc_dial *d, uint64_t now)
+static uint64_t dial_check(struct rpc_dial *d, uint64_t now)
 {
     const struct orders o = orders_take(d, now);
     const bool was_up = d->greeted;
@@ -333,7 +333,7 @@ static uint64_t dial_look(struct rpc_dial *d, uint64_t now)
 }
 
 /* False: the dialer closes. */
-static bool dials_look(struct rpc_dialer *all, uint64_t *out_next_ms)
+static bool dials_check(struct rpc_dialer *all, uint64_t *out_next_ms)
 {
     const uint64_t now = now_ms();
     (void)pthread_mutex_lock(&all->mutex);
@@ -344,7 +344,7 @@ static bool dials_look(struct rpc_dialer *all, uint64_t *out_next_ms)
     (void)pthread_mutex_unlock(&all->mutex);
     *out_next_ms = UINT64_MAX;
     LIST_FOREACH_SAFE (it, &all->dials) {
-        *out_next_ms = u64_min(*out_next_ms, dial_look(LIST_ENTRY(it, struct rpc_dial, node), now));
+        *out_next_ms = u64_min(*out_next_ms, dial_check(LIST_ENTRY(it, struct rpc_dial, node), now));
     }
     return !stopping;
 }
@@ -355,7 +355,7 @@ static void *dialer_main(void *arg)
     struct rpc_dialer *all = arg;
     struct rpc_poll_event ev[EVENTS_MAX];
     uint64_t next_ms = 0;
-    while (now_ms() < next_ms || dials_look(all, &next_ms)) {
+    while (now_ms() < next_ms || dials_check(all, &next_ms)) {
         const int wait_ms = (int)u64_min(u64_minus(next_ms, now_ms()), INT32_MAX);
         const int n = rpc_poller_wait(&all->poller, ev, EVENTS_MAX, wait_ms);
         for (int i = 0; i < n; i++) {
@@ -394,7 +394,7 @@ enum err rpc_dial_send(struct rpc_dial *d, uint64_t tag, nng_msg *m)
     if (d->state == RPC_DIAL_UP) {
         e = rpc_stream_send(d->stream, tag, m, 0);
     } else if (d->state == RPC_DIAL_WAKING) {
-        e = held_add(d, tag, m);
+        e = pending_add(d, tag, m);
     }
     (void)pthread_mutex_unlock(&d->mutex);
     return e;
@@ -419,7 +419,7 @@ static void url_set(struct rpc_dial *d, char *url)
     d->has_url = url != NULL;
     d->turned = true;
     if (url == NULL) {
-        d->dropped = !held_release(d, NULL) || d->dropped;
+        d->dropped = !pending_release(d, NULL) || d->dropped;
         d->state = RPC_DIAL_ASLEEP;
     } else if (d->state == RPC_DIAL_UP) {
         d->state = RPC_DIAL_DOWN;
@@ -427,7 +427,7 @@ static void url_set(struct rpc_dial *d, char *url)
     rpc_poller_wake(&d->all->poller);
 }
 
-enum err rpc_dial_turn(struct rpc_dial *d, const char *url)
+enum err rpc_dial_switch(struct rpc_dial *d, const char *url)
 {
     char *copy = NULL;
     if (url != NULL && (copy = mem_strdup(url)) == NULL) {
@@ -451,7 +451,7 @@ enum err rpc_dial_open(struct rpc_dialer *all, const struct rpc_dial_ops *ops, v
     d->ops = *ops;
     d->user = user;
     d->fd = -1;
-    list_init(&d->held);
+    list_init(&d->pending);
     (void)pthread_mutex_init(&d->mutex, NULL);
     (void)pthread_mutex_lock(&all->mutex);
     list_push_back(&all->added, &d->node);

@@ -21,7 +21,7 @@ struct rpc_dialer_config {
     const struct rpc_tls *tls; /* for tcp; NULL: plain */
     const char *from;          /* rpc_socket_connect */
     size_t queued_bytes_max;   /* rpc_stream_limit */
-    uint32_t silence_ms;       /* rpc_socket_hurry; 0: not that */
+    uint32_t silence_ms;       /* rpc_socket_set_user_timeout; 0: not that */
     uint32_t idle_ms;          /* a connection that is not used for so long is closed; 0: a minute */
 };
 
@@ -55,7 +55,7 @@ MUST_CHECK enum err rpc_dial_open(struct rpc_dialer *all, const struct rpc_dial_
 void rpc_dial_close(struct rpc_dial *d);
 /* Dials url from now on; nothing more is sent on the present connection. NULL: dials nothing, and drops the frames that
  * wait. The caller has checked url (rpc_socket_check). Does not wait. ERR_NOMEM. */
-MUST_CHECK enum err rpc_dial_turn(struct rpc_dial *d, const char *url);
+MUST_CHECK enum err rpc_dial_switch(struct rpc_dial *d, const char *url);
 /* Counts as a use, as sending does, and as one that lasts so long. */
 void rpc_dial_use(struct rpc_dial *d, uint32_t ms);
 /* Takes m when OK. ERR_CLOSED (down, or no address), ERR_OVERLOAD, ERR_NOMEM. */

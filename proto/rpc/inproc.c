@@ -87,7 +87,7 @@ void inproc_port_put(struct inproc_port *p)
 
 /* --- hints --- */
 
-static void subscribers_tell_link(struct inproc_port *p, bool up)
+static void subscribers_notify_link(struct inproc_port *p, bool up)
 {
     LIST_FOREACH (it, &p->subscribers) {
         const struct rpc_subscriber_config *cfg = LIST_ENTRY(it, struct inproc_subscriber, node)->cfg;
@@ -131,7 +131,7 @@ enum err inproc_port_bind(struct inproc_port *p, struct rpc_server *srv)
     if (e == OK) {
         p->server = srv;
         __atomic_store_n(&p->open, true, __ATOMIC_RELEASE);
-        subscribers_tell_link(p, true);
+        subscribers_notify_link(p, true);
     }
     (void)pthread_mutex_unlock(&p->mutex);
     return e;
@@ -141,7 +141,7 @@ void inproc_port_unbind(struct inproc_port *p)
 {
     (void)pthread_mutex_lock(&p->mutex);
     __atomic_store_n(&p->open, false, __ATOMIC_RELEASE);
-    subscribers_tell_link(p, false);
+    subscribers_notify_link(p, false);
     while (p->entered > 0) {
         (void)pthread_cond_wait(&p->idle, &p->mutex);
     }

@@ -35,7 +35,7 @@
 #define LEVEL_INCOMING 7         /* what a domain does with mail that fails DMARC */
 #define LEVEL_RECIPIENTS 7       /* domain aliases, relayed domains, users' lists of senders */
 #define LEVEL_REPORTS 7          /* counts for DMARC reports, and the sending of reports */
-#define LEVEL_GUARD 7            /* what the cluster knows of clients */
+#define LEVEL_ABUSE 7            /* what the cluster knows of clients */
 #define LEVEL_METADATA 8         /* annotations of mailboxes and accounts */
 #define LEVEL_SIEVE 8            /* scripts, the outcomes of their runs, and deliveries in parts */
 #define LEVEL_QUOTA 9            /* a delivery, or a copy to Trash, may cross the quota; users are warned */

@@ -33,7 +33,7 @@ static nng_msg *hello_make(void *user)
     return m;
 }
 
-static void peer_tell(const struct links_out *o, bool up)
+static void peer_log(const struct links_out *o, bool up)
 {
     const struct rpc_links_config *c = &o->node->links->cfg;
     if (o->lane == RPC_LANE_CONTROL && c->on_peer != NULL) {
@@ -43,13 +43,13 @@ static void peer_tell(const struct links_out *o, bool up)
 
 static void out_up(void *user)
 {
-    peer_tell(user, true);
+    peer_log(user, true);
 }
 
 static void out_down(void *user, bool was_up)
 {
     if (was_up) {
-        peer_tell(user, false);
+        peer_log(user, false);
     }
 }
 
@@ -63,10 +63,10 @@ static void out_frame(void *user, uint64_t tag, nng_msg *m)
 static const struct rpc_dial_ops out_ops = {
     .first = hello_make, .on_up = out_up, .on_frame = out_frame, .on_down = out_down};
 
-static enum err lanes_turn(struct links_node *n, const char *address)
+static enum err lanes_switch(struct links_node *n, const char *address)
 {
     for (int i = 0; i < RPC_LANES; i++) {
-        TRY(rpc_dial_turn(n->out[i].dial, address));
+        TRY(rpc_dial_switch(n->out[i].dial, address));
     }
     return OK;
 }
@@ -76,7 +76,7 @@ enum err links_dial(struct links_node *n, const char *address)
     if (strcmp(n->address, address == NULL ? "" : address) == 0) {
         return OK;
     }
-    enum err e = lanes_turn(n, address);
+    enum err e = lanes_switch(n, address);
     links_ip_restart(n);
     n->address[0] = '\0';
     if (e != OK) {

@@ -7,7 +7,7 @@
 #include "proto/base/mem.h"
 #include "proto/rpc/links_internal.h"
 
-#define STRANGERS_MAX 128 /* each node that has said hello has room for its two connections besides */
+#define UNIDENTIFIED_MAX 128 /* each node that has said hello has room for its two connections besides */
 #define EVENTS_MAX 64
 #define ACCEPT_RETRY_MS 100
 #define HELLO_TICK_MS 500
@@ -44,7 +44,7 @@ static void accepted_close(struct links_accepted *a)
     l->n_closed++;
     rpc_stream_shut(a->stream);
     if (a->peer == NULL) {
-        l->n_strangers--;
+        l->n_unidentified--;
         return;
     }
     struct rpc_links_in *in = &a->peer->in[a->lane];
@@ -130,7 +130,7 @@ static const char *hello_accept(struct links_accepted *a, const struct rpc_hello
 }
 
 /* NULL when the peer may send frames from now on, else what is wrong. */
-static const char *hello_judge(struct links_accepted *a, struct slice bytes, struct links_accepted **out_old)
+static const char *hello_check(struct links_accepted *a, struct slice bytes, struct links_accepted **out_old)
 {
     struct rpc_links *l = a->links;
     struct rpc_hello h;
@@ -159,12 +159,12 @@ static const char *hello_judge(struct links_accepted *a, struct slice bytes, str
 static void hello_run(struct links_accepted *a, struct slice bytes)
 {
     struct links_accepted *old = NULL;
-    const char *why = hello_judge(a, bytes, &old);
+    const char *why = hello_check(a, bytes, &old);
     if (why != NULL) {
         accepted_refuse(a, why);
         return;
     }
-    a->links->n_strangers--;
+    a->links->n_unidentified--;
     if (old != NULL) {
         accepted_close(old);
     }
@@ -262,7 +262,7 @@ static void place_make(struct rpc_links *l)
 /* Takes fd in any case. */
 static void accepted_new(struct rpc_links *l, int fd)
 {
-    if (l->n_strangers + l->n_closed >= STRANGERS_MAX) {
+    if (l->n_unidentified + l->n_closed >= UNIDENTIFIED_MAX) {
         place_make(l);
         rpc_socket_close(fd); /* the place is free after this round */
         return;
@@ -279,12 +279,12 @@ static void accepted_new(struct rpc_links *l, int fd)
         mem_free(a);
         return;
     }
-    rpc_socket_hurry(fd, l->cfg.silence_ms);
+    rpc_socket_set_user_timeout(fd, l->cfg.silence_ms);
     a->links = l;
     a->ip = rpc_ip_of_peer(fd);
     a->hello_until_ms = now_ms() + l->cfg.silence_ms;
     list_push_back(&l->accepted, &a->node);
-    l->n_strangers++;
+    l->n_unidentified++;
 }
 
 /* Accepts all that wait: the event comes only once. */
@@ -315,9 +315,9 @@ static void accepted_run(struct links_accepted *a, bool hangup)
     accepted_close(a);
 }
 
-static void strangers_expire(struct rpc_links *l)
+static void unidentified_expire(struct rpc_links *l)
 {
-    if (l->n_strangers == 0) {
+    if (l->n_unidentified == 0) {
         return;
     }
     uint64_t now = now_ms();
@@ -357,7 +357,7 @@ static int io_wait_ms(const struct rpc_links *l, bool ips)
     if (ips) {
         return IP_TICK_MS;
     }
-    if (l->n_strangers > 0) {
+    if (l->n_unidentified > 0) {
         return HELLO_TICK_MS;
     }
     return -1;
@@ -386,7 +386,7 @@ static void *io_main(void *arg)
             tick_ms = now_ms() + IP_TICK_MS;
             ips = links_ip_tick(l);
         }
-        strangers_expire(l);
+        unidentified_expire(l);
         accepted_reap(l, false);
     }
     accepted_reap(l, true);

@@ -27,9 +27,9 @@ struct links_out {
     enum rpc_lane lane;
     struct rpc_dial *dial; /* NULL once the links have stopped */
     /* under the links' mutex */
-    struct rpc_ip dialed_ip; /* in place of the node's name; empty: the name is dialed */
-    uint64_t turn_ms;        /* since when that is dialed in vain */
-    bool ip_is_news;         /* the node was heard of since its IP address was last tried */
+    struct rpc_ip dialed_ip;   /* in place of the node's name; empty: the name is dialed */
+    uint64_t failing_since_ms; /* since when that is dialed in vain */
+    bool ip_is_fresh;          /* the node was heard of since its IP address was last tried */
 
     struct node_id to; /* the dialer's thread: whom the connection has greeted */
     pthread_mutex_t
@@ -75,8 +75,8 @@ struct rpc_links {
     int listen_fd;
     bool starved;
     struct list accepted;
-    uint32_t n_closed;    /* and not freed yet */
-    uint32_t n_strangers; /* no hello yet */
+    uint32_t n_closed;       /* and not freed yet */
+    uint32_t n_unidentified; /* no hello yet */
     struct rpc_refusal refusal;
 };
 

@@ -23,39 +23,39 @@ static enum lane_state lane_state(struct links_out *o)
     return clock_mono_ms(clock_system()) - since_ms < LASTING_MS ? LANE_NEW : LANE_LASTS;
 }
 
-static uint64_t turn_length_ms(const struct links_out *o)
+static uint64_t switch_after_ms(const struct links_out *o)
 {
     if (o->dialed_ip.text[0] != '\0') {
         return IP_MS;
     }
-    return o->ip_is_news ? NAME_SHORT_MS : NAME_MS;
+    return o->ip_is_fresh ? NAME_SHORT_MS : NAME_MS;
 }
 
 static void lane_tick(struct links_out *o, const char *ip_url, uint64_t now_ms)
 {
     const enum lane_state state = lane_state(o);
     if (state == LANE_LASTS) {
-        o->turn_ms = now_ms;
-        o->ip_is_news = false;
+        o->failing_since_ms = now_ms;
+        o->ip_is_fresh = false;
     }
     if (state == LANE_ASLEEP) { /* it wakes with a short turn of the name */
-        o->turn_ms = now_ms;
-        o->ip_is_news = true;
-        if (o->dialed_ip.text[0] != '\0' && rpc_dial_turn(o->dial, o->node->address) == OK) {
+        o->failing_since_ms = now_ms;
+        o->ip_is_fresh = true;
+        if (o->dialed_ip.text[0] != '\0' && rpc_dial_switch(o->dial, o->node->address) == OK) {
             o->dialed_ip = (struct rpc_ip){""};
         }
     }
-    if (state != LANE_DOWN || now_ms - o->turn_ms < turn_length_ms(o)) {
+    if (state != LANE_DOWN || now_ms - o->failing_since_ms < switch_after_ms(o)) {
         return;
     }
     /* Without memory for the turn, the next tick tries again. */
-    if (o->dialed_ip.text[0] == '\0' && rpc_dial_turn(o->dial, ip_url) == OK) {
+    if (o->dialed_ip.text[0] == '\0' && rpc_dial_switch(o->dial, ip_url) == OK) {
         o->dialed_ip = o->node->ip;
-        o->ip_is_news = false;
-        o->turn_ms = now_ms;
-    } else if (rpc_dial_turn(o->dial, o->node->address) == OK) {
+        o->ip_is_fresh = false;
+        o->failing_since_ms = now_ms;
+    } else if (rpc_dial_switch(o->dial, o->node->address) == OK) {
         o->dialed_ip = (struct rpc_ip){""};
-        o->turn_ms = now_ms;
+        o->failing_since_ms = now_ms;
     }
 }
 
@@ -81,7 +81,7 @@ void links_ip_set(struct links_node *n, const struct rpc_ip *ip)
 {
     n->ip = *ip;
     for (int i = 0; i < RPC_LANES; i++) {
-        n->out[i].ip_is_news = true;
+        n->out[i].ip_is_fresh = true;
     }
 }
 
@@ -89,7 +89,7 @@ void links_ip_restart(struct links_node *n)
 {
     for (int i = 0; i < RPC_LANES; i++) {
         n->out[i].dialed_ip = (struct rpc_ip){""};
-        n->out[i].turn_ms = clock_mono_ms(clock_system());
+        n->out[i].failing_since_ms = clock_mono_ms(clock_system());
     }
     if (!n->links->stopping) {
         rpc_poller_wake(&n->links->poller);

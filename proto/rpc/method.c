@@ -2,8 +2,8 @@
 
 #include <stddef.h>
 
+#include "proto/schema/abuse.pb-c.h"
 #include "proto/schema/growth.pb-c.h"
-#include "proto/schema/guard.pb-c.h"
 #include "proto/schema/metadata.pb-c.h"
 #include "proto/schema/op.pb-c.h"
 #include "proto/schema/outcome.pb-c.h"

@@ -41,42 +41,42 @@ struct dial {
 
 /* nng makes a dial's socket on one of its own threads, and does not say for which dialer. So dials take turns until
  * they have their sockets. No turn waits for the network. */
-static pthread_mutex_t turn_mutex = PTHREAD_MUTEX_INITIALIZER;
-static pthread_cond_t turn_ended = PTHREAD_COND_INITIALIZER;
-static const struct dial *turn;
+static pthread_mutex_t dial_lock_mutex = PTHREAD_MUTEX_INITIALIZER;
+static pthread_cond_t dial_lock_ended = PTHREAD_COND_INITIALIZER;
+static const struct dial *current_dial;
 
-static void turn_begin(const struct dial *d)
+static void dial_lock_begin(const struct dial *d)
 {
-    (void)pthread_mutex_lock(&turn_mutex);
-    while (turn != NULL) {
-        (void)pthread_cond_wait(&turn_ended, &turn_mutex);
+    (void)pthread_mutex_lock(&dial_lock_mutex);
+    while (current_dial != NULL) {
+        (void)pthread_cond_wait(&dial_lock_ended, &dial_lock_mutex);
     }
-    turn = d;
-    (void)pthread_mutex_unlock(&turn_mutex);
+    current_dial = d;
+    (void)pthread_mutex_unlock(&dial_lock_mutex);
 }
 
 /* For a dial that has failed before it had a socket. */
-static void turn_abort(const struct dial *d)
+static void dial_lock_abort(const struct dial *d)
 {
-    (void)pthread_mutex_lock(&turn_mutex);
-    if (turn == d) {
-        turn = NULL;
-        (void)pthread_cond_signal(&turn_ended);
+    (void)pthread_mutex_lock(&dial_lock_mutex);
+    if (current_dial == d) {
+        current_dial = NULL;
+        (void)pthread_cond_signal(&dial_lock_ended);
     }
-    (void)pthread_mutex_unlock(&turn_mutex);
+    (void)pthread_mutex_unlock(&dial_lock_mutex);
 }
 
 /* nng calls it for each socket, before it connects. */
 int __wrap_nni_posix_pfd_init(void *out, int fd)
 {
     rpc_socket_tcp_options(fd);
-    (void)pthread_mutex_lock(&turn_mutex);
-    if (turn != NULL) {
-        (void)dup3(fd, turn->fd, O_CLOEXEC); /* both are open, so it does not fail */
-        turn = NULL;
-        (void)pthread_cond_signal(&turn_ended);
+    (void)pthread_mutex_lock(&dial_lock_mutex);
+    if (current_dial != NULL) {
+        (void)dup3(fd, current_dial->fd, O_CLOEXEC); /* both are open, so it does not fail */
+        current_dial = NULL;
+        (void)pthread_cond_signal(&dial_lock_ended);
     }
-    (void)pthread_mutex_unlock(&turn_mutex);
+    (void)pthread_mutex_unlock(&dial_lock_mutex);
     return __real_nni_posix_pfd_init(out, fd);
 }
 
@@ -135,9 +135,9 @@ int rpc_nng_dial(nng_dialer dialer, uint32_t timeout_ms, int cancel, int *out_fd
         return NNG_ENOMEM;
     }
     nng_sleep_aio(TICK_MS, d.timer);
-    turn_begin(&d);
+    dial_lock_begin(&d);
     int result = nng_dialer_start(dialer, 0);
-    turn_abort(&d);
+    dial_lock_abort(&d);
     nng_aio_stop(d.timer);
     nng_aio_free(d.timer);
     return result;

@@ -21,7 +21,7 @@ static size_t load_of_branch(const Pb__Outcome *o)
     if (o == NULL) {
         return 0;
     }
-    size_t load = o->n_marks;
+    size_t load = o->n_dup_records;
     for (size_t i = 0; i < o->n_copies; i++) {
         load += load_of_copy(o->copies[i]);
     }

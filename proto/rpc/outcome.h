@@ -17,20 +17,20 @@ extern "C" {
 
 /* Of one outcome. Its `otherwise` and `beyond` have these bounds again, each for itself. */
 #define OUTCOME_COPIES_MAX 64
-#define OUTCOME_MARKS_MAX 64     /* also of `unless`, and of the keys of one ReadMarks */
-#define OUTCOME_MAILS_MAX 32     /* each has at least one parcel */
-#define OUTCOME_PARCELS_MAX 200  /* of all its mails together */
-#define OUTCOME_KEYWORDS_MAX 128 /* of one copy; further ones are left out */
+#define OUTCOME_DUP_RECORDS_MAX 64 /* also of `unless`, and of the keys of one ReadMarks */
+#define OUTCOME_MAILS_MAX 32       /* each has at least one parcel */
+#define OUTCOME_PARCELS_MAX 200    /* of all its mails together */
+#define OUTCOME_KEYWORDS_MAX 128   /* of one copy; further ones are left out */
 
 /* Of one request with `outcomes` or `dormant`, counting the recipients of its handoffs too. Any single outcome fits
  * into the load. Outcomes that do not fit beside the others can go into parts. */
 #define OUTCOME_REQUEST_BYTES_MAX (RPC_FRAME_BYTES_MAX - 16 * 1024) /* packed, without the attachment */
 #define OUTCOME_REQUEST_LOAD_MAX 4096                               /* the sum of outcome_load */
-#define OUTCOME_REQUEST_PARTS_MAX 1024                              /* the sum of all n_parts */
-#define OUTCOME_REQUEST_PARTS_BYTES_MAX (32u * 1024 * 1024)         /* of those parts' requests, without bodies */
+#define OUTCOME_REQUEST_PENDING_MAX 1024                            /* the sum of all n_parts */
+#define OUTCOME_REQUEST_PENDING_BYTES_MAX (32u * 1024 * 1024)       /* of those parts' requests, without bodies */
 
 /* A part that nobody has woken for so long is dropped. */
-#define OUTCOME_PART_LIFETIME_MS 600000u
+#define OUTCOME_PENDING_LIFETIME_MS 600000u
 
 /* Measures the work that an outcome can cause, whichever way it is chosen. A plain copy counts 1. */
 size_t outcome_load(const Pb__Outcome *o);

@@ -113,7 +113,7 @@ static struct rpc_stream *redial_stream(struct rpc_redial *r, struct rpc_poller 
     return s;
 }
 
-static void redial_complain(struct rpc_redial *r, struct rpc_stream *s)
+static void redial_log_failure(struct rpc_redial *r, struct rpc_stream *s)
 {
     const char *why = rpc_stream_tls_failure(s);
     if (why != NULL) {
@@ -137,7 +137,7 @@ static bool stream_once(struct rpc_redial *r, struct rpc_poller *poller)
     if (was_up) {
         r->ops.on_down(r->user);
     }
-    redial_complain(r, s);
+    redial_log_failure(r, s);
     rpc_stream_free(s);
     return was_up && lasted(since);
 }

@@ -278,16 +278,16 @@ void rpc_server_publish(struct rpc_server *srv, const struct rpc_hint *h)
     }
 }
 
-void rpc_server_hold(struct rpc_server *srv)
+void rpc_server_cork(struct rpc_server *srv)
 {
     if (srv->streams != NULL) {
-        server_stream_hold(srv->streams);
+        server_stream_cork(srv->streams);
     }
 }
 
-void rpc_server_release(struct rpc_server *srv)
+void rpc_server_uncork(struct rpc_server *srv)
 {
     if (srv->streams != NULL) {
-        server_stream_release(srv->streams);
+        server_stream_uncork(srv->streams);
     }
 }

@@ -66,8 +66,8 @@ void rpc_request_reply_end(struct rpc_request *r, enum err status, uint64_t hint
 
 /* Between the two calls the calling thread's replies and hints for other processes are gathered, and leave in one write
  * a connection. Those of other threads leave at once. One thread of a server may use this. */
-void rpc_server_hold(struct rpc_server *s);
-void rpc_server_release(struct rpc_server *s);
+void rpc_server_cork(struct rpc_server *s);
+void rpc_server_uncork(struct rpc_server *s);
 
 /* Thread-safe. A slow subscriber loses hints (that is why they carry sequence numbers). */
 void rpc_server_publish(struct rpc_server *s, const struct rpc_hint *h);

@@ -47,8 +47,8 @@ MUST_CHECK int server_stream_listen(struct rpc_server *srv, const char *url, boo
 /* Once, after the last server_stream_listen. */
 MUST_CHECK int server_stream_start(struct rpc_server *srv);
 void server_stream_publish(struct rpc_server *srv, const uint8_t *p, size_t n);
-void server_stream_hold(struct stream_server *ss);
-void server_stream_release(struct stream_server *ss);
+void server_stream_cork(struct stream_server *ss);
+void server_stream_uncork(struct stream_server *ss);
 bool server_stream_sending(struct rpc_server *srv);
 void server_stream_close(struct rpc_server *srv);
 

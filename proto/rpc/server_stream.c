@@ -18,7 +18,7 @@
 /* With TLS a peer that has not proved itself gets little time and room. */
 #define GREETING_MS_DEFAULT 5000
 #define GREETING_TICK_MS 500
-#define STRANGERS_MAX 256
+#define UNIDENTIFIED_MAX 256
 
 #define METRIC_CONNECTIONS(var, labels)                                                                                \
     METRIC_GAUGE_L(var, "pillarbox_rpc_connections", "Connections of callers that have greeted", labels)
@@ -54,8 +54,8 @@ struct peer {
     bool greeted;
     bool closed;
     bool paused;
-    bool held; /* it has frames that wait for rpc_server_release, and is in stream_server.held */
-    struct peer *next_held;
+    bool corked; /* it has frames that wait for rpc_server_uncork, and is in stream_server.held */
+    struct peer *next_corked;
     uint32_t handled; /* requests with the handler, and others that keep it alive */
     uint32_t unsent;  /* replies not yet written */
 };
@@ -75,15 +75,15 @@ struct stream_server {
     bool running;
     struct port ports[LISTENERS_MAX];
     uint32_t n_ports;
-    uint32_t n_strangers;  /* the I/O thread's */
-    pthread_mutex_t mutex; /* all below */
+    uint32_t n_unidentified; /* the I/O thread's */
+    pthread_mutex_t mutex;   /* all below */
     struct list peers;
     uint32_t inflight; /* handled + unsent of all peers: at srv->contexts reading stops */
     uint32_t n_paused;
     bool stopping;
-    bool holding;     /* from rpc_server_hold on, */
+    bool corking;     /* from rpc_server_cork on, */
     pthread_t holder; /* by this thread */
-    struct peer *held;
+    struct peer *corked;
 };
 
 /* --- back-pressure --- */
@@ -140,34 +140,34 @@ static void unlock_and_resume(struct stream_server *ss)
 static bool peer_holds(struct peer *p)
 {
     struct stream_server *ss = p->ss;
-    if (!ss->holding || !pthread_equal(ss->holder, pthread_self())) {
+    if (!ss->corking || !pthread_equal(ss->holder, pthread_self())) {
         return false;
     }
-    if (!p->held) {
-        p->held = true;
+    if (!p->corked) {
+        p->corked = true;
         p->handled++;
-        p->next_held = ss->held;
-        ss->held = p;
+        p->next_corked = ss->corked;
+        ss->corked = p;
     }
     return true;
 }
 
-void server_stream_hold(struct stream_server *ss)
+void server_stream_cork(struct stream_server *ss)
 {
     (void)pthread_mutex_lock(&ss->mutex);
-    ss->holding = true;
+    ss->corking = true;
     ss->holder = pthread_self();
     (void)pthread_mutex_unlock(&ss->mutex);
 }
 
-void server_stream_release(struct stream_server *ss)
+void server_stream_uncork(struct stream_server *ss)
 {
     (void)pthread_mutex_lock(&ss->mutex);
-    ss->holding = false;
-    while (ss->held != NULL) {
-        struct peer *p = ss->held;
-        ss->held = p->next_held;
-        p->held = false;
+    ss->corking = false;
+    while (ss->corked != NULL) {
+        struct peer *p = ss->corked;
+        ss->corked = p->next_corked;
+        p->corked = false;
         (void)pthread_mutex_unlock(&ss->mutex);
         rpc_stream_flush(p->stream);
         (void)pthread_mutex_lock(&ss->mutex);
@@ -194,8 +194,8 @@ static void request_send(struct server_request *r, nng_msg *m)
     p->unsent++;
     bool holds = peer_holds(p);
     (void)pthread_mutex_unlock(&ss->mutex);
-    bool sent =
-        m != NULL && reply_address(q, m) && (holds ? rpc_stream_hold : rpc_stream_send)(p->stream, q->tag, m, 0) == OK;
+    bool sent = m != NULL && reply_address(q, m) &&
+                (holds ? rpc_stream_send_corked : rpc_stream_send)(p->stream, q->tag, m, 0) == OK;
     if (!sent && m != NULL) {
         nng_msg_free(m);
     }
@@ -256,7 +256,7 @@ static void peer_known(void *user)
 {
     struct peer *p = user;
     if (p->greet_until_ms != 0) {
-        p->ss->n_strangers--;
+        p->ss->n_unidentified--;
     }
     p->greet_until_ms = 0;
 }
@@ -296,7 +296,7 @@ static void peer_free(struct peer *p)
 /* Takes fd in any case. */
 static void peer_new(struct stream_server *ss, int fd, struct port *port)
 {
-    struct peer *p = port->secure && ss->n_strangers >= STRANGERS_MAX ? NULL : mem_zalloc(sizeof(*p));
+    struct peer *p = port->secure && ss->n_unidentified >= UNIDENTIFIED_MAX ? NULL : mem_zalloc(sizeof(*p));
     if (p == NULL) {
         rpc_socket_close(fd);
         return;
@@ -322,7 +322,7 @@ static void peer_new(struct stream_server *ss, int fd, struct port *port)
             ms = GREETING_MS_DEFAULT;
         }
         p->greet_until_ms = clock_mono_ms(clock_system()) + ms;
-        ss->n_strangers++;
+        ss->n_unidentified++;
     }
     (void)pthread_mutex_lock(&ss->mutex);
     list_push_back(&ss->peers, &p->node);
@@ -384,9 +384,9 @@ static void peer_run(struct peer *p, bool hangup)
 }
 
 /* The shutdown makes an event, which ends the connection. */
-static void strangers_expire(struct stream_server *ss)
+static void unidentified_expire(struct stream_server *ss)
 {
-    if (ss->n_strangers == 0) {
+    if (ss->n_unidentified == 0) {
         return;
     }
     uint64_t now = clock_mono_ms(clock_system());
@@ -426,7 +426,7 @@ static int io_wait_ms(const struct stream_server *ss, bool starved)
     if (starved) {
         return ACCEPT_RETRY_MS;
     }
-    if (ss->n_strangers > 0) {
+    if (ss->n_unidentified > 0) {
         return GREETING_TICK_MS;
     }
     return -1;
@@ -449,7 +449,7 @@ static void *io_main(void *arg)
                 peer_run(ev[i].source, ev[i].hangup);
             }
         }
-        strangers_expire(ss);
+        unidentified_expire(ss);
         starved = ports_retry(ss);
         peers_reap(ss);
     }
@@ -528,7 +528,7 @@ void server_stream_publish(struct rpc_server *srv, const uint8_t *p, size_t n)
             continue;
         }
         memcpy(nng_msg_body(m), p, n);
-        if ((peer_holds(peer) ? rpc_stream_hold : rpc_stream_send)(peer->stream, 0, m, HINTS_QUEUED) != OK) {
+        if ((peer_holds(peer) ? rpc_stream_send_corked : rpc_stream_send)(peer->stream, 0, m, HINTS_QUEUED) != OK) {
             nng_msg_free(m);
         }
     }

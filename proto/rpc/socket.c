@@ -191,7 +191,7 @@ void rpc_socket_tcp_options(int fd)
     options_set(fd, options, sizeof(options) / sizeof(options[0]));
 }
 
-void rpc_socket_hurry(int fd, uint32_t silence_ms)
+void rpc_socket_set_user_timeout(int fd, uint32_t silence_ms)
 {
     const struct tcp_option options[] = {{IPPROTO_TCP, TCP_KEEPIDLE, 2},
                                          {IPPROTO_TCP, TCP_KEEPINTVL, 1},

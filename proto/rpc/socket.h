@@ -32,7 +32,7 @@ void rpc_socket_close(int fd);
 void rpc_socket_tcp_options(int fd);
 /* A tcp peer that has vanished is noticed after about five seconds instead of a minute. A peer that accepts nothing
  * that we send, whether gone or slow, is noticed after silence_ms. */
-void rpc_socket_hurry(int fd, uint32_t silence_ms);
+void rpc_socket_set_user_timeout(int fd, uint32_t silence_ms);
 /* Whether the url is one of ours; names are not resolved. */
 MUST_CHECK int rpc_socket_check(const char *url);
 /* EADDRINUSE -> ERR_EXISTS, EACCES -> ERR_PERM, EINVAL -> ERR_INVAL, ENOMEM -> ERR_NOMEM, else ERR_IO. "what url: text"

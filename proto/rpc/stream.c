@@ -15,7 +15,7 @@
 #define OUT_BYTES (64 * 1024)
 #define COPY_BYTES_MAX (8 * 1024) /* frames up to this are gathered by copying: many of them are one write */
 #define FRAME_COST 64             /* of a frame that waits, besides its bytes */
-#define HELD_MAX 64               /* frames that wait for a flush */
+#define CORKED_MAX 64             /* frames that wait for a flush */
 #define READS_A_RUN 8             /* after so many reads other streams get their turn */
 
 struct out_frame {
@@ -406,9 +406,9 @@ enum err rpc_stream_send(struct rpc_stream *s, uint64_t tag, nng_msg *m, uint32_
     return frame_add(s, tag, m, queued_max, 1);
 }
 
-enum err rpc_stream_hold(struct rpc_stream *s, uint64_t tag, nng_msg *m, uint32_t queued_max)
+enum err rpc_stream_send_corked(struct rpc_stream *s, uint64_t tag, nng_msg *m, uint32_t queued_max)
 {
-    return frame_add(s, tag, m, queued_max, nng_msg_len(m) > COPY_BYTES_MAX ? 1 : HELD_MAX);
+    return frame_add(s, tag, m, queued_max, nng_msg_len(m) > COPY_BYTES_MAX ? 1 : CORKED_MAX);
 }
 
 void rpc_stream_flush(struct rpc_stream *s)

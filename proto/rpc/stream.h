@@ -60,7 +60,7 @@ bool rpc_stream_run(struct rpc_stream *s, bool hangup);
  * says; ERR_NOMEM. */
 MUST_CHECK enum err rpc_stream_send(struct rpc_stream *s, uint64_t tag, nng_msg *m, uint32_t queued_max);
 /* The same, but a small frame may wait for rpc_stream_flush, so that many frames are one write. */
-MUST_CHECK enum err rpc_stream_hold(struct rpc_stream *s, uint64_t tag, nng_msg *m, uint32_t queued_max);
+MUST_CHECK enum err rpc_stream_send_corked(struct rpc_stream *s, uint64_t tag, nng_msg *m, uint32_t queued_max);
 void rpc_stream_flush(struct rpc_stream *s);
 /* No further on_frame after the one that runs, until resumed: the peer's writes push back. */
 void rpc_stream_pause(struct rpc_stream *s);

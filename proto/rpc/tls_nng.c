@@ -28,7 +28,7 @@ struct rpc_tls_nng {
     sem_t released;        /* nng has freed its configuration, and so the connection */
     bool greeted;          /* SP's greeting is sent */
     uint64_t unsent_bytes; /* of the message that is being sent */
-    size_t held_bytes;     /* at the start of `record` */
+    size_t spooled_bytes;  /* at the start of `record` */
     char failure[FAILURE_BYTES];
     uint8_t record[RECORD_BYTES];
 };
@@ -150,14 +150,14 @@ static int conn_recv(nng_tls_engine_conn *c, uint8_t *p, size_t *io_n)
 /* Writes one record: what is held, then as much of p as fits. After NNG_EAGAIN nng offers the same bytes again. */
 static int record_send(struct rpc_tls_nng *t, const uint8_t *p, size_t *io_n)
 {
-    size_t n = size_min(*io_n, RECORD_BYTES - t->held_bytes);
-    if (t->held_bytes > 0) {
-        memcpy(t->record + t->held_bytes, p, n);
+    size_t n = size_min(*io_n, RECORD_BYTES - t->spooled_bytes);
+    if (t->spooled_bytes > 0) {
+        memcpy(t->record + t->spooled_bytes, p, n);
         p = t->record;
     }
-    int result = tls_result(t, SSL_write(t->ssl, p, (int)(t->held_bytes + n)));
+    int result = tls_result(t, SSL_write(t->ssl, p, (int)(t->spooled_bytes + n)));
     if (result == 0) {
-        t->held_bytes = 0;
+        t->spooled_bytes = 0;
         t->unsent_bytes -= u64_min(n, t->unsent_bytes);
         t->greeted = true;
         *io_n = n;
@@ -175,7 +175,7 @@ static int conn_send(nng_tls_engine_conn *c, const uint8_t *p, size_t *io_n)
     }
     if (t->greeted && t->unsent_bytes == 0 && *io_n == LENGTH_BYTES && get_be64(p) > 0) {
         memcpy(t->record, p, LENGTH_BYTES);
-        t->held_bytes = LENGTH_BYTES;
+        t->spooled_bytes = LENGTH_BYTES;
         t->unsent_bytes = get_be64(p);
         return 0;
     }

@@ -3,10 +3,10 @@
  *
  * The receiver pulls: COPY_PULL says up to which batch it has everything durable, and how many more it takes. The
  * source answers with rows of bodies, pieces and state in key order (short reads between its turns), and then with the
- * bodies of the entries that it has applied since. It notes which other keys are written behind its cursor (kv_spy),
- * and sends those again. The batch that takes all that remains is the last, and has the index at which all of it is the
- * state. What is lost is pulled again. When the source dies, or has to note too many keys, the copy ends. The next one,
- * from whichever server, goes on from the receiver's rows (copy_ranges.h).
+ * bodies of the entries that it has applied since. It notes which other keys are written behind its cursor
+ * (kv_tracker), and sends those again. The batch that takes all that remains is the last, and has the index at which
+ * all of it is the state. What is lost is pulled again. When the source dies, or has to note too many keys, the copy
+ * ends. The next one, from whichever server, goes on from the receiver's rows (copy_ranges.h).
  *
  * A node sends few copies at a time, a batch of each in turn, and of all together no more than copy_bytes_per_s
  * (copy_rate.h). A receiver whose copy has to wait, and that pulls again, gets COPY_ROWS without rows that repeats its
@@ -73,7 +73,7 @@ uint32_t copy_in_replica(const struct group *g);
 /* --- the source (copy_out.c) --- */
 
 /* The copies that a node is the source of, of all groups. */
-struct copy_turns {
+struct copy_scheduler {
     struct copy_host host;
     struct copy_rate rate;
     struct list ready;   /* begun, and the receiver has pulled; the first is served next */
@@ -82,25 +82,25 @@ struct copy_turns {
     unsigned sending;
     uint64_t sent_bytes; /* atomic */
 };
-void copy_turns_init(struct copy_turns *t, const struct copy_host *h, uint64_t bytes_per_s);
+void copy_scheduler_init(struct copy_scheduler *t, const struct copy_host *h, uint64_t bytes_per_s);
 
 /* A COPY_PULL. */
-void copy_out_pulled(struct copy_turns *t, struct group *g, const struct repl_message *m, uint64_t now_ms);
+void copy_out_pulled(struct copy_scheduler *t, struct group *g, const struct repl_message *m, uint64_t now_ms);
 /* Ends copies that have arrived, or whose receiver is silent. */
 void copy_out_tick(struct group *g, uint64_t now_ms);
 /* Sends what receivers have pulled and the rate allows. */
-void copy_out_serve(struct copy_turns *t, uint64_t now_ms);
+void copy_out_serve(struct copy_scheduler *t, uint64_t now_ms);
 /* Until it has something to send by itself; UINT64_MAX: not before a receiver pulls. */
-uint64_t copy_out_wait_ms(const struct copy_turns *t, uint64_t now_ms);
+uint64_t copy_out_wait_ms(const struct copy_scheduler *t, uint64_t now_ms);
 void copy_out_drop(struct group *g);
 /* The group's transaction writes one of its keys. */
 void copy_out_wrote(struct group *g, struct slice key);
 
 /* A backup pulls (volume_pull). */
-void copy_out_asked(struct copy_turns *t, struct group *g, struct volume_pull *p, uint64_t now_ms);
+void copy_out_asked(struct copy_scheduler *t, struct group *g, struct volume_pull *p, uint64_t now_ms);
 /* Ends the copies of backups that do not pull any more. */
-void copy_out_backups_tick(struct copy_turns *t, uint64_t now_ms);
-void copy_out_backups_end(struct copy_turns *t);
+void copy_out_backups_tick(struct copy_scheduler *t, uint64_t now_ms);
+void copy_out_backups_end(struct copy_scheduler *t);
 
 #ifdef __cplusplus
 }

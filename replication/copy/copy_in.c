@@ -8,9 +8,9 @@
 #include "replication/copy/copy_row.h"
 #include "replication/log/replicas.h"
 
-#define WINDOW 6         /* batches asked for beyond what is durable */
-#define PATIENCE_MS 1500 /* without progress: pull again */
-#define MOVE_ON_MS 5000  /* ask the leader instead, if that is another server */
+#define WINDOW 6        /* batches asked for beyond what is durable */
+#define TIMEOUT_MS 1500 /* without progress: pull again */
+#define MOVE_ON_MS 5000 /* ask the leader instead, if that is another server */
 #define GIVE_UP_MS 20000
 #define WAITING_MAX (WINDOW + 1)
 
@@ -228,7 +228,7 @@ enum copy_in_outcome copy_in_tick(const struct copy_host *h, struct group *g, ui
     if (stands_still && g->copied == 0 && copy_in_source(g).v != c->from.v) {
         return COPY_IN_LOST;
     }
-    if (now_ms > c->progress_ms + PATIENCE_MS && now_ms > c->pulled_ms + PATIENCE_MS && g->copied == 0) {
+    if (now_ms > c->progress_ms + TIMEOUT_MS && now_ms > c->pulled_ms + TIMEOUT_MS && g->copied == 0) {
         pull_batches(h, g, true, now_ms);
     }
     return COPY_IN_GOES_ON;

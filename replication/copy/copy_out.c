@@ -27,7 +27,7 @@ static void answer_pull(struct copy_out *c, enum err status, const struct volume
 
 static void stop_sending(struct copy_out *c)
 {
-    c->turns->sending -= c->sending;
+    c->scheduler->sending -= c->sending;
     c->sending = false;
 }
 
@@ -37,22 +37,22 @@ static void copy_free(struct copy_out *c)
     stop_sending(c);
     copy_rows_fini(c);
     list_remove(&c->backup);
-    list_remove(&c->turn);
+    list_remove(&c->in_scheduler);
     list_remove(&c->copy.list);
     mem_free(c);
 }
 
-static struct copy_out *copy_new(struct copy_turns *t, struct group *g, struct node_id to, uint64_t id)
+static struct copy_out *copy_new(struct copy_scheduler *t, struct group *g, struct node_id to, uint64_t id)
 {
     struct copy_out *c = mem_zalloc(sizeof(*c));
     if (c == NULL) {
         return NULL;
     }
-    c->turns = t;
+    c->scheduler = t;
     c->group = g;
     c->to = to;
     c->id = id;
-    list_init(&c->turn);
+    list_init(&c->in_scheduler);
     list_init(&c->backup);
     copy_rows_init(c);
     list_push_back(&g->copies, &c->copy.list);
@@ -60,7 +60,7 @@ static struct copy_out *copy_new(struct copy_turns *t, struct group *g, struct n
 }
 
 /* NULL: enough copies of the group are under way, or there is no memory. The receiver pulls again. */
-static struct copy_out *server_copy_new(struct copy_turns *t, struct group *g, const struct repl_message *m)
+static struct copy_out *server_copy_new(struct copy_scheduler *t, struct group *g, const struct repl_message *m)
 {
     size_t n = 0;
     LIST_FOREACH_SAFE (it, &g->copies) {
@@ -80,7 +80,7 @@ static struct copy_out *server_copy_new(struct copy_turns *t, struct group *g, c
     return c;
 }
 
-static struct copy_out *copy_find(struct copy_turns *t, struct group *g, const struct repl_message *m)
+static struct copy_out *copy_find(struct copy_scheduler *t, struct group *g, const struct repl_message *m)
 {
     LIST_FOREACH (it, &g->copies) {
         struct copy_out *c = LIST_ENTRY(it, struct copy_out, copy.list);
@@ -94,7 +94,7 @@ static struct copy_out *copy_find(struct copy_turns *t, struct group *g, const s
     return server_copy_new(t, g, m);
 }
 
-void copy_turns_init(struct copy_turns *t, const struct copy_host *h, uint64_t bytes_per_s)
+void copy_scheduler_init(struct copy_scheduler *t, const struct copy_host *h, uint64_t bytes_per_s)
 {
     t->host = *h;
     copy_rate_init(&t->rate, bytes_per_s);
@@ -114,13 +114,13 @@ static void hand_rows(struct copy_out *c, const struct repl_message *m)
                                        .last = m->last,
                                        .index = m->index,
                                        .term = m->index_term,
-                                       .wall_ms = clock_wall_ms(c->turns->host.clock)};
+                                       .wall_ms = clock_wall_ms(c->scheduler->host.clock)};
     answer_pull(c, OK, &batch);
 }
 
 static enum err send_rows(struct copy_out *c, struct repl_message *m)
 {
-    const struct copy_host *h = &c->turns->host;
+    const struct copy_host *h = &c->scheduler->host;
     if (is_backup(c)) {
         hand_rows(c, m);
         return OK;
@@ -144,7 +144,7 @@ static enum err build_and_send(struct copy_out *c, struct kv_txn *t, struct repl
 /* Sends a batch, if the receiver takes one. Nothing comes after the last; when it is lost it is pulled again. */
 static enum err send_next(struct copy_out *c)
 {
-    struct copy_turns *t = c->turns;
+    struct copy_scheduler *t = c->scheduler;
     struct repl_message m = {.last = false};
     struct kv_txn *reader;
     if (c->next > c->upto || c->next >= c->done + COPY_BATCHES_OPEN || copy_rows_wait(c)) {
@@ -161,26 +161,26 @@ static enum err send_next(struct copy_out *c)
     if (m.last) {
         stop_sending(c);
     } else {
-        list_push_back(&t->ready, &c->turn);
+        list_push_back(&t->ready, &c->in_scheduler);
     }
     return OK;
 }
 
 /* Few copies send at a time: each is over sooner, so that less is written behind its cursor. */
-static void begin_copies(struct copy_turns *t)
+static void begin_copies(struct copy_scheduler *t)
 {
     while (t->sending < COPIES_SENDING_MAX && !list_empty(&t->waiting)) {
-        struct copy_out *c = LIST_ENTRY(list_pop_front(&t->waiting), struct copy_out, turn);
+        struct copy_out *c = LIST_ENTRY(list_pop_front(&t->waiting), struct copy_out, in_scheduler);
         c->begun = c->sending = true;
         t->sending++;
-        list_push_back(&t->ready, &c->turn);
+        list_push_back(&t->ready, &c->in_scheduler);
     }
 }
 
-void copy_out_serve(struct copy_turns *t, uint64_t now_ms)
+void copy_out_serve(struct copy_scheduler *t, uint64_t now_ms)
 {
     for (begin_copies(t); !list_empty(&t->ready) && copy_rate_open(&t->rate, now_ms); begin_copies(t)) {
-        struct copy_out *c = LIST_ENTRY(list_pop_front(&t->ready), struct copy_out, turn);
+        struct copy_out *c = LIST_ENTRY(list_pop_front(&t->ready), struct copy_out, in_scheduler);
         enum err e = send_next(c);
         if (e != OK) {
             answer_pull(c, e, NULL);
@@ -191,7 +191,7 @@ void copy_out_serve(struct copy_turns *t, uint64_t now_ms)
     }
 }
 
-uint64_t copy_out_wait_ms(const struct copy_turns *t, uint64_t now_ms)
+uint64_t copy_out_wait_ms(const struct copy_scheduler *t, uint64_t now_ms)
 {
     uint64_t wait = UINT64_MAX;
     if (!list_empty(&t->backups)) {
@@ -206,7 +206,7 @@ uint64_t copy_out_wait_ms(const struct copy_turns *t, uint64_t now_ms)
 /* --- the receiver's word --- */
 
 /* Answers a pull of a copy that has not begun: the receiver would give up otherwise. */
-static void tell_to_wait(struct copy_out *c)
+static void send_wait(struct copy_out *c)
 {
     struct repl_message m = {.sequence = c->done};
     enum err e = send_rows(c, &m);
@@ -214,7 +214,7 @@ static void tell_to_wait(struct copy_out *c)
 }
 
 /* Answers a pull of a copy that has ended here, or began before a restart: the receiver resumes with another one. */
-static void tell_unknown(const struct copy_host *h, const struct repl_message *pull)
+static void send_unknown(const struct copy_host *h, const struct repl_message *pull)
 {
     const struct repl_message m = {.type = REPL_MESSAGE_COPY_ROWS,
                                    .shard = pull->shard,
@@ -234,10 +234,10 @@ static void take_ranges(struct copy_out *c, const struct repl_message *m)
     c->ranges_for = taken ? m->sequence + 1 : 0;
 }
 
-static void take_turn(struct copy_out *c)
+static void enqueue_ready(struct copy_out *c)
 {
-    if (list_empty(&c->turn)) {
-        list_push_back(c->begun ? &c->turns->ready : &c->turns->waiting, &c->turn);
+    if (list_empty(&c->in_scheduler)) {
+        list_push_back(c->begun ? &c->scheduler->ready : &c->scheduler->waiting, &c->in_scheduler);
     }
 }
 
@@ -248,11 +248,11 @@ static void undo_open(struct copy_out *c)
     }
 }
 
-void copy_out_pulled(struct copy_turns *t, struct group *g, const struct repl_message *m, uint64_t now_ms)
+void copy_out_pulled(struct copy_scheduler *t, struct group *g, const struct repl_message *m, uint64_t now_ms)
 {
     struct copy_out *c = copy_find(t, g, m);
     if (c == NULL && m->sequence != 0) {
-        tell_unknown(&t->host, m);
+        send_unknown(&t->host, m);
     }
     if (c == NULL || m->sequence < c->done || m->sequence >= c->next || (m->attempt != c->attempt && !m->again)) {
         return;
@@ -268,9 +268,9 @@ void copy_out_pulled(struct copy_turns *t, struct group *g, const struct repl_me
         c->attempt = m->attempt;
         undo_open(c);
     }
-    take_turn(c);
+    enqueue_ready(c);
     if (m->again && !c->begun) {
-        tell_to_wait(c);
+        send_wait(c);
     }
 }
 
@@ -310,7 +310,8 @@ static struct copy_out *backup_of(const struct group *g)
 }
 
 /* The copy that the pull belongs to, made if it begins one. */
-static enum err backup_find(struct copy_turns *t, struct group *g, const struct volume_pull *p, struct copy_out **out)
+static enum err backup_find(struct copy_scheduler *t, struct group *g, const struct volume_pull *p,
+                            struct copy_out **out)
 {
     struct copy_out *c = backup_of(g);
     if (c != NULL && c->id != p->copy && p->arrived == 0 && c->copy.index != 0) {
@@ -329,13 +330,13 @@ static enum err backup_find(struct copy_turns *t, struct group *g, const struct 
             return ERR_NOMEM;
         }
         list_push_back(&t->backups, &c->backup);
-        group_notes_backed_up(g);
+        group_stats_backed_up(g);
     }
     *out = c;
     return p->arrived < c->done || p->arrived >= c->next ? ERR_STALE : OK;
 }
 
-void copy_out_asked(struct copy_turns *t, struct group *g, struct volume_pull *p, uint64_t now_ms)
+void copy_out_asked(struct copy_scheduler *t, struct group *g, struct volume_pull *p, uint64_t now_ms)
 {
     struct copy_out *c;
     enum err e = backup_find(t, g, p, &c);
@@ -352,10 +353,10 @@ void copy_out_asked(struct copy_turns *t, struct group *g, struct volume_pull *p
     c->upto = p->arrived + 1;
     c->heard_ms = now_ms;
     undo_open(c); /* the answer to the last pull was lost: its batch is built again */
-    take_turn(c);
+    enqueue_ready(c);
 }
 
-void copy_out_backups_tick(struct copy_turns *t, uint64_t now_ms)
+void copy_out_backups_tick(struct copy_scheduler *t, uint64_t now_ms)
 {
     LIST_FOREACH_SAFE (it, &t->backups) {
         struct copy_out *c = LIST_ENTRY(it, struct copy_out, backup);
@@ -365,7 +366,7 @@ void copy_out_backups_tick(struct copy_turns *t, uint64_t now_ms)
     }
 }
 
-void copy_out_backups_end(struct copy_turns *t)
+void copy_out_backups_end(struct copy_scheduler *t)
 {
     LIST_FOREACH_SAFE (it, &t->backups) {
         struct copy_out *c = LIST_ENTRY(it, struct copy_out, backup);

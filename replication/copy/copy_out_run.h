@@ -31,12 +31,12 @@ struct batch {
 };
 
 struct copy_out {
-    struct group_copy copy; /* first: what the group sees of it */
-    struct list turn;       /* in copy_turns.ready or .waiting; else alone */
-    struct copy_turns *turns;
+    struct group_copy copy;   /* first: what the group sees of it */
+    struct list in_scheduler; /* in copy_scheduler.ready or .waiting; else alone */
+    struct copy_scheduler *scheduler;
     struct group *group;
     struct node_id to;        /* a server's node; 0: a backup's, which pulls by struct volume_pull */
-    struct list backup;       /* in copy_turns.backups; else alone */
+    struct list backup;       /* in copy_scheduler.backups; else alone */
     struct volume_pull *pull; /* a backup's that waits for its batch; NULL = none */
     uint64_t id;
     bool resumable; /* not during a restore, which may begin afresh with other bodies under the same keys */
@@ -45,7 +45,7 @@ struct copy_out {
     uint64_t next; /* sequence of the next batch */
     uint64_t upto; /* batches that the receiver takes */
     bool begun;
-    bool sending;         /* counted in copy_turns */
+    bool sending;         /* counted in copy_scheduler */
     uint64_t bodies_upto; /* of the walk: what was applied when it began */
     struct copy_place at;
     struct buf ranges;   /* that the receiver has listed */

@@ -82,7 +82,7 @@ void copy_out_wrote(struct group *g, struct slice key)
 
 static bool is_full(const struct copy_out *c)
 {
-    uint64_t paced = c->turns->rate.bytes_per_s / BATCHES_PER_S_MIN;
+    uint64_t paced = c->scheduler->rate.bytes_per_s / BATCHES_PER_S_MIN;
     return c->n_rows >= BATCH_ROWS || c->rows.len > BATCH_BYTES || (paced != 0 && c->rows.len > paced);
 }
 

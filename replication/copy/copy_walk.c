@@ -31,7 +31,7 @@ static enum err piece_is_dead(const struct copy_walk *w, bool *out_dead)
     return body_is_dead(w->t, w->at.replica, piece.staged, 0, out_dead);
 }
 
-static enum err look_at_body(struct copy_walk *w)
+static enum err check_body(struct copy_walk *w)
 {
     uint64_t index = get_be64(w->at.rest.p + 1);
     uint16_t ordinal = get_be16(w->at.rest.p + 9);
@@ -62,7 +62,7 @@ static enum err settle_walk(struct copy_walk *w)
         }
     }
     if (w->at.more && is_chunk(w->at.rest)) {
-        return look_at_body(w);
+        return check_body(w);
     }
     return OK;
 }

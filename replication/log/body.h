@@ -116,16 +116,16 @@ uint64_t body_kills(void);
 struct body_purge {
     uint64_t index; /* next row to look at */
     uint16_t ordinal;
-    uint64_t ripe_ms; /* earliest time at which a row seen so far may go, UINT64_MAX = none */
+    uint64_t due_ms; /* earliest time at which a row seen so far may go, UINT64_MAX = none */
 };
 
 #define BODY_PURGE_START                                                                                               \
     {                                                                                                                  \
-        .index = 0, .ordinal = 0, .ripe_ms = UINT64_MAX                                                                \
+        .index = 0, .ordinal = 0, .due_ms = UINT64_MAX                                                                 \
     }
 
 /* Deletes dead bodies of entries below log_first that died retention_ms ago or earlier; *rows_left counts rows deleted
- * or looked at. *out_done: the walk came to its end (p->ripe_ms tells when the next one pays). *out_deleted: rows
+ * or looked at. *out_done: the walk came to its end (p->due_ms tells when the next one pays). *out_deleted: rows
  * deleted. */
 MUST_CHECK enum err body_purge_step(struct kv_txn *t, uint32_t replica, struct body_purge *p, uint64_t log_first,
                                     uint64_t now_ms, uint64_t retention_ms, size_t *rows_left, size_t *out_deleted,

@@ -147,7 +147,7 @@ enum err body_piece_store(struct kv_txn *t, uint32_t replica, uint64_t index, co
 
 /* Compares the piece with those that the body has: it continues them, repeats one, or is refused. A repetition covers
  * the same bytes of the body, in either form. */
-static enum err judge_piece(struct kv_cursor *c, uint32_t replica, const struct body_piece *p, uint32_t bytes,
+static enum err check_piece(struct kv_cursor *c, uint32_t replica, const struct body_piece *p, uint32_t bytes,
                             bool *out_adds, enum err *out_status)
 {
     struct repl_piece before;
@@ -174,5 +174,5 @@ enum err body_piece_place(struct kv_txn *t, uint32_t replica, const struct body_
     }
     SCOPED_CURSOR(c);
     TRY(kv_cursor_open(t, &c));
-    return judge_piece(c, replica, p, bytes, out_adds, out_status);
+    return check_piece(c, replica, p, bytes, out_adds, out_status);
 }

@@ -80,7 +80,7 @@ static void move_past(struct body_purge *p, const struct dead_body *b)
 }
 
 /* When a dead body may go. */
-static uint64_t ripe_ms(const struct dead_body *b, uint64_t retention_ms)
+static uint64_t due_ms(const struct dead_body *b, uint64_t retention_ms)
 {
     return b->died_ms + u64_min(retention_ms, UINT64_MAX - b->died_ms);
 }
@@ -102,8 +102,8 @@ enum err body_purge_step(struct kv_txn *t, uint32_t replica, struct body_purge *
             return e;
         }
         (*rows_left)--;
-        if (retention_ms > 0 && ripe_ms(&b, retention_ms) > now_ms) {
-            p->ripe_ms = u64_min(p->ripe_ms, ripe_ms(&b, retention_ms));
+        if (retention_ms > 0 && due_ms(&b, retention_ms) > now_ms) {
+            p->due_ms = u64_min(p->due_ms, due_ms(&b, retention_ms));
             move_past(p, &b);
             continue;
         }

@@ -5,7 +5,7 @@
 #define REPLICATION_LOG_USAGE_H
 
 #include "replication/log/key.h"
-#include "replication/log/kv_spy.h"
+#include "replication/log/kv_tracker.h"
 #include "replication/log/log.h"
 
 #ifdef __cplusplus

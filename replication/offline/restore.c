@@ -60,7 +60,7 @@ enum err restore_commit(struct restore *r)
     }
     r->bytes = 0;
     r->entries = 0;
-    group_tell_committed(&r->group);
+    group_notify_committed(&r->group);
     return OK;
 }
 

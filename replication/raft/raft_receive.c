@@ -187,7 +187,7 @@ static struct raft_answer *answer_of(struct raft_driver *d, struct node_id from)
 }
 
 /* Remembers the answer in the place of the sender's last one, or of the oldest. */
-static void note_answer(struct raft_driver *d, const struct repl_message *m, uint64_t now_ms)
+static void record_answer(struct raft_driver *d, const struct repl_message *m, uint64_t now_ms)
 {
     if (m->type != REPL_MESSAGE_APPEND_RESULT || m->term != d->raft.current_term) {
         return;
@@ -270,7 +270,7 @@ enum err raft_driver_receive(struct raft_driver *d, uint64_t now_ms, const struc
 
     /* 3. Before the step: an answer says that a follower has heard this leader, in the term that the leader is in now.
      * A higher term in the answer ends this leadership, and would be the current one afterwards. */
-    note_answer(d, m, now_ms);
+    record_answer(d, m, now_ms);
 
     /* 4. Before the step, which makes our answer: that repeats when its leader sent what we heard last, and this
      * message is the last. */

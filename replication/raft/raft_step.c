@@ -83,7 +83,7 @@ static enum err take_messages(struct raft_driver *d, const struct raft_update *u
 
 /* A new leader serves once everything is committed that its log had when it was elected. "Leader Completeness": that is
  * all that was ever committed. */
-static void note_leadership(struct raft_driver *d)
+static void record_leadership(struct raft_driver *d)
 {
     bool leads = raft_state(&d->raft) == RAFT_LEADER;
     if (leads && !d->led) {
@@ -95,7 +95,7 @@ static void note_leadership(struct raft_driver *d)
 }
 
 /* The first entry that a leader appends is the first one of its term. */
-static void note_own_term(struct raft_driver *d, const struct raft_driver_update *out)
+static void record_own_term(struct raft_driver *d, const struct raft_driver_update *out)
 {
     if (raft_state(&d->raft) == RAFT_LEADER && out->append_first != 0 && d->own_term != d->raft.current_term) {
         d->own_term = d->raft.current_term;
@@ -123,8 +123,8 @@ enum err raft_driver_step(struct raft_driver *d, struct raft_event *event, struc
         out->snapshot = true;
         raft_configuration_close(&u.snapshot.metadata.configuration);
     }
-    note_leadership(d);
-    note_own_term(d, out);
+    record_leadership(d);
+    record_own_term(d, out);
     if ((u.flags & (RAFT_UPDATE_MESSAGES)) == 0) {
         return OK;
     }

@@ -25,20 +25,20 @@ enum err repl_reads_new(const struct repl_reads_config *cfg, struct repl_reads *
 static void out_init(struct reads_out *out)
 {
     list_init(&out->done);
-    list_init(&out->letters);
+    list_init(&out->outgoing);
 }
 
 /* Gives the lock back and calls. */
 static void unlock(struct repl_reads *r, struct reads_out *out)
 {
-    bool calls = !list_empty(&out->done) || !list_empty(&out->letters);
+    bool calls = !list_empty(&out->done) || !list_empty(&out->outgoing);
     r->n_flushing += calls;
     pthread_mutex_unlock(&r->lock);
     if (!calls) {
         return;
     }
-    for (struct list *it = list_pop_front(&out->letters); it != NULL; it = list_pop_front(&out->letters)) {
-        struct reads_letter *l = LIST_ENTRY(it, struct reads_letter, node);
+    for (struct list *it = list_pop_front(&out->outgoing); it != NULL; it = list_pop_front(&out->outgoing)) {
+        struct reads_outgoing *l = LIST_ENTRY(it, struct reads_outgoing, node);
         r->cfg.send(r->cfg.ctx, l->to, slice_make(l->bytes, l->n));
         mem_free(l);
     }

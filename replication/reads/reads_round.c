@@ -86,11 +86,12 @@ static size_t rows_of(const struct reads_round *round, struct node_id peer)
 }
 
 /* The same rows each time, in the order of the votes. */
-static void ask_peer(struct repl_reads *r, const struct reads_round *round, struct node_id peer, struct reads_out *out)
+static void query_peer(struct repl_reads *r, const struct reads_round *round, struct node_id peer,
+                       struct reads_out *out)
 {
     struct reads_frame f = {
         .kind = READS_FRAME_PING, .n = (uint16_t)rows_of(round, peer), .life = r->cfg.life, .round = round->number};
-    struct reads_letter *l = mem_alloc(sizeof(*l) + reads_frame_bytes(f.n));
+    struct reads_outgoing *l = mem_alloc(sizeof(*l) + reads_frame_bytes(f.n));
     size_t row = 0;
     if (l == NULL) {
         return; /* asked again later */
@@ -104,7 +105,7 @@ static void ask_peer(struct repl_reads *r, const struct reads_round *round, stru
             reads_frame_put_row(l->bytes, row++, (struct reads_frame_row){.shard = v->shard, .term = v->at.term});
         }
     }
-    list_push_back(&out->letters, &l->node);
+    list_push_back(&out->outgoing, &l->node);
 }
 
 static bool owes_answer(const struct reads_round *round, struct node_id peer)
@@ -142,7 +143,7 @@ void reads_round_again(struct repl_reads *r, uint64_t now_ms, struct reads_out *
         refuse_lost(r, round, out);
         for (size_t k = 0; k < round->n_peers; k++) {
             if (owes_answer(round, round->peers[k])) {
-                ask_peer(r, round, round->peers[k], out);
+                query_peer(r, round, round->peers[k], out);
             }
         }
         round->again_ms = now_ms + ROUND_AGAIN_MS;
@@ -280,7 +281,7 @@ void reads_round_start(struct repl_reads *r, uint64_t now_ms, struct reads_out *
     round->again_ms = now_ms + ROUND_AGAIN_MS;
     r->last = round;
     for (size_t i = 0; i < round->n_peers; i++) {
-        ask_peer(r, round, round->peers[i], out);
+        query_peer(r, round, round->peers[i], out);
     }
     for (size_t i = 0; i < round->n_votes; i++) {
         size_t self = place_of(&round->votes[i].at, r->cfg.self);

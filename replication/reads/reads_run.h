@@ -35,7 +35,7 @@ struct reads_round {
 };
 
 /* A frame to be sent once the lock is free. */
-struct reads_letter {
+struct reads_outgoing {
     struct list node;
     struct node_id to;
     size_t n;
@@ -45,7 +45,7 @@ struct reads_letter {
 /* What is to be called once the lock is free. */
 struct reads_out {
     struct list done;
-    struct list letters;
+    struct list outgoing;
 };
 
 struct repl_reads {

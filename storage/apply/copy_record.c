@@ -98,7 +98,7 @@ static enum err remove_copies(struct op_context *ox, struct op_mailbox *m, const
     for (size_t i = 0; i < rows.n; i++) {
         TRY(uidset_add(removed, rows.list[i].uid));
     }
-    return op_rows_expunge(ox, m, &rows, OP_FATE_DROP);
+    return op_rows_expunge(ox, m, &rows, OP_DISPOSAL_DROP);
 }
 
 static enum err undo_last(struct op_context *ox, struct op_mailbox *m, struct copy_record *r, struct uidset *removed)

@@ -13,7 +13,7 @@ static enum err check_handoffs(const struct op_context *ox, const Pb__OpDeliver 
 {
     for (size_t i = 0; i < req->n_handoffs; i++) {
         const Pb__Handoff *h = req->handoffs[i];
-        bool to_itself = h->shard == ox->head.shard.v && !delivery_is_dormant(ox, req);
+        bool to_itself = h->shard == ox->head.shard.v && !delivery_is_pending(ox, req);
         if (to_itself || h->shard == 0 || h->n_recipients == 0) {
             return ERR_INVAL;
         }
@@ -87,7 +87,7 @@ static enum err check_scripted(const struct op_context *ox, const Pb__OpDeliver 
     if (ox->head.shard.v == 0) {
         return ERR_INVAL; /* the directory has no queue, and nobody looks for its handoffs */
     }
-    if (req->dormant && (req->handoff || req->n_recipients > 0)) {
+    if (req->pending && (req->handoff || req->n_recipients > 0)) {
         return ERR_INVAL;
     }
     for (size_t i = 0; i < req->n_handoffs; i++) {
@@ -103,21 +103,21 @@ static enum err check_scripted(const struct op_context *ox, const Pb__OpDeliver 
 }
 
 /* Only the first entry of a message wakes parts. They are rows of its shard. */
-static bool wakes_parts(const struct delivery *d)
+static bool activates_pending(const struct delivery *d)
 {
-    return d->outcomes != NULL && !d->req->handoff && !d->req->dormant;
+    return d->outcomes != NULL && !d->req->handoff && !d->req->pending;
 }
 
 static enum err prepare_scripted(struct op_context *ox, const Pb__OpDeliver *req, struct delivery *d)
 {
-    if (delivery_has_outcomes(ox, req) || delivery_is_dormant(ox, req)) {
+    if (delivery_has_outcomes(ox, req) || delivery_is_pending(ox, req)) {
         TRY(check_scripted(ox, req));
     }
     if (delivery_has_outcomes(ox, req)) {
         TRY(outcomes_unpack(ox, req, &d->outcomes));
     }
-    if (wakes_parts(d)) {
-        return parts_check(ox, req);
+    if (activates_pending(d)) {
+        return pending_check(ox, req);
     }
     return OK;
 }
@@ -322,22 +322,22 @@ enum err delivery_plan_handoffs(struct op_context *ox, struct delivery *d, size_
     return OK;
 }
 
-enum err delivery_wake_parts(struct op_context *ox, struct delivery *d, uint64_t release_ms)
+enum err delivery_activate_pending(struct op_context *ox, struct delivery *d, uint64_t release_ms)
 {
     const Pb__OpDeliver *req = d->req;
-    struct parts_waking w = {.ox = ox, .release_ms = release_ms};
-    if (!wakes_parts(d)) {
+    struct pending_activation w = {.ox = ox, .release_ms = release_ms};
+    if (!activates_pending(d)) {
         return OK;
     }
     for (size_t i = 0; i < req->n_recipients; i++) {
-        if (d->statuses[i]->err == OK || planted(PLANT_PART_UNASKED)) {
-            TRY(parts_wake(&w, &req->recipients[i], 1));
+        if (d->statuses[i]->err == OK || planted(PLANT_PENDING_UNASKED)) {
+            TRY(pending_activate_all(&w, &req->recipients[i], 1));
         }
     }
     for (size_t i = 0; i < req->n_handoffs; i++) {
-        TRY(parts_wake(&w, req->handoffs[i]->recipients, req->handoffs[i]->n_recipients));
+        TRY(pending_activate_all(&w, req->handoffs[i]->recipients, req->handoffs[i]->n_recipients));
     }
-    d->woken = w.woken;
+    d->woken = w.activated;
     return OK;
 }
 

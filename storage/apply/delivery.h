@@ -6,7 +6,7 @@
 #define STORAGE_APPLY_DELIVERY_H
 
 #include "storage/apply/outcome.h"
-#include "storage/apply/parts.h"
+#include "storage/apply/pending.h"
 
 #ifdef __cplusplus
 extern "C" {
@@ -25,7 +25,7 @@ struct delivery {
     Pb__Handoff **handoffs;       /* from delivery_plan_handoffs on */
     size_t n_handoffs;
     const Pb__Outcome **outcomes; /* for each recipient; NULL unless the request has `outcomes` */
-    size_t woken;                 /* parts, from delivery_wake_parts on */
+    size_t woken;                 /* parts, from delivery_activate_pending on */
 };
 
 /* Programs of lower levels do not know the fields, so entries of those levels ignore them. */
@@ -34,9 +34,9 @@ static inline bool delivery_has_outcomes(const struct op_context *ox, const Pb__
     return req->outcomes && ox->head.level >= LEVEL_SIEVE;
 }
 
-static inline bool delivery_is_dormant(const struct op_context *ox, const Pb__OpDeliver *req)
+static inline bool delivery_is_pending(const struct op_context *ox, const Pb__OpDeliver *req)
 {
-    return req->dormant && ox->head.level >= LEVEL_SIEVE;
+    return req->pending && ox->head.level >= LEVEL_SIEVE;
 }
 
 /* d is zeroed. ERR_INVAL, ERR_LIMIT, ERR_NOTFOUND (reservation), ERR_UNAVAILABLE (an account is moving), ERR_EXPIRED (a
@@ -51,7 +51,7 @@ MUST_CHECK enum err delivery_plan_handoffs(struct op_context *ox, struct deliver
 /* The listed handoff to a shard, or a new one. */
 MUST_CHECK enum err delivery_handoff_to(struct op_context *ox, struct delivery *d, uint32_t shard, Pb__Handoff **out);
 /* Wakes the parts of all recipients that were not refused. release_ms: they are delivered then; 0: at once. */
-MUST_CHECK enum err delivery_wake_parts(struct op_context *ox, struct delivery *d, uint64_t release_ms);
+MUST_CHECK enum err delivery_activate_pending(struct op_context *ox, struct delivery *d, uint64_t release_ms);
 /* Frees a staged body that was taken, but only to be discarded. Its sender will not give the reservation back. */
 MUST_CHECK enum err delivery_end(struct op_context *ox, const struct delivery *d);
 

@@ -242,7 +242,7 @@ static enum err fsm_apply_entry(struct storage_fsm *f, struct op_context *ox, en
     return buf_append_slice(result, buf_slice(&f->value));
 }
 
-static void fsm_tell_touched(const struct storage_fsm *f, const struct op_context *ox)
+static void fsm_notify_touched(const struct storage_fsm *f, const struct op_context *ox)
 {
     for (const struct op_account *a = ox->accounts; a != NULL && f->cfg.touched != NULL; a = a->next) {
         f->cfg.touched(f->cfg.touched_ctx, f->cfg.shard, a->id);
@@ -265,7 +265,7 @@ static enum err fsm_apply(void *ctx, struct kv_txn *txn, struct repl_position po
     ox.body_bytes = body_bytes;
     ox.events = &f->events;
     enum err e = fsm_apply_entry(f, &ox, decoded, op_bytes, result);
-    fsm_tell_touched(f, &ox);
+    fsm_notify_touched(f, &ox);
     op_context_fini(&ox);
     arena_reset(&f->arena);
     return e;

@@ -10,9 +10,9 @@ void handoff_key(struct key *k, const struct store *s, uint64_t index, uint32_t 
     key_u32(k, slot);
 }
 
-void handoff_dormant_key(struct key *k, const struct store *s, uint64_t index, struct shard_id to)
+void handoff_pending_key(struct key *k, const struct store *s, uint64_t index, struct shard_id to)
 {
-    key_shard(k, s, SHARD_PARTS);
+    key_shard(k, s, SHARD_PENDING);
     key_u64(k, index);
     key_u32(k, to.v);
 }
@@ -79,7 +79,7 @@ static enum err handoff_put_at(struct op_context *ox, const struct key *k, const
     if (ox->head.level >= LEVEL_COPIES_WAIT) {
         op.id = req->id;
         op.wait = &first; /* having any element says that the copy waits here already */
-        op.n_wait = h->shard == ox->head.shard.v && !delivery_is_dormant(ox, req);
+        op.n_wait = h->shard == ox->head.shard.v && !delivery_is_pending(ox, req);
     }
     return handoff_store(ox, k, head, &op.base, &mail->body);
 }
@@ -91,11 +91,11 @@ enum err handoff_put(struct op_context *ox, const Pb__OpDeliver *req, const Pb__
     return handoff_put_at(ox, &k, req, h, mail);
 }
 
-enum err handoff_put_dormant(struct op_context *ox, const Pb__OpDeliver *req, const Pb__Handoff *h,
+enum err handoff_put_pending(struct op_context *ox, const Pb__OpDeliver *req, const Pb__Handoff *h,
                              struct op_mail *mail)
 {
     struct key k;
-    handoff_dormant_key(&k, &ox->store, ox->pos.index, (struct shard_id){h->shard});
+    handoff_pending_key(&k, &ox->store, ox->pos.index, (struct shard_id){h->shard});
     return handoff_put_at(ox, &k, req, h, mail);
 }
 

@@ -18,7 +18,7 @@ extern "C" {
 #define HANDOFF_SEND 1u      /* the operation is an OpSend */
 #define HANDOFF_POSTPONED 2u /* entry_ms is the message's release: it is not delivered before */
 #define HANDOFF_BLOB 4u      /* the body is one, as PACKED_BODY of the operation says too */
-#define HANDOFF_WOKEN 8u     /* it was a part (parts.h) */
+#define HANDOFF_WOKEN 8u     /* it was a part (pending.h) */
 
 /* A handoff's name is the index of its entry and a slot. The slot is the target shard. One entry may wake several
  * parts for a shard, so their slots have a number from 1 on above these bits. */
@@ -36,12 +36,12 @@ struct handoff_head {
 
 void handoff_key(struct key *k, const struct store *s, uint64_t index, uint32_t slot);
 /* The key of a part's row, which has the value of a handoff. */
-void handoff_dormant_key(struct key *k, const struct store *s, uint64_t index, struct shard_id to);
+void handoff_pending_key(struct key *k, const struct store *s, uint64_t index, struct shard_id to);
 /* Takes the body's reference. */
 MUST_CHECK enum err handoff_put(struct op_context *ox, const Pb__OpDeliver *req, const Pb__Handoff *h,
                                 struct op_mail *mail);
 /* The same as a row of a part. */
-MUST_CHECK enum err handoff_put_dormant(struct op_context *ox, const Pb__OpDeliver *req, const Pb__Handoff *h,
+MUST_CHECK enum err handoff_put_pending(struct op_context *ox, const Pb__OpDeliver *req, const Pb__Handoff *h,
                                         struct op_mail *mail);
 /* The same for an OpSend, whose body, record and wait are set here. release_ms 0: at once. */
 MUST_CHECK enum err handoff_put_send(struct op_context *ox, Pb__OpSend op, struct shard_id to, uint64_t release_ms,

@@ -6,10 +6,10 @@
 #include "storage/apply/copy_record.h"
 #include "storage/apply/dedupe.h"
 #include "storage/apply/handoff.h"
-#include "storage/apply/parts.h"
+#include "storage/apply/pending.h"
 #include "storage/apply/staging.h"
+#include "storage/mailbox/dup_records.h"
 #include "storage/mailbox/kept.h"
-#include "storage/mailbox/marks.h"
 #include "storage/mailbox/moving.h"
 #include "storage/mailbox/restorable.h"
 
@@ -18,7 +18,7 @@
 /* Accounts that one call looks at when it has found an idle one, and wants more for the same entry. */
 #define LOOK_IDLE_MAX 4096
 /* Marks stay so long after their end, so that one entry drops many of them. */
-#define MARKS_LINGER_MS (3600 * UINT64_C(1000))
+#define DUP_RECORDS_LINGER_MS (3600 * UINT64_C(1000))
 
 struct due {
     struct store store;
@@ -151,7 +151,7 @@ static enum err removed_account_due(struct due *d, struct account_id a, bool *ou
     return OK;
 }
 
-static enum err look_at_queue(struct due *d, struct slice rest, struct slice value)
+static enum err check_queue(struct due *d, struct slice rest, struct slice value)
 {
     bool due = true;
     (void)value;
@@ -169,7 +169,7 @@ static enum err look_at_queue(struct due *d, struct slice rest, struct slice val
     return OK;
 }
 
-static enum err look_at_staged(struct due *d, struct slice rest, struct slice value)
+static enum err check_staged(struct due *d, struct slice rest, struct slice value)
 {
     struct stage_row row;
     (void)rest;
@@ -183,7 +183,7 @@ static enum err look_at_staged(struct due *d, struct slice rest, struct slice va
     return OK;
 }
 
-static enum err look_at_copy(struct due *d, struct slice rest, struct slice value)
+static enum err check_copy(struct due *d, struct slice rest, struct slice value)
 {
     struct copy_record record;
     struct account_row row;
@@ -205,8 +205,8 @@ static enum err look_at_copy(struct due *d, struct slice rest, struct slice valu
     return OK;
 }
 
-static enum err look_at_table(struct due *d, enum shard_table table,
-                              enum err (*at)(struct due *d, struct slice rest, struct slice value))
+static enum err check_table(struct due *d, enum shard_table table,
+                            enum err (*at)(struct due *d, struct slice rest, struct slice value))
 {
     struct key prefix;
     if (d->step->due) {
@@ -235,10 +235,10 @@ static enum err account_due(const struct due *d, struct account_id a, const stru
     bool lives = row->state == ACCOUNT_LIVE || row->state == ACCOUNT_SHARD || row->state == ACCOUNT_RESTORABLE;
     bool away = row->state == ACCOUNT_MOVED || row->state == ACCOUNT_CANCELLED;
     if (row->state == ACCOUNT_LIVE) {
-        TRY(marks_first_end(&d->store, a, &first_ms));
+        TRY(dup_records_first_end(&d->store, a, &first_ms));
     }
     *out = ((lives || away) && dedupe_expiry_due(row, d->wall_ms, DEDUPE_MS_DEFAULT)) ||
-           (away && moved_over(row, d->wall_ms)) || u64_minus(d->wall_ms, first_ms) > MARKS_LINGER_MS;
+           (away && moved_over(row, d->wall_ms)) || u64_minus(d->wall_ms, first_ms) > DUP_RECORDS_LINGER_MS;
     return OK;
 }
 
@@ -259,7 +259,7 @@ static bool step_take_account(struct due *d, uint64_t account, uint32_t state)
     return true;
 }
 
-static enum err look_at_account(struct due *d, struct scan *sc, uint64_t *io_next)
+static enum err check_account(struct due *d, struct scan *sc, uint64_t *io_next)
 {
     struct key at;
     struct slice rest;
@@ -289,7 +289,7 @@ static enum err look_at_account(struct due *d, struct scan *sc, uint64_t *io_nex
     return OK;
 }
 
-static enum err look_at_accounts(struct due *d, struct housekeeping *h)
+static enum err check_accounts(struct due *d, struct housekeeping *h)
 {
     struct key prefix;
     const struct housekeeping_purge *step = d->step;
@@ -300,7 +300,7 @@ static enum err look_at_accounts(struct due *d, struct housekeeping *h)
     key_shard(&prefix, &d->store, SHARD_ACCOUNTS);
     TRY(scan_open(&sc, &d->store, &prefix));
     for (unsigned i = 0; i < (step->op.n_idle > 0 ? LOOK_IDLE_MAX : LOOK_MAX) && !step->due; i++) {
-        enum err e = look_at_account(d, &sc, &h->next_account);
+        enum err e = check_account(d, &sc, &h->next_account);
         if (e == ERR_NOTFOUND) {
             h->next_account = 0;
             return OK;
@@ -318,11 +318,11 @@ enum err housekeeping_purge_due(struct kv_txn *t, const uint8_t prefix[5], uint6
     out->due = false;
     pb__op_purge__init(&out->op);
     out->op.idle = out->idle;
-    TRY(parts_expiry_due(&d.store, wall_ms, &out->due)); /* a step for the shard itself */
-    TRY(look_at_table(&d, SHARD_PURGE, look_at_queue));
-    TRY(look_at_table(&d, SHARD_STAGED, look_at_staged));
-    TRY(look_at_table(&d, SHARD_COPIES, look_at_copy));
-    TRY(look_at_accounts(&d, h));
+    TRY(pending_expiry_due(&d.store, wall_ms, &out->due)); /* a step for the shard itself */
+    TRY(check_table(&d, SHARD_PURGE, check_queue));
+    TRY(check_table(&d, SHARD_STAGED, check_staged));
+    TRY(check_table(&d, SHARD_COPIES, check_copy));
+    TRY(check_accounts(&d, h));
     out->due = out->due || out->op.n_idle > 0;
     return OK;
 }

@@ -4,21 +4,21 @@
 #include "proto/base/scope.h"
 #include "storage/apply/op_internal.h"
 #include "storage/apply/sending.h"
-#include "storage/mailbox/marks.h"
+#include "storage/mailbox/dup_records.h"
 
 /* An outcome with marks drops so many more expired ones than it leaves. */
-#define MARKS_EXPIRED_EXTRA 2
+#define DUP_RECORDS_EXPIRED_EXTRA 2
 
 /* --- the choice --- */
 
 /* Whether all marks of `unless` are there, and other messages have left them. */
-static enum err outcome_is_marked(struct op_context *ox, struct account_id a, const Pb__Outcome *o, bool *out)
+static enum err outcome_is_duplicate(struct op_context *ox, struct account_id a, const Pb__Outcome *o, bool *out)
 {
-    bool marked = o->n_unless > 0 && !planted(PLANT_MARKS_UNSEEN);
+    bool marked = o->n_unless > 0 && !planted(PLANT_DUP_RECORDS_UNSEEN);
     for (size_t i = 0; marked && i < o->n_unless; i++) {
-        struct mark_row mark;
-        TRY(mark_get(&ox->store, a, o->unless[i].data, ox->head.entry_ms, &mark));
-        marked = mark.count > 0 && mark.message != o->message;
+        struct dup_record_row dup_record;
+        TRY(dup_record_get(&ox->store, a, o->unless[i].data, ox->head.entry_ms, &dup_record));
+        marked = dup_record.count > 0 && dup_record.message != o->message;
     }
     *out = marked;
     return OK;
@@ -29,13 +29,13 @@ static enum err outcome_choose(struct op_context *ox, struct account_id a, const
                                const Pb__Outcome **out)
 {
     bool marked;
-    TRY(outcome_is_marked(ox, a, o, &marked));
+    TRY(outcome_is_duplicate(ox, a, o, &marked));
     if (marked) {
         o = o->otherwise;
     }
     if (o != NULL && o->count != NULL) {
-        struct mark_row counter;
-        TRY(mark_get(&ox->store, a, o->count->key.data, ox->head.entry_ms, &counter));
+        struct dup_record_row counter;
+        TRY(dup_record_get(&ox->store, a, o->count->key.data, ox->head.entry_ms, &counter));
         if ((uint64_t)counter.count + o->count->add > o->count->max) {
             o = o->beyond;
         }
@@ -46,49 +46,50 @@ static enum err outcome_choose(struct op_context *ox, struct account_id a, const
 
 /* --- marks --- */
 
-static uint64_t mark_end_ms(const struct op_context *ox, uint32_t seconds)
+static uint64_t dup_record_end_ms(const struct op_context *ox, uint32_t seconds)
 {
     return ox->head.entry_ms + seconds * UINT64_C(1000);
 }
 
-static enum err outcome_leave_mark(struct op_context *ox, struct account_id a, const Pb__Outcome *o,
-                                   const Pb__OutcomeMark *mark)
+static enum err outcome_leave_dup_record(struct op_context *ox, struct account_id a, const Pb__Outcome *o,
+                                         const Pb__OutcomeDupRecord *dup_record)
 {
-    struct mark_row row;
-    TRY(mark_get(&ox->store, a, mark->key.data, ox->head.entry_ms, &row));
-    if (row.count > 0 && !mark->renew) {
+    struct dup_record_row row;
+    TRY(dup_record_get(&ox->store, a, dup_record->key.data, ox->head.entry_ms, &row));
+    if (row.count > 0 && !dup_record->renew) {
         return OK;
     }
     if (row.count == 0) {
-        row = (struct mark_row){.message = o->message, .count = 1};
+        row = (struct dup_record_row){.message = o->message, .count = 1};
     }
-    row.expires_ms = mark_end_ms(ox, mark->seconds);
-    return mark_put(&ox->store, a, mark->key.data, &row);
+    row.expires_ms = dup_record_end_ms(ox, dup_record->seconds);
+    return dup_record_put(&ox->store, a, dup_record->key.data, &row);
 }
 
 static enum err outcome_leave_count(struct op_context *ox, struct account_id a, const Pb__Outcome *o)
 {
-    struct mark_row row;
+    struct dup_record_row row;
     if (o->count == NULL || o->count->add == 0) {
         return OK;
     }
-    TRY(mark_get(&ox->store, a, o->count->key.data, ox->head.entry_ms, &row));
+    TRY(dup_record_get(&ox->store, a, o->count->key.data, ox->head.entry_ms, &row));
     if (row.count == 0) {
-        row = (struct mark_row){.expires_ms = mark_end_ms(ox, o->count->seconds), .message = o->message, .counts = 1};
+        row = (struct dup_record_row){
+            .expires_ms = dup_record_end_ms(ox, o->count->seconds), .message = o->message, .counts = 1};
     }
     row.count += o->count->add; /* it stays within `max`, or this outcome would not have been chosen */
-    return mark_put(&ox->store, a, o->count->key.data, &row);
+    return dup_record_put(&ox->store, a, o->count->key.data, &row);
 }
 
-static enum err outcome_leave_marks(struct op_context *ox, struct account_id a, const Pb__Outcome *o)
+static enum err outcome_leave_dup_records(struct op_context *ox, struct account_id a, const Pb__Outcome *o)
 {
-    if (o->n_marks == 0 && o->count == NULL) {
+    if (o->n_dup_records == 0 && o->count == NULL) {
         return OK;
     }
-    TRY(marks_expire(&ox->store, a, ox->head.entry_ms, o->n_marks + MARKS_EXPIRED_EXTRA));
+    TRY(dup_records_expire(&ox->store, a, ox->head.entry_ms, o->n_dup_records + DUP_RECORDS_EXPIRED_EXTRA));
     TRY(outcome_leave_count(ox, a, o));
-    for (size_t i = 0; i < o->n_marks; i++) {
-        TRY(outcome_leave_mark(ox, a, o, o->marks[i]));
+    for (size_t i = 0; i < o->n_dup_records; i++) {
+        TRY(outcome_leave_dup_record(ox, a, o, o->dup_records[i]));
     }
     return OK;
 }
@@ -103,7 +104,7 @@ enum err outcome_carry_out(struct op_context *ox, struct op_mail *mail, struct o
     if (chosen != NULL) {
         TRY(outcome_store_copies(ox, mail, a, chosen, status));
         TRY(sending_forward(ox, mail, a, chosen->mails, chosen->n_mails));
-        TRY(outcome_leave_marks(ox, a->id, chosen));
+        TRY(outcome_leave_dup_records(ox, a->id, chosen));
     }
     ox->changed = true; /* the recipient has taken the message, even if only to discard it */
     return OK;
@@ -111,7 +112,7 @@ enum err outcome_carry_out(struct op_context *ox, struct op_mail *mail, struct o
 
 /* --- a look ahead --- */
 
-static enum err outcome_foresee(struct op_context *ox, const Pb__Recipient *r, uint32_t body_bytes)
+static enum err outcome_precheck(struct op_context *ox, const Pb__Recipient *r, uint32_t body_bytes)
 {
     struct op_account *a;
     const Pb__Outcome *o;
@@ -130,7 +131,7 @@ bool outcome_lacks_room(const struct store *s, uint64_t now_ms, const Pb__Recipi
     struct op_context ox;
     SCOPED_ARENA(arena, OP_ARENA_BYTES);
     op_context_init(&ox, s->t, s->prefix, &head, &arena);
-    enum err e = outcome_foresee(&ox, r, body_bytes);
+    enum err e = outcome_precheck(&ox, r, body_bytes);
     op_context_fini(&ox);
     return e == ERR_QUOTA;
 }

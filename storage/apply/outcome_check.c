@@ -5,7 +5,7 @@
 #define OUTCOME_FIELD_MESSAGE 4
 #define OUTCOME_FIELD_OTHERWISE 6
 #define OUTCOME_FIELD_BEYOND 8
-#define OUTCOME_FIELD_PART_COPIES 9
+#define OUTCOME_FIELD_PENDING_COPIES 9
 #define OUTCOME_DEPTH_MAX 2 /* the `beyond` of an `otherwise` */
 
 #define WIRE_VARINT 0
@@ -21,7 +21,7 @@ static enum err outcome_field_next(struct reader *r, unsigned *out_field, struct
     uint64_t field = tag >> 3;
     if (tag == (OUTCOME_FIELD_MESSAGE << 3 | WIRE_FIXED64)) {
         *out_value = reader_bytes(r, 8);
-    } else if (tag == (OUTCOME_FIELD_PART_COPIES << 3 | WIRE_VARINT)) {
+    } else if (tag == (OUTCOME_FIELD_PENDING_COPIES << 3 | WIRE_VARINT)) {
         (void)reader_varint(r);
         *out_value = slice_str("");
     } else if ((tag & 7) == WIRE_BYTES && field <= OUTCOME_FIELD_BEYOND) {
@@ -63,8 +63,8 @@ static enum err check_outcome_nesting(struct slice packed, unsigned depth)
 static enum err check_outcome_keys(const Pb__Outcome *o)
 {
     bool fit = o->count == NULL || o->count->key.len == OUTCOME_KEY_BYTES;
-    for (size_t i = 0; i < o->n_marks; i++) {
-        fit = fit && o->marks[i]->key.len == OUTCOME_KEY_BYTES;
+    for (size_t i = 0; i < o->n_dup_records; i++) {
+        fit = fit && o->dup_records[i]->key.len == OUTCOME_KEY_BYTES;
     }
     for (size_t i = 0; i < o->n_unless; i++) {
         fit = fit && o->unless[i].len == OUTCOME_KEY_BYTES;
@@ -95,7 +95,8 @@ static enum err check_outcome_mails(const Pb__Outcome *o, uint32_t body_bytes)
  * for the first, and the second are left out. */
 static enum err check_outcome_actions(const Pb__Outcome *o, uint32_t body_bytes)
 {
-    if (o->n_copies > OUTCOME_COPIES_MAX || o->n_marks > OUTCOME_MARKS_MAX || o->n_unless > OUTCOME_MARKS_MAX) {
+    if (o->n_copies > OUTCOME_COPIES_MAX || o->n_dup_records > OUTCOME_DUP_RECORDS_MAX ||
+        o->n_unless > OUTCOME_DUP_RECORDS_MAX) {
         return ERR_LIMIT;
     }
     for (size_t i = 0; i < o->n_copies; i++) {

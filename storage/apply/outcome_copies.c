@@ -3,11 +3,11 @@
 #include "storage/apply/folder_op.h"
 #include "storage/apply/outcome.h"
 #include "storage/apply/quota.h"
-#include "storage/mailbox/marks.h"
+#include "storage/mailbox/dup_records.h"
 #include "storage/mailbox/spelling.h"
 #include "storage/mailbox/subscription.h"
 
-#define CROSSING_MARK_MS (3600 * UINT64_C(1000))
+#define CROSSING_DUP_RECORD_MS (3600 * UINT64_C(1000))
 
 /* A mailbox that gets a copy. */
 struct copy_target {
@@ -41,21 +41,21 @@ static bool crossing_key(const struct copies_plan *p, uint8_t out[OUTCOME_KEY_BY
 static enum err crossing_leave(const struct copies_plan *p)
 {
     uint8_t key[OUTCOME_KEY_BYTES];
-    const struct mark_row mark = {.expires_ms = p->ox->head.entry_ms + CROSSING_MARK_MS, .count = 1};
+    const struct dup_record_row dup_record = {.expires_ms = p->ox->head.entry_ms + CROSSING_DUP_RECORD_MS, .count = 1};
     if (!crossing_key(p, key)) {
         return OK;
     }
-    return mark_put(&p->ox->store, p->account->id, key, &mark);
+    return dup_record_put(&p->ox->store, p->account->id, key, &dup_record);
 }
 
 static enum err check_room(const struct copies_plan *p, uint64_t copies, uint32_t body_bytes)
 {
     uint8_t key[OUTCOME_KEY_BYTES];
-    struct mark_row mark = {.count = 0};
+    struct dup_record_row dup_record = {.count = 0};
     if (crossing_key(p, key)) {
-        TRY(mark_get(&p->ox->store, p->account->id, key, p->ox->head.entry_ms, &mark));
+        TRY(dup_record_get(&p->ox->store, p->account->id, key, p->ox->head.entry_ms, &dup_record));
     }
-    if (copies == 0 || mark.count > 0) {
+    if (copies == 0 || dup_record.count > 0) {
         return OK;
     }
     return quota_check_delivery(p->ox, p->account, copies, copies * body_bytes);
@@ -130,7 +130,7 @@ static enum err plan_copies(struct copies_plan *p, uint32_t body_bytes)
         }
         p->target_of[i] = plan_list_target(p, &t);
     }
-    return check_room(p, (uint64_t)p->n_targets + p->outcome->part_copies, body_bytes);
+    return check_room(p, (uint64_t)p->n_targets + p->outcome->pending_copies, body_bytes);
 }
 
 enum err outcome_check_copies(struct op_context *ox, struct op_account *a, const Pb__Outcome *o, uint32_t body_bytes)

@@ -3,8 +3,8 @@
 #include "proto/base/scope.h"
 #include "storage/apply/copy_record.h"
 #include "storage/apply/dedupe.h"
-#include "storage/apply/keeping.h"
-#include "storage/apply/parts.h"
+#include "storage/apply/lazy_expunge.h"
+#include "storage/apply/pending.h"
 #include "storage/apply/purge_queue.h"
 #include "storage/apply/queue_transit.h"
 #include "storage/apply/staging.h"
@@ -14,12 +14,13 @@
 /* --- a mailbox --- */
 
 /* k: the message becomes a kept row; NULL: it is dropped. */
-static enum err remove_message(struct mailbox_work *w, uint32_t uid, const struct message_row *row, struct keeping *k)
+static enum err remove_message(struct mailbox_work *w, uint32_t uid, const struct message_row *row,
+                               struct lazy_expunge *k)
 {
     if (k != NULL) {
         struct flagset flags;
         TRY(flagset_get(w->store, w->account, w->mailbox, uid, row->flags, &flags));
-        TRY(keeping_add(k, uid, row, &flags));
+        TRY(lazy_expunge_add(k, uid, row, &flags));
     }
     return message_remove(w, uid, row, k != NULL);
 }
@@ -32,7 +33,7 @@ static enum err first_message(const struct mailbox_work *w, uint32_t *out_uid, s
     return message_walk_next(&walk, out_uid, out);
 }
 
-static enum err remove_messages(struct mailbox_work *w, struct keeping *k, uint32_t *io_left)
+static enum err remove_messages(struct mailbox_work *w, struct lazy_expunge *k, uint32_t *io_left)
 {
     for (; *io_left > 0; (*io_left)--) {
         uint32_t uid;
@@ -51,7 +52,7 @@ static enum err keep_or_remove(struct op_context *ox, const struct op_account *a
                                uint32_t *io_left)
 {
     struct purge_queued q = {.entry_ms = 0};
-    struct keeping k;
+    struct lazy_expunge k;
     bool stays = a->row.state == ACCOUNT_LIVE || a->row.state == ACCOUNT_RESTORABLE;
     if (ox->head.keep && stays && w->row->messages > 0) {
         TRY(store_required(purge_queue_get(&ox->store, a->id, w->mailbox, &q)));
@@ -63,9 +64,9 @@ static enum err keep_or_remove(struct op_context *ox, const struct op_account *a
     if (name.p == NULL) {
         return ERR_NOMEM;
     }
-    TRY(keeping_begin(&k, ox, a->id, w->mailbox, w->row->keywords, name, q.entry_ms));
+    TRY(lazy_expunge_begin(&k, ox, a->id, w->mailbox, w->row->keywords, name, q.entry_ms));
     TRY(remove_messages(w, &k, io_left));
-    return keeping_end(&k);
+    return lazy_expunge_end(&k);
 }
 
 static enum err remove_tables(struct op_context *ox, struct account_id a, uint32_t mailbox, bool *out_done)
@@ -192,9 +193,10 @@ static enum err first_mailbox(struct op_context *ox, struct account_id a, uint32
 
 static enum err remove_rest(struct op_context *ox, struct account_id a, bool *out_done)
 {
-    static const enum account_table tables[] = {
-        ACCOUNT_NODES,      ACCOUNT_SUBSCRIBED, ACCOUNT_TREE,    ACCOUNT_ANNOTATIONS, ACCOUNT_MARKS,
-        ACCOUNT_MARK_TIMES, ACCOUNT_SCRIPT_ON,  ACCOUNT_SCRIPTS, ACCOUNT_SCRIPT_DATA, ACCOUNT_SECRET};
+    static const enum account_table tables[] = {ACCOUNT_NODES,       ACCOUNT_SUBSCRIBED,  ACCOUNT_TREE,
+                                                ACCOUNT_ANNOTATIONS, ACCOUNT_DUP_RECORDS, ACCOUNT_DUP_RECORD_TIMES,
+                                                ACCOUNT_SCRIPT_ON,   ACCOUNT_SCRIPTS,     ACCOUNT_SCRIPT_DATA,
+                                                ACCOUNT_SECRET};
     uint32_t budget = PURGE_ROWS_MAX;
     struct key k;
     TRY(index_switch_put(&ox->store, a, false));
@@ -263,7 +265,7 @@ static enum err purge_content(struct op_context *ox, struct op_account *a, bool 
         return purge_mailbox(ox, a, mailbox, &mailbox_done);
     }
     TRY(store_optional(e));
-    TRY(keeping_drop_account(ox, a->id, KEPT_DROP_MAX, out_done));
+    TRY(lazy_expunge_drop_account(ox, a->id, KEPT_DROP_MAX, out_done));
     if (*out_done) {
         return remove_rest(ox, a->id, out_done);
     }
@@ -363,7 +365,7 @@ enum err purge_cancelled(struct op_context *ox, struct op_account *a)
         TRY(drop_emails(ox, a->id, &done));
     }
     if (done) {
-        TRY(keeping_forget_account(ox, a->id, KEPT_DROP_MAX, &done));
+        TRY(lazy_expunge_forget_account(ox, a->id, KEPT_DROP_MAX, &done));
     }
     for (size_t i = 0; done && i < sizeof(tables) / sizeof(tables[0]); i++) {
         struct key k;
@@ -452,7 +454,7 @@ enum err purge_shard(struct op_context *ox)
     TRY(op_account_any(ox, 0, &shard));
     TRY(kill_staged(ox, 0, &killed));
     TRY(undo_copy(ox));
-    TRY(parts_expire(ox));
+    TRY(pending_expire(ox));
     shard->dirty = shard->dirty || dedupe_expiry_due(&shard->row, ox->head.entry_ms, DEDUPE_MS_DEFAULT);
     return dedupe_expire(&ox->store, shard->id, &shard->row, ox->head.entry_ms, DEDUPE_MS_DEFAULT, PURGE_DEDUPE_MAX);
 }

@@ -12,7 +12,7 @@ extern "C" {
 #define PURGE_ROWS_MAX 4000
 #define PURGE_STAGED_MAX 100
 #define PURGE_DEDUPE_MAX 1000
-#define PURGE_MARKS_MAX 1000
+#define PURGE_DUP_RECORDS_MAX 1000
 #define PURGE_IDLE_MAX 256 /* accounts of one entry */
 
 /* Whether OpPurge.idle is for an account in this state. The others have steps of their own. */
@@ -21,8 +21,8 @@ static inline bool purge_takes_idle(uint32_t state)
     return state == ACCOUNT_LIVE || state == ACCOUNT_SHARD;
 }
 
-/* Purges a deleted mailbox: first its messages (they are kept if its deletion and this entry say so: keeping.h), then
- * its other rows, then its own row. out_done: nothing is left of it. */
+/* Purges a deleted mailbox: first its messages (they are kept if its deletion and this entry say so: lazy_expunge.h),
+ * then its other rows, then its own row. out_done: nothing is left of it. */
 MUST_CHECK enum err purge_mailbox(struct op_context *ox, struct op_account *a, uint32_t mailbox, bool *out_done);
 /* Purges an account that was removed or has moved: its copies, mailboxes, kept messages and other rows. Of a removed
  * one also its uploads; its own row goes when its dedupe records are too old to matter. The row of one that has moved

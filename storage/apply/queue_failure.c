@@ -1,7 +1,7 @@
 #include "storage/apply/queue_failure.h"
 
 #include "proto/base/plant.h"
-#include "storage/apply/queue_fate.h"
+#include "storage/apply/queue_lifetime.h"
 #include "storage/mailbox/email.h"
 
 #define UNDELIVERABLE_LIFETIME_MS (UINT64_C(30) * 24 * 3600 * 1000)
@@ -44,15 +44,15 @@ static enum failure_step step_for(const struct queue_mail *m, const struct queue
     bool expendable = f->expendable || (m->message->flags & QUEUE_FLAG_EXPENDABLE) != 0;
     bool reachable = (m->message->flags & QUEUE_FLAG_OWNER_TOLD) == 0 &&
                      queue_notice_wanted(m->message, notify, PB__QUEUE_ACTION__ACTION_FAILED);
-    if (f->first == FAILURE_TELL_SENDER && reachable && (!expendable || notify != 0)) {
-        return FAILURE_TELL_SENDER;
+    if (f->first == FAILURE_NOTIFY_SENDER && reachable && (!expendable || notify != 0)) {
+        return FAILURE_NOTIFY_SENDER;
     }
-    if (expendable || (f->first == FAILURE_TELL_SENDER && author_declines(m, &f->parcel, notify)) ||
+    if (expendable || (f->first == FAILURE_NOTIFY_SENDER && author_declines(m, &f->parcel, notify)) ||
         planted(PLANT_OWNER_UNTOLD)) {
         return FAILURE_TRACE_ONLY;
     }
-    if (f->first <= FAILURE_TELL_OWNER && owner_of(m, &f->parcel) != 0) {
-        return FAILURE_TELL_OWNER;
+    if (f->first <= FAILURE_NOTIFY_OWNER && owner_of(m, &f->parcel) != 0) {
+        return FAILURE_NOTIFY_OWNER;
     }
     return FAILURE_HOLD;
 }
@@ -123,14 +123,14 @@ static enum err take_step(struct queue_mail *m, const struct queue_failure *f, e
         return hold_undeliverable(m, &content);
     }
     content.action = PB__QUEUE_ACTION__ACTION_FAILED;
-    content.for_owner = step == FAILURE_TELL_OWNER;
+    content.for_owner = step == FAILURE_NOTIFY_OWNER;
     return queue_notice_add(m, &content);
 }
 
 enum err queue_failure_add(struct queue_mail *m, const struct queue_failure *f)
 {
-    TRY(take_step(m, f, FAILURE_TELL_SENDER));
-    TRY(take_step(m, f, FAILURE_TELL_OWNER));
+    TRY(take_step(m, f, FAILURE_NOTIFY_SENDER));
+    TRY(take_step(m, f, FAILURE_NOTIFY_OWNER));
     return take_step(m, f, FAILURE_HOLD);
 }
 
@@ -154,7 +154,7 @@ enum err queue_failure_of_parcel(struct queue_parcel *p, struct rcpt_set who, Pb
 enum err queue_failure_of_notice(struct queue_parcel *p, const char *reason)
 {
     const struct queue_failure f = {.parcel = *p->content,
-                                    .first = p->content->for_owner ? FAILURE_HOLD : FAILURE_TELL_OWNER};
+                                    .first = p->content->for_owner ? FAILURE_HOLD : FAILURE_NOTIFY_OWNER};
     TRY(queue_parcel_drop(p, reason));
     if (p->mail.q->ox->head.level < LEVEL_NOTICES || p->content->action != PB__QUEUE_ACTION__ACTION_FAILED) {
         return OK;
@@ -207,7 +207,7 @@ enum err queue_failure_of_removed(const struct queue_parcel *p, bool *out_copied
     m.row.counted = 0;
     m.row.charged_bytes = 0;
     if (p->content->for_owner || queue_is_undeliverable(&p->row) || is_own_mail(m.message)) {
-        f.first = FAILURE_TELL_OWNER;
+        f.first = FAILURE_NOTIFY_OWNER;
     }
     *out_copied = outlives_account(p) && queue_failure_needs_message(&m, &f);
     if (!*out_copied) {

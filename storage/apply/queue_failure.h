@@ -10,7 +10,7 @@ extern "C" {
 #endif
 
 /* What is tried for a failure, in this order. */
-enum failure_step { FAILURE_TELL_SENDER, FAILURE_TELL_OWNER, FAILURE_HOLD, FAILURE_TRACE_ONLY };
+enum failure_step { FAILURE_NOTIFY_SENDER, FAILURE_NOTIFY_OWNER, FAILURE_HOLD, FAILURE_TRACE_ONLY };
 
 struct queue_failure {
     /* The recipients, their reply and their owner. That of a copy for a mailbox has no domain, and one recipient. */

@@ -1,6 +1,6 @@
 #include "storage/apply/queue_limits.h"
 
-#include "storage/apply/queue_fate.h"
+#include "storage/apply/queue_lifetime.h"
 #include "storage/apply/warning.h"
 #include "storage/queue/hold.h"
 #include "storage/queue/future_release.h"

@@ -2,7 +2,7 @@
 
 #include "proto/base/plant.h"
 #include "storage/apply/queue_failure.h"
-#include "storage/apply/queue_fate.h"
+#include "storage/apply/queue_lifetime.h"
 #include "storage/queue/hold.h"
 #include "storage/queue/future_release.h"
 #include "storage/queue/send_counter.h"

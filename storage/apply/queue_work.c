@@ -103,7 +103,7 @@ struct survey {
     uint32_t waiting[SURVEY_PARCELS_MAX]; /* notices that wait for them */
 };
 
-static void survey_note(struct survey *s, const struct parcel *p)
+static void survey_record(struct survey *s, const struct parcel *p)
 {
     if (++s->parcels > SURVEY_PARCELS_MAX) {
         s->busy = true;
@@ -123,7 +123,7 @@ static enum err survey_take(const struct queue_mail *m, struct survey *s)
         if (e != OK || p.id.email != m->email) {
             return store_optional(e);
         }
-        survey_note(s, &p);
+        survey_record(s, &p);
         from.number = p.id.number + 1;
     }
     return OK;

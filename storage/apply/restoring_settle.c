@@ -71,7 +71,7 @@ static enum err account_keep(const struct store *s, struct account_id a, struct 
     return OK;
 }
 
-static enum err account_give_up(const struct store *s, const struct restoring_account *found, uint32_t home,
+static enum err account_give_up(const struct store *s, const struct restoring_account *found, uint32_t location,
                                 uint64_t now_ms, struct account_row *row)
 {
     const struct account_id a = {found->account};
@@ -79,7 +79,7 @@ static enum err account_give_up(const struct store *s, const struct restoring_ac
     if (row->state == ACCOUNT_REMOVED) {
         return OK;
     }
-    row->inbox = home;
+    row->inbox = location;
     if (row->state == ACCOUNT_RESTORABLE) {
         TRY(restorable_del(s, a));
     }
@@ -93,20 +93,20 @@ static enum err account_give_up(const struct store *s, const struct restoring_ac
     return purge_queue_put(s, a, 0, &q);
 }
 
-enum err restoring_account_settle(const struct store *s, struct shard_id shard, const struct restoring_home *home,
-                                  uint64_t now_ms)
+enum err restoring_account_settle(const struct store *s, struct shard_id shard,
+                                  const struct restoring_location *location, uint64_t now_ms)
 {
-    const struct account_id a = {home->account};
+    const struct account_id a = {location->account};
     struct restoring_account found;
     struct account_row row;
     struct move_row move;
     enum err e = account_get(s, a, &row);
-    if (e != OK || a.v == 0 || home->shard == 0 || home->shard > SHARDS_MAX) {
+    if (e != OK || a.v == 0 || location->shard == 0 || location->shard > SHARDS_MAX) {
         return store_optional(e);
     }
     TRY(account_describe(s, shard, a, &row, &found));
-    if (home->shard != shard.v) {
-        TRY(account_give_up(s, &found, (uint32_t)home->shard, now_ms, &row));
+    if (location->shard != shard.v) {
+        TRY(account_give_up(s, &found, (uint32_t)location->shard, now_ms, &row));
     } else if (found.whole) {
         TRY(account_keep(s, a, &row));
     } else {
@@ -119,12 +119,12 @@ enum err restoring_account_settle(const struct store *s, struct shard_id shard, 
     return account_put(s, a, &row);
 }
 
-static enum err accounts_settle(const struct store *s, struct shard_id shard, struct slice homes, uint64_t now_ms)
+static enum err accounts_settle(const struct store *s, struct shard_id shard, struct slice locations, uint64_t now_ms)
 {
-    struct restoring_home home;
-    for (size_t at = 0; at < homes.n; at += sizeof(home)) {
-        memcpy(&home, homes.p + at, sizeof(home));
-        TRY(restoring_account_settle(s, shard, &home, now_ms));
+    struct restoring_location location;
+    for (size_t at = 0; at < locations.n; at += sizeof(location)) {
+        memcpy(&location, locations.p + at, sizeof(location));
+        TRY(restoring_account_settle(s, shard, &location, now_ms));
     }
     return OK;
 }
@@ -217,7 +217,7 @@ bool restoring_settle_is_valid(const Pb__OpRestore *step)
 {
     size_t item = sizeof(struct restoring_handoff);
     if (step->step == PB__OP_RESTORE__STEP__SETTLE) {
-        item = sizeof(struct restoring_home);
+        item = sizeof(struct restoring_location);
     }
     return step->step >= PB__OP_RESTORE__STEP__ACCOUNTS && step->step <= PB__OP_RESTORE__STEP__HANDOFFS_DONE &&
            step->data.len % item == 0 && step->data.len / item <= RESTORING_PAGE_ITEMS;

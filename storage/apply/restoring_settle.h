@@ -25,7 +25,7 @@ struct restoring_account {
 };
 
 /* The account is to live in that shard. */
-struct restoring_home {
+struct restoring_location {
     uint64_t account;
     uint64_t shard;
 };
@@ -45,7 +45,7 @@ MUST_CHECK enum err restoring_account_get(const struct store *s, struct shard_id
 /* Ends the account's move. In its home a whole account becomes live. Any other shard has it purged, and passes its
  * mail on. Nothing happens if the shard does not know the account. */
 MUST_CHECK enum err restoring_account_settle(const struct store *s, struct shard_id shard,
-                                             const struct restoring_home *home, uint64_t now_ms);
+                                             const struct restoring_location *location, uint64_t now_ms);
 
 /* Whether it is one of these steps, with data of the right size. */
 bool restoring_settle_is_valid(const Pb__OpRestore *step);

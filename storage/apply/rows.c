@@ -1,7 +1,7 @@
 #include "storage/apply/rows.h"
 
 #include "proto/base/scope.h"
-#include "storage/apply/keeping.h"
+#include "storage/apply/lazy_expunge.h"
 
 static enum err rows_collect(struct op_context *ox, const struct op_mailbox *m, struct message_walk *w,
                              struct op_rows *out)
@@ -70,26 +70,27 @@ enum err op_rows_uids(struct op_context *ox, const struct op_rows *rows, struct 
 /* Makes kept rows, before the messages leave the mailbox. */
 static enum err keep_rows(struct op_context *ox, struct op_mailbox *m, const struct op_rows *rows)
 {
-    struct keeping k;
+    struct lazy_expunge k;
     struct slice name;
-    TRY(keeping_name(ox, m->account->id, m->row.node, &name));
-    TRY(keeping_begin(&k, ox, m->account->id, m->id, m->row.keywords, name, ox->head.entry_ms));
+    TRY(lazy_expunge_name(ox, m->account->id, m->row.node, &name));
+    TRY(lazy_expunge_begin(&k, ox, m->account->id, m->id, m->row.keywords, name, ox->head.entry_ms));
     for (size_t i = 0; i < rows->n; i++) {
         const struct op_row *r = &rows->list[i];
-        TRY(keeping_add(&k, r->uid, &r->row, &r->flags));
+        TRY(lazy_expunge_add(&k, r->uid, &r->row, &r->flags));
     }
-    return keeping_end(&k);
+    return lazy_expunge_end(&k);
 }
 
-enum err op_rows_expunge(struct op_context *ox, struct op_mailbox *m, const struct op_rows *rows, enum op_fate fate)
+enum err op_rows_expunge(struct op_context *ox, struct op_mailbox *m, const struct op_rows *rows,
+                         enum op_disposal disposal)
 {
     struct uidset *gone;
     struct mailbox_work w = op_work(ox, m);
-    if (fate == OP_FATE_KEEP) {
+    if (disposal == OP_DISPOSAL_KEEP) {
         TRY(keep_rows(ox, m, rows));
     }
     for (size_t i = 0; i < rows->n; i++) {
-        TRY(message_remove(&w, rows->list[i].uid, &rows->list[i].row, fate != OP_FATE_DROP));
+        TRY(message_remove(&w, rows->list[i].uid, &rows->list[i].row, disposal != OP_DISPOSAL_DROP));
     }
     TRY(op_rows_uids(ox, rows, &gone));
     return history_add(&w, gone);

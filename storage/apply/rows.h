@@ -29,15 +29,15 @@ uint64_t op_rows_bytes(const struct op_rows *rows);
 MUST_CHECK enum err op_rows_uids(struct op_context *ox, const struct op_rows *rows, struct uidset **out);
 
 /* What becomes of the emails of messages that leave a mailbox. */
-enum op_fate {
-    OP_FATE_DROP,
-    OP_FATE_MOVE, /* moved: another message refers to them */
-    OP_FATE_KEEP, /* they can be brought back: keeping.h */
+enum op_disposal {
+    OP_DISPOSAL_DROP,
+    OP_DISPOSAL_MOVE, /* moved: another message refers to them */
+    OP_DISPOSAL_KEEP, /* they can be brought back: lazy_expunge.h */
 };
 
 /* Removes the rows and records the expunge. */
 MUST_CHECK enum err op_rows_expunge(struct op_context *ox, struct op_mailbox *m, const struct op_rows *rows,
-                                    enum op_fate fate);
+                                    enum op_disposal disposal);
 
 #ifdef __cplusplus
 }

@@ -10,7 +10,7 @@ extern "C" {
 #endif
 
 /* Where one of the request's mails is queued. */
-struct send_home {
+struct send_location {
     uint32_t away;              /* the shard that a handoff takes it to; 0: this one */
     struct op_account *account; /* here. Account 0 stands in for one that is away or gone */
     uint64_t owner;             /* the account that it stands in for */
@@ -21,9 +21,9 @@ struct sending {
     const Pb__OpSend *req;
     Pb__OpDeliver local; /* the request's part for mailboxes */
     struct delivery delivery;
-    struct send_home *homes;      /* for each mail */
-    uint64_t release_ms;          /* local recipients get the message then; 0: at once */
-    struct shard_id copies_shard; /* that has stored or refused the local copies */
+    struct send_location *locations; /* for each mail */
+    uint64_t release_ms;             /* local recipients get the message then; 0: at once */
+    struct shard_id copies_shard;    /* that has stored or refused the local copies */
     Pb__OpSendResult answer;
 };
 
@@ -34,7 +34,7 @@ MUST_CHECK enum err sending_check_mail(const Pb__QueueMail *mail, uint32_t body_
 /* Of all its parcels. */
 uint32_t sending_recipients(const Pb__QueueMail *mail);
 /* A view of the fields that the request shares with OpDeliver. */
-Pb__OpDeliver sending_local_part(const Pb__OpSend *req);
+Pb__OpDeliver sending_local_delivery(const Pb__OpSend *req);
 /* Puts a handoff for each shard that recipients or mails are left for. */
 MUST_CHECK enum err sending_hand_off(struct op_context *ox, struct sending *s);
 /* Queues the mails that stay in this shard, and notices of what became of local recipients. */

@@ -1,7 +1,7 @@
 #include "proto/base/minmax.h"
 #include "proto/rpc/outcome.h"
 #include "storage/apply/queue_failure.h"
-#include "storage/apply/queue_fate.h"
+#include "storage/apply/queue_lifetime.h"
 #include "storage/apply/queue_limits.h"
 #include "storage/apply/sending.h"
 #include "storage/queue/hold.h"
@@ -13,7 +13,7 @@ struct intake {
     struct sending *s;
     size_t position;
     const Pb__QueueMail *from;
-    struct send_home *home;
+    struct send_location *location;
     struct queue_mail mail; /* its email is 0 until it has a parcel */
     uint32_t numbered;      /* recipients so far */
 };
@@ -25,7 +25,7 @@ static enum err intake_store_email(struct intake *in)
         return OK;
     }
     queue_totals_add_message(&q->totals, in->mail.row.size);
-    return op_mail_queued_email(q->ox, &in->s->delivery.mail, in->home->account, &in->mail.email);
+    return op_mail_queued_email(q->ox, &in->s->delivery.mail, in->location->account, &in->mail.email);
 }
 
 /* --- limits --- */
@@ -41,9 +41,9 @@ static enum err count_message(struct intake *in, char **out_held)
     struct sending *s = in->s;
     uint32_t recipients = 0;
     for (size_t i = in->position; i < s->req->n_mails; i++) {
-        if (s->homes[i].account == in->home->account && is_limited(s->req->mails[i])) {
+        if (s->locations[i].account == in->location->account && is_limited(s->req->mails[i])) {
             recipients += sending_recipients(s->req->mails[i]);
-            s->homes[i].counted = true;
+            s->locations[i].counted = true;
         }
     }
     return queue_limits_count(&in->mail, in->from->limits, recipients, out_held);
@@ -59,10 +59,10 @@ static enum err apply_limits(struct intake *in)
     }
     if (in->from->hold_account[0] != '\0') {
         TRY(queue_limits_hold(&in->mail, in->from->hold_account, &held));
-    } else if (is_limited(in->from) && !in->home->counted) {
+    } else if (is_limited(in->from) && !in->location->counted) {
         TRY(count_message(in, &held));
     }
-    in->mail.row.counted = in->home->counted && held == NULL;
+    in->mail.row.counted = in->location->counted && held == NULL;
     in->s->answer.limit_reached = in->s->answer.limit_reached || held != NULL;
     return OK;
 }
@@ -139,8 +139,8 @@ static enum err add_parcel(struct intake *in, const Pb__QueueParcel *from)
     content.domain = from->domain;
     content.rcpts = list;
     content.n_rcpts = from->n_rcpts;
-    if (in->mail.account.v == 0 && in->home->owner != 0 && in->mail.q->ox->head.level >= LEVEL_NOTICES) {
-        content.owner = in->home->owner;
+    if (in->mail.account.v == 0 && in->location->owner != 0 && in->mail.q->ox->head.level >= LEVEL_NOTICES) {
+        content.owner = in->location->owner;
         content.owner_shard = in->mail.q->ox->head.shard.v;
     }
     if (parcel_hold(in)[0] != '\0') {
@@ -168,7 +168,7 @@ static enum err trace_remotes(const struct intake *in, struct trace event)
 }
 
 /* Says in the trace and in the answer why the mail does not leave, if so. */
-static enum err tell_held(struct intake *in)
+static enum err notify_held(struct intake *in)
 {
     struct queue_work *q = in->mail.q;
     struct hold hold;
@@ -197,12 +197,12 @@ static enum err take_remotes(struct intake *in)
     TRY(trace_remotes(in, (struct trace){.kind = PB__TRACE_EVENT__KIND__ACCEPTED, .due_ms = in->from->release_ms}));
     TRY(charge_bytes(in));
     TRY(apply_limits(in));
-    return tell_held(in);
+    return notify_held(in);
 }
 
 /* --- local recipients --- */
 
-struct local_fate {
+struct local_result {
     Pb__TraceEvent__Kind kind;
     Pb__QueueAction action;
     const char *status;
@@ -211,51 +211,51 @@ struct local_fate {
     uint32_t owner_shard;
 };
 
-static struct local_fate fate_failed(const char *status, const char *text, uint64_t owner, uint32_t owner_shard)
+static struct local_result result_failed(const char *status, const char *text, uint64_t owner, uint32_t owner_shard)
 {
-    return (struct local_fate){
+    return (struct local_result){
         PB__TRACE_EVENT__KIND__FAILED, PB__QUEUE_ACTION__ACTION_FAILED, status, text, owner, owner_shard};
 }
 
-static struct local_fate fate_of(const struct intake *in, const Pb__Recipient *r, const Pb__DeliverStatus *status)
+static struct local_result result_of(const struct intake *in, const Pb__Recipient *r, const Pb__DeliverStatus *status)
 {
     bool tells_owners = in->mail.q->ox->head.level >= LEVEL_NOTICES;
     if (status->waits) {
-        return (struct local_fate){
+        return (struct local_result){
             PB__TRACE_EVENT__KIND__DEFERRED, PB__QUEUE_ACTION__ACTION_NONE, "4.2.2", "the mailbox is full", 0, 0};
     }
     if (status->err == OK) {
-        return (struct local_fate){PB__TRACE_EVENT__KIND__DELIVERED,
-                                   PB__QUEUE_ACTION__ACTION_DELIVERED,
-                                   "2.0.0",
-                                   "stored in the mailbox",
-                                   0,
-                                   0};
+        return (struct local_result){PB__TRACE_EVENT__KIND__DELIVERED,
+                                     PB__QUEUE_ACTION__ACTION_DELIVERED,
+                                     "2.0.0",
+                                     "stored in the mailbox",
+                                     0,
+                                     0};
     }
     if (r->failure != NULL && tells_owners) {
-        return fate_failed(r->failure->status, r->failure->text, r->failure->owner, r->failure->owner_shard);
+        return result_failed(r->failure->status, r->failure->text, r->failure->owner, r->failure->owner_shard);
     }
     if (status->err == ERR_QUOTA || status->err == ERR_LIMIT) {
-        return fate_failed("5.2.2", "the mailbox is full", r->account, in->s->copies_shard.v);
+        return result_failed("5.2.2", "the mailbox is full", r->account, in->s->copies_shard.v);
     }
     if (status->err != ERR_NOTFOUND && tells_owners) {
-        return fate_failed("5.3.0", "the message could not be stored", r->account, in->s->copies_shard.v);
+        return result_failed("5.3.0", "the message could not be stored", r->account, in->s->copies_shard.v);
     }
-    return fate_failed("5.1.1", "there is no such user", 0, 0);
+    return result_failed("5.1.1", "there is no such user", 0, 0);
 }
 
-static enum err fail_local(struct intake *in, const Pb__Recipient *r, struct local_fate fate, Pb__QueueReply *reply)
+static enum err fail_local(struct intake *in, const Pb__Recipient *r, struct local_result result, Pb__QueueReply *reply)
 {
     Pb__QueueRcpt rcpt = rcpt_numbered(in, r->address, r->orcpt, r->notify);
     Pb__QueueRcpt *list = &rcpt;
     struct queue_failure f = {.parcel = PB__QUEUE_PARCEL__INIT,
-                              .first = r->notice ? FAILURE_HOLD : FAILURE_TELL_SENDER,
+                              .first = r->notice ? FAILURE_HOLD : FAILURE_NOTIFY_SENDER,
                               .expendable = r->expendable};
     f.parcel.rcpts = &list;
     f.parcel.n_rcpts = 1;
     f.parcel.reply = reply;
-    f.parcel.owner = fate.owner;
-    f.parcel.owner_shard = fate.owner_shard;
+    f.parcel.owner = result.owner;
+    f.parcel.owner_shard = result.owner_shard;
     if (!queue_failure_needs_message(&in->mail, &f)) {
         return OK;
     }
@@ -263,25 +263,25 @@ static enum err fail_local(struct intake *in, const Pb__Recipient *r, struct loc
     return queue_failure_add(&in->mail, &f);
 }
 
-static enum err tell_local(struct intake *in, const Pb__Recipient *r, struct local_fate fate)
+static enum err notify_local(struct intake *in, const Pb__Recipient *r, struct local_result result)
 {
     const char *address = r->address;
     Pb__QueueParcel notice = PB__QUEUE_PARCEL__INIT;
-    TRY(queue_reply_new(in->mail.q->ox, fate.status, fate.text, &notice.reply));
-    struct trace event = {.kind = fate.kind, .recipients = &address, .n_recipients = 1, .reply = notice.reply};
+    TRY(queue_reply_new(in->mail.q->ox, result.status, result.text, &notice.reply));
+    struct trace event = {.kind = result.kind, .recipients = &address, .n_recipients = 1, .reply = notice.reply};
     TRY(queue_mail_trace(&in->mail, event));
-    if (fate.action == PB__QUEUE_ACTION__ACTION_FAILED && in->mail.q->ox->head.level >= LEVEL_NOTICES) {
-        return fail_local(in, r, fate, notice.reply);
+    if (result.action == PB__QUEUE_ACTION__ACTION_FAILED && in->mail.q->ox->head.level >= LEVEL_NOTICES) {
+        return fail_local(in, r, result, notice.reply);
     }
-    if (fate.action == PB__QUEUE_ACTION__ACTION_NONE ||
-        !queue_notice_wanted(in->mail.message, r->notify, fate.action)) {
+    if (result.action == PB__QUEUE_ACTION__ACTION_NONE ||
+        !queue_notice_wanted(in->mail.message, r->notify, result.action)) {
         return OK;
     }
     Pb__QueueRcpt rcpt = rcpt_numbered(in, r->address, r->orcpt, r->notify);
     Pb__QueueRcpt *list = &rcpt;
     notice.rcpts = &list;
     notice.n_rcpts = 1;
-    notice.action = fate.action;
+    notice.action = result.action;
     TRY(intake_store_email(in));
     return queue_notice_add(&in->mail, &notice);
 }
@@ -314,7 +314,7 @@ static enum err take_locals(struct intake *in)
     for (size_t i = 0; i < req->n_recipients; i++) {
         bool tried = d->away[i] == 0 || d->statuses[i]->waits;
         if (tried && req->recipients[i]->address[0] != '\0') {
-            TRY(tell_local(in, req->recipients[i], fate_of(in, req->recipients[i], d->statuses[i])));
+            TRY(notify_local(in, req->recipients[i], result_of(in, req->recipients[i], d->statuses[i])));
         }
     }
     return OK;
@@ -324,8 +324,9 @@ static enum err take_locals(struct intake *in)
 
 static enum err take_mail(struct queue_work *q, struct sending *s, size_t position)
 {
-    struct intake in = {.s = s, .position = position, .from = s->req->mails[position], .home = &s->homes[position]};
-    in.mail = (struct queue_mail){.q = q, .account = in.home->account->id, .message = in.from->message};
+    struct intake in = {
+        .s = s, .position = position, .from = s->req->mails[position], .location = &s->locations[position]};
+    in.mail = (struct queue_mail){.q = q, .account = in.location->account->id, .message = in.from->message};
     in.mail.row = (struct queued_row){
         .version = ROW_VERSION,
         .flags = in.from->message->flags,
@@ -334,7 +335,7 @@ static enum err take_mail(struct queue_work *q, struct sending *s, size_t positi
         .accepted_ms = q->now_ms,
         .first_due_ms = u64_max(q->now_ms, in.from->release_ms),
     };
-    if (in.home->away == 0 && in.from->n_parcels > 0) {
+    if (in.location->away == 0 && in.from->n_parcels > 0) {
         TRY(take_remotes(&in));
     }
     if (position == 0) {
@@ -374,19 +375,20 @@ enum err sending_forward(struct op_context *ox, struct op_mail *mail, struct op_
                          size_t n_mails)
 {
     Pb__OpSend req = PB__OP_SEND__INIT;
-    struct send_home homes[OUTCOME_MAILS_MAX];
+    struct send_location locations[OUTCOME_MAILS_MAX];
     struct queue_work q;
     if (n_mails == 0) {
         return OK;
     }
     ASSERT(n_mails <= OUTCOME_MAILS_MAX);
-    struct sending s = {.req = &req, .delivery.mail = *mail, .homes = homes, .answer = PB__OP_SEND_RESULT__INIT};
+    struct sending s = {
+        .req = &req, .delivery.mail = *mail, .locations = locations, .answer = PB__OP_SEND_RESULT__INIT};
     req.mails = mails;
     req.n_mails = n_mails;
     for (size_t i = 0; i < n_mails; i++) {
-        homes[i] = (struct send_home){.account = a, .owner = a->id.v};
+        locations[i] = (struct send_location){.account = a, .owner = a->id.v};
         if ((mails[i]->message->flags & QUEUE_FLAG_FORWARDED) != 0) { /* a hold stops the account's own letters */
-            TRY(sending_forwarder(ox, a, &homes[i].account));
+            TRY(sending_forwarder(ox, a, &locations[i].account));
         }
     }
     TRY(queue_work_begin(&q, ox));

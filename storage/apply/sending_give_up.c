@@ -1,5 +1,5 @@
 /* Copies of an OpDeliver that are given up. They are told of as those of an OpSend whose only mail has no parcels. */
-#include "storage/apply/queue_fate.h"
+#include "storage/apply/queue_lifetime.h"
 #include "storage/apply/sending.h"
 
 #define TEXT_BYTES_MAX 1000 /* an OpSend with a longer text is refused */
@@ -62,8 +62,8 @@ enum err sending_give_up(struct op_context *ox, struct op_mail *mail, const Pb__
     Pb__QueueMail first = PB__QUEUE_MAIL__INIT;
     Pb__QueueMail *mails[] = {&first};
     Pb__OpSend op = PB__OP_SEND__INIT;
-    struct send_home home = {.away = 0};
-    struct sending s = {.req = &op, .delivery.mail = *mail, .homes = &home, .copies_shard = shard};
+    struct send_location location = {.away = 0};
+    struct sending s = {.req = &op, .delivery.mail = *mail, .locations = &location, .copies_shard = shard};
     struct queue_work q;
     TRY(list_all_refused(ox, req, statuses, &op, &s.delivery));
     if (op.n_recipients == 0 || ox->head.shard.v == 0) { /* the directory has no queue */
@@ -74,7 +74,7 @@ enum err sending_give_up(struct op_context *ox, struct op_mail *mail, const Pb__
     op.n_mails = 1;
     op.handoff = true; /* their acceptance is not traced */
     TRY(message_of(ox, req, op.recipients[0]->address, &message));
-    TRY(op_account_any(ox, 0, &home.account));
+    TRY(op_account_any(ox, 0, &location.account));
     TRY(queue_work_begin(&q, ox));
     TRY(sending_enqueue(&q, &s));
     *mail = s.delivery.mail; /* it has counted the references to the body */

@@ -4,7 +4,7 @@
 
 static bool travels_to(const struct sending *s, size_t mail, uint32_t shard)
 {
-    return s->homes[mail].away == shard && s->req->mails[mail]->n_parcels > 0;
+    return s->locations[mail].away == shard && s->req->mails[mail]->n_parcels > 0;
 }
 
 /* All but the body, the record and the mails. */
@@ -61,8 +61,8 @@ enum err sending_hand_off(struct op_context *ox, struct sending *s)
     TRY(delivery_plan_handoffs(ox, d, s->req->n_mails));
     for (size_t i = 0; i < s->req->n_mails; i++) {
         Pb__Handoff *h;
-        if (s->homes[i].away != 0 && s->req->mails[i]->n_parcels > 0) {
-            TRY(delivery_handoff_to(ox, d, s->homes[i].away, &h));
+        if (s->locations[i].away != 0 && s->req->mails[i]->n_parcels > 0) {
+            TRY(delivery_handoff_to(ox, d, s->locations[i].away, &h));
         }
     }
     for (size_t i = 0; i < d->n_handoffs; i++) {

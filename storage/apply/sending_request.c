@@ -123,7 +123,7 @@ uint32_t sending_recipients(const Pb__QueueMail *mail)
     return (uint32_t)n;
 }
 
-Pb__OpDeliver sending_local_part(const Pb__OpSend *req)
+Pb__OpDeliver sending_local_delivery(const Pb__OpSend *req)
 {
     Pb__OpDeliver op = PB__OP_DELIVER__INIT;
     op.recipients = req->recipients;

@@ -50,7 +50,7 @@ static enum err accounts_pick(struct splitter *sp, const struct store *s, struct
     return OK;
 }
 
-static enum err pass_judge(struct splitter *sp, const struct store *s, uint64_t now_ms, enum splitter_state *out)
+static enum err pass_check(struct splitter *sp, const struct store *s, uint64_t now_ms, enum splitter_state *out)
 {
     struct account_id a;
     struct move_row row;
@@ -83,7 +83,7 @@ enum err splitter_next(struct splitter *sp, const struct store *source, uint64_t
     if (out->n > 0 || sp->next != 0) {
         return OK;
     }
-    return pass_judge(sp, source, now_ms, &out->state);
+    return pass_check(sp, source, now_ms, &out->state);
 }
 
 enum err splitter_halve(const struct store *s, struct shard_id shard, const struct shard_size *size,

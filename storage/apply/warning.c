@@ -1,8 +1,8 @@
 #include "storage/apply/warning.h"
 
-#include "storage/apply/queue_fate.h"
+#include "storage/apply/queue_lifetime.h"
 #include "storage/apply/quota.h"
-#include "storage/mailbox/marks.h"
+#include "storage/mailbox/dup_records.h"
 #include "storage/mailbox/secret.h"
 
 #define ID_DIGITS 16 /* as in the ids that frontends give */
@@ -58,16 +58,16 @@ static const uint8_t warned_key[OUTCOME_KEY_BYTES] = "quota warning";
 
 enum err warning_percent_get(const struct store *s, struct account_id account, uint32_t *out)
 {
-    struct mark_row mark;
-    TRY(mark_get(s, account, warned_key, 0, &mark));
-    *out = mark.count - (mark.count > 0);
+    struct dup_record_row dup_record;
+    TRY(dup_record_get(s, account, warned_key, 0, &dup_record));
+    *out = dup_record.count - (dup_record.count > 0);
     return OK;
 }
 
 static enum err warning_percent_put(const struct store *s, struct account_id account, uint32_t percent)
 {
-    const struct mark_row mark = {.expires_ms = INT64_MAX, .count = percent + 1, .counts = 1};
-    return mark_put(s, account, warned_key, &mark);
+    const struct dup_record_row dup_record = {.expires_ms = INT64_MAX, .count = percent + 1, .counts = 1};
+    return dup_record_put(s, account, warned_key, &dup_record);
 }
 
 /* Of a delivery that passes both thresholds only the graver is told. */

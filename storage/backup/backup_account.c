@@ -7,9 +7,9 @@
 #include "replication/offline/load.h"
 #include "storage/apply/restoring_settle.h"
 #include "storage/apply/staging.h"
-#include "storage/backup/backup_concern.h"
 #include "storage/backup/backup_cuts.h"
 #include "storage/backup/backup_numbers.h"
+#include "storage/backup/backup_relevance.h"
 #include "storage/backup/backup_shard.h"
 #include "storage/kv/kv_mem.h"
 #include "storage/mailbox/email.h"
@@ -61,15 +61,15 @@ static enum err commit_some(struct filter *f, size_t bytes)
 
 /* --- first pass: what the log says of the account --- */
 
-static enum err entry_judge(void *ctx, const struct repl_entry *entry)
+static enum err entry_check(void *ctx, const struct repl_entry *entry)
 {
     struct filter *f = ctx;
-    enum backup_concern concern;
-    TRY(backup_concern_of(entry, f->account, &concern));
-    if (concern != BACKUP_CONCERN_NONE) {
+    enum backup_relevance relevance;
+    TRY(backup_relevance_of(entry, f->account, &relevance));
+    if (relevance != BACKUP_RELEVANCE_NONE) {
         f->last = entry->head.index;
     }
-    f->shared = f->shared || concern == BACKUP_CONCERN_SHARED;
+    f->shared = f->shared || relevance == BACKUP_RELEVANCE_SHARED;
     return OK;
 }
 
@@ -93,8 +93,8 @@ static enum err email_strip(struct filter *f, const struct load_row *row)
 
 static bool table_is_needed(const struct filter *f, uint8_t table)
 {
-    bool for_others = table == SHARD_HANDOFFS || table == SHARD_PARTS;
-    return table != SHARD_TRACES && table != SHARD_GUARD && (f->shared || !for_others);
+    bool for_others = table == SHARD_HANDOFFS || table == SHARD_PENDING;
+    return table != SHARD_TRACES && table != SHARD_ABUSE && (f->shared || !for_others);
 }
 
 /* A chunk would be charged to an account that is not there. */
@@ -140,7 +140,7 @@ static enum err rows_filter(void *ctx, struct slice rows)
     return OK;
 }
 
-static enum err base_note(void *ctx, uint64_t index, uint64_t term)
+static enum err base_record(void *ctx, uint64_t index, uint64_t term)
 {
     struct filter *f = ctx;
     (void)term;
@@ -152,15 +152,15 @@ static enum err base_note(void *ctx, uint64_t index, uint64_t term)
 static enum err entry_filter(void *ctx, const struct repl_entry *entry)
 {
     struct filter *f = ctx;
-    enum backup_concern concern = BACKUP_CONCERN_SHARED;
+    enum backup_relevance relevance = BACKUP_RELEVANCE_SHARED;
     const struct repl_entry without_body = {.head = entry->head};
     if (entry->head.index > f->last) {
         return OK;
     }
     if (!f->shared && entry->head.type != REPL_ENTRY_CHUNK) {
-        TRY(backup_concern_of(entry, f->account, &concern));
+        TRY(backup_relevance_of(entry, f->account, &relevance));
     }
-    if (concern == BACKUP_CONCERN_NONE) {
+    if (relevance == BACKUP_RELEVANCE_NONE) {
         return OK;
     }
     TRY(load_entry(f->store.t, f->store.prefix, &f->fsm, &without_body));
@@ -233,8 +233,8 @@ static enum err body_pick(void *ctx, const struct repl_entry *entry)
 static enum err rows_fill(struct filter *f, uint64_t dedupe_ms, struct buf *why)
 {
     const struct storage_fsm_config cfg = {.shard = f->shard, .dedupe_ms = dedupe_ms, .replays = true};
-    const struct backup_visitor judge = {.ctx = f, .entry = entry_judge};
-    const struct backup_visitor rows = {.ctx = f, .rows = rows_filter, .base_end = base_note, .entry = entry_filter};
+    const struct backup_visitor judge = {.ctx = f, .entry = entry_check};
+    const struct backup_visitor rows = {.ctx = f, .rows = rows_filter, .base_end = base_record, .entry = entry_filter};
     TRY(storage_fsm_new(&cfg, &f->machine));
     storage_fsm_set_prefix(f->machine, f->store.prefix);
     storage_fsm_bind(f->machine, &f->fsm);
@@ -249,7 +249,7 @@ static enum err shard_search(const struct backup_account_config *cfg, const stru
 {
     SCOPED(filter_fini) struct filter f = {.in = in, .account = io->account, .shard = io->shard, .kv = cfg->kv};
     const struct backup_visitor bodies = {.ctx = &f, .rows = chunks_pick, .entry = body_pick};
-    const struct restoring_home here = {io->account.v, io->shard.v};
+    const struct restoring_location here = {io->account.v, io->shard.v};
     *out = (struct restoring_account){.whole = 0};
     load_prefix(io->shard.v, io->prefix);
     memcpy(f.store.prefix, io->prefix, sizeof(io->prefix));

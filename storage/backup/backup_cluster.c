@@ -127,7 +127,7 @@ enum err backup_restore_cluster(const struct backup_restore_config *cfg, struct 
     for (uint32_t i = 0; i < c.n; i++) {
         TRY(fill_shard(&c, i));
     }
-    const struct backup_link link = {.ctx = &c, .call = store_call, .each = backup_each_in_turn};
+    const struct backup_link link = {.ctx = &c, .call = store_call, .each = backup_each_in_order};
     TRY(backup_settle(&link, 0, account_shards, &c.shards[0], out_totals, why));
     for (uint32_t i = 0; i < c.n; i++) {
         TRY(backup_shard_ahead(&c.shards[i]));

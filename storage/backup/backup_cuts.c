@@ -22,7 +22,7 @@ struct search {
     struct buf seen; /* struct step_seen */
 };
 
-static enum err entry_note(void *ctx, const struct repl_entry *entry)
+static enum err entry_record(void *ctx, const struct repl_entry *entry)
 {
     struct search *x = ctx;
     struct step_seen seen = {.shard = x->shard, .index = entry->head.index};
@@ -38,7 +38,7 @@ static enum err entry_note(void *ctx, const struct repl_entry *entry)
 
 static enum err cut_search(struct search *x, struct buf *why)
 {
-    const struct backup_visitor v = {.ctx = x, .entry = entry_note};
+    const struct backup_visitor v = {.ctx = x, .entry = entry_record};
     const uint64_t until_ms = x->in->until_ms;
     SCOPED(backup_plan_fini) struct backup_plan plan = {.logs = NULL};
     TRY(backup_set_plan(x->in->set, (struct shard_id){x->shard}, until_ms, &plan, why));
@@ -75,7 +75,7 @@ static int seen_compare(const void *a, const void *b)
 }
 
 /* True: a cut has moved back, which may have cut off the arrival of another account. */
-static bool cuts_retreat(const struct step_seen *seen, size_t n, uint64_t *cuts)
+static bool cuts_move_back(const struct step_seen *seen, size_t n, uint64_t *cuts)
 {
     const struct step_seen *first = seen;
     bool moved = false;
@@ -103,7 +103,7 @@ static enum err cuts_search(struct search *x, struct buf *why)
         qsort(seen, n, sizeof(*seen), seen_compare);
     }
     for (bool moved = n > 0; moved;) {
-        moved = cuts_retreat(seen, n, x->cuts);
+        moved = cuts_move_back(seen, n, x->cuts);
     }
     return OK;
 }

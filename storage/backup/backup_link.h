@@ -35,8 +35,8 @@ struct backup_link {
 };
 
 /* As backup_link.each, one shard after the other. */
-static inline MUST_CHECK enum err backup_each_in_turn(const struct backup_link *l, uint32_t first, uint32_t last,
-                                                      backup_step step, void *user, struct buf *why)
+static inline MUST_CHECK enum err backup_each_in_order(const struct backup_link *l, uint32_t first, uint32_t last,
+                                                       backup_step step, void *user, struct buf *why)
 {
     for (struct shard_id shard = {first}; shard.v <= last; shard.v++) {
         TRY(step(l, shard, user, why));

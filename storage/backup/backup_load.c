@@ -18,7 +18,7 @@
 #define CATCH_UP_PAUSES_MAX (4 * 3600 * 24)
 
 /* Where a shard stood at its last answer. */
-struct standing {
+struct load_position {
     uint32_t phase;
     uint64_t offset;
     uint64_t applied;
@@ -33,7 +33,7 @@ struct loading {
     uint64_t *bytes; /* by shard of the backup */
     uint64_t name;   /* of the backup and the time */
     uint64_t attempt;
-    struct standing *shards; /* of the cluster; only a shard's own step writes to its element */
+    struct load_position *shards; /* of the cluster; only a shard's own step writes to its element */
     struct backup_restore_config store;
     struct backup_restored restored;
     struct backup_shard directory;
@@ -99,7 +99,7 @@ static enum err step_send(const struct backup_link *l, struct loading *x, struct
                           const Pb__OpRestoreResult **out, struct buf *why)
 {
     TRY(backup_step_send(l, shard, op, out, why));
-    x->shards[shard.v] = (struct standing){
+    x->shards[shard.v] = (struct load_position){
         .phase = (*out)->phase, .offset = (*out)->offset, .applied = (*out)->applied, .queued = (*out)->queued};
     return OK;
 }
@@ -202,7 +202,7 @@ static enum err shard_await(const struct backup_link *l, struct shard_id shard, 
 static enum err shard_fill(const struct backup_link *l, struct shard_id shard, void *user, struct buf *why)
 {
     struct loading *x = user;
-    struct standing *at = &x->shards[shard.v];
+    struct load_position *at = &x->shards[shard.v];
     struct backup_restored *totals = &x->out->totals;
     struct backup_upload u = {
         .cfg = x->cfg, .link = l, .shard = shard, .attempt = x->attempt, .taken = at->offset, .why = why};

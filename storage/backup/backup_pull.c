@@ -25,7 +25,7 @@ bool backup_pull_tip(const struct backup_pull *p, struct backup_entry *out)
     return tip != NULL;
 }
 
-static enum err note_locked(struct backup_run *r, struct backup_numbers *set, uint64_t number)
+static enum err record_locked(struct backup_run *r, struct backup_numbers *set, uint64_t number)
 {
     pthread_mutex_lock(&r->lock);
     enum err e = backup_numbers_add(set, number);
@@ -51,7 +51,7 @@ static void base_pull_fini(struct base_pull *b)
 }
 
 /* A shard that is copied again shows the same departure again, which must not count twice. */
-static enum err departure_note(const struct backup_pull *p, uint64_t account, uint64_t when_ms)
+static enum err departure_record(const struct backup_pull *p, uint64_t account, uint64_t when_ms)
 {
     struct backup_run *r = p->run;
     const uint64_t what[] = {p->shard.v, account, when_ms};
@@ -59,11 +59,11 @@ static enum err departure_note(const struct backup_pull *p, uint64_t account, ui
     if (backup_numbers_has(&r->known, number)) {
         return OK;
     }
-    TRY(note_locked(r, &r->shown, number));
-    return note_locked(r, &r->left, account);
+    TRY(record_locked(r, &r->shown, number));
+    return record_locked(r, &r->left, account);
 }
 
-static enum err row_look(struct base_pull *b, const struct load_row *row)
+static enum err row_check(struct base_pull *b, const struct load_row *row)
 {
     struct account_row account;
     const uint8_t *key = row->key.p;
@@ -83,17 +83,17 @@ static enum err row_look(struct base_pull *b, const struct load_row *row)
         return OK;
     }
     if (account.created_ms >= b->out.pull->run->recent_ms) {
-        TRY(departure_note(b->out.pull, get_be64(key + 1), account.created_ms));
+        TRY(departure_record(b->out.pull, get_be64(key + 1), account.created_ms));
     }
     return backup_numbers_add(&b->moved, get_be64(key + 1));
 }
 
-static enum err purges_look(struct base_pull *b)
+static enum err purges_check(struct base_pull *b)
 {
     backup_numbers_sort(&b->moved);
     for (size_t i = 0; i < b->purging.n; i += 2) {
         if (backup_numbers_has(&b->moved, b->purging.at[i])) {
-            TRY(departure_note(b->out.pull, b->purging.at[i], b->purging.at[i + 1]));
+            TRY(departure_record(b->out.pull, b->purging.at[i], b->purging.at[i + 1]));
         }
     }
     return OK;
@@ -105,7 +105,7 @@ static enum err batch_take(struct base_pull *b, struct slice rows)
     for (struct slice rest = rows; rest.n > 0; n++) {
         struct load_row row;
         TRY(backup_pull_explain(b->out.pull, "the node sent no rows of a copy", load_row_take(&rest, &row)));
-        TRY(row_look(b, &row));
+        TRY(row_check(b, &row));
     }
     return backup_output_add(&b->out, rows, n);
 }
@@ -130,7 +130,7 @@ static enum err base_once(const struct backup_pull *p)
         }
         TRY(batch_take(&b, buf_slice(&rows)));
         if (batch->last) {
-            TRY(purges_look(&b));
+            TRY(purges_check(&b));
             return backup_output_end(&b.out, batch->index, batch->term, batch->wall_ms);
         }
     }
@@ -182,7 +182,7 @@ static enum err entry_pulled(struct log_pull *l, const struct repl_entry *entry,
         TRY(backup_output_open(l->pull, &l->tip, &l->out));
     }
     if (step.kind == BACKUP_MOVE_LEAVES) {
-        TRY(note_locked(l->pull->run, &l->pull->run->left, step.account));
+        TRY(record_locked(l->pull->run, &l->pull->run->left, step.account));
     }
     return backup_output_add(&l->out, bytes, 1);
 }

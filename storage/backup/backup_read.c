@@ -182,10 +182,10 @@ enum err backup_reader_next(struct backup_reader *r, struct slice *out, struct b
     uint8_t b[BACKUP_END_BYTES];
     r->block_at = r->bytes;
     TRY(read_all(r, b, BACKUP_BLOCK_HEAD_BYTES, "the file ends without its end record: it is not complete", why));
-    if (b[0] == BACKUP_MARK_END) {
+    if (b[0] == BACKUP_TAG_END) {
         return read_end(r, b, why);
     }
-    if (b[0] != BACKUP_MARK_BLOCK) {
+    if (b[0] != BACKUP_TAG_BLOCK) {
         return explain(r, why, ERR_CORRUPT, r->block_at, "neither a block nor the end");
     }
     return read_block(r, b, out, why);

@@ -172,9 +172,9 @@ static bool is_later_copy(const struct settling *x, const struct restoring_accou
     return a->shard > b->shard;
 }
 
-/* *out_home: one of the account's copies, which is not whole if none is. */
+/* *out_location: one of the account's copies, which is not whole if none is. */
 static enum err account_decide(struct settling *x, const struct restoring_account *copies, size_t n,
-                               struct restoring_account *out_home)
+                               struct restoring_account *out_location)
 {
     const struct restoring_account *best = copies;
     for (const struct restoring_account *c = copies + 1; c < copies + n; c++) {
@@ -183,13 +183,13 @@ static enum err account_decide(struct settling *x, const struct restoring_accoun
         }
     }
     for (const struct restoring_account *c = copies; c < copies + n; c++) {
-        const struct restoring_home home = {c->account, best->whole ? best->shard : c->elsewhere};
-        bool due = c->moving || (c != best && c->elsewhere != home.shard);
+        const struct restoring_location location = {c->account, best->whole ? best->shard : c->elsewhere};
+        bool due = c->moving || (c != best && c->elsewhere != location.shard);
         if (due && c->shard <= x->shards && !planted(PLANT_RESTORE_UNSETTLED)) {
-            TRY(buf_append(&x->asked[c->shard], &home, sizeof(home)));
+            TRY(buf_append(&x->asked[c->shard], &location, sizeof(location)));
         }
     }
-    *out_home = *best;
+    *out_location = *best;
     return OK;
 }
 
@@ -197,27 +197,27 @@ static enum err accounts_decide(struct settling *x)
 {
     struct restoring_account *all = (struct restoring_account *)(void *)x->accounts.base;
     const size_t n = x->accounts.len / sizeof(*all);
-    size_t homes = 0;
+    size_t locations = 0;
     if (n > 0) {
         qsort(all, n, sizeof(*all), account_compare);
     }
     for (size_t first = 0, end = 1; first < n; end++) {
         if (end == n || all[end].account != all[first].account) {
-            struct restoring_account home;
-            TRY(account_decide(x, all + first, end - first, &home));
-            all[homes++] = home;
+            struct restoring_account location;
+            TRY(account_decide(x, all + first, end - first, &location));
+            all[locations++] = location;
             first = end;
         }
     }
-    buf_truncate(&x->accounts, homes * sizeof(*all));
+    buf_truncate(&x->accounts, locations * sizeof(*all));
     return OK;
 }
 
 /* --- the directory --- */
 
 /* Appends an OpDirAccountMove, unpacked, if the name leads to another shard than the account's home. */
-static enum err name_look(struct settling *x, struct slice key, struct slice value, struct arena *arena,
-                          struct buf *moves)
+static enum err name_check(struct settling *x, struct slice key, struct slice value, struct arena *arena,
+                           struct buf *moves)
 {
     Pb__OpDirAccountMove move = PB__OP_DIR_ACCOUNT_MOVE__INIT;
     struct dir_account named;
@@ -225,9 +225,9 @@ static enum err name_look(struct settling *x, struct slice key, struct slice val
     uint8_t seq;
     TRY(dir_account_decode(value, &named));
     const struct restoring_account wanted = {.account = named.account.v};
-    const struct restoring_account *home =
+    const struct restoring_account *location =
         bsearch(&wanted, x->accounts.base, x->accounts.len / sizeof(wanted), sizeof(wanted), account_compare);
-    if (home == NULL || (home->whole && home->shard == named.shard.v)) {
+    if (location == NULL || (location->whole && location->shard == named.shard.v)) {
         return OK;
     }
     TRY(dir_key_split(DIRECTORY_NAMES, key, &name, &seq));
@@ -235,18 +235,18 @@ static enum err name_look(struct settling *x, struct slice key, struct slice val
     if (move.name == NULL) {
         return ERR_NOMEM;
     }
-    if (!home->whole) {
+    if (!location->whole) {
         x->totals->lost++;
         snprintf(x->totals->lost_name, sizeof(x->totals->lost_name), "%s", move.name);
         return OK;
     }
     move.account = named.account.v;
     move.from = named.shard.v;
-    move.to = home->shard;
+    move.to = location->shard;
     return buf_append(moves, &move, sizeof(move));
 }
 
-static enum err names_look(struct settling *x, struct arena *arena, struct buf *moves)
+static enum err names_check(struct settling *x, struct arena *arena, struct buf *moves)
 {
     struct store s;
     struct key prefix;
@@ -261,7 +261,7 @@ static enum err names_look(struct settling *x, struct arena *arena, struct buf *
         if (e != OK) {
             return store_optional(e);
         }
-        TRY(name_look(x, key, value, arena, moves));
+        TRY(name_check(x, key, value, arena, moves));
     }
 }
 
@@ -289,7 +289,7 @@ static enum err directory_correct(struct settling *x)
     if (x->accounts.len == 0) {
         return OK;
     }
-    TRY(names_look(x, &arena, &moves));
+    TRY(names_check(x, &arena, &moves));
     for (size_t at = 0; at < moves.len; at += sizeof(move)) {
         memcpy(&move, buf_slice(&moves).p + at, sizeof(move));
         TRY(backup_shard_apply(x->directory, METHOD_DIR_ACCOUNT_MOVE, x->directory->out->level, &move.base));
@@ -336,7 +336,7 @@ enum err backup_settle(const struct backup_link *l, uint64_t attempt, uint32_t s
     TRY(settling_init(&x));
     TRY(settle_round(l, &x, PB__OP_RESTORE__STEP__ACCOUNTS, sizeof(struct restoring_account), why));
     TRY(accounts_decide(&x));
-    TRY(settle_round(l, &x, PB__OP_RESTORE__STEP__SETTLE, sizeof(struct restoring_home), why));
+    TRY(settle_round(l, &x, PB__OP_RESTORE__STEP__SETTLE, sizeof(struct restoring_location), why));
     TRY(settle_round(l, &x, PB__OP_RESTORE__STEP__HANDOFFS, sizeof(struct restoring_handoff), why));
     TRY(settle_round(l, &x, PB__OP_RESTORE__STEP__DELIVERED, sizeof(struct restoring_handoff), why));
     for (uint32_t i = 1; i <= shards; i++) {

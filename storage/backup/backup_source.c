@@ -76,7 +76,7 @@ enum err backup_source_raw_bytes(const char *dir, const struct backup_entry *ent
     TRY(backup_io_open(dir, entry->name, &fd, why));
     ssize_t n = pread(fd, end, sizeof(end), (off_t)(entry->bytes - sizeof(end)));
     (void)close(fd); /* only read from */
-    if (n != (ssize_t)sizeof(end) || end[0] != BACKUP_MARK_END || get_le32(end + 52) != crc32c(0, end, 52)) {
+    if (n != (ssize_t)sizeof(end) || end[0] != BACKUP_TAG_END || get_le32(end + 52) != crc32c(0, end, 52)) {
         return EXPLAIN(why, ERR_CORRUPT, "%s/%s: the end record is damaged or missing", dir, entry->name);
     }
     *out = get_le64(end + 40);

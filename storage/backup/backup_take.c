@@ -103,7 +103,7 @@ static enum err shards_step(struct taking *t, uint32_t first, backup_step step)
 {
     const struct backup_take_config *cfg = t->run.cfg;
     if (cfg->dir == NULL) {
-        return backup_each_in_turn(t->link, first, cfg->set->shards, step, t, t->why);
+        return backup_each_in_order(t->link, first, cfg->set->shards, step, t, t->why);
     }
     return t->link->each(t->link, first, cfg->set->shards, step, t, t->why);
 }

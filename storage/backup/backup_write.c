@@ -87,7 +87,7 @@ static enum err put_block(struct backup_writer *w)
     }
     uint8_t *b = w->stored;
     memset(b, 0, BACKUP_BLOCK_HEAD_BYTES);
-    b[0] = BACKUP_MARK_BLOCK;
+    b[0] = BACKUP_TAG_BLOCK;
     put_le32(b + 4, (uint32_t)raw.n);
     put_le32(b + 8, (uint32_t)n);
     put_le32(b + 12, w->blocks);
@@ -116,7 +116,7 @@ enum err backup_writer_end(struct backup_writer *w, const struct backup_end *end
     uint8_t b[BACKUP_END_BYTES];
     TRY(put_block(w));
     memset(b, 0, sizeof(b));
-    b[0] = BACKUP_MARK_END;
+    b[0] = BACKUP_TAG_END;
     put_le32(b + 4, w->blocks);
     put_le64(b + 8, end->index);
     put_le64(b + 16, end->term);

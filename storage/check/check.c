@@ -56,7 +56,7 @@ struct counted *counts_get(struct counts *c, uint64_t a, uint64_t b)
 
 /* --- findings and walks --- */
 
-void check_report(struct check_run *r, const struct key *k, const char *what)
+void check_problem(struct check_run *r, const struct key *k, const char *what)
 {
     struct check_finding f = {.key = key_slice(k), .what = what};
     r->totals.findings++;
@@ -65,12 +65,12 @@ void check_report(struct check_run *r, const struct key *k, const char *what)
     }
 }
 
-void check_report_row(struct check_run *r, const struct key *prefix, struct slice rest, const char *what)
+void check_problem_row(struct check_run *r, const struct key *prefix, struct slice rest, const char *what)
 {
     struct key k = *prefix;
     size_t room = sizeof(k.b) - k.n;
     key_bytes(&k, rest.p, rest.n < room ? rest.n : room);
-    check_report(r, &k, what);
+    check_problem(r, &k, what);
 }
 
 enum err check_get(struct check_run *r, const struct key *k, struct slice *out, bool *out_found)
@@ -94,7 +94,7 @@ enum err check_walk(struct check_run *r, const struct key *prefix, void *ctx,
         }
         e = row(ctx, prefix, rest, value);
         if (e == ERR_CORRUPT) {
-            check_report_row(r, prefix, rest, "a row that leads to one that cannot be read");
+            check_problem_row(r, prefix, rest, "a row that leads to one that cannot be read");
             continue;
         }
         TRY(e);
@@ -110,9 +110,9 @@ static bool is_shard_table(uint8_t table)
     case SHARD_BODY_REFS:
     case SHARD_COPIES:
     case SHARD_DIRECTORY:
-    case SHARD_GUARD:
+    case SHARD_ABUSE:
     case SHARD_HANDOFFS:
-    case SHARD_PARTS:
+    case SHARD_PENDING:
     case SHARD_ARRIVALS:
     case SHARD_KEPT:
     case SHARD_KEPT_TOTAL:
@@ -139,8 +139,8 @@ static bool is_account_table(uint8_t table)
     case ACCOUNT_ROW:
     case ACCOUNT_SECRET:
     case ACCOUNT_DEDUPE:
-    case ACCOUNT_MARKS:
-    case ACCOUNT_MARK_TIMES:
+    case ACCOUNT_DUP_RECORDS:
+    case ACCOUNT_DUP_RECORD_TIMES:
     case ACCOUNT_MAILBOXES:
     case ACCOUNT_NODES:
     case ACCOUNT_SUBSCRIBED:
@@ -180,11 +180,11 @@ static enum err known_table(void *ctx, const struct key *prefix, struct slice re
     (void)value;
     if (rest.n == 0 || !is_shard_table(rest.p[0]) ||
         (rest.n > 1 && (rest.p[0] == SHARD_KEPT_TOTAL || rest.p[0] == SHARD_QUEUE_TOTAL))) {
-        check_report_row(r, prefix, rest, "a row of no known table");
+        check_problem_row(r, prefix, rest, "a row of no known table");
         return OK;
     }
     if (rest.p[0] == SHARD_ACCOUNTS && (rest.n < 10 || !is_account_table(rest.p[9]))) {
-        check_report_row(r, prefix, rest, "an account's row of no known table");
+        check_problem_row(r, prefix, rest, "an account's row of no known table");
     }
     return OK;
 }
@@ -269,7 +269,7 @@ enum err storage_check(struct kv_txn *t, const uint8_t prefix[5], const struct c
     TRY(check_names(&r));
     TRY(check_traces(&r));
     TRY(check_accounts(&r));
-    TRY(check_guard(&r));
+    TRY(check_abuse(&r));
     TRY(check_kept_shard(&r));
     TRY(check_queue_shard(&r));
     TRY(check_bodies(&r));

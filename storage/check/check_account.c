@@ -16,7 +16,7 @@ static enum err subscription_row(void *ctx, const struct key *prefix, struct sli
     struct subscriptions *s = ctx;
     s->n++;
     if (rest.n != 9 || get_be64(rest.p) != hash_stable(value.p, value.n)) {
-        check_report_row(s->a->run, prefix, rest, "a subscription under another name's hash");
+        check_problem_row(s->a->run, prefix, rest, "a subscription under another name's hash");
     }
     return OK;
 }
@@ -28,7 +28,7 @@ static enum err check_subscriptions(struct check_account *a, const struct key *r
     key_account(&prefix, &a->run->store, a->id, ACCOUNT_SUBSCRIBED);
     TRY(check_walk(a->run, &prefix, &s, subscription_row));
     if (s.n != a->row.subscriptions) {
-        check_report(a->run, row_key, "the number of subscriptions is wrong");
+        check_problem(a->run, row_key, "the number of subscriptions is wrong");
     }
     return OK;
 }
@@ -37,12 +37,12 @@ static enum err dedupe_row(void *ctx, const struct key *prefix, struct slice res
 {
     struct check_account *a = ctx;
     if (rest.n != 22 || (get_be16(rest.p + 20) == 0 && value.n < 4)) {
-        check_report_row(a->run, prefix, rest, "a dedupe record that cannot be read");
+        check_problem_row(a->run, prefix, rest, "a dedupe record that cannot be read");
         return OK;
     }
     uint32_t bucket = get_be32(rest.p);
     if (bucket < a->row.dedupe_from || bucket > a->row.dedupe_to) {
-        check_report_row(a->run, prefix, rest, "a dedupe record outside of the account's bounds");
+        check_problem_row(a->run, prefix, rest, "a dedupe record outside of the account's bounds");
     }
     return OK;
 }
@@ -60,7 +60,7 @@ static enum err check_secret(struct check_account *a, const struct key *row_key)
     bool found;
     TRY(check_found(secret_get(&a->run->store, a->id, &secret), &found));
     if (!found || secret.version != a->row.secret_version) {
-        check_report(a->run, row_key, "the account's credentials are missing or of another version");
+        check_problem(a->run, row_key, "the account's credentials are missing or of another version");
     }
     return OK;
 }
@@ -69,7 +69,7 @@ static enum err index_switch_row(void *ctx, const struct key *prefix, struct sli
 {
     struct check_account *a = ctx;
     if (rest.n != 0 || value.n != 0) {
-        check_report_row(a->run, prefix, rest, "a switch of the full-text index that cannot be read");
+        check_problem_row(a->run, prefix, rest, "a switch of the full-text index that cannot be read");
     }
     return OK;
 }
@@ -89,13 +89,13 @@ static void check_totals_of(struct check_account *a, const struct key *row_key)
         staged = &none;
     }
     if (a->row.staged_bytes != staged->value || a->row.uploads != staged->refs) {
-        check_report(a->run, row_key, "the account's uploads are counted wrong");
+        check_problem(a->run, row_key, "the account's uploads are counted wrong");
     }
     if (!check_is_whole(a)) {
         return;
     }
     if (a->row.used_messages != a->live_messages || a->row.used_bytes != a->live_bytes) {
-        check_report(a->run, row_key, "the account's use is counted wrong");
+        check_problem(a->run, row_key, "the account's use is counted wrong");
     }
 }
 
@@ -119,7 +119,7 @@ static enum err check_rows(struct check_account *a, const struct key *row_key)
     }
     if (check_is_whole(a)) {
         TRY(check_tree(a));
-        TRY(check_marks(a));
+        TRY(check_dup_records(a));
         TRY(check_annotations(a));
         TRY(check_subscriptions(a, row_key));
         TRY(check_scripts(a));
@@ -141,7 +141,7 @@ static enum err check_arrival(struct check_run *r, struct account_id id, const s
     }
     if (e == ERR_CORRUPT || (e == OK) != arrives ||
         (arrives && (arrival.ready != 0) != (row->state == ACCOUNT_ARRIVED))) {
-        check_report(r, row_key, "an account that arrives without the row of its move, or the other way round");
+        check_problem(r, row_key, "an account that arrives without the row of its move, or the other way round");
     }
     return OK;
 }
@@ -156,7 +156,7 @@ static enum err check_fence(struct check_run *r, struct account_id id, const str
     }
     TRY(check_found(move_get(&r->store, id, &move), &found));
     if (!found || move.state != MOVE_FENCED) {
-        check_report(r, row_key, "an account that is fenced for no move");
+        check_problem(r, row_key, "an account that is fenced for no move");
     }
     return OK;
 }
@@ -179,12 +179,12 @@ enum err check_account(struct check_run *r, struct account_id id)
     key_account(&k, &r->store, id, ACCOUNT_ROW);
     TRY(check_found(account_get(&r->store, id, &a.row), &found));
     if (!found) {
-        check_report(r, &k, "an account's rows without its own, or that cannot be read");
+        check_problem(r, &k, "an account's rows without its own, or that cannot be read");
         return OK;
     }
     bool is_shard = a.row.state == ACCOUNT_SHARD;
     if (is_shard != (id.v == 0) || a.row.state < ACCOUNT_LIVE || a.row.state > ACCOUNT_RESTORABLE) {
-        check_report(r, &k, "an account in no known state");
+        check_problem(r, &k, "an account in no known state");
         return OK;
     }
     r->totals.accounts += id.v != 0;
@@ -211,14 +211,14 @@ static enum err tree_row(void *ctx, const struct key *prefix, struct slice rest,
     bool found;
     w->nodes++;
     if (rest.n <= 4 || value.n != 8) {
-        check_report_row(a->run, prefix, rest, "a row of the folder tree that cannot be read");
+        check_problem_row(a->run, prefix, rest, "a row of the folder tree that cannot be read");
         return OK;
     }
     uint32_t node = get_le32(value.p);
     uint32_t mailbox = get_le32(value.p + 4);
     struct counted *m = counts_find(&a->mailboxes, mailbox, 0);
     if (mailbox != 0 && (m == NULL || m->value != node || m->seen)) {
-        check_report_row(a->run, prefix, rest, "the folder tree names a mailbox that does not hang there");
+        check_problem_row(a->run, prefix, rest, "the folder tree names a mailbox that does not hang there");
     } else if (m != NULL) {
         m->seen = true;
     }
@@ -226,7 +226,7 @@ static enum err tree_row(void *ctx, const struct key *prefix, struct slice rest,
     TRY(check_get(a->run, &k, &up, &found));
     if (!found || up.n != rest.n || get_le32(up.p) != get_be32(rest.p) ||
         !slice_eq(slice_sub(up, 4, up.n), slice_sub(rest, 4, rest.n))) {
-        check_report_row(a->run, prefix, rest, "a folder whose way up does not lead back");
+        check_problem_row(a->run, prefix, rest, "a folder whose way up does not lead back");
     }
     return OK;
 }
@@ -238,13 +238,13 @@ static enum err node_row(void *ctx, const struct key *prefix, struct slice rest,
     bool found;
     w->node_rows++;
     if (rest.n != 4 || value.n <= 4 || value.n > 4 + NAME_COMPONENT_BYTES_MAX) {
-        check_report_row(w->a->run, prefix, rest, "a node that cannot be read");
+        check_problem_row(w->a->run, prefix, rest, "a node that cannot be read");
         return OK;
     }
     struct slice name = slice_sub(value, 4, value.n);
     TRY(check_found(tree_child(&w->a->run->store, w->a->id, get_le32(value.p), name, &entry), &found));
     if (!found || entry.node != get_be32(rest.p)) {
-        check_report_row(w->a->run, prefix, rest, "a node that the folder tree does not know");
+        check_problem_row(w->a->run, prefix, rest, "a node that the folder tree does not know");
     }
     return OK;
 }
@@ -260,13 +260,13 @@ static enum err check_reached(struct check_account *a)
         const struct counted *m = HMAP_ENTRY(n, struct counted, node);
         if (!m->seen) {
             key_mailbox(&k, &a->run->store, a->id, ACCOUNT_MAILBOXES, (uint32_t)m->a);
-            check_report(a->run, &k, "a mailbox that the folder tree does not reach");
+            check_problem(a->run, &k, "a mailbox that the folder tree does not reach");
         }
     }
     TRY(check_found(tree_child(&a->run->store, a->id, 0, slice_str("INBOX"), &inbox), &found));
     if (!found || inbox.mailbox == 0 || inbox.mailbox != a->row.inbox) {
         key_account(&k, &a->run->store, a->id, ACCOUNT_ROW);
-        check_report(a->run, &k, "INBOX is not where the account says");
+        check_problem(a->run, &k, "INBOX is not where the account says");
     }
     return OK;
 }
@@ -281,7 +281,7 @@ enum err check_tree(struct check_account *a)
     TRY(check_walk(a->run, &k, &w, node_row));
     if (w.nodes != a->row.nodes || w.nodes != w.node_rows) {
         key_account(&k, &a->run->store, a->id, ACCOUNT_ROW);
-        check_report(a->run, &k, "the number of folders is wrong");
+        check_problem(a->run, &k, "the number of folders is wrong");
     }
     return check_reached(a);
 }

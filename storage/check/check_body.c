@@ -31,12 +31,12 @@ static enum err ref_row(void *ctx, const struct key *prefix, struct slice rest, 
     struct check_run *r = ctx;
     struct counted *body = rest.n == 10 ? counts_find(&r->bodies, get_be64(rest.p), get_be16(rest.p + 8)) : NULL;
     if (body == NULL || value.n != 4) {
-        check_report_row(r, prefix, rest, "a body count that nothing refers to");
+        check_problem_row(r, prefix, rest, "a body count that nothing refers to");
         return OK;
     }
     body->seen = true;
     if (get_le32(value.p) != body->refs || body->refs < 2) {
-        check_report_row(r, prefix, rest, "a body count is wrong");
+        check_problem_row(r, prefix, rest, "a body count is wrong");
     }
     return OK;
 }
@@ -73,11 +73,11 @@ static enum err read_stored(struct check_run *r, const struct counted *b)
 }
 
 /* Sound rows mean that the disk is not to blame, and that all replicas have the same damage. */
-static enum err report_damage(struct check_run *r, const struct counted *b, const struct key *k)
+static enum err log_damage(struct check_run *r, const struct counted *b, const struct key *k)
 {
     bool sound;
     TRY(check_found(read_stored(r, b), &sound));
-    check_report(r, k, sound ? "a compressed body does not decode" : "a body's checksum is wrong");
+    check_problem(r, k, sound ? "a compressed body does not decode" : "a body's checksum is wrong");
     return OK;
 }
 
@@ -85,10 +85,10 @@ static enum err check_content(struct check_run *r, const struct counted *b, cons
 {
     enum err e = read_body(r, b);
     if (e == ERR_CORRUPT) {
-        return report_damage(r, b, k);
+        return log_damage(r, b, k);
     }
     if (e == ERR_NOTFOUND) {
-        check_report(r, k, "a body that is referred to is not all there");
+        check_problem(r, k, "a body that is referred to is not all there");
         return OK;
     }
     return e;
@@ -103,18 +103,18 @@ static enum err check_body(struct check_run *r, const struct counted *b)
     body_key(r, &k, 'Q', b->a, (uint16_t)b->b);
     TRY(check_get(r, &k, &v, &dead));
     if (dead) {
-        check_report(r, &k, "a body that is referred to is marked dead");
+        check_problem(r, &k, "a body that is referred to is marked dead");
     }
     body_key(r, &k, 'B', b->a, (uint16_t)b->b);
     if (b->refs >= 2 && !b->seen) {
-        check_report(r, &k, "a body with several references has no count");
+        check_problem(r, &k, "a body with several references has no count");
     }
     enum err e = content_body_bytes(&r->store, ref_of(b), &bytes);
     if (e == ERR_CORRUPT && b->blob) {
-        return report_damage(r, b, &k);
+        return log_damage(r, b, &k);
     }
     if (e == ERR_CORRUPT || (e == OK && bytes != b->value)) {
-        check_report(r, &k, "a body has another size than what refers to it says");
+        check_problem(r, &k, "a body has another size than what refers to it says");
         return OK;
     }
     if (e != OK || r->cfg->skip_bodies) {
@@ -138,7 +138,7 @@ static enum err stored_body(struct check_run *r, uint64_t index, uint16_t ordina
     TRY(check_get(r, &k, &v, &dead));
     if (!dead) {
         body_key(r, &k, 'B', index, ordinal);
-        check_report(r, &k, "a body that nothing refers to");
+        check_problem(r, &k, "a body that nothing refers to");
     }
     return OK;
 }
@@ -147,7 +147,7 @@ static enum err chunk_row(void *ctx, const struct key *prefix, struct slice rest
 {
     struct check_run *r = ctx;
     if (rest.n != 14) {
-        check_report_row(r, prefix, rest, "a body chunk with a bad key");
+        check_problem_row(r, prefix, rest, "a body chunk with a bad key");
         return OK;
     }
     r->totals.body_bytes += value.n;

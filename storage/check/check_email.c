@@ -30,7 +30,7 @@ static enum err take_body(struct check_account *a, const struct email_row *row, 
     bool agrees;
     TRY(check_body_take(a->run, email_body(row), &agrees));
     if (!agrees) {
-        check_report_row(a->run, prefix, rest, "a body with two sizes or forms");
+        check_problem_row(a->run, prefix, rest, "a body with two sizes or forms");
     }
     return OK;
 }
@@ -42,9 +42,9 @@ static enum err check_email_record(struct email_walk *w, const struct key *prefi
     bool found;
     TRY(check_found(email_reader_record(&w->reader, email, PACK_NEED_ALL, &row, &m), &found));
     if (!found) {
-        check_report_row(w->a->run, prefix, rest, "an email whose record cannot be read");
+        check_problem_row(w->a->run, prefix, rest, "an email whose record cannot be read");
     } else if (m.size_bytes != row.body_bytes) {
-        check_report_row(w->a->run, prefix, rest, "an email of another size than its record");
+        check_problem_row(w->a->run, prefix, rest, "an email of another size than its record");
     }
     return OK;
 }
@@ -56,21 +56,21 @@ static enum err check_email(struct email_walk *w, const struct key *prefix, stru
     bool found;
     TRY(check_found(email_reader_row(&w->reader, email, &row), &found));
     if (!found) {
-        check_report_row(a->run, prefix, rest, "an email that cannot be read");
+        check_problem_row(a->run, prefix, rest, "an email that cannot be read");
         return OK;
     }
     struct counted *refs = counts_find(&a->emails, email, 0);
     if (refs == NULL) {
-        check_report_row(a->run, prefix, rest, "an email that no message refers to");
+        check_problem_row(a->run, prefix, rest, "an email that no message refers to");
     } else {
         refs->seen = true;
     }
     if (refs != NULL && refs->value != row.body_bytes) {
-        check_report_row(a->run, prefix, rest, "an email of another size than its messages");
+        check_problem_row(a->run, prefix, rest, "an email of another size than its messages");
     }
     TRY(check_email_record(w, prefix, rest, email));
     if (email >= a->row.next_email) {
-        check_report_row(a->run, prefix, rest, "an email number that was not given out");
+        check_problem_row(a->run, prefix, rest, "an email number that was not given out");
     }
     TRY(take_body(a, &row, prefix, rest));
     TRY(take_thread(a, row.thread_own, row.thread_subject));
@@ -91,7 +91,7 @@ static enum err check_chunk(struct check_run *r, const struct key *prefix, struc
         TRY(check_get(r, &k, &before, &found));
     }
     if (!found || before.n != KV_CHUNK_BYTES) {
-        check_report_row(r, prefix, rest, "a chunk of an email that does not continue it");
+        check_problem_row(r, prefix, rest, "a chunk of an email that does not continue it");
     }
     return OK;
 }
@@ -107,7 +107,7 @@ static enum err email_row(void *ctx, const struct key *prefix, struct slice rest
     if (rest.n == 9) {
         return check_chunk(w->a->run, prefix, rest);
     }
-    check_report_row(w->a->run, prefix, rest, "an email with a bad key");
+    check_problem_row(w->a->run, prefix, rest, "an email with a bad key");
     return OK;
 }
 
@@ -136,7 +136,7 @@ static enum err ref_row(void *ctx, const struct key *prefix, struct slice rest, 
     struct check_account *a = ctx;
     struct counted *refs = rest.n == 8 ? counts_find(&a->emails, get_be64(rest.p), 0) : NULL;
     if (refs == NULL || value.n != 4 || get_le32(value.p) != refs->refs || refs->refs < 2) {
-        check_report_row(a->run, prefix, rest, "an email's count is wrong");
+        check_problem_row(a->run, prefix, rest, "an email's count is wrong");
     } else {
         refs->counted = true;
     }
@@ -148,7 +148,7 @@ static enum err thread_row(void *ctx, const struct key *prefix, struct slice res
     struct check_account *a = ctx;
     struct counted *t = rest.n == 16 ? counts_find(&a->threads, get_be64(rest.p), get_be64(rest.p + 8)) : NULL;
     if (t == NULL || value.n != THREAD_ROW_BYTES || get_le32(value.p + 16) != t->refs) {
-        check_report_row(a->run, prefix, rest, "a row of the thread index is wrong");
+        check_problem_row(a->run, prefix, rest, "a row of the thread index is wrong");
         return OK;
     }
     t->seen = true;
@@ -165,9 +165,9 @@ static void check_counted(struct check_account *a)
         key_account(&k, &a->run->store, a->id, ACCOUNT_EMAILS);
         key_u64(&k, x->a);
         if (!x->seen) {
-            check_report(a->run, &k, "a message's email is missing");
+            check_problem(a->run, &k, "a message's email is missing");
         } else if (x->refs > 1 && !x->counted) {
-            check_report(a->run, &k, "an email with several messages has no count");
+            check_problem(a->run, &k, "an email with several messages has no count");
         }
     }
     it = hmap_iter_make(&a->threads.map);
@@ -177,7 +177,7 @@ static void check_counted(struct check_account *a)
             key_account(&k, &a->run->store, a->id, ACCOUNT_THREADS);
             key_u64(&k, x->a);
             key_u64(&k, x->b);
-            check_report(a->run, &k, "a row of the thread index is missing");
+            check_problem(a->run, &k, "a row of the thread index is missing");
         }
     }
 }

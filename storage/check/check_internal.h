@@ -61,8 +61,8 @@ struct check_account {
     uint64_t queued_bytes;
 };
 
-void check_report(struct check_run *r, const struct key *k, const char *what);
-void check_report_row(struct check_run *r, const struct key *prefix, struct slice rest, const char *what);
+void check_problem(struct check_run *r, const struct key *k, const char *what);
+void check_problem_row(struct check_run *r, const struct key *prefix, struct slice rest, const char *what);
 
 /* Reads a row. *out_found is false when there is none. */
 MUST_CHECK enum err check_get(struct check_run *r, const struct key *k, struct slice *out, bool *out_found);
@@ -87,7 +87,7 @@ MUST_CHECK enum err check_settings(struct check_run *r);
 MUST_CHECK enum err check_tls_counts(struct check_run *r);
 MUST_CHECK enum err check_reports(struct check_run *r);
 MUST_CHECK enum err check_mailboxes(struct check_account *a);
-MUST_CHECK enum err check_marks(struct check_account *a);
+MUST_CHECK enum err check_dup_records(struct check_account *a);
 MUST_CHECK enum err check_tree(struct check_account *a);
 MUST_CHECK enum err check_annotations(struct check_account *a);
 MUST_CHECK enum err check_scripts(struct check_account *a);
@@ -112,7 +112,7 @@ MUST_CHECK enum err check_queue_shard(struct check_run *r);
 /* Handoffs, reservations, copies, moves, purge queue, directory. Before the accounts. */
 MUST_CHECK enum err check_shard_rows(struct check_run *r);
 /* Notes about clients. */
-MUST_CHECK enum err check_guard(struct check_run *r);
+MUST_CHECK enum err check_abuse(struct check_run *r);
 /* Traces, and the directory's counters of sent mail. */
 MUST_CHECK enum err check_traces(struct check_run *r);
 /* Counts a reference to a body. *out_agrees: it has the size and the form that the references before said. */

@@ -19,7 +19,7 @@ static enum err check_time(struct check_account *a, const struct key *prefix, st
     key_u64(&k, a->id.v);
     TRY(check_get(a->run, &k, &v, &found));
     if (!found) {
-        check_report_row(a->run, prefix, rest, "a kept message of a time that the shard does not know");
+        check_problem_row(a->run, prefix, rest, "a kept message of a time that the shard does not know");
     }
     return OK;
 }
@@ -33,7 +33,7 @@ static enum err take_email(struct kept_check *c, const struct kept_row *row, con
     }
     email->refs++;
     if (email->refs > 1 && email->value != row->size) {
-        check_report_row(c->a->run, prefix, rest, "a kept message of another size than its copies");
+        check_problem_row(c->a->run, prefix, rest, "a kept message of another size than its copies");
     }
     email->value = row->size;
     c->have.messages++;
@@ -68,11 +68,11 @@ static enum err check_message(struct kept_check *c, const struct key *prefix, st
         return take_part(c, prefix, rest);
     }
     if (!found) {
-        check_report_row(c->a->run, prefix, rest, "a kept message that cannot be read");
+        check_problem_row(c->a->run, prefix, rest, "a kept message that cannot be read");
         return OK;
     }
     if (at.uid == 0 || at.mailbox == 0 || (!c->parts && at.mailbox >= c->a->row.next_mailbox)) {
-        check_report_row(c->a->run, prefix, rest, "a kept message of a mailbox or UID that never was");
+        check_problem_row(c->a->run, prefix, rest, "a kept message of a mailbox or UID that never was");
     }
     TRY(take_email(c, &kept.row, prefix, rest));
     return check_time(c->a, prefix, rest);
@@ -88,7 +88,7 @@ static enum err check_piece(struct kept_check *c, const struct key *prefix, stru
     key_u16(&before, (uint16_t)(get_be16(rest.p + 16) - 1));
     TRY(check_get(c->a->run, &before, &v, &found));
     if (!found || v.n != KV_CHUNK_BYTES) {
-        check_report_row(c->a->run, prefix, rest, "a piece of a kept message that does not continue it");
+        check_problem_row(c->a->run, prefix, rest, "a piece of a kept message that does not continue it");
     }
     return OK;
 }
@@ -98,7 +98,7 @@ static enum err kept_message_row(void *ctx, const struct key *prefix, struct sli
     struct kept_check *c = ctx;
     (void)value;
     if (rest.n != 18) {
-        check_report_row(c->a->run, prefix, rest, "a kept message with a bad key");
+        check_problem_row(c->a->run, prefix, rest, "a kept message with a bad key");
         return OK;
     }
     if (get_be16(rest.p + 16) == 0) {
@@ -111,7 +111,7 @@ static void check_totals_row(struct check_run *r, const struct key *k, bool foun
                              const struct kept_totals *have)
 {
     if (!found || said->messages != have->messages || said->bytes != have->bytes) {
-        check_report(r, k, "kept messages are counted wrong");
+        check_problem(r, k, "kept messages are counted wrong");
     }
 }
 
@@ -145,7 +145,7 @@ static enum err time_row(void *ctx, const struct key *prefix, struct slice rest,
         TRY(store_range_empty(&r->store, &k, &empty));
     }
     if (empty) {
-        check_report_row(r, prefix, rest, "a time of kept messages without any");
+        check_problem_row(r, prefix, rest, "a time of kept messages without any");
     }
     return OK;
 }

@@ -35,9 +35,9 @@ static void prefix_of(const struct check_mailbox *m, struct key *k, enum account
     key_mailbox(k, &m->a->run->store, m->a->id, table, m->id);
 }
 
-static void report(struct check_mailbox *m, const struct key *prefix, struct slice rest, const char *what)
+static void mailbox_problem(struct check_mailbox *m, const struct key *prefix, struct slice rest, const char *what)
 {
-    check_report_row(m->a->run, prefix, rest, what);
+    check_problem_row(m->a->run, prefix, rest, what);
 }
 
 /* --- the summary --- */
@@ -86,7 +86,7 @@ static enum err stored_set_row(void *ctx, const struct key *prefix, struct slice
     bool readable;
     TRY(check_found(stored_set_add(s, rest, value), &readable));
     if (!readable) {
-        report(s->m, prefix, rest, "a row of the summary that cannot be read");
+        mailbox_problem(s->m, prefix, rest, "a row of the summary that cannot be read");
     }
     return OK;
 }
@@ -105,7 +105,7 @@ static enum err compare_summary(struct check_mailbox *m)
         summary_key(&prefix, &m->a->run->store, m->a->id, m->id, (enum summary_set)set);
         TRY(check_walk(m->a->run, &prefix, &stored, stored_set_row));
         if (!sets_equal(&stored.runs, &m->summary[set])) {
-            check_report(m->a->run, &prefix, "the summary differs from the messages");
+            check_problem(m->a->run, &prefix, "the summary differs from the messages");
         }
     }
     return OK;
@@ -155,18 +155,18 @@ static enum err message_row(void *ctx, const struct key *prefix, struct slice re
     struct message_row row;
     uint32_t uid;
     if (message_decode(rest, value, &uid, &row) != OK) {
-        report(m, prefix, rest, "a message row that cannot be read");
+        mailbox_problem(m, prefix, rest, "a message row that cannot be read");
         return OK;
     }
     if (uid == 0 || uid >= m->row.uidnext) {
-        report(m, prefix, rest, "a UID that was not given out");
+        mailbox_problem(m, prefix, rest, "a UID that was not given out");
     }
     if (row.modseq > m->row.modseq || row.created_modseq > row.modseq || row.created_modseq < m->last_created ||
         row.created_modseq == 0) {
-        report(m, prefix, rest, "a MODSEQ out of order");
+        mailbox_problem(m, prefix, rest, "a MODSEQ out of order");
     }
     if (!flags_known(m, row.flags)) {
-        report(m, prefix, rest, "flags that the mailbox does not know");
+        mailbox_problem(m, prefix, rest, "flags that the mailbox does not know");
     }
     m->last_created = row.created_modseq;
     count_message(m, uid, &row);
@@ -179,7 +179,7 @@ static enum err message_row(void *ctx, const struct key *prefix, struct slice re
     }
     email->refs++;
     if (email->refs > 1 && email->value != row.size) {
-        report(m, prefix, rest, "copies of one email with different sizes");
+        mailbox_problem(m, prefix, rest, "copies of one email with different sizes");
     }
     email->value = row.size;
     return count_uses(m, uid, &row);
@@ -194,12 +194,12 @@ static enum err change_row(void *ctx, const struct key *prefix, struct slice res
     bool found;
     m->change_rows++;
     if (rest.n != 12 || value.n != 0) {
-        report(m, prefix, rest, "a row of the change index that cannot be read");
+        mailbox_problem(m, prefix, rest, "a row of the change index that cannot be read");
         return OK;
     }
     TRY(check_found(message_get(&m->a->run->store, m->a->id, m->id, get_be32(rest.p + 8), &row), &found));
     if (!found || row.modseq != get_be64(rest.p) || row.modseq == row.created_modseq) {
-        report(m, prefix, rest, "the change index names a message that did not change then");
+        mailbox_problem(m, prefix, rest, "the change index names a message that did not change then");
     }
     return OK;
 }
@@ -213,12 +213,12 @@ static enum err overflow_row(void *ctx, const struct key *prefix, struct slice r
     m->overflow_rows++;
     if (rest.n != 4 || (value.n != FLAG_OVERFLOW_BYTES && value.n != sizeof(none)) ||
         memcmp(value.p, none, value.n) == 0) {
-        report(m, prefix, rest, "keywords beside a message that cannot be read");
+        mailbox_problem(m, prefix, rest, "keywords beside a message that cannot be read");
         return OK;
     }
     TRY(check_found(message_get(&m->a->run->store, m->a->id, m->id, get_be32(rest.p), &row), &found));
     if (!found || (row.flags & FLAG_OVERFLOW) == 0) {
-        report(m, prefix, rest, "keywords beside a message that does not know of them");
+        mailbox_problem(m, prefix, rest, "keywords beside a message that does not know of them");
     }
     return OK;
 }
@@ -250,12 +250,12 @@ static enum err history_row(void *ctx, const struct key *prefix, struct slice re
         TRY(check_found(uidset_decode(&uids, value, SIZE_MAX), &readable));
     }
     if (!readable || !history_fits(m, get_be64(rest.p), &uids)) {
-        report(m, prefix, rest, "a row of expunge history that is wrong");
+        mailbox_problem(m, prefix, rest, "a row of expunge history that is wrong");
         return OK;
     }
     TRY(any_exists(m, &uids, &exists));
     if (exists) {
-        report(m, prefix, rest, "the expunge history names a message that is there");
+        mailbox_problem(m, prefix, rest, "the expunge history names a message that is there");
     }
     return OK;
 }
@@ -264,7 +264,7 @@ static enum err keyword_row(void *ctx, const struct key *prefix, struct slice re
 {
     struct check_mailbox *m = ctx;
     if (rest.n != 2 || get_be16(rest.p) != m->keyword_rows || keyword_check(value) != OK) {
-        report(m, prefix, rest, "a keyword out of order or with a bad name");
+        mailbox_problem(m, prefix, rest, "a keyword out of order or with a bad name");
     }
     m->keyword_rows++;
     return OK;
@@ -275,7 +275,7 @@ static enum err use_row(void *ctx, const struct key *prefix, struct slice rest, 
     struct check_mailbox *m = ctx;
     if (rest.n != 2 || get_be16(rest.p) >= m->row.keywords || get_be16(rest.p) >= KEYWORDS_MAX || value.n != 4 ||
         get_le32(value.p) == 0) {
-        report(m, prefix, rest, "a count of a keyword that cannot be read");
+        mailbox_problem(m, prefix, rest, "a count of a keyword that cannot be read");
         return OK;
     }
     m->uses[get_be16(rest.p)] -= get_le32(value.p);
@@ -315,7 +315,7 @@ static void compare(struct check_mailbox *m)
     prefix_of(m, &k, ACCOUNT_MAILBOXES);
     for (size_t i = 0; i < sizeof(wrong) / sizeof(wrong[0]); i++) {
         if (wrong[i]) {
-            check_report(m->a->run, &k, texts[i]);
+            check_problem(m->a->run, &k, texts[i]);
         }
     }
 }
@@ -350,7 +350,7 @@ static enum err check_deleted(struct check_mailbox *m)
     TRY(check_get(m->a->run, &queued, &v, &found));
     if (!found && check_is_whole(m->a)) {
         prefix_of(m, &k, ACCOUNT_MAILBOXES);
-        check_report(m->a->run, &k, "a deleted mailbox that is not in the purge queue");
+        check_problem(m->a->run, &k, "a deleted mailbox that is not in the purge queue");
     }
     return OK;
 }
@@ -365,12 +365,12 @@ static enum err mailbox_row(void *ctx, const struct key *prefix, struct slice re
         TRY(check_found(mailbox_get(&m.a->run->store, m.a->id, m.id, &m.row), &found));
     }
     if (!found || (m.row.state != MAILBOX_LIVE && m.row.state != MAILBOX_DELETED)) {
-        check_report_row(m.a->run, prefix, rest, "a mailbox row that cannot be read");
+        check_problem_row(m.a->run, prefix, rest, "a mailbox row that cannot be read");
         return OK;
     }
     m.a->run->totals.mailboxes++;
     if (m.id >= m.a->row.next_mailbox || m.row.uidvalidity > m.a->row.uidvalidity || m.row.modseq > m.a->row.modseq) {
-        check_report_row(m.a->run, prefix, rest, "a mailbox beyond the account's counters");
+        check_problem_row(m.a->run, prefix, rest, "a mailbox beyond the account's counters");
     }
     TRY(walk_tables(&m));
     if (m.row.state == MAILBOX_DELETED) {
@@ -399,7 +399,7 @@ static enum err owned_row(void *ctx, const struct key *prefix, struct slice rest
         TRY(check_found(mailbox_get(&a->run->store, a->id, get_be32(rest.p), &row), &found));
     }
     if (!found) {
-        check_report_row(a->run, prefix, rest, "a row of a mailbox that is not there");
+        check_problem_row(a->run, prefix, rest, "a row of a mailbox that is not there");
     }
     return OK;
 }

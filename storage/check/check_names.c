@@ -18,8 +18,8 @@ enum err check_restorable(struct check_account *a, const struct key *row_key)
         TRY(check_get(a->run, &k, &value, &found));
     }
     if (found != (a->row.state == ACCOUNT_RESTORABLE)) {
-        check_report(a->run, row_key,
-                     "an account that is kept without the rows of its removal, or the other way round");
+        check_problem(a->run, row_key,
+                      "an account that is kept without the rows of its removal, or the other way round");
     }
     return OK;
 }
@@ -34,7 +34,7 @@ static enum err removed_row(void *ctx, const struct key *prefix, struct slice re
         TRY(check_found(account_get(&r->store, (struct account_id){get_be64(rest.p)}, &row), &found));
     }
     if (!found || row.state != ACCOUNT_RESTORABLE) {
-        check_report_row(r, prefix, rest, "a removal of no account that is kept");
+        check_problem_row(r, prefix, rest, "a removal of no account that is kept");
     }
     return OK;
 }
@@ -49,7 +49,7 @@ static enum err removed_time_row(void *ctx, const struct key *prefix, struct sli
         TRY(check_found(restorable_get(&r->store, (struct account_id){get_be64(rest.p + 8)}, &kept), &found));
     }
     if (!found || kept.removed_ms != get_be64(rest.p)) {
-        check_report_row(r, prefix, rest, "a time at which no account that is kept was removed");
+        check_problem_row(r, prefix, rest, "a time at which no account that is kept was removed");
     }
     return OK;
 }
@@ -72,7 +72,7 @@ static enum err renamed_row(void *ctx, const struct key *prefix, struct slice re
         TRY(check_found(renamed_account(r, (struct account_id){get_be64(rest.p)}, &named), &found));
     }
     if (!found || named.account.v != get_be64(rest.p)) {
-        check_report_row(r, prefix, rest, "a renamed account whose name is not its own");
+        check_problem_row(r, prefix, rest, "a renamed account whose name is not its own");
     }
     return OK;
 }

@@ -22,7 +22,7 @@ static enum err check_has_parcel(struct check_account *a, uint64_t email, const 
     key_u64(&parcels, email);
     TRY(store_range_empty(&a->run->store, &parcels, &none));
     if (none && (check_is_whole(a) || a->id.v == 0)) { /* a purge deletes the parcels first */
-        check_report_row(a->run, prefix, rest, "a queued message without parcels");
+        check_problem_row(a->run, prefix, rest, "a queued message without parcels");
     }
     return OK;
 }
@@ -53,7 +53,7 @@ static enum err queued_piece(void *ctx, const struct key *prefix, struct slice r
     struct check_account *a = ctx;
     struct queued_row row;
     if (rest.n != QUEUED_KEY_BYTES) {
-        check_report_row(a->run, prefix, rest, "a queued message with a bad key");
+        check_problem_row(a->run, prefix, rest, "a queued message with a bad key");
         return OK;
     }
     if (get_be16(rest.p + 8) == 0) {
@@ -76,7 +76,7 @@ static enum err check_indexed(struct check_run *r, const struct parcel *p)
     queue_index_key(&k, &r->store, &entry);
     TRY(check_get(r, &k, &value, &found));
     if (!found) {
-        check_report(r, &k, "a parcel is missing in the queue's index");
+        check_problem(r, &k, "a parcel is missing in the queue's index");
     }
     return OK;
 }
@@ -94,7 +94,7 @@ static enum err parcel_row_check(void *ctx, const struct key *prefix, struct sli
     TRY(parcel_unpack(&p, &arena, &content));
     TRY(check_found(queued_get_row(&a->run->store, a->id, p.id.email, &message), &found));
     if (!is_partial(a) && (!found || p.id.number >= message.next_parcel)) {
-        check_report_row(a->run, prefix, rest, "a parcel that no queued message has given out");
+        check_problem_row(a->run, prefix, rest, "a parcel that no queued message has given out");
     }
     return check_indexed(a->run, &p);
 }
@@ -107,7 +107,7 @@ static enum err hold_row(void *ctx, const struct key *prefix, struct slice rest,
     (void)value;
     TRY(check_found(hold_next(&a->run->store, a->id.v, &listed), &found));
     if (rest.n != 0 || !found || listed.v != a->id.v) {
-        check_report_row(a->run, prefix, rest, "a hold that the shard does not list");
+        check_problem_row(a->run, prefix, rest, "a hold that the shard does not list");
     }
     return OK;
 }
@@ -116,7 +116,7 @@ static enum err send_counts_row(void *ctx, const struct key *prefix, struct slic
 {
     struct check_account *a = ctx;
     if (rest.n != 0 || value.n != sizeof(struct send_counter)) {
-        check_report_row(a->run, prefix, rest, "counters of sent mail that cannot be read");
+        check_problem_row(a->run, prefix, rest, "counters of sent mail that cannot be read");
     }
     return OK;
 }
@@ -125,7 +125,7 @@ static enum err scheduled_row(void *ctx, const struct key *prefix, struct slice 
 {
     struct check_account *a = ctx;
     if (rest.n != 0 || value.n != sizeof(struct future_release)) {
-        check_report_row(a->run, prefix, rest, "counters of scheduled mail that cannot be read");
+        check_problem_row(a->run, prefix, rest, "counters of scheduled mail that cannot be read");
     }
     return OK;
 }
@@ -138,7 +138,7 @@ static enum err check_queued_bytes_row(struct check_account *a)
     TRY(check_found(queued_bytes_get(&a->run->store, a->id, &bytes), &found));
     if (!found || (check_is_whole(a) && bytes != a->queued_bytes)) {
         key_account(&k, &a->run->store, a->id, ACCOUNT_QUEUED_BYTES);
-        check_report(a->run, &k, "the bytes of queued mail are counted wrong");
+        check_problem(a->run, &k, "the bytes of queued mail are counted wrong");
     }
     return OK;
 }
@@ -171,7 +171,7 @@ static enum err index_row(void *ctx, const struct key *prefix, struct slice rest
     struct queue_index_entry want = queue_index_entry_of(p.id, &p.row);
     if (is.site != want.site || is.subqueue != want.subqueue || is.due_ms != want.due_ms ||
         is.aged_ms != want.aged_ms) {
-        check_report_row(r, prefix, rest, "a row of the queue's index that does not fit its parcel");
+        check_problem_row(r, prefix, rest, "a row of the queue's index that does not fit its parcel");
     }
     return OK;
 }
@@ -184,7 +184,7 @@ static enum err listed_hold_row(void *ctx, const struct key *prefix, struct slic
         TRY(hold_get(&r->store, (struct account_id){get_be64(rest.p)}, &hold));
     }
     if (!hold.on) {
-        check_report_row(r, prefix, rest, "the shard lists a hold that is not there");
+        check_problem_row(r, prefix, rest, "the shard lists a hold that is not there");
     }
     return OK;
 }
@@ -201,7 +201,7 @@ enum err check_queue_shard(struct check_run *r)
     TRY(check_found(queue_totals_get(&r->store, &totals), &found));
     if (!found || memcmp(&totals, &r->queue, sizeof(totals)) != 0) {
         key_shard(&k, &r->store, SHARD_QUEUE_TOTAL);
-        check_report(r, &k, "the queue is counted wrong");
+        check_problem(r, &k, "the queue is counted wrong");
     }
     return OK;
 }

@@ -31,7 +31,7 @@ static enum err setting_row(void *ctx, const struct key *prefix, struct slice re
     struct settings_walk *w = ctx;
     (void)value;
     if (slice_find(rest, 0) + 1 + PIECE_BYTES != rest.n) {
-        check_report_row(w->run, prefix, rest, "a setting with a bad key");
+        check_problem_row(w->run, prefix, rest, "a setting with a bad key");
         return OK;
     }
     if (get_be16(rest.p + rest.n - PIECE_BYTES) != 0) {
@@ -40,11 +40,11 @@ static enum err setting_row(void *ctx, const struct key *prefix, struct slice re
     w->count++;
     enum err e = setting_verify(w, (const char *)rest.p);
     if (e == ERR_CORRUPT) {
-        check_report_row(w->run, prefix, rest, "a setting that cannot be read");
+        check_problem_row(w->run, prefix, rest, "a setting that cannot be read");
         return OK;
     }
     if (e == ERR_NOTFOUND) {
-        check_report_row(w->run, prefix, rest, "a setting of a domain or user that is not there");
+        check_problem_row(w->run, prefix, rest, "a setting of a domain or user that is not there");
         return OK;
     }
     return e;
@@ -74,7 +74,7 @@ static enum err check_written(const struct settings_walk *w, const struct key *p
         return e;
     }
     if (e == ERR_CORRUPT || n != w->count) {
-        check_report(w->run, prefix, "the list of settings by version is wrong");
+        check_problem(w->run, prefix, "the list of settings by version is wrong");
     }
     return OK;
 }
@@ -91,7 +91,7 @@ enum err check_settings(struct check_run *r)
         TRY(check_walk(r, &prefix, &w, setting_row));
         TRY(check_found(dir_setting_count(&r->store, k->id, &count), &readable));
         if (!readable || count != w.count) {
-            check_report(r, &prefix, "a count of settings is wrong");
+            check_problem(r, &prefix, "a count of settings is wrong");
         }
         if (dir_setting_followed(k->id)) {
             TRY(check_written(&w, &prefix));

@@ -33,13 +33,13 @@ static enum err check_handoff(struct check_run *r, const struct key *prefix, str
     SCOPED_BUF(value, SIZE_MAX / 2);
     TRY(store_get_long(&r->store, &k, &value));
     if (handoff_decode(buf_slice(&value), &head, &op) != OK || !handoff_readable(&head, op)) {
-        check_report(r, &k, "a handoff that cannot be read");
+        check_problem(r, &k, "a handoff that cannot be read");
         return OK;
     }
     bool agrees;
     TRY(check_body_take(r, handoff_body(&head), &agrees));
     if (!agrees) {
-        check_report(r, &k, "a body with two sizes or forms");
+        check_problem(r, &k, "a body with two sizes or forms");
     }
     return OK;
 }
@@ -54,7 +54,7 @@ static enum err check_handoff_piece(struct check_run *r, const struct key *prefi
     key_u16(&before, (uint16_t)(get_be16(rest.p + 12) - 1));
     TRY(check_get(r, &before, &v, &found));
     if (!found || v.n != KV_CHUNK_BYTES) {
-        check_report_row(r, prefix, rest, "a piece of a handoff that does not continue it");
+        check_problem_row(r, prefix, rest, "a piece of a handoff that does not continue it");
     }
     return OK;
 }
@@ -64,7 +64,7 @@ static enum err handoff_row(void *ctx, const struct key *prefix, struct slice re
     struct check_run *r = ctx;
     (void)value;
     if (rest.n != 14) {
-        check_report_row(r, prefix, rest, "a handoff with a bad key");
+        check_problem_row(r, prefix, rest, "a handoff with a bad key");
         return OK;
     }
     if (get_be16(rest.p + 12) == 0) {
@@ -80,7 +80,7 @@ static enum err staged_row(void *ctx, const struct key *prefix, struct slice res
     struct check_run *r = ctx;
     struct stage_row row;
     if (rest.n != 8 || value.n != sizeof(row)) {
-        check_report_row(r, prefix, rest, "a reservation of a bad size");
+        check_problem_row(r, prefix, rest, "a reservation of a bad size");
         return OK;
     }
     memcpy(&row, value.p, sizeof(row));
@@ -98,7 +98,7 @@ static enum err staged_row(void *ctx, const struct key *prefix, struct slice res
     }
     upload->value = row.staged;
     if (row.staged > row.size) {
-        check_report_row(r, prefix, rest, "more is staged than was reserved");
+        check_problem_row(r, prefix, rest, "more is staged than was reserved");
     }
     return OK;
 }
@@ -108,21 +108,21 @@ static enum err copy_row(void *ctx, const struct key *prefix, struct slice rest,
     struct check_run *r = ctx;
     struct copy_record record;
     if (rest.n != 24 || copy_record_decode(value, &record) != OK) {
-        check_report_row(r, prefix, rest, "a copy record that cannot be read");
+        check_problem_row(r, prefix, rest, "a copy record that cannot be read");
         return OK;
     }
     struct account_row account;
     struct account_id a = {get_be64(rest.p)};
     enum err e = account_get(&r->store, a, &account);
     if (e == ERR_NOTFOUND) {
-        check_report_row(r, prefix, rest, "a copy record of an account that is not there");
+        check_problem_row(r, prefix, rest, "a copy record of an account that is not there");
         return OK;
     }
     TRY(e);
     uint32_t last = 0;
     for (uint32_t i = 0; i < record.n; i++) {
         if (record.runs[i].first <= last || record.runs[i].last < record.runs[i].first) {
-            check_report_row(r, prefix, rest, "a copy record whose UIDs do not ascend");
+            check_problem_row(r, prefix, rest, "a copy record whose UIDs do not ascend");
             return OK;
         }
         last = record.runs[i].last;
@@ -152,13 +152,13 @@ static enum err purge_row(void *ctx, const struct key *prefix, struct slice rest
     bool found;
     bool deleted = false;
     if (rest.n != 12 || value.n < 8) {
-        check_report_row(r, prefix, rest, "a place in the purge queue that cannot be read");
+        check_problem_row(r, prefix, rest, "a place in the purge queue that cannot be read");
         return OK;
     }
     struct account_id a = {get_be64(rest.p)};
     TRY(check_found(is_deleted(r, a, get_be32(rest.p + 8), &deleted), &found));
     if (!found || !deleted) {
-        check_report_row(r, prefix, rest, "the purge queue names what is not deleted");
+        check_problem_row(r, prefix, rest, "the purge queue names what is not deleted");
     }
     return OK;
 }
@@ -169,14 +169,14 @@ static enum err move_row_check(void *ctx, const struct key *prefix, struct slice
     struct move_row row;
     struct account_row account;
     if (rest.n != 8 || move_decode(value, &row) != OK) {
-        check_report_row(r, prefix, rest, "a move that cannot be read");
+        check_problem_row(r, prefix, rest, "a move that cannot be read");
         return OK;
     }
     enum err e = account_get(&r->store, (struct account_id){get_be64(rest.p)}, &account);
     bool fenced = e == OK && account.state == ACCOUNT_FENCED;
     bool moved = e == OK && account.state == ACCOUNT_MOVED && account.inbox == row.to;
     if (fenced != (row.state == MOVE_FENCED) || (row.state == MOVE_SEALED && !moved)) {
-        check_report_row(r, prefix, rest, "a move whose account is in another state");
+        check_problem_row(r, prefix, rest, "a move whose account is in another state");
     }
     return store_optional(e);
 }
@@ -187,12 +187,12 @@ static enum err arrival_row_check(void *ctx, const struct key *prefix, struct sl
     struct arrival_row row;
     struct account_row account;
     if (rest.n != 8 || arrival_decode(value, &row) != OK) {
-        check_report_row(r, prefix, rest, "an arrival that cannot be read, or of no account");
+        check_problem_row(r, prefix, rest, "an arrival that cannot be read, or of no account");
         return OK;
     }
     enum err e = account_get(&r->store, (struct account_id){get_be64(rest.p)}, &account);
     if (e == ERR_NOTFOUND) {
-        check_report_row(r, prefix, rest, "an arrival that cannot be read, or of no account");
+        check_problem_row(r, prefix, rest, "an arrival that cannot be read, or of no account");
         return OK;
     }
     return e;
@@ -217,16 +217,16 @@ static enum err name_row(void *ctx, const struct key *prefix, struct slice rest,
     bool exists = false;
     if (dir_key_split(DIRECTORY_NAMES, rest, &name, &seq) != OK || dir_account_decode(value, &account) != OK ||
         account.shard.v == 0 || account.shard.v > SHARDS_MAX) {
-        check_report_row(d->run, prefix, rest, "a directory name that cannot be read");
+        check_problem_row(d->run, prefix, rest, "a directory name that cannot be read");
         return OK;
     }
     d->counts[account.shard.v]++;
     if (account.account.v >= d->stored.next_account) {
-        check_report_row(d->run, prefix, rest, "an account id above the counter");
+        check_problem_row(d->run, prefix, rest, "an account id above the counter");
     }
     TRY(dir_domain_exists(&d->run->store, name.domain, &exists));
     if (!exists) {
-        check_report_row(d->run, prefix, rest, "a name in a domain that is not there");
+        check_problem_row(d->run, prefix, rest, "a name in a domain that is not there");
     }
     return OK;
 }
@@ -238,12 +238,12 @@ static enum err alias_row(void *ctx, const struct key *prefix, struct slice rest
     uint8_t seq;
     bool exists = false;
     if (dir_key_split(DIRECTORY_ALIASES, rest, &name, &seq) != OK || value.n == 0) {
-        check_report_row(d->run, prefix, rest, "an alias that cannot be read");
+        check_problem_row(d->run, prefix, rest, "an alias that cannot be read");
         return OK;
     }
     TRY(dir_domain_exists(&d->run->store, name.domain, &exists));
     if (!exists) {
-        check_report_row(d->run, prefix, rest, "an alias in a domain that is not there");
+        check_problem_row(d->run, prefix, rest, "an alias in a domain that is not there");
     }
     return OK;
 }
@@ -257,15 +257,15 @@ static enum err check_nodes(struct check_run *r)
     dir_key(&k, &r->store, DIRECTORY_NODES);
     TRY(check_found(dir_nodes_get(&r->store, &arena, &nodes), &readable));
     if (!readable) {
-        check_report(r, &k, "a row of the node table cannot be read");
+        check_problem(r, &k, "a row of the node table cannot be read");
         return OK;
     }
     if (dir_nodes_live(&nodes) > DIR_NODES_LIVE_MAX) {
-        check_report(r, &k, "too many nodes");
+        check_problem(r, &k, "too many nodes");
     }
     for (size_t i = 0; i < nodes.n; i++) {
         if (!nodes.rows[i]->removed && dir_nodes_find_peer(&nodes, nodes.rows[i]->peer) != nodes.rows[i]) {
-            check_report(r, &k, "two nodes with one peer address");
+            check_problem(r, &k, "two nodes with one peer address");
         }
     }
     return OK;
@@ -289,7 +289,7 @@ static enum err check_cluster(struct check_run *r)
     TRY(check_found(read_cluster(r), &readable));
     if (!readable) {
         dir_key(&k, &r->store, DIRECTORY_CLUSTER);
-        check_report(r, &k, "the cluster's settings or a pinned shard cannot be read");
+        check_problem(r, &k, "the cluster's settings or a pinned shard cannot be read");
     }
     return OK;
 }
@@ -302,7 +302,7 @@ static enum err check_directory(struct check_run *r)
     TRY(check_found(dir_counts_get(&r->store, LEVEL_FIRST, &d.stored), &readable));
     if (!readable) {
         dir_key(&k, &r->store, DIRECTORY_CONFIG);
-        check_report(r, &k, "the directory's counters cannot be read");
+        check_problem(r, &k, "the directory's counters cannot be read");
         return OK;
     }
     dir_key(&k, &r->store, DIRECTORY_NAMES);
@@ -313,7 +313,7 @@ static enum err check_directory(struct check_run *r)
     TRY(dir_counts_agree(&r->store, &d.stored, d.counts, &agree));
     if (!agree) {
         dir_key(&k, &r->store, DIRECTORY_CONFIG);
-        check_report(r, &k, "the counts of accounts by shard are wrong");
+        check_problem(r, &k, "the counts of accounts by shard are wrong");
     }
     TRY(check_settings(r));
     TRY(check_tls_counts(r));
@@ -328,7 +328,7 @@ enum err check_shard_rows(struct check_run *r)
         enum shard_table table;
         enum err (*row)(void *ctx, const struct key *prefix, struct slice rest, struct slice value);
     } walks[] = {
-        {SHARD_HANDOFFS, handoff_row}, {SHARD_PARTS, handoff_row},          {SHARD_STAGED, staged_row},
+        {SHARD_HANDOFFS, handoff_row}, {SHARD_PENDING, handoff_row},        {SHARD_STAGED, staged_row},
         {SHARD_COPIES, copy_row},      {SHARD_ARRIVALS, arrival_row_check}, {SHARD_MOVES, move_row_check},
         {SHARD_PURGE, purge_row},
     };

@@ -18,7 +18,7 @@ static enum err trace_row_check(void *ctx, const struct key *prefix, struct slic
     SCOPED_ARENA(arena, SIZE_MAX / 2);
     TRY(trace_row_decode(rest, value, &row));
     if (w->end != 0 && row.start != w->end) {
-        check_report_row(w->run, prefix, rest, "a trace that does not continue the history");
+        check_problem_row(w->run, prefix, rest, "a trace that does not continue the history");
     }
     w->end = row.end;
     return trace_row_event(&row, &arena, &event);
@@ -32,7 +32,7 @@ static enum err send_total_check(void *ctx, const struct key *prefix, struct sli
         TRY(dir_domain_exists(&r->store, rest, &exists));
     }
     if (!exists || value.n != sizeof(struct send_counter)) {
-        check_report_row(r, prefix, rest, "a counter of sent mail of a bad size, or of no domain");
+        check_problem_row(r, prefix, rest, "a counter of sent mail of a bad size, or of no domain");
     }
     return OK;
 }

@@ -6,9 +6,9 @@
 #include "storage/directory/settings.h"
 #include "storage/mailbox/name.h"
 
-uint32_t dir_relayed_part(struct slice name)
+uint32_t dir_relayed_bucket(struct slice name)
 {
-    return (uint32_t)(hash_stable(name.p, name.n) % DIR_SETTING_PARTS);
+    return (uint32_t)(hash_stable(name.p, name.n) % DIR_SETTING_BUCKETS);
 }
 
 bool dir_relayed_safe(struct slice name)
@@ -29,13 +29,13 @@ static enum err recipients_get(const struct store *s, const char *name, struct a
 }
 
 /* ERR_NOTFOUND. A part has an arena of its own, since one alias may lead to hundreds of look-ups. */
-static enum err part_find(const struct store *s, struct slice domain, struct slice name)
+static enum err bucket_find(const struct store *s, struct slice domain, struct slice name)
 {
-    const Pb__Recipients *part;
+    const Pb__Recipients *bucket;
     SCOPED_ARENA(arena, SIZE_MAX / 2);
-    TRY(recipients_get(s, dir_setting_part_name(&arena, domain, dir_relayed_part(name)), &arena, &part));
-    for (size_t i = 0; i < part->n_names; i++) {
-        if (slice_eq_str(name, part->names[i])) {
+    TRY(recipients_get(s, dir_setting_bucket_name(&arena, domain, dir_relayed_bucket(name)), &arena, &bucket));
+    for (size_t i = 0; i < bucket->n_names; i++) {
+        if (slice_eq_str(name, bucket->names[i])) {
             return OK;
         }
     }
@@ -49,9 +49,9 @@ static enum err list_find(const struct store *s, struct slice domain, struct sli
         return OK;
     }
     size_t plus = slice_find(name, '+');
-    enum err e = part_find(s, domain, name);
+    enum err e = bucket_find(s, domain, name);
     if (e == ERR_NOTFOUND && plus < name.n) {
-        return part_find(s, domain, slice_sub(name, 0, plus));
+        return bucket_find(s, domain, slice_sub(name, 0, plus));
     }
     return e;
 }

@@ -11,7 +11,7 @@ extern "C" {
 #endif
 
 /* The part of the list that has this folded local part. Stored lists depend on it. */
-uint32_t dir_relayed_part(struct slice name);
+uint32_t dir_relayed_bucket(struct slice name);
 /* False if the next server could read another destination out of the folded local part: "a%b", "b!a", "a@b". */
 bool dir_relayed_safe(struct slice name);
 /* Whether the address goes on. domain: as it is stored. local: as it was written. Every list has postmaster, and a name

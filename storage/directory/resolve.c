@@ -109,7 +109,7 @@ static enum err find_sieve(const struct store *s, struct slice user, struct slic
     bool marked;
     bool of_domain;
     bool of_cluster;
-    TRY(dir_setting_exists(s, PB__SETTING_KIND__SETTING_SIEVE_MARK, user, &marked));
+    TRY(dir_setting_exists(s, PB__SETTING_KIND__SETTING_HAS_SCRIPTS, user, &marked));
     TRY(dir_setting_exists(s, PB__SETTING_KIND__SETTING_SIEVE_GLOBAL, domain, &of_domain));
     TRY(dir_setting_exists(s, PB__SETTING_KIND__SETTING_SIEVE_GLOBAL, slice_str("*"), &of_cluster));
     *out = marked || of_domain || of_cluster;

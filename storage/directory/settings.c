@@ -25,11 +25,11 @@ const struct dir_setting_kind dir_setting_kinds[] = {
     {PB__SETTING_KIND__SETTING_ACME_CHALLENGES, LEVEL_ACME, DIR_SETTING_CLUSTER, 32 * 1024, 1},
     {PB__SETTING_KIND__SETTING_ACME_LEASE, LEVEL_ACME, DIR_SETTING_CLUSTER, 1024, 1},
     {PB__SETTING_KIND__SETTING_INCOMING, LEVEL_INCOMING, DIR_SETTING_DOMAIN, 1024, ONE_FOR_EACH_OWNER},
-    {PB__SETTING_KIND__SETTING_RECIPIENTS, LEVEL_RECIPIENTS, DIR_SETTING_DOMAIN | DIR_SETTING_PART,
+    {PB__SETTING_KIND__SETTING_RECIPIENTS, LEVEL_RECIPIENTS, DIR_SETTING_DOMAIN | DIR_SETTING_BUCKET,
      DIR_SETTING_BYTES_MAX, ONE_FOR_EACH_OWNER},
     {PB__SETTING_KIND__SETTING_SENDERS, LEVEL_RECIPIENTS, DIR_SETTING_USER, DIR_SETTING_BYTES_MAX, ONE_FOR_EACH_OWNER},
     {PB__SETTING_KIND__SETTING_REPORT_LEASE, LEVEL_REPORTS, DIR_SETTING_CLUSTER, 1024, 1},
-    {PB__SETTING_KIND__SETTING_SIEVE_MARK, LEVEL_SIEVE, DIR_SETTING_USER, 1024, ONE_FOR_EACH_OWNER},
+    {PB__SETTING_KIND__SETTING_HAS_SCRIPTS, LEVEL_SIEVE, DIR_SETTING_USER, 1024, ONE_FOR_EACH_OWNER},
     {PB__SETTING_KIND__SETTING_SIEVE_GLOBAL, LEVEL_SIEVE, DIR_SETTING_CLUSTER | DIR_SETTING_DOMAIN,
      SCRIPT_GLOBALS_BYTES_MAX, ONE_FOR_EACH_OWNER},
     {PB__SETTING_KIND__SETTING_BACKUP, LEVEL_BACKUP_TIME, DIR_SETTING_CLUSTER, 1024, 1},
@@ -65,24 +65,24 @@ static enum dir_setting_form form_of(const struct dir_setting_kind *kind, struct
         return DIR_SETTING_CLUSTER;
     }
     if (mail_address_has_at(name)) {
-        return (kind->forms & DIR_SETTING_PART) != 0 ? DIR_SETTING_PART : DIR_SETTING_USER;
+        return (kind->forms & DIR_SETTING_BUCKET) != 0 ? DIR_SETTING_BUCKET : DIR_SETTING_USER;
     }
     return DIR_SETTING_DOMAIN;
 }
 
-char *dir_setting_part_name(struct arena *a, struct slice domain, uint32_t part)
+char *dir_setting_bucket_name(struct arena *a, struct slice domain, uint32_t bucket)
 {
-    return arena_printf(a, "%u@%.*s", part, (int)domain.n, (const char *)domain.p);
+    return arena_printf(a, "%u@%.*s", bucket, (int)domain.n, (const char *)domain.p);
 }
 
-static enum err part_parse(struct arena *a, const char *name, struct dir_setting_name *io)
+static enum err bucket_parse(struct arena *a, const char *name, struct dir_setting_name *io)
 {
-    uint64_t part;
+    uint64_t bucket;
     TRY(dir_name_parse(a, slice_str(name), &io->owner));
-    if (slice_u64(io->owner.local, &part) != OK || part >= DIR_SETTING_PARTS) {
+    if (slice_u64(io->owner.local, &bucket) != OK || bucket >= DIR_SETTING_BUCKETS) {
         return ERR_INVAL;
     }
-    io->text = dir_setting_part_name(a, io->owner.domain, (uint32_t)part);
+    io->text = dir_setting_bucket_name(a, io->owner.domain, (uint32_t)bucket);
     return OK;
 }
 
@@ -97,8 +97,8 @@ enum err dir_setting_name_parse(struct arena *a, Pb__SettingKind kind, const cha
     if (n.form == DIR_SETTING_USER) {
         TRY(dir_name_parse(a, slice_str(name), &n.owner));
         n.text = dir_name_text(a, &n.owner);
-    } else if (n.form == DIR_SETTING_PART) {
-        TRY(part_parse(a, name, &n));
+    } else if (n.form == DIR_SETTING_BUCKET) {
+        TRY(bucket_parse(a, name, &n));
     } else {
         TRY(dir_domain_parse(a, slice_str(name), &n.owner.domain));
         n.text = arena_slice_str(a, n.owner.domain);
@@ -117,7 +117,7 @@ enum err dir_setting_check_owner(const struct store *s, const struct dir_setting
     if (n->form == DIR_SETTING_USER) {
         return dir_account_get(s, &n->owner, &account);
     }
-    if (n->form == DIR_SETTING_DOMAIN || n->form == DIR_SETTING_PART) {
+    if (n->form == DIR_SETTING_DOMAIN || n->form == DIR_SETTING_BUCKET) {
         TRY(dir_domain_exists(s, n->owner.domain, &exists));
     }
     if (!exists) {
@@ -355,13 +355,13 @@ static enum err del_owned(const struct store *s, enum dir_setting_form form, str
     return OK;
 }
 
-static enum err del_parts(const struct store *s, Pb__SettingKind kind, struct slice domain)
+static enum err del_buckets(const struct store *s, Pb__SettingKind kind, struct slice domain)
 {
     uint32_t count;
     SCOPED_ARENA(arena, SIZE_MAX / 2);
     TRY(dir_setting_count(s, kind, &count));
-    for (uint32_t part = 0; count > 0 && part < DIR_SETTING_PARTS; part++) {
-        const char *name = dir_setting_part_name(&arena, domain, part);
+    for (uint32_t bucket = 0; count > 0 && bucket < DIR_SETTING_BUCKETS; bucket++) {
+        const char *name = dir_setting_bucket_name(&arena, domain, bucket);
         if (name == NULL) {
             return ERR_NOMEM;
         }
@@ -373,8 +373,8 @@ static enum err del_parts(const struct store *s, Pb__SettingKind kind, struct sl
 enum err dir_settings_del_domain(const struct store *s, struct slice domain)
 {
     for (const struct dir_setting_kind *k = dir_setting_kinds; k->id != PB__SETTING_KIND__SETTING_NONE; k++) {
-        if ((k->forms & DIR_SETTING_PART) != 0) {
-            TRY(del_parts(s, k->id, domain));
+        if ((k->forms & DIR_SETTING_BUCKET) != 0) {
+            TRY(del_buckets(s, k->id, domain));
         }
     }
     return del_owned(s, DIR_SETTING_DOMAIN, domain);

@@ -199,7 +199,7 @@ static enum err txn_read(struct cache_txn *t, struct call *x, struct arena *to, 
     if (x->value.mv_data == NULL || x->key.mv_size > KV_KEY_BYTES_MAX || x->value.mv_size > COPIES_BYTES_MAX) {
         return cache_break(cache_of(t->base.kv), "a row is damaged");
     }
-    readahead_note(x->value.mv_data);
+    readahead_record(x->value.mv_data);
     if (x->value.mv_size >= FETCH_BYTES_MIN) {
         readahead_fetch(x->value.mv_data, x->value.mv_size);
     }

@@ -108,7 +108,7 @@ static enum err lmdb_get(struct kv_txn *base, struct slice key, struct slice *ou
     if (rc != MDB_SUCCESS) {
         return txn_error(t, "mdb_get", rc);
     }
-    readahead_note(v.mv_data);
+    readahead_record(v.mv_data);
     *out_value = slice_of(&v);
     return OK;
 }
@@ -204,7 +204,7 @@ static enum err cursor_move(struct lmdb_cursor *c, MDB_val *k, MDB_cursor_op op,
     if (op == MDB_NEXT && c->fetched > 0) {
         c->fetched--;
     } else {
-        readahead_note(v.mv_data);
+        readahead_record(v.mv_data);
     }
     *out_key = slice_of(k);
     *out_value = slice_of(&v);
@@ -334,7 +334,7 @@ static void lmdb_stat(struct kv *base, struct kv_stat *out)
     struct kv_txn *t;
     uint64_t used = UINT64_MAX;
     memset(out, 0, sizeof(*out));
-    lmdb_room_stat(kv, out);
+    lmdb_space_stat(kv, out);
     if (lmdb_begin(base, false, &t) == OK) {
         used = META_PAGES + tree_pages(lmdb_txn_of(t)->txn, 0) + tree_pages(lmdb_txn_of(t)->txn, kv->dbi);
         lmdb_abort(t);

@@ -183,7 +183,7 @@ void lmdb_checkpoint_tick(struct lmdb_kv *kv)
     }
 }
 
-void lmdb_checkpoint_hasten(struct lmdb_kv *kv)
+void lmdb_checkpoint_soon(struct lmdb_kv *kv)
 {
     if (wal_bytes(kv->wal) > 0 && is_free(&kv->checkpointer, false)) {
         checkpoint_begin(kv);

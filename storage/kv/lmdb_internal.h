@@ -1,5 +1,5 @@
 /* Shared by the files of the store on LMDB: keys and cursors (kv_lmdb.c), transactions (lmdb_txn.c), opening and
- * closing (lmdb_open.c), room (lmdb_room.c), durability (lmdb_checkpoint.c).
+ * closing (lmdb_open.c), room (lmdb_space.c), durability (lmdb_checkpoint.c).
  *
  * A commit is durable when its record is in the write-ahead log (wal.h). For the readers LMDB commits the same
  * transaction without a flush, alone or together with later ones. From time to time the state after a commit becomes a
@@ -114,15 +114,15 @@ MUST_CHECK enum err lmdb_pages_commit(struct lmdb_kv *kv, MDB_txn *txn);
 /* Makes the changes of one or more records in a transaction of LMDB. payload: their payloads, one behind the other. */
 MUST_CHECK enum err lmdb_carry_out(struct lmdb_kv *kv, MDB_txn *txn, struct slice payload);
 
-/* --- lmdb_room.c: any thread --- */
+/* --- lmdb_space.c: any thread --- */
 
 /* The size of the file's map: `wanted`, or for 0 enough for a file system that is enlarged. It is less where the file
  * cannot be that large. */
 uint64_t lmdb_map_bytes(int fd, uint64_t wanted);
 /* Whether the pages for this number of changes, with this number of bytes in them, will find room. */
-MUST_CHECK bool lmdb_room_for(struct lmdb_kv *kv, size_t changes, size_t bytes);
+MUST_CHECK bool lmdb_space_for(struct lmdb_kv *kv, size_t changes, size_t bytes);
 /* The file's size and bound. When the disk or a quota does not let the file grow, the bound is its size. */
-void lmdb_room_stat(struct lmdb_kv *kv, struct kv_stat *out);
+void lmdb_space_stat(struct lmdb_kv *kv, struct kv_stat *out);
 
 /* --- lmdb_open.c --- */
 
@@ -145,7 +145,7 @@ bool lmdb_checkpoint_due(struct lmdb_kv *kv);
 void lmdb_checkpoint_tick(struct lmdb_kv *kv);
 /* After a transaction that found no room, a checkpoint makes some: the log continues at the start of its other file,
  * which has blocks, and LMDB can reuse the pages that were freed since the last checkpoint. */
-void lmdb_checkpoint_hasten(struct lmdb_kv *kv);
+void lmdb_checkpoint_soon(struct lmdb_kv *kv);
 /* Makes the last checkpoint, so that the next start has nothing to carry out, and ends the thread. */
 void lmdb_checkpoint_stop(struct lmdb_kv *kv);
 

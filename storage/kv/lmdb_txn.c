@@ -213,7 +213,7 @@ static void abort_write(struct lmdb_kv *kv)
         kv->hidden.changes_n = 0;
     }
     if (t->failed == ERR_FULL) {
-        lmdb_checkpoint_hasten(kv); /* else none begins before a commit, which may need the pages that it frees */
+        lmdb_checkpoint_soon(kv); /* else none begins before a commit, which may need the pages that it frees */
     }
 }
 
@@ -362,7 +362,7 @@ static bool hide_prepare(struct lmdb_kv *kv)
     struct slice payload = wal_payload(kv->wal);
     size_t changes_n = wal_changes(kv->wal);
     if (h->changes.len + payload.n > HIDDEN_BYTES_MAX || h->changes_n + changes_n > HIDDEN_CHANGES_MAX ||
-        lmdb_checkpoint_due(kv) || !lmdb_room_for(kv, h->changes_n + changes_n, h->changes.len + payload.n) ||
+        lmdb_checkpoint_due(kv) || !lmdb_space_for(kv, h->changes_n + changes_n, h->changes.len + payload.n) ||
         buf_append_slice(&h->changes, payload) != OK) {
         return false;
     }
@@ -378,7 +378,7 @@ static void hidden_add(struct lmdb_kv *kv)
 }
 
 /* kept_n: bytes of hidden.changes without this commit's. If this commit finds no room, the hidden ones still do: theirs
- * was taken before (lmdb_room.c). */
+ * was taken before (lmdb_space.c). */
 static enum err make_visible(struct lmdb_kv *kv, bool recorded, size_t kept_n)
 {
     enum err e = txn_publish(kv, kv->hidden.last + 1);
@@ -394,7 +394,7 @@ static enum err make_visible(struct lmdb_kv *kv, bool recorded, size_t kept_n)
         hidden_restore(kv);
     }
     if (e == ERR_FULL) {
-        lmdb_checkpoint_hasten(kv);
+        lmdb_checkpoint_soon(kv);
     }
     return e;
 }

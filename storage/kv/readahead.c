@@ -87,7 +87,7 @@ static void window_paid(const struct window *w)
     }
 }
 
-static void window_note(uintptr_t page)
+static void window_record(uintptr_t page)
 {
     struct window *w = window_of(page / WINDOW_PAGES);
     uint64_t *word = &w->used[page % WINDOW_PAGES / 64];
@@ -119,7 +119,7 @@ static void scan_end_if_over(void)
 }
 
 /* A transaction's first look finds what earlier ones have read. */
-static void scan_look(void)
+static void scan_check(void)
 {
     const uint64_t before = self.read_bytes;
     self.read_bytes = readahead_read_bytes();
@@ -135,7 +135,7 @@ void readahead_begin(void)
     scan_end_if_over();
 }
 
-void readahead_note(const void *p)
+void readahead_record(const void *p)
 {
     const uintptr_t page = (uintptr_t)p / PAGE_BYTES;
     if (page == self.page) {
@@ -143,9 +143,9 @@ void readahead_note(const void *p)
     }
     self.page = page;
     if (++self.pages % LOOK_PAGES == 0) {
-        scan_look();
+        scan_check();
     }
     if (self.read_ms != 0) {
-        window_note(page);
+        window_record(page);
     }
 }

@@ -13,7 +13,7 @@
 /* The thread begins a transaction. */
 void readahead_begin(void);
 /* It uses the page of this address, which need not lie in the map. */
-void readahead_note(const void *p);
+void readahead_record(const void *p);
 
 /* Starts to read the pages of these bytes, and does not wait. */
 void readahead_fetch(const void *p, size_t n);

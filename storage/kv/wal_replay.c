@@ -20,8 +20,8 @@ struct replay {
     uint64_t next; /* number of the next record */
     enum err (*apply)(void *ctx, struct slice payload);
     void *ctx;
-    struct buf read; /* the current record */
-    struct buf held; /* the payload of the record before, which the current one may take back */
+    struct buf read;    /* the current record */
+    struct buf pending; /* the payload of the record before, which the current one may take back */
     bool holds;
 };
 
@@ -81,13 +81,13 @@ static enum err record_read(struct replay *r, int file, uint64_t at, struct wal_
 /* --- one file --- */
 
 /* Applies the held payload: no record took it back. */
-static enum err held_apply(struct replay *r)
+static enum err pending_apply(struct replay *r)
 {
     if (!r->holds) {
         return OK;
     }
     r->holds = false;
-    return r->apply(r->ctx, buf_slice(&r->held));
+    return r->apply(r->ctx, buf_slice(&r->pending));
 }
 
 static enum err record_take(struct replay *r, const struct wal_head *h)
@@ -103,11 +103,11 @@ static enum err record_take(struct replay *r, const struct wal_head *h)
         r->holds = false;
         return OK;
     }
-    TRY(held_apply(r));
-    struct buf spare = r->held;
-    r->held = r->read;
+    TRY(pending_apply(r));
+    struct buf spare = r->pending;
+    r->pending = r->read;
     r->read = spare;
-    buf_consume(&r->held, WAL_HEAD_BYTES);
+    buf_consume(&r->pending, WAL_HEAD_BYTES);
     r->holds = true;
     return OK;
 }
@@ -191,20 +191,20 @@ static enum err files_replay(struct replay *r)
     int older = first[0] <= first[1] ? 0 : 1;
     TRY(file_replay(r, older));
     TRY(file_replay(r, 1 - older));
-    return held_apply(r);
+    return pending_apply(r);
 }
 
 static void replay_fini(struct replay *r)
 {
     buf_fini(&r->read);
-    buf_fini(&r->held);
+    buf_fini(&r->pending);
 }
 
 enum err wal_replay(struct wal *w, uint64_t after, enum err (*apply)(void *ctx, struct slice payload), void *ctx)
 {
     SCOPED(replay_fini) struct replay r = {.w = w, .after = after, .next = after + 1, .apply = apply, .ctx = ctx};
     buf_init(&r.read, WAL_RECORD_BYTES_MAX);
-    buf_init(&r.held, WAL_RECORD_BYTES_MAX);
+    buf_init(&r.pending, WAL_RECORD_BYTES_MAX);
     TRY(files_replay(&r));
     w->seq = r.next - 1;
     w->at = 0;

@@ -5,8 +5,8 @@
 #include "proto/rpc/flags.h"
 #include "proto/rpc/metadata.h"
 #include "proto/rpc/queue.h"
+#include "storage/mailbox/dup_records.h"
 #include "storage/mailbox/kept.h"
-#include "storage/mailbox/marks.h"
 #include "storage/mailbox/name.h"
 #include "storage/mailbox/script.h"
 #include "storage/mailbox/secret.h"
@@ -187,8 +187,8 @@ static const struct {
     {ACCOUNT_NODES, 4, 4, 5, 4 + 255},
     {ACCOUNT_SUBSCRIBED, 9, 9, 1, NAME_BYTES_MAX},
     {ACCOUNT_TREE, 5, 4 + 255, 8, 8},
-    {ACCOUNT_MARKS, 0, OUTCOME_KEY_BYTES, 4, sizeof(struct mark_row)},
-    {ACCOUNT_MARK_TIMES, MARK_TIME_KEY_BYTES, MARK_TIME_KEY_BYTES, 1, 1},
+    {ACCOUNT_DUP_RECORDS, 0, OUTCOME_KEY_BYTES, 4, sizeof(struct dup_record_row)},
+    {ACCOUNT_DUP_RECORD_TIMES, DUP_RECORD_TIME_KEY_BYTES, DUP_RECORD_TIME_KEY_BYTES, 1, 1},
     {ACCOUNT_SCRIPTS, 8, 8, SCRIPT_HEAD_BYTES + 1, SCRIPT_HEAD_BYTES + SCRIPT_NAME_BYTES_MAX},
     {ACCOUNT_SCRIPT_DATA, 10, 10, 1, SCRIPT_DATA_BYTES},
     {ACCOUNT_SCRIPT_ON, 0, 0, 8, 8},
@@ -224,8 +224,9 @@ static bool row_readable(struct slice key, struct slice value)
     if (key.p[0] == ACCOUNT_MAILBOXES) {
         return value.n == MAILBOX_ROW_SHORT_BYTES || value.n == sizeof(struct mailbox_row);
     }
-    if (key.p[0] == ACCOUNT_MARKS) { /* the total, or a mark */
-        return (key.n == 1 && value.n == 4) || (key.n == 1 + OUTCOME_KEY_BYTES && value.n == sizeof(struct mark_row));
+    if (key.p[0] == ACCOUNT_DUP_RECORDS) { /* the total, or a mark */
+        return (key.n == 1 && value.n == 4) ||
+               (key.n == 1 + OUTCOME_KEY_BYTES && value.n == sizeof(struct dup_record_row));
     }
     if (key.p[0] == ACCOUNT_SCRIPTS) {
         return get_be64(key.p + 1) != 0 && script_row_is_valid(value);

@@ -14,7 +14,7 @@
 extern "C" {
 #endif
 
-struct guard_sums;
+struct abuse_sums;
 struct node_info;
 struct pop3_locks;
 struct verified_table;
@@ -34,7 +34,7 @@ struct read_context {
     struct pop3_locks *pop3; /* the leader's leases; storage/method/pop3_locks.h */
     struct verified_table *logins;  /* logins that frontends have verified; storage/method/read/login.c */
     struct session_table *sessions; /* sessions that frontends have reported; storage/method/session_table.h */
-    struct guard_sums *sums;        /* what frontends have counted of clients; storage/method/guard_sums.h */
+    struct abuse_sums *sums;        /* what frontends have counted of clients; storage/method/abuse_sums.h */
     const struct node_info *node;   /* storage/method/node_info.h */
     struct arena *arena;            /* the call's */
     struct text_use *text;          /* the call's; storage/text/text_index.h */

@@ -16,7 +16,7 @@ struct session_list {
     uint64_t frontend;
     uint64_t term;
     uint64_t told_ms;
-    uint64_t report;  /* the number of the last one with changes; 0: the list came in pages */
+    uint64_t update;  /* the number of the last one with changes; 0: the list came in pages */
     uint64_t next;    /* the number of the next session that begins */
     uint64_t applied; /* of the last report's check */
     size_t bytes;     /* as counted in the table's */
@@ -196,7 +196,7 @@ static struct session_list *list_from(const struct session_table *t, struct shar
 }
 
 /* NULL: there is none of this term. */
-static struct session_list *list_find(struct session_table *t, const struct session_report *r)
+static struct session_list *list_find(struct session_table *t, const struct session_update *r)
 {
     forget_old(t, r->now_ms);
     struct session_list *l = list_from(t, r->shard, r->frontend);
@@ -211,7 +211,7 @@ static struct session_list *list_find(struct session_table *t, const struct sess
 }
 
 /* An empty list in the place of `old`, which may be NULL. list_keep follows, also for the result NULL. */
-static struct session_list *list_new(struct session_table *t, const struct session_report *r, struct session_list *old)
+static struct session_list *list_new(struct session_table *t, const struct session_update *r, struct session_list *old)
 {
     if (old != NULL) {
         list_drop(t, old);
@@ -230,7 +230,7 @@ static struct session_list *list_new(struct session_table *t, const struct sessi
 }
 
 /* Adds sessions and renews the list. False: it does not fit, and is gone. */
-static bool list_keep(struct session_table *t, const struct session_report *r, struct session_list *l,
+static bool list_keep(struct session_table *t, const struct session_update *r, struct session_list *l,
                       Pb__SessionRow *const *sessions, size_t n)
 {
     bool kept = l != NULL && l->next + n <= UINT32_MAX &&
@@ -254,7 +254,7 @@ static bool list_keep(struct session_table *t, const struct session_report *r, s
     return false;
 }
 
-enum err session_table_put(struct session_table *t, const struct session_report *r, const Pb__ReadSessions *page)
+enum err session_table_put(struct session_table *t, const struct session_update *r, const Pb__ReadSessions *page)
 {
     uint64_t first = (uint64_t)page->page * SESSION_PAGE_MAX;
     if (page->n_sessions > SESSION_PAGE_MAX || first + SESSION_PAGE_MAX > UINT32_MAX) {
@@ -262,7 +262,7 @@ enum err session_table_put(struct session_table *t, const struct session_report 
     }
     (void)pthread_mutex_lock(&t->lock);
     struct session_list *l = list_find(t, r);
-    if (l == NULL || l->report != 0) {
+    if (l == NULL || l->update != 0) {
         l = list_new(t, r, l);
     }
     if (l != NULL) {
@@ -295,26 +295,26 @@ static bool list_holds(const struct session_table *t, struct session_list *l, co
     return true;
 }
 
-static bool list_change(struct session_table *t, const struct session_report *r, uint64_t number,
+static bool list_change(struct session_table *t, const struct session_update *r, uint64_t number,
                         const Pb__SessionChanges *changes, const struct session_check *check)
 {
     struct session_list *l = list_find(t, r);
-    if (number == 0 || (l != NULL && number <= l->report)) {
+    if (number == 0 || (l != NULL && number <= l->update)) {
         return false;
     }
     if (changes->anew) {
         l = list_new(t, r, l);
-    } else if (l == NULL || l->report == 0) {
+    } else if (l == NULL || l->update == 0) {
         return false;
     }
     if (l != NULL) {
-        l->report = number;
+        l->update = number;
         session_rows_remove(&l->rows, changes->ended, changes->n_ended);
     }
     return list_keep(t, r, l, changes->begun, changes->n_begun) && list_holds(t, l, check, r->now_ms);
 }
 
-bool session_table_change(struct session_table *t, const struct session_report *r, uint64_t number,
+bool session_table_change(struct session_table *t, const struct session_update *r, uint64_t number,
                           const Pb__SessionChanges *changes, const struct session_check *check)
 {
     (void)pthread_mutex_lock(&t->lock);

@@ -24,7 +24,7 @@ MUST_CHECK enum err session_table_new(struct session_table **out);
 void session_table_free(struct session_table *t);
 
 /* What a report is about. Lists of another term are not shown: the frontend tells the new leader. */
-struct session_report {
+struct session_update {
     struct shard_id shard;
     uint64_t term;
     uint64_t frontend;
@@ -33,7 +33,7 @@ struct session_report {
 };
 
 /* Replaces a page of the list by the request's sessions; the last page also removes those behind it. ERR_LIMIT. */
-MUST_CHECK enum err session_table_put(struct session_table *t, const struct session_report *r,
+MUST_CHECK enum err session_table_put(struct session_table *t, const struct session_update *r,
                                       const Pb__ReadSessions *page);
 
 /* How sessions are compared with their accounts. */
@@ -47,7 +47,7 @@ struct session_check {
 
 /* Applies the changes of the frontend's report with this number. False: the list has to be told in pages, since it is
  * not known, or one of its sessions may have to end. */
-bool session_table_change(struct session_table *t, const struct session_report *r, uint64_t number,
+bool session_table_change(struct session_table *t, const struct session_update *r, uint64_t number,
                           const Pb__SessionChanges *changes, const struct session_check *check);
 
 /* A place among the sessions of a shard, which are in the order of frontends and numbers. */

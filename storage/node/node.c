@@ -6,13 +6,13 @@
 #include "proto/base/minmax.h"
 #include "proto/rpc/level.h"
 #include "proto/rpc/server.h"
-#include "storage/node/chores/account_moves.h"
-#include "storage/node/chores/balancer.h"
-#include "storage/node/chores/housekeeper.h"
-#include "storage/node/chores/chores.h"
-#include "storage/node/chores/scheduler_thread.h"
-#include "storage/node/chores/growth.h"
-#include "storage/node/chores/twins.h"
+#include "storage/node/jobs/account_moves.h"
+#include "storage/node/jobs/balancer.h"
+#include "storage/node/jobs/housekeeper.h"
+#include "storage/node/jobs/maintenance.h"
+#include "storage/node/jobs/scheduler_thread.h"
+#include "storage/node/jobs/growth.h"
+#include "storage/node/jobs/idn_duplicates.h"
 #include "storage/node/cluster/cluster.h"
 #include "storage/node/cluster/conditions.h"
 #include "storage/node/cluster/node_table.h"
@@ -37,7 +37,7 @@ struct node {
     struct writer *writer;
     struct requests requests;
     struct rpc_server *rpc;
-    struct chores *chores;
+    struct maintenance *maintenance;
     struct balancer *balancer;
     struct housekeeper *housekeeper;
     struct account_moves *moves;
@@ -131,10 +131,10 @@ static uint64_t turn_ended(void *ctx, uint64_t now_ms)
 }
 
 /* There are new ones, or the shard's leader before may have left some. */
-static void look_for_handoffs(void *ctx, struct shard_id shard)
+static void find_handoffs(void *ctx, struct shard_id shard)
 {
     const struct node *n = ctx;
-    chores_look_for_handoffs(n->chores, shard);
+    maintenance_scan_handoffs(n->maintenance, shard);
 }
 
 static void queue_changed(void *ctx, struct shard_id shard, const struct queue_event *events, size_t count)
@@ -153,7 +153,7 @@ static enum err writer_make(struct node *n)
 {
     const struct writer_events on = {.ctx = n,
                                      .turned = turn_ended,
-                                     .leads = look_for_handoffs,
+                                     .leads = find_handoffs,
                                      .queue_changed = queue_changed,
                                      .touched = account_touched};
     return writer_new(&n->common, &n->cluster, n->cfg->dedupe_ms, &on, &n->writer);
@@ -196,7 +196,7 @@ static enum err level_check(const struct node *n)
 static enum err table_make(struct node *n)
 {
     TRY(node_table_new(&n->common, n->identity.level, &n->cluster.table));
-    twins_log(&n->common);
+    idn_duplicates_log(&n->common);
     return level_check(n);
 }
 
@@ -253,7 +253,7 @@ static void links_stop(struct node *n)
 static void reply_after_handoffs(void *ctx, struct rpc_request *r, struct slice result)
 {
     const struct node *n = ctx;
-    chores_reply_after_handoffs(n->chores, r, result);
+    maintenance_reply_after_handoffs(n->maintenance, r, result);
 }
 
 static void relay_called(void *ctx, struct rpc_request *r)
@@ -274,7 +274,7 @@ static enum err requests_make(struct node *n)
         .cluster = &n->cluster,
         .writer = n->writer,
         .indexer = n->indexer,
-        .on = {.ctx = n, .handoffs_made = look_for_handoffs, .reply_after_handoffs = reply_after_handoffs},
+        .on = {.ctx = n, .handoffs_made = find_handoffs, .reply_after_handoffs = reply_after_handoffs},
         .relays = {.ctx = n, .take = relay_called},
         .balancer = {.ctx = n, .take = balancer_called},
         .readers = n->cfg->readers == 0 ? READERS : n->cfg->readers,
@@ -329,33 +329,33 @@ static struct worker worker_of(const struct node *n)
     return (struct worker){.node = &n->common, .cluster = &n->cluster, .proposer = n->requests.proposer};
 }
 
-static enum err chores_make(struct node *n)
+static enum err maintenance_make(struct node *n)
 {
-    const struct chores_config cc = {.worker = worker_of(n),
-                                     .identity = n->identity,
-                                     .replace_after_ms = n->cfg->replace_after_ms,
-                                     .first_replicas = n->cfg->first_replicas,
-                                     .peer_address = n->peer_address,
-                                     .rpc_address = n->rpc_address,
-                                     .events_address = n->events_address,
-                                     .zone = n->zone,
-                                     .host = n->host};
-    return chores_new(&cc, &n->chores);
+    const struct maintenance_config cc = {.worker = worker_of(n),
+                                          .identity = n->identity,
+                                          .replace_after_ms = n->cfg->replace_after_ms,
+                                          .first_replicas = n->cfg->first_replicas,
+                                          .peer_address = n->peer_address,
+                                          .rpc_address = n->rpc_address,
+                                          .events_address = n->events_address,
+                                          .zone = n->zone,
+                                          .host = n->host};
+    return maintenance_new(&cc, &n->maintenance);
 }
 
-static void chores_unmake(struct node *n)
+static void maintenance_unmake(struct node *n)
 {
-    chores_free(n->chores);
+    maintenance_free(n->maintenance);
 }
 
-static enum err chores_run(struct node *n)
+static enum err maintenance_run(struct node *n)
 {
-    return chores_start(n->chores);
+    return maintenance_start(n->maintenance);
 }
 
-static void chores_end(struct node *n)
+static void maintenance_end(struct node *n)
 {
-    chores_stop(n->chores);
+    maintenance_stop(n->maintenance);
 }
 
 static enum err balancer_make(struct node *n)
@@ -448,10 +448,10 @@ static void readiness_end(struct node *n)
 
 /* Started from the first to the last, stopped from the last to the first. Where a part must end earlier or later than
  * that, its end has a row of its own. */
-static const struct part {
+static const struct component {
     enum err (*start)(struct node *n);
     void (*stop)(struct node *n); /* also when it was not started */
-} parts[] = {
+} components[] = {
     {peers_make, peers_unmake}, /* the volume lets go of received frames when it is closed */
     {store_open, store_close},
     {replicas_open, replicas_close},
@@ -461,14 +461,14 @@ static const struct part {
     {NULL, server_close}, /* requests that were passed on are answered when the calls to other nodes end */
     {members_open, members_close},
     {requests_make, requests_unmake},
-    {chores_make, chores_unmake},
+    {maintenance_make, maintenance_unmake},
     {balancer_make, balancer_unmake},
     {scheduler_thread_make, scheduler_thread_unmake},
     {links_open, links_stop},
     {server_open, NULL}, /* from here on requests come: all that they reach has been made */
     {writer_run, writer_end},
     {members_run, members_end},
-    {chores_run, chores_end},
+    {maintenance_run, maintenance_end},
     {balancer_begin, balancer_end},
     {housekeeper_begin, housekeeper_end},
     {moves_run, moves_end},
@@ -479,23 +479,23 @@ static const struct part {
     {NULL, requests_end},   /* early: what the readers propose is answered by the volume's thread */
     {NULL, leadership_end}, /* first: meanwhile callers are told who leads now */
 };
-#define N_PARTS (sizeof(parts) / sizeof(parts[0]))
+#define N_COMPONENTS (sizeof(components) / sizeof(components[0]))
 
-static enum err parts_start(struct node *n)
+static enum err components_start(struct node *n)
 {
-    for (size_t i = 0; i < N_PARTS; i++) {
-        if (parts[i].start != NULL) {
-            TRY(parts[i].start(n));
+    for (size_t i = 0; i < N_COMPONENTS; i++) {
+        if (components[i].start != NULL) {
+            TRY(components[i].start(n));
         }
     }
     return OK;
 }
 
-static void parts_stop(struct node *n)
+static void components_stop(struct node *n)
 {
-    for (size_t i = N_PARTS; i > 0; i--) {
-        if (parts[i - 1].stop != NULL) {
-            parts[i - 1].stop(n);
+    for (size_t i = N_COMPONENTS; i > 0; i--) {
+        if (components[i - 1].stop != NULL) {
+            components[i - 1].stop(n);
         }
     }
 }
@@ -555,7 +555,7 @@ enum err node_start(const struct node_config *cfg, struct node **out, struct buf
         mem_free(n);
         return e;
     }
-    e = parts_start(n);
+    e = components_start(n);
     if (e != OK) {
         if (why->len == 0) {
             (void)!buf_append_str(why, err_text(e)); /* a courtesy */
@@ -571,7 +571,7 @@ enum err node_start(const struct node_config *cfg, struct node **out, struct buf
 
 void node_stop(struct node *n)
 {
-    parts_stop(n);
+    components_stop(n);
     mem_free(n);
 }
 

@@ -60,7 +60,7 @@ MUST_CHECK enum err node_dir_adopt(const char *path, const struct node_identity 
 MUST_CHECK enum err node_dir_made(const char *path, struct node_identity *io_id, struct buf *why);
 /* Notes the cluster's level, also in io_id. */
 MUST_CHECK enum err node_dir_level(const char *path, uint8_t level, struct node_identity *io_id, struct buf *why);
-/* The bytes of `node.tables` (exchange/tables_file.h). ERR_NOTFOUND, ERR_IO, and the buffer's errors. */
+/* The bytes of `node.tables` (gossip/tables_file.h). ERR_NOTFOUND, ERR_IO, and the buffer's errors. */
 MUST_CHECK enum err node_dir_tables_get(const char *path, struct buf *out);
 MUST_CHECK enum err node_dir_tables_put(const char *path, struct slice bytes);
 /* Whether it has a store, or a restore has begun to make one. */

@@ -69,8 +69,8 @@ struct readiness {
     /* The thread's: */
     bool was_ready;
     uint64_t round;
-    uint64_t unwell_ms;  /* when something last was wrong */
-    uint64_t changed_ms; /* when the table or a link last changed */
+    uint64_t last_fault_ms; /* when something last was wrong */
+    uint64_t changed_ms;    /* when the table or a link last changed */
     uint64_t generation;
     uint32_t n_placed;  /* shards whose `wanted` is of that generation */
     bool has_directory; /* this node is to hold a replica of it */
@@ -116,7 +116,7 @@ static bool is_linked(const struct cluster *c, struct node_id id)
     return peers_is_up(c->peers, id) && !other.down && !other.misses_us;
 }
 
-static void table_look(struct readiness *r)
+static void table_check(struct readiness *r)
 {
     const struct cluster *c = r->own.cluster;
     size_t n = 0;
@@ -137,13 +137,13 @@ static void table_look(struct readiness *r)
     r->changed_ms = now_ms(r);
 }
 
-static void members_look(struct readiness *r)
+static void members_check(struct readiness *r)
 {
     const struct cluster *c = r->own.cluster;
     const uint64_t generation = node_table_generation(c->table);
     if (generation != r->generation || r->table.nodes == NULL) {
         r->generation = generation;
-        table_look(r);
+        table_check(r);
     }
     r->n_down = 0;
     for (size_t i = 0; i < r->table.n; i++) {
@@ -181,8 +181,8 @@ static void group_take(const Pb__ReadShardResult *from, struct node_group_info *
     }
 }
 
-static enum err group_ask(const struct cluster *c, struct node_id leader, struct shard_id shard,
-                          struct node_group_info *out)
+static enum err group_query(const struct cluster *c, struct node_id leader, struct shard_id shard,
+                            struct node_group_info *out)
 {
     uint8_t meta[16];
     ProtobufCMessage *answer;
@@ -214,7 +214,7 @@ static bool group_get(struct readiness *r, struct node_id leader, struct shard_i
     if (m == NULL || m->silent) {
         return false;
     }
-    enum err e = group_ask(r->own.cluster, leader, shard, out);
+    enum err e = group_query(r->own.cluster, leader, shard, out);
     m->silent = e == ERR_TIMEOUT;
     return e == OK;
 }
@@ -226,7 +226,7 @@ static bool is_due(const struct readiness *r, struct shard_id shard)
            (r->round + shard.v) % QUIET_ROUNDS == 0;
 }
 
-static enum ready_fault group_judge(struct readiness *r, struct shard_id shard, struct shard_state *s)
+static enum ready_fault group_evaluate(struct readiness *r, struct shard_id shard, struct shard_state *s)
 {
     const struct node_common *n = r->own.node;
     struct ready_shard in = {.group = &s->group,
@@ -241,7 +241,7 @@ static enum ready_fault group_judge(struct readiness *r, struct shard_id shard, 
         const struct node_id id = s->group.servers[i].node;
         in.linked[i] = s->group.servers[i].voter && member_of(r, id) != NULL && is_linked(r->own.cluster, id);
     }
-    return ready_judge(&in, &s->other);
+    return ready_evaluate(&in, &s->other);
 }
 
 /* Whether this node has a replica of the shard, or is to take one. Only then is its leader asked. */
@@ -256,7 +256,7 @@ static bool is_concerned(struct readiness *r, struct shard_id shard, struct shar
            volume_leader(n->volume, shard).v != 0;
 }
 
-static enum ready_fault shard_look(struct readiness *r, struct shard_id shard, struct shard_state *s)
+static enum ready_fault shard_check(struct readiness *r, struct shard_id shard, struct shard_state *s)
 {
     const struct node_id leader = leaders_get(r->own.cluster->leaders, shard, NULL);
     const struct member *m = member_of(r, leader);
@@ -282,19 +282,19 @@ static enum ready_fault shard_look(struct readiness *r, struct shard_id shard, s
         }
         ready_progress_update(&s->progress, &s->group, r->own.node->self, now_ms(r));
     }
-    return group_judge(r, shard, s);
+    return group_evaluate(r, shard, s);
 }
 
 /* --- all shards --- */
 
 /* True if a fault has lasted too long for a ready node. */
-static bool shards_look(struct readiness *r)
+static bool shards_check(struct readiness *r)
 {
     bool lasts = false;
     r->all_asked = true;
     for (uint32_t i = 0; i < node_n_shards(r->own.node) && !__atomic_load_n(&r->stop, __ATOMIC_RELAXED); i++) {
         struct shard_state *s = &r->shards[i];
-        const enum ready_fault fault = shard_look(r, (struct shard_id){i}, s);
+        const enum ready_fault fault = shard_check(r, (struct shard_id){i}, s);
         if (s->fault == READY_FINE || fault == READY_FINE) {
             s->fault_ms = now_ms(r);
         }
@@ -361,7 +361,7 @@ static bool reasons_find(struct readiness *r, struct buf *why)
         (void)!buf_append_str(why, "this node was removed from the cluster\n"); /* it has the room */
         return true;
     }
-    const bool lasts = shards_look(r);
+    const bool lasts = shards_check(r);
     const bool at_stake = majority_is_at_stake(r);
     if (at_stake) {
         (void)!buf_append_str(why, "too many nodes are gone: without this one, shards would have no majority\n");
@@ -380,14 +380,14 @@ static bool is_alone(const struct readiness *r)
     return node_table_is_alone(r->own.cluster->table);
 }
 
-static bool members_judge(struct readiness *r, struct buf *why)
+static bool members_evaluate(struct readiness *r, struct buf *why)
 {
-    members_look(r);
-    const bool grave = reasons_find(r, why);
-    if (grave || why->len > 0) {
-        r->unwell_ms = now_ms(r);
+    members_check(r);
+    const bool serious = reasons_find(r, why);
+    if (serious || why->len > 0) {
+        r->last_fault_ms = now_ms(r);
     }
-    const bool ready = r->ready ? !grave : now_ms(r) - r->unwell_ms >= WELL_MS;
+    const bool ready = r->ready ? !serious : now_ms(r) - r->last_fault_ms >= WELL_MS;
     if (ready && !r->ready) {
         log_info("node.ready", "this node does its part in all shards; the next node may stop");
     } else if (!ready && r->ready) {
@@ -399,7 +399,7 @@ static bool members_judge(struct readiness *r, struct buf *why)
 static void round_run(struct readiness *r)
 {
     SCOPED_BUF(why, WHY_BYTES_MAX);
-    const bool ready = is_alone(r) ? readiness_has_leaders(r->own.cluster) : members_judge(r, &why);
+    const bool ready = is_alone(r) ? readiness_has_leaders(r->own.cluster) : members_evaluate(r, &why);
     r->round++;
     r->was_ready = r->was_ready || ready;
     metric_set(&metric_ready, ready);
@@ -467,7 +467,7 @@ enum err readiness_open(const struct facts *own, struct readiness **out)
         return ERR_NOMEM;
     }
     r->own = *own;
-    r->unwell_ms = now_ms(r);
+    r->last_fault_ms = now_ms(r);
     buf_init(&r->why, WHY_BYTES_MAX);
     pthread_mutex_init(&r->lock, NULL);
     pthread_cond_init(&r->wake, NULL);

@@ -54,7 +54,7 @@ static bool standby_matters(const struct ready_shard *s, size_t voters_up)
     return s->wanted || s->directory;
 }
 
-static enum ready_fault links_judge(const struct ready_shard *s, struct node_id *out_other)
+static enum ready_fault links_evaluate(const struct ready_shard *s, struct node_id *out_other)
 {
     const struct node_group_info *g = s->group;
     for (size_t i = 0; i < g->n; i++) {
@@ -66,7 +66,7 @@ static enum ready_fault links_judge(const struct ready_shard *s, struct node_id 
     return READY_FINE;
 }
 
-enum ready_fault ready_judge(const struct ready_shard *s, struct node_id *out_other)
+enum ready_fault ready_evaluate(const struct ready_shard *s, struct node_id *out_other)
 {
     const struct node_group_info *g = s->group;
     const size_t own = server_of(g, s->self);
@@ -88,7 +88,7 @@ enum ready_fault ready_judge(const struct ready_shard *s, struct node_id *out_ot
     if (!votes && s->wanted && voters < s->wanted_voters) {
         return READY_NO_VOTE;
     }
-    return links_judge(s, out_other);
+    return links_evaluate(s, out_other);
 }
 
 bool ready_is_needed(const struct node_group_info *group, struct node_id self)

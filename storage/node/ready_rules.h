@@ -44,7 +44,7 @@ struct ready_shard {
 };
 
 /* With READY_NO_LINK, *out_other is the other voter. */
-enum ready_fault ready_judge(const struct ready_shard *s, struct node_id *out_other);
+enum ready_fault ready_evaluate(const struct ready_shard *s, struct node_id *out_other);
 /* Whether the group would lose its majority if this node stopped. */
 bool ready_is_needed(const struct node_group_info *group, struct node_id self);
 

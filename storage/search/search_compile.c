@@ -104,7 +104,7 @@ static enum err compile_text(struct search *s, struct search_key *k)
     return OK;
 }
 
-static void ask_index(struct search *s, struct search_key *k)
+static void query_index(struct search *s, struct search_key *k)
 {
     if (s->text != NULL && s->n_needles < TEXT_NEEDLES_MAX && text_needle_narrows(k->needle)) {
         k->indexed = true;
@@ -130,7 +130,7 @@ static enum err compile_field(struct search *s, struct search_key *k)
     k->zones = TEXT_IN_HEADER;
     /* A name that begins with white space is found inside a folded field, whose text the index has as a whole only. */
     if (k->op == PB__SEARCH_KEY__OP__ADDRESS ? search_is_address(k->name) : k->name.p[0] > ' ') {
-        ask_index(s, k);
+        query_index(s, k);
     }
     return OK;
 }
@@ -143,7 +143,7 @@ static enum err compile_body(struct search *s, struct search_key *k)
     }
     s->n_texts++;
     k->zones = k->op == PB__SEARCH_KEY__OP__BODY ? TEXT_IN_BODY : TEXT_IN_BOTH;
-    ask_index(s, k);
+    query_index(s, k);
     return OK;
 }
 

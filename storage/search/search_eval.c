@@ -187,7 +187,7 @@ static enum err eval_index(struct search *s, const struct search_key *k, struct 
 {
     bool slow = false;
     if (!m->asked && s->query != NULL) {
-        m->answer = text_query_ask(s->query, m->row->email, &slow);
+        m->answer = text_query_test(s->query, m->row->email, &slow);
         m->asked = true;
     }
     if (search_key_zones(k, m) == 0) {

@@ -263,7 +263,7 @@ enum err search_pass_run(struct search_pass *p, enum text_zone zone)
 {
     buf_reset(&p->s->mapped);
     p->kept = 0;
-    p->canon.held_n = 0;
+    p->canon.pending_n = 0;
     TRY(zone == TEXT_ZONE_HEADER ? put_header_zone(p) : put_body_zone(p));
     return hand_over(p, 1);
 }

@@ -140,7 +140,7 @@ static bool stands_at(const struct text_query *q, uint64_t email)
            text_segment_number(&q->at->segment, q->place) == email;
 }
 
-uint64_t text_query_ask(struct text_query *q, uint64_t email, bool *out_slow)
+uint64_t text_query_test(struct text_query *q, uint64_t email, bool *out_slow)
 {
     if (q->unused) {
         return TEXT_ANYWHERE;

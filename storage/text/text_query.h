@@ -32,7 +32,7 @@ struct text_query *text_query_new(struct text_use *use, const struct store *shar
                                   const struct text_needle *needles, size_t n, uint64_t messages);
 void text_query_free(struct text_query *q); /* NULL is allowed */
 /* The zones for all needles. *out_slow is set when a segment was looked into, which can take milliseconds. */
-uint64_t text_query_ask(struct text_query *q, uint64_t email, bool *out_slow);
+uint64_t text_query_test(struct text_query *q, uint64_t email, bool *out_slow);
 
 static inline unsigned text_answer_zones(uint64_t answer, unsigned needle)
 {

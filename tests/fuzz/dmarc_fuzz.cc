@@ -3,7 +3,7 @@
 #include <string>
 
 #include "frontend/verify/dmarc.h"
-#include "frontend/verify/spelling.h"
+#include "frontend/verify/lexical.h"
 #include "proto/base/scope.h"
 #include "proto/message/address.h"
 #include "proto/message/message.h"
@@ -29,7 +29,7 @@ std::string take_header(slice *io_input)
 const char *domain_of(slice text, arena *memory)
 {
     const char *domain;
-    return spelling_of_domain(text, memory, &domain) == OK ? domain : "";
+    return lexical_domain(text, memory, &domain) == OK ? domain : "";
 }
 
 /* The domain is the author's, has been judged beside it, or is none that could be protected. */

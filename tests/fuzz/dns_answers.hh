@@ -4,13 +4,13 @@
 #define TESTS_FUZZ_DNS_ANSWERS_HH
 
 #include "frontend/dns/dns_packet.h"
-#include "frontend/verify/asker.h"
+#include "frontend/verify/resolver.h"
 #include "proto/base/assert.h"
 #include "proto/base/piece.h"
 #include "proto/message/domain_name.h"
 
-struct Answers : asker {
-    explicit Answers(slice lines) : asker{look_up, send_ahead}, all(slice_sub(lines, 0, 60000))
+struct Answers : resolver {
+    explicit Answers(slice lines) : resolver{look_up, send_ahead}, all(slice_sub(lines, 0, 60000))
     {
     }
 
@@ -25,7 +25,7 @@ struct Answers : asker {
         }
         return dns_record_set(&out->records[out->n_records++], data, memory);
     }
-    static err look_up(asker *a, const char *name, dns_type type, arena *memory, dns_answer *out)
+    static err look_up(resolver *a, const char *name, dns_type type, arena *memory, dns_answer *out)
     {
         Answers *self = static_cast<Answers *>(a);
         if (!dns_name_askable(slice_str(name), type)) {
@@ -44,7 +44,7 @@ struct Answers : asker {
         }
         return OK;
     }
-    static void send_ahead(asker *, const char *name, dns_type)
+    static void send_ahead(resolver *, const char *name, dns_type)
     {
         ASSERT(strlen(name) < 1024);
     }

@@ -23,7 +23,7 @@ void check_refusal(const milter_packet &p)
     must(std::all_of(line.begin(), line.end(), [](char c) { return c >= ' ' && c <= '~'; }));
 }
 
-void follow(slice input, held *mail)
+void follow(slice input, spooled_message *mail)
 {
     milter_draft draft;
     milter_packet p;
@@ -47,14 +47,14 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     std::string input(data, data + size);
     must(milter_parse(input, size + 1) == milter_parse(input, size % 13 + 1));
     spool_place place = {nullptr, uint64_t{1} << 24, 0};
-    held mail;
+    spooled_message mail;
     slice body;
-    held_init(&mail, &place);
-    must(held_write(&mail, slice_str("A: 1\r\nB: 2\r\n 3\r\nA: 4\r\n\r\nbody\r\n"), &body) == OK);
+    spooled_init(&mail, &place);
+    must(spooled_write(&mail, slice_str("A: 1\r\nB: 2\r\n 3\r\nA: 4\r\n\r\nbody\r\n"), &body) == OK);
     follow(slice_make(data, size), &mail);
     slice fields = buf_slice(&mail.header);
     must(("\n" + std::string(fields.p, fields.p + fields.n)).find("\n\r\n") == std::string::npos);
-    held_fini(&mail);
+    spooled_fini(&mail);
     must(place.bytes == 0);
     return 0;
 }

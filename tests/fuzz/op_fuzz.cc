@@ -12,7 +12,7 @@
 #include "replication/log/body.h"
 #include "replication/volume.h"
 #include "storage/apply/packed_check.h"
-#include "storage/apply/parts.h"
+#include "storage/apply/pending.h"
 #include "storage/apply/precheck.h"
 #include "storage/check/check.h"
 #include "storage/kv/kv_mem.h"
@@ -219,16 +219,16 @@ std::string some_outcome(Input *in)
     return choice % 4 == 0 ? bytes : bytes + build(&pb__outcome__descriptor, in, words(), 5);
 }
 
-outcome_requests::To some_recipient(const Shard &s, Input *in, bool dormant)
+outcome_requests::To some_recipient(const Shard &s, Input *in, bool pending)
 {
     uint8_t choice = in->u8();
     outcome_requests::To to = {kAlice + choice % 3u};
-    to.shard = dormant ? 1 + choice / 4u % 2 : 2 * (choice / 4u % 2);
+    to.shard = pending ? 1 + choice / 4u % 2 : 2 * (choice / 4u % 2);
     if ((choice & 8) != 0) {
         to.outcome = some_outcome(in);
     }
     for (unsigned i = 0; i < choice / 64u; i++) { /* of one of the last entries */
-        to.parts.push_back(part_number({s.number}, s.index - in->u8() % 4));
+        to.parts.push_back(pending_id_make({s.number}, s.index - in->u8() % 4));
     }
     return to;
 }
@@ -241,7 +241,7 @@ void scripted_delivery(Shard *s, Input *in, uint8_t choice, uint8_t how)
     d.wait = (shape & 4) != 0;
     d.release_ms = (shape & 8) != 0 ? s->now_ms + 60000 : 0;
     for (unsigned i = 0; i <= shape % 4u; i++) {
-        d.to.push_back(some_recipient(*s, in, d.dormant));
+        d.to.push_back(some_recipient(*s, in, d.pending));
     }
     s->now_ms += (how & LATER) != 0 ? 3600001 : 1;
     write(s, in, d.method, how, delivery_op(d, m.raw.size(), m.record), m.raw, true);

@@ -43,16 +43,16 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     SCOPED_BUF(body, SIZE_MAX);
     SCOPED_BUF(why, 1024);
-    SCOPED(held_fini) held message = {};
+    SCOPED(spooled_fini) spooled_message message = {};
     spool_place place = {};
     filter_mail mail = {};
     filter_call call = {};
     filter_outcome outcome = {};
     slice rest;
-    held_init(&message, &place);
+    spooled_init(&message, &place);
     mail.content = &message;
     call.mail = &mail;
-    must(held_write(&message, slice_make(HEADER.data(), HEADER.size()), &rest) == OK);
+    must(spooled_write(&message, slice_make(HEADER.data(), HEADER.size()), &rest) == OK);
     must(buf_append(&body, data, size) == OK);
     (void)!rspamd_answer_learned(200, buf_slice(&body), &why);
     if (rspamd_answer_apply(&call, 200, &body, &outcome, &why) != OK) {

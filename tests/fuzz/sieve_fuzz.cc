@@ -44,25 +44,25 @@ void check_words(struct slice text)
 }
 
 /* Each line ends with CRLF, and SMTP can carry it. */
-void check_letter(const sieve_letter &letter)
+void check_generated(const sieve_generated &generated)
 {
-    std::string text = text_of(letter.text);
+    std::string text = text_of(generated.text);
     ASSERT(text.find("\r\n\r\n") != std::string::npos && text.find('\0') == std::string::npos);
     for (size_t at = 0; at < text.size();) {
         size_t end = text.find_first_of("\r\n", at);
         ASSERT(end != std::string::npos && end - at <= 998 && text.compare(end, 2, "\r\n") == 0);
         at = end + 2;
     }
-    ASSERT(is_one_line(slice_str(letter.reverse_path)));
-    for (uint32_t i = 0; i < letter.n_to; i++) {
-        check_words(slice_str(letter.to[i]));
+    ASSERT(is_one_line(slice_str(generated.reverse_path)));
+    for (uint32_t i = 0; i < generated.n_to; i++) {
+        check_words(slice_str(generated.to[i]));
     }
 }
 
 /* Checks the action, and gives what must not depend on the pieces. */
 std::string check_action(const sieve_job &job, const sieve_action &action, struct arena *arena)
 {
-    sieve_letter refusal;
+    sieve_generated refusal;
     switch (action.kind) {
     case SIEVE_ACTION_STORE:
         ASSERT(is_one_line(slice_str(action.copy.mailbox)) && is_one_line(slice_str(action.copy.flags)));
@@ -70,12 +70,12 @@ std::string check_action(const sieve_job &job, const sieve_action &action, struc
     case SIEVE_ACTION_REDIRECT:
         check_words(slice_str(action.to.address));
         return std::string("redirect ") + action.to.address;
-    case SIEVE_ACTION_LETTER:
-        check_letter(action.letter);
-        return "letter " + text_of(action.letter.text);
+    case SIEVE_ACTION_GENERATED:
+        check_generated(action.generated);
+        return "letter " + text_of(action.generated.text);
     case SIEVE_ACTION_REJECT:
         if (sieve_notice_refusal(job.facts, job.message, &action, arena, &refusal) == OK) {
-            check_letter(refusal);
+            check_generated(refusal);
         }
         return "reject " + text_of(action.reason);
     }
@@ -100,7 +100,7 @@ sieve_host host_of(Input *input)
         *out = slice_str("value");
         return entry.n % 2 == 0 ? OK : ERR_NOTFOUND;
     };
-    host.mark = host.identity = [](void *, struct slice text) { return text.n % 2 == 0 ? OK : ERR_NOTFOUND; };
+    host.dup_record = host.identity = [](void *, struct slice text) { return text.n % 2 == 0 ? OK : ERR_NOTFOUND; };
     if (input->variant % 4 == 1) {
         host.trace = [](void *, const sieve_script *, uint32_t, struct slice text) { check_words(text); };
     }
@@ -154,9 +154,9 @@ std::string run(Input input, size_t piece_bytes)
     check_words(slice_str(result.problem.text));
     /* A problem loses no message. */
     ASSERT(result.n_actions > 0 && result.actions[result.n_actions - 1].kind == SIEVE_ACTION_STORE);
-    sieve_letter notice;
+    sieve_generated notice;
     if (sieve_notice_problem(&facts, &message, result.failed, &result.problem, &arena, &notice) == OK) {
-        check_letter(notice);
+        check_generated(notice);
     }
     return "";
 }

@@ -144,7 +144,7 @@ inline void fuzz_options(slice in)
     smtp_rcpt_options rcpt;
     if (smtp_options_parse_mail(in, &offer, &mail).code == 250) {
         must_be_one_line(mail.envid);
-        must(mail.release_ms <= offer.now_ms + uint64_t{1000} * SMTP_HOLD_S_MAX);
+        must(mail.release_ms <= offer.now_ms + uint64_t{1000} * SMTP_RELEASE_DELAY_S_MAX);
     }
     if (smtp_options_parse_rcpt(in, &offer, &rcpt).code == 250) {
         must_be_one_line(text_of(rcpt.orcpt));

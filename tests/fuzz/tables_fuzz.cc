@@ -10,8 +10,8 @@
 #include "storage/directory/tables.h"
 #include "storage/mailbox/pb.h"
 #include "storage/node/cluster/table_content.h"
-#include "storage/node/exchange/exchange.h"
-#include "storage/node/exchange/tables_file.h"
+#include "storage/node/gossip/gossip.h"
+#include "storage/node/gossip/tables_file.h"
 
 namespace
 {
@@ -57,30 +57,30 @@ std::string as_rows_of_a_file(const std::string &rows)
 
 void answer_try(const Pb__ReadMapResult *map)
 {
-    const struct exchange_config cfg = {
+    const struct gossip_config cfg = {
         .self = {1}, .run = 1, .sequence = 1, .level = 9, .shards_max = 8, .page_bytes = 0};
-    const struct exchange_row rows[] = {{{1}, false, true, true}, {{2}, false, true, true}, {{3}, false, true, true}};
-    const struct exchange_table table = {rows, 3, false, "tcp://a:1"};
-    const struct exchange_sight sight = {false, [](void *, struct node_id, struct rpc_ip *) { return true; }, nullptr};
+    const struct gossip_row rows[] = {{{1}, false, true, true}, {{2}, false, true, true}, {{3}, false, true, true}};
+    const struct gossip_table table = {rows, 3, false, "tcp://a:1"};
+    const struct gossip_view sight = {false, [](void *, struct node_id, struct rpc_ip *) { return true; }, nullptr};
     SCOPED(tables_fini) struct tables have = {};
-    struct exchange *x;
-    ASSERT(exchange_new(&cfg, &x) == OK && exchange_set_table(x, &table, 1000) == OK);
+    struct gossip *x;
+    ASSERT(gossip_new(&cfg, &x) == OK && gossip_set_table(x, &table, 1000) == OK);
     for (uint64_t now_ms = 1000; now_ms <= 3000; now_ms += 1000) {
         SCOPED(tables_fini) struct tables fresh = {};
         uint64_t version;
         unsigned asked = 0;
-        exchange_tick(x, &sight, now_ms);
-        for (struct exchange_request r; exchange_next(x, &have, &r);) {
-            const struct exchange_reply reply = {r.to, map, 1, now_ms, now_ms};
+        gossip_tick(x, &sight, now_ms);
+        for (struct gossip_request r; gossip_next(x, &have, &r);) {
+            const struct gossip_reply reply = {r.to, map, 1, now_ms, now_ms};
             ASSERT(++asked < 20); /* the same answer must not keep it asking */
-            exchange_take(x, &have, &reply);
+            gossip_take(x, &have, &reply);
         }
-        if (exchange_fetched(x, &fresh, &version)) {
+        if (gossip_fetched(x, &fresh, &version)) {
             tables_use(&fresh);
             ASSERT(tables_advance(&have, &fresh, version) == OK);
         }
     }
-    exchange_free(x);
+    gossip_free(x);
 }
 
 } // namespace

@@ -291,8 +291,8 @@ const char *action_name(const sieve_action &action)
         return action.copy.mailbox == nullptr ? "keep" : "store";
     case SIEVE_ACTION_REDIRECT:
         return "redirect";
-    case SIEVE_ACTION_LETTER:
-        return action.letter.kind == SIEVE_LETTER_VACATION ? "vacation" : "notify";
+    case SIEVE_ACTION_GENERATED:
+        return action.generated.kind == SIEVE_GENERATED_VACATION ? "vacation" : "notify";
     case SIEVE_ACTION_REJECT:
         return "reject";
     }
@@ -348,7 +348,7 @@ enum err run_result_reset(sieve_call *call)
 {
     Suite &s = suite_of(call);
     s.world.sent.clear();
-    s.world.marks.clear();
+    s.world.dup_records.clear();
     s.error.clear();
     restart(call);
     return set_flags(call, "");

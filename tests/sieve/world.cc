@@ -95,7 +95,7 @@ World::World(const std::string &folder, const sieve_dialect *dialect) : folder(f
     host_.script = find_script;
     host_.mailbox = find_mailbox;
     host_.metadata = find_metadata;
-    host_.mark = find_mark;
+    host_.dup_record = find_dup_record;
     host_.identity = find_identity;
     host_.trace = note_trace;
     limits_.actions = ACTIONS_MAX;
@@ -160,7 +160,7 @@ bool World::configure(const std::string &name, const std::string &value)
         return true;
     }
     if (name == "sieve_notify_max_notifications" && slice_u64(slice_of(value), &number) == OK) {
-        limits_.letters = (uint32_t)number;
+        limits_.notifications = (uint32_t)number;
         return true;
     }
     return false;
@@ -198,26 +198,26 @@ std::string World::store(const sieve_copy &copy, const std::string &text)
     return "";
 }
 
-std::string World::send(const sieve_letter &letter)
+std::string World::send(const sieve_generated &generated)
 {
-    if (letter.once.seconds > 0 && !marks.insert(text_of(letter.once.key)).second) {
+    if (generated.once.seconds > 0 && !dup_records.insert(text_of(generated.once.key)).second) {
         return "";
     }
-    for (uint32_t i = 0; i < letter.n_to; i++) {
-        sent.push_back({text_of(letter.text), letter.reverse_path, letter.to[i], ""});
+    for (uint32_t i = 0; i < generated.n_to; i++) {
+        sent.push_back({text_of(generated.text), generated.reverse_path, generated.to[i], ""});
     }
-    return letter.fcc == nullptr ? "" : store(*letter.fcc, text_of(letter.text));
+    return generated.fcc == nullptr ? "" : store(*generated.fcc, text_of(generated.text));
 }
 
 std::string World::refuse(const sieve_action &reject)
 {
     SCOPED_ARENA(arena, SIEVE_ARENA_BYTES);
-    sieve_letter letter;
-    enum err e = sieve_notice_refusal(&facts_, &message_, &reject, &arena, &letter);
+    sieve_generated generated;
+    enum err e = sieve_notice_refusal(&facts_, &message_, &reject, &arena, &generated);
     if (e == ERR_NOTFOUND) {
         return "";
     }
-    return e == OK ? send(letter) : err_text(e);
+    return e == OK ? send(generated) : err_text(e);
 }
 
 std::string World::carry_out(const sieve_action &action)
@@ -229,8 +229,8 @@ std::string World::carry_out(const sieve_action &action)
         sent.push_back({SIEVE_REDIRECTED_FIELD ": " + std::string(facts_.owner) + "\r\n" + with_header(action.header),
                         from_, action.to.address, ""});
         return "";
-    case SIEVE_ACTION_LETTER:
-        return send(action.letter);
+    case SIEVE_ACTION_GENERATED:
+        return send(action.generated);
     case SIEVE_ACTION_REJECT:
         return refuse(action);
     }
@@ -245,8 +245,8 @@ std::string World::carry_out(const sieve_result &result, uint32_t first_action)
             return error + store(sieve_copy{}, with_header(message_.header));
         }
     }
-    for (uint32_t i = 0; i < result.n_marks; i++) {
-        marks.insert(text_of(result.marks[i].key));
+    for (uint32_t i = 0; i < result.n_dup_records; i++) {
+        dup_records.insert(text_of(result.dup_records[i].key));
     }
     return "";
 }
@@ -294,9 +294,9 @@ enum err World::find_metadata(void *user, struct slice mailbox, struct slice ent
     return OK;
 }
 
-enum err World::find_mark(void *user, struct slice key)
+enum err World::find_dup_record(void *user, struct slice key)
 {
-    return static_cast<World *>(user)->marks.count(text_of(key)) > 0 ? OK : ERR_NOTFOUND;
+    return static_cast<World *>(user)->dup_records.count(text_of(key)) > 0 ? OK : ERR_NOTFOUND;
 }
 
 enum err World::find_identity(void *user, struct slice address)

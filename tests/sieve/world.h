@@ -44,7 +44,7 @@ class World
     const std::string folder;
     std::map<std::string, std::vector<Mail>> mailboxes = {{"INBOX", {}}};
     std::map<std::pair<std::string, std::string>, std::string> metadata; // by mailbox and entry
-    std::set<std::string> marks;
+    std::set<std::string> dup_records;
     std::vector<Mail> sent;
     std::string identities;     // a text with the further addresses that the account may send from
     uint32_t traced_before = 0; // in a command: the line of the test or command before it
@@ -53,7 +53,7 @@ class World
     void point_facts();
     std::string with_header(struct slice fields) const;
     std::string store(const sieve_copy &copy, const std::string &text);
-    std::string send(const sieve_letter &letter);
+    std::string send(const sieve_generated &generated);
     std::string refuse(const sieve_action &reject);
     std::string carry_out(const sieve_action &action);
 
@@ -61,7 +61,7 @@ class World
     static enum err find_script(void *user, sieve_location location, struct slice name, struct slice *out);
     static enum err find_mailbox(void *user, sieve_mailbox_by by, struct slice text, sieve_mailbox *out);
     static enum err find_metadata(void *user, struct slice mailbox, struct slice entry, struct slice *out);
-    static enum err find_mark(void *user, struct slice key);
+    static enum err find_dup_record(void *user, struct slice key);
     static enum err find_identity(void *user, struct slice address);
     static void note_trace(void *user, const sieve_script *script, uint32_t line, struct slice text);
 

@@ -51,8 +51,8 @@ if(PB_SANITIZE STREQUAL "address" AND NOT PB_FUZZ)
 endif()
 
 if(NOT PB_FUZZ AND NOT PB_SANITIZE)
-  add_test(NAME sim_exchange_large COMMAND sim_exchange)
-  set_tests_properties(sim_exchange_large PROPERTIES LABELS long TIMEOUT 600 ENVIRONMENT "PB_SIM_SEEDS=300;PB_SIM_NODES=300;PB_SIM_SHARDS=7000")
+  add_test(NAME sim_gossip_large COMMAND sim_gossip)
+  set_tests_properties(sim_gossip_large PROPERTIES LABELS long TIMEOUT 600 ENVIRONMENT "PB_SIM_SEEDS=300;PB_SIM_NODES=300;PB_SIM_SHARDS=7000")
 endif()
 
 # Many seeds of a minute each, in a build without sanitizers (preset release): two halves, side by side.

@@ -8,7 +8,7 @@ from tree import line_of
 # What the folders of storage/node may include besides each other, which makes no circle: mail's state, and what all parts
 # of a node share.
 NODE = ["proto/", "replication/", "storage/apply/", "storage/directory/", "storage/mailbox/", "storage/method/",
-        "storage/node/exchange/exchange.h", "storage/node/node_common.h", "storage/node/node_config.h", "storage/node/node_dir.h"]
+        "storage/node/gossip/gossip.h", "storage/node/node_common.h", "storage/node/node_config.h", "storage/node/node_dir.h"]
 
 # Who may include whom (deploy/docs/ARCHITECTURE.md, section 3): the longest prefix of a file's path decides, and lists
 # the prefixes that it may include. Files outside of these (tests, bench) may include everything.
@@ -31,14 +31,14 @@ EDGES = {
     "replication/": ["proto/base/", "replication/"],
     "storage/kv/": ["proto/", "storage/kv/"],
     "storage/": ["proto/", "replication/", "storage/"],
-    "storage/node/exchange/": ["proto/", "storage/directory/nodes.h", "storage/node/exchange/"],
-    "storage/node/cluster/": NODE + ["storage/node/cluster/", "storage/node/exchange/tables_file.h"],
+    "storage/node/gossip/": ["proto/", "storage/directory/nodes.h", "storage/node/gossip/"],
+    "storage/node/cluster/": NODE + ["storage/node/cluster/", "storage/node/gossip/tables_file.h"],
     "storage/node/writer/": NODE + ["storage/node/cluster/", "storage/node/writer/"],
     "storage/node/balance/": NODE + ["storage/node/balance/", "storage/node/writer/placement.h"],
     "storage/node/requests/": NODE + ["storage/node/cluster/", "storage/node/writer/", "storage/node/requests/",
                                       "storage/node/indexer/indexer.h", "storage/text/"],
     "storage/node/indexer/": NODE + ["storage/node/indexer/", "storage/kv/kv_cache.h", "storage/text/"],
-    "storage/node/chores/": NODE + ["storage/node/cluster/", "storage/node/requests/", "storage/node/chores/",
+    "storage/node/jobs/": NODE + ["storage/node/cluster/", "storage/node/requests/", "storage/node/jobs/",
                                     "storage/node/balance/", "storage/node/writer/placement_source.h",
                                     "storage/node/writer/store_metrics.h",
                                     "storage/scheduler/", "storage/queue/hold.h"],

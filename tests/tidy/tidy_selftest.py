@@ -86,7 +86,7 @@ class Rules(Case):
                              ("storage/kv/a.c", "storage/node/node.h"),
                              ("storage/node/cluster/a.c", "storage/node/writer/writer.h"),
                              ("storage/node/writer/a.c", "storage/node/requests/readers.h"),
-                             ("storage/node/requests/a.c", "storage/node/chores/chores.h"), ("frontend/net/a.c", "frontend/auth/auth.h"),
+                             ("storage/node/requests/a.c", "storage/node/jobs/maintenance.h"), ("frontend/net/a.c", "frontend/auth/auth.h"),
                              ("frontend/backend/a.c", "frontend/imap/imap.h"), ("frontend/imap/cmd/noop.c", "frontend/smtp/smtp.h"),
                              ("frontend/pop3/a.c", "frontend/imap/imap.h"), ("frontend/smtp/a.c", "storage/node/node.h"),
                              ("frontend/admin/a.c", "frontend/imap/imap.h"), ("frontend/a.c", "replication/volume.h"),

@@ -9,8 +9,8 @@
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
 
-#define PATIENCE_MS 300000      /* for a node, and for the turn of a copy */
-#define SHORT_PATIENCE_MS 20000 /* for a full node to trim its logs, and for a leader to hear of the level */
+#define TIMEOUT_MS 300000      /* for a node, and for the turn of a copy */
+#define SHORT_TIMEOUT_MS 20000 /* for a full node to trim its logs, and for a leader to hear of the level */
 #define RETRY_MS 200
 #define PAUSE_MS 250
 #define THREADS_A_LEADER 3
@@ -32,14 +32,14 @@ static void link_pause(const struct backup_link *link)
 
 /* --- calls --- */
 
-static uint64_t patience_ms(enum method method, enum err e)
+static uint64_t timeout_ms(enum method method, enum err e)
 {
     if (e == ERR_UNAVAILABLE || e == ERR_NOT_LEADER || e == ERR_CLOSED || e == ERR_TIMEOUT || e == ERR_OVERLOAD ||
         e == ERR_LOCKED || e == ERR_SHUTDOWN || e == ERR_NOMEM) {
-        return PATIENCE_MS;
+        return TIMEOUT_MS;
     }
     if (method == METHOD_RESTORE && (e == ERR_FULL || e == ERR_UNSUPPORTED)) {
-        return SHORT_PATIENCE_MS;
+        return SHORT_TIMEOUT_MS;
     }
     return 0;
 }
@@ -47,7 +47,7 @@ static uint64_t patience_ms(enum method method, enum err e)
 /* Pauses, if the call is to be repeated. */
 static bool asks_again(const struct ctl_link *l, enum method method, enum err e, uint64_t began_ms)
 {
-    if (clock_mono_ms(clock_system()) >= began_ms + patience_ms(method, e) ||
+    if (clock_mono_ms(clock_system()) >= began_ms + timeout_ms(method, e) ||
         __atomic_load_n(&l->shared->failed, __ATOMIC_RELAXED) != OK) {
         return false;
     }

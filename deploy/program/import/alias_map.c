@@ -109,7 +109,7 @@ static enum err map_line_add(struct import_set *s, const struct map_line *l)
     const char *problem = map_line_problem(s, l, buf_slice(&targets));
     if (problem != NULL) {
         TRY(import_go_on(import_bad(s, l->number, "%s %s", import_shown(s, l->key), problem)));
-        return import_row_spoil(s, &row);
+        return import_row_reject(s, &row);
     }
     row.cells[FIELD_TARGETS] = buf_slice(&targets);
     return import_row_add(s, &row);

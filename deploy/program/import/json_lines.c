@@ -121,7 +121,7 @@ static enum err object_add(struct import_set *s, uint32_t line, struct slice tex
         TRY(import_go_on(member_take(s, slice_str(json_object_iter_key(at)), json_object_iter_value(at), &row)));
     }
     if (s->n_bad != n_bad) {
-        return import_row_spoil(s, &row);
+        return import_row_reject(s, &row);
     }
     return import_row_add(s, &row);
 }

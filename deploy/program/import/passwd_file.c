@@ -120,7 +120,7 @@ static enum err passwd_line_add(struct import_set *s, uint32_t number, struct sl
     struct import_row row = {.line = number};
     enum err e = passwd_line_cut(s, line, &row);
     if (e == ERR_INVAL) {
-        return import_row_spoil(s, &row);
+        return import_row_reject(s, &row);
     }
     TRY(e);
     return import_row_add(s, &row);

@@ -97,7 +97,7 @@ MUST_CHECK enum err import_quotas(struct import_set *s, const struct import_row 
 
 MUST_CHECK enum err import_row_add(struct import_set *s, const struct import_row *r);
 /* For a row that its reader has refused: what other lines say of its address is left out too. ERR_INVAL. */
-MUST_CHECK enum err import_row_spoil(struct import_set *s, const struct import_row *r);
+MUST_CHECK enum err import_row_reject(struct import_set *s, const struct import_row *r);
 
 /* --- the readers --- */
 

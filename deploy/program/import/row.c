@@ -237,7 +237,7 @@ enum err import_row_add(struct import_set *s, const struct import_row *given)
     return e;
 }
 
-enum err import_row_spoil(struct import_set *s, const struct import_row *r)
+enum err import_row_reject(struct import_set *s, const struct import_row *r)
 {
     struct slice text = import_or(r->cells[FIELD_ADDRESS], r->cells[FIELD_USER]);
     const char *address = NULL;

@@ -237,7 +237,7 @@ static enum err record_add(struct import_set *s, struct table *t)
     }
     if (problem != NULL) {
         TRY(import_go_on(import_bad(s, row.line, "%s", problem)));
-        return import_row_spoil(s, &row);
+        return import_row_reject(s, &row);
     }
     if (t->record.n == 0 || header_repeats(t)) {
         return OK;

@@ -203,7 +203,7 @@ static struct join_step found(struct join_plan *p, const struct join_survey *s, 
 /* --- joining --- */
 
 /* A node that is down may only be cut off. It is gone when its address leads to this process. */
-static enum join_reason holder_judge(const struct join_plan *p, const struct join_survey *s,
+static enum join_reason holder_check(const struct join_plan *p, const struct join_survey *s,
                                      const struct join_answer *via)
 {
     if (!via->holder_down || node_find(s, &via->cluster, via->holder) != JOIN_NOBODY) {
@@ -238,7 +238,7 @@ static struct join_step join(struct join_plan *p, const struct join_survey *s)
         return step_of(JOIN_WAIT, why_unled(s, cluster));
     }
     p->added = false;
-    p->holder_why = holder_judge(p, s, &s->answers[via]);
+    p->holder_why = holder_check(p, s, &s->answers[via]);
     return call_begin(p, JOIN_CLAIM, via, s->answers[via].holder);
 }
 

@@ -265,7 +265,7 @@ static void member_read(const struct cluster_addresses *self, const Pb__ReadMapR
 
 struct question {
     const struct survey *survey;
-    const struct join_survey *asker;
+    const struct join_survey *requester;
     bool by_ctl;
     struct target *target;
     struct join_answer *answer;
@@ -280,11 +280,11 @@ static enum err question_ask(const struct question *q)
     const Pb__ReadMapResult *map;
     SCOPED_ARENA(arena, JOIN_MAP_BYTES);
     Pb__MapAbout about = PB__MAP_ABOUT__INIT;
-    about.node = q->asker->node.v;
+    about.node = q->requester->node.v;
     about.peer = self.peer;
     request.about = &about;
     request.survey = true;
-    if (q->asker->disk == JOIN_DISK_MEMBER) {
+    if (q->requester->disk == JOIN_DISK_MEMBER) {
         request.member_rpc = self.rpc;
     }
     TRY(join_map(q->target->client, &request, &arena, &map));
@@ -296,7 +296,7 @@ static enum err question_ask(const struct question *q)
         waiting_read(q->target, map, q->answer);
     } else {
         member_read(&self, map, q->answer);
-        q->answer->removed = is_removed(map, q->asker->node);
+        q->answer->removed = is_removed(map, q->requester->node);
     }
     return OK;
 }
@@ -326,7 +326,7 @@ static void questions_ask(struct survey *s, const struct survey_request *r, stru
     const size_t from = r->own ? OWN : OWN + 1;
     for (size_t i = from; i < s->n; i++) {
         all[i] = (struct question){
-            .survey = s, .asker = io, .by_ctl = r->by_ctl, .target = &s->targets[i], .answer = &io->answers[i]};
+            .survey = s, .requester = io, .by_ctl = r->by_ctl, .target = &s->targets[i], .answer = &io->answers[i]};
         all[i].threaded = pthread_create(&all[i].thread, NULL, question_run, &all[i]) == 0; /* else it is silent */
     }
     for (size_t i = from; i < s->n; i++) {

@@ -19,8 +19,8 @@
 #include "proto/base/scope.h"
 #include "storage/node/node_dir.h"
 
-#define PATIENCE_MS (10 * 60 * 1000)
-#define API_PATIENCE_MS 10000 /* short: most pods that end are not scaled away */
+#define TIMEOUT_MS (10 * 60 * 1000)
+#define API_TIMEOUT_MS 10000 /* short: most pods that end are not scaled away */
 #define POLL_MS 500
 #define ARENA_BYTES (16 * 1024 * 1024)
 #define TEXT_BYTES_MAX 4096
@@ -36,7 +36,7 @@ const char prestop_more[] =
 struct prestop {
     const struct config *cfg;
     struct verb verb;
-    uint64_t patience_ms;
+    uint64_t timeout_ms;
     uint32_t ordinal;
     uint32_t pods; /* the API server's last answer */
     uint64_t node;
@@ -170,7 +170,7 @@ static enum err drain_round(struct prestop *p, struct buf *why)
         tell(p, "waiting", buf_slice(why));
     }
     p->waiting = e != OK;
-    if (now_ms() - p->progress_ms > p->patience_ms) {
+    if (now_ms() - p->progress_ms > p->timeout_ms) {
         if (e != OK) {
             return ERR_TIMEOUT;
         }
@@ -203,7 +203,7 @@ static enum err drain_run(struct prestop *p, struct buf *why)
 
 static enum err scale_ask(struct prestop *p, struct buf *why)
 {
-    const uint64_t until_ms = now_ms() + u64_min(p->patience_ms, API_PATIENCE_MS);
+    const uint64_t until_ms = now_ms() + u64_min(p->timeout_ms, API_TIMEOUT_MS);
     for (;;) {
         enum err e = kubernetes_replicas(p->cfg, &p->pods, why);
         if (e != ERR_UNAVAILABLE || now_ms() + POLL_MS > until_ms) {
@@ -256,7 +256,7 @@ static int prestop_decide(struct prestop *p)
 }
 
 /* A node that has not joined a cluster has nothing to hand over. */
-static int prestop_node(const struct config *c, uint64_t patience_ms)
+static int prestop_node(const struct config *c, uint64_t timeout_ms)
 {
     char url[PATH_MAX];
     struct node_identity id;
@@ -272,7 +272,7 @@ static int prestop_node(const struct config *c, uint64_t patience_ms)
         return old_fail_why("prestop", buf_slice(&why), e);
     }
     snprintf(url, sizeof(url), "ipc://%s/ctl.sock", c->data_dir);
-    struct prestop p = {.cfg = c, .verb.url = url, .patience_ms = patience_ms, .node = id.node.v, .held = UINT32_MAX};
+    struct prestop p = {.cfg = c, .verb.url = url, .timeout_ms = timeout_ms, .node = id.node.v, .held = UINT32_MAX};
     if (verb_audit_new("prestop", &p.verb.audit) != OK) {
         return old_fail("prestop", "", ERR_NOMEM);
     }
@@ -285,9 +285,9 @@ static int prestop_node(const struct config *c, uint64_t patience_ms)
 int prestop_run(const struct command *self, int argc, char **argv)
 {
     struct config c;
-    uint64_t patience_ms = PATIENCE_MS;
-    const char *patience = ctl_option(&argc, argv, "--patience");
-    if (patience != NULL && config_ms_parse(patience, &patience_ms) != OK) {
+    uint64_t timeout_ms = TIMEOUT_MS;
+    const char *timeout = ctl_option(&argc, argv, "--patience");
+    if (timeout != NULL && config_ms_parse(timeout, &timeout_ms) != OK) {
         return COMMAND_USAGE;
     }
     int rc = launch_config_load(self, argc, argv, &c);
@@ -295,7 +295,7 @@ int prestop_run(const struct command *self, int argc, char **argv)
         return rc;
     }
     signal(SIGPIPE, SIG_IGN); /* the kubelet may stop reading */
-    rc = prestop_node(&c, patience_ms);
+    rc = prestop_node(&c, timeout_ms);
     config_fini(&c);
     return rc;
 }

@@ -63,7 +63,7 @@ static enum err name_parse(struct slice text, struct control_name *out)
     return slice_u64(slice_trim(text), &out->run);
 }
 
-static void patience_set(int fd, time_t seconds)
+static void timeout_set(int fd, time_t seconds)
 {
     const struct timeval limit = {.tv_sec = seconds};
     (void)setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &limit, sizeof(limit));
@@ -108,7 +108,7 @@ int control_accept(int listener, enum control_request *out_request)
         control_answer(fd, CONTROL_DENIED, slice_str(""));
         return -1;
     }
-    patience_set(fd, REQUEST_S_MAX);
+    timeout_set(fd, REQUEST_S_MAX);
     if (recv(fd, &request, 1, 0) != 1 || (request != CONTROL_RELOAD && request != CONTROL_RESTART)) {
         control_answer(fd, CONTROL_REFUSED, slice_str("refused: this version does not know the request\n"));
         return -1;
@@ -176,7 +176,7 @@ static enum err control_exchange(int fd, const struct control_name *name, uint8_
     struct sockaddr_un address;
     struct ucred peer;
     socklen_t n = name_address(name, &address);
-    patience_set(fd, ANSWER_S_MAX);
+    timeout_set(fd, ANSWER_S_MAX);
     if (connect(fd, (const struct sockaddr *)&address, n) != 0 || !peer_get(fd, &peer) ||
         (uint64_t)peer.pid != name->pid) {
         return ERR_CLOSED;
@@ -192,8 +192,8 @@ static enum err control_exchange(int fd, const struct control_name *name, uint8_
     return OK;
 }
 
-enum err control_ask(const struct control_name *name, enum control_request request, enum control_outcome *out_outcome,
-                     struct buf *out_text)
+enum err control_call(const struct control_name *name, enum control_request request, enum control_outcome *out_outcome,
+                      struct buf *out_text)
 {
     uint8_t outcome;
     int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);

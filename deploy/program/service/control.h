@@ -52,7 +52,7 @@ void control_answer(int client, enum control_outcome outcome, struct slice text)
 size_t control_find(const struct control_name *wanted, struct control_name out[CONTROL_FOUND_MAX]);
 /* Appends the answer's text, without control characters. ERR_CLOSED: the process is gone. ERR_TIMEOUT after a minute.
  */
-MUST_CHECK enum err control_ask(const struct control_name *name, enum control_request request,
-                                enum control_outcome *out_outcome, struct buf *out_text);
+MUST_CHECK enum err control_call(const struct control_name *name, enum control_request request,
+                                 enum control_outcome *out_outcome, struct buf *out_text);
 
 #endif /* DEPLOY_PROGRAM_SERVICE_CONTROL_H */

@@ -86,7 +86,7 @@ static bool process_reload(const struct control_name *name)
 {
     enum control_outcome outcome;
     SCOPED_BUF(report, CONTROL_TEXT_BYTES_MAX);
-    enum err e = control_ask(name, CONTROL_RELOAD, &outcome, &report);
+    enum err e = control_call(name, CONTROL_RELOAD, &outcome, &report);
     if (e != OK) {
         fprintf(stderr, "pillarbox reload: process %" PRIu64 " did not answer: %s\n", name->pid, err_text(e));
         return false;

@@ -5,9 +5,9 @@
 
 #include "deploy/program/service/notify.h"
 #include "proto/base/cond.h"
+#include "proto/base/liveness.h"
 #include "proto/base/log.h"
 #include "proto/base/minmax.h"
-#include "proto/base/pulse.h"
 
 #define START_LOOK_MS 1000
 #define START_MORE_US 30000000 /* how long a start may stand still */
@@ -26,7 +26,7 @@ static struct {
     /* the thread's own */
     uint64_t starter_ns;
     unsigned missed; /* looks since the last WATCHDOG=1 */
-} dog = {.lock = PTHREAD_MUTEX_INITIALIZER, .changed = PTHREAD_COND_INITIALIZER};
+} watchdog = {.lock = PTHREAD_MUTEX_INITIALIZER, .changed = PTHREAD_COND_INITIALIZER};
 
 static uint64_t variable_number(const char *name, uint64_t fallback)
 {
@@ -49,22 +49,22 @@ static uint64_t watchdog_limit_ms(void)
 
 static void start_look(void)
 {
-    uint64_t used_ns = pulse_cpu_ns(dog.starter);
-    if (used_ns != dog.starter_ns || pulse_disk_wait()) {
+    uint64_t used_ns = liveness_cpu_ns(watchdog.starter);
+    if (used_ns != watchdog.starter_ns || liveness_disk_wait()) {
         notify_send("EXTEND_TIMEOUT_USEC=%d", START_MORE_US);
     }
-    dog.starter_ns = used_ns;
+    watchdog.starter_ns = used_ns;
 }
 
-static void pulses_look(void)
+static void liveness_check(void)
 {
-    const char *silent = pulses_take();
-    if (silent == NULL || pulse_disk_wait()) {
-        dog.missed = 0;
+    const char *silent = liveness_take_stalled();
+    if (silent == NULL || liveness_disk_wait()) {
+        watchdog.missed = 0;
         notify_send("WATCHDOG=1");
-    } else if (++dog.missed == LOOKS - 2) {
+    } else if (++watchdog.missed == LOOKS - 2) {
         log_error("service.stuck", "a thread does not turn; systemd will end this process unless it goes on",
-                  LOG_STR("thread", silent), LOG_U64("ms", dog.limit_ms / LOOKS * dog.missed));
+                  LOG_STR("thread", silent), LOG_U64("ms", watchdog.limit_ms / LOOKS * watchdog.missed));
     }
 }
 
@@ -75,51 +75,51 @@ static uint64_t watchdog_look(bool serving)
         start_look();
         return START_LOOK_MS;
     }
-    pulses_look();
-    return u64_max(dog.limit_ms / LOOKS, 1);
+    liveness_check();
+    return u64_max(watchdog.limit_ms / LOOKS, 1);
 }
 
 static void *watchdog_run(void *arg)
 {
     (void)arg;
-    (void)pthread_mutex_lock(&dog.lock);
-    while (!dog.ending && (!dog.serving || dog.limit_ms > 0)) {
-        cond_wait_ms(&dog.changed, &dog.lock, watchdog_look(dog.serving));
+    (void)pthread_mutex_lock(&watchdog.lock);
+    while (!watchdog.ending && (!watchdog.serving || watchdog.limit_ms > 0)) {
+        cond_wait_ms(&watchdog.changed, &watchdog.lock, watchdog_look(watchdog.serving));
     }
-    (void)pthread_mutex_unlock(&dog.lock);
+    (void)pthread_mutex_unlock(&watchdog.lock);
     return NULL;
 }
 
 enum err watchdog_start(void)
 {
-    dog.starter = pthread_self();
-    dog.limit_ms = watchdog_limit_ms();
-    if (pthread_create(&dog.thread, NULL, watchdog_run, NULL) != 0) {
+    watchdog.starter = pthread_self();
+    watchdog.limit_ms = watchdog_limit_ms();
+    if (pthread_create(&watchdog.thread, NULL, watchdog_run, NULL) != 0) {
         return ERR_LIMIT;
     }
-    dog.started = true;
-    (void)pthread_setname_np(dog.thread, "pb-watchdog"); /* for operators' eyes only */
+    watchdog.started = true;
+    (void)pthread_setname_np(watchdog.thread, "pb-watchdog"); /* for operators' eyes only */
     return OK;
 }
 
-static void watchdog_tell(bool *flag)
+static void watchdog_log(bool *flag)
 {
-    (void)pthread_mutex_lock(&dog.lock);
+    (void)pthread_mutex_lock(&watchdog.lock);
     *flag = true;
-    (void)pthread_cond_signal(&dog.changed);
-    (void)pthread_mutex_unlock(&dog.lock);
+    (void)pthread_cond_signal(&watchdog.changed);
+    (void)pthread_mutex_unlock(&watchdog.lock);
 }
 
 void watchdog_serving(void)
 {
-    watchdog_tell(&dog.serving);
+    watchdog_log(&watchdog.serving);
 }
 
 void watchdog_stop(void)
 {
-    if (dog.started) {
-        watchdog_tell(&dog.ending);
-        (void)pthread_join(dog.thread, NULL);
-        dog.started = false;
+    if (watchdog.started) {
+        watchdog_log(&watchdog.ending);
+        (void)pthread_join(watchdog.thread, NULL);
+        watchdog.started = false;
     }
 }

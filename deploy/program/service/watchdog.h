@@ -1,7 +1,7 @@
 /* A thread that keeps systemd from killing a healthy process, and lets it kill one that hangs.
  *
  * During the start it asks for more time as long as the starting thread works or polls. Afterwards it sends WATCHDOG=1
- * each time that all event loops and the store's writer have turned (proto/base/pulse.h). Neither depends on other
+ * each time that all event loops and the store's writer have turned (proto/base/liveness.h). Neither depends on other
  * nodes. A process that waits for its disk counts as healthy: a restart would only add a replay of the log. */
 #ifndef DEPLOY_PROGRAM_SERVICE_WATCHDOG_H
 #define DEPLOY_PROGRAM_SERVICE_WATCHDOG_H

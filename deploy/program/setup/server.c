@@ -60,7 +60,7 @@ static enum err process_ask(struct setup *s, const struct control_name *name, en
                             struct buf *out_report)
 {
     enum control_outcome outcome;
-    enum err e = control_ask(name, request, &outcome, out_report);
+    enum err e = control_call(name, request, &outcome, out_report);
     if (e != OK) {
         return EXPLAIN(&s->why, e, "process %" PRIu64 " did not answer: %s", name->pid, err_text(e));
     }

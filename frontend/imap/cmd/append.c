@@ -173,9 +173,9 @@ static enum err send_append(struct append *ap, struct imap_command *cmd)
 
 static enum err append_begin(struct append *ap, const struct append_args *a)
 {
-    const struct upload_home home = {.shard = ap->s->account.shard, .account = ap->s->account.id};
+    const struct upload_commit_shard commit_shard = {.shard = ap->s->account.shard, .account = ap->s->account.id};
     TRY(msg_parser_new(&msg_limits_default, &ap->parser));
-    return upload_begin(ap->s->cfg->backend, &home, 1, a->bytes, &ap->upload);
+    return upload_begin(ap->s->cfg->backend, &commit_shard, 1, a->bytes, &ap->upload);
 }
 
 /* A client that waits hears NO before it sends the message. Otherwise the message is on its way and has to be read. */

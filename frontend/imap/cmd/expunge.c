@@ -37,7 +37,7 @@ static enum err expunge_run(struct imap_session *s, struct imap_command *cmd)
         return OK;
     }
     enum err e = expunge_set(s, cmd, cmd->args);
-    enum err reported = imap_report_expunges(s); /* also what went before an error */
+    enum err reported = imap_announce_expunges(s); /* also what went before an error */
     if (e != OK) {
         return e;
     }

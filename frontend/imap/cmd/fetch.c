@@ -56,8 +56,8 @@ static bool reaches_past(const struct imap_view *v, const struct imap_fetch *f, 
     return false;
 }
 
-static enum err fetch_report(struct imap_session *s, struct imap_command *cmd, const struct imap_fetch_run *run,
-                             uint32_t missing)
+static enum err fetch_announce(struct imap_session *s, struct imap_command *cmd, const struct imap_fetch_run *run,
+                               uint32_t missing)
 {
     if (run->failed != OK) {
         return run->failed;
@@ -90,7 +90,7 @@ static enum err fetch_run(struct imap_session *s, struct imap_command *cmd)
     SCOPED_UIDSET(uids);
     TRY(imap_resolve(s, cmd, &f->set, &uids));
     TRY(imap_fetch_messages(&run, f, &uids, &missing));
-    return fetch_report(s, cmd, &run, missing);
+    return fetch_announce(s, cmd, &run, missing);
 }
 
 IMAP_CMD(fetch) = {

@@ -4,7 +4,7 @@
 #include "frontend/sieve_host/script_compile.h"
 #include "frontend/imap/imap_sync.h"
 #include "frontend/sieve_host/script_store.h"
-#include "frontend/sieve_host/script_turn.h"
+#include "frontend/sieve_host/script_slot.h"
 #include "proto/base/scope.h"
 
 enum filter_source { FILTER_DELIVERY, FILTER_PERSONAL, FILTER_GLOBAL, FILTER_SCRIPT };
@@ -117,7 +117,7 @@ static enum err filter_compile(struct filtering *f, struct slice text)
 {
     struct sieve_problem problem;
     SCOPED_BUF(program, SIEVE_PROGRAM_BYTES_MAX);
-    TRY(script_turn_expect(2 * text.n));
+    TRY(script_slot_expect(2 * text.n));
     enum err e = script_compile(text, &program, &problem);
     if (e == ERR_INVAL) {
         return filter_refuse(f, NULL, imap_sieve_problem(&problem, &f->arena));
@@ -199,7 +199,7 @@ static enum err filter_matches(struct filtering *f, const struct imap_search *se
 static enum err filter_run(struct imap_session *s, struct imap_command *cmd)
 {
     const struct filter_args *a = cmd->args;
-    SCOPED(script_turn_end) struct script_turn turn = {.fiber = NULL};
+    SCOPED(script_slot_end) struct script_slot slot = {.fiber = NULL};
     SCOPED(filtering_fini) struct filtering f = {.cmd = cmd};
     arena_init(&f.arena, SIEVE_ARENA_BYTES);
     f.run = (struct imap_sieve){
@@ -210,7 +210,7 @@ static enum err filter_run(struct imap_session *s, struct imap_command *cmd)
     if (a->search.bad_charset) {
         return ERR_CHARSET;
     }
-    TRY(script_turn_begin(&turn, SCRIPT_POOL_IMAP, s->account.id));
+    TRY(script_slot_begin(&slot, SCRIPT_POOL_IMAP, s->account.id));
     TRY(filter_load(&f, a));
     if (cmd->reply.status != IMAP_STATUS_OK || f.run.n_scripts == 0) {
         return OK;

@@ -36,7 +36,7 @@ static enum err move_chunk(struct imap_session *s, const char *to, const struct 
         s->dirty = was_dirty;
     }
     imap_event_copied(s, &moved);
-    return imap_report_expunges(s);
+    return imap_announce_expunges(s);
 }
 
 static enum err move_run(struct imap_session *s, struct imap_command *cmd)

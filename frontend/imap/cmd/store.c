@@ -60,11 +60,11 @@ static bool store_parse(struct imap_cursor *c, struct imap_command *cmd)
 }
 
 /* With CONDSTORE both tell the MODSEQ. */
-enum store_report { STORE_REPORT_FLAGS, STORE_REPORT_NO_FLAGS };
+enum store_announce { STORE_ANNOUNCE_FLAGS, STORE_ANNOUNCE_NO_FLAGS };
 
 /* "* 3 FETCH (UID 8 FLAGS (\Seen) MODSEQ (9))" */
-static void report_row(struct imap_session *s, const struct imap_command *cmd, enum store_report what,
-                       const struct imap_row *row)
+static void announce_row(struct imap_session *s, const struct imap_command *cmd, enum store_announce what,
+                         const struct imap_row *row)
 {
     struct imap_out *o = &s->out;
     const char *space = "";
@@ -76,7 +76,7 @@ static void report_row(struct imap_session *s, const struct imap_command *cmd, e
         imap_out_u64(o, row->uid);
         space = " ";
     }
-    if (what == STORE_REPORT_FLAGS) {
+    if (what == STORE_ANNOUNCE_FLAGS) {
         imap_out_str(o, space);
         imap_out_bytes(o, "FLAGS ", 6);
         imap_out_flags(o, s->view, row->flags, row->overflow, row->recent);
@@ -91,12 +91,12 @@ static void report_row(struct imap_session *s, const struct imap_command *cmd, e
     imap_out_bytes(o, ")\r\n", 3);
 }
 
-static void store_report(struct imap_session *s, const struct imap_command *cmd, const struct imap_stored *st,
-                         enum store_report what)
+static void store_announce(struct imap_session *s, const struct imap_command *cmd, const struct imap_stored *st,
+                           enum store_announce what)
 {
     struct imap_view_walk walk = {0};
     struct imap_row row = {.uid = 0};
-    if (what == STORE_REPORT_NO_FLAGS && !s->condstore) {
+    if (what == STORE_ANNOUNCE_NO_FLAGS && !s->condstore) {
         return;
     }
     for (size_t i = 0; i < st->n && s->out.err == OK; i++) {
@@ -107,7 +107,7 @@ static void store_report(struct imap_session *s, const struct imap_command *cmd,
         row.modseq = st->modseqs[i];
         row.recent = uidset_has(&s->view->recent, row.uid);
         if (row.seq != 0) {
-            report_row(s, cmd, what, &row);
+            announce_row(s, cmd, what, &row);
         }
     }
 }
@@ -139,14 +139,14 @@ static enum err store_send(struct imap_session *s, const struct store_args *a, c
 }
 
 /* Stores the flags and reports what each message has now. */
-static enum err store_loud(struct imap_session *s, const struct imap_command *cmd, const struct uidset *chunk,
-                           struct store_totals *totals)
+static enum err store_with_fetch(struct imap_session *s, const struct imap_command *cmd, const struct uidset *chunk,
+                                 struct store_totals *totals)
 {
     const struct store_args *a = cmd->args;
     SCOPED(imap_stored_fini) struct imap_stored st = {0};
     TRY(store_send(s, a, chunk, a->has_unchanged_since ? &a->unchanged_since : NULL, &st));
     totals->stored += (uint32_t)st.n;
-    store_report(s, cmd, &st, STORE_REPORT_FLAGS);
+    store_announce(s, cmd, &st, STORE_ANNOUNCE_FLAGS);
     return uidset_union(&totals->failed, &st.failed);
 }
 
@@ -163,11 +163,11 @@ static enum err store_silent(struct imap_session *s, const struct imap_command *
     SCOPED(imap_stored_fini) struct imap_stored st = {0};
     TRY(store_send(s, a, chunk, &known, &st));
     totals->stored += (uint32_t)st.n;
-    store_report(s, cmd, &st, STORE_REPORT_NO_FLAGS);
+    store_announce(s, cmd, &st, STORE_ANNOUNCE_NO_FLAGS);
     if (st.failed.n == 0) {
         return OK;
     }
-    return store_loud(s, cmd, &st.failed, totals);
+    return store_with_fetch(s, cmd, &st.failed, totals);
 }
 
 static enum err store_all(struct imap_session *s, const struct imap_command *cmd, const struct uidset *uids,
@@ -185,7 +185,7 @@ static enum err store_all(struct imap_session *s, const struct imap_command *cmd
         if (a->silent) {
             TRY(store_silent(s, cmd, &chunk, totals));
         } else {
-            TRY(store_loud(s, cmd, &chunk, totals));
+            TRY(store_with_fetch(s, cmd, &chunk, totals));
         }
     }
     return OK;

@@ -1,6 +1,6 @@
+#include "frontend/imap/imap_full_record.h"
 #include "frontend/imap/imap_section.h"
 #include "frontend/imap/imap_structure.h"
-#include "frontend/imap/imap_whole.h"
 
 /* "BODY" alone is the structure without extension data; with a section it is content, and reading it sets \Seen. */
 static bool body_parse(struct imap_cursor *c, struct imap_fetch_arg *arg)
@@ -23,7 +23,7 @@ static void body_format(struct imap_fetch_run *run, const struct imap_fetch_arg 
     if (row->body.n > 0) {
         imap_structure_write(run->out, row->body);
     } else {
-        imap_whole_format(run, row->uid, offsetof(struct msg_record, body));
+        imap_full_record_format(run, row->uid, offsetof(struct msg_record, body));
     }
 }
 

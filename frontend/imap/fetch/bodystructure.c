@@ -1,5 +1,5 @@
+#include "frontend/imap/imap_full_record.h"
 #include "frontend/imap/imap_structure.h"
-#include "frontend/imap/imap_whole.h"
 
 static void bodystructure_format(struct imap_fetch_run *run, const struct imap_fetch_arg *arg,
                                  const struct imap_row *row)
@@ -9,7 +9,7 @@ static void bodystructure_format(struct imap_fetch_run *run, const struct imap_f
     if (row->bodystructure.n > 0) {
         imap_structure_write(run->out, row->bodystructure);
     } else {
-        imap_whole_format(run, row->uid, offsetof(struct msg_record, bodystructure));
+        imap_full_record_format(run, row->uid, offsetof(struct msg_record, bodystructure));
     }
 }
 

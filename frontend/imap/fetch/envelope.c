@@ -1,4 +1,4 @@
-#include "frontend/imap/imap_whole.h"
+#include "frontend/imap/imap_full_record.h"
 
 static void envelope_format(struct imap_fetch_run *run, const struct imap_fetch_arg *arg, const struct imap_row *row)
 {
@@ -7,7 +7,7 @@ static void envelope_format(struct imap_fetch_run *run, const struct imap_fetch_
     if (row->envelope.n > 0) {
         imap_out_slice(run->out, row->envelope);
     } else {
-        imap_whole_format(run, row->uid, offsetof(struct msg_record, envelope));
+        imap_full_record_format(run, row->uid, offsetof(struct msg_record, envelope));
     }
 }
 

@@ -10,7 +10,7 @@ static enum err managesieve_getscript(struct managesieve_session *s, const struc
     if (result != OK) {
         return managesieve_reply_result(s, result);
     }
-    if (!managesieve_script_hold(s, text.n)) { /* a slow client keeps it in memory */
+    if (!managesieve_script_reserve(s, text.n)) { /* a slow client keeps it in memory */
         return managesieve_reply_result(s, ERR_OVERLOAD);
     }
     TRY(managesieve_write_literal(s, text));

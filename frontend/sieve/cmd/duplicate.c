@@ -74,7 +74,7 @@ static enum err duplicate_key_write(struct sieve_call *call, struct slice id, st
     return sieve_charge(call, DUPLICATE_IDS_MAX + 4 * out->len);
 }
 
-static enum err duplicate_ask(struct sieve_call *call, struct slice key, bool *out_seen)
+static enum err duplicate_query(struct sieve_call *call, struct slice key, bool *out_seen)
 {
     static const struct sieve_state_kind kind = {sizeof(struct duplicate_answers), NULL};
     struct duplicate_answers *answers = sieve_state(call, &kind);
@@ -92,7 +92,7 @@ static enum err duplicate_ask(struct sieve_call *call, struct slice key, bool *o
     }
     const char *kept;
     TRY(sieve_text_keep(call, key, &kept));
-    enum err err = call->eval->host->mark(call->eval->host->user, key);
+    enum err err = call->eval->host->dup_record(call->eval->host->user, key);
     if (err != ERR_NOTFOUND) {
         TRY(err);
     }
@@ -106,20 +106,20 @@ static enum err duplicate_track(struct sieve_call *call, struct slice id, bool *
 {
     SCOPED_BUF(key, SIZE_MAX / 4);
     const struct sieve_argument *seconds = sieve_tag(call, "seconds");
-    struct sieve_mark mark = {.seconds = DUPLICATE_SECONDS, .renew = sieve_has_tag(call, "last")};
+    struct sieve_dup_record dup_record = {.seconds = DUPLICATE_SECONDS, .renew = sieve_has_tag(call, "last")};
     if (seconds != NULL) {
-        mark.seconds = (uint32_t)u64_min(seconds->number, DUPLICATE_SECONDS_MAX);
+        dup_record.seconds = (uint32_t)u64_min(seconds->number, DUPLICATE_SECONDS_MAX);
     }
-    if (mark.seconds == 0) {
+    if (dup_record.seconds == 0) {
         return OK;
     }
     TRY(duplicate_key_write(call, id, &key));
-    mark.key = buf_slice(&key);
-    TRY(duplicate_ask(call, mark.key, out_seen));
-    if (*out_seen && !mark.renew) {
+    dup_record.key = buf_slice(&key);
+    TRY(duplicate_query(call, dup_record.key, out_seen));
+    if (*out_seen && !dup_record.renew) {
         return OK;
     }
-    return sieve_mark_add(call, mark);
+    return sieve_dup_record_add(call, dup_record);
 }
 
 static enum err duplicate_test(struct sieve_call *call, bool *out_result)

@@ -18,7 +18,7 @@ static const struct sieve_tag notify_tags[] = {
 /* The fields that say it. NULL: the argument is wrong. */
 static const char *importance_fields(const struct sieve_call *call)
 {
-    struct slice importance = letter_call_text(call, "importance");
+    struct slice importance = generated_call_text(call, "importance");
     if (!sieve_has_tag(call, "importance") || slice_eq_str(importance, "2")) {
         return "Importance: Normal\r\nX-Priority: 3 (Normal)\r\n";
     }
@@ -91,15 +91,15 @@ static enum err notify_check(struct sieve_call *call)
         TRY(read_notify_method(call, &uri));
     }
     TRY(check_notify_tags(call));
-    return letter_call_check(call);
+    return generated_call_check(call);
 }
 
 /* --- the recipients --- */
 
-static bool letter_goes_to(const struct sieve_letter *letter, const char *address)
+static bool generated_goes_to(const struct sieve_generated *generated, const char *address)
 {
-    for (uint32_t i = 0; i < letter->n_to; i++) {
-        if (slice_ieq_str(slice_str(letter->to[i]), address)) {
+    for (uint32_t i = 0; i < generated->n_to; i++) {
+        if (slice_ieq_str(slice_str(generated->to[i]), address)) {
             return true;
         }
     }
@@ -111,9 +111,9 @@ static bool is_notified_already(const struct sieve_call *call, const char *addre
     uint32_t n;
     const struct sieve_action *actions = sieve_actions(call, &n);
     for (uint32_t i = 0; i < n; i++) {
-        const struct sieve_letter *letter = &actions[i].letter;
-        if (actions[i].kind == SIEVE_ACTION_LETTER && letter->kind == SIEVE_LETTER_NOTIFY &&
-            letter_goes_to(letter, address)) {
+        const struct sieve_generated *generated = &actions[i].generated;
+        if (actions[i].kind == SIEVE_ACTION_GENERATED && generated->kind == SIEVE_GENERATED_NOTIFY &&
+            generated_goes_to(generated, address)) {
             return true;
         }
     }
@@ -123,42 +123,42 @@ static bool is_notified_already(const struct sieve_call *call, const char *addre
 /* An address gets one notification of a message (RFC 5436, 2.7), so the others are removed from the list. `to` is the
  * letter's array. */
 static enum err take_notified(struct sieve_call *call, struct mailto_addresses *list, const char **to,
-                              struct sieve_letter *letter)
+                              struct sieve_generated *generated)
 {
     size_t kept = 0;
     for (size_t i = 0; i < list->n; i++) {
         const char *address = list->all[i].address;
-        if (letter_goes_to(letter, address) || is_notified_already(call, address)) {
+        if (generated_goes_to(generated, address) || is_notified_already(call, address)) {
             sieve_trace(call, "%s is notified already", address);
             continue;
         }
-        TRY(sieve_text_keep(call, slice_str(address), &to[letter->n_to++]));
+        TRY(sieve_text_keep(call, slice_str(address), &to[generated->n_to++]));
         list->all[kept++] = list->all[i];
     }
     list->n = kept;
     return OK;
 }
 
-static enum err address_notification(struct sieve_call *call, struct mailto *uri, struct sieve_letter *letter)
+static enum err address_notification(struct sieve_call *call, struct mailto *uri, struct sieve_generated *generated)
 {
     const char **to = arena_calloc(call->eval->arena, count_notified(uri), sizeof(*to));
     if (to == NULL) {
         return ERR_NOMEM;
     }
-    letter->to = to;
-    TRY(take_notified(call, &uri->addresses[MAILTO_TO], to, letter));
-    TRY(take_notified(call, &uri->addresses[MAILTO_CC], to, letter));
-    return take_notified(call, &uri->addresses[MAILTO_BCC], to, letter);
+    generated->to = to;
+    TRY(take_notified(call, &uri->addresses[MAILTO_TO], to, generated));
+    TRY(take_notified(call, &uri->addresses[MAILTO_CC], to, generated));
+    return take_notified(call, &uri->addresses[MAILTO_BCC], to, generated);
 }
 
 /* --- the text --- */
 
 static enum err put_notify_subject(struct buf *out, const struct sieve_call *call, const struct mailto *uri)
 {
-    const struct slice choices[] = {letter_call_text(call, "message"), uri->subject,
-                                    letter_field_find(call->eval->header, "Subject"), slice_str("New message")};
+    const struct slice choices[] = {generated_call_text(call, "message"), uri->subject,
+                                    generated_field_find(call->eval->header, "Subject"), slice_str("New message")};
     for (size_t i = 0; out->len == 0 && i < sizeof(choices) / sizeof(choices[0]); i++) {
-        TRY(letter_put_decoded(out, choices[i]));
+        TRY(generated_put_decoded(out, choices[i]));
     }
     return OK;
 }
@@ -167,7 +167,7 @@ static enum err put_notify_subject(struct buf *out, const struct sieve_call *cal
 static enum err put_notify_submitted(struct buf *out, const char *author, struct arena *arena)
 {
     struct slice address;
-    TRY(letter_address_ascii(slice_str(author), arena, &address));
+    TRY(generated_address_ascii(slice_str(author), arena, &address));
     TRY(buf_append_str(out, "auto-notified; owner-email=\""));
     for (size_t i = 0; i < address.n; i++) {
         if (address.p[i] == '"' || address.p[i] == '\\') {
@@ -181,26 +181,26 @@ static enum err put_notify_submitted(struct buf *out, const char *author, struct
 static enum err put_notify_head(struct buf *out, struct sieve_call *call, const struct mailto *uri,
                                 struct sieve_given_address author)
 {
-    SCOPED_BUF(subject, LETTER_BYTES_MAX);
+    SCOPED_BUF(subject, GENERATED_BYTES_MAX);
     SCOPED_BUF(submitted, SUBMITTED_BYTES_MAX);
-    struct letter_head head = {.facts = call->eval->facts, .kind = "notify", .from = author};
+    struct generated_head head = {.facts = call->eval->facts, .kind = "notify", .from = author};
     (void)sieve_actions(call, &head.number);
     TRY(put_notify_subject(&subject, call, uri));
     TRY(put_notify_submitted(&submitted, author.address, call->scratch));
     head.subject = buf_slice(&subject);
     head.submitted = (const char *)buf_slice(&submitted).p;
-    TRY(letter_put_head(out, &head));
+    TRY(generated_put_head(out, &head));
     return buf_append_str(out, importance_fields(call));
 }
 
 static enum err put_uri_fields(struct buf *out, const struct mailto *uri)
 {
     const struct mailto_addresses *lists = uri->addresses;
-    TRY(letter_put_addresses(out, "To", lists[MAILTO_TO].all, lists[MAILTO_TO].n));
-    TRY(letter_put_addresses(out, "Cc", lists[MAILTO_CC].all, lists[MAILTO_CC].n));
-    TRY(letter_put_addresses(out, "Reply-To", lists[MAILTO_REPLY_TO].all, lists[MAILTO_REPLY_TO].n));
+    TRY(generated_put_addresses(out, "To", lists[MAILTO_TO].all, lists[MAILTO_TO].n));
+    TRY(generated_put_addresses(out, "Cc", lists[MAILTO_CC].all, lists[MAILTO_CC].n));
+    TRY(generated_put_addresses(out, "Reply-To", lists[MAILTO_REPLY_TO].all, lists[MAILTO_REPLY_TO].n));
     for (size_t i = 0; i < uri->n_fields; i++) {
-        TRY(letter_put_field(out, uri->fields[i].name, uri->fields[i].value));
+        TRY(generated_put_field(out, uri->fields[i].name, uri->fields[i].value));
     }
     return OK;
 }
@@ -209,56 +209,56 @@ static enum err put_uri_fields(struct buf *out, const struct mailto *uri)
  * subject may have only the beginning. */
 static enum err put_notify_body(struct buf *out, const struct sieve_call *call, const struct mailto *uri)
 {
-    SCOPED_BUF(text, LETTER_BYTES_MAX);
+    SCOPED_BUF(text, GENERATED_BYTES_MAX);
     if (uri->body.p != NULL) {
-        return letter_put_body(out, "plain", uri->body);
+        return generated_put_body(out, "plain", uri->body);
     }
     if (sieve_has_tag(call, "message")) {
-        return letter_put_body(out, "plain", letter_call_text(call, "message"));
+        return generated_put_body(out, "plain", generated_call_text(call, "message"));
     }
     TRY(buf_append_str(&text, "A message has arrived.\r\n\r\n"));
-    TRY(letter_put_summary(&text, call->eval->header));
-    return letter_put_body(out, "plain", buf_slice(&text));
+    TRY(generated_put_summary(&text, call->eval->header));
+    return generated_put_body(out, "plain", buf_slice(&text));
 }
 
 /* A bounce of the notification may cause another one, but that has no sender to bounce to (RFC 5436, 2.7). */
-static enum err send_notification(struct sieve_call *call, const struct mailto *uri, struct sieve_letter letter)
+static enum err send_notification(struct sieve_call *call, const struct mailto *uri, struct sieve_generated generated)
 {
-    SCOPED_BUF(text, LETTER_BYTES_MAX);
+    SCOPED_BUF(text, GENERATED_BYTES_MAX);
     struct sieve_given_address author;
-    TRY(letter_call_author(call, slice_str(call->eval->facts->to), &author));
-    letter.author = author.address;
+    TRY(generated_call_author(call, slice_str(call->eval->facts->to), &author));
+    generated.author = author.address;
     if (call->eval->facts->from[0] != '\0') {
-        letter.reverse_path = author.address;
+        generated.reverse_path = author.address;
     }
     TRY(put_notify_head(&text, call, uri, author));
     TRY(put_uri_fields(&text, uri));
     TRY(put_notify_body(&text, call, uri));
-    return letter_call_send(call, letter, &text);
+    return generated_call_send(call, generated, &text);
 }
 
 static enum err notify_run(struct sieve_call *call)
 {
-    struct sieve_letter letter = {.kind = SIEVE_LETTER_NOTIFY, .reverse_path = ""};
+    struct sieve_generated generated = {.kind = SIEVE_GENERATED_NOTIFY, .reverse_path = ""};
     struct mailto uri;
-    TRY(sieve_charge(call, MAILTO_STEPS(call->positions[0].text) + call->eval->header.n * LETTER_STEPS_PER_BYTE));
+    TRY(sieve_charge(call, MAILTO_STEPS(call->positions[0].text) + call->eval->header.n * GENERATED_STEPS_PER_BYTE));
     TRY(read_notify_method(call, &uri));
     TRY(check_notify_tags(call));
-    if (letter_is_auto_submitted(call->eval->header)) {
+    if (generated_is_auto_submitted(call->eval->header)) {
         sieve_trace(call, "no notification: the message is automatic, by its Auto-Submitted");
         return OK;
     }
-    TRY(address_notification(call, &uri, &letter));
-    if (letter.n_to == 0) {
+    TRY(address_notification(call, &uri, &generated));
+    if (generated.n_to == 0) {
         return OK;
     }
-    return send_notification(call, &uri, letter);
+    return send_notification(call, &uri, generated);
 }
 
 SIEVE_COMMAND(notify) = {
     .name = "notify",
     .extension = SIEVE_EXT_ENOTIFY,
-    .tags = {notify_tags, letter_tags, sieve_tags_copy},
+    .tags = {notify_tags, generated_tags, sieve_tags_copy},
     .positions = {{.name = "method", .type = SIEVE_STRING}},
     .reads_header = true,
     .check = notify_check,

@@ -29,7 +29,7 @@ struct vacation {
     const char *reverse_path;          /* where the reply goes */
     struct sieve_given_address sender; /* the same without tags: who has written */
     struct slice addressee;            /* the owner's address in the message */
-    struct sieve_mark once;
+    struct sieve_dup_record once;
     const char *why_not; /* NULL: nothing speaks against a reply so far */
 };
 
@@ -59,7 +59,7 @@ static uint64_t hash_as_written(const struct sieve_argument *argument)
 static enum err put_reply_name(struct buf *out, const struct sieve_call *call)
 {
     if (sieve_has_tag(call, "handle")) {
-        struct slice handle = letter_call_text(call, "handle");
+        struct slice handle = generated_call_text(call, "handle");
         return buf_printf(out, "handle %" PRIx64, hash_stable(handle.p, handle.n));
     }
     return buf_printf(out, "%" PRIx64 " %" PRIx64 " %" PRIx64 " %d", hash_as_written(&call->positions[0]),
@@ -67,12 +67,12 @@ static enum err put_reply_name(struct buf *out, const struct sieve_call *call)
                       sieve_has_tag(call, "mime"));
 }
 
-static enum err make_reply_mark(struct vacation *v)
+static enum err make_reply_dup_record(struct vacation *v)
 {
-    SCOPED_BUF(key, LETTER_BYTES_MAX);
+    SCOPED_BUF(key, GENERATED_BYTES_MAX);
     struct slice sender;
     const char *kept;
-    TRY(letter_address_ascii(slice_str(v->sender.address), v->call->scratch, &sender));
+    TRY(generated_address_ascii(slice_str(v->sender.address), v->call->scratch, &sender));
     TRY(buf_append_str(&key, "vacation "));
     TRY(put_reply_name(&key, v->call));
     TRY(buf_append_u8(&key, ' '));
@@ -80,7 +80,7 @@ static enum err make_reply_mark(struct vacation *v)
         TRY(buf_append_u8(&key, ascii_lower(sender.p[i])));
     }
     TRY(sieve_text_keep(v->call, buf_slice(&key), &kept));
-    v->once = (struct sieve_mark){.key = slice_str(kept), .seconds = vacation_seconds(v->call)};
+    v->once = (struct sieve_dup_record){.key = slice_str(kept), .seconds = vacation_seconds(v->call)};
     return OK;
 }
 
@@ -93,7 +93,7 @@ static enum err untag_sender(struct vacation *v)
     struct sieve_given_address person;
     struct slice untagged;
     v->reverse_path = v->sender.address;
-    TRY(letter_sender_untagged(slice_str(v->reverse_path), arena, &untagged));
+    TRY(generated_sender_untagged(slice_str(v->reverse_path), arena, &untagged));
     enum err e = sieve_given_address_parse(untagged, arena, &person);
     if (e == ERR_INVAL) {
         return OK;
@@ -103,7 +103,7 @@ static enum err untag_sender(struct vacation *v)
     return OK;
 }
 
-static enum err judge_sender(struct vacation *v)
+static enum err evaluate_sender(struct vacation *v)
 {
     const struct sieve_eval *eval = v->call->eval;
     enum err e = sieve_given_address_parse(slice_str(eval->facts->from), eval->arena, &v->sender);
@@ -113,21 +113,21 @@ static enum err judge_sender(struct vacation *v)
     }
     TRY(e);
     TRY(untag_sender(v));
-    v->why_not = letter_why_impersonal(slice_str(v->sender.address), eval->header);
+    v->why_not = generated_why_impersonal(slice_str(v->sender.address), eval->header);
     if (eval->facts->junk) {
         v->why_not = "the message is junk";
     }
     return OK;
 }
 
-static enum err judge_memory(struct vacation *v)
+static enum err check_dup_record(struct vacation *v)
 {
     const struct sieve_host *host = v->call->eval->host;
     if (vacation_seconds(v->call) == 0) {
         return OK;
     }
-    TRY(make_reply_mark(v));
-    enum err e = host->mark(host->user, v->once.key);
+    TRY(make_reply_dup_record(v));
+    enum err e = host->dup_record(host->user, v->once.key);
     if (e == ERR_NOTFOUND) {
         return OK;
     }
@@ -135,19 +135,19 @@ static enum err judge_memory(struct vacation *v)
     return e;
 }
 
-static enum err judge_recipients(struct vacation *v)
+static enum err evaluate_recipients(struct vacation *v)
 {
-    TRY(letter_find_addressee(v->call, &v->addressee));
+    TRY(generated_find_addressee(v->call, &v->addressee));
     if (v->addressee.n == 0) {
         v->why_not = "none of the owner's addresses is in To, Cc or Bcc";
     }
     return OK;
 }
 
-static enum err judge_own_mail(struct vacation *v)
+static enum err evaluate_own_mail(struct vacation *v)
 {
     bool is_own;
-    TRY(letter_is_from_owner(v->call, slice_str(v->sender.address), &is_own));
+    TRY(generated_is_from_owner(v->call, slice_str(v->sender.address), &is_own));
     if (is_own) {
         v->why_not = "the sender is the owner";
     }
@@ -159,7 +159,7 @@ static enum err judge_own_mail(struct vacation *v)
 /* The sender gets the name that the message has for that address. */
 static enum err name_sender(struct vacation *v, const char *field)
 {
-    struct slice value = slice_sub(letter_field_find(v->call->eval->header, field), 0, NAMED_FIELD_BYTES_MAX);
+    struct slice value = slice_sub(generated_field_find(v->call->eval->header, field), 0, NAMED_FIELD_BYTES_MAX);
     struct sieve_given_address named;
     enum err e = sieve_given_address_parse(value, v->call->scratch, &named);
     if (e == ERR_INVAL) {
@@ -174,8 +174,8 @@ static enum err name_sender(struct vacation *v, const char *field)
 
 static enum err put_reply_subject(struct buf *out, const struct sieve_call *call)
 {
-    struct slice original = letter_field_find(call->eval->header, "Subject");
-    TRY(letter_put_decoded(out, letter_call_text(call, "subject")));
+    struct slice original = generated_field_find(call->eval->header, "Subject");
+    TRY(generated_put_decoded(out, generated_call_text(call, "subject")));
     if (out->len > 0) {
         return OK;
     }
@@ -183,23 +183,23 @@ static enum err put_reply_subject(struct buf *out, const struct sieve_call *call
         return buf_append_str(out, "Automated reply");
     }
     TRY(buf_append_str(out, "Auto: "));
-    return letter_put_decoded(out, original);
+    return generated_put_decoded(out, original);
 }
 
 static enum err put_reply_header(struct buf *out, struct vacation *v, struct sieve_given_address author)
 {
-    SCOPED_BUF(subject, LETTER_BYTES_MAX);
+    SCOPED_BUF(subject, GENERATED_BYTES_MAX);
     TRY(put_reply_subject(&subject, v->call));
-    const struct letter_head head = {.facts = v->call->eval->facts,
-                                     .kind = "vacation",
-                                     .from = author,
-                                     .subject = buf_slice(&subject),
-                                     .submitted = "auto-replied"};
+    const struct generated_head head = {.facts = v->call->eval->facts,
+                                        .kind = "vacation",
+                                        .from = author,
+                                        .subject = buf_slice(&subject),
+                                        .submitted = "auto-replied"};
     TRY(name_sender(v, "Sender"));
     TRY(name_sender(v, "From"));
-    TRY(letter_put_head(out, &head));
-    TRY(letter_put_addresses(out, "To", &v->sender, 1));
-    return letter_put_thread(out, v->call->eval->header);
+    TRY(generated_put_head(out, &head));
+    TRY(generated_put_addresses(out, "To", &v->sender, 1));
+    return generated_put_thread(out, v->call->eval->header);
 }
 
 static enum err put_reply_body(struct buf *out, struct sieve_call *call)
@@ -207,9 +207,9 @@ static enum err put_reply_body(struct buf *out, struct sieve_call *call)
     const struct sieve_argument *reason = &call->positions[0];
     const char *why;
     if (!sieve_has_tag(call, "mime")) {
-        return letter_put_body(out, "plain", reason->text);
+        return generated_put_body(out, "plain", reason->text);
     }
-    enum err e = letter_put_entity(out, reason->text, &why);
+    enum err e = generated_put_entity(out, reason->text, &why);
     if (e == ERR_INVAL) {
         return sieve_fail_at(call, reason, 0, "the text is not fit for :mime: %s", why);
     }
@@ -218,23 +218,23 @@ static enum err put_reply_body(struct buf *out, struct sieve_call *call)
 
 static enum err send_vacation_reply(struct vacation *v)
 {
-    SCOPED_BUF(text, LETTER_BYTES_MAX);
+    SCOPED_BUF(text, GENERATED_BYTES_MAX);
     struct sieve_given_address author;
-    TRY(letter_call_author(v->call, v->addressee, &author));
-    struct sieve_letter letter = {
-        .kind = SIEVE_LETTER_VACATION, .reverse_path = "", .author = author.address, .once = v->once};
-    TRY(letter_send_to(v->reverse_path, v->call->eval->arena, &letter));
+    TRY(generated_call_author(v->call, v->addressee, &author));
+    struct sieve_generated generated = {
+        .kind = SIEVE_GENERATED_VACATION, .reverse_path = "", .author = author.address, .once = v->once};
+    TRY(generated_send_to(v->reverse_path, v->call->eval->arena, &generated));
     TRY(put_reply_header(&text, v, author));
     TRY(put_reply_body(&text, v->call));
-    return letter_call_send(v->call, letter, &text);
+    return generated_call_send(v->call, generated, &text);
 }
 
 static enum err vacation_run(struct sieve_call *call)
 {
-    static enum err (*const steps[])(struct vacation *) = {judge_sender, judge_memory, judge_recipients,
-                                                           judge_own_mail};
+    static enum err (*const steps[])(struct vacation *) = {evaluate_sender, check_dup_record, evaluate_recipients,
+                                                           evaluate_own_mail};
     struct vacation v = {.call = call};
-    TRY(sieve_charge(call, call->eval->header.n * LETTER_STEPS_PER_BYTE));
+    TRY(sieve_charge(call, call->eval->header.n * GENERATED_STEPS_PER_BYTE));
     for (size_t i = 0; i < sizeof(steps) / sizeof(steps[0]); i++) {
         TRY(steps[i](&v));
         if (v.why_not != NULL) {
@@ -247,17 +247,17 @@ static enum err vacation_run(struct sieve_call *call)
 
 static enum err vacation_check(struct sieve_call *call)
 {
-    SCOPED_BUF(body, LETTER_BYTES_MAX);
+    SCOPED_BUF(body, GENERATED_BYTES_MAX);
     if (sieve_has_tag(call, "mime") && sieve_is_constant(&call->positions[0], 0)) {
         TRY(put_reply_body(&body, call));
     }
-    return letter_call_check(call);
+    return generated_call_check(call);
 }
 
 SIEVE_COMMAND(vacation) = {
     .name = "vacation",
     .extension = SIEVE_EXT_VACATION,
-    .tags = {vacation_tags, letter_tags, sieve_tags_copy},
+    .tags = {vacation_tags, generated_tags, sieve_tags_copy},
     .positions = {{.name = "reason", .type = SIEVE_STRING}},
     .effect = SIEVE_ANSWERS,
     .delivery_only = true,

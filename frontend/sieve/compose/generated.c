@@ -9,7 +9,7 @@
 #include "proto/message/message.h"
 #include "proto/message/utf8.h"
 
-#define LINE_BYTES_MAX (4 * LETTER_LINE_CHARACTERS_MAX)
+#define LINE_BYTES_MAX (4 * GENERATED_LINE_CHARACTERS_MAX)
 #define ENCODED_BYTES_MAX (16 * LINE_BYTES_MAX) /* so much of a field's value has more than a line of text */
 #define DECODED_BYTES_MAX (8 * ENCODED_BYTES_MAX)
 #define DOMAIN_ARENA_BYTES 16384
@@ -18,7 +18,7 @@
 
 /* --- the message that a letter is about --- */
 
-struct slice letter_field_find(struct slice header, const char *name)
+struct slice generated_field_find(struct slice header, const char *name)
 {
     struct slice found, value, line;
     while (msg_header_next(&header, &found, &value, &line)) {
@@ -29,21 +29,21 @@ struct slice letter_field_find(struct slice header, const char *name)
     return slice_str("");
 }
 
-enum err letter_put_decoded(struct buf *out, struct slice value)
+enum err generated_put_decoded(struct buf *out, struct slice value)
 {
     SCOPED_BUF(decoded, DECODED_BYTES_MAX);
     TRY(msg_header_decode(slice_sub(value, 0, ENCODED_BYTES_MAX), &decoded));
-    return msg_compose_line(out, buf_slice(&decoded), LETTER_LINE_CHARACTERS_MAX);
+    return msg_compose_line(out, buf_slice(&decoded), GENERATED_LINE_CHARACTERS_MAX);
 }
 
-enum err letter_put_summary(struct buf *out, struct slice header)
+enum err generated_put_summary(struct buf *out, struct slice header)
 {
     static const char *const names[] = {"From", "Subject", "Date"};
     for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
-        struct slice value = letter_field_find(header, names[i]);
+        struct slice value = generated_field_find(header, names[i]);
         if (value.n > 0) {
             TRY(buf_printf(out, "    %s: ", names[i]));
-            TRY(letter_put_decoded(out, value));
+            TRY(generated_put_decoded(out, value));
             TRY(buf_append_str(out, "\r\n"));
         }
     }
@@ -52,7 +52,7 @@ enum err letter_put_summary(struct buf *out, struct slice header)
 
 /* --- addresses --- */
 
-enum err letter_address_ascii(struct slice address, struct arena *arena, struct slice *out)
+enum err generated_address_ascii(struct slice address, struct arena *arena, struct slice *out)
 {
     char *ascii;
     *out = address;
@@ -74,15 +74,15 @@ static enum err put_mailbox(struct buf *out, const struct sieve_given_address *m
     SCOPED_ARENA(arena, DOMAIN_ARENA_BYTES);
     SCOPED_BUF(word, LINE_BYTES_MAX);
     struct slice address;
-    TRY(letter_put_decoded(&word, mailbox->name));
+    TRY(generated_put_decoded(&word, mailbox->name));
     TRY(msg_compose_phrase(out, buf_slice(&word)));
-    TRY(letter_address_ascii(slice_str(mailbox->address), &arena, &address));
+    TRY(generated_address_ascii(slice_str(mailbox->address), &arena, &address));
     buf_reset(&word);
     TRY(buf_printf(&word, "<%.*s>", (int)address.n, (const char *)address.p));
     return msg_compose_word(out, buf_slice(&word));
 }
 
-enum err letter_put_addresses(struct buf *out, const char *name, const struct sieve_given_address *list, size_t n)
+enum err generated_put_addresses(struct buf *out, const char *name, const struct sieve_given_address *list, size_t n)
 {
     if (n == 0) {
         return OK;
@@ -98,35 +98,35 @@ enum err letter_put_addresses(struct buf *out, const char *name, const struct si
 
 /* --- other fields --- */
 
-enum err letter_put_field(struct buf *out, const char *name, struct slice text)
+enum err generated_put_field(struct buf *out, const char *name, struct slice text)
 {
     SCOPED_BUF(line, LINE_BYTES_MAX);
-    TRY(msg_compose_line(&line, text, LETTER_LINE_CHARACTERS_MAX));
+    TRY(msg_compose_line(&line, text, GENERATED_LINE_CHARACTERS_MAX));
     TRY(buf_printf(out, "%s:", name));
     TRY(msg_compose_text(out, buf_slice(&line)));
     return buf_append_str(out, "\r\n");
 }
 
 /* The recipients of one message may share `unique`, so the id has a hash of the owner too. */
-static enum err put_letter_id(struct buf *out, const struct letter_head *head)
+static enum err put_generated_id(struct buf *out, const struct generated_head *head)
 {
     SCOPED_ARENA(arena, DOMAIN_ARENA_BYTES);
     const struct sieve_facts *facts = head->facts;
     struct slice author;
-    TRY(letter_address_ascii(slice_str(head->from.address), &arena, &author));
+    TRY(generated_address_ascii(slice_str(head->from.address), &arena, &author));
     struct slice domain = mail_address_split(author).domain;
     return buf_printf(out, "Message-ID: <%s.%s%" PRIu32 ".%" PRIx64 "@%.*s>\r\n", facts->unique, head->kind,
                       head->number, hash_stable(facts->owner, strlen(facts->owner)), (int)domain.n,
                       (const char *)domain.p);
 }
 
-enum err letter_put_head(struct buf *out, const struct letter_head *head)
+enum err generated_put_head(struct buf *out, const struct generated_head *head)
 {
     char date[40];
     msg_date_format(head->facts->now_s, date);
-    TRY(letter_put_addresses(out, "From", &head->from, 1));
-    TRY(letter_put_field(out, "Subject", head->subject));
-    TRY(put_letter_id(out, head));
+    TRY(generated_put_addresses(out, "From", &head->from, 1));
+    TRY(generated_put_field(out, "Subject", head->subject));
+    TRY(put_generated_id(out, head));
     return buf_printf(out, "Date: %s\r\nAuto-Submitted: %s\r\nX-Auto-Response-Suppress: All\r\nMIME-Version: 1.0\r\n",
                       date, head->submitted);
 }
@@ -171,21 +171,21 @@ static enum err put_ancestors(struct buf *out, struct slice value)
     return OK;
 }
 
-struct slice letter_message_id(struct slice header)
+struct slice generated_message_id(struct slice header)
 {
-    struct slice value = letter_field_find(header, "Message-ID");
+    struct slice value = generated_field_find(header, "Message-ID");
     return take_message_id(&value);
 }
 
-enum err letter_put_thread(struct buf *out, struct slice header)
+enum err generated_put_thread(struct buf *out, struct slice header)
 {
-    struct slice id = letter_message_id(header);
-    struct slice ancestors = letter_field_find(header, "References");
+    struct slice id = generated_message_id(header);
+    struct slice ancestors = generated_field_find(header, "References");
     if (id.n == 0) {
         return OK;
     }
     if (ancestors.n == 0) {
-        struct slice value = letter_field_find(header, "In-Reply-To");
+        struct slice value = generated_field_find(header, "In-Reply-To");
         ancestors = take_message_id(&value);
     }
     TRY(buf_printf(out, "In-Reply-To: %.*s\r\nReferences:", (int)id.n, (const char *)id.p));
@@ -196,29 +196,29 @@ enum err letter_put_thread(struct buf *out, struct slice header)
 
 /* --- the body --- */
 
-enum err letter_put_body(struct buf *out, const char *subtype, struct slice text)
+enum err generated_put_body(struct buf *out, const char *subtype, struct slice text)
 {
     TRY(buf_printf(out, "Content-Type: text/%s; charset=utf-8\r\nContent-Transfer-Encoding: quoted-printable\r\n\r\n",
                    subtype));
     return msg_compose_quoted_printable(out, text);
 }
 
-enum err letter_keep(const struct buf *written, struct arena *arena, struct sieve_letter *io_letter)
+enum err generated_keep(const struct buf *written, struct arena *arena, struct sieve_generated *io_generated)
 {
     const void *copy = arena_dup(arena, buf_slice(written).p, written->len);
     if (copy == NULL) {
         return ERR_NOMEM;
     }
-    io_letter->text = slice_make(copy, written->len);
+    io_generated->text = slice_make(copy, written->len);
     return OK;
 }
 
-enum err letter_send_to(const char *address, struct arena *arena, struct sieve_letter *io_letter)
+enum err generated_send_to(const char *address, struct arena *arena, struct sieve_generated *io_generated)
 {
-    io_letter->to = arena_dup(arena, &address, sizeof(address));
-    if (io_letter->to == NULL) {
+    io_generated->to = arena_dup(arena, &address, sizeof(address));
+    if (io_generated->to == NULL) {
         return ERR_NOMEM;
     }
-    io_letter->n_to = 1;
+    io_generated->n_to = 1;
     return OK;
 }

@@ -11,23 +11,23 @@
 extern "C" {
 #endif
 
-#define LETTER_BYTES_MAX (4 * SIEVE_SCRIPT_BYTES_MAX)
-#define LETTER_LINE_CHARACTERS_MAX 256 /* of a subject or a name */
+#define GENERATED_BYTES_MAX (4 * SIEVE_SCRIPT_BYTES_MAX)
+#define GENERATED_LINE_CHARACTERS_MAX 256 /* of a subject or a name */
 
 /* --- the message that a letter is about --- */
 
 /* The raw value of the first field with this name; empty if there is none. */
-struct slice letter_field_find(struct slice header, const char *name);
+struct slice generated_field_find(struct slice header, const char *name);
 /* With its brackets; empty if there is none that can be written as it is. */
-struct slice letter_message_id(struct slice header);
-/* A field's value as one line for people, decoded and cut to LETTER_LINE_CHARACTERS_MAX. */
-MUST_CHECK enum err letter_put_decoded(struct buf *out, struct slice value);
+struct slice generated_message_id(struct slice header);
+/* A field's value as one line for people, decoded and cut to GENERATED_LINE_CHARACTERS_MAX. */
+MUST_CHECK enum err generated_put_decoded(struct buf *out, struct slice value);
 /* Lines by which a reader knows the message: its author, subject and date. */
-MUST_CHECK enum err letter_put_summary(struct buf *out, struct slice header);
+MUST_CHECK enum err generated_put_summary(struct buf *out, struct slice header);
 
 /* --- the header --- */
 
-struct letter_head {
+struct generated_head {
     const struct sieve_facts *facts;
     const char *kind; /* a word, which with `number` sets the Message-ID apart from those of the run's other letters */
     uint32_t number;
@@ -37,28 +37,29 @@ struct letter_head {
 };
 
 /* From, Subject, Date, Message-ID, and the fields that keep other programs from answering. */
-MUST_CHECK enum err letter_put_head(struct buf *out, const struct letter_head *head);
+MUST_CHECK enum err generated_put_head(struct buf *out, const struct generated_head *head);
 /* A field such as To. Without addresses it is left out. */
-MUST_CHECK enum err letter_put_addresses(struct buf *out, const char *name, const struct sieve_given_address *list,
-                                         size_t n);
-/* A field of unstructured text, as one line of at most LETTER_LINE_CHARACTERS_MAX. */
-MUST_CHECK enum err letter_put_field(struct buf *out, const char *name, struct slice text);
+MUST_CHECK enum err generated_put_addresses(struct buf *out, const char *name, const struct sieve_given_address *list,
+                                            size_t n);
+/* A field of unstructured text, as one line of at most GENERATED_LINE_CHARACTERS_MAX. */
+MUST_CHECK enum err generated_put_field(struct buf *out, const char *name, struct slice text);
 /* In-Reply-To and References of an answer to the message with this header. */
-MUST_CHECK enum err letter_put_thread(struct buf *out, struct slice header);
+MUST_CHECK enum err generated_put_thread(struct buf *out, struct slice header);
 
 /* --- the body --- */
 
 /* The fields of a text in UTF-8 with this subtype, the empty line, and the text. */
-MUST_CHECK enum err letter_put_body(struct buf *out, const char *subtype, struct slice text);
+MUST_CHECK enum err generated_put_body(struct buf *out, const char *subtype, struct slice text);
 
 /* Copies what is written into the arena, as the letter's text. ERR_NOMEM. */
-MUST_CHECK enum err letter_keep(const struct buf *written, struct arena *arena, struct sieve_letter *io_letter);
+MUST_CHECK enum err generated_keep(const struct buf *written, struct arena *arena,
+                                   struct sieve_generated *io_generated);
 /* Gives the letter one recipient, whose address lies in the arena already. ERR_NOMEM. */
-MUST_CHECK enum err letter_send_to(const char *address, struct arena *arena, struct sieve_letter *io_letter);
+MUST_CHECK enum err generated_send_to(const char *address, struct arena *arena, struct sieve_generated *io_generated);
 
 /* The address with its domain as DNS spells it, where it has such a spelling. It is the argument, or lies in the arena.
  * ERR_NOMEM. */
-MUST_CHECK enum err letter_address_ascii(struct slice address, struct arena *arena, struct slice *out);
+MUST_CHECK enum err generated_address_ascii(struct slice address, struct arena *arena, struct slice *out);
 
 #ifdef __cplusplus
 }

@@ -3,7 +3,7 @@
 #include "proto/message/lex.h"
 #include "proto/message/message.h"
 
-const struct sieve_tag letter_tags[] = {
+const struct sieve_tag generated_tags[] = {
     {.name = "from", .type = SIEVE_STRING},
     {.name = "fcc", .type = SIEVE_STRING, .extension = SIEVE_EXT_FCC},
     {.name = NULL},
@@ -32,7 +32,7 @@ static enum err check_fcc(struct sieve_call *call)
     return OK;
 }
 
-enum err letter_call_check(struct sieve_call *call)
+enum err generated_call_check(struct sieve_call *call)
 {
     const struct sieve_argument *from = sieve_tag(call, "from");
     struct sieve_given_address author;
@@ -42,7 +42,7 @@ enum err letter_call_check(struct sieve_call *call)
     return check_fcc(call);
 }
 
-struct slice letter_call_text(const struct sieve_call *call, const char *tag)
+struct slice generated_call_text(const struct sieve_call *call, const char *tag)
 {
     if (!sieve_has_tag(call, tag)) {
         return slice_str("");
@@ -50,7 +50,7 @@ struct slice letter_call_text(const struct sieve_call *call, const char *tag)
     return sieve_tag(call, tag)->text;
 }
 
-enum err letter_call_may_use(struct sieve_call *call, struct slice address, bool *out_may)
+enum err generated_call_may_use(struct sieve_call *call, struct slice address, bool *out_may)
 {
     const struct sieve_host *host = call->eval->host;
     enum err e = OK;
@@ -65,7 +65,7 @@ enum err letter_call_may_use(struct sieve_call *call, struct slice address, bool
 }
 
 /* Its address is NULL if `usual` is none. */
-static enum err find_wished_author(struct sieve_call *call, struct slice usual, struct sieve_given_address *out)
+static enum err find_requested_author(struct sieve_call *call, struct slice usual, struct sieve_given_address *out)
 {
     if (sieve_has_tag(call, "from")) {
         return parse_from_tag(call, call->eval->arena, out);
@@ -78,13 +78,13 @@ static enum err find_wished_author(struct sieve_call *call, struct slice usual, 
     return e;
 }
 
-enum err letter_call_author(struct sieve_call *call, struct slice usual, struct sieve_given_address *out)
+enum err generated_call_author(struct sieve_call *call, struct slice usual, struct sieve_given_address *out)
 {
     struct sieve_given_address author, owner;
     bool may = false;
-    TRY(find_wished_author(call, usual, &author));
+    TRY(find_requested_author(call, usual, &author));
     if (author.address != NULL) {
-        TRY(letter_call_may_use(call, slice_str(author.address), &may));
+        TRY(generated_call_may_use(call, slice_str(author.address), &may));
     }
     if (!may) {
         enum err e = sieve_given_address_parse(slice_str(call->eval->facts->owner), call->eval->arena, &owner);
@@ -100,7 +100,7 @@ enum err letter_call_author(struct sieve_call *call, struct slice usual, struct 
     return OK;
 }
 
-bool letter_is_auto_submitted(struct slice header)
+bool generated_is_auto_submitted(struct slice header)
 {
     struct slice name, value, line;
     while (msg_header_next(&header, &name, &value, &line)) {
@@ -116,17 +116,17 @@ bool letter_is_auto_submitted(struct slice header)
     return false;
 }
 
-enum err letter_call_send(struct sieve_call *call, struct sieve_letter letter, const struct buf *text)
+enum err generated_call_send(struct sieve_call *call, struct sieve_generated generated, const struct buf *text)
 {
     struct arena *arena = call->eval->arena;
-    TRY(sieve_charge(call, text->len * LETTER_STEPS_PER_BYTE));
-    TRY(letter_keep(text, arena, &letter));
+    TRY(sieve_charge(call, text->len * GENERATED_STEPS_PER_BYTE));
+    TRY(generated_keep(text, arena, &generated));
     if (sieve_has_tag(call, "fcc")) {
-        letter.fcc = arena_zalloc(arena, sizeof(*letter.fcc));
-        if (letter.fcc == NULL) {
+        generated.fcc = arena_zalloc(arena, sizeof(*generated.fcc));
+        if (generated.fcc == NULL) {
             return ERR_NOMEM;
         }
-        TRY(sieve_copy_read(call, sieve_tag(call, "fcc"), letter.fcc));
+        TRY(sieve_copy_read(call, sieve_tag(call, "fcc"), generated.fcc));
     }
-    return sieve_action_add(call, &(struct sieve_action){.kind = SIEVE_ACTION_LETTER, .letter = letter});
+    return sieve_action_add(call, &(struct sieve_action){.kind = SIEVE_ACTION_GENERATED, .generated = generated});
 }

@@ -69,7 +69,7 @@ static enum err entity_split(struct slice text, struct entity *e)
 static enum err put_content_fields(struct buf *out, struct slice header)
 {
     struct slice name, value, line;
-    if (letter_field_find(header, "Content-Type").n == 0) {
+    if (generated_field_find(header, "Content-Type").n == 0) {
         TRY(buf_append_str(out, "Content-Type: text/plain; charset=utf-8\r\n"));
     }
     while (msg_header_next(&header, &name, &value, &line)) {
@@ -88,8 +88,8 @@ static bool is_unencoded(struct slice encoding)
 
 static enum err put_entity_body(struct buf *out, struct entity *e)
 {
-    struct slice type = letter_field_find(e->header, "Content-Type");
-    struct slice encoding = letter_field_find(e->header, ENCODING_FIELD);
+    struct slice type = generated_field_find(e->header, "Content-Type");
+    struct slice encoding = generated_field_find(e->header, ENCODING_FIELD);
     bool has_parts = slice_istarts_with(type, "multipart/") || slice_istarts_with(type, "message/");
     if (is_unencoded(encoding) && !has_parts) {
         TRY(buf_append_str(out, ENCODING_FIELD ": quoted-printable\r\n\r\n"));
@@ -99,7 +99,7 @@ static enum err put_entity_body(struct buf *out, struct entity *e)
         return entity_refuse(e, "it has a line of more than 998 characters, or a NUL");
     }
     if (!is_unencoded(encoding)) {
-        TRY(letter_put_field(out, ENCODING_FIELD, encoding));
+        TRY(generated_put_field(out, ENCODING_FIELD, encoding));
     } else if (!utf8_is_ascii(e->body)) {
         TRY(buf_append_str(out, ENCODING_FIELD ": 8bit\r\n"));
     }
@@ -109,14 +109,14 @@ static enum err put_entity_body(struct buf *out, struct entity *e)
 
 static enum err entity_write(struct buf *out, struct slice text, struct entity *e)
 {
-    SCOPED_BUF(lines, LETTER_BYTES_MAX);
+    SCOPED_BUF(lines, GENERATED_BYTES_MAX);
     TRY(put_crlf_lines(&lines, text));
     TRY(entity_split(buf_slice(&lines), e));
     TRY(put_content_fields(out, e->header));
     return put_entity_body(out, e);
 }
 
-enum err letter_put_entity(struct buf *out, struct slice entity, const char **out_why)
+enum err generated_put_entity(struct buf *out, struct slice entity, const char **out_why)
 {
     struct entity e = {.why = ""};
     enum err err = entity_write(out, entity, &e);

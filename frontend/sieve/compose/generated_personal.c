@@ -23,7 +23,7 @@ static const char *const list_fields[] = {"List-Id",          "List-Help",    "L
                                           "List-Unsubscribe", "List-Post",    "List-Owner",
                                           "List-Archive",     "Mailing-List", NULL};
 static const char *const bulk_precedences[] = {"bulk", "list", "junk", "auto_reply", NULL};
-static const char *const no_reply_wishes[] = {"All", "OOF", NULL};
+static const char *const suppress_values[] = {"All", "OOF", NULL};
 static const char *const recipient_fields[] = {"To", "Cc", "Bcc", "Resent-To", "Resent-Cc", "Resent-Bcc", NULL};
 
 static bool fits_any(struct slice text, bool (*fits)(struct slice, const char *), const char *const *words)
@@ -67,20 +67,20 @@ static const char *why_by_field(struct slice name, struct slice value)
     if (slice_ieq_str(name, "Precedence") && lists_any(value, bulk_precedences)) {
         return "the message is bulk mail, by its Precedence";
     }
-    if (slice_ieq_str(name, "X-Auto-Response-Suppress") && lists_any(value, no_reply_wishes)) {
+    if (slice_ieq_str(name, "X-Auto-Response-Suppress") && lists_any(value, suppress_values)) {
         return "the message asks for none, by X-Auto-Response-Suppress";
     }
     return NULL;
 }
 
-const char *letter_why_impersonal(struct slice sender, struct slice header)
+const char *generated_why_impersonal(struct slice sender, struct slice header)
 {
     struct slice name, value, line;
     const char *why = NULL;
     if (is_system_address(sender)) {
         return "the sender is the address of a program";
     }
-    if (letter_is_auto_submitted(header)) {
+    if (generated_is_auto_submitted(header)) {
         return "the message is automatic, by its Auto-Submitted";
     }
     while (why == NULL && msg_header_next(&header, &name, &value, &line)) {
@@ -111,14 +111,14 @@ static enum err address_set_add(struct sieve_call *call, struct address_set *set
     if (!utf8_is_ascii(address)) {
         TRY(sieve_charge(call, IDN_STEPS));
     }
-    return letter_address_ascii(address, call->scratch, &set->all[set->n++]);
+    return generated_address_ascii(address, call->scratch, &set->all[set->n++]);
 }
 
 /* Programs that write scripts leave empty strings in :addresses. What is no address matches nothing. */
 static enum err add_given_address(struct sieve_call *call, struct address_set *set, struct slice text)
 {
     struct sieve_given_address given;
-    TRY(sieve_charge(call, text.n * LETTER_STEPS_PER_BYTE));
+    TRY(sieve_charge(call, text.n * GENERATED_STEPS_PER_BYTE));
     enum err e = sieve_given_address_parse(text, call->scratch, &given);
     if (e == ERR_INVAL) {
         return OK;
@@ -131,7 +131,7 @@ static enum err add_given_address(struct sieve_call *call, struct address_set *s
 static enum err add_if_own(struct sieve_call *call, struct address_set *set, const char *rcpt)
 {
     bool is_own;
-    TRY(letter_call_may_use(call, slice_str(rcpt), &is_own));
+    TRY(generated_call_may_use(call, slice_str(rcpt), &is_own));
     if (!is_own) {
         return OK;
     }
@@ -145,9 +145,9 @@ static enum err gather_known(struct sieve_call *call, struct address_set *out)
     if (sieve_has_tag(call, "addresses")) {
         given = *sieve_tag(call, "addresses");
     }
-    TRY(address_set_make(call, (size_t)given.n_strings + 2 + LETTER_RECIPIENTS_ASKED_MAX, out));
+    TRY(address_set_make(call, (size_t)given.n_strings + 2 + GENERATED_RECIPIENTS_ASKED_MAX, out));
     TRY(add_if_own(call, out, facts->to));
-    for (uint32_t i = 0; i < facts->n_more_to && i < LETTER_RECIPIENTS_ASKED_MAX; i++) {
+    for (uint32_t i = 0; i < facts->n_more_to && i < GENERATED_RECIPIENTS_ASKED_MAX; i++) {
         TRY(add_if_own(call, out, facts->more_to[i]));
     }
     TRY(add_given_address(call, out, slice_str(facts->owner)));
@@ -177,9 +177,9 @@ static enum err find_owners(struct sieve_call *call, const struct address_set *a
 {
     *out = slice_str("");
     TRY(find_known(call, among, out));
-    for (size_t i = 0; out->n == 0 && i < among->n && i < LETTER_RECIPIENTS_ASKED_MAX; i++) {
+    for (size_t i = 0; out->n == 0 && i < among->n && i < GENERATED_RECIPIENTS_ASKED_MAX; i++) {
         bool may;
-        TRY(letter_call_may_use(call, among->all[i], &may));
+        TRY(generated_call_may_use(call, among->all[i], &may));
         if (may) {
             *out = among->all[i];
         }
@@ -187,7 +187,7 @@ static enum err find_owners(struct sieve_call *call, const struct address_set *a
     return OK;
 }
 
-enum err letter_is_from_owner(struct sieve_call *call, struct slice sender, bool *out_is)
+enum err generated_is_from_owner(struct sieve_call *call, struct slice sender, bool *out_is)
 {
     struct slice room, found;
     struct address_set one = {.all = &room};
@@ -216,7 +216,7 @@ static enum err add_recipients(struct sieve_call *call, struct address_set *set,
     return OK;
 }
 
-enum err letter_find_addressee(struct sieve_call *call, struct slice *out)
+enum err generated_find_addressee(struct sieve_call *call, struct slice *out)
 {
     struct address_set recipients;
     struct slice header = call->eval->header;

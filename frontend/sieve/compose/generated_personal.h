@@ -10,16 +10,16 @@ extern "C" {
 #endif
 
 /* The host is asked about so many of a message's recipients, if none is known to be the owner without it. */
-#define LETTER_RECIPIENTS_ASKED_MAX 8
+#define GENERATED_RECIPIENTS_ASKED_MAX 8
 
 /* Why the message comes from a list or a program, in words for the trace; NULL if nothing says so. The sender has no
  * tags (letter_sender.h). */
-const char *letter_why_impersonal(struct slice sender, struct slice header);
+const char *generated_why_impersonal(struct slice sender, struct slice header);
 
 /* The owner's addresses are facts.owner, those of the tag :addresses, and those that the host allows. */
-MUST_CHECK enum err letter_is_from_owner(struct sieve_call *call, struct slice sender, bool *out_is);
+MUST_CHECK enum err generated_is_from_owner(struct sieve_call *call, struct slice sender, bool *out_is);
 /* One that is in To, Cc, Bcc or their Resent- fields; empty if there is none. It lives as long as the call. */
-MUST_CHECK enum err letter_find_addressee(struct sieve_call *call, struct slice *out);
+MUST_CHECK enum err generated_find_addressee(struct sieve_call *call, struct slice *out);
 
 #ifdef __cplusplus
 }

@@ -23,12 +23,12 @@ static enum err put_problem_text(struct buf *out, const struct sieve_message *me
 {
     TRY(buf_append_str(out,
                        "A mail filter has failed. The message was kept, and nothing is lost.\r\n\r\n    Script: "));
-    TRY(msg_compose_line(out, slice_str(script->name), LETTER_LINE_CHARACTERS_MAX));
+    TRY(msg_compose_line(out, slice_str(script->name), GENERATED_LINE_CHARACTERS_MAX));
     if (problem->line != 0) {
         TRY(buf_printf(out, "\r\n    Line: %" PRIu32 ", column %" PRIu32, problem->line, problem->column));
     }
     TRY(buf_printf(out, "\r\n    Problem: %s\r\n\r\nThis was the message:\r\n\r\n", problem->text));
-    TRY(letter_put_summary(out, message->header));
+    TRY(generated_put_summary(out, message->header));
     return buf_printf(out,
                       "\r\n%s\r\nUntil then, other messages on which it fails are kept too.\r\n"
                       "You will not be told of this problem again for a week.\r\n",
@@ -40,18 +40,18 @@ static enum err put_problem_header(struct buf *out, const struct sieve_facts *fa
                                    struct arena *arena)
 {
     struct sieve_given_address owner;
-    const struct letter_head head = {.facts = facts,
-                                     .kind = "problem",
-                                     .from = {.address = author, .name = slice_str("Mail Filter")},
-                                     .subject = slice_str("Your mail filter has a problem"),
-                                     .submitted = "auto-generated"};
-    TRY(letter_put_head(out, &head));
+    const struct generated_head head = {.facts = facts,
+                                        .kind = "problem",
+                                        .from = {.address = author, .name = slice_str("Mail Filter")},
+                                        .subject = slice_str("Your mail filter has a problem"),
+                                        .submitted = "auto-generated"};
+    TRY(generated_put_head(out, &head));
     enum err e = sieve_given_address_parse(slice_str(facts->owner), arena, &owner);
     if (e == ERR_INVAL) {
         return OK;
     }
     TRY(e);
-    return letter_put_addresses(out, "To", &owner, 1);
+    return generated_put_addresses(out, "To", &owner, 1);
 }
 
 static const char *problem_domain(const struct sieve_facts *facts)
@@ -66,25 +66,25 @@ static const char *problem_domain(const struct sieve_facts *facts)
  * cause a notice with each mail. */
 enum err sieve_notice_problem(const struct sieve_facts *facts, const struct sieve_message *message,
                               const struct sieve_script *script, const struct sieve_problem *problem,
-                              struct arena *arena, struct sieve_letter *out)
+                              struct arena *arena, struct sieve_generated *out)
 {
-    SCOPED_BUF(body, LETTER_BYTES_MAX);
-    SCOPED_BUF(text, LETTER_BYTES_MAX);
+    SCOPED_BUF(body, GENERATED_BYTES_MAX);
+    SCOPED_BUF(text, GENERATED_BYTES_MAX);
     const struct sieve_copy keep = {.special_use = ""};
     const char *key = arena_printf(arena, "problem %" PRIx64 " %" PRIu32 " %" PRIu32,
                                    hash_stable(script->program.p, script->program.n), problem->line, problem->column);
-    struct sieve_letter letter = {.kind = SIEVE_LETTER_PROBLEM,
-                                  .reverse_path = "",
-                                  .author = arena_printf(arena, "MAILER-DAEMON@%s", problem_domain(facts)),
-                                  .once = {.key = slice_str(key), .seconds = TOLD_SECONDS},
-                                  .fcc = arena_dup(arena, &keep, sizeof(keep))};
-    if (key == NULL || letter.author == NULL || letter.fcc == NULL) {
+    struct sieve_generated generated = {.kind = SIEVE_GENERATED_PROBLEM,
+                                        .reverse_path = "",
+                                        .author = arena_printf(arena, "MAILER-DAEMON@%s", problem_domain(facts)),
+                                        .once = {.key = slice_str(key), .seconds = TOLD_SECONDS},
+                                        .fcc = arena_dup(arena, &keep, sizeof(keep))};
+    if (key == NULL || generated.author == NULL || generated.fcc == NULL) {
         return ERR_NOMEM;
     }
     TRY(put_problem_text(&body, message, script, problem));
-    TRY(put_problem_header(&text, facts, letter.author, arena));
-    TRY(letter_put_body(&text, "plain", buf_slice(&body)));
-    TRY(letter_keep(&text, arena, &letter));
-    *out = letter;
+    TRY(put_problem_header(&text, facts, generated.author, arena));
+    TRY(generated_put_body(&text, "plain", buf_slice(&body)));
+    TRY(generated_keep(&text, arena, &generated));
+    *out = generated;
     return OK;
 }

@@ -28,34 +28,34 @@ static const char *notification_type(const struct refusal *r)
 
 static enum err put_refusal_header(struct buf *out, const struct refusal *r)
 {
-    SCOPED_BUF(subject, LETTER_BYTES_MAX);
+    SCOPED_BUF(subject, GENERATED_BYTES_MAX);
     TRY(buf_append_str(&subject, "Rejected: "));
-    TRY(letter_put_decoded(&subject, letter_field_find(r->header, "Subject")));
-    const struct letter_head head = {.facts = r->facts,
-                                     .kind = "reject",
-                                     .from = r->recipient,
-                                     .subject = buf_slice(&subject),
-                                     .submitted = "auto-replied"};
-    TRY(letter_put_head(out, &head));
-    TRY(letter_put_addresses(out, "To", &r->sender, 1));
-    TRY(letter_put_thread(out, r->header));
+    TRY(generated_put_decoded(&subject, generated_field_find(r->header, "Subject")));
+    const struct generated_head head = {.facts = r->facts,
+                                        .kind = "reject",
+                                        .from = r->recipient,
+                                        .subject = buf_slice(&subject),
+                                        .submitted = "auto-replied"};
+    TRY(generated_put_head(out, &head));
+    TRY(generated_put_addresses(out, "To", &r->sender, 1));
+    TRY(generated_put_thread(out, r->header));
     return buf_printf(out, "Content-Type: multipart/report; report-type=%s;\r\n boundary=\"" BOUNDARY "\"\r\n",
                       notification_type(r));
 }
 
 static enum err put_refusal_text(struct buf *out, const struct refusal *r)
 {
-    SCOPED_BUF(text, LETTER_BYTES_MAX);
+    SCOPED_BUF(text, GENERATED_BYTES_MAX);
     TRY(buf_printf(&text, "Your message to %s was rejected by the recipient's mail filter:\r\n\r\n",
                    r->recipient.address));
     TRY(buf_append_slice(&text, slice_sub(r->reason, 0, REASON_BYTES_MAX)));
     TRY(buf_append_str(out, "\r\n--" BOUNDARY "\r\n"));
-    return letter_put_body(out, "plain", buf_slice(&text));
+    return generated_put_body(out, "plain", buf_slice(&text));
 }
 
 static enum err put_disposition(struct buf *out, const struct refusal *r)
 {
-    struct slice id = letter_message_id(r->header);
+    struct slice id = generated_message_id(r->header);
     struct slice to = r->recipient_ascii;
     TRY(buf_printf(out, "\r\n--" BOUNDARY "\r\nContent-Type: message/%s\r\n", notification_type(r)));
     if (utf8_is_ascii(to)) {
@@ -80,7 +80,7 @@ static enum err put_returned_header(struct buf *out, const struct refusal *r)
         bytes = r->header.n - rest.n;
     }
     TRY(buf_append_str(out, "\r\n--" BOUNDARY "\r\n"));
-    TRY(letter_put_body(out, "rfc822-headers", slice_sub(r->header, 0, bytes)));
+    TRY(generated_put_body(out, "rfc822-headers", slice_sub(r->header, 0, bytes)));
     return buf_append_str(out, "\r\n--" BOUNDARY "--\r\n");
 }
 
@@ -92,26 +92,27 @@ static enum err find_parties(struct refusal *r, struct arena *arena)
         e = sieve_given_address_parse(slice_str(r->facts->owner), arena, &r->recipient);
     }
     TRY(e);
-    return letter_address_ascii(slice_str(r->recipient.address), arena, &r->recipient_ascii);
+    return generated_address_ascii(slice_str(r->recipient.address), arena, &r->recipient_ascii);
 }
 
 enum err sieve_notice_refusal(const struct sieve_facts *facts, const struct sieve_message *message,
-                              const struct sieve_action *reject, struct arena *arena, struct sieve_letter *out)
+                              const struct sieve_action *reject, struct arena *arena, struct sieve_generated *out)
 {
-    SCOPED_BUF(text, LETTER_BYTES_MAX);
+    SCOPED_BUF(text, GENERATED_BYTES_MAX);
     struct refusal r = {.facts = facts, .header = message->header, .reason = reject->reason};
     enum err e = find_parties(&r, arena);
     if (e == ERR_INVAL) {
         return ERR_NOTFOUND;
     }
     TRY(e);
-    struct sieve_letter letter = {.kind = SIEVE_LETTER_REFUSAL, .reverse_path = "", .author = r.recipient.address};
+    struct sieve_generated generated = {
+        .kind = SIEVE_GENERATED_REFUSAL, .reverse_path = "", .author = r.recipient.address};
     TRY(put_refusal_header(&text, &r));
     TRY(put_refusal_text(&text, &r));
     TRY(put_disposition(&text, &r));
     TRY(put_returned_header(&text, &r));
-    TRY(letter_keep(&text, arena, &letter));
-    TRY(letter_send_to(r.sender.address, arena, &letter));
-    *out = letter;
+    TRY(generated_keep(&text, arena, &generated));
+    TRY(generated_send_to(r.sender.address, arena, &generated));
+    *out = generated;
     return OK;
 }

@@ -79,7 +79,7 @@ static bool take_any_tag(struct path *io)
     return false;
 }
 
-enum err letter_sender_untagged(struct slice sender, struct arena *arena, struct slice *out)
+enum err generated_sender_untagged(struct slice sender, struct arena *arena, struct slice *out)
 {
     struct mail_address parts = mail_address_split(sender);
     struct path path = {.local = parts.local, .domain = parts.domain};

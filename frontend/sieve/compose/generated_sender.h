@@ -10,7 +10,7 @@ extern "C" {
 
 /* The address of the person behind the tags of SRS, BATV and their like; the sender itself if it has none. It lies in
  * the arena or in `sender`. ERR_NOMEM. */
-MUST_CHECK enum err letter_sender_untagged(struct slice sender, struct arena *arena, struct slice *out);
+MUST_CHECK enum err generated_sender_untagged(struct slice sender, struct arena *arena, struct slice *out);
 
 #ifdef __cplusplus
 }

@@ -66,13 +66,13 @@ bool sieve_part_is_readable(const struct msg_outline_part *part)
 }
 
 /* A part counts once among the converters of a run, however often it is read. */
-static bool part_gets_converter(struct sieve_mail *mail, struct sieve_mail_memo *memo)
+static bool part_gets_converter(struct sieve_mail *mail, struct sieve_part_cache *cache)
 {
-    if (!memo->has_converter && mail->n_converters < SIEVE_MAIL_CONVERTERS_MAX) {
-        memo->has_converter = true;
+    if (!cache->has_converter && mail->n_converters < SIEVE_MAIL_CONVERTERS_MAX) {
+        cache->has_converter = true;
         mail->n_converters++;
     }
-    return memo->has_converter;
+    return cache->has_converter;
 }
 
 static enum err decoding_open(struct decoding *d, struct sieve_mail *mail, const struct msg_outline_part *part,
@@ -87,7 +87,7 @@ static enum err decoding_open(struct decoding *d, struct sieve_mail *mail, const
         charset = part->part.charset;
     }
     bool needs_iconv = charset != NULL && msg_charset_needs_iconv(slice_str(charset));
-    if (needs_iconv && !part_gets_converter(mail, &mail->memos[part->part.index])) {
+    if (needs_iconv && !part_gets_converter(mail, &mail->part_caches[part->part.index])) {
         charset = "utf-8";
     } else if (needs_iconv) {
         d->steps_per_byte = ICONV_STEPS;
@@ -103,27 +103,27 @@ static enum err decoding_open(struct decoding *d, struct sieve_mail *mail, const
 static enum err body_decode_anew(struct sieve_mail *mail, const struct msg_outline_part *part,
                                  enum sieve_body_form form, struct sieve_sink *to)
 {
-    struct sieve_mail_memo *memo = &mail->memos[part->part.index];
+    struct sieve_part_cache *cache = &mail->part_caches[part->part.index];
     SCOPED(decoding_fini) struct decoding d = {.budget = mail->budget, .steps_per_byte = DECODE_STEPS, .to = to};
     struct sieve_sink sink = {.put = decoding_put, .user = &d};
-    d.keeps = !memo->is_too_long[form];
+    d.keeps = !cache->is_too_long[form];
     buf_init(&d.text, SIEVE_MAIL_NO_LIMIT);
     buf_init(&d.kept, u64_max(u64_minus(KEPT_BYTES, mail->part_bodies.used_bytes), SHORT_TEXT_BYTES));
     TRY(decoding_open(&d, mail, part, form));
     TRY(sieve_mail_stream(mail, part->part.body_off, part->part.body_bytes, &sink));
     TRY(msg_view_finish(&d.view, &d.text));
     TRY(decoding_hand_over(&d));
-    memo->is_too_long[form] = !d.keeps;
+    cache->is_too_long[form] = !d.keeps;
     if (!d.keeps) {
         return OK;
     }
-    return sieve_mail_keep(&mail->part_bodies, buf_slice(&d.kept), &memo->bodies[form]);
+    return sieve_mail_keep(&mail->part_bodies, buf_slice(&d.kept), &cache->bodies[form]);
 }
 
 enum err sieve_mail_decode(struct sieve_mail *mail, const struct msg_outline_part *part, enum sieve_body_form form,
                            struct sieve_sink *sink)
 {
-    struct slice kept = mail->memos[part->part.index].bodies[form];
+    struct slice kept = mail->part_caches[part->part.index].bodies[form];
     if (kept.p == NULL) {
         return body_decode_anew(mail, part, form, sink);
     }

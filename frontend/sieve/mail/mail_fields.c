@@ -14,14 +14,14 @@
  */
 #define BYTES_PER_BUCKET 64
 
-struct sieve_namesakes {
+struct sieve_field_group {
     struct slice name;
     struct sieve_field *first;
     struct sieve_field *last;
-    struct sieve_namesakes *chain;
+    struct sieve_field_group *chain;
 };
 
-static struct sieve_namesakes **bucket_of_name(const struct sieve_fields *fields, struct slice name)
+static struct sieve_field_group **bucket_of_name(const struct sieve_fields *fields, struct slice name)
 {
     uint8_t lower[HASHED_BYTES_MAX];
     size_t n = size_min(name.n, sizeof(lower));
@@ -32,9 +32,9 @@ static struct sieve_namesakes **bucket_of_name(const struct sieve_fields *fields
 }
 
 /* Gives the link that points at the name's entry, or the NULL at the end of its chain. */
-static enum err field_name_seek(struct sieve_fields *fields, struct slice name, struct sieve_namesakes ***out)
+static enum err field_name_seek(struct sieve_fields *fields, struct slice name, struct sieve_field_group ***out)
 {
-    struct sieve_namesakes **link = bucket_of_name(fields, name);
+    struct sieve_field_group **link = bucket_of_name(fields, name);
     uint64_t steps = LOOKUP_STEPS + name.n;
     for (; *link != NULL && !slice_ieq((*link)->name, name); link = &(*link)->chain) {
         steps += LINK_STEPS + name.n;
@@ -44,10 +44,10 @@ static enum err field_name_seek(struct sieve_fields *fields, struct slice name, 
 }
 
 static enum err field_name_enter(struct sieve_fields *fields, const struct sieve_field *field,
-                                 struct sieve_namesakes **out)
+                                 struct sieve_field_group **out)
 {
     struct slice name = slice_make(field->line, field->name_bytes);
-    struct sieve_namesakes **link;
+    struct sieve_field_group **link;
     TRY(field_name_seek(fields, name, &link));
     if (*link == NULL) {
         *link = arena_zalloc(fields->arena, sizeof(**link));
@@ -103,7 +103,7 @@ static void field_put_below(struct sieve_fields *fields, struct sieve_field *abo
 static enum err field_put_last(struct sieve_fields *fields, struct slice *io_rest)
 {
     struct sieve_field *field;
-    struct sieve_namesakes *entry;
+    struct sieve_field_group *entry;
     TRY(field_take(fields, io_rest, &field));
     TRY(field_name_enter(fields, field, &entry));
     if (entry->first == NULL) {
@@ -132,7 +132,7 @@ enum err sieve_fields_read(struct sieve_fields *fields, struct slice block)
 {
     struct sieve_fields read = *fields;
     read.n_buckets = 4 + block.n / BYTES_PER_BUCKET;
-    read.buckets = arena_calloc(read.arena, read.n_buckets, sizeof(struct sieve_namesakes *));
+    read.buckets = arena_calloc(read.arena, read.n_buckets, sizeof(struct sieve_field_group *));
     if (read.buckets == NULL) {
         return ERR_NOMEM;
     }
@@ -151,7 +151,7 @@ enum err sieve_fields_read(struct sieve_fields *fields, struct slice block)
 
 enum err sieve_fields_find(struct sieve_fields *fields, struct slice name, struct sieve_field **out)
 {
-    struct sieve_namesakes **link;
+    struct sieve_field_group **link;
     TRY(field_name_seek(fields, name, &link));
     *out = NULL;
     if (*link != NULL && name.n > 0) {
@@ -163,7 +163,7 @@ enum err sieve_fields_find(struct sieve_fields *fields, struct slice name, struc
 enum err sieve_fields_insert(struct sieve_fields *fields, struct sieve_field *above, struct slice line)
 {
     struct sieve_field *field;
-    struct sieve_namesakes *entry;
+    struct sieve_field_group *entry;
     TRY(field_take(fields, &line, &field));
     TRY(field_name_enter(fields, field, &entry));
     if (entry->first == NULL) {
@@ -182,7 +182,7 @@ enum err sieve_fields_append(struct sieve_fields *fields, struct slice line)
 
 enum err sieve_fields_remove(struct sieve_fields *fields, struct sieve_field *field)
 {
-    struct sieve_namesakes *entry;
+    struct sieve_field_group *entry;
     TRY(field_name_enter(fields, field, &entry));
     struct sieve_field *before = NULL;
     struct sieve_field **link = &entry->first;

@@ -29,7 +29,7 @@ struct sieve_field {
     struct sieve_field_forms *forms;
 };
 
-struct sieve_namesakes;
+struct sieve_field_group;
 
 struct sieve_fields {
     struct arena *arena;
@@ -37,7 +37,7 @@ struct sieve_fields {
     bool in_part;
     struct sieve_field *top;
     struct sieve_field *bottom;
-    struct sieve_namesakes **buckets; /* NULL: the header has not been read */
+    struct sieve_field_group **buckets; /* NULL: the header has not been read */
     size_t n_buckets;
 };
 

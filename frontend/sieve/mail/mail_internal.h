@@ -30,7 +30,7 @@ struct sieve_mail_version {
 };
 
 /* What is remembered of a part. */
-struct sieve_mail_memo {
+struct sieve_part_cache {
     struct sieve_fields *fields;           /* in `part_headers`; NULL: not read */
     struct slice bodies[SIEVE_BODY_FORMS]; /* in `part_bodies`; `p` is NULL: not kept */
     bool is_too_long[SIEVE_BODY_FORMS];    /* to be kept */
@@ -51,7 +51,7 @@ struct sieve_mail {
     const struct sieve_mail_version *versions;
 
     struct msg_outline outline; /* without parts until it is asked for */
-    struct sieve_mail_memo *memos;
+    struct sieve_part_cache *part_caches;
     struct arena part_headers; /* emptied when it has grown large */
     struct arena part_bodies;
 

@@ -107,8 +107,8 @@ static enum err outline_make(struct sieve_mail *mail)
     }
     TRY(msg_outline_finish(o.parser, mail->arena, &outline));
     TRY(sieve_budget_spend(mail->budget, (uint64_t)PART_STEPS * outline.n_parts));
-    mail->memos = arena_calloc(mail->arena, outline.n_parts, sizeof(*mail->memos));
-    if (mail->memos == NULL) {
+    mail->part_caches = arena_calloc(mail->arena, outline.n_parts, sizeof(*mail->part_caches));
+    if (mail->part_caches == NULL) {
         return ERR_NOMEM;
     }
     mail->outline = outline;
@@ -149,7 +149,7 @@ static void part_headers_forget(struct sieve_mail *mail)
 {
     arena_reset(&mail->part_headers);
     for (uint32_t i = 0; i < mail->outline.n_parts; i++) {
-        mail->memos[i].fields = NULL;
+        mail->part_caches[i].fields = NULL;
     }
 }
 
@@ -167,7 +167,7 @@ static enum err part_header_load(struct sieve_mail *mail, const struct msg_part 
     }
     *fields = (struct sieve_fields){.arena = &mail->part_headers, .budget = mail->budget, .in_part = true};
     TRY(sieve_fields_read(fields, block));
-    mail->memos[part->index].fields = fields;
+    mail->part_caches[part->index].fields = fields;
     return OK;
 }
 
@@ -175,12 +175,12 @@ enum err sieve_mail_part_fields(struct sieve_mail *mail, uint32_t part, struct s
 {
     const struct msg_outline_part *found;
     TRY(outline_part_at(mail, part, &found));
-    if (mail->memos[part].fields == NULL) {
+    if (mail->part_caches[part].fields == NULL) {
         if (mail->part_headers.used_bytes > PART_HEADERS_KEPT_BYTES) {
             part_headers_forget(mail);
         }
         TRY(part_header_load(mail, &found->part));
     }
-    *out = mail->memos[part].fields;
+    *out = mail->part_caches[part].fields;
     return OK;
 }

@@ -18,7 +18,7 @@ struct way {
 };
 
 /* What is left to do: go on at an instruction, or give a slot its old position back. */
-struct errand {
+struct frame {
     uint32_t slot;
     uint32_t value;
 };
@@ -30,8 +30,8 @@ struct finder {
     struct buf ways;
     struct buf next_ways;
     uint32_t *reached_at; /* by instruction of the key: one more than the last position where it was reached */
-    struct errand *errands;
-    uint32_t n_errands;
+    struct frame *stack;
+    uint32_t stack_depth;
     uint32_t position;
     uint32_t before;
     struct nfa_char behind;
@@ -45,18 +45,18 @@ static void finder_fini(struct finder *f)
     buf_fini(&f->ways);
     buf_fini(&f->next_ways);
     mem_free(f->reached_at);
-    mem_free(f->errands);
+    mem_free(f->stack);
 }
 
 static void finder_go_on(struct finder *f, uint32_t at)
 {
-    f->errands[f->n_errands++] = (struct errand){.slot = NO_SLOT, .value = at};
+    f->stack[f->stack_depth++] = (struct frame){.slot = NO_SLOT, .value = at};
 }
 
 static void finder_save(struct finder *f, struct way *way, uint32_t slot)
 {
     if (slot < 2 * f->key->n_captures) {
-        f->errands[f->n_errands++] = (struct errand){.slot = slot, .value = way->slots[slot]};
+        f->stack[f->stack_depth++] = (struct frame){.slot = slot, .value = way->slots[slot]};
         way->slots[slot] = f->position;
     }
 }
@@ -111,14 +111,14 @@ static enum err finder_follow(struct finder *f, struct way *way)
         return OK;
     }
     finder_go_on(f, way->at);
-    while (f->n_errands > 0) {
-        struct errand errand = f->errands[--f->n_errands];
+    while (f->stack_depth > 0) {
+        struct frame frame = f->stack[--f->stack_depth];
         f->visits++;
-        if (errand.slot != NO_SLOT) {
-            way->slots[errand.slot] = errand.value;
-        } else if (f->reached_at[errand.value - f->key->start] != f->position + 1) {
-            f->reached_at[errand.value - f->key->start] = f->position + 1;
-            TRY(finder_visit(f, way, errand.value));
+        if (frame.slot != NO_SLOT) {
+            way->slots[frame.slot] = frame.value;
+        } else if (f->reached_at[frame.value - f->key->start] != f->position + 1) {
+            f->reached_at[frame.value - f->key->start] = f->position + 1;
+            TRY(finder_visit(f, way, frame.value));
         }
     }
     return OK;
@@ -169,8 +169,8 @@ static enum err capture_with_key(const struct nfa *nfa, const struct nfa_key *ke
     TRY(sieve_budget_spend(budget, STEPS_OF_POSITION + (uint64_t)key->size * NFA_STEPS_OF_VISIT));
     f.reached_at = mem_calloc(key->size, sizeof(*f.reached_at));
     /* A visit takes one errand, and leaves two at most. */
-    f.errands = mem_calloc(key->size + 1, sizeof(*f.errands));
-    if (f.reached_at == NULL || f.errands == NULL) {
+    f.stack = mem_calloc(key->size + 1, sizeof(*f.stack));
+    if (f.reached_at == NULL || f.stack == NULL) {
         return ERR_NOMEM;
     }
     TRY(finder_search(&f, text, budget));

@@ -21,7 +21,7 @@ struct sieve_matcher {
     struct match_task task;
     const struct match_method *method;
     uint64_t n_values;
-    struct buf held; /* text that may end within a character */
+    struct buf pending; /* text that may end within a character */
     struct buf folded;
     bool reads;   /* keys and values are compared as they are read */
     bool reading; /* the value being shown has yet to be brought into that form */
@@ -121,7 +121,7 @@ static enum err matcher_new(struct sieve_match how, bool reads, const struct sli
     m->reads = reads;
     m->method = methods[how.type];
     /* The sizes of pieces, of keys and of whole values bound these. */
-    buf_init(&m->held, SIZE_MAX / 2);
+    buf_init(&m->pending, SIZE_MAX / 2);
     buf_init(&m->as_read, SIZE_MAX / 2);
     buf_init(&m->folded, SIZE_MAX / 2);
     enum err e = matcher_prepare(m, keys, n_keys);
@@ -158,7 +158,7 @@ void sieve_matcher_free(struct sieve_matcher **matcher)
         m->method->fini(&m->task);
         mem_free(m->task.state);
     }
-    buf_fini(&m->held);
+    buf_fini(&m->pending);
     buf_fini(&m->as_read);
     buf_fini(&m->folded);
     mem_free(m);
@@ -174,8 +174,8 @@ void sieve_matcher_begin(struct sieve_matcher *m)
 {
     m->n_values++;
     m->reading = m->reads;
-    m->canon.held_n = 0;
-    buf_reset(&m->held);
+    m->canon.pending_n = 0;
+    buf_reset(&m->pending);
     if (looks_at_text(m)) {
         m->method->begin(&m->task);
     }
@@ -201,7 +201,7 @@ static enum err feed_text(struct sieve_matcher *m, struct slice piece)
 
 static enum err feed_rest(struct sieve_matcher *m)
 {
-    struct slice rest = buf_slice(&m->held);
+    struct slice rest = buf_slice(&m->pending);
     if (m->reading) {
         buf_reset(&m->as_read);
         TRY(msg_canon_finish(&m->canon, rest, &m->as_read));
@@ -229,10 +229,10 @@ static enum err feed_whole_characters(struct sieve_matcher *m, struct slice piec
     if (m->task.how.comparator != SIEVE_UNICODE_CASEMAP && !m->reading) {
         return feed_method(m, piece);
     }
-    TRY(buf_append_slice(&m->held, piece));
-    size_t whole = before_open_character(buf_slice(&m->held));
-    TRY(feed_text(m, slice_sub(buf_slice(&m->held), 0, whole)));
-    buf_consume(&m->held, whole);
+    TRY(buf_append_slice(&m->pending, piece));
+    size_t whole = before_open_character(buf_slice(&m->pending));
+    TRY(feed_text(m, slice_sub(buf_slice(&m->pending), 0, whole)));
+    buf_consume(&m->pending, whole);
     return OK;
 }
 

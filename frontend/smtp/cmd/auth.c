@@ -46,7 +46,7 @@ static enum err auth_refuse(struct smtp_session *s, enum err err)
 static enum err session_begin(struct smtp_session *s, struct slice user, struct slice password)
 {
     TRY(auth_login(s->cfg->auth, s->conn, user, password, &s->account));
-    TRY(smtp_guard_login(s));
+    TRY(smtp_abuse_login(s));
     return backend_session_begin(s->cfg->backend, &s->account, s->conn);
 }
 
@@ -65,7 +65,7 @@ static enum err sasl_login(struct smtp_session *s, struct slice user, struct sli
 static enum err take_response(struct smtp_session *s, bool *out_more);
 
 /* The client's next line answers the challenge. */
-static enum err auth_ask(struct smtp_session *s, enum smtp_sasl step, const char *challenge)
+static enum err auth_challenge(struct smtp_session *s, enum smtp_sasl step, const char *challenge)
 {
     s->sasl = step;
     s->take_input = take_response;
@@ -96,7 +96,7 @@ static enum err auth_respond(struct smtp_session *s, enum err decoded, struct sl
         if (err != OK) {
             return auth_refuse(s, err);
         }
-        return auth_ask(s, SMTP_SASL_LOGIN_PASSWORD, "UGFzc3dvcmQ6");
+        return auth_challenge(s, SMTP_SASL_LOGIN_PASSWORD, "UGFzc3dvcmQ6");
     case SMTP_SASL_LOGIN_PASSWORD:
         return sasl_login(s, buf_slice(&s->sasl_user), response);
     }
@@ -151,7 +151,7 @@ static enum err auth_run(struct smtp_session *s, struct slice args)
     s->sasl = is_plain ? SMTP_SASL_PLAIN : SMTP_SASL_LOGIN_USER;
     buf_init(&s->sasl_user, AUTH_LINE_BYTES_MAX);
     if (initial.n == 0) {
-        return auth_ask(s, s->sasl, is_plain ? "" : "VXNlcm5hbWU6");
+        return auth_challenge(s, s->sasl, is_plain ? "" : "VXNlcm5hbWU6");
     }
     SCOPED(buf_wipe) struct buf response;
     buf_init(&response, AUTH_LINE_BYTES_MAX);

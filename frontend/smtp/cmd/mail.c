@@ -65,7 +65,7 @@ static struct smtp_status mail_begin(struct smtp_session *s, struct slice args)
     if (s->envelope.reverse_path == NULL) {
         return smtp_status_of(ERR_NOMEM, false);
     }
-    st = smtp_guard_mail(s);
+    st = smtp_abuse_mail(s);
     if (st.code != 250) {
         return st;
     }

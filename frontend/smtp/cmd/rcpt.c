@@ -1,10 +1,10 @@
 #include "frontend/smtp/smtp_folder.h"
-#include "frontend/smtp/smtp_lists.h"
 #include "frontend/smtp/smtp_log.h"
 #include "frontend/smtp/smtp_lookup.h"
 #include "frontend/smtp/smtp_notify.h"
 #include "frontend/smtp/smtp_queue.h"
 #include "frontend/smtp/smtp_quota.h"
+#include "frontend/smtp/smtp_sender_lists.h"
 #include "proto/base/scope.h"
 
 static const struct smtp_status good = {250, "2.1.5", "recipient ok"};
@@ -64,7 +64,7 @@ static struct smtp_status rcpt_accept(struct smtp_session *s, const struct smtp_
     if (r->n_targets == 0) {
         return r->kind == PB__READ_RESOLVE_RESULT__KIND__NOT_LOCAL ? no_relay : no_user;
     }
-    struct smtp_status st = smtp_guard_rcpt(s, to->mailbox);
+    struct smtp_status st = smtp_abuse_rcpt(s, to->mailbox);
     if (st.code == 250) {
         st = smtp_notify_rcpt(s, r, options);
     }
@@ -153,7 +153,7 @@ static enum err rcpt_run(struct smtp_session *s, struct slice args)
         struct smtp_rcpt_options options;
         st = smtp_options_parse_rcpt(rest, &offer, &options);
         if (st.code == 250) {
-            st = refusal_confirm(s, smtp_guard_lists(s, to.mailbox));
+            st = refusal_confirm(s, smtp_abuse_dnsbl(s, to.mailbox));
         }
         if (st.code == 250) {
             st = rcpt_add(s, &to, &options);
@@ -162,7 +162,7 @@ static enum err rcpt_run(struct smtp_session *s, struct slice args)
     if (st.code != 250) {
         smtp_metric_add(s->role, SMTP_METRIC_RECIPIENTS_REFUSED, 1);
         smtp_log_refused(s, address, &st);
-        smtp_guard_rcpt_refused(s, &st);
+        smtp_abuse_rcpt_refused(s, &st);
         return smtp_reply_status(s, st);
     }
     TRY(smtp_session_enter(s, SMTP_STATE_RCPT));

@@ -26,7 +26,7 @@ static void told_recall(const struct smtp_session *s, struct smtp_xclient *out)
 
 static void told_keep(struct smtp_session *s, const struct smtp_xclient *client)
 {
-    s->told = (struct smtp_told){.proto = client->proto};
+    s->told = (struct smtp_xclient_values){.proto = client->proto};
     (void)snprintf(s->told.name, sizeof(s->told.name), "%s", client->name);
     if (client->helo[0] != '\0') {
         smtp_greet_name(s, slice_str(client->helo), false);
@@ -46,7 +46,7 @@ static enum err client_become(struct smtp_session *s, const struct smtp_xclient 
     smtp_session_forget(s);
     log_info("smtp.xclient", "a server has told its client", LOG_STR("role", smtp_role_name(s->role)),
              LOG_STR("ip", conn_peer_ip(s->conn)), LOG_STR("name", s->told.name), LOG_STR("via", via));
-    struct smtp_status st = smtp_guard_client(s);
+    struct smtp_status st = smtp_abuse_client(s);
     if (st.code != 250) {
         return smtp_reply_close(s, st.code, st.enhanced, st.text);
     }

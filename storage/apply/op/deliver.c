@@ -1,7 +1,7 @@
 /* OpDeliver: delivers one message to recipients of this shard (apply/delivery.h), and leaves a handoff row for each
  * other shard. The body is stored once. If nobody gets it and nothing is handed off, the reply has the status of the
  * recipients, when that is the same for all, and the body is dropped. ERR_INVAL, ERR_LIMIT, ERR_NOTFOUND (reservation),
- * ERR_EXPIRED (a part). A dormant one only leaves a part (apply/parts.h). */
+ * ERR_EXPIRED (a part). A dormant one only leaves a part (apply/pending.h). */
 #include "storage/apply/delivery.h"
 #include "storage/apply/handoff.h"
 #include "storage/apply/sending.h"
@@ -29,13 +29,13 @@ static enum err common_refusal(const Pb__OpDeliverResult *answer)
     return err_from_wire(answer->recipients[0]->err);
 }
 
-static enum err deliver_as_part(struct op_context *ox, struct delivery *d, struct buf *result)
+static enum err deliver_as_pending(struct op_context *ox, struct delivery *d, struct buf *result)
 {
     Pb__OpDeliverResult answer = PB__OP_DELIVER_RESULT__INIT;
     for (size_t i = 0; i < d->req->n_handoffs; i++) {
-        TRY(handoff_put_dormant(ox, d->req, d->req->handoffs[i], &d->mail));
+        TRY(handoff_put_pending(ox, d->req, d->req->handoffs[i], &d->mail));
     }
-    answer.part = part_number(ox->head.shard, ox->pos.index);
+    answer.pending_id = pending_id_make(ox->head.shard, ox->pos.index);
     return pb_pack(&answer.base, result);
 }
 
@@ -80,7 +80,7 @@ static enum err deliver_now(struct op_context *ox, struct delivery *d, struct bu
     for (size_t i = 0; i < d->n_handoffs; i++) {
         TRY(handoff_put(ox, req, d->handoffs[i], &d->mail));
     }
-    TRY(delivery_wake_parts(ox, d, 0));
+    TRY(delivery_activate_pending(ox, d, 0));
     TRY(give_up_refused(ox, d));
     TRY(delivery_end(ox, d));
     answer.recipients = d->statuses;
@@ -97,8 +97,8 @@ static enum err deliver_now(struct op_context *ox, struct delivery *d, struct bu
 
 static enum err deliver_commit(struct op_context *ox, const void *request, void *plan, struct buf *result)
 {
-    if (delivery_is_dormant(ox, request)) {
-        return deliver_as_part(ox, plan, result);
+    if (delivery_is_pending(ox, request)) {
+        return deliver_as_pending(ox, plan, result);
     }
     return deliver_now(ox, plan, result);
 }

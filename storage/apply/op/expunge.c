@@ -33,9 +33,9 @@ static enum err expunge_commit(struct op_context *ox, const void *request, void 
     Pb__OpExpungeResult answer = PB__OP_EXPUNGE_RESULT__INIT;
     struct uidset *uids;
     (void)request;
-    enum op_fate fate = ox->head.keep ? OP_FATE_KEEP : OP_FATE_DROP;
+    enum op_disposal disposal = ox->head.keep ? OP_DISPOSAL_KEEP : OP_DISPOSAL_DROP;
     if (p->rows.n > 0) {
-        TRY(op_rows_expunge(ox, p->mailbox, &p->rows, fate));
+        TRY(op_rows_expunge(ox, p->mailbox, &p->rows, disposal));
     }
     TRY(op_rows_uids(ox, &p->rows, &uids));
     TRY(op_pack_uids(ox, uids, &answer.uids));

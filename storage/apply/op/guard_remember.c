@@ -1,21 +1,21 @@
 /* OpGuardRemember: notes about clients. ERR_LIMIT: too many. ERR_INVAL: no such kind, or lists of different lengths. */
-#include "proto/schema/guard.pb-c.h"
+#include "proto/schema/abuse.pb-c.h"
+#include "storage/abuse/abuse_rows.h"
 #include "storage/apply/op.h"
-#include "storage/guard/guard_rows.h"
 
 static enum err guard_remember_prepare(struct op_context *ox, const void *request, void *plan)
 {
     const Pb__OpGuardRemember *req = request;
-    struct guard_note *notes = plan;
+    struct stored_client_record *records = plan;
     (void)ox;
-    if (req->n_keys > GUARD_BATCH_MAX) {
+    if (req->n_keys > ABUSE_BATCH_MAX) {
         return ERR_LIMIT;
     }
-    if (req->kind >= GUARD_NOTE_KINDS || req->n_withdrawn != req->n_keys) {
+    if (req->kind >= CLIENT_RECORD_KINDS || req->n_withdrawn != req->n_keys) {
         return ERR_INVAL;
     }
     for (size_t i = 0; i < req->n_keys; i++) {
-        notes[i] = (struct guard_note){.key = req->keys[i], .withdrawn = req->withdrawn[i] != 0};
+        records[i] = (struct stored_client_record){.key = req->keys[i], .withdrawn = req->withdrawn[i] != 0};
     }
     return OK;
 }
@@ -25,14 +25,14 @@ static enum err guard_remember_commit(struct op_context *ox, const void *request
     const Pb__OpGuardRemember *req = request;
     (void)result;
     ox->changed = true;
-    return guard_rows_add(&ox->store, (enum guard_note_kind)req->kind, plan, req->n_keys, ox->head.entry_ms);
+    return abuse_rows_add(&ox->store, (enum client_record_kind)req->kind, plan, req->n_keys, ox->head.entry_ms);
 }
 
 STORAGE_OP(guard_remember) = {
     .method = METHOD_GUARD_REMEMBER,
-    .level = LEVEL_GUARD,
+    .level = LEVEL_ABUSE,
     .grows = true,
-    .plan_bytes = GUARD_BATCH_MAX * sizeof(struct guard_note),
+    .plan_bytes = ABUSE_BATCH_MAX * sizeof(struct stored_client_record),
     .prepare = guard_remember_prepare,
     .commit = guard_remember_commit,
 };

@@ -39,7 +39,7 @@ static struct shard_id target_of(const Pb__OpHandoffDone *req, const struct plan
 }
 
 /* Whether it has waited for room, and found none. Such a try leaves no record. */
-static bool waited_in_vain(const struct op_context *ox, const Pb__OpHandoffDone *req, const struct plan *p)
+static bool wait_expired(const struct op_context *ox, const Pb__OpHandoffDone *req, const struct plan *p)
 {
     for (size_t i = 0; i < req->n_statuses; i++) {
         if (req->statuses[i] != ERR_QUOTA) {
@@ -88,7 +88,7 @@ static enum err refusal_record(struct op_context *ox, const Pb__OpHandoffDone *r
     return dedupe_put(&ox->store, owner->id, &owner->row, ox->head.entry_ms, &id, slice_make(refusal, sizeof(refusal)));
 }
 
-static enum err tell_refused(struct op_context *ox, const Pb__OpHandoffDone *req, const struct plan *p)
+static enum err notify_refused(struct op_context *ox, const Pb__OpHandoffDone *req, const struct plan *p)
 {
     struct op_mail mail = {.body = {.ref = handoff_body(&p->head), .uses = 1}, /* the row's */
                            .packed = (uint16_t)p->refused->packed,
@@ -124,14 +124,14 @@ static enum err handoff_done_commit(struct op_context *ox, const void *request, 
         return OK;
     }
     bool overtaken = false;
-    if (p->refused != NULL && waited_in_vain(ox, req, p)) {
+    if (p->refused != NULL && wait_expired(ox, req, p)) {
         TRY(refusal_record(ox, req, &overtaken));
     }
     if (overtaken) {
         return OK; /* the row stays, and its next try gets that answer */
     }
     if (p->refused != NULL) {
-        TRY(tell_refused(ox, req, p));
+        TRY(notify_refused(ox, req, p));
     }
     handoff_key(&k, &ox->store, req->index, req->shard);
     TRY(store_del_long(&ox->store, &k));

@@ -2,7 +2,7 @@
  * first. A step ends with the first account. */
 #include "proto/base/minmax.h"
 #include "storage/apply/account_op.h"
-#include "storage/apply/keeping.h"
+#include "storage/apply/lazy_expunge.h"
 #include "storage/mailbox/restorable.h"
 
 static enum err erase_if_oldest(struct op_context *ox, const struct restorable *removed)
@@ -28,7 +28,7 @@ static enum err kept_drop_commit(struct op_context *ox, const void *request, voi
     (void)result;
     ox->unrecorded = true; /* no record is needed: a repeated step drops what is due next */
     TRY(store_optional(restorable_oldest(&ox->store, &removed)));
-    TRY(keeping_drop_before(ox, u64_min(req->before_ms, removed.removed_ms), max, bytes));
+    TRY(lazy_expunge_drop_before(ox, u64_min(req->before_ms, removed.removed_ms), max, bytes));
     if (removed.removed_ms < req->before_ms) {
         return erase_if_oldest(ox, &removed);
     }

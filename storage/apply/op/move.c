@@ -19,7 +19,7 @@ static enum err move_commit(struct op_context *ox, const void *request, void *pl
     (void)request;
     if (c->rows.n > 0) {
         TRY(op_copying_commit(ox, c, &first));
-        TRY(op_rows_expunge(ox, c->from, &c->rows, OP_FATE_MOVE));
+        TRY(op_rows_expunge(ox, c->from, &c->rows, OP_DISPOSAL_MOVE));
     }
     return op_copying_result(ox, c, first, result);
 }

@@ -6,13 +6,13 @@
 #include "proto/base/minmax.h"
 #include "storage/apply/dedupe.h"
 #include "storage/apply/purge_queue.h"
-#include "storage/mailbox/marks.h"
+#include "storage/mailbox/dup_records.h"
 
 /* rows_max: of each kind. */
 static enum err purge_expired(struct op_context *ox, struct op_account *a, uint32_t rows_max)
 {
     uint64_t now_ms = ox->head.entry_ms;
-    TRY(marks_expire(&ox->store, a->id, now_ms, u64_min(rows_max, PURGE_MARKS_MAX)));
+    TRY(dup_records_expire(&ox->store, a->id, now_ms, u64_min(rows_max, PURGE_DUP_RECORDS_MAX)));
     a->dirty = a->dirty || dedupe_expiry_due(&a->row, now_ms, DEDUPE_MS_DEFAULT);
     return dedupe_expire(&ox->store, a->id, &a->row, now_ms, DEDUPE_MS_DEFAULT,
                          (uint32_t)u64_min(rows_max, PURGE_DEDUPE_MAX));

@@ -2,7 +2,7 @@
  * the relay may be sending: the order waits in the parcel for the end of the attempt. Parcels that are gone, and those
  * that the command does not apply to, are left out. ERR_INVAL, ERR_LIMIT. */
 #include "storage/apply/queue_failure.h"
-#include "storage/apply/queue_fate.h"
+#include "storage/apply/queue_lifetime.h"
 
 #define CHANGE_PARCELS_MAX 1000
 

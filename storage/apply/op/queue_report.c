@@ -4,12 +4,12 @@
 #include "proto/base/minmax.h"
 #include "proto/base/plant.h"
 #include "storage/apply/queue_failure.h"
-#include "storage/apply/queue_fate.h"
+#include "storage/apply/queue_lifetime.h"
 #include "storage/apply/queue_limits.h"
 #include "storage/queue/hold.h"
 
 /* One result in work. Its functions give ERR_STALE when it comes too late. */
-struct report {
+struct result_step {
     struct queue_work *q;
     const Pb__QueueResult *result;
     Pb__QueueReceipt *receipt;
@@ -41,7 +41,7 @@ static struct rcpt_set named_by(const Pb__QueueOutcome *o, const Pb__QueueParcel
     return (struct rcpt_set){bits & among.bits};
 }
 
-static enum err outcome_delivered(const struct report *r, struct queue_parcel *p, const Pb__QueueOutcome *o,
+static enum err outcome_delivered(const struct result_step *r, struct queue_parcel *p, const Pb__QueueOutcome *o,
                                   struct rcpt_set who)
 {
     Pb__QueueReply *reply;
@@ -55,7 +55,7 @@ static enum err outcome_delivered(const struct report *r, struct queue_parcel *p
     return queue_parcel_notify(p, who, PB__QUEUE_ACTION__ACTION_RELAYED, reply);
 }
 
-static enum err outcome_failed(const struct report *r, struct queue_parcel *p, const Pb__QueueOutcome *o,
+static enum err outcome_failed(const struct result_step *r, struct queue_parcel *p, const Pb__QueueOutcome *o,
                                struct rcpt_set who)
 {
     Pb__QueueReply *reply;
@@ -67,7 +67,7 @@ static enum err outcome_failed(const struct report *r, struct queue_parcel *p, c
     return queue_limits_count_failed(&p->mail, (uint32_t)__builtin_popcountll(who.bits), &r->receipt->held);
 }
 
-static enum err outcome_deferred(const struct report *r, struct queue_parcel *p, const Pb__QueueOutcome *o,
+static enum err outcome_deferred(const struct result_step *r, struct queue_parcel *p, const Pb__QueueOutcome *o,
                                  struct rcpt_set who)
 {
     Pb__QueueReply *reply;
@@ -81,7 +81,7 @@ static enum err outcome_deferred(const struct report *r, struct queue_parcel *p,
 }
 
 /* The first outcome that names a recipient counts. */
-static enum err take_outcomes(const struct report *r, struct queue_parcel *p)
+static enum err take_outcomes(const struct result_step *r, struct queue_parcel *p)
 {
     struct rcpt_set undecided = p->left;
     for (size_t i = 0; i < r->result->n_outcomes; i++) {
@@ -103,7 +103,7 @@ static enum err take_outcomes(const struct report *r, struct queue_parcel *p)
 }
 
 /* A notice keeps its reply, which is what the sender is to be told. */
-static enum err take_notice_outcome(const struct report *r, struct queue_parcel *p)
+static enum err take_notice_outcome(const struct result_step *r, struct queue_parcel *p)
 {
     if (r->result->n_outcomes == 0 || r->result->outcomes[0]->result != PB__QUEUE_OUTCOME__RESULT__FAILED) {
         return OK;
@@ -120,7 +120,7 @@ static enum err take_notice_outcome(const struct report *r, struct queue_parcel 
 
 /* --- the end of a lease --- */
 
-static enum err lease_end(const struct report *r, struct queue_parcel *p)
+static enum err lease_end(const struct result_step *r, struct queue_parcel *p)
 {
     uint64_t site = r->result->site;
     TRY(queue_parcel_open(r->q, &r->found, p));
@@ -148,7 +148,7 @@ static enum err catch_up(struct queue_parcel *p)
 
 /* --- results --- */
 
-static enum err report_tried_late(const struct report *r)
+static enum err result_tried_late(const struct result_step *r)
 {
     struct queue_parcel p;
     if (parcel_is_notice(&r->found.row) || r->result->ref->attempt > r->found.row.attempt) {
@@ -160,11 +160,11 @@ static enum err report_tried_late(const struct report *r)
     return ERR_STALE;
 }
 
-static enum err report_tried(const struct report *r)
+static enum err result_tried(const struct result_step *r)
 {
     struct queue_parcel p;
     if (!r->open) {
-        return report_tried_late(r);
+        return result_tried_late(r);
     }
     TRY(lease_end(r, &p));
     p.row.silent = 0;
@@ -178,7 +178,7 @@ static enum err report_tried(const struct report *r)
 }
 
 /* The end moves forward whatever the clock does: the leader tells a renewed lease from a lapsed one by it. */
-static enum err report_renew(const struct report *r)
+static enum err result_renew(const struct result_step *r)
 {
     struct parcel_row row = r->found.row;
     if (!r->open) {
@@ -189,7 +189,7 @@ static enum err report_renew(const struct report *r)
     return queue_row_update(r->q, &r->found, &row);
 }
 
-static enum err report_release(const struct report *r)
+static enum err result_release(const struct result_step *r)
 {
     struct queue_parcel p;
     if (!r->open) {
@@ -200,7 +200,7 @@ static enum err report_release(const struct report *r)
     return catch_up(&p);
 }
 
-static enum err report_aged(const struct report *r)
+static enum err result_aged(const struct result_step *r)
 {
     struct queue_parcel p;
     if (r->found.row.state == PARCEL_LEASED || r->q->now_ms < parcel_aged_ms(&r->found.row)) {
@@ -210,7 +210,7 @@ static enum err report_aged(const struct report *r)
     return catch_up(&p);
 }
 
-static enum err report_lapsed(const struct report *r)
+static enum err result_lapsed(const struct result_step *r)
 {
     struct queue_parcel p;
     if (!parcel_is_leased(&r->found.row, r->result->ref) || r->found.row.due_ms != r->result->due_ms) {
@@ -226,13 +226,13 @@ static enum err report_lapsed(const struct report *r)
     return catch_up(&p);
 }
 
-static enum err (*const handlers[])(const struct report *r) = {
-    [PB__QUEUE_RESULT__WHAT__TRIED] = report_tried,     [PB__QUEUE_RESULT__WHAT__RENEW] = report_renew,
-    [PB__QUEUE_RESULT__WHAT__RELEASE] = report_release, [PB__QUEUE_RESULT__WHAT__AGED] = report_aged,
-    [PB__QUEUE_RESULT__WHAT__LAPSED] = report_lapsed,
+static enum err (*const handlers[])(const struct result_step *r) = {
+    [PB__QUEUE_RESULT__WHAT__TRIED] = result_tried,     [PB__QUEUE_RESULT__WHAT__RENEW] = result_renew,
+    [PB__QUEUE_RESULT__WHAT__RELEASE] = result_release, [PB__QUEUE_RESULT__WHAT__AGED] = result_aged,
+    [PB__QUEUE_RESULT__WHAT__LAPSED] = result_lapsed,
 };
 
-static enum err report_one(struct report *r, uint64_t holder)
+static enum err result_one(struct result_step *r, uint64_t holder)
 {
     const Pb__QueueRef *ref = r->result->ref;
     struct op_account *a;
@@ -270,9 +270,9 @@ static enum err queue_report_commit(struct op_context *ox, const void *request, 
     (void)plan;
     TRY(queue_work_begin(&q, ox));
     for (size_t i = 0; i < req->n_results; i++) {
-        struct report r = {.q = &q, .result = req->results[i], .receipt = &receipts[i]};
+        struct result_step r = {.q = &q, .result = req->results[i], .receipt = &receipts[i]};
         pb__queue_receipt__init(r.receipt);
-        enum err e = report_one(&r, req->holder);
+        enum err e = result_one(&r, req->holder);
         if (op_error_is_fatal(e)) {
             return e;
         }

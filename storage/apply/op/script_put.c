@@ -100,7 +100,7 @@ static enum err script_put_prepare(struct op_context *ox, const void *request, v
 {
     const Pb__OpScriptPut *req = request;
     struct plan *p = plan;
-    const struct script *namesake;
+    const struct script *same_name;
     TRY(op_own_account(ox, req->account, &p->account));
     TRY(scripts_load(&ox->store, p->account->id, ox->arena, &p->all));
     if (req->version == 0) {
@@ -114,8 +114,8 @@ static enum err script_put_prepare(struct op_context *ox, const void *request, v
     if (req->piece.len != u32_min(script_bytes(&p->script) - req->offset, SCRIPT_PIECE_BYTES)) {
         return ERR_INVAL;
     }
-    if (scripts_find(&p->all, p->script.name, &namesake) == OK) {
-        p->replaced = namesake->version;
+    if (scripts_find(&p->all, p->script.name, &same_name) == OK) {
+        p->replaced = same_name->version;
     }
     return check_script_quotas(p);
 }
@@ -132,7 +132,7 @@ static enum err drafts_drop(struct op_context *ox, const struct plan *p)
     return OK;
 }
 
-static enum err namesake_replace(struct op_context *ox, const struct plan *p)
+static enum err same_name_replace(struct op_context *ox, const struct plan *p)
 {
     if (p->replaced == p->all.active) {
         TRY(script_active_put(&ox->store, p->account->id, p->script.version));
@@ -149,7 +149,7 @@ static enum err script_put_commit(struct op_context *ox, const void *request, vo
     TRY(drafts_drop(ox, p));
     TRY(script_append(&ox->store, p->account->id, &p->script, pb_slice(req->piece)));
     if (!script_is_draft(&p->script) && p->replaced != 0) {
-        TRY(namesake_replace(ox, p));
+        TRY(same_name_replace(ox, p));
     }
     answer.version = p->script.version;
     return pb_pack(&answer.base, result);

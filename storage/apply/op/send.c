@@ -9,7 +9,7 @@
 #include "proto/base/minmax.h"
 #include "proto/rpc/frame.h"
 #include "proto/base/plant.h"
-#include "storage/apply/queue_fate.h"
+#include "storage/apply/queue_lifetime.h"
 #include "storage/apply/sending.h"
 #include "storage/queue/future_release.h"
 
@@ -17,40 +17,40 @@
 #define HANDED_BYTES_MAX (RPC_FRAME_BYTES_MAX - 16 * 1024)
 
 /* A user who was removed can send no more. But mail that is accepted already, or was to be forwarded, still leaves. */
-static enum err find_home(struct op_context *ox, const Pb__OpSend *req, const Pb__QueueMail *mail,
-                          struct send_home *home)
+static enum err find_location(struct op_context *ox, const Pb__OpSend *req, const Pb__QueueMail *mail,
+                              struct send_location *location)
 {
-    home->owner = mail->account;
+    location->owner = mail->account;
     if (!req->handoff && mail->shard != 0 && mail->shard != ox->head.shard.v) {
-        home->away = mail->shard;
-        return op_account_any(ox, 0, &home->account);
+        location->away = mail->shard;
+        return op_account_any(ox, 0, &location->account);
     }
-    enum err e = queue_account(ox, mail->account, &home->account);
+    enum err e = queue_account(ox, mail->account, &location->account);
     bool forwarded = (mail->message->flags & QUEUE_FLAG_FORWARDED) != 0;
     bool outlives = req->handoff || forwarded;
     if (e == OK && forwarded) {
-        return sending_forwarder(ox, home->account, &home->account);
+        return sending_forwarder(ox, location->account, &location->account);
     }
     if (e == ERR_MOVED) {
-        home->away = home->account->row.inbox;
+        location->away = location->account->row.inbox;
     } else if (e != ERR_NOTFOUND || !outlives) {
         return e;
     }
-    return op_account_any(ox, 0, &home->account);
+    return op_account_any(ox, 0, &location->account);
 }
 
-static enum err find_homes(struct op_context *ox, struct sending *s)
+static enum err find_locations(struct op_context *ox, struct sending *s)
 {
     const Pb__OpSend *req = s->req;
     bool travels = req->n_handoffs > 0 || s->delivery.any_away;
-    s->homes = arena_calloc(ox->arena, req->n_mails + 1, sizeof(*s->homes));
-    if (s->homes == NULL) {
+    s->locations = arena_calloc(ox->arena, req->n_mails + 1, sizeof(*s->locations));
+    if (s->locations == NULL) {
         return ERR_NOMEM;
     }
     for (size_t i = 0; i < req->n_mails; i++) {
-        TRY(find_home(ox, req, req->mails[i], &s->homes[i]));
+        TRY(find_location(ox, req, req->mails[i], &s->locations[i]));
         s->delivery.queued = s->delivery.queued || req->mails[i]->n_parcels > 0;
-        travels = travels || s->homes[i].away != 0;
+        travels = travels || s->locations[i].away != 0;
     }
     if (travels && !req->handoff && pb__op_send__get_packed_size(req) > HANDED_BYTES_MAX) {
         return ERR_LIMIT;
@@ -64,7 +64,7 @@ static enum err check_queued_bytes(struct op_context *ox, const struct sending *
     for (size_t i = 0; i < s->req->n_mails && !s->req->handoff; i++) {
         const Pb__QueueMail *mail = s->req->mails[i];
         uint64_t bytes;
-        TRY(queued_bytes_get(&ox->store, s->homes[i].account->id, &bytes));
+        TRY(queued_bytes_get(&ox->store, s->locations[i].account->id, &bytes));
         if (mail->n_parcels > 0 && mail->queued_bytes_max != 0 && bytes >= mail->queued_bytes_max) {
             return ERR_THROTTLED;
         }
@@ -105,7 +105,7 @@ static enum err count_scheduled(struct op_context *ox, const struct sending *s)
         use.local_messages = 1;
         use.local_bytes = req->body->size;
     }
-    struct op_account *sender = s->homes[0].account;
+    struct op_account *sender = s->locations[0].account;
     TRY(future_release_get(&ox->store, sender->id, ox->head.entry_ms, &scheduled));
     TRY(future_release_take(&scheduled, s->release_ms, use, req->mails[0]->limits));
     sender->dirty = true; /* account 0 may have no row yet */
@@ -180,7 +180,7 @@ static enum err send_plan(struct op_context *ox, struct sending *s)
     TRY(delivery_prepare(ox, &s->local, &s->delivery));
     TRY(exempt_warning(ox, s));
     postpone_locals(ox, s);
-    TRY(find_homes(ox, s));
+    TRY(find_locations(ox, s));
     return check_queued_bytes(ox, s);
 }
 
@@ -188,7 +188,7 @@ static enum err send_prepare(struct op_context *ox, const void *request, void *p
 {
     struct sending *s = plan;
     s->req = request;
-    s->local = sending_local_part(s->req);
+    s->local = sending_local_delivery(s->req);
     s->copies_shard = ox->head.shard;
     pb__op_send_result__init(&s->answer);
     enum err e = send_plan(ox, s);
@@ -227,7 +227,7 @@ static const char *action_name(Pb__QueueAction action)
     return (size_t)action < sizeof(names) / sizeof(names[0]) ? names[action] : "";
 }
 
-static enum err tell_settled(struct queue_parcel *p)
+static enum err notify_settled(struct queue_parcel *p)
 {
     struct trace event = {.kind = PB__TRACE_EVENT__KIND__NOTIFIED, .reason = action_name(p->content->action)};
     Pb__QueueReply *reply;
@@ -245,7 +245,7 @@ static enum err parcel_settle(struct queue_work *q, const Pb__QueueRef *ref)
     struct queue_parcel p;
     TRY(settled_find(q->ox, ref, &found));
     TRY(queue_parcel_open(q, &found, &p));
-    TRY(tell_settled(&p));
+    TRY(notify_settled(&p));
     p.left.bits = 0;
     return queue_parcel_close(&p);
 }
@@ -272,7 +272,7 @@ static enum err send_commit(struct op_context *ox, const void *request, void *pl
         delivery_let_wait(ox, &s->delivery);
     }
     TRY(sending_hand_off(ox, s));
-    TRY(delivery_wake_parts(ox, &s->delivery, s->release_ms));
+    TRY(delivery_activate_pending(ox, &s->delivery, s->release_ms));
     s->answer.handed_off = s->answer.handed_off || s->delivery.woken > 0;
     if (!ox->changed && !s->delivery.queued) {
         TRY(refuse_untaken(ox, s));

@@ -5,7 +5,7 @@
 #include "proto/base/scope.h"
 #include "storage/apply/quota.h"
 #include "storage/apply/folder_op.h"
-#include "storage/apply/keeping.h"
+#include "storage/apply/lazy_expunge.h"
 
 #define ROW_BYTES 12 /* le64 ms, le32 UID */
 

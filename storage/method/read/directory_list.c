@@ -67,7 +67,7 @@ static enum err key_split(const struct lister *l, struct slice rest, struct dir_
 }
 
 /* The domain's other spelling (storage/directory/spelling.c), if it is stored too. */
-static enum err add_twin(struct lister *l, struct slice domain, Pb__DirectoryItem *item)
+static enum err add_other_spelling(struct lister *l, struct slice domain, Pb__DirectoryItem *item)
 {
     struct dir_spellings ours;
     TRY(dir_domain_find(l->store, l->rc->arena, domain, &ours));
@@ -101,7 +101,7 @@ static enum err take_row(struct lister *l, struct slice rest, struct slice value
     }
     Pb__DirectoryItem *item = l->items[l->n - 1];
     if (l->table == DIRECTORY_DOMAINS) {
-        return add_twin(l, name.domain, item);
+        return add_other_spelling(l, name.domain, item);
     }
     if (l->table == DIRECTORY_ALIASES) {
         return add_alias_target(l, item, value);

@@ -1,7 +1,7 @@
 /* ReadGuardCount: a frontend tells what it has counted of clients, and hears what the others have. */
-#include "proto/rpc/guard.h"
-#include "proto/schema/guard.pb-c.h"
-#include "storage/method/guard_sums.h"
+#include "proto/rpc/abuse.h"
+#include "proto/schema/abuse.pb-c.h"
+#include "storage/method/abuse_sums.h"
 #include "storage/method/read.h"
 
 #define KEEP_MS_MAX 3600000
@@ -15,7 +15,7 @@ static enum err guard_count_run(struct read_context *rc, const ProtobufCMessage 
     if (rc->sums == NULL) {
         return ERR_UNSUPPORTED;
     }
-    if (req->n_keys > GUARD_COUNTS_MAX || req->n_values != req->n_keys || req->n_keep_ms != req->n_keys) {
+    if (req->n_keys > ABUSE_COUNTS_MAX || req->n_values != req->n_keys || req->n_keep_ms != req->n_keys) {
         return ERR_INVAL;
     }
     answer.others = arena_calloc(rc->arena, req->n_keys + 1, sizeof(*answer.others));
@@ -27,7 +27,7 @@ static enum err guard_count_run(struct read_context *rc, const ProtobufCMessage 
                                           .frontend = req->frontend,
                                           .until_ms = rc->now_ms + u32_min(req->keep_ms[i], KEEP_MS_MAX),
                                           .value = req->values[i]};
-        answer.others[answer.n_others++] = guard_sums_tell(rc->sums, &count, rc->now_ms);
+        answer.others[answer.n_others++] = abuse_sums_update(rc->sums, &count, rc->now_ms);
     }
     return pb_pack(&answer.base, meta);
 }

@@ -35,14 +35,14 @@ static enum err login_keep(const struct read_context *rc, const struct verified 
     return OK;
 }
 
-static enum err login_ask(const struct read_context *rc, const struct verified *v, Pb__ReadLoginResult *answer)
+static enum err login_query(const struct read_context *rc, const struct verified *v, Pb__ReadLoginResult *answer)
 {
     struct verified known;
     TRY(login_keep(rc, v, &answer->version));
     if (v->version != 0) {
         return OK;
     }
-    enum verified_match match = verified_ask(rc->logins, v, rc->now_ms, &known);
+    enum verified_match match = verified_lookup(rc->logins, v, rc->now_ms, &known);
     if (match != VERIFIED_UNKNOWN && known.version == answer->version) {
         answer->match =
             match == VERIFIED_SAME ? PB__READ_LOGIN_RESULT__MATCH__SAME : PB__READ_LOGIN_RESULT__MATCH__OTHER;
@@ -74,7 +74,7 @@ static enum err login_run(struct read_context *rc, const ProtobufCMessage *reque
     }
     if (req->login != NULL) {
         TRY(login_read(rc, req->login, &v));
-        TRY(login_ask(rc, &v, &answer));
+        TRY(login_query(rc, &v, &answer));
     }
     return pb_pack(&answer.base, meta);
 }

@@ -56,7 +56,7 @@ static enum err fill_states(struct read_context *rc, Pb__ReadMapResult *answer)
 /* Another node needs nothing but the changes. */
 static enum err fill_since(struct read_context *rc, const Pb__MapSince *since, Pb__ReadMapResult *answer)
 {
-    if (since->asker == 0) {
+    if (since->requester == 0) {
         TRY(fill_shards(rc, 1, answer));
         TRY(fill_rows(rc, PB__TABLE_KIND__TABLE_FACTS, answer));
     }

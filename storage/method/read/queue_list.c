@@ -81,7 +81,7 @@ static enum err item_pack(struct page *p, const struct parcel *parcel, Pb__Queue
     return pb_pack(&result.base, p->meta);
 }
 
-static enum err look_at_parcel(struct page *p, const struct parcel *parcel)
+static enum err check_parcel(struct page *p, const struct parcel *parcel)
 {
     const Pb__QueueFilter *f = p->filter;
     Pb__QueueItem item = PB__QUEUE_ITEM__INIT;
@@ -120,7 +120,7 @@ static enum err take_step(struct page *p)
 }
 
 /* ERR_NOTFOUND at their end. */
-static enum err look_at_parcels(struct page *p)
+static enum err check_parcels(struct page *p)
 {
     struct parcel parcel;
     TRY(parcel_next(&p->store, p->at, &parcel));
@@ -130,7 +130,7 @@ static enum err look_at_parcels(struct page *p)
     for (;;) {
         p->at = parcel.id;
         TRY(take_step(p));
-        TRY(look_at_parcel(p, &parcel));
+        TRY(check_parcel(p, &parcel));
         p->at.number++;
         TRY(parcel_next(&p->store, p->at, &parcel));
     }
@@ -156,7 +156,7 @@ static enum err seek_account(struct page *p)
     return OK;
 }
 
-static enum err look_at_shard(struct page *p)
+static enum err check_shard(struct page *p)
 {
     do {
         struct account_row row;
@@ -164,7 +164,7 @@ static enum err look_at_shard(struct page *p)
         TRY(seek_account(p));
         TRY(store_required(account_get(&p->store, p->at.account, &row)));
         if (row.state == ACCOUNT_SHARD || account_readable(row.state) == OK) {
-            TRY(store_optional(look_at_parcels(p)));
+            TRY(store_optional(check_parcels(p)));
         }
         p->at = (struct parcel_id){.account = {p->at.account.v + 1}};
     } while (p->at.account.v != 0);
@@ -176,11 +176,11 @@ static enum err page_fill(struct page *p)
     struct account_row row;
     TRY(hold_get_switch(&p->store, &p->stop));
     if (p->filter->account == 0) {
-        return store_optional(look_at_shard(p));
+        return store_optional(check_shard(p));
     }
     p->at.account.v = p->filter->account;
     TRY(account_get_live(&p->store, p->at.account, &row));
-    return store_optional(look_at_parcels(p));
+    return store_optional(check_parcels(p));
 }
 
 static enum err page_answer(struct page *p)

@@ -25,9 +25,9 @@ static bool shard_holds(struct read_context *rc, const Pb__ReadSessionChanges *r
         return false;
     }
     memcpy(s.prefix, info.prefix, sizeof(s.prefix));
-    const struct session_report report = {shard, info.term, req->frontend, req->name, rc->now_ms};
+    const struct session_update update = {shard, info.term, req->frontend, req->name, rc->now_ms};
     const struct session_check check = {info.applied, account_holds, &s};
-    return session_table_change(rc->sessions, &report, req->report, changes, &check);
+    return session_table_change(rc->sessions, &update, req->update, changes, &check);
 }
 
 static enum err session_changes_run(struct read_context *rc, const ProtobufCMessage *request, struct buf *meta,

@@ -57,7 +57,7 @@ static enum err session_check(struct read_context *rc, const Pb__SessionRow *ses
 static enum err sessions_keep(struct read_context *rc, const Pb__ReadSessions *req, const uint8_t *versions)
 {
     Pb__ReadSessions kept = *req;
-    const struct session_report report = {rc->shard, rc->term, req->frontend, req->name, rc->now_ms};
+    const struct session_update update = {rc->shard, rc->term, req->frontend, req->name, rc->now_ms};
     kept.n_sessions = 0;
     kept.sessions = arena_alloc(rc->arena, (req->n_sessions + 1) * sizeof(*kept.sessions));
     if (kept.sessions == NULL) {
@@ -68,7 +68,7 @@ static enum err sessions_keep(struct read_context *rc, const Pb__ReadSessions *r
             kept.sessions[kept.n_sessions++] = req->sessions[i];
         }
     }
-    return session_table_put(rc->sessions, &report, &kept);
+    return session_table_put(rc->sessions, &update, &kept);
 }
 
 static enum err sessions_run(struct read_context *rc, const ProtobufCMessage *request, struct buf *meta,

@@ -4,8 +4,8 @@
 #include "storage/method/read.h"
 #include "storage/queue/queue_filter.h"
 
-#define LOOK_BYTES (2 * 1024 * 1024) /* of the history, in one call */
-#define PAGE_BYTES (32 * 1024)       /* the caller merges a page of each shard */
+#define CHECK_BYTES (2 * 1024 * 1024) /* of the history, in one call */
+#define PAGE_BYTES (32 * 1024)        /* the caller merges a page of each shard */
 #define SCRATCH_BYTES (1024 * 1024)
 
 /* An event that fits by a recipient loses its other recipients. */
@@ -26,7 +26,7 @@ static bool narrow_to_address(struct arena *scratch, const char *address, Pb__Tr
 }
 
 /* Packed messages that follow each other read as one, so each event is packed as a result of its own. */
-static enum err look_at_event(const Pb__ReadTrace *req, const struct trace_row *row, struct buf *meta)
+static enum err check_event(const Pb__ReadTrace *req, const struct trace_row *row, struct buf *meta)
 {
     Pb__ReadTraceResult result = PB__READ_TRACE_RESULT__INIT;
     Pb__TraceEvent *event;
@@ -41,7 +41,7 @@ static enum err look_at_event(const Pb__ReadTrace *req, const struct trace_row *
 }
 
 /* ERR_NOTFOUND at the end of the history. */
-static enum err look_at_history(const struct store *s, const Pb__ReadTrace *req, struct buf *meta)
+static enum err check_history(const struct store *s, const Pb__ReadTrace *req, struct buf *meta)
 {
     Pb__ReadTraceResult result = PB__READ_TRACE_RESULT__INIT;
     struct key k;
@@ -52,11 +52,11 @@ static enum err look_at_history(const struct store *s, const Pb__ReadTrace *req,
     TRY(scan_open(&sc, s, &k));
     key_bytes(&k, req->after.data, req->after.len);
     TRY(scan_seek(&sc, &k, &rest, &value));
-    for (uint64_t looked = 0; looked < LOOK_BYTES && meta->len < PAGE_BYTES;) {
+    for (uint64_t looked = 0; looked < CHECK_BYTES && meta->len < PAGE_BYTES;) {
         struct trace_row row;
         TRY(trace_row_decode(rest, value, &row));
         if (memmem(row.packed.p, row.packed.n, req->id, strlen(req->id)) != NULL) { /* saves unpacking the others */
-            TRY(look_at_event(req, &row, meta));
+            TRY(check_event(req, &row, meta));
         }
         looked += row.end - row.start;
         TRY(scan_next(&sc, &rest, &value));
@@ -74,7 +74,7 @@ static enum err trace_run(struct read_context *rc, const ProtobufCMessage *reque
     if (req->after.len != 0 && req->after.len != sizeof(uint64_t)) {
         return ERR_INVAL;
     }
-    return store_optional(look_at_history(&s, req, meta));
+    return store_optional(check_history(&s, req, meta));
 }
 
 STORAGE_METHOD(trace) = {

@@ -95,7 +95,7 @@ static struct model_node *lightest_reach(struct search *x, struct model_node *so
 }
 
 /* Lower: the better one to hand over. It costs nothing if `to` leads it already, and a quiet one moves least load. */
-static double burden(const struct model_shard *s, const struct model_node *to)
+static double weight_on(const struct model_shard *s, const struct model_node *to)
 {
     if (s->load->leader.v == model_id(to)) {
         return -1;
@@ -108,7 +108,7 @@ static void hand_over(struct model *m, const struct model_node *from, struct mod
     struct model_shard *best = NULL;
     for (struct model_shard *s = from->led; s != NULL; s = s->next_led) {
         for (size_t i = 0; i < s->n_electable; i++) {
-            if (s->electable[i] == to && (best == NULL || burden(s, to) < burden(best, to))) {
+            if (s->electable[i] == to && (best == NULL || weight_on(s, to) < weight_on(best, to))) {
                 best = s;
             }
         }
@@ -154,7 +154,7 @@ static void surplus_pass_on(struct search *x, struct model_node *source)
     }
 }
 
-static void obstacle_tell(struct model *m, double mean)
+static void obstacle_add(struct model *m, double mean)
 {
     for (const struct model_node *n = m->nodes; n < m->nodes + m->n_nodes; n++) {
         const double off = model_max(n->weight - mean, mean - n->weight);
@@ -181,7 +181,7 @@ enum err even_leaders(struct model *m)
         surplus_pass_on(&x, source);
     }
     if (m->complete && m->n_changed == 0 && m->n_moves == 0) {
-        obstacle_tell(m, x.mean);
+        obstacle_add(m, x.mean);
     }
     return OK;
 }

@@ -1,13 +1,13 @@
 #include "storage/node/balance/even_load.h"
 
-#include "storage/node/balance/report.h"
+#include "storage/node/balance/load_stats.h"
 
-#define OVERLOAD 1.25                             /* of the mean */
-#define OVERLOAD_MIN 10.0                         /* requests a second on top of that */
-#define PATIENCE_MS (3 * REPORT_WINDOW_MS + 5000) /* for so long; a burst is over by then */
-#define REST_MS 3600000                           /* of a shard that has moved for load */
-#define GAIN_MIN 0.05                             /* of the node's load */
-#define HOP_COST 0.01                             /* requests a second: of equal chains the shorter one wins */
+#define OVERLOAD 1.25                                /* of the mean */
+#define OVERLOAD_MIN 10.0                            /* requests a second on top of that */
+#define TIMEOUT_MS (3 * LOAD_STATS_WINDOW_MS + 5000) /* for so long; a burst is over by then */
+#define REST_MS 3600000                              /* of a shard that has moved for load */
+#define GAIN_MIN 0.05                                /* of the node's load */
+#define HOP_COST 0.01                                /* requests a second: of equal chains the shorter one wins */
 #define PASSES 4
 #define SEARCHES_MAX 16 /* a round */
 
@@ -150,7 +150,7 @@ static bool overload_watch(const struct model *m, const struct model_node *n, co
     if (n->load->overloaded_ms == 0) {
         n->load->overloaded_ms = m->in->now_ms;
     }
-    return m->in->now_ms - n->load->overloaded_ms >= PATIENCE_MS;
+    return m->in->now_ms - n->load->overloaded_ms >= TIMEOUT_MS;
 }
 
 enum err even_load(struct model *m)

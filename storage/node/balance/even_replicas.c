@@ -39,7 +39,7 @@ struct measure {
     /* False: no shard is worth a look. */
     bool (*prepare)(const struct search *x, struct pair *p);
     /* 1: the shard is the right one; more: it is less so; 0: it must not move. */
-    double (*misfit)(const struct search *x, const struct pair *p, const struct model_shard *s);
+    double (*mismatch)(const struct search *x, const struct pair *p, const struct model_shard *s);
 };
 
 static double cost_change(const struct search *x, const struct pair *p, double bytes, double part)
@@ -83,7 +83,7 @@ static bool fill_prepare(const struct search *x, struct pair *p)
     return p->from->count > 0;
 }
 
-static double fill_misfit(const struct search *x, const struct pair *p, const struct model_shard *s)
+static double fill_mismatch(const struct search *x, const struct pair *p, const struct model_shard *s)
 {
     if (planted(PLANT_BALANCE_SWINGS)) {
         return s->bytes > 0;
@@ -96,7 +96,7 @@ static double fill_misfit(const struct search *x, const struct pair *p, const st
     return model_max(s->bytes / p->bytes, p->bytes / s->bytes);
 }
 
-static const struct measure by_fill = {PB__MOVE_REASON__MOVE_FILL, fill_of, fill_apart, fill_prepare, fill_misfit};
+static const struct measure by_fill = {PB__MOVE_REASON__MOVE_FILL, fill_of, fill_apart, fill_prepare, fill_mismatch};
 
 /* --- by count --- */
 
@@ -117,14 +117,14 @@ static bool count_prepare(const struct search *x, struct pair *p)
     return p->from->small > 0;
 }
 
-static double count_misfit(const struct search *x, const struct pair *p, const struct model_shard *s)
+static double count_mismatch(const struct search *x, const struct pair *p, const struct model_shard *s)
 {
     return s->bytes <= MODEL_SMALL_BYTES && cost_change(x, p, s->bytes, x->limits->count_part) <= 0 &&
            cost_change(x, p, s->bytes * x->limits->size, x->limits->count_part) <= 0;
 }
 
 static const struct measure by_count = {PB__MOVE_REASON__MOVE_COUNT, count_of, count_apart, count_prepare,
-                                        count_misfit};
+                                        count_mismatch};
 
 /* --- the search --- */
 
@@ -142,14 +142,14 @@ static struct model_replica *replica_find(const struct search *x, const struct m
     double least = 0;
     for (struct model_replica *r = p->from->replicas; r != NULL; r = r->next) {
         const struct model_shard *s = r->shard;
-        const double handicap = (1 + 3 * (s->moving || s->waits)) * (1 + 0.2 * model_draw(s, p->to));
-        if ((best != NULL && handicap >= least) || !may_move(r, p->to)) {
+        const double penalty = (1 + 3 * (s->moving || s->waits)) * (1 + 0.2 * model_draw(s, p->to));
+        if ((best != NULL && penalty >= least) || !may_move(r, p->to)) {
             continue;
         }
-        const double misfit = by->misfit(x, p, s) * handicap * (1 + 0.5 * !model_has_turn(x->m, s, p->to));
-        if (misfit > 0 && (best == NULL || misfit < least)) {
+        const double mismatch = by->mismatch(x, p, s) * penalty * (1 + 0.5 * !model_may_start(x->m, s, p->to));
+        if (mismatch > 0 && (best == NULL || mismatch < least)) {
             best = r;
-            least = misfit;
+            least = mismatch;
         }
     }
     return best;
@@ -242,7 +242,7 @@ static enum err search_init(struct search *x, struct model *m)
     return OK;
 }
 
-static void obstacle_tell(struct search *x)
+static void obstacle_add(struct search *x)
 {
     order_sort(x, &by_fill);
     const struct model_node *fullest = x->order[x->n - 1];
@@ -267,7 +267,7 @@ enum err even_replicas(struct model *m, bool *io_active)
         *io_active = m->n_moves > repairs || m->copying || m->waits;
     }
     if (m->n_moves == 0 && !m->copying) {
-        obstacle_tell(&x);
+        obstacle_add(&x);
     }
     return OK;
 }

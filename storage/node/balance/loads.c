@@ -46,7 +46,7 @@ static bool shard_is_valid(const Pb__ShardLoad *s)
     return valid;
 }
 
-static bool report_is_valid(const Pb__ReadLoadReport *r)
+static bool load_stats_is_valid(const Pb__ReadLoadReport *r)
 {
     bool valid =
         r->node != 0 && r->used_bytes <= BYTES_MAX && r->free_bytes <= BYTES_MAX && r->reserve_bytes <= BYTES_MAX;
@@ -77,10 +77,10 @@ static void shard_take(struct shard_load *to, struct node_id leader, const Pb__S
     }
 }
 
-enum err loads_take(struct loads *l, const Pb__ReadLoadReport *report)
+enum err loads_take(struct loads *l, const Pb__ReadLoadReport *load_stats)
 {
-    const struct node_id id = {report->node};
-    if (!report_is_valid(report)) {
+    const struct node_id id = {load_stats->node};
+    if (!load_stats_is_valid(load_stats)) {
         return ERR_INVAL;
     }
     const size_t at = node_position(l, id);
@@ -91,12 +91,12 @@ enum err loads_take(struct loads *l, const Pb__ReadLoadReport *report)
         memmove(&l->nodes[at + 1], &l->nodes[at], (l->n_nodes++ - at) * sizeof(l->nodes[0]));
         l->nodes[at] = (struct node_load){.id = id};
     }
-    l->nodes[at].used_bytes = report->used_bytes;
-    l->nodes[at].free_bytes = report->free_bytes;
-    l->nodes[at].log_bytes = u64_min(report->log_bytes, report->used_bytes);
-    l->nodes[at].reserve_bytes = report->reserve_bytes;
-    for (size_t i = 0; i < report->n_shards; i++) {
-        shard_take(&l->shards[report->shards[i]->shard], id, report->shards[i]);
+    l->nodes[at].used_bytes = load_stats->used_bytes;
+    l->nodes[at].free_bytes = load_stats->free_bytes;
+    l->nodes[at].log_bytes = u64_min(load_stats->log_bytes, load_stats->used_bytes);
+    l->nodes[at].reserve_bytes = load_stats->reserve_bytes;
+    for (size_t i = 0; i < load_stats->n_shards; i++) {
+        shard_take(&l->shards[load_stats->shards[i]->shard], id, load_stats->shards[i]);
     }
     return OK;
 }

@@ -39,7 +39,7 @@ struct loads {
 };
 
 /* ERR_INVAL, and nothing is taken; ERR_LIMIT: DIR_NODES_ROWS_MAX other nodes have reported. */
-MUST_CHECK enum err loads_take(struct loads *l, const Pb__ReadLoadReport *report);
+MUST_CHECK enum err loads_take(struct loads *l, const Pb__ReadLoadReport *load_stats);
 /* NULL: it has not reported. */
 struct node_load *loads_node(struct loads *l, struct node_id id);
 /* Forgets the nodes that were removed, and brings the averages up to date. */

@@ -74,7 +74,7 @@ bool model_has_room(const struct model_node *n, const struct model_shard *s)
     return COPY_GROWTH * s->bytes + ROOM_SLACK * n->capacity <= room || model_holds(s, n->at->id.v);
 }
 
-bool model_has_turn(const struct model *m, const struct model_shard *s, const struct model_node *to)
+bool model_may_start(const struct model *m, const struct model_shard *s, const struct model_node *to)
 {
     if (s->bytes <= MODEL_SMALL_BYTES) {
         return to->bulk_bytes < BULK_BYTES;
@@ -195,7 +195,7 @@ static bool may_begin(const struct model *m, const struct model_shard *s, const 
     if (s->waits || (s->moving && reason >= PB__MOVE_REASON__MOVE_SPREAD)) {
         return false;
     }
-    return copy_to == NULL || reason == PB__MOVE_REASON__MOVE_PINNED || model_has_turn(m, s, copy_to);
+    return copy_to == NULL || reason == PB__MOVE_REASON__MOVE_PINNED || model_may_start(m, s, copy_to);
 }
 
 void model_move(struct model *m, struct model_replica *r, struct model_node *to, Pb__MoveReason reason)

@@ -138,7 +138,7 @@ bool model_is_pinned(const struct model_replica *r);
 size_t model_overlap(const struct model_shard *s, const struct model_replica *leaving, const struct model_node *n);
 bool model_has_room(const struct model_node *n, const struct model_shard *s);
 /* Whether a copy of the shard could begin now. */
-bool model_has_turn(const struct model *m, const struct model_shard *s, const struct model_node *to);
+bool model_may_start(const struct model *m, const struct model_shard *s, const struct model_node *to);
 /* By how much a node's fill may differ from the mean. */
 double model_tolerance(const struct model *m, const struct model_node *n);
 /* What it costs that the node, with `more` bytes, is further from the mean than this part of its tolerance. */

@@ -9,8 +9,8 @@
 #include "storage/node/balance/standbys.h"
 
 #define ARENA_BYTES ((size_t)64 << 20)
-#define REPORTS_MS 5000 /* that a new planner, or one with a new member, waits for reports */
-#define JOINS_MS 2000   /* without a new member before replicas are evened out: nodes often come in numbers */
+#define LOAD_STATS_WAIT_MS 5000 /* that a new planner, or one with a new member, waits for reports */
+#define JOINS_MS 2000           /* without a new member before replicas are evened out: nodes often come in numbers */
 
 struct planner {
     struct arena arena; /* the last round's */
@@ -41,9 +41,9 @@ void planner_free(struct planner *p)
     }
 }
 
-enum err planner_report(struct planner *p, const Pb__ReadLoadReport *report)
+enum err planner_take_stats(struct planner *p, const Pb__ReadLoadReport *load_stats)
 {
-    return loads_take(&p->loads, report);
+    return loads_take(&p->loads, load_stats);
 }
 
 const struct shard_load *planner_shard(const struct planner *p, struct shard_id shard)
@@ -54,7 +54,7 @@ const struct shard_load *planner_shard(const struct planner *p, struct shard_id 
 /* --- a round --- */
 
 /* Nodes that are down, and the shards that they have led, may never report. */
-static bool expects_reports(const struct planner *p, const struct model *m)
+static bool expects_stats(const struct planner *p, const struct model *m)
 {
     bool all_up = true;
     bool unheard = false;
@@ -62,7 +62,7 @@ static bool expects_reports(const struct planner *p, const struct model *m)
         all_up = all_up && n->at->up;
         unheard = unheard || (n->at->up && n->load == NULL);
     }
-    return m->in->now_ms - p->joined_ms < REPORTS_MS && (unheard || (all_up && !m->complete));
+    return m->in->now_ms - p->joined_ms < LOAD_STATS_WAIT_MS && (unheard || (all_up && !m->complete));
 }
 
 /* Whether some shard could lie on other nodes. */
@@ -73,7 +73,7 @@ static bool has_choice(const struct model *m)
 
 static enum err replicas_plan(struct planner *p, struct model *m)
 {
-    if (expects_reports(p, m)) {
+    if (expects_stats(p, m)) {
         m->waits = true;
         return OK;
     }

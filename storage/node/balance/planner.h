@@ -15,7 +15,7 @@ struct planner;
 MUST_CHECK enum err planner_new(struct planner **out);
 void planner_free(struct planner *p);
 /* Errors of loads_take. */
-MUST_CHECK enum err planner_report(struct planner *p, const Pb__ReadLoadReport *report);
+MUST_CHECK enum err planner_take_stats(struct planner *p, const Pb__ReadLoadReport *load_stats);
 /* What was reported of a shard. */
 const struct shard_load *planner_shard(const struct planner *p, struct shard_id shard);
 /* The table has at least one node. It has the change of the round before, or that has failed. The round is valid until

@@ -43,7 +43,7 @@ static double cost_change(const struct model *m, const struct model_shard *s, co
 struct choice {
     struct model_node *node; /* NULL: there is none */
     size_t overlap;
-    size_t cramped_overlap; /* the least of a node that was left out for want of room; SIZE_MAX: none was */
+    size_t full_node_overlap; /* the least of a node that was left out for want of room; SIZE_MAX: none was */
 };
 
 static struct rank rank_arrival(const struct model *m, const struct model_shard *s, const struct model_node *n,
@@ -65,7 +65,7 @@ static struct choice choose(const struct model *m, const struct model_replica *r
         }
         const size_t overlap = model_overlap(r->shard, r, n);
         if (n->load != NULL && !model_has_room(n, r->shard)) {
-            best.cramped_overlap = size_min(overlap, best.cramped_overlap);
+            best.full_node_overlap = size_min(overlap, best.full_node_overlap);
         } else if (overlap <= best.overlap) {
             const struct rank rank = rank_arrival(m, r->shard, n, overlap);
             if (best.node == NULL || rank_less(&rank, &best_rank)) {
@@ -90,7 +90,7 @@ static bool place_fill(struct model *m, struct model_replica *r, size_t overlap_
         model_move(m, r, c.node, reason);
         return true;
     }
-    if (c.overlap >= overlap_limit && c.cramped_overlap < overlap_limit) {
+    if (c.overlap >= overlap_limit && c.full_node_overlap < overlap_limit) {
         model_obstacle(m, PB__OBSTACLE__OBSTACLE_NO_ROOM, 0, r->shard->id);
     }
     return false;

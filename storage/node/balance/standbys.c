@@ -30,7 +30,7 @@ static void holders_add(const struct model *m, struct holders *h, const uint64_t
 }
 
 /* Higher: the node does less for the directory. */
-static size_t drawback(const struct holders *h, const struct model_node *n)
+static size_t penalty(const struct holders *h, const struct model_node *n)
 {
     size_t sum = n->takes ? 0 : SIZE_MAX / 2;
     for (size_t i = 0; i < h->n; i++) {
@@ -46,8 +46,8 @@ static struct model_node *worst_remove(struct holders *h)
 {
     size_t worst = h->first_standby;
     for (size_t i = worst + 1; i < h->n; i++) {
-        const size_t of_this = drawback(h, h->at[i]);
-        const size_t of_worst = drawback(h, h->at[worst]);
+        const size_t of_this = penalty(h, h->at[i]);
+        const size_t of_worst = penalty(h, h->at[worst]);
         if (of_this > of_worst || (of_this == of_worst && h->at[i] > h->at[worst])) {
             worst = i;
         }
@@ -66,9 +66,9 @@ static struct model_node *best_find(const struct model *m, const struct holders 
     size_t least = SIZE_MAX;
     for (struct model_node *n = m->nodes; n < m->nodes + m->n_nodes; n++) {
         if (n->takes && !holders_have(h, n) && (n->load == NULL || model_has_room(n, &m->shards[0])) &&
-            drawback(h, n) < least) {
+            penalty(h, n) < least) {
             best = n;
-            least = drawback(h, n);
+            least = penalty(h, n);
         }
     }
     return best;
@@ -79,7 +79,7 @@ static bool worst_replace(const struct model *m, struct holders *h)
     struct holders next = *h;
     const struct model_node *worst = worst_remove(&next);
     struct model_node *best = best_find(m, &next);
-    if (best == NULL || drawback(&next, best) >= drawback(&next, worst)) {
+    if (best == NULL || penalty(&next, best) >= penalty(&next, worst)) {
         return false;
     }
     next.at[next.n++] = best;

@@ -46,7 +46,7 @@ void conditions_free(struct conditions *c)
 
 /* --- telling --- */
 
-static void tell_clock(const struct condition *now)
+static void log_clock(const struct condition *now)
 {
     if (now->clock_off) {
         log_warn("node.clock_off",
@@ -57,7 +57,7 @@ static void tell_clock(const struct condition *now)
     }
 }
 
-static void tell_ailing(const struct condition *now)
+static void log_ailing(const struct condition *now)
 {
     if (now->ailing) {
         log_warn("node.ailing", "this node hands over what it leads to nodes that are better off",
@@ -68,19 +68,19 @@ static void tell_ailing(const struct condition *now)
     }
 }
 
-static void tell_self(const struct condition *was, const struct condition *now)
+static void log_self(const struct condition *was, const struct condition *now)
 {
     metric_set(&metric_clock, now->clock_ms);
     metric_set(&metric_ailing, now->ailing);
     if (was->clock_off != now->clock_off) {
-        tell_clock(now);
+        log_clock(now);
     }
     if (was->ailing != now->ailing) {
-        tell_ailing(now);
+        log_ailing(now);
     }
 }
 
-static void tell_other(const struct condition *was, const struct condition *now)
+static void log_other(const struct condition *was, const struct condition *now)
 {
     if (!was->down && now->down) {
         log_warn("node.down", "a node does not answer", LOG_U64("node", now->node.v));
@@ -102,9 +102,9 @@ void conditions_tick(struct conditions *c)
         }
         const struct condition *was = k < c->n_was && c->was[k].node.v == now[i].node.v ? &c->was[k] : &well;
         if (now[i].node.v == c->node->self.v) {
-            tell_self(was, &now[i]);
+            log_self(was, &now[i]);
         } else {
-            tell_other(was, &now[i]);
+            log_other(was, &now[i]);
             peers_suggest_ip(c->peers, now[i].node, &now[i].ip); /* two that have both moved meet through a third */
         }
         down += now[i].down;
@@ -119,23 +119,23 @@ void conditions_tick(struct conditions *c)
 
 size_t conditions_list(struct conditions *c, struct condition *out, size_t max)
 {
-    const size_t n = exchange_conditions(maps_lock(c->maps), out, max);
+    const size_t n = gossip_conditions(maps_lock(c->maps), out, max);
     maps_unlock(c->maps);
     return n;
 }
 
 struct condition conditions_get(struct conditions *c, struct node_id node)
 {
-    const struct condition out = exchange_condition(maps_lock(c->maps), node);
+    const struct condition out = gossip_condition(maps_lock(c->maps), node);
     maps_unlock(c->maps);
     return out;
 }
 
 bool conditions_reaches(struct conditions *c, struct node_id node)
 {
-    const struct exchange *x = maps_lock(c->maps);
-    const bool links_with_all = exchange_asks_all(x);
-    const bool reached = exchange_condition(x, node).reached;
+    const struct gossip *x = maps_lock(c->maps);
+    const bool links_with_all = gossip_asks_all(x);
+    const bool reached = gossip_condition(x, node).reached;
     maps_unlock(c->maps);
     if (links_with_all) {
         return peers_is_up(c->peers, node);

@@ -31,7 +31,7 @@ struct node_id leaders_get(struct leaders *l, struct shard_id shard, uint64_t *o
     uint64_t term = volume_term(n->volume, shard);
     if (leader.v == 0) {
         uint64_t heard_term;
-        const struct node_id heard = exchange_leader(maps_lock(l->maps), shard, &heard_term);
+        const struct node_id heard = gossip_leader(maps_lock(l->maps), shard, &heard_term);
         maps_unlock(l->maps);
         if (heard.v != 0 && heard.v != n->self.v && heard_term >= term) {
             leader = heard;
@@ -46,7 +46,7 @@ struct node_id leaders_get(struct leaders *l, struct shard_id shard, uint64_t *o
 
 uint8_t leaders_level(struct leaders *l, struct node_id node)
 {
-    const uint8_t level = exchange_level(maps_lock(l->maps), node, clock_mono_ms(l->node->clock));
+    const uint8_t level = gossip_level(maps_lock(l->maps), node, clock_mono_ms(l->node->clock));
     maps_unlock(l->maps);
     return level;
 }

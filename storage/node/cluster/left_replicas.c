@@ -14,10 +14,10 @@
 
 #define QUIET_MS 3000 /* without a leader, before another node is asked */
 #define LEVEL_LEFT_REPLICAS 2
-#define LOOK_MS 500
-#define ASK_MS 2000
+#define CHECK_MS 500
+#define QUERY_MS 2000
 #define VALID_MS 4000 /* an answer, from the moment it was asked for */
-#define ASKS_MAX 64
+#define QUERIES_MAX 64
 #define EMPTIED_MAX 32 /* in one look: each is a commit */
 #define ARENA_BYTES ((size_t)1 << 20)
 
@@ -30,7 +30,7 @@ struct left_replica {
 };
 
 /* A call to a shard's leader, or a free place for one. */
-struct ask {
+struct query {
     struct left_replicas *all;
     bool busy;
     uint32_t shard;
@@ -45,9 +45,9 @@ struct left_replicas {
     struct node_rpc *rpc;
     struct leaders *leaders;
     uint64_t next_ms;     /* the volume's thread: of its next look */
-    uint32_t turn;        /* the chores thread: the shard that was looked at last */
+    uint32_t last_shard;  /* the chores thread: the shard that was looked at last */
     pthread_mutex_t lock; /* asks[].busy, rows */
-    struct ask asks[ASKS_MAX];
+    struct query queries[QUERIES_MAX];
     struct left_replica rows[];
 };
 
@@ -72,8 +72,8 @@ void left_replicas_free(struct left_replicas *l)
     if (l == NULL) {
         return;
     }
-    for (size_t i = 0; i < ASKS_MAX; i++) {
-        ASSERT(!l->asks[i].busy);
+    for (size_t i = 0; i < QUERIES_MAX; i++) {
+        ASSERT(!l->queries[i].busy);
     }
     ASSERT(pthread_mutex_destroy(&l->lock) == 0);
     mem_sparse_free(l);
@@ -82,7 +82,7 @@ void left_replicas_free(struct left_replicas *l)
 /* --- asking --- */
 
 /* Whether the answer is of a settled group without this node. */
-static bool says_gone(const struct ask *a, const Pb__ReadShardResult *s)
+static bool says_gone(const struct query *a, const Pb__ReadShardResult *s)
 {
     for (size_t i = 0; i < s->n_servers; i++) {
         if (s->servers[i]->node == a->all->node->self.v) {
@@ -93,7 +93,7 @@ static bool says_gone(const struct ask *a, const Pb__ReadShardResult *s)
 }
 
 /* answer NULL: none has come. */
-static void ask_end(struct ask *a, const Pb__ReadShardResult *answer)
+static void query_end(struct query *a, const Pb__ReadShardResult *answer)
 {
     struct left_replicas *l = a->all;
     struct left_replica *o = &l->rows[a->shard];
@@ -114,10 +114,10 @@ static void shard_answered(struct rpc_call *call)
     bool good = node_rpc_result(call) == OK &&
                 pb_unpack(&pb__read_shard_result__descriptor, call->reply.meta, &arena, &reply) == OK;
     rpc_reply_fini(&call->reply);
-    ask_end(call->user, good ? (const Pb__ReadShardResult *)(const void *)reply : NULL);
+    query_end(call->user, good ? (const Pb__ReadShardResult *)(const void *)reply : NULL);
 }
 
-static void ask_send(struct ask *a, struct node_id leader)
+static void query_send(struct query *a, struct node_id leader)
 {
     const struct node_common *n = a->all->node;
     Pb__ReadShard req = PB__READ_SHARD__INIT;
@@ -127,13 +127,13 @@ static void ask_send(struct ask *a, struct node_id leader)
                                          .shard = {a->shard},
                                          .request_id = rng_u128(n->rng),
                                          .issue_ms = clock_wall_ms(n->clock),
-                                         .budget_ms = ASK_MS},
+                                         .budget_ms = QUERY_MS},
                                 .meta = slice_make(a->meta, pb__read_shard__pack(&req, a->meta)),
-                                .timeout_ms = ASK_MS,
+                                .timeout_ms = QUERY_MS,
                                 .done = shard_answered,
                                 .user = a};
     if (node_rpc_send_to(a->all->rpc, leader, &a->call) != OK) {
-        ask_end(a, NULL);
+        query_end(a, NULL);
     }
 }
 
@@ -146,13 +146,13 @@ static bool is_quiet(struct left_replicas *l, uint32_t shard)
 }
 
 /* The first free place from *io_at on; NULL: none. */
-static struct ask *ask_take(struct left_replicas *l, size_t *io_at)
+static struct query *query_take(struct left_replicas *l, size_t *io_at)
 {
-    struct ask *a = NULL;
+    struct query *a = NULL;
     ASSERT(pthread_mutex_lock(&l->lock) == 0);
-    for (; *io_at < ASKS_MAX && a == NULL; (*io_at)++) {
-        if (!l->asks[*io_at].busy) {
-            a = &l->asks[*io_at];
+    for (; *io_at < QUERIES_MAX && a == NULL; (*io_at)++) {
+        if (!l->queries[*io_at].busy) {
+            a = &l->queries[*io_at];
             a->busy = true;
         }
     }
@@ -164,20 +164,20 @@ void left_replicas_tick(struct left_replicas *l)
 {
     const uint32_t n_shards = node_n_shards(l->node);
     size_t at = 0;
-    for (uint32_t i = 0; i < n_shards && at < ASKS_MAX; i++) {
-        l->turn = (l->turn + 1) % n_shards;
-        if (!is_quiet(l, l->turn)) {
+    for (uint32_t i = 0; i < n_shards && at < QUERIES_MAX; i++) {
+        l->last_shard = (l->last_shard + 1) % n_shards;
+        if (!is_quiet(l, l->last_shard)) {
             continue;
         }
-        const struct node_id leader = leaders_get(l->leaders, (struct shard_id){l->turn}, NULL);
+        const struct node_id leader = leaders_get(l->leaders, (struct shard_id){l->last_shard}, NULL);
         if (leader.v == 0 || leader.v == l->node->self.v) {
             continue;
         }
-        struct ask *a = ask_take(l, &at);
+        struct query *a = query_take(l, &at);
         if (a != NULL) {
             a->all = l;
-            a->shard = l->turn;
-            ask_send(a, leader);
+            a->shard = l->last_shard;
+            query_send(a, leader);
         }
     }
 }
@@ -217,7 +217,7 @@ void left_replicas_run(struct left_replicas *l, uint64_t now_ms)
     if (now_ms < l->next_ms || level < LEVEL_LEFT_REPLICAS) { /* an older program would not keep the floor in mind */
         return;
     }
-    l->next_ms = now_ms + LOOK_MS;
+    l->next_ms = now_ms + CHECK_MS;
     struct shard_id shard = {level >= LEVEL_MANY_NODES ? 0 : 1};
     for (; shard.v < node_n_shards(l->node) && emptied < EMPTIED_MAX; shard.v++) {
         uint64_t term;

@@ -27,7 +27,7 @@ struct ask {
     struct queue_node node; /* first; in `answered` */
     struct maps *maps;
     uint64_t sent_ms;
-    struct exchange_reply reply;
+    struct gossip_reply reply;
     struct rpc_call call;
 };
 
@@ -44,13 +44,13 @@ struct maps {
     pthread_cond_t wake;
     bool woken;
     pthread_mutex_t lock; /* the exchange; taken after the table's */
-    struct exchange *exchange;
+    struct gossip *gossip;
 };
 
-const struct exchange *maps_lock(struct maps *m)
+const struct gossip *maps_lock(struct maps *m)
 {
     pthread_mutex_lock(&m->lock);
-    return m->exchange;
+    return m->gossip;
 }
 
 void maps_unlock(struct maps *m)
@@ -97,23 +97,23 @@ static void leaders_see(struct maps *m)
     const uint32_t n = node_n_shards(m->node);
     for (struct shard_id shard = {0}; shard.v < n; shard.v++) {
         const uint64_t term = volume_term(m->node->volume, shard);
-        exchange_see_leader(m->exchange, shard, volume_leader(m->node->volume, shard), term);
+        gossip_see_leader(m->gossip, shard, volume_leader(m->node->volume, shard), term);
     }
 }
 
-static enum err rows_give(struct maps *m, struct exchange_row *rows)
+static enum err rows_give(struct maps *m, struct gossip_row *rows)
 {
     struct node_table_row own = {.rpc = ""};
-    struct exchange_table table = {
+    struct gossip_table table = {
         .rows = rows, .older_programs = node_table_level(m->table) < LEVEL_MANY_NODES, .own_rpc = own.rpc};
     for (struct node_table_row r = {.id = {0}}; table.n < DIR_NODES_ROWS_MAX && node_table_next(m->table, &r);) {
-        rows[table.n++] = (struct exchange_row){r.id, r.removed, r.claimed, r.rpc[0] != '\0'};
+        rows[table.n++] = (struct gossip_row){r.id, r.removed, r.claimed, r.rpc[0] != '\0'};
         if (r.id.v == m->node->self.v) {
             own = r;
         }
     }
     pthread_mutex_lock(&m->lock);
-    enum err e = exchange_set_table(m->exchange, &table, clock_mono_ms(m->node->clock));
+    enum err e = gossip_set_table(m->gossip, &table, clock_mono_ms(m->node->clock));
     pthread_mutex_unlock(&m->lock);
     return e;
 }
@@ -127,14 +127,14 @@ static void table_follow(struct maps *m)
     if (generation == m->generation) {
         return;
     }
-    struct exchange_row *rows = mem_calloc(DIR_NODES_ROWS_MAX, sizeof(*rows));
+    struct gossip_row *rows = mem_calloc(DIR_NODES_ROWS_MAX, sizeof(*rows));
     if (rows != NULL && rows_give(m, rows) == OK) {
         m->generation = generation;
     }
     mem_free(rows);
 }
 
-static bool link_look(void *ctx, struct node_id node, struct rpc_ip *out_ip)
+static bool link_check(void *ctx, struct node_id node, struct rpc_ip *out_ip)
 {
     const struct maps *m = ctx;
     *out_ip = peers_heard_ip(m->peers, node);
@@ -145,25 +145,25 @@ void maps_tick(struct maps *m)
 {
     struct volume_stats stats;
     volume_stats(m->node->volume, &stats);
-    const struct exchange_sight sight = {.full = stats.above_watermark, .link = link_look, .ctx = m};
+    const struct gossip_view view = {.full = stats.above_watermark, .link = link_check, .ctx = m};
     table_follow(m);
     pthread_mutex_lock(&m->lock);
     leaders_see(m);
-    exchange_tick(m->exchange, &sight, clock_mono_ms(m->node->clock));
+    gossip_tick(m->gossip, &view, clock_mono_ms(m->node->clock));
     pthread_mutex_unlock(&m->lock);
 }
 
 /* --- answers of other nodes --- */
 
-static void reply_give(struct maps *m, const struct exchange_reply *reply)
+static void reply_give(struct maps *m, const struct gossip_reply *reply)
 {
     struct tables *have = both_lock(m);
-    exchange_take(m->exchange, have, reply);
+    gossip_take(m->gossip, have, reply);
     both_unlock(m);
 }
 
 /* An older program's map has the rows, and the addresses that it hears other nodes from. */
-static void whole_map_note(struct maps *m, const Pb__ReadMapResult *map)
+static void whole_map_record(struct maps *m, const Pb__ReadMapResult *map)
 {
     for (size_t i = 0; i < map->n_nodes; i++) {
         if (map->nodes[i]->node == m->node->self.v && map->nodes[i]->removed) {
@@ -191,7 +191,7 @@ static const Pb__ReadMapResult *map_of(struct maps *m, const struct ask *a, stru
         node_rpc_dial_again(m->rpc, a->reply.from);
         return NULL;
     }
-    whole_map_note(m, map);
+    whole_map_record(m, map);
     return map;
 }
 
@@ -222,7 +222,7 @@ static void fetched_take(struct maps *m)
     struct tables fresh;
     uint64_t version;
     pthread_mutex_lock(&m->lock);
-    const bool whole = exchange_fetched(m->exchange, &fresh, &version);
+    const bool whole = gossip_fetched(m->gossip, &fresh, &version);
     pthread_mutex_unlock(&m->lock);
     if (whole) {
         node_table_take(m->table, &fresh, version);
@@ -243,7 +243,7 @@ static void ask_done(struct rpc_call *call)
     maps_wake(m);
 }
 
-static enum err ask_send(struct maps *m, const struct exchange_request *r)
+static enum err ask_send(struct maps *m, const struct gossip_request *r)
 {
     SCOPED_BUF(meta, REQUEST_BYTES_MAX);
     TRY(pb_pack(&r->map.base, &meta));
@@ -271,14 +271,14 @@ static enum err ask_send(struct maps *m, const struct exchange_request *r)
     return OK;
 }
 
-static bool request_next(struct maps *m, struct exchange_request *out)
+static bool request_next(struct maps *m, struct gossip_request *out)
 {
     const struct node_id expected = {__atomic_exchange_n(&m->expected, 0, __ATOMIC_RELAXED)};
     const struct tables *have = both_lock(m);
     if (expected.v != 0) {
-        exchange_expect_tables(m->exchange, expected);
+        gossip_expect_tables(m->gossip, expected);
     }
-    const bool due = exchange_next(m->exchange, have, out);
+    const bool due = gossip_next(m->gossip, have, out);
     both_unlock(m);
     return due;
 }
@@ -287,12 +287,12 @@ void maps_run(struct maps *m)
 {
     answers_end(m, answer_take);
     fetched_take(m);
-    for (struct exchange_request r; request_next(m, &r);) {
+    for (struct gossip_request r; request_next(m, &r);) {
         if (r.to_rpc[0] != '\0') {
             node_rpc_learn(m->rpc, r.to, r.to_rpc);
         }
         if (ask_send(m, &r) != OK) {
-            reply_give(m, &(struct exchange_reply){.from = r.to});
+            reply_give(m, &(struct gossip_reply){.from = r.to});
         }
     }
 }
@@ -311,8 +311,8 @@ enum err maps_answer(struct maps *m, const Pb__MapSince *since, struct arena *ar
     if (since->leaders) {
         leaders_see(m);
     }
-    const bool behind = since->asker_tables > have->version;
-    enum err e = exchange_answer(m->exchange, have, since, arena, out);
+    const bool behind = since->requester_tables > have->version;
+    enum err e = gossip_answer(m->gossip, have, since, arena, out);
     both_unlock(m);
     if (behind) {
         maps_wake(m);
@@ -336,13 +336,13 @@ bool maps_say_removed(const struct maps *m)
 enum err maps_new(const struct node_common *n, struct node_table *table, struct peers *peers, struct node_rpc *rpc,
                   struct maps **out)
 {
-    const struct exchange_config cfg = {.self = n->self,
-                                        .run = rng_u64(n->rng) | 1,
-                                        .sequence = clock_wall_ms(n->clock),
-                                        .level = n->level_known,
-                                        .shards_max = SHARDS_MAX};
+    const struct gossip_config cfg = {.self = n->self,
+                                      .run = rng_u64(n->rng) | 1,
+                                      .sequence = clock_wall_ms(n->clock),
+                                      .level = n->level_known,
+                                      .shards_max = SHARDS_MAX};
     struct maps *m = mem_zalloc(sizeof(*m));
-    if (m == NULL || exchange_new(&cfg, &m->exchange) != OK) {
+    if (m == NULL || gossip_new(&cfg, &m->gossip) != OK) {
         mem_free(m);
         return ERR_NOMEM;
     }
@@ -364,7 +364,7 @@ void maps_free(struct maps *m)
         return;
     }
     answers_end(m, NULL);
-    exchange_free(m->exchange);
+    gossip_free(m->gossip);
     pthread_mutex_destroy(&m->lock);
     pthread_cond_destroy(&m->wake);
     pthread_mutex_destroy(&m->wake_lock);

@@ -1,9 +1,9 @@
-/* Runs the exchange of maps and tables (../exchange/README.md): its lock, its calls to other nodes, and its answers to
+/* Runs the exchange of maps and tables (../gossip/README.md): its lock, its calls to other nodes, and its answers to
  * theirs. leaders.h and conditions.h give what it knows. */
 #ifndef STORAGE_NODE_CLUSTER_MAPS_H
 #define STORAGE_NODE_CLUSTER_MAPS_H
 
-#include "storage/node/exchange/exchange.h"
+#include "storage/node/gossip/gossip.h"
 #include "storage/node/node_common.h"
 
 #ifdef __cplusplus
@@ -34,7 +34,7 @@ void maps_wait(struct maps *m, uint64_t ms);
 void maps_wake(struct maps *m);
 /* The node has just changed the directory at this one's request, so its tables may be newer. */
 void maps_expect_tables(struct maps *m, struct node_id from);
-/* As exchange_answer. */
+/* As gossip_answer. */
 MUST_CHECK enum err maps_answer(struct maps *m, const Pb__MapSince *since, struct arena *arena, Pb__ReadMapResult *out);
 /* Counts a MAP request that has come, and its answer, by their payloads. */
 void maps_count_answered(size_t request_bytes, size_t answer_bytes);
@@ -42,7 +42,7 @@ void maps_count_answered(size_t request_bytes, size_t answer_bytes);
 bool maps_say_removed(const struct maps *m);
 
 /* For a short look. No other lock is taken until maps_unlock. */
-const struct exchange *maps_lock(struct maps *m);
+const struct gossip *maps_lock(struct maps *m);
 void maps_unlock(struct maps *m);
 
 #ifdef __cplusplus

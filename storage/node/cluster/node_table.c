@@ -9,7 +9,7 @@
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
 #include "storage/directory/tables.h"
-#include "storage/node/exchange/tables_file.h"
+#include "storage/node/gossip/tables_file.h"
 #include "storage/node/node_dir.h"
 
 #define RETRY_MS 1000
@@ -40,7 +40,7 @@ struct node_table {
 /* --- the next version --- */
 
 /* The facts concern nobody who watches the generation. */
-static bool is_news(const struct tables *t)
+static bool is_newer(const struct tables *t)
 {
     for (size_t i = 0; i < t->n; i++) {
         if (t->rows[i].stamp == t->version && t->rows[i].kind != PB__TABLE_KIND__TABLE_FACTS) {
@@ -57,7 +57,7 @@ static enum err rows_advance(struct node_table *t, struct tables *fresh, uint64_
     TRY(table_content_new(fresh, &content));
     enum err e = tables_advance(&t->rows, fresh, version);
     if (e == OK) {
-        const bool news = is_news(&t->rows);
+        const bool news = is_newer(&t->rows);
         node_shards_grow(t->node, content->cluster.shards);
         pthread_mutex_lock(&t->lock);
         struct table_content *old = t->now;

@@ -4,7 +4,7 @@
 
 #include "proto/base/clock.h"
 #include "storage/mailbox/key.h"
-#include "storage/node/indexer/pace.h"
+#include "storage/node/indexer/throttle.h"
 
 #ifdef __cplusplus
 extern "C" {
@@ -14,7 +14,7 @@ struct node_common;
 struct node_config;
 
 struct index_facts {
-    struct pace_load load;
+    struct throttle_load load;
     uint64_t disk_free_bytes;
     bool above_watermark; /* the volume refuses mail */
 };

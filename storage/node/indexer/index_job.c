@@ -139,7 +139,7 @@ static enum err walk_add(const struct index_round *r, const struct job *walk, ui
                             .rank = walk->rank,
                             .asked = walk->asked,
                             .from = walk->check ? 1 : 0};
-    return agenda_add(r->agenda, &job, clock_mono_ms(r->host->clock));
+    return job_queue_add(r->job_queue, &job, clock_mono_ms(r->host->clock));
 }
 
 /* Makes jobs for the accounts that are large enough. *out_next: where the next step begins; 0: this was the last. */

@@ -1,10 +1,10 @@
-/* One step of a job (agenda.h). A step reads a snapshot of the volume and decides; what it has decided is written after
- * the snapshot has ended. The indexer's thread only. */
+/* One step of a job (job_queue.h). A step reads a snapshot of the volume and decides; what it has decided is written
+ * after the snapshot has ended. The indexer's thread only. */
 #ifndef STORAGE_NODE_INDEXER_INDEX_JOB_H
 #define STORAGE_NODE_INDEXER_INDEX_JOB_H
 
-#include "storage/node/indexer/agenda.h"
 #include "storage/node/indexer/index_host.h"
+#include "storage/node/indexer/job_queue.h"
 #include "storage/text/text_index.h"
 
 #ifdef __cplusplus
@@ -14,7 +14,7 @@ extern "C" {
 /* What the steps of one snapshot share. */
 struct index_round {
     const struct index_host *host;
-    struct agenda *agenda;
+    struct job_queue *job_queue;
     struct kv *index;
     struct kv_txn *snapshot;
     const uint8_t (*prefixes)[STORE_PREFIX_BYTES]; /* of each shard, from before the snapshot */

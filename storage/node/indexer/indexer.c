@@ -24,7 +24,7 @@ METRIC_COUNTER(metric_excluded, "pillarbox_index_excluded_total",
 
 struct indexer {
     struct index_host host;
-    struct agenda agenda;
+    struct job_queue job_queue;
     struct index_file file;
     pthread_t thread;
     bool started;
@@ -39,7 +39,7 @@ struct indexer {
     enum err outcome; /* as in node_index_info */
 
     /* This thread. */
-    struct pace pace;
+    struct throttle throttle;
     uint64_t open_ms;    /* the file is not opened before then */
     uint64_t room_ms;    /* it does not grow before then */
     uint64_t lost_bytes; /* of a file that was deleted for room: a new one waits until twice as many are free */
@@ -64,7 +64,7 @@ static void outcome_set(struct indexer *x, enum err outcome)
 /* A job that finds no memory is made up for by the daily sweep. */
 static void job_add(struct indexer *x, const struct job *job)
 {
-    (void)!agenda_add(&x->agenda, job, indexer_now_ms(x));
+    (void)!job_queue_add(&x->job_queue, job, indexer_now_ms(x));
 }
 
 /* A walk of each shard, and the job for replicas that have left. */
@@ -72,14 +72,14 @@ static enum err walks_add(struct indexer *x, struct job walk)
 {
     walk.from = 1;
     for (walk.shard.v = 0; walk.shard.v < index_host_shards(&x->host); walk.shard.v++) {
-        TRY(agenda_add(&x->agenda, &walk, indexer_now_ms(x)));
+        TRY(job_queue_add(&x->job_queue, &walk, indexer_now_ms(x)));
     }
     return OK;
 }
 
 /* --- the file, and room for it --- */
 
-static void room_look(struct indexer *x, const struct index_facts *facts, uint64_t now)
+static void room_check(struct indexer *x, const struct index_facts *facts, uint64_t now)
 {
     uint64_t spare = u64_minus(facts->disk_free_bytes, x->host.reserve_bytes);
     if (spare < INDEXER_MARGIN_BYTES / 2) {
@@ -112,13 +112,13 @@ static void file_open(struct indexer *x, uint64_t now)
     x->failed = e != OK;
 }
 
-static void file_look(struct indexer *x, const struct index_facts *facts, uint64_t now)
+static void file_check(struct indexer *x, const struct index_facts *facts, uint64_t now)
 {
     const char *broken = x->file.kv == NULL ? NULL : kv_cache_broken(x->file.kv);
     if (broken != NULL) {
         index_file_delete(&x->file, broken);
     }
-    room_look(x, facts, now);
+    room_check(x, facts, now);
     if (x->file.kv == NULL && now >= x->open_ms && (x->room || index_file_bytes(&x->file) > 0)) {
         file_open(x, now);
     }
@@ -143,7 +143,7 @@ static void state_enter(struct indexer *x, bool retried)
     }
     metric_set(&metric_growing, state == PB__INDEX_STATE__INDEX_ON);
     metric_set(&metric_file, (int64_t)index_file_bytes(&x->file));
-    metric_set(&metric_jobs, (int64_t)agenda_count(&x->agenda));
+    metric_set(&metric_jobs, (int64_t)job_queue_count(&x->job_queue));
     pthread_mutex_lock(&x->lock);
     x->state = state;
     x->retry = x->retry && !retried;
@@ -152,7 +152,7 @@ static void state_enter(struct indexer *x, bool retried)
 
 /* --- work that no entry announces --- */
 
-static void replicas_look(struct indexer *x)
+static void replicas_check(struct indexer *x)
 {
     for (struct shard_id shard = {1}; shard.v < index_host_shards(&x->host); shard.v++) {
         uint8_t prefix[STORE_PREFIX_BYTES] = {0};
@@ -165,7 +165,7 @@ static void replicas_look(struct indexer *x)
     }
 }
 
-static void sweep_look(struct indexer *x)
+static void sweep_check(struct indexer *x)
 {
     uint64_t wall_ms = clock_wall_ms(x->host.clock);
     if (wall_ms - x->file.swept_ms >= INDEXER_SWEEP_MS) { /* also after the clock was set back */
@@ -205,7 +205,7 @@ static void job_end(struct indexer *x, struct job *job, enum err e, bool more)
         job->rank = job->rank == JOB_CHANGED ? JOB_BACKLOG : job->rank;
         job_add(x, job);
     }
-    agenda_done(&x->agenda);
+    job_queue_done(&x->job_queue);
 }
 
 /* *io_job is the first job, and then the one whose write is left. */
@@ -219,7 +219,7 @@ static void round_read(struct indexer *x, struct index_round *r, struct job *io_
             return;
         }
         job_end(x, io_job, e, more);
-    } while (!alone && indexer_now_ms(x) < r->end_ms && agenda_take_background(&x->agenda, r->begun_ms, io_job));
+    } while (!alone && indexer_now_ms(x) < r->end_ms && job_queue_take_background(&x->job_queue, r->begun_ms, io_job));
 }
 
 static void round_write(struct indexer *x, struct job *job, struct index_write *w)
@@ -245,11 +245,11 @@ static void round_run(struct indexer *x, struct job *job, uint64_t now)
     bool urgent = job_is_urgent(job);
     struct index_write w = {.what = INDEX_WRITE_NOTHING};
     struct index_round r = {.host = &x->host,
-                            .agenda = &x->agenda,
+                            .job_queue = &x->job_queue,
                             .index = x->file.kv,
                             .prefixes = (const uint8_t(*)[STORE_PREFIX_BYTES])x->prefixes,
                             .begun_ms = now,
-                            .end_ms = now + (urgent ? URGENT_STEP_MS : pace_step_ms(&x->pace, now)),
+                            .end_ms = now + (urgent ? URGENT_STEP_MS : throttle_step_ms(&x->throttle, now)),
                             .room = x->room};
     enum err e = kv_begin(x->host.volume, false, &r.snapshot);
     if (e != OK) {
@@ -264,13 +264,13 @@ static void round_run(struct indexer *x, struct job *job, uint64_t now)
     uint64_t end = indexer_now_ms(x);
     metric_observe_us(&metric_step, (end - now) * 1000);
     if (!urgent) {
-        pace_worked(&x->pace, end - now, end);
+        throttle_worked(&x->throttle, end - now, end);
     }
 }
 
 /* --- the thread --- */
 
-static bool retry_look(struct indexer *x)
+static bool retry_check(struct indexer *x)
 {
     pthread_mutex_lock(&x->lock);
     bool retry = x->retry;
@@ -285,13 +285,13 @@ static bool retry_look(struct indexer *x)
 
 static bool job_take(struct indexer *x, uint64_t now, struct job *out)
 {
-    if (agenda_take_urgent(&x->agenda, now, out)) {
+    if (job_queue_take_urgent(&x->job_queue, now, out)) {
         return true;
     }
-    if (pace_rests(&x->pace, now)) {
+    if (throttle_rests(&x->throttle, now)) {
         return false;
     }
-    if (agenda_take_background(&x->agenda, now, out)) {
+    if (job_queue_take_background(&x->job_queue, now, out)) {
         return true;
     }
     sweep_end(x);
@@ -302,16 +302,16 @@ uint64_t indexer_turn(struct indexer *x)
 {
     struct index_facts facts;
     struct job job;
-    bool retried = retry_look(x);
+    bool retried = retry_check(x);
     x->host.facts(x->host.ctx, &facts);
-    pace_look(&x->pace, facts.load, indexer_now_ms(x));
-    file_look(x, &facts, indexer_now_ms(x));
+    throttle_update(&x->throttle, facts.load, indexer_now_ms(x));
+    file_check(x, &facts, indexer_now_ms(x));
     state_enter(x, retried);
     if (x->file.kv == NULL) {
         return TICK_MS;
     }
-    replicas_look(x);
-    sweep_look(x);
+    replicas_check(x);
+    sweep_check(x);
     uint64_t now = indexer_now_ms(x);
     if (!job_take(x, now, &job)) {
         return TICK_MS;
@@ -363,7 +363,7 @@ enum err indexer_new(const struct index_host *host, struct indexer **out)
     x->host = *host;
     x->state = host->enabled ? PB__INDEX_STATE__INDEX_OPENING : PB__INDEX_STATE__INDEX_OFF;
     x->outcome = ERR_STALE;
-    agenda_init(&x->agenda);
+    job_queue_init(&x->job_queue);
     index_file_init(&x->file, &x->host);
     pthread_mutex_init(&x->lock, NULL);
     pthread_cond_init(&x->wake, NULL);
@@ -401,7 +401,7 @@ void indexer_free(struct indexer *x)
         return;
     }
     index_file_fini(&x->file);
-    agenda_fini(&x->agenda);
+    job_queue_fini(&x->job_queue);
     pthread_cond_destroy(&x->wake);
     pthread_mutex_destroy(&x->lock);
     mem_sparse_free(x);
@@ -442,11 +442,11 @@ void indexer_use_end(struct indexer *x, struct shard_id shard, struct account_id
 enum err indexer_build(struct indexer *x, struct shard_id shard, struct account_id account)
 {
     struct job job = {.shard = shard, .account = account, .rank = JOB_ASKED, .asked = true, .check = true, .from = 1};
-    if (!agenda_asked(&x->agenda)) { /* otherwise another operator still waits for the outcome */
+    if (!job_queue_asked(&x->job_queue)) { /* otherwise another operator still waits for the outcome */
         outcome_set(x, OK);
     }
     if (is_account(x, shard, account)) {
-        TRY(agenda_add(&x->agenda, &job, indexer_now_ms(x)));
+        TRY(job_queue_add(&x->job_queue, &job, indexer_now_ms(x)));
     } else if (x->host.enabled && account.v == 0) {
         TRY(walks_add(x, job));
     }
@@ -456,7 +456,7 @@ enum err indexer_build(struct indexer *x, struct shard_id shard, struct account_
 
 void indexer_info(struct indexer *x, struct node_index_info *out)
 {
-    out->building = agenda_asked(&x->agenda);
+    out->building = job_queue_asked(&x->job_queue);
     pthread_mutex_lock(&x->lock);
     out->state = x->retry ? PB__INDEX_STATE__INDEX_OPENING : x->state;
     out->building = out->building || x->retry;

@@ -178,7 +178,7 @@ static void pending_free(struct pending *p)
 
 /* A write may still be carried out when the leader that it was passed on to did not answer, or a leader stepped down.
  */
-static bool fate_is_unknown(const struct rpc_request *r, enum err status)
+static bool result_is_unknown(const struct rpc_request *r, enum err status)
 {
     return method_info(r->head.method)->write &&
            (status == ERR_TIMEOUT || status == ERR_CLOSED || status == ERR_UNAVAILABLE);
@@ -189,7 +189,7 @@ static void on_reply(void *user, const struct rpc_request *r, enum err status)
     struct pending *p = user;
     struct audit *a = p->audit;
     const struct u128 *id = &r->head.request_id;
-    if ((status == OK && is_first(a, &a->done, id)) || (fate_is_unknown(r, status) && is_first(a, &a->unsure, id))) {
+    if ((status == OK && is_first(a, &a->done, id)) || (result_is_unknown(r, status) && is_first(a, &a->unsure, id))) {
         lines_write(p, r, status);
     }
     pending_free(p);

@@ -34,7 +34,7 @@ static bool is_nodes_map(const struct rpc_request *r)
         return e != ERR_INVAL; /* what is malformed is refused as that */
     }
     const Pb__MapSince *since = ((const Pb__ReadMap *)(const void *)m)->since;
-    return since != NULL && since->asker_rpc[0] != '\0';
+    return since != NULL && since->requester_rpc[0] != '\0';
 }
 
 /* A frontend's certificate cannot speak Raft, so its claim would give the cluster a member that never answers. Nor is a
@@ -79,7 +79,7 @@ static bool may_write_setting(const Pb__OpSettingSet *op)
     if (op->setting->kind == PB__SETTING_KIND__SETTING_PUBLIC) {
         return !op->remove && strcmp(op->setting->name, PUBLIC_BY_FRONTENDS) == 0;
     }
-    if (op->setting->kind == PB__SETTING_KIND__SETTING_SIEVE_MARK ||
+    if (op->setting->kind == PB__SETTING_KIND__SETTING_HAS_SCRIPTS ||
         op->setting->kind == PB__SETTING_KIND__SETTING_SRS_SENDER) {
         return !op->remove;
     }

@@ -82,7 +82,7 @@ static bool facts_group(void *ctx, struct shard_id shard, struct node_group_info
 static enum err facts_states(void *ctx, struct arena *arena, Pb__ReadMapResult *out)
 {
     const struct facts *f = ctx;
-    enum err e = exchange_states(maps_lock(f->cluster->maps), arena, out);
+    enum err e = gossip_states(maps_lock(f->cluster->maps), arena, out);
     maps_unlock(f->cluster->maps);
     return e;
 }

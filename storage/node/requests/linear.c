@@ -109,7 +109,7 @@ static enum err read_new(struct linear *l, struct rpc_request *r, struct linear_
 }
 
 /* Asks a majority whether this node still leads the shard. */
-static void ask_majority(struct linear *l, struct rpc_request *r)
+static void query_majority(struct linear *l, struct rpc_request *r)
 {
     struct linear_read *lr;
     enum err e = read_new(l, r, &lr);
@@ -130,7 +130,7 @@ void linear_submit(struct linear *l, struct rpc_request *r)
     } else if (at.alone) { /* what it has committed it has applied */
         readers_submit(l->readers, r);
     } else {
-        ask_majority(l, r);
+        query_majority(l, r);
     }
 }
 

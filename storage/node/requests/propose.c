@@ -126,7 +126,7 @@ static bool has_field(struct slice message, uint64_t field)
 #define CLUSTER_FIELD_LEVEL 1
 #define RESTORE_FIELD_DATA 5
 #define RESULT_FIELD_HANDED_OFF 2
-#define RESULT_FIELD_PART 5
+#define RESULT_FIELD_PENDING_ID 5
 
 /* Their requests and results have the same numbers for what concerns handoffs. */
 static bool makes_handoffs(unsigned method)
@@ -175,7 +175,7 @@ static void reply(struct node_write *w, enum err status, struct slice result)
 static void reply_after_handoffs(struct node_write *w, enum err status, struct slice result)
 {
     bool owes = has_field(w->request->meta, DELIVER_FIELD_HANDOFFS) || has_field(result, RESULT_FIELD_HANDED_OFF);
-    if (status == OK && owes && !has_field(result, RESULT_FIELD_PART)) { /* the handoffs of a part sleep */
+    if (status == OK && owes && !has_field(result, RESULT_FIELD_PENDING_ID)) { /* the handoffs of a part sleep */
         w->proposer->on.reply_after_handoffs(w->proposer->on.ctx, w->request, result);
         mem_free(w);
     } else {

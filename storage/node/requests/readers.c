@@ -6,8 +6,8 @@
 #include "proto/base/minmax.h"
 #include "proto/base/pool.h"
 #include "proto/base/verified.h"
+#include "storage/method/abuse_sums.h"
 #include "storage/method/directory_replica.h"
-#include "storage/method/guard_sums.h"
 #include "storage/method/method.h"
 #include "storage/method/pop3_locks.h"
 #include "storage/method/session_table.h"
@@ -46,7 +46,7 @@ struct readers {
     struct pop3_locks *pop3;
     struct verified_table *logins;
     struct session_table *sessions;
-    struct guard_sums *sums;
+    struct abuse_sums *sums;
     struct pool *threads;
     /* Under its lock. */
     struct queue_node *head; /* oldest first; searches wait apart */
@@ -279,7 +279,7 @@ static enum err shared_open(struct readers *p)
 {
     TRY(pop3_locks_new(&p->pop3));
     TRY(verified_open(LOGINS_MAX, LOGINS_MS, &p->logins));
-    TRY(guard_sums_new(SUMS_ROWS, &p->sums));
+    TRY(abuse_sums_new(SUMS_ROWS, &p->sums));
     return session_table_new(&p->sessions);
 }
 
@@ -331,7 +331,7 @@ void readers_close(struct readers *p)
     verified_close(p->logins);
     pop3_locks_free(p->pop3);
     session_table_free(p->sessions);
-    guard_sums_free(p->sums);
+    abuse_sums_free(p->sums);
     mem_free(p);
 }
 

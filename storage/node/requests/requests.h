@@ -14,7 +14,7 @@ extern "C" {
 #endif
 
 /* Takes over calls that a thread of chores/ answers. It must not block. */
-struct chore_calls {
+struct maintenance_calls {
     void *ctx;
     void (*take)(void *ctx, struct rpc_request *r);
 };
@@ -27,8 +27,8 @@ struct requests {
     struct proposer *proposer;
     struct readers *readers;
     struct linear *linear;
-    struct chore_calls relays;
-    struct chore_calls balancer;
+    struct maintenance_calls relays;
+    struct maintenance_calls balancer;
     uint32_t *counts; /* atomic, by shard: writes, and reads about an account */
 };
 
@@ -37,10 +37,10 @@ struct requests_config {
     struct writer *writer;
     struct indexer *indexer;
     struct propose_events on;
-    struct chore_calls relays;   /* QUEUE_TAKE, which may wait for long */
-    struct chore_calls balancer; /* LOAD_REPORT and BALANCE */
-    uint32_t readers;            /* threads */
-    bool operators;              /* struct callers has the meaning of both */
+    struct maintenance_calls relays;   /* QUEUE_TAKE, which may wait for long */
+    struct maintenance_calls balancer; /* LOAD_REPORT and BALANCE */
+    uint32_t readers;                  /* threads */
+    bool operators;                    /* struct callers has the meaning of both */
     bool frontend_here;
 };
 

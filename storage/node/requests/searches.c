@@ -6,7 +6,7 @@
 /* An account with a search that waits or runs. */
 struct searcher {
     struct hmap_node node;
-    struct list turn; /* in searches.turns, unless one runs */
+    struct list in_ready; /* in searches.turns, unless one runs */
     struct account_id account;
     struct queue_node *head; /* waiting requests, oldest first */
     struct queue_node *tail;
@@ -15,7 +15,7 @@ struct searcher {
 void searches_init(struct searches *s)
 {
     hmap_init(&s->accounts);
-    list_init(&s->turns);
+    list_init(&s->ready_accounts);
 }
 
 void searches_fini(struct searches *s)
@@ -42,13 +42,13 @@ static enum err searcher_new(struct searches *s, struct account_id a, struct sea
         return ERR_NOMEM;
     }
     x->account = a;
-    list_init(&x->turn);
+    list_init(&x->in_ready);
     enum err e = hmap_insert(&s->accounts, &x->node, a.v);
     if (e != OK) {
         mem_free(x);
         return e;
     }
-    list_push_back(&s->turns, &x->turn);
+    list_push_back(&s->ready_accounts, &x->in_ready);
     *out = x;
     return OK;
 }
@@ -71,11 +71,11 @@ enum err searches_add(struct searches *s, struct rpc_request *r)
 
 struct rpc_request *searches_take(struct searches *s)
 {
-    struct list *turn = list_pop_front(&s->turns);
-    if (turn == NULL) {
+    struct list *in_ready = list_pop_front(&s->ready_accounts);
+    if (in_ready == NULL) {
         return NULL;
     }
-    struct searcher *x = LIST_ENTRY(turn, struct searcher, turn);
+    struct searcher *x = LIST_ENTRY(in_ready, struct searcher, in_ready);
     struct queue_node *q = x->head;
     x->head = q->next;
     return (struct rpc_request *)(void *)q; /* node is the request's first member */
@@ -86,7 +86,7 @@ void searches_done(struct searches *s, struct account_id a)
     struct searcher *x = searcher_find(s, a);
     ASSERT(x != NULL);
     if (x->head != NULL) {
-        list_push_back(&s->turns, &x->turn);
+        list_push_back(&s->ready_accounts, &x->in_ready);
         return;
     }
     hmap_remove(&s->accounts, &x->node);

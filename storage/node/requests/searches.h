@@ -13,7 +13,7 @@ extern "C" {
 
 struct searches {
     struct hmap accounts;
-    struct list turns; /* accounts whose next search may begin */
+    struct list ready_accounts; /* accounts whose next search may begin */
 };
 
 void searches_init(struct searches *s);

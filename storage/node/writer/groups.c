@@ -161,7 +161,7 @@ static void reached_follow_table(struct groups *g)
     }
 }
 
-static void look_at_nodes(struct groups *g, uint64_t now_ms)
+static void check_nodes(struct groups *g, uint64_t now_ms)
 {
     if (placement_source_refresh(&g->source, g->cluster->table)) {
         reached_follow_table(g);
@@ -247,8 +247,8 @@ uint64_t groups_run(struct groups *g, uint64_t now_ms)
     g->settled = 0;
     g->voters = 0;
     g->sharing_host = 0;
-    look_at_nodes(g, now_ms);
-    restores_note(g->node, node_table_restoring(g->cluster->table));
+    check_nodes(g, now_ms);
+    restores_set(g->node, node_table_restoring(g->cluster->table));
     for (uint32_t i = 0; i < node_n_shards(g->node); i++) {
         run_group(g, (struct shard_id){i}, now_ms);
     }
@@ -283,7 +283,7 @@ static bool hand_over_group(struct groups *g, struct shard_id shard)
 bool groups_hand_over(struct groups *g, uint64_t now_ms)
 {
     bool leads = false;
-    look_at_nodes(g, now_ms);
+    check_nodes(g, now_ms);
     for (size_t i = 0; i < g->n_reached; i++) {
         g->source.nodes[i].up = g->reached[i].since_ms != UINT64_MAX; /* a young link is better than an election */
     }

@@ -82,7 +82,7 @@ static void events_publish(struct hints *h, struct rpc_server *to, struct shard_
 /* Looks which shards this node has come to lead. Their leader before may have left hints unsent and handoffs
  * undelivered. So a new epoch makes every frontend read again what it watches, and `leads` has the handoffs looked
  * at. */
-static void leadership_look(struct hints *h)
+static void leadership_check(struct hints *h)
 {
     int64_t led = 0;
     bool more = false;
@@ -141,7 +141,7 @@ void hints_publish(struct hints *h, struct rpc_server *to, uint64_t now_ms)
 {
     changes_publish(h, to, now_ms);
     if (now_ms - h->beat_ms >= BEAT_MS) {
-        leadership_look(h);
+        leadership_check(h);
         beats_publish(h, to, now_ms);
     }
 }

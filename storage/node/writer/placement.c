@@ -534,7 +534,7 @@ static bool decide_leave(const struct view *v, struct placement_step *out)
         if (keep || (is_voter(v, i) && !complete)) {
             continue;
         }
-        size_t heir = preferred(v);
+        size_t successor = preferred(v);
         if (id.v != v->self.v) {
             if (stays) {
                 change_role(v, i, RAFT_ROLE_STANDBY, out);
@@ -543,8 +543,9 @@ static bool decide_leave(const struct view *v, struct placement_step *out)
             }
             return true;
         }
-        if (heir < v->st->n_servers && placement_caught_up(v->st, heir) && is_up(v->t, v->st->servers[heir].node)) {
-            hand_over(v->st->servers[heir].node, out);
+        if (successor < v->st->n_servers && placement_caught_up(v->st, successor) &&
+            is_up(v->t, v->st->servers[successor].node)) {
+            hand_over(v->st->servers[successor].node, out);
             return true;
         }
     }
@@ -698,11 +699,11 @@ static unsigned successor_rank(const struct volume_status *st, size_t server, co
     if (st->servers[server].role != RAFT_ROLE_VOTER || n == NULL || !n->up) {
         return 0;
     }
-    const bool merits[] = {placement_caught_up(st, server), !n->ailing, n->steady,
-                           !n->draining}; /* the weightiest first */
+    const bool criteria[] = {placement_caught_up(st, server), !n->ailing, n->steady,
+                             !n->draining}; /* the weightiest first */
     unsigned rank = 1;
-    for (size_t i = 0; i < sizeof(merits) / sizeof(merits[0]); i++) {
-        rank = 2 * rank + (merits[i] ? 1u : 0u);
+    for (size_t i = 0; i < sizeof(criteria) / sizeof(criteria[0]); i++) {
+        rank = 2 * rank + (criteria[i] ? 1u : 0u);
     }
     return rank;
 }

@@ -7,7 +7,7 @@
 METRIC_GAUGE(metric_restoring, "pillarbox_cluster_restoring",
              "1 while a backup is being restored into the cluster, which serves nobody then");
 
-void restores_note(const struct node_common *n, bool restoring)
+void restores_set(const struct node_common *n, bool restoring)
 {
     metric_set(&metric_restoring, restoring);
     volume_restoring(n->volume, restoring);

@@ -4,7 +4,7 @@
 #include "proto/base/minmax.h"
 #include "storage/node/node_dir.h"
 
-#define LOOK_MS 5000
+#define CHECK_MS 5000
 
 METRIC_GAUGE(metric_map, "pillarbox_store_map_bytes", "Upper bound of the store: its file system, or storage.map_size");
 METRIC_GAUGE(metric_file, "pillarbox_store_file_bytes", "Size of the store's file");
@@ -45,7 +45,7 @@ uint64_t store_free_bytes(const struct kv_stat *st, uint64_t disk_bytes)
     return growth_bytes + u64_minus(st->file_bytes, st->used_bytes);
 }
 
-static void space_look(const struct node_common *n)
+static void space_check(const struct node_common *n)
 {
     struct kv_stat st;
     kv_stat(n->kv, &st);
@@ -57,11 +57,11 @@ static void space_look(const struct node_common *n)
     metric_set(&metric_disk, (int64_t)disk_bytes);
 }
 
-void store_metrics_update(const struct node_common *n, uint64_t now_ms, uint64_t *io_looked_ms)
+void store_metrics_update(const struct node_common *n, uint64_t now_ms, uint64_t *io_checked_ms)
 {
     turn_count(n);
-    if (*io_looked_ms == 0 || now_ms - *io_looked_ms >= LOOK_MS) {
-        space_look(n);
-        *io_looked_ms = now_ms;
+    if (*io_checked_ms == 0 || now_ms - *io_checked_ms >= CHECK_MS) {
+        space_check(n);
+        *io_checked_ms = now_ms;
     }
 }

@@ -1,9 +1,9 @@
 #include "storage/node/writer/writer.h"
 
 #include "proto/base/cond.h"
+#include "proto/base/liveness.h"
 #include "proto/base/mem.h"
 #include "proto/base/minmax.h"
-#include "proto/base/pulse.h"
 #include "proto/base/queue.h"
 #include "storage/node/cluster/left_replicas.h"
 #include "storage/node/cluster/node_table.h"
@@ -47,12 +47,12 @@ struct writer {
     struct hints *hints;
     struct groups *groups; /* but for groups_seen */
     struct rpc_server *server;
-    uint64_t leave_ms;  /* since when it hands over; 0: it does not */
-    uint64_t handed_ms; /* when it last looked at that */
-    uint64_t commit;    /* the store's last one, */
-    uint64_t commit_ms; /* and since when */
-    uint64_t hidden_ms; /* since when commits are hidden; 0: none is */
-    uint64_t looked_ms; /* store_metrics_update */
+    uint64_t leave_ms;   /* since when it hands over; 0: it does not */
+    uint64_t handed_ms;  /* when it last looked at that */
+    uint64_t commit;     /* the store's last one, */
+    uint64_t commit_ms;  /* and since when */
+    uint64_t hidden_ms;  /* since when commits are hidden; 0: none is */
+    uint64_t checked_ms; /* store_metrics_update */
 };
 
 /* --- what comes, on any thread --- */
@@ -245,7 +245,7 @@ static bool may_end(const struct writer *w)
     return queue_is_empty(&w->proposals) && __atomic_load_n(&w->writes_open, __ATOMIC_RELAXED) == 0 && w->led_by_others;
 }
 
-static void queue_events_tell(struct writer *w)
+static void queue_events_notify(struct writer *w)
 {
     struct shard_id shard;
     const struct queue_event *events;
@@ -268,15 +268,15 @@ static uint64_t turn_ended(struct writer *w, uint64_t wait)
     if (shards_open_wanted(w->shards, w->cluster->table)) {
         wait = 0;
     }
-    queue_events_tell(w);
+    queue_events_notify(w);
     uint64_t others = w->on.turned(w->on.ctx, now);
     uint64_t groups = groups_run(w->groups, now);
     hand_over(w, now);
     left_replicas_run(w->cluster->left_replicas, now);
-    rpc_server_hold(w->server);
+    rpc_server_cork(w->server);
     hints_publish(w->hints, w->server, now);
-    rpc_server_release(w->server);
-    store_metrics_update(w->node, now, &w->looked_ms);
+    rpc_server_uncork(w->server);
+    store_metrics_update(w->node, now, &w->checked_ms);
     if (wait == 0) {
         return 0;
     }
@@ -286,9 +286,9 @@ static uint64_t turn_ended(struct writer *w, uint64_t wait)
 /* Its answers leave together: a write for each would cost both sides more than applying a STORE does. */
 static uint64_t turn_run(struct writer *w)
 {
-    rpc_server_hold(w->server);
+    rpc_server_cork(w->server);
     uint64_t wait = volume_turn(w->node->volume, proposals_take(w), received_take(w));
-    rpc_server_release(w->server);
+    rpc_server_uncork(w->server);
     return wait;
 }
 
@@ -296,15 +296,15 @@ static void *writer_run(void *arg)
 {
     struct writer *w = arg;
     uint64_t wait = 0;
-    struct pulse pulse; /* groups_run wants a turn twice a second */
-    pulse_begin(&pulse, "storage writer");
+    struct liveness liveness; /* groups_run wants a turn twice a second */
+    liveness_begin(&liveness, "storage writer");
     kv_on_wanted(w->node->kv, writer_wake, w);
     while (!inbox_wait(w, wait) || wait == 0 || !may_end(w)) {
         pulls_take(w, volume_pull);
         wait = turn_ended(w, turn_run(w));
-        pulse_beat(&pulse);
+        liveness_beat(&liveness);
     }
-    pulse_end(&pulse);
+    liveness_end(&liveness);
     kv_publish(w->node->kv);
     kv_on_wanted(w->node->kv, NULL, NULL);
     pulls_end(w);

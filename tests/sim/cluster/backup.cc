@@ -10,7 +10,7 @@ namespace cluster
 namespace
 {
 
-constexpr uint64_t PATIENCE_MS = 8000;
+constexpr uint64_t TIMEOUT_MS = 8000;
 
 std::string text(struct slice s)
 {
@@ -185,7 +185,7 @@ void Backup::tick()
     if (pull_ != nullptr) {
         if (pull_->answered) {
             took();
-        } else if (world_->now() > pull_->asked_at + PATIENCE_MS) {
+        } else if (world_->now() > pull_->asked_at + TIMEOUT_MS) {
             drop(); /* the volume still has it, and may answer */
         }
     } else if (world_->now() < next_at_) {

@@ -10,7 +10,7 @@ namespace cluster
 namespace
 {
 
-constexpr uint64_t LOOKED_MS = 500; /* a leader answers from a list that is at most this old */
+constexpr uint64_t CHECKED_MS = 500; /* a leader answers from a list that is at most this old */
 constexpr uint64_t VALID_MS = 4000;
 
 bool has(const struct volume_status &st, uint64_t id)
@@ -25,15 +25,15 @@ bool has(const struct volume_status &st, uint64_t id)
 
 } // namespace
 
-/* Asks any node that believes it leads. Its present answer is used up to LOOKED_MS later. */
-void World::ask_members(Node *n, uint32_t shard, LeftReplica *o)
+/* Asks any node that believes it leads. Its present answer is used up to CHECKED_MS later. */
+void World::query_members(Node *n, uint32_t shard, LeftReplica *o)
 {
     Node *other = any_holder(shard);
     struct volume_status st;
     if (other == n || !other->status(shard, &st) || !st.serves) {
         return;
     }
-    o->answer_at = now_ + below(LOOKED_MS + VALID_MS);
+    o->answer_at = now_ + below(CHECKED_MS + VALID_MS);
     o->gone = !st.changing && !has(st, n->id);
     o->term = st.term;
 }
@@ -52,7 +52,7 @@ void World::left_replicas(Node *n)
             continue;
         }
         if (o->answer_at == 0) {
-            ask_members(n, s, o);
+            query_members(n, s, o);
         } else if (now_ >= o->answer_at) {
             if (o->gone && volume_replica_empty(n->volume, shard_id{s}, o->term) == OK) {
                 counts.emptied++;

@@ -297,7 +297,7 @@ void Node::tick_reads()
     reads_at = wait == UINT64_MAX ? UINT64_MAX : world_->now_ + wait;
 }
 
-void Node::read(uint32_t shard, uint64_t patience_ms, std::function<void(enum err)> done)
+void Node::read(uint32_t shard, uint64_t timeout_ms, std::function<void(enum err)> done)
 {
     if (world_->options.reads == Reads::UNASKED) {
         uint64_t term;
@@ -307,7 +307,7 @@ void Node::read(uint32_t shard, uint64_t patience_ms, std::function<void(enum er
     Read *r = new Read();
     r->done = std::move(done);
     r->r.shard.v = shard;
-    r->r.deadline_ms = clock.mono_ms + patience_ms;
+    r->r.deadline_ms = clock.mono_ms + timeout_ms;
     r->r.done = read_done;
     reads_at = 0;
     struct volume_read at;

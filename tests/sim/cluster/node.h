@@ -43,7 +43,7 @@ class Node
     void receive_frame(uint64_t from, const std::string &frame);
     /* A linearizable read. done(OK) is called when a new snapshot has everything that the read must see; with
      * Reads::UNASKED it is called at once. ERR_UNAVAILABLE: the node has died. */
-    void read(uint32_t shard, uint64_t patience_ms, std::function<void(enum err)> done);
+    void read(uint32_t shard, uint64_t timeout_ms, std::function<void(enum err)> done);
     void tick_reads();
     bool alive() const
     {

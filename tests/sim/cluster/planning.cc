@@ -8,7 +8,7 @@
 #include "node.h"
 #include "storage/directory/plans.h"
 #include "storage/mailbox/pb.h"
-#include "storage/node/balance/report.h"
+#include "storage/node/balance/load_stats.h"
 
 namespace cluster
 {
@@ -89,7 +89,7 @@ void World::report_load(Node *n, Node *to)
         struct volume_status st;
         uint64_t term;
         if (volume_leads(n->volume, shard_id{s}, &term) && n->status(s, &st)) {
-            led.push_back(report_shard(&arena.a, shard_id{s}, &st, bytes_of(planning_, n, s), 1));
+            led.push_back(load_stats_shard(&arena.a, shard_id{s}, &st, bytes_of(planning_, n, s), 1));
         }
     }
     Pb__ReadLoadReport report = PB__READ_LOAD_REPORT__INIT;
@@ -99,12 +99,12 @@ void World::report_load(Node *n, Node *to)
     report.shards = led.data();
     report.n_shards = led.size();
     const auto *sent = arena.unpack<Pb__ReadLoadReport>(pb__read_load_report__descriptor, f->report);
-    if (f->reported_term == planning_.term && !report_is_due(sent, &report, now_ - f->reported_at)) {
+    if (f->reported_term == planning_.term && !load_stats_is_due(sent, &report, now_ - f->reported_at)) {
         return;
     }
     const bool arrives = n == to || (link_is_up(n, to->id) && (quiet_ || !chance(10)));
     if (arrives) {
-        ASSERT_EQ(OK, planner_report(planning_.own.get(), &report));
+        ASSERT_EQ(OK, planner_take_stats(planning_.own.get(), &report));
     }
     f->report = pack(report.base);
     f->reported_at = now_;

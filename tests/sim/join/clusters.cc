@@ -74,18 +74,18 @@ void World::place(int cluster, size_t shard)
     }
 }
 
-void World::map_fill(int of, int asker, struct join_answer *out) const
+void World::map_fill(int of, int requester, struct join_answer *out) const
 {
     const int cluster = pods[of].volume.cluster;
     const Cluster &c = clusters[static_cast<size_t>(cluster)];
-    const Volume &own = pods[asker].volume;
+    const Volume &own = pods[requester].volume;
     out->state = JOIN_MEMBER;
     out->led = has_majority(cluster, 0);
     for (const auto &[node, row] : c.rows) {
         out->up += !row.removed && is_up(cluster, node);
     }
     out->removed = own.cluster == cluster && c.rows.at(own.node).removed;
-    out->holder.v = holder(cluster, asker);
+    out->holder.v = holder(cluster, requester);
     out->holder_down = out->holder.v != 0 && !is_up(cluster, out->holder.v);
     out->holder_here = true;
 }

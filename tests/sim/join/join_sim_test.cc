@@ -4,7 +4,7 @@
 #include "proto/base/plant.h"
 #include "world.h"
 
-enum plant plant_sown = PLANT_NONE;
+enum plant plant_active = PLANT_NONE;
 
 namespace
 {
@@ -92,9 +92,9 @@ void must_hold(const Faults &f, std::initializer_list<const char *> outcomes)
 void must_be_found(enum plant plant, const Faults &f, const std::string &rule)
 {
     for (uint64_t seed = 1; seed <= SEEDS_TO_FIND; seed++) {
-        plant_sown = plant;
+        plant_active = plant;
         const std::string broken = World(seed, f).run();
-        plant_sown = PLANT_NONE;
+        plant_active = PLANT_NONE;
         if (broken.rfind(rule, 0) == 0) {
             printf("found by seed %llu\n", static_cast<unsigned long long>(seed));
             EXPECT_EQ(World(seed, f).run(), "");

@@ -116,7 +116,7 @@ class World
     uint64_t holder(int cluster, int pod) const;
     void found(int pod);
     void place(int cluster, size_t shard);
-    void map_fill(int of, int asker, struct join_answer *out) const;
+    void map_fill(int of, int requester, struct join_answer *out) const;
     enum err groups_check(int cluster, const struct join_step &step) const;
     enum err remove(int cluster, uint64_t node);
     enum err serve_call(int pod, int cluster);

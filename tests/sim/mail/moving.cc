@@ -1,6 +1,6 @@
 /* Accounts that move between shards: the operator who starts a move, the leaders that drive it
- * (storage/node/chores/account_moves.c) and that carry what deliveries owe to other shards
- * (storage/node/chores/handoffs.c). */
+ * (storage/node/jobs/account_moves.c) and that carry what deliveries owe to other shards
+ * (storage/node/jobs/handoffs.c). */
 #include "../storage/wire.h"
 #include "post.h"
 #include "storage/mailbox/content.h"

@@ -179,7 +179,7 @@ void Scripted::send_part(Message *m, size_t part)
             return;
         }
         for (To *to : naming) {
-            to->parts.push_back(mail::unpack<Pb__OpDeliverResult>(a.meta)->part);
+            to->parts.push_back(mail::unpack<Pb__OpDeliverResult>(a.meta)->pending_id);
         }
         send_part(m, part + 1);
     });

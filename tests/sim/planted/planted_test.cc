@@ -14,7 +14,7 @@
 #include "../restore/restoring.h"
 #include "proto/base/plant.h"
 
-enum plant plant_sown = PLANT_NONE;
+enum plant plant_active = PLANT_NONE;
 
 namespace
 {
@@ -87,7 +87,7 @@ template <class F> std::string run(uint64_t seed, enum plant plant, const F &fau
         dup2(pipe_fds[1], STDERR_FILENO);
         close(pipe_fds[0]);
         alarm(SECONDS_MAX); /* a run that does not end counts as found */
-        plant_sown = plant;
+        plant_active = plant;
         simulate(seed, faults);
         fflush(stdout);
         _exit(testing::Test::HasFailure() ? 1 : 0);
@@ -393,12 +393,12 @@ TEST(PlantedInRestores, AMoveThatIsNotSettledIsFound)
 
 TEST(PlantedInOutcomes, AChoiceWithoutALookAtTheMarksIsFound)
 {
-    must_be_found_in_outcomes(PLANT_MARKS_UNSEEN, [](scripted::Options *) {});
+    must_be_found_in_outcomes(PLANT_DUP_RECORDS_UNSEEN, [](scripted::Options *) {});
 }
 
 TEST(PlantedInOutcomes, APartOfARefusedRecipientThatIsWokenIsFound)
 {
-    must_be_found_in_outcomes(PLANT_PART_UNASKED, [](scripted::Options *) {});
+    must_be_found_in_outcomes(PLANT_PENDING_UNASKED, [](scripted::Options *) {});
 }
 
 TEST(PlantedInOutcomes, ACopyThatHasWaitedInVainAndGoesWithoutANoticeIsFound)

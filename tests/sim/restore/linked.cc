@@ -12,7 +12,7 @@ namespace
 {
 
 constexpr uint64_t ATTEMPT_MS = 2000;
-constexpr uint64_t PATIENCE_MS = 600000;
+constexpr uint64_t TIMEOUT_MS = 600000;
 constexpr uint64_t AGAIN_MS = 50;
 constexpr uint64_t PAUSE_MS = 250;
 
@@ -63,7 +63,7 @@ Linked::Ctl::Ctl(Linked *w, uint64_t calls) : link(), world(w), calls_left(calls
 {
     link.ctx = this;
     link.call = link_call;
-    link.each = backup_each_in_turn;
+    link.each = backup_each_in_order;
     link.shards = [](const struct backup_link *l, uint32_t *out) {
         *out = static_cast<Ctl *>(l->ctx)->world->shards_told_;
         return OK;
@@ -138,7 +138,7 @@ void Linked::serve_ctl(cluster::Node *n, const post::CallRef &c, const Reply &re
 post::Answer Linked::ask(uint32_t shard, enum method m, const ProtobufCMessage *request, uint64_t account)
 {
     const post::CallRef c = own_call(nodes[0].get(), shard, m, account, mail::pack(request));
-    for (const uint64_t until = now() + PATIENCE_MS; now() < until && !testing::Test::HasFailure(); step_ms(AGAIN_MS)) {
+    for (const uint64_t until = now() + TIMEOUT_MS; now() < until && !testing::Test::HasFailure(); step_ms(AGAIN_MS)) {
         auto answer = std::make_shared<std::optional<post::Answer>>();
         const Reply reply = [answer](const post::Answer &a) { *answer = a; };
         cluster::Node *n = leader_of(shard);

@@ -1,11 +1,11 @@
 /* What clients ask for besides mail: folders, quota, accounts, the directory. */
 #include <algorithm>
 
+#include "proto/rpc/abuse.h"
 #include "proto/rpc/flags.h"
-#include "proto/rpc/guard.h"
 #include "proto/rpc/level.h"
 #include "proto/rpc/report.h"
-#include "proto/schema/guard.pb-c.h"
+#include "proto/schema/abuse.pb-c.h"
 #include "proto/schema/report.pb-c.h"
 #include "world.h"
 
@@ -221,7 +221,7 @@ static void note_incoming(uint64_t pick, uint32_t day, const std::function<void(
     uint64_t key = 1 + pick % 7;
     protobuf_c_boolean withdrawn = pick % 3 == 0;
     Pb__OpGuardRemember remember = PB__OP_GUARD_REMEMBER__INIT;
-    remember.kind = static_cast<uint32_t>(pick % GUARD_NOTE_KINDS);
+    remember.kind = static_cast<uint32_t>(pick % CLIENT_RECORD_KINDS);
     remember.keys = &key;
     remember.withdrawn = &withdrawn;
     remember.n_keys = remember.n_withdrawn = 1;

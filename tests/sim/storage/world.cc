@@ -406,7 +406,7 @@ void World::step(const struct kv_mem_faults &faults, int nomem_nth)
     }
     ASSERT_EQ(kv_begin(node.kv, false, &t), OK);
     clients(t);
-    chores(t);
+    maintenance(t);
     for (uint32_t s = 0; s < options_.shards; s++) {
         housekeep(s, t, false);
     }

@@ -196,8 +196,8 @@ class World : public sim::Workload
     bool op_rename_or_restore();
     std::string address();
 
-    /* chores.cc */
-    void chores(struct kv_txn *t);
+    /* maintenance.cc */
+    void maintenance(struct kv_txn *t);
     void carry_on(uint32_t shard, const std::shared_ptr<Carry> &c, struct kv_txn *t);
     bool carried_before(uint32_t shard, const Carry &c, struct kv_txn *t);
     void carry_stage(const std::shared_ptr<Carry> &c, const struct store *from);

@@ -224,13 +224,13 @@ TEST_F(Body, StaysForTheUndeleteWindow)
     kill(6, 3000, UINT16_MAX);
     EXPECT_TRUE(purge(&p, 100, 1999, 1000, &left));
     EXPECT_EQ(bytes(5), 10u);
-    EXPECT_EQ(p.ripe_ms, 2000u);
+    EXPECT_EQ(p.due_ms, 2000u);
     p = BODY_PURGE_START;
     EXPECT_TRUE(purge(&p, 100, 2500, 1000, &left));
     EXPECT_EQ(bytes(5), 10u);
     EXPECT_EQ(bytes(6), 0u);
     EXPECT_EQ(bytes(6, UINT16_MAX), 10u);
-    EXPECT_EQ(p.ripe_ms, 3000u);
+    EXPECT_EQ(p.due_ms, 3000u);
     p = BODY_PURGE_START;
     EXPECT_TRUE(purge(&p, 100, 4000, 1000, &left));
     EXPECT_TRUE(rows(under(R, 'Q')).empty());
@@ -250,7 +250,7 @@ TEST_F(Body, AWalkOverUnripeBodiesIsBoundedToo)
     EXPECT_FALSE(purge(&p, 100, 0, 500, &left));
     left = 8;
     EXPECT_TRUE(purge(&p, 100, 0, 500, &left));
-    EXPECT_EQ(p.ripe_ms, 1500u);
+    EXPECT_EQ(p.due_ms, 1500u);
 }
 
 TEST_F(Body, ADamagedDeadRowIsCorrupt)

@@ -25,7 +25,7 @@ enum err verb_guard_shard(struct verb *v, uint64_t key, struct shard_id *out)
     const Pb__ReadMapResult *map = (const Pb__ReadMapResult *)(const void *)reply;
     uint32_t shards =
         map->cluster != NULL && map->cluster->first_shards != 0 ? map->cluster->first_shards : map->shards;
-    *out = guard_shard_of(key, guard_shards(u32_max(shards, 1)));
+    *out = abuse_shard_of(key, abuse_shards(u32_max(shards, 1)));
     return OK;
 }
 
@@ -34,14 +34,14 @@ enum err verb_guard_good_until(struct verb *v, const struct network_address *a, 
     Pb__ReadGuardRecall req = PB__READ_GUARD_RECALL__INIT;
     ProtobufCMessage *reply;
     struct shard_id shard;
-    req.kind = GUARD_NOTE_GOOD;
-    req.key = guard_key(GUARD_TOPIC_GOOD, GUARD_ADDRESS, network_address_client(a));
-    TRY(verb_level_await(v, LEVEL_GUARD));
+    req.kind = CLIENT_RECORD_ALLOWLIST;
+    req.key = abuse_key(ABUSE_TOPIC_ALLOWLIST, ABUSE_ADDRESS, network_address_client(a));
+    TRY(verb_level_await(v, LEVEL_ABUSE));
     TRY(verb_guard_shard(v, req.key, &shard));
     TRY(verb_call(v, shard, (struct account_id){0}, METHOD_GUARD_RECALL, &req.base, &reply));
     const Pb__ReadGuardRecallResult *note = (const Pb__ReadGuardRecallResult *)(const void *)reply;
     bool good = note->n_at_ms == 1 && note->n_withdrawn == 1 && !note->withdrawn[0];
-    uint64_t until_ms = good ? note->at_ms[0] + guard_note_lifetime_ms(GUARD_NOTE_GOOD) : 0;
+    uint64_t until_ms = good ? note->at_ms[0] + client_record_lifetime_ms(CLIENT_RECORD_ALLOWLIST) : 0;
     *out_ms = until_ms > clock_wall_ms(clock_system()) ? until_ms : 0;
     return OK;
 }

@@ -4,8 +4,8 @@
 
 #include "deploy/program/verbs/verb.h"
 #include "frontend/limits/networks.h"
-#include "proto/rpc/guard.h"
-#include "proto/schema/guard.pb-c.h"
+#include "proto/rpc/abuse.h"
+#include "proto/schema/abuse.pb-c.h"
 
 /* False: the text is no IP address, and that was printed. */
 MUST_CHECK bool verb_guard_address(const char *command, const char *text, struct network_address *out);

@@ -15,12 +15,12 @@ struct request {
 };
 
 /* Of users, or of aliases and forwards. */
-struct tally {
+struct totals {
     uint64_t added, updated, differing, unchanged;
 };
 
 struct summary {
-    struct tally users, aliases;
+    struct totals users, aliases;
     uint64_t domains, weak, left_out;
 };
 
@@ -67,7 +67,7 @@ static void messages_list(struct verb *v, const struct import_set *s, const char
     ctl_out_end(v);
 }
 
-static void tally_count(struct tally *t, bool added, bool updated, bool differs)
+static void totals_count(struct totals *t, bool added, bool updated, bool differs)
 {
     if (added) {
         t->added++;
@@ -86,11 +86,11 @@ static void entry_count(const struct verb_import *job, const struct import_entry
     unsigned made = verb_import_changes(job, e->index);
     struct password_hash h;
     if (e->password != NULL || (found->is_user && (e->named || (found->changes & CHANGES_OF_USER) != 0))) {
-        tally_count(&out->users, made & CHANGE_USER_NEW, made & CHANGES_OF_USER,
-                    found->changes & CHANGES_OF_USER & ~(unsigned)CHANGE_HASH);
+        totals_count(&out->users, made & CHANGE_USER_NEW, made & CHANGES_OF_USER,
+                     found->changes & CHANGES_OF_USER & ~(unsigned)CHANGE_HASH);
     }
     if (e->n_targets > 0 && (found->is_alias || (made & CHANGE_ALIAS_NEW) != 0)) {
-        tally_count(&out->aliases, made & CHANGE_ALIAS_NEW, made & CHANGE_TARGETS, found->changes & CHANGE_TARGETS);
+        totals_count(&out->aliases, made & CHANGE_ALIAS_NEW, made & CHANGE_TARGETS, found->changes & CHANGE_TARGETS);
     }
     out->weak += (made & (CHANGE_USER_NEW | CHANGE_PASSWORD | CHANGE_HASH)) != 0 && !e->clear &&
                  hash_parse(slice_str(e->password), NULL, &h) == OK && h.weak;

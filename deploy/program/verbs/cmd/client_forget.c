@@ -5,11 +5,11 @@
 static enum err good_withdraw(struct verb *v, const char *text, const struct network_address *a)
 {
     Pb__OpGuardRemember op = PB__OP_GUARD_REMEMBER__INIT;
-    uint64_t key = guard_key(GUARD_TOPIC_GOOD, GUARD_ADDRESS, network_address_client(a));
+    uint64_t key = abuse_key(ABUSE_TOPIC_ALLOWLIST, ABUSE_ADDRESS, network_address_client(a));
     protobuf_c_boolean withdrawn = true;
     struct shard_id shard;
     uint64_t until_ms;
-    op.kind = GUARD_NOTE_GOOD;
+    op.kind = CLIENT_RECORD_ALLOWLIST;
     op.keys = &key;
     op.withdrawn = &withdrawn;
     op.n_keys = op.n_withdrawn = 1;

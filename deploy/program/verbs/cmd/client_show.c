@@ -4,13 +4,13 @@
 
 static const struct {
     const char *name;
-    enum guard_topic topic;
+    enum abuse_topic topic;
 } measures[] = {
-    {"connections", GUARD_TOPIC_OPEN},
-    {"connections_per_minute", GUARD_TOPIC_CONNECTS},
-    {"messages_per_minute", GUARD_TOPIC_MESSAGES},
-    {"bad_recipients_per_minute", GUARD_TOPIC_BAD_RECIPIENTS},
-    {"failed_logins_per_minute", GUARD_TOPIC_BAD_LOGINS},
+    {"connections", ABUSE_TOPIC_OPEN},
+    {"connections_per_minute", ABUSE_TOPIC_CONNECTS},
+    {"messages_per_minute", ABUSE_TOPIC_MESSAGES},
+    {"bad_recipients_per_minute", ABUSE_TOPIC_BAD_RECIPIENTS},
+    {"failed_logins_per_minute", ABUSE_TOPIC_BAD_LOGINS},
 };
 
 /* Asks as a frontend that has counted nothing. */
@@ -40,8 +40,8 @@ static enum err client_print(struct verb *v, const struct network_address *a)
     for (size_t i = 0; i < sizeof(measures) / sizeof(measures[0]); i++) {
         uint32_t address;
         uint32_t network;
-        TRY(count_read(v, guard_key(measures[i].topic, GUARD_ADDRESS, network_address_client(a)), &address));
-        TRY(count_read(v, guard_key(measures[i].topic, GUARD_NETWORK, network_address_network(a)), &network));
+        TRY(count_read(v, abuse_key(measures[i].topic, ABUSE_ADDRESS, network_address_client(a)), &address));
+        TRY(count_read(v, abuse_key(measures[i].topic, ABUSE_NETWORK, network_address_network(a)), &network));
         CTL_ROW(v, {CTL_TEXT("what", measures[i].name)}, {CTL_NUMBER("address", address), .before = "\taddress="},
                 {CTL_NUMBER("network", network), .before = "\tnetwork="});
     }

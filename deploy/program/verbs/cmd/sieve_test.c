@@ -19,7 +19,7 @@ struct trial {
     bool junk;
     struct verb_script_file file;
     struct spool_place place;
-    struct held mail;
+    struct spooled_message mail;
     struct arena arena; /* the run's */
     struct sieve_limits limits;
     char hostname[256];
@@ -29,7 +29,7 @@ struct trial {
 static void trial_fini(struct trial *t)
 {
     verb_script_file_fini(&t->file);
-    held_fini(&t->mail);
+    spooled_fini(&t->mail);
     arena_fini(&t->arena);
 }
 
@@ -146,7 +146,7 @@ static int sieve_test_run(struct verb *v, int argc, char **argv)
 {
     SCOPED(verb_sieve_close) struct verb_sieve s = {.backend = NULL};
     SCOPED(trial_fini) struct trial t = {.path = "-", .file = verb_script_file_make(), .place.bytes_max = UINT64_MAX};
-    held_init(&t.mail, &t.place);
+    spooled_init(&t.mail, &t.place);
     arena_init(&t.arena, SIEVE_ARENA_BYTES);
     if (!trial_arguments_take(argc, argv, &t)) {
         return CTL_USAGE;

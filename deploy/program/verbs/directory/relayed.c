@@ -5,7 +5,7 @@
 #include "storage/directory/settings.h"
 
 #define KIND PB__SETTING_KIND__SETTING_RECIPIENTS
-#define PART_NAMES_BYTES_MAX (DIR_SETTING_BYTES_MAX - 512) /* the rest is for the setting's own name */
+#define BUCKET_NAMES_BYTES_MAX (DIR_SETTING_BYTES_MAX - 512) /* the rest is for the setting's own name */
 
 /* --- the domain --- */
 
@@ -50,7 +50,7 @@ enum err verb_relayed_set(struct verb *v, const char *domain, enum verb_relayed 
 
 /* --- its list --- */
 
-struct part {
+struct bucket {
     verb_relayed_edit edit;
     struct verb_set given;
     size_t bytes; /* that those take */
@@ -65,9 +65,9 @@ static struct verb_set names_of(const Pb__Setting *setting)
     return verb_set_of(setting->recipients->names, setting->recipients->n_names);
 }
 
-static enum err part_name(struct verb *v, const char *domain, uint32_t part, const char **out)
+static enum err bucket_name(struct verb *v, const char *domain, uint32_t bucket, const char **out)
 {
-    *out = dir_setting_part_name(&v->arena, slice_str(domain), part);
+    *out = dir_setting_bucket_name(&v->arena, slice_str(domain), bucket);
     if (*out == NULL) {
         return ERR_NOMEM;
     }
@@ -76,23 +76,23 @@ static enum err part_name(struct verb *v, const char *domain, uint32_t part, con
 
 enum err verb_relayed_list(struct verb *v, const char *domain, struct verb_set *out)
 {
-    struct verb_set parts[DIR_SETTING_PARTS];
+    struct verb_set buckets[DIR_SETTING_BUCKETS];
     size_t n = 0;
-    for (uint32_t i = 0; i < DIR_SETTING_PARTS; i++) {
+    for (uint32_t i = 0; i < DIR_SETTING_BUCKETS; i++) {
         const char *name;
         Pb__Setting *setting;
-        TRY(part_name(v, domain, i, &name));
+        TRY(bucket_name(v, domain, i, &name));
         TRY(verb_setting_get(v, KIND, name, &setting));
-        parts[i] = names_of(setting);
-        n += parts[i].n;
+        buckets[i] = names_of(setting);
+        n += buckets[i].n;
     }
     char **all = arena_calloc(&v->arena, n + 1, sizeof(*all));
     if (all == NULL) {
         return ERR_NOMEM;
     }
-    for (size_t i = 0, filled = 0; i < DIR_SETTING_PARTS; i++) {
-        for (size_t k = 0; k < parts[i].n; k++) {
-            all[filled++] = parts[i].list[k];
+    for (size_t i = 0, filled = 0; i < DIR_SETTING_BUCKETS; i++) {
+        for (size_t k = 0; k < buckets[i].n; k++) {
+            all[filled++] = buckets[i].list[k];
         }
     }
     *out = verb_set_of(all, n);
@@ -107,17 +107,17 @@ enum err verb_relayed_replace(struct verb *v, struct verb_set *io, const struct 
 }
 
 /* ERR_LIMIT, so that a list that is too long changes nothing. */
-static enum err parts_size(struct verb *v, const struct verb_set *names, struct part *io)
+static enum err buckets_size(struct verb *v, const struct verb_set *names, struct bucket *io)
 {
-    size_t counts[DIR_SETTING_PARTS] = {0};
+    size_t counts[DIR_SETTING_BUCKETS] = {0};
     for (size_t i = 0; i < names->n; i++) {
         struct slice name = slice_str(names->list[i]);
-        uint32_t part = dir_relayed_part(name);
-        counts[part]++;
-        io[part].bytes += name.n + 2 + (name.n >= 128); /* with its tag and length */
+        uint32_t bucket = dir_relayed_bucket(name);
+        counts[bucket]++;
+        io[bucket].bytes += name.n + 2 + (name.n >= 128); /* with its tag and length */
     }
-    for (size_t i = 0; i < DIR_SETTING_PARTS; i++) {
-        if (io[i].bytes > PART_NAMES_BYTES_MAX) {
+    for (size_t i = 0; i < DIR_SETTING_BUCKETS; i++) {
+        if (io[i].bytes > BUCKET_NAMES_BYTES_MAX) {
             return ERR_LIMIT;
         }
         io[i].given.list = arena_calloc(&v->arena, counts[i] + 1, sizeof(char *));
@@ -129,9 +129,9 @@ static enum err parts_size(struct verb *v, const struct verb_set *names, struct 
 }
 
 /* ERR_EXISTS: nothing changes. */
-static enum err part_edit(struct verb *v, Pb__OpSettingSet *op, void *user)
+static enum err bucket_edit(struct verb *v, Pb__OpSettingSet *op, void *user)
 {
-    struct part *p = user;
+    struct bucket *p = user;
     const struct verb_set old = names_of(op->setting);
     struct verb_set made = old;
     TRY(p->edit(v, &made, &p->given));
@@ -149,17 +149,17 @@ static enum err part_edit(struct verb *v, Pb__OpSettingSet *op, void *user)
 enum err verb_relayed_list_change(struct verb *v, const char *domain, verb_relayed_edit edit,
                                   const struct verb_set *names)
 {
-    struct part parts[DIR_SETTING_PARTS] = {0};
-    TRY(parts_size(v, names, parts));
+    struct bucket buckets[DIR_SETTING_BUCKETS] = {0};
+    TRY(buckets_size(v, names, buckets));
     for (size_t i = 0; i < names->n; i++) {
-        struct verb_set *given = &parts[dir_relayed_part(slice_str(names->list[i]))].given;
+        struct verb_set *given = &buckets[dir_relayed_bucket(slice_str(names->list[i]))].given;
         given->list[given->n++] = names->list[i];
     }
-    for (uint32_t i = 0; i < DIR_SETTING_PARTS; i++) {
+    for (uint32_t i = 0; i < DIR_SETTING_BUCKETS; i++) {
         const char *name;
-        parts[i].edit = edit;
-        TRY(part_name(v, domain, i, &name));
-        enum err e = verb_setting_change(v, KIND, name, part_edit, &parts[i]);
+        buckets[i].edit = edit;
+        TRY(bucket_name(v, domain, i, &name));
+        enum err e = verb_setting_change(v, KIND, name, bucket_edit, &buckets[i]);
         if (e != ERR_EXISTS) {
             TRY(e);
         }

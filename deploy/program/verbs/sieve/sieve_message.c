@@ -60,12 +60,12 @@ static bool begins_with_field(struct slice text)
     return has_colon && name.n > 0 && name.p == text.p;
 }
 
-static enum err message_hold(struct slice text, struct held *out)
+static enum err message_hold(struct slice text, struct spooled_message *out)
 {
     struct slice body;
     while (text.n > 0) {
-        TRY(held_write(out, message_line_take(&text), &body));
-        TRY(held_write(out, slice_str("\r\n"), &body));
+        TRY(spooled_write(out, message_line_take(&text), &body));
+        TRY(spooled_write(out, slice_str("\r\n"), &body));
     }
     return OK;
 }
@@ -84,7 +84,7 @@ static const char *first_address_of(struct arena *arena, struct slice text)
                         (const char *)a.host.b);
 }
 
-static const char *sender_guess(struct arena *arena, const struct held *mail, struct slice of_mbox)
+static const char *sender_guess(struct arena *arena, const struct spooled_message *mail, struct slice of_mbox)
 {
     struct msg_fields fields;
     msg_fields_read(&fields, buf_slice(&mail->header));
@@ -97,17 +97,17 @@ static const char *sender_guess(struct arena *arena, const struct held *mail, st
     return first_address_of(arena, fields.value[MSG_FIELD_FROM]);
 }
 
-static enum err return_path_set(struct held *mail, const char *from)
+static enum err return_path_set(struct spooled_message *mail, const char *from)
 {
-    SCOPED_BUF(path, HELD_HEADER_BYTES_MAX);
+    SCOPED_BUF(path, SPOOLED_HEADER_BYTES_MAX);
     TRY(buf_printf(&path, "<%s>", from));
-    held_field_remove(mail, slice_str("Return-Path"), 0);
-    TRY(held_field_insert(mail, 0, slice_str("Return-Path"), buf_slice(&path)));
-    return held_end_cut_header(mail);
+    spooled_field_remove(mail, slice_str("Return-Path"), 0);
+    TRY(spooled_field_insert(mail, 0, slice_str("Return-Path"), buf_slice(&path)));
+    return spooled_end_cut_header(mail);
 }
 
-enum err verb_sieve_message_read(const char *path, struct arena *arena, const char **io_from, struct held *out,
-                                 struct buf *why)
+enum err verb_sieve_message_read(const char *path, struct arena *arena, const char **io_from,
+                                 struct spooled_message *out, struct buf *why)
 {
     SCOPED_BUF(file, MESSAGE_BYTES_MAX);
     TRY(old_file_read(path, &file, why));

@@ -43,7 +43,7 @@ struct deed {
     const char *target; /* a folder, addresses, or a reason */
     const char *flags;
     const char *note;
-    const char *letter;
+    const char *generated;
 };
 
 static enum err store_describe(const struct sieve_job *job, const struct sieve_copy *copy, struct deed *d)
@@ -69,28 +69,28 @@ static enum err store_describe(const struct sieve_job *job, const struct sieve_c
     return OK;
 }
 
-static enum err letter_describe(struct verb *v, const struct sieve_job *job, const struct sieve_letter *letter,
-                                struct deed *d)
+static enum err generated_describe(struct verb *v, const struct sieve_job *job, const struct sieve_generated *generated,
+                                   struct deed *d)
 {
-    static const char *const kinds[] = {[SIEVE_LETTER_VACATION] = "vacation",
-                                        [SIEVE_LETTER_NOTIFY] = "notify",
-                                        [SIEVE_LETTER_REFUSAL] = "refusal",
-                                        [SIEVE_LETTER_PROBLEM] = "notice"};
+    static const char *const kinds[] = {[SIEVE_GENERATED_VACATION] = "vacation",
+                                        [SIEVE_GENERATED_NOTIFY] = "notify",
+                                        [SIEVE_GENERATED_REFUSAL] = "refusal",
+                                        [SIEVE_GENERATED_PROBLEM] = "notice"};
     const char *between = "";
-    d->action = kinds[letter->kind];
-    d->letter = arena_slice_str(&v->arena, letter->text);
+    d->action = kinds[generated->kind];
+    d->generated = arena_slice_str(&v->arena, generated->text);
     d->target = "";
-    for (uint32_t i = 0; i < letter->n_to && d->target != NULL; i++) {
-        d->target = arena_printf(&v->arena, "%s%s%s", d->target, between, letter->to[i]);
+    for (uint32_t i = 0; i < generated->n_to && d->target != NULL; i++) {
+        d->target = arena_printf(&v->arena, "%s%s%s", d->target, between, generated->to[i]);
         between = " ";
     }
-    if (d->letter == NULL || d->target == NULL) {
+    if (d->generated == NULL || d->target == NULL) {
         return ERR_NOMEM;
     }
-    if (letter->once.seconds == 0) {
+    if (generated->once.seconds == 0) {
         return OK;
     }
-    enum err e = job->host->mark(job->host->user, letter->once.key);
+    enum err e = job->host->dup_record(job->host->user, generated->once.key);
     if (e == OK) {
         d->note = "it is not sent: one has gone there already";
     }
@@ -106,8 +106,8 @@ static enum err action_describe(struct verb *v, const struct sieve_job *job, con
     switch (a->kind) {
     case SIEVE_ACTION_STORE:
         return store_describe(job, &a->copy, d);
-    case SIEVE_ACTION_LETTER:
-        return letter_describe(v, job, &a->letter, d);
+    case SIEVE_ACTION_GENERATED:
+        return generated_describe(v, job, &a->generated, d);
     case SIEVE_ACTION_REDIRECT:
         d->action = "redirect";
         d->target = a->to.address;
@@ -130,7 +130,7 @@ static void deed_print(struct verb *v, const struct sieve_action *a, const struc
             {CTL_TEXT("flags", d->flags)}, {CTL_TEXT("script", script_label(a->script, label))},
             {CTL_NUMBER("line", a->line), .none = a->script == NULL}, {CTL_TEXT("note", d->note)},
             {CTL_TEXT("header", header), .only = CTL_JSON, .optional = true},
-            {CTL_TEXT("letter", d->letter), .only = CTL_JSON, .optional = true});
+            {CTL_TEXT("letter", d->generated), .only = CTL_JSON, .optional = true});
 }
 
 static enum err action_print(struct verb *v, const struct sieve_job *job, const struct sieve_action *a)
@@ -170,7 +170,7 @@ enum err verb_sieve_result_print(struct verb *v, const struct sieve_job *job, co
     ctl_out_list(v, "actions");
     for (uint32_t i = 0; i < result->n_actions; i++) {
         TRY(action_print(v, job, &result->actions[i]));
-        discarded = discarded && result->actions[i].kind == SIEVE_ACTION_LETTER;
+        discarded = discarded && result->actions[i].kind == SIEVE_ACTION_GENERATED;
     }
     if (discarded) {
         deed_print(v, &of_no_script, &(struct deed){.action = "discard", .note = "nothing keeps the message"}, NULL);

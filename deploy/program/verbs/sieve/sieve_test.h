@@ -3,7 +3,7 @@
 #define DEPLOY_PROGRAM_VERBS_SIEVE_SIEVE_TEST_H
 
 #include "deploy/program/verbs/verb.h"
-#include "frontend/mail/held.h"
+#include "frontend/mail/spooled_message.h"
 #include "frontend/sieve_host/script_host.h"
 
 /* --- sieve_message.c --- */
@@ -12,7 +12,7 @@
  * stdin. *io_from is the envelope's sender. If it is NULL, it is taken from Return-Path, the mbox's line, or From. As
  * at a delivery the message then has it as its Return-Path. */
 MUST_CHECK enum err verb_sieve_message_read(const char *path, struct arena *arena, const char **io_from,
-                                            struct held *out, struct buf *why);
+                                            struct spooled_message *out, struct buf *why);
 
 /* --- sieve_print.c --- */
 

@@ -71,7 +71,7 @@ TEST_F(AuthLimits, ACountEndsWithItsMinuteAndOutlivesAStormOfSmallOnes)
     open(1, 1);
     counters *c = auth_limits_counters(l);
     const count heavy = {1, 3200, COUNT_MINUTE_MS};
-    count_report due[16];
+    count_update due[16];
     for (int i = 0; i < 99; i++) {
         counters_add(c, &heavy, now);
     }

@@ -190,14 +190,14 @@ TEST_F(AuthTest, GuessingDoesNotLockAUserOutFromWhereTheUserIsKnown)
     cfg.failures_per_minute_user = 3;
     open(cfg);
     user("alice", password("s3cret"));
-    Session home(port()), elsewhere(port(), "127.0.0.2");
-    EXPECT_EQ(OK, login(home, "alice@example.test", "s3cret"));
+    Session commit_shard(port()), elsewhere(port(), "127.0.0.2");
+    EXPECT_EQ(OK, login(commit_shard, "alice@example.test", "s3cret"));
     for (int i = 0; i < 3; i++) {
         EXPECT_EQ(ERR_AUTH, login(elsewhere, "alice@example.test", "guess"));
     }
     EXPECT_EQ(ERR_THROTTLED, login(elsewhere, "alice@example.test", "s3cret"));
-    EXPECT_EQ(OK, login(home, "Alice@example.test", "s3cret"));
-    EXPECT_EQ(ERR_AUTH, login(home, "alice@example.test", "guess"));
+    EXPECT_EQ(OK, login(commit_shard, "Alice@example.test", "s3cret"));
+    EXPECT_EQ(ERR_AUTH, login(commit_shard, "alice@example.test", "guess"));
 }
 
 TEST_F(AuthTest, FailuresThatWereSentTogetherDoNotPassTheThrottleTogether)
@@ -272,13 +272,13 @@ TEST_F(OneLoopAuthTest, GuessesThatAreSentTogetherDoNotFindTheOneThatIsRemembere
     struct auth_config cfg = {};
     cfg.failures_per_minute_user = 3;
     open(cfg);
-    Session home(port());
+    Session commit_shard(port());
     int before = 0;
     for (int i = 0; before < 6 && i < 30; i++) { /* the kernel says whose turn it is */
         std::string name = "u" + std::to_string(i);
         bool in;
         user(name, password("s3cret"));
-        EXPECT_EQ(OK, login(home, name + "@example.test", "s3cret"));
+        EXPECT_EQ(OK, login(commit_shard, name + "@example.test", "s3cret"));
         before = guess_together(name + "@example.test", &in);
         EXPECT_FALSE(in && before >= 6) << before;
     }
@@ -607,8 +607,8 @@ TEST_F(SharedAuthTest, AWrongDigestCountsAlsoWhenNoHashCanBeMade)
     std::atomic<int> busy{0};
     for (int n = 0; n < 8 && busy == 0; n++) { /* on a slow machine the guesses may come one after the other */
         Account a = user("user" + std::to_string(n), password("s3cret"));
-        Session home(port());
-        EXPECT_EQ(OK, login(home, a.name, "s3cret"));
+        Session commit_shard(port());
+        EXPECT_EQ(OK, login(commit_shard, a.name, "s3cret"));
         std::vector<std::unique_ptr<Session>> sessions;
         for (int i = 0; i < 20; i++) {
             sessions.push_back(std::make_unique<Session>(port(), ("127.0.1." + std::to_string(n + 1)).c_str()));

@@ -22,7 +22,7 @@ struct Mail {
     uint64_t staged_index = 0; /* at the last home */
     uint32_t packed = 0;
 
-    enum err commit(struct upload *u, uint32_t home)
+    enum err commit(struct upload *u, uint32_t commit_shard)
     {
         Pb__Recipient recipient = PB__RECIPIENT__INIT;
         Pb__Recipient *recipients[] = {&recipient};
@@ -30,11 +30,11 @@ struct Mail {
         const struct upload_request req = UPLOAD_REQUEST(METHOD_DELIVER, op);
         struct backend_reply reply;
         struct arena arena;
-        recipient.account = to[home].id;
+        recipient.account = to[commit_shard].id;
         op.recipients = recipients;
         op.n_recipients = 1;
         arena_init(&arena, 1 << 20);
-        enum err e = upload_commit(u, home, &req, &arena, &reply);
+        enum err e = upload_commit(u, commit_shard, &req, &arena, &reply);
         if (e == OK) {
             staged_index = op.body->staged_index;
             packed = op.packed;
@@ -48,12 +48,13 @@ struct Mail {
     void send(struct backend *b)
     {
         const size_t step = 33333;
-        std::vector<struct upload_home> homes;
+        std::vector<struct upload_commit_shard> commit_shards;
         struct upload *u = nullptr;
         for (const Account &a : to) {
-            homes.push_back({{a.shard}, {a.id}, true});
+            commit_shards.push_back({{a.shard}, {a.id}, true});
         }
-        outcomes.assign(to.size(), upload_begin(b, homes.data(), (uint32_t)homes.size(), size_hint, &u));
+        outcomes.assign(to.size(),
+                        upload_begin(b, commit_shards.data(), (uint32_t)commit_shards.size(), size_hint, &u));
         if (u == nullptr) {
             return;
         }

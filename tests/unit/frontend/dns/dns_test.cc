@@ -8,7 +8,7 @@
 
 #include "frontend/dns/dns_packet.h"
 #include "frontend/dns/endpoint.h"
-#include "frontend/dns/memo.h"
+#include "frontend/dns/lookup_cache.h"
 
 using namespace std::string_literals;
 
@@ -387,32 +387,32 @@ TEST(Memo, values_go_by_age_and_by_least_use_but_not_from_their_holders)
     static uint64_t now_ms;
     static std::string made;
     struct clock time = {nullptr, [](struct clock *) { return now_ms; }};
-    memo_make_fn make = [](const void *, memo_item *item) {
+    lookup_cache_make_fn make = [](const void *, lookup_cache_item *item) {
         made += text(item->key);
         item->value = memset(arena_alloc(&item->arena, 10000), made.back(), 10000);
         item->ttl_ms = 50;
         return OK;
     };
-    memo m;
-    memo_init(&m, &time, 25000);
+    lookup_cache m;
+    lookup_cache_init(&m, &time, 25000);
     auto missing = [&](const std::string &keys) {
         made = "";
         for (char key : keys) {
-            SCOPED_MEMO_ITEM(item);
-            EXPECT_EQ(OK, memo_get(&m, slice_make(&key, 1), make, nullptr, &item));
+            SCOPED_LOOKUP_CACHE_ITEM(item);
+            EXPECT_EQ(OK, lookup_cache_get(&m, slice_make(&key, 1), make, nullptr, &item));
         }
         return made;
     };
-    memo_item *held = nullptr;
-    ASSERT_EQ(OK, memo_get(&m, slice_str("h"), make, nullptr, &held));
+    lookup_cache_item *held = nullptr;
+    ASSERT_EQ(OK, lookup_cache_get(&m, slice_str("h"), make, nullptr, &held));
     EXPECT_EQ("abcb", missing("abacab"));
     now_ms += 49;
     EXPECT_EQ("", missing("ab"));
     now_ms += 1;
     EXPECT_EQ("ab", missing("ab"));
     EXPECT_EQ('h', *static_cast<const char *>(held->value));
-    memo_release(&held);
-    memo_fini(&m);
+    lookup_cache_release(&held);
+    lookup_cache_fini(&m);
 }
 
 TEST(Endpoint, hosts_and_ports_are_told_apart)

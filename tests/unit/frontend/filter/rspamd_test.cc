@@ -3,7 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "frontend/filter/filter_server.h"
-#include "frontend/filter/lessons.h"
+#include "frontend/filter/learn_queue.h"
 #include "proto/base/scope.h"
 
 namespace
@@ -21,14 +21,14 @@ class Rspamd : public testing::Test
   protected:
     Rspamd()
     {
-        held_init(&message, &place);
+        spooled_init(&message, &place);
         mail.sender = "";
         mail.content = &message;
         call.mail = &mail;
     }
     ~Rspamd() override
     {
-        held_fini(&message);
+        spooled_fini(&message);
     }
     string request()
     {
@@ -42,9 +42,9 @@ class Rspamd : public testing::Test
         SCOPED_BUF(body, RSPAMD_ANSWER_BYTES_MAX);
         SCOPED_BUF(why, 1024);
         slice rest;
-        held_fini(&message);
-        held_init(&message, &place);
-        EXPECT_EQ(held_write(&message, slice_str((header + "\r\n").c_str()), &rest), OK);
+        spooled_fini(&message);
+        spooled_init(&message, &place);
+        EXPECT_EQ(spooled_write(&message, slice_str((header + "\r\n").c_str()), &rest), OK);
         EXPECT_EQ(buf_append(&body, json.data(), json.size()), OK);
         outcome = {};
         if (rspamd_answer_apply(&call, status, &body, &outcome, &why) == OK) {
@@ -59,7 +59,7 @@ class Rspamd : public testing::Test
         return header.substr(header.find('\n') + 1);
     }
     spool_place place = {nullptr, 1 << 30, 0};
-    held message;
+    spooled_message message;
     filter_mail mail = {};
     filter_call call = {};
     filter_outcome outcome = {};
@@ -168,34 +168,34 @@ TEST(FilterServer, urls_are_checked)
     }
 }
 
-uint32_t add(lessons *l, uint64_t account, uint32_t first, uint32_t last)
+uint32_t add(learn_queue *l, uint64_t account, uint32_t first, uint32_t last)
 {
     account_ref ref = {};
     SCOPED_UIDSET(uids);
     ref.id.v = account;
     EXPECT_EQ(uidset_add_range(&uids, first, last), OK);
-    return lessons_add(l, &ref, {1}, &uids, true);
+    return learn_queue_add(l, &ref, {1}, &uids, true);
 }
 
 TEST(Lessons, accounts_take_turns_and_keep_their_newest)
 {
-    SCOPED(lessons_fini) lessons l = {};
-    lessons_init(&l);
+    SCOPED(learn_queue_fini) learn_queue l = {};
+    learn_queue_init(&l);
     EXPECT_EQ(add(&l, 1, 1, 50000), 49800u);
     EXPECT_EQ(add(&l, 2, 7, 8), 0u);
     EXPECT_EQ(add(&l, 1, 60000, 60000), 1u);
     account_ref account;
-    lesson one;
+    learn_job one;
     std::vector<uint32_t> uids;
-    while (lessons_take(&l, &account, &one)) {
+    while (learn_queue_take(&l, &account, &one)) {
         uids.push_back(one.uid);
     }
     ASSERT_EQ(uids.size(), 202u);
     EXPECT_EQ(std::vector<uint32_t>(uids.begin(), uids.begin() + 5),
               (std::vector<uint32_t>{49802, 7, 49803, 8, 49804}));
     EXPECT_EQ(uids.back(), 60000u);
-    for (uint64_t i = 1; i <= LESSONS_ACCOUNTS_MAX + 1; i++) {
-        EXPECT_EQ(add(&l, i, 1, 1), i <= LESSONS_ACCOUNTS_MAX ? 0u : 1u);
+    for (uint64_t i = 1; i <= LEARN_QUEUE_ACCOUNTS_MAX + 1; i++) {
+        EXPECT_EQ(add(&l, i, 1, 1), i <= LEARN_QUEUE_ACCOUNTS_MAX ? 0u : 1u);
     }
 }
 

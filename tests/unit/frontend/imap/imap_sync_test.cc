@@ -40,11 +40,11 @@ TEST_F(ImapSync, EachExpungeHasItsNumberAfterThoseBeforeIt)
 {
     Uids gone({{2, 2}, {5, 6}, {9, 9}});
     ASSERT_EQ(OK, imap_view_vanish(&v, &gone.set));
-    ASSERT_EQ(OK, imap_report_expunges(&s));
+    ASSERT_EQ(OK, imap_announce_expunges(&s));
     EXPECT_EQ("* 2 EXPUNGE\r\n* 3 EXPUNGE\r\n* 3 EXPUNGE\r\n* 5 EXPUNGE\r\n", take());
     EXPECT_EQ(4u, imap_view_exists(&v));
-    ASSERT_EQ(OK, imap_report_expunges(&s));
-    imap_report_exists(&s);
+    ASSERT_EQ(OK, imap_announce_expunges(&s));
+    imap_announce_exists(&s);
     EXPECT_EQ("", take());
 }
 
@@ -54,10 +54,10 @@ TEST_F(ImapSync, ANewMessageIsCountedWithThoseThatWaitToBeExpunged)
     Uids fresh({{12, 12}});
     ASSERT_EQ(OK, imap_view_vanish(&v, &gone.set));
     ASSERT_EQ(OK, view_add(&v, &fresh.set, 0));
-    imap_report_exists(&s);
+    imap_announce_exists(&s);
     EXPECT_EQ("* 9 EXISTS\r\n* 3 RECENT\r\n", take());
-    ASSERT_EQ(OK, imap_report_expunges(&s));
-    imap_report_exists(&s);
+    ASSERT_EQ(OK, imap_announce_expunges(&s));
+    imap_announce_exists(&s);
     EXPECT_EQ("* 1 EXPUNGE\r\n", take());
 }
 
@@ -67,8 +67,8 @@ TEST_F(ImapSync, AnExpungeDoesNotHideANewMessage)
     Uids fresh({{12, 13}});
     ASSERT_EQ(OK, view_add(&v, &fresh.set, 0));
     ASSERT_EQ(OK, imap_view_vanish(&v, &gone.set));
-    ASSERT_EQ(OK, imap_report_expunges(&s)); /* 13 came and went */
-    imap_report_exists(&s);
+    ASSERT_EQ(OK, imap_announce_expunges(&s)); /* 13 came and went */
+    imap_announce_exists(&s);
     EXPECT_EQ("* 1 EXPUNGE\r\n* 8 EXISTS\r\n* 3 RECENT\r\n", take());
 }
 
@@ -76,11 +76,11 @@ TEST_F(ImapSync, NewKeywordsAreAnnouncedOnce)
 {
     char a[] = "work";
     char *names[] = {a};
-    ASSERT_EQ(OK, imap_report_keywords(&s, names, 1));
+    ASSERT_EQ(OK, imap_announce_keywords(&s, names, 1));
     EXPECT_EQ("* FLAGS (\\Answered \\Flagged \\Deleted \\Seen \\Draft work)\r\n"
               "* OK [PERMANENTFLAGS (\\Answered \\Flagged \\Deleted \\Seen \\Draft work \\*)] Flags permitted\r\n",
               take());
-    ASSERT_EQ(OK, imap_report_keywords(&s, names, 1));
+    ASSERT_EQ(OK, imap_announce_keywords(&s, names, 1));
     EXPECT_EQ("", take());
 }
 
@@ -105,9 +105,9 @@ TEST_F(ImapSync, AClientThatCountsKeepsInStep)
         ASSERT_EQ(OK, view_add(&v, &fresh.set, 0));
         ASSERT_EQ(OK, imap_view_vanish(&v, &gone.set));
         if (seed >> 20 & 1) {
-            ASSERT_EQ(OK, imap_report_expunges(&s));
+            ASSERT_EQ(OK, imap_announce_expunges(&s));
         }
-        imap_report_exists(&s);
+        imap_announce_exists(&s);
         std::string text = take();
         for (size_t at = 0; at < text.size();) {
             size_t end = text.find("\r\n", at);

@@ -175,9 +175,9 @@ TEST_P(ConnPeerTest, a_drain_lets_the_header_come_and_the_end_of_its_grace_does_
     Client silent(s.port());
     ASSERT_TRUE(connections_become(s, 3));
     std::thread drain([&] { server_drain(s.server, 1000); });
-    const std::string farewell = open.rest();
+    const std::string wants_gone = open.rest();
     late.send(header_of("192.0.2.8"));
-    EXPECT_EQ(late.rest(), "HELLO\r\n" + farewell);
+    EXPECT_EQ(late.rest(), "HELLO\r\n" + wants_gone);
     EXPECT_EQ(silent.line(), "<eof>");
     drain.join();
 }

@@ -63,7 +63,7 @@ void toil(void *arg)
     Toil *t = (Toil *)arg;
     uint64_t begin = now_ms();
     while (!t->stop && now_ms() - begin < 10000) {
-        fiber_breathe();
+        fiber_yield();
     }
     t->ended++;
 }
@@ -106,9 +106,9 @@ TEST_P(FiberTest, those_that_breathe_leave_the_loop_to_the_others)
 
 TEST_P(FiberTest, breathing_outside_of_a_fiber_is_nothing)
 {
-    fiber_breathe();
+    fiber_yield();
     start();
-    on_loop([] { fiber_breathe(); });
+    on_loop([] { fiber_yield(); });
 }
 
 TEST_P(FiberTest, a_wake_while_breathing_is_kept)
@@ -122,7 +122,7 @@ TEST_P(FiberTest, a_wake_while_breathing_is_kept)
         one = fiber_self();
         uint64_t begin = now_ms();
         while (one != nullptr && now_ms() - begin < 10000) { /* until the other has woken it */
-            fiber_breathe();
+            fiber_yield();
         }
         fiber_park();
         passed++;

@@ -144,7 +144,7 @@ static enum err run_line(struct conn *c, const std::string &l)
         return conn_write_str(c, "paused\r\n");
     }
     if (cmd == "FAREWELL") {
-        conn_set_farewell(c, true);
+        conn_want_gone(c, true);
         return conn_write_str(c, "ok\r\n");
     }
     if (cmd == "HANDLE") {

@@ -1,6 +1,6 @@
 #include <gtest/gtest.h>
 
-#include "frontend/backend/tally.h"
+#include "frontend/backend/report_counter.h"
 #include "frontend/report/dmarc_row.h"
 #include "frontend/report/report_mail.h"
 #include "frontend/report/report_to.h"
@@ -70,7 +70,7 @@ class Report : public ::testing::Test
     {
         dmarc_row made;
         dmarc_row_make(&event, head.day, &made);
-        EXPECT_LE(pb__dmarc_count__get_packed_size(&made.count), size_t{TALLY_COUNT_BYTES_MAX});
+        EXPECT_LE(pb__dmarc_count__get_packed_size(&made.count), size_t{REPORT_COUNTER_COUNT_BYTES_MAX});
         Pb__DmarcRow *rows[] = {&made.row};
         made.row.messages = 7;
         head.policy = &made.policy;

@@ -171,7 +171,7 @@ TEST_F(SieveActions, AProblemUndoesTheEditsAndMarksOfItsScript)
            "addheader \"B\" \"2\"; if duplicate :uniqueid \"b\" {} error \"bad\";"});
     ASSERT_EQ(result.n_actions, 1u);
     EXPECT_EQ(text(result.actions[0].header), "A: 1\r\n" + header);
-    EXPECT_EQ(result.n_marks, 1u);
+    EXPECT_EQ(result.n_dup_records, 1u);
 }
 
 TEST_F(SieveActions, AKeepAtAnImapEventHasNoEdits)

@@ -189,10 +189,10 @@ TEST(SieveEditheader, AnyTextComesBackFromLinesThatMailAllows)
 
 TEST(SieveEditheader, LettersSeeTheChanges)
 {
-    for (const char *letter : {R"(notify "mailto:eve@example.net";)", R"(vacation "away";)"}) {
+    for (const char *generated : {R"(notify "mailto:eve@example.net";)", R"(vacation "away";)"}) {
         SieveRig rig;
-        edited(rig, std::string(R"(deleteheader "subject"; addheader "Subject" "Changed";)") + letter);
+        edited(rig, std::string(R"(deleteheader "subject"; addheader "Subject" "Changed";)") + generated);
         ASSERT_EQ(rig.result.n_actions, 2u);
-        expect_has(SieveRig::text(rig.result.actions[0].letter.text), "Changed");
+        expect_has(SieveRig::text(rig.result.actions[0].generated.text), "Changed");
     }
 }

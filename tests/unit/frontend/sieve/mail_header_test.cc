@@ -304,8 +304,8 @@ TEST(SieveDate, IsTheEndOfTheFirstFieldIfThatDayExists)
 static bool delivered(SieveRig &rig, const std::string &test)
 {
     bool holds = rig.holds(test);
-    for (uint32_t i = 0; i < rig.result.n_marks; i++) {
-        rig.marks.insert(SieveRig::text(rig.result.marks[i].key));
+    for (uint32_t i = 0; i < rig.result.n_dup_records; i++) {
+        rig.dup_records.insert(SieveRig::text(rig.result.dup_records[i].key));
     }
     return holds;
 }
@@ -315,7 +315,7 @@ TEST(SieveDuplicate, IsWhatAnEarlierRunHasSeenUnderTheSameHandle)
     SieveRig rig;
     rig.message = "Message-ID:\n <1@a>\nMessage-ID: <2@a>\nX-Id: <1@a>\n\n";
     EXPECT_FALSE(delivered(rig, "anyof(duplicate, duplicate)"));
-    EXPECT_EQ(rig.result.n_marks, 1u);
+    EXPECT_EQ(rig.result.n_dup_records, 1u);
     expect_true(rig, {"duplicate", R"(duplicate :header "x-id")", R"(duplicate :uniqueid "<1@a>")"});
     expect_false(rig, {R"(duplicate :uniqueid "<1@A>")", R"(duplicate :uniqueid "<2@a>")", R"(duplicate :handle "")",
                        "duplicate :seconds 0"});
@@ -328,15 +328,15 @@ TEST(SieveDuplicate, MarksLastAWeekAndAtMostThirtyDays)
 {
     SieveRig rig;
     rig.message = "Message-ID: <1@a>\n\n";
-    auto mark_of = [&](const char *test) {
+    auto dup_record_of = [&](const char *test) {
         delivered(rig, test);
-        const sieve_mark *m = rig.result.marks;
-        return rig.result.n_marks == 0 ? "none" : std::to_string(m->seconds) + (m->renew ? " renew" : "");
+        const sieve_dup_record *m = rig.result.dup_records;
+        return rig.result.n_dup_records == 0 ? "none" : std::to_string(m->seconds) + (m->renew ? " renew" : "");
     };
-    EXPECT_EQ(mark_of("duplicate"), "604800");
-    EXPECT_EQ(mark_of("duplicate"), "none");
-    EXPECT_EQ(mark_of("duplicate :last :seconds 60"), "60 renew");
-    EXPECT_EQ(mark_of("duplicate :last :seconds 4G"), "2592000 renew");
+    EXPECT_EQ(dup_record_of("duplicate"), "604800");
+    EXPECT_EQ(dup_record_of("duplicate"), "none");
+    EXPECT_EQ(dup_record_of("duplicate :last :seconds 60"), "60 renew");
+    EXPECT_EQ(dup_record_of("duplicate :last :seconds 4G"), "2592000 renew");
 }
 
 TEST(SieveDuplicate, NeverHoldsByMistake)
@@ -350,7 +350,7 @@ TEST(SieveDuplicate, NeverHoldsByMistake)
     EXPECT_TRUE(delivered(rig, "duplicate"));
     rig.facts.occasion = SIEVE_AT_IMAP_FILTER;
     EXPECT_EQ(rig.run(R"(require "duplicate"; if duplicate :last { discard; })"), "implicit keep");
-    EXPECT_EQ(rig.result.n_marks, 0u);
+    EXPECT_EQ(rig.result.n_dup_records, 0u);
     rig.facts.occasion = SIEVE_AT_IMAP_EVENT;
     expect_has(rig.run(R"(require "duplicate"; if duplicate { discard; })"), "IMAP event");
     rig.facts.occasion = SIEVE_AT_DELIVERY;
@@ -366,7 +366,7 @@ TEST(SieveDuplicate, TooManyIdsFailTheScriptAndLeaveNoMark)
         script += "if duplicate :uniqueid \"" + std::to_string(i) + "\" {}";
     }
     EXPECT_EQ(rig.run(script), "implicit keep");
-    EXPECT_EQ(rig.result.n_marks, 32u);
+    EXPECT_EQ(rig.result.n_dup_records, 32u);
     expect_has(rig.run(script + R"(if duplicate :uniqueid "more" {})"), "at most 32");
-    EXPECT_EQ(rig.result.n_marks, 0u);
+    EXPECT_EQ(rig.result.n_dup_records, 0u);
 }

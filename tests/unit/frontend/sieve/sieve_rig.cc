@@ -55,10 +55,10 @@ enum err host_metadata(void *user, struct slice mailbox, struct slice entry, str
     return OK;
 }
 
-enum err host_mark(void *user, struct slice key)
+enum err host_dup_record(void *user, struct slice key)
 {
     TRY(rig_of(user).host_error);
-    return rig_of(user).marks.count(SieveRig::text(key)) != 0 ? OK : ERR_NOTFOUND;
+    return rig_of(user).dup_records.count(SieveRig::text(key)) != 0 ? OK : ERR_NOTFOUND;
 }
 
 enum err host_identity(void *user, struct slice address)
@@ -117,9 +117,9 @@ std::string action_in_words(const sieve_action &action)
     if (action.kind == SIEVE_ACTION_REJECT) {
         return (action.ereject ? "ereject " : "reject ") + SieveRig::text(action.reason);
     }
-    std::string words = action.letter.kind == SIEVE_LETTER_VACATION ? "vacation" : "notify";
-    for (uint32_t i = 0; i < action.letter.n_to; i++) {
-        words += std::string(" ") + action.letter.to[i];
+    std::string words = action.generated.kind == SIEVE_GENERATED_VACATION ? "vacation" : "notify";
+    for (uint32_t i = 0; i < action.generated.n_to; i++) {
+        words += std::string(" ") + action.generated.to[i];
     }
     return words;
 }
@@ -242,8 +242,14 @@ std::string SieveRig::run_programs(const std::vector<std::string> &programs)
     result = {};
 
     sieve_message read = {view(header), body.size(), has_body, body_read, this};
-    sieve_host host = {this,      host_script,   host_mailbox, host_metadata,
-                       host_mark, host_identity, nullptr,      tracing ? host_trace : nullptr};
+    sieve_host host = {this,
+                       host_script,
+                       host_mailbox,
+                       host_metadata,
+                       host_dup_record,
+                       host_identity,
+                       nullptr,
+                       tracing ? host_trace : nullptr};
     sieve_job job = {scripts_run.data(), static_cast<uint32_t>(scripts_run.size()), &read, &facts, &host, &limits};
     enum err err = sieve_run(&job, &memory, &result);
     return err == OK ? result_in_words(result) : err_name(err);

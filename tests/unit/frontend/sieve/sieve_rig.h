@@ -47,7 +47,7 @@ struct SieveRig {
     std::map<std::string, std::string> personal, global; // scripts by name
     std::vector<Mailbox> mailboxes = {{"INBOX", "", ""}};
     std::map<std::pair<std::string, std::string>, std::string> metadata; // by mailbox and entry
-    std::set<std::string> marks;
+    std::set<std::string> dup_records;
     std::set<std::string> identities = {"bob@example.com"};
     enum err host_error = OK; // what every call of the host and every read gives
     bool tracing = false;

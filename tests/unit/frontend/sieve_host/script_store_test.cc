@@ -280,10 +280,10 @@ TEST_F(ScriptStore, a_wrong_name_marks_nobody)
 
 TEST_F(ScriptStore, only_the_first_activation_waits_and_only_for_the_rest_of_the_time)
 {
-    Pb__SieveMark mark = PB__SIEVE_MARK__INIT;
+    Pb__HasScripts mark = PB__HAS_SCRIPTS__INIT;
     Pb__Setting setting = PB__SETTING__INIT;
-    setting.kind = PB__SETTING_KIND__SETTING_SIEVE_MARK;
-    setting.sieve_mark = &mark;
+    setting.kind = PB__SETTING_KIND__SETTING_HAS_SCRIPTS;
+    setting.has_scripts = &mark;
     ASSERT_EQ(OK, put("a", "keep;"));
     const uint64_t begun = clock_wall_ms(clock_system());
     mark.set_ms = begun - BACKEND_RESOLVED_MS - 2700; /* 3 s are allowed for clocks and the write */
@@ -293,7 +293,7 @@ TEST_F(ScriptStore, only_the_first_activation_waits_and_only_for_the_rest_of_the
 
     const Pb__Setting *stored;
     ASSERT_EQ(OK, settings_get(b, setting.kind, alice.name, &arena, &stored));
-    EXPECT_TRUE(stored->sieve_mark->known);
+    EXPECT_TRUE(stored->has_scripts->known);
     mark.known = true;
     mark.set_ms = begun + 3600000; /* by a clock that was ahead */
     set(setting, alice.name);

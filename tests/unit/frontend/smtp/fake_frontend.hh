@@ -8,7 +8,7 @@
 #include "frontend/abuse/srs_rate.h"
 #include "frontend/backend/upload.h"
 #include "frontend/filter/filter.h"
-#include "frontend/report/dmarc_tally.h"
+#include "frontend/report/dmarc_counter.h"
 #include "frontend/sieve_host/script_decide.h"
 #include "frontend/sieve_host/script_store.h"
 #include "tests/unit/frontend/smtp/fake_session.hh"
@@ -112,9 +112,9 @@ void conn_set_idle_ms(conn *c, uint64_t idle_ms)
 void conn_handle_detach(conn *)
 {
 }
-void conn_set_farewell(conn *c, bool wanted)
+void conn_want_gone(conn *c, bool wanted)
 {
-    c->farewell = wanted;
+    c->wants_gone = wanted;
 }
 void conn_pause(conn *, uint64_t ms)
 {
@@ -149,7 +149,7 @@ void loop_timer_arm(loop *l, loop_timer *t, uint64_t delay_ms)
     t->at_ms = delay_ms;
     fake().timers.push_back(t);
 }
-void fiber_breathe()
+void fiber_yield()
 {
 }
 void fiber_sleep(uint64_t ms)
@@ -191,7 +191,7 @@ bool srs_rate_take(srs_rate *, const network_address *, const char *)
 {
     return true;
 }
-void filters_judge(filters *, const filter_mail *, filter_outcome *out)
+void filters_scan(filters *, const filter_mail *, filter_outcome *out)
 {
     *out = filter_outcome{};
     out->by = "";
@@ -284,7 +284,7 @@ err dkim_message_sign(dkim_message *m, buf *out)
     return buf_printf(out, "Signed: %s %zu\r\n", m->domain.c_str(), m->bytes);
 }
 
-void dmarc_tally_add(dmarc_tally *, const dmarc_event *)
+void dmarc_counter_add(dmarc_counter *, const dmarc_event *)
 {
 }
 
@@ -462,21 +462,21 @@ void backend_reply_fini(backend_reply *r)
 
 /* It attaches a mail of any size, and never compresses. */
 struct upload {
-    std::vector<upload_home> homes;
+    std::vector<upload_commit_shard> commit_shards;
     std::string bytes;
     slice record = {};
     Pb__BodySource source = PB__BODY_SOURCE__INIT;
     err failed = OK;
     size_t used = 0;
 };
-err upload_begin(backend *, const upload_home *homes, uint32_t n_homes, uint64_t, upload **out)
+err upload_begin(backend *, const upload_commit_shard *commit_shards, uint32_t n_commit_shards, uint64_t, upload **out)
 {
     if (fake().upload_begin_error != OK) {
         return fake().upload_begin_error;
     }
     fake().uploads_open++;
     *out = new upload();
-    (*out)->homes.assign(homes, homes + n_homes);
+    (*out)->commit_shards.assign(commit_shards, commit_shards + n_commit_shards);
     return OK;
 }
 err upload_write(upload *u, slice octets)
@@ -497,12 +497,12 @@ err upload_status(const upload *u, uint32_t)
 {
     return u->failed;
 }
-err upload_commit(upload *u, uint32_t home, const upload_request *req, arena *arena, backend_reply *out)
+err upload_commit(upload *u, uint32_t commit_shard, const upload_request *req, arena *arena, backend_reply *out)
 {
     backend_request call = {};
-    call.shard = u->homes.at(home).shard;
-    call.account = u->homes[home].account;
-    call.pinned = u->homes[home].stays;
+    call.shard = u->commit_shards.at(commit_shard).shard;
+    call.account = u->commit_shards[commit_shard].account;
+    call.pinned = u->commit_shards[commit_shard].stays;
     call.method = req->method;
     call.message = req->message;
     call.attach = slice_make(u->bytes.data(), u->bytes.size());
@@ -516,7 +516,7 @@ void upload_free(upload *u)
 {
     if (u != nullptr) {
         fake().uploads_open--;
-        fake().uploads_aborted += (int)(u->homes.size() - u->used);
+        fake().uploads_aborted += (int)(u->commit_shards.size() - u->used);
         delete u;
     }
 }

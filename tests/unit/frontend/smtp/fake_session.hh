@@ -43,7 +43,7 @@ struct conn {
     err read_fails = ERR_CLOSED;   /* when the steps are over */
     std::function<void()> on_read; /* the server waits for the next step */
     uint64_t idle_ms = 0;
-    bool farewell = false;
+    bool wants_gone = false;
 
     bool next_step()
     {
@@ -142,7 +142,7 @@ class Session
     {
         if (!done) {
             done = true;
-            if (c.farewell) {
+            if (c.wants_gone) {
                 c.proto->gone(&c, c.session);
             }
             c.proto->close(&c, c.session);

@@ -50,10 +50,10 @@ class SmtpEnvelope : public testing::Test
         return smtp_envelope_add(&e, address.c_str(), &none, &r);
     }
     /* "account[/mailbox] ... > shard: account ..." of a home's DELIVER */
-    std::string plan(uint32_t home)
+    std::string plan(uint32_t commit_shard)
     {
         Pb__OpDeliver op = PB__OP_DELIVER__INIT;
-        EXPECT_EQ(smtp_envelope_fill(&e, home, &memory, &op), OK);
+        EXPECT_EQ(smtp_envelope_fill(&e, commit_shard, &memory, &op), OK);
         std::string s = row(op.recipients, op.n_recipients);
         for (size_t i = 0; i < op.n_handoffs; i++) {
             s += "> " + std::to_string(op.handoffs[i]->shard) + ": " +
@@ -81,7 +81,7 @@ TEST_F(SmtpEnvelope, SmtpCommitsInTheFirstShardAndHandsTheRestOver)
     ASSERT_EQ(add("b", {{2, 20, ""}}), OK);
     ASSERT_EQ(add("c", {{3, 10, "work"}}), OK);
     ASSERT_EQ(add("d", {{4, 20, ""}, {5, 30, ""}}), OK);
-    ASSERT_EQ(e.n_homes, 1u);
+    ASSERT_EQ(e.n_commit_shards, 1u);
     EXPECT_EQ(plan(0), "1 3/work > 20: 2 4 > 30: 5 ");
 }
 
@@ -92,7 +92,7 @@ TEST_F(SmtpEnvelope, LmtpCommitsEachRecipientInItsOwnShard)
     ASSERT_EQ(add("b", {{2, 20, ""}}), OK);
     ASSERT_EQ(add("c", {{3, 10, ""}}), OK);
     ASSERT_EQ(add("list", {{4, 20, ""}, {5, 30, ""}, {1, 10, ""}}), OK);
-    ASSERT_EQ(e.n_homes, 2u);
+    ASSERT_EQ(e.n_commit_shards, 2u);
     EXPECT_EQ(plan(0), "1 3 ");
     EXPECT_EQ(plan(1), "2 4 > 30: 5 > 10: 1 ");
 }
@@ -141,7 +141,7 @@ TEST_F(SmtpEnvelope, WhatAnAliasNamesElsewhereIsMissed)
 {
     ASSERT_EQ(add("mixed", {{0, 0, ""}, {5, 30, ""}}), OK);
     EXPECT_EQ(plan(0), "5 ");
-    EXPECT_EQ(e.homes[0].shard.v, 30u);
+    EXPECT_EQ(e.commit_shards[0].shard.v, 30u);
     ASSERT_EQ(e.rcpts[0].n_missed, 1u);
     EXPECT_STREQ(e.rcpts[0].missed[0].address, "x@far.test");
     EXPECT_TRUE(e.rcpts[0].missed[0].elsewhere);
@@ -168,7 +168,7 @@ TEST_F(SmtpEnvelope, OneShardTakesAsManyAsItsEntryDoes)
     while (add("a", {{n + 1, 10, ""}}) == OK) {
         n++;
     }
-    EXPECT_EQ(n, (uint64_t)SMTP_HOME_TARGETS_MAX);
+    EXPECT_EQ(n, (uint64_t)SMTP_COMMIT_SHARD_TARGETS_MAX);
     EXPECT_EQ(add("b", {{5000, 20, ""}}), ERR_LIMIT) << "a handoff is a row of the same entry";
 }
 

@@ -10,12 +10,12 @@
 #include <vector>
 
 #include "frontend/dns/dns_packet.h"
-#include "frontend/verify/asker.h"
+#include "frontend/verify/resolver.h"
 
-class Published : public asker
+class Published : public resolver
 {
   public:
-    Published() : asker{look_up, send_ahead}
+    Published() : resolver{look_up, send_ahead}
     {
     }
     /* data: an address, a name or a text. */
@@ -103,7 +103,7 @@ class Published : public asker
         return dns_packet_parse(slice_make(packet.data(), packet.size()), type, memory, out);
     }
 
-    static void send_ahead(asker *a, const char *name, dns_type type)
+    static void send_ahead(resolver *a, const char *name, dns_type type)
     {
         Published *p = static_cast<Published *>(a);
         if (dns_name_askable(slice_str(name), type)) {
@@ -111,7 +111,7 @@ class Published : public asker
             p->sent_in_.insert({key(name) + be16(type), p->round_trips});
         }
     }
-    static err look_up(asker *a, const char *name, dns_type type, arena *memory, dns_answer *out)
+    static err look_up(resolver *a, const char *name, dns_type type, arena *memory, dns_answer *out)
     {
         Published *p = static_cast<Published *>(a);
         if (!dns_name_askable(slice_str(name), type)) {

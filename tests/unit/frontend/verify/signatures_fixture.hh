@@ -30,19 +30,19 @@ inline struct slice of(const std::string &s)
 }
 
 /* The records of the name "*" answer for all names that have none. */
-struct Keys : asker {
+struct Keys : resolver {
     std::map<std::string, std::vector<std::string>> records;
     enum err failure = OK;
     size_t asked = 0, prefetched = 0;
 
-    Keys(std::initializer_list<decltype(records)::value_type> r = {}) : asker{look_up, count}, records(r)
+    Keys(std::initializer_list<decltype(records)::value_type> r = {}) : resolver{look_up, count}, records(r)
     {
     }
-    static void count(struct asker *a, const char *, enum dns_type)
+    static void count(struct resolver *a, const char *, enum dns_type)
     {
         static_cast<Keys *>(a)->prefetched++;
     }
-    static enum err look_up(struct asker *a, const char *name, enum dns_type, struct arena *arena, dns_answer *out)
+    static enum err look_up(struct resolver *a, const char *name, enum dns_type, struct arena *arena, dns_answer *out)
     {
         Keys *k = static_cast<Keys *>(a);
         k->asked++;

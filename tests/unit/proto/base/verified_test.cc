@@ -38,11 +38,11 @@ class Verified : public ::testing::Test
     uint64_t version(uint64_t account, uint8_t digest, uint64_t now = 0)
     {
         struct verified v = login(account, 0, digest);
-        return verified_ask(t, &v, now, &out) == VERIFIED_SAME ? out.version : 0;
+        return verified_lookup(t, &v, now, &out) == VERIFIED_SAME ? out.version : 0;
     }
     verified_match match(const struct verified &v, uint64_t now = 0)
     {
-        return verified_ask(t, &v, now, &out);
+        return verified_lookup(t, &v, now, &out);
     }
     void TearDown() override
     {

@@ -31,7 +31,7 @@ struct Node {
     std::vector<std::pair<uint64_t, bool>> peers;
     bool hold = false; /* frames are kept, not released */
     std::vector<struct rpc_links_frame *> held;
-    size_t held_bytes = 0;
+    size_t spooled_bytes = 0;
 
     explicit Node(uint64_t number, const struct rpc_tls *tls = nullptr, struct u128 cluster = kCluster,
                   std::string at = fresh_url("tcp"), std::string announced = "", uint32_t silence_ms = 60000,
@@ -75,7 +75,7 @@ struct Node {
         n->got.push_back({f->from.v, f->lane, std::string((const char *)f->bytes.p, f->bytes.n)});
         if (n->hold) {
             n->held.push_back(f);
-            n->held_bytes += f->bytes.n;
+            n->spooled_bytes += f->bytes.n;
         } else {
             rpc_links_release(f);
         }
@@ -101,7 +101,7 @@ struct Node {
             rpc_links_release(f);
         }
         held.clear();
-        held_bytes = 0;
+        spooled_bytes = 0;
     }
 
     void dial(const Node &other)
@@ -684,13 +684,13 @@ TEST_P(Links, AReceiverThatHoldsItsFramesStopsTheSenderAndNothingIsLost)
             accepted += e == OK ? 1 : 0;
         } while (e == OK);
     };
-    auto held_bytes = [&] {
+    auto spooled_bytes = [&] {
         std::lock_guard<std::mutex> g(b.mutex);
-        return b.held_bytes;
+        return b.spooled_bytes;
     };
     ASSERT_TRUE(eventually([&] {
         push();
-        return e == ERR_OVERLOAD && held_bytes() >= kWindow - RPC_LINKS_FRAME_BYTES_MAX - text.size();
+        return e == ERR_OVERLOAD && spooled_bytes() >= kWindow - RPC_LINKS_FRAME_BYTES_MAX - text.size();
     }));
     for (int still = 0; still < 20; std::this_thread::sleep_for(10ms)) {
         int before = accepted;
@@ -698,7 +698,7 @@ TEST_P(Links, AReceiverThatHoldsItsFramesStopsTheSenderAndNothingIsLost)
         ASSERT_EQ(ERR_OVERLOAD, e);
         still = accepted == before ? still + 1 : 0;
     }
-    EXPECT_LE(held_bytes(), kWindow);
+    EXPECT_LE(spooled_bytes(), kWindow);
     EXPECT_EQ(OK, a.send(2, RPC_LANE_CONTROL, "the other lane is open"));
     ASSERT_TRUE(eventually([&] { return b.count(1, RPC_LANE_CONTROL) == 1; }));
     b.holding(false);

@@ -225,7 +225,7 @@ std::multimap<std::string, uint64_t> nng_threads(const std::string &key, int bas
 
 INSTANTIATE_TEST_SUITE_P(All, Nng, testing::Values("ipc", "tcp", "tls"));
 
-/* Fails without nng_mend.c. Each cut has a client of its own, since a client pauses after a short connection. */
+/* Fails without nng_patch.c. Each cut has a client of its own, since a client pauses after a short connection. */
 TEST_P(Nng, ACutInTheMiddleOfAMessageEndsEveryCallAndLeavesNothingOpen)
 {
     Server srv;

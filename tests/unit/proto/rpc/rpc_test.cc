@@ -624,14 +624,14 @@ TEST_P(Raw, HeldRepliesLeaveWhenTheyAreReleasedAndOtherThreadsDoNotWait)
         ASSERT_EQ(OK, f.send(c, i, "slow", 60000));
     }
     ASSERT_TRUE(eventually([&] { return srv.held_count() == 20; }));
-    rpc_server_hold(srv.s);
+    rpc_server_cork(srv.s);
     srv.answers = true;
     srv.release();
     struct rpc_call call = call_make("fast", "");
     EXPECT_EQ(OK, rpc_client_call(other, &call));
     rpc_reply_fini(&call.reply);
     EXPECT_EQ(0, f.done);
-    rpc_server_release(srv.s);
+    rpc_server_uncork(srv.s);
     EXPECT_TRUE(eventually([&] { return f.by_status[OK] == 20; }));
 
     /* From then on this thread's replies leave at once again. */

@@ -7,12 +7,12 @@
 
 #include "proto/rpc/level.h"
 #include "proto/schema/growth.pb-c.h"
-#include "proto/schema/guard.pb-c.h"
+#include "proto/schema/abuse.pb-c.h"
 #include "proto/schema/placement.pb-c.h"
 #include "proto/schema/queue_admin.pb-c.h"
 #include "storage/apply/mover.h"
 #include "storage/apply/op.h"
-#include "storage/apply/parts.h"
+#include "storage/apply/pending.h"
 #include "tests/unit/storage/apply/metadata_op.hh"
 #include "tests/unit/storage/apply/outcome_requests.h"
 #include "tests/unit/storage/apply/restoring_requests.h"
@@ -895,7 +895,7 @@ inline std::vector<Entry> outcome_entries()
 {
     using namespace outcome_requests;
     const std::string rich = outcome(rich_verdict(2));
-    const std::vector<To> to = {{kAlice, rich, {part_number({1}, kPartIndex)}}, {12, rich}, {77, rich, {}, 9}};
+    const std::vector<To> to = {{kAlice, rich, {pending_id_make({1}, kPartIndex)}}, {12, rich}, {77, rich, {}, 9}};
     Delivery discard = {{{kAlice, ""}}};
     discard.staged_index = 100;
     std::vector<Entry> all = {delivery_entry({to}), delivery_entry({to, METHOD_SEND}), part_entry(),

@@ -93,7 +93,7 @@ inline Pb__Outcome *make_outcome(Parts &parts, const Verdict &v)
         fill_redirect(parts, parts.add(out->mails, out->n_mails, pb__queue_mail__init), address);
     }
     for (const Mark &m : v.marks) {
-        Pb__OutcomeMark *mark = parts.add(out->marks, out->n_marks, pb__outcome_mark__init);
+        Pb__OutcomeDupRecord *mark = parts.add(out->dup_records, out->n_dup_records, pb__outcome_dup_record__init);
         mark->key = binary(m.key);
         mark->seconds = m.seconds;
         mark->renew = m.renew;
@@ -133,7 +133,7 @@ struct To {
 struct Delivery {
     std::vector<To> to;
     enum method method = METHOD_DELIVER; /* or METHOD_SEND */
-    bool dormant = false;
+    bool pending = false;
     bool outcomes = true;
     bool wait = true;        /* copies for full mailboxes may */
     uint64_t release_ms = 0; /* of a SEND */
@@ -170,8 +170,8 @@ template <class Op> void fill_delivery(Parts &parts, Op *op, const Delivery &d, 
         r->notify = to.notify;
         r->has_outcome = to.outcome.has_value();
         r->outcome = to.outcome ? binary(*to.outcome) : r->outcome;
-        r->parts = const_cast<uint64_t *>(to.parts.data());
-        r->n_parts = to.parts.size();
+        r->pending_ids = const_cast<uint64_t *>(to.parts.data());
+        r->n_pending_ids = to.parts.size();
     }
     op->wait = parts.array<uint32_t>(op->n_recipients);
     for (uint32_t i = 0; d.wait && i < op->n_recipients; i++) {
@@ -185,7 +185,7 @@ inline std::string delivery_op(const Delivery &d, size_t size, const std::string
     if (d.method == METHOD_DELIVER) {
         Pb__OpDeliver op = PB__OP_DELIVER__INIT;
         fill_delivery(parts, &op, d, size, record);
-        op.dormant = d.dormant;
+        op.pending = d.pending;
         if (d.origin_flags != 0) {
             op.origin = parts.make(pb__origin__init);
             op.origin->flags = d.origin_flags;

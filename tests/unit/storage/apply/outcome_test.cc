@@ -1,5 +1,5 @@
+#include "storage/mailbox/dup_records.h"
 #include "storage/mailbox/keyword.h"
-#include "storage/mailbox/marks.h"
 #include "storage/mailbox/tree.h"
 #include "tests/unit/storage/apply/outcome_rig.h"
 
@@ -53,7 +53,7 @@ TEST_P(OutcomesOf, WithoutRoomForAllCopiesNothingIsDone)
 TEST_P(OutcomesOf, TheCopiesOfItsPartsNeedRoomButAreNotStored)
 {
     Pb__Outcome o = PB__OUTCOME__INIT;
-    o.part_copies = 2;
+    o.pending_copies = 2;
     set_quota(kAlice, 1);
     EXPECT_EQ(ERR_QUOTA, deliver({{{kAlice, wire(o.base)}}, GetParam()}));
     set_quota(kAlice, 2);
@@ -106,11 +106,11 @@ TEST_P(OutcomesOf, AnEntryOfTheLevelBeforeIgnoresTheFields)
 {
     one.level = LEVEL_SIEVE - 1;
     Delivery d = {{{kAlice, outcome(rich_verdict(1)), {4711}}, {kBob, "\xff"}, {kCarol, "\xff", {}, 2}}, GetParam()};
-    d.dormant = true;
+    d.pending = true;
     EXPECT_EQ(LEVEL_SIEVE, storage_op_level(GetParam(), packed_mail::view(delivery_op(d, 1, "r"))));
     ASSERT_EQ(OK, deliver(d));
     EXPECT_EQ("INBOX:1INBOX:1", filled() + filled(kBob) + queue());
-    EXPECT_EQ(0u, rows_in(ACCOUNT_MARKS, kAlice) + rows_in(SHARD_PARTS));
+    EXPECT_EQ(0u, rows_in(ACCOUNT_DUP_RECORDS, kAlice) + rows_in(SHARD_PENDING));
     EXPECT_LT(storage_op_level(GetParam(), packed_mail::view(handoffs().at(0).op)), LEVEL_SIEVE);
     ASSERT_EQ(OK, carry_all()); /* to a shard that has heard of the level */
     at = &two;
@@ -154,7 +154,7 @@ TEST_P(OutcomesOf, ABadOutcomeIsRefusedByTheFirstEntry)
         {ERR_INVAL, outcome({{}, {}, {}, 0, {}, {{{}, {}, {}, 0, {}, {}, {}, {{{}, {}, {{"short"}}}}}}})},
         {ERR_LIMIT, outcome({std::vector<Copy>(OUTCOME_COPIES_MAX + 1)})},
         {ERR_LIMIT, outcome({{}, std::vector<std::string>(OUTCOME_MAILS_MAX + 1, "a@b")})},
-        {ERR_LIMIT, outcome({{}, {}, std::vector<Mark>(OUTCOME_MARKS_MAX + 1, {key_of("k")})})},
+        {ERR_LIMIT, outcome({{}, {}, std::vector<Mark>(OUTCOME_DUP_RECORDS_MAX + 1, {key_of("k")})})},
         {ERR_LIMIT, outcome({{{std::string(OUTCOME_REQUEST_BYTES_MAX, 'n')}}})},
     };
     auto before = content();
@@ -335,13 +335,13 @@ TEST_F(Marks, ExpiredOnesAreDroppedByLaterOutcomesAndByTheLeader)
     ASSERT_EQ(OK, decide(v));
     one.now_ms += 20 * 60000;
     ASSERT_EQ(OK, decide({{}, {}, {{key_of("late"), 10 * 3600}}}));
-    EXPECT_EQ(8u, rows_in(ACCOUNT_MARK_TIMES, kAlice));
+    EXPECT_EQ(8u, rows_in(ACCOUNT_DUP_RECORD_TIMES, kAlice));
     one.now_ms += 2 * kHourMs;
     ASSERT_LT(one.purge_all(), 20);
-    EXPECT_EQ(1u, rows_in(ACCOUNT_MARK_TIMES, kAlice));
+    EXPECT_EQ(1u, rows_in(ACCOUNT_DUP_RECORD_TIMES, kAlice));
     one.now_ms += 10 * kHourMs; /* the account has no records of requests any more */
     EXPECT_EQ(1, one.purge_all());
-    EXPECT_EQ(0u, rows_in(ACCOUNT_MARKS, kAlice) + rows_in(ACCOUNT_MARK_TIMES, kAlice));
+    EXPECT_EQ(0u, rows_in(ACCOUNT_DUP_RECORDS, kAlice) + rows_in(ACCOUNT_DUP_RECORD_TIMES, kAlice));
 }
 
 /* Sets the total of Alice's marks, as if she had so many. */
@@ -351,7 +351,7 @@ void pretend_total(Shard *shard, uint32_t total)
     struct key k;
     memcpy(s.prefix, shard->prefix, sizeof(s.prefix));
     ASSERT_EQ(OK, kv_begin(shard->kv, true, &s.t));
-    key_account(&k, &s, {kAlice}, ACCOUNT_MARKS);
+    key_account(&k, &s, {kAlice}, ACCOUNT_DUP_RECORDS);
     ASSERT_EQ(OK, store_put_row(&s, &k, &total, sizeof(total)));
     ASSERT_EQ(OK, kv_commit(s.t));
 }
@@ -359,7 +359,7 @@ void pretend_total(Shard *shard, uint32_t total)
 TEST_F(Marks, TheOneThatEndsFirstMakesRoomButNoCounter)
 {
     ASSERT_EQ(OK, decide({{}, {}, {{key_of("late"), 30}, {key_of("soon"), 20}}, 0, {}, {}, {{key_of("n"), 5, 1, 10}}}));
-    pretend_total(&one, MARKS_MAX);
+    pretend_total(&one, DUP_RECORDS_MAX);
     EXPECT_NE(std::string::npos, one.check().find("the number of marks is wrong"));
     std::string op = delivery_op({{{kAlice, outcome({{}, {}, {{key_of("new")}}})}}}, mail.raw.size(), mail.record);
     ASSERT_EQ(OK, one.apply_head(one.head_of(METHOD_DELIVER, kAlice, {}), op, mail.raw).status);
@@ -374,7 +374,7 @@ TEST_F(Marks, TheyMoveWithTheAccountAndOutcomesFollowIt)
     ASSERT_EQ(OK, start());
     ASSERT_TRUE(run());
     one.purge_all();
-    EXPECT_EQ(0u, rows_in(ACCOUNT_MARKS, kAlice) + rows_in(ACCOUNT_MARK_TIMES, kAlice));
+    EXPECT_EQ(0u, rows_in(ACCOUNT_DUP_RECORDS, kAlice) + rows_in(ACCOUNT_DUP_RECORD_TIMES, kAlice));
     ASSERT_EQ(OK, decide(rich_verdict(2)));
     ASSERT_EQ(OK, carry_all());
     at = &two;
@@ -396,7 +396,7 @@ TEST_F(Marks, TheyGoWithARemovedAccount)
 TEST_F(Marks, ABadReadIsRefused)
 {
     std::string k = key_of("k");
-    std::vector<ProtobufCBinaryData> keys(OUTCOME_MARKS_MAX + 1, binary(k));
+    std::vector<ProtobufCBinaryData> keys(OUTCOME_DUP_RECORDS_MAX + 1, binary(k));
     Pb__ReadMarks q = PB__READ_MARKS__INIT;
     q.account = kAlice;
     q.keys = keys.data();

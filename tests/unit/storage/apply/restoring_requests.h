@@ -47,7 +47,7 @@ inline Step step_of(Pb__OpRestore__Step step, enum restoring_phase phase, uint64
 /* The steps of a restore into a running shard. The saved entries end within the second. */
 inline std::vector<Step> shard_steps(uint64_t account)
 {
-    const struct restoring_home home = {account, 2};
+    const struct restoring_location home = {account, 2};
     const struct restoring_handoff handoff = {50, 0, 0, 2, 1, 0};
     const std::string handoffs(reinterpret_cast<const char *>(&handoff), sizeof(handoff));
     Pb__OpMailboxCreate create = PB__OP_MAILBOX_CREATE__INIT;

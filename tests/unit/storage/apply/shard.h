@@ -29,7 +29,7 @@
 #include "storage/apply/precheck.h"
 #include "storage/apply/housekeeping.h"
 #include "storage/check/check.h"
-#include "storage/method/guard_sums.h"
+#include "storage/method/abuse_sums.h"
 #include "storage/kv/kv_mem.h"
 #include "storage/mailbox/row.h"
 #include "storage/method/method.h"
@@ -249,7 +249,7 @@ class Shard
         EXPECT_EQ(OK, pop3_locks_new(&pop3));
         EXPECT_EQ(OK, verified_open(100, 1000000, &logins));
         EXPECT_EQ(OK, session_table_new(&sessions));
-        EXPECT_EQ(OK, guard_sums_new(1, &sums));
+        EXPECT_EQ(OK, abuse_sums_new(1, &sums));
         rng_seeded_init(&rng, 42);
     }
     ~Shard()
@@ -257,7 +257,7 @@ class Shard
         pop3_locks_free(pop3);
         verified_close(logins);
         session_table_free(sessions);
-        guard_sums_free(sums);
+        abuse_sums_free(sums);
         storage_fsm_free(fsm);
         if (owned) {
             kv_close(kv);
@@ -825,7 +825,7 @@ class Shard
     struct pop3_locks *pop3 = nullptr;
     struct verified_table *logins = nullptr;
     struct session_table *sessions = nullptr;
-    struct guard_sums *sums = nullptr;
+    struct abuse_sums *sums = nullptr;
     const struct node_info *node = nullptr;
     struct text_use *text = nullptr;
     uint8_t level = 0;  /* of entries; 0: the first */

@@ -196,7 +196,7 @@ class PlannedCluster
             r.reserve_bytes = d.reserve;
             r.shards = led[n.id.v].data();
             r.n_shards = led[n.id.v].size();
-            ASSERT_EQ(OK, n.up ? planner_report(own, &r) : OK);
+            ASSERT_EQ(OK, n.up ? planner_take_stats(own, &r) : OK);
         }
     }
 

@@ -2,7 +2,7 @@
 
 #include "planned_cluster.hh"
 #include "proto/base/mem.h"
-#include "storage/node/balance/report.h"
+#include "storage/node/balance/load_stats.h"
 
 namespace
 {
@@ -489,31 +489,31 @@ TEST_F(Reports, AreSeldomUnlessAGroupOrMuchHasChanged)
     Pb__ReadLoadReport fresh = report;
     fresh.shards = nexts;
     fresh.free_bytes -= GIB;
-    EXPECT_FALSE(report_is_due(&report, &fresh, 119000));
-    EXPECT_TRUE(report_is_due(&report, &fresh, 120000));
+    EXPECT_FALSE(load_stats_is_due(&report, &fresh, 119000));
+    EXPECT_TRUE(load_stats_is_due(&report, &fresh, 120000));
     next.bytes += MIB;
-    EXPECT_FALSE(report_is_due(&report, &fresh, 19000));
-    EXPECT_TRUE(report_is_due(&report, &fresh, 20000));
+    EXPECT_FALSE(load_stats_is_due(&report, &fresh, 19000));
+    EXPECT_TRUE(load_stats_is_due(&report, &fresh, 20000));
     next.bytes *= 2;
-    EXPECT_FALSE(report_is_due(&report, &fresh, 1000));
-    EXPECT_TRUE(report_is_due(&report, &fresh, 2000));
+    EXPECT_FALSE(load_stats_is_due(&report, &fresh, 1000));
+    EXPECT_TRUE(load_stats_is_due(&report, &fresh, 2000));
     next.voters = 2;
-    EXPECT_TRUE(report_is_due(&report, &fresh, 0));
+    EXPECT_TRUE(load_stats_is_due(&report, &fresh, 0));
 }
 
 TEST_F(Reports, OfAnOldLeaderOrOfAReplicaThatIsBeingCountedMakeNoShardSmaller)
 {
     PlannedCluster c(1, 3, 1);
-    ASSERT_EQ(OK, planner_report(c.own, &report));
+    ASSERT_EQ(OK, planner_take_stats(c.own, &report));
     shard.bytes = 1;
     shard.term = 4;
-    ASSERT_EQ(OK, planner_report(c.own, &report));
+    ASSERT_EQ(OK, planner_take_stats(c.own, &report));
     shard.term = 6;
     shard.counting = true;
-    ASSERT_EQ(OK, planner_report(c.own, &report));
+    ASSERT_EQ(OK, planner_take_stats(c.own, &report));
     EXPECT_EQ(GIB, planner_shard(c.own, {1})->bytes);
     shard.counting = false;
-    ASSERT_EQ(OK, planner_report(c.own, &report));
+    ASSERT_EQ(OK, planner_take_stats(c.own, &report));
     EXPECT_EQ(1u, planner_shard(c.own, {1})->bytes);
 }
 
@@ -532,7 +532,7 @@ TEST_F(Reports, OfAnyNumbersAreRefusedOrLeadToValidRows)
                  many,       static_cast<uint32_t>(any()), static_cast<uint32_t>(any()),
                  any() == 0};
         report = {report.base, any(), any(), any(), any(), 1, shards, any()};
-        if (planner_report(c.own, &report) != OK) {
+        if (planner_take_stats(c.own, &report) != OK) {
             continue;
         }
         model_input in = c.input();

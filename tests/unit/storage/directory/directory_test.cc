@@ -392,7 +392,7 @@ TEST_F(Directory, says_which_accounts_have_lists_of_senders)
 
 TEST_F(Directory, says_for_which_accounts_scripts_may_run)
 {
-    SettingOp mark(PB__SETTING_KIND__SETTING_SIEVE_MARK, "al@example.test");
+    SettingOp mark(PB__SETTING_KIND__SETTING_HAS_SCRIPTS, "al@example.test");
     SettingOp of_domain(PB__SETTING_KIND__SETTING_SIEVE_GLOBAL, "other.test");
     SettingOp of_cluster(PB__SETTING_KIND__SETTING_SIEVE_GLOBAL, "*");
     ASSERT_EQ(OK, domain("other.test"));

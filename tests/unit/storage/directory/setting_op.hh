@@ -32,7 +32,7 @@ struct SettingOp {
         setting.acme_lease = kind == PB__SETTING_KIND__SETTING_ACME_LEASE ? &lease : nullptr;
         setting.report_lease = kind == PB__SETTING_KIND__SETTING_REPORT_LEASE ? &lease : nullptr;
         setting.backup = kind == PB__SETTING_KIND__SETTING_BACKUP ? &backup : nullptr;
-        setting.sieve_mark = kind == PB__SETTING_KIND__SETTING_SIEVE_MARK ? &mark : nullptr;
+        setting.has_scripts = kind == PB__SETTING_KIND__SETTING_HAS_SCRIPTS ? &mark : nullptr;
         setting.sieve_global = kind == PB__SETTING_KIND__SETTING_SIEVE_GLOBAL ? &globals : nullptr;
         setting.srs_sender = kind == PB__SETTING_KIND__SETTING_SRS_SENDER ? &srs_sender : nullptr;
         setting.public_profile = kind == PB__SETTING_KIND__SETTING_PUBLIC ? &profile : nullptr;
@@ -55,7 +55,7 @@ struct SettingOp {
     Pb__AcmeChallenges challenges = PB__ACME_CHALLENGES__INIT;
     Pb__Lease lease = PB__LEASE__INIT;
     Pb__BackupTime backup = PB__BACKUP_TIME__INIT;
-    Pb__SieveMark mark = PB__SIEVE_MARK__INIT;
+    Pb__HasScripts mark = PB__HAS_SCRIPTS__INIT;
     Pb__GlobalScripts globals = PB__GLOBAL_SCRIPTS__INIT;
     Pb__SrsSender srs_sender = PB__SRS_SENDER__INIT;
     Pb__PublicProfile profile = PB__PUBLIC_PROFILE__INIT;

@@ -9,7 +9,7 @@
 #include "proto/schema/queue_admin.pb-c.h"
 #include "storage/method/read.h"
 #include "proto/schema/growth.pb-c.h"
-#include "proto/schema/guard.pb-c.h"
+#include "proto/schema/abuse.pb-c.h"
 #include "storage/method/node_info.h"
 #include "tests/unit/storage/apply/metadata_op.hh"
 #include "tests/unit/storage/apply/script_requests.h"
@@ -113,7 +113,7 @@ class MethodFailure : public ::testing::Test
         Pb__SessionChanges changes = PB__SESSION_CHANGES__INIT;
         Pb__SessionChanges *changed = &changes;
         Pb__ReadSessionChanges q = PB__READ_SESSION_CHANGES__INIT;
-        static uint64_t report;
+        static uint64_t update;
         row.account = kAlice;
         row.version = 99; /* so the answer is a doubt, as it is after a failure */
         changes.shard = s.shard.v;
@@ -122,7 +122,7 @@ class MethodFailure : public ::testing::Test
         changes.n_begun = q.n_changed = 1;
         q.changed = &changed;
         q.frontend = 3;
-        q.report = ++report;
+        q.update = ++update;
         return s.read(METHOD_SESSION_CHANGES, &q.base);
     }
 
@@ -272,8 +272,8 @@ class MethodFailure : public ::testing::Test
         add(METHOD_TLS_COUNTS, ask(&directory, METHOD_TLS_COUNTS, Pb__ReadTlsCounts(PB__READ_TLS_COUNTS__INIT)));
         Pb__ReadDmarcCounts counts = PB__READ_DMARC_COUNTS__INIT;
         add(METHOD_DMARC_COUNTS, ask(&directory, METHOD_DMARC_COUNTS, counts));
-        static Pb__Report report = report_named(directory.now_ms, "remote.test");
-        counts.of = &report;
+        static Pb__Report update = report_named(directory.now_ms, "remote.test");
+        counts.of = &update;
         add(METHOD_DMARC_COUNTS, ask(&directory, METHOD_DMARC_COUNTS, counts));
         add(METHOD_SHARD, ask(&s, METHOD_SHARD, Pb__ReadShard(PB__READ_SHARD__INIT)));
         add(METHOD_STATUS, ask(&s, METHOD_STATUS, Pb__ReadStatus(PB__READ_STATUS__INIT)));

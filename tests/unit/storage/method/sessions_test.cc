@@ -211,7 +211,7 @@ class SessionChanges : public Sessions
         c.n_ended = ended.size();
         q.frontend = 1;
         q.name = const_cast<char *>("front-1");
-        q.report = ++report;
+        q.update = ++update;
         q.changed = &changed;
         q.unchanged = &c.shard;
         (anew || c.n_begun + c.n_ended > 0 ? q.n_changed : q.n_unchanged) = 1;
@@ -223,7 +223,7 @@ class SessionChanges : public Sessions
     struct node_info node = {};
     bool leads = true;
     uint64_t applied = 1;
-    uint64_t report = 0;
+    uint64_t update = 0;
 };
 
 using Lines = std::vector<std::string>;
@@ -247,10 +247,10 @@ TEST_F(SessionChanges, are_not_applied_to_another_list_than_their_own)
     tell({{kAlice, 1, 0}});
     EXPECT_FALSE(change({}, {0})) << "pages have other numbers";
     EXPECT_TRUE(change({{kBob, 1, 0}}, {}, true));
-    report -= 2;
+    update -= 2;
     EXPECT_FALSE(change({{kAlice, 1, 0}}, {}, true)) << "a call that comes late";
     EXPECT_EQ((Lines{"bob@front-1 0"}), list());
-    report += 2;
+    update += 2;
     leads = false;
     EXPECT_FALSE(change({}));
     leads = true;

@@ -51,7 +51,7 @@ TEST_F(Callers, AFrontendGetsTheMapsChangesButIsNoSourceOfTables)
     up();
     back_as_frontend();
     EXPECT_EQ(OK, call(0, 0, METHOD_MAP, &req.base).e());
-    since.asker_rpc = const_cast<char *>("tcp://127.0.0.1:1");
+    since.requester_rpc = const_cast<char *>("tcp://127.0.0.1:1");
     EXPECT_EQ(ERR_PERM, call(0, 0, METHOD_MAP, &req.base).e());
 }
 
@@ -123,7 +123,7 @@ TEST_F(Callers, AFrontendMarksAUserWithScriptsButNeverWritesGlobalOnes)
     make_account("alice", 1);
     back_as_frontend();
     auto write = [&](const SettingOp &o) { return call(0, 0, METHOD_SETTING_SET, &o.op.base).e(); };
-    SettingOp mark(PB__SETTING_KIND__SETTING_SIEVE_MARK, "alice@example.test");
+    SettingOp mark(PB__SETTING_KIND__SETTING_HAS_SCRIPTS, "alice@example.test");
     EXPECT_TRUE(eventually([&] { return write(mark) == OK; })); /* once the level has risen */
     mark.op.remove = true;
     EXPECT_EQ(ERR_PERM, write(mark));

@@ -1,4 +1,4 @@
-#include "storage/node/chores/handoffs.h"
+#include "storage/node/jobs/handoffs.h"
 
 #include <gtest/gtest.h>
 

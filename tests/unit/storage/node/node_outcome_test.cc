@@ -41,7 +41,7 @@ class NodeOutcomeTest : public NodeTest
         Answer a = request({to, METHOD_DELIVER, true}, msg);
         EXPECT_EQ(OK, a.e());
         Pb__OpDeliverResult *r = pb__op_deliver_result__unpack(nullptr, a.meta.size(), binary(a.meta).data);
-        uint64_t number = r->part;
+        uint64_t number = r->pending_id;
         pb__op_deliver_result__free_unpacked(r, nullptr);
         return number;
     }

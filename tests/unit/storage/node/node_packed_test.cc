@@ -1,6 +1,6 @@
 /* What the node does for compressed mail beside applying it: the level, the leader's check, and handoffs. */
 #include "proto/rpc/level.h"
-#include "storage/node/chores/handoff_delivery.h"
+#include "storage/node/jobs/handoff_delivery.h"
 #include "tests/support/packed_mail.hh"
 #include "tests/unit/storage/node/node_fixture.hh"
 #include "tests/unit/storage/queue/queue_requests.h"

@@ -437,7 +437,7 @@ TEST_F(NodeTest, TheTableIsReadFromAnotherThreadWhileTheDirectoryChanges)
     std::atomic<bool> stop{false};
     up();
     unsigned turns = 0;
-    std::thread chores([&] {
+    std::thread maintenance([&] {
         while (!stop.load()) {
             (void)node_table_cluster(node_members(node));
             (void)node_table_lock(node_members(node));
@@ -452,5 +452,5 @@ TEST_F(NodeTest, TheTableIsReadFromAnotherThreadWhileTheDirectoryChanges)
         ASSERT_EQ(OK, call(0, 0, METHOD_DOMAIN_SET, &op.base).e());
     }
     stop = true;
-    chores.join();
+    maintenance.join();
 }

@@ -36,11 +36,11 @@ class ReadyRules : public ::testing::Test
         std::fill(std::begin(s.linked), std::end(s.linked), true);
     }
 
-    ready_fault judge(const std::string &letters)
+    ready_fault evaluate(const std::string &letters)
     {
         const node_group_info g = group(letters);
         s.group = &g;
-        const ready_fault fault = ready_judge(&s, &other);
+        const ready_fault fault = ready_evaluate(&s, &other);
         s.group = nullptr;
         return fault;
     }
@@ -48,47 +48,47 @@ class ReadyRules : public ::testing::Test
 
 TEST_F(ReadyRules, AVoterMustBeReachedAndHaveCaughtUp)
 {
-    EXPECT_EQ(READY_FINE, judge("VVV"));
-    EXPECT_EQ(READY_NOT_REACHED, judge("vVV"));
+    EXPECT_EQ(READY_FINE, evaluate("VVV"));
+    EXPECT_EQ(READY_NOT_REACHED, evaluate("vVV"));
     s.caught_up = false;
-    EXPECT_EQ(READY_BEHIND, judge("VVV"));
+    EXPECT_EQ(READY_BEHIND, evaluate("VVV"));
     s.hears_leader = false;
-    EXPECT_EQ(READY_NOT_REACHED, judge("VVV")) << "the leader has not noticed the restart yet";
+    EXPECT_EQ(READY_NOT_REACHED, evaluate("VVV")) << "the leader has not noticed the restart yet";
 }
 
 TEST_F(ReadyRules, ItMustHaveALinkWithEachVoterThatIsUp)
 {
     s.linked[2] = false;
-    EXPECT_EQ(READY_NO_LINK, judge("VVV"));
+    EXPECT_EQ(READY_NO_LINK, evaluate("VVV"));
     EXPECT_EQ(3u, other.v);
-    EXPECT_EQ(READY_FINE, judge("VVv")) << "one node down does not hold up the others";
+    EXPECT_EQ(READY_FINE, evaluate("VVv")) << "one node down does not hold up the others";
 }
 
 TEST_F(ReadyRules, AStandbyIsEnoughOnlyWhereTheGroupHasItsVoters)
 {
-    EXPECT_EQ(READY_NO_REPLICA, judge("-VV"));
-    EXPECT_EQ(READY_NO_VOTE, judge("SVV"));
-    EXPECT_EQ(READY_FINE, judge("SVVV"));
-    EXPECT_EQ(READY_FINE, judge("SVVv"));
+    EXPECT_EQ(READY_NO_REPLICA, evaluate("-VV"));
+    EXPECT_EQ(READY_NO_VOTE, evaluate("SVV"));
+    EXPECT_EQ(READY_FINE, evaluate("SVVV"));
+    EXPECT_EQ(READY_FINE, evaluate("SVVv"));
 }
 
 TEST_F(ReadyRules, AReadyNodeStaysSoDuringACopyUnlessVotersAreMissing)
 {
     s.caught_up = false;
-    EXPECT_EQ(READY_BEHIND, judge("SVVV"));
+    EXPECT_EQ(READY_BEHIND, evaluate("SVVV"));
     s.was_ready = true;
-    EXPECT_EQ(READY_FINE, judge("SVVV"));
-    EXPECT_EQ(READY_FINE, judge("-VVV"));
-    EXPECT_EQ(READY_BEHIND, judge("SVVv"));
-    EXPECT_EQ(READY_NO_REPLICA, judge("-VV"));
+    EXPECT_EQ(READY_FINE, evaluate("SVVV"));
+    EXPECT_EQ(READY_FINE, evaluate("-VVV"));
+    EXPECT_EQ(READY_BEHIND, evaluate("SVVv"));
+    EXPECT_EQ(READY_NO_REPLICA, evaluate("-VV"));
 }
 
 TEST_F(ReadyRules, ANodeWithoutReplicasMustStillHaveTheDirectory)
 {
     s.wanted = s.hears_leader = false;
-    EXPECT_EQ(READY_FINE, judge("-VVV"));
+    EXPECT_EQ(READY_FINE, evaluate("-VVV"));
     s.directory = s.was_ready = true;
-    EXPECT_EQ(READY_NO_REPLICA, judge("-VVV")) << "it was removed, and has not heard of it";
+    EXPECT_EQ(READY_NO_REPLICA, evaluate("-VVV")) << "it was removed, and has not heard of it";
 }
 
 TEST_F(ReadyRules, AVoterIsNeededWhenNoOtherCanBeSpared)

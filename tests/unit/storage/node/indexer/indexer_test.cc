@@ -6,8 +6,8 @@
 #include <thread>
 
 #include "proto/rpc/level.h"
-#include "storage/node/indexer/agenda.h"
 #include "storage/node/indexer/index_job.h"
+#include "storage/node/indexer/job_queue.h"
 #include "tests/unit/storage/apply/shard.h"
 #include "tests/unit/storage/kv/kv_fixture.h"
 
@@ -190,10 +190,10 @@ TEST_F(Indexer, new_mail_waits_until_it_is_worth_a_segment_or_an_operator_asks)
 {
     after(0);
     mail(kBig, TEXT_BATCH_EMAILS_MIN - 1);
-    after(AGENDA_SETTLE_MS);
+    after(JOB_QUEUE_SETTLE_MS);
     EXPECT_EQ(kEmails, indexed());
     mail(kBig, 1);
-    after(AGENDA_SETTLE_MS);
+    after(JOB_QUEUE_SETTLE_MS);
     EXPECT_EQ(kEmails + TEXT_BATCH_EMAILS_MIN, indexed());
     mail(kBig, 1);
     ASSERT_EQ(OK, indexer_build(x, {0}, {0}));
@@ -250,7 +250,7 @@ TEST_F(Indexer, a_thousand_changed_accounts_cost_one_snapshot)
     for (uint64_t account = 1; account <= 1000; account++) {
         changed(account);
     }
-    after(AGENDA_SETTLE_MS);
+    after(JOB_QUEUE_SETTLE_MS);
     EXPECT_EQ(1u, volume.snapshots);
 }
 
@@ -275,10 +275,10 @@ TEST_F(Indexer, an_account_that_is_switched_off_or_removed_loses_its_index)
 {
     after(0);
     switch_off(true);
-    after(AGENDA_SETTLE_MS);
+    after(JOB_QUEUE_SETTLE_MS);
     EXPECT_FALSE(has_accounts());
     switch_off(false);
-    after(AGENDA_SETTLE_MS);
+    after(JOB_QUEUE_SETTLE_MS);
     EXPECT_EQ(kEmails, indexed());
     Pb__OpAccountRemove op = PB__OP_ACCOUNT_REMOVE__INIT;
     op.account = kBig;
@@ -293,7 +293,7 @@ TEST_F(Indexer, an_account_that_is_switched_off_or_removed_loses_its_index)
 
 TEST_F(Indexer, a_walk_takes_several_steps_over_many_accounts_that_only_the_index_has)
 {
-    struct agenda agenda;
+    struct job_queue job_queue;
     struct text_use use;
     struct kv_txn *t;
     after(0);
@@ -308,10 +308,10 @@ TEST_F(Indexer, a_walk_takes_several_steps_over_many_accounts_that_only_the_inde
     ASSERT_EQ(OK, kv_commit(t));
     uint8_t prefixes[2][STORE_PREFIX_BYTES] = {};
     memcpy(prefixes[1], prefix, sizeof(prefix));
-    agenda_init(&agenda);
+    job_queue_init(&job_queue);
     struct index_round r = {};
     r.host = &host;
-    r.agenda = &agenda;
+    r.job_queue = &job_queue;
     r.index = use.index;
     r.prefixes = prefixes;
     struct job walk = {};
@@ -324,9 +324,9 @@ TEST_F(Indexer, a_walk_takes_several_steps_over_many_accounts_that_only_the_inde
         EXPECT_EQ(OK, index_job_step(&r, &walk, &w, &more));
     }
     EXPECT_EQ(3, steps);
-    EXPECT_EQ(1u + 2500, agenda_count(&agenda));
+    EXPECT_EQ(1u + 2500, job_queue_count(&job_queue));
     kv_abort(r.snapshot);
-    agenda_fini(&agenda);
+    job_queue_fini(&job_queue);
     indexer_use_end(x, s.shard, {kBig}, &use);
 }
 
@@ -364,7 +364,7 @@ TEST_F(Indexer, it_stops_before_the_watermark_and_gives_its_room_to_mail)
     after(0);
     facts.disk_free_bytes = kReserve + INDEXER_MARGIN_BYTES - 1;
     mail(kBig, 100);
-    after(AGENDA_SETTLE_MS);
+    after(JOB_QUEUE_SETTLE_MS);
     EXPECT_EQ(PB__INDEX_STATE__INDEX_NO_ROOM, info().state);
     EXPECT_EQ(kEmails, indexed());
     facts.disk_free_bytes = kReserve + INDEXER_MARGIN_BYTES / 2 - 1;

@@ -1,0 +1,33 @@
+/* Keeps a frontend's notes and those of storage alike: once a second a thread writes a batch of new notes, and reads
+ * what all frontends have written since. At the start it reads everything. While some node runs an older program the
+ * notes are this frontend's own. */
+#ifndef FRONTEND_ABUSE_CLIENT_RECORDS_SYNC_H
+#define FRONTEND_ABUSE_CLIENT_RECORDS_SYNC_H
+
+#include "frontend/abuse/client_records.h"
+#include "frontend/backend/backend.h"
+#include "proto/base/clock.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+struct client_records_sync;
+
+/* The backend and the notes outlive it. */
+MUST_CHECK enum err client_records_sync_open(struct backend *b, struct client_records *records,
+                                             struct client_records_sync **out);
+/* Writes what is unsent. NULL is fine. */
+void client_records_sync_close(struct client_records_sync *s);
+
+/* The clock of notes. */
+static inline uint64_t client_records_now_ms(const struct backend *b)
+{
+    return (uint64_t)((int64_t)clock_wall_ms(clock_system()) - backend_clock_ahead_ms(b));
+}
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* FRONTEND_ABUSE_CLIENT_RECORDS_SYNC_H */

@@ -1,0 +1,340 @@
+#include "frontend/filter/rspamd_learn.h"
+
+#include <pthread.h>
+
+#include "frontend/backend/body_step.h"
+#include "frontend/filter/filter_server.h"
+#include "frontend/filter/learn_queue.h"
+#include "frontend/filter/rspamd.h"
+#include "frontend/http/http_client.h"
+#include "frontend/http/http_url.h"
+#include "frontend/net/fiber.h"
+#include "proto/base/clock.h"
+#include "proto/base/explain.h"
+#include "proto/base/file.h"
+#include "proto/base/log.h"
+#include "proto/base/mem.h"
+#include "proto/base/metrics.h"
+#include "proto/base/scope.h"
+
+#define CONTROLLER_PORT 11334
+#define PAUSE_MS 20 /* after each message */
+#define RETRY_MS 1000
+#define LOG_EVERY_MS 60000
+#define STORAGE_MS 5000
+#define PIECE_BYTES (128 * 1024)
+#define PASSWORD_BYTES_MAX 8192 /* file_read needs room for a block more than the file has */
+#define ANSWER_BYTES_MAX (64 * 1024)
+
+#define LEARN_JOBS_COUNTER(result)                                                                                     \
+    METRIC_COUNTER_L(learn_jobs_##result, "pillarbox_rspamd_lessons_total",                                            \
+                     "Messages that users moved into or out of Junk", "result=\"" #result "\"")
+LEARN_JOBS_COUNTER(spam);
+LEARN_JOBS_COUNTER(ham);
+LEARN_JOBS_COUNTER(skipped);
+LEARN_JOBS_COUNTER(failed);
+LEARN_JOBS_COUNTER(dropped);
+
+struct rspamd_learn {
+    struct rspamd_learn_config cfg;
+    struct arena arena;
+    struct filter_server controller;
+    struct buf password;
+    struct dns *dns;
+    struct loop *loop;
+    pthread_t thread;
+    bool running;
+    struct loop_task wake_task, stop_task;
+
+    pthread_mutex_t lock; /* of these two */
+    struct learn_queue learn_queue;
+    bool awake; /* wake_task is posted, or the fiber runs */
+
+    /* These belong to the thread. */
+    bool working; /* the fiber runs */
+    bool stopped;
+    struct dial *dial;
+    uint64_t logged_ms;
+};
+
+/* --- one lesson --- */
+
+/* The lesson's message, of which one piece is in memory. */
+struct reading {
+    struct backend *backend;
+    struct account_ref account;
+    struct learn_job learn_job;
+    uint32_t bytes;
+    struct backend_reply piece;
+};
+
+static void reading_fini(struct reading *r)
+{
+    backend_reply_fini(&r->piece);
+}
+
+static enum err piece_fetch(struct reading *r, uint32_t offset)
+{
+    Pb__ReadBody body = PB__READ_BODY__INIT;
+    body.account = r->account.id.v;
+    body.mailbox = r->learn_job.mailbox.v;
+    body.uid = r->learn_job.uid;
+    body.offset = offset;
+    body.length = offset == 0 ? PIECE_BYTES : body_step(offset, r->bytes - offset, PIECE_BYTES);
+    const struct backend_request request = {.shard = r->account.shard,
+                                            .account = r->account.id,
+                                            .method = METHOD_BODY,
+                                            .message = &body.base,
+                                            .timeout_ms = STORAGE_MS};
+    SCOPED_ARENA(arena, 4096);
+    backend_reply_fini(&r->piece);
+    TRY(backend_call(r->backend, &request, &arena, &r->piece));
+    r->bytes = ((const Pb__ReadBodyResult *)r->piece.message)->size;
+    return OK;
+}
+
+/* The first piece is there already: it has brought the size. */
+static enum err piece_read(void *user, uint64_t offset, struct slice *out)
+{
+    struct reading *r = user;
+    if (offset > 0) {
+        TRY(piece_fetch(r, (uint32_t)offset));
+    }
+    *out = r->piece.attach;
+    return OK;
+}
+
+static enum err post_message(struct rspamd_learn *t, struct reading *r, struct http_response *response, struct buf *why)
+{
+    SCOPED_BUF(path, HTTP_URL_BYTES + sizeof("/learnspam"));
+    SCOPED(buf_wipe) struct buf fields = {.limit_bytes = 2 * PASSWORD_BYTES_MAX};
+    TRY(buf_printf(&path, "%s/learn%s", t->controller.path, r->learn_job.spam ? "spam" : "ham"));
+    TRY(http_field_add(&fields, "Deliver-To", slice_str(r->account.name)));
+    if (t->password.len > 0) {
+        TRY(http_field_add(&fields, "Password", slice_trim(buf_slice(&t->password))));
+    }
+    const struct http_source source = {.bytes = r->bytes, .read = piece_read, .user = r};
+    const struct http_request request = {.host_field = slice_str(t->controller.name),
+                                         .path = buf_slice(&path),
+                                         .fields = buf_slice(&fields),
+                                         .source = &source,
+                                         .content_type = "message/rfc822",
+                                         .timeout_ms = t->cfg.timeout_ms};
+    return http_exchange(t->dial, &request, response, why);
+}
+
+static void log_failure(struct rspamd_learn *t, const struct reading *r, enum err e, struct slice why)
+{
+    if (!t->stopped && loop_now_ms(t->loop) >= t->logged_ms) {
+        t->logged_ms = loop_now_ms(t->loop) + LOG_EVERY_MS;
+        log_warn("rspamd.learn", "Rspamd cannot be taught", LOG_STR("server", t->controller.name),
+                 LOG_STR("user", r->account.name), LOG_SLICE("why", why), LOG_ERR(e));
+    }
+}
+
+static void pause_for(const struct rspamd_learn *t, uint64_t ms)
+{
+    for (uint64_t slept_ms = 0; slept_ms < ms && !t->stopped; slept_ms += PAUSE_MS) {
+        fiber_sleep(PAUSE_MS);
+    }
+}
+
+/* Lessons wait for a controller that is away. */
+static enum err controller_await(struct rspamd_learn *t, const struct reading *r)
+{
+    while (!t->stopped) {
+        SCOPED_BUF(why, 1024);
+        uint64_t until_ms = clock_mono_ms(clock_system()) + t->cfg.timeout_ms;
+        enum err e = filter_server_connect(&t->controller, t->dns, until_ms, &t->dial, &why);
+        if (e == OK && !t->stopped) {
+            return OK;
+        }
+        log_failure(t, r, e, buf_slice(&why));
+        pause_for(t, RETRY_MS);
+    }
+    return ERR_SHUTDOWN;
+}
+
+/* ERR_EXISTS: Rspamd knows the message already, or finds too few words in it. */
+static enum err learn(struct rspamd_learn *t, struct reading *r, struct buf *why)
+{
+    SCOPED_BUF(body, ANSWER_BYTES_MAX);
+    struct http_response response = {.body = &body};
+    TRY(piece_fetch(r, 0));
+    TRY(controller_await(t, r));
+    TRY(post_message(t, r, &response, why));
+    return rspamd_answer_learned(response.status, buf_slice(&body), why);
+}
+
+static void learn_job_run(struct rspamd_learn *t, struct reading *r)
+{
+    SCOPED_BUF(why, 1024);
+    enum err e = learn(t, r, &why);
+    dial_free(t->dial);
+    t->dial = NULL;
+    if (e == OK) {
+        metric_inc(r->learn_job.spam ? &learn_jobs_spam : &learn_jobs_ham);
+    } else if (e == ERR_EXISTS || e == ERR_EXPUNGED || e == ERR_NOTFOUND) {
+        metric_inc(&learn_jobs_skipped);
+    } else {
+        metric_inc(&learn_jobs_failed);
+        log_failure(t, r, e, buf_slice(&why));
+    }
+}
+
+/* --- the thread --- */
+
+static bool learn_job_next(struct rspamd_learn *t, struct reading *r)
+{
+    (void)pthread_mutex_lock(&t->lock);
+    bool found = learn_queue_take(&t->learn_queue, &r->account, &r->learn_job);
+    t->awake = found;
+    (void)pthread_mutex_unlock(&t->lock);
+    return found;
+}
+
+static void rspamd_learn_work(void *arg)
+{
+    struct rspamd_learn *t = arg;
+    SCOPED(reading_fini) struct reading r = {.backend = t->cfg.backend};
+    t->working = true;
+    while (!t->stopped && learn_job_next(t, &r)) {
+        learn_job_run(t, &r);
+        pause_for(t, PAUSE_MS);
+    }
+    t->working = false;
+    if (t->stopped) {
+        loop_stop(t->loop);
+    }
+}
+
+static void on_wake(struct loop *l, struct loop_task *task)
+{
+    struct rspamd_learn *t = LIST_ENTRY(task, struct rspamd_learn, wake_task);
+    if (fiber_spawn(l, rspamd_learn_work, t) != OK) { /* the next lesson tries again */
+        (void)pthread_mutex_lock(&t->lock);
+        t->awake = false;
+        (void)pthread_mutex_unlock(&t->lock);
+    }
+}
+
+static void on_stop(struct loop *l, struct loop_task *task)
+{
+    struct rspamd_learn *t = LIST_ENTRY(task, struct rspamd_learn, stop_task);
+    t->stopped = true;
+    if (t->dial != NULL) {
+        dial_cancel(t->dial);
+    }
+    if (!t->working) {
+        loop_stop(l);
+    }
+}
+
+static void *rspamd_learn_thread(void *loop)
+{
+    loop_run(loop);
+    return NULL;
+}
+
+void rspamd_learn_add(void *rspamd_learn, const struct account_ref *account, struct mailbox_id mailbox,
+                      const struct uidset *uids, bool spam)
+{
+    struct rspamd_learn *t = rspamd_learn;
+    (void)pthread_mutex_lock(&t->lock);
+    metric_add(&learn_jobs_dropped, learn_queue_add(&t->learn_queue, account, mailbox, uids, spam));
+    bool was_awake = t->awake;
+    t->awake = true;
+    (void)pthread_mutex_unlock(&t->lock);
+    if (!was_awake) {
+        loop_post(t->loop, &t->wake_task);
+    }
+}
+
+/* --- life --- */
+
+static enum err url_parse(const char *url, struct arena *arena, struct filter_server *out, struct buf *why)
+{
+    enum err e = filter_server_parse_url(slice_str(url), CONTROLLER_PORT, arena, out);
+    if (e != OK) { /* not quoted: it may have a password */
+        return EXPLAIN(why, e, "rspamd.controller_url is not http://HOST:PORT");
+    }
+    return OK;
+}
+
+enum err rspamd_learn_url_check(const char *url, struct buf *why)
+{
+    struct filter_server controller;
+    SCOPED_ARENA(arena, 16 * HTTP_URL_BYTES);
+    return url[0] == '\0' ? OK : url_parse(url, &arena, &controller, why);
+}
+
+static enum err password_read(struct rspamd_learn *t, struct buf *why)
+{
+    enum err e = t->cfg.password_file[0] == '\0' ? OK : file_read(t->cfg.password_file, &t->password, why);
+    if (e != OK) {
+        return EXPLAIN(why, e, " (rspamd.password_file)");
+    }
+    return OK;
+}
+
+static enum err rspamd_learn_start(struct rspamd_learn *t, struct buf *why)
+{
+    const struct loop_config loop = {.backend = t->cfg.io, .fibers_max = 4};
+    struct metric *const counters[] = {&learn_jobs_spam, &learn_jobs_ham, &learn_jobs_skipped, &learn_jobs_failed,
+                                       &learn_jobs_dropped};
+    TRY(url_parse(t->cfg.url, &t->arena, &t->controller, why));
+    TRY(password_read(t, why));
+    TRY(filter_server_dns_open(&t->dns, why));
+    TRY(loop_new(&loop, &t->loop));
+    for (size_t i = 0; i < sizeof(counters) / sizeof(counters[0]); i++) {
+        metric_register(counters[i]);
+    }
+    if (pthread_create(&t->thread, NULL, rspamd_learn_thread, t->loop) != 0) {
+        return ERR_LIMIT;
+    }
+    (void)pthread_setname_np(t->thread, "pb-teacher"); /* for operators' eyes only */
+    t->running = true;
+    return OK;
+}
+
+enum err rspamd_learn_open(const struct rspamd_learn_config *cfg, struct rspamd_learn **out, struct buf *why)
+{
+    *out = NULL;
+    if (cfg->url[0] == '\0') {
+        return OK;
+    }
+    struct rspamd_learn *t = mem_alloc(sizeof(*t));
+    if (t == NULL) {
+        return ERR_NOMEM;
+    }
+    *t = (struct rspamd_learn){
+        .cfg = *cfg, .wake_task.fn = on_wake, .stop_task.fn = on_stop, .lock = PTHREAD_MUTEX_INITIALIZER};
+    arena_init(&t->arena, 16 * HTTP_URL_BYTES);
+    buf_init(&t->password, PASSWORD_BYTES_MAX);
+    learn_queue_init(&t->learn_queue);
+    enum err e = rspamd_learn_start(t, why);
+    if (e != OK) {
+        rspamd_learn_close(t);
+        return e;
+    }
+    *out = t;
+    return OK;
+}
+
+void rspamd_learn_close(struct rspamd_learn *t)
+{
+    if (t == NULL) {
+        return;
+    }
+    if (t->running) {
+        loop_post(t->loop, &t->stop_task);
+        dns_stop(t->dns);
+        (void)pthread_join(t->thread, NULL);
+    }
+    loop_free(t->loop);
+    dns_close(t->dns);
+    learn_queue_fini(&t->learn_queue);
+    buf_wipe(&t->password);
+    arena_fini(&t->arena);
+    mem_free(t);
+}

@@ -1,0 +1,39 @@
+/* Teaches Rspamd's controller what users call spam and what they do not. It has a thread of its own, and sends one
+ * message at a time. Lessons wait in memory only (learn_queue.h), so those that wait at the end are lost. */
+#ifndef FRONTEND_FILTER_RSPAMD_LEARN_H
+#define FRONTEND_FILTER_RSPAMD_LEARN_H
+
+#include "frontend/backend/backend.h"
+#include "frontend/net/loop.h"
+#include "proto/base/uidset.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+struct rspamd_learn;
+
+struct rspamd_learn_config {
+    const char *url;           /* "": there is no teacher */
+    const char *password_file; /* "": no password is sent */
+    uint64_t timeout_ms;       /* for one message */
+    struct backend *backend;   /* outlives the teacher */
+    enum io_backend io;
+};
+
+/* Checks how the URL is written. ERR_INVAL with the reason in why. */
+MUST_CHECK enum err rspamd_learn_url_check(const char *url, struct buf *why);
+/* *out is NULL without a URL. ERR_INVAL, ERR_IO with the reason in why. */
+MUST_CHECK enum err rspamd_learn_open(const struct rspamd_learn_config *cfg, struct rspamd_learn **out,
+                                      struct buf *why);
+/* Nobody may call rspamd_learn_add any more. NULL is fine. */
+void rspamd_learn_close(struct rspamd_learn *t);
+/* Notes the messages for later. Any thread; it does not wait. `teacher` is the struct teacher. */
+void rspamd_learn_add(void *rspamd_learn, const struct account_ref *account, struct mailbox_id mailbox,
+                      const struct uidset *uids, bool spam);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* FRONTEND_FILTER_RSPAMD_LEARN_H */

@@ -1,0 +1,21 @@
+/* What an account remembers for its scripts (proto/schema/outcome.proto). Deliveries write it. */
+#ifndef FRONTEND_SIEVE_HOST_SCRIPT_DUP_RECORDS_H
+#define FRONTEND_SIEVE_HOST_SCRIPT_DUP_RECORDS_H
+
+#include "frontend/backend/backend.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+/* The 16 bytes under which a mark of any length is stored. */
+struct u128 script_dup_records_key(struct slice text);
+/* 0: it is not there. Blocks the fiber, and fails as backend_call does. */
+MUST_CHECK enum err script_dup_records_read(struct backend *b, struct account_ref *a, struct slice text,
+                                            uint32_t *out_count);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* FRONTEND_SIEVE_HOST_SCRIPT_DUP_RECORDS_H */

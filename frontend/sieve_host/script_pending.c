@@ -1,0 +1,267 @@
+#include "frontend/sieve_host/script_pending.h"
+
+#include "frontend/mail/downgrade.h"
+#include "frontend/mail/submit.h"
+#include "frontend/mail/upload_whole.h"
+#include "frontend/sieve/compose/generated_call.h"
+#include "frontend/sieve/sieve_notice.h"
+#include "frontend/sieve_host/script_dup_records.h"
+#include "frontend/sieve_host/script_log.h"
+#include "frontend/sieve_host/script_queue.h"
+#include "proto/base/minmax.h"
+#include "proto/base/scope.h"
+#include "proto/rpc/outcome.h"
+
+#define OUTCOME_BYTES_MAX (48 * 1024) /* beside a body and a record in one frame */
+#define REQUEST_BYTES_MAX (1024 * 1024)
+#define ANSWERED_AUTOMATIC_S (7 * 24 * 3600) /* longer than servers try a message before they bounce it */
+
+enum err script_pending_pack(const Pb__Outcome *outcome, struct arena *arena, ProtobufCBinaryData *out)
+{
+    size_t bytes = pb__outcome__get_packed_size(outcome);
+    if (bytes > OUTCOME_BYTES_MAX) {
+        return ERR_LIMIT;
+    }
+    uint8_t *packed = arena_alloc(arena, bytes + 1);
+    if (packed == NULL) {
+        return ERR_NOMEM;
+    }
+    *out = (ProtobufCBinaryData){.len = pb__outcome__pack(outcome, packed), .data = packed};
+    return OK;
+}
+
+static bool pending_are_used_up(const struct script_pending *pending_ids)
+{
+    return pending_ids->out != NULL &&
+           pending_ids->out->n_pending_ids >= size_min(SCRIPT_PENDING_MAX, pending_ids->plan->recipient->pending_max);
+}
+
+static enum err commit_pending(const struct script_pending *pending_ids, struct shard_id shard, Pb__OpDeliver op,
+                               const struct spooled_message *content, struct arena *arena)
+{
+    const struct script_plan *p = pending_ids->plan;
+    const struct upload_request req = UPLOAD_REQUEST(METHOD_DELIVER, op);
+    Pb__Handoff handoff = PB__HANDOFF__INIT;
+    SCOPED_REPLY(reply);
+    if (pending_are_used_up(pending_ids)) {
+        return ERR_LIMIT;
+    }
+    handoff.shard = shard.v;
+    handoff.recipients = op.recipients;
+    handoff.n_recipients = op.n_recipients;
+    op.n_recipients = 0;
+    op.handoffs = (Pb__Handoff *[]){&handoff};
+    op.n_handoffs = 1;
+    op.pending = true;
+    TRY(upload_spooled(p->host->backend, &p->recipient->commit_shard, content, &req, arena, &reply));
+    pending_ids->out->pending_ids[pending_ids->out->n_pending_ids++] =
+        ((const Pb__OpDeliverResult *)reply.message)->pending_id;
+    return OK;
+}
+
+static enum err commit_at_once(const struct script_plan *p, Pb__OpDeliver op, const struct spooled_message *content,
+                               struct arena *arena)
+{
+    const struct upload_request req = UPLOAD_REQUEST(METHOD_DELIVER, op);
+    SCOPED_REPLY(reply);
+    return upload_spooled(p->host->backend, &p->recipient->commit_shard, content, &req, arena, &reply);
+}
+
+static enum err commit_outcome(const struct script_pending *pending_ids, const struct account_ref *account,
+                               Pb__Outcome *outcome, const struct spooled_message *content, enum submit_kind kind)
+{
+    struct script_plan *p = pending_ids->plan;
+    const struct submit from = {.cfg = p->mail->cfg->submit, .kind = kind, .sender_proven = p->mail->vouched};
+    Pb__Origin origin;
+    Pb__Recipient row = PB__RECIPIENT__INIT;
+    Pb__OpDeliver op = PB__OP_DELIVER__INIT;
+    SCOPED_ARENA(arena, REQUEST_BYTES_MAX);
+    if (outcome->n_unless == 0 && pending_ids->condition != NULL && account == p->host->account) {
+        outcome->unless = pending_ids->condition->unless;
+        outcome->n_unless = pending_ids->condition->n_unless;
+    }
+    outcome->message = pending_ids->run;
+    TRY(script_pending_pack(outcome, &arena, &row.outcome));
+    row.has_outcome = true;
+    row.expendable = kind == SUBMIT_REPLY || p->recipient->junk;
+    row.account = account->id.v;
+    row.address = (char *)(uintptr_t)p->recipient->address;
+    op.recipients = (Pb__Recipient *[]){&row};
+    op.n_recipients = 1;
+    op.reverse_path = (char *)(uintptr_t)p->mail->reverse_path;
+    op.id = (char *)(uintptr_t)p->mail->id;
+    op.outcomes = true;
+    submit_set_origin(&from, &origin, &op);
+    if (pending_ids->out == NULL) {
+        return commit_at_once(p, op, content, &arena);
+    }
+    return commit_pending(pending_ids, account->shard, op, content, &arena);
+}
+
+static enum err commit_with_version(const struct script_pending *pending_ids, const struct account_ref *account,
+                                    Pb__Outcome *outcome, const struct script_version *v)
+{
+    struct spooled_message content;
+    SCOPED(spooled_fini) struct spooled_message room;
+    spooled_init(&room, pending_ids->plan->mail->cfg->spool);
+    TRY(script_plan_content(pending_ids->plan, v, &room, &content));
+    return commit_outcome(pending_ids, account, outcome, &content, SUBMIT_REDIRECT);
+}
+
+enum err script_pending_commit_version(const struct script_pending *pending_ids, struct script_version *v)
+{
+    if (v->outcome.n_copies + v->outcome.n_mails + v->outcome.n_dup_records == 0 && v->outcome.count == NULL) {
+        return OK;
+    }
+    return commit_with_version(pending_ids, pending_ids->plan->host->account, &v->outcome, v);
+}
+
+enum err script_pending_commit_charged(const struct script_pending *pending_ids, struct script_version *v)
+{
+    Pb__QueueMail *mails[OUTCOME_MAILS_MAX];
+    Pb__Outcome theirs = PB__OUTCOME__INIT;
+    size_t n_own = 0;
+    if (v->charged.id.v == 0 || v->charged.id.v == pending_ids->plan->host->account->id.v) {
+        return OK;
+    }
+    theirs.mails = mails;
+    for (size_t i = 0; i < v->outcome.n_mails; i++) {
+        Pb__QueueMail *mail = v->outcome.mails[i];
+        if (mail->account == v->charged.id.v && theirs.n_mails < OUTCOME_MAILS_MAX) {
+            mails[theirs.n_mails++] = mail;
+        } else {
+            v->outcome.mails[n_own++] = mail;
+        }
+    }
+    v->outcome.n_mails = n_own;
+    return commit_with_version(pending_ids, &v->charged, &theirs, v);
+}
+
+/* --- letters --- */
+
+static enum err generated_write(void *held, struct slice bytes)
+{
+    struct slice body;
+    return spooled_write(held, bytes, &body);
+}
+
+/* A letter that leaves is downgraded before it is signed, as a user's own mail is. */
+static enum err generated_spool(const struct sieve_generated *generated, const struct submit_rcpts *to,
+                                struct spooled_message *io)
+{
+    const struct downgrade_config config = {
+        .write = generated_write, .user = io, .place = io->body.place, .utf8 = true, .keep_signed = true};
+    TRY(generated_write(io, slice_str("Return-Path: <")));
+    TRY(generated_write(io, slice_str(generated->reverse_path)));
+    TRY(generated_write(io, slice_str(">\r\n")));
+    return submit_rcpts_leave(to) ? downgrade_whole(&config, generated->text) : generated_write(io, generated->text);
+}
+
+static enum err generated_address(struct script_plan *p, const struct sieve_generated *generated, const char *notify,
+                                  struct submit_rcpts *io_to, Pb__Outcome *io)
+{
+    for (uint32_t i = 0; i < generated->n_to; i++) {
+        const struct sieve_address to = {.address = generated->to[i], .notify = notify, .ret = ""};
+        enum err e = script_queue_add(p, SUBMIT_REPLY, &to, io_to);
+        if (e == ERR_NOTFOUND || e == ERR_PERM || e == ERR_LIMIT) {
+            script_log_unsent(p, to.address, e);
+        } else {
+            TRY(e);
+        }
+    }
+    enum err e = script_plan_count(p, "letters of the hour", (uint32_t)io_to->n, p->mail->cfg->generated_hour, io);
+    if (e == ERR_THROTTLED) {
+        script_log_unsent(p, generated->to[0], e);
+        io_to->n = 0;
+        return OK;
+    }
+    return e;
+}
+
+/* sieve.reply_sender=user. A letter with a sender can be bounced or refused, and so can the answer to that. So only one
+ * letter a week that answers automatic mail gets a sender; *out_dup_record remembers it. */
+static enum err generated_give_sender(const struct script_plan *p, struct sieve_generated *io,
+                                      struct sieve_dup_record *out_dup_record)
+{
+    const struct sieve_facts *facts = p->job->facts;
+    uint32_t answered = 0;
+    if (!p->mail->cfg->generated_from_user || io->reverse_path[0] != '\0' || io->n_to == 0) {
+        return OK;
+    }
+    if (facts->occasion == SIEVE_AT_DELIVERY &&
+        (facts->from[0] == '\0' || generated_is_auto_submitted(p->job->message->header))) {
+        *out_dup_record =
+            (struct sieve_dup_record){.key = slice_str("answered automatic mail"), .seconds = ANSWERED_AUTOMATIC_S};
+        TRY(script_dup_records_read(p->host->backend, p->host->account, out_dup_record->key, &answered));
+    }
+    if (answered == 0) {
+        io->reverse_path = io->author;
+    }
+    return OK;
+}
+
+/* notify: as NOTIFY has it. mark: one more to leave, unless its time is 0. */
+static enum err commit_generated(const struct script_pending *pending_ids, const struct sieve_generated *generated,
+                                 const char *notify, struct sieve_dup_record dup_record)
+{
+    struct script_plan *p = pending_ids->plan;
+    Pb__Outcome outcome = PB__OUTCOME__INIT;
+    struct submit_rcpts to = {.n = 0};
+    TRY(generated_address(p, generated, notify, &to, &outcome));
+    if (to.n == 0 && generated->n_to > 0) {
+        return OK;
+    }
+    SCOPED(spooled_fini) struct spooled_message content = {.body.fd = -1};
+    spooled_init(&content, p->mail->cfg->spool);
+    TRY(generated_spool(generated, &to, &content));
+    if (to.n > 0) {
+        TRY(script_queue_generated(p, generated, &to, &content, &outcome));
+    }
+    if (generated->fcc != NULL) {
+        TRY(script_plan_copy(p, NULL, generated->fcc, &outcome));
+    }
+    TRY(script_plan_dup_records(p, (struct sieve_dup_record[]){generated->once, dup_record}, 2, &outcome));
+    TRY(script_plan_unless(p, &outcome));
+    outcome.n_unless -= dup_record.seconds > 0;
+    return commit_outcome(pending_ids, p->host->account, &outcome, &content, SUBMIT_REPLY);
+}
+
+enum err script_pending_commit_generated(const struct script_pending *pending_ids,
+                                         const struct sieve_generated *generated)
+{
+    struct sieve_generated sent = *generated;
+    struct sieve_dup_record dup_record = {.seconds = 0};
+    TRY(generated_give_sender(pending_ids->plan, &sent, &dup_record));
+    bool given = sent.reverse_path != generated->reverse_path;
+    return commit_generated(pending_ids, &sent, given ? "NEVER" : "", dup_record); /* RFC 3834, 3.3 */
+}
+
+/* The operator reads of a global script's problem in the log; the owner could do nothing about it. */
+static enum err notify_owner(const struct script_pending *pending_ids)
+{
+    struct script_plan *p = pending_ids->plan;
+    struct sieve_generated notice;
+    uint32_t told;
+    if (p->failed == NULL || p->failed->location != SIEVE_PERSONAL || pending_are_used_up(pending_ids)) {
+        return OK;
+    }
+    TRY(sieve_notice_problem(p->job->facts, p->job->message, p->failed, &p->problem, p->host->arena, &notice));
+    TRY(script_dup_records_read(p->host->backend, p->host->account, notice.once.key, &told));
+    if (told > 0) {
+        return OK;
+    }
+    return script_pending_commit_generated(pending_ids, &notice);
+}
+
+enum err script_pending_commit_all_generated(const struct script_pending *pending_ids,
+                                             const struct sieve_result *result)
+{
+    for (uint32_t i = 0; i < result->n_actions; i++) {
+        const struct sieve_action *action = &result->actions[i];
+        if (action->kind == SIEVE_ACTION_GENERATED &&
+            !(action->generated.kind == SIEVE_GENERATED_VACATION && pending_ids->plan->files_junk)) {
+            TRY(script_pending_commit_generated(pending_ids, &action->generated));
+        }
+    }
+    return notify_owner(pending_ids);
+}

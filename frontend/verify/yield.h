@@ -1,0 +1,27 @@
+/* A sender decides how long a header is, so loops over it let the other connections of the event loop go on. */
+#ifndef FRONTEND_VERIFY_YIELD_H
+#define FRONTEND_VERIFY_YIELD_H
+
+#include <stddef.h>
+
+#include "frontend/net/fiber.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+#define YIELD_BYTES 16384
+
+/* After a step of so many bytes, with `left` still to go: breathes once in YIELD_BYTES, so never in a usual header. */
+static inline void yield_in_text(size_t left, size_t step)
+{
+    if (left / YIELD_BYTES != (left + step) / YIELD_BYTES) {
+        fiber_yield();
+    }
+}
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* FRONTEND_VERIFY_YIELD_H */

@@ -1,0 +1,45 @@
+/* Signs of life of the threads without which a server is useless: event loops and the store's writer. Each counts its
+ * turns, also when it has nothing to do, and a watchdog looks at the counts. */
+#ifndef PROTO_BASE_LIVENESS_H
+#define PROTO_BASE_LIVENESS_H
+
+#include <pthread.h>
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "proto/base/list.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+/* The longest that a thread with a pulse may sleep between two beats. */
+#define LIVENESS_MS_MAX 1000
+
+struct liveness {
+    struct list node;
+    const char *name;
+    bool beat; /* atomic: since the last liveness_take_stalled that found all alive */
+};
+
+/* The thread owns p, and keeps it and the name from liveness_begin to liveness_end. */
+void liveness_begin(struct liveness *p, const char *name);
+void liveness_end(struct liveness *p);
+
+static inline void liveness_beat(struct liveness *p)
+{
+    __atomic_store_n(&p->beat, true, __ATOMIC_RELAXED);
+}
+
+/* Returns the name of a thread that has not beaten. NULL: all have, and all must beat again for the next call. */
+const char *liveness_take_stalled(void);
+/* Whether some thread of this process waits for a disk right now. Reads /proc. */
+bool liveness_disk_wait(void);
+/* The processor time that a thread has used. It grows whenever the thread wakes. */
+uint64_t liveness_cpu_ns(pthread_t thread);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* PROTO_BASE_LIVENESS_H */

@@ -1,0 +1,27 @@
+/* How old a log's entries are. Log rows have no timestamps: a mark has the wall clock's time at which an entry was
+ * appended here, and stands for all entries up to the next mark. Pure functions of a transaction. */
+#ifndef REPLICATION_LOG_TIME_INDEX_H
+#define REPLICATION_LOG_TIME_INDEX_H
+
+#include "proto/base/kv.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+struct log_time {
+    uint64_t index;
+    uint64_t wall_ms;
+};
+
+MUST_CHECK enum err log_time_put(struct kv_txn *t, uint32_t replica, struct log_time stamp);
+/* The first mark at or after `index`. ERR_NOTFOUND. A damaged one has the time 0. */
+MUST_CHECK enum err log_time_from(struct kv_txn *t, uint32_t replica, uint64_t index, struct log_time *out);
+/* Deletes the marks whose entries all lie before log_first. */
+MUST_CHECK enum err log_times_trim(struct kv_txn *t, uint32_t replica, uint64_t log_first);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* REPLICATION_LOG_TIME_INDEX_H */

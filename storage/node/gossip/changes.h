@@ -1,0 +1,50 @@
+/* What a node tells in its map, in the order of its last change. Each change gets the next stamp, so a caller that
+ * names the last stamp that it has seen costs only what has changed since. */
+#ifndef STORAGE_NODE_GOSSIP_CHANGES_H
+#define STORAGE_NODE_GOSSIP_CHANGES_H
+
+#include <stdint.h>
+
+#include "proto/base/list.h"
+
+enum change_kind { CHANGE_LEADER, CHANGE_STATE, CHANGE_HEALTH, CHANGE_KINDS };
+
+/* A member of what changes. All zero: that has never changed. */
+struct change {
+    struct list node;
+    uint64_t stamp;
+    enum change_kind kind;
+};
+
+struct changes {
+    struct list all;
+    uint64_t stamp;
+};
+
+static inline void change_forget(struct change *c)
+{
+    if (c->stamp != 0) {
+        list_remove(&c->node);
+        c->stamp = 0;
+    }
+}
+
+static inline void change_append(struct changes *changes, struct change *c, enum change_kind kind)
+{
+    change_forget(c);
+    c->kind = kind;
+    c->stamp = ++changes->stamp;
+    list_push_back(&changes->all, &c->node);
+}
+
+/* The first change behind a stamp; &changes->all if there is none. */
+static inline struct list *changes_since(struct changes *changes, uint64_t stamp)
+{
+    struct list *it = changes->all.prev;
+    while (it != &changes->all && LIST_ENTRY(it, struct change, node)->stamp > stamp) {
+        it = it->prev;
+    }
+    return it->next;
+}
+
+#endif /* STORAGE_NODE_GOSSIP_CHANGES_H */

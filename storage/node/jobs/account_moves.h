@@ -1,0 +1,25 @@
+/* Drives the moves of accounts out of the shards that this node leads (deploy/docs/adr/0010), four accounts at a time.
+ * While accounts are only copied, each gets a few seconds in turn; one that is fenced is moved to the end. All that is
+ * known of a move is in the state, so a new leader goes on where the old one was. One thread, and three more while
+ * accounts move; out: proposals of the node's own. */
+#ifndef STORAGE_NODE_JOBS_ACCOUNT_MOVES_H
+#define STORAGE_NODE_JOBS_ACCOUNT_MOVES_H
+
+#include "storage/node/jobs/worker.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+struct account_moves;
+
+/* Starts the thread. The volume's runs. */
+MUST_CHECK enum err account_moves_start(const struct worker *w, struct account_moves **out);
+/* Ends it, while the volume's thread still runs. */
+void account_moves_stop(struct account_moves *m);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* STORAGE_NODE_JOBS_ACCOUNT_MOVES_H */

@@ -1,0 +1,27 @@
+/* What the log and /metrics say of the planner. The balancer's thread. */
+#ifndef STORAGE_NODE_JOBS_BALANCE_LOG_H
+#define STORAGE_NODE_JOBS_BALANCE_LOG_H
+
+#include "storage/node/balance/round.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+struct balance_log {
+    unsigned obstacles; /* a bit for each kind that was logged, and is still there */
+    bool moves;         /* there were some */
+};
+
+/* No planner runs here, or a new one. */
+void balance_log_reset(struct balance_log *l);
+/* The round's change is committed. */
+void balance_log_moves(const struct round *r);
+/* After each round. */
+void balance_log_state(struct balance_log *l, const Pb__ReadBalanceResult *overview);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* STORAGE_NODE_JOBS_BALANCE_LOG_H */

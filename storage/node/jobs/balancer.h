@@ -1,0 +1,41 @@
+/* The thread that sends this node's reports of load and, while the node leads the directory, hosts the planner
+ * (storage/node/balance) and proposes its rows. It does nothing below LEVEL_PLANS. */
+#ifndef STORAGE_NODE_JOBS_BALANCER_H
+#define STORAGE_NODE_JOBS_BALANCER_H
+
+#include "storage/node/cluster/node_table.h"
+#include "storage/node/jobs/worker.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+#define BALANCER_UNKNOWN UINT64_MAX
+
+struct balancer;
+
+/* `requests` as for load_sender_new. */
+MUST_CHECK enum err balancer_new(const struct worker *by, struct writer *writer, const uint32_t *requests,
+                                 struct balancer **out);
+MUST_CHECK enum err balancer_start(struct balancer *b);
+/* No request comes any more. Those that wait are answered. */
+void balancer_stop(struct balancer *b);
+void balancer_free(struct balancer *b);
+
+/* --- any thread --- */
+
+/* Takes over a request of LOAD_REPORT or BALANCE. It does not block. */
+void balancer_take(struct balancer *b, struct rpc_request *r);
+
+/* Both may wait for a round of the planner. ERR_UNAVAILABLE: the planner does not run here, or not yet. */
+
+/* The sizes of the first n shards; BALANCER_UNKNOWN for one that was not reported. */
+MUST_CHECK enum err balancer_shard_bytes(struct balancer *b, uint64_t *out_by_shard, uint32_t n);
+/* As planner_place_new. */
+MUST_CHECK enum err balancer_place_new(struct balancer *b, size_t n_new, struct node_table_plan *io, size_t n_founding);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* STORAGE_NODE_JOBS_BALANCER_H */

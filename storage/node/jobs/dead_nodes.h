@@ -1,0 +1,24 @@
+/* Nodes that are dead for longer than cluster.replace_after, as the directory's leader sees them. It marks them in the
+ * node table, and placement gives what they held to others. A new leader of the directory starts all times again. */
+#ifndef STORAGE_NODE_JOBS_DEAD_NODES_H
+#define STORAGE_NODE_JOBS_DEAD_NODES_H
+
+#include "storage/node/jobs/worker.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+struct dead_nodes;
+
+/* replace_after_ms 0: never. */
+MUST_CHECK enum err dead_nodes_new(uint64_t replace_after_ms, struct dead_nodes **out);
+void dead_nodes_free(struct dead_nodes *d);
+/* Once a second, on the chores thread. */
+void dead_nodes_tick(struct dead_nodes *d, const struct worker *by);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* STORAGE_NODE_JOBS_DEAD_NODES_H */

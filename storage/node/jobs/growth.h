@@ -1,0 +1,24 @@
+/* The thread that sees to added shards and splits: founding.h, splits.h and large_shards.h. It waits for other nodes,
+ * which the chores thread must not. */
+#ifndef STORAGE_NODE_JOBS_GROWTH_H
+#define STORAGE_NODE_JOBS_GROWTH_H
+
+#include "storage/node/jobs/worker.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+struct balancer;
+struct growth;
+
+/* Starts the thread. The volume's runs. */
+MUST_CHECK enum err growth_open(const struct worker *by, struct balancer *balancer, struct growth **out);
+/* Ends it, while the volume's thread still runs. NULL is fine. */
+void growth_close(struct growth *g);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* STORAGE_NODE_JOBS_GROWTH_H */

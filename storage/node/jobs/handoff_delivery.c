@@ -1,0 +1,323 @@
+#include "storage/node/jobs/handoff_delivery.h"
+
+#include "proto/base/bytes.h"
+#include "proto/base/kv_scope.h"
+#include "proto/rpc/flags.h"
+#include "proto/rpc/frame.h"
+#include "replication/log/body.h"
+#include "storage/apply/fsm.h"
+#include "storage/apply/handoff.h"
+#include "storage/apply/precheck.h"
+#include "storage/apply/quota.h"
+#include "storage/apply/sending.h"
+#include "storage/mailbox/content.h"
+#include "storage/mailbox/pb.h"
+#include "storage/node/cluster/node_table.h"
+
+#define OP_BYTES_MAX (512 * 1024)
+#define FRAME_HEAD_ROOM 1024
+
+void handoff_delivery_init(struct handoff_delivery *d, const struct worker *by, struct shard_id from,
+                           const uint8_t prefix[5])
+{
+    d->by = by;
+    d->from = from;
+    memcpy(d->prefix, prefix, sizeof(d->prefix));
+    buf_init(&d->op, OP_BYTES_MAX);
+    buf_init(&d->body, OP_BYTES_MAX);
+    buf_init(&d->result, OP_BYTES_MAX);
+}
+
+void handoff_delivery_fini(struct handoff_delivery *d)
+{
+    buf_fini(&d->op);
+    buf_fini(&d->body);
+    buf_fini(&d->result);
+}
+
+void handoff_delivery_reset(struct handoff_delivery *d)
+{
+    d->tried = d->settled = false;
+    d->staged_index = 0;
+    buf_reset(&d->op);
+    buf_reset(&d->body);
+    buf_reset(&d->result);
+}
+
+static enum err pack(const ProtobufCMessage *m, struct buf *out)
+{
+    buf_reset(out);
+    return pb_pack(m, out);
+}
+
+/* Whether another try may bring another answer. ERR_UNSUPPORTED: the target's leader has not heard yet of the level at
+ * which the mail was accepted. */
+static bool temporary(enum err e)
+{
+    return e == ERR_NOMEM || e == ERR_NOT_LEADER || e == ERR_UNAVAILABLE || e == ERR_TIMEOUT || e == ERR_FULL ||
+           e == ERR_IO || e == ERR_OVERLOAD || e == ERR_SHUTDOWN || e == ERR_CLOSED || e == ERR_UNSUPPORTED;
+}
+
+/* A full mailbox may be emptied: the handoff is tried for a day, as a queue would. It waits longer while the
+ * cluster could not tell anybody of its failure. */
+static bool room_may_come(const struct handoff_delivery *d)
+{
+    return clock_wall_ms(d->by->node->clock) < d->due.entry_ms + HANDOFF_ROOM_WAIT_MS ||
+           (d->due.method == METHOD_DELIVER && node_table_level(d->by->cluster->table) < LEVEL_NOTICES);
+}
+
+bool handoff_delivery_may_retry(const struct handoff_delivery *d, enum err e)
+{
+    if (d->due.method == METHOD_SEND) {
+        return e != OK;
+    }
+    return temporary(e) || (e == ERR_QUOTA && room_may_come(d));
+}
+
+static struct store store_of(const struct handoff_delivery *d, struct kv_txn *t)
+{
+    struct store s = {.t = t};
+    memcpy(s.prefix, d->prefix, sizeof(s.prefix));
+    return s;
+}
+
+static enum err chunk_read(struct handoff_delivery *d, uint64_t off, uint32_t *out_raw_bytes)
+{
+    buf_reset(&d->body);
+    SCOPED_TXN(t);
+    TRY(kv_begin(d->by->node->kv, false, &t));
+    const struct store s = store_of(d, t);
+    return content_chunk(&s, d->due.body, off, &d->body, out_raw_bytes);
+}
+
+/* Sends the chunk that begins at *io_off, and moves that to its end. */
+static enum err stage_chunk(struct handoff_delivery *d, uint64_t account, uint64_t staged_index, uint64_t *io_off)
+{
+    uint32_t raw_bytes;
+    TRY(chunk_read(d, *io_off, &raw_bytes));
+    struct proposal_spec chunk = {.shard = d->due.to,
+                                  .account = {account},
+                                  .method = METHOD_STAGE_CHUNK,
+                                  .staged_index = staged_index,
+                                  .staged_offset = *io_off,
+                                  .staged_raw_bytes = raw_bytes,
+                                  .body = buf_slice(&d->body)};
+    *io_off += repl_piece_span((uint32_t)d->body.len, raw_bytes);
+    return propose_and_wait(d->by, &chunk, NULL);
+}
+
+static enum err stage_chunks(struct handoff_delivery *d, uint64_t account, uint64_t staged_index)
+{
+    for (uint64_t off = 0; off < d->due.body.bytes;) {
+        enum err e = stage_chunk(d, account, staged_index, &off);
+        if (e == ERR_NOTFOUND || e == ERR_STALE) {
+            return ERR_UNAVAILABLE; /* the reservation has ended: the next attempt makes another one */
+        }
+        if (e != OK) {
+            return e;
+        }
+    }
+    return OK;
+}
+
+/* Reservations belong to an account: one of the recipients. Each attempt makes its own, since the one before may be
+ * used up or gone. */
+static enum err stage_begin(struct handoff_delivery *d, uint64_t account, uint64_t *out_index)
+{
+    Pb__OpStageBegin begin = PB__OP_STAGE_BEGIN__INIT;
+    begin.account = account;
+    begin.size = d->due.body.bytes;
+    begin.away = true;                  /* a delivery goes on to an account that has moved */
+    begin.expected = d->due.body.bytes; /* a try every second must not write what cannot be kept */
+    SCOPED_BUF(op, OP_BYTES_MAX);
+    buf_reset(&d->result);
+    TRY(pack(&begin.base, &op));
+    struct proposal_spec spec = {
+        .shard = d->due.to, .account = {account}, .method = METHOD_STAGE_BEGIN, .op = buf_slice(&op)};
+    TRY(propose_and_wait(d->by, &spec, &d->result));
+    Pb__OpStageBeginResult *r = pb__op_stage_begin_result__unpack(NULL, d->result.len, buf_slice(&d->result).p);
+    if (r == NULL) {
+        return ERR_CORRUPT;
+    }
+    *out_index = r->staged_index;
+    pb__op_stage_begin_result__free_unpacked(r, NULL);
+    return OK;
+}
+
+/* Gives the space back. If that fails too, the reservation expires. */
+static void stage_abort(struct handoff_delivery *d, uint64_t account, uint64_t staged_index)
+{
+    Pb__OpStageAbort abort_op = PB__OP_STAGE_ABORT__INIT;
+    abort_op.account = account;
+    abort_op.staged_index = staged_index;
+    SCOPED_BUF(op, OP_BYTES_MAX);
+    if (pack(&abort_op.base, &op) != OK) {
+        return;
+    }
+    struct proposal_spec spec = {
+        .shard = d->due.to, .account = {account}, .method = METHOD_STAGE_ABORT, .op = buf_slice(&op)};
+    (void)!propose_and_wait(d->by, &spec, NULL);
+}
+
+static enum err stage_or_abort(struct handoff_delivery *d, uint64_t account, uint64_t staged_index)
+{
+    enum err e = stage_chunks(d, account, staged_index);
+    if (e != OK) {
+        stage_abort(d, account, staged_index);
+    }
+    return e;
+}
+
+/* A large body goes to the target shard as a staged one, in the name of the first recipient that may have it.
+ * *out_refused: none may. */
+static enum err stage_body(struct handoff_delivery *d, const Pb__OpDeliver *op, uint64_t *out_index, bool *out_refused)
+{
+    enum err e = ERR_NOTFOUND;
+    for (size_t i = 0; i < op->n_recipients; i++) {
+        uint64_t account = op->recipients[i]->account;
+        e = stage_begin(d, account, out_index);
+        if (e == OK) {
+            return stage_or_abort(d, account, *out_index);
+        }
+        if (temporary(e) || e == ERR_CORRUPT || e == ERR_LIMIT) {
+            return e; /* a full budget frees itself when older uploads expire */
+        }
+    }
+    *out_refused = !handoff_delivery_may_retry(d, e);
+    return e;
+}
+
+/* Whether the mailbox is known to be too full. All else is for apply to find out. */
+static bool lacks_room(const struct handoff_delivery *d, const struct store *s, const Pb__OpDeliver *op,
+                       const Pb__Recipient *r)
+{
+    struct account_row row;
+    if (op->outcomes && r->has_outcome) {
+        return outcome_lacks_room(s, clock_wall_ms(d->by->node->clock), r, d->due.body.bytes);
+    }
+    return account_get_live(s, (struct account_id){r->account}, &row) == OK && quota_is_full(&row);
+}
+
+/* A copy that waits for room is tried some 250 times, and each try would write its body to the log. ERR_QUOTA: all its
+ * mailboxes are still full, and it may wait on. */
+static enum err check_room(const struct handoff_delivery *d, const Pb__OpDeliver *op)
+{
+    if (!handoff_due_waits(&d->due, d->from) || !room_may_come(d)) {
+        return OK;
+    }
+    SCOPED_TXN(t);
+    TRY(kv_begin(d->by->node->kv, false, &t));
+    const struct store s = store_of(d, t);
+    for (size_t i = 0; i < op->n_recipients; i++) {
+        if (!lacks_room(d, &s, op, op->recipients[i])) {
+            return OK;
+        }
+    }
+    return ERR_QUOTA;
+}
+
+static enum err stage_for_deliver(struct handoff_delivery *d, Pb__OpDeliver *op, bool *out_refused)
+{
+    if (op->n_recipients == 0 || op->body == NULL) {
+        return ERR_CORRUPT;
+    }
+    TRY(check_room(d, op));
+    op->packed &= ~PACKED_BODY;
+    return stage_body(d, op, &op->body->staged_index, out_refused);
+}
+
+/* An OpSend needs its body also when all recipients are gone, for the notice. So it is staged for account 0. */
+static enum err stage_for_send(struct handoff_delivery *d, Pb__OpSend *op)
+{
+    if (op->body == NULL) {
+        return ERR_CORRUPT;
+    }
+    const Pb__OpDeliver local = sending_local_delivery(op);
+    TRY(check_room(d, &local));
+    op->packed &= ~PACKED_BODY;
+    TRY(stage_begin(d, 0, &op->body->staged_index));
+    d->staged_index = op->body->staged_index;
+    return stage_or_abort(d, 0, d->staged_index);
+}
+
+void handoff_delivery_unstage(struct handoff_delivery *d)
+{
+    if (d->staged_index != 0) {
+        stage_abort(d, 0, d->staged_index);
+    }
+}
+
+/* Reads the body into d->body, if it can go as the operation's attachment. */
+static enum err body_attach(struct handoff_delivery *d, bool *out_attached)
+{
+    bool attached;
+    buf_reset(&d->body);
+    SCOPED_TXN(t);
+    TRY(kv_begin(d->by->node->kv, false, &t));
+    const struct store s = store_of(d, t);
+    TRY(content_attachment(&s, d->due.body, &d->body, &attached));
+    *out_attached = attached && d->op.len + d->body.len + FRAME_HEAD_ROOM <= RPC_FRAME_BYTES_MAX;
+    return OK;
+}
+
+/* Stages the body in the target, and packs the operation anew. A body that is one blob becomes one piece. */
+static enum err body_stage(struct handoff_delivery *d, bool *out_refused)
+{
+    ProtobufCMessage *op;
+    SCOPED_ARENA(arena, SIZE_MAX / 2);
+    TRY(pb_unpack_stored(method_info(d->due.method)->request, buf_slice(&d->op), &arena, &op));
+    if (d->due.method == METHOD_SEND) {
+        TRY(stage_for_send(d, (Pb__OpSend *)op));
+    } else {
+        TRY(stage_for_deliver(d, (Pb__OpDeliver *)op, out_refused));
+    }
+    buf_reset(&d->body);
+    return pack(op, &d->op);
+}
+
+/* Before a large body is staged once more: the target may have taken the mail, and only the answer was lost. Then
+ * *out_done is true, and d->result is that answer. */
+static enum err answered_before(struct handoff_delivery *d, const struct u128 *id, bool *out_done, enum err *out_status)
+{
+    uint8_t prefix[5];
+    uint64_t now = clock_wall_ms(d->by->node->clock);
+    struct entry_head h = {
+        .method = (uint16_t)d->due.method, .shard = d->due.to, .entry_ms = now, .issue_ms = now, .request_id = *id};
+    buf_reset(&d->result);
+    if (volume_state_prefix(d->by->node->volume, d->due.to, prefix) != OK) {
+        return OK; /* this node has no replica of the target, which will know a repetition by its id */
+    }
+    SCOPED_TXN(t);
+    TRY(kv_begin(d->by->node->kv, false, &t));
+    enum err e = storage_precheck(t, prefix, &h, buf_slice(&d->op), 0, out_done, &d->result);
+    if (temporary(e)) {
+        return e;
+    }
+    if (e == OK && *out_done) {
+        *out_status = err_from_wire(get_le32(buf_slice(&d->result).p));
+        buf_consume(&d->result, APPLY_RESULT_HEAD_BYTES);
+    }
+    return OK; /* if the check refuses it, the proposal will be told */
+}
+
+enum err handoff_delivery_prepare(struct handoff_delivery *d, const struct u128 *id, bool *out_known)
+{
+    bool refused = false;
+    bool attached;
+    TRY(body_attach(d, &attached));
+    if (attached) {
+        return OK;
+    }
+    TRY(answered_before(d, id, out_known, &d->step.status));
+    if (*out_known) {
+        return OK;
+    }
+    enum err e = body_stage(d, &refused);
+    buf_reset(&d->result);
+    if (refused) {
+        d->step.status = e;
+        *out_known = true;
+        return OK;
+    }
+    return e;
+}

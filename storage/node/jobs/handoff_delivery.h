@@ -1,0 +1,47 @@
+/* The delivery of one handoff to its target shard: the operation, and the body where the operation finds it. The chores
+ * thread only; blocks. */
+#ifndef STORAGE_NODE_JOBS_HANDOFF_DELIVERY_H
+#define STORAGE_NODE_JOBS_HANDOFF_DELIVERY_H
+
+#include "proto/base/buf.h"
+#include "storage/apply/housekeeping.h"
+#include "storage/node/jobs/propose_wait.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+struct handoff_delivery {
+    const struct worker *by;
+    struct shard_id from;
+    uint8_t prefix[5];
+    struct handoff_due due;
+    struct buf op;
+    struct buf body;
+    struct buf result;
+    struct propose_step step;
+    uint64_t staged_index; /* of the reservation that account 0 has for it in the target; 0: none */
+    bool tried;            /* it was proposed: the step has a status */
+    bool settled;          /* delivered or finally refused: the row may go */
+};
+
+void handoff_delivery_init(struct handoff_delivery *d, const struct worker *by, struct shard_id from,
+                           const uint8_t prefix[5]);
+void handoff_delivery_fini(struct handoff_delivery *d);
+/* Makes room for another handoff. */
+void handoff_delivery_reset(struct handoff_delivery *d);
+
+/* Makes `op` and `body` ready to be proposed under the request id. *out_known: that need not be done, since the step
+ * has its status already. */
+MUST_CHECK enum err handoff_delivery_prepare(struct handoff_delivery *d, const struct u128 *id, bool *out_known);
+/* After a failed try: gives the staged body back. Else the tries for one full mailbox would use up the shard's budget.
+ */
+void handoff_delivery_unstage(struct handoff_delivery *d);
+/* Whether the handoff is tried again after such a failure. */
+bool handoff_delivery_may_retry(const struct handoff_delivery *d, enum err e);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* STORAGE_NODE_JOBS_HANDOFF_DELIVERY_H */

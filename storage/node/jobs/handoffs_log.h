@@ -1,0 +1,28 @@
+/* What the log says of handoffs that are over: their mail was accepted, so an operator must be able to find it. */
+#ifndef STORAGE_NODE_JOBS_HANDOFFS_LOG_H
+#define STORAGE_NODE_JOBS_HANDOFFS_LOG_H
+
+#include "proto/schema/op.pb-c.h"
+#include "storage/apply/housekeeping.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+struct handoff_outcome {
+    struct shard_id from;
+    const struct handoff_due *due;
+    struct slice op;     /* the packed request */
+    struct slice result; /* the packed result, empty when status is none for each */
+    enum err status;
+};
+
+/* Names each recipient that was refused for good, and those whose copy had waited for room and is in their mailbox now.
+ */
+void handoffs_log(const struct handoff_outcome *c);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* STORAGE_NODE_JOBS_HANDOFFS_LOG_H */

@@ -1,0 +1,24 @@
+/* The housekeeping thread. Once a second it deletes what has lain long enough in the shards that the node leads, and
+ * makes the summaries that older mailboxes lack. It proposes one bounded entry at a time, and no request waits for it.
+ */
+#ifndef STORAGE_NODE_JOBS_HOUSEKEEPER_H
+#define STORAGE_NODE_JOBS_HOUSEKEEPER_H
+
+#include "storage/node/jobs/worker.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+struct housekeeper;
+
+/* Starts the thread. The volume's thread runs. */
+MUST_CHECK enum err housekeeper_open(const struct worker *by, struct housekeeper **out);
+/* Finishes the step in hand. The volume's thread must still run. Takes NULL. */
+void housekeeper_close(struct housekeeper *h);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* STORAGE_NODE_JOBS_HOUSEKEEPER_H */

@@ -1,0 +1,19 @@
+/* Internationalised domains that somebody has made in both spellings (storage/directory/directory.h). Mail goes on to
+ * each, and each start names them, since the users of one are not found under the other's name. */
+#ifndef STORAGE_NODE_JOBS_IDN_DUPLICATES_H
+#define STORAGE_NODE_JOBS_IDN_DUPLICATES_H
+
+#include "storage/node/node_common.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+/* At the start, once the replicas are open. */
+void idn_duplicates_log(const struct node_common *n);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* STORAGE_NODE_JOBS_IDN_DUPLICATES_H */

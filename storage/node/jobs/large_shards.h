@@ -1,0 +1,28 @@
+/* Watches the sizes of the shards that this node leads (deploy/docs/adr/0016). It tells the directory which ones new
+ * accounts are to avoid, and has those split that are above the cluster's size for that. On the thread of growth.h. */
+#ifndef STORAGE_NODE_JOBS_LARGE_SHARDS_H
+#define STORAGE_NODE_JOBS_LARGE_SHARDS_H
+
+#include "storage/directory/cluster.h"
+#include "storage/node/jobs/worker.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+/* What is remembered of a shard; zero at first. */
+struct large_shard {
+    uint64_t next_ms; /* its accounts are not read before then */
+    uint64_t stored;  /* bytes at the last look; 0: it was being split */
+    bool over;        /* it was above the size */
+    bool told;        /* the log has said that it is one account */
+};
+
+/* by_shard has room for SHARDS_MAX + 1. */
+void large_shards_tick(struct large_shard *by_shard, const struct worker *by, const struct dir_cluster *c);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* STORAGE_NODE_JOBS_LARGE_SHARDS_H */

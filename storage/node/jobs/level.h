@@ -1,0 +1,20 @@
+/* The cluster's level (proto/rpc/level.h): the directory's leader raises it when every member says that its program
+ * knows the next one. */
+#ifndef STORAGE_NODE_JOBS_LEVEL_H
+#define STORAGE_NODE_JOBS_LEVEL_H
+
+#include "storage/node/jobs/worker.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+/* Once a second, on the chores thread. Only a new cluster is at the first level: it gets first_replicas with its first
+ * rise. */
+void level_tick(const struct worker *by, uint32_t first_replicas);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* STORAGE_NODE_JOBS_LEVEL_H */

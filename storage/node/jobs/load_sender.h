@@ -1,0 +1,27 @@
+/* This node's reports to the directory's leader: its store, and size, members and requests of the shards that it leads
+ * (balance/load_stats.h says when). The balancer's thread. */
+#ifndef STORAGE_NODE_JOBS_LOAD_SENDER_H
+#define STORAGE_NODE_JOBS_LOAD_SENDER_H
+
+#include "proto/schema/placement.pb-c.h"
+#include "storage/node/jobs/worker.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+struct load_sender;
+
+/* `requests` has a counter for each shard, which other threads raise. */
+MUST_CHECK enum err load_sender_new(const struct worker *by, struct writer *writer, const uint32_t *requests,
+                                    struct load_sender **out);
+void load_sender_free(struct load_sender *l);
+/* Sends a report if one is due, and waits for the answer. If this node leads the directory, it returns the report
+ * instead, valid until the next call. Otherwise NULL. */
+const Pb__ReadLoadReport *load_sender_tick(struct load_sender *l);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* STORAGE_NODE_JOBS_LOAD_SENDER_H */

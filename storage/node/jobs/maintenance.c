@@ -1,0 +1,232 @@
+#include "storage/node/jobs/maintenance.h"
+
+#include "proto/base/cond.h"
+#include "proto/base/log.h"
+#include "proto/base/mem.h"
+#include "proto/base/minmax.h"
+#include "storage/node/cluster/node_table.h"
+#include "storage/node/jobs/backup_time.h"
+#include "storage/node/jobs/dead_nodes.h"
+#include "storage/node/jobs/handoff_replies.h"
+#include "storage/node/jobs/handoffs.h"
+#include "storage/node/jobs/identity.h"
+#include "storage/node/jobs/level.h"
+#include "storage/node/jobs/own_row.h"
+
+#define TICK_MS 1000 /* the node's own state, and retries of what could not be delivered */
+
+struct maintenance {
+    struct worker worker;
+    const struct node_common *node;
+    pthread_t thread;
+    bool started;
+    pthread_mutex_t lock;
+    pthread_cond_t wake;
+    struct handoff_replies *replies;
+    uint64_t last_reply; /* the shards of the replies up to this one have been marked dirty */
+    bool *dirty;         /* by shard: handoffs may be there */
+    bool any_dirty;
+    bool stop;
+    /* The chores thread only: */
+    struct handoffs_walk *walks; /* by shard */
+    struct node_identity identity;
+    struct own_row row;
+    uint32_t first_replicas;
+    struct dead_nodes *dead_nodes;
+};
+
+/* --- work arrives --- */
+
+static void mark_dirty(struct maintenance *c, struct shard_id shard, uint64_t reply)
+{
+    pthread_mutex_lock(&c->lock);
+    c->dirty[shard.v] = true;
+    c->any_dirty = true;
+    c->last_reply = u64_max(c->last_reply, reply);
+    pthread_cond_signal(&c->wake);
+    pthread_mutex_unlock(&c->lock);
+}
+
+void maintenance_reply_after_handoffs(struct maintenance *c, struct rpc_request *r, struct slice result)
+{
+    struct shard_id shard = r->head.shard;
+    mark_dirty(c, shard, handoff_replies_add(c->replies, r, result));
+}
+
+void maintenance_scan_handoffs(struct maintenance *c, struct shard_id shard)
+{
+    mark_dirty(c, shard, 0);
+}
+
+/* --- one pass --- */
+
+/* A tick looks at all handoffs if some are left from before, or a release has come. Otherwise only new ones are looked
+ * at. */
+static void shard_pass(struct maintenance *c, uint32_t number, bool tick)
+{
+    struct handoffs_walk *p = &c->walks[number];
+    uint64_t now_ms = clock_wall_ms(c->node->clock);
+    p->from.v = number;
+    if (tick && (p->left || p->release_ms <= now_ms)) {
+        p->after = 0;
+    }
+    enum err e = handoffs_deliver(&c->worker, p, &c->stop);
+    if (tick) {
+        p->last_ms = now_ms;
+    }
+    p->left = p->left || e != OK;
+    if (!p->left) {
+        return;
+    }
+    if (e != OK && e != ERR_UNAVAILABLE && e != ERR_QUOTA) {
+        log_warn("courier.retry", "handoffs wait for the next try", LOG_U64("shard", number), LOG_ERR(e));
+    }
+    pthread_mutex_lock(&c->lock);
+    c->dirty[number] = true; /* looked at again with the next tick */
+    pthread_mutex_unlock(&c->lock);
+}
+
+static bool take_dirty(struct maintenance *c, uint32_t number)
+{
+    pthread_mutex_lock(&c->lock);
+    bool dirty = c->dirty[number];
+    c->dirty[number] = false;
+    pthread_mutex_unlock(&c->lock);
+    return dirty;
+}
+
+static void handoffs_pass(struct maintenance *c, bool tick)
+{
+    for (uint32_t i = 1; i < node_n_shards(c->node) && !__atomic_load_n(&c->stop, __ATOMIC_RELAXED); i++) {
+        if (take_dirty(c, i) || (tick && c->walks[i].release_ms <= clock_wall_ms(c->node->clock))) {
+            shard_pass(c, i, tick);
+        }
+    }
+}
+
+/* Waits for work or the tick. True when a tick is due. */
+static bool wait_for_work(struct maintenance *c, uint64_t tick_ms, uint64_t *out_last_reply, bool *out_stop)
+{
+    pthread_mutex_lock(&c->lock);
+    for (uint64_t now = clock_mono_ms(c->node->clock); !c->stop && !c->any_dirty && now < tick_ms;
+         now = clock_mono_ms(c->node->clock)) {
+        cond_wait_ms(&c->wake, &c->lock, tick_ms - now);
+    }
+    *out_last_reply = c->last_reply;
+    c->any_dirty = false;
+    *out_stop = c->stop;
+    pthread_mutex_unlock(&c->lock);
+    return clock_mono_ms(c->node->clock) >= tick_ms;
+}
+
+/* What a node sees to once a second. */
+static void once_a_second(struct maintenance *c)
+{
+    const struct cluster *cluster = c->worker.cluster;
+    (void)identity_save_made(c->node, &c->identity);
+    own_row_tick(&c->row, &c->worker);
+    dead_nodes_tick(c->dead_nodes, &c->worker);
+    level_tick(&c->worker, c->first_replicas);
+    backup_time_tick(cluster->table);
+    identity_save_level(c->node, node_table_level(cluster->table), &c->identity);
+}
+
+static void *maintenance_run(void *arg)
+{
+    struct maintenance *c = arg;
+    uint64_t last_reply = 0;
+    uint64_t tick_ms = 0;
+    bool stop = false;
+    while (!stop) {
+        bool tick = wait_for_work(c, tick_ms, &last_reply, &stop);
+        handoffs_pass(c, tick);
+        handoff_replies_send(c->replies, last_reply); /* delivered, or put off: either way the commit stands */
+        if (tick && !stop) {
+            once_a_second(c);
+            tick_ms = clock_mono_ms(c->node->clock) + TICK_MS;
+        }
+    }
+    return NULL;
+}
+
+/* --- life --- */
+
+static enum err components_new(struct maintenance *c, const struct maintenance_config *cfg)
+{
+    c->dirty = mem_sparse(SHARDS_MAX + 1, sizeof(*c->dirty));
+    c->walks = mem_sparse(SHARDS_MAX + 1, sizeof(*c->walks));
+    if (c->dirty == NULL || c->walks == NULL) {
+        return ERR_NOMEM;
+    }
+    for (uint32_t i = 0; i < node_n_shards(c->node); i++) {
+        c->dirty[i] = true; /* what a crash left */
+    }
+    c->any_dirty = true;
+    TRY(handoff_replies_new(c->node->clock, &c->replies));
+    return dead_nodes_new(cfg->replace_after_ms, &c->dead_nodes);
+}
+
+enum err maintenance_new(const struct maintenance_config *cfg, struct maintenance **out)
+{
+    struct maintenance *c = mem_zalloc(sizeof(*c));
+    if (c == NULL) {
+        return ERR_NOMEM;
+    }
+    c->worker = cfg->worker;
+    c->node = cfg->worker.node;
+    c->identity = cfg->identity;
+    c->first_replicas = cfg->first_replicas;
+    c->row = (struct own_row){.peer = cfg->peer_address,
+                              .rpc = cfg->rpc_address,
+                              .events = cfg->events_address,
+                              .zone = cfg->zone,
+                              .host = cfg->host};
+    pthread_mutex_init(&c->lock, NULL);
+    pthread_cond_init(&c->wake, NULL);
+    enum err e = components_new(c, cfg);
+    if (e != OK) {
+        maintenance_free(c);
+        return e;
+    }
+    *out = c;
+    return OK;
+}
+
+enum err maintenance_start(struct maintenance *c)
+{
+    identity_save_first(c->node, &c->identity);
+    if (pthread_create(&c->thread, NULL, maintenance_run, c) != 0) {
+        return ERR_NOMEM;
+    }
+    c->started = true;
+    return OK;
+}
+
+void maintenance_stop(struct maintenance *c)
+{
+    if (c == NULL) {
+        return;
+    }
+    pthread_mutex_lock(&c->lock);
+    __atomic_store_n(&c->stop, true, __ATOMIC_RELAXED);
+    pthread_cond_signal(&c->wake);
+    pthread_mutex_unlock(&c->lock);
+    if (c->started) {
+        pthread_join(c->thread, NULL);
+    }
+    handoff_replies_stop(c->replies);
+}
+
+void maintenance_free(struct maintenance *c)
+{
+    if (c == NULL) {
+        return;
+    }
+    mem_sparse_free(c->dirty);
+    mem_sparse_free(c->walks);
+    handoff_replies_free(c->replies);
+    dead_nodes_free(c->dead_nodes);
+    pthread_cond_destroy(&c->wake);
+    pthread_mutex_destroy(&c->lock);
+    mem_free(c);
+}

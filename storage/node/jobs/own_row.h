@@ -1,0 +1,30 @@
+/* This node's row of the node table: the directory's leader sees to it that its own row has the addresses of its
+ * configuration, and every node that its row has its zone and host. The chores thread. */
+#ifndef STORAGE_NODE_JOBS_OWN_ROW_H
+#define STORAGE_NODE_JOBS_OWN_ROW_H
+
+#include "storage/node/jobs/worker.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+struct own_row {
+    /* Of the configuration; an empty one has nothing to say. */
+    char *peer;
+    char *rpc;
+    char *events;
+    /* Of the configuration too, but an empty one replaces the row's: the node may have moved. */
+    char *zone;
+    char *host;
+    bool refused; /* said once: the configuration does not change while the node runs */
+};
+
+/* Once a second. */
+void own_row_tick(struct own_row *r, const struct worker *by);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* STORAGE_NODE_JOBS_OWN_ROW_H */

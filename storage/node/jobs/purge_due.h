@@ -1,0 +1,28 @@
+/* Housekeeping that apply asks for: what deleted mailboxes and removed accounts leave, old dedupe records, uploads and
+ * copies that were given up. Each step is an entry. The housekeeping thread. */
+#ifndef STORAGE_NODE_JOBS_PURGE_DUE_H
+#define STORAGE_NODE_JOBS_PURGE_DUE_H
+
+#include "storage/apply/housekeeping.h"
+#include "storage/node/jobs/worker.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+/* A shard's walk over its accounts. It begins as all zero. */
+struct purge_walk {
+    struct housekeeping at;
+    uint32_t walk_ticks;
+    uint32_t rest_ticks;
+};
+
+/* Does the steps that are due in a shard, at most 100. ERR_UNAVAILABLE: this node does not lead it. *io_walk: what
+ * earlier calls have learned of the shard; zero at first. */
+MUST_CHECK enum err purge_due_run(const struct worker *by, struct shard_id shard, struct purge_walk *io_walk);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* STORAGE_NODE_JOBS_PURGE_DUE_H */

@@ -1,0 +1,18 @@
+/* Shows the scheduler's census as metrics, and logs when shards' queues are stopped. */
+#ifndef STORAGE_NODE_JOBS_QUEUE_GAUGES_H
+#define STORAGE_NODE_JOBS_QUEUE_GAUGES_H
+
+#include "storage/scheduler/queue_stats.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+/* *io_stopped: whether a shard was stopped at the last call. */
+void queue_gauges_set(const struct queue_stats *c, uint64_t wall_ms, bool *io_stopped);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* STORAGE_NODE_JOBS_QUEUE_GAUGES_H */

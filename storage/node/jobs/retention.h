@@ -1,0 +1,20 @@
+/* Retention of expunged messages (deploy/docs/adr/0007): drops those that were kept for long enough. requests/propose.c
+ * says in each entry whether the messages that it expunges are kept. */
+#ifndef STORAGE_NODE_JOBS_RETENTION_H
+#define STORAGE_NODE_JOBS_RETENTION_H
+
+#include "storage/node/jobs/worker.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+/* Once a second, on the housekeeping thread. Above the disk watermark it drops the oldest of what is kept. Ends early
+ * when *stop (atomic) is set. */
+void retention_tick(const struct worker *by, const bool *stop);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* STORAGE_NODE_JOBS_RETENTION_H */

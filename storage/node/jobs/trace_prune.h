@@ -1,0 +1,18 @@
+/* Keeps the traces (storage/queue/trace.h) of the shards that this node leads within their age and size. */
+#ifndef STORAGE_NODE_JOBS_TRACE_PRUNE_H
+#define STORAGE_NODE_JOBS_TRACE_PRUNE_H
+
+#include "storage/node/jobs/worker.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+/* Once a second, on the housekeeping thread. Ends early when *stop (atomic) is set. */
+void trace_prune_tick(const struct worker *by, const bool *stop);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* STORAGE_NODE_JOBS_TRACE_PRUNE_H */
