@@ -3,66 +3,33 @@
 
 #include <stdio.h>
 
-#include "frontend/acme/acme_internal.h"
+#include "frontend/acme/acme_adopt.h"
+#include "frontend/acme/acme_lease.h"
+#include "frontend/acme/acme_mirror.h"
+#include "frontend/acme/acme_renewal.h"
+#include "frontend/acme/acme_state.h"
+#include "frontend/acme/acme_try.h"
+#include "frontend/acme/acme_work.h"
 #include "frontend/backend/backend.h"
 #include "frontend/net/fiber.h"
-#include "proto/base/explain.h"
 #include "proto/base/log.h"
 #include "proto/base/mem.h"
 #include "proto/base/minmax.h"
+#include "proto/message/domain_name.h"
 #include "proto/message/idn.h"
-#include "proto/message/mail_address.h"
 #include "proto/rpc/level.h"
 
 #define ROUND_MS_MAX 3000
 #define ROUNDS_PER_LEASE 20
-#define SLEEP_STEP_MS 100
+#define LEVEL_POLL_MS 100
 #define READY_MS_MAX 60000
-#define COMPLAIN_MS 60000
 #define WAITING_FIRST_MS 3000 /* a new cluster reaches its level sooner */
 #define WAITING_AGAIN_MS (3600 * 1000)
 #define CHALLENGES_BYTES_MAX (1024 * 1024)
-#define CONTACT_BYTES_MAX 254
-
-bool acme_stopped(const struct acme *a)
-{
-    return __atomic_load_n(&a->stopped, __ATOMIC_ACQUIRE);
-}
 
 bool acme_ready(const struct acme *a)
 {
     return acme_now_ms() >= __atomic_load_n(&a->ready_ms, __ATOMIC_ACQUIRE);
-}
-
-uint64_t acme_now_ms(void)
-{
-    return clock_mono_ms(clock_system());
-}
-
-int64_t acme_wall_s(const struct acme *a)
-{
-    return ((int64_t)clock_wall_ms(clock_system()) - backend_clock_ahead_ms(a->cfg.backend)) / 1000;
-}
-
-enum err acme_sleep(const struct acme *a, uint64_t ms)
-{
-    uint64_t until_ms = acme_now_ms() + ms;
-    for (uint64_t left_ms = ms; !acme_stopped(a); left_ms = u64_minus(until_ms, acme_now_ms())) {
-        if (left_ms == 0) {
-            return OK;
-        }
-        fiber_sleep(u64_min(left_ms, SLEEP_STEP_MS));
-    }
-    return ERR_SHUTDOWN;
-}
-
-void acme_complain(struct acme *a, const char *what, enum err e)
-{
-    if (e == OK || e == ERR_STALE || acme_stopped(a) || acme_now_ms() < a->complain_ms) {
-        return;
-    }
-    a->complain_ms = acme_now_ms() + COMPLAIN_MS;
-    log_warn("acme.storage", "ACME cannot use the directory now", LOG_STR("what", what), LOG_ERR(e));
 }
 
 /* --- the thread --- */
@@ -74,7 +41,7 @@ static void ready_now(struct acme *a)
 
 static enum err await_level(struct acme *a)
 {
-    uint64_t say_ms = acme_now_ms() + WAITING_FIRST_MS;
+    uint64_t log_ms = acme_now_ms() + WAITING_FIRST_MS;
     for (;;) {
         bool known = backend_ready(a->cfg.backend);
         uint8_t level = backend_level(a->cfg.backend);
@@ -84,30 +51,30 @@ static enum err await_level(struct acme *a)
         if (known) {
             ready_now(a); /* such a cluster has no certificates that clients could miss */
         }
-        if (known && acme_now_ms() >= say_ms) {
+        if (known && acme_now_ms() >= log_ms) {
             log_warn("acme.waiting", "ACME waits until all storage nodes run this version",
                      LOG_U64("cluster_level", level), LOG_U64("needs", LEVEL_ACME));
-            say_ms = acme_now_ms() + WAITING_AGAIN_MS;
+            log_ms = acme_now_ms() + WAITING_AGAIN_MS;
         }
-        TRY(acme_sleep(a, SLEEP_STEP_MS));
+        TRY(acme_sleep(a, LEVEL_POLL_MS));
     }
 }
 
 static void acme_round(struct acme *a)
 {
-    acme_complain(a, "announce the host name", acme_announce_host(a));
+    acme_log_storage_error(a, "announce the host name", acme_announce_host(a));
     enum err e = acme_mirror_update(a, &a->hosts);
     if (e == OK) {
         e = acme_mirror_update(a, &a->domains);
     }
     if (e != OK) {
-        acme_complain(a, "read certificates", e);
+        acme_log_storage_error(a, "read certificates", e);
         return;
     }
     ready_now(a);
-    acme_complain(a, "begin orders", acme_work_start(a));
-    acme_complain(a, "ask when to renew", acme_renewal_start(a));
-    acme_complain(a, "add new domains", acme_adopt_domains(a));
+    acme_log_storage_error(a, "begin orders", acme_work_start(a));
+    acme_log_storage_error(a, "ask when to renew", acme_renewal_start(a));
+    acme_log_storage_error(a, "add new domains", acme_adopt_domains(a));
 }
 
 static void lease_fiber(void *arg)
@@ -159,34 +126,6 @@ static void *acme_thread(void *arg)
 }
 
 /* --- life --- */
-
-static bool contact_valid(const char *contact)
-{
-    struct mail_address parts = mail_address_split_str(contact);
-    for (const char *p = contact; *p != '\0'; p++) {
-        if (*p <= ' ' || *p > '~' || strchr(",:<>?\"\\", *p) != NULL) {
-            return false;
-        }
-    }
-    return parts.local.n > 0 && parts.domain.n > 0 && strlen(contact) <= CONTACT_BYTES_MAX;
-}
-
-enum err acme_config_check(const struct acme_config *cfg, struct buf *why)
-{
-    struct http_url url;
-    struct acme_plan plan;
-    if (http_url_parse(slice_str(cfg->directory), &url) != OK) {
-        return EXPLAIN(why, ERR_INVAL, "acme.directory must be a URL that begins with https://");
-    }
-    if (!contact_valid(cfg->contact)) {
-        return EXPLAIN(why, ERR_INVAL, "acme.contact must be one mail address in ASCII, without mailto:");
-    }
-    if (acme_plan_init(&plan, cfg->names, cfg->directory, cfg->retry_ms) != OK) {
-        return EXPLAIN(why, ERR_INVAL, "acme.names must be at most %d labels in lower case, such as mail, or @",
-                       ACME_LABELS_MAX);
-    }
-    return OK;
-}
 
 static void hostname_take(struct acme *a)
 {

@@ -45,7 +45,7 @@ struct note {
 static int64_t pause_for(const struct acme_client *c, uint32_t failures)
 {
     int64_t pause_s = acme_pause_s(c->acme->plan.retry_s / PAUSES_PER_RETRY + 1, failures, PAUSE_S_MAX);
-    if (c->trouble == ACME_TROUBLE_AUTHORITY && c->retry_after_s > pause_s) {
+    if (c->failure_scope == ACME_SCOPE_AUTHORITY && c->retry_after_s > pause_s) {
         return c->retry_after_s;
     }
     return pause_s;
@@ -59,7 +59,7 @@ static enum err account_edit(Pb__Setting *setting, struct arena *arena, void *us
     int64_t now_s = acme_wall_s(n->client->acme);
     (void)arena;
     account_adopt(n->client->acme, account);
-    if (n->client->trouble == ACME_TROUBLE_NAME) {
+    if (n->client->failure_scope == ACME_SCOPE_NAME) {
         bool ends_a_row = account->failures > 0 && account->paused_until_s <= now_s;
         account->failures = 0;
         return ends_a_row ? OK : ERR_EXISTS;
@@ -77,7 +77,7 @@ static enum err account_edit(Pb__Setting *setting, struct arena *arena, void *us
 enum err acme_account_note(const struct acme_client *c, const char *error)
 {
     struct note n = {.client = c};
-    if (c->trouble != ACME_TROUBLE_NAME) {
+    if (c->failure_scope != ACME_SCOPE_NAME) {
         c->acme->urls.account[0] = '\0'; /* so one order at a time finds out whether it works again */
     }
     enum err e = acme_store_change(c->acme->cfg.backend, PB__SETTING_KIND__SETTING_ACME_ACCOUNT, "*", account_edit, &n);

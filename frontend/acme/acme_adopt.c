@@ -1,7 +1,9 @@
-/* Gives host names and domains their settings. From then on the setting says when a name is tried. */
+#include "frontend/acme/acme_adopt.h"
+
 #include <stdio.h>
 
-#include "frontend/acme/acme_internal.h"
+#include "frontend/acme/acme_lease.h"
+#include "frontend/acme/acme_mirror.h"
 #include "frontend/acme/acme_store.h"
 #include "proto/base/minmax.h"
 
@@ -53,7 +55,7 @@ static enum err page_adopt(struct acme *a, uint64_t until_ms)
     for (size_t i = 0; i < page->n_items; i++) {
         TRY(domain_adopt(a, page->items[i]));
         (void)snprintf(a->adopted, sizeof(a->adopted), "%s", page->items[i]->name);
-        if (acme_now_ms() >= until_ms || !acme_leads(a)) {
+        if (acme_now_ms() >= until_ms || !acme_holds_lease(a)) {
             return OK;
         }
     }
@@ -66,12 +68,12 @@ static enum err page_adopt(struct acme *a, uint64_t until_ms)
 enum err acme_adopt_domains(struct acme *a)
 {
     uint64_t until_ms = acme_now_ms() + ADOPTING_MS_MAX;
-    if (!acme_leads(a) || a->plan.n_labels == 0 || acme_now_ms() < a->adopt_ms) {
+    if (!acme_holds_lease(a) || a->plan.n_labels == 0 || acme_now_ms() < a->adopt_ms) {
         return OK;
     }
     do {
         TRY(page_adopt(a, until_ms));
-    } while (a->adopted[0] != '\0' && acme_now_ms() < until_ms && acme_leads(a));
+    } while (a->adopted[0] != '\0' && acme_now_ms() < until_ms && acme_holds_lease(a));
     if (a->adopted[0] == '\0') {
         a->adopt_ms = acme_now_ms() + u64_min(a->domains.rows.count * LISTING_MS_PER_DOMAIN, LISTING_MS_MAX);
     }

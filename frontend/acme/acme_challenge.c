@@ -1,13 +1,14 @@
-/* Open challenges. All of them lie in one setting, so that a frontend needs one read to answer any request. */
+#include "frontend/acme/acme_challenge.h"
+
 #include <stdio.h>
 
-#include "frontend/acme/acme_internal.h"
+#include "frontend/acme/acme_http.h"
 #include "frontend/acme/acme_store.h"
 #include "proto/base/explain.h"
 #include "proto/base/rng.h"
 
 #define OPEN_S ACME_HOUR_S /* then a challenge that nobody has closed is dropped */
-#define PROOF_MS (OPEN_S * 1000 / 2)
+#define SELF_CHECK_MS (OPEN_S * 1000 / 2)
 #define OPEN_MAX 64
 #define ANSWER_BYTES_MAX 4096
 
@@ -59,41 +60,41 @@ enum err acme_challenge_open(struct acme *a, const char *token, const char *answ
 void acme_challenge_close(struct acme *a, const char *token)
 {
     if (!acme_stopped(a)) {
-        acme_complain(a, "close a challenge", challenges_change(a, token, NULL));
+        acme_log_storage_error(a, "close a challenge", challenges_change(a, token, NULL));
     }
 }
 
 /* --- whether a name leads here --- */
 
-static void random_token(char out[ACME_PROOF_BYTES])
+static void random_token(char out[ACME_SELF_CHECK_BYTES])
 {
-    (void)snprintf(out, ACME_PROOF_BYTES, "%016llx%016llx", (unsigned long long)rng_u64(rng_system()),
+    (void)snprintf(out, ACME_SELF_CHECK_BYTES, "%016llx%016llx", (unsigned long long)rng_u64(rng_system()),
                    (unsigned long long)rng_u64(rng_system()));
 }
 
 /* The answer has nothing of the token, so a server that echoes requests does not pass. */
-enum err acme_proof_refresh(struct acme *a)
+enum err acme_self_check_refresh(struct acme *a)
 {
-    struct acme_proof proof = {.until_ms = acme_now_ms() + PROOF_MS};
-    if (acme_now_ms() < a->proof.until_ms) {
+    struct acme_self_check self_check = {.until_ms = acme_now_ms() + SELF_CHECK_MS};
+    if (acme_now_ms() < a->self_check.until_ms) {
         return OK;
     }
-    random_token(proof.token);
-    random_token(proof.answer);
-    TRY(acme_challenge_open(a, proof.token, proof.answer));
-    a->proof = proof;
+    random_token(self_check.token);
+    random_token(self_check.answer);
+    TRY(acme_challenge_open(a, self_check.token, self_check.answer));
+    a->self_check = self_check;
     return OK;
 }
 
-enum err acme_leads_here(struct acme *a, const char *name, struct buf *why)
+enum err acme_name_points_here(struct acme *a, const char *name, struct buf *why)
 {
-    const struct acme_proof proof = a->proof; /* it may be replaced meanwhile */
-    char path[sizeof(ACME_CHALLENGE_PATH) + ACME_PROOF_BYTES];
+    const struct acme_self_check self_check = a->self_check; /* it may be replaced meanwhile */
+    char path[sizeof(ACME_CHALLENGE_PATH) + ACME_SELF_CHECK_BYTES];
     SCOPED_BUF(body, ANSWER_BYTES_MAX);
     struct http_response response = {.body = &body};
-    (void)snprintf(path, sizeof(path), ACME_CHALLENGE_PATH "%s", proof.token);
+    (void)snprintf(path, sizeof(path), ACME_CHALLENGE_PATH "%s", self_check.token);
     enum err e = acme_http_name(a, name, path, &response, why);
-    if (response.status != 0 && (response.status != 200 || !slice_eq_str(buf_slice(&body), proof.answer))) {
+    if (response.status != 0 && (response.status != 200 || !slice_eq_str(buf_slice(&body), self_check.answer))) {
         buf_reset(why);
         return EXPLAIN(why, ERR_NOTFOUND, "port %u does not give our token, but HTTP status %llu", a->cfg.port,
                        (unsigned long long)response.status);

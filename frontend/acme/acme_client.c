@@ -2,6 +2,7 @@
 
 #include <stdio.h>
 
+#include "frontend/acme/acme_http.h"
 #include "frontend/acme/acme_key.h"
 #include "proto/base/explain.h"
 #include "proto/base/log.h"
@@ -35,7 +36,7 @@ static enum err exchange(struct acme_client *c, const char *url, struct slice jo
     c->retry_after_s = 0;
     enum err e = acme_http_authority(c->acme, url, jose, &c->response, c->why);
     if (e != OK) {
-        c->trouble = ACME_TROUBLE_AUTHORITY;
+        c->failure_scope = ACME_SCOPE_AUTHORITY;
         return e;
     }
     struct slice nonce = http_response_field(&c->response, "Replay-Nonce");
@@ -47,16 +48,16 @@ static enum err exchange(struct acme_client *c, const char *url, struct slice jo
     return OK;
 }
 
-static enum acme_trouble trouble_of(const struct acme_client *c)
+static enum acme_failure_scope failure_scope_of(const struct acme_client *c)
 {
     if (c->response.status == 429 || (c->response.status < 500 && acme_problem_is(c->json, "rateLimited"))) {
-        return ACME_TROUBLE_LIMIT;
+        return ACME_SCOPE_LIMIT;
     }
     if (c->response.status >= 500 || c->json == NULL || acme_problem_is(c->json, "accountDoesNotExist") ||
         acme_problem_is(c->json, "badNonce") || acme_problem_is(c->json, "userActionRequired")) {
-        return ACME_TROUBLE_AUTHORITY;
+        return ACME_SCOPE_AUTHORITY;
     }
-    return ACME_TROUBLE_NAME;
+    return ACME_SCOPE_NAME;
 }
 
 static enum err expect_success(struct acme_client *c)
@@ -67,7 +68,7 @@ static enum err expect_success(struct acme_client *c)
     if (c->response.status == 401 || c->response.status == 403) {
         c->acme->urls.account[0] = '\0'; /* the next order finds out whether it is the account that is refused */
     }
-    c->trouble = trouble_of(c);
+    c->failure_scope = failure_scope_of(c);
     enum err e = EXPLAIN(c->why, ERR_PROTOCOL, "HTTP status %llu, ", (unsigned long long)c->response.status);
     acme_problem_describe(c->json, c->why);
     return e;
@@ -84,7 +85,7 @@ static enum err nonce_fetch(struct acme_client *c)
 {
     TRY(acme_client_get(c, c->urls.new_nonce));
     if (c->nonce[0] == '\0') {
-        c->trouble = ACME_TROUBLE_AUTHORITY;
+        c->failure_scope = ACME_SCOPE_AUTHORITY;
         return EXPLAIN(c->why, ERR_PROTOCOL, "it gives no nonce");
     }
     return OK;
@@ -116,7 +117,7 @@ enum err acme_client_url(struct acme_client *c, struct slice text, char out[HTTP
 {
     struct http_url url;
     if (http_url_parse(text, &url) != OK) {
-        c->trouble = ACME_TROUBLE_AUTHORITY;
+        c->failure_scope = ACME_SCOPE_AUTHORITY;
         return EXPLAIN(c->why, ERR_PROTOCOL, "its reply is not ACME: a URL is missing, or not HTTPS");
     }
     (void)snprintf(out, HTTP_URL_BYTES, "%.*s", (int)text.n, (const char *)text.p);
@@ -182,7 +183,7 @@ enum err acme_client_open(struct acme_client *c)
     }
     enum err e = urls_find(c);
     if (e != OK) {
-        c->trouble = ACME_TROUBLE_AUTHORITY;
+        c->failure_scope = ACME_SCOPE_AUTHORITY;
         return e;
     }
     c->acme->urls = c->urls;

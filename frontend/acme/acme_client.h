@@ -1,9 +1,9 @@
 /* The requests of one order to the authority, one after the other. Calls block the fiber. When one fails, `why` has the
- * reason, and `trouble` and `retry_after_s` say who should wait. */
+ * reason, and `failure_scope` and `retry_after_s` say which orders should wait. */
 #ifndef FRONTEND_ACME_ACME_CLIENT_H
 #define FRONTEND_ACME_ACME_CLIENT_H
 
-#include "frontend/acme/acme_internal.h"
+#include "frontend/acme/acme_state.h"
 
 #ifdef __cplusplus
 extern "C" {
@@ -13,10 +13,10 @@ extern "C" {
 #define ACME_CHAIN_BYTES_MAX 9000
 
 /* Whom a failure concerns. */
-enum acme_trouble {
-    ACME_TROUBLE_NAME,
-    ACME_TROUBLE_LIMIT,     /* a rate limit, which may be the name's or the account's: the protocol does not say */
-    ACME_TROUBLE_AUTHORITY, /* it cannot be reached, is broken, or refuses the account */
+enum acme_failure_scope {
+    ACME_SCOPE_NAME,
+    ACME_SCOPE_LIMIT,     /* a rate limit, which may be the name's or the account's: the protocol does not say */
+    ACME_SCOPE_AUTHORITY, /* it cannot be reached, is broken, or refuses the account */
 };
 
 struct acme_client {
@@ -25,7 +25,7 @@ struct acme_client {
     struct buf *why;
     struct acme_urls urls;
     char nonce[ACME_NONCE_BYTES]; /* not used yet; may be empty */
-    enum acme_trouble trouble;
+    enum acme_failure_scope failure_scope;
 
     /* The last reply. */
     struct http_response response;
@@ -48,11 +48,6 @@ MUST_CHECK enum err acme_client_directory(struct acme_client *c);
 MUST_CHECK enum err acme_client_post(struct acme_client *c, const char *url, const char *payload);
 /* Copies a URL of the last reply. ERR_PROTOCOL: it is none. */
 MUST_CHECK enum err acme_client_url(struct acme_client *c, struct slice text, char out[HTTP_URL_BYTES]);
-
-/* acme_order.c: gets a certificate for the name and the key, and appends its chain in PEM as the authority gave it.
- * old_chain: the one that it replaces, or empty. */
-MUST_CHECK enum err acme_order(struct acme_client *c, const char *name, struct slice key, struct slice old_chain,
-                               struct buf *out_chain);
 
 #ifdef __cplusplus
 }

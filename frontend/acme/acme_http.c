@@ -1,5 +1,5 @@
-/* ACME's requests: to the authority, and to names that may lead here. */
-#include "frontend/acme/acme_internal.h"
+#include "frontend/acme/acme_http.h"
+
 #include "proto/base/explain.h"
 
 #define AUTHORITY_MS 30000

@@ -1,11 +1,11 @@
-/* Which frontend orders. */
-#include "frontend/acme/acme_internal.h"
+#include "frontend/acme/acme_lease.h"
+
 #include "proto/base/log.h"
 #include "proto/base/metrics.h"
 
 METRIC_GAUGE(metric_leader, "pillarbox_acme_leader", "1 on the frontend that orders certificates");
 
-bool acme_leads(const struct acme *a)
+bool acme_holds_lease(const struct acme *a)
 {
     return lease_held(&a->lease) && !acme_stopped(a);
 }
@@ -14,11 +14,11 @@ void acme_lease_run(struct acme *a)
 {
     bool led = false;
     do {
-        acme_complain(a, "keep the lease", lease_renew(&a->lease));
-        if (acme_leads(a) && !led) {
+        acme_log_storage_error(a, "keep the lease", lease_renew(&a->lease));
+        if (acme_holds_lease(a) && !led) {
             log_info("acme.leader", "this frontend orders the certificates");
         }
-        led = acme_leads(a);
+        led = acme_holds_lease(a);
         metric_set(&metric_leader, led);
     } while (acme_sleep(a, lease_renew_ms(&a->lease)) == OK);
     lease_give_up(&a->lease);

@@ -1,6 +1,7 @@
 /* The listener for HTTP-01 (RFC 8555, 8.3). It runs on the frontend's loops. However many requests come, the directory
  * gets one read at a time, and then none for ACME_CHALLENGES_CACHE_MS. */
-#include "frontend/acme/acme_internal.h"
+#include "frontend/acme/acme.h"
+#include "frontend/acme/acme_state.h"
 #include "frontend/acme/acme_store.h"
 #include "proto/rpc/level.h"
 

@@ -1,8 +1,7 @@
-/* Follows the directory's certificates. It lists settings in the order in which they were written, so a frontend asks
- * only for what is newer than all that it has. A removal leaves no entry there, but shows in the count. */
+#include "frontend/acme/acme_mirror.h"
+
 #include <stdio.h>
 
-#include "frontend/acme/acme_internal.h"
 #include "frontend/acme/acme_store.h"
 #include "frontend/net/fiber.h"
 #include "frontend/net/tls.h"
@@ -107,7 +106,7 @@ static enum err setting_take(struct acme *a, struct acme_mirror *m, const Pb__Se
     row->version = setting->version;
     row->due = acme_setting_due(&a->plan, setting);
     uint64_t chains = acme_chains_hash(names);
-    row->ask_s = chains == row->chains ? row->ask_s : 0;
+    row->query_s = chains == row->chains ? row->query_s : 0;
     row->chains = chains;
     m->version = setting->version;
     return OK;
@@ -139,7 +138,7 @@ static enum err visit_changes(struct acme *a, struct acme_mirror *m, Pb__Setting
 }
 
 /* Storage that was set back to a snapshot has versions that lie behind us. They are read again. */
-static enum err name_mark(struct acme *a, struct acme_mirror *m, const Pb__Setting *setting)
+static enum err name_note_seen(struct acme *a, struct acme_mirror *m, const Pb__Setting *setting)
 {
     struct acme_row *row = acme_mirror_find(m, setting->name);
     (void)a;
@@ -152,7 +151,7 @@ static enum err name_mark(struct acme *a, struct acme_mirror *m, const Pb__Setti
     return OK;
 }
 
-static enum err rows_sweep(struct acme *a, struct acme_mirror *m)
+static enum err rows_remove_unseen(struct acme *a, struct acme_mirror *m)
 {
     const struct identities none = {.n = 0};
     struct hmap_iter it = hmap_iter_make(&m->rows);
@@ -174,9 +173,9 @@ static enum err names_compare(struct acme *a, struct acme_mirror *m)
     uint32_t count;
     Pb__SettingChanges all = PB__SETTING_CHANGES__INIT;
     all.names_only = true;
-    TRY(visit_changes(a, m, &all, name_mark, &count));
+    TRY(visit_changes(a, m, &all, name_note_seen, &count));
     m->version = u64_min(m->version, all.after_version); /* the directory's next write may lie behind us, too */
-    TRY(rows_sweep(a, m));
+    TRY(rows_remove_unseen(a, m));
     m->compared_ms = acme_now_ms();
     a->cfg.changed(a->cfg.user);
     return OK;

@@ -1,5 +1,6 @@
-/* One order for one name (RFC 8555, 7.4). */
-#include "frontend/acme/acme_client.h"
+#include "frontend/acme/acme_order.h"
+
+#include "frontend/acme/acme_challenge.h"
 #include "frontend/acme/acme_key.h"
 #include "proto/base/explain.h"
 #include "proto/base/minmax.h"
@@ -65,7 +66,7 @@ static enum err order_post_replacing(struct acme_client *c, const char *name, st
     SCOPED_BUF(id, ACME_CERTIFICATE_ID_BYTES);
     if (c->urls.renewal_info[0] != '\0' && old_chain.n > 0 && acme_certificate_id(old_chain, &id) == OK) {
         enum err e = order_post(c, name, buf_slice(&id));
-        if (e != ERR_PROTOCOL || c->trouble != ACME_TROUBLE_NAME) {
+        if (e != ERR_PROTOCOL || c->failure_scope != ACME_SCOPE_NAME) {
             return e;
         }
         buf_reset(c->why);

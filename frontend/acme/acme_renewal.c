@@ -1,10 +1,11 @@
-/* The leader asks the authority when to renew each certificate (RFC 9773), and moves the name's next try into that
- * window. So a certificate that is revoked is replaced within a day. When to ask again is kept in memory only: a new
- * leader asks about all, one after the other. */
+#include "frontend/acme/acme_renewal.h"
+
 #include <stdio.h>
 
 #include "frontend/acme/acme_client.h"
 #include "frontend/acme/acme_key.h"
+#include "frontend/acme/acme_lease.h"
+#include "frontend/acme/acme_mirror.h"
 #include "frontend/acme/acme_store.h"
 #include "frontend/net/fiber.h"
 #include "proto/base/hash.h"
@@ -59,7 +60,7 @@ static void window_follow(struct inquiry *q, const Pb__Setting *setting, const P
     }
     enum err e = acme_store_change(a->cfg.backend, setting->kind, setting->name, entry_move, &m);
     if (e != OK) {
-        acme_complain(a, "store the time of a renewal", e);
+        acme_log_storage_error(a, "store the time of a renewal", e);
         q->again_s = acme_wall_s(a) + a->plan.retry_s;
         return;
     }
@@ -68,7 +69,7 @@ static void window_follow(struct inquiry *q, const Pb__Setting *setting, const P
              LOG_STR("explanation", http_json_text(q->client.json, "explanationURL")));
 }
 
-static void ask_again_in(struct inquiry *q, int64_t wait_s)
+static void query_again_in(struct inquiry *q, int64_t wait_s)
 {
     wait_s = wait_s <= 0 || wait_s > ACME_DAY_S ? ACME_DAY_S : wait_s;
     wait_s = wait_s < q->acme->plan.retry_s ? q->acme->plan.retry_s : wait_s;
@@ -78,7 +79,7 @@ static void ask_again_in(struct inquiry *q, int64_t wait_s)
 }
 
 /* An error concerns all certificates: the authority is down, or limits us. */
-static enum err certificate_ask(struct inquiry *q, const Pb__Setting *setting, const Pb__AcmeName *entry)
+static enum err certificate_query(struct inquiry *q, const Pb__Setting *setting, const Pb__AcmeName *entry)
 {
     struct acme_client *c = &q->client;
     struct acme_window window;
@@ -95,10 +96,10 @@ static enum err certificate_ask(struct inquiry *q, const Pb__Setting *setting, c
         return e;
     }
     if (e != OK || !acme_window_read(c->json, &window)) {
-        ask_again_in(q, FAILED_PAUSE_S);
+        query_again_in(q, FAILED_PAUSE_S);
         return OK;
     }
-    ask_again_in(q, c->retry_after_s);
+    query_again_in(q, c->retry_after_s);
     window_follow(q, setting, entry, window);
     return OK;
 }
@@ -112,7 +113,7 @@ static bool awaits_renewal(const struct acme *a, const Pb__AcmeName *entry)
            acme_name_due_s(&a->plan, entry) > acme_wall_s(a);
 }
 
-static enum err setting_ask(struct inquiry *q, struct acme_mirror *m, const char *name)
+static enum err setting_query(struct inquiry *q, struct acme_mirror *m, const char *name)
 {
     struct acme *a = q->acme;
     Pb__Setting *setting;
@@ -122,12 +123,12 @@ static enum err setting_ask(struct inquiry *q, struct acme_mirror *m, const char
     q->again_s = acme_wall_s(a) + ACME_DAY_S;
     for (size_t i = 0; i < names->n_names; i++) {
         if (awaits_renewal(a, names->names[i])) {
-            TRY(certificate_ask(q, setting, names->names[i]));
+            TRY(certificate_query(q, setting, names->names[i]));
         }
     }
     struct acme_row *row = acme_mirror_find(m, name);
     if (row != NULL && row->chains == acme_chains_hash(names)) {
-        row->ask_s = q->again_s;
+        row->query_s = q->again_s;
     }
     return OK;
 }
@@ -139,19 +140,19 @@ static size_t rows_due(const struct acme *a, const struct acme_mirror *m, char (
     struct hmap_iter it = hmap_iter_make(&m->rows);
     for (struct hmap_node *node = hmap_iter_next(&it); node != NULL && n < max; node = hmap_iter_next(&it)) {
         const struct acme_row *row = HMAP_ENTRY(node, struct acme_row, node);
-        if (row->chains != 0 && row->ask_s <= now_s) {
+        if (row->chains != 0 && row->query_s <= now_s) {
             (void)snprintf(out[n++], ACME_NAME_BYTES, "%s", row->name);
         }
     }
     return n;
 }
 
-static enum err mirror_ask(struct inquiry *q, struct acme_mirror *m)
+static enum err mirror_query(struct inquiry *q, struct acme_mirror *m)
 {
     char names[BATCH_MAX][ACME_NAME_BYTES];
     size_t n = rows_due(q->acme, m, names, BATCH_MAX);
-    for (size_t i = 0; i < n && acme_leads(q->acme) && !acme_stopped(q->acme); i++) {
-        TRY(setting_ask(q, m, names[i]));
+    for (size_t i = 0; i < n && acme_holds_lease(q->acme) && !acme_stopped(q->acme); i++) {
+        TRY(setting_query(q, m, names[i]));
     }
     return OK;
 }
@@ -181,8 +182,8 @@ static enum err inquiry_run(struct inquiry *q)
         a->renewal.paused_until_s = a->renewal.url_until_s;
         return OK;
     }
-    TRY(mirror_ask(q, &a->hosts));
-    return mirror_ask(q, &a->domains);
+    TRY(mirror_query(q, &a->hosts));
+    return mirror_query(q, &a->domains);
 }
 
 static void inquiry_main(void *arg)
@@ -196,7 +197,7 @@ static void inquiry_main(void *arg)
     if (e != OK && !acme_stopped(a)) {
         int64_t pause_s = acme_pause_s(a->plan.retry_s, a->renewal.failures, FAILED_PAUSE_S);
         q.again_s = INT64_MAX;
-        ask_again_in(&q, q.client.retry_after_s > pause_s ? q.client.retry_after_s : pause_s);
+        query_again_in(&q, q.client.retry_after_s > pause_s ? q.client.retry_after_s : pause_s);
         a->renewal.paused_until_s = q.again_s;
         log_warn("acme.no_window", "the authority cannot be asked when to renew", LOG_SLICE("why", buf_slice(&q.why)),
                  LOG_ERR(e));
@@ -207,7 +208,7 @@ static void inquiry_main(void *arg)
 enum err acme_renewal_start(struct acme *a)
 {
     char name[1][ACME_NAME_BYTES];
-    if (!acme_leads(a) || a->renewal.busy || acme_wall_s(a) < a->renewal.paused_until_s ||
+    if (!acme_holds_lease(a) || a->renewal.busy || acme_wall_s(a) < a->renewal.paused_until_s ||
         rows_due(a, &a->hosts, name, 1) + rows_due(a, &a->domains, name, 1) == 0) {
         return OK;
     }

@@ -1,10 +1,13 @@
-/* One try for one name. The pause that follows a failure is stored before the authority is asked. So it also holds
- * after a crash, and of two frontends that both believe that they lead only one asks. */
+#include "frontend/acme/acme_try.h"
+
 #include <stdio.h>
 
 #include "frontend/acme/acme_account.h"
-#include "frontend/acme/acme_internal.h"
+#include "frontend/acme/acme_challenge.h"
 #include "frontend/acme/acme_key.h"
+#include "frontend/acme/acme_lease.h"
+#include "frontend/acme/acme_mirror.h"
+#include "frontend/acme/acme_order.h"
 #include "frontend/acme/acme_store.h"
 #include "frontend/net/tls_identity.h"
 #include "proto/base/explain.h"
@@ -12,7 +15,7 @@
 #include "proto/base/metrics.h"
 
 #define ORDERS_MAX 4
-#define TURN_POLL_MS 50
+#define SLOT_POLL_MS 50
 #define ELSEWHERE_PAUSE_S_MAX (4 * ACME_HOUR_S) /* such a try costs the authority nothing */
 #define CLOCK_SKEW_S 300
 #define STORE_TRIES 60
@@ -196,18 +199,18 @@ static enum err order_run(struct attempt *t)
     if (e != OK) {
         error_set(t, "the authority", e);
     }
-    acme_complain(a, "store the pause", acme_account_note(&client, t->error));
+    acme_log_storage_error(a, "store the pause", acme_account_note(&client, t->error));
     return e == OK ? end_issued(t) : end_failed(t, client.retry_after_s);
 }
 
 /* One order goes first while it is not known that the authority works. */
-static enum err order_in_turn(struct attempt *t)
+static enum err order_when_allowed(struct attempt *t)
 {
     struct acme *a = t->acme;
     while (a->orders >= (a->urls.account[0] == '\0' ? 1 : ORDERS_MAX)) {
-        TRY(acme_sleep(a, TURN_POLL_MS));
+        TRY(acme_sleep(a, SLOT_POLL_MS));
     }
-    if (!acme_leads(a)) {
+    if (!acme_holds_lease(a)) {
         return ERR_NOT_LEADER;
     }
     a->orders++;
@@ -225,11 +228,11 @@ static enum err attempt_run(struct attempt *t)
         t->next.next_try_s = acme_wall_s(a) + ACME_DAY_S;
         return entry_store(t);
     }
-    enum err e = acme_leads_here(a, t->next.name, &t->why);
-    if (!acme_leads(a)) {
+    enum err e = acme_name_points_here(a, t->next.name, &t->why);
+    if (!acme_holds_lease(a)) {
         return ERR_NOT_LEADER;
     }
-    return e == OK ? order_in_turn(t) : end_elsewhere(t, e);
+    return e == OK ? order_when_allowed(t) : end_elsewhere(t, e);
 }
 
 enum err acme_try(const struct acme_worker *w, const Pb__AcmeName *entry)

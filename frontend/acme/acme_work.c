@@ -1,11 +1,14 @@
-/* Finds the settings that are due, and gives each to a worker. Most of a worker's time goes into waiting for names that
- * do not answer, so there are many of them. */
+#include "frontend/acme/acme_work.h"
+
 #include <stdio.h>
 
 #include "frontend/acme/acme_account.h"
-#include "frontend/acme/acme_internal.h"
+#include "frontend/acme/acme_challenge.h"
 #include "frontend/acme/acme_key.h"
+#include "frontend/acme/acme_lease.h"
+#include "frontend/acme/acme_mirror.h"
 #include "frontend/acme/acme_store.h"
+#include "frontend/acme/acme_try.h"
 #include "frontend/net/fiber.h"
 #include "proto/base/metrics.h"
 
@@ -55,7 +58,7 @@ static void worker_main(void *arg)
     struct acme_worker *w = arg;
     enum err e = setting_work(w);
     if (e != OK && e != ERR_THROTTLED && e != ERR_NOT_LEADER && e != ERR_NOTFOUND && e != ERR_STALE) {
-        acme_complain(w->acme, w->name, e);
+        acme_log_storage_error(w->acme, w->name, e);
         setting_postpone(w);
     }
     w->busy = false;
@@ -107,7 +110,7 @@ static enum err workers_start_all(struct acme *a)
     SCOPED(buf_wipe) struct buf key;
     buf_init(&key, ACME_KEY_BYTES_MAX);
     TRY(acme_account_key(a, &key)); /* says whether orders pause */
-    TRY(acme_proof_refresh(a));
+    TRY(acme_self_check_refresh(a));
     for (int u = 0; u < ACME_URGENCIES; u++) {
         TRY(workers_start(a, &a->hosts, (enum acme_urgency)u));
         TRY(workers_start(a, &a->domains, (enum acme_urgency)u));
@@ -129,7 +132,7 @@ static int64_t rows_due(const struct acme_mirror *m, int64_t now_s)
 enum err acme_work_start(struct acme *a)
 {
     int64_t n_due = 0;
-    if (acme_leads(a)) {
+    if (acme_holds_lease(a)) {
         n_due = rows_due(&a->hosts, acme_wall_s(a)) + rows_due(&a->domains, acme_wall_s(a));
     }
     metric_set(&metric_due, n_due);

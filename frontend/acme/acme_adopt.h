@@ -1,0 +1,21 @@
+/* Gives host names and domains their settings. From then on the setting says when a name is tried. Each call does its
+ * work only when that is due. */
+#ifndef FRONTEND_ACME_ACME_ADOPT_H
+#define FRONTEND_ACME_ACME_ADOPT_H
+
+#include "frontend/acme/acme_state.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+/* Tells the directory that this frontend's host name needs a certificate. */
+MUST_CHECK enum err acme_announce_host(struct acme *a);
+/* The leader gives each hosted domain a setting. */
+MUST_CHECK enum err acme_adopt_domains(struct acme *a);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* FRONTEND_ACME_ACME_ADOPT_H */

@@ -1,0 +1,42 @@
+/* ACME's configuration. */
+#ifndef FRONTEND_ACME_ACME_CONFIG_H
+#define FRONTEND_ACME_ACME_CONFIG_H
+
+#include "frontend/dns/dns.h"
+#include "frontend/net/conn.h"
+#include "frontend/net/loop.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+struct backend;
+
+/* What it points to outlives the struct acme. */
+struct acme_config {
+    const char *directory; /* the authority's URL */
+    const char *contact;   /* a mail address */
+    const char *hostname;
+    const char *names;       /* in each domain: "mail, imap, @" */
+    const char *authorities; /* path of the PEM file that is trusted for `directory` */
+    struct dns_config dns;
+    bool private_addresses; /* may be asked whether a name leads here */
+    uint16_t port;          /* at which that is asked */
+    uint64_t retry_ms;      /* the first pause after a failure */
+    uint64_t lease_ms;
+
+    struct backend *backend;
+    enum io_backend io;
+    struct tls_context *tls;     /* gets the certificates */
+    void (*changed)(void *user); /* after it has got or lost some; on ACME's thread */
+    void *user;
+};
+
+/* Checks how directory, contact and names are written. ERR_INVAL with the reason in why. */
+MUST_CHECK enum err acme_config_check(const struct acme_config *cfg, struct buf *why);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* FRONTEND_ACME_ACME_CONFIG_H */

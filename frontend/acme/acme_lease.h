@@ -1,0 +1,19 @@
+/* Which frontend orders. */
+#ifndef FRONTEND_ACME_ACME_LEASE_H
+#define FRONTEND_ACME_ACME_LEASE_H
+
+#include "frontend/acme/acme_state.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+/* Competes for the lease and keeps it until ACME stops. */
+void acme_lease_run(struct acme *a);
+bool acme_holds_lease(const struct acme *a);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* FRONTEND_ACME_ACME_LEASE_H */

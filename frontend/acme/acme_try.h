@@ -1,0 +1,21 @@
+/* One try for one name. The pause that follows a failure is stored before the authority is asked. So it also holds
+ * after a crash, and of two frontends that both believe that they lead only one asks. */
+#ifndef FRONTEND_ACME_ACME_TRY_H
+#define FRONTEND_ACME_ACME_TRY_H
+
+#include "frontend/acme/acme_state.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+/* Tries one name of the worker's setting, and stores and logs how that went. The entry is as it was read. An error
+ * means that the worker should end: the directory fails, orders pause, or the lease is lost. */
+MUST_CHECK enum err acme_try(const struct acme_worker *w, const Pb__AcmeName *entry);
+void acme_try_metrics_register(void);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* FRONTEND_ACME_ACME_TRY_H */
