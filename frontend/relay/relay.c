@@ -1,19 +1,27 @@
 #include "frontend/relay/relay.h"
 
-#include "frontend/relay/relay_internal.h"
+#include "frontend/backend/backend_node.h"
+#include "frontend/net/fiber.h"
+#include "frontend/relay/relay_commit.h"
+#include "frontend/relay/relay_domain.h"
+#include "frontend/relay/relay_intake.h"
+#include "frontend/relay/relay_local.h"
+#include "frontend/relay/relay_metrics.h"
+#include "frontend/relay/relay_notify.h"
+#include "frontend/relay/relay_poller.h"
+#include "frontend/relay/relay_scheduler.h"
+#include "frontend/relay/relay_slowdown.h"
 #include "frontend/relay/relay_top.h"
-#include "proto/base/clock.h"
+#include "frontend/sieve_host/script_config.h"
 #include "proto/base/log.h"
 #include "proto/base/mem.h"
 
-#define TICK_MS_MAX 250
-#define TICKS_PER_LEASE 20
 #define DRAIN_TICK_MS 10
-#define LAST_REPORTS_MS 2000 /* after transactions were cut */
+#define LAST_COMMITS_MS 2000 /* after transactions were cancelled */
 #define NOTIFYING_FIBERS 8
 #define STORING_FIBERS 64
 #define COUNTING_FIBERS 8
-#define FIBERS_BESIDE_COURIERS (8192 + NODES_MAX + SHARDS_MAX) /* the crews, and one for each node and shard */
+#define FIBERS_BESIDE_CONNECTIONS (8192 + NODES_MAX + SHARDS_MAX) /* the pools, and one for each node and shard */
 
 struct relays {
     struct router *router;
@@ -22,35 +30,21 @@ struct relays {
     struct relay each[];
 };
 
-uint64_t relay_wall_ms(const struct relay *r)
-{
-    return clock_wall_ms(clock_system()) - (uint64_t)backend_clock_ahead_ms(r->config.backend);
-}
-
-uint64_t relay_tick_ms(const struct relay *r)
-{
-    return u64_min(r->config.lease_ms / TICKS_PER_LEASE, TICK_MS_MAX);
-}
-
 static void relay_tick(struct relay *r)
 {
-    relay_parcels_tick(r);
-    relay_domains_tick(r);
-    relay_sites_tick(r);
-    relay_senders_run(r);
-    relay_couriers_tick(r);
-    relay_throttle_tick(&r->throttle, relay_now_ms(r));
-    relay_top_tick(relay_now_ms(r));
-    relay_crew_start(&r->routing);
-    relay_crew_start(&r->notifying);
-    relay_crew_start(&r->storing);
-    relay_crew_start(&r->counting);
+    relay_scheduler_tick(r);
+    relay_throttle_tick(&r->throttle, relay_mono_ms(r));
+    relay_top_tick(relay_mono_ms(r));
+    relay_pool_start(&r->routing);
+    relay_pool_start(&r->notifying);
+    relay_pool_start(&r->storing);
+    relay_pool_start(&r->counting);
 }
 
 static void relay_drain(struct relay *r)
 {
     while (r->n_parcels > 0 || loop_fibers(r->loop) > 1) {
-        if (!r->abandoned && r->n_parcels > 0 && relay_now_ms(r) >= r->cut_ms + LAST_REPORTS_MS) {
+        if (!r->abandoned && r->n_parcels > 0 && relay_mono_ms(r) >= r->drain_deadline_ms + LAST_COMMITS_MS) {
             log_warn("relay.unreported", "storage does not take these results, so their mail may be sent again",
                      LOG_U64("parcels", r->n_parcels));
             r->abandoned = true;
@@ -90,9 +84,9 @@ static void relay_on_drain(struct loop *l, struct loop_task *t)
 {
     struct relay *r = LIST_ENTRY(t, struct relay, drain_task);
     r->draining = true;
-    r->cut_ms = loop_now_ms(l) + r->config.drain_ms;
+    r->drain_deadline_ms = loop_now_ms(l) + r->config.drain_ms;
     relay_wake_all(&r->sleepers);
-    relay_wake_all(&r->idle_couriers);
+    relay_wake_all(&r->idle_fibers);
     relay_pollers_wake(r);
 }
 
@@ -106,8 +100,8 @@ static void *relay_thread(void *arg)
 
 static void relay_init(struct relay *r)
 {
-    struct list *const lists[] = {&r->sleepers,   &r->parcels,  &r->active_sites,
-                                  &r->idle_sites, &r->couriers, &r->idle_couriers};
+    struct list *const lists[] = {&r->sleepers,   &r->parcels,     &r->active_sites,
+                                  &r->idle_sites, &r->connections, &r->idle_fibers};
     for (size_t i = 0; i < sizeof(lists) / sizeof(lists[0]); i++) {
         list_init(lists[i]);
     }
@@ -116,25 +110,30 @@ static void relay_init(struct relay *r)
     r->start_task.fn = relay_on_start;
     r->drain_task.fn = relay_on_drain;
     rng_seeded_init(&r->rng, r->id);
-    list_init(&r->shares.waiting);
+    list_init(&r->local_limits.waiting);
     hmap_init(&r->pollers);
     hmap_init(&r->shards);
     hmap_init(&r->domains);
     hmap_init(&r->sites);
-    relay_senders_init(&r->senders);
+    relay_senders_init(&r->senders, r->config.connections_max);
     relay_slowdown_init(r);
-    relay_crew_init(&r->routing, r->loop, RELAY_LOOKUPS_MAX, relay_parcel_route);
-    relay_crew_init(&r->notifying, r->loop, NOTIFYING_FIBERS, relay_notify);
-    relay_crew_init(&r->storing, r->loop, STORING_FIBERS, relay_local_deliver);
-    relay_crew_init(&r->counting, r->loop, COUNTING_FIBERS, relay_report_count_failed);
+    relay_pool_init(&r->routing, r->loop, RELAY_LOOKUPS_MAX, relay_intake_route);
+    relay_pool_init(&r->notifying, r->loop, NOTIFYING_FIBERS, relay_notify);
+    relay_pool_init(&r->storing, r->loop, STORING_FIBERS, relay_local_deliver);
+    relay_pool_init(&r->counting, r->loop, COUNTING_FIBERS, relay_commit_count_failed);
 }
 
 static enum err relay_start(struct relay *r, const struct relay_config *config, unsigned index)
 {
     r->config = *config;
     r->config.connections_max = u32_max(config->connections_max / config->threads, 1);
+    r->session_config = (struct relay_session_config){.hostname = config->hostname,
+                                                      .router = config->router,
+                                                      .spool = config->scripts->spool,
+                                                      .connect_timeout_ms = config->connect_timeout_ms,
+                                                      .timeout_ms = config->timeout_ms};
     struct loop_config loop = {
-        .backend = config->io, .fibers_max = r->config.connections_max + FIBERS_BESIDE_COURIERS, .index = index};
+        .backend = config->io, .fibers_max = r->config.connections_max + FIBERS_BESIDE_CONNECTIONS, .index = index};
     TRY(loop_new(&loop, &r->loop));
     relay_init(r);
     if (pthread_create(&r->thread, NULL, relay_thread, r) != 0) {

@@ -1,9 +1,11 @@
-/* Mail that a script sends to one of our own users. It goes through that user's scripts, and the entry that stores it
- * also removes its parcel. So it arrives once, whatever becomes of the lease. */
+#include "frontend/relay/relay_local.h"
+
 #include <stdio.h>
 
 #include "frontend/backend/folders.h"
-#include "frontend/relay/relay_internal.h"
+#include "frontend/relay/relay_local_limit.h"
+#include "frontend/relay/relay_result.h"
+#include "frontend/relay/relay_scheduler.h"
 #include "frontend/sieve_host/script_deliver.h"
 #include "proto/base/scope.h"
 #include "proto/rpc/flags.h"
@@ -84,37 +86,27 @@ static enum err find_junk_folder(const struct local_delivery *d, struct script_d
 
 /* --- the message --- */
 
-static enum err hold_bytes(struct spooled_message *mail, struct slice bytes)
+static enum err append_bytes(void *mail, struct slice bytes)
 {
     struct slice body;
     return spooled_write(mail, bytes, &body);
 }
 
-static enum err hold_chunk(const struct relay_parcel *p, struct spooled_message *mail, uint32_t *io_offset)
+static enum err spool_queued_message(const struct relay_parcel *p, struct spooled_message *mail)
 {
-    SCOPED_ARENA(arena, RELAY_CHUNK_ARENA_BYTES);
-    SCOPED_REPLY(reply);
-    if (relay_gives_up(p)) {
-        return ERR_SHUTDOWN;
-    }
-    TRY(relay_body_read(p, *io_offset, &arena, &reply));
-    *io_offset += (uint32_t)reply.attach.n;
-    return hold_bytes(mail, reply.attach);
-}
-
-static enum err hold_queued_message(const struct relay_parcel *p, struct spooled_message *mail)
-{
-    const Pb__QueueWork *work = p->work;
-    uint32_t offset = work->message->skip;
+    const struct relay_message m = relay_parcel_message(p);
     SCOPED_BUF(return_path, RETURN_PATH_BYTES_MAX);
-    TRY(buf_printf(&return_path, "Return-Path: <%s>\r\n", work->message->reverse_path));
-    TRY(hold_bytes(mail, buf_slice(&return_path)));
-    TRY(hold_bytes(mail, slice_make(work->message->prefix.data, work->message->prefix.len)));
-    if (work->body.len == work->size) {
-        return hold_bytes(mail, slice_sub(slice_make(work->body.data, work->body.len), offset, work->size));
+    TRY(buf_printf(&return_path, "Return-Path: <%s>\r\n", m.info->reverse_path));
+    TRY(append_bytes(mail, buf_slice(&return_path)));
+    TRY(append_bytes(mail, slice_make(m.info->prefix.data, m.info->prefix.len)));
+    if (m.body.n == m.body_bytes) {
+        return append_bytes(mail, m.body);
     }
-    while (offset < work->size) {
-        TRY(hold_chunk(p, mail, &offset));
+    for (uint32_t offset = 0; offset < m.body_bytes;) {
+        if (relay_scheduler_must_release(p)) {
+            return ERR_SHUTDOWN;
+        }
+        TRY(relay_parcel_read_body(p, &offset, append_bytes, mail));
     }
     return OK;
 }
@@ -130,7 +122,7 @@ static uint32_t notify_without_success(uint32_t notify)
     return notify & ~QUEUE_NOTIFY_SUCCESS;
 }
 
-static enum err deliver_held(struct local_delivery *d, struct spooled_message *mail)
+static enum err deliver_spooled(struct local_delivery *d, struct spooled_message *mail)
 {
     Pb__QueueWork *work = d->parcel->work;
     struct script_delivery delivery = {
@@ -157,7 +149,7 @@ static enum err deliver_held(struct local_delivery *d, struct spooled_message *m
     return e;
 }
 
-static enum err judge_author(struct local_delivery *d, struct spooled_message *content)
+static enum err check_author(struct local_delivery *d, struct spooled_message *content)
 {
     const struct script_config *scripts = d->parcel->relay->config.scripts;
     const Pb__QueueMessage *m = d->parcel->work->message;
@@ -179,30 +171,31 @@ static enum err try_local_delivery(struct local_delivery *d)
     const struct relay_parcel *p = d->parcel;
     SCOPED(spooled_fini) struct spooled_message mail;
     spooled_init(&mail, p->relay->config.scripts->spool);
-    if (relay_gives_up(p)) {
+    if (relay_scheduler_must_release(p)) {
         return ERR_SHUTDOWN;
     }
     if (p->work->parcel->n_rcpts != 1) { /* settling it would lose the others' mail */
         return ERR_CORRUPT;
     }
     TRY(find_local_user(d));
-    TRY(hold_queued_message(p, &mail));
-    TRY(judge_author(d, &mail));
-    return deliver_held(d, &mail);
+    TRY(spool_queued_message(p, &mail));
+    TRY(check_author(d, &mail));
+    return deliver_spooled(d, &mail);
 }
 
 static void end_delivered(struct relay_parcel *p)
 {
-    Pb__QueueReply *reply = relay_words(&p->arena, "2.0.0", "delivered to a user of this system", "", false);
-    relay_fate_note(p, 0, (struct relay_fate){.result = RELAY_DELIVERED, .reply = reply, .final = true});
-    relay_log_attempt(p);
-    relay_parcel_settled(p);
+    Pb__QueueReply *reply = relay_status_reply(&p->arena, "2.0.0", "delivered to a user of this system", "", false);
+    relay_status_set(&p->statuses, 0,
+                     (struct relay_rcpt_status){.result = RELAY_DELIVERED, .reply = reply, .final = true});
+    relay_result_log(p);
+    relay_scheduler_settled(p);
 }
 
 static void end_undelivered(struct relay_parcel *p, const char *status, const char *text)
 {
-    relay_fates_note(p, relay_words(&p->arena, status, text, "", false));
-    relay_parcel_finish(p);
+    relay_status_set_all(&p->statuses, status, text, "", false);
+    relay_scheduler_finish(p);
 }
 
 void relay_local_deliver(struct list *job)
@@ -211,18 +204,18 @@ void relay_local_deliver(struct list *job)
     SCOPED_ARENA(arena, DELIVERY_ARENA_BYTES);
     struct local_delivery d = {.parcel = p, .arena = &arena, .reason = "the recipient does not take it"};
     p->route = (struct route){.site = p->work->parcel->site, .site_name = QUEUE_SITE_LOCAL_NAME};
-    relay_site_leave(p);
-    if (!relay_share_begin(p)) {
+    relay_parcel_dequeue(p);
+    if (!relay_local_limit_begin(p)) {
         return;
     }
     enum err e = try_local_delivery(&d);
-    relay_share_end(p);
+    relay_local_limit_end(p);
     if (e == OK) {
         end_delivered(p);
     } else if (e == ERR_STALE) {
-        relay_parcel_settled(p);
+        relay_scheduler_settled(p);
     } else if (e == ERR_SHUTDOWN) {
-        relay_parcel_release(p, 0);
+        relay_scheduler_release(p, 0);
     } else if (e == ERR_QUOTA) {
         end_undelivered(p, "4.2.2", "the mailbox is full");
     } else if (d.status != NULL) {

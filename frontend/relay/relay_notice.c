@@ -116,14 +116,14 @@ static enum err read_piece(struct backend *b, const Pb__QueueWork *notice, uint3
     return OK;
 }
 
-static enum err hold_text(struct spooled_message *mail, struct slice text)
+static enum err spool_text(struct spooled_message *mail, struct slice text)
 {
     struct slice body;
     return spooled_write(mail, text, &body);
 }
 
-static enum err hold_piece(struct backend *b, const Pb__QueueWork *notice, uint32_t *io_offset,
-                           struct spooled_message *mail)
+static enum err spool_piece(struct backend *b, const Pb__QueueWork *notice, uint32_t *io_offset,
+                            struct spooled_message *mail)
 {
     struct slice piece;
     SCOPED_ARENA(arena, ARENA_BYTES_MAX);
@@ -133,24 +133,24 @@ static enum err hold_piece(struct backend *b, const Pb__QueueWork *notice, uint3
         return ERR_CORRUPT;
     }
     *io_offset += (uint32_t)piece.n;
-    return hold_text(mail, piece);
+    return spool_text(mail, piece);
 }
 
-static enum err hold_dsn(struct backend *b, const struct relay_dsn *dsn, struct spooled_message *mail)
+static enum err spool_dsn(struct backend *b, const struct relay_dsn *dsn, struct spooled_message *mail)
 {
     const Pb__QueueWork *first = dsn->notices[0];
     SCOPED_BUF(text, dsn->brief ? QUEUE_SHORT_NOTICE_BYTES_MAX : DSN_BYTES_MAX);
     TRY(relay_dsn_write(dsn, &text));
-    TRY(hold_text(mail, buf_slice(&text)));
+    TRY(spool_text(mail, buf_slice(&text)));
     if (!dsn->open) {
         return OK;
     }
     for (uint32_t offset = first->message->skip; offset < first->size;) {
-        TRY(hold_piece(b, first, &offset, mail));
+        TRY(spool_piece(b, first, &offset, mail));
     }
     buf_reset(&text);
     TRY(relay_dsn_close(dsn, &text));
-    return hold_text(mail, buf_slice(&text));
+    return spool_text(mail, buf_slice(&text));
 }
 
 /* --- one entry stores it and removes the notices --- */
@@ -178,7 +178,7 @@ static enum err deliver_dsn(const struct script_config *scripts, const struct re
     const char *reason;
     SCOPED(spooled_fini) struct spooled_message mail;
     spooled_init(&mail, scripts->spool);
-    TRY(hold_dsn(scripts->backend, dsn, &mail));
+    TRY(spool_dsn(scripts->backend, dsn, &mail));
     return script_deliver(scripts, d, &mail, arena, &reason);
 }
 

@@ -5,7 +5,7 @@
 
 #include <stddef.h>
 
-#include "frontend/relay/relay.h"
+#include "frontend/relay/relay_config.h"
 #include "proto/schema/queue.pb-c.h"
 
 #ifdef __cplusplus

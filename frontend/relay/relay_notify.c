@@ -1,6 +1,7 @@
-/* Gathers the notices of one message, and has their DSN delivered. */
-#include "frontend/relay/relay_internal.h"
+#include "frontend/relay/relay_notify.h"
+
 #include "frontend/relay/relay_notice.h"
+#include "frontend/relay/relay_scheduler.h"
 #include "frontend/relay/relay_warning.h"
 #include "proto/base/log.h"
 
@@ -15,7 +16,7 @@ static enum err deliver_dsn(struct relay_parcel *const *group, size_t n)
 {
     const struct relay_config *config = &group[0]->relay->config;
     const Pb__QueueWork *notices[RELAY_NOTICES_MAX];
-    if (relay_gives_up(group[0])) {
+    if (relay_scheduler_must_release(group[0])) {
         return ERR_SHUTDOWN;
     }
     if ((group[0]->work->message->flags & QUEUE_FLAG_WARNING) != 0) {
@@ -30,18 +31,18 @@ static enum err deliver_dsn(struct relay_parcel *const *group, size_t n)
 static void end_notice(struct relay_parcel *p, enum err e)
 {
     if (e == OK || e == ERR_STALE) {
-        relay_parcel_settled(p);
+        relay_scheduler_settled(p);
     } else if (e == ERR_SHUTDOWN) {
-        relay_parcel_release(p, 0);
+        relay_scheduler_release(p, 0);
     } else if (e == ERR_NOTFOUND || e == ERR_PERM) {
         const char *status = e == ERR_PERM ? "5.7.1" : "5.1.1"; /* storage looks for another reader after the second */
-        relay_fates_note(p, relay_words(&p->arena, status, "no mailbox takes the notice", "", false));
-        relay_parcel_finish(p);
+        relay_status_set_all(&p->statuses, status, "no mailbox takes the notice", "", false);
+        relay_scheduler_finish(p);
     } else {
         log_info("relay.notice_waits", "a notice cannot be delivered now", LOG_STR("id", p->work->message->id),
                  LOG_ERR(e));
-        relay_fates_note(p, relay_words(&p->arena, "4.3.0", err_text(e), "", false));
-        relay_parcel_finish(p);
+        relay_status_set_all(&p->statuses, "4.3.0", err_text(e), "", false);
+        relay_scheduler_finish(p);
     }
 }
 
@@ -49,11 +50,11 @@ void relay_notify(struct list *job)
 {
     struct relay_parcel *group[RELAY_NOTICES_MAX] = {LIST_ENTRY(job, struct relay_parcel, node)};
     size_t n = 1;
-    relay_site_leave(group[0]);
+    relay_parcel_dequeue(group[0]);
     LIST_FOREACH_SAFE (it, &group[0]->relay->notifying.jobs) {
         struct relay_parcel *p = LIST_ENTRY(it, struct relay_parcel, node);
         if (n < RELAY_NOTICES_MAX && share_dsn(p->work, group[0]->work)) {
-            relay_site_leave(p);
+            relay_parcel_dequeue(p);
             group[n++] = p;
         }
     }

@@ -1,28 +1,35 @@
-/* Each sender's share of the look-ups, connections and memory for mail to other servers. Strangers decide how long a
- * look-up or a connection takes, so no sender may have all of them. */
-#include "frontend/relay/relay_internal.h"
+#include "frontend/relay/relay_sender.h"
+
 #include "proto/base/hash.h"
 #include "proto/base/mem.h"
+#include "proto/base/minmax.h"
 #include "proto/message/mail_address.h"
 
 #define LOOKUPS_SHARED (RELAY_LOOKUPS_MAX / 2)
-#define CONNECTIONS_RESERVED_PARTS 16
+#define RESERVED_DIVISOR 16
 #define FEW_MAX 4
-#define FEW_PARTS 128
+#define FEW_DIVISOR 128
+
+/* The senders of one of our domains. */
+struct relay_customer {
+    uint64_t id;
+    struct hmap_node by_id;
+    uint32_t senders, connections;
+};
 
 /* --- the rule --- */
 
-/* A sender who has fewer than this needs no share: any free place will do. */
-static uint32_t few_of(uint32_t places)
+/* A sender who has fewer than this needs no share: any free slot will do. */
+static uint32_t few_of(uint32_t slots)
 {
-    return u32_min(places / FEW_PARTS + 1, FEW_MAX);
+    return u32_min(slots / FEW_DIVISOR + 1, FEW_MAX);
 }
 
-/* A sender gets another place while it has no more than are left free. One sender so gets half, and n senders leave
- * about 1/(n+1) to those who come later. */
-static bool is_within_share(uint32_t held, uint32_t used, uint32_t places)
+/* A sender gets another slot while it has no more than are left free. One sender so gets half, and n senders leave
+ * about 1/(n+1) to senders that come later. */
+static bool is_within_share(uint32_t own, uint32_t used, uint32_t slots)
 {
-    return used < places && held <= places - used;
+    return used < slots && own <= slots - used;
 }
 
 /* --- the tables --- */
@@ -64,7 +71,8 @@ static enum err sender_new(struct relay_senders *all, const char *tenant, uint64
         return ERR_NOMEM;
     }
     s->id = id;
-    struct list *const lists[] = {&s->unrouted, &s->for_proven, &s->for_unproven, &s->lookup_node, &s->connection_node};
+    struct list *const lists[] = {&s->unrouted, &s->for_known_good, &s->for_untested, &s->lookup_node,
+                                  &s->connection_node};
     for (size_t i = 0; i < sizeof(lists) / sizeof(lists[0]); i++) {
         list_init(lists[i]);
     }
@@ -78,8 +86,9 @@ static enum err sender_new(struct relay_senders *all, const char *tenant, uint64
     return OK;
 }
 
-void relay_senders_init(struct relay_senders *all)
+void relay_senders_init(struct relay_senders *all, uint32_t connections_max)
 {
+    all->connections_max = connections_max;
     hmap_init(&all->by_id);
     hmap_init(&all->customers);
     list_init(&all->await_lookup);
@@ -92,48 +101,39 @@ void relay_senders_fini(struct relay_senders *all)
     hmap_fini(&all->customers);
 }
 
-/* --- memory --- */
+/* --- parcels --- */
 
-enum err relay_sender_join(struct relay_parcel *p)
+enum err relay_sender_add_parcel(struct relay_senders *all, const char *tenant, struct relay_sender **out)
 {
-    struct relay_senders *all = &p->relay->senders;
-    const char *tenant = p->work->message->tenant;
     uint64_t id = hash_table_key(tenant, strlen(tenant));
     struct hmap_node *found = hmap_first(&all->by_id, id);
     if (found == NULL) {
         TRY(sender_new(all, tenant, id, &found));
     }
-    p->sender = HMAP_ENTRY(found, struct relay_sender, by_id);
-    p->sender->used.parcels++;
+    *out = HMAP_ENTRY(found, struct relay_sender, by_id);
+    (*out)->used.parcels++;
     all->used.parcels++;
     return OK;
 }
 
-void relay_sender_leave(struct relay_parcel *p)
+void relay_sender_remove_parcel(struct relay_senders *all, struct relay_sender *s)
 {
-    struct relay_senders *all = &p->relay->senders;
-    if (p->sender == NULL) {
-        return;
-    }
     all->used.parcels--;
-    if (--p->sender->used.parcels == 0) {
-        sender_free(all, p->sender);
+    if (--s->used.parcels == 0) {
+        sender_free(all, s);
     }
 }
 
-bool relay_sender_crowds(const struct relay_parcel *p)
+bool relay_sender_has_many_parcels(const struct relay_senders *all, const struct relay_sender *s)
 {
-    const struct relay_senders *all = &p->relay->senders;
-    return p->sender == NULL || p->sender->used.parcels * all->by_id.count >= all->used.parcels;
+    return s->used.parcels * all->by_id.count >= all->used.parcels;
 }
 
-static void wait_in(struct relay_parcel *p, struct list *line, struct list *senders, struct list *sender_node)
+static void wait_in(struct list *parcels, struct list *parcel, struct list *senders, struct list *sender)
 {
-    list_push_back(line, &p->node);
-    p->waits_since_ms = relay_now_ms(p->relay);
-    p->awaits_share = true;
-    if (list_empty(sender_node)) {
-        list_push_back(senders, sender_node);
+    list_push_back(parcels, parcel);
+    if (list_empty(sender)) {
+        list_push_back(senders, sender);
     }
 }
 
@@ -147,24 +147,26 @@ static bool may_look_up(const struct relay_senders *all, const struct relay_send
     return is_within_share(s->used.lookups, all->used.lookups, LOOKUPS_SHARED);
 }
 
-static void lookup_begin(struct relay_parcel *p)
+static void count_lookup(struct relay_senders *all, struct relay_sender *s)
 {
-    p->waits_since_ms = 0;
-    p->awaits_share = false;
-    p->sender->used.lookups++;
-    p->relay->senders.used.lookups++;
-    relay_crew_add(&p->relay->routing, &p->node);
+    s->used.lookups++;
+    all->used.lookups++;
 }
 
-void relay_sender_route(struct relay_parcel *p)
+bool relay_sender_begin_lookup(struct relay_senders *all, struct relay_sender *s, struct list *parcel)
 {
-    struct relay_senders *all = &p->relay->senders;
-    struct relay_sender *s = p->sender;
-    if (list_empty(&s->unrouted) && may_look_up(all, s)) {
-        lookup_begin(p);
-    } else {
-        wait_in(p, &s->unrouted, &all->await_lookup, &s->lookup_node);
+    if (!list_empty(&s->unrouted) || !may_look_up(all, s)) {
+        wait_in(&s->unrouted, parcel, &all->await_lookup, &s->lookup_node);
+        return false;
     }
+    count_lookup(all, s);
+    return true;
+}
+
+void relay_sender_end_lookup(struct relay_senders *all, struct relay_sender *s)
+{
+    s->used.lookups--;
+    all->used.lookups--;
 }
 
 /* Of the senders who wait, the one with the fewest look-ups; NULL: none. */
@@ -182,65 +184,61 @@ static struct relay_sender *next_to_look_up(struct relay_senders *all)
     return next;
 }
 
-void relay_sender_routed(struct relay_parcel *p)
+struct list *relay_senders_next_lookup(struct relay_senders *all)
 {
-    struct relay_senders *all = &p->relay->senders;
-    p->sender->used.lookups--;
-    all->used.lookups--;
-    for (struct relay_sender *s = next_to_look_up(all); s != NULL && may_look_up(all, s); s = next_to_look_up(all)) {
-        list_remove(&s->lookup_node);
-        list_push_back(&all->await_lookup, &s->lookup_node);
-        lookup_begin(LIST_ENTRY(list_pop_front(&s->unrouted), struct relay_parcel, node));
+    struct relay_sender *s = next_to_look_up(all);
+    if (s == NULL || !may_look_up(all, s)) {
+        return NULL;
     }
+    list_remove(&s->lookup_node);
+    list_push_back(&all->await_lookup, &s->lookup_node);
+    count_lookup(all, s);
+    return list_pop_front(&s->unrouted);
 }
 
 /* --- connections --- */
 
-static bool has_few_connections(const struct relay *r, const struct relay_sender *s)
+static bool has_few_connections(const struct relay_senders *all, const struct relay_sender *s)
 {
-    return s->used.connections < few_of(r->config.connections_max);
+    return s->used.connections < few_of(all->connections_max);
 }
 
-/* Sites that have taken no mail lately share half of the connections, and half of that is kept for each one's first. */
-bool relay_sender_may_connect(const struct relay *r, const struct relay_sender *s, enum relay_claim claim)
+/* Untested sites share half of the connections, and half of that is kept for the first connection to each of them. */
+bool relay_sender_may_connect(const struct relay_senders *all, const struct relay_sender *s,
+                              enum relay_site_health health)
 {
-    const struct relay_usage *all = &r->senders.used;
-    uint32_t places = r->config.connections_max;
-    uint32_t unproven_places = (places + 1) / (claim == RELAY_CLAIM_UNPROVEN_FIRST ? 2 : 4);
-    if (has_few_connections(r, s)) {
-        return all->connections < places;
+    uint32_t slots = all->connections_max;
+    uint32_t untested_slots = (slots + 1) / (health == RELAY_SITE_UNTESTED_IDLE ? 2 : 4);
+    if (has_few_connections(all, s)) {
+        return all->used.connections < slots;
     }
-    return is_within_share(s->used.connections, all->connections, places - places / CONNECTIONS_RESERVED_PARTS) &&
-           (claim == RELAY_CLAIM_PROVEN || is_within_share(s->used.unproven, all->unproven, unproven_places));
+    return is_within_share(s->used.connections, all->used.connections, slots - slots / RESERVED_DIVISOR) &&
+           (health == RELAY_SITE_KNOWN_GOOD || is_within_share(s->used.untested, all->used.untested, untested_slots));
 }
 
-void relay_sender_connects(const struct relay_parcel *p, bool unproven)
+void relay_sender_begin_delivery(struct relay_senders *all, struct relay_sender *s, bool untested)
 {
-    struct relay_usage *all = &p->relay->senders.used;
-    p->sender->used.connections++;
-    p->sender->customer->connections++;
-    all->connections++;
-    p->sender->used.unproven += unproven;
-    all->unproven += unproven;
+    s->used.connections++;
+    s->customer->connections++;
+    all->used.connections++;
+    s->used.untested += untested;
+    all->used.untested += untested;
 }
 
-void relay_sender_disconnects(const struct relay_parcel *p, bool unproven)
+void relay_sender_end_delivery(struct relay_senders *all, struct relay_sender *s, bool untested)
 {
-    struct relay_usage *all = &p->relay->senders.used;
-    p->sender->used.connections--;
-    p->sender->customer->connections--;
-    all->connections--;
-    p->sender->used.unproven -= unproven;
-    all->unproven -= unproven;
+    s->used.connections--;
+    s->customer->connections--;
+    all->used.connections--;
+    s->used.untested -= untested;
+    all->used.untested -= untested;
 }
 
-void relay_sender_await_connection(struct relay_parcel *p, enum relay_claim claim)
+void relay_sender_await_connection(struct relay_senders *all, struct relay_sender *s, enum relay_site_health health,
+                                   struct list *parcel)
 {
-    struct relay_sender *s = p->sender;
-    list_remove(&p->node);
-    wait_in(p, claim == RELAY_CLAIM_PROVEN ? &s->for_proven : &s->for_unproven, &p->relay->senders.await_connection,
+    wait_in(health == RELAY_SITE_KNOWN_GOOD ? &s->for_known_good : &s->for_untested, parcel, &all->await_connection,
             &s->connection_node);
-    relay_domain_leave(&p->domain);
 }
 
 /* Between customers their totals count, so that many accounts gain a customer nothing. */
@@ -252,27 +250,27 @@ bool relay_sender_has_more(const struct relay_sender *a, const struct relay_send
     return a->used.connections > b->used.connections + margin;
 }
 
-/* The sender's line whose first parcel may have a connection; NULL: none. */
-static struct list *open_line(const struct relay *r, struct relay_sender *s)
+/* The sender's first waiting parcel that may have a connection; NULL: none. */
+static struct list *first_allowed(const struct relay_senders *all, struct relay_sender *s)
 {
-    if (!list_empty(&s->for_proven) && relay_sender_may_connect(r, s, RELAY_CLAIM_PROVEN)) {
-        return &s->for_proven;
+    if (!list_empty(&s->for_known_good) && relay_sender_may_connect(all, s, RELAY_SITE_KNOWN_GOOD)) {
+        return s->for_known_good.next;
     }
-    if (!list_empty(&s->for_unproven) && relay_sender_may_connect(r, s, RELAY_CLAIM_UNPROVEN_FIRST)) {
-        return &s->for_unproven;
+    if (!list_empty(&s->for_untested) && relay_sender_may_connect(all, s, RELAY_SITE_UNTESTED_IDLE)) {
+        return s->for_untested.next;
     }
     return NULL;
 }
 
-/* Of the senders who wait, and either have few connections or are within their share, the one with the fewest. */
-struct relay_sender *relay_senders_next(struct relay *r)
+/* Of the waiting senders that have few connections or are within their share, the one with the fewest. */
+struct relay_sender *relay_senders_next(struct relay_senders *all)
 {
     struct relay_sender *next = NULL;
-    LIST_FOREACH_SAFE (it, &r->senders.await_connection) {
+    LIST_FOREACH_SAFE (it, &all->await_connection) {
         struct relay_sender *s = LIST_ENTRY(it, struct relay_sender, connection_node);
-        if (list_empty(&s->for_proven) && list_empty(&s->for_unproven)) {
+        if (list_empty(&s->for_known_good) && list_empty(&s->for_untested)) {
             list_remove(it);
-        } else if ((has_few_connections(r, s) || open_line(r, s) != NULL) &&
+        } else if ((has_few_connections(all, s) || first_allowed(all, s) != NULL) &&
                    (next == NULL || relay_sender_has_more(next, s, 0))) {
             next = s;
         }
@@ -280,18 +278,13 @@ struct relay_sender *relay_senders_next(struct relay *r)
     return next;
 }
 
-void relay_senders_run(struct relay *r)
+struct list *relay_senders_next_delivery(struct relay_senders *all)
 {
-    while (r->connections < r->config.connections_max) {
-        struct relay_sender *s = relay_senders_next(r);
-        struct list *line = s != NULL ? open_line(r, s) : NULL;
-        if (line == NULL) {
-            return;
-        }
-        struct relay_parcel *p = LIST_ENTRY(line->next, struct relay_parcel, node);
+    struct relay_sender *s = relay_senders_next(all);
+    struct list *parcel = s != NULL ? first_allowed(all, s) : NULL;
+    if (parcel != NULL) {
         list_remove(&s->connection_node);
-        list_push_back(&r->senders.await_connection, &s->connection_node);
-        relay_site_leave(p);
-        relay_parcel_line_up(p);
+        list_push_back(&all->await_connection, &s->connection_node);
     }
+    return parcel;
 }

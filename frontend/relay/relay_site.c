@@ -1,20 +1,14 @@
-/* The sites that a relay knows, and the parcels that wait for them. */
-#include "frontend/relay/relay_internal.h"
+#include "frontend/relay/relay_site.h"
+
 #include "proto/base/mem.h"
 
 #define IDLE_SITES_MAX 4096
-#define IDLE_AFTER_MS (2 * RELAY_PACE_MS)
+#define IDLE_AFTER_MS (2 * RELAY_THROUGHPUT_MS)
 #define FORGET_AFTER_MS 600000
 #define FAILURE_ARENA_BYTES 4096
-#define APPETITE_MAX (2 * QUEUE_BATCH_MAX) /* one batch is sent while the next is leased */
+#define BACKLOG_WANTED_MAX (2 * QUEUE_BATCH_MAX) /* one batch is sent while the next is leased */
 
 /* --- the table --- */
-
-static void site_on_timer(struct loop *l, struct loop_timer *t)
-{
-    (void)l;
-    relay_site_run(LIST_ENTRY(t, struct relay_site, timer));
-}
 
 static enum err site_new(struct relay *r, uint64_t id, struct hmap_node **out)
 {
@@ -27,9 +21,9 @@ static enum err site_new(struct relay *r, uint64_t id, struct hmap_node **out)
     s->id = id;
     list_push_back(&r->active_sites, &s->node);
     list_init(&s->waiting);
-    list_init(&s->idle_couriers);
-    loop_timer_init(&s->timer, site_on_timer);
-    relay_window_init(&s->window);
+    list_init(&s->idle_connections);
+    loop_timer_init(&s->timer, NULL);
+    relay_concurrency_init(&s->concurrency);
     arena_init(&s->failure_arena, FAILURE_ARENA_BYTES);
     *out = &s->by_id;
     return OK;
@@ -59,30 +53,27 @@ enum err relay_site_get(struct relay *r, uint64_t id, struct relay_site **out)
         list_remove(&s->node);
         list_push_back(&r->active_sites, &s->node);
     }
-    s->used_ms = relay_now_ms(r);
+    s->used_ms = relay_mono_ms(r);
     *out = s;
     return OK;
 }
 
-static bool site_is_idle(const struct relay_site *s, uint64_t now_ms)
+void relay_site_check_idle(struct relay_site *s)
 {
-    return s->backlog == 0 && s->connections == 0 && now_ms >= s->used_ms + IDLE_AFTER_MS &&
-           relay_rate_wait_ms(&s->rate, now_ms) == 0;
+    struct relay *r = s->relay;
+    uint64_t now_ms = relay_mono_ms(r);
+    if (s->backlog == 0 && s->connections == 0 && now_ms >= s->used_ms + IDLE_AFTER_MS &&
+        relay_rate_wait_ms(&s->rate, now_ms) == 0) {
+        s->idle = true;
+        r->n_idle_sites++;
+        list_remove(&s->node);
+        list_push_back(&r->idle_sites, &s->node);
+    }
 }
 
-void relay_sites_tick(struct relay *r)
+void relay_sites_expire(struct relay *r)
 {
-    uint64_t now_ms = relay_now_ms(r);
-    LIST_FOREACH_SAFE (it, &r->active_sites) {
-        struct relay_site *s = LIST_ENTRY(it, struct relay_site, node);
-        relay_site_run(s);
-        if (site_is_idle(s, now_ms)) {
-            s->idle = true;
-            r->n_idle_sites++;
-            list_remove(&s->node);
-            list_push_back(&r->idle_sites, &s->node);
-        }
-    }
+    uint64_t now_ms = relay_mono_ms(r);
     LIST_FOREACH_SAFE (it, &r->idle_sites) {
         struct relay_site *s = LIST_ENTRY(it, struct relay_site, node);
         if (r->n_idle_sites <= IDLE_SITES_MAX && now_ms < s->used_ms + FORGET_AFTER_MS) {
@@ -103,115 +94,42 @@ void relay_sites_free(struct relay *r)
 
 /* --- the backlog --- */
 
-/* Storage takes turns between senders, and the line here does not. So it asks for no more than what begins within
- * RELAY_PACE_MS, or one parcel for each connection. */
-uint32_t relay_site_appetite(const struct relay_site *s)
+/* Storage serves senders round robin, and the queue here does not. So the relay asks for no more than what begins
+ * within RELAY_THROUGHPUT_MS, or for one parcel for each connection. */
+uint32_t relay_site_backlog_wanted(const struct relay_site *s)
 {
     uint32_t least = QUEUE_SITE_CREDIT;
     if (!list_empty(&s->waiting)) {
         least = u32_max(s->connections, 1);
     }
     if (s->limits.messages_minute != 0) {
-        least = u32_min(least, s->limits.messages_minute / (60000 / RELAY_PACE_MS) + 1);
+        least = u32_min(least, s->limits.messages_minute / (60000 / RELAY_THROUGHPUT_MS) + 1);
     }
-    return u32_min(u32_max(least, relay_pace_get(&s->pace, relay_now_ms(s->relay))), APPETITE_MAX);
+    return u32_min(u32_max(least, relay_throughput_get(&s->throughput, relay_mono_ms(s->relay))), BACKLOG_WANTED_MAX);
 }
 
-static void leave_backlog(struct relay_site **io_site)
+void relay_site_backlog_remove(struct relay_site *s)
 {
-    struct relay_site *s = *io_site;
-    if (s != NULL) {
-        s->backlog--;
-        s->used_ms = relay_now_ms(s->relay);
-        relay_pace_count(&s->pace, s->used_ms);
-        *io_site = NULL;
-    }
+    s->backlog--;
+    s->used_ms = relay_mono_ms(s->relay);
+    relay_throughput_count(&s->throughput, s->used_ms);
 }
 
-void relay_site_make_room(struct relay_parcel *p)
+/* --- connections --- */
+
+enum relay_site_health relay_site_health_of(const struct relay_site *s)
 {
-    if (p->site != NULL) {
-        p->site->guests--;
+    if (relay_mono_ms(s->relay) < s->known_good_until_ms) {
+        return RELAY_SITE_KNOWN_GOOD;
     }
-    leave_backlog(&p->lane);
-    leave_backlog(&p->site);
+    return s->busy_connections == 0 ? RELAY_SITE_UNTESTED_IDLE : RELAY_SITE_UNTESTED_BUSY;
 }
 
-void relay_site_leave(struct relay_parcel *p)
+bool relay_site_may_connect(const struct relay_site *s)
 {
-    list_remove(&p->node);
-    p->waits_since_ms = 0;
-    p->awaits_share = false;
-    relay_site_make_room(p);
-}
-
-void relay_site_add(struct relay_parcel *p)
-{
-    struct relay_site *s;
-    if (relay_site_get(p->relay, p->route.site, &s) != OK) {
-        relay_parcel_release(p, RELAY_TROUBLE_RETRY_MS);
-        return;
+    uint32_t most = s->limits.connections_max;
+    if (most == 0) {
+        most = s->relay->config.site_connections_max;
     }
-    if (p->lane == NULL && s->id == p->work->parcel->site) { /* it had given up its room while it waited elsewhere */
-        p->lane = s;
-        s->backlog++;
-    } else if (s != p->lane) {
-        p->site = s;
-        s->backlog++;
-        s->guests++;
-    }
-    p->waits_since_ms = s->used_ms;
-    if (p->returns > 0) {
-        list_push_front(&s->waiting, &p->node);
-    } else {
-        list_push_back(&s->waiting, &p->node);
-    }
-    relay_site_run(s);
-}
-
-/* --- beginning --- */
-
-/* A server that has refused one login or TLS policy may well take mail under another. */
-static bool is_dead_for(const struct relay_site *s, const struct relay_parcel *p)
-{
-    return relay_window_is_dead(&s->window, relay_now_ms(s->relay)) &&
-           (s->failure_reuse == 0 || relay_hop_for(p, s->failure_reuse) != NULL);
-}
-
-/* False: it has to wait. */
-static bool begin_parcel(struct relay_site *s, struct relay_parcel *p)
-{
-    if (relay_gives_up(p)) {
-        relay_parcel_release(p, 0);
-        return true;
-    }
-    if (is_dead_for(s, p)) {
-        const Pb__QueueReply *why = s->failure;
-        relay_fates_note(p, relay_words(&p->arena, why->status, why->text, why->host, why->remote));
-        relay_parcel_finish(p);
-        return true;
-    }
-    if (relay_slowdown_defers(p)) {
-        relay_parcel_finish(p);
-        return true;
-    }
-    s->limits = p->route.site_limits;
-    uint64_t wait_ms = relay_rate_wait_ms(&s->rate, relay_now_ms(s->relay));
-    if (wait_ms > 0 && s->limits.messages_minute != 0) {
-        loop_timer_arm(s->relay->loop, &s->timer, wait_ms);
-        return false;
-    }
-    return relay_courier_assign(s, p);
-}
-
-void relay_site_run(struct relay_site *s)
-{
-    if (s->running) { /* a parcel that ends at once gives its domain's turn to the next, which comes here */
-        return;
-    }
-    s->running = true;
-    while (s->running && !list_empty(&s->waiting)) {
-        s->running = begin_parcel(s, LIST_ENTRY(s->waiting.next, struct relay_parcel, node));
-    }
-    s->running = false;
+    return s->connections < most && relay_concurrency_allows(&s->concurrency, s->connections, relay_mono_ms(s->relay));
 }

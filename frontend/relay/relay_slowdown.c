@@ -1,13 +1,14 @@
-/* What a server's request to slow down means for attempts and parcels. relay_throttle.c knows who pauses where. */
+#include "frontend/relay/relay_slowdown.h"
+
 #include <stdio.h>
 
-#include "frontend/relay/relay_internal.h"
+#include "frontend/relay/relay_metrics.h"
 #include "proto/base/log.h"
 
 #define PAUSE_FIRST_MS 60000
 #define PAUSE_MS_MAX 600000
-#define OTHER_HOSTS_PARTS 6 /* a domain's other hosts are left alone for this part of the first pause */
-#define RETURNS_MINUTE 6000 /* after a pause, parcels come back from the queue at this rate */
+#define OTHER_HOSTS_DIVISOR 6 /* a domain's other hosts are left alone for a sixth of the first pause */
+#define REQUEUES_MINUTE 6000  /* after a pause, parcels come back from the queue at this rate */
 
 void relay_slowdown_init(struct relay *r)
 {
@@ -22,55 +23,30 @@ static struct relay_throttle_key key_of(const struct relay_parcel *p, const stru
 
 /* --- replies --- */
 
-static void note_signal(struct relay_courier *c, const struct route_hop *hop, enum relay_signal signal)
+void relay_slowdown_note(struct relay_site *site, const struct relay_parcel *p, const struct relay_session *session,
+                         const struct route_hop *hop)
 {
-    struct relay *r = c->site->relay;
-    const struct relay_parcel *p = c->parcel;
-    if (relay_throttle_note(&r->throttle, key_of(p, hop), signal, c->client.signal_status, relay_now_ms(r))) {
-        relay_window_halve(&c->site->window, relay_now_ms(r));
-        relay_count_pause();
+    struct relay *r = p->relay;
+    if (p->statuses.delivered) {
+        relay_throttle_delivered(&r->throttle, key_of(p, hop), relay_mono_ms(r));
+    } else if (relay_throttle_note(&r->throttle, key_of(p, hop), session->signal, session->signal_status,
+                                   relay_mono_ms(r))) {
+        relay_concurrency_halve(&site->concurrency, relay_mono_ms(r));
+        relay_metrics_count_pause();
         log_warn("relay.slow_down", "a server asks us to slow down, so mail for it pauses",
                  LOG_STR("site", p->route.site_name), LOG_STR("host", hop->host), LOG_STR("user", p->query.tenant),
-                 LOG_STR("status", c->client.signal_status));
+                 LOG_STR("status", session->signal_status));
     }
 }
 
-void relay_slowdown_after_transaction(struct relay_courier *c, const struct route_hop *hop)
-{
-    struct relay *r = c->site->relay;
-    if (c->parcel->delivered) {
-        relay_throttle_delivered(&r->throttle, key_of(c->parcel, hop), relay_now_ms(r));
-    } else {
-        note_signal(c, hop, c->client.signal);
-    }
-}
-
-static bool has_other_connection(const struct relay_courier *c, const struct route_hop *hop)
-{
-    LIST_FOREACH (it, &c->site->relay->couriers) {
-        const struct relay_courier *other = LIST_ENTRY(it, struct relay_courier, of_relay);
-        if (other != c && other->client.dial != NULL && other->client.server == hop->server) {
-            return true;
-        }
-    }
-    return false;
-}
-
-/* A host that greets with 421 for another reason than its policy or our rate is out of service, and the next one stands
- * in for it. One that serves other connections of ours only limits their number, which the window finds. */
-bool relay_slowdown_after_refusal(struct relay_courier *c, const struct route_hop *hop)
+/* A host that greets with 421 for another reason than its policy or our rate is out of service, and the next host is
+ * tried instead. */
+bool relay_slowdown_is_requested(const struct relay_session *session)
 {
     static const char *const about_rate[] = {"slow", "throttl", NULL}; /* Orange gives no status */
-    const struct relay_client *client = &c->client;
-    if (client->signal != RELAY_SIGNAL_STOP || (!client->greeted && !relay_status_is_policy(client->signal_status) &&
-                                                !relay_reply_mentions(&client->reply, about_rate))) {
-        return false;
-    }
-    if (has_other_connection(c, hop)) {
-        return true;
-    }
-    note_signal(c, hop, RELAY_SIGNAL_STOP);
-    return false; /* the pause keeps the attempt from the other hosts */
+    return session->signal == RELAY_SIGNAL_STOP &&
+           (session->greeted || relay_status_is_policy(session->signal_status) ||
+            relay_reply_mentions(&session->reply, about_rate));
 }
 
 /* --- parcels --- */
@@ -88,7 +64,7 @@ static struct pauses pauses_of(const struct relay_parcel *p)
     struct relay *r = p->relay;
     struct pauses all = {.newest = NULL};
     for (const struct route_hop *hop = p->route.hops; hop < p->route.hops + p->route.n_hops; hop++) {
-        struct relay_pause *pause = relay_throttle_find(&r->throttle, key_of(p, hop), relay_now_ms(r));
+        struct relay_pause *pause = relay_throttle_find(&r->throttle, key_of(p, hop), relay_mono_ms(r));
         if (pause == NULL) {
             all.some_hop_free = true;
             continue;
@@ -99,7 +75,8 @@ static struct pauses pauses_of(const struct relay_parcel *p)
         if (all.newest == NULL || pause->began_ms > all.newest->began_ms) {
             all.newest = pause;
             all.newest_hop = hop;
-            all.others_wait_ms = u64_minus(pause->began_ms + r->throttle.first_ms / OTHER_HOSTS_PARTS, relay_now_ms(r));
+            all.others_wait_ms =
+                u64_minus(pause->began_ms + r->throttle.first_ms / OTHER_HOSTS_DIVISOR, relay_mono_ms(r));
         }
     }
     return all;
@@ -111,7 +88,7 @@ static void note_pause(struct relay_parcel *p, const struct pauses *all)
     char text[QUEUE_REPLY_BYTES_MAX + 1];
     const char *status = all->newest->status;
     (void)snprintf(text, sizeof(text), "%s has asked us to slow down (%s)", all->newest_hop->host, status);
-    relay_fates_note(p, relay_words(&p->arena, status, text, all->newest_hop->host, false));
+    relay_status_set_all(&p->statuses, status, text, all->newest_hop->host, false);
     if (all->some_hop_free) {
         p->retry_ms = all->others_wait_ms;
     }
@@ -125,22 +102,22 @@ bool relay_slowdown_skips(struct relay_parcel *p, const struct route_hop *hop)
     }
     struct pauses all = pauses_of(p);
     if (all.newest == NULL ||
-        (all.others_wait_ms == 0 && relay_throttle_find(&r->throttle, key_of(p, hop), relay_now_ms(r)) == NULL)) {
+        (all.others_wait_ms == 0 && relay_throttle_find(&r->throttle, key_of(p, hop), relay_mono_ms(r)) == NULL)) {
         return false;
     }
     note_pause(p, &all);
     return true;
 }
 
-/* The usual waits would bring all of a mailing back at one moment, ever more seldom, and most of it would meet the next
- * pause each time. */
-static uint64_t return_wait_ms(struct relay *r, struct relay_pause *pause)
+/* With the usual backoff a whole mailing would come back at one moment, at ever longer intervals, and most of it would
+ * meet the next pause each time. */
+static uint64_t requeue_wait_ms(struct relay *r, struct relay_pause *pause)
 {
-    uint64_t wait_ms = relay_rate_wait_ms(&pause->returns, relay_now_ms(r));
+    uint64_t wait_ms = relay_rate_wait_ms(&pause->requeues, relay_mono_ms(r));
     if (wait_ms >= r->config.retry_max_ms) {
         return r->config.retry_max_ms;
     }
-    relay_rate_spend(&pause->returns, RETURNS_MINUTE, relay_now_ms(r));
+    relay_rate_spend(&pause->requeues, REQUEUES_MINUTE, relay_mono_ms(r));
     return wait_ms;
 }
 
@@ -155,7 +132,7 @@ bool relay_slowdown_defers(struct relay_parcel *p)
     }
     note_pause(p, &all);
     if (!all.some_hop_free) {
-        p->retry_ms = return_wait_ms(p->relay, all.first_over);
+        p->retry_ms = requeue_wait_ms(p->relay, all.first_over);
     }
     return true;
 }

@@ -17,30 +17,6 @@ struct entry {
     uint32_t run;
 };
 
-enum relay_signal relay_signal_of(const struct relay_reply *reply)
-{
-    static const char *const greylisting[] = {"greylist", "graylist", "grey-list", "gray-list", NULL};
-    static const char *const throttling[] = {"throttl", NULL}; /* Amazon SES gives no status */
-    static const char *const errors[] = {"errors",
-                                         NULL}; /* "too many errors": of Postfix, after many unknown recipients */
-    if (reply->code / 100 != 4 || strcmp(reply->status, "4.2.2") == 0 || relay_reply_mentions(reply, greylisting)) {
-        return RELAY_SIGNAL_NONE;
-    }
-    if (relay_reply_mentions(reply, errors)) {
-        return RELAY_SIGNAL_VAGUE;
-    }
-    if (reply->code == 421) {
-        return RELAY_SIGNAL_STOP;
-    }
-    if (relay_reply_mentions(reply, throttling)) {
-        return RELAY_SIGNAL_SLOW;
-    }
-    if (strcmp(reply->status, "4.7.1") == 0) {
-        return RELAY_SIGNAL_VAGUE;
-    }
-    return relay_status_is_policy(reply->status) ? RELAY_SIGNAL_SLOW : RELAY_SIGNAL_NONE;
-}
-
 /* --- entries --- */
 
 static uint64_t entry_id(struct relay_throttle_key key, enum scope scope)
@@ -125,7 +101,7 @@ static bool pause_begin(const struct relay_throttle *t, struct entry *e, const c
     }
     e->pause_ms = u64_min(u64_max(2 * e->pause_ms, t->first_ms), t->max_ms);
     e->pause = (struct relay_pause){.began_ms = now_ms, .until_ms = now_ms + e->pause_ms};
-    e->pause.returns.next_us = e->pause.until_ms * 1000;
+    e->pause.requeues.next_us = e->pause.until_ms * 1000;
     (void)snprintf(e->pause.status, sizeof(e->pause.status), "%s", status);
     return true;
 }

@@ -1,11 +1,12 @@
-/* Which servers have asked us to slow down. All customers share our address's reputation, so everybody's mail pauses
- * there. The sender who was told so also has a pause of its own, which grows until the server takes that sender's mail,
- * so it can seldom provoke another one. Pure: times are passed in, as monotonic milliseconds. */
+/* Which servers have asked us to slow down. All senders share the reputation of our address, so all mail to such a
+ * server pauses. The sender whose message got the reply also has a pause of its own. That one grows until the server
+ * takes the sender's mail, so that one sender can seldom stop the others. Pure: times are passed in, as monotonic
+ * milliseconds. */
 #ifndef FRONTEND_RELAY_RELAY_THROTTLE_H
 #define FRONTEND_RELAY_RELAY_THROTTLE_H
 
-#include "frontend/relay/relay_pace.h"
-#include "frontend/relay/relay_reply.h"
+#include "frontend/relay/relay_rate.h"
+#include "frontend/relay/client/relay_reply.h"
 #include "proto/base/hmap.h"
 #include "proto/base/list.h"
 
@@ -17,16 +18,6 @@ extern "C" {
 #define RELAY_THROTTLE_ENTRIES_MAX 16384
 #define RELAY_THROTTLE_FORGET_MS 600000 /* after the last reply and the last pause */
 
-/* What a reply says about our rate, in rising order. */
-enum relay_signal {
-    RELAY_SIGNAL_NONE,
-    RELAY_SIGNAL_VAGUE, /* 4.7.1, which greylisting also uses, or too many errors: a run pauses only the sender */
-    RELAY_SIGNAL_SLOW,  /* another 4.7.x */
-    RELAY_SIGNAL_STOP   /* 421 */
-};
-
-enum relay_signal relay_signal_of(const struct relay_reply *reply);
-
 /* Hashes of the names. */
 struct relay_throttle_key {
     uint64_t server, sender;
@@ -35,7 +26,7 @@ struct relay_throttle_key {
 struct relay_pause {
     uint64_t began_ms, until_ms;
     char status[sizeof("4.123.123")];
-    struct relay_rate returns; /* when the next parcel that it defers should come again */
+    struct relay_rate requeues; /* when the next parcel that it defers should come again */
 };
 
 struct relay_throttle {

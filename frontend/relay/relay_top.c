@@ -7,15 +7,15 @@
 
 #include "proto/base/metrics_top.h"
 
-#define TALLIES 512
-#define PLACES 8 /* in which a site may stand */
+#define SLOTS 512
+#define PROBES 8 /* slots that are searched for a site */
 #define MINUTES 5
 
 METRIC_TOP(top_deferred, "pillarbox_relay_site_deferred", "Recipients deferred in the last 5 minutes", "site");
 METRIC_TOP(top_delivered, "pillarbox_relay_site_delivered", "Recipients delivered in the last 5 minutes", "site");
 METRIC_TOP(top_failed, "pillarbox_relay_site_failed", "Recipients that failed in the last 5 minutes", "site");
 
-struct tally {
+struct site_counts {
     uint64_t site;
     uint64_t total;                                  /* of all that follows */
     uint32_t recipients[RELAY_TOP_RESULTS][MINUTES]; /* the present minute first */
@@ -23,14 +23,14 @@ struct tally {
 };
 
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
-static struct tally tallies[TALLIES];
+static struct site_counts table[SLOTS];
 static uint64_t ticked_s;
 
-static struct tally *tally_for(uint64_t site, const char *name)
+static struct site_counts *counts_for(uint64_t site, const char *name)
 {
-    struct tally *least = &tallies[site % TALLIES];
-    for (unsigned i = 0; i < PLACES; i++) {
-        struct tally *t = &tallies[(site + i) % TALLIES];
+    struct site_counts *least = &table[site % SLOTS];
+    for (unsigned i = 0; i < PROBES; i++) {
+        struct site_counts *t = &table[(site + i) % SLOTS];
         if (t->site == site) {
             return t;
         }
@@ -38,7 +38,7 @@ static struct tally *tally_for(uint64_t site, const char *name)
             least = t;
         }
     }
-    *least = (struct tally){.site = site};
+    *least = (struct site_counts){.site = site};
     (void)snprintf(least->name, sizeof(least->name), "%s", name);
     return least;
 }
@@ -46,7 +46,7 @@ static struct tally *tally_for(uint64_t site, const char *name)
 void relay_top_count(uint64_t site, const char *name, const uint32_t recipients[RELAY_TOP_RESULTS])
 {
     (void)pthread_mutex_lock(&lock);
-    struct tally *t = tally_for(site, name);
+    struct site_counts *t = counts_for(site, name);
     for (size_t i = 0; i < RELAY_TOP_RESULTS; i++) {
         t->recipients[i][0] += recipients[i];
         t->total += recipients[i];
@@ -56,7 +56,7 @@ void relay_top_count(uint64_t site, const char *name, const uint32_t recipients[
 
 static void begin_minute(size_t result)
 {
-    for (struct tally *t = tallies; t < tallies + TALLIES; t++) {
+    for (struct site_counts *t = table; t < table + SLOTS; t++) {
         uint32_t *minutes = t->recipients[result];
         t->total -= minutes[MINUTES - 1];
         memmove(minutes + 1, minutes, (MINUTES - 1) * sizeof(*minutes));
@@ -73,9 +73,9 @@ static int largest_first(const void *a, const void *b)
 
 static void publish_result(size_t result, struct metric_top *metric)
 {
-    struct metric_top_value values[TALLIES];
+    struct metric_top_value values[SLOTS];
     size_t n = 0;
-    for (const struct tally *t = tallies; t < tallies + TALLIES; t++) {
+    for (const struct site_counts *t = table; t < table + SLOTS; t++) {
         values[n] = (struct metric_top_value){.name = t->name};
         for (size_t i = 0; i < MINUTES; i++) {
             values[n].value += t->recipients[result][i];

@@ -12,7 +12,7 @@
 #include "proto/message/mail_address.h"
 #include "proto/message/message.h"
 
-#define LETTER_BYTES_MAX (256 * RELAY_WARNING_BYTES_MAX) /* a text of nothing but placeholders fits */
+#define MESSAGE_BYTES_MAX (256 * RELAY_WARNING_BYTES_MAX) /* a text of nothing but placeholders fits */
 #define ARENA_BYTES_MAX (1024 * 1024)
 #define SUBJECT_CHARACTERS_MAX 200
 
@@ -117,13 +117,13 @@ static enum err expand_next(const struct warning *w, struct slice *io_text, stru
     return OK;
 }
 
-/* --- the letter --- */
+/* --- the message --- */
 
 static enum err put_header(const struct warning *w, struct slice subject, struct buf *out)
 {
     char date[40];
     struct mail_address to = mail_address_split_str(w->account->name);
-    SCOPED_BUF(line, LETTER_BYTES_MAX);
+    SCOPED_BUF(line, MESSAGE_BYTES_MAX);
     msg_date_format((int64_t)(clock_wall_ms(clock_system()) / 1000), date);
     TRY(buf_printf(out, "Return-Path: <>\r\nFrom: Mail System <MAILER-DAEMON@%s>\r\nTo: <", w->config->hostname));
     TRY(mail_address_write(to.local, to.domain, MAIL_QUOTE_RFC, out));
@@ -138,9 +138,9 @@ static enum err put_header(const struct warning *w, struct slice subject, struct
         date, w->notice->message->id, w->config->hostname);
 }
 
-static enum err write_letter(const struct warning *w, struct buf *out)
+static enum err write_message(const struct warning *w, struct buf *out)
 {
-    SCOPED_BUF(text, LETTER_BYTES_MAX);
+    SCOPED_BUF(text, MESSAGE_BYTES_MAX);
     for (struct slice rest = template_of(w); rest.n > 0;) {
         TRY(expand_next(w, &rest, &text));
     }
@@ -149,7 +149,7 @@ static enum err write_letter(const struct warning *w, struct buf *out)
     return msg_compose_quoted_printable(out, body);
 }
 
-static enum err store_letter(const struct warning *w, struct slice letter, struct arena *arena)
+static enum err store_message(const struct warning *w, struct slice message, struct arena *arena)
 {
     const struct upload_commit_shard commit_shard = {
         .shard = {w->notice->shard}, .account = {w->notice->ref->account}, .stays = true};
@@ -163,7 +163,7 @@ static enum err store_letter(const struct warning *w, struct slice letter, struc
     op.n_recipients = 1;
     op.settles = (Pb__QueueRef *[]){w->notice->ref};
     op.n_settles = 1;
-    return upload_whole(w->config->backend, &commit_shard, letter, &req, arena);
+    return upload_whole(w->config->backend, &commit_shard, message, &req, arena);
 }
 
 enum err relay_warning_deliver(const struct relay_config *config, const Pb__QueueWork *notice)
@@ -171,12 +171,12 @@ enum err relay_warning_deliver(const struct relay_config *config, const Pb__Queu
     struct account_ref user = {.id = {notice->ref->account}, .shard = {notice->shard}};
     Pb__ReadAccount read = PB__READ_ACCOUNT__INIT;
     SCOPED_ARENA(arena, ARENA_BYTES_MAX);
-    SCOPED_BUF(letter, LETTER_BYTES_MAX);
+    SCOPED_BUF(message, MESSAGE_BYTES_MAX);
     SCOPED_REPLY(reply);
     read.account = user.id.v;
     TRY(backend_account_call(config->backend, &user, METHOD_ACCOUNT, &read.base, slice_str(""), &arena, &reply));
     const struct warning w = {
         .config = config, .notice = notice, .account = (const Pb__ReadAccountResult *)reply.message};
-    TRY(write_letter(&w, &letter));
-    return store_letter(&w, buf_slice(&letter), &arena);
+    TRY(write_message(&w, &message));
+    return store_message(&w, buf_slice(&message), &arena);
 }

@@ -1,16 +1,16 @@
-/* Writes the letter that a warning in the queue asks for (storage/apply/warning.h), and stores it in the user's INBOX.
+/* Writes the message that a warning in the queue asks for (storage/apply/warning.h), and stores it in the user's INBOX.
  * No script runs on it and no forward is followed, so nothing answers it or passes it on. */
 #ifndef FRONTEND_RELAY_RELAY_WARNING_H
 #define FRONTEND_RELAY_RELAY_WARNING_H
 
-#include "frontend/relay/relay.h"
+#include "frontend/relay/relay_config.h"
 #include "proto/schema/queue.pb-c.h"
 
 #ifdef __cplusplus
 extern "C" {
 #endif
 
-/* The entry that stores the letter removes the notice. Only on a fiber. Fails as backend_call does; ERR_STALE: the
+/* The entry that stores the message removes the notice. Only on a fiber. Fails as backend_call does; ERR_STALE: the
  * notice is no longer ours. */
 MUST_CHECK enum err relay_warning_deliver(const struct relay_config *config, const Pb__QueueWork *notice);
 

@@ -66,6 +66,7 @@ EDGES = {
     "frontend/route/": ["proto/", "frontend/net/", "frontend/backend/", "frontend/dns/", "frontend/http/", "frontend/route/"],
     "frontend/http/": ["proto/", "frontend/net/", "frontend/dns/", "frontend/http/"],
     "frontend/acme/": ["proto/", "frontend/net/", "frontend/backend/", "frontend/dns/", "frontend/http/", "frontend/acme/"],
+    "frontend/relay/client/": ["proto/", "frontend/net/", "frontend/route/route.h", "frontend/mail/downgrade.h", "frontend/relay/client/"],
     "frontend/relay/": ["proto/", "frontend/net/", "frontend/backend/", "frontend/mail/", "frontend/route/", "frontend/sieve_host/",
                         "frontend/relay/"],
     "frontend/smtp/": ["proto/", "frontend/net/", "frontend/backend/", "frontend/limits/", "frontend/auth/", "frontend/dns/",

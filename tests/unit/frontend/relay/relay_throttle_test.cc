@@ -127,13 +127,13 @@ TEST_F(RelayThrottle, MemoryIsBoundedAndComesBack)
 
 TEST(RelayWindowAfterSlowDown, ItIsHalvedDownToOneConnection)
 {
-    relay_window w;
-    relay_window_init(&w);
+    relay_concurrency w;
+    relay_concurrency_init(&w);
     for (uint32_t size : {2u, 1u, 1u}) {
-        relay_window_halve(&w, 1000);
-        relay_window_succeeded(&w, size, 1001);
-        EXPECT_TRUE(relay_window_allows(&w, size - 1, 1001));
-        EXPECT_FALSE(relay_window_allows(&w, size, 1001));
+        relay_concurrency_halve(&w, 1000);
+        relay_concurrency_succeeded(&w, size, 1001);
+        EXPECT_TRUE(relay_concurrency_allows(&w, size - 1, 1001));
+        EXPECT_FALSE(relay_concurrency_allows(&w, size, 1001));
     }
 }
 

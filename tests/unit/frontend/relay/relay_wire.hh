@@ -5,8 +5,8 @@
 #include <string>
 #include <tuple>
 
-#include "frontend/relay/relay_reply.h"
-#include "frontend/relay/relay_stuff.h"
+#include "frontend/relay/client/relay_reply.h"
+#include "frontend/relay/client/relay_stuff.h"
 
 struct ParsedReply {
     relay_reply reply{};
@@ -16,7 +16,7 @@ struct ParsedReply {
     auto summary() const
     {
         return std::make_tuple(status, consumed, reply.complete, reply.code, std::string(reply.status),
-                               std::string(reply.text), reply.offer.extensions, reply.offer.size_max);
+                               std::string(reply.text), reply.capabilities.extensions, reply.capabilities.size_max);
     }
 };
 

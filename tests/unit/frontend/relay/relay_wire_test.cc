@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-#include "frontend/relay/relay_envelope.h"
+#include "frontend/relay/client/relay_envelope.h"
 #include "proto/base/b64.h"
 #include "proto/base/scope.h"
 
@@ -68,13 +68,13 @@ TEST(RelayReply, GarbageAndEndlessRepliesAreRefused)
 
 TEST(RelayReply, ExtensionsAreWholeWordsAfterTheFirstLine)
 {
-    relay_offer offer =
+    relay_capabilities capabilities =
         at_every_split("250-DSN\r\n250-size 1000\r\n250-AUTH=PLAIN-CLIENTTOKEN login\r\n250-STARTTLSX\r\n"
                        "250-DELIVERBY 60,more\r\n250 Pipelining \r\n")
-            .reply.offer;
-    EXPECT_EQ(offer.extensions, unsigned{RELAY_SIZE | RELAY_AUTH_LOGIN | RELAY_DELIVERBY | RELAY_PIPELINING});
-    EXPECT_EQ(offer.size_max, 1000u);
-    EXPECT_EQ(offer.deliver_by_s_min, 60u);
+            .reply.capabilities;
+    EXPECT_EQ(capabilities.extensions, unsigned{RELAY_SIZE | RELAY_AUTH_LOGIN | RELAY_DELIVERBY | RELAY_PIPELINING});
+    EXPECT_EQ(capabilities.size_max, 1000u);
+    EXPECT_EQ(capabilities.deliver_by_s_min, 60u);
 }
 
 TEST(RelayStuff, EveryShortTextLeavesWithWholeLineEndsAndDoubledDots)
@@ -111,25 +111,19 @@ class RelayEnvelope : public testing::Test
     Pb__QueueMessage message = PB__QUEUE_MESSAGE__INIT;
     Pb__QueueRcpt rcpt = PB__QUEUE_RCPT__INIT;
     std::string from = "a@here.test", to = "b@there.test", envid, orcpt;
-    relay_offer offer{};
+    relay_capabilities capabilities{};
 
     /* The commands, or the obstacle's status. */
     std::string with(uint32_t extensions)
     {
         Pb__QueueRcpt *rcpts[] = {&rcpt};
-        Pb__QueueParcel parcel = PB__QUEUE_PARCEL__INIT;
-        Pb__QueueWork work = PB__QUEUE_WORK__INIT;
+        const relay_message sent = {&message, rcpts, 1, 100};
         message.reverse_path = from.data();
         message.envid = envid.data();
         rcpt.address = to.data();
         rcpt.orcpt = orcpt.data();
-        parcel.rcpts = rcpts;
-        parcel.n_rcpts = 1;
-        work.message = &message;
-        work.parcel = &parcel;
-        work.size = 100;
-        offer.extensions = extensions;
-        relay_envelope e = relay_envelope_make(&work, &offer, NOW_MS);
+        capabilities.extensions = extensions;
+        relay_envelope e = relay_envelope_make(&sent, &capabilities, NOW_MS);
         if (const relay_obstacle *obstacle = relay_envelope_obstacle(&e, &rcpt)) {
             return obstacle->status;
         }
@@ -193,7 +187,7 @@ TEST_F(RelayEnvelope, ADeadlineForReturnNeedsAServerThatKeepsIt)
     message.deliver_by_ms = NOW_MS + 60'000;
     EXPECT_EQ(with(RELAY_DELIVERBY), "MAIL FROM:<a@here.test> BY=60;R\r\nRCPT TO:<b@there.test>\r\n");
     EXPECT_EQ(with(0), "5.3.3");
-    offer.deliver_by_s_min = 61;
+    capabilities.deliver_by_s_min = 61;
     EXPECT_EQ(with(ALL), "5.3.3");
     message.deliver_by_ms = NOW_MS;
     EXPECT_EQ(with(ALL), "5.4.7");

@@ -1,0 +1,44 @@
+/* The configuration of a process's relays. */
+#ifndef FRONTEND_RELAY_RELAY_CONFIG_H
+#define FRONTEND_RELAY_RELAY_CONFIG_H
+
+#include <stdint.h>
+
+#include "frontend/net/loop.h"
+#include "proto/base/err.h"
+#include "proto/base/slice.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+#define RELAY_WARNING_BYTES_MAX (16 * 1024) /* of the text of a warning */
+
+struct backend;
+struct router;
+struct script_config;
+struct submit_config;
+
+/* What the pointers name outlives the relays. The numbers are those of the keys relay.*. */
+struct relay_config {
+    struct backend *backend;
+    struct router *router; /* NULL: nothing is sent to other servers, and only local mail and notices are taken */
+    const char *hostname;
+    const struct script_config *scripts; /* for mail to our own users */
+    const struct submit_config *submit;  /* for DSNs that leave */
+    struct slice warn_text, full_text;   /* of the files quota.*_file; empty: our own */
+    enum io_backend io;                  /* decided: not AUTO */
+    unsigned threads;
+    uint32_t connections_max; /* of all threads */
+    uint32_t site_connections_max;
+    uint32_t lease_ms;
+    uint64_t retry_first_ms, retry_max_ms;
+    uint64_t connect_timeout_ms, timeout_ms;
+    uint64_t drain_ms;
+};
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* FRONTEND_RELAY_RELAY_CONFIG_H */

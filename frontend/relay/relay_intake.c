@@ -1,0 +1,130 @@
+#include "frontend/relay/relay_intake.h"
+
+#include "frontend/mail/site_hint.h"
+#include "frontend/relay/relay_commit.h"
+#include "frontend/relay/relay_dkim.h"
+#include "frontend/relay/relay_ownership.h"
+#include "frontend/relay/relay_scheduler.h"
+
+/* --- admission --- */
+
+static enum err check_work(const struct relay *r, const Pb__QueueWork *work)
+{
+    if (work->ref == NULL || work->message == NULL || work->parcel == NULL || work->parcel->n_rcpts == 0 ||
+        work->parcel->n_rcpts > QUEUE_PARCEL_RCPTS_MAX) {
+        return ERR_CORRUPT;
+    }
+    if (r->config.router == NULL && !relay_is_notice(work) && !relay_is_local(work)) {
+        return ERR_UNSUPPORTED;
+    }
+    return OK;
+}
+
+static enum err admit_parcel(struct relay_parcel *p)
+{
+    struct relay *r = p->relay;
+    const Pb__QueueWork *work = p->work;
+    TRY(relay_shard_get(r, work->shard, &p->shard));
+    if (!relay_is_local(work) && !relay_is_notice(work)) {
+        TRY(relay_sender_add_parcel(&r->senders, work->message->tenant, &p->sender));
+    }
+    TRY(relay_site_get(r, work->parcel->site, &p->queued_site));
+    p->queued_site->backlog++;
+    relay_parcel_count_memory(p);
+    if (relay_is_local(work)) {
+        relay_pool_add(&r->storing, &p->node);
+    } else if (relay_is_notice(work)) {
+        relay_pool_add(&r->notifying, &p->node);
+    } else if (relay_sender_begin_lookup(&r->senders, p->sender, &p->node)) {
+        relay_pool_add(&r->routing, &p->node);
+    } else {
+        relay_parcel_await_share(p);
+    }
+    return OK;
+}
+
+enum err relay_intake_accept(struct relay *r, const struct buf *owners, const Pb__QueueWork *work, uint64_t asked_ms)
+{
+    struct relay_parcel *p;
+    TRY(check_work(r, work));
+    TRY(relay_parcel_new(r, work, asked_ms, &p));
+    p->owners = owners;
+    enum err e = admit_parcel(p);
+    if (e != OK) {
+        relay_parcel_free(p);
+    }
+    return e;
+}
+
+/* --- routing --- */
+
+static enum err find_route(struct relay_parcel *p, struct relay_site **out_site)
+{
+    const Pb__QueueWork *w = p->work;
+    p->query = (struct route_query){.tenant = w->message->tenant,
+                                    .domain = w->parcel->domain,
+                                    .flags = w->message->flags,
+                                    .attempt = w->ref->attempt,
+                                    .bounce = w->message->reverse_path[0] == '\0'};
+    TRY(router_find(p->relay->config.router, &p->query, &p->arena, &p->route));
+    relay_parcel_count_memory(p);
+    w->message->prefix.len = relay_dkim_filter(w->message->prefix.data, w->message->prefix.len, p->route.dkim);
+    if (p->route.site != w->parcel->site) {
+        p->result.site = p->route.site;
+        site_hint_set(p->query.tenant, p->query.domain, p->route.site);
+    }
+    return relay_site_get(p->relay, p->route.site, out_site);
+}
+
+/* Ends a sender's look-up, and starts those that have waited for it. */
+static void end_lookup(struct relay *r, struct relay_sender *sender)
+{
+    struct relay_senders *all = &r->senders;
+    relay_sender_end_lookup(all, sender);
+    for (struct list *next = relay_senders_next_lookup(all); next != NULL; next = relay_senders_next_lookup(all)) {
+        struct relay_parcel *p = LIST_ENTRY(next, struct relay_parcel, node);
+        p->waits_since_ms = 0;
+        p->awaits_share = false;
+        relay_pool_add(&r->routing, next);
+    }
+}
+
+/* A parcel that was queued under another site goes back to storage, now under its real site, unless this relay can send
+ * it soon. Otherwise the many domains of one site would fill the memory, and overtake the mail that is queued under it.
+ */
+static bool must_be_requeued(const struct relay_parcel *p, const struct relay_site *site)
+{
+    if (site->id == p->work->parcel->site || p->work->rerouted) {
+        return false;
+    }
+    return relay_ownership_is_foreign(p->relay, p->owners, site->id) ||
+           site->backlog >= 2 * relay_site_backlog_wanted(site);
+}
+
+static void finish_without_hops(struct relay_parcel *p, struct relay_site *site)
+{
+    if (strcmp(p->route.status, "4.4.3") == 0) {
+        relay_ownership_note_unreached(site, p->route.text);
+    }
+    relay_status_set_all(&p->statuses, p->route.status, p->route.text, "", false);
+    relay_scheduler_finish(p);
+}
+
+void relay_intake_route(struct list *job)
+{
+    struct relay_parcel *p = LIST_ENTRY(job, struct relay_parcel, node);
+    struct relay_site *site = NULL;
+    p->in_router = true;
+    bool found = find_route(p, &site) == OK;
+    p->in_router = false;
+    end_lookup(p->relay, p->sender);
+    if (!found) {
+        relay_scheduler_release(p, RELAY_TROUBLE_RETRY_MS);
+    } else if (relay_scheduler_must_release(p) || (p->route.n_hops > 0 && must_be_requeued(p, site))) {
+        relay_scheduler_release(p, 0);
+    } else if (p->route.n_hops == 0) {
+        finish_without_hops(p, site);
+    } else {
+        relay_scheduler_add(p);
+    }
+}

@@ -1,0 +1,22 @@
+/* Takes in the parcels that storage hands out. Notices and mail for our own users go to their fiber pools. Other mail
+ * is routed, and then goes to the scheduler. */
+#ifndef FRONTEND_RELAY_RELAY_INTAKE_H
+#define FRONTEND_RELAY_RELAY_INTAKE_H
+
+#include "frontend/relay/relay_parcel.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+/* Copies the work, whose call was sent at asked_ms. `owners` outlives the parcel. After an error the lease runs out. */
+MUST_CHECK enum err relay_intake_accept(struct relay *r, const struct buf *owners, const Pb__QueueWork *work,
+                                        uint64_t asked_ms);
+/* The job of the routing pool. */
+void relay_intake_route(struct list *job);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* FRONTEND_RELAY_RELAY_INTAKE_H */

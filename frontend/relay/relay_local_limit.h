@@ -1,0 +1,21 @@
+/* Concurrency limits for delivery to our own users. A recipient's script or the DNS of an author may take seconds, so
+ * one recipient and one sender get only a few fibers of the storing pool. Their other parcels wait here, without a
+ * fiber. */
+#ifndef FRONTEND_RELAY_RELAY_LOCAL_LIMIT_H
+#define FRONTEND_RELAY_RELAY_LOCAL_LIMIT_H
+
+#include "frontend/relay/relay_parcel.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+/* False: the parcel was taken over. It comes to the storing pool again, or is released. */
+bool relay_local_limit_begin(struct relay_parcel *p);
+void relay_local_limit_end(struct relay_parcel *done);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* FRONTEND_RELAY_RELAY_LOCAL_LIMIT_H */

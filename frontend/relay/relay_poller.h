@@ -1,0 +1,23 @@
+/* Asks the storage nodes for work. Each node has a fiber that keeps one QUEUE_TAKE open, and grants credit with it: how
+ * many parcels the relay will take, in all and for each site. */
+#ifndef FRONTEND_RELAY_RELAY_POLLER_H
+#define FRONTEND_RELAY_RELAY_POLLER_H
+
+#include "frontend/relay/relay_state.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+/* Starts a poller for each node that has none. */
+void relay_pollers_start(struct relay *r);
+/* Makes them notice a drain. */
+void relay_pollers_wake(struct relay *r);
+/* Their fibers have ended, and the relay has no parcels. */
+void relay_pollers_free(struct relay *r);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* FRONTEND_RELAY_RELAY_POLLER_H */

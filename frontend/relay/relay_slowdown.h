@@ -1,0 +1,27 @@
+/* Acts on a server's request to slow down: starts pauses, and defers the parcels that they concern. relay_throttle.h
+ * keeps the table of pauses. */
+#ifndef FRONTEND_RELAY_RELAY_SLOWDOWN_H
+#define FRONTEND_RELAY_RELAY_SLOWDOWN_H
+
+#include "frontend/relay/client/relay_session.h"
+#include "frontend/relay/relay_parcel.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+void relay_slowdown_init(struct relay *r);
+/* Whether a session that could not be opened was refused because of our rate. */
+bool relay_slowdown_is_requested(const struct relay_session *session);
+/* Learns from the replies of a transaction, or from such a refusal. */
+void relay_slowdown_note(struct relay_site *site, const struct relay_parcel *p, const struct relay_session *session,
+                         const struct route_hop *hop);
+/* Whether a pause keeps the parcel from this hop, or from all of its hops. The recipients' statuses then say so. */
+bool relay_slowdown_skips(struct relay_parcel *p, const struct route_hop *hop);
+bool relay_slowdown_defers(struct relay_parcel *p);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* FRONTEND_RELAY_RELAY_SLOWDOWN_H */
