@@ -13,6 +13,7 @@
 #include "proto/base/scope.h"
 #include "storage/directory/nodes.h"
 #include "storage/mailbox/pb.h"
+#include "deploy/program/ctl/ctl.h"
 
 #define PEERS (2 * VERB_LEADERS_CALLERS_MAX)
 #define CALL_MS 20000
@@ -297,7 +298,7 @@ static void tls_find(struct ctl_leaders *l, const struct verb *v)
     SCOPED(config_fini) struct config cfg = {0};
     SCOPED_BUF(quiet, WHY_BYTES_MAX);
     l->tls = v->tls;
-    if (!v->by_url && server_config_load(v->options, v->data_dir, &cfg, &quiet) == OK &&
+    if (!ctl_of(v)->by_url && server_config_load(ctl_of(v)->options, ctl_of(v)->data_dir, &cfg, &quiet) == OK &&
         cluster_tls_open(&cfg, CLUSTER_SIDE_FRONTEND, &l->own_tls, &quiet) == OK) {
         l->tls = l->own_tls;
     }

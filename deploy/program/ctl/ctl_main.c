@@ -2,15 +2,17 @@
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "deploy/program/cluster_tls.h"
-#include "deploy/program/verbs/verb.h"
-#include "deploy/program/verbs/audit.h"
+#include "deploy/program/ctl/ctl.h"
 #include "deploy/program/ctl/ctl_options.h"
 #include "deploy/program/roles.h"
 #include "proto/base/scope.h"
 
-#define ARENA_BYTES (64 * 1024 * 1024)
+#define EXIT_USAGE 2
+
+extern const struct verb_def *const ctl_table[];
 
 static const char usage_text[] =
     "usage: pillarbox ctl [--data DIR | --node URL] COMMAND ...\n\n"
@@ -57,11 +59,9 @@ static bool main_list(FILE *out, const char *head, int argc, char **argv)
             if (!any) {
                 fputs(head, out);
             }
-            fprintf(out, "  %s", p->name);
-            if (p->args[0] != '\0') {
-                fprintf(out, " %s", p->args);
-            }
-            fprintf(out, "\n      %s\n", p->help);
+            char room[CTL_USAGE_BYTES];
+            const char *args = ctl_usage(p, room);
+            fprintf(out, "  %s%s%s\n      %s\n", p->name, args[0] != '\0' ? " " : "", args, p->help);
             any = true;
         }
     }
@@ -107,20 +107,22 @@ static int words_match(const char *name, int argc, char **argv)
 
 static void usage(const struct verb_def *cmd)
 {
-    fprintf(stderr, "usage: pillarbox ctl [--data DIR | --node URL] %s %s\n%s\n", cmd->name, cmd->args, cmd->help);
+    char room[CTL_USAGE_BYTES];
+    fprintf(stderr, "usage: pillarbox ctl [--data DIR | --node URL] %s %s\n%s\n", cmd->name, ctl_usage(cmd, room),
+            cmd->help);
 }
 
 static int unknown(char **argv)
 {
     if (main_list(stderr, "pillarbox ctl: unknown command; there are\n", 1, argv)) {
-        return CTL_USAGE;
+        return EXIT_USAGE;
     }
     if (argv[0][0] == '-') {
         fprintf(stderr, "pillarbox ctl: %s: unknown, or without its value (`pillarbox ctl help`)\n", argv[0]);
     } else {
         fprintf(stderr, "pillarbox ctl: unknown command '%s' (`pillarbox ctl help` lists them)\n", argv[0]);
     }
-    return CTL_USAGE;
+    return EXIT_USAGE;
 }
 
 /* Whatever the command says, it has failed if its output is lost. A reader that has gone (`| head`) knows that. */
@@ -136,19 +138,68 @@ static int output_close(struct ctl_out *out, int rc)
     return rc;
 }
 
-static int command_run(struct verb *verb, const struct verb_def *cmd, int argc, char **argv)
+static int old_command_run(struct verb *v, const struct verb_def *cmd, int argc, char **argv)
 {
+    struct ctl *c = ctl_of(v);
     enum ctl_form form;
     if (!ctl_options_check(cmd, &argc, argv, &form)) {
-        return CTL_USAGE;
+        return EXIT_USAGE;
     }
-    if (verb_audit_new(cmd->name, &verb->audit) != OK || ctl_out_new(form, &verb->out) != OK) {
+    c->caller.form = (enum verb_form)form;
+    if (ctl_out_new(form, &c->out) != OK) {
         return old_fail(cmd->name, "", ERR_NOMEM);
     }
-    return output_close(verb->out, cmd->run(verb, argc, argv));
+    return output_close(c->out, cmd->old_run(v, argc, argv));
 }
 
-static int main_run(struct verb *verb, int argc, char **argv)
+static enum verb_form form_choose(const struct verb_def *cmd, const struct ctl_words *words)
+{
+    if (words->json) {
+        return FORM_JSON;
+    }
+    if (words->table || ((cmd->forms & FORM_JSON) != 0 && isatty(STDOUT_FILENO))) {
+        return FORM_TABLE;
+    }
+    return FORM_LINES;
+}
+
+static int words_run(struct verb *v, const struct verb_def *cmd, const struct ctl_words *words)
+{
+    static const int statuses[] = {
+        [VERB_DONE] = 0, [VERB_FAILED] = 1, [VERB_REFUSED] = EXIT_USAGE, [VERB_UNDECIDED] = 3};
+    struct ctl *c = ctl_of(v);
+    c->caller.form = form_choose(cmd, words);
+    if (verb_report(v, ctl_out_new((enum ctl_form)c->caller.form, &c->out), NULL) != OK) {
+        return 1;
+    }
+    const enum verb_outcome outcome = verb_run(v, cmd, words->args, words->n_args);
+    ctl_document_fini(&c->document);
+    return output_close(c->out, statuses[outcome]);
+}
+
+static int command_run(struct verb *v, struct ctl *c, const struct verb_def *cmd, int argc, char **argv)
+{
+    SCOPED_ARENA(arena, SIZE_MAX / 2);
+    struct ctl_words words = {.args = arena_calloc(&arena, (size_t)argc + 1, sizeof(*words.args))};
+    if (verb_open(v, &c->caller, cmd->name) != OK || words.args == NULL) {
+        verb_report(v, ERR_NOMEM, NULL);
+        return 1;
+    }
+    if (cmd->old_run != NULL) {
+        return old_command_run(v, cmd, argc, argv);
+    }
+    if (ctl_words_parse(cmd, argc, argv, &words)) {
+        return words_run(v, cmd, &words);
+    }
+    if (words.option != NULL) {
+        verb_warn(v, "%s: %s", words.option, words.problem);
+    } else if (words.problem != NULL) {
+        verb_warn(v, "%s", words.problem);
+    }
+    return EXIT_USAGE;
+}
+
+static int main_run(struct verb *v, struct ctl *c, int argc, char **argv)
 {
     const struct verb_def *cmd = NULL;
     int words = 0;
@@ -163,8 +214,8 @@ static int main_run(struct verb *verb, int argc, char **argv)
     if (cmd == NULL) {
         return unknown(argv);
     }
-    int rc = command_run(verb, cmd, argc - words, argv + words);
-    if (rc == CTL_USAGE) {
+    int rc = command_run(v, c, cmd, argc - words, argv + words);
+    if (rc == EXIT_USAGE) {
         usage(cmd);
     }
     return rc;
@@ -182,44 +233,22 @@ static bool tls_open(const struct config *config, struct verb *verb)
     return true;
 }
 
-bool old_server_config(const struct verb *v, struct config *out)
-{
-    SCOPED_BUF(why, 64 * 1024);
-    enum err e = server_config_load(v->options, v->by_url ? NULL : v->data_dir, out, &why);
-    if (e != OK) {
-        old_fail_why("the server's configuration cannot be read; name it with --config", slice_trim(buf_slice(&why)),
-                     e);
-    }
-    return e == OK;
-}
-
-void verb_close(struct verb *v)
-{
-    if (v->client != NULL) {
-        rpc_client_close(v->client);
-    }
-    rpc_tls_close(v->tls);
-    verb_audit_free(v->audit);
-    arena_fini(&v->arena);
-}
-
-static bool node_answers(const char *url, struct rpc_tls *tls)
+static bool node_answers(const struct ctl *c, const char *url, struct rpc_tls *tls)
 {
     const Pb__ReadMapResult *map;
     struct verb probe = {.url = url, .tls = tls};
-    arena_init(&probe.arena, ARENA_BYTES);
-    bool answers = verb_audit_new("", &probe.audit) == OK && verb_map(&probe, &map) == OK;
+    bool answers = verb_open(&probe, &c->caller, "") == OK && verb_map(&probe, &map) == OK;
     probe.tls = NULL; /* the caller's */
     verb_close(&probe);
     return answers;
 }
 
 /* Of several addresses, leaves the first that answers, or else the last. */
-static void node_choose(char *urls, struct rpc_tls *tls)
+static void node_choose(const struct ctl *c, char *urls, struct rpc_tls *tls)
 {
     for (char *comma = strstr(urls, ",tcp://"); comma != NULL; comma = strstr(urls, ",tcp://")) {
         *comma = '\0';
-        if (node_answers(urls, tls)) {
+        if (node_answers(c, urls, tls)) {
             return;
         }
         fprintf(stderr, "pillarbox ctl: no answer from %s; the next node is asked\n", urls);
@@ -240,27 +269,24 @@ int ctl_main(const struct config *config, const struct config_options *options, 
     if (argc == 0 || asked) {
         return main_help(argc, argv);
     }
-    struct verb verb = {.data_dir = config->data_dir,
-                        .url = url,
-                        .by_data = data != NULL,
-                        .by_url = node != NULL,
-                        .options = options,
-                        .default_shards = config->storage_shards,
-                        .dedupe_ms = config->storage_dedupe_ms,
-                        .map_bytes = config->storage_map_bytes};
-    if (data != NULL) {
-        verb.data_dir = data;
-    }
-    snprintf(url, sizeof(url), "ipc://%s/ctl.sock", verb.data_dir);
+    struct ctl c = {.options = options,
+                    .data_dir = data != NULL ? data : config->data_dir,
+                    .by_data = data != NULL,
+                    .by_url = node != NULL,
+                    .default_shards = config->storage_shards,
+                    .dedupe_ms = config->storage_dedupe_ms,
+                    .map_bytes = config->storage_map_bytes};
+    struct verb verb = {.url = url};
+    ctl_caller_init(&c);
+    snprintf(url, sizeof(url), "ipc://%s/ctl.sock", c.data_dir);
     if (node != NULL) {
         snprintf(url, sizeof(url), "%s", node);
         if (!tls_open(config, &verb)) {
             return 1;
         }
-        node_choose(url, verb.tls);
+        node_choose(&c, url, verb.tls);
     }
-    arena_init(&verb.arena, ARENA_BYTES);
-    int rc = main_run(&verb, argc, argv);
+    int rc = main_run(&verb, &c, argc, argv);
     if (rc == 1 && verb.unanswered) {
         fprintf(stderr, "pillarbox ctl: no answer from %s: is the node running?\n", url);
     }

@@ -30,8 +30,8 @@ static const char *option_find(const struct verb_def *cmd, const char *option)
     if (strcmp(option, "--table") == 0) {
         option = "--json";
     }
-    const char *rest = usage_find(cmd->args, option);
-    if (rest == NULL && strstr(cmd->args, "FILTER...") != NULL) {
+    const char *rest = usage_find(cmd->old_args, option);
+    if (rest == NULL && strstr(cmd->old_args, "FILTER...") != NULL) {
         return usage_find(VERB_QUEUE_FILTERS, option);
     }
     return rest;

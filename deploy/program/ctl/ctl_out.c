@@ -61,7 +61,7 @@ int ctl_out_close(struct ctl_out *o)
 
 enum ctl_form ctl_out_form(const struct verb *v)
 {
-    return v->out->form;
+    return ctl_of(v)->out->form;
 }
 
 /* --- cells --- */
@@ -350,7 +350,11 @@ static void json_value(struct verb *v, const struct ctl_cell *cell)
         printf("%" PRIu64 ".%03" PRIu64, cell->number / 1000, cell->number % 1000);
         break;
     case CTL_CELL_ROWS:
-        part_begin(v->out, false, NULL);
+        if (cell->list != NULL) {
+            verb_rows_of(v, cell->list);
+            break;
+        }
+        part_begin(ctl_of(v)->out, false, NULL);
         cell->rows(v, cell->of);
         ctl_out_end(v);
         break;
@@ -359,7 +363,7 @@ static void json_value(struct verb *v, const struct ctl_cell *cell)
 
 static void json_field(struct verb *v, const struct ctl_cell *cell)
 {
-    json_key(v->out, cell->name);
+    json_key(ctl_of(v)->out, cell->name);
     if (is_none(cell)) {
         fputs("null", stdout);
     } else {
@@ -372,7 +376,7 @@ static void json_row(struct verb *v, const struct part *list, const struct ctl_c
 {
     if (list->n == 0) {
         putchar('[');
-    } else if (v->out->depth == 1) {
+    } else if (ctl_of(v)->out->depth == 1) {
         puts(",");
     } else {
         putchar(',');
@@ -405,15 +409,15 @@ static void note(struct ctl_out *o, enum err e)
 
 void ctl_out_list(struct verb *v, const char *name)
 {
-    if (name != NULL && v->out->form == CTL_JSON) {
-        json_key(v->out, name);
+    if (name != NULL && ctl_of(v)->out->form == CTL_JSON) {
+        json_key(ctl_of(v)->out, name);
     }
-    part_begin(v->out, false, name);
+    part_begin(ctl_of(v)->out, false, name);
 }
 
 void ctl_out_row(struct verb *v, const struct ctl_cell *cells, size_t n)
 {
-    struct ctl_out *o = v->out;
+    struct ctl_out *o = ctl_of(v)->out;
     struct part *list = part_last(o, false);
     if (o->form == CTL_JSON) {
         json_row(v, list, cells, n);
@@ -427,12 +431,12 @@ void ctl_out_row(struct verb *v, const struct ctl_cell *cells, size_t n)
 
 void ctl_out_object(struct verb *v)
 {
-    part_begin(v->out, true, NULL);
+    part_begin(ctl_of(v)->out, true, NULL);
 }
 
 void ctl_out_fields(struct verb *v, const struct ctl_cell *cells, size_t n)
 {
-    struct ctl_out *o = v->out;
+    struct ctl_out *o = ctl_of(v)->out;
     for (size_t i = 0; i < n; i++) {
         if (!is_printed(o, &cells[i])) {
             continue;
@@ -449,12 +453,57 @@ void ctl_out_fields(struct verb *v, const struct ctl_cell *cells, size_t n)
 
 void ctl_out_end(struct verb *v)
 {
-    struct ctl_out *o = v->out;
+    struct ctl_out *o = ctl_of(v)->out;
     ASSERT(o->depth > 0);
     const struct part *part = &o->parts[--o->depth];
     if (o->form == CTL_JSON) {
         json_end(part, o->depth);
     } else if (o->depth == 0) {
         ctl_columns_print(&o->table);
+    }
+}
+
+static struct ctl_cell cell_of(const struct verb_value *x)
+{
+    const struct verb_cell *c = x->cell;
+    return (struct ctl_cell){.name = c->name,
+                             .type = (enum ctl_cell_type)(c->type - CELL_TEXT),
+                             .text = x->text,
+                             .texts = x->texts,
+                             .numbers = x->numbers,
+                             .number = x->number + x->n + x->flag + (uint64_t)x->seconds,
+                             .list = x,
+                             .none = x->none,
+                             .optional = c->optional,
+                             .shown = x->shown == NULL && x->number == 0 && !x->none ? c->zero : x->shown,
+                             .title = c->title,
+                             .before = c->before,
+                             .between = c->between};
+}
+
+void ctl_sink_begin(struct verb *v, enum verb_shape shape, const char *name)
+{
+    if (shape == SHAPE_LIST) {
+        ctl_out_list(v, name);
+    } else {
+        ctl_out_object(v);
+    }
+}
+
+void ctl_sink_row(struct verb *v, const struct verb_value *values, size_t n)
+{
+    struct ctl_cell cells[CTL_COLUMNS_MAX];
+    ASSERT(n <= CTL_COLUMNS_MAX);
+    for (size_t i = 0; i < n; i++) {
+        cells[i] = cell_of(&values[i]);
+    }
+    ctl_out_row(v, cells, n);
+}
+
+void ctl_sink_fields(struct verb *v, const struct verb_value *values, size_t n)
+{
+    for (size_t i = 0; i < n; i++) {
+        const struct ctl_cell cell = cell_of(&values[i]);
+        ctl_out_fields(v, &cell, 1);
     }
 }

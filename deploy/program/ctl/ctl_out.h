@@ -11,7 +11,7 @@
 #ifndef DEPLOY_PROGRAM_CTL_CTL_OUT_H
 #define DEPLOY_PROGRAM_CTL_CTL_OUT_H
 
-#include "deploy/program/verbs/verb.h"
+#include "deploy/program/ctl/ctl.h"
 
 enum ctl_form { CTL_LINES = 1, CTL_TABLE = 2, CTL_JSON = 4 };
 
@@ -37,6 +37,7 @@ struct ctl_cell {
     uint64_t number; /* or the length of an array */
     void (*rows)(struct verb *v, const void *of);
     const void *of;
+    const struct verb_value *list;
 
     unsigned only;       /* the forms that have it, or'ed; 0: all */
     bool none;           /* there is no value: null, or "-" */
@@ -89,6 +90,9 @@ const char *ctl_out_size(uint64_t bytes, char out[16]);
 
 /* --- for ctl_main.c --- */
 
+void ctl_sink_begin(struct verb *v, enum verb_shape shape, const char *name);
+void ctl_sink_row(struct verb *v, const struct verb_value *values, size_t n);
+void ctl_sink_fields(struct verb *v, const struct verb_value *values, size_t n);
 MUST_CHECK enum err ctl_out_new(enum ctl_form form, struct ctl_out **out);
 /* Prints what is left. Returns 0, or the errno that says why stdout has not got everything. */
 MUST_CHECK int ctl_out_close(struct ctl_out *o);

@@ -1,3 +1,5 @@
+#include "deploy/program/ctl/ctl_password.h"
+
 #include <errno.h>
 #include <fcntl.h>
 #include <poll.h>
@@ -6,8 +8,6 @@
 #include <string.h>
 #include <termios.h>
 #include <unistd.h>
-
-#include "deploy/program/verbs/verb.h"
 
 #define PASSWORD_BYTES_MAX 1024
 
@@ -103,7 +103,7 @@ static enum err password_read(const char *what, char *line, size_t n, size_t *ou
     return e;
 }
 
-enum err ctl_password(struct verb *v, const char *what, struct slice *out)
+enum err ctl_password(struct arena *arena, const char *what, struct slice *out)
 {
     char line[PASSWORD_BYTES_MAX + 2];
     size_t n = 0;
@@ -117,7 +117,7 @@ enum err ctl_password(struct verb *v, const char *what, struct slice *out)
         explicit_bzero(line, sizeof(line));
         return e;
     }
-    uint8_t *copy = arena_dup(&v->arena, line, n);
+    uint8_t *copy = arena_dup(arena, line, n);
     explicit_bzero(line, sizeof(line));
     if (copy == NULL) {
         return ERR_NOMEM;

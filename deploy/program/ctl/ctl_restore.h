@@ -3,10 +3,10 @@
 #ifndef DEPLOY_PROGRAM_CTL_CTL_RESTORE_H
 #define DEPLOY_PROGRAM_CTL_CTL_RESTORE_H
 
-#include "deploy/program/verbs/verb.h"
 #include "proto/base/kv.h"
 #include "proto/pack/encoder.h"
 #include "storage/backup/backup_restore.h"
+#include "deploy/program/ctl/ctl.h"
 
 struct restore_asked {
     const char *from;
@@ -24,7 +24,7 @@ struct restore_asked {
 
 /* Deletes the store in the directory, which no process has open, and leaves the directory. */
 void ctl_restore_remove(const char *dir);
-/* Makes the data directory v->data_dir; leaves it empty when that fails. Exit status. */
+/* Makes the data directory ctl_of(v)->data_dir; leaves it empty when that fails. Exit status. */
 int ctl_restore_cluster(struct verb *v, const struct backup_set *set, const struct restore_asked *a);
 /* Exit status. */
 int ctl_restore_running(struct verb *v, const struct backup_set *set, const struct restore_asked *a);

@@ -16,6 +16,7 @@
 #include "storage/kv/kv_lmdb.h"
 #include "storage/mailbox/pb.h"
 #include "storage/method/method.h"
+#include "deploy/program/ctl/ctl.h"
 
 #define ARENA_BYTES (64 * 1024 * 1024)
 #define REPLY_BYTES_MAX ((size_t)1 << 20)
@@ -95,7 +96,7 @@ static enum err store_open(struct account_run *r)
         return restore_account_explain(r, ERR_IO, r->asked->tmp, strerror(errno));
     }
     snprintf(path, sizeof(path), "%s/volume.mdb", r->dir);
-    const struct kv_lmdb_config kc = {.path = path, .map_bytes = r->verb->map_bytes};
+    const struct kv_lmdb_config kc = {.path = path, .map_bytes = ctl_of(r->verb)->map_bytes};
     return kv_lmdb_open(&kc, &r->kv, &r->why);
 }
 
@@ -116,7 +117,7 @@ static void store_remove(struct account_run *r)
 static enum err from_open(struct account_run *r)
 {
     struct backup_account_config cfg = {
-        .set = r->set, .dir = r->asked->from, .until_ms = r->asked->until_ms, .dedupe_ms = r->verb->dedupe_ms};
+        .set = r->set, .dir = r->asked->from, .until_ms = r->asked->until_ms, .dedupe_ms = ctl_of(r->verb)->dedupe_ms};
     struct backup_account found;
     enum err e = backup_account_find(&cfg, slice_str(r->asked->account), &found, &r->why);
     if (e == ERR_NOTFOUND || e == ERR_INVAL) {

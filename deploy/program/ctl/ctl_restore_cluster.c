@@ -17,6 +17,7 @@
 #include "storage/backup/backup_restore.h"
 #include "storage/kv/kv_lmdb.h"
 #include "storage/node/node_dir.h"
+#include "deploy/program/ctl/ctl.h"
 
 /* A file with the new cluster's id. It tells the store of a killed restore from one that has lost its node.id. */
 #define UNFINISHED "restore.unfinished"
@@ -43,7 +44,7 @@ static enum err restore_cluster_fill(struct verb *v, struct kv *kv, const struct
                                               .kv = kv,
                                               .node = id->node,
                                               .until_ms = a->until_ms,
-                                              .dedupe_ms = v->dedupe_ms,
+                                              .dedupe_ms = ctl_of(v)->dedupe_ms,
                                               .new_cluster = true};
     TRY(owner_put(kv, id));
     return backup_restore_cluster(&cfg, totals, why);
@@ -65,8 +66,8 @@ static enum err restore_cluster_store(struct verb *v, const struct backup_set *s
 {
     char path[1200];
     struct kv *kv;
-    snprintf(path, sizeof(path), "%s/volume.mdb", v->data_dir);
-    const struct kv_lmdb_config kc = {.path = path, .map_bytes = v->map_bytes};
+    snprintf(path, sizeof(path), "%s/volume.mdb", ctl_of(v)->data_dir);
+    const struct kv_lmdb_config kc = {.path = path, .map_bytes = ctl_of(v)->map_bytes};
     TRY(kv_lmdb_open(&kc, &kv, why));
     enum err e = restore_cluster_fill(v, kv, id, set, a, totals, why);
     kv_close(kv);
@@ -123,7 +124,7 @@ static bool unfinished_settle(const char *dir)
 /* --- the restore --- */
 
 /* Nodes that start by themselves would join either cluster. Without them an operator may well restore a copy. */
-static enum err others_check(const struct verb *v, struct buf *why)
+static enum err others_check(struct verb *v, struct buf *why)
 {
     SCOPED(config_fini) struct config cfg = {0};
     if (!old_server_config(v, &cfg)) {
@@ -137,7 +138,7 @@ static enum err others_check(const struct verb *v, struct buf *why)
         fprintf(stderr,
                 "pillarbox ctl: restore: the nodes have no cluster yet, so all shards go into %s. With --nodes N the "
                 "command waits for their cluster, and gives each node its share\n",
-                v->data_dir);
+                ctl_of(v)->data_dir);
     }
     return OK;
 }
@@ -148,16 +149,16 @@ static enum err restore_cluster_make(struct verb *v, const struct backup_set *se
                                      struct node_identity *id, struct backup_restored *totals, struct buf *why)
 {
     static const char *const ignored[] = {UNFINISHED, "node.id.[0-9]*", "running.yaml", "removed-*", NULL};
-    TRY(backup_dir_check_empty(v->data_dir, ignored, why));
+    TRY(backup_dir_check_empty(ctl_of(v)->data_dir, ignored, why));
     TRY(others_check(v, why));
-    TRY(unfinished_write(v->data_dir, id, why));
+    TRY(unfinished_write(ctl_of(v)->data_dir, id, why));
     enum err e = restore_cluster_store(v, set, a, id, totals, why);
     if (e == OK) {
-        TRY(node_dir_restored(v->data_dir, id, why));
+        TRY(node_dir_restored(ctl_of(v)->data_dir, id, why));
     } else if (e != ERR_LOCKED) { /* then the store is that of another process */
-        ctl_restore_remove(v->data_dir);
+        ctl_restore_remove(ctl_of(v)->data_dir);
     }
-    unfinished_remove(v->data_dir);
+    unfinished_remove(ctl_of(v)->data_dir);
     return e;
 }
 
@@ -196,17 +197,17 @@ static int restore_cluster_locked(struct verb *v, const struct backup_set *set, 
     char hex[33];
     uint64_t began_us = clock_perf_us();
     SCOPED_BUF(why, 8192);
-    if (unfinished_settle(v->data_dir)) {
-        printf("%s: the restore before this one was complete\n", v->data_dir);
+    if (unfinished_settle(ctl_of(v)->data_dir)) {
+        printf("%s: the restore before this one was complete\n", ctl_of(v)->data_dir);
         return 0;
     }
     enum err e = restore_cluster_make(v, set, a, &id, &totals, &why);
-    ctl_owner_keep(v->data_dir);
+    ctl_owner_keep(ctl_of(v)->data_dir);
     if (e != OK) {
         return old_fail_why("restore", buf_slice(&why), e);
     }
     u128_hex(&id.cluster, hex);
-    printf("%s: cluster %s, node 1, %u shards: ", v->data_dir, hex, id.shards);
+    printf("%s: cluster %s, node 1, %u shards: ", ctl_of(v)->data_dir, hex, id.shards);
     ctl_restore_tell(&totals, began_us);
     return 0;
 }
@@ -215,11 +216,11 @@ int ctl_restore_cluster(struct verb *v, const struct backup_set *set, const stru
 {
     int lock = -1;
     SCOPED_BUF(why, 8192);
-    if (mkdir(v->data_dir, 0700) != 0 && errno != EEXIST) {
-        fprintf(stderr, "pillarbox ctl: restore: %s: %s\n", v->data_dir, strerror(errno));
+    if (mkdir(ctl_of(v)->data_dir, 0700) != 0 && errno != EEXIST) {
+        fprintf(stderr, "pillarbox ctl: restore: %s: %s\n", ctl_of(v)->data_dir, strerror(errno));
         return 1;
     }
-    enum err e = backup_dir_lock(v->data_dir, &lock, &why);
+    enum err e = backup_dir_lock(ctl_of(v)->data_dir, &lock, &why);
     if (e != OK) {
         return old_fail_why("restore", buf_slice(&why), e);
     }

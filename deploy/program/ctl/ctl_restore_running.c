@@ -16,6 +16,7 @@
 #include "proto/base/scope.h"
 #include "proto/rpc/level.h"
 #include "storage/backup/backup_load.h"
+#include "deploy/program/ctl/ctl.h"
 
 #define MIB_SHIFT 20
 #define MEMBERS_MS 900000 /* to wait for --nodes */
@@ -60,7 +61,7 @@ static enum err on_prepare(void *ctx, const uint64_t *bytes, struct buf *why)
         all += bytes[i];
     }
     r->bytes = 0;
-    r->progress = verb_progress_begin("MiB restored", (size_t)(all >> MIB_SHIFT));
+    r->progress = verb_progress_begin(r->verb, "MiB restored", (size_t)(all >> MIB_SHIFT));
     return ctl_restore_fit_place(&r->link, &sizes, why);
 }
 
@@ -82,8 +83,8 @@ static void on_waits(void *ctx, struct shard_id shard, struct node_id node)
 static bool socket_is_missing(const struct verb *v)
 {
     char path[BACKUP_PATH_BYTES_MAX];
-    snprintf(path, sizeof(path), "%s/ctl.sock", v->data_dir);
-    return !v->by_url && access(path, F_OK) != 0 && errno == ENOENT;
+    snprintf(path, sizeof(path), "%s/ctl.sock", ctl_of(v)->data_dir);
+    return !ctl_of(v)->by_url && access(path, F_OK) != 0 && errno == ENOENT;
 }
 
 /* Nodes that start by themselves may have no cluster yet, or not have joined it. */
@@ -93,7 +94,7 @@ static enum err members_await(struct running *r, struct buf *why)
     size_t members = 0;
     if (r->asked->nodes > 0 && socket_is_missing(r->verb)) {
         fprintf(stderr, "pillarbox ctl: restore: waits for a node in %s to start and have a cluster\n",
-                r->verb->data_dir);
+                ctl_of(r->verb)->data_dir);
     }
     while (members < r->asked->nodes) {
         const Pb__ReadMapResult *map;
@@ -116,7 +117,7 @@ static enum err running_restore(struct running *r, struct backup_loaded *out, st
     const struct backup_load_config cfg = {.set = r->set,
                                            .dir = r->asked->from,
                                            .until_ms = r->asked->until_ms,
-                                           .dedupe_ms = r->verb->dedupe_ms,
+                                           .dedupe_ms = ctl_of(r->verb)->dedupe_ms,
                                            .afresh = r->asked->afresh,
                                            .ctx = r,
                                            .admit = on_admit,
@@ -136,7 +137,7 @@ static enum err running_restore(struct running *r, struct backup_loaded *out, st
 
 int ctl_restore_running(struct verb *v, const struct backup_set *set, const struct restore_asked *a)
 {
-    struct running r = {.verb = v, .set = set, .asked = a, .progress = verb_progress_begin("MiB restored", 0)};
+    struct running r = {.verb = v, .set = set, .asked = a, .progress = verb_progress_begin(v, "MiB restored", 0)};
     struct backup_loaded loaded = {.before = false};
     const uint64_t began_us = clock_perf_us();
     SCOPED_BUF(why, 8192);

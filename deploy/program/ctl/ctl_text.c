@@ -5,14 +5,7 @@
 
 #include "proto/base/bidi.h"
 #include "proto/base/minmax.h"
-#include "proto/base/scope.h"
 #include "proto/message/utf8.h"
-
-/* Whether a control character is at the start (C0, DEL, or C1 in UTF-8), which could command a terminal. */
-static bool is_control(struct slice s)
-{
-    return s.p[0] < 0x20 || s.p[0] == 0x7f || (s.n > 1 && s.p[0] == 0xc2 && s.p[1] >= 0x80 && s.p[1] < 0xa0);
-}
 
 /* Takes the first character off. A byte that is not UTF-8 is taken off as `invalid`. */
 static struct slice character_take(struct slice *io, const char *invalid)
@@ -39,19 +32,10 @@ enum ctl_reader ctl_text_reader(void)
 static struct slice printable_take(struct slice *io, enum ctl_reader reader)
 {
     struct slice character = character_take(io, "?");
-    if (is_control(character) || (reader == CTL_FOR_PEOPLE && bidi_control(character) != 0)) {
+    if (verb_text_is_control(character) || (reader == CTL_FOR_PEOPLE && bidi_control(character) != 0)) {
         return slice_str("?");
     }
     return character;
-}
-
-bool ctl_printable(const char *text)
-{
-    struct slice s = slice_str(text);
-    while (s.n > 0 && !is_control(s)) {
-        s = slice_sub(s, 1, s.n);
-    }
-    return s.n == 0;
 }
 
 void ctl_text(const char *text)
@@ -64,12 +48,17 @@ void ctl_text(const char *text)
 
 void ctl_text_lines(FILE *to, struct slice text)
 {
+    ctl_text_lines_for(CTL_FOR_PEOPLE, to, text);
+}
+
+void ctl_text_lines_for(enum ctl_reader reader, FILE *to, struct slice text)
+{
     while (text.n > 0) {
         struct slice character = slice_sub(text, 0, 1);
         if (text.p[0] == '\n' || text.p[0] == '\t' || slice_istarts_with(text, "\r\n")) {
             text = slice_sub(text, 1, text.n);
         } else {
-            character = printable_take(&text, CTL_FOR_PEOPLE);
+            character = printable_take(&text, reader);
         }
         fwrite(character.p, 1, character.n, to);
     }
@@ -99,7 +88,7 @@ void ctl_text_json(const char *text)
     putchar('"');
     for (struct slice rest = slice_str(text); rest.n > 0;) {
         struct slice character = character_take(&rest, UTF8_REPLACEMENT);
-        if (is_control(character)) {
+        if (verb_text_is_control(character)) {
             printf("\\u%04x", character.p[character.n - 1]);
             continue;
         }
@@ -113,13 +102,4 @@ void ctl_text_json(const char *text)
         fwrite(character.p, 1, character.n, stdout);
     }
     putchar('"');
-}
-
-const char *verb_text_of(struct arena *arena, enum err (*describe)(const void *of, struct buf *out), const void *of)
-{
-    SCOPED_BUF(text, arena->limit_bytes);
-    if (describe(of, &text) != OK) {
-        return NULL;
-    }
-    return arena_slice_str(arena, slice_trim(buf_slice(&text)));
 }

@@ -6,6 +6,7 @@
 
 #include "proto/base/arena.h"
 #include "proto/base/buf.h"
+#include "deploy/program/verbs/text.h"
 
 /* Control characters and bytes that are not UTF-8 become question marks for everybody. For people, so do the characters
  * that reverse text (proto/base/bidi.h); a script needs them to name the folder or user that has them. */
@@ -13,20 +14,17 @@ enum ctl_reader { CTL_FOR_PEOPLE, CTL_FOR_SCRIPTS };
 
 /* Who reads stdout: people, if it is a terminal. */
 enum ctl_reader ctl_text_reader(void);
-/* Whether it has no control characters. */
-bool ctl_printable(const char *text);
 /* Prints it for that reader. */
 void ctl_text(const char *text);
 /* The same, filled to a width in bytes, and with two spaces behind it. */
 void ctl_text_padded(const char *text, int width);
 /* Prints a text of several lines for people. It keeps its line ends and tabs. */
 void ctl_text_lines(FILE *to, struct slice text);
+void ctl_text_lines_for(enum ctl_reader reader, FILE *to, struct slice text);
 MUST_CHECK enum err ctl_text_append_for(enum ctl_reader reader, struct buf *out, const char *text);
 /* For people, as a message on stderr is. */
 MUST_CHECK enum err ctl_text_append(struct buf *out, const char *text);
 /* Prints it as a JSON string, with U+FFFD for each byte that is not UTF-8. */
 void ctl_text_json(const char *text);
-/* What `describe` appends, without spaces at its ends. NULL if that fails, or the arena is full. */
-const char *verb_text_of(struct arena *arena, enum err (*describe)(const void *of, struct buf *out), const void *of);
 
 #endif /* DEPLOY_PROGRAM_CTL_CTL_TEXT_H */

@@ -3,9 +3,10 @@
 #include <stdio.h>
 
 #include "deploy/program/config_load.h"
-#include "deploy/program/verbs/verb.h"
+#include "deploy/program/ctl/ctl.h"
 #include "proto/base/piece.h"
 #include "proto/base/scope.h"
+#include "deploy/program/ctl/ctl_words.h"
 
 #define TYPED_BYTES_MAX 4096
 
@@ -170,7 +171,8 @@ static void ctl_offer(const struct typed *t, const char *args)
         }
     }
     if (chosen != NULL) {
-        options_offer(t, chosen->args);
+        char room[CTL_USAGE_BYTES];
+        options_offer(t, ctl_usage(chosen, room));
     }
 }
 

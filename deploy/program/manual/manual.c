@@ -3,10 +3,11 @@
 #include <stdio.h>
 
 #include "deploy/program/config_keys.h"
-#include "deploy/program/verbs/verb.h"
+#include "deploy/program/ctl/ctl.h"
 #include "deploy/program/installed.h"
 #include "deploy/program/manual/roff.h"
 #include "proto/base/piece.h"
+#include "deploy/program/ctl/ctl_words.h"
 
 #define INSTALLED_FILE INSTALLED_FOLDER "/" INSTALLED_NAME
 #define HELP_COLUMNS 79
@@ -93,7 +94,8 @@ static void ctl_page(void)
     search_section();
     roff_section("COMMANDS");
     for (const struct verb_def *p = ctl_command_next(NULL); p != NULL; p = ctl_command_next(p)) {
-        roff_item(p->name, p->args);
+        char room[CTL_USAGE_BYTES];
+        roff_item(p->name, ctl_usage(p, room));
         roff_text(p->help);
     }
     roff_section("EXIT STATUS");

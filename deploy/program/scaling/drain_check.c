@@ -25,7 +25,7 @@ static enum err status_ask(struct verb *v, const Pb__NodeRow *row, Pb__ReadStatu
 {
     const Pb__ReadStatus request = PB__READ_STATUS__INIT;
     ProtobufCMessage *reply = NULL;
-    struct verb member = {.url = row->rpc, .tls = v->tls, .audit = v->audit};
+    struct verb member = {.caller = v->caller, .name = v->name, .url = row->rpc, .tls = v->tls, .audit = v->audit};
     arena_init(&member.arena, v->arena.limit_bytes);
     enum err e = verb_call(&member, (struct shard_id){0}, (struct account_id){0}, METHOD_STATUS, &request.base, &reply);
     if (e == OK) {

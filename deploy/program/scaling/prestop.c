@@ -18,11 +18,12 @@
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
 #include "storage/node/node_dir.h"
+#include "deploy/program/ctl/ctl.h"
 
 #define TIMEOUT_MS (10 * 60 * 1000)
 #define API_TIMEOUT_MS 10000 /* short: most pods that end are not scaled away */
 #define POLL_MS 500
-#define ARENA_BYTES (16 * 1024 * 1024)
+
 #define TEXT_BYTES_MAX 4096
 
 const char prestop_more[] =
@@ -273,10 +274,11 @@ static int prestop_node(const struct config *c, uint64_t timeout_ms)
     }
     snprintf(url, sizeof(url), "ipc://%s/ctl.sock", c->data_dir);
     struct prestop p = {.cfg = c, .verb.url = url, .timeout_ms = timeout_ms, .node = id.node.v, .held = UINT32_MAX};
-    if (verb_audit_new("prestop", &p.verb.audit) != OK) {
+    struct ctl ctl = {.data_dir = c->data_dir};
+    ctl_caller_init(&ctl);
+    if (verb_open(&p.verb, &ctl.caller, "prestop") != OK) {
         return old_fail("prestop", "", ERR_NOMEM);
     }
-    arena_init(&p.verb.arena, ARENA_BYTES);
     int rc = prestop_decide(&p);
     verb_close(&p.verb);
     return rc;

@@ -5,7 +5,7 @@
 #include <stdlib.h>
 
 #include "deploy/program/config_load.h"
-#include "deploy/program/verbs/verb.h"
+#include "deploy/program/ctl/ctl_words.h"
 #include "deploy/program/installed.h"
 #include "deploy/program/service/control.h"
 #include "proto/base/scope.h"

@@ -3,7 +3,7 @@
 #include <stdio.h>
 #include <unistd.h>
 
-#include "deploy/program/verbs/verb.h"
+#include "deploy/program/ctl/ctl_words.h"
 #include "deploy/program/verbs/input.h"
 #include "deploy/program/installed.h"
 #include "deploy/program/setup/steps.h"

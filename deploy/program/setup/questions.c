@@ -1,7 +1,7 @@
 /* Asks on the terminal for what neither the options nor the configuration say. */
 #include <stdio.h>
 
-#include "deploy/program/verbs/verb.h"
+#include "deploy/program/ctl/ctl_password.h"
 #include "deploy/program/setup/steps.h"
 
 #define LINE_BYTES_MAX 4096
@@ -61,9 +61,7 @@ static enum err certificate_ask(struct setup *s)
 static enum err smarthost_password_ask(struct setup *s)
 {
     struct slice password;
-    struct verb prompt = {.arena = s->arena}; /* it needs no more of a ctl than the arena */
-    enum err e = ctl_password(&prompt, "Password at the smarthost", &password);
-    s->arena = prompt.arena;
+    enum err e = ctl_password(&s->arena, "Password at the smarthost", &password);
     if (e != OK) {
         return EXPLAIN(&s->why, e, "the smarthost's password is missing, and nothing was changed");
     }

@@ -1,10 +1,5 @@
 #include "deploy/program/verbs/audit.h"
 
-#include <pwd.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <unistd.h>
-
 #include "proto/base/mem.h"
 #include "proto/schema/audit.pb-c.h"
 #include "storage/mailbox/pb.h"
@@ -20,40 +15,19 @@ struct verb_audit {
     enum err failed;    /* a change could not be noted */
     unsigned retry;     /* the method that was refused and may be tried again with these changes; 0: none */
     bool with_read;     /* verb_audit_access is under way */
-    char login[256];
-    char host[256];
 };
 
-/* The person behind sudo or su, as far as the process can tell. */
-static void login_find(char *out, size_t n)
-{
-    const char *name = getenv("SUDO_USER");
-    if (name == NULL) {
-        name = getlogin();
-    }
-    if (name != NULL) {
-        snprintf(out, n, "%s", name);
-        return;
-    }
-    const struct passwd *entry = getpwuid(getuid());
-    if (entry != NULL) {
-        snprintf(out, n, "%s", entry->pw_name);
-    }
-}
-
-enum err verb_audit_new(const char *command, struct verb_audit **out)
+enum err verb_audit_new(const struct verb *v, struct verb_audit **out)
 {
     struct verb_audit *a = mem_zalloc(sizeof(*a));
     if (a == NULL) {
         return ERR_NOMEM;
     }
     arena_init(&a->arena, ARENA_BYTES);
-    login_find(a->login, sizeof(a->login));
-    (void)gethostname(a->host, sizeof(a->host) - 1); /* stays empty */
     pb__audit__init(&a->words);
-    a->words.verb = (char *)(uintptr_t)command;
-    a->words.login = a->login;
-    a->words.host = a->host;
+    a->words.verb = (char *)(uintptr_t)v->name;
+    a->words.login = (char *)(uintptr_t)v->caller->login;
+    a->words.host = (char *)(uintptr_t)v->caller->host;
     a->words.changes = a->changes;
     *out = a;
     return OK;

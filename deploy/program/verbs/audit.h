@@ -10,7 +10,7 @@
 #ifndef DEPLOY_PROGRAM_VERBS_AUDIT_H
 #define DEPLOY_PROGRAM_VERBS_AUDIT_H
 
-#include "deploy/program/verbs/verb.h"
+#include "deploy/program/verbs/call.h"
 
 /* Describes a change that the next write makes; once for each, if it makes several. The texts are copied, and cut at
  * 1 KiB. That write fails instead of going without its line: with ERR_NOMEM if a text is NULL (so the result of
@@ -23,9 +23,9 @@ void verb_audit(struct verb *v, const char *subject, const char *before, const c
 /* Has the line written now, for a command that gives data away: call it before the first byte leaves. */
 MUST_CHECK enum err verb_audit_access(struct verb *v, const char *subject, const char *what);
 
-/* --- for ctl_main.c and call.c --- */
+/* --- for verb.c and call.c --- */
 
-MUST_CHECK enum err verb_audit_new(const char *command, struct verb_audit **out);
+MUST_CHECK enum err verb_audit_new(const struct verb *v, struct verb_audit **out);
 void verb_audit_free(struct verb_audit *a);
 /* Appends what stands in front of a request's message. */
 MUST_CHECK enum err verb_audit_pack(struct verb_audit *a, enum method method, struct buf *out);

@@ -9,14 +9,10 @@
 #include <unistd.h>
 
 #include "deploy/program/verbs/audit.h"
-#include "deploy/program/verbs/directory/names.h"
-#include "deploy/program/verbs/users/quota.h"
-#include "deploy/program/ctl/ctl_text.h"
 #include "proto/base/clock.h"
 #include "proto/base/fault.h"
 #include "proto/base/rng.h"
 #include "proto/base/scope.h"
-#include "proto/message/mail_address.h"
 #include "proto/rpc/socket.h"
 #include "storage/apply/restoring.h"
 #include "storage/mailbox/pb.h"
@@ -218,111 +214,4 @@ enum err verb_shards(struct verb *v, uint32_t *out_shards)
     }
     *out_shards = v->shards;
     return OK;
-}
-
-enum err verb_account(struct verb *v, const char *name, struct shard_id *out_shard, struct account_id *out_account)
-{
-    const Pb__ResolvedTarget *t;
-    TRY(verb_account_find(v, name, &t));
-    out_shard->v = t->shard;
-    out_account->v = t->account;
-    return OK;
-}
-
-enum err verb_account_read(struct verb *v, struct shard_id shard, struct account_id account,
-                           const Pb__ReadAccountResult **out)
-{
-    Pb__ReadAccount req = PB__READ_ACCOUNT__INIT;
-    ProtobufCMessage *reply = NULL;
-    req.account = account.v;
-    TRY(verb_call(v, shard, account, METHOD_ACCOUNT, &req.base, &reply));
-    *out = (const Pb__ReadAccountResult *)(const void *)reply;
-    return OK;
-}
-
-/* Reserves the name. It may have been reserved by an attempt that died before the account was made. */
-static enum err name_reserve(struct verb *v, char *name, struct shard_id *out_shard, struct account_id *out_account)
-{
-    Pb__OpDirAccountAdd add = PB__OP_DIR_ACCOUNT_ADD__INIT;
-    ProtobufCMessage *reply = NULL;
-    add.name = name;
-    TRY(verb_shards(v, &add.shards));
-    enum err e = verb_call(v, (struct shard_id){0}, (struct account_id){0}, METHOD_DIR_ACCOUNT_ADD, &add.base, &reply);
-    if (e == ERR_EXISTS) {
-        if (verb_account(v, name, out_shard, out_account) != OK) {
-            return e;
-        }
-        return OK;
-    }
-    if (e != OK) {
-        return e;
-    }
-    const Pb__OpDirAccountAddResult *r = (const Pb__OpDirAccountAddResult *)(const void *)reply;
-    out_shard->v = r->shard;
-    out_account->v = r->account;
-    return OK;
-}
-
-enum err verb_account_make(struct verb *v, const char *address, Pb__Credentials *cred, const uint64_t *quota_bytes)
-{
-    struct shard_id shard;
-    struct account_id account;
-    struct verb_quota quota;
-    char *name; /* the account's own row has the same name as the directory */
-    TRY(verb_name(v, address, &name));
-    TRY(name_reserve(v, name, &shard, &account));
-    TRY(verb_quota_default(v, mail_address_domain(name), &quota));
-    if (quota_bytes != NULL) {
-        quota.bytes = *quota_bytes;
-    }
-    Pb__OpAccountCreate create = PB__OP_ACCOUNT_CREATE__INIT;
-    create.account = account.v;
-    create.name = name;
-    create.credentials = cred;
-    create.quota_bytes = quota.bytes;
-    create.quota_messages = quota.messages;
-    verb_audit(v, name, "", verb_quota_words(v, quota.bytes, quota.messages));
-    return verb_call(v, shard, account, METHOD_ACCOUNT_CREATE, &create.base, NULL);
-}
-
-int old_fail(const char *what, const char *name, enum err e)
-{
-    fprintf(stderr, "pillarbox ctl: %s%s%s: %s\n", what, name[0] != '\0' ? " " : "", name, err_text(e));
-    return 1;
-}
-
-int old_fail_why(const char *what, struct slice why, enum err e)
-{
-    if (why.n == 0) {
-        why = slice_str(err_text(e));
-    }
-    fprintf(stderr, "pillarbox ctl: %s: ", what);
-    ctl_text_lines(stderr, why);
-    fputc('\n', stderr);
-    return 1;
-}
-
-bool ctl_flag(int *argc, char **argv, const char *name)
-{
-    for (int i = 0; i < *argc; i++) {
-        if (strcmp(argv[i], name) == 0) {
-            memmove(&argv[i], &argv[i + 1], (size_t)(*argc - i - 1) * sizeof(argv[0]));
-            *argc -= 1;
-            return true;
-        }
-    }
-    return false;
-}
-
-const char *ctl_option(int *argc, char **argv, const char *name)
-{
-    for (int i = 0; i + 1 < *argc; i++) {
-        if (strcmp(argv[i], name) == 0) {
-            const char *value = argv[i + 1];
-            memmove(&argv[i], &argv[i + 2], (size_t)(*argc - i - 2) * sizeof(argv[0]));
-            *argc -= 2;
-            return value;
-        }
-    }
-    return NULL;
 }

@@ -17,7 +17,7 @@ static bool input_complain(const char *what, const char *name, const char *probl
 /* problem: NULL if there is none. */
 static bool name_check(const char *what, const char *name, const char *problem)
 {
-    return problem == NULL || input_complain(what, ctl_printable(name) ? name : "ADDRESS", problem);
+    return problem == NULL || input_complain(what, verb_printable(name) ? name : "ADDRESS", problem);
 }
 
 bool old_domain_check(const char *what, const char *domain)

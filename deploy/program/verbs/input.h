@@ -22,8 +22,5 @@ MUST_CHECK bool old_url_check(const char *what, const char *url);
 
 /* As old_fail. `missing` says what ERR_NOTFOUND means here. */
 int old_missing(const char *what, const char *name, enum err e, const char *missing);
-#define VERB_NO_USER "there is no such user (see `pillarbox ctl user list`)"
-#define VERB_NO_SUCH_DOMAIN "there is no such domain (see `pillarbox ctl domain list`)"
-#define VERB_NO_DOMAIN "its domain is not ours yet (see `pillarbox ctl domain add`)"
 
 #endif /* DEPLOY_PROGRAM_VERBS_INPUT_H */

@@ -1,20 +1,13 @@
 #include "deploy/program/verbs/parallel.h"
 
 #include <sched.h>
-#include <stdio.h>
-#include <unistd.h>
 
 #include "deploy/program/verbs/audit.h"
-#include "proto/base/clock.h"
 #include "proto/base/minmax.h"
 #include "proto/base/pool.h"
 
-#define TERMINAL_PAUSE_MS 250
-#define LOG_PAUSE_MS 10000
-
 struct steps {
     const struct verb *verb;
-    const char *command;
     verb_step step;
     void *user;
     size_t n, next;
@@ -45,10 +38,9 @@ static void caller_begin(void *owner, void *memory)
     struct steps *s = owner;
     struct verb *v = memory;
     *v = *s->verb;
-    v->out = NULL;
     v->audit = NULL;
     arena_init(&v->arena, s->verb->arena.limit_bytes);
-    steps_fail(s, v, verb_audit_new(s->command, &v->audit));
+    steps_fail(s, v, verb_audit_new(v, &v->audit));
 }
 
 static void caller_end(void *owner, void *memory)
@@ -79,7 +71,7 @@ static void step_run(void *owner, void *memory, void *work)
 
 enum err verb_parallel(struct verb *v, const char *command, uint32_t threads, size_t n, verb_step step, void *user)
 {
-    struct steps s = {.verb = v, .command = command, .step = step, .user = user, .n = n};
+    struct steps s = {.verb = v, .step = step, .user = user, .n = n};
     const struct pool_config cfg = {.threads = (uint32_t)size_min(threads, n),
                                     .memory_bytes = sizeof(struct verb),
                                     .owner = &s,
@@ -89,49 +81,10 @@ enum err verb_parallel(struct verb *v, const char *command, uint32_t threads, si
                                     .end = caller_end};
     struct pool *pool;
     uint32_t shards;
+    (void)command;
     TRY(verb_shards(v, &shards)); /* connects, before the threads copy the connection */
     TRY(pool_open(&cfg, &pool));
     pool_close(pool);
     v->unanswered = s.unanswered;
     return s.failed;
-}
-
-/* --- progress --- */
-
-struct verb_progress verb_progress_begin(const char *what, size_t total)
-{
-    return (struct verb_progress){
-        .what = what, .total = total, .shown_ms = clock_mono_ms(clock_system()), .terminal = isatty(STDERR_FILENO)};
-}
-
-static void progress_print(const struct verb_progress *p, size_t done)
-{
-    char total[32] = "";
-    if (p->total > 0) {
-        snprintf(total, sizeof(total), " of %zu", p->total);
-    }
-    if (p->terminal) {
-        fprintf(stderr, "\r%zu%s %s", done, total, p->what);
-    } else {
-        fprintf(stderr, "pillarbox ctl: %zu%s %s\n", done, total, p->what);
-    }
-}
-
-void verb_progress_add(struct verb_progress *p, size_t n)
-{
-    size_t done = __atomic_add_fetch(&p->done, n, __ATOMIC_RELAXED);
-    uint64_t now = clock_mono_ms(clock_system());
-    uint64_t shown = __atomic_load_n(&p->shown_ms, __ATOMIC_RELAXED);
-    if (now >= shown + (p->terminal ? TERMINAL_PAUSE_MS : LOG_PAUSE_MS) &&
-        __atomic_compare_exchange_n(&p->shown_ms, &shown, now, false, __ATOMIC_RELAXED, __ATOMIC_RELAXED)) {
-        __atomic_store_n(&p->shown, true, __ATOMIC_RELAXED);
-        progress_print(p, done);
-    }
-}
-
-void verb_progress_end(struct verb_progress *p)
-{
-    if (p->shown && p->terminal) {
-        fputs("\r\x1b[K", stderr);
-    }
 }

@@ -6,6 +6,7 @@
 #include "deploy/program/ctl/ctl_backup.h"
 #include "deploy/program/verbs/cluster/nodes.h"
 #include "proto/base/scope.h"
+#include "deploy/program/ctl/ctl.h"
 
 static int backup_complain(const struct ctl_backup *r, struct slice why, enum err e)
 {
@@ -64,8 +65,8 @@ static int backup_run(struct verb *v, int argc, char **argv)
 
 CTL_CMD(backup) = {
     .name = "backup",
-    .args = "DIR|- [--incremental] [--shard N] [--node-id ID] [--rate BYTES]",
+    .old_args = "DIR|- [--incremental] [--shard N] [--node-id ID] [--rate BYTES]",
     .help = "back up the cluster, one shard, or the shards that a node leads, while mail goes on; see `backup verify`, "
             "`restore`",
-    .run = backup_run,
+    .old_run = backup_run,
 };

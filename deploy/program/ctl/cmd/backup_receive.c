@@ -5,6 +5,7 @@
 #include "proto/base/scope.h"
 #include "storage/backup/backup_io.h"
 #include "storage/backup/backup_restore.h"
+#include "deploy/program/ctl/ctl.h"
 
 static enum err backup_receive_locked(const char *dir, struct backup_set *set, struct buf *why)
 {
@@ -40,7 +41,7 @@ static int backup_receive_run(struct verb *v, int argc, char **argv)
 
 CTL_CMD(backup_receive) = {
     .name = "backup receive",
-    .args = "DIR",
+    .old_args = "DIR",
     .help = "write what `backup -` sends, from stdin, to a directory that is new or empty",
-    .run = backup_receive_run,
+    .old_run = backup_receive_run,
 };

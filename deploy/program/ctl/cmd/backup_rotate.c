@@ -16,6 +16,7 @@
 #include "proto/base/scope.h"
 #include "proto/rpc/level.h"
 #include "storage/backup/backup_chains.h"
+#include "deploy/program/ctl/ctl.h"
 
 #define FULL_EVERY_MS ((uint64_t)7 * 24 * 3600 * 1000)
 #define KEEP 2
@@ -303,7 +304,7 @@ static int backup_rotate_run(struct verb *v, int argc, char **argv)
 
 CTL_CMD(backup_rotate) = {
     .name = "backup rotate",
-    .args = "FOLDER [--full-every TIME] [--keep N] [--quick] [--rate BYTES]",
+    .old_args = "FOLDER [--full-every TIME] [--keep N] [--quick] [--rate BYTES]",
     .help = "one run of a schedule: a full backup every 7d, else an increment; verifies, and keeps the 2 newest chains",
-    .run = backup_rotate_run,
+    .old_run = backup_rotate_run,
 };

@@ -1,8 +1,8 @@
 #include <stdio.h>
 
-#include "deploy/program/verbs/verb.h"
 #include "proto/base/scope.h"
 #include "storage/backup/backup_restore.h"
+#include "deploy/program/ctl/ctl.h"
 
 /* Reads all files, also after a damaged one. */
 static int backup_verify_files(const char *dir, const struct backup_set *set, struct buf *why)
@@ -50,7 +50,7 @@ static int backup_verify_run(struct verb *v, int argc, char **argv)
 
 CTL_CMD(backup_verify) = {
     .name = "backup verify",
-    .args = "DIR",
+    .old_args = "DIR",
     .help = "read a whole backup and check it, without restoring",
-    .run = backup_verify_run,
+    .old_run = backup_verify_run,
 };

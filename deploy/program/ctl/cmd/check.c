@@ -2,7 +2,6 @@
 
 #include <stdio.h>
 
-#include "deploy/program/verbs/verb.h"
 #include "deploy/program/ctl/ctl_owner.h"
 #include "proto/base/scope.h"
 #include "replication/log/saved.h"
@@ -11,6 +10,7 @@
 #include "storage/kv/kv_lmdb.h"
 #include "storage/kv/kv_pages.h"
 #include "storage/node/node_dir.h"
+#include "deploy/program/ctl/ctl.h"
 
 #define FINDINGS_SHOWN 1000
 
@@ -161,7 +161,7 @@ static enum err rows_check(struct verb *verb, const char *path, const struct nod
     struct kv *kv = NULL;
     struct kv_lmdb_config cfg = {.path = path};
     TRY(kv_lmdb_open(&cfg, &kv, why));
-    *out_rc = check_store(kv, verb->data_dir, id);
+    *out_rc = check_store(kv, ctl_of(verb)->data_dir, id);
     kv_close(kv);
     return OK;
 }
@@ -172,8 +172,8 @@ static enum err dir_check(struct verb *verb, struct buf *why, int *out_rc)
     char path[1200];
     struct node_identity id;
     uint64_t damaged = 0;
-    TRY(node_dir_read(verb->data_dir, &id, why));
-    snprintf(path, sizeof(path), "%s/volume.mdb", verb->data_dir);
+    TRY(node_dir_read(ctl_of(verb)->data_dir, &id, why));
+    snprintf(path, sizeof(path), "%s/volume.mdb", ctl_of(verb)->data_dir);
     TRY(kv_lmdb_settle(path, why));
     TRY(pages_check(path, &damaged, why));
     if (damaged > 0) {
@@ -194,7 +194,7 @@ static int ctl_check_run(struct verb *verb, int argc, char **argv)
     }
     SCOPED_BUF(why, 4096);
     enum err e = dir_check(verb, &why, &rc);
-    ctl_owner_keep(verb->data_dir);
+    ctl_owner_keep(ctl_of(verb)->data_dir);
     if (e != OK) {
         struct slice w = buf_slice(&why);
         fprintf(stderr, "pillarbox ctl: check: %.*s\n", (int)w.n, (const char *)w.p);
@@ -204,7 +204,7 @@ static int ctl_check_run(struct verb *verb, int argc, char **argv)
 
 CTL_CMD(check) = {
     .name = "check",
-    .args = "",
+    .old_args = "",
     .help = "verify a stopped node's data directory: checksums, references, counters, indexes",
-    .run = ctl_check_run,
+    .old_run = ctl_check_run,
 };

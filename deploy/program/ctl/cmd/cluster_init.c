@@ -1,12 +1,12 @@
 #include <stdio.h>
 
-#include "deploy/program/verbs/verb.h"
 #include "deploy/program/ctl/ctl_owner.h"
 #include "deploy/program/join/join.h"
 #include "proto/base/explain.h"
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
 #include "storage/node/node_dir.h"
+#include "deploy/program/ctl/ctl.h"
 
 static enum err others_check(const struct config *server, struct buf *why)
 {
@@ -20,12 +20,12 @@ static enum err others_check(const struct config *server, struct buf *why)
 }
 
 /* A directory that has an identity is refused later, and for that reason. */
-static bool may_found(const struct verb *v)
+static bool may_found(struct verb *v)
 {
     struct node_identity id;
     struct config server;
     SCOPED_BUF(why, 4096);
-    if (node_dir_read(v->data_dir, &id, &why) != ERR_NOTFOUND) {
+    if (node_dir_read(ctl_of(v)->data_dir, &id, &why) != ERR_NOTFOUND) {
         return true;
     }
     if (!old_server_config(v, &server)) {
@@ -43,7 +43,7 @@ static bool may_found(const struct verb *v)
 static int cluster_init_run(struct verb *v, int argc, char **argv)
 {
     const char *shards_text = ctl_option(&argc, argv, "--shards");
-    uint64_t shards = v->default_shards;
+    uint64_t shards = ctl_of(v)->default_shards;
     struct node_identity id;
     char hex[33];
     if (argc != 0 || (shards_text != NULL && slice_u64(slice_str(shards_text), &shards) != OK) || shards == 0) {
@@ -53,8 +53,8 @@ static int cluster_init_run(struct verb *v, int argc, char **argv)
         return 1;
     }
     SCOPED_BUF(why, 4096);
-    enum err e = node_dir_found(v->data_dir, (uint32_t)u64_min(shards, UINT32_MAX), &id, &why);
-    ctl_owner_keep(v->data_dir);
+    enum err e = node_dir_found(ctl_of(v)->data_dir, (uint32_t)u64_min(shards, UINT32_MAX), &id, &why);
+    ctl_owner_keep(ctl_of(v)->data_dir);
     if (e != OK) {
         struct slice w = buf_slice(&why);
         fprintf(stderr, "pillarbox ctl: cluster init: %.*s\n", (int)w.n, (const char *)w.p);
@@ -67,8 +67,8 @@ static int cluster_init_run(struct verb *v, int argc, char **argv)
 
 CTL_CMD(cluster_init) = {
     .name = "cluster init",
-    .args = "[--shards N]",
+    .old_args = "[--shards N]",
     .help = "make the data directory (--data) the first node of a cluster; a node that waits there goes on by itself. "
             "Refused if a seed has a cluster",
-    .run = cluster_init_run,
+    .old_run = cluster_init_run,
 };

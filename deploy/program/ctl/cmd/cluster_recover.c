@@ -15,6 +15,7 @@
 #include "storage/directory/nodes.h"
 #include "storage/kv/kv_lmdb.h"
 #include "storage/node/node_dir.h"
+#include "deploy/program/ctl/ctl.h"
 
 #define ARENA_BYTES ((size_t)4 << 20)
 
@@ -163,7 +164,7 @@ static enum err cluster_recover_store(struct recovery *r, struct backup_restored
                                               .kv = r->kv,
                                               .node = {1},
                                               .until_ms = BACKUP_NOW,
-                                              .dedupe_ms = r->verb->dedupe_ms,
+                                              .dedupe_ms = ctl_of(r->verb)->dedupe_ms,
                                               .new_cluster = true};
     return backup_restore_cluster(&cfg, totals, &r->why);
 }
@@ -171,9 +172,9 @@ static enum err cluster_recover_store(struct recovery *r, struct backup_restored
 static enum err open_and_recover(struct recovery *r, struct backup_restored *totals)
 {
     char path[1200];
-    const struct kv_lmdb_config kc = {.path = path, .map_bytes = r->verb->map_bytes};
-    snprintf(path, sizeof(path), "%s/volume.mdb", r->verb->data_dir);
-    TRY(node_dir_read(r->verb->data_dir, &r->id, &r->why));
+    const struct kv_lmdb_config kc = {.path = path, .map_bytes = ctl_of(r->verb)->map_bytes};
+    snprintf(path, sizeof(path), "%s/volume.mdb", ctl_of(r->verb)->data_dir);
+    TRY(node_dir_read(ctl_of(r->verb)->data_dir, &r->id, &r->why));
     TRY(kv_lmdb_open(&kc, &r->kv, &r->why));
     enum err e = cluster_recover_store(r, totals);
     kv_close(r->kv);
@@ -183,7 +184,7 @@ static enum err open_and_recover(struct recovery *r, struct backup_restored *tot
     struct node_identity id = r->id;
     id.cluster = r->owner.cluster;
     id.node = r->owner.node;
-    return node_dir_recovered(r->verb->data_dir, &id, &r->why);
+    return node_dir_recovered(ctl_of(r->verb)->data_dir, &id, &r->why);
 }
 
 static int cluster_recover_run(struct verb *v, int argc, char **argv)
@@ -206,7 +207,7 @@ static int cluster_recover_run(struct verb *v, int argc, char **argv)
     printf("%s: node 1 of the new cluster %s; %llu log entries were not applied yet, and are now.\n"
            "Start it, then add nodes with empty data directories (`pillarbox ctl node add`). The lost nodes cannot "
            "come back into this cluster.\n",
-           v->data_dir, hex, (unsigned long long)totals.entries);
+           ctl_of(v)->data_dir, hex, (unsigned long long)totals.entries);
     ctl_restore_tell_queue(&totals);
     buf_fini(&r.why);
     return 0;
@@ -214,7 +215,7 @@ static int cluster_recover_run(struct verb *v, int argc, char **argv)
 
 CTL_CMD(cluster_recover) = {
     .name = "cluster recover",
-    .args = "--lost NODE[,NODE]...",
+    .old_args = "--lost NODE[,NODE]...",
     .help = "make a new cluster from a stopped node's data directory (--data) when all other nodes are lost for good",
-    .run = cluster_recover_run,
+    .old_run = cluster_recover_run,
 };

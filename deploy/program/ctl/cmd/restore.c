@@ -9,6 +9,7 @@
 #include "storage/backup/backup_chains.h"
 #include "storage/directory/nodes.h"
 #include "storage/node/node_dir.h"
+#include "deploy/program/ctl/ctl.h"
 
 #define PREFIX_DEFAULT "Restored"
 #define TMP_DEFAULT "/var/tmp"
@@ -104,10 +105,10 @@ static bool has_running_options(const struct restore_asked *a)
 /* A directory that is named beside --node is the one to be filled. */
 static bool is_into_running(const struct verb *v, const struct restore_asked *a)
 {
-    if (has_running_options(a) || (v->by_url && !v->by_data)) {
+    if (has_running_options(a) || (ctl_of(v)->by_url && !ctl_of(v)->by_data)) {
         return true;
     }
-    return node_runs_in(v->data_dir);
+    return node_runs_in(ctl_of(v)->data_dir);
 }
 
 static int restore_from(struct verb *v, const struct backup_set *set, const struct restore_asked *a)
@@ -172,10 +173,10 @@ static int restore_run(struct verb *v, int argc, char **argv)
 
 CTL_CMD(restore) = {
     .name = "restore",
-    .args = "--from DIR [--until TIME] [--nodes N] [--afresh] [--force] "
-            "[--account NAME [--mailbox NAME] [--to NAME] [--prefix FOLDER] [--tmp DIR]]",
+    .old_args = "--from DIR [--until TIME] [--nodes N] [--afresh] [--force] "
+                "[--account NAME [--mailbox NAME] [--to NAME] [--prefix FOLDER] [--tmp DIR]]",
     .help = "restore a backup, or the newest of `backup rotate`: into a running empty cluster, as a new cluster's "
             "first node into an empty --data DIR, or one account's mail into the running cluster, below the folder "
             "Restored",
-    .run = restore_run,
+    .old_run = restore_run,
 };

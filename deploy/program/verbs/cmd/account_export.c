@@ -267,7 +267,7 @@ static int account_export_run(struct verb *v, int argc, char **argv)
                 x.path, x.path, x.path);
         return CTL_USAGE;
     }
-    x.progress = verb_progress_begin("users written", 0);
+    x.progress = verb_progress_begin(v, "users written", 0);
     enum err e = export_write(v, &x);
     verb_progress_end(&x.progress);
     return export_tell(&x, e);
@@ -275,7 +275,7 @@ static int account_export_run(struct verb *v, int argc, char **argv)
 
 VERB(account_export) = {
     .name = "account export",
-    .args = "[FILE] [--format csv|tsv|jsonl|passwd|virtual] [--domain DOMAIN]",
+    .old_args = "[FILE] [--format csv|tsv|jsonl|passwd|virtual] [--domain DOMAIN]",
     .help = "write users with their password hashes, and aliases, as `account import` reads them",
-    .run = account_export_run,
+    .old_run = account_export_run,
 };

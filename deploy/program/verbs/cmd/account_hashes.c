@@ -45,7 +45,7 @@ static int account_hashes_run(struct verb *v, int argc, char **argv)
 
 VERB(account_hashes) = {
     .name = "account hashes",
-    .args = "[DOMAIN] [--weak] [--json]",
+    .old_args = "[DOMAIN] [--weak] [--json]",
     .help = "list the users who still have an imported password hash; --weak: only those that are quick to guess",
-    .run = account_hashes_run,
+    .old_run = account_hashes_run,
 };

@@ -221,8 +221,8 @@ static int account_import_run(struct verb *v, int argc, char **argv)
 
 VERB(account_import) = {
     .name = VERB_IMPORT_VERB,
-    .args = "FILE [--dry-run] [--update] [--create-domains] [--skip-bad] [--format NAME] [--encoding NAME] "
-            "[--columns NAMES] [--domain DOMAIN] [--scheme NAME] [--quota-unit UNIT] [--json]",
+    .old_args = "FILE [--dry-run] [--update] [--create-domains] [--skip-bad] [--format NAME] [--encoding NAME] "
+                "[--columns NAMES] [--domain DOMAIN] [--scheme NAME] [--quota-unit UNIT] [--json]",
     .help = "add the users and aliases of a CSV, TSV, JSON lines, passwd, virtual or aliases file (-: stdin)",
-    .run = account_import_run,
+    .old_run = account_import_run,
 };

@@ -234,7 +234,7 @@ static int account_move_run(struct verb *v, int argc, char **argv)
 
 VERB(account_move) = {
     .name = "account move",
-    .args = "ADDRESS --to-shard SHARD [--no-wait] | --status [--json]",
+    .old_args = "ADDRESS --to-shard SHARD [--no-wait] | --status [--json]",
     .help = "move an account to another shard while its devices work, and wait for it; or list what is moving",
-    .run = account_move_run,
+    .old_run = account_move_run,
 };

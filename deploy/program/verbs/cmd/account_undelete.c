@@ -247,7 +247,7 @@ static int account_undelete_run(struct verb *v, int argc, char **argv)
 
 VERB(account_undelete) = {
     .name = "account undelete",
-    .args = "ADDRESS [--list [--json]] [--mailbox NAME] [--since TIME] [--until TIME] [--into FOLDER]",
+    .old_args = "ADDRESS [--list [--json]] [--mailbox NAME] [--since TIME] [--until TIME] [--into FOLDER]",
     .help = "bring back expunged messages, or list them (when, mailbox, date, size, From, Subject)",
-    .run = account_undelete_run,
+    .old_run = account_undelete_run,
 };

@@ -30,7 +30,7 @@ static int alias_add_run(struct verb *v, int argc, char **argv)
 
 VERB(alias_add) = {
     .name = "alias add",
-    .args = "ADDRESS TARGET... [--forward]",
+    .old_args = "ADDRESS TARGET... [--forward]",
     .help = "pass mail for an address on to others (replaces its targets); --forward: also if it is a user's",
-    .run = alias_add_run,
+    .old_run = alias_add_run,
 };

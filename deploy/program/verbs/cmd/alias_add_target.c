@@ -20,7 +20,7 @@ static int alias_add_target_run(struct verb *v, int argc, char **argv)
 
 VERB(alias_add_target) = {
     .name = "alias add-target",
-    .args = "ADDRESS TARGET... [--forward]",
+    .old_args = "ADDRESS TARGET... [--forward]",
     .help = "give an alias more targets, and make it if there is none; --forward: also if the address is a user's",
-    .run = alias_add_target_run,
+    .old_run = alias_add_target_run,
 };

@@ -26,7 +26,7 @@ static int alias_list_run(struct verb *v, int argc, char **argv)
 
 VERB(alias_list) = {
     .name = "alias list",
-    .args = "[DOMAIN] [--json]",
+    .old_args = "[DOMAIN] [--json]",
     .help = "list aliases",
-    .run = alias_list_run,
+    .old_run = alias_list_run,
 };

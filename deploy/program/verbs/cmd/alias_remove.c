@@ -1,12 +1,17 @@
 #include "deploy/program/verbs/directory/alias.h"
-#include "deploy/program/verbs/input.h"
 #include "deploy/program/verbs/directory/names.h"
+#include "deploy/program/verbs/verb.h"
 
-static enum err alias_remove(struct verb *v, const char *address)
+static const struct verb_param params[] = {
+    {"address", PARAM_TEXT, PARAM_SUBJECT, "the alias, or @DOMAIN for a catch-all"},
+    {NULL},
+};
+
+static enum err alias_remove_run(struct verb *v)
 {
     char *name;
     struct verb_targets old;
-    TRY(verb_name(v, address, &name));
+    TRY(verb_name(v, verb_text(v, "address"), &name));
     TRY(verb_alias_replace(v, name, &(struct verb_targets){.n = 0}, &old));
     if (old.n == 0) {
         return ERR_NOTFOUND;
@@ -14,21 +19,10 @@ static enum err alias_remove(struct verb *v, const char *address)
     return OK;
 }
 
-static int alias_remove_run(struct verb *v, int argc, char **argv)
-{
-    if (argc != 1) {
-        return CTL_USAGE;
-    }
-    enum err e = alias_remove(v, argv[0]);
-    if (e != OK) {
-        return old_missing("alias remove", argv[0], e, VERB_NO_ALIAS);
-    }
-    return 0;
-}
-
 VERB(alias_remove) = {
     .name = "alias remove",
-    .args = "ADDRESS",
     .help = "remove an alias",
+    .params = params,
+    .missing = VERB_NO_ALIAS,
     .run = alias_remove_run,
 };

@@ -61,7 +61,7 @@ static int alias_remove_target_run(struct verb *v, int argc, char **argv)
 
 VERB(alias_remove_target) = {
     .name = "alias remove-target",
-    .args = "ADDRESS TARGET...",
+    .old_args = "ADDRESS TARGET...",
     .help = "take targets from an alias or a forward; with the last one it is removed",
-    .run = alias_remove_target_run,
+    .old_run = alias_remove_target_run,
 };

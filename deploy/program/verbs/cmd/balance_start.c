@@ -11,7 +11,7 @@ static int balance_start_run(struct verb *v, int argc, char **argv)
 
 VERB(balance_start) = {
     .name = "balance start",
-    .args = "",
+    .old_args = "",
     .help = "let the cluster even out fill, replicas and leaders again, after `balance stop`",
-    .run = balance_start_run,
+    .old_run = balance_start_run,
 };

@@ -92,8 +92,8 @@ static int balance_status_run(struct verb *v, int argc, char **argv)
 
 VERB(balance_status) = {
     .name = "balance status",
-    .args = "[--json]",
+    .old_args = "[--json]",
     .help = "show each node's fill, replicas, leaders and load, the moves that are planned or under way and why, and "
             "what keeps the cluster from being evened out",
-    .run = balance_status_run,
+    .old_run = balance_status_run,
 };

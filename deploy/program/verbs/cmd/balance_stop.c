@@ -11,8 +11,8 @@ static int balance_stop_run(struct verb *v, int argc, char **argv)
 
 VERB(balance_stop) = {
     .name = "balance stop",
-    .args = "",
+    .old_args = "",
     .help = "stop evening out fill, replicas and leaders; moves that have begun are finished, and nodes that are "
             "drained, removed or away are still replaced",
-    .run = balance_stop_run,
+    .old_run = balance_stop_run,
 };

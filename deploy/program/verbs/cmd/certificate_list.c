@@ -90,7 +90,7 @@ static int certificate_list_run(struct verb *v, int argc, char **argv)
 
 VERB(certificate_list) = {
     .name = "certificate list",
-    .args = "[--json]",
+    .old_args = "[--json]",
     .help = "list the names that ACME looks after, with expiry, next try and last error",
-    .run = certificate_list_run,
+    .old_run = certificate_list_run,
 };

@@ -86,7 +86,7 @@ static int certificate_renew_run(struct verb *v, int argc, char **argv)
 
 VERB(certificate_renew) = {
     .name = "certificate renew",
-    .args = "NAME",
+    .old_args = "NAME",
     .help = "have ACME try a name, or all names of a domain, now; ends the pause after failures",
-    .run = certificate_renew_run,
+    .old_run = certificate_renew_run,
 };

@@ -34,7 +34,7 @@ static int client_forget_run(struct verb *v, int argc, char **argv)
 
 VERB(client_forget) = {
     .name = "client forget",
-    .args = "IP",
+    .old_args = "IP",
     .help = "make an address unknown again; after an hour it can become known good anew",
-    .run = client_forget_run,
+    .old_run = client_forget_run,
 };

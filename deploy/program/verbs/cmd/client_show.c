@@ -65,7 +65,7 @@ static int client_show_run(struct verb *v, int argc, char **argv)
 
 VERB(client_show) = {
     .name = "client show",
-    .args = "IP [--json]",
+    .old_args = "IP [--json]",
     .help = "show whether an address is known good, and what the frontends have counted of it and of its network",
-    .run = client_show_run,
+    .old_run = client_show_run,
 };

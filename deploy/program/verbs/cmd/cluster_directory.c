@@ -44,8 +44,8 @@ static int cluster_directory_run(struct verb *v, int argc, char **argv)
 
 VERB(cluster_directory) = {
     .name = "cluster directory",
-    .args = "NODES",
+    .old_args = "NODES",
     .help = "set on how many nodes the directory lies, if there are as many (16 at first); it never has fewer replicas "
             "than other shards",
-    .run = cluster_directory_run,
+    .old_run = cluster_directory_run,
 };

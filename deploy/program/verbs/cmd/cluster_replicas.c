@@ -33,7 +33,7 @@ static int cluster_replicas_run(struct verb *v, int argc, char **argv)
 
 VERB(cluster_replicas) = {
     .name = "cluster replicas",
-    .args = "1|3|5",
+    .old_args = "1|3|5",
     .help = "set how many replicas each shard has, where there are as many nodes (5 at first)",
-    .run = cluster_replicas_run,
+    .old_run = cluster_replicas_run,
 };

@@ -125,8 +125,8 @@ static int cluster_status_run(struct verb *v, int argc, char **argv)
 
 VERB(cluster_status) = {
     .name = "cluster status",
-    .args = "[--shards] [--json]",
+    .old_args = "[--shards] [--json]",
     .help =
         "show nodes and leaders as the asked node sees them (exit status 1 if a shard has no leader or a node is down)",
-    .run = cluster_status_run,
+    .old_run = cluster_status_run,
 };

@@ -90,7 +90,7 @@ static int dkim_activate_run(struct verb *v, int argc, char **argv)
 
 VERB(dkim_activate) = {
     .name = "dkim activate",
-    .args = "DOMAIN [SELECTOR] [--force]",
+    .old_args = "DOMAIN [SELECTOR] [--force]",
     .help = "let the pending keys, or this one, sign in place of the present ones, if DNS has them (or with --force)",
-    .run = dkim_activate_run,
+    .old_run = dkim_activate_run,
 };

@@ -56,7 +56,7 @@ static int dkim_import_run(struct verb *v, int argc, char **argv)
 
 VERB(dkim_import) = {
     .name = "dkim import",
-    .args = "DOMAIN SELECTOR FILE",
+    .old_args = "DOMAIN SELECTOR FILE",
     .help = "take over a private key of another signer (- reads stdin); it signs after `dkim activate`",
-    .run = dkim_import_run,
+    .old_run = dkim_import_run,
 };

@@ -34,7 +34,7 @@ static int dkim_list_run(struct verb *v, int argc, char **argv)
 
 VERB(dkim_list) = {
     .name = "dkim list",
-    .args = "[DOMAIN] [--json]",
+    .old_args = "[DOMAIN] [--json]",
     .help = "list DKIM keys with their states",
-    .run = dkim_list_run,
+    .old_run = dkim_list_run,
 };

@@ -43,7 +43,7 @@ static int dkim_remove_run(struct verb *v, int argc, char **argv)
 
 VERB(dkim_remove) = {
     .name = "dkim remove",
-    .args = "DOMAIN SELECTOR [--force]",
+    .old_args = "DOMAIN SELECTOR [--force]",
     .help = "delete a DKIM key; --force: also one that signs or is retired",
-    .run = dkim_remove_run,
+    .old_run = dkim_remove_run,
 };

@@ -24,7 +24,7 @@ static int dkim_rotate_run(struct verb *v, int argc, char **argv)
 
 VERB(dkim_rotate) = {
     .name = "dkim rotate",
-    .args = "DOMAIN",
+    .old_args = "DOMAIN",
     .help = "make new DKIM keys, or the first ones, and print their records; they sign after `dkim activate`",
-    .run = dkim_rotate_run,
+    .old_run = dkim_rotate_run,
 };

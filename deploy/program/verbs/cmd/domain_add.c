@@ -74,7 +74,7 @@ static int domain_add_run(struct verb *v, int argc, char **argv)
 
 VERB(domain_add) = {
     .name = "domain add",
-    .args = "DOMAIN [--no-dkim]",
+    .old_args = "DOMAIN [--no-dkim]",
     .help = "accept mail for a domain, and make its DKIM keys; `domain dns` then prints what to publish",
-    .run = domain_add_run,
+    .old_run = domain_add_run,
 };

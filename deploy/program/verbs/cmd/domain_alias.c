@@ -97,7 +97,7 @@ static int domain_alias_run(struct verb *v, int argc, char **argv)
 
 VERB(domain_alias) = {
     .name = WHAT,
-    .args = "DOMAIN (OTHER-DOMAIN | --off)",
+    .old_args = "DOMAIN (OTHER-DOMAIN | --off)",
     .help = "let a domain's addresses that nobody has stand for the same names in another domain",
-    .run = domain_alias_run,
+    .old_run = domain_alias_run,
 };

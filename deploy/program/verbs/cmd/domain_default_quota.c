@@ -122,8 +122,8 @@ static int domain_default_quota_run(struct verb *v, int argc, char **argv)
 
 VERB(domain_default_quota) = {
     .name = WHAT,
-    .args = "DOMAIN [BYTES [MESSAGES]] [--existing] [--json]",
+    .old_args = "DOMAIN [BYTES [MESSAGES]] [--existing] [--json]",
     .help = "show or set the quota of a domain's new users; 0: none; --existing: also of users with none or the old "
             "default",
-    .run = domain_default_quota_run,
+    .old_run = domain_default_quota_run,
 };

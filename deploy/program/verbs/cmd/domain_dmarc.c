@@ -83,7 +83,7 @@ static int domain_dmarc_run(struct verb *v, int argc, char **argv)
 
 VERB(domain_dmarc) = {
     .name = WHAT,
-    .args = "DOMAIN [mark|quarantine|reject] [--json]",
+    .old_args = "DOMAIN [mark|quarantine|reject] [--json]",
     .help = "show or set the most that is done with mail for a domain that fails DMARC",
-    .run = domain_dmarc_run,
+    .old_run = domain_dmarc_run,
 };

@@ -93,21 +93,11 @@ static enum err gather_public_ports(const char *list, struct zone_facts *f, stru
     return OK;
 }
 
-static bool hostname_is_typed(const struct config_options *o)
-{
-    bool typed = false;
-    for (size_t i = 0; i < o->n_sets; i++) {
-        struct slice assignment = slice_str(o->sets[i].assignment);
-        typed = typed || slice_eq_str(piece_take(&assignment, '='), "hostname");
-    }
-    return typed;
-}
-
 static enum err gather_host(struct verb *v, const struct config *config, const struct verb_public *profile,
                             struct zone_facts *f, struct buf *why)
 {
     const char *name = profile->hostname.text;
-    if (name[0] == '\0' || hostname_is_typed(v->options)) {
+    if (name[0] == '\0' || v->caller->hostname_is_given) {
         name = config->hostname;
     }
     if (zone_host_parse(name, &v->arena, &f->host) != OK) {
@@ -260,7 +250,7 @@ static int domain_dns_run(struct verb *v, int argc, char **argv)
 
 VERB(domain_dns) = {
     .name = WHAT,
-    .args = "DOMAIN [--check] [--json] [--mx HOST]... [--spf TERM]... [--standard-ports]",
+    .old_args = "DOMAIN [--check] [--json] [--mx HOST]... [--spf TERM]... [--standard-ports]",
     .help = "print the DNS records that a domain needs; --check compares them with DNS (exit 1: wrong, 3: cannot tell)",
-    .run = domain_dns_run,
+    .old_run = domain_dns_run,
 };

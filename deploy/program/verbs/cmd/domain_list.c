@@ -52,7 +52,7 @@ static int domain_list_run(struct verb *v, int argc, char **argv)
 
 VERB(domain_list) = {
     .name = "domain list",
-    .args = "[--json]",
+    .old_args = "[--json]",
     .help = "list domains",
-    .run = domain_list_run,
+    .old_run = domain_list_run,
 };

@@ -236,8 +236,8 @@ static int domain_relay_run(struct verb *v, int argc, char **argv)
 
 VERB(domain_relay) = {
     .name = WHAT,
-    .args = "DOMAIN [--all | --off | (--only | --add | --remove) [ADDRESS...] [--file FILE]] [--list] [--json]",
+    .old_args = "DOMAIN [--all | --off | (--only | --add | --remove) [ADDRESS...] [--file FILE]] [--list] [--json]",
     .help = "show or set which addresses go on to another server if they are not users or aliases: all, or those of a "
             "list",
-    .run = domain_relay_run,
+    .old_run = domain_relay_run,
 };

@@ -53,7 +53,7 @@ static int domain_remove_run(struct verb *v, int argc, char **argv)
 
 VERB(domain_remove) = {
     .name = "domain remove",
-    .args = "DOMAIN",
+    .old_args = "DOMAIN",
     .help = "stop accepting mail for a domain, and delete its DKIM keys (refused while it has users or aliases)",
-    .run = domain_remove_run,
+    .old_run = domain_remove_run,
 };

@@ -160,7 +160,7 @@ static enum err batches_run(struct verb *v, struct renaming *r, Pb__ReadDirector
                             verb_step step)
 {
     r->batch.step = step;
-    r->batch.progress = verb_progress_begin(what == USERS ? "users moved" : "old addresses removed", 0);
+    r->batch.progress = verb_progress_begin(v, what == USERS ? "users moved" : "old addresses removed", 0);
     enum err e = verb_list_visit(v, what, r->old_domain, choose, r);
     if (e == OK) {
         e = batch_run(v, r);
@@ -383,8 +383,8 @@ static int domain_rename_run(struct verb *v, int argc, char **argv)
 
 VERB(domain_rename) = {
     .name = WHAT,
-    .args = "DOMAIN NEW-DOMAIN [--no-alias]",
+    .old_args = "DOMAIN NEW-DOMAIN [--no-alias]",
     .help = "move all users, aliases and settings to another domain; the old addresses stay as aliases, unless "
             "--no-alias",
-    .run = domain_rename_run,
+    .old_run = domain_rename_run,
 };

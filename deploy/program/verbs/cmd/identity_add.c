@@ -23,7 +23,7 @@ static int identity_add_run(struct verb *v, int argc, char **argv)
 
 VERB(identity_add) = {
     .name = "identity add",
-    .args = "USER ADDRESS|@DOMAIN...",
+    .old_args = "USER ADDRESS|@DOMAIN...",
     .help = "let a user send as another address, or as all of a domain",
-    .run = identity_add_run,
+    .old_run = identity_add_run,
 };

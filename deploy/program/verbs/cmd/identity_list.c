@@ -56,7 +56,7 @@ static int identity_list_run(struct verb *v, int argc, char **argv)
 
 VERB(identity_list) = {
     .name = "identity list",
-    .args = "[USER] [--json]",
+    .old_args = "[USER] [--json]",
     .help = "list the addresses that a user may send as: account, aliases and grants; without USER, all grants",
-    .run = identity_list_run,
+    .old_run = identity_list_run,
 };

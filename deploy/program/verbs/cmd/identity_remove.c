@@ -22,7 +22,7 @@ static int identity_remove_run(struct verb *v, int argc, char **argv)
 
 VERB(identity_remove) = {
     .name = "identity remove",
-    .args = "USER ADDRESS|@DOMAIN...",
+    .old_args = "USER ADDRESS|@DOMAIN...",
     .help = "take back what `identity add` has granted",
-    .run = identity_remove_run,
+    .old_run = identity_remove_run,
 };

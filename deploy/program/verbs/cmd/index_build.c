@@ -75,7 +75,7 @@ static int index_build_run(struct verb *v, int argc, char **argv)
 
 VERB(index_build) = {
     .name = WHAT,
-    .args = "[ADDRESS] [--wait]",
+    .old_args = "[ADDRESS] [--wait]",
     .help = "have each node index now, at full speed, all mail that waits for its full-text index, or one user's",
-    .run = index_build_run,
+    .old_run = index_build_run,
 };

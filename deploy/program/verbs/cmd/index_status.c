@@ -82,7 +82,7 @@ static int index_status_run(struct verb *v, int argc, char **argv)
 
 VERB(index_status) = {
     .name = WHAT,
-    .args = "[ADDRESS] [--json]",
+    .old_args = "[ADDRESS] [--json]",
     .help = "show each node's full-text index, or one user's part of it: messages indexed and waiting, and its size",
-    .run = index_status_run,
+    .old_run = index_status_run,
 };

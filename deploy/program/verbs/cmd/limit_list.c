@@ -50,7 +50,7 @@ static int limit_list_run(struct verb *v, int argc, char **argv)
 
 VERB(limit_list) = {
     .name = "limit list",
-    .args = "[--json]",
+    .old_args = "[--json]",
     .help = "list what `limit set` has set; * stands for --all",
-    .run = limit_list_run,
+    .old_run = limit_list_run,
 };

@@ -16,8 +16,8 @@ static int limit_remove_run(struct verb *v, int argc, char **argv)
 
 VERB(limit_remove) = {
     .name = "limit remove",
-    .args = "(USER | DOMAIN | --all) [--total] [--messages-hour] [--messages-day] [--recipients-hour] "
-            "[--recipients-day] [--failed-percent]",
+    .old_args = "(USER | DOMAIN | --all) [--total] [--messages-hour] [--messages-day] [--recipients-hour] "
+                "[--recipients-day] [--failed-percent]",
     .help = "undo `limit set` for the limits that are named, or for all five; users inherit them again",
-    .run = limit_remove_run,
+    .old_run = limit_remove_run,
 };

@@ -41,9 +41,9 @@ static int limit_set_run(struct verb *v, int argc, char **argv)
 
 VERB(limit_set) = {
     .name = "limit set",
-    .args = "(USER | DOMAIN | --all) [--total] [--messages-hour N] [--messages-day N] [--recipients-hour N] "
-            "[--recipients-day N] [--failed-percent N]",
+    .old_args = "(USER | DOMAIN | --all) [--total] [--messages-hour N] [--messages-day N] [--recipients-hour N] "
+                "[--recipients-day N] [--failed-percent N]",
     .help =
         "limit what each of these users may send to other servers, or with --total all together; none or 0: no limit",
-    .run = limit_set_run,
+    .old_run = limit_set_run,
 };

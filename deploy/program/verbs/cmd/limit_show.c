@@ -28,7 +28,7 @@ static int limit_show_run(struct verb *v, int argc, char **argv)
 
 VERB(limit_show) = {
     .name = "limit show",
-    .args = "(USER | DOMAIN | --all) [--json]",
+    .old_args = "(USER | DOMAIN | --all) [--json]",
     .help = "show the limits that apply, where each is set, and how much of it is used",
-    .run = limit_show_run,
+    .old_run = limit_show_run,
 };

@@ -161,10 +161,10 @@ static enum err user_find(struct verb *v, const char *address, struct expunge *x
 }
 
 /* Only a node on this machine tells its configuration. */
-static bool keeps_nothing(const struct verb *v)
+static bool keeps_nothing(struct verb *v)
 {
     SCOPED(config_fini) struct config config = {0};
-    return !v->by_url && old_server_config(v, &config) && config.storage_undelete_ms == 0;
+    return !v->caller->config_is_remote && old_server_config(v, &config) && config.storage_undelete_ms == 0;
 }
 
 static void kept_check(struct verb *v, const struct expunge *x)
@@ -234,8 +234,8 @@ static int mail_expunge_run(struct verb *v, int argc, char **argv)
 
 VERB(mail_expunge) = {
     .name = WHAT,
-    .args = "ADDRESS --before DATE|AGE [--mailbox NAME] [--saved] [--dry-run] [--json]",
+    .old_args = "ADDRESS --before DATE|AGE [--mailbox NAME] [--saved] [--dry-run] [--json]",
     .help = "remove messages that arrived before a time (--saved: that were put into their mailbox before it); "
             "`account undelete` brings them back within storage.undelete_retention",
-    .run = mail_expunge_run,
+    .old_run = mail_expunge_run,
 };

@@ -85,8 +85,8 @@ static int node_add_run(struct verb *v, int argc, char **argv)
 
 VERB(node_add) = {
     .name = "node add",
-    .args = "PEER-ADDRESS [--rpc A] [--events A] [--zone Z] [--replace | --once]",
+    .old_args = "PEER-ADDRESS [--rpc A] [--events A] [--zone Z] [--replace | --once]",
     .help = "let the node with this cluster.peer_address join; prints its id. --replace: its data directory was lost; "
             "--once: no error if it has been added",
-    .run = node_add_run,
+    .old_run = node_add_run,
 };

@@ -50,7 +50,7 @@ static int node_drain_run(struct verb *v, int argc, char **argv)
 
 VERB(node_drain) = {
     .name = "node drain",
-    .args = "NODE [--undo] [--no-wait]",
+    .old_args = "NODE [--undo] [--no-wait]",
     .help = "let other nodes take over all that a node holds, and wait for it; mail goes on",
-    .run = node_drain_run,
+    .old_run = node_drain_run,
 };

@@ -35,7 +35,7 @@ static int node_list_run(struct verb *v, int argc, char **argv)
 
 VERB(node_list) = {
     .name = "node list",
-    .args = "[--json]",
+    .old_args = "[--json]",
     .help = "list the nodes of the cluster, as the asked node knows them",
-    .run = node_list_run,
+    .old_run = node_list_run,
 };

@@ -32,7 +32,7 @@ static int node_remove_run(struct verb *v, int argc, char **argv)
 
 VERB(node_remove) = {
     .name = "node remove",
-    .args = "NODE [--force]",
+    .old_args = "NODE [--force]",
     .help = "take a drained node out of the cluster for good; --force: a node that is lost, with its replicas",
-    .run = node_remove_run,
+    .old_run = node_remove_run,
 };

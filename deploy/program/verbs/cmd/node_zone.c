@@ -21,8 +21,8 @@ static int node_zone_run(struct verb *v, int argc, char **argv)
 
 VERB(node_zone) = {
     .name = "node zone",
-    .args = "NODE (ZONE | --unset)",
+    .old_args = "NODE (ZONE | --unset)",
     .help = "say in which zone (rack, building) a node is, in place of its cluster.zone; a shard's replicas are spread "
             "over the zones",
-    .run = node_zone_run,
+    .old_run = node_zone_run,
 };

@@ -30,7 +30,7 @@ static int public_remove_run(struct verb *v, int argc, char **argv)
 
 VERB(public_remove) = {
     .name = WHAT,
-    .args = "operator|frontends",
+    .old_args = "operator|frontends",
     .help = "forget what `public set` has set, or what frontends have written from their keys public.*",
-    .run = public_remove_run,
+    .old_run = public_remove_run,
 };

@@ -69,7 +69,7 @@ static int public_set_run(struct verb *v, int argc, char **argv)
 
 VERB(public_set) = {
     .name = WHAT,
-    .args = "[--hostname HOST] [--ports LIST] [--spf TERMS]",
+    .old_args = "[--hostname HOST] [--ports LIST] [--spf TERMS]",
     .help = "set the host name, ports and SPF terms for `domain dns`, written as the keys public.*; \"\" unsets one",
-    .run = public_set_run,
+    .old_run = public_set_run,
 };

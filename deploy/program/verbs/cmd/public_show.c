@@ -39,7 +39,7 @@ static int public_show_run(struct verb *v, int argc, char **argv)
 
 VERB(public_show) = {
     .name = WHAT,
-    .args = "[--json]",
+    .old_args = "[--json]",
     .help = "show the host name, ports and SPF terms that `domain dns` uses, and who has set them",
-    .run = public_show_run,
+    .old_run = public_show_run,
 };

@@ -7,7 +7,7 @@ static int queue_bounce_run(struct verb *v, int argc, char **argv)
 
 VERB(queue_bounce) = {
     .name = "queue bounce",
-    .args = "(ID | FILTER... | --all) [--reason TEXT] [--json]",
+    .old_args = "(ID | FILTER... | --all) [--reason TEXT] [--json]",
     .help = "return queued mail to its senders (filters: see `queue list`)",
-    .run = queue_bounce_run,
+    .old_run = queue_bounce_run,
 };

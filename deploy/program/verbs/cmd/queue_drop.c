@@ -7,7 +7,7 @@ static int queue_drop_run(struct verb *v, int argc, char **argv)
 
 VERB(queue_drop) = {
     .name = "queue drop",
-    .args = "(ID | FILTER... | --all) [--reason TEXT] [--json]",
+    .old_args = "(ID | FILTER... | --all) [--reason TEXT] [--json]",
     .help = "delete queued mail, and tell nobody (filters: see `queue list`)",
-    .run = queue_drop_run,
+    .old_run = queue_drop_run,
 };

@@ -29,8 +29,8 @@ static int queue_hold_run(struct verb *v, int argc, char **argv)
 
 VERB(queue_hold) = {
     .name = "queue hold",
-    .args = "((ID | FILTER... | --all) [--json] | --account USER) [--reason TEXT]",
+    .old_args = "((ID | FILTER... | --all) [--json] | --account USER) [--reason TEXT]",
     .help =
         "keep queued mail from leaving; with --account also all that the user sends later (filters: see `queue list`)",
-    .run = queue_hold_run,
+    .old_run = queue_hold_run,
 };

@@ -45,7 +45,7 @@ static int queue_list_run(struct verb *v, int argc, char **argv)
 
 VERB(queue_list) = {
     .name = "queue list",
-    .args = "[ID] " VERB_QUEUE_FILTERS " [--json]",
+    .old_args = "[ID] " VERB_QUEUE_FILTERS " [--json]",
     .help = "list the mail that has not left yet, and why; states: ready, waiting, sending, held, notice",
-    .run = queue_list_run,
+    .old_run = queue_list_run,
 };

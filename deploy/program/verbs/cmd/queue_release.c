@@ -7,8 +7,8 @@ static int queue_release_run(struct verb *v, int argc, char **argv)
 
 VERB(queue_release) = {
     .name = "queue release",
-    .args = "(ID | FILTER... | --all) [--reason TEXT] [--json]",
+    .old_args = "(ID | FILTER... | --all) [--reason TEXT] [--json]",
     .help = "let held mail leave; with only --from USER, --from DOMAIN or --all also release held accounts (filters: "
             "see `queue list`)",
-    .run = queue_release_run,
+    .old_run = queue_release_run,
 };

@@ -7,7 +7,7 @@ static int queue_retry_run(struct verb *v, int argc, char **argv)
 
 VERB(queue_retry) = {
     .name = "queue retry",
-    .args = "(ID | FILTER... | --all) [--reason TEXT] [--json]",
+    .old_args = "(ID | FILTER... | --all) [--reason TEXT] [--json]",
     .help = "try waiting mail now (filters: see `queue list`)",
-    .run = queue_retry_run,
+    .old_run = queue_retry_run,
 };

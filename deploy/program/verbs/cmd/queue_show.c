@@ -85,7 +85,7 @@ static int queue_show_run(struct verb *v, int argc, char **argv)
 
 VERB(queue_show) = {
     .name = "queue show",
-    .args = "(ID | FILTER...) [--json]",
+    .old_args = "(ID | FILTER...) [--json]",
     .help = "show queued mail in full: envelope, last reply, next attempt, expiry (filters: see `queue list`)",
-    .run = queue_show_run,
+    .old_run = queue_show_run,
 };

@@ -17,7 +17,7 @@ static int queue_start_run(struct verb *v, int argc, char **argv)
 
 VERB(queue_start) = {
     .name = "queue start",
-    .args = "",
+    .old_args = "",
     .help = "send again after `queue stop`, a restore or a recovery; held mail stays held",
-    .run = queue_start_run,
+    .old_run = queue_start_run,
 };

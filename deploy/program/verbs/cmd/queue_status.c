@@ -126,7 +126,7 @@ static int queue_status_run(struct verb *v, int argc, char **argv)
 
 VERB(queue_status) = {
     .name = "queue status",
-    .args = "[--json]",
+    .old_args = "[--json]",
     .help = "count the queued recipients by state, and name held accounts and stopped shards",
-    .run = queue_status_run,
+    .old_run = queue_status_run,
 };

@@ -17,7 +17,7 @@ static int queue_stop_run(struct verb *v, int argc, char **argv)
 
 VERB(queue_stop) = {
     .name = "queue stop",
-    .args = "[--reason TEXT]",
+    .old_args = "[--reason TEXT]",
     .help = "send nothing until `queue start`; mail is still accepted, and attempts that have begun go on",
-    .run = queue_stop_run,
+    .old_run = queue_stop_run,
 };

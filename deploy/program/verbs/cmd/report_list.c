@@ -49,8 +49,8 @@ static int report_list_run(struct verb *v, int argc, char **argv)
 
 VERB(report_list) = {
     .name = "report list",
-    .args = "[DOMAIN] [--json]",
+    .old_args = "[DOMAIN] [--json]",
     .help = "list the DMARC and TLS reports that are not sent yet: day, kind, domain, messages or sessions, messages "
             "left out",
-    .run = report_list_run,
+    .old_run = report_list_run,
 };

@@ -80,7 +80,7 @@ static int report_print_run(struct verb *v, int argc, char **argv)
 
 VERB(report_print) = {
     .name = WHAT,
-    .args = "DAY (dmarc | tls) DOMAIN",
+    .old_args = "DAY (dmarc | tls) DOMAIN",
     .help = "print a report that is not sent yet, as XML or JSON",
-    .run = report_print_run,
+    .old_run = report_print_run,
 };

@@ -157,7 +157,7 @@ static enum err read_smarthosts(struct addition *a)
 static enum err read_options(struct addition *a)
 {
     for (int i = 0; i < a->argc; i++) { /* a script's empty --to must not make a route for all mail */
-        if (a->argv[i][0] == '\0' || !ctl_printable(a->argv[i])) {
+        if (a->argv[i][0] == '\0' || !verb_printable(a->argv[i])) {
             return EXPLAIN(a->why, ERR_INVAL, "an argument is empty, or has control characters");
         }
     }
@@ -249,11 +249,11 @@ static int route_add_run(struct verb *v, int argc, char **argv)
 
 VERB(route_add) = {
     .name = "route add",
-    .args = "NAME [--from SENDERS] [--to DOMAINS] [--site MX_HOSTS] [--direct | --smarthost HOSTS [--tls MODE] "
-            "[--user USER --password-file FILE]] [--source ADDRESSES] [--helo NAME] [--connections N] "
-            "[--messages-minute N] [--dkim both|rsa|none] [--replace]",
+    .old_args = "NAME [--from SENDERS] [--to DOMAINS] [--site MX_HOSTS] [--direct | --smarthost HOSTS [--tls MODE] "
+                "[--user USER --password-file FILE]] [--source ADDRESSES] [--helo NAME] [--connections N] "
+                "[--messages-minute N] [--dkim both|rsa|none] [--replace]",
     .help = "say how mail leaves that fits --from, --to and --site; lists have commas, and *.DOMAIN stands for the "
             "names below it; way, source, limits and signatures each come from the first route, by name, that fits and "
             "has them",
-    .run = route_add_run,
+    .old_run = route_add_run,
 };

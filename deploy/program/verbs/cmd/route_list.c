@@ -46,7 +46,7 @@ static int route_list_run(struct verb *v, int argc, char **argv)
 
 VERB(route_list) = {
     .name = "route list",
-    .args = "[--json]",
+    .old_args = "[--json]",
     .help = "list the routes in the order in which they are looked at, without passwords",
-    .run = route_list_run,
+    .old_run = route_list_run,
 };

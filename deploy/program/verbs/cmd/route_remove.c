@@ -28,7 +28,7 @@ static int route_remove_run(struct verb *v, int argc, char **argv)
 
 VERB(route_remove) = {
     .name = "route remove",
-    .args = "NAME",
+    .old_args = "NAME",
     .help = "remove a route; queued mail follows the other routes from its next attempt on",
-    .run = route_remove_run,
+    .old_run = route_remove_run,
 };

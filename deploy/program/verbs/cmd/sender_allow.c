@@ -8,7 +8,7 @@ static int sender_allow_run(struct verb *v, int argc, char **argv)
 
 VERB(sender_allow) = {
     .name = "sender allow",
-    .args = VERB_SENDERS_ARGS,
+    .old_args = VERB_SENDERS_ARGS,
     .help = "keep these senders' authenticated mail out of a user's Junk; --file: those of a file (-: stdin)",
-    .run = sender_allow_run,
+    .old_run = sender_allow_run,
 };

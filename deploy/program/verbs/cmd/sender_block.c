@@ -8,7 +8,7 @@ static int sender_block_run(struct verb *v, int argc, char **argv)
 
 VERB(sender_block) = {
     .name = "sender block",
-    .args = VERB_SENDERS_ARGS,
+    .old_args = VERB_SENDERS_ARGS,
     .help = "refuse these senders' mail for a user, or put it into Junk; --file: those of a file (-: stdin)",
-    .run = sender_block_run,
+    .old_run = sender_block_run,
 };

@@ -50,7 +50,7 @@ static int sender_list_run(struct verb *v, int argc, char **argv)
 
 VERB(sender_list) = {
     .name = "sender list",
-    .args = "[USER] [--json]",
+    .old_args = "[USER] [--json]",
     .help = "list the senders that a user, or each user, has blocked and allowed",
-    .run = sender_list_run,
+    .old_run = sender_list_run,
 };

@@ -24,7 +24,7 @@ static int sender_remove_run(struct verb *v, int argc, char **argv)
 
 VERB(sender_remove) = {
     .name = "sender remove",
-    .args = VERB_SENDERS_ARGS,
+    .old_args = VERB_SENDERS_ARGS,
     .help = "take senders off a user's lists of blocked and allowed ones",
-    .run = sender_remove_run,
+    .old_run = sender_remove_run,
 };

@@ -61,7 +61,7 @@ static int session_kick_run(struct verb *v, int argc, char **argv)
 
 VERB(session_kick) = {
     .name = "session kick",
-    .args = "ADDRESS",
+    .old_args = "ADDRESS",
     .help = "end a user's sessions on all frontends; the user may log in again",
-    .run = session_kick_run,
+    .old_run = session_kick_run,
 };

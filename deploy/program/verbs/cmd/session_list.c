@@ -47,7 +47,7 @@ static int session_list_run(struct verb *v, int argc, char **argv)
 
 VERB(session_list) = {
     .name = "session list",
-    .args = "[ADDRESS] [--json]",
+    .old_args = "[ADDRESS] [--json]",
     .help = "show who is logged in on all frontends: protocol, client, TLS, since when, which frontend",
-    .run = session_list_run,
+    .old_run = session_list_run,
 };

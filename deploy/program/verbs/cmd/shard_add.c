@@ -60,7 +60,7 @@ static int shard_add_run(struct verb *v, int argc, char **argv)
 
 VERB(shard_add) = {
     .name = "shard add",
-    .args = "[COUNT | --total COUNT]",
+    .old_args = "[COUNT | --total COUNT]",
     .help = "add one empty shard or several, and wait until they serve; `shard spread` moves accounts there",
-    .run = shard_add_run,
+    .old_run = shard_add_run,
 };

@@ -51,7 +51,7 @@ static int shard_list_run(struct verb *v, int argc, char **argv)
 
 VERB(shard_list) = {
     .name = "shard list",
-    .args = "[--json]",
+    .old_args = "[--json]",
     .help = "list each shard's size, load and leader, the nodes that it is planned on, and whether it is pinned",
-    .run = shard_list_run,
+    .old_run = shard_list_run,
 };

@@ -86,7 +86,7 @@ static int shard_move_run(struct verb *v, int argc, char **argv)
 
 VERB(shard_move) = {
     .name = "shard move",
-    .args = "SHARD FROM-NODE TO-NODE [--no-wait]",
+    .old_args = "SHARD FROM-NODE TO-NODE [--no-wait]",
     .help = "let TO-NODE take FROM-NODE's place in a shard's group, and pin the group so; mail goes on",
-    .run = shard_move_run,
+    .old_run = shard_move_run,
 };

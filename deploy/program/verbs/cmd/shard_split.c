@@ -189,8 +189,8 @@ static int shard_split_run(struct verb *v, int argc, char **argv)
 
 VERB(shard_split) = {
     .name = "shard split",
-    .args = "SHARD [--no-wait] | --status [--json] | [--size BYTES] [--stop | --resume]",
+    .old_args = "SHARD [--no-wait] | --status [--json] | [--size BYTES] [--stop | --resume]",
     .help = "move half of a shard to a new one; or show, stop or set the size of the splits that the cluster makes by "
             "itself",
-    .run = shard_split_run,
+    .old_run = shard_split_run,
 };

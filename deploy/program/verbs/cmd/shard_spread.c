@@ -154,7 +154,7 @@ static int shard_spread_run(struct verb *v, int argc, char **argv)
 
 VERB(shard_spread) = {
     .name = "shard spread",
-    .args = "[--no-wait]",
+    .old_args = "[--no-wait]",
     .help = "move accounts until all shards are about equally large, as after `shard add`",
-    .run = shard_spread_run,
+    .old_run = shard_spread_run,
 };

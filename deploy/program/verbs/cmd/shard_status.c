@@ -45,8 +45,8 @@ static int shard_status_run(struct verb *v, int argc, char **argv)
 
 VERB(shard_status) = {
     .name = "shard status",
-    .args = "[SHARD] [--json]",
+    .old_args = "[SHARD] [--json]",
     .help = "show each shard's replicas as its leader sees them: voters, standbys, how far they are behind (exit "
             "status 1 unless all are settled and up)",
-    .run = shard_status_run,
+    .old_run = shard_status_run,
 };

@@ -42,7 +42,7 @@ static int shard_transfer_run(struct verb *v, int argc, char **argv)
 
 VERB(shard_transfer) = {
     .name = "shard transfer",
-    .args = "SHARD NODE [--no-wait]",
+    .old_args = "SHARD NODE [--no-wait]",
     .help = "let a voter lead a shard, now and whenever it is up",
-    .run = shard_transfer_run,
+    .old_run = shard_transfer_run,
 };

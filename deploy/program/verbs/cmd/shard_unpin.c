@@ -15,7 +15,7 @@ static int shard_unpin_run(struct verb *v, int argc, char **argv)
 
 VERB(shard_unpin) = {
     .name = "shard unpin",
-    .args = "SHARD",
+    .old_args = "SHARD",
     .help = "return a moved or transferred shard to automatic placement",
-    .run = shard_unpin_run,
+    .old_run = shard_unpin_run,
 };

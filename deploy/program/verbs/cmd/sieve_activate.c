@@ -37,7 +37,7 @@ static int sieve_activate_run(struct verb *v, int argc, char **argv)
 
 VERB(sieve_activate) = {
     .name = WHAT,
-    .args = "ADDRESS [NAME | --name NAME] [--no-wait]",
+    .old_args = "ADDRESS [NAME | --name NAME] [--no-wait]",
     .help = "choose the Sieve script that runs for a user's mail; for a user's first script that takes up to 5 s",
-    .run = sieve_activate_run,
+    .old_run = sieve_activate_run,
 };

@@ -31,7 +31,7 @@ static int sieve_deactivate_run(struct verb *v, int argc, char **argv)
 
 VERB(sieve_deactivate) = {
     .name = WHAT,
-    .args = "ADDRESS",
+    .old_args = "ADDRESS",
     .help = "let none of a user's Sieve scripts run; they are kept",
-    .run = sieve_deactivate_run,
+    .old_run = sieve_deactivate_run,
 };

@@ -45,7 +45,7 @@ static int sieve_delete_run(struct verb *v, int argc, char **argv)
 
 VERB(sieve_delete) = {
     .name = WHAT,
-    .args = VERB_SIEVE_SUBJECT " (NAME | --name NAME) [--no-wait]",
+    .old_args = VERB_SIEVE_SUBJECT " (NAME | --name NAME) [--no-wait]",
     .help = "delete a Sieve script: a global one, or one of a user that is not active",
-    .run = sieve_delete_run,
+    .old_run = sieve_delete_run,
 };

@@ -44,7 +44,7 @@ static int sieve_get_run(struct verb *v, int argc, char **argv)
 
 VERB(sieve_get) = {
     .name = WHAT,
-    .args = VERB_SIEVE_SUBJECT " [NAME | --name NAME]",
+    .old_args = VERB_SIEVE_SUBJECT " [NAME | --name NAME]",
     .help = "print a Sieve script as it was put; without a name the active one, or the only one",
-    .run = sieve_get_run,
+    .old_run = sieve_get_run,
 };

@@ -31,7 +31,7 @@ static int sieve_list_run(struct verb *v, int argc, char **argv)
 
 VERB(sieve_list) = {
     .name = WHAT,
-    .args = VERB_SIEVE_SUBJECT " [--json]",
+    .old_args = VERB_SIEVE_SUBJECT " [--json]",
     .help = "list a user's Sieve scripts, or the global ones of a domain or of the cluster",
-    .run = sieve_list_run,
+    .old_run = sieve_list_run,
 };

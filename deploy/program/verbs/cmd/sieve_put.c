@@ -114,8 +114,8 @@ static int sieve_put_run(struct verb *v, int argc, char **argv)
 
 VERB(sieve_put) = {
     .name = WHAT,
-    .args = VERB_SIEVE_SUBJECT " [FILE] [--name NAME] [--activate] [--no-wait]",
+    .old_args = VERB_SIEVE_SUBJECT " [FILE] [--name NAME] [--activate] [--no-wait]",
     .help = "check a Sieve script from FILE or stdin, and store it; global scripts named before and after run at each "
             "delivery",
-    .run = sieve_put_run,
+    .old_run = sieve_put_run,
 };

@@ -169,7 +169,7 @@ static int sieve_test_run(struct verb *v, int argc, char **argv)
 
 VERB(sieve_test) = {
     .name = WHAT,
-    .args = VERB_SIEVE_SUBJECT " [FILE] [--script FILE] [--from ADDRESS] [--to ADDRESS] [--junk] [--json]",
+    .old_args = VERB_SIEVE_SUBJECT " [FILE] [--script FILE] [--from ADDRESS] [--to ADDRESS] [--junk] [--json]",
     .help = "say what the Sieve scripts would do with the message in FILE or on stdin, and why; nothing is changed",
-    .run = sieve_test_run,
+    .old_run = sieve_test_run,
 };

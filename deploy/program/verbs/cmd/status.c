@@ -79,7 +79,7 @@ static int status_run(struct verb *v, int argc, char **argv)
 
 VERB(status) = {
     .name = "status",
-    .args = "[--json]",
+    .old_args = "[--json]",
     .help = "show what the node holds (exit status 1 if it knows of no leader for some shard)",
-    .run = status_run,
+    .old_run = status_run,
 };

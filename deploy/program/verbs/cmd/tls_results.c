@@ -57,8 +57,8 @@ static int tls_results_run(struct verb *v, int argc, char **argv)
 
 VERB(tls_results) = {
     .name = "tls results",
-    .args = "[DOMAIN] [--json]",
+    .old_args = "[DOMAIN] [--json]",
     .help = "show how TLS went with the domains that ask for reports (TLS-RPT): day, domain, policy, result, sessions, "
             "host",
-    .run = tls_results_run,
+    .old_run = tls_results_run,
 };

@@ -199,7 +199,7 @@ static int trace_run(struct verb *v, int argc, char **argv)
 
 VERB(trace) = {
     .name = "trace",
-    .args = "(ID | ADDRESS) [--json]",
+    .old_args = "(ID | ADDRESS) [--json]",
     .help = "follow a message, or all mail from and to an address, from its acceptance to each remote reply and DSN",
-    .run = trace_run,
+    .old_run = trace_run,
 };

@@ -1,31 +1,35 @@
+#include "deploy/program/config.h"
+#include "deploy/program/verbs/users/account.h"
+#include "deploy/program/verbs/users/credentials.h"
 #include "deploy/program/verbs/verb.h"
-#include "deploy/program/verbs/input.h"
 
-static int user_add_run(struct verb *v, int argc, char **argv)
+static enum err quota_check(struct verb *v, const struct verb_param *p, const char *text, uint64_t *out_bytes)
 {
-    const char *quota_text = ctl_option(&argc, argv, "--quota");
-    uint64_t quota = 0;
-    if (argc != 1) {
-        return CTL_USAGE;
+    if (config_bytes_parse(text, out_bytes) != OK) {
+        return verb_fail_on(v, ERR_INVAL, p->name, "--quota", "'%s': " VERB_BAD_SIZE, text);
     }
-    if (!old_new_address_check("user add", argv[0], false) ||
-        (quota_text != NULL && !old_bytes("user add --quota", quota_text, &quota))) {
-        return 1;
-    }
+    return OK;
+}
+
+static const struct verb_param params[] = {
+    {"address", PARAM_NEW_ADDRESS, PARAM_SUBJECT, "the user's address and login"},
+    {"quota", PARAM_BYTES, PARAM_OPTION, "in place of the domain's default", .label = "BYTES", .check = quota_check},
+    VERB_PASSWORD_PARAM,
+    {NULL},
+};
+
+static enum err user_add_run(struct verb *v)
+{
+    const uint64_t quota = verb_number(v, "quota");
     Pb__Credentials cred = PB__CREDENTIALS__INIT;
-    if (old_credentials(v, &cred) != OK) {
-        return 1;
-    }
-    enum err e = verb_account_make(v, argv[0], &cred, quota_text != NULL ? &quota : NULL);
-    if (e != OK) {
-        return old_missing("user add", argv[0], e, VERB_NO_DOMAIN);
-    }
-    return 0;
+    TRY(verb_credentials(v, &cred));
+    return verb_account_make(v, verb_text(v, "address"), &cred, verb_given(v, "quota") ? &quota : NULL);
 }
 
 VERB(user_add) = {
     .name = "user add",
-    .args = "ADDRESS [--quota BYTES]",
     .help = "make an account; the password comes from a prompt or stdin; without --quota it gets its domain's default",
+    .params = params,
+    .missing = VERB_NO_DOMAIN,
     .run = user_add_run,
 };

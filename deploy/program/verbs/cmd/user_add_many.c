@@ -64,7 +64,7 @@ static int user_add_many_run(struct verb *v, int argc, char **argv)
 
 VERB(user_add_many) = {
     .name = "user add-many",
-    .args = "DOMAIN COUNT",
+    .old_args = "DOMAIN COUNT",
     .help = "make u0001..uCOUNT with one password from stdin, for load tests",
-    .run = user_add_many_run,
+    .old_run = user_add_many_run,
 };

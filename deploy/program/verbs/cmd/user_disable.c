@@ -10,7 +10,7 @@ static int user_disable_run(struct verb *v, int argc, char **argv)
 
 VERB(user_disable) = {
     .name = "user disable",
-    .args = "ADDRESS",
+    .old_args = "ADDRESS",
     .help = "refuse a user's logins and end the user's sessions; mail goes on arriving",
-    .run = user_disable_run,
+    .old_run = user_disable_run,
 };

@@ -10,7 +10,7 @@ static int user_enable_run(struct verb *v, int argc, char **argv)
 
 VERB(user_enable) = {
     .name = "user enable",
-    .args = "ADDRESS",
+    .old_args = "ADDRESS",
     .help = "let a disabled user log in again",
-    .run = user_enable_run,
+    .old_run = user_enable_run,
 };

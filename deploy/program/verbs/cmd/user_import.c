@@ -9,7 +9,7 @@
 static bool hash_read(struct verb *v, const char *address, const char *scheme, Pb__Credentials *out)
 {
     struct slice text;
-    if (ctl_password(v, "Password hash", &text) != OK) {
+    if (old_password(v, "Password hash", &text) != OK) {
         return false;
     }
     text = slice_sub(text, (size_t)(slice_trim(text).p - text.p), text.n);
@@ -45,7 +45,7 @@ static int user_import_run(struct verb *v, int argc, char **argv)
 
 VERB(user_import) = {
     .name = "user import",
-    .args = "ADDRESS [--scheme NAME]",
+    .old_args = "ADDRESS [--scheme NAME]",
     .help = "make an account from a password hash on stdin (crypt(3), Argon2, Dovecot's {SCHEME}s)",
-    .run = user_import_run,
+    .old_run = user_import_run,
 };

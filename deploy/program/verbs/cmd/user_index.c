@@ -51,7 +51,7 @@ static int user_index_run(struct verb *v, int argc, char **argv)
 
 VERB(user_index) = {
     .name = "user index",
-    .args = "ADDRESS [on|off] [--json]",
+    .old_args = "ADDRESS [on|off] [--json]",
     .help = "show or set whether the nodes keep a full-text index of a user's mail; searches find the same without it",
-    .run = user_index_run,
+    .old_run = user_index_run,
 };

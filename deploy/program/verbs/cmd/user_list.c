@@ -27,7 +27,7 @@ static int user_list_run(struct verb *v, int argc, char **argv)
 
 VERB(user_list) = {
     .name = "user list",
-    .args = "[DOMAIN] [--json]",
+    .old_args = "[DOMAIN] [--json]",
     .help = "list users",
-    .run = user_list_run,
+    .old_run = user_list_run,
 };

@@ -1,6 +1,7 @@
 #include "deploy/program/verbs/audit.h"
 #include "deploy/program/verbs/input.h"
 #include "frontend/auth/auth.h"
+#include "deploy/program/verbs/verb.h"
 
 static enum err password_set(struct verb *v, struct shard_id shard, struct account_id account, Pb__Credentials *cred)
 {
@@ -38,7 +39,7 @@ static int user_passwd_run(struct verb *v, int argc, char **argv)
 
 VERB(user_passwd) = {
     .name = "user passwd",
-    .args = "ADDRESS",
+    .old_args = "ADDRESS",
     .help = "set a password from a prompt or stdin; sessions under the old one end",
-    .run = user_passwd_run,
+    .old_run = user_passwd_run,
 };

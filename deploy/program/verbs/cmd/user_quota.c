@@ -66,7 +66,7 @@ static int user_quota_run(struct verb *v, int argc, char **argv)
 
 VERB(user_quota) = {
     .name = "user quota",
-    .args = "ADDRESS [BYTES [MESSAGES]] [--json]",
+    .old_args = "ADDRESS [BYTES [MESSAGES]] [--json]",
     .help = "show or set an account's quota in bytes (or 5GiB) and messages; 0: none",
-    .run = user_quota_run,
+    .old_run = user_quota_run,
 };

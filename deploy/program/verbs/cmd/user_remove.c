@@ -109,8 +109,8 @@ static int user_remove_run(struct verb *v, int argc, char **argv)
 
 VERB(user_remove) = {
     .name = "user remove",
-    .args = "ADDRESS [--erase]",
+    .old_args = "ADDRESS [--erase]",
     .help = "delete an account and all its mail, also what has not left yet; --erase: keep nothing of this address for "
             "`user restore`",
-    .run = user_remove_run,
+    .old_run = user_remove_run,
 };

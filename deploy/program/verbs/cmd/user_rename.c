@@ -100,7 +100,7 @@ static int user_rename_run(struct verb *v, int argc, char **argv)
 
 VERB(user_rename) = {
     .name = WHAT,
-    .args = "ADDRESS NEW-ADDRESS [--no-alias]",
+    .old_args = "ADDRESS NEW-ADDRESS [--no-alias]",
     .help = "give an account another address and login; the old address stays as an alias, unless --no-alias",
-    .run = user_rename_run,
+    .old_run = user_rename_run,
 };

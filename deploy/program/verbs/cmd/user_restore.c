@@ -169,7 +169,7 @@ static int user_restore_run(struct verb *v, int argc, char **argv)
 
 VERB(user_restore) = {
     .name = WHAT,
-    .args = "ADDRESS [--as NEW-ADDRESS] [--account ID]",
+    .old_args = "ADDRESS [--as NEW-ADDRESS] [--account ID]",
     .help = "bring back the account of this address that was removed last, within storage.undelete_retention",
-    .run = user_restore_run,
+    .old_run = user_restore_run,
 };

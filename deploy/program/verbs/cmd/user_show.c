@@ -158,8 +158,8 @@ static int user_show_run(struct verb *v, int argc, char **argv)
 
 VERB(user_show) = {
     .name = "user show",
-    .args = "ADDRESS [--json]",
+    .old_args = "ADDRESS [--json]",
     .help = "show all about a user: quota and use, login, forward, script, queued mail, limits, mailboxes, aliases, "
             "sessions",
-    .run = user_show_run,
+    .old_run = user_show_run,
 };

@@ -224,7 +224,7 @@ static int user_usage_run(struct verb *v, int argc, char **argv)
 
 VERB(user_usage) = {
     .name = WHAT,
-    .args = "[DOMAIN | ADDRESS] [--sort name|size|messages|percent] [--over PERCENT%|BYTES] [--json]",
+    .old_args = "[DOMAIN | ADDRESS] [--sort name|size|messages|percent] [--over PERCENT%|BYTES] [--json]",
     .help = "report what users store, with totals; --over 90% or 5GiB: only those who use that much or more",
-    .run = user_usage_run,
+    .old_run = user_usage_run,
 };

@@ -123,7 +123,7 @@ static enum err verb_change(struct verb *v, const struct verb_senders_kind *comm
     return verb_senders_change(v, account->name, command->edit, given);
 }
 
-static int verb_fail(const char *what, const char *user, enum err e)
+static int old_senders_fail(const char *what, const char *user, enum err e)
 {
     if (e == ERR_LIMIT) {
         fprintf(stderr, "pillarbox ctl: %s %s: a user's lists have 64 KiB at most; nothing was changed\n", what, user);
@@ -149,7 +149,7 @@ int verb_senders_run(struct verb *v, const struct verb_senders_kind *command, in
     }
     enum err e = verb_change(v, command, argv[0], &given);
     if (e != OK) {
-        return verb_fail(command->what, argv[0], e);
+        return old_senders_fail(command->what, argv[0], e);
     }
     return 0;
 }

@@ -23,6 +23,11 @@ MUST_CHECK enum err verb_setting_change(struct verb *v, Pb__SettingKind kind, co
 /* Stores the value under another name too, unless that name has one. */
 MUST_CHECK enum err verb_setting_copy(struct verb *v, const Pb__Setting *setting, const char *name);
 
+/* For a descriptor's `errors`. */
+#define VERB_SETTING_TOO_LARGE                                                                                         \
+    {                                                                                                                  \
+        ERR_LIMIT, "the setting would have more than 64 KiB"                                                           \
+    }
 /* As old_fail, and explains ERR_UNSUPPORTED and ERR_LIMIT. */
 int old_setting_fail(const char *what, const char *name, enum err e);
 

@@ -159,7 +159,8 @@ bool verb_queue_reason(const char *what, int *argc, char **argv, const char **io
     }
     enum utf8_stop stop;
     size_t bytes = utf8_valid_bytes(slice_str(reason), &stop);
-    if (stop != UTF8_END || bytes == 0 || reason[0] == '-' || bytes > QUEUE_REPLY_BYTES_MAX || !ctl_printable(reason)) {
+    if (stop != UTF8_END || bytes == 0 || reason[0] == '-' || bytes > QUEUE_REPLY_BYTES_MAX ||
+        !verb_printable(reason)) {
         return refuse_option(what, "--reason takes one line of up to 500 bytes of UTF-8");
     }
     *io_reason = reason;

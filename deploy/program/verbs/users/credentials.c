@@ -1,4 +1,5 @@
-#include <stdio.h>
+#include "deploy/program/verbs/users/credentials.h"
+
 #include <string.h>
 
 #include "frontend/auth/auth.h"
@@ -40,23 +41,35 @@ static bool has_fields(struct slice text)
     return text.n >= HASH_BYTES_MIN && text.p[0] == '$' && dollars >= 3;
 }
 
-enum err old_credentials(struct verb *v, Pb__Credentials *out)
+static enum err credentials_of(struct verb *v, struct slice text, Pb__Credentials *out)
 {
-    struct slice text;
-    TRY(ctl_password(v, "Password", &text));
     struct slice trimmed = slice_trim(text);
     enum err e = credentials_import(slice_sub(text, (size_t)(trimmed.p - text.p), text.n), NULL, &v->arena, out);
     if (e == ERR_NOMEM) {
         return e;
     }
     if (e == OK) {
-        fputs("pillarbox ctl: that is a password hash, or names its scheme, and was taken so\n", stderr);
+        verb_warn_plain(v, "that is a password hash, or names its scheme, and was taken so");
         return OK;
     }
     if (e == ERR_LIMIT || e == ERR_INVAL || has_scheme(trimmed) || has_fields(trimmed)) {
-        fprintf(stderr, "pillarbox ctl: that looks like a password hash, but %s; it was not made the password\n",
-                hash_problem(e == ERR_NOTFOUND ? ERR_UNSUPPORTED : e));
-        return ERR_INVAL;
+        return verb_fail_plain(v, ERR_INVAL, "password",
+                               "that looks like a password hash, but %s; it was not made the password",
+                               hash_problem(e == ERR_NOTFOUND ? ERR_UNSUPPORTED : e));
     }
     return credentials_make(text, rng_system(), &v->arena, out);
+}
+
+enum err verb_credentials(struct verb *v, Pb__Credentials *out)
+{
+    struct slice text;
+    TRY(verb_secret(v, "password", &text));
+    return credentials_of(v, text, out);
+}
+
+enum err old_credentials(struct verb *v, Pb__Credentials *out)
+{
+    struct slice text;
+    TRY(old_password(v, "Password", &text));
+    return credentials_of(v, text, out);
 }

@@ -82,7 +82,7 @@ static enum err domains_make(struct verb *v, struct verb_import *job)
         }
         arena_reset(&v->arena);
         job->domains[i].stored = name;
-        if (verbs_domain_add.run(v, 1, &name) != 0) {
+        if (verbs_domain_add.old_run(v, 1, &name) != 0) {
             return ERR_UNAVAILABLE; /* it has said why */
         }
         verb_progress_add(&job->progress, 1);
@@ -324,7 +324,7 @@ enum err verb_import_apply(struct verb *v, struct verb_import *job)
                   {"aliases set", CHANGE_ALIAS_NEW | CHANGE_TARGETS, aliases_write},
                   {"lists of senders set", CHANGE_SENDERS, senders_write}};
     for (size_t i = 0; i < sizeof(stages) / sizeof(stages[0]); i++) {
-        job->progress = verb_progress_begin(stages[i].what, changes_count(job, stages[i].changes));
+        job->progress = verb_progress_begin(v, stages[i].what, changes_count(job, stages[i].changes));
         enum err e = stages[i].run(v, job);
         verb_progress_end(&job->progress);
         TRY(e);

@@ -380,7 +380,7 @@ enum err verb_import_plan(struct verb *v, struct verb_import *job)
     }
     TRY(verb_import_plan_domains(v, job));
     TRY(names_find(v, job));
-    job->progress = verb_progress_begin("addresses compared", job->set.n_entries);
+    job->progress = verb_progress_begin(v, "addresses compared", job->set.n_entries);
     enum err e = entries_compare(v, job);
     verb_progress_end(&job->progress);
     TRY(e);

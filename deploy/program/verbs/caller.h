@@ -1,0 +1,106 @@
+/* What the caller of a verb provides: who it is, a sink for all that the verb gives, and the bytes that it asks for.
+ * deploy/program/ctl is one caller. Pointers that the sink gets last for the call. */
+#ifndef DEPLOY_PROGRAM_VERBS_CALLER_H
+#define DEPLOY_PROGRAM_VERBS_CALLER_H
+
+#include "deploy/program/verbs/def.h"
+#include "proto/base/buf.h"
+
+struct config;
+
+/* A parameter's value, unchecked. A repeated one comes once for each value. */
+struct verb_arg {
+    const char *name;
+    const char *text; /* NULL for a flag */
+};
+
+/* A cell's value. The verb sets the name, and the member that the cell's type names (def.h). */
+struct verb_value {
+    const char *name;
+    const char *text;
+    uint64_t number;
+    int64_t seconds;
+    bool flag;
+    char *const *texts;
+    const uint64_t *numbers;
+    size_t n;
+    void (*rows)(struct verb *v, const void *of); /* calls VERB_ROW; a sink runs it by verb_rows_of */
+    const void *of;
+
+    bool none;         /* there is no value: null, or "-" */
+    const char *shown; /* stands for the value in lines and tables */
+    unsigned hidden;   /* forms that do not have it this time */
+
+    const struct verb_cell *cell; /* is set before the sink gets it */
+};
+
+enum verb_note_kind {
+    NOTE_SENTENCE, /* the result, or a step towards it, in words */
+    NOTE_ADVICE,   /* a remark that stands by itself */
+    NOTE_WARNING,
+    NOTE_FAILURE,
+    NOTE_REFUSAL, /* the request is wrong, and nothing was done */
+    NOTE_MISUSE,  /* the same, where a usage line shows what is wrong */
+};
+
+/* Text for people. It may have several lines, and any bytes. */
+struct verb_note {
+    enum verb_note_kind kind;
+    enum err err;        /* of the last three kinds */
+    const char *param;   /* the one at fault, or NULL */
+    const char *verb;    /* NULL: the text needs neither the verb's name nor a subject before it */
+    const char *subject; /* may be NULL */
+    struct slice text;
+};
+
+/* Of long work. It is reported at its beginning, after steps, and at its end. */
+struct verb_progress {
+    struct verb *verb;
+    const char *what; /* "users added" */
+    size_t total;     /* 0: not known */
+    size_t done;
+    bool ended;
+};
+
+enum verb_shape { SHAPE_LIST, SHAPE_OBJECT };
+
+/* Each function finds its own state in v->caller->user. A verb's threads may call `note` and `progress` at the same
+ * time; the others are called by the thread that runs the verb. */
+struct verb_sink {
+    /* The result is one list or one object. An object has fields, and lists with a name. A verb that fails on the way
+     * leaves its result without an end. */
+    void (*begin)(struct verb *v, enum verb_shape shape, const char *name);
+    void (*row)(struct verb *v, const struct verb_value *values, size_t n);
+    void (*fields)(struct verb *v, const struct verb_value *values, size_t n);
+    void (*end)(struct verb *v);
+
+    void (*note)(struct verb *v, const struct verb_note *note);
+    void (*progress)(const struct verb_progress *p);
+    /* Passes on all that it has got. ERR_IO: nobody gets it. */
+    enum err (*flush)(struct verb *v);
+
+    /* A result that is a document. These three, and `secret`, say by a note why they fail. */
+    enum err (*output_open)(struct verb *v, const char *name, bool secret);
+    enum err (*write)(struct verb *v, struct slice bytes);
+    enum err (*output_close)(struct verb *v);
+};
+
+struct verb_caller {
+    const struct verb_sink *sink;
+    enum verb_form form;
+    void *user;
+
+    const char *login; /* for the audit log */
+    const char *host;
+
+    /* The bytes of a PARAM_SECRET, in the verb's arena. */
+    enum err (*secret)(struct verb *v, const struct verb_param *p, struct slice *out);
+    /* Appends the bytes of a PARAM_INPUT that has this value. ERR_LIMIT: `out` is full. */
+    enum err (*read)(struct verb *v, const char *name, struct buf *out, struct buf *why);
+    /* The configuration of the server, for config_fini. */
+    enum err (*config)(struct verb *v, struct config *out, struct buf *why);
+    bool config_is_remote;  /* the node runs elsewhere, so its own configuration may be another */
+    bool hostname_is_given; /* the operator has set the key `hostname` for this run */
+};
+
+#endif /* DEPLOY_PROGRAM_VERBS_CALLER_H */

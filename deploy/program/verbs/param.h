@@ -1,0 +1,41 @@
+/* The values of a verb's parameters. They were checked before `run` began, and last until it ends. A name that the
+ * descriptor does not have is a programmer's error. */
+#ifndef DEPLOY_PROGRAM_VERBS_PARAM_H
+#define DEPLOY_PROGRAM_VERBS_PARAM_H
+
+#include "deploy/program/verbs/context.h"
+
+/* Whether the request has it; `otherwise` does not count. This is the value of a flag. */
+bool verb_given(const struct verb *v, const char *name);
+/* NULL if it has none. */
+const char *verb_text(const struct verb *v, const char *name);
+/* Of a repeated parameter. The verb may change the array, but not the texts. */
+struct verb_texts verb_texts(const struct verb *v, const char *name);
+/* Of a number, size, duration, time or choice; 0 if it has none. */
+uint64_t verb_number(const struct verb *v, const char *name);
+/* The value of the parameter that the verb is about, or NULL. */
+const char *verb_subject(const struct verb *v);
+/* NULL: the verb has no such parameter. */
+const struct verb_param *verb_param_find(const struct verb_def *def, const char *name);
+
+/* These ask the caller, so a prompt comes only when the verb has got that far. */
+
+/* The secret lies in the arena. Reports its failure. */
+MUST_CHECK enum err verb_secret(struct verb *v, const char *name, struct slice *out);
+/* Appends the bytes of an input. ERR_LIMIT: `out` is full. The reason goes to why, for verb_fail_why. */
+MUST_CHECK enum err verb_read(struct verb *v, const char *name, struct buf *out, struct buf *why);
+/* What messages call an input: "stdin" for "-". */
+const char *verb_input_label(const struct verb *v, const char *name);
+/* The configuration of the server, for config_fini. Reports its failure. */
+MUST_CHECK enum err verb_config(struct verb *v, struct config *out);
+
+/* The check of a type, for a `check` that adds to it, and for texts that are parts of a value. p gives the name, the
+ * type and its limits. Says what is wrong. */
+MUST_CHECK enum err verb_type_check(struct verb *v, const struct verb_param *p, const char *text, uint64_t *out_number);
+
+#define VERB_BAD_SIZE "a size is a whole number of bytes, or of KiB, MiB, GiB or TiB: 5GiB, 1536MiB"
+
+/* For verb_run: fills v->given from v->args, in the arena, and checks all. */
+MUST_CHECK enum err verb_params_take(struct verb *v, struct arena *arena);
+
+#endif /* DEPLOY_PROGRAM_VERBS_PARAM_H */

@@ -1,0 +1,47 @@
+#include "deploy/program/verbs/verb.h"
+
+#include "deploy/program/verbs/audit.h"
+#include "proto/base/scope.h"
+#include "proto/rpc/tls.h"
+
+#define ARENA_BYTES (64 * 1024 * 1024)
+
+enum err verb_open(struct verb *v, const struct verb_caller *caller, const char *name)
+{
+    v->caller = caller;
+    v->name = name;
+    arena_init(&v->arena, ARENA_BYTES);
+    return verb_audit_new(v, &v->audit);
+}
+
+void verb_close(struct verb *v)
+{
+    if (v->client != NULL) {
+        rpc_client_close(v->client);
+    }
+    rpc_tls_close(v->tls);
+    verb_audit_free(v->audit);
+    arena_fini(&v->arena);
+}
+
+static enum err checked_run(struct verb *v, struct arena *arena)
+{
+    TRY(verb_params_take(v, arena));
+    TRY(v->def->run(v));
+    verb_end(v);
+    return OK;
+}
+
+enum verb_outcome verb_run(struct verb *v, const struct verb_def *def, const struct verb_arg *args, size_t n_args)
+{
+    struct verb_given given[VERB_PARAMS_MAX] = {0};
+    SCOPED_ARENA(arena, ARENA_BYTES);
+    v->def = def;
+    v->args = args;
+    v->n_args = n_args;
+    v->given = given;
+    enum err e = checked_run(v, &arena);
+    verb_report(v, e, verb_subject(v));
+    v->given = NULL;
+    return e == OK ? VERB_DONE : v->outcome;
+}
