@@ -3,13 +3,13 @@
 #include <stdio.h>
 
 #include "frontend/net/tls_identity.h"
+#include "proto/base/calendar.h"
 #include "proto/base/clock.h"
 #include "proto/base/hash.h"
 #include "proto/base/log.h"
 #include "proto/base/metrics.h"
 #include "proto/base/metrics_top.h"
 
-#define DAY_S 86400
 #define WARN_AHEAD_S_MAX (30 * DAY_S)
 #define NAME_BYTES 256
 
@@ -123,11 +123,6 @@ static void warn_of_near(const struct review *r, struct expiry_warnings *w)
     }
 }
 
-static int64_t wall_s(void)
-{
-    return (int64_t)(clock_wall_ms(clock_system()) / 1000);
-}
-
 static void review_identity(void *user, const char *name, const struct tls_facts *facts)
 {
     review_add(user, name, facts->not_before_s, facts->not_after_s);
@@ -135,7 +130,7 @@ static void review_identity(void *user, const char *name, const struct tls_facts
 
 void expiry_review_clients(struct tls_context *tls, struct expiry_warnings *w)
 {
-    struct review r = {.now_s = wall_s()};
+    struct review r = {.now_s = clock_wall_s(clock_system())};
     tls_context_each(tls, review_identity, &r);
     export_soonest(&metric_expiry, &r.all);
     metric_set(&metric_in_use, (int64_t)r.all.n_offered);
@@ -147,7 +142,7 @@ void expiry_review_cluster(const struct rpc_tls *tls, struct expiry_warnings *w)
     static const char *const ca_keys[] = {[RPC_CALLER_NODE] = "cluster.node_ca",
                                           [RPC_CALLER_FRONTEND] = "cluster.frontend_ca",
                                           [RPC_CALLER_OPERATOR] = "cluster.operator_ca"};
-    struct review r = {.now_s = wall_s()};
+    struct review r = {.now_s = clock_wall_s(clock_system())};
     struct rpc_tls_period p = rpc_tls_own_period(tls);
     review_add(&r, "cluster.certificate", p.from_s, p.until_s);
     for (enum rpc_caller caller = RPC_CALLER_NODE; caller <= RPC_CALLER_OPERATOR; caller++) {

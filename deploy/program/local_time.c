@@ -5,12 +5,13 @@
 #include <time.h>
 
 #include "deploy/program/config.h"
+#include "proto/base/calendar.h"
 #include "proto/base/clock.h"
 #include "proto/base/explain.h"
 #include "proto/base/scope.h"
 #include "proto/base/slice.h"
 
-#define ZONE_CHANGE_S 86400 /* no zone changes twice within two days */
+#define ZONE_CHANGE_S DAY_S /* no zone changes twice within two days */
 
 static int64_t zone_offset(int64_t s)
 {
@@ -41,13 +42,8 @@ static size_t moments_of(int64_t wall, int64_t out[2])
 
 static void utc_put(struct buf *why, const char *before, int64_t s)
 {
-    struct tm tm;
-    char text[32] = "?";
-    time_t at = (time_t)s;
-    if (gmtime_r(&at, &tm) != NULL) {
-        (void)strftime(text, sizeof(text), "%Y-%m-%dT%H:%M:%SZ", &tm);
-    }
-    enum err ignored = buf_printf(why, "%s%s", before, text);
+    char text[CALENDAR_TEXT_BYTES];
+    enum err ignored = buf_printf(why, "%s%s", before, calendar_format(s, CALENDAR_RFC3339, text, sizeof(text)));
     (void)ignored; /* the error is enough */
 }
 

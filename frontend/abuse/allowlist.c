@@ -25,11 +25,6 @@ GREYLIST_METRIC(metric_deferred, "deferred");
 GREYLIST_METRIC(metric_passed, "passed");
 GREYLIST_METRIC(metric_waived, "waived");
 
-static uint64_t now_ms(const struct abuse *g)
-{
-    return client_records_now_ms(g->cfg.backend);
-}
-
 static uint64_t allowlist_key(const struct network_address *a)
 {
     return abuse_key(ABUSE_TOPIC_ALLOWLIST, ABUSE_ADDRESS, network_address_client(a));
@@ -38,13 +33,14 @@ static uint64_t allowlist_key(const struct network_address *a)
 bool abuse_is_allowlisted(struct abuse *g, const struct network_address *a)
 {
     struct client_record record;
-    return client_records_get(g->records, CLIENT_RECORD_ALLOWLIST, allowlist_key(a), now_ms(g), &record) &&
+    return client_records_get(g->records, CLIENT_RECORD_ALLOWLIST, allowlist_key(a), backend_wall_ms(g->cfg.backend),
+                              &record) &&
            !record.withdrawn;
 }
 
 bool abuse_records_are_current(const struct abuse *g)
 {
-    return client_records_current(g->records, now_ms(g));
+    return client_records_current(g->records, backend_wall_ms(g->cfg.backend));
 }
 
 static bool sends_mostly_junk(struct abuse *g, const struct network_address *a)
@@ -63,7 +59,7 @@ static bool may_be_allowlisted(struct abuse *g, const struct network_address *a)
 static void allowlist_add(struct abuse *g, const struct network_address *a, const char *why)
 {
     char ip[INET6_ADDRSTRLEN];
-    const struct client_record record = {.key = allowlist_key(a), .at_ms = now_ms(g)};
+    const struct client_record record = {.key = allowlist_key(a), .at_ms = backend_wall_ms(g->cfg.backend)};
     struct client_record earlier = {.withdrawn = true};
     bool recent = client_records_get(g->records, CLIENT_RECORD_ALLOWLIST, record.key, record.at_ms, &earlier) &&
                   record.at_ms < earlier.at_ms + (earlier.withdrawn ? PROBATION_MS : RENEW_MS);
@@ -84,7 +80,8 @@ void abuse_allowlist_remove(struct abuse *g, const struct network_address *a, co
     char ip[INET6_ADDRSTRLEN];
     if (abuse_is_allowlisted(g, a)) {
         client_records_make(g->records, CLIENT_RECORD_ALLOWLIST,
-                            (struct client_record){.key = allowlist_key(a), .at_ms = now_ms(g), .withdrawn = true});
+                            (struct client_record){
+                                .key = allowlist_key(a), .at_ms = backend_wall_ms(g->cfg.backend), .withdrawn = true});
         metric_inc(&metric_removed);
         log_info("guard.good_lost", "an address is not known good any more", LOG_STR("ip", network_address_text(a, ip)),
                  LOG_STR("why", why));
@@ -167,7 +164,7 @@ static bool attempt_first(struct abuse *g, const struct abuse_greylist_attempt *
 
 bool abuse_greylist_passes(struct abuse *g, const struct abuse_greylist_attempt *attempt)
 {
-    const struct client_record record = {.key = attempt_key(attempt), .at_ms = now_ms(g)};
+    const struct client_record record = {.key = attempt_key(attempt), .at_ms = backend_wall_ms(g->cfg.backend)};
     struct client_record first;
     if (abuse_is_allowlisted(g, attempt->client)) { /* since its session began */
         return true;

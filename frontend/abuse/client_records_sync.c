@@ -129,9 +129,9 @@ static void sync_round(void *user)
 {
     struct client_records_sync *s = user;
     if (exchange(s)) {
-        client_records_set_current(s->records, client_records_now_ms(s->backend));
+        client_records_set_current(s->records, backend_wall_ms(s->backend));
     }
-    metric_set(&metric_current, client_records_current(s->records, client_records_now_ms(s->backend)));
+    metric_set(&metric_current, client_records_current(s->records, backend_wall_ms(s->backend)));
 }
 
 enum err client_records_sync_open(struct backend *b, struct client_records *records, struct client_records_sync **out)

@@ -6,7 +6,6 @@
 
 #include "frontend/abuse/client_records.h"
 #include "frontend/backend/backend.h"
-#include "proto/base/clock.h"
 
 #ifdef __cplusplus
 extern "C" {
@@ -19,12 +18,6 @@ MUST_CHECK enum err client_records_sync_open(struct backend *b, struct client_re
                                              struct client_records_sync **out);
 /* Writes what is unsent. NULL is fine. */
 void client_records_sync_close(struct client_records_sync *s);
-
-/* The clock of notes. */
-static inline uint64_t client_records_now_ms(const struct backend *b)
-{
-    return (uint64_t)((int64_t)clock_wall_ms(clock_system()) - backend_clock_ahead_ms(b));
-}
 
 #ifdef __cplusplus
 }

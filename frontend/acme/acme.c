@@ -29,7 +29,7 @@
 
 bool acme_ready(const struct acme *a)
 {
-    return acme_now_ms() >= __atomic_load_n(&a->ready_ms, __ATOMIC_ACQUIRE);
+    return acme_mono_ms() >= __atomic_load_n(&a->ready_ms, __ATOMIC_ACQUIRE);
 }
 
 /* --- the thread --- */
@@ -41,7 +41,7 @@ static void ready_now(struct acme *a)
 
 static enum err await_level(struct acme *a)
 {
-    uint64_t log_ms = acme_now_ms() + WAITING_FIRST_MS;
+    uint64_t log_ms = acme_mono_ms() + WAITING_FIRST_MS;
     for (;;) {
         bool known = backend_ready(a->cfg.backend);
         uint8_t level = backend_level(a->cfg.backend);
@@ -51,10 +51,10 @@ static enum err await_level(struct acme *a)
         if (known) {
             ready_now(a); /* such a cluster has no certificates that clients could miss */
         }
-        if (known && acme_now_ms() >= log_ms) {
+        if (known && acme_mono_ms() >= log_ms) {
             log_warn("acme.waiting", "ACME waits until all storage nodes run this version",
                      LOG_U64("cluster_level", level), LOG_U64("needs", LEVEL_ACME));
-            log_ms = acme_now_ms() + WAITING_AGAIN_MS;
+            log_ms = acme_mono_ms() + WAITING_AGAIN_MS;
         }
         TRY(acme_sleep(a, LEVEL_POLL_MS));
     }
@@ -149,7 +149,7 @@ static enum err acme_init(struct acme *a, struct buf *why)
     TRY(dns_open(&a->cfg.dns, &a->dns, why));
     TRY(loop_new(&loop, &a->loop));
     hostname_take(a);
-    a->ready_ms = acme_now_ms() + READY_MS_MAX;
+    a->ready_ms = acme_mono_ms() + READY_MS_MAX;
     a->lease = lease_make(a->cfg.backend, PB__SETTING_KIND__SETTING_ACME_LEASE, a->cfg.lease_ms);
     a->hosts.kind = PB__SETTING_KIND__SETTING_ACME_HOST;
     a->domains.kind = PB__SETTING_KIND__SETTING_ACME_DOMAIN;

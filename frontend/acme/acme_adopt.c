@@ -22,12 +22,12 @@ static enum err names_plan(Pb__Setting *setting, struct arena *arena, void *user
 
 enum err acme_announce_host(struct acme *a)
 {
-    bool announced = acme_now_ms() < a->announce_ms && acme_mirror_find(&a->hosts, a->hostname) != NULL;
+    bool announced = acme_mono_ms() < a->announce_ms && acme_mirror_find(&a->hosts, a->hostname) != NULL;
     if (a->hostname[0] == '\0' || announced) {
         return OK;
     }
     TRY(acme_store_change(a->cfg.backend, PB__SETTING_KIND__SETTING_ACME_HOST, a->hostname, names_plan, a));
-    a->announce_ms = acme_now_ms() + ANNOUNCE_MS;
+    a->announce_ms = acme_mono_ms() + ANNOUNCE_MS;
     return OK;
 }
 
@@ -55,7 +55,7 @@ static enum err page_adopt(struct acme *a, uint64_t until_ms)
     for (size_t i = 0; i < page->n_items; i++) {
         TRY(domain_adopt(a, page->items[i]));
         (void)snprintf(a->adopted, sizeof(a->adopted), "%s", page->items[i]->name);
-        if (acme_now_ms() >= until_ms || !acme_holds_lease(a)) {
+        if (acme_mono_ms() >= until_ms || !acme_holds_lease(a)) {
             return OK;
         }
     }
@@ -67,15 +67,15 @@ static enum err page_adopt(struct acme *a, uint64_t until_ms)
 
 enum err acme_adopt_domains(struct acme *a)
 {
-    uint64_t until_ms = acme_now_ms() + ADOPTING_MS_MAX;
-    if (!acme_holds_lease(a) || a->plan.n_labels == 0 || acme_now_ms() < a->adopt_ms) {
+    uint64_t until_ms = acme_mono_ms() + ADOPTING_MS_MAX;
+    if (!acme_holds_lease(a) || a->plan.n_labels == 0 || acme_mono_ms() < a->adopt_ms) {
         return OK;
     }
     do {
         TRY(page_adopt(a, until_ms));
-    } while (a->adopted[0] != '\0' && acme_now_ms() < until_ms && acme_holds_lease(a));
+    } while (a->adopted[0] != '\0' && acme_mono_ms() < until_ms && acme_holds_lease(a));
     if (a->adopted[0] == '\0') {
-        a->adopt_ms = acme_now_ms() + u64_min(a->domains.rows.count * LISTING_MS_PER_DOMAIN, LISTING_MS_MAX);
+        a->adopt_ms = acme_mono_ms() + u64_min(a->domains.rows.count * LISTING_MS_PER_DOMAIN, LISTING_MS_MAX);
     }
     return OK;
 }

@@ -75,8 +75,8 @@ static void random_token(char out[ACME_SELF_CHECK_BYTES])
 /* The answer has nothing of the token, so a server that echoes requests does not pass. */
 enum err acme_self_check_refresh(struct acme *a)
 {
-    struct acme_self_check self_check = {.until_ms = acme_now_ms() + SELF_CHECK_MS};
-    if (acme_now_ms() < a->self_check.until_ms) {
+    struct acme_self_check self_check = {.until_ms = acme_mono_ms() + SELF_CHECK_MS};
+    if (acme_mono_ms() < a->self_check.until_ms) {
         return OK;
     }
     random_token(self_check.token);

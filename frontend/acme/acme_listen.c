@@ -57,7 +57,7 @@ static enum err listen_input(struct conn *c, void *session)
         if (in.n >= REQUEST_BYTES_MAX) {
             return respond(c, "431 Request Header Fields Too Large", "too large\n");
         }
-        return acme_now_ms() < s->deadline_ms ? OK : ERR_TIMEOUT;
+        return acme_mono_ms() < s->deadline_ms ? OK : ERR_TIMEOUT;
     }
     if (!acme_request_token(in, token) || backend_level(a->cfg.backend) < LEVEL_ACME) {
         return respond(c, "404 Not Found", "not found\n");
@@ -69,7 +69,7 @@ static enum err listen_open(struct conn *c, void *session)
 {
     struct acme_session *s = session;
     (void)c;
-    s->deadline_ms = acme_now_ms() + REQUEST_MS;
+    s->deadline_ms = acme_mono_ms() + REQUEST_MS;
     return OK;
 }
 

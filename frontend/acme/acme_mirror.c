@@ -176,7 +176,7 @@ static enum err names_compare(struct acme *a, struct acme_mirror *m)
     TRY(visit_changes(a, m, &all, name_note_seen, &count));
     m->version = u64_min(m->version, all.after_version); /* the directory's next write may lie behind us, too */
     TRY(rows_remove_unseen(a, m));
-    m->compared_ms = acme_now_ms();
+    m->compared_ms = acme_mono_ms();
     a->cfg.changed(a->cfg.user);
     return OK;
 }
@@ -191,7 +191,7 @@ enum err acme_mirror_update(struct acme *a, struct acme_mirror *m)
     if (m->version != before) {
         a->cfg.changed(a->cfg.user);
     }
-    if (count != m->rows.count || acme_now_ms() - m->compared_ms > COMPARE_MS) {
+    if (count != m->rows.count || acme_mono_ms() - m->compared_ms > COMPARE_MS) {
         return names_compare(a, m);
     }
     return OK;

@@ -22,11 +22,11 @@ static bool status_is(const struct acme_client *c, const char *status)
 /* Reads an authorization or an order again until it has left a status. The last reply says when to begin. */
 static enum err poll_while(struct acme_client *c, const char *url, const char *status)
 {
-    uint64_t deadline_ms = acme_now_ms() + STEP_MS;
+    uint64_t deadline_ms = acme_mono_ms() + STEP_MS;
     uint64_t pause_ms = POLL_FIRST_MS;
     do {
         uint64_t wait_ms = u64_max(pause_ms, (uint64_t)c->retry_after_s * 1000);
-        if (acme_now_ms() + wait_ms > deadline_ms) {
+        if (acme_mono_ms() + wait_ms > deadline_ms) {
             return EXPLAIN(c->why, ERR_TIMEOUT, "the order stays %s for too long", status);
         }
         TRY(acme_sleep(c->acme, wait_ms));

@@ -1,9 +1,9 @@
 #include "frontend/acme/acme_parse.h"
 
+#include "proto/base/calendar.h"
 #include "proto/base/minmax.h"
 #include "proto/base/piece.h"
 #include "proto/message/message.h"
-#include "proto/message/timestamp.h"
 
 #define PROBLEM_PREFIX "urn:ietf:params:acme:error:"
 #define TYPE_BYTES_MAX 60
@@ -88,8 +88,8 @@ bool acme_window_read(const json_t *information, struct acme_window *out)
 {
     const json_t *suggested = json_object_get(information, "suggestedWindow");
     struct acme_window w;
-    if (!msg_timestamp_parse(slice_str(http_json_text(suggested, "start")), &w.start_s) ||
-        !msg_timestamp_parse(slice_str(http_json_text(suggested, "end")), &w.end_s) || w.start_s >= w.end_s) {
+    if (!calendar_parse_rfc3339(slice_str(http_json_text(suggested, "start")), &w.start_s) ||
+        !calendar_parse_rfc3339(slice_str(http_json_text(suggested, "end")), &w.end_s) || w.start_s >= w.end_s) {
         return false;
     }
     *out = w;

@@ -89,7 +89,7 @@ struct acme {
 };
 
 bool acme_stopped(const struct acme *a);
-uint64_t acme_now_ms(void);
+uint64_t acme_mono_ms(void);
 /* The cluster's time, on which all frontends agree within a second. */
 int64_t acme_wall_s(const struct acme *a);
 /* Blocks the fiber. ERR_SHUTDOWN: ACME stops. */

@@ -134,20 +134,15 @@ bool auth_allowed(const struct auth *a, const struct conn *c)
 
 /* --- an attempt --- */
 
-static uint64_t now_ms(void)
-{
-    return clock_mono_ms(clock_system());
-}
-
 static bool throttled(const struct attempt *t)
 {
-    return auth_limits_closed(t->auth->limits, &t->who, now_ms());
+    return auth_limits_closed(t->auth->limits, &t->who, clock_mono_ms(clock_system()));
 }
 
 /* Counts a failure as soon as it is certain, so that attempts that are sent together do not all pass the limits. */
 static void count_failure(struct attempt *t)
 {
-    auth_limits_failed(t->auth->limits, &t->who, now_ms());
+    auth_limits_failed(t->auth->limits, &t->who, clock_mono_ms(clock_system()));
 }
 
 /* The account that `user` names exactly: a login is not an alias and has no detail. ERR_NOTFOUND. */
@@ -180,7 +175,7 @@ static bool shortcut_answered(void *user, enum err *out_result)
         return true;
     }
     *out_result = OK;
-    return t->login.version != 0 && verified_has(t->auth->verified, &t->login, now_ms());
+    return t->login.version != 0 && verified_has(t->auth->verified, &t->login, clock_mono_ms(clock_system()));
 }
 
 /* c NULL: there is no such user; the hash is made for the time that it takes. */
@@ -222,7 +217,7 @@ static enum err hash_replace(struct attempt *t, struct account_ref *account)
 static void hash_upgrade(struct attempt *t, struct account_ref *account)
 {
     struct verified known;
-    if (verified_get(t->auth->verified, account->id, t->login.key, now_ms(), &known) &&
+    if (verified_get(t->auth->verified, account->id, t->login.key, clock_mono_ms(clock_system()), &known) &&
         known.version > t->login.version) {
         return; /* done already */
     }
@@ -238,7 +233,7 @@ static void hash_upgrade(struct attempt *t, struct account_ref *account)
 
 static void login_remember(struct attempt *t, struct account_ref *account)
 {
-    t->login.since_ms = now_ms();
+    t->login.since_ms = clock_mono_ms(clock_system());
     verified_put(t->auth->verified, &t->login);
     if (t->auth->tell != NULL) {
         (void)auth_share_publish(t->auth->cfg.backend, account, &t->login,
@@ -289,7 +284,7 @@ static enum err login_query(struct attempt *t, struct account_ref *account, enum
         return e == ERR_UNSUPPORTED ? OK : e; /* an older program: each frontend knows its own */
     }
     bool told = match == VERIFIED_SAME && own->version == known.version;
-    bool fresh = known.match == VERIFIED_SAME && now_ms() < known.since_ms + t->auth->cfg.cache_ms;
+    bool fresh = known.match == VERIFIED_SAME && clock_mono_ms(clock_system()) < known.since_ms + t->auth->cfg.cache_ms;
     if (told || fresh) {
         t->login.version = known.version;
         *out_known = true;
@@ -314,7 +309,7 @@ static enum err password_check(struct attempt *t, struct account_ref *account)
     t->login.shard = account->shard;
     t->login.key = a->key_id;
     credentials_fingerprint(a->key, account->id, t->password, t->login.digest);
-    enum verified_match match = verified_lookup(a->verified, &t->login, now_ms(), &own);
+    enum verified_match match = verified_lookup(a->verified, &t->login, clock_mono_ms(clock_system()), &own);
     if (a->tell != NULL) {
         TRY(login_query(t, account, match, &own, &known));
     }
@@ -329,7 +324,8 @@ static enum err password_check(struct attempt *t, struct account_ref *account)
 /* An address is remembered as a password is: the client's address takes the password's place in the digest. */
 static struct verified address_make(const struct attempt *t, const struct account_ref *account, uint64_t version)
 {
-    struct verified v = {.account = account->id, .shard = account->shard, .version = version, .since_ms = now_ms()};
+    struct verified v = {
+        .account = account->id, .shard = account->shard, .version = version, .since_ms = clock_mono_ms(clock_system())};
     uint8_t text[1 + sizeof(t->who.address.b)] = {0}; /* no password begins with a NUL */
     struct slice client = network_address_client(&t->who.address);
     memcpy(text + 1, client.p, client.n);
@@ -341,7 +337,7 @@ static struct verified address_make(const struct attempt *t, const struct accoun
 static void address_remember(struct attempt *t, const struct account_ref *account)
 {
     struct verified v = address_make(t, account, t->login.version);
-    if (t->auth->tell != NULL && !verified_has(t->auth->verified, &v, now_ms()) &&
+    if (t->auth->tell != NULL && !verified_has(t->auth->verified, &v, clock_mono_ms(clock_system())) &&
         auth_share_publish(t->auth->cfg.backend, account, &v, &t->arena)) {
         verified_put(t->auth->verified, &v);
     }
@@ -357,10 +353,10 @@ static bool address_recalled(struct attempt *t)
     }
     struct verified v = address_make(t, &account, 0);
     if (auth_share_lookup(t->auth->cfg.backend, &account, &v, &t->arena, &known) != OK ||
-        known.match != VERIFIED_SAME || now_ms() >= known.since_ms + t->auth->cfg.cache_ms) {
+        known.match != VERIFIED_SAME || clock_mono_ms(clock_system()) >= known.since_ms + t->auth->cfg.cache_ms) {
         return false;
     }
-    auth_limits_passed(t->auth->limits, &t->who, now_ms());
+    auth_limits_passed(t->auth->limits, &t->who, clock_mono_ms(clock_system()));
     return !throttled(t);
 }
 
@@ -400,7 +396,7 @@ static void attempt_finish(struct attempt *t, enum err e, uint64_t start_ms)
         count_failure(t);
         /* The answer comes after a multiple of this time, which hides how much longer an imported hash took than
          * Argon2id. */
-        conn_pause(t->conn, REFUSAL_STEP_MS - (now_ms() - start_ms) % REFUSAL_STEP_MS);
+        conn_pause(t->conn, REFUSAL_STEP_MS - (clock_mono_ms(clock_system()) - start_ms) % REFUSAL_STEP_MS);
     } else if (e == ERR_THROTTLED) {
         metric_inc(&metric_throttled);
         conn_pause(t->conn, THROTTLE_DELAY_MS);
@@ -447,7 +443,7 @@ static struct network_address client_address(const struct auth *a, const struct 
 enum err auth_login_from(struct auth *a, struct conn *c, struct slice origin, struct slice user, struct slice password,
                          struct account_ref *out_account)
 {
-    uint64_t start_ms = now_ms();
+    uint64_t start_ms = clock_mono_ms(clock_system());
     memset(out_account, 0, sizeof(*out_account));
     if (user.n == 0 || user.n > USER_BYTES_MAX || password.n == 0 || password.n > PASSWORD_BYTES_MAX ||
         memchr(user.p, '\0', user.n) != NULL) {

@@ -3,6 +3,7 @@
 #include <openssl/base64.h>
 
 #include "proto/base/b64.h"
+#include "proto/base/hex.h"
 #include "proto/base/piece.h"
 
 #define SCHEME_BYTES_MAX 32
@@ -98,25 +99,10 @@ static struct slice prefix_take(struct slice *io_text)
 
 /* --- encodings --- */
 
-static int hex_digit(uint8_t c)
+static bool hex_read(struct slice text, uint8_t *to, size_t bytes_max, size_t *out_n)
 {
-    static const char digits[] = "0123456789abcdef";
-    const char *at = memchr(digits, ascii_lower(c), 16);
-    return at == NULL ? -1 : (int)(at - digits);
-}
-
-static bool hex_decode(struct slice text, uint8_t *to, size_t bytes_max, size_t *out_n)
-{
-    if (text.n % 2 != 0 || text.n / 2 > bytes_max) {
+    if (text.n / 2 > bytes_max || !hex_decode(text, to)) {
         return false;
-    }
-    for (size_t i = 0; i < text.n; i += 2) {
-        int high = hex_digit(text.p[i]);
-        int low = hex_digit(text.p[i + 1]);
-        if (high < 0 || low < 0) {
-            return false;
-        }
-        to[i / 2] = (uint8_t)(high << 4 | low);
     }
     *out_n = text.n / 2;
     return true;
@@ -140,7 +126,7 @@ static enum err body_decode(struct slice body, enum encoding encoding, struct pa
     uint8_t *to = (uint8_t *)h->text;
     bool good = body.n <= HASH_CLEAR_BYTES_MAX;
     if (encoding == ENCODING_HEX) {
-        good = hex_decode(body, to, HASH_CLEAR_BYTES_MAX, &h->text_n);
+        good = hex_read(body, to, HASH_CLEAR_BYTES_MAX, &h->text_n);
     } else if (encoding == ENCODING_BASE64) {
         good = base64_decode(body, to, HASH_CLEAR_BYTES_MAX, &h->text_n);
     } else if (good && body.n > 0) {
@@ -193,7 +179,7 @@ static enum err pbkdf2_split(struct password_hash *h)
     rest = slice_sub(rest, 3, rest.n);
     struct slice salt = piece_cut(&rest, '$');
     struct slice rounds = piece_cut(&rest, '$');
-    if (salt.n == 0 || salt.n > HASH_SALT_BYTES_MAX || !hex_decode(rest, h->key, HASH_KEY_BYTES_MAX, &h->key_n) ||
+    if (salt.n == 0 || salt.n > HASH_SALT_BYTES_MAX || !hex_read(rest, h->key, HASH_KEY_BYTES_MAX, &h->key_n) ||
         h->key_n != digest_bytes[h->digest]) {
         return ERR_INVAL;
     }

@@ -138,6 +138,11 @@ bool backend_replaced(const struct backend *b)
     return nodes_replaced(b->nodes);
 }
 
+uint64_t backend_wall_ms(const struct backend *b)
+{
+    return clock_wall_ms(clock_system()) - (uint64_t)backend_clock_ahead_ms(b);
+}
+
 int64_t backend_clock_ahead_ms(const struct backend *b)
 {
     if (b->lender.call != NULL) {
@@ -393,7 +398,7 @@ static enum err call_nodes(struct backend *b, const struct backend_request *req,
                                     .shard = req->shard,
                                     .account = req->account,
                                     .request_id = req->request_id != NULL ? *req->request_id : rng_u128(rng_system()),
-                                    .issue_ms = nodes_wall_ms(b->nodes)};
+                                    .issue_ms = backend_wall_ms(b)};
     uint32_t timeout = req->timeout_ms == 0 ? b->cfg.timeout_ms : req->timeout_ms;
     uint64_t now_ms = clock_mono_ms(clock_system());
     if (req->insists) {
@@ -448,7 +453,7 @@ enum err backend_node_call(struct backend *b, const struct backend_node_request 
     struct attempt a = {.cancel = req->cancel, .call.timeout_ms = req->timeout_ms};
     memset(out, 0, sizeof(*out));
     a.call.head = (struct rpc_head){.method = (uint16_t)req->method,
-                                    .issue_ms = nodes_wall_ms(b->nodes),
+                                    .issue_ms = backend_wall_ms(b),
                                     .budget_ms = req->timeout_ms,
                                     .hint = req->hint};
     TRY(backend_pack(req->message, arena, &a.call.meta));

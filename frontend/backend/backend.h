@@ -46,7 +46,9 @@ bool backend_replaced(const struct backend *b);
 /* What all storage nodes understand (proto/rpc/level.h); 0 before the first answer. */
 uint8_t backend_level(const struct backend *b);
 
-/* How far this machine's clock is ahead of the cluster's time; 0 within a second. Requests carry the cluster's. */
+/* The cluster's time, on which all its processes agree within a second. Requests carry it. */
+uint64_t backend_wall_ms(const struct backend *b);
+/* How far this machine's clock is ahead of it; 0 within a second. */
 int64_t backend_clock_ahead_ms(const struct backend *b);
 
 /* Where an account lives; filled by backend_resolve. */

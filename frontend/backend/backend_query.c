@@ -15,7 +15,7 @@ static enum err call_make(const struct backend *b, enum method method, const Pro
     protobuf_c_message_pack(request, meta);
     *out = (struct rpc_call){.head = {.method = (uint16_t)method,
                                       .request_id = rng_u128(rng_system()),
-                                      .issue_ms = nodes_wall_ms(b->nodes),
+                                      .issue_ms = backend_wall_ms(b),
                                       .budget_ms = QUERY_TIMEOUT_MS},
                              .meta = slice_make(meta, n),
                              .timeout_ms = QUERY_TIMEOUT_MS};

@@ -8,11 +8,6 @@
 #define CALL_MS 5000
 #define ARENA_BYTES (64 * 1024)
 
-static uint64_t now_ms(void)
-{
-    return clock_mono_ms(clock_system());
-}
-
 /* Each kind of setting has the number of its field. */
 static Pb__Lease **value_of(Pb__Setting *setting, Pb__SettingKind kind)
 {
@@ -74,7 +69,7 @@ struct lease lease_make(struct backend *b, Pb__SettingKind kind, uint64_t durati
 
 bool lease_held(const struct lease *l)
 {
-    return now_ms() < l->held_until_ms;
+    return clock_mono_ms(clock_system()) < l->held_until_ms;
 }
 
 uint64_t lease_renew_ms(const struct lease *l)
@@ -86,15 +81,15 @@ static bool lease_is_free(struct lease *l, const struct stored_lease *stored)
 {
     if (stored->version != l->seen_version) {
         l->seen_version = stored->version;
-        l->seen_since_ms = now_ms();
+        l->seen_since_ms = clock_mono_ms(clock_system());
     }
-    return now_ms() - l->seen_since_ms >= stored->duration_ms;
+    return clock_mono_ms(clock_system()) - l->seen_since_ms >= stored->duration_ms;
 }
 
 enum err lease_renew(struct lease *l)
 {
     struct stored_lease stored;
-    uint64_t began_ms = now_ms();
+    uint64_t began_ms = clock_mono_ms(clock_system());
     TRY(lease_read(l, &stored));
     if (stored.holder != l->id && !lease_is_free(l, &stored)) {
         l->held_until_ms = 0;

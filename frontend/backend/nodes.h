@@ -66,10 +66,8 @@ uint32_t nodes_shards(const struct nodes *m);
 uint32_t nodes_first_shards(const struct nodes *m);
 /* Whether a backup is being restored into the cluster. That takes longer than any call can wait. */
 bool nodes_restoring(const struct nodes *m);
-/* The cluster's time in milliseconds since the epoch, as a node told it within the last seconds: storage refuses
- * requests that were issued at another. This machine's own clock until one has answered. */
-uint64_t nodes_wall_ms(const struct nodes *m);
-/* How far this machine's clock is ahead of it; 0 within a second. */
+/* How far this machine's clock is ahead of the cluster's time, as a node told it within the last seconds: storage
+ * refuses requests that were issued at another. 0 within a second, and until a node has answered. */
 int64_t nodes_clock_ahead_ms(const struct nodes *m);
 /* Of the leadership that is known; 0: none yet. */
 uint64_t nodes_term(const struct nodes *m, struct shard_id shard);

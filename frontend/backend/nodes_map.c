@@ -266,11 +266,6 @@ static void foreign_node_leave(struct node *n)
 #define CLOCK_OFF_MS 5000  /* worth a word */
 #define CLOCK_AGE_MS 500   /* a slower answer is not exact enough */
 
-uint64_t nodes_wall_ms(const struct nodes *m)
-{
-    return clock_wall_ms(clock_system()) - (uint64_t)nodes_clock_ahead_ms(m);
-}
-
 int64_t nodes_clock_ahead_ms(const struct nodes *m)
 {
     return __atomic_load_n(&m->clock_ahead_ms, __ATOMIC_RELAXED);

@@ -69,7 +69,7 @@ static struct sum *sum_for(struct sums *s, struct slice packed, uint64_t hash)
 
 uint32_t report_counter_day(const struct report_counter *t)
 {
-    return report_day(clock_wall_ms(clock_system()) - (uint64_t)backend_clock_ahead_ms(t->cfg.backend));
+    return report_day(backend_wall_ms(t->cfg.backend));
 }
 
 void report_counter_add(struct report_counter *t, const ProtobufCMessage *count)

@@ -133,14 +133,9 @@ void filters_close(struct filters *f)
 
 /* --- one call --- */
 
-static uint64_t now_ms(void)
-{
-    return clock_mono_ms(clock_system());
-}
-
 uint64_t filter_call_left_ms(const struct filter_call *call)
 {
-    uint64_t now = now_ms();
+    uint64_t now = clock_mono_ms(clock_system());
     return u64_max(call->until_ms, now + 1) - now;
 }
 
@@ -156,7 +151,7 @@ void filter_text_set(char out[FILTER_TEXT_BYTES], struct slice text)
 
 static void breaker_log(struct filter *one, bool succeeded)
 {
-    enum breaker_change change = breaker_record(&one->breaker, succeeded, now_ms());
+    enum breaker_change change = breaker_record(&one->breaker, succeeded, clock_mono_ms(clock_system()));
     if (change == BREAKER_OPENED) {
         log_error("filter.down", "a filter fails, and is asked only now and then until it answers",
                   LOG_STR("filter", one->kind->name), LOG_STR("server", one->server.name),
@@ -191,7 +186,7 @@ static enum err call_make(struct filters *f, struct filter *one, const struct fi
     struct filter_call call = {.mail = mail,
                                .server = one->server.name,
                                .path = one->server.path,
-                               .until_ms = now_ms() + one->cfg.timeout_ms,
+                               .until_ms = clock_mono_ms(clock_system()) + one->cfg.timeout_ms,
                                .client_name = client_name,
                                .marks_only = one->cfg.marks_only};
     uint64_t begin_us = clock_perf_us();
@@ -210,7 +205,8 @@ static enum err filter_query(struct filters *f, struct filter *one, const struct
                              const char *client_name, struct filter_outcome *out)
 {
     enum err e = ERR_OVERLOAD;
-    if (__atomic_add_fetch(&one->calls, 1, __ATOMIC_RELAXED) <= CALLS_MAX && breaker_admits(&one->breaker, now_ms())) {
+    if (__atomic_add_fetch(&one->calls, 1, __ATOMIC_RELAXED) <= CALLS_MAX &&
+        breaker_admits(&one->breaker, clock_mono_ms(clock_system()))) {
         e = call_make(f, one, mail, client_name, out);
     }
     (void)__atomic_sub_fetch(&one->calls, 1, __ATOMIC_RELAXED);

@@ -125,8 +125,8 @@ static enum err post_message(struct rspamd_learn *t, struct reading *r, struct h
 
 static void log_failure(struct rspamd_learn *t, const struct reading *r, enum err e, struct slice why)
 {
-    if (!t->stopped && loop_now_ms(t->loop) >= t->logged_ms) {
-        t->logged_ms = loop_now_ms(t->loop) + LOG_EVERY_MS;
+    if (!t->stopped && loop_mono_ms(t->loop) >= t->logged_ms) {
+        t->logged_ms = loop_mono_ms(t->loop) + LOG_EVERY_MS;
         log_warn("rspamd.learn", "Rspamd cannot be taught", LOG_STR("server", t->controller.name),
                  LOG_STR("user", r->account.name), LOG_SLICE("why", why), LOG_ERR(e));
     }

@@ -38,7 +38,7 @@ void http_request_address(struct http_request *r, struct ip ip)
 static void on_watch(struct loop *loop, struct loop_timer *timer)
 {
     struct fetch *f = (struct fetch *)(void *)timer;
-    if (loop_now_ms(loop) >= f->deadline_ms || __atomic_load_n(f->request->stopped, __ATOMIC_ACQUIRE)) {
+    if (loop_mono_ms(loop) >= f->deadline_ms || __atomic_load_n(f->request->stopped, __ATOMIC_ACQUIRE)) {
         dial_cancel(f->dial);
     }
     loop_timer_arm(loop, timer, WATCH_MS);
@@ -85,7 +85,7 @@ static enum err tls_handshake(const struct fetch *f)
 
 static uint64_t left_ms(const struct fetch *f)
 {
-    return u64_minus(f->deadline_ms, loop_now_ms(fiber_loop()));
+    return u64_minus(f->deadline_ms, loop_mono_ms(fiber_loop()));
 }
 
 static enum err take_input(const struct fetch *f)
@@ -206,7 +206,7 @@ static enum err exchange(struct fetch *f)
 enum err http_exchange(struct dial *dial, const struct http_request *r, struct http_response *response, struct buf *why)
 {
     struct fetch f = {.request = r, .response = response, .dial = dial, .why = why};
-    f.deadline_ms = loop_now_ms(fiber_loop()) + r->timeout_ms;
+    f.deadline_ms = loop_mono_ms(fiber_loop()) + r->timeout_ms;
     return exchange(&f);
 }
 
@@ -222,7 +222,8 @@ static enum err fetch_run(struct fetch *f)
 enum err http_fetch(const struct http_request *r, struct http_response *response, struct buf *why)
 {
     struct loop *loop = fiber_loop();
-    struct fetch f = {.request = r, .response = response, .deadline_ms = loop_now_ms(loop) + r->timeout_ms, .why = why};
+    struct fetch f = {
+        .request = r, .response = response, .deadline_ms = loop_mono_ms(loop) + r->timeout_ms, .why = why};
     if (r->n_addresses == 0) {
         return EXPLAIN(why, ERR_NOTFOUND, "%s has no address in DNS", r->host);
     }

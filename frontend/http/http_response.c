@@ -1,5 +1,6 @@
 #include "frontend/http/http_response.h"
 
+#include "proto/base/hex.h"
 #include "proto/base/minmax.h"
 #include "proto/base/piece.h"
 
@@ -85,11 +86,11 @@ static enum err on_chunk_size(struct http_response *h, struct slice line)
     }
     h->left_bytes = 0;
     for (size_t i = 0; i < digits.n; i++) {
-        size_t digit = slice_find(slice_str("0123456789abcdef"), ascii_lower(digits.p[i]));
-        if (digit == 16) {
+        int digit = hex_value(digits.p[i]);
+        if (digit < 0) {
             return ERR_PROTOCOL;
         }
-        h->left_bytes = h->left_bytes * 16 + digit;
+        h->left_bytes = h->left_bytes * 16 + (unsigned)digit;
     }
     h->stage = h->left_bytes > 0 ? HTTP_CHUNK_DATA : HTTP_COMPLETE;
     return OK;

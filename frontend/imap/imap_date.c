@@ -1,36 +1,6 @@
 #include "frontend/imap/imap_date.h"
 
-#define DAY_S 86400
-#define YEAR_9999_END_S INT64_C(253402300799)
-#define YEAR_0_START_S INT64_C(-62167219200)
-
-static const char months[] = "JanFebMarAprMayJunJulAugSepOctNovDec";
-
-/* Days since 1970-01-01 of a proleptic Gregorian date; the year starts in March so that the leap day is its last. */
-static int64_t days_from_civil(int64_t y, int64_t m, int64_t d)
-{
-    if (m <= 2) {
-        y--;
-    }
-    int64_t era = (y >= 0 ? y : y - 399) / 400;
-    int64_t yoe = y - era * 400;
-    int64_t doy = (153 * (m + (m > 2 ? -3 : 9)) + 2) / 5 + d - 1;
-    int64_t doe = yoe * 365 + yoe / 4 - yoe / 100 + doy;
-    return era * 146097 + doe - 719468;
-}
-
-static void civil_from_days(int64_t days, int64_t *y, int64_t *m, int64_t *d)
-{
-    days += 719468;
-    int64_t era = (days >= 0 ? days : days - 146096) / 146097;
-    int64_t doe = days - era * 146097;
-    int64_t yoe = (doe - doe / 1460 + doe / 36524 - doe / 146096) / 365;
-    int64_t doy = doe - (365 * yoe + yoe / 4 - yoe / 100);
-    int64_t mp = (5 * doy + 2) / 153;
-    *d = doy - (153 * mp + 2) / 5 + 1;
-    *m = mp + (mp < 10 ? 3 : -9);
-    *y = yoe + era * 400 + (*m <= 2);
-}
+#include "proto/base/calendar.h"
 
 static bool parse_digits(struct imap_cursor *c, size_t min, size_t max, int64_t *out)
 {
@@ -47,40 +17,33 @@ static bool parse_digits(struct imap_cursor *c, size_t min, size_t max, int64_t 
     return true;
 }
 
-static bool parse_month(struct imap_cursor *c, int64_t *out)
+static bool parse_month(struct imap_cursor *c, int *out)
 {
-    for (size_t i = 0; i < 12 && c->end - c->p >= 3; i++) {
-        if (slice_ieq(slice_make(c->p, 3), slice_make(months + 3 * i, 3))) {
-            c->p += 3;
-            *out = (int64_t)i + 1;
-            return true;
-        }
+    *out = c->end - c->p >= 3 ? calendar_month_of(slice_make(c->p, 3)) : 0;
+    if (*out == 0) {
+        return imap_parse_fail(c, "Invalid month in a date");
     }
-    return imap_parse_fail(c, "Invalid month in a date");
+    c->p += 3;
+    return true;
 }
 
 /* The day must exist: 31-Feb is refused, not moved to March. */
-static bool to_days(struct imap_cursor *c, int64_t y, int64_t m, int64_t d, int64_t *out)
+static bool to_days(struct imap_cursor *c, int64_t y, int m, int d, int64_t *out)
 {
-    int64_t days = days_from_civil(y, m, d);
-    int64_t y2;
-    int64_t m2;
-    int64_t d2;
-    civil_from_days(days, &y2, &m2, &d2);
-    if (d < 1 || y2 != y || m2 != m || d2 != d) {
+    if (!calendar_day_exists(y, m, d)) {
         return imap_parse_fail(c, "No such day");
     }
-    *out = days;
+    *out = calendar_days(y, m, d);
     return true;
 }
 
 static bool parse_date_text(struct imap_cursor *c, int64_t *out_days)
 {
     int64_t d = 0;
-    int64_t m = 0;
+    int m = 0;
     int64_t y = 0;
     return parse_digits(c, 1, 2, &d) && imap_parse_char(c, '-') && parse_month(c, &m) && imap_parse_char(c, '-') &&
-           parse_digits(c, 4, 4, &y) && to_days(c, y, m, d, out_days);
+           parse_digits(c, 4, 4, &y) && to_days(c, y, m, (int)d, out_days);
 }
 
 bool imap_parse_date(struct imap_cursor *c, int64_t *out_s)
@@ -146,36 +109,27 @@ bool imap_parse_date_time(struct imap_cursor *c, int64_t *out_s)
     return true;
 }
 
-static void put2(uint8_t *p, int64_t v)
+static void put2(uint8_t *p, unsigned v)
 {
-    p[0] = (uint8_t)('0' + v / 10 % 10);
+    p[0] = (uint8_t)('0' + v / 10);
     p[1] = (uint8_t)('0' + v % 10);
 }
 
+/* Without calendar_format, which takes longer: a FETCH writes a date for each message. */
 void imap_date_time_put(uint8_t out[IMAP_DATE_TIME_BYTES], int64_t s)
 {
-    if (s < YEAR_0_START_S) {
-        s = YEAR_0_START_S;
-    } else if (s > YEAR_9999_END_S) {
-        s = YEAR_9999_END_S;
-    }
-    int64_t days = s / DAY_S - (s % DAY_S < 0);
-    int64_t time_s = s - days * DAY_S;
-    int64_t y = 0;
-    int64_t m = 0;
-    int64_t d = 0;
-    civil_from_days(days, &y, &m, &d);
+    const struct calendar_time t = calendar_split(calendar_clamp(s));
     memcpy(out, "\"  -   -       :  :   +0000\"", IMAP_DATE_TIME_BYTES);
-    put2(out + 1, d);
-    if (d < 10) {
+    put2(out + 1, (unsigned)t.day);
+    if (t.day < 10) {
         out[1] = ' ';
     }
-    memcpy(out + 4, months + 3 * (m - 1), 3);
-    put2(out + 8, y / 100);
-    put2(out + 10, y % 100);
-    put2(out + 13, time_s / 3600);
-    put2(out + 16, time_s / 60 % 60);
-    put2(out + 19, time_s % 60);
+    memcpy(out + 4, calendar_month_name(t.month), 3);
+    put2(out + 8, (unsigned)t.year / 100);
+    put2(out + 10, (unsigned)t.year % 100);
+    put2(out + 13, (unsigned)t.hour);
+    put2(out + 16, (unsigned)t.minute);
+    put2(out + 19, (unsigned)t.second);
 }
 
 void imap_out_date_time(struct imap_out *o, int64_t s)

@@ -34,7 +34,7 @@ void imap_login(struct imap_session *s, struct slice user, struct slice password
             .status = IMAP_STATUS_NO, .code = "PRIVACYREQUIRED", .text = "Passwords are accepted over TLS only"};
         return;
     }
-    uint64_t start_ms = loop_now_ms(conn_loop(s->conn));
+    uint64_t start_ms = loop_mono_ms(conn_loop(s->conn));
     struct account_ref account;
     enum err e = auth_login_from(s->cfg->auth, s->conn, slice_str(s->origin), user, password, &account);
     if (e == OK) {
@@ -53,7 +53,7 @@ void imap_login(struct imap_session *s, struct slice user, struct slice password
     imap_metrics_login(true);
     log_info("imap.login", "logged in", LOG_STR("user", account.name), LOG_STR("ip", conn_peer_ip(s->conn)),
              LOG_STR("origin", s->origin), LOG_STR("mechanism", mechanism),
-             LOG_STR("tls", conn_tls_description(s->conn)), LOG_U64("ms", loop_now_ms(conn_loop(s->conn)) - start_ms),
+             LOG_STR("tls", conn_tls_description(s->conn)), LOG_U64("ms", loop_mono_ms(conn_loop(s->conn)) - start_ms),
              LOG_U64("conn", conn_id(s->conn)));
     *out_reply =
         (struct imap_reply){.status = IMAP_STATUS_OK, .code = imap_capabilities(s, arena), .text = "Logged in"};

@@ -1,12 +1,12 @@
 #include "frontend/imap/imap_date.h"
 #include "frontend/imap/imap_objectid.h"
 #include "frontend/imap/imap_search.h"
+#include "proto/base/calendar.h"
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
 #include "proto/message/message.h"
 #include "proto/rpc/flags.h"
 
-#define DAY_S 86400
 #define TEXT_BYTES_MAX ((size_t)256 * 1024)
 
 static Pb__SearchKey *new_key(struct imap_cursor *c, struct imap_search *s, Pb__SearchKey__Op op)

@@ -82,7 +82,7 @@ void imap_session_forget(struct imap_session *s)
     conn_handle_detach(s->conn);
     s->condstore = false;
     s->state = IMAP_STATE_NOT_AUTHENTICATED;
-    s->login_by_ms = loop_now_ms(conn_loop(s->conn)) + 3 * s->cfg->login_ms;
+    s->login_by_ms = loop_mono_ms(conn_loop(s->conn)) + 3 * s->cfg->login_ms;
     imap_frame_limit(&s->frame, s->cfg->limits.prelogin_bytes_max);
     conn_set_idle_ms(s->conn, s->cfg->login_ms);
 }
@@ -155,7 +155,7 @@ static enum err on_open(struct conn *c, void *session)
     struct imap_session *s = session;
     s->conn = c;
     s->cfg = conn_user(c);
-    s->opened_ms = loop_now_ms(conn_loop(c));
+    s->opened_ms = loop_mono_ms(conn_loop(c));
     s->end_reason = "disconnected";
     imap_frame_init(&s->frame, s->cfg->limits.prelogin_bytes_max);
     imap_out_init(&s->out, sink, c);
@@ -301,7 +301,7 @@ static void session_drained(struct imap_session *s)
 
 static void check_ends(struct imap_session *s)
 {
-    if (s->state == IMAP_STATE_NOT_AUTHENTICATED && loop_now_ms(conn_loop(s->conn)) > s->login_by_ms) {
+    if (s->state == IMAP_STATE_NOT_AUTHENTICATED && loop_mono_ms(conn_loop(s->conn)) > s->login_by_ms) {
         imap_bye(s, "Log in sooner", "login timeout");
     } else if (conn_draining(s->conn) && imap_frame_idle(&s->frame)) {
         session_drained(s);
@@ -369,7 +369,7 @@ static enum err on_event(struct conn *c, void *session, enum conn_event ev)
 
 static void log_end(const struct imap_session *s)
 {
-    uint64_t ms = loop_now_ms(conn_loop(s->conn)) - s->opened_ms;
+    uint64_t ms = loop_mono_ms(conn_loop(s->conn)) - s->opened_ms;
     if (s->account.id.v == 0) {
         log_debug("imap.end", "closed before login", LOG_STR("ip", conn_peer_ip(s->conn)),
                   LOG_STR("reason", s->end_reason), LOG_U64("conn", conn_id(s->conn)));

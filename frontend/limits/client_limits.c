@@ -64,11 +64,6 @@ void client_limits_free(struct client_limits *l)
     mem_free(l);
 }
 
-static uint64_t now_ms(void)
-{
-    return clock_mono_ms(clock_system());
-}
-
 /* --- which counts hold --- */
 
 static void meters_add(struct meters *m, enum abuse_subject subject, struct slice name, uint64_t limit)
@@ -121,7 +116,7 @@ static struct meters meters_of(const struct client_limits *l, const struct clien
 static void meters_raise(struct client_limits *l, struct meters m)
 {
     for (size_t i = 0; i < m.n; i++) {
-        counters_add(l->counters, &m.counts[i], now_ms());
+        counters_add(l->counters, &m.counts[i], clock_mono_ms(clock_system()));
     }
 }
 
@@ -140,7 +135,7 @@ static void refusal_log(struct client_limits *l, const struct client *c, const s
         .key = abuse_key(ABUSE_TOPIC_LOGGED, ABUSE_OTHER, slice_make(&m->counts[i].key, sizeof(m->counts[i].key))),
         .window_ms = COUNT_MINUTE_MS};
     metric_inc(&measures[m->measure].refusals);
-    if (counters_add(l->counters, &lines, now_ms()) == 1) {
+    if (counters_add(l->counters, &lines, clock_mono_ms(clock_system())) == 1) {
         log_info("guard.limited", "a client is over a limit", LOG_STR("ip", network_address_text(&c->address, ip)),
                  LOG_U64("account", c->user.v), LOG_STR("limit", measures[m->measure].name),
                  LOG_STR("by", subject_names[m->subjects[i]]), LOG_U64("max", m->counts[i].limit));
@@ -150,7 +145,7 @@ static void refusal_log(struct client_limits *l, const struct client *c, const s
 static bool meters_refuse(struct client_limits *l, const struct client *c, struct meters m)
 {
     for (size_t i = 0; i < m.n; i++) {
-        if (counters_get(l->counters, m.counts[i].key, now_ms()) >= m.counts[i].limit) {
+        if (counters_get(l->counters, m.counts[i].key, clock_mono_ms(clock_system())) >= m.counts[i].limit) {
             refusal_log(l, c, &m, i);
             return true;
         }
@@ -226,7 +221,8 @@ bool client_near_limit(struct client_limits *l, const struct client *c, enum cli
 {
     const struct meters all = meters_of(l, c, m);
     for (size_t i = 0; i < all.n; i++) {
-        if ((uint64_t)counters_get(l->counters, all.counts[i].key, now_ms()) * 2 >= all.counts[i].limit) {
+        if ((uint64_t)counters_get(l->counters, all.counts[i].key, clock_mono_ms(clock_system())) * 2 >=
+            all.counts[i].limit) {
             return true;
         }
     }

@@ -75,7 +75,7 @@ static enum err verify_spooled(const struct local_dmarc_config *cfg, const struc
     dmarc_begin(&dns.resolver, header, whole, arena, &out->dmarc);
     TRY(signatures_begin(&dns.resolver, slice_sub(header, 0, whole ? header.n : 0), arena, &signatures));
     TRY(hash_body(mail->content, signatures));
-    signatures_finish(signatures, &dns.resolver, (int64_t)(clock_wall_ms(clock_system()) / 1000), out);
+    signatures_finish(signatures, &dns.resolver, clock_wall_s(clock_system()), out);
     dns = dns_resolver_make(cfg->dns, client, cfg->time_ms);
     dmarc_finish(&dns.resolver, arena, out);
     return OK;

@@ -15,7 +15,7 @@ void managesieve_login_forget(struct managesieve_session *s)
     conn_handle_detach(s->conn);
     memset(&s->account, 0, sizeof(s->account));
     s->state = MANAGESIEVE_ANONYMOUS;
-    s->deadline_ms = loop_now_ms(conn_loop(s->conn)) + s->cfg->login_ms;
+    s->deadline_ms = loop_mono_ms(conn_loop(s->conn)) + s->cfg->login_ms;
 }
 
 static struct managesieve_status status_of_login(enum err why)

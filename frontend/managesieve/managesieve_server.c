@@ -50,7 +50,7 @@ static enum err bye_for_time(struct managesieve_session *s)
 /* The idle timer begins again with each byte, so it is set to what is left until the deadline. */
 static enum err deadline_keep(struct managesieve_session *s)
 {
-    uint64_t now_ms = loop_now_ms(conn_loop(s->conn));
+    uint64_t now_ms = loop_mono_ms(conn_loop(s->conn));
     if (s->deadline_ms == 0 && s->frame.line_bytes > 0) {
         s->deadline_ms = now_ms + s->cfg->command_ms;
     }

@@ -120,7 +120,7 @@ static enum err dial_wait(struct dial *d, uint64_t until_ms)
 {
     ASSERT(d->waiter == NULL);
     TRY(check_cancelled(d));
-    uint64_t now_ms = loop_now_ms(d->loop);
+    uint64_t now_ms = loop_mono_ms(d->loop);
     if (now_ms >= until_ms) {
         return dial_fail(d, ERR_TIMEOUT, err_text(ERR_TIMEOUT));
     }
@@ -229,7 +229,7 @@ enum err dial_connect(struct dial *d, const struct sockaddr_storage *to, const s
     d->send_errno = 0;
     d->sending = true;
     io_await_connect(d->loop->io, d->sock);
-    TRY(wait_sent(d, loop_now_ms(d->loop) + timeout_ms));
+    TRY(wait_sent(d, loop_mono_ms(d->loop) + timeout_ms));
     d->ended = false;
     io_recv_start(d->loop->io, d->sock);
     return OK;
@@ -267,7 +267,7 @@ static enum err send_buffer(struct dial *d, struct buf *ready, uint64_t until_ms
 
 enum err dial_flush(struct dial *d, uint64_t timeout_ms)
 {
-    uint64_t until_ms = loop_now_ms(d->loop) + timeout_ms;
+    uint64_t until_ms = loop_mono_ms(d->loop) + timeout_ms;
     if (d->tls == NULL) {
         return send_buffer(d, &d->out, until_ms);
     }
@@ -308,7 +308,7 @@ static enum err take_received(struct dial *d)
 
 enum err dial_read(struct dial *d, uint64_t timeout_ms)
 {
-    uint64_t until_ms = loop_now_ms(d->loop) + timeout_ms;
+    uint64_t until_ms = loop_mono_ms(d->loop) + timeout_ms;
     size_t had = d->in.len;
     TRY(take_received(d));
     while (d->in.len == had) {
@@ -361,7 +361,7 @@ enum err dial_start_tls(struct dial *d, struct tls_client *client, const struct 
     buf_reset(&d->in);
     buf_reset(&d->raw);
     TRY(tls_session_new_client(client, peer, out_verdict, &d->raw, &d->tls));
-    enum err err = tls_handshake(d, loop_now_ms(d->loop) + timeout_ms);
+    enum err err = tls_handshake(d, loop_mono_ms(d->loop) + timeout_ms);
     if (err == OK) {
         return OK;
     }

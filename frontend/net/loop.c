@@ -57,7 +57,7 @@ unsigned loop_index(const struct loop *l)
     return l->index;
 }
 
-uint64_t loop_now_ms(const struct loop *l)
+uint64_t loop_mono_ms(const struct loop *l)
 {
     return l->now_ms;
 }

@@ -45,7 +45,7 @@ unsigned loop_index(const struct loop *l);
 unsigned loop_fibers(const struct loop *l);
 
 /* Milliseconds of the monotonic clock, read once a round. */
-uint64_t loop_now_ms(const struct loop *l);
+uint64_t loop_mono_ms(const struct loop *l);
 
 /* Work from any thread: fn runs on the loop's stack in its thread. The task is the poster's memory until fn is called.
  */

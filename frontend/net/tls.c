@@ -72,11 +72,6 @@ static void name_lower(const char *name, char out[TLS_NAME_BYTES])
     out[n] = '\0';
 }
 
-static int64_t wall_s(void)
-{
-    return (int64_t)(clock_wall_ms(clock_system()) / 1000);
-}
-
 /* --- changes --- */
 
 static void change_begin(struct tls_context *ctx)
@@ -172,7 +167,7 @@ enum err tls_context_load(struct tls_context *ctx, const struct tls_config *cfg,
     for (size_t i = l.cert_store.n_added; i < cfg->n_certificates; i++) {
         TRY(file_add_or_keep(&l, &cfg->certificates[i], &ctx->files, why)); /* only this thread changes files */
     }
-    tls_cert_store_each_shared(&l.cert_store, wall_s(), warn_of_shared_name);
+    tls_cert_store_each_shared(&l.cert_store, clock_wall_s(clock_system()), warn_of_shared_name);
     change_begin(ctx);
     struct tls_cert_store old = ctx->files;
     ctx->files = l.cert_store;
@@ -250,7 +245,7 @@ static int64_t check_begin(struct tls_context *ctx)
 {
     int rc = pthread_rwlock_rdlock(&ctx->lock);
     ASSERT(rc == 0);
-    return wall_s();
+    return clock_wall_s(clock_system());
 }
 
 static const struct tls_identity *choose(const struct tls_context *ctx, const char *server_name, int64_t now_s)

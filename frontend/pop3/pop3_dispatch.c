@@ -38,7 +38,7 @@ static enum err run_command(struct pop3_session *s, struct slice line)
     const struct pop3_command *c = pop3_command_find(slice_sub(line, 0, space));
     struct slice args = slice_sub(line, space + 1, line.n);
     if (s->state != POP3_STATE_AUTHORIZATION) {
-        s->active_ms = pop3_session_now_ms(s);
+        s->active_ms = pop3_session_mono_ms(s);
     }
     if (c == NULL) {
         return pop3_reply_bad(s, "unknown command");
@@ -58,7 +58,7 @@ static enum err run_command(struct pop3_session *s, struct slice line)
     }
     enum err err = c->run(s, args);
     if (s->state != POP3_STATE_AUTHORIZATION) {
-        s->active_ms = pop3_session_now_ms(s); /* a long download was no silence */
+        s->active_ms = pop3_session_mono_ms(s); /* a long download was no silence */
     }
     return err;
 }

@@ -39,7 +39,7 @@ static enum err server_open(struct conn *c, void *session)
     struct pop3_session *s = session;
     s->conn = c;
     s->cfg = conn_user(c);
-    s->active_ms = pop3_session_now_ms(s);
+    s->active_ms = pop3_session_mono_ms(s);
     conn_set_idle_ms(c, s->cfg->login_ms);
     metric_inc(&metric_connections);
     TRY(pop3_session_enter(s, POP3_STATE_AUTHORIZATION));
@@ -83,7 +83,7 @@ static enum err one_line(struct pop3_session *s, bool *out_more)
 static bool pop3_server_is_stalled(const struct pop3_session *s)
 {
     uint64_t limit_ms = s->state == POP3_STATE_AUTHORIZATION ? s->cfg->login_ms : s->cfg->idle_ms;
-    return pop3_session_now_ms(s) - s->active_ms > limit_ms;
+    return pop3_session_mono_ms(s) - s->active_ms > limit_ms;
 }
 
 static enum err server_input(struct conn *c, void *session)
@@ -108,7 +108,7 @@ static enum err server_tick(struct pop3_session *s)
     if (s->state != POP3_STATE_TRANSACTION) {
         return ERR_TIMEOUT;
     }
-    if (pop3_session_now_ms(s) - s->active_ms >= s->cfg->idle_ms) {
+    if (pop3_session_mono_ms(s) - s->active_ms >= s->cfg->idle_ms) {
         log_info("pop3.autologout", "idle session ended", LOG_STR("user", s->account.name),
                  LOG_STR("ip", conn_peer_ip(s->conn)));
         return ERR_TIMEOUT;
@@ -116,7 +116,7 @@ static enum err server_tick(struct pop3_session *s)
     /* The timer ticks every lock_renew_ms. Half of it as the age means that each tick renews the lock, unless a command
      * has just done so. */
     enum err err =
-        pop3_lock_keep(&s->lock, s->cfg->backend, &s->account, pop3_session_now_ms(s), s->cfg->lock_renew_ms / 2);
+        pop3_lock_keep(&s->lock, s->cfg->backend, &s->account, pop3_session_mono_ms(s), s->cfg->lock_renew_ms / 2);
     if (err != OK) {
         return pop3_reply_close(s, err);
     }

@@ -31,7 +31,7 @@ struct clock *pop3_session_clock(const struct pop3_session *s)
     return clock_system();
 }
 
-uint64_t pop3_session_now_ms(const struct pop3_session *s)
+uint64_t pop3_session_mono_ms(const struct pop3_session *s)
 {
     return clock_mono_ms(pop3_session_clock(s));
 }
@@ -43,13 +43,13 @@ bool pop3_session_auth_allowed(const struct pop3_session *s)
 
 enum err pop3_session_keep_lock(struct pop3_session *s)
 {
-    return pop3_lock_keep(&s->lock, s->cfg->backend, &s->account, pop3_session_now_ms(s), s->cfg->lock_renew_ms);
+    return pop3_lock_keep(&s->lock, s->cfg->backend, &s->account, pop3_session_mono_ms(s), s->cfg->lock_renew_ms);
 }
 
 static enum err fill_drop(struct pop3_session *s)
 {
     struct backend *b = s->cfg->backend;
-    TRY(pop3_lock_take(&s->lock, b, &s->account, pop3_session_now_ms(s)));
+    TRY(pop3_lock_take(&s->lock, b, &s->account, pop3_session_mono_ms(s)));
     TRY(pop3_drop_open(&s->drop, b, &s->account, s->cfg->messages_max));
     return backend_session_begin(b, &s->account, s->conn);
 }
@@ -96,7 +96,7 @@ enum err pop3_session_login(struct pop3_session *s, struct slice user, struct sl
     metric_inc(&metric_logins);
     log_info("pop3.login", "logged in", LOG_STR("user", s->account.name), LOG_STR("ip", conn_peer_ip(s->conn)),
              LOG_U64("messages", s->drop.n), LOG_U64("octets", s->drop.octets));
-    s->active_ms = pop3_session_now_ms(s);
+    s->active_ms = pop3_session_mono_ms(s);
     /* From now on the idle timer is there to renew the lock. The autologout looks at active_ms (server_tick). */
     conn_set_idle_ms(s->conn, s->cfg->lock_renew_ms);
     return conn_printf(s->conn, "+OK maildrop has %u messages (%llu octets)\r\n", (unsigned)s->drop.n,

@@ -71,7 +71,7 @@ MUST_CHECK enum err pop3_dispatch_long(struct pop3_session *s);
  * client hears -ERR, and the error ends the session. */
 MUST_CHECK enum err pop3_session_enter(struct pop3_session *s, enum pop3_state state);
 struct clock *pop3_session_clock(const struct pop3_session *s);
-uint64_t pop3_session_now_ms(const struct pop3_session *s);
+uint64_t pop3_session_mono_ms(const struct pop3_session *s);
 /* Password commands may run now (TLS, or allowed without). */
 bool pop3_session_auth_allowed(const struct pop3_session *s);
 /* Renews the lock when it is due. ERR_LOCKED: lost. */

@@ -84,7 +84,7 @@ static void relay_on_drain(struct loop *l, struct loop_task *t)
 {
     struct relay *r = LIST_ENTRY(t, struct relay, drain_task);
     r->draining = true;
-    r->drain_deadline_ms = loop_now_ms(l) + r->config.drain_ms;
+    r->drain_deadline_ms = loop_mono_ms(l) + r->config.drain_ms;
     relay_wake_all(&r->sleepers);
     relay_wake_all(&r->idle_fibers);
     relay_pollers_wake(r);

@@ -1,8 +1,8 @@
 #include "frontend/relay/relay_dsn.h"
 
+#include "proto/base/hex.h"
 #include "proto/message/field.h"
 #include "proto/message/message.h"
-#include "proto/message/transfer.h"
 #include "proto/message/utf8.h"
 #include "proto/rpc/queue.h"
 
@@ -126,8 +126,8 @@ static enum err put_xtext_field(const struct dsn_writer *w, const char *label, c
     struct slice s = slice_str(xtext);
     for (size_t i = 0; i < s.n && n < sizeof(value); i++) {
         value[n++] = s.p[i];
-        if (s.p[i] == '+' && msg_hex_octet(s, i + 1) >= 0) {
-            value[n - 1] = (uint8_t)msg_hex_octet(s, i + 1);
+        if (s.p[i] == '+' && hex_octet(s, i + 1) >= 0) {
+            value[n - 1] = (uint8_t)hex_octet(s, i + 1);
             i += 2;
         }
     }

@@ -82,13 +82,13 @@ struct relay {
 
 static inline uint64_t relay_mono_ms(const struct relay *r)
 {
-    return loop_now_ms(r->loop);
+    return loop_mono_ms(r->loop);
 }
 
 /* The cluster's time, in which the queue's dates are given. */
 static inline uint64_t relay_wall_ms(const struct relay *r)
 {
-    return clock_wall_ms(clock_system()) - (uint64_t)backend_clock_ahead_ms(r->config.backend);
+    return backend_wall_ms(r->config.backend);
 }
 
 /* How often leases are checked, and failed calls to storage are repeated. */

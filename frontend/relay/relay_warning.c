@@ -124,7 +124,7 @@ static enum err put_header(const struct warning *w, struct slice subject, struct
     char date[40];
     struct mail_address to = mail_address_split_str(w->account->name);
     SCOPED_BUF(line, MESSAGE_BYTES_MAX);
-    msg_date_format((int64_t)(clock_wall_ms(clock_system()) / 1000), date);
+    msg_date_format(clock_wall_s(clock_system()), date);
     TRY(buf_printf(out, "Return-Path: <>\r\nFrom: Mail System <MAILER-DAEMON@%s>\r\nTo: <", w->config->hostname));
     TRY(mail_address_write(to.local, to.domain, MAIL_QUOTE_RFC, out));
     TRY(buf_append_str(out, ">\r\nSubject:"));

@@ -5,7 +5,7 @@
 
 #include "frontend/report/report_address.h"
 #include "proto/base/bytes.h"
-#include "proto/base/clock.h"
+#include "proto/base/calendar.h"
 #include "proto/base/hash.h"
 #include "proto/message/mail_address.h"
 #include "proto/message/utf8.h"
@@ -28,8 +28,7 @@ const char *report_kind_name(const Pb__Report *head)
 
 void report_day_text(uint32_t day, char out[REPORT_DAY_BYTES])
 {
-    struct civil_time t = civil_time_from_ms(report_day_begin_ms(day));
-    (void)snprintf(out, REPORT_DAY_BYTES, "%04u-%02u-%02u", t.year, t.month, t.day);
+    calendar_format((int64_t)day * DAY_S, CALENDAR_DATE, out, REPORT_DAY_BYTES);
 }
 
 struct u128 report_key(const Pb__Report *head)

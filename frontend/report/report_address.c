@@ -1,5 +1,6 @@
 #include "frontend/report/report_address.h"
 
+#include "proto/base/hex.h"
 #include "proto/base/piece.h"
 #include "proto/message/mail_address.h"
 
@@ -28,18 +29,6 @@ void report_addresses_add(struct report_addresses *to, const char *address)
     }
 }
 
-/* -1 for what is no hexadecimal digit. */
-static int hex_at(struct slice text, size_t at)
-{
-    static const char digits[] = "0123456789abcdef";
-    for (int value = 0; value < 16 && at < text.n; value++) {
-        if (ascii_lower(text.p[at]) == digits[value]) {
-            return value;
-        }
-    }
-    return -1;
-}
-
 static enum err percent_decode(struct slice text, uint8_t room[URI_BYTES_MAX], struct slice *out)
 {
     size_t n = 0;
@@ -51,12 +40,12 @@ static enum err percent_decode(struct slice text, uint8_t room[URI_BYTES_MAX], s
             room[n++] = text.p[i];
             continue;
         }
-        int high = hex_at(text, ++i);
-        int low = hex_at(text, ++i);
-        if (high < 0 || low < 0) {
+        int octet = hex_octet(text, i + 1);
+        if (octet < 0) {
             return ERR_INVAL;
         }
-        room[n++] = (uint8_t)(16 * high + low);
+        room[n++] = (uint8_t)octet;
+        i += 2;
     }
     *out = slice_make(room, n);
     return OK;

@@ -47,11 +47,6 @@ void report_send_metrics_register(void)
     }
 }
 
-uint64_t report_now_ms(const struct backend *b)
-{
-    return clock_wall_ms(clock_system()) - (uint64_t)backend_clock_ahead_ms(b);
-}
-
 static enum err call_directory(void *backend, enum method method, const ProtobufCMessage *request, struct arena *arena,
                                ProtobufCMessage **out_reply)
 {
@@ -71,7 +66,7 @@ struct report_source report_source_of(struct backend *b)
 static enum err find_addresses(struct attempt *a)
 {
     struct dns_resolver dns = dns_resolver_make(a->dns, 0, DNS_MS);
-    uint64_t waited_ms = u64_minus(report_now_ms(a->queue->backend), report_due_ms(a->which->day));
+    uint64_t waited_ms = u64_minus(backend_wall_ms(a->queue->backend), report_due_ms(a->which->day));
     enum err e = report_to_find(&dns.resolver, a->which, a->arena, &a->to);
     if (e == OK && a->to.unknown > 0 && (waited_ms < TIMEOUT_MS || a->to.addresses.n == 0)) {
         e = ERR_UNAVAILABLE;
@@ -116,7 +111,7 @@ static enum err queue_mail(struct attempt *a)
         return ERR_NOTFOUND;
     }
     a->why = "its mail cannot be written";
-    TRY(report_mail_write(&report, q->author, &a->to.addresses, report_now_ms(q->backend), &mail));
+    TRY(report_mail_write(&report, q->author, &a->to.addresses, backend_wall_ms(q->backend), &mail));
     e = report_queue_put(q, report.head, &a->to.addresses, buf_slice(&mail), a->arena);
     a->why = why_not_queued(e);
     return e;

@@ -12,8 +12,6 @@ extern "C" {
 
 /* Reads the directory by that backend. */
 struct report_source report_source_of(struct backend *b);
-/* The cluster's time. */
-uint64_t report_now_ms(const struct backend *b);
 
 /* Blocks the fiber, and logs how it went. After an error the report still waits. ERR_AUTH: no report can be signed. */
 MUST_CHECK enum err report_send(const struct report_queue *q, struct dns *dns, const Pb__Report *which);

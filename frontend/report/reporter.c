@@ -130,7 +130,7 @@ static void run_round(struct reporter *r)
 /* A round runs when a day has become due, when the lease is new, and at growing intervals while reports are left. */
 static void find_work(struct reporter *r)
 {
-    uint32_t due_day = report_day(report_now_ms(r->cfg.queue.backend) - REPORT_DUE_MS) - 1;
+    uint32_t due_day = report_day(backend_wall_ms(r->cfg.queue.backend) - REPORT_DUE_MS) - 1;
     if (due_day != r->round_day || r->new_lease) {
         r->new_lease = false;
         r->round_day = due_day;

@@ -16,11 +16,6 @@ struct policy_search {
     const Pb__StsPolicy *kept; /* NULL: the directory has none that holds */
 };
 
-static int64_t now_s(void)
-{
-    return (int64_t)(clock_wall_ms(clock_system()) / 1000);
-}
-
 /* Well before it expires, so that an attacker would have to block many fetches. */
 static uint32_t refresh_after_s(const struct sts_policy *policy)
 {
@@ -32,7 +27,7 @@ static void store_policy(const struct policy_search *s, const struct sts_policy 
     Pb__StsPolicy row = PB__STS_POLICY__INIT;
     row.id = s->id;
     row.text = (ProtobufCBinaryData){.len = policy->text.n, .data = (uint8_t *)policy->text.p};
-    row.fetched_s = now_s();
+    row.fetched_s = clock_wall_s(clock_system());
     row.expires_s = row.fetched_s + policy->max_age_s;
     Pb__Setting setting = PB__SETTING__INIT;
     setting.kind = PB__SETTING_KIND__SETTING_STS;
@@ -133,7 +128,7 @@ static enum err use_kept(struct route_lookup *l, struct policy_search *s, struct
         return OK;
     }
     const Pb__StsPolicy *row = setting->sts;
-    int64_t now = now_s();
+    int64_t now = clock_wall_s(clock_system());
     if (row->expires_s > now && sts_policy_parse(slice_make(row->text.data, row->text.len), &result->policy) == OK) {
         s->kept = row;
         s->id = row->id;
@@ -162,7 +157,8 @@ static bool needs_fetch(const struct policy_search *s, const struct sts_policy *
     if (s->kept == NULL) {
         return s->id != NULL;
     }
-    return strcmp(s->id, s->kept->id) != 0 || s->kept->fetched_s <= now_s() - refresh_after_s(kept_policy);
+    return strcmp(s->id, s->kept->id) != 0 ||
+           s->kept->fetched_s <= clock_wall_s(clock_system()) - refresh_after_s(kept_policy);
 }
 
 enum err sts_find(struct route_lookup *l, const char *domain, struct sts_result *out)

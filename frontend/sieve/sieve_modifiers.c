@@ -1,5 +1,6 @@
 /* The modifiers of `set` (RFC 5229, 4.1; RFC 5435, 6). */
 #include "frontend/sieve/sieve_variables.h"
+#include "proto/base/hex.h"
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
 #include "proto/message/utf8.h"
@@ -66,9 +67,8 @@ static enum err modify_quote(const struct modifier *modifier, struct slice value
 
 static enum err percent_encode(struct slice character, struct buf *out)
 {
-    static const char digits[] = "0123456789ABCDEF";
     for (size_t i = 0; i < character.n; i++) {
-        char encoded[] = {'%', digits[character.p[i] / 16], digits[character.p[i] % 16]};
+        char encoded[] = {'%', hex_upper(character.p[i] >> 4), hex_upper(character.p[i])};
         TRY(buf_append(out, encoded, sizeof(encoded)));
     }
     return OK;

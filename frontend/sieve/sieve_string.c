@@ -1,6 +1,7 @@
 #include "frontend/sieve/sieve_string.h"
 
 #include "frontend/sieve/syntax/lexer.h"
+#include "proto/base/hex.h"
 #include "proto/base/minmax.h"
 #include "proto/message/lex.h"
 #include "proto/message/utf8.h"
@@ -36,19 +37,14 @@ static struct slice before_braces(struct slice text, struct slice inside)
 /* Takes blanks and then hexadecimal digits, whose count it returns. The value stops growing at CODE_POINT_END. */
 static size_t take_hex_number(struct slice *io_rest, uint32_t *out_value)
 {
-    struct slice digits = slice_str("0123456789abcdef");
     struct slice rest = *io_rest;
     while (rest.n > 0 && msg_is_space(rest.p[0])) {
         rest = slice_sub(rest, 1, rest.n);
     }
     size_t n = 0;
     *out_value = 0;
-    for (; n < rest.n; n++) {
-        size_t digit = slice_find(digits, ascii_lower(rest.p[n]));
-        if (digit == digits.n) {
-            break;
-        }
-        *out_value = u32_min(*out_value * 16 + (uint32_t)digit, CODE_POINT_END);
+    for (; n < rest.n && hex_value(rest.p[n]) >= 0; n++) {
+        *out_value = u32_min(*out_value * 16 + (uint32_t)hex_value(rest.p[n]), CODE_POINT_END);
     }
     *io_rest = slice_sub(rest, n, rest.n);
     return n;

@@ -166,7 +166,7 @@ struct sieve_facts script_host_facts(const struct script_host *h)
                                 .remote_host = "",
                                 .remote_ip = "",
                                 .unique = "",
-                                .now_s = (int64_t)(clock_wall_ms(clock_system()) / 1000),
+                                .now_s = clock_wall_s(clock_system()),
                                 .flags = "",
                                 .cause = "",
                                 .mailbox = "",

@@ -14,11 +14,6 @@
 /* Each of two machines knows the cluster's time within a second. */
 #define CLOCKS_APART_MS 2000
 
-static uint64_t cluster_now_ms(const struct backend *b)
-{
-    return (uint64_t)((int64_t)clock_wall_ms(clock_system()) - backend_clock_ahead_ms(b));
-}
-
 /* Goes past the cache of settings, which may have the mark of a removed user of this name. ERR_NOTFOUND. */
 static enum err user_flag_read(struct backend *b, const struct account_ref *a, Pb__HasScripts *out)
 {
@@ -64,12 +59,12 @@ enum err script_store_flag(struct backend *b, const struct account_ref *a)
     if (e != ERR_NOTFOUND) {
         return e;
     }
-    flag.set_ms = cluster_now_ms(b);
+    flag.set_ms = backend_wall_ms(b);
     TRY(user_flag_write(b, a, flag));
-    if (cluster_now_ms(b) <= flag.set_ms + FLAG_WRITE_MS) {
+    if (backend_wall_ms(b) <= flag.set_ms + FLAG_WRITE_MS) {
         return OK;
     }
-    flag.set_ms = cluster_now_ms(b);
+    flag.set_ms = backend_wall_ms(b);
     return user_flag_write(b, a, flag);
 }
 
@@ -86,7 +81,7 @@ void script_store_flag_await(struct backend *b, const struct account_ref *a)
         return;
     }
     uint64_t over_ms = flag.set_ms + FLAG_WRITE_MS + CLOCKS_APART_MS + BACKEND_RESOLVED_MS;
-    backend_pause(b, u64_min(u64_minus(over_ms, cluster_now_ms(b)), BACKEND_RESOLVED_MS));
+    backend_pause(b, u64_min(u64_minus(over_ms, backend_wall_ms(b)), BACKEND_RESOLVED_MS));
     flag.known = true;
     enum err ignored = user_flag_write(b, a, flag);
     (void)ignored;

@@ -109,16 +109,16 @@ size_t dkim_message_bytes(const struct dkim_message *m)
     return m->canon.fields.len + m->arena.used_bytes;
 }
 
-static int64_t cluster_now_s(const struct dkim_signer *s)
+static int64_t cluster_wall_s(const struct dkim_signer *s)
 {
-    return ((int64_t)clock_wall_ms(clock_system()) - backend_clock_ahead_ms(s->backend)) / 1000;
+    return (int64_t)(backend_wall_ms(s->backend) / 1000);
 }
 
 enum err dkim_message_set_domain(struct dkim_message *m, const char *domain)
 {
     const Pb__Setting *setting;
     TRY(settings_get(m->signer->backend, PB__SETTING_KIND__SETTING_DKIM, domain, &m->arena, &setting));
-    if (setting == NULL || dkim_ring_count(setting->dkim, DKIM_SIGNING, cluster_now_s(m->signer)) == 0) {
+    if (setting == NULL || dkim_ring_count(setting->dkim, DKIM_SIGNING, cluster_wall_s(m->signer)) == 0) {
         m->keyless = true;
         return OK;
     }
@@ -135,7 +135,7 @@ static enum err sign_field(struct dkim_message *m, struct buf *out)
     TRY(m->failure);
     m->field.names = buf_slice(&m->names);
     m->field.domain = m->domain;
-    m->field.now_s = cluster_now_s(m->signer);
+    m->field.now_s = cluster_wall_s(m->signer);
     return dkim_pool_sign(m->signer->pool, &m->field, m->ring, out);
 }
 

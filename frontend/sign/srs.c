@@ -2,6 +2,7 @@
 
 #include "frontend/backend/settings.h"
 #include "frontend/sign/srs_senders.h"
+#include "proto/base/calendar.h"
 #include "proto/base/clock.h"
 #include "proto/base/rng.h"
 #include "proto/base/scope.h"
@@ -10,7 +11,6 @@
 
 #define KEY_BYTES 32
 #define KEY_TRIES 4
-#define DAY_MS (24 * 3600 * 1000)
 #define ARENA_BYTES (64 * 1024)
 
 /* OK also when another frontend was first. */

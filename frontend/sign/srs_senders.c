@@ -3,12 +3,12 @@
 #include <pthread.h>
 
 #include "frontend/backend/settings.h"
+#include "proto/base/calendar.h"
 #include "proto/base/hash.h"
 #include "proto/base/log.h"
 #include "proto/base/scope.h"
 
 #define KIND PB__SETTING_KIND__SETTING_SRS_SENDER
-#define DAY_S (24 * 3600)
 #define SPARE_DAYS 7 /* so a sender who writes every day causes one write a week */
 #define SHARES 4096  /* domains with the same hash have one share */
 #define ARENA_BYTES (64 * 1024)

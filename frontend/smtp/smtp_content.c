@@ -102,7 +102,7 @@ static enum err prepare_submission(struct smtp_content *c)
 {
     struct smtp_session *s = c->session;
     const struct smtp_envelope *e = &s->envelope;
-    int64_t date_s = smtp_session_now_s(s);
+    int64_t date_s = smtp_session_wall_s(s);
     if (e->options.release_ms != 0) {
         date_s = (int64_t)(e->options.release_ms / 1000);
     }
@@ -189,7 +189,7 @@ static enum err write_trace(struct smtp_content *c)
         .tls = conn_is_tls(s->conn) ? conn_tls_description(s->conn) : "",
         .mailbox = s->envelope.n_rcpts == 1 ? s->envelope.rcpts[0].address : NULL,
         .reverse_path = s->envelope.reverse_path,
-        .now_s = smtp_session_now_s(s),
+        .now_s = smtp_session_wall_s(s),
         .lmtp = s->role == SMTP_ROLE_LMTP,
         .extended =
             s->told.proto == SMTP_XCLIENT_PROTO_UNTOLD ? s->extended : s->told.proto == SMTP_XCLIENT_PROTO_EXTENDED,

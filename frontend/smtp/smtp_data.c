@@ -186,7 +186,7 @@ static struct smtp_status status_for(const struct smtp_data *d, const struct smt
     if (err == OK && smtp_sieve_refusal(e, r) != NULL) {
         return (struct smtp_status){550, "5.7.1", smtp_sieve_refusal(e, r)};
     }
-    if (err == ERR_QUOTA && e->options.release_ms > (uint64_t)(smtp_session_now_s(d->s) + 1) * 1000) {
+    if (err == ERR_QUOTA && e->options.release_ms > (uint64_t)(smtp_session_wall_s(d->s) + 1) * 1000) {
         return (struct smtp_status){552, "5.7.16", "you have too much mail scheduled for later"}; /* RFC 4865 */
     }
     if (err == ERR_THROTTLED && e->n_remotes > 0) {

@@ -2,10 +2,10 @@
 
 #include <inttypes.h>
 #include <string.h>
-#include <time.h>
 
 #include "frontend/smtp/smtp_path.h"
 #include "frontend/smtp/smtp_queue.h"
+#include "proto/base/calendar.h"
 #include "proto/base/log.h"
 #include "proto/base/minmax.h"
 #include "proto/message/domain_name.h"
@@ -29,10 +29,8 @@ static enum err offer_commands(struct smtp_session *s)
 
 static enum err offer_schedule(struct smtp_session *s, uint64_t now_ms)
 {
-    time_t latest_s = (time_t)(now_ms / 1000) + SMTP_RELEASE_DELAY_S_MAX;
-    struct tm tm;
-    char latest[32];
-    (void)strftime(latest, sizeof(latest), "%Y-%m-%dT%H:%M:%SZ", gmtime_r(&latest_s, &tm));
+    char latest[CALENDAR_TEXT_BYTES];
+    calendar_format((int64_t)(now_ms / 1000) + SMTP_RELEASE_DELAY_S_MAX, CALENDAR_RFC3339, latest, sizeof(latest));
     return conn_printf(s->conn, "250-DELIVERBY\r\n250-MT-PRIORITY\r\n250-FUTURERELEASE %d %s\r\n",
                        SMTP_RELEASE_DELAY_S_MAX, latest);
 }

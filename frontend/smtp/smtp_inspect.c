@@ -87,7 +87,7 @@ static enum err checks_finish(struct smtp_inspect *h)
     }
     struct dns_resolver dns = smtp_verify_resolver(s);
     h->verdicts.spf = *spf;
-    signatures_finish(h->signatures, &dns.resolver, smtp_session_now_s(s), &h->verdicts);
+    signatures_finish(h->signatures, &dns.resolver, smtp_session_wall_s(s), &h->verdicts);
     dns = smtp_verify_resolver(s); /* a signer's slow DNS must not use up the time for the author's */
     dmarc_finish(&dns.resolver, &h->arena, &h->verdicts);
     return results_field_value(&h->verdicts, smtp_session_authserv_id(s), submitted ? "" : conn_peer_ip(s->conn),

@@ -1,7 +1,8 @@
 #include "frontend/smtp/smtp_options.h"
 
 #include "frontend/smtp/smtp_path.h"
-#include "proto/message/timestamp.h"
+#include "proto/base/calendar.h"
+#include "proto/base/hex.h"
 #include "proto/message/utf8.h"
 #include "proto/rpc/queue.h"
 
@@ -24,11 +25,11 @@ static bool parse_number(struct slice text, int64_t *out)
     return true;
 }
 
-/* Above 255 for what is no digit. */
-static unsigned hex_value(uint8_t c)
+/* The octet of two digits in upper case, or -1. */
+static int xtext_octet(struct slice text, size_t at)
 {
-    size_t at = slice_find(slice_str("0123456789ABCDEF"), c);
-    return at < 16 ? (unsigned)at : 256;
+    int octet = hex_octet(text, at);
+    return octet >= 0 && text.p[at] < 'a' && text.p[at + 1] < 'a' ? octet : -1;
 }
 
 /* xtext = *(xchar / "+" 2HEXDIG) (RFC 3461, 4). It ends up in header fields, so it may not encode a control code. */
@@ -36,15 +37,12 @@ static bool is_xtext(struct slice text, bool utf8)
 {
     enum utf8_stop stop;
     for (size_t i = 0; i < text.n; i++) {
-        unsigned c = text.p[i];
+        int c = text.p[i];
         if (c == '+') {
-            if (i + 2 >= text.n) {
-                return false;
-            }
-            c = 16 * hex_value(text.p[i + 1]) + hex_value(text.p[i + 2]);
+            c = xtext_octet(text, i + 1);
             i += 2;
         }
-        if (c < ' ' || c == 0x7f || c > 0xff || (c > 0x7f && !utf8)) {
+        if (c < ' ' || c == 0x7f || (c > 0x7f && !utf8)) {
             return false;
         }
     }
@@ -135,7 +133,7 @@ static bool take_holdfor(struct parsing *p, struct slice value)
 static bool take_holduntil(struct parsing *p, struct slice value)
 {
     int64_t s = 0;
-    return msg_timestamp_parse(value, &s) && take_release_delay(p, 1000 * s - (int64_t)p->offer->now_ms);
+    return calendar_parse_rfc3339(value, &s) && take_release_delay(p, 1000 * s - (int64_t)p->offer->now_ms);
 }
 
 /* by-value = by-time ";" ("N" / "R") ["T"] (RFC 2852, 4) */

@@ -53,12 +53,6 @@ enum err smtp_queue_prepare(struct smtp_session *s, struct arena *scratch)
     return OK;
 }
 
-/* The queue goes by the cluster's time, not by this machine's. */
-static uint64_t cluster_now_ms(const struct smtp_session *s)
-{
-    return (uint64_t)((int64_t)smtp_session_wall_ms(s) - backend_clock_ahead_ms(s->cfg->backend));
-}
-
 /* BINARYMIME is missing: mail programs encode their attachments themselves. */
 static unsigned offer_to_users(const struct smtp_session *s)
 {
@@ -93,7 +87,7 @@ struct smtp_offer smtp_queue_offer(const struct smtp_session *s)
     }
     if (s->role == SMTP_ROLE_SUBMISSION) {
         offer.what = SMTP_OFFER_ESMTP | offer_to_users(s);
-        offer.now_ms = cluster_now_ms(s);
+        offer.now_ms = backend_wall_ms(s->cfg->backend);
     } else {
         offer.what = SMTP_OFFER_ESMTP | offer_to_servers(s);
     }

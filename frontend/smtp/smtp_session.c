@@ -5,6 +5,7 @@
 #include "frontend/limits/networks.h"
 #include "frontend/smtp/smtp_data.h"
 #include "proto/base/assert.h"
+#include "proto/base/hex.h"
 #include "proto/base/log.h"
 
 /* Recipients, their look-ups and the DELIVER requests of one transaction. */
@@ -101,14 +102,9 @@ static struct clock *session_clock(const struct smtp_session *s)
     return clock_system();
 }
 
-uint64_t smtp_session_wall_ms(const struct smtp_session *s)
+int64_t smtp_session_wall_s(const struct smtp_session *s)
 {
-    return clock_wall_ms(session_clock(s));
-}
-
-int64_t smtp_session_now_s(const struct smtp_session *s)
-{
-    return (int64_t)(smtp_session_wall_ms(s) / 1000);
+    return clock_wall_s(session_clock(s));
 }
 
 uint64_t smtp_session_mono_ms(const struct smtp_session *s)
@@ -118,10 +114,9 @@ uint64_t smtp_session_mono_ms(const struct smtp_session *s)
 
 void smtp_session_id(struct smtp_session *s, char out[SMTP_ID_BYTES])
 {
-    static const char digits[] = "0123456789abcdef";
     uint64_t v = rng_u64(s->cfg->rng != NULL ? s->cfg->rng : rng_system());
     for (size_t i = 0; i < SMTP_ID_BYTES - 1; i++) {
-        out[i] = digits[(v >> (4 * i)) & 15];
+        out[i] = hex_lower((unsigned)(v >> (4 * i)));
     }
     out[SMTP_ID_BYTES - 1] = '\0';
 }

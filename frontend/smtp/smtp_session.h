@@ -129,8 +129,7 @@ const char *smtp_session_authserv_id(const struct smtp_session *s);
 
 void smtp_session_fini(struct smtp_session *s);
 
-int64_t smtp_session_now_s(const struct smtp_session *s);
-uint64_t smtp_session_wall_ms(const struct smtp_session *s);
+int64_t smtp_session_wall_s(const struct smtp_session *s);
 uint64_t smtp_session_mono_ms(const struct smtp_session *s);
 void smtp_session_id(struct smtp_session *s, char out[SMTP_ID_BYTES]);
 const char *smtp_role_name(enum smtp_role r);

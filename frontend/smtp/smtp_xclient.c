@@ -2,9 +2,9 @@
 
 #include "frontend/net/peer.h"
 #include "frontend/smtp/smtp_path.h"
+#include "proto/base/hex.h"
 #include "proto/base/piece.h"
 #include "proto/message/domain_name.h"
-#include "proto/message/transfer.h"
 
 #define IPV6_PREFIX "IPV6:"
 
@@ -107,8 +107,8 @@ static bool xtext_decode(struct slice text, uint8_t out[SMTP_XCLIENT_VALUE_BYTES
     size_t n = 0;
     for (size_t i = 0; i < text.n; i++) {
         uint8_t c = text.p[i];
-        if (c == '+' && msg_hex_octet(text, i + 1) >= 0) {
-            c = (uint8_t)msg_hex_octet(text, i + 1);
+        if (c == '+' && hex_octet(text, i + 1) >= 0) {
+            c = (uint8_t)hex_octet(text, i + 1);
             i += 2;
         }
         if (c == '\0' || n == SMTP_XCLIENT_VALUE_BYTES_MAX) {

@@ -7,6 +7,7 @@
 #include "frontend/dns/dns_answer.h"
 #include "frontend/verify/lexical.h"
 #include "proto/base/clock.h"
+#include "proto/base/hex.h"
 #include "proto/base/minmax.h"
 #include "proto/base/piece.h"
 #include "proto/message/lex.h"
@@ -18,7 +19,6 @@
 
 #define NAME_LETTERS "slodipvh"
 #define ALL_LETTERS NAME_LETTERS "crt"
-#define HEX_DIGITS "0123456789ABCDEF"
 
 /* Literal text, or a macro. */
 struct token {
@@ -157,7 +157,7 @@ static void put_dotted_address(struct msg_text *to, const struct ip *ip)
         return;
     }
     for (size_t i = 0; i < sizeof(ip->bytes); i++) {
-        const char digits[] = {HEX_DIGITS[ip->bytes[i] >> 4], '.', HEX_DIGITS[ip->bytes[i] & 15], '.'};
+        const char digits[] = {hex_upper(ip->bytes[i] >> 4), '.', hex_upper(ip->bytes[i]), '.'};
         put_slice(to, slice_make(digits, sizeof(digits)));
     }
     to->n--;
@@ -166,7 +166,7 @@ static void put_dotted_address(struct msg_text *to, const struct ip *ip)
 static void put_time(struct msg_text *to)
 {
     char text[24];
-    snprintf(text, sizeof(text), "%" PRId64, (int64_t)(clock_wall_ms(clock_system()) / 1000));
+    snprintf(text, sizeof(text), "%" PRId64, clock_wall_s(clock_system()));
     put_slice(to, slice_str(text));
 }
 
@@ -263,7 +263,7 @@ static void put_parts(struct msg_text *to, struct slice parts, const struct toke
         if (is_delimiter(t, c)) {
             msg_text_add(to, '.');
         } else if (t->escaped && !lexical_is_plain(c, "-._~")) {
-            const char code[] = {'%', HEX_DIGITS[c >> 4], HEX_DIGITS[c & 15]};
+            const char code[] = {'%', hex_upper(c >> 4), hex_upper(c)};
             put_slice(to, slice_make(code, sizeof(code)));
         } else {
             msg_text_add(to, c);

@@ -1,5 +1,6 @@
 /* Time as an argument: everything deterministic takes a struct clock (or a value read from it by its caller), so that
- * the simulator owns time. Only clock_system reads the operating system's clocks. */
+ * the simulator owns time. Only clock_system reads the operating system's clocks. A function that gives the time says
+ * "wall" or "mono" in its name. Dates are in calendar.h. */
 #ifndef PROTO_BASE_CLOCK_H
 #define PROTO_BASE_CLOCK_H
 
@@ -24,26 +25,15 @@ static inline uint64_t clock_wall_ms(struct clock *c)
     return c->wall_ms(c);
 }
 
+static inline int64_t clock_wall_s(struct clock *c)
+{
+    return (int64_t)(c->wall_ms(c) / 1000);
+}
+
 static inline uint64_t clock_mono_ms(struct clock *c)
 {
     return c->mono_ms(c);
 }
-
-/* A moment in UTC on the Gregorian calendar. */
-struct civil_time {
-    uint32_t year;
-    uint32_t month; /* 1..12 */
-    uint32_t day;   /* 1..31 */
-    uint32_t hour;
-    uint32_t minute;
-    uint32_t second;
-    uint32_t ms;
-    uint32_t weekday; /* 0 = Sunday */
-};
-
-/* Pure, unlike gmtime_r, which may read files and wants more stack than a fiber has to spare. Later than year 9999
- * gives its last millisecond. */
-struct civil_time civil_time_from_ms(uint64_t wall_ms);
 
 /* Microseconds of CLOCK_MONOTONIC for latency metrics only (never for decisions). */
 uint64_t clock_perf_us(void);

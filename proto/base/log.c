@@ -9,7 +9,9 @@
 
 #include "proto/base/bidi.h"
 #include "proto/base/bytes.h"
+#include "proto/base/calendar.h"
 #include "proto/base/clock.h"
+#include "proto/base/hex.h"
 #include "proto/base/log_out.h"
 #include "proto/base/minmax.h"
 
@@ -197,11 +199,10 @@ static size_t utf8_char(struct slice s)
 
 static size_t put_hex(char *out, const char *prefix, uint8_t c)
 {
-    static const char digits[] = "0123456789abcdef";
     size_t n = strlen(prefix);
     memcpy(out, prefix, n);
-    out[n] = digits[c >> 4];
-    out[n + 1] = digits[c & 15];
+    out[n] = hex_lower(c >> 4);
+    out[n + 1] = hex_lower(c);
     return n + 2;
 }
 
@@ -323,26 +324,13 @@ static void put_field(struct line *l, struct log_field f)
     }
 }
 
-static void two_digits(char *p, unsigned v)
-{
-    p[0] = (char)('0' + v / 10 % 10);
-    p[1] = (char)('0' + v % 10);
-}
-
 /* RFC 3339 in UTC. */
 static void format_time(char out[25], uint64_t ms)
 {
-    struct civil_time t = civil_time_from_ms(ms);
-    memcpy(out, "0000-00-00T00:00:00.000Z", 25);
-    two_digits(out, t.year / 100);
-    two_digits(out + 2, t.year);
-    two_digits(out + 5, t.month);
-    two_digits(out + 8, t.day);
-    two_digits(out + 11, t.hour);
-    two_digits(out + 14, t.minute);
-    two_digits(out + 17, t.second);
-    out[20] = (char)('0' + t.ms / 100);
-    two_digits(out + 21, t.ms);
+    calendar_format((int64_t)(ms / 1000), "%Y-%m-%dT%H:%M:%S.000Z", out, 25);
+    out[20] = (char)('0' + ms / 100 % 10);
+    out[21] = (char)('0' + ms / 10 % 10);
+    out[22] = (char)('0' + ms % 10);
 }
 
 size_t log_line_make(char out[LOG_LINE_BYTES_MAX], enum log_level level, const char *event, const char *text,

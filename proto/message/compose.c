@@ -1,6 +1,7 @@
 #include "proto/message/compose.h"
 
 #include "proto/base/b64.h"
+#include "proto/base/hex.h"
 #include "proto/base/piece.h"
 #include "proto/message/utf8.h"
 
@@ -164,11 +165,10 @@ enum err msg_compose_phrase(struct buf *out, struct slice text)
 
 static enum err put_printable_line(struct buf *out, struct slice line)
 {
-    static const char digits[] = "0123456789ABCDEF";
     size_t column = 0;
     for (size_t i = 0; i < line.n; i++) {
         uint8_t c = line.p[i];
-        const char escape[] = {'=', digits[c >> 4], digits[c & 15]};
+        const char escape[] = {'=', hex_upper(c >> 4), hex_upper(c)};
         struct slice written = slice_make(escape, sizeof(escape));
         if ((c > ' ' && c < 0x7f && c != '=') || ((c == ' ' || c == '\t') && i + 1 < line.n)) {
             written = slice_sub(line, i, i + 1);

@@ -3,10 +3,8 @@
 #include "proto/message/lex.h"
 #include "proto/message/message.h"
 
-#include <stdio.h>
-
 #define UNSET (-1)
-#define DAY_S 86400
+#define LEAP_YEAR 2000 /* February 29 is taken in any year */
 
 struct date {
     int year;
@@ -20,43 +18,6 @@ struct date {
     bool has_zone;
     bool iso; /* the year came first: a number after it is the month */
 };
-
-static const char months[12][4] = {"Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"};
-static const char week_days[7][4] = {"Thu", "Fri", "Sat", "Sun", "Mon", "Tue", "Wed"}; /* from 1970-01-01 */
-
-/* a / b, rounded down for negative numbers too. */
-static int64_t floor_div(int64_t a, int64_t b)
-{
-    if (a < 0) {
-        a -= b - 1;
-    }
-    return a / b;
-}
-
-/* Days from 1970-01-01, proleptic Gregorian; the year begins in March so that the leap day is its last. */
-static int64_t days_from_civil(int64_t y, int month, int day)
-{
-    if (month < 2) {
-        y--;
-    }
-    int64_t era = floor_div(y, 400);
-    int64_t yoe = y - era * 400;
-    int64_t doy = (153 * ((month + 10) % 12) + 2) / 5 + day - 1;
-    return era * 146097 + yoe * 365 + yoe / 4 - yoe / 100 + doy - 719468;
-}
-
-static void civil_from_days(int64_t days, int64_t *out_year, int *out_month, int *out_day)
-{
-    int64_t z = days + 719468;
-    int64_t era = floor_div(z, 146097);
-    int64_t doe = z - era * 146097;
-    int64_t yoe = (doe - doe / 1460 + doe / 36524 - doe / 146096) / 365;
-    int64_t doy = doe - (365 * yoe + yoe / 4 - yoe / 100);
-    int64_t mp = (5 * doy + 2) / 153;
-    *out_day = (int)(doy - (153 * mp + 2) / 5 + 1);
-    *out_month = (int)((mp + 2) % 12);
-    *out_year = yoe + era * 400 + (*out_month < 2);
-}
 
 /* obs-zone = "UT" / "GMT" / "EST" / ... ; the letters of the military zones mean nothing (RFC 5322, 4.3). */
 static void read_zone_name(struct slice word, struct date *d)
@@ -85,11 +46,10 @@ static void read_word(struct msg_lex *l, struct date *d)
         l->p++;
     }
     struct slice word = slice_make(from, (size_t)(l->p - from));
-    for (int i = 0; i < 12 && word.n >= 3 && d->month == UNSET; i++) {
-        if (slice_ieq_str(slice_sub(word, 0, 3), months[i])) {
-            d->month = i;
-            return;
-        }
+    int month = d->month == UNSET ? calendar_month_of(slice_sub(word, 0, 3)) : 0;
+    if (month != 0) {
+        d->month = month - 1;
+        return;
     }
     if (d->has_time && (slice_ieq_str(word, "PM") || slice_ieq_str(word, "AM")) && d->hour <= 12) {
         d->hour %= 12;
@@ -212,8 +172,7 @@ static void read_token(struct msg_lex *l, struct date *d)
 
 static bool is_valid(const struct date *d)
 {
-    static const int days[12] = {31, 29, 31, 30, 31, 30, 31, 31, 30, 31, 30, 31};
-    if (d->month < 0 || d->month > 11 || d->day < 1 || d->day > days[d->month] || d->year < 1 || d->year > 9999) {
+    if (!calendar_day_exists(LEAP_YEAR, d->month + 1, d->day) || d->year < 1 || d->year > 9999) {
         return false;
     }
     return d->hour <= 24 && d->minute <= 59 && d->second <= 60;
@@ -234,7 +193,7 @@ static struct date date_read(struct slice text)
 static int64_t date_unix_s(const struct date *d)
 {
     int64_t of_day = (int64_t)d->hour * 3600 + d->minute * 60 + d->second;
-    return days_from_civil(d->year, d->month, d->day) * DAY_S + of_day - (int64_t)d->zone_min * 60;
+    return calendar_days(d->year, d->month + 1, d->day) * DAY_S + of_day - (int64_t)d->zone_min * 60;
 }
 
 enum err msg_date_parse_zone(struct slice text, int64_t *out_s, int16_t *out_zone_min)
@@ -264,37 +223,14 @@ enum err msg_moment_parse(struct slice text, struct msg_moment *out)
     return OK;
 }
 
-struct msg_calendar msg_moment_calendar(struct msg_moment moment)
+struct calendar_time msg_moment_calendar(struct msg_moment moment)
 {
-    int64_t local_s = moment.s + (int64_t)moment.zone_min * 60;
-    struct msg_calendar c = {.days = floor_div(local_s, DAY_S)};
-    int of_day = (int)(local_s - c.days * DAY_S);
-    civil_from_days(c.days, &c.year, &c.month, &c.day);
-    c.month++;
-    c.weekday = (int)((c.days % 7 + 11) % 7);
-    c.hour = of_day / 3600;
-    c.minute = of_day / 60 % 60;
-    c.second = of_day % 60 + moment.leap_second;
-    return c;
+    struct calendar_time t = calendar_split(moment.s + (int64_t)moment.zone_min * 60);
+    t.second += moment.leap_second;
+    return t;
 }
 
 void msg_date_format(int64_t s, char out[40])
 {
-    /* Years 0000 to 9999: what four digits can say. */
-    const int64_t first = days_from_civil(0, 0, 1) * DAY_S;
-    const int64_t last = days_from_civil(10000, 0, 1) * DAY_S - 1;
-    if (s < first) {
-        s = first;
-    } else if (s > last) {
-        s = last;
-    }
-    int64_t days = floor_div(s, DAY_S);
-    unsigned of_day = (unsigned)(s - days * DAY_S);
-    int64_t year;
-    int month;
-    int day;
-    civil_from_days(days, &year, &month, &day);
-    int week_day = (int)((days % 7 + 7) % 7);
-    (void)snprintf(out, 40, "%.3s, %02u %.3s %04u %02u:%02u:%02u +0000", week_days[week_day], (unsigned)day % 100u,
-                   months[month], (unsigned)year % 10000u, of_day / 3600 % 100, of_day / 60 % 60, of_day % 60);
+    calendar_format(s, CALENDAR_RFC5322, out, 40);
 }

@@ -2,7 +2,7 @@
 #ifndef PROTO_MESSAGE_DATE_H
 #define PROTO_MESSAGE_DATE_H
 
-#include "proto/base/slice.h"
+#include "proto/base/calendar.h"
 
 #ifdef __cplusplus
 extern "C" {
@@ -17,19 +17,8 @@ struct msg_moment {
 /* As msg_date_parse_zone, but ERR_INVAL also without a time of day, and for a day or an hour that does not exist. */
 MUST_CHECK enum err msg_moment_parse(struct slice text, struct msg_moment *out);
 
-struct msg_calendar {
-    int64_t days; /* from 1970-01-01 */
-    int64_t year;
-    int month;   /* 1 to 12 */
-    int day;     /* 1 to 31 */
-    int weekday; /* 0 is Sunday */
-    int hour;
-    int minute;
-    int second; /* 0 to 60 */
-};
-
-/* What calendar and clock show in the moment's zone. */
-struct msg_calendar msg_moment_calendar(struct msg_moment moment);
+/* What calendar and clock show in the moment's zone. The second may be 60. */
+struct calendar_time msg_moment_calendar(struct msg_moment moment);
 
 #ifdef __cplusplus
 }

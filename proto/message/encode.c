@@ -1,6 +1,7 @@
 #include "proto/message/encode.h"
 
 #include "proto/base/b64.h"
+#include "proto/base/hex.h"
 #include "proto/base/minmax.h"
 #include "proto/message/field.h"
 #include "proto/message/message.h"
@@ -73,8 +74,7 @@ static enum err printable_room(struct msg_encoder *e, size_t bytes, struct buf *
 
 static enum err printable_escape(struct msg_encoder *e, uint8_t c, struct buf *out)
 {
-    static const char digits[] = "0123456789ABCDEF";
-    const char escape[ESCAPE_BYTES] = {'=', digits[c >> 4], digits[c & 15]};
+    const char escape[ESCAPE_BYTES] = {'=', hex_upper(c >> 4), hex_upper(c)};
     TRY(printable_room(e, ESCAPE_BYTES, out));
     e->column += ESCAPE_BYTES;
     return buf_append(out, escape, ESCAPE_BYTES);
@@ -129,12 +129,12 @@ static enum err printable_encode(struct msg_encoder *e, uint8_t c, struct buf *o
 /* An "=" waits with what follows it, until that is an escape, a soft line break, or plain text. */
 static enum err printable_repair_escape(struct msg_encoder *e, uint8_t c, struct buf *out, bool *out_taken)
 {
-    bool has_digit = msg_hex_value(e->octets[e->n_octets - 1]) >= 0;
-    bool is_digit = msg_hex_value(c) >= 0;
+    bool has_digit = hex_value(e->octets[e->n_octets - 1]) >= 0;
+    bool is_digit = hex_value(c) >= 0;
     *out_taken = true;
     if (has_digit && is_digit) {
         e->n_octets = 0;
-        return printable_escape(e, (uint8_t)(msg_hex_value(e->octets[1]) << 4 | msg_hex_value(c)), out);
+        return printable_escape(e, (uint8_t)(hex_value(e->octets[1]) << 4 | hex_value(c)), out);
     }
     if (!has_digit && c == '\n') {
         e->n_octets = 0;

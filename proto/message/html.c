@@ -2,11 +2,11 @@
 
 #include <stdlib.h>
 
+#include "proto/base/hex.h"
 #include "proto/base/minmax.h"
 #include "proto/message/charset.h"
 #include "proto/message/lanes.h"
 #include "proto/message/lex.h"
-#include "proto/message/transfer.h"
 #include "proto/message/utf8.h"
 
 #define NO_BREAK_SPACE 0xa0
@@ -190,7 +190,7 @@ static size_t html_in_number(struct msg_html *h, struct slice in)
         return 1;
     }
     int base = h->word_bytes == 1 ? 10 : 16;
-    int digit = msg_hex_value(c);
+    int digit = hex_value(c);
     if (digit >= 0 && digit < base) {
         h->number = u32_min(h->number * (uint32_t)base + (uint32_t)digit, CODE_POINTS);
         h->matched++;

@@ -2,11 +2,11 @@
 
 #include <stdlib.h>
 
+#include "proto/base/hex.h"
 #include "proto/base/mem.h"
 #include "proto/base/scope.h"
 #include "proto/message/content.h"
 #include "proto/message/message.h"
-#include "proto/message/transfer.h"
 
 #define NAME_BYTES_MAX 128
 /* The pieces of a parameter may come in any order. The value is scanned at most this often for the next piece. */
@@ -238,7 +238,6 @@ static bool is_attribute_char(uint8_t c)
 
 static void add_encoded(struct msg_text *to, const struct msg_text *from)
 {
-    static const char hex[] = "0123456789ABCDEF";
     for (size_t i = 0; i < from->n; i++) {
         uint8_t c = from->b[i];
         if (is_attribute_char(c)) {
@@ -246,8 +245,8 @@ static void add_encoded(struct msg_text *to, const struct msg_text *from)
             continue;
         }
         msg_text_add(to, '%');
-        msg_text_add(to, (uint8_t)hex[c >> 4]);
-        msg_text_add(to, (uint8_t)hex[c & 15]);
+        msg_text_add(to, (uint8_t)hex_upper(c >> 4));
+        msg_text_add(to, (uint8_t)hex_upper(c));
     }
 }
 
@@ -356,7 +355,7 @@ static void add_decoded(struct msg_text *to, const struct msg_text *from, size_t
     for (; at < from->n; at++) {
         int octet = -1;
         if (percent && from->b[at] == '%') {
-            octet = msg_hex_octet(msg_text_slice(from), at + 1);
+            octet = hex_octet(msg_text_slice(from), at + 1);
         }
         if (octet < 0) {
             msg_text_add(to, from->b[at]);

@@ -1,5 +1,6 @@
 #include "proto/message/transfer.h"
 
+#include "proto/base/hex.h"
 #include "proto/message/lanes.h"
 
 /* --- base64 --- */
@@ -110,31 +111,6 @@ size_t msg_base64_finish(struct msg_base64 *d, uint8_t *to)
 
 /* --- quoted-printable --- */
 
-int msg_hex_value(uint8_t c)
-{
-    if (c >= '0' && c <= '9') {
-        return c - '0';
-    }
-    uint8_t l = c | 32;
-    if (l >= 'a' && l <= 'f') {
-        return l - 'a' + 10;
-    }
-    return -1;
-}
-
-int msg_hex_octet(struct slice s, size_t at)
-{
-    if (at + 1 >= s.n) {
-        return -1;
-    }
-    int high = msg_hex_value(s.p[at]);
-    int low = msg_hex_value(s.p[at + 1]);
-    if (high < 0 || low < 0) {
-        return -1;
-    }
-    return high << 4 | low;
-}
-
 /* Writes one byte of text; `to` + n is the end of what was written, which may shrink by the white space before a line
  * end. */
 static size_t put_text(struct msg_qp *d, uint8_t c, uint8_t *to, size_t n)
@@ -161,10 +137,10 @@ static size_t put_text(struct msg_qp *d, uint8_t c, uint8_t *to, size_t n)
 /* After "=": true when c belongs to the escape or the soft line break. */
 static bool continue_escape(struct msg_qp *d, uint8_t c, uint8_t *to, size_t *io_n)
 {
-    int v = msg_hex_value(c);
+    int v = hex_value(c);
     if (d->state == MSG_QP_HEX) {
         if (v >= 0) {
-            to[(*io_n)++] = (uint8_t)(msg_hex_value(d->hex) << 4 | v);
+            to[(*io_n)++] = (uint8_t)(hex_value(d->hex) << 4 | v);
             d->state = MSG_QP_TEXT;
         }
         return v >= 0;

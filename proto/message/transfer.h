@@ -34,10 +34,6 @@ size_t msg_base64_feed(struct msg_base64 *d, struct slice in, uint8_t *to);
 size_t msg_base64_finish(struct msg_base64 *d, uint8_t *to);
 size_t msg_qp_feed(struct msg_qp *d, struct slice in, uint8_t *to);
 size_t msg_qp_finish(struct msg_qp *d, uint8_t *to);
-/* 0 to 15, or -1. */
-int msg_hex_value(uint8_t c);
-/* The octet of the two digits at s.p[at], or -1. */
-int msg_hex_octet(struct slice s, size_t at);
 
 #ifdef __cplusplus
 }

@@ -1,3 +1,4 @@
+#include "proto/base/hex.h"
 #include "proto/base/scope.h"
 #include "proto/message/charset.h"
 #include "proto/message/lex.h"
@@ -54,7 +55,7 @@ static size_t decode_q(struct slice s, uint8_t *to)
         uint8_t c = s.p[i];
         int octet = -1;
         if (c == '=') {
-            octet = msg_hex_octet(s, i + 1);
+            octet = hex_octet(s, i + 1);
         }
         if (octet >= 0) {
             c = (uint8_t)octet;

@@ -69,11 +69,6 @@ struct rpc_dialer {
     bool stopping;
 };
 
-static uint64_t now_ms(void)
-{
-    return clock_mono_ms(clock_system());
-}
-
 /* --- frames that wait; with the mutex held --- */
 
 static enum err pending_add(struct rpc_dial *d, uint64_t tag, nng_msg *m)
@@ -136,7 +131,7 @@ static void attempt_end(struct rpc_dial *d)
         rpc_refusal_log(&d->refusal, "rpc.tls_failed", d->url, why);
     }
     (void)pthread_mutex_lock(&d->mutex);
-    const bool lasted = was_up && now_ms() - d->since_ms >= LASTING_MS;
+    const bool lasted = was_up && clock_mono_ms(clock_system()) - d->since_ms >= LASTING_MS;
     const bool dropped = !d->turned && !pending_release(d, NULL);
     if (!d->turned) {
         d->state = RPC_DIAL_DOWN;
@@ -146,7 +141,7 @@ static void attempt_end(struct rpc_dial *d)
     if (lasted) {
         d->backoff_ms = BACKOFF_MS_MIN;
     }
-    d->until_ms = now_ms() + d->backoff_ms;
+    d->until_ms = clock_mono_ms(clock_system()) + d->backoff_ms;
     d->backoff_ms = u64_min(d->backoff_ms * 2, BACKOFF_MS_MAX);
     if (was_up || dropped) {
         d->ops.on_down(d->user, was_up);
@@ -175,7 +170,7 @@ static void stream_opened(void *user)
     const bool whole = up && pending_release(d, d->stream);
     if (up) {
         d->state = RPC_DIAL_UP;
-        d->since_ms = now_ms();
+        d->since_ms = clock_mono_ms(clock_system());
     }
     (void)pthread_mutex_unlock(&d->mutex);
     d->greeted = up;
@@ -204,7 +199,7 @@ static enum err stream_open(struct rpc_dial *d)
     }
     TRY(rpc_stream_open(d->fd, &d->all->poller, d, &ops, d, &d->stream));
     d->fd = -1;
-    d->until_ms = now_ms() + DIAL_MS;
+    d->until_ms = clock_mono_ms(clock_system()) + DIAL_MS;
     rpc_stream_limit(d->stream, cfg->queued_bytes_max);
     if (cfg->tls == NULL || !rpc_url_is_tcp(d->url)) {
         return OK;
@@ -226,7 +221,7 @@ static bool attempt_event(struct rpc_dial *d, bool hangup)
 static void connect_await(struct rpc_dial *d, int fd)
 {
     d->fd = fd;
-    d->until_ms = now_ms() + DIAL_MS;
+    d->until_ms = clock_mono_ms(clock_system()) + DIAL_MS;
     if (fd < 0 || rpc_poller_add(&d->all->poller, fd, d) != 0) {
         attempt_end(d);
     }
@@ -335,7 +330,7 @@ static uint64_t dial_check(struct rpc_dial *d, uint64_t now)
 /* False: the dialer closes. */
 static bool dials_check(struct rpc_dialer *all, uint64_t *out_next_ms)
 {
-    const uint64_t now = now_ms();
+    const uint64_t now = clock_mono_ms(clock_system());
     (void)pthread_mutex_lock(&all->mutex);
     for (struct list *it; (it = list_pop_front(&all->added)) != NULL;) {
         list_push_back(&all->dials, it);
@@ -355,8 +350,8 @@ static void *dialer_main(void *arg)
     struct rpc_dialer *all = arg;
     struct rpc_poll_event ev[EVENTS_MAX];
     uint64_t next_ms = 0;
-    while (now_ms() < next_ms || dials_check(all, &next_ms)) {
-        const int wait_ms = (int)u64_min(u64_minus(next_ms, now_ms()), INT32_MAX);
+    while (clock_mono_ms(clock_system()) < next_ms || dials_check(all, &next_ms)) {
+        const int wait_ms = (int)u64_min(u64_minus(next_ms, clock_mono_ms(clock_system())), INT32_MAX);
         const int n = rpc_poller_wait(&all->poller, ev, EVENTS_MAX, wait_ms);
         for (int i = 0; i < n; i++) {
             if (ev[i].source == NULL || !attempt_event(ev[i].source, ev[i].hangup)) {
@@ -372,7 +367,7 @@ static void *dialer_main(void *arg)
 /* With the mutex held. */
 static void dial_wake(struct rpc_dial *d, uint32_t ms)
 {
-    d->used_ms = u64_max(d->used_ms, now_ms() + ms);
+    d->used_ms = u64_max(d->used_ms, clock_mono_ms(clock_system()) + ms);
     if (d->state == RPC_DIAL_ASLEEP && d->has_url) {
         d->state = RPC_DIAL_WAKING;
         rpc_poller_wake(&d->all->poller);

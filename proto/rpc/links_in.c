@@ -28,11 +28,6 @@ struct links_accepted {
     bool closed;
 };
 
-static uint64_t now_ms(void)
-{
-    return clock_mono_ms(clock_system());
-}
-
 /* Nothing of it is delivered any more. */
 static void accepted_close(struct links_accepted *a)
 {
@@ -52,7 +47,7 @@ static void accepted_close(struct links_accepted *a)
     if (in->conn == a) {
         in->conn = NULL;
         in->paused = false;
-        in->forget_ms = now_ms() + EPOCH_KEEP_MS;
+        in->forget_ms = clock_mono_ms(clock_system()) + EPOCH_KEEP_MS;
     }
     (void)pthread_mutex_unlock(&l->mutex);
 }
@@ -68,7 +63,7 @@ static void accepted_refuse(struct links_accepted *a, const char *why)
 /* With the mutex held: the epoch that a new connection must exceed; 0: any will do. */
 static uint64_t epoch_held(const struct rpc_links_in *in)
 {
-    if (in->conn != NULL || now_ms() < in->forget_ms) {
+    if (in->conn != NULL || clock_mono_ms(clock_system()) < in->forget_ms) {
         return in->epoch;
     }
     return 0;
@@ -282,7 +277,7 @@ static void accepted_new(struct rpc_links *l, int fd)
     rpc_socket_set_user_timeout(fd, l->cfg.silence_ms);
     a->links = l;
     a->ip = rpc_ip_of_peer(fd);
-    a->hello_until_ms = now_ms() + l->cfg.silence_ms;
+    a->hello_until_ms = clock_mono_ms(clock_system()) + l->cfg.silence_ms;
     list_push_back(&l->accepted, &a->node);
     l->n_unidentified++;
 }
@@ -320,7 +315,7 @@ static void unidentified_expire(struct rpc_links *l)
     if (l->n_unidentified == 0) {
         return;
     }
-    uint64_t now = now_ms();
+    uint64_t now = clock_mono_ms(clock_system());
     LIST_FOREACH (it, &l->accepted) {
         struct links_accepted *a = LIST_ENTRY(it, struct links_accepted, node);
         if (!a->closed && a->peer == NULL && a->hello_until_ms <= now) {
@@ -382,8 +377,8 @@ static void *io_main(void *arg)
             port_accept(l);
         }
         ips = true; /* whatever came may have changed that */
-        if (now_ms() >= tick_ms) {
-            tick_ms = now_ms() + IP_TICK_MS;
+        if (clock_mono_ms(clock_system()) >= tick_ms) {
+            tick_ms = clock_mono_ms(clock_system()) + IP_TICK_MS;
             ips = links_ip_tick(l);
         }
         unidentified_expire(l);

@@ -136,7 +136,7 @@ bool rpc_tls_cas_period(const struct rpc_tls *tls, enum rpc_caller caller, struc
 
 static int verdict_by_time(const SSL_CTX *ctx)
 {
-    int64_t now_s = (int64_t)(clock_wall_ms(clock_system()) / 1000);
+    int64_t now_s = clock_wall_s(clock_system());
     struct rpc_tls_period p = {0, INT64_MAX};
     period_narrow(&p, SSL_CTX_get0_certificate(ctx));
     if (now_s < p.from_s) {

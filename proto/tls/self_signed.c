@@ -7,9 +7,9 @@
 #include <openssl/x509v3.h>
 #include <stdio.h>
 
+#include "proto/base/calendar.h"
 #include "proto/base/rng.h"
 
-#define DAY_S (24L * 60 * 60)
 #define COMMON_NAME_BYTES_MAX 64 /* RFC 5280, appendix A */
 
 static bool p256_generate(EVP_PKEY *key)

@@ -5,12 +5,12 @@
 #include <openssl/pem.h>
 #include <stdio.h>
 
+#include "proto/base/calendar.h"
 #include "proto/base/file.h"
 #include "proto/base/scope.h"
 
 #define CERTIFICATES_MAX 64 /* a file */
 #define ERROR_TEXT_BYTES 256
-#define DAY_S 86400
 
 static enum err pem_refuse(struct buf *why, const char *path, const char *reason)
 {

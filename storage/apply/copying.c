@@ -96,7 +96,7 @@ enum err op_copying_commit(struct op_context *ox, struct op_copying *c, uint32_t
         struct flagset flags;
         uint32_t uid;
         map_flags(c, &r->flags, &flags);
-        row.save_s = op_now_s(ox);
+        row.save_s = op_wall_s(ox);
         if (!c->moving) {
             TRY(email_ref_take(&ox->store, w.account, row.email));
         }

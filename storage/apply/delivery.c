@@ -166,7 +166,7 @@ static enum err deliver_copy(struct op_context *ox, struct op_mail *mail, struct
     struct op_mailbox *m;
     struct flagset flags;
     uint8_t emailid[16];
-    struct message_row row = {.internal_s = op_now_s(ox), .save_s = op_now_s(ox), .size = mail->body.ref.bytes};
+    struct message_row row = {.internal_s = op_wall_s(ox), .save_s = op_wall_s(ox), .size = mail->body.ref.bytes};
     TRY(find_mailbox(ox, a, r, &m));
     TRY(op_uid_room(m, 1));
     struct mailbox_work w = op_work(ox, m);

@@ -164,7 +164,7 @@ MUST_CHECK enum err op_uids(struct op_context *ox, ProtobufCBinaryData in, struc
 /* A 128-bit id from the entry's random bits; another one at each call. */
 struct u128 op_new_id(struct op_context *ox);
 /* Unix seconds of the entry. */
-static inline int64_t op_now_s(const struct op_context *ox)
+static inline int64_t op_wall_s(const struct op_context *ox)
 {
     return (int64_t)(ox->head.entry_ms / 1000);
 }

@@ -211,7 +211,7 @@ enum err outcome_store_copies(struct op_context *ox, struct op_mail *mail, struc
                               Pb__DeliverStatus *status)
 {
     struct copies_plan p = {.ox = ox, .account = a, .outcome = o};
-    struct message_row row = {.internal_s = op_now_s(ox), .save_s = op_now_s(ox), .size = mail->body.ref.bytes};
+    struct message_row row = {.internal_s = op_wall_s(ox), .save_s = op_wall_s(ox), .size = mail->body.ref.bytes};
     uint8_t emailid[16];
     TRY(plan_copies(&p, row.size));
     if (p.n_targets == 0) {

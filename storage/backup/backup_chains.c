@@ -5,9 +5,9 @@
 #include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <time.h>
 #include <unistd.h>
 
+#include "proto/base/calendar.h"
 #include "proto/base/explain.h"
 #include "proto/base/scope.h"
 #include "storage/backup/backup_io.h"
@@ -33,25 +33,21 @@ static void dir_close(DIR **d)
 
 static void name_make(uint64_t began_s, char out[NAME_BYTES])
 {
-    const time_t t = (time_t)began_s;
-    struct tm tm;
-    if (gmtime_r(&t, &tm) == NULL || strftime(out, NAME_BYTES, NAME_FORMAT, &tm) == 0) {
-        out[0] = '\0';
-    }
+    calendar_format((int64_t)began_s, NAME_FORMAT, out, NAME_BYTES);
 }
 
-/* strptime takes more spellings than the one that is written, so the name is made again and compared. */
+/* calendar_parse takes more spellings than the one that is written, so the name is made again and compared. */
 bool backup_chain_name_parse(const char *name, const char *suffix, uint64_t *out_s)
 {
     char again[NAME_BYTES];
-    struct tm tm = {0};
-    const char *rest = strptime(name, NAME_FORMAT, &tm);
-    if (rest == NULL || strcmp(rest, suffix) != 0 || timegm(&tm) < 0) {
+    int64_t s;
+    const struct slice stamp = slice_sub(slice_str(name), 0, strlen("20300101T080000Z"));
+    if (!calendar_parse(stamp, NAME_FORMAT, &s) || s < 0 || strcmp(name + stamp.n, suffix) != 0) {
         return false;
     }
-    *out_s = (uint64_t)timegm(&tm);
+    *out_s = (uint64_t)s;
     name_make(*out_s, again);
-    return slice_eq_str(slice_make(name, (size_t)(rest - name)), again);
+    return slice_eq_str(stamp, again);
 }
 
 static const char *path_make(const char *folder, uint64_t began_s, const char *suffix, char out[BACKUP_PATH_BYTES_MAX])

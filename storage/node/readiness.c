@@ -85,7 +85,7 @@ struct readiness {
     struct shard_state shards[];
 };
 
-static uint64_t now_ms(const struct readiness *r)
+static uint64_t readiness_mono_ms(const struct readiness *r)
 {
     return clock_mono_ms(r->own.node->clock);
 }
@@ -134,7 +134,7 @@ static void table_check(struct readiness *r)
     r->table.standbys = &r->standbys;
     r->has_directory = placement_has_directory(&r->table, c->node->self);
     r->n_placed = 0;
-    r->changed_ms = now_ms(r);
+    r->changed_ms = readiness_mono_ms(r);
 }
 
 static void members_check(struct readiness *r)
@@ -150,7 +150,7 @@ static void members_check(struct readiness *r)
         const struct condition other = conditions_get(c->conditions, r->nodes[i].id);
         const bool reached = conditions_reaches(c->conditions, r->nodes[i].id) && !other.down && !other.misses_us;
         if (reached != r->members[i].reached) {
-            r->changed_ms = now_ms(r);
+            r->changed_ms = readiness_mono_ms(r);
         }
         r->members[i].reached = reached;
         r->members[i].silent = false;
@@ -222,7 +222,7 @@ static bool group_get(struct readiness *r, struct node_id leader, struct shard_i
 static bool is_due(const struct readiness *r, struct shard_id shard)
 {
     const struct shard_state *s = &r->shards[shard.v];
-    return !r->ready || !s->known || s->fault != READY_FINE || now_ms(r) - r->changed_ms < CHANGE_MS ||
+    return !r->ready || !s->known || s->fault != READY_FINE || readiness_mono_ms(r) - r->changed_ms < CHANGE_MS ||
            (r->round + shard.v) % QUIET_ROUNDS == 0;
 }
 
@@ -280,7 +280,7 @@ static enum ready_fault shard_check(struct readiness *r, struct shard_id shard, 
         if (!s->known) {
             return READY_NO_ANSWER;
         }
-        ready_progress_update(&s->progress, &s->group, r->own.node->self, now_ms(r));
+        ready_progress_update(&s->progress, &s->group, r->own.node->self, readiness_mono_ms(r));
     }
     return group_evaluate(r, shard, s);
 }
@@ -296,10 +296,10 @@ static bool shards_check(struct readiness *r)
         struct shard_state *s = &r->shards[i];
         const enum ready_fault fault = shard_check(r, (struct shard_id){i}, s);
         if (s->fault == READY_FINE || fault == READY_FINE) {
-            s->fault_ms = now_ms(r);
+            s->fault_ms = readiness_mono_ms(r);
         }
         s->fault = fault;
-        lasts = lasts || now_ms(r) - s->fault_ms >= (fault == READY_NO_LEADER ? LEADERLESS_MS : FAULT_MS);
+        lasts = lasts || readiness_mono_ms(r) - s->fault_ms >= (fault == READY_NO_LEADER ? LEADERLESS_MS : FAULT_MS);
     }
     return lasts;
 }
@@ -385,9 +385,9 @@ static bool members_evaluate(struct readiness *r, struct buf *why)
     members_check(r);
     const bool serious = reasons_find(r, why);
     if (serious || why->len > 0) {
-        r->last_fault_ms = now_ms(r);
+        r->last_fault_ms = readiness_mono_ms(r);
     }
-    const bool ready = r->ready ? !serious : now_ms(r) - r->last_fault_ms >= WELL_MS;
+    const bool ready = r->ready ? !serious : readiness_mono_ms(r) - r->last_fault_ms >= WELL_MS;
     if (ready && !r->ready) {
         log_info("node.ready", "this node does its part in all shards; the next node may stop");
     } else if (!ready && r->ready) {
@@ -467,7 +467,7 @@ enum err readiness_open(const struct facts *own, struct readiness **out)
         return ERR_NOMEM;
     }
     r->own = *own;
-    r->last_fault_ms = now_ms(r);
+    r->last_fault_ms = readiness_mono_ms(r);
     buf_init(&r->why, WHY_BYTES_MAX);
     pthread_mutex_init(&r->lock, NULL);
     pthread_cond_init(&r->wake, NULL);

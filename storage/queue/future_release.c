@@ -1,8 +1,7 @@
 #include "storage/queue/future_release.h"
 
+#include "proto/base/calendar.h"
 #include "proto/base/minmax.h"
-
-#define DAY_MS (24 * 3600 * UINT64_C(1000))
 
 _Static_assert(sizeof(struct future_release) == 1032, "rows are on disk");
 

@@ -1,13 +1,13 @@
 /* Dovecot's passwd-file: user:password:uid:gid:gecos:home:shell:extra fields, which spaces part. And shadow(5):
  * user:password:changed:minimum:maximum:warning:inactivity:expiry:reserved, with numbers of days. */
 #include "deploy/program/import/reader.h"
+#include "proto/base/calendar.h"
 #include "proto/base/clock.h"
 #include "proto/base/piece.h"
 
 #define UNUSED_FIELDS 5
 #define SHADOW_NUMBERS 7
 #define SHADOW_EXPIRY 5 /* among them */
-#define DAY_MS (24 * 3600 * 1000)
 
 /* "*:storage=1G:messages=1000". A bare number is KiB after storage=, and bytes after bytes=. */
 static enum err quota_rule_take(struct import_set *s, struct slice rule, struct import_row *row)

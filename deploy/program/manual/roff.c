@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "proto/base/calendar.h"
 #include "proto/base/clock.h"
 #include "proto/base/piece.h"
 
@@ -118,23 +119,24 @@ void roff_section(const char *title)
 }
 
 /* A package's build sets SOURCE_DATE_EPOCH, so that it gives the same bytes each time. */
-static struct civil_time page_date(void)
+static int64_t page_time_s(void)
 {
     uint64_t s;
     if (slice_u64(slice_str(getenv("SOURCE_DATE_EPOCH")), &s) == OK) {
-        return civil_time_from_ms(s * 1000);
+        return (int64_t)s;
     }
-    return civil_time_from_ms(clock_wall_ms(clock_system()));
+    return clock_wall_s(clock_system());
 }
 
 void roff_title(const char *name, int section, const char *summary)
 {
-    struct civil_time date = page_date();
+    char date[CALENDAR_TEXT_BYTES];
+    calendar_format(page_time_s(), CALENDAR_DATE, date, sizeof(date));
     fputs(".TH ", stdout);
     for (const char *p = name; *p != '\0'; p++) {
         putchar(ascii_upper((uint8_t)*p));
     }
-    printf(" %d %04u-%02u-%02u \"Pillarbox " PB_VERSION "\"\n.nh\n.ad l\n", section, date.year, date.month, date.day);
+    printf(" %d %s \"Pillarbox " PB_VERSION "\"\n.nh\n.ad l\n", section, date);
     roff_section("NAME");
     roff_escaped(slice_str(name));
     fputs(" \\- ", stdout);

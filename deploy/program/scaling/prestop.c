@@ -49,11 +49,6 @@ struct prestop {
     bool waiting; /* the log has the reason */
 };
 
-static uint64_t now_ms(void)
-{
-    return clock_mono_ms(clock_system());
-}
-
 /* Nobody sees the output of a hook, so the node writes the line into its log too. */
 static void tell(struct prestop *p, const char *state, struct slice detail)
 {
@@ -89,7 +84,7 @@ static enum err drain_begin(struct prestop *p, const Pb__ReadMapResult *map, str
     p->copy_bytes = drain_copy_bytes(&p->verb, map);
     TRY(leaving_mark(p->cfg->data_dir, why));
     TRY(row_change(p, PB__NODE_MARK__MARK_ON, false, why));
-    p->marked_ms = p->progress_ms = now_ms();
+    p->marked_ms = p->progress_ms = clock_mono_ms(clock_system());
     return OK;
 }
 
@@ -112,14 +107,14 @@ static enum err drain_follow(struct prestop *p, struct buf *why)
     }
     if (held < p->held) {
         p->held = held;
-        p->progress_ms = now_ms();
+        p->progress_ms = clock_mono_ms(clock_system());
         tell(p, "shards left", slice_str(arena_printf(&p->verb.arena, "%" PRIu32, held)));
     }
     if (held > 0) {
         return OK;
     }
-    if (now_ms() - p->marked_ms < VERB_DRAIN_HEARD_MS) {
-        p->progress_ms = now_ms();
+    if (clock_mono_ms(clock_system()) - p->marked_ms < VERB_DRAIN_HEARD_MS) {
+        p->progress_ms = clock_mono_ms(clock_system());
         return OK;
     }
     TRY(leaving_mark(p->cfg->data_dir, why)); /* also after an operator's drain */
@@ -171,14 +166,14 @@ static enum err drain_round(struct prestop *p, struct buf *why)
         tell(p, "waiting", buf_slice(why));
     }
     p->waiting = e != OK;
-    if (now_ms() - p->progress_ms > p->timeout_ms) {
+    if (clock_mono_ms(clock_system()) - p->progress_ms > p->timeout_ms) {
         if (e != OK) {
             return ERR_TIMEOUT;
         }
         if (!copies_progress(p)) {
             return EXPLAIN(why, ERR_TIMEOUT, "the drain makes no progress");
         }
-        p->progress_ms = now_ms();
+        p->progress_ms = clock_mono_ms(clock_system());
     }
     (void)poll(NULL, 0, POLL_MS);
     return OK;
@@ -187,7 +182,7 @@ static enum err drain_round(struct prestop *p, struct buf *why)
 /* The scale may change again meanwhile. If the API server falls silent, its last answer holds. */
 static enum err drain_run(struct prestop *p, struct buf *why)
 {
-    p->marked_ms = p->progress_ms = now_ms();
+    p->marked_ms = p->progress_ms = clock_mono_ms(clock_system());
     while (!p->removed && p->ordinal >= p->pods) {
         arena_reset(&p->verb.arena);
         buf_reset(why);
@@ -204,10 +199,10 @@ static enum err drain_run(struct prestop *p, struct buf *why)
 
 static enum err scale_ask(struct prestop *p, struct buf *why)
 {
-    const uint64_t until_ms = now_ms() + u64_min(p->timeout_ms, API_TIMEOUT_MS);
+    const uint64_t until_ms = clock_mono_ms(clock_system()) + u64_min(p->timeout_ms, API_TIMEOUT_MS);
     for (;;) {
         enum err e = kubernetes_replicas(p->cfg, &p->pods, why);
-        if (e != ERR_UNAVAILABLE || now_ms() + POLL_MS > until_ms) {
+        if (e != ERR_UNAVAILABLE || clock_mono_ms(clock_system()) + POLL_MS > until_ms) {
             return e;
         }
         buf_reset(why);

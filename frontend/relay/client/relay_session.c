@@ -49,7 +49,7 @@ enum err relay_session_refused(struct relay_session *s)
 
 static void wait_begin(struct relay_session *s)
 {
-    s->waits_since_ms = loop_now_ms(fiber_loop());
+    s->waits_since_ms = loop_mono_ms(fiber_loop());
 }
 
 /* Passes the result of the wait on. */
@@ -90,12 +90,12 @@ static enum err parse_input(struct relay_session *s, const char *what)
 
 static enum err await_reply(struct relay_session *s, const char *what, uint64_t timeout_ms)
 {
-    uint64_t deadline_ms = loop_now_ms(fiber_loop()) + timeout_ms;
+    uint64_t deadline_ms = loop_mono_ms(fiber_loop()) + timeout_ms;
     s->reply = (struct relay_reply){.complete = false};
     s->awaits_command = false;
     TRY(parse_input(s, what));
     while (!s->reply.complete) {
-        uint64_t left_ms = u64_minus(deadline_ms, loop_now_ms(fiber_loop()));
+        uint64_t left_ms = u64_minus(deadline_ms, loop_mono_ms(fiber_loop()));
         if (left_ms == 0) {
             return relay_session_fail(s, "4.4.2", "no reply to %s: timed out", what);
         }

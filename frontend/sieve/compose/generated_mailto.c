@@ -1,9 +1,9 @@
 #include "frontend/sieve/compose/generated_mailto.h"
 
 #include "frontend/sieve/sieve.h"
+#include "proto/base/hex.h"
 #include "proto/base/piece.h"
 #include "proto/base/scope.h"
-#include "proto/message/transfer.h"
 
 #define SCHEME "mailto:"
 #define FIELD_NAME_BYTES_MAX 64
@@ -38,8 +38,8 @@ static enum err mailto_unescape(struct mailto_reader *r, struct slice text, stru
         return ERR_NOMEM;
     }
     for (size_t i = 0; i < text.n; i++) {
-        if (text.p[i] == '%' && msg_hex_octet(text, i + 1) >= 0) {
-            plain[n++] = (uint8_t)msg_hex_octet(text, i + 1);
+        if (text.p[i] == '%' && hex_octet(text, i + 1) >= 0) {
+            plain[n++] = (uint8_t)hex_octet(text, i + 1);
             i += 2;
         } else if (is_uri_character(text.p[i])) {
             plain[n++] = text.p[i];

@@ -4,7 +4,6 @@
 #include <stdlib.h>
 
 #include "proto/base/scope.h"
-#include "proto/message/message.h"
 
 #define JULIAN_DAY_OF_1970 40587 /* modified: days from 1858-11-17 */
 #define DATE_PART_BYTES_MAX 128
@@ -35,17 +34,16 @@ static enum err zone_write(int zone_min, const char *separator, struct buf *out)
     return buf_printf(out, "%c%02d%s%02d", "+-"[zone_min < 0], abs(zone_min) / 60, separator, abs(zone_min) % 60);
 }
 
-/* As "Sat, 21 Nov 2026". */
 static enum err day_write(struct msg_moment moment, struct buf *out)
 {
-    char date[40];
-    msg_date_format(moment.s + (int64_t)moment.zone_min * 60, date);
-    return buf_append(out, date, strlen("Sat, 21 Nov 2026"));
+    char day[CALENDAR_TEXT_BYTES];
+    return buf_append_str(out,
+                          calendar_format(moment.s + (int64_t)moment.zone_min * 60, "%a, %d %b %Y", day, sizeof(day)));
 }
 
 static enum err date_letter_write(char letter, struct msg_moment moment, struct buf *out)
 {
-    struct msg_calendar c = msg_moment_calendar(moment);
+    struct calendar_time c = msg_moment_calendar(moment);
     const struct {
         char letter;
         int digits;

@@ -43,8 +43,8 @@ static enum err append_commit(struct op_context *ox, const void *request, void *
     struct flagset flags;
     uint8_t emailid[16];
     bool dated = req->has_internal_s || req->internal_s != 0;
-    struct message_row row = {.internal_s = dated ? req->internal_s : op_now_s(ox),
-                              .save_s = op_now_s(ox),
+    struct message_row row = {.internal_s = dated ? req->internal_s : op_wall_s(ox),
+                              .save_s = op_wall_s(ox),
                               .size = p->mail.body.ref.bytes,
                               .line_end_bytes = line_end_bytes(ox, req)};
     Pb__OpAppendResult answer = PB__OP_APPEND_RESULT__INIT;

@@ -30,7 +30,7 @@ static enum err find_expired(struct op_context *ox, struct plan *p)
         if (e != OK) {
             return store_optional(e);
         }
-        if (expiry_s(next) <= op_now_s(ox)) {
+        if (expiry_s(next) <= op_wall_s(ox)) {
             p->expired[p->n_expired++] = next->name;
         }
     }

@@ -217,7 +217,7 @@ static enum err bring_back(struct op_context *ox, struct plan *p, struct uidset 
     for (size_t i = 0; i < p->n; i++) {
         const struct returning *c = &p->list[i];
         struct message_row row = {
-            .email = c->row.email, .internal_s = c->row.internal_s, .save_s = op_now_s(ox), .size = c->row.size};
+            .email = c->row.email, .internal_s = c->row.internal_s, .save_s = op_wall_s(ox), .size = c->row.size};
         struct flagset flags;
         uint32_t uid;
         flags_of(p, c, &flags);

@@ -49,7 +49,7 @@ struct indexer {
     uint8_t prefixes[][STORE_PREFIX_BYTES];
 };
 
-static uint64_t indexer_now_ms(const struct indexer *x)
+static uint64_t indexer_mono_ms(const struct indexer *x)
 {
     return clock_mono_ms(x->host.clock);
 }
@@ -64,7 +64,7 @@ static void outcome_set(struct indexer *x, enum err outcome)
 /* A job that finds no memory is made up for by the daily sweep. */
 static void job_add(struct indexer *x, const struct job *job)
 {
-    (void)!job_queue_add(&x->job_queue, job, indexer_now_ms(x));
+    (void)!job_queue_add(&x->job_queue, job, indexer_mono_ms(x));
 }
 
 /* A walk of each shard, and the job for replicas that have left. */
@@ -72,7 +72,7 @@ static enum err walks_add(struct indexer *x, struct job walk)
 {
     walk.from = 1;
     for (walk.shard.v = 0; walk.shard.v < index_host_shards(&x->host); walk.shard.v++) {
-        TRY(job_queue_add(&x->job_queue, &walk, indexer_now_ms(x)));
+        TRY(job_queue_add(&x->job_queue, &walk, indexer_mono_ms(x)));
     }
     return OK;
 }
@@ -219,7 +219,7 @@ static void round_read(struct indexer *x, struct index_round *r, struct job *io_
             return;
         }
         job_end(x, io_job, e, more);
-    } while (!alone && indexer_now_ms(x) < r->end_ms && job_queue_take_background(&x->job_queue, r->begun_ms, io_job));
+    } while (!alone && indexer_mono_ms(x) < r->end_ms && job_queue_take_background(&x->job_queue, r->begun_ms, io_job));
 }
 
 static void round_write(struct indexer *x, struct job *job, struct index_write *w)
@@ -230,7 +230,7 @@ static void round_write(struct indexer *x, struct job *job, struct index_write *
         job_end(x, job, e, true);
         return;
     }
-    x->room_ms = indexer_now_ms(x) + INDEXER_NO_ROOM_MS;
+    x->room_ms = indexer_mono_ms(x) + INDEXER_NO_ROOM_MS;
     x->room = false;
     if (!grows) {
         index_file_delete(&x->file, "it is too full for deleting from it");
@@ -261,7 +261,7 @@ static void round_run(struct indexer *x, struct job *job, uint64_t now)
     if (w.what != INDEX_WRITE_NOTHING) {
         round_write(x, job, &w);
     }
-    uint64_t end = indexer_now_ms(x);
+    uint64_t end = indexer_mono_ms(x);
     metric_observe_us(&metric_step, (end - now) * 1000);
     if (!urgent) {
         throttle_worked(&x->throttle, end - now, end);
@@ -304,15 +304,15 @@ uint64_t indexer_turn(struct indexer *x)
     struct job job;
     bool retried = retry_check(x);
     x->host.facts(x->host.ctx, &facts);
-    throttle_update(&x->throttle, facts.load, indexer_now_ms(x));
-    file_check(x, &facts, indexer_now_ms(x));
+    throttle_update(&x->throttle, facts.load, indexer_mono_ms(x));
+    file_check(x, &facts, indexer_mono_ms(x));
     state_enter(x, retried);
     if (x->file.kv == NULL) {
         return TICK_MS;
     }
     replicas_check(x);
     sweep_check(x);
-    uint64_t now = indexer_now_ms(x);
+    uint64_t now = indexer_mono_ms(x);
     if (!job_take(x, now, &job)) {
         return TICK_MS;
     }
@@ -446,7 +446,7 @@ enum err indexer_build(struct indexer *x, struct shard_id shard, struct account_
         outcome_set(x, OK);
     }
     if (is_account(x, shard, account)) {
-        TRY(job_queue_add(&x->job_queue, &job, indexer_now_ms(x)));
+        TRY(job_queue_add(&x->job_queue, &job, indexer_mono_ms(x)));
     } else if (x->host.enabled && account.v == 0) {
         TRY(walks_add(x, job));
     }

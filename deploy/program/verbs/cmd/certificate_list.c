@@ -62,7 +62,7 @@ static enum err pause_find(struct verb *v, struct listing *l)
 static enum err list_all(struct verb *v)
 {
     const Pb__ReadMapResult *map;
-    struct listing l = {.now_s = (int64_t)(clock_wall_ms(clock_system()) / 1000)};
+    struct listing l = {.now_s = clock_wall_s(clock_system())};
     TRY(verb_map(v, &map));
     if (map->level < LEVEL_ACME) {
         return ERR_UNSUPPORTED;

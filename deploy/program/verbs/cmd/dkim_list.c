@@ -11,7 +11,7 @@ static enum err print_setting(struct verb *v, const Pb__Setting *setting, void *
 
 static int dkim_list_run(struct verb *v, int argc, char **argv)
 {
-    int64_t now_s = (int64_t)(clock_wall_ms(clock_system()) / 1000);
+    int64_t now_s = clock_wall_s(clock_system());
     if (argc > 1) {
         return CTL_USAGE;
     }

@@ -4,19 +4,19 @@
 #include "deploy/program/verbs/directory/names.h"
 #include "deploy/program/ctl/ctl_out.h"
 #include "deploy/program/verbs/directory/setting.h"
+#include "proto/base/calendar.h"
 #include "proto/base/clock.h"
 #include "proto/rpc/report.h"
 #include "proto/schema/tls_report.pb-c.h"
 
 static void print_count(struct verb *v, const Pb__TlsCount *count)
 {
-    struct civil_time t = civil_time_from_ms((uint64_t)count->day * REPORT_DAY_MS);
     const char *result = count->result;
     char day[16];
     if (result[0] == '\0') {
         result = "success";
     }
-    snprintf(day, sizeof(day), "%04u-%02u-%02u", t.year, t.month, t.day);
+    calendar_format((int64_t)count->day * DAY_S, CALENDAR_DATE, day, sizeof(day));
     CTL_ROW(v, {CTL_TEXT("day", day)}, {CTL_TEXT("domain", count->domain)}, {CTL_TEXT("policy", count->policy)},
             {CTL_TEXT("result", result)}, {CTL_NUMBER("sessions", count->sessions)}, {CTL_TEXT("host", count->host)});
 }

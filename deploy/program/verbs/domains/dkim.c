@@ -9,6 +9,7 @@
 #include "deploy/program/ctl/ctl_text.h"
 #include "deploy/program/local_time.h"
 #include "deploy/program/verbs/domains/zone.h"
+#include "proto/base/calendar.h"
 #include "proto/base/clock.h"
 #include "proto/base/rng.h"
 #include "proto/message/domain_name.h"
@@ -49,7 +50,7 @@ static enum err domain_read(struct verb *v, const char *domain, struct verb_dkim
 
 bool verb_dkim_open(struct verb *v, const char *what, const char *domain, struct verb_dkim *out)
 {
-    *out = (struct verb_dkim){.what = what, .stored = domain, .now_s = (int64_t)(clock_wall_ms(clock_system()) / 1000)};
+    *out = (struct verb_dkim){.what = what, .stored = domain, .now_s = clock_wall_s(clock_system())};
     if (!old_domain_check(what, domain)) {
         return false;
     }
@@ -129,8 +130,9 @@ enum err verb_dkim_find(struct verb_dkim *d, const char *selector, Pb__DkimKey *
 /* The random part keeps a key from taking the selector of a removed one, which resolvers may still know. */
 static char *selector_new(struct verb *v, const Pb__DkimKey *key, int64_t now_s)
 {
-    struct civil_time t = civil_time_from_ms((uint64_t)now_s * 1000);
-    return arena_printf(&v->arena, "%s-%04u%02u-%06x", dkim_key_type(key), t.year, t.month,
+    char month[CALENDAR_TEXT_BYTES];
+    return arena_printf(&v->arena, "%s-%s-%06x", dkim_key_type(key),
+                        calendar_format(now_s, "%Y%m", month, sizeof(month)),
                         (unsigned)rng_below(rng_system(), 1U << 24));
 }
 

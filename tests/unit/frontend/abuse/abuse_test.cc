@@ -5,14 +5,15 @@
 
 #include "frontend/abuse/abuse_internal.h"
 #include "frontend/dns/reverse.h"
+#include "proto/base/clock.h"
 #include "proto/base/log.h"
 #include "proto/base/scope.h"
 
 /* The clock of notes can be put forward. */
 static int64_t later_ms;
-extern "C" int64_t backend_clock_ahead_ms(const backend *)
+extern "C" uint64_t backend_wall_ms(const backend *)
 {
-    return -later_ms;
+    return clock_wall_ms(clock_system()) + static_cast<uint64_t>(later_ms);
 }
 
 namespace
@@ -47,7 +48,7 @@ class Guard : public ::testing::Test
     void pass(int64_t ms)
     {
         later_ms += ms;
-        client_records_set_current(g.records, client_records_now_ms(nullptr));
+        client_records_set_current(g.records, backend_wall_ms(nullptr));
     }
     bool good(const std::string &ip)
     {

@@ -11,6 +11,7 @@
 #include "frontend/report/dmarc_counter.h"
 #include "frontend/sieve_host/script_decide.h"
 #include "frontend/sieve_host/script_store.h"
+#include "proto/base/clock.h"
 #include "tests/unit/frontend/smtp/fake_session.hh"
 
 extern "C" {
@@ -292,9 +293,9 @@ shard_id any_shard(const backend *)
 {
     return shard_id{7};
 }
-int64_t backend_clock_ahead_ms(const backend *)
+uint64_t backend_wall_ms(const backend *)
 {
-    return 0;
+    return clock_wall_ms(clock_system());
 }
 uint8_t backend_level(const backend *)
 {
