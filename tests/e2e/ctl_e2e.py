@@ -168,6 +168,8 @@ class Users(Ctl):
         self.append(self.imap("alice"), "01-Jan-2020")
         with open(os.path.join(pillarbox.ROOT, "deploy", "docs", "operating", "ctl.md")) as f:
             page = f.read()
+        with open(os.path.join(pillarbox.ROOT, "deploy", "docs", "operating", "sieve.md")) as f:
+            page += f.read().partition("\n## ")[0]
         for name, text in ("rules.sieve", "keep;\n"), ("message.eml", "Subject: x\n\nx\n"):
             with open(os.path.join(self.server.folder, name), "w") as f:
                 f.write(text)

@@ -71,7 +71,7 @@ class Webmail(machine.PageCase):
         with open("/etc/roundcube/debian-db.php", "w") as f:
             f.write(DATABASE)
         cls.follow("Set it up")
-        cls.follow("Filters, absence notices and forwards")
+        cls.follow("Filters, vacation replies and forwarding")
         add_lines("/etc/roundcube/config.inc.php", "$config['imap_debug'] = true;\n")
         cls.add_users("alice", "bob", "carol", "dave", "erin", "frank")
         cls.add_addresses(HOME, CAFE, GUESSER)
