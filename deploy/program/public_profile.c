@@ -4,7 +4,6 @@
 #include "frontend/backend/settings.h"
 #include "proto/base/log.h"
 #include "proto/base/scope.h"
-#include "proto/rpc/level.h"
 
 #define WAIT_MS 200
 #define RETRY_MS 10000
@@ -45,7 +44,7 @@ static enum err profile_write(struct public_profile *p)
 /* Once, so that the frontend that has started last decides: in a rolling update that one has the new keys. */
 static enum err profile_publish(struct public_profile *p)
 {
-    while (!backend_ready(p->backend) || backend_level(p->backend) < LEVEL_PUBLIC) {
+    while (!backend_ready(p->backend) || !backend_has(p->backend, FEATURE_PUBLIC)) {
         TRY(chore_sleep(&p->chore, WAIT_MS));
     }
     for (enum err e = profile_write(p); e != OK; e = profile_write(p)) {

@@ -17,7 +17,6 @@
 #include "proto/base/minmax.h"
 #include "proto/message/domain_name.h"
 #include "proto/message/idn.h"
-#include "proto/rpc/level.h"
 
 #define ROUND_MS_MAX 3000
 #define ROUNDS_PER_LEASE 20
@@ -44,8 +43,7 @@ static enum err await_level(struct acme *a)
     uint64_t log_ms = acme_mono_ms() + WAITING_FIRST_MS;
     for (;;) {
         bool known = backend_ready(a->cfg.backend);
-        uint8_t level = backend_level(a->cfg.backend);
-        if (level >= LEVEL_ACME) {
+        if (backend_has(a->cfg.backend, FEATURE_ACME)) {
             return OK;
         }
         if (known) {
@@ -53,7 +51,7 @@ static enum err await_level(struct acme *a)
         }
         if (known && acme_mono_ms() >= log_ms) {
             log_warn("acme.waiting", "ACME waits until all storage nodes run this version",
-                     LOG_U64("cluster_level", level), LOG_U64("needs", LEVEL_ACME));
+                     LOG_U64("cluster_level", backend_level(a->cfg.backend)), LOG_U64("needs", FEATURE_ACME));
             log_ms = acme_mono_ms() + WAITING_AGAIN_MS;
         }
         TRY(acme_sleep(a, LEVEL_POLL_MS));

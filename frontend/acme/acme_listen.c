@@ -3,7 +3,6 @@
 #include "frontend/acme/acme.h"
 #include "frontend/acme/acme_state.h"
 #include "frontend/acme/acme_store.h"
-#include "proto/rpc/level.h"
 
 #define REQUEST_BYTES_MAX 8192
 #define REQUEST_MS 10000 /* for all of it */
@@ -59,7 +58,7 @@ static enum err listen_input(struct conn *c, void *session)
         }
         return acme_mono_ms() < s->deadline_ms ? OK : ERR_TIMEOUT;
     }
-    if (!acme_request_token(in, token) || backend_level(a->cfg.backend) < LEVEL_ACME) {
+    if (!acme_request_token(in, token) || !backend_has(a->cfg.backend, FEATURE_ACME)) {
         return respond(c, "404 Not Found", "not found\n");
     }
     return respond_to_token(c, token);

@@ -1,19 +1,20 @@
-/* The frontend's view of storage: any account, any method, from a fiber, with routing, retries and deadlines hidden. It
- * never sees LMDB or Raft.
+/* The storage client of frontends and of the operator's verbs (gateway.h): any account, any method, with routing,
+ * retries and deadlines hidden. It never sees LMDB or Raft.
  *
- * A call: encode the request, route shard -> node from the cached map, send with a fresh 128-bit request id (or the
- * caller's), issue time and deadline; park the fiber; on NOT_LEADER, a cut link, UNAVAILABLE or a node that stopped
- * answering retry at another node with the SAME id (so a write happens once) until the deadline, with jittered
- * back-off; then ERR_UNAVAILABLE or ERR_TIMEOUT. On ERR_MOVED it goes to the shard where the account lives now, with
- * the same id, which that one answers from the records that came along. The method's own refusals (ERR_NOTFOUND,
- * ERR_QUOTA ...) return at once.
+ * A call is refused if the cluster lacks a feature that it needs (features.h). Otherwise it goes to the shard's leader
+ * with a fresh 128-bit request id (or the caller's), an issue time and a deadline. After NOT_LEADER, UNAVAILABLE, a cut
+ * link or a node that stopped answering, it is sent to another node with the SAME id, which makes a write idempotent.
+ * The retries have a jittered back-off, and end at the deadline with ERR_UNAVAILABLE or ERR_TIMEOUT. After ERR_MOVED
+ * the call goes to the shard where the account lives now, again with the same id; that shard answers from the dedupe
+ * records that came along. The method's own refusals (ERR_NOTFOUND, ERR_QUOTA ...) return at once.
  *
- * Threads: one struct backend a process; backend_call only on a fiber (the completion comes back by loop_post). */
+ * Threads: any. A call parks its fiber, or blocks a thread that runs no loop. */
 #ifndef FRONTEND_BACKEND_BACKEND_H
 #define FRONTEND_BACKEND_BACKEND_H
 
 #include <protobuf-c/protobuf-c.h>
 
+#include "frontend/backend/features.h"
 #include "proto/base/arena.h"
 #include "proto/base/buf.h"
 #include "proto/base/id.h"
@@ -43,8 +44,16 @@ void backend_close(struct backend *b);
 bool backend_ready(const struct backend *b);
 /* The storage nodes are another cluster by now. No call goes there: the process must start again. */
 bool backend_replaced(const struct backend *b);
-/* What all storage nodes understand (proto/rpc/level.h); 0 before the first answer. */
+/* The cluster's level, for the log; 0 before the first answer. */
 uint8_t backend_level(const struct backend *b);
+/* For a caller that can do without the feature. False before the first answer. */
+static inline bool backend_has(const struct backend *b, enum feature feature)
+{
+    return backend_level(b) >= (uint8_t)feature;
+}
+/* The check of each call; a command of several writes also makes it before the first one. ERR_UNSUPPORTED: some node
+ * runs an older program. caller: as in a request. */
+MUST_CHECK enum err backend_require(struct backend *b, enum feature feature, void *caller);
 
 /* The cluster's time, on which all its processes agree within a second. Requests carry it. */
 uint64_t backend_wall_ms(const struct backend *b);
@@ -73,6 +82,9 @@ struct backend_request {
     /* A caller that is told of a failure would repeat the write. So once it has been sent and its answer has not come,
      * the call goes on for four times as long, up to four minutes. */
     bool insists;
+    bool once;          /* it follows a few hints to the leader, but a temporary error is returned without a pause */
+    enum feature needs; /* for its fields, beyond what the method needs */
+    void *caller;       /* for the hooks of gateway.h; NULL: the backend's own */
 };
 
 struct backend_reply {
@@ -93,6 +105,13 @@ void backend_reply_fini(struct backend_reply *r);
 MUST_CHECK enum err backend_account_call(struct backend *b, struct account_ref *a, enum method m,
                                          const ProtobufCMessage *message, struct slice attach, struct arena *arena,
                                          struct backend_reply *out);
+
+/* Shorthand for a background job that asks again in its next round anyway: `once`, for two seconds at most. The reply
+ * lies in the arena; out may be NULL. */
+MUST_CHECK enum err backend_query(struct backend *b, struct shard_id shard, enum method method,
+                                      const ProtobufCMessage *request, struct arena *arena, ProtobufCMessage **out);
+/* Waits as a call does: on its fiber, or else on its thread. */
+void backend_pause(uint64_t ms);
 
 /* Directory look-up with a small cache of bounded age (positive 5 s, negative 2 s). The result lies in the arena; the
  * detail in it is as the address has it, in capitals and small letters. */

@@ -2,11 +2,10 @@
 #ifndef FRONTEND_BACKEND_BACKEND_INTERNAL_H
 #define FRONTEND_BACKEND_BACKEND_INTERNAL_H
 
-#include <semaphore.h>
-
 #include "frontend/backend/backend.h"
-#include "frontend/backend/backend_lent.h"
 #include "frontend/backend/directory_read.h"
+#include "frontend/backend/gateway.h"
+#include "frontend/backend/gateway_link.h"
 #include "frontend/backend/nodes.h"
 
 #ifdef __cplusplus
@@ -19,12 +18,18 @@ struct watch_registry;
 
 struct backend {
     struct backend_config cfg;
-    struct nodes *nodes;
+    struct nodes *nodes; /* NULL: calls go through the gateway, and there are no watches and sessions */
+    struct {
+        struct gateway_link link;
+        const struct backend_hooks *hooks;
+        void *caller;
+        uint8_t level;          /* atomic */
+        int64_t clock_ahead_ms; /* atomic */
+    } gateway;
     struct directory_read_index directory;
     struct reply_cache *resolved;
     struct reply_cache *settings;
     struct reply_cache *programs;
-    struct backend_lender lender; /* with a call, there are no nodes, watches and sessions */
     struct watch_registry *watches;
     struct session_registry *sessions;
 };
@@ -47,24 +52,6 @@ void session_registry_close(struct session_registry *r);
 
 /* upload.c */
 void upload_metrics_register(void);
-
-/* One try of a call from a thread that may block: two seconds at most. The reply lies in the arena; out is NULL for a
- * method without one. */
-MUST_CHECK enum err backend_query(struct backend *b, struct shard_id shard, enum method method,
-                                  const ProtobufCMessage *request, struct arena *arena, ProtobufCMessage **out);
-
-/* The same for a call to one node, in two steps, so that a thread can call many nodes at once. */
-struct backend_pending_query {
-    struct rpc_call call;
-    struct node_route route;
-    sem_t done;
-};
-/* After OK, backend_query_end must follow. The arena may go before. */
-MUST_CHECK enum err backend_query_begin(struct backend *b, uint64_t node, enum method method,
-                                        const ProtobufCMessage *request, struct arena *arena,
-                                        struct backend_pending_query *out);
-MUST_CHECK enum err backend_query_end(struct backend *b, struct backend_pending_query *a, struct arena *arena,
-                                      ProtobufCMessage **out);
 
 #ifdef __cplusplus
 }

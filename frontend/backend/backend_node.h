@@ -1,7 +1,8 @@
-/* Calls that are about one storage node, not about a shard (backend.c). */
+/* Calls that are about one storage node, not about a shard (call.c). */
 #ifndef FRONTEND_BACKEND_BACKEND_NODE_H
 #define FRONTEND_BACKEND_BACKEND_NODE_H
 
+#include "frontend/backend/attempt.h"
 #include "frontend/backend/backend.h"
 #include "frontend/backend/nodes.h"
 
@@ -25,6 +26,12 @@ struct backend_node_request {
 /* As backend_call, but tried only once. ERR_NOTFOUND: the cluster has no such node. */
 MUST_CHECK enum err backend_node_call(struct backend *b, const struct backend_node_request *req, struct arena *arena,
                                       struct backend_reply *out);
+
+/* The same in two steps, so that a thread can call many nodes at once. After OK, backend_node_wait must follow; the
+ * arena may go before. */
+MUST_CHECK enum err backend_node_send(struct backend *b, const struct backend_node_request *req, struct arena *arena,
+                                      struct attempt *out);
+MUST_CHECK enum err backend_node_wait(struct attempt *a, struct arena *arena, struct backend_reply *out);
 
 /* Copies a part of a reply into another arena, so that it can outlive the rest. */
 MUST_CHECK enum err backend_message_copy(const ProtobufCMessage *message, struct arena *arena, ProtobufCMessage **out);

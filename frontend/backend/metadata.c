@@ -1,7 +1,6 @@
 #include "frontend/backend/metadata.h"
 
 #include "proto/base/scope.h"
-#include "proto/rpc/level.h"
 #include "proto/rpc/metadata.h"
 #include "proto/schema/metadata.pb-c.h"
 
@@ -14,7 +13,7 @@ enum err metadata_get(struct backend *b, struct account_ref *a, struct slice mai
     Pb__ReadMetadata req = PB__READ_METADATA__INIT;
     SCOPED_REPLY(reply);
     bool possible = mailbox.n <= MAILBOX_BYTES_MAX && slice_find(mailbox, 0) == mailbox.n;
-    if (backend_level(b) < LEVEL_METADATA || !possible || !metadata_name_is_valid(entry)) {
+    if (!backend_has(b, FEATURE_METADATA) || !possible || !metadata_name_is_valid(entry)) {
         return ERR_NOTFOUND;
     }
     char *name = arena_slice_str(arena, entry);

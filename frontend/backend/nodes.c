@@ -77,10 +77,16 @@ static struct node *slot_free(struct nodes *m)
     return NULL;
 }
 
+static const char *seed_separators(const struct nodes *m)
+{
+    return m->cfg.of_gateway ? "" : ", ";
+}
+
 static bool is_seed(const struct nodes *m, const char *url)
 {
-    for (const char *p = m->seeds + strspn(m->seeds, ", "); *p != '\0'; p += strspn(p, ", ")) {
-        const struct slice seed = slice_make(p, strcspn(p, ", "));
+    const char *between = seed_separators(m);
+    for (const char *p = m->seeds + strspn(m->seeds, between); *p != '\0'; p += strspn(p, between)) {
+        const struct slice seed = slice_make(p, strcspn(p, between));
         if (slice_eq_str(seed, url)) {
             return true;
         }
@@ -145,7 +151,7 @@ static void events_end(struct node *n)
 
 enum err node_subscribe(struct node *n, const char *url, struct buf *why)
 {
-    if (n->events != NULL && (strcmp(n->events, url) == 0 || node_is_inproc(n))) {
+    if (n->map->cfg.of_gateway || (n->events != NULL && (strcmp(n->events, url) == 0 || node_is_inproc(n)))) {
         return OK;
     }
     node_unsubscribe(n);
@@ -236,9 +242,10 @@ static enum err seed_open(struct nodes *m, const char *text, size_t n, struct bu
 
 static enum err seeds_open(struct nodes *m, struct buf *why)
 {
+    const char *between = seed_separators(m);
     const char *p = m->cfg.seeds;
-    for (p += strspn(p, ", "); *p != '\0'; p += strspn(p, ", ")) {
-        size_t n = strcspn(p, ", ");
+    for (p += strspn(p, between); *p != '\0'; p += strspn(p, between)) {
+        size_t n = strcspn(p, between);
         TRY(seed_open(m, p, n, why));
         p += n;
     }
@@ -251,7 +258,7 @@ static enum err seeds_open(struct nodes *m, struct buf *why)
 
 static enum err nodes_init(struct nodes *m, struct buf *why)
 {
-    m->events_url = mem_strdup(m->cfg.events_url);
+    m->events_url = mem_strdup(m->cfg.of_gateway ? "" : m->cfg.events_url);
     m->seeds = mem_strdup(m->cfg.seeds);
     m->routes = mem_sparse(SHARDS_MAX + 1, sizeof(*m->routes));
     if (m->events_url == NULL || m->seeds == NULL || m->routes == NULL) {

@@ -45,6 +45,7 @@ struct nodes_config {
     const struct rpc_tls *tls; /* for tcp urls, outlives the map; NULL: plain */
     const struct nodes_ops *ops;
     void *user;
+    bool of_gateway; /* `seeds` is one url, whatever it contains; there are no events, `ops` or log lines */
 };
 
 MUST_CHECK enum err nodes_open(const struct nodes_config *cfg, struct nodes **out, struct buf *why);
@@ -108,9 +109,6 @@ void nodes_give(struct nodes *m, struct node_route *r);
 bool nodes_failed(struct nodes *m, struct node_route *r, enum err e, uint64_t hint);
 /* The taken node's answer is late: it is asked whether it is there. */
 void nodes_suspect(struct nodes *m, const struct node_route *r);
-/* A whole call for a thread that may block: follows a few hints, and does not wait for a leader. The reply is the
- * caller's to release. */
-MUST_CHECK enum err nodes_call(struct nodes *m, struct node_route *r, struct rpc_call *call);
 /* Whether there is no other node that a call could turn to: nothing to watch while it waits. */
 bool nodes_alone(const struct nodes *m);
 /* True when it is no use to wait for the taken node: it has stopped answering or left, or another one leads the shard.

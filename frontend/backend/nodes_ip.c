@@ -61,8 +61,10 @@ void nodes_ip_rotate(struct node *n)
     const bool stands_in = needed && node_works(n);
     const bool stood_in = n->listed;
     if (stands_in && !n->listed) {
-        log_info("frontend.node_ip", "a node's name does not lead to it yet; it is called at its IP address",
-                 LOG_U64("node", n->id), LOG_STR("rpc", named->rpc), LOG_STR("ip", n->rpc));
+        if (!n->map->cfg.of_gateway) {
+            log_info("frontend.node_ip", "a node's name does not lead to it yet; it is called at its IP address",
+                     LOG_U64("node", n->id), LOG_STR("rpc", named->rpc), LOG_STR("ip", n->rpc));
+        }
         /* In this order the node always has a slot. */
         __atomic_store_n(&n->listed, true, __ATOMIC_RELEASE);
         __atomic_store_n(&named->covered, true, __ATOMIC_RELEASE);

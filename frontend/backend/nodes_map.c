@@ -21,7 +21,7 @@ METRIC_COUNTER(metric_routes, "pillarbox_route_changes_total", "Shards that anot
 static void open_failed(struct nodes *m, const Pb__NodeRow *row, enum err e, const struct buf *why)
 {
     uint64_t now = clock_mono_ms(clock_system());
-    if (m->open_told_ms != 0 && now - m->open_told_ms < TOLD_MS) {
+    if (m->cfg.of_gateway || (m->open_told_ms != 0 && now - m->open_told_ms < TOLD_MS)) {
         return;
     }
     m->open_told_ms = now;
@@ -175,7 +175,9 @@ static void shard_route(struct nodes *m, uint32_t shard)
     if (slot != r->slot) {
         __atomic_store_n(&r->slot, slot, __ATOMIC_RELEASE);
         metric_inc(&metric_routes);
-        m->cfg.ops->on_leader(m->cfg.user, (struct shard_id){shard});
+        if (!m->cfg.of_gateway) {
+            m->cfg.ops->on_leader(m->cfg.user, (struct shard_id){shard});
+        }
     }
 }
 
@@ -241,7 +243,7 @@ static bool cluster_is_ours(struct nodes *m, const struct node *n)
         nodes_choose(m, clock_mono_ms(clock_system()));
     }
     bool ours = m->cluster_known && u128_eq(&m->cluster, &n->said.cluster);
-    if (!ours && m->cluster_known && !m->cluster_told) {
+    if (!ours && m->cluster_known && !m->cluster_told && !m->cfg.of_gateway) {
         m->cluster_told = true;
         log_error("frontend.cluster",
                   "a node belongs to another cluster; it gets no calls, and its answers are ignored",
@@ -283,7 +285,7 @@ static void clock_absorb(struct nodes *m, const struct node *n, const Pb__ReadMa
     bool off = ahead > CLOCK_OFF_MS || ahead < -CLOCK_OFF_MS;
     bool near = ahead <= CLOCK_NEAR_MS && ahead >= -CLOCK_NEAR_MS;
     __atomic_store_n(&m->clock_ahead_ms, near ? 0 : ahead, __ATOMIC_RELAXED);
-    if (off != m->clock_told) {
+    if (off != m->clock_told && !m->cfg.of_gateway) {
         m->clock_told = off;
         log_warn(off ? "frontend.clock_off" : "frontend.clock_right",
                  off ? "this machine's clock is off; requests carry the cluster's time"

@@ -79,7 +79,9 @@ static void circuit_close(struct node *n)
 {
     if (n->circuit) {
         __atomic_store_n(&n->circuit, false, __ATOMIC_RELEASE);
-        log_info("frontend.circuit", "the node answers again", LOG_U64("node", n->id), LOG_STR("rpc", n->rpc));
+        if (!n->map->cfg.of_gateway) {
+            log_info("frontend.circuit", "the node answers again", LOG_U64("node", n->id), LOG_STR("rpc", n->rpc));
+        }
     }
 }
 
@@ -88,7 +90,9 @@ static void circuit_check(struct node *n, uint64_t now)
     if (n->probing && !n->circuit && now - n->sent_ms >= CIRCUIT_MS) {
         __atomic_store_n(&n->circuit, true, __ATOMIC_RELEASE);
         metric_inc(&metric_circuits);
-        log_warn("frontend.circuit", "the node does not answer", LOG_U64("node", n->id), LOG_STR("rpc", n->rpc));
+        if (!n->map->cfg.of_gateway) {
+            log_warn("frontend.circuit", "the node does not answer", LOG_U64("node", n->id), LOG_STR("rpc", n->rpc));
+        }
     }
 }
 

@@ -5,7 +5,6 @@
 #include "proto/rpc/level.h"
 
 #define HOPS_MAX 3        /* hints followed without a pause */
-#define CALL_NODES_MAX 4  /* asked in one nodes_call */
 #define SUSPECT_MS 1000   /* between the questions to a node whose answers are late */
 #define LEVEL_DUE_MS 3000 /* a new cluster's first node raises the level at its next tick, within a second */
 
@@ -281,27 +280,6 @@ void nodes_refresh_soon(struct nodes *m, unsigned slot)
 {
     __atomic_store_n(&m->refresh_soon, slot + 1, __ATOMIC_RELAXED);
     nodes_poke(m);
-}
-
-enum err nodes_call(struct nodes *m, struct node_route *r, struct rpc_call *call)
-{
-    enum err e = ERR_UNAVAILABLE;
-    for (int i = 0; i < CALL_NODES_MAX; i++) {
-        TRY(nodes_take(m, r));
-        e = rpc_client_call(r->client, call);
-        if (e == OK) {
-            e = call->reply.head.status;
-        }
-        if (e == ERR_TIMEOUT) {
-            nodes_suspect(m, r);
-        }
-        nodes_give(m, r);
-        if (e == OK || !nodes_failed(m, r, e, call->reply.head.hint)) {
-            return e;
-        }
-        rpc_reply_fini(&call->reply);
-    }
-    return e;
 }
 
 bool nodes_alone(const struct nodes *m)

@@ -159,7 +159,7 @@ static void report_counter_run(void *arg)
     while (chore_sleep(&t->chore, u64_min(cfg->every_ms, LOOK_EVERY_MS)) == OK) {
         uint64_t now_ms = clock_mono_ms(clock_system());
         bool due = now_ms - stored_ms >= cfg->every_ms || is_half_full(t);
-        if (due && backend_ready(cfg->backend) && backend_level(cfg->backend) >= cfg->level) {
+        if (due && backend_ready(cfg->backend) && backend_has(cfg->backend, feature_of_method(cfg->method))) {
             stored_ms = now_ms;
             store_all(t);
         }

@@ -23,7 +23,6 @@ struct report_counter_config {
     struct metric *dropped; /* events that did not reach the directory */
 
     enum method method;
-    uint8_t level; /* that the method needs */
     const ProtobufCMessageDescriptor *count_type;
     void (*set_number)(ProtobufCMessage *count, uint64_t number);
     /* The method's request, in the arena; NULL without memory. */

@@ -2,6 +2,7 @@
  * once. Changes that do not fit into a call follow in further ones. */
 #include <stdlib.h>
 
+#include "frontend/backend/backend_node.h"
 #include "frontend/backend/sessions_internal.h"
 #include "proto/base/clock.h"
 #include "proto/base/mem.h"
@@ -12,6 +13,7 @@
 #define CHANGES_BYTES (128 * 1024) /* of a call, before the last shard's ended sessions */
 #define SHARD_BYTES 16             /* at most, for a shard with changes */
 #define ROW_BYTES_MIN 16
+#define CALL_MS 2000
 #define NUMBER_MAX (UINT32_MAX / 2)
 
 /* One node's shards, and the call about them. */
@@ -20,7 +22,7 @@ struct update {
     size_t n;
     bool due;
     enum err status;
-    struct backend_pending_query asking;
+    struct attempt attempt;
 };
 
 struct request {
@@ -105,8 +107,11 @@ static enum err update_send(struct session_registry *r, struct update *update)
         }
     }
     sessions_count_update();
-    return backend_query_begin(r->backend, update->shards[0]->leader, METHOD_SESSION_CHANGES, &q.message.base, &arena,
-                               &update->asking);
+    const struct backend_node_request call = {.node = update->shards[0]->leader,
+                                              .method = METHOD_SESSION_CHANGES,
+                                              .message = &q.message.base,
+                                              .timeout_ms = CALL_MS};
+    return backend_node_send(r->backend, &call, &arena, &update->attempt);
 }
 
 /* --- its answer --- */
@@ -114,9 +119,9 @@ static enum err update_send(struct session_registry *r, struct update *update)
 static enum err update_receive(struct session_registry *r, struct update *update)
 {
     SCOPED_ARENA(arena, SESSIONS_ARENA_BYTES);
-    ProtobufCMessage *reply;
-    TRY(backend_query_end(r->backend, &update->asking, &arena, &reply));
-    const Pb__ReadSessionChangesResult *answer = (const Pb__ReadSessionChangesResult *)(const void *)reply;
+    SCOPED_REPLY(reply);
+    TRY(backend_node_wait(&update->attempt, &arena, &reply));
+    const Pb__ReadSessionChangesResult *answer = (const Pb__ReadSessionChangesResult *)(const void *)reply.message;
     for (size_t i = 0; i < answer->n_doubtful; i++) {
         struct shard_sessions *shard = sessions_of(r, answer->doubtful[i]);
         if (shard != NULL) {

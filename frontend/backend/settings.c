@@ -5,7 +5,6 @@
 #include "proto/base/clock.h"
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
-#include "proto/rpc/level.h"
 
 #define KEEP_MS 2000
 #define KEY_BYTES_MAX 512
@@ -66,7 +65,7 @@ enum err settings_get(struct backend *b, Pb__SettingKind kind, const char *name,
     uint8_t room[KEY_BYTES_MAX];
     struct slice key = cache_key(kind, name, room);
     struct slice hit;
-    if (key.n == 0 || backend_level(b) < LEVEL_QUEUE) {
+    if (key.n == 0 || !backend_has(b, FEATURE_QUEUE)) {
         *out = NULL;
         return OK;
     }

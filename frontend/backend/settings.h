@@ -1,5 +1,5 @@
 /* The directory's settings (proto/schema/setting.proto), cached for a few seconds. Calls block the fiber, and fail as
- * backend_call does. Results lie in the arena. Below LEVEL_QUEUE there are no settings. */
+ * backend_call does. Results lie in the arena. Without FEATURE_QUEUE there are no settings. */
 #ifndef FRONTEND_BACKEND_SETTINGS_H
 #define FRONTEND_BACKEND_SETTINGS_H
 

@@ -2,7 +2,7 @@
  * to BODY_INLINE_MAX octets is attached to each request. A larger one is staged at each home chunk by chunk as it
  * arrives, so that a frontend holds at most one chunk of it, however many homes it has.
  *
- * From LEVEL_PACKED on the body and the record are compressed (proto/pack), once for all homes. A shard whose leader is
+ * With FEATURE_PACKED the body and the record are compressed (proto/pack), once for all homes. A shard whose leader is
  * still below that level gets them plain. All sizes here are octets of the mail.
  *
  * Only on a fiber: all but upload_begin and upload_status call storage. */

@@ -12,7 +12,6 @@
 #include "proto/message/normal.h"
 #include "proto/message/utf8.h"
 #include "proto/rpc/flags.h"
-#include "proto/rpc/level.h"
 
 /* Steps that one LIST may take: so many, and some more for each byte of the names, which is enough to match each name
  * with a few patterns. Patterns that are made to be slow reach the limit within a second or two. */
@@ -362,7 +361,7 @@ static bool needs_whole_list(const struct imap_list *l)
 /* Asks for a list in which a selected name keeps its place while folders come and go. */
 static void pages_choose(struct pages *p, const struct imap_list *l)
 {
-    if (selects_subscribed(l) && backend_level(p->session->cfg->backend) >= LEVEL_FOLDERS) {
+    if (selects_subscribed(l) && backend_has(p->session->cfg->backend, FEATURE_FOLDERS)) {
         p->beginning = needs_whole_list(l) ? FOLDER_LIST_UNSUBSCRIBED_FIRST : FOLDER_LIST_SUBSCRIBED;
         p->req.after = (ProtobufCBinaryData){.len = 1, .data = &p->beginning};
     }

@@ -1,10 +1,8 @@
 #include "frontend/imap/imap_metadata.h"
 
-#include "proto/rpc/level.h"
-
 bool imap_metadata_capable(const struct imap_session *s)
 {
-    return s->cfg->backend != NULL && backend_level(s->cfg->backend) >= LEVEL_METADATA;
+    return s->cfg->backend != NULL && backend_has(s->cfg->backend, FEATURE_METADATA);
 }
 
 bool imap_parse_metadata_mailbox(struct imap_cursor *c, char **out)

@@ -6,7 +6,6 @@
 #include "proto/base/rng.h"
 #include "proto/base/scope.h"
 #include "proto/message/message.h"
-#include "proto/rpc/level.h"
 
 #define PAGE_MESSAGES 100 /* few, since their flags grow old while scripts run */
 #define PAGE_COLUMNS (FETCH_COL_FLAGS | FETCH_COL_INTERNAL | FETCH_COL_SIZE)
@@ -14,7 +13,7 @@
 
 bool imap_sieve_capable(const struct imap_session *s)
 {
-    return s->cfg->scripts != NULL && backend_level(s->cfg->backend) >= LEVEL_SIEVE;
+    return s->cfg->scripts != NULL && backend_has(s->cfg->backend, FEATURE_SIEVE);
 }
 
 /* --- what a run is told --- */

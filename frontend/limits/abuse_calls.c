@@ -2,14 +2,13 @@
 
 #include "frontend/backend/backend_internal.h"
 #include "proto/base/metrics.h"
-#include "proto/rpc/level.h"
 
 METRIC_COUNTER(metric_failed, "pillarbox_guard_exchanges_failed_total",
                "Exchanges of counts and notes about clients with storage that failed");
 
 uint32_t abuse_calls_shards(const struct backend *b)
 {
-    return backend_level(b) < LEVEL_ABUSE ? 0 : abuse_shards(nodes_first_shards(b->nodes));
+    return backend_has(b, FEATURE_ABUSE) ? abuse_shards(nodes_first_shards(b->nodes)) : 0;
 }
 
 enum err abuse_calls_send(struct backend *b, struct shard_id shard, enum method method, const ProtobufCMessage *request,

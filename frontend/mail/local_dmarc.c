@@ -10,7 +10,6 @@
 #include "proto/base/scope.h"
 #include "proto/message/authres.h"
 #include "proto/message/mail_address.h"
-#include "proto/rpc/level.h"
 #include "proto/rpc/queue.h"
 
 #define LOOKUP_BYTES_MAX (1024 * 1024)
@@ -40,7 +39,7 @@ enum err local_dmarc_setting(struct backend *b, const char *address, enum dmarc_
     if (postmaster == NULL) {
         return ERR_NOMEM;
     }
-    if (backend_level(b) >= LEVEL_INCOMING) {
+    if (backend_has(b, FEATURE_INCOMING)) {
         TRY(backend_resolve(b, slice_str(postmaster), &arena, &r));
         TRY(settings_get(b, PB__SETTING_KIND__SETTING_INCOMING, r->domain, &arena, &setting));
     }

@@ -11,7 +11,6 @@
 #include "proto/base/scope.h"
 #include "proto/message/mail_address.h"
 #include "proto/message/utf8.h"
-#include "proto/rpc/level.h"
 #include "proto/rpc/queue.h"
 
 #define HOLD_BYTES_MAX 400
@@ -59,7 +58,7 @@ static enum err resolve_sender(const struct submit *s, enum submit_sender *out)
     const Pb__ReadResolveResult *r = NULL;
     const char *address = s->reverse_path;
     TRY(backend_resolve(s->cfg->backend, slice_str(address), s->arena, &r));
-    if (backend_level(s->cfg->backend) >= LEVEL_NOTICES) {
+    if (backend_has(s->cfg->backend, FEATURE_NOTICES)) {
         TRY(submit_srs_follow(s->cfg->backend, s->arena, &address, &r));
     }
     *out = address == s->reverse_path ? sender_by_targets(r) : SUBMIT_SENDER_REMOTE;
@@ -99,7 +98,8 @@ static bool declines_notices(const struct submit_mail *mail)
 }
 
 /* The QUEUE_FLAG_* that say who is told when the mail fails. With NO_DSN storage tells the account that the mail was
- * for, or holds it. It cannot below LEVEL_NOTICES, so there a sender with a mailbox here is told without a proof. */
+ * for, or holds it. It cannot without FEATURE_NOTICES, so there a sender with a mailbox here is told without a proof.
+ */
 static uint32_t notice_flags(const struct submit *s, const struct submit_mail *mail)
 {
     bool proven = s->sender_proven || s->kind == SUBMIT_USER;
@@ -109,7 +109,7 @@ static uint32_t notice_flags(const struct submit *s, const struct submit_mail *m
     if (mail->relayed && declines_notices(mail)) {
         return QUEUE_FLAG_NO_DSN | QUEUE_FLAG_KEEP;
     }
-    if (s->sender == SUBMIT_SENDER_LOCAL && (proven || backend_level(s->cfg->backend) < LEVEL_NOTICES)) {
+    if (s->sender == SUBMIT_SENDER_LOCAL && (proven || !backend_has(s->cfg->backend, FEATURE_NOTICES))) {
         return 0;
     }
     if (s->sender == SUBMIT_SENDER_REMOTE && proven) {
@@ -148,7 +148,7 @@ static enum err row_set_notices(struct submit *s, const struct submit_mail *mail
 /* The relay that writes the notice finds out whether a proven sender is ours. */
 void submit_set_origin(const struct submit *s, Pb__Origin *room, Pb__OpDeliver *op)
 {
-    if (backend_level(s->cfg->backend) < LEVEL_NOTICES) {
+    if (!backend_has(s->cfg->backend, FEATURE_NOTICES)) {
         return;
     }
     pb__origin__init(room);

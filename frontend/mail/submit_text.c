@@ -4,7 +4,6 @@
 #include "frontend/mail/upload_whole.h"
 #include "proto/base/scope.h"
 #include "proto/message/utf8.h"
-#include "proto/rpc/level.h"
 #include "proto/rpc/queue.h"
 
 #define DOWNGRADED_BYTES_MAX (16 * 1024 * 1024) /* above the longest DSN in any encoding */
@@ -31,7 +30,7 @@ static enum err find_recipients(struct backend *b, const struct submit_text *t, 
 static enum err check_recipients(struct backend *b, const struct submit_rcpts *to, struct submit_content *io_content)
 {
     for (size_t i = 0; i < to->n; i++) {
-        if (to->all[i].local && backend_level(b) < LEVEL_SIEVE) {
+        if (to->all[i].local && !backend_has(b, FEATURE_SIEVE)) {
             return ERR_UNSUPPORTED;
         }
         if (!to->all[i].local && !utf8_is_ascii(slice_str(to->all[i].address))) { /* the header names it too */

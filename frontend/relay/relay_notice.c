@@ -10,7 +10,6 @@
 #include "proto/base/rng.h"
 #include "proto/base/scope.h"
 #include "proto/message/mail_address.h"
-#include "proto/rpc/level.h"
 #include "proto/rpc/queue.h"
 
 #define DSN_BYTES_MAX (4u * 1024 * 1024) /* above the longest reply for each recipient of RELAY_NOTICES_MAX notices */
@@ -209,7 +208,7 @@ static enum err store_dsn(const struct script_config *scripts, struct relay_dsn 
     }
     d.notice = tells_failure(&dsn);
     d.expendable = !d.notice;
-    dsn.brief = full && d.notice && backend_level(scripts->backend) >= LEVEL_NOTICES;
+    dsn.brief = full && d.notice && backend_has(scripts->backend, FEATURE_NOTICES);
     dsn.open = dsn.for_owner && !dsn.brief;
     d.has_sieve = d.has_sieve && !dsn.brief;
     enum err e = deliver_dsn(scripts, &dsn, &d, arena);
@@ -272,7 +271,7 @@ static enum err queue_dsn(const struct relay_config *cfg, const struct relay_dsn
     return e;
 }
 
-/* Below LEVEL_NOTICES only the message's flag says so. */
+/* Without FEATURE_NOTICES only the message's flag says so. */
 static bool is_for_owner(const Pb__QueueWork *notice)
 {
     return notice->parcel->for_owner || (notice->message->flags & QUEUE_FLAG_OWNER_TOLD) != 0;

@@ -8,7 +8,6 @@
 #include "proto/base/log.h"
 #include "proto/base/mem.h"
 #include "proto/base/scope.h"
-#include "proto/rpc/level.h"
 
 #define CALL_ARENA_BYTES (8u << 20)
 #define ANSWER_MS 5000 /* beyond the time that the node may wait */
@@ -257,7 +256,7 @@ void relay_pollers_start(struct relay *r)
 {
     uint64_t nodes[NODES_MAX];
     /* An older node would give mail for other servers to a relay without a router. */
-    if (backend_level(r->config.backend) < (r->config.router == NULL ? LEVEL_LOCAL_RELAYS : LEVEL_QUEUE)) {
+    if (!backend_has(r->config.backend, r->config.router == NULL ? FEATURE_LOCAL_RELAYS : FEATURE_QUEUE)) {
         return;
     }
     size_t n = backend_node_ids(r->config.backend, nodes);

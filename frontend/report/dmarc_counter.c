@@ -3,7 +3,6 @@
 #include "frontend/backend/report_counter.h"
 #include "frontend/report/dmarc_row.h"
 #include "proto/base/mem.h"
-#include "proto/rpc/level.h"
 
 #define SUMS_BYTES_MAX (16 * 1024 * 1024)
 
@@ -35,7 +34,6 @@ enum err dmarc_counter_open(struct backend *b, const char *sender, uint64_t ever
                                               .bytes_max = SUMS_BYTES_MAX,
                                               .dropped = &metric_dropped,
                                               .method = METHOD_DMARC_COUNT,
-                                              .level = LEVEL_REPORTS,
                                               .count_type = &pb__dmarc_count__descriptor,
                                               .set_number = set_messages,
                                               .make_request = make_request};

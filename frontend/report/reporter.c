@@ -9,7 +9,6 @@
 #include "proto/base/mem.h"
 #include "proto/base/metrics.h"
 #include "proto/base/minmax.h"
-#include "proto/rpc/level.h"
 #include "proto/rpc/report.h"
 
 #define WORKERS_MAX 1024 /* so many that slow DNS does not lower the pace */
@@ -169,7 +168,7 @@ static void work_fiber(void *arg)
 
 static enum err await_level(struct reporter *r)
 {
-    while (backend_level(r->cfg.queue.backend) < LEVEL_REPORTS) {
+    while (!backend_has(r->cfg.queue.backend, FEATURE_REPORTS)) {
         TRY(chore_sleep(&r->chore, u64_min(lease_renew_ms(&r->lease), LOOK_MS_MAX)));
     }
     return OK;

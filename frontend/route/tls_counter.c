@@ -2,7 +2,6 @@
 
 #include <arpa/inet.h>
 
-#include "proto/rpc/level.h"
 #include "proto/schema/tls_report.pb-c.h"
 
 #define STORE_EVERY_MS 3000
@@ -107,7 +106,6 @@ enum err tls_counter_open(struct backend *backend, struct report_counter **out)
                                               .bytes_max = SUMS_BYTES_MAX,
                                               .dropped = &metric_dropped,
                                               .method = METHOD_TLS_COUNT,
-                                              .level = LEVEL_QUEUE,
                                               .count_type = &pb__tls_count__descriptor,
                                               .set_number = set_sessions,
                                               .make_request = make_request};

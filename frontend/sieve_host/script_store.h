@@ -1,5 +1,5 @@
 /* The Sieve scripts of accounts, and the operator's global ones. Calls block the fiber, and fail as backend_call does;
- * below LEVEL_SIEVE writes are ERR_UNSUPPORTED and there are no scripts. Results lie in the arena. */
+ * without FEATURE_SIEVE writes are ERR_UNSUPPORTED and there are no scripts. Results lie in the arena. */
 #ifndef FRONTEND_SIEVE_HOST_SCRIPT_STORE_H
 #define FRONTEND_SIEVE_HOST_SCRIPT_STORE_H
 

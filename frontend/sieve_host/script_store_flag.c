@@ -2,7 +2,6 @@
  * it is written before any script is. Frontends may go on using an answer from before the mark for
  * BACKEND_RESOLVED_MS, which the first activation waits out. */
 #include "frontend/backend/backend_caches.h"
-#include "frontend/backend/backend_lent.h"
 #include "frontend/backend/settings.h"
 #include "frontend/sieve_host/script_store_internal.h"
 #include "proto/base/clock.h"
@@ -52,6 +51,7 @@ static enum err user_flag_write(struct backend *b, const struct account_ref *a, 
 enum err script_store_flag(struct backend *b, const struct account_ref *a)
 {
     Pb__HasScripts flag = PB__HAS_SCRIPTS__INIT;
+    TRY(backend_require(b, FEATURE_SIEVE, NULL));
     enum err e = user_flag_read(b, a, &flag);
     if (e == ERR_INVAL) { /* an older node does not know the kind */
         return ERR_UNSUPPORTED;
@@ -74,14 +74,14 @@ void script_store_flag_await(struct backend *b, const struct account_ref *a)
 {
     Pb__HasScripts flag = PB__HAS_SCRIPTS__INIT;
     if (user_flag_read(b, a, &flag) != OK) {
-        backend_pause(b, BACKEND_RESOLVED_MS);
+        backend_pause(BACKEND_RESOLVED_MS);
         return;
     }
     if (flag.known) {
         return;
     }
     uint64_t over_ms = flag.set_ms + FLAG_WRITE_MS + CLOCKS_APART_MS + BACKEND_RESOLVED_MS;
-    backend_pause(b, u64_min(u64_minus(over_ms, backend_wall_ms(b)), BACKEND_RESOLVED_MS));
+    backend_pause(u64_min(u64_minus(over_ms, backend_wall_ms(b)), BACKEND_RESOLVED_MS));
     flag.known = true;
     enum err ignored = user_flag_write(b, a, flag);
     (void)ignored;

@@ -7,7 +7,6 @@
 #include "proto/base/rng.h"
 #include "proto/base/scope.h"
 #include "proto/message/mail_address.h"
-#include "proto/rpc/level.h"
 
 #define KEY_BYTES 32
 #define KEY_TRIES 4
@@ -46,7 +45,7 @@ static enum err srs_load(struct backend *b, struct arena *arena, struct srs *out
         if (setting != NULL && setting->srs->n_keys > 0) {
             *out = (struct srs){.keys = setting->srs,
                                 .day = (uint32_t)(clock_wall_ms(clock_system()) / DAY_MS),
-                                .without_tokens = backend_level(b) < LEVEL_SRS_SENDERS};
+                                .without_tokens = !backend_has(b, FEATURE_SRS_SENDERS)};
             return OK;
         }
         TRY(make_first_key(b));
@@ -89,7 +88,7 @@ enum err srs_reverse(struct backend *b, const char *recipient, struct arena *are
     struct srs srs;
     const char *found;
     SCOPED_ARENA(scratch, ARENA_BYTES);
-    if (!mail_address_is_srs(slice_str(recipient)) || backend_level(b) < LEVEL_QUEUE) {
+    if (!mail_address_is_srs(slice_str(recipient)) || !backend_has(b, FEATURE_QUEUE)) {
         return ERR_NOTFOUND;
     }
     TRY(srs_load(b, &scratch, &srs));

@@ -24,7 +24,7 @@ extern "C" {
 struct srs {
     const Pb__SrsKeys *keys; /* at least one */
     uint32_t day;            /* since 1970 */
-    bool without_tokens;     /* below LEVEL_SRS_SENDERS: every sender fits, up to the length of a path */
+    bool without_tokens;     /* without FEATURE_SRS_SENDERS: every sender fits, up to the length of a path */
 };
 
 /* The address in our `domain` that has the sender in it. ERR_LIMIT: the sender does not fit. ERR_INVAL: it is no

@@ -134,7 +134,7 @@ struct smtp_envelope {
     char *held;            /* after delivery: why the mails do not leave, or NULL */
     bool detail_folders;
     bool per_rcpt;    /* LMTP */
-    bool copies_wait; /* storage can keep copies for full mailboxes (LEVEL_COPIES_WAIT) */
+    bool copies_wait; /* storage can keep copies for full mailboxes (FEATURE_COPIES_WAIT) */
     uint32_t targets_max;
     struct smtp_target *targets;
     uint32_t n_targets, cap_targets;

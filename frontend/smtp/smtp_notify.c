@@ -5,7 +5,6 @@
 #include "proto/base/log.h"
 #include "proto/message/idn.h"
 #include "proto/message/mail_address.h"
-#include "proto/rpc/level.h"
 #include "proto/rpc/queue.h"
 
 #define NOTIFY_ANY (QUEUE_NOTIFY_SUCCESS | QUEUE_NOTIFY_FAILURE | QUEUE_NOTIFY_DELAY)
@@ -15,7 +14,7 @@ static const struct smtp_status good = {250, "2.0.0", "ok"};
 bool smtp_notify_possible(const struct smtp_session *s)
 {
     bool provable = smtp_verify_wanted(s) || !smtp_session_from_outside(s);
-    return provable && s->cfg->relay_accept && backend_level(s->cfg->backend) >= LEVEL_INCOMING;
+    return provable && s->cfg->relay_accept && backend_has(s->cfg->backend, FEATURE_INCOMING);
 }
 
 static bool prove_sender(struct smtp_session *s)
@@ -160,7 +159,7 @@ enum err smtp_notify_add_failures(const struct smtp_session *s, uint32_t commit_
 {
     const struct smtp_envelope *e = &s->envelope;
     struct failures all = {.envelope = e, .arena = arena, .op = op};
-    if (e->n_missed + e->n_remotes == 0 || backend_level(s->cfg->backend) < LEVEL_NOTICES) {
+    if (e->n_missed + e->n_remotes == 0 || !backend_has(s->cfg->backend, FEATURE_NOTICES)) {
         return OK;
     }
     for (uint32_t i = 0; i < e->n_rcpts; i++) {

@@ -3,7 +3,6 @@
 #include "frontend/backend/any_shard.h"
 #include "frontend/mail/submit.h"
 #include "frontend/smtp/smtp_notify.h"
-#include "proto/rpc/level.h"
 
 #define WAIT_STEP_MS 50
 #define WAIT_STEPS_MAX 100
@@ -11,7 +10,7 @@
 /* A cluster stays at its first level only until its nodes have met. */
 static bool cluster_is_new(const struct smtp_session *s)
 {
-    return backend_level(s->cfg->backend) <= LEVEL_FIRST;
+    return !backend_has(s->cfg->backend, FEATURE_CLUSTER);
 }
 
 bool smtp_queue_ready(struct smtp_session *s)
@@ -19,7 +18,7 @@ bool smtp_queue_ready(struct smtp_session *s)
     for (; cluster_is_new(s) && s->queue_waits < WAIT_STEPS_MAX; s->queue_waits++) {
         conn_pause(s->conn, WAIT_STEP_MS);
     }
-    return backend_level(s->cfg->backend) >= LEVEL_QUEUE;
+    return backend_has(s->cfg->backend, FEATURE_QUEUE);
 }
 
 /* The account may have moved since the login. */
@@ -57,7 +56,7 @@ enum err smtp_queue_prepare(struct smtp_session *s, struct arena *scratch)
 static unsigned offer_to_users(const struct smtp_session *s)
 {
     unsigned what = SMTP_OFFER_AUTH;
-    if (!cluster_is_new(s) && backend_level(s->cfg->backend) < LEVEL_QUEUE) {
+    if (!cluster_is_new(s) && !backend_has(s->cfg->backend, FEATURE_QUEUE)) {
         return what;
     }
     if (conn_is_tls(s->conn)) {

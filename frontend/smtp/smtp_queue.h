@@ -1,4 +1,4 @@
-/* Whether storage has a queue (LEVEL_QUEUE), and what a session is offered for that reason. */
+/* Whether storage has a queue (FEATURE_QUEUE), and what a session is offered for that reason. */
 #ifndef FRONTEND_SMTP_SMTP_QUEUE_H
 #define FRONTEND_SMTP_SMTP_QUEUE_H
 

@@ -6,7 +6,6 @@
 #include "frontend/smtp/smtp_lookup.h"
 #include "proto/base/scope.h"
 #include "proto/rpc/flags.h"
-#include "proto/rpc/level.h"
 
 #define SEEN_FULL_SLOTS 4096
 #define WARN_MS 2000 /* the client waits meanwhile */
@@ -35,10 +34,10 @@ void smtp_quota_remember(const struct smtp_envelope *e)
     }
 }
 
-/* Below LEVEL_QUOTA storage refuses a message that does not fit, so the size that MAIL declared counts. */
+/* Without FEATURE_QUOTA storage refuses a message that does not fit, so the size that MAIL declared counts. */
 static bool is_full(const struct smtp_session *s, const Pb__ReadAccountResult *a)
 {
-    uint64_t size = backend_level(s->cfg->backend) < LEVEL_QUOTA ? s->envelope.options.size : 0;
+    uint64_t size = !backend_has(s->cfg->backend, FEATURE_QUOTA) ? s->envelope.options.size : 0;
     return (a->quota_bytes > 0 && a->used_bytes + size >= a->quota_bytes) ||
            (a->quota_messages > 0 && a->used_messages >= a->quota_messages);
 }
@@ -95,7 +94,7 @@ static enum err check_account(struct smtp_session *s, const Pb__ResolvedTarget *
     if (redirects) {
         return OK;
     }
-    if (a->warning_due && backend_level(s->cfg->backend) >= LEVEL_QUOTA) {
+    if (a->warning_due && backend_has(s->cfg->backend, FEATURE_QUOTA)) {
         have_warned(s, t, arena);
     }
     return ERR_QUOTA;

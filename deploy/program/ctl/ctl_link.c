@@ -3,17 +3,22 @@
 #include <stdlib.h>
 #include <time.h>
 
+#include "deploy/program/cluster_tls.h"
+#include "deploy/program/roles.h"
+#include "deploy/program/server_config.h"
 #include "deploy/program/verbs/parallel.h"
+#include "frontend/backend/gateway.h"
 #include "proto/base/clock.h"
 #include "proto/base/mem.h"
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
 
 #define TIMEOUT_MS 300000      /* for a node, and for the turn of a copy */
-#define SHORT_TIMEOUT_MS 20000 /* for a full node to trim its logs, and for a leader to hear of the level */
+#define SHORT_TIMEOUT_MS 20000 /* for a full node to trim its logs */
 #define RETRY_MS 200
 #define PAUSE_MS 250
 #define THREADS_A_LEADER 3
+#define THREADS_MAX 64
 /* A leader forgets a copy after 10 s, so under a rate each thread must get its batch well before. */
 #define THREAD_BYTES_PER_S_MIN (128 * 1024)
 #define WHY_BYTES_MAX 8192
@@ -38,7 +43,7 @@ static uint64_t timeout_ms(enum method method, enum err e)
         e == ERR_LOCKED || e == ERR_SHUTDOWN || e == ERR_NOMEM) {
         return TIMEOUT_MS;
     }
-    if (method == METHOD_RESTORE && (e == ERR_FULL || e == ERR_UNSUPPORTED)) {
+    if (method == METHOD_RESTORE && e == ERR_FULL) {
         return SHORT_TIMEOUT_MS;
     }
     return 0;
@@ -69,8 +74,12 @@ static enum err link_call(const struct backup_link *link, struct shard_id shard,
 {
     struct ctl_link *l = link->ctx;
     const uint64_t began_ms = clock_mono_ms(clock_system());
-    const struct verb_exchange x = {
-        .shard = shard, .method = method, .message = request, .out_reply = out_reply, .out_attach = attach};
+    const struct verb_exchange x = {.shard = shard,
+                                    .method = method,
+                                    .message = request,
+                                    .out_reply = out_reply,
+                                    .out_attach = attach,
+                                    .once = true};
     enum err e;
     if (__atomic_load_n(&l->shared->failed, __ATOMIC_RELAXED) != OK) {
         return ERR_SHUTDOWN;
@@ -80,7 +89,7 @@ static enum err link_call(const struct backup_link *link, struct shard_id shard,
         if (attach != NULL) {
             buf_reset(attach);
         }
-        e = ctl_leaders_call(l->shared->leaders, &l->verb, &x);
+        e = verb_exchange(&l->verb, &x);
     } while (asks_again(l, method, e, began_ms));
     if (attach != NULL) {
         rate_keep(l->shared, attach->len);
@@ -94,7 +103,7 @@ enum err ctl_link_map(struct ctl_link *l, const Pb__ReadMapResult **out)
     enum err e;
     do {
         arena_reset(&l->verb.arena);
-        e = ctl_leaders_map(l->shared->leaders, &l->verb, out);
+        e = verb_map(&l->verb, out);
     } while (asks_again(l, METHOD_MAP, e, began_ms));
     return e;
 }
@@ -141,13 +150,13 @@ static int turn_compare(const void *a, const void *b)
 }
 
 /* Every leader's first shard, then every leader's second, and so on. Returns the number of leaders. */
-static uint32_t turns_order(struct ctl_leaders *leaders, uint32_t first, struct turn *turns, size_t n)
+static uint32_t turns_order(const Pb__ReadMapResult *map, uint32_t first, struct turn *turns, size_t n)
 {
     uint32_t count = 0;
     uint64_t leader = 0;
     uint64_t rank = 0;
     for (uint32_t i = 0; i < n; i++) {
-        turns[i] = (struct turn){ctl_leaders_get(leaders, (struct shard_id){first + i}), first + i};
+        turns[i] = (struct turn){first + i < map->n_leaders ? map->leaders[first + i] : 0, first + i};
     }
     qsort(turns, n, sizeof(*turns), turn_compare);
     for (size_t i = 0; i < n; i++) {
@@ -184,6 +193,7 @@ static enum err link_each(const struct backup_link *link, uint32_t first, uint32
 {
     struct ctl_link *l = link->ctx;
     struct ctl_link_shared *s = l->shared;
+    const Pb__ReadMapResult *map = &(Pb__ReadMapResult){.n_leaders = 0};
     const size_t n = (size_t)last + 1 - first;
     SCOPED(round_fini)
     struct round r = {
@@ -191,7 +201,8 @@ static enum err link_each(const struct backup_link *link, uint32_t first, uint32
     if (r.turns == NULL) {
         return ERR_NOMEM;
     }
-    uint64_t threads = u64_min(THREADS_A_LEADER * turns_order(s->leaders, first, r.turns, n), VERB_LEADERS_CALLERS_MAX);
+    (void)!verb_map(&l->verb, &map); /* without it the order is only less good */
+    uint64_t threads = u64_min(THREADS_A_LEADER * turns_order(map, first, r.turns, n), THREADS_MAX);
     if (s->bytes_per_s > 0) {
         threads = u64_min(threads, s->bytes_per_s / THREAD_BYTES_PER_S_MIN + 1);
     }
@@ -203,23 +214,57 @@ static enum err link_each(const struct backup_link *link, uint32_t first, uint32
 
 /* --- life --- */
 
+/* A command that was given a data directory calls other nodes with the certificate of the node that runs there, if it
+ * may read that. */
+static const struct rpc_tls *tls_find(struct ctl_link *l)
+{
+    const struct ctl *c = ctl_of(&l->verb);
+    SCOPED(config_fini) struct config cfg = {0};
+    SCOPED_BUF(quiet, WHY_BYTES_MAX);
+    if (!c->by_url && server_config_load(c->options, c->data_dir, &cfg, &quiet) == OK &&
+        cluster_tls_open(&cfg, CLUSTER_SIDE_FRONTEND, &l->own.tls, &quiet) == OK) {
+        return l->own.tls;
+    }
+    return l->verb.tls;
+}
+
+static enum err leaders_connect(struct ctl_link *l)
+{
+    const Pb__ReadMapResult *map;
+    size_t addresses = 0;
+    TRY(verb_map(&l->verb, &map));
+    for (size_t i = 0; i < map->n_nodes; i++) {
+        addresses += !map->nodes[i]->removed && map->nodes[i]->rpc[0] != '\0';
+    }
+    if (addresses <= 1) {
+        return OK;
+    }
+    (void)files_limit_raise(); /* for a connection to each node */
+    return backend_gateway_bypass(l->verb.backend, tls_find(l));
+}
+
 enum err ctl_link_open(struct ctl_link *l, struct verb *v, const char *command, uint64_t bytes_per_s)
 {
     uint32_t shards;
-    TRY(verb_shards(v, &shards)); /* the copies of c then need not ask for them */
+    TRY(verb_shards(v, &shards)); /* the copies of v then need not ask for them */
     *l = (struct ctl_link){
         .link = {.ctx = l, .call = link_call, .each = link_each, .shards = link_shards, .pause = link_pause},
         .verb = *v,
         .shared = &l->own,
         .own = {.command = command, .bytes_per_s = bytes_per_s, .began_us = clock_perf_us()}};
     arena_init(&l->verb.arena, v->arena.limit_bytes);
-    return ctl_leaders_open(v, &l->own.leaders);
+    l->verb.backend = NULL;
+    return leaders_connect(l);
 }
 
 void ctl_link_close(struct ctl_link *l)
 {
-    if (l->shared != NULL) {
-        ctl_leaders_close(l->own.leaders);
-        arena_fini(&l->verb.arena);
+    if (l->shared == NULL) {
+        return;
     }
+    if (l->verb.backend != NULL) {
+        backend_close(l->verb.backend);
+    }
+    rpc_tls_close(l->own.tls);
+    arena_fini(&l->verb.arena);
 }

@@ -3,12 +3,12 @@
 #ifndef DEPLOY_PROGRAM_CTL_CTL_LINK_H
 #define DEPLOY_PROGRAM_CTL_CTL_LINK_H
 
-#include "deploy/program/ctl/ctl_leaders.h"
+#include "deploy/program/ctl/ctl.h"
 #include "storage/backup/backup_link.h"
 
 /* What all threads of a command share. */
 struct ctl_link_shared {
-    struct ctl_leaders *leaders;
+    struct rpc_tls *tls; /* for the leaders, if the command has none */
     const char *command;
     uint64_t bytes_per_s; /* of attachments; 0: as fast as they come */
     uint64_t began_us;
@@ -18,7 +18,7 @@ struct ctl_link_shared {
 
 struct ctl_link {
     struct backup_link link;
-    struct verb verb; /* a copy, with an arena of its own */
+    struct verb verb; /* a copy, with an arena and a client of its own */
     struct ctl_link_shared *shared;
     struct ctl_link_shared own;
 };

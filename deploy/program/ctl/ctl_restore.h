@@ -45,7 +45,7 @@ struct mail_side {
     uint8_t prefix[5];    /* of the saved state */
     struct shard_id shard;
     struct account_id account;
-    struct pack_encoder *encoder; /* for mail that goes into the cluster; NULL below LEVEL_PACKED */
+    struct pack_encoder *encoder; /* for mail that goes into the cluster; NULL without FEATURE_PACKED */
 };
 /* Calls a method of the backup or of the cluster. attach (may be NULL) is emptied first. */
 MUST_CHECK enum err mail_ask(const struct mail_side *s, enum method method, const ProtobufCMessage *message,

@@ -6,12 +6,10 @@
 #include <unistd.h>
 
 #include "deploy/program/verbs/audit.h"
-#include "deploy/program/verbs/level.h"
 #include "deploy/program/ctl/ctl_restore.h"
 #include "deploy/program/ctl/ctl_text.h"
 #include "proto/base/mem.h"
 #include "proto/base/scope.h"
-#include "proto/rpc/level.h"
 #include "storage/backup/backup_account.h"
 #include "storage/kv/kv_lmdb.h"
 #include "storage/mailbox/pb.h"
@@ -69,11 +67,9 @@ enum err mail_ask(const struct mail_side *s, enum method method, const ProtobufC
                                         .message = message,
                                         .attach = body,
                                         .out_reply = out_reply,
-                                        .out_attach = attach};
+                                        .out_attach = attach,
+                                        .needs = s->encoder != NULL ? FEATURE_PACKED : FEATURE_NONE};
         arena_reset(&s->verb->arena);
-        if (s->encoder != NULL) { /* the shard's leader may hear of the level a moment after the node that was asked */
-            return verb_level_write(s->verb, LEVEL_PACKED, &x);
-        }
         return verb_exchange(s->verb, &x);
     }
     size_t n = protobuf_c_message_get_packed_size(message);
@@ -291,7 +287,7 @@ static enum err folders_restore(struct account_run *r)
 
 static enum err encoder_open(struct mail_side *to)
 {
-    enum err e = verb_level_await(to->verb, LEVEL_PACKED);
+    enum err e = verb_require(to->verb, FEATURE_PACKED);
     if (e == ERR_UNSUPPORTED) {
         return OK;
     }

@@ -6,7 +6,6 @@
 
 #include "deploy/program/verbs/audit.h"
 #include "deploy/program/verbs/cluster/growth.h"
-#include "deploy/program/verbs/level.h"
 #include "deploy/program/verbs/cluster/nodes.h"
 #include "deploy/program/verbs/parallel.h"
 #include "deploy/program/ctl/ctl_restore.h"
@@ -14,7 +13,6 @@
 #include "proto/base/clock.h"
 #include "proto/base/explain.h"
 #include "proto/base/scope.h"
-#include "proto/rpc/level.h"
 #include "storage/backup/backup_load.h"
 #include "deploy/program/ctl/ctl.h"
 
@@ -125,11 +123,7 @@ static enum err running_restore(struct running *r, struct backup_loaded *out, st
                                            .progress = on_progress,
                                            .waits = on_waits};
     TRY(members_await(r, why));
-    enum err e = verb_level_await(r->verb, LEVEL_RESTORE);
-    if (e == ERR_UNSUPPORTED) {
-        return EXPLAIN(why, e, "a running cluster must be at level %d for this: upgrade all its nodes", LEVEL_RESTORE);
-    }
-    TRY(e);
+    TRY(verb_require(r->verb, FEATURE_RESTORE));
     TRY(verb_audit_access(r->verb, "cluster", arena_printf(&r->verb->arena, "restore=all from=%s", r->asked->from)));
     TRY(ctl_link_open(&r->link, r->verb, "restore", 0));
     return backup_load(&r->link.link, &cfg, out, why);

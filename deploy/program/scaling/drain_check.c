@@ -9,16 +9,12 @@
 
 #define MIB_SHIFT 20
 
-static bool is_member(const Pb__NodeRow *row)
-{
-    return !row->removed && row->claim.len > 0;
-}
-
 /* A member that is no pod of the StatefulSet stays too. */
 static bool stays(const struct config *cfg, const Pb__NodeRow *row, uint32_t pods)
 {
     uint32_t ordinal;
-    return is_member(row) && !row->draining && !(kubernetes_ordinal(cfg, row->peer, &ordinal) && ordinal >= pods);
+    return verb_node_is_member(row) && !row->draining &&
+           !(kubernetes_ordinal(cfg, row->peer, &ordinal) && ordinal >= pods);
 }
 
 static enum err status_ask(struct verb *v, const Pb__NodeRow *row, Pb__ReadStatusResult *out)
@@ -35,8 +31,8 @@ static enum err status_ask(struct verb *v, const Pb__NodeRow *row, Pb__ReadStatu
                                       .reserve_bytes = s->reserve_bytes,
                                       .copy_bytes = s->copy_bytes};
     }
-    if (member.client != NULL) {
-        rpc_client_close(member.client);
+    if (member.backend != NULL) {
+        backend_close(member.backend);
     }
     arena_fini(&member.arena);
     return e;
@@ -95,7 +91,7 @@ uint64_t drain_copy_bytes(struct verb *v, const Pb__ReadMapResult *map)
     for (size_t i = 0; i < map->n_nodes; i++) {
         const Pb__NodeRow *row = map->nodes[i];
         Pb__ReadStatusResult s;
-        if (is_member(row) && !verb_node_is_down(map, row) && status_ask(v, row, &s) == OK) {
+        if (verb_node_is_member(row) && !verb_node_is_down(map, row) && status_ask(v, row, &s) == OK) {
             sum += s.copy_bytes;
         }
     }

@@ -15,6 +15,8 @@ struct verb_audit {
     enum err failed;    /* a change could not be noted */
     unsigned retry;     /* the method that was refused and may be tried again with these changes; 0: none */
     bool with_read;     /* verb_audit_access is under way */
+    void (*describe)(void *user, const struct backend_request *req);
+    void *describe_user;
 };
 
 enum err verb_audit_new(const struct verb *v, struct verb_audit **out)
@@ -99,15 +101,25 @@ enum err verb_audit_access(struct verb *v, const char *subject, const char *what
     return verb_map(v, &map);
 }
 
+void verb_audit_each(struct verb *v, void (*describe)(void *user, const struct backend_request *req), void *user)
+{
+    v->audit->describe = describe;
+    v->audit->describe_user = user;
+}
+
 /* A kick changes only what a leader has in memory, so it travels as a read. */
 static bool carries_words(const struct verb_audit *a, enum method method)
 {
     return method_info(method)->write || method == METHOD_SESSION_KICK || a->with_read;
 }
 
-enum err verb_audit_pack(struct verb_audit *a, enum method method, struct buf *out)
+enum err verb_audit_pack(struct verb_audit *a, const struct backend_request *req, struct buf *out)
 {
+    const enum method method = req->method;
     Pb__Audited front = PB__AUDITED__INIT;
+    if (a->describe != NULL) {
+        a->describe(a->describe_user, req);
+    }
     if (!carries_words(a, method)) {
         return OK;
     }

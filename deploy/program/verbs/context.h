@@ -5,7 +5,7 @@
 #include "deploy/program/verbs/caller.h"
 #include "proto/base/arena.h"
 
-struct rpc_client;
+struct backend;
 struct rpc_tls;
 struct verb_audit;
 
@@ -41,7 +41,7 @@ struct verb {
     struct arena arena;       /* for replies and for the verb, which may reset it */
     struct verb_audit *audit; /* audit.h */
 
-    struct rpc_client *client; /* NULL until the first call */
+    struct backend *backend; /* NULL until the first call (call.h) */
     const char *url;
     struct rpc_tls *tls; /* for tcp; NULL: plain */
     uint32_t shards;     /* of the cluster; read with the first verb_shards() */

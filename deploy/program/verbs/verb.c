@@ -16,8 +16,8 @@ enum err verb_open(struct verb *v, const struct verb_caller *caller, const char 
 
 void verb_close(struct verb *v)
 {
-    if (v->client != NULL) {
-        rpc_client_close(v->client);
+    if (v->backend != NULL) {
+        backend_close(v->backend);
     }
     rpc_tls_close(v->tls);
     verb_audit_free(v->audit);

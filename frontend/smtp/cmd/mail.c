@@ -5,7 +5,6 @@
 #include "frontend/smtp/smtp_verify.h"
 #include "proto/base/piece.h"
 #include "proto/message/mail_address.h"
-#include "proto/rpc/level.h"
 
 static struct smtp_status mail_check(struct smtp_session *s, const struct smtp_path *from)
 {
@@ -60,7 +59,7 @@ static struct smtp_status mail_begin(struct smtp_session *s, struct slice args)
     smtp_session_id(s, s->envelope.id);
     s->envelope.begin_ms = smtp_session_mono_ms(s);
     s->envelope.sent_copy = s->authenticated && s->cfg->sent_copy && smtp_queue_ready(s);
-    s->envelope.copies_wait = backend_level(s->cfg->backend) >= LEVEL_COPIES_WAIT;
+    s->envelope.copies_wait = backend_has(s->cfg->backend, FEATURE_COPIES_WAIT);
     s->envelope.reverse_path = reverse_path(s, &from);
     if (s->envelope.reverse_path == NULL) {
         return smtp_status_of(ERR_NOMEM, false);

@@ -7,14 +7,12 @@
 
 #include "deploy/program/config.h"
 #include "deploy/program/ctl/ctl_backup.h"
-#include "deploy/program/verbs/level.h"
 #include "deploy/program/verbs/directory/list.h"
 #include "deploy/program/verbs/directory/setting.h"
 #include "proto/base/clock.h"
 #include "proto/base/explain.h"
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
-#include "proto/rpc/level.h"
 #include "storage/backup/backup_chains.h"
 #include "deploy/program/ctl/ctl.h"
 
@@ -239,8 +237,9 @@ static enum err time_record(struct rotation *r)
     setting.name = name;
     setting.backup = &time;
     op.setting = &setting;
-    enum err e = verb_level_write(r->verb, LEVEL_BACKUP_TIME,
-                                  &(struct verb_exchange){.method = METHOD_SETTING_SET, .message = &op.base});
+    enum err e = verb_exchange(
+        r->verb,
+        &(struct verb_exchange){.method = METHOD_SETTING_SET, .message = &op.base, .needs = FEATURE_BACKUP_TIME});
     if (e == ERR_UNSUPPORTED || e == ERR_INVAL) { /* an older leader does not know the kind */
         fputs("pillarbox ctl: backup rotate: the backup is good, but the cluster's level is too low to keep its time\n",
               stderr);

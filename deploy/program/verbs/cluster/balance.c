@@ -1,9 +1,7 @@
 #include "deploy/program/verbs/cluster/balance.h"
 
 #include "deploy/program/verbs/audit.h"
-#include "deploy/program/verbs/level.h"
 #include "deploy/program/verbs/cluster/nodes.h"
-#include "proto/rpc/level.h"
 
 static const struct shard_id directory = {0};
 
@@ -11,7 +9,7 @@ enum err verb_balance_read(struct verb *v, const Pb__ReadBalance *req, const Pb_
 {
     ProtobufCMessage *reply = NULL;
     enum err e = verb_call(v, directory, (struct account_id){0}, METHOD_BALANCE, &req->base, &reply);
-    if (e == ERR_UNSUPPORTED && verb_level_await(v, LEVEL_PLANS) == OK) {
+    if (e == ERR_UNSUPPORTED && verb_require(v, FEATURE_PLANS) == OK) {
         e = verb_call(v, directory, (struct account_id){0}, METHOD_BALANCE, &req->base, &reply);
     }
     *out = (const Pb__ReadBalanceResult *)(const void *)reply;

@@ -5,7 +5,6 @@
 #include <time.h>
 
 #include "deploy/program/verbs/audit.h"
-#include "deploy/program/verbs/level.h"
 #include "proto/base/minmax.h"
 #include "proto/rpc/level.h"
 #include "storage/mailbox/pb.h"
@@ -31,7 +30,7 @@ static enum err growth_ask(struct verb *v, struct verb_growth *out)
 
 enum err verb_growth_read(struct verb *v, struct verb_growth *out)
 {
-    TRY(verb_level_await(v, LEVEL_GROWTH));
+    TRY(verb_require(v, FEATURE_GROWTH));
     return growth_ask(v, out);
 }
 

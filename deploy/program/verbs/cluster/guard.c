@@ -2,9 +2,7 @@
 
 #include <stdio.h>
 
-#include "deploy/program/verbs/level.h"
 #include "proto/base/clock.h"
-#include "proto/rpc/level.h"
 
 bool verb_guard_address(const char *command, const char *text, struct network_address *out)
 {
@@ -36,7 +34,7 @@ enum err verb_guard_good_until(struct verb *v, const struct network_address *a, 
     struct shard_id shard;
     req.kind = CLIENT_RECORD_ALLOWLIST;
     req.key = abuse_key(ABUSE_TOPIC_ALLOWLIST, ABUSE_ADDRESS, network_address_client(a));
-    TRY(verb_level_await(v, LEVEL_ABUSE));
+    TRY(verb_require(v, FEATURE_ABUSE));
     TRY(verb_guard_shard(v, req.key, &shard));
     TRY(verb_call(v, shard, (struct account_id){0}, METHOD_GUARD_RECALL, &req.base, &reply));
     const Pb__ReadGuardRecallResult *note = (const Pb__ReadGuardRecallResult *)(const void *)reply;

@@ -2,26 +2,12 @@
 #ifndef DEPLOY_PROGRAM_VERBS_CLUSTER_NODES_H
 #define DEPLOY_PROGRAM_VERBS_CLUSTER_NODES_H
 
+#include "deploy/program/verbs/cluster/map_facts.h"
 #include "deploy/program/verbs/verb.h"
 
 /* The leaders hear of a drain with a delay, and may give the node replicas until then. */
 #define VERB_DRAIN_HEARD_MS 3000
 
-/* "member", "draining", "away" (not reached for long), "waiting" (nobody has claimed the row yet) or "removed". */
-const char *verb_node_state(const Pb__ReadMapResult *map, const Pb__NodeRow *row);
-/* What keeps the node from leading, or NULL: "full"; "+600.0s", in the arena. */
-const char *verb_node_disk(const Pb__ReadMapResult *map, const Pb__NodeRow *row);
-const char *verb_node_clock(struct verb *v, const Pb__ReadMapResult *map, const Pb__NodeRow *row);
-/* The cluster's setting. */
-uint32_t verb_replicas(const Pb__ReadMapResult *map);
-/* Whether the member does not answer the node that was asked. */
-bool verb_node_is_down(const Pb__ReadMapResult *map, const Pb__NodeRow *row);
-/* How many members do not answer the node that was asked. */
-size_t verb_nodes_down(const Pb__ReadMapResult *map);
-/* How many members have joined and were not removed. */
-size_t verb_members(const Pb__ReadMapResult *map);
-/* Whether the shard has no leader because half of the nodes or more are down. Prints which on stderr. */
-bool verb_no_majority(struct verb *v, struct shard_id shard);
 /* Whether the shard is settled and none of its nodes is down. */
 bool verb_shard_whole(const Pb__ReadShardResult *s);
 /* Reads a node id from an argument. False: it is none, and the reason was printed. */

@@ -3,7 +3,6 @@
 
 #include "deploy/program/verbs/audit.h"
 #include "deploy/program/verbs/cluster/balance.h"
-#include "deploy/program/verbs/level.h"
 #include "deploy/program/verbs/cluster/nodes.h"
 #include "storage/directory/cluster.h"
 
@@ -11,7 +10,7 @@ static enum err replicas_set(struct verb *v, uint32_t replicas)
 {
     Pb__OpPlacementSet op = PB__OP_PLACEMENT_SET__INIT;
     const Pb__ReadMapResult *map;
-    TRY(verb_level_await(v, LEVEL_PLANS));
+    TRY(verb_require(v, FEATURE_PLANS));
     TRY(verb_map(v, &map));
     uint32_t before = DIR_DIRECTORY_REPLICAS_MAX;
     if (map->cluster != NULL && map->cluster->directory_replicas != 0) {

@@ -1,7 +1,6 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "deploy/program/verbs/level.h"
 #include "deploy/program/verbs/cluster/nodes.h"
 #include "deploy/program/ctl/ctl_out.h"
 #include "proto/base/minmax.h"
@@ -33,9 +32,9 @@ static void cluster_hex(const Pb__ReadMapResult *map, char out[33])
     u128_hex(&id, out);
 }
 
-static bool is_restoring(const Pb__ReadMapResult *map)
+static uint32_t level_of(const Pb__ReadMapResult *map)
 {
-    return map->cluster != NULL && map->cluster->restoring;
+    return u32_max(map->cluster == NULL ? 0 : map->cluster->level, LEVEL_FIRST);
 }
 
 static void head_print(struct verb *v, const Pb__ReadMapResult *map)
@@ -47,17 +46,17 @@ static void head_print(struct verb *v, const Pb__ReadMapResult *map)
     if (ctl_out_form(v) == CTL_LINES) {
         printf("cluster  %s\nanswers  node %" PRIu64 ", leads %zu\nshards   %zu, led %zu\n", hex, map->node,
                cluster_status_leads(map, map->node), map->n_leaders, led);
-        printf("level    %u (node %" PRIu64 "'s program knows %u)\nreplicas %u\n", verb_level_of(map), map->node, known,
+        printf("level    %u (node %" PRIu64 "'s program knows %u)\nreplicas %u\n", level_of(map), map->node, known,
                verb_replicas(map));
-        if (is_restoring(map)) {
+        if (verb_is_restoring(map)) {
             printf("restore  not complete: the cluster serves nobody until `restore` has ended\n");
         }
         return;
     }
     CTL_FIELDS(v, {CTL_TEXT("cluster", hex)}, {CTL_NUMBER("node", map->node), .title = "node that answers"},
-               {CTL_NUMBER("shards", map->n_leaders)}, {CTL_NUMBER("led", led)},
-               {CTL_NUMBER("level", verb_level_of(map))}, {CTL_NUMBER("program_level", known)},
-               {CTL_NUMBER("replicas", verb_replicas(map))}, {CTL_BOOL("restoring", is_restoring(map))});
+               {CTL_NUMBER("shards", map->n_leaders)}, {CTL_NUMBER("led", led)}, {CTL_NUMBER("level", level_of(map))},
+               {CTL_NUMBER("program_level", known)}, {CTL_NUMBER("replicas", verb_replicas(map))},
+               {CTL_BOOL("restoring", verb_is_restoring(map))});
 }
 
 static void nodes_print(struct verb *v, const Pb__ReadMapResult *map)
@@ -70,7 +69,7 @@ static void nodes_print(struct verb *v, const Pb__ReadMapResult *map)
                 {CTL_TEXT("peer", r->peer), .before = "\tpeer="}, {CTL_TEXT("rpc", r->rpc), .before = "\trpc="},
                 {CTL_TEXT("events", r->events), .before = "\tevents="},
                 {CTL_TEXT("disk", verb_node_disk(map, r)), .before = "\tdisk=", .optional = true},
-                {CTL_TEXT("clock", verb_node_clock(v, map, r)), .before = "\tclock=", .optional = true});
+                {CTL_TEXT("clock", verb_node_clock(&v->arena, map, r)), .before = "\tclock=", .optional = true});
     }
     ctl_out_end(v);
 }
@@ -117,7 +116,7 @@ static int cluster_status_run(struct verb *v, int argc, char **argv)
         leaders_print(v, map);
     }
     ctl_out_end(v);
-    if (cluster_status_leads(map, 0) == 0 && verb_nodes_down(map) == 0 && !is_restoring(map)) {
+    if (cluster_status_leads(map, 0) == 0 && verb_nodes_down(map) == 0 && !verb_is_restoring(map)) {
         return 0;
     }
     return 1;

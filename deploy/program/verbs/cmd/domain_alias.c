@@ -2,10 +2,8 @@
 
 #include "deploy/program/verbs/directory/alias.h"
 #include "deploy/program/verbs/input.h"
-#include "deploy/program/verbs/level.h"
 #include "deploy/program/verbs/directory/names.h"
 #include "deploy/program/verbs/cluster/nodes.h"
-#include "proto/rpc/level.h"
 
 #define WHAT "domain alias"
 #define CHAIN_MAX 10
@@ -65,7 +63,7 @@ static enum err alias_set(struct verb *v, struct aliasing *a)
     if (address == NULL) {
         return ERR_NOMEM;
     }
-    TRY(verb_level_await(v, LEVEL_RECIPIENTS));
+    TRY(verb_require(v, FEATURE_RECIPIENTS));
     return verb_alias_change(v, address, alias_edit, a);
 }
 

@@ -2,13 +2,11 @@
 
 #include "deploy/program/verbs/audit.h"
 #include "deploy/program/verbs/input.h"
-#include "deploy/program/verbs/level.h"
 #include "deploy/program/verbs/directory/list.h"
 #include "deploy/program/verbs/directory/names.h"
 #include "deploy/program/ctl/ctl_out.h"
 #include "deploy/program/verbs/users/quota.h"
 #include "deploy/program/verbs/directory/setting.h"
-#include "proto/rpc/level.h"
 #include "storage/directory/directory.h"
 
 #define WHAT "domain default-quota"
@@ -76,7 +74,7 @@ static enum err default_read(struct verb *v, const char *domain, struct defaults
 /* The users come first: a run that is repeated must still know the old default. */
 static enum err default_write(struct verb *v, struct defaults *d)
 {
-    TRY(verb_level_await(v, LEVEL_ACCOUNTS));
+    TRY(verb_require(v, FEATURE_ACCOUNTS));
     if (d->existing) {
         TRY(verb_list_visit(v, PB__READ_DIRECTORY_LIST__WHAT__ACCOUNTS, d->domain, user_follow, d));
     }

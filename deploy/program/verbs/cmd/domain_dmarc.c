@@ -1,10 +1,8 @@
 #include "deploy/program/verbs/audit.h"
 #include "deploy/program/verbs/input.h"
-#include "deploy/program/verbs/level.h"
 #include "deploy/program/verbs/directory/names.h"
 #include "deploy/program/ctl/ctl_out.h"
 #include "deploy/program/verbs/directory/setting.h"
-#include "proto/rpc/level.h"
 
 #define WHAT "domain dmarc"
 #define POLICIES 3
@@ -44,7 +42,7 @@ static enum err policy_edit(struct verb *v, Pb__OpSettingSet *op, void *user)
 
 static enum err policy_set(struct verb *v, const char *domain, Pb__Incoming *value)
 {
-    TRY(verb_level_await(v, LEVEL_INCOMING));
+    TRY(verb_require(v, FEATURE_INCOMING));
     return verb_setting_change(v, PB__SETTING_KIND__SETTING_INCOMING, domain, policy_edit, value);
 }
 

@@ -4,7 +4,6 @@
 #include "deploy/program/verbs/audit.h"
 #include "deploy/program/verbs/directory/items.h"
 #include "deploy/program/verbs/input.h"
-#include "deploy/program/verbs/level.h"
 #include "deploy/program/verbs/directory/names.h"
 #include "deploy/program/ctl/ctl_out.h"
 #include "deploy/program/verbs/directory/relayed.h"
@@ -13,7 +12,6 @@
 #include "frontend/route/route_rule.h"
 #include "proto/base/scope.h"
 #include "proto/message/mail_address.h"
-#include "proto/rpc/level.h"
 
 #define WHAT "domain relay"
 
@@ -132,7 +130,7 @@ static enum err domain_write(struct verb *v, const struct relaying *r)
 static enum err relaying_change(struct verb *v, struct relaying *r)
 {
     enum verb_relayed how = r->action->how;
-    TRY(verb_level_await(v, LEVEL_RECIPIENTS));
+    TRY(verb_require(v, FEATURE_RECIPIENTS));
     if (how != VERB_RELAYED_LISTED && how != r->old) {
         TRY(domain_write(v, r));
     }

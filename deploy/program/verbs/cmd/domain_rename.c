@@ -6,7 +6,6 @@
 
 #include "deploy/program/verbs/audit.h"
 #include "deploy/program/verbs/input.h"
-#include "deploy/program/verbs/level.h"
 #include "deploy/program/verbs/directory/list.h"
 #include "deploy/program/verbs/directory/names.h"
 #include "deploy/program/verbs/cluster/nodes.h"
@@ -15,7 +14,6 @@
 #include "deploy/program/verbs/directory/rename.h"
 #include "deploy/program/verbs/directory/setting.h"
 #include "proto/message/mail_address.h"
-#include "proto/rpc/level.h"
 #include "storage/directory/settings.h"
 
 #define WHAT "domain rename"
@@ -272,7 +270,7 @@ static enum err leftover_drop(struct verb *v, size_t i, void *user)
 
 static enum err domain_rename(struct verb *v, struct renaming *r)
 {
-    TRY(verb_level_await(v, LEVEL_ACCOUNTS));
+    TRY(verb_require(v, FEATURE_ACCOUNTS));
     if (r->merges) {
         TRY(verb_list_visit(v, USERS, r->old_domain, user_check, r));
         TRY(verb_list_visit(v, ALIASES, r->old_domain, alias_check, r));

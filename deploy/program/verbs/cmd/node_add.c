@@ -2,10 +2,8 @@
 #include <string.h>
 
 #include "deploy/program/verbs/input.h"
-#include "deploy/program/verbs/level.h"
 #include "deploy/program/verbs/cluster/nodes.h"
 #include "proto/base/minmax.h"
-#include "proto/rpc/level.h"
 #include "storage/directory/nodes.h"
 
 static char *node_add_text(const char *option)
@@ -19,16 +17,15 @@ static char *node_add_text(const char *option)
 
 static int limit_explain(struct verb *v, const Pb__OpNodeSet *op)
 {
-    const Pb__ReadMapResult *map;
     if (size_max(size_max(strlen(op->peer), strlen(op->zone)), size_max(strlen(op->rpc), strlen(op->events))) >
         DIR_NODE_ADDRESS_BYTES_MAX) {
         fprintf(stderr, "pillarbox ctl: node add: the limit for an address or a zone is %d bytes\n",
                 DIR_NODE_ADDRESS_BYTES_MAX);
-    } else if (verb_map(v, &map) == OK && verb_level_of(map) < LEVEL_MANY_NODES) {
+    } else if (verb_require(v, FEATURE_MANY_NODES) == ERR_UNSUPPORTED) {
         fprintf(stderr,
-                "pillarbox ctl: node add: a cluster has at most %d nodes below level %d, and this one is at level %u; "
-                "the limit is %d once all nodes run this version (see `pillarbox ctl cluster status`)\n",
-                DIR_NODES_FEW_MAX, LEVEL_MANY_NODES, verb_level_of(map), DIR_NODES_LIVE_MAX);
+                "pillarbox ctl: node add: a cluster has at most %d nodes while some node runs an older version (see "
+                "`pillarbox ctl cluster status`)\n",
+                DIR_NODES_FEW_MAX);
     } else {
         fprintf(stderr,
                 "pillarbox ctl: node add: a cluster has at most %d nodes; those that have not joined yet count towards "

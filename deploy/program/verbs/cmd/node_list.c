@@ -10,7 +10,7 @@ static void node_list_print(struct verb *v, const Pb__ReadMapResult *map, const 
             {CTL_TEXT("events", r->events), .before = "\tevents="},
             {CTL_TEXT("zone", dir_node_zone(r)), .before = "\tzone="},
             {CTL_TEXT("disk", verb_node_disk(map, r)), .before = "\tdisk=", .optional = true},
-            {CTL_TEXT("clock", verb_node_clock(v, map, r)), .before = "\tclock=", .optional = true},
+            {CTL_TEXT("clock", verb_node_clock(&v->arena, map, r)), .before = "\tclock=", .optional = true},
             {CTL_TEXT("host", host[0] == '\0' ? NULL : host), .before = "\thost=", .optional = true});
 }
 

@@ -1,5 +1,4 @@
 #include "deploy/program/verbs/audit.h"
-#include "deploy/program/verbs/level.h"
 #include "deploy/program/verbs/sending/route.h"
 #include "deploy/program/verbs/directory/setting.h"
 #include "deploy/program/ctl/ctl_text.h"
@@ -9,7 +8,6 @@
 #include "proto/base/piece.h"
 #include "proto/base/scope.h"
 #include "proto/message/mail_address.h"
-#include "proto/rpc/level.h"
 
 #define NAME_BYTES_MAX 63
 
@@ -217,7 +215,7 @@ static enum err add_route(struct verb *v, const char *name, struct addition *a)
         return EXPLAIN(a->why, ERR_INVAL, "%s", problem);
     }
     if (route_decides(&a->route, ROUTE_TOPIC_DKIM)) { /* an older leader would take the route, and overlook the field */
-        TRY(verb_level_await(v, LEVEL_ROUTE_DKIM));
+        TRY(verb_require(v, FEATURE_ROUTE_DKIM));
     }
     enum err e = verb_setting_change(v, PB__SETTING_KIND__SETTING_ROUTE, name, put_route, a);
     if (e == ERR_LIMIT) {

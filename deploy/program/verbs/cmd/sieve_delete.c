@@ -38,7 +38,7 @@ static int sieve_delete_run(struct verb *v, int argc, char **argv)
         return verb_sieve_fail(&s, name, e);
     }
     if (s.global && waits) {
-        verb_sieve_global_await(&s);
+        verb_sieve_global_await();
     }
     return 0;
 }

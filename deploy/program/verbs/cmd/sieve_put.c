@@ -37,7 +37,7 @@ static enum err put_global(struct verb_sieve *s, const struct putting *p)
     struct slice text = buf_slice(&p->file.text);
     TRY(verb_sieve_global_set(s, p->name, &text));
     if (p->waits) {
-        verb_sieve_global_await(s);
+        verb_sieve_global_await();
     }
     if (verb_sieve_global_runs(p->name)) {
         printf("\"%s\" is stored, and runs at each delivery\n", p->name);

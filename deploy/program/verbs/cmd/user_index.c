@@ -2,10 +2,8 @@
 
 #include "deploy/program/verbs/audit.h"
 #include "deploy/program/verbs/input.h"
-#include "deploy/program/verbs/level.h"
 #include "deploy/program/verbs/cluster/nodes.h"
 #include "deploy/program/ctl/ctl_out.h"
-#include "proto/rpc/level.h"
 
 static const char *switch_words(bool off)
 {
@@ -23,7 +21,7 @@ static enum err user_index(struct verb *v, const char *name, Pb__OpIndexSet *op)
         op->account = x.account.v;
         x.message = &op->base;
         verb_audit(v, r->name, switch_words(r->index_off), switch_words(op->off));
-        TRY(verb_level_write(v, LEVEL_TEXT_INDEX, &x));
+        TRY(verb_exchange(v, &x));
         TRY(verb_account_read(v, x.shard, x.account, &r));
     }
     ctl_out_object(v);

@@ -4,12 +4,10 @@
 #include <string.h>
 
 #include "deploy/program/verbs/audit.h"
-#include "deploy/program/verbs/level.h"
 #include "deploy/program/verbs/directory/list.h"
 #include "deploy/program/verbs/directory/names.h"
 #include "deploy/program/verbs/directory/setting.h"
 #include "proto/message/mail_address.h"
-#include "proto/rpc/level.h"
 
 /* --- names --- */
 
@@ -115,8 +113,7 @@ enum err verb_rename_in_directory(struct verb *v, const char *from, const char *
     op.to = (char *)(uintptr_t)to;
     op.account = account;
     verb_audit(v, from, arena_printf(&v->arena, "name=%s", from), arena_printf(&v->arena, "name=%s", to));
-    return verb_level_write(v, LEVEL_ACCOUNTS,
-                            &(struct verb_exchange){.method = METHOD_DIR_ACCOUNT_RENAME, .message = &op.base});
+    return verb_exchange(v, &(struct verb_exchange){.method = METHOD_DIR_ACCOUNT_RENAME, .message = &op.base});
 }
 
 enum err verb_rename_in_shard(struct verb *v, const char *name, struct shard_id shard, struct account_id account)
@@ -134,7 +131,7 @@ enum err verb_rename_in_shard(struct verb *v, const char *name, struct shard_id 
     }
     op.account = account.v;
     op.name = (char *)(uintptr_t)name;
-    return verb_level_write(v, LEVEL_ACCOUNTS, &x);
+    return verb_exchange(v, &x);
 }
 
 /* --- what refers to it --- */

@@ -6,11 +6,9 @@
 #include "deploy/program/verbs/directory/items.h"
 #include "deploy/program/verbs/directory/identity.h"
 #include "deploy/program/verbs/input.h"
-#include "deploy/program/verbs/level.h"
 #include "deploy/program/verbs/directory/names.h"
 #include "deploy/program/verbs/directory/setting.h"
 #include "proto/base/scope.h"
-#include "proto/rpc/level.h"
 #include "storage/directory/settings.h"
 
 struct change {
@@ -105,7 +103,7 @@ static enum err setting_edit(struct verb *v, Pb__OpSettingSet *op, void *user)
 enum err verb_senders_change(struct verb *v, const char *user, verb_senders_edit edit, const struct verb_senders *given)
 {
     struct change ch = {.edit = edit, .given = given};
-    TRY(verb_level_await(v, LEVEL_RECIPIENTS));
+    TRY(verb_require(v, FEATURE_RECIPIENTS));
     enum err e = verb_setting_change(v, PB__SETTING_KIND__SETTING_SENDERS, user, setting_edit, &ch);
     if (e == ERR_EXISTS) {
         return OK;

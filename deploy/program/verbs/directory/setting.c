@@ -2,7 +2,6 @@
 
 #include <stdio.h>
 
-#include "deploy/program/verbs/level.h"
 #include "deploy/program/verbs/cluster/nodes.h"
 #include "storage/directory/settings.h"
 
@@ -82,8 +81,9 @@ enum err verb_setting_change(struct verb *v, Pb__SettingKind kind, const char *n
             op.setting = &fresh;
         }
         TRY(edit(v, &op, user));
-        e = verb_level_write(v, dir_setting_level(op.setting),
-                             &(struct verb_exchange){.method = METHOD_SETTING_SET, .message = &op.base});
+        const enum feature needs = (enum feature)dir_setting_level(op.setting);
+        e = verb_exchange(v,
+                          &(struct verb_exchange){.method = METHOD_SETTING_SET, .message = &op.base, .needs = needs});
     }
     return e;
 }

@@ -4,18 +4,13 @@
 
 #include "deploy/program/verbs/audit.h"
 #include "deploy/program/verbs/input.h"
-#include "deploy/program/verbs/level.h"
 #include "deploy/program/verbs/directory/names.h"
 #include "deploy/program/verbs/cluster/nodes.h"
 #include "deploy/program/ctl/ctl_text.h"
-#include "frontend/backend/backend_lent.h"
-#include "proto/base/clock.h"
 #include "proto/base/scope.h"
 #include "proto/message/mail_address.h"
-#include "proto/rpc/level.h"
 #include "proto/rpc/script.h"
 #include "proto/schema/script.pb-c.h"
-#include "storage/mailbox/pb.h"
 
 #define LINE_BYTES_MAX 4096
 
@@ -30,50 +25,19 @@ static bool changes_a_script(const struct backend_request *req)
     return op->offset + op->piece.len == (size_t)op->program_bytes + op->text_bytes;
 }
 
-static enum err lent_exchange(const struct verb_sieve *s, const struct backend_request *req, struct buf *meta,
-                              struct buf *attach)
+static void call_describe(void *user, const struct backend_request *req)
 {
-    ProtobufCMessage *reply = NULL;
-    const struct verb_exchange x = {.shard = req->shard,
-                                    .account = req->account,
-                                    .method = req->method,
-                                    .message = req->message,
-                                    .out_reply = &reply,
-                                    .out_attach = attach};
+    const struct verb_sieve *s = user;
     if (changes_a_script(req)) {
         verb_audit(s->verb, s->owner, s->before, s->after);
     }
-    if (method_info(req->method)->write) {
-        TRY(verb_level_write(s->verb, LEVEL_SIEVE, &x));
-    } else {
-        TRY(verb_exchange(s->verb, &x));
-    }
-    if (reply == NULL) {
-        return OK;
-    }
-    return pb_pack(reply, meta);
-}
-
-static enum err lent_call(void *user, const struct backend_request *req, struct buf *meta, struct buf *attach)
-{
-    struct verb_sieve *s = user;
-    struct arena commands = s->verb->arena; /* replies get an arena of their own: a script may ask many questions */
-    arena_init(&s->verb->arena, commands.limit_bytes);
-    enum err e = lent_exchange(s, req, meta, attach);
-    arena_fini(&s->verb->arena);
-    s->verb->arena = commands;
-    return e;
 }
 
 static enum err sieve_backend_open(struct verb_sieve *s)
 {
-    const Pb__ReadMapResult *map;
-    TRY(verb_map(s->verb, &map));
-    struct backend_lender lender = {.call = lent_call, .user = s, .level = (uint8_t)verb_level_of(map)};
-    if (map->wall_ms != 0) {
-        lender.clock_ahead_ms = (int64_t)(clock_wall_ms(clock_system()) - map->wall_ms) + map->clock_ms;
-    }
-    return backend_open_lent(&lender, &s->backend);
+    TRY(verb_backend(s->verb, &s->backend));
+    verb_audit_each(s->verb, call_describe, s);
+    return OK;
 }
 
 /* --- the subject --- */
@@ -130,7 +94,7 @@ bool verb_sieve_open(struct verb *v, const char *command, const char *subject, s
 void verb_sieve_close(struct verb_sieve *s)
 {
     if (s->backend != NULL) {
-        backend_close(s->backend);
+        verb_audit_each(s->verb, NULL, NULL);
     }
 }
 

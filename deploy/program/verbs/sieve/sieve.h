@@ -59,7 +59,7 @@ MUST_CHECK enum err verb_sieve_global_get(struct verb_sieve *s, const char *name
 /* A NULL text deletes the script. ERR_NOTFOUND, ERR_LIMIT (too many bytes). */
 MUST_CHECK enum err verb_sieve_global_set(struct verb_sieve *s, const char *name, const struct slice *text);
 /* Waits until no frontend has the global scripts of before in its caches. */
-void verb_sieve_global_await(const struct verb_sieve *s);
+void verb_sieve_global_await(void);
 
 /* --- sieve_file.c --- */
 

@@ -1,11 +1,8 @@
 /* The global scripts of a domain or of the cluster: one setting, changed by compare-and-set. */
 #include "deploy/program/verbs/audit.h"
-#include "deploy/program/verbs/level.h"
 #include "deploy/program/verbs/directory/setting.h"
 #include "deploy/program/verbs/sieve/sieve.h"
 #include "frontend/backend/backend_caches.h"
-#include "frontend/backend/backend_lent.h"
-#include "proto/rpc/level.h"
 #include "proto/rpc/script.h"
 #include "storage/mailbox/pb.h"
 
@@ -119,11 +116,11 @@ enum err verb_sieve_global_set(struct verb_sieve *s, const char *name, const str
     if (ch.script.text.len > SCRIPT_GLOBALS_BYTES_MAX) {
         return ERR_LIMIT;
     }
-    TRY(verb_level_await(s->verb, LEVEL_SIEVE));
+    TRY(verb_require(s->verb, FEATURE_SIEVE));
     return verb_setting_change(s->verb, KIND, s->owner, globals_edit, &ch);
 }
 
-void verb_sieve_global_await(const struct verb_sieve *s)
+void verb_sieve_global_await(void)
 {
-    backend_pause(s->backend, BACKEND_RESOLVED_MS);
+    backend_pause(BACKEND_RESOLVED_MS);
 }

@@ -5,14 +5,12 @@
 
 #include "deploy/program/verbs/audit.h"
 #include "deploy/program/verbs/users/batch.h"
-#include "deploy/program/verbs/level.h"
 #include "deploy/program/verbs/users/quota.h"
 #include "deploy/program/verbs/directory/senders.h"
 #include "frontend/auth/auth.h"
 #include "frontend/auth/credentials_hash.h"
 #include "proto/base/scope.h"
 #include "proto/message/mail_address.h"
-#include "proto/rpc/level.h"
 
 #define TARGETS_BYTES_MAX (64 * 1024)
 
@@ -271,7 +269,7 @@ static enum err alias_write(struct verb *v, size_t i, void *user)
         return OK;
     }
     if (mail_address_is_whole_domain(e->targets[0])) {
-        TRY(verb_level_await(v, LEVEL_RECIPIENTS));
+        TRY(verb_require(v, FEATURE_RECIPIENTS));
     }
     TRY(stored_name(v, job, e, &op.address));
     for (op.targets = e->targets; op.n_targets < e->n_targets; op.n_targets++) {

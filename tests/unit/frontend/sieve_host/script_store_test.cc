@@ -1,11 +1,12 @@
-/* The store of scripts against a real storage node. Its backend is lent, so a test can step in between two calls. */
+/* The store of scripts against a real storage node. Through the hooks of its backend a test can step in between two
+ * calls. */
 #include "frontend/sieve_host/script_store.h"
 
 #include "frontend/backend/backend_caches.h"
-#include "frontend/backend/backend_lent.h"
+#include "frontend/backend/gateway.h"
 #include "frontend/backend/settings.h"
 #include "proto/base/clock.h"
-#include "proto/rpc/level.h"
+#include "proto/base/scope.h"
 #include "proto/rpc/script.h"
 #include "tests/unit/storage/node/node_fixture.hh"
 
@@ -55,19 +56,25 @@ class ScriptStore : public NodeTest
     int calls = 0;
     size_t attached = 0;
 
-    static enum err lend(void *user, const struct backend_request *req, struct buf *meta, struct buf *attach)
+    static enum err on_before(void *caller, const struct backend_request *req, struct buf *)
     {
-        auto *t = static_cast<ScriptStore *>(user);
+        auto *t = static_cast<ScriptStore *>(caller);
         auto hook = std::exchange(t->before, nullptr);
         enum err e = hook ? hook(req->method) : OK;
         t->before = hook;
-        TRY(e);
-        Answer a = t->call(req->shard.v, req->account.v, req->method, req->message);
-        t->calls++;
-        t->attached += a.attach.size();
-        TRY(a.e());
-        TRY(buf_append_slice(meta, view(a.meta)));
-        return buf_append_slice(attach, view(a.attach));
+        t->calls += e == OK;
+        return e;
+    }
+
+    static bool on_failure(void *, const struct backend_request *, struct shard_id, enum err, uint64_t)
+    {
+        return false;
+    }
+
+    static void on_after(void *caller, const struct backend_request *, const struct backend_reply *reply, enum err,
+                         bool)
+    {
+        static_cast<ScriptStore *>(caller)->attached += reply->attach.n;
     }
 
     void SetUp() override
@@ -76,10 +83,11 @@ class ScriptStore : public NodeTest
         arena_init(&arena, 4 * SIEVE_ARENA_BYTES);
         up();
         make_domain();
-        const struct backend_lender lender = {lend, this, LEVEL_NOW, 0};
-        ASSERT_EQ(OK, backend_open_lent(&lender, &b));
-        alice = user("first");
-        ASSERT_TRUE(eventually([&] { return put("a", "keep;") == OK; })); /* once the level has risen */
+        static const struct backend_hooks hooks = {on_before, on_failure, on_after};
+        const struct backend_gateway_config cfg = {rpc_url.c_str(), nullptr, 20000, &hooks, this};
+        SCOPED_BUF(why, 1024);
+        ASSERT_EQ(OK, backend_open_gateway(&cfg, &b, &why));
+        ASSERT_EQ(OK, backend_require(b, FEATURE_SIEVE, nullptr));
         alice = user("alice");
     }
 

@@ -19,7 +19,7 @@ class Signer : public SessionTest
     void SetUp() override
     {
         SessionTest::SetUp();
-        ASSERT_TRUE(eventually([&] { return backend_level(backend) >= LEVEL_QUEUE; }));
+        ASSERT_TRUE(eventually([&] { return backend_has(backend, FEATURE_QUEUE); }));
         ASSERT_EQ(OK, dkim_signer_open(backend, &signer));
         arena_init(&arena, 1 << 20);
         key.algorithm = PB__DKIM_KEY__ALGORITHM__ED25519;
@@ -142,7 +142,7 @@ TEST_F(Signer, a_frontend_that_knew_of_no_srs_key_takes_the_one_that_another_mad
 {
     struct backend *other = backend;
     backend_start();
-    ASSERT_TRUE(eventually([&] { return backend_level(backend) >= LEVEL_QUEUE; }));
+    ASSERT_TRUE(eventually([&] { return backend_has(backend, FEATURE_QUEUE); }));
     Session(port()).run([&](struct conn *) {
         const Pb__Setting *none = &setting;
         const char *address = "";
@@ -158,7 +158,7 @@ TEST_F(Signer, a_frontend_that_knew_of_no_srs_key_takes_the_one_that_another_mad
 
 TEST_F(Signer, a_domain_that_has_used_its_share_keeps_no_more_senders_and_others_still_do)
 {
-    ASSERT_TRUE(eventually([&] { return backend_level(backend) >= LEVEL_SRS_SENDERS; }));
+    ASSERT_TRUE(eventually([&] { return backend_has(backend, FEATURE_SRS_SENDERS); }));
     Session(port()).run([&](struct conn *) {
         const char *sender = "";
         struct srs today = {nullptr, 30000, false};
