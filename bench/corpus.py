@@ -6,7 +6,7 @@ import sys
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parent / "support"))
-from letters import KINDS, letter  # noqa: E402
+from sample_mail import KINDS, make_message  # noqa: E402
 
 
 def main() -> None:
@@ -18,7 +18,7 @@ def main() -> None:
     args = parser.parse_args()
     args.folder.mkdir(parents=True, exist_ok=True)
     for number in range(args.count):
-        (args.folder / f"{number:07}.eml").write_bytes(letter(args.kind, args.seed, number))
+        (args.folder / f"{number:07}.eml").write_bytes(make_message(args.kind, args.seed, number))
 
 
 if __name__ == "__main__":

@@ -39,7 +39,7 @@ def user(i: int) -> str:
     return f"u{i + 1:04d}@example.test"
 
 
-def letter(size: int) -> bytes:
+def make_message(size: int) -> bytes:
     head = f"Message-ID: <{random.getrandbits(64)}@example.org>\nSubject: data\nContent-Transfer-Encoding: base64\n\n"
     return (head.encode() + encodebytes(random.randbytes(size * 3 // 4))).replace(b"\n", b"\r\n")
 
@@ -76,7 +76,7 @@ class Cluster:
             with smtplib.LMTP("127.0.0.1", PORTS + 424) as lmtp:
                 for i in range(first, len(users), LANES):
                     time.sleep(max(0, begun + i / per_second - time.monotonic()))
-                    lmtp.sendmail("sender@example.org", [user(users[i])], letter(size))
+                    lmtp.sendmail("sender@example.org", [user(users[i])], make_message(size))
 
         with ThreadPoolExecutor(LANES) as pool:
             list(pool.map(lane, range(min(LANES, len(users)))))

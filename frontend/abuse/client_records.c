@@ -45,9 +45,9 @@ void client_records_free(struct client_records *n)
 }
 
 /* The key's slot, else the one with the oldest note. */
-static struct slot *slot_for(struct record_table *shelf, uint64_t key)
+static struct slot *slot_for(struct record_table *table, uint64_t key)
 {
-    struct slot *row = shelf->rows[hash_table_key(&key, sizeof(key)) % ROWS];
+    struct slot *row = table->rows[hash_table_key(&key, sizeof(key)) % ROWS];
     struct slot *oldest = row;
     for (struct slot *s = row; s < row + ROW_SLOTS; s++) {
         if (s->key == key) {
@@ -85,13 +85,13 @@ bool client_records_get(struct client_records *n, enum client_record_kind kind, 
 
 void client_records_make(struct client_records *n, enum client_record_kind kind, struct client_record record)
 {
-    struct record_table *shelf = &n->kinds[kind];
+    struct record_table *table = &n->kinds[kind];
     pthread_mutex_lock(&n->lock);
-    struct slot *s = slot_for(shelf, record.key);
+    struct slot *s = slot_for(table, record.key);
     bool displaces_allowlisted =
         kind == CLIENT_RECORD_ALLOWLIST && s->key != record.key && slot_lives(s, kind, record.at_ms);
-    if (shelf->n_unsent < CLIENT_RECORDS_UNSENT_MAX) {
-        shelf->unsent[shelf->n_unsent++] = record;
+    if (table->n_unsent < CLIENT_RECORDS_UNSENT_MAX) {
+        table->unsent[table->n_unsent++] = record;
     }
     if (!displaces_allowlisted) {
         *s = slot_of(record);
@@ -134,9 +134,9 @@ size_t client_records_unsent(struct client_records *n, enum client_record_kind k
 
 void client_records_sent(struct client_records *n, enum client_record_kind kind, size_t count)
 {
-    struct record_table *shelf = &n->kinds[kind];
+    struct record_table *table = &n->kinds[kind];
     pthread_mutex_lock(&n->lock);
-    shelf->n_unsent -= count;
-    memmove(shelf->unsent, shelf->unsent + count, shelf->n_unsent * sizeof(shelf->unsent[0]));
+    table->n_unsent -= count;
+    memmove(table->unsent, table->unsent + count, table->n_unsent * sizeof(table->unsent[0]));
     pthread_mutex_unlock(&n->lock);
 }

@@ -33,7 +33,7 @@ struct auth {
     struct auth_limits *limits;
     struct counters_share *failures_share;
     struct verified_table *verified;
-    struct auth_resend *tell; /* NULL: the key is this process's own, and nobody else knows its digests */
+    struct auth_resend *resend; /* NULL: the key is this process's own, and nobody else knows its digests */
     struct auth_pool *pool;
     uint8_t key[CREDENTIALS_KEY_BYTES];
     uint64_t key_id;
@@ -82,7 +82,7 @@ static enum err memory_open(struct auth *a, struct buf *why)
     uint32_t entries_each = shared ? 2 : 1; /* of a login: the password, and the client's address (address_make) */
     TRY(verified_open(a->cfg.cache_entries * entries_each, a->cfg.cache_ms, &a->verified));
     if (shared && kept) {
-        return auth_resend_open(a->cfg.backend, a->verified, &a->tell);
+        return auth_resend_open(a->cfg.backend, a->verified, &a->resend);
     }
     return OK;
 }
@@ -119,7 +119,7 @@ enum err auth_open(const struct auth_config *cfg, struct auth **out, struct buf 
 void auth_close(struct auth *a)
 {
     auth_pool_close(a->pool);
-    auth_resend_close(a->tell);
+    auth_resend_close(a->resend);
     verified_close(a->verified);
     counters_share_close(a->failures_share);
     auth_limits_close(a->limits);
@@ -235,7 +235,7 @@ static void login_remember(struct attempt *t, struct account_ref *account)
 {
     t->login.since_ms = clock_mono_ms(clock_system());
     verified_put(t->auth->verified, &t->login);
-    if (t->auth->tell != NULL) {
+    if (t->auth->resend != NULL) {
         (void)auth_share_publish(t->auth->cfg.backend, account, &t->login,
                                  &t->arena); /* the next login tells it again */
     }
@@ -310,7 +310,7 @@ static enum err password_check(struct attempt *t, struct account_ref *account)
     t->login.key = a->key_id;
     credentials_fingerprint(a->key, account->id, t->password, t->login.digest);
     enum verified_match match = verified_lookup(a->verified, &t->login, clock_mono_ms(clock_system()), &own);
-    if (a->tell != NULL) {
+    if (a->resend != NULL) {
         TRY(login_query(t, account, match, &own, &known));
     }
     if (known) {
@@ -337,7 +337,7 @@ static struct verified address_make(const struct attempt *t, const struct accoun
 static void address_remember(struct attempt *t, const struct account_ref *account)
 {
     struct verified v = address_make(t, account, t->login.version);
-    if (t->auth->tell != NULL && !verified_has(t->auth->verified, &v, clock_mono_ms(clock_system())) &&
+    if (t->auth->resend != NULL && !verified_has(t->auth->verified, &v, clock_mono_ms(clock_system())) &&
         auth_share_publish(t->auth->cfg.backend, account, &v, &t->arena)) {
         verified_put(t->auth->verified, &v);
     }
@@ -348,7 +348,7 @@ static bool address_recalled(struct attempt *t)
 {
     struct account_ref account = {0};
     struct auth_shared known;
-    if (t->auth->tell == NULL || account_find(t, &account) != OK) {
+    if (t->auth->resend == NULL || account_find(t, &account) != OK) {
         return false;
     }
     struct verified v = address_make(t, &account, 0);

@@ -11,7 +11,7 @@
 
 #define SECRET_BYTES_MIN 32
 #define SECRET_BYTES_MAX 65536
-#define TELL_TIMEOUT_MS 1000
+#define PUBLISH_TIMEOUT_MS 1000
 
 static enum err secret_read(const char *path, uint8_t out[CREDENTIALS_KEY_BYTES], struct buf *why)
 {
@@ -95,6 +95,6 @@ bool auth_share_publish(struct backend *b, const struct account_ref *account, co
                                    .account = account->id,
                                    .method = METHOD_LOGIN,
                                    .message = &req.base,
-                                   .timeout_ms = TELL_TIMEOUT_MS};
+                                   .timeout_ms = PUBLISH_TIMEOUT_MS};
     return backend_call(b, &call, arena, &reply) == OK;
 }

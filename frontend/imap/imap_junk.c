@@ -24,7 +24,7 @@ static enum err target_find(struct imap_session *s, const char *name, struct mai
     return OK;
 }
 
-static void tell(struct imap_session *s, bool from_junk, const struct uidset *uids)
+static void notify_junk(struct imap_session *s, bool from_junk, const struct uidset *uids)
 {
     bool to_junk = s->target_special_use == SPECIAL_USE_JUNK;
     if (to_junk != from_junk && s->target_special_use != SPECIAL_USE_TRASH) {
@@ -35,7 +35,7 @@ static void tell(struct imap_session *s, bool from_junk, const struct uidset *ui
 void imap_junk_copied(struct imap_session *s, const char *to, const struct imap_copied *copied)
 {
     if (s->cfg->on_junk != NULL && copied->dest.n > 0 && target_find(s, to, copied->to) == OK) {
-        tell(s, s->view->special_use == SPECIAL_USE_JUNK, &copied->dest);
+        notify_junk(s, s->view->special_use == SPECIAL_USE_JUNK, &copied->dest);
     }
 }
 
@@ -44,6 +44,6 @@ void imap_junk_appended(struct imap_session *s, const char *to, const Pb__OpAppe
     SCOPED_UIDSET(uids);
     if (s->cfg->on_junk != NULL && target_find(s, to, (struct mailbox_id){appended->mailbox}) == OK &&
         uidset_add(&uids, appended->uid) == OK) {
-        tell(s, false, &uids);
+        notify_junk(s, false, &uids);
     }
 }

@@ -337,7 +337,7 @@ enum err delivery_activate_pending(struct op_context *ox, struct delivery *d, ui
     for (size_t i = 0; i < req->n_handoffs; i++) {
         TRY(pending_activate_all(&w, req->handoffs[i]->recipients, req->handoffs[i]->n_recipients));
     }
-    d->woken = w.activated;
+    d->activated = w.activated;
     return OK;
 }
 

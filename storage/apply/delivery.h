@@ -25,7 +25,7 @@ struct delivery {
     Pb__Handoff **handoffs;       /* from delivery_plan_handoffs on */
     size_t n_handoffs;
     const Pb__Outcome **outcomes; /* for each recipient; NULL unless the request has `outcomes` */
-    size_t woken;                 /* parts, from delivery_activate_pending on */
+    size_t activated;             /* parts, from delivery_activate_pending on */
 };
 
 /* Programs of lower levels do not know the fields, so entries of those levels ignore them. */

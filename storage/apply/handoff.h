@@ -18,7 +18,7 @@ extern "C" {
 #define HANDOFF_SEND 1u      /* the operation is an OpSend */
 #define HANDOFF_POSTPONED 2u /* entry_ms is the message's release: it is not delivered before */
 #define HANDOFF_BLOB 4u      /* the body is one, as PACKED_BODY of the operation says too */
-#define HANDOFF_WOKEN 8u     /* it was a part (pending.h) */
+#define HANDOFF_ACTIVATED 8u /* it was a part (pending.h) */
 
 /* A handoff's name is the index of its entry and a slot. The slot is the target shard. One entry may wake several
  * parts for a shard, so their slots have a number from 1 on above these bits. */

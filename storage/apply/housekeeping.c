@@ -86,9 +86,9 @@ static enum err load_handoff(const struct store *s, struct handoff_due *io, stru
     io->recipients = head.recipients;
     io->method = (head.flags & HANDOFF_SEND) != 0 ? METHOD_SEND : METHOD_DELIVER;
     io->postponed = (head.flags & HANDOFF_POSTPONED) != 0;
-    io->woken = (head.flags & HANDOFF_WOKEN) != 0;
+    io->activated = (head.flags & HANDOFF_ACTIVATED) != 0;
     io->to.v = io->slot;
-    if (io->woken) {
+    if (io->activated) {
         io->to.v &= HANDOFF_SHARD_MAX;
     }
     return OK;

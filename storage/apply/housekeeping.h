@@ -23,13 +23,13 @@ struct handoff_due {
     uint32_t recipients;
     enum method method; /* DELIVER or SEND. A SEND is tried until it succeeds: it turns refusals into notices itself */
     bool postponed;     /* it must not be delivered before entry_ms */
-    bool woken;         /* it was a part */
+    bool activated;     /* it was a part */
 };
 
 /* Whether a handoff of the shard `from` has found full mailboxes, and waits for room in them. */
 static inline bool handoff_due_waits(const struct handoff_due *due, struct shard_id from)
 {
-    return due->to.v == from.v && !due->postponed && !due->woken;
+    return due->to.v == from.v && !due->postponed && !due->activated;
 }
 
 /* The first handoff after (index, slot); (0, 0) begins. op gets the packed request for the target shard (its body's

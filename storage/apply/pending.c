@@ -8,7 +8,8 @@
 /* One step of OpPurge begins no further part after so many rows. */
 #define PENDING_ROWS_EXPIRED_MAX 200
 
-_Static_assert(OUTCOME_REQUEST_PENDING_MAX <= UINT32_MAX >> HANDOFF_SHARD_BITS, "each woken part has its own slots");
+_Static_assert(OUTCOME_REQUEST_PENDING_MAX <= UINT32_MAX >> HANDOFF_SHARD_BITS,
+               "each activated delivery has its own slots");
 
 /* A sleeping handoff. */
 struct pending_row {
@@ -127,7 +128,7 @@ static enum err pending_row_activate(const struct pending_activation *w, struct 
     handoff_pending_key(&k, &ox->store, row.index, row.to);
     TRY(store_required(store_get_long(&ox->store, &k, &value)));
     TRY(store_del_long(&ox->store, &k));
-    row.head.flags |= HANDOFF_WOKEN;
+    row.head.flags |= HANDOFF_ACTIVATED;
     row.head.entry_ms = ox->head.entry_ms;
     if (w->release_ms != 0) {
         row.head.flags |= HANDOFF_POSTPONED;

@@ -233,12 +233,12 @@ static enum err body_pick(void *ctx, const struct repl_entry *entry)
 static enum err rows_fill(struct filter *f, uint64_t dedupe_ms, struct buf *why)
 {
     const struct storage_fsm_config cfg = {.shard = f->shard, .dedupe_ms = dedupe_ms, .replays = true};
-    const struct backup_visitor judge = {.ctx = f, .entry = entry_check};
+    const struct backup_visitor visitor = {.ctx = f, .entry = entry_check};
     const struct backup_visitor rows = {.ctx = f, .rows = rows_filter, .base_end = base_record, .entry = entry_filter};
     TRY(storage_fsm_new(&cfg, &f->machine));
     storage_fsm_set_prefix(f->machine, f->store.prefix);
     storage_fsm_bind(f->machine, &f->fsm);
-    TRY(backup_input_read(f->in, f->shard, &judge, why));
+    TRY(backup_input_read(f->in, f->shard, &visitor, why));
     TRY(kv_begin(f->kv, true, &f->store.t));
     return backup_input_read(f->in, f->shard, &rows, why);
 }

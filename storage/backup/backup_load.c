@@ -14,7 +14,7 @@
 #define RUNS_MAX 3
 /* In pauses of the link. */
 #define SETTLE_PAUSES_MAX 120
-#define TELL_PAUSES 120
+#define PROGRESS_PAUSES 120
 #define CATCH_UP_PAUSES_MAX (4 * 3600 * 24)
 
 /* Where a shard stood at its last answer. */
@@ -189,7 +189,7 @@ static enum err shard_await(const struct backup_link *l, struct shard_id shard, 
         if (behind.v == 0 && (group->settled || any_down || pauses > SETTLE_PAUSES_MAX)) {
             return OK;
         }
-        if (behind.v != 0 && pauses % TELL_PAUSES == 0 && x->cfg->waits != NULL) {
+        if (behind.v != 0 && pauses % PROGRESS_PAUSES == 0 && x->cfg->waits != NULL) {
             x->cfg->waits(x->cfg->ctx, shard, behind);
         }
         l->pause(l);

@@ -103,7 +103,7 @@ static enum err shard_list(const struct backup_link *l, struct shard_id shard, v
 }
 
 /* Sends what was collected for the shard, page by page. */
-static enum err shard_tell(const struct backup_link *l, struct shard_id shard, void *user, struct buf *why)
+static enum err shard_send(const struct backup_link *l, struct shard_id shard, void *user, struct buf *why)
 {
     struct settling *x = user;
     struct buf *asked = &x->asked[shard.v];
@@ -128,7 +128,7 @@ static enum err settle_round(const struct backup_link *l, struct settling *x, Pb
     struct buf *emptied = x->asked;
     x->step = step;
     x->item_bytes = item_bytes;
-    TRY(l->each(l, 1, x->shards, lists ? shard_list : shard_tell, x, why));
+    TRY(l->each(l, 1, x->shards, lists ? shard_list : shard_send, x, why));
     x->asked = x->answered;
     x->answered = emptied;
     return OK;

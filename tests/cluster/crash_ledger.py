@@ -56,7 +56,7 @@ class History:
         self.markers = {}  # uid -> marker, also of messages that are gone
         self.last = {}     # uid -> (flags, modseq) at the last look
 
-    def judge(self, seen):
+    def evaluate(self, seen):
         if seen.uidnext < self.uidnext:
             yield f"UIDNEXT {seen.uidnext} after {self.uidnext}"
         if seen.highest < self.highest:
@@ -195,13 +195,13 @@ class Ledger:
                 self.trees[user].boxes[box] = Box()
         self.settle(look)
 
-    def judge(self, look):
+    def evaluate(self, look):
         """(what is wrong, what is acknowledged and not there: handoffs between shards take a moment)."""
         wrong = list(self.problems)
         count = {}
         for (user, box), seen in look.items():
             known = self.history.setdefault((user, seen.validity), History())
-            wrong += [f"{user} {box}: {text}" for text in known.judge(seen)]
+            wrong += [f"{user} {box}: {text}" for text in known.evaluate(seen)]
             wrong += [f"{user} {box}: {text}" for text in self._contents(seen)]
             if box == "INBOX":
                 for marker, *_ in seen.rows.values():

@@ -25,7 +25,7 @@ def whole_look(rig, server, whole, seconds):
     deadline = time.monotonic() + seconds
     while True:
         seen = look(server, rig.ledger, whole)
-        wrong, missing = rig.ledger.judge(seen)
+        wrong, missing = rig.ledger.evaluate(seen)
         assert not wrong, f"round {rig.rounds}, {len(wrong)} things are wrong:\n" + "\n".join(wrong[:20])
         if not missing:
             return seen

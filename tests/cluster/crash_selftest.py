@@ -47,20 +47,20 @@ class Checker(unittest.TestCase):
         self.ledger = Ledger(["ann", "bob"], ["ann"])
         self.look = look()
 
-    def judge(self, events=EVENTS, more=()):
+    def evaluate(self, events=EVENTS, more=()):
         self.ledger.take(events)
         self.ledger.take(FOLDERS + list(more))
-        return self.ledger.judge(self.look)
+        return self.ledger.evaluate(self.look)
 
     def right(self, **kw):
-        self.assertEqual(self.judge(**kw), ([], []))
+        self.assertEqual(self.evaluate(**kw), ([], []))
 
     def wrong(self, text, **kw):
-        self.judge(**kw)
+        self.evaluate(**kw)
         self.still_wrong(text)
 
     def still_wrong(self, text):
-        complaints, _ = self.ledger.judge(self.look)
+        complaints, _ = self.ledger.evaluate(self.look)
         self.assertTrue(any(text in c for c in complaints), complaints)
 
     def rows(self, user="ann", box="INBOX"):
@@ -88,13 +88,13 @@ class Checker(unittest.TestCase):
         del self.rows("bob")[3]
         self.right(events=events)
         del self.rows("bob")[2]
-        self.assertEqual(self.ledger.judge(self.look), ([], [("smtp.2", "bob")]))
+        self.assertEqual(self.ledger.evaluate(self.look), ([], [("smtp.2", "bob")]))
 
     def test_an_operation_under_way_may_have_happened_or_not(self):
         self.right(more=[MOVE])
         self.look["ann", "A"].rows.pop(1)
         self.look["ann", "B"] = Seen(9, 2, 6, {1: row("tree.0", SEEN, 6)})
-        self.assertEqual(self.ledger.judge(self.look), ([], []))
+        self.assertEqual(self.ledger.evaluate(self.look), ([], []))
         self.ledger.settle(self.look)
         self.assertEqual(list(self.ledger.trees["ann"].boxes["B"].messages), [1])
 
@@ -112,7 +112,7 @@ class Checker(unittest.TestCase):
         del self.rows("bob")[2]
         self.wrong("done by half", events=EVENTS + [["quit-no", "bob", "-ERR [SYS/TEMP] later"]])
         del self.rows("bob")[3]
-        self.assertEqual(self.ledger.judge(self.look), ([], []))
+        self.assertEqual(self.ledger.evaluate(self.look), ([], []))
 
     def test_without_a_majority_a_refused_flag_is_there_or_not(self):
         self.ledger.in_doubt = True
@@ -120,7 +120,7 @@ class Checker(unittest.TestCase):
         self.right(events=EVENTS + stored)
         self.look["ann", "INBOX"].highest = 4
         self.rows()[2] = row("appe.1", SEEN, 4)
-        self.assertEqual(self.ledger.judge(self.look), ([], []))
+        self.assertEqual(self.ledger.evaluate(self.look), ([], []))
 
     def moved(self, done):
         """A MOVE that was refused, and what was found then."""
@@ -156,7 +156,7 @@ class Checker(unittest.TestCase):
 
     def test_lost_acknowledged_mail_is_missing(self):
         del self.rows()[1]
-        self.assertEqual(self.judge()[1], [("lmtp.0", "ann")])
+        self.assertEqual(self.evaluate()[1], [("lmtp.0", "ann")])
 
     def test_mail_twice(self):
         self.look["ann", "INBOX"].uidnext = 4
@@ -205,29 +205,29 @@ class Checker(unittest.TestCase):
         self.rows("bob")[2] = row("smtp.3", modseq=2)
         self.rows("bob")[3] = row("smtp.2", modseq=3)
         self.rows("bob")[4] = row("lmtp.4", modseq=4)
-        complaints, _ = self.ledger.judge(self.look)
+        complaints, _ = self.ledger.evaluate(self.look)
         self.assertTrue(any("UID 2 is smtp.3, it was smtp.2" in c for c in complaints), complaints)
         self.assertTrue(any("UID 4 came after UIDNEXT 5" in c for c in complaints), complaints)
 
     def test_a_message_that_comes_back(self):
         self.right()
         gone = self.rows("bob").pop(2)
-        self.ledger.judge(self.look)
+        self.ledger.evaluate(self.look)
         self.rows("bob")[2] = gone
-        self.assertIn("bob INBOX: UID 2 was gone and is back", self.ledger.judge(self.look)[0])
+        self.assertIn("bob INBOX: UID 2 was gone and is back", self.ledger.evaluate(self.look)[0])
 
     def test_counters_that_go_back(self):
         self.right()
         self.look["bob", "INBOX"].uidnext = 4
         self.look["bob", "INBOX"].highest = 8
-        complaints, _ = self.ledger.judge(self.look)
+        complaints, _ = self.ledger.evaluate(self.look)
         self.assertIn("bob INBOX: UIDNEXT 4 after 5", complaints)
         self.assertIn("bob INBOX: HIGHESTMODSEQ 8 after 9", complaints)
 
     def test_flags_that_change_without_a_modseq(self):
         self.right()
         self.rows("bob")[2] = row("smtp.2", SEEN, 2)
-        self.assertIn("bob INBOX: UID 2 has MODSEQ 2 after 2", self.ledger.judge(self.look)[0])
+        self.assertIn("bob INBOX: UID 2 has MODSEQ 2 after 2", self.ledger.evaluate(self.look)[0])
 
     def test_a_modseq_above_the_highest(self):
         self.rows()[1] = row("lmtp.0", modseq=4)
@@ -243,7 +243,7 @@ class Checker(unittest.TestCase):
         for right in (SEEN, frozenset({"\\Draft"})):
             self.look["ann", "INBOX"].highest = self.look["ann", "INBOX"].highest + 1
             self.rows()[2] = row("appe.1", right, self.look["ann", "INBOX"].highest)
-            self.assertEqual(self.ledger.judge(self.look), ([], []))
+            self.assertEqual(self.ledger.evaluate(self.look), ([], []))
         self.ledger.settle(self.look)
         self.rows()[2] = row("appe.1", SEEN, 9)
         self.still_wrong("not ['\\\\Draft']")

@@ -23,7 +23,7 @@ import ports
 from kubernetes_api import ApiServer
 from wire import Imap, Smtp
 
-PATIENCE_S = 90
+TIMEOUT_S = 90
 LISTEN_S = 3  # JOIN_LISTEN_MS
 USER = "alice@example.test"
 
@@ -104,11 +104,11 @@ class Site:
         self.processes.append(pillarbox.Process(name, argv + options, self.folder, {**os.environ, **(self.api.env if self.api else {})}))
         return self.processes[-1]
 
-    def frontend(self, patience="2 s"):
+    def frontend(self, time_limit="2 s"):
         numbers = dict(zip(pillarbox.LISTENERS, ports.block()))
         settings = {f"{k}.listen": f"127.0.0.1:{p}" if k in ("smtp", "lmtp", "imap") else "" for k, p in numbers.items()}
         process = self.launch("frontend", [pillarbox.binary(), "frontend"], {
-            **settings, "hostname": "mail.example.test", "auth.insecure": "true", "frontend.threads": 1, "frontend.rpc_timeout": patience,
+            **settings, "hostname": "mail.example.test", "auth.insecure": "true", "frontend.threads": 1, "frontend.rpc_timeout": time_limit,
             "frontend.storage": self.settings["cluster.seeds"], "frontend.events": self.nodes[0].events})
         until(lambda: "frontend.ready" in process.log(), "the frontend listens")
         return numbers
@@ -126,7 +126,7 @@ class Site:
 
 
 def until(what, why, pause_s=0.05):
-    deadline = time.monotonic() + PATIENCE_S
+    deadline = time.monotonic() + TIMEOUT_S
     while not what():
         assert time.monotonic() < deadline, f"not seen: {why}"
         time.sleep(pause_s)
@@ -294,20 +294,20 @@ def a_minority_waits_and_a_foreign_node_serves_nothing():
 
 def a_member_beyond_the_seeds_is_heard_and_a_live_node_stays():
     with site(nodes=3, seeds=1) as s:
-        a, b, twin = s.nodes
+        a, b, duplicate = s.nodes
         a.start(start="found"), b.start()
         b.serves()
-        twin.start(peer_address=b.peer)
-        twin.says("a node that is not down has this peer address")
+        duplicate.start(peer_address=b.peer)
+        duplicate.says("a node that is not down has this peer address")
         b.stop()
-        twin.says("it may be alive, and is not replaced")
-        twin.stop()
+        duplicate.says("it may be alive, and is not replaced")
+        duplicate.stop()
         b.start()
         b.serves()
         a.lose()
         a.start()
         a.says("no majority of its nodes answers")
-        assert not a.id() and not twin.id()
+        assert not a.id() and not duplicate.id()
 
 
 def restores_instead_of_founding():
@@ -368,7 +368,7 @@ def says_which_key_is_missing():
         for more, words in (({"seeds": ""}, "needs cluster.seeds or"), ({"peer_listen": ""}, "needs cluster.peer_listen"),
                             ({"statefulset": "other"}, "names no pod")):
             a.start(**more)
-            assert a.process.process.wait(PATIENCE_S) == 1 and words in a.log() and not a.id()
+            assert a.process.process.wait(TIMEOUT_S) == 1 and words in a.log() and not a.id()
 
 
 STORIES = [founds_and_replaces_the_first_node, refuses_nothing_for_good_without_a_domain, founds_only_when_every_pod_has_answered,

@@ -20,7 +20,7 @@ from wire import Imap
 
 NODES = range(1, 7)
 LARGE = (5, 6)
-LETTER_BYTES = 150000
+MESSAGE_BYTES = 150000
 PINNED, PINNED_TO = 3, 2
 WAIT_S = 300
 
@@ -29,8 +29,8 @@ def user(number: int) -> str:
     return f"u{number:04}@{pillarbox.DOMAIN}"
 
 
-def letter(number: int) -> bytes:
-    return f"Subject: {number}\r\n\r\n".encode() + base64.encodebytes(random.Random(number).randbytes(LETTER_BYTES)).replace(b"\n", b"\r\n")
+def make_message(number: int) -> bytes:
+    return f"Subject: {number}\r\n\r\n".encode() + base64.encodebytes(random.Random(number).randbytes(MESSAGE_BYTES)).replace(b"\n", b"\r\n")
 
 
 class Story:
@@ -38,7 +38,7 @@ class Story:
         self.shards, self.mib, self.mail_bytes = shards, mib, mib * 2**20 * percent // 100
         self.c = Cluster(pillarbox.binary(), frontends=1, settings=[f"storage.map_size={mib} MiB"])
         self.c.first += ["--shards", str(shards), "--replicas", "3"]
-        self.letters: dict[int, list[int]] = {u: [] for u in range(1, shards + 1)}
+        self.messages: dict[int, list[int]] = {u: [] for u in range(1, shards + 1)}
         self.ports: dict[str, int] = {}
 
     def ask(self, *words: str):
@@ -79,13 +79,13 @@ class Story:
     def mail_arrives(self) -> None:
         """Some shards get three times as much as others."""
         self.ports = self.c.frontends()[0].ports
-        turns = [u for extra in range(3) for u in self.letters if u % 3 >= extra]
+        turns = [u for extra in range(3) for u in self.messages if u % 3 >= extra]
         with self.lmtp() as client:
-            for number in range(self.mail_bytes // LETTER_BYTES):
+            for number in range(self.mail_bytes // MESSAGE_BYTES):
                 u = turns[number % len(turns)]
-                client.sendmail("stranger@outside.test", [user(u)], letter(number))
-                self.letters[u].append(number)
-        total = sum(map(len, self.letters.values())) * LETTER_BYTES
+                client.sendmail("stranger@outside.test", [user(u)], make_message(number))
+                self.messages[u].append(number)
+        total = sum(map(len, self.messages.values())) * MESSAGE_BYTES
         self.until(lambda: 0.8 * total < sum(s["bytes"] for s in self.ask("shard", "list")) < 1.5 * total, "the shards' sizes")
 
     def a_stopped_cluster_gives_new_nodes_nothing(self) -> None:
@@ -134,7 +134,7 @@ class Story:
         before = self.members()
         shards = [s["shard"] for s in self.ask("shard", "list")[1:] if s["leader"] == 4]
         clients = []
-        for u in self.letters:
+        for u in self.messages:
             if self.ask("user", "show", user(u))["shard"] in shards:
                 clients.append(Imap(self.ports["imap"]))
                 clients[-1].login(user(u), "pw")
@@ -161,11 +161,11 @@ class Story:
         assert moves() - begun == sum(4 in nodes for nodes in before.values())
 
     def all_mail_is_there(self) -> None:
-        for u, numbers in self.letters.items():
+        for u, numbers in self.messages.items():
             with Imap(self.ports["imap"]) as client:
                 client.login(user(u), "pw")
                 assert f"* {len(numbers)} EXISTS".encode() in client.must("EXAMINE INBOX")
-                assert letter(numbers[-1]) in b"".join(client.must(f"FETCH {len(numbers)} BODY.PEEK[]"))
+                assert make_message(numbers[-1]) in b"".join(client.must(f"FETCH {len(numbers)} BODY.PEEK[]"))
 
 
 def first_replicas_count_only_in_a_new_cluster() -> None:

@@ -13,8 +13,8 @@ from pods_rig import PASSWORD, USERS, WAIT_S, Frontend, Pods, enter_namespaces
 from wire import Imap
 
 USER = USERS[0]
-LETTERS, LETTER_BYTES = 16, 200000
-MAIL_BYTES = LETTERS * LETTER_BYTES
+MESSAGES, MESSAGE_BYTES = 16, 200000
+MAIL_BYTES = MESSAGES * MESSAGE_BYTES
 SENT, USED = "pillarbox_copy_sent_bytes", "pillarbox_store_used_bytes"
 SETTINGS = {"storage.shards": 1, "storage.text_index": "false", "storage.copy_rate": "256 KiB", "storage.sole_log": "1 MiB"}
 FAST = {"storage.copy_rate": "64 MiB"}
@@ -33,7 +33,7 @@ class Mailbox:
 
     def deliver(self, count):
         for _ in range(count):
-            self.texts.append(base64.encodebytes(os.urandom(LETTER_BYTES)).replace(b"\n", b"\r\n").strip())
+            self.texts.append(base64.encodebytes(os.urandom(MESSAGE_BYTES)).replace(b"\n", b"\r\n").strip())
             self.frontend.deliver(USER, self.texts[-1].decode())
 
     def expunge(self, count):
@@ -78,7 +78,7 @@ def a_copy_goes_on():
     with Pods(2, **SETTINGS) as pods:
         a, b = pods.all
         box = Mailbox(pods)
-        box.deliver(LETTERS)
+        box.deliver(MESSAGES)
         add(pods, b)
         wait_for("half is copied", lambda: metric(a, SENT) > MAIL_BYTES / 2, WAIT_S)
         box.expunge(1)
@@ -96,7 +96,7 @@ def the_receiver_restarts():
     with Pods(2, **SETTINGS) as pods:
         a, b = pods.all
         box = Mailbox(pods)
-        box.deliver(LETTERS)
+        box.deliver(MESSAGES)
         add(pods, b)
         wait_for("half is copied", lambda: metric(a, SENT) > MAIL_BYTES / 2, WAIT_S)
         restart(pods, b)
@@ -114,8 +114,8 @@ def a_sole_node_keeps_its_log_for_backups():
         box.deliver(1)
         a.ctl("backup", backup)
         bases = set(os.listdir(backup))
-        box.deliver(2 * LETTERS)
-        box.expunge(2 * LETTERS)
+        box.deliver(2 * MESSAGES)
+        box.expunge(2 * MESSAGES)
         a.ctl("backup", backup, "--incremental")
         added = sum(os.path.getsize(os.path.join(backup, name)) for name in set(os.listdir(backup)) - bases)
         assert added > 2 * MAIL_BYTES, "the increment lacks mail that came and went"
@@ -133,7 +133,7 @@ def older_programs_take_part():
     with Pods(3, **SETTINGS) as pods:
         a, b, c = pods.all
         box = Mailbox(pods, program)
-        box.deliver(LETTERS)
+        box.deliver(MESSAGES)
         b.settings["cluster.level_max"] = 8
         add(pods, b)
         wait_for("half is copied", lambda: metric(a, SENT) > MAIL_BYTES / 2, WAIT_S)

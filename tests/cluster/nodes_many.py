@@ -167,7 +167,7 @@ def grows(count=18):
             n.serves()
         s.whole(a, b, c)
         fill(a)
-        doors = s.frontend(patience="60 s")
+        doors = s.frontend(time_limit="60 s")
         sender = Sender(doors["lmtp"])
         spare = [a.ctl("node", "add", f"tcp://127.0.0.1:{port}").stdout.strip() for port in range(1, 14)]
         for n in a, b, c:

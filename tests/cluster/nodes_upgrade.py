@@ -52,7 +52,7 @@ def hints(ports):
 class Upgrade:
     def __init__(self, rig, old, new, remote):
         self.rig, self.old, self.new, self.remote = rig, old, new, remote
-        self.letters = self.arrived = 0
+        self.messages = self.arrived = 0
 
     def restart(self, c, n, program):
         pid = c.pid(f"node-{n}")
@@ -115,11 +115,11 @@ class Upgrade:
         assert self.count(c, FULL, "INBOX")[0] >= 1
 
     def mail_leaves(self, c, frontend):
-        self.letters += 1
+        self.messages += 1
         with smtplib.SMTP("127.0.0.1", self.rig.doors[frontend].ports["submission"], "client.example.test", WAIT_S) as door:
             door.login(SPARE, PASSWORD)
-            door.sendmail(SPARE, [FRIEND], f"From: {SPARE}\r\nSubject: letter {self.letters}\r\n\r\nHello.\r\n")
-        self.remote.wait_messages(self.letters, to=FRIEND)
+            door.sendmail(SPARE, [FRIEND], f"From: {SPARE}\r\nSubject: letter {self.messages}\r\n\r\nHello.\r\n")
+        self.remote.wait_messages(self.messages, to=FRIEND)
 
     def put_script(self, c):
         path = os.path.join(c.dir, "junk.sieve")
@@ -253,7 +253,7 @@ def main():
         rig.round("all new", up.callers)
         rig.round("the old program is refused", up.no_way_back)
         eventually(lambda: up.count(rig.cluster, FULL, "INBOX")[0] == 2, "the warning")
-        assert len(remote.messages_to(FRIEND)) == up.letters
+        assert len(remote.messages_to(FRIEND)) == up.messages
     with remote:
         rig.run(play)
 

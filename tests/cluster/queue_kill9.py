@@ -12,7 +12,7 @@ from collections import Counter
 from nodes_rig import SHARDS
 from queue_rig import QueueRig, wait_until
 
-LETTERS = 6000
+MESSAGES = 6000
 ROUNDS = 5
 CONNECTIONS = 20
 UNREPORTED_MAX = 64  # of a shard
@@ -31,9 +31,9 @@ def is_connected(pid: int, port: int) -> bool:
 
 
 class Kills(QueueRig):
-    def __init__(self, letters: int) -> None:
+    def __init__(self, mails: int) -> None:
         super().__init__({"relay.site_connections_max": str(CONNECTIONS)})
-        self.round_letters = letters // ROUNDS
+        self.round_messages = mails // ROUNDS
 
     def senders(self, frontends: list[dict]) -> list[dict]:
         return wait_until("a frontend that sends", lambda: [f for f in frontends if is_connected(f["pid"], self.sink.port)], 0.01)
@@ -43,8 +43,8 @@ class Kills(QueueRig):
         status = self.cluster.status()
         nodes = [max(status["nodes"], key=lambda node: node["leads"])] if leader else []
         arrived = max(len(self.sink.messages), len(self.acknowledged))
-        with self.submitting(self.round_letters):
-            self.wait_arrived(arrived + self.round_letters // 3)
+        with self.submitting(self.round_messages):
+            self.wait_arrived(arrived + self.round_messages // 3)
             frontends = self.senders(status["frontends"]) if frontend else []
             killed_at = self.kill(nodes, frontends)
             if frontends == status["frontends"]:  # the site was just changing its owner
@@ -74,5 +74,5 @@ class Kills(QueueRig):
 
 
 if __name__ == "__main__":
-    rig = Kills(int(sys.argv[1]) if len(sys.argv) > 1 else LETTERS)
+    rig = Kills(int(sys.argv[1]) if len(sys.argv) > 1 else MESSAGES)
     rig.tell(rig.leaders_die, rig.frontends_die)

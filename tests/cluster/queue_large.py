@@ -43,7 +43,7 @@ def fill(server, senders, recipients):
         assert {code for code, _ in replies} == {250}, replies
 
 
-def letter_s(remote, client, to):
+def message_s(remote, client, to):
     begun = time.monotonic()
     send(client, to)
     return remote.wait_messages(to=to)[0].ended - begun
@@ -65,11 +65,11 @@ def run(server, remote, recipients):
     server.restart()
     print(f"ready {time.monotonic() - begun:.2f} s after kill -9")
     client = login(server, alice)
-    waits = {"the first letter": letter_s(remote, client, "first@d1.test")}
+    waits = {"the first letter": message_s(remote, client, "first@d1.test")}
     remote.wait_messages(min(recipients // 50, 20000), seconds=200)
-    waits["a later one"] = letter_s(remote, client, "later@d1.test")
-    waits["one to a new domain"] = letter_s(remote, client, "later@new.test")
-    waits["one from a newsletter's sender"] = letter_s(remote, login(server, senders[0]), "own@d1.test")
+    waits["a later one"] = message_s(remote, client, "later@d1.test")
+    waits["one to a new domain"] = message_s(remote, client, "later@new.test")
+    waits["one from a newsletter's sender"] = message_s(remote, login(server, senders[0]), "own@d1.test")
     sent = sum(len(m.recipients) for m in remote.messages)
     print("at the smarthost: " + ", ".join(f"{what} after {s:.2f} s" for what, s in waits.items()))
     print(f"{memory_mib(server)} MiB of memory after {sent} recipients in {time.monotonic() - begun:.1f} s")

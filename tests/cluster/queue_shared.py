@@ -22,7 +22,7 @@ class Shared(QueueRig):
         self.drain_exactly_once()
         assert self.sink.open_most == CONNECTIONS, f"{self.sink.open_most} connections at once"
 
-    def an_account_moves_while_its_letters_wait_for_their_replies(self) -> None:
+    def an_account_moves_while_its_messages_wait_for_their_replies(self) -> None:
         user = USERS[0]
         to = self.shard_of(user) % SHARDS + 1
         self.sink.rules = [Rule("RCPT", "451 4.2.0 later", nth=range(1, 11)), Rule("dot", STALL)]
@@ -38,4 +38,4 @@ class Shared(QueueRig):
 
 if __name__ == "__main__":
     rig = Shared({"relay.site_connections_max": str(CONNECTIONS)})
-    rig.tell(rig.a_site_gets_no_more_connections_from_two_frontends, rig.an_account_moves_while_its_letters_wait_for_their_replies)
+    rig.tell(rig.a_site_gets_no_more_connections_from_two_frontends, rig.an_account_moves_while_its_messages_wait_for_their_replies)

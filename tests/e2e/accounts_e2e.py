@@ -11,9 +11,9 @@ from unittest import mock
 
 import case
 from queue_case import eventually
-from sending import SendingCase, letter, transact
+from sending import SendingCase, make_message, transact
 
-LETTER = letter("stranger@outside.test")
+MESSAGE = make_message("stranger@outside.test")
 
 
 class Accounts(SendingCase):
@@ -57,7 +57,7 @@ class Renames(Accounts):
     def test_a_user_keeps_mail_password_and_all_that_refers_to_the_address(self):
         old, helper = self.new_user("ann"), self.new_user("deputy")
         self.new_user("ann+own")
-        self.deliver(old, LETTER)
+        self.deliver(old, MESSAGE)
         session = self.wire_imap(old, "INBOX")
         before = self.ok(self.imap(old).status("INBOX", "(UIDVALIDITY UIDNEXT)"))
         self.ctl("alias", "add", "team@example.test", "Ann@example.test", "ann+Junk@example.test", "ann+own@example.test")
@@ -75,18 +75,18 @@ class Renames(Accounts):
                          [[new], [new, "ann@far.test"], [new, "anna+Junk@example.test", "ann+own@example.test"]])
         self.assertTrue(old in self.grants(helper) and new in self.grants(helper))
         self.assertIn("77", self.ctl("limit", "show", new))
-        self.deliver(old, LETTER)
+        self.deliver(old, MESSAGE)
         self.stored(new, 2)
         self.left_for("ann@far.test")
         for sender in (old, new):
-            self.assertRegex(transact(self.submission(new), sender, ["x@far.test"], letter(sender)), "^250 ")
+            self.assertRegex(transact(self.submission(new), sender, ["x@far.test"], make_message(sender)), "^250 ")
 
     def test_without_an_alias_the_old_address_is_free_and_nothing_leads_to_it(self):
         old, helper = self.new_user("leaves"), self.new_user("stays")
         self.ctl("alias", "add", "desk@example.test", old)
         self.ctl("identity", "add", helper, old)
         self.ctl("user", "rename", old, "left@example.test", "--no-alias")
-        self.assertRegex(transact(self.smtp(), "", [old], LETTER), "^550 ")
+        self.assertRegex(transact(self.smtp(), "", [old], MESSAGE), "^550 ")
         self.assertEqual(self.aliases("example.test")["desk@example.test"], ["left@example.test"])
         self.assertNotIn(old, self.grants(helper))
         self.new_user("leaves")
@@ -117,7 +117,7 @@ class Renames(Accounts):
         self.ctl("account", "move", new, "--to-shard", str(to))
         self.assertEqual([row["shard"] for row in self.ask("user", "list") if row["user"] == new], [to])
         self.ctl("user", "rename", "mover@example.test", new)
-        self.assertRegex(transact(self.submission(new), new, ["x@far.test"], letter(new)), "^250 ")
+        self.assertRegex(transact(self.submission(new), new, ["x@far.test"], make_message(new)), "^250 ")
 
     def test_a_domain_takes_its_keys_limits_quota_grants_and_routes_along(self):
         self.server.add_domain("old.test")
@@ -133,7 +133,7 @@ class Renames(Accounts):
         self.assertIn("@xn--kln-sna.test", self.grants(helper))
         self.assertIn("old.test,xn--kln-sna.test", self.ctl("route", "list"))
         self.ctl("route", "remove", "tenant")
-        self.assertRegex(transact(self.submission(new), new, ["signed@far.test"], letter(new)), "^250 ")
+        self.assertRegex(transact(self.submission(new), new, ["signed@far.test"], make_message(new)), "^250 ")
         self.assertIn(b"d=xn--kln-sna.test", self.left_for("signed@far.test").data)
 
     def test_a_domain_of_several_batches_moves_whole(self):
@@ -168,12 +168,12 @@ class Renames(Accounts):
             self.ctl("alias", "add", f"@{old}", f"all@{old}")
             killed = self.killed_at_write(n, "domain", "rename", old, new)
             for local in ("u", "all", "anybody"):
-                self.deliver(f"{local}@{old}", LETTER)
+                self.deliver(f"{local}@{old}", MESSAGE)
             self.ctl("domain", "rename", old, new, "--no-alias")
             self.assertEqual(self.aliases(new), {f"@{new}": [f"all@{new}"], f"all@{new}": [f"team@{new}"], f"team@{new}": [user]})
             self.assertNotIn(old, self.ctl("domain", "list").split())
             self.stored(user, 3)
-            self.assertRegex(transact(self.submission(user), user, [user], letter(user)), "^250 ")
+            self.assertRegex(transact(self.submission(user), user, [user], make_message(user)), "^250 ")
             if not killed:
                 break
         self.assertGreater(n, 10)
@@ -185,7 +185,7 @@ class Removals(Accounts):
 
     def test_a_user_comes_back_with_mail_password_quota_forward_and_grants(self):
         user = self.server.add_user("gone", "--quota", "9MiB")
-        self.deliver(user, LETTER)
+        self.deliver(user, MESSAGE)
         self.ctl("alias", "add", "--forward", user, user, "gone@far.test")
         self.ctl("identity", "add", user, "boss@example.test")
         quota = self.ctl("user", "quota", user)
@@ -204,7 +204,7 @@ class Removals(Accounts):
 
     def test_an_address_that_was_given_away_keeps_its_new_owner(self):
         user = self.new_user("again")
-        self.deliver(user, LETTER)
+        self.deliver(user, MESSAGE)
         self.ctl("alias", "add", "--forward", user, user, "again@far.test")
         self.ctl("user", "remove", user)
         first = self.removed()[user]["account"]
@@ -260,7 +260,7 @@ class Removals(Accounts):
 
     def test_a_removal_or_restore_that_is_killed_at_any_write_can_be_repeated(self):
         user = self.new_user("cut")
-        self.deliver(user, LETTER)
+        self.deliver(user, MESSAGE)
         self.ctl("identity", "add", user, "boss@example.test")
         self.assertTrue(self.killed_at_write(2, "user", "remove", user), "the name is left")
         for n in itertools.count(1):
@@ -298,9 +298,9 @@ class Defaults(Accounts):
         plain = self.new_user("plain@q.test")
         own, free = self.server.add_user("own@q.test", "--quota", "7MiB"), self.server.add_user("free@q.test", "--quota", "0")
         self.assertEqual([self.quota(u) for u in (early, plain, own, free)], [(0, 0), (1 << 20, 2), (7 << 20, 2), (0, 2)])
-        self.deliver(plain, LETTER)
-        self.deliver(plain, LETTER)
-        self.assertRegex(transact(self.smtp(), "", [plain], LETTER), "^452 ")
+        self.deliver(plain, MESSAGE)
+        self.deliver(plain, MESSAGE)
+        self.assertRegex(transact(self.smtp(), "", [plain], MESSAGE), "^452 ")
         self.assertRegex(self.wire_imap(plain).must("GETQUOTAROOT INBOX")[1], rb"STORAGE \d 1024 MESSAGE \d 2")
         self.assertEqual(self.ask("domain", "default-quota", "q.test", "2MiB", "--existing"),
                          {"bytes": 2 << 20, "messages": 0, "users_changed": 2})

@@ -163,21 +163,21 @@ class WithPebble(AcmeCase, ServiceCase):
         self.assertEqual(self.authority.orders(), 6)
 
     def test_one_frontend_asks_the_other_answers_and_takes_over(self):
-        asker = self.new_server({"hostname": "mx1.example.test", "acme.listen": f"127.0.0.1:{self.spare_port}"}, split=True).start()
-        eventually(lambda: events(asker, "acme.leader"), "the first frontend leads")
-        other = self.new_server({"hostname": "mx2.example.test", "frontend.storage": asker.rpc, "frontend.events": asker.events})
+        requester = self.new_server({"hostname": "mx1.example.test", "acme.listen": f"127.0.0.1:{self.spare_port}"}, split=True).start()
+        eventually(lambda: events(requester, "acme.leader"), "the first frontend leads")
+        other = self.new_server({"hostname": "mx2.example.test", "frontend.storage": requester.rpc, "frontend.events": requester.events})
         other.processes.append(pillarbox.Process("frontend", [other.program, "frontend"] + other.options(), other.folder))
         other.wait_ready()
-        for server, own in ((asker, "mx1.example.test"), (other, "mx2.example.test")):
+        for server, own in ((requester, "mx1.example.test"), (other, "mx2.example.test")):
             for name in ("mx1.example.test", "mx2.example.test"):
                 self.await_shown(server, name)
             self.assertEqual(self.shown(server, None)["subjectAltName"], (("DNS", own),))
-        self.assertEqual(len(events(asker, "acme.issued")) + len(events(other, "acme.issued")), 2)
+        self.assertEqual(len(events(requester, "acme.issued")) + len(events(other, "acme.issued")), 2)
         self.assertEqual(events(other, "acme.leader"), [])
-        self.assertEqual(events(asker, "audit.done"), [], "frontends are no operators")
+        self.assertEqual(events(requester, "audit.done"), [], "frontends are no operators")
 
-        asker.processes.pop().kill()
-        asker.add_domain("a.here.test")
+        requester.processes.pop().kill()
+        requester.add_domain("a.here.test")
         self.await_shown(other, "mail.a.here.test")
         self.assertEqual([e["name"] for e in events(other, "acme.issued")], ["mail.a.here.test"])
         self.assertEqual(metrics(other, "pillarbox_acme_leader"), {"": 1})

@@ -352,7 +352,7 @@ class LeaderFails(unittest.TestCase):
         with urllib.request.urlopen(f"http://127.0.0.1:{node.admin}/metrics", timeout=10) as r:
             return re.findall(r'pillarbox_rpc_requests_total{kind="write"} (\d+)', r.read().decode())
 
-    def test_a_write_whose_fate_is_unknown_is_on_record(self):
+    def test_a_write_whose_result_is_unknown_is_on_record(self):
         self.folder = self.enterContext(tempfile.TemporaryDirectory(prefix="pb-audit-"))
         a = self.node("a")
         eventually(lambda: a.probe("readyz") == 200 and a.status()["nodes"], "the founder")

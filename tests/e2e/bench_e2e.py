@@ -17,14 +17,14 @@ import pillarbox
 BENCH = Path(__file__).resolve().parents[2] / "bench"
 sys.path.insert(0, str(BENCH / "support"))
 import disk  # noqa: E402
-import letters  # noqa: E402
+import sample_mail  # noqa: E402
 import mailio  # noqa: E402
 import search  # noqa: E402
 import table  # noqa: E402
 
 
 def generated(kind, count):
-    return [letters.letter(kind, 1, number) for number in range(count)]
+    return [sample_mail.make_message(kind, 1, number) for number in range(count)]
 
 
 def corpus(test, kind, count):
@@ -47,7 +47,7 @@ class Generator(unittest.TestCase):
         with tempfile.TemporaryDirectory() as folder:
             subprocess.run([sys.executable, BENCH / "corpus.py", "modern", "30", folder], check=True)
             self.assertEqual([file.read_bytes() for file in mailio.files_of(Path(folder))], generated("modern", 30))
-        self.assertNotEqual(letters.letter("modern", 2, 0), letters.letter("modern", 1, 0))
+        self.assertNotEqual(sample_mail.make_message("modern", 2, 0), sample_mail.make_message("modern", 1, 0))
 
     def test_the_kinds_have_their_sizes(self):
         for kind, average, size in (("plain", statistics.median, 1800), ("newsletter", statistics.mean, 38_000),
@@ -56,7 +56,7 @@ class Generator(unittest.TestCase):
 
     def test_messages_are_well_formed_and_of_many_words_and_charsets(self):
         words, charsets = set(), set()
-        for octets in generated("plain", 300) + [octets for kind in letters.KINDS for octets in generated(kind, 10)]:
+        for octets in generated("plain", 300) + [octets for kind in sample_mail.KINDS for octets in generated(kind, 10)]:
             self.assertLess(max(map(len, octets.split(b"\r\n"))), 999)
             for part in email.message_from_bytes(octets, policy=email.policy.default).walk():
                 self.assertEqual(part.defects, [])
@@ -64,7 +64,7 @@ class Generator(unittest.TestCase):
                     charsets.add(part.get_content_charset())
                     words.update(part.get_content(errors="strict").lower().split())
         self.assertGreater(len(words), 10_000)
-        self.assertEqual(charsets, {charset for _, charset, _ in letters.SCRIPTS})
+        self.assertEqual(charsets, {charset for _, charset, _ in sample_mail.SCRIPTS})
 
 
 class Table(unittest.TestCase):

@@ -142,7 +142,7 @@ class BadHints(threading.Thread):
         self.node_port = node_port
         self.listener = socket.create_server(("127.0.0.1", 0))
         self.spoilt = 0
-        self.fate = None  # of all hints instead of chance: PASS or LOSE
+        self.disposition = None  # of all hints instead of chance: PASS or LOSE
 
     def run(self):
         while True:
@@ -162,7 +162,7 @@ class BadHints(threading.Thread):
             for message in hints:
                 hint = message.frame
                 is_change = struct.unpack_from("<Q", hint, 24)[0] != 0
-                how = (self.fate or rng.random()) if is_change else self.PASS
+                how = (self.disposition or rng.random()) if is_change else self.PASS
                 self.spoilt += how < 0.1
                 if how < 0.05:
                     message = message._replace(frame=hint[:36] + bytes(4) + hint[40:48] + bytes(4))
@@ -187,11 +187,11 @@ class WithBadHints(EachChangeOnce, Case):
         cls.server.add_domain()
 
     def tearDown(self):
-        self.hints.fate = None
+        self.hints.disposition = None
         self.assertGreater(self.hints.spoilt, 0)
 
     def test_a_hint_does_not_take_back_what_a_fetch_has_told(self):
-        self.hints.fate = BadHints.PASS
+        self.hints.disposition = BadHints.PASS
         user = self.account("behind", 1)
         reader, writer, watcher = Session(self, user), Session(self, user), Session(self, user).idle()
         writer.c.must("STORE 1 FLAGS (\\Draft)")
@@ -199,7 +199,7 @@ class WithBadHints(EachChangeOnce, Case):
         reader.take(reader.c.must("NOOP"))
         writer.c.must("STORE 1 FLAGS (\\Seen)")
         watcher.wait_for({1: {"\\Seen"}})
-        self.hints.fate = BadHints.LOSE
+        self.hints.disposition = BadHints.LOSE
         writer.c.must("STORE 1 FLAGS (\\Flagged)")
         reader.take(reader.c.must("UID FETCH 1 (FLAGS MODSEQ)"), [1])
         self.assertEqual({1: {"\\Flagged"}}, reader.flags)

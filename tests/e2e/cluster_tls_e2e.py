@@ -17,7 +17,7 @@ import rpc_wire
 import wire
 
 MAKE_CERTS = os.path.join(pillarbox.ROOT, "deploy", "scripts", "make_certs.sh")
-PATIENCE_S = 40
+TIMEOUT_S = 40
 
 
 def make_certs(folder, *argv):
@@ -103,7 +103,7 @@ class ClusterTls(case.ServerCase):
             self.server.ports = kept
 
     def until(self, what):
-        deadline = time.monotonic() + PATIENCE_S
+        deadline = time.monotonic() + TIMEOUT_S
         while not what() and time.monotonic() < deadline:
             time.sleep(0.1)
         self.assertTrue(what())

@@ -20,7 +20,7 @@ spf.test TXT "v=spf1 ip4:127.0.0.1 -all"
 """
 
 
-def letter(author: str, fields: str = "", body: str = "Hello.\r\n") -> bytes:
+def make_message(author: str, fields: str = "", body: str = "Hello.\r\n") -> bytes:
     return f"{fields}From: {author}\r\nSubject: news\r\nDate: Mon, 5 Jan 2026 10:00:00 +0000\r\nMessage-ID: <1@a.test>\r\n\r\n{body}".encode()
 
 
@@ -65,7 +65,7 @@ class Customers(QueueCase):
     def test_a_script_neither_deletes_nor_adds_our_results(self) -> None:
         user = self.user(script='deleteheader "Authentication-Results"; addheader "X-Ran" "yes";'
                                 'addheader "Authentication-Results" "(new) MX.example.test; dmarc=pass";')
-        self.assertEqual(self.send(self.smtp(), "a@far.test", [user], letter("a@signs.test")), "250")
+        self.assertEqual(self.send(self.smtp(), "a@far.test", [user], make_message("a@signs.test")), "250")
         [got] = self.stored(user)
         self.assertRegex(got, rb"(?s)X-Ran: yes\r\n" + OURS + rb".*dmarc=fail")
         self.assertNotIn(b"dmarc=pass", got)
@@ -73,7 +73,7 @@ class Customers(QueueCase):
     def test_a_script_cannot_uncover_results_behind_the_cut_of_a_long_header(self) -> None:
         user = self.user(script='deleteheader "X-Long"; fileinto :create "Ran";')
         padding = "X-Long: " + " x x x x x x x x x x x x x x x x x x x x x x x x x x x x x x x x x x x x\r\n" * 15000
-        self.assertEqual(self.send(self.submission(user), user, [user], letter(user).replace(b"\r\n\r\n", f"\r\n{padding}\r\n".encode())), "250")
+        self.assertEqual(self.send(self.submission(user), user, [user], make_message(user).replace(b"\r\n\r\n", f"\r\n{padding}\r\n".encode())), "250")
         self.assertEqual([padding.encode() in got for got in self.stored(user, "Ran")], [True])
 
     def test_a_rule_sees_each_rcpt_that_has_reached_its_owner(self) -> None:
@@ -81,14 +81,14 @@ class Customers(QueueCase):
         for alias in "bills", "team":
             self.server.ctl("alias", "add", f"{alias}@{SHOP}", user)
         for to in ["team", "bills"], ["bills", "team"], ["team"]:
-            self.assertEqual(self.send(self.smtp(), "a@far.test", [user] + [f"{a}@{SHOP}" for a in to], letter("a@far.test")), "250")
+            self.assertEqual(self.send(self.smtp(), "a@far.test", [user] + [f"{a}@{SHOP}" for a in to], make_message("a@far.test")), "250")
         self.assertEqual((len(self.stored(user, "Bills")), len(self.stored(user))), (2, 1))
 
     def test_a_sender_with_changing_tags_gets_one_reply_in_his_own_name(self) -> None:
         user = self.user(script='vacation "Away.";')
         senders = [f"SRS0+h{n}=TT=home.test=jo@far.test" for n in range(3)]
         for sender in senders:
-            self.assertEqual(self.send(self.smtp(), sender, [user], letter("Jo <jo@home.test>", f"To: {user}\r\n")), "250")
+            self.assertEqual(self.send(self.smtp(), sender, [user], make_message("Jo <jo@home.test>", f"To: {user}\r\n")), "250")
         [reply] = eventually(lambda: self.remote.messages_to(senders[0]), "the reply")
         self.assertRegex(reply.data, rb'\r\nTo: "?Jo"? <jo@home.test>\r\n')
         self.wait_queued([])
@@ -118,7 +118,7 @@ class Customers(QueueCase):
         for c in clients:
             self.assertEqual([c.ehlo()[0], c.mail("a@far.test")[0], c.rcpt(user)[0], c.docmd("DATA")[0]], [250, 250, 250, 354])
         for c in clients:
-            c.send(letter("a@far.test") + b".\r\n")
+            c.send(make_message("a@far.test") + b".\r\n")
         self.assertEqual(({c.getreply()[0] for c in clients}, len(self.stored(user))), ({250}, 4))
         self.assertGreater(self.metric("pillarbox_sieve_waits_total"), waits)
 
@@ -126,7 +126,7 @@ class Customers(QueueCase):
 
     def test_a_sloppy_name_arrives_unless_it_hides_a_protected_domain(self) -> None:
         user = self.user(STRICT)
-        replies = [self.send(self.smtp(), "a@spf.test", [user], letter(f"{name} <a@spf.test>"))[:9]
+        replies = [self.send(self.smtp(), "a@spf.test", [user], make_message(f"{name} <a@spf.test>"))[:9]
                    for name in ("Events @ St. Mary's", "jo@home.test", "teller@bank.test")]
         self.assertEqual((replies, len(self.stored(user))), (["250", "250", "550 5.7.1"], 2))
 
@@ -137,7 +137,7 @@ class Customers(QueueCase):
         anna, cleo = self.user(), self.user(BANK)
         client = self.submission(anna)
         for name in "Resent-From", "Sender":
-            self.assertEqual(self.send(client, anna, [f"{name}@far.test"], letter(cleo, f"{name}: Anna <{anna}>\r\n")), "250")
+            self.assertEqual(self.send(client, anna, [f"{name}@far.test"], make_message(cleo, f"{name}: Anna <{anna}>\r\n")), "250")
             got = self.left(f"{name}@far.test")
             self.assertEqual(set(re.findall(rb"\sd=([^;]+);", got)), {SHOP.encode()})
             self.assertEqual(got.count(b"\r\nSender: "), name == "Sender")
@@ -150,11 +150,11 @@ class Customers(QueueCase):
         for sender, author, fields in ((anna, f"ben@{SHOP}", resent), (anna, f"ben@desk.{SHOP}", resent), (anna, cleo, ""),
                                        (anna, cleo, f"Resent-From: x@far.test\r\n{resent}"), (anna, f"{cleo}, ben@{SHOP}", resent),
                                        (f"desk@{CAREFUL}", f"boss@{CAREFUL}", resent)):
-            self.assertRegex(self.send(client, sender, ["x@far.test"], letter(author, fields)), "^550 5.7.1", (author, fields))
+            self.assertRegex(self.send(client, sender, ["x@far.test"], make_message(author, fields)), "^550 5.7.1", (author, fields))
 
     def test_a_contact_form_takes_another_customer_as_its_visitor(self) -> None:
         form, owner = self.user(), self.user()
-        self.assertEqual(self.send(self.submission(form), form, [owner], letter(f"visitor@{BANK}")), "250")
+        self.assertEqual(self.send(self.submission(form), form, [owner], make_message(f"visitor@{BANK}")), "250")
         self.assertRegex(self.stored(owner)[0], rb"(?s)" + OURS + rb".*dmarc=fail.*\r\nSender: <" + form.encode())
         self.assertNotIn(b"127.0.0.1", self.stored(owner)[0])
 
@@ -163,19 +163,19 @@ class Customers(QueueCase):
         client, resent = self.submission(anna), f"Resent-From: {anna}\r\n"
         padding = "X-Padding: many bytes, so that the header comes in pieces\r\n" * 2000
         for author, fields in (f"cleo@{BANK}", resent), ("a@signs.test", ""), ("a@signs.test", padding):
-            self.assertRegex(self.send(client, anna, [strict], letter(author, fields)), "^550 5.7.26")
-        self.assertEqual(self.send(client, anna, [careful], letter("a@signs.test", OURS.decode() + " dmarc=pass\r\n")), "250")
+            self.assertRegex(self.send(client, anna, [strict], make_message(author, fields)), "^550 5.7.26")
+        self.assertEqual(self.send(client, anna, [careful], make_message("a@signs.test", OURS.decode() + " dmarc=pass\r\n")), "250")
         self.assertNotIn(b"dmarc=pass", self.stored(careful, "Junk")[0])
-        self.assertEqual(self.send(client, anna, [strict], resent.encode() + self.key.sign(letter("a@signs.test"), "signs.test")), "250")
-        self.assertEqual(self.send(client, anna, [strict], letter(anna, padding)), "250")
+        self.assertEqual(self.send(client, anna, [strict], resent.encode() + self.key.sign(make_message("a@signs.test"), "signs.test")), "250")
+        self.assertEqual(self.send(client, anna, [strict], make_message(anna, padding)), "250")
         signed, own = self.stored(strict)
         self.assertIn(b"dmarc=pass", signed)
-        self.assertTrue(OURS not in own and own.endswith(letter(anna, padding)))
+        self.assertTrue(OURS not in own and own.endswith(make_message(anna, padding)))
 
     def test_a_redirect_is_no_way_around_the_recipients_setting(self) -> None:
         strict, careful = self.user(STRICT), self.user(CAREFUL)
         passer = self.user(script=f'redirect "{strict}"; redirect "{careful}";')
-        self.assertEqual(self.send(self.smtp(), "a@far.test", [self.user(script=f'redirect "{passer}";')], letter("a@signs.test")), "250")
+        self.assertEqual(self.send(self.smtp(), "a@far.test", [self.user(script=f'redirect "{passer}";')], make_message("a@signs.test")), "250")
         self.wait_queued([])
         self.assertEqual((self.stored(strict), self.stored(careful)), ([], []))
         self.assertRegex(self.stored(careful, "Junk")[0], rb"(?s)^Return-Path: <a@far.test>\r\n" + OURS + rb".*dmarc=fail")
@@ -185,10 +185,10 @@ class Customers(QueueCase):
         strict, cleo = self.user(STRICT), self.user(BANK)
         marker = self.user(script=f'addheader "X-Spam" "no"; redirect "{strict}";')
         editor = self.user(script=f'deleteheader "Subject"; addheader "Subject" "pay me"; redirect "{strict}";')
-        self.assertEqual(self.send(self.smtp(), "a@far.test", [marker], self.key.sign(letter("a@signs.test"), "signs.test")), "250")
-        self.assertEqual(self.send(self.smtp(), "a@spf.test", [marker], letter("a@spf.test")), "250")
+        self.assertEqual(self.send(self.smtp(), "a@far.test", [marker], self.key.sign(make_message("a@signs.test"), "signs.test")), "250")
+        self.assertEqual(self.send(self.smtp(), "a@spf.test", [marker], make_message("a@spf.test")), "250")
         for to in marker, editor:
-            self.assertEqual(self.send(self.submission(cleo), cleo, [to], letter(cleo)), "250")
+            self.assertEqual(self.send(self.submission(cleo), cleo, [to], make_message(cleo)), "250")
         self.wait_queued([])
         self.assertEqual([b"Subject: news" in got for got in self.stored(strict)], [True] * 3)
         self.assertIn(b"Status: 5.7.26", self.stored(cleo)[0])
@@ -197,7 +197,7 @@ class Customers(QueueCase):
         anna, strict = self.user(), self.user(STRICT)
         client = self.wire_imap(anna, "INBOX")
         for author in anna, "a@signs.test":
-            client.append("INBOX", letter(author, OURS.decode() + " dmarc=pass\r\n"))
+            client.append("INBOX", make_message(author, OURS.decode() + " dmarc=pass\r\n"))
         script = f'require "copy"; redirect :copy "{strict}";'.encode()
         client.must(b"UID FILTER SIEVE SCRIPT {%d+}\r\n%s ALL" % (len(script), script))
         self.wait_queued([])

@@ -60,7 +60,7 @@ class SigningCase(QueueCase):
         client.sendmail(client.user, [to], message)
         return self.remote.wait_messages(1, to)[0].data
 
-    def letter(self, client: smtplib.SMTP, author: str = "") -> bytes:
+    def make_message(self, client: smtplib.SMTP, author: str = "") -> bytes:
         return self.relayed(client, f"From: {author or client.user}\r\nSubject: hello\r\n\r\nHello.\r\n".encode())
 
     def assert_signed(self, message: bytes, keys: dict[str, str]) -> None:
@@ -70,8 +70,8 @@ class SigningCase(QueueCase):
         self.assertEqual(message.count(b"DKIM-Signature:"), len(keys))
 
     def wait_signed(self, client: smtplib.SMTP, keys: dict[str, str]) -> None:
-        eventually(lambda: verify([self.letter(client)], keys) == [list(keys)], "the frontend to see the keys")
-        self.assert_signed(self.letter(client), keys)
+        eventually(lambda: verify([self.make_message(client)], keys) == [list(keys)], "the frontend to see the keys")
+        self.assert_signed(self.make_message(client), keys)
 
 
 class Signatures(SigningCase):
@@ -79,7 +79,7 @@ class Signatures(SigningCase):
 
     def test_both_signatures_hold_until_the_message_is_changed(self):
         keys = keys_of(self.zone(DOMAIN))
-        message = self.letter(self.submission("alice"))
+        message = self.make_message(self.submission("alice"))
         self.assert_signed(message, keys)
         self.assertEqual(re.findall(rb" a=(\S+);", message), [b"rsa-sha256", b"ed25519-sha256"])
         self.assertLessEqual(max(map(len, message[:message.index(b"Received:")].splitlines())), 78)
@@ -115,13 +115,13 @@ class Signatures(SigningCase):
         stranger, clerk, member = self.sender("stranger"), self.sender("clerk"), self.sender("member")
         self.server.ctl("identity", "add", clerk.user, "boss@bank.test")
         self.server.ctl("alias", "add", "team@bank.test", member.user)
-        self.assert_signed(self.letter(clerk, "Boss@BANK.test"), bank)
-        self.assert_signed(self.letter(member, "team@bank.test"), bank)
+        self.assert_signed(self.make_message(clerk, "Boss@BANK.test"), bank)
+        self.assert_signed(self.make_message(member, "team@bank.test"), bank)
         for author in ("boss@bank.test", "boss@sub.bank.test", f"{stranger.user}, boss@bank.test", f"{stranger.user}\r\nFrom: boss@bank.test"):
             with self.subTest(author), self.assertRaisesRegex(smtplib.SMTPDataError, "550"):
-                self.letter(stranger, author)
+                self.make_message(stranger, author)
         for author in ("x@elsewhere.test", f'"boss@bank.test" <{stranger.user}>', "x@elsewhere.test\r\nSender: boss@bank.test"):
-            self.assert_signed(self.letter(stranger, author), own)
+            self.assert_signed(self.make_message(stranger, author), own)
 
     def test_mail_that_is_forwarded_is_not_signed_whoever_it_claims_to_be_from(self):
         self.server.ctl("alias", "add", "out@example.test", "forwarded@remote.test")
@@ -130,7 +130,7 @@ class Signatures(SigningCase):
 
     def test_an_internationalised_domain_signs_as_dns_spells_it(self):
         client = self.new_domain("xn--kln-sna.test")
-        self.assert_signed(self.letter(client, "user@KÖLN.test"), keys_of(self.zone("köln.test")))
+        self.assert_signed(self.make_message(client, "user@KÖLN.test"), keys_of(self.zone("köln.test")))
 
     def test_keys_of_other_signers_are_imported(self):
         client = self.new_domain("moved.test", "--no-dkim")
@@ -154,7 +154,7 @@ class Signatures(SigningCase):
             self.assertIn("selector", self.fails(1, "dkim", "import", "moved.test", selector, str(path)))
         self.server.ctl("dkim", "activate", "moved.test", "--force")
         as_before = {"mail._domainkey.moved.test": "v=DKIM1; p=" + "".join(public.decode().splitlines()[1:-1])}
-        self.assert_signed(self.letter(client), keys_of(self.zone("moved.test")) | as_before)
+        self.assert_signed(self.make_message(client), keys_of(self.zone("moved.test")) | as_before)
 
     def test_identities_are_listed_and_go_with_their_user(self):
         def listed(*argv):
@@ -271,7 +271,7 @@ class Rotation(LabCase):
         self.assertEqual(self.server.ctl("dkim", "rotate", "turn.test").stdout, printed)
         self.lab.publish(printed.splitlines()[1])
         self.assertIn("DNS has no such record", self.fails(1, "dkim", "activate", "turn.test", *self.dns))
-        self.assert_signed(self.letter(client), old)
+        self.assert_signed(self.make_message(client), old)
         self.lab.publish(printed)
         self.server.ctl("dkim", "activate", "turn.test", *self.dns)
         self.wait_signed(client, new)
@@ -282,7 +282,7 @@ class Rotation(LabCase):
             self.assertIn("--force", self.fails(1, "dkim", "remove", "turn.test", key["selector"]))
             self.server.ctl("dkim", "remove", "turn.test", key["selector"], "--force")
         self.assertEqual({k["domain"] for k in self.ask("dkim", "list")}, {DOMAIN})
-        eventually(lambda: b"DKIM" not in self.letter(client), "unsigned mail")
+        eventually(lambda: b"DKIM" not in self.make_message(client), "unsigned mail")
 
 
 class Upgrade(SigningCase):

@@ -18,7 +18,7 @@ from dns_lab import DnsLab
 from queue_case import eventually
 from remote import EXTENSIONS, Message, Rule
 from reports import outcomes
-from sending import SendingCase, chunked, letter
+from sending import SendingCase, chunked, make_message
 from wire import Smtp
 
 MIB = 1024 * 1024
@@ -94,7 +94,7 @@ class Promises(SendingCase):
         self.remote_offers("DSN")
         team = self.alias("team", self.new_user("one"), self.new_user("two"), "three@far.test")
         for sender in ("a@forged.test", "a@proven.test"):
-            self.smtp().sendmail(sender, [team], letter(sender), ["ENVID=e+2B1", "RET=FULL"], ["NOTIFY=SUCCESS", "ORCPT=rfc822;old@example.test"])
+            self.smtp().sendmail(sender, [team], make_message(sender), ["ENVID=e+2B1", "RET=FULL"], ["NOTIFY=SUCCESS", "ORCPT=rfc822;old@example.test"])
         got, told = self.notice("a@proven.test")
         self.assertEqual(told, [(team, "delivered", "2.0.0")])
         self.assertRegex(got.data, rb"(?s)From: Mail Delivery.*Original-Envelope-Id: e\+1\r\n.*Original-Recipient: rfc822;old@example.test\r\n")
@@ -108,7 +108,7 @@ class Promises(SendingCase):
         self.remote_offers()
         for domain, options in (("keyed.test", []), ("keyless.test", ["--no-dkim"])):
             self.server.ctl("domain", "add", domain, *options)
-            self.smtp().sendmail(f"{domain}@proven.test", [self.new_user(f"u@{domain}")], letter(), [], ["NOTIFY=SUCCESS"])
+            self.smtp().sendmail(f"{domain}@proven.test", [self.new_user(f"u@{domain}")], make_message(), [], ["NOTIFY=SUCCESS"])
         keyed, keyless = (self.notice(f"{domain}@proven.test")[0].data for domain in ("keyed.test", "keyless.test"))
         keys = keys_of(self.server.ctl("domain", "dns", "keyed.test").stdout)
         self.assertEqual([sorted(passing) for passing in verify([keyed, keyless], keys)], [sorted(keys), []])
@@ -118,7 +118,7 @@ class Promises(SendingCase):
     def test_a_full_mailbox_is_refused_and_not_confirmed(self) -> None:
         full = self.fill(self.new_user("full"))
         with self.assertRaisesRegex(smtplib.SMTPDataError, "452"):
-            self.lmtp().sendmail("full@proven.test", [full], letter(), [], ["NOTIFY=SUCCESS"])
+            self.lmtp().sendmail("full@proven.test", [full], make_message(), [], ["NOTIFY=SUCCESS"])
         self.wait_queued([])
         self.assertEqual(self.remote.messages_to("full@proven.test"), [])
 
@@ -131,7 +131,7 @@ class Promises(SendingCase):
         told = {"gone.plain": (self.smtp, "plain@proven.test", []), "gone.asked": (self.smtp, "asked@proven.test", ["NOTIFY=FAILURE"]),
                 "gone.ours": (self.lmtp, "colleague@relayed.test", ["NOTIFY=FAILURE"])}
         for name, (connect, sender, notify) in {**kept, **told}.items():
-            connect().sendmail(sender, [f"{name}@relayed.test"], letter(sender), [], notify)
+            connect().sendmail(sender, [f"{name}@relayed.test"], make_message(sender), [], notify)
         for name, (_, sender, _) in told.items():
             self.assertEqual(self.notice(sender)[1], [(f"{name}@relayed.test", "failed", "5.1.1")])
         self.wait_queued([f"{name}@relayed.test" for name in kept], "--state", "waiting")
@@ -162,9 +162,9 @@ class Promises(SendingCase):
         secret = self.alias("secret", "secret@far.test")
         client = self.smtp()
         client.starttls(context=self.tls())
-        self.assertRegex(chunked(client, "f@forged.test", secret, letter(), ["REQUIRETLS"]), "^550 5.7.30")
+        self.assertRegex(chunked(client, "f@forged.test", secret, make_message(), ["REQUIRETLS"]), "^550 5.7.30")
         client.rset()
-        message = chunked(client, "f@proven.test", secret, letter(), ["REQUIRETLS"]).split()[-1]
+        message = chunked(client, "f@proven.test", secret, make_message(), ["REQUIRETLS"]).split()[-1]
         eventually(lambda: self.events(message).count("failed") == 2, "the smarthost without TLS to be refused for both")
         self.assertRegex(self.server.ctl("trace", message).stdout, r"(?s)secret@far.test.*5\.7\.30.*f@proven.test.*5\.7\.30")
         self.assertEqual(self.remote.messages_to("secret@far.test") + self.remote.messages_to("f@proven.test"), [])
@@ -196,8 +196,8 @@ class Promises(SendingCase):
         for n, port in enumerate(self.start_postfix()):
             with smtplib.SMTP("127.0.0.1", port, local_hostname="client.test") as client:
                 for name, to, notify in (("plain", user, []), ("good", user, ["NOTIFY=SUCCESS"]), ("bad", lost, ["NOTIFY=FAILURE"])):
-                    client.sendmail(f"{name}{n}@proven.test", [to], letter(), [], notify)
-                client.sendmail(f"plain{n}@proven.test", [user], letter(), ["ENVID=" + "e" * 120], ["ORCPT=rfc822;j+C3+B6rg@example.test"])
+                    client.sendmail(f"{name}{n}@proven.test", [to], make_message(), [], notify)
+                client.sendmail(f"plain{n}@proven.test", [user], make_message(), ["ENVID=" + "e" * 120], ["ORCPT=rfc822;j+C3+B6rg@example.test"])
             for name, outcome in (("good", (user, "delivered", "2.0.0")), ("bad", ("gone.away@far.test", "failed", "5.1.1"))):
                 got, told = self.notice(f"{name}{n}@proven.test")
                 self.assertEqual(told, [outcome])

@@ -88,7 +88,7 @@ class Names(case.ServerCase):
         self.assertEqual((listed(c), count(c, NFC)), ({NFD}, 1))
 
 
-class Twins(case.ServerCase):
+class TwoSpellings(case.ServerCase):
     users = ("alice",)
     settings = {"cluster.level_max": "8"}
 

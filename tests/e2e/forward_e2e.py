@@ -5,10 +5,10 @@ import re
 
 import case
 from queue_case import eventually
-from sending import SendingCase, letter, transact
+from sending import SendingCase, make_message, transact
 
 STRANGER = "stranger@outside.test"
-LETTER = letter(STRANGER)
+MESSAGE = make_message(STRANGER)
 
 
 class Forwards(SendingCase):
@@ -22,11 +22,11 @@ class Forwards(SendingCase):
     def test_port_25_and_lmtp_do_not_relay(self) -> None:
         for connect in (self.smtp, self.lmtp):
             for address in ("x@far.test", "x%far.test@example.test", '"x@far.test"@example.test'):
-                self.assertRegex(transact(connect(), "alice@example.test", [address], LETTER), "^550 ")
+                self.assertRegex(transact(connect(), "alice@example.test", [address], MESSAGE), "^550 ")
 
     def test_an_alias_passes_mail_on_unchanged_with_a_sender_of_ours(self) -> None:
-        large = letter(STRANGER, body="A line of a body that is staged in storage.\r\n" * 8000)
-        for name, client, octets in (("mx", self.smtp(), large), ("lmtp", self.lmtp(), LETTER)):
+        large = make_message(STRANGER, body="A line of a body that is staged in storage.\r\n" * 8000)
+        for name, client, octets in (("mx", self.smtp(), large), ("lmtp", self.lmtp(), MESSAGE)):
             client.sendmail(STRANGER, [self.alias(name, f"{name}@far.test")], octets)
             got = self.left_for(f"{name}@far.test")
             self.assertRegex(got.sender, r"^SRS0=.*=outside.test=stranger@example.test$")
@@ -37,18 +37,18 @@ class Forwards(SendingCase):
 
     def test_a_stranger_who_claims_an_address_of_ours_is_rewritten_and_bounces_reach_its_owner(self) -> None:
         claimed = self.new_user("claimed")
-        self.smtp().sendmail(claimed, [self.alias("claim", "claim@far.test")], LETTER)
+        self.smtp().sendmail(claimed, [self.alias("claim", "claim@far.test")], MESSAGE)
         rewritten = self.left_for("claim@far.test").sender
         self.assertRegex(rewritten, "^SRS0=")
-        self.smtp().sendmail("", [rewritten], LETTER)
+        self.smtp().sendmail("", [rewritten], MESSAGE)
         self.stored(claimed, 1)
 
     def test_a_catch_all_rewrites_into_its_own_domain(self) -> None:
         self.server.add_domain("second.test")
         self.alias("@second.test", "all@far.test")
-        self.smtp().sendmail(STRANGER, ["anybody@second.test"], LETTER)
+        self.smtp().sendmail(STRANGER, ["anybody@second.test"], MESSAGE)
         self.assertRegex(self.left_for("all@far.test").sender, "^SRS0=.*@second.test$")
-        self.assertRegex(transact(self.smtp(), "", ["SRS0=aaaa=aa=far.test=x@second.test"], LETTER), "^550 5.1.1")
+        self.assertRegex(transact(self.smtp(), "", ["SRS0=aaaa=aa=far.test=x@second.test"], MESSAGE), "^550 5.1.1")
 
     def test_users_forward_with_or_without_a_copy_and_no_limit_counts_it(self) -> None:
         keeper, leaver = self.new_user("keeper"), self.new_user("leaver")
@@ -59,23 +59,23 @@ class Forwards(SendingCase):
         self.assertIn("no copy is kept", self.server.ctl("alias", "add", "--forward", leaver, "leaver@far.test").stdout)
         team = self.alias("team", keeper, leaver, "guest@far.test")
         for _ in range(3):
-            self.smtp().sendmail(STRANGER, [team, keeper], LETTER)
+            self.smtp().sendmail(STRANGER, [team, keeper], MESSAGE)
         for name in ("keeper", "leaver", "guest"):
             self.assertEqual(len(self.remote.wait_messages(3, to=f"{name}@far.test")), 3)
         self.stored(keeper, 3)
         self.stored(leaver, 0)
-        self.assertRegex(transact(self.submission(leaver), leaver, ["own@far.test"], letter(leaver)), r"queued, id \w+$")
+        self.assertRegex(transact(self.submission(leaver), leaver, ["own@far.test"], make_message(leaver)), r"queued, id \w+$")
 
     def test_a_full_mailbox_does_not_stop_its_forward(self) -> None:
         full = self.new_user("full")
         self.fill(self.alias(full, full, "full@far.test"))
-        self.smtp().sendmail(STRANGER, [full], LETTER)
+        self.smtp().sendmail(STRANGER, [full], MESSAGE)
         self.left_for("full@far.test")
         eventually(lambda: "message waits for room" in self.server.logs(), "the copy in the log")
 
     def commits_after(self, seconds: int, user: str) -> int:
         """Of the store, once the node has looked at its handoffs for so long: a scheduled letter is one of them."""
-        self.submission(user).sendmail(user, [user], letter(user), [f"HOLDFOR={seconds}"])
+        self.submission(user).sendmail(user, [user], make_message(user), [f"HOLDFOR={seconds}"])
         self.stored(user, 1)
         return int(re.findall(r"\npillarbox_store_commits (\d+)", self.server.get("/metrics")[1])[0])
 
@@ -83,7 +83,7 @@ class Forwards(SendingCase):
         full = self.new_user("crammed")
         self.fill(self.alias(full, full, "crammed@far.test"))
         first, second = self.new_user("first"), self.new_user("second")
-        large = letter(STRANGER, body=("x" * 998 + "\r\n") * 5000)  # staged in 39 commits
+        large = make_message(STRANGER, body=("x" * 998 + "\r\n") * 5000)  # staged in 39 commits
         self.smtp().sendmail(STRANGER, [full], large)
         self.left_for("crammed@far.test")
         before = self.commits_after(2, first)
@@ -93,7 +93,7 @@ class Forwards(SendingCase):
 
     def test_a_forward_gives_no_identity_and_goes_with_its_user(self) -> None:
         boss = self.alias(self.new_user("boss"), "alice@example.test")
-        self.assertRegex(transact(self.submission("alice"), boss, [], LETTER), "^553 ")
+        self.assertRegex(transact(self.submission("alice"), boss, [], MESSAGE), "^553 ")
         self.server.ctl("user", "remove", boss)
         self.assertNotIn(boss, self.server.ctl("alias", "list").stdout)
 
@@ -101,24 +101,24 @@ class Forwards(SendingCase):
         ping, pong = self.new_user("ping"), self.new_user("pong")
         self.alias(ping, pong)
         self.alias(pong, ping)
-        self.smtp().sendmail(STRANGER, [self.alias("table", ping, pong)], LETTER)
+        self.smtp().sendmail(STRANGER, [self.alias("table", ping, pong)], MESSAGE)
         self.stored(ping, 1)
         self.stored(pong, 1)
 
     def test_what_a_user_sends_through_an_alias_is_signed_and_counted(self) -> None:
         user, pair = self.new_user("busy"), self.alias("pair", "one@far.test", "two@far.test")
-        self.submission(user).sendmail(user, [pair], letter(user))
+        self.submission(user).sendmail(user, [pair], make_message(user))
         got = self.left_for("one@far.test")
         self.assertEqual(got.sender, user)
         self.assertTrue(got.data.startswith(b"Delivered-To: pair@example.test\r\nDKIM-Signature:"))
-        self.assertRegex(transact(self.submission(user), "", [pair], letter(user)), "^250 .* but held: ")
+        self.assertRegex(transact(self.submission(user), "", [pair], make_message(user)), "^250 .* but held: ")
 
     def test_a_message_that_comes_back_is_not_forwarded_again(self) -> None:
         circle = self.alias("circle", "circle@far.test")
-        self.smtp().sendmail(STRANGER, [circle], LETTER)
+        self.smtp().sendmail(STRANGER, [circle], MESSAGE)
         got = self.left_for("circle@far.test")
         self.assertRegex(transact(self.smtp(), got.sender, [circle], got.data), "^554 5.4.6")
-        self.assertRegex(transact(self.smtp(), STRANGER, [circle], b"Received: by x\r\n" * 51 + LETTER), "^554 5.4.6")
+        self.assertRegex(transact(self.smtp(), STRANGER, [circle], b"Received: by x\r\n" * 51 + MESSAGE), "^554 5.4.6")
         self.assertRegex(transact(self.smtp(), got.sender, [circle, self.new_user("bystander")], got.data), "^250 ")
         self.stored("bystander", 1)
         self.left_for("circle@far.test")

@@ -16,7 +16,7 @@ import pillarbox
 from queue_case import eventually
 
 
-def letter(subject, size=200):
+def make_message(subject, size=200):
     """Of about that size, also when it is compressed."""
     return f"Subject: {subject}\r\n\r\n".encode() + base64.encodebytes(os.urandom(size)).replace(b"\n", b"\r\n")
 
@@ -62,7 +62,7 @@ class ByHand(Grown):
         users = [f"u{i}" for i in range(8)]
         self.add(*users)
         for user in users:
-            self.deliver(user, letter(user))
+            self.deliver(user, make_message(user))
         before = {user: self.inbox(user) for user in users}
         session = self.wire_imap("u1", "INBOX")
         ctl("queue", "stop")
@@ -93,8 +93,8 @@ class BySize(Grown):
         ctl = self.server.ctl
         self.add("a", "huge", "b")
         ctl("shard", "split", "--size", "100KiB", "--stop")
-        self.deliver("huge", letter("huge", 300000))
-        self.deliver("a", letter("small"))
+        self.deliver("huge", make_message("huge", 300000))
+        self.deliver("a", make_message("small"))
         eventually(lambda: status(ctl)["large"], "the mark")
         self.assertEqual(status(ctl)["wanted"], 1)
         ctl("shard", "split", "--resume")
@@ -114,7 +114,7 @@ class ToRest(Grown):
         users = [f"u{i}" for i in range(16)]
         self.add(*users)
         for user in users:
-            self.deliver(user, letter(user, 60000))
+            self.deliver(user, make_message(user, 60000))
         ctl("shard", "split", "--size", "400KiB")
         eventually(lambda: sorted(collections.Counter(homes(ctl).values()).values()) == [4] * 4, "four shards")
         time.sleep(8)

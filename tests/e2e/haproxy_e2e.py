@@ -45,7 +45,7 @@ def client(name, source):
     return c
 
 
-def letter(subject):
+def make_message(subject):
     return f"From: alice@example.test\r\nSubject: {subject}\r\n\r\nHello.\r\n"
 
 
@@ -144,7 +144,7 @@ class Balanced(machine.PageCase):
             return {"pop3.login", "pop3.quit"}
         if name.startswith("submission"):
             c.login("alice@example.test", PASSWORD)
-        self.assertEqual(list(c.sendmail("alice@example.test", ["alice@example.test", "nobody@example.test"], letter(source))), ["nobody@example.test"])
+        self.assertEqual(list(c.sendmail("alice@example.test", ["alice@example.test", "nobody@example.test"], make_message(source))), ["nobody@example.test"])
         c.quit()
         return {"smtp.message", "smtp.rcpt_refused"}
 
@@ -203,7 +203,7 @@ class Balanced(machine.PageCase):
                 break
             try:
                 c = c or client(name, source)
-                c.sendmail("alice@example.test", ["bob@example.test"], letter(f"{source} {n}"))
+                c.sendmail("alice@example.test", ["bob@example.test"], make_message(f"{source} {n}"))
                 acknowledged.append(f"{source} {n}")
             except (smtplib.SMTPServerDisconnected, ConnectionError, ssl.SSLError):
                 broken.append(source)

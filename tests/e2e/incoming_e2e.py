@@ -29,7 +29,7 @@ other.test TXT "v=spf1 ip4:{STRANGER} -all"
 """
 
 
-def letter(author="teller@bank.test", head="", body=b"Hello.\r\n"):
+def make_message(author="teller@bank.test", head="", body=b"Hello.\r\n"):
     return f"{head}From: {author}\r\nTo: someone@example.test\r\nSubject: news\r\nMessage-ID: <1@bank.test>\r\n\r\n".encode() + body
 
 
@@ -85,7 +85,7 @@ class Results(Incoming):
         return got
 
     def test_signed_mail_from_an_allowed_host_passes_all(self):
-        octets = self.key.sign(letter(), "bank.test")
+        octets = self.key.sign(make_message(), "bank.test")
         got = self.arrives(octets, source=ALLOWED, sender="teller@bank.test")
         found = results(got)
         self.assertEqual(found["spf"], "pass smtp.mailfrom=bank.test")
@@ -96,47 +96,47 @@ class Results(Incoming):
 
     def test_a_new_domain_only_marks_a_forgery(self):
         before = self.metric('pillarbox_smtp_dmarc_total{result="fail"}')
-        found = results(self.arrives(letter(), sender="teller@bank.test"))
+        found = results(self.arrives(make_message(), sender="teller@bank.test"))
         self.assertRegex(found["spf"], "^fail ")
         self.assertRegex(found["dmarc"], "^fail .*header.from=bank.test policy.dmarc=reject$")
         self.assertEqual(self.metric('pillarbox_smtp_dmarc_total{result="fail"}'), before + 1)
 
     def test_what_passes_for_another_domain_does_not_count(self):
-        found = results(self.arrives(self.key.sign(letter(), "other.test"), sender="x@other.test"))
+        found = results(self.arrives(self.key.sign(make_message(), "other.test"), sender="x@other.test"))
         self.assertEqual([found[m].split()[0] for m in ("spf", "dkim", "dmarc")], ["pass", "pass", "fail"])
 
     def test_a_signature_holds_through_a_forwarder_but_not_through_a_change(self):
-        octets = self.key.sign(letter(body=b"One of many lines.\r\n" * 20000), "bank.test")
+        octets = self.key.sign(make_message(body=b"One of many lines.\r\n" * 20000), "bank.test")
         got = self.arrives(octets)
         self.assertRegex(results(got)["dmarc"], "^pass ")
         self.assertTrue(got.endswith(octets))
         self.assertRegex(results(self.arrives(octets + b"Pay here.\r\n"))["dkim"], "^fail ")
 
     def test_the_policy_of_a_subdomain_is_found_above_it(self):
-        self.assertRegex(results(self.arrives(letter("a@x.y.bank.test")))["dmarc"], "^fail .*policy.dmarc=reject$")
+        self.assertRegex(results(self.arrives(make_message("a@x.y.bank.test")))["dmarc"], "^fail .*policy.dmarc=reject$")
 
     def test_a_bounce_is_checked_by_the_name_of_its_client(self):
-        self.assertEqual(results(self.arrives(letter(), sender=""))["spf"], "none smtp.helo=client.nowhere.test")
+        self.assertEqual(results(self.arrives(make_message(), sender=""))["spf"], "none smtp.helo=client.nowhere.test")
 
     def test_forged_results_go_and_those_of_others_stay(self):
         head = ("Authentication-Results: (ours) MX.example.test; dmarc=pass\r\nAuthentication-Results: far.test; spf=pass\r\n"
                 "a line that is no field\r\nAuthentication-Results :\r\n \"mx.example.test\"; dkim=pass\r\n")
-        got = self.arrives(letter(head=head))
+        got = self.arrives(make_message(head=head))
         self.assertEqual(re.findall(rb"(?i)Authentication-Results ?:\s*([^;]*);", got), [b"mx.example.test", b"far.test"])
 
     def test_a_signature_over_results_with_our_name_is_checked_before_they_go(self):
-        octets = self.key.sign(letter(head=OURS.decode() + " spf=pass\r\n"), "bank.test", ("authentication-results",))
+        octets = self.key.sign(make_message(head=OURS.decode() + " spf=pass\r\n"), "bank.test", ("authentication-results",))
         got = self.arrives(octets)
         self.assertRegex(results(got)["dkim"], "^pass ")
         self.assertEqual(got.count(OURS), 1)
 
     def test_a_user_cannot_forge_results_either(self):
         user = self.user()
-        self.submission(user).sendmail(user, [user], letter(user, OURS.decode() + " dmarc=pass\r\n"))
+        self.submission(user).sendmail(user, [user], make_message(user, OURS.decode() + " dmarc=pass\r\n"))
         self.assertNotIn(OURS, self.mails(user, "INBOX")[0])
 
     def test_mail_by_lmtp_and_from_a_filter_in_front_is_not_verified_and_keeps_its_results(self):
-        user, octets = self.user(), letter("a@unasked.test", OURS.decode() + " dmarc=pass\r\n")
+        user, octets = self.user(), make_message("a@unasked.test", OURS.decode() + " dmarc=pass\r\n")
         self.deliver(user, octets, "a@unasked.test")
         self.assertEqual(self.send(octets, user, source=FILTER, sender="a@unasked.test"), "250")
         self.assertEqual([(got.count(OURS), got.endswith(octets)) for got in self.mails(user, "INBOX")], [(1, True)] * 2)
@@ -145,12 +145,12 @@ class Results(Incoming):
     def test_long_text_without_a_header_arrives_but_a_header_as_long_does_not(self):
         text = b"a line of a log that a script has sent\r\n" * 40000
         self.assertTrue(self.arrives(text).endswith(text))
-        self.assertRegex(self.send(letter(head="X-Padding: of many fields\r\n" * 40000), self.user()), "^552 5.3.4 the header")
+        self.assertRegex(self.send(make_message(head="X-Padding: of many fields\r\n" * 40000), self.user()), "^552 5.3.4 the header")
 
     def test_forged_results_cannot_hide_behind_a_broken_line_and_a_mebibyte(self):
         forged = OURS.decode() + " dmarc=pass\r\n"
         for broken in ("no field\r\n", "X-\u00e4: odd\r\n"):
-            got = self.arrives(letter(head=broken + forged * 20000))
+            got = self.arrives(make_message(head=broken + forged * 20000))
             self.assertEqual(got.split(b"\r\n\r\n")[0].count(OURS), 1, broken)
 
 
@@ -166,86 +166,86 @@ class Policies(Incoming):
     @classmethod
     def frontend_knows(cls):
         self = cls()
-        return self.send(letter(), self.user(REJECTING)) != "250"
+        return self.send(make_message(), self.user(REJECTING)) != "250"
 
-    def fate(self, domain, octets, **how):
+    def disposition(self, domain, octets, **how):
         user = self.user(domain)
         reply = self.send(octets, user, **how)
         return " ".join(self.where(user) if reply == "250" else reply.split()[:2] + self.where(user))
 
     def test_the_milder_of_the_two_policies_is_followed(self):
-        fates = {author: [self.fate(domain, letter(author)) for domain in (MARKED, QUARANTINED, REJECTING)]
-                 for author in ("a@club.test", "a@shop.test", "a@bank.test")}
-        self.assertEqual(fates, {"a@club.test": ["INBOX", "INBOX", "INBOX"], "a@shop.test": ["INBOX", "Junk", "Junk"],
-                                 "a@bank.test": ["INBOX", "Junk", "550 5.7.26"]})
+        dispositions = {author: [self.disposition(domain, make_message(author)) for domain in (MARKED, QUARANTINED, REJECTING)]
+                        for author in ("a@club.test", "a@shop.test", "a@bank.test")}
+        self.assertEqual(dispositions, {"a@club.test": ["INBOX", "INBOX", "INBOX"], "a@shop.test": ["INBOX", "Junk", "Junk"],
+                                        "a@bank.test": ["INBOX", "Junk", "550 5.7.26"]})
 
     def test_mail_that_passes_or_has_no_policy_arrives(self):
-        self.assertEqual(self.fate(REJECTING, letter(), source=ALLOWED, sender="teller@bank.test"), "INBOX")
-        self.assertEqual(self.fate(REJECTING, letter("a@nowhere.test")), "INBOX")
+        self.assertEqual(self.disposition(REJECTING, make_message(), source=ALLOWED, sender="teller@bank.test"), "INBOX")
+        self.assertEqual(self.disposition(REJECTING, make_message("a@nowhere.test")), "INBOX")
 
     def test_a_domain_has_its_policy_in_both_spellings(self):
         self.server.add_user("anna@köln.test")
-        self.assertRegex(self.send(letter(), "anna@xn--kln-sna.test"), "^550 5.7.26")
+        self.assertRegex(self.send(make_message(), "anna@xn--kln-sna.test"), "^550 5.7.26")
 
     def test_a_message_that_some_recipients_take_is_junk_for_the_others(self):
         users = [self.user(MARKED), self.user(REJECTING)]
-        self.assertEqual(self.send(letter(), *users), "250")
+        self.assertEqual(self.send(make_message(), *users), "250")
         self.assertEqual([self.where(user) for user in users], [["INBOX"], ["Junk"]])
 
     def test_an_alias_in_a_mild_domain_is_no_way_around(self):
         self.server.ctl("alias", "add", "mild@" + MARKED, self.user(REJECTING))
-        self.assertRegex(self.send(letter(), "mild@" + MARKED), "^550 5.7.26")
+        self.assertRegex(self.send(make_message(), "mild@" + MARKED), "^550 5.7.26")
 
     def test_junk_is_the_folder_that_is_marked_so(self):
         user = self.user(QUARANTINED)
         self.ok(self.imap(user).rename("Junk", "Werbung"))
-        self.assertEqual(self.send(letter(), user), "250")
+        self.assertEqual(self.send(make_message(), user), "250")
         self.assertEqual(len(self.mails(user, "Werbung")), 1)
 
     def test_an_ambiguous_author_counts_as_the_worst_one(self):
-        octets = self.key.sign(letter("a@other.test"), "other.test")
-        self.assertEqual([self.fate(domain, b"From: teller@bank.test\r\n" + octets) for domain in (MARKED, QUARANTINED, REJECTING)],
+        octets = self.key.sign(make_message("a@other.test"), "other.test")
+        self.assertEqual([self.disposition(domain, b"From: teller@bank.test\r\n" + octets) for domain in (MARKED, QUARANTINED, REJECTING)],
                          ["INBOX", "Junk", "550 5.7.1"])
 
     def test_while_dns_fails_a_domain_with_a_policy_lets_the_sender_try_again(self):
-        self.assertEqual([self.fate(domain, letter("a@bogus.test")) for domain in (MARKED, REJECTING)], ["INBOX", "451 4.4.3"])
-        self.assertEqual([self.fate(REJECTING, letter(a), sender=a) for a in ("a@club.test", "a@shop.test")], ["INBOX", "451 4.4.3"])
+        self.assertEqual([self.disposition(domain, make_message("a@bogus.test")) for domain in (MARKED, REJECTING)], ["INBOX", "451 4.4.3"])
+        self.assertEqual([self.disposition(REJECTING, make_message(a), sender=a) for a in ("a@club.test", "a@shop.test")], ["INBOX", "451 4.4.3"])
 
     def test_only_a_trusted_seal_that_says_pass_stands_in_for_dmarc(self):
         def sealed(domain, result):
-            return self.fate(REJECTING, self.key.seal(letter(), domain, f"dmarc={result} header.from=bank.test"))
+            return self.disposition(REJECTING, self.key.seal(make_message(), domain, f"dmarc={result} header.from=bank.test"))
         self.assertEqual([sealed("lists.test", "pass"), sealed("lists.test", "fail"), sealed("other.test", "pass")],
                          ["INBOX", "550 5.7.26", "550 5.7.26"])
 
     def test_a_trusted_seal_speaks_only_for_the_author_whom_it_names(self):
         def sealed(author, named):
-            return self.fate(REJECTING, self.key.seal(letter(author), "lists.test", f"dmarc=pass header.from={named}"))
+            return self.disposition(REJECTING, self.key.seal(make_message(author), "lists.test", f"dmarc=pass header.from={named}"))
         self.assertEqual([sealed("a@bank.test", "other.test"), sealed("a@news.bank.test", "Bank.test")], ["550 5.7.26", "INBOX"])
 
     def test_while_dns_of_a_trusted_sealer_fails_its_mail_is_not_refused(self):
         def sealed(domain, result):
-            return self.fate(domain, self.key.seal(letter(), "bogus.test", f"dmarc={result} header.from=bank.test"))
+            return self.disposition(domain, self.key.seal(make_message(), "bogus.test", f"dmarc={result} header.from=bank.test"))
         self.assertEqual([sealed(REJECTING, "pass"), sealed(REJECTING, "fail"), sealed(MARKED, "pass")], ["451 4.4.3", "550 5.7.26", "INBOX"])
 
-    def test_postmaster_without_a_domain_is_judged_by_the_mailbox_behind_it(self):
+    def test_postmaster_without_a_domain_is_checked_by_the_mailbox_behind_it(self):
         self.server.ctl("alias", "add", "postmaster@" + MARKED, self.user(REJECTING))
-        self.assertRegex(self.send(letter(), "postmaster"), "^550 5.7.26")
+        self.assertRegex(self.send(make_message(), "postmaster"), "^550 5.7.26")
 
     def test_the_log_says_why_a_message_was_refused(self):
         user = self.user(REJECTING)
-        self.send(letter(), user, sender="teller@bank.test")
+        self.send(make_message(), user, sender="teller@bank.test")
 
         def lines():
             return [json.loads(line) for line in self.server.logs().splitlines() if line.startswith("{")]
         message, = eventually(lambda: [line for line in lines() if line.get("to") == user], "the mail log")
-        judged, = [line for line in lines() if line["event"] == "smtp.judged" and line["id"] == message["id"]]
+        checked, = [line for line in lines() if line["event"] == "smtp.judged" and line["id"] == message["id"]]
         self.assertEqual((message["code"], message["message_id"]), (550, "<1@bank.test>"))
-        self.assertEqual([judged[k] for k in ("fate", "author", "spf", "dkim", "dmarc", "ip")],
+        self.assertEqual([checked[k] for k in ("fate", "author", "spf", "dkim", "dmarc", "ip")],
                          ["refused", "bank.test", "fail", "none", "fail", STRANGER])
 
 
 class Spool(Incoming):
-    LARGE = letter(body=b"One of many lines.\r\n" * 100000)
+    LARGE = make_message(body=b"One of many lines.\r\n" * 100000)
 
     @classmethod
     def setUpClass(cls):
@@ -272,7 +272,7 @@ class Spool(Incoming):
         eventually(lambda: self.spooled() > len(self.LARGE) * 0.9, "the message to lie in the spool")
         self.assertEqual(os.listdir(self.more["smtp.spool_dir"]), [])
         self.assertRegex(self.send(self.LARGE, user), "^452 4.3.1")
-        self.assertEqual(self.send(letter(), user), "250")
+        self.assertEqual(self.send(make_message(), user), "250")
         slow.close()
         eventually(lambda: self.spooled() == 0, "the spool to be empty")
         self.assertEqual(self.send(self.LARGE, user), "250")
@@ -300,7 +300,7 @@ class Off(case.ServerCase):
             self.assertEqual((r.returncode, setting.split("=")[0] in r.stderr), (status, status != 0), setting)
 
     def test_nothing_is_added_and_forged_results_still_go(self):
-        self.smtp().sendmail("a@nowhere.test", [self.address("alice")], letter(head="Authentication-Results: mail.example.test; dmarc=pass\r\n"))
+        self.smtp().sendmail("a@nowhere.test", [self.address("alice")], make_message(head="Authentication-Results: mail.example.test; dmarc=pass\r\n"))
         self.assertNotIn(b"Authentication-Results", self.body_of(self.imap("alice", "INBOX"), 1))
 
 

@@ -13,7 +13,7 @@ import time
 import case
 import pillarbox
 from queue_case import eventually
-from search_mail import ENOUGH, MOST, append, letter, search, verify
+from search_mail import ENOUGH, MOST, append, make_message, search, verify
 from small_disk import SmallDisk
 
 
@@ -91,10 +91,10 @@ class Searching(Index):
         verify(client, ENOUGH + 48)
         self.assert_narrows(user)
         for n in range(ENOUGH + 49, ENOUGH + 59, 2):  # in the moment after the 250, and after the OK
-            self.deliver(user, letter(n))
+            self.deliver(user, make_message(n))
             client.must("NOOP")
             self.assertEqual(search(client, "TEXT", f"first{n}x"), [n])
-            client.append("INBOX", letter(n + 1))
+            client.append("INBOX", make_message(n + 1))
             self.assertEqual(search(client, "TEXT", f"first{n + 1}x"), [n + 1])
         client.must(r"STORE 1:3 +FLAGS (\Deleted)")
         client.must("EXPUNGE")
@@ -259,7 +259,7 @@ class FullDisk(SmallDisk, Index):
         with open(filler, "wb") as f:
             os.posix_fallocate(f.fileno(), 0, shutil.disk_usage(self.server.data).free - (24 << 20))
         eventually(lambda: not os.path.exists(self.file()), "the index to give its room")
-        self.deliver("alice", letter(ENOUGH))
+        self.deliver("alice", make_message(ENOUGH))
         self.verify()
         refused = self.server.ctl("index", "build", "--wait", check=False)
         self.assertEqual((refused.returncode, "no room" in refused.stderr, self.status()["state"]), (1, True, "no_room"))

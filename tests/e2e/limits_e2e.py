@@ -43,7 +43,7 @@ class LimitCase(QueueCase):
 class Users(LimitCase):
     settings = {"limits.user_recipients_hour": "10"}
 
-    def test_a_hacked_account_from_the_first_held_letter_to_drop_and_release(self):
+    def test_a_hacked_account_from_the_first_held_message_to_drop_and_release(self):
         thief, neighbour = self.sender("hacked"), self.sender("neighbour")
         user, reason = thief.user, "more than 10 recipients in an hour"
         self.leaves(thief, 10)

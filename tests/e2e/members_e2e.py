@@ -15,7 +15,7 @@ import case
 import pillarbox
 import ports
 
-PATIENCE_S = 40
+TIMEOUT_S = 40
 
 
 class Node:
@@ -86,7 +86,7 @@ class Members(unittest.TestCase):
         return n
 
     def eventually(self, what, why=""):
-        deadline = time.monotonic() + PATIENCE_S
+        deadline = time.monotonic() + TIMEOUT_S
         while time.monotonic() < deadline:
             if what():
                 return

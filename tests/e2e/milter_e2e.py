@@ -24,7 +24,7 @@ from sending import transact
 
 STRANGER = "stranger@far.test"
 HEAD = b"From: stranger@far.test\r\nX-Twice: one\r\nSubject:  folded\r\n\tline\r\nX-Twice: two\r\n"
-LETTER = HEAD + b"\r\nHello.\r\n"
+MESSAGE = HEAD + b"\r\nHello.\r\n"
 LARGE = HEAD + b"\r\n" + b"".join(b"Line %d of a body that lies in a file.\r\n" % n for n in range(8000))
 FAILED = "^451 4.7.1 mail cannot be checked"
 
@@ -41,7 +41,7 @@ class Case(case.ServerCase):
     def setUp(self) -> None:
         self.user = self.new_user(self._testMethodName[5:45])
 
-    def send(self, octets: bytes = LETTER, *others: str) -> str:
+    def send(self, octets: bytes = MESSAGE, *others: str) -> str:
         return transact(self.smtp(), STRANGER, [self.user, *others], octets)
 
     def stored(self, mailbox: str = "INBOX", user: str = "") -> list[bytes]:
@@ -61,7 +61,7 @@ class Scripted(Case):
         super().setUpClass()
 
     def answers(self, step: str, *packets: bytes, **how: Any) -> None:
-        self.milter.script(lambda letter, _: b"".join(packets) if letter == step else None, **how)
+        self.milter.script(lambda message, _: b"".join(packets) if message == step else None, **how)
 
     def begun(self, octets: bytes) -> smtplib.SMTP:
         """A client that has sent all but the end of the data."""
@@ -129,24 +129,24 @@ class Scripted(Case):
     def test_one_recipient_among_several_is_not_left_out(self) -> None:
         other = self.new_user("other")
         for answer, reply in (("t", "^451"), ("r", "^250")):
-            self.milter.script(lambda letter, data: packet(answer) if data == f"<{other}>\0".encode() else None)
-            self.assertRegex(self.send(LETTER, other), reply)
+            self.milter.script(lambda message, data: packet(answer) if data == f"<{other}>\0".encode() else None)
+            self.assertRegex(self.send(MESSAGE, other), reply)
         eventually(lambda: self.stored(user=other), "the copy of the one that was refused")
         self.assertEqual(len(self.stored()), 1)
         eventually(lambda: f"refused in vain: {other}" in self.server.logs(), "the note in the log")
 
-    def test_no_header_keeps_a_message_from_being_judged(self) -> None:
+    def test_no_header_keeps_a_message_from_being_checked(self) -> None:
         self.answers("E", *[packet("m", 1, "X-Twice", "")] * 1001, packet("r"))
-        self.assertRegex(self.send(b"A: b\0c\r\nLong: " + b"x\r\n " * 40000 + b"\r\nno field\r\n" + LETTER), "^550")
+        self.assertRegex(self.send(b"A: b\0c\r\nLong: " + b"x\r\n " * 40000 + b"\r\nno field\r\n" + MESSAGE), "^550")
         fields = self.milter.told("L")
         self.assertEqual((fields[0], len(fields[1]), fields[2]), (b"A\0b c\0", 65535, b"X-Malformed-Line\0no field\0"))
         self.answers("E", *[packet("m", 1, "X-Twice", "")] * 1001, packet("q", "odd"), packet("a"))
         self.assertRegex(self.send(), "^250")
-        self.assertTrue(self.stored("Junk")[0].endswith(LETTER))
+        self.assertTrue(self.stored("Junk")[0].endswith(MESSAGE))
 
     def test_many_changes_of_a_long_header_keep_no_other_client_waiting(self) -> None:
         self.answers("E", *[packet("m", 2, "X-Twice", "")] * 200, packet("r"), steps=milter.NO_FIELDS)
-        client, other = self.begun(b"A:\r\n" * 100000 + LETTER), self.smtp()
+        client, other = self.begun(b"A:\r\n" * 100000 + MESSAGE), self.smtp()
         client.send(b".\r\n")
         served = 0
         while served < 5 and not select.select([client.sock], [], [], 0)[0]:
@@ -155,8 +155,8 @@ class Scripted(Case):
         self.assertEqual(served, 5)
         self.assertEqual(client.getreply()[0], 550)
 
-    def test_a_message_is_not_stored_if_its_connection_broke_while_it_was_judged(self) -> None:
-        client = self.begun(LETTER)
+    def test_a_message_is_not_stored_if_its_connection_broke_while_it_was_checked(self) -> None:
+        client = self.begun(MESSAGE)
 
         def reset(step: str, _: bytes) -> None:
             if step == "C":
@@ -184,10 +184,10 @@ class FailingOpen(Case):
     def test_changes_count_only_if_the_dialogue_ends_well(self) -> None:
         scripted = Milter(f"{self.folder}/milter")
         self.addCleanup(scripted.close)
-        scripted.script(lambda letter, _: packet("h", "X-Half", "done") + packet("b", b"half") + packet("p") if letter == "E" else None)
+        scripted.script(lambda message, _: packet("h", "X-Half", "done") + packet("b", b"half") + packet("p") if message == "E" else None)
         self.assertRegex(self.send(), "^250")
         self.assertEqual(scripted.letters()[-1], "E")
-        self.assertTrue(self.stored()[0].endswith(LETTER))
+        self.assertTrue(self.stored()[0].endswith(MESSAGE))
 
 
 MARKER = b"a harmless marker that only this test calls a virus"
@@ -260,7 +260,7 @@ class Real(Launching):
 
     def test_rspamd_refuses_and_marks_spam(self) -> None:
         with self.assertRaisesRegex(smtplib.SMTPDataError, "554.*5.7.1 Gtube pattern"):
-            self.smtp().sendmail(STRANGER, [self.user], LETTER + GTUBE + b"\r\n")
+            self.smtp().sendmail(STRANGER, [self.user], MESSAGE + GTUBE + b"\r\n")
         self.assertRegex(self.send(b"Subject: offer\r\n\r\nBuy.\r\n"), "^250")
         self.assertIn(b"\r\nX-Spam: Yes\r\n", self.stored()[0])
 
@@ -300,9 +300,9 @@ class Amavis(Launching):
         eventually(lambda: all(listens(socket.AF_UNIX, f"{home}/{name}") for name in ("socket", "milter")), "Amavis and its milter")
 
     def test_it_marks_a_bad_header_and_refuses_a_banned_name(self) -> None:
-        self.assertRegex(self.send(b"Subject: twice\r\n" + LETTER), "^250")
+        self.assertRegex(self.send(b"Subject: twice\r\n" + MESSAGE), "^250")
         self.assertRegex(self.stored()[0], rb"\r\nX-Amavis-Alert: BAD HEADER")
-        self.assertRegex(self.send(b'MIME-Version: 1.0\r\nContent-Type: application/octet-stream; name="a.exe"\r\n' + LETTER), "^554 5.7.0 .*BANNED")
+        self.assertRegex(self.send(b'MIME-Version: 1.0\r\nContent-Type: application/octet-stream; name="a.exe"\r\n' + MESSAGE), "^554 5.7.0 .*BANNED")
 
 
 if __name__ == "__main__":

@@ -13,7 +13,7 @@ import case
 import pillarbox
 from old_data_e2e import PACKED, wait_level
 from remote import Remote
-from sending import SendingCase, letter, transact
+from sending import SendingCase, make_message, transact
 
 ALICE = "alice@example.test"
 STORED = ["example.org/", "x,y.org", "x" * 70 + ".org"]
@@ -38,7 +38,7 @@ def write(program: str) -> None:
             server.ctl("identity", "add", ALICE, "@example.org/")
             server.ctl("sender", "block", ALICE, "x@a&b.org")
             with smtplib.SMTP("127.0.0.1", server.ports["smtp"], "client.example.test") as smtp:
-                smtp.sendmail(LONG_SENDER, ["out@example.test"], letter())
+                smtp.sendmail(LONG_SENDER, ["out@example.test"], make_message())
             with open(os.path.join(server.data, "return-address"), "w") as f:
                 f.write(remote.wait_messages()[0].sender)
             server.kill9()
@@ -100,7 +100,7 @@ class Names(SendingCase):
         self.server.ctl("alias", "add", "far@example.test", "<a@far.test>", '"a,b"@far.test', "a..b@[192.0.2.1]", "jörg@köln.test")
 
     def test_a_stored_target_that_is_no_address_is_named_gets_no_mail_and_can_be_removed(self) -> None:
-        self.assertRegex(transact(self.smtp(), "", ["odd@example.test"], letter()), "^550 5.1.3")
+        self.assertRegex(transact(self.smtp(), "", ["odd@example.test"], make_message()), "^550 5.1.3")
         self.assertIn("a(b@far.test is no address", self.server.ctl("alias", "add-target", "odd@example.test", ALICE).stderr)
         self.server.ctl("alias", "remove-target", "odd@example.test", "a(b@far.test")
         self.server.ctl("identity", "remove", ALICE, "@example.org/")
@@ -130,7 +130,7 @@ class Names(SendingCase):
 
     def test_a_long_return_address_of_that_release_leads_back(self) -> None:
         with open(os.path.join(self.server.data, "return-address")) as f:
-            self.assertRegex(transact(self.smtp(), "", [f.read()], letter()), "^250 ")
+            self.assertRegex(transact(self.smtp(), "", [f.read()], make_message()), "^250 ")
         self.left_for(LONG_SENDER)
 
 

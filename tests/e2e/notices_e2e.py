@@ -13,7 +13,7 @@ from dns_lab import DnsLab
 from queue_case import eventually
 from remote import Rule
 from reports import outcomes, wait_inbox
-from sending import SendingCase, letter, transact
+from sending import SendingCase, make_message, transact
 from wall_clock import WallClock
 
 DAY_S = 86400
@@ -50,7 +50,7 @@ class Case(SendingCase):
         return user
 
     def receive(self, sender, *recipients, octets=None):
-        self.assertRegex(transact(self.smtp(), sender, recipients, octets or letter(sender or STRANGER, body=CONTENT)), "^250 ")
+        self.assertRegex(transact(self.smtp(), sender, recipients, octets or make_message(sender or STRANGER, body=CONTENT)), "^250 ")
 
     def sender_is_told(self, sender, *expected):
         left = self.left_for(sender)
@@ -86,7 +86,7 @@ class AtOnce(Case):
 
     def test_only_a_signature_of_the_reverse_paths_own_domain_proves_it(self):
         user = self.forwarder("dkim")
-        signed = self.key.sign(letter("author@signed.test", body=CONTENT), "signed.test")
+        signed = self.key.sign(make_message("author@signed.test", body=CONTENT), "signed.test")
         self.receive("own@signed.test", user, octets=signed)
         self.receive(STRANGER, user, octets=signed)
         self.sender_is_told("own@signed.test", ("gone-dkim@far.test", "5.1.1"))
@@ -94,8 +94,8 @@ class AtOnce(Case):
 
     def test_on_lmtp_a_notify_that_asks_proves_the_sender(self):
         user = self.forwarder("lmtp")
-        self.lmtp().sendmail("asks@forged.test", [user], letter(body=CONTENT), rcpt_options=["NOTIFY=FAILURE"])
-        self.lmtp().sendmail("silent@proven.test", [user], letter(body=CONTENT))
+        self.lmtp().sendmail("asks@forged.test", [user], make_message(body=CONTENT), rcpt_options=["NOTIFY=FAILURE"])
+        self.lmtp().sendmail("silent@proven.test", [user], make_message(body=CONTENT))
         self.sender_is_told("asks@forged.test", ("gone-lmtp@far.test", "5.1.1"))
         self.owner_is_told(user, "gone-lmtp@far.test", "5.1.1")
 
@@ -103,14 +103,14 @@ class AtOnce(Case):
         claimed = self.new_user("claimed")
         for i, (sender, body) in enumerate([(STRANGER, CONTENT * 12000), ("", CONTENT), (claimed, CONTENT)]):
             user = self.forwarder(f"owner{i}")
-            self.receive(sender, user, octets=letter(STRANGER, body=body))
+            self.receive(sender, user, octets=make_message(STRANGER, body=body))
             attached = self.owner_is_told(user, f"gone-owner{i}@far.test", "5.1.1")
             self.assertEqual((attached.get_content_type(), attached.get_payload(0).get_payload()), ("message/rfc822", body))
         self.stored(claimed, 0)
 
     def test_a_full_mailbox_gets_a_short_notice(self):
         user = self.fill(self.forwarder("full"))
-        self.receive(STRANGER, user, octets=letter(STRANGER, "X-Padding: many fields\r\n" * 2000, CONTENT))
+        self.receive(STRANGER, user, octets=make_message(STRANGER, "X-Padding: many fields\r\n" * 2000, CONTENT))
         header = self.owner_is_told(user, "gone-full@far.test", "5.1.1")
         self.assertEqual(header.get_content().split(), ["From:", STRANGER, "Subject:", "a", "letter"])
 
@@ -136,7 +136,7 @@ class AtOnce(Case):
         self.receive("gone-origin@forged.test", self.alias("onward", "onward@far.test"))
         self.receive("", self.left_for("onward@far.test").sender)
         away = self.scripted("away", 'require "vacation"; vacation "Back on Monday.";')
-        self.receive("gone-writer@proven.test", away, octets=letter(STRANGER, f"To: {away}\r\n"))
+        self.receive("gone-writer@proven.test", away, octets=make_message(STRANGER, f"To: {away}\r\n"))
         for address in ("gone-bounce@far.test", "gone-origin@forged.test", "gone-writer@proven.test"):
             eventually(lambda: "failed" in self.events(address), f"the refusal of {address}")
             self.assertEqual(self.queued("--to", address), [])
@@ -166,7 +166,7 @@ class AtOnce(Case):
 
     def test_a_loop_of_one_of_several_recipients_is_told(self):
         looping, other = self.forwarder("looping"), self.new_user("beside")
-        self.receive("loop@proven.test", looping, other, octets=letter(STRANGER, f"Delivered-To: {looping}\r\n", CONTENT))
+        self.receive("loop@proven.test", looping, other, octets=make_message(STRANGER, f"Delivered-To: {looping}\r\n", CONTENT))
         self.sender_is_told("loop@proven.test", (looping, "5.4.6"))
 
     def test_users_who_are_removed_before_the_data_are_told_of(self):
@@ -177,12 +177,12 @@ class AtOnce(Case):
         self.assertEqual([client.rcpt(user)[0] for user in users], [250] * 3)
         for user in users[1:]:
             self.server.ctl("user", "remove", user)
-        self.assertEqual(client.data(letter(body=CONTENT))[0], 250)
+        self.assertEqual(client.data(make_message(body=CONTENT))[0], 250)
         self.stored(users[0], 1)
         eventually(lambda: all(any(user.encode() in m.data for m in self.remote.messages_to("late@proven.test")) for user in users[1:]), "the DSNs")
 
     def test_a_reject_for_one_of_several_is_told_to_a_sender_who_has_signed(self):
-        signed = self.key.sign(letter("rejected@signed.test"), "signed.test")
+        signed = self.key.sign(make_message("rejected@signed.test"), "signed.test")
         self.receive("rejected@signed.test", self.scripted("picky", 'reject "not today";'), self.new_user("easy"), octets=signed)
         self.assertIn(b"not today", self.left_for("rejected@signed.test").data)
 
@@ -212,7 +212,7 @@ class Damaged(Case):
 
     def test_a_damaged_message_never_leaves_and_its_expiry_is_told_without_it(self):
         lines = [noise(1000 + i)[-900:].replace(b".", b"x") + b"\r\n" for i in range(40)]  # stored as they are
-        small, large = (letter(STRANGER, body="") + b"".join(lines[:n]) for n in (12, 40))  # only the small one comes with its parcel
+        small, large = (make_message(STRANGER, body="") + b"".join(lines[:n]) for n in (12, 40))  # only the small one comes with its parcel
         forwarders = [self.alias(self.new_user(f"owner{i}"), f"owner{i}@far.test") for i in range(2)]
         colleague = self.new_user("colleague")
         redirector = self.scripted("redirector", f'redirect "{colleague}";')
@@ -258,10 +258,10 @@ class AfterDays(Case):
         self.server.ctl("domain", "relay", "relayed.test", "--all")
         self.receive("blocked@proven.test", teams[0])
         self.receive("waits0@proven.test", teams[0])
-        self.receive("waits1@proven.test", teams[1], octets=letter(body=CONTENT * 6000))
+        self.receive("waits1@proven.test", teams[1], octets=make_message(body=CONTENT * 6000))
         self.receive(STRANGER, teams[0], self.alias("more", others[0], *also_full))
         self.receive(STRANGER, "gone@relayed.test")
-        self.assertRegex(transact(self.submission(colleague), colleague, [teams[1]], letter(colleague)), "^250 ")
+        self.assertRegex(transact(self.submission(colleague), colleague, [teams[1]], make_message(colleague)), "^250 ")
         eventually(lambda: "deferred" in self.events("gone@relayed.test"), "the first attempt")
         self.clock.move(5 * DAY_S + 3600)
         for i, team in enumerate(teams):

@@ -20,7 +20,7 @@ RSPAMD = {"regexp.conf": "OFFER { re = 'Subject=/special offer/H'; score = 100; 
           "tlds": "test\n"}
 
 
-def letter(sender, subject="hello", text=TEXT):
+def make_message(sender, subject="hello", text=TEXT):
     return (f"From: {sender}\r\nTo: alice@example.test\r\nSubject: {subject}\r\nDate: {email.utils.formatdate()}\r\n"
             f"Message-ID: {email.utils.make_msgid(domain='far.test')}\r\nContent-Transfer-Encoding: 8bit\r\n\r\n").encode() + text
 
@@ -74,13 +74,13 @@ class Behind(Case):
         self.assertEqual(len(wait_inbox(self.imap("alice"))), 1)
 
     def test_mail_arrives_whole_and_unknown_users_and_other_domains_are_refused(self):
-        refused = self.send(["bob@example.test", "nobody@example.test", "other@far.test"], letter("friend@far.test"))
+        refused = self.send(["bob@example.test", "nobody@example.test", "other@far.test"], make_message("friend@far.test"))
         self.assertEqual(refused, {"nobody@example.test": 550, "other@far.test": 454})
         message, = wait_inbox(self.imap("bob"))
         self.assertEqual((message.get_payload(decode=True), message["X-Spam"]), (TEXT, None))
 
     def test_mail_leaves_whole_and_signed_and_its_bounce_comes_back(self):
-        self.submit("carol", ["pal@far.test", "gone@far.test"], letter("carol@example.test"), ["BODY=8BITMIME", "ENVID=e+2B1", "RET=HDRS"])
+        self.submit("carol", ["pal@far.test", "gone@far.test"], make_message("carol@example.test"), ["BODY=8BITMIME", "ENVID=e+2B1", "RET=HDRS"])
         message, = self.world.wait_messages(to="pal@far.test")
         self.assertEqual(email.message_from_bytes(message.data).get_payload(decode=True), TEXT)
         self.assertIn(b"(Postfix) with ESMTPS", message.data)
@@ -92,15 +92,15 @@ class Behind(Case):
 
     def test_a_forward_leaves_through_it_and_its_sender_takes_bounces(self):
         sh("pillarbox ctl alias add away@example.test forwarded@far.test")
-        self.send(["away@example.test"], letter("friend@far.test"))
+        self.send(["away@example.test"], make_message("friend@far.test"))
         message, = self.world.wait_messages(to="forwarded@far.test")
         self.assertRegex(message.sender, "^SRS0=.*=far.test=friend@example.test$")
         self.assertTrue(message.data.endswith(TEXT))
-        self.send([message.sender], letter("daemon@far.test", text=b"returned\r\n"), sender="")
+        self.send([message.sender], make_message("daemon@far.test", text=b"returned\r\n"), sender="")
         self.world.wait_messages(to="friend@far.test")
 
     def test_likely_spam_is_marked_and_with_the_global_script_filed_into_junk(self):
-        offer = letter("friend@far.test", "special offer", b"Buy.\r\n")
+        offer = make_message("friend@far.test", "special offer", b"Buy.\r\n")
         dave, erin = self.imap("dave"), self.imap("erin")
         self.send(["dave@example.test"], offer)
         self.assertEqual(wait_inbox(dave)[0]["X-Spam"], "Yes")
@@ -110,11 +110,11 @@ class Behind(Case):
         for user in (dave, erin):
             eventually(lambda: user.select("Junk")[1] == [b"1"], "the message in Junk")
             self.assertIn(b"\r\nTo: alice@example.test\r\n", user.fetch("1", "BODY[]")[1][0][1])
-        self.send(["erin@example.test"], letter("friend@far.test"))
+        self.send(["erin@example.test"], make_message("friend@far.test"))
         self.assertEqual([m["Subject"] for m in wait_inbox(erin)], ["hello"])
 
     def test_while_pillarbox_or_rspamd_is_away_mail_waits(self):
-        short = letter("friend@far.test", text=b"hello\r\n")
+        short = make_message("friend@far.test", text=b"hello\r\n")
         self.send(["fred@example.test"], short)
         sh("systemctl stop pillarbox")
         self.assertEqual(self.send(["fred@example.test", "new@example.test"], short), {"new@example.test": 450})
@@ -135,7 +135,7 @@ class InFront(Case):
         sh("systemctl start pillarbox")
         self.add_users()
         self.follow("In front of Postfix")
-        subprocess.run(["sendmail", "-f", "shop@example.test", "-i", "customer@far.test"], input=letter("shop@example.test"), check=True)
+        subprocess.run(["sendmail", "-f", "shop@example.test", "-i", "customer@far.test"], input=make_message("shop@example.test"), check=True)
         message, = self.world.wait_messages()
         self.assertEqual((message.connection.helo, message.sender), (HOST, "shop@example.test"))
         self.assertIn(b"d=example.test", message.data)

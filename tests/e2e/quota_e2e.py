@@ -22,7 +22,7 @@ NEARLY, FULL, HELD = "Your mailbox is nearly full", "Your mailbox is full", "You
 NUMBERS = itertools.count()
 
 
-def letter(size: int, author: str = STRANGER) -> bytes:
+def make_message(size: int, author: str = STRANGER) -> bytes:
     """Of exactly this size."""
     head = f"From: {author}\r\nSubject: mail\r\n\r\n".encode()
     lines, rest = divmod(size - len(head) - 2, 80)
@@ -37,7 +37,7 @@ class QuotaCase(QueueCase):
             self.server.ctl("sieve", "put", user, "--activate", "--no-wait",
                             stdin='require ["copy", "editheader", "fileinto", "vacation"];\n' + script)
         if used:
-            self.wire_imap(user).append("Archive", letter(used))
+            self.wire_imap(user).append("Archive", make_message(used))
         return user
 
     def mails(self, user: str, mailbox: str = "INBOX") -> list[EmailMessage]:
@@ -76,13 +76,13 @@ class OneShard(QuotaCase):
                 (self.lmtp(), STRANGER, 9000, ()), (self.submission(colleague), colleague, 9000, ())]
         for client, sender, size, options in ways:
             user = self.user(5000, 4999)
-            replies = [transact(client, sender, [user], letter(size, sender), *options)[:9] for _ in range(2)]
+            replies = [transact(client, sender, [user], make_message(size, sender), *options)[:9] for _ in range(2)]
             client.rset()
             self.assertEqual((replies, self.count(user)), (["250 2.0.0", "452 4.2.2"], 1))
 
     def test_all_copies_of_a_script_are_one_delivery(self) -> None:
         user = self.user(5000, script='keep; fileinto "Archive"; addheader "X-Mine" "yes"; fileinto "Junk";')
-        self.smtp().sendmail(STRANGER, [user], letter(9000))
+        self.smtp().sendmail(STRANGER, [user], make_message(9000))
         eventually(lambda: self.count(user, "Junk"), "the edited copy")
         self.assertEqual([self.count(user), self.count(user, "Archive"), self.rcpt(user)], [1, 1, 452])
 
@@ -90,27 +90,27 @@ class OneShard(QuotaCase):
         user, other, client = self.user(5000), self.user(), self.smtp()
         client.ehlo()
         self.assertEqual([client.mail(STRANGER)[0], client.rcpt(other)[0], client.rcpt(user)[0]], [250] * 3)
-        self.deliver(user, letter(9000))
-        self.assertEqual(client.data(letter(100))[0], 250)
+        self.deliver(user, make_message(9000))
+        self.assertEqual(client.data(make_message(100))[0], 250)
         self.assertEqual([self.count(other), self.count(user)], [1, 1])
         self.server.ctl("user", "quota", user, "0")
         eventually(lambda: self.count(user) == 2, "the copy that waits")
 
     def test_a_full_mailbox_is_refused_at_rcpt_also_with_data_behind_it(self) -> None:
         user, client = self.user(5000), self.wire_smtp()
-        self.deliver(user, letter(9000))
+        self.deliver(user, make_message(9000))
         client.send(f"MAIL FROM:<{STRANGER}>\r\nRCPT TO:<{user}>\r\nDATA\r\n")
         self.assertEqual([client.reply()[0] for _ in range(3)], [250, 452, 554])
 
     def test_only_a_script_that_can_forward_without_a_copy_passes_rcpt(self) -> None:
         user = self.user(5000, 5000, 'if size :over 1K { redirect "on@far.test"; }')
-        self.assertEqual([transact(self.smtp(), STRANGER, [user], letter(size))[:3] for size in (2000, 100)], ["250", "452"])
+        self.assertEqual([transact(self.smtp(), STRANGER, [user], make_message(size))[:3] for size in (2000, 100)], ["250", "452"])
         self.remote.wait_messages(to="on@far.test")
         self.assertEqual(self.rcpt(self.user(5000, 5000, 'redirect :copy "on@far.test";')), 452)
 
     def test_a_full_mailbox_can_be_emptied_by_way_of_trash(self) -> None:
         user = self.user(50000, 48000)
-        self.deliver(user, letter(20000))
+        self.deliver(user, make_message(20000))
         client = self.wire_imap(user, "INBOX")
         replies = [" ".join(client.ask(f"COPY 1 {to}")[:2]) for to in ("Junk", "Trash", "Trash")]
         self.assertEqual([reply[:8] for reply in replies], ["NO [OVER", "OK [COPY", "NO [OVER"])
@@ -131,7 +131,7 @@ class OneShard(QuotaCase):
     def test_status_tells_what_an_expunge_would_free(self) -> None:
         client = self.wire_imap(self.user())
         for size, flags in (700, "(\\Deleted) "), (5000, ""), (300, "(\\Deleted) "):
-            client.append("Junk", letter(size), flags)
+            client.append("Junk", make_message(size), flags)
         self.assertIn(b"(DELETED 2 DELETED-STORAGE 1000)", client.must("STATUS Junk (DELETED DELETED-STORAGE)")[0])
         listed = b"\n".join(client.must('LIST "" * RETURN (STATUS (DELETED-STORAGE))'))
         self.assertEqual(re.findall(rb'STATUS "?(\w+)"? \(DELETED-STORAGE ([1-9]\d*)', listed), [(b"Junk", b"1000")])
@@ -142,13 +142,13 @@ class OneShard(QuotaCase):
         user = self.user(100000, 91000)
         self.assertEqual(self.warnings(user), [])
         for size, told in (100, [NEARLY]), (100, [NEARLY]), (20000, [NEARLY, FULL]):
-            self.deliver(user, letter(size))
+            self.deliver(user, make_message(size))
             self.assertEqual(self.warnings(user), told)
         self.assertEqual((self.rcpt(user), self.warnings(user)), (452, [NEARLY, FULL]))
         self.assertRegex(self.mails(user)[1].get_content(), rf"{user} is 91 % full: it holds 89\.\d KiB / 97\.6 KiB")
         self.empty(user, "Archive")
-        self.wire_imap(user).append("Archive", letter(70000))
-        self.deliver(user, letter(100))
+        self.wire_imap(user).append("Archive", make_message(70000))
+        self.deliver(user, make_message(100))
         self.assertEqual(self.warnings(user), [NEARLY, FULL, NEARLY])
 
     def test_a_refused_delivery_warns_and_no_script_sees_the_warning(self) -> None:
@@ -156,7 +156,7 @@ class OneShard(QuotaCase):
         for client in self.smtp(), self.lmtp():
             user = self.user(5000, 5000, script)
             for _ in range(2):
-                self.assertRegex(transact(client, STRANGER, [user], letter(100)), "^452 ")
+                self.assertRegex(transact(client, STRANGER, [user], make_message(100)), "^452 ")
                 client.rset()
             self.assertEqual(self.warnings(user), [FULL])
         self.assertEqual(self.queued() + self.remote.messages_to("seen@far.test"), [])
@@ -191,7 +191,7 @@ class Configured(QuotaCase):
         user, other = self.user(1000000, 600000), self.user()
         self.assertNotEqual(self.shard_of(user), self.shard_of(other))
         self.server.ctl("queue", "stop")
-        self.smtp().sendmail(STRANGER, [other, user], letter(100))
+        self.smtp().sendmail(STRANGER, [other, user], make_message(100))
         self.wait_queued([user], "--state", "notice")
         self.server.ctl("account", "move", user, "--to-shard", str(self.shard_of(other)))
         self.server.kill9()
@@ -199,7 +199,7 @@ class Configured(QuotaCase):
         self.server.restart()
         self.server.ctl("queue", "start")
         self.assertEqual(self.warnings(user), ["Postfach zu 60 % gefüllt"])
-        self.deliver(user, letter(500000))
+        self.deliver(user, make_message(500000))
         self.assertEqual(len(self.warnings(user)), 1)
         self.assertEqual(self.mails(user)[1].get_content().strip(), f"Grüße an {user}, 100%{{")
 
@@ -232,7 +232,7 @@ class Stalled(case.ServerCase):
         self.assertEqual([client.mail(STRANGER)[0], client.rcpt(self.address("alice"))[0], client.docmd("DATA")[0]], [250, 250, 354])
         storage.send_signal(signal.SIGSTOP)
         try:
-            client.send(letter(100) + b".\r\n")
+            client.send(make_message(100) + b".\r\n")
             time.sleep(2.5)
         finally:
             storage.send_signal(signal.SIGCONT)

@@ -8,10 +8,10 @@ from concurrent.futures import ThreadPoolExecutor
 
 import case
 from remote import Remote, Rule
-from sending import SendingCase, letter, transact
+from sending import SendingCase, make_message, transact
 
 STRANGER = "Stranger@outside.test"
-LETTER = letter(STRANGER)
+MESSAGE = make_message(STRANGER)
 
 
 class Recipients(SendingCase):
@@ -71,22 +71,22 @@ class Recipients(SendingCase):
         self.domain("half.test", "domain relay half.test --all")
         moved, before = self.new_user("moved@half.test"), self.metric("recipients_relayed")
         others = ["Not.Yet+Tag@half.test", '"two words"@half.test']
-        self.assertRegex(transact(self.smtp(), STRANGER, [moved, *others], LETTER), "^250 ")
+        self.assertRegex(transact(self.smtp(), STRANGER, [moved, *others], MESSAGE), "^250 ")
         got, = old.wait_messages(1)
         self.assertEqual((got.sender, got.recipients), (STRANGER, others))
-        self.assertTrue(got.data.startswith(b"Relayed-For: @half.test\r\n") and got.data.endswith(LETTER))
+        self.assertTrue(got.data.startswith(b"Relayed-For: @half.test\r\n") and got.data.endswith(MESSAGE))
         self.assertNotIn(b"Delivered-To", got.data)
         self.stored(moved, 1)
         self.assertEqual(self.metric("recipients_relayed") - before, 2)
 
-        self.submission(moved).sendmail(moved, ["colleague@half.test"], letter(moved))
+        self.submission(moved).sendmail(moved, ["colleague@half.test"], make_message(moved))
         self.assertEqual(old.wait_messages(1, to="colleague@half.test")[0].sender, moved)
-        self.lmtp().sendmail("", ["bounce@half.test"], LETTER)
+        self.lmtp().sendmail("", ["bounce@half.test"], MESSAGE)
         self.assertEqual(old.wait_messages(1, to="bounce@half.test")[0].sender, "")
 
     def test_a_relayed_domain_is_no_open_relay_and_gives_no_identity(self) -> None:
         self.domain("gate.test", "alias add @gate.test alice@example.test", "domain relay gate.test --all")
-        self.assertRegex(transact(self.submission("alice"), "boss@gate.test", [], LETTER), "^553 ")
+        self.assertRegex(transact(self.submission("alice"), "boss@gate.test", [], MESSAGE), "^553 ")
         self.ctl("alias remove @gate.test")
         self.assertEqual(self.codes(STRANGER, "x%far.test@gate.test", "far.test!x@gate.test", '"x@far.test"@gate.test', "@gate.test:x@far.test",
                                     "x@sub.gate.test"), [550] * 5)
@@ -112,15 +112,15 @@ class Recipients(SendingCase):
         self.assertEqual(self.ctl("domain relay renamed.test --off"), "relayed\tno\n")
         self.assertIn("has no list", self.fails(1, "domain", "relay", "renamed.test", "--add", "a"))
 
-    def test_mail_that_the_next_server_refuses_stays_until_that_is_mended(self) -> None:
+    def test_mail_that_the_next_server_refuses_stays_until_that_is_repaired(self) -> None:
         self.domain("broken.test", "domain relay broken.test --all")
         self.remote.rules = [Rule("RCPT", "554 5.7.1 relay access denied", match="@broken.test")]
-        self.smtp().sendmail(STRANGER, ["kept@broken.test"], LETTER)
-        self.smtp().sendmail("colleague@broken.test", ["also@broken.test"], LETTER)
+        self.smtp().sendmail(STRANGER, ["kept@broken.test"], MESSAGE)
+        self.smtp().sendmail("colleague@broken.test", ["also@broken.test"], MESSAGE)
         self.wait_queued(["kept@broken.test", "also@broken.test"], "--state", "waiting")
         self.assertIn("relay access denied", self.ctl("queue show --to kept@broken.test"))
         user = self.new_user("told")
-        self.submission(user).sendmail(user, ["bounced@broken.test"], letter(user))
+        self.submission(user).sendmail(user, ["bounced@broken.test"], make_message(user))
         self.assertEqual(self.stored(user, 1)[0].get_content_type(), "multipart/report")
         self.remote.rules = []
         self.ctl("queue retry --domain broken.test")
@@ -129,7 +129,7 @@ class Recipients(SendingCase):
 
     def test_mail_that_the_next_server_sends_back_is_refused_in_the_end(self) -> None:
         self.domain("loop.test", "domain relay loop.test --all")
-        octets = LETTER
+        octets = MESSAGE
         for n in range(1, 4):
             self.smtp().sendmail(STRANGER, ["nobody@loop.test"], octets)
             octets = self.remote.wait_messages(n, to="nobody@loop.test")[-1].data
@@ -143,13 +143,13 @@ class Recipients(SendingCase):
         self.ctl("domain alias köln.test main.test")
         user, other = self.new_user("anna@main.test"), "anna@xn--kln-sna.test"
         self.ctl("alias add team@main.test anna@köln.test")
-        self.smtp().sendmail(STRANGER, ["Anna+x@xn--kln-sna.test"], LETTER)
+        self.smtp().sendmail(STRANGER, ["Anna+x@xn--kln-sna.test"], MESSAGE)
         self.stored(user, 1)
         self.assertEqual(self.codes(STRANGER, "nobody@xn--kln-sna.test"), [550])
         self.assertEqual([row["address"] for row in self.ask("identity", "list", user)], [user, other, "team@main.test", "team@xn--kln-sna.test"])
-        self.submission(user).sendmail(other, ["signed@far.test"], letter(other))
+        self.submission(user).sendmail(other, ["signed@far.test"], make_message(other))
         self.assertRegex(self.left_for("signed@far.test").data, rb"\sd=xn--kln-sna.test;")
-        self.assertRegex(transact(self.submission("alice"), other, [], LETTER), "^553 ")
+        self.assertRegex(transact(self.submission("alice"), other, [], MESSAGE), "^553 ")
         with imaplib.IMAP4("127.0.0.1", self.server.ports["imap"]) as client:
             self.assertRaises(imaplib.IMAP4.error, client.login, other, self.password(user))
 
@@ -176,11 +176,11 @@ class Recipients(SendingCase):
         self.ctl(f"alias add both@example.test {picky} {easy}")
         self.ctl(f"alias add only@example.test {picky}")
         before = self.metric("senders_blocked")
-        refused = self.smtp().sendmail("x@mail.outside.test", [picky, "only@example.test", "both@example.test"], LETTER)
+        refused = self.smtp().sendmail("x@mail.outside.test", [picky, "only@example.test", "both@example.test"], MESSAGE)
         self.assertEqual({address: code for address, (code, _) in refused.items()}, {picky: 550, "only@example.test": 550})
-        self.smtp().sendmail("bounces@service.test", [picky], LETTER)
-        self.lmtp().sendmail(STRANGER, [picky], letter("other@service.test"))
-        self.smtp().sendmail("friend@outside.test", [picky], letter("friend@outside.test"))
+        self.smtp().sendmail("bounces@service.test", [picky], MESSAGE)
+        self.lmtp().sendmail(STRANGER, [picky], make_message("other@service.test"))
+        self.smtp().sendmail("friend@outside.test", [picky], make_message("friend@outside.test"))
         self.stored(picky, 3, "Junk")
         self.assertEqual(self.stored(picky, 1)[0]["From"], "friend@outside.test")
         self.stored(easy, 1)
@@ -191,7 +191,7 @@ class Recipients(SendingCase):
         self.ctl(f"alias add --forward {user} away@far.test")
         self.ctl(f"sender block {user} {STRANGER} alice@example.test")
         self.assertEqual(self.codes(STRANGER, user), [550])
-        self.assertRegex(transact(self.submission("alice"), "alice@example.test", [user], letter()), "^550 5.7.1")
+        self.assertRegex(transact(self.submission("alice"), "alice@example.test", [user], make_message()), "^550 5.7.1")
 
     def test_lists_go_along_with_their_user(self) -> None:
         user, new = self.new_user("keeper"), "keeper@lists.test"

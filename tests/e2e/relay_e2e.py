@@ -21,7 +21,7 @@ from certificates import Authority
 from queue_case import eventually
 from remote import DROP, EXTENSIONS, RESET, STALL, Action, Remote, Rule, Stall
 
-LETTER = b"Subject: hello\r\n\r\nhello\r\n"
+MESSAGE = b"Subject: hello\r\n\r\nhello\r\n"
 GARBAGE = b"\x00\xffHTTP/1.1 400 Bad Request\r\n"
 ENDLESS = b"250-more\r\n" * 1000
 DELIVERED = "delivered 2.0.0"
@@ -109,14 +109,14 @@ class RelayCase(case.ServerCase):
         self.assertEqual(relay.terminate(), 0, relay.log()[-6000:])
         self.assertNotRegex(relay.log(), pillarbox.DEFECT)
 
-    def send(self, to: Sequence[str], message: bytes = LETTER, options: Sequence[str] = (), user: str = "alice") -> None:
+    def send(self, to: Sequence[str], message: bytes = MESSAGE, options: Sequence[str] = (), user: str = "alice") -> None:
         with self.submission(user) as client:
             self.assertEqual(client.sendmail(self.address(user), to, message, options), {})
 
     def send_each(self, recipients: Iterable[str]) -> None:
         with self.submission("alice") as client:
             for to in recipients:
-                client.sendmail(self.address("alice"), [to], LETTER)
+                client.sendmail(self.address("alice"), [to], MESSAGE)
 
 
 @dataclasses.dataclass
@@ -127,7 +127,7 @@ class Row:
     remote: dict[str, Any] = dataclasses.field(default_factory=dict)
     tls: str = "off"
     options: Sequence[str] = ()  # of MAIL
-    message: bytes = dataclasses.field(default=LETTER, repr=False)
+    message: bytes = dataclasses.field(default=MESSAGE, repr=False)
     to: str = "friend"
 
 
@@ -163,7 +163,7 @@ class Replies(RelayCase):
 
     def test_every_reply_and_failure_at_every_stage(self) -> None:
         lockstep = {"extensions": ()}
-        large = LETTER + b"0123456789abcdef\r\n" * 100_000
+        large = MESSAGE + b"0123456789abcdef\r\n" * 100_000
         self.run_table("stage", [
             *stage_rows("banner", "deferred 4.7.1"),
             *stage_rows("EHLO", DELIVERED),
@@ -244,7 +244,7 @@ class Replies(RelayCase):
         self.assertCountEqual(named, ["insisting@odd5.test", "insisting@odd6.test"])
 
     def test_extensions_are_used_where_needed_and_offered(self) -> None:
-        eight_bit = "To: jörg@remote.test\r\n".encode() + LETTER  # an address has no 7-bit form
+        eight_bit = "To: jörg@remote.test\r\n".encode() + MESSAGE  # an address has no 7-bit form
         plain, full, *_ = self.run_table("extension", [
             Row(DELIVERED, remote={"extensions": ()}, options=["SMTPUTF8", "BODY=8BITMIME", "ENVID=x"]),
             Row(DELIVERED, remote={"extensions": EXTENSIONS + ("DSN", "MT-PRIORITY")}, message=eight_bit, to="jörg",
@@ -279,7 +279,7 @@ class Attempts(RelayCase):
         self.send(to := many(2, "part.test") + many(2, "surplus.test"))
         self.assertEqual(self.relay().outcomes(to[:3]), [DELIVERED, "deferred 4.0.0", DELIVERED])
 
-    def test_each_recipient_has_a_fate_of_its_own(self) -> None:
+    def test_each_recipient_has_a_result_of_its_own(self) -> None:
         remote = self.remote(Rule("RCPT", "550 5.1.1 who", match="r1@"), Rule("RCPT", "450 4.2.0 grey", match="r2@", nth=(1, 2)),
                              Rule("RCPT", "452 4.5.3 too many", match="r3@", nth=1), Rule("RCPT", "552 too many", match="r4@", nth=1))
         relay = self.relay(remote, retry_first="500 ms")
@@ -328,7 +328,7 @@ class Attempts(RelayCase):
         self.assertIn({"name": "none", "dkim": "none"},
                       [{key: route.get(key) for key in ("name", "dkim")} for route in json.loads(self.server.ctl("route", "list", "--json").stdout)])
         foreign = b"DKIM-Signature: v=1; a=theirs; d=far.test\r\n"
-        self.send(["a@both.test", "a@none.test", "a@unrouted.test"], foreign + f"From: {self.address('alice')}\r\n".encode() + LETTER)
+        self.send(["a@both.test", "a@none.test", "a@unrouted.test"], foreign + f"From: {self.address('alice')}\r\n".encode() + MESSAGE)
         self.relay(remote, dkim="rsa")
         algorithms = {m.recipients[0]: re.findall(rb"(?m)^DKIM-Signature: v=1; a=(\w+)", m.data) for m in remote.wait_messages(3)}
         self.assertEqual(algorithms, {"a@both.test": [b"rsa", b"ed25519", b"theirs"], "a@none.test": [b"theirs"],
@@ -453,29 +453,29 @@ class Sharing(RelayCase):
         for first, second in zip(narrow, narrow[1:]):
             self.assertGreater(second.begun, first.ended)
 
-    def assert_a_letter_passes(self, to: str) -> None:
+    def assert_a_message_passes(self, to: str) -> None:
         """The queue has a newsletter of Alice's."""
         remote = self.remote(Rule("dot", Stall(0.1)))
         self.relay(remote, site_connections_max="2")
         remote.wait_messages(24)
         self.send([to], user="bob")
         before = len(remote.messages)
-        letter, = remote.wait_messages(1, to)
-        self.assertLess(remote.messages.index(letter) - before, 30)
+        mail, = remote.wait_messages(1, to)
+        self.assertLess(remote.messages.index(mail) - before, 30)
 
-    def test_a_letter_passes_a_newsletter_at_a_slow_site(self) -> None:
+    def test_a_message_passes_a_newsletter_at_a_slow_site(self) -> None:
         self.send([f"reader@news{i}.test" for i in range(400)])
-        self.assert_a_letter_passes("friend@remote.test")
+        self.assert_a_message_passes("friend@remote.test")
 
-    def test_a_letter_passes_a_newsletter_at_a_limited_domain(self) -> None:
+    def test_a_message_passes_a_newsletter_at_a_limited_domain(self) -> None:
         self.server.ctl("route", "add", "limited", "--to", "limited.test", "--connections", "2")
         self.send_each(many(120, "limited.test"))
-        self.assert_a_letter_passes("friend@limited.test")
+        self.assert_a_message_passes("friend@limited.test")
 
-    def test_a_letter_passes_a_newsletter_to_many_limited_domains(self) -> None:
+    def test_a_message_passes_a_newsletter_to_many_limited_domains(self) -> None:
         self.server.ctl("route", "add", "each", "--to", "*.each.test", "--connections", "1")
         self.send([f"reader@{i}.each.test" for i in range(400)])
-        self.assert_a_letter_passes("friend@remote.test")
+        self.assert_a_message_passes("friend@remote.test")
 
     def test_tarpits_leave_connections_for_sites_that_take_mail(self) -> None:
         good, tarpit = self.remote(), self.remote(Rule("banner", STALL))
@@ -549,7 +549,7 @@ class Stalls(RelayCase):
     """Alice's mail stalls for minutes, and Bob's letter must not wait for it."""
     users = ("alice", "bob", "carol", "dave")
 
-    def assert_the_letter_leaves(self, good: Remote, to: str = "friend@remote.test") -> None:
+    def assert_the_message_leaves(self, good: Remote, to: str = "friend@remote.test") -> None:
         self.send([to], user="bob")
         good.wait_messages(1, to, seconds=15)
 
@@ -562,7 +562,7 @@ class Stalls(RelayCase):
         self.send([f"friend@step{i}.test" for i in range(12)])
         eventually(lambda: sum(tarpit.stalled for tarpit in tarpits) >= 4, "stalled connections")
         self.send_each(many(20))  # these wait for her share, in front of the letter
-        self.assert_the_letter_leaves(good)
+        self.assert_the_message_leaves(good)
         self.assertEqual(sum(len(tarpit.connections) for tarpit in tarpits), 4)
         self.assertEqual(relay.events("relay.deferred"), [])
         for tarpit in tarpits:
@@ -578,7 +578,7 @@ class Stalls(RelayCase):
         for i, user in enumerate(("alice", "alice", "carol", "dave")):
             self.send([f"{user}@all{i}.test"], user=user)
             tarpit.wait(lambda: tarpit.stalled == i + 1)
-        self.assert_the_letter_leaves(good)
+        self.assert_the_message_leaves(good)
         self.assertEqual([(a["user"], a["status"]) for a in relay.events("relay.deferred")], [(self.address("alice"), "4.4.2")])
 
     def test_a_sender_has_only_a_share_of_the_look_ups_and_the_memory(self) -> None:
@@ -601,7 +601,7 @@ class Stalls(RelayCase):
                 return peak > 1500 and now < peak
             eventually(has_given_back, "the full relay to make room")
             self.assertEqual(relay.attempts(), [])
-            self.assert_the_letter_leaves(good, "friend@routed.test")
+            self.assert_the_message_leaves(good, "friend@routed.test")
 
 
 if __name__ == "__main__":

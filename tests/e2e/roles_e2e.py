@@ -11,7 +11,7 @@ import ports
 import rpc_proxy
 import wire
 
-PATIENCE_S = 40
+TIMEOUT_S = 40
 SYNC = 161       # proto/rpc/method.h
 OUTAGE_S = 12
 
@@ -50,7 +50,7 @@ class Roles(case.ServerCase):
 
     def connect(self, frontend_ports):
         """Logged in, as soon as that frontend serves."""
-        deadline = time.monotonic() + PATIENCE_S
+        deadline = time.monotonic() + TIMEOUT_S
         while True:
             try:
                 c = wire.Imap(frontend_ports["imap"])
@@ -95,7 +95,7 @@ class Roles(case.ServerCase):
 
     def test_a_long_outage_is_a_temporary_refusal_and_ends_by_itself(self):
         self.server.processes[0].kill()
-        deadline = time.monotonic() + PATIENCE_S
+        deadline = time.monotonic() + TIMEOUT_S
         while self.server.get("/readyz")[0] == 200 and time.monotonic() < deadline:
             time.sleep(0.2)
         self.assertEqual(self.server.get("/readyz")[0], 503)

@@ -38,7 +38,7 @@ def setUpModule():
     unittest.addModuleCleanup(rspamd.close)
 
 
-def letter(text=None, fields="", **wish):
+def make_message(text=None, fields="", **wish):
     """Without a text it has words of its own, enough to learn from. rspamd_lab.py says what can be wished."""
     n = next(numbers)
     text = text or " ".join(f"word{n}x{i}" for i in range(20)) + "\r\n"
@@ -81,50 +81,50 @@ class Case(case.ServerCase):
         return header
 
     def told(self, **how):
-        return json.loads(self.arrives(letter(tell=True), "INBOX", **how)["X-Told"])
+        return json.loads(self.arrives(make_message(tell=True), "INBOX", **how)["X-Told"])
 
 
 class Actions(Case):
     def test_good_mail_gets_its_score_in_the_place_of_a_forged_one(self):
-        header = self.arrives(letter(fields=FORGED, score=2.5), "INBOX")
+        header = self.arrives(make_message(fields=FORGED, score=2.5), "INBOX")
         self.assertEqual((header.get_all("X-Spam"), header.get_all("X-Spam-Level"), len(header.get_all("X-Spam-Status"))), (None, ["**"], 1))
         self.assertRegex(header["X-Spam-Status"], r"(?s)^No, score=2\.50 symbols=.*TEST\(2\.50\)")
 
     def test_spam_is_marked_and_goes_to_junk(self):
-        for message, subject in ((letter(ADD_HEADER, FORGED), "hello"), (letter(REWRITE_SUBJECT), "[SPAM] hello"), (letter(score=7), "hello"),
-                                 (letter(action="quarantine"), "hello")):
+        for message, subject in ((make_message(ADD_HEADER, FORGED), "hello"), (make_message(REWRITE_SUBJECT), "[SPAM] hello"), (make_message(score=7), "hello"),
+                                 (make_message(action="quarantine"), "hello")):
             header = self.arrives(message, "Junk")
             self.assertEqual((header.get_all("X-Spam"), header.get_all("Subject")), (["Yes"], [subject]))
             self.assertRegex(header["X-Spam-Status"], "^Yes, ")
 
     def test_spam_that_is_forwarded_keeps_its_subject(self):
         self.server.ctl("alias", "add", self.address("both"), self.address("alice"), "friend@elsewhere.test")
-        header = self.arrives(letter(REWRITE_SUBJECT), "Junk", to=("both",))
+        header = self.arrives(make_message(REWRITE_SUBJECT), "Junk", to=("both",))
         self.assertEqual((header["X-Spam"], header["Subject"]), ("Yes", "hello"))
 
     def test_refused_deferred_and_discarded_mail_is_not_stored(self):
-        for message, reply in ((letter(REJECT), "554 5.7.1 Gtube pattern"), (letter(score=20), "554 5.7.1 message refused as spam"),
-                               (letter(action="soft reject", message="slow\r\n250 dówn"), "451 4.7.1 slow  250 d??wn"),
-                               (letter(action="discard"), "250 ")):
+        for message, reply in ((make_message(REJECT), "554 5.7.1 Gtube pattern"), (make_message(score=20), "554 5.7.1 message refused as spam"),
+                               (make_message(action="soft reject", message="slow\r\n250 dówn"), "451 4.7.1 slow  250 d??wn"),
+                               (make_message(action="discard"), "250 ")):
             self.assertEqual(self.send(message)[:len(reply)], reply)
             self.assertEqual(self.find(message)[0], None)
 
-    def test_greylisting_is_left_to_the_guard(self):
-        eventually(lambda: self.send(letter(score=5), client="127.0.0.4").startswith("451 4.7."), "the guard to have read its notes")
+    def test_greylisting_is_left_to_the_frontend(self):
+        eventually(lambda: self.send(make_message(score=5), client="127.0.0.4").startswith("451 4.7."), "the guard to have read its notes")
         self.assertEqual(events(self.server, "smtp.judged")[-1]["fate"], "greylisted")
         self.assertRegex(events(self.server, "smtp.judged")[-1]["note"], "^greylist, score 5.00")
 
     def test_an_allowed_sender_is_kept_out_of_junk_unless_it_is_forged(self):
         user = self.new_user("trusting")
         self.server.ctl("sender", "allow", user, "friend@far.test")
-        for message, client, counts in ((letter(score=7), "127.0.0.2", [1, 0]), (letter(score=7), "127.0.0.3", [1, 1]),
-                                        (key.sign(letter(score=5), "far.test"), "127.0.0.5", [2, 1])):
+        for message, client, counts in ((make_message(score=7), "127.0.0.2", [1, 0]), (make_message(score=7), "127.0.0.3", [1, 1]),
+                                        (key.sign(make_message(score=5), "far.test"), "127.0.0.5", [2, 1])):
             self.assertRegex(self.send(message, to=(user,), client=client), "^250 ")
             self.assertEqual([len(self.uids(self.imap(user, folder))) for folder in ("INBOX", "Junk")], counts)
 
     def test_fields_are_added_and_removed(self):
         milter = {"remove_headers": {"X-Old": 0}, "add_headers": {"X-New": {"value": "one\ntwo", "order": 0}}}
-        header = self.arrives(letter(fields="X-Old: 1\r\nX-Old: 2\r\n", milter=milter), "INBOX")
+        header = self.arrives(make_message(fields="X-Old: 1\r\nX-Old: 2\r\n", milter=milter), "INBOX")
         self.assertEqual((header["X-Old"], header["X-New"]), (None, "one\r\n\ttwo"))
 
     def test_it_is_told_of_client_and_envelope(self):
@@ -134,7 +134,7 @@ class Actions(Case):
                                 "bytes": told["bytes"], "broken": False, "principal": "alice@example.test"})
         self.assertNotIn("name", self.told(client="127.0.0.3"), "this client's name leads to another address")
 
-    def test_mail_for_an_alias_is_judged_by_what_its_account_has_taught(self):
+    def test_mail_for_an_alias_is_checked_by_what_its_account_has_learnt(self):
         self.server.ctl("alias", "add", self.address("sales"), self.address("alice"))
         told = self.told(to=("sales",))
         self.assertEqual((told["first"], told["principal"]), (self.address("sales"), self.address("alice")))
@@ -149,12 +149,12 @@ class Actions(Case):
         return names
 
     def test_our_verdicts_of_spf_and_dmarc_become_its_symbols(self):
-        self.assertEqual(self.symbols(letter()), {"R_SPF_ALLOW", "R_DKIM_NA", "DMARC_POLICY_ALLOW"})
-        self.assertEqual(self.symbols(letter(), client="127.0.0.3"), {"R_SPF_FAIL", "R_DKIM_NA", "DMARC_POLICY_QUARANTINE"})
+        self.assertEqual(self.symbols(make_message()), {"R_SPF_ALLOW", "R_DKIM_NA", "DMARC_POLICY_ALLOW"})
+        self.assertEqual(self.symbols(make_message(), client="127.0.0.3"), {"R_SPF_FAIL", "R_DKIM_NA", "DMARC_POLICY_QUARANTINE"})
 
     def test_our_verdicts_of_dkim_become_its_symbols(self):
-        self.assertEqual(self.symbols(key.sign(letter(), "far.test"), client="127.0.0.3"), {"R_SPF_FAIL", "R_DKIM_ALLOW", "DMARC_POLICY_ALLOW"})
-        self.assertIn("R_DKIM_REJECT", self.symbols(key.sign(letter(), "far.test") + b"more\r\n"))
+        self.assertEqual(self.symbols(key.sign(make_message(), "far.test"), client="127.0.0.3"), {"R_SPF_FAIL", "R_DKIM_ALLOW", "DMARC_POLICY_ALLOW"})
+        self.assertIn("R_DKIM_REJECT", self.symbols(key.sign(make_message(), "far.test") + b"more\r\n"))
 
     def test_unusual_senders_do_not_count_as_broken(self):
         for sender, spelled in (("", ""), ("jörg@bücher.test", "j%C3%B6rg@xn--bcher-kva.test"), ('"a, b"@far.test', "a, b@far.test")):
@@ -164,46 +164,46 @@ class Actions(Case):
     def test_a_thousand_recipients(self):
         self.assertEqual(self.told(to=[f"alice+{i}" for i in range(1000)])["recipients"], 1000)
 
-    def test_mail_of_lmtp_and_of_users_is_not_judged(self):
-        self.deliver("bob", letter(REJECT))
+    def test_mail_of_lmtp_and_of_users_is_not_checked(self):
+        self.deliver("bob", make_message(REJECT))
         self.assertEqual(self.submission("bob").sendmail(self.address("bob"), [self.address("carol")],
-                                                         letter(REJECT).replace(b"friend@far.test", b"bob@example.test")), {})
+                                                         make_message(REJECT).replace(b"friend@far.test", b"bob@example.test")), {})
 
     def test_large_mail_reaches_it_whole(self):
-        message = letter(("x" * 998 + "\r\n") * 900, "Content-Type: application/octet-stream\r\n", tell=True)
+        message = make_message(("x" * 998 + "\r\n") * 900, "Content-Type: application/octet-stream\r\n", tell=True)
         self.assertEqual(json.loads(self.arrives(message, "INBOX")["X-Told"])["bytes"], len(message))
 
     def test_mail_that_it_refuses_to_read_does_not_open_the_breaker(self):
         for _ in range(5):
-            self.assertRegex(self.send(letter(("x" * 998 + "\r\n") * 1100)), "^451 4.7.1 ")
-        self.arrives(letter(), "INBOX")
+            self.assertRegex(self.send(make_message(("x" * 998 + "\r\n") * 1100)), "^451 4.7.1 ")
+        self.arrives(make_message(), "INBOX")
 
     # --- learning ---
 
-    def lessons(self):
+    def learn_jobs(self):
         return {name.split('"')[1]: int(n) for name, n in metrics(self.server, "pillarbox_rspamd_lessons_total").items()}
 
     def learns(self, act, **expected):
         """After `act`, the server's counts rise by these, and by no others."""
-        before = self.lessons()
+        before = self.learn_jobs()
         act()
-        eventually(lambda: sum(self.lessons().values()) >= sum(before.values()) + sum(expected.values()), "the lessons")
-        self.assertEqual({name: n - before[name] for name, n in self.lessons().items() if n != before[name]}, expected)
+        eventually(lambda: sum(self.learn_jobs().values()) >= sum(before.values()) + sum(expected.values()), "the lessons")
+        self.assertEqual({name: n - before[name] for name, n in self.learn_jobs().items() if n != before[name]}, expected)
 
-    def test_moving_mail_into_and_out_of_junk_teaches_it(self):
+    def test_moving_mail_into_and_out_of_junk_trains_it(self):
         user = self.new_user("dave")
-        large = letter(" ".join(f"long{i}\r\n" for i in range(30000)))
-        for message in (letter(), letter(), large):
+        large = make_message(" ".join(f"long{i}\r\n" for i in range(30000)))
+        for message in (make_message(), make_message(), large):
             self.deliver(user, message)
         c = self.wire_imap(user, "INBOX")
         size = re.search(r"SIZE (\d+)", str(c.must("UID FETCH 3 RFC822.SIZE")))[1]
         before = rspamd.learned()
         self.learns(lambda: [c.must(x) for x in ("UID COPY 1 Archive", "UID COPY 1 Junk", "UID MOVE 2:3 Junk")], spam=3)
         self.assertIn(f"lesson of {user}, {size} bytes", rspamd.process.log())
-        self.learns(lambda: self.ok(self.imap(user).append("Junk", None, None, letter())), spam=1)
+        self.learns(lambda: self.ok(self.imap(user).append("Junk", None, None, make_message())), spam=1)
         self.assertEqual(rspamd.learned()["BAYES_SPAM"], before["BAYES_SPAM"] + 4)
         self.learns(lambda: c.must("UID COPY 1 Junk"), skipped=1)
-        self.learns(lambda: self.ok(self.imap(user).append("Junk", None, None, letter("few words\r\n"))), skipped=1)
+        self.learns(lambda: self.ok(self.imap(user).append("Junk", None, None, make_message("few words\r\n"))), skipped=1)
         c.must("SELECT Junk")
         self.learns(lambda: [c.must(x) for x in ("UID MOVE 1 Trash", "UID COPY 3 Junk", "UID MOVE 2 INBOX")], ham=1)
         self.assertEqual(rspamd.learned()["BAYES_HAM"], before["BAYES_HAM"] + 1)
@@ -212,21 +212,21 @@ class Actions(Case):
 class Away(Case):
     more_settings = {"rspamd.timeout": "2 s"}
 
-    def test_mail_is_deferred_until_it_is_back_and_lessons_wait(self):
+    def test_mail_is_deferred_until_it_is_back_and_learn_jobs_wait(self):
         deferred = "451 4.7.1 mail cannot be checked now, try again later"
         rspamd.signal(signal.SIGSTOP)
         begun = time.monotonic()
-        self.assertEqual(self.send(letter()), deferred)
+        self.assertEqual(self.send(make_message()), deferred)
         self.assertGreater(time.monotonic() - begun, 1.9)
         self.assertEqual(events(self.server, "filter.failed")[0]["why"], "the server took too long")
         rspamd.kill()
-        self.ok(self.imap("bob").append("Junk", None, None, letter()))
+        self.ok(self.imap("bob").append("Junk", None, None, make_message()))
         eventually(lambda: events(self.server, "rspamd.learn"), "a complaint")
-        self.assertEqual({self.send(letter()) for _ in range(20)}, {deferred})
+        self.assertEqual({self.send(make_message()) for _ in range(20)}, {deferred})
         self.assertEqual(len(events(self.server, "filter.down")), 1)
         self.assertLess(len(events(self.server, "filter.failed")), 15, "the breaker lets only few through")
         rspamd.start()
-        eventually(lambda: self.send(letter()).startswith("250 "), "the breaker to close")
+        eventually(lambda: self.send(make_message()).startswith("250 "), "the breaker to close")
         self.assertEqual(len(events(self.server, "filter.up")), 1)
         eventually(lambda: metrics(self.server, "pillarbox_rspamd_lessons_total")['{result="spam"}'] == 1, "the lesson")
 
@@ -235,18 +235,18 @@ class Lenient(Case):
     more_settings = {"rspamd.on_failure": "accept", "rspamd.junk": "false", "rspamd.password_file": ""}
 
     def test_spam_is_only_marked(self):
-        self.assertEqual(self.arrives(letter(score=7), "INBOX")["X-Spam"], "Yes")
-        self.assertRegex(self.send(letter(REJECT)), "^554 ")
+        self.assertEqual(self.arrives(make_message(score=7), "INBOX")["X-Spam"], "Yes")
+        self.assertRegex(self.send(make_message(REJECT)), "^554 ")
 
     def test_the_controller_wants_its_password(self):
-        self.ok(self.imap("bob").append("Junk", None, None, letter()))
+        self.ok(self.imap("bob").append("Junk", None, None, make_message()))
         self.assertRegex(eventually(lambda: events(self.server, "rspamd.learn"), "a complaint")[0]["why"], "^status 40[13]: ")
 
     def test_without_it_mail_is_accepted_but_not_its_forged_fields(self):
         rspamd.kill()  # by its name this test is the suite's last
-        header = self.arrives(letter(REJECT, FORGED), "INBOX")
+        header = self.arrives(make_message(REJECT, FORGED), "INBOX")
         self.assertEqual([name for name in header if name.lower().startswith("x-spam")], [])
-        self.ok(self.imap("bob").append("Junk", None, None, letter()))  # the server has to end while this lesson waits
+        self.ok(self.imap("bob").append("Junk", None, None, make_message()))  # the server has to end while this lesson waits
 
 
 if __name__ == "__main__":

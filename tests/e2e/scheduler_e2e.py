@@ -25,7 +25,7 @@ class SchedulerCase(QueueCase):
     def wait_gauge(self, name: str, wanted: int | None) -> None:
         eventually(lambda: self.gauges().get(name) == wanted, f"{name} = {wanted}")
 
-    def backup_with_waiting_letter(self) -> str:
+    def backup_with_waiting_message(self) -> str:
         """The letter is held one by one, so that the saved queue is not stopped."""
         self.server.ctl("queue", "stop")
         self.send(FRIEND)
@@ -79,7 +79,7 @@ class Running(SchedulerCase):
 
 class RestoredCluster(SchedulerCase):
     def test_it_has_the_queue_and_has_stopped_it(self) -> None:
-        backup = self.backup_with_waiting_letter()
+        backup = self.backup_with_waiting_message()
         self.server.kill9()
         shutil.rmtree(self.server.data)
         self.must_wait_for_start(self.server.ctl("restore", "--from", backup).stdout, "restored from a backup")
@@ -87,7 +87,7 @@ class RestoredCluster(SchedulerCase):
 
 class RecoveredCluster(SchedulerCase):
     def test_it_has_the_queue_and_has_stopped_it(self) -> None:
-        self.backup_with_waiting_letter()
+        self.backup_with_waiting_message()
         self.server.kill9()
         self.must_wait_for_start(self.server.ctl("cluster", "recover", "--lost", "2").stdout, "recovered from one node")
 
@@ -95,7 +95,7 @@ class RecoveredCluster(SchedulerCase):
 class RestoredAccount(SchedulerCase):
     def test_its_mail_is_not_sent_again_and_the_queue_runs_on(self) -> None:
         self.deliver("alice", b"Subject: kept\r\n\r\nHello.\r\n")
-        backup = self.backup_with_waiting_letter()
+        backup = self.backup_with_waiting_message()
         self.server.ctl("queue", "release", "--all")
         self.remote.wait_messages(to=FRIEND)
         self.wait_gauge("messages", 0)
@@ -116,7 +116,7 @@ class Undelete(SchedulerCase):
         client.store("1", "+FLAGS", "\\Deleted")
         client.expunge()
 
-    def test_the_copy_in_sent_goes_and_comes_back_and_the_letter_leaves_once(self) -> None:
+    def test_the_copy_in_sent_goes_and_comes_back_and_the_message_leaves_once(self) -> None:
         self.server.ctl("queue", "stop")
         self.send(FRIEND)
         self.expunge_sent_copy()

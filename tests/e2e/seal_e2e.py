@@ -13,10 +13,10 @@ from dns_lab import DnsLab
 from milter import Milter, packet
 from pillarbox import DOMAIN
 from queue_case import eventually
-from sending import SendingCase, chunked, letter
+from sending import SendingCase, chunked, make_message
 
 STRANGER = "stranger@outside.test"
-LETTER = letter(STRANGER, "To: someone@example.test\r\n")
+MESSAGE = make_message(STRANGER, "To: someone@example.test\r\n")
 NUMBERS = itertools.count()
 
 
@@ -56,7 +56,7 @@ class Seals(SendingCase):
         return [self.left_for(f"{name}@far.test").data for name in names]
 
     def test_each_domain_that_forwards_seals_with_its_own_key_what_was_found(self) -> None:
-        got = self.forwarded(self.key.sign(LETTER, "outside.test"), DOMAIN, DOMAIN, "keyless.test", "xn--kln-sna.test")
+        got = self.forwarded(self.key.sign(MESSAGE, "outside.test"), DOMAIN, DOMAIN, "keyless.test", "xn--kln-sna.test")
         self.assertEqual([seals(m) for m in got], [["1 none example.test"]] * 2 + [[], ["1 none xn--kln-sna.test"]])
         self.assertEqual(chains(got, self.keys), ["pass", "pass", "none", "pass"])
         self.assertRegex(got[0], rb"(?s)ARC-Authentication-Results: i=1; ([^:]*dkim=pass header.d=outside.test[^:]*)Authentication-Results: \1")
@@ -70,41 +70,41 @@ class Seals(SendingCase):
         binary = bytes(range(256)).replace(b"\n", b"\r\n") + b"\r\n"  # dkimpy would sign a lone LF as CRLF
         for encoding, body, holds in (("binary", binary, []), ("8bit", b"\xe4\r\n", ["k1._domainkey.outside.test"])):
             self.server.ctl("alias", "add", f"{encoding}@{DOMAIN}", f"{encoding}@far.test")
-            octets = self.key.sign(letter(STRANGER, f"Content-Transfer-Encoding: {encoding}\r\n", "") + body, "outside.test")
+            octets = self.key.sign(make_message(STRANGER, f"Content-Transfer-Encoding: {encoding}\r\n", "") + body, "outside.test")
             self.assertRegex(chunked(self.smtp(), STRANGER, f"{encoding}@{DOMAIN}", octets, ["BODY=BINARYMIME"]), "^250")
             got = self.left_for(f"{encoding}@far.test").data
             self.assertRegex(got, rb"ARC-Authentication-Results: i=1; [^:]*dkim=pass header.d=outside.test")
             self.assertEqual((chains([got], self.keys), verify([got], self.keys)), (["pass"], [holds]))
 
     def test_a_chain_goes_on_also_over_a_set_of_ours(self) -> None:
-        second, = self.forwarded(self.key.seal(LETTER, "lists.test", "dmarc=pass"), DOMAIN)
+        second, = self.forwarded(self.key.seal(MESSAGE, "lists.test", "dmarc=pass"), DOMAIN)
         third, = self.forwarded(second, "xn--kln-sna.test")
         self.assertEqual(seals(third), ["3 pass xn--kln-sna.test", "2 pass example.test", "1 none lists.test"])
         self.assertEqual(chains([second, third], self.keys), ["pass", "pass"])
 
     def test_a_broken_chain_gets_one_last_seal_which_covers_only_its_own_set(self) -> None:
-        broken = self.key.seal(LETTER, "lists.test", "dmarc=pass") + b"P.S.\r\n"
+        broken = self.key.seal(MESSAGE, "lists.test", "dmarc=pass") + b"P.S.\r\n"
         ended, = self.forwarded(broken, DOMAIN)
         self.assertEqual(seals(ended), ["2 fail example.test", "1 none lists.test"])
-        self.assertEqual(chains([ended.replace(broken, LETTER + b"P.S.\r\n")], self.keys), ["ended"])
+        self.assertEqual(chains([ended.replace(broken, MESSAGE + b"P.S.\r\n")], self.keys), ["ended"])
         self.assertEqual(seals(self.forwarded(ended, DOMAIN)[0]), seals(ended))
 
     def test_a_chain_whose_keys_dns_does_not_give_is_left_for_the_next_server_to_check(self) -> None:
-        got, = self.forwarded(self.key.seal(LETTER, "bogus.test", "dmarc=pass"), DOMAIN)
+        got, = self.forwarded(self.key.seal(MESSAGE, "bogus.test", "dmarc=pass"), DOMAIN)
         self.assertEqual(seals(got), ["1 none bogus.test"])
 
     def test_the_seal_covers_the_message_as_a_filter_has_left_it(self) -> None:
         changes = packet("m", 1, "Subject", "changed") + packet("h", "Cc", "c@far.test") + packet("b", b"Other text.\r\n") + packet("a")
         self.milter.script(lambda step, _: changes if step == "E" else None)
         self.addCleanup(self.milter.script)
-        got, = self.forwarded(self.key.seal(LETTER, "lists.test", "dmarc=pass"), DOMAIN)
+        got, = self.forwarded(self.key.seal(MESSAGE, "lists.test", "dmarc=pass"), DOMAIN)
         self.assertRegex(got, rb"(?s)\r\nSubject: changed\r\n.*Cc: c@far.test\r\n\r\nOther text.\r\n\Z")
         self.assertEqual((seals(got), chains([got], self.keys)), (["2 pass example.test", "1 none lists.test"], ["pass"]))
 
     def test_a_full_chain_and_mail_that_was_not_verified_get_no_seal(self) -> None:
-        full = b"ARC-Seal: i=50; cv=pass; d=lists.test;\r\n" + LETTER
+        full = b"ARC-Seal: i=50; cv=pass; d=lists.test;\r\n" + MESSAGE
         self.assertEqual(seals(self.forwarded(full, DOMAIN)[0]), ["50 pass lists.test"])
-        self.assertEqual(seals(self.forwarded(LETTER, DOMAIN, client=self.lmtp())[0]), [])
+        self.assertEqual(seals(self.forwarded(MESSAGE, DOMAIN, client=self.lmtp())[0]), [])
 
     def test_random_messages_are_sealed_as_they_leave(self) -> None:
         rng, client = random.Random(1), self.smtp()
@@ -118,7 +118,7 @@ class Seals(SendingCase):
 
     def test_forwards_whose_seals_find_no_room_leave_without(self) -> None:
         many = b"".join(b"DKIM-Signature: d=%s.test; s=%s\r\n" % (b"d" * 60 + b".ddd" * 40, b"s" * 60) for _ in range(8))
-        got = self.forwarded(many + LETTER, *[DOMAIN] * 18)
+        got = self.forwarded(many + MESSAGE, *[DOMAIN] * 18)
         self.assertEqual(set(chains(got, self.keys)), {"pass", "none"})
         eventually(lambda: "smtp.not_sealed" in self.server.logs(), "the event in the log")
 

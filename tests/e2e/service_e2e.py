@@ -24,14 +24,14 @@ import unittest
 import case
 import pillarbox
 
-PATIENCE_S = 60
+TIMEOUT_S = 60
 WATCHDOG_S = 2
 NOBODY = 65534
 PTRACE_DETACH, PTRACE_SEIZE, PTRACE_INTERRUPT, WAIT_ALL = 17, 0x4206, 0x4207, 0x40000000
 
 
 def run(*argv, env=None, program=None, **more):
-    return subprocess.run([program or pillarbox.binary(), *argv], capture_output=True, text=True, timeout=PATIENCE_S,
+    return subprocess.run([program or pillarbox.binary(), *argv], capture_output=True, text=True, timeout=TIMEOUT_S,
                           env=dict(os.environ, **(env or {})), stdin=subprocess.DEVNULL, **more)
 
 
@@ -68,7 +68,7 @@ class Systemd:
         return lines
 
     def expect(self, pattern):
-        deadline = time.monotonic() + PATIENCE_S
+        deadline = time.monotonic() + TIMEOUT_S
         while time.monotonic() < deadline:
             lines = self.next(deadline - time.monotonic())
             if any(re.match(pattern, line) for line in lines):
@@ -115,7 +115,7 @@ class ServiceCase(unittest.TestCase):
         """The status with which the role fails to start."""
         p = self.launch(role)
         status = p.systemd.expect("STATUS=(could not start|the configuration)")[0]
-        self.assertNotEqual(p.process.wait(PATIENCE_S), 0)
+        self.assertNotEqual(p.process.wait(TIMEOUT_S), 0)
         self.assertNotIn("READY=1", p.systemd.heard)
         self.assertEqual(self.server.defects(), [])
         return status
@@ -138,7 +138,7 @@ class Notify(ServiceCase):
         self.assertEqual(self.server.get("/readyz")[0], 200)
         p.process.send_signal(signal.SIGHUP)
         since = p.systemd.expect("RELOADING=1")[1]
-        self.assertAlmostEqual(int(since.removeprefix("MONOTONIC_USEC=")) / 1e6, time.monotonic(), delta=PATIENCE_S)
+        self.assertAlmostEqual(int(since.removeprefix("MONOTONIC_USEC=")) / 1e6, time.monotonic(), delta=TIMEOUT_S)
         p.systemd.expect("READY=1")
         self.server.stop()
         p.systemd.expect("STOPPING=1")
@@ -187,7 +187,7 @@ class Notify(ServiceCase):
                 p.systemd.expect("WATCHDOG=1")
             go_on = self.thread_stop(p.pid, thread)
             try:
-                deadline = time.monotonic() + PATIENCE_S
+                deadline = time.monotonic() + TIMEOUT_S
                 while p.systemd.next(WATCHDOG_S):
                     self.assertLess(time.monotonic(), deadline, f"{thread} stands still: {p.systemd.heard[-9:]}")
             finally:
@@ -202,7 +202,7 @@ class Notify(ServiceCase):
             with tempfile.TemporaryFile("w+") as log:
                 st = os.fstat(log.fileno())
                 env = dict(os.environ, JOURNAL_STREAM=f"{st.st_dev}:{st.st_ino + (not is_journal)}", PILLARBOX_UNKNOWN="1")
-                subprocess.run([self.server.program, "all", "--config", self.file], stderr=log, env=env, timeout=PATIENCE_S)
+                subprocess.run([self.server.program, "all", "--config", self.file], stderr=log, env=env, timeout=TIMEOUT_S)
                 log.seek(0)
                 found = {(line[:line.index("{")], json.loads(line[line.index("{"):])["level"]) for line in log}
             priorities = ("<6>", "<4>", "<3>") if is_journal else ("", "", "")
@@ -400,7 +400,7 @@ class Manual(unittest.TestCase):
             os.write(master, keys.encode() + b"\x01printf '<%s>' \"\x05\"\n")
             shown = ""
             while not re.search("<pillarbox.*>", shown):
-                self.assertTrue(select.select([master], [], [], PATIENCE_S)[0], shown)
+                self.assertTrue(select.select([master], [], [], TIMEOUT_S)[0], shown)
                 shown += os.read(master, 4096).decode()
             return re.search("<(pillarbox.*)>", shown).group(1)
 

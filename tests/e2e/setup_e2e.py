@@ -14,7 +14,7 @@ import subprocess
 import case
 import pillarbox
 import ports
-from service_e2e import PATIENCE_S, ServiceCase, run
+from service_e2e import TIMEOUT_S, ServiceCase, run
 
 HOST = "mail.example.test"
 
@@ -44,7 +44,7 @@ class Setup(ServiceCase):
         """Its standard input is a pipe that stays open and silent."""
         silent, kept = os.pipe()
         r = subprocess.run([self.server.program, "setup", domain, "--config", self.file, *options], stdin=silent,
-                           capture_output=True, text=True, timeout=PATIENCE_S)
+                           capture_output=True, text=True, timeout=TIMEOUT_S)
         os.close(silent)
         os.close(kept)
         self.assertEqual(r.returncode, status, r.stdout + r.stderr + self.server.logs())
@@ -64,8 +64,8 @@ class Setup(ServiceCase):
         passwords = dict(re.findall(r"^The password of (\S+) is (\S+)$", said, re.M))
         self.login("bob@example.test", passwords["bob@example.test"])
         send, read = re.findall(r"^    (.*curl .*)$", said, re.M)
-        subprocess.run(send, shell=True, check=True, timeout=PATIENCE_S)
-        mail = subprocess.run(read + ":" + passwords["o'neil@example.test"], shell=True, capture_output=True, text=True, timeout=PATIENCE_S)
+        subprocess.run(send, shell=True, check=True, timeout=TIMEOUT_S)
+        mail = subprocess.run(read + ":" + passwords["o'neil@example.test"], shell=True, capture_output=True, text=True, timeout=TIMEOUT_S)
         self.assertIn("It works.", mail.stdout)
         self.assertIn("by " + HOST, mail.stdout)
         self.assertIn(self.server.ctl("domain", "dns", "example.test").stdout, said)
@@ -150,7 +150,7 @@ class Setup(ServiceCase):
             with open(pipe, "w") as answer:
                 self.put(self.file, self.original + "# New.\n")
                 answer.write("secret\n")
-            said = p.communicate(timeout=PATIENCE_S)[0]
+            said = p.communicate(timeout=TIMEOUT_S)[0]
         self.assertEqual(self.text(), self.original + "# New.\n")
         self.assertIn("edited meanwhile", said)
         self.server.stop()
@@ -166,11 +166,11 @@ class Setup(ServiceCase):
                                  ("again: ", "right"), ("-u alice@example.test\r\n\r\n", "")):
             shown = ""
             while not shown.endswith(question):
-                self.assertTrue(select.select([master], [], [], PATIENCE_S)[0], shown)
+                self.assertTrue(select.select([master], [], [], TIMEOUT_S)[0], shown)
                 shown += os.read(master, 65536).decode()
             self.assertNotRegex(shown, "theirs|right")
             os.write(master, answer.encode() + b"\n")
-        self.assertEqual(setup.wait(PATIENCE_S), 0)
+        self.assertEqual(setup.wait(TIMEOUT_S), 0)
         self.login("alice@example.test", "right", host="post.example.test")
         self.assertEqual(self.text(self.etc + "/smarthost.password"), "theirs")
         self.server.stop()

@@ -19,8 +19,8 @@ if header :contains "list-id" "dev.example" {
     fileinto :create :flags "\\\\Seen" "Lists";
 }
 '''
-LETTER = b"From: Ann <ann@remote.test>\r\nTo: you@example.test\r\nList-Id: <dev.example>\r\nSubject: news\r\n\r\nfirst\r\nlast\r\n"
-PLAIN = LETTER.replace(b"List-Id: <dev.example>\r\n", b"")
+MESSAGE = b"From: Ann <ann@remote.test>\r\nTo: you@example.test\r\nList-Id: <dev.example>\r\nSubject: news\r\n\r\nfirst\r\nlast\r\n"
+PLAIN = MESSAGE.replace(b"List-Id: <dev.example>\r\n", b"")
 
 
 def largest() -> bytes:
@@ -60,11 +60,11 @@ class SieveCtl(QueueCase):
     def names(self, owner: str) -> list[str]:
         return [row["name"] + "*" * row["active"] for row in self.ask("sieve", "list", owner)]
 
-    def trial(self, owner: str, letter: bytes, *options: str, status: int = 0) -> Any:
-        return json.loads(self.sieve("test", owner, "--json", *options, stdin=letter, status=status).stdout)
+    def trial(self, owner: str, message: bytes, *options: str, status: int = 0) -> Any:
+        return json.loads(self.sieve("test", owner, "--json", *options, stdin=message, status=status).stdout)
 
-    def actions(self, owner: str, letter: bytes, *options: str) -> list[tuple[str, str | None]]:
-        return [(a["action"], a["target"]) for a in self.trial(owner, letter, *options)["actions"]]
+    def actions(self, owner: str, message: bytes, *options: str) -> list[tuple[str, str | None]]:
+        return [(a["action"], a["target"]) for a in self.trial(owner, message, *options)["actions"]]
 
     def counts(self, user: str) -> dict[str, int]:
         return {m["mailbox"]: m["messages"] for m in self.ask("user", "show", user)["mailboxes"] if m["messages"]}
@@ -139,13 +139,13 @@ class SieveCtl(QueueCase):
 
     def test_the_first_script_runs_as_soon_as_it_is_activated_and_later_ones_do_not_wait(self) -> None:
         user = self.new_user("first")
-        self.deliver(user, LETTER)  # the frontend now has the user without a script in its cache
+        self.deliver(user, MESSAGE)  # the frontend now has the user without a script in its cache
         self.sieve("put", user, "--activate", stdin=LISTS)
-        self.deliver(user, LETTER)
+        self.deliver(user, MESSAGE)
         begun = time.monotonic()
         self.sieve("put", user, "--activate", "--name", "other", stdin=LISTS.replace(b"Lists", b"Other"))
         self.assertLess(time.monotonic() - begun, 5)
-        self.deliver(user, LETTER)
+        self.deliver(user, MESSAGE)
         self.assertEqual(self.counts(user), {"INBOX": 1, "Lists": 1, "Other": 1})
 
     def test_the_largest_script_follows_a_move_a_rename_a_removal_and_a_restore(self) -> None:
@@ -155,10 +155,10 @@ class SieveCtl(QueueCase):
         shard = self.ask("user", "show", user)["shard"]
         self.server.ctl("account", "move", user, "--to-shard", str(shard % 4 + 1))
         self.server.ctl("user", "rename", user, "renamed@example.test")
-        self.deliver("renamed", LETTER)
+        self.deliver("renamed", MESSAGE)
         self.server.ctl("user", "remove", "renamed@example.test")
         self.server.ctl("user", "restore", "renamed@example.test", "--as", "back@example.test")
-        self.deliver("back", LETTER)
+        self.deliver("back", MESSAGE)
         self.assertEqual(self.counts("back@example.test"), {"Lists": 2})
         self.assertTrue(self.sieve("get", "back@example.test").stdout == script)
         self.assertEqual(self.names(self.new_user("renamed")), [])
@@ -166,7 +166,7 @@ class SieveCtl(QueueCase):
     def test_an_account_moves_after_a_script_has_made_a_folder_with_the_longest_name(self) -> None:
         user, name = self.new_user("deep"), "/".join(["x" * 255] * 16)
         self.install(user, LISTS.replace(b"Lists", name.encode()))
-        self.deliver(user, LETTER)
+        self.deliver(user, MESSAGE)
         self.server.ctl("account", "move", user, "--to-shard", str(self.ask("user", "show", user)["shard"] % 4 + 1))
         self.assertEqual(self.counts(user), {name: 1})
 
@@ -175,7 +175,7 @@ class SieveCtl(QueueCase):
         self.install(other, LISTS)
         self.install(user, LISTS.replace(b"Lists", b"Own"))
         self.server.ctl("alias", "add", "--forward", user, user, other)
-        self.deliver(user, LETTER)
+        self.deliver(user, MESSAGE)
         self.assertEqual((self.counts(user), self.counts(other)), ({"Own": 1}, {"Lists": 1}))
 
     # --- global scripts ---
@@ -189,12 +189,12 @@ class SieveCtl(QueueCase):
         self.addCleanup(self.sieve, "delete", "*", "lists", "--no-wait")
         self.assertEqual((self.names("old.test"), self.names("*")), (["before*", "unused"], ["lists"]))
         self.assertEqual(self.sieve("get", "*").stdout, LISTS)
-        self.assertEqual(self.actions("old.test", LETTER), [("fileinto", "Lists")])
-        self.assertEqual(self.actions("*", LETTER), [("keep", None)])
+        self.assertEqual(self.actions("old.test", MESSAGE), [("fileinto", "Lists")])
+        self.assertEqual(self.actions("*", MESSAGE), [("keep", None)])
         self.assertIn(b"120 KiB", self.sieve("put", "old.test", "--name", "big", stdin=b" " * 122880, status=1).stderr)
         self.assertIn("before and after", self.fails(1, "sieve", "activate", "old.test", "unused"))
         self.server.ctl("domain", "rename", "old.test", "new.test", "--no-alias")
-        self.deliver("ann@new.test", LETTER)
+        self.deliver("ann@new.test", MESSAGE)
         self.assertEqual(self.counts("ann@new.test"), {"Lists": 1})
         for name in "before", "unused":
             self.sieve("delete", "new.test", name, "--no-wait")
@@ -205,12 +205,12 @@ class SieveCtl(QueueCase):
     def test_a_trial_says_what_and_why_and_changes_nothing(self) -> None:
         user = self.new_user("trial")
         self.install(user, LISTS)
-        said = self.trial(user, LETTER)
+        said = self.trial(user, MESSAGE)
         self.assertIn(("main", 2), [(row["script"], row["line"]) for row in said["trace"]])
         action, = said["actions"]
         self.assertEqual([action[key] for key in ("action", "target", "flags", "script", "line")], ["fileinto", "Lists", "\\Seen", "main", 3])
         self.assertIn(b"action\tkeep\t-\t-\t-\t-\tthe implicit keep\n", self.sieve("test", user, self.file("plain.eml", PLAIN)).stdout)
-        self.assertEqual(self.actions(user, LETTER, "--script", self.file("drop", b"discard;")), [("discard", None)])
+        self.assertEqual(self.actions(user, MESSAGE, "--script", self.file("drop", b"discard;")), [("discard", None)])
         self.assertNotIn("Lists", [m["mailbox"] for m in self.ask("user", "show", user)["mailboxes"]])
         self.assertEqual(self.counts(user), {})
         self.assertIn("--script", self.fails(1, "sieve", "test", user, self.file("lists.sieve", LISTS)))
@@ -219,11 +219,11 @@ class SieveCtl(QueueCase):
         user = self.new_user("forms")
         self.install(user, b'require ["body", "encoded-character"]; if body :raw :is "first${hex:0d 0a}last${hex:0d 0a}" { discard; }')
         unix = PLAIN.replace(b"\r\n", b"\n")
-        for letter, sender in [(unix, "ann@remote.test"), (b"\xef\xbb\xbf" + PLAIN[:-2], "ann@remote.test"), (b"Return-Path: <>\n" + unix, ""),
-                               (unix.replace(b"\n", b"\r"), "ann@remote.test"),
-                               (b"From box@remote.test Sat Jan  3 01:05:34 1996\n" + unix, "box@remote.test"), (b"From - Sat Jan 03\n" + unix, "ann@remote.test")]:
-            said = self.trial(user, letter)
-            self.assertEqual((said["from"], said["actions"][0]["action"]), (sender, "discard"), letter)
+        for message, sender in [(unix, "ann@remote.test"), (b"\xef\xbb\xbf" + PLAIN[:-2], "ann@remote.test"), (b"Return-Path: <>\n" + unix, ""),
+                                (unix.replace(b"\n", b"\r"), "ann@remote.test"),
+                                (b"From box@remote.test Sat Jan  3 01:05:34 1996\n" + unix, "box@remote.test"), (b"From - Sat Jan 03\n" + unix, "ann@remote.test")]:
+            said = self.trial(user, message)
+            self.assertEqual((said["from"], said["actions"][0]["action"]), (sender, "discard"), message)
 
     def test_a_trial_knows_the_envelope_junk_and_who_was_answered(self) -> None:
         user = self.new_user("you")
@@ -267,7 +267,7 @@ class SieveCtl(QueueCase):
         os.mkdir(self.server.data, 0o700)
         self.server.ctl("restore", "--from", backup)
         self.server.restart()
-        self.deliver(user, LETTER)
+        self.deliver(user, MESSAGE)
         self.assertEqual(self.counts(user), {"Lists": 1})
         self.assertEqual(len(self.sieve("get", user, "long").stdout), 400005)
 

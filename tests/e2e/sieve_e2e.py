@@ -372,7 +372,7 @@ class Sending(SieveCase):
         self.assertNotIn("boss@", email.message_from_bytes(left.data)["From"])
         self.assertEqual(self.where(user), {"INBOX": 7, "Junk": 2, "Sent": 1})
 
-    def test_letters_end_at_the_hours_limit_and_wait_while_the_account_is_held(self):
+    def test_messages_end_at_the_hours_limit_and_wait_while_the_account_is_held(self):
         target = fresh()
         user = self.ruled(f'require "enotify"; notify :message "New mail" "mailto:{target}";')
         self.server.ctl("queue", "hold", "--account", user)
@@ -424,10 +424,10 @@ class WithoutRelaying(SieveCase):
         self.assertEqual((self.where(user), self.queued()), ({"INBOX": 2}, []))
 
     def test_redirects_and_replies_for_our_own_users_arrive(self):
-        asker, colleague, told = (self.new_user(fresh(DOMAIN)) for _ in range(3))
+        writer, colleague, told = (self.new_user(fresh(DOMAIN)) for _ in range(3))
         user = self.ruled(f'require ["vacation", "enotify"]; vacation "Back on Monday."; notify "mailto:{told}"; redirect "{colleague}";')
-        self.submission(asker).sendmail(asker, [user], note(user, author=asker))
-        self.assertIn("Back on Monday.", self.stored(asker, 1)[0].get_payload())
+        self.submission(writer).sendmail(writer, [user], note(user, author=writer))
+        self.assertIn("Back on Monday.", self.stored(writer, 1)[0].get_payload())
         self.assertEqual(self.stored(colleague, 1)[0]["X-Sieve-Redirected-From"], user)
         self.assertIn("auto-notified", self.stored(told, 1)[0]["Auto-Submitted"])
         self.deliver(user, note(user), STRANGER)

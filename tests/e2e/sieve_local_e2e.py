@@ -105,11 +105,11 @@ class Colleagues(LocalCase):
             self.assertIn(len(self.stored(member)), range(1 + 4, 16))
 
     def test_a_colleague_gets_one_vacation_reply(self) -> None:
-        asker = self.user("asker")
+        correspondent = self.user("asker")
         away = self.user("away", 'vacation :subject "Grüße aus Köln" "Zurück am Montag.";')
-        self.write(away, asker)
-        self.write(away, asker)
-        reply = self.wait_mail(asker)
+        self.write(away, correspondent)
+        self.write(away, correspondent)
+        reply = self.wait_mail(correspondent)
         self.assertEqual((reply["Return-Path"], reply["From"], reply["Subject"]), ("<>", away, "Grüße aus Köln"))
         self.assertEqual(reply.get_content(), "Zurück am Montag.\r\n")
         self.assertEqual(len(self.stored(away)), 2)
@@ -183,13 +183,13 @@ class Bounces(LocalCase):
         self.assertEqual([email.message_from_bytes(m).get_content_type() for m in self.stored(careful)], ["text/plain", "multipart/report"])
 
     def test_a_rejected_dsn_is_dropped(self) -> None:
-        user, letter = self.bounce("deaf", 'reject "No.";')
-        eventually(lambda: "dropped" in self.events(letter), "the end of the notice")
+        user, msg = self.bounce("deaf", 'reject "No.";')
+        eventually(lambda: "dropped" in self.events(msg), "the end of the notice")
         self.assertEqual(self.queued() + self.stored(user), [])
 
     def test_a_dsn_that_is_redirected_in_vain_brings_no_further_one(self) -> None:
-        user, letter = self.bounce("moved", 'redirect :copy :notify "FAILURE" "gone@far.test";')
-        eventually(lambda: self.events(letter).count("failed") == 2, "the failure of the redirect")
+        user, msg = self.bounce("moved", 'redirect :copy :notify "FAILURE" "gone@far.test";')
+        eventually(lambda: self.events(msg).count("failed") == 2, "the failure of the redirect")
         self.assertEqual(self.wait_mail(user).get_content_type(), "multipart/report")
 
 

@@ -32,10 +32,10 @@ class Space(case.ServerCase):
 
     def test_a_new_node_takes_over_with_a_small_file(self):
         server, alice = self.server, self.address("alice")
-        letters = [mail.dense(i, MESSAGE_BYTES) for i in range(MESSAGES)]
+        messages = [mail.dense(i, MESSAGE_BYTES) for i in range(MESSAGES)]
         imap = self.imap(alice, "INBOX")
-        for letter in letters:
-            self.ok(imap.append("INBOX", None, None, letter))
+        for message in messages:
+            self.ok(imap.append("INBOX", None, None, message))
         validity = imap.status("INBOX", "(UIDVALIDITY UIDNEXT)")[1]
         self.ok(imap.uid("STORE", f"{KEPT + 1}:*", "+FLAGS.SILENT", "(\\Deleted)"))
         self.ok(imap.expunge())
@@ -57,8 +57,8 @@ class Space(case.ServerCase):
         self.assertLess(os.path.getsize(os.path.join(server.data, "volume.mdb")), old_bytes / 3)
         imap = self.imap(alice, "INBOX")
         self.assertEqual(imap.status("INBOX", "(UIDVALIDITY UIDNEXT)")[1], validity)
-        self.assertEqual([self.body_of(imap, uid) for uid in self.uids(imap, "ALL")], letters[:KEPT])
-        self.deliver(alice, letters[-1])
+        self.assertEqual([self.body_of(imap, uid) for uid in self.uids(imap, "ALL")], messages[:KEPT])
+        self.deliver(alice, messages[-1])
 
 
 if __name__ == "__main__":

@@ -3,11 +3,11 @@
 
 import case
 from remote import Message, Rule
-from sending import SendingCase, letter
+from sending import SendingCase, make_message
 
 STRANGER = "stranger@outside.test"
-LETTER = letter(STRANGER)
-AUTOMATIC = letter(STRANGER, "Auto-Submitted: (away)\r\n auto-replied\r\n")
+MESSAGE = make_message(STRANGER)
+AUTOMATIC = make_message(STRANGER, "Auto-Submitted: (away)\r\n auto-replied\r\n")
 
 
 class ReturnAddresses(SendingCase):
@@ -29,7 +29,7 @@ class ReturnAddresses(SendingCase):
         type(self).forwards += 1
         name = f"f{self.forwards}"
         self.server.ctl("alias", "add", f"{name}@{domain}", f"{name}@far.test")
-        self.assertEqual(self.send(sender, [f"{name}@{domain}"], LETTER), ([250], "250 2.0.0"))
+        self.assertEqual(self.send(sender, [f"{name}@{domain}"], MESSAGE), ([250], "250 2.0.0"))
         return self.left_for(f"{name}@far.test")
 
     def test_every_sender_gets_a_short_ascii_address_that_leads_back_also_after_a_restart(self) -> None:
@@ -45,9 +45,9 @@ class ReturnAddresses(SendingCase):
         for sender, address in zip(senders, rewritten):
             with self.subTest(sender):
                 self.assertRegex(address, r"^SRS0=[a-z0-9=.]{1,59}@example\.test$")
-                self.assertEqual(self.send("", [address.lower()], LETTER), ([250], "250 2.0.0"))
+                self.assertEqual(self.send("", [address.lower()], MESSAGE), ([250], "250 2.0.0"))
                 self.assertEqual(self.left_for(sender).sender, "")
-                self.assertEqual(self.send("", [address.replace("@", "a@")], LETTER), ([550], ""))
+                self.assertEqual(self.send("", [address.replace("@", "a@")], MESSAGE), ([550], ""))
 
     def test_umlauts_in_domains_need_no_smtputf8(self) -> None:
         self.server.add_domain("köln.test")
@@ -57,16 +57,16 @@ class ReturnAddresses(SendingCase):
         self.assertTrue(got.data.isascii(), got.data)
         self.assertEqual(self.send(got.sender, [f"f{self.forwards}@köln.test"], got.data), ([250], "554 5.4.6"))
         with self.submission(self.new_user("anna@xn--kln-sna.test")) as client:
-            client.sendmail("anna@köln.test", ["direct@bücher.test"], letter("anna@xn--kln-sna.test"), ["SMTPUTF8"])
+            client.sendmail("anna@köln.test", ["direct@bücher.test"], make_message("anna@xn--kln-sna.test"), ["SMTPUTF8"])
         self.assertNotIn("SMTPUTF8", self.left_for("direct@xn--bcher-kva.test").parameters)
 
     def test_any_sender_passes_rcpt_and_only_automatic_mail_is_passed_back(self) -> None:
         rewritten = self.forward("First+tag@outside.test").sender
         bystander = self.new_user("bystander")
-        for octets in (LETTER, letter(STRANGER, "Auto-Submitted: No (by hand)\r\n"), letter(STRANGER, body="Auto-Submitted: auto-replied\r\n")):
+        for octets in (MESSAGE, make_message(STRANGER, "Auto-Submitted: No (by hand)\r\n"), make_message(STRANGER, body="Auto-Submitted: auto-replied\r\n")):
             self.assertEqual(self.send("double-bounce@far.test", [rewritten], octets), ([250], "550 5.7.1"))
-        self.assertEqual(self.send(STRANGER, [bystander, rewritten], LETTER), ([250, 250], "550 5.7.1"))
-        for sender, octets in (("", LETTER), ("mailer-daemon@far.test", LETTER), ("away@far.test", AUTOMATIC)):
+        self.assertEqual(self.send(STRANGER, [bystander, rewritten], MESSAGE), ([250, 250], "550 5.7.1"))
+        for sender, octets in (("", MESSAGE), ("mailer-daemon@far.test", MESSAGE), ("away@far.test", AUTOMATIC)):
             self.assertEqual(self.send(sender, [rewritten], octets), ([250], "250 2.0.0"))
         self.remote.wait_messages(3, to="First+tag@outside.test")
         self.wait_queued([])
@@ -76,19 +76,19 @@ class ReturnAddresses(SendingCase):
     def test_a_flood_is_deferred_in_any_case_of_the_letters_and_other_senders_are_not(self) -> None:
         victim, other = self.new_user("victim"), self.new_user("other")
         rewritten = self.forward(victim).sender
-        replies = [self.send("", [rewritten.upper() if i % 2 else rewritten], LETTER) for i in range(52)]
+        replies = [self.send("", [rewritten.upper() if i % 2 else rewritten], MESSAGE) for i in range(52)]
         self.assertEqual(replies, [([250], "250 2.0.0")] * 50 + [([250], "451 4.7.1")] * 2)
-        self.assertEqual(self.send("", [self.forward(other).sender], LETTER), ([250], "250 2.0.0"))
+        self.assertEqual(self.send("", [self.forward(other).sender], MESSAGE), ([250], "250 2.0.0"))
         self.stored(victim, 50)
 
     def test_a_bounce_of_mail_that_was_forwarded_here_twice_reaches_its_sender(self) -> None:
         twice = self.forward(self.forward("twice@outside.test").sender).sender
-        self.assertEqual(self.send("", [twice], LETTER), ([250], "250 2.0.0"))
+        self.assertEqual(self.send("", [twice], MESSAGE), ([250], "250 2.0.0"))
         self.left_for("twice@outside.test")
 
     def comes_back(self, sender: str, to: str) -> None:
         """The forward of a sender's mail comes to an address of ours again, from a server that vouches for it."""
-        self.lmtp().sendmail(self.forward(sender).sender, [to], letter(sender, f"To: {to}\r\n"), rcpt_options=["NOTIFY=FAILURE"])
+        self.lmtp().sendmail(self.forward(sender).sender, [to], make_message(sender, f"To: {to}\r\n"), rcpt_options=["NOTIFY=FAILURE"])
 
     def scripted(self, name: str, script: str) -> str:
         user = self.new_user(name)
@@ -117,7 +117,7 @@ class ReturnAddresses(SendingCase):
 
     def test_a_redirect_is_not_passed_back(self) -> None:
         user = self.scripted("passes", f'redirect "{self.forward("spared@outside.test").sender}";')
-        self.deliver(user, LETTER)
+        self.deliver(user, MESSAGE)
         self.stored(user, 2)  # with the notice of the problem
         self.assertEqual(self.queued() + self.remote.messages_to("spared@outside.test"), [])
 

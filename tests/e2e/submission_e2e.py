@@ -12,7 +12,7 @@ import unittest
 
 import case
 from queue_case import eventually
-from sending import SendingCase, letter, transact
+from sending import SendingCase, make_message, transact
 
 ALICE = "alice@example.test"
 LARGE = "A line of a body that is staged in storage.\r\n" * 8000
@@ -27,9 +27,9 @@ class Submission(SendingCase):
     settings = {"relay.lease": "10 s"}
     users = ("alice", "bob", "carol")
 
-    def test_a_letter_leaves_completed_and_says_nothing_of_client_and_blind_copies(self) -> None:
+    def test_a_message_leaves_completed_and_says_nothing_of_client_and_blind_copies(self) -> None:
         reply = transact(self.submission("alice"), ALICE, [self.new_user("near"), "to@far.test", "blind@far.test", "to@FAR.test"],
-                         letter(fields="Bcc: blind@far.test\r\n", body=".dot\r\n"))
+                         make_message(fields="Bcc: blind@far.test\r\n", body=".dot\r\n"))
         self.assertRegex(reply, r"^250 2.0.0 queued, id \w{16}$")
         got = self.left_for("to@far.test")
         self.assertEqual((got.sender, got.recipients), (ALICE, ["to@far.test", "blind@far.test"]))
@@ -40,13 +40,13 @@ class Submission(SendingCase):
         self.assertIn(reply[-16:], self.stored("near", 1)[0]["Received"])
         self.stored("alice", 0, "Sent")
 
-    def test_a_letter_without_an_author_gets_the_login(self) -> None:
+    def test_a_message_without_an_author_gets_the_login(self) -> None:
         self.submission("alice").sendmail(ALICE, ["bare@far.test"], b"no header\r\n")
         got = email.message_from_bytes(self.left_for("bare@far.test").data)
         self.assertEqual((got["From"], got.get_payload()), (f"<{ALICE}>", "no header\r\n"))
 
     def test_a_recipient_may_have_an_address_literal(self) -> None:
-        self.submission("alice").sendmail(ALICE, ["x@[127.0.0.1]"], letter())
+        self.submission("alice").sendmail(ALICE, ["x@[127.0.0.1]"], make_message())
         self.left_for("x@[127.0.0.1]")
 
     def test_identities_are_the_account_its_aliases_and_its_grants(self) -> None:
@@ -56,15 +56,15 @@ class Submission(SendingCase):
         self.server.ctl("identity", "add", user, "bob@example.test")
         client = self.submission(user)
         for author in ("carol@example.test", "boss@KÖLN.test", "boss@xn--kln-sna.test", "x@shop.köln.test"):
-            self.assertRegex(transact(client, user, ["forged@far.test"], letter(author)), "^550 5.7.1")
+            self.assertRegex(transact(client, user, ["forged@far.test"], make_message(author)), "^550 5.7.1")
         signers = {"Desk@köln.test": b"xn--kln-sna.test", "BOB@example.test": b"example.test", "me@elsewhere.test": b"example.test"}
         for n, (author, domain) in enumerate(signers.items()):
-            client.sendmail("bob@example.test", [f"as{n}@far.test"], letter(author))
+            client.sendmail("bob@example.test", [f"as{n}@far.test"], make_message(author))
             self.assertEqual(set(re.findall(rb"\sd=([^;]+);", self.left_for(f"as{n}@far.test").data)), {domain})
         self.assertEqual(self.remote.messages_to("forged@far.test"), [])
 
     def test_parameters_reach_the_next_server(self) -> None:
-        self.submission("alice").sendmail(ALICE, ["zoë@far.test"], letter(fields="To: zoë@far.test\r\n"),
+        self.submission("alice").sendmail(ALICE, ["zoë@far.test"], make_message(fields="To: zoë@far.test\r\n"),
                                           ["SMTPUTF8", "BODY=8BITMIME", "RET=HDRS", "ENVID=a+2Bb", "MT-PRIORITY=-4", "BY=900;R"],
                                           ["NOTIFY=FAILURE", "ORCPT=rfc822;zoe@old.test"])
         got = self.left_for("zoë@far.test")
@@ -75,14 +75,14 @@ class Submission(SendingCase):
 
     def test_a_local_delivery_is_reported_on_request(self) -> None:
         user = self.new_user("curious")
-        self.submission(user).sendmail(user, ["carol@example.test"], letter(user), ["ENVID=e17"], ["NOTIFY=SUCCESS"])
+        self.submission(user).sendmail(user, ["carol@example.test"], make_message(user), ["ENVID=e17"], ["NOTIFY=SUCCESS"])
         self.assertRegex(self.stored(user, 1)[0].as_string(), r"(?s)e17.*carol@example.test.*Action: delivered")
 
-    def test_nobody_gets_a_letter_before_its_release(self) -> None:
+    def test_nobody_gets_a_message_before_its_release(self) -> None:
         user, other = self.new_user("patient"), self.new_user("later")
         client, inboxes = self.submission(user), [self.imap(name, "INBOX") for name in (user, other)]
         release = time.monotonic() + 1.99
-        client.sendmail(user, [user, other, "later@far.test"], letter(user), ["HOLDFOR=2"])
+        client.sendmail(user, [user, other, "later@far.test"], make_message(user), ["HOLDFOR=2"])
         eventually(lambda: any(inbox.noop() and self.uids(inbox) for inbox in inboxes), "a local copy")
         self.assertGreater(time.monotonic(), release)
         self.assertGreater(self.left_for("later@far.test").begun, release)
@@ -90,7 +90,7 @@ class Submission(SendingCase):
         self.stored(other, 1)
 
     def test_chunks_make_one_message_and_an_unfinished_one_is_dropped(self) -> None:
-        client, octets = self.submission("alice"), letter(body=".\r\n" + LARGE)
+        client, octets = self.submission("alice"), make_message(body=".\r\n" + LARGE)
         for last in (b" LAST", b""):
             client.mail(ALICE)
             client.rcpt("chunks@far.test")
@@ -106,7 +106,7 @@ class Submission(SendingCase):
             client.mail(user)
             client.rcpt(f"moved{shard}@far.test")
             self.server.ctl("account", "move", user, "--to-shard", str(shard), check=shard > 1)  # it may be in the first already
-            self.assertEqual(client.data(letter(user, body=body))[0], 250)
+            self.assertEqual(client.data(make_message(user, body=body))[0], 250)
             self.assertTrue(self.left_for(f"moved{shard}@far.test").data.endswith(body.encode()))
 
     def run_client(self, argv: list[str], stdin: bytes = b"") -> None:
@@ -124,7 +124,7 @@ class Submission(SendingCase):
     def test_msmtp(self) -> None:
         self.run_client(["msmtp", "--host=localhost", f"--port={self.server.ports['submissions']}", "--tls=on", "--tls-starttls=off",
                          f"--tls-trust-file={self.server.ca}", "--auth=plain", f"--user={ALICE}", f"--from={ALICE}",
-                         f"--passwordeval=echo {self.password(ALICE)}", "-N", "never", "msmtp@far.test"], letter())
+                         f"--passwordeval=echo {self.password(ALICE)}", "-N", "never", "msmtp@far.test"], make_message())
         self.assertEqual(self.left_for("msmtp@far.test").rcpt_parameters["msmtp@far.test"]["NOTIFY"], "NEVER")
 
     @unittest.skipUnless(shutil.which("node") and os.path.isdir(os.path.join(MODULES, "nodemailer")), "nodemailer is not installed")
@@ -144,7 +144,7 @@ class HoldAndSentCopy(SendingCase):
 
     def test_only_mail_for_outside_is_held_and_the_sender_has_a_read_copy(self) -> None:
         self.ok(self.imap("alice").rename("Sent", "Gesendet"))
-        reply = transact(self.submission("alice"), ALICE, ["bob@example.test", "held@far.test"], letter())
+        reply = transact(self.submission("alice"), ALICE, ["bob@example.test", "held@far.test"], make_message())
         self.assertRegex(reply, r"^250 2.0.0 queued, id \w+ but held: the domain is not set up$")
         self.assertEqual(self.uids(self.imap("alice", "Gesendet"), "SEEN"), [1])
         self.stored("bob", 1)
@@ -158,13 +158,13 @@ class HoldAndSentCopy(SendingCase):
             client.mail(client.user)
             taken = [address for n in range(least + 30) if client.rcpt(address := pattern.format(n))[0] == 250]
             self.assertIn(len(taken), range(least, least + 30))
-            code, text = client.data(letter(client.user, body=LARGE[:130000]))  # the most that travels in the same entry
+            code, text = client.data(make_message(client.user, body=LARGE[:130000]))  # the most that travels in the same entry
             self.assertEqual(code, 250, text)
             self.assertEqual(self.queued(text.split()[3].decode()), sorted(taken))
 
     def test_a_full_mailbox_does_not_keep_its_owner_from_sending(self) -> None:
         user = self.server.add_user("full", "--quota", "100")
-        self.assertRegex(transact(self.submission(user), user, [self.new_user("reader")], letter(user)), "^250 2.0.0 stored")
+        self.assertRegex(transact(self.submission(user), user, [self.new_user("reader")], make_message(user)), "^250 2.0.0 stored")
         self.stored("reader", 1)
         self.stored(user, 0, "Sent")
 
@@ -176,13 +176,13 @@ class Shares(SendingCase):
     def test_only_named_users_get_ahead_of_the_others(self) -> None:
         self.server.add_domain("ops.test")
         for n, (user, priority) in enumerate(((ALICE, "9"), (self.new_user("pager@ops.test"), "9"), ("malice@example.test", None))):
-            self.submission(user).sendmail(user, [f"urgent{n}@far.test"], letter(user), ["MT-PRIORITY=9"])
+            self.submission(user).sendmail(user, [f"urgent{n}@far.test"], make_message(user), ["MT-PRIORITY=9"])
             self.assertEqual(self.left_for(f"urgent{n}@far.test").parameters.get("MT-PRIORITY"), priority)
 
     def test_fields_that_wait_for_their_signature_count_in_the_budget(self) -> None:
         for name, reply in (("References", "^451 4.3.2"), ("X-Unsigned", "^250 ")):
             field = f"{name}:" + f" <{'x' * 900}@far.test>\r\n" * 600
-            self.assertRegex(transact(self.submission("alice"), ALICE, ["x@far.test"], letter(fields=field)), reply)
+            self.assertRegex(transact(self.submission("alice"), ALICE, ["x@far.test"], make_message(fields=field)), reply)
 
 
 class NotAccepted(SendingCase):
@@ -191,8 +191,8 @@ class NotAccepted(SendingCase):
 
     def test_other_domains_are_refused_and_a_user_who_forwards_keeps_the_mail(self) -> None:
         self.server.ctl("alias", "add", "--forward", ALICE, "x@far.test")
-        self.assertEqual(transact(self.submission("alice"), ALICE, ["x@far.test"], letter()), "550 5.7.1 relaying is not configured")
-        self.deliver("alice", letter())
+        self.assertEqual(transact(self.submission("alice"), ALICE, ["x@far.test"], make_message()), "550 5.7.1 relaying is not configured")
+        self.deliver("alice", make_message())
         self.stored("alice", 1)
 
 

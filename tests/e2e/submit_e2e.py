@@ -9,7 +9,7 @@ import case
 from dkim_verify import keys_of, verify
 from queue_case import eventually
 from remote import Message
-from sending import SendingCase, letter, transact
+from sending import SendingCase, make_message, transact
 
 REQUIRE = 'require ["copy", "editheader", "enotify", "reject", "vacation"];\n'
 EDIT = 'deleteheader "Subject"; addheader "Subject" "other words";\n'
@@ -24,7 +24,7 @@ class ScriptCase(SendingCase):
         return address
 
     def submit(self, user: str, *to: str, author: str = "") -> None:
-        self.assertRegex(transact(self.submission(user), user, to, letter(author or user, f"To: {to[0]}\r\n")), "^250 ")
+        self.assertRegex(transact(self.submission(user), user, to, make_message(author or user, f"To: {to[0]}\r\n")), "^250 ")
 
 
 class TwoDomains(ScriptCase):
@@ -96,7 +96,7 @@ class TwoDomains(ScriptCase):
     def test_redirects_of_what_the_owner_submits_count(self) -> None:
         user = self.limited("self", 'redirect "a1@far.test"; redirect "a2@far.test";')
         self.assert_second_message_holds(user, lambda: self.submit(user, "self+folder@example.test"), "a")
-        self.deliver(user, letter(STRANGER), STRANGER)  # the mail of others still passes
+        self.deliver(user, make_message(STRANGER), STRANGER)  # the mail of others still passes
         self.remote.wait_messages(2, to="a2@far.test")
 
     def test_redirects_of_what_the_owner_stores_count(self) -> None:
@@ -104,7 +104,7 @@ class TwoDomains(ScriptCase):
         self.server.ctl("sieve", "put", user, "--name", "events", stdin='require "imapsieve"; redirect "b1@far.test"; redirect "b2@far.test";')
         client = self.wire_imap(user)
         client.must('SETMETADATA INBOX (/shared/imapsieve/script "events")')
-        self.assert_second_message_holds(user, lambda: client.append("INBOX", letter(user)), "b")
+        self.assert_second_message_holds(user, lambda: client.append("INBOX", make_message(user)), "b")
 
     def test_notifications_about_what_the_owner_submits_count(self) -> None:
         user = self.limited("bell", 'notify "mailto:c1@far.test,c2@far.test";')
@@ -142,17 +142,17 @@ class RepliesFromUsers(ScriptCase):
     settings = {"sieve.reply_sender": "user"}
 
     def test_a_vacation_reply_and_a_refusal_have_their_author_as_sender(self) -> None:
-        away, grumpy, asker = self.user("away", 'vacation "Back soon.";'), self.user("grumpy", 'reject "No.";'), self.user("asker")
-        self.deliver(away, letter(STRANGER, f"To: {away}\r\n"), STRANGER)
+        away, grumpy, correspondent = self.user("away", 'vacation "Back soon.";'), self.user("grumpy", 'reject "No.";'), self.user("asker")
+        self.deliver(away, make_message(STRANGER, f"To: {away}\r\n"), STRANGER)
         reply = self.left_for(STRANGER)
         self.assertEqual((reply.sender, reply.rcpt_parameters[STRANGER]), (away, {"NOTIFY": "NEVER"}))
-        self.submit(asker, grumpy, "witness@far.test")
-        self.assertEqual(self.stored(asker, 1)[0]["Return-Path"], f"<{grumpy}>")
+        self.submit(correspondent, grumpy, "witness@far.test")
+        self.assertEqual(self.stored(correspondent, 1)[0]["Return-Path"], f"<{grumpy}>")
 
     def test_notifications_about_bounces_do_not_loop(self) -> None:
         bell = self.user("bell", 'notify "mailto:phone@far.test";')
         for count in (1, 2):
-            self.deliver(bell, letter("MAILER-DAEMON@far.test"), "")
+            self.deliver(bell, make_message("MAILER-DAEMON@far.test"), "")
             self.remote.wait_messages(count, to="phone@far.test")
         self.assertEqual([m.sender for m in self.remote.messages_to("phone@far.test")], [bell, ""])
 
@@ -164,16 +164,16 @@ class WithoutRelay(ScriptCase):
         return re.search(rf"(?m)^{name} (\d+)", self.server.get("/metrics")[1])[1]
 
     def test_local_mail_arrives_and_mail_for_other_servers_waits_untouched(self) -> None:
-        asker, deputy = self.user("asker"), self.user("deputy")
+        correspondent, deputy = self.user("asker"), self.user("deputy")
         away = self.user("away", f'vacation "Back soon."; redirect "{deputy}";')
-        self.submit(asker, away, "waits@far.test")
+        self.submit(correspondent, away, "waits@far.test")
         self.assertEqual(self.stored(deputy, 1)[0]["X-Sieve-Redirected-From"], away)
-        self.assertEqual(self.stored(asker, 1)[0]["Auto-Submitted"], "auto-replied")
+        self.assertEqual(self.stored(correspondent, 1)[0]["Auto-Submitted"], "auto-replied")
         eventually(lambda: self.gauge("pillarbox_queue_unserved_parcels") == "1", "the gauge of the alert")
         self.assertEqual(self.gauge("pillarbox_queue_relays"), "0")
         self.assertEqual([(p["to"], p["attempts"]) for p in self.ask("queue", "list")], [(["waits@far.test"], 0)])
         self.server.ctl("queue", "bounce", "--all")
-        self.assertEqual(self.stored(asker, 2)[1].get_content_type(), "multipart/report")
+        self.assertEqual(self.stored(correspondent, 2)[1].get_content_type(), "multipart/report")
         eventually(lambda: self.gauge("pillarbox_queue_unserved_parcels") == "0", "the end of the alert")
         self.assertEqual(self.remote.connections, [])
 
@@ -186,7 +186,7 @@ class SentCopy(ScriptCase):
         bcc = "Bcc: secret@far.test,\r\n secret2@far.test\r\nResent-Bcc: secret3@far.test\r\n"
         body = "A line of text.\r\n" * 20000
         for to in ([writer, plain, "open@far.test"], [ruled]):
-            self.assertRegex(transact(self.submission(writer), writer, to, letter(writer, bcc, body)), "^250 ")
+            self.assertRegex(transact(self.submission(writer), writer, to, make_message(writer, bcc, body)), "^250 ")
         for copy in self.stored(writer, 2, "Sent"):
             self.assertEqual((copy["Bcc"], copy["Resent-Bcc"]), ("secret@far.test,\r\n secret2@far.test", "secret3@far.test"))
             self.assertEqual(copy.get_payload(), body)

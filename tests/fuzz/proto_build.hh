@@ -94,7 +94,7 @@ inline std::string text_of(const std::string &name, uint8_t choice, Input *in, c
     if ((name == "copy_id" || name == "objectid" || name == "token") && choice < 200) {
         return std::string(16, static_cast<char>(choice % 3));
     }
-    if ((name == "key" || name == "unless") && choice < 100) { /* of marks */
+    if ((name == "key" || name == "unless") && choice < 100) { /* of duplicate records */
         return std::string(16, static_cast<char>(choice % 5));
     }
     if (choice < 200 && !w.strings.empty()) {
@@ -144,8 +144,8 @@ inline bool is_about_compression(const std::string &name)
 inline bool is_about_outcomes(const ProtobufCMessageDescriptor *d, const std::string &name)
 {
     const std::string of = d->short_name;
-    return (of == "Recipient" && (name == "outcome" || name == "has_outcome" || name == "parts")) ||
-           ((of == "OpDeliver" || of == "OpSend") && (name == "outcomes" || name == "dormant"));
+    return (of == "Recipient" && (name == "outcome" || name == "has_outcome" || name == "pending_ids")) ||
+           ((of == "OpDeliver" || of == "OpSend") && (name == "outcomes" || name == "pending"));
 }
 
 /* A field is a byte: 0 leaves it out, others choose what it holds, or how many of it there are. */

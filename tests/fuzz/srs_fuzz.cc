@@ -14,7 +14,7 @@ static bool parse(const std::string &address, struct smtp_path *out)
 }
 
 /* What may be sent to is a path that SMTP takes. */
-static void judge(const std::string &text)
+static void evaluate(const std::string &text)
 {
     struct smtp_path path;
     const struct slice all = slice_make(text.data(), text.size());
@@ -39,7 +39,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     struct smtp_path sender, path;
     const char *address;
     SCOPED_ARENA(arena, 16384);
-    judge(text);
+    evaluate(text);
     ASSERT(srs_address_reverse(&srs, text.c_str(), &arena, &address) != ERR_NOMEM);
     if (!parse(text, &sender) ||
         srs_address_forward(&srs, sender.mailbox, slice_str("b.test"), &arena, &address) != OK) {

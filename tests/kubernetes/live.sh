@@ -156,7 +156,7 @@ load_stop() { # a command that still waits has to be counted, so it goes on unti
   awk '$1 == "smtp" {print $3}' "$work/load" >>"$work/accepted"
 }
 
-judge() { # judge STEP WAIT-MAX: everything that was ever accepted is there once
+verify_mail() { # verify_mail STEP WAIT-MAX: everything that was ever accepted is there once
   local lost twice refused longest verdict=ok
   await 60 "the mailboxes are read" load list "$mail"
   sort "$work/awaited" >"$work/found"
@@ -176,7 +176,7 @@ under_load() { # under_load STEP COMMAND...
   await_mail
   "${@:2}"
   load_stop
-  judge "$1" "$wait_max_s"
+  verify_mail "$1" "$wait_max_s"
 }
 
 # --- steps ---
@@ -286,7 +286,7 @@ restore() { # as KUBERNETES.md says. Mail that comes after the last backup is lo
   release --set restore.enabled=false
   await_whole 3
   load_stop
-  judge restore 3600
+  verify_mail restore 3600
 }
 
 # --- the upgrade ---

@@ -18,11 +18,11 @@ function released() {
 }
 
 const old = released();
-const twin = (set, doc) => [...set.entries, ...set.local].map((e) => e.doc).find((d) => name(d) === name(doc));
+const counterpart = (set, doc) => [...set.entries, ...set.local].map((e) => e.doc).find((d) => name(d) === name(doc));
 
 // An apply sets `replicas` to the manifest's number, or to 1 if the field is dropped. An overlay may have raised the number.
 function lowered(set) {
-  const lines = lasting(old).filter((doc) => (twin(set, doc).spec.replicas ?? 1) < doc.spec.replicas).map((doc) => `${name(doc)} loses pods`);
+  const lines = lasting(old).filter((doc) => (counterpart(set, doc).spec.replicas ?? 1) < doc.spec.replicas).map((doc) => `${name(doc)} loses pods`);
   const scalers = kind(set, 'HorizontalPodAutoscaler').filter((s) => s.spec.behavior?.scaleDown?.selectPolicy !== 'Disabled');
   return [...lines, ...scalers.map((s) => `${name(s)} removes pods that an overlay asks for`)];
 }
@@ -30,7 +30,7 @@ function lowered(set) {
 function changed(set) {
   const storage = (s, key) => setting(s, component(s, 'storage'), key);
   const fields = old.entries.flatMap(({ doc }) => (IMMUTABLE[doc.kind] ?? [])
-    .filter((field) => !isDeepStrictEqual(doc.spec[field], twin(set, doc).spec[field])).map((field) => `${name(doc)}: ${field} cannot be changed`));
+    .filter((field) => !isDeepStrictEqual(doc.spec[field], counterpart(set, doc).spec[field])).map((field) => `${name(doc)}: ${field} cannot be changed`));
   return [...fields, ...storage(old, 'cluster.peer_address') === storage(set, 'cluster.peer_address') ? [] : ['the nodes get other names']];
 }
 
@@ -48,7 +48,7 @@ function secrets(set) { // those without which a pod does not start, with the ke
 }
 
 function errors(set) {
-  const places = old.entries.flatMap(({ doc }) => moved(doc, twin(set, doc), name(doc)));
+  const places = old.entries.flatMap(({ doc }) => moved(doc, counterpart(set, doc), name(doc)));
   const wanted = secrets(set).filter((s) => !secrets(old).includes(s)).map((s) => `the cluster has no Secret ${s}`);
   return [...lowered(set), ...changed(set), ...places, ...wanted];
 }

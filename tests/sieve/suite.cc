@@ -62,7 +62,7 @@ enum err run_test(sieve_call *call)
     enum err e = sieve_block_run(call, &go_on);
     s.in_test = false;
     s.n_tests++;
-    Tally &t = s.report.tests;
+    Counts &t = s.report.tests;
     (e != OK || s.verdict == Verdict::FAILED ? t.failed : s.verdict == Verdict::PARTLY ? t.partly : t.passed)++;
     return e;
 }

@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-struct Tally {
+struct Counts {
     unsigned passed = 0;
     unsigned partly = 0; // all checks have held but some on the count or the wording of errors
     unsigned failed = 0;
@@ -13,7 +13,7 @@ struct Tally {
 };
 
 struct Report {
-    Tally tests;
+    Counts tests;
     bool broken = false;            // the file does not compile, has stopped, or has failed outside of a test
     std::vector<std::string> notes; // all that did not hold, and all that the runner could not do
 };

@@ -12,8 +12,8 @@ namespace
 {
 
 struct Totals {
-    Tally files;
-    Tally tests;
+    Counts files;
+    Counts tests;
 };
 
 std::set<std::string> paths;

@@ -27,7 +27,7 @@ def field(rng: random.Random) -> bytes:
     return rng.choice(NAMES) + b":" + text(rng, WORDS + (b"\r\n x", b"\r\n\t y"), 20) + b"\r\n"
 
 
-def letter(rng: random.Random) -> bytes:
+def make_message(rng: random.Random) -> bytes:
     fields = [field(rng) for _ in range(rng.randrange(8))] + [b"From: a@a.test\r\n"]
     rng.shuffle(fields)
     return b"".join(fields) + b"\r\n" + text(rng, WORDS + OCTETS, rng.choice((3, 80))) + b"\r\n"
@@ -53,7 +53,7 @@ def signed(rng: random.Random, message: bytes, keys: dict[bytes, bytes]) -> byte
     return fields
 
 
-def judged(message: bytes, records: dict[bytes, bytes]) -> bytes:
+def checked(message: bytes, records: dict[bytes, bytes]) -> bytes:
     def lookup(name: bytes, timeout: int = 0) -> bytes:
         return records[name.split(b".")[0]]
 
@@ -70,9 +70,9 @@ def main(seed: int, count: int) -> None:
     records = {b"rsa": b"p=" + base64.b64encode(public), b"ed": b"k=ed25519; p=" + base64.b64encode(bytes(ed.verify_key))}
     sys.stdout.buffer.write(records[b"rsa"] + b"\n" + records[b"ed"] + b"\n")
     for _ in range(count):
-        message = letter(rng)
+        message = make_message(rng)
         fields = signed(rng, message, keys)
-        sys.stdout.buffer.write(judged(fields + message, records) + judged(fields + changed(rng, message), records))
+        sys.stdout.buffer.write(checked(fields + message, records) + checked(fields + changed(rng, message), records))
 
 
 if __name__ == "__main__":

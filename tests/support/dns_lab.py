@@ -151,8 +151,8 @@ class DnsLab:
             records = [line for line in ["ns.lab.test 3600 A 127.0.0.1"] + self._records if _zone_of(line) == zone]
             (self.folder / f"{zone}zone").write_text("\n".join(head + records) + "\n")
 
-    def _run(self, *argv: str, patience_s: float = 0) -> str:
-        deadline = time.monotonic() + patience_s
+    def _run(self, *argv: str, timeout_s: float = 0) -> str:
+        deadline = time.monotonic() + timeout_s
         while True:
             result = subprocess.run(argv, cwd=self.folder, env=ENVIRONMENT, capture_output=True, text=True, timeout=WAIT_S)
             if result.returncode == 0:
@@ -168,7 +168,7 @@ class DnsLab:
         self._write_zones()
         (self.folder / "knot.conf").write_text(KNOT.format(folder=self.folder, knot_port=self._knot_port))
         self._start("knotd", "-c", "knot.conf")
-        self._run("knotc", "-c", "knot.conf", "status", patience_s=WAIT_S)
+        self._run("knotc", "-c", "knot.conf", "status", timeout_s=WAIT_S)
         self._write_zones()
         self._run("knotc", "-c", "knot.conf", "--blocking", "zone-reload")  # returns when all are signed
 
@@ -180,4 +180,4 @@ class DnsLab:
             folder=self.folder, port=self.port, forbidden="\n".join(f"  do-not-query-address: {network}" for network in others),
             stubs="\n".join(f'stub-zone:\n  name: "{zone}"\n  stub-addr: 127.0.0.1@{self._knot_port}' for zone in ZONES)))
         self._start("unbound", "-d", "-c", "unbound.conf")
-        self._run("unbound-control", "-c", "unbound.conf", "status", patience_s=WAIT_S)
+        self._run("unbound-control", "-c", "unbound.conf", "status", timeout_s=WAIT_S)

@@ -22,7 +22,7 @@ ROWS = [("body", "Die Größenordnung stimmt", "iso-8859-1", "BODY", "RÖßENORD
 
 
 @functools.cache  # making a letter takes longer than storing it
-def letter(n: int, series: str = "first") -> bytes:
+def make_message(n: int, series: str = "first") -> bytes:
     """Only this one has the word of its series and number: first17x."""
     where, text, charset = ROWS[n % ROUND][:3] if n % ROUND < len(ROWS) else ("", "", "utf-8")
     m = EmailMessage(SMTP)
@@ -39,7 +39,7 @@ def append(client: Imap, numbers: range, series: str = "first") -> None:
     """To INBOX, many at a time."""
     for at in range(0, len(numbers), 50):
         tags = []
-        for octets in (letter(n, series) for n in numbers[at:at + 50]):
+        for octets in (make_message(n, series) for n in numbers[at:at + 50]):
             tags.append(client.tag())
             client.send(tags[-1] + b" APPEND INBOX {%d+}\r\n" % len(octets) + octets + b"\r\n")
         for tag in tags:

@@ -9,7 +9,7 @@ from queue_case import QueueCase, eventually
 from remote import Message
 
 
-def letter(author: str = "alice@example.test", fields: str = "", body: str = "Hello.\r\n") -> bytes:
+def make_message(author: str = "alice@example.test", fields: str = "", body: str = "Hello.\r\n") -> bytes:
     return f"From: {author}\r\n{fields}Subject: a letter\r\n\r\n{body}".encode()
 
 

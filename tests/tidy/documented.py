@@ -36,7 +36,7 @@ def arguments(code, start):
             begin = at + 1
 
 
-def event_takers(tree):
+def event_receivers(tree):
     """Functions and macros with a parameter `event`, and which one it is: they log what they are given."""
     found = {}
     for path in tree.program_code():
@@ -49,11 +49,11 @@ def event_takers(tree):
 
 def logged(tree):
     """(event, level or None, place) of each place in the source that names an event."""
-    takers = event_takers(tree)
-    call = re.compile(r"\b(" + "|".join(sorted(takers) or ["log_info"]) + r")\s*\(")
+    receivers = event_receivers(tree)
+    call = re.compile(r"\b(" + "|".join(sorted(receivers) or ["log_info"]) + r")\s*\(")
     for path in tree.program_code():
         text, code = tree.text(path), tree.code(path)
-        spans = [(LEVELS.get(m.group(1)), list(arguments(code, m.end()))[takers.get(m.group(1), 0):][:1])
+        spans = [(LEVELS.get(m.group(1)), list(arguments(code, m.end()))[receivers.get(m.group(1), 0):][:1])
                  for m in call.finditer(code)]
         spans += [(None, [m.span(1)]) for m in re.finditer(r"\bevent\s*=([^;,}]*)", code)]
         for level, span in spans:

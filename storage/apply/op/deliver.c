@@ -85,7 +85,7 @@ static enum err deliver_now(struct op_context *ox, struct delivery *d, struct bu
     TRY(delivery_end(ox, d));
     answer.recipients = d->statuses;
     answer.n_recipients = req->n_recipients;
-    answer.handed_off = d->any_away || d->woken > 0;
+    answer.handed_off = d->any_away || d->activated > 0;
     if (!ox->changed) {
         enum err refusal = common_refusal(&answer);
         ox->unrecorded =

@@ -35,7 +35,7 @@ static enum err read_refused(struct op_context *ox, const Pb__OpHandoffDone *req
 
 static struct shard_id target_of(const Pb__OpHandoffDone *req, const struct plan *p)
 {
-    return (struct shard_id){(p->head.flags & HANDOFF_WOKEN) != 0 ? req->shard & HANDOFF_SHARD_MAX : req->shard};
+    return (struct shard_id){(p->head.flags & HANDOFF_ACTIVATED) != 0 ? req->shard & HANDOFF_SHARD_MAX : req->shard};
 }
 
 /* Whether it has waited for room, and found none. Such a try leaves no record. */

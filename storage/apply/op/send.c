@@ -273,7 +273,7 @@ static enum err send_commit(struct op_context *ox, const void *request, void *pl
     }
     TRY(sending_hand_off(ox, s));
     TRY(delivery_activate_pending(ox, &s->delivery, s->release_ms));
-    s->answer.handed_off = s->answer.handed_off || s->delivery.woken > 0;
+    s->answer.handed_off = s->answer.handed_off || s->delivery.activated > 0;
     if (!ox->changed && !s->delivery.queued) {
         TRY(refuse_untaken(ox, s));
     }

@@ -188,7 +188,7 @@ static bool batch_answered(struct move_run *t)
 
 /* --- one account --- */
 
-static void tell_end(const struct move_run *t)
+static void log_end(const struct move_run *t)
 {
     if (t->row.state == MOVE_SEALED) {
         metric_inc(&metric_done);
@@ -222,7 +222,7 @@ static enum err drive_account(struct move_run *t)
         propose_wait_all(&t->wait);
         record_state(t);
         if (next == MOVER_OVER) {
-            tell_end(t);
+            log_end(t);
             return OK;
         }
         if (!batch_answered(t)) {

@@ -17,7 +17,7 @@ constexpr uint64_t TICKS_PER_MIN = 60000;
 constexpr uint64_t JUMP_MS = 60000;
 constexpr uint64_t LOOK_MS = 500; /* over all replicas of a node, where they are many */
 constexpr uint64_t PROGRESS_MS = 10000;
-constexpr size_t STANDINGS_MAX = 8;
+constexpr size_t SUMMARIES_MAX = 8;
 
 } // namespace
 
@@ -415,7 +415,7 @@ bool World::agree(std::string *why)
     return idle();
 }
 
-std::string World::standing(uint32_t s)
+std::string World::summary(uint32_t s)
 {
     std::string all;
     for (Node *n : holders[s]) {
@@ -437,14 +437,14 @@ std::string World::standing(uint32_t s)
 }
 
 /* The state of all replicas, to be read when a seed has failed. Of many shards, some that are not done. */
-std::string World::standing()
+std::string World::summary()
 {
     std::string all;
     std::string why;
-    for (uint32_t s = 0, shown = 0; s < options.shards && shown < STANDINGS_MAX; s++) {
-        if (options.shards <= STANDINGS_MAX || !agrees(s, &why) ||
+    for (uint32_t s = 0, shown = 0; s < options.shards && shown < SUMMARIES_MAX; s++) {
+        if (options.shards <= SUMMARIES_MAX || !agrees(s, &why) ||
             (options.table_per_min > 0 && !obeys_table(s, &why))) {
-            all += standing(s);
+            all += summary(s);
             shown++;
         }
     }
@@ -570,7 +570,7 @@ void World::end()
     }
     ASSERT_FALSE(testing::Test::HasFailure());
     ASSERT_TRUE(agree(&why)) << "no agreement " << (now_ - from) << " ms after the faults stopped: " << why
-                             << standing();
+                             << summary();
     check_end();
     if (options.compare) {
         compare_states();

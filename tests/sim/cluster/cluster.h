@@ -198,8 +198,8 @@ class World
         return quiet_;
     }
     Node *leader_of(uint32_t shard);
-    std::string standing();
-    std::string standing(uint32_t shard);
+    std::string summary();
+    std::string summary(uint32_t shard);
     /* For destructors of workloads: answers everything that is under way. */
     void close();
     struct rng *rng()

@@ -187,7 +187,7 @@ enum err Names::resolve(struct read_context *rc, const std::string &name, uint64
     return e;
 }
 
-void Names::judge(const std::string &name, uint64_t account, uint64_t since)
+void Names::evaluate(const std::string &name, uint64_t account, uint64_t since)
 {
     for (const Owner &o : owners_[name]) {
         if (o.until >= since && (o.account == account || (o.account == UNKNOWN && account != 0))) {
@@ -213,7 +213,7 @@ void Names::ask_leader(const std::string &name)
             volume_snapshot(n->volume, shard_id{0}, &rc.txn) != OK || resolve(&rc, name, &account) != OK) {
             return;
         }
-        judge(name, account, asked);
+        evaluate(name, account, asked);
         by_leader++;
         if (asked > mark_ms_) {
             mark_ms_ = asked;
@@ -231,7 +231,7 @@ void Names::look_up(const std::string &name)
         ask_leader(name);
     } else if (n->alive() && directory_replica_begin(n->volume, mark_index_, &rc) == OK &&
                resolve(&rc, name, &account) == OK) {
-        judge(name, account, account == 0 ? now() : mark_ms_);
+        evaluate(name, account, account == 0 ? now() : mark_ms_);
         by_replica++;
     } else {
         declined++;

@@ -54,7 +54,7 @@ class Names : public cluster::World
     void look_up(const std::string &name);
     void ask_leader(const std::string &name);
     enum err resolve(struct read_context *rc, const std::string &name, uint64_t *out_account);
-    void judge(const std::string &name, uint64_t account, uint64_t since);
+    void evaluate(const std::string &name, uint64_t account, uint64_t since);
 
     std::map<uint64_t, struct storage_fsm *> machines_; /* by node */
     std::map<std::string, std::vector<Owner>> owners_;

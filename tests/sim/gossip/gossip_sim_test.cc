@@ -82,14 +82,14 @@ bool is_found(enum plant p)
 
 } // namespace
 
-TEST(Exchange, AllAgreeAfterFaultsAndNoTablesGoBack)
+TEST(Gossip, AllAgreeAfterFaultsAndNoTablesGoBack)
 {
     for (uint64_t seed = 1; seed <= number("PB_SIM_SEEDS", 6); seed++) {
         ASSERT_EQ("", small_run(seed)) << "seed " << seed;
     }
 }
 
-TEST(Exchange, ALargeClusterAgreesAndCostsANodeNoMoreThanASmallOne)
+TEST(Gossip, ALargeClusterAgreesAndCostsANodeNoMoreThanASmallOne)
 {
     World small(1, 6, 48);
     ASSERT_LE(small.settle(SETTLE_MS), SETTLE_MS) << small.disagreement();
@@ -106,7 +106,7 @@ TEST(Exchange, ALargeClusterAgreesAndCostsANodeNoMoreThanASmallOne)
     EXPECT_EQ("", faults_then_calm(w, 3000));
 }
 
-TEST(Exchange, NobodyIsTakenForDownWhileNodesJoin)
+TEST(Gossip, NobodyIsTakenForDownWhileNodesJoin)
 {
     World w(2, 5, 10);
     w.run(3000);
@@ -123,7 +123,7 @@ TEST(Exchange, NobodyIsTakenForDownWhileNodesJoin)
     }
 }
 
-TEST(Exchange, EachSideOfAPartitionSeesTheOtherAsDown)
+TEST(Gossip, EachSideOfAPartitionSeesTheOtherAsDown)
 {
     World w(3, 30, 10);
     ASSERT_LE(w.settle(SETTLE_MS), SETTLE_MS) << w.disagreement();
@@ -136,7 +136,7 @@ TEST(Exchange, EachSideOfAPartitionSeesTheOtherAsDown)
 }
 
 /* The disks of a machine share its clock, and may be most of a node's neighbours. */
-TEST(Exchange, AllLearnOfFullDisksAndOfAMachineWhoseClockIsOff)
+TEST(Gossip, AllLearnOfFullDisksAndOfAMachineWhoseClockIsOff)
 {
     World w(4, 30, 10);
     for (uint64_t id = 1; id <= 12; id++) {
@@ -147,7 +147,7 @@ TEST(Exchange, AllLearnOfFullDisksAndOfAMachineWhoseClockIsOff)
     EXPECT_NEAR(600000, static_cast<double>(gossip_condition(w.node(30).x, {1}).clock_ms), 1000);
 }
 
-TEST(Exchange, NodesStartFromTheirFilesWhileTheDirectoryIsDown)
+TEST(Gossip, NodesStartFromTheirFilesWhileTheDirectoryIsDown)
 {
     World w(5, 20, 10);
     ASSERT_LE(w.settle(SETTLE_MS), SETTLE_MS) << w.disagreement();

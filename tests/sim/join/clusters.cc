@@ -151,7 +151,7 @@ enum err World::serve_call(int pod, int cluster)
         p.was_spare = has_majority(cluster, 0, p.step.node.v) && has_majority(cluster, 1, p.step.node.v);
         return groups_check(cluster, p.step);
     }
-    if (pod_of(cluster, p.step.node.v) >= 0 || c.twins.count(p.step.node.v) != 0) {
+    if (pod_of(cluster, p.step.node.v) >= 0 || c.zombies.count(p.step.node.v) != 0) {
         fail("a node was replaced that is alive");
     }
     if (!p.was_spare && !has_majority(cluster, 1, p.step.node.v)) {

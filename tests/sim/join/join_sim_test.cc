@@ -58,10 +58,10 @@ Faults lost_volumes()
     return f;
 }
 
-Faults twins()
+Faults zombies()
 {
     Faults f;
-    f.twin = 2;
+    f.zombie = 2;
     f.replicas = 5;
     return f;
 }
@@ -126,7 +126,7 @@ TEST(Join, LostVolumesAreReplacedWhileThereIsAMajority)
 
 TEST(Join, ANodeThatIsOnlyCutOffIsNotReplaced)
 {
-    must_hold(twins(), {"lives on unseen", "replaced"});
+    must_hold(zombies(), {"lives on unseen", "replaced"});
 }
 
 TEST(Join, PodsThatWereScaledAwayComeBackWithTheirOldVolumes)
@@ -207,7 +207,7 @@ TEST(JoinPlanted, AReplacementWithoutALookAtTheShardsIsFound)
 
 TEST(JoinPlanted, AReplacementOfANodeThatIsOnlyCutOffIsFound)
 {
-    must_be_found(PLANT_JOIN_ALIVE, twins(), "a node was replaced that is alive");
+    must_be_found(PLANT_JOIN_ALIVE, zombies(), "a node was replaced that is alive");
 }
 
 TEST(JoinPlanted, APodThatJoinsAnewWhileItIsScaledAwayIsFound)

@@ -109,9 +109,9 @@ void World::fault()
     }
     if (chance(young ? faults.lose_young : faults.lose) || (faults.late && i == 0 && member && chance(20))) {
         lose(i);
-    } else if (p.process.serves && p.name == i && chance(faults.twin)) {
+    } else if (p.process.serves && p.name == i && chance(faults.zombie)) {
         note("lives on unseen", i);
-        clusters[static_cast<size_t>(p.volume.cluster)].twins.insert(p.volume.node);
+        clusters[static_cast<size_t>(p.volume.cluster)].zombies.insert(p.volume.node);
         p.process = Process();
         p.volume = Volume();
         p.name = -1;
@@ -138,7 +138,7 @@ void World::heal()
     api_answers = true;
     replicas = PODS;
     for (Cluster &c : clusters) {
-        c.twins.clear();
+        c.zombies.clear();
     }
     for (int i = 0; i < PODS; i++) {
         pods[i].cut = false;

@@ -31,7 +31,7 @@ struct Faults {
     int api = 0;
     int scale = 0;
     int stall = 0;
-    int twin = 0; /* a pod that is cut off is replaced while its process lives on */
+    int zombie = 0; /* a pod that is cut off is replaced while its process lives on */
     /* At the worst moments, in a thousand of those: */
     int lose_at_claim = 0; /* the member that took a claim loses its volume, and the answer is slow */
     int lose_asked = 0;    /* a member loses its volume just before an empty pod 0 asks it */
@@ -83,7 +83,7 @@ struct Row {
 struct Cluster {
     std::map<uint64_t, Row> rows;
     std::array<std::set<uint64_t>, 2> voters; /* of the directory and of one more shard */
-    std::set<uint64_t> twins;                 /* nodes that live on, cut off, beside a new pod */
+    std::set<uint64_t> zombies;               /* nodes that live on, cut off, beside a new pod */
 };
 
 class World

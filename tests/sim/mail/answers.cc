@@ -34,7 +34,7 @@ void Post::delivered(const std::vector<Account *> &to, uint64_t marker, const An
 {
     if (a.status != OK) {
         for (Account *account : to) {
-            account->fates[marker].impossible = a.sure;
+            account->expectations[marker].impossible = a.sure;
         }
         EXPECT_TRUE(!a.sure || a.status == ERR_TIMEOUT) << "a delivery was refused: " << err_name(a.status);
         return;
@@ -43,7 +43,7 @@ void Post::delivered(const std::vector<Account *> &to, uint64_t marker, const An
     ASSERT_EQ(r->n_recipients, to.size());
     for (size_t i = 0; i < to.size(); i++) {
         const Pb__DeliverStatus *st = r->recipients[i];
-        Fate &f = to[i]->fates[marker];
+        Expectation &f = to[i]->expectations[marker];
         ASSERT_EQ(st->err, static_cast<uint32_t>(OK));
         f.acked = true;
         f.box = st->mailbox;
@@ -60,7 +60,7 @@ void Post::delivered(const std::vector<Account *> &to, uint64_t marker, const An
 /* box: the mailbox that the device meant by the name. */
 void Post::appended(Account *a, uint64_t marker, uint64_t box, const Answer &r, Span s)
 {
-    Fate &f = a->fates[marker];
+    Expectation &f = a->expectations[marker];
     if (r.status == OK) {
         auto res = unpack<Pb__OpAppendResult>(r.meta);
         f.acked = true;
@@ -154,7 +154,7 @@ void Post::copied(Account *a, uint64_t box, const std::vector<uint32_t> &uids, u
 {
     Box *b = &a->boxes.at(box);
     auto unsure = [&](uint32_t uid) -> unsigned & {
-        Fate &f = a->fates[b->rows.at(uid).marker];
+        Expectation &f = a->expectations[b->rows.at(uid).marker];
         return move ? f.moves_unsure : f.copies_unsure;
     };
     if (r.status != OK && !r.sure) {

@@ -190,7 +190,7 @@ void Post::deliver(Device *d)
         pb__recipient__init(&list[i]);
         list[i].account = to[i]->id;
         refs.push_back(&list[i]);
-        to[i]->fates[marker];
+        to[i]->expectations[marker];
     }
     Pb__OpDeliver op = PB__OP_DELIVER__INIT;
     Pb__BodySource source = PB__BODY_SOURCE__INIT;
@@ -223,7 +223,7 @@ void Post::append(Device *d, const Upload *u)
     const packed_mail::Form form = form_of(u != nullptr ? "" : m.body, m.record);
     form.fill(&op);
     op.flags = below(2) == 0 ? FLAG_SEEN : 0;
-    a->fates[marker];
+    a->expectations[marker];
     CallRef c = call(d, METHOD_APPEND, &op.base);
     if (u != nullptr) {
         c->stays = true;
@@ -348,7 +348,7 @@ void Post::copy(Device *d, Box *b, bool move)
     CallRef c = move ? call(d, METHOD_MOVE, &moving.base) : call(d, METHOD_COPY, &copy.base);
     uint64_t number = c->number;
     for (uint32_t uid : uids) {
-        Fate &f = a->fates[b->rows[uid].marker];
+        Expectation &f = a->expectations[b->rows[uid].marker];
         (move ? f.moves_unsure : f.copies_unsure)++;
         if (move) {
             b->rows[uid].removals.insert(number);

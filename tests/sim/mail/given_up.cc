@@ -30,7 +30,7 @@ void Post::deliver_widely(Device *d)
     delivery.origin_flags = QUEUE_FLAG_FORWARDED | (has_proven_sender(marker) ? 0 : QUEUE_FLAG_NO_DSN);
     auto add = [&](Account *a, uint32_t shard) {
         delivery.to.push_back({a->id, {}, {}, shard == home ? 0 : shard, address_of(marker, a->id), 0});
-        a->fates[marker];
+        a->expectations[marker];
     };
     for (auto &[id, a] : accounts_) {
         if (a.get() == d->account || (a->shard != 0 && chance(a->small ? 60 : 10))) {
@@ -49,7 +49,8 @@ void Post::deliver_widely(Device *d)
         d->busy = false;
         EXPECT_TRUE(r.status == OK || r.status == ERR_TIMEOUT) << "a delivery was refused: " << err_name(r.status);
         for (const auto &recipient : to) {
-            Fate &f = (recipient.account == GONE_ACCOUNT ? gone_ : *accounts_.at(recipient.account)).fates[marker];
+            Expectation &f =
+                (recipient.account == GONE_ACCOUNT ? gone_ : *accounts_.at(recipient.account)).expectations[marker];
             f.acked = r.status == OK;
             f.impossible = r.status != OK && r.sure;
         }
@@ -106,7 +107,7 @@ GivenUp Post::given_up()
 /* Tells the ledger which mail the account need not have. */
 void Post::check_given_up(Account *a, const GivenUp &all)
 {
-    for (auto &[marker, f] : a->fates) {
+    for (auto &[marker, f] : a->expectations) {
         auto found = all.find(address_of(marker, a->id));
         f.given_up = found != all.end();
         if (f.given_up) {

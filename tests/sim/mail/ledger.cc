@@ -235,7 +235,7 @@ static size_t unread(const Account &a)
 
 /* --- the end --- */
 
-void Ledger::count_mail(const Account &a, uint64_t marker, const Fate &f,
+void Ledger::count_mail(const Account &a, uint64_t marker, const Expectation &f,
                         const std::vector<std::pair<const Box *, uint32_t>> &rows)
 {
     unsigned born = 0;
@@ -272,11 +272,11 @@ void Ledger::count(const Account &a)
         }
     }
     for (const auto &[marker, list] : rows) {
-        EXPECT_EQ(a.fates.count(marker), 1u)
+        EXPECT_EQ(a.expectations.count(marker), 1u)
             << "mail " << marker << " is in account " << a.id << ", where nobody sent it";
     }
     std::vector<uint64_t> missing;
-    for (const auto &[marker, f] : a.fates) {
+    for (const auto &[marker, f] : a.expectations) {
         count_mail(a, marker, f, rows[marker]);
         if (f.acked && f.box == 0 && !f.given_up && rows[marker].empty()) {
             missing.push_back(marker);

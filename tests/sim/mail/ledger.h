@@ -88,7 +88,7 @@ struct Box : Thing {
 };
 
 /* What is known of a mail in one account. */
-struct Fate {
+struct Expectation {
     bool acked = false;
     bool impossible = false; /* certainly refused, or never accepted by a node */
     bool given_up = false;   /* somebody is told of its failure, or it is held */
@@ -111,8 +111,8 @@ struct Account {
     uint32_t shard = 0;
     bool small = false; /* its quota is soon used up, and its devices do nothing */
     std::map<uint64_t, Box> boxes;
-    std::map<std::string, uint64_t> named; /* names that were once seen: no name is used twice */
-    std::map<uint64_t, Fate> fates;        /* by marker */
+    std::map<std::string, uint64_t> named;        /* names that were once seen: no name is used twice */
+    std::map<uint64_t, Expectation> expectations; /* by marker */
     Ascending modseq;
 };
 
@@ -149,7 +149,7 @@ class Ledger
 
   private:
     void exists(Box *b, Span s, uint32_t uid);
-    void count_mail(const Account &a, uint64_t marker, const Fate &f,
+    void count_mail(const Account &a, uint64_t marker, const Expectation &f,
                     const std::vector<std::pair<const Box *, uint32_t>> &rows);
     std::map<uint64_t, Mail> mails_;
 };

@@ -343,7 +343,7 @@ void Post::check_end()
         read_everything(a.get());
         check_given_up(a.get(), failures);
         ledger.count(*a);
-        for (const auto &[marker, f] : a->fates) {
+        for (const auto &[marker, f] : a->expectations) {
             happened["mail acknowledged"] += f.acked;
             happened["mail of unknown fate"] += !f.acked && !f.impossible;
         }

@@ -193,13 +193,13 @@ void Scripted::send_message(Message *m)
     }
     request(m, m->entry, [this, m](const post::Answer &a) {
         EXPECT_NE(a.status, ERR_EXPIRED) << "a part of message " << m->number << " is missing";
-        m->fate = a.sure ? Message::REFUSED : Message::UNKNOWN;
+        m->delivery = a.sure ? Message::REFUSED : Message::UNKNOWN;
         if (a.status != OK) {
             return;
         }
         /* Copies may wait, so either all real recipients take the message or none. OpSendResult begins alike. */
         auto r = mail::unpack<Pb__OpDeliverResult>(a.meta);
-        m->fate = r->recipients[0]->err == OK ? Message::TAKEN : Message::REFUSED;
+        m->delivery = r->recipients[0]->err == OK ? Message::TAKEN : Message::REFUSED;
         happened["outcomes that waited for room"] += r->recipients[0]->waits;
     });
 }

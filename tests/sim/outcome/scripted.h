@@ -47,7 +47,7 @@ class Scripted : public post::Post
         std::vector<uint64_t> accounts;   /* its real recipients; the first is its home */
         std::set<uint64_t> discarding;    /* those of them whose script discards it */
         outcome_requests::Delivery entry; /* has the real recipients first */
-        enum { UNKNOWN, TAKEN, REFUSED } fate = REFUSED;
+        enum { UNKNOWN, TAKEN, REFUSED } delivery = REFUSED;
     };
     /* What an account has of each message: the names of mailboxes, "redirect" and "reply". */
     using Traces = std::map<uint64_t, std::multiset<std::string>>;
@@ -61,14 +61,14 @@ class Scripted : public post::Post
     void send_part(Message *m, size_t part);
     void send_message(Message *m);
 
-    /* judge.cc */
+    /* checker.cc */
     void check_end() override;
     post::Answer read_now(uint64_t account, enum method m, const ProtobufCMessage *op);
     void find_copies(uint64_t account, Traces *traces);
     void find_mails(uint64_t account, Traces *traces);
-    void judge_recipient(const Message &m, uint64_t account, std::multiset<std::string> trace);
-    void judge_message(const Message &m, std::map<uint64_t, Traces> *found);
-    void judge_account(uint64_t account, const Traces &traces);
+    void evaluate_recipient(const Message &m, uint64_t account, std::multiset<std::string> trace);
+    void evaluate_message(const Message &m, std::map<uint64_t, Traces> *found);
+    void evaluate_account(uint64_t account, const Traces &traces);
 
     const Options script_;
     std::deque<Message> messages_; /* by number */

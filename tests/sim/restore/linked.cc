@@ -157,7 +157,7 @@ post::Answer Linked::ask(uint32_t shard, enum method m, const ProtobufCMessage *
             return **answer;
         }
     }
-    ADD_FAILURE() << "shard " << shard << " does not answer method " << m << standing();
+    ADD_FAILURE() << "shard " << shard << " does not answer method " << m << summary();
     return {};
 }
 

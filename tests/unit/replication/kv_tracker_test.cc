@@ -6,7 +6,7 @@
 namespace
 {
 
-class Spy : public Store
+class Tracker : public Store
 {
   protected:
     void SetUp() override
@@ -28,7 +28,7 @@ class Spy : public Store
     static enum err wrote(void *ctx, const struct kv_write *w)
     {
         struct slice key = w->key;
-        Spy *s = static_cast<Spy *>(ctx);
+        Tracker *s = static_cast<Tracker *>(ctx);
         struct slice there;
         s->told.push_back(string_of(key));
         s->before.push_back(kv_get(s->inner, key, &there) == OK ? string_of(there) : "");
@@ -48,7 +48,7 @@ class Spy : public Store
 
 using Keys = std::vector<std::string>;
 
-TEST_F(Spy, IsToldEveryWriteBeforeItHappens)
+TEST_F(Tracker, IsToldEveryWriteBeforeItHappens)
 {
     uint8_t *p = nullptr;
     ASSERT_EQ(kv_put(txn, slice_make("a", 1), slice_make("new", 3)), OK);
@@ -68,7 +68,7 @@ TEST_F(Spy, IsToldEveryWriteBeforeItHappens)
     EXPECT_EQ(rows()[3].value, "fresh");
 }
 
-TEST_F(Spy, ReadsPassAndTellNothing)
+TEST_F(Tracker, ReadsPassAndTellNothing)
 {
     struct kv_cursor *c;
     struct slice k;
@@ -88,7 +88,7 @@ TEST_F(Spy, ReadsPassAndTellNothing)
     EXPECT_TRUE(told.empty());
 }
 
-TEST_F(Spy, ACursorsDeletionIsToldByTheKeyItStandsOn)
+TEST_F(Tracker, ACursorsDeletionIsToldByTheKeyItStandsOn)
 {
     struct kv_cursor *c;
     struct slice k;
@@ -110,7 +110,7 @@ TEST_F(Spy, ACursorsDeletionIsToldByTheKeyItStandsOn)
     EXPECT_EQ(get("a"), "none");
 }
 
-TEST_F(Spy, CursorsAreIndependentAndFreed)
+TEST_F(Tracker, CursorsAreIndependentAndFreed)
 {
     struct kv_cursor *one;
     struct kv_cursor *two;
@@ -127,7 +127,7 @@ TEST_F(Spy, CursorsAreIndependentAndFreed)
     kv_cursor_close(two);
 }
 
-TEST_F(Spy, OutOfMemoryForACursorIsReported)
+TEST_F(Tracker, OutOfMemoryForACursorIsReported)
 {
     struct kv_cursor *c = nullptr;
     mem_fail_nth(1);

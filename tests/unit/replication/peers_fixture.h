@@ -21,7 +21,7 @@ struct Mail {
     }
 };
 
-struct Letter {
+struct Packet {
     uint64_t from;
     uint64_t to;
     bool bulk;
@@ -34,7 +34,7 @@ struct Node {
     struct rng rng;
     struct volume *volume = nullptr;
     Machine machine;
-    std::deque<Letter> *wire = nullptr;
+    std::deque<Packet> *wire = nullptr;
     std::vector<Write *> queued;
     std::vector<std::pair<uint64_t, std::string>> inbox; /* from whom, and messages */
 
@@ -157,9 +157,9 @@ class Peers : public testing::Test
     /* What is on its way arrives, or is lost. */
     void deliver()
     {
-        std::deque<Letter> now;
+        std::deque<Packet> now;
         now.swap(wire);
-        for (const Letter &l : now) {
+        for (const Packet &l : now) {
             if (cut.count({l.from, l.to}) == 0 && !(l.bulk && no_bulk) && nodes[l.to]->volume != nullptr) {
                 receive(l.to, l.bytes, l.from);
             }
@@ -322,7 +322,7 @@ class Peers : public testing::Test
     uint64_t n_nodes;
     TestClock clock;
     std::map<uint64_t, std::unique_ptr<Node>> nodes;
-    std::deque<Letter> wire;
+    std::deque<Packet> wire;
     std::set<std::pair<uint64_t, uint64_t>> cut;
     bool no_bulk = false;
     uint64_t log_entries_max = 0;

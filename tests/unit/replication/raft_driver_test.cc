@@ -233,7 +233,7 @@ struct Server {
     uint64_t cut_from = UINT64_MAX; /* the lowest index that was replaced */
 };
 
-struct Letter {
+struct Packet {
     struct repl_message m;
     std::vector<Entry> entries;
 };
@@ -313,7 +313,7 @@ class Group : public testing::Test
             }
         }
         for (size_t i = 0; i < u.n_messages; i++) {
-            Letter l = {u.messages[i], {}};
+            Packet l = {u.messages[i], {}};
             l.m.from = {s->id};
             for (size_t k = 0; k < l.m.n_entries; k++) {
                 l.entries.push_back(s->log[l.m.index + k]);
@@ -334,7 +334,7 @@ class Group : public testing::Test
             }
         }
     }
-    void receive(Server *s, const Letter &l)
+    void receive(Server *s, const Packet &l)
     {
         std::vector<struct repl_entry> entries(l.entries.size() + 1);
         struct raft_driver_update u;
@@ -359,9 +359,9 @@ class Group : public testing::Test
                 }
             }
             for (int i = 0; i < 20 && !wire.empty(); i++) {
-                std::vector<Letter> letters;
-                letters.swap(wire);
-                for (const Letter &l : letters) {
+                std::vector<Packet> packets;
+                packets.swap(wire);
+                for (const Packet &l : packets) {
                     if (l.m.from.v != isolated && l.m.to.v != isolated) {
                         receive(&servers[l.m.to.v - 1], l);
                     }
@@ -409,7 +409,7 @@ class Group : public testing::Test
         return u.n_messages == 1 ? u.messages[0] : m;
     }
     std::vector<Server> servers;
-    std::vector<Letter> wire;
+    std::vector<Packet> wire;
     uint64_t now = 1000;
     uint64_t isolated = 0;
     unsigned drift_percent = 0;
@@ -448,7 +448,7 @@ TEST_F(Group, WithOneServerDownNewEntriesGoToTheOtherAtOnce)
     for (int i = 0; i < 20; i++) {
         submit(l, 1);
         size_t told = 0;
-        for (const Letter &x : wire) {
+        for (const Packet &x : wire) {
             told += x.m.to.v != isolated && !x.entries.empty();
         }
         EXPECT_EQ(told, 1u) << "write " << i;

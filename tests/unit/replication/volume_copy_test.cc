@@ -27,7 +27,7 @@ class CopyTurns : public Peers
     uint64_t bulk_bytes()
     {
         uint64_t n = 0;
-        for (const Letter &l : wire) {
+        for (const Packet &l : wire) {
             n += l.bulk && l.from == 1 ? l.bytes.size() : 0;
         }
         return n;
@@ -107,7 +107,7 @@ TEST_F(CopyTurns, TheRowsOfACopyThatIsNoUseAreDeleted)
     struct repl_message m = {};
     for (int i = 0; i < 1000 && (count(3, rows) == 0 || m.sequence < 4); i++) {
         clock.ms += 5;
-        for (const Letter &l : wire) {
+        for (const Packet &l : wire) {
             if (l.to == 3 && l.bulk) {
                 ASSERT_EQ(repl_message_get(slice_of(l.bytes), &m), OK);
             }
@@ -176,7 +176,7 @@ class ManyCopies : public CopyTurns
     std::map<uint32_t, std::vector<uint64_t>> said()
     {
         std::map<uint32_t, std::vector<uint64_t>> all;
-        for (const Letter &l : wire) {
+        for (const Packet &l : wire) {
             struct repl_message m;
             EXPECT_EQ(repl_message_get(slice_of(l.bytes), &m), OK);
             EXPECT_EQ(m.type, REPL_MESSAGE_COPY_ROWS);
@@ -224,7 +224,7 @@ TEST_F(ManyCopies, BatchesOfDifferentCopiesGoInTurn)
     pull(1, 0);
     turn(1);
     std::vector<uint32_t> order;
-    for (const Letter &l : wire) {
+    for (const Packet &l : wire) {
         struct repl_message m;
         ASSERT_EQ(repl_message_get(slice_of(l.bytes), &m), OK);
         order.push_back(m.shard.v);
@@ -276,9 +276,9 @@ TEST_F(CopyTurns, AReceiverThatIsToldToWaitDoesNotGiveUp)
     ASSERT_EQ(volume_change(nodes[1]->volume, SHARD, servers, 2), OK);
     uint64_t copy = 0;
     for (uint64_t end = clock.ms + 60000; clock.ms < end; clock.ms += 50) {
-        std::deque<Letter> now;
+        std::deque<Packet> now;
         now.swap(wire);
-        for (const Letter &l : now) {
+        for (const Packet &l : now) {
             struct repl_message m;
             ASSERT_EQ(repl_message_get(slice_of(l.bytes), &m), OK);
             if (m.type == REPL_MESSAGE_COPY_PULL) {

@@ -158,7 +158,7 @@ TEST_F(Leases, AreOffByDefaultAndThenNothingOfThemIsSent)
     clock.ms += 200;
     turn(1);
     ASSERT_FALSE(wire.empty());
-    for (const Letter &l : wire) {
+    for (const Packet &l : wire) {
         struct repl_message m;
         ASSERT_EQ(repl_message_get(slice_of(l.bytes), &m), OK);
         EXPECT_EQ(m.sent_ms, 0u);

@@ -90,7 +90,7 @@ TEST_F(Peers, AnAnswerToTheLeaderLeavesAfterTheCommitOnly)
     kv_mem_faults(nodes[2]->kv)->commit_full_nth = 1;
     deliver();
     turn(2); /* its transaction fails */
-    for (const Letter &l : wire) {
+    for (const Packet &l : wire) {
         EXPECT_NE(l.from, 2u) << "an answer left without a commit";
     }
     deliver();

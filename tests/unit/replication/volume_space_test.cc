@@ -321,7 +321,7 @@ TEST_F(Room, AFollowerIsSentNothingWhileItIsDownAndAWindowAtATimeAfterwards)
     run(3000);
     auto round = [&] {
         uint64_t n = 0;
-        for (const Letter &l : wire) {
+        for (const Packet &l : wire) {
             n += l.to == 3 ? l.bytes.size() : 0;
         }
         deliver();

@@ -29,7 +29,7 @@ network_address address(const std::string &text)
     return a;
 }
 
-class Guard : public ::testing::Test
+class Abuse : public ::testing::Test
 {
   protected:
     void SetUp() override
@@ -79,7 +79,7 @@ class Guard : public ::testing::Test
     abuse g = {};
 };
 
-TEST_F(Guard, AGoodSenderCostsOneNoteAWeekAndIsForgottenAfterFive)
+TEST_F(Abuse, AGoodSenderCostsOneNoteAWeekAndIsForgottenAfterFive)
 {
     mail("2001:db8::1", 100);
     EXPECT_TRUE(good("2001:db8::2"));
@@ -94,7 +94,7 @@ TEST_F(Guard, AGoodSenderCostsOneNoteAWeekAndIsForgottenAfterFive)
     EXPECT_FALSE(good("2001:db8::1"));
 }
 
-TEST_F(Guard, WhoSendsMostlyJunkLosesTheStandingForAnHour)
+TEST_F(Abuse, AClientThatSendsMostlyJunkLeavesTheAllowlistForAnHour)
 {
     mail("192.0.2.1", 10, 10);
     mail("192.0.2.2", 1, 2);
@@ -108,7 +108,7 @@ TEST_F(Guard, WhoSendsMostlyJunkLosesTheStandingForAnHour)
     EXPECT_TRUE(good("192.0.2.2"));
 }
 
-TEST_F(Guard, ARetryPassesBetweenTheDelayAndADay)
+TEST_F(Abuse, ARetryPassesBetweenTheDelayAndADay)
 {
     EXPECT_FALSE(passes("192.0.2.1") || passes("198.51.100.1"));
     pass(30000);
@@ -120,7 +120,7 @@ TEST_F(Guard, ARetryPassesBetweenTheDelayAndADay)
     EXPECT_FALSE(passes("198.51.100.1"));
 }
 
-TEST_F(Guard, OneNetworkCannotUseUpTheRoomForNotes)
+TEST_F(Abuse, OneNetworkCannotUseUpTheRoomForNotes)
 {
     for (int i = 0; i < 5000; i++) {
         std::string ip = "2001:db8:0:" + std::to_string(i) + "::1";
@@ -131,7 +131,7 @@ TEST_F(Guard, OneNetworkCannotUseUpTheRoomForNotes)
     EXPECT_EQ(256u, unsent(CLIENT_RECORD_ALLOWLIST));
 }
 
-TEST_F(Guard, OneAddressCannotKeepTheAttemptsOfItsNeighboursFromBeingRemembered)
+TEST_F(Abuse, OneAddressCannotKeepTheAttemptsOfItsNeighboursFromBeingRemembered)
 {
     for (int i = 0; i < 5000; i++) {
         ASSERT_FALSE(passes("192.0.2.66", std::to_string(i)));
@@ -141,7 +141,7 @@ TEST_F(Guard, OneAddressCannotKeepTheAttemptsOfItsNeighboursFromBeingRemembered)
     EXPECT_TRUE(passes("192.0.2.1"));
 }
 
-TEST_F(Guard, WhoHasPassedOnceIsNotGreylistedForTheRestOfItsSession)
+TEST_F(Abuse, WhoHasPassedOnceIsNotGreylistedForTheRestOfItsSession)
 {
     EXPECT_FALSE(passes("192.0.2.1"));
     pass(60000);
@@ -149,7 +149,7 @@ TEST_F(Guard, WhoHasPassedOnceIsNotGreylistedForTheRestOfItsSession)
     EXPECT_TRUE(passes("192.0.2.1", "other@b.test"));
 }
 
-TEST_F(Guard, NobodyWaitsForAClockThatWasAheadOnce)
+TEST_F(Abuse, NobodyWaitsForAClockThatWasAheadOnce)
 {
     client_record first;
     EXPECT_FALSE(passes("192.0.2.1"));
@@ -162,14 +162,14 @@ TEST_F(Guard, NobodyWaitsForAClockThatWasAheadOnce)
     EXPECT_TRUE(passes("192.0.2.1"));
 }
 
-TEST_F(Guard, NobodyIsGreylistedWhileStorageIsAway)
+TEST_F(Abuse, NobodyIsGreylistedWhileStorageIsAway)
 {
     later_ms += 6000;
     EXPECT_TRUE(passes("192.0.2.1"));
     EXPECT_FALSE(good("192.0.2.1"));
 }
 
-TEST_F(Guard, AStormFromManyNetworksIsDeferredAndDisplacesNoGoodSender)
+TEST_F(Abuse, AStormFromManyNetworksIsDeferredAndDisplacesNoGoodSender)
 {
     mail("192.0.2.1", 1);
     for (int i = 0; i < 5000; i++) {

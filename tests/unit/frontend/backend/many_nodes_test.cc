@@ -15,7 +15,7 @@
 namespace
 {
 
-constexpr int kPatience = 60000;
+constexpr int kTimeout = 60000;
 constexpr uint64_t kIndex = 77; /* of the directory's log */
 
 uint64_t now_ms()
@@ -61,7 +61,7 @@ class ManyNodes : public ClusterTest
         cfg.rpc_urls = nodes[1]->url.c_str();
         cfg.pub_url = nodes[1]->pub.c_str();
         ASSERT_EQ(OK, backend_open(&cfg, &backend, nullptr));
-        ASSERT_TRUE(eventually([&] { return knows_all(); }, kPatience));
+        ASSERT_TRUE(eventually([&] { return knows_all(); }, kTimeout));
     }
 
     bool knows_all()
@@ -295,7 +295,7 @@ TEST_F(ManyNodes, ThreeHundredCostNoThreadsAndOneQuestionASecond)
               std::this_thread::sleep_for(std::chrono::milliseconds(100));
               return locked(map_bytes) > before && locked(map_bytes) < before + 1000;
         },
-        kPatience));
+        kTimeout));
     const int asked = calls(METHOD_MAP);
     const size_t bytes = locked(map_bytes);
     const uint64_t began = now_ms();
@@ -422,14 +422,14 @@ TEST_F(ManyNodes, SessionsAreToldAsChangesInOneCallToEachNode)
     log_in(most, 1, 1999, 2);
     log_in(*few, 1, 3, 1);
     log_in(doomed, 2000, 1, 1);
-    ASSERT_TRUE(eventually([&] { return locked(begun) == 4002; }, kPatience)) << begun;
+    ASSERT_TRUE(eventually([&] { return locked(begun) == 4002; }, kTimeout)) << begun;
     const int before = calls(METHOD_SESSION_CHANGES);
     few.reset();
     {
         std::lock_guard<std::mutex> g(mutex);
         doubtful.insert(2000);
     }
-    ASSERT_TRUE(eventually([&] { return locked(ended) == 3 && doomed.closed; }, kPatience));
+    ASSERT_TRUE(eventually([&] { return locked(ended) == 3 && doomed.closed; }, kTimeout));
     EXPECT_LE(calls(METHOD_SESSION_CHANGES) - before, 8);
     EXPECT_EQ(4002u, locked(begun));
     EXPECT_EQ(1, calls(METHOD_SESSIONS));

@@ -188,7 +188,7 @@ class UploadAndLevels : public ClusterTest
 {
   protected:
     struct Shard {
-        std::function<enum err(unsigned method, bool packed)> judge = [](unsigned, bool) { return OK; };
+        std::function<enum err(unsigned method, bool packed)> evaluate = [](unsigned, bool) { return OK; };
         std::string octets;
         std::string forms; /* of the pieces that it took: z packed, p plain */
     };
@@ -224,7 +224,7 @@ class UploadAndLevels : public ClusterTest
             EXPECT_EQ(packed, msg_record_decode(slice_make(op->record.data, op->record.len), &record) != OK);
             pb__op_deliver__free_unpacked(op, nullptr);
         }
-        enum err e = s.judge(r->head.method, packed);
+        enum err e = s.evaluate(r->head.method, packed);
         if (e == OK && r->attach.n > 0) {
             add_piece(s, r->attach, packed);
         }
@@ -270,7 +270,7 @@ class UploadAndLevels : public ClusterTest
 
 TEST_F(UploadAndLevels, ALeaderBelowTheLevelGetsTheMailPlainUnderTheSameId)
 {
-    shards[2].judge = below_the_level;
+    shards[2].evaluate = below_the_level;
     begin(LEVEL_PACKED, LEVEL_PACKED);
     Mail m = Mails::of(100000, {one, two});
     EXPECT_EQ("z", send(m));
@@ -285,7 +285,7 @@ TEST_F(UploadAndLevels, AStagedMailGoesOnPlainWhereverItIsRefused)
 {
     begin(LEVEL_PACKED, LEVEL_PACKED);
     for (const char *forms : {"ppp", "zpp", "zzp", "zzz"}) { /* the last is refused for its record */
-        shards[2].judge = [&](unsigned method, bool packed) {
+        shards[2].evaluate = [&](unsigned method, bool packed) {
             return forms[shards[2].forms.size()] == 'z' ? OK : below_the_level(method, packed);
         };
         Mail m = Mails::of(300000, {one, two});
@@ -340,7 +340,7 @@ TEST_F(UploadAndLevels, AClusterThatStaysAtItsFirstLevelIsNotWaitedForAgain)
 
 TEST_F(UploadAndLevels, AHomeFailsAloneAndWhatNobodyUsesIsGivenBack)
 {
-    shards[1].judge = [&](unsigned method, bool) {
+    shards[1].evaluate = [&](unsigned method, bool) {
         return method == METHOD_STAGE_CHUNK && shards[1].forms.size() == 1 ? ERR_LIMIT : OK;
     };
     begin(LEVEL_PACKED, LEVEL_PACKED);

@@ -382,7 +382,7 @@ TEST_F(Client, bad_servers_and_names_are_refused)
     }
 }
 
-TEST(Memo, values_go_by_age_and_by_least_use_but_not_from_their_holders)
+TEST(LookupCache, values_go_by_age_and_by_least_use_but_not_from_their_holders)
 {
     static uint64_t now_ms;
     static std::string made;

@@ -177,7 +177,7 @@ uint32_t add(learn_queue *l, uint64_t account, uint32_t first, uint32_t last)
     return learn_queue_add(l, &ref, {1}, &uids, true);
 }
 
-TEST(Lessons, accounts_take_turns_and_keep_their_newest)
+TEST(LearnQueue, accounts_take_turns_and_keep_their_newest)
 {
     SCOPED(learn_queue_fini) learn_queue l = {};
     learn_queue_init(&l);

@@ -197,7 +197,7 @@ TEST_F(ImapFetch, StructuresAreCopied)
               format("(ENVELOPE BODYSTRUCTURE BODY)", row));
 }
 
-TEST_F(ImapFetch, ObjectIdsHaveALetter)
+TEST_F(ImapFetch, ObjectIdsHaveAMessage)
 {
     imap_row row = {};
     row.seq = 1;

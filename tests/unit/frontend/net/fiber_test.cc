@@ -86,7 +86,7 @@ size_t mappings()
 
 } // namespace
 
-TEST_P(FiberTest, those_that_breathe_leave_the_loop_to_the_others)
+TEST_P(FiberTest, those_that_yield_leave_the_loop_to_the_others)
 {
     start();
     Toil t;
@@ -104,21 +104,21 @@ TEST_P(FiberTest, those_that_breathe_leave_the_loop_to_the_others)
     EXPECT_TRUE(eventually([&] { return t.ended == 50; }));
 }
 
-TEST_P(FiberTest, breathing_outside_of_a_fiber_is_nothing)
+TEST_P(FiberTest, yielding_outside_of_a_fiber_is_nothing)
 {
     fiber_yield();
     start();
     on_loop([] { fiber_yield(); });
 }
 
-TEST_P(FiberTest, a_wake_while_breathing_is_kept)
+TEST_P(FiberTest, a_wake_while_yielding_is_kept)
 {
     start();
     static struct fiber *one;
     static std::atomic<int> passed;
     one = nullptr;
     passed = 0;
-    auto breather = [](void *) {
+    auto yielder = [](void *) {
         one = fiber_self();
         uint64_t begin = now_ms();
         while (one != nullptr && now_ms() - begin < 10000) { /* until the other has woken it */
@@ -134,7 +134,7 @@ TEST_P(FiberTest, a_wake_while_breathing_is_kept)
     };
     on_loop([&] {
         EXPECT_EQ(fiber_spawn(loop, waker, nullptr), OK);
-        EXPECT_EQ(fiber_spawn(loop, breather, nullptr), OK);
+        EXPECT_EQ(fiber_spawn(loop, yielder, nullptr), OK);
     });
     EXPECT_TRUE(eventually([&] { return passed == 1; }));
 }

@@ -52,7 +52,7 @@ void expect_seven_bit(const std::string &text)
     EXPECT_EQ(0u, column);
 }
 
-class Letters : public testing::Test, public SieveRig
+class Generated : public testing::Test, public SieveRig
 {
   protected:
     std::string go(const std::string &commands)
@@ -103,7 +103,7 @@ class Letters : public testing::Test, public SieveRig
 
 /* --- vacation --- */
 
-TEST_F(Letters, a_reply_is_automatic_and_in_the_thread_and_cannot_bounce)
+TEST_F(Generated, a_reply_is_automatic_and_in_the_thread_and_cannot_bounce)
 {
     message = "Message-ID: <c@x>\nReferences: <a@x>\n <bad id> <b@x>\n" + message;
     ASSERT_EQ(kReplied, go("vacation \"Zurück am 3.\";"));
@@ -120,7 +120,7 @@ TEST_F(Letters, a_reply_is_automatic_and_in_the_thread_and_cannot_bounce)
     EXPECT_EQ("Zur=C3=BCck am 3.\r\n", generated_body());
 }
 
-TEST_F(Letters, of_a_long_thread_the_first_id_and_the_last_ones_stay)
+TEST_F(Generated, of_a_long_thread_the_first_id_and_the_last_ones_stay)
 {
     std::string ids;
     for (int i = 0; i < 5000; i++) {
@@ -132,7 +132,7 @@ TEST_F(Letters, of_a_long_thread_the_first_id_and_the_last_ones_stay)
     EXPECT_TRUE(has(field("References"), " <4999@x> <new@x>"));
 }
 
-TEST_F(Letters, programs_and_null_senders_get_no_reply)
+TEST_F(Generated, programs_and_null_senders_get_no_reply)
 {
     for (const char *sender : {"MAILER-DAEMON@x.org", "owner-cats@x.org", "cats-request@x.org", "No-Reply@x.org",
                                "noreply+7@x.org", "cats-bounces+bob=example.com@x.org", "bounce-12-bob@x.org",
@@ -151,7 +151,7 @@ TEST_F(Letters, programs_and_null_senders_get_no_reply)
     }
 }
 
-TEST_F(Letters, lists_automatic_mail_and_junk_get_no_reply)
+TEST_F(Generated, lists_automatic_mail_and_junk_get_no_reply)
 {
     const std::string personal_mail = message;
     const char *const cases[][2] = {{"List-Id: <cats.x.org>", "mailing list"},
@@ -170,7 +170,7 @@ TEST_F(Letters, lists_automatic_mail_and_junk_get_no_reply)
     EXPECT_EQ("the message is junk", why_not());
 }
 
-TEST_F(Letters, the_owner_gets_no_reply_by_any_address)
+TEST_F(Generated, the_owner_gets_no_reply_by_any_address)
 {
     identities.insert("chief@example.com");
     for (const char *sender : {"BOB@example.com", "chief@example.com", "bob@home.example"}) {
@@ -179,7 +179,7 @@ TEST_F(Letters, the_owner_gets_no_reply_by_any_address)
     }
 }
 
-TEST_F(Letters, only_mail_that_names_the_owner_gets_a_reply)
+TEST_F(Generated, only_mail_that_names_the_owner_gets_a_reply)
 {
     const std::string unnamed = "none of the owner's addresses is in To, Cc or Bcc";
     message = "To: all@example.com\nReply-To: bob@example.com\n\n";
@@ -198,7 +198,7 @@ TEST_F(Letters, only_mail_that_names_the_owner_gets_a_reply)
     EXPECT_EQ(kReplied, why_not(":addresses \"bob@köln.example\""));
 }
 
-TEST_F(Letters, the_host_is_asked_about_the_first_recipients_only)
+TEST_F(Generated, the_host_is_asked_about_the_first_recipients_only)
 {
     std::string others;
     for (int i = 0; i < 500; i++) {
@@ -211,7 +211,7 @@ TEST_F(Letters, the_host_is_asked_about_the_first_recipients_only)
     EXPECT_EQ(kReplied, why_not());
 }
 
-TEST_F(Letters, a_sender_gets_each_reply_once)
+TEST_F(Generated, a_sender_gets_each_reply_once)
 {
     const std::string quoting = "if header :matches \"subject\" \"*\" { vacation :subject \"Re: ${1}\" \"On ${1}\"; }";
     const std::string dup_record = dup_record_of("vacation \"Away\";");
@@ -236,7 +236,7 @@ TEST_F(Letters, a_sender_gets_each_reply_once)
     EXPECT_EQ("vacation carl@example.org; implicit keep", why_not());
 }
 
-TEST_F(Letters, the_period_has_bounds)
+TEST_F(Generated, the_period_has_bounds)
 {
     const std::pair<const char *, uint32_t> cases[] = {{"", 7 * 86400},          {":days 0", 86400},
                                                        {":days 30", 30 * 86400}, {":days 2G", 365 * 86400},
@@ -249,7 +249,7 @@ TEST_F(Letters, the_period_has_bounds)
     EXPECT_NE("", problem_of("require \"vacation\"; vacation :seconds 1 \"Away\";"));
 }
 
-TEST_F(Letters, an_author_whom_the_owner_may_not_use_gives_way_to_the_owner)
+TEST_F(Generated, an_author_whom_the_owner_may_not_use_gives_way_to_the_owner)
 {
     ASSERT_EQ(kReplied, why_not(":from \"Bób <chief@example.com>\""));
     EXPECT_EQ("Bób <bob@example.com>", field("From"));
@@ -262,7 +262,7 @@ TEST_F(Letters, an_author_whom_the_owner_may_not_use_gives_way_to_the_owner)
     EXPECT_TRUE(has(go("set \"f\" \"Bob\"; vacation :from \"${f}\" \"Away\";"), ":from is no mail address"));
 }
 
-TEST_F(Letters, only_utf8_before_the_at_sign_makes_a_letter_8_bit)
+TEST_F(Generated, only_utf8_before_the_at_sign_makes_a_message_8_bit)
 {
     facts.from = "ann@köln.example";
     ASSERT_TRUE(has(why_not(), "vacation "));
@@ -272,7 +272,7 @@ TEST_F(Letters, only_utf8_before_the_at_sign_makes_a_letter_8_bit)
     EXPECT_TRUE(has(text(generated().text), "To: <änn@example.org>\r\n"));
 }
 
-TEST_F(Letters, a_mime_entity_gives_only_its_content_fields)
+TEST_F(Generated, a_mime_entity_gives_only_its_content_fields)
 {
     ASSERT_EQ(kReplied, go("vacation :mime \"From: boss@x.org\nContent-Type: text/html;\n charset=utf-8\rBcc: a@b\n"
                            "Content-Transfer-Encoding: 8bit\n\n<b>ä</b>\";"));
@@ -289,7 +289,7 @@ TEST_F(Letters, a_mime_entity_gives_only_its_content_fields)
     EXPECT_EQ("w6Q=\r\n", generated_body());
 }
 
-TEST_F(Letters, a_mime_text_without_fields_is_plain_text)
+TEST_F(Generated, a_mime_text_without_fields_is_plain_text)
 {
     for (const std::string text : {"I am away.", "Note: I am away."}) {
         ASSERT_EQ(kReplied, go("vacation :mime \"" + text + "\";"));
@@ -299,14 +299,14 @@ TEST_F(Letters, a_mime_text_without_fields_is_plain_text)
     }
 }
 
-TEST_F(Letters, a_mime_entity_that_smtp_cannot_carry_is_refused)
+TEST_F(Generated, a_mime_entity_that_smtp_cannot_carry_is_refused)
 {
     EXPECT_TRUE(has(refusal_of("vacation :mime \"Content-Description: ä\n\nx\";"), "ASCII"));
     EXPECT_TRUE(
         has(refusal_of("vacation :mime \"Content-Type: multipart/mixed\n\n" + std::string(999, 'x') + "\";"), "998"));
 }
 
-TEST_F(Letters, fcc_asks_for_a_copy)
+TEST_F(Generated, fcc_asks_for_a_copy)
 {
     ASSERT_EQ(kReplied, why_not(":fcc \"Sent\" :create :flags \"\\\\Seen\""));
     ASSERT_NE(nullptr, generated().fcc);
@@ -320,7 +320,7 @@ TEST_F(Letters, fcc_asks_for_a_copy)
     EXPECT_NE("", problem_of("require \"vacation\"; vacation :fcc \"Sent\" \"Away\";"));
 }
 
-TEST_F(Letters, an_error_of_the_host_ends_the_run)
+TEST_F(Generated, an_error_of_the_host_ends_the_run)
 {
     host_error = ERR_UNAVAILABLE;
     EXPECT_EQ("ERR_UNAVAILABLE", go("vacation \"Away\";"));
@@ -329,7 +329,7 @@ TEST_F(Letters, an_error_of_the_host_ends_the_run)
 
 /* --- notify --- */
 
-TEST_F(Letters, a_notification_follows_its_uri)
+TEST_F(Generated, a_notification_follows_its_uri)
 {
     ASSERT_EQ("notify a@x b@x c@x d@x; implicit keep",
               go("notify :importance \"1\" "
@@ -347,7 +347,7 @@ TEST_F(Letters, a_notification_follows_its_uri)
     EXPECT_EQ("one\r\ntwo\r\n", generated_body());
 }
 
-TEST_F(Letters, a_notification_tells_of_the_message_unless_the_script_has_a_text)
+TEST_F(Generated, a_notification_tells_of_the_message_unless_the_script_has_a_text)
 {
     ASSERT_EQ("notify a@x; implicit keep", go("notify \"mailto:a@x\";"));
     EXPECT_EQ("Lunch today", field("Subject"));
@@ -359,7 +359,7 @@ TEST_F(Letters, a_notification_tells_of_the_message_unless_the_script_has_a_text
     EXPECT_FALSE(has(text(generated().text), "Lunch"));
 }
 
-TEST_F(Letters, notifications_cannot_loop)
+TEST_F(Generated, notifications_cannot_loop)
 {
     ASSERT_EQ("notify a@x; implicit keep", go("notify \"mailto:a@x\";"));
     EXPECT_STREQ("bob@example.com", generated().reverse_path);
@@ -371,7 +371,7 @@ TEST_F(Letters, notifications_cannot_loop)
     EXPECT_EQ("implicit keep", go("deleteheader \"Auto-Submitted\"; notify \"mailto:a@x\";"));
 }
 
-TEST_F(Letters, an_address_is_notified_once_and_their_number_is_bounded)
+TEST_F(Generated, an_address_is_notified_once_and_their_number_is_bounded)
 {
     ASSERT_EQ("notify a@x; notify b@x; implicit keep",
               go("notify \"mailto:a@x\"; notify \"mailto:A@x\"; notify \"mailto:a@x,b@x\";"));
@@ -382,7 +382,7 @@ TEST_F(Letters, an_address_is_notified_once_and_their_number_is_bounded)
     EXPECT_TRUE(has(go("notify \"mailto:a@x\"; notify \"mailto:b@x\";"), "too many notifications"));
 }
 
-TEST_F(Letters, wrong_arguments_of_notify_are_refused)
+TEST_F(Generated, wrong_arguments_of_notify_are_refused)
 {
     for (std::string uri : {"mailto:a", "mailto:a@x?subject", "mailto:a@x?subject=a b", "mailto:a@x?body=%4",
                             "mailto:a@x?a%0Ab=c", "mailto:a%0D%0A.b@x", "mailto:a@x?cc=b"}) {
@@ -395,7 +395,7 @@ TEST_F(Letters, wrong_arguments_of_notify_are_refused)
     EXPECT_TRUE(has(refusal_of("notify :options [\"a.b=c\", \"-d=e\"] \"mailto:a@x\";"), "\"-d=e\""));
 }
 
-TEST_F(Letters, a_script_can_ask_which_methods_there_are)
+TEST_F(Generated, a_script_can_ask_which_methods_there_are)
 {
     EXPECT_TRUE(holds("valid_notify_method [\"mailto:\", \"mailto:a@x?subject=x\"]"));
     EXPECT_EQ("implicit keep", go("if valid_notify_method \"tel:1\" { notify \"tel:1\"; }"));
@@ -408,7 +408,7 @@ TEST_F(Letters, a_script_can_ask_which_methods_there_are)
 
 /* --- notices --- */
 
-class Notices : public Letters
+class Notices : public Generated
 {
   protected:
     sieve_generated notice = {};
@@ -502,7 +502,7 @@ TEST_F(Notices, no_text_of_a_stranger_makes_a_field)
     }
 }
 
-TEST_F(Notices, without_memory_the_message_is_kept_and_no_letter_is_cut_short)
+TEST_F(Notices, without_memory_the_message_is_kept_and_no_message_is_cut_short)
 {
     const std::string program = program_of(require_all() + kQuotingScript);
     const std::string whole = run_programs({program});

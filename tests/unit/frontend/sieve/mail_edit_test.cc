@@ -187,7 +187,7 @@ TEST(SieveEditheader, AnyTextComesBackFromLinesThatMailAllows)
     }
 }
 
-TEST(SieveEditheader, LettersSeeTheChanges)
+TEST(SieveEditheader, GeneratedMessagesSeeTheChanges)
 {
     for (const char *generated : {R"(notify "mailto:eve@example.net";)", R"(vacation "away";)"}) {
         SieveRig rig;

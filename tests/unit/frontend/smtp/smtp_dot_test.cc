@@ -97,7 +97,7 @@ TEST(SmtpDot, NothingButCrLfDotCrLfEndsTheData)
     expect_at_every_split(nul, SMTP_BARE_KEEP, {"a\r\n\0\r\nb\r\n"s, "", true, false});
 }
 
-TEST(SmtpDot, BareLineEndsAreMendedReportedOrNormalized)
+TEST(SmtpDot, BareLineEndsAreRepairedReportedOrNormalized)
 {
     const std::string in = "a\nb\rc\r\r\nd\r\n\n\r\n.\r\n";
     expect_at_every_split(in, SMTP_BARE_KEEP, {"a\r\nb\rc\r\r\nd\r\n\r\n\r\n", "", true, true});

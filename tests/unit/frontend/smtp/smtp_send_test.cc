@@ -19,7 +19,7 @@ namespace
 using std::string;
 
 const string HEAD = "From: alice@example.test\r\nDate: d\r\nMessage-ID: <m>\r\n";
-const string LETTER = HEAD + "\r\nbody\r\n";
+const string MESSAGE = HEAD + "\r\nbody\r\n";
 
 struct Sent {
     uint32_t shard;
@@ -115,7 +115,7 @@ class SmtpSend : public testing::Test
         }
     }
     /* The codes of the first reply; all of it is in `reply`. */
-    string data(const string &text = LETTER, size_t split = 0)
+    string data(const string &text = MESSAGE, size_t split = 0)
     {
         EXPECT_EQ(ask("DATA"), "354 end d");
         reply = s->talk({text.substr(0, split), text.substr(split) + ".\r\n"});
@@ -484,7 +484,7 @@ TEST_F(SmtpServers, LmtpAnswersTheLastChunkForEachRecipient)
 {
     connect(lmtp_proto);
     begin({"alice@example.test", "bob@example.test"});
-    reply = s->send(chunks(LETTER, 3));
+    reply = s->send(chunks(MESSAGE, 3));
     EXPECT_EQ(std::count(reply.begin(), reply.end(), '\n'), 3);
     begin({});
     EXPECT_EQ(ask("BDAT 2 LAST\r\n"), "503 5.5.1");
@@ -648,7 +648,7 @@ TEST_F(SmtpSend, WithoutMemoryAMessageIsQueuedOrDeferred)
             begin({"keep@example.test", "away@example.test"}, proto == &smtp_proto ? "<s@out.test>" : "<>");
             ASSERT_EQ(ask("DATA")[0], '3');
             mem_fail_nth(nth);
-            string code = ask(LETTER + ".");
+            string code = ask(MESSAGE + ".");
             fired = mem_fail_fired() != 0;
             mem_fail_nth(0);
             ASSERT_EQ(code[0], sent.empty() ? '4' : '2') << nth << " " << code;

@@ -31,7 +31,7 @@ class Dmarc : public ::testing::Test
         dns.add("_dmarc." + domain, DNS_TXT, "v=DMARC1; " + tags);
     }
     /* The verdict, and the policy if there is one. */
-    std::string judge(const std::string &author, Signed spf = kNobody, std::vector<Signed> dkim = {})
+    std::string evaluate(const std::string &author, Signed spf = kNobody, std::vector<Signed> dkim = {})
     {
         std::string header = "From: <a@" + author + ">\r\n";
         arena_reset(&memory);
@@ -84,7 +84,7 @@ TEST_F(Dmarc, a_record_is_read_by_its_valid_tags)
         dns = Published();
         dns.add("_dmarc.d.test", DNS_TXT, text);
         dns.add("_dmarc.d.test", DNS_TXT, "v=spf1 -all");
-        EXPECT_EQ(expected, judge("d.test")) << text;
+        EXPECT_EQ(expected, evaluate("d.test")) << text;
     }
 }
 
@@ -92,7 +92,7 @@ TEST_F(Dmarc, only_uris_are_kept_for_reports)
 {
     publish("d.test", "p=none; rua= mailto:a@d.test!10m , b@d.test,mailto:c\r\nBcc: x@d.test, mailto:" +
                           std::string(3000, 'x') + ",https://d.test/r");
-    judge("sub.d.test");
+    evaluate("sub.d.test");
     EXPECT_STREQ("mailto:a@d.test!10m,https://d.test/r", v.dmarc.record.rua);
     EXPECT_STREQ("d.test", v.dmarc.record.domain);
 }
@@ -105,14 +105,14 @@ TEST_F(Dmarc, the_record_is_the_authors_else_the_organisations_else_the_public_s
     publish("deep.small.bank.test", "p=none");
     publish("twice.big.bank.test", "p=reject");
     publish("twice.big.bank.test", "p=reject");
-    EXPECT_EQ("fail reject", judge("own.big.bank.test"));
-    EXPECT_EQ("fail quarantine", judge("x.own.big.bank.test")) << "a record in between does not count";
-    EXPECT_EQ("fail quarantine", judge("twice.big.bank.test"));
-    EXPECT_EQ("fail", judge("big.bank.test"));
-    EXPECT_EQ("fail reject", judge("small.bank.test"));
-    EXPECT_EQ("fail reject", judge("x.deep.small.bank.test"));
-    EXPECT_EQ("fail", judge("bank.test"));
-    EXPECT_EQ("none", judge("other.test", {"other.test"}));
+    EXPECT_EQ("fail reject", evaluate("own.big.bank.test"));
+    EXPECT_EQ("fail quarantine", evaluate("x.own.big.bank.test")) << "a record in between does not count";
+    EXPECT_EQ("fail quarantine", evaluate("twice.big.bank.test"));
+    EXPECT_EQ("fail", evaluate("big.bank.test"));
+    EXPECT_EQ("fail reject", evaluate("small.bank.test"));
+    EXPECT_EQ("fail reject", evaluate("x.deep.small.bank.test"));
+    EXPECT_EQ("fail", evaluate("bank.test"));
+    EXPECT_EQ("none", evaluate("other.test", {"other.test"}));
 }
 
 TEST_F(Dmarc, the_organisation_is_the_highest_record_unless_psd_says_otherwise)
@@ -132,12 +132,12 @@ TEST_F(Dmarc, the_organisation_is_the_highest_record_unless_psd_says_otherwise)
 TEST_F(Dmarc, a_walk_has_eight_questions_at_most_and_they_go_out_together)
 {
     publish("d.test", "p=reject");
-    EXPECT_EQ("fail reject", judge("12.11.10.9.8.7.6.5.4.3.d.test"));
+    EXPECT_EQ("fail reject", evaluate("12.11.10.9.8.7.6.5.4.3.d.test"));
     EXPECT_EQ(8u, dns.asked.size());
     EXPECT_EQ(1u, dns.asked.count("_dmarc.7.6.5.4.3.d.test"));
     EXPECT_EQ(2u, dns.round_trips);
     std::string label(61, 'x');
-    EXPECT_EQ("fail reject", judge(label + "." + label + "." + label + "." + label.substr(1) + ".d.test"))
+    EXPECT_EQ("fail reject", evaluate(label + "." + label + "." + label + "." + label.substr(1) + ".d.test"))
         << "a name without room for _dmarc";
 }
 
@@ -147,40 +147,41 @@ TEST_F(Dmarc, np_is_for_names_that_do_not_exist)
     dns.add("text.d.test", DNS_TXT, "no address");
     dns.add("alias.d.test", DNS_CNAME, "gone.test");
     dns.silence("silent.d.test");
-    EXPECT_EQ("fail", judge("d.test"));
-    EXPECT_EQ("fail reject", judge("gone.d.test"));
-    EXPECT_EQ("fail quarantine", judge("text.d.test"));
-    EXPECT_EQ("fail quarantine", judge("alias.d.test"));
-    EXPECT_EQ("temperror reject", judge("silent.d.test"));
-    EXPECT_EQ("pass", judge("silent.d.test", {"d.test"}));
+    EXPECT_EQ("fail", evaluate("d.test"));
+    EXPECT_EQ("fail reject", evaluate("gone.d.test"));
+    EXPECT_EQ("fail quarantine", evaluate("text.d.test"));
+    EXPECT_EQ("fail quarantine", evaluate("alias.d.test"));
+    EXPECT_EQ("temperror reject", evaluate("silent.d.test"));
+    EXPECT_EQ("pass", evaluate("silent.d.test", {"d.test"}));
 }
 
 TEST_F(Dmarc, relaxed_alignment_needs_the_same_organisation)
 {
     publish("d.test", "p=reject");
     publish("unit.d.test", "p=reject; psd=n");
-    EXPECT_EQ("pass", judge("d.test", {"bounce.d.test"}, {{"other.test"}}));
+    EXPECT_EQ("pass", evaluate("d.test", {"bounce.d.test"}, {{"other.test"}}));
     EXPECT_TRUE(v.dmarc.spf_aligned && !v.dmarc.dkim_aligned);
-    EXPECT_EQ("pass", judge("a.d.test", {"d.test", VERDICT_SOFTFAIL}, {{"test"}, {"b.d.test"}, {"other.test"}}));
+    EXPECT_EQ("pass", evaluate("a.d.test", {"d.test", VERDICT_SOFTFAIL}, {{"test"}, {"b.d.test"}, {"other.test"}}));
     EXPECT_TRUE(!v.dmarc.spf_aligned && v.dmarc.dkim_aligned);
-    EXPECT_EQ("fail reject", judge("d.test", {"bad.test"}, {{"d.test", VERDICT_FAIL}, {"d.test.x"}, {"unit.d.test"}}));
-    EXPECT_EQ("fail reject", judge("unit.d.test", {"d.test"}));
+    EXPECT_EQ("fail reject",
+              evaluate("d.test", {"bad.test"}, {{"d.test", VERDICT_FAIL}, {"d.test.x"}, {"unit.d.test"}}));
+    EXPECT_EQ("fail reject", evaluate("unit.d.test", {"d.test"}));
 }
 
 TEST_F(Dmarc, strict_alignment_needs_the_same_name)
 {
     publish("spf.test", "p=reject; aspf=s");
     publish("dkim.test", "p=reject; adkim=s");
-    EXPECT_EQ("fail reject", judge("spf.test", {"a.spf.test"}));
-    EXPECT_EQ("pass", judge("spf.test", kNobody, {{"a.spf.test"}}));
-    EXPECT_EQ("fail reject", judge("a.dkim.test", kNobody, {{"dkim.test"}}));
-    EXPECT_EQ("pass", judge("a.dkim.test", kNobody, {{"a.dkim.test"}}));
+    EXPECT_EQ("fail reject", evaluate("spf.test", {"a.spf.test"}));
+    EXPECT_EQ("pass", evaluate("spf.test", kNobody, {{"a.spf.test"}}));
+    EXPECT_EQ("fail reject", evaluate("a.dkim.test", kNobody, {{"dkim.test"}}));
+    EXPECT_EQ("pass", evaluate("a.dkim.test", kNobody, {{"a.dkim.test"}}));
 }
 
 TEST_F(Dmarc, ordinary_mail_takes_one_question)
 {
     publish("d.test", "p=reject");
-    EXPECT_EQ("pass", judge("D.Test", {"sender.example"}, {{"d.test"}}));
+    EXPECT_EQ("pass", evaluate("D.Test", {"sender.example"}, {{"d.test"}}));
     EXPECT_EQ(std::set<std::string>{"_dmarc.d.test"}, dns.asked);
 }
 
@@ -189,12 +190,12 @@ TEST_F(Dmarc, an_error_is_temporary_only_if_it_could_hide_a_pass)
     publish("d.test", "p=reject");
     dns.silence("_dmarc.silent.d.test");
     dns.silence("_dmarc.forger.test");
-    EXPECT_EQ("temperror", judge("silent.d.test"));
-    EXPECT_EQ("temperror reject", judge("d.test", {"a.d.test", VERDICT_TEMPERROR}));
-    EXPECT_EQ("temperror reject", judge("d.test", kNobody, {{"d.test", VERDICT_TEMPERROR}}));
-    EXPECT_EQ("temperror reject", judge("d.test", {"silent.d.test"}));
-    EXPECT_EQ("pass", judge("d.test", {"d.test", VERDICT_TEMPERROR}, {{"silent.d.test"}, {"a.d.test"}}));
-    EXPECT_EQ("fail reject", judge("d.test", {"forger.test", VERDICT_TEMPERROR}, {{"forger.test"}}));
+    EXPECT_EQ("temperror", evaluate("silent.d.test"));
+    EXPECT_EQ("temperror reject", evaluate("d.test", {"a.d.test", VERDICT_TEMPERROR}));
+    EXPECT_EQ("temperror reject", evaluate("d.test", kNobody, {{"d.test", VERDICT_TEMPERROR}}));
+    EXPECT_EQ("temperror reject", evaluate("d.test", {"silent.d.test"}));
+    EXPECT_EQ("pass", evaluate("d.test", {"d.test", VERDICT_TEMPERROR}, {{"silent.d.test"}, {"a.d.test"}}));
+    EXPECT_EQ("fail reject", evaluate("d.test", {"forger.test", VERDICT_TEMPERROR}, {{"forger.test"}}));
     EXPECT_EQ(0u, dns.asked.count("_dmarc.forger.test"));
 }
 
@@ -204,7 +205,7 @@ TEST_F(Dmarc, lack_of_memory_is_a_temporary_error_and_never_a_fail)
     bool failed = true;
     for (uint64_t n = 1; failed; n++) {
         mem_fail_nth(n);
-        std::string verdict = judge("a.d.test", {"b.d.test"});
+        std::string verdict = evaluate("a.d.test", {"b.d.test"});
         failed = mem_fail_fired();
         mem_fail_nth(0);
         EXPECT_EQ(failed ? "temperror" : "pass", verdict) << n;
@@ -415,7 +416,7 @@ std::set<std::string> envelope_hosts(const std::string &value)
     return hosts;
 }
 
-TEST(DmarcAuthor, each_domain_of_the_envelope_is_judged)
+TEST(DmarcAuthor, each_domain_of_the_envelope_is_checked)
 {
     const char *pieces[] = {"a@d.test", "<a@d.test>", "b@bank.test", "<b@bank.test>",
                             "ann",      "@",          "<",           ">",
@@ -430,14 +431,14 @@ TEST(DmarcAuthor, each_domain_of_the_envelope_is_judged)
         for (size_t n = 1 + random() % 7; n > 0; n--) {
             value += pieces[random() % std::size(pieces)];
         }
-        std::set<std::string> judged;
-        std::string domain = author("From: " + value + "\r\n", true, &judged);
+        std::set<std::string> checked;
+        std::string domain = author("From: " + value + "\r\n", true, &checked);
         if (domain == "?") {
             continue;
         }
-        judged.insert(domain);
+        checked.insert(domain);
         for (const std::string &host : envelope_hosts(value)) {
-            ASSERT_TRUE(judged.count(host) > 0 || (host != "bank.test" && host != "d.test")) << value;
+            ASSERT_TRUE(checked.count(host) > 0 || (host != "bank.test" && host != "d.test")) << value;
         }
         with_author += !domain.empty();
     }

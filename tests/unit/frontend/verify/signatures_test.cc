@@ -345,7 +345,7 @@ class DkimTags : public testing::Test
     Keys keys;
 };
 
-TEST_F(DkimTags, each_tag_of_a_signature_is_judged)
+TEST_F(DkimTags, each_tag_of_a_signature_is_checked)
 {
     const std::pair<const char *, const char *> added[] = {
         {"z=anything; new_1=", "pass"},
@@ -386,7 +386,7 @@ TEST_F(DkimTags, text_behind_a_signed_length_does_not_pass)
     EXPECT_EQ("policy: part of the body is not signed", with(field).dkim);
 }
 
-TEST_F(DkimTags, each_tag_of_a_key_record_is_judged)
+TEST_F(DkimTags, each_tag_of_a_key_record_is_checked)
 {
     const std::pair<const char *, const char *> records[] = {
         {"v=DKIM1; k=ed25519; h=sha1 : sha256; s=other:email; t=y; n=a note; g=*; P;", "pass"},

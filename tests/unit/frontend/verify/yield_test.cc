@@ -33,7 +33,7 @@ void count_rounds(void *arg)
     loop_stop(fiber_loop());
 }
 
-TEST(Breath, other_connections_go_on_while_the_signatures_of_a_long_header_are_read)
+TEST(Yield, other_connections_go_on_while_the_signatures_of_a_long_header_are_read)
 {
     Scene scene = {};
     for (int i = 0; i < 8; i++) {

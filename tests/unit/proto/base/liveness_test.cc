@@ -11,7 +11,7 @@
 namespace
 {
 
-TEST(Pulse, AllMustBeatBetweenTwoGoodAnswers)
+TEST(Liveness, AllMustBeatBetweenTwoGoodAnswers)
 {
     struct liveness fast;
     struct liveness slow;
@@ -40,7 +40,7 @@ bool disk_wait_becomes(bool wanted)
 }
 
 // The kernel keeps the parent of a vfork in the same state as a thread that waits for a disk.
-TEST(Pulse, AThreadThatWaitsInTheKernelIsSeen)
+TEST(Liveness, AThreadThatWaitsInTheKernelIsSeen)
 {
     int gate[2];
     ASSERT_EQ(pipe(gate), 0);

@@ -62,11 +62,11 @@ TEST_F(Blob, TheMailsOfTheSuiteComeBackAndTakeLessThanHalf)
     EXPECT_LT(stored, raw / 2);
 }
 
-TEST_F(Blob, TheDictionaryHalvesAShortLetter)
+TEST_F(Blob, TheDictionaryHalvesAShortMessage)
 {
-    std::string blob = round_trip(letter());
+    std::string blob = round_trip(make_message());
     EXPECT_EQ(DICTIONARY_1, blob[1]);
-    EXPECT_LT(blob.size(), letter().size() / 2);
+    EXPECT_LT(blob.size(), make_message().size() / 2);
 }
 
 TEST_F(Blob, AFrameThatSavesLessThanASixteenthStaysPlain)
@@ -122,8 +122,9 @@ TEST_F(Blob, TheFirstBytesAndTheLengthSayWhereEachFrameLies)
 
 TEST_F(Blob, AFlippedBitOrACutNeverGivesOtherOctets)
 {
-    for (const std::string &octets : {letter(), noise(40), prose(FRAME + 20).replace(50, FRAME - 50, FRAME - 50, 'a'),
-                                      "head\r\n" + base64_lines(prose(57 * 17 + 1))}) {
+    for (const std::string &octets :
+         {make_message(), noise(40), prose(FRAME + 20).replace(50, FRAME - 50, FRAME - 50, 'a'),
+          "head\r\n" + base64_lines(prose(57 * 17 + 1))}) {
         const std::string blob = blob_of(octets);
         for (size_t bit = 0; bit < blob.size() * 8; bit++) {
             std::string got = decoded(flipped(blob, bit));
@@ -187,13 +188,13 @@ TEST_F(Blob, BlocksOfAGigabyteOrASecondZstdFrameAreCorrupt)
 
 TEST_F(Blob, EveryOtherCodingAndDictionaryIsCorrupt)
 {
-    const std::string blob = blob_of(letter());
-    const std::string split = blob_of(letter() + base64_lines(prose(3000)));
+    const std::string blob = blob_of(make_message());
+    const std::string split = blob_of(make_message() + base64_lines(prose(3000)));
     pack_blob b;
     ASSERT_EQ(OK, pack_blob_parse(to_slice(split), split.size(), &b));
     for (int coding = 0; coding < 256; coding++) {
         char c = static_cast<char>(coding);
-        EXPECT_EQ(c == DICTIONARY_1 ? OK : ERR_CORRUPT, decode_as(blob, c, letter().size())) << coding;
+        EXPECT_EQ(c == DICTIONARY_1 ? OK : ERR_CORRUPT, decode_as(blob, c, make_message().size())) << coding;
         for (size_t at : {b.frames[0].stored_off + 5, b.frames[0].stored_off + 6}) {
             EXPECT_EQ(c != split[at], decoded(std::string(split).replace(at, 1, 1, c)) == CORRUPT) << coding;
         }
@@ -202,10 +203,10 @@ TEST_F(Blob, EveryOtherCodingAndDictionaryIsCorrupt)
 
 TEST_F(Blob, AFullBufferStaysAsItWas)
 {
-    const std::string blob = blob_of(letter());
+    const std::string blob = blob_of(make_message());
     Buf out(blob.size() + 3);
     ASSERT_EQ(OK, buf_append_str(&out.b, "kept"));
-    EXPECT_EQ(ERR_LIMIT, pack_blob_encode(encoder, to_slice(letter()), &out.b));
+    EXPECT_EQ(ERR_LIMIT, pack_blob_encode(encoder, to_slice(make_message()), &out.b));
     EXPECT_EQ(ERR_LIMIT, pack_blob_decode(decoder, to_slice(blob), &out.b));
     EXPECT_EQ("kept", out.str());
 }
@@ -213,7 +214,7 @@ TEST_F(Blob, AFullBufferStaysAsItWas)
 TEST(PackMemory, EachAllocationMayFail)
 {
     const std::string octets = prose(FRAME + 100);
-    const std::string record = parse(letter());
+    const std::string record = parse(make_message());
     auto all_steps = [&](pack_encoder **e, pack_decoder **d) -> err {
         Buf blob, again, packed, threading, scratch, plain;
         TRY(pack_encoder_new(e));

@@ -62,11 +62,12 @@ TEST(Dictionary, ThoseOfRecordsDifferInLength)
 
 TEST_F(Golden, BlobsGiveTheirOctets)
 {
-    EXPECT_EQ(letter(), decoded(file("letter.blob")));
+    EXPECT_EQ(make_message(), decoded(file("letter.blob")));
     EXPECT_EQ(noise(100), decoded(file("noise.blob")));
-    EXPECT_TRUE(repeated(letter(), 70000) == decoded(file("two_frames.blob")));
-    EXPECT_EQ(letter() + base64_lines(noise(1000)) + "end\r\n", decoded(file("base64_noise.blob")));
-    EXPECT_EQ(letter() + base64_lines(repeated(letter(), 3000)) + "end\r\n", decoded(file("base64_text.blob")));
+    EXPECT_TRUE(repeated(make_message(), 70000) == decoded(file("two_frames.blob")));
+    EXPECT_EQ(make_message() + base64_lines(noise(1000)) + "end\r\n", decoded(file("base64_noise.blob")));
+    EXPECT_EQ(make_message() + base64_lines(repeated(make_message(), 3000)) + "end\r\n",
+              decoded(file("base64_text.blob")));
 }
 
 TEST_F(Golden, RecordsGiveTheirFields)
@@ -75,7 +76,7 @@ TEST_F(Golden, RecordsGiveTheirFields)
     msg_record r = plain.r;
     EXPECT_EQ(without_hashes(r), expanded(file("letter.packed")));
 
-    const std::string headers = repeated(letter(), 62000);
+    const std::string headers = repeated(make_message(), 62000);
     r.headers = to_slice(headers);
     EXPECT_TRUE(without_hashes(r) == expanded(file("long.packed")));
 

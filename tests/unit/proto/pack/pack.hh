@@ -41,7 +41,7 @@ inline std::string base64_lines(const std::string &data, size_t width = 76, cons
     return out;
 }
 
-inline std::string letter()
+inline std::string make_message()
 {
     return read_file(PB_TEST_DATA "/packed/letter.eml");
 }

@@ -117,7 +117,7 @@ TEST_F(PackedRecord, ItComesBackAndNeverGrowsAtEveryBoundarySize)
 
 TEST_F(PackedRecord, WhatCannotBePackedLeavesTheBuffersAsTheyWere)
 {
-    const std::string record = parse(letter());
+    const std::string record = parse(make_message());
     Buf out, threading, small(8);
     EXPECT_EQ(ERR_LIMIT,
               pack_record(encoder, to_slice(record_of_length(PACK_RECORD_RAW_MAX + 1, prose)), &out.b, &threading.b));
@@ -129,7 +129,7 @@ TEST_F(PackedRecord, WhatCannotBePackedLeavesTheBuffersAsTheyWere)
 
 TEST_F(PackedRecord, AnEnvelopeIsReadWithoutTheBytesBehindIt)
 {
-    Record plain(parse(letter()));
+    Record plain(parse(make_message()));
     std::string packed = packed_of(plain.bytes);
     packed[packed.size() - 20] ^= 1;
     EXPECT_EQ(seen(plain.r, PACK_NEED_ENVELOPE), seen(packed, PACK_NEED_ENVELOPE));
@@ -138,7 +138,7 @@ TEST_F(PackedRecord, AnEnvelopeIsReadWithoutTheBytesBehindIt)
 
 TEST_F(PackedRecord, AnEnvelopeThatLacksSomethingComesWithWhatItIsMadeFrom)
 {
-    Record plain(parse(letter()));
+    Record plain(parse(make_message()));
     plain.r.lacks = MSG_LACKS_ENVELOPE;
     std::string packed = packed_of(written(plain.r));
     msg_record r;
@@ -151,7 +151,8 @@ TEST_F(PackedRecord, AnEnvelopeThatLacksSomethingComesWithWhatItIsMadeFrom)
 
 TEST_F(PackedRecord, AFlippedBitOrACutNeverGivesOtherSections)
 {
-    for (const std::string &record : {parse(letter()), record_of_length(150, [](size_t k) { return noise(k); })}) {
+    for (const std::string &record :
+         {parse(make_message()), record_of_length(150, [](size_t k) { return noise(k); })}) {
         const std::string packed = packed_of(record);
         std::vector<std::string> damaged = {packed + '\0'};
         for (size_t bit = 0; bit < packed.size() * 8; bit++) {
@@ -174,7 +175,7 @@ TEST_F(PackedRecord, AFlippedBitOrACutNeverGivesOtherSections)
 
 TEST_F(PackedRecord, NumbersThatNoRecordHasAreRefusedWithoutACodec)
 {
-    const std::string packed = packed_of(parse(letter()));
+    const std::string packed = packed_of(parse(make_message()));
     ASSERT_EQ(packed, Forged(to_slice(packed)).sealed());
     const std::pair<int, uint64_t> wrong[] = {
         {Forged::FLAGS, 32},
@@ -199,7 +200,7 @@ TEST_F(PackedRecord, NumbersThatNoRecordHasAreRefusedWithoutACodec)
 
 TEST_F(PackedRecord, BlocksThatUnfoldToMoreOrLessThanTheHeadSaysAreCorrupt)
 {
-    const std::string packed = packed_of(parse(letter()));
+    const std::string packed = packed_of(parse(make_message()));
     for (int which : {Forged::ENVELOPE_BYTES, Forged::PARTS_BYTES}) {
         for (int by : {-1, 1}) {
             Forged f(to_slice(packed));
@@ -211,7 +212,7 @@ TEST_F(PackedRecord, BlocksThatUnfoldToMoreOrLessThanTheHeadSaysAreCorrupt)
 
 TEST_F(PackedRecord, EveryOtherCodingAndDictionaryIsCorrupt)
 {
-    const std::string packed = packed_of(parse(letter()));
+    const std::string packed = packed_of(parse(make_message()));
     for (uint64_t coding = 0; coding < 256; coding++) {
         Forged f(to_slice(packed));
         bool right = std::exchange(f.numbers[Forged::CODING], coding) == coding;

@@ -267,15 +267,15 @@ TEST_F(Outcomes, TheRedirectsOfAHeldAccountLeaveAsTheShardsOwn)
     EXPECT_EQ(0u, rows_in(SHARD_BODY_REFS));
 }
 
-TEST_F(Outcomes, TheOwnLettersOfAHeldAccountStayWithIt)
+TEST_F(Outcomes, TheOwnMessagesOfAHeldAccountStayWithIt)
 {
     Parts parts;
     const Verdict v = {{}, {"a@x"}};
-    Pb__Outcome *letter = make_outcome(parts, v);
-    letter->mails[0]->message->flags = 0;
-    letter->mails[0]->account = kBob; /* it is not looked at */
+    Pb__Outcome *msg = make_outcome(parts, v);
+    msg->mails[0]->message->flags = 0;
+    msg->mails[0]->account = kBob; /* it is not looked at */
     hold(kAlice);
-    ASSERT_EQ(OK, deliver({{{kAlice, wire(letter->base)}}}));
+    ASSERT_EQ(OK, deliver({{{kAlice, wire(msg->base)}}}));
     EXPECT_EQ(kAlice, parcel().ref.account);
     EXPECT_FALSE(begin(parcel().ref));
 }

@@ -311,7 +311,7 @@ TEST_F(Packed, below_its_level_the_new_fields_mean_nothing)
 {
     using namespace queue_requests;
     const Mail m = simple_mail(1);
-    const std::string send = send_op({{Letter{kAlice}}, {{kAlice, "here"}, {77, "far", 9}}}, m.raw, m.record);
+    const std::string send = send_op({{TestMail{kAlice}}, {{kAlice, "here"}, {77, "far", 9}}}, m.raw, m.record);
     Pb__OpSend fields = PB__OP_SEND__INIT;
     const Form form(m.raw, m.record, PACKED_ALL);
     fields.packed = PACKED_ALL;

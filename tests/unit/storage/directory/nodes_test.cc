@@ -205,12 +205,12 @@ TEST_F(Nodes, a_damaged_table_is_found_by_the_check)
     Pb__NodeRow row = PB__NODE_ROW__INIT;
     row.node = 9;
     row.peer = const_cast<char *>("tcp://b:1");
-    std::string twin = packed(&row.base);
+    std::string duplicate = packed(&row.base);
     std::string garbage = "\xff\xff";
-    put(9, &twin);
+    put(9, &duplicate);
     EXPECT_NE("", s.check()) << "two live rows of one address";
     put(9, nullptr);
-    put(8, &twin);
+    put(8, &duplicate);
     EXPECT_NE("", s.check()) << "a row of another id";
     put(8, &garbage);
     EXPECT_NE("", s.check());

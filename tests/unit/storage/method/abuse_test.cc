@@ -10,7 +10,7 @@ namespace
 
 using Notes = std::map<uint64_t, bool>; /* whether each key is withdrawn */
 
-class GuardRows : public ::testing::Test
+class AbuseRows : public ::testing::Test
 {
   protected:
     enum err remember(uint32_t kind, uint64_t first, size_t n, bool withdrawn = false)
@@ -73,7 +73,7 @@ class GuardRows : public ::testing::Test
     int pages = 0;
 };
 
-TEST_F(GuardRows, a_reader_misses_no_note_when_a_new_leader_has_a_slow_clock)
+TEST_F(AbuseRows, a_reader_misses_no_note_when_a_new_leader_has_a_slow_clock)
 {
     ASSERT_EQ(OK, remember(CLIENT_RECORD_ALLOWLIST, 1, 2));
     EXPECT_EQ((Notes{{1, false}, {2, false}}), news(CLIENT_RECORD_ALLOWLIST));
@@ -83,7 +83,7 @@ TEST_F(GuardRows, a_reader_misses_no_note_when_a_new_leader_has_a_slow_clock)
     EXPECT_EQ("", s.check());
 }
 
-TEST_F(GuardRows, pages_end_between_entries)
+TEST_F(AbuseRows, pages_end_between_entries)
 {
     for (uint64_t i = 0; i < 18; i++) {
         ASSERT_EQ(OK, remember(CLIENT_RECORD_GREYLIST, 1 + i * 250, 250));
@@ -92,7 +92,7 @@ TEST_F(GuardRows, pages_end_between_entries)
     EXPECT_EQ(2, pages);
 }
 
-TEST_F(GuardRows, a_first_attempt_keeps_its_time_for_a_day)
+TEST_F(AbuseRows, a_first_attempt_keeps_its_time_for_a_day)
 {
     ASSERT_EQ(OK, remember(CLIENT_RECORD_GREYLIST, 1, 2));
     EXPECT_EQ(2u, news(CLIENT_RECORD_GREYLIST).size());
@@ -104,7 +104,7 @@ TEST_F(GuardRows, a_first_attempt_keeps_its_time_for_a_day)
     EXPECT_EQ((Notes{{1, false}}), news(CLIENT_RECORD_GREYLIST));
 }
 
-TEST_F(GuardRows, in_a_full_table_good_clients_stay_and_old_attempts_go)
+TEST_F(AbuseRows, in_a_full_table_good_clients_stay_and_old_attempts_go)
 {
     for (client_record_kind kind : {CLIENT_RECORD_ALLOWLIST, CLIENT_RECORD_GREYLIST}) {
         ASSERT_EQ(OK, remember(kind, 1, 2));
@@ -116,7 +116,7 @@ TEST_F(GuardRows, in_a_full_table_good_clients_stay_and_old_attempts_go)
     EXPECT_NE("", s.check()) << "the heads claim too many";
 }
 
-TEST_F(GuardRows, bad_requests_are_refused)
+TEST_F(AbuseRows, bad_requests_are_refused)
 {
     EXPECT_EQ(ERR_INVAL, remember(CLIENT_RECORD_KINDS, 1, 1));
     EXPECT_EQ(ERR_LIMIT, remember(CLIENT_RECORD_ALLOWLIST, 1, ABUSE_BATCH_MAX + 1));
@@ -127,7 +127,7 @@ TEST_F(GuardRows, bad_requests_are_refused)
     EXPECT_EQ(ERR_INVAL, s.read(METHOD_GUARD_COUNT, &q.base).status);
 }
 
-TEST_F(GuardRows, a_count_replaces_its_frontends_last_and_outlives_many_small_ones)
+TEST_F(AbuseRows, a_count_replaces_its_frontends_last_and_outlives_many_small_ones)
 {
     EXPECT_EQ(0u, tell(1, 7, 5));
     EXPECT_EQ(0u, tell(1, 7, 6));

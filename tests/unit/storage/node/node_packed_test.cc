@@ -147,7 +147,7 @@ TEST_F(NodePackedTest, ACopyOfSentMailWaitsForRoomAsABlob)
     Pb__OpSend fields = PB__OP_SEND__INIT;
     form.fill(&fields);
     const std::string meta =
-        send_op({{Letter{alice.id}}, {{alice.id, alice.name}, {bob.id, bob.name, 2}}}, msg, record_of(msg)) +
+        send_op({{TestMail{alice.id}}, {{alice.id, alice.name}, {bob.id, bob.name, 2}}}, msg, record_of(msg)) +
         pack(&fields.base);
     struct rpc_call c = call_of(1, 0, METHOD_SEND, meta, form.attachment);
     ASSERT_EQ(OK, run(&c).e());

@@ -62,7 +62,7 @@ class NodeSendTest : public NodeTest
 TEST_F(NodeSendTest, ALargeBodyReachesOtherShardsAlsoForANotice)
 {
     std::string msg = message("large", 400000);
-    Send s = {{Letter{alice.id}}, {{bob.id, bob.name, 2}, {999, "gone@example.test", 3}}};
+    Send s = {{TestMail{alice.id}}, {{bob.id, bob.name, 2}, {999, "gone@example.test", 3}}};
     s.staged_index = stage_whole(msg);
     ASSERT_EQ(OK, send(s, msg));
     ASSERT_TRUE(eventually([&] { return inbox(bob).messages == 1; }));
@@ -91,7 +91,7 @@ TEST_F(NodeSendTest, TheTriesForAFullMailboxStageNothing)
 
 TEST_F(NodeSendTest, LocalRecipientsGetPostponedMailAtItsReleaseAlsoAfterARestart)
 {
-    Letter l = {alice.id};
+    TestMail l = {alice.id};
     l.release_ms = clock_wall_ms(clock_system()) + 2000;
     ASSERT_EQ(OK, send({{l}, {{alice.id, alice.name}, {bob.id, bob.name, 2}}}));
     down();
@@ -103,7 +103,7 @@ TEST_F(NodeSendTest, LocalRecipientsGetPostponedMailAtItsReleaseAlsoAfterARestar
 
 TEST_F(NodeSendTest, ANearlyFullDiskTakesNoNewMailButLetsTheQueueDrain)
 {
-    Letter l = {alice.id, {{"a@x"}}};
+    TestMail l = {alice.id, {{"a@x"}}};
     ASSERT_EQ(OK, send({{l}}));
     down();
     reserve_bytes = UINT64_MAX;

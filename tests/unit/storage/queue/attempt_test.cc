@@ -73,7 +73,7 @@ TEST_F(Attempt, a_parcel_is_leased_once_and_only_when_due)
 
 TEST_F(Attempt, each_recipient_has_his_own_outcome_and_a_repeated_report_changes_nothing)
 {
-    post(letter({"a@x", "b@x", "c@x", "d@x"}));
+    post(make_message({"a@x", "b@x", "c@x", "d@x"}));
     Report tried = {lease(), {{kDelivered, {0}}, {kFailed, {0, 1, 77}, "unknown"}, {kDeferred, {2}, "later"}}};
     EXPECT_EQ(kTaken, report(tried));
     EXPECT_EQ("waiting c@x d@x, ready failed 5.0.0 b@x", queue());
@@ -86,7 +86,7 @@ TEST_F(Attempt, each_recipient_has_his_own_outcome_and_a_repeated_report_changes
 
 TEST_F(Attempt, of_a_lapsed_lease_only_deliveries_count)
 {
-    post(letter({"a@x", "b@x", "c@x"}));
+    post(make_message({"a@x", "b@x", "c@x"}));
     Ref old = lease();
     EXPECT_EQ(kTaken, lapse(parcel()));
     Ref read_by_dispatcher = parcel().ref;
@@ -135,7 +135,7 @@ TEST_F(Attempt, the_longest_reply_fits_into_the_fullest_parcel_as_one_line)
 {
     std::vector<std::string> addresses(49, std::string(28, 'a') + "@x");
     addresses.push_back(std::string(9, 'b') + "@" + std::string(PARCEL_NAME_BYTES_MAX, 'd'));
-    post(letter(addresses));
+    post(make_message(addresses));
     report({lease(), {{kDeferred, {49}, "a\r\n" + std::string(496, 'b') + "\xc3\xa4" + std::string(9000, 'c')}}});
     EXPECT_EQ("a  " + std::string(496, 'b'), parcel().reply);
 }
@@ -176,7 +176,7 @@ TEST_F(Attempt, the_sender_is_told_what_he_has_asked_for)
 
 TEST_F(Attempt, a_bounce_has_no_bounce)
 {
-    Letter l = letter();
+    TestMail l = make_message();
     l.from = "";
     post(l);
     report({lease(), {{kFailed, {0}}}});
@@ -208,7 +208,7 @@ TEST_F(Attempt, mail_gets_a_last_attempt_at_its_expiry)
 
 TEST_F(Attempt, deliverby_warns_or_returns)
 {
-    Letter l = letter();
+    TestMail l = make_message();
     l.deliver_by_ms = one.now_ms + 1000;
     post(l);
     age(1000);
@@ -234,7 +234,7 @@ TEST_F(Attempt, a_notice_keeps_its_reply_and_is_given_up_only_after_a_try)
 
 TEST_F(Attempt, the_operator_holds_releases_retries_and_bounces)
 {
-    post(letter({"a@x", "b@x"}));
+    post(make_message({"a@x", "b@x"}));
     EXPECT_EQ("2", change(kHold));
     EXPECT_EQ("0", change(kRetry));
     EXPECT_FALSE(begin(parcel().ref));
@@ -251,7 +251,7 @@ TEST_F(Attempt, the_operator_holds_releases_retries_and_bounces)
 TEST_F(Attempt, a_command_that_meets_a_lease_is_carried_out_at_its_end)
 {
     for (const auto &[how, want] : {std::pair{kHold, "held b@x"}, {kDrop, ""}, {kBounce, "ready failed 5.0.0 b@x"}}) {
-        post(letter({"a@x", "b@x"}));
+        post(make_message({"a@x", "b@x"}));
         Ref ref = lease();
         EXPECT_EQ("pending", change(how));
         EXPECT_EQ("0", change(kRetry));
@@ -276,7 +276,7 @@ TEST_F(Attempt, a_release_leaves_the_lease_alone_and_an_order_outlives_the_relay
 
 TEST_F(Attempt, a_command_for_one_recipient_spares_the_others)
 {
-    post(letter({"a@x", "b@x", "c@x", "d@x"}));
+    post(make_message({"a@x", "b@x", "c@x", "d@x"}));
     EXPECT_EQ("0", change(kDrop, "z@x"));
     EXPECT_EQ("1", change(kDrop, "A@x"));
     EXPECT_EQ("1", change(kHold, "c@x"));
@@ -287,7 +287,7 @@ TEST_F(Attempt, a_command_for_one_recipient_spares_the_others)
 
 TEST_F(Attempt, no_command_sends_mail_before_its_release)
 {
-    Letter l = letter();
+    TestMail l = make_message();
     l.release_ms = one.now_ms + 9 * kDayMs;
     post(l);
     EXPECT_EQ("0", change(kRetry));
@@ -299,7 +299,7 @@ TEST_F(Attempt, no_command_sends_mail_before_its_release)
 
 TEST_F(Attempt, a_held_account_gets_its_notices_and_one_entry_releases_its_retries)
 {
-    post(letter({"a@x", "b@x"}));
+    post(make_message({"a@x", "b@x"}));
     report({lease(), {{kFailed, {0}}}});
     hold(kAlice);
     one.now_ms += kHourMs;
@@ -325,7 +325,7 @@ TEST_F(Attempt, in_a_stopped_shard_nothing_leaves_or_expires)
 
 TEST_F(Attempt, too_many_failures_hold_the_account)
 {
-    Letter l = letter(std::vector<std::string>(50, "a@x"));
+    TestMail l = make_message(std::vector<std::string>(50, "a@x"));
     l.failed_percent = 5;
     post(l);
     report({lease(), {{kFailed, {0, 1}}}, PB__QUEUE_RESULT__WHAT__TRIED, 0});

@@ -18,10 +18,10 @@ class GivingUp : public QueueRig
     {
         one.level = two.level = LEVEL_NOTICES;
         EXPECT_EQ(OK, one.create_account(kStuffed, 0, 1));
-        EXPECT_EQ(OK, send({{Letter{kAlice}}, {{kStuffed, "s@here"}}}));
+        EXPECT_EQ(OK, send({{TestMail{kAlice}}, {{kStuffed, "s@here"}}}));
     }
 
-    static Letter forward(uint64_t account, uint32_t flags, uint32_t notify = 0)
+    static TestMail forward(uint64_t account, uint32_t flags, uint32_t notify = 0)
     {
         return {account, {{"a@x"}}, notify, flags};
     }
@@ -108,10 +108,10 @@ class GivingUp : public QueueRig
 
 TEST_F(GivingUp, a_refusal_goes_to_the_sender_else_to_the_owner_else_it_is_held)
 {
-    Letter null_sender = forward(kAlice, kUnproven);
-    Letter dsn = forward(0, kUnproven, QUEUE_NOTIFY_NEVER);
+    TestMail null_sender = forward(kAlice, kUnproven);
+    TestMail dsn = forward(0, kUnproven, QUEUE_NOTIFY_NEVER);
     null_sender.from = dsn.from = "";
-    const std::pair<Letter, const char *> cases[] = {
+    const std::pair<TestMail, const char *> cases[] = {
         {forward(kAlice, kProven), "ready failed 5.1.1 a@x"},
         {forward(0, kProven), "ready failed 5.1.1 a@x"},
         {forward(kAlice, kUnproven), "ready failed 5.1.1 to 11: a@x"},
@@ -305,7 +305,7 @@ TEST_F(GivingUp, spam_ends_in_the_trace_and_a_notice_causes_no_other)
 
 TEST_F(GivingUp, only_so_many_short_notices_pass_the_quota)
 {
-    const Send notice = {{Letter{kAlice}}, {{kStuffed, "s@here", 0, 0, "", 0, true}}};
+    const Send notice = {{TestMail{kAlice}}, {{kStuffed, "s@here", 0, 0, "", 0, true}}};
     const std::string op = send_op(notice, mail.raw, mail.record);
     for (int i = 0; i < SHORT_NOTICES_MAX; i++) {
         ASSERT_EQ(OK, one.apply_head(one.head_of(METHOD_SEND, kAlice, {}), op, mail.raw).status);

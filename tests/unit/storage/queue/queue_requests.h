@@ -30,7 +30,7 @@ struct Ref {
 };
 
 /* A QueueMail. */
-struct Letter {
+struct TestMail {
     uint64_t account;
     std::vector<std::vector<std::string>> parcels = {}; /* their addresses */
     uint32_t notify = 0;
@@ -60,7 +60,7 @@ struct Local {
 };
 
 struct Send {
-    std::vector<Letter> mails;
+    std::vector<TestMail> mails;
     std::vector<Local> locals = {};
     std::vector<Ref> settles = {};
     std::vector<uint32_t> wait = {};
@@ -148,7 +148,7 @@ inline void fill(Parts &parts, Pb__QueueParcel *out, const std::vector<std::stri
     out->site = queue_site_of(slice_str(out->domain));
 }
 
-inline void fill(Parts &parts, Pb__QueueMail *out, const Letter &l)
+inline void fill(Parts &parts, Pb__QueueMail *out, const TestMail &l)
 {
     out->account = l.account;
     out->shard = l.shard;
@@ -205,7 +205,7 @@ inline std::string send_op(const Send &s, const std::string &raw, const std::str
     op.record = {record.size(), reinterpret_cast<uint8_t *>(chars(record))};
     op.wait = const_cast<uint32_t *>(s.wait.data());
     op.n_wait = s.wait.size();
-    for (const Letter &l : s.mails) {
+    for (const TestMail &l : s.mails) {
         fill(parts, parts.add(op.mails, op.n_mails, pb__queue_mail__init), l);
     }
     for (const Local &l : s.locals) {

@@ -92,19 +92,19 @@ class QueueRig : public testing::Test, public Rig
     }
 
     /* Alice's letter to these addresses, in one parcel. */
-    static Letter letter(const std::vector<std::string> &addresses = {"a@x"})
+    static TestMail make_message(const std::vector<std::string> &addresses = {"a@x"})
     {
-        Letter l = {kAlice};
+        TestMail l = {kAlice};
         l.parcels.push_back(addresses);
         return l;
     }
 
-    void post(const Letter &l = letter())
+    void post(const TestMail &l = make_message())
     {
         EXPECT_EQ(OK, send({{l}}));
     }
 
-    void post_staged(const Letter &l)
+    void post_staged(const TestMail &l)
     {
         Send s = {{l}};
         Pb__OpStageBegin begin = PB__OP_STAGE_BEGIN__INIT;

@@ -18,14 +18,14 @@ struct Step {
 inline std::vector<Step> queue_story(uint64_t account, const std::string &raw, const std::string &record)
 {
     auto ref = [=](uint32_t parcel, uint32_t attempt) { return Ref{account, 1, parcel, attempt}; };
-    Letter first = {
+    TestMail first = {
         account, {{"a@x", "b@x", "c@x", "d@x"}, {"e@y"}, {"f@z"}}, QUEUE_NOTIFY_SUCCESS | QUEUE_NOTIFY_FAILURE};
-    Letter overdue = {account, {{"g@x"}}, 0, QUEUE_FLAG_BY_RETURN};
+    TestMail overdue = {account, {{"g@x"}}, 0, QUEUE_FLAG_BY_RETURN};
     overdue.deliver_by_ms = 1;
-    Letter elsewhere = {77, {{"h@x"}}, 0, QUEUE_FLAG_FORWARDED, 9};
-    Letter too_much = first;
+    TestMail elsewhere = {77, {{"h@x"}}, 0, QUEUE_FLAG_FORWARDED, 9};
+    TestMail too_much = first;
     too_much.recipients_hour = 1;
-    Letter scheduled = {account, {{"i@x"}}};
+    TestMail scheduled = {account, {{"i@x"}}};
     scheduled.release_ms = UINT64_C(1) << 50;
     return {
         {METHOD_SEND, send_op({{first, overdue, elsewhere}, {{99, "gone@here"}, {77, "far@here", 9}}}, raw, record),

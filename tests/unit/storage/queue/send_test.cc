@@ -9,14 +9,14 @@ namespace
 
 using Sending = QueueRig;
 
-const Letter kNoParcels = {kAlice};
+const TestMail kNoParcels = {kAlice};
 
 TEST_F(Sending, one_entry_queues_and_delivers_and_its_retry_does_nothing)
 {
     Options o;
     o.request_id = "0123456789abcdef";
     for (int i = 0; i < 2; i++) {
-        EXPECT_EQ(OK, send({{letter()}, {{kBob, "bob@here"}, {kAlice, "", 0, 0, "Sent", FLAG_SEEN}}}, o));
+        EXPECT_EQ(OK, send({{make_message()}, {{kBob, "bob@here"}, {kAlice, "", 0, 0, "Sent", FLAG_SEEN}}}, o));
     }
     EXPECT_EQ("ready a@x", queue());
     EXPECT_EQ(1u, messages(kBob));
@@ -31,24 +31,24 @@ TEST_F(Sending, a_full_account_sends_without_its_copy)
 
 TEST_F(Sending, what_cannot_be_queued_is_refused_whole)
 {
-    Letter long_prefix = letter();
+    TestMail long_prefix = make_message();
     long_prefix.prefix.assign(QUEUE_PREFIX_BYTES_MAX + 1, 'p');
-    Letter many = letter();
+    TestMail many = make_message();
     many.parcels.resize(QUEUE_SEND_PARCELS_MAX + 1, {"a@x"});
-    Letter never = letter();
+    TestMail never = make_message();
     never.release_ms = UINT64_MAX;
-    const std::pair<Letter, enum err> cases[] = {
-        {letter({}), ERR_INVAL},
-        {letter({"a>\r\nRCPT TO:<b@x"}), ERR_INVAL},
+    const std::pair<TestMail, enum err> cases[] = {
+        {make_message({}), ERR_INVAL},
+        {make_message({"a>\r\nRCPT TO:<b@x"}), ERR_INVAL},
         {never, ERR_INVAL},
-        {letter(std::vector<std::string>(51, "a@x")), ERR_LIMIT},
-        {letter(std::vector<std::string>(10, std::string(240, 'a') + "@x")), ERR_LIMIT},
+        {make_message(std::vector<std::string>(51, "a@x")), ERR_LIMIT},
+        {make_message(std::vector<std::string>(10, std::string(240, 'a') + "@x")), ERR_LIMIT},
         {long_prefix, ERR_LIMIT},
         {many, ERR_LIMIT},
         {{kNobody, {{"a@x"}}}, ERR_NOTFOUND},
     };
     for (const auto &[bad, want] : cases) {
-        EXPECT_EQ(want, send({{letter(), bad}, {{kBob, "bob@here"}}}));
+        EXPECT_EQ(want, send({{make_message(), bad}, {{kBob, "bob@here"}}}));
         EXPECT_TRUE(one.body_dead(one.index - 1));
     }
     EXPECT_EQ("", queue());
@@ -58,7 +58,7 @@ TEST_F(Sending, what_cannot_be_queued_is_refused_whole)
 TEST_F(Sending, unknown_fields_cannot_use_up_the_memory_of_a_later_entry)
 {
     uint8_t zero = 0;
-    Letter l = letter();
+    TestMail l = make_message();
     l.parcels.resize(QUEUE_SEND_PARCELS_MAX, {"a@x"});
     l.unknown.assign(7000, {15, PROTOBUF_C_WIRE_TYPE_VARINT, 1, &zero});
     EXPECT_EQ(ERR_LIMIT, send({{l}}));
@@ -74,7 +74,7 @@ TEST_F(Sending, unknown_fields_cannot_use_up_the_memory_of_a_later_entry)
 TEST_F(Sending, priorities_have_their_subqueues)
 {
     for (const auto &[priority, subqueue] : {std::pair{9, 0}, {5, 0}, {1, 1}, {0, 2}, {-1, 3}}) {
-        Letter l = letter();
+        TestMail l = make_message();
         l.priority = priority;
         post(l);
         EXPECT_EQ(subqueue, parcels().back().row.priority);
@@ -83,9 +83,9 @@ TEST_F(Sending, priorities_have_their_subqueues)
 
 TEST_F(Sending, the_message_beyond_the_limit_holds_the_account_and_forwards_do_not_count)
 {
-    Letter l = letter();
+    TestMail l = make_message();
     l.recipients_hour = 2;
-    Letter forward = l;
+    TestMail forward = l;
     forward.flags = QUEUE_FLAG_FORWARDED;
     for (int round = 0; round < 2; round++) {
         EXPECT_EQ(OK, send({{l, forward, l}}));
@@ -99,7 +99,7 @@ TEST_F(Sending, the_message_beyond_the_limit_holds_the_account_and_forwards_do_n
 
 TEST_F(Sending, a_hold_for_mail_of_no_account_does_not_stop_the_shard)
 {
-    Letter l = {0, {{"a@x"}}};
+    TestMail l = {0, {{"a@x"}}};
     l.hold_account = "the domain's limit";
     post_staged(l);
     post();
@@ -123,7 +123,7 @@ TEST_F(Sending, a_hold_loses_none_of_the_mail_that_the_account_forwards)
 
 TEST_F(Sending, the_allowance_of_many_days_cannot_be_scheduled_for_one_moment)
 {
-    Letter l = letter({"a@x", "b@x"});
+    TestMail l = make_message({"a@x", "b@x"});
     l.recipients_hour = 3;
     l.release_ms = one.now_ms + 30 * uint64_t{kDayMs};
     post(l);
@@ -180,7 +180,7 @@ TEST_F(Sending, the_shard_that_refuses_a_recipient_makes_the_notice)
 
 TEST_F(Sending, a_copy_waits_a_day_for_room_and_then_fails)
 {
-    EXPECT_EQ(OK, send({{letter()}, {{kFull, "f@here"}}, {}, {0}}));
+    EXPECT_EQ(OK, send({{make_message()}, {{kFull, "f@here"}}, {}, {0}}));
     one.now_ms += kDayMs - 1;
     EXPECT_EQ(ERR_QUOTA, follow_handoff());
     one.now_ms += 1;
@@ -193,7 +193,7 @@ TEST_F(Sending, local_recipients_wait_for_the_release_but_the_senders_copy_does_
 {
     struct handoff_due due;
     SCOPED_BUF(op, 1 << 20);
-    Letter l = kNoParcels;
+    TestMail l = kNoParcels;
     l.release_ms = one.now_ms + kDayMs;
     EXPECT_EQ(OK, send({{l}, {{kBob, "b@here"}, {kAlice, "", 0, 0, "Sent"}}}));
     EXPECT_EQ(1u, messages(kAlice, "Sent"));
@@ -206,9 +206,10 @@ TEST_F(Sending, local_recipients_wait_for_the_release_but_the_senders_copy_does_
 
 TEST_F(Sending, a_handoff_carries_queue_rows_folder_and_flags)
 {
-    Letter forward = {kCarol, {{"c@y"}}, 0, QUEUE_FLAG_FORWARDED, 2};
-    Letter of_a_removed_user = {kNobody, {{"n@y"}}, 0, QUEUE_FLAG_FORWARDED, 2};
-    EXPECT_EQ(OK, send({{forward, letter(), of_a_removed_user}, {{kCarol, "c@here", 2, 0, "Archive", FLAG_FLAGGED}}}));
+    TestMail forward = {kCarol, {{"c@y"}}, 0, QUEUE_FLAG_FORWARDED, 2};
+    TestMail of_a_removed_user = {kNobody, {{"n@y"}}, 0, QUEUE_FLAG_FORWARDED, 2};
+    EXPECT_EQ(
+        OK, send({{forward, make_message(), of_a_removed_user}, {{kCarol, "c@here", 2, 0, "Archive", FLAG_FLAGGED}}}));
     EXPECT_EQ("ready a@x", queue());
     EXPECT_EQ(OK, follow_handoff());
     EXPECT_EQ("ready n@y, ready c@y", queue());
@@ -299,19 +300,19 @@ TEST_F(Sending, a_parcel_for_our_own_user_leaves_the_notice_of_success_that_was_
 
 TEST_F(Sending, the_queue_moves_with_its_lease_its_hold_and_its_mail_to_come)
 {
-    Letter l = {kAlice, {{"a@x"}, {"b@y"}}};
+    TestMail l = {kAlice, {{"a@x"}, {"b@y"}}};
     l.prefix.assign(QUEUE_PREFIX_BYTES_MAX, 'p');
     post(l);
     Report delivered = {lease(), {{kDelivered, {0}}}};
     hold(kAlice);
     ASSERT_TRUE(start() == OK && run(MOVE_FENCED));
     EXPECT_EQ(PB__QUEUE_RECEIPT__STATUS__LATER, report(delivered));
-    EXPECT_EQ(ERR_UNAVAILABLE, send({{letter()}}));
+    EXPECT_EQ(ERR_UNAVAILABLE, send({{make_message()}}));
     ASSERT_TRUE(run());
     EXPECT_EQ(PB__QUEUE_RECEIPT__STATUS__MOVED, report(delivered));
     EXPECT_EQ(2u, moved_to);
     one.purge_all();
-    post(letter({"late@x"}));
+    post(make_message({"late@x"}));
     EXPECT_EQ("", queue());
     EXPECT_EQ(OK, follow_handoff());
     EXPECT_EQ("leased a@x, ready b@y, ready late@x", queue());
@@ -349,7 +350,7 @@ TEST_F(Sending, a_large_message_that_leaves_while_it_is_copied_does_not_mix_with
 {
     for (char filler : {'a', 'b'}) {
         mail = simple_mail(1, std::string(3 * STAGE_CHUNK_BYTES, filler));
-        post_staged(letter());
+        post_staged(make_message());
     }
     ASSERT_EQ(OK, start());
     for (int i = 0; i < 20 && mover.staged == 0; i++) {
@@ -369,7 +370,7 @@ TEST_F(Sending, a_large_message_that_leaves_while_it_is_copied_does_not_mix_with
 TEST_F(Sending, the_mail_of_a_removed_account_is_dropped_in_steps_and_traced)
 {
     uint64_t body = one.index;
-    Letter l = letter();
+    TestMail l = make_message();
     l.parcels.resize(QUEUE_SEND_PARCELS_MAX, {"a@x"});
     l.release_ms = one.now_ms + kDayMs;
     post(l);

@@ -9,7 +9,7 @@ namespace
 using Calls = Host;
 using Fairness = Host;
 
-TEST_F(Calls, a_letter_goes_to_a_waiting_call_as_soon_as_its_lease_is_committed)
+TEST_F(Calls, a_message_goes_to_a_waiting_call_as_soon_as_its_lease_is_committed)
 {
     serve(1000);
     hung = 1;
@@ -61,7 +61,7 @@ TEST_F(Calls, a_new_call_replaces_the_one_that_waits_and_rooms_hold_over_all_sha
 
 TEST_F(Calls, much_work_comes_in_several_frames_and_each_parcel_once)
 {
-    Letter l = {kAlice, "a", 300};
+    TestMail l = {kAlice, "a", 300};
     l.bytes = 16000;
     send(l);
     relay.room = relay.rooms[kSite] = UINT32_MAX;
@@ -75,7 +75,7 @@ TEST_F(Calls, much_work_comes_in_several_frames_and_each_parcel_once)
 
 TEST_F(Calls, a_large_body_is_read_apart)
 {
-    Letter l;
+    TestMail l;
     l.bytes = 20000;
     send(l);
     ASSERT_EQ(1u, serve(0));
@@ -95,7 +95,7 @@ TEST_F(Calls, a_large_body_is_read_apart)
 
 TEST_F(Calls, a_compressed_body_is_offered_as_octets_and_a_damaged_one_holds_up_no_other)
 {
-    Letter l;
+    TestMail l;
     one.level = LEVEL_PACKED;
     l.bytes = 2000;
     l.packed = PACKED_ALL;
@@ -135,7 +135,7 @@ TEST_F(Calls, bad_calls_and_too_many_relays_are_refused)
 TEST_F(Calls, each_site_goes_to_its_owner_until_that_is_silent_full_or_leaving)
 {
     const uint64_t ids[] = {1, 2};
-    const Letter everywhere = {kAlice, "a", 40, kSite, 1};
+    const TestMail everywhere = {kAlice, "a", 40, kSite, 1};
     other.id = 2;
     send(everywhere);
     pass(100, {&relay, &other});
@@ -170,7 +170,7 @@ TEST_F(Calls, each_site_goes_to_its_owner_until_that_is_silent_full_or_leaving)
 
 TEST_F(Calls, a_relay_for_local_mail_gets_nothing_else_and_nothing_while_another_relay_calls)
 {
-    const Letter local = {kAlice, "local", 1, queue_site_of(slice_str(QUEUE_SITE_LOCAL_NAME))};
+    const TestMail local = {kAlice, "local", 1, queue_site_of(slice_str(QUEUE_SITE_LOCAL_NAME))};
     other.id = 2;
     other.local_only = true;
     send({kAlice, "remote", 20, kSite, 1});
@@ -195,7 +195,7 @@ TEST_F(Calls, a_relay_for_local_mail_gets_nothing_else_and_nothing_while_another
 
 TEST_F(Calls, mail_with_an_unknown_must_waits_without_blocking_other_mail)
 {
-    Letter strict = {kAlice, "strict", 20};
+    TestMail strict = {kAlice, "strict", 20};
     strict.flags = QUEUE_FLAG_REQUIRETLS;
     send(strict);
     send();
@@ -207,10 +207,10 @@ TEST_F(Calls, mail_with_an_unknown_must_waits_without_blocking_other_mail)
 
 TEST_F(Calls, only_the_notices_of_a_sender_elsewhere_wait_for_a_relay_that_can_send_them)
 {
-    Letter letter;
-    letter.flags = QUEUE_FLAG_DSN_LEAVES;
-    letter.warn_ms = kLease;
-    send(letter);
+    TestMail msg;
+    msg.flags = QUEUE_FLAG_DSN_LEAVES;
+    msg.warn_ms = kLease;
+    send(msg);
     ASSERT_EQ(1u, serve(1000));
     defer_all(100 * kLease);
     EXPECT_EQ(0u, serve(10 * kLease));
@@ -259,7 +259,7 @@ TEST_F(Calls, no_failure_of_memory_or_the_store_strands_a_parcel)
     failures = 0;
 }
 
-TEST_F(Fairness, letters_pass_a_newsletter_to_the_same_site)
+TEST_F(Fairness, messages_pass_a_newsletter_to_the_same_site)
 {
     send({kAlice, "news", 500});
     take_singly(5);
@@ -273,7 +273,7 @@ TEST_F(Fairness, letters_pass_a_newsletter_to_the_same_site)
     EXPECT_EQ(1u, relay.count("other shard"));
 }
 
-TEST_F(Fairness, a_letter_passes_the_many_sites_of_a_newsletter)
+TEST_F(Fairness, a_message_passes_the_many_sites_of_a_newsletter)
 {
     take_singly(1);
     send({kAlice, "news", 300, 1000, 1});
@@ -312,7 +312,7 @@ TEST_F(Fairness, a_shard_that_cannot_commit_gives_its_room_to_the_others)
     EXPECT_EQ(100u, serve(100));
 }
 
-TEST_F(Fairness, held_accounts_and_throttled_sites_are_not_read_on_the_way_to_a_letter)
+TEST_F(Fairness, held_accounts_and_throttled_sites_are_not_read_on_the_way_to_a_message)
 {
     send({kAlice, "held", 300});
     ASSERT_EQ(300u, serve(1000));
@@ -336,7 +336,7 @@ TEST_F(Fairness, held_accounts_and_throttled_sites_are_not_read_on_the_way_to_a_
     EXPECT_EQ(602u, serve(1000));
 }
 
-TEST_F(Fairness, more_throttled_sites_than_memory_holds_delay_no_letter_and_stop_no_site)
+TEST_F(Fairness, more_throttled_sites_than_memory_holds_delay_no_message_and_stop_no_site)
 {
     restart(100);
     for (uint64_t site = 1000; site < 1300; site++) {

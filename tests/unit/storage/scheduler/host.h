@@ -22,7 +22,7 @@ constexpr uint64_t kAlice = 11; /* in shard 1, as is Bob */
 constexpr uint64_t kBob = 12;
 constexpr uint64_t kCarol = 21; /* in shard 2 */
 
-struct Letter {
+struct TestMail {
     uint64_t account = kAlice;
     std::string id = "letter";
     uint32_t parcels = 1;
@@ -125,12 +125,12 @@ class Host : public ::testing::Test
         return r;
     }
 
-    static Mail mail_of(const Letter &l)
+    static Mail mail_of(const TestMail &l)
     {
         return simple_mail(1, std::string(l.bytes, 'x') + "\r\n");
     }
 
-    void send(Letter l = {})
+    void send(TestMail l = {})
     {
         Mail text = mail_of(l);
         std::string address = "somebody@example.test";

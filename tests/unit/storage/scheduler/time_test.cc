@@ -146,7 +146,7 @@ TEST_F(LeaseWatch, the_third_silent_attempt_makes_a_suspect)
 
 TEST_F(ExpiryScan, mail_is_warned_of_and_expires_without_any_relay)
 {
-    Letter l = {kAlice, "a", 300};
+    TestMail l = {kAlice, "a", 300};
     l.warn_ms = kDay / 2;
     send(l);
     pass(kDay / 2 - 2000);
@@ -173,7 +173,7 @@ TEST_F(ExpiryScan, notices_of_a_message_come_in_one_batch_with_one_body_even_for
 
 TEST_F(ExpiryScan, a_stopped_shard_neither_sends_nor_ages_nor_is_read)
 {
-    Letter l;
+    TestMail l;
     l.warn_ms = 1000;
     hold(0, true);
     send(l);

@@ -9,7 +9,7 @@ namespace
 class SearchRun : public RunBox
 {
   protected:
-    static std::string letter(const std::string &body, const std::string &headers = "")
+    static std::string make_message(const std::string &body, const std::string &headers = "")
     {
         return "From: a@example.org\r\nSubject: s\r\n" + headers + "\r\n" + body;
     }
@@ -18,9 +18,9 @@ class SearchRun : public RunBox
 /* The clock was read between messages only. */
 TEST_F(SearchRun, the_budget_ends_inside_of_a_message_that_is_not_the_first)
 {
-    add(letter("needle"));
-    add(letter(std::string(1 << 20, 'x') + "needle"));
-    add(letter("needle"));
+    add(make_message("needle"));
+    add(make_message(std::string(1 << 20, 'x') + "needle"));
+    add(make_message("needle"));
     Key k = text(OP(BODY), "NEEDLE");
     clock.step = 1;
     Limits l;
@@ -40,7 +40,7 @@ TEST_F(SearchRun, the_budget_ends_inside_of_a_message_that_is_not_the_first)
 
 TEST_F(SearchRun, a_first_message_that_takes_too_long_fails_and_one_nobody_waits_for_as_well)
 {
-    add(letter(std::string(1 << 20, 'x')));
+    add(make_message(std::string(1 << 20, 'x')));
     clock.step = 1;
     Limits l;
     l.ms = 5;
@@ -53,7 +53,7 @@ TEST_F(SearchRun, a_first_message_that_takes_too_long_fails_and_one_nobody_waits
 
 TEST_F(SearchRun, a_large_message_gets_time_for_its_size)
 {
-    add(letter(std::string(2 << 20, 'x')));
+    add(make_message(std::string(2 << 20, 'x')));
     clock.step = 1;
     ASSERT_EQ(OK, run(text(OP(BODY), "y")).status);
     uint64_t needed_ms = clock.looks;
@@ -69,7 +69,7 @@ TEST_F(SearchRun, a_large_message_gets_time_for_its_size)
 TEST_F(SearchRun, the_method_stops_at_the_deadline_of_the_call)
 {
     for (int i = 0; i < 40; i++) {
-        add(letter(std::string(120000, 'x')));
+        add(make_message(std::string(120000, 'x')));
     }
     Packed p(text(OP(BODY), "y"));
     Pb__ReadSearch q = PB__READ_SEARCH__INIT;
@@ -110,7 +110,7 @@ TEST_F(SearchRun, the_method_stops_at_the_deadline_of_the_call)
 TEST_F(SearchRun, every_budget_gives_the_same_result)
 {
     for (int i = 0; i < 600; i++) {
-        add(letter(i % 3 == 0 ? "needle" + std::string(static_cast<size_t>(i) * 30, 'x') : "nothing"),
+        add(make_message(i % 3 == 0 ? "needle" + std::string(static_cast<size_t>(i) * 30, 'x') : "nothing"),
             i % 2 == 0 ? FLAG_SEEN : 0);
     }
     clock.step = 1;
@@ -139,7 +139,7 @@ TEST_F(SearchRun, every_budget_gives_the_same_result)
 TEST_F(SearchRun, only_messages_that_all_uid_keys_name_are_visited)
 {
     for (int i = 0; i < 50; i++) {
-        add(letter("x"));
+        add(make_message("x"));
     }
     EXPECT_EQ(50u, run(flags(FLAG_SEEN, 0)).messages);
     EXPECT_EQ(2u, run(all_of({flags(FLAG_SEEN, 0), uid_key({7, 40})})).messages);
@@ -152,7 +152,7 @@ TEST_F(SearchRun, only_messages_that_all_uid_keys_name_are_visited)
 /* The body was read once for each text key. */
 TEST_F(SearchRun, a_body_is_read_once_for_all_keys_and_only_when_nothing_cheaper_decides)
 {
-    add(letter(std::string(800000, 'x'), "X-Own: own\r\n"));
+    add(make_message(std::string(800000, 'x'), "X-Own: own\r\n"));
     std::vector<Key> keys;
     for (int i = 0; i < 50; i++) {
         keys.push_back(text(i % 2 == 0 ? OP(BODY) : OP(TEXT), "y" + std::to_string(i)));
@@ -182,7 +182,7 @@ TEST_F(SearchRun, a_fragmented_result_comes_in_pieces)
     std::vector<uint32_t> expected;
     ASSERT_EQ(OK, s.create(kAccount, "big").status);
     for (int i = 0; i < 1000; i++) {
-        add(letter("x"), i % 2 == 0 ? FLAG_FLAGGED : 0);
+        add(make_message("x"), i % 2 == 0 ? FLAG_FLAGGED : 0);
     }
     for (int i = 0; i < 92; i++) {
         ASSERT_EQ(OK, s.copy(kAccount, inbox, uid_range(1, 1000), "big").status);
@@ -227,13 +227,13 @@ TEST_F(SearchRun, memory_does_not_grow_with_the_message)
     for (int i = 0; i < 300000; i++) {
         wide += "\xef\xb7\xba"; /* eleven times as long when compared */
     }
-    add(letter(wide, "Content-Type: text/plain; charset=utf-8\r\n"));
-    add(letter("x", "X-Long: " + std::string(600000, '\xff') + "\r\n"));
+    add(make_message(wide, "Content-Type: text/plain; charset=utf-8\r\n"));
+    add(make_message("x", "X-Long: " + std::string(600000, '\xff') + "\r\n"));
     std::string many;
     for (int i = 0; i < 60000; i++) {
         many += "X-H: 1\r\n";
     }
-    add(letter("x", many));
+    add(make_message("x", many));
     for (const Key &k : {text(OP(BODY), "zz"), text(OP(TEXT), "zz"), named(OP(HEADER), "x-long", "zz"),
                          named(OP(HEADER), "x-h", "2"), text(OP(TEXT), std::string(8000, 'z'))}) {
         EXPECT_EQ((Uids{}), run(k).uids);
@@ -245,14 +245,14 @@ TEST_F(SearchRun, memory_does_not_grow_with_the_message)
 
 TEST_F(SearchRun, a_header_block_beyond_its_limit_is_searched_by_text_as_it_stands)
 {
-    add(letter("x", "X-Long: " + std::string(300000, 'a') + "\r\nX-Late: Found\r\n"));
+    add(make_message("x", "X-Long: " + std::string(300000, 'a') + "\r\nX-Late: Found\r\n"));
     EXPECT_EQ((Uids{1}), run(text(OP(TEXT), "x-late: FOUND")).uids);
     EXPECT_EQ((Uids{}), run(text(OP(BODY), "x-late: FOUND")).uids);
 }
 
 TEST_F(SearchRun, every_failing_allocation_is_told_and_leaves_nothing_behind)
 {
-    add(letter("zmVlZGxl", "Content-Type: text/plain; charset=koi8-r\r\nX-Own: =?utf-8?Q?own?=\r\n"), FLAG_SEEN,
+    add(make_message("zmVlZGxl", "Content-Type: text/plain; charset=koi8-r\r\nX-Own: =?utf-8?Q?own?=\r\n"), FLAG_SEEN,
         {"$k"});
     add("Content-Type: multipart/mixed; boundary=o\r\n\r\n--o\r\nContent-Type: message/rfc822\r\n\r\n"
         "Subject: =?utf-8?B?aW5uZXI=?=\r\n\r\nneedle\r\n--o--\r\n");

@@ -11,7 +11,7 @@ class Search : public Box
 {
 };
 
-std::string letter(const std::string &headers, const std::string &body)
+std::string make_message(const std::string &headers, const std::string &body)
 {
     return "From: Ann Example <ann@example.org>\r\nTo: bob@example.test\r\n" + headers + "\r\n" + body;
 }
@@ -28,9 +28,9 @@ std::string le16_text(const char *ascii)
 
 TEST_F(Search, flags_and_keywords_select_what_the_row_says)
 {
-    add(letter("", "x"), FLAG_SEEN);
-    add(letter("", "x"), FLAG_SEEN | FLAG_FLAGGED, {"$Work"});
-    add(letter("", "x"), 0, {"$Work", "Later"});
+    add(make_message("", "x"), FLAG_SEEN);
+    add(make_message("", "x"), FLAG_SEEN | FLAG_FLAGGED, {"$Work"});
+    add(make_message("", "x"), 0, {"$Work", "Later"});
     EXPECT_EQ((Uids{1, 2, 3}), hits(plain(OP(ALL))));
     EXPECT_EQ((Uids{1, 2}), hits(flags(FLAG_SEEN, 0)));
     EXPECT_EQ((Uids{1}), hits(flags(FLAG_SEEN, FLAG_FLAGGED)));
@@ -48,9 +48,9 @@ TEST_F(Search, keywords_beyond_the_row_are_found_in_overflow_rows)
     for (int i = 0; i < 80; i++) {
         many.push_back("k" + std::to_string(i));
     }
-    add(letter("", "x"), 0, many);
-    add(letter("", "x"), 0, {"k70"});
-    add(letter("", "x"), 0, {"k54"});
+    add(make_message("", "x"), 0, many);
+    add(make_message("", "x"), 0, {"k70"});
+    add(make_message("", "x"), 0, {"k54"});
     EXPECT_EQ((Uids{1, 2}), hits(named(OP(KEYWORD), "K70")));
     EXPECT_EQ((Uids{1}), hits(named(OP(KEYWORD), "k55")));
     EXPECT_EQ((Uids{1, 3}), hits(named(OP(KEYWORD), "k54")));
@@ -58,10 +58,10 @@ TEST_F(Search, keywords_beyond_the_row_are_found_in_overflow_rows)
 
 TEST_F(Search, sizes_are_compared_strictly)
 {
-    uint32_t small = static_cast<uint32_t>(letter("", "x").size());
-    add(letter("", "x"));
-    add(letter("", "xy"));
-    add(letter("", "xyz"));
+    uint32_t small = static_cast<uint32_t>(make_message("", "x").size());
+    add(make_message("", "x"));
+    add(make_message("", "xy"));
+    add(make_message("", "xyz"));
     EXPECT_EQ((Uids{2, 3}), hits(number(OP(LARGER), small)));
     EXPECT_EQ((Uids{1}), hits(number(OP(SMALLER), small + 1)));
     EXPECT_EQ((Uids{2}), hits(all_of({number(OP(LARGER), small), number(OP(SMALLER), small + 2)})));
@@ -70,9 +70,9 @@ TEST_F(Search, sizes_are_compared_strictly)
 
 TEST_F(Search, date_ranges_hold_their_beginning_and_not_their_end)
 {
-    add(letter("", "x"), 0, {}, 1000);
-    add(letter("", "x"), 0, {}, 2000);
-    add(letter("", "x"), 0, {}, -86400);
+    add(make_message("", "x"), 0, {}, 1000);
+    add(make_message("", "x"), 0, {}, 2000);
+    add(make_message("", "x"), 0, {}, -86400);
     EXPECT_EQ((Uids{1}), hits(range(OP(INTERNAL), 1000, 2000)));
     EXPECT_EQ((Uids{1, 2}), hits(range(OP(INTERNAL), 1000, INT64_MAX)));
     EXPECT_EQ((Uids{3}), hits(range(OP(INTERNAL), INT64_MIN, 1000)));
@@ -85,9 +85,9 @@ TEST_F(Search, date_ranges_hold_their_beginning_and_not_their_end)
 /* RFC 3501, 6.4.4: "disregarding time and timezone". */
 TEST_F(Search, sent_looks_at_the_day_that_stands_in_the_date_field)
 {
-    add(letter("Date: Mon, 3 Nov 2025 23:30:00 -1000\r\n", "x"));
-    add(letter("Date: Tue, 4 Nov 2025 00:30:00 +1000\r\n", "x"));
-    add(letter("", "x"));
+    add(make_message("Date: Mon, 3 Nov 2025 23:30:00 -1000\r\n", "x"));
+    add(make_message("Date: Tue, 4 Nov 2025 00:30:00 +1000\r\n", "x"));
+    add(make_message("", "x"));
     int64_t third = 1762128000; /* 2025-11-03 00:00 UTC */
     EXPECT_EQ((Uids{1}), hits(range(OP(SENT), third, third + 86400)));
     EXPECT_EQ((Uids{2}), hits(range(OP(SENT), third + 86400, third + 2 * 86400)));
@@ -145,7 +145,7 @@ TEST_F(Search, object_ids_name_one_message_or_its_thread)
 {
     add(simple_mail(1));
     add(simple_mail(2));
-    add(letter("Subject: Re: number 1\r\nIn-Reply-To: <m1@example.org>\r\n", "x"));
+    add(make_message("Subject: Re: number 1\r\nIn-Reply-To: <m1@example.org>\r\n", "x"));
     Result r = s.fetch(kAccount, inbox, uid_range(1, 3), FETCH_COL_OBJECTID);
     auto m = UNPACK(Pb__ReadFetchResult, pb__read_fetch_result, r);
     std::string ids = str(m->objectid);
@@ -158,9 +158,9 @@ TEST_F(Search, object_ids_name_one_message_or_its_thread)
 
 TEST_F(Search, headers_are_compared_decoded_and_without_case)
 {
-    add(letter("Subject: =?utf-8?Q?Gr=C3=BC=C3=9Fe?= aus\r\n =?iso-8859-1?B?S/ZsbiE=?= heute\r\n", "x"));
-    add(letter("Subject: plain words\r\nSubject: and a second one\r\n", "x"));
-    add(letter("X-Own : Value One\r\n", "subject: body"));
+    add(make_message("Subject: =?utf-8?Q?Gr=C3=BC=C3=9Fe?= aus\r\n =?iso-8859-1?B?S/ZsbiE=?= heute\r\n", "x"));
+    add(make_message("Subject: plain words\r\nSubject: and a second one\r\n", "x"));
+    add(make_message("X-Own : Value One\r\n", "subject: body"));
     EXPECT_EQ((Uids{1}), hits(named(OP(HEADER), "SUBJECT", "gr\xc3\x9c\xc3\x9f")));
     EXPECT_EQ((Uids{1}), hits(named(OP(HEADER), "subject", "aus K\xc3\xb6LN")));
     EXPECT_EQ((Uids{1}), hits(named(OP(HEADER), "subject", "ko\xcc\x88ln! heute")));
@@ -258,17 +258,17 @@ TEST_F(Search, needles_are_found_across_the_pieces_of_a_long_header)
 
 TEST_F(Search, bodies_are_searched_after_transfer_encoding_and_charset)
 {
-    add(letter("Content-Type: text/plain; charset=utf-8\r\nContent-Transfer-Encoding: base64\r\n",
-               base64_lines("Sch\xc3\xb6ne Gr\xc3\xbc\xc3\x9f"
-                            "e from the needle in base64")));
-    add(letter("Content-Type: text/plain; charset=iso-8859-1\r\nContent-Transfer-Encoding: quoted-printable\r\n",
-               "Sch=F6ne w=\r\nords, the nee=\r\ndle in QP\r\n"));
-    add(letter("Content-Type: text/plain; charset=windows-1252\r\nContent-Transfer-Encoding: 8bit\r\n",
-               "Sch\xf6ne \x80 needle\r\n"));
-    add(letter("Content-Type: text/html; charset=utf-16le\r\nContent-Transfer-Encoding: base64\r\n",
-               base64_lines(le16_text("a needle in UTF-16"))));
-    add(letter("Content-Type: text/plain; charset=koi8-r\r\n", "\xf0\xd2\xc9\xd7\xc5\xd4 needle\r\n"));
-    add(letter("Content-Type: application/octet-stream\r\n", "needle\r\n"));
+    add(make_message("Content-Type: text/plain; charset=utf-8\r\nContent-Transfer-Encoding: base64\r\n",
+                     base64_lines("Sch\xc3\xb6ne Gr\xc3\xbc\xc3\x9f"
+                                  "e from the needle in base64")));
+    add(make_message("Content-Type: text/plain; charset=iso-8859-1\r\nContent-Transfer-Encoding: quoted-printable\r\n",
+                     "Sch=F6ne w=\r\nords, the nee=\r\ndle in QP\r\n"));
+    add(make_message("Content-Type: text/plain; charset=windows-1252\r\nContent-Transfer-Encoding: 8bit\r\n",
+                     "Sch\xf6ne \x80 needle\r\n"));
+    add(make_message("Content-Type: text/html; charset=utf-16le\r\nContent-Transfer-Encoding: base64\r\n",
+                     base64_lines(le16_text("a needle in UTF-16"))));
+    add(make_message("Content-Type: text/plain; charset=koi8-r\r\n", "\xf0\xd2\xc9\xd7\xc5\xd4 needle\r\n"));
+    add(make_message("Content-Type: application/octet-stream\r\n", "needle\r\n"));
     EXPECT_EQ((Uids{1, 2, 3, 4, 5}), hits(text(OP(BODY), "NEEDLE")));
     EXPECT_EQ((Uids{1, 2, 3, 4, 5}), hits(text(OP(TEXT), "NEEDLE")));
     EXPECT_EQ((Uids{1, 2, 3}), hits(text(OP(BODY), "SCH\xc3\x96NE")));
@@ -295,15 +295,15 @@ TEST_F(Search, text_is_found_as_it_is_read)
     };
     std::string parts;
     for (const auto &row : rows) {
-        add(letter(row[0], row[1]));
+        add(make_message(row[0], row[1]));
         parts += "--o\r\n" + row[0] + "\r\n" + row[1] + "\r\n";
     }
     std::string many; /* so that the record lacks the types */
     for (int i = 0; i < 400; i++) {
         many += "--o\r\nContent-Type: image/png; name=" + std::string(100, 'n') + "\r\n\r\npixels\r\n";
     }
-    add(letter("Content-Type: multipart/mixed; boundary=o\r\n", parts + "--o--\r\n"));
-    add(letter("Content-Type: multipart/mixed; boundary=o\r\n", many + parts + "--o--\r\n"));
+    add(make_message("Content-Type: multipart/mixed; boundary=o\r\n", parts + "--o--\r\n"));
+    add(make_message("Content-Type: multipart/mixed; boundary=o\r\n", many + parts + "--o--\r\n"));
     for (uint32_t i = 0; i < std::size(rows); i++) {
         EXPECT_EQ((Uids{i + 1, 9, 10}), hits(text(OP(BODY), rows[i][2]))) << rows[i][2];
     }
@@ -314,9 +314,9 @@ TEST_F(Search, text_is_found_as_it_is_read)
 
 TEST_F(Search, blanks_in_a_field_are_one)
 {
-    add(letter("Subject: quarterly\r\n\treport\r\nCc: \"Ann  Lee\" <a@b>\r\n", "x"));
-    add(letter("Subject: quarterly  report\r\nCc: =?utf-8?q?Ann=C2=A0Lee?= <a@b>\r\n", "x"));
-    add(letter("Subject: quarterly report\r\nCc: Ann Lee <a@b>\r\n", "x"));
+    add(make_message("Subject: quarterly\r\n\treport\r\nCc: \"Ann  Lee\" <a@b>\r\n", "x"));
+    add(make_message("Subject: quarterly  report\r\nCc: =?utf-8?q?Ann=C2=A0Lee?= <a@b>\r\n", "x"));
+    add(make_message("Subject: quarterly report\r\nCc: Ann Lee <a@b>\r\n", "x"));
     for (const char *key : {"quarterly report", "quarterly\t report"}) {
         EXPECT_EQ((Uids{1, 2, 3}), hits(named(OP(HEADER), "Subject", key)));
         EXPECT_EQ((Uids{1, 2, 3}), hits(text(OP(TEXT), key)));
@@ -412,7 +412,7 @@ TEST_F(Search, needles_are_found_at_every_offset_around_the_borders)
     for (size_t off : at) {
         std::string b = body;
         b.replace(off, needle.size(), needle);
-        add(letter("Content-Type: text/plain; charset=utf-8\r\n", b));
+        add(make_message("Content-Type: text/plain; charset=utf-8\r\n", b));
     }
     EXPECT_EQ(at.size(), hits(text(OP(BODY), "needle-\xc3\x84\xc3\x96-END")).size());
     EXPECT_EQ(at.size(), hits(text(OP(BODY), "x\x6e"
@@ -423,17 +423,17 @@ TEST_F(Search, needles_are_found_at_every_offset_around_the_borders)
 
 TEST_F(Search, the_end_of_the_body_is_looked_at_and_nothing_joins_parts)
 {
-    add(letter("", std::string(8191, 'x') + "fin"));
-    add(letter("Content-Type: multipart/mixed; boundary=o\r\n", "--o\r\n\r\nfi\r\n--o\r\n\r\nn\r\n--o--\r\n"));
-    add(letter("Content-Transfer-Encoding: quoted-printable\r\n", "the fin=\r\n"));
+    add(make_message("", std::string(8191, 'x') + "fin"));
+    add(make_message("Content-Type: multipart/mixed; boundary=o\r\n", "--o\r\n\r\nfi\r\n--o\r\n\r\nn\r\n--o--\r\n"));
+    add(make_message("Content-Transfer-Encoding: quoted-printable\r\n", "the fin=\r\n"));
     EXPECT_EQ((Uids{1, 3}), hits(text(OP(BODY), "FIN")));
 }
 
 TEST_F(Search, and_or_not_combine_cheap_and_dear_keys)
 {
-    add(letter("Subject: one\r\nX-Rare: r1\r\n", "alpha"), FLAG_SEEN);
-    add(letter("Subject: two\r\nX-Rare: r2\r\n", "beta"));
-    add(letter("Subject: three\r\n", "alpha beta"), FLAG_SEEN);
+    add(make_message("Subject: one\r\nX-Rare: r1\r\n", "alpha"), FLAG_SEEN);
+    add(make_message("Subject: two\r\nX-Rare: r2\r\n", "beta"));
+    add(make_message("Subject: three\r\n", "alpha beta"), FLAG_SEEN);
     Key alpha = text(OP(BODY), "alpha");
     Key beta = text(OP(TEXT), "beta");
     Key rare = named(OP(HEADER), "x-rare", "r");
@@ -499,7 +499,7 @@ TEST_F(Search, a_thousand_text_keys_share_one_pass)
     for (int i = 0; i < 990; i++) {
         body += "word" + std::to_string(i) + ".\r\n";
     }
-    add(letter("", body));
+    add(make_message("", body));
     std::vector<Key> keys;
     for (int i = 0; i < 990; i++) {
         keys.push_back(text(i % 2 == 0 ? OP(BODY) : OP(TEXT), "Word" + std::to_string(i) + "."));
@@ -511,7 +511,7 @@ TEST_F(Search, a_thousand_text_keys_share_one_pass)
 
 TEST_F(Search, a_text_is_bounded)
 {
-    add(letter("", std::string(9000, 'q')));
+    add(make_message("", std::string(9000, 'q')));
     EXPECT_EQ((Uids{1}), hits(text(OP(BODY), std::string(8192, 'Q'))));
     EXPECT_EQ(ERR_LIMIT, search(text(OP(BODY), std::string(8193, 'q'))).status);
     std::string wide; /* U+FDFA is 18 characters when compared */

@@ -13,7 +13,7 @@ static enum err show(sieve_matcher *m, const std::string &value, size_t piece_by
     return sieve_matcher_end(m);
 }
 
-static enum err judge(sieve_matcher *m, const Texts &values, size_t piece_bytes, Verdict *out)
+static enum err evaluate(sieve_matcher *m, const Texts &values, size_t piece_bytes, Verdict *out)
 {
     sieve_matcher_want_captures(m);
     for (const std::string &value : values) {
@@ -39,7 +39,7 @@ Verdict Trial::on(const Texts &values) const
     Verdict v;
     v.error = sieve_matcher_new(how, slices.data(), (uint32_t)slices.size(), &budget, &m, &why);
     if (v.error == OK) {
-        v.error = judge(m, values, piece_bytes, &v);
+        v.error = evaluate(m, values, piece_bytes, &v);
     }
     sieve_matcher_free(&m);
     v.why = why;

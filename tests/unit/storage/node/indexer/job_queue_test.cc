@@ -11,14 +11,14 @@ namespace
 
 using Accounts = std::vector<uint64_t>;
 
-class Agenda : public testing::Test
+class JobQueue : public testing::Test
 {
   protected:
-    Agenda()
+    JobQueue()
     {
         job_queue_init(&a);
     }
-    ~Agenda() override
+    ~JobQueue() override
     {
         job_queue_fini(&a);
     }
@@ -55,7 +55,7 @@ class Agenda : public testing::Test
     uint64_t now = 1000;
 };
 
-TEST_F(Agenda, many_changes_of_an_account_cost_one_look_after_a_while)
+TEST_F(JobQueue, many_changes_of_an_account_cost_one_look_after_a_while)
 {
     for (int i = 0; i < 1000; i++, now++) {
         add(7, JOB_CHANGED);
@@ -67,7 +67,7 @@ TEST_F(Agenda, many_changes_of_an_account_cost_one_look_after_a_while)
     EXPECT_EQ(0u, job_queue_count(&a));
 }
 
-TEST_F(Agenda, a_change_that_may_not_be_committed_yet_is_looked_at_again)
+TEST_F(JobQueue, a_change_that_may_not_be_committed_yet_is_looked_at_again)
 {
     add(7, JOB_CHANGED);
     now += JOB_QUEUE_SETTLE_MS;
@@ -78,7 +78,7 @@ TEST_F(Agenda, a_change_that_may_not_be_committed_yet_is_looked_at_again)
     EXPECT_EQ(0u, job_queue_count(&a));
 }
 
-TEST_F(Agenda, searches_go_first_then_operators_and_the_two_other_ranks_take_turns)
+TEST_F(JobQueue, searches_go_first_then_operators_and_the_two_other_ranks_take_turns)
 {
     for (uint64_t i = 1; i <= 3; i++) {
         add(10 + i, JOB_BACKLOG);
@@ -90,7 +90,7 @@ TEST_F(Agenda, searches_go_first_then_operators_and_the_two_other_ranks_take_tur
     EXPECT_EQ((Accounts{13, 30, 21, 11, 22, 12, 23}), all_due());
 }
 
-TEST_F(Agenda, changes_do_not_hold_up_an_accounts_backlog)
+TEST_F(JobQueue, changes_do_not_hold_up_an_accounts_backlog)
 {
     add(7, JOB_CHANGED);
     add(7, JOB_BACKLOG);
@@ -98,7 +98,7 @@ TEST_F(Agenda, changes_do_not_hold_up_an_accounts_backlog)
     EXPECT_EQ(Accounts{7}, all_due());
 }
 
-TEST_F(Agenda, two_jobs_of_an_account_do_the_work_of_both)
+TEST_F(JobQueue, two_jobs_of_an_account_do_the_work_of_both)
 {
     add(7, JOB_BACKLOG, 900);
     add(7, JOB_ASKED, 1);
@@ -110,7 +110,7 @@ TEST_F(Agenda, two_jobs_of_an_account_do_the_work_of_both)
     EXPECT_EQ(1u, last.from);
 }
 
-TEST_F(Agenda, an_operator_waits_also_while_the_job_is_worked_on)
+TEST_F(JobQueue, an_operator_waits_also_while_the_job_is_worked_on)
 {
     add(7, JOB_BACKLOG);
     EXPECT_FALSE(job_queue_asked(&a));
@@ -122,7 +122,7 @@ TEST_F(Agenda, an_operator_waits_also_while_the_job_is_worked_on)
     EXPECT_FALSE(job_queue_asked(&a));
 }
 
-TEST_F(Agenda, without_memory_nothing_is_added)
+TEST_F(JobQueue, without_memory_nothing_is_added)
 {
     struct job j = job_of(7, JOB_ASKED);
     for (uint64_t n = 1; n <= 2; n++) {

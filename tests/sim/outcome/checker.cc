@@ -61,7 +61,7 @@ void Scripted::find_mails(uint64_t account, Traces *traces)
 
 /* The message and its edited copy each wait for room by themselves. A try that arrives late may still store what has
  * been given up. */
-void Scripted::judge_recipient(const Message &m, uint64_t account, Trace trace)
+void Scripted::evaluate_recipient(const Message &m, uint64_t account, Trace trace)
 {
     SCOPED_TRACE("account " + std::to_string(account) + " has " + testing::PrintToString(trace));
     auto is_told = [&](const char *body) {
@@ -89,28 +89,28 @@ void Scripted::judge_recipient(const Message &m, uint64_t account, Trace trace)
 }
 
 /* Every recipient has an end of the message and of its parts, or nobody has anything of it. */
-void Scripted::judge_message(const Message &m, std::map<uint64_t, Traces> *found)
+void Scripted::evaluate_message(const Message &m, std::map<uint64_t, Traces> *found)
 {
     SCOPED_TRACE("message " + std::to_string(m.number));
     bool seen = (*found)[m.accounts[0]].count(m.number) + given_up_.count(m.entry.to[0].address) > 0;
-    bool taken = m.fate == Message::UNKNOWN ? seen : m.fate == Message::TAKEN;
+    bool taken = m.delivery == Message::UNKNOWN ? seen : m.delivery == Message::TAKEN;
     happened["messages taken"] += taken;
-    happened["messages of unknown fate"] += m.fate == Message::UNKNOWN;
+    happened["messages of unknown fate"] += m.delivery == Message::UNKNOWN;
     for (const auto &[account, traces] : *found) {
         Trace trace = traces.count(m.number) > 0 ? traces.at(m.number) : Trace{};
         if (taken && std::count(m.accounts.begin(), m.accounts.end(), account) > 0) {
-            judge_recipient(m, account, trace);
+            evaluate_recipient(m, account, trace);
         } else {
             EXPECT_EQ(trace, Trace{}) << "account " << account << " has what it has not taken";
         }
     }
     if (taken && m.entry.to.back().account == STRANGER) {
-        judge_recipient(m, STRANGER, {});
+        evaluate_recipient(m, STRANGER, {});
     }
 }
 
 /* The marks and the count have chosen as if the messages had come one after the other. */
-void Scripted::judge_account(uint64_t account, const Traces &traces)
+void Scripted::evaluate_account(uint64_t account, const Traces &traces)
 {
     SCOPED_TRACE("account " + std::to_string(account));
     std::map<unsigned, size_t> firsts;  /* by topic */
@@ -149,12 +149,12 @@ void Scripted::check_end()
     for (const auto &[id, a] : accounts_) {
         find_copies(id, &found[id]);
         find_mails(id, &found[id]);
-        judge_account(id, found[id]);
+        evaluate_account(id, found[id]);
         happened["accounts that ended elsewhere"] += where(*a, nullptr) != a->shard;
     }
     given_up_ = given_up();
     for (const Message &m : messages_) {
-        judge_message(m, &found);
+        evaluate_message(m, &found);
     }
     EXPECT_TRUE(given_up_.empty()) << given_up_.begin()->first
                                    << " has failed, though it was not taken or is discarded";

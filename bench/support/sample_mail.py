@@ -191,5 +191,5 @@ def modern(draft: Draft) -> bytes:
 KINDS: dict[str, Callable[[Draft], bytes]] = {"plain": plain, "newsletter": newsletter, "attach": attach, "modern": modern}
 
 
-def letter(kind: str, seed: int, number: int) -> bytes:
+def make_message(kind: str, seed: int, number: int) -> bytes:
     return KINDS[kind](Draft(random.Random(f"{kind} {seed} {number}"), number)).replace(b"\n", b"\r\n")
